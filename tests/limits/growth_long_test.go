@@ -19,7 +19,7 @@ import (
 	"raftkv/tests/cluster"
 )
 
-var life = flag.Duration("life", 0, "how long TestNothingGrows lets a cluster live; the first fourth is its beginning")
+var life = flag.Duration("life", 0, "how long TestNothingGrows lets a cluster live; its beginning is the first fourth, ten minutes at most")
 
 // size is what a node takes that must not grow while the data does not.
 type size struct {
@@ -113,8 +113,10 @@ func TestNothingGrows(t *testing.T) {
 	if out, err := cluster.Run(t, "balance", "off", data); err != nil {
 		t.Fatal(out, err)
 	}
-	begun := live(*life / 4)
-	live(*life * 3 / 4)
+	beginning := min(*life/4, 10*time.Minute)
+	begun := live(beginning)
+	t.Logf("after %v: %+v", beginning, begun)
+	t.Logf("after %v: %+v", *life, live(*life-beginning))
 	most := func(sizes []size, of func(size) int) int {
 		return of(slices.MaxFunc(sizes, func(a, b size) int { return of(a) - of(b) }))
 	}
