@@ -85,7 +85,7 @@ var stores = sync.Pool{New: func() any { return store.New() }}
 // newPad returns a pad for work on a slot that may write. Whoever gets it closes it.
 func newPad(g routing.Group, slot uint16, maxValue int) *Pad {
 	now := g.Now()
-	p := &Pad{group: g, slot: slot, now: now, ctx: execute.Ctx{MaxValue: maxValue, Now: now.UnixMilli(), Tentative: true, Collections: g.Level() >= fsm.CollectionsLevel}, byID: make(map[string]*copied)}
+	p := &Pad{group: g, slot: slot, now: now, ctx: execute.Ctx{MaxValue: maxValue, Now: now.UnixMilli(), Tentative: true, Collections: g.Level() >= fsm.CollectionsLevel, Streams: g.Level() >= fsm.StreamsLevel}, byID: make(map[string]*copied)}
 	p.ctx.Fetch = func(key []byte) {
 		if err := p.Fetch([][]byte{key}); err != nil {
 			p.lost = err

@@ -12,6 +12,9 @@ const levelOfVersions = 4
 // levelOfCollections is the feature level from which on keys may hold something else than strings (fsm.CollectionsLevel).
 const levelOfCollections = 6
 
+// levelOfStreams is the feature level of streams, geo commands and deadlines of fields (fsm.StreamsLevel).
+const levelOfStreams = 7
+
 // levelOfDatabases is the feature level from which on undivided clusters have several (fsm.UndividedLevel).
 const levelOfDatabases = 6
 

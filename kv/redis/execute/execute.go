@@ -29,6 +29,8 @@ type Ctx struct {
 	Tentative bool
 	// Collections has RESTORE take collections: the group has the feature level for them.
 	Collections bool
+	// Streams has commands do what came with streams: the group has feature level 7.
+	Streams bool
 	// Fetch, if given, brings a key into the store that a command has found by itself, as SORT does.
 	Fetch func(key []byte)
 	// Slots are those that SCAN and KEYS look at, sorted; nil: all.

@@ -23,9 +23,10 @@ import (
 //	5  how many copies groups have
 //	6  commands whose keys are in several slots, where the group has all slots; collections; FLUSHDB of one
 //	   database; transactions that have found a key missing ask only that it is missing again
+//	7  streams; geo commands; deadlines of the fields of hashes
 //
 // Whoever lets entries do something new adds a level here.
-const Level = 6
+const Level = 7
 
 // VersionsLevel is the feature level from which on each change of a key has a version.
 const VersionsLevel = 4
@@ -39,6 +40,9 @@ const UndividedLevel = 6
 
 // CollectionsLevel is the feature level from which on keys may hold lists, hashes, sets and sorted sets.
 const CollectionsLevel = 6
+
+// StreamsLevel is the feature level from which on keys may hold streams, and fields of hashes may have deadlines.
+const StreamsLevel = 7
 
 const adminLevel = "RAFTKV.LEVEL" // the feature level from here on, in entries of kind Raise
 
@@ -109,6 +113,7 @@ func (s *state) renameTaken() {
 func (s *state) useLevel() {
 	s.exec.FirstRelease = s.level == 0
 	s.exec.Collections = s.level >= CollectionsLevel
+	s.exec.Streams = s.level >= StreamsLevel
 	if s.level >= UndividedLevel {
 		s.exec.Databases = true
 		s.store.MarkAbsent()
