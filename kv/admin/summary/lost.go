@@ -245,6 +245,7 @@ func lostNodes(s *Scene) (out []trouble) {
 		if s.MayDie >= 0 {
 			say.More = strings.TrimSpace(say.More + " " + upper(MayDie(s.MayDie)) + ".")
 		}
+		say.More = strings.TrimSpace(say.More + jobsOf(&s.Traffic))
 		weight := 60
 		if n.SinceMS > s.AtMS-remembered {
 			weight++ // the newest is the news

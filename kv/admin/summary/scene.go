@@ -250,6 +250,9 @@ type Traffic struct {
 	Wrong   *Wrong `json:"wrong,omitempty"`  // the newest answer that no order of operations explains
 	Wrongs  int64  `json:"wrongs,omitempty"` // how many there were
 	Since   int64  `json:"since,omitempty"`  // answers that were right since the newest of them
+
+	Jobs     int64 `json:"jobs,omitempty"`      // of its queue that are done
+	LostJobs int64 `json:"lost_jobs,omitempty"` // that were confirmed, and never came
 }
 
 // Wrong is an answer that breaks a promise, with what proves it.

@@ -56,9 +56,22 @@ func well(s *Scene) Say {
 	} else {
 		say.More += "No requests right now."
 	}
+	say.More += jobsOf(&s.Traffic)
 	if len(s.Moved) > 0 {
 		m := s.Moved[len(s.Moved)-1]
 		say.More += fmt.Sprintf(" %s moved %s ago.", upper(m.Text), span(s.AtMS-m.AtMS))
 	}
 	return say
+}
+
+// jobsOf counts the jobs of the test clients' queue, as a sentence that follows another one.
+func jobsOf(t *Traffic) string {
+	if !t.On || t.Jobs < 2 {
+		return ""
+	}
+	lost := "none"
+	if t.LostJobs > 0 {
+		lost = Thousands(int(t.LostJobs))
+	}
+	return fmt.Sprintf(" %s jobs done, %s lost.", Thousands(int(t.Jobs)), lost)
 }

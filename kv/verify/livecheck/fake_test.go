@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +23,9 @@ const (
 	loses    mischief = "now and then a write that was confirmed is undone"
 	repeats  mischief = "what is sent again is done again"
 	invents  mischief = "now and then a read returns what nobody wrote"
+	drops    mischief = "now and then a job that was confirmed is dropped"
+	copies   mischief = "now and then a job stays in its list when it is taken"
+	mumbles  mischief = "now and then a job is taken, and its answer is lost"
 	redirect mischief = "the second node leads and the first one says so"
 )
 
@@ -36,6 +40,7 @@ type fake struct {
 	old   map[string]string // what the first node answers with as an old leader
 	done  map[string]bool   // sequence numbers of sessions
 	asked map[string]int    // commands by key
+	takes int               // of jobs
 	at    [2]int            // and by node
 	conns []net.Conn
 }
@@ -135,6 +140,8 @@ func (f *fake) answer(node int, words []string) kv.Reply {
 			f.keys[key] = words[2]
 		}
 		return kv.OK
+	case "RPUSH", "LMOVE", "LREM":
+		return f.onList(words)
 	case "DEL":
 		delete(f.keys, key)
 		return kv.IntReply(1)
@@ -150,4 +157,35 @@ func (f *fake) answer(node int, words []string) kv.Reply {
 		return kv.Reply{Kind: kv.Nil}
 	}
 	return kv.BulkString(value)
+}
+
+// onList answers the queue. A list is its elements with spaces between them.
+func (f *fake) onList(words []string) kv.Reply {
+	key := words[1]
+	list := strings.Fields(f.keys[key])
+	defer func() { f.keys[key] = strings.Join(list, " ") }()
+	switch at := slices.Index(list, words[len(words)-1]); {
+	case words[0] == "RPUSH":
+		if f.does != drops || !strings.HasSuffix(words[2], "3") {
+			list = append(list, words[2])
+		}
+		return kv.IntReply(int64(len(list)))
+	case words[0] == "LREM" && at < 0:
+		return kv.IntReply(0)
+	case words[0] == "LREM":
+		list = slices.Delete(list, at, at+1)
+		return kv.IntReply(1)
+	case len(list) == 0:
+		return kv.Reply{Kind: kv.Nil}
+	}
+	first := list[0]
+	f.keys[words[2]] += " " + first
+	f.takes++
+	if f.does != copies || f.takes%3 > 0 {
+		list = list[1:]
+	}
+	if f.does == mumbles && f.takes%3 == 0 {
+		return kv.ErrorReply("UNCERTAIN the leader has changed")
+	}
+	return kv.BulkString(first)
 }

@@ -108,10 +108,7 @@ func (k *key) learn(o history.Operation, leads bool) {
 			d.other++
 		}
 	}
-	if wrong == nil {
-		return
-	}
-	if quiet := k.load.quiet.Load(); o.Return < quiet || !k.load.quiet.CompareAndSwap(quiet, o.Return+int64(calm)) {
+	if wrong == nil || !k.load.mayDoubt(o.Return) {
 		return
 	}
 	k.doubt = &doubt{wrong: wrong, since: o.Return}
@@ -128,5 +125,5 @@ func (k *key) settle(now int64) {
 	}
 	k.doubt = nil
 	k.load.doubted.CompareAndSwap(k, nil)
-	k.load.publish(d.wrong, d.lost())
+	k.load.publish(explain(d.wrong, d.lost()), d.wrong.Wrong.Return)
 }

@@ -5,7 +5,7 @@
 // that one does not answer. Others, the watchers, each keep reading from one node, whoever
 // leads: that is how one finds a leader that was replaced and does not know it. All share a
 // few keys and write each value once, which is all that
-// history.Register needs to judge an answer at once.
+// history.Register needs to judge an answer at once. One more client works off a queue, and counts its jobs.
 package livecheck
 
 import (
@@ -18,7 +18,6 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/timing"
-	"raftkv/kv/verify/history"
 )
 
 // Options say whom to ask, and how much.
@@ -39,6 +38,8 @@ type Traffic struct {
 	options Options
 	hot     atomic.Bool
 	answers atomic.Int64
+
+	jobs, lostJobs atomic.Int64
 
 	starting sync.Mutex // held while it starts or stops; guards closed
 	closed   bool
@@ -70,6 +71,8 @@ func (t *Traffic) Start() {
 	t.wrong.Store(nil)
 	t.answers.Store(0)
 	t.wrongs.Store(0)
+	t.jobs.Store(0)
+	t.lostJobs.Store(0)
 	l := newLoad(t)
 	t.load.Store(l)
 	l.start()
@@ -122,7 +125,7 @@ func (t *Traffic) State() summary.Traffic {
 			k.settle(l.now())
 		}
 	}
-	out := summary.Traffic{On: l != nil, Answers: t.answers.Load(), Wrong: t.wrong.Load()}
+	out := summary.Traffic{On: l != nil, Answers: t.answers.Load(), Wrong: t.wrong.Load(), Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load()}
 	if out.Wrong != nil {
 		out.Wrongs, out.Since = t.wrongs.Load(), out.Answers-t.before.Load()
 	}
@@ -156,6 +159,7 @@ type load struct {
 	traffic *Traffic
 	began   time.Time
 	keys    []*key
+	queue   *queue
 	nodes   *nodes
 	doubted atomic.Pointer[key] // of which more must be known
 	quiet   atomic.Int64        // until then nothing else is doubted, in ns since began
@@ -175,6 +179,7 @@ func newLoad(t *Traffic) *load {
 	for i := range keys {
 		l.keys = append(l.keys, newKey(l, identity, i, home))
 	}
+	l.queue = newQueue(l, identity, home)
 	return l
 }
 
@@ -202,6 +207,7 @@ func (l *load) start() {
 	for id := range l.traffic.options.Clients {
 		l.wait.Go(newClient(l.person(id + 1)).work)
 	}
+	l.wait.Go(l.queue.work)
 }
 
 // learn starts a watcher of a node that was not known.
@@ -221,14 +227,19 @@ func (l *load) clean(ctx context.Context) {
 	c := newClient(l.person(0))
 	c.ctx = ctx
 	defer c.close()
-	for _, k := range l.keys {
+	remove := func(k *key, name string) {
 		for ctx.Err() == nil {
-			if _, end, _ := c.send(k, "DEL", k.real); end == nodeclient.Done {
+			if _, end, _ := c.send(k, "DEL", name); end == nodeclient.Done {
 				break
 			}
 			timing.Pause(c.ctx, 20*time.Millisecond)
 		}
 	}
+	for _, k := range l.keys {
+		remove(k, k.real)
+	}
+	remove(l.queue.ready, l.queue.ready.real)
+	remove(l.queue.ready, l.queue.busy)
 }
 
 // choose returns the key of the next operation.
@@ -242,10 +253,15 @@ func (l *load) choose(rnd *rand.Rand) *key {
 	return l.keys[rnd.IntN(len(l.keys))]
 }
 
-// publish shows a wrong answer.
-func (l *load) publish(c *history.Contradiction, lost bool) {
-	w := explain(c, lost)
-	w.AtMS = l.began.Add(time.Duration(c.Wrong.Return)).UnixMilli()
+// mayDoubt tells whether an answer of some time may be doubted, and then begins a calm.
+func (l *load) mayDoubt(at int64) bool {
+	quiet := l.quiet.Load()
+	return at >= quiet && l.quiet.CompareAndSwap(quiet, at+int64(calm))
+}
+
+// publish shows a wrong answer of some time.
+func (l *load) publish(w summary.Wrong, at int64) {
+	w.AtMS = l.began.Add(time.Duration(at)).UnixMilli()
 	l.traffic.before.Store(l.traffic.answers.Load())
 	l.traffic.wrongs.Add(1)
 	l.traffic.wrong.Store(&w)

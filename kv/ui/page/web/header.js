@@ -35,7 +35,7 @@ function Check({ traffic }) {
   const { on, answers, wrong, wrongs, since } = traffic;
   const may = known.about.orders && !known.trouble;
   const over = wrong && wasBroken(wrong);
-  const tip = on ? 'Test clients read and write all the time, and every answer is judged.' : 'Let test clients read and write, and judge every answer.';
+  const tip = on ? 'Test clients read, write and work off a queue all the time, and every answer is judged.' : 'Let test clients read and write, and judge every answer.';
   return html`<div class="check ${wrong && !over ? 'found' : ''}">
     <div>${over ? html`<b>${number(since ?? 0)} right since</b><button class="link" onClick=${() => showProof(wrong)}>${number(wrongs ?? 1)} wrong while a rule was off</button>`
       : wrong ? html`<b>A wrong answer</b><button class="link" onClick=${() => showProof(wrong)}>show what proves it</button>`

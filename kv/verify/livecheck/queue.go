@@ -1,0 +1,143 @@
+package livecheck
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/admin/summary"
+	"raftkv/kv/platform/timing"
+)
+
+// queue is a client that pushes jobs to a list and works them off as careful workers do: LMOVE takes
+// a job to a second list, and LREM ends it there. So no lost answer loses a job, and each one that
+// was confirmed must come by. Not safe for concurrent use.
+type queue struct {
+	*client
+	ready   *key // for its name and home; nothing judges it as a value
+	busy    string
+	pushed  int
+	waiting []job           // confirmed and not taken, oldest first
+	unsure  map[string]bool // jobs whose push was not answered
+}
+
+// job is one whose push was confirmed.
+type job struct {
+	name string
+	push summary.Operation // with times in µs since the load began
+}
+
+const (
+	// backlog is how many jobs wait, so that a node that dies has some to lose.
+	backlog = 5
+	// jobEvery is the time between two jobs.
+	jobEvery = 100 * time.Millisecond
+)
+
+// newQueue makes the queue of a load. home is who is asked first.
+func newQueue(l *load, identity uint32, home string) *queue {
+	ready := &key{load: l, real: fmt.Sprintf("%s%08x:{jobs}", Prefix, identity)}
+	ready.home.Store(&home)
+	return &queue{client: newClient(l.person(l.traffic.options.Clients + mostNodes + 1)), ready: ready, busy: ready.real + ":busy", unsure: make(map[string]bool)}
+}
+
+// work works until the load stops.
+func (q *queue) work() {
+	defer q.close()
+	for q.ctx.Err() == nil {
+		if len(q.waiting) <= backlog {
+			q.push()
+		}
+		if len(q.waiting) > backlog {
+			q.take()
+		}
+		timing.Pause(q.ctx, jobEvery)
+	}
+}
+
+// ask sends a command, which people see as text. An error of the command, as of a cluster that has no
+// lists yet, is a refusal.
+func (q *queue) ask(text string, words ...string) (kv.Reply, nodeclient.Outcome, summary.Operation) {
+	o := summary.Operation{Client: q.id, Text: text, FromUS: q.load.now() / 1000}
+	reply, end, where := q.send(q.ready, words...)
+	o.Node, o.ToUS, o.Answer = q.load.nameOf(where), q.load.now()/1000, string(reply.Str)
+	switch {
+	case end == nodeclient.Done && reply.Kind == kv.Error:
+		end = nodeclient.Refused
+	case end == nodeclient.Done && reply.Kind != kv.Bulk:
+		o.Answer = strconv.FormatInt(reply.Int, 10)
+	}
+	return reply, end, o
+}
+
+func (q *queue) push() {
+	q.pushed++
+	name := strconv.Itoa(q.pushed)
+	switch _, end, o := q.ask("RPUSH jobs "+name, "RPUSH", q.ready.real, name); end {
+	case nodeclient.Done:
+		q.waiting = append(q.waiting, job{name, o})
+	case nodeclient.Unknown:
+		q.unsure[name] = true
+	case nodeclient.Refused:
+	}
+}
+
+// take takes a job. Those that were confirmed before it must be in the second list: questions took
+// them whose answers were lost.
+func (q *queue) take() {
+	reply, end, o := q.ask("LMOVE jobs busy LEFT RIGHT", "LMOVE", q.ready.real, q.busy, "LEFT", "RIGHT")
+	if end != nodeclient.Done {
+		return
+	}
+	name := string(reply.Str)
+	taken := 1 + slices.IndexFunc(q.waiting, func(j job) bool { return j.name == name })
+	switch {
+	case reply.Kind != kv.Bulk:
+		taken = len(q.waiting)
+	case q.unsure[name]:
+		delete(q.unsure, name)
+		q.finish(job{name, o})
+	case taken == 0:
+		q.wrong("A job was handed out twice.", fmt.Sprintf("Client %d got job %s from %s, and had done it before.", q.id, name, o.Node), o)
+	}
+	for _, j := range q.waiting[:taken] {
+		q.finish(j)
+	}
+	q.waiting = slices.Delete(q.waiting, 0, taken)
+}
+
+// finish removes a job from the second list.
+func (q *queue) finish(j job) {
+	for maybe := false; q.ctx.Err() == nil; timing.Pause(q.ctx, jobEvery) {
+		reply, end, o := q.ask("LREM busy 1 "+j.name, "LREM", q.busy, "1", j.name)
+		switch {
+		case end != nodeclient.Done:
+			maybe = maybe || end == nodeclient.Unknown
+			continue
+		case reply.Int == 1 || maybe:
+			q.load.traffic.jobs.Add(1)
+		default:
+			q.load.traffic.lostJobs.Add(1)
+			q.wrong("A job that was confirmed is lost.", fmt.Sprintf("%s confirmed job %s to client %d, and it is in neither list of the queue.", j.push.Node, j.name, q.id), j.push, o)
+		}
+		return
+	}
+}
+
+// wrong shows that the last of some operations had a wrong answer, unless people still read of another one.
+func (q *queue) wrong(text, more string, proof ...summary.Operation) {
+	now := q.load.now()
+	if !q.load.mayDoubt(now) {
+		return
+	}
+	begin := proof[0].FromUS
+	for i := range proof {
+		proof[i].FromUS -= begin
+		proof[i].ToUS -= begin
+	}
+	proof[len(proof)-1].Wrong = true
+	q.load.publish(summary.Wrong{Text: text, More: more, Proof: proof}, now)
+}
