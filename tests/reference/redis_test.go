@@ -18,6 +18,7 @@ var commandGroups = []struct{ group, title string }{
 	{"hash", "Hashes"},
 	{"set", "Sets"},
 	{"sorted-set", "Sorted sets"},
+	{"geo", "Places"},
 	{"generic", "Keys"},
 	{"transactions", "Transactions and sessions"},
 	{"scripting", "Scripts and functions"},

@@ -87,7 +87,7 @@ func (c *KeyChange) events() []keyEvent {
 		return []keyEvent{{"x", "expired", c.Key}}
 	case c.Evicted:
 		return []keyEvent{{"e", "evicted", c.Key}}
-	case c.Removed && strings.HasSuffix(name, "store"): // there was nothing to keep
+	case c.Removed && (strings.HasSuffix(name, "store") || strings.HasPrefix(name, "georadius")): // there was nothing to keep
 		return []keyEvent{{"g", "del", c.Key}}
 	case c.Spec != nil && lettersOf[c.Spec.Group] != "" && len(c.Args) > 1:
 		var out []keyEvent
@@ -128,12 +128,13 @@ func (c *KeyChange) events() []keyEvent {
 }
 
 // lettersOf are the kinds of events of collections, by the groups of their commands.
-var lettersOf = map[string]string{"hash": "h", "list": "l", "set": "s", "sorted-set": "z"}
+var lettersOf = map[string]string{"hash": "h", "list": "l", "set": "s", "sorted-set": "z", "geo": "z"}
 
 // otherNames are those of events that are not called as the commands are.
 var otherNames = map[string]string{
 	"hmset": "hset", "hsetnx": "hset", "lpushx": "lpush", "rpushx": "rpush", "blpop": "lpop", "brpop": "rpop",
 	"zincrby": "zincr", "bzpopmin": "zpopmin", "bzpopmax": "zpopmax",
+	"geoadd": "zadd", "georadius": "georadiusstore", "georadiusbymember": "georadiusstore",
 }
 
 // elementEvents name what a command has done to the elements of a key.

@@ -80,6 +80,11 @@ func TestEventsOfCollectionsLikeRedis(t *testing.T) {
 		ZMPOP 1 {e}z MAX
 		BZPOPMAX {e}z 0
 		ZREMRANGEBYRANK {e}z 0 -1
+		GEOADD {e}z 1 1 a
+		GEOSEARCHSTORE {e}y {e}z FROMMEMBER a BYRADIUS 1 m
+		GEORADIUSBYMEMBER {e}z a 1 m STOREDIST {e}y
+		GEORADIUS {e}z 1 1 1 km
+		GEORADIUS {e}z 9 9 1 km STORE {e}y
 		ZADD min 1 a 2 b
 		ZMPOP 1 min MAX
 		RPUSH left 1 2 3

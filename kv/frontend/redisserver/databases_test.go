@@ -81,6 +81,13 @@ var samples = map[string]string{
 	"zunion":           "zunion 2 a b",
 	"zunionstore":      "zunionstore c 2 a b",
 	"zremrangebyscore": "zremrangebyscore a 0 1",
+
+	"georadius":            "georadius a -180 -85 99 km store c",
+	"georadius_ro":         "georadius_ro a -180 -85 99 km",
+	"georadiusbymember":    "georadiusbymember a 1 99 km storedist c",
+	"georadiusbymember_ro": "georadiusbymember_ro a 1 99 km",
+	"geosearch":            "geosearch a frommember 1 byradius 99 km",
+	"geosearchstore":       "geosearchstore c a frommember 1 byradius 99 km",
 }
 
 // untried are commands on keys that cannot be tried like this: there is no node that lists or watches, and what
@@ -88,7 +95,7 @@ var samples = map[string]string{
 var untried = []string{"evalsha", "evalsha_ro", "fcall", "fcall_ro", "raftkv.list", "raftkv.watch", "restore", "restore-asking", "raftkv.version", "raftkv.delifversion"}
 
 // filled are calls that make a key hold something, by the groups of the commands that are tried on it.
-var filled = map[string]string{"hash": "hset %s 1 %s", "list": "rpush %s 5 %s", "set": "sadd %s 1 %s", "sorted-set": "zadd %s 1 1 2 %s"}
+var filled = map[string]string{"hash": "hset %s 1 %s", "list": "rpush %s 5 %s", "set": "sadd %s 1 %s", "sorted-set": "zadd %s 1 1 2 %s", "geo": "zadd %s 1 1 2 %s"}
 
 // Whatever a client does in its database, it neither sees nor changes what others have in theirs. Each command of
 // the table that has to do with keys is tried: with keys of the same names in the other database, and without.

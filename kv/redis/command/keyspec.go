@@ -24,6 +24,10 @@ var keyAccess = map[string]string{
 	"exists":              "RO",
 	"expire":              "RW update",
 	"expireat":            "RW update",
+	"geoadd":              "RW update",
+	"georadius":           "RO access; OW update",
+	"georadiusbymember":   "RO access; OW update",
+	"geosearchstore":      "OW update; RO access",
 	"getdel":              "RW access delete",
 	"getex":               "RW access update",
 	"getset":              "RW access update",
@@ -198,20 +202,17 @@ func (s *Spec) keySpecs() kv.Reply {
 		switch {
 		case i > 0 && s.CountAt > 0:
 			out.Elems = append(out.Elems, s.countedKeys(does))
+		case i > 0 && s.storesPlaces():
+			for _, word := range []string{"STORE", "STOREDIST"} {
+				out.Elems = append(out.Elems, keySpec(does, beginBehind(word, -s.Arity), keyRange(0, 1)))
+			}
 		case i > 0 && strings.HasPrefix(s.Name, "sort"):
 			unknown := func() kv.Reply {
 				return kv.Reply{Kind: kv.Map, Elems: []kv.Reply{kv.BulkString("type"), kv.BulkString("unknown"), kv.BulkString("spec"), {Kind: kv.Map}}}
 			}
 			out.Elems = append(out.Elems, keySpec(does, unknown(), unknown()))
 		default:
-			out.Elems = append(out.Elems, keySpec(does, beginAt(s.FirstKey+i*s.Step), kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
-				kv.BulkString("type"), kv.BulkString("range"),
-				kv.BulkString("spec"), {Kind: kv.Map, Elems: []kv.Reply{
-					kv.BulkString("lastkey"), kv.IntReply(int64(last)),
-					kv.BulkString("keystep"), kv.IntReply(int64(s.Step)),
-					kv.BulkString("limit"), kv.IntReply(0),
-				}},
-			}}))
+			out.Elems = append(out.Elems, keySpec(does, beginAt(s.FirstKey+i*s.Step), keyRange(last, s.Step)))
 		}
 	}
 	return out
@@ -229,6 +230,25 @@ func beginAt(index int) kv.Reply {
 	return kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
 		kv.BulkString("type"), kv.BulkString("index"),
 		kv.BulkString("spec"), {Kind: kv.Map, Elems: []kv.Reply{kv.BulkString("index"), kv.IntReply(int64(index))}},
+	}}
+}
+
+// beginBehind says that keys follow a word, which stands at an index or later.
+func beginBehind(word string, index int) kv.Reply {
+	return kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
+		kv.BulkString("type"), kv.BulkString("keyword"),
+		kv.BulkString("spec"), {Kind: kv.Map, Elems: []kv.Reply{kv.BulkString("keyword"), kv.BulkString(word), kv.BulkString("startfrom"), kv.IntReply(int64(index))}},
+	}}
+}
+
+func keyRange(last, step int) kv.Reply {
+	return kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
+		kv.BulkString("type"), kv.BulkString("range"),
+		kv.BulkString("spec"), {Kind: kv.Map, Elems: []kv.Reply{
+			kv.BulkString("lastkey"), kv.IntReply(int64(last)),
+			kv.BulkString("keystep"), kv.IntReply(int64(step)),
+			kv.BulkString("limit"), kv.IntReply(0),
+		}},
 	}}
 }
 

@@ -79,6 +79,20 @@ func storeOf(args [][]byte) [][]byte {
 	return nil
 }
 
+// storesPlaces tells whether the command is a search for places that may name a key to write to.
+func (s *Spec) storesPlaces() bool { return s.Name == "georadius" || s.Name == "georadiusbymember" }
+
+// placesStoreOf returns that key: the last one that is named.
+func (s *Spec) placesStoreOf(args [][]byte) (key [][]byte) {
+	for i := -s.Arity; i+1 < len(args); i++ {
+		if IsOption(args[i], "store") || IsOption(args[i], "storedist") {
+			i++
+			key = args[i : i+1]
+		}
+	}
+	return key
+}
+
 // Patterns returns those by which SORT finds more keys, one for each element.
 func (s *Spec) Patterns(args [][]byte) (out [][]byte) {
 	s.EachPattern(args, func(pattern *[]byte) { out = append(out, *pattern) })

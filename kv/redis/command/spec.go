@@ -141,6 +141,8 @@ func (s *Spec) EachKey(args [][]byte, fn func(key *[]byte)) {
 		more, _, _ = CountedKeys(args, s.CountAt)
 	} else if s.Name == "sort" {
 		more = storeOf(args)
+	} else if s.storesPlaces() {
+		more = s.placesStoreOf(args)
 	}
 	for i := range more {
 		fn(&more[i])
@@ -167,7 +169,7 @@ func (s *Spec) lastKey(n int) int {
 // Home returns the slot that all keys of the command share, and whether it has keys. If they are in
 // several slots, it is that of the first one with the mark shard.Several.
 func (s *Spec) Home(args [][]byte) (slot uint16, hasKeys bool) {
-	if s.CountAt > 0 || s.Group == "generic" && (s.Name == "sort" || s.Name == "sort_ro") {
+	if s.CountAt > 0 || s.Group == "generic" && (s.Name == "sort" || s.Name == "sort_ro") || s.storesPlaces() {
 		slot, hasKeys = HomeOf(s.AppendKeys(nil, args))
 		for _, pattern := range s.Patterns(args) {
 			if strays(pattern, slot) {

@@ -1,5 +1,11 @@
 package command
 
+// What several searches for places take.
+const (
+	ofGeoRadius = "radius:double (M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] [(COUNT count) [ANY]] [ASC | DESC]"
+	ofGeoSearch = "(FROMMEMBER member | FROMLONLAT (longitude:double latitude:double)) ((BYRADIUS radius:double) (M | KM | FT | MI) | (BYBOX width:double) height:double (M | KM | FT | MI)) [ASC | DESC] [(COUNT count) [ANY]]"
+)
+
 // syntaxOf says what the arguments of commands are, in the language of parseSyntax.
 var syntaxOf = map[string]string{
 	"append":              "key value",
@@ -193,6 +199,17 @@ var syntaxOf = map[string]string{
 	"raftkv.changes": "[BLOCK milliseconds]",
 	"raftkv.list":    "prefix:string [AFTER key:string | POSITION position:string] [LIMIT count:integer] [VALUES]",
 	"raftkv.watch":   "prefix:string [STATE | SINCE position:string]",
+
+	"geoadd":               "key [NX | XX] [CH] (longitude:double latitude:double member) ...",
+	"geodist":              "key member1 member2 [M | KM | FT | MI]",
+	"geohash":              "key member ...",
+	"geopos":               "key member ...",
+	"georadius":            "key longitude:double latitude:double " + ofGeoRadius + " [STORE key] [STOREDIST key]",
+	"georadius_ro":         "key longitude:double latitude:double " + ofGeoRadius,
+	"georadiusbymember":    "key member " + ofGeoRadius + " [STORE key] [STOREDIST key]",
+	"georadiusbymember_ro": "key member " + ofGeoRadius,
+	"geosearch":            "key " + ofGeoSearch + " [WITHCOORD] [WITHDIST] [WITHHASH]",
+	"geosearchstore":       "destination source " + ofGeoSearch + " [STOREDIST]",
 
 	"acl|cat":                       "[categoryname:string]",
 	"acl|deluser":                   "username:string ...",

@@ -136,6 +136,18 @@ var rows = []row{
 	{"sunion", -2, "readonly", allKeys, "set", "1.0.0", "Returns the members of several sets.", onStore},
 	{"sunionstore", -3, "write denyoom", allKeys, "set", "1.0.0", "Keeps what SUNION returns in a key.", onStore},
 
+	// Places, which are members of sorted sets.
+	{"geoadd", -5, "write denyoom", oneKey, "geo", "3.2.0", "Gives members of a sorted set their places on the earth.", onStore},
+	{"geodist", -4, "readonly", oneKey, "geo", "3.2.0", "Returns how far two members are apart.", onStore},
+	{"geohash", -2, "readonly", oneKey, "geo", "3.2.0", "Returns the places of members as geohashes.", onStore},
+	{"geopos", -2, "readonly", oneKey, "geo", "3.2.0", "Returns the longitudes and latitudes of members.", onStore},
+	{"georadius", -6, "write denyoom movablekeys", oneKey, "geo", "3.2.0", "Returns the members near a place, or keeps them in a key.", onStore},
+	{"georadius_ro", -6, "readonly", oneKey, "geo", "3.2.10", "Is GEORADIUS without STORE.", onStore},
+	{"georadiusbymember", -5, "write denyoom movablekeys", oneKey, "geo", "3.2.0", "Returns the members near a member, or keeps them in a key.", onStore},
+	{"georadiusbymember_ro", -5, "readonly", oneKey, "geo", "3.2.10", "Is GEORADIUSBYMEMBER without STORE.", onStore},
+	{"geosearch", -7, "readonly", oneKey, "geo", "6.2.0", "Returns the members within a circle or a box.", onStore},
+	{"geosearchstore", -8, "write denyoom", twoKeys, "geo", "6.2.0", "Keeps what GEOSEARCH returns in a key.", onStore},
+
 	// Sorted sets.
 	{"bzmpop", -5, "write blocking movablekeys", noKeys, "sorted-set", "7.0.0", "Is ZMPOP, and waits for a member.", onStore},
 	{"bzpopmax", -3, "write blocking fast", [3]int{1, -2, 1}, "sorted-set", "5.0.0", "Takes the member with the highest score off the first sorted set that has one, and waits for it.", onStore},
@@ -289,6 +301,7 @@ var rows = []row{
 var categoriesOf = map[string]string{
 	"string":       "@string",
 	"bitmap":       "@bitmap",
+	"geo":          "@geo",
 	"hyperloglog":  "@hyperloglog",
 	"generic":      "@keyspace",
 	"connection":   "@connection",
@@ -485,6 +498,9 @@ func newSpec(r row) *Spec {
 		Long:      long[r.name],
 		Rewrites:  rewrites[r.name],
 		OnStore:   r.onStore,
+	}
+	if r.group == "geo" {
+		s.Level = levelOfStreams
 	}
 	if s.CountAt = countAt[r.name]; s.CountAt > 0 && s.OnStore && s.FirstKey == 0 { // COMMAND says that it has none
 		s.FirstKey, s.LastKey, s.Step = s.CountAt+1, -1, 1

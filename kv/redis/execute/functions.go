@@ -161,8 +161,20 @@ var functions = map[string]function{
 	"zscore":           zScore,
 	"zunion":           zUnion,
 	"zunionstore":      zUnionStore,
-	"sort":             sortKey,
-	"sort_ro":          sortKey,
+
+	"geoadd":               geoAdd,
+	"geodist":              geoDist,
+	"geohash":              geoHash,
+	"geopos":               geoPos,
+	"georadius":            geoRadius,
+	"georadius_ro":         geoRadius,
+	"georadiusbymember":    geoRadiusByMember,
+	"georadiusbymember_ro": geoRadiusByMember,
+	"geosearch":            geoSearch,
+	"geosearchstore":       geoSearchStore,
+
+	"sort":    sortKey,
+	"sort_ro": sortKey,
 }
 
 // byNumber is functions by Spec.Number: a name would have to be looked up for each command.
