@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"raftkv/kv"
 	"raftkv/kv/admin/localcluster"
@@ -75,6 +76,7 @@ The history is a file with one operation a line, as JSON; docs/checking.md descr
   raftkv check --faults 'split n1,n2 n3; kill'    # a line with commas, and a class
   raftkv check --faults 'snapshot-storm every 200ms + kill LEADER'
   raftkv check --workloads counter,session --faults kill --migrations
+  raftkv check --workload jobs                    # producers and workers
   raftkv check --faults none --addr 127.0.0.1:8001
   raftkv check --report run.html                  # and watch it afterwards
   raftkv check --history raftkv-check/history.jsonl`,
@@ -102,6 +104,12 @@ The history is a file with one operation a line, as JSON; docs/checking.md descr
 	f.DurationVar(&o.config.For, "for", 30*time.Second, "how long clients work and faults come")
 	f.StringArrayVar(&o.faults, "faults", []string{"all"}, "classes of faults: "+check.ClassNames()+"; all or none; or lines of 'raftkv fault', in which LEADER and NODE stand for nodes. Several are separated by commas, or by semicolons if a line holds commas; the flag may be repeated. Lines joined by ' + ' come together")
 	f.StringSliceVar(&o.works, "workloads", []string{"all"}, "what clients do: "+check.WorkloadNames()+"; or all")
+	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if name == "workload" { // as people write it for one
+			name = "workloads"
+		}
+		return pflag.NormalizedName(name)
+	})
 	f.BoolVar(&o.config.Moves, "migrations", false, "also move the slots of the keys in use between groups all the time")
 	f.Uint64Var(&o.config.Seed, "seed", 0, "seed for the faults and the clients' operations; 0: a new one each time")
 	f.IntVar(&o.config.Clients, "clients", 10, "how many clients work at the same time")

@@ -26,6 +26,7 @@ var workloads = []row{
 	{"session", []string{"session"}},
 	{"expiry", []string{"expiry", "follower"}},
 	{"collections", []string{"list", "hash", "set", "zset"}},
+	{"jobs", []string{"jobs"}},
 }
 
 // faultRows are the faults, one sort at a time.

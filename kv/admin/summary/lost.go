@@ -72,6 +72,7 @@ var rules = map[string]string{
 	"any-version":        "a write that names a version needs that one",
 	"blind-scripts":      "a script sees that a key has changed meanwhile",
 	"forgetful-watch":    "who watches a key hears of every change",
+	"lossy-queue":        "a job that is confirmed is in its queue",
 	"vote-twice":         "a node votes for one leader only",
 }
 

@@ -42,6 +42,8 @@ var Unsafes = []Unsafe{
 	{Name: "forgetful-watch", Meaning: "some changes are not told to those who watch",
 		lasting: "whoever watches then would see that something is missing",
 		apply:   func(c *group.Config) { c.BrokenState = fsm.Telling }},
+	{Name: "lossy-queue", Meaning: "one in ten thousand of the elements that are pushed to lists is lost", lasting: differ,
+		apply: func(c *group.Config) { c.BrokenState = fsm.Pushes }},
 	{Name: "vote-twice", Meaning: "a replica votes as often in a term as it is asked", lasting: differ,
 		apply: func(c *group.Config) { c.Log.Broken = raftlog.OneVote }},
 }

@@ -1,5 +1,13 @@
 package fsm
 
+import (
+	"github.com/cespare/xxhash/v2"
+
+	"raftkv/kv"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
+)
+
 // Rules are rules that Options.Broken takes away: a checker that does not find the
 // violations that follow proves nothing. They are part of the state machine's
 // definition: every replica must lack the same ones.
@@ -17,4 +25,22 @@ const (
 	Marks
 	// Telling: those who watch hear of every change.
 	Telling
+	// Pushes: what is pushed to a list is in it.
+	Pushes
 )
+
+// runLossy breaks the rule Pushes: one element in ten thousand is gone when its push is answered. Its
+// bytes decide, so all replicas lose the same ones.
+func (s *state) runLossy(spec *command.Spec, args [][]byte) kv.Reply {
+	reply := execute.Run(&s.exec, spec, args)
+	if !isCommand(args[0], []byte("LPUSH")) && !isCommand(args[0], []byte("RPUSH")) {
+		return reply
+	}
+	for _, element := range args[2:] {
+		if xxhash.Sum64(element)%10_000 == 0 {
+			remove := [][]byte{[]byte("LREM"), args[1], []byte("1"), element}
+			execute.Run(&s.exec, command.Lookup(remove[0]), remove)
+		}
+	}
+	return reply
+}

@@ -161,6 +161,9 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 	if s.live != nil {
 		s.live.Runs(spec, args, s.by)
 	}
+	if s.broken&Pushes != 0 {
+		return s.runLossy(spec, args)
+	}
 	return execute.Run(&s.exec, spec, args)
 }
 

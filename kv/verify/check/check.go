@@ -157,8 +157,6 @@ func Rejudge(ctx context.Context, ops []history.Operation, patience time.Duratio
 	patience = cmp.Or(patience, time.Minute)
 	r.judge(ctx, 0, ops, patience, "")
 	r.conclude()
-	for _, name := range []string{Watches, Answers, Replicas, Ownership, Serving} {
-		r.drop(name) // no history tells
-	}
+	r.drop(Watches, Answers, Replicas, Ownership, Serving) // no history tells
 	return r
 }

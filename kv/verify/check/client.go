@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -137,7 +138,7 @@ func (c *client) roams() bool { return c.id%2 == 1 && c.run.mix.roam }
 // writes down what came of it.
 func (c *client) do(ctx context.Context, w *window, r request) {
 	began := c.run.now()
-	r.op.Call, r.op.At = began, began
+	r.op.Call, r.op.At = cmp.Or(r.op.Call, began), began
 	if r.node == "" && !c.plain { // one that hangs is no outage
 		r.tag.outage.ask(began)
 	}

@@ -26,6 +26,7 @@ type examined struct {
 	sets      int // of keys that operations touch together
 	problems  []Problem
 	undecided []string // why
+	jobs      history.Jobs
 }
 
 // examine searches for an order of the operations of a window. It may take patience
@@ -33,6 +34,11 @@ type examined struct {
 func examine(ctx context.Context, window int, ops []history.Operation, patience time.Duration, dir string) examined {
 	verdicts := history.Judge(ctx, ops, nil, patience)
 	found := examined{sets: len(verdicts)}
+	var wrong []string
+	found.jobs, wrong = history.JudgeJobs(ops)
+	for _, text := range wrong {
+		found.problems = append(found.problems, Problem{Check: Jobs, Window: window, Text: text})
+	}
 	for _, v := range verdicts {
 		switch v.Result {
 		case history.Violated:
@@ -54,7 +60,9 @@ func examine(ctx context.Context, window int, ops []history.Operation, patience 
 // enter adds a window and what was found in it to the report.
 func (r *Report) enter(window int, ops []history.Operation, found examined) {
 	r.Windows++
+	r.Jobs.Add(found.jobs)
 	for i := range ops {
+		r.counts.queues = r.counts.queues || ops[i].OnQueue()
 		if ops[i].Unknown {
 			r.Unknown++
 		} else {

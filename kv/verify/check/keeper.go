@@ -22,14 +22,19 @@ const maxKept = 1000
 
 // until asks again until there is an answer or ctx ends.
 func (k *keeper) until(ctx context.Context, words ...string) (kv.Reply, string, error) {
-	r := request{words: [][]string{words}}
+	return k.untilAll(ctx, [][]string{words})
+}
+
+// untilAll is until for commands that are sent together.
+func (k *keeper) untilAll(ctx context.Context, commands [][]string) (kv.Reply, string, error) {
+	r := request{words: commands}
 	for {
 		reply, end, where := k.send(r)
 		if end == nodeclient.Done {
 			return reply, k.run.nodeName(where), reply.Err()
 		}
 		if ctx.Err() != nil {
-			return reply, "", fmt.Errorf("%s: %w", words[0], ctx.Err())
+			return reply, "", fmt.Errorf("%s: %w", commands[0][0], ctx.Err())
 		}
 		timing.Pause(ctx, 10*time.Millisecond)
 	}
@@ -38,6 +43,14 @@ func (k *keeper) until(ctx context.Context, words ...string) (kv.Reply, string, 
 // readAll adds a last read of each key to a window that all have left.
 func (k *keeper) readAll(ctx context.Context, w *window) (complete bool) {
 	for _, t := range w.tags {
+		for _, queue := range t.queues() {
+			if k.run.mix.jobs && !k.readQueue(ctx, w, queue) {
+				return false
+			}
+		}
+		if len(k.run.mix.writes) == 0 {
+			continue
+		}
 		for _, key := range t.keys() {
 			call := k.run.now()
 			last := history.Step{Kind: history.Get, Key: key}
@@ -65,7 +78,7 @@ func (k *keeper) retire(ctx context.Context, w *window) {
 			}
 		}
 		k.run.watcher.ends(final)
-		if _, _, err := k.until(ctx, append([]string{"DEL", kvclient.LockKey(t.lock())}, t.keys()...)...); err != nil {
+		if _, _, err := k.until(ctx, slices.Concat([]string{"DEL", kvclient.LockKey(t.lock())}, t.keys(), t.jobKeys())...); err != nil {
 			k.run.watcher.mayStay(final)
 		}
 	}

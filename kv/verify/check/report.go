@@ -20,6 +20,8 @@ const (
 	Answers      = "answers"             // no command is answered what it cannot be
 	LockOrder    = "locks"               // nobody writes as a holder after a later one has
 	Watches      = "watches"             // they hear of each change, in order
+	Jobs         = "jobs"                // each acknowledged one was taken once and in order, or is still there
+	LostAnswers  = "lost answers"        // of workers: which jobs went with them. A loss after LMOVE violates Jobs
 	Replicas     = "replicas equal"      // replicas of a group at the same index hold the same
 	Ownership    = "slots owned once"    // each slot by one group
 	Serving      = "serves again"        // soon after all faults are healed
@@ -53,10 +55,15 @@ type Report struct {
 	Moves       int64   `json:"moves"`          // of slots that began beside the faults
 	Healed      float64 `json:"served_after_s"` // how long it took to serve again after healing
 
+	Jobs history.Jobs `json:"jobs,omitzero"`
+
 	Problems []Problem `json:"problems"` // what is wrong, one by one
 	History  string    `json:"history,omitempty"`
 
-	counts struct{ sets, keys, tokens, counters, kept, diaries int }
+	counts struct {
+		sets, keys, tokens, counters, kept, diaries int
+		queues                                      bool // were used
+	}
 }
 
 // Injected is a fault that was injected.
@@ -81,7 +88,7 @@ type Problem struct {
 
 func newChecks() []Check {
 	var out []Check
-	for _, name := range []string{Linearizable, ExactlyOnce, Acknowledged, Counters, LockOrder, Watches, Answers, Replicas, Ownership, Serving} {
+	for _, name := range []string{Linearizable, ExactlyOnce, Acknowledged, Counters, LockOrder, Watches, Jobs, LostAnswers, Answers, Replicas, Ownership, Serving} {
 		out = append(out, Check{Name: name, Result: history.Correct})
 	}
 	return out
@@ -96,9 +103,9 @@ func (r *Report) check(name string) *Check {
 	panic("no check is called " + name)
 }
 
-// drop leaves a check away that is not made.
-func (r *Report) drop(name string) {
-	r.Checks = slices.DeleteFunc(r.Checks, func(c Check) bool { return c.Name == name })
+// drop leaves checks away that are not made.
+func (r *Report) drop(names ...string) {
+	r.Checks = slices.DeleteFunc(r.Checks, func(c Check) bool { return slices.Contains(names, c.Name) })
 }
 
 // maxProblems bounds what is told one by one: a broken rule breaks a lot.
@@ -132,6 +139,12 @@ func (r *Report) conclude() {
 		Counters:     fmt.Sprintf("%d between acknowledged and attempted", n.counters),
 		LockOrder:    fmt.Sprintf("%d were written by holders, in their order", n.diaries),
 		Answers:      "none was what it cannot be",
+	}
+	counted[Jobs], counted[LostAnswers] = tellJobs(&r.Jobs)
+	if r.check(Jobs).Result != history.Correct {
+		r.drop(LostAnswers)
+	} else if !r.counts.queues {
+		r.drop(Jobs, LostAnswers)
 	}
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Result == history.Correct && counted[c.Name] != "" {

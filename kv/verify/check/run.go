@@ -65,6 +65,9 @@ func newRun(config Config) (*run, error) {
 	if !r.mix.locks {
 		r.report.drop(LockOrder)
 	}
+	if len(r.mix.writes) == 0 {
+		r.report.drop(Linearizable, ExactlyOnce, Counters)
+	}
 	return r, nil
 }
 
@@ -92,6 +95,9 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 		return err
 	}
 	if status.FeatureLevel < fsm.CollectionsLevel {
+		if len(r.mix.writes) == 0 {
+			return fmt.Errorf("jobs need lists, and it has feature level %d, which has none", status.FeatureLevel)
+		}
 		r.mix = newMix(slices.DeleteFunc(slices.Clone(r.config.Workloads), Workload.ofCollections))
 	}
 	r.apart = m.Undivided() && status.FeatureLevel >= fsm.UndividedLevel
@@ -143,14 +149,7 @@ func (r *run) work(ctx, judging context.Context) {
 			workers.Go(func() { r.hold(ctx, id) })
 		}
 	}
-	for id := range r.config.Clients {
-		workers.Go(func() {
-			c := newClient(r, id)
-			defer c.close()
-			c.settleDown()
-			c.work(ctx)
-		})
-	}
+	r.startClients(ctx, &workers)
 	if len(r.config.Classes) > 0 {
 		workers.Go(func() { r.breakThings(ctx) })
 	}
@@ -181,6 +180,25 @@ func (r *run) work(ctx, judging context.Context) {
 		defer end()
 		r.watcher.await(last)
 		r.watcher.sumUp()
+	}
+}
+
+// startClients starts those who work on keys, and producers and workers.
+func (r *run) startClients(ctx context.Context, workers *sync.WaitGroup) {
+	n, rest := r.jobClients()
+	for number := range n {
+		workers.Go(func() { r.workOnJobs(ctx, number, rest) })
+	}
+	if len(r.mix.writes) == 0 {
+		return
+	}
+	for id := range r.config.Clients {
+		workers.Go(func() {
+			c := newClient(r, id)
+			defer c.close()
+			c.settleDown()
+			c.work(ctx)
+		})
 	}
 }
 
@@ -239,7 +257,7 @@ func (r *run) finish(ctx context.Context) {
 	r.report.Unavailable = seconds(time.Duration(max(r.outage.Load(), r.silence.Load())))
 	r.report.Moves = r.moves.Load()
 	if err := r.archive.err; err != nil {
-		r.report.undecided(Linearizable, "the history could not be written: "+err.Error())
+		r.report.undecided(Acknowledged, "the history could not be written: "+err.Error())
 	}
 	r.report.conclude()
 }

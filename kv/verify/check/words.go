@@ -9,7 +9,12 @@ func commands(o *history.Operation) [][]string {
 		out = append(out, o.Steps[i].Command())
 	}
 	if len(out) > 1 {
-		out = append(append([][]string{{"MULTI"}}, out...), []string{"EXEC"})
+		return together(out)
 	}
 	return out
+}
+
+// together makes a transaction of commands.
+func together(commands [][]string) [][]string {
+	return append(append([][]string{{"MULTI"}}, commands...), []string{"EXEC"})
 }

@@ -30,14 +30,15 @@ const (
 	Hashes       Workload = "hash"     // HINCRBY and HGET
 	Sets         Workload = "set"      // SADD, SMEMBERS and DEL
 	SortedSets   Workload = "zset"     // ZINCRBY and ZSCORE
+	Queues       Workload = "jobs"     // producers and workers, on lists and sorted sets
 )
 
 // Workloads lists them.
-var Workloads = []Workload{Registers, Swaps, Increments, Appends, Transactions, Deadlines, Sessions, Proxied, Followers, Versions, Locks, Watched, Lists, Hashes, Sets, SortedSets}
+var Workloads = []Workload{Registers, Swaps, Increments, Appends, Transactions, Deadlines, Sessions, Proxied, Followers, Versions, Locks, Watched, Lists, Hashes, Sets, SortedSets, Queues}
 
 // ofCollections tells whether the workload needs a cluster with lists, hashes, sets and sorted sets.
 func (w Workload) ofCollections() bool {
-	return w == Lists || w == Hashes || w == Sets || w == SortedSets
+	return w == Lists || w == Hashes || w == Sets || w == SortedSets || w == Queues
 }
 
 // ParseWorkloads reads a list such as "register,cas"; "all" is a list, too.
@@ -178,12 +179,16 @@ type mix struct {
 	proxy  bool // a fourth of the other reads goes by HTTP
 	locks  bool // there are holders, too
 	watch  bool
+	jobs   bool // there are producers and workers; without writes, nobody else
 }
 
 // newMix makes the mix of some workloads. Those that need others' writes come with some.
 func newMix(workloads []Workload) mix {
 	has := func(w Workload) bool { return slices.Contains(workloads, w) }
-	m := mix{roam: has(Followers), proxy: has(Proxied), locks: has(Locks), watch: has(Watched)}
+	m := mix{roam: has(Followers), proxy: has(Proxied), locks: has(Locks), watch: has(Watched), jobs: has(Queues)}
+	if m.jobs && len(workloads) == 1 {
+		return m
+	}
 	if !slices.ContainsFunc(writes, func(w write) bool { return has(w.workload) }) {
 		workloads = []Workload{Increments, Appends}
 		if m.roam {

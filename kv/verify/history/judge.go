@@ -37,10 +37,10 @@ type Verdict struct {
 // order of them explains every answer. before is what keys held before the
 // first operation; those that are not in it held nothing. Operations must not
 // change meanwhile. patience bounds the search for each set of keys; when ctx ends, what
-// is not judged yet stays undecided.
+// is not judged yet stays undecided. Operations on queues are left to JudgeJobs.
 func Judge(ctx context.Context, ops []Operation, before map[string]string, patience time.Duration) []Verdict {
 	var out []Verdict
-	for _, part := range partition(ops) {
+	for _, part := range partition(slices.DeleteFunc(slices.Clone(ops), func(o Operation) bool { return o.OnQueue() })) {
 		out = append(out, part.judge(ctx, before, patience))
 	}
 	return out

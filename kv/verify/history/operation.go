@@ -49,7 +49,7 @@ type Step struct {
 }
 
 // Writes tells whether the step may change its key.
-func (s *Step) Writes() bool { return s.Kind != Get }
+func (s *Step) Writes() bool { return s.Kind != Get && s.Kind != Left }
 
 // Operation is what one client asked at once and was told. Several steps are one
 // EXEC: they happen next to each other.

@@ -90,6 +90,8 @@ func (s *Step) answered(r *kv.Reply) {
 		if s.Number = r.Int; r.Kind == kv.Bulk || r.Kind == kv.Double { // a score
 			s.Number, _ = strconv.ParseInt(string(r.Str), 10, 64)
 		}
+	case Take, Finish, Left:
+		s.answeredOnQueue(r)
 	case Swap:
 		s.Found = r.Kind != kv.Nil
 	case Delete:

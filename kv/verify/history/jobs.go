@@ -1,0 +1,276 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"sort"
+	"strings"
+)
+
+// Jobs says what became of the jobs of some queues.
+type Jobs struct {
+	Acknowledged int64 `json:"acknowledged"` // pushes
+	Taken        int64 `json:"taken"`        // of them, by a worker who was told so
+	Left         int64 `json:"left"`         // waiting in the end
+	Kept         int64 `json:"kept"`         // moved without an answer, and in the workers' list in the end
+	Unanswered   int64 `json:"unanswered"`   // gone with a pop whose answer was lost
+	Lost         int64 `json:"lost"`         // gone, and nothing explains it
+	// Pops names the unanswered ones, up to mostPops.
+	Pops []UnansweredPop `json:"unanswered_pops,omitempty"`
+}
+
+// UnansweredPop is a job that is gone, with a pop that can have taken it.
+type UnansweredPop struct {
+	Job    string `json:"job"`
+	Queue  string `json:"queue"`
+	Client int    `json:"client"`
+	At     int64  `json:"at"` // of the pop, as Operation.At
+}
+
+const mostPops = 1000
+
+// Add adds the jobs of other queues.
+func (j *Jobs) Add(more Jobs) {
+	j.Acknowledged += more.Acknowledged
+	j.Taken += more.Taken
+	j.Left += more.Left
+	j.Kept += more.Kept
+	j.Unanswered += more.Unanswered
+	j.Lost += more.Lost
+	j.Pops = append(j.Pops, more.Pops[:min(len(more.Pops), mostPops-len(j.Pops))]...)
+}
+
+// JudgeJobs judges the operations on queues: each job whose push was acknowledged was taken or is still there,
+// none came twice or early, and none overtook one that was pushed before it. Delayed jobs are due in the order of
+// their pushes; between them and the others no order is promised. Of a queue without Left nothing is called lost.
+func JudgeJobs(ops []Operation) (all Jobs, wrong []string) {
+	byKey := make(map[string][]*Operation)
+	for i := range ops {
+		if o := &ops[i]; o.OnQueue() {
+			byKey[o.Steps[0].Key] = append(byKey[o.Steps[0].Key], o)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(byKey)) {
+		q := &queue{key: key, moves: path.Ext(key) == Moved, named: make(map[string]*job)}
+		q.judge(byKey[key])
+		all.Add(q.sum)
+		wrong = append(wrong, q.wrong...)
+	}
+	return all, wrong
+}
+
+// place is where a job stands in an operation.
+type place struct {
+	op    *Operation
+	index int
+}
+
+// before tells whether p has certainly come before other.
+func (p place) before(other place) bool {
+	return p.op == other.op && p.index < other.index || p.op.Return < other.op.Call
+}
+
+// job is what was seen of one.
+type job struct {
+	name   string
+	due    int64 // 0: it is not delayed
+	push   place
+	out    place      // how it left the queue: by a take, or as what is left in the end
+	busy   bool       // it is in the workers' list in the end
+	finish *Operation // that was to remove it from there
+}
+
+// queue judges one.
+type queue struct {
+	key     string
+	moves   bool
+	jobs    []*job // in the order in which their pushes were called
+	named   map[string]*job
+	unknown []*Operation // takes, in the order of their calls
+	ended   bool         // what is left is known
+	sum     Jobs
+	wrong   []string
+}
+
+func (q *queue) say(format string, args ...any) {
+	q.wrong = append(q.wrong, q.key+": "+fmt.Sprintf(format, args...))
+}
+
+func (q *queue) judge(ops []*Operation) {
+	slices.SortStableFunc(ops, func(a, b *Operation) int { return cmp.Compare(a.Call, b.Call) })
+	for _, o := range ops {
+		if s := &o.Steps[0]; s.Kind == Push {
+			for i, name := range strings.Fields(s.Value) {
+				q.named[name] = &job{name: name, due: s.Number, push: place{o, i}}
+				q.jobs = append(q.jobs, q.named[name])
+			}
+		}
+	}
+	for _, o := range ops {
+		q.read(o)
+	}
+	var gone []missing
+	for _, delayed := range []bool{false, true} {
+		line := slices.DeleteFunc(slices.Clone(q.jobs), func(j *job) bool { return (j.due != 0) != delayed })
+		q.order(line)
+		gone = append(gone, q.count(line)...)
+	}
+	q.explain(gone)
+}
+
+// read notes what an operation says of jobs that were pushed.
+func (q *queue) read(o *Operation) {
+	switch s := &o.Steps[0]; {
+	case s.Kind == Finish:
+		names := strings.Fields(s.Value)
+		for _, name := range names {
+			if j := q.named[name]; j != nil {
+				j.finish = o
+			}
+		}
+		if !o.Unknown && s.Number != int64(len(names)) {
+			q.say("client %d had moved the jobs %s, and found %d of them in the workers' list", o.Client, s.Value, s.Number)
+		}
+	case s.Kind == Take && o.Unknown:
+		q.unknown = append(q.unknown, o)
+	case s.Kind == Take, s.Kind == Left && !o.Unknown:
+		q.ended = q.ended || s.Kind == Left
+		index := 0
+		for i := range o.Steps {
+			for name := range strings.FieldsSeq(o.Steps[i].Got) {
+				q.found(name, &o.Steps[i], place{o, index})
+				index++
+			}
+		}
+	}
+}
+
+// found notes that an answer has a job.
+func (q *queue) found(name string, s *Step, at place) {
+	j := q.named[name]
+	switch {
+	case j == nil || at.op.Return < j.push.op.Call:
+		q.say("job %s %s, and nobody had pushed it", name, at)
+	case s.Value == Busy:
+		if j.busy || j.finish != nil && !j.finish.Unknown || j.out.op == at.op {
+			q.say("job %s is in the workers' list in the end, though it was finished or is there twice", name)
+		}
+		j.busy = true
+	case j.out.op != nil:
+		q.say("job %s came twice: it %s, and it %s", name, j.out, at)
+	default:
+		if j.out = at; s.Kind == Take && at.op.Return < j.due {
+			q.say("job %s %s, and was not due until %.3f s", name, at, float64(j.due)/1e9)
+		}
+	}
+}
+
+// String says how a job left its queue.
+func (p place) String() string {
+	if p.op.Steps[0].Kind == Left {
+		return "is still there in the end"
+	}
+	return fmt.Sprintf("went to client %d at %.3f s", p.op.Client, float64(p.op.At)/1e9)
+}
+
+// order looks for a job that has overtaken another one, among some that must keep their order. Of two places
+// one is before the other in time, or in one operation; so there are three ways to look.
+func (q *queue) order(line []*job) {
+	out := slices.DeleteFunc(slices.Clone(line), func(j *job) bool { return j.out.op == nil })
+	check := func(first, second *job) {
+		if first != nil && first.push.before(second.push) && second.out.before(first.out) {
+			q.say("job %s was pushed before %s, which overtook it: %s %s, and %s %s", first.name, second.name, second.name, second.out, first.name, first.out)
+		}
+	}
+	// Pushed in time: of all that were over, the one that was asked for last.
+	over := slices.SortedStableFunc(slices.Values(out), func(a, b *job) int { return cmp.Compare(a.push.op.Return, b.push.op.Return) })
+	var last *job
+	for _, j := range out {
+		for ; len(over) > 0 && over[0].push.op.Return < j.push.op.Call; over = over[1:] {
+			if last == nil || over[0].out.op.Call > last.out.op.Call {
+				last = over[0]
+			}
+		}
+		check(last, j)
+	}
+	// Pushed together: of those before it, the one that was asked for last.
+	for i, j := range out {
+		if i == 0 || j.push.op != out[i-1].push.op {
+			last = nil
+		}
+		if check(last, j); last == nil || j.out.op.Call >= last.out.op.Call {
+			last = j
+		}
+	}
+	// Taken together: of those before it, the one that was pushed last.
+	slices.SortStableFunc(out, func(a, b *job) int { return cmp.Compare(a.out.index, b.out.index) })
+	newest := make(map[*Operation]*job)
+	for _, j := range out {
+		if last = newest[j.out.op]; last != nil {
+			check(j, last)
+		}
+		if last == nil || j.push.op.Call >= last.push.op.Call {
+			newest[j.out.op] = j
+		}
+	}
+}
+
+// missing is an acknowledged job that nobody has seen, and by when it must have left its queue.
+type missing struct {
+	*job
+	by int64
+}
+
+// count counts the acknowledged jobs among some that keep their order, and returns those that are gone.
+func (q *queue) count(line []*job) (gone []missing) {
+	// firstOut[i] is when the first of line[i:] had been taken.
+	firstOut := append(make([]int64, len(line)), Never)
+	for i, j := range slices.Backward(line) {
+		if firstOut[i] = firstOut[i+1]; j.out.op != nil && j.out.op.Steps[0].Kind == Take {
+			firstOut[i] = min(firstOut[i], j.out.op.Return)
+		}
+	}
+	for _, j := range line {
+		if j.push.op.Unknown {
+			continue
+		}
+		q.sum.Acknowledged++
+		switch {
+		case j.out.op != nil && j.out.op.Steps[0].Kind == Left:
+			q.sum.Left++
+		case j.out.op != nil:
+			q.sum.Taken++
+			if q.moves && q.ended && !j.busy && j.finish == nil {
+				q.say("job %s %s, who did not finish it, and it is not in the workers' list", j.name, j.out)
+			}
+		case j.busy:
+			q.sum.Kept++
+		case q.ended:
+			later := sort.Search(len(line), func(i int) bool { return line[i].push.op.Call > j.push.op.Return })
+			gone = append(gone, missing{j, firstOut[later]})
+		}
+	}
+	return gone
+}
+
+// explain finds for each job that is gone a pop without an answer that was called in time, and has room for it.
+// A move loses nothing with its answer.
+func (q *queue) explain(gone []missing) {
+	slices.SortStableFunc(gone, func(a, b missing) int { return cmp.Compare(a.by, b.by) })
+	pops, used := q.unknown, int64(0)
+	for _, j := range gone {
+		if q.moves || len(pops) == 0 || pops[0].Call > j.by {
+			q.sum.Lost++
+			q.say("job %s is lost: %s acknowledged it to client %d at %.3f s, nobody took it, and it is not there", j.name, j.push.op.Node, j.push.op.Client, float64(j.push.op.At)/1e9)
+			continue
+		}
+		q.sum.Unanswered++
+		q.sum.Pops = append(q.sum.Pops, UnansweredPop{Job: j.name, Queue: q.key, Client: pops[0].Client, At: pops[0].At})
+		if used++; used >= pops[0].Steps[0].Number {
+			pops, used = pops[1:], 0
+		}
+	}
+}
