@@ -27,6 +27,7 @@ var modes = map[string]func(ctx context.Context, args []string, out io.Writer) e
 	"restart":    restart,
 	"snapshot":   snapshots,
 	"failover":   failover,
+	"jobs":       jobs,
 	"profile":    profiles,
 	"greedy":     greedy,
 	"sharding":   sharding,
@@ -60,7 +61,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	mode, ok := modes[args[0]]
 	if !ok {
-		return fmt.Errorf("there is no mode %q: there are table, pairs, memory, restart, snapshot, failover, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
+		return fmt.Errorf("there is no mode %q: there are table, pairs, memory, restart, snapshot, failover, jobs, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
 	}
 	if !strings.HasSuffix(args[0], "-member") && args[0] != "greedy" {
 		generate()
