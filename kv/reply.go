@@ -29,6 +29,7 @@ const (
 	Map                  // Elems: key, value, key, value; a flat array in RESP2
 	Push                 // Elems of what no command has asked for just now; an array in RESP2
 	Pairs                // Elems: two by two an array in RESP3; a flat array in RESP2
+	Keyed                // Elems: key, value, key, value; a map in RESP3; two by two an array in RESP2
 )
 
 // Reply is what a command answers, independent of the protocol version in
@@ -98,7 +99,7 @@ func (r Reply) String() string {
 		return strconv.FormatInt(r.Int, 10)
 	case Error:
 		return "(error) " + string(r.Str)
-	case Array, Set, Map, Push, Pairs:
+	case Array, Set, Map, Push, Pairs, Keyed:
 		s := "["
 		for i, e := range r.Elems {
 			if i > 0 {

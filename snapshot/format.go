@@ -101,10 +101,12 @@ const (
 	formatLevel    = 2
 	formatVersions = 3 // from feature level 4 on: with versions
 
-	formatKinds = 4 // from feature level 6 on: with collections
+	formatKinds   = 4 // from feature level 6 on: with collections
+	formatStreams = 5 // from feature level 7 on: with streams, and deadlines of fields
 
 	levelOfVersions = 4 // fsm.VersionsLevel
 	levelOfKinds    = 6
+	levelOfStreams  = 7
 )
 
 // Footer closes a snapshot.

@@ -40,7 +40,7 @@ func newRestore() *cobra.Command {
 first checks the whole FILE. If FILE is damaged, or if a key has another value now, the cluster
 stays as it is; for such keys use --replace or --skip. Keys that are not in FILE stay.
 
-FILE may also be an RDB file of Redis, of which the command restores all but streams and counts
+FILE may also be an RDB file of Redis, of which the command restores all but values of modules and counts
 those, or a file of SET commands.
 
 Clients see the keys when all of them are there. If a restore is interrupted, the cluster is

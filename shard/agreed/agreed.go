@@ -96,6 +96,17 @@ const (
 	MaxReplyDepth = 16 // arrays in each other
 )
 
+// Of streams.
+const (
+	MaxConsumerName = 1024 // bytes, also of the name of a group
+
+	// Trimming with ~ removes so many entries at a time, or fewer that have so many bytes, and at most MaxTrimmed
+	// unless it is told another limit.
+	TrimmedEntries = 100
+	TrimmedBytes   = 4096
+	MaxTrimmed     = 10_000
+)
+
 // VersionsPerMS is how many versions a slot has for each ms of the log's clock. More changes than that
 // use up those of the time to come. Numbers stay below 2^53, which JSON can tell, until 2255.
 const VersionsPerMS = 1000

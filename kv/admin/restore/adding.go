@@ -2,10 +2,16 @@ package restore
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"raftkv/kv"
+	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/rdb"
 	"raftkv/kv/redis/store"
@@ -23,7 +29,8 @@ type adding struct {
 	elements []rdb.Element
 	bytes    int
 	expireAt int64
-	more     uint8 // snapshot.More, once a part has gone
+	more     uint8        // snapshot.More, once a part has gone
+	scratch  *execute.Ctx // where a stream is made
 }
 
 // mostAdded is how many bytes of a collection are kept at most. The deadline comes before.
@@ -43,6 +50,8 @@ func (a *adding) take(args [][]byte) (taken bool, err error) {
 		err = a.end()
 		a.key = bytes.Clone(args[1])
 		return true, err
+	case slices.Contains([]string{"XADD", "XGROUP", "XSETID", "XCLAIM"}, name):
+		return true, a.addToStream(args)
 	case kind == "" || len(args) < 3 || pairs && len(args)%2 != 0:
 		return false, a.end()
 	case !same || a.kind != "" && a.kind != kind:
@@ -73,8 +82,33 @@ func (a *adding) take(args [][]byte) (taken bool, err error) {
 	return true, err
 }
 
+// addToStream executes a command: the parts of a stream depend on each other.
+func (a *adding) addToStream(args [][]byte) error {
+	spec := command.Lookup(args[0])
+	if err := spec.Check(args); err != nil || !spec.HasKey(args) {
+		return errors.Join(fmt.Errorf("%s does not set a key", args[0]), err)
+	}
+	if key := spec.Key(args); !bytes.Equal(key, a.key) || a.kind != "" && a.scratch == nil {
+		if err := a.end(); err != nil {
+			return err
+		}
+		a.key = bytes.Clone(key)
+	}
+	if a.scratch == nil {
+		a.kind, a.scratch = "stream", &execute.Ctx{Store: store.New(), MaxValue: math.MaxInt}
+		a.scratch.Store.Advance(time.Now().UnixMilli(), 1)
+	}
+	if r := execute.Run(a.scratch, spec, args); r.Kind == kv.Error {
+		return fmt.Errorf("%s of %.40q: %w", args[0], a.key, r.Err())
+	}
+	return nil
+}
+
 // end says that the collection is whole.
 func (a *adding) end() error {
+	if a.scratch != nil {
+		a.elements = a.scratch.Elements(a.key)
+	}
 	err := a.send()
 	if a.key != nil && a.kind == "" && err == nil {
 		err = fmt.Errorf("DEL %.40q does not set a key: send the file to the cluster with `redis-cli --pipe` instead", a.key)

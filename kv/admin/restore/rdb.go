@@ -14,7 +14,7 @@ import (
 	"raftkv/snapshot"
 )
 
-// openRDB reads a file of redis-server. Its keys can be restored, but for streams and values of modules, and those of
+// openRDB reads a file of redis-server. Its keys can be restored, but for values of modules, and those of
 // more databases than there are.
 func openRDB(path string) (*File, error) {
 	out := new(File)

@@ -149,7 +149,9 @@ func (r *Run) Restore(ctx context.Context, to Destination, mode Mode, from Sourc
 		from = r.firstDatabase(from)
 	}
 	if routes.level < fsm.CollectionsLevel {
-		from = onlyStrings(from)
+		from = upTo(store.String, from)
+	} else if routes.level < fsm.StreamsLevel {
+		from = upTo(store.SortedSet, from)
 	}
 	if routes.level < fsm.PendingLevel {
 		r.result.KeyByKey = fmt.Sprintf("the cluster has feature level %d: see `raftkv upgrade`", routes.level)
@@ -161,7 +163,7 @@ func (r *Run) Restore(ctx context.Context, to Destination, mode Mode, from Sourc
 		}
 		r.result.KeyByKey = "that takes the role admin"
 	}
-	return r.end(r.singly(ctx, routes, mode, r.timely(onlyStrings(onlyKeys(r.firstDatabase(from))))))
+	return r.end(r.singly(ctx, routes, mode, r.timely(upTo(store.String, onlyKeys(r.firstDatabase(from))))))
 }
 
 // firstDatabase leaves out the keys of all others, and counts them anew: only an undivided cluster has them, and
@@ -185,12 +187,15 @@ func (r *Run) firstDatabase(from Source) Source {
 	}
 }
 
-// onlyStrings fails at a list, a hash, a set or a sorted set.
-func onlyStrings(from Source) Source {
+// upTo fails at a key of a later kind than last.
+func upTo(last store.Kind, from Source) Source {
 	return func(fn func(Record) error) error {
 		return from(func(x Record) error {
-			if x.Kind != 0 {
-				return fmt.Errorf("%.40q is a %s: to restore it takes the role admin, and a cluster with feature level %d (raftkv upgrade)", x.Key, store.Kind(x.Kind&^snapshot.More), fsm.CollectionsLevel)
+			if kind, level := store.Kind(x.Kind&^snapshot.More), fsm.CollectionsLevel; kind > last {
+				if kind > store.SortedSet {
+					level = fsm.StreamsLevel
+				}
+				return fmt.Errorf("%.40q is a %s: to restore it takes the role admin, and a cluster with feature level %d (raftkv upgrade)", x.Key, kind, level)
 			}
 			return fn(x)
 		})

@@ -2,7 +2,9 @@ package blocking
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"pgregory.net/rapid"
 
@@ -81,7 +83,7 @@ func TestNobodyWaitsForWhatIsThere(t *testing.T) {
 				for _, key := range keys {
 					raw = append(raw, []byte(key))
 				}
-				clients = append(clients, &client{Waiter: q.Join(store.List, raw), keys: keys})
+				clients = append(clients, &client{Waiter: q.Join(Want{Kind: store.List}, raw), keys: keys})
 			case len(clients) == 0:
 			case what == 4: // its time is over
 				i := rapid.IntRange(0, len(clients)-1).Draw(t, "client")
@@ -105,7 +107,7 @@ func TestNobodyWaitsForWhatIsThere(t *testing.T) {
 			}
 			c.Leave()
 		}
-		if len(q.of) > 0 || q.Len() > 0 {
+		if len(q.of) > 0 || q.Len() > 0 || q.Owes() {
 			t.Errorf("%d clients are left in %d queues", q.Len(), len(q.of))
 		}
 	})
@@ -115,13 +117,13 @@ func TestNobodyWaitsForWhatIsThere(t *testing.T) {
 func TestOrderOfArrival(t *testing.T) {
 	called := func(w *Waiter) bool { return len(w.Turn()) > 0 }
 	q, l := New(), lists{}
-	first := &client{Waiter: q.Join(store.List, [][]byte{[]byte("a")}), keys: []string{"a"}}
+	first := &client{Waiter: q.Join(Want{Kind: store.List}, [][]byte{[]byte("a")}), keys: []string{"a"}}
 	for moved := true; moved; {
 		moved, _ = first.step(l)
 	}
 	l["a"]++
 	q.Wrote("a")
-	second := q.Join(store.List, [][]byte{[]byte("a")})
+	second := q.Join(Want{Kind: store.List}, [][]byte{[]byte("a")})
 	if !called(first.Waiter) || called(second) {
 		t.Error("it is not the turn of the first client alone")
 	}
@@ -129,4 +131,37 @@ func TestOrderOfArrival(t *testing.T) {
 	if _, served := first.step(l); !served || !called(second) {
 		t.Error("the second client is not called behind the first one")
 	}
+}
+
+// Commands yield to a client that has waited and is called, also on the key that it moves to; to later ones they do not.
+func TestYield(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, from, to := New(), [][]byte{[]byte("from")}, [][]byte{[]byte("to")}
+		waiting := func(keys [][]byte) *Waiter {
+			w := q.Join(Want{Kind: store.List}, keys, to...)
+			<-w.Turn()
+			w.Again()
+			return w
+		}
+		first := waiting(from)
+		if q.Owed(from) {
+			t.Error("something is owed before it has come")
+		}
+		q.Wrote("from")
+		var yielded atomic.Bool
+		go func() {
+			q.Yield(t.Context(), to)
+			yielded.Store(true)
+		}()
+		if synctest.Wait(); yielded.Load() {
+			t.Error("a command overtakes the client")
+		}
+		later := waiting([][]byte{[]byte("other")})
+		q.Wrote("other")
+		first.Leave()
+		if synctest.Wait(); !yielded.Load() {
+			t.Error("a command waits for a client that came after it")
+		}
+		later.Leave()
+	})
 }

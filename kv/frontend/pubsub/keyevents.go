@@ -14,7 +14,7 @@ import (
 const NotifySetting = "notify-keyspace-events"
 
 // eventLetters are those of Redis, in the order in which it shows them, and allEvents what A
-// stands for. There are no streams.
+// stands for.
 const (
 	eventLetters = allEvents + "n" + "KEm"
 	allEvents    = "g$lshzxetd"
@@ -128,7 +128,7 @@ func (c *KeyChange) events() []keyEvent {
 }
 
 // lettersOf are the kinds of events of collections, by the groups of their commands.
-var lettersOf = map[string]string{"hash": "h", "list": "l", "set": "s", "sorted-set": "z", "geo": "z"}
+var lettersOf = map[string]string{"hash": "h", "list": "l", "set": "s", "sorted-set": "z", "stream": "t", "geo": "z"}
 
 // otherNames are those of events that are not called as the commands are.
 var otherNames = map[string]string{
@@ -156,6 +156,10 @@ func (c *KeyChange) elementEvents() []string {
 				break
 			}
 		}
+	case "xgroup":
+		return []string{"xgroup-" + strings.ToLower(string(c.Args[1]))}
+	case "xack", "xautoclaim", "xclaim", "xreadgroup":
+		return nil
 	case "smove":
 		if source {
 			return []string{"srem"}

@@ -17,7 +17,7 @@ import (
 
 // admit checks a command on data before anything is done, and tells its slot, as command.Spec.Home does.
 func (s *Server) admit(spec *command.Spec, args [][]byte) (slot uint16, err kv.ReplyError) {
-	denyOOM := spec.DenyOOM()
+	denyOOM := spec.Meant(args).DenyOOM()
 	slot, _ = spec.Home(args) // that of RAFTKV.ONCE is its session's: whether it was executed is known there
 	if slot >= shard.Slots && !s.node.Undivided() {
 		return 0, kv.ErrCrossSlot
@@ -28,7 +28,7 @@ func (s *Server) admit(spec *command.Spec, args [][]byte) (slot uint16, err kv.R
 			return 0, err
 		}
 		inSpec := command.Lookup(inner[0])
-		denyOOM = inSpec.DenyOOM()
+		denyOOM = inSpec.Meant(inner).DenyOOM()
 		if err := cmp.Or(s.sizes.Check(inSpec, inner), quotes(inSpec, inner)); err != "" {
 			return 0, err
 		}
@@ -140,7 +140,7 @@ func (c *conn) writeAside(spec *command.Spec, slot uint16, args [][]byte) bool {
 	c.noteSlow(spec, args, took)
 	c.server.Stats.Count(spec, stats.OutcomeOf(&r), took)
 	c.server.Stats.Writes.Observe(took, 1)
-	c.server.HotKeys.Observe(args[spec.FirstKey])
+	c.server.HotKeys.Observe(spec.Key(args))
 	c.reply(r)
 	return true
 }

@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"context"
 	"time"
 
 	"raftkv/kv"
@@ -34,7 +35,7 @@ func (b *blocked) stir() {
 	}
 }
 
-// block serves BLPOP and its kin: the command takes an element through the log, or finds none; then the client waits
+// block serves BLPOP, XREADGROUP and their kin: the command takes an element through the log, or finds none; then the client waits
 // for its turn, and the same command comes again. False: see inline.
 func (c *conn) block(spec *command.Spec, args [][]byte, raw []byte) bool {
 	if c.inline {
@@ -61,12 +62,9 @@ func (c *conn) block(spec *command.Spec, args [][]byte, raw []byte) bool {
 
 // waitFor executes the command once there is something for it, or answers that time is over.
 func (c *conn) waitFor(spec *command.Spec, slot uint16, args [][]byte, raw []byte, patience time.Duration) kv.Reply {
-	kind := store.List
-	if spec.Group == "sorted-set" {
-		kind = store.SortedSet
-	}
 	changed := c.node.Changed() // another node may lead: who knows clusters is sent there
-	w := c.server.opts.Blocked.Join(kind, spec.Sources(args))
+	sources := spec.Sources(args)
+	w := c.server.opts.Blocked.Join(wantOf(spec, args), sources, spec.AppendKeys(nil, args)[len(sources):]...)
 	defer w.Leave()
 	self := &blocked{unblocked: make(chan kv.Reply), over: make(chan struct{}), stirred: make(chan struct{}, 1)}
 	c.blocked.Store(self)
@@ -97,7 +95,13 @@ func (c *conn) waitFor(spec *command.Spec, slot uint16, args [][]byte, raw []byt
 		}
 		held := c.server.pause.Held(spec)
 		if due && held == nil {
-			if r := c.take(w, spec, slot, args, raw, first); r.Kind != kv.NilArray && r.Kind != kv.Nil {
+			var r kv.Reply
+			if w.Reads {
+				r, args = c.readOn(spec, slot, args, first)
+			} else {
+				r = c.take(w, spec, slot, args, raw, first)
+			}
+			if r.Kind != kv.NilArray && r.Kind != kv.Nil {
 				return r
 			}
 			first, due = false, false
@@ -127,6 +131,18 @@ func (c *conn) waitFor(spec *command.Spec, slot uint16, args [][]byte, raw []byt
 	}
 }
 
+// wantOf returns what a command waits for.
+func wantOf(spec *command.Spec, args [][]byte) blocking.Want {
+	switch {
+	case spec.ReadsStreams():
+		read, _ := command.ParseStreamRead(args)
+		return blocking.Want{Kind: store.Stream, Group: string(read.Group), Reads: !read.Grouped}
+	case spec.Group == "sorted-set":
+		return blocking.Want{Kind: store.SortedSet}
+	}
+	return blocking.Want{Kind: store.List}
+}
+
 // mayStill returns why the user may not run a command any more that has waited, or "".
 func (c *conn) mayStill(spec *command.Spec, args [][]byte) kv.ReplyError {
 	if err := c.stillIn(); err != "" {
@@ -135,8 +151,61 @@ func (c *conn) mayStill(spec *command.Spec, args [][]byte) kv.ReplyError {
 	return c.denied(spec, args)
 }
 
-// take executes the command if there is something that it could take. The first time any value counts, so that one of a
-// wrong type is refused, and wrong arguments are.
+// readOn executes XREAD, and returns it as it is to be executed again. Only the first time needs a read index: what the
+// state has later has come while the client waited.
+func (c *conn) readOn(spec *command.Spec, slot uint16, args [][]byte, first bool) (r kv.Reply, again [][]byte) {
+	again = args
+	r = c.router.UntilServed(slot, func(g routing.Group) kv.Reply {
+		if first {
+			if err := g.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
+				return routing.ErrorOf(err).Reply()
+			}
+		}
+		r := kv.ErrUnserved.Reply()
+		g.View(func(st *store.Store) {
+			if x := (&execute.Ctx{Store: st}); g.Serves(slot) {
+				r, again = execute.Run(x, spec, args), x.FromNow(args)
+			}
+		})
+		if r.Kind != kv.NilArray {
+			routing.CountRead(g, slot, &r)
+		}
+		return r
+	})
+	return r, again
+}
+
+// offer is what the state has for a command that takes something.
+type offer struct {
+	from   []byte   // the key
+	enough int      // for so many such commands
+	due    bool     // the command is to be executed, if only to be refused
+	reply  kv.Reply // if it is not
+}
+
+// offerTo looks at the state. The first time any value counts, so that one of a wrong type is refused, and wrong
+// arguments are.
+func offerTo(st *store.Store, kind store.Kind, spec *command.Spec, args [][]byte, first bool) offer {
+	x, o := &execute.Ctx{Store: st}, offer{reply: kv.Reply{Kind: kv.NilArray}}
+	if kind == store.Stream {
+		o.from, o.enough = x.Undelivered(args)
+		o.due = o.enough > 0 || first // its group hears of the consumer
+		return o
+	}
+	for _, o.from = range spec.Sources(args) {
+		o.enough = x.Len(o.from, kind)
+		_, there := st.Get(o.from)
+		if o.due = o.due || o.enough > 0 || there && first; o.enough > 0 {
+			return o
+		}
+	}
+	if first && !o.due { // it changes nothing
+		o.reply = execute.Run(x, spec, args)
+	}
+	return o
+}
+
+// take executes the command if there is something that it could take.
 func (c *conn) take(w *blocking.Waiter, spec *command.Spec, slot uint16, args [][]byte, raw []byte, first bool) kv.Reply {
 	if err := c.server.pads.Pass(spec.AppendKeys(nil, args)); err != "" {
 		return err.Reply()
@@ -145,41 +214,51 @@ func (c *conn) take(w *blocking.Waiter, spec *command.Spec, slot uint16, args []
 		if err := tooEarly(g, spec, args, true); err != "" {
 			return err.Reply()
 		}
-		var from []byte
-		elements, wrong, none := 0, false, kv.Reply{Kind: kv.NilArray}
-		look := func(st *store.Store) {
-			x := &execute.Ctx{Store: st}
-			for _, from = range spec.Sources(args) {
-				if elements = x.Len(from, w.Kind); elements > 0 {
-					return
-				}
-				_, there := st.Get(from)
-				wrong = wrong || there && first
-			}
-			if first && !wrong { // it changes nothing
-				none = execute.Run(x, spec, args)
-			}
-		}
-		g.View(look)
-		if first && elements == 0 && !wrong { // the state here may lack what was there before the command
+		var o offer
+		look := func(st *store.Store) { o = offerTo(st, w.Kind, spec, args, first) }
+		if g.View(look); first && !o.due { // the state here may lack what was there before the command
 			if err := g.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
 				return routing.ErrorOf(err).Reply()
 			}
 			g.View(look)
 		}
-		if elements == 0 && !wrong {
-			return none
+		if !o.due {
+			return o.reply
 		}
 		p := group.NewProposal()
 		p.Author = c.author()
 		p.Add(raw)
 		g.Propose(p)
-		w.Sees(from, elements) // others take theirs behind this one
+		w.Sees(o.from, o.enough) // others take theirs behind this one
 		p.Wait()
 		r := p.Replies[0]
 		routing.CountWrite(g, slot, len(raw), &r)
 		return r
 	})
+}
+
+// yieldFor bounds how long a command lets woken clients go first: they may be paused, or slow to take their replies.
+const yieldFor = 250 * time.Millisecond
+
+// yield lets clients that have waited take what has come for them, before a command looks at their keys or takes from
+// them. Commands that add need not wait, nor do those of streams, which go by groups. False: see inline.
+func (c *conn) yield(spec *command.Spec, args [][]byte) bool {
+	waiting := c.server.opts.Blocked
+	if !waiting.Owes() || spec.DenyOOM() || spec.Group == "stream" {
+		return true
+	}
+	keys := spec.AppendKeys(nil, args)
+	if !waiting.Owed(keys) {
+		return true
+	}
+	if c.inline {
+		return false
+	}
+	c.turn.settle()
+	ctx, cancel := context.WithTimeout(c.server.ctx, yieldFor)
+	defer cancel()
+	waiting.Yield(ctx, keys)
+	return true
 }
 
 // unblock ends the waiting of a client.

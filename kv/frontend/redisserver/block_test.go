@@ -20,7 +20,7 @@ import (
 type awaited struct{ *blocking.Queues }
 
 func (a awaited) Wrote(_ uint64, key, _ string, _ int64) { a.Queues.Wrote(key) }
-func (a awaited) Removed(uint64, string, bool)           {}
+func (a awaited) Removed(_ uint64, key string, _ bool)   { a.Queues.Removed(key) }
 func (a awaited) Cleared(uint64)                         {}
 
 // blocks runs a test with clients that may wait for elements.

@@ -120,13 +120,13 @@ func (c *conn) dispatch(raw []byte) bool {
 	switch {
 	case c.multi.active && !controlsTransaction(spec):
 		return c.enqueue(spec, args)
-	case !spec.OnStore && spec.Name != command.Once || spec.FirstKey == 0:
+	case !spec.OnStore && spec.Name != command.Once || !spec.HasKey(args):
 		return c.local(spec, args)
 	}
-	if spec.Blocks() {
+	if spec.Waits(args) {
 		return c.block(spec, args, raw)
 	}
-	return c.onData(spec, args, raw)
+	return c.yield(spec, args) && c.onData(spec, args, raw)
 }
 
 // barred returns why a client that has logged in may not run a command, or "". False: see inline.
@@ -173,7 +173,7 @@ func (c *conn) onData(spec *command.Spec, args [][]byte, raw []byte) bool {
 		ok = c.turn.write(spec, slot, g, args, raw)
 	}
 	if ok {
-		c.server.HotKeys.Observe(args[spec.FirstKey])
+		c.server.HotKeys.Observe(spec.Key(args))
 	}
 	return ok
 }

@@ -25,7 +25,7 @@ func (s *Server) Do(ctx context.Context, args [][]byte) kv.Reply {
 	if err := spec.CheckArity(len(args)); err != nil {
 		return kv.ErrorReply(err.Error())
 	}
-	if spec.FirstKey == 0 || !spec.OnStore && spec.Name != command.Once {
+	if !spec.HasKey(args) || !spec.OnStore && spec.Name != command.Once {
 		return kv.ErrorReply("ERR '" + spec.Name + "' is not available here: use a Redis client")
 	}
 	spec, args, _, bad := s.stored(0, spec, args, nil)

@@ -129,7 +129,7 @@ func (c *conn) executeInLog(t *transaction) ([]kv.Reply, *kv.Reply) {
 	case scripted:
 		r = c.executeScripts(slot, keys, t.watches, onData)
 	case !any:
-		return nil, nil
+		r, _ = c.executeAll(nil, nil, onData)
 	default:
 		r = c.propose(slot, keys, command.AppendExec(nil, t.watches, commands), onData)
 	}

@@ -182,10 +182,10 @@ func (c *conn) answer(spec *command.Spec, args [][]byte) kv.Reply {
 	switch {
 	case refused != "":
 		return refused.Reply()
-	case handler == nil:
-		return command.UnknownCommand(args).Reply()
 	case len(spec.Subcommands) > 0 && len(args) == 2 && command.Is(args[1], "help"):
 		return command.HelpReply(spec)
+	case handler == nil:
+		return command.UnknownCommand(args).Reply()
 	}
 	return handler(c, args)
 }

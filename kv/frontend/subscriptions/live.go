@@ -67,6 +67,7 @@ func (l *live) Wrote(_ uint64, key, _ string, expireAt int64) {
 
 func (l *live) Removed(_ uint64, key string, expired bool) {
 	l.names.Removed(key)
+	l.of.Blocked.Removed(key)
 	l.of.Tracking.Changed(key, l.by)
 	if l.events != "" {
 		l.tell(pubsub.KeyChange{Key: key, Removed: true, Expired: expired, Evicted: l.evicts})

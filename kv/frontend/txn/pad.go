@@ -242,10 +242,17 @@ func storeAt(clock int64) *store.Store {
 // Execute runs a command on data.
 func (p *Pad) Execute(spec *command.Spec, args [][]byte) (kv.Reply, error) {
 	keys := spec.AppendKeys(nil, args)
+	if len(keys) == 0 && spec.FirstKey > 0 { // there may be no pad
+		return execute.WithoutKeys(spec, args), nil
+	}
 	if err := p.Fetch(keys); err != nil {
 		return kv.Reply{}, err
 	}
+	p.ctx.Outcome = nil
 	reply := p.run(spec, args)
+	if p.ctx.Outcome != nil {
+		args = p.ctx.Outcome
+	}
 	if p.lost != nil {
 		return kv.Reply{}, p.lost
 	}

@@ -15,7 +15,7 @@ type Argument struct {
 	Arguments          []Argument // of a block, or of which there is one
 }
 
-// parseSyntax reads a line such as "key value [NX | XX] [EX seconds]". Upper case is a word
+// parseSyntax reads a line such as "key value [NX | XX] [EX seconds]". Upper case, or a sign, is a word
 // of the command, and belongs to the argument behind it, if there is one; brackets make
 // what is in them optional, parentheses one of it, and dots say that it may be repeated.
 // A name may tell its type, as in "increment:double".
@@ -80,7 +80,7 @@ func (p *syntax) argument() Argument {
 	}
 	word := p.words[0]
 	p.words = p.words[1:]
-	if !unicode.IsUpper(rune(word[0])) {
+	if unicode.IsLower(rune(word[0])) {
 		name, kind, typed := strings.Cut(word, ":")
 		if !typed {
 			kind = argumentType(name)

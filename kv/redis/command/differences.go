@@ -73,7 +73,7 @@ var differences = map[string]string{
 	"raftkv.watch":        own + " STATE first returns all keys; SINCE continues another watch, on any node.",
 	"randomkey":           ofNode,
 	"readonly":            "Reads from replicas are linearizable as well.",
-	"restore":             "Accepts dumps of all versions of Redis, except streams and values of modules. IDLETIME and FREQ have no effect: the node does not record the use of keys.",
+	"restore":             "Accepts dumps of all versions of Redis, except values of modules. IDLETIME and FREQ have no effect: the node does not record the use of keys.",
 	"role":                "The epoch of the shard map replaces the replication offset.",
 	"scan":                ofNode,
 	"script|exists":       "Covers all nodes.",

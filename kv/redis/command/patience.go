@@ -10,8 +10,17 @@ import (
 	"raftkv/kv"
 )
 
-// Blocks tells whether the command waits until there is something to take.
+// Blocks tells whether the command may wait until there is something for it.
 func (s *Spec) Blocks() bool { return s.OnStore && slices.Contains(s.Flags, "blocking") }
+
+// Waits tells whether it does so with these arguments.
+func (s *Spec) Waits(args [][]byte) bool {
+	if s.readsStreams {
+		read, _ := ParseStreamRead(args)
+		return read.Blocks
+	}
+	return s.Blocks()
+}
 
 // Sources returns the keys that a command which Blocks takes from.
 func (s *Spec) Sources(args [][]byte) [][]byte {
@@ -24,6 +33,10 @@ func (s *Spec) Sources(args [][]byte) [][]byte {
 
 // Patience reads how long a command which Blocks may wait; 0: for ever.
 func Patience(s *Spec, args [][]byte) (time.Duration, kv.ReplyError) {
+	if s.readsStreams {
+		read, err := ParseStreamRead(args)
+		return read.Patience, err
+	}
 	at := len(args) - 1
 	if s.CountAt > 0 {
 		at = 1

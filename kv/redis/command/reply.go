@@ -8,14 +8,17 @@ import (
 
 // InfoReply describes a command as COMMAND does in Redis 7.
 func InfoReply(s *Spec) kv.Reply {
-	first, last, step := s.FirstKey, s.LastKey, s.Step
-	if s.CountAt > 0 && first > s.CountAt {
+	flags, first, last, step := s.Flags, s.FirstKey, s.LastKey, s.Step
+	if s.CountAt > 0 && first > s.CountAt || s.readsStreams || s.container() {
 		first, last, step = 0, 0, 0 // as Redis says of them
+	}
+	if s.container() && s.OnStore {
+		flags = nil
 	}
 	return kv.ArrayReply(
 		kv.BulkString(s.Name),
 		kv.IntReply(int64(s.Arity)),
-		words(s.Flags),
+		words(flags),
 		kv.IntReply(int64(first)),
 		kv.IntReply(int64(last)),
 		kv.IntReply(int64(step)),

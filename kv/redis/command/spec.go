@@ -41,7 +41,7 @@ type Spec struct {
 	// OnStore says that the command runs on a store, by execute.Run.
 	OnStore bool
 
-	write, denyOOM bool
+	write, denyOOM, readsStreams bool
 }
 
 // Write tells whether the command may change data. Writes go through the log.
@@ -123,6 +123,19 @@ func WrongArity(name string) kv.ReplyError {
 	return kv.ReplyError(fmt.Sprintf("ERR wrong number of arguments for '%s' command", name))
 }
 
+// HasKey tells whether arguments that fit reach to where the first key stands. XGROUP HELP does not.
+func (s *Spec) HasKey(args [][]byte) bool { return 0 < s.FirstKey && s.FirstKey < len(args) }
+
+// Key returns the first key of a command that HasKey; with wrong arguments it may be anything.
+func (s *Spec) Key(args [][]byte) []byte {
+	if s.readsStreams {
+		if read, err := ParseStreamRead(args); err == "" {
+			return read.Keys[0]
+		}
+	}
+	return args[s.FirstKey]
+}
+
 // AppendKeys appends the command's keys to dst.
 func (s *Spec) AppendKeys(dst, args [][]byte) [][]byte {
 	s.EachKey(args, func(key *[]byte) { dst = append(dst, *key) })
@@ -131,7 +144,7 @@ func (s *Spec) AppendKeys(dst, args [][]byte) [][]byte {
 
 // EachKey calls fn with each place of args where a key stands.
 func (s *Spec) EachKey(args [][]byte, fn func(key *[]byte)) {
-	if s.FirstKey > 0 && s.FirstKey <= s.CountAt || s.CountAt == 0 {
+	if s.FirstKey > 0 && s.FirstKey <= s.CountAt || s.CountAt == 0 && !s.readsStreams {
 		for i := s.FirstKey; i > 0 && i <= s.lastKey(len(args)); i += s.Step {
 			fn(&args[i])
 		}
@@ -143,6 +156,9 @@ func (s *Spec) EachKey(args [][]byte, fn func(key *[]byte)) {
 		more = storeOf(args)
 	} else if s.storesPlaces() {
 		more = s.placesStoreOf(args)
+	} else if s.readsStreams {
+		read, _ := ParseStreamRead(args)
+		more = read.Keys
 	}
 	for i := range more {
 		fn(&more[i])
@@ -169,7 +185,7 @@ func (s *Spec) lastKey(n int) int {
 // Home returns the slot that all keys of the command share, and whether it has keys. If they are in
 // several slots, it is that of the first one with the mark shard.Several.
 func (s *Spec) Home(args [][]byte) (slot uint16, hasKeys bool) {
-	if s.CountAt > 0 || s.Group == "generic" && (s.Name == "sort" || s.Name == "sort_ro") || s.storesPlaces() {
+	if s.CountAt > 0 || s.Group == "generic" && (s.Name == "sort" || s.Name == "sort_ro") || s.storesPlaces() || s.readsStreams {
 		slot, hasKeys = HomeOf(s.AppendKeys(nil, args))
 		for _, pattern := range s.Patterns(args) {
 			if strays(pattern, slot) {

@@ -185,6 +185,23 @@ var rows = []row{
 	{"zunion", -3, "readonly movablekeys", noKeys, "sorted-set", "6.2.0", "Returns the members of several sorted sets.", onStore},
 	{"zunionstore", -4, "write denyoom movablekeys", oneKey, "sorted-set", "2.0.0", "Keeps what ZUNION returns in a key.", onStore},
 
+	// Streams. Of XGROUP and XINFO, COMMAND tells flags and keys only with what they hold.
+	{"xack", -4, "write fast", oneKey, "stream", "5.0.0", "Acknowledges entries, so that they are no longer pending in a consumer group.", onStore},
+	{"xadd", -5, "write denyoom fast", oneKey, "stream", "5.0.0", "Appends an entry to a stream, and returns its ID.", onStore},
+	{"xautoclaim", -6, "write fast", oneKey, "stream", "6.2.0", "Gives a consumer pending entries that have been idle for long.", onStore},
+	{"xclaim", -6, "write fast", oneKey, "stream", "5.0.0", "Gives a consumer pending entries by their IDs.", onStore},
+	{"xdel", -3, "write fast", oneKey, "stream", "5.0.0", "Removes entries of a stream.", onStore},
+	{"xgroup", -2, "write", subKey, "stream", "5.0.0", "A container for commands that change consumer groups.", onStore},
+	{"xinfo", -2, "readonly", subKey, "stream", "5.0.0", "A container for commands that describe streams.", onStore},
+	{"xlen", 2, "readonly fast", oneKey, "stream", "5.0.0", "Returns how many entries a stream has.", onStore},
+	{"xpending", -3, "readonly", oneKey, "stream", "5.0.0", "Returns the entries that consumers have received and not acknowledged.", onStore},
+	{"xrange", -4, "readonly", oneKey, "stream", "5.0.0", "Returns the entries with IDs in a range.", onStore},
+	{"xread", -4, "readonly blocking movablekeys", noKeys, "stream", "5.0.0", "Returns the entries of streams behind some IDs, and may wait for them.", onStore},
+	{"xreadgroup", -7, "write blocking movablekeys", noKeys, "stream", "5.0.0", "Gives a consumer new entries or its pending ones, and may wait for new ones.", onStore},
+	{"xrevrange", -4, "readonly", oneKey, "stream", "5.0.0", "Is XRANGE, the last entry first.", onStore},
+	{"xsetid", -3, "write denyoom fast", oneKey, "stream", "5.0.0", "Sets the last ID of a stream.", onStore},
+	{"xtrim", -4, "write", oneKey, "stream", "5.0.0", "Removes the oldest entries of a stream.", onStore},
+
 	// Sorting.
 	{"sort", -2, "write denyoom movablekeys", oneKey, "generic", "1.0.0", "Returns the elements of a list, set or sorted set in order, or keeps them in a key.", onStore},
 	{"sort_ro", -2, "readonly movablekeys", oneKey, "generic", "7.0.0", "Is SORT without STORE.", onStore},
@@ -309,6 +326,7 @@ var categoriesOf = map[string]string{
 	"list":         "@list",
 	"set":          "@set",
 	"sorted-set":   "@sortedset",
+	"stream":       "@stream",
 	"transactions": "@transaction",
 	"scripting":    "@scripting",
 	"pubsub":       "@pubsub",
@@ -417,6 +435,12 @@ var tipsOf = map[string]string{
 	"srandmember":                   "nondeterministic_output",
 	"sscan":                         "nondeterministic_output",
 	"sunion":                        "nondeterministic_output_order",
+	"xadd":                          "nondeterministic_output",
+	"xautoclaim":                    "nondeterministic_output",
+	"xclaim":                        "nondeterministic_output",
+	"xinfo|consumers":               "nondeterministic_output",
+	"xpending":                      "nondeterministic_output",
+	"xtrim":                         "nondeterministic_output",
 	"zrandmember":                   "nondeterministic_output",
 	"zscan":                         "nondeterministic_output",
 }
@@ -499,8 +523,11 @@ func newSpec(r row) *Spec {
 		Rewrites:  rewrites[r.name],
 		OnStore:   r.onStore,
 	}
-	if r.group == "geo" {
+	if r.group == "geo" || r.group == "stream" {
 		s.Level = levelOfStreams
+	}
+	if s.readsStreams = r.group == "stream" && slices.Contains(s.Flags, "movablekeys"); s.readsStreams { // where they may be
+		s.FirstKey, s.LastKey, s.Step = -s.Arity-2, -1, 1
 	}
 	if s.CountAt = countAt[r.name]; s.CountAt > 0 && s.OnStore && s.FirstKey == 0 { // COMMAND says that it has none
 		s.FirstKey, s.LastKey, s.Step = s.CountAt+1, -1, 1

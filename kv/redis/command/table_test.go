@@ -114,6 +114,7 @@ var ownSyntax = []string{
 	"config|get", "psubscribe", // which have a block of one
 	"set",             // IFEQ
 	"sort", "sort_ro", // which repeat the word GET
+	"xinfo|stream",      // which has a block of one
 	"zrank", "zrevrank", // WITHSCORE, as in 7.2
 }
 

@@ -129,7 +129,7 @@ func flat(t rapid.TB, raw []byte) []byte {
 // compareContent compares what a key holds.
 func (p *pair) compareContent(t rapid.TB, key string) {
 	t.Helper()
-	how := map[string][]string{"hash": {"HGETALL", key}, "list": {"LRANGE", key, "0", "-1"}, "set": {"SMEMBERS", key}, "zset": {"ZRANGE", key, "0", "-1", "WITHSCORES"}, "string": {"GET", key}, "none": {"EXISTS", key}}
+	how := map[string][]string{"hash": {"HGETALL", key}, "list": {"LRANGE", key, "0", "-1"}, "set": {"SMEMBERS", key}, "zset": {"ZRANGE", key, "0", "-1", "WITHSCORES"}, "stream": {"XRANGE", key, "-", "+"}, "string": {"GET", key}, "none": {"EXISTS", key}}
 	var words [][]byte
 	for _, w := range how[string(p.local.doWords("TYPE", key).Str)] {
 		words = append(words, []byte(w))

@@ -78,7 +78,7 @@ func restore(c *Ctx, a [][]byte) kv.Reply {
 	kind, elements, problem := "", []rdb.Element(nil), error(nil)
 	var value []byte
 	if c.Collections {
-		kind, elements, problem = rdb.RestoreElements(a[3])
+		kind, elements, problem = rdb.RestoreElements(a[3], c.Streams)
 	}
 	for _, e := range elements {
 		if max(len(e.Name), len(e.Value)) > c.MaxValue {
@@ -153,4 +153,10 @@ func Portions(kind string, elements []rdb.Element, size int, fn func(kind store.
 	c := &Ctx{Store: store.New()}
 	h := c.fill([]byte("x"), kind, elements)
 	h.Main.Portions(size, func(record []byte) bool { return fn(h.kind, record) })
+}
+
+// Elements returns those of the collection that a key holds, as a file has them.
+func (c *Ctx) Elements(key []byte) []rdb.Element {
+	it, _ := c.Store.Get(key)
+	return c.list(key, it.Kind)
 }

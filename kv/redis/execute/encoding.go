@@ -17,6 +17,9 @@ func (c *Ctx) Encoding(key []byte, it store.Item) string {
 		}
 		return "raw"
 	}
+	if it.Kind == store.Stream {
+		return "stream"
+	}
 	h, _ := c.hold(key, it.Kind)
 	if it.Kind == store.List {
 		if len(it.Value) <= 8<<10 && !h.Main.Large() {

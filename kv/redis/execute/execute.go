@@ -27,6 +27,8 @@ type Ctx struct {
 	// Tentative says that what is written is to be written again elsewhere, as scripts do: it has
 	// no version yet.
 	Tentative bool
+	// Outcome is set by a tentative command that has looked at the clock: this one does the same at any time.
+	Outcome [][]byte
 	// Collections has RESTORE take collections: the group has the feature level for them.
 	Collections bool
 	// Streams has commands do what came with streams: the group has feature level 7.
@@ -47,6 +49,11 @@ func Run(c *Ctx, spec *command.Spec, args [][]byte) kv.Reply {
 		}
 	}
 	return byNumber[spec.Number](c, args)
+}
+
+// WithoutKeys executes a command on keys whose arguments name none: they are wrong, or ask for help.
+func WithoutKeys(spec *command.Spec, args [][]byte) kv.Reply {
+	return Run(&Ctx{Store: store.New()}, spec, args)
 }
 
 // refuseCollections refuses a command for strings if a key that it reads holds something else. Wrong arguments

@@ -173,8 +173,23 @@ var functions = map[string]function{
 	"geosearch":            geoSearch,
 	"geosearchstore":       geoSearchStore,
 
-	"sort":    sortKey,
-	"sort_ro": sortKey,
+	"xack":       xAck,
+	"xadd":       xAdd,
+	"xautoclaim": xAutoClaim,
+	"xclaim":     xClaim,
+	"xdel":       xDel,
+	"xgroup":     xGroup,
+	"xinfo":      xInfo,
+	"xlen":       xLen,
+	"xpending":   xPending,
+	"xrange":     xRange,
+	"xread":      xRead,
+	"xreadgroup": xRead,
+	"xrevrange":  xRevRange,
+	"xsetid":     xSetID,
+	"xtrim":      xTrim,
+	"sort":       sortKey,
+	"sort_ro":    sortKey,
 }
 
 // byNumber is functions by Spec.Number: a name would have to be looked up for each command.

@@ -11,7 +11,7 @@ import (
 
 // Reading returns the command that reads all that a key holds, by what TYPE says of it.
 func Reading(kind string, key []byte) [][]byte {
-	words := map[string][]string{"hash": {"HGETALL"}, "list": {"LRANGE", "0", "-1"}, "set": {"SMEMBERS"}, "zset": {"ZRANGE", "0", "-1", "WITHSCORES"}}[kind]
+	words := map[string][]string{"hash": {"HGETALL"}, "list": {"LRANGE", "0", "-1"}, "set": {"SMEMBERS"}, "zset": {"ZRANGE", "0", "-1", "WITHSCORES"}, "stream": {"XRANGE", "-", "+"}}[kind]
 	if words == nil {
 		words = []string{"GET"}
 	}
@@ -22,8 +22,9 @@ func Reading(kind string, key []byte) [][]byte {
 	return out
 }
 
-// JSON writes for people and programs what Reading is answered: a hash as an object, a list or a set as an array, and a
-// sorted set as an array of objects with member and score. False: some of it is no text.
+// JSON writes for people and programs what Reading is answered: a hash as an object, a list or a set as an array, a
+// sorted set as an array of objects with member and score, and a stream as one of objects with id and fields.
+// False: some of it is no text.
 func JSON(kind string, r *kv.Reply) (out []byte, text bool) {
 	text = true
 	add := func(b []byte) {
@@ -64,6 +65,11 @@ func JSON(kind string, r *kv.Reply) (out []byte, text bool) {
 				add(score) // inf
 			}
 			out = append(out, '}')
+		case "stream":
+			out = append(out, `{"id":`...)
+			add(r.Elems[i].Elems[0].Str)
+			fields, isText := JSON("hash", &r.Elems[i].Elems[1])
+			out, text = append(append(append(out, `,"fields":`...), fields...), '}'), text && isText
 		default:
 			add(r.Elems[i].Str)
 		}

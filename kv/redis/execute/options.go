@@ -2,7 +2,6 @@ package execute
 
 import (
 	"math"
-	"strconv"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
@@ -22,27 +21,7 @@ func errExpireTime(name string) kv.ReplyError {
 	return kv.ReplyError("ERR invalid expire time in '" + name + "' command")
 }
 
-// parseInt reads an integer as strictly as Redis: no sign +, no spaces, no
-// leading zeros.
-func parseInt(b []byte) (int64, bool) {
-	if len(b) == 0 || len(b) > 20 {
-		return 0, false
-	}
-	digits := b
-	if b[0] == '-' {
-		digits = b[1:]
-	}
-	if len(digits) == 0 || digits[0] == '0' && len(b) > 1 {
-		return 0, false
-	}
-	for _, c := range digits {
-		if c < '0' || c > '9' {
-			return 0, false
-		}
-	}
-	n, err := strconv.ParseInt(string(b), 10, 64)
-	return n, err == nil
-}
+func parseInt(b []byte) (int64, bool) { return command.ParseInt(b) }
 
 // expiryUnit says how an expiry is given.
 type expiryUnit struct {

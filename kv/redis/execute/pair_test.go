@@ -42,7 +42,7 @@ type local struct {
 }
 
 func newLocal() *local {
-	return &local{ctx: Ctx{Store: store.New(), MaxValue: maxTestValue, Collections: true}}
+	return &local{ctx: Ctx{Store: store.New(), MaxValue: maxTestValue, Collections: true, Streams: true}}
 }
 
 func (l *local) do(args ...[]byte) kv.Reply {

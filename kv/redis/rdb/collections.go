@@ -10,7 +10,7 @@ import (
 	"strconv"
 )
 
-// Element is one of a list, a hash, a set or a sorted set.
+// Element is one of a list, a hash, a set or a sorted set, or a part of a stream.
 type Element struct {
 	Name  []byte // or the field, or the member
 	Value []byte // of a field
@@ -25,8 +25,11 @@ const (
 	typeSortedSet = 5
 )
 
-// DumpElements returns the payload of a collection; kind is "list", "set", "hash" or "zset".
+// DumpElements returns the payload of a collection; kind is "list", "set", "hash", "zset" or "stream".
 func DumpElements(kind string, elements []Element) []byte {
+	if kind == "stream" {
+		return withTrailer(appendStream([]byte{stream2}, elements))
+	}
 	out := appendLength([]byte{map[string]byte{"list": typeList, "set": typeSet, "hash": typeHash, "zset": typeSortedSet}[kind]}, len(elements))
 	for _, e := range elements {
 		out = appendEncoded(out, e.Name)
@@ -37,13 +40,12 @@ func DumpElements(kind string, elements []Element) []byte {
 			out = binary.LittleEndian.AppendUint64(out, math.Float64bits(e.Score))
 		}
 	}
-	out = binary.LittleEndian.AppendUint16(out, version)
-	return binary.LittleEndian.AppendUint64(out, checksum(out))
+	return withTrailer(out)
 }
 
 // RestoreElements returns the collection that a payload holds, and of which kind it is; "": it holds none. Errors are
-// those of Restore.
-func RestoreElements(payload []byte) (kind string, elements []Element, err error) {
+// those of Restore. Without streams it does what feature level 6 does, faults included.
+func RestoreElements(payload []byte, streams bool) (kind string, elements []Element, err error) {
 	if len(payload) < trailerSize+1 {
 		return "", nil, nil // Restore says what is wrong
 	}
@@ -54,7 +56,7 @@ func RestoreElements(payload []byte) (kind string, elements []Element, err error
 	if payload[0] == typeString {
 		return "", nil, nil
 	}
-	f := &file{in: bufio.NewReaderSize(bytes.NewReader(body[1:len(body)-2]), 512)}
+	f := &file{in: bufio.NewReaderSize(bytes.NewReader(body[1:len(body)-2]), 512), levelSix: !streams}
 	kind, elements, known := f.elements(payload[0])
 	switch {
 	case !known && payload[0] > lastType:
@@ -69,6 +71,9 @@ func RestoreElements(payload []byte) (kind string, elements []Element, err error
 
 // elements reads a collection of any representation. False: it is another type, and nothing was read.
 func (f *file) elements(kind byte) (name string, out []Element, known bool) {
+	if isStream(kind) && !f.levelSix && (!f.valkey || kind < valkeyHash) {
+		return "stream", f.stream(kind), true
+	}
 	switch kind {
 	case typeList:
 		return "list", f.each(func() Element { return Element{Name: f.string()} }), true
@@ -239,9 +244,9 @@ func (f *file) listpack(b []byte) (out [][]byte) {
 		}
 		if ok {
 			size := before - len(r.rest)
-			back := 1
-			for limit := 1 << 7; size >= limit && back < 5; limit <<= 7 {
-				back++
+			back := backLength(size)
+			if f.levelSix && (size == 1<<14-1 || size == 1<<21-1 || size == 1<<28-1) {
+				back--
 			}
 			_, ok = r.take(back)
 		}
@@ -252,6 +257,18 @@ func (f *file) listpack(b []byte) (out [][]byte) {
 	}
 	f.fail("a packed list")
 	return nil
+}
+
+// backLength returns how many bytes tell the size of an entry behind it. Redis takes one more than it needs for the
+// greatest size of each length but the first.
+func backLength(size int) int {
+	n := 1
+	for _, from := range [...]int{1 << 7, 1<<14 - 1, 1<<21 - 1, 1<<28 - 1} {
+		if size >= from {
+			n++
+		}
+	}
+	return n
 }
 
 // ziplist lists the entries of one: each stands behind the length of the one before, and is encoded.

@@ -43,7 +43,7 @@ type Entry struct {
 	Key      []byte
 	Type     string    // "string", "list" and so on
 	Value    []byte    // of a string
-	Elements []Element // of a list, a hash, a set or a sorted set ("zset")
+	Elements []Element // of a list, a hash, a set, a sorted set ("zset") or a stream
 	ExpireAt int64     // ms since 1970; 0: never
 }
 
@@ -82,8 +82,9 @@ type file struct {
 	at  int64
 	err error
 
-	valkey bool
-	newer  int // the version, if not all of it is known; else 0
+	levelSix bool // see RestoreElements
+	valkey   bool
+	newer    int // the version, if not all of it is known; else 0
 }
 
 func (f *file) read(fn func(Entry) error, other func(string)) error {

@@ -55,8 +55,10 @@ var table = crc64.MakeTable(0x95ac9329ac4bc9b5)
 func checksum(b []byte) uint64 { return ^crc64.Update(math.MaxUint64, table, b) }
 
 // Dump returns the payload of a string.
-func Dump(value []byte) []byte {
-	out := appendEncoded([]byte{typeString}, value)
+func Dump(value []byte) []byte { return withTrailer(appendEncoded([]byte{typeString}, value)) }
+
+// withTrailer appends the trailer.
+func withTrailer(out []byte) []byte {
 	out = binary.LittleEndian.AppendUint16(out, version)
 	return binary.LittleEndian.AppendUint64(out, checksum(out))
 }

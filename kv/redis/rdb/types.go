@@ -34,11 +34,6 @@ var shapes = map[byte]shape{
 
 const (
 	moduleValue = 7
-	stream1     = 15
-	stream2     = 19
-	stream3     = 21
-	stream4     = 26 // Redis 8.6
-	stream5     = 27 // Redis 8.8
 	sparseArray = 28 // Redis 8.8
 	valkeyHash  = 22 // Valkey 9: with times at which fields expire
 )
@@ -61,9 +56,6 @@ func (f *file) value(kind byte) (name string, value []byte) {
 	case kind == sparseArray:
 		f.array()
 		return "array", nil
-	case kind == stream1 || kind == stream2 || kind == stream3 || kind == stream4 || kind == stream5:
-		f.stream(kind)
-		return "stream", nil
 	case known:
 		f.pass(s.head)
 		if s.each != "" {
@@ -114,39 +106,6 @@ func (f *file) pass(parts string) {
 func (f *file) repeat(parts string) {
 	for n := f.length(); n > 0 && f.err == nil; n-- {
 		f.pass(parts)
-	}
-}
-
-func (f *file) stream(kind byte) {
-	f.repeat("ss")
-	f.pass("lll")
-	if kind >= stream2 {
-		f.pass("lllll")
-	}
-	for groups := f.length(); groups > 0 && f.err == nil; groups-- {
-		f.pass("sll")
-		if kind >= stream2 {
-			f.pass("l")
-		}
-		f.repeat("68l")
-		for consumers := f.length(); consumers > 0 && f.err == nil; consumers-- {
-			f.pass("s8")
-			if kind >= stream3 {
-				f.pass("8")
-			}
-			f.repeat("6")
-		}
-		if kind >= stream5 {
-			f.repeat("6")
-		}
-	}
-	if kind >= stream4 {
-		f.pass("ll")
-		for producers := f.length(); producers > 0 && f.err == nil; producers-- {
-			f.pass("s")
-			f.repeat("sll")
-		}
-		f.pass("ll")
 	}
 }
 

@@ -63,7 +63,7 @@ func AppendReply(dst []byte, r *kv.Reply, version int) []byte {
 		dst = append(dst, "txt:"...)
 		dst = append(dst, r.Str...)
 		return append(dst, '\r', '\n')
-	case kv.Array, kv.Set, kv.Map, kv.Push, kv.Pairs:
+	case kv.Array, kv.Set, kv.Map, kv.Push, kv.Pairs, kv.Keyed:
 		dst = AppendHead(dst, r, version)
 	}
 	for i := range r.Elems {
@@ -72,12 +72,16 @@ func AppendReply(dst []byte, r *kv.Reply, version int) []byte {
 	return dst
 }
 
-// AppendBefore appends what stands before an element of an array, a set or a map: each pair of Pairs is an array.
+// AppendBefore appends what stands before an element of an array, a set or a map: a pair may be an array.
 func AppendBefore(dst []byte, r *kv.Reply, element, version int) []byte {
-	if r.Kind == kv.Pairs && version != 2 && element%2 == 0 {
+	if paired(r, version) && element%2 == 0 {
 		return append(dst, "*2\r\n"...)
 	}
 	return dst
+}
+
+func paired(r *kv.Reply, version int) bool {
+	return r.Kind == kv.Pairs && version != 2 || r.Kind == kv.Keyed && version == 2
 }
 
 // AppendHead appends what stands before the elements of an array, a set or a map.
@@ -88,9 +92,9 @@ func AppendHead(dst []byte, r *kv.Reply, version int) []byte {
 		return appendInt(dst, '~', n)
 	case r.Kind == kv.Push && version != 2:
 		return appendInt(dst, '>', n)
-	case r.Kind == kv.Pairs && version != 2:
+	case paired(r, version):
 		return appendInt(dst, '*', n/2)
-	case r.Kind == kv.Map && version != 2:
+	case (r.Kind == kv.Map || r.Kind == kv.Keyed) && version != 2:
 		return appendInt(dst, '%', n/2)
 	}
 	return appendInt(dst, '*', n)

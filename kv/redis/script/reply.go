@@ -60,11 +60,7 @@ func (m *machine) value(l *lua.LState, r kv.Reply) lua.LValue {
 		}
 		return field(l, "set", set)
 	case kv.Pairs:
-		all := l.CreateTable(len(r.Elems)/2, 0)
-		for i := 0; i+1 < len(r.Elems); i += 2 {
-			all.Append(m.values(l, r.Elems[i:i+2]))
-		}
-		return all
+		return m.twoByTwo(l, r.Elems)
 	}
 	pairs := l.NewTable() // of a map
 	for i := 0; i+1 < len(r.Elems); i += 2 {
@@ -80,8 +76,18 @@ func (m *machine) value2(l *lua.LState, r kv.Reply) lua.LValue {
 		return lua.LNumber(r.Int)
 	case kv.Double, kv.Verbatim:
 		return lua.LString(r.Str)
+	case kv.Keyed:
+		return m.twoByTwo(l, r.Elems)
 	}
 	return m.values(l, r.Elems)
+}
+
+func (m *machine) twoByTwo(l *lua.LState, replies []kv.Reply) *lua.LTable {
+	all := l.CreateTable(len(replies)/2, 0)
+	for i := 0; i+1 < len(replies); i += 2 {
+		all.Append(m.values(l, replies[i:i+2]))
+	}
+	return all
 }
 
 func (m *machine) values(l *lua.LState, replies []kv.Reply) *lua.LTable {

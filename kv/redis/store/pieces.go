@@ -19,13 +19,14 @@ const (
 	List
 	Set
 	SortedSet
+	Stream
 
 	piece Kind = 15 // of a collection
 )
 
 // String returns the name that TYPE has for it.
 func (k Kind) String() string {
-	names := [...]string{"string", "hash", "list", "set", "zset"}
+	names := [...]string{"string", "hash", "list", "set", "zset", "stream"}
 	if int(k) < len(names) {
 		return names[k]
 	}
@@ -34,7 +35,7 @@ func (k Kind) String() string {
 
 // KindOf returns the kind that TYPE calls so.
 func KindOf(name string) Kind {
-	for k := String; k <= SortedSet; k++ {
+	for k := String; k <= Stream; k++ {
 		if k.String() == name {
 			return k
 		}
@@ -47,7 +48,7 @@ func (k Kind) Order() collection.Order {
 	switch k {
 	case List:
 		return collection.Listed
-	case SortedSet:
+	case SortedSet, Stream:
 		return collection.Sorted
 	}
 	return collection.Hashed

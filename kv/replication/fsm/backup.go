@@ -79,8 +79,8 @@ func (b *Backup) Copy(w io.Writer) (snapshot.Footer, error) {
 		return snapshot.Footer{}, err
 	}
 	header := b.image.header
-	if header.Level = 0; b.image.view.Collections() > 0 { // nothing else of it depends on the group's level
-		header.Level = CollectionsLevel
+	if header.Level = min(header.Level, StreamsLevel); b.image.view.Collections() == 0 { // nothing else of it depends on the group's level
+		header.Level = 0
 	}
 	out := snapshot.NewWriter(w, header, meta, b.image.pace)
 	for slot := range shard.Each(b.slots) {

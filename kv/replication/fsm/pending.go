@@ -68,7 +68,7 @@ func (s *state) bring(args [][]byte) kv.Reply {
 	if !s.slots.state[slot].Serves() {
 		return kv.ErrUnserved.Reply()
 	}
-	in := &pendingRecords{slot: slot, maxValue: s.exec.MaxValue}
+	in := &pendingRecords{slot: slot, maxValue: s.exec.MaxValue, early: s.level < StreamsLevel}
 	if err := snapshot.ReadChunk(args[3], in); err != nil {
 		return kv.ErrorReply("ERR " + err.Error())
 	}
@@ -276,7 +276,8 @@ func Shows(args [][]byte) bool {
 type pendingRecords struct {
 	received
 	slot     uint16
-	maxValue int // 0: it was looked at
+	maxValue int  // 0: it was looked at
+	early    bool // the group has no feature level for streams
 }
 
 func (in *pendingRecords) Slot(slot uint16, _, _ uint64) error {
@@ -298,6 +299,8 @@ func (in *pendingRecords) Key(slot uint16, key, value []byte, kind uint8, expire
 		return fmt.Errorf("the value of %.40q has %d bytes, the limit is %d (flag --max-value)", key, len(value), in.maxValue)
 	case len(key) > agreed.MaxPendingKey:
 		return fmt.Errorf("key %.40q has %d bytes, the limit is %d", key, len(key), agreed.MaxPendingKey)
+	case in.early && store.Kind(kind&^snapshot.More) > store.SortedSet:
+		return fmt.Errorf("key %.40q holds something of kind %d", key, kind)
 	}
 	return in.received.Key(slot, key, value, kind, expireAt, changed, version)
 }

@@ -95,7 +95,7 @@ func (in *received) Slot(slot uint16, _, version uint64) error {
 
 func (in *received) Key(slot uint16, key, value []byte, kind uint8, expireAt int64, _, version uint64) error {
 	of, more := store.Kind(kind&^snapshot.More), kind&snapshot.More != 0
-	if slot < store.PieceSlots && (of > store.SortedSet || more && of == store.String) {
+	if slot < store.PieceSlots && (of > store.Stream || more && of == store.String) {
 		return fmt.Errorf("key %.40q holds something of kind %d", key, kind)
 	}
 	in.records = append(in.records, receivedRecord{kind: receivedKey, slot: slot, key: key, value: value, of: of, more: more, expireAt: expireAt, version: version})

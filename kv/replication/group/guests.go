@@ -237,7 +237,7 @@ func appendReply(dst []byte, r *kv.Reply) []byte {
 	case kv.Nil, kv.NilArray:
 	case kv.Int, kv.Bool:
 		dst = binary.AppendVarint(dst, r.Int)
-	case kv.Array, kv.Set, kv.Map, kv.Pairs, kv.Push:
+	case kv.Array, kv.Set, kv.Map, kv.Pairs, kv.Keyed, kv.Push:
 		dst = binary.AppendUvarint(dst, uint64(len(r.Elems)))
 		for i := range r.Elems {
 			dst = appendReply(dst, &r.Elems[i])
@@ -267,7 +267,7 @@ func readReply(src []byte, r *kv.Reply, depth int) (rest []byte, ok bool) {
 	}
 	src = src[size:]
 	switch r.Kind {
-	case kv.Array, kv.Set, kv.Map, kv.Pairs, kv.Push:
+	case kv.Array, kv.Set, kv.Map, kv.Pairs, kv.Keyed, kv.Push:
 		r.Elems = make([]kv.Reply, n)
 		for i := range r.Elems {
 			if src, ok = readReply(src, &r.Elems[i], depth+1); !ok {

@@ -1,0 +1,431 @@
+package execute
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"raftkv/kv"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/redis/stream"
+	"raftkv/shard/agreed"
+)
+
+// Redis's texts.
+const (
+	errStreamID kv.ReplyError = "ERR Invalid stream ID specified as stream command argument"
+	errOldID    kv.ReplyError = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
+)
+
+// heldStream is a key with its stream. Unlike other collections, one without entries stays.
+type heldStream struct {
+	held
+	stream.Stream
+	exists bool
+}
+
+func (c *Ctx) stream(key []byte) (s heldStream, err kv.ReplyError) {
+	if s.held, err = c.hold(key, store.Stream); err == "" {
+		s.Stream, s.exists = stream.Open(&s.Main), s.Main.Len() > 0
+	}
+	return s, err
+}
+
+// keepHead is keep after a change of the head.
+func (s *heldStream) keepHead() {
+	s.Put(s.Head)
+	s.keep()
+}
+
+// parseID reads an ID whose sequence number may be left out: it is 0 then.
+func parseID(arg []byte) (stream.ID, kv.ReplyError) {
+	id, ok := stream.ParseID(arg, 0)
+	if !ok {
+		return id, errStreamID
+	}
+	return id, ""
+}
+
+func parseIDs(args [][]byte) (ids []stream.ID, err kv.ReplyError) {
+	ids = make([]stream.ID, len(args))
+	for i := 0; i < len(args) && err == ""; i++ {
+		ids[i], err = parseID(args[i])
+	}
+	return ids, err
+}
+
+// parseEdge reads an ID that may be - or +, too; seq is its sequence number if it has none.
+func parseEdge(arg []byte, seq uint64) (stream.ID, kv.ReplyError) {
+	switch id, ok := stream.ParseID(arg, seq); {
+	case string(arg) == "-":
+		return stream.ID{}, ""
+	case string(arg) == "+":
+		return stream.MaxID, ""
+	case ok:
+		return id, ""
+	}
+	return stream.ID{}, errStreamID
+}
+
+// parseFirst reads the first ID of a range. Behind a parenthesis it is left out.
+func parseFirst(arg []byte) (stream.ID, kv.ReplyError) {
+	return parseBoundID(arg, 0, stream.ID.Next, "ERR invalid start ID for the interval")
+}
+
+// parseLast is parseFirst for the last ID.
+func parseLast(arg []byte) (stream.ID, kv.ReplyError) {
+	return parseBoundID(arg, math.MaxUint64, stream.ID.Previous, "ERR invalid end ID for the interval")
+}
+
+func parseBoundID(arg []byte, seq uint64, inward func(stream.ID) (stream.ID, bool), none kv.ReplyError) (stream.ID, kv.ReplyError) {
+	rest, open := bytes.CutPrefix(arg, []byte("("))
+	if !open {
+		return parseEdge(arg, seq)
+	}
+	id, ok := stream.ParseID(rest, seq)
+	if !ok {
+		return id, errStreamID
+	}
+	if id, ok = inward(id); !ok {
+		return id, none
+	}
+	return id, ""
+}
+
+func parseIDRange(first, last []byte) (start, end stream.ID, err kv.ReplyError) {
+	if start, err = parseFirst(first); err == "" {
+		end, err = parseLast(last)
+	}
+	return start, end, err
+}
+
+func idReply(id stream.ID) kv.Reply { return kv.BulkReply(id.Text()) }
+
+func entryReply(e stream.Entry) kv.Reply {
+	return kv.ArrayReply(idReply(e.ID), kv.ArrayReply(each(e.Fields(), kv.BulkReply)...))
+}
+
+func entriesReply(entries []stream.Entry) kv.Reply {
+	return kv.ArrayReply(each(entries, entryReply)...)
+}
+
+// each returns the replies of some things.
+func each[T any](things []T, reply func(T) kv.Reply) []kv.Reply {
+	out := make([]kv.Reply, len(things))
+	for i, thing := range things {
+		out[i] = reply(thing)
+	}
+	return out
+}
+
+// trimming is what XTRIM, and XADD with its options, remove.
+type trimming struct {
+	byLength, byID bool
+	about          bool // ~
+	maxLen, limit  int64
+	minID          stream.ID
+	limited        bool // LIMIT was given
+}
+
+// take reads one option, and returns how many arguments that were; 0: it is none of these.
+func (t *trimming) take(a [][]byte) (n int, err kv.ReplyError) {
+	byLength, ok := command.IsOption(a[0], "maxlen"), false
+	switch {
+	case len(a) < 2:
+		return 0, ""
+	case command.IsOption(a[0], "limit"):
+		t.limited = true
+		if t.limit, ok = parseInt(a[1]); !ok {
+			return 0, command.ErrNotInteger
+		} else if t.limit < 0 {
+			return 0, "ERR The LIMIT argument must be >= 0."
+		}
+		return 2, ""
+	case !byLength && !command.IsOption(a[0], "minid"):
+		return 0, ""
+	case t.byLength || t.byID:
+		return 0, "ERR syntax error, MAXLEN and MINID options at the same time are not compatible"
+	}
+	if n = 2; len(a) > 2 && (string(a[1]) == "~" || string(a[1]) == "=") {
+		n, t.about = 3, string(a[1]) == "~"
+	}
+	if t.byLength, t.byID = byLength, !byLength; t.byID {
+		t.minID, err = parseID(a[n-1])
+	} else if t.maxLen, ok = parseInt(a[n-1]); !ok {
+		err = command.ErrNotInteger
+	} else if t.maxLen < 0 {
+		err = "ERR The MAXLEN argument must be >= 0."
+	}
+	return n, err
+}
+
+// check refuses options that do not fit together. needed says that something must be trimmed.
+func (t *trimming) check(needed bool) kv.ReplyError {
+	switch none := !t.byLength && !t.byID; {
+	case none && t.limit > 0:
+		return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
+	case none && needed:
+		return "ERR syntax error, XTRIM must be called with a trimming strategy"
+	case t.limited && !t.about:
+		return "ERR syntax error, LIMIT cannot be used without the special ~ option"
+	}
+	return ""
+}
+
+// trim removes entries, and returns how many.
+func (t *trimming) trim(s *heldStream) int {
+	n := 0
+	switch {
+	case t.byLength:
+		n = int(max(int64(s.Len())-t.maxLen, 0))
+	case t.byID:
+		n = s.Below(t.minID)
+	}
+	if n > 0 && t.about {
+		limit := int64(agreed.MaxTrimmed)
+		if t.limited {
+			limit = t.limit
+		}
+		if limit > 0 {
+			n = int(min(int64(n), limit))
+		}
+		if n < s.Len() { // as Redis, which removes whole nodes
+			n -= n % min(max(agreed.TrimmedBytes/max(s.At(0).Size(), 1), 1), agreed.TrimmedEntries)
+		}
+	}
+	s.Trim(n)
+	return n
+}
+
+func xTrim(c *Ctx, a [][]byte) kv.Reply {
+	var t trimming
+	for rest := a[2:]; len(rest) > 0; {
+		n, err := t.take(rest)
+		if err != "" {
+			return err.Reply()
+		} else if n == 0 {
+			return command.ErrSyntax.Reply()
+		}
+		rest = rest[n:]
+	}
+	if err := t.check(true); err != "" {
+		return err.Reply()
+	}
+	s, err := c.stream(a[1])
+	if err != "" {
+		return err.Reply()
+	}
+	n := t.trim(&s)
+	if n > 0 {
+		s.keep()
+	}
+	return kv.IntReply(int64(n))
+}
+
+// addition is what XADD asks for.
+type addition struct {
+	trimming
+	onlyIfThere   bool // NOMKSTREAM
+	at            int  // where the ID stands
+	id            stream.ID
+	anyMS, anySeq bool
+}
+
+func parseAddition(a [][]byte) (o addition, err kv.ReplyError) {
+	for o.at = 2; o.at < len(a); {
+		n, err := o.take(a[o.at:])
+		if err != "" {
+			return o, err
+		}
+		if command.IsOption(a[o.at], "nomkstream") {
+			n, o.onlyIfThere = 1, true
+		}
+		if o.at += n; n == 0 {
+			break
+		}
+	}
+	if o.at < len(a) {
+		ms, anySeq := bytes.CutSuffix(a[o.at], []byte("-*"))
+		if o.anyMS, o.anySeq = string(a[o.at]) == "*", anySeq; !o.anyMS {
+			if o.id, err = parseID(ms); err != "" || anySeq && bytes.Contains(ms, []byte("-")) {
+				return o, errStreamID
+			}
+		}
+	}
+	switch err, fields := o.check(false), len(a)-o.at-1; {
+	case err != "":
+		return o, err
+	case fields < 2 || fields%2 != 0:
+		return o, command.WrongArity("xadd")
+	case !o.anyMS && !o.anySeq && o.id == stream.ID{}:
+		return o, "ERR The ID specified in XADD must be greater than 0-0"
+	}
+	return o, ""
+}
+
+// idBehind returns the ID of the new entry. A clock that is behind the last one has no say.
+func (o *addition) idBehind(last stream.ID, clock int64) (stream.ID, kv.ReplyError) {
+	next, ok := last.Next()
+	id := o.id
+	if o.anyMS {
+		id.MS = uint64(max(clock, 0))
+	}
+	switch {
+	case !ok:
+		return id, "ERR The stream has exhausted the last possible ID, unable to add more items"
+	case last.Before(id):
+		return id, ""
+	case o.anyMS, o.anySeq && id.MS == next.MS:
+		return next, ""
+	}
+	return id, errOldID
+}
+
+func xAdd(c *Ctx, a [][]byte) kv.Reply {
+	o, err := parseAddition(a)
+	if err != "" {
+		return err.Reply()
+	}
+	s, err := c.stream(a[1])
+	if err != "" {
+		return err.Reply()
+	}
+	if !s.exists && o.onlyIfThere {
+		return kv.Reply{}
+	}
+	id, err := o.idBehind(s.Last, c.Store.Clock())
+	if err != "" {
+		return err.Reply()
+	}
+	e := stream.NewEntry(id, a[o.at+1:])
+	if e.Size() > c.MaxValue {
+		return errTooLong.Reply()
+	}
+	s.Add(e)
+	o.trim(&s)
+	s.keepHead()
+	if c.Tentative && o.anyMS {
+		c.Outcome = slices.Clone(a)
+		c.Outcome[o.at] = id.Text()
+	}
+	return idReply(id)
+}
+
+func xDel(c *Ctx, a [][]byte) kv.Reply {
+	s, err := c.stream(a[1])
+	if err != "" {
+		return err.Reply()
+	}
+	ids, err := parseIDs(a[2:])
+	if err != "" && s.exists {
+		return err.Reply()
+	}
+	n := int64(0)
+	for _, id := range ids {
+		if s.Delete(id) {
+			n++
+		}
+	}
+	if n > 0 {
+		s.keepHead()
+	}
+	return kv.IntReply(n)
+}
+
+// parseHead reads what XSETID asks for. What it leaves as it is, is 0-0 or stream.Unknown.
+func parseHead(a [][]byte) (h stream.Head, err kv.ReplyError) {
+	h.Added = stream.Unknown
+	h.Last, err = parseID(a[2])
+	for i := 3; i < len(a) && err == ""; i += 2 {
+		ok := false
+		switch {
+		case i+1 < len(a) && command.IsOption(a[i], "entriesadded"):
+			if h.Added, ok = parseInt(a[i+1]); !ok {
+				err = command.ErrNotInteger
+			} else if h.Added < 0 {
+				err = "ERR entries_added must be positive"
+			}
+		case i+1 < len(a) && command.IsOption(a[i], "maxdeletedid"):
+			if h.MaxDeleted, err = parseID(a[i+1]); err == "" && h.Last.Before(h.MaxDeleted) {
+				err = "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id"
+			}
+		default:
+			err = command.ErrSyntax
+		}
+	}
+	return h, err
+}
+
+func xSetID(c *Ctx, a [][]byte) kv.Reply {
+	h, err := parseHead(a)
+	if err != "" {
+		return err.Reply()
+	}
+	s, err := c.stream(a[1])
+	switch {
+	case err != "":
+		return err.Reply()
+	case !s.exists:
+		return errNoSuchKey.Reply()
+	case h.Last.Before(s.MaxDeleted):
+		return kv.ErrorReply("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
+	case s.UpTo(h.Last) < s.Len():
+		return kv.ErrorReply("ERR The ID specified in XSETID is smaller than the target stream top item")
+	case h.Added != stream.Unknown && h.Added < int64(s.Len()):
+		return kv.ErrorReply("ERR The entries_added specified in XSETID is smaller than the target stream length")
+	}
+	if s.Last = h.Last; h.Added != stream.Unknown {
+		s.Added = h.Added
+	}
+	if h.MaxDeleted != (stream.ID{}) {
+		s.MaxDeleted = h.MaxDeleted
+	}
+	s.keepHead()
+	return kv.OK
+}
+
+func xLen(c *Ctx, a [][]byte) kv.Reply {
+	s, err := c.stream(a[1])
+	if err != "" {
+		return err.Reply()
+	}
+	return kv.IntReply(int64(s.Len()))
+}
+
+func xRange(c *Ctx, a [][]byte) kv.Reply    { return c.entryRange(a, a[2], a[3], false) }
+func xRevRange(c *Ctx, a [][]byte) kv.Reply { return c.entryRange(a, a[3], a[2], true) }
+
+func (c *Ctx) entryRange(a [][]byte, first, last []byte, backwards bool) kv.Reply {
+	start, end, err := parseIDRange(first, last)
+	if err != "" {
+		return err.Reply()
+	}
+	most := int64(maxCount)
+	for i := 4; i < len(a); i += 2 {
+		if i+1 == len(a) || !command.IsOption(a[i], "count") {
+			return command.ErrSyntax.Reply()
+		}
+		ok := false
+		if most, ok = parseInt(a[i+1]); !ok {
+			return command.ErrNotInteger.Reply()
+		}
+	}
+	s, err := c.stream(a[1])
+	switch {
+	case err != "":
+		return err.Reply()
+	case !s.exists:
+		return kv.ArrayReply()
+	case most <= 0:
+		return kv.Reply{Kind: kv.NilArray}
+	}
+	from, to := s.Below(start), s.UpTo(end)
+	n := int(min(int64(to-from), most))
+	if !backwards {
+		return entriesReply(s.Entries(from, from+n))
+	}
+	entries := s.Entries(to-n, to)
+	slices.Reverse(entries)
+	return entriesReply(entries)
+}

@@ -1,0 +1,160 @@
+package stream
+
+// Group returns the group with a name.
+func (s *Stream) Group(name []byte) (Group, bool) {
+	key := groupKey(name)
+	value, found := s.tree.Get(key)
+	return readGroup(key, value), found
+}
+
+// Groups returns all groups, by their names.
+func (s *Stream) Groups() (out []Group) {
+	s.each([]byte{ofGroup}, nil, func(key, value []byte) bool {
+		out = append(out, readGroup(key, value))
+		return true
+	})
+	return out
+}
+
+// CountGroups returns how many groups there are.
+func (s *Stream) CountGroups() int { return s.count([]byte{ofGroup}) }
+
+// Destroy removes a group with its consumers and pending entries, and tells whether it was there.
+func (s *Stream) Destroy(group []byte) bool {
+	_, found := s.tree.Delete(groupKey(group))
+	for _, of := range []byte{ofConsumer, ofPending, ofOwner} {
+		s.tree.Cut(s.span(within(of, group)))
+	}
+	return found
+}
+
+// Consumer returns a consumer of a group, or a new one that was never seen.
+func (s *Stream) Consumer(group, name []byte) (Consumer, bool) {
+	key := consumerKey(group, name)
+	if value, found := s.tree.Get(key); found {
+		return readConsumer(key, value), true
+	}
+	return Consumer{Group: group, Name: name, Active: Unknown}, false
+}
+
+// Consumers returns those of a group, by their names.
+func (s *Stream) Consumers(group []byte) (out []Consumer) {
+	s.each(within(ofConsumer, group), nil, func(key, value []byte) bool {
+		out = append(out, readConsumer(key, value))
+		return true
+	})
+	return out
+}
+
+// CountConsumers returns how many consumers a group has.
+func (s *Stream) CountConsumers(group []byte) int { return s.count(within(ofConsumer, group)) }
+
+// Dismiss removes a consumer with its pending entries, and returns how many those were.
+func (s *Stream) Dismiss(c Consumer) int {
+	var ids []ID
+	s.each(owned(c.Group, c.Name), nil, func(key, _ []byte) bool {
+		ids = append(ids, EndOf(key))
+		return true
+	})
+	for _, id := range ids {
+		s.tree.Delete(id.Append(within(ofPending, c.Group)))
+	}
+	s.tree.Cut(s.span(owned(c.Group, c.Name)))
+	s.tree.Delete(consumerKey(c.Group, c.Name))
+	return len(ids)
+}
+
+// Pending returns a pending entry of a group.
+func (s *Stream) Pending(group []byte, id ID) (Pending, bool) {
+	key := id.Append(within(ofPending, group))
+	value, found := s.tree.Get(key)
+	return readPending(key, value), found
+}
+
+// EachPending calls fn for the pending entries of a group from an ID on, until it returns false.
+func (s *Stream) EachPending(group []byte, from ID, fn func(Pending) bool) {
+	s.each(within(ofPending, group), from.Append(nil), func(key, value []byte) bool { return fn(readPending(key, value)) })
+}
+
+// EachOwned is EachPending for those of one consumer.
+func (s *Stream) EachOwned(c Consumer, from ID, fn func(Pending) bool) {
+	s.each(owned(c.Group, c.Name), from.Append(nil), func(key, _ []byte) bool {
+		p, _ := s.Pending(c.Group, EndOf(key))
+		return fn(p)
+	})
+}
+
+// AllPending returns how many entries of a group are pending, and if there are any the first and the last.
+func (s *Stream) AllPending(group []byte) (n int, first, last ID) {
+	from, to := s.span(within(ofPending, group))
+	low, _ := s.tree.At(from)
+	high, _ := s.tree.At(to - 1)
+	return to - from, EndOf(low), EndOf(high)
+}
+
+// CountOwned returns how many pending entries a consumer has.
+func (s *Stream) CountOwned(c Consumer) int { return s.count(owned(c.Group, c.Name)) }
+
+// Deliver makes an entry pending with its consumer, and with no other.
+func (s *Stream) Deliver(p Pending) {
+	if was, found := s.Pending(p.Group, p.ID); found && string(was.Consumer) != string(p.Consumer) {
+		s.tree.Delete(p.ID.Append(owned(p.Group, was.Consumer)))
+	}
+	s.Put(p)
+}
+
+// Ack ends the pending of an entry, and tells whether it was pending.
+func (s *Stream) Ack(group []byte, id ID) bool {
+	key := id.Append(within(ofPending, group))
+	value, found := s.tree.Delete(key)
+	if found {
+		s.tree.Delete(id.Append(owned(group, readPending(key, value).Consumer)))
+	}
+	return found
+}
+
+// Advance moves a group on over entries that follow its last one. Its count of what it has read follows
+// Redis 7.2, which gives up where entries were deleted.
+func (s *Stream) Advance(g *Group, over []Entry) {
+	first := s.At(0).ID
+	for _, e := range over {
+		if g.Read != Unknown && !s.hasHoles(first, e.ID) {
+			g.Read++
+		} else if s.Added > 0 {
+			g.Read = s.addedUpTo(first, e.ID)
+		}
+		g.Last = e.ID
+	}
+}
+
+// Lag returns how many entries a group has not read yet, or false if deleted entries hide that.
+func (s *Stream) Lag(g Group) (int64, bool) {
+	first := s.At(0).ID
+	if s.Added > 0 && g.Read != Unknown && !s.hasHoles(first, g.Last) {
+		return s.Added - g.Read, true
+	}
+	read := s.addedUpTo(first, g.Last)
+	return s.Added - read, read != Unknown
+}
+
+// hasHoles tells whether entries from an ID on may have been deleted. first is the stream's first ID, 0-0 if it is empty.
+func (s *Stream) hasHoles(first, from ID) bool {
+	return first != ID{} && !s.MaxDeleted.Before(first) && !s.MaxDeleted.Before(from)
+}
+
+// addedUpTo returns how many entries were ever added up to an ID, or Unknown.
+func (s *Stream) addedUpTo(first, id ID) int64 {
+	switch {
+	case s.Added == 0:
+		return 0
+	case s.Last.Before(id):
+		return Unknown
+	case id == s.Last || first == ID{}:
+		return s.Added
+	case !s.MaxDeleted.Before(first) || first.Before(id):
+		return Unknown
+	case id == first:
+		return s.Added - int64(s.Len()) + 1
+	}
+	return s.Added - int64(s.Len())
+}

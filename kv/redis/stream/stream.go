@@ -1,0 +1,112 @@
+package stream
+
+import (
+	"bytes"
+
+	"raftkv/kv/redis/collection"
+)
+
+// Stream is a stream while a command looks at it or changes it. Who changes Head, or has a method do so,
+// Puts it. Functions that are called for each of some parts must not change the stream.
+type Stream struct {
+	Head
+	tree *collection.Tree
+}
+
+// Open returns the stream in a tree, which may be empty.
+func Open(tree *collection.Tree) Stream {
+	head, _ := tree.Get([]byte{ofHead})
+	return Stream{readHead(head), tree}
+}
+
+// Put adds a part, or replaces it. For a pending entry that may have another consumer there is Deliver.
+func (s *Stream) Put(p Part) { p.Write(func(key, value []byte) { s.tree.Put(key, value) }) }
+
+// span returns the places of the keys that begin with a prefix.
+func (s *Stream) span(prefix []byte) (from, to int) {
+	from, _ = s.tree.Rank(prefix)
+	behind := bytes.Clone(prefix)
+	for behind[len(behind)-1] == 0xff { // the first byte never is
+		behind = behind[:len(behind)-1]
+	}
+	behind[len(behind)-1]++
+	to, _ = s.tree.Rank(behind)
+	return from, to
+}
+
+func (s *Stream) count(prefix []byte) int {
+	from, to := s.span(prefix)
+	return to - from
+}
+
+// each calls fn for the keys with a prefix, from the one that goes on with start, until it returns false.
+func (s *Stream) each(prefix, start []byte, fn func(key, value []byte) bool) {
+	from, _ := s.tree.Rank(append(prefix[:len(prefix):len(prefix)], start...))
+	s.tree.From(from, func(key, value []byte) bool { return bytes.HasPrefix(key, prefix) && fn(key, value) })
+}
+
+// Len returns the number of entries.
+func (s *Stream) Len() int {
+	n, _ := s.tree.Rank([]byte{ofHead})
+	return n
+}
+
+// Below returns how many entries have a smaller ID.
+func (s *Stream) Below(id ID) int {
+	n, _ := s.tree.Rank(entryKey(id))
+	return n
+}
+
+// UpTo returns how many entries have no greater ID.
+func (s *Stream) UpTo(id ID) int {
+	n, found := s.tree.Rank(entryKey(id))
+	if found {
+		n++
+	}
+	return n
+}
+
+// At returns the entry at a place; one with the ID 0-0 if there is none.
+func (s *Stream) At(place int) Entry {
+	if key, value := s.tree.At(place); place >= 0 && len(key) > 0 && key[0] == ofEntry {
+		return readEntry(key, value)
+	}
+	return Entry{}
+}
+
+// Get returns the entry with an ID.
+func (s *Stream) Get(id ID) (Entry, bool) {
+	value, found := s.tree.Get(entryKey(id))
+	return Entry{id, value}, found
+}
+
+// Entries returns those from one place up to another.
+func (s *Stream) Entries(from, to int) (out []Entry) {
+	if from < to {
+		out = make([]Entry, 0, to-from)
+		s.tree.From(from, func(key, value []byte) bool {
+			out = append(out, readEntry(key, value))
+			return len(out) < to-from
+		})
+	}
+	return out
+}
+
+// Add appends an entry, whose ID is behind Last.
+func (s *Stream) Add(e Entry) {
+	s.Put(e)
+	s.Last = e.ID
+	s.Added++
+}
+
+// Delete removes an entry, and tells whether it was there.
+func (s *Stream) Delete(id ID) bool {
+	_, found := s.tree.Delete(entryKey(id))
+	if found && s.MaxDeleted.Before(id) {
+		s.MaxDeleted = id
+	}
+	return found
+}
+
+// Trim removes the first n entries.
+func (s *Stream) Trim(n int) { s.tree.Cut(0, n) }
