@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -8,9 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/replication/faultinject"
+	"raftkv/tests/cluster"
 )
 
 // A node that is told to die may be gone before it answers; any other order is uncertain then.
@@ -63,5 +66,30 @@ func TestFaultTellsThatTooFewNodesRun(t *testing.T) {
 	st, err := operator.Break(t.Context(), faultinject.Fault{Kind: faultinject.Restart, Nodes: []string{"n1"}}, false)
 	if err != nil || !strings.Contains(st.Result, "n1 runs again; all keys are served once 2 of 2 nodes run, now 1") {
 		t.Errorf("it says %q, %v", st.Result, err)
+	}
+}
+
+// A fault that somebody has undone is over: at the end of its time it would undo the next one.
+func TestFaultThatWasUndoneIsOver(t *testing.T) {
+	for _, kind := range []faultinject.Kind{faultinject.Kill, faultinject.Pause} {
+		operator, n := oneNode(t)
+		if err := os.WriteFile(filepath.Join(n.Dir, mayFile), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		operator.Addrs = func() ([]string, error) { return nil, ErrNoAnswer } // nobody takes note of it
+		operator.Tell = func(text string) {
+			if !strings.Contains(text, "undone in") {
+				return
+			}
+			if _, err := operator.mend(t.Context(), []string{"n1"}, (*localcluster.Cluster).BringUp); err != nil {
+				t.Error(err)
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+		defer cancel()
+		st, err := operator.Break(ctx, faultinject.Fault{Kind: kind, Nodes: []string{"n1"}, For: time.Hour}, false)
+		if err != nil || ctx.Err() != nil || !strings.Contains(st.Result, "was undone meanwhile") {
+			t.Errorf("%s says %q, %v", kind, st.Result, err)
+		}
 	}
 }

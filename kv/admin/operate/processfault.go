@@ -77,8 +77,13 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 		return st, nil
 	}
 	c.tell("%s: %s; undone in %v, or at once by Ctrl-C", f.Kind, strings.Join(ids, ", "), f.For)
-	if timing.Pause(ctx, f.For); ctx.Err() != nil {
+	ids = c.whileBroken(ctx, f.For, ids)
+	if ctx.Err() != nil {
 		ctx = context.WithoutCancel(ctx) // Ctrl-C undoes it at once
+	}
+	if len(ids) == 0 {
+		st.Result = fmt.Sprintf("%s is over: it was undone meanwhile", f.Kind)
+		return st, nil
 	}
 	running, err = c.mend(ctx, ids, (*localcluster.Cluster).BringBack)
 	if errors.Is(err, localcluster.ErrDown) {
@@ -90,6 +95,24 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	}
 	st.Result = fmt.Sprintf("%s is over: %s", f.Kind, c.back(ctx, ids, running))
 	return st, err
+}
+
+// undonePoll is how often a fault of processes looks whether somebody else has undone it.
+const undonePoll = 100 * time.Millisecond
+
+// whileBroken waits for a time, and returns those of some nodes that have not run since. What is
+// wrong with the others by then is the work of another fault, which has a time of its own.
+func (c *Target) whileBroken(ctx context.Context, lasts time.Duration, ids []string) []string {
+	ctx, cancel := context.WithTimeout(ctx, lasts)
+	defer cancel()
+	for ids = slices.Clone(ids); len(ids) > 0 && ctx.Err() == nil; {
+		timing.Pause(ctx, undonePoll)
+		ids = slices.DeleteFunc(ids, func(id string) bool {
+			n, err := c.Local.Node(id)
+			return err == nil && n.State() == localcluster.Running
+		})
+	}
+	return ids
 }
 
 // running refuses to pause nodes of which some do not run.
