@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"raftkv/kv/wire"
 )
 
 // Change is what happened to a node's process.
@@ -25,7 +27,14 @@ const (
 type Event struct {
 	Node   Node // its PID is the process that changed
 	Change Change
-	Reason string // of Ended: "signal: killed", "exit code 0", or that it is not known
+	Reason string // of Ended: "signal: killed", "exit code 0", or what its log tells
+}
+
+// reasons says how a process has ended whose exit code only its parent gets.
+var reasons = map[wire.Ended]string{
+	wire.InOrder:     "it was stopped",
+	wire.WithoutWord: "killed, or crashed",
+	"":               "how is not known: it was started elsewhere",
 }
 
 // ErrDown says that the cluster was stopped on purpose, with Stop.
@@ -84,7 +93,7 @@ func (c *Cluster) Watch(ctx context.Context, processes []*Process, report func(E
 			}
 			for _, e := range now.since(was, n) {
 				if e.Change == Ended {
-					e.Reason = "how is not known: it was started elsewhere"
+					e.Reason = reasons[n.Ended()]
 					if p := own[e.Node.PID]; p != nil {
 						e.Reason = p.reason()
 					}

@@ -58,7 +58,7 @@ func EventLine(e wire.Event) string {
 }
 
 // BriefEvent is an event for somebody who is doing something else, or "" if it can wait: slots that
-// move are told of once.
+// move are told of once, and shares of load are left out.
 func BriefEvent(e wire.Event) string {
 	switch e.Kind {
 	case "start-migration":
@@ -68,6 +68,8 @@ func BriefEvent(e wire.Event) string {
 		if strings.HasPrefix(slots, "slots ") {
 			e.Text = strings.Replace(slots, " from ", " move from ", 1)
 		}
+	case wire.EventLetLead:
+		e.Reason, _, _ = strings.Cut(e.Reason, ": ")
 	case "finish-migration", wire.EventMoving:
 		return ""
 	}

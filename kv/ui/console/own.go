@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -89,13 +88,13 @@ func (t *task) run(ctx context.Context, words []string) (string, error) {
 	if slices.Contains(forShells, name) {
 		return "", fmt.Errorf("`raftkv %s` works in another terminal; `help` lists what works here", name)
 	}
-	text := fmt.Sprintf("there is no command %.40q", words[0])
+	hint := ""
 	if meant, ok := others[name]; ok {
-		text += fmt.Sprintf("; did you mean %s?", meant)
+		hint = fmt.Sprintf("did you mean %s? ", meant)
 	} else if near := spelling.Nearest(name, t.commands()); len(near) > 0 {
-		text += fmt.Sprintf("; did you mean %s?", strings.Join(near, " or "))
+		hint = fmt.Sprintf("did you mean %s? ", strings.Join(near, " or "))
 	}
-	return "", errors.New(text + "; `help` lists all")
+	return "", fmt.Errorf("there is no command %.40q; %s`help` lists all", words[0], hint)
 }
 
 func faultOf(name string) *faultinject.Help {

@@ -91,7 +91,8 @@ func (p *planner) leadersByLoad() {
 			tried[from] = true
 			continue
 		}
-		p.transfer(pick, to, fmt.Sprintf("%s serves %.1f x a node's share, and group %d is %s of that", source.ID, peak/fair, pick.ID, percent(pick.load, source.load)))
+		p.transfer(pick, to, fmt.Sprintf("%s has more load than %s: %.1f times a node's share, and group %d is %s of that",
+			source.ID, p.nodes[to].ID, peak/fair, pick.ID, percent(pick.load, source.load)))
 	}
 }
 

@@ -28,7 +28,7 @@ func TestLeadersMoveBeforeSlots(t *testing.T) {
 		}
 		return 0.4
 	})
-	if got := Plan(s.input()); len(got) == 0 || got[0].Kind != TransferLeader || !strings.Contains(got[0].Reason, "n2 serves 1.7 x a node's share") {
+	if got := Plan(s.input()); len(got) == 0 || got[0].Kind != TransferLeader || !strings.Contains(got[0].Reason, ": 1.7 times a node's share") {
 		t.Fatalf("%v", got)
 	}
 	s.rest(200)
