@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/platform/sanitize"
 )
 
 // colours paints lines for a terminal; false leaves them as they are.
@@ -72,4 +73,13 @@ func (p painted) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	return len(b), nil
+}
+
+// onto paints what a command prints. What steers a terminal is made harmless before that, not after:
+// the colours would be shown as letters.
+func (c colours) onto(out io.Writer) io.Writer {
+	if w, ok := out.(sanitize.Writer); ok {
+		return sanitize.Writer{To: painted{w.To, c}}
+	}
+	return painted{out, c}
 }

@@ -102,7 +102,7 @@ func (o *demoOptions) run(cmd *cobra.Command) (err error) {
 		return err
 	}
 	cluster := &operate.Target{Addrs: local.addrs, Web: local.web(), Local: c, Command: local.command, Tell: func(string) {}}
-	options := demo.Options{Cluster: cluster, Out: painted{out, coloursOf(out)}, Only: o.chapter, Every: o.every, Logfilter: findLogfilter()}
+	options := demo.Options{Cluster: cluster, Out: coloursOf(out).onto(out), Only: o.chapter, Every: o.every, Logfilter: findLogfilter()}
 	if o.pace == "enter" {
 		options.Next = cmd.InOrStdin()
 	}
