@@ -18,6 +18,8 @@ type Past struct {
 	Problem string      `json:"problem,omitempty"` // why the node is not healthy, for people
 	// Damaged are as those of NodeStatus.
 	Damaged []uint32 `json:"damaged_groups,omitempty"`
+	// Faults are the active ones that the node knows of. Nil: its release does not tell them here.
+	Faults []FaultStatus `json:"faults"`
 }
 
 // PastStep is what the clients of a node saw for a moment: answers to commands on keys, each in

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"syscall"
 	"time"
@@ -157,6 +158,13 @@ func (w *Watcher) lookAt(ctx context.Context, id, addr string, since int64) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.cluster.Heard(id, begun, time.Now().UnixMilli(), past)
+		w.asked[id] = false
+		return
+	}
+	if no := (*nodeclient.Refusal)(nil); errors.As(err, &no) && no.Code == http.StatusServiceUnavailable {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.cluster.Loading(id)
 		w.asked[id] = false
 		return
 	}

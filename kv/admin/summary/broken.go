@@ -10,10 +10,31 @@ import (
 	"raftkv/kv/wire"
 )
 
-// faults notes which faults have begun and ended.
-func (c *Observer) faults(now int64) {
+// knownFaults returns the faults that are active, and when was asked for that. Each node tells its own at
+// once, while the cluster's status waits for those that are frozen or cut off.
+func (c *Observer) knownFaults(now int64) (faults []wire.FaultStatus, asked int64) {
+	var lists [][]wire.FaultStatus
+	asked = now
+	for _, n := range c.nodes {
+		if n.answer == 0 || n.gone || n.loading || n.asked > 0 && now-n.asked > silence {
+			continue
+		}
+		if n.past.Faults == nil {
+			return c.status.Faults, c.asked
+		}
+		lists, asked = append(lists, n.past.Faults), min(asked, n.question)
+	}
+	if len(lists) == 0 {
+		return c.faults, c.faultsAsked // nobody can tell that one has ended
+	}
+	return faultinject.Merge(lists...), asked
+}
+
+// settleFaults notes which faults have begun and ended.
+func (c *Observer) settleFaults(now int64) {
+	c.faults, c.faultsAsked = c.knownFaults(now)
 	active := make(map[string]bool)
-	for _, f := range c.status.Faults {
+	for _, f := range c.faults {
 		active[f.ID] = true
 		if !slices.ContainsFunc(c.broken, func(b Broken) bool { return b.ID == f.ID }) {
 			text, node := faultWords(f)
@@ -62,12 +83,20 @@ func (c *Observer) noteNode(n *node, now int64) {
 
 // isExplained tells whether a fault that was ordered broke the node's process.
 func (c *Observer) isExplained(n *node) bool {
-	return slices.ContainsFunc(c.status.Faults, func(f wire.FaultStatus) bool { return breaksNode(f, n.id) })
+	return slices.ContainsFunc(c.faults, func(f wire.FaultStatus) bool { return breaksNode(f, n.id) })
+}
+
+// suffers tells whether a fault of some kind is about a node alone: then nobody needs to wait for its effect.
+func (c *Observer) suffers(n *node, kind faultinject.Kind) bool {
+	return slices.ContainsFunc(c.faults, func(f wire.FaultStatus) bool {
+		what, err := faultinject.Parse(f.Fault)
+		return err == nil && what.Kind == kind && slices.Equal(what.Nodes, []string{n.id})
+	})
 }
 
 // isCut tells whether a fault lets nothing pass from one node to another.
 func (c *Observer) isCut(from, to string) bool {
-	return slices.ContainsFunc(c.status.Faults, func(f wire.FaultStatus) bool {
+	return slices.ContainsFunc(c.faults, func(f wire.FaultStatus) bool {
 		what, err := faultinject.Parse(f.Fault)
 		return err == nil && what.Cuts(from, to)
 	})

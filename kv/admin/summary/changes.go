@@ -2,6 +2,7 @@ package summary
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftkv/kv/replication/faultinject"
@@ -20,13 +21,16 @@ func slowness(s *Scene) (out []trouble) {
 		if n := s.Node(b.Node); n != nil && n.State != Up {
 			continue
 		}
-		effect, weight := "Clients do not notice it.", 35
-		if f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps {
-			effect = "All answers are still right."
-		} else if s.Now.Slowest > slowAnswer {
-			effect, weight = fmt.Sprintf("The slowest answer takes %s.", span(int64(s.Now.Slowest))), 50
+		effect, weight := "", 35
+		switch {
+		case f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps:
+			effect = " All answers are still right."
+		case s.Now.Slowest > slowAnswer:
+			effect, weight = fmt.Sprintf(" The slowest answer takes %s.", lasted(int64(s.Now.Slowest))), 50
+		case s.Now.Errors == 0 && s.AtMS-b.FromMS > feltWithin:
+			effect = " Clients do not notice it."
 		}
-		out = append(out, trouble{weight, Say{Mood: InTrouble, Text: slowWords(f, b.Text) + " " + effect}})
+		out = append(out, trouble{weight, Say{Mood: InTrouble, Text: slowWords(f, b.Text) + effect}})
 	}
 	return out
 }
@@ -91,35 +95,62 @@ func backOf(s *Scene) (back []string) {
 	return back
 }
 
-// returned tells of nodes that are back, and of the time without them if they were several.
+// returned tells of nodes that are back, and of the time in which nothing was served without them.
 func returned(s *Scene) []trouble {
 	back := backOf(s)
-	switch len(back) {
-	case 0:
+	var text string
+	switch stop, ended := standstill(s, back); {
+	case len(ended) > 0:
+		text = fmt.Sprintf("%s %s back. For %s nothing could be read or written. Nothing was lost.", List(ended), be(ended), lasted(stop.ToMS-stop.FromMS))
+	case len(back) == 0:
 		return nil
-	case 1:
-		return []trouble{{20, Say{Mood: AllWell, Text: back[0] + " is back, and has all that it missed."}}}
+	case len(back) > 1:
+		text = List(back) + " are back, and have all that they missed."
+	case wasReplacedAsleep(s, back[0]):
+		text = back[0] + " woke up and thought that it still led. The others had gone on, so it stepped down."
+	default:
+		text = back[0] + " is back, and has all that it missed."
 	}
-	say := Say{Mood: AllWell, Text: List(back) + " are back."}
-	if longest := longestWait(s); longest > 0 {
-		say.Text += fmt.Sprintf(" For %s nothing could be read or written. Nothing was lost.", span(longest))
-	}
-	return []trouble{{31, say}}
+	return []trouble{{31, Say{Mood: AllWell, Text: text}}}
 }
 
-// longestWait is how long clients waited, of what ended a short while ago.
-func longestWait(s *Scene) (longest int64) {
+// standstill returns the longest time of late in which no group was led, and those of the nodes that
+// are back which were away then; none if there was no such time.
+func standstill(s *Scene, back []string) (stop Gap, ended []string) {
 	for _, g := range s.Gaps {
-		if g.Felt && g.ToMS > 0 && s.AtMS-g.ToMS <= remembered {
-			longest = max(longest, g.ToMS-g.FromMS)
+		if g.Felt && g.ToMS > 0 && s.AtMS-g.ToMS <= remembered && g.ToMS-g.FromMS > stop.ToMS-stop.FromMS {
+			stop = g
 		}
 	}
-	return longest
+	middle := (stop.FromMS + stop.ToMS) / 2
+	for _, group := range s.Groups {
+		if !slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Group == group.ID && g.FromMS <= middle && middle <= g.ToMS }) {
+			return Gap{}, nil
+		}
+	}
+	ended = slices.DeleteFunc(slices.Clone(back), func(id string) bool { return s.Node(id).SinceMS < stop.FromMS })
+	// An election stops an only group, too: that was not for want of nodes.
+	if !slices.ContainsFunc(ended, func(id string) bool { return s.Node(id).SinceMS <= stop.ToMS+late }) {
+		return Gap{}, nil
+	}
+	return stop, ended
+}
+
+// wasReplacedAsleep tells whether a node that is back was frozen when another one took over a group of it.
+func wasReplacedAsleep(s *Scene, id string) bool {
+	n := s.Node(id)
+	return n.Was == Silent && slices.ContainsFunc(s.Broken, func(b Broken) bool {
+		f, err := faultinject.Parse(b.Fault)
+		if err != nil || f.Kind != faultinject.Pause || b.Node != id || b.ToMS > 0 && b.ToMS < n.SinceMS-silence {
+			return false
+		}
+		return slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Lost == id && g.ToMS > b.FromMS && g.ToMS < n.SinceMS })
+	})
 }
 
 // elections tells of new leaders that clients waited for although nobody is lost.
 func elections(s *Scene) (out []trouble) {
-	if len(backOf(s)) > 1 {
+	if _, ended := standstill(s, backOf(s)); len(ended) > 0 {
 		return nil // told already
 	}
 	for _, g := range s.Gaps {
@@ -129,7 +160,7 @@ func elections(s *Scene) (out []trouble) {
 		if n := s.Node(g.Lost); n != nil && n.State != Up {
 			continue // told already
 		}
-		out = append(out, trouble{30, Say{Mood: AllWell, Text: fmt.Sprintf("Group %d got a new leader %s ago. Clients waited %s. Nothing was lost.", g.Group, span(s.AtMS-g.ToMS), span(g.ToMS-g.FromMS))}})
+		out = append(out, trouble{30, Say{Mood: AllWell, Text: fmt.Sprintf("Group %d got a new leader %s ago. Clients waited %s. Nothing was lost.", g.Group, span(s.AtMS-g.ToMS), lasted(g.ToMS-g.FromMS))}})
 	}
 	return out
 }

@@ -30,6 +30,9 @@ type Observer struct {
 	events []wire.Event // the newest
 	told   uint64       // how many there have been
 
+	faults      []wire.FaultStatus // that are active
+	faultsAsked int64              // when was asked for them
+
 	traffic Traffic
 	load    Load
 }
@@ -58,7 +61,6 @@ func (c *Observer) Status(asked int64, status wire.Status) {
 		c.nodes[is.ID].status = *is
 	}
 	maps.DeleteFunc(c.nodes, func(id string, _ *node) bool { return !listed[id] }) // removed
-	c.faults(asked)
 }
 
 // Heard takes what a node says of itself, which it was asked for at one time and answered at
@@ -119,11 +121,19 @@ func (c *Observer) Missed(id string, gone bool, ended wire.Ended) {
 	}
 }
 
+// Loading notes that a node runs and opens its replicas, which may take minutes.
+func (c *Observer) Loading(id string) {
+	if n := c.nodes[id]; n != nil {
+		n.told = n.toldUntil()
+		n.past, n.asked, n.gone, n.ended, n.loading = wire.Past{}, 0, false, "", true
+	}
+}
+
 // Known tells whether each node has answered, or has had the time to: a scene of fewer would call
 // those well of which nothing is known.
 func (c *Observer) Known(now int64) bool {
 	for _, n := range c.nodes {
-		if n.answer == 0 && !n.gone && (n.asked == 0 || now-n.asked <= silence) {
+		if n.answer == 0 && !n.gone && !n.loading && (n.asked == 0 || now-n.asked <= silence) {
 			return false
 		}
 	}
@@ -134,7 +144,7 @@ func (c *Observer) Known(now int64) bool {
 func (c *Observer) Rest() {
 	for _, n := range c.nodes {
 		n.told = n.toldUntil()
-		n.past, n.answer, n.asked, n.gone = wire.Past{}, 0, 0, false
+		n.past, n.answer, n.asked, n.gone, n.loading = wire.Past{}, 0, 0, false, false
 	}
 }
 
@@ -174,7 +184,7 @@ func (c *Observer) Event(e wire.Event) {
 // Traffic takes how the load goes whose answers are checked. A wrong answer is told of once it is known
 // what was broken then: the reason belongs to it.
 func (c *Observer) Traffic(now int64, t Traffic) {
-	if w := t.Wrong; w != nil && w.AtMS > c.asked && now-w.AtMS < judgedWithin {
+	if w := t.Wrong; w != nil && w.AtMS > c.faultsAsked && now-w.AtMS < judgedWithin {
 		t.Wrong, t.Wrongs, t.Since = c.traffic.Wrong, c.traffic.Wrongs, c.traffic.Since
 	}
 	c.traffic = t
@@ -185,6 +195,7 @@ func (c *Observer) Scene(now int64) Scene {
 	c.forget(now)
 	c.steps.settle(now)
 	out := Scene{AtMS: now, Traffic: c.traffic, Steps: []Step{}, Events: []wire.Event{}, Buttons: []Button{}}
+	c.settleFaults(now)
 	c.settleNodes(now)
 	out.Groups = c.groups()
 	out.Nodes = c.listNodes(out.Groups)
@@ -196,6 +207,7 @@ func (c *Observer) Scene(now int64) Scene {
 	out.Moves = append([]Move{}, c.moves...)
 	out.Moved = append([]Moved{}, c.moved...)
 	out.Now = c.steps.rates(now)
+	out.Traffic.Wrong = explained(&out)
 	out.Say = Tell(&out)
 	return out
 }
@@ -207,7 +219,7 @@ func (c *Observer) mayDie() int {
 	}
 	return c.shall.MayDie(func(n *shard.Node) bool {
 		is := c.nodes[n.ID]
-		return is != nil && is.is(Up, Starts)
+		return is != nil && is.is(Up, Starts) && !is.loading
 	})
 }
 
@@ -242,9 +254,19 @@ func (c *Observer) listReigns() []Reign {
 		r := &list[i]
 		if leader := c.nodes[r.Node]; r.ToMS == 0 && leader != nil && !leader.is(Up, Starts, CutOff) {
 			r.ToMS = max(r.FromMS, leader.since)
+		} else if r.ToMS == 0 && leader != nil && leader.loading {
+			r.ToMS = max(r.FromMS, cmp.Or(leader.answer, c.lastHeard(r.Node)))
 		}
-		if i+1 < len(list) && list[i+1].Group == r.Group && (r.ToMS == 0 || r.ToMS > list[i+1].FromMS) {
-			r.ToMS = max(r.FromMS, c.lost(list[i+1]))
+		if i+1 == len(list) || list[i+1].Group != r.Group {
+			continue
+		}
+		// A leader that is cut off steps down a while after clients have begun to wait.
+		lost := c.lost(list[i+1])
+		cut := func(b Broken) bool {
+			return b.Node == r.Node && b.FromMS <= r.ToMS && b.FromMS > lost-late && b.FromMS < lost+late
+		}
+		if r.ToMS == 0 || r.ToMS > list[i+1].FromMS || lost < r.ToMS && slices.ContainsFunc(c.broken, cut) {
+			r.ToMS = max(r.FromMS, lost)
 		}
 	}
 	return list
@@ -290,12 +312,26 @@ func (c *Observer) groups() []Group {
 		if g.Leader == "" {
 			g.Leader, g.Term = c.announced(g.ID)
 		}
+		if c.mostAreDead(&g) { // it will notice that in a moment, and answers nobody until then
+			g.Leader = ""
+		}
 		for i := range g.Replicas {
 			g.Replicas[i].Behind = committed - min(committed, g.Replicas[i].Last)
 		}
 		out = append(out, g)
 	}
 	return out
+}
+
+// mostAreDead tells whether too few of a group's nodes run for a majority, as whoever has started them knows.
+func (c *Observer) mostAreDead(g *Group) bool {
+	dead := 0
+	for _, r := range g.Replicas {
+		if n := c.nodes[r.Node]; n != nil && n.is(Dead) && n.ended != "" && r.Role != wire.RoleLearner {
+			dead++
+		}
+	}
+	return dead*2 > len(g.Replicas)
 }
 
 // announced returns the newest leader of a group if an event has told of it, and the node itself has not yet.

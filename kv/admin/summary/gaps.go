@@ -18,7 +18,7 @@ func (c *Observer) gaps(now int64, reigns []Reign, groups []Group) []Gap {
 		case !last && reigns[i+1].FromMS-r.ToMS >= noticeable:
 			next := reigns[i+1]
 			gap := Gap{Group: r.Group, FromMS: r.ToMS, ToMS: next.FromMS, Lost: r.Node}
-			out = append(out, c.story(gap, fmt.Sprintf("%s is elected in term %d and answers, %s later", next.Node, next.Term, span(next.FromMS-r.ToMS))))
+			out = append(out, c.story(gap, fmt.Sprintf("%s is elected in term %d and answers, %s later", next.Node, next.Term, lasted(next.FromMS-r.ToMS))))
 		case last && r.ToMS > 0 && now-r.ToMS >= noticeable:
 			at := slices.IndexFunc(groups, func(g Group) bool { return g.ID == r.Group })
 			if at >= 0 && groups[at].Leader == "" {

@@ -27,7 +27,21 @@ func wrongAnswers(s *Scene) []trouble {
 		}
 		return []trouble{{30, Say{Mood: AllWell, Text: fmt.Sprintf("%s while the rule was off, %s right since.", wrongs, Thousands(int(s.Traffic.Since)))}}}
 	}
-	return []trouble{{100, Say{Mood: AllWrong, Text: w.Text, More: fmt.Sprintf("You switched off the rule that %s. %s", rules[rule], w.More)}}}
+	return []trouble{{100, Say{Mood: AllWrong, Text: w.Text, More: switchedOff(rule) + " " + w.More}}}
+}
+
+func switchedOff(rule string) string { return "You switched off the rule that " + rules[rule] + "." }
+
+// explained returns the newest wrong answer with its reason, if that is a rule which was off.
+func explained(s *Scene) *Wrong {
+	if s.Traffic.Wrong == nil {
+		return nil
+	}
+	w := *s.Traffic.Wrong
+	if rule, _ := ruleBehind(s, &w); rule != "" {
+		w.Why = switchedOff(rule)
+	}
+	return &w
 }
 
 // judgedWithin is how much later than it was given an answer is found to be wrong, in ms.
@@ -280,12 +294,14 @@ func effectOf(s *Scene, n *Node) (effect, successors string) {
 		}
 	}
 	switch {
+	case longest == 0 && len(n.Leads) > 0:
+		return "It still thinks that it leads.", successors
 	case longest == 0:
 		return "Clients did not notice.", successors
 	case felt:
-		return "Clients waited " + span(longest) + ".", successors
+		return "Clients waited " + lasted(longest) + ".", successors
 	case open:
 		return "Not all its groups have a new leader yet.", successors
 	}
-	return "Its successor took over after " + span(longest) + ".", successors
+	return "Its successor took over after " + lasted(longest) + ".", successors
 }

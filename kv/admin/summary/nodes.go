@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"raftkv/kv/cluster/reports"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 )
 
@@ -26,15 +27,17 @@ type node struct {
 	past   wire.Past
 	offset int64 // our clock minus the node's
 
-	told   int64      // of which step it told last, by its clock
-	answer int64      // when it last answered, 0: never
-	asked  int64      // when it was first asked without an answer since, 0: it has answered all
-	gone   bool       // nothing listens there
-	ended  wire.Ended // as whoever has started it knows
-	state  State
-	since  int64
-	was    State          // before
-	rates  map[string]int // messages a second, by node
+	told     int64      // of which step it told last, by its clock
+	answer   int64      // when it last answered, 0: never
+	question int64      // when it was asked for that answer
+	loading  bool       // it says that it opens its replicas, and no more
+	asked    int64      // when it was first asked without an answer since, 0: it has answered all
+	gone     bool       // nothing listens there
+	ended    wire.Ended // as whoever has started it knows
+	state    State
+	since    int64
+	was      State          // before
+	rates    map[string]int // messages a second, by node
 }
 
 // ours turns a time of the node's clock into one of ours.
@@ -43,9 +46,11 @@ func (n *node) ours(ms int64) int64 { return ms + n.offset }
 func (n *node) is(states ...State) bool { return slices.Contains(states, n.state) }
 
 func (n *node) answered(asked, now int64, past wire.Past) {
-	if took := now - asked; n.answer == 0 || took < 20 { // a slow answer tells little of its clock
-		n.offset = asked + took/2 - past.NowMS
+	if n.answer == 0 {
+		n.offset = (asked+now)/2 - past.NowMS
 	}
+	// It has read its clock between question and answer. What fits that stays, or all times would tremble.
+	n.offset = min(max(n.offset, asked-past.NowMS-1), now-past.NowMS+1)
 	before := n.past
 	n.rates = make(map[string]int)
 	for _, p := range past.Peers {
@@ -56,6 +61,7 @@ func (n *node) answered(asked, now int64, past wire.Past) {
 	}
 	n.told = n.toldUntil()
 	n.past, n.answer, n.asked, n.gone, n.ended = past, now, 0, false, ""
+	n.question, n.loading = asked, false
 }
 
 // toldUntil is when the newest step began that the node has told of, by its clock.
@@ -117,11 +123,11 @@ func (c *Observer) stateOf(n *node, now int64) State {
 	switch {
 	case n.gone:
 		return Dead
-	case n.asked > 0 && now-n.asked > silence:
+	case n.asked > 0 && (now-n.asked > silence || now-n.asked >= stepMS && c.suffers(n, faultinject.Pause)):
 		return Silent
-	case n.answer == 0:
-		return Starts // it came a moment ago, and has not told of itself yet
-	case c.isCutOff(n, now):
+	case n.answer == 0 || n.loading:
+		return Starts // it has not told of itself yet
+	case len(c.nodes) > 1 && c.suffers(n, faultinject.Isolate) || c.isCutOff(n, now):
 		return CutOff
 	case n.state != Up && n.past.UptimeMS < starting && n.knowsNoLeader():
 		return Starts
@@ -139,7 +145,7 @@ func (n *node) knowsNoLeader() bool {
 func (c *Observer) isCutOff(n *node, now int64) bool {
 	others := 0
 	for _, other := range c.nodes {
-		if other == n || other.gone || other.answer == 0 || other.asked > 0 && now-other.asked > lateness {
+		if other == n || other.gone || other.loading || other.answer == 0 || other.asked > 0 && now-other.asked > lateness {
 			continue
 		}
 		others++

@@ -30,6 +30,8 @@ type Scene struct {
 	Events []wire.Event `json:"events"`
 	// Order is the command line that does what was ordered last.
 	Order string `json:"order,omitempty"`
+	// Lesson is the chapter that the demo is at; nil: there is no demo.
+	Lesson *Lesson `json:"lesson,omitempty"`
 }
 
 // Node returns a node, or nil if it is not in the scene.
@@ -243,6 +245,17 @@ type Button struct {
 	First bool   `json:"first,omitempty"` // where to begin
 }
 
+// Lesson is a question to an audience, and what the cluster answers.
+type Lesson struct {
+	Title string   `json:"title"` // "1 of 8: A leader dies"
+	Intro string   `json:"intro"`
+	Ask   string   `json:"ask"`
+	Among []string `json:"among"`
+	Seen  []string `json:"seen"`          // what has come of it so far
+	Right int      `json:"right"`         // which of Among; -1 until that is known
+	Why   string   `json:"why,omitempty"` // once it is
+}
+
 // Traffic is the load whose every answer is checked.
 type Traffic struct {
 	On      bool   `json:"on"`
@@ -258,8 +271,9 @@ type Traffic struct {
 // Wrong is an answer that breaks a promise, with what proves it.
 type Wrong struct {
 	AtMS int64  `json:"at_ms"`
-	Text string `json:"text"` // "A read returned a value that a newer write had replaced."
-	More string `json:"more"` // "Client 4 read a=7 from n1, 180 ms after client 2 was told that a=8."
+	Text string `json:"text"`          // "A read returned a value that a newer write had replaced."
+	More string `json:"more"`          // "Client 4 read a=7 from n1, 180 ms after client 2 was told that a=8."
+	Why  string `json:"why,omitempty"` // "You switched off the rule that …"; empty: all rules held
 	// Proof are the few operations that contradict each other, in order of their begin.
 	Proof []Operation `json:"proof"`
 }

@@ -11,6 +11,8 @@ const (
 	remembered = 20_000 // ms
 	// slowAnswer is what a person notices.
 	slowAnswer = 100 // ms
+	// feltWithin is after what time it is known what a fault does to clients.
+	feltWithin = 2000 // ms
 )
 
 // trouble is something to tell, and how much it hurts clients.
@@ -59,7 +61,7 @@ func well(s *Scene) Say {
 	say.More += jobsOf(&s.Traffic)
 	if len(s.Moved) > 0 {
 		m := s.Moved[len(s.Moved)-1]
-		say.More += fmt.Sprintf(" %s moved %s ago.", upper(m.Text), span(s.AtMS-m.AtMS))
+		say.More += fmt.Sprintf(" %s ago %s.", span(s.AtMS-m.AtMS), strings.Replace(m.Text, " from ", " moved from ", 1))
 	}
 	return say
 }

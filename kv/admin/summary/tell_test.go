@@ -30,6 +30,8 @@ type acted struct {
 	damaged map[string][]uint32
 	faults  []wire.FaultStatus
 	quiet   bool // no client asks
+	loading map[string]bool
+	slow    bool // the cluster's status does not come
 }
 
 const began = 1_000_000_000_000
@@ -69,9 +71,14 @@ func (a *acted) pass(ms int64) Say {
 	var s Scene
 	for until := a.now + ms; a.now < until; {
 		a.now += stepMS
-		a.Status(a.now, a.status())
+		if !a.slow {
+			a.Status(a.now, a.status())
+		}
 		for _, id := range a.nodes() {
 			switch {
+			case a.loading[id]:
+				a.Asked(id, a.now)
+				a.Loading(id)
 			case a.gone[id]:
 				a.Asked(id, a.now)
 				a.Missed(id, true, a.ended)
@@ -105,6 +112,7 @@ func (a *acted) status() wire.Status {
 func (a *acted) past(id string) wire.Past {
 	clock := a.now - a.skew[id]
 	p := wire.Past{Node: id, NowMS: clock, UptimeMS: a.now - a.since[id], StepMS: stepMS, Reigns: a.reigns[id], Problem: a.problem[id], Damaged: a.damaged[id]}
+	p.Faults = append([]wire.FaultStatus{}, a.faults...)
 	step := wire.PastStep{AtMS: clock - stepMS, Groups: map[uint32]uint32{}}
 	for g := uint32(1); g <= 3; g++ {
 		is := wire.PastGroup{ID: g, Term: a.terms[g], Leader: a.leaders[g], Last: 1000 - a.behind[id], Commit: 1000 - a.behind[id], Role: wire.RoleFollower}
@@ -184,7 +192,7 @@ func TestTell(t *testing.T) {
 			a.gone["n1"] = true
 			a.leaders[1] = ""
 			return a.pass(1000)
-		}, InTrouble, "Nobody has led group 1 for 1 s: the others are choosing a new leader.", "Commands for its keys wait. n1 died 1 s ago. Clients waited 1 s. Nothing was lost.", ""},
+		}, InTrouble, "Nobody has led group 1 for 1 s: the others are choosing a new leader.", "Commands for its keys wait. n1 died 1 s ago. Clients waited 1.0 s. Nothing was lost.", ""},
 		"an event tells of the new leader first": {func(a *acted) Say {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -253,7 +261,7 @@ func TestTell(t *testing.T) {
 		"two are back": {func(a *acted) Say {
 			a.pass(5000)
 			a.gone["n2"], a.gone["n3"] = true, true
-			a.leaders = map[uint32]string{}
+			a.leaders, a.reigns["n1"][0].ToMS = map[uint32]string{}, a.now+300
 			a.pass(12_500)
 			for _, id := range []string{"n2", "n3"} {
 				a.gone[id], a.since[id], a.reigns[id] = false, a.now, nil
@@ -263,6 +271,60 @@ func TestTell(t *testing.T) {
 			}
 			return a.pass(1000)
 		}, AllWell, "n2 and n3 are back. For 12 s nothing could be read or written. Nothing was lost.", "", ""},
+		"two are back, and only one group had to wait": {func(a *acted) Say {
+			a.pass(5000)
+			a.gone["n3"] = true
+			a.now += 1400
+			a.lead(3, "n1", 1400)
+			a.pass(2000)
+			a.gone["n3"], a.since["n3"], a.reigns["n3"] = false, a.now, nil
+			a.lead(2, "n1", 0)
+			a.pass(1000)
+			a.silent["n2"] = true
+			a.pass(3000)
+			a.silent["n2"] = false
+			return a.pass(1000)
+		}, AllWell, "n2 and n3 are back, and have all that they missed.", "Group 3 got a new leader 7 s ago. Clients waited 1.4 s. Nothing was lost.", ""},
+		"a frozen leader wakes up": {func(a *acted) Say {
+			a.pass(5000)
+			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
+			a.now += 500
+			a.lead(1, "n2", 500)
+			a.pass(30_000)
+			a.silent["n1"], a.faults = false, nil
+			return a.pass(1000)
+		}, AllWell, "n1 woke up and thought that it still led. The others had gone on, so it stepped down.", "", ""},
+		"a dead node opens its replicas": {func(a *acted) Say {
+			a.pass(5000)
+			a.lead(3, "n2", 0)
+			a.gone["n3"] = true
+			a.pass(5000)
+			a.loading = map[string]bool{"n3": true}
+			return a.pass(60_000)
+		}, InTrouble, "n3 is starting.", "", ""},
+		"the last leader has not noticed that it is alone": {func(a *acted) Say {
+			a.pass(5000)
+			a.gone["n2"], a.gone["n3"] = true, true
+			return a.pass(250)
+		}, AllWrong, "Nothing can be written or read: n2 and n3 do not answer, and 1 of 3 is no majority.", "Nothing is lost: it goes on when one of them is back.", "raftkv node start n2"},
+		"nodes tell of a fault before the status does": {func(a *acted) Say {
+			a.pass(5000)
+			a.slow, a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
+			return a.pass(250)
+		}, InTrouble, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.", "n1 has been cut off from the others for 0.05 s. It still thinks that it leads. Nothing was lost.", ""},
+		"a leader is frozen": {func(a *acted) Say {
+			a.pass(5000)
+			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
+			return a.pass(500)
+		}, InTrouble, "Nobody has led group 1 for 0.50 s: the others are choosing a new leader.", "Commands for its keys wait. n1 has not answered for 0.50 s. Clients waited 0.50 s. Nothing was lost.", ""},
+		"a leader that is cut off steps down before the next one is elected": {func(a *acted) Say {
+			a.pass(5000)
+			a.cut["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
+			a.now += 500
+			a.lead(1, "n3", 500)
+			a.reigns["n1"][0].ToMS = a.now - 100
+			return a.pass(1000)
+		}, InTrouble, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s. Nothing was lost.", "n3 leads group 1 since then. Clients that ask n1 get errors until it is back.", ""},
 		"none is left": {func(a *acted) Say {
 			a.pass(5000)
 			a.gone["n1"], a.gone["n2"], a.gone["n3"] = true, true, true
@@ -276,7 +338,7 @@ func TestTell(t *testing.T) {
 			a.pass(1000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "rule stale-reads n1", StartedMS: a.now}}
 			a.pass(1000)
-			a.Traffic(a.now, Traffic{On: true, Wrongs: 1, Wrong: &Wrong{AtMS: a.now, Text: "A read returned a value that a newer write had replaced.", More: "Client 4 read a=7."}})
+			a.Traffic(a.now, Traffic{On: true, Wrongs: 1, Wrong: &Wrong{AtMS: a.now - 10, Text: "A read returned a value that a newer write had replaced.", More: "Client 4 read a=7."}})
 			return a.pass(1000)
 		}, AllWrong, "A read returned a value that a newer write had replaced.", "You switched off the rule that a leader asks a majority before it answers. Client 4 read a=7.", ""},
 		"a wrong answer, and nobody knows yet what was broken": {func(a *acted) Say {
@@ -301,14 +363,14 @@ func TestTell(t *testing.T) {
 		"the rule holds again": {func(a *acted) Say {
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "rule stale-reads n1", StartedMS: a.now}}
 			a.pass(1000)
-			a.Traffic(a.now, Traffic{On: true, Wrongs: 1, Since: 12_000, Wrong: &Wrong{AtMS: a.now, Text: "A read returned a value that a newer write had replaced."}})
+			a.Traffic(a.now, Traffic{On: true, Wrongs: 1, Since: 12_000, Wrong: &Wrong{AtMS: a.now - 10, Text: "A read returned a value that a newer write had replaced."}})
 			a.faults = nil
 			return a.pass(5000)
 		}, AllWell, "1 wrong answer while the rule was off, 12,000 right since.", "", ""},
 		"a wrong answer above all": {func(a *acted) Say {
 			a.pass(1000)
 			a.gone["n3"] = true
-			a.Traffic(a.now, Traffic{On: true, Wrong: &Wrong{AtMS: a.now, Text: "A read returned a value that a newer write had replaced.", More: "Client 4 read a=7."}})
+			a.Traffic(a.now, Traffic{On: true, Wrong: &Wrong{AtMS: a.now - 10, Text: "A read returned a value that a newer write had replaced.", More: "Client 4 read a=7."}})
 			return a.pass(1000)
 		}, AllWrong, "A read returned a value that a newer write had replaced.", "Client 4 read a=7.", ""},
 	} {
@@ -345,6 +407,30 @@ func TestNews(t *testing.T) {
 	}
 }
 
+// However long answers take, what has happened stays where it is on the time axis.
+func TestTimesDoNotTremble(t *testing.T) {
+	a := act()
+	a.pass(1000)
+	began := a.Scene(a.now).Reigns[1].FromMS
+	a.Heard("n2", a.now-18, a.now, a.past("n2"))
+	if now := a.Scene(a.now).Reigns[1].FromMS; now != began {
+		t.Errorf("a reign has moved by %d ms", now-began)
+	}
+}
+
+// The proof of a wrong answer says why it came about, for as long as it can be opened.
+func TestWrongAnswerKeepsItsReason(t *testing.T) {
+	a := act()
+	a.faults = []wire.FaultStatus{{ID: "f1", Fault: "rule stale-reads n1", StartedMS: a.now}}
+	a.pass(1000)
+	a.Traffic(a.now, Traffic{On: true, Wrongs: 1, Wrong: &Wrong{AtMS: a.now - 500}})
+	a.faults = nil
+	a.pass(120_000)
+	if w := a.Scene(a.now).Traffic.Wrong; w.Why != "You switched off the rule that a leader asks a majority before it answers." {
+		t.Errorf("%+v", w)
+	}
+}
+
 // The story of a gap has its cause, and who ended it.
 func TestGaps(t *testing.T) {
 	a := act()
@@ -355,7 +441,7 @@ func TestGaps(t *testing.T) {
 	a.lead(1, "n2", 410)
 	a.pass(1000)
 	s := a.Scene(a.now)
-	if len(s.Gaps) != 1 || (s.Gaps[0].ToMS-s.Gaps[0].FromMS)/10 != 40 || !s.Gaps[0].Felt {
+	if len(s.Gaps) != 1 || s.Gaps[0].ToMS-s.Gaps[0].FromMS != 410 || !s.Gaps[0].Felt {
 		t.Fatalf("%+v", s.Gaps)
 	}
 	if story := fmt.Sprint(s.Gaps[0].Story); !strings.Contains(story, "n1 killed") || !strings.Contains(story, "n2 is elected in term 2 and answers, 0.41 s later") {

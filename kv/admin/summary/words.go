@@ -23,6 +23,14 @@ func span(ms int64) string {
 	return fmt.Sprintf("%d h", ms/3600_000)
 }
 
+// lasted says how long something took, as exactly as the time axis does.
+func lasted(ms int64) string {
+	if ms >= 1000 && ms < 10_000 {
+		return fmt.Sprintf("%.1f s", float64(ms)/1000)
+	}
+	return span(ms)
+}
+
 // Thousands writes a number with commas.
 func Thousands(n int) string {
 	text := strconv.Itoa(n)

@@ -17,6 +17,7 @@ func (is *Insight) Past(since int64) wire.Past {
 		Node: is.cluster.Self, StepMS: stats.StepTime.Milliseconds(), Steps: is.clients.Load().Recent.Since(since),
 		UptimeMS: time.Since(is.o.Started).Milliseconds(), Unsafe: is.o.Unsafe, Problem: is.Problem(), Damaged: is.o.Closed(),
 		Groups: []wire.PastGroup{}, Reigns: []wire.PastReign{}, Peers: []wire.PastPeer{},
+		Faults: append([]wire.FaultStatus{}, is.o.Faults()...),
 	}
 	for _, g := range is.cluster.Groups() {
 		s := g.Status(is.cluster.Self)
