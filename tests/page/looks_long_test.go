@@ -47,6 +47,9 @@ func TestPhone(t *testing.T) {
 			t.Errorf("%s: the sentence is cut", name)
 		}
 		p.picture(name + "-phone")
+		if top := tell[float64](p, `document.querySelector('.buttons').scrollIntoView(), document.querySelector('h1').getBoundingClientRect().top`); top < 0 {
+			t.Errorf("%s: whoever presses a button does not see the sentence", name)
+		}
 	}
 }
 

@@ -126,6 +126,7 @@ func TestProof(t *testing.T) {
 	p.sees("Client 4 asks n1")
 	p.sees("was told 7: this is wrong")
 	p.sees("was never answered")
+	p.wait(`document.querySelector('.proof').innerText.includes('You switched off the rule')`)
 	p.keys(kb.Escape)
 	p.wait(`!document.querySelector('dialog').open`)
 }

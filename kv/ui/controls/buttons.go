@@ -48,7 +48,7 @@ var breakers = []breaker{
 		kinds: []faultinject.Kind{faultinject.Kill}, line: majority,
 	},
 	{
-		id: "disk", text: "Slow a disk", hint: "every write waits 200 ms",
+		id: "disk", text: "Slow a disk", hint: "200 ms for each write",
 		doing: "Slowing the disk of %s …", undo: "Make the disk fast again", undoing: "Making the disk fast …",
 		kinds: []faultinject.Kind{faultinject.SlowFsync}, line: ofLeader("slow-fsync %s 200ms"),
 	},
@@ -166,7 +166,7 @@ func (s *Stage) buttons(now *summary.Scene) []summary.Button {
 		out = append(out, s.button(&breakers[i], now))
 	}
 	// Who has seen nothing yet begins with what every cluster is for.
-	out[0].First = !s.tried && !out[0].On && out[0].Why == ""
+	out[0].First = !s.tried && s.lesson == nil && !out[0].On && out[0].Why == ""
 	return out
 }
 

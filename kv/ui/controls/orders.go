@@ -24,6 +24,8 @@ const (
 	strikeWait = 1500 * time.Millisecond
 	// shownBy is after what time the cluster tells of an order that was carried out.
 	shownBy = 5 * time.Second
+	// echo is for how long scenes may begin to show a fault that has ended.
+	echo = 500 * time.Millisecond
 )
 
 // order is what a press has begun and the scene does not show yet.
@@ -135,6 +137,7 @@ func (s *Stage) takeBack(ctx context.Context, b *breaker, o *order) error {
 	undo := &order{text: named(b.undoing, o.fault.Nodes), command: s.commandLine("fault heal"), undoes: true}
 	return s.carryOut(ctx, b.id, undo, func() error {
 		<-o.done
+		defer timing.Pause(s.lasting, echo)
 		if o.id == "" || o.fault.OfProcess() {
 			return nil // who broke it has undone it
 		}
@@ -216,7 +219,7 @@ func (s *Stage) carryOut(ctx context.Context, button string, o *order, do func()
 func (s *Stage) hotButton() summary.Button {
 	b := summary.Button{ID: "hot", Text: "Make a hot spot", Hint: "half of all load on one key", Doing: "Heating one key …", Command: s.commandLine("bench --dist zipf --zipf 2")}
 	if s.hot > 0 {
-		b.On, b.UntilMS, b.Text, b.Hint, b.Doing = true, s.hot, "Spread the load again", "half of it goes to one key", "Spreading the load …"
+		b.On, b.UntilMS, b.Text, b.Hint, b.Doing = true, s.hot, "Spread the load", "half of it goes to one key", "Spreading the load …"
 	}
 	return b
 }
@@ -238,7 +241,7 @@ func (s *Stage) heat(now int64, on bool) {
 	s.traffic.Hot(on)
 	if s.hot = 0; on {
 		s.hot = now + hotFor.Milliseconds()
-		s.heats = append(s.heats, summary.Broken{ID: fmt.Sprintf("hot %d", now), Text: "half of all load on one key", FromMS: now, UntilMS: s.hot})
+		s.heats = append(s.heats, summary.Broken{ID: fmt.Sprintf("hot %d", now), Text: "hot spot", FromMS: now, UntilMS: s.hot})
 	} else if n := len(s.heats); n > 0 {
 		s.heats[n-1].ToMS = now
 	}

@@ -47,6 +47,7 @@ type Stage struct {
 	films   []filmed   // the newest ones
 	shot    int        // how many there were
 	order   string     // the command line of the last order
+	lesson  *summary.Lesson
 	last    summary.Scene
 	tried   bool               // somebody has pressed a button
 	doing   map[string]*order  // what a button does, by its id
@@ -91,11 +92,19 @@ func (s *Stage) EndTraffic() {
 // WriteReport writes what was recorded while somebody followed, as a page that needs no server.
 func (s *Stage) WriteReport(w io.Writer) error { return s.recorder.Write(w) }
 
+// Teach shows a chapter of the demo on the page: an audience sees that, not the terminal.
+func (s *Stage) Teach(lesson summary.Lesson) {
+	lesson.Seen = append([]string{}, lesson.Seen...)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lesson = &lesson
+}
+
 // finish adds to a scene what the watcher cannot know.
 func (s *Stage) finish(now *summary.Scene) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now.Order = s.order
+	now.Order, now.Lesson = s.order, s.lesson
 	s.opts.Cluster.Advise(now)
 	if s.hot > 0 && now.AtMS >= s.hot {
 		s.heat(now.AtMS, false)

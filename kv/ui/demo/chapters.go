@@ -3,7 +3,7 @@ package demo
 var chapters = []chapter{
 	{
 		title: "A leader dies",
-		intro: []string{"Ten clients write and read. We pull the plug of the node that leads group 1."},
+		intro: "Ten clients write and read. We pull the plug of the node that leads group 1.",
 		ask:   "What will the clients notice?",
 		among: []string{"nothing", "a pause", "lost writes"},
 		right: 1,
@@ -12,7 +12,7 @@ var chapters = []chapter{
 	},
 	{
 		title: "A leader that does not know it",
-		intro: []string{"We cut a leader off from the others. It still runs, and clients still reach it."},
+		intro: "We cut a leader off from the others. It still runs, and clients still reach it.",
 		ask:   "A client asks it for a key that was changed meanwhile. What does it say?",
 		among: []string{"the old value", "the new value", "that it cannot answer"},
 		right: 2,
@@ -21,7 +21,7 @@ var chapters = []chapter{
 	},
 	{
 		title: "No majority",
-		intro: []string{"We kill two of three nodes. One is left, with a copy of everything."},
+		intro: "We kill two of three nodes. One is left, with a copy of everything.",
 		ask:   "What can clients still do with it?",
 		among: []string{"read and write", "read", "nothing, until another one is back"},
 		right: 2,
@@ -30,7 +30,7 @@ var chapters = []chapter{
 	},
 	{
 		title: "A node comes back",
-		intro: []string{"A node was away while clients wrote. Now we start it again."},
+		intro: "A node was away while clients wrote. Now we start it again.",
 		ask:   "What does it need before it has everything?",
 		among: []string{"a person who copies the data", "a few moments", "an hour"},
 		right: 1,
@@ -39,7 +39,7 @@ var chapters = []chapter{
 	},
 	{
 		title: "Restart, with and without snapshots",
-		intro: []string{"n2 writes snapshots of its keys, n3 does not. Both get many writes, and a kill -9."},
+		intro: "n2 writes snapshots of its keys, n3 does not. Both get many writes, and a kill -9.",
 		ask:   "Which one has less to do when it starts again?",
 		among: []string{"n2: it replays only what came after its snapshot", "n3: it had less work before", "both the same"},
 		right: 0,
@@ -48,7 +48,7 @@ var chapters = []chapter{
 	},
 	{
 		title: "A hot spot",
-		intro: []string{"Suddenly most clients want the same few keys. They all belong to one group, so to one node."},
+		intro: "Suddenly most clients want the same few keys. They all belong to one group, so to one node.",
 		ask:   "What does the cluster do?",
 		among: []string{"nothing: somebody has to be called", "it moves slots to other groups", "it refuses some clients"},
 		right: 1,
@@ -57,7 +57,7 @@ var chapters = []chapter{
 	},
 	{
 		title: "A broken rule",
-		intro: []string{"We switch off the rule of chapter 2: a leader answers without asking whether it still leads."},
+		intro: "We switch off the rule of chapter 2: a leader answers without asking whether it still leads.",
 		ask:   "Every answer is checked while it comes. Will the checker notice?",
 		among: []string{"no: nobody can tell", "yes, within seconds"},
 		right: 1,
@@ -66,7 +66,7 @@ var chapters = []chapter{
 	},
 	{
 		title: "What happened? Ask the logs",
-		intro: []string{"All nodes write logs. logfilter merges them and says who led when, and why that changed."},
+		intro: "All nodes write logs. logfilter merges them and says who led when, and why that changed.",
 		ask:   "How many lines does it take to see the cause?",
 		among: []string{"a few", "thousands"},
 		right: 0,

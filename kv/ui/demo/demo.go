@@ -40,12 +40,13 @@ var ErrNotHeld = errors.New("a check did not hold")
 // Chapter is a part of the demo.
 type chapter struct {
 	title string
-	intro []string // what is about to happen
+	intro string   // what is about to happen
 	ask   string   // what the audience is to predict
 	among []string // the answers it may choose from; one is right
 	right int
 	why   string
-	// play does it and says what came of it. An error says that a check did not hold.
+	// play does it and says what came of it. An error says that a check did not hold. What it leaves
+	// broken stays so while people look at it.
 	play func(context.Context, *show) (result string, err error)
 }
 
@@ -97,7 +98,8 @@ func Run(ctx context.Context, o Options) error {
 // show is a demo that runs. One goroutine plays it.
 type show struct {
 	Options
-	next *bufio.Reader
+	next   *bufio.Reader
+	lesson summary.Lesson // what the page shows of the chapter
 
 	mu      sync.Mutex // guards what follows
 	now     summary.Scene
@@ -173,6 +175,13 @@ func served(s *summary.Scene) bool {
 
 func (s *show) say(format string, args ...any) { fmt.Fprintf(s.Out, "  "+format+"\n", args...) }
 
+// found says what has come of a chapter, in the terminal and on the page.
+func (s *show) found(format string, args ...any) {
+	s.say(format, args...)
+	s.lesson.Seen = append(s.lesson.Seen, fmt.Sprintf(format, args...))
+	s.Stage.Teach(s.lesson)
+}
+
 // pause lets people read, and answer: until Enter. It returns what they type.
 func (s *show) pause(ctx context.Context, prompt string) (answer string, err error) {
 	if s.next == nil {
@@ -214,9 +223,9 @@ func (c *chapter) compare(answer string) string {
 func (s *show) chapter(ctx context.Context, i int) error {
 	c := &chapters[i]
 	fmt.Fprintf(s.Out, "\n%d of %d   %s\n", i+1, len(chapters), c.title)
-	for _, line := range c.intro {
-		s.say("%s", line)
-	}
+	s.lesson = summary.Lesson{Title: fmt.Sprintf("%d of %d: %s", i+1, len(chapters), c.title), Intro: c.intro, Ask: c.ask, Among: c.among, Right: -1}
+	s.Stage.Teach(s.lesson)
+	s.say("%s", c.intro)
 	s.say("%s", c.ask)
 	for k, answer := range c.among {
 		s.say("  %c  %s", 'a'+k, answer)
@@ -228,17 +237,32 @@ func (s *show) chapter(ctx context.Context, i int) error {
 	result, err := c.play(ctx, s)
 	if err != nil {
 		if ctx.Err() == nil {
-			s.say("THIS SHOULD NOT BE: %v", err)
+			s.found("THIS SHOULD NOT BE: %v", err)
+			err = errors.Join(err, s.mend(ctx))
 		}
 		return err
 	}
-	s.say("%s", result)
+	s.lesson.Right, s.lesson.Why = c.right, c.why
+	s.found("%s", result)
 	s.say("%s", c.compare(answer))
-	if err := s.await(ctx, settleTime, "all nodes to serve again", wellLed); err != nil {
+	if _, err = s.pause(ctx, "[Enter]"); err != nil {
 		return err
 	}
-	_, err = s.pause(ctx, "[Enter]")
-	return err
+	if err := s.mend(ctx); err != nil {
+		return err
+	}
+	if now, _ := s.scene(); now.Traffic.Wrong != nil && now.Traffic.Wrong.Why != "" { // no news for the chapters that follow
+		return errors.Join(s.Stage.Traffic(ctx, false), s.Stage.Traffic(ctx, true))
+	}
+	return nil
+}
+
+// mend undoes all faults, and waits until the cluster is as before.
+func (s *show) mend(ctx context.Context) error {
+	if err := s.heal(ctx); err != nil {
+		return err
+	}
+	return s.await(ctx, settleTime, "all nodes to serve again", wellLed)
 }
 
 // settleTime is how long a cluster may take until it is as before.

@@ -70,9 +70,8 @@ func leaderDies(ctx context.Context, s *show) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s.say("%s killed . . . %.2f s without a leader . . . %s leads", leader, float64(gap.ToMS-gap.FromMS)/1000, heir)
-	all, err := s.checked()
-	return all, errors.Join(err, s.heal(ctx))
+	s.found("%s killed . . . %.2f s without a leader . . . %s leads", leader, float64(gap.ToMS-gap.FromMS)/1000, heir)
+	return s.checked()
 }
 
 // direct asks one node, which may not pass the question on.
@@ -117,20 +116,19 @@ func leaderCutOff(ctx context.Context, s *show) (string, error) {
 	}
 	heir, err := s.set(ctx, "green")
 	if err != nil {
-		return "", errors.Join(err, s.heal(ctx))
+		return "", err
 	}
 	reply, err := s.direct(old, "GET", demoKey)
 	told := string(reply.Str)
-	s.say("%s is cut off. A client sets the colour from blue to green; %s takes it.", old, heir)
+	s.found("%s is cut off. A client sets the colour from blue to green; %s takes it.", old, heir)
 	switch {
 	case err != nil:
 		told = err.Error()
 	case reply.Kind != kv.Error:
-		return "", errors.Join(fmt.Errorf("%s answered %q", old, told), s.heal(ctx))
+		return "", fmt.Errorf("%s answered %q", old, told)
 	}
-	s.say("Asked for the colour, %s says: %s", old, told)
-	all, err := s.checked()
-	return all, errors.Join(err, s.heal(ctx))
+	s.found("Asked for the colour, %s says: %s", old, told)
+	return s.checked()
 }
 
 // refusal returns why a node that is alone does not do what it is asked for. It may send clients
@@ -170,14 +168,17 @@ func noMajority(ctx context.Context, s *show) (string, error) {
 	}
 	stuck := func(now *summary.Scene) bool { return now.Say.Mood == summary.AllWrong }
 	if err := s.await(ctx, settleTime, "the one that is left to notice", stuck); err != nil {
-		return "", errors.Join(err, s.heal(ctx))
+		return "", err
 	}
 	for _, words := range [][]string{{"GET", demoKey}, {"SET", demoKey, "black"}} {
 		told, err := s.refusal(ctx, left, words)
 		if err != nil {
-			return "", errors.Join(err, s.heal(ctx))
+			return "", err
 		}
-		s.say("%s to %s: %s", words[0], left, told)
+		s.found("%s to %s: %s", words[0], left, told)
+	}
+	if _, err := s.pause(ctx, "[Enter starts the other two]"); err != nil {
+		return "", err
 	}
 	begun := time.Now()
 	if err := s.heal(ctx); err != nil {
@@ -186,7 +187,7 @@ func noMajority(ctx context.Context, s *show) (string, error) {
 	if err := s.await(ctx, settleTime, "a leader of each group", served); err != nil {
 		return "", err
 	}
-	s.say("We start the other two. After %.1f s all is served again, and nothing is lost.", time.Since(begun).Seconds())
+	s.found("We start the other two. After %.1f s all is served again, and nothing is lost.", time.Since(begun).Seconds())
 	return s.checked()
 }
 
@@ -205,7 +206,7 @@ func nodeReturns(ctx context.Context, s *show) (string, error) {
 		err = s.write(ctx, 2*time.Second)
 	}
 	if err != nil {
-		return "", errors.Join(err, s.heal(ctx))
+		return "", err
 	}
 	var lacks uint64
 	err = s.await(ctx, settleTime, "the others to go on", func(now *summary.Scene) bool {
@@ -220,7 +221,7 @@ func nodeReturns(ctx context.Context, s *show) (string, error) {
 		return lacks > 0
 	})
 	if err != nil {
-		return "", errors.Join(err, s.heal(ctx))
+		return "", err
 	}
 	begun := time.Now()
 	if err := s.heal(ctx); err != nil {
@@ -239,6 +240,6 @@ func nodeReturns(ctx context.Context, s *show) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s.say("%s lacked %s entries, and had them %.1f s after it was started.", away, summary.Thousands(int(lacks)), time.Since(begun).Seconds())
+	s.found("%s lacked %s entries, and had them %.1f s after it was started.", away, summary.Thousands(int(lacks)), time.Since(begun).Seconds())
 	return s.checked()
 }

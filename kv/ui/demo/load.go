@@ -49,7 +49,7 @@ func restarts(ctx context.Context, s *show) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s.say("%s writes in %.1f s.", summary.Thousands(int(result.All.Count)), result.Elapsed.Seconds())
+	s.found("%s writes in %.1f s.", summary.Thousands(int(result.All.Count)), result.Elapsed.Seconds())
 	for _, id := range []string{WithSnapshots, WithoutSnapshots} {
 		entries, err := s.unsaved(ctx, id)
 		if err != nil {
@@ -67,7 +67,7 @@ func restarts(ctx context.Context, s *show) (string, error) {
 		if id == WithoutSnapshots {
 			how = "without"
 		}
-		s.say("%s, %s: %s entries to replay, in %.3f s; it serves after %.2f s", id, how, summary.Thousands(int(entries)), read, took.Seconds())
+		s.found("%s, %s: %s entries to replay, in %.3f s; it serves after %.2f s", id, how, summary.Thousands(int(entries)), read, took.Seconds())
 	}
 	return s.checked()
 }
@@ -174,9 +174,8 @@ func hotSpot(ctx context.Context, s *show) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s.say("%.1f s later the cluster moves %s,", time.Since(begun).Seconds(), move.Text)
 	why, _, _ := strings.Cut(move.Reason, ": ") // shares of load stand behind it
-	s.say("because %s.", why)
+	s.found("%.1f s later the cluster moves %s, because %s.", time.Since(begun).Seconds(), move.Text, why)
 	return s.checked()
 }
 
@@ -189,11 +188,11 @@ func askLogs(ctx context.Context, s *show) (string, error) {
 		if _, err := leaderDies(ctx, s); err != nil {
 			return "", err
 		}
-		if err := errors.Join(s.heal(ctx), s.await(ctx, settleTime, "all nodes to serve again", wellLed)); err != nil {
+		if err := s.mend(ctx); err != nil {
 			return "", err
 		}
 	}
-	text, err := exec.CommandContext(ctx, s.Logfilter, "--timeline", "--group", "1", s.Cluster.Local.Dir()).CombinedOutput()
+	text, err := exec.CommandContext(ctx, s.Logfilter, "--timeline", "--group", "1", "--width", "76", s.Cluster.Local.Dir()).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("%w: %s", err, text)
 	}

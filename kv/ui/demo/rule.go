@@ -2,8 +2,6 @@ package demo
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"raftkv/kv/admin/summary"
@@ -18,24 +16,20 @@ func brokenRule(ctx context.Context, s *show) (string, error) {
 		if wrong != nil || ctx.Err() != nil {
 			break
 		}
-		if err := errors.Join(s.heal(ctx), s.await(ctx, settleTime, "all nodes to serve again", wellLed)); err != nil {
+		if err := s.mend(ctx); err != nil {
 			return "", err
 		}
 		wrong, err = s.breakRule(ctx)
 	}
-	if err = errors.Join(err, s.heal(ctx)); err != nil {
+	if err != nil {
 		return "", err
 	}
-	s.say("%.1f s later: %s", time.Since(begun).Seconds(), wrong.Text)
-	s.say("%s", wrong.More)
+	s.found("%.1f s later: %s", time.Since(begun).Seconds(), wrong.Text)
+	s.found("%s", wrong.More)
 	for _, o := range wrong.Proof {
 		s.say("  %6.1f ms  client %d  %s  %s → %s", float64(o.FromUS)/1000, o.Client, o.Node, o.Text, o.Answer)
 	}
-	// What was wrong is no news for the chapters that follow.
-	if err := errors.Join(s.Stage.Traffic(ctx, false), s.Stage.Traffic(ctx, true)); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("The rule holds again, and %s.", "the traffic goes on"), nil
+	return "We switch the rule on again before we go on.", nil
 }
 
 // breakRule presses the button once and returns what the checker finds within some seconds.

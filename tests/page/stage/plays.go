@@ -93,6 +93,7 @@ func stale(at time.Time) *summary.Wrong {
 		AtMS: at.UnixMilli(),
 		Text: "A read returned a value that a newer write had replaced.",
 		More: "Client 4 read a=7 from n1, 180 ms after client 2 was told that a=8.",
+		Why:  "You switched off the rule that a leader asks a majority before it answers.",
 		Proof: []summary.Operation{
 			{Client: 1, Node: "n1", Text: "SET a 7", Answer: "OK", FromUS: 0, ToUS: 4100},
 			{Client: 3, Node: "n1", Text: "GET a", Answer: "7", FromUS: 21000, ToUS: 22400},

@@ -58,7 +58,7 @@ export function drawAnswers(g, p) {
   }
   g.fillStyle = paint('--line');
   g.fillRect(p.left, floor, p.right - p.left, 1);
-  if (!all.length) return;
+  if (!all.length || p.right - p.x(all[0].at) < 3 * p.rem) return; // no room for words
   const label = (text, tall) => write(g, text, Math.max(p.left, p.x(all[0].at)) + 0.4 * p.rem, floor - tall, { size: 0.7 * p.rem, weight: 600, color: paint('--ink') });
   // The words stand in the middle of what is left on the left.
   const first = all.slice(0, 12);

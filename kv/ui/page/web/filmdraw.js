@@ -31,13 +31,14 @@ function Node({ id, at: [x, y], r, leads, gone, film, past, us, ms, line }) {
   const flash = ran && ms - line.when(ran.at) < 900 ? (ms - line.when(ran.at)) / 900 : 0;
   const stored = past.some(b => b.node === id && b.kind === 'stored');
   const left = film.gap && !leads && !gone && !past.some(b => b.kind === 'leads') ? patience(film, id, us) : 0;
+  const runs = past.findLast(b => b.kind === 'leads' || b.node === id && (b.kind === 'asks' || b.kind === 'grants'))?.kind === 'asks';
   const round = 2 * Math.PI * (r + 6);
   return html`<g>
     ${flash > 0 && html`<circle cx=${x} cy=${y} r=${r + 6 + 16 * flash} fill="none" stroke="var(--bad)" stroke-width="3" opacity=${1 - flash} />`}
     ${left > 0 && html`<circle cx=${x} cy=${y} r=${r + 6} fill="none" stroke="var(--dim)" stroke-width="3.5" stroke-dasharray="${left * round} ${round}" transform="rotate(-90 ${x} ${y})" />`}
     <circle cx=${x} cy=${y} r=${r} fill=${leads ? color(id) : 'var(--card)'} stroke=${gone ? 'var(--bad)' : color(id)} stroke-width="4" stroke-dasharray=${gone ? '4 5' : 'none'} />
     <text x=${x} y=${y + 2} font-size="18" font-weight="700" style=${{ fill: leads ? 'var(--on-node)' : gone ? 'var(--dim)' : color(id) }}>${id}</text>
-    <text x=${x} y=${y + 15} font-size="10.5" style=${{ fill: leads ? 'var(--on-node)' : gone ? 'var(--bad)' : 'var(--dim)' }}>${leads ? 'leads' : gone ? 'silent' : film.gap ? 'follows' : ''}</text>
+    <text x=${x} y=${y + 15} font-size="10.5" style=${{ fill: leads ? 'var(--on-node)' : gone ? 'var(--bad)' : 'var(--dim)' }}>${leads ? 'leads' : gone ? 'silent' : runs ? 'candidate' : film.gap ? 'follows' : ''}</text>
     ${!film.gap && html`<rect x=${x - 17} y=${y + r + 5} width="34" height="9" rx="2.5" fill=${stored ? color(id) : 'var(--card)'} stroke=${color(id)} stroke-width="1.5" /><text x=${x + (x < WIDE / 2 - 9 ? -32 : 32)} y=${y + r + 13} font-size="9.5" class="sub">disk</text>`}</g>`;
 }
 
@@ -61,7 +62,7 @@ function Flying({ m, said, place, r, line, ms }) {
   const [x, y] = [a[0] + (b[0] - a[0]) * part, a[1] + (b[1] - a[1]) * part];
   const what = m.first || !['append', 'ack', 'heartbeat'].includes(m.kind) ? says[m.kind] : '';
   const reply = m.kind === 'reply' && said && said.length < 14 ? said : what;
-  const text = what && m.term && m.kind.endsWith('vote') ? `${what} term ${m.term}` : reply;
+  const text = what && m.term && m.kind.endsWith('vote') ? `${what} (term ${m.term})` : reply;
   const paint = m.kind === 'no' ? 'var(--bad)' : m.from === 'client' ? 'var(--ink)' : color(m.from);
   return html`<g><circle cx=${x} cy=${y} r=${text ? 6 : 3.6} fill=${paint} />
     ${text && html`<text x=${x} y=${y - 10} font-size="11" font-weight="650" class="does" style=${{ fill: paint }}>${text}</text>`}</g>`;

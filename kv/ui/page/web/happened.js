@@ -13,24 +13,31 @@ const LEAD = 2000; // ms that one sees of what was before
 function list() {
   const r = known.replay;
   const last = r.scenes.at(-1);
-  const wrong = new Map(r.scenes.map(s => s.traffic.wrong).filter(Boolean).map(w => [w.at_ms, w]));
   const pauses = pausesOf(last.gaps).filter(p => p.gaps.some(g => g.felt));
   return [
     ...last.broken.map(b => ({ at: b.from_ms, text: b.text })),
-    ...pauses.map(p => ({ at: p.from + 1, text: `${lasting((p.to === Infinity ? r.to : p.to) - p.from)} without answers`, more: canFilm(p) && ['in slow motion', () => showPause(p)] })),
-    ...bursts([...wrong.values()]).map(([w, n]) => ({ at: w.at_ms, text: n > 1 ? `${n} wrong answers` : 'A wrong answer', more: ['the proof', () => showProof(w)] })),
+    ...pauses.map(p => ({ at: Math.max(p.from, causeOf(p, last.broken)) + 1, text: `${lasting((p.to === Infinity ? r.to : p.to) - p.from)} without answers`, more: canFilm(p) && ['in slow motion', () => showPause(p)] })),
+    ...bursts(r.scenes).map(([w, n]) => ({ at: w.at_ms, text: n > 1 ? `${n} wrong answers` : 'A wrong answer', more: ['the proof', () => showProof(w)] })),
     ...known.films.filter(f => f.title && !known.replay.elections.has(f)).map(f => ({ at: f.from_ms, text: f.title, more: ['its way', () => showWrite(f.title, f)] })),
   ].filter(x => x.at >= r.from && x.at <= r.to).sort((a, b) => a.at - b.at);
 }
 
-// bursts joins wrong answers that came soon after each other, since they have one cause.
-function bursts(wrong) {
+// causeOf returns when the fault began that led to a pause: that counts from the last word of a leader,
+// which was a moment before.
+const causeOf = (p, broken) => broken.find(b => Math.abs(b.from_ms - p.from) < 500)?.from_ms ?? 0;
+
+// bursts joins wrong answers that came soon after each other, since they have one cause. A scene has
+// the newest one, and how many there were since the test clients began.
+function bursts(scenes) {
   const out = [];
-  let last = -Infinity;
-  for (const w of wrong) {
-    if (w.at_ms - last < 15000) out.at(-1)[1]++;
-    else out.push([w, 1]);
-    last = w.at_ms;
+  let [last, counted] = [-Infinity, 0];
+  for (const { wrong, wrongs = wrong ? 1 : 0 } of scenes.map(s => s.traffic)) {
+    if (wrong && wrongs > counted) {
+      if (wrong.at_ms - last < 15000) out.at(-1)[1] += wrongs - counted;
+      else out.push([wrong, wrongs - counted]);
+      last = wrong.at_ms;
+    }
+    counted = wrongs;
   }
   return out;
 }

@@ -125,11 +125,17 @@ export function nameGaps(g, p) {
   const news = pause => (p.to - end(pause) < NEWS ? 1e9 : 0) + end(pause) - pause.from;
   for (const pause of seen.sort((a, b) => news(b) - news(a))) {
     const [a, b] = [Math.max(p.left, p.x(pause.from)), p.x(end(pause))];
-    const text = nameOf(pause, p.to);
-    const wide = g.measureText(text).width + 0.8 * p.rem;
-    // A wide one holds its name; else that stands behind it, or before it at the end of the axis.
-    const x = b - a > wide + 8 ? a + 4 : b + wide + 4 > p.right ? Math.max(p.left, a - wide - 4) : b + 4;
-    if (taken.some(t => x < t.x + t.wide + 4 && t.x < x + wide + 4)) continue;
+    // A name on another pause would be taken for that one's.
+    const others = seen.filter(o => o !== pause).map(o => ({ x: p.x(o.from), wide: p.x(end(o)) - p.x(o.from) })).filter(o => o.wide > p.rem);
+    const free = ({ x, wide }) => x >= p.left && x + wide <= p.right && ![...taken, ...others].some(t => x < t.x + t.wide + 3 && t.x < x + wide + 3);
+    const name = nameOf(pause, p.to);
+    // A wide one holds its name; else that stands behind it or before it, if need be the time alone.
+    const place = [name, name.split(' without')[0]].flatMap(text => {
+      const wide = g.measureText(text).width + 0.8 * p.rem;
+      return [...(b - a > wide + 8 ? [a + 4] : []), b + 4, a - wide - 4].map(x => ({ text, x, wide }));
+    }).find(free);
+    if (!place) continue;
+    const { text, x, wide } = place;
     taken.push({ x, wide, high: p.answers.y + 1.25 * p.rem, from: pause.from });
     bar(g, x, p.answers.y, wide, 1.25 * p.rem, 0.3 * p.rem, paint('--bad'));
     write(g, text, x + 0.4 * p.rem, p.answers.y + 0.64 * p.rem, { size, weight: 650, color: paint('--on-bad') });

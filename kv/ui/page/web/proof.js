@@ -19,7 +19,7 @@ function Proof({ wrong }) {
   const step = [1, 2, 5].flatMap(n => [1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7].map(t => n * t)).sort((a, b) => a - b).find(t => end / t <= 6) ?? end;
   const ticks = Array.from({ length: Math.floor(end / step) + 1 }, (_, i) => i * step);
   return html`<div><button class="close" onClick=${() => dialog.close()} aria-label="close">×</button>
-    <h2><bdi>${wrong.text}</bdi></h2><p><bdi>${wrong.more}</bdi></p>
+    <h2><bdi>${wrong.text}</bdi></h2>${wrong.why && html`<p><b>${wrong.why}</b></p>`}<p><bdi>${wrong.more}</bdi></p>
     <p class="note">Each line is one question of a client; the bar lasts until its answer came. No order of these ${all.length} explains the marked answer.</p>
     <ol>${all.map(o => html`<${Line} o=${o} at=${at} end=${end} />`)}</ol>
     <div class="ticks">${ticks.map(t => html`<span style=${{ left: at(t) }}>${t === 0 ? 'begin' : end < 1e6 ? `${t / 1000} ms` : `${t / 1e6} s`}</span>`)}</div></div>`;

@@ -59,7 +59,7 @@ function drawOwners(g, p, owners) {
     if (y - named < 0.95 * p.rem) continue;
     named = y;
     write(g, `Group ${o.group}`, 0, y, { size: 0.8 * p.rem, weight: 600, color: paint('--ink') });
-    write(g, o.node || 'nobody', p.left - 1.3 * p.rem, y, { size: 0.76 * p.rem, weight: 600, color: paint(o.node || '--dim'), align: 'right' });
+    if (p.left > 6 * p.rem) write(g, o.node || 'nobody', p.left - 1.3 * p.rem, y, { size: 0.76 * p.rem, weight: 600, color: paint(o.node || '--dim'), align: 'right' });
   }
 }
 

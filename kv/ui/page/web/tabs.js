@@ -1,19 +1,23 @@
-// A closer look: one of five.
+// A closer look, at one thing at a time.
 import { html } from './html.js';
 import { TABS, view, look } from './hash.js';
 import { known } from './store.js';
 import { Follow } from './follow.js';
+import { Lesson } from './lesson.js';
 import { Logs } from './logs.js';
 import { Slots } from './slots.js';
 import { Keys } from './keys.js';
 import { Events } from './events.js';
 import { Console } from './console.js';
 
-const names = { logs: 'Logs', slots: 'Slots', keys: 'Hot keys', events: 'Events', console: 'Console' };
-const parts = { logs: Logs, slots: Slots, keys: Keys, events: Events, console: Console };
+const names = { demo: 'Demo', logs: 'Logs', slots: 'Slots', keys: 'Hot keys', events: 'Events', console: 'Console' };
+const parts = { demo: Lesson, logs: Logs, slots: Slots, keys: Keys, events: Events, console: Console };
 
 // A recorded run knows only what was shown all the time.
-const there = () => (known.replay ? ['logs', 'events'] : TABS);
+const there = () => (known.replay ? ['demo', 'logs', 'events'] : TABS).filter(t => t !== 'demo' || known.scene.lesson);
+
+// shown is the tab that was chosen, or the first one.
+const shown = () => (there().includes(view.tab) ? view.tab : there()[0]);
 
 // open shows a tab; who opens the console wants to type.
 function open(tab) {
@@ -26,12 +30,12 @@ function step(e) {
   const by = { ArrowRight: 1, ArrowLeft: -1 }[e.key];
   if (!by) return;
   const tabs = there();
-  look({ tab: tabs[(tabs.indexOf(view.tab) + by + tabs.length) % tabs.length] });
+  look({ tab: tabs[(tabs.indexOf(shown()) + by + tabs.length) % tabs.length] });
   setTimeout(() => document.getElementById(`tab-${view.tab}`).focus());
 }
 
 export function Tabs({ scene }) {
-  const at = there().includes(view.tab) ? view.tab : 'logs';
+  const at = shown();
   const Part = parts[at];
   return html`<section class="card look"><div class="head"><div class="tabs" role="tablist" onKeyDown=${step}>
     ${there().map(t => html`<button role="tab" id="tab-${t}" aria-selected=${String(at === t)} tabindex=${at === t ? 0 : -1} onClick=${() => open(t)}>${names[t]}</button>`)}</div><${Follow} /></div>
