@@ -78,7 +78,7 @@ func TestOpenRDB(t *testing.T) {
 	for _, l := range left {
 		names = append(names, fmt.Sprint(l.Count, " ", l.What))
 	}
-	if want := []string{"1 functions", "1 stream"}; !slices.Equal(names, want) {
+	if want := []string{"1 functions"}; !slices.Equal(names, want) {
 		t.Errorf("it leaves out %q, want %q", names, want)
 	}
 }

@@ -51,14 +51,14 @@ func init() {
 }
 
 // timeless leaves out of a reply what depends on clocks and on Redis's inner workings, and what 7.0 tells otherwise than 7.2:
-// consumers who have got nothing.
+// consumers who have got nothing, and the counts of TestLag.
 func timeless(name string, r kv.Reply) kv.Reply {
 	out := kv.Reply{Kind: r.Kind, Int: r.Int, Str: r.Str}
 	for i := 0; i < len(r.Elems); i++ {
 		e := r.Elems[i]
 		text := e.String()
 		switch {
-		case slices.Contains([]string{"radix-tree-keys", "radix-tree-nodes", "idle", "inactive", "seen-time", "active-time"}, string(e.Str)),
+		case slices.Contains([]string{"radix-tree-keys", "radix-tree-nodes", "idle", "inactive", "seen-time", "active-time", "entries-read", "lag"}, string(e.Str)),
 			string(e.Str) == "consumers" && r.Elems[i+1].Kind == kv.Int:
 			i++
 		case strings.HasPrefix(text, `["name"`) && !strings.Contains(text, `"lag"`) && (strings.Contains(text, `"pending" 0`) || strings.Contains(text, `"pel-count" 0`)):
@@ -209,6 +209,24 @@ func TestStreamsInTime(t *testing.T) {
 			t.Errorf("%.60s: %s, not %s", step.line, got, step.want)
 		}
 	}
+}
+
+// The lag of a group is how many entries it has yet to get. Only deleted entries can hide it.
+func TestLag(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		l, deleted := newLocal(), false
+		l.at(1, "XGROUP CREATE s g 0 MKSTREAM")
+		for range 40 {
+			line := rapid.SampledFrom([]string{"XADD s * f 1", "XADD s * f 2", "XADD s * f 3", "XREADGROUP GROUP g c COUNT 2 STREAMS s >", "XTRIM s MAXLEN 2", "XDEL s 1-N"}).Draw(t, "line")
+			r := l.at(1, strings.Replace(line, "-N", "-"+strconv.Itoa(rapid.IntRange(0, 20).Draw(t, "entry")), 1))
+			deleted = deleted || strings.HasPrefix(line, "XDEL") && r.Int > 0
+			group := l.at(1, "XINFO GROUPS s").Elems[0].Elems
+			lag, left := group[11], l.at(1, "XRANGE s ("+string(group[7].Str)+" +").Elems
+			if lag.Kind == kv.Nil && !deleted || lag.Kind == kv.Int && lag.Int != int64(len(left)) {
+				t.Fatalf("the lag is %s, and %d entries are left", lag, len(left))
+			}
+		}
+	})
 }
 
 // With ~ a stream keeps no fewer entries than it is told, and not many bytes more.

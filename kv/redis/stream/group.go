@@ -113,14 +113,14 @@ func (s *Stream) Ack(group []byte, id ID) bool {
 	return found
 }
 
-// Advance moves a group on over entries that follow its last one. Its count of what it has read follows
-// Redis 7.2, which gives up where entries were deleted.
+// Advance moves a group on over entries that follow its last one. As in Redis, it loses count of what it has read
+// where entries were deleted.
 func (s *Stream) Advance(g *Group, over []Entry) {
 	first := s.At(0).ID
 	for _, e := range over {
-		if g.Read != Unknown && !s.hasHoles(first, e.ID) {
+		if s.counts(*g) && !g.Last.Before(first) {
 			g.Read++
-		} else if s.Added > 0 {
+		} else {
 			g.Read = s.addedUpTo(first, e.ID)
 		}
 		g.Last = e.ID
@@ -130,31 +130,28 @@ func (s *Stream) Advance(g *Group, over []Entry) {
 // Lag returns how many entries a group has not read yet, or false if deleted entries hide that.
 func (s *Stream) Lag(g Group) (int64, bool) {
 	first := s.At(0).ID
-	if s.Added > 0 && g.Read != Unknown && !s.hasHoles(first, g.Last) {
+	switch {
+	case first == ID{}, g.Last.Before(first) && s.MaxDeleted.Before(first):
+		return int64(s.Len()), true
+	case s.counts(g):
 		return s.Added - g.Read, true
 	}
 	read := s.addedUpTo(first, g.Last)
 	return s.Added - read, read != Unknown
 }
 
-// hasHoles tells whether entries from an ID on may have been deleted. first is the stream's first ID, 0-0 if it is empty.
-func (s *Stream) hasHoles(first, from ID) bool {
-	return first != ID{} && !s.MaxDeleted.Before(first) && !s.MaxDeleted.Before(from)
+// counts tells whether a group knows what it has read, and no entry was deleted from there on.
+func (s *Stream) counts(g Group) bool {
+	return g.Read != Unknown && (s.MaxDeleted == ID{} || s.MaxDeleted.Before(g.Last))
 }
 
-// addedUpTo returns how many entries were ever added up to an ID, or Unknown.
+// addedUpTo returns how many entries were ever added up to an ID, or Unknown. first is that of the first entry.
 func (s *Stream) addedUpTo(first, id ID) int64 {
 	switch {
-	case s.Added == 0:
-		return 0
-	case s.Last.Before(id):
-		return Unknown
-	case id == s.Last || first == ID{}:
+	case id == s.Last:
 		return s.Added
-	case !s.MaxDeleted.Before(first) || first.Before(id):
-		return Unknown
-	case id == first:
+	case id == first && s.MaxDeleted.Before(first):
 		return s.Added - int64(s.Len()) + 1
 	}
-	return s.Added - int64(s.Len())
+	return Unknown
 }
