@@ -29,6 +29,11 @@ const (
 	MaxErasedKeys    = 1000    // of slots that leave, sessions included
 	MaxErasedBytes   = 4 << 20 // as EraseCost counts them
 
+	// Of fields of hashes that are due, as store.ExpireFields counts them: so many, and one more for each
+	// BytesPerExpiredField of the entry. So writers that give many fields deadlines pay for their removal.
+	MaxExpiredFields     = 250
+	BytesPerExpiredField = 64
+
 	// Of a database that is emptied: keys that are looked at, and bytes of those that go. They are taken in
 	// steps of ClearedAtOnce keys.
 	MaxClearedKeys  = 1024

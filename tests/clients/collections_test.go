@@ -39,6 +39,12 @@ func TestCollections(t *testing.T) {
 		}
 	}
 
+	// Fields expire though nobody writes, and the key goes with the last one.
+	rdb.HPExpire(ctx, "user", 20*time.Millisecond, "name")
+	c.Eventually("a field expires", func() error { return printsAs(rdb.HKeys(ctx, "user").Val(), "[visits]") })
+	rdb.Eval(ctx, "return redis.call('hpexpire', KEYS[1], 20, 'fields', 1, 'visits')", []string{"user"})
+	c.Eventually("the last field expires", func() error { return printsAs(rdb.Exists(ctx, "user").Val(), "0") })
+
 	// Workers are served in the order in which they came.
 	const workers = 5
 	var got [workers]chan string
@@ -71,6 +77,13 @@ func TestCollections(t *testing.T) {
 	if err := rdb.BLMove(ctx, "{q}jobs", "{q}doing", "left", "right", 100*time.Millisecond).Err(); err != redis.Nil || time.Since(start) < 90*time.Millisecond { //nolint:errorlint // the client returns it bare
 		t.Errorf("BLMOVE from an empty list: %v after %v", err, time.Since(start))
 	}
+}
+
+func printsAs(got any, want string) error {
+	if fmt.Sprint(got) != want {
+		return fmt.Errorf("%v, not %s", got, want)
+	}
+	return nil
 }
 
 // blocked fails unless so many clients wait.

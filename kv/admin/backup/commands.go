@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 
+	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
@@ -13,8 +14,8 @@ import (
 	"raftkv/snapshot"
 )
 
-// WriteCommands writes the keys of a backup as commands that any Redis since 6.2 takes. contents is
-// what Take or Verify has returned.
+// WriteCommands writes the keys of a backup as commands that any Redis since 6.2 takes, 7.4 if fields have
+// deadlines. contents is what Take or Verify has returned.
 func WriteCommands(w io.Writer, from io.Reader, contents Contents) (written int64, err error) {
 	c := &commands{w: bufio.NewWriterSize(w, 256<<10)}
 	if err := Read(from, contents, c); err != nil {
@@ -63,7 +64,7 @@ func (c *commands) portion(key, portion []byte, kind uint8, expireAt int64) {
 	for _, words := range execute.Adding(store.Kind(kind&^snapshot.More), key, portion) {
 		c.wire = resp.AppendCommand(c.wire, words...)
 	}
-	if kind&snapshot.More == 0 && expireAt != 0 {
+	if expireAt != 0 && (kind&snapshot.More == 0 || collection.IsTimedPortion(portion)) { // all fields before may have expired, and the key with them
 		c.wire = resp.AppendCommand(c.wire, []byte("PEXPIREAT"), key, strconv.AppendInt(nil, expireAt, 10))
 	}
 }

@@ -168,7 +168,7 @@ func (v *versions) by(log *raft.Log, exists bool, before store.Item) (by string)
 	if err != nil {
 		return ""
 	}
-	if !exists && before.ExpireAt != 0 && before.ExpireAt <= e.Clock {
+	if first := before.FirstFieldDue(); !exists && before.ExpiredAt(e.Clock) || first != 0 && first <= e.Clock {
 		by = "expired"
 	}
 	_ = fsm.EachCommand(e.Payload, func(args [][]byte) {

@@ -46,6 +46,8 @@ func (a *adding) take(args [][]byte) (taken bool, err error) {
 	case name == "PEXPIREAT" && len(args) == 3 && same && a.kind != "":
 		a.expireAt, err = strconv.ParseInt(string(args[2]), 10, 64)
 		return true, err
+	case name == "HPEXPIREAT" && len(args) == 6 && same && a.kind == "hash":
+		return true, a.expireField(args[5], args[2])
 	case name == "DEL" && len(args) == 2:
 		err = a.end()
 		a.key = bytes.Clone(args[1])
@@ -59,6 +61,11 @@ func (a *adding) take(args [][]byte) (taken bool, err error) {
 			return true, err
 		}
 		a.key = bytes.Clone(args[1])
+	}
+	if a.bytes > mostAdded { // not sooner: deadlines follow what they belong to
+		if err = a.send(); err != nil {
+			return true, err
+		}
 	}
 	a.kind = kind
 	for i := 2; i < len(args); i++ {
@@ -76,10 +83,7 @@ func (a *adding) take(args [][]byte) (taken bool, err error) {
 		a.elements = append(a.elements, e)
 		a.bytes += len(e.Name) + len(e.Value)
 	}
-	if a.bytes > mostAdded {
-		err = a.send()
-	}
-	return true, err
+	return true, nil
 }
 
 // addToStream executes a command: the parts of a stream depend on each other.
@@ -116,6 +120,24 @@ func (a *adding) end() error {
 	*a = adding{to: a.to}
 	return err
 }
+
+// expireField gives a deadline to a field that has just been added.
+func (a *adding) expireField(name, deadline []byte) error {
+	at, err := strconv.ParseInt(string(deadline), 10, 64)
+	if err != nil || at < 0 || at > rdb.LatestDeadline {
+		return fmt.Errorf("%.20q is no time", deadline)
+	}
+	for i := len(a.elements) - 1; i >= max(len(a.elements)-mostBehind, 0); i-- {
+		if bytes.Equal(a.elements[i].Name, name) {
+			a.elements[i].ExpireAt = max(at, 1)
+			return nil
+		}
+	}
+	return fmt.Errorf("HPEXPIREAT does not follow the HSET of field %.40q: send the file to the cluster with `redis-cli --pipe` instead", name)
+}
+
+// mostBehind is how many fields may stand between one and its deadline: more than a backup puts into one HSET.
+const mostBehind = 1000
 
 func (a *adding) send() (err error) {
 	if len(a.elements) == 0 {

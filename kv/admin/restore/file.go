@@ -57,7 +57,7 @@ func Open(path, pattern string) (*File, error) {
 	switch start = start[:n]; {
 	case rdb.IsFile(start):
 		out, err = openRDB(path)
-	case len(start) > 0 && bytes.ContainsAny(start[:1], "*sSmMpP\r\n"):
+	case len(start) > 0 && bytes.ContainsAny(start[:1], "*dDhHmMpPsSxXzZ\r\n"), bytes.HasPrefix(bytes.ToUpper(start), []byte("RPUSH")):
 		out, err = openCommands(path, time.Now())
 	default:
 		out, err = openBackup(f, path)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/database"
 )
 
@@ -66,6 +67,36 @@ func TestOpenCommands(t *testing.T) {
 		if got, _, err := opened(t, path, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q holds %q, %v; want %q", text, got, err, want)
 		}
+	}
+}
+
+// Deadlines follow their fields, also where a large hash is cut.
+func TestOpenCommandsWithDeadlinesOfFields(t *testing.T) {
+	const fields = 40
+	var text []byte
+	for i := range fields {
+		text = fmt.Appendf(text, "HSET h %d %s\nHPEXPIREAT h %d FIELDS 1 %[1]d\n", i, strings.Repeat("x", mostAdded/16), 1000+i)
+	}
+	path := filepath.Join(t.TempDir(), "commands")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f, err := Open(path, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	right := 0
+	err = f.Source(func(r Record) error {
+		collection.EachField(r.Value, func(field, _ []byte, at int64) bool {
+			if string(field) == fmt.Sprint(at-1000) {
+				right++
+			}
+			return true
+		})
+		return nil
+	})
+	if err != nil || right != fields {
+		t.Errorf("%d of %d fields have their deadlines, %v", right, fields, err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
@@ -98,6 +99,15 @@ func killed(name string, arg []byte, users access.Users) (Filter, kv.ReplyError)
 			return nil, "ERR client-id should be greater than 0"
 		}
 		return func(e *Entry) bool { return e.ID == uint64(id) }, ""
+	case "maxage":
+		seconds, err := strconv.ParseInt(value, 10, 64)
+		if err != nil {
+			return nil, "ERR maxage is not an integer or out of range"
+		}
+		if seconds < 1 {
+			return nil, "ERR maxage should be greater than 0"
+		}
+		return func(e *Entry) bool { return int64(time.Since(e.Born).Seconds()) >= seconds }, ""
 	case "type":
 		return ofType(arg)
 	case "addr":

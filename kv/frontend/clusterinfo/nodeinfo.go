@@ -52,8 +52,8 @@ type Source struct {
 	MaxClients int64
 }
 
-// RedisVersion is the version of Redis that clients are told. Replies are those of 7.2. redis-py and Jedis
-// keep values in the client from 7.4 on, which works; 8 would promise more than there is.
+// RedisVersion is the version of Redis that clients are told. Libraries conclude from 7.4 that fields of hashes
+// expire and that clients may keep values, which works; 8 would promise more than there is.
 const RedisVersion = "7.4.0"
 
 // sections in the order in which INFO prints them.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
@@ -54,6 +55,7 @@ type KeyChange struct {
 	Key     string
 	Removed bool
 	Expired bool // it was due
+	Fields  bool // some of its fields were due
 	Evicted bool // memory was nearly full
 	Expires bool // the key has a deadline now
 	// Elsewhere says that another node answers the command. Its clients hear of the change, and here those
@@ -83,6 +85,10 @@ func (c *KeyChange) events() []keyEvent {
 	switch {
 	case name == "flushdb":
 		return nil
+	case c.Fields && c.Removed:
+		return []keyEvent{{"h", "hexpired", c.Key}, {"g", "del", c.Key}}
+	case c.Fields:
+		return []keyEvent{{"h", "hexpired", c.Key}}
 	case c.Expired:
 		return []keyEvent{{"x", "expired", c.Key}}
 	case c.Evicted:
@@ -160,6 +166,11 @@ func (c *KeyChange) elementEvents() []string {
 		return []string{"xgroup-" + strings.ToLower(string(c.Args[1]))}
 	case "xack", "xautoclaim", "xclaim", "xreadgroup":
 		return nil
+	case "hexpire", "hpexpire", "hexpireat", "hpexpireat":
+		if c.Removed || timeHasPassed(name, c.Args[2]) {
+			return []string{"hdel"}
+		}
+		return []string{"hexpire"}
 	case "smove":
 		if source {
 			return []string{"srem"}
@@ -188,6 +199,12 @@ func (c *KeyChange) elementEvents() []string {
 		}
 	}
 	return []string{cmp.Or(otherNames[name], name)}
+}
+
+// timeHasPassed tells whether HEXPIRE or one of its kin has removed fields at once, as far as this node's clock says.
+func timeHasPassed(name string, arg []byte) bool {
+	n, _ := strconv.ParseInt(string(arg), 10, 64)
+	return n == 0 || name == "hexpireat" && n <= time.Now().Unix() || name == "hpexpireat" && n <= time.Now().UnixMilli()
 }
 
 // addOptions are those of ZADD that may stand before INCR.

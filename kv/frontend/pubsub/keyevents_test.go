@@ -1,6 +1,7 @@
 package pubsub_test
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -133,6 +134,36 @@ func TestEventsOfCollectionsLikeRedis(t *testing.T) {
 		}
 		if !slices.Equal(ours, theirs) {
 			t.Errorf("%s\n  raftkv %q\n  redis  %q", strings.TrimSpace(line), ours, theirs)
+		}
+	}
+}
+
+// These are the events of redis-server 7.4.
+func TestEventsOfFields(t *testing.T) {
+	hub, here := pubsub.New(), subscriber{new(listener), make(chan string, 100)}
+	hub.Add(here, pubsub.Channels, "__keyspace@0__:h")
+	for _, c := range []struct {
+		line   string
+		change pubsub.KeyChange
+		want   string
+	}{
+		{line: "HEXPIRE h 10 FIELDS 1 a", want: "hexpire"},
+		{line: "HPEXPIREAT h 70000000000000 FIELDS 1 a", want: "hexpire"},
+		{line: "HPEXPIRE h 0 FIELDS 1 a", want: "hdel"},
+		{line: "HEXPIREAT h 10 FIELDS 1 a", change: pubsub.KeyChange{Removed: true}, want: "hdel del"},
+		{line: "HPERSIST h FIELDS 1 a", want: "hpersist"},
+		{change: pubsub.KeyChange{Fields: true}, want: "hexpired"},
+		{change: pubsub.KeyChange{Fields: true, Removed: true, Expired: true}, want: "hexpired del"},
+	} {
+		if c.change.Key = "h"; c.line != "" {
+			c.change.Args = bytes.Fields([]byte(c.line))
+			c.change.Spec = command.Lookup(c.change.Args[0])
+		}
+		hub.TellChange("AK", c.change)
+		for _, want := range strings.Fields(c.want) {
+			if got := <-here.heard; got != string(resp.AppendCommand(nil, "message", "__keyspace@0__:h", want)) {
+				t.Errorf("%+v: %q", c, got)
+			}
 		}
 	}
 }

@@ -82,6 +82,16 @@ var samples = map[string]string{
 	"zunionstore":      "zunionstore c 2 a b",
 	"zremrangebyscore": "zremrangebyscore a 0 1",
 
+	"hexpire":      "hexpire a 0 fields 1 1",
+	"hexpireat":    "hexpireat a 9000000000 fields 1 1",
+	"hexpiretime":  "hexpiretime a fields 1 1",
+	"hpersist":     "hpersist a fields 1 1",
+	"hpexpire":     "hpexpire a 0 fields 1 1",
+	"hpexpireat":   "hpexpireat a 9000000000000 fields 1 1",
+	"hpexpiretime": "hpexpiretime a fields 1 1",
+	"hpttl":        "hpttl a fields 1 1",
+	"httl":         "httl a fields 1 1",
+
 	"georadius":            "georadius a -180 -85 99 km store c",
 	"georadius_ro":         "georadius_ro a -180 -85 99 km",
 	"georadiusbymember":    "georadiusbymember a 1 99 km storedist c",

@@ -29,6 +29,7 @@ type live struct {
 	spec   *command.Spec // the command that is executed, and its arguments
 	args   [][]byte
 	evicts bool // by the node, as memory is nearly full
+	lapses bool // no command: fields of hashes are due
 }
 
 var _ fsm.Live = (*live)(nil)
@@ -44,7 +45,8 @@ func (au *Audience) Hears(group uint32) fsm.Live {
 func (au *Audience) Leaves(group uint32) { au.live.Delete(group) }
 
 func (l *live) Begins(answers bool) {
-	l.by, l.spec, l.args, l.evicts, l.events, l.away = nil, nil, nil, false, "", !answers
+	l.Runs(nil, nil, nil)
+	l.events, l.away = "", !answers
 	if answers || l.of.hearsOfAll() {
 		l.events = l.of.KeyEvents()
 	}
@@ -53,6 +55,7 @@ func (l *live) Begins(answers bool) {
 func (l *live) Runs(spec *command.Spec, args [][]byte, by any) {
 	l.by, _ = by.(*tracking.Reader)
 	_, l.evicts = by.(eviction.Author)
+	_, l.lapses = by.(fsm.FieldsExpire)
 	l.spec, l.args = spec, args
 }
 
@@ -75,7 +78,7 @@ func (l *live) Removed(_ uint64, key string, expired bool) {
 }
 
 func (l *live) tell(c pubsub.KeyChange) {
-	c.Spec, c.Args, c.Elsewhere = l.spec, l.args, l.away
+	c.Spec, c.Args, c.Elsewhere, c.Fields = l.spec, l.args, l.away, l.lapses
 	if clients := l.of.clients.Load(); clients != nil {
 		(*clients).TellChange(l.events, c)
 	}

@@ -56,7 +56,8 @@ type copied struct {
 	version uint64
 	was     store.Item // without a value if it was not there
 	there   bool
-	job     int // that has used it last
+	watched bool // by the client
+	job     int  // that has used it last
 }
 
 // MaxKeys bounds the keys that a script uses: whenever others have written, all of them are
@@ -321,6 +322,7 @@ func (p *Pad) Unchanged(w command.Watch) (bool, error) {
 		return false, err
 	}
 	c := p.byID[string(w.Key)]
+	c.watched = true
 	return c.version == w.Mark && p.effect(c) == nil, nil
 }
 
@@ -329,7 +331,7 @@ func (p *Pad) transaction(limit int) ([]byte, error) {
 	var watches []command.Watch
 	var commands [][][]byte
 	for _, c := range p.keys {
-		watches = append(watches, command.Watch{Key: c.key, Mark: c.version})
+		watches = append(watches, c.watch())
 		if effect := p.effect(c); effect != nil {
 			commands = append(commands, effect)
 		}
@@ -342,11 +344,22 @@ func (p *Pad) transaction(limit int) ([]byte, error) {
 	if len(commands) == 0 {
 		return nil, nil
 	}
+	if p.ctx.Until != 0 {
+		watches = append(watches, command.Watch{Key: p.keys[0].key, Mark: uint64(p.ctx.Until), Of: command.OfClock}) //nolint:gosec // a time to come
+	}
 	raw := command.AppendExec(nil, watches, commands)
 	if len(raw) > limit {
 		return nil, tooLarge{len(raw), limit}
 	}
 	return raw, nil
+}
+
+// watch returns what must not have changed of a key. Of the fields of a hash those may expire that were not looked at.
+func (c *copied) watch() command.Watch {
+	if c.was.FirstFieldDue() != 0 && !c.watched {
+		return command.Watch{Key: c.key, Mark: c.was.Version, Of: command.OfVersion}
+	}
+	return command.Watch{Key: c.key, Mark: c.version}
 }
 
 // effect returns the command that makes a key what it has become, or nil if it is what it

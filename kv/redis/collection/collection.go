@@ -18,17 +18,23 @@ import (
 //	0  small: how many entries it has, and a leaf
 //	1  large: the number of the collection, 8 bytes; the number of its newest piece; and for each tree
 //	   how many entries it has, and its top node behind its length
+//	2  timed: a hash with deadlines. As large, but behind the number of the collection stand its Times, 8 bytes
+//	   each. The number is 0 while it has no pieces.
+//	3  a portion of such a hash, which no key holds: as small, and each value begins with a deadline
 //
 // Numbers are uvarints.
 const (
-	small = 0
-	large = 1
+	small        = 0
+	large        = 1
+	timed        = 2
+	timedPortion = 3
 )
 
 // Collection is what a key holds, while a command looks at it or changes it.
 type Collection struct {
 	Main  Tree
-	Index Tree // of a sorted set that is large: scores by members
+	Index Tree // of a sorted set that is large: scores by members; of a hash: see deadlines.go
+	timed bool // the Index has deadlines
 	home  home
 	id    func() uint64
 }
@@ -54,9 +60,12 @@ func Open(record []byte, main Order, at func(id uint64) Home) *Collection {
 		if next < len(r) {
 			c.Main.top = r[next:]
 		}
-	case r[0] == large && len(r) > 9:
+	case r[0] == large && len(r) > 9, r[0] == timed && len(r) > timedHead:
 		id = binary.BigEndian.Uint64(r[1:])
 		next := 9
+		if r[0] == timed {
+			c.timed, c.Index.order, next = true, Sorted, timedHead
+		}
 		c.home.next, next = r.number(next)
 		c.Main.read(r, &next)
 		c.Index.read(r, &next)
@@ -81,6 +90,9 @@ func (t *Tree) read(r node, at *int) {
 func (c *Collection) Record() []byte {
 	if c.Main.count == 0 {
 		return nil
+	}
+	if c.Deadlines() > 0 {
+		return c.timedRecord()
 	}
 	if c.Main.top.height() == 0 && c.Index.count == 0 {
 		out := append(make([]byte, 0, len(c.Main.top)+4), small)
@@ -109,7 +121,7 @@ func (t *Tree) Large() bool { return t.top.height() > 0 }
 // Tops returns the number of the collection that a record holds, that of its newest piece, and the top nodes that
 // have pieces below them.
 func Tops(record []byte) (id, newest uint64, tops [][]byte) {
-	if len(record) < 10 || record[0] != large {
+	if len(record) < 10 || record[0] == small {
 		return 0, 0, nil
 	}
 	c := Open(record, Sorted, func(number uint64) Home {
@@ -161,14 +173,18 @@ func EachBelow(n []byte, fn func(number uint64)) { node(n).pieces(fn) }
 // Portions cuts a tree into records of small collections, each of about so many bytes, in order: they are how
 // collections travel where pieces do not, as in backups. It ends when fn returns false.
 func (t *Tree) Portions(size int, fn func(record []byte) bool) {
+	portions(small, size, fn, func(add func(key, value []byte) bool) { t.From(0, add) })
+}
+
+func portions(form byte, size int, fn func(record []byte) bool, each func(add func(key, value []byte) bool)) {
 	count, entries := uint64(0), node{0}
 	portion := func() bool {
-		record := append(binary.AppendUvarint(append(make([]byte, 0, len(entries)+8), small), count), entries...)
+		record := append(binary.AppendUvarint(append(make([]byte, 0, len(entries)+8), form), count), entries...)
 		count, entries = 0, entries[:1]
 		return fn(record)
 	}
 	more := true
-	t.From(0, func(key, value []byte) bool {
+	each(func(key, value []byte) bool {
 		if count > 0 && len(entries)+len(key)+len(value) > size {
 			more = portion()
 		}
@@ -182,9 +198,10 @@ func (t *Tree) Portions(size int, fn func(record []byte) bool) {
 }
 
 // IsPortion tells whether a record can be one of those: it needs no pieces.
-func IsPortion(record []byte) bool {
-	r := node(record)
-	if len(r) < 2 || r[0] != small {
+func IsPortion(record []byte) bool { return isLeaf(small, record) }
+
+func isLeaf(form byte, r node) bool {
+	if len(r) < 2 || r[0] != form {
 		return false
 	}
 	_, at := r.number(1)

@@ -20,13 +20,25 @@ const ExecName = "RAFTKV.EXEC"
 type Watch struct {
 	Key  []byte
 	Mark uint64
+	Of   byte // what Mark is instead; it stands before it in the log
 }
+
+// What scripts watch of hashes whose fields have deadlines, from feature level 7 on. Marks of those change all the time
+// as fields expire, most of which a script has not looked at.
+const (
+	OfVersion = 'v' // the key's version, which only writes change
+	OfClock   = 't' // a time in ms that the log's clock has not reached
+)
 
 // AppendExec appends a transaction as one RESP array to dst.
 func AppendExec(dst []byte, watches []Watch, commands [][][]byte) []byte {
 	args := [][]byte{[]byte(ExecName), strconv.AppendInt(nil, int64(len(watches)), 10)}
 	for _, w := range watches {
-		args = append(args, w.Key, strconv.AppendUint(nil, w.Mark, 10))
+		var mark []byte
+		if w.Of != 0 {
+			mark = []byte{w.Of}
+		}
+		args = append(args, w.Key, strconv.AppendUint(mark, w.Mark, 10))
 	}
 	for _, c := range commands {
 		args = append(append(args, strconv.AppendInt(nil, int64(len(c)), 10)), c...)
@@ -45,11 +57,14 @@ func DecodeExec(args [][]byte) (watches []Watch, commands [][][]byte, err error)
 		return nil, nil, fmt.Errorf("transaction with %q watches", args[1])
 	}
 	for ; n > 0; n-- {
-		mark, err := strconv.ParseUint(string(rest[1]), 10, 64)
-		if err != nil {
+		w, mark := Watch{Key: rest[0]}, rest[1]
+		if len(mark) > 0 && (mark[0] == OfVersion || mark[0] == OfClock) {
+			w.Of, mark = mark[0], mark[1:]
+		}
+		if w.Mark, err = strconv.ParseUint(string(mark), 10, 64); err != nil {
 			return nil, nil, fmt.Errorf("mark %q of a watched key", rest[1])
 		}
-		watches = append(watches, Watch{rest[0], mark})
+		watches = append(watches, w)
 		rest = rest[2:]
 	}
 	for len(rest) > 0 {

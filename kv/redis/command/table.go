@@ -78,6 +78,9 @@ var rows = []row{
 	// Hashes.
 	{"hdel", -3, "write fast", oneKey, "hash", "2.0.0", "Deletes fields of a hash.", onStore},
 	{"hexists", 3, "readonly fast", oneKey, "hash", "2.0.0", "Tells whether a hash has a field.", onStore},
+	{"hexpire", -6, "write denyoom fast", oneKey, "hash", "7.4.0", "Lets fields of a hash expire after some seconds.", onStore},
+	{"hexpireat", -6, "write denyoom fast", oneKey, "hash", "7.4.0", "Lets fields of a hash expire at a Unix time in seconds.", onStore},
+	{"hexpiretime", -5, "readonly fast", oneKey, "hash", "7.4.0", "Returns when fields expire, as Unix times in seconds.", onStore},
 	{"hget", 3, "readonly fast", oneKey, "hash", "2.0.0", "Returns the value of a field.", onStore},
 	{"hgetall", 2, "readonly", oneKey, "hash", "2.0.0", "Returns all fields of a hash with their values.", onStore},
 	{"hincrby", 4, "write denyoom fast", oneKey, "hash", "2.0.0", "Adds an integer to the value of a field.", onStore},
@@ -86,11 +89,17 @@ var rows = []row{
 	{"hlen", 2, "readonly fast", oneKey, "hash", "2.0.0", "Returns how many fields a hash has.", onStore},
 	{"hmget", -3, "readonly fast", oneKey, "hash", "2.0.0", "Returns the values of several fields.", onStore},
 	{"hmset", -4, "write denyoom fast", oneKey, "hash", "2.0.0", "Is HSET with another reply.", onStore},
+	{"hpersist", -5, "write fast", oneKey, "hash", "7.4.0", "Removes the deadlines of fields.", onStore},
+	{"hpexpire", -6, "write denyoom fast", oneKey, "hash", "7.4.0", "Lets fields of a hash expire after some milliseconds.", onStore},
+	{"hpexpireat", -6, "write denyoom fast", oneKey, "hash", "7.4.0", "Lets fields of a hash expire at a Unix time in milliseconds.", onStore},
+	{"hpexpiretime", -5, "readonly fast", oneKey, "hash", "7.4.0", "Returns when fields expire, as Unix times in milliseconds.", onStore},
+	{"hpttl", -5, "readonly fast", oneKey, "hash", "7.4.0", "Returns in how many milliseconds fields expire.", onStore},
 	{"hrandfield", -2, "readonly", oneKey, "hash", "6.2.0", "Returns fields of a hash at random.", onStore},
 	{"hscan", -3, "readonly", oneKey, "hash", "2.8.0", "Returns the fields of a hash, some at a time.", onStore},
 	{"hset", -4, "write denyoom fast", oneKey, "hash", "2.0.0", "Sets fields of a hash, and returns how many are new.", onStore},
 	{"hsetnx", 4, "write denyoom fast", oneKey, "hash", "2.0.0", "Sets a field that does not exist yet.", onStore},
 	{"hstrlen", 3, "readonly fast", oneKey, "hash", "3.2.0", "Returns how long the value of a field is.", onStore},
+	{"httl", -5, "readonly fast", oneKey, "hash", "7.4.0", "Returns in how many seconds fields expire.", onStore},
 	{"hvals", 2, "readonly", oneKey, "hash", "2.0.0", "Returns the values of all fields of a hash.", onStore},
 
 	// Lists.
@@ -534,6 +543,9 @@ func newSpec(r row) *Spec {
 	}
 	if categories := categoriesOf[r.group]; r.onStore && (strings.Contains("@hash @list @set @sortedset", categories) && categories != "" || strings.HasPrefix(r.name, "sort")) {
 		s.Level = levelOfCollections
+	}
+	if r.group == "hash" && r.since == "7.4.0" {
+		s.Level = levelOfStreams
 	}
 	s.write = slices.Contains(s.Flags, "write")
 	s.denyOOM = slices.Contains(s.Flags, "denyoom")

@@ -39,7 +39,7 @@ func TestTableLikeRedis(t *testing.T) {
 	redis := realredis.Dial(t, realredis.Start(t))
 	redis.DoWords("HELLO", "3") // which tells sets from arrays
 	for _, spec := range All() {
-		if slices.Contains(extensions, spec.Name) {
+		if slices.Contains(extensions, spec.Name) || spec.Since == "7.4.0" {
 			continue
 		}
 		reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(redis.Do([]byte("COMMAND"), []byte("INFO"), []byte(spec.Name)))))
@@ -115,6 +115,7 @@ var ownSyntax = []string{
 	"set",             // IFEQ
 	"sort", "sort_ro", // which repeat the word GET
 	"xinfo|stream",      // which has a block of one
+	"hscan",             // NOVALUES, as in 7.4
 	"zrank", "zrevrank", // WITHSCORE, as in 7.2
 }
 
@@ -122,7 +123,7 @@ var ownSyntax = []string{
 func TestDocsLikeRedis(t *testing.T) {
 	redis := realredis.Dial(t, realredis.Start(t))
 	for _, spec := range byFullName {
-		if slices.Contains(extensions, spec.Name) || slices.Contains(newSubcommands, spec.Name) {
+		if slices.Contains(extensions, spec.Name) || slices.Contains(newSubcommands, spec.Name) || spec.Since == "7.4.0" {
 			continue
 		}
 		reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(redis.Do([]byte("COMMAND"), []byte("DOCS"), []byte(spec.Name)))))

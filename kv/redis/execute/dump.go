@@ -117,13 +117,13 @@ func restore(c *Ctx, a [][]byte) kv.Reply {
 // list returns all elements of a collection.
 func (c *Ctx) list(key []byte, kind store.Kind) (out []rdb.Element) {
 	h, _ := c.hold(key, kind)
-	h.Main.From(0, func(element, value []byte) bool {
-		e := rdb.Element{Name: element, Value: value}
+	fields := hash{h, c} // other kinds have no deadlines
+	fields.each(func(element, value []byte) {
+		e := rdb.Element{Name: element, Value: value, ExpireAt: h.Deadline(element)}
 		if kind == store.SortedSet {
 			e = rdb.Element{Name: memberIn(element), Score: scoreIn(element)}
 		}
 		out = append(out, e)
-		return true
 	})
 	return out
 }
@@ -141,7 +141,10 @@ func (c *Ctx) fill(key []byte, kind string, elements []rdb.Element) held {
 			old, there := z.score(e.Name)
 			z.set(e.Name, e.Score, old, there)
 		default:
-			z.Main.Put(e.Name, e.Value)
+			if e.ExpireAt == 0 || e.ExpireAt > c.Store.Clock() {
+				z.SetDeadline(e.Name, z.Deadline(e.Name), e.ExpireAt)
+				z.Main.Put(e.Name, e.Value)
+			}
 		}
 	}
 	z.push(right, list...)
@@ -152,7 +155,7 @@ func (c *Ctx) fill(key []byte, kind string, elements []rdb.Element) held {
 func Portions(kind string, elements []rdb.Element, size int, fn func(kind store.Kind, portion []byte) bool) {
 	c := &Ctx{Store: store.New()}
 	h := c.fill([]byte("x"), kind, elements)
-	h.Main.Portions(size, func(record []byte) bool { return fn(h.kind, record) })
+	h.FieldPortions(0, size, func(record []byte) bool { return fn(h.kind, record) })
 }
 
 // Elements returns those of the collection that a key holds, as a file has them.

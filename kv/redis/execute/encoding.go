@@ -46,6 +46,8 @@ func (c *Ctx) Encoding(key []byte, it store.Item) string {
 	switch {
 	case numbers && size <= most:
 		return "intset"
+	case short && size <= mostPacked && h.Deadlines() > 0:
+		return "listpackex"
 	case short && size <= mostPacked:
 		return "listpack"
 	case it.Kind == store.SortedSet:
@@ -67,6 +69,10 @@ func (c *Ctx) Cost(key []byte, it store.Item) int64 {
 		return n
 	}
 	h, _ := c.hold(key, it.Kind)
+	if h.Deadlines() > 0 && h.Index.Large() {
+		_, field := h.DeadlineAt(0)
+		n += int64(h.Deadlines()) * int64(2*len(field)+22) * 3 / 2
+	}
 	if !h.Main.Large() {
 		return n
 	}

@@ -29,6 +29,9 @@ type Ctx struct {
 	Tentative bool
 	// Outcome is set by a tentative command that has looked at the clock: this one does the same at any time.
 	Outcome [][]byte
+	// Until is set by commands that are Tentative: when the first of the fields expires that they have looked at, in
+	// ms. From then on they might do something else. 0: never.
+	Until int64
 	// Collections has RESTORE take collections: the group has the feature level for them.
 	Collections bool
 	// Streams has commands do what came with streams: the group has feature level 7.

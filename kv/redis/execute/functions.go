@@ -162,6 +162,16 @@ var functions = map[string]function{
 	"zunion":           zUnion,
 	"zunionstore":      zUnionStore,
 
+	"hexpire":      hExpire,
+	"hexpireat":    hExpire,
+	"hexpiretime":  hExpireTime,
+	"hpersist":     hPersist,
+	"hpexpire":     hExpire,
+	"hpexpireat":   hExpire,
+	"hpexpiretime": hPExpireTime,
+	"hpttl":        hPTTL,
+	"httl":         hTTL,
+
 	"geoadd":               geoAdd,
 	"geodist":              geoDist,
 	"geohash":              geoHash,

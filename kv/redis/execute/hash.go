@@ -14,13 +14,13 @@ func hSet(c *Ctx, a [][]byte) kv.Reply {
 	if len(a)%2 != 0 {
 		return command.WrongArity(command.Lookup(a[0]).Name).Reply()
 	}
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
 	added := 0
 	for i := 2; i < len(a); i += 2 {
-		if h.Main.Put(a[i], a[i+1]) {
+		if h.set(a[i], a[i+1], false) {
 			added++
 		}
 	}
@@ -32,35 +32,35 @@ func hSet(c *Ctx, a [][]byte) kv.Reply {
 }
 
 func hSetNX(c *Ctx, a [][]byte) kv.Reply {
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
-	if _, found := h.Main.Get(a[2]); found {
+	if _, _, found := h.get(a[2]); found {
 		return kv.IntReply(0)
 	}
-	h.Main.Put(a[2], a[3])
+	h.set(a[2], a[3], false)
 	h.keep()
 	return kv.IntReply(1)
 }
 
 func hGet(c *Ctx, a [][]byte) kv.Reply {
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
 	return field(&h, a[2])
 }
 
-func field(h *held, name []byte) kv.Reply {
-	if value, found := h.Main.Get(name); found {
+func field(h *hash, name []byte) kv.Reply {
+	if value, _, found := h.get(name); found {
 		return kv.BulkReply(value)
 	}
 	return kv.Reply{}
 }
 
 func hMGet(c *Ctx, a [][]byte) kv.Reply {
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
@@ -71,7 +71,22 @@ func hMGet(c *Ctx, a [][]byte) kv.Reply {
 	return out
 }
 
-func hDel(c *Ctx, a [][]byte) kv.Reply { return c.removeEach(a, store.Hash) }
+func hDel(c *Ctx, a [][]byte) kv.Reply {
+	h, err := c.hash(a[1])
+	if err != "" {
+		return err.Reply()
+	}
+	removed := int64(0)
+	for _, name := range a[2:] {
+		if at := h.deadline(name); !h.isDue(at) && h.remove(name, at) {
+			removed++
+		}
+	}
+	if removed > 0 {
+		h.keepRest()
+	}
+	return kv.IntReply(removed)
+}
 
 // removeEach removes elements by their names.
 func (c *Ctx) removeEach(a [][]byte, kind store.Kind) kv.Reply {
@@ -91,7 +106,13 @@ func (c *Ctx) removeEach(a [][]byte, kind store.Kind) kv.Reply {
 	return kv.IntReply(removed)
 }
 
-func hLen(c *Ctx, a [][]byte) kv.Reply { return c.size(a[1], store.Hash) }
+func hLen(c *Ctx, a [][]byte) kv.Reply {
+	h, err := c.hash(a[1])
+	if err != "" {
+		return err.Reply()
+	}
+	return kv.IntReply(int64(h.Len()))
+}
 
 // size answers how many elements a collection has.
 func (c *Ctx) size(key []byte, kind store.Kind) kv.Reply {
@@ -103,15 +124,22 @@ func (c *Ctx) size(key []byte, kind store.Kind) kv.Reply {
 }
 
 func hStrLen(c *Ctx, a [][]byte) kv.Reply {
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
-	value, _ := h.Main.Get(a[2])
+	value, _, _ := h.get(a[2])
 	return kv.IntReply(int64(len(value)))
 }
 
-func hExists(c *Ctx, a [][]byte) kv.Reply { return c.contains(a, store.Hash) }
+func hExists(c *Ctx, a [][]byte) kv.Reply {
+	h, err := c.hash(a[1])
+	if err != "" {
+		return err.Reply()
+	}
+	_, _, found := h.get(a[2])
+	return kv.BoolInt(found)
+}
 
 func (c *Ctx) contains(a [][]byte, kind store.Kind) kv.Reply {
 	h, err := c.hold(a[1], kind)
@@ -127,19 +155,18 @@ func hKeys(c *Ctx, a [][]byte) kv.Reply   { return c.fields(a[1], kv.Array, true
 func hVals(c *Ctx, a [][]byte) kv.Reply   { return c.fields(a[1], kv.Array, false, true) }
 
 func (c *Ctx) fields(key []byte, kind kv.Kind, names, values bool) kv.Reply {
-	h, err := c.hold(key, store.Hash)
+	h, err := c.hash(key)
 	if err != "" {
 		return err.Reply()
 	}
-	out := kv.Reply{Kind: kind, Elems: make([]kv.Reply, 0, 2*h.Main.Len())}
-	h.Main.From(0, func(name, value []byte) bool {
+	out := kv.Reply{Kind: kind, Elems: make([]kv.Reply, 0, 2*h.Len())}
+	h.each(func(name, value []byte) {
 		if names {
 			out.Elems = append(out.Elems, kv.BulkReply(name))
 		}
 		if values {
 			out.Elems = append(out.Elems, kv.BulkReply(value))
 		}
-		return true
 	})
 	return out
 }
@@ -149,12 +176,12 @@ func hIncrBy(c *Ctx, a [][]byte) kv.Reply {
 	if !ok {
 		return command.ErrNotInteger.Reply()
 	}
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
 	n := int64(0)
-	if value, found := h.Main.Get(a[2]); found {
+	if value, _, found := h.get(a[2]); found {
 		if n, ok = parseInt(value); !ok {
 			return kv.ErrorReply("ERR hash value is not an integer")
 		}
@@ -162,7 +189,7 @@ func hIncrBy(c *Ctx, a [][]byte) kv.Reply {
 	if delta > 0 && n > math.MaxInt64-delta || delta < 0 && n < math.MinInt64-delta {
 		return errOverflow.Reply()
 	}
-	h.Main.Put(a[2], strconv.AppendInt(nil, n+delta, 10))
+	h.set(a[2], strconv.AppendInt(nil, n+delta, 10), true)
 	h.keep()
 	return kv.IntReply(n + delta)
 }
@@ -175,12 +202,12 @@ func hIncrByFloat(c *Ctx, a [][]byte) kv.Reply {
 	if delta.IsInf() {
 		return kv.ErrorReply("ERR value is NaN or Infinity")
 	}
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
 	sum := new(big.Float).SetPrec(longDouble)
-	if value, found := h.Main.Get(a[2]); found {
+	if value, _, found := h.get(a[2]); found {
 		n, ok := parseFloat(value)
 		if !ok {
 			return kv.ErrorReply("ERR hash value is not a float")
@@ -194,7 +221,7 @@ func hIncrByFloat(c *Ctx, a [][]byte) kv.Reply {
 		return errNotFinite.Reply()
 	}
 	value := formatFloat(sum)
-	h.Main.Put(a[2], value)
+	h.set(a[2], value, true)
 	h.keep()
 	return kv.BulkReply(value)
 }
@@ -204,11 +231,14 @@ func hScan(c *Ctx, a [][]byte) kv.Reply {
 	if err != "" {
 		return err.Reply()
 	}
-	h, err := c.hold(a[1], store.Hash)
+	h, err := c.hash(a[1])
 	if err != "" {
 		return err.Reply()
 	}
 	return o.scan(&h.Main, func(out []kv.Reply, name, value []byte) []kv.Reply {
+		if h.isDue(h.deadline(name)) {
+			return out
+		}
 		if out = append(out, kv.BulkReply(name)); !o.bare {
 			out = append(out, kv.BulkReply(value))
 		}
@@ -249,12 +279,13 @@ func (c *Ctx) choose(a [][]byte, kind store.Kind, option string, add func(out []
 	if err != "" {
 		return err.Reply()
 	}
-	size, numbers := h.Main.Len(), anyNumbers()
+	fields := hash{h, c} // other kinds have no deadlines
+	size, at, numbers := fields.Len(), fields.places(), anyNumbers()
 	if len(a) == 2 {
 		if size == 0 {
 			return kv.Reply{}
 		}
-		return add(nil, first(h.Main.At(numbers.IntN(size))), nil, false)[0]
+		return add(nil, first(at(numbers.IntN(size))), nil, false)[0]
 	}
 	out := kv.Reply{Kind: kv.Array, Elems: []kv.Reply{}}
 	if with {
@@ -267,17 +298,14 @@ func (c *Ctx) choose(a [][]byte, kind store.Kind, option string, add func(out []
 			return kv.ErrorReply("ERR value is out of range")
 		}
 		for range -n {
-			key, value := h.Main.At(numbers.IntN(size))
+			key, value := at(numbers.IntN(size))
 			out.Elems = add(out.Elems, key, value, with)
 		}
 	case n >= int64(size):
-		h.Main.From(0, func(key, value []byte) bool {
-			out.Elems = add(out.Elems, key, value, with)
-			return true
-		})
+		fields.each(func(key, value []byte) { out.Elems = add(out.Elems, key, value, with) })
 	default:
 		for _, place := range some(numbers, size, int(n)) {
-			key, value := h.Main.At(place)
+			key, value := at(place)
 			out.Elems = add(out.Elems, key, value, with)
 		}
 	}

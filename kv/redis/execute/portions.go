@@ -2,6 +2,7 @@ package execute
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,10 +19,14 @@ func Adding(kind store.Kind, key, portion []byte) (out [][][]byte) {
 	const most = 1000 // arguments of a command
 	name := map[store.Kind]string{store.Hash: "HSET", store.List: "RPUSH", store.Set: "SADD", store.SortedSet: "ZADD"}[kind]
 	var words [][]byte
-	collection.EachIn(portion, func(element, value []byte) bool {
+	var deadlines [][][]byte // of the fields in words
+	collection.EachField(portion, func(element, value []byte, at int64) bool {
 		if len(words) == 0 || len(words) >= most {
-			out = append(out, words)
-			words = [][]byte{[]byte(name), key}
+			out = append(append(out, words), deadlines...)
+			words, deadlines = [][]byte{[]byte(name), key}, nil
+		}
+		if at != 0 {
+			deadlines = append(deadlines, expiringField(key, element, at))
 		}
 		switch kind {
 		case store.Hash:
@@ -33,7 +38,7 @@ func Adding(kind store.Kind, key, portion []byte) (out [][][]byte) {
 		}
 		return true
 	})
-	return append(out, words)[min(len(out), 1):]
+	return append(append(out, words), deadlines...)[min(len(out), 1):]
 }
 
 // addingParts is Adding for a stream. No command tells when a consumer was seen, or makes a deleted entry pending.
@@ -73,10 +78,12 @@ func addingParts(key, portion []byte) (out [][][]byte) {
 // Rebuild has a key hold the collection that was cut into portions.
 func (c *Ctx) Rebuild(kind store.Kind, key []byte, portions [][]byte, expireAt int64) {
 	z := ranked{c.replace(key, kind)}
-	z.Main.Build(func(add func(key, value []byte)) {
+	z.BuildFields(func(add func(key, value []byte, at int64)) {
 		for _, portion := range portions {
-			collection.EachIn(portion, func(element, value []byte) bool {
-				add(element, value)
+			collection.EachField(portion, func(element, value []byte, at int64) bool {
+				if at == 0 || at > c.Store.Clock() {
+					add(element, value, at)
+				}
 				return true
 			})
 		}
@@ -92,6 +99,9 @@ func (c *Ctx) Is(kind store.Kind, key []byte, portions [][]byte) bool {
 	h, err := c.hold(key, kind)
 	if err != "" {
 		return false
+	}
+	if h.Deadlines() > 0 || slices.ContainsFunc(portions, collection.IsTimedPortion) {
+		return (&hash{h, c}).is(portions)
 	}
 	same, seen := true, 0
 	for _, portion := range portions {

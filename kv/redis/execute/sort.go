@@ -200,6 +200,7 @@ func (c *Ctx) lookUp(pattern, element []byte) ([]byte, bool) {
 	case it.Kind != store.Hash:
 		return nil, false
 	}
-	h, _ := c.hold(key, store.Hash)
-	return h.Main.Get(field)
+	h, _ := c.hash(key)
+	value, _, found := h.get(field)
+	return value, found
 }

@@ -15,6 +15,8 @@ type Element struct {
 	Name  []byte // or the field, or the member
 	Value []byte // of a field
 	Score float64
+	// ExpireAt is the deadline of a field, in ms since 1970; 0: none.
+	ExpireAt int64
 }
 
 // Types of collections as DUMP writes them here. All releases of Redis read these.
@@ -32,6 +34,9 @@ func DumpElements(kind string, elements []Element) []byte {
 	}
 	out := appendLength([]byte{map[string]byte{"list": typeList, "set": typeSet, "hash": typeHash, "zset": typeSortedSet}[kind]}, len(elements))
 	for _, e := range elements {
+		if e.ExpireAt != 0 {
+			return dumpTimed(elements)
+		}
 		out = appendEncoded(out, e.Name)
 		switch kind {
 		case "hash":
@@ -57,6 +62,7 @@ func RestoreElements(payload []byte, streams bool) (kind string, elements []Elem
 		return "", nil, nil
 	}
 	f := &file{in: bufio.NewReaderSize(bytes.NewReader(body[1:len(body)-2]), 512), levelSix: !streams}
+	f.valkey = binary.LittleEndian.Uint16(body[len(body)-2:]) >= firstValkey
 	kind, elements, known := f.elements(payload[0])
 	switch {
 	case !known && payload[0] > lastType:
@@ -120,7 +126,8 @@ func (f *file) elements(kind byte) (name string, out []Element, known bool) {
 	case 20:
 		return "set", f.paired(f.listpack(f.string()), "set"), true
 	}
-	return "", nil, false
+	out, known = f.timedFields(kind)
+	return "hash", out, known
 }
 
 func (f *file) each(read func() Element) (out []Element) {

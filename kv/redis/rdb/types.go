@@ -28,14 +28,11 @@ var shapes = map[byte]shape{
 	17: {"sorted set", "s", ""},
 	18: {"list", "", "ls"},
 	20: {"set", "s", ""},
-	24: {"hash", "8", "lss"},
-	25: {"hash", "8s", ""},
 }
 
 const (
 	moduleValue = 7
 	sparseArray = 28 // Redis 8.8
-	valkeyHash  = 22 // Valkey 9: with times at which fields expire
 )
 
 // value reads a value of a type: that of a string, and nothing of others.
@@ -43,9 +40,6 @@ func (f *file) value(kind byte) (name string, value []byte) {
 	switch s, known := shapes[kind]; {
 	case kind == typeString:
 		return "string", f.string()
-	case f.valkey && kind == valkeyHash:
-		f.repeat("ss8")
-		return "hash", nil
 	case f.valkey && kind > valkeyHash:
 		f.unknown("a value of type %d", kind)
 		return "", nil

@@ -32,6 +32,7 @@ func (s *Store) Clear() {
 		s.trees[i] = newTree()
 	}
 	s.deadlines = newDeadlines()
+	s.lapses = newLapses()
 	if s.gone != nil {
 		s.gone.before = s.index
 	}
@@ -99,6 +100,7 @@ func (s *Store) keep(slot uint16, old *tree) {
 				s.len++
 				s.hidden++
 				s.collections += one(r.kind() != String)
+				s.addLapse(r)
 			}
 			s.bytes += cost(r)
 			if at := r.expireAt(); at != 0 {

@@ -19,6 +19,7 @@ type Partition struct {
 	store     *Store
 	tree      *tree
 	deadlines []deadline
+	lapses    []lapse
 	graves    []grave
 	changes   []change
 	len       int
@@ -91,6 +92,9 @@ func (p *Partition) Add(key, value []byte, kind Kind, expireAt int64, changed, v
 	if expireAt != 0 {
 		p.deadlines = append(p.deadlines, deadline{expireAt, pos})
 	}
+	if first, _ := r.fieldTimes(); first != 0 {
+		p.lapses = append(p.lapses, lapse{first, string(key)})
+	}
 	if t := p.store.trails[slot]; t != nil && !t.mirror && changed > t.base {
 		p.changes = append(p.changes, change{changed, pos})
 	}
@@ -132,6 +136,9 @@ func (l *Loader) Done() *Store {
 		l.store.bytes += p.bytes
 		for _, d := range p.deadlines {
 			l.store.deadlines.Set(d)
+		}
+		for _, x := range p.lapses {
+			l.store.lapses.Set(x)
 		}
 		for _, g := range p.graves {
 			g.trail.bury(g.position, g.trail.graves.get(g.position), g.record)

@@ -14,7 +14,7 @@ func (s *Store) Mark(key []byte) uint64 {
 	era := t.era << eraShift
 	switch {
 	case r != "" && !s.expired(r):
-		return era + (r.changed()<<1 | 1)
+		return era + (r.changed()<<1 | 1) + s.markOfDue(slot, r)
 	case s.gone != nil:
 		return absent
 	case r != "": // gone, but its removal is not counted as a deletion yet

@@ -51,6 +51,7 @@ type Item struct {
 type Store struct {
 	trees     [allTrees]*tree
 	deadlines *btree.BTreeG[deadline]
+	lapses    *btree.BTreeG[lapse] // of hashes whose fields have deadlines
 	tallies   *tallyTable
 	epoch     int32 // of the tallies that no view shares
 
@@ -103,6 +104,7 @@ func (d deadline) before(e deadline) bool {
 func New() *Store {
 	s := &Store{
 		deadlines: newDeadlines(),
+		lapses:    newLapses(),
 		tallies:   new(tallyTable),
 	}
 	for i := range s.trees {
@@ -188,6 +190,7 @@ func (s *Store) count(slot uint16, r record) {
 	}
 	s.len++
 	s.collections += one(r.kind() != String)
+	s.addLapse(r)
 	if t.hidden {
 		s.hidden++
 	}
@@ -203,6 +206,7 @@ func (s *Store) uncount(slot uint16, r record) {
 	}
 	s.len--
 	s.collections -= one(r.kind() != String)
+	s.dropLapse(r)
 	if t.hidden {
 		s.hidden--
 	}
@@ -234,10 +238,7 @@ func (s *Store) Expiring() int { return s.deadlines.Len() }
 // Bytes estimates the memory of the store.
 func (s *Store) Bytes() int64 { return s.bytes }
 
-func (s *Store) expired(r record) bool {
-	at := r.expireAt()
-	return at != 0 && at <= s.clock
-}
+func (s *Store) expired(r record) bool { return r.expiredAt(s.clock) }
 
 // Get returns what key holds.
 func (s *Store) Get(key []byte) (Item, bool) {
@@ -379,10 +380,13 @@ func (s *Store) addDeadline(at int64, pos uint64) {
 	s.deadlines.Set(deadline{at, pos})
 }
 
-// NextDeadline returns the earliest expiry among the keys that are physically
-// there, be it due or not; false if no key expires.
+// NextDeadline returns the earliest expiry among the keys and fields that are physically
+// there, be it due or not; false if none expires.
 func (s *Store) NextDeadline() (int64, bool) {
 	d, ok := s.deadlines.Min()
+	if l, any := s.lapses.Min(); any && (!ok || l.at < d.at) {
+		return l.at, true
+	}
 	return d.at, ok
 }
 

@@ -28,11 +28,12 @@ type trail struct {
 
 	// graves are records, by position, of what has gone: changed is the index of
 	// the deletion, and the value is the digest of the record that was there.
-	graves  *tree
-	changes *btree.BTreeG[change] // not in a mirror
-	ghosts  uint64                // sum of the digests in the graves of a mirror
-	held    []deadline            // of a mirror, see holds
-	bytes   int64                 // of the graves
+	graves   *tree
+	changes  *btree.BTreeG[change] // not in a mirror
+	ghosts   uint64                // sum of the digests in the graves of a mirror
+	held     []deadline            // of a mirror, see holds
+	heldKeys [][]byte              // likewise: hashes with fields that are due
+	bytes    int64                 // of the graves
 
 	digest uint64 // in a view: of the slots' content
 }
@@ -190,6 +191,11 @@ func (s *Store) Untrack(number uint64) {
 	for _, d := range t.held {
 		if s.trees[treeOf(uint16(d.position>>hashBits))].get(d.position).expiresAt(d.at) {
 			s.addDeadline(d.at, d.position)
+		}
+	}
+	for _, key := range t.heldKeys {
+		if r := s.recordOf(key); r != "" {
+			s.addLapse(r)
 		}
 	}
 	s.migrations = slices.DeleteFunc(s.migrations, func(o *trail) bool { return o == t })

@@ -72,7 +72,7 @@ func (v *View) AscendSlot(slot uint16, fn func(key []byte, it Item) bool) {
 func (v *View) Get(key []byte) (Item, bool) {
 	slot, pos := position(key)
 	r := v.trees[PartitionOf(slot)].get(pos).find(key)
-	if r == "" || r.expireAt() != 0 && r.expireAt() <= v.clock {
+	if r == "" || r.expiredAt(v.clock) {
 		return Item{}, false
 	}
 	return r.item(), true

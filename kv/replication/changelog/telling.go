@@ -71,7 +71,7 @@ func Keys(view *store.View, slots []shard.Range, prefix string) iter.Seq2[kv.Cha
 			}
 			going := true
 			view.AscendSlot(slot, func(key []byte, it store.Item) bool {
-				if it.ExpireAt != 0 && it.ExpireAt <= view.Clock() || !strings.HasPrefix(string(key), prefix) {
+				if it.ExpiredAt(view.Clock()) || !strings.HasPrefix(string(key), prefix) {
 					return true
 				}
 				going = yield(kv.Change{Kind: kv.ChangeSet, Key: string(key), Value: string(it.Value), ExpireAtMS: it.ExpireAt}, nil)

@@ -102,7 +102,7 @@ func (b *Backup) writeKey(out *snapshot.Writer, key []byte, it store.Item) {
 		return
 	}
 	kind, portion := uint8(it.Kind), uint64(0)
-	b.image.view.Open(key, it).Main.Portions(PortionBytes, func(record []byte) bool {
+	b.image.view.Open(key, it).FieldPortions(b.image.header.Clock, PortionBytes, func(record []byte) bool {
 		out.Key(key, record, kind, it.ExpireAt, it.Changed, portion)
 		kind |= snapshot.More
 		portion++
@@ -120,8 +120,7 @@ func (b *Backup) writeSlot(out *snapshot.Writer, slot uint16) {
 	}
 	clock := b.image.header.Clock
 	b.image.view.AscendSlot(slot, func(key []byte, it store.Item) bool {
-		expired := it.ExpireAt != 0 && it.ExpireAt <= clock
-		if !expired && (b.pattern == nil || command.Match(b.pattern, database.Name(key))) {
+		if !it.ExpiredAt(clock) && (b.pattern == nil || command.Match(b.pattern, database.Name(key))) {
 			begin()
 			b.writeKey(out, key, it)
 		}

@@ -22,6 +22,9 @@ type Live interface {
 	Lost(slots []shard.Range)
 }
 
+// FieldsExpire is the author of what happens to hashes because fields are due.
+type FieldsExpire struct{}
+
 // Author is who has sent so many of an entry's commands, after those of the one before him.
 type Author struct {
 	Commands int

@@ -45,6 +45,9 @@ func (w *world) clientCommand() {
 		if raw = cmd("SET", key, "v"); w.truth.Level() >= CollectionsLevel {
 			raw = w.onCollection(key)
 		}
+		if w.truth.Level() >= StreamsLevel && w.rnd.IntN(3) == 0 {
+			w.timedFields(key)
+		}
 	}
 	w.execute(raw)
 }
@@ -68,6 +71,18 @@ func (w *world) onCollection(key string) []byte {
 		words = []string{"DEL", key} // what SPOP takes is up to the group
 	}
 	return cmd(words...)
+}
+
+// timedFields gives a hash fields that expire soon, one after the other.
+func (w *world) timedFields(key string) {
+	if w.execute(cmd("HLEN", key)).Kind == kv.Error {
+		w.execute(cmd("DEL", key))
+	}
+	for range 1 + w.rnd.IntN(12) {
+		field := strconv.Itoa(w.rnd.IntN(30)) + strings.Repeat("x", 300)
+		w.execute(cmd("HINCRBY", key, field, "1"))
+		w.execute(cmd("HPEXPIRE", key, strconv.Itoa(w.rnd.IntN(300)), "FIELDS", "1", field))
+	}
 }
 
 // execute sends a command to whoever serves the slots, and to the truth.

@@ -329,8 +329,9 @@ func (w *world) verify() {
 
 // elements returns all that a collection has.
 func elements(m *machine, key string, it store.Item) (out []byte) {
-	m.state.store.Snapshot().Open([]byte(key), it).Main.From(0, func(element, value []byte) bool {
-		out = append(append(append(out, element...), '='), value...)
+	c := m.state.store.Snapshot().Open([]byte(key), it)
+	c.Main.From(0, func(element, value []byte) bool {
+		out = fmt.Appendf(out, "%s=%s until %d,", element, value, c.Deadline(element))
 		return true
 	})
 	return out

@@ -288,12 +288,13 @@ func (in *pendingRecords) Slot(slot uint16, _, _ uint64) error {
 }
 
 func (in *pendingRecords) Key(slot uint16, key, value []byte, kind uint8, expireAt int64, changed, version uint64) error {
+	timed := !in.early && store.Kind(kind&^snapshot.More) == store.Hash && collection.IsTimedPortion(value)
 	most := in.maxValue
 	if kind != 0 { // a portion: one element at least, with its name and value
 		most = 2*most + 64
 	}
 	switch {
-	case kind != 0 && !collection.IsPortion(value):
+	case kind != 0 && !collection.IsPortion(value) && !timed:
 		return fmt.Errorf("key %.40q has no portion of a collection", key)
 	case in.maxValue > 0 && len(value) > most:
 		return fmt.Errorf("the value of %.40q has %d bytes, the limit is %d (flag --max-value)", key, len(value), in.maxValue)

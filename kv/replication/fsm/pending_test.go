@@ -156,6 +156,41 @@ func TestPendingCollections(t *testing.T) {
 	}
 }
 
+// Fields come back with their deadlines, but not after them, and not to a group that may have older replicas.
+func TestPendingDeadlinesOfFields(t *testing.T) {
+	from := newMachine()
+	from.apply(Raise, 1, RaiseLevel(StreamsLevel))
+	from.do(1, "HSET", "{a}", "never", "1", "soon", "2", "later", "3")
+	from.do(1, "HPEXPIREAT", "{a}", "50", "FIELDS", "1", "soon")
+	from.do(1, "HPEXPIREAT", "{a}", "500", "FIELDS", "1", "later")
+	var c snapshot.Chunk
+	view := from.state.store.Snapshot()
+	it, _ := view.Get([]byte("{a}"))
+	view.Open([]byte("{a}"), it).FieldPortions(1, PortionBytes, func(portion []byte) bool {
+		c.Key(shard.Slot([]byte("{a}")), []byte("{a}"), portion, uint8(store.Hash), 0, 0)
+		return true
+	})
+	chunk, m := c.Take(), newMachine()
+	m.apply(Raise, 1, RaiseLevel(CollectionsLevel))
+	if got := m.words(100, BringWords("{a}", "r", chunk)); got.Kind != kv.Error {
+		t.Error("feature level 6 takes deadlines of fields")
+	}
+	m.apply(Raise, 1, RaiseLevel(StreamsLevel))
+	m.words(100, BringWords("{a}", "r", chunk))
+	m.words(100, ShowWords("{a}", "r", "skip"))
+	if got := m.do(100, "HPEXPIRETIME", "{a}", "FIELDS", "3", "never", "soon", "later").String(); got != "[-1 -2 500]" {
+		t.Errorf("the deadlines are %s", got)
+	}
+	m = restored(t, m.snapshot(t), m.index)
+	if at, _ := m.NextDeadline(); at != 500 {
+		t.Errorf("after a restart something is due at %d", at)
+	}
+	m.apply(Tick, 500)
+	if _, any := m.NextDeadline(); any {
+		t.Error("a field stays that nobody asks for")
+	}
+}
+
 // What was brought and is not to be seen leaves nothing, and replaces nothing.
 func TestDroppedRestore(t *testing.T) {
 	m := newMachine()

@@ -76,6 +76,7 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authors, re
 	}
 	due, any := s.store.NextDeadline()
 	s.expired = s.store.Advance(e.Clock, index)
+	s.expired += s.expireFields(len(e.Payload))
 	s.sessions.end(s.store.Clock(), index, s.migrates, s.sessionEnds)
 	changed = any && due <= s.store.Clock()
 
@@ -99,6 +100,30 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authors, re
 		replies = append(replies, kv.ErrorReply("ERR "+err.Error()))
 	}
 	return replies, changed
+}
+
+// expireFields removes fields of hashes that are due, in an entry of so many bytes, and returns how many keys have gone
+// with them.
+func (s *state) expireFields(bytes int) (keys int) {
+	if !s.store.FieldsDue() {
+		return 0
+	}
+	if s.live != nil {
+		s.live.Runs(nil, nil, FieldsExpire{})
+	}
+	return s.store.ExpireFields(agreed.MaxExpiredFields + bytes/agreed.BytesPerExpiredField)
+}
+
+// isMet tells whether what a transaction has read still holds.
+func (s *state) isMet(w command.Watch) bool {
+	switch w.Of {
+	case command.OfVersion:
+		it, _ := s.store.Get(w.Key)
+		return it.Version == w.Mark
+	case command.OfClock:
+		return uint64(s.store.Clock()) < w.Mark //nolint:gosec // not negative
+	}
+	return s.store.Mark(w.Key) == w.Mark
 }
 
 // Names of the commands that the state machine handles itself.
@@ -214,7 +239,7 @@ func (s *state) transaction(args [][]byte, wanted bool) kv.Reply {
 		if slot := shard.Slot(w.Key); !s.slots.state[slot].Serves() {
 			return kv.ErrUnserved.Reply()
 		}
-		if s.store.Mark(w.Key) != w.Mark && s.broken&Marks == 0 {
+		if !s.isMet(w) && s.broken&Marks == 0 {
 			return kv.Reply{Kind: kv.NilArray}
 		}
 	}

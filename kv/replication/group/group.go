@@ -384,10 +384,13 @@ func (g *Group) Waiting() (proposals, bytes int) { return g.proposer.waiting() }
 // expireLoop lets keys expire that nobody asks for.
 func (g *Group) expireLoop(ctx context.Context) {
 	interval := func() time.Duration {
-		if g.Serving() {
-			return tickInterval
+		if !g.Serving() {
+			return followerTick
 		}
-		return followerTick
+		if due, any := g.fsm.NextDeadline(); any && due <= g.fsm.Clock() { // an entry removes only so much
+			return tickInterval / 10
+		}
+		return tickInterval
 	}
 	every(ctx, g.pulse, interval, func() {
 		if g.Serving() {

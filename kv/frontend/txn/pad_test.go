@@ -1,0 +1,89 @@
+package txn
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/resp"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
+)
+
+// bareGroup is a state machine whose time is that of its last entry.
+type bareGroup struct {
+	routing.Group
+	state *fsm.FSM
+}
+
+func (g bareGroup) Now() time.Time             { return time.UnixMilli(g.state.Clock()) }
+func (g bareGroup) Level() int                 { return g.state.Level() }
+func (g bareGroup) Serves(slot uint16) bool    { return g.state.Serves(slot) }
+func (g bareGroup) View(fn func(*store.Store)) { g.state.View(fn) }
+
+func (g bareGroup) apply(kind fsm.EntryKind, clock int64, raw []byte) kv.Reply {
+	entry := append(fsm.AppendHeader(nil, kind, clock), raw...)
+	g.state.Want(entry)
+	return g.state.Apply(&raft.Log{Type: raft.LogCommand, Index: g.state.Applied() + 1, Term: 1, Data: entry}).(*fsm.Result).Replies[0]
+}
+
+func (g bareGroup) do(clock int64, line string) kv.Reply {
+	return g.apply(fsm.Commands, clock, resp.AppendCommand(nil, bytes.Fields([]byte(line))...))
+}
+
+// A field expires between a script and its entry. The script is run again only if it has looked at that field: else it
+// would never get through on a hash whose fields expire all the time.
+func TestFieldExpiresBehindAScript(t *testing.T) {
+	for _, c := range []struct {
+		script    []string
+		watches   bool
+		meanwhile string
+		want      string // the deadline of b; "": the transaction is refused
+	}{
+		{script: []string{"HINCRBY h b 1", "HPEXPIRE h 500 FIELDS 1 b"}, want: "[1500]"},
+		{script: []string{"HPEXPIRE h 1 FIELDS 1 b", "HSET h c 1"}, want: "[-2]"},
+		{script: []string{"HINCRBY h b 1"}, meanwhile: "HSET h c 1"},
+		{script: []string{"HINCRBY h b 1"}, watches: true},
+		{script: []string{"HINCRBY h a 1"}},
+		{script: []string{"HGET h a", "HSET h b 1"}},
+		{script: []string{"HLEN h", "HSET h b 1"}},
+		{script: []string{"HDEL h b", "EXISTS h"}},
+	} {
+		g := bareGroup{state: fsm.New(fsm.Options{Group: 1})}
+		g.apply(fsm.Raise, 1000, fsm.RaiseLevel(fsm.Level))
+		g.apply(fsm.Admin, 1000, fsm.OwnSlots(1, shard.All))
+		g.do(1000, "HSET h a 1 b 1")
+		g.do(1000, "HPEXPIRE h 10 FIELDS 1 a")
+		key := []byte("h")
+		p := newPad(g, shard.Slot(key), 1<<20)
+		if c.watches {
+			g.View(func(st *store.Store) { _, _ = p.Unchanged(command.Watch{Key: key, Mark: st.Mark(key)}) })
+		}
+		for _, line := range c.script {
+			args := bytes.Fields([]byte(line))
+			if _, err := p.Execute(command.Lookup(args[0]), args); err != nil {
+				t.Fatal(err)
+			}
+		}
+		raw, err := p.transaction(1 << 20)
+		if p.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if c.meanwhile != "" {
+			g.do(1000, c.meanwhile)
+		}
+		got := ""
+		if g.apply(fsm.Commands, 1010, raw).Kind != kv.NilArray {
+			got = g.do(1010, "HPEXPIRETIME h FIELDS 1 b").String()
+		}
+		if got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
