@@ -102,7 +102,7 @@ var purposes = []struct{ title, commands string }{
 	{"Try it:", "up down demo ui set get del keys"},
 	{"Look at it:", "status events hot map migrations history watch doctor report dump version"},
 	{"Break it, and prove that it stays right:", "fault check bench"},
-	{"Operate it:", "serve node group slots leader balance upgrade backup restore recover cert config lock elect copies"},
+	{"Operate it:", "serve node group slots leader balance upgrade backup restore compare recover cert config lock elect copies"},
 }
 
 // groupCommands lets the help show the commands by purpose.
@@ -125,7 +125,7 @@ func subcommands() []*cobra.Command {
 	return []*cobra.Command{
 		newServe(), newUp(), newDown(), newUI(), newDemo(), newStatus(), newMap(), newNode(),
 		newGroup(), newSlots(), newMigrations(), newLeader(), newCopies(), newBalance(), newHot(), newEvents(), newFault(), newCheck(), newDump(), newBench(), newCert(), newUpgrade(), newRecover(), newVersion(),
-		newBackup(), newRestore(), newHistory(), newWatch(),
+		newBackup(), newRestore(), newCompare(), newHistory(), newWatch(),
 		newConfig(), newDoctor(), newReport(), newGet(), newSet(), newDel(), newKeys(), newLock(), newElect(),
 		manual.NewCommand(exactArgs("DIR")),
 	}

@@ -1,0 +1,159 @@
+// Package compare tells whether two servers that speak the Redis protocol have the same keys, with the same values and
+// times to live. It is for moves from and to Redis, and only reads.
+//
+// Values are read by the commands of their types, since DUMP gives other bytes for the same value. Both servers may be
+// in use: a key that differs is read again a few times, in case a write was on its way.
+package compare
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"raftkv/kv/platform/timing"
+)
+
+// Options say what counts as a difference.
+type Options struct {
+	// Slack is by how much times to live may differ: tools that copy keys send what is left of them, a moment later.
+	Slack time.Duration
+	// Pause is the time before each of the further looks at keys that differ.
+	Pause time.Duration
+}
+
+const (
+	looks = 3
+	// maxSuspects bounds the keys that are kept for further looks. With more the comparison ends: the answer is plain.
+	maxSuspects = 100_000
+)
+
+// Difference is a key that is not the same at both servers.
+type Difference struct {
+	Database int
+	Key      string
+	How      string
+}
+
+// Result is what a comparison has found.
+type Result struct {
+	Keys        int // of the first server that were read; SCAN may give some twice
+	Differences []Difference
+	Cut         bool // there were too many differences to go on
+}
+
+type place struct {
+	db  int
+	key string
+}
+
+type comparison struct {
+	Options
+	a, b     *Server
+	keys     int
+	suspects map[place]string
+}
+
+var errMany = fmt.Errorf("more than %d keys differ", maxSuspects)
+
+// Run compares all databases of two servers.
+func Run(ctx context.Context, a, b *Server, o Options) (Result, error) {
+	c := &comparison{Options: o, a: a, b: b, suspects: make(map[place]string)}
+	err := c.sweep(ctx)
+	for look := 0; look < looks && err == nil && len(c.suspects) > 0; look++ {
+		timing.Pause(ctx, o.Pause)
+		err = cmp.Or(ctx.Err(), c.lookAgain())
+	}
+	out := Result{Keys: c.keys, Cut: err == errMany} //nolint:errorlint // it is never wrapped
+	if err != nil && !out.Cut {
+		return out, err
+	}
+	for at, how := range c.suspects {
+		out.Differences = append(out.Differences, Difference{at.db, at.key, how})
+	}
+	slices.SortFunc(out.Differences, func(x, y Difference) int { return cmp.Or(x.Database-y.Database, cmp.Compare(x.Key, y.Key)) })
+	return out, nil
+}
+
+// sweep compares the keys of the first server, and looks for those that only the second one has.
+func (c *comparison) sweep(ctx context.Context) error {
+	err := c.a.scan(ctx, func(db int, keys []string) error {
+		c.keys += len(keys)
+		return c.compare(db, keys)
+	})
+	if err != nil {
+		return err
+	}
+	return c.b.scan(ctx, func(db int, keys []string) error {
+		missing, err := c.a.missing(db, keys)
+		if err != nil {
+			return err
+		}
+		return c.compare(db, missing)
+	})
+}
+
+func (c *comparison) lookAgain() error {
+	byDB := make(map[int][]string)
+	for at := range maps.Keys(c.suspects) {
+		byDB[at.db] = append(byDB[at.db], at.key)
+	}
+	for db, all := range byDB {
+		for keys := range slices.Chunk(all, page) {
+			if err := c.compare(db, keys); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// compare reads keys at both servers at the same time, and notes which differ.
+func (c *comparison) compare(db int, keys []string) error {
+	var second []*value
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		second, err = c.b.read(db, keys)
+		done <- err
+	}()
+	first, err := c.a.read(db, keys)
+	if err = cmp.Or(err, <-done); err != nil {
+		return err
+	}
+	for i, key := range keys {
+		if how := c.differ(first[i], second[i]); how != "" {
+			c.suspects[place{db, key}] = how
+		} else {
+			delete(c.suspects, place{db, key})
+		}
+	}
+	if len(c.suspects) > maxSuspects {
+		return errMany
+	}
+	return nil
+}
+
+// differ says how two values differ, or "".
+func (c *comparison) differ(a, b *value) string {
+	switch {
+	case a.kind == none && b.kind == none:
+	case a.kind == none:
+		return "missing at " + c.a.Addr
+	case b.kind == none:
+		return "missing at " + c.b.Addr
+	case a.kind != b.kind:
+		return fmt.Sprintf("other type: %s and %s", a.kind, b.kind)
+	case a.unread || b.unread:
+		return "a " + a.kind + " that could not be read"
+	case !maps.Equal(a.parts, b.parts):
+		return "other value"
+	case a.expires.IsZero() != b.expires.IsZero():
+		return "expires at one server only"
+	case a.expires.Sub(b.expires).Abs() > c.Slack:
+		return fmt.Sprintf("times to live differ by %v", a.expires.Sub(b.expires).Abs().Round(time.Millisecond))
+	}
+	return ""
+}

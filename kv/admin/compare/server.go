@@ -1,0 +1,237 @@
+package compare
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/redis/resp"
+	"raftkv/shard"
+)
+
+const (
+	// page is how many keys, or elements of a key, are asked for at a time.
+	page     = 1000
+	patience = time.Minute
+)
+
+// Server is one server, or all masters of a Redis Cluster. It is for one goroutine at a time.
+type Server struct {
+	Addr    string
+	masters []*master
+	owner   [shard.Slots]uint16 // index in masters
+}
+
+type master struct {
+	*nodeclient.Conn
+	db int // that is selected
+}
+
+// Dial connects to a server, and if that is a node of a cluster, to its masters. What it returns must be closed.
+func Dial(how nodeclient.Redis, addr string) (*Server, error) {
+	first, err := how.Dial(addr)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{Addr: addr, masters: []*master{{Conn: first}}}
+	info, err := s.masters[0].ask(0, "INFO", "cluster")
+	if err == nil && strings.Contains(string(info.Str), "cluster_enabled:1") {
+		err = s.findMasters(how)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Server) findMasters(how nodeclient.Redis) error {
+	ranges, err := s.masters[0].ask(0, "CLUSTER", "SLOTS")
+	if err != nil {
+		return err
+	}
+	s.Close()
+	s.masters = nil
+	covered := int64(0)
+	for _, r := range ranges.Elems {
+		if len(r.Elems) < 3 || len(r.Elems[2].Elems) < 2 || r.Elems[0].Int < 0 || r.Elems[1].Int >= shard.Slots {
+			return fmt.Errorf("%s: CLUSTER SLOTS has a wrong form", s.Addr)
+		}
+		host := string(r.Elems[2].Elems[0].Str)
+		if host == "" { // the one that was asked
+			host, _, _ = net.SplitHostPort(s.Addr)
+		}
+		addr := net.JoinHostPort(host, strconv.FormatInt(r.Elems[2].Elems[1].Int, 10))
+		at := slices.IndexFunc(s.masters, func(m *master) bool { return m.Addr == addr })
+		if at < 0 {
+			c, err := how.Dial(addr)
+			if err != nil {
+				return err
+			}
+			at, s.masters = len(s.masters), append(s.masters, &master{Conn: c})
+		}
+		for slot := r.Elems[0].Int; slot <= r.Elems[1].Int; slot++ {
+			s.owner[slot] = uint16(at)
+			covered++
+		}
+	}
+	if covered != shard.Slots {
+		return fmt.Errorf("%s: the cluster serves %d of %d slots", s.Addr, covered, shard.Slots)
+	}
+	return nil
+}
+
+// Close closes all connections.
+func (s *Server) Close() {
+	for _, m := range s.masters {
+		m.Close()
+	}
+}
+
+// use selects a database. False: the server has no such one, as in a cluster.
+func (m *master) use(db int) (bool, error) {
+	if db == m.db {
+		return true, nil
+	}
+	r, err := m.Do(patience, []string{"SELECT", strconv.Itoa(db)})
+	if err != nil {
+		return false, fmt.Errorf("%s: %w", m.Addr, err)
+	}
+	if r.Kind != kv.Error {
+		m.db = db
+	}
+	return db == m.db, nil
+}
+
+// ask sends one command, whose error is one of the comparison.
+func (m *master) ask(db int, command ...string) (r kv.Reply, err error) {
+	if _, err := m.use(db); err != nil {
+		return r, err
+	}
+	if r, err = m.Do(patience, command); err == nil && r.Kind == kv.Error {
+		err = kv.ReplyError(r.Str)
+	}
+	if err != nil {
+		return r, fmt.Errorf("%s: %s: %w", m.Addr, command[0], err)
+	}
+	return r, nil
+}
+
+var databaseLine = regexp.MustCompile(`(?m)^db(\d+):`)
+
+// scan calls fn with all keys of all databases, a page at a time.
+func (s *Server) scan(ctx context.Context, fn func(db int, keys []string) error) error {
+	for _, m := range s.masters {
+		info, err := m.ask(m.db, "INFO", "keyspace")
+		if err != nil {
+			return err
+		}
+		dbs := []int{0}
+		for _, line := range databaseLine.FindAllSubmatch(info.Str, -1) {
+			if db, _ := strconv.Atoi(string(line[1])); db > 0 {
+				dbs = append(dbs, db)
+			}
+		}
+		for _, db := range dbs {
+			if err := m.scan(ctx, db, fn); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (m *master) scan(ctx context.Context, db int, fn func(db int, keys []string) error) error {
+	for cursor := "0"; ctx.Err() == nil; {
+		r, err := m.ask(db, "SCAN", cursor, "COUNT", strconv.Itoa(page))
+		if err != nil {
+			return err
+		}
+		if len(r.Elems) != 2 {
+			return fmt.Errorf("%s: SCAN has a wrong form", m.Addr)
+		}
+		var keys []string
+		for _, key := range r.Elems[1].Elems {
+			keys = append(keys, string(key.Str))
+		}
+		if cursor = string(r.Elems[0].Str); len(keys) > 0 {
+			err = fn(db, keys)
+		}
+		if err != nil || cursor == "0" {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// question is a command about a key, and what takes its reply. That may ask more.
+type question struct {
+	key     string
+	command []string
+	take    func(kv.Reply) []question
+}
+
+// askAll asks questions, and those that follow from their replies, together. In a database that the server lacks none
+// gets a reply.
+func (s *Server) askAll(db int, all []question) error {
+	for len(all) > 0 {
+		byMaster := make([][]question, len(s.masters))
+		for _, q := range all {
+			at := s.owner[shard.Slot([]byte(q.key))]
+			byMaster[at] = append(byMaster[at], q)
+		}
+		all = nil
+		for at, some := range byMaster {
+			more, err := s.masters[at].askAll(db, some)
+			if err != nil {
+				return err
+			}
+			all = append(all, more...)
+		}
+	}
+	return nil
+}
+
+func (m *master) askAll(db int, some []question) (more []question, failed error) {
+	if has, err := m.use(db); !has || len(some) == 0 {
+		return nil, err
+	}
+	var wire []byte
+	for _, q := range some {
+		wire = resp.AppendCommand(wire, q.command...)
+	}
+	err := m.Pipeline(patience, wire, len(some), func(i int, r kv.Reply) {
+		if r.Kind == kv.Error && !changed(kv.ReplyError(r.Str)) {
+			failed = fmt.Errorf("%s: %s of %q: %w", m.Addr, some[i].command[0], some[i].key, kv.ReplyError(r.Str))
+			return
+		}
+		more = append(more, some[i].take(r)...)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", m.Addr, err)
+	}
+	return more, failed
+}
+
+// changed tells whether an error says that a key has changed since its type was asked for.
+func changed(err kv.ReplyError) bool {
+	return err.Code() == "WRONGTYPE" || err.Code() == "NOGROUP" || err == "ERR no such key"
+}
+
+// missing returns those keys that the server lacks.
+func (s *Server) missing(db int, keys []string) ([]string, error) {
+	there := make(map[string]bool, len(keys))
+	var all []question
+	for _, key := range keys {
+		all = append(all, question{key, []string{"EXISTS", key}, func(r kv.Reply) []question { there[key] = r.Int > 0; return nil }})
+	}
+	err := s.askAll(db, all)
+	return slices.DeleteFunc(keys, func(key string) bool { return there[key] }), err
+}
