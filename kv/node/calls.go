@@ -46,6 +46,8 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 		return n.ServeStatus()
 	case calls.Do:
 		return n.serveDo(ctx, payload)
+	case calls.Pass:
+		return n.serveErrand(ctx, payload)
 	case calls.Part:
 		return n.routes.ServePart(ctx, payload)
 	case calls.Report:

@@ -9,6 +9,8 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/slottable"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/shard"
@@ -87,4 +89,13 @@ func (n *Node) serveDo(ctx context.Context, payload []byte) ([]byte, error) {
 	}
 	reply := redis.Do(ctx, args)
 	return resp.AppendReply(nil, &reply, 3), nil
+}
+
+// serveErrand executes what a client has sent to a node that has no copy of the group.
+func (n *Node) serveErrand(ctx context.Context, payload []byte) ([]byte, error) {
+	redis := n.answering.Load()
+	if redis == nil {
+		return nil, routing.ErrAway
+	}
+	return redis.ServeErrand(ctx, redisStandalone{slottable.Standalone{Routes: n.routes}, served{n.keeper, n.audience, n}}, payload)
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"raftkv/kv"
 	"raftkv/tests/cluster"
 )
 
@@ -23,9 +25,9 @@ func plain(t *testing.T, c *cluster.Cluster) (all []*redis.Client) {
 	return all
 }
 
-// Clients that know nothing of clusters have all done by any node, whoever leads.
+// Clients that know nothing of clusters have all done by any node, whoever leads. Of four nodes one lacks each group.
 func TestPlainClientsAtAnyNode(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: []string{cluster.Steady}})
+	c := cluster.Start(t, cluster.Options{Nodes: 4, Groups: 3, Standalone: true, Flags: []string{cluster.Steady}})
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.Patience)
 	defer cancel()
 	all := plain(t, c)
@@ -36,6 +38,7 @@ func TestPlainClientsAtAnyNode(t *testing.T) {
 	})
 	t.Run("transactions and scripts", func(t *testing.T) { testCounters(ctx, t, all) })
 	t.Run("queues", func(t *testing.T) { testQueues(ctx, t, all) })
+	t.Run("clients that stop waiting", func(t *testing.T) { testLeaving(ctx, t, c, all) })
 	t.Run("messages", func(t *testing.T) { testNews(ctx, t, all) })
 }
 
@@ -70,6 +73,12 @@ func testPipeline(ctx context.Context, t *testing.T, rdb *redis.Client, flush fu
 	if err := errors.Join(scan.Err(), err, sizeErr); err != nil || len(seen) != keys || len(found) != keys || size != keys {
 		t.Errorf("of %d keys SCAN finds %d, KEYS %d, DBSIZE %d: %v", keys, len(seen), len(found), size, err)
 	}
+	cluster.Eventually(t, "all keys in INFO", func() error { // a follower counts what it has applied
+		if info := rdb.Info(ctx, "keyspace").Val(); !strings.Contains(info, fmt.Sprintf(":keys=%d,", keys)) {
+			return errors.New(info)
+		}
+		return nil
+	})
 	if err := flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -248,5 +257,47 @@ func testQueues(ctx context.Context, t *testing.T, all []*redis.Client) {
 		if got := fmt.Sprint(first, rest); got != "&{{1 a} scores} [{2 b} {3 c}]" {
 			t.Errorf("the scores are %s, %v", got, errors.Join(err, restErr))
 		}
+	}
+}
+
+// testLeaving has no element taken for a client that has gone, or that CLIENT UNBLOCK has answered.
+func testLeaving(ctx context.Context, t *testing.T, c *cluster.Cluster, all []*redis.Client) {
+	t.Helper()
+	waiting := func(want bool) {
+		t.Helper()
+		cluster.Eventually(t, "clients that wait", func() error {
+			some := false
+			for _, rdb := range all {
+				some = some || rdb.InfoMap(ctx, "clients").Item("Clients", "blocked_clients") != "0"
+			}
+			if some != want {
+				return fmt.Errorf("some wait: %v", some)
+			}
+			return nil
+		})
+	}
+	for i, id := range c.IDs() {
+		worker, err := cluster.Dial(c.At(id).Standalone)
+		if err != nil {
+			t.Fatal(err)
+		}
+		self, err := worker.Do("CLIENT", "ID")
+		if err = errors.Join(err, worker.Send("BLPOP", "left", "0")); err != nil {
+			t.Fatal(err)
+		}
+		waiting(true)
+		n, err := all[i].ClientUnblockWithError(ctx, self.Int).Result()
+		if r, bad := worker.Receive(); n != 1 || kv.ReplyError(r.Str).Code() != "UNBLOCKED" {
+			t.Fatalf("%s has unblocked %d clients, with %q: %v", id, n, r.Str, errors.Join(err, bad))
+		}
+		if err := worker.Send("BLPOP", "left", "0"); err != nil {
+			t.Fatal(err)
+		}
+		waiting(true)
+		worker.Close()
+		waiting(false)
+	}
+	if got, err := all[0].RPush(ctx, "left", "a").Result(); got != 1 || all[1].LPop(ctx, "left").Val() != "a" {
+		t.Errorf("the element is gone: %v", err)
 	}
 }

@@ -36,7 +36,7 @@ const (
 	Faults   uint8 = 32 // -> JSON list of wire.FaultStatus
 	Lasting  uint8 = 33 // -> JSON list of faultinject.Order, for a node that starts
 	Where    uint8 = 40 // JSON list of whereabouts, the caller's first -> the same of who is asked
-	Messages uint8 = 50 // PUBLISH and SPUBLISH as RESP arrays: tell the clients here
+	Messages uint8 = 50 // PUBLISH, SPUBLISH and events of keys as RESP arrays: tell the clients here
 	Watched  uint8 = 51 // somebody watches keys: remember what changes for a while
 	Changes  uint8 = 52 // JSON changesRequest -> JSON changelog.Part
 	Look     uint8 = 53 // JSON lookRequest -> JSON look
@@ -44,6 +44,7 @@ const (
 	List     uint8 = 55 // JSON listRequest -> JSON listAnswer
 	Load     uint8 = 56 // -> JSON number of the operations a second that all groups serve, by the controller's leader
 	Heed     uint8 = 57 // hear of the newest users, and end what they may do no more
+	Pass     uint8 = 58 // commands of a client whose node has no copy of their group: see redisserver.errand
 	Used     uint8 = 60 // group 4 bytes, positions of keys, 8 bytes each -> what the replica knows of their use, 4 bytes each
 	Shrink   uint8 = 61 // group 4 bytes, 8 bytes: how many its state may take -> the index behind which keys have gone, 8 bytes, by its leader
 )

@@ -121,6 +121,7 @@ func (s *Source) clients(line func(string, any)) {
 	keys, clients := s.Tracking.Size()
 	line("tracking_clients", clients)
 	line("tracking_total_keys", keys)
+	line("tracking_total_items", s.Tracking.Items())
 }
 
 func (s *Source) memory(line func(string, any)) {
@@ -182,6 +183,7 @@ func (s *Source) stats(line func(string, any)) {
 	line("pubsub_patterns", s.Hub.Size(pubsub.Patterns))
 	line("pubsubshard_channels", s.Hub.Size(pubsub.ShardChannels))
 	_, failed := counts.Errors.All()
+	line("migrate_cached_sockets", 0) // there is no MIGRATE
 	line("total_error_replies", failed)
 }
 

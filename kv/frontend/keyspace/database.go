@@ -1,8 +1,10 @@
 package keyspace
 
 import (
+	"context"
 	"math/rand/v2"
 	"strconv"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
@@ -27,19 +29,50 @@ func sizeOf(g routing.Group, db int) kv.Reply {
 	return kv.IntReply(int64(n))
 }
 
+// countsOf returns for each database how many keys it has, and how many of them expire.
+func countsOf(g routing.Group) kv.Reply {
+	out := kv.ArrayReply()
+	g.View(func(st *store.Store) {
+		for db := range database.Count {
+			keys, expiring := st.Database(db)
+			out.Elems = append(out.Elems, kv.IntReply(int64(keys)), kv.IntReply(int64(expiring)))
+		}
+	})
+	return out
+}
+
+// countTimeout bounds CountAway: INFO is also asked of a node whose cluster is in trouble.
+const countTimeout = time.Second
+
+// CountAway calls add for each database of each group that the node covers and has no copy of. It leaves out groups
+// that do not answer.
+func (s *Space) CountAway(add func(db, keys, expiring int)) {
+	ctx, cancel := context.WithTimeout(s.ctx, countTimeout)
+	defer cancel()
+	for _, p := range s.node.Covered(0) {
+		if p.Group != nil {
+			continue
+		}
+		counts := p.Ask(ctx, [][]byte{[]byte("info")}).Elems
+		for db := range min(len(counts)/2, database.Count) {
+			add(db, int(counts[2*db].Int), int(counts[2*db+1].Int))
+		}
+	}
+}
+
 // someKey returns a key of a database: the first one behind where a name that nobody has would stand.
 func someKey(g routing.Group, db int) kv.Reply {
 	nowhere := strconv.AppendUint([]byte(database.Prefix(db)), rand.Uint64(), 10)
 	for _, cursor := range []uint64{store.Cursor(nowhere), 0} {
 		for more := true; more; more = cursor != 0 {
-			page := searchPart(g, []shard.Range{shard.All}, [][]byte{[]byte("scan"), strconv.AppendUint(nil, cursor, 10), []byte("match"), []byte(database.Prefix(db) + "*")})
+			page := SearchPart(g, []shard.Range{shard.All}, [][]byte{[]byte("scan"), strconv.AppendUint(nil, cursor, 10), []byte("match"), []byte(database.Prefix(db) + "*")})
 			if page.Kind == kv.Error {
 				return page
 			}
 			if keys := page.Elems[1].Elems; len(keys) > 0 {
 				return keys[0]
 			}
-			cursor = cursorOf(&page)
+			cursor = NextCursor(&page)
 		}
 	}
 	return kv.Reply{}

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
@@ -25,10 +26,22 @@ const (
 	keysTime = time.Minute      // KEYS: one question for each master
 )
 
-// Search answers KEYS and SCAN, and returns what it has covered. Groups own different slots and cursors are
+// Search answers KEYS and SCAN, and returns what it has covered.
+func (s *Space) Search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
+	if command.Is(args[0], "keys") {
+		return s.search(args)
+	}
+	reply = Scan(args, func(args [][]byte) (page kv.Reply) {
+		covered, page = s.search(args)
+		return page
+	})
+	return covered, reply
+}
+
+// search is Search with positions for cursors. Groups own different slots and cursors are
 // positions in the order of slots, so the groups are scanned side by side and
 // what lies behind the nearest next cursor is left for the next call.
-func (s *Space) Search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
+func (s *Space) search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
 	keys, lately := command.Lookup(args[0]).Name == "keys", ScanTime
 	if keys {
 		lately = keysTime
@@ -51,7 +64,7 @@ func (s *Space) Search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
 	return parts, mergeScans(pages)
 }
 
-// onPart executes SCAN, KEYS, DBSIZE or RANDOMKEY on a part, if need be at another node.
+// onPart is OnPart, if need be at another node.
 func (s *Space) onPart(p routing.Part, args [][]byte) kv.Reply {
 	if p.Group == nil {
 		return p.Ask(s.ctx, args)
@@ -59,12 +72,18 @@ func (s *Space) onPart(p routing.Part, args [][]byte) kv.Reply {
 	return OnPart(s.ctx, s.hurry, p.Group, p.Slots, args)
 }
 
-// OnPart executes SCAN or KEYS on some slots of a group that has a replica here, or DBSIZE or
-// RANDOMKEY on all of them. hurry is redisserver.Options.Hurry. It fails if the group does not serve all
+// OnPart executes SCAN or KEYS on some slots of a group that has a replica here, or DBSIZE, INFO, RANDOMKEY, FLUSHALL or
+// FLUSHDB on all of them. hurry is redisserver.Options.Hurry. It fails if the group does not serve all
 // slots that the reply stands for.
 func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []shard.Range, args [][]byte) (out kv.Reply) {
+	if command.Is(args[0], "flushall") || command.Is(args[0], "flushdb") {
+		return routing.Log(g, nil, resp.AppendCommand(nil, args...))
+	}
 	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
 		return routing.ErrorOf(err).Reply()
+	}
+	if command.Is(args[0], "info") {
+		return countsOf(g)
 	}
 	spec := command.Lookup(args[0])
 	if len(args) == 2 && spec != nil && aboutDatabase[spec.Name] != nil {
@@ -75,7 +94,7 @@ func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []sh
 		return command.UnknownCommand(args).Reply()
 	}
 	if spec.Name == "scan" || spec.Name == "keys" {
-		timing.AtLength(hurry, func() { out = searchPart(g, slots, args) })
+		timing.AtLength(hurry, func() { out = SearchPart(g, slots, args) })
 		return out
 	}
 	g.View(func(st *store.Store) { out = execute.Run(&execute.Ctx{Store: st, Slots: slots}, spec, args) })
@@ -84,8 +103,8 @@ func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []sh
 
 var onParts = map[string]bool{"scan": true, "keys": true, "dbsize": true, "randomkey": true}
 
-// searchPart executes SCAN or KEYS, and leaves the state to others again and again.
-func searchPart(g routing.Group, slots []shard.Range, args [][]byte) kv.Reply {
+// SearchPart executes SCAN or KEYS, and leaves the state to others again and again.
+func SearchPart(g routing.Group, slots []shard.Range, args [][]byte) kv.Reply {
 	search, err := execute.NewSearch(args)
 	for err == "" && !search.Ended() {
 		served := false
@@ -104,7 +123,8 @@ func searchPart(g routing.Group, slots []shard.Range, args [][]byte) kv.Reply {
 	return search.Reply()
 }
 
-func cursorOf(page *kv.Reply) uint64 {
+// NextCursor returns the cursor in a reply to SCAN.
+func NextCursor(page *kv.Reply) uint64 {
 	n, _ := strconv.ParseUint(string(page.Elems[0].Str), 10, 64)
 	return n
 }
@@ -121,7 +141,7 @@ func servesAll(g routing.Group, slots []shard.Range) bool {
 func mergeScans(pages []kv.Reply) kv.Reply {
 	next := uint64(0)
 	for i := range pages {
-		if n := cursorOf(&pages[i]); n != 0 && (next == 0 || n < next) {
+		if n := NextCursor(&pages[i]); n != 0 && (next == 0 || n < next) {
 			next = n
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
-	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 )
 
@@ -130,13 +129,7 @@ func (s *Space) Random(db int) kv.Reply {
 
 // Flush answers FLUSHALL and FLUSHDB: it empties the groups that this node leads.
 func (s *Space) Flush(args [][]byte) kv.Reply {
-	raw := resp.AppendCommand(nil, args...)
-	switch _, replies, failed := s.sweep(0, func(p routing.Part) kv.Reply {
-		if p.Group == nil {
-			return kv.ErrNoLeader.Reply()
-		}
-		return routing.Log(p.Group, nil, raw)
-	}); {
+	switch _, replies, failed := s.sweep(0, func(p routing.Part) kv.Reply { return s.onPart(p, args) }); {
 	case failed != nil:
 		return *failed
 	case len(replies) == 0:
@@ -149,11 +142,8 @@ func (s *Space) Flush(args [][]byte) kv.Reply {
 // keys each time: others go on meanwhile.
 func (s *Space) FlushDatabase(db int) kv.Reply {
 	_, replies, failed := s.sweep(0, func(p routing.Part) (r kv.Reply) {
-		if p.Group == nil {
-			return kv.ErrNoLeader.Reply()
-		}
 		for more := true; more; more = r.Kind == kv.Int && r.Int > 0 {
-			r = routing.Log(p.Group, nil, execute.ClearCommand(db, r.Int))
+			r = s.onPart(p, execute.ClearCommand(db, r.Int))
 		}
 		return r
 	})

@@ -219,16 +219,27 @@ func (c *KeyChange) setsDeadline(name string) bool {
 // TellChange has the clients of this node hear of a change, as far as e wants that. It is called with
 // the state of a group locked, and does not wait.
 func (h *Hub) TellChange(e KeyEvents, c KeyChange) {
+	c.Messages(e, func(channel, text string) { h.tellLater(channel, text, c.Elsewhere) })
+}
+
+// KeyEvent is the word before a channel and a text by which a leader tells a node without a copy of a change.
+const KeyEvent = "keyevent"
+
+// TellEvent has the clients that know nothing of clusters hear such a message.
+func (h *Hub) TellEvent(channel, text []byte) { h.tellLater(string(channel), string(text), true) }
+
+// Messages calls tell with each message about a change that e wants.
+func (c *KeyChange) Messages(e KeyEvents, tell func(channel, text string)) {
 	for _, event := range c.events() {
 		if !e.has(event.kind) {
 			continue
 		}
 		db, key := database.Of(event.key)
 		if e.has("K") {
-			h.tellLater("__keyspace@"+strconv.Itoa(db)+"__:"+key, event.name, c.Elsewhere)
+			tell("__keyspace@"+strconv.Itoa(db)+"__:"+key, event.name)
 		}
 		if e.has("E") {
-			h.tellLater("__keyevent@"+strconv.Itoa(db)+"__:"+event.name, key, c.Elsewhere)
+			tell("__keyevent@"+strconv.Itoa(db)+"__:"+event.name, key)
 		}
 	}
 }

@@ -98,5 +98,12 @@ func info(c *conn, a [][]byte) kv.Reply {
 		Node: c.node.Info(), Topology: c.node.Topology(), Stats: s.Stats, Recent: s.Recent, Tracking: s.opts.Tracking, Hub: s.hub,
 		Version: s.opts.Version, Port: c.port(), Start: s.start, Clients: s.Clients(), Blocked: s.pause.Waiting() + s.opts.Blocked.Len(), Scripts: s.scripts.Len(), MaxClients: s.maxClients.Load(),
 	}
+	if c.standalone {
+		c.keys.CountAway(func(db, keys, expiring int) {
+			source.Node.Keys += int64(keys)
+			source.Node.Databases[db].Keys += keys
+			source.Node.Databases[db].Expires += expiring
+		})
+	}
 	return source.Answer(a)
 }

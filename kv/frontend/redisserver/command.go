@@ -124,7 +124,7 @@ func (c *conn) dispatch(raw []byte) bool {
 		return c.local(spec, args)
 	}
 	if spec.Waits(args) {
-		return c.block(spec, args, raw)
+		return c.blockOrAway(spec, args, raw)
 	}
 	return c.yield(spec, args) && c.onData(spec, args, raw)
 }
@@ -163,6 +163,8 @@ func (c *conn) onData(spec *command.Spec, args [][]byte, raw []byte) bool {
 	switch {
 	case !ok:
 		return false
+	case err == routing.ErrAway && c.proxy == nil:
+		ok = c.turn.passOn(spec, slot, args, raw)
 	case err != "":
 		return c.refuse(spec, err)
 	case !write:
@@ -187,6 +189,9 @@ func (c *conn) groupFor(spec *command.Spec, slot uint16, args [][]byte) (g routi
 	if route.Moving || elsewhere(route) {
 		if c.inline {
 			return nil, "", false
+		}
+		if route.Away != nil {
+			return nil, routing.ErrAway, true
 		}
 		c.turn.settle() // others need not wait
 		if route = c.router.To(slot); elsewhere(route) {
@@ -218,7 +223,7 @@ func (t *turn) write(spec *command.Spec, slot uint16, g routing.Group, args [][]
 		if !t.settled() {
 			return false
 		}
-		r = t.runOf(g)
+		r = t.runOf(g, nil)
 		effort = r.effort.With(g, spec, args, most)
 	}
 	r.effort = effort
@@ -240,7 +245,7 @@ func (t *turn) read(spec *command.Spec, slot uint16, g routing.Group, args [][]b
 		}
 		if len(r.proposal.Ends) > 0 || t.made > madeAtOnce {
 			t.settle()
-			r = t.runOf(g)
+			r = t.runOf(g, nil)
 		}
 	}
 	if len(r.proposal.Ends) > 0 && !g.Serving() {
@@ -248,7 +253,7 @@ func (t *turn) read(spec *command.Spec, slot uint16, g routing.Group, args [][]b
 			if !t.settled() {
 				return false
 			}
-			r = t.runOf(g)
+			r = t.runOf(g, nil)
 		}
 	}
 	keep := t.conn.willRead(spec, args)
@@ -267,8 +272,11 @@ func (t *turn) settle() {
 	if !t.pending() {
 		return
 	}
+	var errands []chan struct{}
 	for _, r := range t.runs {
-		if len(r.proposal.Ends) > 0 {
+		if r.away != nil {
+			errands = append(errands, t.sendErrand(r))
+		} else if len(r.proposal.Ends) > 0 {
 			r.group.Propose(r.proposal)
 		}
 	}
@@ -278,9 +286,12 @@ func (t *turn) settle() {
 		}
 	}
 	for _, r := range t.runs {
-		if len(r.proposal.Ends) > 0 {
+		if r.away == nil && len(r.proposal.Ends) > 0 {
 			r.proposal.Wait()
 		}
+	}
+	for _, done := range errands {
+		<-done
 	}
 	t.answer()
 }
@@ -337,9 +348,11 @@ func (t *turn) answer() bool {
 		if c.inline && (routing.Undone(r) || len(c.out) > FlushBytes || large(r)) {
 			return false
 		}
-		if s.read {
+		switch {
+		case s.run.away != nil: // the other node has counted it
+		case s.read:
 			routing.CountRead(s.run.group, s.slot, r)
-		} else {
+		default:
 			routing.CountWrite(s.run.group, s.slot, len(s.raw()), r)
 		}
 		t.finish(s, r, took)
@@ -356,7 +369,7 @@ func (t *turn) answer() bool {
 // here any more has done nothing, so the client is sent to the one that does.
 func (t *turn) finish(s *step, r *kv.Reply, took time.Duration) {
 	c := t.conn
-	if routing.Undone(r) {
+	if s.run.away == nil && routing.Undone(r) || routing.IsAway(r) { // another node has tried again itself
 		again := t.again(s)
 		r = &again
 	}
@@ -380,6 +393,10 @@ func (c *conn) reply(r kv.Reply) {
 
 // put appends a reply to the output, and writes it if there is much of it.
 func (c *conn) put(r kv.Reply) {
+	if c.proxy != nil {
+		c.proxy.put(&r)
+		return
+	}
 	if c.gone {
 		return
 	}

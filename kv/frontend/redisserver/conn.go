@@ -31,6 +31,7 @@ type conn struct {
 	*face
 	server *Server
 	nc     net.Conn
+	proxy  *proxy // nc, if the client is another node's
 
 	inbox    inbox.Inbox
 	out      []byte // replies not yet written

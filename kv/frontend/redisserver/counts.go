@@ -6,7 +6,6 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/redis/command"
-	"raftkv/kv/redis/resp"
 )
 
 // noteAnswer counts what a client was told. An error that the client has made, such as
@@ -41,13 +40,7 @@ func (s *Server) noteTrouble(r *kv.Reply) {
 // noteSlow keeps one command of a turn that took long: they all waited for the same.
 func (t *turn) noteSlow(took time.Duration) {
 	s := &t.steps[0]
-	var args [][]byte
-	if s.read {
-		args = s.run.reads[s.at].args
-	} else if raw := s.raw(); len(raw) > 0 {
-		args, _, _ = resp.ParseCommand(raw, nil, len(raw))
-	}
-	if len(args) > 0 {
+	if args := s.args(); len(args) > 0 {
 		t.conn.noteSlow(s.spec, args, took)
 	}
 }
@@ -63,7 +56,7 @@ func (c *conn) noteSlow(spec *command.Spec, args [][]byte, took time.Duration) {
 func (t *turn) remember(took time.Duration) {
 	now := t.start.Add(took)
 	for _, r := range t.runs {
-		t.conn.server.Recent.Count(now, took, r.group.ID(), r.answers)
+		t.conn.server.Recent.Count(now, took, r.id(), r.answers)
 	}
 }
 

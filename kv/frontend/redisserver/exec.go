@@ -34,10 +34,11 @@ func exec(c *conn, _ [][]byte) kv.Reply {
 	if slices.ContainsFunc(t.queue, func(q *queued) bool { return q.db > 0 }) && !c.node.Undivided() {
 		return kv.ErrorReply("EXECABORT Transaction discarded because of: the cluster was divided meanwhile, and has one database now")
 	}
-	replies, err := c.executeInLog(&t)
-	if err != nil {
-		return *err
+	all := c.executeInLog(&t)
+	if all.Kind != kv.Array {
+		return all
 	}
+	replies := all.Elems
 	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, 0, len(t.queue))}
 	made := limits.NewMade() // of what the connection answers itself
 	for _, q := range t.queue {
@@ -77,17 +78,38 @@ func (t *transaction) allKeys() (keys [][]byte) {
 // replica and with the state locked.
 const longInLog = 2
 
-// executeInLog runs the transaction's commands on data as one entry of the log.
-func (c *conn) executeInLog(t *transaction) ([]kv.Reply, *kv.Reply) {
+// executeInLog runs the transaction's commands on data as one entry of the log. The reply is an array of theirs, nil if
+// a watched key has changed, or an error.
+func (c *conn) executeInLog(t *transaction) kv.Reply {
 	keys := t.allKeys()
 	slot, any := command.HomeOf(keys)
-	if slot >= shard.Slots && !c.node.Undivided() {
-		r := kv.ErrCrossSlot.Reply()
-		return nil, &r
+	if !any {
+		r, wants := c.executeWithoutKeys(t.onData())
+		if wants == nil {
+			return r
+		}
+		slot, keys = wants.slot, wants.keys
 	}
+	if slot >= shard.Slots && !c.node.Undivided() {
+		return kv.ErrCrossSlot.Reply()
+	}
+	r := c.hereOrAway(slot, func() kv.Reply { return c.executeHere(t, slot, keys) }, func(to routing.Away) kv.Reply { return c.execAway(to, t) })
+	if r.Kind == kv.Array && len(r.Elems) != len(t.onData()) {
+		return kv.Uncertain(errors.New("the transaction has other replies than commands")).Reply()
+	}
+	return r
+}
+
+// onData returns the commands that a group executes.
+func (t *transaction) onData() []*queued {
+	return slices.DeleteFunc(slices.Clone(t.queue), func(q *queued) bool { return !q.onData() })
+}
+
+// executeHere is executeInLog by a replica of this node.
+func (c *conn) executeHere(t *transaction, slot uint16, keys [][]byte) kv.Reply {
 	if len(t.missing) > 0 {
 		if r := c.stillMissing(slot, t.missing); r.Kind != kv.Simple {
-			return nil, &r
+			return r
 		}
 	}
 	var commands [][][]byte
@@ -98,7 +120,7 @@ func (c *conn) executeInLog(t *transaction) ([]kv.Reply, *kv.Reply) {
 	for _, q := range t.queue {
 		if q.onData() {
 			commands, onData = append(commands, q.args), append(onData, q)
-			scripted, reads = scripted || q.spec.Scripts(), reads && q.spec.Reads()
+			scripted, reads = scripted || q.spec.Scripts() || txn.OnAllKeys(q.spec), reads && q.spec.Reads()
 			if q.spec.Long {
 				long++
 			}
@@ -112,14 +134,14 @@ func (c *conn) executeInLog(t *transaction) ([]kv.Reply, *kv.Reply) {
 	}
 	scripted = scripted || long > longInLog || work.Bytes > limits.MaxEffort || work.Carried > limits.MaxCarried // only what comes of them goes into the log
 	var replica routing.Group
-	if any && reads {
+	if reads {
 		replica = c.replica(c.router.To(slot), slot)
 	}
 	look := func(g routing.Group) kv.Reply {
 		return c.server.pads.Read(g, slot, func(on *txn.Pad) (kv.Reply, error) { return c.executeAll(on, t.watches, onData) })
 	}
 	r := txn.ErrKeepChanging.Reply()
-	if replica == nil && any && reads && !scripted { // the log need not know of it
+	if replica == nil && reads && !scripted { // the log need not know of it
 		r = c.router.UntilServed(slot, look)
 	}
 	switch {
@@ -127,16 +149,11 @@ func (c *conn) executeInLog(t *transaction) ([]kv.Reply, *kv.Reply) {
 	case replica != nil:
 		r = look(replica)
 	case scripted:
-		r = c.executeScripts(slot, keys, t.watches, onData)
-	case !any:
-		r, _ = c.executeAll(nil, nil, onData)
+		r = c.onPad(slot, keys, func(on *txn.Pad) (kv.Reply, error) { return c.executeAll(on, t.watches, onData) })
 	default:
 		r = c.propose(slot, keys, command.AppendExec(nil, t.watches, commands), onData)
 	}
-	if r.Kind == kv.Array && len(r.Elems) == len(commands) {
-		return r.Elems, nil
-	}
-	return nil, &r
+	return r
 }
 
 // propose puts a transaction into the log.
@@ -179,24 +196,20 @@ func countExec(g routing.Group, slot uint16, commands []*queued, r *kv.Reply) {
 // errLongTransaction ends a transaction that is executed beside the state.
 var errLongTransaction = kv.ReplyError(fmt.Sprintf("ERR the transaction ran for longer than %g seconds and was ended; nothing of it was done", script.MaxTime.Seconds()))
 
-// executeScripts runs the commands of a transaction that has scripts. All of them are executed
-// on one pad, so that they are atomic as they are without scripts. The reply is an array of
-// theirs, nil if a watched key has changed, or an error.
-func (c *conn) executeScripts(slot uint16, keys [][]byte, watches []command.Watch, commands []*queued) kv.Reply {
-	run := func(on *txn.Pad) (kv.Reply, error) { return c.executeAll(on, watches, commands) }
-	if len(keys) == 0 {
-		r, err := run(nil)
-		var wants wantsKeys
-		switch {
-		case errors.As(err, &wants):
-			slot, keys = wants.slot, wants.keys
-		case err != nil:
-			return routing.ErrorOf(err).Reply()
-		default:
-			return r
+// executeWithoutKeys runs a transaction that names no keys. If it uses some all the same, it has done nothing, and is
+// to be run again where their slot is.
+func (c *conn) executeWithoutKeys(commands []*queued) (kv.Reply, *wantsKeys) {
+	r, err := c.executeAll(nil, nil, commands)
+	if wants, ok := errors.AsType[wantsKeys](err); ok {
+		for _, q := range commands {
+			q.said = nil
 		}
+		return r, &wants
 	}
-	return c.onPad(slot, keys, run)
+	if err != nil {
+		r = routing.ErrorOf(err).Reply()
+	}
+	return r, nil
 }
 
 // executeAll executes the commands of a transaction on a pad, unless a watched key has
@@ -229,6 +242,9 @@ func (c *conn) executeAll(on *txn.Pad, watches []command.Watch, commands []*queu
 // executeOn executes one of them. Errors of its own are its reply, and undo nothing of the
 // others: what it returns as an error concerns the pad.
 func (c *conn) executeOn(on *txn.Pad, q *queued) (kv.Reply, error) {
+	if txn.OnAllKeys(q.spec) {
+		return onAllKeys(on, q.db, q.spec, q.args)
+	}
 	if !q.spec.Scripts() {
 		return on.Execute(q.spec, q.args)
 	}

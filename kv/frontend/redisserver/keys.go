@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/keyspace"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
@@ -44,6 +46,17 @@ func search(c *conn, args [][]byte) kv.Reply {
 	return r
 }
 
+// onlyUndivided is why scripts and transactions refuse commands on all keys.
+const onlyUndivided = ": several groups share the keys of this cluster. It can in one that begins with 'raftkv up --groups 1'"
+
+// onAllKeys executes a command on all keys for a script or a transaction, which may have no pad yet.
+func onAllKeys(on *txn.Pad, db int, spec *command.Spec, args [][]byte) (kv.Reply, error) {
+	if on == nil {
+		return kv.Reply{}, wantsKeys{slot: shard.Several}
+	}
+	return on.ExecuteOnAll(db, spec, args)
+}
+
 // flush serves FLUSHALL and FLUSHDB.
 func flush(c *conn, args [][]byte) kv.Reply {
 	if c.node.Topology().SelfIsReplica() {
@@ -52,18 +65,20 @@ func flush(c *conn, args [][]byte) kv.Reply {
 	if len(args) > 2 || len(args) == 2 && !command.Is(args[1], "sync") && !command.Is(args[1], "async") {
 		return command.ErrSyntax.Reply()
 	}
-	if c.standalone && slices.ContainsFunc(c.node.Covered(0), func(p routing.Part) bool { return p.Group == nil }) {
-		return kv.Refused("this node has no copy of some groups; nothing was removed. Ask a node that has one of each, or every master at its Redis port").Reply()
-	}
 	if command.Lookup(args[0]).Name == "flushdb" && c.node.Undivided() {
 		return c.keys.FlushDatabase(c.db)
 	}
 	return c.keys.Flush(args)
 }
 
-// onKey runs fn on the state that holds key, if this node may answer for it.
-func (c *conn) onKey(key []byte, fn func(x *execute.Ctx, it store.Item, found bool) kv.Reply) kv.Reply {
-	slot := shard.Slot(key)
+// onKey answers OBJECT or MEMORY by fn, on the state that holds their key.
+func (c *conn) onKey(args [][]byte, fn func(x *execute.Ctx, it store.Item, found bool) kv.Reply) kv.Reply {
+	slot := shard.Slot(args[2])
+	return c.orAway(slot, args, func() kv.Reply { return c.onKeyHere(slot, args[2], fn) })
+}
+
+// onKeyHere is onKey if this node may answer for the key.
+func (c *conn) onKeyHere(slot uint16, key []byte, fn func(x *execute.Ctx, it store.Item, found bool) kv.Reply) kv.Reply {
 	route := c.router.To(slot)
 	replica := c.replica(route, slot)
 	if !route.Leader && replica == nil {
@@ -71,7 +86,7 @@ func (c *conn) onKey(key []byte, fn func(x *execute.Ctx, it store.Item, found bo
 	}
 	look := func(g routing.Group) (out kv.Reply) {
 		if err := routing.Look(c.server.ctx, g, slot, func(x *execute.Ctx) {
-			it, found := x.Store.Get(key)
+			it, found := peek(x.Store, key)
 			out = fn(x, it, found)
 		}); err != "" {
 			return err.Reply()
@@ -84,9 +99,20 @@ func (c *conn) onKey(key []byte, fn func(x *execute.Ctx, it store.Item, found bo
 	return c.router.UntilServed(slot, look)
 }
 
+// peek is Get that does not count as a use of the key.
+func peek(st *store.Store, key []byte) (it store.Item, found bool) {
+	st.At(store.Cursor(key), func(other []byte, its store.Item) {
+		if bytes.Equal(other, key) {
+			it, found = its, true
+		}
+	})
+	return it, found
+}
+
 func object(c *conn, a [][]byte) kv.Reply {
 	sub := strings.ToLower(string(a[1]))
-	return c.onKey(a[2], func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
+	lfu := sub == "freq" && strings.HasSuffix(c.node.Info().MemoryPolicy, "-lfu")
+	return c.onKey(a, func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
 		if !found {
 			return kv.Reply{}
 		}
@@ -98,6 +124,9 @@ func object(c *conn, a [][]byte) kv.Reply {
 		case "idletime":
 			return kv.IntReply(0)
 		case "freq":
+			if lfu {
+				return kv.IntReply(int64(x.Store.UseAt(store.Cursor(a[2])).Often(x.Store.Clock())))
+			}
 			return kv.ErrorReply("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
 		}
 		return unknownSub(a)
@@ -127,7 +156,7 @@ func memory(c *conn, a [][]byte) kv.Reply {
 		if err := checkSamples(a[3:]); err != "" {
 			return err.Reply()
 		}
-		return c.onKey(a[2], func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
+		return c.onKey(a, func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
 			if !found {
 				return kv.Reply{}
 			}

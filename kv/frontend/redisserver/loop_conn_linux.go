@@ -3,6 +3,7 @@ package redisserver
 import (
 	"errors"
 	"io"
+	"math"
 	"os"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ type looped struct {
 	state     atomic.Int32
 	hasPushes atomic.Bool
 	ended     atomic.Bool // the other side sends no more, or all is broken
+	over      atomic.Bool // the connection has ended
 	more      bool        // the socket may hold more than was read
 	came      time.Time   // when it last joined readers
 	answered  time.Time   // when readers last answered it
@@ -89,6 +91,8 @@ func (c *conn) served() bool {
 // end closes the connection. Only who runs the turn may call it.
 func (c *conn) end() {
 	c.loop.loop.forget(c)
+	c.loop.over.Store(true)
+	c.server.subscribing.remove(c, math.MaxUint64)
 	c.server.forget(c)
 	c.loop.socket.Release()
 	c.server.wait.Done()
@@ -115,6 +119,7 @@ func (c *conn) advance(p *pass) {
 		err := c.execute()
 		switch {
 		case err != nil && c.turn.pending(), errors.Is(err, errMustWait):
+			c.noteSubscribing()
 			c.goOn(c.finishTurn)
 			return
 		case err != nil:

@@ -23,6 +23,10 @@ type loop struct {
 	poller  *rawio.Poller
 	sockets *rawio.Exchanger // reads and writes many at once
 
+	passing sync.Mutex    // held during a pass
+	events  []rawio.Event // nil: the loop has ended
+	pass    *pass
+
 	mu         sync.Mutex
 	conns      map[uint64]*conn
 	reads      map[routing.Group]*readers
@@ -58,7 +62,7 @@ func newLoop(s *Server) (*loop, error) {
 		server: s, poller: poller, sockets: rawio.NewExchanger(),
 		conns: make(map[uint64]*conn), reads: make(map[routing.Group]*readers), company: make(map[uint32]*timing.Gather),
 	}
-	l.answers = &pass{loop: l}
+	l.events, l.pass, l.answers = make([]rawio.Event, maxEvents), &pass{loop: l}, &pass{loop: l}
 	return l, nil
 }
 
@@ -89,27 +93,42 @@ func (s *Server) adopt(c *conn) bool {
 
 // run serves what comes until the server has closed and the last connection has gone.
 func (l *loop) run() {
-	defer l.poller.Close()
-	defer l.sockets.Close()
+	defer l.close()
 	defer context.AfterFunc(l.server.ctx, l.poller.Nudge)()
-	events := make([]rawio.Event, maxEvents)
-	pass := &pass{loop: l}
-	serve := func() {
-		for n := maxEvents; n == maxEvents; {
-			n = l.poller.Look(events)
-			pass.begin()
-			for i := range events[:n] {
-				if c := l.woken(&events[i]); c != nil {
-					pass.conns = append(pass.conns, c)
-				}
+	for !l.over() {
+		l.poller.Wait(func() {
+			for l.serve() == maxEvents {
 			}
-			pass.receive()
-			pass.end()
+		})
+	}
+}
+
+// serve makes a pass over the sockets that have something, and returns how many they were. Whoever must come behind
+// all that they have may call it, too.
+func (l *loop) serve() int {
+	l.passing.Lock()
+	defer l.passing.Unlock()
+	if l.events == nil {
+		return 0
+	}
+	n := l.poller.Look(l.events)
+	l.pass.begin()
+	for i := range l.events[:n] {
+		if c := l.woken(&l.events[i]); c != nil {
+			l.pass.conns = append(l.pass.conns, c)
 		}
 	}
-	for !l.over() {
-		l.poller.Wait(serve)
-	}
+	l.pass.receive()
+	l.pass.end()
+	return n
+}
+
+func (l *loop) close() {
+	l.passing.Lock()
+	defer l.passing.Unlock()
+	l.events = nil
+	l.sockets.Close()
+	l.poller.Close()
 }
 
 func (l *loop) over() bool {
@@ -131,9 +150,13 @@ func (l *loop) woken(e *rawio.Event) *conn {
 	if rawio.Ended(e) {
 		c.loop.ended.Store(true)
 	}
-	if rawio.Readable(e) && c.wake() {
+	if !rawio.Readable(e) {
+		return nil
+	}
+	if c.wake() {
 		return c
 	}
+	c.noteSubscribing()
 	return nil
 }
 

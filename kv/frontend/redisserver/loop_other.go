@@ -6,12 +6,14 @@ import "raftkv/kv/platform/rawio"
 
 // Where there is no epoll, every connection has a goroutine of its own.
 type (
-	loops  struct{}
-	looped struct{}
+	loops       struct{}
+	looped      struct{}
+	subscribing struct{}
 )
 
 func (s *Server) startLoops()      {}
 func (s *Server) adopt(*conn) bool { return false }
+func (c *conn) awaitSubscribers()  {}
 func (c *conn) inLoop() bool       { return false }
 func (c *conn) leave() bool        { return false }
 func (c *conn) wakeToPush() bool   { return false }

@@ -85,15 +85,21 @@ func eval(c *conn, a [][]byte) kv.Reply {
 	if err != "" {
 		return err.Reply()
 	}
-	slot, any := command.HomeOf(call.keys)
+	keys := call.keys
+	slot, any := command.HomeOf(keys)
 	switch {
 	case !any:
-		return call.ended(call.anywhere())
+		r, wants := call.withoutKeys()
+		if wants == nil {
+			return call.ended(r)
+		}
+		slot, keys = wants.slot, wants.keys
 	case slot >= shard.Slots && !c.node.Undivided():
 		return kv.ErrCrossSlot.Reply()
+	default:
+		c.server.HotKeys.Observe(keys[0])
 	}
-	c.server.HotKeys.Observe(call.keys[0])
-	return call.ended(call.on(slot, call.keys))
+	return c.orAway(slot, a, func() kv.Reply { return call.ended(call.on(slot, keys)) })
 }
 
 // scriptCall reads the arguments of EVAL and its kin, of a client that has selected a database.
@@ -174,19 +180,19 @@ func (x *scriptCall) read(slot uint16) (reply kv.Reply, done bool) {
 	return r, r.Kind != kv.Error || kv.ReplyError(r.Str) != txn.ErrKeepChanging
 }
 
-// anywhere runs a script that names no keys. If it uses some all the same, it is run again
-// where their slot is.
-func (x *scriptCall) anywhere() kv.Reply {
+// withoutKeys runs a script that names no keys. If it uses some all the same, it has done nothing, and is to be run
+// again where their slot is.
+func (x *scriptCall) withoutKeys() (kv.Reply, *wantsKeys) {
 	var r kv.Reply
 	var err error
 	timing.AtLength(x.conn.server.opts.Hurry, func() { r, err = x.alone(nil) })
 	if wants, ok := errors.AsType[wantsKeys](err); ok {
-		return x.on(wants.slot, wants.keys)
+		return r, &wants
 	}
 	if err != nil {
-		return routing.ErrorOf(err).Reply()
+		r = routing.ErrorOf(err).Reply()
 	}
-	return r
+	return r, nil
 }
 
 // scriptCall is one EVAL: what a script is run with, and what it can reach.
@@ -277,6 +283,10 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 		return x.conn.answer(spec, args), nil
 	case spec.NoScript():
 		return kv.ErrorReply("ERR This Redis command is not allowed from script"), nil
+	case txn.OnAllKeys(spec):
+		if !x.conn.node.Undivided() {
+			return kv.ErrorReply("ERR '" + spec.Name + "' cannot be used in a script" + onlyUndivided), nil
+		}
 	case !aboutKeys[spec.Name] && (!spec.OnStore || spec.FirstKey == 0):
 		return kv.ErrorReply("ERR '" + spec.Name + "' cannot be used in a script"), nil
 	}
@@ -285,6 +295,9 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 	}
 	if aboutKeys[spec.Name] {
 		return x.conn.answer(spec, args), nil
+	}
+	if txn.OnAllKeys(spec) {
+		return onAllKeys(x.pad, x.db, spec, args)
 	}
 	slot, err := x.conn.server.admit(spec, args)
 	switch {

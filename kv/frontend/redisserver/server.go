@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -86,6 +87,7 @@ type Server struct {
 	// lastTrouble is the last error of the cluster's that a client got.
 	lastTrouble atomic.Pointer[string]
 	start       time.Time
+	id          int64 // tells this server from those of other nodes
 
 	ctx    context.Context // ends when the server closes
 	cancel context.CancelFunc
@@ -105,7 +107,8 @@ type Server struct {
 	showing  sync.RWMutex            // read-locked while they are shown one
 	hub      *pubsub.Hub
 
-	loops loops // of connections that need no goroutine of their own; may be empty
+	loops       loops // of connections that need no goroutine of their own; may be empty
+	subscribing subscribing
 
 	mu     sync.Mutex
 	conns  map[uint64]*conn
@@ -145,7 +148,7 @@ func New(node Node, opts Options) *Server {
 		opts.Now = time.Now
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &Server{ctx: ctx, cancel: cancel, opts: opts, face: newFace(ctx, node, opts.Addr, &opts), Stats: stats.New(), HotKeys: heat.NewTopKeys(hotKeys, hotHalfLife), Recent: stats.NewSteps(time.Now), start: time.Now(), slow: stats.NewSlowlog(), acl: acl.New(opts.Access, opts.Now), hub: pubsub.New(), conns: make(map[uint64]*conn), scripts: script.NewShelf(node.ScriptEra)}
+	s := &Server{ctx: ctx, cancel: cancel, opts: opts, face: newFace(ctx, node, opts.Addr, &opts), Stats: stats.New(), HotKeys: heat.NewTopKeys(hotKeys, hotHalfLife), Recent: stats.NewSteps(time.Now), start: time.Now(), id: rand.Int64(), slow: stats.NewSlowlog(), acl: acl.New(opts.Access, opts.Now), hub: pubsub.New(), conns: make(map[uint64]*conn), scripts: script.NewShelf(node.ScriptEra)}
 	scripts := s.router
 	if opts.Anywhere != nil {
 		scripts = routing.New(ctx, opts.Anywhere, opts.Addr)

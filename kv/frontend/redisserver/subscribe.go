@@ -108,6 +108,7 @@ func publish(c *conn, a [][]byte) kv.Reply {
 	if err := c.checkMessage(a); err != "" {
 		return err.Reply()
 	}
+	c.awaitSubscribers()
 	if c.hears.Any() {
 		c.holdPushes() // the client hears its own message behind the reply
 	}
@@ -132,8 +133,11 @@ func (c *conn) publishAll(said [][][]byte) {
 }
 
 // Hear tells the clients of this node a message that a client of another one has published with
-// this command.
+// this command, or a pubsub.KeyEvent.
 func (s *Server) Hear(publish [][]byte) {
+	if len(publish) == 3 && string(publish[0]) == pubsub.KeyEvent {
+		s.hub.TellEvent(publish[1], publish[2])
+	}
 	if about := pubsub.Commands[strings.ToLower(string(publish[0]))]; about.Publishes && len(publish) == 3 {
 		s.hub.Tell(about.Topic, publish[1], publish[2])
 	}

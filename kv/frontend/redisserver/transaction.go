@@ -8,6 +8,7 @@ import (
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/shard"
@@ -29,8 +30,9 @@ type transaction struct {
 // missing is a watched key that was not there, with what store.Gone said. The log does not tell whether it has come
 // and gone since.
 type missing struct {
-	key  []byte
-	gone uint64
+	Key    []byte
+	Gone   uint64
+	Server int64 // whose copy of the state said so: Server.id
 }
 
 type queued struct {
@@ -73,7 +75,10 @@ func (c *conn) enqueue(spec *command.Spec, args [][]byte) bool {
 		return false
 	}
 	c.turn.settle()
-	if !transactional(spec) {
+	switch all := txn.OnAllKeys(spec); {
+	case all && !c.node.Undivided():
+		return c.refuse(spec, kv.ReplyError("ERR '"+spec.Name+"' cannot be used in a transaction"+onlyUndivided))
+	case !all && !transactional(spec):
 		return c.refuse(spec, kv.ReplyError("ERR '"+spec.Name+"' cannot be used in a transaction"))
 	}
 	slot, err := c.server.admitSoon(spec, args)
@@ -81,6 +86,7 @@ func (c *conn) enqueue(spec *command.Spec, args [][]byte) bool {
 		switch route := c.router.To(slot); {
 		case route.Leader:
 			err = tooEarly(route.Group, spec, args, true)
+		case route.Away != nil: // EXEC is an errand
 		case c.replica(route, slot) == nil || !spec.Reads():
 			err = c.router.Redirect(route, slot)
 		}
@@ -112,8 +118,8 @@ func (c *conn) enqueue(spec *command.Spec, args [][]byte) bool {
 	return true
 }
 
-// transactional tells whether EXEC can run a command. Those about the whole key space concern
-// several groups, and what the connection answers itself waits until the others are executed.
+// transactional tells whether EXEC can run a command. What the connection answers itself
+// waits until the others are executed.
 func transactional(spec *command.Spec) bool {
 	switch spec.Name {
 	case "raftkv.bring", "raftkv.show":
@@ -165,11 +171,53 @@ func watchForExec(c *conn, args [][]byte) kv.Reply {
 	if err := cmp.Or(limits.Keys(spec.Name, len(c.multi.watches)+len(args)-1), c.server.sizes.Check(spec, args), c.server.sizes.Bytes(spec.Name, size)); err != "" {
 		return err.Reply()
 	}
-	slot, _ := spec.Home(args)
+	marks := c.marks(args)
+	if marks.Kind != kv.Array || len(marks.Elems) != len(args)-1 {
+		return marks
+	}
+	seen := make(map[string]bool, len(c.multi.watches)+len(args))
+	for _, w := range c.multi.watches {
+		seen[string(w.Key)] = true
+	}
+	for i, key := range args[1:] {
+		mark := marks.Elems[i].Elems
+		if seen[string(key)] || len(mark) == 0 { // the first look counts
+			continue
+		}
+		seen[string(key)] = true
+		c.multi.bytes += room(key)
+		key = bytes.Clone(key)
+		c.multi.watches = append(c.multi.watches, command.Watch{Key: key, Mark: uint64(mark[0].Int)})
+		if len(mark) == 3 {
+			c.multi.missing = append(c.multi.missing, missing{key, uint64(mark[1].Int), mark[2].Int})
+		}
+	}
+	return kv.OK
+}
+
+// marks returns an array for each key of a WATCH: its mark, and if it is missing the numbers of that. It is a reply so
+// that another node can give it.
+func (c *conn) marks(args [][]byte) kv.Reply {
+	slot, _ := command.HomeOf(args[1:])
 	if slot >= shard.Slots && !c.node.Undivided() {
 		return kv.ErrCrossSlot.Reply()
 	}
-	return c.lookFrom(slot, func(g routing.Group) kv.Reply { return c.watchOn(g, slot, args[1:]) })
+	look := func(g routing.Group) kv.Reply {
+		out := kv.ArrayReply()
+		if err := routing.Look(c.server.ctx, g, slot, func(x *execute.Ctx) {
+			for _, key := range args[1:] {
+				mark := kv.ArrayReply(kv.IntReply(int64(x.Store.Mark(key))))
+				if _, found := x.Store.Get(key); !found {
+					mark.Elems = append(mark.Elems, kv.IntReply(int64(x.Store.Gone(key))), kv.IntReply(c.server.id))
+				}
+				out.Elems = append(out.Elems, mark)
+			}
+		}); err != "" {
+			return err.Reply()
+		}
+		return out
+	}
+	return c.orAway(slot, args, func() kv.Reply { return c.lookFrom(slot, look) })
 }
 
 // lookFrom calls fn with the group from which the connection reads a slot.
@@ -186,7 +234,7 @@ func (c *conn) stillMissing(slot uint16, keys []missing) kv.Reply {
 		out := kv.OK
 		if err := routing.Look(c.server.ctx, g, slot, func(x *execute.Ctx) {
 			for _, m := range keys {
-				if x.Store.Gone(m.key) != m.gone {
+				if m.Server != c.server.id || x.Store.Gone(m.Key) != m.Gone {
 					out = kv.Reply{Kind: kv.NilArray}
 				}
 			}
@@ -195,30 +243,4 @@ func (c *conn) stillMissing(slot uint16, keys []missing) kv.Reply {
 		}
 		return out
 	})
-}
-
-// watchOn is watch with the group that serves the keys' slot.
-func (c *conn) watchOn(g routing.Group, slot uint16, keys [][]byte) kv.Reply {
-	seen := make(map[string]bool, len(c.multi.watches)+len(keys))
-	for _, w := range c.multi.watches {
-		seen[string(w.Key)] = true
-	}
-	err := routing.Look(c.server.ctx, g, slot, func(x *execute.Ctx) {
-		for _, key := range keys {
-			if seen[string(key)] { // the first look counts
-				continue
-			}
-			seen[string(key)] = true
-			c.multi.bytes += room(key)
-			key = bytes.Clone(key)
-			c.multi.watches = append(c.multi.watches, command.Watch{Key: key, Mark: x.Store.Mark(key)})
-			if _, found := x.Store.Get(key); !found {
-				c.multi.missing = append(c.multi.missing, missing{key, x.Store.Gone(key)})
-			}
-		}
-	})
-	if err != "" {
-		return err.Reply()
-	}
-	return kv.OK
 }

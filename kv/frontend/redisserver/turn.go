@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
@@ -22,16 +23,17 @@ import (
 //   - a read behind writes to its group rides in the log with them;
 //   - a write behind reads first waits until they are executed.
 type turn struct {
-	conn  *conn
-	start time.Time
-	runs  []*run // the groups in use; few
-	free  []*run
-	steps []step
-	next  int             // the step to be answered next
-	homes map[uint16]*run // where the slots of steps are, if there are several runs
-	arena [][]byte        // arguments of the turn's commands
-	made  int             // how many of the steps make large replies
-	until time.Time       // when steps are tried again no more; zero: none has been
+	conn    *conn
+	start   time.Time
+	runs    []*run // the groups in use; few
+	free    []*run
+	steps   []step
+	next    int             // the step to be answered next
+	homes   map[uint16]*run // where the slots of steps are, if there are several runs
+	arena   [][]byte        // arguments of the turn's commands
+	made    int             // how many of the steps make large replies
+	until   time.Time       // when steps are tried again no more; zero: none has been
+	awaited bool            // see awaitSubscribers
 	// worker makes room for others between commands that take long.
 	worker timing.Worker
 }
@@ -61,6 +63,16 @@ func (s *step) raw() []byte {
 	return p.Commands[from:p.Ends[s.at]]
 }
 
+// args returns the step's command.
+func (s *step) args() [][]byte {
+	if s.read {
+		return s.run.reads[s.at].args
+	}
+	raw := s.raw()
+	args, _, _ := resp.ParseCommand(raw, nil, len(raw))
+	return args
+}
+
 // reply returns what the step was answered by its group.
 func (s *step) reply() *kv.Reply {
 	if s.read {
@@ -72,11 +84,20 @@ func (s *step) reply() *kv.Reply {
 // run is what a turn does in one group.
 type run struct {
 	group    routing.Group
+	away     routing.Away // instead of group: the proposal is an errand, and has the reads, too
 	proposal *group.Proposal
 	effort   limits.Effort // of the proposal
 	reads    []readStep
 	replies  []kv.Reply // of reads
 	answers  stats.Answers
+}
+
+// id returns the number of the run's group.
+func (r *run) id() uint32 {
+	if r.away != nil {
+		return r.away.ID()
+	}
+	return r.group.ID()
 }
 
 type readStep struct {
@@ -86,7 +107,7 @@ type readStep struct {
 }
 
 func (t *turn) begin(now time.Time) {
-	t.start, t.worker = now, timing.Worker{}
+	t.start, t.worker, t.awaited = now, timing.Worker{}, false
 	if cap(t.arena) > 4096 {
 		t.arena = nil
 	}
@@ -110,9 +131,9 @@ func (t *turn) taken(args [][]byte) {
 // pending tells whether commands wait to be executed.
 func (t *turn) pending() bool { return len(t.steps) > 0 }
 
-func (t *turn) runOf(g routing.Group) *run {
+func (t *turn) runOf(g routing.Group, away routing.Away) *run {
 	for _, r := range t.runs {
-		if r.group == g {
+		if r.group == g && r.away == away {
 			return r
 		}
 	}
@@ -122,7 +143,7 @@ func (t *turn) runOf(g routing.Group) *run {
 	} else {
 		r = &run{proposal: group.NewProposal()}
 	}
-	r.group = g
+	r.group, r.away = g, away
 	t.runs = append(t.runs, r)
 	return r
 }
@@ -132,12 +153,12 @@ func (t *turn) runFor(slot uint16, g routing.Group) *run {
 	if t.foreign(g) {
 		return nil
 	}
-	r := t.runOf(g)
+	r := t.runOf(g, nil)
 	if t.hasMoved(slot, r) {
 		if !t.settled() {
 			return nil
 		}
-		r = t.runOf(g)
+		r = t.runOf(g, nil)
 	}
 	return r
 }
@@ -210,11 +231,7 @@ func (t *turn) observe(took time.Duration) {
 
 // traceError writes what a client is told instead of a result.
 func (t *turn) traceError(s *step, r *kv.Reply) {
-	at := eventlog.Place{Group: eventlog.NoGroup}
-	if s.run.group != nil {
-		at.Group = s.run.group.ID()
-	}
-	c := t.conn
+	c, at := t.conn, eventlog.Place{Group: s.run.id()}
 	c.server.opts.Trace.Line(eventlog.TopicClient, "error answered", at).Text("command", s.spec.Name).Uint("slot", uint64(shard.First(s.slot))).
 		Text("error", string(r.Str)).Text("from", c.nc.RemoteAddr().String()).Took("took", time.Since(t.start)).Write()
 }
@@ -229,12 +246,17 @@ func (t *turn) again(s *step) kv.Reply {
 	} else if now.After(t.until) { // a pipeline may have thousands
 		return *s.reply()
 	}
-	if s.read {
-		args := s.run.reads[s.at].args
-		return t.conn.router.UntilServed(s.slot, func(g routing.Group) kv.Reply { return server.pads.ReadOne(server.ctx, g, s.slot, s.spec, args) })
+	args := s.args()
+	execute := func(g routing.Group) kv.Reply { return server.pads.ReadOne(server.ctx, g, s.slot, s.spec, args) }
+	if !s.read {
+		execute = func(g routing.Group) kv.Reply {
+			if err := tooEarly(g, s.spec, args, s.spec.Write()); err != "" { // an errand was not asked that
+				return err.Reply()
+			}
+			return routing.Write(g, s.slot, s.raw())
+		}
 	}
-	raw := s.raw()
-	return t.conn.router.UntilServed(s.slot, func(g routing.Group) kv.Reply { return routing.Write(g, s.slot, raw) })
+	return t.conn.orAway(s.slot, args, func() kv.Reply { return t.conn.router.UntilServed(s.slot, execute) })
 }
 
 func (t *turn) clear() {
@@ -242,7 +264,7 @@ func (t *turn) clear() {
 		t.conn.tracked.reader.Answered()
 	}
 	for _, r := range t.runs {
-		r.group = nil
+		r.group, r.away = nil, nil
 		r.proposal.Reset()
 		r.effort = limits.Effort{}
 		clear(r.reads)

@@ -43,7 +43,7 @@ type Group interface {
 type Part struct {
 	Slots []shard.Range // sorted
 	Group Group         // this node's replica, or nil
-	// Ask has a command that OnPart knows executed by the group's leader, if no replica is here.
+	// Ask has a command that keyspace.OnPart knows executed by the group's leader, if no replica is here.
 	Ask func(ctx context.Context, args [][]byte) kv.Reply
 }
 
@@ -57,7 +57,6 @@ type Route struct {
 	// Moving says that the slot is not served now and soon will be: it is on its way to
 	// another group, or the leadership of its group is on its way to another node.
 	Moving bool
-	// Absent says that this node has no replica of the group, and that clients of this address do not follow
-	// redirects.
-	Absent bool
+	// Away is the group if this node has no replica of it, and clients of this address do not follow redirects.
+	Away Away
 }

@@ -116,15 +116,15 @@ func (r *Router) Redirect(route Route, slot uint16) kv.ReplyError {
 	if slot >= shard.Slots && !r.table.Undivided() {
 		return kv.ErrCrossSlot
 	}
+	if route.Away != nil {
+		return ErrAway
+	}
 	if route.LeaderAddr == nil {
 		return kv.ErrUnserved
 	}
 	addr := route.LeaderAddr()
 	if addr == "" || addr == r.addr {
 		return kv.ErrNoLeader
-	}
-	if route.Absent {
-		return kv.Refused("this node has no copy of the key's group; nothing was done. Connect to %s, which leads it, or to a node with a copy", addr)
 	}
 	return kv.Moved(shard.First(slot), addr)
 }

@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/frontend/keyspace"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/shard"
 )
@@ -132,19 +133,21 @@ func (ro *Routes) part(g *target, slots []shard.Range) routing.Part {
 
 // askPart has a group's leader execute what keyspace.OnPart knows on some of its slots.
 func (ro *Routes) askPart(ctx context.Context, group uint32, slots []shard.Range, args [][]byte) kv.Reply {
-	peer := ro.Cluster.PeerOf(ro.Cluster.LeaderOf(group))
-	if group == shard.Controller || peer == "" || peer == ro.Cluster.Peer { // or the slots have no group yet
+	if group == shard.Controller { // the slots have no group yet
 		return kv.ErrNoLeader.Reply()
 	}
 	request := binary.BigEndian.AppendUint32(nil, group)
 	request = resp.AppendCommand(request, append([][]byte{[]byte(shard.FormatRanges(slots))}, args...)...)
-	answer, err := ro.Cluster.Transport.Spread(ctx, peer, calls.Part, request)
-	if err != nil {
+	answer, err := away{ro.Cluster, group}.call(ctx, calls.Part, request)
+	if err == routing.ErrAway || err != "" && !command.Lookup(args[0]).Write() {
 		return kv.ErrNoLeader.Reply()
 	}
-	reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(answer)))
-	if err != nil {
-		return kv.ErrorReply(fmt.Sprintf("ERR the answer of %s: %v", peer, err))
+	if err != "" {
+		return err.Reply()
+	}
+	reply, bad := resp.ReadReply(bufio.NewReader(bytes.NewReader(answer)))
+	if bad != nil {
+		return kv.ErrorReply(fmt.Sprintf("ERR the answer of the leader of group %d: %v", group, bad))
 	}
 	return reply
 }

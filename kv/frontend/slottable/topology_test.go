@@ -9,7 +9,6 @@ import (
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/frontend/clusterinfo"
-	"raftkv/kv/frontend/routing"
 	"raftkv/shard"
 )
 
@@ -195,17 +194,15 @@ func TestTopologyOfMixedNodes(t *testing.T) {
 	}
 }
 
-// Clients that know nothing of clusters see one master with all slots, and are told whom to ask for keys of
-// which the node has no copy.
+// Clients that know nothing of clusters see one master with all slots, also where the node has no copy.
 func TestStandaloneWithoutACopy(t *testing.T) {
 	n := Standalone{spectator(3, nil, "1 0-16383 n2 n2 n3")}
 	if got := roles(n.Topology()); got != "n1[0-16383]" || n.Topology().SelfIsReplica() || n.Topology().Mode() != "standalone" {
 		t.Errorf("the node is shown as %s", got)
 	}
-	n.table.Load().targets[1].leader = func() string { return "127.0.0.1:7002" }
 	n.table.Load().at = [shard.Slots]uint16{5: 1}
-	router := routing.New(t.Context(), n, "127.0.0.1:6001")
-	if err := router.Redirect(router.To(5), 5); err.Code() != "ERR" || !strings.Contains(string(err), "127.0.0.1:7002") {
-		t.Errorf("for a key of others: %s", err)
+	n.table.Load().targets[1].leader = func() string { return "" }
+	if away := n.Route(5).Away; away == nil || away.ID() != 1 {
+		t.Errorf("commands on a key of others go to %v", away)
 	}
 }

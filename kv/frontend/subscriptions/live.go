@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/tracking"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
@@ -18,11 +19,13 @@ import (
 // live hears what changes in a group, for clients that keep values which they have read, and for
 // those who subscribe to what happens to keys.
 type live struct {
-	of *Audience
-	by *tracking.Reader // whose command is executed, if he keeps values
+	of    *Audience
+	group uint32
+	by    *tracking.Reader // whose command is executed, if he keeps values
 
 	events pubsub.KeyEvents // to be told of the entry: by the one replica that answers it, to most clients
 	away   bool             // it is another one
+	others []string         // peer addresses of the nodes without a copy, which that replica tells
 	naming sync.Mutex       // of who asks for names
 	names  keylist.Names    // under the state's lock
 
@@ -36,7 +39,7 @@ var _ fsm.Live = (*live)(nil)
 
 // Hears returns what a replica of a group that opens here tells of its changes.
 func (au *Audience) Hears(group uint32) fsm.Live {
-	l := &live{of: au}
+	l := &live{of: au, group: group}
 	au.live.Store(group, l)
 	return l
 }
@@ -49,6 +52,16 @@ func (l *live) Begins(answers bool) {
 	l.events, l.away = "", !answers
 	if answers || l.of.hearsOfAll() {
 		l.events = l.of.KeyEvents()
+	}
+	if l.others = l.others[:0]; !answers || l.events == "" || l.group == shard.Controller || l.of.ctx.Err() != nil {
+		return
+	}
+	m := l.of.Cluster.Map()
+	g := m.Group(l.group)
+	for _, n := range m.Nodes {
+		if g != nil && g.On(n.ID) == nil && n.ID != l.of.Cluster.Self {
+			l.others = append(l.others, n.Peer)
+		}
 	}
 }
 
@@ -81,6 +94,9 @@ func (l *live) tell(c pubsub.KeyChange) {
 	c.Spec, c.Args, c.Elsewhere, c.Fields = l.spec, l.args, l.away, l.lapses
 	if clients := l.of.clients.Load(); clients != nil {
 		(*clients).TellChange(l.events, c)
+	}
+	for _, peer := range l.others {
+		c.Messages(l.events, func(channel, text string) { l.of.say(peer, resp.AppendCommand(nil, pubsub.KeyEvent, channel, text)) })
 	}
 }
 

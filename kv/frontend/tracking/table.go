@@ -44,12 +44,20 @@ type Table struct {
 	broad map[*Reader]struct{} // of all, those with Broadcast
 	slots [shard.Slots]map[string]keepers
 	keys  int64
+	items int64 // keepers of all keys
 }
 
 // keepers are those who keep a key; mostly that is one.
 type keepers struct {
 	first *Reader
 	more  map[*Reader]struct{}
+}
+
+func (k keepers) len() int64 {
+	if k.first == nil {
+		return 0
+	}
+	return 1 + int64(len(k.more))
 }
 
 // New returns an empty table.
@@ -149,6 +157,7 @@ func (t *Table) enter(r *Reader, slot uint16, key string) {
 	if _, there := k.more[r]; there || k.first == r {
 		return
 	}
+	t.items -= k.len()
 	if k.first == nil || k.first.ended {
 		k.first = r
 	} else {
@@ -161,6 +170,7 @@ func (t *Table) enter(r *Reader, slot uint16, key string) {
 		k.more[r] = struct{}{}
 	}
 	t.slots[slot][key] = k
+	t.items += k.len()
 }
 
 func (t *Table) count(keys int) {
@@ -186,6 +196,7 @@ func (t *Table) changed(slot uint16, key string, by *Reader) {
 		return
 	}
 	delete(t.slots[slot], key)
+	t.items -= k.len()
 	if t.count(-1); len(t.slots[slot]) == 0 {
 		t.slots[slot] = nil
 	}
@@ -274,6 +285,7 @@ func (t *Table) Lost(slots []shard.Range) {
 	who := make(map[*Reader]struct{})
 	for slot := range shard.Each(slots) {
 		for _, k := range t.slots[slot] {
+			t.items -= k.len()
 			if k.first != nil {
 				who[k.first] = struct{}{}
 			}
@@ -331,4 +343,11 @@ func (t *Table) Size() (keys, clients int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.keys, int64(len(t.all))
+}
+
+// Items returns how many pairs of a key and a client are remembered.
+func (t *Table) Items() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.items
 }

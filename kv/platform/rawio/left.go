@@ -6,8 +6,11 @@ import (
 )
 
 // Left tells whether the other side of a connection has closed it, or all is broken. What came before that need not have
-// been read. It never is so of what has no socket.
+// been read. What has no socket may tell it itself.
 func Left(nc net.Conn) bool {
+	if knows, ok := nc.(interface{ Left() bool }); ok {
+		return knows.Left()
+	}
 	if inner, ok := nc.(interface{ NetConn() net.Conn }); ok { // of TLS
 		nc = inner.NetConn()
 	}

@@ -2,12 +2,12 @@ package command
 
 // What several commands have in common that differs from Redis.
 const (
-	ofNode  = "At the Redis port it covers the slots of the node, or of its master if it is a replica. Refused in MULTI."
-	listed  = "Replicas are all listed only with --advertise-replicas, at addresses of their own."
-	flushes = "At the Redis port it removes the keys of the slots that the node leads. Refused in MULTI."
-	script  = "A script that fails is undone."
-	unkept  = "The use of keys is not recorded."
-	own     = "Redis does not have it."
+	ofNode   = "At the Redis port it covers the slots of the node, or of its master if it is a replica. " + together
+	listed   = "Replicas are all listed only with --advertise-replicas, at addresses of their own."
+	flushes  = "At the Redis port it removes the keys of the slots that the node leads. " + together
+	together = "Only undivided clusters take it in transactions and scripts."
+	script   = "A script that fails is undone."
+	own      = "Redis does not have it."
 
 	apart = "Only undivided clusters have the databases 1 to 15."
 
@@ -57,9 +57,9 @@ var differences = map[string]string{
 	"lastsave":            "The time of the node's newest snapshot; acknowledged writes are on disk without it.",
 	"lolwut":              "Displays only the version.",
 	"msetnx":              "Has no request_policy tip, so that clients do not split it: in parts it would not be atomic.",
-	"multi":               "Commands on all keys, such as KEYS and FLUSHALL, are refused.",
-	"object|freq":         "Always an error. " + unkept,
-	"object|idletime":     "Always 0. " + unkept,
+	"multi":               "Only undivided clusters take commands on all keys, such as KEYS and FLUSHALL.",
+	"object|freq":         "Counts the uses that this node has seen, and only with --max-memory.",
+	"object|idletime":     "Always 0.",
 	"pfcount":             "Does not keep the count in the value, so that GET and DUMP return other bytes afterwards.",
 	"raftkv.bring":        ofRestore,
 	"raftkv.changes":      own + " Each change has a kind, key, value, expiry in Unix ms, position and reason.",
@@ -71,9 +71,9 @@ var differences = map[string]string{
 	"raftkv.version":      own + " WITHVALUE adds the value.",
 	"raftkv.list":         own + " The first element is the position of the next page, empty behind the last; then each key has its name, value, version and expiry in Unix ms.",
 	"raftkv.watch":        own + " STATE first returns all keys; SINCE continues another watch, on any node.",
-	"randomkey":           ofNode,
+	"randomkey":           "At the Redis port it covers the slots of the node, or of its master if it is a replica. Refused in transactions and scripts.",
 	"readonly":            "Reads from replicas are linearizable as well.",
-	"restore":             "Accepts dumps of all versions of Redis, except values of modules. IDLETIME and FREQ have no effect: the node does not record the use of keys.",
+	"restore":             "Accepts dumps of all versions of Redis, except values of modules. IDLETIME and FREQ have no effect.",
 	"role":                "The epoch of the shard map replaces the replication offset.",
 	"scan":                ofNode,
 	"script|exists":       "Covers all nodes.",

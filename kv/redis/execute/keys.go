@@ -9,7 +9,6 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/command"
-	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -142,8 +141,8 @@ func dbSize(c *Ctx, _ [][]byte) kv.Reply {
 
 // ClearCommand is how the log asks to empty a database, a part at a time: FLUSHDB database cursor. The reply is
 // the cursor to go on with, 0 at the end.
-func ClearCommand(db int, cursor int64) []byte {
-	return resp.AppendCommand(nil, "FLUSHDB", strconv.Itoa(db), strconv.FormatInt(cursor, 10))
+func ClearCommand(db int, cursor int64) [][]byte {
+	return [][]byte{[]byte("FLUSHDB"), strconv.AppendInt(nil, int64(db), 10), strconv.AppendInt(nil, cursor, 10)}
 }
 
 func flushDB(c *Ctx, a [][]byte) kv.Reply {

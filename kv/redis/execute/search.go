@@ -121,6 +121,9 @@ func (s *Search) Look(c *Ctx) shard.Range {
 	return seen
 }
 
+// Database returns the database whose keys are looked for.
+func (s *Search) Database() int { return s.db }
+
 // Ended tells whether nothing is left to look at.
 func (s *Search) Ended() bool { return s.ended }
 

@@ -27,7 +27,8 @@ const guestNeeded = 1
 // MaxPassed bounds the replies that a leader sends back for what another node has passed on at a time, in bytes.
 const MaxPassed = 64 << 20
 
-var errPassed = kv.ReplyError(fmt.Sprintf("UNCERTAIN the command was executed, but its reply is lost: replies to commands that another node passes on have up to %d MiB together", MaxPassed>>20))
+// ErrPassed stands for a reply beyond that.
+var ErrPassed = kv.ReplyError(fmt.Sprintf("UNCERTAIN the command was executed, but its reply is lost: replies to commands that another node passes on have up to %d MiB together", MaxPassed>>20))
 
 // guests are the replicas whose clients' proposals this leader executes.
 type guests struct {
@@ -203,15 +204,24 @@ func appendResult(dst []byte, batch []*Proposal) []byte {
 	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, last.term), last.index)
 	for _, p := range batch {
 		for i := range p.Replies {
-			before := len(dst)
-			if dst = appendReply(dst, &p.Replies[i]); len(dst) > MaxPassed {
-				lost := errPassed.Reply()
-				dst = appendReply(dst[:before], &lost)
-			}
+			dst = AppendPassed(dst, &p.Replies[i])
 		}
 	}
 	return dst
 }
+
+// AppendPassed appends a reply for another node's client, or an error if dst would have more than MaxPassed.
+func AppendPassed(dst []byte, r *kv.Reply) []byte {
+	before := len(dst)
+	if dst = appendReply(dst, r); len(dst) > MaxPassed {
+		lost := ErrPassed.Reply()
+		dst = appendReply(dst[:before], &lost)
+	}
+	return dst
+}
+
+// ReadPassed reads what AppendPassed has appended. The reply refers to src.
+func ReadPassed(src []byte, r *kv.Reply) (rest []byte, ok bool) { return readReply(src, r, 0) }
 
 // decodeResult returns a result whose replies refer to answer.
 func decodeResult(answer []byte, commands int) (*fsm.Result, error) {

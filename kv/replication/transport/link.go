@@ -41,6 +41,10 @@ type peer struct {
 	// proposals are what clients write that are connected to a node which does not lead.
 	proposals *link
 	traffic   *traffic
+
+	mu     sync.Mutex
+	spare  []*link // of Alone
+	closed bool
 }
 
 // link is a connection that is dialed when it is needed.
@@ -76,6 +80,7 @@ func (p *peer) close() {
 	p.control.close()
 	p.spread.close()
 	p.proposals.close()
+	p.closeSpare()
 }
 
 // live returns a live connection, or begins to dial and returns nil.

@@ -1,0 +1,179 @@
+package redisserver
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
+	"raftkv/kv/redis/resp"
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/group"
+	"raftkv/kv/security/access"
+)
+
+// proxy stands for a client of another node while its errand runs here: see errand.go. It takes the place of the
+// socket, and collects the replies.
+type proxy struct {
+	ctx     context.Context // ends when the client has gone
+	cancel  context.CancelFunc
+	client  clientAddr
+	replies []byte
+}
+
+type clientAddr string
+
+func (a clientAddr) Network() string { return "tcp" }
+func (a clientAddr) String() string  { return string(a) }
+
+func (p *proxy) Read([]byte) (int, error)         { return 0, net.ErrClosed }
+func (p *proxy) Write([]byte) (int, error)        { return 0, net.ErrClosed }
+func (p *proxy) Close() error                     { p.cancel(); return nil }
+func (p *proxy) LocalAddr() net.Addr              { return clientAddr("") }
+func (p *proxy) RemoteAddr() net.Addr             { return p.client }
+func (p *proxy) SetDeadline(time.Time) error      { return nil }
+func (p *proxy) SetReadDeadline(time.Time) error  { return nil }
+func (p *proxy) SetWriteDeadline(time.Time) error { return nil }
+
+// Left is for rawio.Left.
+func (p *proxy) Left() bool { return p.ctx.Err() != nil }
+
+// put collects a reply.
+func (p *proxy) put(r *kv.Reply) { p.replies = group.AppendPassed(p.replies, r) }
+
+// ServeErrand runs an errand of another node, with node as the clients of a standalone port see it. An error means that
+// nothing was done.
+func (s *Server) ServeErrand(ctx context.Context, node Node, request []byte) ([]byte, error) {
+	head, rest, _ := bytes.Cut(request, []byte("\n"))
+	var e errand
+	if err := json.Unmarshal(head, &e); err != nil {
+		return nil, fmt.Errorf("an errand: %w", err)
+	}
+	queue, err := e.queue(rest)
+	if err != nil {
+		return nil, fmt.Errorf("an errand: %w", err)
+	}
+	p := &proxy{client: clientAddr(e.Client)}
+	p.ctx, p.cancel = context.WithCancel(ctx)
+	defer p.cancel()
+	f := newFace(s.ctx, node, s.opts.Addr, &s.opts)
+	f.standalone = true
+	c := newConn(s, f, p, e.Waiter)
+	c.proxy, c.db = p, e.DB
+	if err := c.actAs(e.User); err != nil {
+		return nil, err
+	}
+	leave, err := s.host(c)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	c.turn.begin(time.Now())
+	if e.Exec {
+		r := c.execFor(&transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB})
+		p.put(&r)
+		return p.replies, nil
+	}
+	for _, q := range queue {
+		c.runFor(q)
+	}
+	c.turn.settle()
+	return p.replies, nil
+}
+
+// queue returns the commands of an errand.
+func (e *errand) queue(commands []byte) (queue []*queued, bad error) {
+	err := fsm.EachCommand(commands, func(args [][]byte) {
+		q := &queued{spec: command.Lookup(args[0]), args: cloned(args), db: e.DB}
+		if len(queue) < len(e.DBs) {
+			q.db = e.DBs[len(queue)]
+		}
+		switch {
+		case q.spec == nil: // the other node runs a later release
+			bad = command.UnknownCommand(args)
+		case q.db < 0 || q.db >= database.Count:
+			bad = fmt.Errorf("database %d", q.db)
+		default:
+			bad = errors.Join(bad, q.spec.Check(args))
+		}
+		queue = append(queue, q)
+	})
+	return queue, errors.Join(err, bad)
+}
+
+// actAs makes the connection that of a user whom another node has let in. That node has checked the commands; scripts,
+// and who waits, are checked here.
+func (c *conn) actAs(name string) error {
+	u := access.Default()
+	if name != access.DefaultName {
+		if u = c.server.opts.Access.Users().Get(name); u == nil || !u.On {
+			return kv.Down(access.ErrUnsure)
+		}
+	}
+	c.enter(u)
+	c.noteGuest()
+	return nil
+}
+
+// host has the server wait for a proxy when it closes. One that waits for an element is listed as a client.
+func (s *Server) host(c *conn) (leave func(), err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return nil, routing.ErrAway
+	}
+	s.wait.Add(1)
+	if c.ID == 0 {
+		return s.wait.Done, nil
+	}
+	s.conns[c.ID] = c
+	stop := context.AfterFunc(c.proxy.ctx, func() { c.blocked.Load().stir() })
+	return func() {
+		stop()
+		s.forget(c)
+		s.wait.Done()
+	}, nil
+}
+
+// runFor executes a command of an errand, as dispatch does with one that the client may run.
+func (c *conn) runFor(q *queued) {
+	c.args = q.args
+	c.LastCommand.Store(&q.spec.Name)
+	switch spec, raw := q.spec, resp.AppendCommand(nil, q.args...); {
+	case spec.Waits(q.args):
+		c.block(spec, q.args, raw)
+	case (spec.OnStore || spec.Name == command.Once) && spec.HasKey(q.args):
+		c.yield(spec, q.args)
+		c.onData(spec, q.args, raw)
+	case spec.Name == "watch":
+		c.turn.settle()
+		c.reply(c.marks(q.args))
+	case spec.Scripts() || aboutKeys[spec.Name] || spec.Meant(q.args).Name == "client|unblock":
+		c.local(spec, q.args)
+	default:
+		c.refuse(spec, kv.Refused("'%s' is not executed for other nodes", spec.Name))
+	}
+}
+
+// execFor executes the transaction of an errand.
+func (c *conn) execFor(t *transaction) kv.Reply {
+	for _, q := range t.queue {
+		if _, err := c.server.admitSoon(q.spec, q.args); err != "" { // this node's memory counts
+			return ("EXECABORT Transaction discarded because of: " + err).Reply()
+		}
+	}
+	r := c.executeInLog(t)
+	if r.Kind == kv.Array {
+		for _, q := range t.queue {
+			c.publishAll(q.said)
+		}
+	}
+	return r
+}

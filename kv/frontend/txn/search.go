@@ -1,0 +1,144 @@
+package txn
+
+import (
+	"slices"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/keyspace"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
+	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/store"
+	"raftkv/shard"
+)
+
+// Commands on all keys see the state, and over it what the pad has made of the keys that it has copied. The log
+// guards only those: to guard the set of all keys would stop every writer of the group. So a key that another client
+// adds or removes meanwhile may be found or not, as by a SCAN outside.
+
+// OnAllKeys tells whether a command names no key and is executed by ExecuteOnAll.
+func OnAllKeys(spec *command.Spec) bool {
+	switch spec.Name {
+	case "dbsize", "flushall", "flushdb", "keys", "scan":
+		return true
+	}
+	return false
+}
+
+// ExecuteOnAll runs such a command for a client that has selected a database.
+func (p *Pad) ExecuteOnAll(db int, spec *command.Spec, args [][]byte) (kv.Reply, error) {
+	if p.slot < shard.Slots {
+		return kv.Reply{}, kv.ErrCrossSlot // the cluster was divided meanwhile
+	}
+	switch spec.Name {
+	case "dbsize":
+		return p.count(db)
+	case "keys", "scan":
+		return p.answerSearch(spec, args)
+	}
+	if len(args) > 2 || len(args) == 2 && !command.Is(args[1], "sync") && !command.Is(args[1], "async") {
+		return command.ErrSyntax.Reply(), nil
+	}
+	for each := range database.Count {
+		if each == db || spec.Name == "flushall" {
+			if err := p.empty(each); err != nil {
+				return kv.Reply{}, err
+			}
+		}
+	}
+	return kv.OK, nil
+}
+
+// count answers DBSIZE.
+func (p *Pad) count(db int) (_ kv.Reply, err error) {
+	n := 0
+	p.group.View(func(st *store.Store) {
+		n, _ = st.Database(db)
+		err = p.read(st, nil)
+	})
+	if err != nil {
+		return kv.Reply{}, err
+	}
+	for _, c := range p.keys {
+		if its, _ := database.Of(c.key); its == db && c.there {
+			n--
+		}
+	}
+	here, _ := p.ctx.Store.Database(db)
+	return kv.IntReply(int64(n + here)), nil
+}
+
+// answerSearch answers KEYS and SCAN.
+func (p *Pad) answerSearch(spec *command.Spec, args [][]byte) (reply kv.Reply, err error) {
+	if spec.Name == "keys" {
+		reply = p.search(args)
+	} else {
+		reply = keyspace.Scan(args, p.search)
+	}
+	if routing.Undone(&reply) {
+		return kv.Reply{}, kv.ErrUnserved
+	}
+	return reply, nil
+}
+
+// search executes KEYS, or SCAN with positions for cursors.
+func (p *Pad) search(args [][]byte) kv.Reply {
+	s, bad := execute.NewSearch(args)
+	if bad != "" {
+		return bad.Reply()
+	}
+	prefix, spec := database.Prefix(s.Database()), command.Lookup(args[0])
+	reply := keyspace.SearchPart(p.group, []shard.Range{shard.All}, args)
+	if reply.Kind == kv.Error || p.ctx.Store == nil {
+		return reply
+	}
+	found := &reply.Elems
+	if spec.Name == "scan" {
+		found = &reply.Elems[1].Elems
+	}
+	*found = slices.DeleteFunc(*found, func(name kv.Reply) bool { return p.byID[prefix+string(name.Str)] != nil })
+	if spec.Name == "keys" {
+		*found = append(*found, p.run(spec, args).Elems...)
+		return reply
+	}
+	// The copies between this cursor and the next one.
+	next, again := keyspace.NextCursor(&reply), slices.Clone(args)
+	for more := true; more; {
+		page := p.run(spec, again)
+		if page.Kind == kv.Error {
+			return page
+		}
+		for _, name := range page.Elems[1].Elems {
+			if next == 0 || store.Cursor([]byte(prefix+string(name.Str))) < next {
+				*found = append(*found, name)
+			}
+		}
+		at := keyspace.NextCursor(&page)
+		again[1], more = page.Elems[0].Str, at != 0 && (next == 0 || at < next)
+	}
+	return reply
+}
+
+// empty deletes the keys of a database, a page at a time: one with more than MaxKeys is refused soon.
+func (p *Pad) empty(db int) error {
+	prefix := database.Prefix(db)
+	scan := [][]byte{[]byte("scan"), []byte("0"), []byte("match"), []byte(prefix + "*"), []byte("count"), []byte("4096")}
+	for more := true; more; {
+		page := p.search(scan)
+		if page.Kind == kv.Error {
+			return kv.ReplyError(page.Str)
+		}
+		del := [][]byte{[]byte("DEL")}
+		for _, name := range page.Elems[1].Elems {
+			del = append(del, []byte(prefix+string(name.Str)))
+		}
+		if len(del) > 1 {
+			if _, err := p.Execute(command.Lookup(del[0]), del); err != nil {
+				return err
+			}
+		}
+		scan[1], more = page.Elems[0].Str, keyspace.NextCursor(&page) != 0
+	}
+	return nil
+}
