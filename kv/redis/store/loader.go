@@ -72,7 +72,7 @@ func (p *Partition) Add(key, value []byte, kind Kind, expireAt int64, changed, v
 			return fmt.Errorf("%q is not the key of a piece", key)
 		}
 	}
-	if kind > SortedSet && kind != piece {
+	if kind > Stream && kind != piece {
 		return fmt.Errorf("key %.40q holds something of kind %d", key, kind)
 	}
 	slot, pos := positionOf(kind, key)
