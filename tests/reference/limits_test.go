@@ -60,6 +60,8 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{commands, "the same, whatever the largest value", size(group.MaxProposal), "", refused},
 		[]string{commands, "keys of a command or a transaction", fmt.Sprint(limits.MaxKeys), "", refused},
 		[]string{commands, "arguments of `BITFIELD`", fmt.Sprint(limits.MaxBitfield), "", refused},
+		[]string{commands, "an entry of a stream with all its fields", "as a value", "`--max-value`", refused},
+		[]string{commands, "the name of a consumer, or of its group", size(agreed.MaxConsumerName), "", refused},
 		[]string{commands, "the pattern of `KEYS`, `SCAN` and `CONFIG GET`", size(command.MaxPattern), "", refused},
 		[]string{commands, "bytes of the pattern that `KEYS` or `SCAN` compares, repeats included", fmt.Sprintf("%d million", execute.MaxSteps>>20), "", "it ends with an error"},
 		[]string{commands, "the result of `KEYS`", size(execute.MaxFound), "", "it ends with an error: use `SCAN`"},

@@ -86,6 +86,19 @@ func TestEventsOfCollectionsLikeRedis(t *testing.T) {
 		GEORADIUSBYMEMBER {e}z a 1 m STOREDIST {e}y
 		GEORADIUS {e}z 1 1 1 km
 		GEORADIUS {e}z 9 9 1 km STORE {e}y
+		XGROUP CREATE x g 0 MKSTREAM
+		XGROUP CREATECONSUMER x g c
+		XADD x 1 f v
+		XADD x 2 f v
+		XREADGROUP GROUP g c STREAMS x >
+		XCLAIM x g c 0 1
+		XACK x g 1
+		XDEL x 1
+		XTRIM x MAXLEN 0
+		XSETID x 9
+		XGROUP SETID x g 0
+		XGROUP DELCONSUMER x g c
+		XGROUP DESTROY x g
 		ZADD min 1 a 2 b
 		ZMPOP 1 min MAX
 		RPUSH left 1 2 3

@@ -305,6 +305,7 @@ var rolesOfCommands = map[access.Role]string{
 		select slowlog|help ssubscribe strlen subscribe substr sunsubscribe time touch ttl type unsubscribe unwatch wait watch hexists hget hgetall hkeys hlen hmget hrandfield hscan hstrlen hvals
 		lindex llen lpos lrange scard sdiff sinter sintercard sismember smembers smismember sort_ro srandmember sscan sunion zcard zcount zdiff zinter
 		zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan
+		xgroup|help xinfo|consumers xinfo|groups xinfo|help xinfo|stream xlen xpending xrange xread xrevrange
 		zscore zunion
 		geodist geohash geopos georadius_ro georadiusbymember_ro geosearch hexpiretime hpexpiretime hpttl httl`,
 	access.Write: `append bitfield bitop copy decr decrby del delifeq eval evalsha expire expireat function|delete function|flush
@@ -313,6 +314,7 @@ var rolesOfCommands = map[access.Role]string{
 		restore-asking script|load set setbit setex setnx setrange spublish unlink blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin hdel hincrby hincrbyfloat hmset hset
 		hsetnx linsert lmove lmpop lpop lpush lpushx lrem lset ltrim rpop rpoplpush rpush rpushx sadd sdiffstore sinterstore smove sort spop srem
 		sunionstore zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore
+		xack xadd xautoclaim xclaim xdel xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid xreadgroup xsetid xtrim
 		zunionstore
 		geoadd georadius georadiusbymember geosearchstore hexpire hexpireat hpersist hpexpire hpexpireat`,
 	access.Admin: `acl|deluser acl|dryrun acl|getuser acl|list acl|load acl|log acl|save acl|setuser acl|users bgrewriteaof bgsave

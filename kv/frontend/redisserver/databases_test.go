@@ -92,6 +92,19 @@ var samples = map[string]string{
 	"hpttl":        "hpttl a fields 1 1",
 	"httl":         "httl a fields 1 1",
 
+	"xack":       "xack a 5 1",
+	"xadd":       "xadd a 9 f v",
+	"xautoclaim": "xautoclaim a 5 c 0 0",
+	"xclaim":     "xclaim a 5 c 0 1 force time 1",
+	"xgroup":     "xgroup create c g 0 mkstream",
+	"xinfo":      "xinfo groups a",
+	"xpending":   "xpending a 5",
+	"xrange":     "xrange a - +",
+	"xread":      "xread streams a c 0 0",
+	"xreadgroup": "xreadgroup group 5 c streams a b > >",
+	"xrevrange":  "xrevrange a + -",
+	"xtrim":      "xtrim a maxlen 0",
+
 	"georadius":            "georadius a -180 -85 99 km store c",
 	"georadius_ro":         "georadius_ro a -180 -85 99 km",
 	"georadiusbymember":    "georadiusbymember a 1 99 km storedist c",
@@ -105,7 +118,7 @@ var samples = map[string]string{
 var untried = []string{"evalsha", "evalsha_ro", "fcall", "fcall_ro", "raftkv.list", "raftkv.watch", "restore", "restore-asking", "raftkv.version", "raftkv.delifversion"}
 
 // filled are calls that make a key hold something, by the groups of the commands that are tried on it.
-var filled = map[string]string{"hash": "hset %s 1 %s", "list": "rpush %s 5 %s", "set": "sadd %s 1 %s", "sorted-set": "zadd %s 1 1 2 %s", "geo": "zadd %s 1 1 2 %s"}
+var filled = map[string]string{"stream": "xgroup create %s %s 0 mkstream", "hash": "hset %s 1 %s", "list": "rpush %s 5 %s", "set": "sadd %s 1 %s", "sorted-set": "zadd %s 1 1 2 %s", "geo": "zadd %s 1 1 2 %s"}
 
 // Whatever a client does in its database, it neither sees nor changes what others have in theirs. Each command of
 // the table that has to do with keys is tried: with keys of the same names in the other database, and without.
@@ -120,6 +133,9 @@ func TestDatabasesAreApart(t *testing.T) {
 	fill := func(p *peer, group, value string, keys ...string) {
 		for _, key := range keys {
 			do(p, fmt.Sprintf(cmp.Or(filled[group], "set %s %s"), key, value))
+			if group == "stream" {
+				do(p, fmt.Sprintf("xadd %s 1 f %s", key, value))
+			}
 		}
 		do(p, "rpush l 1 2")
 		do(p, fmt.Sprintf("mset w_1 %s w_2 1", value))
@@ -127,7 +143,11 @@ func TestDatabasesAreApart(t *testing.T) {
 	}
 	held := func(p *peer) (out string) {
 		for _, key := range strings.Fields("a b c d e l w_1 h_1") {
-			out += call(p, "DUMP", key) + " "
+			if call(p, "TYPE", key) == "stream" { // its dump has times
+				out += call(p, "XRANGE", key, "-", "+") + call(p, "XINFO", "GROUPS", key)
+			} else {
+				out += call(p, "DUMP", key) + " "
+			}
 		}
 		return out
 	}
