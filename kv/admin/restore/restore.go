@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
@@ -187,7 +188,7 @@ func (r *Run) firstDatabase(from Source) Source {
 	}
 }
 
-// upTo fails at a key of a later kind than last.
+// upTo fails at a key of a later kind than last, or whose fields have deadlines.
 func upTo(last store.Kind, from Source) Source {
 	return func(fn func(Record) error) error {
 		return from(func(x Record) error {
@@ -196,6 +197,9 @@ func upTo(last store.Kind, from Source) Source {
 					level = fsm.StreamsLevel
 				}
 				return fmt.Errorf("%.40q is a %s: to restore it takes the role admin, and a cluster with feature level %d (raftkv upgrade)", x.Key, kind, level)
+			}
+			if x.Kind != 0 && collection.IsTimedPortion(x.Value) {
+				return fmt.Errorf("%.40q has fields with deadlines: to restore it takes a cluster with feature level %d (raftkv upgrade)", x.Key, fsm.StreamsLevel)
 			}
 			return fn(x)
 		})

@@ -102,6 +102,8 @@ func writeJournal(t *testing.T, group uint32, entries int) *journal {
 			write(Admin, w.step())
 		case n == 5 && w.IntN(30) == 0:
 			write(Commands, w.fill()...)
+		case n == 6:
+			write(Commands, w.burst()...)
 		default:
 			var commands [][]byte
 			for range 1 + w.IntN(4) {
@@ -190,7 +192,7 @@ func (w *author) version(key string) string {
 // command makes a command that writes, or one that a transaction may have.
 func (w *author) command(tag string) []string {
 	k := func() string { return w.key(tag) }
-	switch w.IntN(46) {
+	switch w.IntN(50) {
 	case 0, 1, 2, 3:
 		return append([]string{"SET", k(), w.value()}, w.options(3, "EX", "PX", "EXAT", "PXAT", "NX", "XX", "GET", "KEEPTTL", "IFEQ", "IFVERSION", "WITHVERSION", "nonsense")...)
 	case 4:
@@ -265,6 +267,8 @@ func (w *author) command(tag string) []string {
 		return []string{"RAFTKV.DELIFVERSION", key, w.version(key)}
 	case 40, 41, 42, 43:
 		return w.onCollection(k)
+	case 44, 45, 46, 47:
+		return w.ofLevelSeven(tag)
 	}
 	return []string{"SET", k(), w.value()}
 }
@@ -323,7 +327,11 @@ func (w *author) request() []string {
 		watches := w.IntN(3)
 		out := []string{"RAFTKV.EXEC", strconv.Itoa(watches)}
 		for range watches {
-			watched := pick(w, w.key(tag), "{"+tag+"}never there")
+			if w.IntN(4) == 0 {
+				out = append(out, w.scriptWatch(tag)...)
+				continue
+			}
+			watched := pick(w, w.key(tag), "{"+tag+"}never there", "{"+tag+"}fields0")
 			out = append(out, watched, strconv.FormatUint(w.m.state.store.Mark([]byte(watched))+uint64(w.IntN(5)/4), 10))
 		}
 		for range 1 + w.IntN(4) {
