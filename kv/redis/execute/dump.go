@@ -2,6 +2,7 @@ package execute
 
 import (
 	"errors"
+	"slices"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
@@ -131,6 +132,10 @@ func (c *Ctx) list(key []byte, kind store.Kind) (out []rdb.Element) {
 // fill returns a new collection with some elements, for a key.
 func (c *Ctx) fill(key []byte, kind string, elements []rdb.Element) held {
 	h := c.replace(key, store.KindOf(kind))
+	if slices.ContainsFunc(elements, func(e rdb.Element) bool { return e.ExpireAt != 0 }) {
+		(&hash{h, c}).fill(elements)
+		return h
+	}
 	z := ranked{h}
 	var list [][]byte
 	for _, e := range elements {
@@ -141,10 +146,7 @@ func (c *Ctx) fill(key []byte, kind string, elements []rdb.Element) held {
 			old, there := z.score(e.Name)
 			z.set(e.Name, e.Score, old, there)
 		default:
-			if e.ExpireAt == 0 || e.ExpireAt > c.Store.Clock() {
-				z.SetDeadline(e.Name, z.Deadline(e.Name), e.ExpireAt)
-				z.Main.Put(e.Name, e.Value)
-			}
+			z.Main.Put(e.Name, e.Value)
 		}
 	}
 	z.push(right, list...)

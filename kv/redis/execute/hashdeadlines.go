@@ -109,6 +109,19 @@ func (h *hash) places() func(place int) (name, value []byte) {
 	}
 }
 
+// fill gives a new hash the fields of a file that are not due. Of one that comes twice the first counts.
+func (h *hash) fill(fields []rdb.Element) {
+	seen := make(map[string]bool, len(fields))
+	h.BuildFields(func(add func(name, value []byte, at int64)) {
+		for _, e := range fields {
+			if !seen[string(e.Name)] && !h.isDue(e.ExpireAt) {
+				add(e.Name, e.Value, e.ExpireAt)
+			}
+			seen[string(e.Name)] = true
+		}
+	})
+}
+
 // is tells whether the hash has just what portions have, but for what is due.
 func (h *hash) is(portions [][]byte) bool {
 	same, seen := true, 0
