@@ -29,10 +29,9 @@ const (
 	MaxErasedKeys    = 1000    // of slots that leave, sessions included
 	MaxErasedBytes   = 4 << 20 // as EraseCost counts them
 
-	// Of fields of hashes that are due, as store.ExpireFields counts them: so many, and one more for each
-	// BytesPerExpiredField of the entry. So writers that give many fields deadlines pay for their removal.
-	MaxExpiredFields     = 250
-	BytesPerExpiredField = 64
+	// Of fields of hashes that are due, as store.ExpireFields counts them. Behind its commands an entry does 2
+	// more for each deadline that these have given, so that writers cannot outrun the removal.
+	MaxExpiredFields = 100
 
 	// Of a database that is emptied: keys that are looked at, and bytes of those that go. They are taken in
 	// steps of ClearedAtOnce keys.

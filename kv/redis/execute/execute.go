@@ -32,6 +32,8 @@ type Ctx struct {
 	// Until is set by commands that are Tentative: when the first of the fields expires that they have looked at, in
 	// ms. From then on they might do something else. 0: never.
 	Until int64
+	// Deadlines counts those that commands give fields.
+	Deadlines int
 	// Collections has RESTORE take collections: the group has the feature level for them.
 	Collections bool
 	// Streams has commands do what came with streams: the group has feature level 7.

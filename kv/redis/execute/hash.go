@@ -280,12 +280,13 @@ func (c *Ctx) choose(a [][]byte, kind store.Kind, option string, add func(out []
 		return err.Reply()
 	}
 	fields := hash{h, c} // other kinds have no deadlines
-	size, at, numbers := fields.Len(), fields.places(), anyNumbers()
+	size, numbers := fields.Len(), anyNumbers()
+	draw := fields.drawing(numbers)
 	if len(a) == 2 {
 		if size == 0 {
 			return kv.Reply{}
 		}
-		return add(nil, first(at(numbers.IntN(size))), nil, false)[0]
+		return add(nil, first(draw()), nil, false)[0]
 	}
 	out := kv.Reply{Kind: kv.Array, Elems: []kv.Reply{}}
 	if with {
@@ -298,16 +299,13 @@ func (c *Ctx) choose(a [][]byte, kind store.Kind, option string, add func(out []
 			return kv.ErrorReply("ERR value is out of range")
 		}
 		for range -n {
-			key, value := at(numbers.IntN(size))
+			key, value := draw()
 			out.Elems = add(out.Elems, key, value, with)
 		}
 	case n >= int64(size):
 		fields.each(func(key, value []byte) { out.Elems = add(out.Elems, key, value, with) })
 	default:
-		for _, place := range some(numbers, size, int(n)) {
-			key, value := at(place)
-			out.Elems = add(out.Elems, key, value, with)
-		}
+		fields.different(numbers, int(n), func(key, value []byte) { out.Elems = add(out.Elems, key, value, with) })
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package execute
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"sort"
 	"strconv"
 
@@ -101,11 +102,40 @@ func (h *hash) each(fn func(name, value []byte)) {
 	})
 }
 
-// places returns what finds a field by its place among the Len.
-func (h *hash) places() func(place int) (name, value []byte) {
-	gaps := h.DuePlaces(h.store.Clock())
-	return func(place int) (name, value []byte) {
+// drawing returns what draws a field at random, again and again. If it meets too many that are due, it finds out once
+// where those are.
+func (h *hash) drawing(numbers *rand.Rand) func() (name, value []byte) {
+	due := h.due()
+	var gaps []int
+	misses := 0
+	return func() (name, value []byte) {
+		for ; misses < due; misses++ {
+			if name, value = h.Main.At(numbers.IntN(h.Main.Len())); !h.isDue(h.Deadline(name)) {
+				return name, value
+			}
+		}
+		if gaps == nil {
+			gaps = h.DuePlaces(h.store.Clock())
+		}
+		place := numbers.IntN(h.Main.Len() - due)
 		return h.Main.At(place + sort.Search(len(gaps), func(i int) bool { return gaps[i]-i > place }))
+	}
+}
+
+// different calls fn for n different fields at random, fewer than there are.
+func (h *hash) different(numbers *rand.Rand, n int, fn func(name, value []byte)) {
+	if h.due() == 0 {
+		for _, place := range some(numbers, h.Main.Len(), n) {
+			fn(h.Main.At(place))
+		}
+		return
+	}
+	draw := h.drawing(numbers)
+	for seen := make(map[string]bool, n); len(seen) < n; {
+		if name, value := draw(); !seen[string(name)] {
+			seen[string(name)] = true
+			fn(name, value)
+		}
 	}
 }
 
@@ -223,6 +253,7 @@ func hExpire(c *Ctx, a [][]byte) kv.Reply {
 			return fieldRemoved
 		}
 		h.SetDeadline(name, had, at)
+		c.Deadlines++
 		return fieldChanged
 	})
 	switch {

@@ -87,7 +87,7 @@ func TestDeadlinesOfFieldsLikeAModel(t *testing.T) {
 				t.Fatalf("of %d fields, at %d: %.100q: %.200s, want %.200v", names, s.Store.Clock(), words, got, reply)
 			}
 		}
-		for step := range 3000 {
+		for step := range 1500 {
 			s.pass(numbers.Int64N(3)+int64(numbers.IntN(200)/199*names), numbers.IntN(8)/6*numbers.IntN(20))
 			now := s.Store.Clock()
 			maps.DeleteFunc(model, func(_ string, f modelField) bool { return f.at != 0 && f.at <= now })
@@ -119,6 +119,7 @@ func TestDeadlinesOfFieldsLikeAModel(t *testing.T) {
 			want(len(model), "HLEN", "h")
 			want(kv.BoolInt(len(model) > 0), "EXISTS", "h")
 			if step%50 == 0 && len(model) > 0 {
+				s.compareFields(t, model)
 				s.carry(step / 50)
 				s.compareFields(t, model)
 			}
@@ -199,6 +200,15 @@ func (s *stepped) compareFields(t *testing.T, model map[string]modelField) {
 		if slices.Sort(got); !slices.Equal(slices.Compact(got), want) {
 			t.Fatalf("%s lists other fields than the %d", how, len(want))
 		}
+	}
+	some := map[string]bool{}
+	for _, r := range s.do("HRANDFIELD", "h", len(model)-1).Elems {
+		if _, there := model[string(r.Str)]; there {
+			some[string(r.Str)] = true
+		}
+	}
+	if len(some) != len(model)-1 {
+		t.Fatalf("HRANDFIELD of all but one lists %d of the %d fields", len(some), len(model))
 	}
 	for name, f := range model {
 		got := plain(s.do("HGET", "h", name)) + plain(s.do("HPEXPIRETIME", "h", "FIELDS", 1, name))

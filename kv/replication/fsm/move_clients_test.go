@@ -47,6 +47,8 @@ func (w *world) clientCommand() {
 		}
 		if w.truth.Level() >= StreamsLevel && w.rnd.IntN(3) == 0 {
 			w.timedFields(key)
+		} else if w.truth.Level() >= StreamsLevel && w.rnd.IntN(4) == 0 {
+			w.entries(key)
 		}
 	}
 	w.execute(raw)
@@ -83,6 +85,18 @@ func (w *world) timedFields(key string) {
 		w.execute(cmd("HINCRBY", key, field, "1"))
 		w.execute(cmd("HPEXPIRE", key, strconv.Itoa(w.rnd.IntN(300)), "FIELDS", "1", field))
 	}
+}
+
+// entries adds to a stream, of which a group reads some.
+func (w *world) entries(key string) {
+	if w.execute(cmd("XLEN", key)).Kind == kv.Error {
+		w.execute(cmd("DEL", key))
+	}
+	w.execute(cmd("XGROUP", "CREATE", key, "group", "0", "MKSTREAM"))
+	for range 1 + w.rnd.IntN(8) {
+		w.execute(cmd("XADD", key, "MAXLEN", "20", "*", "field", strings.Repeat("x", 600)))
+	}
+	w.execute(cmd("XREADGROUP", "GROUP", "group", "consumer", "COUNT", "3", "STREAMS", key, ">"))
 }
 
 // execute sends a command to whoever serves the slots, and to the truth.

@@ -76,7 +76,8 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authors, re
 	}
 	due, any := s.store.NextDeadline()
 	s.expired = s.store.Advance(e.Clock, index)
-	s.expired += s.expireFields(len(e.Payload))
+	s.expireFields(agreed.MaxExpiredFields)
+	s.exec.Deadlines = 0
 	s.sessions.end(s.store.Clock(), index, s.migrates, s.sessionEnds)
 	changed = any && due <= s.store.Clock()
 
@@ -96,22 +97,22 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authors, re
 		}
 	})
 	s.window.forget()
+	s.expireFields(2 * s.exec.Deadlines)
 	if err != nil && wanted {
 		replies = append(replies, kv.ErrorReply("ERR "+err.Error()))
 	}
 	return replies, changed
 }
 
-// expireFields removes fields of hashes that are due, in an entry of so many bytes, and returns how many keys have gone
-// with them.
-func (s *state) expireFields(bytes int) (keys int) {
-	if !s.store.FieldsDue() {
-		return 0
+// expireFields removes up to so many fields of hashes that are due.
+func (s *state) expireFields(most int) {
+	if most == 0 || !s.store.FieldsDue() {
+		return
 	}
 	if s.live != nil {
 		s.live.Runs(nil, nil, FieldsExpire{})
 	}
-	return s.store.ExpireFields(agreed.MaxExpiredFields + bytes/agreed.BytesPerExpiredField)
+	s.expired += s.store.ExpireFields(most)
 }
 
 // isMet tells whether what a transaction has read still holds.
