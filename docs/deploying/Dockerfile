@@ -17,6 +17,6 @@ USER 10001:10001
 VOLUME /data
 EXPOSE 7001 8001 9001
 # RAFTKV_ADDR names the node, and RAFTKV_TLS_CA the certificate of its authority.
-HEALTHCHECK --interval=5s --timeout=4s --start-period=60s CMD ["/raftkv", "node", "health"]
+HEALTHCHECK --interval=5s --timeout=4s --start-period=10m CMD ["/raftkv", "node", "health"]
 ENTRYPOINT ["/raftkv"]
 CMD ["serve", "--data=/data", "--listen=0.0.0.0"]

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -108,6 +109,17 @@ func TestMemoryLimit(t *testing.T) {
 	}
 	if s, err := c.Status(); err != nil || !strings.HasPrefix(s.Nodes[0].Problem, "its memory is full") {
 		t.Errorf("over the limit the status says %+v, %v", s.Nodes, err)
+	}
+	for path, says := range map[string]string{"/readyz": "its memory is full", "/v1/past": "its memory is full", "/metrics": `raftkv_writes_refused{node="n1"} 1`} {
+		answer, err := http.Get("http://" + c.At("n1").HTTP + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := io.ReadAll(answer.Body)
+		answer.Body.Close()
+		if err != nil || !bytes.Contains(text, []byte(says)) {
+			t.Errorf("over the limit %s says %.500s, %v", path, text, err)
+		}
 	}
 	own, err := client.New(client.Options{Addrs: []string{c.At("n1").Redis}})
 	if err != nil {

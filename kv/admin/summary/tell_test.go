@@ -248,6 +248,10 @@ func TestTell(t *testing.T) {
 			a.problem["n2"] = "the disk is nearly full: 12 MB are free"
 			return a.pass(5000)
 		}, InTrouble, "The disk of n2 is nearly full, so it refuses writes for group 2.", "Free some space there; it goes on by itself.", ""},
+		"full memory": {func(a *acted) Say {
+			a.problem["n2"] = "its memory is full"
+			return a.pass(5000)
+		}, InTrouble, "The memory of n2 is full, so it refuses writes for group 2.", "Delete keys, or give nodes more by --max-memory.", ""},
 		"a slow disk": {func(a *acted) Say {
 			a.pass(1000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "slow-fsync n2 200ms", StartedMS: a.now}}

@@ -98,6 +98,9 @@ func TestEventForms(t *testing.T) {
 		if err != nil || response.StatusCode != test.status || response.Header.Get("Content-Type") != test.kind || string(body) != test.body {
 			t.Errorf("%s %s: %s: %d %s %q, %v", test.query, test.header, test.value, response.StatusCode, response.Header.Get("Content-Type"), body, err)
 		}
+		if test.status == 200 && response.Header.Get("X-Accel-Buffering") != "no" {
+			t.Errorf("%s: nginx would keep events until it has many", test.query)
+		}
 	}
 }
 

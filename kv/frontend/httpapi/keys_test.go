@@ -143,5 +143,8 @@ func TestConditions(t *testing.T) {
 		if w.Code != c.status || w.Header().Get("ETag") != c.tag {
 			t.Errorf("%s with %s: %s: %d, tag %s, want %d, %s; %s; the node was told %q", c.method, c.header, c.value, w.Code, w.Header().Get("ETag"), c.status, c.tag, w.Body, node.orders)
 		}
+		if c.method == "GET" && c.tag != "" && w.Header().Get("Cache-Control") != "no-cache" {
+			t.Errorf("GET with %s: a cache on the way may answer without asking", c.header)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"context"
+	"io"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
@@ -44,6 +45,25 @@ func (n *watchNode) Next(ctx context.Context, _ time.Duration) (changelog.Batch,
 	}
 	<-ctx.Done()
 	return changelog.Batch{}, ctx.Err()
+}
+
+type leaderless struct{ Node }
+
+func (leaderless) Watch(context.Context, changelog.Options) (changelog.Reader, error) {
+	return nil, kv.ErrNoLeader
+}
+
+// A browser that asks during an election is told to come again: after a 503 it never would.
+func TestWatchOfABrowserOutlivesAnElection(t *testing.T) {
+	s := httptest.NewServer(New(leaderless{}, Options{Metrics: prometheus.NewRegistry()}))
+	defer s.Close()
+	for accept, status := range map[string]int{"text/event-stream": 200, "*/*": 503} {
+		response := open(t, s.URL+"/v1/watch", "Accept", accept)
+		body, err := io.ReadAll(response.Body)
+		if err != nil || response.StatusCode != status || strings.Contains(string(body), "\nretry: ") != (status == 200) {
+			t.Errorf("%s: %s %q, %v", accept, response.Status, body, err)
+		}
+	}
 }
 
 func TestWatchForms(t *testing.T) {

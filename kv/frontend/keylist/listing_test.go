@@ -264,3 +264,15 @@ func TestHoldsNothingInVain(t *testing.T) {
 		t.Errorf("%d moments are held of %d groups", len(w.held), len(w.groups))
 	}
 }
+
+// The list of all names never grows: Go cannot interrupt that copy, and with millions of keys leaders step down.
+func TestNamesAreListedWithoutGrowing(t *testing.T) {
+	g := newWorld(1).groups[0]
+	for i := range 1000 {
+		g.store.Set(fmt.Append(nil, i), nil, 0)
+	}
+	m := Moment{view: g.store.Snapshot(), Slots: []shard.Range{g.slots}}
+	if names := m.unsorted(); len(names) != 1000 || cap(names) != 1000 {
+		t.Errorf("%d names, with room for %d", len(names), cap(names))
+	}
+}

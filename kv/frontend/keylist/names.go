@@ -110,8 +110,8 @@ func (n *Names) Now(still Still) (m *Moment) {
 	return m
 }
 
-// sort makes a tree of all names.
-func (m *Moment) sort() *btree.BTreeG[string] {
+// unsorted lists all names.
+func (m *Moment) unsorted() []string {
 	count := 0
 	for slot := range shard.Each(m.Slots) {
 		count += m.view.SlotLen(slot)
@@ -126,6 +126,12 @@ func (m *Moment) sort() *btree.BTreeG[string] {
 			return true
 		})
 	}
+	return names
+}
+
+// sort makes a tree of all names.
+func (m *Moment) sort() *btree.BTreeG[string] {
+	names := m.unsorted()
 	slices.Sort(names)
 	tree := btree.NewBTreeGOptions(func(a, b string) bool { return a < b }, btree.Options{NoLocks: true})
 	for _, name := range names {
