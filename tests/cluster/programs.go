@@ -30,9 +30,12 @@ var programs = sync.OnceValues(func() (string, error) {
 var built string
 
 // Main runs a package's tests, and removes what they built and shared. Call it from
-// TestMain.
-func Main(m *testing.M) {
+// TestMain, with what ends other things that they share.
+func Main(m *testing.M, ends ...func()) {
 	code := m.Run()
+	for _, end := range ends {
+		end()
+	}
 	endShared()
 	if built != "" {
 		os.RemoveAll(built)

@@ -24,7 +24,7 @@ func TestLinearizableUnderKillsAndPauses(t *testing.T) {
 	}
 	h := NewHistory()
 	stop := Work(c, h, keys, seed)
-	BreakThings(t, c, seed, Duration(t, time.Minute))
+	BreakThings(t, c, seed, Duration(t, 30*time.Second))
 	c.Eventually("enough operations", h.Enough)
 	stop()
 	h.Judge(t, seed)

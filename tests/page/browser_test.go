@@ -3,6 +3,7 @@ package page_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -25,10 +26,15 @@ import (
 	"raftkv/tests/page/stage"
 )
 
-// browser starts a browser without a window. There must be one: a page that was never opened is
-// not tested.
-func browser(t *testing.T) context.Context {
-	t.Helper()
+// endBrowser ends the browser, if a test has asked for it.
+var endBrowser = func() {}
+
+func TestMain(m *testing.M) {
+	cluster.Main(m, func() { endBrowser() })
+}
+
+// started is the browser of all tests, without a window.
+var started = sync.OnceValues(func() (context.Context, error) {
 	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil {
@@ -37,16 +43,23 @@ func browser(t *testing.T) context.Context {
 		}
 	}
 	if path == "" {
-		t.Fatal("the page cannot be tested without a browser: sudo apt-get install chromium")
+		return nil, errors.New("the page cannot be tested without a browser: sudo apt-get install chromium")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute))
-	ctx, cancel := context.WithTimeout(context.Background(), time.Hour) // pictures take long on a busy machine
-	t.Cleanup(cancel)
-	ctx, cancel = chromedp.NewExecAllocator(ctx, options...)
-	t.Cleanup(cancel)
-	ctx, cancel = chromedp.NewContext(ctx)
-	t.Cleanup(cancel)
-	if err := chromedp.Do(ctx); err != nil {
+	process, kill := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, end := chromedp.NewContext(process)
+	endBrowser = func() {
+		end()
+		kill()
+	}
+	return ctx, chromedp.Do(ctx)
+})
+
+// browser returns the browser. There must be one: a page that was never opened is not tested.
+func browser(t *testing.T) context.Context {
+	t.Helper()
+	ctx, err := started()
+	if err != nil {
 		t.Fatal(err)
 	}
 	return ctx

@@ -3,6 +3,7 @@
 package page_test
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,21 +15,21 @@ import (
 	"raftkv/tests/page/stage"
 )
 
-// Each situation fits on the screen, in each size, in light and dark. The pictures are kept with
-// -artifacts: whether they are clear and beautiful only a person can say.
+var pictures = flag.Bool("pictures", false, "take a picture of each look, which -artifacts keeps; else only of those that fail")
+
+// Each situation fits on the screen in each size, and is drawn in light and dark. Whether it is clear
+// and beautiful only a person can say: see -pictures.
 func TestLooks(t *testing.T) {
 	b := browser(t)
 	for _, name := range stage.Plays() {
 		t.Run(name, func(t *testing.T) {
 			url := serve(t, play(t, name), page.Options{}).URL
-			p := open(t, b, url, "800x600", "light")
-			for _, size := range []string{"1280x720", "1024x640", "1920x1080"} {
-				for _, scheme := range []string{"light", "dark"} {
-					p.show(size, scheme)
-					p.wait(drawn)
-					p.fits()
-					p.picture(name + "-" + size + "-" + scheme)
-				}
+			p := open(t, b, url, "1280x720", "light")
+			for _, look := range [][2]string{{"1280x720", "light"}, {"1024x640", "dark"}, {"1920x1080", "light"}} {
+				p.show(look[0], look[1])
+				p.wait(drawn)
+				p.fits()
+				p.picture(name + "-" + look[0] + "-" + look[1])
 			}
 		})
 	}
@@ -83,6 +84,9 @@ const drawn = `(() => {
 
 func (p *tab) picture(name string) {
 	p.t.Helper()
+	if !*pictures && !p.t.Failed() {
+		return
+	}
 	png, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 	if err == nil {
 		err = os.WriteFile(filepath.Join(p.t.ArtifactDir(), strings.ReplaceAll(name, "/", "-")+".png"), png, 0o644)

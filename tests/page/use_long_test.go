@@ -14,26 +14,23 @@ import (
 )
 
 func TestEveryButton(t *testing.T) {
-	b := browser(t)
+	s := play(t, "well")
+	p := open(t, browser(t), serve(t, s, page.Options{}).URL, "1280x720", "light")
+	var want []string
 	for _, id := range []string{"kill", "freeze", "cut", "majority", "disk", "clock", "hot", "rule"} {
-		t.Run(id, func(t *testing.T) {
-			s := play(t, "well")
-			p := open(t, b, serve(t, s, page.Options{}).URL, "1280x720", "light")
-			button := "[data-button=" + id + "]"
-			p.wait(fmt.Sprintf("document.querySelector(%q)", button))
-			// The command line is told before one presses.
-			p.hover(button)
-			p.wait(fmt.Sprintf("document.querySelector('#tip code')?.textContent === document.querySelector(%q).dataset.command", button))
-			p.click(button)
-			p.wait(fmt.Sprintf("document.querySelector('%s.on')", button))
-			p.sees("or by itself in")
-			p.fits()
-			p.click(button)
-			p.wait(fmt.Sprintf("!document.querySelector('%s.on')", button))
-			if got := s.Orders(); !slices.Equal(got, []string{"press " + id, "press " + id}) {
-				t.Errorf("the orders were %q", got)
-			}
-		})
+		button := "[data-button=" + id + "]"
+		// The command line is told before one presses.
+		p.hover(button)
+		p.wait(fmt.Sprintf("document.querySelector('#tip code')?.textContent === document.querySelector(%q).dataset.command", button))
+		p.click(button)
+		p.wait(fmt.Sprintf("document.querySelector('%s.on')?.innerText.includes('or by itself in')", button))
+		p.fits()
+		p.click(button)
+		p.wait(fmt.Sprintf("!document.querySelector('%s.on')", button))
+		want = append(want, "press "+id, "press "+id)
+	}
+	if got := s.Orders(); !slices.Equal(got, want) {
+		t.Errorf("the orders were %q", got)
 	}
 }
 

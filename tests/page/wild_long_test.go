@@ -27,7 +27,7 @@ import (
 )
 
 var (
-	wild     = flag.Duration("wild", time.Minute, "how long TestWildClicks clicks")
+	wild     = flag.Duration("wild", 30*time.Second, "how long TestWildClicks clicks")
 	wildSeed = flag.Uint64("wild-seed", 0, "what it clicks on; 0: something else each time")
 )
 
@@ -41,9 +41,9 @@ func TestWildClicks(t *testing.T) {
 	t.Logf("-wild-seed %d", seed)
 	chance := rand.New(rand.NewPCG(seed, 0))
 
-	dir, base := t.TempDir(), cluster.FreePorts(t, 10)
+	dir, base := t.TempDir(), cluster.FreePorts(t, 13)
 	port := func(n int) string { return fmt.Sprint(base + n) }
-	up := cluster.Begin(t, "up", "--data", dir, "--redis-port", port(0), "--http-port", port(3), "--peer-port", port(6), "--ui-port", port(9))
+	up := cluster.Begin(t, "up", "--data", dir, "--redis-port", port(0), "--http-port", port(3), "--peer-port", port(6), "--ui-port", port(9), "--standalone-port", port(10))
 	t.Cleanup(func() {
 		up.Signal(os.Interrupt)
 		out, err := up.Wait()

@@ -19,6 +19,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"raftkv/tests/cluster"
 )
 
@@ -151,11 +153,13 @@ func TestHiddenFaultsAreNamed(t *testing.T) {
 	order := rand.New(rand.NewPCG(seed, 0)).Perm(len(hiddens))
 	machine := watchMachine(t)
 	var named, unknown atomic.Int64
-	t.Run("clusters", func(t *testing.T) {
-		for i := range clusters {
-			h, chance := hiddens[order[i%len(order)]], rand.New(rand.NewPCG(seed, uint64(i+1)))
+	// Clusters wait for most of their time, so more run at once than t.Parallel would let.
+	var running errgroup.Group
+	running.SetLimit(4)
+	for i := range clusters {
+		h, chance := hiddens[order[i%len(order)]], rand.New(rand.NewPCG(seed, uint64(i+1)))
+		running.Go(func() error {
 			t.Run(fmt.Sprint(i+1, " ", h.kind), func(t *testing.T) {
-				t.Parallel()
 				for try := range 2 {
 					begun := time.Now()
 					says, nodes := diagnose(t, h, chance)
@@ -178,8 +182,10 @@ func TestHiddenFaultsAreNamed(t *testing.T) {
 					t.Log("wrong:", is)
 				}
 			})
-		}
-	})
+			return nil
+		})
+	}
+	_ = running.Wait() // each tells of its own failure
 	t.Logf("of %d, %d were named and %d unknown", clusters, named.Load(), unknown.Load())
 	if int(unknown.Load()) > 2+clusters/10 {
 		t.Errorf("of %d, %d are unknown", clusters, unknown.Load())
