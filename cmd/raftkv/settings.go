@@ -257,19 +257,8 @@ func (c *configFile) differences(now map[string]fileSetting) map[string]bool {
 	return found
 }
 
-// How much garbage a server may have before it is collected: a share of what is
-// in use, but not less than freeGarbage. With Go's fixed 100 % a small state is
-// collected many times a second, and a large one takes twice its size. A large one may
-// be collected often: the collector does not look into it (kv/redis/store).
-const (
-	freeGarbage  = 64 << 20 // bytes
-	leastPercent = 25
-	mostPercent  = 800
-)
-
-// atRest is after how long without a collection a process gives back what it does not use. Go
-// collects every two minutes at least.
-const atRest = time.Minute
+// atRest is how long a process must have rested to give back what it does not use.
+const atRest = 2 * time.Second
 
 // With a state of largeState bytes, as it is known after a collection, a process keeps more
 // processors where they are to be had: snapshots take long then, and of a single processor
@@ -277,7 +266,7 @@ const atRest = time.Minute
 // which is that threads of nodes that share processors wake each other more often.
 const largeState = 256 << 20
 
-// paceGarbage adapts the collector to the size of the state, once the node serves, until
+// paceGarbage adapts the collector to the state and the load, once the node serves, until
 // ctx ends. With hurry the process has more processors until what that returns is called. It
 // is for a process of its own: the settings are Go's, for all of it. GOGC and GOMEMLIMIT in
 // the environment win.
@@ -295,11 +284,11 @@ func paceGarbage(ctx context.Context, serves <-chan struct{}, hurry func() (slow
 	memory.Keep()
 	collected := make(chan struct{}, 1)
 	tellCollected(ctx, collected)
-	set, last := 0, time.Now()
+	set, meter := 0, memory.NewMeter()
 	var slower func() // nil: it does not hurry
 	for {
-		inUse := memory.InUse()
-		percent := garbagePercent(inUse, memory.Reserved())
+		inUse, rate := memory.InUse(), meter.Rate()
+		percent := memory.GarbagePercent(inUse, memory.Reserved(), rate)
 		switch needs := needsProcessors(inUse, slower != nil); {
 		case needs && slower == nil:
 			slower = hurry()
@@ -312,15 +301,33 @@ func paceGarbage(ctx context.Context, serves <-chan struct{}, hurry func() (slow
 			debug.SetGCPercent(percent)
 			set = percent
 		}
-		select {
-		case <-collected:
-		case <-ctx.Done():
+		if !awaitCollection(ctx, collected, rate) {
 			return
 		}
-		if time.Since(last) >= atRest {
-			debug.FreeOSMemory()
+	}
+}
+
+// awaitCollection returns after the next collection, or false when ctx has ended. If the process, which has allocated at
+// some rate, comes to rest meanwhile, it gives back what it does not use. Go collects every two minutes at least.
+func awaitCollection(ctx context.Context, collected <-chan struct{}, rate uint64) bool {
+	meter, look := memory.NewMeter(), time.NewTicker(atRest)
+	defer look.Stop()
+	for own := false; ; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-collected:
+			if !own {
+				return true
+			}
+			own = false
+		case <-look.C:
+			if memory.Rests(meter.Rate(), rate) {
+				look.Stop()
+				debug.FreeOSMemory()
+				own = true // it collects, too
+			}
 		}
-		last = time.Now()
 	}
 }
 
@@ -345,11 +352,4 @@ func tellCollected(ctx context.Context, collected chan<- struct{}) {
 // processors already or not, is to have them. They are not to come and go.
 func needsProcessors(inUse uint64, has bool) bool {
 	return inUse >= largeState || has && inUse >= largeState/2
-}
-
-// garbagePercent is how much garbage goes with so many bytes in use, as a share of these and the
-// reserve.
-func garbagePercent(inUse, reserved uint64) int {
-	garbage := min(max(freeGarbage, inUse*leastPercent/100), max(inUse, 1)*mostPercent/100)
-	return int(max(garbage*100/max(inUse+reserved, 1), 1))
 }

@@ -60,6 +60,11 @@ func (e Effort) With(g routing.Group, spec *command.Spec, args [][]byte, maxValu
 		e.Bytes = MaxEffort + 1
 		return e
 	}
+	return e.rewriting(g, spec, args, n)
+}
+
+// rewriting adds the values of n keys. It is apart from With because it moves e to the heap.
+func (e Effort) rewriting(g routing.Group, spec *command.Spec, args [][]byte, n int) Effort {
 	weight := 1
 	if spec.Name == "pfmerge" { // it looks at every register
 		weight = 8
@@ -108,7 +113,7 @@ func grows(name string, args [][]byte) (size int) {
 		size = max(size, len(a))
 	}
 	switch name {
-	case "restore", "restore-asking":
+	case "raftkv.put", "restore", "restore-asking":
 		return size * compressed
 	case "setrange":
 		offset, _ := strconv.Atoi(string(args[2]))

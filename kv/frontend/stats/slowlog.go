@@ -66,7 +66,8 @@ func (l *Slowlog) Note(spec *command.Spec, args [][]byte, took time.Duration, fr
 	l.entries = append(l.entries, entry{id: l.next, at: now, took: took.Microseconds(), args: shortened(command.Redacted(spec, args)), from: from, name: name})
 	l.next++
 	if extra := int64(len(l.entries)) - l.Most.Load(); extra > 0 {
-		l.entries = append([]entry(nil), l.entries[extra:]...)
+		clear(l.entries[:extra]) // no copy of the others: all commands are slow when the server is busy
+		l.entries = l.entries[extra:]
 	}
 }
 

@@ -1,6 +1,10 @@
 package plan
 
-import "raftkv/shard"
+import (
+	"slices"
+
+	"raftkv/shard"
+)
 
 // controller keeps a replica of group 0 on every node, so that every node can
 // route, and takes votes from nodes that are dead or drain once others have them.
@@ -47,8 +51,8 @@ func (p *planner) controller() {
 // to vote.
 func Promotable(in Input, id uint32) []string {
 	record := in.Map.Group(id)
-	if record == nil {
-		return nil
+	if record == nil || !slices.ContainsFunc(record.Replicas, func(r shard.Replica) bool { return !r.Voter }) {
+		return nil // as nearly always, and a planner is large
 	}
 	p := &planner{in: in, opt: in.Options.withDefaults(in.Map)}
 	for i := range in.Map.Nodes {
