@@ -206,3 +206,20 @@ func TestRandomAmongHiddenKeys(t *testing.T) {
 		t.Errorf("%d keys of %d were found", len(seen), s.Len())
 	}
 }
+
+// Reads need no entry for what is due already and waits to be removed, but they do for what is due behind it.
+func TestOutdated(t *testing.T) {
+	s := New()
+	s.Advance(100, 1)
+	for i := range 3 * agreed.MaxExpiredKeys {
+		s.Set(numbered(i), nil, 200)
+	}
+	s.Set([]byte("later"), nil, 300)
+	if s.Outdated(199) || !s.Outdated(200) {
+		t.Errorf("before the deadline %v, at it %v", s.Outdated(199), s.Outdated(200))
+	}
+	s.Advance(200, 2)
+	if due, _ := s.NextDeadline(); due != 200 || s.Outdated(299) || !s.Outdated(300) {
+		t.Errorf("while keys are removed that were due at %d: before the next deadline %v, at it %v", due, s.Outdated(299), s.Outdated(300))
+	}
+}

@@ -390,6 +390,19 @@ func (s *Store) NextDeadline() (int64, bool) {
 	return d.at, ok
 }
 
+// Outdated tells whether readers may see something that is due at a time. They do not see what is due by the store's own
+// clock, though it may take many entries to remove it: the pieces of a large collection, for one.
+func (s *Store) Outdated(at int64) (yes bool) {
+	if l, any := s.lapses.Min(); any && l.at <= at { // it does not tell when the other fields of its hash are due
+		return true
+	}
+	s.deadlines.Ascend(deadline{at: s.clock + 1}, func(d deadline) bool {
+		yes = d.at <= at
+		return false
+	})
+	return yes
+}
+
 // DeleteSlots removes keys of the slots from..to, in order, and the pieces of their collections. more is told of
 // each one and says whether the next may go, too. It returns how many there were.
 func (s *Store) DeleteSlots(from, to uint16, more func(key []byte, it Item) bool) int {

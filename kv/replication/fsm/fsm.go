@@ -94,6 +94,8 @@ type FSM struct {
 
 	restoreTook atomic.Int64 // ns, of the last restore
 
+	lastReplies int // how many the last entry had
+
 	sessionLog sessionLog
 	watched    changelog.Log
 
@@ -204,6 +206,9 @@ func (f *FSM) applyLog(log *raft.Log) any {
 	if by := f.authors.Load(); wanted && by != nil {
 		from.rest = *by
 	}
+	if wanted && entry.Kind == Commands && len(entry.Payload) > 0 {
+		result.Replies = make([]kv.Reply, 0, f.lastReplies) // to grow would make as much garbage again
+	}
 
 	f.mu.Lock()
 	if entry.Kind == Raise {
@@ -241,7 +246,7 @@ func (f *FSM) applyLog(log *raft.Log) any {
 	}
 	f.sessionLog.write(&f.state.events, log.Term, log.Index)
 
-	result.Replies = replies
+	result.Replies, f.lastReplies = replies, len(replies)
 	took := time.Since(start)
 	f.busy.Add(int64(took))
 	if f.opts.Applied != nil {
@@ -309,6 +314,13 @@ func (f *FSM) NextDeadline() (int64, bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.state.store.NextDeadline()
+}
+
+// Outdated tells whether a read may see something that is due at a time (ms).
+func (f *FSM) Outdated(at int64) bool {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.state.store.Outdated(at)
 }
 
 // Clock returns the log's time in ms: the newest clock that an entry carried.

@@ -394,7 +394,7 @@ func (g *Group) expireLoop(ctx context.Context) {
 	}
 	every(ctx, g.pulse, interval, func() {
 		if g.Serving() {
-			_ = g.expireDue(ctx) // reads see to it, too
+			_ = g.expireDue(ctx) // the next turn tries again
 		}
 	})
 }

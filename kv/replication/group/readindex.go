@@ -159,7 +159,7 @@ func (g *Group) confirmLeader(ctx context.Context) kv.ReplyError {
 	}
 	commit := g.raft.CommitIndex()
 	if !g.config.Broken.any(Barrier) || g.barred.Load() == term { // a tick would be a barrier, too
-		if err := g.expireDue(ctx); err != "" {
+		if err := g.catchUp(ctx); err != "" {
 			return err
 		}
 	}
@@ -329,8 +329,16 @@ func (g *Group) publishLoop(ctx context.Context) {
 	}
 }
 
-// expireDue brings the log's clock forward if a key is due by the group's time,
+// catchUp brings the log's clock forward if a key has become due by the group's time,
 // so that no read sees a key past its deadline, nor one come back later.
+func (g *Group) catchUp(ctx context.Context) kv.ReplyError {
+	if _, any := g.fsm.NextDeadline(); !any || !g.fsm.Outdated(g.now().UnixMilli()) {
+		return ""
+	}
+	return g.tick(ctx)
+}
+
+// expireDue has an entry remove what is due.
 func (g *Group) expireDue(ctx context.Context) kv.ReplyError {
 	deadline, ok := g.fsm.NextDeadline()
 	if !ok || deadline > g.now().UnixMilli() {
