@@ -194,3 +194,20 @@ func replyBytes(r *kv.Reply) int {
 func errSeqOutdated(seq, last uint64) kv.ReplyError {
 	return kv.ReplyError(fmt.Sprintf("SEQOUTDATED sequence number %d is older than %d, the last one of this client in this slot; nothing was done now", seq, last))
 }
+
+// repeated returns what a session's command was answered. Snapshots and migrations keep replies in RESP3, in which pairs
+// look like arrays of arrays: the command tells what they were.
+func (s *state) repeated(last *session, args [][]byte) kv.Reply {
+	pops := isCommand(args[0], []byte("zpopmin")) || isCommand(args[0], []byte("zpopmax"))
+	if !pops || len(args) != 3 || last.reply.Kind != kv.Array || s.level < StreamsLevel {
+		return last.reply
+	}
+	out := kv.Reply{Kind: kv.Pairs, Elems: make([]kv.Reply, 0, 2*len(last.reply.Elems))}
+	for _, pair := range last.reply.Elems {
+		if len(pair.Elems) != 2 { // the client has used the number for another command
+			return last.reply
+		}
+		out.Elems = append(out.Elems, pair.Elems...)
+	}
+	return out
+}

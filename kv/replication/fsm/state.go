@@ -209,7 +209,7 @@ func (s *state) once(args [][]byte) kv.Reply {
 	if last := s.sessions.find(slot, args[2]); last != nil && s.broken&Sessions == 0 {
 		if seq == last.seq {
 			s.events.add(sayRepeated, last, args[1], seq)
-			return last.reply
+			return s.repeated(last, inner)
 		}
 		if seq < last.seq {
 			s.events.add(sayOutdated, last, args[1], seq)
