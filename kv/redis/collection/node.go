@@ -44,6 +44,16 @@ func (n node) text(at int) (text []byte, next int) {
 }
 
 func (n node) number(at int) (uint64, int) {
+	if at+2 < len(n) { // nearly all have up to three bytes
+		switch a, b, c := uint64(n[at]), uint64(n[at+1]), uint64(n[at+2]); {
+		case a < 0x80:
+			return a, at + 1
+		case b < 0x80:
+			return a&0x7f | b<<7, at + 2
+		case c < 0x80:
+			return a&0x7f | b&0x7f<<7 | c<<14, at + 3
+		}
+	}
 	if at >= len(n) {
 		return 0, len(n)
 	}
@@ -151,11 +161,11 @@ func (p *probe) behind(o Order, separator []byte) bool {
 	if o != Hashed {
 		return bytes.Compare(separator, p.key) <= 0
 	}
-	var hash [8]byte
-	binary.BigEndian.PutUint64(hash[:], p.hash)
 	n := min(len(separator), 8)
-	if c := bytes.Compare(separator[:n], hash[:n]); c != 0 {
-		return c < 0
+	for i, b := range separator[:n] {
+		if own := byte(p.hash >> (56 - 8*i)); b != own {
+			return b < own
+		}
 	}
 	return bytes.Compare(separator[n:], p.key) <= 0
 }

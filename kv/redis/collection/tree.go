@@ -58,15 +58,11 @@ func (t *Tree) Get(key []byte) (value []byte, found bool) {
 		k, _, _ := n.kidFor(t.order, &p)
 		n = t.home.node(k.piece)
 	}
-	at, found := n.find(t.order, &p)
-	if !found {
-		return nil, false
-	}
-	_, value, _ = n.entry(at)
-	return value, true
+	_, value, _, found = n.search(key) // it costs less than to hash each key
+	return value, found
 }
 
-// search looks through a leaf that is in no order.
+// search looks through a leaf, in whichever order it is.
 func (n node) search(key []byte) (at int, value []byte, next int, found bool) {
 	for at := 1; at < len(n); {
 		k, value, next := n.entry(at)

@@ -3,6 +3,7 @@ package execute
 import (
 	"math"
 	"math/big"
+	"math/rand/v2"
 	"strconv"
 
 	"raftkv/kv"
@@ -294,20 +295,42 @@ func (c *Ctx) choose(a [][]byte, kind store.Kind, option string, add func(out []
 	}
 	switch {
 	case size == 0 || n == 0:
-	case n < 0:
-		if -n > maxRepeated {
-			return kv.ErrorReply("ERR value is out of range")
-		}
-		for range -n {
-			key, value := draw()
-			out.Elems = add(out.Elems, key, value, with)
-		}
+		return out
+	case -n > maxRepeated:
+		return kv.ErrorReply("ERR value is out of range")
+	}
+	wanted := int(max(-n, min(n, int64(size))))
+	out.Elems = make([]kv.Reply, 0, wanted*(len(a)-2)) // twice as many with the option
+	take := func(key, value []byte) { out.Elems = add(out.Elems, key, value, with) }
+	switch {
 	case n >= int64(size):
-		fields.each(func(key, value []byte) { out.Elems = add(out.Elems, key, value, with) })
+		fields.each(take)
+	case wanted >= size/readsPerLookup:
+		fields.many(numbers, wanted, n < 0, take)
+	case n < 0:
+		for range wanted {
+			take(draw())
+		}
 	default:
-		fields.different(numbers, int(n), func(key, value []byte) { out.Elems = add(out.Elems, key, value, with) })
+		fields.different(numbers, wanted, take)
 	}
 	return out
+}
+
+// readsPerLookup is how many elements can be read in order in the time that it takes to find one by its place.
+const readsPerLookup = 32
+
+// many reads all elements once, and calls fn for n of them at random: different ones, unless they may repeat.
+func (h *hash) many(numbers *rand.Rand, n int, repeat bool, fn func(key, value []byte)) {
+	all := make([][2][]byte, 0, h.Len())
+	h.each(func(key, value []byte) { all = append(all, [2][]byte{key, value}) })
+	for range n {
+		i := numbers.IntN(len(all))
+		if fn(all[i][0], all[i][1]); !repeat {
+			all[i] = all[len(all)-1]
+			all = all[:len(all)-1]
+		}
+	}
 }
 
 // maxRepeated bounds how many elements a reply may repeat.
