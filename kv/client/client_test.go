@@ -161,7 +161,7 @@ func TestRefusedWithoutSending(t *testing.T) {
 	c := f.client(Options{})
 	for want, args := range map[string][]string{
 		"ERR no command":            {},
-		"ERR unknown command 'XLEN": {"XLEN", "k"},
+		"ERR unknown command 'NOPE": {"NOPE", "k"},
 		"ERR wrong number":          {"GET"},
 		"ERR 'multi' changes":       {"MULTI"},
 		"ERR 'client' changes":      {"client", "reply", "off"},

@@ -49,6 +49,9 @@ func parse(args []string) (*request, error) {
 	if err := spec.CheckArity(len(raw)); err != nil {
 		return nil, err
 	}
+	if waits(spec.Name) {
+		return nil, kv.ReplyError(fmt.Sprintf("ERR '%s' keeps a connection busy, and the client's connections are shared: take the command that does not wait, or a Redis client", spec.Name))
+	}
 	if changesConnection(spec.Name) {
 		return nil, kv.ReplyError(fmt.Sprintf("ERR '%s' changes a connection, and the client's connections are shared: use a Redis client for it", spec.Name))
 	}
@@ -85,12 +88,19 @@ func rawOf(args []string) [][]byte {
 	return raw
 }
 
+// waits names the commands that wait for an element.
+func waits(name string) bool {
+	switch name {
+	case "blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin":
+		return true
+	}
+	return false
+}
+
 // changesConnection names the commands whose effect stays with a connection:
 // the next call would get another one, and a stranger this one.
 func changesConnection(name string) bool {
 	switch name {
-	case "blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin": // they keep it busy
-		return true
 	case "asking", "auth", "client", "discard", "exec", "hello", "monitor", "multi", "psubscribe",
 		"punsubscribe", "quit", "readonly", "readwrite", "reset", "select", "ssubscribe", "subscribe",
 		"sunsubscribe", "unsubscribe", "unwatch", "watch":

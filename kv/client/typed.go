@@ -12,14 +12,7 @@ import (
 
 // Get returns the value of key, and whether it exists.
 func (c *Client) Get(ctx context.Context, key string) (value string, found bool, err error) {
-	reply, err := c.Do(ctx, "GET", key)
-	switch {
-	case err != nil || reply.Kind == kv.Nil:
-		return "", false, err
-	case reply.Kind != kv.Bulk:
-		return "", false, unexpected("GET", reply)
-	}
-	return string(reply.Str), true, nil
+	return c.text(ctx, "GET", key)
 }
 
 // Set sets key to value; an expiry of the key ends. For options, use Do.
@@ -122,14 +115,7 @@ func (c *Client) Expire(ctx context.Context, key string, ttl time.Duration) (boo
 // Dump returns the value of key in the form that Restore and Redis's RESTORE take, and whether
 // it exists.
 func (c *Client) Dump(ctx context.Context, key string) (dumped string, found bool, err error) {
-	reply, err := c.Do(ctx, "DUMP", key)
-	switch {
-	case err != nil || reply.Kind == kv.Nil:
-		return "", false, err
-	case reply.Kind != kv.Bulk:
-		return "", false, unexpected("DUMP", reply)
-	}
-	return string(reply.Str), true, nil
+	return c.text(ctx, "DUMP", key)
 }
 
 // Restore sets key to a value that Dump or Redis's DUMP has returned; with a ttl of 0 it does not
@@ -141,6 +127,17 @@ func (c *Client) Restore(ctx context.Context, key, dumped string, ttl time.Durat
 	}
 	_, err := c.Do(ctx, "RESTORE", key, strconv.FormatInt(ms, 10), dumped, "REPLACE")
 	return err
+}
+
+func (c *Client) text(ctx context.Context, args ...string) (text string, found bool, err error) {
+	reply, err := c.Do(ctx, args...)
+	switch {
+	case err != nil || reply.Kind == kv.Nil:
+		return "", false, err
+	case reply.Kind != kv.Bulk:
+		return "", false, unexpected(args[0], reply)
+	}
+	return string(reply.Str), true, nil
 }
 
 func (c *Client) integer(ctx context.Context, args ...string) (int64, error) {
