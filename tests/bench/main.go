@@ -21,18 +21,21 @@ import (
 
 // modes are the sub-commands; without one, the systems are compared.
 var modes = map[string]func(ctx context.Context, args []string, out io.Writer) error{
-	"table":      table,
-	"pairs":      pairs,
-	"memory":     memory,
-	"restart":    restart,
-	"snapshot":   snapshots,
-	"failover":   failover,
-	"jobs":       jobs,
-	"profile":    profiles,
-	"greedy":     greedy,
-	"sharding":   sharding,
-	"watches":    watches,
-	"coordinate": coordinate,
+	"table":       table,
+	"pairs":       pairs,
+	"memory":      memory,
+	"collections": collections,
+	"large":       large,
+	"waiters":     waiters,
+	"restart":     restart,
+	"snapshot":    snapshots,
+	"failover":    failover,
+	"jobs":        jobs,
+	"profile":     profiles,
+	"greedy":      greedy,
+	"sharding":    sharding,
+	"watches":     watches,
+	"coordinate":  coordinate,
 	memberCommand: func(ctx context.Context, args []string, _ io.Writer) error {
 		return runMember(ctx, args)
 	},
@@ -61,7 +64,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	mode, ok := modes[args[0]]
 	if !ok {
-		return fmt.Errorf("there is no mode %q: there are table, pairs, memory, restart, snapshot, failover, jobs, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
+		return fmt.Errorf("there is no mode %q: there are table, pairs, memory, collections, large, waiters, restart, snapshot, failover, jobs, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
 	}
 	if !strings.HasSuffix(args[0], "-member") && args[0] != "greedy" {
 		generate()

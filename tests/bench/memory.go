@@ -9,65 +9,90 @@ import (
 	"time"
 )
 
+// contents are what memory fills servers with: so many keys, or members.
+var contents = map[string]func(ctx context.Context, s system, l load) error{
+	"strings": fill,
+	"hashes": func(ctx context.Context, s system, l load) error {
+		hash := []string{"HSET", "hash:%d"}
+		for field := range 10 {
+			hash = append(hash, fmt.Sprint("field", field), "%s")
+		}
+		return crowd{64, 4}.fill(ctx, s, words(hash...), int(l.Keys))
+	},
+	"zset": func(ctx context.Context, s system, l load) error {
+		return crowd{64, 4}.fill(ctx, s, words("ZADD", "zset", "%s", "member:%d"), int(l.Keys))
+	},
+}
+
+// residence is how many bytes the largest process of a system occupies.
+type residence struct{ empty, full, later int64 }
+
 // memory prints how much memory the servers need for many keys.
 func memory(ctx context.Context, args []string, out io.Writer) error {
 	l := load{}
-	systems := list{raftkvWAL, redisName, etcdName}
+	systems, data := list{raftkvWAL, redisName}, list{"strings", "hashes", "zset"}
 	idle := 30 * time.Second
 	lab, err := labFor(ctx, "memory", args, func(f *flag.FlagSet) {
-		f.Int64Var(&l.Keys, "keys", 1_000_000, "number of keys")
-		f.IntVar(&l.Value, "value", 100, "size of values in bytes")
-		f.Var(&systems, "systems", "which systems")
+		f.Int64Var(&l.Keys, "keys", 1_000_000, "number of keys, or of members of the sorted set")
+		f.IntVar(&l.Value, "value", 100, "size of strings in bytes")
+		f.Var(&systems, "systems", "which systems; all but raftkv and redis have strings alone")
+		f.Var(&data, "data", "of strings, hashes (of ten fields) and zset (one sorted set)")
 		f.DurationVar(&idle, "idle", idle, "how long the servers are left alone before the second look")
 	})
 	if err != nil {
 		return err
 	}
 	defer lab.close()
-	type row struct {
-		name        string
-		full, later []int64 // bytes by node
-	}
-	var rows []row
-	for _, name := range systems {
-		note("%s: write %d keys", name, l.Keys)
-		s, err := lab.system(ctx, name)
-		if err != nil {
-			return err
+	fmt.Fprintf(out, "### Resident memory of the largest node with %d keys or members\n\n", l.Keys)
+	fmt.Fprintf(out, "| data | system | empty | after writing | x redis | %v later | x redis | bytes for each, later |\n|---|---|---|---|---|---|---|---|\n", idle)
+	for _, what := range data {
+		if contents[what] == nil {
+			return fmt.Errorf("there are no data %q: there are strings, hashes and zset", what)
 		}
-		if err := fill(ctx, s, l); err != nil {
-			return err
+		all := make(map[string]residence)
+		for _, name := range systems {
+			note("%s: write %s", name, what)
+			s, err := lab.system(ctx, name)
+			if err == nil {
+				all[name], err = reside(ctx, s, idle, func() error { return contents[what](ctx, s, l) })
+			}
+			if err != nil {
+				return err
+			}
+			lab.drop(s)
 		}
-		r := row{name: name}
-		if r.full, err = memoryOf(s); err != nil {
-			return err
+		for _, name := range systems {
+			r, redis := all[name], all[redisName]
+			fmt.Fprintf(out, "| %s | %s | %s MiB | %s MiB | %s | %s MiB | %s | %d |\n", what, name, mib(r.empty),
+				mib(r.full), ratio(r.full, redis.full), mib(r.later), ratio(r.later, redis.later), (r.later-r.empty)/l.Keys)
 		}
-		if err := sleep(ctx, idle); err != nil {
-			return err
-		}
-		if r.later, err = memoryOf(s); err != nil {
-			return err
-		}
-		rows = append(rows, r)
-		lab.drop(s)
-	}
-	fmt.Fprintf(out, "### Resident memory with %d keys of %d bytes\n\n", l.Keys, l.Value)
-	fmt.Fprintf(out, "| system | largest node, after writing | x redis | largest node, %v later | x redis | all nodes, later |\n|---|---|---|---|---|---|\n", idle)
-	var redisFull, redisLater int64
-	for _, r := range rows {
-		if r.name == redisName {
-			redisFull, redisLater = r.full[0], r.later[0]
-		}
-	}
-	for _, r := range rows {
-		var each []string
-		for _, n := range r.later {
-			each = append(each, mib(n))
-		}
-		full, later := slices.Max(r.full), slices.Max(r.later)
-		fmt.Fprintf(out, "| %s | %s MiB | %s | %s MiB | %s | %v MiB |\n", r.name, mib(full), ratio(full, redisFull), mib(later), ratio(later, redisLater), each)
 	}
 	return nil
+}
+
+// reside looks at a system's memory before it is filled, after that, and after some rest.
+func reside(ctx context.Context, s system, idle time.Duration, fill func() error) (r residence, err error) {
+	look := func(at *int64) error {
+		each, err := memoryOf(s)
+		if err == nil {
+			*at = slices.Max(each)
+		}
+		return err
+	}
+	if err := look(&r.empty); err != nil {
+		return r, err
+	}
+	if err := fill(); err != nil {
+		return r, err
+	}
+	if err := look(&r.full); err != nil {
+		return r, err
+	}
+	if err := sleep(ctx, idle); err != nil {
+		return r, err
+	}
+	err = look(&r.later)
+	return r, err
 }
 
 func memoryOf(s system) (out []int64, err error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -113,15 +114,15 @@ func residentMemory(pid int) (int64, error) {
 }
 
 // ports hands out ports that nothing listens on, below the range from which the
-// system takes ports for connections.
+// system takes ports for connections, or from FIRST_PORT in the environment on.
 type ports struct{ next int }
 
 // take returns the first of n consecutive free ports.
 func (p *ports) take(n int) (int, error) {
-	if p.next == 0 {
-		p.next = 21000
-	}
-	for p.next+n < 32000 {
+	first, _ := strconv.Atoi(os.Getenv("FIRST_PORT"))
+	p.next = cmp.Or(p.next, first, 21000)
+	end := max(32000, first+1000)
+	for p.next+n < end {
 		base := p.next
 		p.next += n
 		free := true
@@ -135,7 +136,7 @@ func (p *ports) take(n int) (int, error) {
 			return base, nil
 		}
 	}
-	return 0, errors.New("there are no free ports below 32000")
+	return 0, fmt.Errorf("there are no free ports below %d", end)
 }
 
 func localAddr(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
