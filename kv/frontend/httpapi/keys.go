@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
@@ -29,7 +28,7 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) {
 		reply = h.execute(r, "GET", key)
 	}
 	if kv.ReplyError(reply.Str) == execute.ErrWrongType && reply.Kind == kv.Error {
-		h.getAll(w, r, key)
+		h.getAll(w, r, key, wanted)
 		return
 	}
 	if !answered(w, &reply) {
@@ -37,17 +36,8 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) {
 	}
 	if reply.Kind == kv.Array && len(reply.Elems) == 2 {
 		version := reply.Elems[0].Int
-		if reply = reply.Elems[1]; reply.Kind != kv.Nil {
-			setTag(w, version)
-			w.Header().Set("Cache-Control", "no-cache") // whoever keeps it asks before each use
-			if len(wanted.versions) > 0 && !slices.Contains(wanted.versions, strconv.FormatInt(version, 10)) {
-				writeError(w, http.StatusPreconditionFailed, errOtherVersion)
-				return
-			}
-			if seen(r, version) {
-				w.WriteHeader(http.StatusNotModified)
-				return
-			}
+		if reply = reply.Elems[1]; reply.Kind != kv.Nil && settled(w, r, wanted, version) {
+			return
 		}
 	}
 	if reply.Kind == kv.Nil && wanted.given {
@@ -63,27 +53,7 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(reply.Str) // an error means that the client has gone
 }
 
-// getAll answers a list, a hash, a set or a sorted set as JSON.
-func (h *handler) getAll(w http.ResponseWriter, r *http.Request, key []byte) {
-	is := h.execute(r, "TYPE", key)
-	if !answered(w, &is) {
-		return
-	}
-	words := execute.Reading(string(is.Str), key)
-	reply := h.execute(r, string(words[0]), words[1:]...)
-	if !answered(w, &reply) {
-		return
-	}
-	out, text := execute.JSON(string(is.Str), &reply)
-	if !text {
-		writeError(w, http.StatusBadRequest, "ERR the "+string(is.Str)+" holds bytes that are no text: read it at the Redis port")
-		return
-	}
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(append(out, '\n')) // an error means that the client has gone
-}
-
-// put sets a key to the request's body; ?ttl=10s makes it expire.
+// put sets a key to the request's body; ?ttl=10s makes it expire, and with ?type=hash and so on the body is JSON.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) {
 	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(h.opts.MaxValue)))
 	if err != nil {
@@ -100,6 +70,14 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, errCondition)
 		return
 	}
+	name := "SET"
+	if q := r.URL.Query(); q.Has("type") && q.Get("type") != "string" {
+		name = "RAFTKV.PUT"
+		if value, err = serialized(q.Get("type"), value); err != nil {
+			writeError(w, http.StatusBadRequest, err.Error())
+			return
+		}
+	}
 	args := append([][]byte{[]byte(r.PathValue("key")), value}, when.words(h.one(r, when))...)
 	if q := r.URL.Query(); q.Has("ttl") {
 		text := q.Get("ttl")
@@ -110,8 +88,8 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) {
 		}
 		args = append(args, []byte("PX"), strconv.AppendInt(nil, ttl.Milliseconds(), 10))
 	}
-	reply := h.execute(r, "SET", append(args, []byte("WITHVERSION"))...)
-	if lacksVersions(&reply) {
+	reply := h.execute(r, name, append(args, []byte("WITHVERSION"))...)
+	if lacksVersions(&reply) && name == "SET" {
 		reply = h.execute(r, "SET", args...)
 	}
 	switch {

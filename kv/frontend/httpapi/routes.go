@@ -87,6 +87,7 @@ var routes = []Route{
 		Method: "PUT", Path: "/v1/kv/{key...}", Takes: anyBytes, handle: (*handler).put, Password: true, Role: access.Write, Statuses: []int{204, 400, 412, 413, 503, 504, 507},
 		Does: "Sets a key to the request's body. The header `ETag` returns the new version.",
 		Parameters: []Parameter{
+			{inQuery, "type", "string", "`hash`, `list`, `set` or `zset`: the body is JSON, as GET returns it for this type"},
 			{inQuery, "ttl", "10s", "the key expires after this time, 1ms or more"},
 			{inHeader, "If-Match", `"1781234567890123"`, "only if the key has this version; `*`: if it exists"},
 			{inHeader, "If-None-Match", "*", "only if the key does not exist"},

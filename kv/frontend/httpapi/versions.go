@@ -105,3 +105,18 @@ func seen(r *http.Request, version int64) bool {
 func lacksVersions(r *kv.Reply) bool {
 	return r.Kind == kv.Error && command.LacksVersions(kv.ReplyError(r.Str))
 }
+
+// settled gives an answer the version of its key, and tells whether a condition of the request has ended it.
+func settled(w http.ResponseWriter, r *http.Request, wanted condition, version int64) bool {
+	setTag(w, version)
+	w.Header().Set("Cache-Control", "no-cache") // whoever keeps it asks before each use
+	switch {
+	case len(wanted.versions) > 0 && !slices.Contains(wanted.versions, strconv.FormatInt(version, 10)):
+		writeError(w, http.StatusPreconditionFailed, errOtherVersion)
+	case seen(r, version):
+		w.WriteHeader(http.StatusNotModified)
+	default:
+		return false
+	}
+	return true
+}

@@ -68,7 +68,7 @@ var eventNames = map[string]string{
 	"append": "append", "bitfield": "setbit", "copy": "copy_to", "decr": "incrby", "decrby": "incrby",
 	"expire": "expire", "expireat": "expire", "incr": "incrby", "incrby": "incrby", "incrbyfloat": "incrbyfloat",
 	"persist": "persist", "pexpire": "expire", "pexpireat": "expire", "pfadd": "pfadd", "pfmerge": "pfadd", "raftkv.move": "move_to",
-	"rename": "rename_to", "renamenx": "rename_to", "restore": "restore", "restore-asking": "restore",
+	"rename": "rename_to", "renamenx": "rename_to", "raftkv.put": "restore", "restore": "restore", "restore-asking": "restore",
 	"setbit": "setbit", "setrange": "setrange",
 }
 
@@ -139,7 +139,7 @@ var lettersOf = map[string]string{"hash": "h", "list": "l", "set": "s", "sorted-
 // otherNames are those of events that are not called as the commands are.
 var otherNames = map[string]string{
 	"hmset": "hset", "hsetnx": "hset", "lpushx": "lpush", "rpushx": "rpush", "blpop": "lpop", "brpop": "rpop",
-	"zincrby": "zincr", "bzpopmin": "zpopmin", "bzpopmax": "zpopmax",
+	"raftkv.spop": "spop", "zincrby": "zincr", "bzpopmin": "zpopmin", "bzpopmax": "zpopmax",
 	"geoadd": "zadd", "georadius": "georadiusstore", "georadiusbymember": "georadiusstore",
 }
 

@@ -62,6 +62,8 @@ func TestEventsOfCollectionsLikeRedis(t *testing.T) {
 		SINTERSTORE {e}d {e}s {e}none
 		SMOVE {e}s {e}d 1
 		SPOP {e}d
+		SADD {e}one 1
+		RAFTKV.SPOP {e}one 1
 		SREM {e}s 2 3
 		HSET {e}h a 1
 		HINCRBY {e}h a 1
@@ -133,6 +135,9 @@ func TestEventsOfCollectionsLikeRedis(t *testing.T) {
 		o.spec, o.args = command.Lookup(args[0]), args
 		x.Store.Advance(time.Now().UnixMilli(), uint64(i+1))
 		execute.Run(x, o.spec, args)
+		if o.spec.Name == "raftkv.spop" { // what SPOP in a script becomes
+			args = [][]byte{[]byte("SPOP"), args[1]}
+		}
 		redis.Do(args...)
 		// Reading up to the end is how the test waits for all.
 		hub.Tell(pubsub.Channels, []byte("end"), nil)

@@ -310,7 +310,7 @@ var rolesOfCommands = map[access.Role]string{
 		geodist geohash geopos georadius_ro georadiusbymember_ro geosearch hexpiretime hpexpiretime hpttl httl`,
 	access.Write: `append bitfield bitop copy decr decrby del delifeq eval evalsha expire expireat function|delete function|flush
 		function|load function|restore getdel getex getset
-		incr incrby incrbyfloat move mset msetnx persist pexpire pexpireat pfadd pfmerge psetex publish raftkv.delifversion raftkv.move raftkv.once rename renamenx restore
+		incr incrby incrbyfloat move mset msetnx persist pexpire pexpireat pfadd pfmerge psetex publish raftkv.delifversion raftkv.move raftkv.once raftkv.put raftkv.spop rename renamenx restore
 		restore-asking script|load set setbit setex setnx setrange spublish unlink blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin hdel hincrby hincrbyfloat hmset hset
 		hsetnx linsert lmove lmpop lpop lpush lpushx lrem lset ltrim rpop rpoplpush rpush rpushx sadd sdiffstore sinterstore smove sort spop srem
 		sunionstore zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore

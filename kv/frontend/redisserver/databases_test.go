@@ -115,7 +115,7 @@ var samples = map[string]string{
 
 // untried are commands on keys that cannot be tried like this: there is no node that lists or watches, and what
 // is restored must first be dumped. EVALSHA goes the way of EVAL.
-var untried = []string{"evalsha", "evalsha_ro", "fcall", "fcall_ro", "raftkv.list", "raftkv.watch", "restore", "restore-asking", "raftkv.version", "raftkv.delifversion"}
+var untried = []string{"evalsha", "evalsha_ro", "fcall", "fcall_ro", "raftkv.list", "raftkv.put", "raftkv.watch", "restore", "restore-asking", "raftkv.version", "raftkv.delifversion"}
 
 // filled are calls that make a key hold something, by the groups of the commands that are tried on it.
 var filled = map[string]string{"stream": "xgroup create %s %s 0 mkstream", "hash": "hset %s 1 %s", "list": "rpush %s 5 %s", "set": "sadd %s 1 %s", "sorted-set": "zadd %s 1 1 2 %s", "geo": "zadd %s 1 1 2 %s"}

@@ -19,3 +19,19 @@ func TestNotifySetting(t *testing.T) {
 		p.sees("CONFIG GET notify-keyspace-events", "[notify-keyspace-events ]")
 	})
 }
+
+// Subscribers hear of a change by the name of the command in the log.
+func TestSPopOfAScriptKeepsItsName(t *testing.T) {
+	w := undivided(t)
+	p := w.dial(t)
+	p.sees("SADD s a", "1")
+	p.send("EVAL", "return redis.call('spop', KEYS[1])", "1", "s")
+	p.want("a")
+	p.sees("EXISTS s", "0")
+	g := w.groups[0]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.logged["RAFTKV.SPOP"] {
+		t.Errorf("the log has %v", g.logged)
+	}
+}

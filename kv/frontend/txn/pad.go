@@ -259,7 +259,7 @@ func (p *Pad) Execute(spec *command.Spec, args [][]byte) (kv.Reply, error) {
 	}
 	p.collections = p.collections || p.ctx.Store.Collections() > 0 || spec.Level >= fsm.CollectionsLevel
 	if spec.Write() && reply.Kind != kv.Error {
-		if args = logged(spec, args, &reply); args == nil {
+		if args = p.logged(spec, args, &reply); args == nil {
 			return reply, nil
 		}
 		for _, a := range args {
@@ -275,9 +275,12 @@ func (p *Pad) Execute(spec *command.Spec, args [][]byte) (kv.Reply, error) {
 }
 
 // logged returns the command that does at each replica what one has done here, or nil if that is nothing.
-func logged(spec *command.Spec, args [][]byte, reply *kv.Reply) [][]byte {
+func (p *Pad) logged(spec *command.Spec, args [][]byte, reply *kv.Reply) [][]byte {
 	if spec.Name == "spop" { // chance decides it once
 		args = [][]byte{[]byte("SREM"), args[1]}
+		if p.ctx.Streams {
+			args[0] = []byte("RAFTKV.SPOP") // subscribers hear of it by its name
+		}
 		if reply.Kind == kv.Bulk {
 			args = append(args, reply.Str)
 		}

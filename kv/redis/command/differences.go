@@ -64,6 +64,8 @@ var differences = map[string]string{
 	"raftkv.bring":        ofRestore,
 	"raftkv.changes":      own + " Each change has a kind, key, value, expiry in Unix ms, position and reason.",
 	"raftkv.delifversion": own,
+	"raftkv.put":          own,
+	"raftkv.spop":         own,
 	"raftkv.move":         own,
 	"raftkv.fault":        own + " Needs --enable-faults, and is taken only from the node's own machine or with the password.",
 	"raftkv.once":         own + " The command must be one that writes, with keys in the slot of key; sequence counts up from 1.",

@@ -50,6 +50,8 @@ var keyAccess = map[string]string{
 	"raftkv.delifversion":   "RW delete",
 	"raftkv.move":           "RW access delete; OW insert",
 	"raftkv.once":           "RW access update variable_flags",
+	"raftkv.put":            "OW update",
+	"raftkv.spop":           "RW delete",
 	"raftkv.show":           "not_key",
 	"rename":                "RW access delete; OW update",
 	"renamenx":              "RW access delete; OW insert",

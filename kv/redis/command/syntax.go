@@ -78,6 +78,8 @@ var syntaxOf = map[string]string{
 	"sunsubscribe":        "[shardchannel:string ...]",
 	"unsubscribe":         "[channel:string ...]",
 	"raftkv.delifversion": "key version:integer",
+	"raftkv.put":          "key serialized-value [NX | XX | IFVERSION version:integer] [WITHVERSION] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds]",
+	"raftkv.spop":         "key member ...",
 	"raftkv.move":         "key newkey",
 	"raftkv.version":      "key [WITHVALUE]",
 	"rename":              "key newkey",

@@ -255,6 +255,8 @@ var rows = []row{
 	{"raftkv.bring", 4, "write denyoom admin noscript", oneKey, "server", "7.2.0", "Brings a part of a restore into the slot of a key. Nobody sees it until RAFTKV.SHOW.", onStore},
 	{"raftkv.show", -4, "write admin noscript", oneKey, "server", "7.2.0", "Shows what a restore has brought into the slot of a key.", onStore},
 	{"raftkv.delifversion", 3, "write fast", oneKey, "string", "7.2.0", "Deletes a key if it has this version.", onStore},
+	{"raftkv.put", -3, "write denyoom", oneKey, "generic", "7.2.0", "Is SET for a value of any type, as DUMP returns it. The HTTP port writes collections with it.", onStore},
+	{"raftkv.spop", -3, "write fast", oneKey, "set", "7.2.0", "Removes the members that SPOP has chosen in a script.", onStore},
 	{"raftkv.move", 3, "write fast", twoKeys, "generic", "7.2.0", "Renames a key unless the new name is taken, and tells whether it has.", onStore},
 	{"raftkv.version", -2, "readonly fast noscript", oneKey, "string", "7.2.0", "Returns the version of a key, which grows with each change; 0 if it does not exist.", onStore},
 	{"raftkv.once", -5, "write denyoom", oneKey, "transactions", "7.2.0", "Executes a command at most once for a client id and sequence number and repeats its first reply.", elsewhere},
@@ -471,6 +473,8 @@ var levelOf = map[string]int{
 	"raftkv.bring":        3,
 	"raftkv.delifversion": levelOfVersions,
 	"raftkv.move":         levelOfDatabases,
+	"raftkv.put":          levelOfStreams,
+	"raftkv.spop":         levelOfStreams,
 	"raftkv.show":         3,
 	"raftkv.version":      levelOfVersions,
 	"restore":             1,
@@ -479,7 +483,7 @@ var levelOf = map[string]int{
 }
 
 // long are the commands that look at whole values, and do more with them than copy them.
-var long = map[string]bool{"bitcount": true, "bitop": true, "bitpos": true, "dump": true, "lcs": true, "pfcount": true, "pfmerge": true, "restore": true, "restore-asking": true}
+var long = map[string]bool{"bitcount": true, "bitop": true, "bitpos": true, "dump": true, "lcs": true, "pfcount": true, "pfmerge": true, "raftkv.put": true, "restore": true, "restore-asking": true}
 
 // rewrites are the commands that change part of a value, or move it, and write all of it.
 var rewrites = map[string]bool{
@@ -542,7 +546,7 @@ func newSpec(r row) *Spec {
 		s.FirstKey, s.LastKey, s.Step = s.CountAt+1, -1, 1
 	}
 	if categories := categoriesOf[r.group]; r.onStore && (strings.Contains("@hash @list @set @sortedset", categories) && categories != "" || strings.HasPrefix(r.name, "sort")) {
-		s.Level = levelOfCollections
+		s.Level = max(s.Level, levelOfCollections)
 	}
 	if r.group == "hash" && r.since == "7.4.0" {
 		s.Level = levelOfStreams

@@ -13,7 +13,7 @@ import (
 )
 
 // extensions are commands that redis-server 7.0 does not have.
-var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list", "raftkv.move", "raftkv.once", "raftkv.show", "raftkv.version", "raftkv.watch"}
+var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list", "raftkv.move", "raftkv.once", "raftkv.put", "raftkv.show", "raftkv.spop", "raftkv.version", "raftkv.watch"}
 
 // newSubcommands came to Redis after 7.0.
 var newSubcommands = []string{"client|no-touch", "client|setinfo", "cluster|myshardid", "cluster|slot-stats"}

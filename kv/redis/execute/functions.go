@@ -59,6 +59,8 @@ var functions = map[string]function{
 	"raftkv.show":         ofLog,
 	"raftkv.version":      version,
 	"randomkey":           randomKey,
+	"raftkv.put":          put,
+	"raftkv.spop":         sRem,
 	"raftkv.move":         move,
 	"rename":              rename,
 	"renamenx":            renameNX,

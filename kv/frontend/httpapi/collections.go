@@ -1,0 +1,134 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"strconv"
+	"unicode/utf8"
+
+	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/rdb"
+)
+
+// getAll answers a list, a hash, a set or a sorted set as JSON. It takes several commands, so the answer has a version only
+// if that is the same before and after them.
+func (h *handler) getAll(w http.ResponseWriter, r *http.Request, key []byte, wanted condition) {
+	before := h.execute(r, "RAFTKV.VERSION", key)
+	if !answered(w, &before) || before.Int != 0 && settled(w, r, wanted, before.Int) {
+		return
+	}
+	w.Header().Del("ETag")
+	is := h.execute(r, "TYPE", key)
+	if !answered(w, &is) {
+		return
+	}
+	words := execute.Reading(string(is.Str), key)
+	reply := h.execute(r, string(words[0]), words[1:]...)
+	if !answered(w, &reply) {
+		return
+	}
+	after := h.execute(r, "RAFTKV.VERSION", key)
+	switch {
+	case !answered(w, &after):
+		return
+	case after.Int == before.Int && after.Int != 0:
+		setTag(w, after.Int)
+	case len(wanted.versions) > 0:
+		writeError(w, http.StatusPreconditionFailed, errOtherVersion)
+		return
+	}
+	if string(words[0]) == "GET" || len(reply.Elems) == 0 && after.Int != before.Int { // it has gone meanwhile
+		writeError(w, http.StatusServiceUnavailable, "BUSY the key was replaced while it was read: try again")
+		return
+	}
+	out, text := execute.JSON(string(is.Str), &reply)
+	if !text {
+		writeError(w, http.StatusBadRequest, "ERR the "+string(is.Str)+" holds bytes that are no text: read it at the Redis port")
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(append(out, '\n')) // an error means that the client has gone
+}
+
+// forms say what the body of a PUT is for each type: what a GET returns.
+var forms = map[string]string{
+	"hash": `an object of strings, such as {"name":"Ann"}`,
+	"list": `an array of strings, such as ["a","b"]`,
+	"set":  `an array of strings, such as ["a","b"]`,
+	"zset": `an array such as [{"member":"a","score":1.5}]`,
+}
+
+var (
+	errNoJSON    = errors.New("it is no JSON")
+	errOtherForm = errors.New("it is something else")
+)
+
+// serialized turns JSON into a collection of a type, as DUMP returns it. Elements keep their order, and of two with one name
+// the last one counts.
+func serialized(kind string, body []byte) ([]byte, error) {
+	if forms[kind] == "" {
+		return nil, fmt.Errorf("ERR type=%.40s is none of string, hash, list, set and zset", kind)
+	}
+	elements, err := elementsOf(kind, body)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("ERR the body of a %s must be %s: %w", kind, forms[kind], err)
+	case len(elements) == 0:
+		return nil, fmt.Errorf("ERR there is no empty %s: delete the key", kind)
+	}
+	return rdb.DumpElements(kind, elements), nil
+}
+
+func elementsOf(kind string, body []byte) (out []rdb.Element, err error) {
+	if !json.Valid(body) || !utf8.Valid(body) {
+		return nil, errNoJSON
+	}
+	in := json.NewDecoder(bytes.NewReader(body))
+	in.DisallowUnknownFields()
+	if first, _ := in.Token(); first != json.Delim('{') && kind == "hash" || first != json.Delim('[') && kind != "hash" {
+		return nil, errOtherForm
+	}
+	places := make(map[string]int)
+	for n := 1; in.More(); n++ {
+		e, ok := nextElement(kind, in)
+		if !ok {
+			return nil, fmt.Errorf("element %d is something else", n)
+		}
+		if at, twice := places[string(e.Name)]; twice {
+			out[at] = e
+			continue
+		}
+		if kind != "list" {
+			places[string(e.Name)] = len(out)
+		}
+		out = append(out, e)
+	}
+	return out, nil
+}
+
+func nextElement(kind string, in *json.Decoder) (e rdb.Element, ok bool) {
+	text := func() ([]byte, bool) {
+		token, _ := in.Token() // the JSON is valid
+		s, ok := token.(string)
+		return []byte(s), ok
+	}
+	if kind != "zset" {
+		if e.Name, ok = text(); ok && kind == "hash" {
+			e.Value, ok = text()
+		}
+		return e, ok
+	}
+	var scored struct {
+		Member *string
+		Score  json.RawMessage // a number, or "inf" or "-inf"
+	}
+	if in.Decode(&scored) != nil || scored.Member == nil {
+		return e, false
+	}
+	score, err := strconv.ParseFloat(string(bytes.Trim(scored.Score, `"`)), 64)
+	return rdb.Element{Name: []byte(*scored.Member), Score: score}, err == nil && !math.IsNaN(score)
+}
