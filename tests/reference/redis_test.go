@@ -19,6 +19,7 @@ var commandGroups = []struct{ group, title string }{
 	{"set", "Sets"},
 	{"sorted-set", "Sorted sets"},
 	{"geo", "Places"},
+	{"stream", "Streams"},
 	{"generic", "Keys"},
 	{"transactions", "Transactions and sessions"},
 	{"scripting", "Scripts and functions"},
