@@ -243,6 +243,9 @@ func lRem(c *Ctx, a [][]byte) kv.Reply {
 		}
 		slices.Reverse(found)
 	}
+	if len(found) == 0 && c.Streams { // Drop may give up pieces that the key refers to. Entries below level 7 did that.
+		return kv.IntReply(0)
+	}
 	h.Main.Drop(found)
 	if len(found) > 0 {
 		h.keep()

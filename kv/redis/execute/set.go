@@ -135,6 +135,9 @@ func sMove(c *Ctx, a [][]byte) kv.Reply {
 	}
 	from.Main.Delete(a[3])
 	from.keep()
+	if _, has := to.there(a[3]); has && c.Streams { // Put may join pieces that the key refers to. Entries below level 7 did that.
+		return kv.IntReply(1)
+	}
 	if to.Main.Put(a[3], nil) { // else nobody who watches it has missed anything
 		to.keep()
 	}
