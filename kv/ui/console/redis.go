@@ -71,7 +71,7 @@ func answer(err error) (refused kv.ReplyError, ok bool) {
 
 // ownConnection tells whether the client refuses a command since others would feel it.
 func ownConnection(e kv.ReplyError) bool {
-	return strings.Contains(string(e), "changes a connection")
+	return strings.Contains(string(e), "connections are shared")
 }
 
 func port(addr string) string {
