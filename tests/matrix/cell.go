@@ -25,7 +25,7 @@ var workloads = []row{
 	{"counter", []string{"counter", "append", "exec", "lock", "watch"}},
 	{"session", []string{"session"}},
 	{"expiry", []string{"expiry", "follower"}},
-	{"collections", []string{"list", "hash", "set", "zset"}},
+	{"collections", []string{"list", "hash", "set", "zset", "stream"}},
 	{"jobs", []string{"jobs"}},
 }
 

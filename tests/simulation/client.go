@@ -24,6 +24,7 @@ type client struct {
 	session string
 
 	versions map[string]int64 // of what registers held at last, 0 if that is not known
+	consumer history.Consumer
 }
 
 func kvNumber(n uint64) []byte { return strconv.AppendUint(nil, n, 10) }
@@ -81,6 +82,9 @@ func (c *client) next() request {
 	if c.rnd.IntN(5) == 0 {
 		steps, once, note = c.onCollection(tag), false, ""
 	}
+	if c.rnd.IntN(10) == 0 {
+		steps, once, note = c.onStream(tag), false, ""
+	}
 	if len(c.last[list]) > 150 { // keep lists short
 		steps, once, note = []history.Step{{Kind: history.Delete, Key: list}}, false, ""
 		c.last[list] = ""
@@ -97,7 +101,7 @@ func (c *client) next() request {
 func (c *client) onCollection(tag string) []history.Step {
 	queue, members := tag+"q"+history.InList, tag+"m"+history.InSet
 	counters := []string{tag + "f" + history.InHash, tag + "s" + history.InSortedSet}
-	token := fmt.Sprintf("[%d.%d%s]", c.id, c.seq, strings.Repeat("x", 700))
+	token := c.longToken()
 	all := []history.Step{
 		{Kind: history.Append, Key: queue, Value: token},
 		{Kind: history.Append, Key: queue, Value: token},
@@ -117,6 +121,19 @@ func (c *client) onCollection(tag string) []history.Step {
 	}
 	i := c.rnd.IntN(len(all))
 	return all[i : i+1]
+}
+
+// onStream makes up a step on a stream with a consumer group. Tokens are as long as those of collections.
+func (c *client) onStream(tag string) []history.Step {
+	key := tag + "x" + history.InStream
+	if c.rnd.IntN(6) == 0 {
+		return []history.Step{{Kind: history.Get, Key: key}}
+	}
+	return c.consumer.Next(key, c.longToken(), c.rnd.IntN(100))
+}
+
+func (c *client) longToken() string {
+	return fmt.Sprintf("[%d.%d%s]", c.id, c.seq, strings.Repeat("x", 700))
 }
 
 // do sends a request, again if it is in a session and its outcome is unknown, and
@@ -148,7 +165,7 @@ func (c *client) do(r request) {
 		time.Sleep(time.Duration(1+c.rnd.IntN(50)) * time.Millisecond)
 	}
 	switch {
-	case end == done && reply.Kind == kv.Error:
+	case end == done && o.Surprising(&reply):
 		s.violate("client %d: %s is answered %s", c.id, o, reply)
 		return
 	case end == done:
@@ -165,6 +182,7 @@ func (c *client) do(r request) {
 // learn takes a reply into the history.
 func (c *client) learn(o *history.Operation, reply *kv.Reply) {
 	o.Answered(reply)
+	c.consumer.Learn(&o.Steps[0])
 	for i := range o.Steps {
 		if step := &o.Steps[i]; step.Kind == history.Get {
 			c.last[step.Key], c.versions[step.Key] = step.Got, step.Version

@@ -311,7 +311,7 @@ func (s *sim) hangs(n *node) bool {
 
 func (s *sim) keys() (out []string) {
 	for _, tag := range s.tags {
-		out = append(out, tag+"r", tag+"n", tag+"l", tag+"d", tag+"q"+history.InList, tag+"f"+history.InHash, tag+"m"+history.InSet, tag+"s"+history.InSortedSet)
+		out = append(out, tag+"r", tag+"n", tag+"l", tag+"d", tag+"q"+history.InList, tag+"f"+history.InHash, tag+"m"+history.InSet, tag+"s"+history.InSortedSet, tag+"x"+history.InStream)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -31,6 +31,7 @@ type client struct {
 	plain bool // it knows nothing of clusters, and has all done by one node
 
 	versions map[string]int64 // of what keys held at last, 0 if that is not known
+	consumer history.Consumer
 }
 
 // request is an operation on its way.
@@ -72,7 +73,7 @@ func (c *client) work(ctx context.Context) {
 	for ctx.Err() == nil {
 		w := c.run.current.Load()
 		if w != at {
-			at, c.last, c.versions = w, make(map[string]string), make(map[string]int64)
+			at, c.last, c.versions, c.consumer = w, make(map[string]string), make(map[string]int64), history.Consumer{}
 		}
 		if !w.enter() {
 			continue // the next window is there
@@ -165,7 +166,7 @@ func (c *client) do(ctx context.Context, w *window, r request) {
 		c.run.waited(r.tag.outage.end(c.run.now(), end == nodeclient.Done))
 	}
 	switch {
-	case end == nodeclient.Done && reply.Kind == kv.Error:
+	case end == nodeclient.Done && r.op.Surprising(&reply):
 		c.run.surprise(w, r.op, string(reply.Str))
 		r.op.Forget()
 	case end == nodeclient.Done:
@@ -245,6 +246,7 @@ func (c *client) read(r request, patience time.Duration) (kv.Reply, nodeclient.O
 // learn takes an answer into the history.
 func (c *client) learn(o *history.Operation, reply *kv.Reply) {
 	o.Answered(reply)
+	c.consumer.Learn(&o.Steps[0])
 	for i := range o.Steps {
 		if s := &o.Steps[i]; s.Kind == history.Get {
 			c.last[s.Key], c.versions[s.Key] = s.Got, s.Version

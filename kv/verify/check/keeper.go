@@ -52,13 +52,15 @@ func (k *keeper) readAll(ctx context.Context, w *window) (complete bool) {
 			continue
 		}
 		for _, key := range t.keys() {
-			call := k.run.now()
-			last := history.Step{Kind: history.Get, Key: key}
-			reply, node, err := k.until(ctx, last.Command()...)
-			if err != nil {
+			if k.run.mix.lacks(t, key) {
+				continue
+			}
+			o := history.Operation{Client: k.id, Note: Final, Call: k.run.now(), Steps: []history.Step{{Kind: history.Get, Key: key}}}
+			reply, node, err := k.until(ctx, o.Steps[0].Command()...)
+			if err != nil && o.Surprising(&reply) { // without an answer the reply is an error, too
 				return false
 			}
-			o := history.Operation{Client: k.id, Node: node, Note: Final, Call: call, At: call, Return: k.run.now(), Steps: []history.Step{last}}
+			o.Node, o.At, o.Return = node, o.Call, k.run.now()
 			o.Answered(&reply)
 			w.record(o)
 		}

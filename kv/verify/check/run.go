@@ -65,9 +65,6 @@ func newRun(config Config) (*run, error) {
 	if !r.mix.locks {
 		r.report.drop(LockOrder)
 	}
-	if len(r.mix.writes) == 0 {
-		r.report.drop(Linearizable, ExactlyOnce, Counters)
-	}
 	return r, nil
 }
 
@@ -94,11 +91,12 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if status.FeatureLevel < fsm.CollectionsLevel {
-		if len(r.mix.writes) == 0 {
-			return fmt.Errorf("jobs need lists, and it has feature level %d, which has none", status.FeatureLevel)
-		}
-		r.mix = newMix(slices.DeleteFunc(slices.Clone(r.config.Workloads), Workload.ofCollections))
+	possible := slices.DeleteFunc(slices.Clone(r.config.Workloads), func(w Workload) bool { return w.level() > int(status.FeatureLevel) })
+	if len(possible) == 0 {
+		return fmt.Errorf("it has feature level %d, and %s needs %d", status.FeatureLevel, r.config.Workloads[0], r.config.Workloads[0].level())
+	}
+	if r.mix = newMix(possible); len(r.mix.writes) == 0 {
+		r.report.drop(Linearizable, ExactlyOnce, Counters)
 	}
 	r.apart = m.Undivided() && status.FeatureLevel >= fsm.UndividedLevel
 	if r.config.Moves {

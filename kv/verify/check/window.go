@@ -56,6 +56,7 @@ func (t *tag) queue() string    { return t.name + "queue" + history.InList }
 func (t *tag) fields() string   { return t.name + "fields" + history.InHash }
 func (t *tag) members() string  { return t.name + "members" + history.InSet }
 func (t *tag) scores() string   { return t.name + "scores" + history.InSortedSet }
+func (t *tag) stream() string   { return t.name + "log" + history.InStream }
 
 // stamp tells who counted last, by EXEC.
 func (t *tag) stamp() string {
@@ -86,7 +87,7 @@ func (t *tag) lists() (out []string) {
 }
 
 func (t *tag) keys() []string {
-	return append(t.lists(), t.register(), t.counter(), t.stamp(), t.lease(), t.diary(), t.queue(), t.fields(), t.members(), t.scores())
+	return append(t.lists(), t.register(), t.counter(), t.stamp(), t.lease(), t.diary(), t.queue(), t.fields(), t.members(), t.scores(), t.stream())
 }
 
 // enter tells the window that an operation on it begins; false: all are to leave.

@@ -3,9 +3,11 @@ package check
 import (
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/verify/history"
 )
 
@@ -30,15 +32,22 @@ const (
 	Hashes       Workload = "hash"     // HINCRBY and HGET
 	Sets         Workload = "set"      // SADD, SMEMBERS and DEL
 	SortedSets   Workload = "zset"     // ZINCRBY and ZSCORE
+	Streams      Workload = "stream"   // XADD, XREADGROUP, XACK, XTRIM and XINFO
 	Queues       Workload = "jobs"     // producers and workers, on lists and sorted sets
 )
 
 // Workloads lists them.
-var Workloads = []Workload{Registers, Swaps, Increments, Appends, Transactions, Deadlines, Sessions, Proxied, Followers, Versions, Locks, Watched, Lists, Hashes, Sets, SortedSets, Queues}
+var Workloads = []Workload{Registers, Swaps, Increments, Appends, Transactions, Deadlines, Sessions, Proxied, Followers, Versions, Locks, Watched, Lists, Hashes, Sets, SortedSets, Streams, Queues}
 
-// ofCollections tells whether the workload needs a cluster with lists, hashes, sets and sorted sets.
-func (w Workload) ofCollections() bool {
-	return w == Lists || w == Hashes || w == Sets || w == SortedSets || w == Queues
+// level is the feature level that a cluster needs for the workload; 0: any.
+func (w Workload) level() int {
+	if w == Streams {
+		return fsm.StreamsLevel
+	}
+	if slices.Contains([]Workload{Lists, Hashes, Sets, SortedSets, Queues}, w) {
+		return fsm.CollectionsLevel
+	}
+	return 0
 }
 
 // ParseWorkloads reads a list such as "register,cas"; "all" is a list, too.
@@ -125,6 +134,9 @@ var writes = []write{
 	{SortedSets, 5, false, false, func(_ *client, t *tag, _ string) []history.Step {
 		return []history.Step{{Kind: history.Incr, Key: t.scores()}}
 	}},
+	{Streams, 12, false, false, func(c *client, t *tag, value string) []history.Step {
+		return c.consumer.Next(t.stream(), value, c.rnd.IntN(100))
+	}},
 	{Sessions, 8, true, false, set},
 	{Sessions, 14, true, false, increment},
 	{Sessions, 5, true, false, appendToken},
@@ -169,6 +181,7 @@ var looks = []look{
 	{1, []Workload{Hashes}, (*tag).fields},
 	{1, []Workload{Sets}, (*tag).members},
 	{1, []Workload{SortedSets}, (*tag).scores},
+	{1, []Workload{Streams}, (*tag).stream},
 }
 
 // mix is what the clients of a run do.
@@ -206,6 +219,11 @@ func newMix(workloads []Workload) mix {
 		}
 	}
 	return m
+}
+
+// lacks tells whether a key is a collection that nobody uses. The cluster may not know its type.
+func (m *mix) lacks(t *tag, key string) bool {
+	return path.Ext(key) != "" && !slices.ContainsFunc(m.looks, func(l look) bool { return l.key(t) == key })
 }
 
 // draw chooses by weight.

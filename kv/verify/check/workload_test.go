@@ -45,6 +45,7 @@ func TestMixes(t *testing.T) {
 		Lists:        {"append", "pop", get},
 		Hashes:       {"incr", get},
 		Sets:         {"append", "delete", get},
+		Streams:      {"append", "group", "pop", "exec", get},
 		SortedSets:   {"incr", get},
 	} {
 		config := Config{Clients: 2, Redis: []string{"a"}, HTTP: []string{"b"}}

@@ -27,6 +27,7 @@ type input struct {
 	optional bool // a deadline that need not happen
 	late     bool // a read of what had to be gone
 	end      bool // no operation: behind it, deadlines do not happen any more
+	turn     int  // of one on a stream without an answer: how many like it were called before
 }
 
 // inputs makes Porcupine's operations. Reads with unknown outcome tell nothing.
@@ -44,6 +45,8 @@ func inputs(ops []Operation, start contents) []porcupine.Operation {
 		}
 		in, end := input{Operation: o}, o.Return
 		switch {
+		case o.Unknown && o.Steps[0].onStream():
+			in.turn, optional = turnOf(ops, i), true
 		case !simple:
 		case o.Steps[0].Kind == Expire:
 			in.optional, end, optional = true, Never, true
@@ -128,6 +131,8 @@ func (in input) step(c contents) (bool, contents) {
 		return false, c
 	case hidden:
 		c = nil // it is a read, which sees it
+	case in.Unknown && s.onStream():
+		return in.unansweredOnStream(c)
 	}
 	return in.Operation.step(c)
 }

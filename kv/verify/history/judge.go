@@ -115,7 +115,7 @@ func (p *part) judge(ctx context.Context, before map[string]string, patience tim
 		}
 	}
 	if v.Unknown > 0 {
-		if v.Result, _ = check(ctx, seen(p.ops, start), start, patience/20, false); v.Result == Correct {
+		if v.Result, _ = check(ctx, seen(p.ops, start), start, patience/4, false); v.Result == Correct {
 			return v
 		}
 	}

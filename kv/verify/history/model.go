@@ -46,7 +46,7 @@ func (c contents) hash() (sum uint64) {
 func (c contents) String() string {
 	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(c)) {
-		if k == unseen || k == closed {
+		if strings.HasPrefix(k, "\x00") { // no key
 			continue
 		}
 		parts = append(parts, k+"="+c[k])
@@ -69,6 +69,12 @@ func (o *Operation) step(c contents) (bool, contents) {
 	}
 	for i := range o.Steps {
 		s := &o.Steps[i]
+		if s.onStream() {
+			if !s.stepOnStream(c, put, o.Unknown) && !o.Unknown {
+				return false, c
+			}
+			continue
+		}
 		held, found := c[s.Key]
 		ok := true
 		switch s.Kind {
@@ -149,7 +155,7 @@ func (o *Operation) String() string {
 
 func (s *Step) text(unknown bool) string {
 	text := fmt.Sprintf("%s(%s", s.Kind, s.Key)
-	if s.Kind == Swap {
+	if s.Kind == Swap || s.Kind == Ack {
 		text += ", " + s.Old
 	}
 	if s.Value != "" {
@@ -164,6 +170,8 @@ func (s *Step) text(unknown bool) string {
 		return text
 	case unknown:
 		return text + " -> ?"
+	case s.onStream():
+		return text + " -> " + s.streamAnswer()
 	case s.Kind == Get && !s.Found:
 		return text + " -> nil"
 	case s.Kind == Get:

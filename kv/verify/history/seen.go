@@ -57,6 +57,8 @@ func seen(ops []Operation, start contents) []Operation {
 			}
 		case slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Kind == Incr }):
 			counts = append(counts, *o)
+		case o.Steps[0].onStream() && o.Steps[0].Kind != Append:
+			out = append(out, *o) // it has no token by which it could be seen, so the search decides
 		}
 	}
 	// Numbers that nobody was told were somebody's: those who asked first can have had them.
@@ -80,7 +82,7 @@ func witnessOf(o *Operation, answered []Operation) (w witness) {
 		for j := range answered {
 			for k := range answered[j].Steps {
 				s := &answered[j].Steps[k]
-				if !answered[j].Unknown && s.Key == o.Steps[i].Key && (s.Kind == Get && strings.Contains(s.Got, value) || s.Kind == Swap && s.Found && s.Old == value) {
+				if !answered[j].Unknown && s.Key == o.Steps[i].Key && ((s.Kind == Get || s.Kind == Pop) && strings.Contains(s.Got, value) || s.Kind == Swap && s.Found && s.Old == value) {
 					w.add(answered[j].Return)
 				}
 			}

@@ -11,6 +11,9 @@ import (
 
 // Command returns the step as a client sends it. Nobody sends an Expire.
 func (s *Step) Command() []string {
+	if s.onStream() {
+		return s.streamCommand()
+	}
 	if words := s.ofCollection(); words != nil {
 		return words
 	}
@@ -75,6 +78,10 @@ func (o *Operation) Answered(reply *kv.Reply) {
 }
 
 func (s *Step) answered(r *kv.Reply) {
+	if s.onStream() {
+		s.answeredOnStream(r)
+		return
+	}
 	switch s.Kind {
 	case Get, Pop:
 		if in := path.Ext(s.Key); s.Kind == Get && (in == InList || in == InSet) {
