@@ -4,7 +4,7 @@
 # as real clients, a browser for pages, bash and curl for the commands of the manual,
 # and what makes and breaks networks for tests/netns, where that can run. With the
 # argument "libraries", also the client libraries of other languages that
-# tests/clients tries at length, and what boots and watches the hosts of the manual.
+# tests/clients and tests/queues try, and what boots and watches the hosts of the manual.
 set -u
 have() { command -v "$1" >/dev/null 2>&1; }
 
@@ -39,6 +39,7 @@ if [ "${1:-}" = libraries ] && have apt-get; then
   python3 -c 'import redis' 2>/dev/null || /usr/bin/python3 -c 'import redis' 2>/dev/null || lack python3-redis
   php -r 'exit(class_exists("RedisCluster") ? 0 : 1);' 2>/dev/null || lack "php-cli php-redis"
   ruby -e "require 'redis'" 2>/dev/null || lack "ruby ruby-redis"
+  ruby -e "require 'sidekiq'" 2>/dev/null || lack ruby-sidekiq
   if linux_root; then # for the hosts of the manual
     have systemd-nspawn || lack systemd-container
     have prometheus || lack prometheus

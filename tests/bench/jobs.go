@@ -16,6 +16,7 @@ import (
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
 
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/verify/loadgen"
@@ -52,6 +53,7 @@ type ordeal struct {
 
 // jobs prints what becomes of jobs while leaders fail.
 func jobs(ctx context.Context, args []string, out io.Writer) error {
+	logging.Disable() // go-redis tells of each connection that fails
 	var o ordeal
 	faults, systems := list{"kill", "pause", "cut"}, list{sentinelName, raftkvWAL}
 	lab, err := labFor(ctx, "jobs", args, func(f *flag.FlagSet) {
