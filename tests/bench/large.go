@@ -14,8 +14,8 @@ import (
 	"raftkv/kv/redis/resp"
 )
 
-// large prints what a very long list costs its user, and a small client next to it.
-func large(ctx context.Context, args []string, out io.Writer) error {
+// longList prints what a very long list costs its user, and a small client next to it.
+func longList(ctx context.Context, args []string, out io.Writer) error {
 	elements, runs, duration := 10_000_000, 5, 3*time.Second
 	lab, err := labFor(ctx, "large", args, func(f *flag.FlagSet) {
 		f.IntVar(&elements, "elements", elements, "length of the list")

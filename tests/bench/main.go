@@ -25,7 +25,7 @@ var modes = map[string]func(ctx context.Context, args []string, out io.Writer) e
 	"pairs":       pairs,
 	"memory":      memory,
 	"collections": collections,
-	"large":       large,
+	"large":       longList,
 	"waiters":     waiters,
 	"restart":     restart,
 	"snapshot":    snapshots,

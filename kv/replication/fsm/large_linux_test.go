@@ -1,16 +1,21 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"flag"
 	"fmt"
+	"math"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"raftkv/kv/redis/collection"
+	"raftkv/kv/redis/store"
+	"raftkv/shard"
 )
 
 var largeSize = flag.Int("elements", 10_000_000, "size of the collections of BenchmarkLarge")
@@ -19,40 +24,28 @@ var largeSize = flag.Int("elements", 10_000_000, "size of the collections of Ben
 // many. Then the collection goes, by DEL or by expiry. Times are the processor time of the thread, which other work on the
 // machine changes little. Run it with -benchtime 1x.
 func BenchmarkLarge(b *testing.B) {
-	scattered := func(n int) string { return strconv.Itoa(int(uint32(n) * 2654435761)) }
 	for _, kind := range []struct {
+		kind    store.Kind
 		add     string
 		element func(n int) []string
 		end     []string
 	}{
-		{"LPUSH", func(n int) []string { return []string{scattered(n)} }, []string{"DEL", "k"}},
-		{"SADD", func(n int) []string { return []string{scattered(n)} }, []string{"PEXPIRE", "k", "1"}},
-		{"HSET", func(n int) []string { return []string{scattered(n), "value"} }, []string{"DEL", "k"}},
-		{"ZADD", func(n int) []string { return []string{scattered(n), strconv.Itoa(n)} }, []string{"PEXPIRE", "k", "1"}},
+		{store.List, "LPUSH", func(n int) []string { return []string{scattered(n)} }, []string{"DEL", "k"}},
+		{store.Set, "SADD", func(n int) []string { return []string{scattered(n)} }, []string{"PEXPIRE", "k", "1"}},
+		{store.Hash, "HSET", func(n int) []string { return []string{scattered(n), "value"} }, []string{"DEL", "k"}},
+		{store.SortedSet, "ZADD", func(n int) []string { return []string{strconv.Itoa(n * 7919 % *largeSize), scattered(n)} }, []string{"PEXPIRE", "k", "1"}},
 	} {
 		b.Run(kind.add, func(b *testing.B) {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
-			defer debug.SetGCPercent(debug.SetGCPercent(25))
-			m, size := newMachine(), 0
-			m.apply(Raise, 1, RaiseLevel(Level))
-			add := func(n int) []byte {
-				words := []string{kind.add, "k"}
-				for range n {
-					words = append(words, kind.element(size)...)
-					size++
-				}
-				return cmd(words...)
-			}
-			for _, want := range []int{1000, *largeSize} {
-				for size < want {
-					m.apply(Commands, 1, add(1000))
-				}
+			var m *machine
+			for _, size := range []int{1000, *largeSize} {
+				m = machineWith(kind.kind, size)
 				var took entryTimes
-				for range min(want, 100_000) {
-					took.apply(m, Commands, 1, add(1))
+				for n := range min(size, 50_000) {
+					took.apply(m, Commands, 1, cmd(append([]string{kind.add, "k"}, kind.element(size+n)...)...))
 				}
-				b.Logf("%s at %d elements: %s", kind.add, want, took)
+				b.Logf("%s at %d elements: %s", kind.add, size, took)
 			}
 			var took entryTimes
 			took.apply(m, Commands, 1, cmd(kind.end...))
@@ -65,6 +58,36 @@ func BenchmarkLarge(b *testing.B) {
 			}
 		})
 	}
+}
+
+func scattered(n int) string { return strconv.Itoa(int(uint32(n) * 2654435761)) }
+
+// machineWith returns a state machine whose key k has so many elements. To add them one by one would take minutes.
+func machineWith(kind store.Kind, size int) *machine {
+	m := newMachine()
+	m.apply(Raise, 1, RaiseLevel(Level))
+	key := []byte("k")
+	c := collection.Open(nil, kind.Order(), func(id uint64) collection.Home { return m.state.store.Pieces(shard.Slot(key), id) })
+	score := func(n int) []byte { return binary.BigEndian.AppendUint64(nil, math.Float64bits(float64(n))|1<<63) }
+	build := func(t *collection.Tree, entry func(n int, name []byte) (key, value []byte)) {
+		t.Build(func(add func(key, value []byte)) {
+			for n := range size {
+				add(entry(n, []byte(scattered(n))))
+			}
+		})
+	}
+	switch kind {
+	case store.SortedSet:
+		build(&c.Main, func(n int, name []byte) (_, _ []byte) { return append(score(n), name...), nil })
+		build(&c.Index, func(n int, name []byte) (_, _ []byte) { return name, score(n) })
+	case store.Hash:
+		build(&c.Main, func(_ int, name []byte) (_, _ []byte) { return name, []byte("value") })
+	default:
+		build(&c.Main, func(_ int, name []byte) (_, _ []byte) { return name, nil })
+	}
+	m.state.store.Keep(key, c.Record(), kind, 0)
+	runtime.GC()
+	return m
 }
 
 // entryTimes are the processor times of entries.
