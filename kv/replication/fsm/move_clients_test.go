@@ -45,6 +45,10 @@ func (w *world) clientCommand() {
 		if raw = cmd("SET", key, "v"); w.truth.Level() >= CollectionsLevel {
 			raw = w.onCollection(key)
 		}
+		if w.truth.Level() >= StreamsLevel && w.rnd.IntN(6) == 0 {
+			w.consume(key)
+			return
+		}
 		if w.truth.Level() >= StreamsLevel && w.rnd.IntN(3) == 0 {
 			w.timedFields(key)
 		} else if w.truth.Level() >= StreamsLevel && w.rnd.IntN(4) == 0 {
@@ -97,6 +101,21 @@ func (w *world) entries(key string) {
 		w.execute(cmd("XADD", key, "MAXLEN", "20", "*", "field", strings.Repeat("x", 600)))
 	}
 	w.execute(cmd("XREADGROUP", "GROUP", "group", "consumer", "COUNT", "3", "STREAMS", key, ">"))
+}
+
+// consume adds entries to a stream, and has a group take and acknowledge some.
+func (w *world) consume(key string) {
+	if w.execute(cmd("XLEN", key)).Kind == kv.Error {
+		w.execute(cmd("DEL", key))
+	}
+	w.execute(cmd("XGROUP", "CREATE", key, "g", "0", "MKSTREAM"))
+	for range w.rnd.IntN(8) {
+		w.execute(cmd("XADD", key, "MAXLEN", "20", "*", "f", strings.Repeat("x", 900)))
+	}
+	if got := w.execute(cmd("XREADGROUP", "GROUP", "g", "c", "COUNT", "3", "STREAMS", key, ">")); got.Kind == kv.Keyed {
+		w.execute(cmd("XACK", key, "g", string(got.Elems[1].Elems[0].Elems[0].Str)))
+	}
+	w.execute(cmd("XINFO", "STREAM", key, "FULL"))
 }
 
 // execute sends a command to whoever serves the slots, and to the truth.

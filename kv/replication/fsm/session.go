@@ -196,8 +196,11 @@ func errSeqOutdated(seq, last uint64) kv.ReplyError {
 }
 
 // repeated returns what a session's command was answered. Snapshots and migrations keep replies in RESP3, in which pairs
-// look like arrays of arrays: the command tells what they were.
+// look like arrays of arrays, and the streams of XREADGROUP like a map: the command tells what they were.
 func (s *state) repeated(last *session, args [][]byte) kv.Reply {
+	if last.reply.Kind == kv.Map && isCommand(args[0], []byte("xreadgroup")) {
+		return kv.Reply{Kind: kv.Keyed, Elems: last.reply.Elems}
+	}
 	pops := isCommand(args[0], []byte("zpopmin")) || isCommand(args[0], []byte("zpopmax"))
 	if !pops || len(args) != 3 || last.reply.Kind != kv.Array || s.level < StreamsLevel {
 		return last.reply
