@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -68,10 +69,10 @@ SSL_CERT_FILE, for certificates of an authority of your own.`,
 
 // redisURL reads the address of a server. Its errors do not repeat it: it may have a password.
 func redisURL(text string) (how nodeclient.Redis, addr string, err error) {
-	u, err := url.Parse(text)
-	if err != nil || u.Host == "" {
-		u, err = url.Parse("redis://" + text)
+	if !strings.Contains(text, "://") {
+		text = "redis://" + text
 	}
+	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || u.Path != "" && u.Path != "/" {
 		return how, "", errors.New("a server is HOST:PORT, redis://USER:PASSWORD@HOST:PORT or rediss://..., without a database")
 	}

@@ -67,6 +67,17 @@ func TestEviction(t *testing.T) {
 	}
 	sameDigests(t, c)
 
+	if err := leader.ConfigSet(ctx, "maxmemory-policy", "allkeys-lfu").Err(); err != nil {
+		t.Fatal(err)
+	}
+	c.Eventually("how often a key was used", func() error {
+		err := leader.Set(ctx, "often", 1, 0).Err()
+		if n, bad := leader.ObjectFreq(ctx, "often").Result(); n == 0 {
+			return errors.Join(errors.New("never"), err, bad)
+		}
+		return nil
+	})
+
 	// What may not go stays, and then there is no room.
 	if err := leader.ConfigSet(ctx, "maxmemory-policy", "volatile-ttl").Err(); err != nil {
 		t.Fatal(err)

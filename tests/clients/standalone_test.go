@@ -30,6 +30,7 @@ func TestPlainClientsAtAnyNode(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Nodes: 4, Groups: 3, Standalone: true, Flags: []string{cluster.Steady}})
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.Patience)
 	defer cancel()
+	cluster.Must(t, "balance", "off", "--addr", c.At(c.IDs()[0]).HTTP) // events may be lost when a leader changes
 	all := plain(t, c)
 	t.Run("pipelines and the whole key space", func(t *testing.T) {
 		for _, rdb := range all {
@@ -63,6 +64,9 @@ func testPipeline(ctx context.Context, t *testing.T, rdb *redis.Client, flush fu
 			t.Fatalf("p:%d is %q in round %d of the pipeline, want %q", i%keys, got, i/keys, want)
 		}
 	}
+	if info := rdb.Info(ctx, "keyspace").Val(); !strings.Contains(info, fmt.Sprintf(":keys=%d,", keys)) {
+		t.Errorf("of %d keys INFO says %q", keys, info)
+	}
 	seen := make(map[string]bool)
 	scan := rdb.Scan(ctx, 0, "p:*", 7).Iterator()
 	for scan.Next(ctx) {
@@ -73,12 +77,6 @@ func testPipeline(ctx context.Context, t *testing.T, rdb *redis.Client, flush fu
 	if err := errors.Join(scan.Err(), err, sizeErr); err != nil || len(seen) != keys || len(found) != keys || size != keys {
 		t.Errorf("of %d keys SCAN finds %d, KEYS %d, DBSIZE %d: %v", keys, len(seen), len(found), size, err)
 	}
-	cluster.Eventually(t, "all keys in INFO", func() error { // a follower counts what it has applied
-		if info := rdb.Info(ctx, "keyspace").Val(); !strings.Contains(info, fmt.Sprintf(":keys=%d,", keys)) {
-			return errors.New(info)
-		}
-		return nil
-	})
 	if err := flush(); err != nil {
 		t.Fatal(err)
 	}

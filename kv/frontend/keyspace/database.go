@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
 
@@ -41,23 +42,29 @@ func countsOf(g routing.Group) kv.Reply {
 	return out
 }
 
-// countTimeout bounds CountAway: INFO is also asked of a node whose cluster is in trouble.
-const countTimeout = time.Second
+// catchUpTimeout bounds CatchUp: INFO is also asked of a node whose cluster is in trouble.
+const catchUpTimeout = time.Second
 
-// CountAway calls add for each database of each group that the node covers and has no copy of. It leaves out groups
-// that do not answer.
-func (s *Space) CountAway(add func(db, keys, expiring int)) {
-	ctx, cancel := context.WithTimeout(s.ctx, countTimeout)
+// Counts are those of each database.
+type Counts [database.Count]struct{ Keys, Expiring int }
+
+// CatchUp lets INFO count all keys that were written before: tools ask it which databases there are. It waits until the
+// node's copies have those keys, and returns the counts of the groups without a copy here, as far as they answer.
+func (s *Space) CatchUp() (away Counts) {
+	ctx, cancel := context.WithTimeout(s.ctx, catchUpTimeout)
 	defer cancel()
 	for _, p := range s.node.Covered(0) {
 		if p.Group != nil {
+			_ = p.Group.ReadIndex(ctx, group.Linearizable) // else the copy's own count is the best there is
 			continue
 		}
 		counts := p.Ask(ctx, [][]byte{[]byte("info")}).Elems
-		for db := range min(len(counts)/2, database.Count) {
-			add(db, int(counts[2*db].Int), int(counts[2*db+1].Int))
+		for db := range min(len(counts)/2, len(away)) {
+			away[db].Keys += int(counts[2*db].Int)
+			away[db].Expiring += int(counts[2*db+1].Int)
 		}
 	}
+	return away
 }
 
 // someKey returns a key of a database: the first one behind where a name that nobody has would stand.

@@ -6,6 +6,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/clusterinfo"
+	"raftkv/kv/frontend/keyspace"
 	"raftkv/kv/frontend/routing"
 	"raftkv/shard"
 )
@@ -94,16 +95,18 @@ func (s *Server) noteSettled() {
 
 func info(c *conn, a [][]byte) kv.Reply {
 	s := c.server
+	var away keyspace.Counts
+	if c.standalone {
+		away = c.keys.CatchUp()
+	}
 	source := clusterinfo.Source{
 		Node: c.node.Info(), Topology: c.node.Topology(), Stats: s.Stats, Recent: s.Recent, Tracking: s.opts.Tracking, Hub: s.hub,
 		Version: s.opts.Version, Port: c.port(), Start: s.start, Clients: s.Clients(), Blocked: s.pause.Waiting() + s.opts.Blocked.Len(), Scripts: s.scripts.Len(), MaxClients: s.maxClients.Load(),
 	}
-	if c.standalone {
-		c.keys.CountAway(func(db, keys, expiring int) {
-			source.Node.Keys += int64(keys)
-			source.Node.Databases[db].Keys += keys
-			source.Node.Databases[db].Expires += expiring
-		})
+	for db, n := range away {
+		source.Node.Keys += int64(n.Keys)
+		source.Node.Databases[db].Keys += n.Keys
+		source.Node.Databases[db].Expires += n.Expiring
 	}
 	return source.Answer(a)
 }

@@ -36,6 +36,11 @@
 // Systems without epoll, and TLS connections, have a goroutine for each connection, which
 // runs the same turns. The tests run both (eachWay).
 //
+// # Nodes without a copy
+//
+// At the standalone port a node sends commands on a group that it lacks to the leader (errand.go), where a connection
+// without a socket runs them (proxy.go).
+//
 // # Long reads
 //
 // Writes of a group wait while somebody reads its state. So KEYS and SCAN take up to 32,768

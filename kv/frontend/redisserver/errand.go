@@ -102,7 +102,10 @@ func (c *conn) hereOrAway(slot uint16, here func() kv.Reply, there func(routing.
 	for until := (time.Time{}); ; timing.Pause(c.server.ctx, routing.Pause) {
 		var r kv.Reply
 		if to := c.away(slot); to != nil {
-			r = there(to)
+			sent := time.Now()
+			if r = there(to); time.Since(sent) > routing.Wait { // it has waited for an element: this is new trouble
+				until = time.Time{}
+			}
 		} else {
 			r = here()
 		}
@@ -185,7 +188,11 @@ func (c *conn) blockOrAway(spec *command.Spec, args [][]byte, raw []byte) bool {
 	r := c.hereOrAway(slot,
 		func() kv.Reply { came = true; return kv.Reply{} },
 		func(to routing.Away) kv.Reply {
-			return certain(spec, c.waitAway(to, raw), kv.ErrNoLeader) // not again: the $ of XREAD would mean a later entry
+			r := c.waitAway(to, raw)
+			if spec.Write() && r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrClosing { // the next leader waits on
+				return routing.ErrAway.Reply()
+			}
+			return certain(spec, r, kv.ErrNoLeader) // not again: the $ of XREAD would mean a later entry
 		})
 	if came {
 		return c.block(spec, args, raw)

@@ -110,6 +110,7 @@ func (c *conn) advance(p *pass) {
 			if !c.loop.more && !c.loop.ended.Load() && c.rest() {
 				return
 			}
+			c.noteSubscribing() // the loop does not hear of what is read here
 			if err := c.receive(); err != nil {
 				c.end()
 				return

@@ -13,11 +13,8 @@ import (
 // on one connection, do not wait for the reply, and publish on another one. Here connections run beside each other,
 // so a PUBLISH first lets the loops read what has come, and then waits for the connections that may be subscribing.
 
-const (
-	// subscribeWait bounds that wait: a subscriber may be busy with other things, such as its messages.
-	subscribeWait  = 250 * time.Millisecond
-	subscribePause = 50 * time.Microsecond
-)
+// subscribePause is how often it looks whether they have.
+const subscribePause = 50 * time.Microsecond
 
 // subscribing are the connections that were busy when a SUBSCRIBE may have come on them.
 type subscribing struct {
@@ -40,7 +37,7 @@ func (c *conn) maySubscribe() bool {
 	return pubsub.Subscribes(*last)
 }
 
-// noteSubscribing is called by whoever leaves input of a connection to another goroutine.
+// noteSubscribing is called where input of a connection is executed outside of a pass of its loop.
 func (c *conn) noteSubscribing() {
 	if !c.maySubscribe() {
 		return
@@ -80,7 +77,7 @@ func (c *conn) awaitSubscribers() {
 	s.mu.Lock()
 	others := maps.Clone(s.conns)
 	s.mu.Unlock()
-	until := time.Now().Add(subscribeWait)
+	until := time.Now().Add(c.server.opts.SubscribeWait)
 	for other, noted := range others {
 		for other != c && other.served() && !other.loop.over.Load() && other.maySubscribe() && time.Now().Before(until) {
 			timing.Pause(c.server.ctx, subscribePause)

@@ -46,6 +46,8 @@ type Options struct {
 	LoginTimeout time.Duration
 	// IdleTimeout closes connections of clients that send nothing; 0: never.
 	IdleTimeout time.Duration
+	// SubscribeWait bounds how long a PUBLISH waits for a SUBSCRIBE that came before it: its connection may be busy.
+	SubscribeWait time.Duration
 	// MaxAhead is how many bytes of commands a client may send before it reads replies,
 	// beside what sockets hold; then it has to wait.
 	MaxAhead int
@@ -64,9 +66,10 @@ type Options struct {
 
 // Defaults.
 const (
-	DefaultMaxKey       = 64 << 10
-	DefaultWriteTimeout = 30 * time.Second
-	DefaultMaxAhead     = 64 << 20
+	DefaultMaxKey        = 64 << 10
+	DefaultWriteTimeout  = 30 * time.Second
+	DefaultMaxAhead      = 64 << 20
+	defaultSubscribeWait = 250 * time.Millisecond
 	// hotKeys is how many keys are counted at a time, and hotHalfLife after what
 	// time an operation counts half.
 	hotKeys     = 256
@@ -128,6 +131,9 @@ func New(node Node, opts Options) *Server {
 	}
 	if opts.LoginTimeout == 0 {
 		opts.LoginTimeout = DefaultLoginTimeout
+	}
+	if opts.SubscribeWait == 0 {
+		opts.SubscribeWait = defaultSubscribeWait
 	}
 	if opts.MaxAhead == 0 {
 		opts.MaxAhead = DefaultMaxAhead
