@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -161,7 +161,7 @@ func (w *Watcher) lookAt(ctx context.Context, id, addr string, since int64) {
 		w.asked[id] = false
 		return
 	}
-	if no := (*nodeclient.Refusal)(nil); errors.As(err, &no) && no.Code == http.StatusServiceUnavailable {
+	if no := (*nodeclient.Refusal)(nil); errors.As(err, &no) && strings.Contains(no.Text, "LOADING") {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.cluster.Loading(id)

@@ -260,16 +260,22 @@ func (c *Observer) listReigns() []Reign {
 		if i+1 == len(list) || list[i+1].Group != r.Group {
 			continue
 		}
-		// A leader that is cut off steps down a while after clients have begun to wait.
-		lost := c.lost(list[i+1])
-		cut := func(b Broken) bool {
-			return b.Node == r.Node && b.FromMS <= r.ToMS && b.FromMS > lost-late && b.FromMS < lost+late
-		}
-		if r.ToMS == 0 || r.ToMS > list[i+1].FromMS || lost < r.ToMS && slices.ContainsFunc(c.broken, cut) {
+		if lost := c.lost(list[i+1]); r.ToMS == 0 || r.ToMS > list[i+1].FromMS || lost < list[i+1].FromMS && c.endedAt(r, lost) {
 			r.ToMS = max(r.FromMS, lost)
 		}
 	}
 	return list
+}
+
+// endedAt tells whether a reign has rather ended when its successor heard of it last. Whoever looks
+// has asked the leader a moment before that, and one that is cut off steps down a while after it.
+func (c *Observer) endedAt(r *Reign, heard int64) bool {
+	if heard >= r.ToMS {
+		return heard-r.ToMS <= lateness
+	}
+	return slices.ContainsFunc(c.broken, func(b Broken) bool {
+		return b.Node == r.Node && b.FromMS <= r.ToMS && b.FromMS > heard-late && b.FromMS < heard+late
+	})
 }
 
 // lost is when the leader before a reign was lost.
@@ -312,7 +318,7 @@ func (c *Observer) groups() []Group {
 		if g.Leader == "" {
 			g.Leader, g.Term = c.announced(g.ID)
 		}
-		if c.mostAreDead(&g) { // it will notice that in a moment, and answers nobody until then
+		if c.justLostMost(&g) { // it will notice that in a moment, and answers nobody until then
 			g.Leader = ""
 		}
 		for i := range g.Replicas {
@@ -323,15 +329,17 @@ func (c *Observer) groups() []Group {
 	return out
 }
 
-// mostAreDead tells whether too few of a group's nodes run for a majority, as whoever has started them knows.
-func (c *Observer) mostAreDead(g *Group) bool {
-	dead := 0
+// justLostMost tells whether most nodes of a group have died, the last one so shortly before its leader's
+// word that it could not know. A leader that serves later on has a majority without them.
+func (c *Observer) justLostMost(g *Group) bool {
+	dead, last := 0, int64(0)
 	for _, r := range g.Replicas {
-		if n := c.nodes[r.Node]; n != nil && n.is(Dead) && n.ended != "" && r.Role != wire.RoleLearner {
-			dead++
+		if n := c.nodes[r.Node]; n != nil && n.is(Dead) && n.ended != "" {
+			dead, last = dead+1, max(last, n.since)
 		}
 	}
-	return dead*2 > len(g.Replicas)
+	leader := c.nodes[g.Leader]
+	return leader != nil && dead*2 > len(g.Replicas) && leader.answer < last+late
 }
 
 // announced returns the newest leader of a group if an event has told of it, and the node itself has not yet.

@@ -161,6 +161,14 @@ func TestTell(t *testing.T) {
 			a.lead(1, "n2", 410)
 			return a.pass(3000)
 		}, InTrouble, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 leads group 1 since then.", "raftkv node start n1"},
+		"a leader dies between two questions": {func(a *acted) Say {
+			a.pass(5000)
+			a.gone["n1"] = true
+			a.now += 200 + 410
+			a.lead(1, "n2", 410)
+			a.reigns["n1"][0].ToMS = 0
+			return a.pass(3000)
+		}, InTrouble, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 leads group 1 since then.", "raftkv node start n1"},
 		"a leader dies unnoticed": {func(a *acted) Say {
 			a.quiet = true
 			a.pass(5000)
