@@ -167,6 +167,9 @@ func (c *conn) readOn(spec *command.Spec, slot uint16, args [][]byte, first bool
 				r, again = execute.Run(x, spec, args), x.FromNow(args)
 			}
 		})
+		if !first && r.Kind == kv.Error && kv.ReplyError(r.Str) == execute.ErrWrongType { // it may become a stream again
+			r = kv.Reply{Kind: kv.NilArray}
+		}
 		if r.Kind != kv.NilArray {
 			routing.CountRead(g, slot, &r)
 		}

@@ -24,6 +24,8 @@ func TestWaitingForStreams(t *testing.T) {
 		for _, p := range []*peer{one, ann, cy} {
 			p.want("[[{s}a [[2-0 [f new]]]]]")
 		}
+		q.sees("SET {s}b text", "OK")
+		q.sees("DEL {s}b", "1")
 		q.sees("XADD {s}b 1 f b", "1-0")
 		other.want("[[{s}b [[1-0 [f b]]]]]")
 		q.sees("XPENDING {s}a g", "[1 2-0 2-0 [[ann 1]]]")

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"raftkv/shard/agreed"
 )
 
 // Element is one of a list, a hash, a set or a sorted set, or a part of a stream.
@@ -61,7 +63,7 @@ func RestoreElements(payload []byte, streams bool) (kind string, elements []Elem
 	if payload[0] == typeString {
 		return "", nil, nil
 	}
-	f := &file{in: bufio.NewReaderSize(bytes.NewReader(body[1:len(body)-2]), 512), levelSix: !streams}
+	f := &file{in: bufio.NewReaderSize(bytes.NewReader(body[1:len(body)-2]), 512), mostRepeated: agreed.MaxSources, levelSix: !streams}
 	f.valkey = binary.LittleEndian.Uint16(body[len(body)-2:]) >= firstValkey
 	kind, elements, known := f.elements(payload[0])
 	switch {

@@ -82,6 +82,9 @@ type file struct {
 	at  int64
 	err error
 
+	// A short payload can have a long name of a field stand for that of many entries. 0: no bound.
+	repeated, mostRepeated int // bytes
+
 	levelSix bool // see RestoreElements
 	valkey   bool
 	newer    int // the version, if not all of it is known; else 0

@@ -131,6 +131,10 @@ func (f *file) node(first stream.ID, list [][]byte, add func(stream.Entry)) {
 		} else {
 			for i, value := range take(int64(len(names))) {
 				fields = append(fields, names[i], value)
+				f.repeated += len(names[i])
+			}
+			if f.mostRepeated > 0 && f.repeated > f.mostRepeated {
+				f.fail("a stream whose entries share too much")
 			}
 		}
 		if take(1); flags&flagDeleted == 0 && f.err == nil {

@@ -35,6 +35,23 @@ func TestStreamOfRedis88(t *testing.T) {
 	}
 }
 
+// A short payload does not become gigabytes.
+func TestStreamThatRepeatsTooMuch(t *testing.T) {
+	const entries = 200
+	var p packer
+	p.numbers(entries, 0, 1)
+	p.texts([][]byte{make([]byte, 1<<20)})
+	p.numbers(0)
+	for seq := range int64(entries) {
+		p.numbers(flagSameFields, 0, seq, 7, 4)
+	}
+	payload := appendEncoded(appendEncoded([]byte{stream1, 1}, stream.ID{MS: 1}.Append(nil)), p.listpack())
+	payload = append(appendID(appendLength(payload, entries), stream.MaxID), 0)
+	if _, _, err := RestoreElements(withTrailer(payload), true); err == nil || !strings.Contains(err.Error(), "share too much") {
+		t.Error(err)
+	}
+}
+
 // Whatever is taken for a stream can be dumped, and that is taken again.
 func FuzzStream(f *testing.F) {
 	for i := range len(streamOf88) {
