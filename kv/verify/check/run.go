@@ -91,7 +91,7 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 	if err != nil {
 		return err
 	}
-	possible := slices.DeleteFunc(slices.Clone(r.config.Workloads), func(w Workload) bool { return w.level() > int(status.FeatureLevel) })
+	possible := slices.DeleteFunc(slices.Clone(r.config.Workloads), func(w Workload) bool { return w.level() > status.FeatureLevel })
 	if len(possible) == 0 {
 		return fmt.Errorf("it has feature level %d, and %s needs %d", status.FeatureLevel, r.config.Workloads[0], r.config.Workloads[0].level())
 	}

@@ -25,10 +25,11 @@ class Complaints implements ExceptionHandler
     public function renderForConsole($output, Throwable $e) {}
 }
 
-[, $role, $port, $db] = $argv;
+// It stays in database 0: phpredis 5.3 goes there after a broken connection, whichever was selected.
+[, $role, $port] = $argv;
 $queues = new Manager;
 $app = $queues->getContainer();
-$app->instance('redis', new RedisManager($app, 'phpredis', ['default' => ['host' => '127.0.0.1', 'port' => (int) $port, 'database' => (int) $db]]));
+$app->instance('redis', new RedisManager($app, 'phpredis', ['default' => ['host' => '127.0.0.1', 'port' => (int) $port, 'database' => 0]]));
 $app->instance('events', $events = new Dispatcher($app));
 $app->instance(Illuminate\Contracts\Events\Dispatcher::class, $events);
 $queues->addConnection(['driver' => 'redis', 'connection' => 'default', 'queue' => 'jobs', 'retry_after' => 5]);
