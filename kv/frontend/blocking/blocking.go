@@ -34,6 +34,8 @@ type Want struct {
 	Reads bool   // it takes nothing away, so all in the queue look at once
 }
 
+func (w Want) ofGroup() bool { return w.Kind == store.Stream && !w.Reads }
+
 // New returns queues that are empty.
 func New() *Queues {
 	return &Queues{of: make(map[string]map[Want][]*Waiter), woken: make(map[string][]*Waiter)}
@@ -41,6 +43,21 @@ func New() *Queues {
 
 // Len returns how many clients have found nothing, and wait.
 func (q *Queues) Len() int64 { return q.count.Load() }
+
+// Keys returns how many keys somebody waits for, and for how many of them as a consumer of a group.
+func (q *Queues) Keys() (all, ofGroups int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, lines := range q.of {
+		for want := range lines {
+			if want.ofGroup() {
+				ofGroups++
+				break
+			}
+		}
+	}
+	return len(q.of), ofGroups
+}
 
 // Waiter is a client in the queues of some keys.
 type Waiter struct {
@@ -56,6 +73,7 @@ type Waiter struct {
 	again   bool          // and is to look once more then
 	behind  []*Waiter     // who have come meanwhile, and look after it
 	back    chan struct{} // closes when it has come back, if it is among the woken
+	placed  chan struct{} // closes when its command has a place in the log, or none is needed; nil then
 }
 
 // Join puts a client at the end of the queues of some keys. others are those that its command changes besides.
@@ -106,7 +124,7 @@ func (w *Waiter) call() {
 	w.looking = true
 	w.turn <- struct{}{} // it has taken the last one
 	if q := w.queues; w.arrival > 0 && !w.Reads {
-		w.back = make(chan struct{})
+		w.back, w.placed = make(chan struct{}), make(chan struct{})
 		for _, key := range w.keys {
 			q.woken[key] = append(q.woken[key], w)
 		}
@@ -120,6 +138,7 @@ func (w *Waiter) comeBack() {
 		o.call()
 	}
 	w.looking, w.behind = false, nil
+	w.place()
 	if q := w.queues; w.back != nil {
 		for _, key := range w.keys {
 			remove(q.woken, key, w)
@@ -128,6 +147,38 @@ func (w *Waiter) comeBack() {
 		close(w.back)
 		w.back = nil
 	}
+}
+
+func (w *Waiter) place() {
+	if w.placed != nil {
+		close(w.placed)
+		w.placed = nil
+	}
+}
+
+// Follow waits until those who have come earlier, and are called for one of its keys, have said what they See, or ctx ends.
+// So clients that are called together take in the order of their arrival.
+func (w *Waiter) Follow(ctx context.Context) {
+	for placed := w.ahead(); placed != nil; placed = w.ahead() {
+		select {
+		case <-placed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (w *Waiter) ahead() <-chan struct{} {
+	w.queues.mu.Lock()
+	defer w.queues.mu.Unlock()
+	for _, key := range w.keys[:w.sources] {
+		for _, o := range w.queues.woken[key] {
+			if o.placed != nil && o.arrival < w.arrival && o.Want == w.Want {
+				return o.placed
+			}
+		}
+	}
+	return nil
 }
 
 func remove[K comparable](lines map[K][]*Waiter, key K, w *Waiter) {
@@ -169,6 +220,7 @@ func (w *Waiter) Again() {
 func (w *Waiter) Sees(key []byte, enough int) {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
+	w.place()
 	line := w.queues.of[string(key)][w.Want]
 	for _, o := range line[:min(enough, len(line))] {
 		if !o.looking {
@@ -212,7 +264,7 @@ func (q *Queues) tell(key string, onlyGroups bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for want, line := range q.of[key] {
-		if !onlyGroups || want.Kind == store.Stream && !want.Reads {
+		if !onlyGroups || want.ofGroup() {
 			next(want, line)
 		}
 	}

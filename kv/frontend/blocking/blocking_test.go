@@ -165,3 +165,31 @@ func TestYield(t *testing.T) {
 		later.Leave()
 	})
 }
+
+// Of two clients that are called at once, the one that came first takes first.
+func TestFollow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := New()
+		var both [2]*Waiter
+		for i := range both {
+			both[i] = q.Join(Want{Kind: store.List}, [][]byte{[]byte("a"), []byte("b")})
+			<-both[i].Turn()
+			both[i].Again()
+		}
+		q.Wrote("a")
+		q.Wrote("b")
+		var follows atomic.Bool
+		go func() {
+			both[1].Follow(t.Context())
+			follows.Store(true)
+		}()
+		both[0].Follow(t.Context())
+		if synctest.Wait(); follows.Load() {
+			t.Error("the second client overtakes the first")
+		}
+		both[0].Sees([]byte("a"), 1)
+		if synctest.Wait(); !follows.Load() {
+			t.Error("the second client waits for the reply to the first")
+		}
+	})
+}

@@ -37,19 +37,20 @@ type Field struct{ Name, Value string }
 
 // Source is what INFO tells of.
 type Source struct {
-	Node       Info
-	Topology   Topology
-	Stats      *stats.Stats
-	Recent     *stats.Steps
-	Tracking   *tracking.Table
-	Hub        *pubsub.Hub
-	Version    string // of raftkv
-	Port       string // as clients know it
-	Start      time.Time
-	Clients    int
-	Blocked    int64 // clients that wait, for an element or the end of a pause
-	Scripts    int   // compiled here
-	MaxClients int64
+	Node                     Info
+	Topology                 Topology
+	Stats                    *stats.Stats
+	Recent                   *stats.Steps
+	Tracking                 *tracking.Table
+	Hub                      *pubsub.Hub
+	Version                  string // of raftkv
+	Port                     string // as clients know it
+	Start                    time.Time
+	Clients                  int
+	Awaited, AwaitedByGroups int   // keys that clients wait for
+	Blocked                  int64 // clients that wait, for an element or the end of a pause
+	Scripts                  int   // compiled here
+	MaxClients               int64
 }
 
 // RedisVersion is the version of Redis that clients are told. Libraries conclude from 7.4 that fields of hashes
@@ -118,6 +119,8 @@ func (s *Source) clients(line func(string, any)) {
 	line("connected_clients", s.Clients)
 	line("maxclients", s.MaxClients)
 	line("blocked_clients", s.Blocked)
+	line("total_blocking_keys", s.Awaited)
+	line("total_blocking_keys_on_nokey", s.AwaitedByGroups)
 	keys, clients := s.Tracking.Size()
 	line("tracking_clients", clients)
 	line("tracking_total_keys", keys)

@@ -213,6 +213,9 @@ func (c *conn) take(w *blocking.Waiter, spec *command.Spec, slot uint16, args []
 	if err := c.server.pads.Pass(spec.AppendKeys(nil, args)); err != "" {
 		return err.Reply()
 	}
+	ctx, cancel := context.WithTimeout(c.server.ctx, yieldFor)
+	w.Follow(ctx)
+	cancel()
 	return c.router.UntilServed(slot, func(g routing.Group) kv.Reply {
 		if err := tooEarly(g, spec, args, true); err != "" {
 			return err.Reply()

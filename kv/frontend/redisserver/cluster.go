@@ -103,6 +103,7 @@ func info(c *conn, a [][]byte) kv.Reply {
 		Node: c.node.Info(), Topology: c.node.Topology(), Stats: s.Stats, Recent: s.Recent, Tracking: s.opts.Tracking, Hub: s.hub,
 		Version: s.opts.Version, Port: c.port(), Start: s.start, Clients: s.Clients(), Blocked: s.pause.Waiting() + s.opts.Blocked.Len(), Scripts: s.scripts.Len(), MaxClients: s.maxClients.Load(),
 	}
+	source.Awaited, source.AwaitedByGroups = s.opts.Blocked.Keys()
 	for db, n := range away {
 		source.Node.Keys += int64(n.Keys)
 		source.Node.Databases[db].Keys += n.Keys

@@ -150,13 +150,14 @@ func (s *Spec) EachKey(args [][]byte, fn func(key *[]byte)) {
 		}
 	}
 	var more [][]byte
-	if s.CountAt > 0 {
+	switch {
+	case s.CountAt > 0:
 		more, _, _ = CountedKeys(args, s.CountAt)
-	} else if s.Name == "sort" {
+	case s.Name == "sort":
 		more = storeOf(args)
-	} else if s.storesPlaces() {
+	case s.storesPlaces():
 		more = s.placesStoreOf(args)
-	} else if s.readsStreams {
+	case s.readsStreams:
 		read, _ := ParseStreamRead(args)
 		more = read.Keys
 	}

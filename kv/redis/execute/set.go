@@ -124,7 +124,7 @@ func some(numbers rand.Source, size, n int) []int {
 func sMove(c *Ctx, a [][]byte) kv.Reply {
 	from, err := c.hold(a[1], store.Set)
 	to, err2 := c.hold(a[2], store.Set)
-	_, there := from.there(a[3])
+	there := from.has(a[3])
 	switch {
 	case err != "" || from.Main.Len() > 0 && err2 != "":
 		return cmp.Or(err, err2).Reply()
@@ -135,7 +135,7 @@ func sMove(c *Ctx, a [][]byte) kv.Reply {
 	}
 	from.Main.Delete(a[3])
 	from.keep()
-	if _, has := to.there(a[3]); has && c.Streams { // Put may join pieces that the key refers to. Entries below level 7 did that.
+	if to.has(a[3]) && c.Streams { // Put may join pieces that the key refers to. Entries below level 7 did that.
 		return kv.IntReply(1)
 	}
 	if to.Main.Put(a[3], nil) { // else nobody who watches it has missed anything
@@ -144,11 +144,12 @@ func sMove(c *Ctx, a [][]byte) kv.Reply {
 	return kv.IntReply(1)
 }
 
-func (h *held) there(member []byte) ([]byte, bool) {
+func (h *held) has(member []byte) bool {
 	if h.Collection == nil {
-		return nil, false
+		return false
 	}
-	return h.Main.Get(member)
+	_, found := h.Main.Get(member)
+	return found
 }
 
 // algebra is what is made of several sets.

@@ -80,8 +80,15 @@ func (f *file) stream(kind byte) (out []Element) {
 	names := make(map[string]bool)
 	f.times(func() {
 		g := stream.Group{Name: f.string(), Last: f.id(), Read: stream.Unknown}
-		if kind >= stream2 {
+		switch first := stream.EndOf(out[0].Name); { // Redis 6 does not count; at both ends it is known
+		case kind >= stream2:
 			g.Read = int64(f.length())
+		case g.Last == head.Last:
+			g.Read = head.Added
+		case g.Last == first && head.Added > 0:
+			g.Read = 1
+		case g.Last.Before(first) || head.Added == 0:
+			g.Read = 0
 		}
 		if names[string(g.Name)] {
 			f.fail("a group that is there twice")

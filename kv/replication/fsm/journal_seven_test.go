@@ -29,7 +29,8 @@ func (w *author) ofLevelSeven(tag string) []string {
 	switch {
 	case w.IntN(30) == 0:
 		restore := []string{"RESTORE", k(), "0", w.dump(k()), "REPLACE"}
-		return pick(w, restore, restore, []string{"DUMP", k()}, []string{"COPY", k(), k(), "REPLACE"}, []string{"RENAME", k(), k()})
+		return pick(w, restore, []string{"RAFTKV.PUT", k(), restore[3], pick(w, "NX", "XX", "WITHVERSION")}, []string{"RAFTKV.SPOP", w.key(tag), w.value()},
+			[]string{"DUMP", k()}, []string{"COPY", k(), k(), "REPLACE"}, []string{"RENAME", k(), k()})
 	case kind == "stream":
 		return w.onStream(k())
 	case kind == "places":
