@@ -16,6 +16,20 @@ import (
 
 func TestMain(m *testing.M) { cluster.Main(m) }
 
+// collections are what some samples hold besides strings: commands and their replies.
+var collections = map[string]map[string]string{
+	"f163d4e-wal.tar.gz": {
+		"LRANGE small:list 0 -1": "[a b c]", "HGET small:hash g": "w", "SISMEMBER small:set y": "1", "ZSCORE small:zset n": "-2",
+		"LLEN large:list": "2999", "LINDEX large:list 2998": "element 2999", "HLEN large:hash": "2999", "HSTRLEN large:hash field": "0",
+		"SCARD large:set": "2999", "ZCARD large:zset": "2999", "ZRANGE large:zset 1000 1000": "[member 1001]", "EXISTS going:set": "0", "LINDEX late:list 0": "after the snapshot",
+	},
+	"7c3eccf-wal.tar.gz": {
+		"XPENDING small:stream g": "[1 1-1 1-1 [[ann 1]]]", "XPENDING large:stream g": "[299 2-0 300-0 [[ann 298] [bob 1]]]", "XLEN large:stream": "399",
+		"XREVRANGE large:stream + - COUNT 1": "[[399-0 [n entry-399]]]", "XRANGE late:stream - +": "[[7-7 [f late]]]", "GEODIST places Oslo Bergen km": "305.2213",
+		"HEXPIRETIME small:hash FIELDS 2 a b": "[4102444800 -1]", "HEXPIRETIME large:hash FIELDS 2 field-2 field-400": "[-1 4102445200]", "HLEN large:hash": "400",
+	},
+}
+
 // TestEarlierVersionsOpen starts each sample as a user does who has upgraded, and wants
 // all that it holds: from snapshots, from the log behind them, and what was deleted gone.
 func TestEarlierVersionsOpen(t *testing.T) {
@@ -56,15 +70,9 @@ func TestEarlierVersionsOpen(t *testing.T) {
 					}
 				}
 			}
-			if strings.HasPrefix(sample, "f163d4e") {
-				for command, value := range map[string]string{
-					"LRANGE small:list 0 -1": "[a b c]", "HGET small:hash g": "w", "SISMEMBER small:set y": "1", "ZSCORE small:zset n": "-2",
-					"LLEN large:list": "2999", "LINDEX large:list 2998": "element 2999", "HLEN large:hash": "2999", "HSTRLEN large:hash field": "0",
-					"SCARD large:set": "2999", "ZCARD large:zset": "2999", "ZRANGE large:zset 1000 1000": "[member 1001]", "EXISTS going:set": "0", "LINDEX late:list 0": "after the snapshot",
-				} {
-					if reply, err := client.Must(strings.Fields(command)...); err != nil || strings.ReplaceAll(reply.String(), `"`, "") != value {
-						t.Errorf("%s: %s, want %s; %v", command, reply, value, err)
-					}
+			for command, value := range collections[sample] {
+				if reply, err := client.Must(strings.Fields(command)...); err != nil || strings.ReplaceAll(reply.String(), `"`, "") != value {
+					t.Errorf("%s: %s, want %s; %v", command, reply, value, err)
 				}
 			}
 			for key, value := range want {
