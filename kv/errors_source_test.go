@@ -42,6 +42,7 @@ func TestErrorsAreDefiniteOrUncertain(t *testing.T) {
 					return true
 				}
 				found++
+				text = strings.Replace(text, "is missing or not at", "", 1) // Redis's words about an argument
 				if doubtful.MatchString(text) && !strings.HasPrefix(text, "UNCERTAIN ") {
 					t.Errorf("%s: what may have been done is UNCERTAIN: %q", files.Position(literal.Pos()), text)
 				}

@@ -217,8 +217,8 @@ func TestRedisCli(t *testing.T) {
 			if got := cli("get", "a"); got != id {
 				t.Errorf("get on %s: %q", id, got)
 			}
-			if got := cli("xlen", "l"); !strings.HasPrefix(got, "ERR unknown command 'xlen'") {
-				t.Errorf("a command of lists: %q", got)
+			if got := cli("json.get", "l"); !strings.HasPrefix(got, "ERR unknown command 'json.get'") {
+				t.Errorf("a command of a module: %q", got)
 			}
 		}
 	}
