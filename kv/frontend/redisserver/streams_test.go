@@ -3,6 +3,7 @@ package redisserver_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"raftkv/kv/frontend/redisserver"
 )
@@ -20,6 +21,11 @@ func TestWaitingForStreams(t *testing.T) {
 		bob.waits(w, q, "XREADGROUP GROUP g bob BLOCK 0 STREAMS {s}a >")
 		cy.waits(w, q, "XREADGROUP GROUP h cy BLOCK 0 STREAMS {s}a >")
 
+		for until := time.Now().Add(patience); !strings.Contains(q.do("INFO", "clients"), "blocked_clients:5"); { // each has found what $ means
+			if time.Now().After(until) {
+				t.Fatal("not all clients wait")
+			}
+		}
 		q.sees("XADD {s}a 2 f new", "2-0")
 		for _, p := range []*peer{one, ann, cy} {
 			p.want("[[{s}a [[2-0 [f new]]]]]")

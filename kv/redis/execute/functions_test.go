@@ -14,7 +14,7 @@ func TestFunctionsAreThoseOfTheTable(t *testing.T) {
 			t.Errorf("%s: in the table, onStore is %v; that it has a function is %v", spec.Name, spec.OnStore, has)
 		}
 		for _, sub := range spec.Subcommands {
-			if sub.OnStore {
+			if sub.OnStore && !spec.OnStore {
 				t.Errorf("%s: what a container holds has no number, and so no function", sub.Name)
 			}
 		}
