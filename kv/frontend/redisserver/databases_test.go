@@ -141,9 +141,9 @@ func TestDatabasesAreApart(t *testing.T) {
 		do(p, fmt.Sprintf("mset w_1 %s w_2 1", value))
 		do(p, "hset h_1 1 "+value)
 	}
-	held := func(p *peer) (out string) {
+	held := func(p *peer, group string) (out string) {
 		for _, key := range strings.Fields("a b c d e l w_1 h_1") {
-			if call(p, "TYPE", key) == "stream" { // its dump has times
+			if group == "stream" && call(p, "TYPE", key) == "stream" { // its dump has times
 				out += call(p, "XRANGE", key, "-", "+") + call(p, "XINFO", "GROUPS", key)
 			} else {
 				out += call(p, "DUMP", key) + " "
@@ -176,7 +176,7 @@ func TestDatabasesAreApart(t *testing.T) {
 				before := ""
 				if others {
 					fill(them, spec.Group, "7", "a", "b", "c", "e")
-					before = held(them)
+					before = held(them, spec.Group)
 				}
 				reply := call(us, words...)
 				if strings.HasPrefix(reply, "ERR") || strings.HasPrefix(reply, "WRONGTYPE") || strings.Contains(reply, "\x00db") {
@@ -186,8 +186,8 @@ func TestDatabasesAreApart(t *testing.T) {
 					reply = fmt.Sprint(len(reply) < 4)
 				}
 				call(us, "UNWATCH")
-				replies = append(replies, reply+" and then "+held(us))
-				if others && held(them) != before {
+				replies = append(replies, reply+" and then "+held(us, spec.Group))
+				if others && held(them, spec.Group) != before {
 					t.Errorf("%q in database %d has changed database %d", words, ours, 1-ours)
 				}
 			}

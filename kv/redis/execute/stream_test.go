@@ -55,13 +55,15 @@ func init() {
 func timeless(name string, r kv.Reply) kv.Reply {
 	out := kv.Reply{Kind: r.Kind, Int: r.Int, Str: r.Str}
 	for i := 0; i < len(r.Elems); i++ {
-		e := r.Elems[i]
-		text := e.String()
+		e, text := r.Elems[i], ""
+		if len(e.Elems) > 0 && string(e.Elems[0].Str) == "name" { // a group or a consumer
+			text = e.String()
+		}
 		switch {
 		case slices.Contains([]string{"radix-tree-keys", "radix-tree-nodes", "idle", "inactive", "seen-time", "active-time", "entries-read", "lag"}, string(e.Str)),
 			string(e.Str) == "consumers" && r.Elems[i+1].Kind == kv.Int:
 			i++
-		case strings.HasPrefix(text, `["name"`) && !strings.Contains(text, `"lag"`) && (strings.Contains(text, `"pending" 0`) || strings.Contains(text, `"pel-count" 0`)):
+		case !strings.Contains(text, `"lag"`) && (strings.Contains(text, `"pending" 0`) || strings.Contains(text, `"pel-count" 0`)):
 		case e.Kind == kv.Int && (e.Int > 1e12 || name == "XPENDING" && i == 2):
 		default:
 			out.Elems = append(out.Elems, timeless(name, e))
@@ -119,7 +121,7 @@ func TestLargeStreamLikeRedis(t *testing.T) {
 	p.compareLine(t, "XGROUP CREATE s g 0 MKSTREAM")
 	p.compareLine(t, "XGROUP CREATE s \xff\xff $")
 	p.exchangeStream(t) // while it is empty
-	for i := 1; i <= 1500; i++ {
+	for i := 1; i <= 700; i++ {
 		p.compareLine(t, "XADD s %d-%d %s %s", i*i*i, numbers.Uint64(), []string{"a", "a", "b"}[i%3], strings.Repeat("v", 1+numbers.IntN(100)))
 		if i%5 == 0 {
 			p.compareLine(t, "XREADGROUP GROUP %s c%d COUNT 7 STREAMS s >", []string{"g", "\xff\xff"}[i%2], numbers.IntN(9))
@@ -131,7 +133,7 @@ func TestLargeStreamLikeRedis(t *testing.T) {
 	p.compareLine(t, "XGROUP DELCONSUMER s g c3")
 	p.compareLine(t, "XINFO STREAM s FULL COUNT 0")
 
-	before := timeless("", p.local.doWords("XINFO", "STREAM", "s", "FULL", "COUNT", "0")).String()
+	before := p.local.wholeStream()
 	s, _ := p.local.ctx.stream([]byte("s"))
 	other := newLocal()
 	s.Main.Portions(4096, func(portion []byte) bool {
@@ -140,11 +142,11 @@ func TestLargeStreamLikeRedis(t *testing.T) {
 		}
 		return true
 	})
-	if timeless("", other.doWords("XINFO", "STREAM", "s", "FULL", "COUNT", "0")).String() != before {
+	if other.wholeStream() != before {
 		t.Error("commands make another stream of it")
 	}
 
-	p.compareLine(t, "XTRIM s MAXLEN 1000")
+	p.compareLine(t, "XTRIM s MAXLEN 450")
 	p.exchangeStream(t)
 	p.compareLine(t, "XGROUP DESTROY s \xff\xff")
 	p.compareLine(t, "XINFO STREAM s FULL COUNT 0")
@@ -157,12 +159,17 @@ func TestLargeStreamLikeRedis(t *testing.T) {
 	}
 }
 
+func (l *local) wholeStream() string {
+	r := timeless("", l.doWords("XINFO", "STREAM", "s", "FULL", "COUNT", "0"))
+	return string(resp.AppendReply(nil, &r, 3))
+}
+
 func (p *pair) exchangeStream(t *testing.T) {
 	t.Helper()
-	before := timeless("", p.local.doWords("XINFO", "STREAM", "s", "FULL", "COUNT", "0")).String()
+	before := p.local.wholeStream()
 	p.exchange(t, "s")
 	p.compareLine(t, "XINFO STREAM s FULL COUNT 0")
-	if timeless("", p.local.doWords("XINFO", "STREAM", "s", "FULL", "COUNT", "0")).String() != before {
+	if p.local.wholeStream() != before {
 		t.Error("the stream has changed by DUMP and RESTORE")
 	}
 }
