@@ -140,7 +140,7 @@ func TestSafe(t *testing.T) {
 		if !proves(report) {
 			t.Errorf("%s: %d operations in %d windows prove little", r.faults, report.Operations, report.Windows)
 		}
-		if n := writtenAnywhere(t, report); n == 0 {
+		if n := writtenAnywhere(t, report); n == 0 && !slices.Contains(r.finds, check.Jobs) { // producers and workers know clusters
 			t.Errorf("%s: no client wrote by way of a node that need not lead", r.faults)
 		}
 		if (r.faults == "none") != (len(report.Faults) == 0) {

@@ -108,7 +108,7 @@ func (r *Report) drop(names ...string) {
 	r.Checks = slices.DeleteFunc(r.Checks, func(c Check) bool { return slices.Contains(names, c.Name) })
 }
 
-// maxProblems bounds what is told one by one: a broken rule breaks a lot.
+// maxProblems bounds what is told one by one of each check: a broken rule breaks a lot.
 const maxProblems = 20
 
 // wrong notes a violation.
@@ -117,7 +117,13 @@ func (r *Report) wrong(p Problem) {
 	if c.Result != history.Violated {
 		c.Result, c.Detail = history.Violated, p.Text
 	}
-	if len(r.Problems) < maxProblems {
+	told := 0
+	for _, other := range r.Problems {
+		if other.Check == p.Check {
+			told++
+		}
+	}
+	if told < maxProblems {
 		r.Problems = append(r.Problems, p)
 	}
 }
