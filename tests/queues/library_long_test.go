@@ -35,13 +35,14 @@ type library struct {
 const python = "/usr/bin/python3"
 
 var libraries = []library{
+	// In database 0: phpredis 5.3 is there after each broken connection.
+	{"laravel", []string{"php", "-r", "require 'Illuminate/Queue/autoload.php'; new Redis;"}, []string{"php", "laravel.php"}, 0},
 	{"bullmq", []string{"npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--omit=optional"}, []string{"node", "bullmq.js"}, 0},
 	{"sidekiq", []string{"ruby", "-e", "require 'sidekiq'"}, []string{"ruby", "sidekiq_jobs.rb"}, 6},
 	{"celery", []string{python, "-c", "import celery, redis"}, []string{python, "celery_jobs.py"}, 1},
 	{"asynq", []string{"go", "build", "-C", "asynq", "-buildvcs=false", "-o", "program"}, []string{"asynq/program"}, 0},
 	{"rq", []string{python, "-c", "import rq"}, []string{python, "rq_jobs.py"}, 1},
 	{"resque", []string{"ruby", "-e", "require 'resque'"}, []string{"ruby", "resque_jobs.rb"}, 1},
-	{"laravel", []string{"php", "-r", "require 'Illuminate/Queue/autoload.php'; new Redis;"}, []string{"php", "laravel.php"}, 0},
 }
 
 const (

@@ -2,6 +2,7 @@ import os
 import sys
 from datetime import timedelta
 
+import rq.worker
 from redis import Redis, RedisError
 from rq import Queue, Worker
 
@@ -25,4 +26,5 @@ if __name__ == "__main__":
             except RedisError as e:
                 print("failed", n, repr(e), flush=True)
     else:
+        rq.worker.DEFAULT_MAINTENANCE_TASK_INTERVAL = 5  # seconds: it starts a scheduler that has died again
         Worker([queue], connection=queue.connection).work(with_scheduler=True, logging_level="WARNING")
