@@ -270,14 +270,14 @@ func (q *Queues) tell(key string, onlyGroups bool) {
 	}
 }
 
-// next has the first client of a queue look that is not looking, or if all are the first one look again.
+// next has the first client of a queue look that is not looking. Those before it look once more: they may have found nothing
+// just now, and must not lose their place by that.
 func next(want Want, line []*Waiter) {
-	if want.Reads {
-		for _, w := range line {
-			w.call()
+	for _, w := range line {
+		idle := !w.looking
+		if w.call(); idle && !want.Reads {
+			return
 		}
-	} else if len(line) > 0 {
-		line[max(slices.IndexFunc(line, func(w *Waiter) bool { return !w.looking }), 0)].call()
 	}
 }
 

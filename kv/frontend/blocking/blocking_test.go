@@ -193,3 +193,21 @@ func TestFollow(t *testing.T) {
 		}
 	})
 }
+
+// A client that has looked in vain just when an element comes keeps its place before the next one.
+func TestLookingInVainLosesNoPlace(t *testing.T) {
+	q, keys := New(), [][]byte{[]byte("k")}
+	var line [2]*Waiter
+	for i := range line {
+		line[i] = q.Join(Want{Kind: store.List}, keys)
+		<-line[i].Turn()
+		line[i].Again()
+	}
+	line[0].Look()
+	<-line[0].Turn()
+	q.Wrote("k")
+	line[0].Again()
+	if len(line[0].Turn()) == 0 || line[1].ahead() == nil {
+		t.Error("the second client may take the element before the first")
+	}
+}
