@@ -30,7 +30,11 @@ func (p *person) pace(begin int64, persons, tenths int) {
 	}
 }
 
-// link is a connection that breaks when its person is to stop, so that nobody waits.
+// lastAnswer is how long a person that is to stop waits for an answer. A write that it left behind might bring back a key
+// that has been deleted.
+const lastAnswer = time.Second
+
+// link is a connection that breaks soon after its person is to stop, so that nobody waits long.
 type link struct {
 	*nodeclient.Conn
 	release func() bool
@@ -41,7 +45,7 @@ func (p *person) dial(address string) (link, error) {
 	if err != nil {
 		return link{}, err
 	}
-	return link{conn, context.AfterFunc(p.ctx, conn.Close)}, nil
+	return link{conn, context.AfterFunc(p.ctx, func() { time.AfterFunc(lastAnswer, conn.Close) })}, nil
 }
 
 func (l link) close() {
