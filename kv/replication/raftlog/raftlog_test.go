@@ -663,3 +663,25 @@ func FuzzDecodeEntry(f *testing.F) {
 		scanFrames(b, 1)
 	})
 }
+
+// A group that is hardly written to takes little of the disk, and its log goes on behind the first segment.
+func TestNewLogIsSmall(t *testing.T) {
+	opts := Options{Dir: t.TempDir(), Store: WAL}
+	l := open(t, opts, 0)
+	fill(t, l, 1, 10)
+	files, err := Segments(filepath.Join(opts.Dir, "wal"))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("the segments are %v; %v", files, err)
+	}
+	if info, err := os.Stat(files[0].Path); err != nil || info.Size() > 1<<20 {
+		t.Fatalf("a new log takes %d bytes; %v", info.Size(), err)
+	}
+	if err := l.StoreLog(&raft.Log{Index: 11, Term: 1, Data: make([]byte, 2<<20)}); err != nil {
+		t.Fatal(err)
+	}
+	fill(t, l, 12, 20)
+	l.Close()
+	if first, last := open(t, opts, 0).Bounds(); first != 1 || last != 20 {
+		t.Errorf("it has the entries %d to %d", first, last)
+	}
+}

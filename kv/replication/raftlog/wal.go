@@ -17,9 +17,12 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// segmentSize is that of raft-wal's files, in bytes. Each is preallocated, and
-// one lies ready beside those in use, so it must suit a laptop.
-const segmentSize = 16 << 20
+// Sizes of raft-wal's files, in bytes. Each is preallocated, so they must suit a laptop. A log begins with a small one:
+// many groups are hardly written to.
+const (
+	segmentSize      = 16 << 20
+	firstSegmentSize = 1 << 20
+)
 
 // walStore keeps entries in raft-wal.
 type walStore struct {
@@ -47,6 +50,9 @@ func openWAL(dir string, segmentSize int, remembered uint64, flushed func(time.D
 		// raft-wal repairs its tail when it opens it, which destroys what tells
 		// damage from a torn write: look first.
 		if err := s.checkTail(remembered); err != nil {
+			return err
+		}
+		if err := s.meta.begin(min(segmentSize, firstSegmentSize)); err != nil {
 			return err
 		}
 		open := func() (err error) {

@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
+	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 )
@@ -39,6 +41,19 @@ func (m *walMeta) Load(dir string) (types.PersistentState, error) {
 	}
 	m.newest.Store(&state.Segments)
 	return state, err
+}
+
+// begin records a first segment of so many bytes, if the log has none. raft-wal makes its file.
+func (m *walMeta) begin(size int) error {
+	state, err := m.Load(m.dir)
+	if err != nil || len(state.Segments) > 0 {
+		return err
+	}
+	state.Segments = []types.SegmentInfo{{
+		ID: state.NextSegmentID, BaseIndex: 1, MinIndex: 1, SizeLimit: uint32(size), Codec: wal.CodecBinaryV1, CreateTime: time.Now(), //nolint:gosec // a constant
+	}}
+	state.NextSegmentID++
+	return m.CommitState(state)
 }
 
 // segments returns the segments that the log consists of, by index. They must not
