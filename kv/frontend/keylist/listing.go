@@ -241,34 +241,64 @@ func release(w World, held map[uint32]string) {
 type part struct {
 	keys []kv.Listed
 	more bool
+	full bool // its keys are as many, or as large, as a page takes
 	err  error
+}
+
+// gather asks the groups for the first names behind the position, and returns all that has come, in order. Most names are
+// spread evenly. So each group is asked for its share and some more, and again while it may have others among the first.
+func (p position) gather(ctx context.Context, w World, values bool, names int) (map[uint32]*part, []kv.Listed, error) {
+	parts := make(map[uint32]*part, len(p.Held))
+	for id := range p.Held {
+		parts[id] = &part{more: true}
+	}
+	var all []kv.Listed
+	for share := names/max(len(parts), 1)*5/4 + 8; ; share *= 4 {
+		var asking sync.WaitGroup
+		asked := false
+		for id, answer := range parts {
+			q := Query{p.Prefix, p.After, min(share, names-len(answer.keys)), values}
+			if n := len(answer.keys); n > 0 {
+				q.After = []byte(answer.keys[n-1].Key)
+			}
+			if !answer.more || answer.full || len(all) >= names && string(q.After) >= all[names-1].Key {
+				continue
+			}
+			asked = true
+			asking.Go(func() {
+				var keys []kv.Listed
+				keys, answer.more, answer.err = w.Part(ctx, p.Held[id], q)
+				answer.keys = append(answer.keys, keys...)
+				answer.full = len(keys) < q.Limit || len(answer.keys) >= names
+			})
+		}
+		if asking.Wait(); !asked {
+			return parts, all, nil
+		}
+		all = all[:0]
+		for _, answer := range parts {
+			if answer.err != nil {
+				return nil, nil, answer.err
+			}
+			all = append(all, answer.keys...)
+		}
+		slices.SortFunc(all, func(a, b kv.Listed) int { return strings.Compare(a.Key, b.Key) })
+	}
 }
 
 // page merges what the groups have, and looks at so many names at most. What comes next begins behind the
 // last key of the page: only if that is empty, behind a name that o.May leaves out.
 func (p position) page(ctx context.Context, w World, o Options, names int) ([]kv.Listed, position, error) {
-	parts := make(map[uint32]*part)
-	var asking sync.WaitGroup
-	for id, held := range p.Held {
-		answer := new(part)
-		parts[id] = answer
-		asking.Go(func() {
-			answer.keys, answer.more, answer.err = w.Part(ctx, held, Query{p.Prefix, p.After, names, o.Values})
-		})
+	parts, all, err := p.gather(ctx, w, o.Values, names)
+	if err != nil {
+		return nil, p, err
 	}
-	asking.Wait()
-	var all []kv.Listed
 	var end *string // behind this name some group may have keys that have not come
 	for _, answer := range parts {
-		if answer.err != nil {
-			return nil, p, answer.err
-		}
-		all = append(all, answer.keys...)
 		if n := len(answer.keys); answer.more && n > 0 && (end == nil || answer.keys[n-1].Key < *end) {
 			end = &answer.keys[n-1].Key
 		}
 	}
-	slices.SortFunc(all, func(a, b kv.Listed) int { return strings.Compare(a.Key, b.Key) })
 	n := min(len(all), names)
 	for end != nil && n > 0 && all[n-1].Key > *end {
 		n--

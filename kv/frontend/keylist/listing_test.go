@@ -276,3 +276,26 @@ func TestNamesAreListedWithoutGrowing(t *testing.T) {
 		t.Errorf("%d names, with room for %d", len(names), cap(names))
 	}
 }
+
+// Pages are full, and cost about as many names as they have, however many groups there are and wherever the names lie.
+func TestPagesOfManyGroups(t *testing.T) {
+	const keys, limit = 5000, 1000
+	for _, form := range []string{"k%04d", "{one}%04d"} {
+		w := newWorld(32)
+		for i := range keys {
+			key := fmt.Sprintf(form, i)
+			w.of(key).store.Set([]byte(key), nil, 0)
+		}
+		o := Options{Limit: limit}
+		for first := 0; first < keys; first += limit {
+			page, err := Next(t.Context(), w, o)
+			if err != nil || len(page.Keys) != limit || page.Keys[limit-1].Key != fmt.Sprintf(form, first+limit-1) {
+				t.Fatalf("%s: the page from %d on has %d keys; %v", form, first, len(page.Keys), err)
+			}
+			o.Position = page.Position
+		}
+		if w.read > 2*keys {
+			t.Errorf("%s: groups have listed %d names for %d keys", form, w.read, keys)
+		}
+	}
+}

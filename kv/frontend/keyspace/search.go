@@ -1,7 +1,9 @@
 package keyspace
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -42,11 +44,14 @@ func (s *Space) Search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
 // positions in the order of slots, so the groups are scanned side by side and
 // what lies behind the nearest next cursor is left for the next call.
 func (s *Space) search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
-	keys, lately := command.Lookup(args[0]).Name == "keys", ScanTime
-	if keys {
-		lately = keysTime
+	keys := command.Lookup(args[0]).Name == "keys"
+	ask := func(p routing.Part) kv.Reply { return s.onPart(p, args) }
+	lately, askParts := keysTime, askEach(ask)
+	if !keys {
+		from, _ := strconv.ParseUint(string(args[1]), 10, 64) // Scan has written it
+		lately, askParts = ScanTime, askNearest(store.SlotAt(from), ask)
 	}
-	parts, pages, failed := s.sweep(lately, func(p routing.Part) kv.Reply { return s.onPart(p, args) })
+	parts, pages, failed := s.sweepBy(lately, askParts)
 	switch {
 	case failed != nil:
 		return nil, *failed
@@ -62,6 +67,31 @@ func (s *Space) search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
 		return parts, kv.Reply{Kind: kv.Array, Elems: memory.Concat(found...)}
 	}
 	return parts, mergeScans(pages)
+}
+
+// askNearest asks for pages of a SCAN from a slot on. It leaves out the parts that have nothing between there and the
+// nearest next cursor: mostly all but one.
+func askNearest(from uint16, ask func(routing.Part) kv.Reply) asking {
+	first := func(p routing.Part) uint16 {
+		if i := slices.IndexFunc(p.Slots, func(r shard.Range) bool { return r.To() >= from }); i >= 0 {
+			return max(p.Slots[i].From(), from)
+		}
+		return shard.Slots
+	}
+	return func(parts []routing.Part) ([]kv.Reply, *kv.Reply) {
+		parts = slices.SortedFunc(slices.Values(parts), func(a, b routing.Part) int { return cmp.Compare(first(a), first(b)) })
+		last := uint16(shard.Slots - 1) // that the page may reach
+		return askAll(parts, func(p routing.Part) kv.Reply {
+			if first(p) > last {
+				return kv.ArrayReply(kv.BulkString("0"), kv.ArrayReply())
+			}
+			page := ask(p)
+			if page.Kind != kv.Error && NextCursor(&page) != 0 {
+				last = min(last, store.SlotAt(NextCursor(&page)))
+			}
+			return page
+		}, execute.MaxFound)
+	}
 }
 
 // onPart is OnPart, if need be at another node.

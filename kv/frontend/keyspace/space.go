@@ -40,14 +40,26 @@ func New(ctx context.Context, node Node, hurry timing.Hurry) *Space {
 	return &Space{ctx: ctx, node: node, hurry: hurry}
 }
 
-// sweep asks all parts of what a node covers; replies are in the order of parts. While slots
-// or leaders are on their way it begins anew, for a bounded time: what it left out then, nobody
-// would miss.
+// asking has parts answer something, or fails.
+type asking func([]routing.Part) (replies []kv.Reply, failed *kv.Reply)
+
+// askEach asks all parts; replies are in their order.
+func askEach(ask func(routing.Part) kv.Reply) asking {
+	return func(parts []routing.Part) ([]kv.Reply, *kv.Reply) { return askAll(parts, ask, execute.MaxFound) }
+}
+
+// sweep asks each part of what a node covers.
 func (s *Space) sweep(lately time.Duration, ask func(routing.Part) kv.Reply) (parts []routing.Part, replies []kv.Reply, failed *kv.Reply) {
+	return s.sweepBy(lately, askEach(ask))
+}
+
+// sweepBy asks what a node covers. While slots or leaders are on their way it begins anew, for a bounded
+// time: what it left out then, nobody would miss.
+func (s *Space) sweepBy(lately time.Duration, ask asking) (parts []routing.Part, replies []kv.Reply, failed *kv.Reply) {
 	for until := time.Now().Add(routing.Wait); ; {
 		changed := s.node.Changed()
 		parts = s.node.Covered(lately)
-		if replies, failed = askAll(parts, ask, execute.MaxFound); failed == nil {
+		if replies, failed = ask(parts); failed == nil {
 			return parts, replies, nil
 		}
 		if !routing.Undone(failed) || time.Now().After(until) {
