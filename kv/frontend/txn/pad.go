@@ -120,16 +120,8 @@ func (p *Pad) Close() {
 	if p.ctx.Store == nil {
 		return
 	}
-	if !p.collections {
-		p.ctx.Store.Undo(0)
-		p.ctx.Store.AsBefore(func() {
-			for _, c := range p.keys {
-				p.ctx.Store.Delete(c.key)
-			}
-		})
-		p.ctx.Store.Missing(nil)
-		stores.Put(p.ctx.Store)
-	}
+	p.ctx.Store.Recycle()
+	stores.Put(p.ctx.Store)
 	p.ctx.Store = nil
 }
 

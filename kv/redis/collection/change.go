@@ -14,6 +14,8 @@ const (
 	topBytes = 4 << 10
 	// fewBytes is what two neighbours may have together to be joined.
 	fewBytes = nodeBytes * 2 / 3
+	// kidBytes is what a kid counts beside its separator when a branch is divided.
+	kidBytes = 8
 )
 
 // Build has the tree hold other entries than before: they come in order, unless it is Hashed, and each once. That costs
@@ -65,7 +67,7 @@ type edit struct {
 func (t *Tree) Put(key, value []byte) (added bool) {
 	if t.loose() {
 		at, _, next, found := t.top.search(key)
-		t.replaceTop(at, next, appendEntry(nil, key, value))
+		t.replaceTop(at, next, entryOf(key, value))
 		if !found {
 			t.count++
 		}
@@ -78,11 +80,11 @@ func (t *Tree) Put(key, value []byte) (added bool) {
 		if found {
 			_, _, next = t.top.entry(at)
 		}
-		t.replaceTop(at, next, appendEntry(nil, key, value))
+		t.replaceTop(at, next, entryOf(key, value))
 		t.count += one(!found)
 		return !found
 	}
-	parts, added := t.put(t.top, t.count, &p, appendEntry(nil, key, value))
+	parts, added := t.put(t.top, t.count, &p, entryOf(key, value))
 	t.count += one(added)
 	t.setTop(parts)
 	return added
@@ -109,16 +111,43 @@ func (t *Tree) put(n node, count int, p *probe, entry []byte) (parts []edit, add
 	return t.changed(n, count+one(added), k.piece, at, below), added
 }
 
-// changed returns what becomes of a branch of count entries, of whose kid at an offset these nodes are left.
+// changed returns what becomes of a branch of count entries, of whose kid at an offset these nodes are left. It may
+// use their slice for that.
 func (t *Tree) changed(n node, count int, piece uint64, at int, below []edit) []edit {
-	if len(below) == 1 && len(below[0].node) > fewBytes/2 { // as nearly always
+	if len(below) == 1 && (len(below[0].node) > fewBytes/2 || t.stays(n, at, below[0].node)) { // as nearly always
 		t.home.SetPiece(piece, below[0].node)
-		return []edit{{node: n.recount(at, below[0].count), count: count}}
+		below[0] = edit{node: n.recount(at, below[0].count), count: count}
+		return below
 	}
 	kids := n.kids()
 	i := slices.IndexFunc(kids, func(k kid) bool { return k.piece == piece })
 	return t.rebuild(n.height(), t.join(t.adopt(kids, i, below), i))
 }
+
+// stays tells whether join and rebuild would leave a branch as it is, whose kid at an offset has become a short node. The
+// ends of lists and streams mostly are such.
+func (t *Tree) stays(n node, at int, short node) bool {
+	size, before := 0, 0
+	for from := 1; from < len(n); {
+		separator, next := n.separator(from)
+		if size += len(separator) + kidBytes; next == at {
+			before = from
+		}
+		from = next
+	}
+	_, behind := n.kid(at)
+	for _, at := range [2]int{before, behind} {
+		if at == 0 || at == len(n) {
+			continue
+		}
+		if k, _ := n.kid(at); joinable(short, t.home.node(k.piece)) {
+			return false
+		}
+	}
+	return size < nodeBytes
+}
+
+func joinable(a, b node) bool { return len(a)+len(b) <= fewBytes && a.height() == b.height() }
 
 // recount returns a branch whose kid at an offset has another number of entries.
 func (n node) recount(at, count int) node {
@@ -127,13 +156,11 @@ func (n node) recount(at, count int) node {
 	if int(was) == count {
 		return n
 	}
-	return n.splice(from, to, binary.AppendUvarint(nil, uint64(count)))
+	return n.splice(from, to, binary.AppendUvarint(make([]byte, 0, binary.MaxVarintLen64), uint64(count)))
 }
 
 func (n node) splice(from, to int, with []byte) node {
-	out := make(node, 0, len(n)-(to-from)+len(with))
-	out = append(append(out, n[:from]...), with...)
-	return append(out, n[to:]...)
+	return bytes.Join([][]byte{n[:from], with, n[to:]}, nil) // which does not clear the memory first
 }
 
 // adopt puts what became of kid i in its place.
@@ -160,7 +187,7 @@ func (t *Tree) join(kids []kid, i int) []kid {
 			continue
 		}
 		a, b := t.home.node(kids[left].piece), t.home.node(kids[left+1].piece)
-		if len(a)+len(b) > fewBytes || a.height() != b.height() {
+		if !joinable(a, b) {
 			continue
 		}
 		var both node
@@ -188,7 +215,7 @@ func (t *Tree) rebuild(height int, kids []kid) []edit {
 	}
 	size := 0
 	for _, k := range kids {
-		size += len(k.separator) + 8
+		size += len(k.separator) + kidBytes
 	}
 	var out []edit
 	// A branch has two kids at least, however long what separates them: else the tree would never end.
@@ -236,13 +263,14 @@ func (t *Tree) divide(n node, count int, came edge) []edit {
 		share = len(n)/(len(n)/nodeBytes+1) + 1
 	}
 	var out []edit
-	part := edit{node: node{0}}
+	begin := func() node { return make(node, 1, share) }
+	part := edit{node: begin()}
 	var last []byte
 	for at := 1; at < len(n); {
 		key, _, next := n.entry(at)
 		if part.count > 0 && (len(part.node)+next-at > share || came == front && len(out) == 0) {
 			out = append(out, part)
-			part = edit{node: node{0}, separator: t.order.separate(last, key)}
+			part = edit{node: begin(), separator: t.order.separate(last, key)}
 		}
 		part.node = append(part.node, n[at:next]...)
 		part.count++
@@ -339,11 +367,17 @@ func (t *Tree) Delete(key []byte) (value []byte, found bool) {
 		}
 		return value, found
 	}
-	if value, found = t.Get(key); found {
-		rank, _ := t.Rank(key)
-		t.Cut(rank, rank+1)
+	p := t.order.probe(key)
+	leaf, rank := t.leafFor(&p)
+	for at := 1; at < len(leaf); rank++ {
+		k, value, next := leaf.entry(at)
+		if string(k) == string(key) {
+			t.Cut(rank, rank+1)
+			return value, true
+		}
+		at = next
 	}
-	return value, found
+	return nil, false
 }
 
 // Cut removes the entries from one place up to another. What lies wholly between goes at once.
@@ -408,7 +442,7 @@ func (t *Tree) Insert(place int, keys ...[]byte) {
 	if len(keys) == 0 {
 		return
 	}
-	var entries []byte
+	entries := make([]byte, 0, len(keys[0])+8)
 	for _, key := range keys {
 		entries = appendEntry(entries, key, nil)
 	}

@@ -69,6 +69,10 @@ func appendEntry(dst, key, value []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(value))), value...)
 }
 
+func entryOf(key, value []byte) []byte {
+	return appendEntry(make([]byte, 0, len(key)+len(value)+8), key, value)
+}
+
 // kid is a piece below a branch.
 type kid struct {
 	piece     uint64
@@ -84,9 +88,20 @@ func (n node) kid(at int) (k kid, next int) {
 	return k, at
 }
 
+// separator is kid for those who need no more of it.
+func (n node) separator(at int) (separator []byte, next int) { return n.text(n.skip(n.skip(at))) }
+
+// skip returns where a number ends.
+func (n node) skip(at int) int {
+	for at < len(n) && n[at] >= 0x80 {
+		at++
+	}
+	return min(at+1, len(n))
+}
+
 // kids reads all kids of a branch.
 func (n node) kids() []kid {
-	out := make([]kid, 0, 64)
+	out := make([]kid, 0, min(len(n)/3, nodeBytes/kidBytes)+1)
 	for at := 1; at < len(n); {
 		var k kid
 		k, at = n.kid(at)

@@ -2,6 +2,7 @@ package collection
 
 import (
 	"slices"
+	"sort"
 )
 
 // Pieces keeps the nodes of a collection but for the top ones. What it returns never changes.
@@ -53,13 +54,19 @@ func (t *Tree) Get(key []byte) (value []byte, found bool) {
 		return value, found
 	}
 	p := t.order.probe(key)
+	leaf, _ := t.leafFor(&p)
+	_, value, _, found = leaf.search(key) // it costs less than to hash each key
+	return value, found
+}
+
+// leafFor returns the leaf in which p belongs, and how many entries are before it.
+func (t *Tree) leafFor(p *probe) (leaf node, rank int) {
 	n := t.top
 	for n.height() > 0 {
-		k, _, _ := n.kidFor(t.order, &p)
-		n = t.home.node(k.piece)
+		k, _, before := n.kidFor(t.order, p)
+		n, rank = t.home.node(k.piece), rank+before
 	}
-	_, value, _, found = n.search(key) // it costs less than to hash each key
-	return value, found
+	return n, rank
 }
 
 // search looks through a leaf, in whichever order it is.
@@ -76,28 +83,35 @@ func (n node) search(key []byte) (at int, value []byte, next int, found bool) {
 
 // find returns the offset of the first entry of a leaf that does not sort before p, and whether it is p.
 func (n node) find(o Order, p *probe) (at int, found bool) {
-	for at := 1; at < len(n); {
-		key, _, next := n.entry(at)
-		if c := o.compare(key, p); c >= 0 {
-			return at, c == 0
-		}
-		at = next
+	all := make([]int32, 0, 128) // few keys are compared, and hashed for that
+	for at := 1; at < len(n); _, _, at = n.entry(at) {
+		all = append(all, int32(at)) //nolint:gosec // records are shorter
 	}
-	return len(n), false
+	i, found := sort.Find(len(all), func(i int) int {
+		key, _ := n.text(int(all[i]))
+		return -o.compare(key, p)
+	})
+	if i == len(all) {
+		return len(n), false
+	}
+	return int(all[i]), found
 }
 
-// kidFor returns the kid of a branch below which p belongs, its offset, and how many entries are before it.
+// kidFor returns the kid of a branch below which p belongs, its offset, and how many entries are before it. Most of the
+// time of large collections goes here, so it reads no more of a kid than it must.
 func (n node) kidFor(o Order, p *probe) (found kid, at, before int) {
 	at = 1
-	found, next := n.kid(at)
-	for next < len(n) {
-		k, after := n.kid(next)
-		if !p.behind(o, k.separator) {
+	first, next := n.kid(at)
+	for count := first.count; next < len(n); {
+		its, from := n.number(n.skip(next))
+		separator, after := n.text(from)
+		if !p.behind(o, separator) {
 			break
 		}
-		before += found.count
-		found, at, next = k, next, after
+		before += count
+		count, at, next = int(its), next, after //nolint:gosec // as in kid
 	}
+	found, _ = n.kid(at)
 	return found, at, before
 }
 
@@ -126,12 +140,7 @@ func (t *Tree) RankOfHash(hash uint64) int {
 }
 
 func (t *Tree) rank(p *probe) (rank int, found bool) {
-	n := t.top
-	for n.height() > 0 {
-		k, _, before := n.kidFor(t.order, p)
-		rank += before
-		n = t.home.node(k.piece)
-	}
+	n, rank := t.leafFor(p)
 	for at := 1; at < len(n); {
 		k, _, next := n.entry(at)
 		if c := t.order.compare(k, p); c >= 0 {
@@ -214,22 +223,15 @@ func (t *Tree) back(n node, place int, fn func(key, value []byte) bool) bool {
 		}
 		return true
 	}
-	kids := n.kids()
-	first := 0
-	i := 0
-	for i+1 < len(kids) && place >= first+kids[i].count {
-		first += kids[i].count
-		i++
-	}
-	for place -= first; i >= 0; i-- {
-		if !t.back(t.home.node(kids[i].piece), min(place, kids[i].count-1), fn) {
+	for { // most who go back want few entries
+		k, _, before := n.kidOf(place)
+		if !t.back(t.home.node(k.piece), min(place-before, k.count-1), fn) {
 			return false
 		}
-		if i > 0 {
-			place = kids[i-1].count - 1
+		if place = before - 1; place < 0 {
+			return true
 		}
 	}
-	return true
 }
 
 // pieces calls fn for the pieces right below a node.

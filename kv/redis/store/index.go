@@ -116,19 +116,6 @@ func (b *branch) find(i int, pos uint64) (at int, found bool) {
 	return at, at > 0 && k.pos[at-1] == pos
 }
 
-// near returns the leaf for pos, and where in it pos should be; nil if that is empty.
-func (x *index) near(pos uint64) (*kid, int) {
-	if x.len == 0 {
-		return nil, 0
-	}
-	b := x.branches[childFor(x.lows, pos)]
-	i := childFor(b.lows, pos)
-	if b.kids[i].n == 0 {
-		return nil, 0
-	}
-	return &b.kids[i], b.near(i, pos)
-}
-
 // get returns the ref at pos; false if there is none.
 func (x *index) get(pos uint64) (ref, bool) {
 	if l, at := x.find(pos); l != nil {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/cespare/xxhash/v2"
@@ -108,19 +109,24 @@ func (p *Pieces) ID() uint64 {
 	return p.id
 }
 
-func (p *Pieces) key(number uint64) []byte {
-	key := binary.BigEndian.AppendUint16(make([]byte, 0, pieceKeyLen), p.slot+PieceSlots)
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(key, p.ID()), number)
+// appendKey appends the key of a piece.
+func (p *Pieces) appendKey(dst []byte, number uint64) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, p.slot+PieceSlots)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, p.ID()), number)
 }
 
 // Piece implements collection.Pieces.
 func (p *Pieces) Piece(number uint64) []byte {
-	key := p.key(number)
+	if node, waits := p.store.gathered[p.name(number)]; waits {
+		return node
+	}
+	key := p.appendKey(make([]byte, 0, pieceKeyLen), number)
 	slot, pos := positionOf(piece, key)
 	if r := p.store.trees[treeOf(slot)].get(pos).find(key); r != "" {
 		return bytesOf(r.value())
 	}
 	if p.store.missing != nil {
+		key := bytes.Clone(key) // or each one would be on the heap
 		if b := p.store.missing(key); b != nil {
 			p.store.AsBefore(func() { p.store.InstallPiece(key, b, 0, 0) })
 			return p.Piece(number)
@@ -142,10 +148,15 @@ func (s *Store) PieceAt(key []byte) []byte {
 }
 
 // SetPiece implements collection.Pieces.
-func (p *Pieces) SetPiece(number uint64, node []byte) { p.put(number, node, 0) }
+func (p *Pieces) SetPiece(number uint64, node []byte) {
+	if !p.gather(number, node) {
+		p.put(number, node, 0)
+	}
+}
 
 func (p *Pieces) put(number uint64, node []byte, expireAt int64) {
-	key := p.key(number)
+	delete(p.store.gathered, p.name(number))
+	key := p.appendKey(make([]byte, 0, pieceKeyLen), number)
 	slot, pos := positionOf(piece, key)
 	p.store.put(slot, pos, key, node, piece, expireAt, p.store.index)
 }
@@ -156,7 +167,8 @@ func (p *Pieces) DropPiece(number uint64) {
 		p.put(number, node, wasteSince)
 		return
 	}
-	p.store.remove(piece, p.key(number))
+	delete(p.store.gathered, p.name(number))
+	p.store.remove(piece, p.appendKey(make([]byte, 0, pieceKeyLen), number))
 }
 
 // wasteSince is the deadline of pieces that nothing refers to any more: Advance removes them as it does
@@ -198,7 +210,7 @@ type viewed struct {
 }
 
 func (p viewed) Piece(number uint64) []byte {
-	key := p.key(number)
+	key := p.appendKey(make([]byte, 0, pieceKeyLen), number)
 	slot, pos := positionOf(piece, key)
 	if r := p.view.trees[treeOf(slot)].get(pos).find(key); r != "" {
 		return bytesOf(r.value())

@@ -38,8 +38,8 @@ func (s *Store) ScanIn(slots []shard.Range, cursor uint64, count int, fn func(ke
 // returns the position of the last one, and how many it has seen.
 func (s *Store) scanRange(to uint16, cursor uint64, count int, fn func(key []byte, it Item)) (last uint64, seen int) {
 	for p := PartitionOf(uint16(cursor >> hashBits)); p <= PartitionOf(to) && seen < count; p++ {
-		s.trees[p].ascend(cursor, func(pos uint64, c chain) bool {
-			if seen >= count || pos>>hashBits > uint64(to) {
+		s.trees[p].ascendTo(cursor, to, func(pos uint64, c chain) bool {
+			if seen >= count {
 				return false
 			}
 			// All keys of a position go out together: the next cursor is behind it.

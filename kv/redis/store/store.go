@@ -74,9 +74,11 @@ type Store struct {
 	missing func(key []byte) []byte // see Missing
 	undo    undoing                 // see Undoable
 
+	gathers  bool // see Gather
+	gathered map[pieceName][]byte
+
 	observer Observer
 	notesUse *atomic.Bool // see NoteUse; nil: never
-	touched  uint64       // by Expect: what nobody uses would not be fetched
 }
 
 // Observer is told of all changes that clients can see, in order, with the index of the entry.

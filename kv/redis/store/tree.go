@@ -1,5 +1,7 @@
 package store
 
+import "runtime"
+
 // tree is an ordered map from positions to chains, which it copies. Neither its
 // pages nor its chains have pointers in them (see chunks).
 type tree struct {
@@ -96,40 +98,53 @@ func (t *tree) ascend(pos uint64, fn func(pos uint64, c chain) bool) {
 	t.refs.ascend(pos, func(pos uint64, r ref) bool { return fn(pos, chain(t.bytes.at(r))) })
 }
 
-// ahead is how many chains ascendSlot looks at before it yields the first of them.
+// ahead is how many chains ascendTo looks at before it yields the first of them.
 const ahead = 32
 
-// ascendSlot calls fn for the records of a slot until it returns false.
+// ascendTo is ascend up to the end of a slot.
 //
 // Chains lie in memory as they were written, in no order of keys, so that each is
-// waited for. The lengths of many are read first: a processor waits for them together.
-func (t *tree) ascendSlot(slot uint16, fn func(record) bool) {
-	var next [ahead]chain
-	var first [ahead]int // lengths of their first records
+// waited for. The beginnings of many are read first: a processor waits for them together.
+func (t *tree) ascendTo(from uint64, slot uint16, fn func(pos uint64, c chain) bool) {
+	var next [ahead]struct {
+		pos uint64
+		chain
+	}
 	n, more := 0, true
 	yield := func() {
-		for i, c := range next[:n] {
-			first[i] = record(c).size()
+		var touched byte
+		for _, x := range next[:n] {
+			touched += x.chain[0] + x.chain[min(recordHeader, len(x.chain)-1)]
 		}
-		for i, c := range next[:n] {
-			more = more && fn(record(c[:first[i]]))
-			for r := range c[first[i]:].each {
-				more = more && fn(r)
-			}
+		runtime.KeepAlive(touched)
+		for _, x := range next[:n] {
+			more = more && fn(x.pos, x.chain)
 		}
 		n = 0
 	}
-	t.ascend(uint64(slot)<<hashBits, func(pos uint64, c chain) bool {
-		if uint16(pos>>hashBits) != slot {
+	t.ascend(from, func(pos uint64, c chain) bool {
+		if pos>>hashBits > uint64(slot) {
 			return false
 		}
-		next[n] = c
+		next[n].pos, next[n].chain = pos, c
 		if n++; n == ahead {
 			yield()
 		}
 		return more
 	})
 	yield()
+}
+
+// ascendSlot calls fn for the records of a slot until it returns false.
+func (t *tree) ascendSlot(slot uint16, fn func(record) bool) {
+	t.ascendTo(uint64(slot)<<hashBits, slot, func(_ uint64, c chain) bool {
+		for r := range c.each {
+			if !fn(r) {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // getAt returns the chain that has i others before it.

@@ -46,6 +46,21 @@ func (s *Store) Undo(n int) {
 	s.Undoable()
 }
 
+// Recycle removes all records, and forgets Undoable and Missing. For a few records that is much quicker than New.
+func (s *Store) Recycle() {
+	s.undo, s.missing = undoing{}, nil
+	var all []record
+	for _, t := range s.trees {
+		t.ascend(0, func(_ uint64, c chain) bool {
+			all = slices.AppendSeq(all, c.each)
+			return true
+		})
+	}
+	for _, r := range all {
+		s.remove(r.kind(), bytesOf(r.key()))
+	}
+}
+
 // AsBefore has fn make changes that Undo does not take back.
 func (s *Store) AsBefore(fn func()) {
 	on := s.undo.on

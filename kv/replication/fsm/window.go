@@ -22,7 +22,7 @@ func (w *window) each(payload []byte, expect func(keys [][]byte), fn func(args [
 			if len(w.commands[n]) == 0 {
 				continue
 			}
-			if args := w.commands[n]; len(args) > 1 && len(args[1]) <= longestExpected {
+			if args := w.commands[n]; len(args) > 1 {
 				w.keys[keys] = args[1]
 				keys++
 			}
@@ -37,9 +37,6 @@ func (w *window) each(payload []byte, expect func(keys [][]byte), fn func(args [
 	}
 	return err
 }
-
-// longestExpected bounds the keys that are worth a second hash, in bytes.
-const longestExpected = 128
 
 // longestKept is how many arguments a command has at most whose space is used again: all of it is
 // cleared after each entry.
