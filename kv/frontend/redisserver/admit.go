@@ -91,20 +91,19 @@ func (c *conn) replica(r routing.Route, slot uint16) routing.Group {
 }
 
 // refuse answers an error without doing anything. Inside MULTI it makes EXEC
-// fail, as in Redis. False: see inline.
+// fail, as in Redis. It returns true, for dispatch.
 func (c *conn) refuse(spec *command.Spec, err kv.ReplyError) bool {
-	if !c.turn.settled() {
-		return false
-	}
 	if c.multi.active {
 		c.multi.broken = true
 	}
-	r := err.Reply()
-	if spec != nil {
-		c.server.Stats.Count(spec, stats.OutcomeOf(&r), 0)
-	}
-	c.server.rememberTrouble(&r, c.turn.start)
-	c.reply(r)
+	c.turn.inOrder(func() {
+		r := err.Reply()
+		if spec != nil {
+			c.server.Stats.Count(spec, stats.OutcomeOf(&r), 0)
+		}
+		c.server.rememberTrouble(&r, c.turn.start)
+		c.reply(r)
+	})
 	return true
 }
 

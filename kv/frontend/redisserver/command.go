@@ -193,7 +193,9 @@ func (c *conn) groupFor(spec *command.Spec, slot uint16, args [][]byte) (g routi
 		if route.Away != nil {
 			return nil, routing.ErrAway, true
 		}
-		c.turn.settle() // others need not wait
+		if route.Moving {
+			c.turn.settle() // others need not wait
+		}
 		if route = c.router.To(slot); elsewhere(route) {
 			return nil, c.router.Redirect(route, slot), true
 		}
@@ -325,9 +327,13 @@ func (r *run) readAll(c *conn) {
 
 // readFrom runs the reads up to the next long one, under the state's lock.
 func (r *run) readFrom(x *execute.Ctx) {
-	for _, read := range r.reads[len(r.replies):] {
+	rest := r.reads[len(r.replies):]
+	for i, read := range rest {
 		if limits.Long(read.spec, read.args) {
 			return
+		}
+		if i%store.Window == 0 && len(rest) > i+1 {
+			expect(x.Store, rest[i:], func(read readStep) readStep { return read })
 		}
 		if !r.group.Serves(read.slot) { // it has moved away since the command came
 			r.replies = append(r.replies, kv.ErrUnserved.Reply())
@@ -337,6 +343,15 @@ func (r *run) readFrom(x *execute.Ctx) {
 	}
 }
 
+// expect has the store fetch the memory for the first of some reads together.
+func expect[T any](st *store.Store, next []T, readOf func(T) readStep) {
+	keys := make([][]byte, 0, store.Window)
+	for _, x := range next[:min(len(next), store.Window)] {
+		keys = append(keys, readOf(x).args[1]) // nearly always the key
+	}
+	st.Expect(keys)
+}
+
 // answer appends the replies of what has been executed, and empties the turn. False:
 // see inline; call it again where it may wait.
 func (t *turn) answer() bool {
@@ -344,6 +359,10 @@ func (t *turn) answer() bool {
 	c.takeNews()
 	for ; t.next < len(t.steps); t.next++ {
 		s := &t.steps[t.next]
+		if s.own != nil {
+			s.own()
+			continue
+		}
 		r := s.reply()
 		if c.inline && (routing.Undone(r) || len(c.out) > FlushBytes || large(r)) {
 			return false

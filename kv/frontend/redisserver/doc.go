@@ -8,7 +8,8 @@
 // writes to one group become one proposal, and all reads from one group share one read
 // index. The client gets its replies in the order of the commands, and each command sees
 // the effects of all commands before it. Therefore a read after a write to the same group
-// goes through the log with that write, and a write after reads waits for them.
+// goes through the log with that write, and a write after reads waits for them. PING, PUBLISH,
+// redirects and refusals need no group, and wait in the turn for their place among the replies.
 //
 // A turn has at most 1024 commands or 256 KiB. The rest stays in the socket, which slows
 // down a client that sends too fast. Many clients write a whole pipeline before they read

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/redis/command"
 )
@@ -146,9 +147,26 @@ func lolwut(c *conn, _ [][]byte) kv.Reply {
 
 // local executes a command that the connection answers itself. False: see inline.
 func (c *conn) local(spec *command.Spec, args [][]byte) bool {
-	if c.inline && !prompt[spec.Name] || !c.turn.settled() {
+	if c.inline && !prompt[spec.Name] || !c.mayBePassed(spec) && !c.turn.settled() {
 		return false
 	}
+	c.turn.inOrder(func() { c.runLocal(spec, args) })
+	return true
+}
+
+// mayBePassed tells whether the commands behind a local one may be executed before it. A message goes out behind the writes
+// before it in any case, but must not come behind the key events of later ones.
+func (c *conn) mayBePassed(spec *command.Spec) bool {
+	switch spec.Name {
+	case "ping", "echo":
+		return true
+	case "publish", "spublish":
+		return c.node.Setting(pubsub.NotifySetting) == ""
+	}
+	return false
+}
+
+func (c *conn) runLocal(spec *command.Spec, args [][]byte) {
 	start := c.turn.start
 	if !c.inline {
 		c.turn.worker.Rest()
@@ -170,7 +188,6 @@ func (c *conn) local(spec *command.Spec, args [][]byte) bool {
 		c.hasRead(keep)
 		c.tracked.reader.Answered()
 	}
-	return true
 }
 
 // prompt are the commands without a key that never wait and take no time.

@@ -21,7 +21,8 @@ import (
 // behind it:
 //
 //   - a read behind writes to its group rides in the log with them;
-//   - a write behind reads first waits until they are executed.
+//   - a write behind reads first waits until they are executed;
+//   - what needs no group, such as PING or a redirect, is done when the replies before it have come.
 type turn struct {
 	conn    *conn
 	start   time.Time
@@ -52,6 +53,7 @@ type step struct {
 	read bool
 	at   int      // index in the run's reads or proposal
 	keep [][]byte // keys of which the client keeps what it reads
+	own  func()   // instead of all that: the connection answers by itself
 }
 
 // raw returns the command of a write, as it entered the proposal.
@@ -175,7 +177,9 @@ func (t *turn) hasMoved(slot uint16, r *run) bool {
 	}
 	if len(t.homes) == 0 {
 		for i := range t.steps {
-			t.homes[min(t.steps[i].slot, shard.Several)] = t.steps[i].run
+			if s := &t.steps[i]; s.own == nil {
+				t.homes[min(s.slot, shard.Several)] = s.run
+			}
 		}
 	}
 	if _, several := t.homes[shard.Several]; several || slot >= shard.Slots {
@@ -195,6 +199,16 @@ func (t *turn) foreign(g routing.Group) bool {
 
 func (t *turn) add(s step) { t.steps = append(t.steps, s) }
 
+// inOrder has the connection answer a command by itself, behind the pending ones. Those that follow need not wait for it,
+// so a pipeline stays one proposal.
+func (t *turn) inOrder(answer func()) {
+	if t.pending() {
+		t.add(step{own: answer})
+	} else {
+		answer()
+	}
+}
+
 // settled sees that nothing is pending. False: that would have to be waited for, and
 // the turn must not.
 func (t *turn) settled() bool {
@@ -206,13 +220,15 @@ func (t *turn) settled() bool {
 }
 
 func (t *turn) observe(took time.Duration) {
-	reads := 0
+	reads, writes := 0, 0
 	var found, missing uint64
 	for i := range t.steps {
 		if s := &t.steps[i]; s.read {
 			reads++
 			hits, misses := stats.Lookups(s.reply())
 			found, missing = found+hits, missing+misses
+		} else if s.own == nil {
+			writes++
 		}
 	}
 	counts := t.conn.server.Stats
@@ -223,7 +239,7 @@ func (t *turn) observe(took time.Duration) {
 	if reads > 0 {
 		counts.Reads.Observe(took, reads)
 	}
-	if writes := len(t.steps) - reads; writes > 0 {
+	if writes > 0 {
 		counts.Writes.Observe(took, writes)
 	}
 	t.remember(took)
