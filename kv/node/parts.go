@@ -75,7 +75,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 	n.orders = adminorders.New(n.cluster, n.Status, n.control.ServeRaise)
 	n.moves = migration.New(migration.Options{
 		Cluster: n.cluster, Complaints: n.complaints, Log: n.log, FreezeLimit: group.Timings[n.config.Profile].Handover,
-		Changed: n.nudge, Load: n.Load, Commands: func() uint64 { return n.redis.Stats.Commands.Load() },
+		Changed: n.nudge, Suffer: func(ago time.Duration) bool { return n.redis.Recent.Suffer(ago) },
 		Failpoint: n.config.Failpoint, Dir: n.config.Dir,
 	})
 }

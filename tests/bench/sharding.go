@@ -22,23 +22,25 @@ var answers = map[string]func(ctx context.Context, l *lab, o *shardingOptions, o
 type shardingOptions struct {
 	common
 	load
-	quick      bool
-	port       int
-	nodes      numbers // of clusters, for hotspot and cpu
-	clients    numbers // for cost
-	cpuClients numbers
-	groups     numbers       // for idle
-	runs       int           // for cpu and cost
-	phase      time.Duration // of hotspot
-	rate       float64       // operations a second of hotspot and migration
-	moveKeys   int64
-	moveSlots  int
-	beside     time.Duration // of load before slots move, and again behind: in two groups the same operations cost more
-	alone      bool
-	apart      string
-	share      float64 // of a core, for cpu
-	model      bool
-	window     time.Duration // of idle
+	quick       bool
+	port        int
+	nodes       numbers // of clusters, for hotspot and cpu
+	clients     numbers // for cost
+	cpuClients  numbers
+	groups      numbers       // for idle
+	runs        int           // for cpu and cost
+	phase       time.Duration // of hotspot
+	rate        float64       // operations a second of hotspot and migration
+	moveKeys    int64
+	moveSlots   int
+	moveClients int
+	moveReads   float64
+	beside      time.Duration // of load before slots move, and again behind: in two groups the same operations cost more
+	alone       bool
+	apart       string
+	share       float64 // of a core, for cpu
+	model       bool
+	window      time.Duration // of idle
 }
 
 // defaults are those of a whole run, in about 13 minutes on two cores, or of a short
@@ -47,7 +49,8 @@ func (o *shardingOptions) defaults(quick bool) {
 	*o = shardingOptions{
 		load:  load{Keys: 100_000, Value: 100, Duration: 2 * time.Second, Warmup: 500 * time.Millisecond},
 		nodes: numbers{3, 5}, clients: numbers{64, 256, 1000}, cpuClients: numbers{128, 1000}, groups: numbers{1, 8, 32, 64}, runs: 3,
-		phase: 20 * time.Second, rate: 4000, moveKeys: 1_000_000, moveSlots: 8192, beside: 15 * time.Second, share: 0.2, window: 10 * time.Second,
+		phase: 20 * time.Second, rate: 4000, moveKeys: 1_000_000, moveSlots: 8192, moveClients: 64, moveReads: 0.5,
+		beside: 15 * time.Second, share: 0.2, window: 10 * time.Second,
 	}
 	if quick {
 		o.Keys = 20_000
@@ -73,6 +76,8 @@ func (o *shardingOptions) add(f *flag.FlagSet) {
 	f.Float64Var(&o.rate, "rate", o.rate, "hotspot, migration: operations a second")
 	f.Int64Var(&o.moveKeys, "move-keys", o.moveKeys, "migration: number of keys in all slots")
 	f.IntVar(&o.moveSlots, "move-slots", o.moveSlots, "migration: how many slots move, of 16384")
+	f.IntVar(&o.moveClients, "move-clients", o.moveClients, "migration: number of clients")
+	f.Float64Var(&o.moveReads, "move-reads", o.moveReads, "migration: the share of their operations that read")
 	f.DurationVar(&o.beside, "beside", o.beside, "migration: how long the load runs before it, and again behind it, to compare with")
 	f.BoolVar(&o.alone, "alone", o.alone, "migration: without the comparison with Redis")
 	f.StringVar(&o.apart, "apart", o.apart, "migration: a `process` of this machine, such as kdamond.0: tell apart the operations during which it did not run")

@@ -16,7 +16,6 @@ import (
 )
 
 const (
-	migrationClients = 64
 	// migrationRest is between a migration and what is behind it, and before the load
 	// ends: what was under way is answered by then.
 	migrationRest = 500 * time.Millisecond
@@ -42,14 +41,14 @@ func migration(ctx context.Context, l *lab, o *shardingOptions, out io.Writer) e
 	fmt.Fprintf(out, `
 ### Moving %d of 16384 slots under load
 
-%d keys with values of %d bytes in all slots; %d clients (go-redis) ask for %.0f operations a second, half reads, all keys equally hot. An
+%d keys with values of %d bytes in all slots; %d clients (go-redis) ask for %.0f operations a second, %.0f %% of them reads, all keys equally hot. An
 operation that had to wait for its connection counts from when it was due. "During" is from the order until the keys are deleted where they
 were. What it is compared with are %v before, when one group has all slots, and as many after, when two have them. Redis: 3 masters
 without replicas or persistence, redis-cli --cluster reshard. Reach: p99.9 < %d ms, foreground p99 <= %.0f x.
 
-| system | duration | keys moved | MB/s | moving slots: p99.9 | longest | all slots: p99 before | after | both | during | x | failed | reached |
-|---|---|---|---|---|---|---|---|---|---|---|---|---|
-`, o.moveSlots, o.moveKeys, o.Value, migrationClients, o.rate, o.beside, stallFloor.Milliseconds(), foregroundFloor)
+| system | duration | keys moved | MB/s | moving slots: p99.9 | longest | all slots: p99 before | after | both | during | x | p99.9 before and after | during | operations a second, during over these | failed | reached |
+|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|
+`, o.moveSlots, o.moveKeys, o.Value, o.moveClients, o.rate, 100*o.moveReads, o.beside, stallFloor.Milliseconds(), foregroundFloor)
 	if err := moveRaftkv(ctx, l, o, out); err != nil {
 		return err
 	}
@@ -159,16 +158,16 @@ func measureMove(ctx context.Context, o *shardingOptions, out io.Writer, m movab
 	if err != nil {
 		return err
 	}
-	t := newGoRedis(m.addrs, migrationClients)
+	t := newGoRedis(m.addrs, o.moveClients)
 	defer t.Close()
-	seen := newStalls(migrationClients)
+	seen := newStalls(o.moveClients)
 	loading, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := make(chan error, 1)
 	begun := make(chan struct{})
 	go func() {
 		_, err := loadgen.Run(loading, loadgen.Config{
-			Target: t, Clients: migrationClients, Rate: o.rate, Reads: 0.5, Duration: time.Hour, Warmup: time.Second,
+			Target: t, Clients: o.moveClients, Rate: o.rate, Reads: o.moveReads, Duration: time.Hour, Warmup: time.Second,
 			Keys: o.moveKeys, ValueSize: o.Value, Observe: seen.observe, Begin: func() { close(begun) },
 		})
 		ended <- err
@@ -196,8 +195,9 @@ func measureMove(ctx context.Context, o *shardingOptions, out io.Writer, m movab
 		all, moving := summary(nil, during), summary(slots, during)
 		beside := summary(nil, before, after)
 		worse := float64(all.p99) / float64(beside.p99)
-		fmt.Fprintf(out, "| %s | %s ms | %s ms | %s ms | %s ms | %s ms | %s ms | %.1f | %d | %s |\n", what,
-			ms(moving.p999), ms(moving.longest), ms(summary(nil, before).p99), ms(summary(nil, after).p99), ms(beside.p99), ms(all.p99), worse, all.failed, reached(moving.p999 < stallFloor && worse <= foregroundFloor))
+		fmt.Fprintf(out, "| %s | %s ms | %s ms | %s ms | %s ms | %s ms | %s ms | %.1f | %s ms | %s ms | %.2f | %d | %s |\n", what,
+			ms(moving.p999), ms(moving.longest), ms(summary(nil, before).p99), ms(summary(nil, after).p99), ms(beside.p99), ms(all.p99), worse,
+			ms(beside.p999), ms(all.p999), float64(all.count)/during.end.Sub(during.start).Seconds()/(float64(beside.count)/(2*o.beside).Seconds()), all.failed, reached(moving.p999 < stallFloor && worse <= foregroundFloor))
 		note("%s: %d slots, %d operations during, %d of moving slots", m.name, len(slots), all.count, moving.count)
 	}
 	row(fmt.Sprintf("%s | %.1f s | %s | %.1f", m.name, took.Seconds(), count(float64(keys)), megabytes/took.Seconds()), nil)
