@@ -157,15 +157,18 @@ func (w *Waiter) place() {
 }
 
 // Follow waits until those who have come earlier, and are called for one of its keys, have said what they See, or ctx ends.
-// So clients that are called together take in the order of their arrival.
-func (w *Waiter) Follow(ctx context.Context) {
+// So clients that are called together take in the order of their arrival. It tells whether it has waited, and ctx goes on:
+// then what the client has seen may be theirs.
+func (w *Waiter) Follow(ctx context.Context) (waited bool) {
 	for placed := w.ahead(); placed != nil; placed = w.ahead() {
 		select {
 		case <-placed:
+			waited = true
 		case <-ctx.Done():
-			return
+			return false
 		}
 	}
+	return waited
 }
 
 func (w *Waiter) ahead() <-chan struct{} {

@@ -214,8 +214,7 @@ func (c *conn) take(w *blocking.Waiter, spec *command.Spec, slot uint16, args []
 		return err.Reply()
 	}
 	ctx, cancel := context.WithTimeout(c.server.ctx, yieldFor)
-	w.Follow(ctx)
-	cancel()
+	defer cancel()
 	return c.router.UntilServed(slot, func(g routing.Group) kv.Reply {
 		if err := tooEarly(g, spec, args, true); err != "" {
 			return err.Reply()
@@ -226,6 +225,9 @@ func (c *conn) take(w *blocking.Waiter, spec *command.Spec, slot uint16, args []
 			if err := g.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
 				return routing.ErrorOf(err).Reply()
 			}
+			g.View(look)
+		}
+		for o.due && w.Follow(ctx) { // behind the look: what that has found has called those before
 			g.View(look)
 		}
 		if !o.due {

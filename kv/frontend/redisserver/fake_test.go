@@ -118,7 +118,8 @@ type fakeGroup struct {
 
 	look atomic.Pointer[chan struct{}] // closed when somebody looks at the state, if it is set
 
-	proposed atomic.Int64 // proposals that have come
+	proposed atomic.Int64                  // proposals that have come
+	last     atomic.Pointer[chan struct{}] // closes when the newest are executed: a log keeps their order
 
 	gate  sync.RWMutex // locked while it is held
 	held  sync.WaitGroup
@@ -170,7 +171,13 @@ func (g *fakeGroup) Propose(proposals ...*group.Proposal) {
 	case g.asked <- struct{}{}:
 	default:
 	}
+	done := make(chan struct{})
+	before := g.last.Swap(&done)
 	g.held.Go(func() {
+		defer close(done)
+		if before != nil {
+			<-*before
+		}
 		g.gate.RLock()
 		defer g.gate.RUnlock()
 		for _, p := range mine {
