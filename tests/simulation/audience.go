@@ -33,8 +33,9 @@ type audience struct {
 func (l *audience) run(ctx context.Context) {
 	position := ""
 	for ctx.Err() == nil {
-		p := l.sim.nodes[l.rnd.IntN(len(l.sim.nodes))].running()
-		if p == nil {
+		n := l.sim.nodes[l.rnd.IntN(len(l.sim.nodes))]
+		p := n.running()
+		if p == nil || !n.watchable() { // a real node would ask others for what it lacks; this one waits 5 s for it
 			_ = sleep(ctx, 100*time.Millisecond)
 			continue
 		}

@@ -251,8 +251,8 @@ func (s *sim) window(before map[string]string) (after map[string]string, ok bool
 	s.requests.Wait()
 	s.moves.wait()
 	after, ok = s.look()
-	if ok {
-		s.await("a watch hears of all steps of counters", settleBound, func() bool { return l.lacks(after) == "" })
+	if ok && !s.await("a watch hears of all steps of counters", healBound, func() bool { return l.lacks(after) == "" }) {
+		s.violate("%s", l.lacks(after))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
