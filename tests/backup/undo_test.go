@@ -52,6 +52,8 @@ func TestFlushIsTakenBack(t *testing.T) {
 	for i := range 50 {
 		do("SET", fmt.Sprint("user:", i), fmt.Sprint("new", i))
 	}
+	do("HSET", "user:1:cart", "kept", "1", "timed", "2")
+	do("HEXPIREAT", "user:1:cart", "4102444800", "FIELDS", "1", "timed")
 	do("FLUSHALL")
 
 	addr := c.At("n1").HTTP
@@ -73,6 +75,9 @@ func TestFlushIsTakenBack(t *testing.T) {
 	cluster.Must(t, "restore", before, "--addr", addr, "--keys", "user:1*")
 	if got := do("GET", "user:17"); string(got.Str) != "new17" {
 		t.Errorf("user:17 is %q", got.Str)
+	}
+	if got := do("HEXPIRETIME", "user:1:cart", "FIELDS", "2", "kept", "timed"); got.String() != "[-1 4102444800]" {
+		t.Errorf("the fields of a hash expire at %s", got.String())
 	}
 	if got := do("EXISTS", "user:2"); got.Int != 0 {
 		t.Error("user:2 was not to come back")
