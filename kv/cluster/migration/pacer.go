@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"raftkv/kv/frontend/stats"
 	"raftkv/kv/platform/timing"
 )
 
@@ -19,6 +18,9 @@ type pacer struct {
 	begun    time.Time     // of the part that is sent now
 	quickest time.Duration // part so far: what one takes when nothing is in its way
 }
+
+// askEvery is how often nodes have news of their clients.
+const askEvery = 250 * time.Millisecond
 
 // A whole rest. Timers are coarse: short debts wait until they are worth a sleep.
 const (
@@ -40,7 +42,7 @@ func (p *pacer) pace(ctx context.Context, bytes int) {
 	switch {
 	case p.asked.IsZero():
 		p.asked = time.Now()
-	case time.Since(p.asked) >= stats.StepTime:
+	case time.Since(p.asked) >= askEvery:
 		if p.calm++; p.suffer(ctx) {
 			p.calm = 0
 		}

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"raftkv/kv/frontend/stats"
 )
 
 // restOf returns how long a pacer rests behind a part that took so long.
@@ -23,21 +21,21 @@ func TestPacerFollowsClients(t *testing.T) {
 		suffer := false
 		p := &pacer{suffer: func(context.Context) bool { return suffer }}
 		restsInAStep := func() (sum time.Duration) {
-			for start := time.Now(); time.Since(start) < stats.StepTime; {
+			for start := time.Now(); time.Since(start) < askEvery; {
 				sum += restOf(t, p, time.Millisecond, 128<<10)
 			}
 			return sum
 		}
 		for range 2 {
-			if rests := restsInAStep(); rests < stats.StepTime/2 {
-				t.Errorf("at first it rests %v of %v", rests, stats.StepTime)
+			if rests := restsInAStep(); rests < askEvery/2 {
+				t.Errorf("at first it rests %v of %v", rests, askEvery)
 			}
 			suffer = false
 			for range 9 {
 				restsInAStep()
 			}
 			if rests := restsInAStep(); rests > minRest {
-				t.Errorf("beside calm clients it rests %v of %v", rests, stats.StepTime)
+				t.Errorf("beside calm clients it rests %v of %v", rests, askEvery)
 			}
 			suffer = true
 			restsInAStep()
