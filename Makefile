@@ -44,7 +44,6 @@ down: build ## stop a cluster that was started with `raftkv up --detach`
 # not for those that start processes, which it knows nothing of: they ask for RAFTKV_TEST_RUN. The race
 # detector would let each process wait for a second at its end.
 ARTIFACTS = .build/artifacts
-GO_TEST   = $(GO) test -race
 test test-long: export RAFTKV_TEST_RUN := $(shell date +%s)
 test test-long: export RAFTKV_TEST_PROGRAMS = $(CURDIR)/.build
 test test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.txt atexit_sleep_ms=0
@@ -52,9 +51,8 @@ test test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.t
 tools: # what tests need besides Go
 	@sh tests/setup.sh $(SETUP)
 
-test: tools build ## run the tests that tell most, with the race detector, in about five minutes, and name the dearest
-	@# Most tests wait for most of their time, so six packages run at a time; the slow ones begin.
-	@$(GO) run ./tests/budget 5m $(GO_TEST) -json -p 6 -timeout 10m ./tests/check ./kv/node ./tests/... ./cmd/raftkv ./...
+test: tools build ## run the tests that tell most, in about five minutes, and name the dearest
+	@$(GO) run ./tests/budget 5m sh tests/long/short.sh $(GO)
 
 test-all: SETUP = libraries
 test-all: test test-long ## run all tests, at length, about 35 minutes
@@ -62,8 +60,8 @@ test-all: test test-long ## run all tests, at length, about 35 minutes
 test-long: SETUP = libraries
 test-long: tools build ## run what `make test` leaves out, about half an hour; what fails is kept in .build/artifacts
 	@mkdir -p $(ARTIFACTS)
-	GOOS=darwin $(GO) build ./...
-	@$(GO_TEST) -count=1 -tags long -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS) $$(sh tests/long/rest.sh)
+	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -trimpath ./... # as tests/packages does, so that it is compiled once
+	@$(GO) test -race -p 4 -count=1 -tags long -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS) $$(sh tests/long/rest.sh)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own

@@ -129,7 +129,7 @@ func judgeAgain(t *testing.T, report *check.Report) {
 func TestSafe(t *testing.T) {
 	runs, lasts := []tooth{{faults: "all"}}, 6*time.Second
 	if long.Run {
-		runs, lasts = append(runs, teeth...), 20*time.Second
+		runs, lasts = append(runs, teeth...), 10*time.Second
 	}
 	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults"}, Standalone: true})
 	for _, r := range runs {

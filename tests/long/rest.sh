@@ -13,4 +13,4 @@ files() { grep -rlE --include='*.go' "$1" cmd kv shard snapshot tests; }
     { tests "$file" || tests "$(dirname "$file")"/*_test.go; } 2>/dev/null | sed "s|^|$(dirname "$file") |"
   done
 } | awk '{ sub(/\(.*/, "", $3); if (!dirs[$1]++) list = list " ./" $1; if (!names[$3]++) pattern = pattern "|" $3 }
-  END { print "-run ^(" substr(pattern, 2) ")$ ./tests/check ./tests/backup" list }' # the slowest begin
+  END { print "-run ^(" substr(pattern, 2) ")$ ./tests/check ./tests/backup ./tests/simulation ./tests/page ./tests/packages ./tests/upgrade" list }' # the slowest begin

@@ -1,7 +1,5 @@
 // Package race lets tests do less under the race detector, which makes code that
-// computes up to ten times slower. It is for properties of code that starts no goroutine;
-// `go test` without -race tries as many examples as ever. Whoever imports it collects less
-// garbage, too.
+// computes up to ten times slower. Whoever imports it collects less garbage, too.
 package race
 
 import (
@@ -13,17 +11,17 @@ import (
 	"raftkv/tests/long"
 )
 
-// FewerChecks is a TestMain that has package rapid try so many examples of each property
-// under the race detector, instead of 100, and a third of them in a short run.
+// FewerChecks is the TestMain of a package whose tests mostly compute. `make test` runs it without the race detector, and
+// has package rapid try a third of so many examples of each property. `make test-long` runs all of it with the detector, and
+// tries so many instead of 100.
 func FewerChecks(m *testing.M, checks int) {
-	flag.Parse()
-	if Detector {
-		if !long.Run {
-			checks = checks/3 + 1
-		}
-		if err := flag.Set("rapid.checks", strconv.Itoa(checks)); err != nil {
+	if !long.Run {
+		checks = checks/3 + 1
+	}
+	if f := flag.Lookup("rapid.checks"); f != nil && (Detector || !long.Run) {
+		if err := f.Value.Set(strconv.Itoa(checks)); err != nil {
 			panic(err)
 		}
 	}
-	os.Exit(m.Run())
+	os.Exit(m.Run()) // which reads the command line: that wins
 }

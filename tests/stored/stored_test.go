@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"raftkv/tests/cluster"
+	"raftkv/tests/long"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
@@ -36,6 +37,9 @@ func TestEarlierVersionsOpen(t *testing.T) {
 	samples, err := filepath.Glob("*.tar.gz")
 	if err != nil || len(samples) < 2 {
 		t.Fatalf("the samples are %q, %v", samples, err)
+	}
+	if !long.Run { // each is 200 MB when it is unpacked
+		samples = []string{"a1cf2dd-boltdb.tar.gz", "0e222fc-wal.tar.gz", "7c3eccf-wal.tar.gz"}
 	}
 	for _, sample := range samples {
 		t.Run(strings.TrimSuffix(sample, ".tar.gz"), func(t *testing.T) {

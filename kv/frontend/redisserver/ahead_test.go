@@ -16,12 +16,12 @@ import (
 // A client may write a whole pipeline before it reads the first reply.
 func TestWritesAllFirst(t *testing.T) {
 	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
-		const n = 100_000 // 100 MB of replies to 3 MB of commands
-		value := strings.Repeat("v", 1000)
+		const n = 15_000 // 15 MB of replies to 7 MB of commands
+		key, value := strings.Repeat("k", 450), strings.Repeat("v", 1000)
 		p := w.dial(t)
-		p.send("SET", "k", value)
+		p.send("SET", key, value)
 		p.want("OK")
-		if _, err := p.Write(append(bytes.Repeat(resp.AppendCommand(nil, "GET", "k"), n), "PING\r\nQUIT\r\n"...)); err != nil {
+		if _, err := p.Write(append(bytes.Repeat(resp.AppendCommand(nil, "GET", key), n), "PING\r\nQUIT\r\n"...)); err != nil {
 			t.Fatal(err)
 		}
 		for range n {

@@ -272,10 +272,10 @@ func TestManyScores(t *testing.T) {
 		p := w.dial(t)
 		p.send("HELLO", "3")
 		p.get()
-		const members = 20_000
+		const members = 3 * redisserver.FlushBytes / 500
 		add, want := []string{"ZADD", "z"}, []string(nil)
 		for i := range members {
-			member := fmt.Sprintf("%020d", i)
+			member := fmt.Sprintf("%0500d", i)
 			add, want = append(add, fmt.Sprint(i), member), append(want, fmt.Sprintf("[%s %d]", member, i))
 		}
 		p.send(add...)

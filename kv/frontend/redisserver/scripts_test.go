@@ -253,30 +253,28 @@ func TestTooManyKeysInTransactions(t *testing.T) {
 		}
 		return args
 	}
-	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
-		p := w.dial(t)
-		for _, x := range []struct {
-			command []string
-			want    string
-		}{
-			{[]string{"MULTI"}, "OK"},
-			{[]string{"SET", "{a}x", "1"}, "QUEUED"},
-			{script(most - 1), "QUEUED"},
-			{[]string{"EXISTS", "{a}y", "{a}z"}, "QUEUED"},
-			{[]string{"EXEC"}, "ERR a script or transaction uses more than 65536 keys; nothing of it was done"},
-			{[]string{"GET", "{a}x"}, "(nil)"},
-			{[]string{"MULTI"}, "OK"},
-			{script(most + 1), "QUEUED"},
-			{[]string{"SET", "{a}1", "v"}, "QUEUED"},
-			{[]string{"GET", "{a}1"}, "QUEUED"},
-			{[]string{"EXEC"}, "[ERR a script or transaction uses more than 65536 keys; nothing of it was done OK v]"},
-			{[]string{"GET", "{a}1"}, "v"},
-		} {
-			if got := p.do(x.command...); got != x.want {
-				t.Errorf("%.40q: %.200q instead of %q", x.command, got, x.want)
-			}
+	p := undivided(t).dial(t)
+	for _, x := range []struct {
+		command []string
+		want    string
+	}{
+		{[]string{"MULTI"}, "OK"},
+		{[]string{"SET", "{a}x", "1"}, "QUEUED"},
+		{script(most - 1), "QUEUED"},
+		{[]string{"EXISTS", "{a}y", "{a}z"}, "QUEUED"},
+		{[]string{"EXEC"}, "ERR a script or transaction uses more than 65536 keys; nothing of it was done"},
+		{[]string{"GET", "{a}x"}, "(nil)"},
+		{[]string{"MULTI"}, "OK"},
+		{script(most + 1), "QUEUED"},
+		{[]string{"SET", "{a}1", "v"}, "QUEUED"},
+		{[]string{"GET", "{a}1"}, "QUEUED"},
+		{[]string{"EXEC"}, "[ERR a script or transaction uses more than 65536 keys; nothing of it was done OK v]"},
+		{[]string{"GET", "{a}1"}, "v"},
+	} {
+		if got := p.do(x.command...); got != x.want {
+			t.Errorf("%.40q: %.200q instead of %q", x.command, got, x.want)
 		}
-	})
+	}
 }
 
 var digest = regexp.MustCompile("[0-9a-f]{40}")

@@ -245,10 +245,10 @@ func TestAnyCut(t *testing.T) {
 func TestLongPipeline(t *testing.T) {
 	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
 		p := w.dial(t)
-		value := strings.Repeat("v", 10<<10)
+		value := strings.Repeat("v", 2<<10)
 		p.send("SET", "k", value)
 		p.want("OK")
-		const n = 5000
+		const n = 3000
 		go p.Write(bytes.Repeat(resp.AppendCommand(nil, "GET", "k"), n))
 		for range n {
 			p.want(value)

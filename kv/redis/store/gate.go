@@ -39,12 +39,14 @@ func (s *Store) Clear() {
 	s.len, s.hidden, s.collections, s.bytes = 0, 0, 0, 0
 	for slot := range uint16(shard.Slots) {
 		t := s.change(slot)
-		pieces := s.change(slot + PieceSlots)
 		if t.hidden {
 			s.keep(slot, old[treeOf(slot)])
 			s.keep(slot+PieceSlots, old[treeOf(slot+PieceSlots)])
-		} else {
-			t.len, t.of, t.expiring, t.digest, t.deleted = 0, 0, 0, 0, s.index
+			continue
+		}
+		t.len, t.of, t.expiring, t.digest, t.deleted = 0, 0, 0, 0, s.index
+		if s.tally(slot+PieceSlots).len > 0 {
+			pieces := s.change(slot + PieceSlots)
 			pieces.len, pieces.digest = 0, 0
 		}
 	}

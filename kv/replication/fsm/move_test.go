@@ -16,12 +16,12 @@ var (
 
 func usualSeeds() uint64 {
 	switch {
-	case !race.Detector:
-		return 100
-	case long.Run:
+	case !long.Run:
+		return 15
+	case race.Detector:
 		return 40
 	}
-	return 15
+	return 100
 }
 
 // Whatever crashes, is lost, comes late or is restored, the slots end up whole on
