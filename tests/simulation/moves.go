@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -44,8 +45,15 @@ func (v *moves) own(id uint32, r shard.Range) {
 	}
 }
 
-// wait waits until nothing moves.
-func (v *moves) wait() { v.under.Wait() }
+// wait waits until nothing moves, and takes it for a violation if that is not soon.
+func (v *moves) wait(s *sim) bool {
+	var over atomic.Bool
+	s.background.Go(func() {
+		v.under.Wait()
+		over.Store(true)
+	})
+	return s.await("migrations and replacements of replicas have ended", settleBound, over.Load)
+}
 
 // begin moves a key's slot to another group, unless it is moving.
 func (v *moves) begin(s *sim, rnd *rand.Rand, key string) {
@@ -198,21 +206,8 @@ func (v *moves) replace(s *sim, id uint32, from, to *node) {
 	s.note("group %d: %s replaces %s", id, fresh, old)
 	v.under.Go(func() {
 		to.add(id, replica{id: fresh})
-		v.until(s, id, func(ctx context.Context, g *group.Group) error {
-			return g.AddNonvoter(ctx, fresh, raft.ServerAddress(to.host.addr))
-		})
-		v.until(s, id, func(ctx context.Context, g *group.Group) error {
-			if !g.CaughtUp(fresh) {
-				return errors.New("not caught up")
-			}
-			return g.Promote(ctx, fresh)
-		})
-		v.until(s, id, func(ctx context.Context, g *group.Group) error {
-			if g.Replica() == old {
-				g.TransferLeadership("")
-				return errors.New("it leads")
-			}
-			return g.RemoveReplica(ctx, old)
+		v.until(s, id, func(ctx context.Context, g *group.Group) bool {
+			return replaced(ctx, g, old, raft.Server{ID: fresh, Address: raft.ServerAddress(to.host.addr), Suffrage: raft.Voter})
 		})
 		if s.ctx.Err() == nil {
 			from.remove(id)
@@ -225,14 +220,38 @@ func (v *moves) replace(s *sim, id uint32, from, to *node) {
 	})
 }
 
-// until has a group's leader do something until it has succeeded.
-func (v *moves) until(s *sim, id uint32, do func(context.Context, *group.Group) error) {
+// replaced tells whether one member has replaced another for good, and else has the leader try the next step. As on a node,
+// that follows from the members of now: a change that one leader has in its log may be lost with it.
+func replaced(ctx context.Context, g *group.Group, old raft.ServerID, fresh raft.Server) bool {
+	has := func(servers []raft.Server, id raft.ServerID) bool {
+		return slices.Contains(group.ReplicaIDs(servers), string(id))
+	}
+	switch servers := g.Servers(); {
+	case !has(servers, fresh.ID):
+		_ = g.AddNonvoter(ctx, fresh.ID, fresh.Address)
+	case !slices.Contains(servers, fresh):
+		if g.CaughtUp(fresh.ID) {
+			_ = g.Promote(ctx, fresh.ID)
+		}
+	case g.Replica() == old:
+		_ = g.TransferLeadership("")
+	case has(servers, old):
+		_ = g.RemoveReplica(ctx, old)
+	default:
+		settled, err := g.SettledServers()
+		return err == nil && slices.Contains(settled, fresh) && !has(settled, old)
+	}
+	return false
+}
+
+// until has a group's leader do something until it is done.
+func (v *moves) until(s *sim, id uint32, done func(context.Context, *group.Group) bool) {
 	for s.ctx.Err() == nil {
 		if g, p := s.leaderOf(id); g != nil {
 			ctx, cancel := context.WithTimeout(s.ctx, 3*time.Second)
-			err := do(ctx, g)
+			over := done(ctx, g)
 			cancel()
-			if err == nil && !p.isGone() {
+			if over && !p.isGone() {
 				return
 			}
 		}

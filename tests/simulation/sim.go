@@ -249,8 +249,9 @@ func (s *sim) window(before map[string]string) (after map[string]string, ok bool
 	stop()
 	work.Wait()
 	s.requests.Wait()
-	s.moves.wait()
-	after, ok = s.look()
+	if ok = s.moves.wait(s); ok {
+		after, ok = s.look()
+	}
 	if ok && !s.await("a watch hears of all steps of counters", healBound, func() bool { return l.lacks(after) == "" }) {
 		s.violate("%s", l.lacks(after))
 	}
