@@ -48,12 +48,12 @@ func askEach(ask func(routing.Part) kv.Reply) asking {
 	return func(parts []routing.Part) ([]kv.Reply, *kv.Reply) { return askAll(parts, ask, execute.MaxFound) }
 }
 
-// sweep asks each part of what a node covers.
-func (s *Space) sweep(lately time.Duration, ask func(routing.Part) kv.Reply) (parts []routing.Part, replies []kv.Reply, failed *kv.Reply) {
-	return s.sweepBy(lately, askEach(ask))
+// sweep asks each part of what a node covers now.
+func (s *Space) sweep(ask func(routing.Part) kv.Reply) (parts []routing.Part, replies []kv.Reply, failed *kv.Reply) {
+	return s.sweepBy(0, askEach(ask))
 }
 
-// sweepBy asks what a node covers. While slots or leaders are on their way it begins anew, for a bounded
+// sweepBy asks what a node covers, or did lately. While slots or leaders are on their way it begins anew, for a bounded
 // time: what it left out then, nobody would miss.
 func (s *Space) sweepBy(lately time.Duration, ask asking) (parts []routing.Part, replies []kv.Reply, failed *kv.Reply) {
 	for until := time.Now().Add(routing.Wait); ; {
@@ -105,7 +105,7 @@ func (s *Space) ofDatabase(db int, name string) func(routing.Part) kv.Reply {
 
 // Size answers DBSIZE.
 func (s *Space) Size(db int) kv.Reply {
-	_, sizes, failed := s.sweep(0, s.ofDatabase(db, "dbsize"))
+	_, sizes, failed := s.sweep(s.ofDatabase(db, "dbsize"))
 	if failed != nil {
 		return *failed
 	}
@@ -118,7 +118,7 @@ func (s *Space) Size(db int) kv.Reply {
 
 // Random answers RANDOMKEY: it chooses a group by its number of keys, then one of them.
 func (s *Space) Random(db int) kv.Reply {
-	parts, sizes, failed := s.sweep(0, s.ofDatabase(db, "dbsize"))
+	parts, sizes, failed := s.sweep(s.ofDatabase(db, "dbsize"))
 	if failed != nil {
 		return *failed
 	}
@@ -141,7 +141,7 @@ func (s *Space) Random(db int) kv.Reply {
 
 // Flush answers FLUSHALL and FLUSHDB: it empties the groups that this node leads.
 func (s *Space) Flush(args [][]byte) kv.Reply {
-	switch _, replies, failed := s.sweep(0, func(p routing.Part) kv.Reply { return s.onPart(p, args) }); {
+	switch _, replies, failed := s.sweep(func(p routing.Part) kv.Reply { return s.onPart(p, args) }); {
 	case failed != nil:
 		return *failed
 	case len(replies) == 0:
@@ -153,7 +153,7 @@ func (s *Space) Flush(args [][]byte) kv.Reply {
 // FlushDatabase answers FLUSHDB in an undivided cluster. The group is asked again and again, for a part of the
 // keys each time: others go on meanwhile.
 func (s *Space) FlushDatabase(db int) kv.Reply {
-	_, replies, failed := s.sweep(0, func(p routing.Part) (r kv.Reply) {
+	_, replies, failed := s.sweep(func(p routing.Part) (r kv.Reply) {
 		for more := true; more; more = r.Kind == kv.Int && r.Int > 0 {
 			r = s.onPart(p, execute.ClearCommand(db, r.Int))
 		}

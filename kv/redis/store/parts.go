@@ -18,7 +18,7 @@ func (s *Store) Split(n int) []*Part {
 	for i := range parts {
 		parts[i] = &Part{*s}
 		p := &parts[i].Store
-		p.len, p.hidden, p.bytes, p.lock, p.gone = 0, 0, 0, lock, nil
+		p.len, p.hidden, p.bytes, p.lock, p.gone, p.gathered = 0, 0, 0, lock, nil, nil
 	}
 	return parts
 }
