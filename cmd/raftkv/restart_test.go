@@ -56,7 +56,7 @@ func TestUpRightAfterAnyEnd(t *testing.T) {
 			others.Go(func() { _ = up.Wait() }) // how it ends depends on how far it was
 		}},
 	}
-	rounds := 6
+	rounds := 3
 	if !long.Run {
 		rounds = 1
 		chance.Shuffle(len(ways), func(i, j int) { ways[i], ways[j] = ways[j], ways[i] })

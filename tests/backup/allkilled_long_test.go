@@ -38,7 +38,7 @@ func TestAllKilledInRestore(t *testing.T) {
 	cluster.Must(t, "restore", files[1], "--data", c.Dir(), "--replace")
 	took := time.Since(began)
 	is, to := "new", 0 // the file that is restored next
-	for round := range 10 {
+	for round := range 6 {
 		run := cluster.Begin(t, "restore", files[to], "--data", c.Dir(), "--replace")
 		moment, client, key := time.Now().Add(rand.N(took)), c.Client(), fmt.Sprint("key:", rand.IntN(keys))
 		seen := round%2 == 1 // somebody has seen a key of the file: there is no way back

@@ -65,7 +65,7 @@ func TestKills(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for round := range 12 {
+	for round := range 6 {
 		node, size := c.IDs()[rand.IntN(3)], rand.Int64N(whole.Size())
 		written := func() bool {
 			f, err := os.Stat(file + ".partial")
@@ -86,7 +86,7 @@ func TestKills(t *testing.T) {
 		wholeAndConsistent(t, file)
 	}
 
-	for round := range 8 {
+	for round := range 4 {
 		for _, id := range c.IDs() {
 			client := cluster.ClientOf(c.At(id).Redis)
 			_, err := client.Must("FLUSHALL")

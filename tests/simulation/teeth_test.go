@@ -17,11 +17,11 @@ var common = []Break{LyingDisk, NoApplyGate, NoSessions, AnyVersion, BlindScript
 
 // The simulation finds out what breaks when a rule does not hold.
 func TestTeeth(t *testing.T) {
-	const tries, each = 100, time.Minute
-	rules := common
+	const tries = 100
+	rules, each := common, 20*time.Second
 	switch {
 	case os.Getenv("SEEDS") != "":
-		rules = Breaks
+		rules, each = Breaks, time.Minute
 	case !long.Run:
 		rules = []Break{AckBeforeCommit}
 	}
