@@ -108,6 +108,7 @@ type fakeGroup struct {
 	index uint64
 	old   bool        // its cluster's upgrade has not ended
 	away  atomic.Bool // another node leads it
+	alone atomic.Bool // no quorum confirms that it leads
 	hot   atomic.Bool // somebody writes all keys all the time that are not reserved
 	ours  atomic.Bool // keys are reserved
 	// refuses is how many proposed commands it answers with kv.ErrUnserved.
@@ -161,6 +162,9 @@ func (g *fakeGroup) View(f func(*store.Store)) {
 func (g *fakeGroup) ReadIndex(context.Context, group.ReadMode) error {
 	g.gate.RLock()
 	defer g.gate.RUnlock()
+	if g.alone.Load() {
+		return kv.ErrNoQuorum
+	}
 	return nil
 }
 

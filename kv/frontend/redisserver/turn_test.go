@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
 )
 
@@ -46,5 +47,17 @@ func TestMessageWaitsForEarlierWrites(t *testing.T) {
 		g.release()
 		listener.want("[message news meanwhile]")
 		listener.want("[message news written]")
+	})
+}
+
+// A leader that nobody confirms may have been replaced: it answers no read from its state.
+func TestReadsNeedAReadIndex(t *testing.T) {
+	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		p := w.dial(t)
+		p.sees("SET k old", "OK")
+		w.of("k").alone.Store(true)
+		for _, read := range []string{"GET k", "DUMP k", "KEYS *"} {
+			p.sees(read, string(kv.ErrNoQuorum))
+		}
 	})
 }
