@@ -41,7 +41,7 @@ func (l *audience) run(ctx context.Context) {
 		}
 		w, err := changelog.Begin(ctx, watchedProcess{p}, changelog.Options{Since: position, State: position == ""})
 		if err == nil {
-			position = l.read(ctx, w, position)
+			position = l.read(ctx, p, w, position)
 			w.Close()
 		}
 		_ = sleep(ctx, 100*time.Millisecond)
@@ -49,11 +49,11 @@ func (l *audience) run(ctx context.Context) {
 }
 
 // read takes what a node tells for a while, and returns where to go on.
-func (l *audience) read(ctx context.Context, w *changelog.Watch, position string) string {
+func (l *audience) read(ctx context.Context, p *process, w *changelog.Watch, position string) string {
 	state := position == ""
 	for range 1 + l.rnd.IntN(40) {
 		batch, err := w.Next(ctx, time.Second)
-		if err != nil {
+		if err != nil || p.isGone() { // what is left of a process takes lost writes for done: see errCrashed
 			break
 		}
 		for i := range batch.Changes {
