@@ -2,7 +2,6 @@ package stats
 
 import (
 	"slices"
-	"time"
 
 	"raftkv/kv/wire"
 )
@@ -12,8 +11,7 @@ type step struct {
 	at            int64 // Unix ms
 	reads, writes uint32
 	errors        uint32
-	slowest       int64         // µs
-	waited        time.Duration // for all answers together
+	slowest       int64 // µs
 	groups        []answers
 }
 
