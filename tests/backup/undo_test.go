@@ -54,6 +54,7 @@ func TestFlushIsTakenBack(t *testing.T) {
 	}
 	do("HSET", "user:1:cart", "kept", "1", "timed", "2")
 	do("HEXPIREAT", "user:1:cart", "4102444800", "FIELDS", "1", "timed")
+	between(t) // other groups go back to the millisecond before the flush
 	do("FLUSHALL")
 
 	addr := c.At("n1").HTTP
