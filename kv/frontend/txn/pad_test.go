@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -85,5 +86,27 @@ func TestFieldExpiresBehindAScript(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}
+	}
+}
+
+// A large collection has the number of the millisecond in which it became large. One that a script makes in that same
+// millisecond must not take its pieces.
+func TestScriptsCollectionIsItsOwn(t *testing.T) {
+	g := bareGroup{state: fsm.New(fsm.Options{Group: 1})}
+	g.apply(fsm.Raise, 1000, fsm.RaiseLevel(fsm.Level))
+	g.apply(fsm.Admin, 1000, fsm.OwnSlots(1, shard.All))
+	g.do(2000, "RPUSH {t}old"+strings.Repeat(" old", 2000))
+	p := newPad(g, shard.Slot([]byte("t")), 1<<20)
+	defer p.Close()
+	var last kv.Reply
+	for _, line := range []string{"RPUSH {t}new" + strings.Repeat(" new", 2000), "LINDEX {t}old 0"} {
+		args := bytes.Fields([]byte(line))
+		var err error
+		if last, err = p.Execute(command.Lookup(args[0]), args); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if string(last.Str) != "old" {
+		t.Errorf("the old list begins with %s", last)
 	}
 }

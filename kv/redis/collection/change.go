@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"sync"
 )
 
 const (
@@ -29,7 +30,7 @@ func (t *Tree) Build(entries func(add func(key, value []byte))) {
 	t.Clear()
 	t.top, t.count = all, count
 	if len(all) > topBytes && count > 1 {
-		t.raise(t.divide(t.sorted(), count, end))
+		t.raise(t.divide(t.sorted(), end))
 	}
 }
 
@@ -64,62 +65,77 @@ type edit struct {
 }
 
 // Put sets the value of a key, and tells whether the key is new.
-func (t *Tree) Put(key, value []byte) (added bool) {
-	if t.loose() {
-		at, _, next, found := t.top.search(key)
-		t.replaceTop(at, next, entryOf(key, value))
-		if !found {
-			t.count++
-		}
-		return !found
-	}
+func (t *Tree) Put(key, value []byte) (added bool) { return t.put(key, value, true) }
+
+// Add is Put for a key without a value, which stays as it is if it is there.
+func (t *Tree) Add(key []byte) (added bool) { return t.put(key, nil, false) }
+
+func (t *Tree) put(key, value []byte, replace bool) (added bool) {
 	p := t.order.probe(key)
-	if t.top.height() == 0 {
-		at, found := t.top.find(t.order, &p)
-		next := at
-		if found {
-			_, _, next = t.top.entry(at)
+	w := t.wayTo(make(way, 0, usualHeight), &p)
+	leaf := w.leaf().node
+	var at int
+	var found bool
+	if t.loose() {
+		at, _, _, found = leaf.search(key)
+	} else {
+		at, found = leaf.find(t.order, &p)
+	}
+	entry := appendEntry(make([]byte, 0, usualEntry), key, value)
+	switch {
+	case !found:
+		t.splice(w, at, at, entry, 1)
+	case replace:
+		_, _, next := leaf.entry(at)
+		t.splice(w, at, next, entry, 0)
+	}
+	return !found
+}
+
+// usualEntry is the length up to which entries are made on the stack.
+const usualEntry = 256
+
+// rooms are where a piece is made, of which its home keeps a copy.
+var rooms = sync.Pool{New: func() any { return new([2 * nodeBytes]byte) }}
+
+// splice puts entries in the place of those between two offsets of the leaf at which a way ends. The tree has so many more
+// then, and the leaf keeps some.
+func (t *Tree) splice(w way, from, to int, with []byte, more int) {
+	t.count += more
+	leaf := w.leaf()
+	if len(w) == 1 {
+		if t.top = t.top.splice(nil, from, to, with); more >= 0 && len(t.top) > topBytes && t.count > 1 {
+			t.raise(t.divide(t.sorted(), within))
 		}
-		t.replaceTop(at, next, entryOf(key, value))
-		t.count += one(!found)
-		return !found
+		return
 	}
-	parts, added := t.put(t.top, t.count, &p, entryOf(key, value))
-	t.count += one(added)
-	t.setTop(parts)
-	return added
+	room := rooms.Get().(*[2 * nodeBytes]byte)
+	defer rooms.Put(room)
+	parts := []edit{{node: leaf.node.splice(room[:], from, to, with), count: leaf.count + more}}
+	if more >= 0 && len(parts[0].node) > nodeBytes {
+		parts = t.divide(parts[0].node, leaf.node.edge(from))
+	}
+	for i := len(w) - 2; i > 0; i-- {
+		parts = t.changed(w[i], more, parts, room[:])
+	}
+	t.setTop(t.changed(w[0], more, parts, nil))
 }
 
-func one(yes bool) int {
-	if yes {
-		return 1
-	}
-	return 0
-}
-
-func (t *Tree) put(n node, count int, p *probe, entry []byte) (parts []edit, added bool) {
-	if n.height() == 0 {
-		at, found := n.find(t.order, p)
-		next := at
-		if found {
-			_, _, next = n.entry(at)
-		}
-		return t.divide(n.splice(at, next, entry), count+one(!found), n.edge(at)), !found
-	}
-	k, at, _ := n.kidFor(t.order, p)
-	below, added := t.put(t.home.node(k.piece), k.count, p, entry)
-	return t.changed(n, count+one(added), k.piece, at, below), added
-}
-
-// changed returns what becomes of a branch of count entries, of whose kid at an offset these nodes are left. It may
-// use their slice for that.
-func (t *Tree) changed(n node, count int, piece uint64, at int, below []edit) []edit {
-	if len(below) == 1 && (len(below[0].node) > fewBytes/2 || t.stays(n, at, below[0].node)) { // as nearly always
-		t.home.SetPiece(piece, below[0].node)
-		below[0] = edit{node: n.recount(at, below[0].count), count: count}
+// changed returns what becomes of a branch on a way, which has so many more entries: of its kid these nodes are left. It
+// may use their slice for that, and room once it is done with them.
+func (t *Tree) changed(s step, more int, below []edit, room []byte) []edit {
+	k, _ := s.node.kid(s.at)
+	if len(below) == 1 && (len(below[0].node) > fewBytes/2 || t.stays(s.node, s.at, below[0].node)) { // as nearly always
+		t.home.SetPiece(k.piece, below[0].node)
+		below[0] = edit{node: s.node.recount(room, s.at, below[0].count), count: s.count + more}
 		return below
 	}
-	kids := n.kids()
+	return t.regroup(s.node, k.piece, below)
+}
+
+// regroup is changed for a branch that may get or lose kids.
+func (t *Tree) regroup(n node, piece uint64, below []edit) []edit {
+	kids := n.kids(make([]kid, 0, usualKids))
 	i := slices.IndexFunc(kids, func(k kid) bool { return k.piece == piece })
 	return t.rebuild(n.height(), t.join(t.adopt(kids, i, below), i))
 }
@@ -127,13 +143,9 @@ func (t *Tree) changed(n node, count int, piece uint64, at int, below []edit) []
 // stays tells whether join and rebuild would leave a branch as it is, whose kid at an offset has become a short node. The
 // ends of lists and streams mostly are such.
 func (t *Tree) stays(n node, at int, short node) bool {
-	size, before := 0, 0
-	for from := 1; from < len(n); {
-		separator, next := n.separator(from)
-		if size += len(separator) + kidBytes; next == at {
-			before = from
-		}
-		from = next
+	size, before := t.around(n, at)
+	if size >= nodeBytes {
+		return false
 	}
 	_, behind := n.kid(at)
 	for _, at := range [2]int{before, behind} {
@@ -144,23 +156,37 @@ func (t *Tree) stays(n node, at int, short node) bool {
 			return false
 		}
 	}
-	return size < nodeBytes
+	return true
+}
+
+// around returns the size that rebuild reckons for a branch, and the offset of the kid before the one at an offset; 0: none.
+func (t *Tree) around(n node, at int) (size, before int) {
+	if t.order == Listed {
+		if at > 1 {
+			before = n.listedBefore(at)
+		}
+		return kidBytes * bytes.Count(n, []byte{0}), before
+	}
+	for first := 1; first < len(n); {
+		k, next := n.kid(first)
+		if size += len(k.separator) + kidBytes; next == at {
+			before = first
+		}
+		first = next
+	}
+	return size, before
 }
 
 func joinable(a, b node) bool { return len(a)+len(b) <= fewBytes && a.height() == b.height() }
 
 // recount returns a branch whose kid at an offset has another number of entries.
-func (n node) recount(at, count int) node {
-	_, from := n.number(at)
-	was, to := n.number(from)
-	if int(was) == count {
+func (n node) recount(room []byte, at, count int) node {
+	_, from := n.field(at)
+	was, to := n.field(from)
+	if was == count {
 		return n
 	}
-	return n.splice(from, to, binary.AppendUvarint(make([]byte, 0, binary.MaxVarintLen64), uint64(count)))
-}
-
-func (n node) splice(from, to int, with []byte) node {
-	return bytes.Join([][]byte{n[:from], with, n[to:]}, nil) // which does not clear the memory first
+	return n.splice(room, from, to, binary.AppendUvarint(make([]byte, 0, binary.MaxVarintLen64), uint64(count)))
 }
 
 // adopt puts what became of kid i in its place.
@@ -194,9 +220,10 @@ func (t *Tree) join(kids []kid, i int) []kid {
 		if a.height() == 0 {
 			both = append(slices.Clone(a), b[1:]...)
 		} else {
-			right := b.kids()
-			right[0].separator = kids[left+1].separator
-			both = branch(a.height(), append(a.kids(), right...))
+			first := a.kids(make([]kid, 0, usualKids))
+			all := b.kids(first)
+			all[len(first)].separator = kids[left+1].separator
+			both = branch(a.height(), all)
 		}
 		t.home.SetPiece(kids[left].piece, both)
 		kids[left].count += kids[left+1].count
@@ -221,7 +248,7 @@ func (t *Tree) rebuild(height int, kids []kid) []edit {
 	// A branch has two kids at least, however long what separates them: else the tree would never end.
 	for parts := max(min(size/nodeBytes+1, len(kids)/2), 1); parts > 0; parts-- {
 		n := (len(kids) + parts - 1) / parts
-		e := edit{node: branch(height, kids[:n]), separator: kids[0].separator}
+		e := edit{node: branch(height, kids[:n]), separator: slices.Clone(kids[0].separator)} // its branch is about to change
 		for _, k := range kids[:n] {
 			e.count += k.count
 		}
@@ -251,13 +278,7 @@ func (n node) edge(at int) edge {
 }
 
 // divide cuts a leaf that is too long. Where entries come one behind the other, full leaves stay behind.
-func (t *Tree) divide(n node, count int, came edge) []edit {
-	if len(n) <= nodeBytes {
-		if count == 0 {
-			return nil
-		}
-		return []edit{{node: n, count: count}}
-	}
+func (t *Tree) divide(n node, came edge) []edit {
 	share := nodeBytes
 	if came == within {
 		share = len(n)/(len(n)/nodeBytes+1) + 1
@@ -279,21 +300,6 @@ func (t *Tree) divide(n node, count int, came edge) []edit {
 	return append(out, part)
 }
 
-// replaceTop changes entries of a tree of one leaf, which may become too long for that.
-func (t *Tree) replaceTop(from, to int, with []byte) {
-	t.top = t.top.splice(from, to, with)
-	if len(t.top) <= topBytes {
-		return
-	}
-	count := 0
-	for at := 1; at < len(t.top); count++ {
-		_, _, at = t.top.entry(at)
-	}
-	if count > 1 {
-		t.raise(t.divide(t.sorted(), count, within))
-	}
-}
-
 // sorted returns the top leaf with its entries in order.
 func (t *Tree) sorted() node {
 	if t.order != Hashed {
@@ -310,7 +316,7 @@ func (t *Tree) sorted() node {
 		at = next
 	}
 	slices.SortFunc(all, func(a, b sortable) int {
-		return cmp.Or(cmp.Compare(a.key.hash, b.key.hash), bytes.Compare(a.key.key, b.key.key))
+		return cmp.Or(cmp.Compare(a.key.head, b.key.head), bytes.Compare(a.key.key, b.key.key))
 	})
 	out := append(make(node, 0, len(t.top)), 0)
 	for _, s := range all {
@@ -359,25 +365,18 @@ func (t *Tree) lower() {
 
 // Delete removes a key, and returns the value that it had.
 func (t *Tree) Delete(key []byte) (value []byte, found bool) {
-	if t.loose() {
-		at, value, next, found := t.top.search(key)
-		if found {
-			t.top = t.top.splice(at, next, nil)
-			t.count--
-		}
-		return value, found
-	}
 	p := t.order.probe(key)
-	leaf, rank := t.leafFor(&p)
-	for at := 1; at < len(leaf); rank++ {
-		k, value, next := leaf.entry(at)
-		if string(k) == string(key) {
-			t.Cut(rank, rank+1)
-			return value, true
-		}
-		at = next
+	w := t.wayTo(make(way, 0, usualHeight), &p)
+	at, value, next, found := w.leaf().node.search(key)
+	switch {
+	case !found:
+	case w.leaf().count > 1:
+		t.splice(w, at, next, nil, -1)
+	default:
+		rank := w.rank()
+		t.Cut(rank, rank+1)
 	}
-	return nil, false
+	return value, found
 }
 
 // Cut removes the entries from one place up to another. What lies wholly between goes at once.
@@ -386,31 +385,30 @@ func (t *Tree) Cut(from, to int) {
 	if from >= to {
 		return
 	}
-	parts := t.cut(t.top, t.count, from, to)
+	w, rank := t.wayToPlace(make(way, 0, usualHeight), from)
+	if leaf := w.leaf(); to <= rank+leaf.count && to-from < leaf.count {
+		t.splice(w, leaf.node.offset(from-rank), leaf.node.offset(to-rank), nil, from-to)
+		return
+	}
+	parts := t.cut(t.first(), from, to)
 	t.count -= to - from
 	t.setTop(parts)
 }
 
-func (t *Tree) cut(n node, count, from, to int) []edit {
+func (t *Tree) cut(s step, from, to int) []edit {
+	n, count := s.node, s.count
 	if n.height() == 0 {
-		at, i := 1, 0
-		for ; i < from; i++ {
-			_, _, at = n.entry(at)
-		}
-		end := at
-		for ; i < to; i++ {
-			_, _, end = n.entry(end)
-		}
 		if count -= to - from; count == 0 {
 			return nil
 		}
-		return []edit{{node: n.splice(at, end, nil), count: count}}
+		return []edit{{node: n.splice(nil, n.offset(from), n.offset(to), nil), count: count}}
 	}
-	if k, at, before := n.kidOf(from); to <= before+k.count && to-from < k.count {
-		below := t.cut(t.home.node(k.piece), k.count, from-before, to-before)
-		return t.changed(n, count-(to-from), k.piece, at, below)
+	var before int
+	s.at, before = t.kidOf(s, from)
+	if k, _ := n.kid(s.at); to <= before+k.count && to-from < k.count {
+		return t.changed(s, from-to, t.cut(t.down(s), from-before, to-before), nil)
 	}
-	kids := n.kids()
+	kids := n.kids(make([]kid, 0, usualKids))
 	for i, place := 0, 0; i < len(kids) && place < to; {
 		k := kids[i]
 		first, last := max(from-place, 0), min(to-place, k.count)
@@ -422,7 +420,7 @@ func (t *Tree) cut(n node, count, from, to int) []edit {
 			t.home.DropPiece(k.piece)
 			kids = slices.Delete(kids, i, i+1)
 		default:
-			below := t.cut(t.home.node(k.piece), k.count, first, last)
+			below := t.cut(step{node: t.home.node(k.piece), count: k.count}, first, last)
 			before := len(kids)
 			kids = t.adopt(kids, i, below)
 			i += 1 + len(kids) - before
@@ -442,29 +440,13 @@ func (t *Tree) Insert(place int, keys ...[]byte) {
 	if len(keys) == 0 {
 		return
 	}
-	entries := make([]byte, 0, len(keys[0])+8)
+	entries := make([]byte, 0, usualEntry)
 	for _, key := range keys {
 		entries = appendEntry(entries, key, nil)
 	}
-	if t.top.height() == 0 {
-		at := t.top.offset(place)
-		t.count += len(keys)
-		t.replaceTop(at, at, entries)
-		return
-	}
-	parts := t.insert(t.top, t.count, place, entries, len(keys))
-	t.count += len(keys)
-	t.setTop(parts)
-}
-
-func (t *Tree) insert(n node, count, place int, entries []byte, more int) []edit {
-	if n.height() == 0 {
-		at := n.offset(place)
-		return t.divide(n.splice(at, at, entries), count+more, n.edge(at))
-	}
-	k, at, before := n.kidOf(max(place-1, 0))
-	below := t.insert(t.home.node(k.piece), k.count, place-before, entries, more)
-	return t.changed(n, count+more, k.piece, at, below)
+	w, rank := t.wayToPlace(make(way, 0, usualHeight), max(place-1, 0))
+	at := w.leaf().node.offset(place - rank)
+	t.splice(w, at, at, entries, len(keys))
 }
 
 // Replace changes the key at a place of a tree that is Listed.

@@ -36,7 +36,6 @@ type Collection struct {
 	Index Tree // of a sorted set that is large: scores by members; of a hash: see deadlines.go
 	timed bool // the Index has deadlines
 	home  home
-	id    func() uint64
 }
 
 // Home keeps the pieces of one collection, and knows its number.
@@ -70,8 +69,7 @@ func Open(record []byte, main Order, at func(id uint64) Home) *Collection {
 		c.Main.read(r, &next)
 		c.Index.read(r, &next)
 	}
-	where := at(id)
-	c.home.Pieces, c.id = where, where.ID
+	c.home.Home = at(id)
 	return c
 }
 
@@ -99,7 +97,7 @@ func (c *Collection) Record() []byte {
 		return append(binary.AppendUvarint(out, uint64(c.Main.count)), c.Main.top...)
 	}
 	out := append(make([]byte, 0, len(c.Main.top)+len(c.Index.top)+32), large)
-	out = binary.AppendUvarint(binary.BigEndian.AppendUint64(out, c.id()), c.home.next)
+	out = binary.AppendUvarint(binary.BigEndian.AppendUint64(out, c.home.ID()), c.home.next)
 	out = c.Main.append(out)
 	if c.Index.count > 0 {
 		out = c.Index.append(out)

@@ -170,7 +170,7 @@ const timedHead = 1 + 3*8
 func (c *Collection) timedRecord() []byte {
 	id, newest := uint64(0), uint64(0)
 	if c.Main.Large() || c.Index.Large() { // else a copy of the record must not share them
-		id, newest = c.id(), c.home.next
+		id, newest = c.home.ID(), c.home.next
 	}
 	first, _ := c.DeadlineAt(0)
 	out := append(make([]byte, 0, len(c.Main.top)+len(c.Index.top)+timedHead+32), timed)

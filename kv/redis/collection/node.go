@@ -22,6 +22,13 @@ func (n node) height() int { return int(n[0]) }
 
 // entry reads the entry at an offset, and returns where the next one begins.
 func (n node) entry(at int) (key, value []byte, next int) {
+	if at < len(n) && n[at] < 0x80 { // nearly all are short
+		if middle := at + 1 + int(n[at]); middle < len(n) && n[middle] < 0x80 {
+			if next = middle + 1 + int(n[middle]); next <= len(n) {
+				return n[at+1 : middle : middle], n[middle+1 : next : next], next
+			}
+		}
+	}
 	key, at = n.text(at)
 	value, at = n.text(at)
 	return key, value, at
@@ -29,12 +36,6 @@ func (n node) entry(at int) (key, value []byte, next int) {
 
 // text reads a text behind its length. Damaged bytes end the node.
 func (n node) text(at int) (text []byte, next int) {
-	if at < len(n) && n[at] < 0x80 { // nearly all
-		if end := at + 1 + int(n[at]); end <= len(n) {
-			return n[at+1 : end : end], end
-		}
-		return nil, len(n)
-	}
 	length, at := n.number(at)
 	if length > uint64(len(n)-at) {
 		return nil, len(n)
@@ -44,16 +45,6 @@ func (n node) text(at int) (text []byte, next int) {
 }
 
 func (n node) number(at int) (uint64, int) {
-	if at+2 < len(n) { // nearly all have up to three bytes
-		switch a, b, c := uint64(n[at]), uint64(n[at+1]), uint64(n[at+2]); {
-		case a < 0x80:
-			return a, at + 1
-		case b < 0x80:
-			return a&0x7f | b<<7, at + 2
-		case c < 0x80:
-			return a&0x7f | b&0x7f<<7 | c<<14, at + 3
-		}
-	}
 	if at >= len(n) {
 		return 0, len(n)
 	}
@@ -69,8 +60,12 @@ func appendEntry(dst, key, value []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(value))), value...)
 }
 
-func entryOf(key, value []byte) []byte {
-	return appendEntry(make([]byte, 0, len(key)+len(value)+8), key, value)
+// splice returns the node with other bytes between two offsets; in room, if it fits there.
+func (n node) splice(room []byte, from, to int, with []byte) node {
+	if len(n)-(to-from)+len(with) > cap(room) {
+		return bytes.Join([][]byte{n[:from], with, n[to:]}, nil) // which does not clear the memory first
+	}
+	return append(append(append(room[:0], n[:from]...), with...), n[to:]...)
 }
 
 // kid is a piece below a branch.
@@ -81,27 +76,32 @@ type kid struct {
 }
 
 func (n node) kid(at int) (k kid, next int) {
-	k.piece, at = n.number(at)
-	count, at := n.number(at)
-	k.count = int(count)
-	k.separator, at = n.text(at)
-	return k, at
+	piece, at := n.field(at)
+	k.count, at = n.field(at)
+	from, next := n.separator(at)
+	k.piece, k.separator = uint64(piece), n[from:next:next] //nolint:gosec // not negative
+	return k, next
 }
 
-// separator is kid for those who need no more of it.
-func (n node) separator(at int) (separator []byte, next int) { return n.text(n.skip(n.skip(at))) }
-
-// skip returns where a number ends.
-func (n node) skip(at int) int {
-	for at < len(n) && n[at] >= 0x80 {
+// field reads a number of a kid. Large collections spend most of their time in branches, so it is small enough to be
+// inlined, and so is separator.
+func (n node) field(at int) (x, next int) {
+	for shift, more := 0, true; more && at < len(n); shift += 7 {
+		x |= int(n[at]&0x7f) << min(shift, 49) // so that damage makes nothing negative
+		more = n[at] >= 0x80
 		at++
 	}
-	return min(at+1, len(n))
+	return x, at
 }
 
-// kids reads all kids of a branch.
-func (n node) kids() []kid {
-	out := make([]kid, 0, min(len(n)/3, nodeBytes/kidBytes)+1)
+// separator returns where one begins and ends, whose length stands at an offset.
+func (n node) separator(at int) (from, to int) {
+	to, from = n.field(at)
+	return from, min(from+to, len(n))
+}
+
+// kids appends all kids of a branch.
+func (n node) kids(out []kid) []kid {
 	for at := 1; at < len(n); {
 		var k kid
 		k, at = n.kid(at)
@@ -110,10 +110,17 @@ func (n node) kids() []kid {
 	return out
 }
 
+// usualKids is how many a branch has, with the next one that comes.
+const usualKids = nodeBytes/kidBytes + 8
+
+// listedBefore returns the offset of the kid that ends at one in a branch of a Listed tree. Its separators are empty and its
+// numbers are not 0, so that byte ends each kid, and stands nowhere else.
+func (n node) listedBefore(at int) int { return max(bytes.LastIndexByte(n[:at-1], 0)+1, 1) }
+
 func branch(height int, kids []kid) node {
 	size := 1
 	for _, k := range kids {
-		size += len(k.separator) + 12
+		size += len(k.separator) + 6 // it may grow
 	}
 	out := append(make(node, 0, size), byte(height))
 	for i, k := range kids {
@@ -139,7 +146,7 @@ const (
 
 // probe is what is looked for.
 type probe struct {
-	hash uint64 // of key, if order is Hashed
+	head uint64 // the first 8 bytes of what it is sorted by: the hash of key, if order is Hashed
 	key  []byte
 }
 
@@ -147,16 +154,18 @@ func (o Order) probe(key []byte) probe {
 	if o == Hashed {
 		return probe{xxhash.Sum64(key), key}
 	}
-	return probe{key: key}
+	var head [8]byte
+	copy(head[:], key)
+	return probe{binary.BigEndian.Uint64(head[:]), key}
 }
 
 // compare tells where a key stands beside what is looked for.
 func (o Order) compare(key []byte, p *probe) int {
 	if o == Hashed {
 		switch hash := xxhash.Sum64(key); {
-		case hash < p.hash:
+		case hash < p.head:
 			return -1
-		case hash > p.hash:
+		case hash > p.head:
 			return 1
 		}
 	}
@@ -178,7 +187,7 @@ func (p *probe) behind(o Order, separator []byte) bool {
 	}
 	n := min(len(separator), 8)
 	for i, b := range separator[:n] {
-		if own := byte(p.hash >> (56 - 8*i)); b != own {
+		if own := byte(p.head >> (56 - 8*i)); b != own {
 			return b < own
 		}
 	}

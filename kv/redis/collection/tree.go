@@ -1,14 +1,17 @@
 package collection
 
 import (
+	"encoding/binary"
+	"math/bits"
 	"slices"
 	"sort"
 )
 
-// Pieces keeps the nodes of a collection but for the top ones. What it returns never changes.
+// Pieces keeps the nodes of a collection but for the top ones.
 type Pieces interface {
-	// Piece returns a node, or nil if it is lost.
+	// Piece returns a node, or nil if it is lost. A leaf never changes, a branch may when its piece is set.
 	Piece(number uint64) []byte
+	// SetPiece keeps a copy of a node.
 	SetPiece(number uint64, node []byte)
 	// DropPiece removes a node and, sooner or later, all below it.
 	DropPiece(number uint64)
@@ -24,7 +27,7 @@ type Tree struct {
 
 // home is where the trees of one collection have their pieces.
 type home struct {
-	Pieces
+	Home
 	next uint64 // number of the next new piece
 }
 
@@ -49,24 +52,71 @@ func (t *Tree) loose() bool { return t.order == Hashed && t.top.height() == 0 }
 
 // Get returns the value of a key.
 func (t *Tree) Get(key []byte) (value []byte, found bool) {
-	if t.loose() {
-		_, value, _, found = t.top.search(key)
-		return value, found
+	leaf := t.top
+	if t.Large() {
+		p := t.order.probe(key)
+		leaf = t.wayTo(make(way, 0, usualHeight), &p).leaf().node
 	}
-	p := t.order.probe(key)
-	leaf, _ := t.leafFor(&p)
 	_, value, _, found = leaf.search(key) // it costs less than to hash each key
 	return value, found
 }
 
-// leafFor returns the leaf in which p belongs, and how many entries are before it.
-func (t *Tree) leafFor(p *probe) (leaf node, rank int) {
-	n := t.top
-	for n.height() > 0 {
-		k, _, before := n.kidFor(t.order, p)
-		n, rank = t.home.node(k.piece), rank+before
+// A way leads from the top of a tree to a leaf.
+type way []step
+
+// usualHeight is that of trees with a billion short entries.
+const usualHeight = 6
+
+// step is a node on a way.
+type step struct {
+	node  node
+	piece uint64 // 0: it is the top
+	count int    // of the entries below it
+	at    int    // in a branch: the offset of the kid with which the way goes on
+}
+
+func (w way) leaf() *step { return &w[len(w)-1] }
+
+// first returns the step with which ways begin.
+func (t *Tree) first() step { return step{node: t.top, count: t.count} }
+
+// down returns the step that follows on a branch.
+func (t *Tree) down(s step) step {
+	k, _ := s.node.kid(s.at)
+	return step{node: t.home.node(k.piece), piece: k.piece, count: k.count}
+}
+
+// wayTo appends the way to the leaf in which p belongs.
+func (t *Tree) wayTo(w way, p *probe) way {
+	s := t.first()
+	for ; s.node.height() > 0; s = t.down(s) {
+		s.at = s.node.kidFor(t.order, p)
+		w = append(w, s)
 	}
-	return n, rank
+	return append(w, s)
+}
+
+// wayToPlace appends the way to the leaf that has the entry at a place, and returns how many entries are before the leaf.
+func (t *Tree) wayToPlace(w way, place int) (_ way, rank int) {
+	s := t.first()
+	for ; s.node.height() > 0; s = t.down(s) {
+		var before int
+		s.at, before = t.kidOf(s, place-rank)
+		w, rank = append(w, s), rank+before
+	}
+	return append(w, s), rank
+}
+
+// rank returns how many entries are before the leaf.
+func (w way) rank() (rank int) {
+	for _, s := range w {
+		for at := 1; at < s.at; {
+			var k kid
+			k, at = s.node.kid(at)
+			rank += k.count
+		}
+	}
+	return rank
 }
 
 // search looks through a leaf, in whichever order it is.
@@ -97,34 +147,57 @@ func (n node) find(o Order, p *probe) (at int, found bool) {
 	return int(all[i]), found
 }
 
-// kidFor returns the kid of a branch below which p belongs, its offset, and how many entries are before it. Most of the
-// time of large collections goes here, so it reads no more of a kid than it must.
-func (n node) kidFor(o Order, p *probe) (found kid, at, before int) {
-	at = 1
-	first, next := n.kid(at)
-	for count := first.count; next < len(n); {
-		its, from := n.number(n.skip(next))
-		separator, after := n.text(from)
-		if !p.behind(o, separator) {
-			break
+// kidFor returns the offset of the kid of a branch below which p belongs.
+func (n node) kidFor(o Order, p *probe) int {
+	_, next := n.kid(1)
+	for at := 1; ; {
+		if at, next = n.pass(at, next, p.head); next >= len(n) {
+			return at
 		}
-		before += count
-		count, at, next = int(its), next, after //nolint:gosec // as in kid
+		k, after := n.kid(next)
+		if !p.behind(o, k.separator) {
+			return at
+		}
+		at, next = next, after
 	}
-	found, _ = n.kid(at)
-	return found, at, before
 }
 
-// kidOf returns the kid of a branch that has the entry at a place, its offset, and how many entries are before it.
-func (n node) kidOf(place int) (found kid, at, before int) {
-	at = 1
-	found, next := n.kid(at)
-	for next < len(n) && place >= before+found.count {
-		before += found.count
-		at = next
-		found, next = n.kid(at)
+// pass goes on from a kid to the next one as long as the first 8 bytes of that one's separator sort before head. It asks
+// for no length, since the processor would guess these wrong.
+func (n node) pass(at, next int, head uint64) (_, _ int) {
+	for next+18 <= len(n) {
+		ends := ^binary.LittleEndian.Uint64(n[next:]) & 0x8080808080808080 // the last bytes of numbers
+		ends &= ends - 1
+		from := next + bits.TrailingZeros64(ends)/8 + 2
+		length := int(n[from-1])
+		unused := 64 - 8*uint(min(length, 8)) //nolint:gosec // a byte
+		if ends == 0 || length >= 0x80 || binary.BigEndian.Uint64(n[from:])>>unused >= head>>unused {
+			break
+		}
+		at, next = next, from+length
 	}
-	return found, at, before
+	return at, next
+}
+
+// kidOf returns the offset of the kid of a branch that has the entry at a place, and how many entries are before it.
+func (t *Tree) kidOf(s step, place int) (at, before int) {
+	n := s.node
+	if t.order == Listed && place > s.count/2 && len(n) > 1 { // lists are used at both ends
+		for at, before = len(n), s.count; at > 1 && before > place; {
+			at = n.listedBefore(at)
+			k, _ := n.kid(at)
+			before -= k.count
+		}
+		return at, before
+	}
+	for at = 1; ; {
+		_, next := n.field(at)
+		count, next := n.field(next)
+		if _, next = n.separator(next); next == len(n) || place < before+count {
+			return at, before
+		}
+		at, before = next, before+count
+	}
 }
 
 // Rank returns how many entries sort before key, and whether it is there.
@@ -135,12 +208,13 @@ func (t *Tree) Rank(key []byte) (rank int, found bool) {
 
 // RankOfHash returns how many entries of a Hashed tree have a lower hash.
 func (t *Tree) RankOfHash(hash uint64) int {
-	rank, _ := t.rank(&probe{hash: hash})
+	rank, _ := t.rank(&probe{head: hash})
 	return rank
 }
 
 func (t *Tree) rank(p *probe) (rank int, found bool) {
-	n, rank := t.leafFor(p)
+	w := t.wayTo(make(way, 0, usualHeight), p)
+	n, rank := w.leaf().node, w.rank()
 	for at := 1; at < len(n); {
 		k, _, next := n.entry(at)
 		if c := t.order.compare(k, p); c >= 0 {
@@ -173,11 +247,12 @@ func (n node) offset(place int) int {
 // From calls fn for the entries from a place on until it returns false.
 func (t *Tree) From(place int, fn func(key, value []byte) bool) {
 	if place < t.count {
-		t.from(t.top, max(place, 0), fn)
+		t.from(t.first(), max(place, 0), fn)
 	}
 }
 
-func (t *Tree) from(n node, place int, fn func(key, value []byte) bool) bool {
+func (t *Tree) from(s step, place int, fn func(key, value []byte) bool) bool {
+	n := s.node
 	if n.height() == 0 {
 		for at := n.offset(place); at < len(n); {
 			key, value, next := n.entry(at)
@@ -188,13 +263,9 @@ func (t *Tree) from(n node, place int, fn func(key, value []byte) bool) bool {
 		}
 		return true
 	}
-	for at := 1; at < len(n); {
-		var k kid
-		if k, at = n.kid(at); place >= k.count {
-			place -= k.count
-			continue
-		}
-		if !t.from(t.home.node(k.piece), place, fn) {
+	at, before := t.kidOf(s, place)
+	for s.at, place = at, place-before; s.at < len(n); _, s.at = n.kid(s.at) {
+		if !t.from(t.down(s), place, fn) {
 			return false
 		}
 		place = 0
@@ -205,11 +276,12 @@ func (t *Tree) from(n node, place int, fn func(key, value []byte) bool) bool {
 // Back calls fn for the entries from a place on backwards until it returns false.
 func (t *Tree) Back(place int, fn func(key, value []byte) bool) {
 	if place >= 0 && t.count > 0 {
-		t.back(t.top, min(place, t.count-1), fn)
+		t.back(t.first(), min(place, t.count-1), fn)
 	}
 }
 
-func (t *Tree) back(n node, place int, fn func(key, value []byte) bool) bool {
+func (t *Tree) back(s step, place int, fn func(key, value []byte) bool) bool {
+	n := s.node
 	if n.height() == 0 {
 		offsets := make([]int, 0, 64)
 		for at := 1; at < len(n) && len(offsets) <= place; {
@@ -224,8 +296,9 @@ func (t *Tree) back(n node, place int, fn func(key, value []byte) bool) bool {
 		return true
 	}
 	for { // most who go back want few entries
-		k, _, before := n.kidOf(place)
-		if !t.back(t.home.node(k.piece), min(place-before, k.count-1), fn) {
+		var before int
+		s.at, before = t.kidOf(s, place)
+		if below := t.down(s); !t.back(below, min(place-before, below.count-1), fn) {
 			return false
 		}
 		if place = before - 1; place < 0 {

@@ -25,7 +25,7 @@ func (s *shelf) Piece(number uint64) []byte {
 	return b
 }
 
-func (s *shelf) SetPiece(number uint64, b []byte) { s.pieces[number] = b }
+func (s *shelf) SetPiece(number uint64, b []byte) { s.pieces[number] = bytes.Clone(b) }
 
 func (s *shelf) DropPiece(number uint64) {
 	below := s.Piece(number)

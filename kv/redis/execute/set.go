@@ -18,8 +18,7 @@ func sAdd(c *Ctx, a [][]byte) kv.Reply {
 	}
 	added := int64(0)
 	for _, member := range a[2:] {
-		if _, there := h.Main.Get(member); !there {
-			h.Main.Put(member, nil)
+		if h.Main.Add(member) {
 			added++
 		}
 	}

@@ -28,14 +28,15 @@ func TestTreesKeepTheirBytes(t *testing.T) {
 func digestOfTrees(gather bool) string {
 	numbers, sum := rand.New(rand.NewPCG(7, 7)), fnv.New64a()
 	x := &Ctx{Store: store.New(), MaxValue: 1 << 20, Collections: true, Streams: true}
-	x.Store.KeepVersions()
+	if x.Store.KeepVersions(); gather {
+		x.Store.Gather()
+	}
 	grow := []string{"LPUSH {t}l V V V", "RPUSH {t}l V V", "HSET {t}h N V N V", "SADD {t}s NV", "ZADD {t}z N mNV", "XADD {t}x * f V"}
 	shrink := []string{"RPOP {t}l 4", "LPOP {t}l 3", "LSET {t}l N V", "HDEL {t}h N", "SPOP {t}s 2", "ZPOPMAX {t}z 2", "ZREMRANGEBYRANK {t}z 9 10", "XTRIM {t}x MAXLEN N"}
 	rare := []string{"COPY {t}l {t}copy REPLACE", "DEL {t}copy", "SUNIONSTORE {t}copy {t}s", "ZREVRANGE {t}z 5 200"}
 	const entries, each = 300, 20
 	for entry := range uint64(entries) {
 		x.Store.Advance(int64(entry+1), entry+1)
-		x.Store.Gather(gather)
 		for range each {
 			from := grow
 			if chance := numbers.IntN(200); chance == 0 {
@@ -53,7 +54,7 @@ func digestOfTrees(gather bool) string {
 			reply := Run(x, command.Lookup(args[0]), args)
 			sum.Write(resp.AppendReply(nil, &reply, 3))
 		}
-		if x.Store.Gather(false); entry%10 == 9 {
+		if entry%10 == 9 {
 			view := x.Store.Snapshot()
 			for _, slot := range []uint16{0, store.PieceSlots} {
 				view.AscendSlot(slot+shard.Slot([]byte("t")), func(key []byte, it store.Item) bool {

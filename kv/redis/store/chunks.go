@@ -106,7 +106,7 @@ func (c *chunks) place(n int) (ref, []byte) {
 		for size < maxBlock && (size < n || int64(size) < c.held/4) {
 			size *= 2
 		}
-		c.openFree = make([]byte, size)
+		c.openFree = rawio.Uncleared(size)
 		before := c.open
 		c.open = c.add(c.openFree)
 		c.discard(before) // if its last string went while it was open

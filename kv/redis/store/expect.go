@@ -64,6 +64,15 @@ func (s *Store) Expect(keys [][]byte) {
 	runtime.KeepAlive(touched) // else nothing would be fetched
 }
 
+// fetch has the processor wait for all lines of a text at once, which it would read one after the other.
+func fetch(text string) {
+	var touched byte
+	for at := 0; at < len(text); at += cacheLine {
+		touched += text[at]
+	}
+	runtime.KeepAlive(touched)
+}
+
 const (
 	cacheLine = 64
 	// longestExpected bounds the keys that are worth a second hash, in bytes.

@@ -27,6 +27,7 @@ func (s *Store) SetGate(slot uint16, hidden bool, era uint64) {
 // Clear removes all keys but those of hidden slots. It takes no time for each
 // key that goes, and some for each that stays.
 func (s *Store) Clear() {
+	s.writeGathered()
 	old := s.trees
 	for i := range s.trees {
 		s.trees[i] = newTree()

@@ -104,7 +104,9 @@ func (s *Store) Pieces(slot uint16, id uint64) *Pieces { return &Pieces{s, slot,
 // ID returns the number of the collection, which is the only one in its slot that has ever had it.
 func (p *Pieces) ID() uint64 {
 	if p.id == 0 {
-		p.id = p.store.nextVersion(p.slot)
+		if p.id = p.store.nextVersion(p.slot); p.store.missing != nil {
+			p.id |= 1 << 63 // those of the store that the missing pieces come from are not known here
+		}
 	}
 	return p.id
 }
@@ -115,18 +117,25 @@ func (p *Pieces) appendKey(dst []byte, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, p.ID()), number)
 }
 
-// Piece implements collection.Pieces.
-func (p *Pieces) Piece(number uint64) []byte {
-	if node, waits := p.store.gathered[p.name(number)]; waits {
-		return node
-	}
+// record returns that of a piece, or "".
+func (p *Pieces) record(trees *[allTrees]*tree, number uint64) record {
 	key := p.appendKey(make([]byte, 0, pieceKeyLen), number)
 	slot, pos := positionOf(piece, key)
-	if r := p.store.trees[treeOf(slot)].get(pos).find(key); r != "" {
+	c := trees[treeOf(slot)].get(pos)
+	fetch(string(c[:min(len(c), longestGathered)]))
+	return c.find(key)
+}
+
+// Piece implements collection.Pieces.
+func (p *Pieces) Piece(number uint64) []byte {
+	if g := p.store.gathered[p.name(number)]; g != nil {
+		return g.node
+	}
+	if r := p.record(&p.store.trees, number); r != "" {
 		return bytesOf(r.value())
 	}
 	if p.store.missing != nil {
-		key := bytes.Clone(key) // or each one would be on the heap
+		key := p.appendKey(nil, number)
 		if b := p.store.missing(key); b != nil {
 			p.store.AsBefore(func() { p.store.InstallPiece(key, b, 0, 0) })
 			return p.Piece(number)
@@ -138,13 +147,10 @@ func (p *Pieces) Piece(number uint64) []byte {
 // Missing has fn asked for pieces that are not here; see kv/frontend/txn.
 func (s *Store) Missing(fn func(key []byte) []byte) { s.missing = fn }
 
-// PieceAt returns the piece with a key.
+// PieceAt returns a copy of the piece with a key, or nil.
 func (s *Store) PieceAt(key []byte) []byte {
-	slot, pos := positionOf(piece, key)
-	if r := s.trees[treeOf(slot)].get(pos).find(key); r != "" {
-		return bytesOf(r.value())
-	}
-	return nil
+	p := s.Pieces(binary.BigEndian.Uint16(key)-PieceSlots, binary.BigEndian.Uint64(key[2:]))
+	return bytes.Clone(p.Piece(binary.BigEndian.Uint64(key[10:])))
 }
 
 // SetPiece implements collection.Pieces.
@@ -155,7 +161,7 @@ func (p *Pieces) SetPiece(number uint64, node []byte) {
 }
 
 func (p *Pieces) put(number uint64, node []byte, expireAt int64) {
-	delete(p.store.gathered, p.name(number))
+	p.ungather(number)
 	key := p.appendKey(make([]byte, 0, pieceKeyLen), number)
 	slot, pos := positionOf(piece, key)
 	p.store.put(slot, pos, key, node, piece, expireAt, p.store.index)
@@ -167,7 +173,7 @@ func (p *Pieces) DropPiece(number uint64) {
 		p.put(number, node, wasteSince)
 		return
 	}
-	delete(p.store.gathered, p.name(number))
+	p.ungather(number)
 	p.store.remove(piece, p.appendKey(make([]byte, 0, pieceKeyLen), number))
 }
 
@@ -210,9 +216,7 @@ type viewed struct {
 }
 
 func (p viewed) Piece(number uint64) []byte {
-	key := p.appendKey(make([]byte, 0, pieceKeyLen), number)
-	slot, pos := positionOf(piece, key)
-	if r := p.view.trees[treeOf(slot)].get(pos).find(key); r != "" {
+	if r := p.record(&p.view.trees, number); r != "" {
 		return bytesOf(r.value())
 	}
 	return nil

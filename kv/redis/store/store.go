@@ -74,8 +74,7 @@ type Store struct {
 	missing func(key []byte) []byte // see Missing
 	undo    undoing                 // see Undoable
 
-	gathers  bool // see Gather
-	gathered map[pieceName][]byte
+	gathered map[pieceName]*gathered // nil: the store does not Gather
 
 	observer Observer
 	notesUse *atomic.Bool // see NoteUse; nil: never
@@ -412,6 +411,7 @@ func (s *Store) DeleteSlots(from, to uint16, more func(key []byte, it Item) bool
 		kind Kind
 		key  []byte
 	}
+	s.writeGathered()
 	var all []found
 	going := true
 	for slot := int(from); slot <= int(to) && going; slot++ {

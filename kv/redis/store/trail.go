@@ -164,6 +164,7 @@ func digestIn(grave record) uint64 { return binary.LittleEndian.Uint64(grave.ite
 // from now on the store remembers what Changes lists, or, for a mirror, what
 // Digest counts though it has expired. slots must not change afterwards.
 func (s *Store) Track(number uint64, slots []shard.Range, mirror bool) {
+	s.writeGathered()
 	s.follow(newTrail(number, slots, mirror, s.index, 0))
 }
 

@@ -14,9 +14,10 @@ type View struct {
 	migrations []*trail
 }
 
-// Snapshot returns a view of s as it is. It takes microseconds at any size: the
+// Snapshot returns a view of s as it is. It takes a millisecond at most at any size: the
 // trees are shared and copied page by page as s goes on changing.
 func (s *Store) Snapshot() *View {
+	s.writeGathered()
 	s.epoch++
 	v := &View{tallies: *s.tallies, clock: s.clock, index: s.index, len: s.len, collections: s.collections}
 	for i, tree := range s.trees {

@@ -60,8 +60,6 @@ func BenchmarkLarge(b *testing.B) {
 	}
 }
 
-func scattered(n int) string { return strconv.Itoa(int(uint32(n) * 2654435761)) }
-
 // machineWith returns a state machine whose key k has so many elements. To add them one by one would take minutes.
 func machineWith(kind store.Kind, size int) *machine {
 	m := newMachine()

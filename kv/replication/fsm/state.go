@@ -50,6 +50,7 @@ func newState(st *store.Store) *state {
 		users:    new(keptUsers),
 		exec:     execute.Ctx{Store: st, MaxValue: agreed.DefaultMaxValue},
 	}
+	st.Gather()
 	s.useLevel()
 	s.gateAll()
 	return s
@@ -96,7 +97,6 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authors, re
 			replies = append(replies, r)
 		}
 	})
-	s.store.Gather(false)
 	s.window.forget()
 	s.expireFields(2 * s.exec.Deadlines)
 	if err != nil && wanted {
@@ -147,10 +147,8 @@ func (s *state) command(args [][]byte, wanted bool) kv.Reply {
 		case isCommand(name, nameExec):
 			return s.transaction(args, wanted)
 		case isCommand(name, nameBring):
-			s.store.Gather(false)
 			return s.bring(args)
 		case isCommand(name, nameShow):
-			s.store.Gather(false)
 			return s.show(args)
 		}
 	}
@@ -190,7 +188,6 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 	if s.live != nil {
 		s.live.Runs(spec, args, s.by)
 	}
-	s.store.Gather(hasKeys) // FLUSHALL has none
 	if s.broken&Pushes != 0 {
 		return s.runLossy(spec, args)
 	}
