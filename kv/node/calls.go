@@ -62,8 +62,8 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 		return json.Marshal(now)
 	case calls.HotSlots:
 		return n.control.ServeHotSlots()
-	case calls.Load:
-		return n.control.ServeLoad()
+	case calls.Suffer:
+		return n.moves.ServeSuffer(payload)
 	case calls.HotKeys:
 		return json.Marshal(n.HotKeys())
 	case calls.Raise:

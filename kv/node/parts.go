@@ -75,9 +75,15 @@ func (n *Node) assemble(id *datadir.Identity) {
 	n.orders = adminorders.New(n.cluster, n.Status, n.control.ServeRaise)
 	n.moves = migration.New(migration.Options{
 		Cluster: n.cluster, Complaints: n.complaints, Log: n.log, FreezeLimit: group.Timings[n.config.Profile].Handover,
-		Changed: n.nudge, Load: n.Load, Commands: func() uint64 { return n.redis.Stats.Commands.Load() },
+		Changed: n.nudge, Suffer: n.clientsSuffer,
 		Failpoint: n.config.Failpoint, Dir: n.config.Dir,
 	})
+}
+
+// clientsSuffer is migration.Options.Suffer. Other nodes ask while this one starts, too.
+func (n *Node) clientsSuffer(ago time.Duration) bool {
+	server := n.answering.Load()
+	return server != nil && server.Recent.Suffer(ago)
 }
 
 // info is what this node tells others about itself.

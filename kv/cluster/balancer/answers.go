@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"raftkv/kv/cluster/balancer/plan"
-	"raftkv/kv/cluster/calls"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/wire"
 	"raftkv/shard"
@@ -52,18 +51,6 @@ func (co *Controller) ServeMigrations() ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(co.Board.Migrations(co.Cluster.Map()))
-}
-
-// ServeLoad tells how many operations a second all slots serve, on the controller's leader.
-func (co *Controller) ServeLoad() ([]byte, error) {
-	if _, err := co.lead(); err != nil {
-		return nil, err
-	}
-	ops, known := co.Board.Ops(co.Cluster.Map())
-	if !known {
-		return nil, calls.ErrStarting
-	}
-	return json.Marshal(ops)
 }
 
 // hotParts is into how many parts the slots are divided to show all of them at once.

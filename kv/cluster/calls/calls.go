@@ -12,6 +12,7 @@ import (
 
 // The numbers of the calls are part of the protocol. A group answers some for itself, and
 // kv/replication/group/calls.go has those. One that is used twice does not compile in kv/node.
+// Earlier releases ask 56, and do without the answer.
 const (
 	Hello    uint8 = 1  // who are you -> JSON Greeting
 	Place    uint8 = 2  // record me and tell my place: JSON join.Request -> JSON join.Place
@@ -42,11 +43,11 @@ const (
 	Look     uint8 = 53 // JSON lookRequest -> JSON look
 	Setting  uint8 = 54 // a change of the settings that group 0 keeps, as its command
 	List     uint8 = 55 // JSON listRequest -> JSON listAnswer
-	Load     uint8 = 56 // -> JSON number of the operations a second that all groups serve, by the controller's leader
 	Heed     uint8 = 57 // hear of the newest users, and end what they may do no more
 	Pass     uint8 = 58 // commands of a client whose node has no copy of their group: see redisserver.errand
 	Used     uint8 = 60 // group 4 bytes, positions of keys, 8 bytes each -> what the replica knows of their use, 4 bytes each
 	Shrink   uint8 = 61 // group 4 bytes, 8 bytes: how many its state may take -> the index behind which keys have gone, 8 bytes, by its leader
+	Suffer   uint8 = 62 // JSON duration -> JSON whether clients are worse off than before so long ago
 )
 
 // notKnown is what nodes say of a call that their program does not know.

@@ -1,6 +1,6 @@
 // Package migration carries out migrations of slots on the node that leads the group which they leave:
 // it runs a driver for each (package shard/migrate), brings its commands to the leader of the other
-// group, and paces it by the traffic. kv/node makes one Mover and calls Drive when the map may have
+// group, and paces it by what clients feel. kv/node makes one Mover and calls Drive when the map may have
 // changed; which slots move is decided elsewhere.
 package migration
 
@@ -47,10 +47,8 @@ type Options struct {
 	FreezeLimit time.Duration
 	// Changed is called when a migration has ended here.
 	Changed func()
-	// Load asks how many operations a second all groups serve, and Commands returns how many
-	// clients of this node have asked for since it began.
-	Load     func(context.Context) (ops float64, err error)
-	Commands func() uint64
+	// Suffer tells whether the clients of this node are worse off than before something began, so long ago.
+	Suffer func(ago time.Duration) bool
 	// Failpoint are steps (a,b) before which a migration stops until a file in Dir allows it to go
 	// on: see failpoint.go. For tests.
 	Failpoint, Dir string
@@ -182,7 +180,7 @@ func (mo *Mover) rest(epoch uint64) time.Duration {
 }
 
 func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group, run *driver) error {
-	pacer := &pacer{rate: migrationRate, alone: (&Lull{Load: mo.Load, Commands: mo.Commands}).Here}
+	pacer := &pacer{suffer: func(ctx context.Context) bool { return mo.clientsSuffer(ctx, x, run.began) }}
 	var last migrate.Step
 	if why := strands(mo.Cluster.Map(), x, g.State()); why != "" {
 		if _, err := mo.Cluster.Change(ctx, controller.Because(why, controller.CancelMigration(x.Epoch))); err != nil {

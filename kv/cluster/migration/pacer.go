@@ -7,27 +7,27 @@ import (
 	"raftkv/kv/platform/timing"
 )
 
-// pacer makes a migration rest between its parts. One goroutine uses it.
+// pacer makes a migration rest between its parts, as far as clients need it. One goroutine uses it.
 type pacer struct {
-	rate     int                        // bytes a second, at most
-	alone    func(context.Context) bool // whether there is no traffic to leave room for; nil: there is
-	debt     time.Duration              // rest that is due
-	begun    time.Time                  // of the part that is sent now
-	quickest time.Duration              // part so far: what one takes when nothing is in its way
+	// suffer tells whether clients are worse off than before the migration.
+	suffer func(context.Context) bool
+
+	asked    time.Time     // when suffer was
+	calm     int           // how often in a row it has said no
+	debt     time.Duration // rest that is due
+	begun    time.Time     // of the part that is sent now
+	quickest time.Duration // part so far: what one takes when nothing is in its way
 }
 
-const (
-	// migrationRate is how many bytes a second a migration copies at most, so that
-	// it leaves room for traffic.
-	migrationRate = 24 << 20
-	// aloneRate is the same while there is none.
-	aloneRate = 64 << 20
-)
+// askEvery is how often nodes have news of their clients.
+const askEvery = 250 * time.Millisecond
 
-// Bounds of a rest. Timers are coarse: short debts wait until they are worth a sleep.
+// A whole rest. Timers are coarse: short debts wait until they are worth a sleep.
 const (
 	minRest = 5 * time.Millisecond
 	maxRest = 500 * time.Millisecond
+	// gentleRate is how many bytes a second a migration copies at most with whole rests.
+	gentleRate = 24 << 20
 	// restShare is how many times as long as a part took is rested at least.
 	restShare = 2
 	// slack is how many times as long as the quickest part one may take before
@@ -35,26 +35,37 @@ const (
 	slack = 2
 )
 
-// pace rests as long as the rate demands, and at least twice as long as the part took. A
-// part waits for the same disks and processors as traffic does, so that it takes
-// longer than others did says that there is no room: the longer, the smaller is the
-// share of the time that copying takes. While there is no traffic only aloneRate counts.
+// pace rests behind a part of so many bytes. A migration begins with whole rests, and returns to them when clients suffer. Each time
+// they have not, rests are halved.
 func (p *pacer) pace(ctx context.Context, bytes int) {
-	rest := time.Duration(bytes) * time.Second / time.Duration(p.rate)
-	if !p.begun.IsZero() {
-		took := time.Since(p.begun)
-		if p.quickest == 0 || took < p.quickest {
-			p.quickest = max(took, time.Millisecond)
+	rest := p.wholeRest(bytes)
+	switch {
+	case p.asked.IsZero():
+		p.asked = time.Now()
+	case time.Since(p.asked) >= askEvery:
+		if p.calm++; p.suffer(ctx) {
+			p.calm = 0
 		}
-		shortage := max(1, float64(took)/float64(slack*p.quickest))
-		rest = max(rest, time.Duration(min(restShare*float64(took)*shortage, float64(maxRest))))
-		if p.alone != nil && p.alone(ctx) {
-			rest = max(0, time.Duration(bytes)*time.Second/aloneRate-took)
-		}
+		p.asked = time.Now()
 	}
-	if p.debt += rest; p.debt >= minRest {
+	if p.debt += rest >> p.calm; p.debt >= minRest {
 		timing.Pause(ctx, p.debt)
 		p.debt = 0
 	}
 	p.begun = time.Now()
+}
+
+// wholeRest is as long as gentleRate demands, and at least twice as long as the part took. A part waits for the same disks
+// and processors as traffic does, so that it takes longer than others did says that there is no room.
+func (p *pacer) wholeRest(bytes int) time.Duration {
+	rest := time.Duration(bytes) * time.Second / gentleRate
+	if p.begun.IsZero() {
+		return rest
+	}
+	took := time.Since(p.begun)
+	if p.quickest == 0 || took < p.quickest {
+		p.quickest = max(took, time.Millisecond)
+	}
+	shortage := max(1, float64(took)/float64(slack*p.quickest))
+	return max(rest, time.Duration(min(restShare*float64(took)*shortage, float64(maxRest))))
 }

@@ -15,44 +15,48 @@ func restOf(t *testing.T, p *pacer, took time.Duration, bytes int) time.Duration
 	return time.Since(start)
 }
 
-// While there is no traffic, however long parts take, only the rate bounds a migration.
-func TestPacerAlone(t *testing.T) {
+// Rests shrink to nothing while clients do not suffer, and are whole again as soon as they do.
+func TestPacerFollowsClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		alone := true
-		p := &pacer{rate: migrationRate, alone: func(context.Context) bool { return alone }}
-		restOf(t, p, 0, 0)
-		restOf(t, p, time.Millisecond, 0)
-		for _, x := range []struct {
-			alone      bool
-			took, want time.Duration
-		}{
-			{true, time.Millisecond, time.Second/64 - time.Millisecond},
-			{true, 100 * time.Millisecond, 0},
-			{false, 10 * time.Millisecond, 100 * time.Millisecond},
-			{true, 100 * time.Millisecond, 0},
-		} {
-			alone = x.alone
-			if got := restOf(t, p, x.took, 1<<20); got != x.want {
-				t.Errorf("alone %v, a part that took %v: rested %v, want %v", x.alone, x.took, got, x.want)
+		suffer := false
+		p := &pacer{suffer: func(context.Context) bool { return suffer }}
+		restsInAStep := func() (sum time.Duration) {
+			for start := time.Now(); time.Since(start) < askEvery; {
+				sum += restOf(t, p, time.Millisecond, 128<<10)
 			}
+			return sum
+		}
+		for range 2 {
+			if rests := restsInAStep(); rests < askEvery/2 {
+				t.Errorf("at first it rests %v of %v", rests, askEvery)
+			}
+			suffer = false
+			for range 9 {
+				restsInAStep()
+			}
+			if rests := restsInAStep(); rests > minRest {
+				t.Errorf("beside calm clients it rests %v of %v", rests, askEvery)
+			}
+			suffer = true
+			restsInAStep()
 		}
 	})
 }
 
-// A migration rests as its rate demands, and twice as long as a part took or longer if
+// While clients suffer, a migration rests as its rate demands, and twice as long as a part took or longer if
 // others were quicker, within bounds.
 func TestPacer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &pacer{rate: 1 << 20}
+		p := &pacer{suffer: func(context.Context) bool { return true }}
 		for _, x := range []struct {
 			what  string
 			took  time.Duration
 			bytes int
 			want  time.Duration
 		}{
-			{"the first part, however long ago its driver was made", time.Hour, 1 << 17, 125 * time.Millisecond},
+			{"the first part, however long ago its driver was made", time.Hour, gentleRate / 8, 125 * time.Millisecond},
 			{"a part that took long, but none was quicker", 60 * time.Millisecond, 1 << 10, 120 * time.Millisecond},
-			{"a quick part", 5 * time.Millisecond, 1 << 17, 125 * time.Millisecond},
+			{"a quick part", 5 * time.Millisecond, gentleRate / 8, 125 * time.Millisecond},
 			{"a part of no bytes", 10 * time.Millisecond, 0, 20 * time.Millisecond},
 			{"a part that took four times as long", 20 * time.Millisecond, 0, 80 * time.Millisecond},
 			{"a part that took eight times as long", 40 * time.Millisecond, 0, 320 * time.Millisecond},

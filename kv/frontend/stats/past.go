@@ -2,6 +2,7 @@ package stats
 
 import (
 	"slices"
+	"time"
 
 	"raftkv/kv/wire"
 )
@@ -11,7 +12,8 @@ type step struct {
 	at            int64 // Unix ms
 	reads, writes uint32
 	errors        uint32
-	slowest       int64 // µs
+	slowest       int64         // µs
+	waited        time.Duration // for all answers together
 	groups        []answers
 }
 

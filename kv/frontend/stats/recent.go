@@ -29,6 +29,7 @@ type Steps struct {
 	groups  atomic.Pointer[map[uint32]*tally] // replaced, never changed
 	errors  atomic.Uint32
 	slowest atomic.Int64 // µs
+	waited  atomic.Int64 // ns
 
 	mu   sync.Mutex // answers do not wait for it
 	past past
@@ -70,6 +71,7 @@ func (s *Steps) Count(now time.Time, took time.Duration, group uint32, a Answers
 	if a.Errors > 0 {
 		s.errors.Add(a.Errors)
 	}
+	s.waited.Add(int64(took) * int64(a.Reads+a.Writes+a.Errors))
 	s.took(took)
 }
 
@@ -123,7 +125,7 @@ func (s *Steps) close() {
 	if s.counts(now) {
 		return
 	}
-	done := step{at: s.began.Load(), errors: s.errors.Swap(0), slowest: s.slowest.Swap(0)}
+	done := step{at: s.began.Load(), errors: s.errors.Swap(0), slowest: s.slowest.Swap(0), waited: time.Duration(s.waited.Swap(0))}
 	for group, t := range *s.groups.Load() {
 		if n := t.Swap(0); n > 0 {
 			done.add(group, uint32(n>>32), uint32(n))

@@ -125,3 +125,42 @@ func TestClockIsPutBack(t *testing.T) {
 		t.Errorf("%+v, want one answer of each time", got)
 	}
 }
+
+// Clients suffer if one waits notably longer than before, or all of them together.
+func TestSuffer(t *testing.T) {
+	type load struct {
+		answers        uint32 // in a step
+		usual, slowest time.Duration
+	}
+	const us, ms = time.Microsecond, time.Millisecond
+	for _, c := range []struct {
+		what        string
+		before, now load
+		want        bool
+	}{
+		{"no clients", load{}, load{}, false},
+		{"as before", load{1000, ms, 30 * ms}, load{900, ms, 33 * ms}, false},
+		{"few wait a little longer", load{100, 500 * us, ms}, load{100, ms, 5 * ms}, false},
+		{"few wait much longer", load{100, 500 * us, ms}, load{100, 2 * ms, 5 * ms}, true},
+		{"many wait a little longer", load{5000, ms, 20 * ms}, load{4500, 1100 * us, 20 * ms}, true},
+		{"one waits long", load{100, ms, 20 * ms}, load{100, ms, 40 * ms}, true},
+		{"clients have gone", load{100, ms, ms}, load{}, false},
+		{"many clients have come", load{}, load{1000, ms, ms}, true},
+	} {
+		now := time.UnixMilli(1_700_000_000_000)
+		steps := stats.NewSteps(func() time.Time { return now })
+		work := func(l load, d time.Duration) {
+			for range d / stats.StepTime {
+				steps.Count(now, l.usual, 1, stats.Answers{Writes: l.answers})
+				steps.Count(now, l.slowest, 1, stats.Answers{Writes: min(l.answers, 1)})
+				now = now.Add(stats.StepTime)
+			}
+		}
+		work(c.before, time.Minute)
+		work(load{c.before.answers, time.Second, time.Second}, time.Second) // a while ago, and over
+		work(c.now, 2*time.Second)
+		if got := steps.Suffer(3 * time.Second); got != c.want {
+			t.Errorf("%s: %v", c.what, got)
+		}
+	}
+}

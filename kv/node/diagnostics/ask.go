@@ -29,14 +29,5 @@ func (is *Insight) Migrations(ctx context.Context) (out []wire.Migration, err er
 	return out, err
 }
 
-// Load asks how many operations a second all groups serve.
-func (is *Insight) Load(ctx context.Context) (ops float64, err error) {
-	answer, err := is.cluster.AskController(ctx, calls.Load, nil, is.o.Control.ServeLoad)
-	if err == nil {
-		err = json.Unmarshal(answer, &ops)
-	}
-	return ops, err
-}
-
 // Map returns the map of an epoch, or the newest that this node has if epoch is 0.
 func (is *Insight) Map(epoch uint64) (*shard.Map, error) { return is.cluster.MapAt(epoch) }
