@@ -47,7 +47,7 @@ func (c *conn) execute() error {
 		if err != nil {
 			return c.unread(err)
 		}
-		c.args = args
+		c.args = slices.Clip(args) // the next command follows in the same array
 		c.turn.taken(args)
 		if len(args) == 0 {
 			continue

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -210,6 +211,31 @@ func TestReadsAfterScan(t *testing.T) {
 			if _, err := io.ReadFull(c, got); err != nil || string(got) != x.want {
 				t.Errorf("%s: %q by %s: %q, want %q: %v", x.self, x.commands, way, got, x.want, err)
 			}
+		}
+	}
+}
+
+// ownerOfK is a node that leads the slot of the key k, and no other.
+type ownerOfK struct{ fakeNode }
+
+func (n *ownerOfK) Route(slot uint16) routing.Route {
+	return routing.Route{Group: n.groups[0], Leader: slot == 7629, LeaderAddr: func() string { return "h:7002" }}
+}
+
+// Redirects between the writes of a pipeline are answered in their places, and do not cut it into many proposals.
+func TestRedirectsInAPipeline(t *testing.T) {
+	const rounds = 20
+	for _, way := range []string{"loops", "goroutines"} {
+		g := newFakeGroup(1)
+		c := dial(t, way, &ownerOfK{fakeNode{groups: []*fakeGroup{g}}}, g)
+		fmt.Fprint(c, strings.Repeat("SET k 1\r\nSET a 1\r\n", rounds))
+		want := strings.Repeat("+OK\r\n-MOVED 15495 h:7002\r\n", rounds)
+		got := make([]byte, len(want))
+		if _, err := io.ReadFull(c, got); err != nil || string(got) != want {
+			t.Errorf("by %s: %q: %v", way, got, err)
+		}
+		if n := g.proposed.Load(); n > 2 { // the first read of a socket may be short
+			t.Errorf("by %s: %d proposals", way, n)
 		}
 	}
 }

@@ -110,24 +110,24 @@ type readStep struct {
 
 func (t *turn) begin(now time.Time) {
 	t.start, t.worker, t.awaited = now, timing.Worker{}, false
-	if cap(t.arena) > 4096 {
+	clear(t.arena) // they point into buffers that may have gone
+	if t.arena = t.arena[:0]; cap(t.arena) > 4096 {
 		t.arena = nil
 	}
-	t.arena = t.arena[:0]
 }
 
 // space returns where the next command's arguments may be appended.
-func (t *turn) space() [][]byte { return t.arena[len(t.arena):len(t.arena):cap(t.arena)] }
-
-// taken notes that args were appended to space.
-func (t *turn) taken(args [][]byte) {
-	n := len(t.arena)
-	if n+len(args) <= cap(t.arena) && len(args) > 0 && &t.arena[: n+1 : n+1][n] == &args[0] {
-		t.arena = t.arena[:n+len(args)]
-		return
+func (t *turn) space() [][]byte {
+	const usual = 8
+	if cap(t.arena)-len(t.arena) < usual {
+		t.arena = make([][]byte, 0, 2*cap(t.arena)+usual) // earlier arguments stay where they are
 	}
-	// append moved them to a larger array: go on there, older ones stay valid.
-	t.arena = args
+	return t.arena[len(t.arena):]
+}
+
+// taken notes that args were appended to space. If they were too many for it, they lie elsewhere.
+func (t *turn) taken(args [][]byte) {
+	t.arena = t.arena[:min(len(t.arena)+len(args), cap(t.arena))]
 }
 
 // pending tells whether commands wait to be executed.
