@@ -39,8 +39,12 @@ func TestAllGroupsMakeRoom(t *testing.T) {
 			return nil
 		})
 		tag := shard.KeyOf(leader.cluster.Map().SlotsOf(group)[0].From())
-		for i := range keys {
-			c.do(leader, "SET", fmt.Sprintf("{%s}%d", tag, i), strings.Repeat("v", size))
+		for i := 0; i < keys; i += 8 {
+			command := []string{"MSET"}
+			for n := range 8 {
+				command = append(command, fmt.Sprintf("{%s}%d", tag, i+n), strings.Repeat("v", size))
+			}
+			c.do(leader, command...)
 		}
 	}
 	fill(n1, 1, limit/size/4)

@@ -129,27 +129,32 @@ func TestDatabasesAreApart(t *testing.T) {
 		p.send(words...)
 		return p.get()
 	}
-	do := func(p *peer, line string) string { return call(p, strings.Fields(line)...) }
+	do := func(p *peer, lines ...string) (replies string) { // in one pipeline
+		fmt.Fprint(p, strings.Join(lines, "\r\n")+"\r\n")
+		for range lines {
+			replies += p.get() + " "
+		}
+		return replies
+	}
 	fill := func(p *peer, group, value string, keys ...string) {
+		lines := []string{"rpush l 1 2", "mset w_1 " + value + " w_2 1", "hset h_1 1 " + value}
 		for _, key := range keys {
-			do(p, fmt.Sprintf(cmp.Or(filled[group], "set %s %s"), key, value))
-			if group == "stream" {
-				do(p, fmt.Sprintf("xadd %s 1 f %s", key, value))
+			if lines = append(lines, fmt.Sprintf(cmp.Or(filled[group], "set %s %s"), key, value)); group == "stream" {
+				lines = append(lines, fmt.Sprintf("xadd %s 1 f %s", key, value))
 			}
 		}
-		do(p, "rpush l 1 2")
-		do(p, fmt.Sprintf("mset w_1 %s w_2 1", value))
-		do(p, "hset h_1 1 "+value)
+		do(p, lines...)
 	}
-	held := func(p *peer, group string) (out string) {
+	held := func(p *peer, group string) string {
+		var lines []string
 		for _, key := range strings.Fields("a b c d e l w_1 h_1") {
 			if group == "stream" && call(p, "TYPE", key) == "stream" { // its dump has times
-				out += call(p, "XRANGE", key, "-", "+") + call(p, "XINFO", "GROUPS", key)
+				lines = append(lines, "XRANGE "+key+" - +", "XINFO GROUPS "+key)
 			} else {
-				out += call(p, "DUMP", key) + " "
+				lines = append(lines, "DUMP "+key)
 			}
 		}
-		return out
+		return do(p, lines...)
 	}
 	for _, spec := range command.All() {
 		named := slices.Contains([]string{"dbsize", "flushdb", "keys", "memory", "object", "randomkey", "scan"}, spec.Name)
@@ -169,8 +174,7 @@ func TestDatabasesAreApart(t *testing.T) {
 		for ours := range 2 {
 			var replies []string
 			for _, others := range []bool{false, true} {
-				call(us, "FLUSHALL")
-				call(us, "SELECT", fmt.Sprint(ours))
+				do(us, "FLUSHALL", fmt.Sprint("SELECT ", ours))
 				call(them, "SELECT", fmt.Sprint(1-ours))
 				fill(us, spec.Group, "5", "a", "b")
 				before := ""
