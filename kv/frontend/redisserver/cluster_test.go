@@ -147,7 +147,7 @@ func TestEachElectionIsAwaited(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("nobody notices that there is a leader")
 	}
-	for range 10 { // whoever has noticed may not have told so yet
+	for end := time.Now().Add(patience); time.Now().Before(end); { // whoever has noticed may not have told so yet
 		n.left.Store(3)
 		if slots := ask("CLUSTER", "SLOTS").Elems; len(slots) == 1 {
 			return
