@@ -74,7 +74,12 @@ func TestForwardedCommandsHoldUpNobody(t *testing.T) {
 	t.Cleanup(all.Wait)
 	t.Cleanup(disk.release) // before the nodes close
 	for i := range commands {
-		all.Go(func() { other.Do(t.Context(), []byte("SET"), []byte("a"), fmt.Append(nil, i)) })
+		all.Go(func() {
+			// Again and again: the first entry may take them all, and only those behind it count as waiting.
+			for t.Context().Err() == nil {
+				other.Do(t.Context(), []byte("SET"), []byte("a"), fmt.Append(nil, i))
+			}
+		})
 	}
 	cluster.Eventually(t, "commands that wait", func() error {
 		if n, _ := leader.cluster.Group(1).Waiting(); n < commands/2 {
