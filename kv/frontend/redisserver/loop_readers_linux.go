@@ -13,12 +13,16 @@ import (
 // readers are a loop's connections that want to read from a group. One read index
 // serves all that have come before it is asked for; who comes later waits for the next
 // one. The loop's lock guards it.
+//
+// It counts reads, not connections. Pipelines that waited for each other would go in step, with clients idle while
+// the server works, and the other way round.
 type readers struct {
 	loop    *loop
 	group   routing.Group
 	waiting []*conn
+	reads   int            // of those who wait
 	company *timing.Gather // used by run alone
-	need    int            // how many must wait before enough tells so; 0: run does not wait
+	need    int            // how many reads must wait before enough tells so; 0: run does not wait
 	enough  chan struct{}  // capacity 1
 }
 
@@ -26,8 +30,8 @@ type readers struct {
 // leader has nobody to serve while it is asked for.
 var readRule = timing.GatherRule{Prompt: 4, Patience: 4, Share: 0.75, Most: 128}
 
-// atOnce is how many connections read under one lock of the state: entries that are to
-// be applied wait for it.
+// atOnce is how many reads are executed under one lock of the state, and then answered, unless a turn has more: entries
+// that are to be applied wait for the lock, and clients for their replies.
 const atOnce = 64
 
 // read takes over connections whose turns only read, and which came at now.
@@ -44,12 +48,15 @@ func (l *loop) read(conns []*conn, now time.Time) {
 		}
 		c.loop.came = now
 		r.waiting = append(r.waiting, c)
-		if r.need > 0 && len(r.waiting) >= r.need {
+		if r.reads += c.reads(); r.need > 0 && r.reads >= r.need {
 			r.need = 0
 			r.enough <- struct{}{}
 		}
 	}
 }
+
+// reads returns how many commands the turn has, if it only reads.
+func (c *conn) reads() int { return len(c.turn.runs[0].reads) }
 
 // takeCompany hands out what earlier readers of a group have learned; l.mu must be held.
 // It outlasts a replica, and so goes by the group's number.
@@ -75,7 +82,7 @@ func (r *readers) run() {
 		start, prompt := time.Now(), 0
 		for _, c := range all {
 			if r.company.Prompt(c.loop.answered, c.loop.came) {
-				prompt++
+				prompt += c.reads()
 			}
 		}
 		r.serve(all, p)
@@ -87,7 +94,7 @@ func (r *readers) run() {
 func (r *readers) await() {
 	mu := &r.loop.mu
 	mu.Lock()
-	want, limit := r.company.Next(len(r.waiting))
+	want, limit := r.company.Next(r.reads)
 	r.need = want
 	mu.Unlock()
 	if want == 0 {
@@ -111,11 +118,11 @@ func (r *readers) await() {
 	r.company.Gathered(late)
 }
 
-// count returns how many wait.
+// count returns how many reads wait.
 func (r *readers) count() int {
 	r.loop.mu.Lock()
 	defer r.loop.mu.Unlock()
-	return len(r.waiting)
+	return r.reads
 }
 
 // take returns those who wait, and has spare for those who come. If nobody waits, r is
@@ -124,7 +131,7 @@ func (r *readers) take(spare []*conn) []*conn {
 	r.loop.mu.Lock()
 	defer r.loop.mu.Unlock()
 	all := r.waiting
-	r.waiting = spare
+	r.waiting, r.reads = spare, 0
 	if len(all) == 0 {
 		delete(r.loop.reads, r.group)
 		r.loop.company[r.group.ID()] = r.company
@@ -139,8 +146,12 @@ func (r *readers) serve(all []*conn, p *pass) {
 	clock := r.group.Now().UnixMilli()
 	p.begin()
 	for len(all) > 0 {
-		some := all[:min(len(all), atOnce)]
-		all = all[len(some):]
+		n := 0
+		for reads := 0; n < len(all) && reads < atOnce; n++ {
+			reads += all[n].reads()
+		}
+		some := all[:n]
+		all = all[n:]
 		if err != nil {
 			for _, c := range some {
 				c.turn.runs[0].failReads(routing.ErrorOf(err).Reply())

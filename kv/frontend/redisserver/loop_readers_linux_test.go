@@ -13,14 +13,14 @@ func waitingReaders() *readers {
 	l := &loop{reads: make(map[routing.Group]*readers), company: make(map[uint32]*timing.Gather)}
 	r := &readers{loop: l, company: timing.NewGather(readRule), enough: make(chan struct{}, 1)}
 	l.reads[nil] = r
-	l.read(readingConn(), time.Now())
+	l.read(readingConn(1), time.Now())
 	r.company.Finished(4, 0, 8*time.Millisecond)
 	return r
 }
 
-func readingConn() []*conn {
+func readingConn(reads int) []*conn {
 	c := new(conn)
-	c.turn.runs = []*run{{}}
+	c.turn.runs = []*run{{reads: make([]readStep, reads)}}
 	return []*conn{c}
 }
 
@@ -45,8 +45,8 @@ func TestReadersWaitForCompany(t *testing.T) {
 			default:
 			}
 		}
-		r.loop.read(readingConn(), time.Now())
-		r.loop.read(readingConn(), time.Now())
+		r.loop.read(readingConn(1), time.Now())
+		r.loop.read(readingConn(1), time.Now())
 		<-done
 		if n := r.count(); n != 3 {
 			t.Fatalf("%d connections wait, want 3", n)
@@ -67,9 +67,18 @@ func TestReadersGiveUpWaiting(t *testing.T) {
 	if want, _ := r.company.Next(1); want != 0 {
 		t.Errorf("waits for %d again at once", want)
 	}
-	r.loop.read(readingConn(), time.Now())
-	r.loop.read(readingConn(), time.Now())
+	r.loop.read(readingConn(1), time.Now())
+	r.loop.read(readingConn(1), time.Now())
 	if len(r.enough) > 0 {
 		t.Error("tells nobody that enough wait")
+	}
+}
+
+func TestPipelinesWaitForNobody(t *testing.T) {
+	r := waitingReaders()
+	r.company.Finished(64*16, 0, 8*time.Millisecond)
+	r.loop.read(readingConn(readRule.Most), time.Now())
+	if want, _ := r.company.Next(r.count()); want != 0 {
+		t.Errorf("%d reads wait for %d", r.count(), want)
 	}
 }
