@@ -9,6 +9,7 @@ type Chunk struct {
 	buf     []byte
 	slot    int // of the last record, plus one
 	records int
+	last    int // size of the chunk before, which the next one is likely to have
 }
 
 // Key adds a key. The bytes are copied, as by all methods. The index of its last
@@ -32,7 +33,9 @@ func (c *Chunk) Session(slot uint16, id string, seq uint64, active int64, reply 
 }
 
 func (c *Chunk) at(slot uint16) {
-	c.records++
+	if c.records++; c.buf == nil {
+		c.buf = make([]byte, 0, c.last+c.last/8)
+	}
 	if c.slot != int(slot)+1 {
 		newest := uint64(0)
 		if c.Newest != nil {
@@ -52,7 +55,7 @@ func (c *Chunk) Records() int { return c.records }
 // Take returns the bytes, for ReadChunk, and empties the chunk.
 func (c *Chunk) Take() []byte {
 	b := c.buf
-	*c = Chunk{Newest: c.Newest}
+	*c = Chunk{Newest: c.Newest, last: len(b)}
 	return b
 }
 

@@ -13,7 +13,7 @@ type pacer struct {
 	suffer func(context.Context) bool
 
 	asked    time.Time     // when suffer was
-	calm     int           // how often in a row it has said no
+	calm     int           // how often rests are halved
 	debt     time.Duration // rest that is due
 	begun    time.Time     // of the part that is sent now
 	quickest time.Duration // part so far: what one takes when nothing is in its way
@@ -21,6 +21,9 @@ type pacer struct {
 
 // askEvery is how often nodes have news of their clients.
 const askEvery = 250 * time.Millisecond
+
+// calmest bounds calm: rests are next to nothing then, and whole again after three complaints.
+const calmest = 7
 
 // A whole rest. Timers are coarse: short debts wait until they are worth a sleep.
 const (
@@ -35,16 +38,18 @@ const (
 	slack = 2
 )
 
-// pace rests behind a part of so many bytes. A migration begins with whole rests, and returns to them when clients suffer. Each time
-// they have not, rests are halved.
+// pace rests behind a part of so many bytes. A migration begins with whole rests. Each time clients have not suffered, rests are
+// halved; when they have, half of these steps are taken back.
 func (p *pacer) pace(ctx context.Context, bytes int) {
 	rest := p.wholeRest(bytes)
 	switch {
 	case p.asked.IsZero():
 		p.asked = time.Now()
 	case time.Since(p.asked) >= askEvery:
-		if p.calm++; p.suffer(ctx) {
-			p.calm = 0
+		if p.suffer(ctx) {
+			p.calm /= 2
+		} else {
+			p.calm = min(p.calm+1, calmest)
 		}
 		p.asked = time.Now()
 	}

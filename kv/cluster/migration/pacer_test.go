@@ -15,7 +15,7 @@ func restOf(t *testing.T, p *pacer, took time.Duration, bytes int) time.Duration
 	return time.Since(start)
 }
 
-// Rests shrink to nothing while clients do not suffer, and are whole again as soon as they do.
+// Rests shrink to nothing while clients do not suffer, and are whole again soon after they do.
 func TestPacerFollowsClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		suffer := false
@@ -34,11 +34,13 @@ func TestPacerFollowsClients(t *testing.T) {
 			for range 9 {
 				restsInAStep()
 			}
-			if rests := restsInAStep(); rests > minRest {
+			if rests := restsInAStep(); rests > askEvery/10 {
 				t.Errorf("beside calm clients it rests %v of %v", rests, askEvery)
 			}
 			suffer = true
-			restsInAStep()
+			for range 3 {
+				restsInAStep()
+			}
 		}
 	})
 }

@@ -140,7 +140,7 @@ func TestSuffer(t *testing.T) {
 	}{
 		{"no clients", load{}, load{}, false},
 		{"as before", load{1000, ms, 30 * ms}, load{900, ms, 33 * ms}, false},
-		{"few wait a little longer", load{100, 500 * us, ms}, load{100, ms, 5 * ms}, false},
+		{"few wait a little longer", load{100, 500 * us, ms}, load{100, 750 * us, 5 * ms}, false},
 		{"few wait much longer", load{100, 500 * us, ms}, load{100, 2 * ms, 5 * ms}, true},
 		{"many wait a little longer", load{5000, ms, 20 * ms}, load{4500, 1100 * us, 20 * ms}, true},
 		{"one waits long", load{100, ms, 20 * ms}, load{100, ms, 40 * ms}, true},

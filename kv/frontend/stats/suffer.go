@@ -5,13 +5,13 @@ import "time"
 // What Suffer compares, and what it tolerates.
 const (
 	before = 5 * time.Second
-	lately = 500 * time.Millisecond
+	lately = 250 * time.Millisecond
 	// The slowest answer may take longer by a share of the slowest before, and unnoticed in any case.
-	slower    = 0.25
-	unnoticed = 10 * time.Millisecond
+	slower    = 0.5
+	unnoticed = 20 * time.Millisecond
 	// moreWaiting is how many more seconds all clients together may wait in a second. So a few answers may take notably longer
-	// each, and many hardly at all.
-	moreWaiting = 0.3
+	// each, and many hardly at all. With twice as much, a client that sends at a fixed rate falls behind.
+	moreWaiting = 0.15
 )
 
 // Suffer tells whether clients have waited notably longer just now than before something began, so long ago.

@@ -15,7 +15,7 @@ import (
 // Bounds of a part of a migration: applying it must not take longer than a few
 // milliseconds. A larger record travels alone.
 const (
-	maxPartBytes   = 128 << 10
+	maxPartBytes   = 256 << 10
 	maxPartRecords = 1000
 )
 
