@@ -51,6 +51,14 @@ func (u *usage) isDropped(offset int) bool {
 	return u.dropped != nil && u.dropped[bit/64]>>(bit%64)&1 == 1
 }
 
+// markOf returns the word that has the bit of the string at r; nil if its block has none yet.
+func (c *chunks) markOf(r ref) *uint64 {
+	if u := &c.use[r.number()]; u.dropped != nil {
+		return &u.dropped[r.offset()/recordHeader/64]
+	}
+	return nil
+}
+
 // page is a part of the table. It is copied before it changes if a copy shares it,
 // so that a copy of the table costs next to nothing.
 type page struct {

@@ -65,30 +65,38 @@ func (t *tree) tidy() {
 	}
 }
 
-// empty moves all that is in use in a block elsewhere.
+// empty moves all that is in use in a block elsewhere, a window of records at a time: see Expect.
 func (t *tree) empty(number uint32) {
 	content := t.bytes.content(number)
+	var lookups [Window]lookup
+	var offsets [Window]int
 	for at := 0; at < len(content); {
-		first := record(content[at:])
-		first = first[:first.size()]
-		if t.bytes.use[number].isDropped(at) {
-			at += len(first)
-			continue
+		n := 0
+		for n < Window && at < len(content) {
+			next := record(content[at:])
+			if next = next[:next.size()]; !t.bytes.use[number].isDropped(at) {
+				_, pos := positionOf(next.kind(), bytesOf(next.key()))
+				lookups[n], offsets[n] = t.lookFor(pos), at
+				n++
+			}
+			at += len(next)
 		}
-		_, pos := positionOf(first.kind(), bytesOf(first.key()))
-		r, ok := t.refs.get(pos)
-		// Chains are met at their first record, and only that is marked as dropped.
-		if !ok || r.number() != number || r.offset() != at {
-			at += len(first)
-			continue
-		}
-		c := t.bytes.at(r)
-		to, b := t.bytes.place(len(c))
-		copy(b, c)
-		t.refs.set(pos, to)
-		t.bytes.drop(r)
-		if at += len(c); t.bytes.use[number].live == 0 {
-			return // the block has gone
+		fetchLeaves(lookups[:n])
+		for i := range n {
+			pos := lookups[i].pos
+			// Chains are met at their first record, and only that is marked as dropped.
+			r, ok := t.refs.get(pos)
+			if !ok || r.number() != number || r.offset() != offsets[i] {
+				continue
+			}
+			c := t.bytes.at(r)
+			to, b := t.bytes.place(len(c))
+			copy(b, c)
+			t.refs.set(pos, to)
+			t.bytes.drop(r)
+			if t.bytes.use[number].live == 0 {
+				return // the block has gone
+			}
 		}
 	}
 }

@@ -26,3 +26,21 @@ func BenchmarkAscend(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/keys, "ns/key")
 }
+
+// BenchmarkGet reads keys as a pipeline does, of which the processor's caches have few.
+func BenchmarkGet(b *testing.B) {
+	const count = 500_000
+	s, value := New(), make([]byte, 100)
+	keys := make([][]byte, count)
+	for i := range keys {
+		keys[i] = fmt.Appendf(nil, "key:%012d", i*7919%count)
+		s.Set(fmt.Appendf(nil, "key:%012d", i), value, 0)
+	}
+	for n := 0; b.Loop(); n = (n + 1) % count {
+		if n%Window == 0 {
+			s.Expect(keys[n:])
+		}
+		it, _ := s.Get(keys[n])
+		copy(value, it.Value)
+	}
+}

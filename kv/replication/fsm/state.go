@@ -82,7 +82,7 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authors, re
 	s.sessions.end(s.store.Clock(), index, s.migrates, s.sessionEnds)
 	changed = any && due <= s.store.Clock()
 
-	err := s.window.each(e.Payload, s.store.Expect, func(args [][]byte) {
+	err := s.window.each(e.Payload, s.store.ExpectChanges, func(args [][]byte) {
 		var r kv.Reply
 		if s.by = from.next(); s.live != nil {
 			s.live.Runs(nil, args, s.by) // what it executes may be another one
