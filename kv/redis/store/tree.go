@@ -25,14 +25,15 @@ func (t *tree) get(pos uint64) chain {
 	return chain(t.bytes.at(r))
 }
 
-// set puts c at pos, or nothing if it is "". It returns what was there.
-func (t *tree) set(pos uint64, c chain) (before chain) {
+// set puts c at pos, or nothing if it is "".
+func (t *tree) set(pos uint64, c chain) {
 	if c == "" {
-		return t.replaced(t.refs.remove(pos))
+		t.replaced(t.refs.remove(pos))
+		return
 	}
 	to, b := t.bytes.place(len(c))
 	copy(b, c)
-	return t.replaced(t.refs.set(pos, to))
+	t.replaced(t.refs.set(pos, to))
 }
 
 // setRecord puts a new record at pos, and nothing else. It returns it, and what
