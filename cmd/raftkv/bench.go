@@ -276,8 +276,12 @@ func (b *benchFlags) find(cmd *cobra.Command) error {
 		return err
 	}
 	where := askedNode{local: b.local, user: b.user}
-	if _, err := where.fetch(cmd.Context(), "/v1/status", new(wire.Status)); err != nil {
+	var status wire.Status
+	if _, err := where.fetch(cmd.Context(), "/v1/status", &status); err != nil {
 		return err
+	}
+	if groups := len(status.Groups) - 1; groups > 1 && !b.quiet { // group 0 has no keys
+		fmt.Fprintf(cmd.ErrOrStderr(), "%d groups share this machine; a new cluster of `raftkv up --groups 1` is up to twice as fast here\n", groups)
 	}
 	b.addrs = nil
 	for _, n := range nodes {

@@ -1,1 +1,76 @@
 package main
+
+import (
+	"encoding/json"
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	"raftkv/kv/wire"
+	"raftkv/tests/cluster"
+)
+
+func TestBenchFindsItsClusterAndLeavesNoKeys(t *testing.T) {
+	data, ports := newFolder(t, 1)
+	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
+	put(t, nodesOf(t, data)[0].HTTP, "key:000000000001", "mine")
+	bench := []string{"bench", "--data", data, "--requests=100", "--warmup=0s", "--clients=4", "--keys=500"}
+	for _, run := range []struct {
+		flag, says string
+		left       int64
+	}{{"--quiet=false", "are deleted afterwards", 1}, {"--keep", "are left there", 501}, {"--fill=false", "are left there", 501}} {
+		want(t, 0, []string{"loading " + nodesOf(t, data)[0].Redis + " with 500 keys", run.says}, append(bench, run.flag)...)
+		var status wire.Status
+		if err := json.Unmarshal([]byte(want(t, 0, nil, "status", "--json", "--data", data).stdout), &status); err != nil {
+			t.Fatal(err)
+		}
+		keys := int64(0)
+		for _, g := range status.Groups {
+			keys += g.Keys
+		}
+		if keys != run.left {
+			t.Errorf("after bench %s there are %d keys, want %d", run.flag, keys, run.left)
+		}
+	}
+	const slower = "groups share this machine"
+	if r := want(t, 0, nil, bench...); strings.Contains(r.stderr, slower) {
+		t.Errorf("of one group it says: %s", r.stderr)
+	}
+	want(t, 0, nil, "group", "add", "--yes", "--data", data)
+	want(t, 0, []string{"2 " + slower, "--groups 1"}, bench...)
+	// RAFTKV_ADDR names HTTP ports, for all other commands.
+	want(t, 0, []string{"loading " + nodesOf(t, data)[0].Redis + " with 5 keys"}, "bench", "--addr", nodesOf(t, data)[0].HTTP, "--requests=10", "--warmup=0s", "--clients=1", "--keys=5")
+	want(t, 0, nil, "down", "--data", data)
+	want(t, exitFailure, []string{"no node answers"}, bench...)
+}
+
+// Bench tells from each other why it could measure nothing, and fails.
+func TestWhyBenchMeasuresNothing(t *testing.T) {
+	t.Setenv(passwordVariable, "wrong")
+	release := make(chan struct{})
+	for _, test := range []struct{ what, addr, says string }{
+		{"a closed port", "127.0.0.1:" + itoa(cluster.FreePorts(t, 1)), "is the cluster running"},
+		{"a port that hangs up, as one with TLS", listen(t, func(net.Conn) {}), "give --tls-ca FILE"},
+		{"a wrong password", listen(t, func(c net.Conn) { io.WriteString(c, "-WRONGPASS invalid password\r\n") }), "set " + passwordVariable},
+		{"a node that hangs", listen(t, func(net.Conn) { <-release }), "timeout"},
+		{"a node that refuses all", listen(t, refuseAll), "no request succeeded"},
+	} {
+		t.Run(test.what, func(t *testing.T) {
+			want(t, exitFailure, []string{test.says}, "bench", "--addr", test.addr, "--fill=false", "--duration=10ms", "--warmup=0s", "--clients=1", "--quiet")
+		})
+	}
+	close(release)
+}
+
+// refuseAll lets somebody log in, and does nothing of what follows.
+func refuseAll(c net.Conn) {
+	for answer := "+OK\r\n"; ; answer = "-ERR no\r\n" {
+		if _, err := io.WriteString(c, answer); err != nil {
+			return
+		}
+		if _, err := c.Read(make([]byte, 4096)); err != nil {
+			return
+		}
+	}
+}

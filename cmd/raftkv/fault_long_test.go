@@ -1,1 +1,66 @@
+//go:build long
+
 package main
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/tests/cluster"
+)
+
+func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
+	data, ports := newFolder(t, 3)
+	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
+	put(t, nodesOf(t, data)[0].HTTP, "a", "1")
+	soon(t, []string{"wipe: n1; undo it with"}, "fault", "wipe", "n1", "--data", data) // the others have to answer
+	want(t, exitFailure, []string{"cannot be undone", "only n3 would have the data of group", "fault heal", "--force"}, "fault", "wipe", "n2", "--data", data)
+	if n := nodesOf(t, data)[1]; n.State() != localcluster.Running {
+		t.Errorf("n2 is %s after a wipe that was refused", n.State())
+	}
+	want(t, 0, []string{"n1 runs again"}, "fault", "heal", "--data", data)
+	cluster.Eventually(t, "n1 to have its data again", func() error {
+		if r := call(t, "fault", "wipe", "n2", "--data", data); r.code != 0 {
+			return errors.New(r.stderr)
+		}
+		return nil
+	})
+	want(t, 0, []string{"n2 runs again"}, "fault", "heal", "--data", data)
+	if got := read(t, nodesOf(t, data)[1].HTTP, "a"); got != "1" {
+		t.Errorf("a is %q", got)
+	}
+	// A majority may be killed: that can be undone.
+	want(t, 0, nil, "fault", "kill", "n1", "n2", "--data", data)
+	want(t, exitFailure, []string{"these do not answer: n1, n2", "up --detach"}, "balance", "off", "--data", data)
+	want(t, 0, []string{"n1 runs again", "n2 runs again"}, "fault", "heal", "--data", data)
+	want(t, 0, nil, "fault", "kill-all", "--data", data)
+	want(t, exitFailure, []string{"it is unknown whether others have the data", "up --detach", "--force"}, "fault", "wipe", "n1", "--data", data)
+}
+
+func TestHealStartsWhatADiskHasStopped(t *testing.T) {
+	data, ports := newFolder(t, 3)
+	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
+	for _, kind := range []string{"fail-fsync", "torn-write"} {
+		want(t, 0, nil, "fault", kind, "n2", "--data", data)
+		cluster.Eventually(t, "the end of n2", func() error {
+			// Its disk fails at the next write, which may succeed or not.
+			request, err := http.NewRequest(http.MethodPut, "http://"+nodesOf(t, data)[0].HTTP+"/v1/kv/a", strings.NewReader(kind))
+			if err != nil {
+				return err
+			}
+			response, err := http.DefaultClient.Do(request)
+			if err != nil {
+				return err
+			}
+			response.Body.Close()
+			if n := nodesOf(t, data)[1]; n.State() != localcluster.Dead {
+				return errors.New("it runs")
+			}
+			return nil
+		})
+		want(t, 0, []string{"n2 runs again"}, "fault", "heal", "--data", data)
+	}
+}

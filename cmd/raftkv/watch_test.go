@@ -1,1 +1,32 @@
 package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// streamOf serves a stream of events that ends, and notes since when it was asked.
+func streamOf(t *testing.T, asked *[]string, body string) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		*asked = append(*asked, r.URL.Query().Get("since"))
+		fmt.Fprint(w, body)
+	}))
+	t.Cleanup(s.Close)
+	return strings.TrimPrefix(s.URL, "http://")
+}
+
+func TestEvents(t *testing.T) {
+	var asked []string
+	addr := streamOf(t, &asked, "id: 0.0\n\nid: 5.0\nevent: x\ndata: {\"id\":\"5.0\",\"epoch\":5,\"text\":\"moved\",\"reason\":\"a < b\"}\n\n")
+	want(t, 0, []string{" moved: a < b\n"}, "events", "--addr", addr)
+	want(t, 0, []string{`{"id":"5.0",`, `"reason":"a < b"}`}, "events", "--addr", addr, "--json", "--since", "4.0")
+	want(t, exitMisuse, []string{"no position"}, "events", "--addr", addr, "--since", "yesterday")
+	want(t, exitFailure, []string{"no node answers"}, "events", "--addr", "127.0.0.1:1")
+	if !slices.Equal(asked, []string{"", "4.0"}) {
+		t.Errorf("asked since %q", asked)
+	}
+}
