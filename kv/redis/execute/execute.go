@@ -64,7 +64,8 @@ func WithoutKeys(spec *command.Spec, args [][]byte) kv.Reply {
 // refuseCollections refuses a command for strings if a key that it reads holds something else. Wrong arguments
 // come first, as if there were no key.
 func (c *Ctx) refuseCollections(spec *command.Spec, args [][]byte) (r kv.Reply, refused bool) {
-	for _, key := range spec.AppendKeys(nil, args)[ofStrings[spec.Number]-1:] {
+	var few [2][]byte
+	for _, key := range spec.AppendKeys(few[:0], args)[ofStrings[spec.Number]-1:] {
 		if it, found := c.Store.Get(key); !found || it.Kind == store.String {
 			continue
 		}

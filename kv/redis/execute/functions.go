@@ -216,7 +216,7 @@ var byNumber = func() (out []function) {
 var ofStrings = func() []int {
 	from := map[string]int{"bitop": 2}
 	for _, name := range []string{
-		"append", "bitcount", "bitfield", "bitfield_ro", "bitpos", "decr", "decrby", "delifeq", "get", "getbit", "getdel", "getex", "getrange", "getset",
+		"append", "bitcount", "bitfield", "bitfield_ro", "bitpos", "decr", "decrby", "delifeq", "getbit", "getdel", "getex", "getrange", "getset",
 		"incr", "incrby", "incrbyfloat", "lcs", "pfadd", "pfcount", "pfmerge", "setbit", "setrange", "strlen", "substr",
 	} {
 		from[name] = 1

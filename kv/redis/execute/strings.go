@@ -9,12 +9,16 @@ import (
 	"raftkv/kv/redis/store"
 )
 
+// get checks the type itself, so that the most frequent command looks its key up once.
 func get(c *Ctx, a [][]byte) kv.Reply {
-	it, ok := c.Store.Get(a[1])
-	if !ok || it.Kind != store.String { // MGET takes it for none
+	switch it, found := c.Store.Get(a[1]); {
+	case !found:
 		return kv.Reply{}
+	case it.Kind != store.String:
+		return ErrWrongType.Reply()
+	default:
+		return kv.BulkReply(it.Value)
 	}
-	return kv.BulkReply(it.Value)
 }
 
 // setOptions are what SET takes behind key and value.
@@ -205,7 +209,11 @@ func getEx(c *Ctx, a [][]byte) kv.Reply {
 func mget(c *Ctx, a [][]byte) kv.Reply {
 	out := make([]kv.Reply, 0, len(a)-1)
 	for i := range a[1:] {
-		out = append(out, get(c, a[i:]))
+		r := get(c, a[i:])
+		if r.Kind == kv.Error { // MGET takes a collection for no key
+			r = kv.Reply{}
+		}
+		out = append(out, r)
 	}
 	return kv.Reply{Kind: kv.Array, Elems: out}
 }
