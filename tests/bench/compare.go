@@ -101,7 +101,7 @@ func startAll(ctx context.Context, l *lab, names []string, keys load) ([]system,
 
 // rest pauses a system when what it does after load is done.
 func rest(ctx context.Context, s system) error {
-	if err := sleep(ctx, 200*time.Millisecond); err != nil {
+	if err := awaitQuiet(ctx); err != nil {
 		return err
 	}
 	return pause(s)
@@ -137,7 +137,11 @@ func turn(ctx context.Context, s system, l load, p point) (measurement, error) {
 	if err := resume(s); err != nil {
 		return measurement{}, err
 	}
-	if err := serving(ctx, s); err != nil {
+	err := serving(ctx, s)
+	if err == nil {
+		err = awaitQuiet(ctx)
+	}
+	if err != nil {
 		return measurement{}, errors.Join(err, pause(s)) // the others go on without it
 	}
 	m, err := measure(ctx, s, l, p)

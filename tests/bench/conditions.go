@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,15 +20,28 @@ type conditions struct {
 	Cores      int               `json:"cores"`
 	FileSystem string            `json:"file_system"`
 	Sync       time.Duration     `json:"write_4k_and_fdatasync_ns"` // median
+	Bandwidth  float64           `json:"disk_bytes_per_second"`     // of large durable writes
 	Versions   map[string]string `json:"versions"`
 }
 
 // look finds out, and measures the disk that dir is on.
 func look(dir string) (conditions, error) {
 	c := conditions{CPU: cpuName(), Cores: runtime.NumCPU(), FileSystem: fileSystem(dir), Versions: versions()}
-	var err error
-	c.Sync, err = syncTime(dir)
-	return c, err
+	small, err := syncTimes(dir, 4<<10) // about what one small entry of a log has
+	if err != nil {
+		return c, err
+	}
+	const large = 2_000_000
+	took, err := syncTimes(dir, large)
+	if err != nil {
+		return c, err
+	}
+	var all float64 // no median: a disk that is throttled lets some writes pass at once
+	for _, one := range took {
+		all += one
+	}
+	c.Sync, c.Bandwidth = time.Duration(spreadOf(small).median), float64(large*len(took))/time.Duration(all).Seconds()
+	return c, nil
 }
 
 func (c conditions) String() string {
@@ -35,8 +49,8 @@ func (c conditions) String() string {
 	if c.FileSystem == "tmpfs" {
 		warning = ", which is MEMORY: syncs cost nothing there; take a folder on a disk with -dir"
 	}
-	return fmt.Sprintf("%d cores (%s) shared by servers and generator; %s%s, 4 KiB write + fdatasync %s ms; hashicorp/raft %s, dragonboat %s, etcd %s, nats %s, redis %s, %s\n",
-		c.Cores, c.CPU, c.FileSystem, warning, ms(c.Sync), c.Versions[minimalName], c.Versions[dragonboatName], c.Versions[etcdName], c.Versions[natsName], c.Versions[redisName], runtime.Version())
+	return fmt.Sprintf("%d cores (%s) shared by servers and generator; %s%s, 4 KiB write + fdatasync %s ms, large writes %.0f MB/s; hashicorp/raft %s, dragonboat %s, etcd %s, nats %s, redis %s, %s\n",
+		c.Cores, c.CPU, c.FileSystem, warning, ms(c.Sync), c.Bandwidth/1e6, c.Versions[minimalName], c.Versions[dragonboatName], c.Versions[etcdName], c.Versions[natsName], c.Versions[redisName], runtime.Version())
 }
 
 func cpuName() string {
@@ -69,28 +83,55 @@ func fileSystem(dir string) string {
 	return fmt.Sprintf("file system %#x", s.Type)
 }
 
-// syncTime measures how long it takes to append 4 KiB durably, on average about
-// what one small raft entry costs.
-func syncTime(dir string) (time.Duration, error) {
+// syncTimes measures how many ns it takes to append so many bytes durably, some hundred times.
+func syncTimes(dir string, size int) (took []float64, err error) {
 	f, err := os.Create(filepath.Join(dir, "sync"))
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
-	block := make([]byte, 4<<10)
-	var took []float64
-	for range 200 {
+	block := make([]byte, size)
+	for range 300 {
 		start := time.Now()
 		if _, err := f.Write(block); err != nil {
-			return 0, err
+			return nil, err
 		}
 		if err := unix.Fdatasync(int(f.Fd())); err != nil {
-			return 0, err
+			return nil, err
 		}
 		took = append(took, float64(time.Since(start)))
 	}
-	return time.Duration(spreadOf(took).median), nil
+	return took, nil
+}
+
+// The machine is quiet if it works, or waits for a disk, for less than quietShare of one core during quietTime.
+const (
+	quietTime  = 200 * time.Millisecond
+	quietShare = 0.2
+	mostUnrest = 8 * time.Second
+)
+
+// awaitQuiet waits for the end of what servers do after a load, such as snapshots and compactions: it
+// would count against whatever is measured next.
+func awaitQuiet(ctx context.Context) error {
+	unix.Sync()
+	for start := time.Now(); time.Since(start) < mostUnrest; {
+		before := busyTime()
+		if err := sleep(ctx, quietTime); err != nil || (busyTime()-before).Seconds() < quietShare*quietTime.Seconds() {
+			return err
+		}
+	}
+	note("the machine is not quiet after %v", mostUnrest)
+	return nil
+}
+
+// busyTime returns how long all cores have not been idle so far.
+func busyTime() time.Duration {
+	var user, nice, system, idle, disk, interrupts, soft time.Duration
+	stat, _ := os.ReadFile("/proc/stat") // without it the machine counts as quiet
+	_, _ = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &disk, &interrupts, &soft)
+	return (user + nice + system + disk + interrupts + soft) * clockTick
 }
 
 func versions() map[string]string {
