@@ -38,7 +38,7 @@ type tooth struct {
 var teeth = []tooth{
 	{"ack-before-commit", 1, "none", "", []string{check.Linearizable}, 0},
 	{"no-sessions", 1, "slow-fsync LEADER 300ms", "", []string{check.Linearizable, check.ExactlyOnce, check.Counters}, 0},
-	{"no-fsync", 1, "kill-all", "", []string{check.Acknowledged, check.Counters, check.Linearizable}, 0},
+	{"no-fsync", 1, "kill-all", "--gap 1s", []string{check.Acknowledged, check.Counters, check.Linearizable}, 0}, // time to elect a leader
 	{"double-owner", 2, "migrate", "", []string{check.Acknowledged, check.Counters, check.Linearizable}, 0},
 	{"stale-reads", 1, "pause LEADER", "", []string{check.Linearizable}, 0},
 	{"no-barrier", 1, "failover", "--clients 4 --keys 1 --think 5ms --leader-reads", []string{check.Linearizable}, 0},

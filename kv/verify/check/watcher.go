@@ -163,7 +163,7 @@ func (w *watcher) await(ctx context.Context) {
 		w.mu.Lock()
 		missing := len(w.final)
 		w.mu.Unlock()
-		if missing == 0 {
+		if missing == 0 || w.stopsEarly() {
 			return
 		}
 		select {
@@ -173,6 +173,18 @@ func (w *watcher) await(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// stopsEarly gives up the verdict on watches if the run is to stop at a violation and has one: a cluster that has lost
+// writes may never tell of their deletion.
+func (w *watcher) stopsEarly() bool {
+	w.run.mu.Lock()
+	defer w.run.mu.Unlock()
+	stops := w.run.config.StopEarly && len(w.run.report.Problems) > 0
+	if stops {
+		w.run.report.undecided(Watches, "the run stopped early, before the last changes were told")
+	}
+	return stops
 }
 
 // unable says that the cluster's program is of before there were watches.
