@@ -178,12 +178,14 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 	if err := spec.CheckArity(len(args)); err != nil {
 		return kv.ErrorReply(err.Error())
 	}
-	slot, hasKeys, err := spec.Slot(args)
-	if err != "" && !s.undivided() {
-		return err.Reply()
-	}
-	if hasKeys && !s.slots.state[slot].Serves() {
-		return kv.ErrUnserved.Reply()
+	if !s.undivided() {
+		slot, hasKeys, err := spec.Slot(args)
+		if err != "" {
+			return err.Reply()
+		}
+		if hasKeys && !s.slots.state[slot].Serves() {
+			return kv.ErrUnserved.Reply()
+		}
 	}
 	if s.live != nil {
 		s.live.Runs(spec, args, s.by)
