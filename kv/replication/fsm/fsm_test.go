@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"reflect"
+	"slices"
 	"sync"
 	"testing"
 
@@ -393,5 +395,17 @@ func TestExpiredKeysAreCountedOnce(t *testing.T) {
 	}
 	if leader.Expired() != 1 || follower.Expired() != 0 || follower.Keys() != 2 {
 		t.Errorf("the leader counts %d, the follower %d with %d keys", leader.Expired(), follower.Expired(), follower.Keys())
+	}
+}
+
+// Only speed tells whether a store gathers pieces, so that no other test would notice.
+func TestRestoredStateGathersPieces(t *testing.T) {
+	m := newMachine()
+	m.apply(Raise, 0, RaiseLevel(Level))
+	for name, m := range map[string]*machine{"new": m, "restored": restored(t, m.snapshot(t), m.index)} {
+		m.apply(Commands, 0, slices.Repeat([][]byte{cmd("RPUSH", "list", "an element")}, 1000)...)
+		if reflect.ValueOf(m.state.store).Elem().FieldByName("gathered").Len() == 0 {
+			t.Errorf("no piece of a %s state waits", name)
+		}
 	}
 }

@@ -147,10 +147,7 @@ func readState(source io.Reader) (*state, snapshot.Header, error) {
 		return nil, header, err
 	}
 	s := r.state
-	s.store = r.loader.Done()
-	s.useLevel()
-	s.exec.Store = s.store
-	s.gateAll()
+	s.useStore(r.loader.Done())
 	for _, x := range r.sessions {
 		// When each changed is not written; later than it was does no harm.
 		x.changed = header.Index

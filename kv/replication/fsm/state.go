@@ -44,16 +44,21 @@ type state struct {
 
 func newState(st *store.Store) *state {
 	s := &state{
-		store:    st,
 		sessions: newSessions(),
 		slots:    new(slotTable),
 		users:    new(keptUsers),
-		exec:     execute.Ctx{Store: st, MaxValue: agreed.DefaultMaxValue},
+		exec:     execute.Ctx{MaxValue: agreed.DefaultMaxValue},
 	}
+	s.useStore(st)
+	return s
+}
+
+// useStore makes st the store of the state, and tells it the level and the slots.
+func (s *state) useStore(st *store.Store) {
+	s.store, s.exec.Store = st, st
 	st.Gather()
 	s.useLevel()
 	s.gateAll()
-	return s
 }
 
 // set takes over what options say of the state itself.
