@@ -128,10 +128,10 @@ func awaitQuiet(ctx context.Context) error {
 
 // busyTime returns how long all cores have not been idle so far.
 func busyTime() time.Duration {
-	var user, nice, system, idle, disk, interrupts, soft time.Duration
+	var user, nice, system, idle, disk, interrupts, soft int64
 	stat, _ := os.ReadFile("/proc/stat") // without it the machine counts as quiet
 	_, _ = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &disk, &interrupts, &soft)
-	return (user + nice + system + disk + interrupts + soft) * clockTick
+	return time.Duration(user+nice+system+disk+interrupts+soft) * clockTick
 }
 
 func versions() map[string]string {
