@@ -104,14 +104,14 @@ func serverAddr(owner, asked string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// call sends one command and returns its reply.
-func (s *socket) call(ctx context.Context, args ...string) (kv.Reply, error) {
-	if deadline, ok := ctx.Deadline(); ok {
-		s.nc.SetDeadline(deadline)
-		defer s.nc.SetDeadline(time.Time{})
+// call sends one command and returns its reply. If ctx ends first, the socket is of no use any more.
+func (s *socket) call(ctx context.Context, args ...string) (reply kv.Reply, err error) {
+	stop := context.AfterFunc(ctx, func() { s.nc.SetDeadline(time.Unix(1, 0)) })
+	if _, err = s.nc.Write(resp.AppendCommand(nil, args...)); err == nil {
+		reply, err = resp.ReadReply(s.r)
 	}
-	if _, err := s.nc.Write(resp.AppendCommand(nil, args...)); err != nil {
-		return kv.Reply{}, err
+	if !stop() {
+		return kv.Reply{}, ctx.Err()
 	}
-	return resp.ReadReply(s.r)
+	return reply, err
 }

@@ -44,8 +44,8 @@ func (s *socket) over() bool {
 		return false
 	}
 	nc := s.nc
-	if secure, ok := nc.(*tls.Conn); ok {
-		nc = rawio.Conn(secure.NetConn())
+	if c, ok := nc.(*tls.Conn); ok {
+		nc = rawio.Conn(c.NetConn())
 	}
 	looks, ok := nc.(interface{ Over() bool })
 	return ok && looks.Over()
@@ -57,15 +57,13 @@ func (t *RedisTarget) dialSocket(ctx context.Context, addr string, h *hub) (*soc
 			return nil, fmt.Errorf("%s: %w", addr, err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	// A host that is there takes a connection at once. Handshake and password need its processors, as operations do.
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	var dialer interface {
-		DialContext(ctx context.Context, network, addr string) (net.Conn, error)
-	} = new(net.Dialer)
-	if t.opts.TLS != nil {
-		dialer = &tls.Dialer{Config: t.opts.TLS}
+	nc, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addr)
+	if err == nil && t.opts.TLS != nil {
+		nc, err = secure(ctx, nc, addr, t.opts.TLS)
 	}
-	nc, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +86,20 @@ func (t *RedisTarget) dialSocket(ctx context.Context, addr string, h *hub) (*soc
 		return nil, fmt.Errorf("%s: AUTH: %w", addr, err)
 	}
 	return s, nil
+}
+
+// secure begins TLS on a connection to addr, or closes it.
+func secure(ctx context.Context, nc net.Conn, addr string, config *tls.Config) (net.Conn, error) {
+	if config.ServerName == "" {
+		config = config.Clone()
+		config.ServerName, _, _ = net.SplitHostPort(addr) // it was dialled
+	}
+	c := tls.Client(nc, config)
+	if err := c.HandshakeContext(ctx); err != nil {
+		nc.Close()
+		return nil, err
+	}
+	return c, nil
 }
 
 func (s *socket) close() { s.nc.Close() }
