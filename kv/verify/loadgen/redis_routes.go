@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"time"
 
@@ -110,8 +111,11 @@ func (s *socket) call(ctx context.Context, args ...string) (reply kv.Reply, err 
 	if _, err = s.nc.Write(resp.AppendCommand(nil, args...)); err == nil {
 		reply, err = resp.ReadReply(s.r)
 	}
-	if !stop() {
-		return kv.Reply{}, ctx.Err()
+	switch {
+	case stop():
+		return reply, err
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return kv.Reply{}, os.ErrDeadlineExceeded // which says "timeout" to people
 	}
-	return reply, err
+	return kv.Reply{}, ctx.Err()
 }
