@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"raftkv/kv/admin/localcluster"
@@ -17,9 +18,9 @@ func TestHealStartsNodesThoughAnAnswerIsLost(t *testing.T) {
 	if err := operator.Local.Kill("n1"); err != nil {
 		t.Fatal(err)
 	}
-	asked := 0
+	var asked atomic.Int32
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked++; asked == 1 {
+		if asked.Add(1) == 1 {
 			panic(http.ErrAbortHandler)
 		}
 		io.WriteString(w, `{"healed":[]}`)
