@@ -40,7 +40,7 @@ func (s *Server) noteTrouble(r *kv.Reply) {
 // noteSlow keeps one command of a turn that took long: they all waited for the same.
 func (t *turn) noteSlow(took time.Duration) {
 	s := &t.steps[0]
-	if args := s.args(); len(args) > 0 {
+	if args := s.args(t.space()); len(args) > 0 {
 		t.conn.noteSlow(s.spec, args, took)
 	}
 }
@@ -48,7 +48,7 @@ func (t *turn) noteSlow(took time.Duration) {
 // noteSlow keeps a command if it took long.
 func (c *conn) noteSlow(spec *command.Spec, args [][]byte, took time.Duration) {
 	if c.server.slow.Wants(took) {
-		c.server.slow.Note(spec, namesOf(args), took, c.nc.RemoteAddr().String(), c.Name())
+		c.server.slow.Note(spec, args, took, c.Remote, c.Name())
 	}
 }
 

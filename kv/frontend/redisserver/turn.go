@@ -65,13 +65,13 @@ func (s *step) raw() []byte {
 	return p.Commands[from:p.Ends[s.at]]
 }
 
-// args returns the step's command.
-func (s *step) args() [][]byte {
+// args returns the step's command, for which it may use space.
+func (s *step) args(space [][]byte) [][]byte {
 	if s.read {
 		return s.run.reads[s.at].args
 	}
 	raw := s.raw()
-	args, _, _ := resp.ParseCommand(raw, nil, len(raw))
+	args, _, _ := resp.ParseCommand(raw, space, len(raw))
 	return args
 }
 
@@ -262,7 +262,7 @@ func (t *turn) again(s *step) kv.Reply {
 	} else if now.After(t.until) { // a pipeline may have thousands
 		return *s.reply()
 	}
-	args := s.args()
+	args := s.args(nil)
 	execute := func(g routing.Group) kv.Reply { return server.pads.ReadOne(server.ctx, g, s.slot, s.spec, args) }
 	if !s.read {
 		execute = func(g routing.Group) kv.Reply {

@@ -1,8 +1,9 @@
 package stats
 
 import (
-	"bytes"
 	"fmt"
+	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
 )
 
 // Bounds of what SLOWLOG keeps of a command, as in Redis.
@@ -28,14 +30,16 @@ type Slowlog struct {
 
 	mu      sync.Mutex
 	next    int64
-	entries []entry // the newest last
+	entries []entry // a ring
+	oldest  int     // in entries
 	spikes  []spike // the newest last
 }
 
 type entry struct {
 	id, at, took int64 // Unix time in s; µs
 	args         [][]byte
-	from, name   string
+	from         net.Addr
+	name         string
 }
 
 // NewSlowlog returns an empty log with Redis's thresholds.
@@ -52,8 +56,9 @@ func (l *Slowlog) Wants(took time.Duration) bool {
 	return threshold >= 0 && took.Microseconds() >= threshold || latency > 0 && took.Milliseconds() >= latency
 }
 
-// Note keeps a command that the log wants, with the address and the name of its client.
-func (l *Slowlog) Note(spec *command.Spec, args [][]byte, took time.Duration, from, name string) {
+// Note keeps a command that the log wants, with the address and the name of its client. All commands are slow when the
+// server is busy, so a full log allocates nothing: the command takes the room of the oldest.
+func (l *Slowlog) Note(spec *command.Spec, args [][]byte, took time.Duration, from net.Addr, name string) {
 	now := time.Now().Unix()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,24 +68,43 @@ func (l *Slowlog) Note(spec *command.Spec, args [][]byte, took time.Duration, fr
 	if threshold := l.Threshold.Load(); threshold < 0 || took.Microseconds() < threshold {
 		return
 	}
-	l.entries = append(l.entries, entry{id: l.next, at: now, took: took.Microseconds(), args: shortened(command.Redacted(spec, args)), from: from, name: name})
-	l.next++
-	if extra := int64(len(l.entries)) - l.Most.Load(); extra > 0 {
-		clear(l.entries[:extra]) // no copy of the others: all commands are slow when the server is busy
-		l.entries = l.entries[extra:]
+	if e := l.room(); e != nil {
+		*e = entry{id: l.next, at: now, took: took.Microseconds(), args: shorten(e.args, command.Redacted(spec, args)), from: from, name: name}
 	}
+	l.next++
 }
 
-// shortened copies what is kept of a command's arguments.
-func shortened(args [][]byte) (out [][]byte) {
-	for i, a := range args {
-		switch {
+// room returns the place of the newest entry; nil: none is kept.
+func (l *Slowlog) room() *entry {
+	most, n := l.Most.Load(), len(l.entries)
+	if int64(n) > most || int64(n) < most && l.oldest > 0 { // Most has changed
+		l.entries, l.oldest = slices.Concat(l.entries[l.oldest:], l.entries[:l.oldest])[max(int64(n)-most, 0):], 0
+	}
+	switch {
+	case most == 0:
+		return nil
+	case int64(n) < most:
+		l.entries = append(l.entries, entry{})
+		return &l.entries[n]
+	}
+	e := &l.entries[l.oldest]
+	l.oldest = (l.oldest + 1) % len(l.entries)
+	return e
+}
+
+// shorten copies what is kept of a command's arguments over those of an earlier one, with keys as clients know them.
+func shorten(out, args [][]byte) [][]byte {
+	kept := min(len(args), maxArguments)
+	out = slices.Grow(out[:0], kept)[:kept]
+	for i := range out {
+		switch a := database.Name(args[i]); {
 		case i == maxArguments-1 && len(args) > maxArguments:
-			return append(out, fmt.Appendf(nil, "... (%d more arguments)", len(args)-i))
+			out[i] = fmt.Appendf(out[i][:0], "... (%d more arguments)", len(args)-i)
 		case len(a) > maxArgument:
-			out = append(out, fmt.Appendf(nil, "%s... (%d more bytes)", a[:maxArgument], len(a)-maxArgument))
+			out[i] = append(append(out[i][:0], a[:maxArgument]...), "... ("...)
+			out[i] = append(strconv.AppendInt(out[i], int64(len(a)-maxArgument), 10), " more bytes)"...)
 		default:
-			out = append(out, bytes.Clone(a))
+			out[i] = append(out[i][:0], a...)
 		}
 	}
 	return out
@@ -96,7 +120,7 @@ func (l *Slowlog) Answer(a [][]byte) kv.Reply {
 	case "len":
 		return kv.IntReply(int64(len(l.entries)))
 	case "reset":
-		l.entries = nil
+		l.entries, l.oldest = nil, 0
 		return kv.OK
 	}
 	return command.UnknownSubcommand(a).Reply()
@@ -116,7 +140,7 @@ func (l *Slowlog) get(a [][]byte) kv.Reply {
 	}
 	out := kv.ArrayReply()
 	for i := len(l.entries) - 1; i >= 0 && (count < 0 || int64(len(out.Elems)) < count); i-- {
-		out.Elems = append(out.Elems, l.entries[i].reply())
+		out.Elems = append(out.Elems, l.entries[(l.oldest+i)%len(l.entries)].reply())
 	}
 	return out
 }
@@ -124,7 +148,7 @@ func (l *Slowlog) get(a [][]byte) kv.Reply {
 func (e *entry) reply() kv.Reply {
 	args := kv.ArrayReply()
 	for _, a := range e.args {
-		args.Elems = append(args.Elems, kv.BulkReply(a))
+		args.Elems = append(args.Elems, kv.BulkString(string(a))) // a copy: the next command overwrites a
 	}
-	return kv.ArrayReply(kv.IntReply(e.id), kv.IntReply(e.at), kv.IntReply(e.took), args, kv.BulkString(e.from), kv.BulkString(e.name))
+	return kv.ArrayReply(kv.IntReply(e.id), kv.IntReply(e.at), kv.IntReply(e.took), args, kv.BulkString(e.from.String()), kv.BulkString(e.name))
 }
