@@ -243,6 +243,11 @@ func TestClosed(t *testing.T) {
 	if !errors.Is(err, ErrClosed) || errors.Is(err, ErrUncertain) {
 		t.Errorf("closed before a read: %v", err)
 	}
+	ctx, release := c.bound(t.Context(), once)
+	defer release()
+	if ctx.Err() == nil {
+		t.Error("a closed client has time to send a write")
+	}
 	if err := c.Close(); err != nil {
 		t.Errorf("closed twice: %v", err)
 	}

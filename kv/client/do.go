@@ -53,6 +53,9 @@ func (c *Client) bound(ctx context.Context, e effect) (context.Context, func()) 
 	} else {
 		ctx, cancel = context.WithCancel(ctx)
 	}
+	if c.ctx.Err() != nil {
+		cancel() // at once: AfterFunc may come to it when the command has been sent
+	}
 	unwatch := context.AfterFunc(c.ctx, cancel)
 	return ctx, func() { unwatch(); cancel() }
 }
