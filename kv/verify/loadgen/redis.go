@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -99,14 +100,25 @@ func (t *RedisTarget) refresh(ctx context.Context, outdated *routes, hint string
 	if outdated != nil {
 		addrs = append(addrs, outdated.addrs...)
 	}
+	r, err := t.askAny(ctx, addrs, askTimeout)
+	if outdated == nil && (errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)) {
+		r, err = t.askAny(ctx, addrs, firstAskTimeout)
+	}
+	if err == nil {
+		t.routes.Store(r)
+	}
+	return r, err
+}
+
+// askAny returns the answer of the first server that gives one within timeout.
+func (t *RedisTarget) askAny(ctx context.Context, addrs []string, timeout time.Duration) (*routes, error) {
 	errs := []error{errors.New("no server tells who serves the slots")}
 	for i, addr := range addrs {
 		if slices.Contains(addrs[:i], addr) {
 			continue
 		}
-		r, err := t.ask(ctx, addr)
+		r, err := t.ask(ctx, addr, timeout)
 		if err == nil {
-			t.routes.Store(r)
 			return r, nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", addr, err))

@@ -34,12 +34,16 @@ func (r *routes) addr(slot uint16, client int) string {
 // single says that one server gets everything, so that slots do not matter.
 func (r *routes) single() bool { return r.owner == nil || len(r.addrs) == 1 }
 
-// askTimeout bounds how long one server may take to tell the slots.
-const askTimeout = time.Second
+// askTimeout bounds how long one server may take to tell the slots. If none has ever done so, a run would fail: then each
+// gets firstAskTimeout, too.
+const (
+	askTimeout      = time.Second
+	firstAskTimeout = 5 * time.Second
+)
 
 // ask asks one server who serves which slot.
-func (t *RedisTarget) ask(ctx context.Context, addr string) (*routes, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (t *RedisTarget) ask(ctx context.Context, addr string, timeout time.Duration) (*routes, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	s, err := t.dialSocket(ctx, addr, nil)
 	if err != nil {

@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"io"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -52,5 +54,30 @@ func TestLoginEndsWithItsContext(t *testing.T) {
 	defer cancel()
 	if err := loginAt(ctx, t, func() { cancel(); <-t.Context().Done() }); !errors.Is(err, context.Canceled) {
 		t.Errorf("it ended with %v", err)
+	}
+}
+
+// On a busy machine no server may tell the slots as quickly as it should.
+func TestSlowServersAreAskedAgain(t *testing.T) {
+	t.Parallel()
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var server sync.WaitGroup
+	t.Cleanup(func() { l.Close(); server.Wait() })
+	server.Go(func() {
+		for _, answer := range []string{"", "-ERR no cluster\r\n"} {
+			nc, err := l.Accept()
+			if err != nil {
+				return
+			}
+			_, _ = nc.Write([]byte(answer)) // the client tells if it does not come
+			_, _ = io.Copy(io.Discard, nc)
+			nc.Close()
+		}
+	})
+	if _, err := Redis([]string{l.Addr().String()}, RedisOptions{}).refresh(t.Context(), nil, ""); err != nil {
+		t.Error(err)
 	}
 }
