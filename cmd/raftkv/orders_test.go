@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/wire"
@@ -25,6 +24,7 @@ type fakeNode struct {
 	answer   string   // to orders
 	code     int
 	progress *wire.MoveProgress // of all migrations
+	listed   bool               // somebody has asked for them
 	next     func()             // called after each look at the map
 }
 
@@ -61,6 +61,7 @@ func newFakeNode(t *testing.T) *fakeNode {
 				f.next()
 			}
 		case r.URL.Path == "/v1/migrations" && r.Method == http.MethodGet:
+			f.listed = true
 			list := []wire.Migration{}
 			for _, x := range f.m.Migrations {
 				list = append(list, wire.Migration{Migration: x, Progress: f.progress})
@@ -266,9 +267,8 @@ func TestSlotsMoveWaits(t *testing.T) {
 	t.Run("slow", func(t *testing.T) {
 		f := start(t)
 		f.progress = &wire.MoveProgress{Step: "chunk", Keys: 1000, Records: 250, Bytes: 3e6, ElapsedMS: 2000}
-		since := time.Now()
 		f.next = func() {
-			if time.Since(since) < 3*time.Second {
+			if !f.listed {
 				return
 			}
 			f.m.Epoch, f.m.Migrations = 9, nil

@@ -78,7 +78,7 @@ func TestPasswordChangesUnderAClient(t *testing.T) {
 func TestSubscribesPastAHungNode(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{AttemptTimeout: 50 * time.Millisecond})
-	f.script(hang, down) // any answer will do here
+	f.script(append([]action{hang}, repeat(down, 1000)...)...) // any answer will do here
 	ctx := ended(t, 10*time.Second)
 	select {
 	case <-c.subscribe(ctx, "channel", "message"):

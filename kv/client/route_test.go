@@ -203,7 +203,7 @@ func TestNodesThatLeftAreForgotten(t *testing.T) {
 
 func TestPoolIsBounded(t *testing.T) {
 	f := newFake(t, 1)
-	c := f.client(Options{PoolSize: 2})
+	c := f.client(Options{PoolSize: 2, AttemptTimeout: time.Hour})
 	waitForRoutes(t, c, f.nodes[0])
 	f.set(func() { f.onCommand = func(*fakeNode, []string) action { return hang } })
 	ctx := ended(t, time.Hour)

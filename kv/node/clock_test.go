@@ -2,7 +2,7 @@ package node
 
 import (
 	"fmt"
-	"strings"
+	"regexp"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -38,7 +38,7 @@ func TestTimeAheadExpiresNothing(t *testing.T) {
 	c.do(n, "SET", "any", "1")
 	ahead.Store(0)
 	c.do(n, "SET", "any", "2")
-	if says := n.Status(t.Context()).Nodes[0].Problem; !strings.Contains(says, "the time of group 1 is 3h0m0s ahead") {
+	if says := n.Status(t.Context()).Nodes[0].Problem; !regexp.MustCompile(`the time of group 1 is (3h0m0s|2h59m\d+s) ahead`).MatchString(says) {
 		t.Errorf("the node says of its time: %q", says)
 	}
 }

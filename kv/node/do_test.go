@@ -87,7 +87,11 @@ func TestForwardedCommandsHoldUpNobody(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := other.cluster.Greet(t.Context(), leader.config.Peer); err != nil {
-		t.Errorf("the leader's node does not answer: %v", err)
-	}
+	cluster.Eventually(t, "an answer of the leader's node", func() error {
+		_, err := other.cluster.Greet(t.Context(), leader.config.Peer)
+		if n, _ := leader.cluster.Group(1).Waiting(); err == nil && n < commands/2 {
+			err = fmt.Errorf("it has answered when only %d commands waited", n)
+		}
+		return err
+	})
 }

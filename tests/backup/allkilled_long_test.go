@@ -41,13 +41,14 @@ func TestAllKilledInRestore(t *testing.T) {
 	for round := range 6 {
 		run := cluster.Begin(t, "restore", files[to], "--data", c.Dir(), "--replace")
 		moment, client, key := time.Now().Add(rand.N(took)), c.Client(), fmt.Sprint("key:", rand.IntN(keys))
-		seen := round%2 == 1 // somebody has seen a key of the file: there is no way back
+		seen := false // somebody has seen a key of the file: there is no way back
 		run.Until(t, func() bool {
-			if !seen {
+			if round%2 == 0 {
 				return time.Now().After(moment)
 			}
-			reply, _ := client.Do("GET", key)
-			return string(reply.Str) != is
+			reply, how := client.Do("GET", key)
+			seen = how == cluster.Done && reply.Err() == nil && string(reply.Str) != is
+			return seen
 		})
 		run.Kill()
 		c.KillAll()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"testing"
+	"time"
 
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/summary"
@@ -53,11 +54,17 @@ func TestTrafficSeesBrokenRules(t *testing.T) {
 			t.Errorf("the status has %+v, %v, and not %q", status.Faults, err, begun.Fault)
 		}
 		var wrong *summary.Wrong
+		ordered := time.Now()
 		cluster.Eventually(t, "a wrong answer under "+line, func() error {
-			if wrong = w.State().Wrong; wrong == nil {
-				return errors.New("none")
+			if wrong = w.State().Wrong; wrong != nil {
+				return nil
 			}
-			return nil
+			if time.Since(ordered) > 15*time.Second { // it has hit a node that led no more
+				order(http.MethodDelete, "/v1/faults", nil, nil)
+				order(http.MethodPost, "/v1/faults", map[string]string{"fault": line}, &begun)
+				ordered = time.Now()
+			}
+			return errors.New("none")
 		})
 		t.Logf("%s: %d ms later: %s %s", begun.Fault, wrong.AtMS-begun.StartedMS, wrong.Text, wrong.More)
 		order(http.MethodDelete, "/v1/faults", nil, nil)

@@ -20,7 +20,7 @@ import (
 // Programs that select a database, as by redis://host:port/1, have it for themselves at any node, also while leaders
 // die. All its keys are in one slot, and those that come and go disturb no transaction or script.
 func TestDatabases(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Standalone: true})
+	c := cluster.Start(t, cluster.Options{Standalone: true, Flags: []string{cluster.Steady}})
 	ctx, cancel := context.WithTimeout(context.Background(), 2*cluster.Patience)
 	defer cancel()
 	open := func(db int) (all []*redis.Client) {

@@ -50,7 +50,8 @@ func TestEviction(t *testing.T) {
 	}
 
 	watch := func() {
-		if used := infoNumber(t, leader.Info(ctx, "memory").Val(), "used_memory_dataset"); used > cacheLimit {
+		const round = 200 * 1000 // bytes: all are admitted while there is any room
+		if used := infoNumber(t, leader.Info(ctx, "memory").Val(), "used_memory_dataset"); used > cacheLimit+round {
 			t.Errorf("%d bytes are used, and the limit is %d", used, cacheLimit)
 		}
 	}

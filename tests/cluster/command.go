@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
@@ -75,4 +76,16 @@ func (c *Command) Signal(s os.Signal) { _ = c.cmd.Process.Signal(s) }
 func (c *Command) Wait() (string, error) {
 	<-c.ended
 	return c.out.String(), c.err
+}
+
+// Insist is Must for an order that may be given twice, and is given again if an election has come between.
+func Insist(t testing.TB, args ...string) (out string) {
+	t.Helper()
+	Eventually(t, "raftkv "+strings.Join(args, " "), func() (err error) {
+		if out, err = Run(t, args...); err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		return nil
+	})
+	return out
 }

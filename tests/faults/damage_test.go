@@ -179,6 +179,13 @@ func TestWipedNodeRejoins(t *testing.T) {
 	client := c.Client()
 	defer client.Close()
 	fillForDamage(t, c, client)
+	c.Eventually("a node that may die", func() error {
+		s, err := c.Status()
+		if err == nil && s.MayDie < 1 {
+			err = errors.New("not all vote yet")
+		}
+		return err
+	})
 	victim := c.At("n1") // the one that began the cluster must not begin another
 	before, err := replica(c, "n1")
 	if err != nil {

@@ -51,6 +51,9 @@ func (b broken) Eventually(what string, fn func() error) {
 func (b broken) fault(line string) string {
 	b.t.Helper()
 	said, err := b.tryFault(line)
+	for try := 0; try < 5 && err != nil && strings.Contains(err.Error(), "nothing was broken"); try++ { // its node was slow to answer
+		said, err = b.tryFault(line)
+	}
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -115,6 +115,7 @@ func TestDamagedGroupRecoversAlone(t *testing.T) {
 func TestWipedNodeComesBack(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Nodes: 5, Groups: 8})
 	write(t, c, "before")
+	whole(c)
 	before := replicasThatVote(c, "n1", 2)
 	if err := c.Kill("n1"); err != nil {
 		t.Fatal(err)

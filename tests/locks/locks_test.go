@@ -139,7 +139,7 @@ func TestHoldersAndLeadersDie(t *testing.T) {
 func TestOrderOfWaiting(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Nodes: 1})
 	own := newClient(t, c)
-	holder, err := own.Lock(t.Context(), "queue", 10*time.Second)
+	holder, err := own.Lock(t.Context(), "queue", time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestOrderOfWaiting(t *testing.T) {
 			ctx = impatient
 		}
 		all.Go(func() {
-			l, err := own.Lock(ctx, "queue", 10*time.Second)
+			l, err := own.Lock(ctx, "queue", time.Minute)
 			if i == 1 {
 				if !errors.Is(err, context.Canceled) {
 					t.Errorf("given up: %v", err)

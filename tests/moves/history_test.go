@@ -19,17 +19,23 @@ func TestHistoryWithMovingSlots(t *testing.T) {
 	c := still(t)
 	h := linearizability.NewHistory()
 	stop := linearizability.Work(c, h, keysIn(moving, "key-", 6), seed)
-	var moves int
+	var moves atomic.Int64
 	var stopped atomic.Bool
 	var mover sync.WaitGroup
 	mover.Go(func() {
 		for !stopped.Load() {
 			if moveOn(c, &stopped) {
-				moves++
+				moves.Add(1)
 			}
 		}
 	})
-	linearizability.BreakThings(t, c, seed, linearizability.Duration(t, 20*time.Second))
+	least := int64(1)
+	if long.Run {
+		least = 5
+	}
+	for i := uint64(0); i < 10 && moves.Load() < least; i++ {
+		linearizability.BreakThings(t, c, seed+i, linearizability.Duration(t, 20*time.Second))
+	}
 	stopped.Store(true)
 	mover.Wait()
 	stop()
@@ -40,9 +46,9 @@ func TestHistoryWithMovingSlots(t *testing.T) {
 		}
 		return settled(m, m.Owner[moving.From()])
 	})
-	t.Logf("%d moves ended", moves)
-	if moves < 1 || long.Run && moves < 5 {
-		t.Errorf("only %d moves: this proves little", moves)
+	t.Logf("%d moves ended", moves.Load())
+	if moves.Load() < least {
+		t.Error("too few moves: this proves little")
 	}
 	h.Judge(t, seed)
 }

@@ -27,9 +27,10 @@ func TestRightsEndEverywhere(t *testing.T) {
 		}
 		t.Cleanup(func() { conn.Close() })
 		for _, line := range first {
-			if r, err := conn.Do(strings.Fields(line)...); err != nil || r.Err() != nil {
-				t.Fatal(id, line, r.String(), err)
-			}
+			c.Eventually(id+": "+line, func() error { // nobody waits until all nodes have heard of a new user
+				r, err := conn.Do(strings.Fields(line)...)
+				return errors.Join(err, r.Err())
+			})
 		}
 		return conn
 	}

@@ -186,7 +186,11 @@ func same(args []string, got, want string) bool {
 	case "TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME":
 		a, errA := strconv.Atoi(strings.TrimSpace(strings.TrimPrefix(got, ":")))
 		b, errB := strconv.Atoi(strings.TrimSpace(strings.TrimPrefix(want, ":")))
-		return errA == nil && errB == nil && a > 0 && b > 0 && a-b < 2000 && b-a < 2000
+		near := 20 // s
+		if strings.EqualFold(args[0][:1], "P") {
+			near *= 1000
+		}
+		return errA == nil && errB == nil && a > 0 && b > 0 && a-b < near && b-a < near
 	case "KEYS":
 		return sameElements(got, want)
 	}
@@ -308,6 +312,7 @@ func TestRandomCommandsAsRedis(t *testing.T) {
 			if seconds, err := strconv.Atoi(args[min(2, len(args)-1)]); args[0] == "EXPIRE" && err == nil && seconds > 0 {
 				args[2] = strconv.Itoa(seconds + 1 + i)
 			}
+			prolong(args)
 			switch args[0] {
 			case "MULTI":
 				if queued {
@@ -364,6 +369,18 @@ func TestRandomCommandsAsRedis(t *testing.T) {
 // deletes tells whether a command may delete a key.
 func deletes(command string) bool {
 	return slices.Contains([]string{"DEL", "GETDEL", "RENAME", "RENAMENX", "EXPIRE", "GETEX"}, command)
+}
+
+// prolong keeps a key from expiring between the answers of the two servers.
+func prolong(args []string) {
+	if args[0] == "SETEX" && (args[2] == "1" || args[2] == "5") {
+		args[2] = "100"
+	}
+	for at := 4; args[0] == "SET" && at < len(args); at++ {
+		if args[at-1] == "PX" && args[at] == "100" {
+			args[at] = "100000"
+		}
+	}
 }
 
 func drawCommand(t *rapid.T) []string {

@@ -132,10 +132,11 @@ func pickMessage(ctx context.Context, t *testing.T) {
 	t.Helper()
 	const find = `(() => {
 		document.getElementById('fit').click();
-		const m = window.logfilter.data.messages.find(m => m.k === 'vote' && m.s != null && m.r != null && m.r - m.s < 20 && Math.abs(m.f - m.t) === 1);
+		const m = window.logfilter.data.messages.filter(m => m.k === 'vote' && m.s != null && m.r != null && Math.abs(m.f - m.t) === 1)
+			.sort((a, b) => (a.r - a.s) - (b.r - b.s))[0];
 		if (!m) return [];
 		const {y, view, zoom} = window.logfilter;
-		for (let i = 0; i < 40 && view().until - view().from > 50; i++) zoom(1.5, y(m.s));
+		for (let i = 0; i < 40 && view().until - view().from > Math.max(50, 4 * (m.r - m.s)); i++) zoom(1.5, y(m.s));
 		const lanes = window.logfilter.lanes(), c = document.querySelector('canvas').getBoundingClientRect();
 		return [c.left + (lanes[m.f] + lanes[m.t]) / 2, c.top + (y(m.s) + y(m.r)) / 2];
 	})()`

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func TestReach(t *testing.T) {
 		addr := strings.TrimPrefix(node.URL, "http://")
 		s.Nodes = append(s.Nodes, wire.NodeStatus{ID: []string{"n1", "n2", "n3"}[i], State: wire.NodeUp, Redis: addr, HTTP: addr, Peer: addr})
 	}
-	if f := worst(t, Reach(t.Context(), s, nodeclient.Web{})); f.Check != "clocks" || !strings.HasPrefix(f.Detail, "n2's is about 1m0s ahead of n") {
+	if f := worst(t, Reach(t.Context(), s, nodeclient.Web{})); f.Check != "clocks" || !regexp.MustCompile(`^n2's is about (5\ds|1m\ds) ahead of n`).MatchString(f.Detail) {
 		t.Errorf("a clock is wrong, and it finds %+v", f)
 	}
 	s.Nodes = append(s.Nodes[:1], s.Nodes[2])

@@ -92,6 +92,17 @@ func watching(t *testing.T, c *localcluster.Cluster, processes []*localcluster.P
 	}, done
 }
 
+// awaitFirstLook returns when Watch has seen the cluster as it is.
+func awaitFirstLook(t *testing.T, c *localcluster.Cluster, next func() localcluster.Event) {
+	t.Helper()
+	for _, order := range []func(string) error{c.Pause, c.Resume} {
+		if err := order("n1"); err != nil {
+			t.Fatal(err)
+		}
+		next()
+	}
+}
+
 func TestWatch(t *testing.T) {
 	c := newCluster(t, 2)
 	processes := start(t, c, "n1", "n2")
@@ -127,6 +138,7 @@ func TestWatch(t *testing.T) {
 func TestWatchReportsAnAddedNode(t *testing.T) {
 	c := newCluster(t, 1)
 	next, _ := watching(t, c, start(t, c, "n1"))
+	awaitFirstLook(t, c, next)
 	added, release, err := c.Add(deadline(t))
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +180,8 @@ func TestWatchEndsWhenTheClusterIsStopped(t *testing.T) {
 // Whoever stops a cluster that is watched here, and starts it again at once, has it for themselves.
 func TestWatchEndsThoughTheClusterIsStartedAgain(t *testing.T) {
 	c := newCluster(t, 1)
-	_, ended := watching(t, c, start(t, c, "n1"))
+	next, ended := watching(t, c, start(t, c, "n1"))
+	awaitFirstLook(t, c, next)
 	other := openCluster(t, c.Dir())
 	if _, err := other.Stop(grace); err != nil {
 		t.Fatal(err)

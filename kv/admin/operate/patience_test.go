@@ -15,13 +15,13 @@ import (
 )
 
 // loading is how long a fake node loads its data: longer than one that does nothing is waited for.
-const loading = 5 * time.Second
+const loading = 6 * time.Second
 
 // A node that loads its data is waited for, however long that takes, and one that does nothing is not.
 func TestNodesThatLoadAreWaitedFor(t *testing.T) {
 	before := startTimeout
 	defer func() { startTimeout = before }()
-	startTimeout = loading / 3
+	startTimeout = loading * 2 / 3
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

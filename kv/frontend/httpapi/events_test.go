@@ -111,7 +111,9 @@ func TestEventsFollow(t *testing.T) {
 	url := serveEvents(t, n)
 	lines := bufio.NewScanner(open(t, url+"?format=json").Body)
 	for epoch := 1; epoch < 4; epoch++ {
-		if !lines.Scan() || !strings.Contains(lines.Text(), fmt.Sprintf(`"id":"%d.0"`, epoch)) {
+		for lines.Scan() && lines.Text() == "" { // heartbeats
+		}
+		if !strings.Contains(lines.Text(), fmt.Sprintf(`"id":"%d.0"`, epoch)) {
 			t.Fatalf("line %q, %v; want the event of epoch %d", lines.Text(), lines.Err(), epoch)
 		}
 		n.add()

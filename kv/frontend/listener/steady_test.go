@@ -54,8 +54,9 @@ func TestDeadlineIsForWhoReadsNothing(t *testing.T) {
 			}
 		}
 	}}).(*steady)
-	server.SetWriteDeadline(time.Now().Add(50 * time.Millisecond))
-	if n, err := server.Write(make([]byte, 256<<20)); !errors.Is(err, os.ErrDeadlineExceeded) {
+	much := make([]byte, 256<<20)
+	server.SetWriteDeadline(time.Now().Add(time.Second / 4))
+	if n, err := server.Write(much); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("%d bytes were written, %v", n, err)
 	}
 	if rounds <= reads {

@@ -38,12 +38,17 @@ func (w *world) hearWrites(q *blocking.Queues) {
 	}
 }
 
-// waits sends a command, and returns when the client waits.
+// waits sends a command, and returns when the client has looked in vain, and waits.
 func (p *peer) waits(w *world, other *peer, command string) {
 	p.t.Helper()
-	before := strings.Count(other.do("CLIENT", "LIST"), "flags=b")
+	blocked := func() string {
+		_, n, _ := strings.Cut(other.do("INFO", "clients"), "blocked_clients:")
+		n, _, _ = strings.Cut(n, "\r")
+		return n
+	}
+	before := blocked()
 	p.send(strings.Fields(command)...)
-	for until := time.Now().Add(patience); strings.Count(other.do("CLIENT", "LIST"), "flags=b") == before; {
+	for until := time.Now().Add(patience); blocked() == before; {
 		if time.Now().After(until) {
 			p.t.Fatalf("%s does not wait", command)
 		}
@@ -65,7 +70,7 @@ func TestBlockedByNobody(t *testing.T) {
 		r.want("[{q}high a 1]")
 		r.waits(w, q, "BZPOPMIN k 0")
 		s := w.dial(t)
-		s.waits(w, q, "BLPOP k 2")
+		s.waits(w, q, "BLPOP k 0")
 		q.sees("RPUSH k v", "1")
 		s.want("[k v]")
 		q.sees("ZADD k 1 v", "1")

@@ -69,8 +69,8 @@ func TestScripts(t *testing.T) {
 			{"GET|k", "w"},
 			{"EVAL|return redis.call('persist', KEYS[1])|1|k", "1"},
 			{"TTL|k", "-1"},
-			{"EVAL|return redis.call('expire', KEYS[1], 50)|1|k", "1"},
-			{"TTL|k", "50"},
+			{"EVAL|return redis.call('expireat', KEYS[1], 9000000000)|1|k", "1"},
+			{"EXPIRETIME|k", "9000000000"},
 			{"EVAL|return redis.call('del', KEYS[1])|1|k", "1"},
 			{"EXISTS|k", "0"},
 		} {

@@ -267,9 +267,13 @@ func TestSlowReader(t *testing.T) {
 		slow.send("SET", "k", strings.Repeat("v", 1<<20))
 		slow.want("OK")
 		slow.Write(bytes.Repeat(resp.AppendCommand(nil, "GET", "k"), 64))
-		for w.Stats.SlowReaders.Load() == 0 {
-			other.ping()
-		}
+		other.ping()
+		cluster.Eventually(t, "the slow one is cut off", func() error {
+			if w.Stats.SlowReaders.Load() == 0 {
+				return errors.New("not yet")
+			}
+			return nil
+		})
 		if _, err := io.Copy(io.Discard, slow.r); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Error("the connection is still open")
 		}

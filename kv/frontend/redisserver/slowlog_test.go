@@ -16,6 +16,8 @@ func TestSlowlog(t *testing.T) {
 		for _, step := range []struct{ command, want string }{
 			{"AUTH secret", "OK"},
 			{"CLIENT SETNAME me", "OK"},
+			{"CONFIG SET slowlog-log-slower-than -1", "OK"},
+			{"SLOWLOG RESET", "OK"},
 			{"SLOWLOG LEN", "0"},
 			{"CONFIG SET slowlog-log-slower-than x", "ERR CONFIG SET failed (possibly related to argument 'slowlog-log-slower-than') - argument couldn't be parsed into an integer"},
 			{"CONFIG SET slowlog-max-len 3 slowlog-max-len 4", "ERR CONFIG SET failed (possibly related to argument 'slowlog-max-len') - duplicate parameter"},
@@ -78,6 +80,7 @@ func TestLatency(t *testing.T) {
 		if said := p.text("LATENCY", "DOCTOR"); !strings.Contains(said, "slower") {
 			t.Error(said)
 		}
+		p.sees("CONFIG SET latency-monitor-threshold 1000000", "OK") // or what follows may count
 		for _, step := range []struct{ command, want string }{{"LATENCY RESET fork", "0"}, {"LATENCY RESET fork command", "1"}, {"LATENCY RESET", "0"}, {"LATENCY LATEST", "[]"}, {"LATENCY HISTORY command", "[]"}} {
 			p.send(strings.Fields(step.command)...)
 			p.want(step.want)

@@ -38,8 +38,13 @@ func TestAlarmComesAtFullInterval(t *testing.T) {
 		a := p.Alarm()
 		for range 5 {
 			set := time.Now()
-			a.Set(interval)
-			a.Set(time.Hour) // it is set already
+			if first := a.Set(interval); !a.Set(time.Hour).Equal(first) { // it is set already, unless it has come
+				if time.Until(first) > near {
+					t.Error("it was set anew")
+				}
+				a.Stop()
+				continue
+			}
 			at := await(t, a)
 			due := set.Truncate(interval).Add(interval)
 			if early := due.Sub(at); early > near {
@@ -82,6 +87,10 @@ func TestStoppedAlarm(t *testing.T) {
 		stopped, last := p.Alarm(), p.Alarm()
 		stopped.Set(20 * time.Millisecond)
 		stopped.Stop()
+		select {
+		case <-stopped.C: // it came before that
+		default:
+		}
 		last.Set(50 * time.Millisecond)
 		await(t, last)
 		if len(stopped.C) != 0 {

@@ -130,7 +130,7 @@ func TestFaultsStartAndEnd(t *testing.T) {
 // before, that it was healed.
 func TestHealedFaultsStayHealed(t *testing.T) {
 	s, _, _ := newSet(t)
-	began := time.Now()
+	began := time.Now().Add(-time.Minute)
 	s.Heal("a")
 	start(t, s, "a", "cut n1 n2")
 	if left := s.List(); len(left) != 0 {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -74,6 +75,7 @@ func (w *world) drive(target migrate.Target, o migrate.Options) (err error) {
 	if o.Backoff == 0 {
 		o.Backoff = time.Microsecond
 	}
+	o.FreezeLimit = cmp.Or(o.FreezeLimit, time.Minute)
 	return migrate.Run(w.t.Context(), w.m, Source{&plain{w.groups[0]}}, target, w, o)
 }
 

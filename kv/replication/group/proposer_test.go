@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -199,7 +200,9 @@ func TestOutcomes(t *testing.T) {
 
 // When raft does not answer, clients are told so in time; those behind are
 // refused, for nothing of theirs was done; and no second entry is in flight.
-func TestProposerTimesOut(t *testing.T) {
+func TestProposerTimesOut(t *testing.T) { synctest.Test(t, proposerTimesOut) }
+
+func proposerTimesOut(t *testing.T) {
 	s := newStub()
 	q := startProposer(t, s, 50*time.Millisecond)
 	stuck := proposal("stuck")

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -31,6 +32,7 @@ func TestReadsFailDefinitely(t *testing.T) {
 		if loses.Load() {
 			return lostEntry{}
 		}
+		loses.Store(bytes.Contains(entry, []byte("value"))) // all behind the SET
 		return apply(entry, traced, timeout)
 	}
 	if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {
@@ -40,7 +42,6 @@ func TestReadsFailDefinitely(t *testing.T) {
 	p.Add(resp.AppendCommand(nil, "SET", "key", "value", "PX", "300"))
 	g.Propose(p)
 	p.Wait()
-	loses.Store(true)
 	if err := p.Replies[0].Err(); err != nil {
 		t.Fatal(err)
 	}

@@ -146,8 +146,10 @@ func TestLateVote(t *testing.T) {
 	}
 	play("n2.1")
 	leader := play("n3.1")
+	timing := Timings["local"]
+	timing.Election = time.Minute // one election, however slow
 	g, err := Open(Config{
-		ID: 1, Cluster: "c", Node: "n1", Replica: "n1.1", Dir: t.TempDir(), Timing: Timings["local"],
+		ID: 1, Cluster: "c", Node: "n1", Replica: "n1.1", Dir: t.TempDir(), Timing: timing,
 		Transport: nets["n1.1"].Group(1, "n1.1"), Log: raftlog.Options{Logger: hclog.NewNullLogger()}, Founders: founders,
 		Now: time.Now, Logger: slog.New(slog.DiscardHandler), RaftLog: hclog.NewNullLogger(),
 	})

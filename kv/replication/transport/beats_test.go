@@ -137,7 +137,7 @@ func TestBeatsOverBrokenConnection(t *testing.T) {
 	end := func() { a.peer(b.Addr()).urgent.live().close(io.ErrUnexpectedEOF) }
 	var breaks atomic.Bool
 	answerBeats(b.Group(1, "b.1"), func(rpc raft.RPC) {
-		if breaks.CompareAndSwap(true, false) {
+		if r, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && r.Term == 2 && breaks.CompareAndSwap(true, false) {
 			end()
 		}
 		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: 1, Success: true}, nil)
@@ -151,6 +151,7 @@ func TestBeatsOverBrokenConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	breaks.Store(true)
+	args = &raft.AppendEntriesRequest{RPCHeader: header, Term: 2} // for which no earlier answer stands
 	if err := send(); err == nil {
 		t.Error("a beat whose connection ended was answered")
 	}
@@ -222,6 +223,7 @@ func TestBeatsHoldRaftsLoop(t *testing.T) {
 					close(enough)
 				}
 			})
+			began := time.Now()
 			stop := beating(t, g, b.Addr(), 7, pause)
 			select {
 			case <-enough:
@@ -234,8 +236,8 @@ func TestBeatsHoldRaftsLoop(t *testing.T) {
 			if most := int(within/hurriedInterval) + 2; len(learned) > most {
 				t.Errorf("the loop was let go %d times within %v", len(learned), within)
 			}
-			if got := received.Load(); got > int64(within/hurriedInterval)+3 {
-				t.Errorf("%d beats left within %v", got, within)
+			if got, took := received.Load(), time.Since(began); got > int64(took/hurriedInterval)+3 {
+				t.Errorf("%d beats left within %v", got, took)
 			}
 		})
 	}

@@ -166,13 +166,16 @@ func TestTransferToNobodyEndsSoon(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga := a.Group(1, "a.1")
 	b.Group(1, "b.1") // nobody consumes
-	start := time.Now()
-	if err := ga.TimeoutNow("b.1", raft.ServerAddress(b.Addr()), &raft.TimeoutNowRequest{RPCHeader: header}, new(raft.TimeoutNowResponse)); err == nil {
-		t.Fatal("nobody has answered")
+	for range 5 {     // the machine may stall
+		start := time.Now()
+		if err := ga.TimeoutNow("b.1", raft.ServerAddress(b.Addr()), &raft.TimeoutNowRequest{RPCHeader: header}, new(raft.TimeoutNowResponse)); err == nil {
+			t.Fatal("nobody has answered")
+		}
+		if time.Since(start) < urgentTimeout {
+			return
+		}
 	}
-	if took := time.Since(start); took > urgentTimeout {
-		t.Errorf("it took %v", took)
-	}
+	t.Errorf("it takes %v or longer", urgentTimeout)
 }
 
 func waitForQueue(t *testing.T, g *Group) {

@@ -23,12 +23,12 @@ func TestMain(m *testing.M) { cluster.Main(m) }
 type step struct{ line, says string }
 
 // looks are what may be typed again: on a busy machine a group may have no leader for a moment.
-var looks = []string{"status", "faults", "hot", "get", "keys", "dbsize"}
+var looks = []string{"status", "faults", "hot", "events", "get", "keys", "dbsize"}
 
 func run(t *testing.T, c *console.Console, steps ...step) {
 	t.Helper()
 	for _, s := range steps {
-		if word, _, _ := strings.Cut(s.line, " "); slices.Contains(looks, word) {
+		if word, _, _ := strings.Cut(s.line, " "); slices.Contains(looks, word) || s.line == "pause leader" { // nobody may lead just now
 			cluster.Eventually(t, s.line, func() error { return s.try(t, c) })
 		} else if err := s.try(t, c); err != nil {
 			t.Error(err)
@@ -81,7 +81,7 @@ func TestLocalCluster(t *testing.T) {
 		step{"cut n1 n2 for 1h", "cut n1 n2 for 1h"},
 		step{"heal", "healed: cut n1 n2 for 1h"}, step{"heal", "no fault was active"},
 		step{"move 0-99 2", "100 slots"}, step{"move 0-99 2", "nothing to do: group 2 owns these slots"},
-		step{"events 20", "slots 0-99"}, step{"hot nodes", "NODE"},
+		step{"events 1000", "slots 0-99"}, step{"hot nodes", "NODE"},
 		step{"kill-all", "undo it with `start`"},
 		step{"heal", "n1, n2, n3 serve again"},
 		step{"flushall", "OK"}, step{"keys *", "(empty array)"},

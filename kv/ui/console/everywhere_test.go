@@ -18,6 +18,7 @@ import (
 	"raftkv/kv/ui/console"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/tests/cluster"
 )
 
 // moving is a cluster of two nodes and groups. Group 2 changes its leader after a command about all
@@ -129,9 +130,13 @@ func TestAllKeysWhileLeadersChange(t *testing.T) {
 func TestFlushInPart(t *testing.T) {
 	t.Parallel()
 	_, c := newMoving(t, 1_000_000)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	if text, err := c.Run(ctx, "flushall"); err != nil || !strings.Contains(text, "UNCERTAIN") {
-		t.Errorf("%q, %v", text, err)
-	}
+	cluster.Eventually(t, "a flush that has begun in time", func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		text, err := c.Run(ctx, "flushall")
+		if err == nil && !strings.Contains(text, "UNCERTAIN") {
+			t.Errorf("it says %q", text)
+		}
+		return err
+	})
 }

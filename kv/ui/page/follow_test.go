@@ -60,7 +60,11 @@ func TestScenesAreStreamed(t *testing.T) {
 	}
 	for _, text := range []string{"one", "two\nlines"} {
 		next <- text
-		if got := line(); !strings.HasPrefix(got, "data: {") || !strings.Contains(got, strings.ReplaceAll(text, "\n", `\n`)) {
+		got := line()
+		for got == ":" { // a heartbeat
+			got = line()
+		}
+		if !strings.HasPrefix(got, "data: {") || !strings.Contains(got, strings.ReplaceAll(text, "\n", `\n`)) {
 			t.Errorf("%q is told as %q", text, got)
 		}
 	}

@@ -3,6 +3,7 @@ package history
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -63,12 +64,11 @@ func TestDeadlinesAreJudgedAsTheyAreTold(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		rnd := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 0))
 		ops := leased(rnd, 14, []int64{0, 100, 600, 3000}[rnd.IntN(4)])
-		for range rnd.IntN(3) { // wrong answers, mostly
-			o := &ops[rnd.IntN(len(ops))]
-			if s := &o.Steps[0]; s.Kind == Get {
-				s.Got = []string{"", fmt.Sprint(rnd.IntN(14))}[rnd.IntN(2)]
-				s.Found = s.Got != ""
-			}
+		gets := slices.DeleteFunc(slices.Clone(ops), func(o Operation) bool { return o.Steps[0].Kind != Get })
+		for range min(rnd.IntN(3), len(gets)) { // wrong answers, mostly
+			s := &gets[rnd.IntN(len(gets))].Steps[0]
+			s.Got = []string{"", fmt.Sprint(rnd.IntN(14))}[rnd.IntN(2)]
+			s.Found = s.Got != ""
 		}
 		got, want := Worst(Judge(t.Context(), ops, nil, patience)), plainly(ops)
 		if want == Undecided {

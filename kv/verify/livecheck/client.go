@@ -29,9 +29,10 @@ type repeat struct {
 	due   int64
 }
 
+// patience is how long a client waits for an answer. An election takes longer.
+var patience = 700 * time.Millisecond
+
 const (
-	// patience is how long a client waits for an answer. An election takes longer.
-	patience = 700 * time.Millisecond
 	// repeatAfter is how much later a write is sent again: others have written meanwhile.
 	repeatAfter = 60 * time.Millisecond
 	// Shares of a hundred operations.

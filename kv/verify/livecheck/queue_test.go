@@ -3,10 +3,13 @@ package livecheck
 import (
 	"fmt"
 	"testing"
+	"time"
 )
 
 // A job that is dropped or handed out twice is found, and one whose answer was lost is not taken for that.
 func TestQueueCountsJobs(t *testing.T) {
+	defer func(usual time.Duration) { patience = usual }(patience)
+	patience = time.Minute // no answer is lost but by mischief
 	for m, want := range map[mischief]string{
 		nothing: "12 done, 0 lost",
 		mumbles: "11 done, 0 lost",
