@@ -17,7 +17,7 @@ import (
 // The nodes soon free what a restore has brought whose command was killed, and harm none that is just
 // slow: here it hardly runs for longer than a dead one is waited for.
 func TestDeadAndSlowRestore(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Groups: 3})
+	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{cluster.Steady}}) // each new leader waits for the dead one anew
 	dir := t.TempDir()
 	file := func(name string, size int) string {
 		var commands strings.Builder
