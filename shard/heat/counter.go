@@ -92,13 +92,24 @@ func (c *Counter) Write(slot uint16, bytes int) {
 	c.page(slot).writes[slot%pageSlots].Add(oneOp + uint64(max(bytes, 0)))
 }
 
+// Expect fetches the memory for a Read or Write of slot. The processor waits for many such loads at once, but for
+// additions one after the other.
+func (c *Counter) Expect(slot uint16, write bool) {
+	if p := c.page(slot); write {
+		p.writes[slot%pageSlots].Load()
+	} else {
+		p.reads[slot%pageSlots].Load()
+	}
+}
+
 func (c *Counter) page(slot uint16) *page {
 	at := &c.pages[slot/pageSlots%pages]
-	if p := at.Load(); p != nil {
-		return p
+	for { // so the compiler knows that it is not nil, and does not fetch its first line to find out
+		if p := at.Load(); p != nil {
+			return p
+		}
+		at.CompareAndSwap(nil, &page{folded: new(folded)})
 	}
-	at.CompareAndSwap(nil, &page{folded: new(folded)})
-	return at.Load()
 }
 
 // Fold takes what was recorded since the last call into the rates. Call it

@@ -10,7 +10,6 @@ import (
 	"raftkv/kv/frontend/inbox"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
-	"raftkv/kv/frontend/stats"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
@@ -88,7 +87,9 @@ func (c *conn) dispatch(raw []byte) bool {
 	if spec == nil {
 		return c.refuse(nil, command.UnknownCommand(args))
 	}
-	c.LastCommand.Store(&spec.Name)
+	if c.LastCommand.Load() != &spec.Name { // a store would wait for all that the command before has written
+		c.LastCommand.Store(&spec.Name)
+	}
 	if err := c.stillIn(); err != "" && !spec.Anybody() {
 		return c.refuse(spec, err)
 	}
@@ -321,35 +322,47 @@ func (r *run) readAll(c *conn) {
 			r.replies = append(r.replies, txn.Execute(r.group, read.slot, read.spec, read.args))
 			continue
 		}
-		r.group.View(func(st *store.Store) { r.readFrom(&execute.Ctx{Store: st, Now: now}) })
+		r.group.View(func(st *store.Store) {
+			w := readWindow{ctx: &execute.Ctx{Store: st, Now: now}}
+			w.add(r)
+			w.execute()
+		})
 	}
 }
 
-// readFrom runs the reads up to the next long one, under the state's lock.
-func (r *run) readFrom(x *execute.Ctx) {
-	rest := r.reads[len(r.replies):]
-	for i, read := range rest {
+// readWindow executes reads under the state's lock, so many together as the store can fetch the memory for.
+type readWindow struct {
+	ctx  *execute.Ctx
+	n    int
+	runs [store.Window]*run // of each read
+	keys [store.Window][]byte
+}
+
+// add takes a run's reads up to the next long one. The last ones wait for execute.
+func (w *readWindow) add(r *run) {
+	for _, read := range r.reads[len(r.replies):] {
 		if limits.Long(read.spec, read.args) {
 			return
 		}
-		if i%store.Window == 0 && len(rest) > i+1 {
-			expect(x.Store, rest[i:], func(read readStep) readStep { return read })
+		w.runs[w.n], w.keys[w.n] = r, read.args[1] // nearly always the key
+		if w.n++; w.n == store.Window {
+			w.execute()
 		}
+	}
+}
+
+func (w *readWindow) execute() {
+	found := w.ctx.Store.Expect(w.keys[:w.n])
+	for i, r := range w.runs[:w.n] {
+		read := &r.reads[len(r.replies)]
 		if !r.group.Serves(read.slot) { // it has moved away since the command came
 			r.replies = append(r.replies, kv.ErrUnserved.Reply())
 			continue
 		}
-		r.replies = append(r.replies, execute.Run(x, read.spec, read.args))
+		w.ctx.Found = found[i]
+		r.replies = append(r.replies, execute.Run(w.ctx, read.spec, read.args))
 	}
-}
-
-// expect has the store fetch the memory for the first of some reads together.
-func expect[T any](st *store.Store, next []T, readOf func(T) readStep) {
-	keys := make([][]byte, 0, store.Window)
-	for _, x := range next[:min(len(next), store.Window)] {
-		keys = append(keys, readOf(x).args[1]) // nearly always the key
-	}
-	st.Expect(keys)
+	w.n = 0
 }
 
 // answer appends the replies of what has been executed, and empties the turn. False:
@@ -357,6 +370,7 @@ func expect[T any](st *store.Store, next []T, readOf func(T) readStep) {
 func (t *turn) answer() bool {
 	c, took := t.conn, time.Since(t.start)
 	c.takeNews()
+	t.expectHeat()
 	for ; t.next < len(t.steps); t.next++ {
 		s := &t.steps[t.next]
 		if s.own != nil {
@@ -374,8 +388,9 @@ func (t *turn) answer() bool {
 		default:
 			routing.CountWrite(s.run.group, s.slot, len(s.raw()), r)
 		}
-		t.finish(s, r, took)
+		t.finish(s, r)
 	}
+	t.countCommands(took)
 	if !c.inline { // replies have been sent meanwhile, or commands tried again
 		took = time.Since(t.start)
 	}
@@ -384,15 +399,13 @@ func (t *turn) answer() bool {
 	return true
 }
 
-// finish counts and appends one reply. A group that turned out not to serve
+// finish appends one reply. A group that turned out not to serve
 // here any more has done nothing, so the client is sent to the one that does.
-func (t *turn) finish(s *step, r *kv.Reply, took time.Duration) {
+func (t *turn) finish(s *step, r *kv.Reply) {
 	c := t.conn
 	if s.run.away == nil && routing.Undone(r) || routing.IsAway(r) { // another node has tried again itself
-		again := t.again(s)
-		r = &again
+		*r = t.again(s)
 	}
-	c.server.Stats.Count(s.spec, stats.OutcomeOf(r), took)
 	noteAnswer(&s.run.answers, r, s.spec.Write())
 	if r.Kind == kv.Error {
 		c.server.noteTrouble(r)

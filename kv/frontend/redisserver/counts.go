@@ -6,7 +6,64 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/redis/command"
+	"raftkv/shard"
 )
+
+// expectHeat fetches the memory in which the turn's slots are going to be counted.
+func (t *turn) expectHeat() {
+	for i := range t.steps {
+		if s := &t.steps[i]; s.own == nil && s.run.away == nil {
+			s.run.group.Heat().Expect(shard.First(s.slot), !s.read)
+		}
+	}
+}
+
+// countCommands counts a turn's commands, which were executed after so long. Equal ones in a row are counted together.
+func (t *turn) countCommands(took time.Duration) {
+	counts := t.conn.server.Stats
+	var spec *command.Spec
+	var outcome stats.Outcome
+	var n uint64
+	for i := range t.steps {
+		s := &t.steps[i]
+		if s.own != nil {
+			continue
+		}
+		if o := stats.OutcomeOf(s.reply()); s.spec != spec || o != outcome {
+			counts.CountMany(spec, outcome, took, n)
+			spec, outcome, n = s.spec, o, 0
+		}
+		n++
+	}
+	counts.CountMany(spec, outcome, took, n)
+}
+
+// observe counts a turn that has been answered after so long.
+func (t *turn) observe(took time.Duration) {
+	reads, writes := 0, 0
+	var found, missing uint64
+	for i := range t.steps {
+		if s := &t.steps[i]; s.read {
+			reads++
+			hits, misses := stats.Lookups(s.reply())
+			found, missing = found+hits, missing+misses
+		} else if s.own == nil {
+			writes++
+		}
+	}
+	counts := t.conn.server.Stats
+	counts.LookedUp(found, missing)
+	if t.conn.server.slow.Wants(took) {
+		t.noteSlow(took)
+	}
+	if reads > 0 {
+		counts.Reads.Observe(took, reads)
+	}
+	if writes > 0 {
+		counts.Writes.Observe(took, writes)
+	}
+	t.remember(took)
+}
 
 // noteAnswer counts what a client was told. An error that the client has made, such as
 // WRONGTYPE, is an answer like others. A redirect is none.

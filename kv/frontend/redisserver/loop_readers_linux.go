@@ -158,13 +158,11 @@ func (r *readers) serve(all []*conn, p *pass) {
 			}
 		} else {
 			r.group.View(func(st *store.Store) {
-				x := &execute.Ctx{Store: st, Now: clock}
-				for i, c := range some {
-					if i%store.Window == 0 && len(some) > i+1 {
-						expect(st, some[i:], func(c *conn) readStep { return c.turn.runs[0].reads[0] })
-					}
-					c.turn.runs[0].readFrom(x)
+				w := readWindow{ctx: &execute.Ctx{Store: st, Now: clock}}
+				for _, c := range some {
+					w.add(c.turn.runs[0])
 				}
+				w.execute()
 			})
 		}
 		now := time.Now()

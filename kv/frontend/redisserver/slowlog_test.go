@@ -1,6 +1,7 @@
 package redisserver_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -179,6 +180,25 @@ func TestInfoCounts(t *testing.T) {
 		}
 		if strings.Contains(p.text("INFO"), "cmdstat_") {
 			t.Error("plain INFO has commandstats")
+		}
+	})
+}
+
+// The commands of a pipeline are counted together, each by its name and outcome.
+func TestInfoCountsPipelines(t *testing.T) {
+	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		p := w.dial(t)
+		if _, err := p.Write([]byte("SET k v\r\nINCR n\r\nPING\r\nINCR n\r\nINCR k\r\nINCR k\r\nINCR n\r\nSET k w\r\n")); err != nil {
+			t.Fatal(err)
+		}
+		for range 8 {
+			p.get()
+		}
+		all := p.text("INFO", "commandstats")
+		for _, line := range []string{"set:calls=2,.*failed_calls=0", "incr:calls=5,.*failed_calls=2", "ping:calls=1,"} {
+			if !regexp.MustCompile("cmdstat_" + line).MatchString(all) {
+				t.Errorf("no %q in %s", line, all)
+			}
 		}
 	})
 }

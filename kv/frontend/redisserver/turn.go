@@ -219,32 +219,6 @@ func (t *turn) settled() bool {
 	return true
 }
 
-func (t *turn) observe(took time.Duration) {
-	reads, writes := 0, 0
-	var found, missing uint64
-	for i := range t.steps {
-		if s := &t.steps[i]; s.read {
-			reads++
-			hits, misses := stats.Lookups(s.reply())
-			found, missing = found+hits, missing+misses
-		} else if s.own == nil {
-			writes++
-		}
-	}
-	counts := t.conn.server.Stats
-	counts.LookedUp(found, missing)
-	if t.conn.server.slow.Wants(took) {
-		t.noteSlow(took)
-	}
-	if reads > 0 {
-		counts.Reads.Observe(took, reads)
-	}
-	if writes > 0 {
-		counts.Writes.Observe(took, writes)
-	}
-	t.remember(took)
-}
-
 // traceError writes what a client is told instead of a result.
 func (t *turn) traceError(s *step, r *kv.Reply) {
 	c, at := t.conn, eventlog.Place{Group: s.run.id()}

@@ -108,10 +108,18 @@ func (s *Stats) Of(spec *command.Spec) *Tally {
 
 // Count counts a command that took so long.
 func (s *Stats) Count(spec *command.Spec, o Outcome, took time.Duration) {
+	s.CountMany(spec, o, took, 1)
+}
+
+// CountMany counts n such commands, or none.
+func (s *Stats) CountMany(spec *command.Spec, o Outcome, took time.Duration, n uint64) {
+	if n == 0 {
+		return
+	}
 	if c := s.Of(spec); c != nil {
-		c.Ended[o].Add(1)
-		c.Took.Add(uint64(took))
-		c.Times[bucketOf(took)].Add(1)
+		c.Ended[o].Add(n)
+		c.Took.Add(n * uint64(took)) //nolint:gosec // not negative
+		c.Times[bucketOf(took)].Add(n)
 	}
 }
 

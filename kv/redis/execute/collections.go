@@ -31,7 +31,7 @@ type held struct {
 
 // hold returns what a key holds, which is empty if the key does not exist.
 func (c *Ctx) hold(key []byte, kind store.Kind) (h held, err kv.ReplyError) {
-	it, found := c.Store.Get(key)
+	it, found := c.Store.GetFound(key, c.Found)
 	if found && it.Kind != kind {
 		return h, ErrWrongType
 	}

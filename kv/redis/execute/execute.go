@@ -42,6 +42,8 @@ type Ctx struct {
 	Fetch func(key []byte)
 	// Slots are those that SCAN and KEYS look at, sorted; nil: all.
 	Slots []shard.Range
+	// Found saves a command that only reads the search for its key.
+	Found store.Found
 }
 
 func (c *Ctx) now() int64 { return max(c.Now, c.Store.Clock()) }
@@ -66,11 +68,11 @@ func WithoutKeys(spec *command.Spec, args [][]byte) kv.Reply {
 func (c *Ctx) refuseCollections(spec *command.Spec, args [][]byte) (r kv.Reply, refused bool) {
 	var few [2][]byte
 	for _, key := range spec.AppendKeys(few[:0], args)[ofStrings[spec.Number]-1:] {
-		if it, found := c.Store.Get(key); !found || it.Kind == store.String {
+		if it, found := c.Store.GetFound(key, c.Found); !found || it.Kind == store.String {
 			continue
 		}
 		without := *c
-		without.Store = store.New()
+		without.Store, without.Found = store.New(), store.Found{}
 		if r = byNumber[spec.Number](&without, args); r.Kind != kv.Error || kv.ReplyError(r.Str) == errTooLong {
 			r = ErrWrongType.Reply()
 		}

@@ -2,6 +2,7 @@ package execute
 
 import (
 	"bytes"
+	"slices"
 
 	"raftkv/kv"
 	"raftkv/kv/platform/rawio"
@@ -11,7 +12,7 @@ import (
 
 // get checks the type itself, so that the most frequent command looks its key up once.
 func get(c *Ctx, a [][]byte) kv.Reply {
-	switch it, found := c.Store.Get(a[1]); {
+	switch it, found := c.Store.GetFound(a[1], c.Found); {
 	case !found:
 		return kv.Reply{}
 	case it.Kind != store.String:
@@ -208,12 +209,15 @@ func getEx(c *Ctx, a [][]byte) kv.Reply {
 
 func mget(c *Ctx, a [][]byte) kv.Reply {
 	out := make([]kv.Reply, 0, len(a)-1)
-	for i := range a[1:] {
-		r := get(c, a[i:])
-		if r.Kind == kv.Error { // MGET takes a collection for no key
-			r = kv.Reply{}
+	for keys := range slices.Chunk(a[1:], store.Window) {
+		found := c.Store.Expect(keys)
+		for i, key := range keys {
+			var r kv.Reply // MGET takes a collection for no key
+			if it, ok := c.Store.GetFound(key, found[i]); ok && it.Kind == store.String {
+				r = kv.BulkReply(it.Value)
+			}
+			out = append(out, r)
 		}
-		out = append(out, r)
 	}
 	return kv.Reply{Kind: kv.Array, Elems: out}
 }

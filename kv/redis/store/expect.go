@@ -5,30 +5,36 @@ import "runtime"
 // Window is how many keys Expect takes at most.
 const Window = 16
 
-// Expect fetches the memory that reads of these keys will need. It only reads.
+// Found is what Expect has seen where a key would stand. It is good until the store changes. The zero value knows nothing.
+type Found struct {
+	pos   uint64
+	chain chain
+}
+
+// Expect fetches the memory that reads of these keys will need, and returns what it has found for each. It only reads.
 //
 // Without it, most of the time of small commands is waiting for one line of memory after the other. A processor waits for many
 // at once if few instructions lie between them. So each step first reckons the addresses of all keys, and then has a loop that
 // does nothing but touch them.
-func (s *Store) Expect(keys [][]byte) { s.expect(keys, false) }
+func (s *Store) Expect(keys [][]byte) [Window]Found { return s.expect(keys, false) }
 
 // ExpectChanges is Expect for commands that may write.
 func (s *Store) ExpectChanges(keys [][]byte) { s.expect(keys, true) }
 
-func (s *Store) expect(keys [][]byte, changes bool) {
+func (s *Store) expect(keys [][]byte, changes bool) (found [Window]Found) {
 	var all [Window]lookup
 	at := all[:0]
-	for _, key := range keys[:min(len(keys), Window)] {
+	for i, key := range keys[:min(len(keys), Window)] {
 		if len(key) > longestExpected {
 			continue
 		}
 		if slot, pos := position(key); s.trees[PartitionOf(slot)].len() > 0 {
 			at = append(at, s.trees[PartitionOf(slot)].lookFor(pos))
+			at[len(at)-1].key = i
 		}
 	}
 	fetchLeaves(at)
 
-	var records [Window]string
 	var marks [Window]*uint64 // where they will be noted as dropped
 	for i := range at {
 		a := &at[i]
@@ -36,14 +42,14 @@ func (s *Store) expect(keys [][]byte, changes bool) {
 			continue
 		}
 		if n := atMost(a.kid.pos[:a.kid.n], a.pos, a.near); n > 0 && a.kid.pos[n-1] == a.pos {
-			if records[i] = a.tree.bytes.at(a.kid.refs[n-1]); changes {
+			if found[a.key] = (Found{a.pos, chain(a.tree.bytes.at(a.kid.refs[n-1]))}); changes {
 				marks[i] = a.tree.bytes.markOf(a.kid.refs[n-1])
 			}
 		}
 	}
 	var touched uint64
 	for i := range at {
-		if r := records[i]; r != "" { // of a long one the processor sees where it goes on
+		if r := found[at[i].key].chain; r != "" { // of a long one the processor sees where it goes on
 			last := min(len(r)-1, 3*cacheLine)
 			touched += uint64(r[0]) + uint64(r[last/3]) + uint64(r[2*last/3]) + uint64(r[last])
 		}
@@ -55,6 +61,7 @@ func (s *Store) expect(keys [][]byte, changes bool) {
 		}
 	}
 	runtime.KeepAlive(touched) // else nothing would be fetched
+	return found
 }
 
 // lookup is a search for a position that is under way.
@@ -63,6 +70,7 @@ type lookup struct {
 	pos    uint64
 	branch *branch
 	kid    *kid
+	key    int // which of those that Expect was given
 	near   int // where in the branch, and then in the leaf, pos should be
 }
 

@@ -281,8 +281,31 @@ func (m *machine) Reload(t *rapid.T) {
 	m.store = rebuilt
 }
 
+// checkFound reads each key with what Expect has found for it, and for its neighbour.
+func (m *machine) checkFound(t *rapid.T) {
+	for some := range slices.Chunk(m.keys, Window) {
+		var keys [][]byte
+		for _, key := range some {
+			keys = append(keys, []byte(key))
+		}
+		found := m.store.Expect(keys)
+		for i, key := range keys {
+			want, there := m.model.items[string(key)]
+			if there && found[i].chain.find(key) == "" {
+				t.Fatalf("Expect has not found %q", key)
+			}
+			for _, f := range []Found{found[i], found[(i+1)%Window]} {
+				if got, ok := m.store.GetFound(key, f); ok != there || !sameItem(got, want) {
+					t.Fatalf("GetFound(%q) = %v, %v; want %v, %v", key, got, ok, want, there)
+				}
+			}
+		}
+	}
+}
+
 // Check compares all that can be seen with the model.
 func (m *machine) Check(t *rapid.T) {
+	m.checkFound(t)
 	for _, key := range m.keys {
 		got, found := m.store.Get([]byte(key))
 		want, there := m.model.items[key]

@@ -242,9 +242,16 @@ func (s *Store) Bytes() int64 { return s.bytes }
 func (s *Store) expired(r record) bool { return r.expiredAt(s.clock) }
 
 // Get returns what key holds.
-func (s *Store) Get(key []byte) (Item, bool) {
-	slot, pos := position(key)
-	r := s.trees[treeOf(slot)].get(pos).find(key)
+func (s *Store) Get(key []byte) (Item, bool) { return s.GetFound(key, Found{}) }
+
+// GetFound is Get, and does not search if the key is in what Expect has found, for this key or another.
+func (s *Store) GetFound(key []byte, found Found) (Item, bool) {
+	r, pos := found.chain.find(key), found.pos
+	if r == "" {
+		var slot uint16
+		slot, pos = position(key)
+		r = s.trees[treeOf(slot)].get(pos).find(key)
+	}
 	if r == "" || s.expired(r) {
 		return Item{}, false
 	}

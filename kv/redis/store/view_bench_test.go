@@ -36,11 +36,12 @@ func BenchmarkGet(b *testing.B) {
 		keys[i] = fmt.Appendf(nil, "key:%012d", i*7919%count)
 		s.Set(fmt.Appendf(nil, "key:%012d", i), value, 0)
 	}
+	var found [Window]Found
 	for n := 0; b.Loop(); n = (n + 1) % count {
 		if n%Window == 0 {
-			s.Expect(keys[n:])
+			found = s.Expect(keys[n:])
 		}
-		it, _ := s.Get(keys[n])
+		it, _ := s.GetFound(keys[n], found[n%Window])
 		copy(value, it.Value)
 	}
 }
