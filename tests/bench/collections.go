@@ -33,6 +33,8 @@ var onElements = []struct {
 		from := scattered(n) % (manyElements / 2)
 		return words("ZRANGE", "zset", fmt.Sprint(from), fmt.Sprint(from+9))(dst, n)
 	}},
+	{"XADD", words("XADD", "stream", "*", "field", hundredBytes)},
+	{"XRANGE of ten", words("XRANGE", "stream", "-", "+", "COUNT", "10")},
 }
 
 var hundredBytes = strings.Repeat("v", 100)
