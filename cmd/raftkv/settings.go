@@ -262,9 +262,9 @@ const atRest = 2 * time.Second
 
 // With a state of largeState bytes, as it is known after a collection, a process keeps more
 // processors where they are to be had: snapshots take long then, and of a single processor
-// they and the collector take pieces of milliseconds for which messages wait. Small states have only the cost,
-// which is that threads of nodes that share processors wake each other more often.
-const largeState = 256 << 20
+// they and the collector take pieces of milliseconds for which messages wait. The cost is up to a quarter of
+// the throughput, since threads of nodes that share processors wake each other more often.
+const largeState = 512 << 20
 
 // paceGarbage adapts the collector to the state and the load, once the node serves, until
 // ctx ends. With hurry the process has more processors until what that returns is called. It
