@@ -59,7 +59,10 @@ func (p *foreign) end() error {
 	out, _ := io.ReadAll(p.out)
 	if err := p.cmd.Wait(); err != nil {
 		said := p.errors.String()
-		return fmt.Errorf("%w: %s\n%s", err, out, said[max(0, len(said)-3000):])
+		if keep := 1500; len(said) > 2*keep { // Ruby names the error first, Python last
+			said = said[:keep] + "\n[...]\n" + said[len(said)-keep:]
+		}
+		return fmt.Errorf("%w: %s\n%s", err, out, said)
 	}
 	return nil
 }

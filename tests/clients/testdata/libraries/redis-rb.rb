@@ -4,11 +4,12 @@ WRITTEN = {}
 RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
 
 # Does what an application does about errors: it tries again with the same client.
+# redis-rb 4 does not wrap the reset that it gets if a node dies while it connects.
 def again(what)
   deadline = Process.clock_gettime(Process::CLOCK_MONOTONIC) + 30
   begin
     yield
-  rescue Redis::BaseError => e
+  rescue Redis::BaseError, Errno::ECONNRESET => e
     raise "#{what}: #{e.message}" if Process.clock_gettime(Process::CLOCK_MONOTONIC) > deadline
 
     sleep 0.02
