@@ -6,11 +6,13 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/changelog"
 	"raftkv/shard"
 	"raftkv/shard/migrate"
 	"raftkv/snapshot"
@@ -126,6 +128,82 @@ func (i *image) records(out *snapshot.Writer, slot uint16) {
 		return out.Err() == nil
 	})
 }
+
+// Restore replaces the state by a snapshot's. If that fails, the replica has none any more: it must start again
+// from its disk.
+func (f *FSM) Restore(source io.ReadCloser) error {
+	defer source.Close()
+	if err := f.Err(); err != nil {
+		// Raft falls back to an older snapshot when one cannot be restored. The
+		// log may be compacted past it, so the first failure is final.
+		return err
+	}
+	start := time.Now()
+	f.vacate()
+	fresh, header, err := readState(source)
+	if err != nil {
+		err = fmt.Errorf("restore snapshot: %w", err)
+		f.fail(err)
+		return err
+	}
+	if header.Group != f.opts.Group {
+		err = fmt.Errorf("restore snapshot: it is of group %d, not of group %d", header.Group, f.opts.Group)
+		f.fail(err)
+		return err
+	}
+	fresh.set(&f.opts)
+	f.mu.Lock()
+	fresh.live = f.state.live
+	fresh.observe(f.state.watched)
+	if fresh.watched != nil {
+		f.watched.Restart(changelog.Behind(header.Index))
+	}
+	f.state = fresh
+	if fresh.live != nil {
+		fresh.live.Lost([]shard.Range{shard.All})
+	}
+	f.measure()
+	f.level.Store(int64(fresh.level))
+	f.publish()
+	f.users.Store(fresh.users)
+	f.publishSettings()
+	f.publishMap()
+	f.effect.Store(header.Index)
+	f.atSnapshot.Store(f.busy.Load())
+	f.restoreTook.Store(int64(time.Since(start)))
+	f.applied.reach(header.Index) // under the lock still: see applyLog
+	f.mu.Unlock()
+	return nil
+}
+
+// vacate lets go of all keys before a snapshot's take their place: a machine with room for one state may have
+// none for two. The replica serves no slot meanwhile, so that whoever wants to read goes to the leader. Nobody
+// misses the old state, from before what the leader has sent a snapshot for. The controller's state is small, and
+// all of the node needs it.
+func (f *FSM) vacate() {
+	f.mu.Lock()
+	old := f.state
+	if f.opts.Group == shard.Controller || old.store.Len() == 0 {
+		f.mu.Unlock()
+		return
+	}
+	s := newState(store.New())
+	s.set(&f.opts)
+	s.vacant, s.term, s.epoch, s.level, s.live, s.watched = true, old.term, old.epoch, old.level, old.live, old.watched
+	s.slots.epoch, s.slots.had = old.slots.epoch, old.slots.had
+	s.useLevel()
+	s.gateAll()
+	f.state = s
+	f.publish()
+	large := old.store.Bytes() > largeState
+	f.mu.Unlock()
+	if old = nil; large {
+		runtime.GC() // else it would take place beside a good part of the new one
+	}
+}
+
+// largeState is from how many bytes on a state is collected as soon as it is not needed.
+const largeState = 64 << 20
 
 // restoring builds a state from a snapshot. Its methods are called concurrently
 // for different partitions.

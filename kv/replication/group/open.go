@@ -1,0 +1,251 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/raftlog"
+	"raftkv/shard/heat"
+)
+
+// maxAppendEntries bounds how many entries raft reads at once for a follower that lags. They
+// have 64 MiB at most, but for larger proposals; the transport sends them in parts.
+const maxAppendEntries = 32
+
+// Open starts the replica in config.Dir. A damaged log or snapshot is reported
+// as raftlog.ErrDamaged, raftlog.ErrHole or snapshot.ErrDamaged with the file's
+// name; nothing is served from it.
+func Open(config Config) (_ *Group, err error) {
+	if err := os.MkdirAll(config.Dir, 0o700); err != nil {
+		return nil, fmt.Errorf("group %d: %w", config.ID, err)
+	}
+	g := &Group{
+		config:   config,
+		notify:   make(chan bool, 8),
+		silent:   make(chan struct{}),
+		raftDone: make(chan struct{}),
+		resume:   make(chan struct{}, 1),
+		publish:  make(chan struct{}, 1),
+		acks:     newAcks(config.Replica),
+		clock:    newClock(config.Replica, config.Now),
+		turns:    newSnapshotTurns(config.Replica),
+		heat:     heat.New(heatHalfLife),
+		pulse:    config.Transport.Pulse(),
+		replay:   newReplay(),
+		reserved: reserve{turn: make(chan struct{}, 1), lasts: config.Timing.Heartbeat},
+	}
+	defer func() {
+		if err != nil {
+			config.Transport.Close()
+			g.closeStores()
+			err = fmt.Errorf("group %d: %w", config.ID, err)
+		}
+	}()
+	config.Transport.OnAppend(g.receive)
+	config.Transport.OnInstall(g.install)
+	if err := g.openStores(); err != nil {
+		return nil, err
+	}
+	g.fsm = fsm.New(fsm.Options{
+		Group:        config.ID,
+		Cluster:      config.Cluster,
+		SnapshotPace: newPace,
+		Applied:      config.Observe.Applied,
+		Fatal:        g.fatal,
+		MapChanged:   config.MapChanged,
+		GateChanged:  config.GateChanged,
+		Watched:      config.Watched,
+		Live:         config.Live,
+		NotesUse:     config.NotesUse,
+		Broken:       config.BrokenState,
+		LocalClock:   config.LocalClock,
+		Log:          config.Logger,
+	})
+	if err := g.startRaft(); err != nil {
+		return nil, err
+	}
+	// While raft elects somebody.
+	if err := g.restore(); err != nil {
+		g.replay.finish(err)
+		down := g.raft.Shutdown()
+		config.Transport.Close()
+		close(g.silent)
+		down.Error()
+		return nil, err
+	}
+	g.start()
+	g.opened.Store(true)
+	if failed := g.failed.Load(); failed != nil {
+		// It is off the network, and would be for ever: as when the disk hung for a
+		// while and then went on.
+		g.Close()
+		return nil, *failed
+	}
+	return g, nil
+}
+
+func (g *Group) openStores() error {
+	var err error
+	if g.snapshots, err = g.openSnapshots(); err != nil {
+		return err
+	}
+	options := g.config.Log
+	options.Dir = g.config.Dir
+	options.Pulse = g.pulse
+	options.OnFailure = func(err error) { g.fatal(fmt.Errorf("the log store failed: %w", err)) }
+	options.OnHang = g.hung
+	options.Early = g.leading
+	options.Wrote = g.traceStored
+	options.Cut = g.cut
+	if g.history != nil {
+		options.Keeper = g.history
+	}
+	if g.log, err = raftlog.Open(options); err != nil {
+		return err
+	}
+	if g.history != nil {
+		g.history.Of(ownFiles{g})
+	}
+	newest := g.snapshots.Newest()
+	if err := g.log.Check(newest.Index); err != nil {
+		return err
+	}
+	return g.log.Follow(newest.Index, newest.Term)
+}
+
+func (g *Group) startRaft() error {
+	c := raft.DefaultConfig()
+	c.LocalID = g.config.Replica
+	c.HeartbeatTimeout = g.config.Timing.Heartbeat
+	c.ElectionTimeout = g.config.Timing.Election
+	c.LeaderLeaseTimeout = g.config.Timing.Lease
+	c.CommitTimeout = g.config.Timing.Commit
+	c.MaxAppendEntries = maxAppendEntries
+	c.ShutdownOnRemove = false
+	c.NotifyCh = g.notify
+	c.Logger = g.config.RaftLog
+	c.NoLegacyTelemetry = true
+	// Snapshots are taken by replay budget (snapshots.go), not by raft's count.
+	c.SnapshotThreshold = math.MaxUint64
+	c.SnapshotInterval = 24 * time.Hour
+	c.TrailingLogs = minTrailing
+	c.NoSnapshotRestoreOnStart = true // see replay.go
+
+	if err := g.found(c); err != nil {
+		return err
+	}
+	g.config.Transport.OnAck(g.acks.record)
+	g.config.Transport.OnClock(g.clock)
+	g.config.Transport.OnDisk(told{g.log, g.replay})
+	snapshots, err := g.begin()
+	if err != nil {
+		return err
+	}
+	short := &shortCut{StableStore: g.log, running: &g.running, broken: g.config.Broken.any(OwnTerm), silent: g.silent}
+	g.config.Transport.OnHeartbeat(func(term uint64, answer func()) bool {
+		g.hearing.heard(term, time.Now())
+		return short.take(term, answer)
+	})
+	g.log.Starting(g.replay.to)
+	g.raft, err = raft.NewRaft(c, &durableFSM{FSM: g.fsm, log: g.log, replay: g.replay, traced: g.traceApplied, broken: g.config.Broken}, g.log, short, snapshots, g.config.Transport)
+	g.log.Started()
+	if err != nil {
+		return err
+	}
+	g.running.Store(g.raft)
+	return nil
+}
+
+func (g *Group) start() {
+	ctx, cancel := context.WithCancel(context.Background())
+	g.cancel = cancel
+	g.proposer = newProposer(&proposer{timeout: proposeTimeout, term: g.Term, to: &entryMaker{
+		apply: func(entry []byte, traced bool, timeout time.Duration) raft.ApplyFuture {
+			claim := raftlog.Claim
+			if traced {
+				claim = raftlog.Traced
+			}
+			return ending(g, g.raft.ApplyLog(raft.Log{Data: entry, Extensions: claim(g.fsm.Applied())}, timeout))
+		},
+		want:    g.fsm.Want,
+		authors: g.fsm.WrittenBy,
+		now:     func() int64 { return g.now().UnixMilli() },
+		observe: g.config.Observe.Proposed,
+		trace:   entryTrace{trace: g.config.Trace, group: g.config.ID},
+		committed: func() {
+			if time.Now().UnixNano()-g.asked.Load() < int64(askedLately) {
+				g.TellCommit()
+			}
+		},
+	}})
+	g.anywhere = newAnywhere(g)
+	g.led.Store(time.Now().UnixNano()) // it will soon hear who leads: see Settling
+	g.leaderReads = newReader(readTimeout, g.confirmLeader)
+	g.leaderReads.observe = g.config.Observe.ReadRound
+	g.followerReads = newReader(readTimeout, g.confirmFollower)
+	g.background.Go(func() { g.watchLeadership(ctx) })
+	g.background.Go(func() { g.replayLog(ctx) })
+	g.background.Go(func() { g.watchReplay(ctx) })
+	g.background.Go(func() { g.beatLoop(ctx) })
+	g.background.Go(func() { g.watchLeader(ctx) })
+	g.background.Go(func() { g.expireLoop(ctx) })
+	g.background.Go(func() { g.publishLoop(ctx) })
+	g.background.Go(func() { g.snapshotLoop(ctx) })
+	go g.proposer.run()
+	go g.anywhere.proposer.run()
+}
+
+// watchReplay measures how long it takes until all of the log that was found at
+// the start is applied again.
+func (g *Group) watchReplay(ctx context.Context) {
+	observe := &g.config.Observe
+	if took := g.fsm.RestoreTook(); took > 0 && observe.Restored != nil {
+		observe.Restored(took)
+	}
+	start := time.Now()
+	_, last := g.log.Bounds()
+	if g.fsm.WaitApplied(ctx, last) == nil && observe.Replayed != nil && last > 0 {
+		observe.Replayed(time.Since(start))
+	}
+}
+
+// Close stops the replica: waiting commands are refused, the one in flight is
+// answered, and all goroutines have ended when it returns. To spare clients an
+// election, transfer leadership before.
+func (g *Group) Close() error {
+	var err error
+	g.closeOnce.Do(func() {
+		g.serve(0)
+		g.proposer.close()
+		g.unreserve(g.reserved.holder())
+		g.anywhere.close()
+		g.leaderReads.close()
+		g.followerReads.close()
+		g.cancel()
+		down := g.raft.Shutdown()
+		// A leader whose followers are gone waits for them, and raft for that.
+		g.config.Transport.Close()
+		close(g.silent)
+		err = down.Error()
+		close(g.raftDone) // see ending
+		<-g.proposer.done
+		<-g.anywhere.proposer.done
+		g.background.Wait()
+		err = errors.Join(err, g.closeStores())
+	})
+	return err
+}
+
+func (g *Group) closeStores() error {
+	if g.log == nil {
+		return nil
+	}
+	return g.log.Close()
+}
