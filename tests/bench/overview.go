@@ -45,8 +45,7 @@ const (
 	rateLonger = 2
 )
 
-// quickTime is how long a quick overview takes at most if the systems answer: on a slow machine
-// the last points are measured fewer times.
+// After quickTime a quick overview repeats nothing: on a slow machine the last points are measured fewer times.
 const quickTime = 12 * time.Minute
 
 type overviewOptions struct {
@@ -130,7 +129,7 @@ func (v *overview) write(path string) error {
 	return os.WriteFile(path, append(b, '\n'), 0o644)
 }
 
-// overviewPoints lists what is measured. Large values come last: what they leave behind is large.
+// overviewPoints lists what is measured.
 func overviewPoints() []point {
 	out, _ := points([]string{"set", "get", "pipelined"}, overviewClients) // these operations exist
 	for _, rate := range fixedRates {
@@ -216,41 +215,61 @@ func settle(ctx context.Context, l *lab, name string, o overviewOptions) (s syst
 	return s, f, rest(ctx, s)
 }
 
+// step is one run of one point.
+type step struct {
+	point
+	run int
+}
+
+// schedule puts all runs of an overview's points in order. Large values come after the last run of the
+// others: they stay in the state, and would make it more than half as large again.
+func schedule(runs int) []step {
+	var small, large []step
+	for run := range runs {
+		for _, p := range overviewPoints() {
+			if p.Value > 0 {
+				large = append(large, step{p, run})
+			} else {
+				small = append(small, step{p, run})
+			}
+		}
+	}
+	return append(small, large...)
+}
+
 // takeTurns measures all points as interleave does. A system that fails at one is left out there.
 func takeTurns(ctx context.Context, systems []system, o overviewOptions) ([]measurement, error) {
-	todo := overviewPoints()
+	todo := schedule(o.runs)
 	var out []measurement
-	start, done, all := time.Now(), 0, o.runs*len(todo)
-	for run := range o.runs {
-		for _, p := range todo {
-			if run > 0 && !o.until.IsZero() && time.Now().After(o.until) {
-				note("the time is over: %d points are measured %d times instead of %d", len(todo)-done%len(todo), run, o.runs)
-				return out, nil
-			}
-			l := o.load
-			if p.Due > 0 {
-				l.Duration *= rateLonger
-			}
-			for i := range systems {
-				s := systems[(i+run)%len(systems)]
-				if p.Pipeline > 1 && !s.pipelines() {
-					continue
-				}
-				m, err := turn(ctx, s, l, p)
-				if ctx.Err() != nil {
-					return out, ctx.Err()
-				}
-				if err != nil {
-					note("%s %s at %s is left out: %v", p.Op, p.label(), s.name(), err)
-					continue
-				}
-				m.Run = run
-				out = append(out, m)
-				note("%s %s %s: %s/s, p99 %s ms%s", p.Op, p.label(), s.name(), count(m.Rate), ms(m.P99), failures(m))
-			}
-			done++
-			note("%d of %d points; about %v left", done, all, (time.Since(start) * time.Duration(all-done) / time.Duration(done)).Round(time.Second))
+	start := time.Now()
+	for at, p := range todo {
+		if p.run > 0 && !o.until.IsZero() && time.Now().After(o.until) {
+			note("the time is over: %s %s is not measured again", p.Op, p.label())
+			continue
 		}
+		l := o.load
+		if p.Due > 0 {
+			l.Duration *= rateLonger
+		}
+		for i := range systems {
+			s := systems[(i+p.run)%len(systems)]
+			if p.Pipeline > 1 && !s.pipelines() {
+				continue
+			}
+			m, err := turn(ctx, s, l, p.point)
+			if ctx.Err() != nil {
+				return out, ctx.Err()
+			}
+			if err != nil {
+				note("%s %s at %s is left out: %v", p.Op, p.label(), s.name(), err)
+				continue
+			}
+			m.Run = p.run
+			out = append(out, m)
+			note("%s %s %s: %s/s, p99 %s ms%s", p.Op, p.label(), s.name(), count(m.Rate), ms(m.P99), failures(m))
+		}
+		done := at + 1
+		note("%d of %d points; about %v left", done, len(todo), (time.Since(start) * time.Duration(len(todo)-done) / time.Duration(done)).Round(time.Second))
 	}
 	return out, nil
 }

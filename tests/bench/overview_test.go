@@ -104,3 +104,18 @@ func TestPairPoints(t *testing.T) {
 		t.Error("there is no operation put")
 	}
 }
+
+// What large values leave behind must not be there while small ones are measured, in any run.
+func TestLargeValuesComeAfterAllOtherRuns(t *testing.T) {
+	const runs = 3
+	seen, large := make(map[step]bool), false
+	for _, s := range schedule(runs) {
+		if large && s.Value == 0 {
+			t.Errorf("run %d of %s %s comes after large values", s.run+1, s.Op, s.label())
+		}
+		seen[s], large = true, large || s.Value > 0
+	}
+	if want := runs * len(overviewPoints()); len(seen) != want || !large {
+		t.Errorf("%d different steps instead of %d; large values: %t", len(seen), want, large)
+	}
+}
