@@ -44,7 +44,7 @@ func Open(config Config) (_ *Group, err error) {
 	defer func() {
 		if err != nil {
 			config.Transport.Close()
-			g.closeStores()
+			_ = g.closeStores() // err tells more
 			err = fmt.Errorf("group %d: %w", config.ID, err)
 		}
 	}()
@@ -77,7 +77,7 @@ func Open(config Config) (_ *Group, err error) {
 		down := g.raft.Shutdown()
 		config.Transport.Close()
 		close(g.silent)
-		down.Error()
+		_ = down.Error() // it only waits
 		return nil, err
 	}
 	g.start()
@@ -85,7 +85,7 @@ func Open(config Config) (_ *Group, err error) {
 	if failed := g.failed.Load(); failed != nil {
 		// It is off the network, and would be for ever: as when the disk hung for a
 		// while and then went on.
-		g.Close()
+		_ = g.Close() // the failure tells more
 		return nil, *failed
 	}
 	return g, nil
