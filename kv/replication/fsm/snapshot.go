@@ -67,7 +67,7 @@ func (f *FSM) image() *image {
 // Persist writes the image. It runs beside Apply.
 func (i *image) Persist(sink raft.SnapshotSink) error {
 	if err := i.write(sink); err != nil {
-		sink.Cancel()
+		_ = sink.Cancel() // err tells more
 		return err
 	}
 	err := sink.Close()
