@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/raftlog"
+	"raftkv/kv/replication/transport"
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/certs"
 	"raftkv/kv/security/password"
@@ -105,6 +106,8 @@ type Config struct {
 	// Insecure permits addresses that other machines reach, without TLS and a password.
 	Insecure bool
 
+	// Network opens all of the node's ports and its connections to other nodes; nil: transport.TCP.
+	Network transport.Network
 	// Now is the wall clock; tests may set their own.
 	Now func() time.Time
 	// AdvertiseReplicas shows clients the replicas of each group beside its leader, for
@@ -167,6 +170,9 @@ func (c *Config) fill() error {
 		c.Passwords = password.Fixed(c.Password)
 	}
 	c.Password = c.Passwords.Newest()
+	if c.Network == nil {
+		c.Network = transport.TCP
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}

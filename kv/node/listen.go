@@ -86,7 +86,7 @@ func (n *Node) listenRedis(addr string) (net.Listener, error) {
 
 // listen opens a port for clients.
 func (n *Node) listen(addr string, l listener.SpareFiles) (_ net.Listener, err error) {
-	if l.Listener, err = net.Listen("tcp", n.config.listenAt(addr)); err != nil {
+	if l.Listener, err = n.config.Network.Listen(n.config.listenAt(addr)); err != nil {
 		return nil, err
 	}
 	var told time.Time

@@ -11,11 +11,12 @@ import (
 func (n *Node) transportOptions() transport.Options {
 	o := transport.Options{
 		Addr: n.config.Peer, Listen: n.config.listenAt(n.config.Peer), Node: n.config.ID, Cluster: func() string { return cmp.Or(n.folder.Cluster(), n.config.invited) }, Handle: n.serveCall, Guard: n.keys, Pulse: n.pulse, Logger: n.log, Trace: n.trace,
+		Network: n.config.Network,
 	}
 	if n.credentials != nil {
 		server, client := n.credentials.Peers(n.keys.Certified)
 		server.Time, client.Time = n.config.Now, n.config.Now
-		o.Network = transport.TLS(server, client)
+		o.Network = transport.TLS(o.Network, server, client)
 	}
 	n.faults.WrapTransport(&o)
 	return o

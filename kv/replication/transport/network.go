@@ -6,8 +6,8 @@ import (
 )
 
 // Network makes connections between nodes. They must behave as TCP's do: bytes
-// arrive in order or not at all, however late. The simulation
-// (tests/simulation) has a network in memory. Methods may be called from any
+// arrive in order or not at all, however late. The simulator
+// and tests in virtual time have networks in memory. Methods may be called from any
 // goroutine.
 type Network interface {
 	Listen(addr string) (net.Listener, error)
@@ -15,10 +15,10 @@ type Network interface {
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// tcp is the usual network.
-type tcp struct{}
+// TCP is the operating system's network.
+var TCP Network = tcp{}
 
-var _ Network = tcp{}
+type tcp struct{}
 
 func (tcp) Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 

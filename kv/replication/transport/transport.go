@@ -92,7 +92,7 @@ var errTransportClosed = errors.New("the transport is closed")
 // Listen opens the port and serves it until Close.
 func Listen(opts Options) (*Transport, error) {
 	if opts.Network == nil {
-		opts.Network = tcp{}
+		opts.Network = TCP
 	}
 	if opts.Pulse == nil {
 		opts.Pulse = timing.Portable()
