@@ -55,6 +55,7 @@ type Config struct {
 
 	Out      string         // folder for the history and what is wrong; made if it is missing
 	Progress func(Progress) // called about once a second, from one goroutine; may be nil
+	OnFault  func(string)   // called with the lines of faults that are about to begin; may be nil
 }
 
 // Progress tells how a run goes on.

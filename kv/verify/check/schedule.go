@@ -303,6 +303,9 @@ func (r *run) inject(ctx context.Context, p planned) {
 	r.mu.Lock()
 	r.fault = what
 	r.mu.Unlock()
+	if r.config.OnFault != nil {
+		r.config.OnFault(what)
+	}
 	note(what, r.config.Breaker.Break(ctx, faults, p.last, p.after))
 }
 
