@@ -6,9 +6,11 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/security/password"
 )
 
@@ -22,6 +24,11 @@ func eventually(t *testing.T, what string, condition func() bool) {
 		}
 		time.Sleep(time.Millisecond)
 	}
+}
+
+// runVirtual runs a subtest in virtual time.
+func runVirtual(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
 // ended returns a context whose deadline is d from now.
@@ -57,7 +64,9 @@ func TestOptionsThatMakeNoSense(t *testing.T) {
 	}
 }
 
-func TestTypedCommands(t *testing.T) {
+func TestTypedCommands(t *testing.T) { synctest.Test(t, testTypedCommands) }
+
+func testTypedCommands(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	ctx := t.Context()
@@ -156,7 +165,9 @@ func TestTypedCommands(t *testing.T) {
 }
 
 // What a node would refuse in any case is not sent.
-func TestRefusedWithoutSending(t *testing.T) {
+func TestRefusedWithoutSending(t *testing.T) { synctest.Test(t, testRefusedWithoutSending) }
+
+func testRefusedWithoutSending(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	for want, args := range map[string][]string{
@@ -176,7 +187,9 @@ func TestRefusedWithoutSending(t *testing.T) {
 	}
 }
 
-func TestPassword(t *testing.T) {
+func TestPassword(t *testing.T) { synctest.Test(t, testPassword) }
+
+func testPassword(t *testing.T) {
 	f := newFake(t, 1)
 	f.password = "secret"
 	if err := f.client(Options{Password: "secret"}).Set(t.Context(), "k", "v"); err != nil {
@@ -191,7 +204,7 @@ func TestPassword(t *testing.T) {
 	}
 	// It travels in clear to another machine unless that is ruled out.
 	away := Options{Password: "secret", Addrs: []string{"elsewhere:7001"}, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, f.nodes[0].addr)
+		return nettest.Memory.DialContext(ctx, network, f.nodes[0].addr)
 	}}
 	if err := f.client(away, -1).Set(t.Context(), "k", "v"); err != nil {
 		t.Error(err)
@@ -203,6 +216,10 @@ func TestPassword(t *testing.T) {
 }
 
 func TestContextWithoutDeadlineGetsOne(t *testing.T) {
+	synctest.Test(t, testContextWithoutDeadlineGetsOne)
+}
+
+func testContextWithoutDeadlineGetsOne(t *testing.T) {
 	c := newFake(t, 1).client(Options{})
 	remaining := func(parent context.Context, e effect) time.Duration {
 		ctx, cancel := c.bound(parent, e)
@@ -225,7 +242,9 @@ func TestContextWithoutDeadlineGetsOne(t *testing.T) {
 	}
 }
 
-func TestClosed(t *testing.T) {
+func TestClosed(t *testing.T) { synctest.Test(t, testClosed) }
+
+func testClosed(t *testing.T) {
 	f := newFake(t, 1)
 	f.script(hang)
 	c := f.client(Options{})

@@ -4,10 +4,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestNodesOfOtherClustersGetNoCommands(t *testing.T) {
+	synctest.Test(t, testNodesOfOtherClustersGetNoCommands)
+}
+
+func testNodesOfOtherClustersGetNoCommands(t *testing.T) {
 	f := newFake(t, 1)
 	for cluster, served := range map[string]bool{"": true, "right": true, "wrong": false} {
 		f.set(func() { f.cluster = "right" })

@@ -5,9 +5,12 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
-func TestCollections(t *testing.T) {
+func TestCollections(t *testing.T) { synctest.Test(t, testCollections) }
+
+func testCollections(t *testing.T) {
 	c, ctx := newFake(t, 1).client(Options{}), t.Context()
 	want := func(want string) func(got ...any) {
 		return func(got ...any) {

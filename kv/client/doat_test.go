@@ -4,10 +4,13 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 )
 
 // DoAt asks the node that is named, whoever leads, and sends a write once.
-func TestDoAt(t *testing.T) {
+func TestDoAt(t *testing.T) { synctest.Test(t, testDoAt) }
+
+func testDoAt(t *testing.T) {
 	f := newFake(t, 2)
 	c := f.client(Options{})
 	if _, err := c.DoAt(t.Context(), f.nodes[1].addr, "GET", "k"); code(err) != "MOVED" {

@@ -1,10 +1,13 @@
 package client
 
-import "testing"
+import (
+	"net"
+	"testing"
+)
 
 // FakeAddrs starts a cluster for examples, which lives as long as the test program.
 func FakeAddrs() []string {
-	f := newFake(forever{}, 1)
+	f := newFakeOn(forever{}, 1, func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) })
 	return []string{f.nodes[0].addr}
 }
 

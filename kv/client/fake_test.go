@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
@@ -62,9 +63,14 @@ const (
 // newFake starts a cluster of n nodes whose first one serves all slots.
 func newFake(t testing.TB, n int) *fake {
 	t.Helper()
+	return newFakeOn(t, n, nettest.Memory.Listen)
+}
+
+func newFakeOn(t testing.TB, n int, listen func(addr string) (net.Listener, error)) *fake {
+	t.Helper()
 	f := &fake{t: t, done: make(chan struct{}), store: store.New(), sessions: make(map[string]fakeSession)}
 	for i := range n {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := listen("127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,6 +95,9 @@ func (f *fake) client(opts Options, seeds ...int) *Client {
 		if len(seeds) == 0 || slices.Contains(seeds, i) {
 			opts.Addrs = append(opts.Addrs, n.addr)
 		}
+	}
+	if opts.Dial == nil {
+		opts.Dial = nettest.Memory.DialContext
 	}
 	c, err := New(opts)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -16,6 +17,10 @@ import (
 // and delivers commands late, every counter ends between what was acknowledged
 // and that plus what ended in doubt. No INCR and no APPEND counts twice.
 func TestExactlyOnceOverAFlakyCluster(t *testing.T) {
+	synctest.Test(t, testExactlyOnceOverAFlakyCluster)
+}
+
+func testExactlyOnceOverAFlakyCluster(t *testing.T) {
 	const callers, calls, keys = 16, 150, 4
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

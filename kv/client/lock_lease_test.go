@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv"
 )
 
 // A client that closes does not wait until its locks would be renewed: they are lost to their holders.
-func TestCloseEndsLocks(t *testing.T) {
+func TestCloseEndsLocks(t *testing.T) { synctest.Test(t, testCloseEndsLocks) }
+
+func testCloseEndsLocks(t *testing.T) {
 	c := newFake(t, 1).client(Options{})
 	l := &Lock{client: c, name: "x", ttl: time.Hour}
 	l.ctx, l.cancel = context.WithCancelCause(ended(t, 10*time.Second))
@@ -23,7 +26,9 @@ func TestCloseEndsLocks(t *testing.T) {
 }
 
 // Who asks for a lock during an outage has it from the answer on, not from the first question.
-func TestLockTakenAfterAnOutage(t *testing.T) {
+func TestLockTakenAfterAnOutage(t *testing.T) { synctest.Test(t, testLockTakenAfterAnOutage) }
+
+func testLockTakenAfterAnOutage(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	var over time.Time
@@ -48,6 +53,10 @@ func TestLockTakenAfterAnOutage(t *testing.T) {
 
 // Another gets a lock only when its time has ended: no refusal ends it before, nor one in the queue.
 func TestLeaseSurvivesRefusedRenewals(t *testing.T) {
+	synctest.Test(t, testLeaseSurvivesRefusedRenewals)
+}
+
+func testLeaseSurvivesRefusedRenewals(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	l := &Lock{client: c, name: "x", ttl: time.Second}
@@ -64,6 +73,10 @@ func TestLeaseSurvivesRefusedRenewals(t *testing.T) {
 // A client outlives a change of the password: new connections have the new one, and so have those
 // that were logged out.
 func TestPasswordChangesUnderAClient(t *testing.T) {
+	synctest.Test(t, testPasswordChangesUnderAClient)
+}
+
+func testPasswordChangesUnderAClient(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{PasswordFunc: f.secret})
 	for _, password := range []string{"old", "new"} {
@@ -75,7 +88,9 @@ func TestPasswordChangesUnderAClient(t *testing.T) {
 }
 
 // Whoever waits for a lock hears that it is free, although the first node that it listens to hangs.
-func TestSubscribesPastAHungNode(t *testing.T) {
+func TestSubscribesPastAHungNode(t *testing.T) { synctest.Test(t, testSubscribesPastAHungNode) }
+
+func testSubscribesPastAHungNode(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{AttemptTimeout: 50 * time.Millisecond})
 	f.script(append([]action{hang}, repeat(down, 1000)...)...) // any answer will do here

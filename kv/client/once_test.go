@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -24,7 +25,7 @@ func TestWritesTakeEffectOnce(t *testing.T) {
 		"no leader five times":         {down, down, down, down, down},
 		"busy":                         {busy, busy, busy},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			f := newFake(t, 1)
 			c := f.client(Options{AttemptTimeout: 50 * time.Millisecond})
 			f.script(actions...)
@@ -46,7 +47,9 @@ func TestWritesTakeEffectOnce(t *testing.T) {
 }
 
 // A refusal is definite only as long as no earlier attempt is in doubt.
-func TestRefusalAndDoubt(t *testing.T) {
+func TestRefusalAndDoubt(t *testing.T) { synctest.Test(t, testRefusalAndDoubt) }
+
+func testRefusalAndDoubt(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	f.script(noMemory)
@@ -85,6 +88,10 @@ func repeat(a action, n int) []action {
 
 // If nothing can have been done, the error says so: no doubt, no lost lane.
 func TestDefiniteAtTheEndOfTheContext(t *testing.T) {
+	synctest.Test(t, testDefiniteAtTheEndOfTheContext)
+}
+
+func testDefiniteAtTheEndOfTheContext(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	f.script(repeat(down, 1000)...)
@@ -122,6 +129,10 @@ func slotOf(key string) uint16 {
 // The end of the context interrupts a call whose node hangs. Its lane is never
 // used again, so that the write may arrive as late as it wants.
 func TestEndOfContextRetiresTheLane(t *testing.T) {
+	synctest.Test(t, testEndOfContextRetiresTheLane)
+}
+
+func testEndOfContextRetiresTheLane(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{AttemptTimeout: time.Hour})
 	if _, err := c.Incr(t.Context(), "n"); err != nil {
@@ -151,7 +162,9 @@ func TestEndOfContextRetiresTheLane(t *testing.T) {
 
 // A write that arrives after its caller has gone counts at most once, and does
 // not disturb later ones.
-func TestLateWrite(t *testing.T) {
+func TestLateWrite(t *testing.T) { synctest.Test(t, testLateWrite) }
+
+func testLateWrite(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{AttemptTimeout: time.Hour})
 	f.script(delay, hang)
@@ -182,7 +195,9 @@ func TestLateWrite(t *testing.T) {
 
 // Somebody else with the same client id has gone ahead: what became of ours is
 // not known, and the lane is of no use any more.
-func TestForeignSequence(t *testing.T) {
+func TestForeignSequence(t *testing.T) { synctest.Test(t, testForeignSequence) }
+
+func testForeignSequence(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	if _, err := c.Do(t.Context(), "RAFTKV.ONCE", "n", c.lanes.client+"-0", "7", "INCR", "n"); err != nil {
@@ -197,7 +212,9 @@ func TestForeignSequence(t *testing.T) {
 }
 
 // A caller may keep a session of its own. Its commands are sent as they are.
-func TestSessionOfTheCaller(t *testing.T) {
+func TestSessionOfTheCaller(t *testing.T) { synctest.Test(t, testSessionOfTheCaller) }
+
+func testSessionOfTheCaller(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	f.script(dropAfter)
@@ -224,7 +241,7 @@ func TestWritesWithoutKeysAreNotRepeatedInDoubt(t *testing.T) {
 		"UNCERTAIN":                     {doubtAfter, 1, true},
 		"a connection that was in use ": {serve, 1, false},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			f := newFake(t, 1)
 			c := f.client(Options{})
 			if err := c.Set(t.Context(), "k", "v"); err != nil {
@@ -254,7 +271,9 @@ func (n *fakeNode) closeConnections() {
 	}
 }
 
-func TestReadsAreRepeated(t *testing.T) {
+func TestReadsAreRepeated(t *testing.T) { synctest.Test(t, testReadsAreRepeated) }
+
+func testReadsAreRepeated(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{AttemptTimeout: 50 * time.Millisecond})
 	if err := c.Set(t.Context(), "k", "v"); err != nil {
@@ -272,7 +291,9 @@ func TestReadsAreRepeated(t *testing.T) {
 }
 
 // A script may write, so it is not sent again once it may have run.
-func TestScriptsAreNotRepeated(t *testing.T) {
+func TestScriptsAreNotRepeated(t *testing.T) { synctest.Test(t, testScriptsAreNotRepeated) }
+
+func testScriptsAreNotRepeated(t *testing.T) {
 	f := newFake(t, 2)
 	f.owner = func(slot uint16) *fakeNode { return f.nodes[slot/8192] }
 	c := f.client(Options{AttemptTimeout: time.Hour})

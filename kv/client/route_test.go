@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/shard"
@@ -30,6 +31,10 @@ func waitForRoutes(t *testing.T, c *Client, owner *fakeNode) {
 }
 
 func TestRoutesAreLearntBeforeTheFirstRedirect(t *testing.T) {
+	synctest.Test(t, testRoutesAreLearntBeforeTheFirstRedirect)
+}
+
+func testRoutesAreLearntBeforeTheFirstRedirect(t *testing.T) {
 	for _, noHost := range []bool{false, true} {
 		f := newFake(t, 3)
 		f.noHost = noHost
@@ -49,7 +54,9 @@ func TestRoutesAreLearntBeforeTheFirstRedirect(t *testing.T) {
 }
 
 // MOVED alone is enough, and is remembered.
-func TestMoved(t *testing.T) {
+func TestMoved(t *testing.T) { synctest.Test(t, testMoved) }
+
+func testMoved(t *testing.T) {
 	for _, noHost := range []bool{false, true} {
 		f := newFake(t, 2)
 		f.hidden, f.noHost = true, noHost
@@ -72,7 +79,9 @@ func TestMoved(t *testing.T) {
 
 // Nodes that send a client to and fro while they do not agree are not asked as
 // fast as the network can.
-func TestRedirectsToAndFro(t *testing.T) {
+func TestRedirectsToAndFro(t *testing.T) { synctest.Test(t, testRedirectsToAndFro) }
+
+func testRedirectsToAndFro(t *testing.T) {
 	f := newFake(t, 2)
 	f.hidden = true
 	turns := 0
@@ -92,7 +101,9 @@ func TestRedirectsToAndFro(t *testing.T) {
 }
 
 // The client was told one node, and that dies: the others are known by then.
-func TestTheOnlySeedDies(t *testing.T) {
+func TestTheOnlySeedDies(t *testing.T) { synctest.Test(t, testTheOnlySeedDies) }
+
+func testTheOnlySeedDies(t *testing.T) {
 	f := newFake(t, 3)
 	c := f.client(Options{}, 0)
 	if _, err := c.Incr(t.Context(), "n"); err != nil {
@@ -107,7 +118,9 @@ func TestTheOnlySeedDies(t *testing.T) {
 }
 
 // A leader that hangs is left for the next one as soon as it is known.
-func TestHungLeader(t *testing.T) {
+func TestHungLeader(t *testing.T) { synctest.Test(t, testHungLeader) }
+
+func testHungLeader(t *testing.T) {
 	f := newFake(t, 3)
 	c := f.client(Options{AttemptTimeout: 100 * time.Millisecond})
 	waitForRoutes(t, c, f.nodes[0])
@@ -126,7 +139,9 @@ func TestHungLeader(t *testing.T) {
 }
 
 // A node without a leader in sight is not asked forever: another may know.
-func TestNoLeaderInSightOfOneNode(t *testing.T) {
+func TestNoLeaderInSightOfOneNode(t *testing.T) { synctest.Test(t, testNoLeaderInSightOfOneNode) }
+
+func testNoLeaderInSightOfOneNode(t *testing.T) {
 	f := newFake(t, 3)
 	f.hidden = true
 	c := f.client(Options{})
@@ -152,7 +167,9 @@ func TestNoLeaderInSightOfOneNode(t *testing.T) {
 	}
 }
 
-func TestFollowerReads(t *testing.T) {
+func TestFollowerReads(t *testing.T) { synctest.Test(t, testFollowerReads) }
+
+func testFollowerReads(t *testing.T) {
 	f := newFake(t, 3)
 	c := f.client(Options{FollowerReads: true}, 0)
 	if err := c.Set(t.Context(), "k", "v"); err != nil {
@@ -183,7 +200,9 @@ func TestFollowerReads(t *testing.T) {
 }
 
 // A node that has left the cluster is forgotten, unless the options name it.
-func TestNodesThatLeftAreForgotten(t *testing.T) {
+func TestNodesThatLeftAreForgotten(t *testing.T) { synctest.Test(t, testNodesThatLeftAreForgotten) }
+
+func testNodesThatLeftAreForgotten(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{})
 	waitForRoutes(t, c, f.nodes[0])
@@ -200,7 +219,9 @@ func TestNodesThatLeftAreForgotten(t *testing.T) {
 	})
 }
 
-func TestPoolIsBounded(t *testing.T) {
+func TestPoolIsBounded(t *testing.T) { synctest.Test(t, testPoolIsBounded) }
+
+func testPoolIsBounded(t *testing.T) {
 	f := newFake(t, 1)
 	c := f.client(Options{PoolSize: 2, AttemptTimeout: time.Hour})
 	waitForRoutes(t, c, f.nodes[0])

@@ -1,4 +1,5 @@
-// Package nettest has connections for tests.
+// Package nettest provides connections for tests: a network in memory for tests in virtual time (Memory), and real
+// sockets for tests of system calls (Pair).
 package nettest
 
 import (

@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -75,7 +76,9 @@ func TestConfirmedTellsOfChanges(t *testing.T) {
 }
 
 // Whoever waits for a quorum's answers learns at once that the replica leads no longer.
-func TestQuorumOfATermThatHasEnded(t *testing.T) {
+func TestQuorumOfATermThatHasEnded(t *testing.T) { synctest.Test(t, testQuorumOfATermThatHasEnded) }
+
+func testQuorumOfATermThatHasEnded(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -100,7 +103,9 @@ func TestQuorumOfATermThatHasEnded(t *testing.T) {
 
 // A leader that is in a later term already serves no reads, even if it has not noted yet that
 // it leads no more: it may have voted for another leader, whose quorum it is part of.
-func TestOwnVoteEndsWithItsTerm(t *testing.T) {
+func TestOwnVoteEndsWithItsTerm(t *testing.T) { synctest.Test(t, testOwnVoteEndsWithItsTerm) }
+
+func testOwnVoteEndsWithItsTerm(t *testing.T) {
 	held, late := make(chan struct{}), make(chan struct{})
 	var network *transport.Transport
 	g := openAloneIn(t, t.TempDir(), func(c *Config) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,7 +17,9 @@ import (
 )
 
 // During an upgrade nodes of earlier releases ask, too: the calls are the same byte by byte.
-func TestServeCall(t *testing.T) {
+func TestServeCall(t *testing.T) { synctest.Test(t, testServeCall) }
+
+func testServeCall(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
 	if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {
@@ -52,7 +55,9 @@ func TestServeCall(t *testing.T) {
 }
 
 // A follower calls the current leader, in the wire format of earlier releases.
-func TestFollowerAsks(t *testing.T) {
+func TestFollowerAsks(t *testing.T) { synctest.Test(t, testFollowerAsks) }
+
+func testFollowerAsks(t *testing.T) {
 	asked := make(chan string, 1)
 	leader := listenTransport(t, "n2", func(_ context.Context, method uint8, payload []byte) ([]byte, error) {
 		asked <- fmt.Sprintf("%d %q", method, payload)

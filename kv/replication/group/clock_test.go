@@ -2,6 +2,7 @@ package group
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -54,6 +55,10 @@ func TestClockGoesByTheMajority(t *testing.T) {
 
 // Where answers are slow the others' clocks seem to be behind, and keys must not live longer for it.
 func TestClockKnowsThatAnswersTakeTime(t *testing.T) {
+	synctest.Test(t, testClockKnowsThatAnswersTakeTime)
+}
+
+func testClockKnowsThatAnswersTakeTime(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct{ ahead, way, took, want time.Duration }{
 		{0, 40 * ms, 50 * ms, 0}, {0, 40 * ms, 10 * ms, -40 * ms}, {30 * ms, 0, 50 * ms, 30 * ms}, {3000 * ms, 0, 5000 * ms, 0}, {-40 * ms, 0, 50 * ms, 0},
@@ -72,6 +77,10 @@ func TestClockKnowsThatAnswersTakeTime(t *testing.T) {
 
 // Once a wrong clock is right again, the time does not go back, nor stand still.
 func TestClockSlowsDownWhileItIsAhead(t *testing.T) {
+	synctest.Test(t, testClockSlowsDownWhileItIsAhead)
+}
+
+func testClockSlowsDownWhileItIsAhead(t *testing.T) {
 	var ahead time.Duration
 	clock := newClock("a", func() time.Time { return time.Now().Add(ahead) })
 	alone := []raft.ServerID{"a"}
@@ -85,6 +94,7 @@ func TestClockSlowsDownWhileItIsAhead(t *testing.T) {
 			t.Fatalf("it went back by %v", last.Sub(next))
 		}
 		last = next
+		time.Sleep(100 * time.Microsecond)
 	}
 	least := time.Since(began) * 2 / 5
 	if went := clock.next(alone, time.Time{}).Sub(first); went < least || went > time.Since(began) {

@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,6 +42,10 @@ func stuckLog(t *testing.T) (*raftlog.Log, *stuckDisk) {
 // Raft commits an entry when followers have it although the leader's disk has
 // not. Nobody may see it before the leader's has it, too.
 func TestNothingIsAppliedBeforeItIsOnDisk(t *testing.T) {
+	synctest.Test(t, testNothingIsAppliedBeforeItIsOnDisk)
+}
+
+func testNothingIsAppliedBeforeItIsOnDisk(t *testing.T) {
 	log, disk := stuckLog(t)
 	machine := &durableFSM{FSM: fsm.New(fsm.Options{Group: 1}), log: log}
 	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1)}
@@ -64,6 +69,10 @@ func TestNothingIsAppliedBeforeItIsOnDisk(t *testing.T) {
 }
 
 func TestNothingIsAppliedThatTheDiskRefused(t *testing.T) {
+	synctest.Test(t, testNothingIsAppliedThatTheDiskRefused)
+}
+
+func testNothingIsAppliedThatTheDiskRefused(t *testing.T) {
 	log, disk := stuckLog(t)
 	machine := &durableFSM{FSM: fsm.New(fsm.Options{Group: 1}), log: log}
 	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1)}
@@ -80,6 +89,10 @@ func TestNothingIsAppliedThatTheDiskRefused(t *testing.T) {
 // Raft takes an entry for applied that the state machine has refused. A snapshot would be
 // said to have it, and every later start would go on without it.
 func TestNoSnapshotWithoutAnEntryThatWasRefused(t *testing.T) {
+	synctest.Test(t, testNoSnapshotWithoutAnEntryThatWasRefused)
+}
+
+func testNoSnapshotWithoutAnEntryThatWasRefused(t *testing.T) {
 	log, disk := stuckLog(t)
 	machine := &durableFSM{FSM: fsm.New(fsm.Options{Group: 1}), log: log}
 	tick := func(index uint64) *raft.Log {

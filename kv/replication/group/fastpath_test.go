@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -46,7 +47,9 @@ func (w *stuckWriter) Write(b []byte) (int, error) {
 
 // While raft's main loop is busy, a follower answers heartbeats of its term, which reads
 // and elections wait for, and no others: a term is raft's loop's to change.
-func TestHeartbeatsBesideRaftsLoop(t *testing.T) {
+func TestHeartbeatsBesideRaftsLoop(t *testing.T) { synctest.Test(t, testHeartbeatsBesideRaftsLoop) }
+
+func testHeartbeatsBesideRaftsLoop(t *testing.T) {
 	log := new(stuckWriter)
 	g, send := openFollower(t, Timings["wan"], func(c *Config) {
 		c.RaftLog = hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Warn})
@@ -96,7 +99,9 @@ func TestHeartbeatsBesideRaftsLoop(t *testing.T) {
 
 // n2.1 votes for n1.1, and its answer is late. Meanwhile n3.1 is elected for the next term, and
 // its heartbeat comes first. The late vote must not make n1.1 a leader of that term, too.
-func TestLateVote(t *testing.T) {
+func TestLateVote(t *testing.T) { synctest.Test(t, testLateVote) }
+
+func testLateVote(t *testing.T) {
 	nets := map[raft.ServerID]*transport.Transport{"n1.1": listenTransport(t, "n1"), "n2.1": listenTransport(t, "n2"), "n3.1": listenTransport(t, "n3")}
 	var founders []raft.Server
 	for _, id := range []raft.ServerID{"n1.1", "n2.1", "n3.1"} {
@@ -192,7 +197,9 @@ func (*failingDisk) Torn() (float64, func(), bool) { return 0, nil, false }
 func (*failingDisk) Free() (uint64, bool) { return 0, false }
 
 // A replica that cannot store a term stops, and until then says nothing in that term.
-func TestTermThatCannotBeStored(t *testing.T) {
+func TestTermThatCannotBeStored(t *testing.T) { synctest.Test(t, testTermThatCannotBeStored) }
+
+func testTermThatCannotBeStored(t *testing.T) {
 	disk, stops := new(failingDisk), make(chan error, 8)
 	var network *transport.Transport
 	g := openAloneIn(t, t.TempDir(), func(c *Config) {

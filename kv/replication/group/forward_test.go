@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -39,6 +40,10 @@ func setProposal(key, value string) *Proposal {
 // The leader executes forwarded proposals and returns the replies of each. Fencing rejects a request of another term,
 // and one that a later request has overtaken.
 func TestLeaderServesForwardedProposals(t *testing.T) {
+	synctest.Test(t, testLeaderServesForwardedProposals)
+}
+
+func testLeaderServesForwardedProposals(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
 	if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {
@@ -86,6 +91,10 @@ func TestLeaderServesForwardedProposals(t *testing.T) {
 
 // At its memory limit, the leader accepts only those forwarded proposals that need no more memory.
 func TestForwardedProposalsAtMemoryLimit(t *testing.T) {
+	synctest.Test(t, testForwardedProposalsAtMemoryLimit)
+}
+
+func testForwardedProposalsAtMemoryLimit(t *testing.T) {
 	g := openAloneIn(t, t.TempDir(), func(c *Config) { c.Room = func(context.Context) bool { return false } })
 	defer g.Close()
 	if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {
@@ -105,7 +114,9 @@ func TestForwardedProposalsAtMemoryLimit(t *testing.T) {
 
 // A forwarded proposal has a definite outcome if the leader reports one or cannot have received it. The follower waits
 // for an unresponsive leader until another one is known.
-func TestFollowerForwardsProposals(t *testing.T) {
+func TestFollowerForwardsProposals(t *testing.T) { synctest.Test(t, testFollowerForwardsProposals) }
+
+func testFollowerForwardsProposals(t *testing.T) {
 	asked := make(chan uint64, 10)
 	answers := make(chan func() ([]byte, error), 1)
 	leader := listenTransport(t, "n2", func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
@@ -169,7 +180,9 @@ func TestFollowerForwardsProposals(t *testing.T) {
 }
 
 // A proposal that becomes invalid while it is queued has no effect.
-func TestInvalidProposalIsDropped(t *testing.T) {
+func TestInvalidProposalIsDropped(t *testing.T) { synctest.Test(t, testInvalidProposalIsDropped) }
+
+func testInvalidProposalIsDropped(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
 	if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {

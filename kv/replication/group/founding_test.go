@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,7 +16,9 @@ import (
 // A crash between raft's first term and its first entry, or a vote for a founder that
 // came earlier, leaves a term and nothing else. The group is founded all the same, and
 // the term is not set back: a vote in it may have been given.
-func TestFoundWithATermAlone(t *testing.T) {
+func TestFoundWithATermAlone(t *testing.T) { synctest.Test(t, testFoundWithATermAlone) }
+
+func testFoundWithATermAlone(t *testing.T) {
 	for _, term := range []uint64{1, 7} {
 		dir := t.TempDir()
 		log, err := raftlog.Open(raftlog.Options{Dir: dir, Logger: hclog.NewNullLogger()})
@@ -35,7 +38,9 @@ func TestFoundWithATermAlone(t *testing.T) {
 
 // A replica that shall have something tells when it has nothing; one that was founded is
 // not founded again.
-func TestNotEmpty(t *testing.T) {
+func TestNotEmpty(t *testing.T) { synctest.Test(t, testNotEmpty) }
+
+func testNotEmpty(t *testing.T) {
 	dir, network := t.TempDir(), listenTransport(t, "n1")
 	open := func(founders ...raft.Server) error {
 		g, err := Open(Config{

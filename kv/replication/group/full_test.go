@@ -3,6 +3,7 @@ package group
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
@@ -20,7 +21,9 @@ func (d *smallDisk) Torn() (float64, func(), bool) { return 0, nil, false }
 // A follower whose disk is full fails to take entries, and does not say that its log differs from
 // the leader's: for each such answer raft goes back by an entry, and in the end it sends a snapshot
 // that is older than what the follower has acknowledged.
-func TestFullDiskIsNotALogMismatch(t *testing.T) {
+func TestFullDiskIsNotALogMismatch(t *testing.T) { synctest.Test(t, testFullDiskIsNotALogMismatch) }
+
+func testFullDiskIsNotALogMismatch(t *testing.T) {
 	disk := new(smallDisk)
 	disk.free.Store(1 << 30)
 	g, send := openFollower(t, Timings["wan"], func(c *Config) { c.Log.Faults, c.Log.MinFree = disk, 1<<20 })
@@ -49,7 +52,9 @@ func TestFullDiskIsNotALogMismatch(t *testing.T) {
 }
 
 // A leader whose disk is full refuses what it is given, and leaves the list of it as it is.
-func TestFullDiskRefusesProposals(t *testing.T) {
+func TestFullDiskRefusesProposals(t *testing.T) { synctest.Test(t, testFullDiskRefusesProposals) }
+
+func testFullDiskRefusesProposals(t *testing.T) {
 	disk := new(smallDisk)
 	disk.free.Store(1 << 30)
 	g := openAloneIn(t, t.TempDir(), func(c *Config) { c.Log.Faults, c.Log.MinFree = disk, 1<<20 })
@@ -73,6 +78,10 @@ func TestFullDiskRefusesProposals(t *testing.T) {
 
 // Raft does not hear that entries are committed which the log has lost since: it would panic.
 func TestLostEntriesAreNotCommitted(t *testing.T) {
+	synctest.Test(t, testLostEntriesAreNotCommitted)
+}
+
+func testLostEntriesAreNotCommitted(t *testing.T) {
 	g, send := openFollower(t, Timings["wan"])
 	tick := &raft.Log{Index: 2, Term: 100, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1)}
 	if answer, err := send(&raft.AppendEntriesRequest{PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{tick}}); err != nil || !answer.Success {

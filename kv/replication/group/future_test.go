@@ -16,6 +16,8 @@ import (
 // Entries may be committed and wait for the state machine when raft is shut down; it
 // leaves them there. Whoever proposed them learns that their outcome is not known, and the
 // replica closes.
+//
+// It runs in real time: a goroutine waits for a mutex, which would stop virtual time.
 func TestCloseWhileTheStateMachineIsBehind(t *testing.T) {
 	const within = cluster.Patience
 	g := openAlone(t)

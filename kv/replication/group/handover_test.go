@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,7 +27,9 @@ func openWithUnresponsivePeer(t *testing.T, change ...func(*Config)) *Group {
 
 // Leadership is not transferred to a replica that lacks an entry, and the group keeps serving: raft would wait for the
 // target, and never accept an entry again.
-func TestTransferNeedsCompleteLog(t *testing.T) {
+func TestTransferNeedsCompleteLog(t *testing.T) { synctest.Test(t, testTransferNeedsCompleteLog) }
+
+func testTransferNeedsCompleteLog(t *testing.T) {
 	g := openWithUnresponsivePeer(t)
 	term := g.Term()
 	for range 4 {
@@ -44,14 +47,16 @@ func TestTransferNeedsCompleteLog(t *testing.T) {
 }
 
 // A leader that takes no entries and cannot hand over ends its node, so that another one leads.
-func TestStuckLeaderEndsItsNode(t *testing.T) {
+func TestStuckLeaderEndsItsNode(t *testing.T) { synctest.Test(t, testStuckLeaderEndsItsNode) }
+
+func testStuckLeaderEndsItsNode(t *testing.T) {
 	told := make(chan error, 1)
 	g := openWithUnresponsivePeer(t, func(c *Config) {
 		c.Timing.Heartbeat, c.Timing.Election, c.Timing.Lease = 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
 		c.Fatal = func(err error) { told <- err }
 	})
 	// Past the rule that keeps this from happening, until raft hands over for ever.
-	for since := time.Now(); time.Since(since) < 10*g.config.Timing.Election; {
+	for since := time.Now(); time.Since(since) < 10*g.config.Timing.Election; time.Sleep(time.Millisecond) {
 		if err := g.raft.LeadershipTransferToServer("n2.1", "").Error(); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			since = time.Now()
 		}

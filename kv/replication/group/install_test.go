@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
@@ -84,7 +85,9 @@ func newestID(t *testing.T, g *Group) string {
 
 // A snapshot that is older than a follower's log takes nothing of that away, and what comes next
 // joins it: no entry is acknowledged behind a hole.
-func TestOldSnapshotLeavesTheLog(t *testing.T) {
+func TestOldSnapshotLeavesTheLog(t *testing.T) { synctest.Test(t, testOldSnapshotLeavesTheLog) }
+
+func testOldSnapshotLeavesTheLog(t *testing.T) {
 	g, tick, install := follow(t, 5)
 	if err := install(5, 100); err != nil {
 		t.Fatal(err)
@@ -100,7 +103,9 @@ func TestOldSnapshotLeavesTheLog(t *testing.T) {
 }
 
 // What a leader sends from before the beginning of a follower's log is known there.
-func TestCompactedEntriesAreKnown(t *testing.T) {
+func TestCompactedEntriesAreKnown(t *testing.T) { synctest.Test(t, testCompactedEntriesAreKnown) }
+
+func testCompactedEntriesAreKnown(t *testing.T) {
 	g, tick, _ := follow(t, 8)
 	if err := g.log.DeleteRange(1, 7); err != nil {
 		t.Fatal(err)
@@ -113,7 +118,9 @@ func TestCompactedEntriesAreKnown(t *testing.T) {
 }
 
 // The end of a log that contradicts a snapshot is cut off, and the node ends: raft would remember that end.
-func TestSnapshotContradictsTheLog(t *testing.T) {
+func TestSnapshotContradictsTheLog(t *testing.T) { synctest.Test(t, testSnapshotContradictsTheLog) }
+
+func testSnapshotContradictsTheLog(t *testing.T) {
 	told := make(chan error, 1)
 	g, tick, install := follow(t, 5, func(c *Config) { c.Fatal = func(err error) { told <- err } })
 	if err := install(7, 101); err == nil {
@@ -132,7 +139,9 @@ func TestSnapshotContradictsTheLog(t *testing.T) {
 
 // Behind an installed snapshot the log begins with an entry that may not be committed. The leader may send
 // that again, as its answer may be lost, and another leader has another one there.
-func TestFirstEntryBehindASnapshot(t *testing.T) {
+func TestFirstEntryBehindASnapshot(t *testing.T) { synctest.Test(t, testFirstEntryBehindASnapshot) }
+
+func testFirstEntryBehindASnapshot(t *testing.T) {
 	g, tick, _ := follow(t, 10)
 	if err := g.log.DeleteRange(1, 10); err != nil {
 		t.Fatal(err)
@@ -151,7 +160,9 @@ func TestFirstEntryBehindASnapshot(t *testing.T) {
 }
 
 // What a leader has committed is committed here as far as the logs are known to be the same.
-func TestNothingIsCommittedUnseen(t *testing.T) {
+func TestNothingIsCommittedUnseen(t *testing.T) { synctest.Test(t, testNothingIsCommittedUnseen) }
+
+func testNothingIsCommittedUnseen(t *testing.T) {
 	g, _, _ := follow(t, 5)
 	if answer, err := lead(t, g, &raft.AppendEntriesRequest{Term: 101, PrevLogEntry: 7, PrevLogTerm: 100, LeaderCommitIndex: 9}); err != nil || !answer.Success {
 		t.Fatalf("%+v, %v", answer, err)

@@ -3,6 +3,7 @@ package group
 import (
 	"encoding/binary"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv/redis/resp"
@@ -12,7 +13,9 @@ import (
 )
 
 // A lease defers other nodes' writes to the leased keys, and no others. They run when it is released or expires.
-func TestKeyLease(t *testing.T) {
+func TestKeyLease(t *testing.T) { synctest.Test(t, testKeyLease) }
+
+func testKeyLease(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
 	if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {

@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,6 +15,10 @@ import (
 // A follower stores what its leader sends, and says so, however far its state machine is
 // behind. That catches up when it can, at the latest with the leader's next word.
 func TestSlowStateMachineHoldsUpNoAppends(t *testing.T) {
+	synctest.Test(t, testSlowStateMachineHoldsUpNoAppends)
+}
+
+func testSlowStateMachineHoldsUpNoAppends(t *testing.T) {
 	const entries, within = 300, cluster.Patience
 	g, send := openFollower(t, Timings["wan"])
 	if err := g.replay.wait(); err != nil {

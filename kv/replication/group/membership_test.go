@@ -2,13 +2,17 @@ package group
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
 
 // A replica that does not answer gets no vote, whatever it answered before: the group
 // would need it for its quorum from that moment on. The group goes on as it was.
-func TestPromoteAsksWhetherItLives(t *testing.T) {
+func TestPromoteAsksWhetherItLives(t *testing.T) { synctest.Test(t, testPromoteAsksWhetherItLives) }
+
+func testPromoteAsksWhetherItLives(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
 	silent := raft.ServerAddress(listenTransport(t, "n2").Addr()) // nobody has the replica there
@@ -20,6 +24,7 @@ func TestPromoteAsksWhetherItLives(t *testing.T) {
 	if !g.CaughtUp("n2.1") {
 		t.Fatal("it has not caught up")
 	}
+	time.Sleep(time.Millisecond) // so that the answer is older than the request
 	if err := g.Promote(t.Context(), "n2.1"); err == nil {
 		t.Error("it has a vote")
 	}

@@ -3,7 +3,6 @@ package group
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/replication/transport"
@@ -20,8 +20,10 @@ import (
 // listenTransport returns a node's transport on a free port. handle answers calls, if there are any.
 func listenTransport(t *testing.T, node string, handle ...transport.Handler) *transport.Transport {
 	t.Helper()
-	addr := fmt.Sprint("127.0.0.1:", cluster.FreePorts(t, 1))
-	options := transport.Options{Addr: addr, Node: node, Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler)}
+	options := transport.Options{
+		Network: nettest.Memory, Addr: nettest.Memory.FreeAddr(), Node: node,
+		Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler),
+	}
 	options.Handle = func(context.Context, uint8, []byte) ([]byte, error) { return nil, errors.New("nobody answers") }
 	for _, h := range handle {
 		options.Handle = h

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -33,7 +34,9 @@ func (d *hungDisk) Torn() (float64, func(), bool) { return 0, nil, false }
 // A disk that hangs while a replica opens, and then goes on, leaves no replica that
 // looks well and is off the network for ever: its node is told to stop, at once, and
 // Open says why.
-func TestOpenWhileTheDiskHangs(t *testing.T) {
+func TestOpenWhileTheDiskHangs(t *testing.T) { synctest.Test(t, testOpenWhileTheDiskHangs) }
+
+func testOpenWhileTheDiskHangs(t *testing.T) {
 	network := listenTransport(t, "n1")
 	disk := &hungDisk{hangs: make(chan struct{}), let: make(chan struct{})}
 	told, opened := make(chan error, 10), make(chan error, 1)

@@ -2,6 +2,7 @@ package group
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -11,6 +12,10 @@ import (
 // says; and when the leader falls silent, it asks for votes after the time
 // that its timing says, and goes by its timing from then on.
 func TestFollowerIsPatientWhileItsLeaderIsHeard(t *testing.T) {
+	synctest.Test(t, testFollowerIsPatientWhileItsLeaderIsHeard)
+}
+
+func testFollowerIsPatientWhileItsLeaderIsHeard(t *testing.T) {
 	timing := Timing{Heartbeat: 500 * time.Millisecond, Election: 500 * time.Millisecond, Lease: 500 * time.Millisecond, Commit: time.Second}
 	g, send := openFollower(t, timing)
 	timeouts := func() [2]time.Duration {

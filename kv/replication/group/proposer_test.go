@@ -82,7 +82,9 @@ func proposal(commands ...string) *Proposal {
 
 // All that waits becomes one entry, one entry is in flight, and everybody gets
 // the replies to their own commands.
-func TestProposerCoalesces(t *testing.T) {
+func TestProposerCoalesces(t *testing.T) { synctest.Test(t, testProposerCoalesces) }
+
+func testProposerCoalesces(t *testing.T) {
 	s := newStub()
 	q := startProposer(t, s, time.Minute)
 	first := proposal("first")
@@ -123,7 +125,9 @@ func startBusy(t *testing.T) (*raftStub, *proposer) {
 	return s, q
 }
 
-func TestProposerCutsEntries(t *testing.T) {
+func TestProposerCutsEntries(t *testing.T) { synctest.Test(t, testProposerCutsEntries) }
+
+func testProposerCutsEntries(t *testing.T) {
 	s, q := startBusy(t)
 	var all []*Proposal
 	for range 60 {
@@ -152,7 +156,9 @@ func TestProposerCutsEntries(t *testing.T) {
 }
 
 // Many small commands are cut sooner: reads wait while an entry is executed.
-func TestProposerCutsByCommands(t *testing.T) {
+func TestProposerCutsByCommands(t *testing.T) { synctest.Test(t, testProposerCutsByCommands) }
+
+func testProposerCutsByCommands(t *testing.T) {
 	s, q := startBusy(t)
 	var all []*Proposal
 	for range 5 {
@@ -175,7 +181,9 @@ func TestProposerCutsByCommands(t *testing.T) {
 }
 
 // What raft refuses before it touched its log is definite; all else is not.
-func TestOutcomes(t *testing.T) {
+func TestOutcomes(t *testing.T) { synctest.Test(t, testOutcomes) }
+
+func testOutcomes(t *testing.T) {
 	for err, want := range map[error]kv.ReplyError{
 		raft.ErrNotLeader:                    kv.ErrNoLeader,
 		raft.ErrEnqueueTimeout:               kv.ErrBusy,
@@ -234,6 +242,10 @@ func proposerTimesOut(t *testing.T) {
 }
 
 func TestProposerRefusesWhenFullOrClosed(t *testing.T) {
+	synctest.Test(t, testProposerRefusesWhenFullOrClosed)
+}
+
+func testProposerRefusesWhenFullOrClosed(t *testing.T) {
 	s := newStub()
 	q := startProposer(t, s, time.Minute)
 	q.propose(proposal("in flight"))
@@ -265,6 +277,10 @@ func TestProposerRefusesWhenFullOrClosed(t *testing.T) {
 // Clients who come back as soon as they are answered travel with those that waited
 // meanwhile: otherwise two halves take turns for ever.
 func TestProposerGathersTheAnswered(t *testing.T) {
+	synctest.Test(t, testProposerGathersTheAnswered)
+}
+
+func testProposerGathersTheAnswered(t *testing.T) {
 	for range 1000 {
 		if entries, commands, soon := gatherTheAnswered(t); entries == 3 && commands == 8 {
 			return

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,7 +23,9 @@ func (lostEntry) Error() error { return raft.ErrLeadershipLost }
 
 // A read that cannot wait for a key to expire was not done, and says so: nothing about it is
 // uncertain.
-func TestReadsFailDefinitely(t *testing.T) {
+func TestReadsFailDefinitely(t *testing.T) { synctest.Test(t, testReadsFailDefinitely) }
+
+func testReadsFailDefinitely(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
 	var loses atomic.Bool
@@ -46,7 +49,7 @@ func TestReadsFailDefinitely(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	for start := time.Now(); err == nil && time.Since(start) < 10*time.Second; { // until the key is due
+	for start := time.Now(); err == nil && time.Since(start) < 10*time.Second; time.Sleep(time.Millisecond) { // until the key is due
 		err = g.ReadIndex(t.Context(), Linearizable)
 	}
 	if reply := kv.ReplyError(""); !errors.As(err, &reply) || reply.Uncertain() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,7 +19,9 @@ import (
 
 // A replica whose group has no leader applies what its log proves to be committed, and no
 // more; raft knows the members, and where to go on.
-func TestReplayNeedsNoLeader(t *testing.T) {
+func TestReplayNeedsNoLeader(t *testing.T) { synctest.Test(t, testReplayNeedsNoLeader) }
+
+func testReplayNeedsNoLeader(t *testing.T) {
 	network := listenTransport(t, "n1")
 
 	dir := t.TempDir()
@@ -78,6 +81,10 @@ func TestReplayNeedsNoLeader(t *testing.T) {
 // What is to be replayed counts as applied: a replica whose leader has other entries there has gone
 // astray, although its state does not have them yet.
 func TestLeaderReplacesNothingThatIsReplayed(t *testing.T) {
+	synctest.Test(t, testLeaderReplacesNothingThatIsReplayed)
+}
+
+func testLeaderReplacesNothingThatIsReplayed(t *testing.T) {
 	release := make(chan struct{})
 	g, send := openFollower(t, Timings["wan"], func(c *Config) {
 		log, err := raftlog.Open(raftlog.Options{Dir: c.Dir})
@@ -111,7 +118,9 @@ func TestLeaderReplacesNothingThatIsReplayed(t *testing.T) {
 
 // Before the log is replayed, raft's entries wait, and a leader tells of no commit; if it
 // cannot be replayed, nothing is applied behind it.
-func TestNothingOvertakesTheReplay(t *testing.T) {
+func TestNothingOvertakesTheReplay(t *testing.T) { synctest.Test(t, testNothingOvertakesTheReplay) }
+
+func testNothingOvertakesTheReplay(t *testing.T) {
 	log, disk := stuckLog(t)
 	disk.release <- nil
 	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1)}

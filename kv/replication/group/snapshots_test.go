@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,7 +35,9 @@ func (s *fullStore) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 }
 
 // A snapshot that fails is still due, and is tried more and more rarely.
-func TestFailedSnapshotsBackOff(t *testing.T) {
+func TestFailedSnapshotsBackOff(t *testing.T) { synctest.Test(t, testFailedSnapshotsBackOff) }
+
+func testFailedSnapshotsBackOff(t *testing.T) {
 	store := new(fullStore)
 	g := openAloneIn(t, t.TempDir(), func(c *Config) { c.Snapshots, c.ReplayBudget = store, time.Nanosecond })
 	defer g.Close()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -17,7 +18,9 @@ import (
 )
 
 // Followers hear of a commit from the leader, long before raft would tell them.
-func TestTellCommit(t *testing.T) {
+func TestTellCommit(t *testing.T) { synctest.Test(t, testTellCommit) }
+
+func testTellCommit(t *testing.T) {
 	timing := Timings["local"]
 	timing.Commit = time.Hour
 	var networks []*transport.Transport

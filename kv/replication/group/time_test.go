@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,6 +16,10 @@ import (
 // A replica goes by the group's time, whatever its own clock shows: scripts of its clients would take keys for expired
 // that are not. Leaders of older releases do not tell the time, and are read from all the same.
 func TestFollowerGoesByTheGroupsTime(t *testing.T) {
+	synctest.Test(t, testFollowerGoesByTheGroupsTime)
+}
+
+func testFollowerGoesByTheGroupsTime(t *testing.T) {
 	alone := openAlone(t)
 	defer alone.Close()
 	older := false

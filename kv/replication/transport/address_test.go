@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,7 +28,9 @@ func (r refused) Dial(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // TestAppendFollowsAMove has an append wait for a follower that has gone to another address.
-func TestAppendFollowsAMove(t *testing.T) {
+func TestAppendFollowsAMove(t *testing.T) { synctest.Test(t, testAppendFollowsAMove) }
+
+func testAppendFollowsAMove(t *testing.T) {
 	a, gone, b := listen(t, "c", nil), listen(t, "c", nil), listen(t, "c", nil)
 	dials := refused{a.opts.Network, make(chan error, 1)}
 	a.opts.Network = dials

@@ -5,15 +5,16 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/security/clustersecret"
 )
 
@@ -37,7 +38,7 @@ func newGuarded(t *testing.T, password string, held *clustersecret.Held) *guarde
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Transport, err = Listen(Options{Addr: "127.0.0.1:0", Node: "n", Cluster: cluster, Guard: keys, Logger: slog.New(slog.DiscardHandler),
+	n.Transport, err = listenInMemory(Options{Addr: "127.0.0.1:0", Node: "n", Cluster: cluster, Guard: keys, Logger: slog.New(slog.DiscardHandler),
 		Handle: func(context.Context, uint8, []byte) ([]byte, error) { n.asked.Store(true); return nil, nil }})
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +55,7 @@ func newGuarded(t *testing.T, password string, held *clustersecret.Held) *guarde
 // when the connection has been closed.
 func force(t *testing.T, to *Transport, h hello, m method, payload []byte) {
 	t.Helper()
-	nc, err := net.Dial("tcp", to.Addr())
+	nc, err := nettest.Memory.Dial(t.Context(), to.Addr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +81,9 @@ func answered(t *testing.T, call func() error) {
 	}
 }
 
-func TestNoAnswerWithoutTheSecret(t *testing.T) {
+func TestNoAnswerWithoutTheSecret(t *testing.T) { synctest.Test(t, testNoAnswerWithoutTheSecret) }
+
+func testNoAnswerWithoutTheSecret(t *testing.T) {
 	held := &clustersecret.Held{Cluster: "c", Secret: clustersecret.New(), Required: true}
 	for name, stranger := range map[string]*Transport{
 		"without password":     newGuarded(t, "", nil).Transport,
@@ -125,6 +128,10 @@ func TestNoAnswerWithoutTheSecret(t *testing.T) {
 
 // Connections that were made before the secret was required do not outlive that.
 func TestOldConnectionsHaveToProveTheSecret(t *testing.T) {
+	synctest.Test(t, testOldConnectionsHaveToProveTheSecret)
+}
+
+func testOldConnectionsHaveToProveTheSecret(t *testing.T) {
 	held := &clustersecret.Held{Cluster: "c", Secret: clustersecret.New()}
 	node, stranger, friend := newGuarded(t, "p", held), newGuarded(t, "q", nil), newGuarded(t, "p", nil)
 	call := func(from, to *guarded) error {
@@ -145,6 +152,10 @@ func TestOldConnectionsHaveToProveTheSecret(t *testing.T) {
 
 // Renewing the secret ends the connections that were authenticated with the old one.
 func TestRenewedSecretEndsConnections(t *testing.T) {
+	synctest.Test(t, testRenewedSecretEndsConnections)
+}
+
+func testRenewedSecretEndsConnections(t *testing.T) {
 	held := &clustersecret.Held{Cluster: "c", Secret: clustersecret.New(), Required: true}
 	a, b := newGuarded(t, "", held), newGuarded(t, "", held)
 	call := func() error {

@@ -9,10 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/platform/timing"
 )
 
@@ -20,30 +22,30 @@ import (
 type tap struct {
 	addr    string
 	frames  atomic.Int64
-	answers sync.Mutex // while it is locked, none pass
+	answers chan struct{} // none pass while it holds a value
 }
 
 func newTap(t *testing.T, addr string) *tap {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := nettest.Memory.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	p := &tap{addr: l.Addr().String()}
+	p := &tap{addr: l.Addr().String(), answers: make(chan struct{}, 1)}
 	go func() {
 		for {
 			in, err := l.Accept()
 			if err != nil {
 				return
 			}
-			out, err := net.Dial("tcp", addr)
+			out, err := nettest.Memory.Dial(t.Context(), addr)
 			if err != nil {
 				in.Close()
 				return
 			}
 			go pass(out, in, func() {
-				p.answers.Lock()
-				defer p.answers.Unlock()
+				p.answers <- struct{}{}
+				<-p.answers
 			})
 			go pass(in, out, func() { p.frames.Add(1) }) // each frame is written at once, and read so
 		}
@@ -76,11 +78,13 @@ func answerBeats(g *Group, answer func(raft.RPC)) {
 
 // Heartbeats of many groups to one node travel together, and each gets its own
 // answer: also one whose group has gone, and one that is for a lost predecessor.
-func TestBeatsTravelTogether(t *testing.T) {
+func TestBeatsTravelTogether(t *testing.T) { synctest.Test(t, testBeatsTravelTogether) }
+
+func testBeatsTravelTogether(t *testing.T) {
 	const groups, rounds = 40, 5
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	tapped := newTap(t, b.Addr())
-	var acked [groups]atomic.Int64 // on a busy machine an answer stands for the next one, too
+	var acked [groups]atomic.Int64
 	start := time.Now()
 	for id := range uint32(groups) {
 		if id == 1 {
@@ -95,7 +99,7 @@ func TestBeatsTravelTogether(t *testing.T) {
 	for id := range uint32(groups) {
 		g := a.Group(id, "a.1")
 		g.OnAck(func(_ raft.ServerID, _ uint64, sent time.Time, _ uint64) {
-			if age := time.Since(sent); age > 0 && age < time.Minute {
+			if age := time.Since(sent); age >= 0 && age < time.Minute {
 				acked[id].Add(1)
 			}
 		})
@@ -124,7 +128,7 @@ func TestBeatsTravelTogether(t *testing.T) {
 			t.Errorf("group %d: acknowledged is %v, want %v", id, got, want)
 		}
 	}
-	// Were each sent for itself, there would be 200. On a busy machine they leave again.
+	// Were each sent for itself, there would be 200. Late ones are sent again.
 	if got, again := tapped.frames.Load(), int64(time.Since(start)/hurriedInterval); got > groups*rounds/4+again {
 		t.Errorf("%d messages for %d beats", got, groups*rounds)
 	}
@@ -132,7 +136,9 @@ func TestBeatsTravelTogether(t *testing.T) {
 
 // Beats fail whose connection ends before they have left, or before they are
 // answered; the next one finds a new connection.
-func TestBeatsOverBrokenConnection(t *testing.T) {
+func TestBeatsOverBrokenConnection(t *testing.T) { synctest.Test(t, testBeatsOverBrokenConnection) }
+
+func testBeatsOverBrokenConnection(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	end := func() { a.peer(b.Addr()).urgent.live().close(io.ErrUnexpectedEOF) }
 	var breaks atomic.Bool
@@ -209,53 +215,49 @@ func beating(t *testing.T, g *Group, target string, term uint64, pause time.Dura
 func TestBeatsHoldRaftsLoop(t *testing.T) {
 	for name, pause := range map[string]time.Duration{"asked": time.Hour, "by itself": 30 * time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
-			a, b := listen(t, "c", nil), listen(t, "c", nil)
-			var received atomic.Int64
-			answerBeats(b.Group(1, "b.1"), func(rpc raft.RPC) {
-				received.Add(1)
-				rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: 7, Success: true}, nil)
-			})
-			g := a.Group(1, "a.1")
-			var acked atomic.Int64
-			enough := make(chan struct{})
-			g.OnAck(func(raft.ServerID, uint64, time.Time, uint64) {
-				if acked.Add(1) == 10 {
-					close(enough)
-				}
-			})
-			began := time.Now()
-			stop := beating(t, g, b.Addr(), 7, pause)
-			select {
-			case <-enough:
-			case <-time.After(time.Minute):
-				t.Fatalf("%d beats were acknowledged", acked.Load())
-			}
-			learned := stop()
-			within := learned[len(learned)-1].Sub(learned[0])
-			// On a busy machine they leave more often.
-			if most := int(within/hurriedInterval) + 2; len(learned) > most {
-				t.Errorf("the loop was let go %d times within %v", len(learned), within)
-			}
-			if got, took := received.Load(), time.Since(began); got > int64(took/hurriedInterval)+3 {
-				t.Errorf("%d beats left within %v", got, took)
-			}
+			synctest.Test(t, func(t *testing.T) { testBeatsHoldRaftsLoop(t, pause) })
 		})
+	}
+}
+
+func testBeatsHoldRaftsLoop(t *testing.T, pause time.Duration) {
+	a, b := listen(t, "c", nil), listen(t, "c", nil)
+	var received atomic.Int64
+	answerBeats(b.Group(1, "b.1"), func(rpc raft.RPC) {
+		received.Add(1)
+		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: 7, Success: true}, nil)
+	})
+	g := a.Group(1, "a.1")
+	var acked atomic.Int64
+	enough := make(chan struct{})
+	g.OnAck(func(raft.ServerID, uint64, time.Time, uint64) {
+		if acked.Add(1) == 10 {
+			close(enough)
+		}
+	})
+	began := time.Now()
+	stop := beating(t, g, b.Addr(), 7, pause)
+	select {
+	case <-enough:
+	case <-time.After(time.Minute):
+		t.Fatalf("%d beats were acknowledged", acked.Load())
+	}
+	learned := stop()
+	within := learned[len(learned)-1].Sub(learned[0])
+	if most := int(within/hurriedInterval) + 2; len(learned) > most {
+		t.Errorf("the loop was let go %d times within %v", len(learned), within)
+	}
+	if got, took := received.Load(), time.Since(began); got > int64(took/hurriedInterval)+3 {
+		t.Errorf("%d beats left within %v", got, took)
 	}
 }
 
 // While an answer is late, a follower goes on hearing its leader; and any answer counts.
 func TestBeatsGoOnWhileAnAnswerIsLate(t *testing.T) {
-	for range 20 { // an answer that a busy machine has delayed stands for the next one, too
-		if goOnWhileAnAnswerIsLate(t) {
-			return
-		}
-	}
-	t.Error("all answers were late")
+	synctest.Test(t, testBeatsGoOnWhileAnAnswerIsLate)
 }
 
-// goOnWhileAnAnswerIsLate returns false if nothing could be seen, since an answer was late that
-// should not have been.
-func goOnWhileAnAnswerIsLate(t *testing.T) (seen bool) {
+func testBeatsGoOnWhileAnAnswerIsLate(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	third := make(chan struct{})
 	var received atomic.Int64
@@ -273,29 +275,25 @@ func goOnWhileAnAnswerIsLate(t *testing.T) (seen bool) {
 	if err := send(); err != nil { // the connection stands
 		t.Fatal(err)
 	}
-	tapped.answers.Lock()
+	tapped.answers <- struct{}{}
 	done := make(chan error, 1)
 	go func() { done <- send() }()
 	select {
 	case <-third:
 	case err := <-done:
-		tapped.answers.Unlock()
-		a.beats.mu.Lock()
-		defer a.beats.mu.Unlock()
-		if err != nil || g.beaters["b.1"].answered.Value(time.Now()) <= lateAnswer {
-			t.Fatalf("after %d beats: %v", received.Load(), err)
-		}
-		return false
+		t.Errorf("after %d beats: %v", received.Load(), err)
+		done <- nil
 	}
-	tapped.answers.Unlock()
+	<-tapped.answers
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	return true
 }
 
 // What a follower refuses, as in a later term, raft learns at once.
-func TestRefusedBeatIsNotHeld(t *testing.T) {
+func TestRefusedBeatIsNotHeld(t *testing.T) { synctest.Test(t, testRefusedBeatIsNotHeld) }
+
+func testRefusedBeatIsNotHeld(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	refused := make(chan struct{})
 	var once sync.Once
@@ -319,6 +317,10 @@ func TestRefusedBeatIsNotHeld(t *testing.T) {
 
 // A loop does not learn in a later term what was answered in an earlier one.
 func TestBeatsOfEarlierTermCountNoMore(t *testing.T) {
+	synctest.Test(t, testBeatsOfEarlierTermCountNoMore)
+}
+
+func testBeatsOfEarlierTermCountNoMore(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	answerBeats(b.Group(1, "b.1"), func(rpc raft.RPC) {
 		term := rpc.Command.(*raft.AppendEntriesRequest).Term
@@ -335,7 +337,9 @@ func TestBeatsOfEarlierTermCountNoMore(t *testing.T) {
 }
 
 // A loop that beats for an earlier leadership is let go when a later one's comes.
-func TestEarlierLeadershipIsLetGo(t *testing.T) {
+func TestEarlierLeadershipIsLetGo(t *testing.T) { synctest.Test(t, testEarlierLeadershipIsLetGo) }
+
+func testEarlierLeadershipIsLetGo(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	received, let := make(chan struct{}), make(chan struct{})
 	receive := sync.OnceFunc(func() { close(received) }) // on a busy machine the beat leaves again
@@ -368,7 +372,9 @@ func TestEarlierLeadershipIsLetGo(t *testing.T) {
 }
 
 // Raft is not asked while it comes late, so that questions do not pile up in it.
-func TestBusyRaftIsNotAsked(t *testing.T) {
+func TestBusyRaftIsNotAsked(t *testing.T) { synctest.Test(t, testBusyRaftIsNotAsked) }
+
+func testBusyRaftIsNotAsked(t *testing.T) {
 	a := listen(t, "c", nil)
 	g := a.Group(1, "a.1")
 	b := newBeats(timing.Portable()) // nobody sends these
@@ -400,7 +406,9 @@ func TestBusyRaftIsNotAsked(t *testing.T) {
 
 // A heartbeat that is not for the short cut is answered by raft's main loop. If that takes
 // long, the heartbeats of other groups that came with it do not wait.
-func TestBeatThatRaftsLoopAnswers(t *testing.T) {
+func TestBeatThatRaftsLoopAnswers(t *testing.T) { synctest.Test(t, testBeatThatRaftsLoopAnswers) }
+
+func testBeatThatRaftsLoopAnswers(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	respond := func(rpc raft.RPC) {
 		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: rpc.Command.(*raft.AppendEntriesRequest).Term, Success: true}, nil)
@@ -455,7 +463,9 @@ func (c stuckConn) Write(b []byte) (int, error) {
 
 // A node that takes nothing any more does not keep heartbeats from the others: this one would lose
 // the lead of all its groups.
-func TestBeatsPassStuckConnection(t *testing.T) {
+func TestBeatsPassStuckConnection(t *testing.T) { synctest.Test(t, testBeatsPassStuckConnection) }
+
+func testBeatsPassStuckConnection(t *testing.T) {
 	a, b, c := listen(t, "c", nil), listen(t, "c", nil), listen(t, "c", nil)
 	var stuck atomic.Bool
 	hangs, end := make(chan struct{}), make(chan struct{})

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
@@ -19,7 +20,9 @@ import (
 
 // Any bit of a frame that flips is noticed: wherever it is, nothing else than what
 // was sent is ever taken for a message.
-func TestFlippedBitsOfFrames(t *testing.T) {
+func TestFlippedBitsOfFrames(t *testing.T) { synctest.Test(t, testFlippedBitsOfFrames) }
+
+func testFlippedBitsOfFrames(t *testing.T) {
 	payload := strings.Repeat("payload", 20)
 	sent := appendFrame(nil, frame{kind: answer, method: methodVote, group: 3, id: 9}, func(dst []byte) []byte { return append(dst, payload...) })
 	for bit := range len(sent) * 8 {
@@ -34,7 +37,9 @@ func TestFlippedBitsOfFrames(t *testing.T) {
 	}
 }
 
-func TestFlippedBitsOfHellos(t *testing.T) {
+func TestFlippedBitsOfHellos(t *testing.T) { synctest.Test(t, testFlippedBitsOfHellos) }
+
+func testFlippedBitsOfHellos(t *testing.T) {
 	sent := hello{cluster: "cluster", node: "n1"}.append(nil)
 	for bit := range len(sent) * 8 {
 		b := bytes.Clone(sent)
@@ -45,7 +50,9 @@ func TestFlippedBitsOfHellos(t *testing.T) {
 	}
 }
 
-func TestFlippedBitsOfChunks(t *testing.T) {
+func TestFlippedBitsOfChunks(t *testing.T) { synctest.Test(t, testFlippedBitsOfChunks) }
+
+func testFlippedBitsOfChunks(t *testing.T) {
 	sent := appendChunk(appendChunk(nil, []byte("first")), []byte("second"))
 	if got, err := io.ReadAll(&chunkReader{r: bytes.NewReader(sent), failed: func(error) {}}); err != nil || string(got) != "firstsecond" {
 		t.Fatalf("untouched: %q, %v", got, err)
@@ -77,13 +84,17 @@ func (f flipper) Write(b []byte) (int, error) {
 // What arrives changed is not executed; the connection is closed, and the next one
 // works. A control call is out of the faults' reach.
 func TestChangedBytesBreakTheConnection(t *testing.T) {
+	synctest.Test(t, testChangedBytesBreakTheConnection)
+}
+
+func testChangedBytesBreakTheConnection(t *testing.T) {
 	var on atomic.Bool
 	var executed atomic.Int64
 	b := listen(t, "c", func(_ context.Context, _ uint8, payload []byte) ([]byte, error) {
 		executed.Add(1)
 		return payload, nil
 	})
-	a, err := Listen(Options{
+	a, err := listenInMemory(Options{
 		Addr: "127.0.0.1:0", Node: "a", Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler),
 		Wrap:   func(nc net.Conn, _ func() string) net.Conn { return flipper{nc, &on} },
 		NodeAt: func(string) string { return "b" },
@@ -119,7 +130,9 @@ func TestChangedBytesBreakTheConnection(t *testing.T) {
 
 // A snapshot that arrives changed is refused, and not taken for what the follower
 // has on disk.
-func TestChangedSnapshotIsRefused(t *testing.T) {
+func TestChangedSnapshotIsRefused(t *testing.T) { synctest.Test(t, testChangedSnapshotIsRefused) }
+
+func testChangedSnapshotIsRefused(t *testing.T) {
 	var on atomic.Bool
 	b := listen(t, "c", nil)
 	serve(b.Group(1, "b.1"), func(rpc raft.RPC) {

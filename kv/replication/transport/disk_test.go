@@ -2,6 +2,7 @@ package transport
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,6 +23,10 @@ func (d *slowDisk) AppendedAt(index uint64) time.Time { return time.Unix(0, int6
 
 // With an append, a follower learns when the leader's entry before those was appended.
 func TestAppendsTellOfTheEntryBefore(t *testing.T) {
+	synctest.Test(t, testAppendsTellOfTheEntryBefore)
+}
+
+func testAppendsTellOfTheEntryBefore(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	ga.OnDisk(new(slowDisk))
@@ -45,6 +50,10 @@ func TestAppendsTellOfTheEntryBefore(t *testing.T) {
 // A follower must not learn of a commit that counts on a leader's disk which has
 // not got the entry yet: it would apply what a crash of the leader may undo.
 func TestCommitIsWhatTheDiskBearsOut(t *testing.T) {
+	synctest.Test(t, testCommitIsWhatTheDiskBearsOut)
+}
+
+func testCommitIsWhatTheDiskBearsOut(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	ga.OnDisk(&slowDisk{durable: 4})
@@ -78,7 +87,9 @@ func TestCommitIsWhatTheDiskBearsOut(t *testing.T) {
 
 // A leader that has just become a follower may have entries that are not on its
 // disk: it must not vouch for them.
-func TestAnswersWaitForTheDisk(t *testing.T) {
+func TestAnswersWaitForTheDisk(t *testing.T) { synctest.Test(t, testAnswersWaitForTheDisk) }
+
+func testAnswersWaitForTheDisk(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	disk := &slowDisk{whole: make(chan struct{})}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,7 +24,9 @@ func largeAppend() *raft.AppendEntriesRequest {
 }
 
 // An append that is too large for one message arrives in several, in log order. The sender may then reuse its memory.
-func TestLargeAppendsArriveInParts(t *testing.T) {
+func TestLargeAppendsArriveInParts(t *testing.T) { synctest.Test(t, testLargeAppendsArriveInParts) }
+
+func testLargeAppendsArriveInParts(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	var last atomic.Uint64
@@ -79,7 +82,9 @@ func TestLargeAppendsArriveInParts(t *testing.T) {
 }
 
 // If only the first parts of an append arrive, raft goes on behind them.
-func TestAppendArrivesInPart(t *testing.T) {
+func TestAppendArrivesInPart(t *testing.T) { synctest.Test(t, testAppendArrivesInPart) }
+
+func testAppendArrivesInPart(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	serve(gb, func(rpc raft.RPC) {
@@ -99,7 +104,9 @@ func TestAppendArrivesInPart(t *testing.T) {
 
 // Raft takes no more answers once an append was refused, and waits for what it sends. That must
 // end although much more is to be sent than may be under way.
-func TestPipelineEndsWhenRefused(t *testing.T) {
+func TestPipelineEndsWhenRefused(t *testing.T) { synctest.Test(t, testPipelineEndsWhenRefused) }
+
+func testPipelineEndsWhenRefused(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	serve(gb, func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Term: 3}, nil) })
@@ -129,7 +136,9 @@ func TestPipelineEndsWhenRefused(t *testing.T) {
 
 // The memory of a frame is not cleared before it is filled: nobody may see it if the frame is
 // cut off.
-func TestFrameThatIsCutOff(t *testing.T) {
+func TestFrameThatIsCutOff(t *testing.T) { synctest.Test(t, testFrameThatIsCutOff) }
+
+func testFrameThatIsCutOff(t *testing.T) {
 	sent := appendFrame(nil, frame{kind: request, method: methodAppend}, func(dst []byte) []byte { return append(dst, make([]byte, 100_000)...) })
 	f, err := readFrame(bufio.NewReader(bytes.NewReader(sent[:50_000])))
 	if err == nil || f.payload != nil {
@@ -139,6 +148,10 @@ func TestFrameThatIsCutOff(t *testing.T) {
 
 // However much is on its way to a follower, and however long that takes, heartbeats arrive.
 func TestHeartbeatsPassLargeAppends(t *testing.T) {
+	synctest.Test(t, testHeartbeatsPassLargeAppends)
+}
+
+func testHeartbeatsPassLargeAppends(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1") // nobody takes its appends
 	answerBeats(gb, func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Term: 3, Success: true}, nil) })

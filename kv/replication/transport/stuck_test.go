@@ -30,7 +30,7 @@ func (s *stuckLink) Write(b []byte) (int, error) {
 // listenStuck opens a transport whose connections to addr get stuck.
 func listenStuck(t *testing.T, addr string, stuck *atomic.Bool, blocked, mended chan struct{}) *Transport {
 	t.Helper()
-	a, err := Listen(Options{
+	a, err := listenInMemory(Options{
 		Addr: "127.0.0.1:0", Node: "a", Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler),
 		NodeAt: func(addr string) string { return addr },
 		Wrap: func(nc net.Conn, node func() string) net.Conn {
@@ -49,6 +49,8 @@ func listenStuck(t *testing.T, addr string, stuck *atomic.Bool, blocked, mended 
 
 // A node that takes nothing holds up no message to the others: neither one that confirms reads, nor one
 // that tells of a commit. It gets its own when it goes on.
+//
+// It runs in real time: a goroutine waits for a mutex, which would stop virtual time.
 func TestStuckNodeBlocksNoOtherPeer(t *testing.T) {
 	hello := func(context.Context, uint8, []byte) ([]byte, error) { return nil, nil }
 	b, c := listen(t, "c", hello), listen(t, "c", nil)
@@ -109,6 +111,8 @@ func TestStuckNodeBlocksNoOtherPeer(t *testing.T) {
 
 // A call that was given up while it waited behind another one is not sent when the node goes on: the driver
 // of a migration would make the target own slots after its time.
+//
+// It runs in real time: a goroutine waits for a mutex, which would stop virtual time.
 func TestCallThatWaitedTooLongIsNotSent(t *testing.T) {
 	asked := make(chan uint8, 10)
 	b := listen(t, "c", func(_ context.Context, method uint8, _ []byte) ([]byte, error) {

@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/platform/nettest"
 )
 
 // openTrace returns a trace of all and a function that closes and reads it.
@@ -37,7 +39,7 @@ func openTrace(t *testing.T, node string) (*eventlog.Tracer, func() []eventlog.E
 func listenTraced(t *testing.T, node string) (*Transport, func() []eventlog.Event) {
 	t.Helper()
 	tracer, read := openTrace(t, node)
-	tr, err := Listen(Options{Addr: freeAddr(t), Node: node, Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler), Trace: tracer})
+	tr, err := listenInMemory(Options{Addr: nettest.Memory.FreeAddr(), Node: node, Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler), Trace: tracer})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +49,9 @@ func listenTraced(t *testing.T, node string) (*Transport, func() []eventlog.Even
 
 // Each message has four lines, two at each end, which name the other end and have the
 // same number; and no two messages have the same.
-func TestTraceTellsOfBothEnds(t *testing.T) {
+func TestTraceTellsOfBothEnds(t *testing.T) { synctest.Test(t, testTraceTellsOfBothEnds) }
+
+func testTraceTellsOfBothEnds(t *testing.T) {
 	a, readA := listenTraced(t, "a")
 	b, readB := listenTraced(t, "b")
 	ga, gb := a.Group(4, "a.1"), b.Group(4, "b.1")

@@ -7,32 +7,35 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
-	"raftkv/tests/cluster"
+	"raftkv/kv/platform/nettest"
 )
 
 func listen(t *testing.T, of string, handle Handler) *Transport {
 	t.Helper()
-	return listenAt(t, freeAddr(t), of, handle)
+	return listenAt(t, nettest.Memory.FreeAddr(), of, handle)
 }
 
-// freeAddr returns an address that nobody else gets, not even once nobody listens there any more.
-func freeAddr(t *testing.T) string { return fmt.Sprint("127.0.0.1:", cluster.FreePorts(t, 1)) }
+// listenInMemory is Listen without sockets, for tests in virtual time.
+func listenInMemory(opts Options) (*Transport, error) {
+	opts.Network = nettest.Memory
+	return Listen(opts)
+}
 
 func listenAt(t *testing.T, addr, of string, handle Handler) *Transport {
 	t.Helper()
-	tr, err := Listen(Options{Addr: addr, Node: "n" + addr, Cluster: func() string { return of }, Handle: handle, Logger: slog.New(slog.DiscardHandler)})
+	tr, err := listenInMemory(Options{Addr: addr, Node: "n" + addr, Cluster: func() string { return of }, Handle: handle, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +60,9 @@ func serve(g *Group, answer func(raft.RPC)) {
 var header = raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a.1"), Addr: []byte("addr")}
 
 // Every field of raft's messages arrives.
-func TestMessagesArriveWhole(t *testing.T) {
+func TestMessagesArriveWhole(t *testing.T) { synctest.Test(t, testMessagesArriveWhole) }
+
+func testMessagesArriveWhole(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	var got any
@@ -122,7 +127,9 @@ func TestMessagesArriveWhole(t *testing.T) {
 
 // A replica never answers for its lost predecessor at the same address: that one
 // has voted and acknowledged entries.
-func TestNobodyAnswersForAnother(t *testing.T) {
+func TestNobodyAnswersForAnother(t *testing.T) { synctest.Test(t, testNobodyAnswersForAnother) }
+
+func testNobodyAnswersForAnother(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga := a.Group(1, "a.1")
 	serve(b.Group(1, "b.2"), func(rpc raft.RPC) { t.Errorf("%T arrived", rpc.Command) })
@@ -137,7 +144,9 @@ func TestNobodyAnswersForAnother(t *testing.T) {
 
 // A replica that could not be opened consumes nothing. What had come for it must
 // not hold up messages for its successor on the same connection.
-func TestSuccessorIsNotHeldUp(t *testing.T) {
+func TestSuccessorIsNotHeldUp(t *testing.T) { synctest.Test(t, testSuccessorIsNotHeldUp) }
+
+func testSuccessorIsNotHeldUp(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga := a.Group(1, "a.1")
 	b.Group(1, "b.1") // nobody consumes
@@ -162,7 +171,9 @@ func TestSuccessorIsNotHeldUp(t *testing.T) {
 
 // A follower that hangs does not hold up for long who wants to hand leadership to it:
 // raft takes no entries meanwhile.
-func TestTransferToNobodyEndsSoon(t *testing.T) {
+func TestTransferToNobodyEndsSoon(t *testing.T) { synctest.Test(t, testTransferToNobodyEndsSoon) }
+
+func testTransferToNobodyEndsSoon(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga := a.Group(1, "a.1")
 	b.Group(1, "b.1") // nobody consumes
@@ -187,7 +198,9 @@ func waitForQueue(t *testing.T, g *Group) {
 	}
 }
 
-func TestClustersRefuseEachOther(t *testing.T) {
+func TestClustersRefuseEachOther(t *testing.T) { synctest.Test(t, testClustersRefuseEachOther) }
+
+func testClustersRefuseEachOther(t *testing.T) {
 	called := func(context.Context, uint8, []byte) ([]byte, error) { return []byte("hi"), nil }
 	a, other, fresh := listen(t, "one", called), listen(t, "two", called), listen(t, "", called)
 	if _, err := other.Call(context.Background(), a.Addr(), 1, nil); err == nil || !strings.Contains(err.Error(), "one") {
@@ -198,7 +211,9 @@ func TestClustersRefuseEachOther(t *testing.T) {
 	}
 }
 
-func TestCalls(t *testing.T) {
+func TestCalls(t *testing.T) { synctest.Test(t, testCalls) }
+
+func testCalls(t *testing.T) {
 	handle := func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
 		switch method {
 		case 1:
@@ -241,7 +256,9 @@ func TestCalls(t *testing.T) {
 
 // A node that has just begun to listen is controlled at once, though it did not answer a
 // moment ago.
-func TestControlTriesAgain(t *testing.T) {
+func TestControlTriesAgain(t *testing.T) { synctest.Test(t, testControlTriesAgain) }
+
+func testControlTriesAgain(t *testing.T) {
 	a, gone := listen(t, "c", nil), listen(t, "c", nil)
 	addr := gone.Addr()
 	gone.Close()
@@ -256,7 +273,9 @@ func TestControlTriesAgain(t *testing.T) {
 
 // An append to a node that is away waits for it: raft would back off for up to
 // 10 s after failures, and the node would hear nothing for as long.
-func TestAppendWaitsForThePeer(t *testing.T) {
+func TestAppendWaitsForThePeer(t *testing.T) { synctest.Test(t, testAppendWaitsForThePeer) }
+
+func testAppendWaitsForThePeer(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	addr := b.Addr()
 	b.Close()
@@ -284,7 +303,9 @@ func TestAppendWaitsForThePeer(t *testing.T) {
 
 // Acks carry when the request was sent, not when it was answered, and only
 // answers of the same term count.
-func TestAcks(t *testing.T) {
+func TestAcks(t *testing.T) { synctest.Test(t, testAcks) }
+
+func testAcks(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga, gb := a.Group(1, "a.1"), b.Group(1, "b.1")
 	type ack struct {
@@ -345,7 +366,9 @@ func TestAcks(t *testing.T) {
 	}
 }
 
-func TestSnapshotStreams(t *testing.T) {
+func TestSnapshotStreams(t *testing.T) { synctest.Test(t, testSnapshotStreams) }
+
+func testSnapshotStreams(t *testing.T) {
 	a, b := listen(t, "c", nil), listen(t, "c", nil)
 	ga := a.Group(1, "a.1")
 	data := bytes.Repeat([]byte("0123456789"), 200_000)
@@ -368,10 +391,12 @@ func TestSnapshotStreams(t *testing.T) {
 	}
 }
 
-func TestStrangersAreRefused(t *testing.T) {
+func TestStrangersAreRefused(t *testing.T) { synctest.Test(t, testStrangersAreRefused) }
+
+func testStrangersAreRefused(t *testing.T) {
 	a := listen(t, "c", nil)
 	for _, hello := range []string{"GET / HTTP/1.1\r\n\r\n", "RKV1\x01c\x01n\xff\xff\xff\xff", "RKV2\x00\x01c\x01n\xff\xff\xff\xff", strings.Repeat("\x00", 100)} {
-		nc, err := net.Dial("tcp", a.Addr())
+		nc, err := nettest.Memory.Dial(t.Context(), a.Addr())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -401,7 +426,9 @@ func FuzzDecodeRequest(f *testing.F) {
 
 // Who has given up does not ask: the driver of a migration that is past its limit
 // must not make the target own the slots all the same.
-func TestCallNotSentTooLate(t *testing.T) {
+func TestCallNotSentTooLate(t *testing.T) { synctest.Test(t, testCallNotSentTooLate) }
+
+func testCallNotSentTooLate(t *testing.T) {
 	var asked atomic.Int64
 	b := listen(t, "c", func(_ context.Context, method uint8, _ []byte) ([]byte, error) {
 		asked.Add(int64(method))
