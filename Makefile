@@ -48,20 +48,24 @@ test test-long: export RAFTKV_TEST_RUN := $(shell date +%s)
 test test-long: export RAFTKV_TEST_PROGRAMS = $(CURDIR)/.build
 test test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.txt atexit_sleep_ms=0
 
+# With the flags of the packages, Go compiles the code once for the programs, the tests, the linter and `make package`.
+build test test-long lint: export CGO_ENABLED = 0
+build test test-long lint: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+
 tools: # what tests need besides Go
 	@sh tests/setup.sh $(SETUP)
 
-test: tools build ## run the tests that tell most, in five to seven minutes, and name the dearest
-	@$(GO) run ./tests/budget 5m sh tests/long/short.sh $(GO)
+test: tools build ## run the most useful tests, in about four minutes, and name the slowest
+	@$(GO) run ./tests/budget 4m sh tests/long/run.sh short $(GO) -timeout 15m
 
 test-all: SETUP = libraries
-test-all: test test-long ## run all tests, at length, about 35 minutes
+test-all: test test-long ## run all tests, at length, about 25 minutes
 
 test-long: SETUP = libraries
-test-long: tools build ## run what `make test` leaves out, about 30 minutes; what fails is kept in .build/artifacts
+test-long: tools build ## run what `make test` leaves out, about 20 minutes; what fails is kept in .build/artifacts
 	@mkdir -p $(ARTIFACTS)
-	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -trimpath ./... # as tests/packages does, so that it is compiled once
-	@$(GO) run ./tests/budget 22m $(GO) test -json -vet=off -race -p 4 -count=1 -tags long -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS) $$(sh tests/long/rest.sh)
+	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
+	@$(GO) run ./tests/budget 20m sh tests/long/run.sh long $(GO) -count=1 -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own

@@ -13,6 +13,7 @@ fi
 # The limit on the length of lines applies from this commit on.
 lengths_since=9a7038993583511f585c641bf44ddce1d0a43aec
 modfile=$PWD/.ci/lint/go.mod
+export GOGC="${GOGC:-200}" # the linter and its compilation spend much time on garbage collection
 status=0
 # Each module is linted by itself.
 for module in . tests/bench; do

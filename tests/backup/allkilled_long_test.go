@@ -42,7 +42,7 @@ func TestAllKilledInRestore(t *testing.T) {
 		run := cluster.StartCommand(t, "restore", files[to], "--data", c.Dir(), "--replace")
 		moment, client, key := time.Now().Add(rand.N(took)), c.Client(), fmt.Sprint("key:", rand.IntN(keys))
 		seen := false // somebody has seen a key of the file: there is no way back
-		run.SpinUntil(t, func() bool {
+		run.PollUntil(t, time.Millisecond, func() bool {
 			if round%2 == 0 {
 				return time.Now().After(moment)
 			}

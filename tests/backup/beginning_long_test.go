@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/admin/localcluster"
@@ -37,7 +38,7 @@ func TestKilledBeginning(t *testing.T) {
 		begin := []string{"up", "--detach", "--data", dir, "--redis-port", fmt.Sprint(port), "--http-port", fmt.Sprint(port + 3), "--peer-port", fmt.Sprint(port + 6),
 			"--min-free", "1mb", "--restore", source}
 		up := cluster.StartCommand(t, begin...)
-		up.SpinUntil(t, func() bool {
+		up.PollUntil(t, time.Millisecond, func() bool {
 			if strings.HasPrefix(moment, "key:") {
 				return holds(t, dir, moment)
 			}

@@ -18,6 +18,7 @@ import (
 // slow: here it hardly runs for longer than a dead one is waited for.
 func TestDeadAndSlowRestore(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{cluster.Steady}}) // each new leader waits for the dead one anew
+	const keys = 50000                                                                 // so that the restore is far from its end when it is killed
 	dir := t.TempDir()
 	file := func(name string, size int) string {
 		var commands strings.Builder
@@ -44,7 +45,7 @@ func TestDeadAndSlowRestore(t *testing.T) {
 		return bytes
 	}
 	dead := cluster.StartCommand(t, "restore", file("dead", 2000), "--data", c.Dir())
-	dead.SpinUntil(t, func() bool { return memory() > brought })
+	dead.PollUntil(t, 20*time.Millisecond, func() bool { return memory() > brought })
 	dead.Kill()
 	if out, err := dead.Wait(); err == nil {
 		t.Fatalf("it has ended before: %s", out)

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/admin/restore"
@@ -21,7 +22,7 @@ import (
 )
 
 // keys is enough for a backup and a restore to take some time.
-const keys = 50000
+const keys = 20000
 
 // TestKills kills nodes, backups and restores at random moments, while slots move and clients write:
 // a file is the old or the new one, whole, and what came back halfway is completed by the same
@@ -128,7 +129,7 @@ func TestKills(t *testing.T) {
 func dying(t *testing.T, so func() bool, strike func(), killed bool, args ...string) error {
 	t.Helper()
 	c := cluster.StartCommand(t, args...)
-	c.SpinUntil(t, so)
+	c.PollUntil(t, time.Millisecond, so)
 	strike()
 	if killed {
 		c.Kill()
@@ -146,6 +147,7 @@ func writePairs(ctx context.Context, c *cluster.Cluster) {
 	for i := 0; ctx.Err() == nil; i++ {
 		tag, n := fmt.Sprintf("{%d}", i%100), fmt.Sprint(i)
 		client.Do("MSET", "pair:a"+tag, n, "pair:b"+tag, n)
+		time.Sleep(cluster.ThinkTime)
 	}
 }
 

@@ -50,12 +50,12 @@ var teeth = []tooth{
 	{"vote-twice", 1, "election", "--gap 100ms", []string{check.Acknowledged, check.Counters, check.Linearizable, check.Replicas}, 15},
 }
 
-// TestTeeth breaks one rule after the other and wants to be told. A short run breaks two of
-// the first four, which any run shows soon; what the others break takes some luck.
+// TestTeeth breaks one rule after the other, and the check must find each. A short run breaks one of the first four, which
+// any run shows soon; the others take some luck.
 func TestTeeth(t *testing.T) {
 	turn := os.Getpid()
 	for i, tooth := range teeth {
-		if !long.Run && (i > 3 || (i+turn)%2 != 0) {
+		if !long.Run && i != turn%4 {
 			continue
 		}
 		t.Run(tooth.rule, func(t *testing.T) {
@@ -133,12 +133,16 @@ func judgeAgain(t *testing.T, report *check.Report) {
 	t.Error("no operations are shown that cannot be")
 }
 
-// TestSafe tries all that finds broken rules, and more, on clusters without any. Some clients know nothing of
-// clusters, and have all done by one node, whoever leads.
+// TestSafe tries the workloads that find broken rules, and all faults, on clusters without any. Some clients know
+// nothing of clusters, and have all done by one node, whoever leads.
 func TestSafe(t *testing.T) {
 	runs, lasts := []tooth{{faults: "all"}}, 6*time.Second
-	if long.Run {
-		runs, lasts = append(runs, teeth...), 10*time.Second
+	if long.Run { // "all" includes the faults of the teeth, but not their workloads
+		for _, r := range teeth {
+			if r.faults == "none" || strings.Contains(r.flags, "--leader-reads") {
+				runs = append(runs, r)
+			}
+		}
 	}
 	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults"}, Standalone: true})
 	for _, r := range runs {

@@ -57,6 +57,7 @@ func TestDatabases(t *testing.T) {
 				if _, err := p.Exec(ctx); err != nil {
 					t.Error(err)
 				}
+				time.Sleep(cluster.ThinkTime)
 			}
 		})
 		testCounters(ctx, t, one)

@@ -29,6 +29,10 @@ import (
 // tests wait for conditions, and only broken code waits as long.
 const Patience = 90 * time.Second
 
+// ThinkTime is the pause between two commands of a client that works in the background of a test. Without it, such clients
+// take all processors for as long as the test waits for something else.
+const ThinkTime = 5 * time.Millisecond
+
 // Patient returns a context for calls of kv/client, with keys, that must succeed. Without a deadline
 // they give up after client.DefaultTimeout, in which a busy machine hardly starts its nodes again.
 func Patient(t testing.TB) context.Context {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -50,11 +49,11 @@ func StartCommand(t testing.TB, args ...string) *Command {
 	return c
 }
 
-// SpinUntil waits until the condition holds or the command has ended. It polls without sleeping, because the window in
-// which a test wants to kill the process may be short.
-func (c *Command) SpinUntil(t testing.TB, so func() bool) {
+// PollUntil waits until the condition holds or the command has ended. An interval of 0 occupies a processor: use it only
+// if the window in which the test must kill the process is shorter than a millisecond.
+func (c *Command) PollUntil(t testing.TB, interval time.Duration, so func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(Patience); !so(); runtime.Gosched() {
+	for deadline := time.Now().Add(Patience); !so(); time.Sleep(interval) {
 		select {
 		case <-c.ended:
 			return

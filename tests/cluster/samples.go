@@ -1,8 +1,13 @@
 package cluster
 
 import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -26,10 +31,59 @@ func UnpackSample(t testing.TB, archive string) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(unlockSamples)
-	if out, err := exec.Command("tar", "-xzf", archive, "-C", dir).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", archive, err, out)
+	if err := unpack(archive, dir); err != nil {
+		t.Fatalf("%s: %v", archive, err)
 	}
 	return dir
+}
+
+func unpack(archive, dir string) error {
+	packed, err := os.ReadFile(archive)
+	if err != nil {
+		return err
+	}
+	unzipped, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return err
+	}
+	for files := tar.NewReader(unzipped); ; {
+		header, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		path := filepath.Join(dir, header.Name)
+		switch header.Typeflag {
+		case tar.TypeDir:
+			err = os.MkdirAll(path, 0o700)
+		case tar.TypeReg, tar.TypeGNUSparse:
+			err = writeSparse(path, files, header.Size)
+		default:
+			err = fmt.Errorf("%s is neither a file nor a folder", header.Name)
+		}
+		if err := errors.Join(err, os.Chmod(path, header.FileInfo().Mode().Perm())); err != nil {
+			return err
+		}
+	}
+}
+
+// writeSparse leaves holes in place of zeros. A sample has 200 MB of preallocated log, which nodes would flush at their start.
+func writeSparse(path string, from io.Reader, size int64) error {
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	buffer, zeros := make([]byte, 64<<10), make([]byte, 64<<10)
+	for at := int64(0); at < size && err == nil; at += int64(len(buffer)) {
+		block := buffer[:min(size-at, int64(len(buffer)))]
+		_, err = io.ReadFull(from, block)
+		if err == nil && !bytes.Equal(block, zeros[:len(block)]) {
+			_, err = file.WriteAt(block, at)
+		}
+	}
+	return errors.Join(err, file.Truncate(size), file.Close())
 }
 
 func lockSamples() error {

@@ -18,7 +18,7 @@ func TestOneProcessHasSamples(t *testing.T) {
 		return syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil
 	}
 	for range 2 {
-		dir := UnpackSample(t, "../stored/a1cf2dd-wal.tar.gz")
+		dir := UnpackSample(t, "../stored/a1cf2dd-boltdb.tar.gz")
 		if _, err := os.Stat(filepath.Join(dir, "n1", "node.json")); err != nil {
 			t.Error(err)
 		}

@@ -26,10 +26,6 @@ type load struct {
 	clients sync.WaitGroup
 }
 
-// think is how long a client rests between two writes. Without it some clients take all of the machine from
-// the nodes, and from other tests.
-const think = 2 * time.Millisecond
-
 func startLoad(c *cluster.Cluster, clients int) *load {
 	l := &load{c: c, written: make(map[string]string)}
 	for id := range clients {
@@ -49,7 +45,7 @@ func startLoad(c *cluster.Cluster, clients int) *load {
 				l.written[key] = value
 				l.mu.Unlock()
 				l.acked.Add(1)
-				time.Sleep(think)
+				time.Sleep(cluster.ThinkTime)
 			}
 		})
 	}

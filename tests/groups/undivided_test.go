@@ -125,7 +125,7 @@ func two() (from, to string) {
 func crossed(err error) bool { return errors.Is(err, kv.ErrCrossSlot) }
 
 func (b *bank) scripts(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; time.Sleep(4 * cluster.ThinkTime) { // seldom, or transactions would hardly ever commit
 		from, to := two()
 		switch _, err := b.client.Eval(ctx, transferScript, []string{from, to}, "1"); {
 		case err == nil:
@@ -138,7 +138,7 @@ func (b *bank) scripts(ctx context.Context) {
 
 // read sees that all have the same money together at each moment.
 func (b *bank) read(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; time.Sleep(cluster.ThinkTime) {
 		r, err := b.client.Do(ctx, append([]string{"MGET"}, accounts...)...)
 		if crossed(err) {
 			return
@@ -161,7 +161,7 @@ func (b *bank) transactions(ctx context.Context) {
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
-		for err == nil {
+		for ; err == nil; time.Sleep(2 * cluster.ThinkTime) {
 			err = b.transaction(conn)
 		}
 		conn.Close()

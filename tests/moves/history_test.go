@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/verify/history"
 	"raftkv/tests/cluster"
 	"raftkv/tests/linearizability"
 	"raftkv/tests/long"
@@ -70,4 +71,23 @@ func moveOn(c *cluster.Cluster, stopped *atomic.Bool) bool {
 		move(c, to) // an error: nobody leads now, or it is on its way
 	}
 	return false
+}
+
+// The checker must be able to fail: a stale read is no history.
+func TestCheckerFindsStaleRead(t *testing.T) {
+	op := func(client int, s history.Step, call int64) history.Operation {
+		return history.Operation{Client: client, Steps: []history.Step{s}, Call: call, Return: call + 10}
+	}
+	ops := []history.Operation{
+		op(0, history.Step{Kind: history.Set, Key: "x", Value: "1"}, 0),
+		op(0, history.Step{Kind: history.Set, Key: "x", Value: "2"}, 20),
+		op(1, history.Step{Kind: history.Get, Key: "x", Found: true, Got: "1"}, 40),
+	}
+	if result := history.Worst(history.Judge(t.Context(), ops, nil, time.Minute)); result != history.Violated {
+		t.Errorf("a stale read is judged %v", result)
+	}
+	ops[1].Forget()
+	if result := history.Worst(history.Judge(t.Context(), ops, nil, time.Minute)); result != history.Correct {
+		t.Errorf("a read before a write of unknown outcome is judged %v", result)
+	}
 }

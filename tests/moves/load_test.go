@@ -109,7 +109,7 @@ func (l *load) increment(id int) {
 		select {
 		case <-l.stop:
 			return
-		case <-time.After(2 * time.Millisecond): // the nodes need the processor, too
+		case <-time.After(2 * cluster.ThinkTime):
 		}
 	}
 }

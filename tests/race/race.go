@@ -11,14 +11,14 @@ import (
 	"raftkv/tests/long"
 )
 
-// FewerChecks is the TestMain of a package whose tests mostly compute. `make test` runs it without the race detector, and
-// has package rapid try a third of so many examples of each property. `make test-long` runs all of it with the detector, and
-// tries so many instead of 100.
+// FewerChecks is the TestMain of a package whose tests mostly compute. Package rapid tries so many examples of each property
+// in the long run, and a third of them in the short run. Only the package's concurrent tests meet the race detector:
+// tests/long/run.sh selects them.
 func FewerChecks(m *testing.M, checks int) {
 	if !long.Run {
 		checks = checks/3 + 1
 	}
-	if f := flag.Lookup("rapid.checks"); f != nil && (Detector || !long.Run) {
+	if f := flag.Lookup("rapid.checks"); f != nil {
 		if err := f.Value.Set(strconv.Itoa(checks)); err != nil {
 			panic(err)
 		}

@@ -26,7 +26,7 @@ func TestKilledWhileItRecovers(t *testing.T) {
 		for attempt := 0; ; attempt++ {
 			moment := moments[rand.IntN(len(moments))]
 			c := cluster.StartCommand(t, "recover", "--data", dir, "--yes", "--force")
-			c.SpinUntil(t, func() bool {
+			c.PollUntil(t, 0, func() bool {
 				found, err := filepath.Glob(filepath.Join(dir, moment))
 				return err == nil && len(found) > 0
 			})

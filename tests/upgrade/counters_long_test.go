@@ -51,6 +51,7 @@ func count(t *testing.T, nodes []localcluster.Node) *counters {
 		all.wait.Go(func() {
 			for ctx.Err() == nil {
 				all.step(i)
+				time.Sleep(2 * cluster.ThinkTime)
 			}
 		})
 	}

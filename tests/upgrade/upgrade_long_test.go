@@ -39,7 +39,7 @@ func build(t *testing.T, release string) string {
 	}{
 		{"../..", []string{"git", "archive", "--output", archive, release}},
 		{source, []string{"tar", "-xf", archive}},
-		{source, []string{"go", "build", "-trimpath", "-o", program, "./cmd/raftkv"}}, // so Go's cache has it next time
+		{source, []string{"go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/raftkv"}}, // so Go's cache has it next time
 	} {
 		c := exec.CommandContext(t.Context(), step.line[0], step.line[1:]...)
 		c.Dir = step.dir

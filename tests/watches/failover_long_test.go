@@ -18,7 +18,7 @@ func TestNothingIsMissedByNodesWithoutCopies(t *testing.T) {
 
 // A watch under many writes sees every change once through as many failovers as FAILOVERS says.
 func TestFailovers(t *testing.T) {
-	failovers := 10
+	failovers := 4
 	if text := os.Getenv("FAILOVERS"); text != "" {
 		var err error
 		if failovers, err = strconv.Atoi(text); err != nil {

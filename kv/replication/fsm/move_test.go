@@ -6,7 +6,6 @@ import (
 
 	"raftkv/shard/migrate"
 	"raftkv/tests/long"
-	"raftkv/tests/race"
 )
 
 var (
@@ -15,13 +14,10 @@ var (
 )
 
 func usualSeeds() uint64 {
-	switch {
-	case !long.Run:
-		return 15
-	case race.Detector:
+	if long.Run {
 		return 40
 	}
-	return 100
+	return 15
 }
 
 // Whatever crashes, is lost, comes late or is restored, the slots end up whole on

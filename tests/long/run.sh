@@ -1,0 +1,97 @@
+#!/bin/sh
+# Runs the tests and prints the events of `go test -json`: run.sh short|long GO [FLAG...].
+#
+# Processor time is the limit, and the race detector multiplies it by five. So packages fall into three classes:
+#
+#   processes   tests/...: the nodes are other processes, which the detector cannot see
+#   concurrent  code that starts goroutines or imports sync: with the detector
+#   computing   all others, and those that call race.FewerChecks: the detector runs only their concurrent tests, in the long run
+#
+# Tests of processes mostly wait, so they run beside the other two classes.
+set -u
+length=$1 go=$2
+shift 2
+flags=$*
+cd "$(dirname "$0")/../.."
+
+# Packages under tests/ that run concurrent code of kv/client in the test's own process.
+clients='./tests/locks ./tests/watches'
+# Concurrent packages whose tests mostly compute. They meet the detector only in the long run.
+deferred='./cmd/logfilter ./kv/admin/compare ./kv/admin/restore ./kv/frontend/keylist ./kv/frontend/txn ./kv/redis/rdb
+  ./kv/replication/archive ./kv/replication/changelog ./kv/security/clustersecret ./kv/verify/loadgen ./shard/heat'
+# Tests of computing packages that start no goroutine themselves, but call code that does.
+indirect='./kv/replication/fsm/replay_test.go ./kv/replication/raftlog/*_test.go ./kv/logs/scan/*_test.go ./snapshot/*_test.go'
+# These take longest, so they start first.
+slowest='./tests/netns ./tests/backup ./tests/packages ./tests/page ./tests/clients ./tests/faults ./tests/recovery ./tests/groups
+  ./tests/check ./tests/upgrade ./tests/moves ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./kv/replication/fsm'
+
+goroutine='^[[:space:]]*go |\.Go\('
+lines() { printf '%s\n' "$@"; }
+files() { grep -rlE --include="$1" "$2" ./cmd ./kv ./shard ./snapshot ./tests; }
+folders() { sed 's|/[^/]*$||' | sort -u; }
+among() { grep -xF "$1"; }
+except() { grep -vxF "$1"; }
+
+tags=
+[ "$length" = long ] && tags=-tags=long
+all=$($go list -e $tags -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $slowest ./...) || exit 1
+all=$(lines $all | sed 's|^raftkv|.|')
+processes=$(lines $all | grep '^\./tests/' | except "$(lines $clients)")
+fewer=$(files '*_test.go' '\brace\.FewerChecks\(m' | folders)
+synchronized=$(files '*.go' "$goroutine"'|AfterFunc\(|"sync(/atomic)?"' | folders)
+concurrent=$(lines $all | among "$synchronized" | except "$(lines $processes $fewer)")
+[ "$length" = long ] || concurrent=$(lines $concurrent | except "$(lines $deferred)")
+computing=$(lines $all | except "$(lines $processes $concurrent)")
+
+# selection PACKAGES FILE... prints the arguments of `go test` for the tests of those files that are in one of the packages.
+selection() {
+  packages=$1
+  shift
+  chosen= names=
+  for package in $packages; do
+    own=$(lines "$@" | grep "^$package/[^/]*\$") || continue
+    chosen="$chosen $package"
+    names="$names $(sed -nE 's/^func ((Test|Fuzz)[A-Za-z0-9_]*)\([a-z_]+ \*testing\.[TF]\).*/\1/p' $own)"
+  done
+  echo "-run ^($(lines $names | sort -u | paste -sd '|' -))\$$chosen"
+}
+
+if [ "$length" = long ]; then
+  # The short run has done the tests of all other files. A file without tests that asks for the length affects its whole package.
+  longer=$(files '*_test.go' '^//go:build.* long\b')
+  for file in $(files '*.go' '"raftkv/tests/long"'); do
+    if grep -q '^func Test' "$file"; then longer="$longer $file"; else longer="$longer ${file%/*}/*_test.go"; fi
+  done
+  for package in $fewer $deferred; do
+    longer="$longer $package/*_test.go"
+  done
+  parallel=$(for package in $fewer; do grep -lE "$goroutine" "$package"/*_test.go; done)
+  concurrent=$(selection "$concurrent $fewer" $(lines $longer | grep -vE "^($(lines $fewer | paste -sd '|' -))/[^/]*\$") $parallel $indirect)
+  processes=$(selection "$processes" $longer)
+  computing=$(selection "$computing" $longer)
+  waiting=3 working=2
+else
+  waiting=4 working=3
+fi
+
+# The compiler and the linker are a fifth faster with less garbage collection. Tests and their nodes keep the default.
+run() { GOGC=400 $go test -json -vet=off -exec 'env -u GOGC' $tags $flags "$@"; }
+
+# A package may run with and without the detector, but never twice at a time, because events name only the package.
+unit_tests() {
+  failed=0
+  (export CGO_ENABLED=1 && run -race -p $working $concurrent) || failed=1
+  run -p $working $computing || failed=1
+  return $failed
+}
+
+process_tests() {
+  run -p $waiting $processes
+  failed=$?
+  read -r others && [ "$others" = 0 ] && return $failed
+  return 1
+}
+
+# The pipe carries only the exit status. Unlike a background job, a pipeline receives Ctrl-C.
+exec 3>&1
+{ unit_tests >&3 3>&-; echo $?; } | process_tests 3>&-
