@@ -15,6 +15,7 @@ import (
 // import. "kv" is this package alone.
 var mayImport = map[string]string{
 	"kv":          "",
+	"kvtest":      "",
 	"wire":        "shard",
 	"platform":    "",
 	"security":    "shard platform",

@@ -22,13 +22,13 @@ import (
 func newFault() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fault",
-		Short: "Break a running cluster on purpose: links, disks, clocks, processes",
+		Short: "Break a running cluster on purpose: links, disks, clocks, clients, processes",
 		Long: `Break a running cluster on purpose, for a while (--for) or until 'raftkv fault heal'.
 
 The cluster must have been started by 'raftkv up', or its nodes by 'raftkv serve
---enable-faults'; faults are accepted from this machine, or with the password. Links
-are broken between nodes, never those of clients. What is active shows in 'raftkv
-status' and in the nodes' logs (topic fault).
+--enable-faults'; faults are accepted from this machine, or with the password. Faults
+of links act between nodes; lose-reply and its relatives act on Redis clients. What is
+active shows in 'raftkv status' and in the nodes' logs (topic fault).
 
 The same lines can be sent as the Redis command RAFTKV.FAULT, "RAFTKV.FAULT CUT n1
 n2 FOR 10s", and over HTTP: curl -d '{"fault":"cut n1 n2","for":"10s"}'
@@ -36,6 +36,7 @@ http://127.0.0.1:8001/v1/faults; DELETE heals, GET lists.`,
 		Example: `  raftkv fault isolate-leader --for 10s
   raftkv fault cut n1 n2 one-way
   raftkv fault slow-fsync n2 200ms --for 1m
+  raftkv fault lose-reply INCR once
   raftkv fault list
   raftkv fault heal`,
 	}

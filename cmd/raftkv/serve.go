@@ -83,6 +83,9 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 	own := nodePage{config: c}
 	defer own.close()
 	c.Page = own.open
+	if local := own.local(c.ID); local != nil && !c.TLS.Given() { // the commands for local clusters speak no TLS
+		c.Processes = &siblings{localCluster{data: local.Dir()}, c}
+	}
 	c.Poisoned = func(p node.Poison) { reportPoison(cmd.ErrOrStderr(), c.Dir, p) }
 
 	opened := askForTime()

@@ -40,6 +40,9 @@ type upOptions struct {
 	first  bootstrapRestore
 	valid  *password.Source
 
+	json   bool
+	stdout io.Writer // for the JSON
+
 	prompted bool // commands can be typed here
 }
 
@@ -58,6 +61,7 @@ same folder, it uses the same data and settings, except for the flags that you g
   raftkv up --groups 1                    # undivided: for queues and caches
   raftkv up --nodes 5 --groups 8 --data demo --detach
   raftkv up --data second --ports auto    # next to another cluster
+  raftkv up --detach --json | jq -r .redis_url
   raftkv up --log-store boltdb --replay-budget 500ms`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -103,7 +107,7 @@ same folder, it uses the same data and settings, except for the flags that you g
 			if nodes, err := c.Nodes(); err == nil {
 				warnUnsafe(cmd.ErrOrStderr(), unsafeOf(nodes)) // now, or at an earlier start
 			}
-			return o.up(cmd.Context(), c, cmd.OutOrStdout())
+			return o.up(cmd.Context(), c, o.textOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()))
 		},
 	}
 	f := cmd.Flags()
@@ -119,6 +123,7 @@ same folder, it uses the same data and settings, except for the flags that you g
 	addPagePort(f, &o.page)
 	f.StringVar(&o.first.path, "restore", "", "begin a new cluster with the keys of this backup, or another file that 'raftkv restore' takes")
 	f.BoolVar(&o.detach, "detach", false, "return once the cluster serves, and leave it running")
+	f.BoolVar(&o.json, "json", false, "print the addresses as one line of JSON once the cluster serves, and all text to standard error")
 	o.breakable = true
 	o.settings.add(f)
 	return cmd
@@ -240,6 +245,9 @@ func (o *upOptions) up(ctx context.Context, c *localcluster.Cluster, out io.Writ
 		return err
 	}
 	if err := o.restoreFirst(ctx, c, out); err != nil {
+		return errors.Join(err, c.StopThose(processes, operate.StopGrace))
+	}
+	if err := o.printAddresses(c); err != nil {
 		return errors.Join(err, c.StopThose(processes, operate.StopGrace))
 	}
 	if len(processes) == 0 {

@@ -93,7 +93,7 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 		return n.control.ServeMigrations()
 	case calls.Move:
 		return n.moves.Serve(ctx, payload)
-	case calls.Fault, calls.Heal, calls.Faults, calls.PersistentFaults:
+	case calls.Fault, calls.Heal, calls.Faults, calls.PersistentFaults, calls.SpendFault:
 		return n.faults.Serve(method, payload)
 	case calls.TransferLeader:
 		var order view.TransferRequest

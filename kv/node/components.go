@@ -103,6 +103,7 @@ func (n *Node) assembleSecured(id *datadir.Identity) {
 func (n *Node) newFaultInjector() *faultcontrol.Injector {
 	return faultcontrol.New(n.ctx, faultcontrol.Options{
 		Cluster: n.cluster, Log: n.log, Enabled: n.config.Faults, Unsafe: n.config.Unsafe, MinFree: n.config.MinFree, Now: n.config.Now,
+		Processes: n.config.Processes,
 		OnEvent: func(e faultinject.Event) {
 			n.faultNews.Add(e)
 			n.reportNow()

@@ -124,6 +124,8 @@ type Config struct {
 	// Faults permits faults to be injected: see package faultinject. A node whose faults
 	// are not enabled refuses them.
 	Faults bool
+	// Processes, if set, lets clients kill, pause and restart nodes through this one.
+	Processes faultcontrol.Processes
 	// Unsafe names a rule that the node breaks, see faultcontrol.Unsafes; empty: none. It is refused
 	// unless Faults is set.
 	Unsafe string

@@ -117,7 +117,8 @@ func (n *Node) createServers() {
 	n.redis = redisserver.New(clusterEndpoint{n.routes, n.endpointBase()}, redisserver.Options{
 		Addr: n.config.Redis, Forwarding: slottable.Standalone{Routes: n.routes},
 		MaxClients: n.config.MaxClients, IdleTimeout: n.config.IdleTimeout, MaxValue: n.config.MaxValue,
-		Access: n.gate, Hurry: n.hurry.begin, Version: n.config.Version, Now: n.now, Faults: n.faults, Logger: n.log, Trace: n.trace,
+		ClientFaults: n.faults.ClientFaults(),
+		Access:       n.gate, Hurry: n.hurry.begin, Version: n.config.Version, Now: n.now, Faults: n.faults, Logger: n.log, Trace: n.trace,
 		Tracking: n.subscriptions.Tracking, Blocked: n.subscriptions.Blocked,
 	})
 	n.subscriptions.SetClients(n.redis)

@@ -77,13 +77,21 @@ func (c *Target) heal(ctx context.Context, id string, again bool) (Healed, error
 		path += "/" + url.PathEscape(id)
 	}
 	// What stopped a node ended with it, and nobody else may know of it.
-	err := c.Update(ctx, http.MethodDelete, path, nil, &out)
+	err := c.Update(ctx, http.MethodDelete, path, c.healBody(), &out)
 	if err != nil && len(stopped) == 0 || c.Local == nil || errors.Is(err, errUnanswered) {
 		return out, err
 	}
 	nodes, err := c.revive(ctx, out.Healed, stopped)
 	out.Nodes = append(out.Nodes, nodes...)
 	return out, err
+}
+
+// healBody keeps the node that is asked from starting and resuming nodes, if this process can do that.
+func (c *Target) healBody() any {
+	if c.Local == nil {
+		return nil
+	}
+	return map[string]any{"noted": true}
 }
 
 // resumeAll resumes all paused nodes, which could not answer a request otherwise.

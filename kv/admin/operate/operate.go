@@ -10,6 +10,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/wire"
 )
 
 // PasswordVariable is the environment variable with the cluster's password. A command line would show it to every user
@@ -36,6 +37,10 @@ type Target struct {
 	Command func(words ...string) string
 	// Progress receives a line for each piece of progress while an operation waits.
 	Progress func(line string)
+	// BeforeStrike, if set, is called when the nodes have noted a fault of processes, and AfterStrike when the fault is
+	// in effect.
+	BeforeStrike func(wire.FaultStatus)
+	AfterStrike  func()
 }
 
 func (c *Target) progressf(format string, args ...any) { c.Progress(fmt.Sprintf(format, args...)) }

@@ -53,6 +53,9 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	if st, err = c.note(ctx, f, force); err != nil {
 		return st, err
 	}
+	if c.BeforeStrike != nil {
+		c.BeforeStrike(st)
+	}
 	lasts, running, err := c.strike(ctx, f, ids, force)
 	if errors.Is(err, localcluster.ErrInUse) { // nothing was done
 		return st, errors.Join(fmt.Errorf("%w, or say --force", err), c.forget(ctx, st))
@@ -62,6 +65,9 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	}
 	if err != nil {
 		return st, err
+	}
+	if c.AfterStrike != nil {
+		c.AfterStrike()
 	}
 	undo := c.Command("fault", "heal")
 	if f.Kind == faultinject.KillAll {
@@ -111,7 +117,7 @@ func (c *Target) whileBroken(ctx context.Context, lasts time.Duration, ids []str
 		timing.Pause(ctx, undonePoll)
 		ids = slices.DeleteFunc(ids, func(id string) bool {
 			n, err := c.Local.Node(id)
-			return err == nil && n.State() == localcluster.Running
+			return err == nil && n.State() == localcluster.Running || errors.Is(err, localcluster.ErrNoCluster)
 		})
 	}
 	return ids
@@ -170,7 +176,7 @@ func (c *Target) forget(ctx context.Context, st wire.FaultStatus) error {
 	}
 	for _, k := range known {
 		if k.ID == st.ID {
-			return c.Update(ctx, http.MethodDelete, "/v1/faults/"+st.ID, nil, new(Healed))
+			return c.Update(ctx, http.MethodDelete, "/v1/faults/"+st.ID, c.healBody(), new(Healed))
 		}
 	}
 	return nil

@@ -26,6 +26,7 @@ func slowdownIssues(s *Scene) (out []issue) {
 		switch {
 		case f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps:
 			effect = " All answers are still right."
+		case f.OfClients(): // the rates do not show its effect
 		case s.Rates.Slowest > slowAnswer:
 			effect, weight = fmt.Sprintf(" The slowest answer takes %s.", lasted(int64(s.Rates.Slowest))), 50
 		case s.Rates.Errors == 0 && s.AtMS-b.FromMS > effectDelay:
@@ -40,6 +41,8 @@ func slowdownIssues(s *Scene) (out []issue) {
 func describeSlowdown(f faultinject.Fault, text string) string {
 	who := humanize.List(f.Nodes)
 	switch {
+	case f.OfClients():
+		return "Redis clients have a fault: " + text + "."
 	case len(f.Nodes) != 1:
 	case f.Kind == faultinject.SlowFsync:
 		return fmt.Sprintf("%s's disk is slow: each write takes %s.", who, humanize.Duration(f.Time))

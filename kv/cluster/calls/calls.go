@@ -35,6 +35,7 @@ const (
 	Heal             uint8 = 31 // end a fault by its id, or all -> JSON list of their lines
 	Faults           uint8 = 32 // -> JSON list of wire.FaultStatus
 	PersistentFaults uint8 = 33 // -> JSON list of faultinject.Order, for a node that starts
+	SpendFault       uint8 = 34 // end a one-shot fault by its id -> JSON whether it was active
 	Addresses        uint8 = 40 // JSON list of peer addresses, the caller's first -> the callee's list
 	Publish          uint8 = 50 // PUBLISH, SPUBLISH and keyspace events as RESP arrays, for local subscribers
 	WatchKeepAlive   uint8 = 51 // a watch is active: keep the change logs enabled for a while

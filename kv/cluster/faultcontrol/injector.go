@@ -38,6 +38,8 @@ type Options struct {
 	Status func(context.Context) wire.Status
 	// MoveSlots begins migrations.
 	MoveSlots func(ctx context.Context, slots []shard.Range, to uint32, reason string) (wire.Move, error)
+	// Processes carries out faults of processes; nil: the node refuses them.
+	Processes Processes
 	// CloseLog closes the node's log. Fail stops the node.
 	CloseLog func()
 	Fail     func(error)
@@ -59,7 +61,7 @@ func New(ctx context.Context, o Options) *Injector {
 	body{inj}.Break(nil)
 	if o.Enabled {
 		inj.set = faultinject.New(faultinject.Options{
-			Node: o.Cluster.Self, MinFree: o.MinFree, Now: o.Now, Body: body{inj}, Report: inj.onEvent,
+			Node: o.Cluster.Self, MinFree: o.MinFree, Now: o.Now, Body: body{inj}, Report: inj.onEvent, Claim: inj.claim,
 		})
 		o.Log.Info("faults are enabled: whoever reaches this node may break it on purpose", "topic", "fault")
 	}
@@ -101,6 +103,9 @@ func (inj *Injector) Disk(group uint32) raftlog.Faults {
 	}
 	return inj.set.Disk(group)
 }
+
+// ClientFaults returns the faults for the Redis server, or nil.
+func (inj *Injector) ClientFaults() *faultinject.Set { return inj.set }
 
 // WrapTransport routes the node's peer connections through the fault injector.
 func (inj *Injector) WrapTransport(o *transport.Options) {

@@ -36,9 +36,8 @@ func (inj *Injector) nodeAt(peer string) string {
 	return ""
 }
 
-// Fault lets the cluster have a fault, by its line. One of processes is carried out
-// by whoever runs them: nodes take note of it, and only if noted says that this is
-// so. Any node may be asked; those that do not answer have no part in it.
+// Fault injects the fault of a line. With noted it is a fault of processes that the caller carries out, and the nodes
+// only record it; for others of processes see breakProcesses. Nodes that do not answer have no part in the fault.
 func (inj *Injector) Fault(ctx context.Context, line string, noted bool) (out wire.FaultStatus, err error) {
 	if inj.set == nil {
 		return out, errNoFaults
@@ -52,7 +51,7 @@ func (inj *Injector) Fault(ctx context.Context, line string, noted bool) (out wi
 	}
 	switch {
 	case f.OfProcess() && !noted:
-		return out, kv.Refused("%s is for whoever runs the processes: `raftkv fault %s`, on the machine of a cluster that `raftkv up` has started", f.Kind, f)
+		return inj.breakProcesses(ctx, f)
 	case noted && !f.OfProcess():
 		return out, kv.Refused("%s is for the nodes to do, not to note", f.Kind)
 	}
@@ -159,6 +158,18 @@ func (inj *Injector) Faults(ctx context.Context) ([]wire.FaultStatus, error) {
 	return faultinject.Merge(lists...), nil
 }
 
+// claim ends a one-shot fault on all nodes. Several nodes may do so at the same time: the winner is the caller that
+// ends it on the first node by name that answers.
+func (inj *Injector) claim(id string) bool {
+	first := said{node: inj.Cluster.Self}
+	for _, a := range inj.askAll(inj.ctx, calls.SpendFault, []byte(id)) {
+		if a.err == nil && a.node != "" && a.node <= first.node {
+			first = a
+		}
+	}
+	return string(first.answer) == "true"
+}
+
 // said is what a node has answered.
 type said struct {
 	node   string
@@ -193,6 +204,8 @@ func (inj *Injector) Serve(method uint8, payload []byte) ([]byte, error) {
 	switch method {
 	case calls.Heal:
 		return json.Marshal(inj.set.Heal(string(payload)))
+	case calls.SpendFault:
+		return json.Marshal(inj.set.Spend(string(payload)))
 	case calls.Faults:
 		return json.Marshal(inj.set.List())
 	case calls.PersistentFaults:
@@ -258,7 +271,7 @@ func (inj *Injector) Order(ctx context.Context, words []string) ([]string, error
 		if len(words) > 1 {
 			id = words[1]
 		}
-		return inj.Heal(ctx, id)
+		return inj.HealAndRevive(ctx, id)
 	}
 	line := strings.Join(words, " ")
 	if last := len(words) - 1; strings.EqualFold(words[last], "force") {

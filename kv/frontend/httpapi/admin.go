@@ -96,7 +96,7 @@ func (h *handler) ordered(do func(*http.Request, order) (any, error)) http.Handl
 			writeError(w, statusOf(err), err.Error())
 			return
 		}
-		writeJSON(w, http.StatusOK, answer)
+		flushJSON(w, answer) // before ctx ends: a fault that kills this node waits for that
 	}
 }
 

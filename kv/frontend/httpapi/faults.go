@@ -19,6 +19,8 @@ type Faults interface {
 	MayLose(ctx context.Context, line string) error
 	// Heal ends a fault, or all if id is empty, and returns their lines.
 	Heal(ctx context.Context, id string) ([]string, error)
+	// HealAndRevive is Heal that also starts and resumes the nodes of the faults.
+	HealAndRevive(ctx context.Context, id string) ([]string, error)
 	Faults(ctx context.Context) ([]wire.FaultStatus, error)
 }
 
@@ -74,7 +76,13 @@ func (h *handler) beginFault(r *http.Request, o order) (any, error) {
 	return st, nil
 }
 
-func (h *handler) heal(r *http.Request, _ order) (any, error) {
-	lines, err := h.node.Heal(r.Context(), r.PathValue("id"))
+func (h *handler) heal(r *http.Request, o order) (any, error) {
+	heal := h.node.HealAndRevive
+	if o.Noted {
+		heal = h.node.Heal
+	}
+	lines, err := heal(r.Context(), r.PathValue("id"))
 	return healed{lines}, err
 }
+
+var healParameters = []Parameter{{inBody, "noted", "true", "the client starts and resumes the nodes itself"}}

@@ -28,6 +28,10 @@ func (f *fakeNode) Heal(_ context.Context, id string) ([]string, error) {
 	return []string{"cut n1 n2"}, f.err
 }
 
+func (f *fakeNode) HealAndRevive(ctx context.Context, id string) ([]string, error) {
+	return f.Heal(ctx, id)
+}
+
 func (f *fakeNode) Faults(context.Context) ([]wire.FaultStatus, error) {
 	return []wire.FaultStatus{{ID: "a", Fault: "cut n1 n2"}}, f.err
 }

@@ -299,11 +299,11 @@ var routes = []Route{
 	},
 	{
 		Method: "DELETE", Path: "/v1/faults", Answer: healed{}, order: (*handler).heal, Password: true, Local: true, Statuses: adminStatuses,
-		Does: "Ends all faults.",
+		Does: "Ends all faults, and starts and resumes their nodes in a local cluster.", Parameters: healParameters,
 	},
 	{
 		Method: "DELETE", Path: "/v1/faults/{id}", Answer: healed{}, order: (*handler).heal, Password: true, Local: true, Statuses: adminStatuses,
-		Does: "Ends a fault.",
+		Does: "Ends a fault.", Parameters: healParameters,
 	},
 
 	{

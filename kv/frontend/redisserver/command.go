@@ -116,6 +116,15 @@ func (c *conn) dispatch(raw []byte) bool {
 		}
 		c.server.pause.Wait(c.server.ctx, held)
 	}
+	if faults := c.server.opts.ClientFaults; faults != nil && faults.AffectsClients() {
+		return c.dispatchWithFaults(cmd, raw)
+	}
+	return c.route(cmd, raw)
+}
+
+// route passes a permitted command to the transaction, the connection or a group. It returns false if it would block.
+func (c *conn) route(cmd command.Parsed, raw []byte) bool {
+	spec, args := cmd.Spec, cmd.Args
 	switch {
 	case c.multi.active && !controlsTransaction(spec):
 		return c.enqueue(cmd)
@@ -358,6 +367,10 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 // reply answers a command, unless CLIENT REPLY has turned replies off. Subscription confirmations are pushes, and are
 // sent regardless, as in Redis.
 func (c *conn) reply(r kv.Reply) {
+	if c.replyFault != nil && r.Kind != kv.Push {
+		c.replyWithFault(r)
+		return
+	}
 	if silent := c.replies != allReplies && c.silent(); !silent || r.Kind == kv.Push {
 		c.put(r)
 	}

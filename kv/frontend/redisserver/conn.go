@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/frontend/inbox"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/replication/changelog"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/security/access"
 )
 
@@ -67,6 +68,9 @@ type conn struct {
 	replies   replies
 	turn      turn
 	multi     transaction
+
+	replyFault *faultinject.Hit // applies to the next reply; see clientfaults.go
+	endOrder   func()           // set while the reply to RAFTKV.FAULT waits to be flushed
 
 	blocked atomic.Pointer[blockedCommand] // nil: it does not wait for an element
 	// streamStart is that of the last XREAD BLOCK with $, or nil.

@@ -38,7 +38,7 @@ func faults(c *conn, a [][]byte) kv.Reply {
 		words[i] = string(word)
 	}
 	ctx, cancel := context.WithTimeout(c.server.ctx, faultTimeout)
-	defer cancel()
+	c.endOrder = cancel // a fault that kills this node waits for ctx
 	lines, err := c.server.opts.Faults.Order(ctx, words)
 	var known kv.ReplyError
 	switch {
@@ -52,6 +52,13 @@ func faults(c *conn, a [][]byte) kv.Reply {
 		out.Elems = append(out.Elems, kv.BulkString(line))
 	}
 	return out
+}
+
+// finishOrder sends the reply to RAFTKV.FAULT, and only then ends the context of its order.
+func (c *conn) finishOrder() {
+	c.flush() //nolint:errcheck // the next one finds the same
+	c.endOrder()
+	c.endOrder = nil
 }
 
 // mayBreak returns the error for who may not break things on purpose here.

@@ -184,6 +184,9 @@ func (c *conn) runLocal(cmd command.Parsed) {
 	c.server.recordClusterError(&r, c.turn.start)
 	c.takeInvalidations()
 	c.reply(r)
+	if c.endOrder != nil {
+		c.finishOrder()
+	}
 	if keep != nil && c.tracked != nil { // EXEC may have ended the tracking
 		c.invalidateStale(keep)
 		c.tracked.reader.Answered()

@@ -25,6 +25,7 @@ import (
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/script"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/password"
 	"raftkv/shard/heat"
@@ -64,6 +65,8 @@ type Options struct {
 	Trace     *eventlog.Tracer // nil: no trace
 	Tracking  *tracking.Table  // is told of what changes; nil: of nothing
 	Blocked   *blocking.Queues // likewise
+
+	ClientFaults *faultinject.Set // nil: faults are not enabled
 }
 
 // Defaults.

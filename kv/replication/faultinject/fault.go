@@ -1,5 +1,5 @@
 // Package faultinject is how a node is broken on purpose: its links to other nodes, its
-// disk, its clock and its groups' leadership. A fault is a line of text (parse.go)
+// disk, its clock, its groups' leadership and its clients' connections. A fault is a line of text (parse.go)
 // that a person types, that nodes tell each other and that the log shows. Each node
 // has a Set of those that are active; what can fail asks the Set, and that costs one
 // atomic load while nothing is active. A node whose faults are not enabled has none.
@@ -61,6 +61,15 @@ const (
 	MigrationStorm Kind = "migration-storm" // moves slots, on the controller's leader
 )
 
+// Kinds that concern the commands of Redis clients, as a Filter selects them.
+const (
+	LoseReply     Kind = "lose-reply"     // executed, then the connection closes
+	DelayReply    Kind = "delay-reply"    // executed, and answered late
+	Uncertain     Kind = "uncertain"      // executed, and answered with UNCERTAIN
+	LoseRequest   Kind = "lose-request"   // not executed, and the connection closes
+	UncertainLost Kind = "uncertain-lost" // not executed, and answered with UNCERTAIN
+)
+
 // BreakRule breaks a rule that answers depend on, for as long as the fault lasts. Any other
 // fault can do so, too.
 const BreakRule Kind = "rule"
@@ -85,14 +94,16 @@ type Fault struct {
 	OneWay bool
 	Reset  bool
 
-	Time   time.Duration // Delay, SlowFsync; Clock and ClockJumps, where it may be negative
+	Time   time.Duration // Delay, DelayReply, SlowFsync; Clock and ClockJumps, where it may be negative
 	Jitter time.Duration // Delay: up to so much more or less
 	Bytes  int64         // Bandwidth: a second; Full: free, 0 for half of the low-water mark
-	Chance float64       // Drop, Flip: from 0 to 1
+	Chance float64       // Drop, Flip: from 0 to 1; faults of clients: likewise, but 0 means always
 	// Group limits a fault to one group; nil: all groups, or for IsolateLeader,
 	// Minority and Majority the controller's.
 	Group *uint32
 	Every time.Duration // of what happens again and again; 0: the kind's default
+
+	Filter // of a fault of clients
 
 	Rule string // that does not hold meanwhile; empty: all do
 

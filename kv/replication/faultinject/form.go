@@ -6,16 +6,18 @@ import "strings"
 type valueKind uint8
 
 const (
-	noValue   valueKind = iota
-	aSpan               // 20ms or 20ms±5ms
-	aDuration           // 200ms
-	anOffset            // +5s, -1h
-	aRate               // 100kb/s
-	aSize               // 10mb
-	aPercent            // 1%
-	aGroup              // 2
-	twoSides            // n1,n2 n3
-	aRule               // stale-reads; it stands before the nodes
+	noValue         valueKind = iota
+	aSpan                     // 20ms or 20ms±5ms
+	aDuration                 // 200ms
+	anOffset                  // +5s, -1h
+	aRate                     // 100kb/s
+	aSize                     // 10mb
+	aPercent                  // 1%
+	aGroup                    // 2
+	twoSides                  // n1,n2 n3
+	aRule                     // stale-reads; it stands before the nodes
+	aFilter                   // INCR,SET key user:* client worker 10% once
+	aDelayAndFilter           // 2s, and a filter
 )
 
 // form is what the line of a kind looks like.
@@ -65,6 +67,12 @@ var forms = []form{
 	{SnapshotStorm, 0, 0, aGroup, true, false, false, true, "snapshot-storm every 1s", "replicas take snapshots, again and again"},
 	{MigrationStorm, 0, 0, noValue, false, false, false, true, "migration-storm every 1s", "slots move between groups, again and again"},
 
+	clientForm(LoseReply, aFilter, "lose-reply INCR once", "a client's command is executed, and its connection closes before the reply"),
+	clientForm(LoseRequest, aFilter, "lose-request 5%", "a client's connection closes before its command is executed"),
+	clientForm(DelayReply, aDelayAndFilter, "delay-reply 2s key cart:*", "a client's command is executed, and its reply comes late"),
+	clientForm(Uncertain, aFilter, "uncertain SET,DEL once", "a client's write is executed, and answered with UNCERTAIN"),
+	clientForm(UncertainLost, aFilter, "uncertain-lost client worker", "a client's write is not executed, and answered with UNCERTAIN"),
+
 	{BreakRule, 0, many, aRule, false, false, false, false, "rule stale-reads", "a rule does not hold that right answers depend on: stale-reads, no-barrier or ack-before-commit"},
 
 	{Kill, 1, many, noValue, false, false, false, false, "kill n1", "kill -9; started again when it is healed"},
@@ -74,6 +82,13 @@ var forms = []form{
 	{RollingRestart, 0, 0, noValue, false, false, false, false, "rolling-restart", "stop and start in order, one node after the other"},
 	{Wipe, 1, 1, noValue, false, false, false, false, "wipe n1", "kill -9, and delete the data folder; the node joins again as a new one when it is healed"},
 }
+
+func clientForm(kind Kind, value valueKind, example, meaning string) form {
+	return form{kind: kind, value: value, example: example, meaning: meaning}
+}
+
+// filterSyntax is the form of a Filter.
+const filterSyntax = "[COMMAND[,COMMAND...]] [key PATTERN] [client PATTERN] [PERCENT%] [once]"
 
 // formOf returns the form of a kind, or nil.
 func formOf(kind Kind) *form {
@@ -102,7 +117,7 @@ func (f *form) breaks() bool { return f.value != aRule && !(&Fault{Kind: f.kind}
 // valueWords are what stands for the last word of a line where its form is shown.
 var valueWords = map[valueKind]string{
 	aSpan: "TIME[±TIME]", aDuration: "TIME", anOffset: "+TIME|-TIME", aRate: "SIZE/s", aSize: "SIZE", aPercent: "PERCENT%", aGroup: "GROUP",
-	twoSides: "NODE[,NODE...] NODE[,NODE...]", aRule: "RULE",
+	twoSides: "NODE[,NODE...] NODE[,NODE...]", aRule: "RULE", aFilter: filterSyntax, aDelayAndFilter: "TIME " + filterSyntax,
 }
 
 // syntax shows the form of a line, but for what all kinds take: "breaking RULE", "for TIME"

@@ -64,6 +64,10 @@ func (f *Fault) parseOptions(form *form, words []string) (rest []string, err err
 		case word == "reset" && form.reset:
 			f.Reset = true
 			continue
+		case word == "once" && f.OfClients():
+			f.OneShot = true
+			continue
+		case (word == "key" || word == "client") && f.OfClients():
 		case word == "every" && form.every, word == "breaking" && form.breaks(), word == "for", word == "seed":
 		default:
 			rest = append(rest, words[i])
@@ -77,6 +81,10 @@ func (f *Fault) parseOptions(form *form, words []string) (rest []string, err err
 			f.Seed, err = strconv.ParseUint(words[i], 10, 64)
 		case "breaking":
 			f.Rule, err = parseRule(words[i])
+		case "key":
+			f.Key, err = parsePattern(words[i])
+		case "client":
+			f.Client, err = parsePattern(words[i])
 		case "every":
 			f.Every, err = parseTime(words[i])
 		case "for":
@@ -93,6 +101,8 @@ func (f *Fault) parseOptions(form *form, words []string) (rest []string, err err
 func (f *Fault) parseRest(form *form, words []string) (err error) {
 	hasValue := form.value != noValue && (!form.optional || len(words) > form.least)
 	switch form.value {
+	case aFilter, aDelayAndFilter:
+		return f.parseFilter(form, words)
 	case twoSides:
 		return f.parseSides(words)
 	case aRule:
@@ -185,13 +195,7 @@ func (f *Fault) parseValue(form *form, word string) (err error) {
 	case aSize:
 		f.Bytes, err = parseSize(word)
 	case aPercent:
-		var percent float64
-		number, ok := strings.CutSuffix(word, "%")
-		percent, err = strconv.ParseFloat(number, 64)
-		if !ok || err != nil || math.IsNaN(percent) || percent < 1e-6 || percent > 100 {
-			return fmt.Errorf("%q is no share such as 1%%", word)
-		}
-		f.Chance = percent / 100
+		f.Chance, err = parsePercent(word)
 	case aGroup:
 		var n uint64
 		if n, err = strconv.ParseUint(word, 10, 32); err != nil {
@@ -201,6 +205,15 @@ func (f *Fault) parseValue(form *form, word string) (err error) {
 		f.Group = &group
 	}
 	return err
+}
+
+func parsePercent(word string) (float64, error) {
+	number, ok := strings.CutSuffix(word, "%")
+	percent, err := strconv.ParseFloat(number, 64)
+	if !ok || err != nil || math.IsNaN(percent) || percent < 1e-6 || percent > 100 {
+		return 0, fmt.Errorf("%q is no share such as 1%%", word)
+	}
+	return percent / 100, nil
 }
 
 func parseTime(text string) (time.Duration, error) {

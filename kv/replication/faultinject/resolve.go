@@ -20,7 +20,7 @@ func (f *Fault) ByChance() bool {
 	case Halves, Bridge, Minority, Majority, Flapping, Drop, Flip, ClockJumps, TornWrite, FlipLog, FlipSnapshot, MigrationStorm:
 		return true
 	}
-	return f.Jitter > 0
+	return f.Jitter > 0 || f.Chance > 0
 }
 
 // Resolve checks that the nodes that are named exist, and returns the fault that all

@@ -22,6 +22,8 @@ type Options struct {
 	Body    Body
 	// Report is told of each fault that starts or ends here. It must not block.
 	Report func(Event)
+	// Claim calls Set.Spend on all nodes, and reports whether this caller was the first. nil: there are no other nodes.
+	Claim func(id string) bool
 }
 
 // Body is what faults act on beside links, disk and clock: the node. A nil group
@@ -72,7 +74,9 @@ type Set struct {
 
 	// What is active here, by what it concerns; nil: nothing. These are looked at
 	// where faults act, and are replaced, never changed.
-	links, disk, clock atomic.Pointer[[]*active]
+	links, disk, clock, clients atomic.Pointer[[]*active]
+
+	held atomic.Pointer[chan struct{}] // see HoldClients
 
 	mu     sync.Mutex
 	faults []*active // in order of their start
@@ -286,6 +290,7 @@ func (s *Set) publish() {
 	s.links.Store(of((*Fault).OfLinks))
 	s.disk.Store(of((*Fault).ofDisk))
 	s.clock.Store(of((*Fault).ofClock))
+	s.clients.Store(of((*Fault).OfClients))
 	var rules []string
 	for _, a := range s.faults {
 		if a.fault.Rule != "" && a.fault.Concerns(s.opts.Node) {
@@ -318,13 +323,13 @@ func (s *Set) List() []wire.FaultStatus {
 }
 
 // Lasting lists, as orders, the faults that a node which starts again has still to
-// have: those of links and clocks, and broken rules. A new process begins with a new disk.
+// have: those of links, clocks and clients, and broken rules. A new process begins with a new disk.
 func (s *Set) Lasting() []Order {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := []Order{}
 	for _, a := range s.faults {
-		if a.fault.OfLinks() || a.fault.ofClock() || a.fault.OfProcess() || a.fault.Rule != "" {
+		if a.fault.OfLinks() || a.fault.ofClock() || a.fault.OfClients() || a.fault.OfProcess() || a.fault.Rule != "" {
 			out = append(out, Order{ID: a.id, Fault: a.fault.String(), Age: time.Since(a.started)})
 		}
 	}

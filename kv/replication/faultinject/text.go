@@ -65,7 +65,9 @@ func (f *Fault) valueText(form *form) string {
 			return sizeText(f.Bytes)
 		}
 	case aPercent:
-		return strconv.FormatFloat(f.Chance*100, 'g', 10, 64) + "%"
+		return percentText(f.Chance)
+	case aFilter, aDelayAndFilter:
+		return f.filterText()
 	case aGroup:
 		if f.Group != nil {
 			return strconv.FormatUint(uint64(*f.Group), 10)
@@ -75,6 +77,8 @@ func (f *Fault) valueText(form *form) string {
 	}
 	return ""
 }
+
+func percentText(chance float64) string { return strconv.FormatFloat(chance*100, 'g', 10, 64) + "%" }
 
 // timeText is Go's text of a duration without the zeroes at its end: 1h, not 1h0m0s.
 func timeText(d time.Duration) string {

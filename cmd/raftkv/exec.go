@@ -1,0 +1,323 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/admin/operate"
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/verify/check"
+	"raftkv/shard"
+)
+
+// Exit codes of exec beside the command's own, as those of env(1).
+const (
+	exitNoCluster     = 125
+	exitNotExecutable = 126
+	exitNotFound      = 127
+)
+
+// clientFaults are what `exec --faults all` injects beside the classes of check.
+var clientFaults = []check.Class{"lose-reply 5%", "lose-request 5%", "uncertain 5% + uncertain-lost 5%"}
+
+// execOptions are the flags of exec.
+type execOptions struct {
+	settings
+	spec     localcluster.Spec
+	lists    []string // of --faults
+	schedule check.Config
+	keep     bool
+}
+
+func newExec() *cobra.Command {
+	var o execOptions
+	cmd := &cobra.Command{
+		Use:   "exec [flags] -- COMMAND [ARGUMENT...]",
+		Short: "Run a command, such as your tests, with a temporary cluster",
+		Long: `Start a cluster on free ports, run a command, and delete the cluster. No node survives, even
+if raftkv is killed. The command finds the cluster in its environment:
+
+  REDIS_URL              n1, for any Redis client; also REDIS_HOST and REDIS_PORT
+  REDIS_CLUSTER_NODES    host:port of all nodes for cluster clients, separated by commas
+  RAFTKV_HTTP_URL        n1's HTTP API
+  RAFTKV_CLUSTER         all addresses, as the JSON of 'raftkv up --json'
+  RAFTKV_DATA            the folder, so that 'raftkv fault' and others find the cluster
+
+The command can inject faults itself, as with RAFTKV.FAULT lose-reply INCR once. With --faults,
+random faults come while it runs. The flags of 'raftkv up' that configure nodes, such as
+--max-memory, work here too.
+
+The exit code is the command's; 125 if the cluster or its faults failed, 126 if the command
+cannot be executed, and 127 if it was not found.`,
+		Example: `  raftkv exec -- pytest
+  raftkv exec --nodes 5 --groups 3 -- npm test
+  raftkv exec --faults all -- go test -count=1 ./...
+  raftkv exec --faults 'kill,lose-reply 5%' --seed 7 --keep -- ./soak.sh`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return misuse{fmt.Errorf("%s takes a command, such as: raftkv exec -- pytest", cmd.CommandPath())}
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.complete(cmd); err != nil {
+				return err
+			}
+			if _, err := exec.LookPath(args[0]); errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+				return verdict{exitNotFound, args[0] + ": command not found"}
+			} else if err != nil {
+				return verdict{exitNotExecutable, err.Error()}
+			}
+			err := o.run(cmd, args)
+			if err == nil || errors.As(err, new(verdict)) || errors.As(err, new(misuse)) {
+				return err
+			}
+			return verdict{exitNoCluster, err.Error()}
+		},
+	}
+	f := cmd.Flags()
+	f.SetInterspersed(false) // flags behind the command's name are the command's
+	o.breakable = true
+	o.settings.add(f)
+	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true }) // the help of up explains them
+	f.IntVar(&o.spec.Nodes, "nodes", 3, "how many nodes")
+	f.IntVar(&o.spec.Groups, "groups", 1, "number of groups that share the slots; with 1, commands take any keys together")
+	f.IntVar(&o.spec.Copies, "copies", 0, "how many nodes have a copy of each group; 0: as for 'raftkv up'")
+	f.StringArrayVar(&o.lists, "faults", nil, "inject random faults: all, or classes and lines as for 'raftkv check --faults'")
+	f.Uint64Var(&o.schedule.Seed, "seed", 0, "seed for the faults; 0: a new one each time")
+	f.DurationVar(&o.schedule.Gap, "gap", 800*time.Millisecond, "mean time between two faults")
+	f.BoolVar(&o.keep, "keep", false, "keep the folder with the nodes' data and logs")
+	return cmd
+}
+
+// complete validates the flags and fills in what follows from them.
+func (o *execOptions) complete(cmd *cobra.Command) (err error) {
+	if err := o.check(); err != nil {
+		return err
+	}
+	if _, err := o.settle(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	o.spec.Flags = append([]string{"--" + faultsFlag + "=true"}, o.args(cmd.Flags())...)
+	if i := slices.Index(o.lists, "--"); i >= 0 { // a bare --faults has taken the separator as its value
+		o.lists[i] = "all"
+	}
+	s := &o.schedule
+	if s.Classes, err = check.ParseClasses(o.lists); err != nil {
+		return misuse{err}
+	}
+	if slices.Contains(o.lists, "all") {
+		s.Classes = append(s.Classes, clientFaults...)
+		if o.spec.Groups == 1 {
+			s.Classes = slices.DeleteFunc(s.Classes, func(c check.Class) bool { return c == check.Migrations })
+		}
+	}
+	switch {
+	case o.spec.Nodes < 1 || o.spec.Nodes > localcluster.MaxTemporaryNodes:
+		return misuse{fmt.Errorf("--nodes %d: take 1 to %d, best an odd number", o.spec.Nodes, localcluster.MaxTemporaryNodes)}
+	case s.Gap < time.Millisecond:
+		return misuse{fmt.Errorf("--gap %v: take 1ms or more", s.Gap)}
+	case len(s.Classes) > 0 && !o.breakable:
+		return misuse{fmt.Errorf("--faults needs --%s", faultsFlag)}
+	case s.Seed == 0:
+		s.Seed = 1 + rand.Uint64N(1_000_000)
+	}
+	return nil
+}
+
+func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
+	standalone, release, err := o.spec.ReservePorts()
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := o.spec.Check(); err != nil {
+		return misuse{err}
+	}
+	dir, err := os.MkdirTemp("", "raftkv-exec-")
+	if err != nil {
+		return err
+	}
+	local := &localCluster{data: dir}
+	cluster, err := local.target(o.password)
+	if err == nil {
+		err = cluster.Local.Create(o.spec)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	end, err := o.guard(cluster.Local)
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	begun := time.Now()
+	defer func() {
+		if failed := end(); failed != nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: the cluster in %s did not end cleanly: %v\n", dir, failed)
+		}
+		if o.keep {
+			fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: the data and logs are kept; see `%s`\n", local.why(begun))
+		}
+	}()
+	if err := startTemporary(cmd.Context(), cluster, standalone); err != nil {
+		if cmd.Context().Err() != nil {
+			return verdict{128 + int(syscall.SIGINT), errInterrupted.Error()}
+		}
+		return err
+	}
+	a, err := addressesOf(cluster.Local)
+	if err != nil {
+		return err
+	}
+	child := exec.Command(words[0], words[1:]...)
+	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), rawWriter(cmd.OutOrStdout()), rawWriter(cmd.ErrOrStderr())
+	child.Env = append(os.Environ(), environmentOf(a, o.password)...)
+	if len(o.schedule.Classes) == 0 {
+		return runChild(child)
+	}
+	return o.runWithFaults(cmd, cluster, a, child)
+}
+
+// guard starts the helper that ends the cluster if this process is killed. end ends the cluster and the helper.
+func (o *execOptions) guard(c *localcluster.Cluster) (end func() error, err error) {
+	action := "destroy"
+	if o.keep {
+		action = "stop"
+	}
+	helper, _, err := helperCommand("", action, c.Dir())
+	if err == nil {
+		err = helper.Start()
+	}
+	return func() error {
+		err := endCluster(c, o.keep)
+		helper.Process.Kill()
+		_ = helper.Wait() // it was killed; this closes its pipe
+		return err
+	}, err
+}
+
+// startTemporary starts the nodes, and waits until they serve and all replicas vote: a test may kill a node at once.
+func startTemporary(ctx context.Context, c *operate.Target, standalone int) error {
+	if err := c.Local.Standalone(standalone); err != nil {
+		return err
+	}
+	processes, err := c.BringUp(ctx, nil, (*localcluster.Node).Ready)
+	if err != nil {
+		return err
+	}
+	c.Web = operate.LocalWeb(c.Local)
+	return operate.Await(ctx, time.Minute, "all replicas to vote", func(ctx context.Context) (bool, error) {
+		m := new(shard.Map)
+		_, err := c.Fetch(ctx, "/v1/map", m)
+		incomplete := func(g shard.Group) bool {
+			return len(g.Replicas) < shard.CopiesOn(m.WantedCopies(), len(processes)) ||
+				slices.ContainsFunc(g.Replicas, func(r shard.Replica) bool { return !r.Voter })
+		}
+		return err == nil && !slices.ContainsFunc(m.Groups, incomplete), err
+	})
+}
+
+// environmentOf returns the variables by which a command finds the cluster.
+func environmentOf(a addresses, password string) []string {
+	all, _ := json.Marshal(a) // strings and numbers
+	var nodes []string
+	for _, n := range a.Nodes {
+		nodes = append(nodes, n.Redis)
+	}
+	redis := url.URL{Scheme: "redis", Host: a.Nodes[0].Standalone}
+	host, port, _ := net.SplitHostPort(redis.Host)
+	env := []string{
+		"REDIS_HOST=" + host, "REDIS_PORT=" + port, "REDIS_CLUSTER_NODES=" + strings.Join(nodes, ","),
+		"RAFTKV_HTTP_URL=" + a.HTTPURL, "RAFTKV_CLUSTER=" + string(all), "RAFTKV_DATA=" + a.Data,
+		"RAFTKV_ADDR=", // an inherited one would direct `raftkv fault` at another cluster
+	}
+	if password != "" {
+		redis.User = url.UserPassword("default", password)
+		env = append(env, passwordVariable+"="+password, "REDIS_PASSWORD="+password)
+	}
+	return append(env, "REDIS_URL="+redis.String())
+}
+
+// runWithFaults is runChild while the schedule of faults runs.
+func (o *execOptions) runWithFaults(cmd *cobra.Command, c *operate.Target, a addresses, child *exec.Cmd) error {
+	s, out, begun := o.schedule, cmd.ErrOrStderr(), time.Now()
+	for _, n := range a.Nodes {
+		s.Redis, s.HTTP = append(s.Redis, n.Redis), append(s.HTTP, n.HTTP)
+	}
+	s.Breaker = check.NewBreaker(c.Local, s.HTTP, c.Password, c.Web)
+	s.OnFault = func(line string) { fmt.Fprintf(out, "raftkv: %5.1fs  %s\n", time.Since(begun).Seconds(), line) }
+	fmt.Fprintf(out, "raftkv: injecting faults with seed %d\n", s.Seed)
+	var faults []check.Injected
+	var invalid error
+	stop := timing.Background(cmd.Context(), func(ctx context.Context) { faults, invalid = check.InjectFaults(ctx, s) })
+	err := runChild(child)
+	stop()
+	injected := 0
+	for _, f := range faults {
+		if f.Error == "" {
+			injected++
+		} else {
+			fmt.Fprintf(out, "raftkv: the fault %q failed: %s\n", f.Fault, f.Error)
+		}
+	}
+	fmt.Fprintf(out, "raftkv: %s in %.1f s; --seed %d repeats the schedule\n", humanize.Count(injected, "fault"),
+		time.Since(begun).Seconds(), s.Seed)
+	switch {
+	case err != nil:
+		return err
+	case injected == 0 && len(faults) > 0:
+		return errors.New("no fault could be injected")
+	}
+	return invalid
+}
+
+// runChild runs a command, passes signals on to it, and returns nil or a verdict with its exit code.
+func runChild(child *exec.Cmd) error {
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(signals, syscall.SIGHUP)
+	}
+	defer signal.Stop(signals)
+	runtime.LockOSThread() // the parent of endsWithParent is a thread
+	defer runtime.UnlockOSThread()
+	child.SysProcAttr, child.WaitDelay = endsWithParent(new(syscall.SysProcAttr)), time.Second
+	if err := child.Start(); err != nil {
+		return verdict{exitNotExecutable, err.Error()}
+	}
+	// A terminal sends Ctrl-C to the command as well, and test runners skip their cleanup after a second one.
+	terminal := slices.ContainsFunc([]int{0, 1, 2}, term.IsTerminal)
+	defer timing.Background(context.Background(), func(ctx context.Context) {
+		for {
+			select {
+			case s := <-signals:
+				if s != os.Interrupt || !terminal {
+					_ = child.Process.Signal(s) // it may have ended
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	})()
+	return exitOf(child.Wait())
+}

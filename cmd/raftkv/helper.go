@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/admin/operate"
+	"raftkv/kv/cluster/faultcontrol"
+	"raftkv/kv/node"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/wire"
+)
+
+// A helper is a process that must outlive its parent. It runs in a session of its own, and acts when its standard input
+// ends: when the parent closes the pipe, or dies.
+//
+//	helper destroy DIR     deletes the cluster of `raftkv exec`
+//	helper stop DIR        stops it, and keeps its folder
+//	helper fault DIR LINE  carries out a fault of processes for a node, and undoes it after its time
+func newHelper() *cobra.Command {
+	return &cobra.Command{
+		Use:     "helper ACTION DIR [LINE]",
+		Short:   "Act on a local cluster when standard input ends; for raftkv's own use",
+		Example: "  raftkv helper stop raftkv-data",
+		Hidden:  true,
+		Args:    rangeArgs(2, 3, "ACTION DIR [LINE]"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the output may be dead
+			local := &localCluster{data: args[1]}
+			switch {
+			case args[0] == "fault" && len(args) == 3:
+				return helpWithFault(cmd, local, args[2])
+			case args[0] != "destroy" && args[0] != "stop":
+				return misuse{fmt.Errorf("there is no action %q", args[0])}
+			case !local.begun(): // never delete another kind of folder
+				return fmt.Errorf("%s: %w", local.data, localcluster.ErrNoCluster)
+			}
+			c, err := local.open("")
+			if err != nil {
+				return err
+			}
+			_, _ = io.Copy(io.Discard, cmd.InOrStdin())
+			return endCluster(c, args[0] == "stop")
+		},
+	}
+}
+
+func endCluster(c *localcluster.Cluster, keep bool) error {
+	if !keep {
+		return c.Destroy()
+	}
+	_, err := c.Stop(operate.StopGrace)
+	return err
+}
+
+// helperCommand returns a helper that has not been started, and the pipe to its standard input.
+func helperCommand(password string, words ...string) (*exec.Cmd, io.Closer, error) {
+	c := command(password, append([]string{"helper", "--"}, words...)...)
+	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	trigger, err := c.StdinPipe()
+	return c, trigger, err
+}
+
+// faultReport is a line of the output of `helper fault`. The first comes when the nodes have noted the fault, the
+// second when it is in effect.
+type faultReport struct {
+	Status wire.FaultStatus `json:"status"`
+	Error  string           `json:"error,omitempty"`
+}
+
+func helpWithFault(cmd *cobra.Command, local *localCluster, line string) error {
+	report := func(r faultReport) { _ = json.NewEncoder(cmd.OutOrStdout()).Encode(r) }
+	f, err := faultinject.Parse(line)
+	var c *operate.Target
+	if err == nil {
+		c, err = local.target(os.Getenv(passwordVariable))
+	}
+	if err == nil {
+		c.BeforeStrike = func(st wire.FaultStatus) {
+			report(faultReport{Status: st})
+			_, _ = io.Copy(io.Discard, cmd.InOrStdin())
+		}
+		c.AfterStrike = func() { report(faultReport{}) }
+		_, err = c.InjectFault(cmd.Context(), f, false)
+	}
+	if err != nil {
+		report(faultReport{Error: err.Error()})
+	}
+	return err
+}
+
+// target returns a handle on the cluster that reports no progress.
+func (l *localCluster) target(password string) (*operate.Target, error) {
+	c, err := l.open(password)
+	return &operate.Target{Addrs: l.addrs, Web: l.web(), Local: c, Password: password, Command: l.command, Progress: func(string) {}}, err
+}
+
+// siblings are the processes of the local cluster that a node belongs to.
+type siblings struct {
+	localCluster
+	config *node.Config
+}
+
+var _ faultcontrol.Processes = (*siblings)(nil)
+
+func (s *siblings) Prepare(_ context.Context, f faultinject.Fault) (wire.FaultStatus, func() error, error) {
+	helper, trigger, err := helperCommand(s.config.Passwords.Newest(), "fault", s.data, f.String())
+	if err != nil {
+		return wire.FaultStatus{}, nil, err
+	}
+	output, err := helper.StdoutPipe()
+	if err == nil {
+		err = helper.Start()
+	}
+	if err != nil {
+		return wire.FaultStatus{}, nil, err
+	}
+	reap := func() { go helper.Wait() } //nolint:errcheck // it may outlive the node, and has reported its errors
+	reports := json.NewDecoder(output)
+	next := func() (r faultReport, err error) {
+		if err = reports.Decode(&r); err != nil {
+			err = fmt.Errorf("the process that carries out %q has ended: %w", f, err)
+		} else if r.Error != "" {
+			err = errors.New(strings.TrimSpace(r.Error))
+		}
+		return r, err
+	}
+	noted, err := next()
+	if err != nil {
+		reap()
+		return noted.Status, nil, err
+	}
+	return noted.Status, func() error {
+		defer reap()
+		trigger.Close()
+		_, err := next()
+		return err
+	}, nil
+}
+
+func (s *siblings) Down() bool {
+	c, err := s.open("")
+	if err != nil {
+		return false
+	}
+	nodes, _ := c.Nodes() // without the file, no node can be started
+	return slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return n.State() != localcluster.Running })
+}
+
+func (s *siblings) Heal(ctx context.Context, id string) ([]string, error) {
+	c, err := s.target(s.config.Passwords.Newest())
+	if err != nil {
+		return nil, err
+	}
+	healed, err := c.Heal(ctx, id)
+	return healed.Healed, err
+}

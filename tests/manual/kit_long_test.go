@@ -1,0 +1,149 @@
+//go:build long
+
+package manual
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/kvtest"
+	"raftkv/tests/cluster"
+)
+
+// installPrograms puts the programs under test first in PATH.
+func installPrograms(t *testing.T) {
+	t.Setenv("PATH", filepath.Dir(cluster.Binary(t))+":"+os.Getenv("PATH"))
+}
+
+// Each example of the page fails as the page shows, outside the source tree.
+func TestApplicationExamples(t *testing.T) {
+	installPrograms(t)
+	root, rootErr := filepath.Abs(source)
+	page, readErr := os.ReadFile(filepath.Join(root, "docs/fault-tests.md"))
+	blocks, _, err := blocksOf(string(page))
+	if err := errors.Join(rootErr, readErr, err); err != nil {
+		t.Fatal(err)
+	}
+	for _, example := range []struct{ language, file, script string }{
+		// Debian's package belongs to Debian's Python, which may not be the first one.
+		{"python", "test_visits.py", `P=python3; $P -c 'import redis' || P=/usr/bin/python3; raftkv exec -- $P -m unittest test_visits.py`},
+		{"js", "visits.test.js", `cp "$0"/tests/clients/testdata/libraries/package*.json .
+			npm ci --ignore-scripts --no-audit --no-fund --prefer-offline; raftkv exec -- node --test visits.test.js`},
+		{"go", "visits_test.go", `go mod init visits; cp "$0/go.sum" .; go mod edit -replace raftkv="$0" -require raftkv@v0.0.0
+			go test -mod=mod -vet=off`},
+	} {
+		t.Run(example.language, func(t *testing.T) {
+			at := slices.IndexFunc(blocks, func(b block) bool { return b.language == example.language })
+			cmd := exec.CommandContext(t.Context(), "sh", "-ec", example.script, root)
+			cmd.Dir = t.TempDir()
+			if err := os.WriteFile(filepath.Join(cmd.Dir, example.file), []byte(strings.Join(blocks[at].text, "\n")), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			shown := blocks[at+1].text
+			want := strings.TrimSpace(shown[len(shown)-1])
+			if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), want) {
+				t.Errorf("want exit code 1 and %q, got %v:\n%s", want, err, out)
+			}
+		})
+	}
+}
+
+func TestFaultsThroughNodes(t *testing.T) {
+	installPrograms(t)
+	const password = `a"b`
+	c := kvtest.Start(t, "--password="+password)
+	do := func(node int, line string) string {
+		conn, err := nodeclient.Redis{Password: password}.Dial(c.Nodes[node].Standalone)
+		if err != nil {
+			return "refused"
+		}
+		defer conn.Close()
+		r, err := conn.Do(cluster.Patience, strings.Fields(line))
+		if err != nil {
+			return "closed"
+		}
+		return string(r.Str)
+	}
+	want := func(node int, line string, replies ...string) {
+		t.Helper()
+		if got := do(node, line); !slices.Contains(replies, got) {
+			t.Fatalf("n%d: %s: %q, want one of %q", node+1, line, got, replies)
+		}
+	}
+	serves := func(node int) {
+		t.Helper()
+		cluster.Eventually(t, "the value", func() error {
+			if got := do(node, "GET k"); got != "2" {
+				return errors.New(got)
+			}
+			return nil
+		})
+	}
+	c.Fault("lose-reply ECHO once")
+	want(1, "ECHO a", "closed")
+	want(2, "ECHO a", "a") // once is for the cluster, not for each node
+	cluster.Eventually(t, "a write", func() error {
+		if got := do(0, "SET k 2"); got != "OK" {
+			return errors.New(got)
+		}
+		return nil
+	})
+
+	c.Fault("kill n2")
+	want(1, "PING", "refused")
+	want(0, "RAFTKV.FAULT HEAL", "")
+	want(1, "PING", "PONG")
+
+	want(0, "RAFTKV.FAULT kill n1", "") // it answers first
+	want(0, "PING", "refused", "closed")
+	c.Heal()
+	want(0, "PING", "PONG")
+
+	begun := time.Now()
+	want(2, "RAFTKV.FAULT pause n3 for 500ms", "")
+	want(2, "PING", "PONG")
+	if took := time.Since(begun); took < 500*time.Millisecond {
+		t.Errorf("the paused node answered after %v", took)
+	}
+
+	c.Fault("kill-all for 100ms")
+	want(0, "PING", "refused", "closed")
+	serves(0)
+}
+
+func TestKilledExecLeavesNothing(t *testing.T) {
+	script := `"$0" fault pause n1 >&2; echo "$RAFTKV_DATA $REDIS_HOST:$REDIS_PORT"; exec sleep 600`
+	cmd := exec.CommandContext(t.Context(), cluster.Binary(t), "exec", "--nodes=1", "--", "sh", "-c", script, cluster.Binary(t))
+	cmd.Stderr = t.Output()
+	out, err := cmd.StdoutPipe()
+	if err := errors.Join(err, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	var dir, addr string
+	if _, err := fmt.Fscan(bufio.NewReader(out), &dir, &addr); err != nil {
+		t.Fatal(err)
+	}
+	cmd.Process.Kill()
+	cmd.Wait()
+	cluster.Eventually(t, "the end of the cluster", func() error {
+		if conn, err := net.Dial("tcp", addr); err == nil {
+			conn.Close()
+			return errors.New("the node listens")
+		}
+		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+			return errors.New("the folder exists")
+		}
+		return nil
+	})
+}
