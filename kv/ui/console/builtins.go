@@ -54,7 +54,9 @@ var synonyms = map[string]string{
 }
 
 // shellOnlyCommands are commands of the program that have no counterpart here.
-var shellOnlyCommands = []string{"balance", "bench", "check", "copies", "demo", "down", "dump", "exec", "group", "map", "migrations", "node", "slots", "ui", "up"}
+var shellOnlyCommands = []string{
+	"balance", "bench", "check", "copies", "demo", "down", "dump", "exec", "group", "map", "migrations", "node", "slots", "ui", "up",
+}
 
 func findBuiltin(name string) (builtin, bool) {
 	for _, o := range builtins() {
