@@ -75,3 +75,16 @@ func (c *Config) listenAt(addr string) string {
 	}
 	return net.JoinHostPort(cmp.Or(c.Listen, host), port)
 }
+
+// announcedStandalone returns the standalone address for Sentinel clients, or "". A wildcard host, and the host that the
+// Redis port binds, are replaced by the announced host of the Redis port.
+func (c *Config) announcedStandalone() string {
+	host, port, err := net.SplitHostPort(c.Standalone)
+	if err != nil {
+		return ""
+	}
+	if bound, _, _ := net.SplitHostPort(c.bound.Redis); host == "" || host == bound || net.ParseIP(host).IsUnspecified() {
+		host, _, _ = net.SplitHostPort(c.Redis)
+	}
+	return net.JoinHostPort(host, port)
+}

@@ -38,6 +38,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 	n.cluster = &view.View{ID: n.folder.Cluster, Self: n.config.ID, Peer: n.config.Peer, Log: n.log}
 	n.retryLog = eventlog.NewRetryLog(n.ctx, n.log)
 	n.routes = slottable.New(n.cluster, n.config.Redis, n.hurry.begin)
+	n.routes.StandaloneAddr = n.config.announcedStandalone()
 	n.settings = &settings.ClusterSettings{Cluster: n.cluster}
 	n.evictor = eviction.New(eviction.Options{
 		Cluster: n.cluster, Limit: func() int64 { return n.reloadable().MaxMemory }, Policy: n.memoryPolicy,

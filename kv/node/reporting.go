@@ -49,6 +49,7 @@ func (n *Node) reportNow() {
 // buildReport returns the node's current report. The load data in it belongs to gauge.
 func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r := reports.Report{Node: n.config.ID, Leads: make(map[uint32]uint64), Load: make(map[uint32][]byte), Seen: n.cluster.Bulletin().Version, Told: n.feed.Position().Seq, Moves: n.moves.Progress(), Faults: n.faultNews.All(), Replica: n.routes.ReplicaAddr, Leaving: n.leaving.Load(), Tells: true, Started: n.started.UnixMilli()}
+	r.Standalone, r.SentinelInUse = n.routes.StandaloneAddr, n.routes.SentinelInUse()
 	r.Heard = make(map[string]int64)
 	nodes, at := n.cluster.Map().Nodes, make(map[string]int)
 	for _, peer := range nodes {

@@ -20,10 +20,10 @@ import (
 func (s *emulator) executeOne(args [][]byte) error {
 	var r kv.Reply
 	switch {
-	case command.Lookup(args[0]) != nil:
-		r = s.dispatch(args)
 	case s.loading && command.Is(args[0], "hsetex"):
 		r = s.hSetEx(args)
+	case command.Lookup(args[0]) != nil:
+		r = s.dispatch(args)
 	case s.loading:
 		return fmt.Errorf("raftkv has no command %.40q: let Redis load the file, and restore the result of `redis-cli --rdb dump.rdb`", args[0])
 	default:

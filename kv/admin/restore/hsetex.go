@@ -12,7 +12,8 @@ import (
 //
 //	HSETEX key [FNX|FXX] [KEEPTTL|PXAT ms] FIELDS count field value ...
 //
-// The server has no such command. FNX and FXX have held, or Redis would not have written it.
+// It goes through HPEXPIREAT, whose passed deadlines are deferred. FNX and FXX have held, or Redis would not have
+// written the command.
 func (s *emulator) hSetEx(args [][]byte) kv.Reply {
 	fields := optionAt(args, 2, "fields")
 	if fields == 0 || len(args) < fields+4 || (len(args)-fields)%2 != 0 {

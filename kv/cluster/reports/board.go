@@ -46,6 +46,10 @@ type Report struct {
 	Faults []faultinject.Event `json:"faults,omitempty"`
 	// Replica is where clients read from it as from a replica; empty: nowhere.
 	Replica string `json:"replica,omitempty"`
+	// Standalone is the address of its standalone port, or empty.
+	Standalone string `json:"standalone,omitempty"`
+	// SentinelInUse says that a client has asked some node for the Sentinel master.
+	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
 	// Leaving says that the node is about to end, and should not lead anything.
 	Leaving bool `json:"leaving,omitempty"`
 	// Tells says that it will tell before it ends; older programs do not.
@@ -63,6 +67,10 @@ type Bulletin struct {
 	Dead    []string           `json:"dead"`    // nodes that do not answer, sorted
 	// Replicas are the replica addresses of the nodes that have one.
 	Replicas map[string]string `json:"replicas,omitempty"`
+	// Standalone are the standalone addresses of the nodes that have one.
+	Standalone map[string]string `json:"standalone,omitempty"`
+	// SentinelInUse is set once any report has had it.
+	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
 	// Leaving tells whether a node was about to end when it was heard last, of those that would tell.
 	Leaving map[string]bool `json:"leaving,omitempty"`
 	// Events are those that the reporter does not have yet.
@@ -120,7 +128,9 @@ func (b *Board) Begin(term uint64, known *Bulletin) {
 		b.heard, b.lives = make(map[string]time.Time), make(map[string]*restartHistory)
 		maps.Copy(b.led, known.Leaders)
 		// Versions of different leaders must differ: nodes ask for what is newer.
-		b.post(&Bulletin{Version: term << 32, Leaders: known.Leaders, Dead: known.Dead, Replicas: known.Replicas, Leaving: known.Leaving})
+		next := *known
+		next.Version, next.Events = term<<32, nil
+		b.post(&next)
 	}
 }
 
@@ -216,8 +226,10 @@ func (b *Board) edit(change func(*Bulletin) bool) {
 func (b *Board) Enter(r Report) {
 	b.edit(func(next *Bulletin) (changed bool) {
 		b.recordRestart(r)
-		replica, leaving := next.noteReplica(r), next.noteLeaving(r)
-		changed = replica || leaving
+		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
+		leaving := next.noteLeaving(r)
+		changed = replica || standalone || leaving || r.SentinelInUse && !next.SentinelInUse
+		next.SentinelInUse = next.SentinelInUse || r.SentinelInUse
 		for group, term := range r.Leads {
 			if was := next.Leaders[group]; term > was.Term || term == was.Term && was.Node != r.Node {
 				next.Leaders[group] = Leading{Node: r.Node, Term: term}
@@ -323,20 +335,16 @@ func (b *Board) Wait(ctx context.Context, seen uint64) *Bulletin {
 	}
 }
 
-// noteReplica enters the address of a report into the bulletin.
-func (b *Bulletin) noteReplica(r Report) (changed bool) {
-	if b.Replicas[r.Node] == r.Replica {
+// noteAddr sets a node's address in a copy of a bulletin's map. An empty address removes the node.
+func noteAddr(addrs *map[string]string, node, addr string) (changed bool) {
+	if (*addrs)[node] == addr {
 		return false
 	}
-	next := map[string]string{r.Node: r.Replica}
-	for node, addr := range b.Replicas {
-		if node != r.Node {
-			next[node] = addr
-		}
+	next := make(map[string]string, len(*addrs)+1)
+	maps.Copy(next, *addrs)
+	if next[node] = addr; addr == "" {
+		delete(next, node)
 	}
-	if r.Replica == "" {
-		delete(next, r.Node)
-	}
-	b.Replicas = next
+	*addrs = next
 	return true
 }

@@ -188,3 +188,18 @@ func (s *Space) Wait(args [][]byte) kv.Reply {
 	}
 	return kv.IntReply(int64(max(n, 0)))
 }
+
+// WaitAOF answers WAITAOF. The leader's disk, which always has an acknowledged write, counts as the local one.
+func (s *Space) WaitAOF(args [][]byte) kv.Reply {
+	switch local, ok := command.ParseInt(args[1]); {
+	case !ok:
+		return command.ErrNotInteger.Reply()
+	case local < 0 || local > 1:
+		return kv.ErrorReply("ERR value is out of range, value must between 0 and 1")
+	}
+	replicas := s.Wait(args[1:])
+	if replicas.Kind == kv.Error {
+		return replicas
+	}
+	return kv.ArrayReply(kv.IntReply(1), replicas)
+}

@@ -138,7 +138,7 @@ var lettersOf = map[string]string{"hash": "h", "list": "l", "set": "s", "sorted-
 
 // otherNames are those of events that are not called as the commands are.
 var otherNames = map[string]string{
-	"hmset": "hset", "hsetnx": "hset", "lpushx": "lpush", "rpushx": "rpush", "blpop": "lpop", "brpop": "rpop",
+	"hgetdel": "hdel", "hmset": "hset", "hsetnx": "hset", "lpushx": "lpush", "rpushx": "rpush", "blpop": "lpop", "brpop": "rpop",
 	"raftkv.spop": "spop", "zincrby": "zincr", "bzpopmin": "zpopmin", "bzpopmax": "zpopmax",
 	"geoadd": "zadd", "georadius": "georadiusstore", "georadiusbymember": "georadiusstore",
 }
@@ -171,6 +171,8 @@ func (c *KeyChange) elementEvents() []string {
 			return []string{"hdel"}
 		}
 		return []string{"hexpire"}
+	case "hgetex", "hsetex":
+		return c.fieldEvents(name)
 	case "smove":
 		if source {
 			return []string{"srem"}
@@ -201,6 +203,31 @@ func (c *KeyChange) elementEvents() []string {
 	return []string{cmp.Or(otherNames[name], name)}
 }
 
+// fieldEvents names the effects of HGETEX or HSETEX.
+func (c *KeyChange) fieldEvents(name string) (events []string) {
+	width := 1
+	if name == "hsetex" {
+		events, width = []string{"hset"}, 2
+	}
+	for i := 2; i+1 < len(c.Args); i++ {
+		switch option := strings.ToLower(string(c.Args[i])); option {
+		case "fields":
+			n, _ := command.ParseInt(c.Args[i+1])
+			i += 1 + width*int(n)
+		case "ex", "px", "exat", "pxat":
+			like := map[string]string{"exat": "hexpireat", "pxat": "hpexpireat"}[option]
+			if c.Removed || timeHasPassed(like, c.Args[i+1]) {
+				return append(events, "hdel")
+			}
+			return append(events, "hexpire")
+		}
+	}
+	if name == "hgetex" {
+		return []string{"hpersist"}
+	}
+	return events
+}
+
 // timeHasPassed tells whether HEXPIRE or one of its kin has removed fields at once, as far as this node's clock says.
 func timeHasPassed(name string, arg []byte) bool {
 	n, _ := strconv.ParseInt(string(arg), 10, 64)
@@ -213,7 +240,8 @@ var addOptions = []string{"nx", "xx", "gt", "lt", "ch"}
 // setsDeadline tells whether a command that sets a key says when it expires, and does not only
 // keep the time.
 func (c *KeyChange) setsDeadline(name string) bool {
-	return name == "setex" || name == "psetex" || name == "set" && !slices.ContainsFunc(c.Args[3:], func(a []byte) bool { return command.Is(a, "keepttl") })
+	return name == "setex" || name == "psetex" || (name == "set" || name == "msetex") &&
+		!slices.ContainsFunc(c.Args[3:], func(a []byte) bool { return command.Is(a, "keepttl") })
 }
 
 // NotifyKeyChange queues the notifications that e enables for a change. It is called under a group's state lock and

@@ -68,6 +68,9 @@ func CheckNames(names [][]byte) kv.ReplyError {
 // MaySubscribe tells whether a channel is one of the user's, as keys are; all that a pattern matches
 // must be.
 func MaySubscribe(u *access.User, t Topic, name []byte) bool {
+	if isSentinelSubscription(t, name) {
+		return true
+	}
 	if u.NoChannels {
 		return false
 	}

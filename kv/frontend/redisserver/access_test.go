@@ -306,6 +306,8 @@ var rolesOfCommands = map[access.Role]string{
 		lindex llen lpos lrange scard sdiff sinter sintercard sismember smembers smismember sort_ro srandmember sscan sunion zcard zcount zdiff zinter
 		zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan
 		xgroup|help xinfo|consumers xinfo|groups xinfo|help xinfo|stream xlen xpending xrange xread xrevrange
+		sentinel|get-master-addr-by-name sentinel|help sentinel|master sentinel|masters sentinel|myid sentinel|replicas
+		sentinel|sentinels sentinel|slaves waitaof
 		zscore zunion
 		geodist geohash geopos georadius_ro georadiusbymember_ro geosearch hexpiretime hpexpiretime hpttl httl`,
 	access.Write: `append bitfield bitop copy decr decrby del delifeq eval evalsha expire expireat function|delete function|flush
@@ -315,6 +317,7 @@ var rolesOfCommands = map[access.Role]string{
 		hsetnx linsert lmove lmpop lpop lpush lpushx lrem lset ltrim rpop rpoplpush rpush rpushx sadd sdiffstore sinterstore smove sort spop srem
 		sunionstore zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore
 		xack xadd xautoclaim xclaim xdel xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid xreadgroup xsetid xtrim
+		hgetdel hgetex hsetex msetex
 		zunionstore
 		geoadd georadius georadiusbymember geosearchstore hexpire hexpireat hpersist hpexpire hpexpireat`,
 	access.Admin: `acl|deluser acl|dryrun acl|getuser acl|list acl|load acl|log acl|save acl|setuser acl|users bgrewriteaof bgsave
@@ -323,5 +326,6 @@ var rolesOfCommands = map[access.Role]string{
 		cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget cluster|meet cluster|replicas
 		cluster|replicate cluster|reset cluster|set-config-epoch cluster|setslot cluster|slaves config|get config|resetstat config|rewrite
 		config|set debug failover flushall flushdb latency|doctor latency|graph latency|histogram latency|history latency|latest latency|reset module|list monitor
+		psync replconf sync
 		raftkv.bring raftkv.fault raftkv.show replicaof save script|flush script|kill shutdown slaveof slowlog|get slowlog|len slowlog|reset swapdb`,
 }

@@ -76,7 +76,7 @@ func TestKeysOfACommand(t *testing.T) {
 		ids := slices.Repeat([]string{"0"}, len(all))
 		for _, spec := range command.All() {
 			args := []string{spec.Name}
-			if spec.CountAt == 1 {
+			if spec.CountAt == 1 && spec.Step < 2 {
 				args = append(args, fmt.Sprint(len(all)))
 			} else if spec.CountAt > 0 || spec.LastKey != -1 || spec.Step != 1 {
 				continue

@@ -38,6 +38,13 @@ func (t *turn) countCommands(took time.Duration) {
 	counts.CountMany(spec, outcome, took, n)
 }
 
+// countQueued counts the commands of an executed transaction. Their time is part of EXEC's.
+func (c *conn) countQueued(queue []*queued, replies []kv.Reply) {
+	for i, q := range queue {
+		c.server.Stats.Count(q.Spec, stats.OutcomeOf(&replies[i]), 0)
+	}
+}
+
 // observe records the latency of an answered turn.
 func (t *turn) observe(took time.Duration) {
 	reads, writes := 0, 0

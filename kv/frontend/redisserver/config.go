@@ -75,6 +75,7 @@ func (c *conn) settings() []setting {
 		flag("port", c.port(), "--redis"),
 		flag("proto-max-bulk-len", strconv.Itoa(o.MaxValue), "--max-value"),
 		fixed("save", ""),
+		{name: masterNameSetting, value: c.server.masterName(), parse: parseMasterName},
 		number("slowlog-log-slower-than", &slow.Threshold, -1),
 		number("slowlog-max-len", &slow.MaxLen, 0),
 		number("tracking-table-max-keys", &o.Tracking.MaxKeys, 1),

@@ -29,6 +29,11 @@ func undividedWith(t *testing.T, opts redisserver.Options) *world {
 
 // samples are calls of commands for which a key, and 1 for each other argument, make no sense.
 var samples = map[string]string{
+	"hgetdel": "hgetdel a fields 1 1",
+	"hgetex":  "hgetex a persist fields 1 1",
+	"hsetex":  "hsetex a fields 1 1 1",
+	"msetex":  "msetex 2 c 1 e 1 nx",
+
 	"bitfield":         "bitfield a set u8 0 1 get u8 0",
 	"bitfield_ro":      "bitfield_ro a get u8 0",
 	"bitop":            "bitop or a a b",

@@ -67,6 +67,7 @@ func exec(c *conn, _ [][]byte) kv.Reply {
 		out.Elems = append(out.Elems, replies[0])
 		replies = replies[1:]
 	}
+	c.countQueued(t.queue, out.Elems)
 	return out
 }
 

@@ -227,7 +227,15 @@ func (g *fakeGroup) execute(x *execute.Ctx, args [][]byte) kv.Reply {
 	}
 	watches, commands, _ := command.DecodeExec(args)
 	for _, w := range watches {
-		if x.Store.ModRevision(w.Key) != w.Mark || g.hot.Load() && !g.ours.Load() {
+		mark := x.Store.ModRevision(w.Key)
+		switch w.Of {
+		case command.OfClock: // the fake's clock stands still
+			continue
+		case command.OfVersion:
+			it, _ := x.Store.Get(w.Key)
+			mark = it.Version
+		}
+		if mark != w.Mark || g.hot.Load() && !g.ours.Load() {
 			return kv.Reply{Kind: kv.NilArray}
 		}
 	}

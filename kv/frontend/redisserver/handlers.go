@@ -67,6 +67,7 @@ func init() { // not a literal: handlers look at the table themselves
 		"scan":           search,
 		"script":         scriptCommand,
 		"select":         selectDB,
+		"sentinel":       sentinel,
 		"slowlog":        func(c *conn, a [][]byte) kv.Reply { return c.server.slow.Answer(a) },
 		"spublish":       publish,
 		"ssubscribe":     subscribe,
@@ -76,6 +77,7 @@ func init() { // not a literal: handlers look at the table themselves
 		"unsubscribe":    unsubscribe,
 		"unwatch":        unwatch,
 		"wait":           func(c *conn, a [][]byte) kv.Reply { return c.keys.Wait(a) },
+		"waitaof":        func(c *conn, a [][]byte) kv.Reply { return c.keys.WaitAOF(a) },
 		"watch":          watchForExec,
 	}
 }

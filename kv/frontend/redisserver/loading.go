@@ -120,7 +120,7 @@ func (b *LoadingResponder) serveConn(nc net.Conn) {
 
 var loading = kv.BulkString("# Persistence\r\nloading:1\r\n")
 
-// refuse answers the complete commands in got and returns the remaining bytes. broken reports a protocol error.
+// refuse answers the complete commands in got and returns the remaining bytes. If broken is set, the connection must close.
 func (b *LoadingResponder) refuse(got []byte) (rest, answers []byte, broken bool) {
 	no := b.reason().Reply()
 	for len(got) > 0 {
@@ -134,6 +134,9 @@ func (b *LoadingResponder) refuse(got []byte) (rest, answers []byte, broken bool
 		}
 		if errors.Is(err, resp.ErrIncomplete) {
 			return got, answers, len(got) > 2*maxLoadingCommand
+		}
+		if len(args) > 0 && command.Is(args[0], "sentinel") { // some libraries ask the next Sentinel only if the connection closes
+			return nil, answers, true
 		}
 		if len(args) > 0 && command.Is(args[0], "info") { // clients poll INFO to learn whether a server is ready
 			answers = resp.AppendReply(answers, &loading, 2)

@@ -166,7 +166,7 @@ func (c *conn) runProxied(q *queued) {
 	case spec.Name == "watch":
 		c.turn.settle()
 		c.reply(c.marks(q.Args))
-	case spec.Scripts() || keyIntrospectionCommands[spec.Name] || spec.Meant(q.Args).Name == "client|unblock":
+	case spec.Scripts() || introspectionCommands[spec.Name] || spec.Meant(q.Args).Name == "client|unblock":
 		c.local(q.Parsed)
 	default:
 		c.refuse(spec, kv.Refused("'%s' is not executed for other nodes", spec.Name))

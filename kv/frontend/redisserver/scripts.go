@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/acl"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/stats"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
@@ -266,8 +268,8 @@ func withoutBigNumbers(r *kv.Reply) {
 // keylessScriptCommands are the commands without a key that scripts may use.
 var keylessScriptCommands = map[string]bool{"ping": true, "echo": true, "time": true, "lastsave": true}
 
-// keyIntrospectionCommands see the group's state, without the script's uncommitted writes.
-var keyIntrospectionCommands = map[string]bool{"memory": true, "object": true}
+// introspectionCommands see the state of the node and the group, without the script's uncommitted writes.
+var introspectionCommands = map[string]bool{"info": true, "memory": true, "object": true, "pubsub": true}
 
 // Call executes a command of the script. Errors are worded as in Redis.
 func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
@@ -278,6 +280,16 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 	case spec.Check(args) != nil:
 		return kv.ErrorReply("ERR Wrong number of args calling Redis command from script"), nil
 	}
+	start := time.Now()
+	r, err := x.execute(spec, args)
+	if err == nil {
+		x.conn.server.Stats.Count(spec, stats.OutcomeOf(&r), time.Since(start))
+	}
+	return r, err
+}
+
+// execute is Call for a command whose arity has been checked.
+func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error) {
 	x.conn.server.feedMonitors(x.db, "lua", spec, args)
 	spec, args, _, bad := x.conn.server.rewriteForDatabase(x.db, spec, args, nil)
 	if bad != "" {
@@ -306,13 +318,13 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 		if !x.conn.node.Undivided() {
 			return kv.ErrorReply("ERR '" + spec.Name + "' cannot be used in a script" + onlyUndivided), nil
 		}
-	case !keyIntrospectionCommands[spec.Name] && (!spec.OnStore || spec.FirstKey == 0):
+	case !introspectionCommands[spec.Name] && (!spec.OnStore || spec.FirstKey == 0):
 		return kv.ErrorReply("ERR '" + spec.Name + "' cannot be used in a script"), nil
 	}
 	if reason, _ := acl.Denies(x.conn.user, cmd); reason != "" {
 		return kv.ErrorReply("ERR The user executing the script can't run this command, or can't access one of its keys"), nil
 	}
-	if keyIntrospectionCommands[spec.Name] {
+	if introspectionCommands[spec.Name] {
 		return x.conn.answer(spec, args), nil
 	}
 	if txn.IsKeyspaceCommand(spec) {

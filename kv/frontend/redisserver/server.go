@@ -61,6 +61,7 @@ type Options struct {
 	Version   string
 	Now       func() time.Time // the node's clock; nil: the machine's
 	Faults    Faults           // of RAFTKV.FAULT; nil: it is refused
+	Sentinel  Sentinel         // of SENTINEL; nil: it is refused
 	Logger    *slog.Logger
 	Trace     *eventlog.Tracer // nil: no trace
 	Tracking  *tracking.Table  // is told of what changes; nil: of nothing
@@ -115,6 +116,7 @@ type Server struct {
 	monitors atomic.Pointer[[]*conn] // who sees all commands; replaced, never changed
 	showing  sync.RWMutex            // read-locked while they are shown one
 	hub      *pubsub.Hub
+	sentinel sentinelState
 
 	loops       loops // of connections that need no goroutine of their own; may be empty
 	subscribing subscribing

@@ -120,6 +120,9 @@ func (c *conn) checkMessage(publish [][]byte) kv.ReplyError {
 	if err := pubsub.CheckNames(publish[1:2]); err != "" {
 		return err
 	}
+	if pubsub.IsSentinelChannel(publish[1]) {
+		return "ERR this channel is reserved for Sentinel events"
+	}
 	return c.server.sizes.Check(command.Parse(publish))
 }
 

@@ -22,6 +22,8 @@ type Routes struct {
 	Redis   string // this node's Redis address
 	// ReplicaAddr is the address at which the node appears as a replica, or empty. It is set before the first use.
 	ReplicaAddr string
+	// StandaloneAddr is the announced address of the standalone port, or empty. It is set before the first use.
+	StandaloneAddr string
 	// Hurry raises GOMAXPROCS until slower is called.
 	Hurry func() (slower func())
 
@@ -30,6 +32,8 @@ type Routes struct {
 	remotes sync.Map // group id -> *remoteGroup
 	senders senders
 	changed timing.Bell // rung when routes may have changed
+
+	sentinelInUse atomic.Bool
 }
 
 // New returns routes initialized from the current state of c.

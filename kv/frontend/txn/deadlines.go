@@ -2,9 +2,11 @@ package txn
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
+	"raftkv/kv"
 	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
@@ -42,10 +44,7 @@ func (p *Workspace) outcome(spec *command.Spec, args [][]byte, was store.Item) [
 	case spec.Name == "set" && is.ExpireAt == was.ExpireAt:
 		return [][]byte{args[0], key, is.Value, []byte("KEEPTTL")}
 	}
-	if p.deferred == nil {
-		p.deferred = make(map[int64]bool)
-	}
-	p.deferred[is.ExpireAt] = true
+	p.deferExpiry(is.ExpireAt)
 	switch spec.Name {
 	case "set", "setex", "psetex":
 		return [][]byte{[]byte("SET"), key, is.Value}
@@ -55,6 +54,29 @@ func (p *Workspace) outcome(spec *command.Spec, args [][]byte, was store.Item) [
 		return args[:3]
 	}
 	return nil
+}
+
+// msetExOutcome is outcome for MSETEX, whose keys all get the same expiry time, or all keep theirs.
+func (p *Workspace) msetExOutcome(args [][]byte, reply *kv.Reply) [][]byte {
+	pairs, options, _ := command.CountedPairs(args)
+	is, exists := p.ctx.Store.Get(pairs[0])
+	switch {
+	case reply.Int == 0:
+		return nil
+	case !exists:
+		return append([][]byte{[]byte("DEL")}, command.Parse(args).Keys...)
+	case is.ExpireAt == 0 || slices.ContainsFunc(options, func(o []byte) bool { return command.IsOption(o, "keepttl") }):
+		return args
+	}
+	p.deferExpiry(is.ExpireAt)
+	return append([][]byte{[]byte("MSET")}, pairs...)
+}
+
+func (p *Workspace) deferExpiry(at int64) {
+	if p.deferred == nil {
+		p.deferred = make(map[int64]bool)
+	}
+	p.deferred[at] = true
 }
 
 // guardHashExpiry is called before a write. A hash disappears when its last field expires, and a job may have set that

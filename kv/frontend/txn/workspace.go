@@ -339,6 +339,8 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 // commandToLog returns a deterministic command with the same effect as the one just executed, or nil if it had none.
 func (p *Workspace) commandToLog(spec *command.Spec, args [][]byte, reply *kv.Reply, was store.Item) [][]byte {
 	switch {
+	case spec.Name == "msetex":
+		args = p.msetExOutcome(args, reply)
 	case p.ctx.Rewritten != nil:
 		args = p.ctx.Rewritten
 	case loggedByOutcome[spec.Name]:

@@ -38,6 +38,7 @@ var keyAccess = map[string]string{
 	"memory":                "RO",
 	"move":                  "RW access update",
 	"mset":                  "OW update",
+	"msetex":                "OW update",
 	"msetnx":                "OW insert",
 	"object":                "RO",
 	"persist":               "RW update",
@@ -74,6 +75,9 @@ var keyAccess = map[string]string{
 	"hexists":               "RO",
 	"hexpire":               "RW update",
 	"hexpireat":             "RW update",
+	"hgetdel":               "RW access delete",
+	"hgetex":                "RW access update",
+	"hsetex":                "RW update",
 	"hpersist":              "RW update",
 	"hpexpire":              "RW update",
 	"hpexpireat":            "RW update",
@@ -283,7 +287,7 @@ func (s *Spec) countedKeys(flags string) kv.Reply {
 	numbers := []kv.Reply{
 		kv.BulkString("keynumidx"), kv.IntReply(0),
 		kv.BulkString("firstkey"), kv.IntReply(1),
-		kv.BulkString("keystep"), kv.IntReply(1),
+		kv.BulkString("keystep"), kv.IntReply(int64(max(s.Step, 1))),
 	}
 	return keySpec(flags, beginAt(s.CountAt), kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
 		kv.BulkString("type"), kv.BulkString("keynum"),

@@ -61,7 +61,7 @@ func (s *Spec) locateKeys(args [][]byte) Parsed {
 }
 
 func (s *Spec) keyRange(args [][]byte) [][]byte {
-	n := s.KeyCount(len(args))
+	n := s.KeyCount(s.rangeEnd(args))
 	if n == 0 {
 		return nil
 	}

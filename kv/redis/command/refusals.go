@@ -5,11 +5,15 @@ import "raftkv/kv"
 // refusals are what clients and operators know of Redis and a node does not do, with the
 // reason and what to do instead. The first ones are Redis's own, in a cluster.
 var refusals = map[string]kv.ReplyError{
-	"failover":  "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
-	"move":      "ERR MOVE is not allowed in cluster mode",
-	"replicaof": "ERR REPLICAOF not allowed in cluster mode.",
-	"slaveof":   "ERR REPLICAOF not allowed in cluster mode.",
-	"swapdb":    "ERR SWAPDB is not allowed in cluster mode",
+	"failover": "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
+	"move":     "ERR MOVE is not allowed in cluster mode",
+	"swapdb":   "ERR SWAPDB is not allowed in cluster mode",
+
+	"psync":     errNoReplication,
+	"replconf":  errNoReplication,
+	"replicaof": errNoReplication,
+	"slaveof":   errNoReplication,
+	"sync":      errNoReplication,
 
 	"fcall":            errNoFunctions,
 	"fcall_ro":         errNoFunctions,
@@ -46,6 +50,8 @@ var refusals = map[string]kv.ReplyError{
 
 const (
 	errNoFunctions kv.ReplyError = "ERR there are no functions: SCRIPT LOAD makes a script known to all nodes, and EVALSHA runs it"
+
+	errNoReplication kv.ReplyError = "ERR nodes do not replicate to or from Redis: 'raftkv backup' copies the data out, and 'raftkv restore' in"
 
 	unsaved kv.ReplyError = "ERR there is nothing to save: acknowledged writes are on the disks of a quorum, and snapshots are made when they are due"
 	// noUserFile is why users are neither loaded nor saved.

@@ -3,6 +3,7 @@ package command
 import (
 	"crypto/sha1" //nolint:gosec // names scripts as Redis does, and protects nothing
 	"encoding/hex"
+	"math"
 	"strconv"
 	"strings"
 
@@ -17,7 +18,8 @@ func ScriptSHA(text string) string {
 
 // countAt is where commands say how many keys follow.
 var countAt = map[string]int{
-	"eval": 2, "eval_ro": 2, "evalsha": 2, "evalsha_ro": 2, "fcall": 2, "fcall_ro": 2,
+	"msetex": 1,
+	"eval":   2, "eval_ro": 2, "evalsha": 2, "evalsha_ro": 2, "fcall": 2, "fcall_ro": 2,
 	"blmpop": 2, "bzmpop": 2, "lmpop": 1, "sintercard": 1, "zdiff": 1, "zdiffstore": 2, "zinter": 1, "zintercard": 1, "zinterstore": 2,
 	"zmpop": 1, "zunion": 1, "zunionstore": 2,
 }
@@ -65,6 +67,31 @@ func CountedKeys(args [][]byte, at int) (keys, rest [][]byte, err kv.ReplyError)
 		return nil, nil, ErrSyntax
 	}
 	return args[at+1 : at+1+int(n)], args[at+1+int(n):], ""
+}
+
+// CountedPairs splits the arguments of MSETEX into its keys with their values, and its options.
+func CountedPairs(args [][]byte) (pairs, options [][]byte, err kv.ReplyError) {
+	switch n, ok := ParseInt(args[1]); {
+	case !ok || n < 1 || n > math.MaxInt32:
+		return nil, nil, "ERR invalid numkeys value"
+	case n > int64(len(args)-2)/2:
+		return nil, nil, "ERR wrong number of key-value pairs"
+	default:
+		return args[2 : 2+2*n], args[2+2*n:], ""
+	}
+}
+
+// countsPairs reports whether CountAt counts pairs of a key and a value.
+func (s *Spec) countsPairs() bool { return s.CountAt > 0 && s.Step == 2 }
+
+// rangeEnd returns the number of arguments without the options that follow counted pairs. If the count is invalid, the
+// first key remains, and its group returns the error.
+func (s *Spec) rangeEnd(args [][]byte) int {
+	if !s.countsPairs() || len(args) <= s.FirstKey {
+		return len(args)
+	}
+	pairs, _, _ := CountedPairs(args)
+	return s.FirstKey + max(len(pairs), 1)
 }
 
 // storesPlaces tells whether the command is a search for places that may name a key to write to.

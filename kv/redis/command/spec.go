@@ -132,7 +132,7 @@ func (s *Spec) AppendKeys(dst, args [][]byte) [][]byte {
 // EachKey calls fn with each place of args where a key stands.
 func (s *Spec) EachKey(args [][]byte, fn func(key *[]byte)) {
 	if s.rangeHasOnlyKeys() {
-		for i := s.FirstKey; i > 0 && i <= s.lastKey(len(args)); i += s.Step {
+		for i, last := s.FirstKey, s.lastKey(s.rangeEnd(args)); i > 0 && i <= last; i += s.Step {
 			fn(&args[i])
 		}
 	}
@@ -145,13 +145,13 @@ func (s *Spec) EachKey(args [][]byte, fn func(key *[]byte)) {
 // rangeHasOnlyKeys reports whether all arguments from FirstKey to LastKey are keys. Otherwise that range only bounds
 // the movable keys.
 func (s *Spec) rangeHasOnlyKeys() bool {
-	return s.FirstKey > 0 && s.FirstKey <= s.CountAt || s.CountAt == 0 && !s.readsStreams
+	return s.FirstKey > 0 && s.FirstKey <= s.CountAt || s.CountAt == 0 && !s.readsStreams || s.countsPairs()
 }
 
 // movableKeys returns the keys whose position depends on other arguments, as a part of args.
 func (s *Spec) movableKeys(args [][]byte) (more [][]byte) {
 	switch {
-	case s.CountAt > 0:
+	case s.CountAt > 0 && !s.countsPairs():
 		more, _, _ = CountedKeys(args, s.CountAt)
 	case s.Name == "sort":
 		more = storeOf(args)

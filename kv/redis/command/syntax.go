@@ -6,6 +6,8 @@ const (
 	ofGeoSearch = "(FROMMEMBER member | FROMLONLAT (longitude:double latitude:double)) ((BYRADIUS radius:double) (M | KM | FT | MI) | (BYBOX width:double) height:double (M | KM | FT | MI)) [ASC | DESC] [(COUNT count) [ANY]]"
 )
 
+const ofExpiry = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds"
+
 // syntaxOf says what the arguments of commands are, in the language of parseSyntax.
 var syntaxOf = map[string]string{
 	"append":              "key value",
@@ -202,11 +204,17 @@ var syntaxOf = map[string]string{
 	"raftkv.list":    "prefix:string [AFTER key:string | POSITION position:string] [LIMIT count:integer] [VALUES]",
 	"raftkv.watch":   "prefix:string [STATE | SINCE position:string]",
 
+	"psync":        "replicationid:string offset:integer",
+	"waitaof":      "numlocal:integer numreplicas timeout",
 	"hexpire":      "key seconds [NX | XX | GT | LT] FIELDS (numfields:integer field ...)",
 	"hexpireat":    "key unix-time-seconds [NX | XX | GT | LT] FIELDS (numfields:integer field ...)",
 	"hpexpire":     "key milliseconds [NX | XX | GT | LT] FIELDS (numfields:integer field ...)",
 	"hpexpireat":   "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS (numfields:integer field ...)",
 	"hexpiretime":  "key FIELDS (numfields:integer field ...)",
+	"hgetdel":      "key FIELDS (numfields:integer field ...)",
+	"hgetex":       "key [" + ofExpiry + " | PERSIST] FIELDS (numfields:integer field ...)",
+	"hsetex":       "key [FNX | FXX] [" + ofExpiry + " | KEEPTTL] FIELDS (numfields:integer (field value) ...)",
+	"msetex":       "numkeys (key value) ... [NX | XX] [" + ofExpiry + " | KEEPTTL]",
 	"hpersist":     "key FIELDS (numfields:integer field ...)",
 	"hpexpiretime": "key FIELDS (numfields:integer field ...)",
 	"hpttl":        "key FIELDS (numfields:integer field ...)",
@@ -309,4 +317,10 @@ var syntaxOf = map[string]string{
 	"xinfo|consumers":               "key groupname",
 	"xinfo|groups":                  "key",
 	"xinfo|stream":                  "key [FULL [COUNT count]]",
+
+	"sentinel|get-master-addr-by-name": "master-name:string",
+	"sentinel|master":                  "master-name:string",
+	"sentinel|replicas":                "master-name:string",
+	"sentinel|sentinels":               "master-name:string",
+	"sentinel|slaves":                  "master-name:string",
 }

@@ -52,6 +52,7 @@ var rows = []row{
 	{"lcs", -3, "readonly", twoKeys, "string", "7.0.0", "Finds the longest common substring.", onStore},
 	{"mget", -2, "readonly fast", allKeys, "string", "1.0.0", "Atomically returns the string values of one or more keys.", onStore},
 	{"mset", -3, "write denyoom", pairKeys, "string", "1.0.1", "Atomically creates or modifies the string values of one or more keys.", onStore},
+	{"msetex", -4, "write denyoom movablekeys", [3]int{2, -1, 2}, "string", "8.4.0", "Sets several keys with one expiry time.", onStore},
 	{"msetnx", -3, "write denyoom", pairKeys, "string", "1.0.1", "Atomically modifies the string values of one or more keys only when all keys don't exist.", onStore},
 	{"psetex", 4, "write denyoom", oneKey, "string", "2.6.0", "Sets both string value and expiration time in milliseconds of a key. The key is created if it doesn't exist.", onStore},
 	{"set", -3, "write denyoom", oneKey, "string", "1.0.0", "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.", onStore},
@@ -83,6 +84,8 @@ var rows = []row{
 	{"hexpiretime", -5, "readonly fast", oneKey, "hash", "7.4.0", "Returns when fields expire, as Unix times in seconds.", onStore},
 	{"hget", 3, "readonly fast", oneKey, "hash", "2.0.0", "Returns the value of a field.", onStore},
 	{"hgetall", 2, "readonly", oneKey, "hash", "2.0.0", "Returns all fields of a hash with their values.", onStore},
+	{"hgetdel", -5, "write fast", oneKey, "hash", "8.0.0", "Returns fields of a hash and deletes them.", onStore},
+	{"hgetex", -5, "write fast", oneKey, "hash", "8.0.0", "Returns fields of a hash, and sets or removes their deadlines.", onStore},
 	{"hincrby", 4, "write denyoom fast", oneKey, "hash", "2.0.0", "Adds an integer to the value of a field.", onStore},
 	{"hincrbyfloat", 4, "write denyoom fast", oneKey, "hash", "2.6.0", "Adds a number to the value of a field.", onStore},
 	{"hkeys", 2, "readonly", oneKey, "hash", "2.0.0", "Returns the names of all fields of a hash.", onStore},
@@ -97,6 +100,7 @@ var rows = []row{
 	{"hrandfield", -2, "readonly", oneKey, "hash", "6.2.0", "Returns fields of a hash at random.", onStore},
 	{"hscan", -3, "readonly", oneKey, "hash", "2.8.0", "Returns the fields of a hash, some at a time.", onStore},
 	{"hset", -4, "write denyoom fast", oneKey, "hash", "2.0.0", "Sets fields of a hash, and returns how many are new.", onStore},
+	{"hsetex", -6, "write denyoom fast", oneKey, "hash", "8.0.0", "Sets fields of a hash with a deadline.", onStore},
 	{"hsetnx", 4, "write denyoom fast", oneKey, "hash", "2.0.0", "Sets a field that does not exist yet.", onStore},
 	{"hstrlen", 3, "readonly fast", oneKey, "hash", "3.2.0", "Returns how long the value of a field is.", onStore},
 	{"httl", -5, "readonly fast", oneKey, "hash", "7.4.0", "Returns in how many seconds fields expire.", onStore},
@@ -297,6 +301,9 @@ var rows = []row{
 	{"save", 1, "admin noscript no_async_loading no_multi", noKeys, "server", "1.0.0", "Is refused: acknowledged writes are on disk.", elsewhere},
 	{"shutdown", -1, "admin noscript loading stale no_multi allow_busy", noKeys, "server", "1.0.0", "Is refused: clients cannot stop a node.", elsewhere},
 	{"slaveof", 3, "admin noscript stale no_async_loading", noKeys, "server", "1.0.0", "Is refused: the cluster places its replicas.", elsewhere},
+	{"sync", 1, "admin noscript no_async_loading no_multi", noKeys, "server", "1.0.0", "Is refused: see raftkv backup.", elsewhere},
+	{"psync", -3, "admin noscript no_async_loading no_multi", noKeys, "server", "2.8.0", "Is refused: see raftkv backup.", elsewhere},
+	{"replconf", -1, "admin noscript loading stale allow_busy", noKeys, "server", "3.0.0", "Is refused: see raftkv backup.", elsewhere},
 	{"swapdb", 3, "write fast", noKeys, "server", "4.0.0", "Is refused: it would rename every key of both databases.", elsewhere},
 	{"command", -1, "loading stale", noKeys, "server", "2.8.13", "Returns detailed information about all commands.", elsewhere},
 	{"config", -2, "", noKeys, "server", "2.0.0", "A container for server configuration commands.", elsewhere},
@@ -320,8 +327,10 @@ var rows = []row{
 	{"raftkv.watch", -2, "readonly noscript", noKeys, "server", "7.2.0", "Begins to watch the keys that begin with a prefix, for RAFTKV.CHANGES.", elsewhere},
 	{"role", 1, "noscript loading stale fast", noKeys, "server", "2.8.12", "Returns the replication role.", elsewhere},
 	{"script", -2, "", noKeys, "scripting", "2.6.0", "A container for Lua scripts management commands.", elsewhere},
+	{"sentinel", -2, "", noKeys, "server", "2.8.4", "A container for the commands by which clients find a working node.", elsewhere},
 	{"slowlog", -2, "", noKeys, "server", "2.2.12", "A container for slow log commands.", elsewhere},
 	{"time", 1, "loading stale fast", noKeys, "server", "2.6.0", "Returns the server time.", elsewhere},
+	{"waitaof", 4, "blocking", noKeys, "generic", "7.2.0", "Returns how many nodes have flushed the preceding writes to disk.", elsewhere},
 	{"wait", 3, "blocking", noKeys, "generic", "3.0.0", "Blocks until the asynchronous replication of all preceding write commands sent by the connection is completed.", elsewhere},
 }
 
@@ -363,6 +372,7 @@ var otherCategories = map[string]string{
 	"sort_ro":        "@set @sortedset @list @dangerous",
 	"swapdb":         "@keyspace @dangerous",
 	"wait":           "@connection",
+	"waitaof":        "@connection",
 }
 
 // tipsOf are the command tips, as in Redis: they tell clients which nodes to ask and
@@ -434,6 +444,7 @@ var tipsOf = map[string]string{
 	"ttl":                           "nondeterministic_output",
 	"unlink":                        "request_policy:multi_shard response_policy:agg_sum",
 	"wait":                          "request_policy:all_shards response_policy:agg_min",
+	"waitaof":                       "request_policy:all_shards response_policy:agg_min",
 	"hgetall":                       "nondeterministic_output_order",
 	"hkeys":                         "nondeterministic_output_order",
 	"hrandfield":                    "nondeterministic_output",
@@ -550,6 +561,9 @@ func newSpec(r row) *Spec {
 	}
 	if r.group == "hash" && r.since == "7.4.0" {
 		s.Level = levelOfStreams
+	}
+	if strings.HasPrefix(r.since, "8.") {
+		s.Level = levelOfRedis8
 	}
 	s.write = slices.Contains(s.Flags, "write")
 	s.denyOOM = slices.Contains(s.Flags, "denyoom")

@@ -13,7 +13,8 @@ import (
 )
 
 // extensions are commands that redis-server 7.0 does not have.
-var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list", "raftkv.move", "raftkv.once", "raftkv.put", "raftkv.show", "raftkv.spop", "raftkv.version", "raftkv.watch"}
+var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list", "raftkv.move", "raftkv.once", "raftkv.put", "raftkv.show", "raftkv.spop", "raftkv.version", "raftkv.watch",
+	"sentinel", "waitaof", "hgetdel", "hgetex", "hsetex", "msetex"}
 
 // newSubcommands came to Redis after 7.0.
 var newSubcommands = []string{"client|no-touch", "client|setinfo", "cluster|myshardid", "cluster|slot-stats"}
@@ -123,7 +124,8 @@ var ownSyntax = []string{
 func TestDocsLikeRedis(t *testing.T) {
 	redis := realredis.Dial(t, realredis.Start(t))
 	for _, spec := range byFullName {
-		if slices.Contains(extensions, spec.Name) || slices.Contains(newSubcommands, spec.Name) || spec.Since == "7.4.0" {
+		container, _, _ := strings.Cut(spec.Name, "|")
+		if slices.Contains(extensions, container) || slices.Contains(newSubcommands, spec.Name) || spec.Since == "7.4.0" {
 			continue
 		}
 		reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(redis.Do([]byte("COMMAND"), []byte("DOCS"), []byte(spec.Name)))))

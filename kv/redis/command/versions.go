@@ -15,6 +15,9 @@ const levelOfCollections = 6
 // levelOfStreams is the feature level of streams, geo commands and deadlines of fields (fsm.StreamsLevel).
 const levelOfStreams = 7
 
+// levelOfRedis8 is the feature level of the commands that came with Redis 8 (agreed.BoundsLevel).
+const levelOfRedis8 = 8
+
 // levelOfDatabases is the feature level from which on undivided clusters have several (fsm.UndividedLevel).
 const levelOfDatabases = 6
 

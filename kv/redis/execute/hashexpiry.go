@@ -215,17 +215,6 @@ var fieldUnits = map[string]expiryUnit{
 	"hexpire": {seconds: true}, "hpexpire": {}, "hexpireat": {seconds: true, absolute: true}, "hpexpireat": {absolute: true},
 }
 
-func (c *Ctx) fieldDeadline(name string, arg []byte) (int64, kv.ReplyError) {
-	if n, ok := parseInt(arg); ok && n < 0 {
-		return 0, "ERR invalid expire time, must be >= 0"
-	}
-	at, err := c.deadline(arg, fieldUnits[name], false, name)
-	if at > rdb.LatestDeadline {
-		return 0, errExpireTime(name)
-	}
-	return at, err
-}
-
 // parseNames parses "FIELDS count name...". none is the error for an invalid count.
 func parseNames(a [][]byte, none kv.ReplyError) (names [][]byte, err kv.ReplyError) {
 	if !command.IsOption(a[0], "fields") {
@@ -263,7 +252,8 @@ func hExpire(c *Ctx, a [][]byte) kv.Reply {
 	if err != "" {
 		return err.Reply()
 	}
-	at, err := c.fieldDeadline(command.Lookup(a[0]).Name, a[2])
+	called := command.Lookup(a[0]).Name
+	at, err := c.fieldDeadline(called, a[2], fieldUnits[called])
 	if err != "" {
 		return err.Reply()
 	}

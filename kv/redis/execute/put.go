@@ -9,7 +9,7 @@ import (
 
 // put executes RAFTKV.PUT key serialized-value [options]: SET for a value of any type.
 func put(c *Ctx, a [][]byte) kv.Reply {
-	o, err := c.parseSet(a)
+	o, err := c.parseSet(a[3:], "set")
 	switch {
 	case err != "":
 		return err.Reply()

@@ -50,11 +50,12 @@ func (o *setOptions) allows(is store.Item, found bool) bool {
 	return true
 }
 
-func (c *Ctx) parseSet(a [][]byte) (o setOptions, err kv.ReplyError) {
+// parseSet parses the options of SET or MSETEX.
+func (c *Ctx) parseSet(a [][]byte, name string) (o setOptions, err kv.ReplyError) {
 	expires := false
 	var unit expiryUnit
 	var when []byte
-	for i := 3; i < len(a); i++ {
+	for i := 0; i < len(a); i++ {
 		u, isExpiry := expiryOption(a[i])
 		more := i+1 < len(a)
 		switch {
@@ -84,7 +85,7 @@ func (c *Ctx) parseSet(a [][]byte) (o setOptions, err kv.ReplyError) {
 		}
 	}
 	if expires {
-		o.expireAt, err = c.deadline(when, unit, true, "set")
+		o.expireAt, err = c.deadline(when, unit, true, name)
 	}
 	return o, err
 }
@@ -94,7 +95,7 @@ func set(c *Ctx, a [][]byte) kv.Reply {
 		c.Store.Set(a[1], a[2], 0)
 		return kv.OK
 	}
-	o, err := c.parseSet(a)
+	o, err := c.parseSet(a[3:], "set")
 	if err != "" {
 		return err.Reply()
 	}
@@ -230,6 +231,34 @@ func mset(c *Ctx, a [][]byte) kv.Reply {
 		c.Store.Set(a[i], a[i+1], 0)
 	}
 	return kv.OK
+}
+
+func msetEx(c *Ctx, a [][]byte) kv.Reply {
+	pairs, options, err := command.CountedPairs(a)
+	if err != "" {
+		return err.Reply()
+	}
+	o, err := c.parseSet(options, "msetex")
+	switch {
+	case o.get || o.withVersion || o.condition():
+		return command.ErrSyntax.Reply()
+	case err != "":
+		return err.Reply()
+	}
+	for pair := range slices.Chunk(pairs, 2) {
+		if !o.allows(c.Store.Get(pair[0])) {
+			return kv.IntReply(0)
+		}
+	}
+	for pair := range slices.Chunk(pairs, 2) {
+		at := o.expireAt
+		if o.keepTTL {
+			old, _ := c.Store.Get(pair[0])
+			at = old.ExpireAt
+		}
+		c.Store.Set(pair[0], pair[1], at)
+	}
+	return kv.IntReply(1)
 }
 
 func msetNX(c *Ctx, a [][]byte) kv.Reply {

@@ -120,6 +120,7 @@ func (m *machine) protect() {
 			l.SetMetatable(lua.LString(""), methods)
 		}
 	}
+	m.globals.RawSetString("server", m.globals.RawGetString("redis")) // Valkey's name
 	missing := l.NewTable()
 	missing.RawSetString("__index", l.NewFunction(func(l *lua.LState) int {
 		l.RaiseError("Script attempted to access nonexistent global variable '%s'", l.Get(2).String())

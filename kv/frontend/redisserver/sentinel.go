@@ -1,0 +1,114 @@
+package redisserver
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/clusterinfo"
+	"raftkv/kv/frontend/pubsub"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/timing"
+)
+
+// The standalone port also answers as a Redis Sentinel. Libraries ask for the master when they open a connection, and
+// some follow +switch-master. None asks again after an error reply, so a node that is cut off closes its connections.
+//
+// A cluster whose clients have never asked for the master publishes no events and closes no connections.
+
+// Sentinel is the node's side of SENTINEL. Its methods may be called from any goroutine.
+type Sentinel interface {
+	Sentinel() clusterinfo.Sentinel
+	// UseSentinel records that a client has asked for the master.
+	UseSentinel()
+}
+
+const (
+	// masterNameSetting is the cluster-wide setting with the name by which clients ask for the master.
+	masterNameSetting = "sentinel-master-name"
+	defaultMasterName = "mymaster"
+)
+
+func (s *Server) masterName() string {
+	return cmp.Or(s.node.Setting(masterNameSetting), defaultMasterName)
+}
+
+// parseMasterName refuses names that would break the space-separated events.
+func parseMasterName(value string) (name, wrong string) {
+	if value == "" || strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", "the name must be one word of printable ASCII characters"
+	}
+	return value, ""
+}
+
+// sentinel serves SENTINEL.
+func sentinel(c *conn, a [][]byte) kv.Reply {
+	s, sub := c.server, strings.ToLower(string(a[1]))
+	name := s.masterName()
+	switch {
+	case !c.standalone || s.opts.Sentinel == nil:
+		return kv.ErrorReply("ERR nodes answer as Sentinels at their standalone port (--standalone-addr), not at this one")
+	case sub == "myid":
+		return kv.BulkString(clusterinfo.NodeID(c.node.Topology().Self))
+	case len(a) > 2 && string(a[2]) != name:
+		return kv.ErrorReply(fmt.Sprintf("ERR No such master with that name: use '%s', or change it with CONFIG SET %s", name, masterNameSetting))
+	}
+	s.opts.Sentinel.UseSentinel()
+	view := s.awaitMaster()
+	switch known := view.Master.ID != ""; {
+	case sub == "masters":
+		return kv.ArrayReply(view.MasterReply(name))
+	case sub == "sentinels":
+		return view.OthersReply()
+	case sub == "replicas", sub == "slaves": // libraries check ROLE, and every standalone port is a master
+		return kv.ArrayReply()
+	case sub == "master" && known:
+		return view.MasterReply(name)
+	case known:
+		return kv.ArrayReply(kv.BulkString(view.Master.Host), kv.BulkString(view.Master.Port))
+	case sub != "master" && c.protocol == 2:
+		// Only a closed connection makes all older libraries ask the next Sentinel: redis-rb 4 raises an error reply, and
+		// Predis a nil. go-redis, which speaks RESP3, would retry a closed connection with backoff.
+		c.replies, c.closing = noReplies, true
+	}
+	return kv.ErrorReply("IDONTKNOW this node cannot reach a quorum; ask another one")
+}
+
+// awaitMaster returns the node's view after waiting out an election.
+func (s *Server) awaitMaster() clusterinfo.Sentinel {
+	for until := time.Now().Add(routing.HandoverTimeout); ; timing.Pause(s.ctx, routing.PollInterval) {
+		if view := s.opts.Sentinel.Sentinel(); !view.Electing || time.Now().After(until) || s.ctx.Err() != nil {
+			return view
+		}
+	}
+}
+
+// sentinelState is the view at the previous call of FollowMaster.
+type sentinelState struct {
+	master clusterinfo.SentinelNode // the last known one
+	cutOff bool
+}
+
+// FollowMaster moves Sentinel clients to the current master. One goroutine must call it several times a second.
+func (s *Server) FollowMaster() {
+	view, was := s.opts.Sentinel.Sentinel(), s.sentinel
+	s.sentinel = sentinelState{master: cmp.Or(view.Master, was.master), cutOff: view.CutOff()}
+	switch old, now := was.master, s.sentinel.master; {
+	case !view.InUse || old.ID == "":
+	case view.CutOff() && !was.cutOff:
+		s.opts.Logger.Warn("the node has no leader; it closes its standalone connections, so that Sentinel clients move on", "topic", "server")
+		for _, c := range s.list() {
+			if c.standalone {
+				c.Expel()
+			}
+		}
+	case now != old:
+		name := s.masterName()
+		s.hub.Publish(pubsub.Channels, []byte("+switch-master"), fmt.Appendf(nil, "%s %s %s %s %s", name, old.Host, old.Port, now.Host, now.Port))
+		// Redis follows with this event, and node-redis reacts only to it.
+		demoted := fmt.Appendf(nil, "slave %s %s %s @ %s %s %s", old.Addr(), old.Host, old.Port, name, now.Host, now.Port)
+		s.hub.Publish(pubsub.Channels, []byte("+slave"), demoted)
+	}
+}

@@ -1,0 +1,93 @@
+package redisserver_test
+
+import (
+	"net"
+	"strings"
+	"sync"
+	"testing"
+
+	"raftkv/kv/frontend/clusterinfo"
+	"raftkv/kv/frontend/redisserver"
+)
+
+type fakeSentinel struct {
+	mu   sync.Mutex
+	view clusterinfo.Sentinel
+}
+
+func (s *fakeSentinel) Sentinel() clusterinfo.Sentinel {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.view
+}
+
+func (s *fakeSentinel) UseSentinel() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.view.InUse = true
+}
+
+func (s *fakeSentinel) setMaster(n clusterinfo.SentinelNode) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.view.Master = n
+}
+
+type sentinelEndpoint struct{ *fakeNode }
+
+func (sentinelEndpoint) Topology() clusterinfo.Topology {
+	return clusterinfo.Topology{Standalone: true}
+}
+
+func TestSentinel(t *testing.T) {
+	n1, n2 := clusterinfo.SentinelNode{ID: "n1", Host: "one", Port: "1"}, clusterinfo.SentinelNode{ID: "n2", Host: "two", Port: "2"}
+	node := &fakeSentinel{view: clusterinfo.Sentinel{Self: n1}}
+	w := serveOneGroup(t, redisserver.Options{Sentinel: node})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { w.ServeAs(l, sentinelEndpoint{w.node}, "one:1") })
+	defer serving.Wait()
+	defer w.Close()
+	standalone := &world{addr: l.Addr().String()}
+	follow := func(master clusterinfo.SentinelNode) {
+		node.setMaster(master)
+		w.FollowMaster()
+	}
+	expect := func(p *peer, call, part string) {
+		t.Helper()
+		p.send(strings.Fields(call)...)
+		if got := p.get(); !strings.Contains(got, part) {
+			t.Errorf("%s: got %s, want %s in it", call, got, part)
+		}
+	}
+	p, subscriber, clustered := standalone.dial(t), standalone.dial(t), w.dial(t)
+	expect(clustered, "SENTINEL masters", "--standalone-addr")
+	expect(subscriber, "SUBSCRIBE +switch-master", "[subscribe +switch-master 1]")
+
+	// Before the first question there are no events, and connections stay open.
+	for _, master := range []clusterinfo.SentinelNode{n2, {}, n1} {
+		follow(master)
+	}
+	expect(p, "CONFIG SET sentinel-master-name jobs", "OK")
+	expect(p, "SENTINEL master mymaster", "use 'jobs'")
+	expect(p, "SENTINEL get-master-addr-by-name jobs", "[one 1]")
+	expect(p, "SENTINEL replicas jobs", "[]")
+	expect(p, "PUBLISH +switch-master x", "reserved")
+	follow(n2)
+	subscriber.want("[message +switch-master jobs one 1 two 2]")
+	expect(p, "SENTINEL masters", "[[name jobs ip two port 2 runid "+clusterinfo.NodeID("n2")+" flags master ")
+
+	follow(clusterinfo.SentinelNode{})
+	p.wantEnd()
+	subscriber.wantEnd()
+	clustered.ping()
+	p = standalone.dial(t)
+	expect(p, "SENTINEL masters", "flags s_down,master")
+	follow(clusterinfo.SentinelNode{})
+	expect(p, "SENTINEL master jobs", "IDONTKNOW")
+	p.send("SENTINEL", "get-master-addr-by-name", "jobs")
+	p.wantEnd()
+}
