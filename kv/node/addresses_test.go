@@ -11,7 +11,9 @@ import (
 
 // Nodes may come back with each other's addresses: the groups then have them as the map does, and so
 // their members can go on to change.
-func TestNodesSwapAddresses(t *testing.T) {
+func TestNodesSwapAddresses(t *testing.T) { inVirtualTime(t, testNodesSwapAddresses) }
+
+func testNodesSwapAddresses(t *testing.T) {
 	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	dirs := map[int]string{2: t.TempDir(), 3: t.TempDir()}
@@ -51,6 +53,10 @@ func TestNodesSwapAddresses(t *testing.T) {
 // A machine may be replaced by one with its addresses and a node of another name, which joins although
 // the map has the dead node there.
 func TestNodeJoinsInPlaceOfADeadOne(t *testing.T) {
+	inVirtualTime(t, testNodeJoinsInPlaceOfADeadOne)
+}
+
+func testNodeJoinsInPlaceOfADeadOne(t *testing.T) {
 	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	n2 := c.open(2, t.TempDir())

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/nettest"
 	"raftkv/tests/cluster"
 )
 
@@ -41,7 +41,9 @@ var byBusyMachine = []string{logline.Stalled, logline.SlowDisk, logline.LeaderLo
 
 // Nodes that are well warn of nothing. A machine that is too busy for elections brings about
 // warnings of all sorts, and rightly so: what follows its first sign counts as one of them.
-func TestHealthyNodesDoNotWarn(t *testing.T) {
+func TestHealthyNodesDoNotWarn(t *testing.T) { inVirtualTime(t, testHealthyNodesDoNotWarn) }
+
+func testHealthyNodesDoNotWarn(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Faults = true }
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
@@ -66,9 +68,11 @@ func TestHealthyNodesDoNotWarn(t *testing.T) {
 }
 
 // The log alone explains why a node did not start.
-func TestFailedStartIsInTheLog(t *testing.T) {
+func TestFailedStartIsInTheLog(t *testing.T) { inVirtualTime(t, testFailedStartIsInTheLog) }
+
+func testFailedStartIsInTheLog(t *testing.T) {
 	c := newNodes(t)
-	taken, err := net.Listen("tcp", c.addr(0, 1))
+	taken, err := nettest.Memory.Listen(c.addr(0, 1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,12 +92,14 @@ func TestFailedStartIsInTheLog(t *testing.T) {
 
 // Each problem that affects clients causes one warning, and one line when it ends. A test cannot break real disks and
 // clocks, but injected faults look the same to the health monitor.
-func TestAlertsAreLogged(t *testing.T) {
+func TestAlertsAreLogged(t *testing.T) { inVirtualTime(t, testAlertsAreLogged) }
+
+func testAlertsAreLogged(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Faults = true }
 	dir := t.TempDir()
 	n := c.open(1, dir)
-	client, err := cluster.Dial(c.addr(0, 1))
+	client, err := dialRedis(t, c.addr(0, 1))
 	if err != nil {
 		t.Fatal(err)
 	}

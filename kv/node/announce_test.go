@@ -2,18 +2,18 @@ package node
 
 import (
 	"io"
-	"net"
 	"strings"
 	"testing"
 
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/platform/nettest"
 	"raftkv/tests/cluster"
 )
 
 // forwardPort takes connections at one address and hands them on to another, as a mapped port does.
 func forwardPort(t *testing.T, from, to string) {
 	t.Helper()
-	l, err := net.Listen("tcp", from)
+	l, err := nettest.Memory.Listen(from)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func forwardPort(t *testing.T, from, to string) {
 			}
 			go func() {
 				defer in.Close()
-				out, err := net.Dial("tcp", to)
+				out, err := nettest.Memory.Dial(t.Context(), to)
 				if err != nil {
 					return
 				}
@@ -42,7 +42,9 @@ func forwardPort(t *testing.T, from, to string) {
 }
 
 // TestNodesBehindMappedPorts has two nodes that reach each other by announced addresses alone.
-func TestNodesBehindMappedPorts(t *testing.T) {
+func TestNodesBehindMappedPorts(t *testing.T) { inVirtualTime(t, testNodesBehindMappedPorts) }
+
+func testNodesBehindMappedPorts(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) {
 		for kind, p := range config.ports(nil) {

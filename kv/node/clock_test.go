@@ -9,7 +9,9 @@ import (
 )
 
 // The clock of the only node is hours ahead for a moment, then for long: at its start.
-func TestTimeAheadExpiresNothing(t *testing.T) {
+func TestTimeAheadExpiresNothing(t *testing.T) { inVirtualTime(t, testTimeAheadExpiresNothing) }
+
+func testTimeAheadExpiresNothing(t *testing.T) {
 	c := newNodes(t)
 	var ahead atomic.Int64
 	c.edit = func(config *Config) {

@@ -108,6 +108,8 @@ type Config struct {
 
 	// Network opens all of the node's ports and its connections to other nodes; nil: transport.TCP.
 	Network transport.Network
+	// VirtualTime is for a node in a testing/synctest bubble. It avoids timerfd and epoll, whose waits would stop the clock.
+	VirtualTime bool
 	// Now is the wall clock; tests may set their own.
 	Now func() time.Time
 	// AdvertiseReplicas shows clients the replicas of each group beside its leader, for

@@ -17,7 +17,7 @@ import (
 // A node that starts sees maps of long ago. That nobody else had the data then does not
 // make it stop.
 func TestLostFolderAndOldMaps(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	dir := t.TempDir()
 	n1 := c.open(1, dir)
 	c.change(n1, controller.SetBalance(false))
@@ -46,7 +46,7 @@ func TestLostFolderAndOldMaps(t *testing.T) {
 func TestLastCopiesStay(t *testing.T) {
 	for id := range uint32(2) {
 		t.Run(fmt.Sprint("group ", id), func(t *testing.T) {
-			c := newNodes(t)
+			c := newNodesOnTCP(t)
 			dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 			first := c.open(1, dirs[0])
 			c.do(first, "SET", "a", "1")

@@ -13,7 +13,9 @@ import (
 
 // A voter whose folder is gone has forgotten what it voted for and acknowledged, so it
 // does not come back under its id: with it, a quorum would lack an acknowledged write.
-func TestLostFolderLosesNoWrite(t *testing.T) {
+func TestLostFolderLosesNoWrite(t *testing.T) { inVirtualTime(t, testLostFolderLosesNoWrite) }
+
+func testLostFolderLosesNoWrite(t *testing.T) {
 	c := newNodes(t)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	n1 := c.open(1, dirs[0])
@@ -56,27 +58,29 @@ func TestLostFolderLosesNoWrite(t *testing.T) {
 func TestLostFolderOfALonelyNode(t *testing.T) {
 	for group := range uint32(2) {
 		t.Run(fmt.Sprint("group ", group), func(t *testing.T) {
-			c := newNodes(t)
-			dir := t.TempDir()
-			n := c.open(1, dir)
-			folder := n.folder.Group(group)
-			c.stop(n)
-			if err := os.RemoveAll(folder); err != nil {
-				t.Fatal(err)
-			}
-			n, err := Open(c.config(1, dir))
-			if err == nil {
-				ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
-				err = n.Wait(ctx)
-				cancel()
-				n.Close()
-			}
-			if err == nil || !damaged(err) || !strings.Contains(err.Error(), folder) {
-				t.Errorf("without the folder of group %d it says: %v", group, err)
-			}
-			if _, err := os.Stat(folder); err == nil {
-				t.Errorf("it made a new %s", folder)
-			}
+			inVirtualTime(t, func(t *testing.T) {
+				c := newNodes(t)
+				dir := t.TempDir()
+				n := c.open(1, dir)
+				folder := n.folder.Group(group)
+				c.stop(n)
+				if err := os.RemoveAll(folder); err != nil {
+					t.Fatal(err)
+				}
+				n, err := Open(c.config(1, dir))
+				if err == nil {
+					ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+					err = n.Wait(ctx)
+					cancel()
+					n.Close()
+				}
+				if err == nil || !damaged(err) || !strings.Contains(err.Error(), folder) {
+					t.Errorf("without the folder of group %d it says: %v", group, err)
+				}
+				if _, err := os.Stat(folder); err == nil {
+					t.Errorf("it made a new %s", folder)
+				}
+			})
 		})
 	}
 }

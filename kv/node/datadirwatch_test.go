@@ -10,7 +10,9 @@ import (
 )
 
 // A node stops with an error if its data folder is removed, wholly or in part.
-func TestFolderIsGone(t *testing.T) {
+func TestFolderIsGone(t *testing.T) { inVirtualTime(t, testFolderIsGone) }
+
+func testFolderIsGone(t *testing.T) {
 	c := newNodes(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	n := c.open(1, dir)

@@ -17,7 +17,7 @@ import (
 // Folders that were copied one after the other while the cluster went on come back with one
 // that is ahead. Its replicas notice, and begin anew.
 func TestFoldersOfDifferentTimes(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	n1 := c.open(1, dirs[0])
 	c.change(n1, controller.SetBalance(false))

@@ -15,11 +15,13 @@ import (
 
 // A client may write to database 1 while a second group is added, with which nobody could reach that key. The group
 // goes again, and if it could not, no slot leaves the first one.
-func TestKeysAreNotStranded(t *testing.T) {
+func TestKeysAreNotStranded(t *testing.T) { inVirtualTime(t, testKeysAreNotStranded) }
+
+func testKeysAreNotStranded(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
 	c.change(n, controller.SetBalance(false))
-	conn, err := cluster.Dial(n.config.Redis)
+	conn, err := dialRedis(t, n.config.Redis)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 // HTTP returns a whole collection from any node, even if it is too large for the reply to a proxied request.
 func TestDoReadsLargeCollectionOnAnyNode(t *testing.T) {
 	const fields = forward.MaxReplyBytes>>20 + 1
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	c.edit = func(config *Config) { config.Profile = "wan" } // large entries must cause no election
 	n1 := c.open(1, t.TempDir())
 	c.change(n1, controller.SetBalance(false))

@@ -20,7 +20,10 @@ import (
 )
 
 // Other nodes send commands to a node that starts as soon as it listens. The race detector judges.
+//
+// It runs in real time: its clients never pause, so virtual time would not advance.
 func TestCommandsForANodeThatStarts(t *testing.T) {
+	t.Parallel()
 	c := newNodes(t)
 	n1, dir := c.open(1, t.TempDir()), t.TempDir()
 	c.stop(c.open(2, dir))
@@ -60,7 +63,10 @@ func (d *heldDisk) release()                      { d.free.Do(d.mu.Unlock) }
 
 // Commands that calls.Do has forwarded and that wait for their replies, however many, must not keep a node from
 // answering other calls: heartbeats would not get through either.
+//
+// It runs in real time: a goroutine waits for a mutex, which would stop virtual time.
 func TestForwardedCommandsBlockNoOtherCall(t *testing.T) {
+	t.Parallel()
 	const commands = 300 // more than a node carries out at a time for one connection
 	c := newNodes(t)
 	disk := new(heldDisk)
@@ -104,7 +110,9 @@ func TestForwardedCommandsBlockNoOtherCall(t *testing.T) {
 }
 
 // Do gives the same replies on the leader, on a follower, and by the call that earlier releases use.
-func TestDoOnAnyNode(t *testing.T) {
+func TestDoOnAnyNode(t *testing.T) { inVirtualTime(t, testDoOnAnyNode) }
+
+func testDoOnAnyNode(t *testing.T) {
 	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	c.change(n1, controller.SetBalance(false))

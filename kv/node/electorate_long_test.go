@@ -89,7 +89,7 @@ func (c *nodes) sameElectors() bool {
 // The seat of a voter of group 0 that has died goes to a node that had none, and then
 // the dead one's vote goes: else each death would leave the controller closer to none.
 func TestDeadVoterOfTheControllerIsReplaced(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	c.edit = func(config *Config) { config.ReplaceAfter = 5 * time.Second }
 	spare := sixNodes(c)
 	var dead string
@@ -128,7 +128,7 @@ func (c *nodes) replaced(node, by string) {
 
 // So does the seat of one that drains, though it lives.
 func TestDrainingVoterOfTheControllerIsReplaced(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	spare := sixNodes(c)
 	drained := "n2"
 	if spare == drained {
@@ -141,7 +141,7 @@ func TestDrainingVoterOfTheControllerIsReplaced(t *testing.T) {
 // A node that drains gives its vote away and then stays as it is: while it runs it
 // follows the map, without a vote, and nothing more is done about it.
 func TestDrainedNodeRests(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	c.edit = func(config *Config) { config.Groups = 1 }
 	for i := range 3 {
 		c.open(i+1, t.TempDir())

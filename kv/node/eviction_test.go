@@ -13,7 +13,10 @@ import (
 )
 
 // A node whose memory is full has all groups let keys go of which it has copies, also those that nodes with room lead.
+//
+// It runs in real time: evictions wait for each other on a mutex, which could stop virtual time.
 func TestAllGroupsMakeRoom(t *testing.T) {
+	t.Parallel()
 	const limit, size = 4 << 20, 16 << 10
 	c := newNodes(t)
 	c.edit = func(config *Config) {
@@ -62,7 +65,10 @@ func TestAllGroupsMakeRoom(t *testing.T) {
 }
 
 // A write above the limit evicts one large collection, not its whole sample and not one in each group.
+//
+// It runs in real time: evictions wait for each other on a mutex, which could stop virtual time.
 func TestEvictionCountsLargeCollections(t *testing.T) {
+	t.Parallel()
 	const limit, elements, size = 16 << 20, 900, 1000
 	c := newNodes(t)
 	c.edit = func(config *Config) {

@@ -17,7 +17,9 @@ import (
 )
 
 // A node whose faults are not enabled cannot be broken, by whatever way.
-func TestFaultsMustBeEnabled(t *testing.T) {
+func TestFaultsMustBeEnabled(t *testing.T) { inVirtualTime(t, testFaultsMustBeEnabled) }
+
+func testFaultsMustBeEnabled(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
 	refusedBy := func(what string, err error) {
@@ -45,7 +47,9 @@ func TestFaultsMustBeEnabled(t *testing.T) {
 	}
 }
 
-func TestFaultOrders(t *testing.T) {
+func TestFaultOrders(t *testing.T) { inVirtualTime(t, testFaultOrders) }
+
+func testFaultOrders(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Faults, config.ReplayBudget = true, -1 } // a slow machine would take a snapshot
 	n := c.open(1, t.TempDir())
@@ -101,7 +105,9 @@ func TestFaultOrders(t *testing.T) {
 
 // A node that has just started has no map of the cluster yet, only addresses of peers.
 // Whoever asks it to heal means all nodes.
-func TestNodeWithoutMapHealsAll(t *testing.T) {
+func TestNodeWithoutMapHealsAll(t *testing.T) { inVirtualTime(t, testNodeWithoutMapHealsAll) }
+
+func testNodeWithoutMapHealsAll(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Faults = true }
 	n1, n2 := c.open(1, t.TempDir()), c.open(2, t.TempDir())
@@ -139,6 +145,10 @@ func TestNodeWithoutMapHealsAll(t *testing.T) {
 // A follower that answers no more is handed nothing, long before it counts as dead:
 // the group would stand still until raft gives up waiting for it.
 func TestSilentFollowerIsHandedNothing(t *testing.T) {
+	inVirtualTime(t, testSilentFollowerIsHandedNothing)
+}
+
+func testSilentFollowerIsHandedNothing(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Faults = true }
 	for i := range 3 {

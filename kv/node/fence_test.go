@@ -13,6 +13,10 @@ import (
 
 // A leader refuses forwarded writes of another term, or of a generation that their sender has given up.
 func TestLateForwardedWritesAreRefused(t *testing.T) {
+	inVirtualTime(t, testLateForwardedWritesAreRefused)
+}
+
+func testLateForwardedWritesAreRefused(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
 	var term uint64

@@ -11,7 +11,9 @@ import (
 
 // A founder that ends between making its folder and raft's first entry founds the group
 // when it starts again: nobody else would.
-func TestFoundingGoesOnAfterACrash(t *testing.T) {
+func TestFoundingGoesOnAfterACrash(t *testing.T) { inVirtualTime(t, testFoundingGoesOnAfterACrash) }
+
+func testFoundingGoesOnAfterACrash(t *testing.T) {
 	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	id := string(n1.cluster.Group(1).Replica())

@@ -3,6 +3,7 @@ package node
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -11,13 +12,17 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/replication/group"
 	"raftkv/tests/cluster"
 )
 
 // Leadership that is handed over on purpose makes clients wait, and fails nothing: neither
 // what comes meanwhile nor what was under way.
+//
+// It runs in real time: its clients never pause, so virtual time would not advance.
 func TestClientsWaitForAHandover(t *testing.T) {
+	t.Parallel()
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Groups = 1 }
 	for i := 1; i <= 3; i++ {
@@ -170,7 +175,7 @@ func (w *wanderer) close() {
 func (w *wanderer) ask(command string) (string, error) {
 	c := w.conns[w.to]
 	if c == nil {
-		nc, err := net.Dial("tcp", w.to)
+		nc, err := nettest.Memory.Dial(context.Background(), w.to)
 		if err != nil {
 			return "", err
 		}

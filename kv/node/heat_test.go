@@ -14,7 +14,9 @@ import (
 
 // A leader that has only begun to count says nothing of its load, and then what the
 // last one said stands, though the new one is known to lead.
-func TestNewLeaderIsNotIdle(t *testing.T) {
+func TestNewLeaderIsNotIdle(t *testing.T) { inVirtualTime(t, testNewLeaderIsNotIdle) }
+
+func testNewLeaderIsNotIdle(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
 	c.do(n, "SET", "a", "1")

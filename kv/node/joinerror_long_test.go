@@ -29,7 +29,7 @@ func TestWhyANodeCannotJoin(t *testing.T) {
 		return f
 	}
 	own, others := files(), files()
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	c.open(1, t.TempDir())
 	c.edit = func(config *Config) { config.Bootstrap, config.Join, config.TLS = true, nil, own }
 	c.open(2, t.TempDir())

@@ -5,12 +5,17 @@ import (
 	"strings"
 	"testing"
 
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/replication/group"
 )
 
 // A node in a container has another address than the one that others reach it by. Here all
 // of 127.0.0.0/8 is this machine's.
 func TestNodeListensElsewhereThanItIsReached(t *testing.T) {
+	inVirtualTime(t, testNodeListensElsewhereThanItIsReached)
+}
+
+func testNodeListensElsewhereThanItIsReached(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Listen = "127.0.0.2" }
 	n := c.open(1, t.TempDir())
@@ -19,7 +24,7 @@ func TestNodeListensElsewhereThanItIsReached(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		nc, err := net.Dial("tcp", "127.0.0.2:"+port)
+		nc, err := nettest.Memory.Dial(t.Context(), "127.0.0.2:"+port)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +51,9 @@ func TestListeningForOtherMachinesTakesAPassword(t *testing.T) {
 }
 
 // A value that fits no proposal could neither move to another group nor come back from a backup.
-func TestLargestValueCanMove(t *testing.T) {
+func TestLargestValueCanMove(t *testing.T) { inVirtualTime(t, testLargestValueCanMove) }
+
+func testLargestValueCanMove(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.MaxValue = 100 << 20 }
 	if n := c.open(1, t.TempDir()); n.config.MaxValue >= group.MaxProposal {
@@ -56,8 +63,12 @@ func TestLargestValueCanMove(t *testing.T) {
 
 // A start that fails at its last address releases the addresses that it has already opened.
 func TestFailedStartReleasesItsAddresses(t *testing.T) {
+	inVirtualTime(t, testFailedStartReleasesItsAddresses)
+}
+
+func testFailedStartReleasesItsAddresses(t *testing.T) {
 	c := newNodes(t)
-	taken, err := net.Listen("tcp", c.addr(0, 3))
+	taken, err := nettest.Memory.Listen(c.addr(0, 3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +79,7 @@ func TestFailedStartReleasesItsAddresses(t *testing.T) {
 		t.Fatalf("Open with a taken standalone address: %v", err)
 	}
 	for _, addr := range []string{config.Redis, config.HTTP, config.Replica} {
-		l, err := net.Listen("tcp", addr)
+		l, err := nettest.Memory.Listen(addr)
 		if err != nil {
 			t.Fatal(err)
 		}

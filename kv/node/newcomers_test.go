@@ -14,7 +14,9 @@ import (
 )
 
 // A node that has just joined is not called silent for longer than it is known.
-func TestNewcomerIsNotSilent(t *testing.T) {
+func TestNewcomerIsNotSilent(t *testing.T) { inVirtualTime(t, testNewcomerIsNotSilent) }
+
+func testNewcomerIsNotSilent(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
 	cluster.Eventually(t, "a leader that has had time to hear of all", func() error {
@@ -44,6 +46,10 @@ func TestNewcomerIsNotSilent(t *testing.T) {
 // A node whose vote in group 0 was taken goes on living: it is not called silent before it has got
 // a replica without one.
 func TestNodeWithoutAVoteIsNotSilent(t *testing.T) {
+	inVirtualTime(t, testNodeWithoutAVoteIsNotSilent)
+}
+
+func testNodeWithoutAVoteIsNotSilent(t *testing.T) {
 	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	c.open(2, t.TempDir())

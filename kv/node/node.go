@@ -123,9 +123,13 @@ func Open(config Config) (*Node, error) {
 		return nil, err
 	}
 	exposed := datadir.RestrictPermissions(config.Dir)
+	newPulse := timing.New
+	if config.VirtualTime {
+		newPulse = timing.Portable
+	}
 	n := &Node{
 		lock:    lock,
-		pulse:   timing.New(),
+		pulse:   newPulse(),
 		started: time.Now(),
 		fatal:   make(chan struct{}),
 	}

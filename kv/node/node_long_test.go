@@ -19,7 +19,7 @@ import (
 // A node whose replica was replaced while it was away finds that out, deletes what
 // it has, and goes on with the successor; the controller's group included.
 func TestReplacedWhileAway(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	n1 := c.open(1, t.TempDir())
 	c.open(2, t.TempDir())
 	dir := t.TempDir()
@@ -56,7 +56,7 @@ func TestReplacedWhileAway(t *testing.T) {
 // member, whatever the map says; and it is not removed while the quorum needs it, though
 // the leader does not know yet that another one is gone.
 func TestReplicaStaysWhileItIsAMember(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	n1 := c.open(1, t.TempDir())
 	dir := t.TempDir()
 	n2 := c.open(2, dir)
@@ -90,7 +90,7 @@ func TestReplicaStaysWhileItIsAMember(t *testing.T) {
 // A node that ends, and cannot close a replica since its disk hangs, leads no other group
 // any more.
 func TestHungReplicaKeepsNoOtherLeading(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	c.edit = func(config *Config) { config.Faults, config.HangTimeout = true, 5*time.Second }
 	n1 := c.open(1, t.TempDir())
 	c.edit = func(config *Config) { config.Faults = true } // a busy disk is to end no other

@@ -6,19 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/balancer/plan"
 	"raftkv/kv/cluster/join"
 	"raftkv/kv/cluster/view"
+	"raftkv/kv/platform/nettest"
 	"raftkv/shard"
 	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
@@ -27,19 +28,37 @@ import (
 // nodes are those of one cluster, all in this process.
 type nodes struct {
 	t    *testing.T
-	base int // port
+	base int  // port
+	tcp  bool // real sockets instead of nettest.Memory
 	all  map[string]*Node
 	edit func(*Config) // what else the nodes are configured with, or nil
 }
 
 const mostNodes = 6
 
-// newNodes begins a test of a cluster. Such tests mostly wait, so they run next to each
-// other.
-func newNodes(t *testing.T) *nodes {
+// inVirtualTime runs a test of a cluster in a synctest bubble, in parallel with others because they wait for the disk.
+// The clock advances only while all goroutines are blocked, so a loop that polls must sleep.
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
+	synctest.Test(t, test)
+}
+
+// httpClient reaches the nodes. It keeps no connections, which would outlive their bubble.
+var httpClient = &http.Client{Transport: &http.Transport{DialContext: nettest.Memory.DialContext, DisableKeepAlives: true}}
+
+// dialRedis connects to a node's Redis port.
+func dialRedis(t *testing.T, addr string) (*cluster.Conn, error) {
+	nc, err := nettest.Memory.Dial(t.Context(), addr)
+	if err != nil {
+		return nil, err
+	}
+	return cluster.NewConn(addr, nc), nil
+}
+
+// newNodes begins a test of a cluster on the network in memory.
+func newNodes(t *testing.T) *nodes {
 	t.TempDir() // so that folders are removed after the nodes have left them
-	c := &nodes{t: t, base: cluster.FreePorts(t, 3*mostNodes), all: make(map[string]*Node)}
+	c := &nodes{t: t, base: nettest.Memory.FreePorts(3 * mostNodes), all: make(map[string]*Node)}
 	t.Cleanup(func() {
 		for _, n := range c.all {
 			if err := n.Close(); err != nil {
@@ -77,6 +96,9 @@ func (c *nodes) start(i int, dir string) *Node {
 // config is what node i runs with.
 func (c *nodes) config(i int, dir string) Config {
 	config := Config{ID: fmt.Sprint("n", i), Dir: dir, Redis: c.addr(0, i), HTTP: c.addr(1, i), Peer: c.addr(2, i), MinFree: 1 << 20}
+	if !c.tcp {
+		config.Network, config.VirtualTime = nettest.Memory, true
+	}
 	if i == 1 {
 		config.Bootstrap = true
 	} else {
@@ -171,7 +193,9 @@ func (c *nodes) do(n *Node, args ...string) string {
 // Nodes join one after the other and get replicas without a command. A replica
 // that the map takes away from the leader's node goes only when others have all it
 // has, and its files go with it; and any node finds the group all the same.
-func TestNodesJoinAndReplicasMove(t *testing.T) {
+func TestNodesJoinAndReplicasMove(t *testing.T) { inVirtualTime(t, testNodesJoinAndReplicasMove) }
+
+func testNodesJoinAndReplicasMove(t *testing.T) {
 	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	c.do(n1, "SET", "a", "1")
@@ -267,7 +291,7 @@ func seriesOf(t *testing.T, n *Node, group string) (names []string) {
 // it in the map: the replica that the node began with would be one too many there.
 func TestJoinBeforeTheFounder(t *testing.T) {
 	for range 4 { // it takes some luck to come between
-		t.Run("try", joinBeforeTheFounder)
+		t.Run("try", func(t *testing.T) { inVirtualTime(t, joinBeforeTheFounder) })
 	}
 }
 
@@ -289,6 +313,7 @@ func joinBeforeTheFounder(t *testing.T) {
 					t.Error(err)
 					return
 				}
+				time.Sleep(time.Millisecond)
 			}
 		})
 	}
@@ -308,11 +333,15 @@ func joinBeforeTheFounder(t *testing.T) {
 }
 
 // A node cannot take the name of one that runs, and says so.
-func TestTwinIsRefused(t *testing.T) {
+func TestTwinIsRefused(t *testing.T) { inVirtualTime(t, testTwinIsRefused) }
+
+func testTwinIsRefused(t *testing.T) {
 	c := newNodes(t)
 	c.open(1, t.TempDir())
 	c.open(2, t.TempDir())
-	twin, err := Open(Config{ID: "n2", Dir: t.TempDir(), Redis: c.addr(0, 3), HTTP: c.addr(1, 3), Peer: c.addr(2, 3), Join: []string{c.addr(2, 1)}})
+	config := c.config(3, t.TempDir())
+	config.ID = "n2"
+	twin, err := Open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -349,15 +378,17 @@ func TestRefusedStart(t *testing.T) {
 
 // A request that a node has taken gets its answer although the node ends meanwhile;
 // who follows the events does not hold it up.
-func TestCloseAnswersRequests(t *testing.T) {
+func TestCloseAnswersRequests(t *testing.T) { inVirtualTime(t, testCloseAnswersRequests) }
+
+func testCloseAnswersRequests(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
-	follow, err := http.Get("http://" + c.addr(1, 1) + "/v1/events")
+	follow, err := httpClient.Get("http://" + c.addr(1, 1) + "/v1/events")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer follow.Body.Close()
-	conn, err := net.Dial("tcp", c.addr(1, 1))
+	conn, err := nettest.Memory.Dial(t.Context(), c.addr(1, 1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -371,7 +402,7 @@ func TestCloseAnswersRequests(t *testing.T) {
 	closed := make(chan error, 1)
 	go func() { closed <- n.Close() }()
 	cluster.Eventually(t, "no new connections", func() error {
-		other, err := net.Dial("tcp", c.addr(1, 1))
+		other, err := nettest.Memory.Dial(t.Context(), c.addr(1, 1))
 		if err != nil {
 			return nil
 		}

@@ -26,7 +26,9 @@ func (d *fullAtFirst) Torn() (float64, func(), bool) { return 0, nil, false }
 
 // A replica that cannot be opened where the map places it does not stop its node, and is opened as soon as
 // it can be.
-func TestReplicaIsOpenedLater(t *testing.T) {
+func TestReplicaIsOpenedLater(t *testing.T) { inVirtualTime(t, testReplicaIsOpenedLater) }
+
+func testReplicaIsOpenedLater(t *testing.T) {
 	c := newNodes(t)
 	disk := new(fullAtFirst)
 	c.edit = func(config *Config) { config.DiskFaults = disk }

@@ -11,7 +11,9 @@ import (
 )
 
 // A node reports its own clients' commands, including those that another node executed, and its contact with peers.
-func TestPast(t *testing.T) {
+func TestPast(t *testing.T) { inVirtualTime(t, testPast) }
+
+func testPast(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Groups = 1 }
 	all := []*Node{c.open(1, t.TempDir()), c.open(2, t.TempDir())}
@@ -66,7 +68,9 @@ func checkTerms(groups []wire.PastGroup) error {
 }
 
 // A node lists the entries of its replica of a log.
-func TestEntries(t *testing.T) {
+func TestEntries(t *testing.T) { inVirtualTime(t, testEntries) }
+
+func testEntries(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Groups = 1 }
 	n := c.open(1, t.TempDir())

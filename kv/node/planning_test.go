@@ -12,7 +12,9 @@ import (
 
 // A plan is for the map that it was made from, and its actions for what it makes of
 // that itself: after any other change nothing of it is carried out.
-func TestPlanIsForItsMap(t *testing.T) {
+func TestPlanIsForItsMap(t *testing.T) { inVirtualTime(t, testPlanIsForItsMap) }
+
+func testPlanIsForItsMap(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
 	c.do(n, "SET", "a", "1")

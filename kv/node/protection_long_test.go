@@ -12,7 +12,7 @@ import (
 
 // A folder remembers it, and a node that comes to the cluster is held to it, too.
 func TestFoldersRememberTheProtection(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	secret := "sesame"
 	c.edit = func(config *Config) { config.Password = secret }
 	dir := t.TempDir()

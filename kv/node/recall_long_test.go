@@ -17,7 +17,7 @@ import (
 // has them from its snapshot when it starts. With those that it was founded with, it
 // and a replica that was removed would make a quorum (RedisRaft's split brain).
 func TestMembersComeFromTheSnapshot(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	n1 := c.open(1, dirs[0])
 	c.open(2, dirs[1])

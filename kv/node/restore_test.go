@@ -14,7 +14,9 @@ import (
 )
 
 // The staged keys of a restore whose command has died are freed in all groups.
-func TestDeadRestoreIsDropped(t *testing.T) {
+func TestDeadRestoreIsDropped(t *testing.T) { inVirtualTime(t, testDeadRestoreIsDropped) }
+
+func testDeadRestoreIsDropped(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Groups = 2 }
 	n := c.open(1, t.TempDir())

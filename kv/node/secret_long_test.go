@@ -22,7 +22,7 @@ import (
 // A cluster that has begun without a secret gets one when its level rises, and a node whose
 // password is another one keeps the level from rising.
 func TestUpgradeGivesTheClusterASecret(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	dirs := []string{t.TempDir(), t.TempDir()}
 	// The state of an older release: no secret, and a feature level that requires none.
 	begin := func(i int) *Node { return c.start(i, dirs[i-1]) }
@@ -98,7 +98,7 @@ func (c *nodes) ends(n *Node, why ...string) {
 
 // A node without the cluster's password cannot join.
 func TestJoiningTakesPasswordOrToken(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	c.edit = func(config *Config) { config.Password = "sesame" }
 	first := c.open(1, t.TempDir())
 	c.open(2, t.TempDir())
@@ -134,7 +134,7 @@ func (c *nodes) members(n *Node, want int) {
 
 // A join token is for one cluster: with the address of another one the node joins neither.
 func TestTokenOfAnotherCluster(t *testing.T) {
-	c := newNodes(t)
+	c := newNodesOnTCP(t)
 	first := c.open(1, t.TempDir())
 	c.edit = func(config *Config) { config.Bootstrap, config.Join, config.Faults = true, nil, true }
 	other := c.open(2, t.TempDir())
@@ -159,6 +159,7 @@ func TestTokenOfAnotherCluster(t *testing.T) {
 
 // Rotating the secret invalidates old tokens. It works through any node, and while clients write.
 func TestRenewedSecret(t *testing.T) {
+	t.Parallel()
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Password = "sesame" }
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}

@@ -11,7 +11,9 @@ import (
 
 // The others know of a node that was stopped that it did not die, also if it led the controller's
 // group, whose leader hears such things.
-func TestCleanShutdownIsAnnounced(t *testing.T) {
+func TestCleanShutdownIsAnnounced(t *testing.T) { inVirtualTime(t, testCleanShutdownIsAnnounced) }
+
+func testCleanShutdownIsAnnounced(t *testing.T) {
 	c := newNodes(t)
 	dir := t.TempDir()
 	first := c.open(1, dir)

@@ -10,7 +10,9 @@ import (
 )
 
 // A program that does not know the cluster's feature level gets no place.
-func TestTooOldProgramIsRefused(t *testing.T) {
+func TestTooOldProgramIsRefused(t *testing.T) { inVirtualTime(t, testTooOldProgramIsRefused) }
+
+func testTooOldProgramIsRefused(t *testing.T) {
 	c := newNodes(t)
 	n := c.open(1, t.TempDir())
 	old := join.Request{Node: shard.Node{ID: "n2", Peer: c.addr(2, 2), Incarnation: "i"}, Level: fsm.Level - 1}

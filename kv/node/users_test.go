@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 	"testing"
 
 	"raftkv/kv/cluster/datadir"
+	"raftkv/kv/platform/nettest"
 	"raftkv/kv/security/password"
 	"raftkv/tests/cluster"
 )
@@ -19,7 +19,7 @@ import (
 // redisReply sends lines on a connection of their own and returns the first line of the last answer.
 func redisReply(t *testing.T, addr string, lines ...string) string {
 	t.Helper()
-	c, err := net.Dial("tcp", addr)
+	c, err := nettest.Memory.Dial(t.Context(), addr)
 	if err != nil {
 		return err.Error()
 	}
@@ -45,7 +45,9 @@ func wantReply(t *testing.T, want, addr string, lines ...string) {
 }
 
 // A user who is made at one node gets in at the other, by Redis and HTTP, and after a restart.
-func TestUsersAreTheClusters(t *testing.T) {
+func TestUsersAreTheClusters(t *testing.T) { inVirtualTime(t, testUsersAreTheClusters) }
+
+func testUsersAreTheClusters(t *testing.T) {
 	c := newNodes(t)
 	file := filepath.Join(t.TempDir(), "password")
 	write := func(lines string) {
@@ -70,7 +72,7 @@ func TestUsersAreTheClusters(t *testing.T) {
 		t.Fatal(err)
 	}
 	request.SetBasicAuth("app", "one")
-	response, err := http.DefaultClient.Do(request)
+	response, err := httpClient.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +110,9 @@ func TestUsersAreTheClusters(t *testing.T) {
 }
 
 // Users who choose the same client id neither get each other's replies nor use up each other's sequence numbers.
-func TestUsersShareNoSession(t *testing.T) {
+func TestUsersShareNoSession(t *testing.T) { inVirtualTime(t, testUsersShareNoSession) }
+
+func testUsersShareNoSession(t *testing.T) {
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Passwords = password.Fixed("boss") }
 	addr := c.open(1, t.TempDir()).config.Redis

@@ -14,6 +14,10 @@ import (
 // A watch on a follower sees a change at once, even if no entry follows it. Raft alone would send the commit index only
 // after a second or more.
 func TestFollowersReportSingleChanges(t *testing.T) {
+	inVirtualTime(t, testFollowersReportSingleChanges)
+}
+
+func testFollowersReportSingleChanges(t *testing.T) {
 	c := newNodes(t)
 	first := c.open(1, t.TempDir())
 	c.open(2, t.TempDir())

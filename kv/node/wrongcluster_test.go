@@ -7,6 +7,10 @@ import (
 )
 
 func TestNodeAloneInAClusterOfItsOwnJoinsNoOther(t *testing.T) {
+	inVirtualTime(t, testNodeAloneInAClusterOfItsOwnJoinsNoOther)
+}
+
+func testNodeAloneInAClusterOfItsOwnJoinsNoOther(t *testing.T) {
 	c := newNodes(t)
 	c.open(1, t.TempDir())
 	dir := t.TempDir()

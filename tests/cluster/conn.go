@@ -32,7 +32,12 @@ func Dial(addr string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{Addr: addr, nc: nc, r: bufio.NewReader(nc)}, nil
+	return NewConn(addr, nc), nil
+}
+
+// NewConn wraps a connection to addr that the caller has opened.
+func NewConn(addr string, nc net.Conn) *Conn {
+	return &Conn{Addr: addr, nc: nc, r: bufio.NewReader(nc)}
 }
 
 // MustDial is Dial for a node that must accept the connection. The caller closes it.

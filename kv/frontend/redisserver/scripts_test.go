@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv/frontend/limits"
@@ -247,7 +248,9 @@ func TestScriptsInTransactions(t *testing.T) {
 
 // A transaction that uses too many keys does nothing, whatever its scripts did, and a script that
 // does leaves those after it their keys.
-func TestTooManyKeysInTransactions(t *testing.T) {
+func TestTooManyKeysInTransactions(t *testing.T) { synctest.Test(t, testTooManyKeysInTransactions) }
+
+func testTooManyKeysInTransactions(t *testing.T) {
 	const most = 4 * limits.MaxKeys
 	script := func(keys int) []string {
 		args := []string{"EVAL", "return 1", fmt.Sprint(keys)}
@@ -256,7 +259,9 @@ func TestTooManyKeysInTransactions(t *testing.T) {
 		}
 		return args
 	}
-	p := undivided(t).dial(t)
+	g := newFakeGroup(1)
+	g.store.TrackDeletions()
+	p := serveInMemory(t, redisserver.Options{}, g).dial(t) // in virtual time, script.MaxTime cannot pass first
 	for _, x := range []struct {
 		command []string
 		want    string

@@ -68,6 +68,9 @@ type Options struct {
 	Blocked   *blocking.Queues // likewise
 
 	ClientFaults *faultinject.Set // nil: faults are not enabled
+
+	// NoEventLoops gives each connection a goroutine, as on systems without epoll.
+	NoEventLoops bool
 }
 
 // Defaults.
@@ -197,7 +200,9 @@ func (s *Server) begin() {
 		return
 	}
 	s.begun = true
-	s.startLoops()
+	if !s.opts.NoEventLoops {
+		s.startLoops()
+	}
 	s.wait.Go(s.closeIdleLoop)
 	context.AfterFunc(s.ctx, s.opts.Access.OnReview(s.recheckSubscribers))
 }
