@@ -18,12 +18,12 @@ import (
 
 	"raftkv/kv/cluster/eviction"
 	"raftkv/kv/cluster/faultcontrol"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/node"
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/memory"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/group"
-	"raftkv/shard/agreed"
 )
 
 // faultsFlag permits faults; up gives it to its nodes.
@@ -34,6 +34,7 @@ type settings struct {
 	logStore   choice
 	profile    choice
 	maxValue   size
+	maxCommand size
 	maxMemory  size
 	policy     choice
 	minFree    size
@@ -62,7 +63,7 @@ type settings struct {
 }
 
 func (s *settings) add(f *pflag.FlagSet) {
-	s.maxValue, s.minFree = agreed.DefaultMaxValue, node.DefaultMinFree
+	s.maxValue, s.minFree = limits.DefaultMaxValue, node.DefaultMinFree
 	s.history = past(node.DefaultHistory)
 	s.logStore = choice{"wal", []string{"wal", "boltdb"}}
 	s.profile = choice{"local", []string{"local", "wan"}}
@@ -73,6 +74,8 @@ func (s *settings) add(f *pflag.FlagSet) {
 	f.Var(&s.logStore, "log-store", "store of the Raft log: wal (raft-wal) or boltdb (raft-boltdb); only for a new folder")
 	f.Var(&s.profile, "profile", "timing: local (elections in about 300 ms) or wan")
 	f.Var(&s.maxValue, "max-value", fmt.Sprintf("largest value, up to %dmb", group.MaxValue>>20))
+	f.Var(&s.maxCommand, "max-command", fmt.Sprintf("largest command or transaction, and most keys and writes of a script, "+
+		"from %dmb to %dmb; 0: %dmb, or room for two values", node.MinCommandLimit>>20, group.MaxProposal>>20, limits.DefaultMaxCommand>>20))
 	f.Var(&s.maxMemory, "max-memory", "size of keys and values in a node's memory beyond which writes get -OOM, or keys go: see --max-memory-policy; 0: no limit")
 	f.Var(&s.policy, "max-memory-policy", "which keys go when --max-memory is reached, by Redis's names: "+strings.Join(s.policy.allowed, ", ")+"; the same on all nodes; CONFIG SET maxmemory-policy changes it for all of them, and then wins")
 	f.Var(&s.minFree, "min-free", "free disk below which writes are refused")
@@ -124,7 +127,10 @@ func (s *settings) check() error {
 // child processes. The password goes through the environment.
 func (s *settings) args(f *pflag.FlagSet) []string {
 	var out []string
-	for _, name := range []string{"log-store", "profile", "max-value", "max-memory", "max-memory-policy", "min-free", "max-clients", "idle-timeout", "replay-budget", "history", "hang-timeout", "replace-after", "log-level", "trace", "trace-sample", "http-names", "advertise-replicas", "password-file", "protect-status", "pprof", faultsFlag, "unsafe", "scheduling", "hurry-processors", "disk-faults", "failpoint"} {
+	for _, name := range []string{"log-store", "profile", "max-value", "max-command", "max-memory", "max-memory-policy", "min-free",
+		"max-clients", "idle-timeout", "replay-budget", "history", "hang-timeout", "replace-after", "log-level", "trace", "trace-sample",
+		"http-names", "advertise-replicas", "password-file", "protect-status", "pprof", faultsFlag, "unsafe", "scheduling",
+		"hurry-processors", "disk-faults", "failpoint"} {
 		if flag := f.Lookup(name); flag.Changed {
 			out = append(out, "--"+name+"="+flag.Value.String())
 		}
@@ -136,7 +142,7 @@ func (s *settings) apply(c *node.Config) {
 	c.Trace, c.TraceSample = s.trace, s.sample
 	c.LogStore, c.Profile = s.logStore.value, s.profile.value
 	c.MaxValue, c.MaxMemory, c.MinFree = int(s.maxValue), int64(s.maxMemory), uint64(s.minFree)
-	c.MemoryPolicy = s.policy.value
+	c.MemoryPolicy, c.MaxCommand = s.policy.value, int(s.maxCommand)
 	c.IdleTimeout, c.History = s.idle, archive.Limits(s.history)
 	c.MaxClients, c.ReplayBudget, c.HangTimeout, c.ReplaceAfter = s.maxClients, s.replay, s.hang, s.replace
 	c.LogLevel, c.Password, c.Pprof = s.logLevel.value, s.password, s.pprof

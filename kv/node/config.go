@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/faultcontrol"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/raftlog"
@@ -19,7 +20,6 @@ import (
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/certs"
 	"raftkv/kv/security/password"
-	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 )
 
@@ -65,6 +65,8 @@ type Config struct {
 	Reloadable
 
 	MaxValue int // largest value in bytes
+	// MaxCommand bounds a command, a transaction, or the keys and writes of a script, in bytes; 0: the default.
+	MaxCommand int
 	// IdleTimeout closes Redis connections of clients that have sent nothing for so long; 0: never.
 	IdleTimeout time.Duration
 	MinFree     uint64 // bytes of free disk below which writes are refused
@@ -164,7 +166,7 @@ func (c *Config) fill() error {
 	c.LogStore = cmp.Or(c.LogStore, "wal")
 	c.Profile = cmp.Or(c.Profile, "local")
 	c.Reloadable.fill()
-	c.MaxValue = cmp.Or(c.MaxValue, agreed.DefaultMaxValue)
+	c.MaxValue = cmp.Or(c.MaxValue, limits.DefaultMaxValue)
 	c.MinFree = cmp.Or(c.MinFree, DefaultMinFree)
 	c.ReplayBudget = cmp.Or(c.ReplayBudget, DefaultReplayBudget)
 	c.HangTimeout = cmp.Or(c.HangTimeout, DefaultHangTimeout)
@@ -182,6 +184,9 @@ func (c *Config) fill() error {
 	}
 	if err := faultcontrol.CheckUnsafe(c.Unsafe, c.Faults); err != nil {
 		return err
+	}
+	if c.MaxCommand != 0 && (c.MaxCommand < MinCommandLimit || c.MaxCommand > group.MaxProposal) {
+		return fmt.Errorf("--max-command of %d bytes: take %dmb to %dmb", c.MaxCommand, MinCommandLimit>>20, group.MaxProposal>>20)
 	}
 	if c.Dir == "" {
 		return errors.New("a data folder is needed: --data DIR")

@@ -16,6 +16,8 @@ const (
 	BudgetGrowth = 8
 	// MinReplyLimit is the memory that a reply may take on any node, in bytes.
 	MinReplyLimit = 64 << 20
+	// MinCommandLimit is the lowest Config.MaxCommand. The batches of a restore must fit.
+	MinCommandLimit = 4 << 20
 )
 
 // systemMemory is the memory of the process's container, or else of its machine; 0: unknown.

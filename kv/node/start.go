@@ -116,6 +116,7 @@ func (n *Node) loadCredentials() (err error) {
 func (n *Node) createServers() {
 	n.redis = redisserver.New(clusterEndpoint{n.routes, n.endpointBase()}, redisserver.Options{
 		Addr: n.config.Redis, Forwarding: slottable.Standalone{Routes: n.routes}, Sentinel: n.routes,
+		MaxCommand: n.config.MaxCommand, FreeMemory: n.evictor.FreeMemory,
 		MaxClients: n.config.MaxClients, IdleTimeout: n.config.IdleTimeout, MaxValue: n.config.MaxValue,
 		ClientFaults: n.faults.ClientFaults(),
 		Access:       n.gate, Hurry: n.hurry.begin, Version: n.config.Version, Now: n.now, Faults: n.faults, Logger: n.log, Trace: n.trace,

@@ -122,6 +122,10 @@ const (
 	// LongWeight is the length beyond which the weights of SORT count toward MaxSources.
 	LongWeight = 1 << 10
 
+	// MaxLoggedArgs replaces MaxArgs in the log, where a transaction with all its commands is one command. No entry
+	// has room for more.
+	MaxLoggedArgs = 16 << 20
+
 	// MaxKeptReply bounds the reply that a session keeps, strings included, so that the session fits into a
 	// migration's entry and a restore's command. Where values may be larger, so may replies: see KeptReplyLimit.
 	MaxKeptReply = 8 << 20

@@ -9,3 +9,11 @@ const (
 	// NewestLevel is the highest level that this program knows.
 	NewestLevel = 8
 )
+
+// LoggedArgs returns the most arguments of a command in the log at a feature level. With more, the entry is malformed.
+func LoggedArgs(level int) int {
+	if level < BoundsLevel {
+		return MaxArgs
+	}
+	return MaxLoggedArgs
+}

@@ -111,7 +111,7 @@ func (l *largest) replies(c *cluster.Cluster) (out []string) {
 
 // Whatever the state machine accepts, it can also snapshot, load, migrate, back up and restore.
 func TestLargestStateTakesEveryPath(t *testing.T) {
-	options := cluster.Options{Nodes: 1, Flags: []string{cluster.Steady, "--replay-budget=1ms"}}
+	options := cluster.Options{Nodes: 1, Flags: []string{cluster.Steady, "--replay-budget=1ms", "--max-value=1mb"}}
 	c := cluster.Start(t, options)
 	l := &largest{t: t, conn: dial(t, c), random: rand.New(rand.NewPCG(3, 1)), noise: rand.NewChaCha8([32]byte{})}
 	l.fill()
@@ -152,7 +152,7 @@ func TestLargestStateTakesEveryPath(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	cluster.Must(t, "backup", file, "--addr", at)
 	c.KillAll()
-	other := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 2, Flags: []string{cluster.Steady}})
+	other := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 2, Flags: []string{cluster.Steady, "--max-value=1mb"}})
 	cluster.Must(t, "restore", file, "--addr", other.At("n1").HTTP)
 	same("after a restore", other)
 }

@@ -116,7 +116,7 @@ const (
 // TestNoCommandStallsAGroup has one client send the largest that passes, while another one writes a
 // small value to the same group again and again.
 func TestNoCommandStallsAGroup(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 1})
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 1, Flags: []string{"--max-value=1mb", "--max-command=4mb"}})
 	for _, b := range loads() {
 		t.Run(b.name, func(t *testing.T) {
 			conn := dial(t, c)

@@ -12,7 +12,6 @@ import (
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/tracking"
-	"raftkv/kv/frontend/txn"
 	"raftkv/kv/node"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
@@ -57,10 +56,14 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{redis, "the name of a channel", size(pubsub.MaxChannel), "", refused},
 
 		[]string{commands, "a key", size(redisserver.DefaultMaxKey), "", refused},
-		[]string{commands, "a value", size(agreed.DefaultMaxValue), "`--max-value`", refused + "; beyond four times the limit, at least 16 MiB, the connection is closed"},
-		[]string{commands, "a command or a transaction with all arguments", size(limits.MaxCommandBytes(agreed.DefaultMaxValue)) + ", or twice the largest value", "", refused},
-		[]string{commands, "the same, whatever the largest value", size(group.MaxProposal), "", refused},
-		[]string{commands, "keys of a command or a transaction", fmt.Sprint(limits.MaxKeys), "", refused},
+		[]string{commands, "a value", size(limits.DefaultMaxValue),
+			"`--max-value`", refused + "; beyond four times the limit, at least 16 MiB, the connection is closed"},
+		[]string{commands, fmt.Sprintf("a command or a transaction, with %d bytes more for each argument and %d for each key",
+			limits.ArgOverhead, limits.KeyOverhead), size(limits.DefaultMaxCommand) + ", or room for two values", "`--max-command`", refused},
+		[]string{commands, "a write or script that adds more than " + size(limits.SmallWrite), "the free memory; with eviction, all of it",
+			"`--max-memory`", "`-OOM`"},
+		[]string{commands, "the same, whatever the flags", size(group.MaxProposal), "", refused},
+		[]string{commands, "keys of a blocking command", fmt.Sprint(limits.MaxKeys), "", refused},
 		[]string{commands, "data that the commands of one log entry create beyond their arguments, with the memory to sort it",
 			fmt.Sprintf("the room below `--max-memory`, at least %s, and with eviction an eighth of it. Without the flag: %s and %d times the data, within two thirds of the memory (Linux)",
 				size(group.MaxEntryWeight), size(agreed.DefaultBudget), node.BudgetGrowth), "`--max-memory`", "`-OOM`; a transaction or script has no effect"},
@@ -87,9 +90,8 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{scripts, "memory", size(script.MaxGrowth), "", "the script is undone"},
 		[]string{scripts, "copies of the collections that it uses", "the larger of the limits on data and on a reply", "`--max-memory`", "the script is undone"},
 		[]string{scripts, "the text", size(script.MaxText), "", refused},
-		[]string{scripts, "keys of a script", fmt.Sprint(txn.MaxKeys), "", "the script is undone"},
 		[]string{scripts, "a string, or the reply", size(script.MaxString), "", "an error in the script"},
-		[]string{scripts, "changes", "as a transaction", "", "the script is undone"},
+		[]string{scripts, "the keys that it uses, and its writes", "as a transaction", "`--max-command`", "the script is undone"},
 
 		[]string{web, "connections", fmt.Sprintf("%d, or a fourth of the files that the node may open", listener.MaxWebClients), "", "the one that has been idle longest is closed, or the new one"},
 		[]string{web, "time to begin TLS, or to send the head of a request", duration(listener.WebHeaderTimeout), "", ended},

@@ -179,7 +179,7 @@ func (p *pair) do(args []string) (reply string, err error) {
 // same compares replies. What a clock decides may differ a little, and replies
 // without an order may come in any.
 func same(args []string, got, want string) bool {
-	const valueLimitHint = ": a value may have 1048576 bytes (flag --max-value)" // raftkv adds it to Redis's error
+	const valueLimitHint = ": a value may have 8388608 bytes (flag --max-value)" // raftkv adds it to Redis's error
 	if got == want || got == strings.TrimSuffix(want, "\r\n")+valueLimitHint+"\r\n" {
 		return true
 	}

@@ -2,6 +2,7 @@ package eviction
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -61,6 +62,19 @@ func Memory(cluster *view.View) (total int64) {
 
 // Evicted returns the number of keys that this node has evicted.
 func (e *Evictor) Evicted() int64 { return e.evicted.Load() }
+
+// FreeMemory returns how many bytes a write may add. It is negative beyond the limit. If keys can be evicted to make
+// room, it is the limit itself.
+func (e *Evictor) FreeMemory() int64 {
+	switch limit := e.Limit(); {
+	case limit <= 0:
+		return math.MaxInt64 / 2
+	case e.CanEvict():
+		return limit
+	default:
+		return limit - Memory(e.Cluster)
+	}
+}
 
 // excess returns the number of bytes to evict.
 func (e *Evictor) excess() int64 {

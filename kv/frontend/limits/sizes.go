@@ -13,10 +13,34 @@ import (
 	"raftkv/shard/agreed"
 )
 
-// MaxKeys bounds the keys of a command or a transaction. Each takes the group about 1 µs.
+// Default limits, in bytes. The state machine learns the largest value from the log, and uses agreed.DefaultMaxValue
+// until then.
+const (
+	DefaultMaxValue = 8 << 20
+	// DefaultMaxCommand has room for 32 MiB of values or 250,000 small keys, with their overhead.
+	DefaultMaxCommand = 48 << 20
+)
+
+// The size of a command is the length of its arguments plus these overheads, in bytes. They exceed the framing in the
+// log, and make the limit on bytes also bound the time for which one entry occupies a group.
+const (
+	ArgOverhead = 16
+	KeyOverhead = 48
+)
+
+// Size returns the size of a command with so many keys.
+func Size(args [][]byte, keys int) int {
+	n := len(args)*ArgOverhead + keys*KeyOverhead
+	for _, a := range args {
+		n += len(a)
+	}
+	return n
+}
+
+// MaxKeys bounds the keys that a command waits for or subscribes to.
 const MaxKeys = 16 << 10
 
-// CheckKeyCount returns an error if a command or transaction with n keys exceeds MaxKeys.
+// CheckKeyCount returns an error if n keys exceed MaxKeys.
 func CheckKeyCount(name string, n int) kv.ReplyError {
 	if n <= MaxKeys {
 		return ""
@@ -39,15 +63,24 @@ func checkBitfieldArgs(name string, n int) kv.ReplyError {
 const recordOverhead = 4 << 10
 
 // Sizes holds the configurable size limits.
-type Sizes struct{ MaxKey, MaxValue int } // bytes
+type Sizes struct {
+	MaxKey, MaxValue int // bytes
+	MaxCommand       int // see CommandLimit
+}
+
+// CommandLimit returns the largest Size of a command, of a transaction, or of the keys and writes of a script. Without
+// MaxCommand it has room for a field and a value of the largest size.
+func (s Sizes) CommandLimit() int {
+	return cmp.Or(s.MaxCommand, max(DefaultMaxCommand, 2*s.MaxValue+1<<20))
+}
 
 // Check refuses a command whose keys or values are over the limits, or returns "".
 func (s Sizes) Check(cmd command.Parsed) kv.ReplyError {
-	spec, args, keys := cmd.Spec, cmd.Args, len(cmd.KeyRange)
-	if keys > MaxKeys { // the range may include other arguments, such as the IDs of XREAD
-		keys = len(cmd.Keys)
+	spec, args := cmd.Spec, cmd.Args
+	if len(cmd.Keys) > MaxKeys && spec.Waits(args) {
+		return CheckKeyCount(spec.Name, len(cmd.Keys))
 	}
-	if err := cmp.Or(CheckKeyCount(spec.Name, keys), checkBitfieldArgs(spec.Name, len(args))); err != "" {
+	if err := checkBitfieldArgs(spec.Name, len(args)); err != "" {
 		return err
 	}
 	total, most := 0, s.MaxValue
@@ -64,7 +97,8 @@ func (s Sizes) Check(cmd command.Parsed) kv.ReplyError {
 			return kv.ReplyError(fmt.Sprintf("ERR an argument of '%s' has %d bytes, the limit is %d (flag --max-value)", spec.Name, len(a), most))
 		}
 	}
-	if total <= s.MaxKey {
+	size := total + len(args)*ArgOverhead + len(cmd.Unwrap().Keys)*KeyOverhead
+	if size <= s.MaxKey {
 		return "" // no key can be too long
 	}
 	named := cmd.KeyRange
@@ -81,18 +115,28 @@ func (s Sizes) Check(cmd command.Parsed) kv.ReplyError {
 	if spec.Name == "raftkv.bring" && total <= most+s.MaxKey {
 		return ""
 	}
-	// Large entries delay heartbeats; a command is bounded as a whole.
-	return s.CheckBytes(spec.Name, total)
+	return s.CheckBytes(spec.Name, size)
 }
 
-// CheckBytes returns an error if a command or transaction with n bytes of arguments is too large for the log.
+// CheckBytes returns an error if a command or transaction of Size n is too large for the log.
 func (s Sizes) CheckBytes(name string, n int) kv.ReplyError {
-	limit := MaxCommandBytes(s.MaxValue)
+	limit := s.CommandLimit()
 	if n <= limit {
 		return ""
 	}
-	return kv.ReplyError(fmt.Sprintf("ERR '%s' has %d bytes of arguments, the limit is %d: split it", name, n, limit))
+	return kv.ReplyError(fmt.Sprintf("ERR '%s' has %d bytes with the overhead of its keys and arguments, "+
+		"the limit is %d (flag --max-command): split it", name, n, limit))
 }
 
-// MaxCommandBytes bounds one command that enters the log.
-func MaxCommandBytes(maxValue int) int { return max(2*maxValue, 4<<20) }
+// CheckLoggedArgs refuses a transaction that the replicas of a feature level could not decode (command.AppendExec).
+func CheckLoggedArgs(level int, watches []command.Watch, commands [][][]byte) kv.ReplyError {
+	n := 2 + 2*len(watches)
+	for _, c := range commands {
+		n += 1 + len(c)
+	}
+	if limit := agreed.LoggedArgs(level); n > limit {
+		return kv.ReplyError(fmt.Sprintf("ERR the script or transaction has %d arguments in the log, the limit is %d until the upgrade is "+
+			"ended (raftkv upgrade --finish); nothing of it was done", n, limit))
+	}
+	return ""
+}

@@ -11,7 +11,7 @@ import (
 
 // A refusal counts keys and their bytes as the client does.
 func TestRefusalsCountAsClientsDo(t *testing.T) {
-	streams := func(n int) string { return "XREAD STREAMS" + strings.Repeat(" s", n) + strings.Repeat(" 0", n) }
+	streams := func(n int) string { return "XREAD BLOCK 0 STREAMS" + strings.Repeat(" s", n) + strings.Repeat(" 0", n) }
 	for line, want := range map[string]string{
 		streams(MaxKeys):     "",
 		streams(MaxKeys + 1): "ERR 'xread' has 16385 keys, the limit is 16384: split it",

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/frontend/txn"
@@ -35,10 +36,19 @@ func (s *Server) admit(cmd command.Parsed) kv.ReplyError {
 	if err := s.sizes.Check(cmd); err != "" {
 		return err
 	}
-	if inner := cmd.Unwrap(); inner.Spec.Meant(inner.Args).DenyOOM() && s.node.OverMemory() {
+	switch inner := cmd.Unwrap(); {
+	case !inner.Spec.Meant(inner.Args).DenyOOM():
+	case s.node.OverMemory():
 		return kv.ErrOutOfMemory
+	case !s.hasRoomFor(limits.Size(inner.Args, len(inner.Keys))):
+		return limits.ErrNoRoom
 	}
 	return ""
+}
+
+// hasRoomFor reports whether a write may add so many bytes, provided that memory is not full.
+func (s *Server) hasRoomFor(bytes int) bool {
+	return bytes <= limits.SmallWrite || s.opts.FreeMemory == nil || int64(bytes) <= s.opts.FreeMemory()
 }
 
 // admitSoon is admit for those who may wait while keys go to make room.

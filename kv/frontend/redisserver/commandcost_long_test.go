@@ -11,12 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/redisserver"
-	"raftkv/kv/frontend/txn"
-	"raftkv/kv/redis/command"
 	"raftkv/shard"
 )
 
@@ -73,31 +70,10 @@ func TestKeysOfACommand(t *testing.T) {
 		for i := range all {
 			all[i] = fmt.Sprintf("{k}%d", i)
 		}
-		ids := slices.Repeat([]string{"0"}, len(all))
-		for _, spec := range command.All() {
-			args := []string{spec.Name}
-			if spec.CountAt == 1 && spec.Step < 2 {
-				args = append(args, fmt.Sprint(len(all)))
-			} else if spec.CountAt > 0 || spec.LastKey != -1 || spec.Step != 1 {
-				continue
-			}
-			for range spec.FirstKey - len(args) {
-				args = append(args, "or")
-			}
-			switch spec.Name {
-			case "xread":
-				p.send(slices.Concat([]string{"xread", "STREAMS"}, all, ids)...)
-			case "xreadgroup":
-				p.send(slices.Concat([]string{"xreadgroup", "GROUP", "g", "c", "STREAMS"}, all, ids)...)
-			default:
-				p.send(append(args, all...)...)
-			}
-			p.want(fmt.Sprintf("ERR '%s' has %d keys, the limit is %d: split it", spec.Name, len(all), limits.MaxKeys))
-			if spec.Name == "exists" || spec.Name == "del" {
-				p.send(append(args, all[1:]...)...)
-				p.want("0")
-			}
-		}
+		p.send(append([]string{"DEL"}, all...)...)
+		p.want("0")
+		p.send(slices.Concat([]string{"BLPOP"}, all, []string{"0"})...)
+		p.want(fmt.Sprintf("ERR 'blpop' has %d keys, the limit is %d: split it", len(all), limits.MaxKeys))
 		p.send(slices.Repeat([]string{"BITFIELD"}, limits.MaxBitfield+1)...)
 		p.want(fmt.Sprintf("ERR 'bitfield' has %d arguments, the limit is %d: split it", limits.MaxBitfield+1, limits.MaxBitfield))
 		p.send("MULTI")
@@ -105,7 +81,9 @@ func TestKeysOfACommand(t *testing.T) {
 		p.send(append([]string{"DEL"}, all[1:]...)...)
 		p.want("QUEUED")
 		p.send("DEL", "{k}")
-		p.want(fmt.Sprintf("ERR 'multi' has %d keys, the limit is %d: split it", len(all), limits.MaxKeys))
+		p.want("QUEUED")
+		p.send("EXEC")
+		p.want("[0 0]")
 	})
 }
 
@@ -132,19 +110,6 @@ func TestKeysOfASlot(t *testing.T) {
 			if len(seen) != want {
 				t.Errorf("%d keys are listed when %s are asked for", len(seen), asked)
 			}
-		}
-		many := `for i = 1, tonumber(ARGV[1]), 5000 do
-			local keys = {}
-			for k = 1, 5000 do keys[k] = '{k}' .. i + k end
-			redis.call('EXISTS', unpack(keys))
-		end`
-		answer := "longer"
-		for until := time.Now().Add(time.Minute); strings.Contains(answer, "longer") && time.Now().Before(until); { // than 5 s, on a busy machine
-			p.send("EVAL", many, "1", "{k}", fmt.Sprint(txn.MaxKeys))
-			answer = p.get()
-		}
-		if want := fmt.Sprintf("ERR a script or transaction uses more than %d keys; nothing of it was done", txn.MaxKeys); answer != want {
-			t.Errorf("%q instead of %q", answer, want)
 		}
 	})
 }

@@ -151,6 +151,11 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 			watches = command.AppendNeeds(slices.Clip(watches), keys[0], need.Data, need.Reply)
 		}
 	}
+	if route.Group != nil {
+		if err := limits.CheckLoggedArgs(route.Group.Level(), watches, args); err != "" {
+			return err.Reply()
+		}
+	}
 	return c.proposeTransaction(slot, keys, command.AppendExec(nil, watches, args), cost.Weight(), queue)
 }
 
@@ -255,6 +260,7 @@ func (c *conn) executeQueued(on *txn.Workspace, q *queued) (kv.Reply, error) {
 	r, failed, err := on.Attempt(call.run)
 	if q.published = call.published; failed {
 		q.published = nil
+		c.server.noteRefusal(call.script.SHA, &r)
 	}
 	return r, err
 }

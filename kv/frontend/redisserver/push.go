@@ -23,7 +23,7 @@ func (c *conn) Push(replies []byte) {
 	p := &c.pushes
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.waiting)+len(replies) > c.server.opts.MaxPushes {
+	if len(p.waiting) > c.server.opts.MaxPushes { // a single message may be larger
 		c.server.Stats.SlowReaders.Add(1)
 		c.nc.Close()
 		return

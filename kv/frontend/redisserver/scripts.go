@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/acl"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
@@ -155,6 +156,7 @@ func (x *scriptCall) runStandalone(on *txn.Workspace) (kv.Reply, error) {
 // finish unwraps the reply of runStandalone and publishes the script's messages, unless the run failed.
 func (x *scriptCall) finish(r kv.Reply) kv.Reply {
 	if r.Kind == kv.Error {
+		x.conn.server.noteRefusal(x.script.SHA, &r)
 		return r
 	}
 	x.conn.publishAll(x.published)
@@ -230,7 +232,9 @@ func (w undeclaredKeysError) Error() string { return fmt.Sprintf("the script nee
 // opposed to returning one, has no effect.
 func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 	x.workspace = on
+	var before int64
 	if on != nil {
+		before = on.Growth()
 		if err := on.Fetch(x.keys); err != nil {
 			return kv.Reply{}, err
 		}
@@ -248,6 +252,8 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 		return kv.Reply{}, err
 	case result.Raised:
 		return kv.Reply{}, kv.ReplyError(result.Reply.Str)
+	case on != nil && !s.hasRoomFor(int(on.Growth()-before)) && !x.script.Flags.AllowOOM:
+		return kv.Reply{}, limits.ErrNoRoom
 	}
 	if x.conn.proxy != nil && (on == nil || on.Group().Level() < agreed.BoundsLevel) {
 		withoutBigNumbers(&result.Reply)
@@ -332,6 +338,8 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	}
 	err := x.conn.server.admit(cmd)
 	switch {
+	case err == limits.ErrNoRoom: // the growth of the whole script decides
+		err = ""
 	case err != kv.ErrOutOfMemory:
 	case x.script.Flags.AllowOOM:
 		err = ""

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"raftkv/kv/frontend/limits"
@@ -248,41 +247,37 @@ func TestScriptsInTransactions(t *testing.T) {
 
 // A transaction that uses too many keys does nothing, whatever its scripts did, and a script that
 // does leaves those after it their keys.
-func TestTooManyKeysInTransactions(t *testing.T) { synctest.Test(t, testTooManyKeysInTransactions) }
-
-func testTooManyKeysInTransactions(t *testing.T) {
-	const most = 4 * limits.MaxKeys
-	script := func(keys int) []string {
-		args := []string{"EVAL", "return 1", fmt.Sprint(keys)}
-		for i := range keys {
-			args = append(args, fmt.Sprintf("{a}%d", i))
-		}
-		return args
+func TestTooManyKeysInTransactions(t *testing.T) {
+	const limit = 100 << 10
+	script := func(keys int) []string { // with keys of 1000 bytes
+		const text = "for i = 1, ARGV[1] + 0 do redis.call('exists', '{a}' .. string.rep('k', 994) .. 100 + i) end"
+		return []string{"EVAL", text, "0", fmt.Sprint(keys)}
 	}
-	g := newFakeGroup(1)
-	g.store.TrackDeletions()
-	p := serveInMemory(t, redisserver.Options{}, g).dial(t) // in virtual time, script.MaxTime cannot pass first
-	for _, x := range []struct {
-		command []string
-		want    string
-	}{
-		{[]string{"MULTI"}, "OK"},
-		{[]string{"SET", "{a}x", "1"}, "QUEUED"},
-		{script(most - 1), "QUEUED"},
-		{[]string{"EXISTS", "{a}y", "{a}z"}, "QUEUED"},
-		{[]string{"EXEC"}, "ERR a script or transaction uses more than 65536 keys; nothing of it was done"},
-		{[]string{"GET", "{a}x"}, "(nil)"},
-		{[]string{"MULTI"}, "OK"},
-		{script(most + 1), "QUEUED"},
-		{[]string{"SET", "{a}1", "v"}, "QUEUED"},
-		{[]string{"GET", "{a}1"}, "QUEUED"},
-		{[]string{"EXEC"}, "[ERR a script or transaction uses more than 65536 keys; nothing of it was done OK v]"},
-		{[]string{"GET", "{a}1"}, "v"},
-	} {
-		if got := p.do(x.command...); got != x.want {
-			t.Errorf("%.40q: %.200q instead of %q", x.command, got, x.want)
+	const most = limit / (1000 + limits.KeyOverhead)
+	eachWay(t, redisserver.Options{MaxCommand: limit}, func(t *testing.T, w *world) {
+		p := w.dial(t)
+		for _, x := range []struct {
+			command []string
+			want    string
+		}{
+			{[]string{"MULTI"}, "OK"},
+			{[]string{"SET", "{a}x", "1"}, "QUEUED"},
+			{script(most), "QUEUED"},
+			{[]string{"EXISTS", "{a}" + strings.Repeat("y", 1000)}, "QUEUED"},
+			{[]string{"EXEC"}, `ERR the keys .* \(flag --max-command\); nothing of it was done`},
+			{[]string{"GET", "{a}x"}, `\(nil\)`},
+			{[]string{"MULTI"}, "OK"},
+			{script(most + 1), "QUEUED"},
+			{[]string{"SET", "{a}1", "v"}, "QUEUED"},
+			{[]string{"GET", "{a}1"}, "QUEUED"},
+			{[]string{"EXEC"}, `\[ERR the keys .* nothing of it was done OK v\]`},
+			{[]string{"GET", "{a}1"}, "v"},
+		} {
+			if got := p.do(x.command...); !regexp.MustCompile("^" + x.want + "$").MatchString(got) {
+				t.Errorf("%.40q: %.200q instead of %q", x.command, got, x.want)
+			}
 		}
-	}
+	})
 }
 
 var digest = regexp.MustCompile("[0-9a-f]{40}")

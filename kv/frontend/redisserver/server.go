@@ -40,6 +40,7 @@ type Options struct {
 	MaxClients int
 	MaxKey     int                   // bytes
 	MaxValue   int                   // bytes
+	MaxCommand int                   // bytes; see limits.Sizes
 	Password   string                // of the user default, if Access is nil; empty: AUTH is not needed
 	Access     *access.Authenticator // who may do what; nil: whoever has Password may do everything
 	// WriteTimeout closes connections of clients that do not read their replies.
@@ -57,15 +58,17 @@ type Options struct {
 	// MaxPushes is how many bytes may wait for a client that others have for it, as for MONITOR;
 	// then its connection is closed.
 	MaxPushes int
-	Hurry     timing.Hurry // nil: the process always has the same processors
-	Version   string
-	Now       func() time.Time // the node's clock; nil: the machine's
-	Faults    Faults           // of RAFTKV.FAULT; nil: it is refused
-	Sentinel  Sentinel         // of SENTINEL; nil: it is refused
-	Logger    *slog.Logger
-	Trace     *eventlog.Tracer // nil: no trace
-	Tracking  *tracking.Table  // is told of what changes; nil: of nothing
-	Blocked   *blocking.Queues // likewise
+	// FreeMemory returns the bytes that a write may add, which are negative beyond the limit; nil: there is no limit.
+	FreeMemory func() int64
+	Hurry      timing.Hurry // nil: the process always has the same processors
+	Version    string
+	Now        func() time.Time // the node's clock; nil: the machine's
+	Faults     Faults           // of RAFTKV.FAULT; nil: it is refused
+	Sentinel   Sentinel         // of SENTINEL; nil: it is refused
+	Logger     *slog.Logger
+	Trace      *eventlog.Tracer // nil: no trace
+	Tracking   *tracking.Table  // is told of what changes; nil: of nothing
+	Blocked    *blocking.Queues // likewise
 
 	ClientFaults *faultinject.Set // nil: faults are not enabled
 
@@ -112,6 +115,7 @@ type Server struct {
 	sizes        limits.Sizes
 	inboxes      inbox.Bounds
 	scripts      *script.Cache
+	refusals     refusalLog
 
 	pause    clients.Pause
 	slow     *stats.Slowlog
@@ -171,10 +175,10 @@ func New(node Node, opts Options) *Server {
 	if opts.Forwarding != nil {
 		scripts = routing.New(ctx, opts.Forwarding, opts.Addr)
 	}
-	s.sizes = limits.Sizes{MaxKey: opts.MaxKey, MaxValue: opts.MaxValue}
+	s.sizes = limits.Sizes{MaxKey: opts.MaxKey, MaxValue: opts.MaxValue, MaxCommand: opts.MaxCommand}
 	s.inboxes.MaxValue, s.inboxes.MaxAhead = opts.MaxValue, opts.MaxAhead
 	s.largeReplies = semaphore.NewWeighted(largeShares)
-	s.txns = txn.NewRunner(ctx, txn.Options{Router: scripts, Hurry: opts.Hurry, MaxValue: opts.MaxValue, OnReply: s.RecordReply})
+	s.txns = txn.NewRunner(ctx, txn.Options{Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply})
 	s.SetMaxClients(opts.MaxClients)
 	return s
 }

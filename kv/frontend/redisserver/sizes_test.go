@@ -3,6 +3,7 @@ package redisserver_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"raftkv/kv/frontend/limits"
@@ -11,17 +12,18 @@ import (
 
 // Large values are refused once they are too much together, and nothing is done.
 func TestSizeOfACommand(t *testing.T) {
-	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+	eachWay(t, redisserver.Options{MaxCommand: 4 << 20}, func(t *testing.T, w *world) {
 		p := w.dial(t)
 		value := strings.Repeat("v", 1<<20)
-		limit := limits.MaxCommandBytes(len(value))
+		limit := 4 << 20
 		args := []string{"MSET"}
 		for i := range limit / len(value) {
 			args = append(args, fmt.Sprint("{k}", i), value)
 		}
 		beyond := func(name string) {
 			t.Helper()
-			if got := p.get(); !strings.HasPrefix(got, "ERR '"+name+"' has ") || !strings.Contains(got, fmt.Sprintf("the limit is %d", limit)) {
+			want := fmt.Sprintf("the limit is %d (flag --max-command)", limit)
+			if got := p.get(); !strings.HasPrefix(got, "ERR '"+name+"' has ") || !strings.Contains(got, want) {
 				t.Errorf("%.200q", got)
 			}
 		}
@@ -42,13 +44,13 @@ func TestSizeOfACommand(t *testing.T) {
 
 // WATCH is bounded as the transaction is: EXEC sends the keys, too.
 func TestSizeOfWatchedKeys(t *testing.T) {
-	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+	eachWay(t, redisserver.Options{MaxCommand: 4 << 20}, func(t *testing.T, w *world) {
 		p := w.dial(t)
 		key := func(i, size int) string { return fmt.Sprintf("{k}%0*d", size-3, i) }
 		if got, want := p.do("WATCH", key(0, redisserver.DefaultMaxKey+1)), fmt.Sprintf("the limit is %d", redisserver.DefaultMaxKey); !strings.Contains(got, want) {
 			t.Errorf("%.200q instead of %q", got, want)
 		}
-		fit := limits.MaxCommandBytes(1<<20) / (redisserver.DefaultMaxKey + 16)
+		fit := 4 << 20 / (redisserver.DefaultMaxKey + limits.ArgOverhead + limits.KeyOverhead)
 		for i := range fit {
 			if got := p.do("WATCH", key(i, redisserver.DefaultMaxKey)); got != "OK" {
 				t.Fatalf("key %d: %.200q", i, got)
@@ -74,5 +76,24 @@ func TestAnswersThatQuote(t *testing.T) {
 		if got := p.do("RAFTKV.SHOW", "k", strings.Repeat("x", 200), "ALIVE"); !strings.HasPrefix(got, "ERR a restore is named") {
 			t.Errorf("%.200q", got)
 		}
+	})
+}
+
+// A large write must fit into the free memory. A script is judged by its net growth, so it may move a backlog.
+func TestLargeWritesNeedFreeMemory(t *testing.T) {
+	var free atomic.Int64
+	eachWay(t, redisserver.Options{FreeMemory: free.Load}, func(t *testing.T, w *world) {
+		p, value := w.dial(t), strings.Repeat("v", 700<<10)
+		free.Store(1 << 20)
+		p.send("MSET", "{k}1", value, "{k}2", value)
+		p.want(string(limits.ErrNoRoom))
+		p.send("EVAL", "for i = 1, 2 do redis.call('set', '{k}' .. i, ARGV[1]) end", "0", value)
+		p.want(string(limits.ErrNoRoom))
+		free.Store(2 << 20)
+		p.send("MSET", "{k}1", value, "{k}2", value)
+		p.want("OK")
+		free.Store(0)
+		p.send("EVAL", "for i = 1, 2 do redis.call('rename', '{k}' .. i, '{k}moved' .. i) end return 1", "0")
+		p.want("1")
 	})
 }

@@ -20,11 +20,12 @@ type transaction struct {
 	active  bool
 	broken  bool // a command could not be queued: EXEC refuses
 	queue   []*queued
-	bytes   int
-	keys    int
+	bytes   int // see limits.Size
+	growth  int // of the commands that may add data
 	watches []command.Watch
-	missing []missing // of the watched keys
-	db      int       // that was selected before MULTI
+	watched map[string]bool // their keys
+	missing []missing       // of the watched keys
+	db      int             // that was selected before MULTI
 }
 
 // missing is a watched key that was not there, with what store.Gone said. The log does not tell whether it has come
@@ -65,9 +66,6 @@ func (t *transaction) holds(spec *command.Spec) *command.Spec {
 	return spec
 }
 
-// room is what an argument takes of a transaction's bytes, in memory and in the log.
-func room(arg []byte) int { return len(arg) + 16 }
-
 // enqueue keeps a command for EXEC. All its checks happen now, so that EXEC can
 // refuse the whole. False: see inline.
 func (c *conn) enqueue(cmd command.Parsed) bool {
@@ -92,15 +90,15 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 			err = c.router.Redirect(route, slot)
 		}
 	}
-	size := 0
-	for _, a := range args {
-		size += room(a)
-	}
+	size := limits.Size(args, max(len(cmd.Keys), 1))
 	if err == "" {
 		err = c.server.sizes.CheckBytes("multi", c.multi.bytes+size)
 	}
-	if c.multi.keys += max(len(cmd.KeyRange), 1); err == "" {
-		err = limits.CheckKeyCount("multi", c.multi.keys)
+	if spec.Meant(args).DenyOOM() {
+		c.multi.growth += size
+	}
+	if err == "" && !c.server.hasRoomFor(c.multi.growth) {
+		err = limits.ErrNoRoom
 	}
 	if err != "" {
 		return c.refuse(spec, err)
@@ -152,7 +150,7 @@ func discard(c *conn, _ [][]byte) kv.Reply {
 }
 
 func unwatch(c *conn, _ [][]byte) kv.Reply {
-	c.multi.watches, c.multi.missing, c.multi.bytes = nil, nil, 0
+	c.multi.watches, c.multi.watched, c.multi.missing, c.multi.bytes = nil, nil, nil, 0
 	return kv.OK
 }
 
@@ -163,29 +161,24 @@ func watchForExec(c *conn, args [][]byte) kv.Reply {
 		return kv.ErrorReply("ERR WATCH inside MULTI is not allowed")
 	}
 	cmd := command.Parse(args)
-	size := c.multi.bytes // of the keys that are watched already: EXEC sends all of them
-	for _, key := range args[1:] {
-		size += room(key)
-	}
-	name, keys := cmd.Spec.Name, len(c.multi.watches)+len(cmd.Keys)
-	if err := cmp.Or(limits.CheckKeyCount(name, keys), c.server.sizes.Check(cmd), c.server.sizes.CheckBytes(name, size)); err != "" {
+	size := c.multi.bytes + limits.Size(cmd.Keys, len(cmd.Keys)) // EXEC also sends the keys that are watched already
+	if err := cmp.Or(c.server.sizes.Check(cmd), c.server.sizes.CheckBytes(cmd.Spec.Name, size)); err != "" {
 		return err.Reply()
 	}
 	marks := c.marks(args)
 	if marks.Kind != kv.Array || len(marks.Elems) != len(args)-1 {
 		return marks
 	}
-	seen := make(map[string]bool, len(c.multi.watches)+len(args))
-	for _, w := range c.multi.watches {
-		seen[string(w.Key)] = true
+	if c.multi.watched == nil {
+		c.multi.watched = make(map[string]bool, len(cmd.Keys))
 	}
 	for i, key := range args[1:] {
 		mark := marks.Elems[i].Elems
-		if seen[string(key)] || len(mark) == 0 { // the first look counts
+		if c.multi.watched[string(key)] || len(mark) == 0 { // the first look counts
 			continue
 		}
-		seen[string(key)] = true
-		c.multi.bytes += room(key)
+		c.multi.watched[string(key)] = true
+		c.multi.bytes += len(key) + limits.ArgOverhead + limits.KeyOverhead
 		key = bytes.Clone(key)
 		c.multi.watches = append(c.multi.watches, command.Watch{Key: key, Mark: uint64(mark[0].Int)})
 		if len(mark) == 3 {

@@ -53,7 +53,7 @@ func (mgr *Manager) sendMessage(peer string, publish []byte) {
 		u = new(sendQueue)
 		mgr.messages.to[peer] = u
 	}
-	if len(u.waiting)+len(publish) > maxQueuedBytes {
+	if len(u.waiting) > maxQueuedBytes { // a single message may be larger
 		u.lost = errors.New("more is published than the node takes")
 		return
 	}

@@ -121,7 +121,7 @@ func (p *Workspace) search(args [][]byte) kv.Reply {
 	return reply
 }
 
-// flushDatabase deletes the keys of a database page by page, so that one with more than MaxKeys fails early.
+// flushDatabase deletes the keys of a database page by page, so that one with too many keys fails early.
 func (p *Workspace) flushDatabase(db int) error {
 	prefix := database.Prefix(db)
 	scan := [][]byte{[]byte("scan"), []byte("0"), []byte("match"), []byte(prefix + "*"), []byte("count"), []byte("4096")}

@@ -48,17 +48,18 @@ type batch struct {
 
 // job is a waiting or running Job.
 type job struct {
-	seq      uint64
-	slot     uint16
-	keys     []string // sorted and distinct
-	used     [][]byte // keys used by the last run
-	run      Job
-	tries    int  // runs that ended in a conflict
-	snapshot bool // the next run needs Workspace.takeSnapshot
-	running  bool
-	reply    kv.Reply
-	since    time.Time
-	done     chan struct{}
+	seq       uint64
+	slot      uint16
+	keys      []string // sorted and distinct
+	used      [][]byte // keys used by the last run
+	run       Job
+	tries     int  // runs that ended in a conflict
+	snapshot  bool // the next run needs Workspace.takeSnapshot
+	running   bool
+	blockedAt int // index in keys: see mayJoin
+	reply     kv.Reply
+	since     time.Time
+	done      chan struct{}
 }
 
 // addKeys adds keys to the job's lock set.
@@ -132,10 +133,12 @@ func (a *lockQueues) mayJoin(j *job, b *batch) bool {
 	if j.slot != b.slot && (j.slot < shard.Slots || b.slot < shard.Slots) {
 		return false
 	}
-	for _, key := range j.keys {
-		if l := a.byKey[key]; l.waiting[0] != j || l.holder != nil && l.holder != b {
+	for range j.keys { // starting at the key that blocked it last: a job is tried once for each of its keys
+		j.blockedAt %= len(j.keys)
+		if l := a.byKey[j.keys[j.blockedAt]]; l.waiting[0] != j || l.holder != nil && l.holder != b {
 			return false
 		}
+		j.blockedAt++
 	}
 	return true
 }

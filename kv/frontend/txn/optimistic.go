@@ -51,9 +51,9 @@ type Job func(*Workspace) (kv.Reply, error)
 
 // Options configures a Runner.
 type Options struct {
-	Router   *routing.Router
-	Hurry    timing.Hurry
-	MaxValue int
+	Router *routing.Router
+	Hurry  timing.Hurry
+	limits.Sizes
 	// OnReply is called for statistics with the reply of each completed job, and the time at which it arrived.
 	OnReply func(group uint32, write bool, r *kv.Reply, start time.Time)
 }
@@ -206,6 +206,7 @@ func (r *Runner) runInWorkspace(g routing.Group, slot uint16, batch []*job) (x *
 		return new(Workspace), 0, err
 	}
 	x = newWorkspace(g, slot, r.MaxValue)
+	x.maxSize = r.CommandLimit()
 	if slices.ContainsFunc(batch, func(j *job) bool { return j.snapshot }) {
 		x.takeSnapshot()
 	}
@@ -216,7 +217,7 @@ func (r *Runner) runInWorkspace(g routing.Group, slot uint16, batch []*job) (x *
 // runAll runs jobs until the batch's time or size budget is spent, but at least one.
 func (x *Workspace) runAll(batch []*job) (n int, err error) {
 	start := time.Now()
-	for n < len(batch) && (n == 0 || time.Since(start) < batchTime && x.fetchedBytes+x.usage.Data+x.usage.Reply < group.MaxEntryWeight/2) {
+	for n < len(batch) && (n == 0 || x.hasRoom(start)) {
 		j := batch[n]
 		x.job++
 		j.reply, _, err = x.Attempt(j.run)
@@ -226,7 +227,15 @@ func (x *Workspace) runAll(batch []*job) (n int, err error) {
 		}
 		n++
 	}
+	if err := x.validate(); err != nil {
+		return 0, err
+	}
 	return n, nil
+}
+
+// hasRoom reports whether another job may join a batch that began at start.
+func (x *Workspace) hasRoom(start time.Time) bool {
+	return time.Since(start) < batchTime && x.fetchedBytes+x.usage.Data+x.usage.Reply+int64(x.keyBytes+x.size) < group.MaxEntryWeight/2
 }
 
 // AsJobError reports whether err is the job's own failure, which becomes its reply. Any other error invalidates the
@@ -238,7 +247,7 @@ func AsJobError(err error) (own kv.ReplyError, ok bool) {
 // commit proposes the workspace's transaction and waits for the result. A nil array means that the state machine's
 // validation failed; commit then returns errConflict.
 func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
-	raw, err := x.encodeTransaction(limits.MaxCommandBytes(r.MaxValue))
+	raw, err := x.encodeTransaction(x.maxSize)
 	if err != nil {
 		return kv.Reply{}, err
 	}

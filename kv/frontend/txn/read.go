@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -26,12 +27,14 @@ func (r *Runner) Read(g routing.Group, slot uint16, run Job) kv.Reply {
 			return routing.ErrorOf(err).Reply()
 		}
 		on := newReadWorkspace(g, r.workspaceSlot(slot), r.MaxValue)
+		on.maxSize = r.CommandLimit()
 		if snapshot {
 			on.takeSnapshot()
 		}
 		var reply kv.Reply
 		var err error
 		timing.RunLong(r.Hurry, func() { reply, err = run(on) })
+		err = cmp.Or(on.validate(), err)
 		on.Close()
 		snapshot = on.wantsSnapshot
 		if err == nil {
@@ -70,6 +73,7 @@ func Execute(g routing.Group, cmd command.Parsed) kv.Reply {
 			on.takeSnapshot()
 		}
 		reply, err := on.Execute(cmd)
+		err = cmp.Or(on.validate(), err)
 		on.Close()
 		snapshot = on.wantsSnapshot
 		switch {

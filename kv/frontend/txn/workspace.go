@@ -45,7 +45,9 @@ import (
 //
 //   - All copies belong to one state of the group. Each fetch first revalidates the read set and fails with errConflict
 //     if a key has changed, so a script sees a consistent state of the keys that it names. KEYS, SCAN and DBSIZE may
-//     see phantoms (keyspace.go).
+//     see phantoms (keyspace.go). Beyond smallReadSet that would take quadratic time in a busy group. A fetch then
+//     validates only the B-trees, and all keys each time their number has doubled. validate checks the rest before any
+//     reply is used.
 //   - Every key that a job has read or written is in the read set, and becomes a precondition of the log entry.
 //   - The group's state does not change before that entry is applied.
 type Workspace struct {
@@ -70,6 +72,13 @@ type Workspace struct {
 	readAt  int64  // the state's clock at that index
 	readSet []*readEntry
 	byKey   map[string]*readEntry
+
+	trees     []*readEntry // the large collections of readSet
+	validated int          // length of readSet at its last full validation
+	partial   bool         // keys were read at a later index than that
+	keyBytes  int          // size of readSet
+	maxSize   int          // of keyBytes and the writes together
+	copied    int64        // bytes of the store that are copies: see Growth
 
 	// Strings are logged as their final values. Once a collection is involved, the executed commands are logged
 	// instead, because its value may be large.
@@ -96,10 +105,8 @@ type readEntry struct {
 	job         int  // the last job that used it
 }
 
-// MaxKeys bounds the read set, because all of it is revalidated at each fetch that follows a write to the group.
-const MaxKeys = 4 * limits.MaxKeys
-
-var errScriptKeys = kv.ReplyError(fmt.Sprintf("ERR a script or transaction uses more than %d keys; nothing of it was done", MaxKeys))
+// smallReadSet is the number of keys up to which every fetch validates the whole read set.
+const smallReadSet = 1024
 
 // fetchAborted is the panic value that unwinds a command when a B-tree node cannot be fetched. run recovers it.
 type fetchAborted struct{}
@@ -108,10 +115,14 @@ type fetchAborted struct{}
 var errConflict = errors.New("a key has changed")
 
 // tooLargeError means that the effects of the jobs do not fit into one log entry.
-type tooLargeError struct{ bytes, limit int }
+type tooLargeError struct{ text kv.ReplyError }
 
-func (e tooLargeError) Error() string {
-	return fmt.Sprintf("ERR the keys of the script and what it changes have %d bytes, the limit is %d; nothing of it was done", e.bytes, e.limit)
+func (e tooLargeError) Error() string { return string(e.text) }
+
+// errSize is the refusal of keys and writes of so many bytes.
+func (p *Workspace) errSize(bytes int) kv.ReplyError {
+	return kv.ReplyError(fmt.Sprintf("ERR the keys and writes of the script or transaction have at least %d bytes, "+
+		"the limit is %d (flag --max-command); nothing of it was done", bytes, p.maxSize))
 }
 
 // storePool recycles the stores of closed workspaces. Creating a store takes much longer than most scripts.
@@ -120,7 +131,11 @@ var storePool = sync.Pool{New: func() any { return store.New() }}
 // newWorkspace returns a workspace for jobs that may write. The caller must close it.
 func newWorkspace(g routing.Group, slot uint16, maxValue int) *Workspace {
 	now := g.Now()
+	if r, ok := routing.WithoutFence(g).(replica); ok { // replicas execute the writes under the limit in their log
+		maxValue = min(maxValue, r.State().MaxValue())
+	}
 	p := &Workspace{group: g, slot: slot, now: now, limit: g.Limits(), ctx: execute.Ctx{MaxValue: maxValue, Now: now.UnixMilli(), Tentative: true, Level: g.Level()}, byKey: make(map[string]*readEntry)}
+	p.maxSize = limits.DefaultMaxCommand
 	p.ctx.Fetch = func(key []byte) {
 		if err := p.Fetch([][]byte{key}); err != nil {
 			p.fetchErr = err
@@ -155,20 +170,24 @@ func (p *Workspace) Close() {
 	if p.ctx.Store == nil {
 		return
 	}
-	p.ctx.Store.Reset()
-	storePool.Put(p.ctx.Store)
+	if len(p.readSet) <= smallReadSet {
+		p.ctx.Store.Reset()
+		storePool.Put(p.ctx.Store)
+	}
 	p.ctx.Store = nil
 }
 
 // Fetch copies the keys that are not yet in the workspace and adds them to the read set.
 func (p *Workspace) Fetch(keys [][]byte) error {
 	var wanted []*readEntry
+	keyBytes := p.keyBytes
 	for _, key := range keys {
 		c := p.byKey[string(key)]
 		if c == nil {
 			c = &readEntry{key: bytes.Clone(key), job: -1}
 			p.byKey[string(key)] = c
 			wanted = append(wanted, c)
+			keyBytes += len(key) + limits.KeyOverhead
 		}
 		if c.job != p.job {
 			c.job = p.job
@@ -178,8 +197,10 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 	if len(wanted) == 0 {
 		return nil
 	}
-	err := error(errScriptKeys)
-	if len(p.readSet)+len(wanted) <= MaxKeys {
+	var err error
+	if keyBytes > p.maxSize {
+		err = p.errSize(keyBytes)
+	} else {
 		p.group.View(func(st *store.Store) { err = p.validateAndRead(st, wanted) })
 	}
 	if err != nil {
@@ -188,8 +209,12 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 		}
 		return err
 	}
+	before := p.ctx.Store.Bytes()
 	for _, c := range wanted {
 		if c.exists {
+			if _, large := store.CollectionOf(c.key, c.original); large {
+				p.trees = append(p.trees, c)
+			}
 			p.collections = p.collections || c.original.Kind != store.String
 			p.ctx.Store.RaiseVersion(shard.Slot(c.key), c.original.Version) // see written
 			p.ctx.Store.WithoutUndo(func() {
@@ -197,8 +222,26 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 			})
 		}
 	}
-	p.readSet = append(p.readSet, wanted...)
+	p.readSet, p.keyBytes = append(p.readSet, wanted...), keyBytes
+	p.copied += p.ctx.Store.Bytes() - before
 	return nil
+}
+
+// Growth estimates the bytes by which the writes so far enlarge the group's state. It may be negative.
+func (p *Workspace) Growth() int64 {
+	if p.ctx.Store == nil {
+		return 0
+	}
+	return p.ctx.Store.Bytes() - p.copied - p.fetchedBytes
+}
+
+// validate completes the validation of a large read set. It must succeed before the reply of a job is used.
+func (p *Workspace) validate() (err error) {
+	if p.partial {
+		p.validated, p.index = 0, 0
+		p.group.View(func(st *store.Store) { err = p.validateAndRead(st, nil) })
+	}
+	return err
 }
 
 // validateAndRead checks that the read set is still current, then reads the wanted keys from the same state. It is
@@ -208,10 +251,17 @@ func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error 
 		return kv.ErrUnserved
 	}
 	if index := st.Index(); index != p.index { // at the same index nothing can have changed
-		for _, c := range p.readSet {
+		check, partial := p.trees, len(p.readSet) > smallReadSet && len(p.readSet) < 2*p.validated
+		if !partial {
+			check = p.readSet
+		}
+		for _, c := range check {
 			if !c.stillValid(st) {
 				return errConflict
 			}
+		}
+		if p.partial = partial; !partial {
+			p.validated = len(p.readSet)
 		}
 		p.index, p.readAt = index, st.Clock()
 	}
@@ -324,13 +374,10 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 		if args = p.commandToLog(spec, args, &reply, was); args == nil {
 			return reply, nil
 		}
-		for _, a := range args {
-			p.size += len(a)
-		}
-		if limit := limits.MaxCommandBytes(p.ctx.MaxValue); p.size <= limit {
+		if p.size += limits.Size(args, 0); p.keyBytes+p.size <= p.maxSize {
 			p.commands = append(p.commands, args)
 		} else if p.collections {
-			return kv.Reply{}, tooLargeError{p.size, limit}
+			return kv.Reply{}, tooLargeError{p.errSize(p.keyBytes + p.size)}
 		}
 	}
 	return reply, nil
@@ -424,8 +471,8 @@ func (p *Workspace) encodeTransaction(limit int) ([]byte, error) {
 		}
 	}
 	if p.collections {
-		if commands = p.timeIndependentCommands(); p.size > limit {
-			return nil, tooLargeError{p.size, limit}
+		if commands = p.timeIndependentCommands(); p.keyBytes+p.size > limit {
+			return nil, tooLargeError{p.errSize(p.keyBytes + p.size)}
 		}
 	}
 	if len(commands) == 0 {
@@ -437,9 +484,12 @@ func (p *Workspace) encodeTransaction(limit int) ([]byte, error) {
 	if p.collections && p.ctx.Level >= agreed.BoundsLevel {
 		watches = command.AppendNeeds(watches, p.readSet[0].key, p.usage.Data, p.usage.Reply)
 	}
+	if err := limits.CheckLoggedArgs(p.ctx.Level, watches, commands); err != "" {
+		return nil, tooLargeError{err}
+	}
 	raw := command.AppendExec(nil, watches, commands)
 	if len(raw) > limit {
-		return nil, tooLargeError{len(raw), limit}
+		return nil, tooLargeError{p.errSize(len(raw))}
 	}
 	return raw, nil
 }

@@ -2,6 +2,8 @@ package txn
 
 import (
 	"bytes"
+	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -146,5 +148,22 @@ func TestScriptsCollectionIsItsOwn(t *testing.T) {
 	mustExecute(t, p, "RPUSH {t}new"+strings.Repeat(" new", 2000))
 	if last := mustExecute(t, p, "LINDEX {t}old 0"); string(last.Str) != "old" {
 		t.Errorf("the old list begins with %s", last)
+	}
+}
+
+// A change of a key in a large read set is found before the reply is used, although not every fetch validates it.
+func TestLargeReadSetIsValidated(t *testing.T) {
+	g := newBareGroup()
+	p := g.workspace()
+	defer p.Close()
+	for i := range 2 * smallReadSet {
+		mustExecute(t, p, "GET k"+strconv.Itoa(i))
+	}
+	g.do(1000, "SET other 1")
+	mustExecute(t, p, "GET a")
+	g.do(1000, "SET k7 1")
+	mustExecute(t, p, "GET b")
+	if err := p.validate(); !errors.Is(err, errConflict) {
+		t.Errorf("validation returns %v", err)
 	}
 }

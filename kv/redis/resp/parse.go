@@ -29,6 +29,11 @@ var ErrIncomplete = errors.New("incomplete command")
 //
 // Errors are ErrIncomplete or a ProtocolError.
 func ParseCommand(buf []byte, args [][]byte, maxBulk int) ([][]byte, int, error) {
+	return ParseLongCommand(buf, args, maxBulk, agreed.MaxArgs)
+}
+
+// ParseLongCommand is ParseCommand for a command of up to maxArgs arguments.
+func ParseLongCommand(buf []byte, args [][]byte, maxBulk, maxArgs int) ([][]byte, int, error) {
 	args = args[:0]
 	if len(buf) == 0 {
 		return args, 0, ErrIncomplete
@@ -41,7 +46,7 @@ func ParseCommand(buf []byte, args [][]byte, maxBulk int) ([][]byte, int, error)
 		return args, 0, err
 	}
 	count, ok := parseLength(line[1:])
-	if !ok || count > agreed.MaxArgs {
+	if !ok || count > maxArgs {
 		return args, 0, ProtocolError("invalid multibulk length")
 	}
 	for range count {

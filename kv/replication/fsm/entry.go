@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
+	"raftkv/shard/agreed"
 )
 
 // A raft entry of a group, byte by byte:
@@ -131,7 +132,7 @@ func EachCommand(payload []byte, fn func(args [][]byte)) error {
 	args := space[:0]
 	for len(payload) > 0 {
 		var err error
-		if args, payload, err = nextCommand(payload, args); err != nil {
+		if args, payload, err = nextCommand(payload, args, agreed.MaxLoggedArgs); err != nil {
 			return err
 		}
 		if len(args) > 0 {
@@ -142,8 +143,8 @@ func EachCommand(payload []byte, fn func(args [][]byte)) error {
 }
 
 // nextCommand returns a payload's first command, in space, and what follows it.
-func nextCommand(payload []byte, space [][]byte) (args [][]byte, rest []byte, err error) {
-	args, n, err := resp.ParseCommand(payload, space, math.MaxInt32)
+func nextCommand(payload []byte, space [][]byte, maxArgs int) (args [][]byte, rest []byte, err error) {
+	args, n, err := resp.ParseLongCommand(payload, space, math.MaxInt32, maxArgs)
 	if err != nil {
 		return args, payload, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}

@@ -33,6 +33,9 @@ type Options struct {
 	// Applied, if set, is called after each entry with the commands that it
 	// held and how long it took. It must be quick.
 	Applied func(commands, bytes int, took time.Duration)
+	// Hurry, if set, is called before a large entry is applied, and its result afterwards: heartbeats must not wait for
+	// a processor meanwhile.
+	Hurry func() (slower func())
 	// Tracker, if set, is told before and after entries are executed.
 	Tracker Tracker
 	// Fatal is called once, on its own goroutine's behalf, when the replica
@@ -188,7 +191,13 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	return out
 }
 
+// largeEntry is the size in bytes beyond which applying an entry may take a noticeable part of an election timeout.
+const largeEntry = 4 << 20
+
 func (f *FSM) applyLog(log *raft.Log) any {
+	if len(log.Data) > largeEntry && f.opts.Hurry != nil {
+		defer f.opts.Hurry()()
+	}
 	if f.opts.Tracker == nil {
 		return f.applyEntry(log)
 	}

@@ -24,7 +24,8 @@ import (
 //	6  cross-slot commands in a group that has all slots; collections; FLUSHDB of one
 //	   database; a transaction that found a key missing requires only that it is still missing
 //	7  streams; geo commands; expiry of hash fields
-//	8  limits on the data that an entry creates and on the replies that sessions keep; RENAME displaces collections
+//	8  limits on the data that an entry creates and on the replies that sessions keep; RENAME displaces collections;
+//	   transactions with more than agreed.MaxArgs arguments
 //
 // Any change to the effect of an entry needs a new level.
 const Level = agreed.NewestLevel

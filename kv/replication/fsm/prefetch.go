@@ -11,12 +11,12 @@ type prefetchWindow struct {
 
 // each is EachCommand with prefetching: before it runs a batch, it passes the first argument of each command to
 // prefetch. That argument is usually a key; prefetching anything else is harmless.
-func (w *prefetchWindow) each(payload []byte, prefetch func(keys [][]byte), fn func(args [][]byte)) error {
+func (w *prefetchWindow) each(payload []byte, maxArgs int, prefetch func(keys [][]byte), fn func(args [][]byte)) error {
 	var err error
 	for len(payload) > 0 && err == nil {
 		n, keys := 0, 0
 		for n < len(w.commands) && len(payload) > 0 {
-			if w.commands[n], payload, err = nextCommand(payload, w.commands[n]); err != nil {
+			if w.commands[n], payload, err = nextCommand(payload, w.commands[n], maxArgs); err != nil {
 				break
 			}
 			if len(w.commands[n]) == 0 {

@@ -89,7 +89,7 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 	s.sessions.end(s.store.Clock(), index, s.migrates, s.sessionEnds)
 	changed = any && due <= s.store.Clock()
 
-	err := s.prefetch.each(e.Payload, s.store.PrefetchForWrite, func(args [][]byte) {
+	err := s.prefetch.each(e.Payload, agreed.LoggedArgs(s.level), s.store.PrefetchForWrite, func(args [][]byte) {
 		var r kv.Reply
 		if s.by = from.next(); s.live != nil {
 			s.live.BeginCommand(nil, args, s.by) // what it executes may be another one

@@ -61,6 +61,7 @@ func Open(config Config) (_ *Group, err error) {
 		SnapshotPace: newPace,
 		Applied:      config.Observe.Applied,
 		Tracker:      g.tracker,
+		Hurry:        config.Hurry,
 		Fatal:        g.fatal,
 		MapChanged:   config.MapChanged,
 		GateChanged:  config.GateChanged,
