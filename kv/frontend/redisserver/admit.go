@@ -57,7 +57,15 @@ func (s *Server) admitSoon(cmd command.Parsed) kv.ReplyError {
 	for err == kv.ErrOutOfMemory && s.node.AwaitRoom(s.ctx) {
 		err = s.admit(cmd)
 	}
+	if err == kv.ErrOutOfMemory && cmd.Unwrap().Spec.Moves() && s.reserveHolds(1) {
+		return ""
+	}
 	return err
+}
+
+// reserveHolds reports whether a worker may add so many bytes although memory is full.
+func (s *Server) reserveHolds(bytes int64) bool {
+	return bytes <= 0 || s.opts.FreeMemory != nil && bytes <= s.opts.FreeMemory()+limits.WorkerReserve
 }
 
 // quotes refuses a command whose answer would quote a long argument: sessions keep their answers,

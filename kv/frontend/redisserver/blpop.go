@@ -103,7 +103,7 @@ func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
 	}
-	if err := c.server.admit(cmd); err != "" {
+	if err := c.server.admitSoon(cmd); err != "" {
 		return c.refuse(cmd.Spec, err)
 	}
 	b := &blockedCommand{

@@ -147,6 +147,9 @@ func (x *scriptCall) runStandalone(on *txn.Workspace) (kv.Reply, error) {
 		on.MarkEssential()
 	}
 	r, err := x.run(on)
+	if err == nil && on != nil && x.role == worker {
+		on.MarkWorker()
+	}
 	if x.wrapped = err == nil && r.Kind == kv.Error; x.wrapped {
 		r = kv.ArrayReply(r)
 	}
@@ -212,10 +215,12 @@ type scriptCall struct {
 	readOnly   bool // it must not write
 	selected   int  // the client's database; db is the script's, which can select another one
 
-	workspace *txn.Workspace // of the run
-	db        int
-	wrapped   bool       // see runStandalone
-	published [][][]byte // buffered PUBLISH commands
+	workspace   *txn.Workspace // of the run
+	db          int
+	role        scriptRole
+	usesReserve bool       // it has added data although memory is full
+	wrapped     bool       // see runStandalone
+	published   [][][]byte // buffered PUBLISH commands
 }
 
 var _ script.Host = (*scriptCall)(nil)
@@ -231,7 +236,7 @@ func (w undeclaredKeysError) Error() string { return fmt.Sprintf("the script nee
 // run executes the script in a workspace, which may be nil as long as it uses no key. A script that raises an error, as
 // opposed to returning one, has no effect.
 func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
-	x.workspace = on
+	x.workspace, x.role, x.usesReserve = on, undecided, false
 	var before int64
 	if on != nil {
 		before = on.Growth()
@@ -254,6 +259,8 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 		return kv.Reply{}, kv.ReplyError(result.Reply.Str)
 	case on != nil && !s.hasRoomFor(int(on.Growth()-before)) && !x.script.Flags.AllowOOM:
 		return kv.Reply{}, limits.ErrNoRoom
+	case x.usesReserve && !s.reserveHolds(on.Growth()-before):
+		return kv.Reply{}, kv.ErrOutOfMemory
 	}
 	if x.conn.proxy != nil && (on == nil || on.Group().Level() < agreed.BoundsLevel) {
 		withoutBigNumbers(&result.Reply)
@@ -336,6 +343,9 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	if txn.IsKeyspaceCommand(spec) {
 		return onAllKeys(x.workspace, x.db, spec, args)
 	}
+	if x.role == undecided && renewsLock(x.workspace, cmd) {
+		x.role = worker
+	}
 	err := x.conn.server.admit(cmd)
 	switch {
 	case err == limits.ErrNoRoom: // the growth of the whole script decides
@@ -344,7 +354,9 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	case x.script.Flags.AllowOOM:
 		err = ""
 	default:
-		err = x.conn.server.admitSoon(cmd)
+		if err = x.conn.server.admitSoon(cmd); err == kv.ErrOutOfMemory && x.role == worker {
+			err, x.usesReserve = "", true
+		}
 	}
 	switch {
 	case err != "" && err != kv.ErrCrossSlot:
@@ -357,7 +369,9 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	if err := tooEarly(x.workspace.Group(), cmd, spec.Level >= fsm.CollectionsLevel); err != "" {
 		return err.Reply(), nil
 	}
-	return x.workspace.Execute(cmd)
+	r, failure := x.workspace.Execute(cmd)
+	x.role = x.role.after(spec, &r)
+	return r, failure
 }
 
 // Allows answers redis.acl_check_cmd. If the arguments do not fit the command, only its role is checked.

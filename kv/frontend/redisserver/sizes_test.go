@@ -97,3 +97,36 @@ func TestLargeWritesNeedFreeMemory(t *testing.T) {
 		p.want("1")
 	})
 }
+
+// At full memory workers go on as long as the reserve lasts, and producers are refused.
+func TestWorkersGoOnAtFullMemory(t *testing.T) {
+	var free atomic.Int64
+	eachWay(t, redisserver.Options{FreeMemory: free.Load}, func(t *testing.T, w *world) {
+		p := w.dial(t)
+		p.do("RPUSH", "{q}wait", "a", "b", "c", "d")
+		p.do("SET", "{q}lock", "token")
+		w.node.full.Store(true)
+		eval := func(text string) []string { return []string{"EVAL", text, "2", "{q}wait", "{q}lock"} }
+		take := eval("return redis.call('zadd', '{q}reserved', 1, redis.call('lpop', KEYS[1]) .. string.rep('x', 1000))")
+		for _, x := range []struct {
+			free    int64
+			command []string
+			want    string
+		}{
+			{-1, []string{"RPUSH", "{q}wait", "e"}, "OOM"},
+			{-1, eval("redis.call('del', '{q}none') return redis.call('rpush', KEYS[1], 'e')"), "OOM"},
+			{-1, eval("return redis.call('set', KEYS[2], 'other')"), "OOM"},
+			{-1, eval("return redis.call('set', KEYS[2], 'token', 'px', 30000)"), "OK"},
+			{-1, take, "1"},
+			{-1, []string{"BLMOVE", "{q}wait", "{q}active", "LEFT", "LEFT", "1"}, "b"},
+			{-limits.WorkerReserve, take, "OOM"},
+			{-limits.WorkerReserve, []string{"LMOVE", "{q}wait", "{q}active", "LEFT", "LEFT"}, "OOM"},
+			{-limits.WorkerReserve, []string{"LPOP", "{q}wait"}, "c"},
+		} {
+			free.Store(x.free)
+			if got := p.do(x.command...); !strings.HasPrefix(got, x.want) {
+				t.Errorf("%q with %d bytes free: %q instead of %q", x.command, x.free, got, x.want)
+			}
+		}
+	})
+}

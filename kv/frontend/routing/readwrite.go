@@ -55,6 +55,15 @@ func WriteNeeded(g Group, slot uint16, raw []byte) kv.Reply {
 	return r
 }
 
+// WriteForWorker is Write for a command that a leader with full memory must accept; see group.Proposal.Worker.
+func WriteForWorker(g Group, slot uint16, raw []byte) kv.Reply {
+	p := group.NewProposal()
+	p.Worker = true
+	r := proposeAndWait(g, p, raw)
+	CountWrite(g, slot, len(raw), &r)
+	return r
+}
+
 // Propose is Write without load accounting. For author see group.Proposal.
 func Propose(g Group, author any, raw []byte) kv.Reply { return ProposeWeighted(g, author, 0, raw) }
 

@@ -159,7 +159,7 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 		}
 		x.Close()
 		large, isLarge := errors.AsType[tooLargeError](err)
-		noRoom := reply.Kind == kv.Error && kv.ReplyError(reply.Str) == kv.ErrDiskFull
+		noRoom := reply.Kind == kv.Error && (kv.ReplyError(reply.Str) == kv.ErrDiskFull || kv.ReplyError(reply.Str) == kv.ErrOutOfMemory)
 		switch {
 		case (isLarge || noRoom) && len(b.jobs) > 1: // each may fit alone
 			r.keepFirst(b, 1)
@@ -257,6 +257,8 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	case raw == nil:
 	case x.essentialJobs == len(batch):
 		reply = routing.WriteNeeded(x.group, x.slot, raw)
+	case x.workerJobs == len(batch):
+		reply = routing.WriteForWorker(x.group, x.slot, raw)
 	default:
 		reply = routing.Write(x.group, x.slot, raw)
 	}

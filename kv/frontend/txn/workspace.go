@@ -67,6 +67,7 @@ type Workspace struct {
 	fetchedBytes int64 // size of the B-tree nodes copied so far
 
 	essentialJobs int // jobs that have called MarkEssential
+	workerJobs    int // and MarkWorker
 
 	index   uint64 // applied index at the last validation of the read set
 	readAt  int64  // the state's clock at that index
@@ -164,6 +165,18 @@ func (p *Workspace) Now() time.Time { return p.now }
 // MarkEssential marks the running job as one that is admitted even if memory or disk is nearly full. The batch is
 // admitted only if all of its jobs are marked.
 func (p *Workspace) MarkEssential() { p.essentialJobs++ }
+
+// MarkWorker marks the running job as one that the leader admits at full memory, if all jobs of the batch are marked.
+func (p *Workspace) MarkWorker() { p.workerJobs++ }
+
+// Peek returns the value of a string that has been fetched.
+func (p *Workspace) Peek(key []byte) (value []byte, found bool) {
+	if p.ctx.Store == nil {
+		return nil, false
+	}
+	it, found := p.ctx.Store.Get(key)
+	return it.Value, found && it.Kind == store.String
+}
 
 // Close returns the store to the pool. It is idempotent.
 func (p *Workspace) Close() {

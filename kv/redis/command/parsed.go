@@ -104,3 +104,12 @@ func (p Parsed) TouchedKeys() [][]byte {
 	}
 	return slices.Concat(p.Keys, p.Inner.Keys)
 }
+
+// Moves reports whether the command hands existing elements to a worker. It adds little data, although it is DenyOOM.
+func (s *Spec) Moves() bool {
+	switch s.Name {
+	case "lmove", "blmove", "rpoplpush", "brpoplpush":
+		return true
+	}
+	return false
+}

@@ -23,15 +23,16 @@ const (
 	CallLeaseKeys uint8 = 27 // lease -> nothing
 )
 
-// flagNeeded, the lowest bit of the flags, is Proposal.Needed. The other bits hold the bit length of Proposal.Weight,
-// which releases before feature level 8 neither send nor read.
-const flagNeeded = 1
+// flagNeeded, the lowest bit of the flags, is Proposal.Needed. The highest is Proposal.Worker, and the others hold the
+// bit length of Proposal.Weight. Releases before feature level 8 send and read only the lowest.
+const flagNeeded, flagWorker = 1, 1 << 7
 
 // Proposal holds the fields of a group.Proposal that are sent to the leader.
 type Proposal struct {
 	Commands []byte
 	Ends     []int
 	Needed   bool  // execute it even on a nearly full disk
+	Worker   bool  // execute it even at full memory
 	Weight   int64 // not negative; arrives rounded up to one less than a power of two
 }
 
@@ -54,6 +55,9 @@ func (r Request) Encode(group uint32) []byte {
 		flags := byte(bits.Len64(uint64(p.Weight))) << 1 //nolint:gosec // not negative
 		if p.Needed {
 			flags |= flagNeeded
+		}
+		if p.Worker {
+			flags |= flagWorker
 		}
 		dst = binary.AppendUvarint(append(dst, flags), uint64(len(p.Ends)))
 		from := 0
@@ -100,7 +104,8 @@ func readProposal(src []byte) (p Proposal, rest []byte, err error) {
 	if !ok || commands == 0 {
 		return p, nil, errors.New("a proposal without commands")
 	}
-	p = Proposal{Needed: flags&flagNeeded != 0, Weight: 1<<min(flags>>1, 32) - 1, Ends: make([]int, 0, commands)}
+	p = Proposal{Needed: flags&flagNeeded != 0, Worker: flags&flagWorker != 0, Ends: make([]int, 0, commands)}
+	p.Weight = 1<<min((flags&^flagWorker)>>1, 32) - 1
 	size := 0
 	for range commands {
 		var n int

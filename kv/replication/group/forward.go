@@ -61,7 +61,8 @@ func (f *Forwarder) LeaseKeys(ctx context.Context, keys [][]byte) (release func(
 func (f *Forwarder) send(batch []*Proposal) inflightBatch {
 	proposals := make([]forward.Proposal, len(batch))
 	for i, p := range batch {
-		proposals[i] = forward.Proposal{Commands: p.Commands, Ends: p.Ends, Needed: p.Needed, Weight: min(p.Weight, MaxEntryWeight)}
+		proposals[i] = forward.Proposal{Commands: p.Commands, Ends: p.Ends, Needed: p.Needed, Weight: min(p.Weight, MaxEntryWeight),
+			Worker: p.Worker}
 	}
 	send := f.follower.Prepare(proposals)
 	return inflightBatch{outcome: func() (any, error) { return send() }, ended: func(any, error) {}}
@@ -93,9 +94,9 @@ func (g *Group) serveForwarded(ctx context.Context, payload []byte) ([]byte, err
 		var admitted []*Proposal
 		for i, in := range request.Proposals {
 			p := &batch[i]
-			p.Commands, p.Ends, p.Needed, p.Weight = in.Commands, in.Ends, in.Needed, in.Weight
+			p.Commands, p.Ends, p.Needed, p.Worker, p.Weight = in.Commands, in.Ends, in.Needed, in.Worker, in.Weight
 			p.within, p.forwardedBy, p.answered, p.Finished = request.Term, request.Sender, answered, wait.Done
-			if full && !p.mayGoOn() {
+			if full && !p.mayGoOn() && !p.drains() {
 				p.fail(kv.ErrOutOfMemory)
 				continue
 			}

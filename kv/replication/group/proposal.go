@@ -35,6 +35,10 @@ type Proposal struct {
 	// Needed says that the commands are executed on a nearly full disk, too, as long as they are small.
 	Needed bool
 
+	// Worker says that the commands work a queue off, and that the proposing node has checked their growth. A leader
+	// with full memory accepts them.
+	Worker bool
+
 	// Weight estimates the memory that the commands need beyond their arguments, in bytes. Proposals share an entry, and
 	// its limits, only up to MaxEntryWeight.
 	Weight int64
@@ -82,7 +86,7 @@ func (p *Proposal) Reset() {
 	clear(p.Replies)
 	p.Replies, p.Weight = p.Replies[:0], 0
 	p.within, p.forwardedBy, p.term, p.index, p.failure, p.Finished, p.Needed, p.Author = 0, 0, 0, 0, "", nil, false, nil
-	p.Valid = nil
+	p.Valid, p.Worker = nil, false
 }
 
 // Add appends one command, given as a RESP array. It must not change before Reset.
@@ -131,6 +135,19 @@ func (p *Proposal) mayGoOn() bool {
 	frees := p.kind == 0
 	err := fsm.EachCommand(p.Commands, func(args [][]byte) { frees = frees && onlyFrees(args) })
 	return frees && err == nil
+}
+
+// drains reports whether the commands may be executed at full memory because they work a queue off.
+func (p *Proposal) drains() bool {
+	if p.Worker {
+		return true
+	}
+	all := true
+	err := fsm.EachCommand(p.Commands, func(args [][]byte) {
+		spec := command.Lookup(args[0])
+		all = all && spec != nil && (spec.Parse(args).Unwrap().Spec.Moves() || onlyFrees(args))
+	})
+	return all && err == nil
 }
 
 // onlyFrees tells whether a command, or all that are in it, takes no room.
