@@ -18,7 +18,8 @@ import (
 // slow: here it hardly runs for longer than a dead one is waited for.
 func TestDeadAndSlowRestore(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{cluster.Steady}}) // each new leader waits for the dead one anew
-	const keys = 50000                                                                 // so that the restore is far from its end when it is killed
+	// With so many keys the restore is far from its end when it is killed.
+	const keys = 50000
 	dir := t.TempDir()
 	file := func(name string, size int) string {
 		var commands strings.Builder

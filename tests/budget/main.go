@@ -53,7 +53,8 @@ func run(limit string, command []string) error {
 	if err != nil {
 		fmt.Println("FAIL")
 	}
-	fmt.Printf("\nThe tests took %.0f s; on two quiet cores they may take %.0f s. The slowest:\n", time.Since(began).Seconds(), budget.Seconds())
+	fmt.Printf("\nThe tests took %.0f s; on two quiet cores they may take %.0f s. The slowest:\n",
+		time.Since(began).Seconds(), budget.Seconds())
 	slices.SortFunc(tests, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
 	for _, t := range tests[:min(10, len(tests))] {
 		fmt.Printf("%6.1f s  %s  %s\n", t.Elapsed, t.Package, t.Test)

@@ -16,7 +16,7 @@ import (
 
 // Scripts that together change more than an entry holds are all done.
 func TestLargeScripts(t *testing.T) {
-	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+	eachWay(t, redisserver.Options{MaxCommand: 4 << 20}, func(t *testing.T, w *world) {
 		var all sync.WaitGroup
 		for i := range 10 {
 			p := w.dial(t)
@@ -32,7 +32,7 @@ func TestLargeScripts(t *testing.T) {
 			t.Error(got)
 		}
 		got := p.do("EVAL", "for i = 1, 9 do redis.call('set', '{k}' .. i, string.rep('y', 1000000)) end", "1", "{k}1")
-		if !strings.HasPrefix(got, "ERR the keys of the script and what it changes have 9000") {
+		if !strings.HasPrefix(got, "ERR the keys and writes of the script or transaction have at least 9000") {
 			t.Error(got)
 		}
 		if got := p.do("GETRANGE", "{k}1", "0", "1"); got != "xx" {

@@ -126,7 +126,8 @@ func transactional(spec *command.Spec) bool {
 		return spec.FirstKey > 0
 	}
 	switch spec.Name {
-	case command.Once, "fcall", "fcall_ro", "monitor", "raftkv.changes", "raftkv.fault", "raftkv.list", "raftkv.watch", "save", "sentinel", "shutdown":
+	case command.Once, "fcall", "fcall_ro", "monitor", "raftkv.changes", "raftkv.fault", "raftkv.list", "raftkv.watch",
+		"save", "sentinel", "shutdown":
 		return false
 	}
 	return !pubsub.Subscribes(spec.Name)

@@ -86,7 +86,8 @@ var differences = map[string]string{
 	"script|flush":        "Covers all nodes.",
 	"script|kill":         "Also ends scripts that have written, and undoes their changes.",
 	"set":                 "IFEQ is Valkey's: set the key if it has this value. IFVERSION sets it if it has this version, 0 if it does not exist; WITHVERSION returns the new one.",
-	"sentinel":            "Only at the standalone port, and only the subcommands that clients need. A wrong master name always gets an error.",
-	"waitaof":             "Returns at once, with 1 and the reply of WAIT: every acknowledged write is on the disks of a quorum.",
-	"wait":                "Returns at once, with the size of a quorum less one: every acknowledged write is on the disks of a quorum.",
+	"sentinel": "Only at the standalone port, and only the subcommands that clients need. " +
+		"A wrong master name always gets an error.",
+	"waitaof": "Returns at once, with 1 and the reply of WAIT: every acknowledged write is on the disks of a quorum.",
+	"wait":    "Returns at once, with the size of a quorum less one: every acknowledged write is on the disks of a quorum.",
 }

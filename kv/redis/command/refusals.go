@@ -51,7 +51,8 @@ var refusals = map[string]kv.ReplyError{
 const (
 	errNoFunctions kv.ReplyError = "ERR there are no functions: SCRIPT LOAD makes a script known to all nodes, and EVALSHA runs it"
 
-	errNoReplication kv.ReplyError = "ERR nodes do not replicate to or from Redis: 'raftkv backup' copies the data out, and 'raftkv restore' in"
+	errNoReplication kv.ReplyError = "ERR nodes do not replicate to or from Redis: " +
+		"'raftkv backup' copies the data out, and 'raftkv restore' in"
 
 	unsaved kv.ReplyError = "ERR there is nothing to save: acknowledged writes are on the disks of a quorum, and snapshots are made when they are due"
 	// noUserFile is why users are neither loaded nor saved.

@@ -13,7 +13,8 @@ import (
 )
 
 // extensions are commands that redis-server 7.0 does not have.
-var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list", "raftkv.move", "raftkv.once", "raftkv.put", "raftkv.show", "raftkv.spop", "raftkv.version", "raftkv.watch",
+var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list",
+	"raftkv.move", "raftkv.once", "raftkv.put", "raftkv.show", "raftkv.spop", "raftkv.version", "raftkv.watch",
 	"sentinel", "waitaof", "hgetdel", "hgetex", "hsetex", "msetex"}
 
 // newSubcommands came to Redis after 7.0.

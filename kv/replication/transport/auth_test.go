@@ -38,7 +38,8 @@ func newGuarded(t *testing.T, password string, held *clustersecret.Held) *guarde
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Transport, err = listenInMemory(Options{Addr: "127.0.0.1:0", Node: "n", Cluster: cluster, Guard: keys, Logger: slog.New(slog.DiscardHandler),
+	n.Transport, err = listenInMemory(Options{Addr: "127.0.0.1:0", Node: "n", Cluster: cluster, Guard: keys,
+		Logger: slog.New(slog.DiscardHandler),
 		Handle: func(context.Context, uint8, []byte) ([]byte, error) { n.asked.Store(true); return nil, nil }})
 	if err != nil {
 		t.Fatal(err)

@@ -21,7 +21,8 @@ func (w *written) Read(b []byte) (int, error)  { return w.Buffer.Read(b) }
 
 // FuzzBeats takes messages with several heartbeats: each gets its answer, or all one refusal.
 func FuzzBeats(f *testing.F) {
-	b, err := listenInMemory(Options{Addr: "127.0.0.1:0", Node: "b", Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler)})
+	b, err := listenInMemory(Options{Addr: "127.0.0.1:0", Node: "b", Cluster: func() string { return "c" },
+		Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		f.Fatal(err)
 	}

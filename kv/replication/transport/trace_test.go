@@ -39,7 +39,8 @@ func openTrace(t *testing.T, node string) (*eventlog.Tracer, func() []eventlog.E
 func listenTraced(t *testing.T, node string) (*Transport, func() []eventlog.Event) {
 	t.Helper()
 	tracer, read := openTrace(t, node)
-	tr, err := listenInMemory(Options{Addr: nettest.Memory.FreeAddr(), Node: node, Cluster: func() string { return "c" }, Logger: slog.New(slog.DiscardHandler), Trace: tracer})
+	tr, err := listenInMemory(Options{Addr: nettest.Memory.FreeAddr(), Node: node, Cluster: func() string { return "c" },
+		Logger: slog.New(slog.DiscardHandler), Trace: tracer})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,8 @@ func listenInMemory(opts Options) (*Transport, error) {
 
 func listenAt(t *testing.T, addr, of string, handle Handler) *Transport {
 	t.Helper()
-	tr, err := listenInMemory(Options{Addr: addr, Node: "n" + addr, Cluster: func() string { return of }, Handle: handle, Logger: slog.New(slog.DiscardHandler)})
+	tr, err := listenInMemory(Options{Addr: addr, Node: "n" + addr, Cluster: func() string { return of }, Handle: handle,
+		Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
