@@ -180,6 +180,9 @@ func (p *pair) do(args []string) (reply string, err error) {
 // without an order may come in any.
 func same(args []string, got, want string) bool {
 	const valueLimitHint = ": a value may have 8388608 bytes (flag --max-value)" // raftkv adds it to Redis's error
+	// Both refuse REPLICAOF, but raftkv names the commands to use instead.
+	want = strings.ReplaceAll(want, "-ERR REPLICAOF not allowed in cluster mode.\r\n",
+		"-ERR nodes do not replicate to or from Redis: 'raftkv backup' copies the data out, and 'raftkv restore' in\r\n")
 	if got == want || got == strings.TrimSuffix(want, "\r\n")+valueLimitHint+"\r\n" {
 		return true
 	}
