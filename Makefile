@@ -7,7 +7,7 @@ DATE    ?= $(shell git log -1 --format=%cs 2>/dev/null)
 LDFLAGS  = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BIN      = .build/raftkv
 
-.PHONY: help build install package up down tools test test-all test-long vuln lint docs fuzz sim faults bench bench-sharding bench-logfilter bench-trace clean
+.PHONY: help build install package up down tools test test-all test-long vuln lint docs fuzz sim sim-module sim-replication faults bench bench-sharding bench-logfilter bench-trace clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -16,14 +16,20 @@ build: ## build the program into .build/
 	@mkdir -p .build
 	$(GO) build -ldflags '$(LDFLAGS)' -o .build/ ./cmd/...
 
+# The simulator's WebAssembly module. It is no part of `build`, which would take twice as long.
+sim-module: ## build the module that `raftkv sim` needs into .build/
+	GOOS=wasip1 GOARCH=wasm GOGC=400 $(GO) build -trimpath -buildvcs=false -buildmode=c-shared -ldflags '-s -w' \
+	  -o .build/raftkv-sim.wasm ./kv/verify/sim/module
+
 # Man pages and completion come from programs for this machine, whatever the others are for.
 PREFIX ?= /usr/local
 TO      = $(DESTDIR)$(PREFIX)
 STATIC  = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w $(LDFLAGS)'
-install: ## install the programs, man pages, completion and a systemd unit into PREFIX (/usr/local)
-	@mkdir -p .build/host '$(TO)/bin' '$(TO)/share/doc/raftkv'
+install: sim-module ## install the programs, the simulator, man pages, completion and a systemd unit into PREFIX (/usr/local)
+	@mkdir -p .build/host '$(TO)/bin' '$(TO)/lib/raftkv' '$(TO)/share/doc/raftkv'
 	$(STATIC) -o '$(TO)/bin/' ./cmd/...
 	@GOOS= GOARCH= $(STATIC) -o .build/host/ ./cmd/...
+	@install -m 644 .build/raftkv-sim.wasm '$(TO)/lib/raftkv/'
 	@cp -R LICENSE docs/* '$(TO)/share/doc/raftkv/'
 	@sed 's|](docs/|](|g' README.md >'$(TO)/share/doc/raftkv/README.md'
 	@sh .ci/package/manual.sh .build/host '$(TO)/share'
@@ -62,7 +68,7 @@ test-all: SETUP = libraries
 test-all: test test-long ## run all tests, at length, about 25 minutes
 
 test-long: SETUP = libraries
-test-long: tools build ## run what `make test` leaves out, about 20 minutes; what fails is kept in .build/artifacts
+test-long: tools build sim-module ## run what `make test` leaves out, about 20 minutes; what fails is kept in .build/artifacts
 	@mkdir -p $(ARTIFACTS)
 	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
 	@$(GO) run ./tests/budget 20m sh tests/long/run.sh long $(GO) -count=1 -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
@@ -86,9 +92,14 @@ fuzz: ## fuzz the parsers, FUZZTIME each
 
 SEEDS  ?= 100
 SEED   ?= 1
-LENGTH ?= 5m
+LENGTH ?= 30s
+UNSAFE ?=
+sim: build sim-module ## check SEEDS simulated clusters from SEED on, for LENGTH of virtual time each; UNSAFE plants a bug
+	@$(BIN) sim --seed $(SEED) --seeds $(SEEDS) --for $(LENGTH) --unsafe '$(UNSAFE)' --out $(ARTIFACTS)/sim
+
 REPEAT ?= 1
-sim: ## simulate SEEDS clusters for LENGTH of virtual time each, under faults; and show that broken rules are found
+sim-replication: LENGTH = 5m
+sim-replication: ## the same for the replication code alone: much faster, with more planted bugs, but a seed does not repeat
 	@mkdir -p $(ARTIFACTS)
 	SEED=$(SEED) SEEDS=$(SEEDS) LENGTH=$(LENGTH) REPEAT=$(REPEAT) $(GO) test -count=1 -timeout 0 -v -tags long -artifacts -outputdir $(CURDIR)/$(ARTIFACTS) ./tests/simulation
 
@@ -97,7 +108,6 @@ WORKLOADS ?= all
 FAULTS    ?= all
 GROUPS    ?= 1,3
 PORT      ?= 24000
-UNSAFE    ?=
 faults: build ## run every workload under every fault on real processes, for DURATION; WORKLOADS, FAULTS, GROUPS and SEED choose
 	@$(GO) build -o .build/faults-matrix ./tests/matrix
 	@.build/faults-matrix -raftkv $(BIN) -duration $(DURATION) -seed $(SEED) -workloads '$(WORKLOADS)' -faults '$(FAULTS)' -groups '$(GROUPS)' -port $(PORT) -unsafe '$(UNSAFE)'

@@ -27,7 +27,7 @@ var mayImport = map[string]string{
 	"frontend":    "kv wire shard platform security redis replication cluster",
 	"node":        "kv wire shard snapshot platform security redis replication cluster frontend",
 	"admin":       "kv wire shard snapshot platform security redis replication logs cluster",
-	"verify":      "kv wire shard platform security redis replication client admin",
+	"verify":      "kv wire shard platform security redis replication client cluster node admin",
 	"ui":          "kv wire shard platform security redis replication client admin verify",
 }
 

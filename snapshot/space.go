@@ -4,24 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
-
-	"golang.org/x/sys/unix"
 )
 
 // minFreeBytes is the disk space that a snapshot must leave free, because a failed write to the log on the same disk
 // stops the replica. If less than twice that is free at the start, half of the free space is left instead: a small
 // snapshot must still succeed, so that the log can be compacted.
 const minFreeBytes = 32 << 20
-
-// DiskSpace returns the available and the total bytes of the disk that holds dir.
-func DiskSpace(dir string) (free, size uint64, err error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, 0, fmt.Errorf("free disk of %s: %w", dir, err)
-	}
-	block := blockSize(&st)
-	return st.Bavail * block, st.Blocks * block, nil
-}
 
 // diskFree returns the available bytes, or the maximum if they are unknown.
 func diskFree(dir string) uint64 {

@@ -4,9 +4,10 @@
 //     workload files generate the operations.
 //   - history checks recorded operations: for linearizability with Porcupine, and for the guarantees of queues and
 //     connections.
+//   - sim is `raftkv sim`, the deterministic simulator. It runs whole nodes and check under WebAssembly.
 //   - livecheck is a light load whose replies are checked online.
 //   - loadgen is the load generator of `raftkv bench`.
 //
 // Its packages import kv, kv/wire, shard, kv/platform, kv/security, kv/redis, kv/replication, kv/client
-// and kv/admin. Begin with check.
+// and kv/admin; the simulator also imports kv/cluster and kv/node. Begin with check.
 package verify

@@ -22,7 +22,7 @@ deferred='./cmd/logfilter ./kv/admin/compare ./kv/admin/restore ./kv/frontend/ke
 # Tests of computing packages that start no goroutine themselves, but call code that does.
 indirect='./kv/replication/fsm/replay_test.go ./kv/replication/raftlog/*_test.go ./kv/logs/scan/*_test.go ./snapshot/*_test.go'
 # These take longest, so they start first.
-slowest='./tests/netns ./tests/backup ./tests/packages ./tests/page ./tests/clients ./tests/faults ./tests/recovery ./tests/groups
+slowest='./tests/netns ./tests/simulator ./tests/backup ./tests/packages ./tests/page ./tests/clients ./tests/faults ./tests/recovery ./tests/groups
   ./tests/check ./tests/upgrade ./tests/moves ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./kv/replication/fsm'
 
 goroutine='^[[:space:]]*go |\.Go\('

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 
@@ -86,13 +87,15 @@ func (w Web) Client() *http.Client {
 var direct = func() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.Proxy = nil
+	t.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) { return Dial(ctx, network, addr) }
 	return t
 }()
 
 // FreshClient returns what sends each request on a connection of its own: if that cannot be
 // opened, nobody has seen the request.
 func (w Web) FreshClient() *http.Client {
-	return &http.Client{Transport: w.Cluster.wrapTransport(&http.Transport{TLSClientConfig: w.TLS, DisableKeepAlives: true})}
+	fresh := &http.Transport{DialContext: Dial, TLSClientConfig: w.TLS, DisableKeepAlives: true}
+	return &http.Client{Transport: w.Cluster.wrapTransport(fresh)}
 }
 
 // Refusal is a node's answer that it will not.

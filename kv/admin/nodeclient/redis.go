@@ -2,6 +2,7 @@ package nodeclient
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -13,6 +14,9 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/security/password"
 )
+
+// Dial opens this process's connections to nodes, unless they use TLS. The simulator replaces it before the first use.
+var Dial = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
 
 // dialTimeout bounds opening a connection.
 const dialTimeout = time.Second
@@ -42,14 +46,13 @@ func (r Redis) Dial(addr string) (*Conn, error) {
 			return nil, fmt.Errorf("%s: %w", addr, err)
 		}
 	}
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	var nc net.Conn
-	var err error
-	if r.TLS == nil {
-		nc, err = dialer.Dial("tcp", addr)
-	} else {
-		nc, err = tls.DialWithDialer(dialer, "tcp", addr, r.TLS)
+	ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
+	defer cancel()
+	dial := Dial
+	if r.TLS != nil {
+		dial = (&tls.Dialer{Config: r.TLS}).DialContext
 	}
+	nc, err := dial(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -6,8 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
-	"golang.org/x/sys/unix"
+	"raftkv/kv/platform/diskfile"
 )
 
 // Lock takes an exclusive lock on the folder. The kernel releases it when the process ends, even by a crash.
@@ -17,10 +18,10 @@ func Lock(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := diskfile.TryLock(f); err != nil {
 		pid, _ := os.ReadFile(path)
 		f.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, syscall.EAGAIN) {
 			return nil, fmt.Errorf("the data folder %s is in use by another raftkv process (pid %s): give this one a folder of its own", dir, strings.TrimSpace(string(pid)))
 		}
 		return nil, fmt.Errorf("lock %s: %w", path, err)

@@ -5,8 +5,6 @@ import (
 	"net"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // File descriptors that must stay free when a client is accepted. The log has priority, because it cannot take writes
@@ -59,13 +57,4 @@ func fileNumber(nc net.Conn) int {
 		}
 	}
 	return number
-}
-
-// OpenLimit returns how many files the process may have open.
-func OpenLimit() int {
-	var limit unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil || limit.Cur > 1<<30 {
-		return 1 << 30
-	}
-	return int(limit.Cur)
 }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"raftkv/kv/platform/diskfile"
 
 	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/frontend/clusterinfo"
@@ -77,9 +77,9 @@ func residentMemory() int64 {
 // diskUsage adds up the blocks of the files in a folder, in bytes.
 func diskUsage(dir string) (total int64) {
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		var st unix.Stat_t
-		if err == nil && entry.Type().IsRegular() && unix.Lstat(path, &st) == nil {
-			total += st.Blocks * 512
+		if err == nil && entry.Type().IsRegular() {
+			inode, _ := diskfile.Stat(path)
+			total += inode.Allocated
 		}
 		return nil // a file that has gone meanwhile does not count
 	})

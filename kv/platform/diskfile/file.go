@@ -5,9 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-
-	"golang.org/x/sys/unix"
 )
+
+// Inode has the properties of a file that fs.FileInfo lacks.
+type Inode struct {
+	Number    uint64
+	Changed   int64 // ctime, as Unix time in ns
+	Allocated int64 // bytes on the disk
+}
 
 // partialSuffix marks a file that is still being written.
 const partialSuffix = ".partial"
@@ -25,7 +30,7 @@ func Create(path string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	err = TryLock(f)
 	mine, _ := f.Stat()
 	// The previous holder of the lock may have committed this file since it was opened here. It must then not be
 	// truncated.

@@ -7,8 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-
-	"golang.org/x/sys/unix"
 )
 
 // FileName is the Tracker's file in a group's folder. It holds six numbers of 8 bytes, little endian:
@@ -79,7 +77,7 @@ func Track(dir string, first, last uint64) (*Tracker, error) {
 		record = binary.LittleEndian.AppendUint64(record, n)
 	}
 	if _, err = file.WriteAt(record, 0); err == nil {
-		t.mapped, err = unix.Mmap(int(file.Fd()), 0, fileSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+		t.mapped, err = mapShared(file, fileSize)
 	}
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
@@ -137,7 +135,7 @@ func (t *Tracker) End() {
 		t.suspect, t.deaths = span{}, 0
 		t.store(offsetSuspect, span{})
 		// Otherwise a power cut could bring the suspicion back. This happens only after a death.
-		_ = errors.Join(unix.Msync(t.mapped, unix.MS_SYNC), t.file.Sync())
+		_ = errors.Join(syncMapping(t.mapped), t.file.Sync())
 	}
 	if t.current.to >= t.last {
 		t.Close()
@@ -158,7 +156,7 @@ func (t *Tracker) Close() {
 		return
 	}
 	// Errors leave a file that says "between entries", which does no harm.
-	_ = errors.Join(unix.Munmap(t.mapped), t.file.Close())
+	_ = errors.Join(unmap(t.mapped), t.file.Close())
 	if t.mapped = nil; t.deaths == 0 {
 		_ = os.Remove(t.file.Name())
 	}

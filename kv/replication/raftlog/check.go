@@ -4,10 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"syscall"
 
 	"github.com/hashicorp/raft"
-	berrors "go.etcd.io/bbolt/errors"
-	"golang.org/x/sys/unix"
 )
 
 // openError names the file and tells damage from trouble with the machine.
@@ -17,10 +16,10 @@ func openError(path string, err error) error {
 		return nil
 	case errors.Is(err, ErrDamaged), errors.Is(err, ErrNewer):
 		return fmt.Errorf("%s: %w", path, err)
-	case errors.Is(err, berrors.ErrTimeout):
+	case errors.Is(err, errLocked):
 		return fmt.Errorf("%s is in use by another process: %w", path, err)
-	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EMFILE),
-		errors.Is(err, unix.ENFILE), errors.Is(err, unix.ENOMEM), errors.Is(err, unix.EROFS):
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EMFILE),
+		errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOMEM), errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	return fmt.Errorf("%s: %w: %w", path, ErrDamaged, err)
@@ -86,8 +85,6 @@ type reader interface {
 	// until it returns.
 	each(from, to uint64, fn func(*raft.Log) error) error
 }
-
-var _ reader = (*walStore)(nil)
 
 // readAll verifies every entry, and shows it to proof.
 func (l *Log) readAll(first, last uint64, proof *prover) (size int64, err error) {

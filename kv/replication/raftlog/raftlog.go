@@ -21,7 +21,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"raftkv/kv/platform/timing"
 )
@@ -179,7 +178,7 @@ var keyStore = []byte("raftkv:LogStore")
 func (l *Log) settleStore() error {
 	was, err := l.stable.Get(keyStore)
 	switch {
-	case errors.Is(err, raftboltdb.ErrKeyNotFound):
+	case errors.Is(err, errKeyNotFound):
 		return l.stable.Set(keyStore, []byte(l.opts.Store))
 	case err != nil:
 		return err

@@ -80,12 +80,12 @@ func (p *pass) get(index uint64, log *raft.Log) (ok, on bool) {
 // that ends at index snapshot. Call it right before.
 func (l *Log) Starting(snapshot uint64) {
 	first, last := l.Bounds()
-	store, ok := l.entries.(*walStore)
+	store, ok := l.entries.(segmented)
 	if !ok || last <= snapshot || first > snapshot+1 {
 		return
 	}
-	ahead := store.reader(snapshot)
-	l.pass.Store(&pass{next: snapshot + 1, last: last, read: ahead.get, over: ahead.forget})
+	read, done := store.sequential(snapshot)
+	l.pass.Store(&pass{next: snapshot + 1, last: last, read: read, over: done})
 }
 
 // Started tells that NewRaft has returned.

@@ -56,16 +56,20 @@ func Segments(dir string) (out []Segment, err error) {
 	return out, err
 }
 
+// segmented is an EntryStore that consists of segments.
+type segmented interface {
+	liveSegments() []Segment
+	// sequential reads the entries after last in order, into one buffer that done frees.
+	sequential(last uint64) (read func(index uint64, log *raft.Log) bool, done func())
+}
+
 // Segments lists the log's live segments, and compacted ones that are about to be archived. It returns nil for a log
 // store without segments. A listed file may be gone by the time it is opened.
 func (l *Log) Segments() (out []Segment) {
-	store, ok := l.entries.(*walStore)
-	if !ok {
-		return nil
+	if store, ok := l.entries.(segmented); ok {
+		return store.liveSegments()
 	}
-	files, _ := Segments(store.dir) // the pattern is good
-	counts := store.counts()
-	return slices.DeleteFunc(files, func(s Segment) bool { return !counts[s.ID] && !store.archivable(s.First) })
+	return nil
 }
 
 // Read calls fn for the segment's entries from..to, in order. They must be on disk. An entry is valid only during the
@@ -152,20 +156,6 @@ type Archiver interface {
 	ArchiveSegment(Segment) bool
 	// MarkGap says that the log does not continue the segments up to id. None of them may be archived.
 	MarkGap(id uint64)
-}
-
-// archivable reports whether a dead segment was compacted, rather than truncated from the end of the log, where entries
-// may be uncommitted.
-func (s *walStore) archivable(base uint64) bool {
-	live := s.meta.segments()
-	return len(live) > 0 && base < live[0].BaseIndex
-}
-
-// markGap notifies the Archiver that the whole log is being discarded in favour of a snapshot.
-func (s *walStore) markGap() {
-	if live := s.meta.segments(); s.segments.keeper != nil && len(live) > 0 {
-		s.segments.keeper.MarkGap(live[len(live)-1].ID)
-	}
 }
 
 // AppendEntry appends an entry in the log's encoding, with a checksum.

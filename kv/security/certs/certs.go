@@ -8,12 +8,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 	"sync"
 
-	"golang.org/x/sys/unix"
+	"raftkv/kv/platform/diskfile"
 )
 
 // Files are PEM files: a node's certificate and key, and the authority's certificate.
@@ -79,16 +78,16 @@ func (f Files) read() (*tls.Certificate, error) {
 // may give all files the same one. When its inode changed nobody can choose.
 type writing struct {
 	inode   uint64
-	changed unix.Timespec
+	changed int64
 }
 
 func (f Files) writings() (out [2]writing, err error) {
 	for i, path := range []string{f.Cert, f.Key} {
-		var s unix.Stat_t
-		if err := unix.Stat(path, &s); err != nil {
-			return out, &fs.PathError{Op: "stat", Path: path, Err: err}
+		inode, err := diskfile.Stat(path)
+		if err != nil {
+			return out, err
 		}
-		out[i] = writing{s.Ino, s.Ctim}
+		out[i] = writing{inode.Number, inode.Changed}
 	}
 	return out, nil
 }

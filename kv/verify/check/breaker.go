@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/faultinject"
@@ -21,19 +20,29 @@ import (
 // of a local cluster, and all others by asking the nodes. Not safe for concurrent use,
 // but for Move.
 type Breaker struct {
-	local   *localcluster.Cluster // nil: processes cannot be broken
+	local   processes // nil: processes cannot be broken
 	cluster cluster
 }
 
-// NewBreaker returns a breaker of a cluster whose nodes have these HTTP addresses.
-// They are spoken to as web says; its cluster is ignored. local may be nil.
-func NewBreaker(local *localcluster.Cluster, addrs []string, password string, web nodeclient.Web) *Breaker {
-	id := ""
-	if local != nil {
-		id, _ = local.ID() // else the first cluster that answers is meant
+// processes controls the processes of a cluster.
+type processes interface {
+	// strike begins a fault of processes.
+	strike(faultinject.Fault) error
+	// revive resumes paused nodes, starts those that have ended, and waits until they answer. They need not serve yet.
+	revive(context.Context) error
+}
+
+func (b *Breaker) revive(ctx context.Context) error {
+	if b.local == nil {
+		return nil
 	}
-	web.Cluster = nodeclient.NewClusterID(id)
-	return &Breaker{local: local, cluster: cluster{addrs, password, web}}
+	return b.local.revive(ctx)
+}
+
+// NewRemoteBreaker is NewBreaker for a cluster whose processes cannot be broken.
+func NewRemoteBreaker(addrs []string, password string, web nodeclient.Web) *Breaker {
+	web.Cluster = nodeclient.NewClusterID("") // the first cluster that answers is meant
+	return &Breaker{cluster: cluster{addrs, password, web}}
 }
 
 // errNotLocal is why processes of other machines' clusters are not broken.
@@ -96,74 +105,9 @@ func (b *Breaker) begin(ctx context.Context, f faultinject.Fault, last time.Dura
 	var st wire.FaultStatus
 	err = b.cluster.any(ctx, http.MethodPost, "/v1/faults", map[string]any{"fault": f.String(), "noted": f.OfProcess()}, &st)
 	if err == nil && f.OfProcess() {
-		err = b.strike(f)
+		err = b.local.strike(f)
 	}
 	return st.ID, err
-}
-
-func (b *Breaker) strike(f faultinject.Fault) error {
-	names := f.Nodes
-	if f.Kind == faultinject.KillAll {
-		nodes, err := b.local.Nodes()
-		if err != nil {
-			return err
-		}
-		for _, n := range nodes {
-			names = append(names, n.ID)
-		}
-	}
-	do := b.local.Kill
-	switch f.Kind {
-	case faultinject.Kill, faultinject.KillAll:
-	case faultinject.Pause:
-		do = b.local.Pause
-	default:
-		return fmt.Errorf("%s cannot be used in a check", f.Kind)
-	}
-	errs := make(chan error, len(names))
-	for _, name := range names {
-		go func() { errs <- do(name) }()
-	}
-	var all []error
-	for range names {
-		if err := <-errs; !errors.Is(err, localcluster.ErrNotRunning) {
-			all = append(all, err)
-		}
-	}
-	return errors.Join(all...)
-}
-
-// revive resumes nodes that hang and starts those that have ended, and waits until
-// they answer. They need not serve yet.
-func (b *Breaker) revive(ctx context.Context) error {
-	if b.local == nil {
-		return nil
-	}
-	nodes, err := b.local.Nodes()
-	if err != nil {
-		return err
-	}
-	var started []*localcluster.Process
-	for _, n := range nodes {
-		switch n.State() {
-		case localcluster.Paused:
-			if err := b.local.Resume(n.ID); err != nil {
-				return err
-			}
-		case localcluster.Dead:
-			p, err := b.local.Start(n.ID)
-			if err != nil {
-				return err
-			}
-			started = append(started, p)
-		}
-	}
-	for _, p := range started {
-		if err := b.local.WaitHealthy(ctx, p); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Heal ends all faults and brings back all nodes. It waits until they answer.

@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,7 +44,12 @@ type Config struct {
 	Classes []Class // of faults; none: nothing is broken
 	Moves   bool    // slots of keys in use move between groups all the time, beside the faults
 	Breaker *Breaker
-	Gap     time.Duration // between two faults, on average
+	// Nemesis, if set, injects faults of the caller's own until ctx ends, and heals them before it returns. They may set clocks
+	// as wrong as those of Clocks do. slot returns the slot of one of the keys in use, by any number.
+	Nemesis func(ctx context.Context, slot func(choice int) uint16) []Injected
+	// SkipSearch leaves out the search for an order of the operations. The caller runs Rejudge on the history instead.
+	SkipSearch bool
+	Gap        time.Duration // between two faults, on average
 	// Within is how soon the cluster must answer again after all faults are healed.
 	Within time.Duration
 	// Patience bounds the judge's search for each set of keys.
@@ -92,10 +98,8 @@ func (c *Config) fill() error {
 
 // skew is how wrong clocks may be, by the faults that are injected, and a little.
 func (c *Config) skew() time.Duration {
-	for _, class := range c.Classes {
-		if class == Clocks {
-			return 2 * clockError
-		}
+	if c.Nemesis != nil || slices.Contains(c.Classes, Clocks) {
+		return 2 * clockError
 	}
 	return 5 * time.Millisecond // of rounding
 }

@@ -165,6 +165,9 @@ func (r *run) work(ctx, judging context.Context) {
 	if len(r.config.Classes) > 0 {
 		workers.Go(func() { r.breakThings(ctx) })
 	}
+	if r.config.Nemesis != nil {
+		workers.Go(func() { r.runNemesis(ctx) })
+	}
 	if r.config.Moves {
 		workers.Go(func() { r.moveThings(ctx) })
 	}
@@ -246,7 +249,10 @@ func (r *run) settle(ctx, judging context.Context, w *window) {
 	w.close()
 	complete := r.keeper.readAll(ctx, w)
 	r.archive.add(w.ops)
-	found := examine(judging, w.number, w.ops, r.config.Patience, r.config.Out) // which may take long
+	var found examined
+	if !r.config.SkipSearch {
+		found = examine(judging, w.number, w.ops, r.config.Patience, r.config.Out) // which may take long
+	}
 	r.mu.Lock()
 	before := len(r.report.Problems)
 	r.report.enter(w.number, w.ops, found)

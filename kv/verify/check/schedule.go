@@ -225,6 +225,13 @@ func next(rnd *rand.Rand, classes []Class, gap time.Duration) planned {
 	return p
 }
 
+// Draw returns the lines of a random fault of a class other than Migrations, for Resolve, and how long it lasts.
+func Draw(rnd *rand.Rand, class Class) (lines []string, last time.Duration) {
+	p := next(rnd, []Class{class}, time.Second)
+	p.prolong()
+	return p.lines, p.last + p.after
+}
+
 // A node without a copy gives up on a silent leader, and answers UNCERTAIN, only after some seconds. So with the
 // workload order a third of the faults that silence a node last longFault longer, unless the run is short.
 const (
@@ -254,6 +261,17 @@ func (r *run) breakThings(ctx context.Context) {
 		}
 		r.inject(ctx, p)
 	}
+}
+
+// runNemesis runs Config.Nemesis, and adds its faults to the report.
+func (r *run) runNemesis(ctx context.Context) {
+	injected := r.config.Nemesis(ctx, func(choice int) uint16 {
+		w := r.current.Load()
+		return w.tags[choice%len(w.tags)].slot
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Faults = append(r.report.Faults, injected...)
 }
 
 // moveThings begins to move one slot after the other until ctx ends. What the cluster
@@ -315,16 +333,21 @@ func (r *run) resolve(ctx context.Context, p *planned, slot uint16) ([]faultinje
 	if err != nil {
 		return nil, err
 	}
-	node := nodes[p.node%len(nodes)]
-	leader := r.config.Breaker.Leader(ctx, slot)
+	return Resolve(p.lines, nodes, r.config.Breaker.Leader(ctx, slot), p.node, uint64(p.tag)+1)
+}
+
+// Resolve parses lines in which LEADER, NODE and OTHERS stand for nodes. leader may be empty; choice selects NODE, and
+// seed is for faults that depend on chance.
+func Resolve(planned, nodes []string, leader string, choice int, seed uint64) ([]faultinject.Fault, error) {
+	node := nodes[choice%len(nodes)]
 	if leader == "" {
-		leader = nodes[(p.node+1)%len(nodes)]
+		leader = nodes[(choice+1)%len(nodes)]
 	}
 	if node == leader { // for faults that concern both
-		node = nodes[(p.node+1)%len(nodes)]
+		node = nodes[(choice+1)%len(nodes)]
 	}
 	var out []faultinject.Fault
-	for _, line := range p.lines {
+	for _, line := range planned {
 		line = strings.NewReplacer("LEADER", leader, "NODE", node).Replace(line)
 		lines := []string{line}
 		if strings.Contains(line, "OTHERS") {
@@ -341,7 +364,7 @@ func (r *run) resolve(ctx context.Context, p *planned, slot uint16) ([]faultinje
 				return nil, err
 			}
 			if f.ByChance() {
-				f.Seed = uint64(p.tag) + 1
+				f.Seed = seed
 			}
 			out = append(out, f)
 		}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"raftkv/kv/admin/nodeclient"
 	kvclient "raftkv/kv/client"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/history"
@@ -31,7 +32,9 @@ const (
 func (r *run) newGoClient() (*kvclient.Client, error) {
 	c := &r.config
 	secret := func() string { return c.Web.Secret(c.Password) }
-	return kvclient.New(kvclient.Options{Addrs: c.Redis, User: c.Web.User, PasswordFunc: secret, TLS: c.Web.TLS, TLSForPassword: !c.Web.Insecure})
+	return kvclient.New(kvclient.Options{
+		Addrs: c.Redis, User: c.Web.User, PasswordFunc: secret, TLS: c.Web.TLS, TLSForPassword: !c.Web.Insecure, Dial: nodeclient.Dial,
+	})
 }
 
 // runLockClient takes locks and writes under them, until ctx ends.

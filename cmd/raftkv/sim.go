@@ -1,0 +1,246 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/sim"
+	"raftkv/kv/verify/sim/trial"
+)
+
+// simOptions are the flags of sim.
+type simOptions struct {
+	seed, seeds  uint64
+	length       time.Duration
+	unsafe, out  string
+	jobs, shrink int
+	trace, json  bool
+
+	replay *trial.Trial // from the argument
+}
+
+func newSim() *cobra.Command {
+	o := new(simOptions)
+	cmd := &cobra.Command{
+		Use:   "sim [TRIAL]",
+		Short: "Check simulated clusters under faults; a seed repeats exactly",
+		Long: `Run whole nodes on a simulated clock, network and disks, with the workloads and the checker of
+'raftkv check'. A seed decides the cluster's size, the workloads, the faults and all timing. With
+the same build it gives the same history and logs, whose hash is printed as 'history'.
+
+The search stops at the first seed that fails, and reduces it to the faults and clients that are
+needed. Logs, history and trial.json of that run, or of a single seed, are kept in --out. Give
+such a trial.json as the argument to repeat it.
+
+Exit codes: 0 all is correct, 1 a promise was broken, 3 there is no verdict.`,
+		Example: `  raftkv sim --seeds 100                  # search
+  raftkv sim --seed 7 --trace             # one seed, with every message in its logs
+  raftkv sim --seeds 20 --unsafe no-fsync # see a planted bug found and reduced
+  raftkv sim raftkv-sim/seed-7-reduced/trial.json`,
+		Args: rangeArgs(0, 1, "at most one TRIAL"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.complete(cmd, args); err != nil {
+				return misuse{err}
+			}
+			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+	}
+	f := cmd.Flags()
+	f.Uint64Var(&o.seed, "seed", 1, "the first seed")
+	f.Uint64Var(&o.seeds, "seeds", 1, "how many seeds to run")
+	f.DurationVar(&o.length, "for", 30*time.Second, "virtual time for which clients work and faults come")
+	f.StringVar(&o.unsafe, "unsafe", "", "plant a bug: "+strings.Join(trial.Bugs(), ", "))
+	f.BoolVar(&o.trace, "trace", false, "have the nodes trace all messages and entries; this changes the run")
+	f.IntVar(&o.jobs, "jobs", 0, "how many seeds run at a time; 0: one for each processor")
+	f.IntVar(&o.shrink, "shrink", 60, "how many runs may be spent on reducing a failure; 0: none")
+	f.StringVar(&o.out, "out", "raftkv-sim", "folder for logs and histories")
+	f.BoolVar(&o.json, "json", false, "print one JSON object for each run")
+	return cmd
+}
+
+// complete reads the trial, if one is given, and refuses input that cannot run.
+func (o *simOptions) complete(cmd *cobra.Command, args []string) error {
+	if o.seeds == 0 || o.jobs < 0 || o.shrink < 0 || o.length <= 0 || o.length > trial.MaxLength {
+		return fmt.Errorf("take at least one seed, up to %v for --for, and no negative numbers", trial.MaxLength)
+	}
+	if len(args) > 0 {
+		for _, name := range []string{"seed", "seeds", "for", "unsafe", "trace"} {
+			if cmd.Flags().Changed(name) {
+				return fmt.Errorf("--%s does not go with a trial: edit %s instead", name, args[0])
+			}
+		}
+		content, err := os.ReadFile(args[0])
+		if err != nil {
+			return err
+		}
+		decoder := json.NewDecoder(bytes.NewReader(content))
+		decoder.DisallowUnknownFields()
+		o.replay = new(trial.Trial)
+		if err := decoder.Decode(o.replay); err != nil {
+			return fmt.Errorf("%s is no trial: %w", args[0], err)
+		}
+	}
+	first := o.trial(0)
+	return first.Check()
+}
+
+func (o *simOptions) trial(number uint64) trial.Trial {
+	if o.replay != nil {
+		return *o.replay
+	}
+	t := trial.Plan(o.seed+number, o.length)
+	t.Unsafe, t.Trace = o.unsafe, o.trace
+	return t
+}
+
+func (o *simOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
+	module, err := loadSimulator(ctx, stderr)
+	if err != nil {
+		return err
+	}
+	defer module.Close()
+	failed, undecided, err := o.search(ctx, module, stdout)
+	switch {
+	case failed != nil:
+		return errors.Join(o.explain(ctx, module, failed, stdout, stderr), verdict{exitFailure, "the cluster broke its promises"})
+	case ctx.Err() != nil:
+		return verdict{exitUndecided, "interrupted; the seeds that are not shown have no verdict"}
+	case err == nil && undecided:
+		return verdict{exitUndecided, "some seeds have no verdict"}
+	}
+	return err
+}
+
+func loadSimulator(ctx context.Context, stderr io.Writer) (*sim.Module, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	path, err := sim.FindModule(self)
+	if err != nil {
+		return nil, err
+	}
+	slow := time.AfterFunc(3*time.Second, func() { fmt.Fprintln(stderr, "compiling the simulator, once for this build: about half a minute") })
+	defer slow.Stop()
+	return sim.Load(ctx, path)
+}
+
+// search runs the seeds until one fails. Seeds under way still finish, so the lowest one that fails is returned.
+func (o *simOptions) search(ctx context.Context, module *sim.Module, stdout io.Writer) (failed *sim.Result, undecided bool, err error) {
+	var mu sync.Mutex // guards the results and stdout
+	runs, ctx := errgroup.WithContext(ctx)
+	runs.SetLimit(cmp.Or(o.jobs, runtime.GOMAXPROCS(0)))
+	over := func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return failed != nil || ctx.Err() != nil
+	}
+	for number := uint64(0); number < o.seeds && !over(); number++ {
+		runs.Go(func() error {
+			if over() {
+				return nil
+			}
+			r, err := module.Run(ctx, o.trial(number))
+			if err != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			undecided = undecided || r.Verdict == history.Undecided
+			if r.Verdict == history.Violated && (failed == nil || r.Trial.Seed < failed.Trial.Seed) {
+				failed = r
+			}
+			return o.print(stdout, r, o.seeds == 1 || r.Verdict != history.Correct, false)
+		})
+	}
+	err = runs.Wait()
+	return failed, undecided, err
+}
+
+// explain reduces a failure, and prints its story.
+func (o *simOptions) explain(ctx context.Context, module *sim.Module, failed *sim.Result, stdout, stderr io.Writer) error {
+	smallest := failed
+	if o.replay == nil && o.shrink > 0 {
+		fmt.Fprintf(stderr, "reducing seed %d, in up to %d runs; Ctrl-C shows the result so far\n", failed.Trial.Seed, o.shrink)
+		smallest = module.Shrink(ctx, failed, o.shrink, func(r *sim.Result) { fmt.Fprintln(stderr, "  still fails with", trialSize(r)) })
+	}
+	reduced := smallest != failed
+	if reduced {
+		if err := o.print(stdout, smallest, true, true); err != nil {
+			return err
+		}
+	}
+	if o.json {
+		return nil
+	}
+	fmt.Fprintf(stdout, "\nWorkloads: %v\n", smallest.Trial.Workloads)
+	for _, f := range smallest.Faults {
+		if f.Error == "" {
+			fmt.Fprintf(stdout, "  at %6.3f s, for %.3f s: %s\n", f.At, f.For, f.Fault)
+		}
+	}
+	for _, p := range smallest.Problems[:min(len(smallest.Problems), 3)] {
+		fmt.Fprintf(stdout, "  VIOLATED %s: %s\n", p.Check, p.Text)
+	}
+	dir := o.folder(smallest, reduced)
+	_, err := fmt.Fprintf(stdout, "Repeat it:     %s sim %s\nRead the logs: logfilter %s\n",
+		program(), localcluster.ShellQuote(filepath.Join(dir, sim.TrialFile)), localcluster.ShellQuote(dir))
+	return err
+}
+
+func (o *simOptions) folder(r *sim.Result, reduced bool) string {
+	name := fmt.Sprint("seed-", r.Trial.Seed)
+	switch {
+	case o.replay != nil:
+		name += "-repeated"
+	case reduced:
+		name += "-reduced"
+	}
+	return filepath.Join(o.out, name)
+}
+
+// print prints a run's line, and keeps its files if asked to.
+func (o *simOptions) print(stdout io.Writer, r *sim.Result, keep, reduced bool) error {
+	dir := ""
+	if keep {
+		dir = o.folder(r, reduced)
+		if err := errors.Join(os.RemoveAll(dir), r.Save(dir)); err != nil { // logs of an earlier run would mix with these
+			return err
+		}
+	}
+	if o.json {
+		return json.NewEncoder(stdout).Encode(struct {
+			*sim.Result
+			Reduced bool   `json:"reduced,omitempty"`
+			Dir     string `json:"dir,omitempty"`
+		}{r, reduced, dir})
+	}
+	line := fmt.Sprintf("seed %-4d %-9s history %s  %s", r.Trial.Seed, r.Verdict, r.Hash, trialSize(r))
+	if keep {
+		line += "  in " + dir
+	}
+	_, err := fmt.Fprintln(stdout, strings.Join(append([]string{line}, r.Undecided...), "\n  undecided: "))
+	return err
+}
+
+func trialSize(r *sim.Result) string {
+	t := &r.Trial
+	return fmt.Sprintf("nodes %d, groups %d, faults %d, workloads %d, operations %d, %.0f s",
+		t.Nodes, t.Groups, len(t.Faults), len(t.Workloads), r.Operations, r.Virtual)
+}

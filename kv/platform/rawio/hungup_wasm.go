@@ -1,0 +1,4 @@
+package rawio
+
+// HungUp returns false: the simulator's connections have no file descriptors.
+func HungUp(int) bool { return false }

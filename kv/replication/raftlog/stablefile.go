@@ -1,0 +1,107 @@
+//go:build !wasm
+
+package raftlog
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+	berrors "go.etcd.io/bbolt/errors"
+
+	"raftkv/kv/platform/diskfile"
+)
+
+var (
+	errKeyNotFound = raftboltdb.ErrKeyNotFound
+	errLocked      = berrors.ErrTimeout
+)
+
+// boltOptions keep bbolt quick after many deletions: its free list is neither
+// written with each commit nor kept in an array.
+func boltOptions() *bbolt.Options {
+	return &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
+}
+
+// openStable opens term, vote and raft's other keys. The file is small: all of
+// it is checked.
+func openStable(path string) (*raftboltdb.BoltStore, error) {
+	var store *raftboltdb.BoltStore
+	err := withoutPanic(path, func() error {
+		if err := beginStable(path); err != nil {
+			return err
+		}
+		if err := checkBolt(path); err != nil {
+			return err
+		}
+		var err error
+		store, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions()})
+		return err
+	})
+	if err == nil {
+		if err = checkFormat(store, path); err != nil {
+			err = errors.Join(err, store.Close())
+		}
+	}
+	return store, err
+}
+
+// stableFormat is the highest format of the file that this program knows. Keys may be added
+// without a new one, which is for what earlier programs would get wrong. The first one has no
+// key for it.
+const stableFormat = 0
+
+var keyFormat = []byte("raftkv:Format")
+
+func checkFormat(s *raftboltdb.BoltStore, path string) error {
+	format, err := s.GetUint64(keyFormat)
+	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		return err
+	}
+	if format > stableFormat {
+		return fmt.Errorf("%s: %w: it has format %d, this program knows %d; upgrade it on this node", path, ErrNewer, format, stableFormat)
+	}
+	return nil
+}
+
+// beginStable makes a file that is not there yet, whole before it has its name: a crash
+// must not leave one that looks damaged. An empty one with nothing beside it is what a
+// crash left before that was so. One that is missing beside a log is lost, with the votes
+// that it held: a new one would let the replica vote a second time.
+func beginStable(path string) error {
+	info, err := os.Stat(path)
+	switch {
+	case err == nil && info.Size() > 0:
+		return nil
+	case err == nil:
+		for _, name := range []string{"wal", "log.db", "snapshots"} {
+			if exists(filepath.Join(filepath.Dir(path), name)) {
+				return nil // it held votes: checkBolt tells
+			}
+		}
+	case !errors.Is(err, os.ErrNotExist):
+		return err
+	default:
+		for _, name := range []string{"wal/*", "log.db", "snapshots/*"} {
+			beside, err := diskfile.Glob(filepath.Dir(path), name)
+			if err != nil || len(beside) > 0 {
+				return errors.Join(err, fmt.Errorf("%s: %w: it is missing, and %v is there: the votes that it held are lost", path, ErrDamaged, beside))
+			}
+		}
+	}
+	if err := os.Remove(path + unfinished); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	db, err := bbolt.Open(path+unfinished, 0o600, boltOptions())
+	if err != nil {
+		return err
+	}
+	if err := db.Close(); err != nil {
+		return err
+	}
+	return finish(path)
+}

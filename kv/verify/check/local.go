@@ -1,0 +1,86 @@
+//go:build !wasm
+
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/replication/faultinject"
+)
+
+// NewBreaker returns a breaker of a cluster whose nodes have these HTTP addresses.
+// They are spoken to as web says; its cluster is ignored. local may be nil.
+func NewBreaker(local *localcluster.Cluster, addrs []string, password string, web nodeclient.Web) *Breaker {
+	b := NewRemoteBreaker(addrs, password, web)
+	if local != nil {
+		id, _ := local.ID() // else the first cluster that answers is meant
+		b.local, b.cluster.web.Cluster = localProcesses{local}, nodeclient.NewClusterID(id)
+	}
+	return b
+}
+
+type localProcesses struct{ *localcluster.Cluster }
+
+func (l localProcesses) strike(f faultinject.Fault) error {
+	names := f.Nodes
+	if f.Kind == faultinject.KillAll {
+		nodes, err := l.Nodes()
+		if err != nil {
+			return err
+		}
+		for _, n := range nodes {
+			names = append(names, n.ID)
+		}
+	}
+	do := l.Kill
+	switch f.Kind {
+	case faultinject.Kill, faultinject.KillAll:
+	case faultinject.Pause:
+		do = l.Pause
+	default:
+		return fmt.Errorf("%s cannot be used in a check", f.Kind)
+	}
+	errs := make(chan error, len(names))
+	for _, name := range names {
+		go func() { errs <- do(name) }()
+	}
+	var all []error
+	for range names {
+		if err := <-errs; !errors.Is(err, localcluster.ErrNotRunning) {
+			all = append(all, err)
+		}
+	}
+	return errors.Join(all...)
+}
+
+func (l localProcesses) revive(ctx context.Context) error {
+	nodes, err := l.Nodes()
+	if err != nil {
+		return err
+	}
+	var started []*localcluster.Process
+	for _, n := range nodes {
+		switch n.State() {
+		case localcluster.Paused:
+			if err := l.Resume(n.ID); err != nil {
+				return err
+			}
+		case localcluster.Dead:
+			p, err := l.Start(n.ID)
+			if err != nil {
+				return err
+			}
+			started = append(started, p)
+		}
+	}
+	for _, p := range started {
+		if err := l.WaitHealthy(ctx, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}

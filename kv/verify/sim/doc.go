@@ -1,0 +1,15 @@
+// Package sim is a deterministic simulator of whole clusters. With the same module and the same seed, a run gives the
+// same history and the same logs, byte for byte.
+//
+// Every process, node or client, is an instance of one WebAssembly module that is built from raftkv's own code. There Go
+// has a single thread, and takes all time and all chance from its host. So neither Go nor hashicorp/raft needs a patch.
+//
+//	host      the world: clock, network and disks, behind WASI
+//	guest     the module's side of the network
+//	protocol  the messages between these two
+//	module    the program: a node, or the driver with clients and faults
+//	trial     the description of a run, and the plan for a seed
+//
+// This package runs the module under wazero. Module.Run checks a cluster under faults, Module.Shrink reduces a failure,
+// and Module.Start gives a cluster to control by hand. docs/internals/testing.md lists what is not simulated.
+package sim

@@ -1,0 +1,114 @@
+package guest
+
+import (
+	"context"
+	"encoding/json"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+	"unsafe"
+
+	"raftkv/kv/verify/sim/protocol"
+)
+
+//go:wasmimport raftkv send
+func hostSend(kind, id uint32, data unsafe.Pointer, size uint32) uint32
+
+//go:wasmimport raftkv receive
+func hostReceive(into unsafe.Pointer, size uint32) uint32
+
+func send(kind protocol.Kind, id uint32, data []byte) {
+	hostSend(uint32(kind), id, unsafe.Pointer(unsafe.SliceData(data)), uint32(len(data)))
+}
+
+// Terminated ends when the host asks the process to stop.
+var Terminated, terminate = context.WithCancel(context.Background())
+
+var (
+	mu      sync.Mutex
+	lastID  = ^uint32(0) // so that the first one is 1
+	calls   = make(map[uint32]chan []byte)
+	handler func(request []byte) []byte
+	serving = make(chan struct{}) // closed when handler is set
+
+	inbox []byte
+	token [1]byte
+)
+
+// newID must be called with mu held.
+func newID() uint32 {
+	lastID += 2
+	return lastID
+}
+
+// step dispatches the inbox, and returns when all other goroutines are blocked.
+//
+//go:wasmexport step
+func step(size uint32) {
+	if size > 0 {
+		inbox = slices.Grow(inbox[:0], int(size))[:size]
+		hostReceive(unsafe.Pointer(&inbox[0]), size)
+		mu.Lock()
+		protocol.Each(inbox, dispatch)
+		mu.Unlock()
+	}
+	_, _ = os.Stdin.Read(token[:]) // the host provides input exactly when the scheduler is idle
+}
+
+// dispatch must be called with mu held, and must not keep data.
+func dispatch(kind protocol.Kind, id uint32, data []byte) {
+	switch kind {
+	case protocol.Terminate:
+		terminate()
+	case protocol.Reply:
+		calls[id] <- slices.Clone(data)
+		delete(calls, id)
+	case protocol.Request:
+		request := slices.Clone(data)
+		go func() { // the host owns the request, and answers it itself if the process ends first
+			<-serving
+			send(protocol.Reply, id, handler(request))
+		}()
+	default:
+		dispatchSocket(kind, id, data)
+	}
+}
+
+// Serve sets the function that answers protocol.Ask, each time on a goroutine of its own. Earlier requests wait for it.
+func Serve(handle func(request []byte) []byte) {
+	handler = handle
+	close(serving)
+}
+
+// Do has the host execute an order. It takes effect at once, even if ctx ends before the result arrives.
+func Do(ctx context.Context, order protocol.Order) (result protocol.Result, err error) {
+	encoded, err := json.Marshal(order)
+	if err != nil {
+		return result, err
+	}
+	reply := make(chan []byte, 1)
+	mu.Lock()
+	id := newID()
+	calls[id] = reply
+	mu.Unlock()
+	send(protocol.Call, id, encoded)
+	select {
+	case encoded = <-reply:
+		return result, json.Unmarshal(encoded, &result)
+	case <-ctx.Done():
+		return result, ctx.Err()
+	}
+}
+
+// preempt stands for the operating system's scheduler: at a system call, a goroutine sometimes lets others overtake it.
+func preempt() {
+	switch n := rand.IntN(256); {
+	case n == 0:
+		time.Sleep(rand.N(2 * time.Millisecond))
+	case n < 32:
+		runtime.Gosched()
+	}
+}

@@ -1,0 +1,80 @@
+package host
+
+import (
+	"raftkv/kv/verify/sim/protocol"
+)
+
+// machine outlives its processes, of which it has one at a time.
+type machine struct {
+	name    string
+	disk    *disk
+	process *Process // nil: none runs
+	logs    map[string][]byte
+	exits   []protocol.Exit
+
+	ignoreSync string // see protocol.IgnoreSync; empty: the disk is honest
+	crashPath  string // see protocol.CrashAfter
+	crashAfter int
+}
+
+func (w *World) machine(name string) *machine {
+	m := w.machines[name]
+	if m == nil {
+		m = &machine{name: name, disk: newDisk(), logs: make(map[string][]byte)}
+		w.machines[name] = m
+	}
+	return m
+}
+
+// Do executes an order. It calls reply once: at once, or for protocol.Ask when the process has answered or ended.
+func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
+	switch o.Op {
+	case protocol.Impair:
+		reply(protocol.Result{ID: w.network.impair(o)})
+	case protocol.Repair:
+		w.network.repair(o.ID)
+		reply(protocol.Result{})
+	case protocol.Break:
+		w.network.breakLinks(o.Links)
+		reply(protocol.Result{})
+	case protocol.Ask:
+		w.machine(o.Machine).ask(o.Payload, func(answer []byte) { reply(protocol.Result{Payload: answer}) })
+	default:
+		w.control(w.machine(o.Machine), o)
+		reply(protocol.Result{})
+	}
+}
+
+// control executes an order about a machine.
+func (w *World) control(m *machine, o protocol.Order) {
+	switch p := m.process; o.Op {
+	case protocol.Start:
+		if p == nil {
+			m.process = w.newProcess(m, o.Args)
+		}
+	case protocol.Kill:
+		p.end(protocol.ExitKilled)
+	case protocol.PowerLoss:
+		p.end(protocol.ExitKilled)
+		m.disk.losePower(w.chance)
+	case protocol.Stop:
+		p.post(protocol.Terminate, 0, nil)
+	case protocol.Pause, protocol.Resume:
+		p.setPaused(o.Op == protocol.Pause)
+	case protocol.CrashAfter:
+		m.crashPath, m.crashAfter = o.Path, o.Count
+	case protocol.IgnoreSync:
+		m.ignoreSync = o.Path
+	}
+}
+
+func (m *machine) ask(payload []byte, reply func([]byte)) {
+	p := m.process
+	if p == nil {
+		reply(nil)
+		return
+	}
+	id := p.newID()
+	p.requests[id] = reply
+	p.post(protocol.Request, id, payload)
+}

@@ -1,0 +1,267 @@
+//go:build wasip1
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/protocol"
+	"raftkv/kv/verify/sim/trial"
+	"raftkv/shard"
+)
+
+// cluster is the driver's handle on the nodes. Faults overlap, so each returns a function that undoes only its own part.
+type cluster struct {
+	shape trial.Cluster
+
+	mu     sync.Mutex // guards the rest; never held while waiting
+	nodes  []string
+	down   map[string]int // how many faults keep a node from starting
+	paused map[string]int
+	faults int // so far
+}
+
+// startCluster starts the nodes, and returns when all of them serve.
+func startCluster(ctx context.Context, shape trial.Cluster) (*cluster, error) {
+	c := &cluster{shape: shape, down: make(map[string]int), paused: make(map[string]int)}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for range shape.Nodes {
+		c.addNode()
+	}
+	for _, addr := range c.addresses(httpPort) {
+		for {
+			_, err := nodeclient.Question{Addr: addr, Path: "/readyz"}.Raw(ctx)
+			if err == nil {
+				break
+			}
+			if timing.Pause(ctx, 100*time.Millisecond); ctx.Err() != nil {
+				return nil, fmt.Errorf("the new cluster does not serve: %w", err)
+			}
+		}
+	}
+	return c, nil
+}
+
+// order is for the host's operations that answer at once.
+func order(o protocol.Order) protocol.Result {
+	result, err := guest.Do(context.Background(), o)
+	if err != nil {
+		panic(err) // host and module are of different builds
+	}
+	return result
+}
+
+func (c *cluster) names() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.nodes)
+}
+
+// addresses lists a port of the initial nodes.
+func (c *cluster) addresses(port int) (addrs []string) {
+	for i := range c.shape.Nodes {
+		addrs = append(addrs, address(port, i+1))
+	}
+	return addrs
+}
+
+func (c *cluster) addNode() (name string) {
+	c.mu.Lock()
+	name = nodeName(len(c.nodes) + 1)
+	c.nodes = append(c.nodes, name)
+	c.mu.Unlock()
+	if c.shape.Unsafe == trial.LyingDisk {
+		order(protocol.Order{Op: protocol.IgnoreSync, Machine: name, Path: "log.journal"})
+	}
+	c.start(name)
+	return name
+}
+
+// count adds to one of the cluster's counters, and returns the sum.
+func (c *cluster) count(counters map[string]int, name string, delta int) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	counters[name] += delta
+	return counters[name]
+}
+
+// start starts a node, unless it runs or a fault keeps it down.
+func (c *cluster) start(name string) {
+	if c.count(c.down, name, 0) > 0 {
+		return
+	}
+	spec := nodeSpec{Cluster: c.shape, Number: slices.Index(c.names(), name) + 1}
+	if spec.Number > 1 {
+		spec.Join = slices.DeleteFunc(c.addresses(peerPort), func(addr string) bool { return addr == address(peerPort, spec.Number) })
+	}
+	order(protocol.Order{Op: protocol.Start, Machine: name, Args: []string{modeNode, string(encode(spec))}})
+}
+
+// supervise restarts nodes that have exited by themselves, as a service manager does, until ctx ends.
+func (c *cluster) supervise(ctx context.Context) {
+	for timing.Pause(ctx, time.Second); ctx.Err() == nil; timing.Pause(ctx, time.Second) {
+		for _, name := range c.names() {
+			c.start(name)
+		}
+	}
+}
+
+// end ends a node's process by Kill, PowerLoss or Stop.
+func (c *cluster) end(name string, op protocol.Op) (restart func()) {
+	c.count(c.down, name, 1)
+	order(protocol.Order{Op: op, Machine: name})
+	return func() {
+		c.count(c.down, name, -1)
+		c.start(name)
+	}
+}
+
+func (c *cluster) pause(name string) (resume func()) {
+	c.count(c.paused, name, 1)
+	order(protocol.Order{Op: protocol.Pause, Machine: name})
+	return func() {
+		if c.count(c.paused, name, -1) == 0 {
+			order(protocol.Order{Op: protocol.Resume, Machine: name})
+		}
+	}
+}
+
+// impair holds back, or with a delay slows down, some links.
+func impair(links protocol.Links, delay time.Duration) (repair func()) {
+	id := order(protocol.Order{Op: protocol.Impair, Links: links, Hold: delay == 0, Delay: delay}).ID
+	return sync.OnceFunc(func() { order(protocol.Order{Op: protocol.Repair, ID: id}) })
+}
+
+// split holds back all traffic between two sets of nodes.
+func split(a, b []string) (repair func()) {
+	if len(a) == 0 || len(b) == 0 { // an empty list would select all machines
+		return func() {}
+	}
+	return all(impair(protocol.Links{From: a, To: b}, 0), impair(protocol.Links{From: b, To: a}, 0))
+}
+
+func all(undo ...func()) func() {
+	return func() {
+		for _, f := range undo {
+			f()
+		}
+	}
+}
+
+// others lists all nodes but the given ones.
+func (c *cluster) others(but ...string) []string {
+	return slices.DeleteFunc(c.names(), func(name string) bool { return slices.Contains(but, name) })
+}
+
+// askAll sends a request to all nodes. Paused nodes execute it when they resume, and like dead ones give an empty answer.
+func (c *cluster) askAll(request nodeRequest) map[string]nodeAnswer {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Millisecond)
+	defer cancel()
+	names := c.names()
+	answers := make([]nodeAnswer, len(names))
+	var asking sync.WaitGroup
+	for i, name := range names {
+		asking.Go(func() {
+			result, err := guest.Do(ctx, protocol.Order{Op: protocol.Ask, Machine: name, Payload: encode(request)})
+			if err == nil && result.Payload != nil {
+				_ = json.Unmarshal(result.Payload, &answers[i]) // the same module encoded it
+			}
+		})
+	}
+	asking.Wait()
+	byName := make(map[string]nodeAnswer)
+	for i, name := range names {
+		byName[name] = answers[i]
+	}
+	return byName
+}
+
+// roles returns the node that leads a group in the latest term, or "", and the other nodes with a replica.
+func (c *cluster) roles(group uint32) (leader string, followers []string) {
+	answers, latest := c.askAll(nodeRequest{}), uint64(0)
+	for _, name := range c.names() {
+		if term := answers[name].Leads[group]; term > latest {
+			leader, latest = name, term
+		}
+	}
+	return leader, slices.DeleteFunc(c.others(leader), func(name string) bool { return !slices.Contains(answers[name].Has, group) })
+}
+
+func (c *cluster) leader(group uint32) string {
+	leader, _ := c.roles(group)
+	return leader
+}
+
+// shardMap returns the map of the first node that answers, or nil.
+func (c *cluster) shardMap(ctx context.Context) *shard.Map {
+	for _, addr := range c.addresses(httpPort) {
+		m := new(shard.Map)
+		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		err := nodeclient.Question{Addr: addr, Path: "/v1/map"}.Into(ctx, m)
+		if cancel(); err == nil {
+			return m
+		}
+	}
+	return nil
+}
+
+// inject starts a fault of package faultinject. A killed node's machine also loses power, unless the fault's seed is a
+// multiple of four: then the next process finds data that is not durable.
+func (c *cluster) inject(f faultinject.Fault) (line string, undo func(), err error) {
+	seed := f.Seed
+	if !f.ByChance() {
+		f.Seed = 0
+	}
+	if f, err = f.Resolve(faultinject.World{Nodes: c.names(), Leader: c.leader}); err != nil {
+		return "", nil, err
+	}
+	if !f.OfProcess() {
+		undo, err = c.injectInNodes(f)
+		return f.String(), undo, err
+	}
+	line = f.String()
+	if f.Kind == faultinject.KillAll {
+		f.Nodes = c.names()
+	}
+	var undos []func()
+	for _, name := range f.Nodes {
+		switch {
+		case f.Kind == faultinject.Pause:
+			undos = append(undos, c.pause(name))
+		case f.Kind != faultinject.Kill && f.Kind != faultinject.KillAll:
+			return "", nil, fmt.Errorf("the simulator has no %s", f.Kind)
+		case seed%4 == 0:
+			undos = append(undos, c.end(name, protocol.Kill))
+		default:
+			undos = append(undos, c.end(name, protocol.PowerLoss))
+		}
+	}
+	return line, all(undos...), nil
+}
+
+// injectInNodes has the nodes' own fault injectors start a fault.
+func (c *cluster) injectInNodes(f faultinject.Fault) (heal func(), err error) {
+	c.mu.Lock()
+	c.faults++
+	id := fmt.Sprint("f", c.faults)
+	c.mu.Unlock()
+	heal = func() { c.askAll(nodeRequest{Heal: id}) }
+	answers := c.askAll(nodeRequest{Fault: &faultinject.Order{ID: id, Fault: f.String()}})
+	for _, name := range c.names() {
+		if text := answers[name].Error; text != "" {
+			heal()
+			return nil, fmt.Errorf("%s: %s", name, text)
+		}
+	}
+	return heal, nil
+}

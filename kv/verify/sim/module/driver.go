@@ -1,0 +1,167 @@
+//go:build wasip1
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/verify/check"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/trial"
+)
+
+// runCheck runs the workloads of `raftkv check` under a trial's faults.
+func runCheck(t trial.Trial) error {
+	ctx := context.Background()
+	c, err := startCluster(ctx, t.Cluster)
+	if err != nil {
+		return err
+	}
+	defer timing.Background(ctx, c.supervise)()
+	_, err = check.Run(ctx, check.Config{
+		Redis: c.addresses(redisPort), HTTP: c.addresses(httpPort), Out: trial.OutDir,
+		For: t.Length, Seed: t.Seed, Clients: t.Clients, Think: t.Think, Workloads: t.Workloads, Keys: 2, Within: time.Minute,
+		// Nothing interrupts a goroutine that computes, so the search could not time out here. It is also faster natively.
+		SkipSearch: true,
+		Nemesis: func(ctx context.Context, slot func(int) uint16) []check.Injected {
+			return followSchedule(ctx, c, t.Faults, slot)
+		},
+	})
+	return err
+}
+
+// followSchedule injects faults until ctx ends, and returns when all are undone.
+func followSchedule(ctx context.Context, c *cluster, faults []trial.Fault, slot func(int) uint16) []check.Injected {
+	began := time.Now()
+	injected := make([]check.Injected, len(faults))
+	var running sync.WaitGroup
+	for i, f := range faults {
+		running.Go(func() {
+			if timing.Pause(ctx, f.At); ctx.Err() != nil {
+				return
+			}
+			a := &activeFault{cluster: c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
+			a.slot = slot(a.rnd.IntN(1 << 20))
+			err := a.run()
+			injected[i] = check.Injected{
+				Fault: cmp.Or(strings.Join(a.story, "; "), "(nothing: the cluster was not in the state for "+f.Sequence+")"),
+				At:    f.At.Seconds(), For: (time.Since(began) - f.At).Round(time.Millisecond).Seconds(),
+			}
+			if err != nil {
+				injected[i].Fault, injected[i].Error = f.Sequence+strings.Join(f.Lines, " + "), err.Error()
+			}
+		})
+	}
+	running.Wait()
+	return slices.DeleteFunc(injected, func(i check.Injected) bool { return i.Fault == "" })
+}
+
+// activeFault is a fault of the schedule while it runs.
+type activeFault struct {
+	*cluster
+	trial.Fault
+	ctx   context.Context // ends with the clients' work
+	rnd   *rand.Rand
+	slot  uint16 // of keys in use
+	group uint32 // that owns the slot
+	story []string
+}
+
+func (a *activeFault) run() error {
+	if a.shape.Groups > 1 {
+		if m := a.shardMap(a.ctx); m != nil {
+			a.group = m.Owner[a.slot]
+		}
+	}
+	if len(a.Lines) == 0 {
+		return sequences[a.Sequence](a)
+	}
+	undo, err := a.injectLines(a.Lines...)
+	defer undo()
+	if err == nil {
+		a.wait(a.For)
+	}
+	return err
+}
+
+// injectLines starts faults. undo is valid after an error too.
+func (a *activeFault) injectLines(lines ...string) (undo func(), err error) {
+	faults, err := check.Resolve(lines, a.names(), a.leader(a.group), a.rnd.IntN(1<<20), a.Seed+1)
+	var undos []func()
+	for _, f := range faults {
+		f.Seed, f.For = a.Seed+1, a.For+5*time.Second // a node that is starting misses the healing
+		line, undo, err := a.inject(f)
+		if err != nil {
+			return all(undos...), err
+		}
+		line, _, _ = strings.Cut(line, " for ")
+		a.note("%s", line)
+		undos = append(undos, undo)
+	}
+	return all(undos...), err
+}
+
+func (a *activeFault) note(format string, args ...any) {
+	a.story = append(a.story, fmt.Sprintf(format, args...))
+}
+
+func (a *activeFault) wait(d time.Duration) { timing.Pause(a.ctx, d) }
+
+// between returns a random duration.
+func (a *activeFault) between(least, most time.Duration) time.Duration {
+	return (least + time.Duration(a.rnd.Int64N(int64(most-least)))).Round(time.Millisecond)
+}
+
+func (a *activeFault) pick(names []string) string { return names[a.rnd.IntN(len(names))] }
+
+// victim returns the group's leader half of the time, and otherwise any node.
+func (a *activeFault) victim() string {
+	name := a.pick(a.names())
+	if a.rnd.IntN(2) == 0 {
+		return cmp.Or(a.leader(a.group), name)
+	}
+	return name
+}
+
+// serveCommands starts a cluster, and executes the host's commands one at a time.
+func serveCommands(shape trial.Cluster) error {
+	c, err := startCluster(context.Background(), shape)
+	if err != nil {
+		return err
+	}
+	var undos []func()
+	serveJSON(func(command trial.Command) (answer trial.Answer) {
+		var err error
+		switch {
+		case command.Heal:
+			all(undos...)()
+			undos = nil
+		case command.Fault != "":
+			a := &activeFault{cluster: c, Fault: trial.Fault{For: trial.MaxLength}, rnd: rand.New(rand.NewPCG(0, 0)), group: 1}
+			var undo func()
+			undo, err = a.injectLines(command.Fault)
+			answer.Fault, undos = strings.Join(a.story, "; "), append(undos, undo)
+		case len(command.Words) > 0:
+			var conn *nodeclient.Conn
+			if conn, err = (nodeclient.Redis{}).Dial(address(standalonePort, slices.Index(c.names(), command.Node)+1)); err == nil {
+				answer.Reply, err = conn.Do(10*time.Second, command.Words)
+				conn.Close()
+			}
+		}
+		if err != nil {
+			answer.Error = err.Error()
+		}
+		return answer
+	})
+	c.supervise(guest.Terminated)
+	return nil
+}

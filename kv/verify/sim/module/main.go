@@ -1,0 +1,71 @@
+//go:build wasip1
+
+// Command module is the simulator's WebAssembly module. Each instance is one process: a node, or the driver (see package
+// trial). `make sim-module` builds it as a reactor, so that it returns to its host between steps.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/trial"
+)
+
+// A reactor's main never runs. The process's goroutine starts here, runs from the first step on, and ends the process.
+func init() {
+	nodeclient.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) { return guest.Network{}.Dial(ctx, addr) }
+	go func() {
+		if err := run(os.Args[1], []byte(os.Args[2])); err != nil {
+			fmt.Fprintln(os.Stderr, "raftkv:", err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}()
+}
+
+func main() {}
+
+func run(mode string, input []byte) error {
+	switch mode {
+	case modeNode:
+		return decoded(input, runNode)
+	case trial.ModeCheck:
+		return decoded(input, runCheck)
+	case trial.ModeServe:
+		return decoded(input, serveCommands)
+	}
+	return fmt.Errorf("there is no mode %q", mode)
+}
+
+func decoded[T any](input []byte, run func(T) error) error {
+	var value T
+	if err := json.Unmarshal(input, &value); err != nil {
+		return err
+	}
+	return run(value)
+}
+
+// encode is for this package's own types, which always encode.
+func encode(value any) []byte {
+	b, err := json.Marshal(value)
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
+// serveJSON answers the host's requests.
+func serveJSON[Request, Answer any](handle func(Request) Answer) {
+	guest.Serve(func(b []byte) []byte {
+		var request Request
+		if err := json.Unmarshal(b, &request); err != nil {
+			panic(err) // host and module are of different builds
+		}
+		return encode(handle(request))
+	})
+}

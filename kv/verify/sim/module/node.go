@@ -1,0 +1,88 @@
+//go:build wasip1
+
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"raftkv/kv/cluster/calls"
+	"raftkv/kv/node"
+	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/platform/logline"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/protocol"
+	"raftkv/kv/verify/sim/trial"
+)
+
+const modeNode = "node"
+
+// nodeSpec stands for the flags of `raftkv serve`.
+type nodeSpec struct {
+	trial.Cluster
+	Number int      // from 1
+	Join   []string // empty: it bootstraps the cluster
+}
+
+// The ports are those of `raftkv up`, plus a node's number.
+const standalonePort, redisPort, httpPort, peerPort = 6000, 7000, 8000, 9000
+
+func address(port, number int) string { return fmt.Sprintf("127.0.0.1:%d", port+number) }
+
+func nodeName(number int) string { return fmt.Sprint("n", number) }
+
+// runNode runs a node until it fails or is asked to stop.
+func runNode(spec nodeSpec) error {
+	config := node.Config{
+		ID: nodeName(spec.Number), Dir: protocol.DataDir, Network: guest.Network{}, Version: "simulated", Faults: true,
+		Redis: address(redisPort, spec.Number), HTTP: address(httpPort, spec.Number), Peer: address(peerPort, spec.Number),
+		Standalone: address(standalonePort, spec.Number), History: node.DefaultHistory,
+		Bootstrap: len(spec.Join) == 0, Join: spec.Join, Groups: spec.Groups, InitialNodes: spec.Nodes,
+	}
+	if spec.Unsafe != trial.LyingDisk {
+		config.Unsafe = spec.Unsafe
+	}
+	if spec.Trace {
+		config.Trace, config.TraceSample = eventlog.TraceTopics(), 1
+	}
+	n, err := node.Open(config)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
+	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, r) })
+	return errors.Join(n.Wait(guest.Terminated), n.Close())
+}
+
+// nodeRequest is the driver's request to a node. It does not use the network, so no fault delays it.
+type nodeRequest struct {
+	Fault *faultinject.Order `json:",omitempty"`
+	Heal  string             `json:",omitempty"` // a fault's ID
+}
+
+type nodeAnswer struct {
+	Leads map[uint32]uint64 `json:",omitempty"` // the term, by group
+	Has   []uint32          `json:",omitempty"` // groups with a replica here
+	Error string            `json:",omitempty"`
+}
+
+func answerDriver(n *node.Node, r nodeRequest) nodeAnswer {
+	answer := nodeAnswer{Leads: make(map[uint32]uint64)}
+	var err error
+	switch {
+	case r.Fault != nil:
+		_, err = n.FaultInjector().Serve(calls.Fault, encode(r.Fault))
+	case r.Heal != "":
+		_, err = n.FaultInjector().Serve(calls.Heal, []byte(r.Heal))
+	}
+	if err != nil {
+		answer.Error = err.Error()
+	}
+	for _, g := range n.OpenReplicas() {
+		if answer.Has = append(answer.Has, g.ID()); g.Serving() {
+			answer.Leads[g.ID()] = g.Term()
+		}
+	}
+	return answer
+}

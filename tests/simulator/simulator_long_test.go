@@ -1,0 +1,215 @@
+//go:build long
+
+// Package simulator tests `raftkv sim` and package sim, with the real module.
+package simulator
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"raftkv/kv/platform/logline"
+	"raftkv/kv/verify/check"
+	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/sim"
+	"raftkv/kv/verify/sim/trial"
+	"raftkv/tests/cluster"
+)
+
+func TestMain(m *testing.M) { cluster.Main(m) }
+
+// modulePath returns the module beside the program under test, and builds it there if make has not.
+func modulePath(t *testing.T) string {
+	path := filepath.Join(filepath.Dir(cluster.Binary(t)), sim.ModuleFile)
+	if _, err := os.Stat(path); err != nil {
+		build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-o", path, "raftkv/kv/verify/sim/module")
+		build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	return path
+}
+
+func load(t *testing.T) *sim.Module {
+	m, err := sim.Load(t.Context(), modulePath(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { m.Close() })
+	return m
+}
+
+func must[T any](value T, err error) func(*testing.T) T {
+	return func(t *testing.T) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return value
+	}
+}
+
+// run returns a program's exit code, standard output and standard error.
+func run(t *testing.T, program string, args ...string) (int, string, string) {
+	var stdout, stderr bytes.Buffer
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), &stdout, &stderr
+	if err := cmd.Run(); err != nil && !errors.As(err, new(*exec.ExitError)) {
+		t.Fatal(err)
+	}
+	return cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()
+}
+
+func TestSeedsRepeatExactly(t *testing.T) {
+	modulePath(t)
+	hashes := func(jobs string) []string {
+		code, stdout, stderr := run(t, cluster.Binary(t), "sim", "--seeds=3", "--for=5s", "--json", "--jobs="+jobs)
+		if code != 0 {
+			t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
+		}
+		bySeed := make([]string, 3)
+		for line := range strings.Lines(stdout) {
+			var r sim.Result
+			if err := json.Unmarshal([]byte(line), &r); err != nil || r.Operations == 0 {
+				t.Fatalf("%v in %s", err, line)
+			}
+			bySeed[r.Trial.Seed-1] = r.Hash
+		}
+		return bySeed
+	}
+	alone, together := hashes("1"), hashes("3")
+	if !slices.Equal(alone, together) || slices.Contains(alone, "") || alone[0] == alone[1] {
+		t.Errorf("the histories are %v one after the other, and %v in parallel", alone, together)
+	}
+}
+
+func smallTrial(length time.Duration, faults ...trial.Fault) trial.Trial {
+	return trial.Trial{
+		Seed: 1, Cluster: trial.Cluster{Nodes: 3, Groups: 1}, Length: length, Clients: 2, Think: 100 * time.Millisecond,
+		Workloads: []check.Workload{check.Increments, check.Appends}, Faults: faults,
+	}
+}
+
+func TestPlantedBugIsReducedAndRepeats(t *testing.T) {
+	m := load(t)
+	planned := smallTrial(4*time.Second,
+		trial.Fault{At: 500 * time.Millisecond, For: time.Second, Lines: []string{"delay 5ms"}},
+		trial.Fault{At: 2 * time.Second, For: 100 * time.Millisecond, Lines: []string{"kill-all"}},
+		trial.Fault{At: 3 * time.Second, For: time.Second, Lines: []string{"clock NODE +1s"}},
+	)
+	honest := must(m.Run(t.Context(), planned))(t)
+	if honest.Verdict != history.Correct {
+		t.Fatalf("without the bug: %v %v", honest.Problems, honest.Undecided)
+	}
+	planned.Timing++
+	if other := must(m.Run(t.Context(), planned))(t); other.Hash == honest.Hash {
+		t.Error("another timing gives the same history")
+	}
+
+	planned.Unsafe = "no-fsync"
+	failed := must(m.Run(t.Context(), planned))(t)
+	if failed.Verdict != history.Violated {
+		t.Fatalf("the bug was not found: %v", failed.Undecided)
+	}
+	smallest := m.Shrink(t.Context(), failed, 10, nil)
+	if len(smallest.Faults) != 1 || smallest.Faults[0].Fault != "kill-all" {
+		t.Errorf("it was reduced to %v", smallest.Faults)
+	}
+
+	dir := t.TempDir()
+	if err := smallest.Save(dir); err != nil {
+		t.Fatal(err)
+	}
+	code, stdout, stderr := run(t, cluster.Binary(t), "sim", filepath.Join(dir, sim.TrialFile))
+	if code != 1 || !strings.Contains(stdout, "history "+smallest.Hash) || !strings.Contains(stdout, ": kill-all\n") {
+		t.Errorf("want history %s; exit code %d\n%s%s", smallest.Hash, code, stdout, stderr)
+	}
+	if _, stdout, stderr := run(t, cluster.Logfilter(t), dir); !strings.Contains(stdout, logline.Serves) {
+		t.Errorf("logfilter shows no leader:\n%s%s", stdout, stderr)
+	}
+}
+
+func TestEverySequenceOfFaultsRuns(t *testing.T) {
+	var faults []trial.Fault
+	for i, name := range trial.Sequences {
+		faults = append(faults, trial.Fault{At: time.Duration(2*i) * time.Second, For: 300 * time.Millisecond, Sequence: name, Seed: uint64(i)})
+	}
+	planned := smallTrial(time.Duration(2*len(faults)+1)*time.Second, faults...)
+	planned.Groups = 2
+	r := must(load(t).Run(t.Context(), planned))(t)
+	if r.Verdict != history.Correct || len(r.Faults) != len(faults) {
+		t.Errorf("%d of %d faults: %v %v", len(r.Faults), len(faults), r.Problems, r.Undecided)
+	}
+	for _, f := range r.Faults {
+		if f.Error != "" {
+			t.Errorf("%s: %s", f.Fault, f.Error)
+		}
+	}
+}
+
+func TestStoppedNodesDoNothing(t *testing.T) {
+	ctx := t.Context()
+	c := must(load(t).Start(ctx, 1, trial.Cluster{Nodes: 5, Groups: 1, Trace: true}))(t)
+	defer c.Close()
+	if reply := must(c.Do(ctx, "n1", "SET", "k", "durable"))(t); reply.Err() != nil {
+		t.Fatal(reply.Err())
+	}
+	must(c.Inject(ctx, "pause n1"))(t)
+	must(c.Inject(ctx, "kill n2"))(t)
+	paused, killed := len(c.Events("n1")), len(c.Events("n2"))
+	if _, err := c.Do(ctx, "n1", "PING"); err == nil || !strings.Contains(err.Error(), "timeout") {
+		t.Errorf("a paused node: %v, want a timeout", err)
+	}
+	if _, err := c.Do(ctx, "n2", "PING"); err == nil || !strings.Contains(err.Error(), "refused") {
+		t.Errorf("a killed node: %v, want a refused connection", err)
+	}
+	if len(c.Events("n1")) != paused || len(c.Events("n2")) != killed {
+		t.Errorf("they logged:\n%s%s", c.Events("n1")[paused:], c.Events("n2")[killed:])
+	}
+	heal(ctx, t, c)
+	if since := c.Events("n1")[paused:]; !bytes.Contains(since, []byte(logline.Stalled)) {
+		t.Errorf("n1 did not notice its pause:\n%s", since)
+	}
+	must(c.Inject(ctx, "kill-all"))(t)
+	heal(ctx, t, c)
+	if reply := must(c.Do(ctx, "n2", "GET", "k"))(t); string(reply.Str) != "durable" {
+		t.Errorf("after a loss of power GET returns %q", reply.Str)
+	}
+}
+
+func heal(ctx context.Context, t *testing.T, c *sim.Cluster) {
+	t.Helper()
+	if err := errors.Join(c.Heal(ctx), c.Advance(ctx, 3*time.Second)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestRefusalsSayWhatToDo(t *testing.T) {
+	alone := filepath.Join(t.TempDir(), "raftkv")
+	if err := os.WriteFile(alone, must(os.ReadFile(cluster.Binary(t)))(t), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		args []string
+		code int
+		want string
+	}{
+		{[]string{"sim"}, 1, "make sim-module"},
+		{[]string{"sim", "--unsafe=typo"}, 2, "there are lying-disk, stale-reads"},
+		{[]string{"sim", "--for=2h"}, 2, "up to 1h"},
+		{[]string{"sim", alone}, 2, "is no trial"},
+	} {
+		if code, _, stderr := run(t, alone, c.args...); code != c.code || !strings.Contains(stderr, c.want) {
+			t.Errorf("%v: exit code %d, %s; want %d and %q", c.args, code, stderr, c.code, c.want)
+		}
+	}
+}
