@@ -114,7 +114,7 @@ func (p *Process) send(a Args) Errno {
 func (p *Process) receive(a Args) Errno {
 	n := min(int(a.u32(1)), len(p.inbox))
 	p.store(a.u32(0), p.inbox[:n])
-	p.inbox = append(p.inbox[:0], p.inbox[min(n, len(p.inbox)):]...)
+	p.inbox = append(p.inbox[:0], p.inbox[min(n, len(p.inbox)):]...) // a failed store has emptied it
 	return success
 }
 

@@ -46,7 +46,8 @@ func resets(a *activeFault) error {
 	name := a.victim()
 	a.note("connections of %s are reset, again and again", name)
 	for range 1 + a.rnd.IntN(8) {
-		order(protocol.Order{Op: protocol.Break, Links: protocol.Links{From: []string{name}, To: []string{a.pick(append(a.names(), trial.Driver))}}})
+		peer := a.pick(append(a.names(), trial.Driver))
+		order(protocol.Order{Op: protocol.Break, Links: protocol.Links{From: []string{name}, To: []string{peer}}})
 		a.wait(a.between(0, 400*ms))
 	}
 	return nil

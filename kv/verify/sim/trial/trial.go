@@ -82,12 +82,13 @@ func (c *Cluster) Check() error {
 
 // Check returns an error if the simulator cannot run the trial.
 func (t *Trial) Check() error {
+	unknown := func(w check.Workload) bool { return !slices.Contains(check.Workloads, w) }
 	switch {
 	case t.Length <= 0 || t.Length > MaxLength:
 		return fmt.Errorf("a length of %v: take up to %v", t.Length, MaxLength)
 	case t.Clients < 1 || t.Clients > maxCount/100 || t.Think <= 0 || t.Think > t.Length || len(t.Faults) > maxCount:
 		return fmt.Errorf("take 1 to %d clients with a think time between 0 and the length, and up to %d faults", maxCount/100, maxCount)
-	case len(t.Workloads) == 0 || slices.ContainsFunc(t.Workloads, func(w check.Workload) bool { return !slices.Contains(check.Workloads, w) }):
+	case len(t.Workloads) == 0 || slices.ContainsFunc(t.Workloads, unknown):
 		return errors.New("take some of the workloads " + check.WorkloadNames())
 	}
 	for _, f := range t.Faults {
