@@ -109,6 +109,7 @@ func TestFilesOfCommands(t *testing.T) {
 		preamble + inRESP("SELECT 0; SET k new; SET n 1; DEL n"):                                                           "k=new",
 		preamble + inRESP("INCR e; PEXPIREAT e "+later):                                                                    "e=2! k=old",
 		inRESP("SELECT 0; SET a 1 PXAT 7; INCR a; SET b 1 PXAT 7; PERSIST b"):                                              "b=1",
+		inRESP("SELECT 0; MSETEX 2 a pxat b 1 PXAT 7; PERSIST b"):                                                          "b=1",
 		inRESP("SELECT 0; RPUSH l a; PEXPIREAT l 7; RPUSH l b"):                                                            "",
 		inRESP("SELECT 0; HSET h a 1 b 2; HPEXPIREAT h 7 FIELDS 1 a; HINCRBY h a 1"):                                       "h=hash[b2]",
 		inRESP("SELECT 0; HSETEX h PXAT 7 FIELDS 2 a 1 b 2; HSETEX h KEEPTTL FIELDS 2 a 3 c 4; HSETEX h FXX FIELDS 1 b 5"): "h=hash[b5 c4]",

@@ -112,6 +112,9 @@ func (s *emulator) deferExpiries(name string, args [][]byte) {
 		}
 	case "set":
 		at = optionAt(args, 3, "pxat") + 1
+	case "msetex":
+		_, options, _ := command.CountedPairs(args)
+		at = optionAt(args, len(args)-len(options), "pxat") + 1
 	}
 	if at < 2 || at >= len(args) {
 		return

@@ -240,8 +240,16 @@ var addOptions = []string{"nx", "xx", "gt", "lt", "ch"}
 // setsDeadline tells whether a command that sets a key says when it expires, and does not only
 // keep the time.
 func (c *KeyChange) setsDeadline(name string) bool {
-	return name == "setex" || name == "psetex" || (name == "set" || name == "msetex") &&
-		!slices.ContainsFunc(c.Args[3:], func(a []byte) bool { return command.Is(a, "keepttl") })
+	var options [][]byte
+	switch name {
+	case "set":
+		options = c.Args[3:]
+	case "msetex":
+		_, options, _ = command.CountedPairs(c.Args)
+	default:
+		return name == "setex" || name == "psetex"
+	}
+	return !slices.ContainsFunc(options, func(a []byte) bool { return command.Is(a, "keepttl") })
 }
 
 // NotifyKeyChange queues the notifications that e enables for a change. It is called under a group's state lock and

@@ -186,3 +186,16 @@ func TestEventsOfFields(t *testing.T) {
 		}
 	}
 }
+
+// Only the options of MSETEX decide its events. A search through all arguments for each key would take quadratic time.
+func TestEventsOfMSetEx(t *testing.T) {
+	for line, want := range map[string]string{"MSETEX 1 k keepttl EX 9": "set expire", "MSETEX 1 k v KEEPTTL": "set"} {
+		args := bytes.Fields([]byte(line))
+		change := pubsub.KeyChange{Spec: command.Lookup(args[0]), Args: args, Key: "k", Expires: true}
+		var events []string
+		change.Messages("AK", func(_, event string) { events = append(events, event) })
+		if got := strings.Join(events, " "); got != want {
+			t.Errorf("%s: %s, want %s", line, got, want)
+		}
+	}
+}

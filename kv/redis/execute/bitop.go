@@ -41,8 +41,15 @@ func bitOp(c *Ctx, a [][]byte) kv.Reply {
 		return kv.IntReply(0)
 	}
 	out := grown(values[0], (longest+7)&^7)
+	// A source costs only its own length: beyond it OR and XOR change nothing, and AND leaves zeros for good.
+	open, and := out, command.IsOption(a[1], "and")
 	for _, value := range values[1:] {
-		combineWords(out, value, combine)
+		n := min((len(value)+7)&^7, len(open))
+		combineWords(open[:n], value, combine)
+		if and {
+			clear(open[n:])
+			open = open[:n]
+		}
 	}
 	if invert {
 		combineWords(out, nil, func(a, _ uint64) uint64 { return ^a })

@@ -3,7 +3,9 @@ package execute
 import (
 	"bytes"
 	"math"
+	"slices"
 	"testing"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/store"
@@ -26,6 +28,21 @@ func TestSourcesAreBounded(t *testing.T) {
 		}
 		if r := l.doWords(args...); string(r.Str) != string(errSources) {
 			t.Errorf("%s of 11,000 values: %s", args[0], r)
+		}
+	}
+}
+
+// BITOP takes time for the bytes of its sources, not for their number times the longest.
+func TestBitOpOfManyShortSources(t *testing.T) {
+	l := newLocal()
+	l.doWords("SETRANGE", "{t}large", "1048575", "a")
+	l.doWords("SETRANGE", "{t}large", "0", "c")
+	l.doWords("SET", "{t}short", "a")
+	for op, bits := range map[string]int64{"AND": 3, "OR": 7, "XOR": 7} {
+		start := time.Now()
+		l.doWords(append([]string{"BITOP", op, "{t}to", "{t}large"}, slices.Repeat([]string{"{t}short"}, 50_000)...)...)
+		if took, r := time.Since(start), l.doWords("BITCOUNT", "{t}to"); r.Int != bits || took > 5*time.Second {
+			t.Fatalf("%s sets %s bits in %v", op, r, took)
 		}
 	}
 }

@@ -92,6 +92,7 @@ var outputs = func() []*output {
 		"setrange setbit bitfield bitop pfadd pfmerge":   {},
 		"restore restore-asking raftkv.put":              {},
 		"hexpire hpexpire hexpireat hpexpireat hpersist": {},
+		"hgetdel hgetex": {},
 	} {
 		for name := range strings.FieldsSeq(names) {
 			table[command.Lookup([]byte(name)).Number] = &o

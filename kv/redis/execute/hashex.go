@@ -26,18 +26,20 @@ func (h *hash) getAndChange(names [][]byte, change func(name []byte, had int64) 
 	if !h.ctx.mayReturnElements(len(names)) {
 		return kv.Reply{}
 	}
-	out, changed := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, len(names))}, false
-	copies := make(map[string][]byte) // a change may overwrite the value; a repeated name must not cost another copy
+	// All values are read before the first change, so they point into stored leaves, and a refusal has no effect.
+	out, changed := kv.ArrayReply(each(names, h.valueOf)...), false
+	if len(names) > 1 && !h.ctx.mayReturn(&out) {
+		return kv.Reply{}
+	}
 	for i, name := range names {
-		value, had, found := h.get(name)
-		if !found {
+		if out.Elems[i].Kind == kv.Nil {
 			continue
 		}
-		if copies[string(name)] == nil {
-			copies[string(name)] = bytes.Clone(value)
+		if _, had, found := h.get(name); found {
+			changed = change(name, had) || changed
+		} else { // a repeated name, whose field has just been removed
+			out.Elems[i] = kv.Reply{}
 		}
-		out.Elems[i] = kv.BulkReply(copies[string(name)])
-		changed = change(name, had) || changed
 	}
 	if changed {
 		h.saveUnexpired()

@@ -199,6 +199,14 @@ func TestKeptRepliesAreBounded(t *testing.T) {
 		m.do(1, "SADD", "{a}set", strconv.Itoa(i)+value)
 		m.do(1, "ZADD", "{a}zset", "1", strconv.Itoa(i)+value)
 		m.do(1, "XADD", "{a}stream", fmt.Sprint(i+1, "-1"), "f", value)
+		m.do(1, "HSET", "{a}hash", strconv.Itoa(i), value)
+	}
+	for _, c := range []string{"HGETEX {a}hash EX 9 FIELDS 9 0 0 0 0 0 0 0 0 0", "HGETDEL {a}hash FIELDS 9 0 1 2 3 4 5 6 7 8"} {
+		before := m.content()
+		r := m.apply(Commands, 1, line("RAFTKV.ONCE {a} "+c[:6]+" 1 "+c))[0]
+		if !strings.Contains(string(r.Str), "RAFTKV.ONCE keeps") || m.content() != before {
+			t.Errorf("%s: %.100s; had an effect: %v", c, r.Str, m.content() != before)
+		}
 	}
 	for i, c := range []string{
 		"SORT {a}list ALPHA LIMIT 0 %d", "LPOP {a}list %d", "SPOP {a}set %d", "ZPOPMAX {a}zset %d", "XREADGROUP GROUP g c COUNT %d STREAMS {a}stream >",
