@@ -51,7 +51,8 @@ func TestImportsPointOneWay(t *testing.T) {
 			imported, _ := strconv.Unquote(spec.Path.Value)
 			inside, ours := strings.CutPrefix(imported, "raftkv/")
 			to := neighbourhood(inside)
-			if !ours || to == from || to == "tests" && strings.HasSuffix(path, "_test.go") {
+			testHelper := to == "tests" || inside == "kv/platform/nettest"
+			if !ours || to == from || testHelper && strings.HasSuffix(path, "_test.go") {
 				continue
 			}
 			if !slices.Contains(strings.Fields(allowed), to) {
