@@ -18,7 +18,6 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
-	"raftkv/kv/platform/nettest"
 	"raftkv/kv/redis/resp"
 	"raftkv/tests/cluster"
 )
@@ -32,8 +31,6 @@ type world struct {
 	node   *fakeNode
 	groups []*fakeGroup
 	done   chan error
-
-	inMemory bool // addr is on nettest.Memory
 }
 
 // eachWay runs a test for connections that loops serve, and for those with a goroutine.
@@ -50,18 +47,6 @@ func eachWay(t *testing.T, opts redisserver.Options, fn func(t *testing.T, w *wo
 			fn(t, serve(t, l, opts))
 		})
 	}
-}
-
-// serveInMemory is serveGroups without sockets and event loops, for tests in virtual time.
-func serveInMemory(t *testing.T, opts redisserver.Options, groups ...*fakeGroup) *world {
-	l, err := nettest.Memory.Listen("127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	opts.NoEventLoops = true
-	w := serveGroups(t, l, opts, groups...)
-	w.inMemory = true
-	return w
 }
 
 // serve runs a server of two groups until the test ends.
@@ -89,34 +74,19 @@ func serveGroups(t *testing.T, l net.Listener, opts redisserver.Options, groups 
 
 type peer struct {
 	t *testing.T
-	halfCloser
+	*net.TCPConn
 	r *bufio.Reader
-}
-
-// halfCloser is a TCP connection or one of nettest.Memory.
-type halfCloser interface {
-	net.Conn
-	CloseWrite() error
-}
-
-// SetReadBuffer is for real sockets only.
-func (p *peer) SetReadBuffer(bytes int) error {
-	return p.halfCloser.(*net.TCPConn).SetReadBuffer(bytes)
 }
 
 func (w *world) dial(t *testing.T) *peer {
 	t.Helper()
-	dial := new(net.Dialer).DialContext
-	if w.inMemory {
-		dial = nettest.Memory.DialContext
-	}
-	nc, err := dial(t.Context(), "tcp", w.addr)
+	nc, err := net.Dial("tcp", w.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { nc.Close() })
 	nc.SetDeadline(time.Now().Add(patience))
-	return &peer{t, nc.(halfCloser), bufio.NewReader(steady{nc})}
+	return &peer{t, nc.(*net.TCPConn), bufio.NewReader(steady{nc})}
 }
 
 // steady has patience anew while much comes: a busy machine may need long for all of it. Single

@@ -47,7 +47,7 @@ func (ro *Routes) Sentinel() clusterinfo.Sentinel {
 
 // sentinelLeader returns the node whose leadership decides the master, or "" and whether an election is under way.
 func (ro *Routes) sentinelLeader(t *table) (node string, electing bool) {
-	id := uint32(shard.Controller)
+	id := shard.Controller
 	if len(t.targets) == 2 {
 		id = t.targets[1].id
 	}
