@@ -167,7 +167,7 @@ func (s *walStore) counts() map[uint64]bool {
 // one, or the full one for the last. Appends wait for it, also one that is refused.
 func (s *walStore) settle() {
 	if last := s.lastOnDisk(); last > 0 {
-		s.WAL.StoreLogs([]*raft.Log{{Index: last}})
+		_ = s.WAL.StoreLogs([]*raft.Log{{Index: last}}) // always refused
 	}
 }
 
