@@ -17,4 +17,3 @@ func DiskSpace(dir string) (free, size uint64, err error) {
 	block := blockSize(&st)
 	return st.Bavail * block, st.Blocks * block, nil
 }
-
