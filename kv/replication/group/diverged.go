@@ -16,7 +16,7 @@ import (
 
 // checkAppend validates and adjusts an AppendEntries request before raft sees it.
 func (g *Group) checkAppend(args *raft.AppendEntriesRequest, previous time.Time) error {
-	if g.running.Load() == nil { // the log may not be open yet; later requests are checked
+	if g.running.Load() == nil { // the log may not be open yet; Open holds back requests with entries
 		args.LeaderCommitIndex = 0 // commits are learned late, which Raft permits at any time
 		return nil
 	}

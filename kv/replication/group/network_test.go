@@ -40,6 +40,20 @@ func listenTransport(t *testing.T, node string, handle ...transport.Handler) *tr
 // n2.1 would as the leader, of term 100 unless it says another.
 func openFollower(t *testing.T, timing Timing, change ...func(*Config)) (g *Group, send func(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error)) {
 	t.Helper()
+	config, send := followerConfig(t, timing)
+	for _, c := range change {
+		c(&config)
+	}
+	g, err := Open(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { g.Close() })
+	return g, send
+}
+
+// followerConfig is openFollower without opening the replica.
+func followerConfig(t *testing.T, timing Timing) (Config, func(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error)) {
 	follower, leader := listenTransport(t, "n1"), listenTransport(t, "n2")
 	here, there := raft.ServerAddress(follower.Addr()), raft.ServerAddress(leader.Addr())
 	config := Config{
@@ -49,16 +63,8 @@ func openFollower(t *testing.T, timing Timing, change ...func(*Config)) (g *Grou
 		Founders:  []raft.Server{{ID: "n1.1", Address: here}, {ID: "n2.1", Address: there}},
 		Now:       time.Now, Logger: slog.New(slog.DiscardHandler), RaftLog: hclog.NewNullLogger(),
 	}
-	for _, c := range change {
-		c(&config)
-	}
-	g, err := Open(config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { g.Close() })
 	to := leader.Group(1, "n2.1")
-	return g, func(args *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+	return config, func(args *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
 		args.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2.1"), Addr: []byte(there)}
 		if args.Term == 0 {
 			args.Term = 100

@@ -49,6 +49,9 @@ func Open(config Config) (_ *Group, err error) {
 			err = fmt.Errorf("group %d: %w", config.ID, err)
 		}
 	}()
+	// checkAppend needs the log and raft. Unchecked entries could hide for good that the log has diverged.
+	raftRuns := make(chan struct{})
+	config.Transport.HoldEntries(raftRuns)
 	config.Transport.OnAppend(g.checkAppend)
 	config.Transport.OnInstall(g.checkInstall)
 	if err := g.openStores(); err != nil {
@@ -76,6 +79,7 @@ func Open(config Config) (_ *Group, err error) {
 	if err := g.startRaft(); err != nil {
 		return nil, err
 	}
+	close(raftRuns)
 	// Restore while the election runs.
 	if err := g.restore(); err != nil {
 		g.replay.finish(err)

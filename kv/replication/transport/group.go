@@ -43,6 +43,7 @@ type Group struct {
 	onAck   atomic.Pointer[AckFunc]
 	onBeat  atomic.Pointer[func()]
 	receive atomic.Pointer[ReceiveFunc]
+	ready   atomic.Pointer[<-chan struct{}]
 	install atomic.Pointer[InstallFunc]
 	short   atomic.Pointer[ShortCut]
 	disk    Disk
@@ -79,6 +80,9 @@ func (g *Group) OnBeat(fn func()) { g.onBeat.Store(&fn) }
 // ReceiveFunc sees, and may change or refuse, an append before raft gets it. previous is when
 // the leader's entry before those was appended, 0 if it does not tell. It must not block.
 type ReceiveFunc func(args *raft.AppendEntriesRequest, previous time.Time) error
+
+// HoldEntries makes appends that carry entries wait, before the ReceiveFunc, until ready is closed.
+func (g *Group) HoldEntries(ready <-chan struct{}) { g.ready.Store(&ready) }
 
 // OnAppend sets who sees what a leader sends before raft does.
 func (g *Group) OnAppend(fn ReceiveFunc) { g.receive.Store(&fn) }
@@ -369,6 +373,15 @@ func (g *Group) execute(ctx context.Context, from string, f frame, data io.Reade
 		return nil, fmt.Errorf("the replica here is %s, not %s", g.replica, target)
 	}
 	if args, ok := command.(*raft.AppendEntriesRequest); ok {
+		if ready := g.ready.Load(); ready != nil && len(args.Entries) > 0 {
+			select {
+			case <-*ready:
+			case <-g.ctx.Done():
+				return nil, errTransportClosed
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		}
 		if receive := g.receive.Load(); receive != nil {
 			if err := (*receive)(args, decodePrevious(more)); err != nil {
 				return nil, err

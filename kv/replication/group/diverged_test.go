@@ -1,0 +1,58 @@
+package group
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/raftlog"
+)
+
+// slowStart is a disk whose writes of the term take a while. Raft makes one when it starts.
+type slowStart struct{ stuckDisk }
+
+func (*slowStart) Before(operation string) error {
+	if operation == "stable" {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return nil
+}
+
+// Later appends follow the accepted entries, so they could never reveal the difference.
+func TestAppendDuringTheStartIsCheckedForDivergence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, send := followerConfig(t, Timings["wan"])
+		tick := func(index uint64, at int64) *raft.Log {
+			return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1), AppendedAt: time.Unix(at, 0)}
+		}
+		log, err := raftlog.Open(raftlog.Options{Dir: config.Dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		members := raft.EncodeConfiguration(raft.Configuration{Servers: config.Founders})
+		own := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: members}, tick(2, 1000)}
+		if err := errors.Join(log.Check(0), log.SetUint64([]byte("CurrentTerm"), 1), log.StoreLogs(own), log.Close()); err != nil {
+			t.Fatal(err)
+		}
+		config.Founders, config.Diverged, config.Log.Faults = nil, func() {}, new(slowStart)
+
+		sent := make(chan error, 1)
+		go func() {
+			time.Sleep(10 * time.Millisecond)
+			_, err := send(&raft.AppendEntriesRequest{PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{tick(2, 2000), tick(3, 2000)}})
+			sent <- err
+		}()
+		g, err := Open(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer g.Close()
+		if err := <-sent; err == nil || g.Diverged() == nil {
+			t.Errorf("the append returned %v, and the replica's divergence is %v", err, g.Diverged())
+		}
+	})
+}
