@@ -132,7 +132,12 @@ func TestLargestStateTakesEveryPath(t *testing.T) {
 	if err != nil || bad != nil {
 		t.Fatal(err, bad)
 	}
+	client := c.Client()
+	defer client.Close()
 	c.Eventually("a snapshot has all writes", func() error {
+		// The last writes may follow a snapshot and replay within the budget, so only more entries cause another one.
+		client.Do("SET", "filler", strings.Repeat("x", 64<<10))
+		client.Do("DEL", "filler")
 		s, _ := c.Status()
 		if g, err := cluster.GroupIn(s, 1); err != nil || g.Replicas[0].Snapshot.Index < written.Replicas[0].Applied {
 			return fmt.Errorf("%+v, %v", g, err)
