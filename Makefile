@@ -61,14 +61,14 @@ build test test-long lint: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpat
 tools: # what tests need besides Go
 	@sh tests/setup.sh $(SETUP)
 
-test: tools build ## run the most useful tests, in about four minutes, and name the slowest
+test: tools build ## run the most useful tests, in up to eight minutes, and name the slowest
 	@$(GO) run ./tests/budget 4m sh tests/long/run.sh short $(GO) -timeout 15m
 
 test-all: SETUP = libraries
-test-all: test test-long ## run all tests, at length, about 25 minutes
+test-all: test test-long ## run all tests, at length, about 35 minutes
 
 test-long: SETUP = libraries
-test-long: tools build sim-module ## run what `make test` leaves out, about 20 minutes; what fails is kept in .build/artifacts
+test-long: tools build sim-module ## run what `make test` leaves out, about 27 minutes; what fails is kept in .build/artifacts
 	@mkdir -p $(ARTIFACTS)
 	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
 	@$(GO) run ./tests/budget 20m sh tests/long/run.sh long $(GO) -count=1 -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
