@@ -47,16 +47,15 @@ func testTransferNeedsCompleteLog(t *testing.T) {
 }
 
 // A leader that takes no entries and cannot hand over ends its node, so that another one leads.
-func TestStuckLeaderEndsItsNode(t *testing.T) { synctest.Test(t, testStuckLeaderEndsItsNode) }
-
-func testStuckLeaderEndsItsNode(t *testing.T) {
+// It runs in real time: the bug of raft that it provokes leaves goroutines blocked, which a synctest bubble refuses.
+func TestStuckLeaderEndsItsNode(t *testing.T) {
 	told := make(chan error, 1)
 	g := openWithUnresponsivePeer(t, func(c *Config) {
 		c.Timing.Heartbeat, c.Timing.Election, c.Timing.Lease = 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
 		c.Fatal = func(err error) { told <- err }
 	})
 	// Past the rule that keeps this from happening, until raft hands over for ever.
-	for since := time.Now(); time.Since(since) < 10*g.config.Timing.Election; time.Sleep(time.Millisecond) {
+	for since := time.Now(); time.Since(since) < 10*g.config.Timing.Election; {
 		if err := g.raft.LeadershipTransferToServer("n2.1", "").Error(); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			since = time.Now()
 		}
