@@ -133,8 +133,8 @@ func judgeAgain(t *testing.T, report *check.Report) {
 	t.Error("no operations are shown that cannot be")
 }
 
-// TestSafe tries the workloads that find broken rules, and all faults, on clusters without any. Some clients know
-// nothing of clusters, and have all done by one node, whoever leads.
+// TestSafe tries the workloads that find broken rules, and all faults, on clusters without any. Some clients have no
+// cluster support, and send all commands to one node, leader or not.
 func TestSafe(t *testing.T) {
 	runs, lasts := []tooth{{faults: "all"}}, 6*time.Second
 	if long.Run { // "all" includes the faults of the teeth, but not their workloads
