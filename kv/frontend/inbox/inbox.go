@@ -55,6 +55,7 @@ type Inbox struct {
 	bounds  *Bounds
 	buf     []byte // buf[from:] is unread
 	from    int
+	wanted  int           // see Widen
 	partial resp.Progress // of the command at from, if it has not come as a whole
 
 	// Input that was read ahead while the socket had no room for replies. Many clients write a whole pipeline before
@@ -193,6 +194,10 @@ func (b *Inbox) ReadBuffer() []byte {
 	if b.partial.Started() {
 		announced = min(b.partial.MinLen(unread, b.limits()), preallocFactor*len(unread))
 	}
+	if len(b.buf) == cap(b.buf) { // the socket may hold more
+		announced = max(announced, b.wanted-1)
+	}
+	b.wanted = 0
 	switch {
 	case b.buf == nil:
 		b.buf = make([]byte, 0, minBuffer)
@@ -210,6 +215,10 @@ func (b *Inbox) ReadBuffer() []byte {
 	b.from = 0
 	return b.buf[len(b.buf):cap(b.buf)]
 }
+
+// Widen makes the next ReadBuffer n bytes large if the last read has filled the buffer. It is for commands that gain
+// much from being executed together.
+func (b *Inbox) Widen(n int) { b.wanted = n }
 
 // CommitRead records that n bytes were read into ReadBuffer, and reports whether that filled it.
 func (b *Inbox) CommitRead(n int) (full bool) {

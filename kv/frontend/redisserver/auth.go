@@ -67,6 +67,7 @@ func (c *conn) checkAuthenticated() kv.ReplyError {
 	if now == c.usersSeen && gate.UsersFresh() {
 		return ""
 	}
+	c.turn.settleJobs() // they run as c.user
 	u, err := gate.Revalidate(c.user)
 	switch {
 	case errors.Is(err, access.ErrUsersStale):

@@ -99,9 +99,14 @@ func (s *Server) noteClusterError(r *kv.Reply) {
 
 // noteSlow adds the first command of a slow turn to the slow log. All its commands waited for the same thing.
 func (t *turn) noteSlow(took time.Duration) {
-	s := &t.steps[0]
-	if args := s.args(t.space()); len(args) > 0 {
-		t.conn.noteSlow(s.spec, args, took)
+	switch s := &t.steps[0]; {
+	case s.run == nil: // jobs note themselves
+	case s.own != nil:
+		t.conn.noteSlow(s.spec, [][]byte{[]byte("EXEC")}, took)
+	default:
+		if args := s.args(t.space()); len(args) > 0 {
+			t.conn.noteSlow(s.spec, args, took)
+		}
 	}
 }
 

@@ -30,25 +30,42 @@ import (
 
 // exec serves EXEC.
 func exec(c *conn, _ [][]byte) kv.Reply {
+	t, err := c.takeTransaction()
+	if err != "" {
+		return err.Reply()
+	}
+	return c.finishTransaction(t, c.executeTransaction(t))
+}
+
+// takeTransaction ends the connection's transaction, and returns it or the reason why EXEC refuses it.
+func (c *conn) takeTransaction() (*transaction, kv.ReplyError) {
 	if !c.multi.active {
-		return kv.ErrorReply("ERR EXEC without MULTI")
+		return nil, "ERR EXEC without MULTI"
 	}
 	t := c.multi
 	c.multi, c.db = transaction{}, t.db
 	if t.broken {
-		return kv.ErrorReply("EXECABORT Transaction discarded because of previous errors.")
+		return nil, "EXECABORT Transaction discarded because of previous errors."
 	}
 	for _, q := range t.queue { // the user may have lost rights since
 		if err := c.denied(q.Parsed); err != "" {
-			return ("EXECABORT Transaction discarded because of: " + err).Reply()
+			return nil, "EXECABORT Transaction discarded because of: " + err
 		}
 	}
 	if slices.ContainsFunc(t.queue, func(q *queued) bool { return q.db > 0 }) && !c.node.Undivided() {
-		return kv.ErrorReply("EXECABORT Transaction discarded because of: the cluster was divided meanwhile, and has one database now")
+		return nil, "EXECABORT Transaction discarded because of: the cluster was divided meanwhile, and has one database now"
 	}
-	all := c.executeTransaction(&t)
+	return &t, ""
+}
+
+// finishTransaction takes the result of a transaction's data commands, runs its other commands, and returns the reply
+// to EXEC.
+func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
 	if all.Kind != kv.Array {
 		return all
+	}
+	if len(all.Elems) != len(t.dataCommands()) {
+		return kv.Uncertain(errors.New("the transaction has other replies than commands")).Reply()
 	}
 	replies := all.Elems
 	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, 0, len(t.queue))}
@@ -103,13 +120,14 @@ func (c *conn) executeTransaction(t *transaction) kv.Reply {
 		return kv.ErrCrossSlot.Reply()
 	}
 	r := c.localOrRemote(slot, func() kv.Reply { return c.executeLocal(t, slot, keys) }, func(to routing.RemoteGroup) kv.Reply { return c.execRemote(to, t) })
-	if r.Kind == kv.Array && len(r.Elems) != len(t.dataCommands()) {
-		r = kv.Uncertain(errors.New("the transaction has other replies than commands")).Reply()
-	}
-	if !slices.ContainsFunc(t.queue, func(q *queued) bool { return mayWrite(q.Spec) }) { // it may have shared an entry with writes
+	if !t.mayWrite() { // it may have shared an entry with writes
 		r = makeDefinite(r, kv.ErrNoLeader)
 	}
 	return r
+}
+
+func (t *transaction) mayWrite() bool {
+	return slices.ContainsFunc(t.queue, func(q *queued) bool { return mayWrite(q.Spec) })
 }
 
 // dataCommands returns the queued commands that a group executes.
@@ -171,16 +189,16 @@ func (c *conn) proposeTransaction(slot uint16, keys [][]byte, raw []byte, weight
 			}
 		}
 		r := routing.ProposeWeighted(g, c.author(), weight, raw) // versions differ between groups: a watched slot that moved aborts
-		countExec(g, slot, onData, &r)
-		if r.Kind != kv.Error { // EXEC itself counts errors
-			c.server.RecordReply(g.ID(), true, &r, c.turn.start)
-		}
+		c.countExec(g, slot, onData, &r)
 		return r
 	})
 }
 
-// countExec records each command of a transaction in the slot statistics. An aborted transaction counts nothing.
-func countExec(g routing.Group, slot uint16, commands []*queued, r *kv.Reply) {
+// countExec records the reply to a proposed transaction, and each executed command in the slot statistics.
+func (c *conn) countExec(g routing.Group, slot uint16, commands []*queued, r *kv.Reply) {
+	if r.Kind != kv.Error { // EXEC itself counts errors
+		c.server.RecordReply(g.ID(), true, r, c.turn.start)
+	}
 	if r.Kind != kv.Array || len(r.Elems) != len(commands) {
 		return
 	}

@@ -112,8 +112,9 @@ type fakeGroup struct {
 	alone atomic.Bool // no quorum confirms that it leads
 	hot   atomic.Bool // somebody writes all keys all the time that are not reserved
 	ours  atomic.Bool // keys are reserved
-	// refuses is how many proposed commands it answers with kv.ErrUnserved.
+	// refuses is how many proposed commands it answers with refusal.
 	refuses int
+	refusal kv.ReplyError
 	author  any             // of what it executes
 	most    int             // commands of one proposal
 	logged  map[string]bool // commands that it has executed, those in transactions, too
@@ -206,7 +207,7 @@ func (g *fakeGroup) apply(p *group.Proposal) {
 		g.store.Advance(1, g.index)
 		if g.refuses > 0 {
 			g.refuses--
-			p.Replies = append(p.Replies, kv.ErrUnserved.Reply())
+			p.Replies = append(p.Replies, g.refusal.Reply())
 			return
 		}
 		p.Replies = append(p.Replies, g.execute(&execute.Ctx{Store: g.store, MaxValue: 1 << 20, Level: agreed.NewestLevel}, args))
@@ -266,10 +267,12 @@ func slotOf(key string) uint16 { return shard.Slot([]byte(key)) }
 func (w *world) of(key string) *fakeGroup { return w.groups[int(slotOf(key))%len(w.groups)] }
 
 // refuse lets a group have none of the slots for the next commands in its log.
-func (g *fakeGroup) refuse(commands int) {
+func (g *fakeGroup) refuse(commands int) { g.refuseWith(kv.ErrUnserved, commands) }
+
+func (g *fakeGroup) refuseWith(err kv.ReplyError, commands int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.refuses = commands
+	g.refuses, g.refusal = commands, err
 }
 
 // nextLook returns a channel that closes when somebody looks at the state.

@@ -149,10 +149,13 @@ func lolwut(c *conn, _ [][]byte) kv.Reply {
 
 // local executes a command that the connection answers itself. False: see inline.
 func (c *conn) local(cmd command.Parsed) bool {
+	if c.pipeline(cmd) {
+		return true
+	}
 	if c.inline && !prompt[cmd.Spec.Name] || !c.mayBePassed(cmd.Spec) && !c.turn.settled() || !c.yieldToStreamReaders(cmd) {
 		return false
 	}
-	c.turn.inOrder(func() { c.runLocal(cmd) })
+	c.turn.inOrder(func() { c.runLocal(cmd, func() kv.Reply { return c.answer(cmd.Spec, cmd.Args) }) })
 	return true
 }
 
@@ -168,24 +171,18 @@ func (c *conn) mayBePassed(spec *command.Spec) bool {
 	return false
 }
 
-func (c *conn) runLocal(cmd command.Parsed) {
-	spec, args, start := cmd.Spec, cmd.Args, c.turn.start
+// runLocal answers a command with the result of execute.
+func (c *conn) runLocal(cmd command.Parsed, execute func() kv.Reply) {
+	start := c.turn.start
 	if !c.inline {
 		c.turn.worker.Yield()
 		start = time.Now()
 	}
 	keep := c.trackReads(cmd)
-	r := c.answer(spec, args)
+	r := execute()
 	took := time.Since(start)
-	c.noteSlow(spec, args, took)
-	if r.Kind == kv.Error && c.multi.active && spec.Name != "multi" && spec.Name != "watch" {
-		c.multi.broken = true
-	}
-	c.publishState()
-	c.server.Stats.Count(spec, stats.OutcomeOf(&r), took)
-	c.server.recordClusterError(&r, c.turn.start)
-	c.takeInvalidations()
-	c.reply(r)
+	c.noteSlow(cmd.Spec, cmd.Args, took)
+	c.replyLocal(cmd, r, took)
 	if c.endOrder != nil {
 		c.finishOrder()
 	}
@@ -193,6 +190,15 @@ func (c *conn) runLocal(cmd command.Parsed) {
 		c.invalidateStale(keep)
 		c.tracked.reader.Answered()
 	}
+}
+
+// replyLocal counts and answers a command that no step of the turn counts.
+func (c *conn) replyLocal(cmd command.Parsed, r kv.Reply, took time.Duration) {
+	c.publishState()
+	c.server.Stats.Count(cmd.Spec, stats.OutcomeOf(&r), took)
+	c.server.recordClusterError(&r, c.turn.start)
+	c.takeInvalidations()
+	c.reply(r)
 }
 
 // prompt are the commands without a key that never wait and take no time.

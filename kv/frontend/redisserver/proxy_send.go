@@ -201,7 +201,7 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 		commands, e.DBs = c.server.appendProxied(commands, q.Args), append(e.DBs, q.db)
 	}
 	r := e.send(c.server.ctx, to, commands, 1)[0]
-	if slices.ContainsFunc(t.dataCommands(), func(q *queued) bool { return mayWrite(q.Spec) }) {
+	if t.mayWrite() {
 		return r
 	}
 	return makeDefinite(r, routing.ErrUndelivered)

@@ -94,12 +94,17 @@ func eval(c *conn, a [][]byte) kv.Reply {
 	if err != "" {
 		return err.Reply()
 	}
-	slot, keys := cmd.Slot, cmd.Keys
+	return call.runAlone(cmd)
+}
+
+// runAlone runs the script of cmd outside MULTI, without the other scripts of its pipeline.
+func (x *scriptCall) runAlone(cmd command.Parsed) kv.Reply {
+	c, slot, keys := x.conn, cmd.Slot, cmd.Keys
 	switch {
 	case len(keys) == 0:
-		r, wants := call.withoutKeys()
+		r, wants := x.withoutKeys()
 		if wants == nil {
-			return call.finish(r)
+			return x.finish(r)
 		}
 		slot, keys = wants.slot, wants.keys
 	case slot >= shard.Slots && !c.node.Undivided():
@@ -107,7 +112,7 @@ func eval(c *conn, a [][]byte) kv.Reply {
 	default:
 		c.server.HotKeys.Observe(keys[0])
 	}
-	return c.localOrProxied(slot, a, func() kv.Reply { return call.finish(call.runOnSlot(slot, keys)) })
+	return c.localOrProxied(slot, cmd.Args, func() kv.Reply { return x.finish(x.runOnSlot(slot, keys)) })
 }
 
 // scriptCall parses the arguments of EVAL or one of its variants, for a client in database db.
@@ -338,6 +343,7 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 		return kv.ErrorReply("ERR The user executing the script can't run this command, or can't access one of its keys"), nil
 	}
 	if introspectionCommands[spec.Name] {
+		x.workspace.Isolate() // it must see the writes of earlier scripts
 		return x.conn.answer(spec, args), nil
 	}
 	if txn.IsKeyspaceCommand(spec) {
@@ -395,6 +401,9 @@ func (x *scriptCall) publish(cmd command.Parsed) kv.Reply {
 	}
 	if err := x.conn.checkMessage(cmd.Args); err != "" {
 		return err.Reply()
+	}
+	if !x.conn.mayBePassed(cmd.Spec) {
+		x.workspace.Isolate()
 	}
 	x.published = append(x.published, cloned(cmd.Args))
 	return kv.IntReply(int64(x.conn.server.hub.CountReceivers(pubsub.Commands[cmd.Spec.Name].Topic, cmd.Args[1])))

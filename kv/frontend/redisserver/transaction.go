@@ -72,8 +72,10 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 	if c.inline { // its slot may be moving, and transactions are not what must be quickest
 		return false
 	}
-	c.turn.settle()
 	spec, args, slot := cmd.Spec, cmd.Args, cmd.Slot
+	if !c.mayShareEntries() || len(cmd.Keys) == 0 || c.groupToShare(slot) == nil || c.node.OverMemory() {
+		c.turn.settle() // pending commands may free memory, must not wait for this one's slot, and must not see its SELECT
+	}
 	switch all := txn.IsKeyspaceCommand(spec); {
 	case all && !c.node.Undivided():
 		return c.refuse(spec, kv.ReplyError("ERR '"+spec.Name+"' cannot be used in a transaction"+onlyUndivided))
@@ -111,7 +113,7 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 		}
 	}
 	c.publishState()
-	c.reply(kv.SimpleReply("QUEUED"))
+	c.turn.inOrder(func() { c.reply(kv.SimpleReply("QUEUED")) })
 	return true
 }
 

@@ -29,6 +29,7 @@ type turn struct {
 	runs           []*run // the groups in use; few
 	free           []*run
 	steps          []step
+	queue          jobQueue        // see pipeline.go
 	next           int             // the step to be answered next
 	homes          map[uint16]*run // where the slots of steps are, if there are several runs
 	arena          [][]byte        // arguments of the turn's commands
@@ -48,7 +49,7 @@ type step struct {
 	read bool
 	at   int      // index in the run's reads or proposal
 	keep [][]byte // keys of which the client keeps what it reads
-	own  func()   // instead of all that: the connection answers by itself
+	own  func()   // if set, it answers the step; then only a transaction has a run
 }
 
 // raw returns the command of a write, as it entered the proposal.
@@ -124,6 +125,7 @@ func (t *turn) taken(args [][]byte) {
 func (t *turn) pending() bool { return len(t.steps) > 0 }
 
 func (t *turn) runOf(g routing.Group, remote routing.RemoteGroup) *run {
+	t.settleJobs()
 	for _, r := range t.runs {
 		if r.group == g && r.remote == remote {
 			return r
@@ -167,7 +169,7 @@ func (t *turn) hasMoved(slot uint16, r *run) bool {
 	}
 	if len(t.homes) == 0 {
 		for i := range t.steps {
-			if s := &t.steps[i]; s.own == nil {
+			if s := &t.steps[i]; s.run != nil {
 				t.homes[min(s.slot, shard.Several)] = s.run
 			}
 		}
@@ -220,13 +222,7 @@ func (t *turn) traceError(s *step, r *kv.Reply) {
 // another group, or its group's leadership to another node. Steps of one slot are refused
 // together, and come here in order.
 func (t *turn) again(s *step) kv.Reply {
-	server, now := t.conn.server, time.Now()
-	if t.until.IsZero() {
-		t.until = now.Add(routing.HandoverTimeout)
-	} else if now.After(t.until) { // a pipeline may have thousands
-		return *s.reply()
-	}
-	cmd := s.spec.Parse(s.args(nil))
+	server, cmd := t.conn.server, s.spec.Parse(s.args(nil))
 	execute := func(g routing.Group) kv.Reply { return server.txns.ReadOne(server.ctx, g, cmd) }
 	if !s.read {
 		execute = func(g routing.Group) kv.Reply {
@@ -236,7 +232,19 @@ func (t *turn) again(s *step) kv.Reply {
 			return routing.Write(g, s.slot, t.conn.withSessionOwner(g, cmd, s.raw()))
 		}
 	}
-	r := t.conn.localOrProxied(s.slot, cmd.Args, func() kv.Reply { return t.conn.router.UntilServed(s.slot, execute) })
+	return t.retry(*s.reply(), func() kv.Reply {
+		return t.conn.localOrProxied(s.slot, cmd.Args, func() kv.Reply { return t.conn.router.UntilServed(s.slot, execute) })
+	})
+}
+
+// retry returns the result of execute, or the refusal if the turn's retries have failed for routing.HandoverTimeout.
+func (t *turn) retry(refusal kv.Reply, execute func() kv.Reply) kv.Reply {
+	if now := time.Now(); t.until.IsZero() {
+		t.until = now.Add(routing.HandoverTimeout)
+	} else if now.After(t.until) { // a pipeline may have thousands
+		return refusal
+	}
+	r := execute()
 	if r.Kind != kv.Error { // the timeout is for a group that does not answer, not for a long pipeline
 		t.until = time.Time{}
 	}
@@ -260,6 +268,6 @@ func (t *turn) clear() {
 	t.runs = t.runs[:0]
 	clear(t.steps)
 	clear(t.homes)
-	t.found, t.missing = 0, 0
+	t.found, t.missing, t.queue = 0, 0, jobQueue{}
 	t.steps, t.next, t.until = t.steps[:0], 0, time.Time{}
 }

@@ -46,18 +46,19 @@ type batch struct {
 	unlocked chan struct{} // if not nil, plain writes of the keys wait until it is closed
 }
 
-// job is a waiting or running Job.
+// job is a waiting or running Job, or a pipeline of them.
 type job struct {
 	seq       uint64
 	slot      uint16
 	keys      []string // sorted and distinct
 	used      [][]byte // keys used by the last run
-	run       Job
+	runs      []Job
 	tries     int  // runs that ended in a conflict
 	snapshot  bool // the next run needs Workspace.takeSnapshot
 	running   bool
-	blockedAt int // index in keys: see mayJoin
-	reply     kv.Reply
+	blockedAt int           // index in keys: see mayJoin
+	replies   []kv.Reply    // of a prefix of runs
+	err       kv.ReplyError // of the whole batch
 	since     time.Time
 	done      chan struct{}
 }
@@ -218,11 +219,11 @@ func (a *lockQueues) withdraw(j *job) (done bool, begun []*batch) {
 		l.waiting = slices.DeleteFunc(l.waiting, func(o *job) bool { return o == j })
 		next = append(next, a.headOrRemove(key)...)
 	}
-	j.run = nil
+	j.runs = nil
 	return true, a.tryStartAll(next)
 }
 
-func (j *job) withdrawn() bool { return j.run == nil }
+func (j *job) withdrawn() bool { return j.runs == nil }
 
 // exclusiveLocks returns the channels that a plain write of the keys must wait for.
 func (a *lockQueues) exclusiveLocks(keys [][]byte) (all []chan struct{}) {

@@ -7,7 +7,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"raftkv/kv"
 	"raftkv/shard"
 )
 
@@ -64,7 +63,7 @@ func TestLockQueues(t *testing.T) {
 				end()
 				continue
 			}
-			j := &job{run: func(*Workspace) (kv.Reply, error) { return kv.OK, nil }, slot: shard.Several}
+			j := &job{runs: make([]Job, 1), slot: shard.Several}
 			j.addKeys(draw())
 			free := !slices.ContainsFunc(j.keys, func(key string) bool { return a.byKey[key] != nil })
 			left++

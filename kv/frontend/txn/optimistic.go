@@ -35,8 +35,6 @@ const (
 	lockTimeout = 5 * time.Second
 	// maxTries bounds the runs of a job that keeps conflicting. After leaseAfterTries conflicts it takes a key lease.
 	maxTries, leaseAfterTries = 20, 3
-	// batchTime is the running time after which a batch starts no further job.
-	batchTime = 20 * time.Millisecond
 )
 
 // Errors caused by contention. Both are definite: the command had no effect.
@@ -78,11 +76,34 @@ func (r *Runner) Wait() { r.wait.Wait() }
 // that it is known to use, and slot is their slot as returned by command.HomeOf.
 func (r *Runner) Write(slot uint16, keys [][]byte, run Job) kv.Reply {
 	whole := r.workspaceSlot(slot)
-	reply := r.write(whole, keys, run)
-	if slot != whole && reply.Kind == kv.Error && kv.ReplyError(reply.Str) == kv.ErrCrossSlot {
-		return r.write(slot, keys, run) // the cluster was divided meanwhile
+	replies, err := r.write(whole, keys, run)
+	if slot != whole && (err == kv.ErrCrossSlot || err == "" && isError(&replies[0], kv.ErrCrossSlot)) {
+		replies, err = r.write(slot, keys, run) // the cluster was divided meanwhile
 	}
-	return reply
+	if err != "" {
+		return err.Reply()
+	}
+	return replies[0]
+}
+
+func isError(r *kv.Reply, err kv.ReplyError) bool {
+	return r.Kind == kv.Error && kv.ReplyError(r.Str) == err
+}
+
+// WritePipeline is Write for consecutive jobs of one client. It runs a prefix of them, commits it in one log entry, and
+// returns its replies, which are all UNCERTAIN if the entry's outcome is unknown. The other jobs have had no effect.
+//
+// After a definite failure the prefix is empty, because another job than the first may be the cause. The caller must
+// then run the first with Write.
+func (r *Runner) WritePipeline(slot uint16, keys [][]byte, runs []Job) []kv.Reply {
+	replies, err := r.write(r.workspaceSlot(slot), keys, runs...)
+	if err == "" {
+		return replies
+	}
+	if !err.Uncertain() {
+		return nil
+	}
+	return slices.Repeat([]kv.Reply{err.Reply()}, len(replies))
 }
 
 // workspaceSlot returns the slot for a job's workspace. In an undivided cluster a job may use keys of any slot.
@@ -93,8 +114,9 @@ func (r *Runner) workspaceSlot(slot uint16) uint16 {
 	return slot
 }
 
-func (r *Runner) write(slot uint16, keys [][]byte, run Job) kv.Reply {
-	j := &job{slot: slot, run: run, since: time.Now(), done: make(chan struct{})}
+// write returns the replies of the last run of the jobs, and the error that invalidates them, if any.
+func (r *Runner) write(slot uint16, keys [][]byte, runs ...Job) ([]kv.Reply, kv.ReplyError) {
+	j := &job{slot: slot, runs: runs, since: time.Now(), done: make(chan struct{})}
 	j.addKeys(keys)
 	if b := r.locks.add(j); b != nil {
 		r.startBatches(b)
@@ -107,11 +129,11 @@ func (r *Runner) write(slot uint16, keys [][]byte, run Job) kv.Reply {
 		withdrawn, begun := r.locks.withdraw(j)
 		r.startBatches(begun...)
 		if withdrawn {
-			return errKeysLocked.Reply()
+			return nil, errKeysLocked
 		}
 		<-j.done
 	}
-	return j.reply
+	return j.replies, j.err
 }
 
 // startBatches runs each batch on a goroutine, followed by the batches that it unblocks.
@@ -134,7 +156,7 @@ func (r *Runner) serveBatch(b *batch) []*batch {
 	reply := r.Router.UntilServed(b.slot, func(g routing.Group) kv.Reply { return r.runBatch(g, b) })
 	for _, j := range b.jobs {
 		if reply.Kind == kv.Error {
-			j.reply = reply
+			j.err = kv.ReplyError(reply.Str)
 		}
 		close(j.done)
 	}
@@ -159,7 +181,7 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 		}
 		x.Close()
 		large, isLarge := errors.AsType[tooLargeError](err)
-		noRoom := reply.Kind == kv.Error && (kv.ReplyError(reply.Str) == kv.ErrDiskFull || kv.ReplyError(reply.Str) == kv.ErrOutOfMemory)
+		noRoom := isError(&reply, kv.ErrDiskFull) || isError(&reply, kv.ErrOutOfMemory)
 		switch {
 		case (isLarge || noRoom) && len(b.jobs) > 1: // each may fit alone
 			r.keepFirst(b, 1)
@@ -214,36 +236,6 @@ func (r *Runner) runInWorkspace(g routing.Group, slot uint16, batch []*job) (x *
 	return x, n, err
 }
 
-// runAll runs jobs until the batch's time or size budget is spent, but at least one.
-func (x *Workspace) runAll(batch []*job) (n int, err error) {
-	start := time.Now()
-	for n < len(batch) && (n == 0 || x.hasRoom(start)) {
-		j := batch[n]
-		x.job++
-		j.reply, _, err = x.Attempt(j.run)
-		if j.used, x.used = x.used, nil; err != nil {
-			j.snapshot = x.wantsSnapshot
-			return 0, err
-		}
-		n++
-	}
-	if err := x.validate(); err != nil {
-		return 0, err
-	}
-	return n, nil
-}
-
-// hasRoom reports whether another job may join a batch that began at start.
-func (x *Workspace) hasRoom(start time.Time) bool {
-	return time.Since(start) < batchTime && x.fetchedBytes+x.usage.Data+x.usage.Reply+int64(x.keyBytes+x.size) < group.MaxEntryWeight/2
-}
-
-// AsJobError reports whether err is the job's own failure, which becomes its reply. Any other error invalidates the
-// whole workspace.
-func AsJobError(err error) (own kv.ReplyError, ok bool) {
-	return own, errors.As(err, &own) && own != kv.ErrUnserved
-}
-
 // commit proposes the workspace's transaction and waits for the result. A nil array means that the state machine's
 // validation failed; commit then returns errConflict.
 func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
@@ -255,9 +247,9 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	reply := kv.OK
 	switch {
 	case raw == nil:
-	case x.essentialJobs == len(batch):
+	case x.common.essential:
 		reply = routing.WriteNeeded(x.group, x.slot, raw)
-	case x.workerJobs == len(batch):
+	case x.common.worker:
 		reply = routing.WriteForWorker(x.group, x.slot, raw)
 	default:
 		reply = routing.Write(x.group, x.slot, raw)
@@ -267,7 +259,9 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	}
 	if reply.Kind != kv.Error { // the caller counts errors
 		for _, j := range batch {
-			r.OnReply(x.group.ID(), true, &j.reply, j.since)
+			for i := range j.replies {
+				r.OnReply(x.group.ID(), true, &j.replies[i], j.since)
+			}
 		}
 	}
 	return reply, nil

@@ -1,0 +1,135 @@
+package redisserver_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/redis/resp"
+)
+
+// pipeline sends commands, whose words are separated by "|", in one write and returns the replies.
+func (p *peer) pipeline(commands ...string) (replies []string) {
+	p.t.Helper()
+	var raw []byte
+	for _, c := range commands {
+		raw = resp.AppendCommand(raw, strings.Split(c, "|")...)
+	}
+	if _, err := p.Write(raw); err != nil {
+		p.t.Fatal(err)
+	}
+	for range commands {
+		replies = append(replies, p.get())
+	}
+	return replies
+}
+
+const incrScript = "EVAL|return redis.call('incr', KEYS[1])|1|"
+
+func TestPipelinesShareEntries(t *testing.T) {
+	const n = 300
+	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		for key, unit := range map[string][]string{
+			"scripts":      {incrScript + "scripts"},
+			"transactions": {"MULTI", "INCR|transactions", "EXEC"},
+			"both":         {"MULTI", incrScript + "both", "EXEC"},
+		} {
+			var commands []string
+			for range n {
+				commands = append(commands, unit...)
+			}
+			before := w.of(key).proposed.Load()
+			replies := w.dial(t).pipeline(commands...)
+			for i := 1; i <= n; i++ {
+				if got := strings.Trim(replies[i*len(unit)-1], "[]"); got != fmt.Sprint(i) {
+					t.Fatalf("%s: reply %d is %s", key, i, got)
+				}
+			}
+			if entries := w.of(key).proposed.Load() - before; entries > n/3 { // a slow machine ends batches early
+				t.Errorf("%d %s took %d entries", n, key, entries)
+			}
+		}
+	})
+}
+
+// A pipeline gets the replies that its commands get one at a time, also at limits.
+func TestPipelinesEqualSingleCommands(t *testing.T) {
+	units := [][]string{
+		{incrScript + "@n"},
+		{incrScript + "#n"},
+		{"EVAL|redis.call('incr', KEYS[1]) error('no')|1|@n"},
+		{"EVAL|redis.call('incr', KEYS[1]) return redis.error_reply('no')|1|@n"},
+		{"EVAL|return redis.call('rpush', KEYS[1], redis.call('get', KEYS[2]) or 'none')|2|@l|@n"},
+		{"EVAL|return redis.call('object', 'encoding', KEYS[1])|1|@l"},
+		{"EVAL|for i = 1, 6 do redis.call('exists', KEYS[1] .. string.rep(redis.call('incr', KEYS[1]) % 10, 999)) end|1|@n"},
+		{"EVAL|return redis.call('set', KEYS[1], string.rep('v', 6000))|1|@v"},
+		{"EVAL_RO|return redis.call('get', KEYS[1])|1|@n"},
+		{"EVAL|return redis.call('incr', ARGV[1])|0|@n"},
+		{"EVALSHA|none|1|@n"},
+		{"INCR|@n"}, {"GET|@n"}, {"LPOP|@l"}, {"DEL|@l"}, {"PING"}, {"PING|a|b"}, {"NOSUCH"},
+		{"WATCH|@n"}, {"MULTI"}, {"EXEC"}, {"DISCARD"},
+		{"MULTI", "INCR|@n", "LRANGE|@l|0|-1", "EXEC"},
+		{"MULTI", "INCR|#n", "LPUSH|#n|x", "EXEC"},
+		{"MULTI", incrScript + "@n", "LPOP|@l", "EXEC"},
+		{"MULTI", "INCR|@n", "PING", "EXEC"},
+		{"MULTI", "GET|@n", "EXEC"},
+	}
+	eachWay(t, redisserver.Options{MaxCommand: 10 << 10}, func(t *testing.T, w *world) {
+		p, round := w.dial(t), 0
+		rapid.Check(t, func(r *rapid.T) {
+			var commands []string
+			for _, unit := range rapid.SliceOfN(rapid.SampledFrom(units), 5, 20).Draw(r, "units") {
+				commands = append(commands, unit...)
+			}
+			commands = append(commands, "RESET", "GET|@n", "GET|#n", "LRANGE|@l|0|-1")
+			named := func(command string) string {
+				return strings.NewReplacer("@", fmt.Sprintf("{k0}%06d", round), "#n", fmt.Sprintf("{k1}%06d", round)).Replace(command)
+			}
+			var want []string
+			round++
+			for _, c := range commands {
+				want = append(want, p.pipeline(named(c))...)
+			}
+			round++
+			together := make([]string, len(commands))
+			for i, c := range commands {
+				together[i] = named(c)
+			}
+			for i, got := range p.pipeline(together...) {
+				if got != want[i] {
+					r.Fatalf("command %d, %s: %q instead of %q", i, commands[i], got, want[i])
+				}
+			}
+		})
+	})
+}
+
+// All commands of a shared entry learn that its outcome is unknown. After a definite failure they run again, in order.
+func TestPipelineWhoseEntryFails(t *testing.T) {
+	transaction := []string{"MULTI", "INCR|k", "EXEC"}
+	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		p, g := w.dial(t), w.of("k")
+		for _, x := range []struct {
+			failure  kv.ReplyError
+			refusals int
+			commands []string
+			want     string
+		}{
+			{kv.ErrUnserved, 1, []string{incrScript + "k", incrScript + "k", incrScript + "k"}, "1,2,3"},
+			{kv.ErrUnserved, 2, append(transaction[:3:3], transaction...), `OK,QUEUED,\[1\],OK,QUEUED,\[2\]`},
+			{kv.ErrOutOfMemory, 2, []string{incrScript + "k", incrScript + "k", incrScript + "k"}, "OOM[^,]*,1,2"},
+			{kv.ErrUncertain, 1, []string{incrScript + "k", "EVAL|return redis.call('get', KEYS[1])|1|k"}, "UNCERTAIN.*,(UNCERTAIN.*|.nil.)"},
+		} {
+			p.do("DEL", "k")
+			g.refuseWith(x.failure, x.refusals)
+			if got := strings.Join(p.pipeline(x.commands...), ","); !regexp.MustCompile("^" + x.want + "$").MatchString(got) {
+				t.Errorf("after %s: %s instead of %s", x.failure, got, x.want)
+			}
+		}
+	})
+}

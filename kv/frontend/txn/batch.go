@@ -1,0 +1,112 @@
+package txn
+
+import (
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
+	"raftkv/kv/replication/group"
+	"raftkv/shard/agreed"
+)
+
+// This file runs several jobs in one workspace, so that they share a log entry. Invariants:
+//
+//   - The jobs run one after the other, and each sees the writes of those before it.
+//   - A job's reply does not depend on the sharing. A job that reaches a limit of the workspace, or that must see
+//     committed state, is undone unless it is the first, and runs again in a later workspace (Isolate).
+
+// batchTime is the running time after which a batch starts no further job.
+const batchTime = 20 * time.Millisecond
+
+// marks are the properties that a job declares while it runs.
+type marks struct{ essential, worker, isolated bool }
+
+// MarkEssential marks the running job as one that is admitted even if memory or disk is nearly full. The batch is
+// admitted only if all of its jobs are marked.
+func (p *Workspace) MarkEssential() { p.marks.essential = true }
+
+// MarkWorker marks the running job as one that the leader admits at full memory, if all jobs of the batch are marked.
+func (p *Workspace) MarkWorker() { p.marks.worker = true }
+
+// Isolate keeps the running job from sharing a log entry. p may be nil.
+func (p *Workspace) Isolate() {
+	if p != nil {
+		p.marks.isolated = true
+	}
+}
+
+// errNotFirst undoes an isolated job that ran behind others. No client sees it.
+const errNotFirst kv.ReplyError = "ERR the job must run alone"
+
+// runAll runs a prefix of the batch, at least one job, and returns its length. Of the last pipeline in it only a prefix
+// may have run.
+func (p *Workspace) runAll(batch []*job) (n int, err error) {
+	start := time.Now()
+	for _, j := range batch {
+		p.job++
+		err := p.runPipeline(j, start)
+		if j.used, p.used = p.used, nil; err != nil {
+			j.snapshot = p.wantsSnapshot
+			return 0, err
+		}
+		if len(j.replies) == 0 {
+			break
+		}
+		n++
+	}
+	if err := p.validate(); err != nil {
+		return 0, err
+	}
+	return n, nil
+}
+
+// runPipeline runs as much of j as the batch has room for, and sets j.replies.
+func (p *Workspace) runPipeline(j *job, start time.Time) error {
+	j.replies = j.replies[:0]
+	if p.ctx.Level < agreed.BoundsLevel { // older replicas may not know the commands
+		j.runs = j.runs[:1]
+	}
+	for _, run := range j.runs {
+		if p.completed > 0 && !p.hasRoom(start) {
+			break
+		}
+		p.logsCommands = p.logsCommands || len(j.runs) > 1
+		reply, kept, err := p.runNext(run)
+		if !kept {
+			return err
+		}
+		j.replies = append(j.replies, reply)
+	}
+	if len(j.replies) > 1 && time.Since(start) > 5*batchTime { // the last was slow: a conflict must not repeat it
+		j.runs = j.runs[:len(j.replies)-1]
+	}
+	return nil
+}
+
+// runNext runs one job. kept is false if the job was undone in order to run alone, and after an error.
+func (p *Workspace) runNext(run Job) (reply kv.Reply, kept bool, err error) {
+	p.marks = marks{}
+	mustWait := func() bool { return p.marks.isolated && p.completed > 0 }
+	reply, _, err = p.Attempt(func(*Workspace) (kv.Reply, error) {
+		reply, err := run(p)
+		if err == nil && mustWait() {
+			err = errNotFirst
+		}
+		return reply, err
+	})
+	if err != nil || mustWait() {
+		return reply, false, err
+	}
+	first := p.completed == 0
+	p.common.essential = p.marks.essential && (first || p.common.essential)
+	p.common.worker = p.marks.worker && (first || p.common.worker)
+	p.completed++
+	return reply, true, nil
+}
+
+// hasRoom reports whether another job may join a batch that began at start. Growth is bounded because each job is
+// admitted by the memory that was free before the batch.
+func (p *Workspace) hasRoom(start time.Time) bool {
+	weight := p.fetchedBytes + p.usage.Data + p.usage.Reply + int64(p.keyBytes+p.size)
+	return !p.marks.isolated && time.Since(start) < batchTime && weight < group.MaxEntryWeight/2 && p.Growth() < limits.SmallWrite
+}

@@ -1,0 +1,87 @@
+package txn
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
+	"raftkv/kv/redis/command"
+	"raftkv/shard/agreed"
+)
+
+// This file turns a workspace into the command that commits it.
+
+// tooLargeError means that the effects of the jobs do not fit into one log entry.
+type tooLargeError struct{ text kv.ReplyError }
+
+func (e tooLargeError) Error() string { return string(e.text) }
+
+// errSize is the refusal of keys and writes of so many bytes.
+func (p *Workspace) errSize(bytes int) kv.ReplyError {
+	return kv.ReplyError(fmt.Sprintf("ERR the keys and writes of the script or transaction have at least %d bytes, "+
+		"the limit is %d (flag --max-command); nothing of it was done", bytes, p.maxSize))
+}
+
+// encodeTransaction returns the command to propose: the read set as preconditions, then the writes. It returns nil if
+// nothing was written.
+func (p *Workspace) encodeTransaction(limit int) ([]byte, error) {
+	var watches []command.Watch
+	var commands [][][]byte
+	for _, c := range p.readSet {
+		watches = append(watches, c.precondition())
+		if !p.logsCommands && p.written(c) {
+			commands = append(commands, p.effect(c))
+		}
+	}
+	if p.logsCommands {
+		if commands = p.timeIndependentCommands(); p.keyBytes+p.size > limit {
+			return nil, tooLargeError{p.errSize(p.keyBytes + p.size)}
+		}
+	}
+	if len(commands) == 0 {
+		return nil, nil
+	}
+	if p.ctx.ValidUntil != 0 {
+		watches = append(watches, command.Watch{Key: p.readSet[0].key, Mark: uint64(p.ctx.ValidUntil), Of: command.OfClock}) //nolint:gosec // a time to come
+	}
+	if p.logsCommands && p.ctx.Level >= agreed.BoundsLevel {
+		watches = command.AppendNeeds(watches, p.readSet[0].key, p.usage.Data, p.usage.Reply)
+	}
+	if err := limits.CheckLoggedArgs(p.ctx.Level, watches, commands); err != "" {
+		return nil, tooLargeError{err}
+	}
+	raw := command.AppendExec(nil, watches, commands)
+	if len(raw) > limit {
+		return nil, tooLargeError{p.errSize(len(raw))}
+	}
+	return raw, nil
+}
+
+// precondition returns the check that validates the key. A hash with expiring fields is checked by version unless the
+// client WATCHed it, so the expiry of fields that no job read causes no conflict.
+func (c *readEntry) precondition() command.Watch {
+	if c.original.FirstFieldExpiry() != 0 && !c.watched {
+		return command.Watch{Key: c.key, Mark: c.original.Version, Of: command.OfVersion}
+	}
+	return command.Watch{Key: c.key, Mark: c.modRevision}
+}
+
+// effect returns the command that gives a string key its final state. It uses only commands that every release knows.
+func (p *Workspace) effect(c *readEntry) [][]byte {
+	is, exists := p.ctx.Store.Get(c.key)
+	switch {
+	case !exists:
+		return [][]byte{[]byte("DEL"), c.key}
+	case !c.exists || !bytes.Equal(is.Value, c.original.Value) || is.ExpireAt == c.original.ExpireAt:
+		set := [][]byte{[]byte("SET"), c.key, is.Value}
+		if is.ExpireAt != 0 {
+			set = append(set, []byte("PXAT"), strconv.AppendInt(nil, is.ExpireAt, 10))
+		}
+		return set
+	case is.ExpireAt == 0:
+		return [][]byte{[]byte("PERSIST"), c.key}
+	}
+	return expireAt(c.key, is.ExpireAt)
+}

@@ -1,0 +1,140 @@
+package txn
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
+)
+
+// This file executes commands in a workspace, and records them for the log.
+
+// Execute runs a data command in the workspace, and records it for the log if it writes.
+func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
+	spec, args, keys := cmd.Spec, cmd.Args, cmd.Keys
+	if len(keys) == 0 && spec.FirstKey > 0 { // p may be nil here
+		return execute.WithoutKeys(spec, args), nil
+	}
+	if err := p.Fetch(keys); err != nil {
+		return kv.Reply{}, err
+	}
+	var was store.Item
+	if loggedByOutcome[spec.Name] {
+		was, _ = p.ctx.Store.Get(args[1])
+	}
+	if p.logsCommands && spec.Write() {
+		p.guardHashExpiry(spec, keys)
+	}
+	p.ctx.Rewritten, p.ctx.Limit, p.ctx.OnExpiredField = nil, p.limit, nil
+	if spec.Write() {
+		p.ctx.Limit, p.ctx.OnExpiredField = p.limit.Without(p.usage), p.noteExpired
+	}
+	reply := p.run(spec, args)
+	if p.fetchErr != nil {
+		return kv.Reply{}, p.fetchErr
+	}
+	if p.sawExpiredField() {
+		return kv.Reply{}, errConflict
+	}
+	if p.ctx.Refusal != "" { // the commands that follow may depend on this one
+		p.Isolate()
+		return kv.Reply{}, p.ctx.Refusal
+	}
+	if spec.Write() {
+		p.usage = p.usage.Add(p.ctx.Used)
+	}
+	p.logsCommands = p.logsCommands || p.ctx.Store.Collections() > 0 || spec.Level >= fsm.CollectionsLevel
+	if spec.Write() && reply.Kind != kv.Error {
+		if args = p.commandToLog(spec, args, &reply, was); args == nil {
+			return reply, nil
+		}
+		if p.size += limits.Size(args, 0); p.keyBytes+p.size <= p.maxSize {
+			p.commands = append(p.commands, args)
+		} else if p.logsCommands {
+			return kv.Reply{}, tooLargeError{p.errSize(p.keyBytes + p.size)}
+		}
+	}
+	return reply, nil
+}
+
+// fetchAborted is the panic value that unwinds a command when a B-tree node cannot be fetched. run recovers it.
+type fetchAborted struct{}
+
+// run executes a command whose keys have been fetched.
+func (p *Workspace) run(spec *command.Spec, args [][]byte) (reply kv.Reply) {
+	defer func() {
+		if r := recover(); r != nil && r != any(fetchAborted{}) {
+			panic(r)
+		}
+	}()
+	return execute.Run(&p.ctx, spec, args)
+}
+
+// commandToLog returns a deterministic command with the same effect as the one just executed, or nil if it had none.
+func (p *Workspace) commandToLog(spec *command.Spec, args [][]byte, reply *kv.Reply, was store.Item) [][]byte {
+	switch {
+	case spec.Name == "msetex":
+		args = p.msetExOutcome(args, reply)
+	case p.ctx.Rewritten != nil:
+		args = p.ctx.Rewritten
+	case loggedByOutcome[spec.Name]:
+		args = p.outcome(spec, args, was)
+	case spec.Name == "spop": // log the members that were chosen at random
+		args = [][]byte{[]byte("SREM"), args[1]}
+		if p.ctx.Level >= fsm.StreamsLevel {
+			args[0] = []byte("RAFTKV.SPOP") // so that the keyspace notification is named spop
+		}
+		if reply.Kind == kv.Bulk {
+			args = append(args, reply.Str)
+		}
+		for _, e := range reply.Elems {
+			args = append(args, e.Str)
+		}
+		if len(args) == 2 {
+			return nil // nothing was popped
+		}
+	}
+	out := slices.Clone(args)
+	for i, a := range args {
+		out[i] = bytes.Clone(a)
+	}
+	return out
+}
+
+// Attempt runs a job, or a part of one, under a savepoint. If it fails with a job error (see AsJobError), its writes
+// are rolled back and the error becomes the reply. p is nil for a job without keys.
+func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
+	changes, commands, size := 0, 0, 0
+	var usage execute.Usage
+	if p != nil {
+		usage = p.usage
+		if commands, size = len(p.commands), p.size; p.ctx.Store != nil {
+			changes = p.ctx.Store.Savepoint()
+		}
+	}
+	reply, err = run(p)
+	own, is := AsJobError(err)
+	if !is {
+		return reply, false, err
+	}
+	if p != nil && p.ctx.Store != nil {
+		p.ctx.Store.RollbackTo(changes)
+		p.commands, p.size, p.usage = p.commands[:commands], size, usage
+		if errors.Is(p.fetchErr, own) {
+			p.fetchErr = nil
+		}
+	}
+	return own.Reply(), true, nil
+}
+
+// AsJobError reports whether err is the job's own failure, which becomes its reply. Any other error invalidates the
+// whole workspace.
+func AsJobError(err error) (own kv.ReplyError, ok bool) {
+	return own, errors.As(err, &own) && own != kv.ErrUnserved
+}

@@ -1,0 +1,177 @@
+package txn
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/store"
+	"raftkv/shard"
+)
+
+// This file copies keys into a workspace and validates the copies. See the invariants of Workspace.
+
+// readEntry is a key of the read set, as it was when it was read.
+type readEntry struct {
+	key         []byte
+	modRevision uint64
+	original    store.Item // zero if the key did not exist
+	exists      bool
+	watched     bool // the client has WATCHed it
+	pinned      bool // the copy stays valid when the state removes expired fields
+	job         int  // the last job that used it
+}
+
+// smallReadSet is the number of keys up to which every fetch validates the whole read set.
+const smallReadSet = 1024
+
+// errConflict means that validation failed: a key of the read set has changed.
+var errConflict = errors.New("a key has changed")
+
+// Fetch copies the keys that are not yet in the workspace and adds them to the read set.
+func (p *Workspace) Fetch(keys [][]byte) error {
+	var wanted []*readEntry
+	keyBytes := p.keyBytes
+	for _, key := range keys {
+		c := p.byKey[string(key)]
+		if c == nil {
+			c = &readEntry{key: bytes.Clone(key), job: -1}
+			p.byKey[string(key)] = c
+			wanted = append(wanted, c)
+			keyBytes += len(key) + limits.KeyOverhead
+		}
+		if c.job != p.job {
+			c.job = p.job
+			p.used = append(p.used, c.key)
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	var err error
+	if keyBytes > p.maxSize {
+		p.Isolate()
+		err = p.errSize(keyBytes)
+	} else {
+		p.group.View(func(st *store.Store) { err = p.validateAndRead(st, wanted) })
+	}
+	if err != nil {
+		for _, c := range wanted { // later jobs must not mistake them for fetched keys
+			delete(p.byKey, string(c.key))
+		}
+		return err
+	}
+	before := p.ctx.Store.Bytes()
+	for _, c := range wanted {
+		if c.exists {
+			if _, large := store.CollectionOf(c.key, c.original); large {
+				p.trees = append(p.trees, c)
+			}
+			p.logsCommands = p.logsCommands || c.original.Kind != store.String
+			p.ctx.Store.RaiseVersion(shard.Slot(c.key), c.original.Version) // see written
+			p.ctx.Store.WithoutUndo(func() {
+				p.ctx.Store.Install(c.key, c.original.Value, c.original.Kind, c.original.ExpireAt, c.original.Version)
+			})
+		}
+	}
+	p.readSet, p.keyBytes = append(p.readSet, wanted...), keyBytes
+	p.copied += p.ctx.Store.Bytes() - before
+	return nil
+}
+
+// validate completes the validation of a large read set. It must succeed before the reply of a job is used.
+func (p *Workspace) validate() (err error) {
+	if p.partial {
+		p.validated, p.index = 0, 0
+		p.group.View(func(st *store.Store) { err = p.validateAndRead(st, nil) })
+	}
+	return err
+}
+
+// validateAndRead checks that the read set is still current, then reads the wanted keys from the same state. It is
+// called under the state's read lock.
+func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error {
+	if !p.group.Serves(p.slot) {
+		return kv.ErrUnserved
+	}
+	if index := st.Index(); index != p.index { // at the same index nothing can have changed
+		check, partial := p.trees, len(p.readSet) > smallReadSet && len(p.readSet) < 2*p.validated
+		if !partial {
+			check = p.readSet
+		}
+		for _, c := range check {
+			if !c.stillValid(st) {
+				return errConflict
+			}
+		}
+		if p.partial = partial; !partial {
+			p.validated = len(p.readSet)
+		}
+		p.index, p.readAt = index, st.Clock()
+	}
+	if p.sawExpiredField() {
+		return errConflict
+	}
+	for _, c := range wanted {
+		c.original, c.exists = st.Get(c.key)
+		c.modRevision = st.ModRevision(c.key)
+		if c.original.FirstFieldExpiry() != 0 {
+			p.pin(c)
+		}
+	}
+	if p.ctx.Store == nil {
+		p.ctx.Store = storeAt(p.clock(st))
+		if st.VersionsEnabled() {
+			p.ctx.Store.EnableVersions()
+		}
+		p.ctx.Store.Savepoint()
+		p.ctx.Store.OnMissingNode(p.fetchNode)
+	}
+	return nil
+}
+
+// fetchNode copies a B-tree node of a collection in the read set. On a conflict, or over the memory limit, it aborts
+// the running command by a panic, because the command must not see nodes of a newer version.
+func (p *Workspace) fetchNode(key []byte) (out []byte) {
+	if p.inSnapshot[store.CollectionOfTreeNode(key)] {
+		out = p.snapshot.TreeNodeAt(key)
+	} else {
+		p.group.View(func(st *store.Store) {
+			if p.fetchErr = p.validateAndRead(st, nil); p.fetchErr == nil {
+				out = st.TreeNodeAt(key)
+			}
+		})
+	}
+	p.fetchedBytes += int64(len(out))
+	if most := max(p.limit.Data, p.limit.Reply); p.fetchErr == nil && p.fetchedBytes+p.usage.Data+p.ctx.Used.Data > most {
+		p.Isolate()
+		p.fetchErr = kv.ReplyError(fmt.Sprintf("OOM the script or transaction needs more than %d bytes for copies of the collections that it uses"+
+			" (flag --max-memory); nothing was done", most))
+	}
+	if p.fetchErr != nil {
+		panic(fetchAborted{})
+	}
+	return out
+}
+
+// Unchanged reports whether a WATCHed key still has the mod revision that the client saw, and no earlier job of the
+// batch has written it.
+func (p *Workspace) Unchanged(w command.Watch) (bool, error) {
+	if err := p.Fetch([][]byte{w.Key}); err != nil {
+		return false, err
+	}
+	c := p.byKey[string(w.Key)]
+	c.watched = true
+	return c.modRevision == w.Mark && !p.written(c), nil
+}
+
+// written reports whether a job has written the key, or the key has expired by the workspace's clock. Comparing values
+// would not do: a large collection can change while its key's record stays the same, and writing the same value counts
+// for WATCH. Each write gets a version above those of all copied keys of its slot, and a rollback restores the old one.
+func (p *Workspace) written(c *readEntry) bool {
+	is, _ := p.ctx.Store.Get(c.key)
+	return is.Version != c.original.Version
+}
