@@ -19,7 +19,8 @@ build: ## build the program into .build/
 # The simulator's WebAssembly module. It is no part of `build`, which would take twice as long.
 sim-module: ## build the module that `raftkv sim` needs into .build/
 	GOOS=wasip1 GOARCH=wasm GOGC=400 $(GO) build -trimpath -buildvcs=false -buildmode=c-shared -ldflags '-s -w' \
-	  -o .build/raftkv-sim.wasm ./kv/verify/sim/module
+	  -o .build/unoptimized.wasm ./kv/verify/sim/module
+	GOOS= GOARCH= $(GO) run ./kv/verify/sim/optimize .build/unoptimized.wasm .build/raftkv-sim.wasm
 
 # Man pages and completion come from programs for this machine, whatever the others are for.
 PREFIX ?= /usr/local

@@ -133,6 +133,7 @@ func (m *Module) Instantiate(p *host.Process) (host.Instance, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reserving 1 GiB of address space for a simulated process: %w", err)
 	}
+	adviseHugePages(reserved)
 	i := &instance{ctx: context.WithValue(context.Background(), processKey{}, p), reserved: reserved}
 	allocator := experimental.MemoryAllocatorFunc(func(_, _ uint64) experimental.LinearMemory { return i })
 	config := wazero.NewModuleConfig().WithName("").WithStartFunctions()
