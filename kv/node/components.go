@@ -23,6 +23,7 @@ import (
 	"raftkv/kv/replication/group"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/migrate"
 )
 
 // assemble creates the components that depend only on each other. None of them knows the Node. A dependency that is
@@ -88,6 +89,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 		Cluster: n.cluster, RetryLog: n.retryLog, Log: n.log, FreezeLimit: group.Timings[n.config.Profile].Handover,
 		Changed: n.nudge, LatencyRose: n.latencyRose,
 		Failpoint: n.config.Failpoint, Dir: n.config.Dir,
+		Reach: func(step migrate.Step, group uint32) { n.faults.ReachMigration(step, group) },
 	})
 }
 

@@ -34,6 +34,36 @@ func TestReferenceFaults(t *testing.T) {
 	}
 	p.Table([]string{"fault", "example", "class", "what happens"}, rows...)
 
+	p.Section(2, "Messages")
+	p.Paragraph("`hold` and `discard` select requests by kind, sender, receiver and group. A node that starts learns these faults " +
+		"within its first milliseconds.")
+	p.Table([]string{"kind", "requests"},
+		[]string{"`entries`", "AppendEntries, except heartbeats"},
+		[]string{"`new-entries`", "only those with an entry of the leader's own term; entries of earlier terms pass"},
+		[]string{"`heartbeats`", "a leader's heartbeats, which also confirm reads"},
+		[]string{"`pre-votes`, `votes`", "a candidate's requests"},
+		[]string{"`handovers`", "TimeoutNow, by which a leader hands over"},
+		[]string{"`snapshots`", "InstallSnapshot"},
+		[]string{"`all`", "each of these; forwarded commands still pass"})
+
+	p.Section(2, "Steps")
+	steps := faultinject.Steps()
+	migration := slices.IndexFunc(steps, func(step string) bool { return strings.HasPrefix(step, "migration-") })
+	meanings := map[string]string{
+		"voted":             "the node's vote is on its disk, and the reply has not left",
+		"elected":           "the node has won an election and has sent nothing yet",
+		"snapshot-written":  "its own snapshot is written, but neither synced nor in place",
+		"snapshot-stored":   "that snapshot is in place, and the log is not compacted yet",
+		"snapshot-received": "the leader's snapshot is on its disk, and its state is not replaced yet",
+	}
+	rows = nil
+	for _, step := range steps[:migration] {
+		rows = append(rows, []string{page.Code(step), meanings[step]})
+	}
+	rows = append(rows, []string{"`" + strings.Join(steps[migration:], "`, `") + "`",
+		"the leader of the source group is about to take this step of a [migration](../internals/migration.md)"})
+	p.Table([]string{"step of `crash-at` and `stop-at`", "moment"}, rows...)
+
 	p.Section(2, "Classes")
 	p.Paragraph("`raftkv check --faults` takes classes, `all`, `none`, and lines; in these `LEADER` and `NODE` stand for nodes. A fault without a class comes only if it is named, as in `raftkv check --faults 'ring'`.")
 	rows = nil

@@ -11,10 +11,10 @@ import (
 	"raftkv/kv/replication/faultinject"
 )
 
-// stopsNode reports whether a fault of a disk ends the node's process.
+// stopsNode reports whether a fault of a disk or at a step ends the node's process.
 func stopsNode(f *faultinject.Fault) bool {
 	switch f.Kind {
-	case faultinject.HangFsync, faultinject.FailFsync, faultinject.TornWrite, faultinject.LostWrite:
+	case faultinject.HangFsync, faultinject.FailFsync, faultinject.TornWrite, faultinject.LostWrite, faultinject.CrashAt:
 		return true
 	}
 	return false
@@ -60,7 +60,8 @@ func lastFaults(n localcluster.Node) (active []faultLine) {
 				active = append(active, l)
 			}
 		case logline.FaultEnds:
-			active = slices.DeleteFunc(active, func(a faultLine) bool { return a.ID == l.ID && l.Reason != faultinject.Died })
+			died := l.Reason == faultinject.Died || l.Reason == faultinject.Crashed
+			active = slices.DeleteFunc(active, func(a faultLine) bool { return a.ID == l.ID && !died })
 		}
 	}
 	return active

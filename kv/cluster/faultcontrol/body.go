@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -96,6 +97,31 @@ func (b body) Snapshot(ctx context.Context, id *uint32) {
 			b.tell("no snapshot was taken", g.ID(), g.Snapshot())
 		}
 	}
+}
+
+func (b body) Campaign(id *uint32) (string, error) {
+	return b.each(id, "an election has begun", (*group.Group).Campaign)
+}
+
+func (b body) Compact(id *uint32) (string, error) {
+	return b.each(id, "the log is compacted", (*group.Group).Compact)
+}
+
+// each acts on the replicas that a fault is about. It fails only if it can act on none.
+func (b body) each(id *uint32, done string, act func(*group.Group) error) (string, error) {
+	var groups []string
+	err := kv.Refused("node %s has no replica of that group", b.inj.Cluster.Self)
+	for _, g := range b.chosen(id) {
+		if failed := act(g); failed != nil {
+			err = kv.Refused("group %d: %v", g.ID(), failed)
+		} else {
+			groups = append(groups, fmt.Sprint("group ", g.ID()))
+		}
+	}
+	if groups == nil {
+		return "", err
+	}
+	return done + " in " + strings.Join(groups, ", "), nil
 }
 
 // stormMigrations bounds how many migrations a storm lets be under way.

@@ -35,7 +35,7 @@ func (b body) Break(names []string) {
 func checkBreakable(name string) error {
 	u := unsafeNamed(name)
 	switch {
-	case name == "" || u != nil && u.rules != 0:
+	case name == "" || u != nil && u.lasting == "":
 		return nil
 	case u == nil:
 		return kv.Refused("there is no rule %q to break: there are %s", name, strings.Join(breakable(), ", "))

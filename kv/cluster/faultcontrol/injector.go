@@ -20,6 +20,7 @@ import (
 	"raftkv/kv/replication/transport"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/migrate"
 )
 
 // Options are the dependencies of an Injector.
@@ -62,6 +63,10 @@ func New(ctx context.Context, o Options) *Injector {
 	if o.Enabled {
 		inj.set = faultinject.New(faultinject.Options{
 			Node: o.Cluster.Self, MinFree: o.MinFree, Now: o.Now, Body: body{inj}, Report: inj.onEvent, Claim: inj.claim,
+			Stopping: ctx.Done(),
+			Reached: func(kind faultinject.Kind, step string, group uint32) {
+				o.Log.Warn(string(kind)+" has reached its step", "topic", "fault", "group", group, "step", step)
+			},
 		})
 		o.Log.Info("faults are enabled: whoever reaches this node may break it on purpose", "topic", "fault")
 	}
@@ -111,6 +116,14 @@ func (inj *Injector) ClientFaults() *faultinject.Set { return inj.set }
 func (inj *Injector) WrapTransport(o *transport.Options) {
 	if inj.set != nil {
 		o.Wrap, o.NodeAt = func(nc net.Conn, node func() string) net.Conn { return inj.set.Wrap(nc, node) }, inj.nodeAt
+		o.Faults = inj.set
+	}
+}
+
+// ReachMigration is called before each step of a migration from a group. It may block, or end the process.
+func (inj *Injector) ReachMigration(step migrate.Step, group uint32) {
+	if inj.set != nil {
+		inj.set.Reach(faultinject.MigrationStep(step), group)
 	}
 }
 

@@ -109,7 +109,7 @@ func diedOf(f *faultinject.Fault, a *said) bool {
 
 // mustHave tells whether a fault is nothing without this node.
 func mustHave(f *faultinject.Fault, node string) bool {
-	return !f.OfLinks() && !f.OfProcess() && len(f.Nodes) > 0 && f.Concerns(node)
+	return !f.OfLinks() && !f.OfProcess() && f.Step == "" && len(f.Nodes) > 0 && f.Concerns(node)
 }
 
 // refusal tells whether a node has answered, and would not.

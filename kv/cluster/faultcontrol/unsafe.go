@@ -2,6 +2,7 @@ package faultcontrol
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftkv/kv/replication/fsm"
@@ -48,13 +49,21 @@ var Unsafes = []Unsafe{
 		apply: func(c *group.Config) { c.Log.Broken = raftlog.OneVote }},
 }
 
+// scenarioRules can be broken like Unsafes, but random faults seldom or never show the effect. Scenarios do.
+var scenarioRules = []Unsafe{
+	{Name: "lease-reads", Meaning: "a leader answers reads without asking until a lease runs out by its own clock", rules: group.NoLease,
+		lasting: "a lease must exist before the fault"},
+	{Name: "no-pre-vote", Meaning: "a replica raises its term without asking whether it could win", rules: group.PreVote,
+		lasting: "Raft reads this setting only at its start"},
+}
+
 // differ is why a rule cannot be broken for a while.
 const differ = "replicas would differ from then on, and never be equal again"
 
 func unsafeNamed(name string) *Unsafe {
-	for i := range Unsafes {
-		if Unsafes[i].Name == name {
-			return &Unsafes[i]
+	for _, u := range slices.Concat(Unsafes, scenarioRules) {
+		if u.Name == name {
+			return &u
 		}
 	}
 	return nil
@@ -76,9 +85,9 @@ func CheckUnsafe(name string, enabled bool) error {
 
 // UnsafeNames lists the names for a person.
 func UnsafeNames() string {
-	names := make([]string, len(Unsafes))
-	for i, u := range Unsafes {
-		names[i] = u.Name
+	var names []string
+	for _, u := range slices.Concat(Unsafes, scenarioRules) {
+		names = append(names, u.Name)
 	}
 	return strings.Join(names, ", ")
 }

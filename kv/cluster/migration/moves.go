@@ -52,6 +52,8 @@ type Options struct {
 	// Failpoint are steps (a,b) before which a migration stops until a file in Dir allows it to go
 	// on: see failpoint.go. For tests.
 	Failpoint, Dir string
+	// Reach, if set, is called before each step, with the source group. Injected faults act there.
+	Reach func(step migrate.Step, group uint32)
 }
 
 // Mover carries out the migrations of slots that leave groups which this node leads. All state is
@@ -198,6 +200,9 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 				mo.Log.Info("migration step", "topic", eventlog.TopicMigration, "group", x.From, "to", x.To, "epoch", x.Epoch, "step", string(step))
 			}
 			mo.failpoint(ctx, string(step))
+			if mo.Reach != nil {
+				mo.Reach(step, x.From)
+			}
 		},
 		Pace: func(bytes int) { pacer.pace(ctx, bytes) },
 	})

@@ -194,7 +194,7 @@ func (s *Set) Spend(id string) bool {
 	s.mu.Lock()
 	s.healed[id] = time.Now() // its order may still be on the way
 	s.mu.Unlock()
-	return s.end(id, "it has hit a command")
+	return s.end(id, "it has happened once")
 }
 
 // Delay waits for the time of a DelayReply, or until ctx ends or the fault is healed.

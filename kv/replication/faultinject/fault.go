@@ -8,6 +8,8 @@ package faultinject
 import (
 	"slices"
 	"time"
+
+	"raftkv/kv/replication/transport"
 )
 
 // Kind is what a fault does.
@@ -24,6 +26,24 @@ const (
 	Bandwidth Kind = "bandwidth" // so many bytes a second
 	Drop      Kind = "drop"      // the connection breaks, by chance for each message
 	Flip      Kind = "flip"      // a bit changes, by chance for each message
+)
+
+// Kinds that select Raft's requests by their meaning, applied by the receiver.
+const (
+	Hold    Kind = "hold"    // they wait until the fault ends
+	Discard Kind = "discard" // they are not executed, and the sender gets an error
+)
+
+// Kinds that act at one of the Steps.
+const (
+	CrashAt Kind = "crash-at" // the process ends, and with it the fault
+	StopAt  Kind = "stop-at"  // the step waits until the fault ends
+)
+
+// Kinds that one node carries out at once.
+const (
+	Campaign Kind = "campaign" // it starts an election
+	Compact  Kind = "compact"  // it takes a snapshot, and keeps as little log as it can
 )
 
 // Kinds that become one of those above when a node gets the order: by who leads, by
@@ -89,7 +109,7 @@ const (
 type Fault struct {
 	Kind  Kind
 	Nodes []string    // whom it concerns; for links none: all of them, one: all of its links, two: the link between them
-	Sides [2][]string // Split's
+	Sides [2][]string // Split's; for Hold and Discard the senders and the receivers, where none means all
 	// OneWay limits a fault of links to what the first node, or side, sends.
 	OneWay bool
 	Reset  bool
@@ -102,6 +122,9 @@ type Fault struct {
 	// Minority and Majority the controller's.
 	Group *uint32
 	Every time.Duration // of what happens again and again; 0: the kind's default
+
+	Messages []transport.Message // Hold, Discard
+	Step     string              // CrashAt, StopAt
 
 	Filter // of a fault of clients
 
@@ -132,10 +155,15 @@ func (f *Fault) OfProcess() bool {
 // Once tells whether the fault happens once, and ends by itself.
 func (f *Fault) Once() bool {
 	switch f.Kind {
-	case TornWrite, LostWrite, FlipLog, FlipSnapshot:
+	case TornWrite, LostWrite, FlipLog, FlipSnapshot, Campaign, Compact:
 		return true
 	}
 	return false
+}
+
+// Persists reports whether a node that starts takes the fault over from the others. A new process begins with a new disk.
+func (f *Fault) Persists() bool {
+	return f.OfLinks() || f.ofMessages() || f.ofSteps() || f.ofClock() || f.OfClients() || f.OfProcess() || f.Rule != ""
 }
 
 // Destroys tells whether nodes lose data by the fault that others must have then.

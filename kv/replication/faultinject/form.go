@@ -18,6 +18,8 @@ const (
 	aRule                     // stale-reads; it stands before the nodes
 	aFilter                   // INCR,SET key user:* client worker 10% once
 	aDelayAndFilter           // 2s, and a filter
+	someMessages              // entries,votes from n1 to n2,n3 group 1
+	aStep                     // elected; it stands before the nodes
 )
 
 // form is what the line of a kind looks like.
@@ -50,6 +52,18 @@ var forms = []form{
 	{Bandwidth, 0, 2, aRate, false, true, false, false, "bandwidth n1 n2 100kb/s", "each direction carries so much"},
 	{Drop, 0, 2, aPercent, false, true, false, false, "drop 1%", "a message in a hundred breaks its connection"},
 	{Flip, 0, 2, aPercent, false, true, false, false, "flip 0.1%", "a message in a thousand arrives with a bit changed"},
+
+	{kind: Hold, value: someMessages, example: "hold entries from n1 to n2,n3 group 1",
+		meaning: "these Raft requests wait at their receiver until the fault ends; others overtake them"},
+	{kind: Discard, value: someMessages, example: "discard pre-votes,votes from n3",
+		meaning: "these Raft requests are lost; their sender gets an error"},
+	{kind: Campaign, least: 1, most: 1, value: aGroup, optional: true, example: "campaign n3 1",
+		meaning: "the node starts an election at once, without a pre-vote"},
+	{kind: Compact, least: 1, most: 1, value: aGroup, optional: true, example: "compact n1 1",
+		meaning: "the node takes a snapshot and keeps only the last 64 entries"},
+	{kind: CrashAt, most: many, value: aStep, example: "crash-at elected n3 group 1",
+		meaning: "the node that reaches the step dies there; then the fault ends"},
+	{kind: StopAt, most: many, value: aStep, example: "stop-at migration-freeze", meaning: "the step waits until the fault ends"},
 
 	{SlowFsync, 1, 1, aDuration, false, false, false, false, "slow-fsync n2 200ms", "each write of raft's log takes longer"},
 	{HangFsync, 1, 1, noValue, false, false, false, false, "hang-fsync n2", "no write ends; the node's watchdog stops it"},
@@ -105,11 +119,17 @@ func (f *form) names() int {
 	switch f.value {
 	case twoSides:
 		return 2
-	case aRule:
+	case aRule, aStep, someMessages:
 		return 1
 	}
 	return f.least
 }
+
+// leads reports whether the value stands before the nodes.
+func (f *form) leads() bool { return f.value == aRule || f.value == aStep }
+
+// grouped reports whether the line takes the option "group N".
+func (f *form) grouped() bool { return f.value == someMessages || f.value == aStep }
 
 // breaks tells whether a rule can be broken for as long as the fault lasts.
 func (f *form) breaks() bool { return f.value != aRule && !(&Fault{Kind: f.kind}).Once() }
@@ -118,6 +138,7 @@ func (f *form) breaks() bool { return f.value != aRule && !(&Fault{Kind: f.kind}
 var valueWords = map[valueKind]string{
 	aSpan: "TIME[±TIME]", aDuration: "TIME", anOffset: "+TIME|-TIME", aRate: "SIZE/s", aSize: "SIZE", aPercent: "PERCENT%", aGroup: "GROUP",
 	twoSides: "NODE[,NODE...] NODE[,NODE...]", aRule: "RULE", aFilter: filterSyntax, aDelayAndFilter: "TIME " + filterSyntax,
+	someMessages: "KIND[,KIND...] [from NODE[,NODE...]] [to NODE[,NODE...]]", aStep: "STEP",
 }
 
 // syntax shows the form of a line, but for what all kinds take: "breaking RULE", "for TIME"
@@ -130,8 +151,8 @@ func (f *form) syntax() string {
 		}
 		words = append(words, word)
 	}
-	if f.value == aRule {
-		add(valueWords[aRule], false)
+	if f.leads() {
+		add(valueWords[f.value], false)
 	}
 	switch {
 	case f.most == many:
@@ -143,13 +164,13 @@ func (f *form) syntax() string {
 			add("NODE", i >= f.least)
 		}
 	}
-	if word := valueWords[f.value]; word != "" && f.value != aRule {
+	if word := valueWords[f.value]; word != "" && !f.leads() {
 		add(word, f.optional)
 	}
 	for _, option := range []struct {
 		word  string
 		taken bool
-	}{{"one-way", f.oneWay}, {"reset", f.reset}, {"every TIME", f.every}} {
+	}{{"one-way", f.oneWay}, {"reset", f.reset}, {"every TIME", f.every}, {"group GROUP", f.grouped()}} {
 		if option.taken {
 			add(option.word, true)
 		}

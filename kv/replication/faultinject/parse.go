@@ -68,6 +68,7 @@ func (f *Fault) parseOptions(form *form, words []string) (rest []string, err err
 			f.OneShot = true
 			continue
 		case (word == "key" || word == "client") && f.OfClients():
+		case word == "group" && form.grouped():
 		case word == "every" && form.every, word == "breaking" && form.breaks(), word == "for", word == "seed":
 		default:
 			rest = append(rest, words[i])
@@ -85,6 +86,8 @@ func (f *Fault) parseOptions(form *form, words []string) (rest []string, err err
 			f.Key, err = parsePattern(words[i])
 		case "client":
 			f.Client, err = parsePattern(words[i])
+		case "group":
+			f.Group, err = parseGroup(words[i])
 		case "every":
 			f.Every, err = parseTime(words[i])
 		case "for":
@@ -103,6 +106,10 @@ func (f *Fault) parseRest(form *form, words []string) (err error) {
 	switch form.value {
 	case aFilter, aDelayAndFilter:
 		return f.parseFilter(form, words)
+	case someMessages:
+		return f.parseMessages(words)
+	case aStep:
+		return f.parseStep(words)
 	case twoSides:
 		return f.parseSides(words)
 	case aRule:
@@ -197,14 +204,18 @@ func (f *Fault) parseValue(form *form, word string) (err error) {
 	case aPercent:
 		f.Chance, err = parsePercent(word)
 	case aGroup:
-		var n uint64
-		if n, err = strconv.ParseUint(word, 10, 32); err != nil {
-			return fmt.Errorf("%q is no number of a group", word)
-		}
-		group := uint32(n)
-		f.Group = &group
+		f.Group, err = parseGroup(word)
 	}
 	return err
+}
+
+func parseGroup(word string) (*uint32, error) {
+	n, err := strconv.ParseUint(word, 10, 32)
+	if err != nil {
+		return nil, fmt.Errorf("%q is no number of a group", word)
+	}
+	group := uint32(n)
+	return &group, nil
 }
 
 func parsePercent(word string) (float64, error) {

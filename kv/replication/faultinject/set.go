@@ -24,6 +24,10 @@ type Options struct {
 	Report func(Event)
 	// Claim calls Set.Spend on all nodes, and reports whether this caller was the first. nil: there are no other nodes.
 	Claim func(id string) bool
+	// Stopping, if set, is closed when the node shuts down. Steps then wait no longer.
+	Stopping <-chan struct{}
+	// Reached, if set, is called before a fault acts at a step. It must not block.
+	Reached func(kind Kind, step string, group uint32)
 }
 
 // Body is what faults act on beside links, disk and clock: the node. A nil group
@@ -36,6 +40,9 @@ type Body interface {
 	Transfer(ctx context.Context, group *uint32)
 	// Snapshot takes snapshots.
 	Snapshot(ctx context.Context, group *uint32)
+	// Campaign starts elections. Compact takes snapshots and drops the log before them.
+	Campaign(group *uint32) (result string, err error)
+	Compact(group *uint32) (result string, err error)
 	// Migrate begins a migration of some slots, if this node leads the controller.
 	Migrate(ctx context.Context, chance *rand.Rand)
 	// Break lets rules not hold: these, until it is called again. It must not block.
@@ -74,9 +81,10 @@ type Set struct {
 
 	// What is active here, by what it concerns; nil: nothing. These are looked at
 	// where faults act, and are replaced, never changed.
-	links, disk, clock, clients atomic.Pointer[[]*active]
+	links, messages, steps, disk, clock, clients atomic.Pointer[[]*active]
 
-	held atomic.Pointer[chan struct{}] // see HoldClients
+	held     atomic.Pointer[chan struct{}] // see HoldClients
+	crashing atomic.Bool                   // see Reach
 
 	mu     sync.Mutex
 	faults []*active // in order of their start
@@ -129,8 +137,8 @@ func (s *Set) Start(o Order) (result string, err error) {
 		return "", nil
 	case f.Once() && !f.Concerns(s.opts.Node):
 		return "", nil
-	case f.Kind == FlipLog || f.Kind == FlipSnapshot:
-		return s.flip(o.ID, &f)
+	case f.Kind == FlipLog || f.Kind == FlipSnapshot || f.Kind == Campaign || f.Kind == Compact:
+		return s.act(o.ID, &f)
 	}
 	a := &active{id: o.ID, fault: f, started: time.Now().Add(-o.Age), free: make(map[string]time.Time)}
 	a.chance = rand.New(rand.NewPCG(f.Seed, hash(s.opts.Node)))
@@ -179,13 +187,18 @@ func (s *Set) begin(fn func()) bool {
 	return !s.closed
 }
 
-// flip changes a bit on disk. That cannot be healed here, so nothing stays active.
-func (s *Set) flip(id string, f *Fault) (where string, err error) {
+// act carries out a fault that happens at once. It cannot be healed here, so nothing stays active.
+func (s *Set) act(id string, f *Fault) (where string, err error) {
 	chance := rand.New(rand.NewPCG(f.Seed, hash(s.opts.Node)))
-	if f.Kind == FlipLog {
+	switch f.Kind {
+	case FlipLog:
 		where, err = s.opts.Body.FlipLog(f.Group, chance)
-	} else {
+	case FlipSnapshot:
 		where, err = s.opts.Body.FlipSnapshot(f.Group, chance)
+	case Campaign:
+		where, err = s.opts.Body.Campaign(f.Group)
+	default:
+		where, err = s.opts.Body.Compact(f.Group)
 	}
 	if err != nil {
 		return "", err
@@ -288,6 +301,8 @@ func (s *Set) publish() {
 		return &out
 	}
 	s.links.Store(of((*Fault).OfLinks))
+	s.messages.Store(of((*Fault).ofMessages))
+	s.steps.Store(of((*Fault).ofSteps))
 	s.disk.Store(of((*Fault).ofDisk))
 	s.clock.Store(of((*Fault).ofClock))
 	s.clients.Store(of((*Fault).OfClients))
@@ -323,13 +338,13 @@ func (s *Set) List() []wire.FaultStatus {
 }
 
 // Lasting lists, as orders, the faults that a node which starts again has still to
-// have: those of links, clocks and clients, and broken rules. A new process begins with a new disk.
+// have.
 func (s *Set) Lasting() []Order {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := []Order{}
 	for _, a := range s.faults {
-		if a.fault.OfLinks() || a.fault.ofClock() || a.fault.OfClients() || a.fault.OfProcess() || a.fault.Rule != "" {
+		if a.fault.Persists() {
 			out = append(out, Order{ID: a.id, Fault: a.fault.String(), Age: time.Since(a.started)})
 		}
 	}

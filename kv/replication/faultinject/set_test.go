@@ -37,6 +37,8 @@ func (b *body) FlipLog(*uint32, *rand.Rand) (string, error) { return "there", ni
 func (b *body) FlipSnapshot(*uint32, *rand.Rand) (string, error) {
 	return "", errors.New("there is none")
 }
+func (b *body) Campaign(*uint32) (string, error)    { return "campaigns", nil }
+func (b *body) Compact(*uint32) (string, error)     { return "compacted", nil }
 func (b *body) Transfer(context.Context, *uint32)   { b.note("transfer") }
 func (b *body) Snapshot(context.Context, *uint32)   { b.note("snapshot") }
 func (b *body) Migrate(context.Context, *rand.Rand) { b.note("migrate") }

@@ -14,12 +14,18 @@ func (f Fault) String() string {
 		return string(f.Kind)
 	}
 	words := []string{string(f.Kind)}
-	if form.value == aRule {
+	switch form.value {
+	case aRule:
 		words = append(words, f.Rule)
+	case aStep:
+		words = append(words, f.Step)
 	}
 	words = append(words, f.Nodes...)
 	if value := f.valueText(form); value != "" {
 		words = append(words, value)
+	}
+	if f.Group != nil && form.grouped() {
+		words = append(words, "group", strconv.FormatUint(uint64(*f.Group), 10))
 	}
 	if f.OneWay {
 		words = append(words, "one-way")
@@ -72,6 +78,8 @@ func (f *Fault) valueText(form *form) string {
 		if f.Group != nil {
 			return strconv.FormatUint(uint64(*f.Group), 10)
 		}
+	case someMessages:
+		return f.messagesText()
 	case twoSides:
 		return strings.Join(f.Sides[0], ",") + " " + strings.Join(f.Sides[1], ",")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
 )
@@ -46,6 +47,7 @@ type durableFSM struct {
 	// that has the entry, and the log be compacted past it.
 	refused error
 	broken  *Broken
+	reach   func(step string) // see transport.Group.Reach; may be nil
 }
 
 var _ raft.BatchingFSM = (*durableFSM)(nil)
@@ -110,7 +112,11 @@ func (d *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if d.refused != nil && !d.broken.any(Refusal) {
 		return nil, d.refused
 	}
-	return d.FSM.Snapshot()
+	image, err := d.FSM.Snapshot()
+	if err == nil && d.reach != nil {
+		image = steppedImage{image, d.reach}
+	}
+	return image, err
 }
 
 // Restore replaces the state by a snapshot's.
@@ -118,6 +124,9 @@ func (d *durableFSM) Restore(source io.ReadCloser) error {
 	if err := d.replay.wait(); err != nil {
 		source.Close()
 		return err
+	}
+	if d.reach != nil {
+		d.reach(faultinject.StepSnapshotReceived)
 	}
 	return d.FSM.Restore(source)
 }

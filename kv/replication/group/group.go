@@ -82,6 +82,9 @@ type Group struct {
 	replay   *replay
 	snapping atomic.Bool
 
+	leaseTerm atomic.Uint64 // see leased
+	leaseEnd  atomic.Int64  // Unix time in ns
+
 	reloading sync.Mutex // guards raft's reloadable settings between reading and writing them
 
 	cancel     context.CancelFunc

@@ -102,10 +102,10 @@ func (g *Group) watchLeadership(ctx context.Context) {
 const clingRetry = 20 * time.Millisecond
 
 // clings tells whether the replica goes on to serve until it hears of another leader. That
-// happens only where the rule Confirmation is broken: raft gives the lead up before anybody
+// happens only where Confirmation or NoLease is broken: raft gives the lead up before anybody
 // else can have it, so that one that is cut off would never give a stale answer.
 func (g *Group) clings() bool {
-	return g.config.Broken.any(Confirmation) && g.serving.Load() == g.raft.CurrentTerm()
+	return (g.config.Broken.any(Confirmation) || g.leased()) && g.serving.Load() == g.raft.CurrentTerm()
 }
 
 // errStuck ends a node whose raft leads, takes no entries and does not hand over: nobody else is

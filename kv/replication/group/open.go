@@ -139,6 +139,7 @@ func (g *Group) startRaft() error {
 	c.LeaderLeaseTimeout = g.config.Timing.Lease
 	c.CommitTimeout = g.config.Timing.Commit
 	c.MaxAppendEntries = maxAppendEntries
+	c.PreVoteDisabled = g.config.Broken.any(PreVote)
 	c.ShutdownOnRemove = false
 	c.NotifyCh = g.notify
 	c.Logger = g.config.RaftLog
@@ -165,7 +166,10 @@ func (g *Group) startRaft() error {
 		return short.try(term, answer)
 	})
 	g.log.Starting(g.replay.to)
-	g.raft, err = raft.NewRaft(c, &durableFSM{FSM: g.fsm, log: g.log, replay: g.replay, traced: g.traceApplied, broken: g.config.Broken}, g.log, short, snapshots, g.config.Transport)
+	state := &durableFSM{
+		FSM: g.fsm, log: g.log, replay: g.replay, traced: g.traceApplied, broken: g.config.Broken, reach: g.config.Transport.Reach,
+	}
+	g.raft, err = raft.NewRaft(c, state, g.log, short, snapshots, g.config.Transport)
 	g.log.Started()
 	if err != nil {
 		return err

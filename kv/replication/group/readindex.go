@@ -154,8 +154,12 @@ func (g *Group) confirmLeader(ctx context.Context) kv.ReplyError {
 	if term == 0 {
 		return g.whyNotServing()
 	}
-	if g.config.Broken.any(Confirmation) {
+	if g.config.Broken.any(Confirmation) || g.leased() {
 		return ""
+	}
+	var leaseEnd int64
+	if g.config.Broken.any(NoLease) {
+		leaseEnd = g.config.Now().Add(g.config.Timing.Lease).UnixNano()
 	}
 	commit := g.raft.CommitIndex()
 	if !g.config.Broken.any(Barrier) || g.barred.Load() == term { // a tick would be a barrier, too
@@ -171,6 +175,10 @@ func (g *Group) confirmLeader(ctx context.Context) kv.ReplyError {
 	}
 	if err := g.fsm.WaitApplied(ctx, commit); err != nil {
 		return kv.ErrNoQuorum
+	}
+	if leaseEnd != 0 {
+		g.leaseEnd.Store(leaseEnd)
+		g.leaseTerm.Store(term)
 	}
 	return ""
 }

@@ -10,7 +10,7 @@ import (
 // Rules are rules that answers depend on: a checker that does not find the violations that
 // follow without them proves nothing. Those of the log and of the state machine are
 // raftlog.Rules and fsm.Rules.
-type Rules uint8
+type Rules uint16
 
 // Broken are rules that do not hold. They may change at any time; nil: all hold.
 type Broken struct{ rules atomic.Uint32 }
@@ -36,7 +36,16 @@ const (
 	OwnVote
 	// Refusal: a state that has refused an entry gives no snapshot away.
 	Refusal
+	// NoLease: no read relies on a clock. Otherwise one confirmation stands for all reads until Timing.Lease has passed.
+	NoLease
+	// PreVote: a replica raises its term only if a quorum would vote for it. It is read when the replica opens.
+	PreVote
 )
+
+// leased reports whether the rule NoLease is broken, and the lease has not run out by the node's wall clock.
+func (g *Group) leased() bool {
+	return g.config.Broken.any(NoLease) && g.leaseTerm.Load() == g.serving.Load() && g.config.Now().UnixNano() < g.leaseEnd.Load()
+}
 
 // setWords begins the plain SET, the one command whose answer is known beforehand.
 var setWords = []byte("*3\r\n$3\r\nSET\r\n")

@@ -141,12 +141,19 @@ func (g *Group) RestoreTook() time.Duration { return g.fsm.RestoreTook() }
 
 // Snapshot takes a snapshot now, be it this replica's turn or not, and compacts the log
 // behind it. It runs beside traffic.
-func (g *Group) Snapshot() error {
+func (g *Group) Snapshot() error { return g.takeSnapshot(g.setTrailing) }
+
+// Compact is Snapshot that keeps no log for followers that lag. It is for injected faults.
+func (g *Group) Compact() error {
+	return g.takeSnapshot(func() error { return g.reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = minTrailing }) })
+}
+
+func (g *Group) takeSnapshot(setTrailing func() error) error {
 	if !g.snapping.CompareAndSwap(false, true) {
 		return errors.New("a snapshot is being taken already")
 	}
 	defer g.snapping.Store(false)
-	if err := g.setTrailing(); err != nil {
+	if err := setTrailing(); err != nil {
 		return err
 	}
 	defer g.tellWriting()()

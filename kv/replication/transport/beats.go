@@ -350,7 +350,10 @@ func (s *serverConn) beats(f frame) {
 			return
 		}
 		kind, payload := answer, []byte(nil)
-		answered, err := s.executeHeartbeat(group, request)
+		answered, err := []byte(nil), errLoop // the leader then sends it alone, so that a fault can take it
+		if !s.hit(Heartbeats, group) {
+			answered, err = s.executeHeartbeat(group, request)
+		}
 		switch {
 		case errors.Is(err, errLoop):
 			kind, payload = notTogether, []byte(err.Error())

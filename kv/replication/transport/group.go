@@ -49,6 +49,8 @@ type Group struct {
 	disk    Disk
 	clock   Clock // nil: clocks are not told
 
+	announced atomic.Uint64 // the last term in which this replica has passed StepElected
+
 	// Guarded by t.beats.mu.
 	beaters  map[raft.ServerID]*beater
 	asked    bool      // raft was asked to beat, and no loop has come back since
@@ -136,10 +138,11 @@ func (g *Group) SetHeartbeatHandler(fn func(raft.RPC)) {
 
 // AppendEntries sends entries, or a heartbeat, and waits for the answer.
 func (g *Group) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	g.announce(args.Term)
 	if isHeartbeat(args) {
 		return g.beat(id, target, args, resp)
 	}
-	for i, part := range split(args) {
+	for i, part := range g.parts(args) {
 		answer := resp
 		if i > 0 {
 			answer = new(raft.AppendEntriesResponse)
@@ -425,6 +428,9 @@ func (g *Group) response(ctx context.Context, responses <-chan raft.RPCResponse)
 	case r := <-responses:
 		if r.Error != nil {
 			return nil, r.Error
+		}
+		if vote, ok := r.Response.(*raft.RequestVoteResponse); ok && vote.Granted {
+			g.Reach(StepVoted)
 		}
 		payload, err := encodeAnswer(r.Response)
 		return g.appendClock(r.Response, payload), err

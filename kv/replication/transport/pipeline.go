@@ -56,7 +56,7 @@ func (g *Group) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddres
 // an answer for each.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	var last raft.AppendFuture
-	for i, part := range split(args) {
+	for i, part := range p.group.parts(args) {
 		if i > 0 {
 			resp = new(raft.AppendEntriesResponse)
 		}

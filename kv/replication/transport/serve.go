@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv/platform/rawio"
@@ -34,6 +35,9 @@ type serverConn struct {
 	queues  map[uint32]chan frame
 	calls   chan struct{}
 	wait    sync.WaitGroup
+
+	holding  atomic.Int64              // requests that faults hold back
+	lastHeld map[heldKey]chan struct{} // closed when the newest of them has gone on
 
 	writeMu  sync.Mutex
 	buf      []byte
@@ -64,6 +68,9 @@ func (t *Transport) serve(nc net.Conn) {
 			return // the node dials again and proves the secret
 		}
 		t.recordReceived(s.traffic)
+		if s.intercept(f) {
+			continue
+		}
 		switch f.method {
 		case methodCall:
 			select {
@@ -174,6 +181,9 @@ func (s *serverConn) snapshot(f frame) bool {
 	g := s.t.group(f.group)
 	if g == nil {
 		s.respond(f)(nil, s.noReplica(f.group))
+		return false
+	}
+	if !s.admit(Snapshots, f) {
 		return false
 	}
 	data := &chunkReader{r: &progressReader{nc: s.nc, r: s.r}, failed: func(err error) { s.t.complain(s.nc, err) }}

@@ -58,6 +58,8 @@ type Options struct {
 	Wrap func(nc net.Conn, node func() string) net.Conn
 	// NodeAt tells, for Wrap, which node has a peer address, or "".
 	NodeAt func(addr string) string
+	// Faults is nil unless faults may be injected.
+	Faults Faults
 }
 
 // Transport is a node's end of the network. Its methods may be called from any

@@ -1,0 +1,95 @@
+package faultinject
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftkv/kv/replication/transport"
+)
+
+var _ transport.Faults = (*Set)(nil)
+
+// messageKinds lists the kinds that Hold and Discard select. "all" stands for each of them.
+var messageKinds = []transport.Message{
+	transport.Entries, transport.NewEntries, transport.Heartbeats, transport.PreVotes, transport.Votes, transport.Handovers,
+	transport.Snapshots, allMessages,
+}
+
+const allMessages transport.Message = "all"
+
+func (f *Fault) ofMessages() bool { return f.Kind == Hold || f.Kind == Discard }
+
+// parseMessages reads "KIND[,KIND...] [from NODES] [to NODES]". Senders and receivers are the fault's Sides.
+func (f *Fault) parseMessages(words []string) error {
+	if len(words) == 0 {
+		return errors.New("it takes kinds of messages: " + joinKinds(messageKinds, ", "))
+	}
+	for name := range strings.SplitSeq(strings.ToLower(words[0]), ",") {
+		if !slices.Contains(messageKinds, transport.Message(name)) {
+			return fmt.Errorf("%q is no kind of message: there are %s", name, joinKinds(messageKinds, ", "))
+		}
+		f.Messages = append(f.Messages, transport.Message(name))
+	}
+	for words = words[1:]; len(words) > 0; words = words[2:] {
+		side := slices.Index([]string{"from", "to"}, strings.ToLower(words[0]))
+		if side < 0 || len(words) == 1 {
+			return fmt.Errorf("want \"from NODE\" or \"to NODE\" instead of %q", words[0])
+		}
+		var err error
+		if f.Sides[side], err = parseNodes(strings.Split(words[1], ",")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *Fault) messagesText() string {
+	text := joinKinds(f.Messages, ",")
+	for side, word := range []string{" from ", " to "} {
+		if len(f.Sides[side]) > 0 {
+			text += word + strings.Join(f.Sides[side], ",")
+		}
+	}
+	return text
+}
+
+func joinKinds(kinds []transport.Message, separator string) string {
+	names := make([]string, len(kinds))
+	for i, kind := range kinds {
+		names[i] = string(kind)
+	}
+	return strings.Join(names, separator)
+}
+
+func (f *Fault) selectsMessage(m transport.Message, from, to string, group uint32) bool {
+	among := func(nodes []string, node string) bool { return len(nodes) == 0 || slices.Contains(nodes, node) }
+	covers := func(kind transport.Message) bool {
+		return kind == m || kind == allMessages || kind == transport.Entries && m == transport.NewEntries
+	}
+	return f.ofGroup(group) && among(f.Sides[0], from) && among(f.Sides[1], to) && slices.ContainsFunc(f.Messages, covers)
+}
+
+func (f *Fault) ofGroup(group uint32) bool { return f.Group == nil || *f.Group == group }
+
+// AffectsMessages implements transport.Faults.
+func (s *Set) AffectsMessages() bool { return s.messages.Load() != nil }
+
+// Intercept implements transport.Faults. Discard wins over Hold.
+func (s *Set) Intercept(m transport.Message, from string, group uint32) (discard bool, released <-chan struct{}) {
+	faults := s.messages.Load()
+	if faults == nil {
+		return false, nil
+	}
+	for _, a := range *faults {
+		if !a.fault.selectsMessage(m, from, s.opts.Node, group) || a.ctx.Err() != nil {
+			continue
+		}
+		if a.fault.Kind == Discard {
+			return true, nil
+		}
+		released = a.ctx.Done()
+	}
+	return false, released
+}
