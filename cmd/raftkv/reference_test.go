@@ -31,9 +31,18 @@ func TestReferenceCommands(t *testing.T) {
 	joinFaults(t, root)
 	for _, group := range root.Groups() {
 		p.Section(2, strings.TrimSuffix(group.Title, ":"))
-		p.Commands(slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool {
+		commands := slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool {
 			return cmd.GroupID != group.ID || cmd.Name() == "completion" || cmd.Name() == "help"
-		}), asking, running)
+		})
+		if !slices.ContainsFunc(commands, func(cmd *cobra.Command) bool { return cmd.Name() == "check" }) {
+			p.Commands(commands, asking, running)
+			continue
+		}
+		p.Paragraph("These commands have [a page of their own](test-commands.md).")
+		tests := page.New("Commands that test a cluster", "The commands of `raftkv` that inject faults, generate load and check results.")
+		tests.Paragraph("[Commands and flags](raftkv.md) has all others, the flags that they share, and the exit codes.")
+		tests.Commands(commands, asking, running)
+		tests.Check(t, "test-commands.md", *update)
 	}
 
 	p.Section(2, "Cluster flags")
