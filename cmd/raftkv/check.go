@@ -60,8 +60,8 @@ func newCheck() *cobra.Command {
 		Short: "Break a running cluster and prove that it stays correct",
 		Long: `Start clients that use a few keys of a running cluster, inject faults, heal them, and judge
 every answer: whether one order of all operations explains it (linearizability, by Porcupine),
-whether a command ran twice or a write got lost, whether replicas are equal, and whether the
-cluster answers again soon.
+whether transactions are strictly serializable, whether a command ran twice or a write got lost,
+whether replicas are equal, and whether the cluster answers again soon.
 
 Faults need a cluster of 'raftkv up'. Those of links, disks and clocks also work with --addr, if
 the nodes run with --enable-faults.
@@ -80,6 +80,7 @@ The history is a file with one operation a line, as JSON; docs/checking.md descr
   raftkv check --workloads counter,session --faults kill --migrations
   raftkv check --workload jobs                    # producers and workers
   raftkv check --workloads optimistic,order,disconnect
+  raftkv check --workloads list-append,bank,rename  # transactions across groups
   raftkv check --faults none --addr 127.0.0.1:8001
   raftkv check --report run.html                  # and watch it afterwards
   raftkv check --history raftkv-check/history.jsonl`,
@@ -117,7 +118,7 @@ The history is a file with one operation a line, as JSON; docs/checking.md descr
 	f.Uint64Var(&o.config.Seed, "seed", 0, "seed for the faults and the clients' operations; 0: a new one each time")
 	f.IntVar(&o.config.Clients, "clients", 10, "how many clients work at the same time")
 	f.IntVar(&o.config.Keys, "keys", 3, "how many sets of keys the clients share")
-	f.DurationVar(&o.config.Window, "window", 10*time.Second, "how long clients use the same keys; then raftkv judges these, and clients take new ones")
+	f.DurationVar(&o.config.Window, "window", 10*time.Second, "how long clients use the same keys before these are judged")
 	f.DurationVar(&o.config.Within, "within", 30*time.Second, "how soon the cluster must answer again after all faults are healed")
 	f.DurationVar(&o.config.Patience, "patience", time.Minute, "how long to search for an order of the operations on a set of keys")
 	f.StringVar(&o.config.Out, "out", "raftkv-check", "folder for the history, the report and violations")
@@ -357,8 +358,14 @@ func printReport(out io.Writer, r *check.Report) error {
 		return err
 	}
 	printInjected(out, r)
+	for _, note := range r.Notes {
+		fmt.Fprintln(out, note)
+	}
 	for _, p := range r.Problems {
 		fmt.Fprintf(out, "\n%s: %s\n", p.Check, p.Text)
+		for _, line := range p.Proof {
+			fmt.Fprintln(out, " ", line)
+		}
 		const most = 12 // the end is what matters
 		from := max(len(p.Part)-most, 0)
 		if from > 0 {

@@ -197,6 +197,9 @@ func (o *simOptions) explain(ctx context.Context, module *sim.Module, failed *si
 	}
 	for _, p := range smallest.Problems[:min(len(smallest.Problems), 3)] {
 		fmt.Fprintf(stdout, "  VIOLATED %s: %s\n", p.Check, p.Text)
+		for _, line := range p.Proof {
+			fmt.Fprintln(stdout, "   ", line)
+		}
 	}
 	dir := o.folder(smallest, reduced)
 	_, err := fmt.Fprintf(stdout, "Repeat it:     %s sim %s\nRead the logs: logfilter %s\n",

@@ -2,8 +2,8 @@
 //
 //   - check is `raftkv check`, a Jepsen-style test. schedule.go chooses the faults, breaker.go injects them, and the
 //     workload files generate the operations.
-//   - history checks recorded operations: for linearizability with Porcupine, and for the guarantees of queues and
-//     connections.
+//   - history checks recorded operations: for linearizability with Porcupine, for strict serializability as Elle does,
+//     and for the guarantees of queues and connections.
 //   - sim is `raftkv sim`, the deterministic simulator. It runs whole nodes and check under WebAssembly.
 //   - livecheck is a light load whose replies are checked online.
 //   - loadgen is the load generator of `raftkv bench`.

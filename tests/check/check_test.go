@@ -83,8 +83,9 @@ func TestTeeth(t *testing.T) {
 					found = append(found, ch.Name)
 				}
 			}
-			// What loses or hides writes may hit jobs first, and then the run stops.
-			if !slices.ContainsFunc(found, func(name string) bool { return name == check.Jobs || slices.Contains(tooth.finds, name) }) {
+			// What loses or hides writes may hit jobs or transactions first, and then the run stops.
+			expected := append([]string{check.Jobs, check.Serializable, check.Balances}, tooth.finds...)
+			if !slices.ContainsFunc(found, func(name string) bool { return slices.Contains(expected, name) }) {
 				t.Errorf("what is wrong is %q, want one of %q", found, tooth.finds)
 			}
 			if slices.Contains(found, check.Linearizable) {
@@ -97,12 +98,15 @@ func TestTeeth(t *testing.T) {
 	}
 }
 
-// The workload optimistic finds transactions and scripts that ignore changes of the collections that they have read.
-func TestOptimisticFindsLostUpdates(t *testing.T) {
+// These workloads find transactions and scripts that ignore changes of the keys that they have read.
+func TestWorkloadsFindLostUpdates(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Groups: 1, Flags: []string{"--enable-faults", "--unsafe=blind-scripts"}, Standalone: true})
-	report, code := run(t, c, "none", "--workloads optimistic --for 2m --window 500ms --stop-early")
-	if code != 1 || !slices.ContainsFunc(report.Problems, func(p check.Problem) bool { return p.Check == check.Linearizable }) {
-		t.Errorf("exit code %d: %+v", code, report.Checks)
+	finds := map[string]string{"optimistic": check.Linearizable, "list-append": check.Serializable, "bank": check.Balances}
+	for workload, name := range finds {
+		report, code := run(t, c, "none", "--workloads "+workload+" --for 2m --window 250ms --stop-early")
+		if code != 1 || !slices.ContainsFunc(report.Problems, func(p check.Problem) bool { return p.Check == name }) {
+			t.Errorf("%s: exit code %d: %+v", workload, code, report.Checks)
+		}
 	}
 }
 
@@ -156,7 +160,7 @@ func TestSafe(t *testing.T) {
 		if n := writtenAnywhere(t, report); n == 0 && !slices.Contains(r.finds, check.Jobs) { // producers and workers know clusters
 			t.Errorf("%s: no client wrote by way of a node that need not lead", r.faults)
 		}
-		for _, name := range []string{check.ConnectionOrder, check.Disconnects} {
+		for _, name := range []string{check.ConnectionOrder, check.Disconnects, check.Serializable, check.Balances} {
 			made := slices.ContainsFunc(report.Checks, func(ch check.Check) bool { return ch.Name == name })
 			if !made && r.faults == "none" && r.flags == "" {
 				t.Errorf("the default workloads gave the check %q nothing to judge", name)

@@ -28,6 +28,7 @@ var workloads = []row{
 	{"collections", []string{"list", "hash", "set", "zset", "stream"}},
 	{"jobs", []string{"jobs"}},
 	{"standalone", []string{"optimistic", "order", "disconnect"}},
+	{"transactions", []string{"list-append", "bank", "rename"}},
 }
 
 // faultRows are the faults, one sort at a time.

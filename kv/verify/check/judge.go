@@ -29,6 +29,8 @@ type examined struct {
 	undecided []string // why
 	jobs      history.Jobs
 	links     history.Connections
+
+	lists, balances history.Transactions
 }
 
 // examine searches for an order of the operations of a window. It may take patience
@@ -48,6 +50,11 @@ func examine(ctx context.Context, window int, ops []history.Operation, patience 
 	for _, text := range found.links.Lost {
 		found.problems = append(found.problems, Problem{Check: Disconnects, Window: window, Text: text})
 	}
+	var anomalies []history.Anomaly
+	found.lists, anomalies = history.CheckSerializable(ops)
+	found.addAnomalies(Serializable, window, anomalies)
+	found.balances, anomalies = history.CheckBalances(ops)
+	found.addAnomalies(Balances, window, anomalies)
 	for _, v := range verdicts {
 		switch v.Result {
 		case history.Violated:
@@ -66,6 +73,12 @@ func examine(ctx context.Context, window int, ops []history.Operation, patience 
 	return found
 }
 
+func (e *examined) addAnomalies(check string, window int, anomalies []history.Anomaly) {
+	for _, a := range anomalies {
+		e.problems = append(e.problems, Problem{Check: check, Window: window, Text: a.Name + ": " + a.Text, Proof: a.Proof})
+	}
+}
+
 // enter adds a window and what was found in it to the report.
 func (r *Report) enter(window int, ops []history.Operation, found examined) {
 	r.Windows++
@@ -74,10 +87,12 @@ func (r *Report) enter(window int, ops []history.Operation, found examined) {
 		r.counts.queues = r.counts.queues || ops[i].OnQueue()
 		if ops[i].Unknown {
 			r.Unknown++
-		} else {
+		} else if !ops[i].Aborted {
 			r.Operations++
 		}
 	}
+	r.counts.lists.Add(found.lists)
+	r.counts.balances.Add(found.balances)
 	r.counts.sets += found.sets
 	r.counts.ordered += found.links.Writes
 	r.counts.afterUncertain += found.links.AfterUncertain
@@ -156,6 +171,9 @@ func ledgers(ops []history.Operation) []*ledger {
 	var order []*ledger
 	for i := range ops {
 		o := &ops[i]
+		if o.Aborted || o.Transactional() {
+			continue
+		}
 		for j := range o.Steps {
 			s := &o.Steps[j]
 			l := byKey[s.Key]

@@ -68,7 +68,12 @@ func (k *keeper) readAll(ctx context.Context, w *window) (complete bool) {
 			w.record(o)
 		}
 	}
-	return k.readCollections(ctx, w)
+	for _, t := range w.spare {
+		if !k.readLists(ctx, w, t) {
+			return false
+		}
+	}
+	return k.readCollections(ctx, w) && k.run.readBanks(ctx, w)
 }
 
 func kept(run uint64, window int) string { return fmt.Sprintf("check:{%x-%d-0}:kept", run, window) }
@@ -87,6 +92,10 @@ func (k *keeper) retire(ctx context.Context, w *window) {
 		if _, _, err := k.until(ctx, slices.Concat([]string{"DEL", kvclient.LockKey(t.lock())}, t.keys(), t.jobKeys(), extra)...); err != nil {
 			k.run.watcher.cancelExpectedDeletion(final)
 		}
+	}
+	for _, t := range w.spare {
+		extra, _ := t.extra.list()
+		_, _, _ = k.until(ctx, append([]string{"DEL"}, extra...)...) // keys that stay do no harm
 	}
 	key := kept(k.run.identity, w.number)
 	if _, _, err := k.until(ctx, "SET", key, key); err == nil {

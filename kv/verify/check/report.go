@@ -28,6 +28,9 @@ const (
 
 	ConnectionOrder = "connection order" // no write takes effect after a later acknowledged one of its connection
 	Disconnects     = "disconnects"      // blocked clients that have gone take no element
+
+	Serializable = "serializable" // transactions on lists are strictly serializable
+	Balances     = "balances"     // every read of all accounts shows their total, and each transfer counts once
 )
 
 // Check is one thing that was checked.
@@ -60,6 +63,8 @@ type Report struct {
 
 	Jobs history.Jobs `json:"jobs,omitzero"`
 
+	Notes []string `json:"notes,omitempty"` // on the scope of the run, such as the keys that transactions used
+
 	Problems []Problem `json:"problems"` // what is wrong, one by one
 	History  string    `json:"history,omitempty"`
 
@@ -67,6 +72,7 @@ type Report struct {
 		sets, keys, tokens, counters, kept, diaries  int
 		ordered, afterUncertain, disconnects, pushes int  // as in history.Connections
 		queues                                       bool // were used
+		lists, balances                              history.Transactions
 	}
 }
 
@@ -88,11 +94,16 @@ type Problem struct {
 	Part    []history.Operation `json:"part,omitempty"`
 	File    string              `json:"file,omitempty"`
 	Picture string              `json:"picture,omitempty"`
+	// Proof is, for an anomaly of transactions, the lines that show it.
+	Proof []string `json:"proof,omitempty"`
 }
 
 func newChecks() []Check {
 	var out []Check
-	for _, name := range []string{Linearizable, ExactlyOnce, Acknowledged, Counters, LockOrder, Watches, Jobs, LostAnswers, ConnectionOrder, Disconnects, Answers, Replicas, Ownership, Serving} {
+	for _, name := range []string{
+		Linearizable, ExactlyOnce, Acknowledged, Counters, LockOrder, Watches, Jobs, LostAnswers, ConnectionOrder, Disconnects,
+		Serializable, Balances, Answers, Replicas, Ownership, Serving,
+	} {
 		out = append(out, Check{Name: name, Result: history.Correct})
 	}
 	return out
@@ -158,6 +169,12 @@ func (r *Report) conclude() {
 	}
 	if n.pushes == 0 {
 		r.drop(Disconnects)
+	}
+	for name, t := range map[string]history.Transactions{Serializable: n.lists, Balances: n.balances} {
+		counted[name] = fmt.Sprintf("%d transactions that write and %d that only read; %d across slots", t.Writes, t.Reads, t.AcrossSlots)
+		if t.Writes == 0 && r.check(name).Result == history.Correct {
+			r.drop(name)
+		}
 	}
 	counted[Jobs], counted[LostAnswers] = describeJobs(&r.Jobs)
 	if r.check(Jobs).Result != history.Correct {

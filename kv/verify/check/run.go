@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/verify/history"
+	"raftkv/shard"
 )
 
 // run is one check of a cluster.
@@ -28,6 +29,7 @@ type run struct {
 	names    map[string]string // of nodes, by Redis, HTTP and standalone address
 	plain    []string          // the standalone addresses of those that have one
 	apart    bool              // transactions may have keys of several slots
+	owners   *shard.Map        // as the run began; nil if the transactional workloads use one tag
 
 	current atomic.Pointer[window]
 	stop    context.CancelFunc // ends the work
@@ -106,7 +108,13 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 			r.plain = append(r.plain, n.Standalone)
 		}
 	}
-	return r.chooseWorkloads(status.FeatureLevel)
+	if err := r.chooseWorkloads(status.FeatureLevel); err != nil {
+		return err
+	}
+	if r.mix.transactional() {
+		r.spreadTransactions(ctx, m)
+	}
+	return nil
 }
 
 // chooseWorkloads leaves out the workloads that the cluster cannot run, and the checks that have nothing to judge.
@@ -224,6 +232,9 @@ func (r *run) newWindow(number int) *window {
 	if slices.Contains(r.mix.standalone, Optimistic) {
 		w.addCollections()
 	}
+	if r.mix.transactional() {
+		w.addTransactionKeys(r.identity, r.owners)
+	}
 	return w
 }
 
@@ -287,7 +298,25 @@ func (r *run) finish(ctx context.Context) {
 	if err := r.archive.err; err != nil {
 		r.report.undecided(Acknowledged, "the history could not be written: "+err.Error())
 	}
+	r.requireTransactions()
 	r.report.conclude()
+}
+
+// requireTransactions withholds the verdict if a run was meant for transactions and none committed. Among other workloads
+// their checks are only left out then.
+func (r *run) requireTransactions() {
+	if r.config.SkipSearch || slices.ContainsFunc(r.config.Workloads, func(w Workload) bool { return !w.transactional() }) {
+		return
+	}
+	for _, w := range r.config.Workloads {
+		name, counts := Balances, r.report.counts.balances
+		if w == ListAppend {
+			name, counts = Serializable, r.report.counts.lists
+		}
+		if counts.Writes == 0 {
+			r.report.undecided(name, "no write was acknowledged")
+		}
+	}
 }
 
 // heal ends all faults and measures how long the cluster takes to serve again, unless

@@ -18,6 +18,9 @@ type window struct {
 
 	collections []*collection // of the workload optimistic
 
+	transactions *transactionKeys // nil without transactional workloads
+	spare        []*tag           // that only these use
+
 	mu   sync.Mutex
 	ops  []history.Operation
 	busy sync.WaitGroup // operations under way
@@ -46,10 +49,14 @@ const maxLeases = 40
 func newWindow(seed uint64, number, keys int, apart bool) *window {
 	w := &window{number: number}
 	for i := range keys {
-		name := fmt.Sprintf("check:{%x-%d-%d}:", seed, number, i)
-		w.tags = append(w.tags, &tag{apart: apart, name: name, slot: shard.Slot([]byte(name))})
+		w.tags = append(w.tags, newTag(seed, number, i, apart))
 	}
 	return w
+}
+
+func newTag(seed uint64, window, index int, apart bool) *tag {
+	name := fmt.Sprintf("check:{%x-%d-%d}:", seed, window, index)
+	return &tag{apart: apart, name: name, slot: shard.Slot([]byte(name))}
 }
 
 func (t *tag) register() string { return t.name + "register" }

@@ -38,20 +38,33 @@ const (
 	Optimistic    Workload = "optimistic" // WATCH, MULTI and scripts on small and large collections
 	Ordering      Workload = "order"      // pipelines of writes on connections that outlast UNCERTAIN
 	Disconnecting Workload = "disconnect" // clients that disconnect while they are blocked
+
+	ListAppend Workload = "list-append" // transactions that read and append to lists of several groups
+	Bank       Workload = "bank"        // transfers between accounts of several groups, and reads of all
+	Renames    Workload = "rename"      // RENAME of a token between two groups
 )
 
 // Workloads lists them.
-var Workloads = []Workload{Registers, Swaps, Increments, Appends, Transactions, Deadlines, Sessions, Proxied, Followers, Versions, Locks, Watched, Lists, Hashes, Sets, SortedSets, Streams, Queues, Optimistic, Ordering, Disconnecting}
+var Workloads = []Workload{
+	Registers, Swaps, Increments, Appends, Transactions, Deadlines, Sessions, Proxied, Followers, Versions, Locks, Watched,
+	Lists, Hashes, Sets, SortedSets, Streams, Queues, Optimistic, Ordering, Disconnecting, ListAppend, Bank, Renames,
+}
 
 // standalone tells whether the workload needs standalone ports.
 func (w Workload) standalone() bool { return w == Optimistic || w == Ordering || w == Disconnecting }
+
+// transactional reports whether the workload combines keys of several groups, where the cluster allows that.
+func (w Workload) transactional() bool { return w == ListAppend || w == Bank || w == Renames }
+
+// ownConnections reports whether the workload's clients are of type standaloneClient.
+func (w Workload) ownConnections() bool { return w.standalone() || w.transactional() }
 
 // level is the feature level that a cluster needs for the workload; 0: any.
 func (w Workload) level() int {
 	if w == Streams {
 		return fsm.StreamsLevel
 	}
-	if slices.Contains([]Workload{Lists, Hashes, Sets, SortedSets, Queues}, w) || w.standalone() {
+	if slices.Contains([]Workload{Lists, Hashes, Sets, SortedSets, Queues}, w) || w.ownConnections() {
 		return fsm.CollectionsLevel
 	}
 	return 0
@@ -208,8 +221,8 @@ type mix struct {
 func newMix(workloads []Workload) mix {
 	has := func(w Workload) bool { return slices.Contains(workloads, w) }
 	m := mix{roam: has(Followers), proxy: has(Proxied), locks: has(Locks), watch: has(Watched), jobs: has(Queues)}
-	m.standalone = slices.DeleteFunc(slices.Clone(workloads), func(w Workload) bool { return !w.standalone() })
-	if !slices.ContainsFunc(workloads, func(w Workload) bool { return w != Queues && !w.standalone() }) {
+	m.standalone = slices.DeleteFunc(slices.Clone(workloads), func(w Workload) bool { return !w.ownConnections() })
+	if !slices.ContainsFunc(workloads, func(w Workload) bool { return w != Queues && !w.ownConnections() }) {
 		return m
 	}
 	if !slices.ContainsFunc(writes, func(w write) bool { return has(w.workload) }) {
@@ -230,6 +243,8 @@ func newMix(workloads []Workload) mix {
 	}
 	return m
 }
+
+func (m *mix) transactional() bool { return slices.ContainsFunc(m.standalone, Workload.transactional) }
 
 // lacks tells whether a key is a collection that nobody uses. The cluster may not know its type.
 func (m *mix) lacks(t *tag, key string) bool {

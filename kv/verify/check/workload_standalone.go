@@ -15,7 +15,8 @@ import (
 )
 
 // The workloads optimistic, order and disconnect depend on the state of a connection, so their clients follow no
-// redirects. They use the standalone ports of all nodes: of leaders, followers, and nodes without a copy.
+// redirects. They use the standalone ports of all nodes: of leaders, followers, and nodes without a copy. The workloads of
+// workload_transactions.go use the same type of client.
 
 // standaloneWorkloads are those workloads, each with one round of a client.
 var standaloneWorkloads = []struct {
@@ -25,12 +26,16 @@ var standaloneWorkloads = []struct {
 	{Optimistic, (*standaloneClient).increment},
 	{Ordering, (*standaloneClient).writeInOrder},
 	{Disconnecting, (*standaloneClient).blockAndDisconnect},
+	{ListAppend, (*standaloneClient).appendToLists},
+	{Bank, (*standaloneClient).useBank},
+	{Renames, (*standaloneClient).useToken},
 }
 
 // standaloneClient is a client of one of them. Not safe for concurrent use.
 type standaloneClient struct {
 	*client
-	conns map[string]*standaloneConn // by address
+	conns  map[string]*standaloneConn // by address
+	target string                     // see transactionConn
 }
 
 // standaloneConn is a connection to a standalone port. It stays open after an error reply, UNCERTAIN included.
@@ -42,9 +47,9 @@ type standaloneConn struct {
 
 // startStandaloneClients starts the clients of those workloads that the mix has.
 func (r *run) startStandaloneClients(ctx context.Context, workers *sync.WaitGroup) {
-	n, rest := max(r.config.Clients, 2), r.config.Think
+	n, rest, burst := max(r.config.Clients, 2), r.config.Think, r.config.Think
 	if len(r.mix.writes) > 0 {
-		n, rest = mixedClients, mixedThinkFactor*r.config.Think
+		n, rest, burst = mixedClients, mixedThinkFactor*r.config.Think, max(burst, mixedTransactionPause)
 	}
 	id := 4*r.config.Clients + lockClients + mixedClients // behind producers and workers
 	for _, s := range standaloneWorkloads {
@@ -60,7 +65,11 @@ func (r *run) startStandaloneClients(ctx context.Context, workers *sync.WaitGrou
 					if w := r.current.Load(); w.enter() {
 						s.round(c, ctx, w)
 						w.leave()
-						timing.Pause(ctx, time.Duration(c.rnd.Int64N(int64(2*rest))))
+						pause := time.Duration(c.rnd.Int64N(int64(2 * rest)))
+						if s.workload.transactional() {
+							pause = c.untilNextBurst(burst)
+						}
+						timing.Pause(ctx, pause)
 					}
 				}
 			})
@@ -128,7 +137,7 @@ func (c *standaloneClient) begin(l *standaloneConn, s history.Step, note string)
 // caller records the operation. Otherwise a write that may have happened is recorded here.
 func (c *standaloneClient) succeeded(w *window, o *history.Operation, replies []kv.Reply) bool {
 	reply := replies[len(replies)-1]
-	if i := slices.IndexFunc(reply.Elems, func(r kv.Reply) bool { return r.Kind == kv.Error }); i >= 0 {
+	if i := slices.IndexFunc(reply.Elems, isError); i >= 0 {
 		reply = reply.Elems[i]
 	}
 	end, _ := nodeclient.OutcomeOf(reply, nil)

@@ -38,10 +38,11 @@ type Verdict struct {
 // first operation; those that are not in it held nothing. Operations must not
 // change meanwhile. patience bounds the search for each set of keys; when ctx ends, what
 // is not judged yet stays undecided. Operations on queues are left to CheckJobs,
-// and those on Ordered and Abandoned lists to CheckConnections.
+// those on Ordered and Abandoned lists to CheckConnections, and Transactional ones to their checks.
 func Judge(ctx context.Context, ops []Operation, before map[string]string, patience time.Duration) []Verdict {
 	var out []Verdict
-	for _, part := range partition(slices.DeleteFunc(slices.Clone(ops), func(o Operation) bool { return o.OnQueue() || o.ofConnection() })) {
+	skipped := func(o Operation) bool { return o.Aborted || o.OnQueue() || o.ofConnection() || o.Transactional() }
+	for _, part := range partition(slices.DeleteFunc(slices.Clone(ops), skipped)) {
 		out = append(out, part.judge(ctx, before, patience))
 	}
 	return out

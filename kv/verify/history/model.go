@@ -141,7 +141,7 @@ func (o *Operation) step(c contents) (bool, contents) {
 func (o *Operation) String() string {
 	var parts []string
 	for i := range o.Steps {
-		parts = append(parts, o.Steps[i].text(o.Unknown))
+		parts = append(parts, o.Steps[i].text(o.Unknown || o.Aborted))
 	}
 	text := strings.Join(parts, "; ")
 	if len(parts) > 1 {
@@ -160,6 +160,9 @@ func (s *Step) text(unknown bool) string {
 	}
 	if s.Value != "" {
 		text += ", " + s.Value
+	}
+	if s.Kind == Add {
+		text += fmt.Sprintf(", %d", s.Number)
 	}
 	if s.TTL > 0 {
 		text += fmt.Sprintf(", %d ms", s.TTL)

@@ -70,6 +70,9 @@ type Operation struct {
 	// Unknown says that nobody knows whether it happened, or will yet. Its
 	// answers mean nothing, and Return is Never.
 	Unknown bool `json:"unknown,omitempty"`
+	// Aborted says that it definitely did not happen. Its answers mean nothing. Only Transactional
+	// operations are recorded like this, to explain a later read of their writes.
+	Aborted bool `json:"aborted,omitempty"`
 }
 
 // Never is when an operation returns whose outcome stays unknown.

@@ -44,7 +44,7 @@ func (s *Step) Command() []string {
 // collection returns the ending that tells the type of the step's key.
 func (s *Step) collection() string {
 	in := path.Ext(s.Key)
-	if in == Ordered || in == Abandoned {
+	if in == Ordered || in == Abandoned || in == TxnList {
 		return InList
 	}
 	return in
