@@ -7,7 +7,7 @@ DATE    ?= $(shell git log -1 --format=%cs 2>/dev/null)
 LDFLAGS  = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BIN      = .build/raftkv
 
-.PHONY: help build install package up down tools test test-all test-long vuln lint docs fuzz sim sim-module sim-replication faults bench bench-sharding bench-logfilter bench-trace clean
+.PHONY: help build install package up down tools test test-all test-long vuln lint docs fuzz sim sim-module faults bench bench-sharding bench-logfilter bench-trace clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -97,12 +97,6 @@ LENGTH ?= 30s
 UNSAFE ?=
 sim: build sim-module ## check SEEDS simulated clusters from SEED on, for LENGTH of virtual time each; UNSAFE plants a bug
 	@$(BIN) sim --seed $(SEED) --seeds $(SEEDS) --for $(LENGTH) --unsafe '$(UNSAFE)' --out $(ARTIFACTS)/sim
-
-REPEAT ?= 1
-sim-replication: LENGTH = 5m
-sim-replication: ## the same for the replication code alone: much faster, with more planted bugs, but a seed does not repeat
-	@mkdir -p $(ARTIFACTS)
-	SEED=$(SEED) SEEDS=$(SEEDS) LENGTH=$(LENGTH) REPEAT=$(REPEAT) $(GO) test -count=1 -timeout 0 -v -tags long -artifacts -outputdir $(CURDIR)/$(ARTIFACTS) ./tests/simulation
 
 DURATION  ?= 20m
 WORKLOADS ?= all

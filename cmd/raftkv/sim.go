@@ -19,6 +19,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/sim"
 	"raftkv/kv/verify/sim/trial"
@@ -31,12 +33,15 @@ type simOptions struct {
 	unsafe, out  string
 	jobs, shrink int
 	trace, json  bool
+	workloads    []string
+	focus        trial.Focus
 
-	replay *trial.Trial // from the argument
+	reached map[string]int // by all seeds
+	replay  *trial.Trial   // from the argument
 }
 
 func newSim() *cobra.Command {
-	o := new(simOptions)
+	o := &simOptions{reached: make(map[string]int)}
 	cmd := &cobra.Command{
 		Use:   "sim [TRIAL]",
 		Short: "Check simulated clusters under faults; a seed repeats exactly",
@@ -48,10 +53,12 @@ The search stops at the first seed that fails, and reduces it to the faults and 
 needed. Logs, history and trial.json of that run, or of a single seed, are kept in --out. Give
 such a trial.json as the argument to repeat it.
 
-Exit codes: 0 all is correct, 1 a promise was broken, 3 there is no verdict.`,
+Exit codes: 0 all is correct, 1 a promise was broken, 3 there is no verdict, or a search of 100
+seeds or more with all faults and workloads has missed one of the rare states that it counts.`,
 		Example: `  raftkv sim --seeds 100                  # search
   raftkv sim --seed 7 --trace             # one seed, with every message in its logs
   raftkv sim --seeds 20 --unsafe no-fsync # see a planted bug found and reduced
+  raftkv sim --seeds 20 --workloads jobs --faults kill,move-slot
   raftkv sim raftkv-sim/seed-7-reduced/trial.json`,
 		Args: rangeArgs(0, 1, "at most one TRIAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,8 +71,10 @@ Exit codes: 0 all is correct, 1 a promise was broken, 3 there is no verdict.`,
 	f := cmd.Flags()
 	f.Uint64Var(&o.seed, "seed", 1, "the first seed")
 	f.Uint64Var(&o.seeds, "seeds", 1, "how many seeds to run")
-	f.DurationVar(&o.length, "for", 30*time.Second, "virtual time for which clients work and faults come")
+	f.DurationVar(&o.length, "for", defaultSimLength, "virtual time for which clients work and faults come")
 	f.StringVar(&o.unsafe, "unsafe", "", "plant a bug: "+strings.Join(trial.Bugs(), ", "))
+	f.StringSliceVar(&o.workloads, "workloads", nil, "choose only among these workloads of 'raftkv check'")
+	f.StringSliceVar(&o.focus.Faults, "faults", nil, "choose only among these kinds of faults: "+strings.Join(trial.Kinds(), ", "))
 	f.BoolVar(&o.trace, "trace", false, "have the nodes trace all messages and entries; this changes the run")
 	f.IntVar(&o.jobs, "jobs", 0, "how many seeds run at a time; 0: one for each processor")
 	f.IntVar(&o.shrink, "shrink", 60, "how many runs may be spent on reducing a failure; 0: none")
@@ -75,12 +84,18 @@ Exit codes: 0 all is correct, 1 a promise was broken, 3 there is no verdict.`,
 }
 
 // complete reads the trial, if one is given, and refuses input that cannot run.
-func (o *simOptions) complete(cmd *cobra.Command, args []string) error {
+func (o *simOptions) complete(cmd *cobra.Command, args []string) (err error) {
+	if o.focus.Workloads, err = check.ParseWorkloads(o.workloads); err != nil {
+		return err
+	}
+	if err := o.focus.Check(); err != nil {
+		return err
+	}
 	if o.seeds == 0 || o.jobs < 0 || o.shrink < 0 || o.length <= 0 || o.length > trial.MaxLength {
 		return fmt.Errorf("take at least one seed, up to %v for --for, and no negative numbers", trial.MaxLength)
 	}
 	if len(args) > 0 {
-		for _, name := range []string{"seed", "seeds", "for", "unsafe", "trace"} {
+		for _, name := range []string{"seed", "seeds", "for", "unsafe", "trace", "workloads", "faults"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("--%s does not go with a trial: edit %s instead", name, args[0])
 			}
@@ -104,7 +119,7 @@ func (o *simOptions) trial(number uint64) trial.Trial {
 	if o.replay != nil {
 		return *o.replay
 	}
-	t := trial.Plan(o.seed+number, o.length)
+	t := trial.Plan(o.seed+number, o.length, o.focus)
 	t.Unsafe, t.Trace = o.unsafe, o.trace
 	return t
 }
@@ -116,6 +131,7 @@ func (o *simOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	}
 	defer module.Close()
 	failed, undecided, err := o.search(ctx, module, stdout)
+	missed := o.printReached(stdout, failed == nil && o.seeds > 1 && !o.json)
 	switch {
 	case failed != nil:
 		return errors.Join(o.explain(ctx, module, failed, stdout, stderr), verdict{exitFailure, "the cluster broke its promises"})
@@ -123,8 +139,33 @@ func (o *simOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return verdict{exitUndecided, "interrupted; the seeds that are not shown have no verdict"}
 	case err == nil && undecided:
 		return verdict{exitUndecided, "some seeds have no verdict"}
+	case err == nil && missed && o.whole():
+		return verdict{exitUndecided, "the search never reached some rare states, so it says nothing about them"}
 	}
 	return err
+}
+
+// A search of all faults and workloads reaches each rare state within so many seeds of the default length.
+const (
+	defaultSimLength = 30 * time.Second
+	wholeSearch      = 100
+)
+
+func (o *simOptions) whole() bool {
+	return o.seeds >= wholeSearch && o.length >= defaultSimLength && o.workloads == nil && o.focus.Faults == nil
+}
+
+// printReached reports whether a rare state was never reached.
+func (o *simOptions) printReached(stdout io.Writer, show bool) (missed bool) {
+	if !show {
+		stdout = io.Discard
+	}
+	fmt.Fprintln(stdout, "\nRare states reached:")
+	for _, state := range probe.States {
+		fmt.Fprintf(stdout, "%8d  %s\n", o.reached[string(state)], state)
+		missed = missed || o.reached[string(state)] == 0
+	}
+	return missed
 }
 
 func loadSimulator(ctx context.Context, stderr io.Writer) (*sim.Module, error) {
@@ -162,6 +203,9 @@ func (o *simOptions) search(ctx context.Context, module *sim.Module, stdout io.W
 			}
 			mu.Lock()
 			defer mu.Unlock()
+			for state, n := range r.Reached {
+				o.reached[state] += n
+			}
 			undecided = undecided || r.Verdict == history.Undecided
 			if r.Verdict == history.Violated && (failed == nil || r.Trial.Seed < failed.Trial.Seed) {
 				failed = r

@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
@@ -195,6 +196,7 @@ func (n *Node) closeGone(ctx context.Context, m *shard.Map, g *group.Group) erro
 			return err
 		}
 	}
+	probe.Reached(probe.ReplicaMoved)
 	n.log.Info("the replica has moved away: it is closed and its data deleted", "topic", "membership", "group", g.ID(), "replica", id, "epoch", m.Epoch)
 	return n.removeGroup(g)
 }

@@ -204,7 +204,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		want string
 	}{
 		{[]string{"sim"}, 1, "make sim-module"},
-		{[]string{"sim", "--unsafe=typo"}, 2, "there are lying-disk, stale-reads"},
+		{[]string{"sim", "--unsafe=typo"}, 2, "there are stale-reads"},
 		{[]string{"sim", "--for=2h"}, 2, "up to 1h"},
 		{[]string{"sim", alone}, 2, "is no trial"},
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
@@ -103,6 +104,7 @@ func (r *batch) wait() (gone int) {
 		}
 	}
 	r.evicted.Add(int64(gone))
+	probe.Reached(probe.KeysEvicted)
 	r.OnEvicted(r.group.ID(), gone)
 	return gone
 }

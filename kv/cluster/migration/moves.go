@@ -20,6 +20,7 @@ import (
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
@@ -190,11 +191,17 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 		}
 		x.Canceled = true
 	}
+	if probe.Enabled && len(g.State().Migrations()) > 0 {
+		probe.Reached(probe.MigrationTakenOver)
+	}
 	err := migrate.Run(ctx, x, fsm.Source{Group: group.Leader{Group: g}}, mo.target(x.To), moveRecord{mo, run}, migrate.Options{
 		Progress:    run.set,
 		FreezeLimit: mo.FreezeLimit,
 		Mixed:       g.State().Level() == 0,
 		Before: func(step migrate.Step) {
+			if step == migrate.StepAbort {
+				probe.Reached(probe.MigrationCanceled)
+			}
 			if step != last {
 				last = step
 				mo.Log.Info("migration step", "topic", eventlog.TopicMigration, "group", x.From, "to", x.To, "epoch", x.Epoch, "step", string(step))

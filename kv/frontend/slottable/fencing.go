@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
@@ -95,6 +96,7 @@ func (ro *Routes) ServeFenced(ctx context.Context, payload []byte, serve func(f 
 		timing.Pause(ctx, routing.PollInterval)
 	}
 	if term := g.Term(); term == 0 || term != h.term {
+		probe.Reached(probe.ForwardFenced)
 		return notLeader(g), nil
 	}
 	f := &Fence{ctx: ctx, routes: ro, group: g, header: h, sender: ro.senders.record(h), arrived: time.Now()}
@@ -188,6 +190,9 @@ func (f *Fence) Route(slot uint16) routing.Route {
 // Confirm implements routing.Fence. After one timeout it fails at once for all earlier requests of the same sender:
 // each of them would otherwise withhold an element from other clients for a whole timeout.
 func (f *Fence) Confirm(ctx context.Context, waiter uint64) bool {
+	if probe.Planted(probe.UnconfirmedPop) {
+		return true
+	}
 	if silent := f.sender.timedOut.Load(); silent != nil && f.arrived.Before(*silent) {
 		f.revoked.Store(true)
 		return false
@@ -200,6 +205,7 @@ func (f *Fence) Confirm(ctx context.Context, waiter uint64) bool {
 		f.sender.timedOut.Store(new(time.Now()))
 	}
 	if err != nil || len(answer) != 1 || answer[0] != 1 {
+		probe.Reached(probe.PopRefused)
 		f.revoked.Store(true)
 	}
 	return f.Valid()

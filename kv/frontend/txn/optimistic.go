@@ -10,6 +10,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/group"
@@ -208,6 +209,7 @@ func (r *Runner) keepFirst(b *batch, n int) {
 
 // retryBatch requeues the jobs of a batch after a conflict. Jobs that have reached maxTries stay in b.jobs.
 func (r *Runner) retryBatch(b *batch) {
+	probe.Reached(probe.TransactionConflict)
 	var again, failed []*job
 	for _, j := range b.jobs {
 		j.addKeys(j.used)

@@ -7,6 +7,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
@@ -165,6 +166,10 @@ func (p *Workspace) Unchanged(w command.Watch) (bool, error) {
 	}
 	c := p.byKey[string(w.Key)]
 	c.watched = true
+	if probe.Planted(probe.WatchByRecord) {
+		is, _ := p.ctx.Store.Get(c.key)
+		return c.modRevision == w.Mark && bytes.Equal(is.Value, c.original.Value), nil
+	}
 	return c.modRevision == w.Mark && !p.written(c), nil
 }
 

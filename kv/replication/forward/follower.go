@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/transport"
 )
@@ -118,6 +119,7 @@ func (f *Follower) call(term uint64, request []byte) ([]byte, error) {
 	case !begun:
 		return nil, kv.ErrNoLeader
 	case ctx.Err() != nil:
+		probe.Reached(probe.ForwardAcrossElection)
 		return nil, kv.Uncertain(errLeaderChanged)
 	}
 	return nil, kv.Uncertain(err)

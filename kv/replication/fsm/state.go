@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
@@ -212,6 +213,7 @@ func (s *state) once(args [][]byte) kv.Reply {
 	name, last := s.sessionFor(slot, args[2], owner)
 	if last != nil && s.broken&Sessions == 0 {
 		if seq == last.seq {
+			probe.Reached(probe.SessionRepeated)
 			s.events.add(sayRepeated, last, args[1], seq)
 			return s.repeated(last, inner)
 		}

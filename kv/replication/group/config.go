@@ -69,9 +69,6 @@ type Config struct {
 	// ReplayBudget bounds how long replaying the log after a restart may take:
 	// a snapshot is taken when it would take longer. 0 turns snapshots off.
 	ReplayBudget time.Duration
-	// TrailingBytes is how much log stays behind a snapshot, so that a follower that
-	// is a little behind gets entries and not the whole state. 0: 16 MiB.
-	TrailingBytes int64
 
 	// History bounds what is kept of the past, together with other groups': see archive.Trim, which the
 	// node calls. The zero value keeps nothing, and removes what there is.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
@@ -37,6 +38,7 @@ func (g *Group) leading() bool {
 // before them is applied.
 type durableFSM struct {
 	*fsm.FSM
+	group  uint32
 	log    *raftlog.Log
 	replay *replay
 	// traced, if set, is told of each batch: how long it waited for the disk, and how
@@ -46,7 +48,6 @@ type durableFSM struct {
 	// calls all methods, takes it for applied all the same: a snapshot would be noted as one
 	// that has the entry, and the log be compacted past it.
 	refused error
-	broken  *Broken
 	reach   func(step string) // see transport.Group.Reach; may be nil
 }
 
@@ -62,6 +63,7 @@ func (d *durableFSM) ApplyBatch(logs []*raft.Log) []any {
 		d.refused = d.ready(logs[len(logs)-1].Index)
 	}
 	if d.refused != nil {
+		probe.Reached(probe.EntryRefused)
 		out := make([]any, len(logs))
 		for i := range out {
 			out[i] = d.refused
@@ -72,7 +74,7 @@ func (d *durableFSM) ApplyBatch(logs []*raft.Log) []any {
 	out := make([]any, len(logs))
 	for i, log := range logs {
 		d.stall()
-		out[i] = d.FSM.Apply(log)
+		out[i] = d.apply(log)
 	}
 	if d.traced != nil {
 		d.traced(logs, durable.Sub(start), time.Since(durable))
@@ -109,7 +111,7 @@ func (d *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := d.replay.wait(); err != nil {
 		return nil, err
 	}
-	if d.refused != nil && !d.broken.any(Refusal) {
+	if d.refused != nil && !probe.Planted(probe.HollowSnapshots) {
 		return nil, d.refused
 	}
 	image, err := d.FSM.Snapshot()
@@ -128,5 +130,6 @@ func (d *durableFSM) Restore(source io.ReadCloser) error {
 	if d.reach != nil {
 		d.reach(faultinject.StepSnapshotReceived)
 	}
+	defer d.probeRestored(d.Applied())
 	return d.FSM.Restore(source)
 }

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/probe"
 )
 
 // heartbeatFastPath lets heartbeats bypass raft's main loop, so that neither reads nor elections wait for a loop that
@@ -17,7 +19,6 @@ import (
 type heartbeatFastPath struct {
 	raft.StableStore
 	running *atomic.Pointer[raft.Raft] // nil until raft has started
-	broken  bool                       // every heartbeat takes the fast path (OwnTerm)
 	silent  <-chan struct{}            // closed once raft's messages no longer leave the node
 
 	mu   sync.RWMutex  // held while a heartbeat is answered, and to write term
@@ -55,7 +56,7 @@ func (s *heartbeatFastPath) SetUint64(key []byte, n uint64) error {
 
 // try calls answer, which makes raft handle a heartbeat immediately, if that is safe. It reports whether it did.
 func (s *heartbeatFastPath) try(term uint64, answer func()) bool {
-	if s.broken {
+	if probe.Planted(probe.ForeignTerms) {
 		answer()
 		return true
 	}

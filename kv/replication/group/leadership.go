@@ -10,6 +10,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/fsm"
 )
 
@@ -40,6 +41,9 @@ func (g *Group) watchLeadership(ctx context.Context) {
 	for {
 		select {
 		case leading = <-g.notify:
+			if !leading {
+				probe.Stall(probe.SteppingDown)
+			}
 			if clinging = nil; !leading && g.clings() {
 				clinging = time.After(clingRetry)
 				continue

@@ -160,14 +160,14 @@ func (g *Group) startRaft() error {
 	if err != nil {
 		return err
 	}
-	short := &heartbeatFastPath{StableStore: g.log, running: &g.running, broken: g.config.Broken.any(OwnTerm), silent: g.silent}
+	short := &heartbeatFastPath{StableStore: g.log, running: &g.running, silent: g.silent}
 	g.config.Transport.OnHeartbeat(func(term uint64, answer func()) bool {
 		g.jitter.record(term, time.Now())
 		return short.try(term, answer)
 	})
 	g.log.Starting(g.replay.to)
-	state := &durableFSM{
-		FSM: g.fsm, log: g.log, replay: g.replay, traced: g.traceApplied, broken: g.config.Broken, reach: g.config.Transport.Reach,
+	state := &durableFSM{group: g.config.ID,
+		FSM: g.fsm, log: g.log, replay: g.replay, traced: g.traceApplied, reach: g.config.Transport.Reach,
 	}
 	g.raft, err = raft.NewRaft(c, state, g.log, short, snapshots, g.config.Transport)
 	g.log.Started()

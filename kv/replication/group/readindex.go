@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/transport"
 )
 
@@ -196,7 +197,7 @@ func (g *Group) awaitQuorum(ctx context.Context, term uint64, start time.Time, v
 		// The leader's own vote is among them. It is void once raft is in a later term, where
 		// this replica may have voted for another and stored what that one has committed; who
 		// tells serving of it may come late.
-		if g.raft.CurrentTerm() != term && !g.config.Broken.any(OwnVote) {
+		if g.raft.CurrentTerm() != term && !probe.Planted(probe.LeftVotes) {
 			return g.whyNotServing()
 		}
 		if !confirmed.Before(start) {

@@ -30,12 +30,6 @@ const (
 	Barrier
 	// Commit: a write is acknowledged once it is committed.
 	Commit
-	// OwnTerm: past raft's main loop, a replica answers only heartbeats of its own term.
-	OwnTerm
-	// OwnVote: a leader counts itself for a read only while it is in the term that it led.
-	OwnVote
-	// Refusal: a state that has refused an entry gives no snapshot away.
-	Refusal
 	// NoLease: no read relies on a clock. Otherwise one confirmation stands for all reads until Timing.Lease has passed.
 	NoLease
 	// PreVote: a replica raises its term only if a quorum would vote for it. It is read when the replica opens.

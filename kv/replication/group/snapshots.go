@@ -20,8 +20,8 @@ import (
 // How much log stays behind a snapshot, so that a follower that is a little
 // behind gets entries and not the whole state.
 const (
-	minTrailing     = 64       // entries
-	defaultTrailing = 16 << 20 // bytes, aim: Config.TrailingBytes
+	minTrailing   = 64       // entries
+	trailingBytes = 16 << 20 // the aim
 	// holdBytes is how much log is held for a follower that is installing a
 	// snapshot: compacting past what it will need next sends it into a loop.
 	holdBytes = 512 << 20
@@ -49,7 +49,7 @@ func (g *Group) openSnapshots() (SnapshotStore, error) {
 		return g.config.Snapshots, nil
 	}
 	options := snapshot.StoreOptions{Spare: g.config.Log.Reserve()}
-	if g.config.Log.Medium == nil && g.config.Log.Store != raftlog.BoltDB {
+	if g.config.Log.Store != raftlog.BoltDB {
 		g.history = archive.Open(filepath.Join(g.config.Dir, "history"), g.config.History.Enabled(), g.config.Logger)
 		options.Taken = func(dir string, info snapshot.Info) bool {
 			return g.history.ArchiveSnapshot(dir, info, g.config.History)
@@ -63,13 +63,6 @@ func (g *Group) openSnapshots() (SnapshotStore, error) {
 }
 
 func (g *Group) snapshotDir() string { return filepath.Join(g.config.Dir, "snapshots") }
-
-func (g *Group) trailingBytes() uint64 {
-	if g.config.TrailingBytes > 0 {
-		return uint64(g.config.TrailingBytes)
-	}
-	return defaultTrailing
-}
 
 // snapshotLoop takes a snapshot when replaying the log that it would replace
 // takes longer than the replay budget, and it is this replica's turn (snapshotTurns).
@@ -178,7 +171,7 @@ func (g *Group) setTrailing() error {
 	keep := uint64(minTrailing)
 	if entries > 0 {
 		average := max(uint64(g.log.SizeBytes())/entries, 1)
-		keep = max(keep, g.trailingBytes()/average)
+		keep = max(keep, trailingBytes/average)
 		if held := g.heldFor(first, last); held > keep && held*average <= holdBytes {
 			keep = held
 		}

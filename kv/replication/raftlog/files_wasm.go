@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/probe"
 )
 
 // raft-wal and bbolt need mmap and flock, which WebAssembly lacks. So in the simulator both stores of a log keep their
@@ -171,6 +173,9 @@ func (s *memoryEntries) StoreLogs(logs []*raft.Log) error {
 }
 
 func (s *memoryEntries) DeleteRange(from, to uint64) error {
+	if first, _ := s.bounds(); from > first {
+		probe.Reached(probe.EntriesOverwritten)
+	}
 	return s.commit(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte{recordDelete}, from), to))
 }
 

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"raftkv/kv/platform/probe"
 )
 
 // journal is an append-only file of records, each after its length and checksum. It is never compacted: simulated runs
@@ -46,6 +48,9 @@ func openJournal(path string, apply func([]byte) error) (_ *journal, err error) 
 			return nil, err
 		}
 		intact = end
+	}
+	if intact < len(b) {
+		probe.Reached(probe.TornWrite)
 	}
 	// Raft takes all that it finds for durable, also the last record of a process that was killed before its flush.
 	if err := errors.Join(file.Truncate(int64(intact)), file.Sync(), flushPath(filepath.Dir(path))); err != nil {

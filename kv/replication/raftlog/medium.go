@@ -7,15 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Medium opens what a log is kept in. The usual one is files in a folder; the
-// simulation (tests/simulation) has disks in memory that are slow, hang, lie and
-// lose what was not on them at a crash. A log opens each of the two stores once
-// and closes it.
-type Medium interface {
-	Stable() (StableStore, error)
-	Entries() (EntryStore, error)
-}
-
 // StableStore holds term, vote and other small values durably: a write is on disk
 // when it returns. A key that is missing is raft-boltdb's ErrKeyNotFound.
 type StableStore interface {

@@ -84,8 +84,6 @@ type Options struct {
 	// Keeper, if set, takes files that are compacted. BoltDB has none.
 	Keeper Archiver
 
-	// Medium is what the log is kept in. Nil: files in Dir.
-	Medium Medium
 	Faults Faults // for tests
 	// Broken are rules that shall not hold: tests show that it is found out.
 	Broken Rules
@@ -146,16 +144,14 @@ func Open(opts Options) (_ *Log, err error) {
 			l.Close()
 		}
 	}()
-	if opts.Medium == nil {
-		opts.Medium = &files{opts: opts}
-	}
-	if l.stable, err = opts.Medium.Stable(); err != nil {
+	stores := &files{opts: opts}
+	if l.stable, err = stores.Stable(); err != nil {
 		return nil, err
 	}
 	if err := l.settleStore(); err != nil {
 		return nil, err
 	}
-	if l.entries, err = opts.Medium.Entries(); err != nil {
+	if l.entries, err = stores.Entries(); err != nil {
 		return nil, err
 	}
 	l.guard = newGuard(opts)

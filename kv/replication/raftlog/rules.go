@@ -1,6 +1,10 @@
 package raftlog
 
-import "time"
+import (
+	"time"
+
+	"raftkv/kv/platform/probe"
+)
 
 // Rules are gates that make early appends safe (docs/internals/replication.md, "The
 // leader's disk"). Options.Broken takes some away: a checker that does not find the
@@ -30,6 +34,12 @@ const writeBack = 3 * time.Second
 func (r Rules) complete() Rules {
 	if r&Fsync != 0 {
 		r |= ApplyGate | CommitGate | VouchGate
+	}
+	if probe.Planted(probe.NoApplyGate) {
+		r |= ApplyGate
+	}
+	if probe.Planted(probe.NoCommitGate) {
+		r |= CommitGate
 	}
 	return r
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 )
 
@@ -138,6 +139,7 @@ func (g *Group) SetHeartbeatHandler(fn func(raft.RPC)) {
 
 // AppendEntries sends entries, or a heartbeat, and waits for the answer.
 func (g *Group) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	probe.Claim(probe.LeaderOfTerm, g.id, args.Term, string(g.replica))
 	g.announce(args.Term)
 	if isHeartbeat(args) {
 		return g.beat(id, target, args, resp)

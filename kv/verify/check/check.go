@@ -34,6 +34,8 @@ type Config struct {
 	Keys    int           // sets of keys in a window: few, so that clients meet
 	Window  time.Duration // how long keys are used
 	Think   time.Duration // mean pause of a client between two operations
+	// InStep ends all pauses at multiples of Think, so that even slow clients send their operations at the same time.
+	InStep bool
 	// Workloads are what clients do; none: all. Without Followers they read from leaders
 	// alone, and followers do not learn at once what is committed.
 	Workloads []Workload

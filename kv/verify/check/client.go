@@ -80,8 +80,17 @@ func (c *client) work(ctx context.Context) {
 		}
 		c.do(ctx, w, c.next(w))
 		w.leave()
-		timing.Pause(ctx, time.Duration(c.rnd.Int64N(int64(2*c.run.config.Think))))
+		c.think(ctx, c.run.config.Think)
 	}
+}
+
+// think pauses for a random time with the given mean.
+func (c *client) think(ctx context.Context, mean time.Duration) {
+	pause := time.Duration(c.rnd.Int64N(int64(2*mean) + 1))
+	if step := c.run.config.Think; c.run.config.InStep {
+		pause += step - (time.Duration(c.run.now())+pause)%step
+	}
+	timing.Pause(ctx, pause)
 }
 
 func (c *client) close() {

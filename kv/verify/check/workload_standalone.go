@@ -65,11 +65,11 @@ func (r *run) startStandaloneClients(ctx context.Context, workers *sync.WaitGrou
 					if w := r.current.Load(); w.enter() {
 						s.round(c, ctx, w)
 						w.leave()
-						pause := time.Duration(c.rnd.Int64N(int64(2 * rest)))
 						if s.workload.transactional() {
-							pause = c.untilNextBurst(burst)
+							timing.Pause(ctx, c.untilNextBurst(burst))
+						} else {
+							c.think(ctx, rest)
 						}
-						timing.Pause(ctx, pause)
 					}
 				}
 			})

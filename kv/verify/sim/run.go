@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"raftkv/kv/platform/logline"
@@ -28,6 +29,7 @@ import (
 const (
 	NodesSurvive = "nodes survive" // no node panics, spins, or exits without an injected reason
 	FilesIntact  = "files intact"  // no crash leaves files that a node takes for damaged
+	NodesAgree   = "nodes agree"   // on the leader of each term, and on each entry and its effect
 	RunEnds      = "run ends"      // the cluster starts, and the driver finishes
 )
 
@@ -48,6 +50,7 @@ type Result struct {
 	Faults     []check.Injected `json:"faults"`
 	Problems   []check.Problem  `json:"problems"`
 	Undecided  []string         `json:"undecided,omitempty"`
+	Reached    map[string]int   `json:"reached"` // how often, by probe.State
 
 	files map[string][]byte // by relative path
 }
@@ -60,14 +63,21 @@ func (m *Module) Run(ctx context.Context, t trial.Trial) (*Result, error) {
 	w := host.New(m, t.Seed^t.Timing<<40)
 	defer w.Close()
 	startDriver(w, trial.ModeCheck, t)
-	if err := runUntil(ctx, w, t.Length+overtime, func() bool { return !w.Running(trial.Driver) }); err != nil {
+	stop := sync.OnceFunc(func() { w.Do(protocol.Order{Op: protocol.Stop, Machine: trial.Driver}, func(protocol.Result) {}) })
+	finished := func() bool {
+		if w.Conflict() != "" { // the rest of the run would only show consequences
+			stop()
+		}
+		return !w.Running(trial.Driver)
+	}
+	if err := runUntil(ctx, w, t.Length+overtime, finished); err != nil {
 		return nil, err
 	}
 	r := &Result{Trial: t, Virtual: w.Now().Round(time.Millisecond).Seconds(), Problems: []check.Problem{}, files: logs(w)}
 	for _, name := range []string{"history.jsonl", "report.json"} {
 		r.files[name] = w.ReadFile(trial.Driver, path.Join(trial.OutDir, name))
 	}
-	r.Hash = hashFiles(r.files)
+	r.Hash, r.Reached = hashFiles(r.files), w.Reached()
 	r.judgeProcesses(w)
 	if err := r.judgeHistory(ctx); err != nil {
 		return nil, err
@@ -127,6 +137,9 @@ func (r *Result) problem(name, format string, args ...any) {
 var injectedFailure = regexp.MustCompile(`injected fault|the disk has not answered`)
 
 func (r *Result) judgeProcesses(w *host.World) {
+	if conflict := w.Conflict(); conflict != "" {
+		r.problem(NodesAgree, "%s", conflict)
+	}
 	if w.Running(trial.Driver) {
 		r.problem(RunEnds, "the run has not ended %v after the clients' work", overtime)
 	}

@@ -103,6 +103,9 @@ func Do(ctx context.Context, order protocol.Order) (result protocol.Result, err 
 	}
 }
 
+// Report sends a message of the kind protocol.Reached or protocol.Claim.
+func Report(kind protocol.Kind, text string) { send(kind, 0, []byte(text)) }
+
 // preempt stands for the operating system's scheduler: at a system call, a goroutine sometimes lets others overtake it.
 func preempt() {
 	switch n := rand.IntN(256); {

@@ -57,6 +57,9 @@ func (w *World) control(m *machine, o protocol.Order) {
 	case protocol.PowerLoss:
 		p.end(protocol.ExitKilled)
 		m.disk.losePower(w.chance)
+	case protocol.Wipe:
+		p.end(protocol.ExitKilled)
+		m.disk = newDisk()
 	case protocol.Stop:
 		p.post(protocol.Terminate, 0, nil)
 	case protocol.Pause, protocol.Resume:

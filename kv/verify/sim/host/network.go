@@ -30,6 +30,7 @@ type port struct {
 // pipe is one direction of a connection.
 type pipe struct {
 	from, to string // machines
+	dialer   string
 	back     *pipe
 	receiver *Process // nil before the connection is accepted, and after the receiver has closed it
 	id       uint32   // the receiver's for the connection
@@ -44,7 +45,8 @@ type segment struct {
 }
 
 func (p *pipe) matches(l protocol.Links) bool {
-	return (l.From == nil || slices.Contains(l.From, p.from)) && (l.To == nil || slices.Contains(l.To, p.to))
+	return (l.From == nil || slices.Contains(l.From, p.from)) && (l.To == nil || slices.Contains(l.To, p.to)) &&
+		(l.Dialer == "" || l.Dialer == p.dialer)
 }
 
 // handle executes a process's message about a socket.
@@ -72,8 +74,8 @@ func (n *network) dial(p *Process, id uint32, addr []byte) {
 		to = port.machine
 	}
 	n.opened++
-	out := &pipe{from: from, to: to}
-	out.back = &pipe{from: to, to: from, back: out, receiver: p, id: id}
+	out := &pipe{from: from, to: to, dialer: from}
+	out.back = &pipe{from: to, to: from, dialer: from, back: out, receiver: p, id: id}
 	p.conns[id] = out
 	if n.opened%64 == 0 {
 		n.pipes = slices.DeleteFunc(n.pipes, func(p *pipe) bool {

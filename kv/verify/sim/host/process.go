@@ -177,6 +177,10 @@ func (p *Process) handle(kind protocol.Kind, id uint32, data []byte) {
 			encoded, _ := json.Marshal(r) // plain data always encodes
 			p.post(protocol.Reply, id, encoded)
 		})
+	case protocol.Reached:
+		p.world.reached[string(data)]++
+	case protocol.Claim:
+		p.world.claim(p.machine.name, string(data))
 	case protocol.Reply:
 		if reply := p.requests[id]; reply != nil {
 			delete(p.requests, id)

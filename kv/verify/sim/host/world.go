@@ -50,12 +50,16 @@ type World struct {
 	machines map[string]*machine
 	network  network
 	jitter   time.Duration // the longest usual delay before a process reacts
-	err      error         // of the runtime; it ends the world
+	reached  map[string]int
+	claims   map[string]claim // by subject
+	conflict string
+	err      error // of the runtime; it ends the world
 }
 
 // New returns a world without machines. The seed also chooses how fast its network and its processes are.
 func New(runtime Runtime, seed uint64) *World {
 	w := &World{runtime: runtime, chance: rand.New(rand.NewPCG(seed, 0)), machines: make(map[string]*machine)}
+	w.reached, w.claims = make(map[string]int), make(map[string]claim)
 	w.jitter = 50 * time.Microsecond << w.chance.IntN(5)
 	w.network = network{world: w, ports: make(map[string]*port), latency: 200 * time.Microsecond << w.chance.IntN(4)}
 	return w

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim/guest"
@@ -27,12 +28,13 @@ type cluster struct {
 	nodes  []string
 	down   map[string]int // how many faults keep a node from starting
 	paused map[string]int
+	wiped  map[string]int
 	faults int // so far
 }
 
 // startCluster starts the nodes, and returns when all of them serve.
 func startCluster(ctx context.Context, shape trial.Cluster) (*cluster, error) {
-	c := &cluster{shape: shape, down: make(map[string]int), paused: make(map[string]int)}
+	c := &cluster{shape: shape, down: make(map[string]int), paused: make(map[string]int), wiped: make(map[string]int)}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for range shape.Nodes {
@@ -80,8 +82,8 @@ func (c *cluster) addNode() (name string) {
 	name = nodeName(len(c.nodes) + 1)
 	c.nodes = append(c.nodes, name)
 	c.mu.Unlock()
-	if c.shape.Unsafe == trial.LyingDisk {
-		order(protocol.Order{Op: protocol.IgnoreSync, Machine: name, Path: "log.journal"})
+	if file := trial.LyingDisks[c.shape.Unsafe]; file != "" {
+		order(protocol.Order{Op: protocol.IgnoreSync, Machine: name, Path: file})
 	}
 	c.start(name)
 	return name
@@ -101,7 +103,7 @@ func (c *cluster) start(name string) {
 		return
 	}
 	spec := nodeSpec{Cluster: c.shape, Number: slices.Index(c.names(), name) + 1}
-	if spec.Number > 1 {
+	if spec.Number > 1 || c.count(c.wiped, name, 0) > 0 {
 		spec.Join = slices.DeleteFunc(c.addresses(peerPort), func(addr string) bool { return addr == address(peerPort, spec.Number) })
 	}
 	order(protocol.Order{Op: protocol.Start, Machine: name, Args: []string{modeNode, string(encode(spec))}})
@@ -116,8 +118,11 @@ func (c *cluster) supervise(ctx context.Context) {
 	}
 }
 
-// end ends a node's process by Kill, PowerLoss or Stop.
+// end ends a node's process by Kill, PowerLoss, Wipe or Stop.
 func (c *cluster) end(name string, op protocol.Op) (restart func()) {
+	if op == protocol.Wipe {
+		c.count(c.wiped, name, 1)
+	}
 	c.count(c.down, name, 1)
 	order(protocol.Order{Op: op, Machine: name})
 	return func() {
@@ -163,11 +168,21 @@ func (c *cluster) others(but ...string) []string {
 	return slices.DeleteFunc(c.names(), func(name string) bool { return slices.Contains(but, name) })
 }
 
-// askAll sends a request to all nodes. Paused nodes execute it when they resume, and like dead ones give an empty answer.
-func (c *cluster) askAll(request nodeRequest) map[string]nodeAnswer {
+// stall delays a node's goroutines at a point.
+func (c *cluster) stall(point probe.Point, d time.Duration, name string) (undo func()) {
+	set := func(d time.Duration) {
+		c.ask([]string{name}, nodeRequest{Stalls: map[probe.Point]time.Duration{point: d}})
+	}
+	set(d)
+	return func() { set(0) }
+}
+
+func (c *cluster) askAll(request nodeRequest) map[string]nodeAnswer { return c.ask(c.names(), request) }
+
+// ask sends a request to some nodes. Paused nodes execute it when they resume, and like dead ones give an empty answer.
+func (c *cluster) ask(names []string, request nodeRequest) map[string]nodeAnswer {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Millisecond)
 	defer cancel()
-	names := c.names()
 	answers := make([]nodeAnswer, len(names))
 	var asking sync.WaitGroup
 	for i, name := range names {
@@ -238,6 +253,8 @@ func (c *cluster) inject(f faultinject.Fault) (line string, undo func(), err err
 		switch {
 		case f.Kind == faultinject.Pause:
 			undos = append(undos, c.pause(name))
+		case f.Kind == faultinject.Wipe:
+			undos = append(undos, c.end(name, protocol.Wipe))
 		case f.Kind != faultinject.Kill && f.Kind != faultinject.KillAll:
 			return "", nil, fmt.Errorf("the simulator has no %s", f.Kind)
 		case seed%4 == 0:

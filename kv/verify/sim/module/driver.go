@@ -27,9 +27,10 @@ func runCheck(t trial.Trial) error {
 		return err
 	}
 	defer timing.Background(ctx, c.supervise)()
-	_, err = check.Run(ctx, check.Config{
+	_, err = check.Run(guest.Terminated, check.Config{
 		Redis: c.addresses(redisPort), HTTP: c.addresses(httpPort), Out: trial.OutDir,
-		For: t.Length, Seed: t.Seed, Clients: t.Clients, Think: t.Think, Workloads: t.Workloads, Keys: 2, Within: time.Minute,
+		For: t.Length, Seed: t.Seed, Clients: t.Clients, Think: t.Think, InStep: t.InStep, Workloads: t.Workloads,
+		Keys: 2, Within: time.Minute,
 		// Nothing interrupts a goroutine that computes, so the search could not time out here. It is also faster natively.
 		SkipSearch: true,
 		Nemesis: func(ctx context.Context, slot func(int) uint16) []check.Injected {

@@ -12,12 +12,14 @@ import (
 	"os"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/trial"
 )
 
 // A reactor's main never runs. The process's goroutine starts here, runs from the first step on, and ends the process.
 func init() {
+	probe.Attach(probes)
 	nodeclient.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) { return guest.Network{}.Dial(ctx, addr) }
 	go func() {
 		if err := run(os.Args[1], []byte(os.Args[2])); err != nil {

@@ -5,11 +5,15 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"time"
 
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/node"
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
@@ -40,9 +44,10 @@ func runNode(spec nodeSpec) error {
 		Standalone: address(standalonePort, spec.Number), History: node.DefaultHistory,
 		Bootstrap: len(spec.Join) == 0, Join: spec.Join, Groups: spec.Groups, InitialNodes: spec.Nodes,
 	}
-	if spec.Unsafe != trial.LyingDisk {
+	if probes.bug = probe.Bug(spec.Unsafe); faultcontrol.CheckUnsafe(spec.Unsafe, true) == nil {
 		config.Unsafe = spec.Unsafe
 	}
+	config.ReplayBudget = spec.ReplayBudget
 	if spec.Trace {
 		config.Trace, config.TraceSample = eventlog.TraceTopics(), 1
 	}
@@ -51,23 +56,29 @@ func runNode(spec nodeSpec) error {
 		return err
 	}
 	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
-	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, r) })
-	return errors.Join(n.Wait(guest.Terminated), n.Close())
+	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, config.Reloadable, r) })
+	if err = n.Wait(guest.Terminated); err != nil {
+		probe.Stall(probe.Failing)
+	}
+	return errors.Join(err, n.Close())
 }
 
 // nodeRequest is the driver's request to a node. It does not use the network, so no fault delays it.
 type nodeRequest struct {
-	Fault *faultinject.Order `json:",omitempty"`
-	Heal  string             `json:",omitempty"` // a fault's ID
+	Fault  *faultinject.Order            `json:",omitempty"`
+	Heal   string                        `json:",omitempty"` // a fault's ID
+	Stalls map[probe.Point]time.Duration `json:",omitempty"`
+	// Room sets the node's memory limit so many bytes above its use, with eviction of keys that expire. 0 removes it.
+	Room *int64 `json:",omitempty"`
 }
 
 type nodeAnswer struct {
-	Leads map[uint32]uint64 `json:",omitempty"` // the term, by group
+	Leads map[uint32]uint64 // the term, by group; nil: the node has not answered
 	Has   []uint32          `json:",omitempty"` // groups with a replica here
 	Error string            `json:",omitempty"`
 }
 
-func answerDriver(n *node.Node, r nodeRequest) nodeAnswer {
+func answerDriver(n *node.Node, settings node.Reloadable, r nodeRequest) nodeAnswer {
 	answer := nodeAnswer{Leads: make(map[uint32]uint64)}
 	var err error
 	switch {
@@ -75,7 +86,16 @@ func answerDriver(n *node.Node, r nodeRequest) nodeAnswer {
 		_, err = n.FaultInjector().Serve(calls.Fault, encode(r.Fault))
 	case r.Heal != "":
 		_, err = n.FaultInjector().Serve(calls.Heal, []byte(r.Heal))
+	case r.Room != nil:
+		if *r.Room > 0 {
+			settings.MaxMemory, settings.MemoryPolicy = *r.Room, "volatile-lru"
+			for _, g := range n.OpenReplicas() {
+				settings.MaxMemory += g.State().Footprint()
+			}
+		}
+		err = n.Reload(settings)
 	}
+	maps.Copy(probes.stalls, r.Stalls)
 	if err != nil {
 		answer.Error = err.Error()
 	}

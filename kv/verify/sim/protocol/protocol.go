@@ -16,6 +16,8 @@ const (
 	Unlisten                 // likewise
 	Dial                     // the address in the data; Connected or Refused follows
 	Call                     // an Order, as JSON; a Reply with a Result follows
+	Reached                  // the name of a probe.State
+	Claim                    // a subject, a newline, and the value on which all processes must agree
 )
 
 // Messages of the host. It chooses even IDs for accepted connections and for requests.
@@ -69,6 +71,7 @@ const (
 	Start      Op = "start"       // a process with Args; a running one stays
 	Kill       Op = "kill"        // the process; the disk keeps its page cache
 	PowerLoss  Op = "power-loss"  // Kill, and the disk loses some or all of the writes that were not synced
+	Wipe       Op = "wipe"        // Kill, and the machine gets an empty disk
 	Stop       Op = "stop"        // sends Terminate
 	Pause      Op = "pause"       // the process runs nothing, timers included, until Resume
 	Resume     Op = "resume"      // ends Pause
@@ -97,6 +100,7 @@ type Order struct {
 // Links selects directions of connections. An empty field matches all.
 type Links struct {
 	From, To []string `json:",omitempty"` // machines
+	Dialer   string   `json:",omitempty"` // the machine that has opened the connection
 }
 
 // Result is the answer to an Order.

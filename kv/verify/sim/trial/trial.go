@@ -4,11 +4,13 @@ package trial
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"raftkv/kv/cluster/faultcontrol"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/check"
 )
 
@@ -18,6 +20,8 @@ type Cluster struct {
 	Groups int    `json:"groups"`
 	Unsafe string `json:"unsafe,omitempty"` // a planted bug: see Bugs
 	Trace  bool   `json:"trace,omitempty"`  // nodes write trace.jsonl
+	// ReplayBudget is that of `raftkv serve`; 0: its default, with which a short run takes no snapshots.
+	ReplayBudget time.Duration `json:"replay_budget_ns,omitempty"`
 }
 
 // Trial is a check of a cluster under faults. With the same module, the same Trial gives the same run.
@@ -29,6 +33,7 @@ type Trial struct {
 	Length    time.Duration    `json:"length_ns"` // of the clients' work
 	Clients   int              `json:"clients"`
 	Think     time.Duration    `json:"think_ns"`
+	InStep    bool             `json:"in_step,omitempty"` // see check.Config
 	Workloads []check.Workload `json:"workloads"`
 	Faults    []Fault          `json:"faults"`
 }
@@ -46,20 +51,30 @@ type Fault struct {
 // Sequences are faults that fault lines cannot express, because they need the simulator's control of disks and
 // connections, or react to the cluster's state.
 var Sequences = []string{
-	"partition", "slow-links", "resets", "crash-in-write", "restart", "move-slot", "add-node",
-	"crashes-in-election", "winner-cut-off", "unsynced-leader", "late-answers",
+	"held-packets", "slow-links", "resets", "crash-in-write", "restart", "add-node", "wipe", "lagging-follower", Eviction,
+	"crashes-in-election", "winner-cut-off", "unsynced-leader", "late-answers", "late-votes", "slow-step-down", "failing-disk",
+	"late-requests", moveSlot, interruptedMove,
 }
 
-// LyingDisk is a planted bug of the machines, not of the nodes: fsync of the log does nothing.
-const LyingDisk = "lying-disk"
+// Sequences that a plan treats specially.
+const (
+	Eviction        = "eviction" // of any key that expires
+	moveSlot        = "move-slot"
+	interruptedMove = "interrupted-move"
+)
 
-// Bugs lists the planted bugs: the rules of `raftkv serve --unsafe`, and LyingDisk.
-func Bugs() []string {
-	names := []string{LyingDisk}
+// LyingDisks are planted bugs of the machines, not of the nodes, each with the file whose fsync does nothing.
+var LyingDisks = map[string]string{"lying-disk": "log.journal", "forgotten-votes": "votes.journal"}
+
+// Bugs lists the planted bugs: the rules of `raftkv serve --unsafe`, and those that only the simulator has.
+func Bugs() (names []string) {
 	for _, u := range faultcontrol.Unsafes {
 		names = append(names, u.Name)
 	}
-	return names
+	for _, bug := range probe.Bugs {
+		names = append(names, string(bug))
+	}
+	return append(names, slices.Sorted(maps.Keys(LyingDisks))...)
 }
 
 // Limits of a trial. Logs and disks stay in memory.
@@ -75,7 +90,7 @@ func (c *Cluster) Check() error {
 	case c.Nodes < 1 || c.Nodes > MaxNodes || c.Groups < 1 || c.Groups > maxCount/100:
 		return fmt.Errorf("%d nodes and %d groups: take 1 to %d nodes and 1 to %d groups", c.Nodes, c.Groups, MaxNodes, maxCount/100)
 	case c.Unsafe != "" && !slices.Contains(Bugs(), c.Unsafe):
-		return fmt.Errorf("there is no planted bug %q: there are %s, %s", c.Unsafe, LyingDisk, faultcontrol.UnsafeNames())
+		return fmt.Errorf("there is no planted bug %q: there are %s", c.Unsafe, strings.Join(Bugs(), ", "))
 	}
 	return nil
 }
@@ -100,42 +115,4 @@ func (t *Trial) Check() error {
 		}
 	}
 	return t.Cluster.Check()
-}
-
-// Plan derives a trial from a seed. Each seed uses only some of the workloads and kinds of faults (swarm testing): the
-// chosen ones then meet each other far more often.
-func Plan(seed uint64, length time.Duration) Trial {
-	rnd := rand.New(rand.NewPCG(seed, 1))
-	t := Trial{
-		Seed: seed, Length: length, Cluster: Cluster{Nodes: []int{3, 3, 4, 5}[rnd.IntN(4)], Groups: []int{1, 2, 2, 3}[rnd.IntN(4)]},
-		Clients: 3 + rnd.IntN(4), Think: 40 * time.Millisecond << rnd.IntN(3), Workloads: some(rnd, check.Workloads, 3+rnd.IntN(5)),
-	}
-	classes := some(rnd, slices.DeleteFunc(slices.Clone(check.Classes), func(c check.Class) bool { return c == check.Migrations }), 4)
-	sequences := some(rnd, Sequences, 4)
-	if t.Groups > 1 {
-		sequences = append(sequences, "move-slot")
-	}
-	gap := 2 * time.Second << rnd.IntN(2)
-	for at := upTo(rnd, gap); at < length; at += upTo(rnd, 2*gap) {
-		f := Fault{At: at, For: upTo(rnd, 4*time.Second), Seed: rnd.Uint64() >> 32}
-		if n := rnd.IntN(len(classes) + len(sequences)); n < len(classes) {
-			f.Lines, f.For = check.Draw(rnd, classes[n])
-		} else {
-			f.Sequence = sequences[n-len(classes)]
-		}
-		t.Faults = append(t.Faults, f)
-	}
-	return t
-}
-
-func upTo(rnd *rand.Rand, limit time.Duration) time.Duration {
-	return time.Duration(rnd.Int64N(int64(limit))).Truncate(time.Millisecond)
-}
-
-// some returns n random elements.
-func some[T any](rnd *rand.Rand, all []T, n int) (chosen []T) {
-	for _, i := range rnd.Perm(len(all))[:n] {
-		chosen = append(chosen, all[i])
-	}
-	return chosen
 }
