@@ -112,7 +112,7 @@ func recordCounterRead(s *history.Step, reply *kv.Reply) int64 {
 	return n
 }
 
-// focusInterval is how long most clients use the same collection at the same node, so that their transactions meet in one batch.
+// focusInterval is how long most clients use the same collection, node and form of transaction, so that they meet in one batch.
 const focusInterval = 200 * time.Millisecond
 
 // increment is a round of the workload optimistic.
@@ -146,7 +146,7 @@ func (c *standaloneClient) increment(ctx context.Context, w *window) {
 			w.record(o)
 		}
 	default:
-		c.incrementWatched(w, l, x, timeout)
+		c.incrementWatched(w, l, x, choose.IntN(3), timeout)
 	}
 }
 
@@ -156,7 +156,7 @@ func (c *standaloneClient) resize(l *standaloneConn, timeout time.Duration, word
 }
 
 // incrementWatched tries WATCH, a read, and a transaction that writes the next number.
-func (c *standaloneClient) incrementWatched(w *window, l *standaloneConn, x *collection, timeout time.Duration) {
+func (c *standaloneClient) incrementWatched(w *window, l *standaloneConn, x *collection, form int, timeout time.Duration) {
 	read := c.begin(l, history.Step{Kind: history.Get, Key: x.key}, "watch")
 	replies := c.exchange(l, timeout, []string{"UNWATCH"}, []string{"WATCH", x.key}, x.command(x.read, 0))
 	if !c.succeeded(w, &read, replies[2:]) {
@@ -170,7 +170,7 @@ func (c *standaloneClient) incrementWatched(w *window, l *standaloneConn, x *col
 	}
 	// The other command decides whether the transaction is executed in the log, or before it by the node.
 	body := [][]string{x.command(x.write, next)}
-	switch c.rnd.IntN(3) {
+	switch form {
 	case 0:
 		body = append(body, x.command(x.read, 0))
 	case 1:

@@ -79,9 +79,9 @@ func removeChunks[T any](s *shrinker, list func(*trial.Trial) *[]T, keep int) {
 
 // shorten ends a trial soon after its last fault, which also makes the next runs cheaper.
 func shorten(t trial.Trial) trial.Trial {
-	end := aftermath
+	var end time.Duration
 	for _, f := range t.Faults {
-		end = max(end, f.At+2*f.For+aftermath) // some sequences last twice their time
+		end = max(end, f.At+f.Longest())
 	}
 	t.Length = min(t.Length, end+aftermath)
 	return t

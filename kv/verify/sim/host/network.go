@@ -17,8 +17,17 @@ type network struct {
 	pipes   []*pipe // in order of their creation
 	opened  int     // connections so far
 
-	impairments []protocol.Order
+	impairments []impairment
 	impaired    int // impairments so far
+}
+
+type impairment struct {
+	protocol.Order
+	opened int // connections before it
+}
+
+func (i *impairment) affects(p *pipe) bool {
+	return p.matches(i.Links) && (!i.Links.Existing || p.number <= i.opened)
 }
 
 // port is an address on which a machine listens or has listened.
@@ -31,6 +40,7 @@ type port struct {
 type pipe struct {
 	from, to string // machines
 	dialer   string
+	number   int // of the connection
 	back     *pipe
 	receiver *Process // nil before the connection is accepted, and after the receiver has closed it
 	id       uint32   // the receiver's for the connection
@@ -74,8 +84,8 @@ func (n *network) dial(p *Process, id uint32, addr []byte) {
 		to = port.machine
 	}
 	n.opened++
-	out := &pipe{from: from, to: to, dialer: from}
-	out.back = &pipe{from: to, to: from, dialer: from, back: out, receiver: p, id: id}
+	out := &pipe{from: from, to: to, dialer: from, number: n.opened}
+	out.back = &pipe{from: to, to: from, dialer: from, number: n.opened, back: out, receiver: p, id: id}
 	p.conns[id] = out
 	if n.opened%64 == 0 {
 		n.pipes = slices.DeleteFunc(n.pipes, func(p *pipe) bool {
@@ -100,7 +110,7 @@ func (n *network) send(p *pipe, kind protocol.Kind, data []byte) {
 	w := n.world
 	at := w.now + n.latency/8 + w.upTo(n.latency)
 	for i := range n.impairments {
-		if imp := &n.impairments[i]; imp.Delay > 0 && p.matches(imp.Links) {
+		if imp := &n.impairments[i]; imp.Delay > 0 && imp.affects(p) {
 			at += imp.Delay/2 + w.upTo(imp.Delay)
 		}
 	}
@@ -112,7 +122,7 @@ func (n *network) send(p *pipe, kind protocol.Kind, data []byte) {
 // deliver passes on the segments that have arrived, unless the pipe is held.
 func (n *network) deliver(p *pipe) {
 	for i := range n.impairments {
-		if imp := &n.impairments[i]; imp.Hold && p.matches(imp.Links) {
+		if imp := &n.impairments[i]; imp.Hold && imp.affects(p) {
 			return
 		}
 	}
@@ -164,13 +174,13 @@ func (n *network) disconnect(p *Process) {
 func (n *network) impair(o protocol.Order) (id int) {
 	n.impaired++
 	o.ID = n.impaired
-	n.impairments = append(n.impairments, o)
+	n.impairments = append(n.impairments, impairment{o, n.opened})
 	return o.ID
 }
 
 // repair ends an impairment. Held connections resume one by one, as after retransmissions.
 func (n *network) repair(id int) {
-	n.impairments = slices.DeleteFunc(n.impairments, func(i protocol.Order) bool { return i.ID == id })
+	n.impairments = slices.DeleteFunc(n.impairments, func(i impairment) bool { return i.ID == id })
 	for _, p := range n.pipes {
 		if len(p.queue) > 0 {
 			n.world.at(n.world.now+n.world.upTo(4*n.latency), func() { n.deliver(p) })

@@ -139,11 +139,36 @@ func slowStepDown(a *activeFault) error {
 	next, lasts := a.pick(followers), time.Second+a.For
 	a.note("%s, the leader, notices the end of its term %v late", leader, lasts)
 	defer a.stall(probe.SteppingDown, lasts, leader)()
+	defer impair(protocol.Links{From: []string{next}, To: []string{leader}, Dialer: leader}, 0)()   // so it asks the third for reads
+	defer impair(protocol.Links{From: []string{next}, To: []string{leader}, Dialer: next}, 30*ms)() // and learns of commits late
+	a.wait(100 * ms)
 	rest := strings.Join(a.others(leader, next), ",")
 	undo, err := a.injectLines(fmt.Sprintf("discard all from %s to %s group %d", next, rest, a.group),
 		fmt.Sprintf("discard all from %s group %d", rest, a.group), a.campaign(next))
 	defer undo()
-	a.readsAfterWrites(next, leader, a.keys(fmt.Sprint("fresh", a.Seed), 10), lasts)
+	for _, key := range a.newKeys(5) {
+		a.wait(lasts / 10)
+		a.readAfterWrite(next, leader, key, func() {})
+	}
+	return err
+}
+
+// earlyRead aims at reads of a new leader that cannot commit an entry yet, and does not know of its predecessor's last commit.
+func earlyRead(a *activeFault) error {
+	leader, followers := a.roles(a.group)
+	if leader == "" || len(followers) == 0 {
+		return nil
+	}
+	next := a.pick(followers)
+	undo, err := a.injectLines(fmt.Sprintf("hold new-entries from %s group %d", next, a.group))
+	defer undo()
+	for _, key := range a.newKeys(1) {
+		a.readAfterWrite(leader, next, key, func() {
+			a.wait(a.between(0, 10*ms))
+			_, _ = a.injectLines(a.campaign(next)) // it may lead already
+			a.wait(50 * ms)
+		})
+	}
 	return err
 }
 
@@ -169,8 +194,8 @@ func failingDisk(a *activeFault) error {
 
 func (a *activeFault) compact(node string) string { return fmt.Sprint("compact ", node, " ", a.group) }
 
-// lateRequests aims at commands that a node forwards. Its connections to the leader stall, while the two still reach
-// each other through the leader's connections. Meanwhile another node may take over.
+// lateRequests aims at commands that a node forwards. Its connections to the leader stall until it gives up on them. New
+// connections work before the old ones deliver their data.
 func lateRequests(a *activeFault) error {
 	leader, followers := a.roles(a.group)
 	senders := a.others(append(followers, leader)...) // without a replica, if there are any
@@ -182,12 +207,17 @@ func lateRequests(a *activeFault) error {
 	}
 	sender := a.pick(senders)
 	a.note("requests from %s to %s, the leader, are held back", sender, leader)
-	defer impair(protocol.Links{From: []string{sender}, To: []string{leader}, Dialer: sender}, 0)()
-	a.wait(a.between(100*ms, time.Second))
-	if a.rnd.IntN(3) == 0 {
+	links := protocol.Links{From: []string{sender}, To: []string{leader}, Dialer: sender}
+	release := impair(links, 0)
+	defer release()
+	links.Existing = true
+	defer impair(links, 0)()
+	if a.wait(a.between(100*ms, time.Second)); a.rnd.IntN(4) == 0 {
 		return nil
 	}
-	_, err := a.injectLines(a.campaign(a.pick(followers)))
-	a.wait(4*time.Second + a.For) // the sender gives up, and its clients go on
-	return err
+	_, _ = a.injectLines(a.campaign(a.pick(followers))) // it may lead already
+	a.wait(5500 * ms)
+	release()
+	a.wait(time.Second)
+	return nil
 }

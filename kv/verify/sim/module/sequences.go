@@ -17,7 +17,7 @@ var sequences = map[string]func(*activeFault) error{
 	"move-slot": moveSlot, "add-node": addNode, "crashes-in-election": crashesInElection, "winner-cut-off": winnerCutOff,
 	"unsynced-leader": unsyncedLeader, "late-answers": lateAnswers, "late-votes": lateVotes, "slow-step-down": slowStepDown,
 	"failing-disk": failingDisk, "lagging-follower": laggingFollower, "interrupted-move": interruptedMove, "wipe": wipe,
-	"late-requests": lateRequests, trial.Eviction: evict,
+	"late-requests": lateRequests, "early-read": earlyRead, "racing-transactions": racingTransactions, trial.Eviction: evict,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.

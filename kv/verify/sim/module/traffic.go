@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"raftkv/kv"
@@ -28,10 +29,14 @@ func (a *activeFault) keys(prefix string, count int) (keys []string) {
 	return keys
 }
 
+func (a *activeFault) dial(node string) (*nodeclient.Conn, error) {
+	return nodeclient.Redis{}.Dial(address(standalonePort, 1+slices.Index(a.names(), node)))
+}
+
 // send executes commands at a node's standalone port, one after the other, until one fails or takes long. It returns the
 // last reply if all succeed.
 func (a *activeFault) send(node string, commands ...[]string) (reply kv.Reply, ok bool) {
-	conn, err := nodeclient.Redis{}.Dial(address(standalonePort, 1+slices.Index(a.names(), node)))
+	conn, err := a.dial(node)
 	if err != nil {
 		return reply, false
 	}
@@ -53,11 +58,12 @@ func (a *activeFault) write(node string, count, size int, options ...string) {
 	a.send(node, sets...)
 }
 
-// readAfterWrite writes a new key at one node, and claims that another node then returns the same value.
-func (a *activeFault) readAfterWrite(writer, reader, key string) {
+// readAfterWrite writes a new key at one node, calls between, and claims that another node then returns the same value.
+func (a *activeFault) readAfterWrite(writer, reader, key string, between func()) {
 	if _, ok := a.send(writer, []string{"SET", key, "written"}); !ok {
 		return
 	}
+	between()
 	if reply, ok := a.send(reader, []string{"GET", key}); ok {
 		subject := fmt.Sprintf("key %s, written at %s and then read at %s\n", key, writer, reader)
 		guest.Report(protocol.Claim, subject+`"written"`)
@@ -65,12 +71,52 @@ func (a *activeFault) readAfterWrite(writer, reader, key string) {
 	}
 }
 
-// readsAfterWrites repeats readAfterWrite for some time.
-func (a *activeFault) readsAfterWrites(writer, reader string, keys []string, d time.Duration) {
-	until := time.Now().Add(d)
-	for _, key := range keys {
-		if a.wait(d / time.Duration(len(keys))); time.Now().Before(until) {
-			a.readAfterWrite(writer, reader, key)
-		}
+// newKeys returns keys that no other fault uses.
+func (a *activeFault) newKeys(count int) []string { return a.keys(fmt.Sprint("fault", a.Seed), count) }
+
+// racingTransactions aims at transactions that share a batch. Several watch the same version of a large hash, and queue
+// behind a script that only reads it. At most one of them may succeed.
+func racingTransactions(a *activeFault) error {
+	node, keys := a.pick(a.names()), a.newKeys(1)
+	if len(keys) == 0 {
+		return nil
 	}
+	key := keys[0]
+	a.note("transactions on %s race at %s", key, node)
+	fill := []string{"HSET", key, "n", "0"}
+	for i := range 64 {
+		fill = append(fill, fmt.Sprintf("%0128d", i), "1")
+	}
+	if _, ok := a.send(node, fill); !ok {
+		return nil
+	}
+	defer impair(protocol.Links{From: a.names(), To: a.names()}, 10*ms)() // the script holds the key for a read index
+	var racing sync.WaitGroup
+	defer racing.Wait()
+	start := time.Now().Add(200 * ms) // all have sent WATCH by then
+	for i := range 3 {
+		conn, err := a.dial(node)
+		if err != nil {
+			return nil
+		}
+		racing.Go(func() {
+			defer conn.Close()
+			if reply, err := conn.Do(150*ms, []string{"WATCH", key}); err != nil || reply.Err() != nil || time.Now().After(start) {
+				return
+			}
+			time.Sleep(time.Until(start))
+			var reply kv.Reply
+			for _, words := range [][]string{{"MULTI"}, {"HSET", key, "n", fmt.Sprint(i + 1)}, {"EVAL", "return 1", "0"}, {"EXEC"}} {
+				if reply, err = conn.Do(time.Second, words); err != nil {
+					return
+				}
+			}
+			if reply.Kind == kv.Array {
+				guest.Report(protocol.Claim, fmt.Sprintf("the transaction that succeeds after WATCH %s\nthat of client %d", key, i+1))
+			}
+		})
+	}
+	time.Sleep(time.Until(start))
+	a.send(node, []string{"EVAL", "return redis.call('HLEN', KEYS[1])", "1", key})
+	return nil
 }

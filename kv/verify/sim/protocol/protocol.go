@@ -101,6 +101,7 @@ type Order struct {
 type Links struct {
 	From, To []string `json:",omitempty"` // machines
 	Dialer   string   `json:",omitempty"` // the machine that has opened the connection
+	Existing bool     `json:",omitempty"` // only connections that are open when the impairment begins
 }
 
 // Result is the answer to an Order.

@@ -52,6 +52,9 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 	if slices.Contains(kinds, moveSlot) || slices.Contains(kinds, interruptedMove) {
 		t.Groups = max(t.Groups, 2)
 	}
+	if slices.Contains(kinds, lateRequests) {
+		t.Nodes = max(t.Nodes, 4) // one has no replica
+	}
 	if t.Groups > 1 && focus.Faults == nil {
 		kinds = append(kinds, moveSlot)
 	}

@@ -48,17 +48,29 @@ type Fault struct {
 	Seed     uint64   `json:"seed"` // for its choices, so that they do not depend on other faults
 }
 
+// Longest returns how long the fault can disturb the cluster.
+func (f *Fault) Longest() time.Duration {
+	switch f.Sequence {
+	case "":
+		return f.For
+	case lateRequests:
+		return 8 * time.Second
+	}
+	return 2*f.For + 2*time.Second
+}
+
 // Sequences are faults that fault lines cannot express, because they need the simulator's control of disks and
 // connections, or react to the cluster's state.
 var Sequences = []string{
 	"held-packets", "slow-links", "resets", "crash-in-write", "restart", "add-node", "wipe", "lagging-follower", Eviction,
 	"crashes-in-election", "winner-cut-off", "unsynced-leader", "late-answers", "late-votes", "slow-step-down", "failing-disk",
-	"late-requests", moveSlot, interruptedMove,
+	"early-read", "racing-transactions", lateRequests, moveSlot, interruptedMove,
 }
 
 // Sequences that a plan treats specially.
 const (
 	Eviction        = "eviction" // of any key that expires
+	lateRequests    = "late-requests"
 	moveSlot        = "move-slot"
 	interruptedMove = "interrupted-move"
 )
