@@ -4,6 +4,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 )
@@ -36,8 +37,12 @@ func (s *state) runLossy(spec *command.Spec, args [][]byte) kv.Reply {
 	if !isCommand(args[0], []byte("LPUSH")) && !isCommand(args[0], []byte("RPUSH")) {
 		return reply
 	}
+	oneIn := uint64(10_000)
+	if probe.Enabled {
+		oneIn = 100 // simulated clients push a hundredth as much
+	}
 	for _, element := range args[2:] {
-		if xxhash.Sum64(element)%10_000 == 0 {
+		if xxhash.Sum64(element)%oneIn == 0 {
 			remove := [][]byte{[]byte("LREM"), args[1], []byte("1"), element}
 			execute.Run(&s.exec, command.Lookup(remove[0]), remove)
 		}

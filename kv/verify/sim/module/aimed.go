@@ -160,11 +160,12 @@ func earlyRead(a *activeFault) error {
 		return nil
 	}
 	next := a.pick(followers)
-	undo, err := a.injectLines(fmt.Sprintf("hold new-entries from %s group %d", next, a.group))
+	// The entry reaches the successor while the leader's disk is busy, and the news of its commit after the election.
+	defer impair(protocol.Links{From: []string{leader}, To: []string{next}}, 30*ms)()
+	undo, err := a.injectLines("slow-fsync "+leader+" 60ms", fmt.Sprintf("hold new-entries from %s group %d", next, a.group))
 	defer undo()
 	for _, key := range a.newKeys(1) {
 		a.readAfterWrite(leader, next, key, func() {
-			a.wait(a.between(0, 10*ms))
 			_, _ = a.injectLines(a.campaign(next)) // it may lead already
 			a.wait(50 * ms)
 		})
