@@ -62,7 +62,7 @@ func Load(ctx context.Context, path string) (*Module, error) {
 	return m, nil
 }
 
-// cachedModules is how many compiled modules are kept. Each takes about 150 MB, and each change of the code makes a new one.
+// cachedModules is how many compiled modules are kept. Each takes about 130 MB, and each change of the code makes a new one.
 const cachedModules = 4
 
 func openCache() (wazero.CompilationCache, error) {
