@@ -106,7 +106,8 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 			return nil, err // who asks finds the leader by itself
 		}
 		return n.cluster.ServeChangeMap(payload)
-	case group.CallReadIndex, group.CallReadNow, group.CallSnapshot, group.CallMembers, group.CallTurn, forward.CallPropose, forward.CallLeaseKeys:
+	case group.CallReadIndex, group.CallReadNow, group.CallSnapshot, group.CallMembers, group.CallTurn,
+		forward.CallPropose, forward.CallOverflow, forward.CallLeaseKeys:
 		return group.ServeCall(ctx, n.cluster.Group, method, payload)
 	}
 	return nil, calls.ErrUnknown(method, n.config.Version)

@@ -64,7 +64,7 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 	if id != shard.Controller { // it has no keys
 		config.History, config.Watched = n.config.History, n.subscriptions.KeysChanged
 		config.Limits = n.commandLimits
-		config.Headroom = &n.evictor.Headroom
+		config.Headroom, config.FreeMemory = &n.evictor.Headroom, n.evictor.FreeMemory
 		config.Live, config.NotesUse, config.Room = n.subscriptions.Observer(id), &n.evictor.TrackAccess, n.evictor.WaitForRoom
 	}
 	n.faults.BreakRules(&config)

@@ -49,7 +49,7 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{redis, "unread large replies to plain reads, of all clients", "twice the largest reply", "", "a read waits as long as in the next row, then gets `-BUSY`"},
 		[]string{redis, "time without reading or sending while replies wait", duration(redisserver.DefaultWriteTimeout), "", ended},
 		[]string{redis, "commands sent before replies are read", size(redisserver.DefaultMaxAhead) + "; " + size(inbox.TotalReadAheadFactor*redisserver.DefaultMaxAhead) + " of all clients", "", "the node reads no more"},
-		[]string{redis, "unread output of `MONITOR` or `SUBSCRIBE`", size(redisserver.DefaultMaxPushes), "", ended},
+		[]string{redis, "unread output of `MONITOR` or `SUBSCRIBE`", size(redisserver.DefaultMaxPushes) + ", or two values", "", ended},
 		[]string{redis, "channels, patterns and shard channels that a client listens to, of each", fmt.Sprint(pubsub.MaxSubscriptions), "", refused},
 		[]string{redis, "unsent keyspace notifications of a node", size(pubsub.MaxBacklog), "", "connections with patterns are closed"},
 		[]string{redis, "prefixes of `CLIENT TRACKING` with `BCAST`", fmt.Sprint(tracking.MaxPrefixes), "", refused},
@@ -84,9 +84,16 @@ func TestReferenceLimits(t *testing.T) {
 
 		[]string{commands, "time that a transaction on large values takes", duration(script.MaxTime), "", "it is undone"},
 
-		[]string{commands, "replies to writes that a node passes on to the leader, of all its clients at a time", size(forward.MaxReplyBytes), "", "the reply is lost: `-UNCERTAIN`"},
+		[]string{
+			commands, "the reply to a write that a node passes on to the leader; without a replica, the replies to a pipeline",
+			fmt.Sprintf("%s; %s for all its clients at a time", size(forward.MaxReplyBytes), size(forward.MaxBatchReplyBytes)),
+			"", "the reply is lost: `-UNCERTAIN`",
+		},
 		[]string{commands, "memory for the replies of a transaction on large values", size(limits.MaxReplyMemory) + ", or that of the largest reply", "`--max-memory`", "it is undone"},
-		[]string{scripts, "time", duration(script.MaxTime), "", "the script is undone; writes to its keys may wait as long"},
+		[]string{
+			scripts, "time", fmt.Sprintf("%s, and %d µs for each key that it uses", duration(script.MaxTime), script.TimePerKey.Microseconds()),
+			"", "the script is undone; writes to its keys may wait 5 s",
+		},
 		[]string{scripts, "memory", size(script.MaxGrowth), "", "the script is undone"},
 		[]string{scripts, "copies of the collections that it uses", "the larger of the limits on data and on a reply", "`--max-memory`", "the script is undone"},
 		[]string{scripts, "the text", size(script.MaxText), "", refused},

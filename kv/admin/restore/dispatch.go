@@ -187,4 +187,6 @@ func (scriptHost) Allows(args [][]byte) (allowed, known bool) {
 	return true, command.Lookup(args[0]) != nil
 }
 
+func (scriptHost) UsedKeys() int { return 0 }
+
 func (scriptHost) Log(int, string) {}

@@ -26,7 +26,7 @@ func (s *Source) operationsPerSecond() (n uint64) {
 func (s *Source) commands(line func(string, any)) {
 	for _, spec := range command.All() {
 		t := s.Stats.Of(spec)
-		ended := func(o stats.Outcome) uint64 { return t.Ended[o].Lately() }
+		ended := func(o stats.Outcome) uint64 { return t.Ended[o].Lately() + t.Nested[o].Lately() }
 		failed, rejected := ended(stats.Failed)+ended(stats.Unknown), ended(stats.Redirected)
 		calls := ended(stats.Succeeded) + failed
 		if calls+rejected == 0 {

@@ -1,13 +1,13 @@
 package limits
 
-import "raftkv/kv"
+import "raftkv/kv/replication/group"
 
 // SmallWrite is the growth in bytes that is admitted whenever memory is not full, as in Redis. More must fit.
-const SmallWrite = 1 << 20
+const SmallWrite = group.SmallWrite
 
 // WorkerReserve is the memory beyond the limit that only workers may use, in bytes. Taking a job adds a lock or a
 // second index before finishing the job frees memory, so a full queue could not drain without it.
 const WorkerReserve = 8 << 20
 
 // ErrNoRoom refuses a write that is larger than the free memory.
-const ErrNoRoom kv.ReplyError = "OOM the write is larger than the memory that is left (flag --max-memory); nothing was done"
+const ErrNoRoom = group.ErrNoRoom

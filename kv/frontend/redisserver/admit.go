@@ -51,6 +51,17 @@ func (s *Server) hasRoomFor(bytes int) bool {
 	return bytes <= limits.SmallWrite || s.opts.FreeMemory == nil || int64(bytes) <= s.opts.FreeMemory()
 }
 
+// admitGrowth adds a command to the growth of a transaction, which must fit into memory as a whole.
+func (s *Server) admitGrowth(t *transaction, cmd command.Parsed) kv.ReplyError {
+	if cmd.Spec.Meant(cmd.Args).DenyOOM() {
+		t.growth += limits.Size(cmd.Args, max(len(cmd.Keys), 1))
+	}
+	if !s.hasRoomFor(t.growth) {
+		return limits.ErrNoRoom
+	}
+	return ""
+}
+
 // admitSoon is admit for those who may wait while keys go to make room.
 func (s *Server) admitSoon(cmd command.Parsed) kv.ReplyError {
 	err := s.admit(cmd)

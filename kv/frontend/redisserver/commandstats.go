@@ -41,7 +41,7 @@ func (t *turn) countCommands(took time.Duration) {
 // countQueued counts the commands of an executed transaction. Their time is part of EXEC's.
 func (c *conn) countQueued(queue []*queued, replies []kv.Reply) {
 	for i, q := range queue {
-		c.server.Stats.Count(q.Spec, stats.OutcomeOf(&replies[i]), 0)
+		c.server.Stats.CountNested(q.Spec, stats.OutcomeOf(&replies[i]), 0)
 	}
 }
 

@@ -53,7 +53,7 @@
 // # Pushes and timeouts
 //
 // MONITOR output, pub/sub messages and key events go to a connection's push buffer (push.go). The next turn sends them
-// before its replies. A client with more than 8 MiB of unread pushes is disconnected. For CLIENT TRACKING (tracking.go)
+// before its replies. A client with more than 32 MiB of unread pushes is disconnected. For CLIENT TRACKING (tracking.go)
 // the server registers the client before the command reads the key. If the key changes between the read and the reply,
 // the server repeats the invalidation after the reply.
 //

@@ -247,7 +247,7 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 	}
 	for _, q := range commands {
 		c.turn.worker.Yield()
-		if time.Since(start) > script.MaxTime {
+		if time.Since(start) > script.MaxTime+time.Duration(on.UsedKeys())*script.TimePerKey {
 			return kv.Reply{}, errLongTransaction
 		}
 		r, err := c.executeQueued(on, q)
@@ -276,6 +276,9 @@ func (c *conn) executeQueued(on *txn.Workspace, q *queued) (kv.Reply, error) {
 		return bad.Reply(), nil
 	}
 	r, failed, err := on.Attempt(call.run)
+	if call.usesReserve && !failed && on != nil { // this node has admitted the other commands
+		on.MarkWorker()
+	}
 	if q.published = call.published; failed {
 		q.published = nil
 		c.server.noteRefusal(call.script.SHA, &r)

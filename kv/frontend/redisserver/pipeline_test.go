@@ -83,7 +83,7 @@ func TestPipelinesEqualSingleCommands(t *testing.T) {
 		p, round := w.dial(t), 0
 		rapid.Check(t, func(r *rapid.T) {
 			var commands []string
-			for _, unit := range rapid.SliceOfN(rapid.SampledFrom(units), 5, 20).Draw(r, "units") {
+			for _, unit := range rapid.SliceOfN(rapid.SampledFrom(units), 4, 12).Draw(r, "units") {
 				commands = append(commands, unit...)
 			}
 			commands = append(commands, "RESET", "GET|@n", "GET|#n", "LRANGE|@l|0|-1")

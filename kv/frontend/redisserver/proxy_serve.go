@@ -2,6 +2,7 @@ package redisserver
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -191,7 +192,8 @@ func (c *conn) fenceJob(slot uint16, job txn.Job) txn.Job {
 // execProxied executes the transaction of a request.
 func (c *conn) execProxied(t *transaction) kv.Reply {
 	for _, q := range t.queue {
-		if err := c.server.admitSoon(q.Parsed); err != "" { // admission depends on the leader's memory
+		// Admission depends on the leader's memory.
+		if err := cmp.Or(c.server.admitSoon(q.Parsed), c.server.admitGrowth(t, q.Parsed)); err != "" {
 			return ("EXECABORT Transaction discarded because of: " + err).Reply()
 		}
 	}

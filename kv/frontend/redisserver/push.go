@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// DefaultMaxPushes is the default of Options.MaxPushes.
-const DefaultMaxPushes = 8 << 20
+// DefaultMaxPushes is the default of Options.MaxPushes. It is Redis's, and holds four values of the default size limit.
+const DefaultMaxPushes = 32 << 20
 
 // pushes buffers a client's out-of-band messages: pub/sub, invalidations and MONITOR output.
 type pushes struct {

@@ -301,7 +301,7 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 	start := time.Now()
 	r, err := x.execute(spec, args)
 	if err == nil {
-		x.conn.server.Stats.Count(spec, stats.OutcomeOf(&r), time.Since(start))
+		x.conn.server.Stats.CountNested(spec, stats.OutcomeOf(&r), time.Since(start))
 	}
 	return r, err
 }
@@ -379,6 +379,9 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	x.role = x.role.after(spec, &r)
 	return r, failure
 }
+
+// UsedKeys implements script.Host.
+func (x *scriptCall) UsedKeys() int { return x.workspace.UsedKeys() }
 
 // Allows answers redis.acl_check_cmd. If the arguments do not fit the command, only its role is checked.
 func (x *scriptCall) Allows(args [][]byte) (allowed, known bool) {

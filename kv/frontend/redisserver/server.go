@@ -155,7 +155,7 @@ func New(node Node, opts Options) *Server {
 		opts.MaxAhead = DefaultMaxAhead
 	}
 	if opts.MaxPushes == 0 {
-		opts.MaxPushes = DefaultMaxPushes
+		opts.MaxPushes = max(DefaultMaxPushes, 2*opts.MaxValue)
 	}
 	if opts.Access == nil {
 		opts.Access = &access.Authenticator{Passwords: password.Fixed(opts.Password)}

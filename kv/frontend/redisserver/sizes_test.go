@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/redis/resp"
 )
 
 // Large values are refused once they are too much together, and nothing is done.
@@ -89,6 +90,11 @@ func TestLargeWritesNeedFreeMemory(t *testing.T) {
 		p.want(string(limits.ErrNoRoom))
 		p.send("EVAL", "for i = 1, 2 do redis.call('set', '{k}' .. i, ARGV[1]) end", "0", value)
 		p.want(string(limits.ErrNoRoom))
+		request := []byte(`{"User":"default","Exec":true}` + "\n")
+		request = resp.AppendCommand(resp.AppendCommand(request, "SET", "{k}1", value), "SET", "{k}2", value)
+		if answer, err := w.ServeProxied(t.Context(), w.node, nil, request); !strings.Contains(string(answer), string(limits.ErrNoRoom)) {
+			t.Errorf("a proxied transaction: %q, %v", answer, err)
+		}
 		free.Store(2 << 20)
 		p.send("MSET", "{k}1", value, "{k}2", value)
 		p.want("OK")
@@ -104,7 +110,8 @@ func TestWorkersGoOnAtFullMemory(t *testing.T) {
 	eachWay(t, redisserver.Options{FreeMemory: free.Load}, func(t *testing.T, w *world) {
 		p := w.dial(t)
 		p.do("RPUSH", "{q}wait", "a", "b", "c", "d")
-		p.do("SET", "{q}lock", "token")
+		p.do("SET", "{q}lock", "token", "EXAT", "9000000000")
+		p.do("HSET", "{q}job", "f", "v")
 		w.node.full.Store(true)
 		eval := func(text string) []string { return []string{"EVAL", text, "2", "{q}wait", "{q}lock"} }
 		take := eval("return redis.call('zadd', '{q}reserved', 1, redis.call('lpop', KEYS[1]) .. string.rep('x', 1000))")
@@ -116,6 +123,9 @@ func TestWorkersGoOnAtFullMemory(t *testing.T) {
 			{-1, []string{"RPUSH", "{q}wait", "e"}, "OOM"},
 			{-1, eval("redis.call('del', '{q}none') return redis.call('rpush', KEYS[1], 'e')"), "OOM"},
 			{-1, eval("return redis.call('set', KEYS[2], 'other')"), "OOM"},
+			{-1, eval("redis.call('hgetex', '{q}job', 'fields', 1, 'f') return redis.call('rpush', KEYS[1], 'e')"), "OOM"},
+			{-1, eval("redis.call('hgetdel', '{q}job', 'fields', 1, 'none') return redis.call('rpush', KEYS[1], 'e')"), "OOM"},
+			{-1, eval("redis.call('persist', KEYS[2]) return redis.call('rpush', KEYS[1], 'e')"), "OOM"},
 			{-1, eval("return redis.call('set', KEYS[2], 'token', 'px', 30000)"), "OK"},
 			{-1, take, "1"},
 			{-1, []string{"BLMOVE", "{q}wait", "{q}active", "LEFT", "LEFT", "1"}, "b"},

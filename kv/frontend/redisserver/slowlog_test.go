@@ -229,6 +229,8 @@ func TestResetStat(t *testing.T) {
 		p.send("SET", "k", "v")
 		p.want("OK")
 		wants("1")
+		p.pipeline("MULTI", "SET|k|v", "EXEC", "EVAL|redis.call('set', KEYS[1], 1)|1|k") // the metrics count only what clients send alone
+		wants("3")
 		total := uint64(0)
 		w.Stats.Each(func(name string, _ stats.Outcome, n uint64) {
 			if name == "set" {

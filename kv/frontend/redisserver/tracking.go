@@ -24,8 +24,12 @@ type trackingState struct {
 var _ tracking.Client = (*trackingState)(nil)
 
 // Changed implements tracking.Client.
-func (t *trackingState) Changed(key string) {
-	t.sendInvalidation(kv.ArrayReply(kv.BulkString(database.Name(key))))
+func (t *trackingState) Changed(keys ...string) {
+	names := make([]kv.Reply, len(keys))
+	for i, key := range keys {
+		names[i] = kv.BulkString(database.Name(key))
+	}
+	t.sendInvalidation(kv.ArrayReply(names...))
 }
 
 // Forget implements tracking.Client.

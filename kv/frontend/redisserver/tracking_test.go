@@ -24,6 +24,7 @@ func (o trackingObserver) RecordFlush(uint64)                         { o.Invali
 func (o trackingObserver) change(key string) {
 	by, _ := o.group.author.(*tracking.Reader)
 	o.Changed(key, by)
+	o.Broadcast()
 }
 
 func tracks(t *testing.T, fn func(t *testing.T, w *world, table *tracking.Table)) {

@@ -28,7 +28,7 @@ type transaction struct {
 	db      int             // that was selected before MULTI
 }
 
-// missing is a watched key that was not there, with what store.Gone said. The log does not tell whether it has come
+// missing is a watched key that was not there, with its store.Store.DeleteMark. The log does not tell whether it has come
 // and gone since.
 type missing struct {
 	Key    []byte
@@ -96,11 +96,8 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 	if err == "" {
 		err = c.server.sizes.CheckBytes("multi", c.multi.bytes+size)
 	}
-	if spec.Meant(args).DenyOOM() {
-		c.multi.growth += size
-	}
-	if err == "" && !c.server.hasRoomFor(c.multi.growth) {
-		err = limits.ErrNoRoom
+	if err == "" {
+		err = c.server.admitGrowth(&c.multi, cmd)
 	}
 	if err != "" {
 		return c.refuse(spec, err)
@@ -204,7 +201,7 @@ func (c *conn) marks(args [][]byte) kv.Reply {
 			for _, key := range args[1:] {
 				mark := kv.ArrayReply(kv.IntReply(int64(x.Store.ModRevision(key))))
 				if _, found := x.Store.Get(key); !found {
-					mark.Elems = append(mark.Elems, kv.IntReply(int64(x.Store.DeleteRevision(key))), kv.IntReply(c.server.id))
+					mark.Elems = append(mark.Elems, kv.IntReply(int64(x.Store.DeleteMark(key))), kv.IntReply(c.server.id))
 				}
 				out.Elems = append(out.Elems, mark)
 			}
@@ -230,7 +227,7 @@ func (c *conn) stillMissing(slot uint16, keys []missing) kv.Reply {
 		out := kv.OK
 		if err := routing.ViewSlot(c.server.ctx, g, slot, func(x *execute.Ctx) {
 			for _, m := range keys {
-				if m.Server != c.server.id || x.Store.DeleteRevision(m.Key) != m.Gone {
+				if m.Server != c.server.id || x.Store.CreatedSince(m.Key, m.Gone) {
 					out = kv.Reply{Kind: kv.NilArray}
 				}
 			}

@@ -2,6 +2,7 @@ package redisserver
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"raftkv/kv"
@@ -29,12 +30,16 @@ func (role scriptRole) after(spec *command.Spec, r *kv.Reply) scriptRole {
 		return role
 	case spec.DenyOOM() && !spec.Moves():
 		return producer
-	case strings.Contains(spec.Name, "expire") || spec.Name == "getex": // they remove nothing now
+	case changesOnlyExpiry(spec.Name): // they remove nothing now
 		return role
-	case r.Kind == kv.Int && r.Int > 0, r.Kind == kv.Bulk, len(r.Elems) > 0:
+	case r.Kind == kv.Int && r.Int > 0, r.Kind == kv.Bulk, slices.ContainsFunc(r.Elems, func(e kv.Reply) bool { return e.Kind != kv.Nil }):
 		return worker
 	}
 	return role
+}
+
+func changesOnlyExpiry(name string) bool {
+	return strings.Contains(name, "expire") || strings.HasSuffix(name, "getex") || strings.HasSuffix(name, "persist")
 }
 
 // renewsLock reports whether a command sets a key to the value that it has, as workers do to keep a job's lock.

@@ -86,8 +86,10 @@ type Stats struct {
 // Tally counts one command.
 type Tally struct {
 	Ended [outcomes]Counter
-	Took  Counter                 // ns, all together
-	Times [LatencyBuckets]Counter // how many took so long; see bucketOf
+	// Nested counts the command inside scripts and transactions. INFO includes these, and the metrics do not.
+	Nested [outcomes]Counter
+	Took   Counter                 // ns, all together
+	Times  [LatencyBuckets]Counter // how many took so long; see bucketOf
 }
 
 // New returns counters that stand at 0.
@@ -108,6 +110,19 @@ func (s *Stats) Count(spec *command.Spec, o Outcome, took time.Duration) {
 	s.CountMany(spec, o, took, 1)
 }
 
+// CountNested counts a command inside a script or transaction.
+func (s *Stats) CountNested(spec *command.Spec, o Outcome, took time.Duration) {
+	if c := s.Of(spec); c != nil {
+		c.Nested[o].Add(1)
+		c.addTime(took, 1)
+	}
+}
+
+func (t *Tally) addTime(took time.Duration, n uint64) {
+	t.Took.Add(n * uint64(took)) //nolint:gosec // not negative
+	t.Times[bucketOf(took)].Add(n)
+}
+
 // CountMany counts n such commands, or none.
 func (s *Stats) CountMany(spec *command.Spec, o Outcome, took time.Duration, n uint64) {
 	if n == 0 {
@@ -115,8 +130,7 @@ func (s *Stats) CountMany(spec *command.Spec, o Outcome, took time.Duration, n u
 	}
 	if c := s.Of(spec); c != nil {
 		c.Ended[o].Add(n)
-		c.Took.Add(n * uint64(took)) //nolint:gosec // not negative
-		c.Times[bucketOf(took)].Add(n)
+		c.addTime(took, n)
 	}
 }
 
@@ -134,6 +148,7 @@ func (s *Stats) Reset(expired, evicted int64) {
 		t.Took.reset()
 		for i := range t.Ended {
 			t.Ended[i].reset()
+			t.Nested[i].reset()
 		}
 		for i := range t.Times {
 			t.Times[i].reset()
@@ -141,7 +156,7 @@ func (s *Stats) Reset(expired, evicted int64) {
 	}
 }
 
-// Each calls fn for every command that was seen, with its outcomes.
+// Each calls fn for every command that a client has sent, with its outcomes.
 func (s *Stats) Each(fn func(name string, outcome Outcome, n uint64)) {
 	for _, spec := range command.All() {
 		for o := range outcomes {

@@ -14,7 +14,8 @@ import (
 
 const (
 	// maxQueuedBytes bounds the send queue for one node. Further messages are dropped: pub/sub is at most once.
-	maxQueuedBytes = 8 << 20
+	// It holds at least one message of the largest permitted value.
+	maxQueuedBytes = 64 << 20
 	// sendTimeout bounds the sending of one batch.
 	sendTimeout = 10 * time.Second
 )

@@ -66,6 +66,8 @@ func (l *observer) BeginEntry(answers bool) {
 	}
 }
 
+func (l *observer) EndEntry() { l.manager.Tracking.Broadcast() }
+
 func (l *observer) BeginCommand(spec *command.Spec, args [][]byte, by any) {
 	l.author, _ = by.(*tracking.Reader)
 	_, l.evicting = by.(eviction.Author)

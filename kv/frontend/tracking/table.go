@@ -22,7 +22,7 @@ const DefaultMaxKeys = 1_000_000
 // Client receives invalidations. Its methods are called under the locks of the Table and of a group's state, so they
 // must not block or call into either.
 type Client interface {
-	Changed(key string)
+	Changed(keys ...string)
 	// Forget says that anything may have changed.
 	Forget()
 }
@@ -40,6 +40,7 @@ type Table struct {
 	mu           sync.Mutex
 	all          map[*Reader]struct{}
 	broadcasters map[*Reader]struct{} // of all, those with Broadcast
+	collecting   []*Reader            // broadcasters with collected keys
 	slots        [shard.Slots]map[string]readerSet
 	keys         int64
 	items        int64 // keepers of all keys
@@ -82,11 +83,15 @@ type Reader struct {
 	// reading are the keys of which replies are on their way to the client, and whether they
 	// have changed since the client was entered for them.
 	reading map[string]bool
+	// uncached are those of reading that the client cannot have cached before their first reply. Their invalidation is
+	// sent only after that reply: see Stale.
+	uncached  map[string]bool
+	collected []string // changed keys that Broadcast will send in one message
 }
 
 // Begin starts tracking for a client.
 func (t *Table) Begin(client Client, o Options) *Reader {
-	r := &Reader{Options: o, table: t, client: client, reading: make(map[string]bool)}
+	r := &Reader{Options: o, table: t, client: client, reading: make(map[string]bool), uncached: make(map[string]bool)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.all[r] = struct{}{}
@@ -105,7 +110,7 @@ func (r *Reader) End() {
 	if r.ended {
 		return
 	}
-	r.ended, r.client, r.reading = true, nil, nil
+	r.ended, r.client, r.reading, r.uncached = true, nil, nil, nil
 	delete(t.all, r)
 	if r.Broadcast {
 		delete(t.broadcasters, r)
@@ -127,11 +132,12 @@ func (r *Reader) WillRead(keys [][]byte) {
 	defer t.mu.Unlock()
 	for _, key := range keys {
 		name := string(key)
-		if _, known := r.reading[name]; !known {
+		_, known := r.reading[name]
+		if !known {
 			r.reading[name] = false
 		}
-		if !r.Broadcast {
-			t.track(r, shard.Slot(key), name)
+		if !r.Broadcast && t.track(r, shard.Slot(key), name) && !known {
+			r.uncached[name] = true
 		}
 	}
 	for left := len(keys) + evictAtOnce; left > 0 && t.keys > max(t.MaxKeys.Load(), 1); left-- {
@@ -143,8 +149,8 @@ func (r *Reader) WillRead(keys [][]byte) {
 // smaller, and writes wait meanwhile.
 const evictAtOnce = 100
 
-// track must be called with mu held, as all that follows.
-func (t *Table) track(r *Reader, slot uint16, key string) {
+// track reports whether the key is new for r. It must be called with mu held, as all that follows.
+func (t *Table) track(r *Reader, slot uint16, key string) bool {
 	if t.slots[slot] == nil {
 		t.slots[slot] = make(map[string]readerSet)
 	}
@@ -153,7 +159,7 @@ func (t *Table) track(r *Reader, slot uint16, key string) {
 		t.count(1)
 	}
 	if _, there := k.more[r]; there || k.first == r {
-		return
+		return false
 	}
 	t.items -= k.len()
 	if k.first == nil || k.first.ended {
@@ -169,6 +175,7 @@ func (t *Table) track(r *Reader, slot uint16, key string) {
 	}
 	t.slots[slot][key] = k
 	t.items += k.len()
+	return true
 }
 
 func (t *Table) count(keys int) {
@@ -220,7 +227,15 @@ func (r *Reader) invalidate(key string) {
 	if _, reading := r.reading[key]; reading {
 		r.reading[strings.Clone(key)] = true
 	}
-	r.client.Changed(key)
+	switch {
+	case r.Broadcast:
+		if len(r.collected) == 0 {
+			r.table.collecting = append(r.table.collecting, r)
+		}
+		r.collected = append(r.collected, strings.Clone(key))
+	case !r.uncached[key]:
+		r.client.Changed(key)
+	}
 }
 
 func (r *Reader) invalidateAll() {
@@ -246,6 +261,7 @@ func (r *Reader) Stale(keys [][]byte) (stale [][]byte) {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()
 	for _, key := range keys {
+		delete(r.uncached, string(key))
 		if r.reading[string(key)] {
 			stale = append(stale, key)
 		}
@@ -258,9 +274,11 @@ func (r *Reader) Answered() {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()
 	clear(r.reading)
+	clear(r.uncached)
 }
 
-// Changed is called when a key has been set or removed, by is the client that did it, or nil.
+// Changed is called when a key has been set or removed, by is the client that did it, or nil. Broadcast must follow
+// before the state is unlocked.
 func (t *Table) Changed(key string, by *Reader) {
 	if t.interest.Load() == 0 {
 		return
@@ -273,6 +291,22 @@ func (t *Table) Changed(key string, by *Reader) {
 			r.invalidate(key)
 		}
 	}
+}
+
+// Broadcast sends each client in broadcast mode one message with the keys that have changed since the last call.
+func (t *Table) Broadcast() {
+	if t.interest.Load() == 0 {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range t.collecting {
+		if !r.ended {
+			r.client.Changed(r.collected...)
+		}
+		r.collected = nil
+	}
+	t.collecting = nil
 }
 
 // InvalidateSlots flushes the caches of all clients with keys in the slots, whose changes may have been missed.

@@ -10,8 +10,8 @@ import (
 // counter counts what it is told.
 type counter struct{ changed, forgot int }
 
-func (c *counter) Changed(string) { c.changed++ }
-func (c *counter) Forget()        { c.forgot++ }
+func (c *counter) Changed(keys ...string) { c.changed += len(keys) }
+func (c *counter) Forget()                { c.forgot++ }
 
 // A table that is to have far fewer keys gets there in steps: writes wait for each.
 func TestFewerKeys(t *testing.T) {

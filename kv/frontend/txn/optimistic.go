@@ -182,7 +182,7 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 		}
 		x.Close()
 		large, isLarge := errors.AsType[tooLargeError](err)
-		noRoom := isError(&reply, kv.ErrDiskFull) || isError(&reply, kv.ErrOutOfMemory)
+		noRoom := isError(&reply, kv.ErrDiskFull) || isError(&reply, kv.ErrOutOfMemory) || isError(&reply, limits.ErrNoRoom)
 		switch {
 		case (isLarge || noRoom) && len(b.jobs) > 1: // each may fit alone
 			r.keepFirst(b, 1)
@@ -245,13 +245,14 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	if err != nil {
 		return kv.Reply{}, err
 	}
-	x.Close() // free the copies before the state machine builds the same values
+	moves := len(raw) > limits.SmallWrite && x.Growth() < int64(len(raw)/2) // the leader would judge it by its size
+	x.Close()                                                               // free the copies before the state machine builds the same values
 	reply := kv.OK
 	switch {
 	case raw == nil:
 	case x.common.essential:
 		reply = routing.WriteNeeded(x.group, x.slot, raw)
-	case x.common.worker:
+	case x.common.worker, moves:
 		reply = routing.WriteForWorker(x.group, x.slot, raw)
 	default:
 		reply = routing.Write(x.group, x.slot, raw)

@@ -83,6 +83,14 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 	return nil
 }
 
+// UsedKeys returns the number of distinct keys that the running job, or its pipeline, has used. p may be nil.
+func (p *Workspace) UsedKeys() int {
+	if p == nil {
+		return 0
+	}
+	return len(p.used)
+}
+
 // validate completes the validation of a large read set. It must succeed before the reply of a job is used.
 func (p *Workspace) validate() (err error) {
 	if p.partial {

@@ -223,6 +223,8 @@ type Host interface {
 	// Call executes the command of a redis.call. A Go error ends the run, and Run returns it; errors that the script
 	// may handle are error replies. The caller converts the reply to the script's protocol version.
 	Call(args [][]byte) (kv.Reply, error)
+	// UsedKeys returns the number of distinct keys that the script has used so far.
+	UsedKeys() int
 	// Allows reports whether the script's user may run a command, and whether the command exists.
 	Allows(args [][]byte) (allowed, known bool)
 	// Log takes a line of redis.log, whose levels are 0 (debug) to 3 (warning).

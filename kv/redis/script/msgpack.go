@@ -220,8 +220,11 @@ func (u *unpacker) value(depth int) lua.LValue {
 	return nil
 }
 
+// smallTable bounds the room that is allocated for an announced length.
+const smallTable = 32
+
 func (u *unpacker) array(n, depth int) lua.LValue {
-	out := u.l.NewTable()
+	out := u.l.CreateTable(min(n, smallTable), 0)
 	for i := range n {
 		out.RawSetInt(i+1, u.value(depth+1))
 	}
@@ -229,7 +232,7 @@ func (u *unpacker) array(n, depth int) lua.LValue {
 }
 
 func (u *unpacker) table(n, depth int) lua.LValue {
-	out := u.l.NewTable()
+	out := u.l.CreateTable(0, min(n, smallTable))
 	for range n {
 		key := u.value(depth + 1)
 		value := u.value(depth + 1)

@@ -56,6 +56,8 @@ func newLocal() *local {
 	return &local{ctx: execute.Ctx{Store: store.New(), MaxValue: 1 << 20}}
 }
 
+func (h *local) UsedKeys() int { return 0 }
+
 func (h *local) Call(args [][]byte) (kv.Reply, error) {
 	h.index++
 	h.ctx.Store.Advance(time.Now().UnixMilli(), h.index)

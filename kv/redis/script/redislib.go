@@ -53,6 +53,7 @@ func (m *machine) call(l *lua.LState, raise bool) int {
 	if err != nil {
 		m.abort(l, err)
 	}
+	m.run.keys.Store(int64(m.host.UsedKeys()))
 	m.reserve(l, sizeOf(&reply))
 	value := m.value(l, reply)
 	return m.answer(l, value, raise && reply.Kind == kv.Error)

@@ -110,7 +110,7 @@ func (m *machine) values(l *lua.LState, replies []kv.Reply) *lua.LTable {
 }
 
 func field(l *lua.LState, name string, v lua.LValue) *lua.LTable {
-	t := l.NewTable()
+	t := l.CreateTable(0, 1) // NewTable allocates room for 64 values
 	t.RawSetString(name, v)
 	return t
 }

@@ -17,6 +17,9 @@ import (
 const (
 	// MaxTime is how long a script may run.
 	MaxTime = 5 * time.Second
+	// TimePerKey is added to MaxTime for each distinct key that a script uses, so that the host's limit on sizes decides
+	// whether a script over a large backlog succeeds, and not the speed of the machine.
+	TimePerKey = 40 * time.Microsecond
 	// MaxGrowth is by how many bytes the process may grow while a script runs. Lua's memory
 	// is the process's, so this is all that can be known of it.
 	MaxGrowth = 256 << 20
@@ -43,6 +46,7 @@ type run struct {
 	cancel       context.CancelCauseFunc
 	sliceExpired atomic.Bool   // set by the timer
 	baseline     atomic.Uint64 // memory in use when it was first measured
+	keys         atomic.Int64  // see TimePerKey
 	holdsSlot    bool          // one of longRunSlots
 	steps        int           // see goOn
 	doneCalls    int           // how often Done was called
@@ -58,7 +62,7 @@ func begin(parent context.Context) *run {
 	r.timer = time.AfterFunc(timeSlice, func() {
 		<-ready
 		switch {
-		case time.Since(start) > MaxTime:
+		case time.Since(start) > MaxTime+time.Duration(r.keys.Load())*TimePerKey:
 			r.cancel(ErrTime)
 		case !r.fits(0):
 			r.cancel(ErrMemory)

@@ -36,7 +36,7 @@ func (s *Store) Clear() {
 	s.fieldExpiries = newFieldExpiries()
 	s.displaced.Clear()
 	if s.deletions != nil {
-		s.deletions.since = s.index
+		s.deletions.since = max(s.deletions.since, s.deletions.written)
 	}
 	s.len, s.hidden, s.collections, s.bytes = 0, 0, 0, 0
 	for slot := range uint16(shard.Slots) {

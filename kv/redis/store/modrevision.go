@@ -31,8 +31,9 @@ const deletionBuckets = 1 << 12
 // deletionTable holds, per hash bucket, the newest log index at which a since deleted key was written. It is local to a
 // replica, and not part of the replicated state.
 type deletionTable struct {
-	since uint64 // log index at which tracking began
-	last  [deletionBuckets]uint64
+	since   uint64 // any key that was written up to this log index may have been deleted unnoticed
+	written uint64 // log index of the newest write
+	last    [deletionBuckets]uint64
 }
 
 // TrackDeletions gives all missing keys the same ModRevision. A transaction that found a key missing then commits if
@@ -56,6 +57,25 @@ func (s *Store) DeleteRevision(key []byte) uint64 {
 		last = max(last, r.changed()) // the key exists, or has expired
 	}
 	return s.stats(slot).era<<eraShift + last
+}
+
+// DeleteMark returns the argument of CreatedSince for a key that is missing now.
+func (s *Store) DeleteMark(key []byte) uint64 {
+	if s.deletions == nil {
+		return s.ModRevision(key)
+	}
+	slot, _ := position(key)
+	return s.stats(slot).era<<eraShift + s.index
+}
+
+// CreatedSince reports whether a key may have existed since DeleteMark returned mark. Unlike a comparison of two
+// results of DeleteRevision, it ignores the deletion of keys that were written before the mark.
+func (s *Store) CreatedSince(key []byte, mark uint64) bool {
+	revision := s.DeleteRevision(key)
+	if s.deletions == nil {
+		return revision != mark
+	}
+	return revision > mark || revision>>eraShift != mark>>eraShift
 }
 
 // recordDeletion notes the removal of a record in the deletionTable.

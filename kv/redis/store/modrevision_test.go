@@ -35,8 +35,15 @@ func TestModRevisionOfMissingKeys(t *testing.T) {
 	if next(2000); s.DeleteRevision(a) != due {
 		t.Error("that it is removed is taken for another change")
 	}
+	s.Set(b, nil, 0)
+	watched := s.DeleteMark(a)
+	next(2000)
+	if s.Clear(); s.CreatedSince(a, watched) {
+		t.Error("the flush of older keys is taken for a change")
+	}
+	s.Set(a, nil, 0)
 	s.Clear()
-	if s.ModRevision(a) != mark || s.DeleteRevision(a) == due {
+	if s.ModRevision(a) != mark || !s.CreatedSince(a, watched) {
 		t.Error("nobody learns that all keys have gone")
 	}
 }

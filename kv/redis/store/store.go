@@ -298,6 +298,9 @@ func (s *Store) put(slot uint16, pos uint64, key, value []byte, kind Kind, expir
 	r, before := tree.setRecord(pos, key, value, kind, expireAt, s.index, version)
 	old = before.find(key)
 	s.logUndo(kind, key, old)
+	if s.deletions != nil {
+		s.deletions.written = max(s.deletions.written, s.index)
+	}
 	var rest chain // the others of its position
 	if len(before) > len(old) {
 		rest = before.without(key)

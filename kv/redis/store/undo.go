@@ -13,7 +13,7 @@ type undoRecord struct {
 type undoLog struct {
 	on        bool
 	records   []undoRecord
-	savepoint int             // from this index on, each key occurs once in records
+	savepoint int             // from this index on, each key occurs once in records, or twice if it is new
 	logged    map[string]bool // the keys since the savepoint, once there are undoScanLimit
 }
 
@@ -82,7 +82,7 @@ func (s *Store) logUndo(kind Kind, key []byte, was record) {
 		for _, x := range u.records[u.savepoint:] {
 			u.logged[undoKey(x.kind, x.key)] = true
 		}
-	} else if n > undoScanLimit {
+	} else if n > undoScanLimit && was != "" { // most new keys are written once, and a second record is harmless
 		u.logged[undoKey(kind, string(key))] = true
 	}
 }

@@ -65,11 +65,12 @@ func (f *Follower) Prepare(batch []Proposal) (send func() (*fsm.Result, error)) 
 	for _, p := range batch {
 		commands += len(p.Ends)
 	}
-	return func() (*fsm.Result, error) { return f.send(term, request, commands) }
+	seq := f.seq
+	return func() (*fsm.Result, error) { return f.send(term, seq, request, commands) }
 }
 
-func (f *Follower) send(term uint64, request []byte, commands int) (*fsm.Result, error) {
-	response, err := f.call(term, request)
+func (f *Follower) send(term, seq uint64, request []byte, commands int) (*fsm.Result, error) {
+	response, err := f.call(term, CallPropose, request)
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +78,7 @@ func (f *Follower) send(term uint64, request []byte, commands int) (*fsm.Result,
 	if err != nil {
 		return nil, kv.Uncertain(err)
 	}
+	f.fetchOverflow(term, seq, result.Replies)
 	moved := false
 	for i := range result.Replies {
 		switch r := &result.Replies[i]; {
@@ -94,7 +96,7 @@ func (f *Follower) send(term uint64, request []byte, commands int) (*fsm.Result,
 }
 
 // call sends a request to the leader, and classifies a failure as definite or UNCERTAIN.
-func (f *Follower) call(term uint64, request []byte) ([]byte, error) {
+func (f *Follower) call(term uint64, method uint8, request []byte) ([]byte, error) {
 	peer := string(f.replica.LeaderPeer())
 	switch {
 	case peer == "":
@@ -106,7 +108,7 @@ func (f *Follower) call(term uint64, request []byte) ([]byte, error) {
 	defer cancel()
 	f.setInflight(term, cancel)
 	defer f.setInflight(0, nil)
-	response, begun, err := f.transport.Propose(ctx, peer, CallPropose, request)
+	response, begun, err := f.transport.Propose(ctx, peer, method, request)
 	remote := transport.RemoteError("")
 	switch {
 	case err == nil:

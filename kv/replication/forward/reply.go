@@ -11,7 +11,7 @@ import (
 // A reply is encoded as its kind (1 byte), then nothing for nil, a varint for an integer or boolean, or a uvarint with
 // the number of bytes or elements that follow. RESP would lose the difference between some kinds.
 
-// MaxReplyBytes bounds the total size of the replies to one forwarded request.
+// MaxReplyBytes bounds the total size of the replies in one response; see overflow.go.
 const MaxReplyBytes = 64 << 20
 
 // ErrReplyTooLarge replaces a reply that would exceed MaxReplyBytes.
@@ -20,11 +20,13 @@ var ErrReplyTooLarge = kv.ReplyError(fmt.Sprintf("UNCERTAIN the command was exec
 
 // AppendReply encodes r. If dst would exceed MaxReplyBytes, it encodes ErrReplyTooLarge instead.
 func AppendReply(dst []byte, r *kv.Reply) []byte {
-	if remainingAfter(r, MaxReplyBytes-len(dst)) < 0 {
+	if !fits(dst, r) {
 		r = new(ErrReplyTooLarge.Reply())
 	}
 	return appendReply(dst, r)
 }
+
+func fits(dst []byte, r *kv.Reply) bool { return remainingAfter(r, MaxReplyBytes-len(dst)) >= 0 }
 
 // remainingAfter returns room minus the encoded size of r, and stops early once that is negative. A reply may reference
 // one large value thousands of times, so it is measured before it is copied.

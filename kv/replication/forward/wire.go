@@ -21,6 +21,7 @@ import (
 const (
 	CallPropose   uint8 = 25 // request -> response
 	CallLeaseKeys uint8 = 27 // lease -> nothing
+	CallOverflow  uint8 = 28 // group (4), sender (8), sequence number (8) -> the next replies that its response lacked
 )
 
 // flagNeeded, the lowest bit of the flags, is Proposal.Needed. The highest is Proposal.Worker, and the others hold the

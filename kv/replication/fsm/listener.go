@@ -14,6 +14,8 @@ type Listener interface {
 	// BeginEntry precedes the changes of an entry. answers is true on the one replica that replies to the entry's
 	// clients.
 	BeginEntry(answers bool)
+	// EndEntry follows the changes of an entry.
+	EndEntry()
 	// BeginCommand precedes the changes of a command. spec is nil unless it is a data command; it may still contain
 	// some, as a transaction does. by is the Author of its group.Proposal.
 	BeginCommand(spec *command.Spec, args [][]byte, by any)

@@ -19,6 +19,8 @@ type recordingListener struct {
 
 func (h *recordingListener) note(what ...any) { h.lines = append(h.lines, fmt.Sprint(what...)) }
 
+func (h *recordingListener) EndEntry() {}
+
 func (h *recordingListener) BeginEntry(answers bool) {
 	if answers {
 		h.note("answers")

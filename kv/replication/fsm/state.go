@@ -81,6 +81,7 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 	}
 	if s.live != nil {
 		s.live.BeginEntry(wanted)
+		defer s.live.EndEntry()
 	}
 	due, any := s.store.NextDeadline()
 	s.expired = s.store.Advance(e.Clock, index)

@@ -54,6 +54,8 @@ func ServeCall(ctx context.Context, replica func(group uint32) *Group, method ui
 		return json.Marshal(ReplicaIDs(servers))
 	case forward.CallPropose:
 		return g.serveForwarded(ctx, payload)
+	case forward.CallOverflow:
+		return g.overflow.Serve(payload)
 	case forward.CallLeaseKeys:
 		return nil, g.serveLease(ctx, payload)
 	case CallTurn:

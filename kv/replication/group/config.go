@@ -115,6 +115,8 @@ type Config struct {
 	// Room waits for a bounded time until the node has memory for more; false: it has none. This node asks it
 	// itself for its own clients. Nil: there always is.
 	Room func(context.Context) bool
+	// FreeMemory returns the bytes that a write may add, which are negative beyond the limit. Nil: there is no limit.
+	FreeMemory func() int64
 	// Limits returns the memory that commands may use now. Nil: the defaults of package agreed.
 	Limits func() execute.Usage
 

@@ -115,7 +115,7 @@ func (g *Group) serveForwarded(ctx context.Context, payload []byte) ([]byte, err
 		p := &batch[i]
 		g.countForwarded(p)
 		for j := range p.Replies {
-			response = forward.AppendReply(response, &p.Replies[j])
+			response = g.overflow.AppendReply(response, &request, &p.Replies[j])
 		}
 	}
 	return response, nil

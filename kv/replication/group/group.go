@@ -75,6 +75,7 @@ type Group struct {
 	diverged atomic.Pointer[error]
 	publish  chan struct{} // has room for one, see Publish
 	fence    forward.Fence
+	overflow forward.Overflow
 	lease    keyLease
 	asked    atomic.Int64              // when another replica last asked for a read index, Unix time in ns
 	time     atomic.Pointer[groupTime] // while another replica leads; nil: it has told none

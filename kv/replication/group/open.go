@@ -181,7 +181,7 @@ func (g *Group) startRaft() error {
 func (g *Group) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
-	g.proposer = newProposer(&proposer{timeout: proposeTimeout, term: g.Term, to: &entryBuilder{
+	g.proposer = newProposer(&proposer{timeout: proposeTimeout, term: g.Term, freeMemory: g.config.FreeMemory, to: &entryBuilder{
 		limits: g.entryLimits,
 		apply: func(entry []byte, traced bool, timeout time.Duration) raft.ApplyFuture {
 			claim := raftlog.Claim

@@ -137,19 +137,6 @@ func (p *Proposal) mayGoOn() bool {
 	return frees && err == nil
 }
 
-// drains reports whether the commands may be executed at full memory because they work a queue off.
-func (p *Proposal) drains() bool {
-	if p.Worker {
-		return true
-	}
-	all := true
-	err := fsm.EachCommand(p.Commands, func(args [][]byte) {
-		spec := command.Lookup(args[0])
-		all = all && spec != nil && (spec.Parse(args).Unwrap().Spec.Moves() || onlyFrees(args))
-	})
-	return all && err == nil
-}
-
 // onlyFrees tells whether a command, or all that are in it, takes no room.
 func onlyFrees(args [][]byte) bool {
 	if strings.EqualFold(string(args[0]), command.ExecName) {

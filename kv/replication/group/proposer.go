@@ -46,9 +46,10 @@ var writeRule = timing.GatherRule{Prompt: 2, Patience: 3, Share: 1, Most: 256}
 // several in flight, throughput was a third (docs/internals/replication.md, "The
 // proposer").
 type proposer struct {
-	to      proposalSink
-	timeout time.Duration // after which those whose outcome is not known are told so
-	term    func() uint64 // in which this replica serves as leader; nil: that does not matter
+	to         proposalSink
+	timeout    time.Duration // after which those whose outcome is not known are told so
+	term       func() uint64 // in which this replica serves as leader; nil: that does not matter
+	freeMemory func() int64  // see Config.FreeMemory
 
 	mu     sync.Mutex
 	queue  []*Proposal
@@ -171,7 +172,7 @@ func (q *proposer) run() {
 				}
 			}
 			q.flight <- struct{}{}
-			if batch = q.dropStale(batch); len(batch) > 0 {
+			if batch = q.dropOversized(q.dropStale(batch)); len(batch) > 0 {
 				q.submit(batch)
 			}
 			<-q.flight

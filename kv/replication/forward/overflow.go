@@ -1,0 +1,106 @@
+package forward
+
+import (
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"raftkv/kv"
+)
+
+// The replies to a batch may exceed MaxReplyBytes although each is much smaller, as when many workers pop large jobs.
+// The response then has ErrReplyTooLarge in place of some. The leader keeps these, and the follower fetches them with
+// CallOverflow. If either runs an older release, or the fetch fails, ErrReplyTooLarge reaches the client.
+
+const (
+	// overflowTimeout is how long the leader keeps replies that the follower does not fetch.
+	overflowTimeout = 10 * time.Second
+	// MaxBatchReplyBytes bounds the replies that a follower fetches for one batch.
+	MaxBatchReplyBytes = 16 * MaxReplyBytes
+)
+
+// Overflow holds the leader's replies that did not fit into their responses. The zero value is ready.
+type Overflow struct {
+	mu       sync.Mutex
+	bySender map[uint64]*keptReplies // a sender has one request in flight
+}
+
+type keptReplies struct {
+	seq     uint64
+	replies []kv.Reply
+	expiry  *time.Timer
+}
+
+// AppendReply adds a reply to the response to a request, and keeps it if it does not fit.
+func (o *Overflow) AppendReply(response []byte, to *Request, r *kv.Reply) []byte {
+	if fits(response, r) {
+		return appendReply(response, r)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	sender := to.Sender
+	kept := o.bySender[sender]
+	if kept == nil || kept.seq < to.Seq {
+		if o.bySender == nil {
+			o.bySender = make(map[uint64]*keptReplies)
+		}
+		kept = &keptReplies{seq: to.Seq}
+		kept.expiry = time.AfterFunc(overflowTimeout, func() {
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			if o.bySender[sender] == kept {
+				delete(o.bySender, sender)
+			}
+		})
+		o.bySender[sender] = kept
+	}
+	if kept.seq == to.Seq { // otherwise the sender has given up on the request
+		kept.replies = append(kept.replies, *r)
+	}
+	return appendReply(response, new(ErrReplyTooLarge.Reply()))
+}
+
+// Serve answers a payload of CallOverflow without its group ID. Each reply is sent once, and at least one in a call.
+func (o *Overflow) Serve(payload []byte) (response []byte, err error) {
+	if len(payload) != 16 {
+		return nil, errors.New("further replies: 20 bytes expected")
+	}
+	sender, seq := binary.BigEndian.Uint64(payload), binary.BigEndian.Uint64(payload[8:])
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	kept := o.bySender[sender]
+	if kept == nil || kept.seq != seq {
+		return nil, errors.New("the replies are not kept")
+	}
+	for len(kept.replies) > 0 && (response == nil || fits(response, &kept.replies[0])) {
+		response = AppendReply(response, &kept.replies[0])
+		kept.replies = kept.replies[1:]
+	}
+	if len(kept.replies) == 0 {
+		kept.expiry.Stop()
+		delete(o.bySender, sender)
+	}
+	return response, nil
+}
+
+// fetchOverflow replaces each ErrReplyTooLarge among the replies to request seq with the reply that the leader kept.
+func (f *Follower) fetchOverflow(term, seq uint64, replies []kv.Reply) {
+	var rest []byte
+	received := MaxReplyBytes
+	for i := range replies {
+		if replies[i].Kind != kv.Error || string(replies[i].Str) != string(ErrReplyTooLarge) {
+			continue
+		}
+		if len(rest) == 0 && received < MaxBatchReplyBytes {
+			rest, _ = f.call(term, CallOverflow, appendHeader(nil, f.replica.ID(), f.id, seq)) // nil does not decode
+			received += len(rest)
+		}
+		var r kv.Reply
+		var ok bool
+		if rest, ok = ReadReply(rest, &r); !ok {
+			return
+		}
+		replies[i] = r
+	}
+}
