@@ -198,6 +198,7 @@ func (o *serveOptions) add(f *pflag.FlagSet) {
 	f.StringVar(&c.Listen, "listen", "", "host to listen on, such as 0.0.0.0 in a container or behind NAT; default: the hosts of the node's addresses")
 	f.StringVar(&c.AnnounceRedis, "announce-redis", "", "address that nodes give to clients instead of --redis, behind NAT or mapped ports")
 	f.StringVar(&c.AnnounceHTTP, "announce-http", "", "the same for --http")
+	f.StringVar(&c.AnnounceStandalone, "announce-standalone", "", "the same for --standalone-addr and Sentinel clients")
 	f.StringVar(&c.AnnouncePeer, "announce-peer", "", "the same for --peer and other nodes")
 	f.BoolVar(&c.Bootstrap, "bootstrap", false, "begin a new cluster with this node")
 	f.StringVar(&o.first.path, "restore", "", "with --bootstrap: begin with the keys of this backup, or another file that 'raftkv restore' takes")

@@ -76,9 +76,12 @@ func (c *Config) listenAt(addr string) string {
 	return net.JoinHostPort(cmp.Or(c.Listen, host), port)
 }
 
-// announcedStandalone returns the standalone address for Sentinel clients, or "". A wildcard host, and the host that the
-// Redis port binds, are replaced by the announced host of the Redis port.
+// announcedStandalone returns the standalone address for Sentinel clients, or "". By default a wildcard host, and the
+// host that the Redis port binds, are replaced by the announced host of the Redis port.
 func (c *Config) announcedStandalone() string {
+	if c.AnnounceStandalone != "" {
+		return c.AnnounceStandalone
+	}
 	host, port, err := net.SplitHostPort(c.Standalone)
 	if err != nil {
 		return ""

@@ -122,6 +122,8 @@ type Config struct {
 	// Standalone is an address for clients that know nothing of clusters: there the node is one server that
 	// has all keys. Empty: there is none.
 	Standalone string
+	// AnnounceStandalone is given to Sentinel clients instead of Standalone; empty: see announcedStandalone.
+	AnnounceStandalone string
 	// Failpoint, if set, stops migrations that this node drives before the steps of
 	// these names (a,b) until a file allows them to go on: see package migration. For tests.
 	Failpoint string
@@ -224,6 +226,9 @@ func (c *Config) fill() error {
 		if err := c.checkAddr("--listen: --standalone-addr", c.listenAt(c.Standalone)); err != nil {
 			return err
 		}
+	}
+	if _, _, err := net.SplitHostPort(c.AnnounceStandalone); c.AnnounceStandalone != "" && (err != nil || c.Standalone == "") {
+		return errors.New("--announce-standalone takes host:port, and needs --standalone-addr")
 	}
 	return c.checkReplica()
 }

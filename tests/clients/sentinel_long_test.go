@@ -146,6 +146,7 @@ func startSentinelWriters(t *testing.T, addrs []string) []*sentinelWriter {
 	writers := []*sentinelWriter{first}
 	for name, program := range map[string][]string{
 		"redis-py": {"/usr/bin/python3", "testdata/sentinel/redis-py.py"}, // Debian's packages belong to Debian's Python
+		"phpredis": {"php", "-d", "display_errors=stderr", "testdata/sentinel/phpredis.php"},
 		"redis-rb": {"ruby", "testdata/sentinel/redis-rb.rb"},
 	} {
 		w := &sentinelWriter{name: name}

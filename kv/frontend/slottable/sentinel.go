@@ -59,7 +59,7 @@ func (ro *Routes) sentinelLeader(t *table) (node string, electing bool) {
 	case g == nil:
 		return "", false
 	case g.Leader() == "":
-		return "", g.Settling()
+		return "", g.Settling() && !g.Isolated()
 	}
 	node = ro.Cluster.LeaderOf(id)
 	return node, node == ""

@@ -183,6 +183,13 @@ func (g *Group) Settling() bool {
 	return (leader == "" || leader == g.config.Replica) && now.UnixNano()-g.led.Load() < int64(g.config.Timing.settling()+4*g.jitter.delay(g.config.Timing, now))
 }
 
+// Isolated reports whether the replica has no leader and its node receives nothing. Settling lasts up to four times as
+// long after late heartbeats, but a merely slow cluster exchanges votes meanwhile.
+func (g *Group) Isolated() bool {
+	t := g.config.Timing
+	return time.Now().UnixNano()-g.led.Load() > int64(t.Heartbeat) && g.config.Transport.Node().Silence() > t.settling()
+}
+
 // whyNotServing is the definite error for a request to a replica that does not
 // serve as leader.
 func (g *Group) whyNotServing() kv.ReplyError {

@@ -16,6 +16,23 @@ type traffic struct {
 
 func (t *Transport) recordReceived(f *traffic) { f.lastReceived.Store(int64(time.Since(t.began))) }
 
+// Silence returns the time since the last message from any other node, or 0 if none has ever arrived.
+func (t *Transport) Silence() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var last int64
+	for _, out := range t.peers {
+		last = max(last, out.traffic.lastReceived.Load())
+	}
+	for _, in := range t.callers {
+		last = max(last, in.lastReceived.Load())
+	}
+	if last == 0 {
+		return 0
+	}
+	return time.Since(t.began) - time.Duration(last)
+}
+
 // Peer returns the message statistics for a node.
 func (t *Transport) Peer(node, addr string) wire.PastPeer {
 	t.mu.Lock()

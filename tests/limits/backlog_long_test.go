@@ -1,0 +1,107 @@
+//go:build long
+
+package limits
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
+	"raftkv/tests/cluster"
+)
+
+// The default limits admit the bulk work of queue libraries. The scripts do what the libraries' do.
+func TestBulkWorkFitsTheDefaults(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Flags: []string{cluster.Steady}})
+	conn := dial(t, c)
+	want := func(what string, n int, args ...string) {
+		t.Helper()
+		if r := do(t, conn, args...); r.Kind == kv.Error || int(r.Int)+len(r.Elems) != n {
+			t.Errorf("%s: %d, %d elements, %.200q; want %d", what, r.Int, len(r.Elems), r.Str, n)
+		}
+	}
+	numbered := func(n int, format string, command ...string) []string {
+		for i := range n {
+			command = append(command, strings.Fields(fmt.Sprintf(format, i))...)
+		}
+		return command
+	}
+
+	const due = 15_000
+	want("delayed jobs", due, numbered(due, "1 %0800d", "ZADD", "delayed")...)
+	want("Laravel moves all due jobs", due, "EVAL", `local jobs = redis.call('zrangebyscore', KEYS[1], '-inf', 1)
+		redis.call('zremrangebyrank', KEYS[1], 0, #jobs - 1)
+		for i = 1, #jobs, 100 do redis.call('rpush', KEYS[2], unpack(jobs, i, math.min(i + 99, #jobs))) end
+		return redis.call('llen', KEYS[2])`, "2", "delayed", "ready")
+
+	const finished = 36_000
+	want("finished jobs", finished, "EVAL", `for i = 1, ARGV[1] do
+			redis.call('hset', 'job:' .. i, 'data', '{}')
+			redis.call('zadd', KEYS[1], i, i)
+		end
+		return redis.call('zcard', KEYS[1])`, "1", "completed", strconv.Itoa(finished))
+	want("BullMQ removes all but 100", finished-100, "EVAL", `for _, id in ipairs(redis.call('zrevrange', KEYS[1], 100, -1)) do
+			local job = 'job:' .. id
+			redis.call('del', job, job .. ':logs', job .. ':dependencies', job .. ':processed', job .. ':failed', job .. ':unsuccessful')
+		end
+		return redis.call('zremrangebyrank', KEYS[1], 0, -101)`, "1", "completed")
+
+	const keys = 250_000
+	want("a script of small keys", keys, "EVAL", "for i = 0, ARGV[1] - 1 do redis.call('set', 'key:' .. i, i) end return ARGV[1] + 0",
+		"0", strconv.Itoa(keys))
+	want("MGET", 60_000, numbered(60_000, "key:%d", "MGET")...)
+	want("DEL", keys, numbered(keys, "key:%d", "DEL")...)
+	want("SADD", 300_000, numbered(300_000, "user:%09d", "SADD", "ids")...)
+
+	transaction := [][]string{{"MULTI"}}
+	for i := range 3000 {
+		transaction = append(transaction, []string{"SET", strconv.Itoa(i), strings.Repeat("x", 5000)})
+	}
+	if err := conn.SendAll(transaction); err != nil {
+		t.Fatal(err)
+	}
+	for range transaction {
+		if r, err := conn.Receive(); err != nil || r.Kind == kv.Error {
+			t.Fatalf("%v, %v", r, err)
+		}
+	}
+	want("a pipeline of redis-py", 3000, "EXEC")
+}
+
+// Values of the default size limit survive a migration, a backup and a restore.
+func TestLargestDefaultValuesMove(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Flags: []string{cluster.Steady}})
+	noise := make([]byte, limits.DefaultMaxValue)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	value, conn := string(noise), dial(t, c)
+	for _, write := range [][]string{{"SET", "string", value}, {"RPUSH", "list", "first", value}, {"HSET", "hash", value, value}} {
+		if r := do(t, conn, write...); r.Kind == kv.Error {
+			t.Fatalf("%s: %s", write[0], r.Str)
+		}
+	}
+	check := func(when string, c *cluster.Cluster) {
+		client := c.Client()
+		defer client.Close()
+		for _, read := range [][]string{{"GET", "string"}, {"LINDEX", "list", "1"}, {"HGET", "hash", value}} {
+			if r, err := client.Must(read...); err != nil || string(r.Str) != value {
+				t.Errorf("%s, %s returns %d bytes: %.200v", when, read[0], len(r.Str), err)
+			}
+		}
+	}
+	at := c.At("n1").HTTP
+	cluster.RunWithRetries(t, "balance", "off", "--addr", at)
+	cluster.Must(t, "group", "add", "--yes", "--addr", at)
+	cluster.Must(t, "slots", "move", "--slots", "0-16383", "--to", "2", "--addr", at)
+	check("after a migration", c)
+
+	file := filepath.Join(t.TempDir(), "backup")
+	cluster.Must(t, "backup", file, "--addr", at)
+	other := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 2, Flags: []string{cluster.Steady}})
+	cluster.Must(t, "restore", file, "--addr", other.At("n1").HTTP)
+	check("after a restore", other)
+}
