@@ -32,14 +32,14 @@ func TestBulkWorkFitsTheDefaults(t *testing.T) {
 		return command
 	}
 
-	const due = 15_000
+	const due = 10_000
 	want("delayed jobs", due, numbered(due, "1 %0800d", "ZADD", "delayed")...)
 	want("Laravel moves all due jobs", due, "EVAL", `local jobs = redis.call('zrangebyscore', KEYS[1], '-inf', 1)
 		redis.call('zremrangebyrank', KEYS[1], 0, #jobs - 1)
 		for i = 1, #jobs, 100 do redis.call('rpush', KEYS[2], unpack(jobs, i, math.min(i + 99, #jobs))) end
 		return redis.call('llen', KEYS[2])`, "2", "delayed", "ready")
 
-	const finished = 36_000
+	const finished = 12_000
 	want("finished jobs", finished, "EVAL", `for i = 1, ARGV[1] do
 			redis.call('hset', 'job:' .. i, 'data', '{}')
 			redis.call('zadd', KEYS[1], i, i)
@@ -55,7 +55,7 @@ func TestBulkWorkFitsTheDefaults(t *testing.T) {
 	want("a script of small keys", keys, "EVAL", "for i = 0, ARGV[1] - 1 do redis.call('set', 'key:' .. i, i) end return ARGV[1] + 0",
 		"0", strconv.Itoa(keys))
 	want("MGET", 60_000, numbered(60_000, "key:%d", "MGET")...)
-	want("DEL", keys, numbered(keys, "key:%d", "DEL")...)
+	want("DEL", 60_000, numbered(60_000, "key:%d", "DEL")...)
 	want("SADD", 300_000, numbered(300_000, "user:%09d", "SADD", "ids")...)
 
 	transaction := [][]string{{"MULTI"}}

@@ -218,7 +218,7 @@ func (b *Inbox) ReadBuffer() []byte {
 
 // Widen makes the next ReadBuffer n bytes large if the last read has filled the buffer. It is for commands that gain
 // much from being executed together.
-func (b *Inbox) Widen(n int) { b.wanted = n }
+func (b *Inbox) Widen(n int) { b.wanted = max(b.wanted, n) }
 
 // CommitRead records that n bytes were read into ReadBuffer, and reports whether that filled it.
 func (b *Inbox) CommitRead(n int) (full bool) {

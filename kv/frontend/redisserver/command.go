@@ -240,6 +240,7 @@ func (t *turn) write(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	t.add(step{spec: cmd.Spec, slot: cmd.Slot, run: r, at: len(r.proposal.Ends)})
 	r.proposal.Add(raw)
 	r.proposal.Author = t.conn.author()
+	t.conn.inbox.Widen(writeBufferBytes)
 	return true
 }
 

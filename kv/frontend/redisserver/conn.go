@@ -23,6 +23,9 @@ import (
 const (
 	maxTurnCommands = 1024
 	maxTurnBytes    = 256 << 10
+	// writeBufferBytes is the input buffer of a client whose pipelined writes fill the smallest one. Each turn waits for
+	// a log entry.
+	writeBufferBytes = 64 << 10
 )
 
 // conn is one client. Only the goroutine that runs its turn may touch it. Entry and the atomic

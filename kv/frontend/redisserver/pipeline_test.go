@@ -37,6 +37,7 @@ func TestPipelinesShareEntries(t *testing.T) {
 		for key, unit := range map[string][]string{
 			"scripts":      {incrScript + "scripts"},
 			"transactions": {"MULTI", "INCR|transactions", "EXEC"},
+			"writes":       {"SET|writes|" + strings.Repeat("v", 2000), "STRLEN|writes", "INCR|{writes}n"},
 			"both":         {"MULTI", incrScript + "both", "EXEC"},
 		} {
 			var commands []string

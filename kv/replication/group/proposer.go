@@ -236,6 +236,7 @@ func (q *proposer) expect(n int) {
 
 // submit has a batch executed, waits for its outcome and answers.
 func (q *proposer) submit(batch []*Proposal) {
+	timeout := q.timeoutOf(batch)
 	way := q.to.send(batch)
 	// submit does not return before there is an outcome, and so outlasts the goroutine;
 	// whoever closes the group waits for run.
@@ -247,7 +248,7 @@ func (q *proposer) submit(batch []*Proposal) {
 		outcome <- err
 	}()
 
-	timer := time.NewTimer(q.timeout)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case err := <-outcome:
@@ -265,6 +266,13 @@ func (q *proposer) submit(batch []*Proposal) {
 		fail(batch, kv.Uncertain(context.DeadlineExceeded))
 		q.outlast(outcome)
 	}
+}
+
+// timeoutOf returns how long the clients of a batch wait for its outcome. A command of many small elements takes seconds
+// to apply, and must not end with UNCERTAIN for that.
+func (q *proposer) timeoutOf(batch []*Proposal) time.Duration {
+	const perMiB = time.Second
+	return q.timeout + time.Duration(max(len(batch[0].Commands)-maxEntryBytes, 0)>>20)*perMiB // a large proposal is alone
 }
 
 // outlast waits for the outcome of an entry whose clients have been answered.

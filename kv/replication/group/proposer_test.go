@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -238,6 +239,21 @@ func proposerTimesOut(t *testing.T) {
 	again.Wait()
 	if string(again.Replies[0].Str) != "again" {
 		t.Errorf("afterwards: %s", again.Replies[0].Str)
+	}
+}
+
+func TestLargeProposalGetsMoreTime(t *testing.T) { synctest.Test(t, testLargeProposalGetsMoreTime) }
+
+func testLargeProposalGetsMoreTime(t *testing.T) {
+	s := newStub()
+	q := startProposer(t, s, proposeTimeout)
+	large := proposal(strings.Repeat("x", maxEntryBytes+2<<20))
+	q.propose(large)
+	<-s.arrived
+	time.Sleep(proposeTimeout + time.Second)
+	s.release <- nil
+	if large.Wait(); large.Replies[0].Kind == kv.Error {
+		t.Errorf("%s", large.Replies[0].Str)
 	}
 }
 
