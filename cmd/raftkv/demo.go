@@ -162,15 +162,6 @@ func startDemo(ctx context.Context, c *localcluster.Cluster) error {
 	if err := c.Standalone(0); err != nil {
 		return err
 	}
-	nodes, err := c.Nodes()
-	if err != nil {
-		return err
-	}
-	for _, n := range nodes {
-		if err := c.SetFlagsOf(n.ID, append(demo.SnapshotFlags(n.ID), spec.Flags...)); err != nil {
-			return err
-		}
-	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	_, err = c.BringUp(ctx, nil, (*localcluster.Node).Ready, nil)

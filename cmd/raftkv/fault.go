@@ -34,6 +34,7 @@ The same lines can be sent as the Redis command RAFTKV.FAULT, "RAFTKV.FAULT CUT 
 n2 FOR 10s", and over HTTP: curl -d '{"fault":"cut n1 n2","for":"10s"}'
 http://127.0.0.1:8001/v1/faults; DELETE heals, GET lists.`,
 		Example: `  raftkv fault isolate-leader --for 10s
+  raftkv fault kill leader 2    # the node that leads group 2; without a number, group 1
   raftkv fault cut n1 n2 one-way
   raftkv fault slow-fsync n2 200ms --for 1m
   raftkv fault lose-reply INCR once
@@ -64,7 +65,17 @@ func newFaultKind(k faultinject.Help) *cobra.Command {
 		Short:   strings.ToUpper(k.Meaning[:1]) + k.Meaning[1:],
 		Example: fmt.Sprintf("  raftkv fault %s\n  raftkv fault %s --for 10s", k.Example, k.Example),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f, err := faultinject.ParseWords(append([]string{string(k.Kind)}, args...))
+			words := append([]string{string(k.Kind)}, args...)
+			if slices.ContainsFunc(args, func(w string) bool { return strings.EqualFold(w, "leader") }) {
+				c, err := o.cluster(cmd)
+				if err == nil {
+					words, err = c.ResolveLeader(cmd.Context(), words)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			f, err := faultinject.ParseWords(words)
 			if err != nil {
 				return misuse{err}
 			}

@@ -32,6 +32,8 @@ func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
 	if got := read(t, nodesOf(t, data)[1].HTTP, "a"); got != "1" {
 		t.Errorf("a is %q", got)
 	}
+	soon(t, []string{"pause: n"}, "fault", "pause", "leader", "2", "--data", data)
+	want(t, 0, []string{"runs again"}, "fault", "heal", "--data", data)
 	// A majority may be killed: that can be undone.
 	want(t, 0, nil, "fault", "kill", "n1", "n2", "--data", data)
 	want(t, exitFailure, []string{"these do not answer: n1, n2", "up --detach"}, "balance", "off", "--data", data)

@@ -235,7 +235,7 @@ func (p *nodePage) make(id, addr string, names []string, stopping <-chan struct{
 		c.Local, c.Command = local, (&localCluster{data: local.Dir()}).command
 	}
 	p.console = console.New(console.Options{Local: c.Local, Addrs: []string{addr}, Web: c.Web, Password: c.Password})
-	on := controls.Options{Cluster: c, Console: p.console}
+	on := controls.Options{Cluster: c, Node: id, Console: p.console}
 	if c.Local != nil {
 		on.DetachedCommand = func(words ...string) *exec.Cmd { return command(c.Password, append(words, "--data", c.Local.Dir())...) }
 	}

@@ -360,11 +360,24 @@ func (o *upOptions) greet(ctx context.Context, out io.Writer, c *localcluster.Cl
 	}
 	if o.detach {
 		fmt.Fprintf(out, "Stop it with:  %s\n", o.command("down"))
-		fmt.Fprintf(out, "Watch it, and break it, at http://%s\n", first.HTTP)
+		fmt.Fprintf(out, "Watch it, and break it, at http://%s\n", o.pageNode(ctx, nodes).HTTP)
 	} else {
 		fmt.Fprintln(out, "Ctrl-C stops it and keeps the data.")
 	}
 	return nil
+}
+
+// pageNode returns the node whose page to recommend. That is the last one, because the examples kill the first, unless
+// it leads every group: "Kill the leader" could then not spare it.
+func (o *upOptions) pageNode(ctx context.Context, nodes []localcluster.Node) localcluster.Node {
+	var status wire.Status
+	to := &operate.Target{Addrs: o.addrs, Web: o.web(), Password: o.password, Command: o.command}
+	_, _ = to.Fetch(ctx, "/v1/status", &status) // without it, any node will do
+	last := nodes[len(nodes)-1]
+	if slices.ContainsFunc(status.Groups, func(g wire.GroupStatus) bool { return g.ID != shard.Controller && g.Leader != last.ID }) {
+		return last
+	}
+	return nodes[max(0, len(nodes)-2)]
 }
 
 // groups counts those that share the slots now: some may have come or gone since the cluster began.

@@ -70,7 +70,7 @@ func (n *Node) logEvent(e wire.Event) {
 	switch {
 	case e.Kind == wire.EventFault:
 		return // it stands in the log of the node that has it
-	case e.Kind == wire.EventLeader || e.Kind == wire.EventLetLead:
+	case e.Kind == wire.EventLeader || e.Kind == wire.EventLetLead || e.Kind == wire.EventLetLeadFailed:
 		topic = eventlog.TopicLeadership
 	case strings.Contains(string(e.Kind), "migration"):
 		topic = eventlog.TopicMigration

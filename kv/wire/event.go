@@ -37,12 +37,13 @@ type EventKind string
 
 // The kinds of events that are no change of the map.
 const (
-	EventLeader  EventKind = "leader"           // another leader, or another term
-	EventLetLead EventKind = "let-lead"         // the balancer wants another leader
-	EventSilent  EventKind = "node-silent"      // a node does not answer
-	EventAnswers EventKind = "node-answers"     // it does again
-	EventMoving  EventKind = "migration-moving" // how far a migration is that takes long
-	EventFault   EventKind = "fault"            // a fault that was ordered begins or ends
+	EventLeader        EventKind = "leader"           // another leader, or another term
+	EventLetLead       EventKind = "let-lead"         // the balancer wants another leader
+	EventLetLeadFailed EventKind = "let-lead-failed"  // the transfer of leadership failed
+	EventSilent        EventKind = "node-silent"      // a node does not answer
+	EventAnswers       EventKind = "node-answers"     // it does again
+	EventMoving        EventKind = "migration-moving" // how far a migration is that takes long
+	EventFault         EventKind = "fault"            // a fault that was ordered begins or ends
 )
 
 // String returns the text with its reason.

@@ -49,6 +49,19 @@ type PastGroup struct {
 	Keys    int64  `json:"keys"`
 	// Terms says in which terms its newest entries were written, oldest first.
 	Terms []TermStart `json:"terms"`
+	// Snapshot is the newest one, whether the replica wrote or received it.
+	Snapshot SnapshotStatus `json:"snapshot"`
+	// ReceivedMS is when the replica last installed a snapshot from a leader; 0: not since it was opened.
+	ReceivedMS int64 `json:"received_ms,omitempty"`
+	// Replay is nil until the replica has rebuilt its state after it was opened.
+	Replay *Replay `json:"replay,omitempty"`
+}
+
+// Replay is the work with which a replica rebuilt its state from its own files. The times exclude waits for a leader.
+type Replay struct {
+	RestoreUS int64  `json:"restore_us"` // loading the snapshot; 0: there was none
+	Entries   uint64 `json:"entries"`    // after the snapshot
+	ApplyUS   int64  `json:"apply_us"`   // reading and applying these entries
 }
 
 // TermStart is where the entries of a term begin in a log.

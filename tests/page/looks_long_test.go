@@ -47,6 +47,9 @@ func TestPhone(t *testing.T) {
 		if tell[bool](p, `(h => h.scrollHeight > h.clientHeight + 2)(document.querySelector('h1'))`) {
 			t.Errorf("%s: the sentence is cut", name)
 		}
+		if tell[bool](p, `document.querySelector('.buttons').getBoundingClientRect().bottom > innerHeight`) {
+			t.Errorf("%s: the buttons are below the first screen", name)
+		}
 		p.picture(name + "-phone")
 		if top := tell[float64](p, `document.querySelector('.buttons').scrollIntoView(), document.querySelector('h1').getBoundingClientRect().top`); top < 0 {
 			t.Errorf("%s: whoever presses a button does not see the sentence", name)
@@ -58,16 +61,20 @@ func TestLooksOfTabs(t *testing.T) {
 	b := browser(t)
 	url := serve(t, play(t, "killed"), page.Options{}).URL
 	p := open(t, b, url+"/#span=600", "800x600", "light")
-	for _, tab := range []string{"slots", "keys", "events", "console"} {
-		p.click("#tab-" + tab)
-		for _, size := range []string{"1280x720", "1024x640"} {
-			p.show(size, "light")
-			p.wait(drawn)
-			p.wait(`document.querySelector('#tab-` + tab + `[aria-selected=true]')`)
-			p.wait(`document.querySelector('[role=tabpanel]').childElementCount && !document.body.innerText.includes('asking where')`)
-			p.fits()
-			p.picture("tab-" + tab + "-" + size)
-		}
+	for _, x := range []struct{ tab, size, says string }{
+		{"snapshots", "1280x720", "3,728 entries replayed 0.62 s"}, {"snapshots", "1024x640", "20 times as fast: 31 ms instead of 0.62 s"},
+		{"load", "1280x720", "92% 36%"}, {"load", "1024x640", "group 2 → 3 n2 has more load than n3"},
+		{"slots", "1024x640", ""}, {"keys", "1024x640", "900 a second"},
+		{"events", "1024x640", "n1 killed"}, {"console", "1024x640", "GET a"},
+	} {
+		p.show(x.size, "light")
+		p.wait(drawn)
+		p.click("#tab-" + x.tab)
+		p.wait(`document.querySelector('#tab-` + x.tab + `[aria-selected=true]')`)
+		p.wait(`document.querySelector('[role=tabpanel]').childElementCount && !document.body.innerText.includes('asking where')`)
+		p.sees(x.says)
+		p.fits()
+		p.picture("tab-" + x.tab + "-" + x.size)
 	}
 }
 

@@ -77,6 +77,8 @@ func TestTextIsNeverMarkup(t *testing.T) {
 	p.wait(fmt.Sprintf(whole, "h1"))
 	p.click("#tab-events")
 	p.wait(fmt.Sprintf(whole, ".events"))
+	p.click("#tab-load")
+	p.wait(fmt.Sprintf(whole, ".says"))
 	p.click("#tab-keys")
 	p.wait(fmt.Sprintf(whole, ".keys"))
 	p.click(".check .link")

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -94,6 +95,9 @@ func TestRandomClicks(t *testing.T) {
 	// What is broken still ends by itself, or by those who undo it.
 	cluster.Eventually(t, "all to be well", func() error {
 		now := j.last()
+		if x := now.SnapshotRun; x != nil && x.Running {
+			return errors.New(x.Text)
+		}
 		for _, b := range now.Faults {
 			if b.ToMS == 0 {
 				return fmt.Errorf("%s is broken: %s", b.ID, b.Text)
@@ -120,7 +124,8 @@ func TestRandomClicks(t *testing.T) {
 // clickSomewhere does what a person might who has no plan.
 func (p *tab) clickSomewhere(chance *rand.Rand) {
 	p.t.Helper()
-	const find = `[...document.querySelectorAll('button, a[href^="#"], .link, canvas, input, [role=tab]')].map(e => {
+	// A new node would take ports that the test has not reserved.
+	const find = `[...document.querySelectorAll('button:not([data-button=add]), a[href^="#"], .link, canvas, input, [role=tab]')].map(e => {
 		const b = e.getBoundingClientRect();
 		return [b.left + b.width * Math.random(), b.top + b.height * Math.random(), e.dataset.button ? 1 : 0, b.width * b.height];
 	}).filter(b => b[3] > 0 && b[0] > 0 && b[1] > 0 && b[0] < innerWidth && b[1] < innerHeight)`

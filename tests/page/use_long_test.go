@@ -108,12 +108,12 @@ func TestView(t *testing.T) {
 	p := open(t, b, url, "1280x720", "light")
 	p.click("#tab-logs")
 	p.keys(kb.ArrowRight)
-	p.wait(`document.activeElement.id === 'tab-slots' && location.hash.includes('tab=slots')`)
+	p.wait(`document.activeElement.id === 'tab-snapshots' && location.hash.includes('tab=snapshots')`)
 	p.click(".choice button:last-child")
 	p.sees("The last 10 minutes")
 	p = open(t, b, url+"/"+tell[string](p, "location.hash"), "1280x720", "light")
 	p.sees("The last 10 minutes")
-	p.wait(`document.querySelector('#tab-slots[aria-selected=true]')`)
+	p.wait(`document.querySelector('#tab-snapshots[aria-selected=true]')`)
 }
 
 func TestProof(t *testing.T) {

@@ -5,9 +5,11 @@ package stage
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/ui/controls"
 	"raftkv/kv/wire"
 	"raftkv/tests/cluster"
 )
@@ -16,14 +18,48 @@ import (
 func TestButtons(t *testing.T) {
 	w := watch(t)
 	w.await("all is well", allWell)
+	w.press("freeze", "has not answered for", func() { w.awaitHeadline("since then") })
+	w.awaitHeadline("woke up and thought that it still led")
+	w.press("majority", "is no majority", func() {
+		cluster.Eventually(t, "the film of a refused write", func() error {
+			text, film, err := w.stage.Write(t.Context(), "SET a 1")
+			if err == nil && (!strings.Contains(text, "(error)") || !strings.Contains(fmt.Sprint(film.Annotations), "goes into no log")) {
+				err = fmt.Errorf("%s: %+v", text, film)
+			}
+			return err
+		})
+	})
 	for _, x := range []struct{ id, says string }{
-		{"freeze", "has not answered for"},
 		{"cut", "cut off from the others"},
-		{"majority", "is no majority"},
 		{"disk", "'s disk is slow"},
 		{"clock", "'s clock is one hour ahead"},
 	} {
 		w.press(x.id, x.says)
+	}
+}
+
+func (w *watched) awaitHeadline(says string) {
+	w.t.Helper()
+	w.await(says, func(s *summary.Scene) error {
+		if !strings.Contains(s.Headline.Text+s.Headline.Detail, says) {
+			return fmt.Errorf("%+v", s.Headline)
+		}
+		return nil
+	})
+}
+
+// A node whose entries the leaders have dropped receives snapshots, and the page shows that.
+func TestKeepANodeAway(t *testing.T) {
+	w := watch(t)
+	cluster.Eventually(t, "the button", func() error { return w.stage.Press(t.Context(), controls.AwayButton) })
+	s := w.await("a result", func(s *summary.Scene) error {
+		if s.SnapshotRun == nil || s.SnapshotRun.Running {
+			return fmt.Errorf("%+v", s.SnapshotRun)
+		}
+		return nil
+	})
+	if x := s.SnapshotRun; x.Node == pageNode || !strings.Contains(x.Text, "so it received") {
+		t.Errorf("%+v", x)
 	}
 }
 

@@ -12,11 +12,15 @@ import (
 
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/ui/console"
 	"raftkv/kv/ui/controls"
 	"raftkv/tests/cluster"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
+
+// pageNode is the node that is taken to serve the page. It leads group 1 at first.
+const pageNode = "n1"
 
 // watched is a cluster on the stage.
 type watched struct {
@@ -33,7 +37,10 @@ func watch(t testing.TB) *watched {
 		Addrs: func() ([]string, error) { return operate.LocalAddrs(c.Cluster) }, Local: c.Cluster,
 		Command: func(words ...string) string { return "raftkv " + strings.Join(words, " ") }, Progress: func(string) {},
 	}
-	w := &watched{t: t, cluster: on, stage: controls.New(controls.Options{Cluster: on}), scenes: make(chan summary.Scene, 1)}
+	prompt := console.New(console.Options{Local: c.Cluster})
+	t.Cleanup(prompt.Close)
+	panel := controls.New(controls.Options{Cluster: on, Node: pageNode, Console: prompt})
+	w := &watched{t: t, cluster: on, stage: panel, scenes: make(chan summary.Scene, 1)}
 	t.Cleanup(w.stage.Close)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -88,7 +95,7 @@ func button(s *summary.Scene, id string) summary.Button {
 }
 
 // press breaks something, waits until the page says it, and undoes it by the same button.
-func (w *watched) press(id, says string) {
+func (w *watched) press(id, says string, meanwhile ...func()) {
 	w.t.Helper()
 	if err := w.stage.Press(w.t.Context(), id); err != nil {
 		w.t.Fatalf("%s: %v", id, err)
@@ -99,6 +106,9 @@ func (w *watched) press(id, says string) {
 		}
 		return nil
 	})
+	for _, do := range meanwhile {
+		do()
+	}
 	if err := w.stage.Press(w.t.Context(), id); err != nil {
 		w.t.Fatalf("undo %s: %v", id, err)
 	}
@@ -140,6 +150,15 @@ func TestKillTheLeader(t *testing.T) {
 			return fmt.Errorf("%d", s.Traffic.Answers)
 		}
 		return nil
+	})
+	s := w.await("a scene", func(*summary.Scene) error { return nil })
+	otherLeader := func(n summary.Node) bool { return n.ID != pageNode && n.State == summary.Up && len(n.Leads) > 0 }
+	if b := button(&s, "kill"); strings.Contains(b.Command, pageNode) && slices.ContainsFunc(s.Nodes, otherLeader) {
+		t.Errorf("the button would kill the page: %+v", b)
+	}
+	cluster.Eventually(t, "the film of a key in quotes", func() error {
+		_, _, err := w.stage.Write(t.Context(), `SET "x y" 1`)
+		return err
 	})
 	w.press("kill", "died")
 	w.changeOfMind("cut")

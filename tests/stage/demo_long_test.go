@@ -22,6 +22,12 @@ func TestDemo(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "8 of 8") {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	for _, want := range []string{"Without a snapshot: ", "With a snapshot: ", "begins to move slots"} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("it does not say %q:\n%s", want, out)
+		}
+	}
+	t.Logf("%s", out)
 	if info, err := os.Stat(report); err != nil || info.Size() < 100_000 || info.Size() > 2_000_000 {
 		t.Errorf("the report: %v, %v", info, err)
 	}

@@ -73,7 +73,7 @@ func TestCluster(t *testing.T) {
 		{"replicas", Warning, "group 3 on n2 is behind", func(s *wire.Status) {
 			s.Groups[2].Replicas = append(s.Groups[2].Replicas, wire.ReplicaStatus{Node: "n2", Role: wire.RoleFollower, Applied: 7})
 		}},
-		{"copies", Warning, "no node may die now", func(s *wire.Status) { s.MayDie = 0 }},
+		{"copies", Warning, "one more failure stops a group", func(s *wire.Status) { s.MayDie = 0 }},
 		{"versions", Warning, "v1, v2", func(s *wire.Status) { s.Nodes[2].Version = "v2" }},
 		{"versions", Warning, "v1", func(s *wire.Status) { s.FeatureLevel = 2 }},
 		{"certificates", Warning, "n3's is valid for 9 days", func(s *wire.Status) { s.Nodes[2].Certificate.DaysLeft = 9 }},

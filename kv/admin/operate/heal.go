@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/cluster/reports"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 )
@@ -57,9 +58,7 @@ func (c *Target) heal(ctx context.Context, id string, again bool) (Healed, error
 	var stopped []string
 	if c.Local != nil {
 		var err error
-		if id == "" {
-			out.Nodes, err = c.resumeAll()
-		}
+		out.Nodes, err = c.resumePaused(ctx, id)
 		if err == nil {
 			stopped, err = c.stoppedByDisks(id)
 		}
@@ -94,12 +93,13 @@ func (c *Target) healBody() any {
 	return map[string]any{"noted": true}
 }
 
-// resumeAll resumes all paused nodes, which could not answer a request otherwise.
-func (c *Target) resumeAll() ([]string, error) {
+// resumePaused resumes the nodes that a fault has paused, or all if id is empty. This comes first, because the request
+// that ends the fault would wait for them.
+func (c *Target) resumePaused(ctx context.Context, id string) ([]string, error) {
 	resumed := []string{}
 	nodes, err := c.Local.Nodes()
 	for _, n := range nodes {
-		if n.State() != localcluster.Paused {
+		if n.State() != localcluster.Paused || id != "" && !c.pauses(ctx, id, n.ID, nodes) {
 			continue
 		}
 		if err := c.Local.Resume(n.ID); err != nil {
@@ -108,6 +108,23 @@ func (c *Target) resumeAll() ([]string, error) {
 		resumed = append(resumed, n.ID)
 	}
 	return resumed, err
+}
+
+// pauses reports whether the fault with an id pauses a node, according to a running node that knows the fault.
+func (c *Target) pauses(ctx context.Context, id, node string, nodes []localcluster.Node) bool {
+	ctx, cancel := context.WithTimeout(ctx, reports.AliveFor)
+	defer cancel()
+	for _, n := range nodes {
+		if n.State() != localcluster.Running {
+			continue
+		}
+		past, _ := c.NodeState(ctx, n.HTTP) // without an answer, the next node is asked
+		if at := slices.IndexFunc(past.Faults, func(f wire.FaultStatus) bool { return f.ID == id }); at >= 0 {
+			f, err := faultinject.Parse(past.Faults[at].Fault)
+			return err == nil && f.Kind == faultinject.Pause && slices.Contains(f.Nodes, node)
+		}
+	}
+	return false
 }
 
 // crashedNodes lists the nodes that exited without being asked to.

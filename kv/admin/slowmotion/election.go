@@ -122,7 +122,7 @@ func (f *Film) annotateVotes(rpcs []*rpc) {
 		if c := (campaign{x.from, x.kind, x.term, asked / int64(20*time.Millisecond)}); !told[c] {
 			told[c] = true
 			if x.kind == PreVote {
-				f.annotate(asked, x.from, Asks, fmt.Sprintf("%s asks whether it could win term %d", x.from, x.term))
+				f.annotate(asked, x.from, Asks, fmt.Sprintf("%s asks whether it could win term %d (pre-vote)", x.from, x.term))
 			} else {
 				f.annotate(asked, x.from, Asks, fmt.Sprintf("%s votes for itself in term %d, and asks for more votes", x.from, x.term))
 			}

@@ -3,6 +3,7 @@ package slowmotion
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/way"
@@ -81,4 +82,25 @@ func diskWrites(lines []*event.Event, index uint64) (out []*event.Event) {
 		}
 	}
 	return out
+}
+
+// Refused builds the film of a write that a node refused because its group had no leader. It shows the attempts to
+// elect one until end. asked and answered are the times of the command and its reply.
+func Refused(group uint32, nodes []string, node, reply string, asked, answered, end time.Time, all []wire.Lines) Film {
+	f := Film{Group: group, Nodes: nodes, FromMS: asked.UnixMilli() - 1, Messages: []Message{}, Annotations: []Annotation{}}
+	f.Length = end.UnixMicro() - f.FromMS*1000
+	rpcs := slices.DeleteFunc(collectRPCs(events(all)), func(x *rpc) bool { return x.kind != PreVote && x.kind != Vote })
+	for _, x := range rpcs[:min(len(rpcs), maxMessages)] {
+		f.addRPC(x)
+	}
+	f.annotateVotes(rpcs)
+	f.annotate(asked.UnixNano(), node, Arrives, fmt.Sprintf("The command reaches %s, while group %d has no majority", node, group))
+	f.annotate(answered.UnixNano(), node, Answered, fmt.Sprintf("%s refuses it, and it goes into no log: %s", node, reply))
+	f.sort()
+	last := f.Annotations[len(f.Annotations)-1].At // the command's arrival is always there
+	for _, m := range f.Messages {
+		last = max(last, m.Received)
+	}
+	f.Length = min(f.Length, last+500)
+	return f
 }

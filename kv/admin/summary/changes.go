@@ -29,12 +29,32 @@ func slowdownIssues(s *Scene) (out []issue) {
 		case f.OfClients(): // the rates do not show its effect
 		case s.Rates.Slowest > slowAnswer:
 			effect, weight = fmt.Sprintf(" The slowest answer takes %s.", lasted(int64(s.Rates.Slowest))), 50
-		case s.Rates.Errors == 0 && s.AtMS-b.FromMS > effectDelay:
-			effect = " Clients do not notice it."
+		case s.AtMS-b.FromMS > effectDelay:
+			effect = effectSince(s, &b)
 		}
 		out = append(out, issue{weight, Headline{Severity: Degraded, Text: describeSlowdown(f, b.Text) + effect}})
 	}
 	return out
+}
+
+// effectSince describes what clients have noticed lately of an active fault, as a sentence that follows another one.
+func effectSince(s *Scene, b *FaultRecord) string {
+	var waited int64
+	for _, g := range s.Gaps {
+		if g.ToMS == 0 {
+			return "" // the missing leader has its own issue
+		}
+		if g.ClientsAffected && g.ToMS > max(b.FromMS, s.AtMS-resolvedIssueRetention-1) {
+			waited = max(waited, g.ToMS-g.FromMS)
+		}
+	}
+	switch {
+	case b.Errors > 0:
+		return fmt.Sprintf(" Clients got %s lately.", humanize.Count(b.Errors, "error"))
+	case waited > 0:
+		return fmt.Sprintf(" Clients waited up to %s for a new leader.", lasted(waited))
+	}
+	return " Clients do not notice it."
 }
 
 // describeSlowdown describes in a sentence a fault that stops no node.
@@ -66,12 +86,20 @@ func startingIssues(s *Scene) (out []issue) {
 // catchUpIssues reports replicas that are far behind.
 func catchUpIssues(s *Scene) (out []issue) {
 	for _, n := range s.Nodes {
-		if lacks := missingEntries(s, n.ID); lacks > 0 && n.State == Up {
+		if lacks := missingEntries(s, n.ID); lacks > 0 && n.State == Up && !s.isCutFromLeader(n.ID) {
 			out = append(out, issue{40, Headline{Severity: Degraded,
 				Text: fmt.Sprintf("%s fetches what it missed: %s entries to go.", n.ID, humanize.Comma(int(lacks)))}})
 		}
 	}
 	return out
+}
+
+// isCutFromLeader reports whether a fault keeps the leader of one of a node's groups from reaching it.
+func (s *Scene) isCutFromLeader(id string) bool {
+	return slices.ContainsFunc(s.Groups, func(g Group) bool {
+		cut := slices.ContainsFunc(s.Links, func(l Link) bool { return l.Cut && l.From == g.Leader && l.To == id })
+		return cut && slices.ContainsFunc(g.Replicas, func(r Replica) bool { return r.Node == id })
+	})
 }
 
 // missingEntries counts the entries that a node's copies lack.
@@ -90,7 +118,7 @@ func missingEntries(s *Scene, id string) (lacks uint64) {
 // recoveredNodes lists the nodes that were unavailable and have caught up.
 func recoveredNodes(s *Scene) (back []string) {
 	for _, n := range s.Nodes {
-		if n.State != Up || s.AtMS-n.SinceMS > resolvedIssueRetention || missingEntries(s, n.ID) > 0 {
+		if n.State != Up || s.AtMS-n.SinceMS > resolvedIssueRetention || missingEntries(s, n.ID) > 0 || s.isCutFromLeader(n.ID) {
 			continue
 		}
 		if n.PreviousState == Dead || n.PreviousState == Unresponsive || n.PreviousState == CutOff {
@@ -114,10 +142,41 @@ func recoveryIssues(s *Scene) []issue {
 		text = humanize.List(back) + " are back, and have all that they missed."
 	case lostLeadershipWhilePaused(s, back[0]):
 		text = back[0] + " woke up and thought that it still led. The others had gone on, so it stepped down."
+	case receivedSnapshot(s, back[0]):
+		text = back[0] + " is back. The log no longer had all that it missed, so it received a snapshot."
 	default:
 		text = back[0] + " is back, and has all that it missed."
 	}
 	return []issue{{31, Headline{Severity: Healthy, Text: text}}}
+}
+
+// receivedSnapshot reports whether a node has received a leader's snapshot since it came back.
+func receivedSnapshot(s *Scene, id string) bool {
+	since := s.Node(id).SinceMS - answerTimeout
+	return slices.ContainsFunc(s.Groups, func(g Group) bool {
+		return slices.ContainsFunc(g.Replicas, func(r Replica) bool { return r.Node == id && r.ReceivedMS > max(since, 0) })
+	})
+}
+
+// membershipIssues reports nodes that have just joined, or whose drain has just begun.
+func membershipIssues(s *Scene) (out []issue) {
+	for _, n := range s.Nodes {
+		var text string
+		switch {
+		case n.State != Up || s.AtMS-max(n.JoinedMS, n.DrainedMS) > resolvedIssueRetention:
+			continue
+		case n.DrainedMS > 0 && s.HasData(n.ID):
+			text = n.ID + " is being drained: its replicas move to other nodes."
+		case n.DrainedMS > 0:
+			text = n.ID + " is drained: it holds no keys any more."
+		case len(n.Leads) > 0:
+			text = fmt.Sprintf("%s has joined the cluster, and leads %s.", n.ID, groupList(n.Leads))
+		default:
+			text = n.ID + " has joined the cluster."
+		}
+		out = append(out, issue{32, Headline{Severity: Healthy, Text: text}})
+	}
+	return out
 }
 
 // longestOutage returns the longest recent period in which no group had a leader, and the recovered nodes that were
@@ -175,6 +234,9 @@ func migrationIssues(s *Scene) (out []issue) {
 	for _, m := range s.Moves {
 		say := Headline{Severity: Healthy, Text: fmt.Sprintf("%s slots move from group %d to group %d (%d%%). Clients do not notice it.",
 			humanize.Comma(m.Slots), m.From, m.To, m.Percent)}
+		if m.Slots == 1 {
+			say.Text = strings.Replace(say.Text, "slots move", "slot moves", 1)
+		}
 		if m.Reason != "" {
 			say.Detail = capitalize(strings.TrimSuffix(m.Reason, ".")) + "."
 		}

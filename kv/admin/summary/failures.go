@@ -259,6 +259,9 @@ func lostNodeIssues(s *Scene) (out []issue) {
 		if n.State == CutOff {
 			say.Detail = strings.TrimSpace(successors + " Clients that ask " + n.ID + " get errors until it is back.")
 		}
+		if n.State == Unresponsive {
+			say.Detail = strings.TrimSpace(successors + " Commands that were sent to " + n.ID + " wait until it is back.")
+		}
 		if s.FaultTolerance >= 0 {
 			say.Detail = strings.TrimSpace(say.Detail + " " + capitalize(FaultToleranceText(s.FaultTolerance)) + ".")
 		}
@@ -298,6 +301,8 @@ func effectOf(s *Scene, n *Node) (effect, successors string) {
 	switch {
 	case longest == 0 && len(n.Leads) > 0:
 		return "It still thinks that it leads.", successors
+	case longest == 0 && (n.State == Unresponsive || n.State == CutOff): // its own clients do notice
+		return "No group lost its leader.", successors
 	case longest == 0:
 		return "Clients did not notice.", successors
 	case felt:

@@ -27,7 +27,10 @@ type issue struct {
 // terminal and reports all use it.
 func Summarize(s *Scene) Headline {
 	var all []issue
-	for _, find := range []func(*Scene) []issue{violationIssues, disabledRuleIssues, damageIssues, leaderlessIssues, nodeReportedIssues, lostNodeIssues, slowdownIssues, startingIssues, catchUpIssues, recoveryIssues, electionIssues, migrationIssues} {
+	for _, find := range []func(*Scene) []issue{
+		violationIssues, disabledRuleIssues, damageIssues, leaderlessIssues, nodeReportedIssues, lostNodeIssues, slowdownIssues,
+		startingIssues, catchUpIssues, membershipIssues, recoveryIssues, electionIssues, migrationIssues,
+	} {
 		all = append(all, find(s)...)
 	}
 	if len(all) == 0 {

@@ -27,17 +27,18 @@ type node struct {
 	past   wire.Past
 	offset int64 // our clock minus the node's
 
-	lastStep          int64         // the last step that it reported, on its own clock
-	answeredAt        int64         // when it last answered, 0: never
-	answerRequestedAt int64         // when that answer was requested
-	loading           bool          // it says that it opens its replicas, and no more
-	pendingSince      int64         // time of the oldest unanswered request; 0: none
-	gone              bool          // nothing listens there
-	exitReason        wire.ExitKind // as known to the process that started it
-	state             State
-	since             int64
-	previousState     State          // before
-	rates             map[string]int // messages a second, by node
+	lastStep            int64         // the last step that it reported, on its own clock
+	answeredAt          int64         // when it last answered, 0: never
+	answerRequestedAt   int64         // when that answer was requested
+	loading             bool          // it says that it opens its replicas, and no more
+	pendingSince        int64         // time of the oldest unanswered request; 0: none
+	gone                bool          // nothing listens there
+	exitReason          wire.ExitKind // as known to the process that started it
+	state               State
+	since               int64
+	previousState       State          // before
+	joinedAt, drainedAt int64          // see Node
+	rates               map[string]int // messages a second, by node
 }
 
 // toLocalTime converts a time on the node's clock to the observer's clock.
@@ -184,7 +185,7 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		n := c.nodes[id]
 		is := Node{
 			ID: id, Redis: n.status.Redis, HTTP: n.status.HTTP, State: n.state, SinceMS: n.since, PreviousState: n.previousState, Leads: []uint32{},
-			Memory: n.status.Memory, Disk: n.status.Disk, LacksUsers: c.lacksUsers(id),
+			Memory: n.status.Memory, Disk: n.status.Disk, LacksUsers: c.lacksUsers(id), JoinedMS: n.joinedAt, DrainedMS: n.drainedAt,
 		}
 		switch {
 		case n.is(Up, Starting, CutOff):

@@ -19,6 +19,7 @@ type Observer struct {
 	nodes             map[string]*node
 	status            wire.Status
 	statusRequestedAt int64 // when status was requested
+	watching          bool  // a status was recorded since polling began, so the next one shows changes
 	reigns            map[reignID]Reign
 	lastContact       map[reignID]int64 // with the leader that preceded each reign
 	faultHistory      []FaultRecord
@@ -56,9 +57,13 @@ func (c *Observer) RecordStatus(asked int64, status wire.Status) {
 		listed[is.ID] = true
 		if c.nodes[is.ID] == nil {
 			c.nodes[is.ID] = &node{id: is.ID}
+			if c.watching {
+				c.nodes[is.ID].joinedAt = asked
+			}
 		}
 		c.nodes[is.ID].status = *is
 	}
+	c.watching = true
 	maps.DeleteFunc(c.nodes, func(id string, _ *node) bool { return !listed[id] }) // removed
 }
 
@@ -102,7 +107,19 @@ const maxReportDelay = 1000 // ms
 
 // RecordMap records the intended placement of replicas. A partitioned node does not know the other replicas of its
 // groups.
-func (c *Observer) RecordMap(m shard.Map) { c.shardMap = m }
+func (c *Observer) RecordMap(m shard.Map) {
+	for _, is := range m.Nodes {
+		n, was := c.nodes[is.ID], c.shardMap.Node(is.ID)
+		switch {
+		case n == nil:
+		case is.State != shard.Draining:
+			n.drainedAt = 0
+		case c.watching && was != nil && was.State != shard.Draining:
+			n.drainedAt = c.statusRequestedAt
+		}
+	}
+	c.shardMap = m
+}
 
 // RecordRequest records that a node is being polled.
 func (c *Observer) RecordRequest(id string, now int64) {
@@ -139,6 +156,7 @@ func (c *Observer) Complete(now int64) bool {
 
 // Suspend records that polling has stopped, so the nodes' states are unknown when it resumes.
 func (c *Observer) Suspend() {
+	c.watching = false
 	for _, n := range c.nodes {
 		n.lastStep = n.reportedUntil()
 		n.past, n.answeredAt, n.pendingSince, n.gone, n.loading = wire.Past{}, 0, 0, false, false
@@ -195,12 +213,20 @@ func (c *Observer) Scene(now int64) Scene {
 	c.updateFaults(now)
 	c.updateNodeStates(now)
 	out.Groups = c.groups()
+	for i := range out.Groups {
+		out.Groups[i].Ops = c.steps.groupRate(out.Groups[i].ID, now)
+	}
 	out.Nodes = c.listNodes(out.Groups)
 	out.Links = c.links()
 	out.FaultTolerance = c.faultTolerance()
 	out.Reigns = c.listReigns()
 	out.Gaps = c.gaps(now, out.Reigns, out.Groups)
 	out.Faults = append([]FaultRecord{}, c.faultHistory...)
+	for i := range out.Faults {
+		if b := &out.Faults[i]; b.ToMS == 0 {
+			b.Errors = c.steps.errorsSince(max(b.FromMS, now-resolvedIssueRetention), now)
+		}
+	}
 	out.Moves = append([]Move{}, c.moves...)
 	out.RecentMoves = append([]RecentMove{}, c.recentMoves...)
 	out.Rates = c.steps.rates(now)
@@ -299,9 +325,14 @@ func (c *Observer) groups() []Group {
 				n = &node{id: r.Node} // it was removed, and its replica not yet
 			}
 			replica := Replica{Node: r.Node, Role: r.Role, Last: r.Last, Commit: r.Commit, First: r.First, Terms: []wire.TermStart{}}
+			replica.Last = cmp.Or(replica.Last, r.Match) // of a node that does not answer, only the leader knows it
 			if past := n.group(is.ID); past != nil {
 				replica.Last, replica.Commit, replica.First, replica.Terms = past.Last, past.Commit, past.First, past.Terms
-				replica.Role = past.Role
+				replica.Role, replica.Snapshot, replica.SnapshotBytes = past.Role, past.Snapshot.Index, past.Snapshot.Bytes
+				replica.Last = max(replica.Last, replica.Snapshot) // the log is empty after a snapshot was received
+				if past.ReceivedMS > 0 {
+					replica.ReceivedMS = n.toLocalTime(past.ReceivedMS)
+				}
 				if past.Serving && n.is(Up, CutOff) && past.Term >= g.Term {
 					g.Leader, g.Term, g.Keys = r.Node, past.Term, past.Keys
 				}
@@ -319,7 +350,9 @@ func (c *Observer) groups() []Group {
 			g.Leader = ""
 		}
 		for i := range g.Replicas {
-			g.Replicas[i].Behind = committed - min(committed, g.Replicas[i].Last)
+			if r := &g.Replicas[i]; r.Last > 0 || r.Role != wire.RoleUnknown { // else its log is unknown, not empty
+				r.Behind = committed - min(committed, r.Last)
+			}
 		}
 		out = append(out, g)
 	}

@@ -31,6 +31,9 @@ type Scene struct {
 	Events []wire.Event `json:"events"`
 	// LastCommand is the command line equivalent to the last action.
 	LastCommand string `json:"order,omitempty"`
+	// SnapshotRun and BalanceRun are the newest experiments of their kinds; nil: there was none.
+	SnapshotRun *SnapshotRun `json:"snapshot_run,omitempty"`
+	BalanceRun  *BalanceRun  `json:"balance_run,omitempty"`
 	// Lesson is the chapter that the demo is at; nil: there is no demo.
 	Lesson *Lesson `json:"lesson,omitempty"`
 }
@@ -132,6 +135,9 @@ type Node struct {
 	LacksUsers bool  `json:"lacks_users,omitempty"`
 	Memory     int64 `json:"memory_bytes,omitempty"`
 	Disk       int64 `json:"disk_bytes,omitempty"`
+	// JoinedMS and DrainedMS are when the observer saw the node join, and its drain begin; 0: it did not.
+	JoinedMS  int64 `json:"joined_ms,omitempty"`
+	DrainedMS int64 `json:"drained_ms,omitempty"`
 }
 
 // Link is the connection of two nodes.
@@ -149,6 +155,7 @@ type Group struct {
 	Term     uint64    `json:"term"`
 	Keys     int64     `json:"keys"`
 	Slots    int       `json:"slots"` // how many
+	Ops      int       `json:"ops"`   // answers a second, lately
 	Replicas []Replica `json:"replicas"`
 }
 
@@ -161,6 +168,10 @@ type Replica struct {
 	First  uint64           `json:"first"`
 	Behind uint64           `json:"behind,omitempty"` // entries that the group has committed and it lacks
 	Terms  []wire.TermStart `json:"terms"`
+
+	Snapshot      uint64 `json:"snapshot,omitempty"` // the last entry that its newest snapshot covers
+	SnapshotBytes int64  `json:"snapshot_bytes,omitempty"`
+	ReceivedMS    int64  `json:"received_ms,omitempty"` // when it last received a snapshot from a leader
 }
 
 // Reign is a time in which one node led a group.
@@ -181,6 +192,7 @@ type FaultRecord struct {
 	Node    string `json:"node,omitempty"`
 	FromMS  int64  `json:"from_ms"`
 	ToMS    int64  `json:"to_ms,omitempty"` // 0: it is still
+	Errors  int    `json:"-"`               // that clients have got since FromMS, while the fault is active
 }
 
 // Gap is a period in which a group had no leader and did not answer clients.
@@ -244,6 +256,8 @@ type Button struct {
 	// PendingText is the label from the click until the scene shows its effect: "Killing n1 …".
 	PendingText string `json:"doing,omitempty"`
 	First       bool   `json:"first,omitempty"` // where to begin
+	// Tab is the tab of the page that has the button and shows its result; empty: it is a fault.
+	Tab string `json:"tab,omitempty"`
 }
 
 // Lesson is a question to an audience, and what the cluster answers.

@@ -112,3 +112,25 @@ func (s *steps) rates(now int64) (r Rates) {
 	r.Reads, r.Writes, r.Errors = r.Reads/seconds, r.Writes/seconds, r.Errors/seconds
 	return r
 }
+
+// loadWindow is the time over which the load of a group is averaged, in ms.
+const loadWindow = 1500
+
+// groupRate returns a group's answers a second.
+func (s *steps) groupRate(group uint32, now int64) int {
+	until, answers := (now-stepReportDelay)/stepMS*stepMS, 0
+	for at := until; at > until-loadWindow; at -= stepMS {
+		for _, step := range s.at[at] {
+			answers += int(step.Groups[group])
+		}
+	}
+	return answers * 1000 / loadWindow
+}
+
+// errorsSince counts the errors that clients have got between two times.
+func (s *steps) errorsSince(from, now int64) (errors int) {
+	for at := from / stepMS * stepMS; at <= now; at += stepMS {
+		errors += int(s.sum(at).Errors)
+	}
+	return errors
+}

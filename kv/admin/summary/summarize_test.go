@@ -194,7 +194,8 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.silent["n1"] = true
 			return a.pass(4000)
-		}, Degraded, "n1 has not answered for 4 s. Clients did not notice. Nothing was lost.", "", ""},
+		}, Degraded, "n1 has not answered for 4 s. No group lost its leader. Nothing was lost.",
+			"Commands that were sent to n1 wait until it is back.", ""},
 		"an election": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -265,6 +266,27 @@ func TestSummarize(t *testing.T) {
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "slow-fsync n2 200ms", StartedMS: a.now}}
 			return a.pass(5000)
 		}, Degraded, "n2's disk is slow: each write takes 200 ms. Clients do not notice it.", "", ""},
+		"a cut link costs an election": {func(a *fakeCluster) Headline {
+			a.pass(5000)
+			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "cut n1 n2", StartedMS: a.now}}
+			a.now += 170
+			a.lead(1, "n3", 170)
+			a.behind["n1"] = 900 // it does not fetch them: n2 leads group 2
+			return a.pass(5000)
+		}, Degraded, "n1 cut off from n2. Clients waited up to 0.17 s for a new leader.",
+			"Group 1 got a new leader 5 s ago. Clients waited 0.17 s. Nothing was lost.", ""},
+		"a node joins": {func(a *fakeCluster) Headline {
+			before := a.status()
+			before.Nodes = before.Nodes[:2]
+			a.RecordStatus(a.now, before)
+			return a.pass(1000)
+		}, Healthy, "n3 has joined the cluster, and leads group 3.", "", ""},
+		"a node is drained": {func(a *fakeCluster) Headline {
+			a.RecordMap(shard.Map{Nodes: []shard.Node{{ID: "n2", State: shard.Active}}})
+			a.pass(1000)
+			a.RecordMap(shard.Map{Nodes: []shard.Node{{ID: "n2", State: shard.Draining}}})
+			return a.pass(1000)
+		}, Healthy, "n2 is being drained: its replicas move to other nodes.", "", ""},
 		"a wrong clock": {func(a *fakeCluster) Headline {
 			a.pass(1000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "clock n2 +1h", StartedMS: a.now}}
@@ -523,7 +545,7 @@ func TestFaultTolerance(t *testing.T) {
 	a.gone["n3"] = true
 	a.pass(1000)
 	a.lead(3, "n1", 400)
-	if say := a.pass(3000); !strings.Contains(say.Detail, "No node may die now.") {
+	if say := a.pass(3000); !strings.Contains(say.Detail, "One more failure stops a group.") {
 		t.Errorf("n3 is dead: %+v", say)
 	}
 }

@@ -59,7 +59,7 @@ func isOrAre(names []string) string {
 func FaultToleranceText(nodes int) string {
 	switch nodes {
 	case 0:
-		return "no node may die now"
+		return "one more failure stops a group"
 	case 1:
 		return "any one node may die now"
 	}

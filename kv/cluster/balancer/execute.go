@@ -43,7 +43,11 @@ func (co *Controller) Execute(ctx context.Context, epoch uint64, a plan.Action) 
 		return co.changeMapAt(ctx, epoch, controller.StartMigration(a.Slots, a.From, a.To, a.Reason), "")
 	case plan.TransferLeader:
 		co.Board.LetLead(a.Group, a.Node, a.Reason)
-		return epoch, co.Cluster.TransferLeader(ctx, view.TransferRequest{Group: a.Group, Node: a.Node})
+		err := co.Cluster.TransferLeader(ctx, view.TransferRequest{Group: a.Group, Node: a.Node})
+		if err != nil {
+			co.Board.LetLeadFailed(a.Group, a.Node, err)
+		}
+		return epoch, err
 	}
 	return epoch, fmt.Errorf("an action of kind %q is not known by this version (%s)", a.Kind, co.Version)
 }

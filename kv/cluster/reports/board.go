@@ -287,6 +287,20 @@ func (b *Board) LetLead(group uint32, node, reason string) {
 	})
 }
 
+// LetLeadFailed takes LetLead back, so that a later election of that node does not count as the balancer's work.
+func (b *Board) LetLeadFailed(group uint32, node string, cause error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.desired[group] != node {
+		return // the group has a new leader, and that was reported
+	}
+	delete(b.desired, group)
+	b.tell(b.term, wire.Event{
+		Kind: wire.EventLetLeadFailed, Node: node, Group: group, Reason: cause.Error(),
+		Text: fmt.Sprintf("%s has not taken over group %d", node, group),
+	})
+}
+
 // SetDead notes which nodes do not answer, of those in m.
 func (b *Board) SetDead(dead []string, m *shard.Map) {
 	b.edit(func(next *Bulletin) bool {

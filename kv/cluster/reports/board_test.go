@@ -2,6 +2,7 @@ package reports
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -127,6 +128,9 @@ func TestBoardTells(t *testing.T) {
 	leads("n2", 7)
 	b.SetDead([]string{"n1", "n3"}, m)
 	b.SetDead(nil, m) // n3 is no node any more
+	b.LetLead(1, "n1", "n2 leads too many")
+	b.LetLeadFailed(1, "n1", errors.New("it lags"))
+	leads("n1", 9)
 	want := []string{
 		"n1 leads group 1 in term 3",
 		"n2 leads group 1 in term 4: elected; n1 led it in term 3",
@@ -137,6 +141,9 @@ func TestBoardTells(t *testing.T) {
 		"node n3 does not answer: no other node has heard it for 3s",
 		"n2 leads group 1 in term 7: elected; n1, which led it in term 6, does not answer",
 		"node n1 answers again",
+		"n1 is to lead group 1: n2 leads too many",
+		"n1 has not taken over group 1: it lags",
+		"n1 leads group 1 in term 9: elected; n2 led it in term 7",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("it tells\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

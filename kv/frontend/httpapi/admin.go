@@ -42,6 +42,10 @@ type Admin interface {
 	Raise(ctx context.Context) (int, error)
 	// LetLead hands a group to the voter on a node.
 	LetLead(ctx context.Context, group uint32, node string) error
+	// TakeSnapshots takes a snapshot of each replica with keys on this node.
+	TakeSnapshots(ctx context.Context) error
+	// PauseSnapshots suspends this node's automatic snapshots for a time, or until it restarts.
+	PauseSnapshots(d time.Duration)
 	// Trace sets which topics this node's trace follows, and of how many entries one
 	// under load; nil leaves either as it is. It returns what is so then.
 	Trace(topics []string, sample *uint64) ([]string, uint64)
@@ -154,6 +158,22 @@ func (h *handler) letLead(r *http.Request, o order) (any, error) {
 		return nil, err
 	}
 	return struct{}{}, h.node.LetLead(r.Context(), id, o.Node)
+}
+
+func (h *handler) takeSnapshots(r *http.Request, _ order) (any, error) {
+	return struct{}{}, h.node.TakeSnapshots(r.Context())
+}
+
+// maxSnapshotPause bounds a pause, during which the logs grow without limit.
+const maxSnapshotPause = 10 * time.Minute
+
+func (h *handler) pauseSnapshots(_ *http.Request, o order) (any, error) {
+	d, err := time.ParseDuration(o.For)
+	if err != nil || d < 0 || d > maxSnapshotPause {
+		return nil, errOrder(`ERR say how long, from 0s to 10m: {"for":"1m"}`)
+	}
+	h.node.PauseSnapshots(d)
+	return struct{}{}, nil
 }
 
 func (h *handler) moveSlots(r *http.Request, o order) (any, error) {

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -69,6 +70,13 @@ func (f *fakeNode) Trace(topics []string, sample *uint64) ([]string, uint64) {
 	}
 	return f.trace, f.sample
 }
+
+func (f *fakeNode) TakeSnapshots(context.Context) error {
+	f.note("snapshots")
+	return f.err
+}
+
+func (f *fakeNode) PauseSnapshots(d time.Duration) { f.note("no snapshots for %v", d) }
 
 func (f *fakeNode) LetLead(_ context.Context, group uint32, node string) error {
 	f.note("%s leads %d", node, group)
@@ -185,6 +193,19 @@ func TestWhoMayOrder(t *testing.T) {
 		f := new(fakeNode)
 		if w := f.give("secret", request(test.edit)); w.Code != test.status || (len(f.orders) == 1) != (test.status == http.StatusOK) {
 			t.Errorf("%s: %d %s, orders %q, want %d", name, w.Code, w.Body, f.orders, test.status)
+		}
+	}
+}
+
+// A pause of snapshots has a limit, because the logs grow meanwhile.
+func TestPauseOfSnapshotsIsBounded(t *testing.T) {
+	for body, want := range map[string]int{
+		`{"for":"10m"}`: 200, `{"for":"0s"}`: 200, `{"for":"11m"}`: 400, `{"for":"-1s"}`: 400, `{}`: 400,
+	} {
+		f, r := new(fakeNode), httptest.NewRequest("PUT", "/v1/snapshots/pause", strings.NewReader(body))
+		r.SetBasicAuth("", "secret")
+		if w := f.give("secret", r); w.Code != want || (len(f.orders) == 1) != (want == 200) {
+			t.Errorf("%s: %d %s, orders %q", body, w.Code, w.Body, f.orders)
 		}
 	}
 }

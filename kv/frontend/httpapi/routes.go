@@ -271,6 +271,17 @@ var routes = []Route{
 		Does: "Ends an upgrade: raises the cluster's feature level to the highest that the node knows. Refused until all nodes know it.",
 	},
 	{
+		Method: "POST", Path: "/v1/snapshots", Answer: struct{}{}, order: (*handler).takeSnapshots, Password: true,
+		Statuses: []int{200, 400, 409},
+		Does:     "Takes a snapshot of each replica with keys on this node.",
+	},
+	{
+		Method: "PUT", Path: "/v1/snapshots/pause", Answer: struct{}{}, order: (*handler).pauseSnapshots, Password: true,
+		Statuses:   []int{200, 400},
+		Does:       "Suspends this node's automatic snapshots for a time, or until it restarts.",
+		Parameters: []Parameter{{inBody, "for", `"1m"`, "at most 10m; 0s ends a pause; required"}},
+	},
+	{
 		Method: "GET", Path: "/v1/log", Answer: traceState{}, order: (*handler).showTrace, Password: true, Statuses: []int{200, 400},
 		Does: "The topics of this node's trace, and all possible ones.",
 	},

@@ -146,5 +146,14 @@ func (f *Finder) cut(silences []*condition) *Incident {
 			Text: fmt.Sprintf("%s was cut off from %s: it ran, and they did not hear each other", worst, humanize.List(others))}
 	}
 	slices.Sort(nodes)
+	side := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
+	split := true
+	for pair := range pairs {
+		split = split && slices.Contains(side, pair[0]) != slices.Contains(side, pair[1])
+	}
+	if split && len(pairs) == len(side)*len(others) {
+		return &Incident{Kind: CutOff, Nodes: nodes,
+			Text: fmt.Sprintf("the network was split: %s on one side, %s on the other", humanize.List(side), humanize.List(others))}
+	}
 	return &Incident{Kind: CutOff, Nodes: nodes, Text: fmt.Sprintf("the network between %s was cut", humanize.List(nodes))}
 }

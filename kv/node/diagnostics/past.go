@@ -24,6 +24,7 @@ func (sr *StatusReporter) Past(since int64) wire.Past {
 		p.Groups = append(p.Groups, wire.PastGroup{
 			ID: g.ID(), Replica: s.Replica, Role: s.Role, Term: s.Term, Leader: shard.NodeOf(g.Leader()), Serving: g.Serving(),
 			Commit: s.Commit, Applied: s.Applied, First: s.First, Last: s.Last, Keys: s.Keys, Terms: g.Terms(),
+			Snapshot: s.Snapshot, ReceivedMS: g.SnapshotReceivedMS(), Replay: g.Replay(),
 		})
 		p.Reigns = append(p.Reigns, g.Reigns()...)
 	}

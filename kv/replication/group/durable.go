@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -49,6 +50,8 @@ type durableFSM struct {
 	// that has the entry, and the log be compacted past it.
 	refused error
 	reach   func(step string) // see transport.Group.Reach; may be nil
+	// received, if set, gets the Unix time in ms of each Restore. Raft calls that only for a leader's snapshot.
+	received *atomic.Int64
 }
 
 var _ raft.BatchingFSM = (*durableFSM)(nil)
@@ -131,5 +134,9 @@ func (d *durableFSM) Restore(source io.ReadCloser) error {
 		d.reach(faultinject.StepSnapshotReceived)
 	}
 	defer d.probeRestored(d.Applied())
-	return d.FSM.Restore(source)
+	err := d.FSM.Restore(source)
+	if err == nil && d.received != nil {
+		d.received.Store(time.Now().UnixMilli())
+	}
+	return err
 }

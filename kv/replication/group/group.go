@@ -82,6 +82,9 @@ type Group struct {
 	timeless atomic.Uint64             // the last term whose leader tells none
 	replay   *replay
 	snapping atomic.Bool
+	received atomic.Int64 // see SnapshotReceivedMS
+
+	snapshotsPaused atomic.Pointer[time.Time] // until when; nil: they never were
 
 	leaseTerm atomic.Uint64 // see leased
 	leaseEnd  atomic.Int64  // Unix time in ns

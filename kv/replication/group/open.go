@@ -166,8 +166,9 @@ func (g *Group) startRaft() error {
 		return short.try(term, answer)
 	})
 	g.log.Starting(g.replay.to)
-	state := &durableFSM{group: g.config.ID,
+	state := &durableFSM{
 		FSM: g.fsm, log: g.log, replay: g.replay, traced: g.traceApplied, reach: g.config.Transport.Reach,
+		group: g.config.ID, received: &g.received,
 	}
 	g.raft, err = raft.NewRaft(c, state, g.log, short, snapshots, g.config.Transport)
 	g.log.Started()
@@ -208,7 +209,6 @@ func (g *Group) start() {
 	g.followerReads = newReader(readTimeout, g.confirmFollower)
 	g.background.Go(func() { g.watchLeadership(ctx) })
 	g.background.Go(func() { g.replayLog(ctx) })
-	g.background.Go(func() { g.watchReplay(ctx) })
 	g.background.Go(func() { g.beatLoop(ctx) })
 	g.background.Go(func() { g.watchLeader(ctx) })
 	g.background.Go(func() { g.expireLoop(ctx) })
@@ -216,20 +216,6 @@ func (g *Group) start() {
 	g.background.Go(func() { g.snapshotLoop(ctx) })
 	go g.proposer.run()
 	go g.forwarder.proposer.run()
-}
-
-// watchReplay measures how long it takes until all of the log that was found at
-// the start is applied again.
-func (g *Group) watchReplay(ctx context.Context) {
-	observe := &g.config.Observe
-	if took := g.fsm.RestoreTook(); took > 0 && observe.Restored != nil {
-		observe.Restored(took)
-	}
-	start := time.Now()
-	_, last := g.log.Bounds()
-	if g.fsm.WaitApplied(ctx, last) == nil && observe.Replayed != nil && last > 0 {
-		observe.Replayed(time.Since(start))
-	}
 }
 
 // Close stops the replica: waiting commands are refused, the one in flight is

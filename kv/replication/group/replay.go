@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/replication/raftlog"
+	"raftkv/kv/wire"
 )
 
 // A replica that starts applies what its log proves to be committed (raftlog.Committed)
@@ -27,8 +28,9 @@ type replay struct {
 	from, to uint64 // the entries behind from up to to are to be applied
 
 	done  chan struct{}
-	err   error     // set before done is closed
-	ended time.Time // likewise
+	err   error       // set before done is closed
+	ended time.Time   // likewise
+	cost  wire.Replay // likewise
 }
 
 func newReplay() *replay { return &replay{done: make(chan struct{})} }
@@ -128,7 +130,7 @@ func (g *Group) replayLog(ctx context.Context) {
 	if g.replay.from < g.replay.to {
 		defer g.hurry()()
 	}
-	leads := false
+	leads, began, rested := false, time.Now(), time.Duration(0)
 	err := g.log.Each(g.replay.from+1, g.replay.to, func(log *raft.Log) error {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -152,10 +154,13 @@ func (g *Group) replayLog(ctx context.Context) {
 		if alone {
 			state.Flush()
 		}
-		makeWay()
+		rested += makeWay()
 		return g.fsm.Err()
 	})
 	state.Flush()
+	if err == nil {
+		g.recordReplay(time.Since(began) - rested)
+	}
 	if err != nil && ctx.Err() == nil && g.fsm.Err() == nil {
 		if !errors.Is(err, raftlog.ErrDamaged) {
 			err = fmt.Errorf("the log cannot be read any more: %w", err)
@@ -167,6 +172,27 @@ func (g *Group) replayLog(ctx context.Context) {
 		g.fsm.Watch(true) // what the replica has missed comes now
 	}
 	g.replay.finish(err)
+}
+
+// recordReplay notes the cost of a complete replay, whose entries took the given time.
+func (g *Group) recordReplay(applying time.Duration) {
+	r, observe, restoring := g.replay, &g.config.Observe, g.fsm.RestoreTook()
+	r.cost = wire.Replay{RestoreUS: restoring.Microseconds(), Entries: r.to - r.from, ApplyUS: applying.Microseconds()}
+	if restoring > 0 && observe.Restored != nil {
+		observe.Restored(restoring)
+	}
+	if r.to > 0 && observe.Replayed != nil {
+		observe.Replayed(applying)
+	}
+}
+
+// Replay returns the cost of rebuilding the state after Open, or nil until that is done.
+func (g *Group) Replay() *wire.Replay {
+	if !g.replay.over() || g.replay.err != nil {
+		return nil
+	}
+	cost := g.replay.cost
+	return &cost
 }
 
 // unasked is how long a replica that was just opened remembers what changes in any case: until
@@ -205,13 +231,13 @@ const (
 )
 
 // newWay returns what makes way for others; it is called after each entry, by one
-// goroutine.
-func (g *Group) newWay(ctx context.Context) func() {
+// goroutine, and returns how long it has rested.
+func (g *Group) newWay(ctx context.Context) func() time.Duration {
 	began, resumed := time.Now(), time.Now()
-	return func() {
+	return func() time.Duration {
 		work := time.Since(resumed)
 		if work < leastWork {
-			return
+			return 0
 		}
 		if g.raft.State() != raft.Leader && g.Leader() == "" {
 			time.Sleep(min(work, longestRest))
@@ -219,7 +245,9 @@ func (g *Group) newWay(ctx context.Context) func() {
 		for g.raft.State() == raft.Follower && g.raft.CommitIndex() == 0 && g.Leader() != "" && time.Since(began) < leaderFirst && ctx.Err() == nil {
 			time.Sleep(lookAgain)
 		}
+		stopped := resumed.Add(work)
 		resumed = time.Now()
+		return resumed.Sub(stopped)
 	}
 }
 

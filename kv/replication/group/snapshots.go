@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/snapshot"
@@ -78,7 +79,8 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 			seen, since = now, time.Now()
 		}
 		due, reason := g.snapshotDue(time.Since(since))
-		if !due || time.Since(failed) < rest {
+		paused := g.snapshotsPaused.Load()
+		if !due || time.Since(failed) < rest || paused != nil && time.Now().Before(*paused) {
 			wait = nil
 			return
 		}
@@ -141,9 +143,35 @@ func (g *Group) Compact() error {
 	return g.takeSnapshot(func() error { return g.reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = minTrailing }) })
 }
 
+// OrderSnapshot is Snapshot for an operator: it waits for a snapshot that is being taken, and succeeds if the newest one
+// is up to date.
+func (g *Group) OrderSnapshot(ctx context.Context) error {
+	for {
+		err := g.Snapshot()
+		if errors.Is(err, raft.ErrNothingNewToSnapshot) {
+			return nil
+		}
+		if !errors.Is(err, errSnapshotRuns) || ctx.Err() != nil {
+			return err
+		}
+		timing.Pause(ctx, snapshotInterval/10)
+	}
+}
+
+// PauseSnapshots suspends automatic snapshots for a time, or until the replica is opened again.
+func (g *Group) PauseSnapshots(d time.Duration) {
+	until := time.Now().Add(d)
+	g.snapshotsPaused.Store(&until)
+}
+
+// SnapshotReceivedMS returns when the replica last installed a leader's snapshot, as Unix time; 0: not since Open.
+func (g *Group) SnapshotReceivedMS() int64 { return g.received.Load() }
+
+var errSnapshotRuns = errors.New("a snapshot is being taken already")
+
 func (g *Group) takeSnapshot(setTrailing func() error) error {
 	if !g.snapping.CompareAndSwap(false, true) {
-		return errors.New("a snapshot is being taken already")
+		return errSnapshotRuns
 	}
 	defer g.snapping.Store(false)
 	if err := setTrailing(); err != nil {

@@ -39,6 +39,9 @@ func builtins() []builtin {
 		{"events", "events [COUNT]", "what happened last, and why", nil, "for an answer", (*task).events},
 		{"hot", "hot [nodes|slots|keys]", "where the load is", words("nodes", "slots", "keys"), "for an answer", (*task).hot},
 		{"move", "move SLOTS GROUP", "move slots to another group: move 0-99 2", nil, "until the slots are there", (*task).move},
+		{"add", "add", "add a node, which then takes its share", nil, "until the new node serves", (*task).addNode},
+		{"snapshot", "snapshot [NODE]", "take snapshots on a node, or on all", inState(localcluster.Running), "until they are written",
+			(*task).snapshot},
 		{"help", "help [COMMAND]", "this list, or how a command is typed", (*Console).commands, "", (*task).help},
 		{"exit", "exit", "end", nil, "", (*task).exit},
 	}
@@ -87,6 +90,14 @@ func (t *task) run(ctx context.Context, words []string) (string, error) {
 	if spec := command.Lookup([]byte(name)); spec != nil {
 		return t.redis(ctx, spec, words)
 	}
+	if name == "node" && len(words) == 2 && words[1] == "add" {
+		return t.run(ctx, words[1:])
+	}
+	if len(words) > 1 && command.Lookup([]byte(words[1])) != nil {
+		if nodes, err := t.chooseNodes(ctx, words[:1]); err == nil {
+			return t.askNode(ctx, nodes[0], words[1:])
+		}
+	}
 	if slices.Contains(shellOnlyCommands, name) {
 		return "", fmt.Errorf("`raftkv %s` works in another terminal; `help` lists what works here", name)
 	}
@@ -116,7 +127,7 @@ func usage(words []string) error {
 
 // injectFault executes a line that describes a fault.
 func (t *task) injectFault(ctx context.Context, words []string) (string, error) {
-	words, err := t.resolveLeader(ctx, words)
+	words, err := t.cluster().ResolveLeader(ctx, words)
 	if err != nil {
 		return "", err
 	}
@@ -299,26 +310,3 @@ func (t *task) move(ctx context.Context, words []string) (string, error) {
 }
 
 func (t *task) exit(context.Context, []string) (string, error) { return "", ErrExit }
-
-// resolveLeader replaces the word "leader", and an optional group number after it, with that group's leader. The
-// default is group 1.
-func (t *task) resolveLeader(ctx context.Context, words []string) ([]string, error) {
-	at := slices.Index(words, "leader")
-	if at < 1 {
-		return words, nil
-	}
-	group, end := uint64(1), at+1
-	if end < len(words) {
-		if n, err := strconv.ParseUint(words[end], 10, 32); err == nil {
-			group, end = n, end+1
-		}
-	}
-	var status wire.Status
-	if _, err := t.cluster().Fetch(ctx, "/v1/status", &status); err != nil {
-		return nil, err
-	}
-	if leader := status.Leader(uint32(group)); leader != "" {
-		return slices.Concat(words[:at], []string{leader}, words[end:]), nil
-	}
-	return nil, fmt.Errorf("nobody leads group %d now", group)
-}

@@ -59,7 +59,7 @@ func (c *Console) Close() {
 // redis-cli. An error reply from the store is output, not an error; an error says why there was no reply and what to do
 // instead.
 func (c *Console) Run(ctx context.Context, line string) (string, error) {
-	words, err := split(line)
+	words, err := Split(line)
 	if err != nil || len(words) == 0 {
 		return "", err
 	}

@@ -99,6 +99,9 @@ func TestClusterByAddress(t *testing.T) {
 	run(t, c,
 		step{"set a 1", "OK"}, step{"get a", `"1"`},
 		step{"status", "the node answers"},
+		step{"n1 get a", `"1"`}, step{"n9 get a", "there is no command"},
+		step{"snapshot", "n1 has a new snapshot"}, step{"snapshot n9", "there is no node"},
+		step{"node add", "cannot be controlled through its address"},
 		step{"kill n1", "processes are out of reach ... type: kill -KILL "},
 		step{"start n1", "out of reach"},
 	)

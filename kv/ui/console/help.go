@@ -27,6 +27,7 @@ func (t *task) help(_ context.Context, words []string) (string, error) {
 	fmt.Fprintln(w, "Redis commands, answered as in redis-cli:")
 	fmt.Fprintln(w, "  SET a 1\tstore a value")
 	fmt.Fprintln(w, "  GET a\tread it")
+	fmt.Fprintln(w, "  n2 GET a\task one node, and follow no redirect")
 	fmt.Fprintln(w, "  KEYS *\tall keys; `help set` shows how SET is typed")
 	fmt.Fprintln(w, "Break the cluster:")
 	for _, f := range commonFaults {

@@ -7,10 +7,10 @@ import (
 	"raftkv/kv/redis/resp"
 )
 
-// split cuts a line into words, with quotes as redis-cli takes them. What belongs to a
+// Split cuts a line into words, with quotes as redis-cli takes them. What belongs to a
 // shell's command line is left out: "raftkv node kill n1" is "kill n1" here, and
 // "redis-cli -c -p 7001 get a" is "get a".
-func split(line string) ([]string, error) {
+func Split(line string) ([]string, error) {
 	raw, _, err := resp.ParseInline([]byte(strings.ReplaceAll(line, "\n", " ")+"\n"), nil)
 	if err != nil {
 		return nil, errors.New("a quote is not closed, or no space follows it: SET greeting \"hello world\"")

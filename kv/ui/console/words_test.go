@@ -20,11 +20,11 @@ func TestSplit(t *testing.T) {
 		"redis-cli -c -p 7001 set a 1":    "set|a|1",
 		"get raftkv":                      "get|raftkv",
 	} {
-		if got, err := split(line); err != nil || strings.Join(got, "|") != want {
+		if got, err := Split(line); err != nil || strings.Join(got, "|") != want {
 			t.Errorf("%s: %q, %v", line, got, err)
 		}
 	}
-	if _, err := split(`set a "b`); err == nil || !strings.Contains(err.Error(), "quote is not closed") {
+	if _, err := Split(`set a "b`); err == nil || !strings.Contains(err.Error(), "quote is not closed") {
 		t.Errorf("an open quote: %v", err)
 	}
 }

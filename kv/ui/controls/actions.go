@@ -57,7 +57,7 @@ func (s *Panel) inject(ctx context.Context, b *faultButton, now *summary.Scene) 
 	if err := s.Traffic(ctx, true); err != nil && b.rule {
 		return err // without test clients, no violation could be observed
 	}
-	line, why := b.line(now)
+	line, why := b.line(now, s.opts.Node)
 	if leader := s.busiestLeader(now); b.rule && leader != "" {
 		line, why = fmt.Sprintf(staleReadFault, leader), ""
 	}
@@ -214,51 +214,6 @@ func (s *Panel) runAction(ctx context.Context, button string, o *action, do func
 	}
 	return nil
 }
-
-// hotButton lets half of the traffic go to one key. The caller must hold mu.
-func (s *Panel) hotButton() summary.Button {
-	b := summary.Button{ID: "hot", Text: "Make a hot spot", Hint: "half of all load on one key", PendingText: "Heating one key …", Command: s.commandLine("bench --dist zipf --zipf 2")}
-	if s.hotUntil > 0 {
-		b.On, b.UntilMS, b.Text, b.Hint, b.PendingText = true, s.hotUntil, "Spread the load", "half of it goes to one key", "Spreading the load …"
-	}
-	return b
-}
-
-func (s *Panel) pressHot(ctx context.Context) error {
-	if _, err := s.ensureTraffic(); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	s.pressed = true
-	s.setHotSpot(time.Now().UnixMilli(), s.hotUntil == 0)
-	s.lastCommand = s.commandLine("bench --dist zipf --zipf 2")
-	s.mu.Unlock()
-	return s.Traffic(ctx, true)
-}
-
-// setHotSpot begins or ends a hot spot. The caller must hold mu, once there is traffic.
-func (s *Panel) setHotSpot(now int64, on bool) {
-	s.traffic.Hot(on)
-	if s.hotUntil = 0; on {
-		s.hotUntil = now + hotSpotDuration.Milliseconds()
-		s.hotSpots = append(s.hotSpots, summary.FaultRecord{ID: fmt.Sprintf("hot %d", now), Text: "hot spot", FromMS: now, UntilMS: s.hotUntil})
-	} else if n := len(s.hotSpots); n > 0 {
-		s.hotSpots[n-1].ToMS = now
-	}
-}
-
-// addHotSpots adds the deliberate hot spots to a scene, which the watcher does not know about. The caller must hold mu.
-func (s *Panel) addHotSpots(now *summary.Scene) {
-	const memory = 10 * time.Minute
-	s.hotSpots = slices.DeleteFunc(s.hotSpots, func(b summary.FaultRecord) bool { return b.ToMS > 0 && b.ToMS < now.AtMS-memory.Milliseconds() })
-	now.Faults = append(slices.Clone(now.Faults), s.hotSpots...)
-	if s.hotUntil > 0 && now.Headline.Severity == summary.Healthy {
-		now.Headline.Text, now.Headline.Detail = "Half of all requests want one key. The cluster spreads the rest.", strings.TrimSpace(now.Headline.Text+" "+now.Headline.Detail)
-	}
-}
-
-// hotSpotDuration is how long a hot spot stays, if nobody undoes it.
-const hotSpotDuration = 40 * time.Second
 
 // staleReadFault isolates a leader and lets it serve reads without confirming its leadership. Its stale reads are the
 // violation that the checker finds soonest.

@@ -23,8 +23,8 @@ type faultButton struct {
 	undo, undoing  string // while it is broken, and from the click that undoes it on
 	kinds          []faultinject.Kind
 	rule           bool // it is for faults that break a rule, and the others are for those that do not
-	// line returns the fault to inject now, or the reason why there is none.
-	line func(*summary.Scene) (line, why string)
+	// line returns the fault to inject now, or the reason why there is none. It avoids the node spare if it can.
+	line func(s *summary.Scene, spare string) (line, why string)
 }
 
 var faultButtons = []faultButton{
@@ -34,12 +34,17 @@ var faultButtons = []faultButton{
 		kinds: []faultinject.Kind{faultinject.Kill}, line: ofLeader("kill %s"),
 	},
 	{
+		id: secondKill, text: "Kill a second leader", hint: "five copies survive two",
+		doing: "Killing %s …", undo: "Bring %s back", undoing: "%s is starting …",
+		kinds: []faultinject.Kind{faultinject.Kill}, line: killSecond,
+	},
+	{
 		id: "freeze", text: "Freeze a node", hint: "it wakes up and believes it leads",
 		doing: "Freezing %s …", undo: "Let %s go on", undoing: "%s wakes up …",
 		kinds: []faultinject.Kind{faultinject.Pause}, line: ofLeader("pause %s"),
 	},
 	{
-		id: "cut", text: "Cut a node off", hint: "it runs, but hears nobody",
+		id: "cut", text: "Cut a node off", hint: "it runs, but reaches nobody",
 		doing: "Cutting %s off …", undo: "Connect %s again", undoing: "Connecting %s …",
 		kinds: []faultinject.Kind{faultinject.Isolate}, line: ofLeader("isolate %s"),
 	},
@@ -65,21 +70,35 @@ var faultButtons = []faultButton{
 	},
 }
 
+// secondKill is the id of the button that only clusters with five or more copies have.
+const secondKill = "kill-second"
+
 // ofLeader names the node that leads the first group that has a leader which can be broken.
-func ofLeader(line string) func(*summary.Scene) (string, string) {
-	return func(s *summary.Scene) (string, string) {
+func ofLeader(line string) func(*summary.Scene, string) (string, string) {
+	return func(s *summary.Scene, spare string) (string, string) {
+		chosen := ""
 		for _, g := range s.Groups {
-			if n := s.Node(g.Leader); n != nil && n.State == summary.Up {
-				return fmt.Sprintf(line, g.Leader), ""
+			if n := s.Node(g.Leader); n != nil && n.State == summary.Up && (chosen == "" || chosen == spare) {
+				chosen = g.Leader
 			}
 		}
-		return "", "nobody leads a group now"
+		if chosen == "" {
+			return "", "nobody leads a group now"
+		}
+		return fmt.Sprintf(line, chosen), ""
 	}
+}
+
+func killSecond(s *summary.Scene, spare string) (string, string) {
+	if !slices.ContainsFunc(s.Nodes, func(n summary.Node) bool { return n.State == summary.Dead }) {
+		return "", "kill a first one before"
+	}
+	return ofLeader("kill %s")(s, spare)
 }
 
 // killMajority returns a fault that kills a majority of the nodes with replicas. It prefers the nodes whose loss costs
 // the most groups their quorum.
-func killMajority(s *summary.Scene) (string, string) {
+func killMajority(s *summary.Scene, spare string) (string, string) {
 	var holders, chosen []string
 	for _, n := range s.Nodes {
 		if s.HasData(n.ID) {
@@ -104,8 +123,7 @@ func killMajority(s *summary.Scene) (string, string) {
 			if s.Node(id).State != summary.Up || slices.Contains(chosen, id) {
 				continue
 			}
-			// The last of equals: people look at the page of the first node.
-			if lost := leaderlessWithout(s, append(slices.Clone(chosen), id)); lost >= most {
+			if lost := leaderlessWithout(s, append(slices.Clone(chosen), id)); lost > most || lost == most && id != spare {
 				best, most = id, lost
 			}
 		}
@@ -135,21 +153,27 @@ func leaderlessWithout(s *summary.Scene, nodes []string) (weight int) {
 
 // active returns the fault that this button injected, as far as it can be distinguished from others.
 func (b *faultButton) active(s *summary.Scene) *summary.FaultRecord {
+	skip := b.id == secondKill // the first kill belongs to the first button
 	for i := range s.Faults {
-		broken := &s.Faults[i]
-		if b.id == "kill" && broken.ToMS == 0 && strings.HasPrefix(broken.ID, "node ") && isDead(s, broken.Node) {
-			return broken // no matter what killed it
+		if broken := &s.Faults[i]; broken.ToMS == 0 && b.matches(s, broken) {
+			if !skip {
+				return broken
+			}
+			skip = false
 		}
-		f, err := faultinject.Parse(broken.Spec)
-		if broken.ToMS > 0 || err != nil || b.rule != (f.Rule != "") || !b.rule && !slices.Contains(b.kinds, f.Kind) {
-			continue
-		}
-		if f.Kind == faultinject.Kill && (len(f.Nodes) > 1) != (b.id == "majority") {
-			continue
-		}
-		return broken
 	}
 	return nil
+}
+
+func (b *faultButton) matches(s *summary.Scene, broken *summary.FaultRecord) bool {
+	if strings.HasPrefix(broken.ID, "node ") { // no matter what killed it
+		return (b.id == "kill" || b.id == secondKill) && isDead(s, broken.Node)
+	}
+	f, err := faultinject.Parse(broken.Spec)
+	if err != nil || b.rule != (f.Rule != "") || !b.rule && !slices.Contains(b.kinds, f.Kind) {
+		return false
+	}
+	return f.Kind != faultinject.Kill || (len(f.Nodes) > 1) == (b.id == "majority")
 }
 
 func isDead(s *summary.Scene, node string) bool {
@@ -161,10 +185,12 @@ func isDead(s *summary.Scene, node string) bool {
 func (s *Panel) buttons(now *summary.Scene) []summary.Button {
 	out := []summary.Button{}
 	for i := range faultButtons {
-		if faultButtons[i].rule {
-			out = append(out, s.hotButton())
+		if b := &faultButtons[i]; b.id != secondKill || len(now.Groups) > 0 && len(voters(now, now.Groups[0].ID)) >= 5 {
+			out = append(out, s.button(b, now))
 		}
-		out = append(out, s.button(&faultButtons[i], now))
+	}
+	for i := range experiments {
+		out = append(out, s.experimentButton(&experiments[i], now))
 	}
 	// Suggest the most basic experiment to a new user.
 	out[0].First = !s.pressed && s.lesson == nil && !out[0].On && out[0].DisabledReason == ""
@@ -197,7 +223,7 @@ func (s *Panel) button(b *faultButton, now *summary.Scene) summary.Button {
 		out.Text, out.PendingText = withNodeNames(b.undo, nodes), withNodeNames(b.undoing, nodes)
 		return out
 	}
-	line, why := b.line(now)
+	line, why := b.line(now, s.opts.Node)
 	out.DisabledReason = why
 	if len(b.kinds) > 0 && (b.kinds[0] == faultinject.Kill || b.kinds[0] == faultinject.Pause) && s.opts.Cluster.Local == nil {
 		out.DisabledReason = "the nodes' processes are not on this machine"
@@ -205,6 +231,9 @@ func (s *Panel) button(b *faultButton, now *summary.Scene) summary.Button {
 	out.Hint = withNodeNames(b.hint, []string{"a group"})
 	if f, err := faultinject.Parse(line); err == nil {
 		out.Hint, out.PendingText = withNodeNames(b.hint, []string{groupOf(now, f.Nodes)}), withNodeNames(b.doing, f.Nodes)
+		if f.OfProcess() && slices.Contains(f.Nodes, s.opts.Node) {
+			out.Hint = s.opts.Node + " also serves this page"
+		}
 	}
 	out.Command = s.commandLine("fault " + line + " for " + faultDuration)
 	return out
@@ -228,8 +257,8 @@ func groupOf(s *summary.Scene, nodes []string) string {
 // Press injects or undoes a button's fault, and returns once that is under way. The button shows the pending action at
 // once, and a second press undoes it at any point.
 func (s *Panel) Press(ctx context.Context, id string) error {
-	if id == "hot" {
-		return s.pressHot(ctx)
+	if at := slices.IndexFunc(experiments, func(e experiment) bool { return e.id == id }); at >= 0 {
+		return s.pressExperiment(&experiments[at])
 	}
 	at := slices.IndexFunc(faultButtons, func(b faultButton) bool { return b.id == id })
 	if at < 0 {

@@ -1,6 +1,7 @@
 package controls
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,8 +13,10 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/slowmotion"
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/client"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/ui/console"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -137,11 +140,21 @@ func (s *Panel) question(addr, path string) nodeclient.Question {
 
 // Write executes a write command, and returns the film of its replication.
 func (s *Panel) Write(ctx context.Context, line string) (string, slowmotion.Film, error) {
-	group, key, err := s.writtenKey(line)
+	words, err := console.Split(line)
+	if err != nil {
+		return "", slowmotion.Film{}, kv.ReplyError("ERR " + err.Error())
+	}
+	group, key, err := writtenKey(words, s.watcher.Load().Owners)
 	if err != nil {
 		return "", slowmotion.Film{}, err
 	}
 	now := s.currentScene()
+	if text, film, answered, err := s.writeWithoutLeader(ctx, &now, group, words); answered {
+		if film.Title = line; err == nil {
+			s.storeFilm(storedFilm{Film: film})
+		}
+		return text, film, err
+	}
 	began := time.Now()
 	text, err := s.Command(ctx, line)
 	ended := time.Now()
@@ -157,12 +170,61 @@ func (s *Panel) Write(ctx context.Context, line string) (string, slowmotion.Film
 	return text, film, err
 }
 
-// writtenKey returns the first key that a line writes, and the group that serves it.
-func (s *Panel) writtenKey(line string) (group uint32, key string, err error) {
-	var args [][]byte
-	for _, word := range strings.Fields(line) {
-		args = append(args, []byte(strings.Trim(word, `"'`)))
+// refusalFilmTime is how long after a refused write the traces are searched for attempts to elect a leader.
+const refusalFilmTime = time.Second
+
+// writeWithoutLeader sends a write once to a replica of a group that has lost its majority, and films the refusal. The
+// console would retry until its timeout. answered is false if the write was not executed and should take the usual way.
+func (s *Panel) writeWithoutLeader(ctx context.Context, now *summary.Scene, group uint32, words []string) (
+	text string, film slowmotion.Film, answered bool, err error,
+) {
+	all := voters(now, group)
+	up := slices.DeleteFunc(slices.Clone(all), func(id string) bool { return now.Node(id) == nil || now.Node(id).State != summary.Up })
+	if now.Leader(group) != "" || 2*len(up) > len(all) {
+		return "", film, false, nil
 	}
+	at := slices.IndexFunc(now.Nodes, func(n summary.Node) bool {
+		return slices.Contains(all, n.ID) && (n.State == summary.Up || n.State == summary.CutOff)
+	})
+	if at < 0 {
+		return "", film, true, kv.ReplyError(fmt.Sprintf("CLUSTERDOWN no node with a copy of group %d answers", group))
+	}
+	node := now.Nodes[at]
+	conn, err := s.opts.Cluster.Web.Redis(s.opts.Cluster.Password).Dial(node.Redis)
+	if err != nil {
+		return "", film, false, nil
+	}
+	defer conn.Close()
+	asked := time.Now()
+	reply, err := conn.Do(client.DefaultTimeout, words)
+	replied := time.Now()
+	text = console.Format(reply, false)
+	outcome, moved := nodeclient.OutcomeOf(reply, err)
+	refusal := string(reply.Str)
+	if moved != "" { // without a majority, a node's routes are not updated either
+		refusal += fmt.Sprintf(" (that is %s, the last leader that it knows of)", cmp.Or(s.nameOf(moved), moved))
+	}
+	switch latest := s.currentScene(); {
+	case moved != "" && latest.Leader(group) != "":
+		return "", film, false, nil
+	case err != nil:
+		return "", film, true, kv.ReplyError(fmt.Sprintf("UNCERTAIN %s has not answered: %v", node.ID, err))
+	case outcome != nodeclient.Refused:
+		return text, film, true, kv.ReplyError("ERR the group found a leader meanwhile, and the reply was " + text)
+	}
+	end := asked.Add(max(refusalFilmTime, replied.Sub(asked)+slowmotion.MarginAfter))
+	timing.Pause(ctx, time.Until(end)+traceFlushDelay)
+	lines := s.fetchTraceLines(ctx, now, group, asked, end)
+	return text, slowmotion.Refused(group, all, node.ID, refusal, asked, replied, end, lines), true, nil
+}
+
+// writtenKey returns the first key that a command writes, and the group that serves it.
+func writtenKey(words []string, owners []summary.Owner) (group uint32, key string, err error) {
+	var args [][]byte
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	line := strings.Join(words, " ")
 	if len(args) == 0 {
 		return 0, "", kv.ReplyError("ERR type a command that writes, such as SET greeting hello")
 	}
@@ -175,7 +237,7 @@ func (s *Panel) writtenKey(line string) (group uint32, key string, err error) {
 		return 0, "", kv.ReplyError("ERR " + line + " writes no key: try SET greeting hello")
 	}
 	slot := shard.Slot(keys[0])
-	for _, o := range s.watcher.Load().Owners {
+	for _, o := range owners {
 		if o.From <= slot && slot <= o.To {
 			return o.Group, string(keys[0]), nil
 		}

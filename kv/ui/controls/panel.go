@@ -22,6 +22,9 @@ import (
 // Options configure a Panel.
 type Options struct {
 	Cluster *operate.Target
+	// Node is the node whose process runs the panel, or empty. Buttons spare it if they can, because the page and the test
+	// clients would die with it.
+	Node string
 	// Console executes the lines that people type. Nil: there is no console.
 	Console interface {
 		Run(ctx context.Context, line string) (string, error)
@@ -51,8 +54,10 @@ type Panel struct {
 	last         summary.Scene
 	pressed      bool                  // a button has been pressed
 	pending      map[string]*action    // by button id
+	experiment   *experimentRun        // the newest one; nil: there was none
+	snapshotRun  *summary.SnapshotRun  // replaced, never changed: scenes share it
+	balanceRun   *summary.BalanceRun   // likewise
 	hotSpots     []summary.FaultRecord // past and current
-	hotUntil     int64                 // until when half of the traffic goes to one key, Unix time in ms; 0: not
 	traffic      *livecheck.Traffic    // made once it is known whom to ask
 	trafficEnded bool                  // the test load must not start again
 }
@@ -77,12 +82,14 @@ func (s *Panel) Close() {
 	s.background.Wait()
 }
 
-// EndTraffic stops the test load for good. Call it before stopping a node, which waits for its clients to leave.
+// EndTraffic stops the test load and experiments for good. Call it before stopping a node, which waits for its
+// clients to leave.
 func (s *Panel) EndTraffic() {
 	s.mu.Lock()
 	s.trafficEnded = true
 	load := s.traffic
 	s.mu.Unlock()
+	s.StopExperiment()
 	if load != nil {
 		load.Close()
 	}
@@ -105,10 +112,7 @@ func (s *Panel) decorate(now *summary.Scene) {
 	defer s.mu.Unlock()
 	now.LastCommand, now.Lesson = s.lastCommand, s.lesson
 	s.opts.Cluster.Advise(now)
-	if s.hotUntil > 0 && now.AtMS >= s.hotUntil {
-		s.setHotSpot(now.AtMS, false)
-	}
-	s.addHotSpots(now)
+	s.addExperiments(now)
 	now.Buttons = s.buttons(now)
 	s.last = *now
 }

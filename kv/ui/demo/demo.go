@@ -98,6 +98,8 @@ type runner struct {
 	Options
 	next   *bufio.Reader
 	lesson summary.Lesson // what the page shows of the chapter
+	// inconclusive is set by a chapter whose measurement does not support the expected answer.
+	inconclusive bool
 
 	mu      sync.Mutex // guards what follows
 	now     summary.Scene
@@ -218,6 +220,7 @@ func (s *runner) runChapter(ctx context.Context, i int) error {
 	if err != nil {
 		return err
 	}
+	s.inconclusive = false
 	result, err := c.run(ctx, s)
 	if err != nil {
 		if ctx.Err() == nil {
@@ -226,9 +229,14 @@ func (s *runner) runChapter(ctx context.Context, i int) error {
 		}
 		return err
 	}
-	s.lesson.Correct, s.lesson.Explanation = c.correct, c.explanation
-	s.reportResult("%s", result)
-	s.say("%s", c.compare(answer))
+	if s.inconclusive {
+		s.reportResult("%s", result)
+		s.reportResult("This measurement does not decide the question. Repeat it with `raftkv demo --chapter %d`.", i+1)
+	} else {
+		s.lesson.Correct, s.lesson.Explanation = c.correct, c.explanation
+		s.reportResult("%s", result)
+		s.say("%s", c.compare(answer))
+	}
 	if _, err = s.pause(ctx, "[Enter]"); err != nil {
 		return err
 	}

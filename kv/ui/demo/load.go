@@ -7,16 +7,13 @@ import (
 	"io"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
-	"raftkv/kv/platform/humanize"
-	"raftkv/kv/platform/timing"
+	"raftkv/kv/ui/controls"
 	"raftkv/kv/verify/loadgen"
-	"raftkv/kv/wire"
 )
 
 // loadPrefix is of the keys that the demo's own load uses.
@@ -42,137 +39,62 @@ func (s *runner) write(ctx context.Context, d time.Duration) error {
 	return err
 }
 
-// restarts kills two nodes in turn and measures how long they take.
+// restarts runs the page's race of two restarts.
 func restarts(ctx context.Context, s *runner) (string, error) {
-	c := s.load(0)
-	c.Duration, c.Requests = 10*time.Second, 150_000
-	result, err := loadgen.Run(ctx, c)
-	if err != nil {
+	if err := s.press(ctx, controls.RaceButton); err != nil {
 		return "", err
 	}
-	s.reportResult("%s writes in %.1f s.", humanize.Comma(int(result.All.Count)), result.Elapsed.Seconds())
-	for _, id := range []string{WithSnapshots, WithoutSnapshots} {
-		entries, err := s.entriesSinceSnapshot(ctx, id)
-		if err != nil {
-			return "", err
+	var run *summary.SnapshotRun
+	reported := 0
+	err := s.await(ctx, 3*time.Minute, "the two restarts", func(now *summary.Scene) bool {
+		if run = now.SnapshotRun; run == nil {
+			return false
 		}
-		took, err := s.restart(ctx, id)
-		if err != nil {
-			return "", err
+		for ; reported < len(run.Restarts); reported++ {
+			s.reportResult("%s a snapshot: %v.", []string{"Without", "With"}[reported], run.Restarts[reported])
 		}
-		read, err := s.replaySeconds(ctx, id)
-		if err != nil {
-			return "", err
-		}
-		how := "with snapshots"
-		if id == WithoutSnapshots {
-			how = "without"
-		}
-		s.reportResult("%s, %s: %s entries to replay, in %.3f s; it serves after %.2f s", id, how, humanize.Comma(int(entries)), read,
-			took.Seconds())
-	}
-	return s.checkerResult()
-}
-
-// entriesSinceSnapshot counts the entries of a node's logs that its snapshots do not have.
-func (s *runner) entriesSinceSnapshot(ctx context.Context, id string) (entries uint64, err error) {
-	var status wire.Status
-	if _, err := s.Cluster.Fetch(ctx, "/v1/status", &status); err != nil {
-		return 0, err
-	}
-	for _, g := range status.Groups {
-		for _, r := range g.Replicas {
-			if r.Node == id {
-				entries += r.Last - min(r.Last, r.Snapshot.Index)
-			}
-		}
-	}
-	return entries, nil
-}
-
-// replaySeconds returns for how many seconds a node has replayed the longest of its logs since it started:
-// it replays them at the same time.
-func (s *runner) replaySeconds(ctx context.Context, id string) (longest float64, err error) {
-	now, _ := s.scene()
-	n := now.Node(id)
-	if n == nil {
-		return 0, nil
-	}
-	text, err := nodeclient.Question{Addr: n.HTTP, Path: "/metrics", Password: s.Cluster.Password, Web: s.Cluster.Web}.Raw(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(text)) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), "} "); ok && strings.Contains(name, "replay_seconds_sum") {
-			took, err := strconv.ParseFloat(value, 64)
-			if err != nil {
-				return 0, err
-			}
-			longest = max(longest, took)
-		}
-	}
-	return longest, nil
-}
-
-// The nodes that are compared by their restarts; whoever makes the demo's cluster gives them
-// the flags that SnapshotFlags returns.
-const (
-	WithSnapshots    = "n2"
-	WithoutSnapshots = "n3"
-)
-
-// SnapshotFlags returns the flags of `raftkv serve` for a node of the demo.
-func SnapshotFlags(id string) []string {
-	if id == WithoutSnapshots {
-		return []string{"--replay-budget=0"}
-	}
-	return []string{"--replay-budget=20ms"}
-}
-
-// restart kills a node and returns the time until it serves again.
-func (s *runner) restart(ctx context.Context, id string) (time.Duration, error) {
-	if err := s.Cluster.Local.Kill(id); err != nil {
-		return 0, err
-	}
-	begun := time.Now()
-	p, err := s.Cluster.Local.Start(id)
-	if err != nil {
-		return 0, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
-	defer cancel()
-	err = s.Cluster.Local.WaitNode(ctx, p)
-	took := time.Since(begun)
-	if err == nil {
-		err = s.await(ctx, settleTime, id+" to serve", isHealthy)
-	}
-	return took, err
-}
-
-// hotSpot lets most operations go to a few keys of one group.
-func hotSpot(ctx context.Context, s *runner) (string, error) {
-	c := s.load(0.8)
-	c.Duration, c.Pipeline, c.Zipf = 30*time.Second, 1, 1.3
-	defer timing.Background(ctx, func(ctx context.Context) {
-		// What fails is counted there, and seen by the traffic that is checked.
-		_, _ = loadgen.Run(ctx, c)
-	})()
-	begun := time.Now()
-	var move summary.RecentMove
-	err := s.await(ctx, 25*time.Second, "slots to move", func(now *summary.Scene) bool {
-		for _, m := range now.RecentMoves {
-			if m.AtMS >= begun.UnixMilli() {
-				move = m
-				return true
-			}
-		}
-		return false
+		return !run.Running
 	})
 	if err != nil {
 		return "", err
 	}
-	why, _, _ := strings.Cut(move.Reason, ": ") // shares of load stand behind it
-	s.reportResult("%.1f s later the cluster moves %s, because %s.", time.Since(begun).Seconds(), move.Text, why)
+	if run.Failed {
+		return "", errors.New(run.Detail)
+	}
+	s.reportResult("%s", run.Text)
+	s.inconclusive = !run.Faster()
+	return s.checkerResult()
+}
+
+// press presses a button of the page as soon as it is available.
+func (s *runner) press(ctx context.Context, id string) error {
+	return operate.Await(ctx, settleTime, "the button "+id, func(ctx context.Context) (bool, error) {
+		err := s.Panel.Press(ctx, id)
+		return err == nil, err
+	})
+}
+
+// hotSpot runs the page's hot spot until the load is level.
+func hotSpot(ctx context.Context, s *runner) (string, error) {
+	if err := s.press(ctx, string(summary.HotSpot)); err != nil {
+		return "", err
+	}
+	defer s.Panel.StopExperiment()
+	var run *summary.BalanceRun
+	err := s.await(ctx, time.Minute, "the load to be level", func(now *summary.Scene) bool {
+		run = now.BalanceRun
+		return run != nil && (run.LevelMS > 0 || !run.Running)
+	})
+	if err != nil {
+		return "", err
+	}
+	if len(run.Moves) == 0 {
+		return "", fmt.Errorf("no slot has moved. %s %s", run.Text, run.Detail)
+	}
+	first := run.Moves[0]
+	why, _, _ := strings.Cut(first.Reason, ": ") // shares of load stand behind it
+	s.reportResult("%.1f s later the cluster begins to move slots, because %s.", float64(first.AtMS-run.FromMS)/1000, why)
+	s.reportResult("%s", run.Text)
 	return s.checkerResult()
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/verify/history"
 )
 
@@ -156,7 +157,7 @@ func (r *Report) conclude() {
 	counted := map[string]string{
 		Linearizable: fmt.Sprintf("%d operations on %d sets of keys, %d more with unknown outcome", r.Operations, n.sets, r.Unknown),
 		ExactlyOnce:  fmt.Sprintf("%d tokens appended, each at most once", n.tokens),
-		Acknowledged: fmt.Sprintf("all appended tokens, and %d keys read again at the end", n.kept),
+		Acknowledged: fmt.Sprintf("all appended tokens, and %s read again at the end", humanize.Count(n.kept, "key")),
 		Counters:     fmt.Sprintf("%d between acknowledged and attempted", n.counters),
 		LockOrder:    fmt.Sprintf("%d keys written under locks, in the order of the fencing tokens", n.diaries),
 		Answers:      "every reply had a valid form",

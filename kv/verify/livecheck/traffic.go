@@ -34,7 +34,6 @@ type Options struct {
 // called from any goroutine.
 type Traffic struct {
 	options Options
-	hot     atomic.Bool
 	answers atomic.Int64
 
 	jobs, lostJobs atomic.Int64
@@ -107,12 +106,6 @@ func (t *Traffic) stop() {
 	l.clean(ctx)
 	l.wait.Wait() // it may have learnt of a node
 }
-
-// hotRateFactor multiplies the rate while one key is hot: with less load the balancer moves no slots.
-const hotRateFactor = 5
-
-// Hot switches the hot spot on or off: a higher rate, with half of all operations on one key.
-func (t *Traffic) Hot(on bool) { t.hot.Store(on) }
 
 // State returns the counts and the latest violation.
 func (t *Traffic) State() summary.Traffic {
@@ -242,9 +235,6 @@ func (l *load) clean(ctx context.Context) {
 func (l *load) chooseKey(rnd *rand.Rand) *key {
 	if k := l.suspectKey.Load(); k != nil && rnd.IntN(2) == 0 {
 		return k
-	}
-	if l.traffic.hot.Load() && rnd.IntN(2) == 0 {
-		return l.keys[0]
 	}
 	return l.keys[rnd.IntN(len(l.keys))]
 }

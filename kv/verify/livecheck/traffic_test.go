@@ -94,23 +94,13 @@ func TestTrafficGoesOnAndCleansUp(t *testing.T) {
 		}
 		return nil
 	})
-	traffic.Hot(true)
 	f.mu.Lock()
-	clear(f.asked)
-	f.mu.Unlock()
-	more(t, traffic, 3000)
-	f.mu.Lock()
-	most, all := 0, 0
-	for key, n := range f.asked {
-		most, all = max(most, n), all+n
+	for key := range f.asked {
 		if !strings.HasPrefix(key, Prefix) {
 			t.Errorf("%s is touched", key)
 		}
 	}
 	f.mu.Unlock()
-	if share := float64(most) / float64(all); share < 0.4 || share > 0.75 {
-		t.Errorf("the hot key gets %.2f of %d commands", share, all)
-	}
 	traffic.Start() // which changes nothing
 	traffic.Stop()
 	if s := traffic.State(); s.On || s.LastViolation != nil || traffic.Availability() != nil {

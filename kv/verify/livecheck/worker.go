@@ -21,9 +21,6 @@ type worker struct {
 // the last operation.
 func (p *worker) pace(begin int64, persons, tenths int) {
 	rate := p.load.traffic.options.Rate
-	if p.load.traffic.hot.Load() {
-		rate *= hotRateFactor
-	}
 	each := int64(10*time.Second) * int64(persons) / int64(rate*tenths)
 	if left := begin + each/2 + p.rnd.Int64N(each) - p.load.now(); left > 0 {
 		timing.Pause(p.ctx, time.Duration(left))

@@ -9,12 +9,16 @@ import (
 
 // scenarios are the situations in which the page is looked at, each as it is at the time now.
 var scenarios = map[string]func(now time.Time) *world{
-	"well":     func(now time.Time) *world { return newWorld(3, 3, now) },
-	"one":      func(now time.Time) *world { return newWorld(1, 1, now) },
-	"five":     func(now time.Time) *world { return newWorld(5, 5, now) },
-	"nine":     func(now time.Time) *world { return newWorld(9, 9, now) },
-	"many":     func(now time.Time) *world { return newWorld(5, 64, now) },
-	"killed":   func(now time.Time) *world { return after(21*time.Second, now, "kill") },
+	"well": func(now time.Time) *world { return newWorld(3, 3, now) },
+	"one":  func(now time.Time) *world { return newWorld(1, 1, now) },
+	"five": func(now time.Time) *world { return newWorld(5, 5, now) },
+	"nine": func(now time.Time) *world { return newWorld(9, 9, now) },
+	"many": func(now time.Time) *world { return newWorld(5, 64, now) },
+	"killed": func(now time.Time) *world {
+		w := after(21*time.Second, now, "kill")
+		w.addExperiments(now.Add(-45 * time.Second))
+		return w
+	},
 	"cut":      func(now time.Time) *world { return after(14*time.Second, now, "cut") },
 	"majority": func(now time.Time) *world { return after(9*time.Second, now, "majority") },
 	"rule":     func(now time.Time) *world { return after(17*time.Second, now, "rule") },
@@ -79,6 +83,7 @@ func hostile(now time.Time) *world {
 	w.broken = []summary.FaultRecord{{ID: Hostile, Text: Hostile, FromMS: now.Add(-20 * time.Second).UnixMilli()}}
 	w.gaps = []summary.Gap{{Group: 1, ClientsAffected: true, FromMS: now.Add(-20 * time.Second).UnixMilli(), ToMS: now.Add(-16 * time.Second).UnixMilli(), Timeline: []summary.GapEvent{{AtMS: now.Add(-20 * time.Second).UnixMilli(), Text: Hostile}}}}
 	w.addEvent(now, "start-migration", Hostile, Hostile)
+	w.balanceRun = &summary.BalanceRun{Kind: summary.NewNode, Failed: true, Detail: Hostile}
 	w.say = func(time.Time) summary.Headline {
 		return summary.Headline{Severity: summary.Critical, Text: Hostile, Detail: Hostile, Advice: "raftkv " + Hostile}
 	}
@@ -110,7 +115,7 @@ type fault struct {
 	do                        func(w *world, at time.Time)
 }
 
-var buttonOrder = []string{"kill", "freeze", "cut", "majority", "disk", "clock", "hot", "rule"}
+var buttonOrder = []string{"kill", "freeze", "cut", "majority", "disk", "clock", "rule", "hot"}
 
 var faults = map[string]fault{
 	"kill": {"Kill the leader", "Bring n1 back", "of group 1, like pulling its plug", "raftkv node kill n1", func(w *world, at time.Time) {
@@ -135,10 +140,10 @@ var faults = map[string]fault{
 	"clock": {"Set a clock wrong", "Set the clock right", "one hour ahead", "raftkv fault clock n2 1h", func(w *world, at time.Time) {
 		w.broken = append(w.broken, summary.FaultRecord{ID: "clock", Text: "clock of n2 an hour ahead", Node: "n2", FromMS: at.UnixMilli()})
 	}},
-	"hot": {"Make a hot spot", "Spread the load again", "half of all load on one key", "raftkv bench --hot 0.5", func(w *world, at time.Time) {
+	"hot": {"Make a hot spot", "End the hot spot", "many hot keys on one node", "raftkv demo --chapter 6", func(w *world, at time.Time) {
 		w.hot = true
-		w.broken = append(w.broken, summary.FaultRecord{ID: "hot", Text: "half of all load on one key", FromMS: at.UnixMilli()})
-		w.addEvent(at.Add(4*time.Second), "start-migration", "slots 8192-8447 move from group 2 to group 3", "group 2 has 2.1 times the load of group 3")
+		w.broken = append(w.broken, summary.FaultRecord{ID: "hot", Text: "hot spot", FromMS: at.UnixMilli()})
+		w.moveSlots(at.Add(4 * time.Second))
 	}},
 	"rule": {"Break a rule", "Keep the rule again", "and see the checker find it", "raftkv up --unsafe stale-reads", func(w *world, at time.Time) {
 		w.broken = append(w.broken, summary.FaultRecord{ID: "rule", Text: "n1 reads without asking the others", Node: "n1", FromMS: at.UnixMilli()})

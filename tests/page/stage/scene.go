@@ -15,6 +15,7 @@ const stepMS = 250
 // scene tells what the world is like now, with the steps and events after a time.
 func (w *world) scene(now, after time.Time) *summary.Scene {
 	s := &summary.Scene{AtMS: now.UnixMilli(), Nodes: slices.Clone(w.nodes), Reigns: slices.Clone(w.reigns), Faults: slices.Clone(w.broken), Gaps: slices.Clone(w.gaps), Links: []summary.Link{}, Events: []wire.Event{}}
+	s.SnapshotRun, s.BalanceRun = w.snapshotRun, w.balanceRun
 	for _, g := range w.groups {
 		s.Groups = append(s.Groups, w.group(g, now))
 		if g.leader != "" {
@@ -79,8 +80,10 @@ func (w *world) group(g group, now time.Time) summary.Group {
 		}
 	}
 	out := summary.Group{ID: g.id, Leader: g.leader, Term: g.term, Keys: int64(16204 - 137*int(g.id)), Slots: 16384 / len(w.groups)}
+	out.Ops = 1200
 	for _, id := range g.nodes {
 		r := summary.Replica{Node: id, Role: "follower", Last: last, Commit: last - min(last, 1), First: last - min(last, 9000), Terms: g.terms}
+		r.Snapshot = (last - min(last, 500)) / 2000 * 2000
 		if id == g.leader {
 			r.Role = "leader"
 		} else if (last+uint64(id[1]))%3 == 0 && last > 2 {

@@ -90,8 +90,12 @@ func (s *Stage) Scene(now, shown time.Time) *summary.Scene {
 		} else if len(s.world.nodes) == 1 && id != "hot" && id != "kill" {
 			b.DisabledReason = "it takes at least three nodes"
 		}
+		if id == "hot" {
+			b.Tab = "load"
+		}
 		v.Buttons = append(v.Buttons, b)
 	}
+	v.Buttons = append(v.Buttons, experimentButtons...)
 	return v
 }
 

@@ -27,6 +27,9 @@ type world struct {
 	say    func(now time.Time) summary.Headline // nil: all is well
 	wrong  *summary.Violation
 	hot    bool
+
+	snapshotRun *summary.SnapshotRun
+	balanceRun  *summary.BalanceRun
 }
 
 type group struct {

@@ -8,6 +8,7 @@ import { view, look, SPANS } from './hash.js';
 import { drawAnswers, drawSlowest } from './curves.js';
 import { pauses, nearest, drawReigns, drawNobody, drawBroken, drawGaps, nameGaps } from './lanes.js';
 import { canFilm, showPause } from './film.js';
+import { changes, drawChanges } from './changes.js';
 import { tell } from './moment.js';
 import { showTip, hideTip } from './tip.js';
 import { clock, number, lasting, plural } from './words.js';
@@ -17,10 +18,18 @@ const MAX_GROUPS = 9;
 // names is how wide the column of names is, here and in the axis of the slots.
 export const names = (w, rem) => (w < 30 * rem ? 5.2 : 7.6) * rem;
 
+const MIN_SPAN = 10; // s
+
+// span is the time that is shown, in seconds: the chosen one, or less while less has been recorded.
+export function span() {
+  const recorded = known.steps.length ? (now() - LATE - known.steps[0].at_ms) / 1000 : 0;
+  return Math.min(view.span, Math.max(MIN_SPAN, recorded));
+}
+
 // plan says what is where: x() of a time, and top and height of each lane.
 export function plan({ w, h, rem }) {
   const to = now() - LATE;
-  const from = to - view.span * 1000;
+  const from = to - span() * 1000;
   const left = names(w, rem);
   const right = w - 0.3 * rem;
   const groups = known.scene.groups.slice(0, MAX_GROUPS);
@@ -28,10 +37,12 @@ export function plan({ w, h, rem }) {
   const foot = 1.25 * rem;
   const room = h - foot;
   // What is broken may come and go without moving the rest.
-  const broken = (groups.length > 5 ? 1.7 : 2.1) * rem;
-  const each = Math.min(1.55 * rem, (room * 0.48 - (more ? rem : 0)) / Math.max(groups.length, 1));
+  const marks = changes(from);
+  const changed = marks.length ? 1.1 * rem : 0;
+  const broken = (groups.length > 5 || changed ? 1.7 : 2.1) * rem;
+  const each = Math.min(1.55 * rem, ((room - changed) * (changed ? 0.42 : 0.48) - (more ? rem : 0)) / Math.max(groups.length, 1));
   const lanes = each * groups.length + (more > 0 ? rem : 0);
-  const above = room - broken - lanes - rem;
+  const above = room - broken - changed - lanes - rem;
   const p = { w, h, rem, from, to, left, right, groups, more, each, bottom: room };
   p.x = at => left + (at - from) / (to - from) * (right - left);
   p.time = x => from + (x - left) / (right - left) * (to - from);
@@ -39,7 +50,8 @@ export function plan({ w, h, rem }) {
   p.answers = { y: 0.15 * rem, h: above * share };
   p.slowest = { y: p.answers.y + p.answers.h + 0.3 * rem, h: above * (1 - share) };
   p.reigns = { y: p.slowest.y + p.slowest.h + 0.45 * rem, h: lanes };
-  p.broken = { y: p.reigns.y + lanes + 0.15 * rem, h: broken };
+  p.changes = { y: p.reigns.y + lanes + 0.1 * rem, h: changed, all: marks };
+  p.broken = { y: p.reigns.y + lanes + changed + 0.15 * rem, h: broken };
   return p;
 }
 
@@ -55,6 +67,7 @@ function draw(g, size) {
   drawSlowest(g, p);
   drawReigns(g, p);
   drawNobody(g, p);
+  drawChanges(g, p);
   drawBroken(g, p);
   drawUnknown(g, p);
   nameGaps(g, p);
@@ -62,9 +75,10 @@ function draw(g, size) {
   drawNames(g, p);
 }
 
-function drawTimes(g, p) {
+// drawTimes draws the grid of a time axis, and its labels below p.bottom.
+export function drawTimes(g, p) {
   const most = Math.min(7, (p.right - p.left) / (4.2 * p.rem));
-  const each = [5, 10, 20, 30, 60, 120, 300].find(s => view.span / s <= most) * 1000;
+  const each = ([2, 5, 10, 20, 30, 60, 120].find(s => (p.to - p.from) / 1000 / s <= most) ?? 300) * 1000;
   const first = Math.ceil((p.from - p.to) / each) * each;
   for (let ago = first; ago <= 0; ago += each) {
     const x = Math.round(p.x(p.to + ago)) + 0.5;
@@ -96,13 +110,14 @@ function drawNames(g, p) {
     if (more) write(g, more, 0, y + 0.5 * p.rem, { size: 0.72 * p.rem, color: paint('--dim'), most: p.left });
   };
   const { answers, errors, slowest } = lately(p.to);
-  name('Answers', p.answers.y + p.answers.h / 2, answers);
+  name('Answers', p.answers.y + p.answers.h / 2, p.left < 6 * p.rem ? answers.replace(' a second', '/s') : answers);
   if (errors && p.answers.h > 3.4 * p.rem) write(g, errors, 0, p.answers.y + p.answers.h / 2 + 1.5 * p.rem, { size: 0.72 * p.rem, most: p.left, weight: 600, color: paint('--bad') });
   name('Slowest', p.slowest.y + p.slowest.h / 2, slowest);
   p.groups.forEach((group, i) => {
     write(g, `Group ${group.id}`, 0, p.reigns.y + (i + 0.5) * p.each, { size: Math.min(0.84 * p.rem, p.each * 0.86), weight: 600, color: paint('--ink') });
   });
   if (p.more > 0) write(g, `and ${plural(p.more, 'more group')}`, 0, p.reigns.y + p.reigns.h - 0.5 * p.rem, { size: 0.72 * p.rem, color: paint('--dim') });
+  if (p.changes.h) name('Changes', p.changes.y + p.changes.h / 2);
   name('Broken', p.broken.y + p.broken.h / 2);
 }
 
@@ -118,7 +133,7 @@ function lately(to) {
   return told;
 }
 
-const spanName = s => s < 60 ? `${Math.round(s)} seconds` : s < 90 ? 'minute' : `${Math.round(s / 60)} minutes`;
+const spanName = s => s < 59.5 ? `${Math.round(s)} seconds` : s < 90 ? 'minute' : `${Math.round(s / 60)} minutes`;
 
 export class Axis extends Component {
   hover = e => {
@@ -164,11 +179,11 @@ export class Axis extends Component {
   size = c => ({ w: c.clientWidth, h: c.clientHeight, rem: parseFloat(getComputedStyle(document.documentElement).fontSize) });
 
   // Two pixels more are a new picture, less is not.
-  stamp = () => `${known.version} ${Math.floor((now() - LATE) / (view.span * 2000 / (this.box?.clientWidth || 800)))}`;
+  stamp = () => `${known.version} ${Math.floor((now() - LATE) / (Math.ceil(span() / 10) * 20000 / (this.box?.clientWidth || 800)))}`;
 
   render() {
     return html`<section class="card axis">
-      <div class="head"><h2>The last ${spanName(view.span)}: what clients felt, who led, what was broken</h2>
+      <div class="head"><h2>The last ${spanName(span())}: what clients felt, who led, what was broken</h2>
         <div class="choice">${SPANS.map(s => html`<button aria-pressed=${view.span === s} onClick=${() => look({ span: s })}>${s / 60} min</button>`)}</div></div>
       <div class="fill" ref=${c => { this.box = c; }} tabindex="0" aria-label="The arrow keys go from one trouble to the next, Enter plays a time without answers in slow motion" onKeyDown=${this.key} onBlur=${hideTip} onPointerMove=${this.hover} onPointerLeave=${hideTip} onClick=${this.film} onWheel=${this.zoom}>
         <${Canvas} draw=${draw} stamp=${this.stamp} role="img" aria-label="Answers a second, slowest answer, leaders and faults over time" />

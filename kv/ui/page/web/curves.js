@@ -86,6 +86,13 @@ export function drawSlowest(g, p) {
   nameSlowest(g, p, all);
 }
 
+// cause explains an answer that waited in a frozen node. Other clients had long been served by the next leader.
+function cause(c) {
+  const frozen = known.scene.broken.find(b => /^pause /.test(b.fault ?? '') && b.node && c.slowest > 1000
+    && Math.abs(c.at - c.slowest - b.from_ms) < 2000);
+  return frozen ? `, sent to frozen ${frozen.node}` : '';
+}
+
 // nameSlowest writes beside the two slowest answers how long they took.
 function nameSlowest(g, p, all) {
   const named = pauses(); // how long they took is said already
@@ -93,11 +100,13 @@ function nameSlowest(g, p, all) {
   const taken = [];
   for (const c of peaks.sort((a, b) => b.slowest - a.slowest)) {
     const x = p.x(c.at);
-    const late = x > p.right - 5 * p.rem;
-    const begin = late ? x - 4.4 * p.rem : x;
+    const text = lasting(c.slowest) + cause(c);
+    const wide = (1 + text.length * 0.45) * p.rem;
+    const late = x > p.right - wide;
+    const begin = late ? x - wide : x;
     if (taken.length === 2) return;
-    if (taken.some(t => Math.abs(t - begin) < 5 * p.rem)) continue;
-    taken.push(begin);
-    write(g, lasting(c.slowest), late ? x - 0.35 * p.rem : x + 0.6 * p.rem, p.slowest.y + 0.5 * p.rem, { size: 0.8 * p.rem, weight: 650, color: paint('--bad'), halo: paint('--card'), align: late ? 'right' : 'left' });
+    if (taken.some(([from, to]) => begin < to + p.rem && from < begin + wide + p.rem)) continue;
+    taken.push([begin, begin + wide]);
+    write(g, text, late ? x - 0.35 * p.rem : x + 0.6 * p.rem, p.slowest.y + 0.5 * p.rem, { size: 0.8 * p.rem, weight: 650, color: paint('--bad'), halo: paint('--card'), align: late ? 'right' : 'left' });
   }
 }

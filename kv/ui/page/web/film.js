@@ -92,17 +92,19 @@ class Film extends Component {
     const close = html`<button class="close" onClick=${() => dialog.close()} aria-label="close">×</button>`;
     if (!film) return html`<div>${close}<h2>${why ? 'There is no film' : 'One moment …'}</h2><p class="note">${why || (gap ? 'Fetching the traces of the nodes.' : 'The command is on its way.')}</p></div>`;
     const us = this.line.real(ms);
+    // The clock of a write starts when the command arrives.
+    const zero = film.gap ? 0 : film.beats.find(b => b.kind === 'arrives')?.at ?? 0;
     const shown = film.beats.filter(b => b.at <= us);
     return html`<div>${close}
       <h2><bdi>${film.title}</bdi></h2>
-      <p class="note">${film.gap ? `${lasting(gap.to_ms - gap.from_ms)} at a twentieth of the speed, slower where votes fly.` : `${lasting(film.length / 1000)} in slow motion.`} It happened at ${clock(film.from_ms)}; the nodes wrote it down.</p>
+      <p class="note">${film.gap ? `${lasting(gap.to_ms - gap.from_ms)} at a twentieth of the speed, slower where votes fly.` : 'In slow motion, from the moment the command arrives.'} It happened at ${clock(film.from_ms)}; the nodes wrote it down.</p>
       ${gaps.length > 1 && html`<div class="choice">${gaps.slice(0, 6).map(g => html`<button aria-pressed=${g === gap} onClick=${() => this.load(g)}>Group ${g.group}</button>`)}</div>`}
       <div class="scene"><div class="ring"><${Moment} film=${film} messages=${this.messages} line=${this.line} us=${us} ms=${ms} /></div>
         <ol ref=${c => { this.list = c; }}>${film.beats.map((b, i) => html`<li key=${i} class=${b === shown.at(-1) ? 'now' : b.at <= us ? '' : 'later'} onClick=${() => this.seek(this.line.when(b.at) + 1)}>
-          <time>${(b.at / 1000).toFixed(film.length > 50000 ? 0 : 1)} ms</time><i style=${{ background: color(b.node) }}></i><span>${b.text}</span></li>`)}</ol></div>
+          <time>${(Math.max(0, b.at - zero) / 1000).toFixed(film.length > 50000 ? 0 : 1)} ms</time><i style=${{ background: color(b.node) }}></i><span>${b.text}</span></li>`)}</ol></div>
       <div class="player"><button class="play" onClick=${this.toggle}>${plays ? 'Pause' : ms >= this.line.long ? 'Again' : 'Play'}</button>
         <div><input type="range" aria-label="time" min="0" max=${this.line.long} value=${ms} onInput=${e => this.seek(Number(e.target.value))} /></div>
-        <time>${(us / 1000).toFixed(1)} ms</time>
+        <time>${(Math.max(0, us - zero) / 1000).toFixed(1)} ms</time>
         <div class="choice">${SPEEDS.map(([s, name]) => html`<button aria-pressed=${s === speed} onClick=${() => this.setState({ speed: s })}>${name}</button>`)}</div></div></div>`;
   }
 }

@@ -18,7 +18,7 @@ export function Header({ scene }) {
   return html`<header class=${say.mood}>
     <div class="sentence"><svg class="mood" viewBox="0 0 40 40" role="img" aria-label=${say.mood}>${shapes[say.mood] ?? shapes.trouble}</svg>
     <div class="say" aria-live="polite"><h1 class=${long} title=${say.text}><bdi>${say.text}</bdi></h1>
-      ${(say.more || say.do) && html`<p title=${say.more}><bdi>${say.more}</bdi>${say.do && html`<code>${say.do}</code>`}</p>`}</div></div>
+      ${(say.more || say.do) && html`<p title=${say.more} class=${say.more.length + (say.do?.length ?? 0) * 1.2 > 105 ? 'long' : ''}><bdi>${say.more}</bdi>${say.do && html`<code>${say.do}</code>`}</p>`}</div></div>
     ${scene && html`<${Check} traffic=${scene.traffic} />`}
   </header>`;
 }

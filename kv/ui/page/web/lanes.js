@@ -2,7 +2,7 @@
 import { write, bar } from './canvas.js';
 import { known } from './store.js';
 import { paint } from './colors.js';
-import { lasting } from './words.js';
+import { lasting, list } from './words.js';
 import { LATE } from './clock.js';
 
 // A time that has not ended ends beyond the axis.
@@ -63,7 +63,10 @@ function laidOut(g, p, size) {
     const others = out.filter(o => o !== f && o.row === f.row).map(o => [o.from, o.to]).concat(taken.filter(t => t.row === f.row).map(t => [t.from, t.to]));
     const free = from => from >= p.left && from + wide <= p.right + 1 && !others.some(([a, b]) => a < from + wide && from < b && !(a < f.from && b > f.from));
     const from = [f.from, f.from - wide].find(free);
-    if (from === undefined) continue;
+    if (from === undefined) { // as much of it as its own bar holds
+      if (f.to - f.from > 4 * p.rem && !others.some(([a, b]) => a < f.to && f.from < b)) [f.text, f.most] = [f.from + pad, f.to - f.from - pad];
+      continue;
+    }
     f.text = from + pad;
     taken.push({ row: f.row, from, to: from + wide });
   }
@@ -84,8 +87,8 @@ export function drawBroken(g, p) {
     // A line leads the eye from the cause up to what clients felt.
     if (begin >= p.left) for (let up = y; up > p.answers.y; up -= 6) g.fillRect(begin, up - 2, 1, 2);
   }
-  for (const { b, row, text } of all) {
-    if (text !== undefined) write(g, b.text, text, top + row * h + h * 0.51, { size, weight: 600, color: paint('--bad') });
+  for (const { b, row, text, most } of all) {
+    if (text !== undefined) write(g, b.text, text, top + row * h + h * 0.51, { size, most, weight: 600, color: paint('--bad') });
   }
 }
 
@@ -126,11 +129,14 @@ export function nameGaps(g, p) {
   for (const pause of seen.sort((a, b) => news(b) - news(a))) {
     const [a, b] = [Math.max(p.left, p.x(pause.from)), p.x(end(pause))];
     // A name on another pause would be taken for that one's.
-    const others = seen.filter(o => o !== pause).map(o => ({ x: p.x(o.from), wide: p.x(end(o)) - p.x(o.from) })).filter(o => o.wide > p.rem);
-    const free = ({ x, wide }) => x >= p.left && x + wide <= p.right && ![...taken, ...others].some(t => x < t.x + t.wide + 3 && t.x < x + wide + 3);
+    const others = seen.filter(o => o !== pause).map(o => ({ x: p.x(o.from), wide: p.x(end(o)) - p.x(o.from) }));
+    // The time alone may cover a narrow one.
+    const blocking = text => (text === time ? others.filter(o => o.wide > p.rem) : others);
+    const free = ({ text, x, wide }) => x >= p.left && x + wide <= p.right && ![...taken, ...blocking(text)].some(t => x < t.x + t.wide + 3 && t.x < x + wide + 3);
     const name = nameOf(pause, p.to);
     // A wide one holds its name; else that stands behind it or before it, if need be the time alone.
-    const place = [name, name.split(' without')[0]].flatMap(text => {
+    const [time, groups] = [name.split(' without')[0], groupsOf(pause)];
+    const place = (groups ? [`${name} in ${groups}`, `${time} in ${groups}`, time] : [name, time]).flatMap(text => {
       const wide = g.measureText(text).width + 0.8 * p.rem;
       return [...(b - a > wide + 8 ? [a + 4] : []), b + 4, a - wide - 4].map(x => ({ text, x, wide }));
     }).find(free);
@@ -152,6 +158,13 @@ const NEAR = 8; // pixels: a short pause is hard to hit
 export function nearest(p, x, y) {
   const named = labels.find(l => y <= l.high && x >= l.x && x <= l.x + l.wide);
   return pauses().find(g => (named ? g.from === named.from : x >= p.x(g.from) - NEAR && x <= p.x(Math.min(g.to, p.to)) + NEAR));
+}
+
+// groupsOf names the groups of a pause, or returns '' if it stopped all of them.
+export function groupsOf(pause) {
+  const ids = [...new Set(pause.gaps.map(gap => gap.group))].sort((a, b) => a - b);
+  if (ids.length >= known.scene.groups.length) return '';
+  return ids.length > 3 ? `${ids.length} groups` : `${ids.length > 1 ? 'groups' : 'group'} ${list(ids)}`;
 }
 
 // nameOf says how long a pause took.

@@ -3,7 +3,7 @@
 import { write, bar } from './canvas.js';
 import { known } from './store.js';
 import { paint } from './colors.js';
-import { number, plural } from './words.js';
+import { bytes, number, plural } from './words.js';
 import { plan, place, writer } from './logplan.js';
 
 const ink = node => paint(node || '--faint');
@@ -14,6 +14,7 @@ export function drawLogs(g, size) {
     drawName(g, p, row);
     drawBand(g, p, row);
     drawCells(g, p, row);
+    drawSnapshot(g, p, row);
     drawBehind(g, p, row);
   }
   if (p.rows.length) drawFoot(g, p);
@@ -40,15 +41,45 @@ function drawBand(g, p, { group, replica: r, newest, left, y }) {
   if (r.last === 0 || end < 1) return;
   g.globalAlpha = state(r) === 'dead' ? 0.45 : 1;
   const begin = left + p.name;
-  // What the log no longer has is in a snapshot.
-  if (r.first > 1) bar(g, begin, top, x(Math.min(r.first, end)) - begin, high, 3, paint('--line'));
+  // The log no longer has the entries before its first one; all of them, if it is empty.
+  const first = r.first || r.last + 1;
+  const compacted = x(Math.min(first, end)) - begin;
+  if (first > 1) bar(g, begin, top, compacted, high, 3, paint('--line'));
+  // The label of the snapshot may cover the end of that part.
+  const free = Math.min(compacted, x(r.snapshot ?? end) - begin - (received(r) ? 10.5 : 4.2) * p.rem);
+  if (first > 1 && free > 4.6 * p.rem) write(g, 'compacted', begin + 0.35 * p.rem, y + p.each / 2, { size: Math.min(0.72 * p.rem, high), color: paint('--dim') });
   const terms = r.terms.filter(t => t.from <= end);
   terms.forEach((t, i) => {
-    const a = x(Math.max(t.from, r.first));
+    const a = x(Math.max(t.from, first));
     const b = i + 1 < terms.length ? x(terms[i + 1].from) : x(end);
     if (b - a > 0.5) bar(g, a, top, b - a - 1, high, 3, ink(writer(group, r, t.from).node));
   });
   g.globalAlpha = 1;
+}
+
+const NEWS = 20000; // ms
+
+const received = replica => known.scene.at_ms - (replica.received_ms ?? 0) < NEWS;
+
+// drawSnapshot marks the last entry that the replica's snapshot covers, and pales the entries that a restart would skip.
+function drawSnapshot(g, p, { replica: r, newest, left, y }) {
+  if (!r.snapshot) return;
+  const begin = left + p.name;
+  const ago = Math.max(0, newest - r.snapshot);
+  const x = left + place(p, ago) + (ago < p.cells ? p.cell : 0);
+  const kept = Math.min(x, left + place(p, Math.max(0, newest - (r.first || r.snapshot))));
+  g.globalAlpha = 0.55;
+  g.fillStyle = paint('--card');
+  g.fillRect(kept, y, x - kept, p.each);
+  g.globalAlpha = 1;
+  const size = Math.min(0.72 * p.rem, p.each * 0.74);
+  g.font = `600 ${size}px Inter, system-ui, sans-serif`;
+  const width = text => g.measureText(text).width + 0.6 * p.rem;
+  const texts = received(r) ? [`snapshot received, ${bytes(r.snapshot_bytes ?? 0)}`, 'snapshot received', 'received'] : ['snapshot'];
+  const text = texts.find(t => width(t) <= x - begin) ?? texts.at(-1);
+  const from = Math.max(begin, x - width(text));
+  bar(g, from, y + p.each * 0.1, width(text), p.each * 0.8, 3, paint('--ink'));
+  write(g, text, from + 0.3 * p.rem, y + p.each / 2, { size, weight: 600, color: paint('--card') });
 }
 
 function drawCells(g, p, { group, replica: r, newest, left, y }) {
@@ -74,7 +105,7 @@ function drawCells(g, p, { group, replica: r, newest, left, y }) {
 // drawBehind says what a replica lacks, and why.
 function drawBehind(g, p, { replica: r, newest, left, y }) {
   const how = state(r);
-  const lacks = r.behind || newest - r.last;
+  const lacks = r.last === 0 && r.role === 'unknown' ? 0 : r.behind || newest - r.last; // its log is unknown, not empty
   if (how === 'up' && lacks < p.cells) return;
   const entries = lacks > 0 ? `lacks ${number(lacks)}${p.columns === 1 ? lacks === 1 ? ' entry' : ' entries' : ''}` : '';
   const text = [how === 'up' ? '' : how, entries].filter(Boolean).join(', ');

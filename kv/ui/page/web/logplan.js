@@ -33,9 +33,9 @@ export function plan({ w, h, rem }) {
 
 let far = 1000;
 
-// reach is how many entries are in view: 1000, 10000 and so on.
+// reach is how many entries are in view: 1000, 10000 and so on. It leaves room for a compacted part.
 function reach(groups) {
-  const most = Math.max(1, ...groups.flatMap(g => g.replicas.map(r => Math.max(...g.replicas.map(o => o.last)) - Math.min(r.first, r.last))));
+  const most = Math.max(1, ...groups.flatMap(g => g.replicas.map(r => (Math.max(...g.replicas.map(o => o.last)) - Math.min(r.first, r.last)) * (r.first > 1 ? 2 : 1))));
   while (far < most && far < 1e9) far *= 10;
   while (far > 1000 && far / 20 > most) far /= 10;
   return far;

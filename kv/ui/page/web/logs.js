@@ -24,7 +24,7 @@ export class Logs extends Component {
     if (!found) return hideTip();
     const { row: { group, replica }, index } = found;
     const { term, node } = writer(group, replica, index);
-    const who = index < replica.first ? 'it is in a snapshot now' : `${node ? `written by ${node}` : 'nobody knows who wrote it'}${term ? ` in term ${term}` : ''}${index > replica.commit ? ', not committed yet' : ''}`;
+    const who = index < replica.first ? 'compacted; only the snapshot has its effect' : `${node ? `written by ${node}` : 'nobody knows who wrote it'}${term ? ` in term ${term}` : ''}${index > replica.commit ? ', not committed yet' : ''}${index <= replica.snapshot ? '; the snapshot covers it' : ''}`;
     showTip(`Entry ${number(index)}: ${who}`, e.clientX, e.clientY - 8);
   };
 

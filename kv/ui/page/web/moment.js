@@ -1,11 +1,15 @@
 // What is told of the moment under the pointer.
 import { known, after } from './store.js';
+import { groupsOf } from './lanes.js';
 import { canFilm } from './film.js';
+import { near, describe } from './changes.js';
 import { number, lasting, plural, whileFor } from './words.js';
 
 // tell says what happened at a time: the story of a pause if it was in one, else who led the group
 // that is pointed at, or what clients saw.
 export function tell(p, at, pause, y) {
+  const marks = y >= p.changes.y && y <= p.changes.y + p.changes.h ? near(p, p.x(at)) : [];
+  if (marks.length) return describe(marks);
   if (pause) return story(pause, p.to);
   const group = p.groups[Math.floor((y - p.reigns.y) / p.each)];
   const reign = group && known.scene.reigns.find(r => r.group === group.id && r.from_ms <= at && (r.to_ms || Infinity) >= at);
@@ -25,7 +29,7 @@ const when = ms => ms === 0 ? 'then' : ms < 0 ? `${lasting(-ms)} before` : `afte
 function story(pause, end) {
   const { from, to, gaps } = pause;
   const long = lasting((to === Infinity ? end : to) - from);
-  const lines = [gaps.some(gap => gap.felt) ? `Clients waited for ${long}:` : `Nobody led for ${long}, and nobody asked:`];
+  const lines = [gaps.some(gap => gap.felt) ? `Clients${groupsOf(pause) && ` of ${groupsOf(pause)}`} waited for ${long}:` : `Nobody led for ${long}, and nobody asked:`];
   for (const gap of gaps.slice(0, 2)) {
     if (gaps.length > 1) lines.push(`Group ${gap.group}`);
     for (const beat of gap.story) lines.push(`${when(beat.at_ms - from)}: ${beat.text}`);

@@ -73,7 +73,9 @@ function Line({ pair, place, nodes, r }) {
 // idle says what a node does that leads nothing.
 function idle(scene, id) {
   if (!scene.groups.some(g => g.leader)) return 'waits for others';
-  return scene.groups.some(g => g.replicas.some(r => r.node === id)) ? 'follows' : 'has no data';
+  const own = scene.groups.filter(g => g.replicas.some(r => r.node === id));
+  if (!own.length) return 'has no data';
+  return own.some(g => g.leader && !scene.links.some(l => l.cut && l.from === g.leader && l.to === id)) ? 'follows' : 'has no leader';
 }
 
 function Node({ node, at: [x, y], r, many, up: above, idle }) {

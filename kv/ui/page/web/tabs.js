@@ -5,16 +5,18 @@ import { known } from './store.js';
 import { Follow } from './follow.js';
 import { Lesson } from './lesson.js';
 import { Logs } from './logs.js';
+import { Snapshots } from './snapshots.js';
+import { Balance } from './balance.js';
 import { Slots } from './slots.js';
 import { Keys } from './keys.js';
 import { Events } from './events.js';
 import { Console } from './console.js';
 
-const names = { demo: 'Demo', logs: 'Logs', slots: 'Slots', keys: 'Hot keys', events: 'Events', console: 'Console' };
-const parts = { demo: Lesson, logs: Logs, slots: Slots, keys: Keys, events: Events, console: Console };
+const names = { demo: 'Demo', logs: 'Logs', snapshots: 'Snapshots', load: 'Load', slots: 'Slots', keys: 'Hot keys', events: 'Events', console: 'Console' };
+const parts = { demo: Lesson, logs: Logs, snapshots: Snapshots, load: Balance, slots: Slots, keys: Keys, events: Events, console: Console };
 
 // A recorded run knows only what was shown all the time.
-const there = () => (known.replay ? ['demo', 'logs', 'events'] : TABS).filter(t => t !== 'demo' || known.scene.lesson);
+const there = () => (known.replay ? ['demo', 'logs', 'snapshots', 'load', 'events'] : TABS).filter(t => t !== 'demo' || known.scene.lesson);
 
 // shown is the tab that was chosen, or the first one.
 const shown = () => (there().includes(view.tab) ? view.tab : there()[0]);

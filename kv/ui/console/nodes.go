@@ -1,0 +1,69 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftkv/kv/client"
+	"raftkv/kv/wire"
+)
+
+// chooseNodes returns the node that names contains, or all nodes that are up if it is empty.
+func (t *task) chooseNodes(ctx context.Context, names []string) ([]wire.NodeStatus, error) {
+	var status wire.Status
+	if _, err := t.cluster().Fetch(ctx, "/v1/status", &status); err != nil {
+		return nil, err
+	}
+	if len(names) == 0 {
+		return slices.DeleteFunc(status.Nodes, func(n wire.NodeStatus) bool { return n.State != wire.NodeUp }), nil
+	}
+	if n := status.Node(names[0]); n != nil {
+		return []wire.NodeStatus{*n}, nil
+	}
+	return nil, fmt.Errorf("there is no node %.40q: `status` shows them", names[0])
+}
+
+// askNode sends a Redis command to one node, once, and prints a redirect like any other reply.
+func (t *task) askNode(ctx context.Context, n wire.NodeStatus, words []string) (string, error) {
+	conn, err := t.opts.Web.Redis(t.opts.Password).Dial(n.Redis)
+	if err != nil {
+		return "", fmt.Errorf("%s was not done: %s cannot be reached: %w", strings.ToUpper(words[0]), n.ID, err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, conn.Close)()
+	return t.withProgress(ctx, func(context.Context) string { return "for " + n.ID }, func(context.Context) (string, error) {
+		reply, err := conn.Do(client.DefaultTimeout, words)
+		if err != nil {
+			return "", fmt.Errorf("%s has not answered, and may still execute the command: %w", n.ID, err)
+		}
+		return Format(reply, raw(words)), nil
+	})
+}
+
+func (t *task) addNode(ctx context.Context, words []string) (string, error) {
+	if len(words) > 1 {
+		return "", usage(words)
+	}
+	n, err := t.cluster().AddNode(ctx)
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s serves: redis %s, http %s", n.ID, n.Redis, n.HTTP), nil
+}
+
+func (t *task) snapshot(ctx context.Context, words []string) (string, error) {
+	if len(words) > 2 {
+		return "", usage(words)
+	}
+	nodes, err := t.chooseNodes(ctx, words[1:])
+	var lines []string
+	for _, n := range nodes {
+		if err = t.cluster().TakeSnapshots(ctx, n.HTTP); err != nil {
+			break
+		}
+		lines = append(lines, n.ID+" has a new snapshot of each replica")
+	}
+	return strings.Join(lines, "\n"), err
+}

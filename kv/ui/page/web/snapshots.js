@@ -1,0 +1,30 @@
+// The experiments with snapshots: two restarts as bars, or the logs while a node is away.
+import { html } from './html.js';
+import { Experiment } from './buttons.js';
+import { Logs } from './logs.js';
+import { color } from './colors.js';
+import { lasting, number } from './words.js';
+
+const NAMES = ['Without a new snapshot', 'With a snapshot'];
+const INTRO = { text: 'A snapshot holds the keys as of one entry, so a restart replays only the entries after it.', more: '' };
+
+export function Snapshots({ scene }) {
+  const run = scene.snapshot_run;
+  return html`<${Experiment} scene=${scene} tab="snapshots" says=${run ?? INTRO}>
+    ${run?.button === 'race' ? html`<${Race} run=${run} />` : html`<div class="fill"><${Logs} /></div>`}<//>`;
+}
+
+const took = r => (r.restore_us + r.apply_us) / 1000;
+
+function Race({ run }) {
+  const restarts = run.restarts ?? [];
+  const most = Math.max(0.001, ...restarts.map(took));
+  const width = us => `${us / 1000 / most * 100}%`;
+  return html`<div class="race" style=${{ '--node': color(run.node) }}>
+    ${NAMES.map((name, i) => {
+      const r = restarts[i];
+      return html`<div><p><b>${name}</b>${r ? html`<span>${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span><b>${lasting(took(r))}</b>` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
+        <div class="track">${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i><i style=${{ width: width(r.apply_us) }}></i>`}</div></div>`;
+    })}
+    <p class="legend"><span><i class="restore"></i>loading the snapshot</span><span><i></i>replaying entries</span><span>timed by ${run.node} for its slowest group, without the wait for a leader</span></p></div>`;
+}
