@@ -132,7 +132,9 @@ func TestOrders(t *testing.T) {
 		{"balance off", did, `PUT /v1/balance {"on":false}`, "the balancer is off"},
 		{"balance", "", "", "the balancer is on\nno migrations are under way"},
 		{"balance status --json", "", "", `{"on":true,"epoch":7,"migrations":[]}`},
-		{"copies 5 --wait=false", did, `PUT /v1/copies {"copies":5}`, "the groups have 2 copies together, and are to have 2; waiting for n2 (no answer: start or drain each); no node may die now"},
+		{"copies 5 --wait=false", did, `PUT /v1/copies {"copies":5}`,
+			"the groups have 2 copies together, and are to have 2; waiting for n2 (no answer: start or drain each); " +
+				"one more failure stops a group"},
 		{"copies --json", "", "", `{"copies":3,"nodes":1,"settled":false,"may_die":0,"groups":[{"group":1,"copies":1},{"group":2,"copies":1}],"silent":["n2"]}`},
 		{"migrations", "", "", "no migrations are under way"},
 		{"migrations list --json", "", "", "[]"},
