@@ -38,6 +38,8 @@ const (
 	overtime = 10 * time.Minute
 	// searchTimeout bounds, in real time, the search for an order of the operations on one set of keys.
 	searchTimeout = time.Minute
+	// closeTimeout is the time after which a node gives up on its shutdown. A pause may use it up.
+	closeTimeout = 10 * time.Second
 )
 
 // Result is the outcome of a trial.
@@ -148,6 +150,7 @@ func (r *Result) judgeProcesses(w *host.World) {
 			reason, _, _ := strings.Cut(strings.TrimSpace(exit.Output), "\n")
 			switch {
 			case exit.Code == 0 || exit.Code == protocol.ExitKilled:
+			case exit.ResumedAt > 0 && exit.At-exit.ResumedAt < closeTimeout && strings.Contains(reason, "could not be closed within"):
 			case machine == trial.Driver:
 				r.problem(RunEnds, "the driver exited with code %d: %s", exit.Code, reason)
 			case exit.Code != 1 || !injectedFailure.MatchString(exit.Output):

@@ -38,6 +38,7 @@ type Process struct {
 	began    time.Duration // the current step
 	idle     bool          // all goroutines have blocked in this step
 	paused   bool
+	resumed  time.Duration // when it was last
 	ended    bool
 
 	files    map[uint32]*openFile
@@ -95,6 +96,9 @@ func (p *Process) wake(t time.Duration) {
 
 func (p *Process) setPaused(paused bool) {
 	if p != nil {
+		if p.paused && !paused {
+			p.resumed = p.world.now
+		}
 		p.paused, p.wakeAt = paused, never
 		p.wake(p.world.now)
 	}
@@ -154,7 +158,7 @@ func (p *Process) end(code int) {
 	p.ended, p.inbox = true, nil
 	m := p.machine
 	m.process = nil
-	m.exits = append(m.exits, protocol.Exit{At: p.world.now, Code: code, Output: string(p.stderr)})
+	m.exits = append(m.exits, protocol.Exit{At: p.world.now, Code: code, Output: string(p.stderr), ResumedAt: p.resumed})
 	p.world.network.disconnect(p)
 	for _, id := range slices.Sorted(maps.Keys(p.requests)) {
 		p.requests[id](nil)

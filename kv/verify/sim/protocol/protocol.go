@@ -112,9 +112,10 @@ type Result struct {
 
 // Exit describes the end of a process.
 type Exit struct {
-	At     time.Duration // since the world began
-	Code   int
-	Output string // the end of its standard error
+	At        time.Duration // since the world began
+	Code      int
+	Output    string        // the end of its standard error
+	ResumedAt time.Duration // when it was last resumed; 0: never
 }
 
 // Exit codes besides those of the program.
