@@ -45,6 +45,9 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 		Clients: 3 + rnd.IntN(4), Think: 40 * time.Millisecond << rnd.IntN(3), InStep: rnd.IntN(3) > 0,
 		Workloads: some(rnd, focus.Workloads, check.Workloads, 1+rnd.IntN(7)),
 	}
+	if len(t.Workloads) > 2 { // many have clients of their own, and operations cost most of the processor time
+		t.Think *= 3
+	}
 	if rnd.IntN(3) == 0 {
 		t.ReplayBudget = 5 * time.Millisecond // a snapshot after some hundred entries
 	}
