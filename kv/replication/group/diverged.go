@@ -16,10 +16,6 @@ import (
 
 // checkAppend validates and adjusts an AppendEntries request before raft sees it.
 func (g *Group) checkAppend(args *raft.AppendEntriesRequest, previous time.Time) error {
-	if g.running.Load() == nil { // the log may not be open yet; Open holds back requests with entries
-		args.LeaderCommitIndex = 0 // commits are learned late, which Raft permits at any time
-		return nil
-	}
 	if err := g.failed.Load(); err != nil {
 		return *err
 	}

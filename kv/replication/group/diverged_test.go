@@ -2,6 +2,8 @@ package group
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,35 +26,61 @@ func (*slowStart) Before(operation string) error {
 
 // Later appends follow the accepted entries, so they could never reveal the difference.
 func TestAppendDuringTheStartIsCheckedForDivergence(t *testing.T) {
+	for name, openAfter := range map[string]time.Duration{"during Open": 0, "before Open": 50 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testEarlyAppend(t, openAfter) }) })
+	}
+}
+
+func testEarlyAppend(t *testing.T, openAfter time.Duration) {
+	config, send := followerConfig(t, Timings["wan"])
+	tick := func(index uint64, at int64) *raft.Log {
+		return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1), AppendedAt: time.Unix(at, 0)}
+	}
+	log, err := raftlog.Open(raftlog.Options{Dir: config.Dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	members := raft.EncodeConfiguration(raft.Configuration{Servers: config.Founders})
+	own := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: members}, tick(2, 1000)}
+	if err := errors.Join(log.Check(0), log.SetUint64([]byte("CurrentTerm"), 1), log.StoreLogs(own), log.Close()); err != nil {
+		t.Fatal(err)
+	}
+	config.Founders, config.Diverged, config.Log.Faults = nil, func() {}, new(slowStart)
+
+	sent := make(chan error, 1)
+	go func() {
+		time.Sleep(10 * time.Millisecond)
+		_, err := send(&raft.AppendEntriesRequest{PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{tick(2, 2000), tick(3, 2000)}})
+		sent <- err
+	}()
+	time.Sleep(openAfter)
+	g, err := Open(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	if err := <-sent; err == nil || g.Diverged() == nil {
+		t.Errorf("the append returned %v, and the replica's divergence is %v", err, g.Diverged())
+	}
+}
+
+// A request that waits on would hold up those of other groups on its connection.
+func TestFailedOpenRefusesWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config, send := followerConfig(t, Timings["wan"])
-		tick := func(index uint64, at int64) *raft.Log {
-			return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1), AppendedAt: time.Unix(at, 0)}
-		}
-		log, err := raftlog.Open(raftlog.Options{Dir: config.Dir})
-		if err != nil {
-			t.Fatal(err)
-		}
-		members := raft.EncodeConfiguration(raft.Configuration{Servers: config.Founders})
-		own := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: members}, tick(2, 1000)}
-		if err := errors.Join(log.Check(0), log.SetUint64([]byte("CurrentTerm"), 1), log.StoreLogs(own), log.Close()); err != nil {
-			t.Fatal(err)
-		}
-		config.Founders, config.Diverged, config.Log.Faults = nil, func() {}, new(slowStart)
-
+		config.Dir = filepath.Join(os.DevNull, "group")
 		sent := make(chan error, 1)
 		go func() {
-			time.Sleep(10 * time.Millisecond)
-			_, err := send(&raft.AppendEntriesRequest{PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{tick(2, 2000), tick(3, 2000)}})
+			_, err := send(&raft.AppendEntriesRequest{Entries: []*raft.Log{{Index: 1, Term: 1, Type: raft.LogNoop}}})
 			sent <- err
 		}()
-		g, err := Open(config)
-		if err != nil {
-			t.Fatal(err)
+		time.Sleep(50 * time.Millisecond)
+		if _, err := Open(config); err == nil {
+			t.Fatal("a replica opened without a folder")
 		}
-		defer g.Close()
-		if err := <-sent; err == nil || g.Diverged() == nil {
-			t.Errorf("the append returned %v, and the replica's divergence is %v", err, g.Diverged())
+		failed := time.Now()
+		if err := <-sent; err == nil || time.Since(failed) > time.Second {
+			t.Errorf("the append returned %v after %v", err, time.Since(failed))
 		}
 	})
 }

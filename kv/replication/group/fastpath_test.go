@@ -116,6 +116,7 @@ func testLateVote(t *testing.T) {
 	t.Cleanup(stop)
 	play := func(id raft.ServerID) *transport.Group {
 		g := nets[id].Group(1, id)
+		g.Admit()
 		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(nets[id].Addr())}
 		players.Go(func() {
 			voted := uint64(0) // in which term

@@ -16,11 +16,7 @@ var errTruncated = errors.New("the end of the log was not the group's and is cut
 
 // checkInstall reports whether this replica already has all entries that a leader's snapshot covers.
 func (g *Group) checkInstall(args *raft.InstallSnapshotRequest) (has bool, err error) {
-	running := g.running.Load()
-	if running == nil {
-		return false, errors.New("the replica is starting")
-	}
-	term := running.CurrentTerm()
+	term := g.raft.CurrentTerm()
 	_, last := g.log.Bounds()
 	index, applied := args.LastLogIndex, g.knownCommitted()
 	if args.Term < term || index > max(last, applied) {

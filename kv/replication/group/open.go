@@ -24,9 +24,6 @@ const maxAppendEntries = 32
 // as raftlog.ErrDamaged, raftlog.ErrHole or snapshot.ErrDamaged with the file's
 // name; nothing is served from it.
 func Open(config Config) (_ *Group, err error) {
-	if err := diskfile.MkdirAll(config.Dir); err != nil {
-		return nil, fmt.Errorf("group %d: %w", config.ID, err)
-	}
 	g := &Group{
 		config:   config,
 		notify:   make(chan bool, 8),
@@ -49,11 +46,9 @@ func Open(config Config) (_ *Group, err error) {
 			err = fmt.Errorf("group %d: %w", config.ID, err)
 		}
 	}()
-	// checkAppend needs the log and raft. Unchecked entries could hide for good that the log has diverged.
-	raftRuns := make(chan struct{})
-	config.Transport.HoldEntries(raftRuns)
-	config.Transport.OnAppend(g.checkAppend)
-	config.Transport.OnInstall(g.checkInstall)
+	if err := diskfile.MkdirAll(config.Dir); err != nil {
+		return nil, err
+	}
 	if err := g.openStores(); err != nil {
 		return nil, err
 	}
@@ -79,7 +74,10 @@ func Open(config Config) (_ *Group, err error) {
 	if err := g.startRaft(); err != nil {
 		return nil, err
 	}
-	close(raftRuns)
+	// The checks need the log and raft. Unchecked entries could hide for good that the log has diverged.
+	config.Transport.OnAppend(g.checkAppend)
+	config.Transport.OnInstall(g.checkInstall)
+	config.Transport.Admit()
 	// Restore while the election runs.
 	if err := g.restore(); err != nil {
 		g.replay.finish(err)

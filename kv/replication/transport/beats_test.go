@@ -414,6 +414,7 @@ func testBeatThatRaftsLoopAnswers(t *testing.T) {
 		rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: rpc.Command.(*raft.AppendEntriesRequest).Term, Success: true}, nil)
 	}
 	loop := b.Group(1, "b.1")
+	loop.Admit()
 	loop.SetHeartbeatHandler(func(raft.RPC) { t.Error("it took the short cut") })
 	loop.OnHeartbeat(func(uint64, func()) bool { return false })
 	answerBeats(b.Group(2, "b.2"), respond)

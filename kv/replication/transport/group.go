@@ -44,11 +44,13 @@ type Group struct {
 	onAck   atomic.Pointer[AckFunc]
 	onBeat  atomic.Pointer[func()]
 	receive atomic.Pointer[ReceiveFunc]
-	ready   atomic.Pointer[<-chan struct{}]
 	install atomic.Pointer[InstallFunc]
 	short   atomic.Pointer[ShortCut]
 	disk    Disk
 	clock   Clock // nil: clocks are not told
+
+	admitted  chan struct{} // closed by Admit
+	admitOnce sync.Once
 
 	announced atomic.Uint64 // the last term in which this replica has passed StepElected
 
@@ -69,6 +71,7 @@ var (
 
 func newGroup(t *Transport, id uint32, replica raft.ServerID) *Group {
 	g := &Group{t: t, id: id, replica: replica, consume: make(chan raft.RPC, queued), beaters: make(map[raft.ServerID]*beater)}
+	g.admitted = make(chan struct{})
 	g.ctx, g.cancel = context.WithCancel(t.ctx)
 	return g
 }
@@ -84,8 +87,8 @@ func (g *Group) OnBeat(fn func()) { g.onBeat.Store(&fn) }
 // the leader's entry before those was appended, 0 if it does not tell. It must not block.
 type ReceiveFunc func(args *raft.AppendEntriesRequest, previous time.Time) error
 
-// HoldEntries makes appends that carry entries wait, before the ReceiveFunc, until ready is closed.
-func (g *Group) HoldEntries(ready <-chan struct{}) { g.ready.Store(&ready) }
+// Admit lets requests through to the ReceiveFunc, the InstallFunc and raft. Until then they wait, so none escapes its check.
+func (g *Group) Admit() { g.admitOnce.Do(func() { close(g.admitted) }) }
 
 // OnAppend sets who sees what a leader sends before raft does.
 func (g *Group) OnAppend(fn ReceiveFunc) { g.receive.Store(&fn) }
@@ -377,16 +380,14 @@ func (g *Group) execute(ctx context.Context, from string, f frame, data io.Reade
 		// replica has no part in that and must not speak for it.
 		return nil, fmt.Errorf("the replica here is %s, not %s", g.replica, target)
 	}
+	select {
+	case <-g.admitted:
+	case <-g.ctx.Done():
+		return nil, errTransportClosed
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	if args, ok := command.(*raft.AppendEntriesRequest); ok {
-		if ready := g.ready.Load(); ready != nil && len(args.Entries) > 0 {
-			select {
-			case <-*ready:
-			case <-g.ctx.Done():
-				return nil, errTransportClosed
-			case <-ctx.Done():
-				return nil, ctx.Err()
-			}
-		}
 		if receive := g.receive.Load(); receive != nil {
 			if err := (*receive)(args, decodePrevious(more)); err != nil {
 				return nil, err

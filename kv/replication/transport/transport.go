@@ -157,9 +157,9 @@ func (t *Transport) forget(nc net.Conn) {
 }
 
 // Group returns the transport of this node's replica of a group. It takes
-// messages from now on; one that was made before for the group is closed. Close
-// it if no raft comes to consume the messages: they would hold up others behind
-// them.
+// messages from now on, and holds them until Admit; one that was made before for
+// the group is closed. Close it if no raft comes to consume the messages: they
+// would hold up others behind them.
 func (t *Transport) Group(id uint32, replica raft.ServerID) *Group {
 	g := newGroup(t, id, replica)
 	t.mu.Lock()

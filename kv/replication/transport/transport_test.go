@@ -46,6 +46,7 @@ func listenAt(t *testing.T, addr, of string, handle Handler) *Transport {
 
 // answer serves a group's requests until the transport closes.
 func serve(g *Group, answer func(raft.RPC)) {
+	g.Admit()
 	go func() {
 		for {
 			select {
@@ -192,6 +193,7 @@ func testTransferToNobodyEndsSoon(t *testing.T) {
 
 func waitForQueue(t *testing.T, g *Group) {
 	t.Helper()
+	g.Admit()
 	for deadline := time.Now().Add(10 * time.Second); len(g.consume) == 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("nothing arrived")
