@@ -3,5 +3,3 @@
 package sim
 
 func adviseHugePages([]byte) {}
-
-func moveCodeToHugePages() {}

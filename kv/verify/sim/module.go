@@ -59,7 +59,6 @@ func Load(ctx context.Context, path string) (*Module, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), m.Close())
 	}
-	moveCodeToHugePages()
 	return m, nil
 }
 
