@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -26,6 +27,8 @@ import (
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim/trial"
 	"raftkv/kv/wire"
 )
 
@@ -51,6 +54,9 @@ type checkOptions struct {
 	quiet   bool
 	leaders bool // are read alone
 	page    string
+
+	shape    trial.Cluster // of the cluster that is checked
+	scenario string        // the file with the schedule of a run that has failed
 }
 
 func newCheck() *cobra.Command {
@@ -137,6 +143,10 @@ func (o *checkOptions) tell(out io.Writer, report *check.Report, begun time.Time
 	if err := printReport(out, report); err != nil {
 		return err
 	}
+	if o.scenario != "" {
+		fmt.Fprintf(out, "the schedule, as a scenario: repeat and reduce it with `%s run --shrink %s`; --sim repeats exactly\n",
+			program(), localcluster.ShellQuote(o.scenario))
+	}
 	if o.history != "" || o.addr != "" || len(report.Faults) == 0 && report.Result == history.Correct || !o.local.begun() {
 		return nil
 	}
@@ -198,7 +208,23 @@ func (o *checkOptions) run(cmd *cobra.Command) (*check.Report, error) {
 	if err != nil { // what was found counts all the same
 		fmt.Fprintf(cmd.ErrOrStderr(), "the report could not be written: %v\n", err)
 	}
+	if err := o.writeScenario(report); err != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "the schedule could not be written: %v\n", err)
+	}
 	return report, nil
+}
+
+// writeScenario leaves the schedule of a run that has failed in its folder, and removes that of an earlier run.
+func (o *checkOptions) writeScenario(report *check.Report) error {
+	file := filepath.Join(o.config.Out, scenario.ScheduleFile)
+	if report.Result != history.Violated {
+		return os.RemoveAll(file)
+	}
+	err := os.WriteFile(file, []byte(scenario.FromCheck(o.shape, o.config, report)), 0o600)
+	if err == nil {
+		o.scenario = file
+	}
+	return err
 }
 
 // record begins to record the run for --report, and returns what writes it.
@@ -229,8 +255,10 @@ func (o *checkOptions) find(ctx context.Context) error {
 		return err
 	}
 	c := &o.config
+	o.shape = trial.Cluster{Nodes: len(status.Nodes), Groups: max(len(status.Groups)-1, 1), Copies: status.Copies}
 	for _, n := range status.Nodes {
 		c.Redis, c.HTTP = append(c.Redis, n.Redis), append(c.HTTP, n.HTTP)
+		o.shape.Unsafe = cmp.Or(n.Unsafe, o.shape.Unsafe)
 	}
 	if err := o.mayEnter(status.Nodes); err != nil {
 		return err // else the cluster would look as if it lost every write
@@ -362,18 +390,7 @@ func printReport(out io.Writer, r *check.Report) error {
 		fmt.Fprintln(out, note)
 	}
 	for _, p := range r.Problems {
-		fmt.Fprintf(out, "\n%s: %s\n", p.Check, p.Text)
-		for _, line := range p.Proof {
-			fmt.Fprintln(out, " ", line)
-		}
-		const most = 12 // the end is what matters
-		from := max(len(p.Part)-most, 0)
-		if from > 0 {
-			fmt.Fprintf(out, "  ... %d operations before\n", from)
-		}
-		for i := range p.Part[from:] {
-			fmt.Fprintln(out, " ", operationText(&p.Part[from+i]))
-		}
+		fmt.Fprintf(out, "\n%s\n", strings.Join(p.Describe(), "\n"))
 		for _, file := range []string{p.File, p.Picture} {
 			if file != "" {
 				fmt.Fprintln(out, "  see", file)
@@ -417,13 +434,4 @@ func printInjected(out io.Writer, r *check.Report) {
 	if r.Moves > 0 {
 		fmt.Fprintf(out, "%d slots were moved meanwhile\n", r.Moves)
 	}
-}
-
-// operationText is an operation on a line of its own.
-func operationText(o *history.Operation) string {
-	end := "?"
-	if !o.Unknown {
-		end = fmt.Sprintf("%.3f", float64(o.Return)/1e9)
-	}
-	return fmt.Sprintf("%9.3f-%-9s client %-3d %-4s %s", float64(o.Call)/1e9, end, o.Client, o.Node, o)
 }

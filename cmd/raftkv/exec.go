@@ -27,7 +27,6 @@ import (
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/check"
-	"raftkv/shard"
 )
 
 // Exit codes of exec beside the command's own, as those of env(1).
@@ -146,40 +145,17 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 }
 
 func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
-	standalone, release, err := o.spec.ReservePorts()
+	cluster, err := newTemporary(o.spec, "raftkv-exec-", o.password, o.keep)
 	if err != nil {
 		return err
-	}
-	defer release()
-	if err := o.spec.Check(); err != nil {
-		return misuse{err}
-	}
-	dir, err := os.MkdirTemp("", "raftkv-exec-")
-	if err != nil {
-		return err
-	}
-	local := &localCluster{data: dir}
-	cluster, err := local.target(o.password)
-	if err == nil {
-		err = cluster.Local.Create(o.spec)
-	}
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(dir))
-	}
-	end, err := o.guard(cluster.Local)
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(dir))
 	}
 	begun := time.Now()
 	defer func() {
-		if failed := end(); failed != nil {
-			fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: the cluster in %s did not end cleanly: %v\n", dir, failed)
-		}
-		if o.keep {
-			fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: the data and logs are kept; see `%s`\n", local.why(begun))
+		if cluster.close(cmd.ErrOrStderr()); o.keep {
+			fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: the data and logs are kept; see `%s`\n", cluster.local.why(begun))
 		}
 	}()
-	if err := startTemporary(cmd.Context(), cluster, standalone); err != nil {
+	if err := cluster.start(cmd.Context()); err != nil {
 		if cmd.Context().Err() != nil {
 			return verdict{128 + int(syscall.SIGINT), errInterrupted.Error()}
 		}
@@ -195,46 +171,7 @@ func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
 	if len(o.schedule.Classes) == 0 {
 		return runChild(child)
 	}
-	return o.runWithFaults(cmd, cluster, a, child)
-}
-
-// guard starts the helper that ends the cluster if this process is killed. end ends the cluster and the helper.
-func (o *execOptions) guard(c *localcluster.Cluster) (end func() error, err error) {
-	action := "destroy"
-	if o.keep {
-		action = "stop"
-	}
-	helper, _, err := helperCommand("", action, c.Dir())
-	if err == nil {
-		err = helper.Start()
-	}
-	return func() error {
-		err := endCluster(c, o.keep)
-		helper.Process.Kill()
-		_ = helper.Wait() // it was killed; this closes its pipe
-		return err
-	}, err
-}
-
-// startTemporary starts the nodes, and waits until they serve and all replicas vote: a test may kill a node at once.
-func startTemporary(ctx context.Context, c *operate.Target, standalone int) error {
-	if err := c.Local.Standalone(standalone); err != nil {
-		return err
-	}
-	processes, err := c.BringUp(ctx, nil, (*localcluster.Node).Ready)
-	if err != nil {
-		return err
-	}
-	c.Web = operate.LocalWeb(c.Local)
-	return operate.Await(ctx, time.Minute, "all replicas to vote", func(ctx context.Context) (bool, error) {
-		m := new(shard.Map)
-		_, err := c.Fetch(ctx, "/v1/map", m)
-		incomplete := func(g shard.Group) bool {
-			return len(g.Replicas) < shard.CopiesOn(m.WantedCopies(), len(processes)) ||
-				slices.ContainsFunc(g.Replicas, func(r shard.Replica) bool { return !r.Voter })
-		}
-		return err == nil && !slices.ContainsFunc(m.Groups, incomplete), err
-	})
+	return o.runWithFaults(cmd, cluster.Target, a, child)
 }
 
 // environmentOf returns the variables by which a command finds the cluster.

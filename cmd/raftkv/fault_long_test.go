@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/admin/nodeclient"
 	"raftkv/tests/cluster"
 )
 
@@ -64,5 +65,25 @@ func TestHealStartsWhatADiskHasStopped(t *testing.T) {
 			return nil
 		})
 		want(t, 0, []string{"n2 runs again"}, "fault", "heal", "--data", data)
+	}
+}
+
+// Scripts for earlier releases heal over HTTP, and then start the nodes themselves.
+func TestNodesReviveOnlyAfterTheyHaveKilled(t *testing.T) {
+	data, ports := newFolder(t, 3)
+	want(t, 0, []string{`"redis_url"`}, append([]string{"up", "--detach", "--json", "--data", data}, ports...)...)
+	ask := func(method string, body any, state localcluster.State) {
+		t.Helper()
+		q := nodeclient.Question{Addr: nodesOf(t, data)[0].HTTP, Method: method, Path: "/v1/faults", Body: body}
+		if err := q.Into(t.Context(), nil); err != nil || nodesOf(t, data)[2].State() != state {
+			t.Fatalf("after %s /v1/faults n3 is %s, want %s: %v", method, nodesOf(t, data)[2].State(), state, err)
+		}
+	}
+	for range 2 {
+		want(t, 0, nil, "fault", "kill", "n3", "--data", data)
+		ask(http.MethodDelete, nil, localcluster.Dead)
+		want(t, 0, nil, "node", "start", "n3", "--data", data)
+		ask(http.MethodPost, map[string]string{"fault": "kill n3"}, localcluster.Dead)
+		ask(http.MethodDelete, nil, localcluster.Running)
 	}
 }

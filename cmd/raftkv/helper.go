@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -88,6 +87,9 @@ func helpWithFault(cmd *cobra.Command, local *localCluster, line string) error {
 		c, err = local.target(os.Getenv(passwordVariable))
 	}
 	if err == nil {
+		err = c.Local.SetRevival(localcluster.ReviveOnce)
+	}
+	if err == nil {
 		c.BeforeStrike = func(st wire.FaultStatus) {
 			report(faultReport{Status: st})
 			_, _ = io.Copy(io.Discard, cmd.InOrStdin())
@@ -150,13 +152,9 @@ func (s *siblings) Prepare(_ context.Context, f faultinject.Fault) (wire.FaultSt
 	}, nil
 }
 
-func (s *siblings) Down() bool {
+func (s *siblings) Revives() bool {
 	c, err := s.open("")
-	if err != nil {
-		return false
-	}
-	nodes, _ := c.Nodes() // without the file, no node can be started
-	return slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return n.State() != localcluster.Running })
+	return err == nil && c.Revives()
 }
 
 func (s *siblings) Heal(ctx context.Context, id string) ([]string, error) {
@@ -165,5 +163,8 @@ func (s *siblings) Heal(ctx context.Context, id string) ([]string, error) {
 		return nil, err
 	}
 	healed, err := c.Heal(ctx, id)
+	if err == nil && id == "" {
+		err = c.Local.SetRevival(localcluster.NoRevival)
+	}
 	return healed.Healed, err
 }

@@ -65,14 +65,19 @@ func (l *localCluster) command(words ...string) string {
 
 // why is a command line that says by the nodes' logs what has gone wrong since a time.
 func (l *localCluster) why(since time.Time) string {
-	logfilter, dir := "logfilter", l.data
-	if strings.ContainsRune(program(), filepath.Separator) {
-		logfilter = filepath.Join(filepath.Dir(program()), logfilter)
-	}
+	dir := l.data
 	if abs, err := filepath.Abs(dir); err == nil && dir != defaultData {
 		dir = abs
 	}
-	return logfilter + " --why --since " + since.Format(time.TimeOnly) + " " + localcluster.ShellQuote(dir)
+	return logfilterProgram() + " --why --since " + since.Format(time.TimeOnly) + " " + localcluster.ShellQuote(dir)
+}
+
+// logfilterProgram is how the user would call logfilter.
+func logfilterProgram() string {
+	if strings.ContainsRune(program(), filepath.Separator) {
+		return filepath.Join(filepath.Dir(program()), "logfilter")
+	}
+	return "logfilter"
 }
 
 // program is how the user called this program.

@@ -101,7 +101,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 var purposes = []struct{ title, commands string }{
 	{"Try it:", "up down demo ui set get del keys"},
 	{"Look at it:", "status events hot map migrations history watch doctor report dump version"},
-	{"Break it, and prove that it stays right:", "fault exec check sim bench"},
+	{"Break it, and prove that it stays right:", "fault run exec check sim bench"},
 	{"Operate it:", "serve node group slots leader balance upgrade backup restore compare recover cert config lock elect copies"},
 }
 
@@ -127,7 +127,7 @@ func subcommands() []*cobra.Command {
 		newGroup(), newSlots(), newMigrations(), newLeader(), newCopies(), newBalance(), newHot(), newEvents(), newFault(), newCheck(), newDump(), newBench(), newCert(), newUpgrade(), newRecover(), newVersion(),
 		newBackup(), newRestore(), newCompare(), newHistory(), newWatch(),
 		newConfig(), newDoctor(), newReport(), newGet(), newSet(), newDel(), newKeys(), newLock(), newElect(),
-		newExec(), newHelper(), newSim(),
+		newExec(), newHelper(), newSim(), newRun(),
 		manpage.NewCommand(exactArgs("DIR")),
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -22,6 +21,7 @@ import (
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim"
 	"raftkv/kv/verify/sim/trial"
 )
@@ -37,32 +37,31 @@ type simOptions struct {
 	focus        trial.Focus
 
 	reached map[string]int // by all seeds
-	replay  *trial.Trial   // from the argument
 }
 
 func newSim() *cobra.Command {
 	o := &simOptions{reached: make(map[string]int)}
 	cmd := &cobra.Command{
-		Use:   "sim [TRIAL]",
+		Use:   "sim",
 		Short: "Check simulated clusters under faults; a seed repeats exactly",
 		Long: `Run whole nodes on a simulated clock, network and disks, with the workloads and the checker of
 'raftkv check'. A seed decides the cluster's size, the workloads, the faults and all timing. With
 the same build it gives the same history and logs, whose hash is printed as 'history'.
 
 The search stops at the first seed that fails, and reduces it to the faults and clients that are
-needed. Logs, history and trial.json of that run, or of a single seed, are kept in --out. Give
-such a trial.json as the argument to repeat it.
+needed. Logs, history and schedule.scenario of that run, or of a single seed, are kept in --out.
+'raftkv run --sim' repeats such a scenario exactly.
 
-Exit codes: 0 all is correct, 1 a promise was broken, 3 there is no verdict, or a search of 100
+Exit codes: 0 all is correct, 1 a promise was broken, 2 there is no verdict, or a search of 100
 seeds or more with all faults and workloads has missed one of the rare states that it counts.`,
 		Example: `  raftkv sim --seeds 100                  # search
   raftkv sim --seed 7 --trace             # one seed, with every message in its logs
   raftkv sim --seeds 20 --unsafe no-fsync # see a planted bug found and reduced
   raftkv sim --seeds 20 --workloads jobs --faults kill,move-slot
-  raftkv sim raftkv-sim/seed-7-reduced/trial.json`,
-		Args: rangeArgs(0, 1, "at most one TRIAL"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.complete(cmd, args); err != nil {
+  raftkv run --sim raftkv-sim/seed-7-reduced/schedule.scenario`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.complete(); err != nil {
 				return misuse{err}
 			}
 			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -83,8 +82,8 @@ seeds or more with all faults and workloads has missed one of the rare states th
 	return cmd
 }
 
-// complete reads the trial, if one is given, and refuses input that cannot run.
-func (o *simOptions) complete(cmd *cobra.Command, args []string) (err error) {
+// complete refuses input that cannot run.
+func (o *simOptions) complete() (err error) {
 	if o.focus.Workloads, err = check.ParseWorkloads(o.workloads); err != nil {
 		return err
 	}
@@ -94,31 +93,11 @@ func (o *simOptions) complete(cmd *cobra.Command, args []string) (err error) {
 	if o.seeds == 0 || o.jobs < 0 || o.shrink < 0 || o.length <= 0 || o.length > trial.MaxLength {
 		return fmt.Errorf("take at least one seed, up to %v for --for, and no negative numbers", trial.MaxLength)
 	}
-	if len(args) > 0 {
-		for _, name := range []string{"seed", "seeds", "for", "unsafe", "trace", "workloads", "faults"} {
-			if cmd.Flags().Changed(name) {
-				return fmt.Errorf("--%s does not go with a trial: edit %s instead", name, args[0])
-			}
-		}
-		content, err := os.ReadFile(args[0])
-		if err != nil {
-			return err
-		}
-		decoder := json.NewDecoder(bytes.NewReader(content))
-		decoder.DisallowUnknownFields()
-		o.replay = new(trial.Trial)
-		if err := decoder.Decode(o.replay); err != nil {
-			return fmt.Errorf("%s is no trial: %w", args[0], err)
-		}
-	}
 	first := o.trial(0)
 	return first.Check()
 }
 
 func (o *simOptions) trial(number uint64) trial.Trial {
-	if o.replay != nil {
-		return *o.replay
-	}
 	t := trial.Plan(o.seed+number, o.length, o.focus)
 	t.Unsafe, t.Trace = o.unsafe, o.trace
 	return t
@@ -220,7 +199,7 @@ func (o *simOptions) search(ctx context.Context, module *sim.Module, stdout io.W
 // explain reduces a failure, and prints its story.
 func (o *simOptions) explain(ctx context.Context, module *sim.Module, failed *sim.Result, stdout, stderr io.Writer) error {
 	smallest := failed
-	if o.replay == nil && o.shrink > 0 {
+	if o.shrink > 0 {
 		fmt.Fprintf(stderr, "reducing seed %d, in up to %d runs; Ctrl-C shows the result so far\n", failed.Trial.Seed, o.shrink)
 		smallest = module.Shrink(ctx, failed, o.shrink, func(r *sim.Result) { fmt.Fprintln(stderr, "  still fails with", trialSize(r)) })
 	}
@@ -240,23 +219,17 @@ func (o *simOptions) explain(ctx context.Context, module *sim.Module, failed *si
 		}
 	}
 	for _, p := range smallest.Problems[:min(len(smallest.Problems), 3)] {
-		fmt.Fprintf(stdout, "  VIOLATED %s: %s\n", p.Check, p.Text)
-		for _, line := range p.Proof {
-			fmt.Fprintln(stdout, "   ", line)
-		}
+		fmt.Fprintln(stdout, "  VIOLATED", strings.Join(p.Describe(), "\n  "))
 	}
 	dir := o.folder(smallest, reduced)
-	_, err := fmt.Fprintf(stdout, "Repeat it:     %s sim %s\nRead the logs: logfilter %s\n",
-		program(), localcluster.ShellQuote(filepath.Join(dir, sim.TrialFile)), localcluster.ShellQuote(dir))
+	_, err := fmt.Fprintf(stdout, "Repeat it:     %s run --sim %s\nRead the logs: logfilter %s\n",
+		program(), localcluster.ShellQuote(filepath.Join(dir, scenario.ScheduleFile)), localcluster.ShellQuote(dir))
 	return err
 }
 
 func (o *simOptions) folder(r *sim.Result, reduced bool) string {
 	name := fmt.Sprint("seed-", r.Trial.Seed)
-	switch {
-	case o.replay != nil:
-		name += "-repeated"
-	case reduced:
+	if reduced {
 		name += "-reduced"
 	}
 	return filepath.Join(o.out, name)

@@ -30,7 +30,12 @@ func TestUpAndDown(t *testing.T) {
 		t.Errorf("in the foreground, too: %+v", r)
 	}
 	nodes := nodesOf(t, data)
-	put(t, nodes[0].HTTP, "a", "1")
+	var printed addresses
+	if r := want(t, 0, nil, append(up, "--json")...); json.Unmarshal([]byte(r.stdout), &printed) != nil || len(printed.Nodes) != 3 ||
+		printed.RedisURL != "redis://"+nodes[0].Standalone || printed.Nodes[2].PID != nodes[2].PID {
+		t.Fatalf("up --json must print the addresses and nothing else: %+v", r)
+	}
+	put(t, strings.TrimPrefix(printed.HTTPURL, "http://"), "a", "1")
 
 	var status wire.Status
 	r := want(t, 0, nil, "status", "--json", "--addr", nodes[1].HTTP)

@@ -5,6 +5,7 @@
 //   - history checks recorded operations: for linearizability with Porcupine, for strict serializability as Elle does,
 //     and for the guarantees of queues and connections.
 //   - sim is `raftkv sim`, the deterministic simulator. It runs whole nodes and check under WebAssembly.
+//   - scenario is `raftkv run`: fault tests that are written as text, for real processes and for the simulator.
 //   - livecheck is a light load whose replies are checked online.
 //   - loadgen is the load generator of `raftkv bench`.
 //

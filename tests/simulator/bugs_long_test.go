@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/tests/cluster"
@@ -79,7 +80,7 @@ func TestFindsEveryPlantedBug(t *testing.T) {
 				t.Errorf("it was reduced to %d faults", len(found.Trial.Faults))
 			}
 			for range *repeats {
-				if again := violation(t, filepath.Join(found.Dir, sim.TrialFile)); again.Hash != found.Hash {
+				if again := runScenarios(t, "--sim", filepath.Join(found.Dir, scenario.ScheduleFile))[0]; again.Hash != found.Hash {
 					t.Fatalf("history %s was repeated as %s", found.Hash, again.Hash)
 				}
 			}

@@ -1,11 +1,9 @@
 //go:build long
 
-// Package simulator tests `raftkv sim` and package sim, with the real module.
 package simulator
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"os"
@@ -19,25 +17,11 @@ import (
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/tests/cluster"
 )
-
-func TestMain(m *testing.M) { cluster.Main(m) }
-
-// modulePath returns the module beside the program under test, and builds it there if make has not.
-func modulePath(t *testing.T) string {
-	path := filepath.Join(filepath.Dir(cluster.Binary(t)), sim.ModuleFile)
-	if _, err := os.Stat(path); err != nil {
-		build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-o", path, "raftkv/kv/verify/sim/module")
-		build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
-	return path
-}
 
 func load(t *testing.T) *sim.Module {
 	m, err := sim.Load(t.Context(), modulePath(t))
@@ -129,7 +113,7 @@ func TestPlantedBugIsReducedAndRepeats(t *testing.T) {
 	if err := smallest.Save(dir); err != nil {
 		t.Fatal(err)
 	}
-	code, stdout, stderr := run(t, cluster.Binary(t), "sim", filepath.Join(dir, sim.TrialFile))
+	code, stdout, stderr := run(t, cluster.Binary(t), "run", "--sim", filepath.Join(dir, scenario.ScheduleFile))
 	if code != 1 || !strings.Contains(stdout, "history "+smallest.Hash) || !strings.Contains(stdout, ": kill-all\n") {
 		t.Errorf("want history %s; exit code %d\n%s%s", smallest.Hash, code, stdout, stderr)
 	}
@@ -156,43 +140,6 @@ func TestEverySequenceOfFaultsRuns(t *testing.T) {
 	}
 }
 
-func TestStoppedNodesDoNothing(t *testing.T) {
-	ctx := t.Context()
-	c := must(load(t).Start(ctx, 1, trial.Cluster{Nodes: 5, Groups: 1, Trace: true}))(t)
-	defer c.Close()
-	if reply := must(c.Do(ctx, "n1", "SET", "k", "durable"))(t); reply.Err() != nil {
-		t.Fatal(reply.Err())
-	}
-	must(c.Inject(ctx, "pause n1"))(t)
-	must(c.Inject(ctx, "kill n2"))(t)
-	paused, killed := len(c.Events("n1")), len(c.Events("n2"))
-	if _, err := c.Do(ctx, "n1", "PING"); err == nil || !strings.Contains(err.Error(), "timeout") {
-		t.Errorf("a paused node: %v, want a timeout", err)
-	}
-	if _, err := c.Do(ctx, "n2", "PING"); err == nil || !strings.Contains(err.Error(), "refused") {
-		t.Errorf("a killed node: %v, want a refused connection", err)
-	}
-	if len(c.Events("n1")) != paused || len(c.Events("n2")) != killed {
-		t.Errorf("they logged:\n%s%s", c.Events("n1")[paused:], c.Events("n2")[killed:])
-	}
-	heal(ctx, t, c)
-	if since := c.Events("n1")[paused:]; !bytes.Contains(since, []byte(logline.Stalled)) {
-		t.Errorf("n1 did not notice its pause:\n%s", since)
-	}
-	must(c.Inject(ctx, "kill-all"))(t)
-	heal(ctx, t, c)
-	if reply := must(c.Do(ctx, "n2", "GET", "k"))(t); string(reply.Str) != "durable" {
-		t.Errorf("after a loss of power GET returns %q", reply.Str)
-	}
-}
-
-func heal(ctx context.Context, t *testing.T, c *sim.Cluster) {
-	t.Helper()
-	if err := errors.Join(c.Heal(ctx), c.Advance(ctx, 3*time.Second)); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestRefusalsSayWhatToDo(t *testing.T) {
 	alone := filepath.Join(t.TempDir(), "raftkv")
 	if err := os.WriteFile(alone, must(os.ReadFile(cluster.Binary(t)))(t), 0o700); err != nil {
@@ -206,7 +153,8 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		{[]string{"sim"}, 1, "make sim-module"},
 		{[]string{"sim", "--unsafe=typo"}, 2, "there are stale-reads"},
 		{[]string{"sim", "--for=2h"}, 2, "up to 1h"},
-		{[]string{"sim", alone}, 2, "is no trial"},
+		{[]string{"run", "--sim", "pre-vote"}, 2, "make sim-module"},
+		{[]string{"run", "--sim", alone}, 2, "a scenario is text"},
 	} {
 		if code, _, stderr := run(t, alone, c.args...); code != c.code || !strings.Contains(stderr, c.want) {
 			t.Errorf("%v: exit code %d, %s; want %d and %q", c.args, code, stderr, c.code, c.want)

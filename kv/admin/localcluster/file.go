@@ -26,6 +26,7 @@ type file struct {
 	Copies  int      `json:"copies,omitempty"`  // of each group, to begin with; 0: the usual number
 	Page    *int     `json:"page,omitempty"`    // port of the page; nil: the usual one
 	Down    bool     `json:"down,omitempty"`    // stopped on purpose, and nothing was started since
+	Revival Revival  `json:"revival,omitempty"`
 	Nodes   []Node   `json:"nodes"`
 }
 

@@ -58,7 +58,9 @@ func (f *file) newNode(dir string) (n Node, err error) {
 		}
 	}
 	if f.Nodes[0].Standalone != "" {
-		n.Standalone = f.freeStandalone(standalonePort + len(f.Nodes))
+		_, text, _ := net.SplitHostPort(f.Nodes[0].Standalone)
+		first, _ := strconv.Atoi(text) // this package wrote it
+		n.Standalone = f.freeStandalone(first + number - 1)
 	}
 	return n, nil
 }

@@ -26,6 +26,7 @@ type Redis struct {
 	User     string // empty: default
 	Password string
 	TLS      *tls.Config // nil: plain TCP
+	Name     string      // for CLIENT SETNAME; empty: none
 	Readonly bool        // followers answer reads, too
 	Insecure bool        // send the password to other machines even without TLS
 }
@@ -59,6 +60,9 @@ func (r Redis) Dial(addr string) (*Conn, error) {
 	c := &Conn{Addr: addr, nc: nc, in: bufio.NewReader(nc)}
 	if r.Password != "" {
 		c.greet = append(c.greet, password.Auth(r.User, r.Password))
+	}
+	if r.Name != "" {
+		c.greet = append(c.greet, []string{"CLIENT", "SETNAME", r.Name})
 	}
 	if r.Readonly {
 		c.greet = append(c.greet, []string{"READONLY"})

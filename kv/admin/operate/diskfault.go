@@ -11,15 +11,6 @@ import (
 	"raftkv/kv/replication/faultinject"
 )
 
-// stopsNode reports whether a fault of a disk or at a step ends the node's process.
-func stopsNode(f *faultinject.Fault) bool {
-	switch f.Kind {
-	case faultinject.HangFsync, faultinject.FailFsync, faultinject.TornWrite, faultinject.LostWrite, faultinject.CrashAt:
-		return true
-	}
-	return false
-}
-
 // stoppedByDisks lists the nodes that exited because of a disk fault, or because of the fault with this id. Other nodes
 // need not remember such a fault, so it reads the nodes' own logs.
 func (c *Target) stoppedByDisks(id string) ([]string, error) {
@@ -56,7 +47,7 @@ func lastFaults(n localcluster.Node) (active []faultLine) {
 		case logline.Starting:
 			active = nil
 		case logline.Fault:
-			if f, err := faultinject.Parse(l.Fault); err == nil && stopsNode(&f) && f.Concerns(n.ID) {
+			if f, err := faultinject.Parse(l.Fault); err == nil && f.EndsProcess() && f.Concerns(n.ID) {
 				active = append(active, l)
 			}
 		case logline.FaultEnds:

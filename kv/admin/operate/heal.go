@@ -143,7 +143,7 @@ func (c *Target) crashedNodes() (ids []string, err error) {
 func (c *Target) revive(ctx context.Context, lines, down []string) ([]string, error) {
 	for _, line := range lines {
 		f, err := faultinject.Parse(line)
-		if err != nil || !f.OfProcess() && !stopsNode(&f) {
+		if err != nil || !f.OfProcess() && !f.EndsProcess() {
 			continue
 		}
 		nodes, err := c.targetsOf(f)

@@ -14,8 +14,8 @@ type Processes interface {
 	// Prepare has the nodes note a fault. The caller must call strike, which carries it out and returns when it is in
 	// effect. The fault is undone after its time, even if this node is dead by then.
 	Prepare(ctx context.Context, f faultinject.Fault) (st wire.FaultStatus, strike func() error, err error)
-	// Down reports whether a node is dead or paused.
-	Down() bool
+	// Revives reports whether nodes heal by Heal. They do not in a cluster that is used as earlier releases were.
+	Revives() bool
 	// Heal is Injector.Heal that also resumes and starts the nodes of the faults, and waits until they serve.
 	Heal(ctx context.Context, id string) ([]string, error)
 }
@@ -49,7 +49,7 @@ func (inj *Injector) breakProcesses(ctx context.Context, f faultinject.Fault) (w
 
 // HealAndRevive is Heal that also brings back the nodes that the faults have killed or paused, if this node can.
 func (inj *Injector) HealAndRevive(ctx context.Context, id string) ([]string, error) {
-	if inj.set == nil || inj.Processes == nil || !inj.Processes.Down() {
+	if inj.set == nil || inj.Processes == nil || !inj.Processes.Revives() {
 		return inj.Heal(ctx, id)
 	}
 	lines, err := inj.Processes.Heal(ctx, id)

@@ -310,7 +310,7 @@ var routes = []Route{
 	},
 	{
 		Method: "DELETE", Path: "/v1/faults", Answer: healed{}, order: (*handler).heal, Password: true, Local: true, Statuses: adminStatuses,
-		Does: "Ends all faults, and starts and resumes their nodes in a local cluster.", Parameters: healParameters,
+		Does: "Ends all faults. After a kill or pause through a node, it also brings the nodes back.", Parameters: healParameters,
 	},
 	{
 		Method: "DELETE", Path: "/v1/faults/{id}", Answer: healed{}, order: (*handler).heal, Password: true, Local: true, Statuses: adminStatuses,

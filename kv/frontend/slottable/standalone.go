@@ -41,7 +41,7 @@ func (s Standalone) Route(slot uint16) routing.Route {
 
 // ready reports whether a replica can execute or forward commands on slot, and knows its group's feature level.
 func ready(g *group.Group, slot uint16) bool {
-	return g.Serves(slot) && g.Leader() != "" && g.Replayed()
+	return g.Serves(slot) && (g.Leader() != "" || g.Clings()) && g.Replayed()
 }
 
 // Led returns all groups that this node has a replica of.

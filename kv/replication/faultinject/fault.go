@@ -161,6 +161,15 @@ func (f *Fault) Once() bool {
 	return false
 }
 
+// EndsProcess reports whether the fault makes a node exit by itself.
+func (f *Fault) EndsProcess() bool {
+	switch f.Kind {
+	case HangFsync, FailFsync, TornWrite, LostWrite, CrashAt:
+		return true
+	}
+	return false
+}
+
 // Persists reports whether a node that starts takes the fault over from the others. A new process begins with a new disk.
 func (f *Fault) Persists() bool {
 	return f.OfLinks() || f.ofMessages() || f.ofSteps() || f.ofClock() || f.OfClients() || f.OfProcess() || f.Rule != ""

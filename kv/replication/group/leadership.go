@@ -44,7 +44,7 @@ func (g *Group) watchLeadership(ctx context.Context) {
 			if !leading {
 				probe.Stall(probe.SteppingDown)
 			}
-			if clinging = nil; !leading && g.clings() {
+			if clinging = nil; !leading && g.Clings() {
 				clinging = time.After(clingRetry)
 				continue
 			}
@@ -80,7 +80,7 @@ func (g *Group) watchLeadership(ctx context.Context) {
 				start()
 			}
 		case <-clinging:
-			if clinging = time.After(clingRetry); !g.clings() {
+			if clinging = time.After(clingRetry); !g.Clings() {
 				clinging = nil
 				g.serve(0)
 			}
@@ -105,10 +105,10 @@ func (g *Group) watchLeadership(ctx context.Context) {
 // clingRetry is how often a replica that clings to its lead looks whether it still may.
 const clingRetry = 20 * time.Millisecond
 
-// clings tells whether the replica goes on to serve until it hears of another leader. That
+// Clings tells whether the replica goes on to serve until it hears of another leader. That
 // happens only where Confirmation or NoLease is broken: raft gives the lead up before anybody
 // else can have it, so that one that is cut off would never give a stale answer.
-func (g *Group) clings() bool {
+func (g *Group) Clings() bool {
 	return (g.config.Broken.any(Confirmation) || g.leased()) && g.serving.Load() == g.raft.CurrentTerm()
 }
 

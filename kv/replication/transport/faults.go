@@ -41,7 +41,7 @@ const (
 // maxHeld bounds the requests of one connection that faults hold back. Further ones are discarded.
 const maxHeld = 256
 
-var errDiscarded = errors.New("injected fault: the message was discarded")
+const errDiscarded = RemoteError("injected fault: the message was discarded")
 
 func (t *Transport) affectsMessages() bool {
 	return t.opts.Faults != nil && t.opts.Faults.AffectsMessages()
@@ -84,6 +84,22 @@ func (g *Group) parts(args *raft.AppendEntriesRequest) []*raft.AppendEntriesRequ
 	earlier.Entries = args.Entries[:at:at]
 	own.Entries, own.PrevLogEntry, own.PrevLogTerm = args.Entries[at:], last.Index, last.Term
 	return append(split(&earlier), split(&own)...)
+}
+
+// probe follows an append that has failed, and usually returns its error. If a fault has discarded it, an empty append
+// finds out whether the logs match. Otherwise a leader whose own entries never arrive would not go back to earlier ones.
+func (g *Group) probe(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+	failed error,
+) error {
+	if !errors.Is(failed, errDiscarded) {
+		return failed
+	}
+	empty := *args
+	empty.Entries, empty.LeaderCommitIndex = nil, 0
+	if g.appendPart(id, target, &empty, resp) != nil || resp.Success {
+		return failed
+	}
+	return nil
 }
 
 // messageOf returns the kind of a Raft request, or "".

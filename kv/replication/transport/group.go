@@ -154,7 +154,7 @@ func (g *Group) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 		}
 		if err := g.appendPart(id, target, part, answer); err != nil {
 			if i == 0 {
-				return err
+				return g.probe(id, target, part, resp, err)
 			}
 			// Raft goes on behind the entries that args has when this returns. Those before
 			// have arrived.

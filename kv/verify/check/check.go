@@ -23,8 +23,10 @@ import (
 
 // Config says what to check and how.
 type Config struct {
-	Redis    []string // addresses of all nodes
-	HTTP     []string // likewise
+	Redis []string // addresses of all nodes
+	HTTP  []string // likewise
+	// Members, if set, returns the HTTP addresses once the work is over. Nodes may have joined and left by then.
+	Members  func() []string
 	Password string
 	Web      nodeclient.Web // how nodes are spoken to, at their Redis ports, too
 

@@ -117,6 +117,9 @@ func explain(ctx context.Context, window int, v *history.Verdict, patience time.
 	}
 	p := Problem{Check: Linearizable, Window: window, Part: v.Smallest,
 		Text: fmt.Sprintf("no order of the operations on %s explains %s", v.Keys[0], last)}
+	for _, o := range history.Witness(v.Smallest) {
+		p.Proof = append(p.Proof, operationText(&o))
+	}
 	const most = 60 // operations that a person may want to read
 	if len(p.Part) > most {
 		p.Part = p.Part[len(p.Part)-most:]

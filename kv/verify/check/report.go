@@ -83,6 +83,15 @@ type Injected struct {
 	At    float64 `json:"at_s"` // since the run began
 	For   float64 `json:"for_s"`
 	Error string  `json:"error,omitempty"` // why it did not happen
+	// Planned is the fault as the schedule has drawn it, before its nodes were chosen.
+	Planned []Planned `json:"-"`
+}
+
+// Planned is a part of a fault of the schedule: lines for Resolve, or none for the move of a slot.
+type Planned struct {
+	Lines []string
+	For   time.Duration
+	Seed  uint64
 }
 
 // Problem is something that is wrong.
@@ -95,8 +104,10 @@ type Problem struct {
 	Part    []history.Operation `json:"part,omitempty"`
 	File    string              `json:"file,omitempty"`
 	Picture string              `json:"picture,omitempty"`
-	// Proof is, for an anomaly of transactions, the lines that show it.
+	// Proof has the few lines that show the problem, if there are such.
 	Proof []string `json:"proof,omitempty"`
+	// Faults names the faults at the time of the wrong answer: see Attribute.
+	Faults string `json:"faults,omitempty"`
 }
 
 func newChecks() []Check {

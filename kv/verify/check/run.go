@@ -189,6 +189,9 @@ func (r *run) work(ctx, judging context.Context) {
 	r.rotate(ctx)
 	workers.Wait()
 	r.quiet()
+	if r.config.Members != nil {
+		r.cluster.http = r.config.Members()
+	}
 	limit := r.config.Within
 	if !r.heal(context.WithoutCancel(ctx), judging) {
 		limit = 0 // what cannot be read now will not be soon
@@ -299,6 +302,7 @@ func (r *run) finish(ctx context.Context) {
 		r.report.undecided(Acknowledged, "the history could not be written: "+err.Error())
 	}
 	r.requireTransactions()
+	Attribute(r.report.Problems, r.report.Faults)
 	r.report.conclude()
 }
 

@@ -185,6 +185,16 @@ type planned struct {
 	node, tag int           // which ones
 }
 
+// parts returns the fault for a report. The lines that last longer are a second part, which begins with the first.
+func (p *planned) parts() []Planned {
+	parts := []Planned{{Lines: p.lines, For: p.last, Seed: uint64(p.tag) + 1}}
+	if p.after > 0 {
+		lines := slices.DeleteFunc(slices.Clone(p.lines), func(line string) bool { return strings.HasPrefix(line, "pause") })
+		parts = append(parts, Planned{Lines: lines, For: p.last + p.after, Seed: parts[0].Seed})
+	}
+	return parts
+}
+
 // next draws the next fault.
 func next(rnd *rand.Rand, classes []Class, gap time.Duration) planned {
 	between := func(least, most time.Duration) time.Duration {
@@ -294,7 +304,7 @@ func (r *run) inject(ctx context.Context, p planned) {
 	slot := w.tags[p.tag%len(w.tags)].slot
 	at := r.now()
 	note := func(what string, err error) {
-		i := Injected{Fault: what, At: seconds(time.Duration(at)), For: seconds(time.Duration(r.now() - at))}
+		i := Injected{Fault: what, At: seconds(time.Duration(at)), For: seconds(time.Duration(r.now() - at)), Planned: p.parts()}
 		if err != nil && ctx.Err() == nil {
 			i.Error = err.Error()
 		}

@@ -11,5 +11,5 @@
 //	trial     the description of a run, and the plan for a seed
 //
 // This package runs the module under wazero. Module.Run checks a cluster under faults, Module.Shrink reduces a failure,
-// and Module.Start gives a cluster to control by hand. docs/internals/testing.md lists what is not simulated.
+// and Module.RunScenario runs a scenario file. docs/internals/testing.md lists what is not simulated.
 package sim

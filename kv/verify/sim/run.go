@@ -20,6 +20,7 @@ import (
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/host"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
@@ -84,6 +85,7 @@ func (m *Module) Run(ctx context.Context, t trial.Trial) (*Result, error) {
 	if err := r.judgeHistory(ctx); err != nil {
 		return nil, err
 	}
+	check.Attribute(r.Problems, r.Faults)
 	switch r.Verdict = history.Correct; {
 	case len(r.Problems) > 0:
 		r.Verdict = history.Violated
@@ -193,14 +195,15 @@ func (r *Result) judgeHistory(ctx context.Context) error {
 	return nil
 }
 
-// TrialFile is the name under which Save writes the trial.
-const TrialFile = "trial.json"
-
-// Save writes the trial, the history and the logs into a folder. logfilter reads it like that of `raftkv up`.
+// Save writes the trial as a scenario, the history and the logs into a folder. logfilter reads it like that of `raftkv up`.
 func (r *Result) Save(dir string) error {
 	files := maps.Clone(r.files)
-	delete(files, "report.json")                               // it lacks the search
-	files[TrialFile], _ = json.MarshalIndent(r.Trial, "", " ") // plain data always encodes
+	delete(files, "report.json") // it lacks the search
+	files[scenario.ScheduleFile] = []byte(scenario.FromTrial(r.Trial))
+	return saveFiles(dir, files)
+}
+
+func saveFiles(dir string, files map[string][]byte) error {
 	for name, content := range files {
 		file := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {

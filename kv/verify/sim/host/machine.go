@@ -37,6 +37,9 @@ func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
 	case protocol.Break:
 		w.network.breakLinks(o.Links)
 		reply(protocol.Result{})
+	case protocol.Inspect:
+		log := w.Logs(o.Machine)[o.Path]
+		reply(protocol.Result{Running: w.Running(o.Machine), Payload: log[max(len(log)-o.Count, 0):]})
 	case protocol.Ask:
 		w.machine(o.Machine).ask(o.Payload, func(answer []byte) { reply(protocol.Result{Payload: answer}) })
 	default:

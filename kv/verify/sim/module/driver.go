@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/guest"
@@ -131,38 +130,4 @@ func (a *activeFault) victim() string {
 		return cmp.Or(a.leader(a.group), name)
 	}
 	return name
-}
-
-// serveCommands starts a cluster, and executes the host's commands one at a time.
-func serveCommands(shape trial.Cluster) error {
-	c, err := startCluster(context.Background(), shape)
-	if err != nil {
-		return err
-	}
-	var undos []func()
-	serveJSON(func(command trial.Command) (answer trial.Answer) {
-		var err error
-		switch {
-		case command.Heal:
-			all(undos...)()
-			undos = nil
-		case command.Fault != "":
-			a := &activeFault{cluster: c, Fault: trial.Fault{For: trial.MaxLength}, rnd: rand.New(rand.NewPCG(0, 0)), group: 1}
-			var undo func()
-			undo, err = a.injectLines(command.Fault)
-			answer.Fault, undos = strings.Join(a.story, "; "), append(undos, undo)
-		case len(command.Words) > 0:
-			var conn *nodeclient.Conn
-			if conn, err = (nodeclient.Redis{}).Dial(address(standalonePort, slices.Index(c.names(), command.Node)+1)); err == nil {
-				answer.Reply, err = conn.Do(10*time.Second, command.Words)
-				conn.Close()
-			}
-		}
-		if err != nil {
-			answer.Error = err.Error()
-		}
-		return answer
-	})
-	c.supervise(guest.Terminated)
-	return nil
 }

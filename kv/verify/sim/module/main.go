@@ -38,8 +38,8 @@ func run(mode string, input []byte) error {
 		return decoded(input, runNode)
 	case trial.ModeCheck:
 		return decoded(input, runCheck)
-	case trial.ModeServe:
-		return decoded(input, serveCommands)
+	case trial.ModeScenario:
+		return decoded(input, runScenario)
 	}
 	return fmt.Errorf("there is no mode %q", mode)
 }

@@ -43,6 +43,7 @@ func runNode(spec nodeSpec) error {
 		Redis: address(redisPort, spec.Number), HTTP: address(httpPort, spec.Number), Peer: address(peerPort, spec.Number),
 		Standalone: address(standalonePort, spec.Number), History: node.DefaultHistory,
 		Bootstrap: len(spec.Join) == 0, Join: spec.Join, Groups: spec.Groups, InitialNodes: spec.Nodes,
+		Copies: spec.Copies, Profile: spec.Profile,
 	}
 	if probes.bug = probe.Bug(spec.Unsafe); faultcontrol.CheckUnsafe(spec.Unsafe, true) == nil {
 		config.Unsafe = spec.Unsafe

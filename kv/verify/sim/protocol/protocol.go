@@ -77,6 +77,7 @@ const (
 	Resume     Op = "resume"      // ends Pause
 	CrashAfter Op = "crash-after" // PowerLoss after Count more changes of files whose path contains Path; 0 cancels
 	IgnoreSync Op = "ignore-sync" // from now on fsync does nothing for files whose path contains Path
+	Inspect    Op = "inspect"     // returns whether a process runs, and the last Count bytes of the log named Path
 	Ask        Op = "ask"         // sends Payload as a Request, and returns the Reply
 	Impair     Op = "impair"      // the Links, by Hold or Delay, until Repair
 	Repair     Op = "repair"      // ends the impairment with this ID
@@ -108,6 +109,7 @@ type Links struct {
 type Result struct {
 	Payload []byte `json:",omitempty"` // Ask; nil if the process ended first
 	ID      int    `json:",omitempty"` // Impair
+	Running bool   `json:",omitempty"` // Inspect
 }
 
 // Exit describes the end of a process.

@@ -16,10 +16,12 @@ import (
 
 // Cluster is the shape of a simulated cluster.
 type Cluster struct {
-	Nodes  int    `json:"nodes"`
-	Groups int    `json:"groups"`
-	Unsafe string `json:"unsafe,omitempty"` // a planted bug: see Bugs
-	Trace  bool   `json:"trace,omitempty"`  // nodes write trace.jsonl
+	Nodes   int    `json:"nodes"`
+	Groups  int    `json:"groups"`
+	Copies  int    `json:"copies,omitempty"`  // 0: the usual number
+	Profile string `json:"profile,omitempty"` // of timeouts; empty: local
+	Unsafe  string `json:"unsafe,omitempty"`  // a planted bug: see Bugs
+	Trace   bool   `json:"trace,omitempty"`   // nodes write trace.jsonl
 	// ReplayBudget is that of `raftkv serve`; 0: its default, with which a short run takes no snapshots.
 	ReplayBudget time.Duration `json:"replay_budget_ns,omitempty"`
 }

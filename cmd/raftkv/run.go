@@ -1,0 +1,390 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/platform/sanitize"
+	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim"
+)
+
+// runOptions are the flags of run.
+type runOptions struct {
+	seed, seeds          uint64
+	unsafe, out, junit   string
+	jobs, shrink         int
+	timeout              time.Duration
+	simulated, keep, all bool
+	list, print          bool
+	verbose, json        bool
+
+	module *sim.Module // with --sim
+
+	stdout, stderr io.Writer
+	mu             sync.Mutex // guards both, and the rest
+	results        []*scenario.Result
+	folders        map[string]bool // that this command has written
+}
+
+func newRun() *cobra.Command {
+	o := &runOptions{folders: make(map[string]bool)}
+	cmd := &cobra.Command{
+		Use:   "run [FILE | NAME]...",
+		Short: "Run fault-injection scenarios: your own files, or built-in ones",
+		Long: `Run each scenario on a temporary cluster of its own. A scenario is a text file:
+
+  # A deposed leader must not answer reads.
+  SET x 1
+  old = leader
+  isolate $old
+  wait until leader != $old
+  at leader: SET x 2  -> OK
+  at $old:   GET x    -> error CLUSTERDOWN
+
+At its end all faults are healed, and the checker of 'raftkv check' judges all replies.
+--list shows the built-in scenarios, --print shows one as a template, and the page
+fault-tests.md of the manual describes the language. The file - is the standard input.
+
+With --sim the same file runs in the simulator, where a seed repeats exactly. The logs of a run
+that fails are kept in --out.
+
+Exit codes: 0 all is correct, 1 a scenario failed, 2 there is no verdict, or a file is wrong.`,
+		Example: `  raftkv run --list
+  raftkv run -v stale-leader                      # show each statement
+  raftkv run stale-leader --unsafe stale-reads    # break its rule, and see it fail
+  raftkv run --print figure-8 > my.scenario
+  raftkv run --sim --seeds 100 my.scenario        # explore other timings
+  raftkv run --shrink raftkv-check/schedule.scenario
+  raftkv run --all --junit report.xml`,
+		ValidArgsFunction: cobra.FixedCompletions(scenario.BuiltinNames(), cobra.ShellCompDirectiveDefault),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.stdout, o.stderr = cmd.OutOrStdout(), cmd.ErrOrStderr()
+			scenarios, err := o.load(cmd, args)
+			switch {
+			case err != nil:
+				return err
+			case o.list:
+				return o.printList(scenarios)
+			case o.print:
+				for _, s := range scenarios {
+					_, err = io.WriteString(o.stdout, sanitize.Lines(s.Text))
+				}
+				return err
+			}
+			return o.run(cmd.Context(), scenarios)
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&o.list, "list", false, "list the built-in scenarios")
+	f.BoolVar(&o.print, "print", false, "print the scenarios instead of running them")
+	f.BoolVar(&o.all, "all", false, "run all built-in scenarios")
+	f.BoolVar(&o.simulated, "sim", false, "run in the simulator")
+	f.Uint64Var(&o.seed, "seed", 0, "the first seed; without it the scenario's own, or 1")
+	f.Uint64Var(&o.seeds, "seeds", 1, "how often to run each scenario, with the next seed each time; the first failure ends that")
+	f.StringVar(&o.unsafe, "unsafe", "", "break a rule, as 'raftkv up --unsafe' does")
+	f.DurationVar(&o.timeout, "timeout", scenario.DefaultTimeout, "how long a statement waits")
+	f.IntVar(&o.jobs, "jobs", 0, "how many runs at a time; 0: one, or with --sim one for each processor")
+	f.IntVar(&o.shrink, "shrink", 0, "reduce a scenario that fails, in up to this many runs")
+	f.Lookup("shrink").NoOptDefVal = "60"
+	f.StringVar(&o.out, "out", "raftkv-run", "folder for the logs and histories of runs that fail")
+	f.BoolVar(&o.keep, "keep", false, "also keep those of runs that pass")
+	f.BoolVarP(&o.verbose, "verbose", "v", false, "show each statement and its outcome")
+	f.BoolVar(&o.json, "json", false, "print one JSON object for each run")
+	f.StringVar(&o.junit, "junit", "", "write the results to this file, as JUnit XML")
+	return cmd
+}
+
+// load checks the flags, and parses all scenarios before any runs.
+func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scenario.Scenario, err error) {
+	const mostSeeds = 1_000_000
+	if o.all || o.list && len(args) == 0 {
+		args = append(scenario.BuiltinNames(), args...)
+	}
+	switch {
+	case len(args) == 0:
+		err = fmt.Errorf("%s takes a file or a built-in scenario, such as stale-leader; --list shows them", cmd.CommandPath())
+	case o.seeds < 1 || o.seeds > mostSeeds || o.jobs < 0 || o.shrink < 0 || o.timeout <= 0:
+		err = fmt.Errorf("take 1 to %d seeds, a timeout above 0, and no negative numbers", mostSeeds)
+	case o.unsafe != "":
+		err = scenario.CheckRule(o.unsafe)
+	}
+	if err != nil {
+		return nil, misuse{err}
+	}
+	for _, name := range args {
+		s, err := readScenario(name, cmd.InOrStdin())
+		if err == nil {
+			if s.Unsafe = cmp.Or(o.unsafe, s.Unsafe); cmd.Flags().Changed("seed") {
+				s.Seed = o.seed
+			}
+			if !o.simulated && !o.list && !o.print {
+				err = s.CheckReal()
+			}
+		}
+		if err != nil {
+			return nil, verdict{exitUndecided, sanitize.Line(err.Error())}
+		}
+		scenarios = append(scenarios, s)
+	}
+	return scenarios, nil
+}
+
+// readScenario prefers a file to a built-in scenario of the same name.
+func readScenario(name string, in io.Reader) (*scenario.Scenario, error) {
+	if name != "-" {
+		info, err := os.Stat(name)
+		if missing := errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir(); missing && !strings.ContainsAny(name, "./") {
+			return scenario.Builtin(name)
+		}
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	text, err := io.ReadAll(io.LimitReader(in, scenario.MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	return scenario.Parse(name, string(text))
+}
+
+func (o *runOptions) printList(scenarios []*scenario.Scenario) error {
+	t := tabwriter.NewWriter(o.stdout, 0, 0, 2, ' ', 0)
+	if !o.json {
+		fmt.Fprintln(t, "SCENARIO\tFAILS WITH --unsafe\tLESSON")
+	}
+	for _, s := range scenarios {
+		if !o.json {
+			fmt.Fprintf(t, "%s\t%s\t%s\n", sanitize.Line(s.Name), cmp.Or(s.FailsWith, "-"), sanitize.Line(s.Lesson))
+		} else if err := json.NewEncoder(t).Encode(map[string]string{"name": s.Name, "fails_with": s.FailsWith, "lesson": s.Lesson}); err != nil {
+			return err
+		}
+	}
+	return t.Flush()
+}
+
+func (o *runOptions) run(ctx context.Context, scenarios []*scenario.Scenario) error {
+	report := io.Discard
+	if o.junit != "" { // before the runs, which would be lost otherwise
+		f, err := os.Create(o.junit)
+		if err != nil {
+			return verdict{exitUndecided, err.Error()}
+		}
+		defer f.Close()
+		report = f
+	}
+	err := o.runAll(ctx, scenarios)
+	if ctx.Err() != nil {
+		err = errInterrupted
+	}
+	err = errors.Join(err, scenario.WriteJUnit(report, o.results))
+	counts := make(map[history.Result]int)
+	for _, r := range o.results {
+		counts[r.Verdict]++
+	}
+	all := humanize.Count(len(o.results), "run")
+	switch {
+	case counts[history.Violated] > 0:
+		if err != nil {
+			fmt.Fprintln(o.stderr, "raftkv:", err)
+		}
+		return verdict{exitFailure, fmt.Sprintf("failed: %d of %s", counts[history.Violated], all)}
+	case err != nil:
+		return verdict{exitUndecided, err.Error()}
+	case counts[history.Undecided] > 0:
+		return verdict{exitUndecided, fmt.Sprintf("there is no verdict on %d of %s", counts[history.Undecided], all)}
+	case len(o.results) > 1 && !o.json:
+		fmt.Fprintln(o.stdout, "all", all, "passed")
+	}
+	return nil
+}
+
+func (o *runOptions) runAll(ctx context.Context, scenarios []*scenario.Scenario) (err error) {
+	jobs := 1
+	if o.simulated {
+		if o.module, err = loadSimulator(ctx, o.stderr); err != nil {
+			return err
+		}
+		defer o.module.Close()
+		jobs = runtime.GOMAXPROCS(0)
+	}
+	o.jobs = cmp.Or(o.jobs, jobs)
+	runs, ctx := errgroup.WithContext(ctx)
+	runs.SetLimit(o.jobs)
+	for _, first := range scenarios {
+		ended, end := context.WithCancel(ctx) // by a run that does not pass
+		defer end()
+		var once sync.Once
+		for n := uint64(0); n < o.seeds && ended.Err() == nil; n++ {
+			s := *first
+			s.Seed += n
+			runs.Go(func() error {
+				if ended.Err() != nil {
+					return nil
+				}
+				r, err := o.runOnce(ctx, &s, true)
+				if err != nil {
+					return err
+				}
+				if r.Verdict != history.Correct {
+					end()
+				}
+				err = o.report(&s, r, "")
+				if err == nil && r.Verdict == history.Violated && o.shrink > 0 {
+					once.Do(func() { err = o.reduce(ctx, &s, r.Result) })
+				}
+				return err
+			})
+		}
+	}
+	return runs.Wait()
+}
+
+// finishedRun is a result with its files, which save copies and close deletes.
+type finishedRun struct {
+	*scenario.Result
+	save  func(dir string) error
+	close func()
+	shown bool // its statements have been printed
+}
+
+func (o *runOptions) runOnce(ctx context.Context, s *scenario.Scenario, show bool) (*finishedRun, error) {
+	if o.simulated {
+		r, err := o.module.RunScenario(ctx, s, o.timeout)
+		if err != nil {
+			return nil, err
+		}
+		return &finishedRun{Result: r.Result, save: r.Save, close: func() {}}, nil
+	}
+	opts := scenario.Options{Timeout: o.timeout}
+	if show = show && o.verbose && !o.json && o.jobs == 1; show {
+		opts.OnEvent = func(e scenario.Event) { fmt.Fprintln(o.stdout, e) }
+	}
+	r, err := runOnProcesses(ctx, s, opts, o.stderr)
+	if err == nil {
+		r.shown = show
+	}
+	return r, err
+}
+
+// report prints a run, and keeps its files if they are needed. A suffix marks a reduced scenario.
+func (o *runOptions) report(s *scenario.Scenario, r *finishedRun, suffix string) (err error) {
+	defer r.close()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if suffix == "" {
+		o.results = append(o.results, r.Result)
+	}
+	if o.keep || r.Verdict != history.Correct {
+		dir := o.folder(s, suffix)
+		if err = errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700), r.save(dir)); err == nil { // old logs would mix with these
+			r.Dir = dir
+		}
+	}
+	if suffix != "" && err == nil {
+		r.Name = filepath.Join(r.Dir, "reduced"+scenario.Extension)
+		err = os.WriteFile(r.Name, []byte(s.Text), 0o600)
+	}
+	if o.json {
+		return errors.Join(err, json.NewEncoder(o.stdout).Encode(r.Result))
+	}
+	for i := 0; i < len(r.Steps) && o.verbose && !r.shown; i++ {
+		fmt.Fprintln(o.stdout, r.Steps[i])
+	}
+	fmt.Fprintln(o.stdout, r.Summary())
+	if r.Verdict != history.Correct {
+		for line := range strings.Lines(r.Explanation()) {
+			fmt.Fprint(o.stdout, "  ", line)
+		}
+		fmt.Fprintln(o.stdout, "  repeat it:", sanitize.Line(o.repeatCommand(r.Result)))
+	}
+	if r.Dir != "" {
+		fmt.Fprintln(o.stdout, "  the logs: ", sanitize.Line(logfilterProgram()+" --why "+localcluster.ShellQuote(r.Dir)))
+	}
+	if r.Verdict == history.Correct {
+		r.Steps, r.Faults = nil, nil // a million seeds must fit into memory
+	}
+	return err
+}
+
+// folder returns where the files of a run go. Scenarios of the same name get different ones.
+func (o *runOptions) folder(s *scenario.Scenario, suffix string) string {
+	name := fmt.Sprintf("%s-seed-%d%s", strings.TrimSuffix(filepath.Base(s.Name), scenario.Extension), s.Seed, suffix)
+	dir := filepath.Join(o.out, strings.TrimLeft(name, "-."))
+	for n, base := 2, dir; o.folders[dir]; n++ {
+		dir = fmt.Sprint(base, "-", n)
+	}
+	o.folders[dir] = true
+	return dir
+}
+
+func (o *runOptions) repeatCommand(r *scenario.Result) string {
+	line := fmt.Sprintf("%s run %s --seed %d", program(), localcluster.ShellQuote(r.Name), r.Seed)
+	if o.simulated {
+		line += " --sim"
+	}
+	if o.unsafe != "" {
+		line += " --unsafe " + o.unsafe
+	}
+	if o.timeout != scenario.DefaultTimeout {
+		line += fmt.Sprint(" --timeout ", o.timeout)
+	}
+	return line
+}
+
+// reduce shrinks a scenario that has failed, and reports the smallest one.
+func (o *runOptions) reduce(ctx context.Context, s *scenario.Scenario, failed *scenario.Result) error {
+	say := func(format string, args ...any) {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		fmt.Fprintf(o.stderr, format+"\n", args...)
+	}
+	say("reducing %s in up to %d runs; Ctrl-C shows the result so far", humanize.Count(len(s.Statements), "statement"), o.shrink)
+	nothing := &finishedRun{close: func() {}}
+	last, best, smallest := nothing, nothing, s
+	var trouble error
+	scenario.Shrink(s, failed, o.shrink, func(candidate *scenario.Scenario) (*scenario.Result, error) {
+		last.close()
+		if last, trouble = o.runOnce(ctx, candidate, false); trouble != nil {
+			last = nothing
+		}
+		return last.Result, cmp.Or(trouble, ctx.Err())
+	}, func(candidate *scenario.Scenario, _ *scenario.Result) {
+		best.close()
+		last, best, smallest = nothing, last, candidate
+		say("  still fails with %s", humanize.Count(len(candidate.Statements), "statement"))
+	})
+	last.close()
+	if best == nothing {
+		say("no smaller scenario has failed in the same way")
+		return trouble
+	}
+	err := o.report(smallest, best, "-reduced")
+	if !o.json {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		fmt.Fprint(o.stdout, "\n", sanitize.Lines(smallest.Text))
+	}
+	return errors.Join(trouble, err)
+}

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/admin/operate"
+	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
+)
+
+// runOnProcesses runs a scenario on a temporary cluster. The caller must close the result.
+func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Options, stderr io.Writer) (*finishedRun, error) {
+	spec := localcluster.Spec{Nodes: s.Nodes, Groups: s.Groups, Copies: s.Copies, Flags: []string{"--" + faultsFlag + "=true"}}
+	if s.Unsafe != "" {
+		spec.Flags = append(spec.Flags, "--unsafe="+s.Unsafe)
+	}
+	if s.Profile != "" {
+		spec.Flags = append(spec.Flags, "--profile="+s.Profile)
+	}
+	if s.ReplayBudget != 0 {
+		spec.Flags = append(spec.Flags, fmt.Sprint("--replay-budget=", s.ReplayBudget))
+	}
+	if s.Trace {
+		spec.Flags = append(spec.Flags, "--trace-sample=1")
+	}
+	t, err := newTemporary(spec, "raftkv-run-", "", false)
+	if err != nil {
+		return nil, err
+	}
+	r := &finishedRun{close: func() { t.close(stderr) }}
+	if err := t.start(ctx); err != nil {
+		r.close()
+		return nil, err
+	}
+	opts.Web, opts.Dir = t.Web, t.Local.Dir()
+	record := scenario.Run(ctx, s, scenario.Local{Target: t.Target}, opts)
+	stop := sync.OnceFunc(func() { // the nodes write the rest of their logs
+		if _, err := t.Local.Stop(operate.StopGrace); err != nil {
+			fmt.Fprintln(stderr, "raftkv:", err)
+		}
+	})
+	if r.Result = record.Judge(ctx); r.Verdict != history.Correct {
+		stop()
+	}
+	r.save = func(dir string) error {
+		stop()
+		return errors.Join(copyLogs(t.Local.Dir(), dir), record.WriteHistory(dir))
+	}
+	return r, nil
+}
+
+// copyLogs copies the logs of all nodes, also of removed ones, and nothing of their data.
+func copyLogs(from, to string) error {
+	logs, err := fs.Glob(os.DirFS(from), "*/log")
+	for _, dir := range logs {
+		err = errors.Join(err, os.CopyFS(filepath.Join(to, dir), os.DirFS(filepath.Join(from, dir))))
+	}
+	return err
+}

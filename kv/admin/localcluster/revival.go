@@ -1,0 +1,28 @@
+package localcluster
+
+// Revival says whether a node that is asked to heal also starts and resumes other nodes. Clients of releases that could
+// not kill through a node rely on it not doing so.
+type Revival string
+
+// The settings.
+const (
+	NoRevival    Revival = ""
+	ReviveOnce   Revival = "once"   // a node has carried out a fault of processes, and not all faults were healed since
+	ReviveAlways Revival = "always" // a temporary cluster
+)
+
+// Revives reports whether healing through a node brings other nodes back.
+func (c *Cluster) Revives() bool {
+	f, err := c.read()
+	return err == nil && f.Revival != NoRevival
+}
+
+// SetRevival changes the setting, unless it is ReviveAlways.
+func (c *Cluster) SetRevival(r Revival) error {
+	return c.update(func(f *file) error {
+		if f.Revival != ReviveAlways {
+			f.Revival = r
+		}
+		return nil
+	})
+}

@@ -1,0 +1,289 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"raftkv/kv/cluster/faultcontrol"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/verify/sim/trial"
+	"raftkv/shard/controller"
+)
+
+// Limits of a scenario.
+const (
+	MaxSize       = 1 << 20 // bytes
+	maxLine       = 64 << 10
+	maxStatements = 10_000
+	maxNesting    = 4 // of statements, and of functions
+	maxGroups     = 100
+	maxClients    = 100 // of a workload, and its sets of keys
+)
+
+// Scenario is a parsed file. It is not changed by running it.
+type Scenario struct {
+	Name   string // of the file, or of a built-in scenario
+	Text   string
+	Lesson string // the first line, if that is a comment
+	// Setup is what the first lines say. Callers may change it before a run.
+	Setup
+	FailsWith  string // a rule without which the scenario must fail
+	Statements []Statement
+
+	needsSimulator int // the first line that does; 0: none
+}
+
+// Setup is the cluster of a scenario, and the seeds of a run.
+type Setup struct {
+	trial.Cluster
+	Seed   uint64 `json:"seed"`
+	Timing uint64 `json:"timing,omitempty"` // see trial.Trial
+}
+
+// Statement is one line.
+type Statement struct {
+	Line    int
+	Text    string // without its comment
+	Comment string // on the lines before it, or at its end
+	action  action
+}
+
+// action is a parsed statement. Its outcome is for people, and for assignments.
+type action interface {
+	run(ctx context.Context, e *env) (outcome string, err error)
+}
+
+// actionFunc is an action that nothing needs to inspect.
+type actionFunc func(ctx context.Context, e *env) (string, error)
+
+func (f actionFunc) run(ctx context.Context, e *env) (string, error) { return f(ctx, e) }
+
+// parser has the state between lines.
+type parser struct {
+	*Scenario
+	line, depth int
+	// samples has a plausible value for each variable so far. With them, lines are checked before they run.
+	samples  map[string]string
+	sampled  int  // names of nodes that were made up
+	workload bool // was seen
+}
+
+// Parse reads a scenario. Errors begin with its name and the line.
+func Parse(name, text string) (*Scenario, error) {
+	if len(text) > MaxSize || !utf8.ValidString(text) {
+		return nil, fmt.Errorf("%s: a scenario is text in UTF-8, of at most %d bytes", name, MaxSize)
+	}
+	s := &Scenario{Name: name, Text: text, Setup: Setup{Cluster: trial.Cluster{Nodes: 3, Groups: 1}, Seed: 1}}
+	p := &parser{Scenario: s, samples: make(map[string]string)}
+	var comments []string
+	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		if p.line++; len(line) > maxLine || len(s.Statements) == maxStatements {
+			return nil, fmt.Errorf("%s:%d: a scenario has up to %d statements of up to %d bytes", name, p.line, maxStatements, maxLine)
+		}
+		words, code, comment, err := split(line)
+		if comment != "" {
+			comments = append(comments, comment)
+		}
+		if p.line == 1 && len(words) == 0 {
+			s.Lesson = comment
+		}
+		if len(words) > 0 {
+			err = p.parseLine(words, Statement{Line: p.line, Text: code, Comment: strings.Join(comments, " ")})
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", name, p.line, err)
+		}
+		if len(words) > 0 || strings.TrimSpace(line) == "" {
+			comments = nil
+		}
+	}
+	if len(s.Statements) == 0 {
+		return nil, fmt.Errorf("%s: there is no statement to run; `raftkv run --print stale-leader` shows an example", name)
+	}
+	return s, nil
+}
+
+func (p *parser) parseLine(words []word, st Statement) (err error) {
+	setup := map[string]func([]word) error{"cluster": p.parseCluster, "seed": p.parseSeeds, "fails": p.parseFails}[words[0].text]
+	if setup == nil || assigned(words) > 0 {
+		st.action, err = p.parse(words)
+		p.Statements = append(p.Statements, st)
+		return err
+	}
+	if len(p.Statements) > 0 {
+		return fmt.Errorf("%s must come before the first statement; Redis commands are written in capitals", words[0].text)
+	}
+	return setup(words[1:])
+}
+
+func (p *parser) parseCluster(words []word) error {
+	c := &p.Cluster
+	err := parseOptions(words,
+		numberOption("--nodes", &c.Nodes, 1, trial.MaxNodes), numberOption("--groups", &c.Groups, 1, maxGroups),
+		numberOption("--copies", &c.Copies, 1, trial.MaxNodes), option{name: "--trace", on: &c.Trace},
+		durationOption("--replay-budget", &c.ReplayBudget),
+		option{name: "--unsafe", set: func(rule string) error { c.Unsafe = rule; return CheckRule(rule) }},
+		option{name: "--profile", set: func(name string) error {
+			if c.Profile = name; name != "local" && name != "wan" {
+				return unknown("profile", name, []string{"local", "wan"})
+			}
+			return nil
+		}})
+	if err == nil && c.Copies != 0 {
+		err = controller.CheckCopies(c.Copies)
+	}
+	return err
+}
+
+// CheckRule returns an error if no cluster can break a rule of this name.
+func CheckRule(rule string) error {
+	if known := append(strings.Split(faultcontrol.UnsafeNames(), ", "), trial.Bugs()...); !slices.Contains(known, rule) {
+		slices.Sort(known)
+		return unknown("rule", rule, slices.Compact(known))
+	}
+	return nil
+}
+
+func (p *parser) parseSeeds(words []word) (err error) {
+	if len(words) != 1 && (len(words) != 3 || !words[1].is("timing")) {
+		return errors.New("write: seed NUMBER [timing NUMBER]")
+	}
+	if p.Seed, err = parseSeed(words[0].text); err == nil && len(words) == 3 {
+		p.Timing, err = parseSeed(words[2].text)
+	}
+	return err
+}
+
+func (p *parser) parseFails(words []word) error {
+	if len(words) != 2 || !words[0].is("with") {
+		return errors.New("write: fails with RULE")
+	}
+	p.FailsWith = words[1].text
+	return CheckRule(p.FailsWith)
+}
+
+// CheckReal returns an error if the scenario cannot run on real processes.
+func (s *Scenario) CheckReal() error {
+	if s.needsSimulator > 0 {
+		return fmt.Errorf("%s:%d: this sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
+	}
+	if faultcontrol.CheckUnsafe(s.Unsafe, true) != nil {
+		return fmt.Errorf("%s: %s is a bug of simulated machines: add --sim", s.Name, s.Unsafe)
+	}
+	return nil
+}
+
+// keyword is a statement that begins with a word of its own.
+type keyword struct {
+	syntax string
+	parse  func(p *parser, args []word) (action, error)
+}
+
+// errSyntax makes the parser show the statement's syntax.
+var errSyntax = errors.New("syntax")
+
+var keywords map[string]keyword
+
+func init() { // the parsers refer to the table
+	keywords = map[string]keyword{
+		"wait":        {"wait until CONDITION [within TIME]", (*parser).parseWait},
+		"assert":      {"assert CONDITION [for TIME]", (*parser).parseAssert},
+		"sleep":       {"sleep TIME", (*parser).parseSleep},
+		"repeat":      {"repeat COUNT: STATEMENT", (*parser).parseRepeat},
+		"meanwhile:":  {"meanwhile: STATEMENT", (*parser).parseMeanwhile},
+		"after":       {"after TIME: STATEMENT", (*parser).parseAfter},
+		"when":        {"when CONDITION: STATEMENT", (*parser).parseWhen},
+		"join":        {"join", (*parser).parseJoin},
+		"heal":        {"heal [FIRST WORDS OF A FAULT]", (*parser).parseHeal},
+		"release":     {"release", (*parser).parseRelease},
+		"start":       {"start NODE...", (*parser).parseRevive},
+		"resume":      {"resume NODE...", (*parser).parseRevive},
+		"sequence":    {"sequence NAME for TIME [seed NUMBER]", (*parser).parseSequence},
+		"move":        {"move SLOTS GROUP", (*parser).parseMove},
+		"lead":        {"lead NODE [GROUP]", (*parser).parseLead},
+		"balance":     {"balance on, or balance off", (*parser).parseBalance},
+		"add-node":    {"add-node", (*parser).parseAddNode},
+		"remove-node": {"remove-node NODE", (*parser).parseRemoveNode},
+		"workload":    {"workload NAME[,NAME...] [--clients N] [--think TIME] [--keys N] [--in-step] [--migrations]", (*parser).parseWorkload},
+		"traffic":     {"traffic SLOTS RATE/s", (*parser).parseTraffic},
+	}
+}
+
+func faultKinds() (names []string) {
+	for _, k := range faultinject.Kinds() {
+		names = append(names, string(k.Kind))
+	}
+	return names
+}
+
+// parse reads a statement, which may be part of another.
+func (p *parser) parse(words []word) (action, error) {
+	if len(words) == 0 {
+		return nil, errors.New("a statement is missing at the end")
+	}
+	if p.depth++; p.depth > maxNesting {
+		return nil, fmt.Errorf("more than %d statements are nested", maxNesting)
+	}
+	defer func() { p.depth-- }()
+	first := words[0].text
+	if n := assigned(words); n > 0 {
+		return p.parseAssignment(words[:n], words[n+1:])
+	}
+	if k, ok := keywords[first]; ok {
+		a, err := k.parse(p, words[1:])
+		if errors.Is(err, errSyntax) {
+			err = errors.New("write: " + k.syntax)
+		}
+		return a, err
+	}
+	switch {
+	case slices.Contains(faultKinds(), first):
+		return p.parseFault(words)
+	case isCommand(words):
+		return p.parseCommand(words)
+	case first == strings.ToUpper(first):
+		return nil, unknownCommand(first)
+	}
+	known := slices.Concat(slices.Sorted(maps.Keys(keywords)), faultKinds(), []string{"at", "cluster", "seed", "fails"})
+	return nil, unknown("statement", first, known)
+}
+
+func unknownCommand(name string) error {
+	var names []string
+	for _, spec := range command.All() {
+		names = append(names, strings.ToUpper(spec.Name))
+	}
+	return unknown("Redis command", strings.ToUpper(name), names)
+}
+
+// cutHead splits "HEAD: STATEMENT".
+func cutHead(words []word) (head, rest []word, ok bool) {
+	at := slices.IndexFunc(words, func(w word) bool { return w.quote == 0 && strings.HasSuffix(w.text, ":") })
+	if at < 0 {
+		return nil, nil, false
+	}
+	head = slices.Clone(words[:at])
+	if last := strings.TrimSuffix(words[at].text, ":"); last != "" {
+		head = append(head, word{text: last})
+	}
+	return head, words[at+1:], true
+}
+
+func (p *parser) sample(name string) (string, error) {
+	if value, ok := p.samples[name]; ok {
+		return value, nil
+	}
+	return "", fmt.Errorf("%w (single quotes keep a $ as it is)", unknown("variable", name, slices.Sorted(maps.Keys(p.samples))))
+}
+
+// sampleNode makes up the name of a node that differs from all others.
+func (p *parser) sampleNode() string {
+	p.sampled++
+	return fmt.Sprint("node", p.sampled)
+}

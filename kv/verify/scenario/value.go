@@ -1,0 +1,281 @@
+package scenario
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// value is a word with variables, or the call of one of the functions. All values are text, and lists have commas.
+type value struct {
+	word     word
+	function *function // nil: the word itself
+	args     []value
+	sample   string // see parser.samples
+}
+
+func (p *parser) parseValue(w word, depth int) (v value, err error) {
+	name, inner, call := strings.Cut(w.text, "(")
+	v = value{word: w, function: functions[name]}
+	if w.quote != 0 || v.function == nil {
+		if w.quote == 0 && call && namePattern.MatchString(name) {
+			return v, unknown("function", name, slices.Sorted(maps.Keys(functions)))
+		}
+		v.function = nil
+		v.sample, err = w.expand(p.sample)
+		return v, err
+	}
+	inner, closed := strings.CutSuffix(inner, ")")
+	args := splitArguments(inner)
+	if call && !closed || len(args) < v.function.least || len(args) > v.function.most || depth == maxNesting {
+		return v, fmt.Errorf("write %s instead of %.60q", v.function.syntax, w.text)
+	}
+	for _, text := range args {
+		arg, err := p.parseValue(word{text: text}, depth+1)
+		if err != nil {
+			return v, err
+		}
+		v.args = append(v.args, arg)
+	}
+	if v.sample = "1"; v.function.nodes {
+		v.sample = p.sampleNode()
+	}
+	return v, nil
+}
+
+// splitArguments cuts at the commas outside of parentheses.
+func splitArguments(text string) (args []string) {
+	depth, start := 0, 0
+	for i, c := range text + "," {
+		switch {
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case c == ',' && depth == 0 && text != "":
+			args, start = append(args, strings.TrimSpace(text[start:i])), i+1
+		}
+	}
+	return args
+}
+
+// parseValues also returns the samples.
+func (p *parser) parseValues(words []word) (values []value, samples []string, err error) {
+	for _, w := range words {
+		v, err := p.parseValue(w, 0)
+		if err != nil {
+			return nil, nil, err
+		}
+		values, samples = append(values, v), append(samples, v.sample)
+	}
+	return values, samples, nil
+}
+
+// now evaluates a value once. An error other than a mistake means that it has none at the moment.
+func (v *value) now(ctx context.Context, e *env) (string, error) {
+	if v.function == nil {
+		return v.word.expand(e.lookup)
+	}
+	args := make([]string, len(v.args))
+	for i := range v.args {
+		var err error
+		if args[i], err = v.args[i].now(ctx, e); err != nil {
+			return "", err
+		}
+	}
+	return v.function.call(ctx, e.Runner, args)
+}
+
+// evaluate waits until all values exist.
+func (e *env) evaluate(ctx context.Context, values ...value) ([]string, error) {
+	texts := make([]string, len(values))
+	for i := range values {
+		err := e.await(ctx, e.opts.Timeout, "a value of "+values[i].word.text, func() (err error) {
+			texts[i], err = values[i].now(ctx, e)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return texts, nil
+}
+
+// condition returns nil if it holds, a mismatch if it does not, and another error if a value is missing.
+type condition func(ctx context.Context, e *env) error
+
+var operators = []string{"==", "!=", "<", "<=", ">", ">=", "has", "lacks"}
+
+// parseCondition reads comparisons that are joined by "and", or a Redis command with its expected reply.
+func (p *parser) parseCondition(words []word) (condition, error) {
+	if index(words, "->") >= 0 {
+		c, err := p.parseCommand(words)
+		return func(ctx context.Context, e *env) error {
+			_, _, err := c.try(ctx, e)
+			return err
+		}, err
+	}
+	var all []condition
+	for _, part := range splitAt(words, "and") {
+		c, err := p.parseComparison(part)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+	}
+	return func(ctx context.Context, e *env) error {
+		for _, c := range all {
+			if err := c(ctx, e); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, nil
+}
+
+func (p *parser) parseComparison(words []word) (condition, error) {
+	if len(words) != 3 {
+		return nil, errors.New(`a condition has three words, such as: leader != $old, or: log(n1) has "SET x 1"`)
+	}
+	operator, right := words[1].text, words[2]
+	if !slices.Contains(operators, operator) {
+		return nil, fmt.Errorf("%.40q is no operator: there are %s", operator, list(operators))
+	}
+	if strings.HasPrefix(words[0].text, "role(") && !strings.ContainsAny(right.text, "$(") {
+		if right.quote = '\''; !slices.Contains(roles, right.text) { // here leader and follower are no functions
+			return nil, unknown("role", right.text, roles)
+		}
+	}
+	sides, _, err := p.parseValues([]word{words[0], right})
+	if err != nil {
+		return nil, err
+	}
+	if sides[0].function == nil && sides[1].function == nil && !strings.Contains(words[0].text+right.text, "$") {
+		return nil, fmt.Errorf("the condition is constant: %w", unknown("function", words[0].text, slices.Sorted(maps.Keys(functions))))
+	}
+	return func(ctx context.Context, e *env) error {
+		a, err := sides[0].now(ctx, e)
+		if err != nil {
+			return err
+		}
+		b, err := sides[1].now(ctx, e)
+		if err != nil {
+			return err
+		}
+		holds, err := compare(a, operator, b)
+		if err != nil || holds {
+			return err
+		}
+		return mismatch{fmt.Sprintf("%s %s %s", words[0].text, operator, b), fmt.Sprintf("%s is %s", words[0].text, tail(a))}
+	}, nil
+}
+
+func compare(a, operator, b string) (bool, error) {
+	switch operator {
+	case "==", "!=":
+		return (a == b) == (operator == "=="), nil
+	case "has", "lacks":
+		return strings.Contains(a, b) == (operator == "has"), nil
+	}
+	x, errX := strconv.ParseFloat(a, 64)
+	y, errY := strconv.ParseFloat(b, 64)
+	if errX != nil || errY != nil {
+		return false, mistake{fmt.Errorf("%s compares numbers, not %.40q and %.40q", operator, a, b)}
+	}
+	return strings.Contains(operator, []string{"<", "=", ">"}[cmp.Compare(x, y)+1]), nil
+}
+
+// tail shortens a long value, such as a log, for a message.
+func tail(text string) string {
+	const most = 300
+	if len(text) <= most {
+		return text
+	}
+	return "..." + strings.ToValidUTF8(text[len(text)-most:], "")
+}
+
+// assigned returns how many names an assignment "a, b = ..." begins with, or 0.
+func assigned(words []word) int {
+	n := index(words, "=")
+	for i := range max(n, 0) {
+		name, comma := strings.CutSuffix(words[i].text, ",")
+		if comma != (i < n-1) || !namePattern.MatchString(name) {
+			return 0
+		}
+	}
+	return max(n, 0)
+}
+
+func (p *parser) parseAssignment(targets, words []word) (action, error) {
+	var source action
+	sample, err := "1", error(nil)
+	switch {
+	case len(words) == 1 && words[0].is("add-node"):
+		source, err = p.parse(words)
+		sample = p.sampleNode()
+	case len(words) == 1 && (words[0].text != strings.ToUpper(words[0].text) || !isCommand(words)):
+		var v value
+		v, err = p.parseValue(words[0], 0)
+		sample = v.sample
+		source = actionFunc(func(ctx context.Context, e *env) (string, error) {
+			texts, err := e.evaluate(ctx, v)
+			return strings.Join(texts, ""), err
+		})
+	case len(words) > 0 && isCommand(words):
+		var c *redisCommand
+		if c, err = p.parseCommand(words); err == nil {
+			source, c.raw = c, true
+		}
+	default:
+		err = errors.New("a variable takes one value, a Redis command, or add-node; put quotes around text with spaces")
+	}
+	var names []string
+	for _, target := range targets {
+		names = append(names, strings.TrimSuffix(target.text, ","))
+		if len(targets) > 1 {
+			sample = p.sampleNode()
+		}
+		p.samples[names[len(names)-1]] = sample
+	}
+	return actionFunc(func(ctx context.Context, e *env) (string, error) {
+		text, err := source.run(ctx, e)
+		if err != nil {
+			return "", err
+		}
+		return text, e.assign(names, text)
+	}), err
+}
+
+// assign gives one name the whole text, and several names the first elements of a list.
+func (r *Runner) assign(names []string, text string) error {
+	values := []string{text}
+	if len(names) > 1 {
+		values = strings.Split(text, ",")
+	}
+	if len(values) < len(names) {
+		return mistake{fmt.Errorf("%.60q has too few elements for %d variables", text, len(names))}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i, name := range names {
+		r.variables[name] = values[i]
+	}
+	return nil
+}
+
+func (e *env) lookup(name string) (string, error) {
+	if name == "i" && e.round > 0 {
+		return strconv.Itoa(e.round), nil
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if text, ok := e.variables[name]; ok {
+		return text, nil
+	}
+	return "", fmt.Errorf("$%s has no value yet", name)
+}

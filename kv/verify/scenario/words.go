@@ -1,0 +1,201 @@
+package scenario
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"raftkv/kv/platform/spelling"
+)
+
+// word is one word of a line. Quotes make it text: never a keyword.
+type word struct {
+	text  string
+	quote byte // 0, ' or "
+}
+
+func (w word) is(keyword string) bool { return w.quote == 0 && w.text == keyword }
+
+func index(words []word, keyword string) int {
+	return slices.IndexFunc(words, func(w word) bool { return w.is(keyword) })
+}
+
+// splitAt cuts words at each occurrence of a keyword.
+func splitAt(words []word, keyword string) (parts [][]word) {
+	for at := index(words, keyword); at >= 0; at = index(words, keyword) {
+		parts, words = append(parts, words[:at]), words[at+1:]
+	}
+	return append(parts, words)
+}
+
+// split cuts a line into words and its comment. code is the line without the comment.
+func split(line string) (words []word, code, comment string, err error) {
+	expecting := false // after the arrow, brackets are words
+	for rest := strings.TrimSpace(line); rest != ""; rest = strings.TrimLeft(rest, " \t") {
+		w, size := word{}, 1
+		switch c := rest[0]; {
+		case c == '#':
+			return words, strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(line), rest)), strings.TrimSpace(rest[1:]), nil
+		case c == '\'':
+			end := strings.IndexByte(rest[1:], c)
+			if end < 0 {
+				return nil, "", "", errors.New("a quote is not closed")
+			}
+			w, size = word{rest[1 : end+1], c}, end+2
+		case c == '"':
+			quoted, err := strconv.QuotedPrefix(rest)
+			if err != nil {
+				return nil, "", "", errors.New(`a quote is not closed, or has an unknown escape; there are \n, \t, \", \\ and \xFF`)
+			}
+			text, _ := strconv.Unquote(quoted)
+			w, size = word{text, c}, len(quoted)
+		case expecting && (c == '[' || c == ']'):
+			w.text = rest[:1]
+		default:
+			size = bareWord(rest, expecting)
+			w.text = rest[:size]
+			expecting = expecting || w.text == "->"
+		}
+		words, rest = append(words, w), rest[size:]
+	}
+	return words, strings.TrimSpace(line), "", nil
+}
+
+// bareWord returns the length of the unquoted word at the start of text. The arguments of a function may have spaces.
+func bareWord(text string, expecting bool) int {
+	depth, call := 0, false
+	for i := range len(text) {
+		switch c := text[i]; {
+		case c == '(' && (call || functions[text[:i]] != nil):
+			depth, call = depth+1, true
+		case c == ')' && call:
+			depth--
+		case (c == ' ' || c == '\t') && depth <= 0, c == ']' && expecting:
+			return i
+		}
+	}
+	return len(text)
+}
+
+var (
+	namePattern     = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
+	variablePattern = regexp.MustCompile(`\$[a-z][a-z0-9_]*|\$\{[a-z][a-z0-9_]*\}`)
+)
+
+// maxWord bounds a word after its variables are replaced: a line could otherwise double a value again and again.
+const maxWord = 1 << 20
+
+// expand replaces the variables in a word, unless it has single quotes.
+func (w word) expand(lookup func(name string) (string, error)) (text string, err error) {
+	if w.quote == '\'' || !strings.Contains(w.text, "$") {
+		return w.text, nil
+	}
+	size := len(w.text)
+	text = variablePattern.ReplaceAllStringFunc(w.text, func(reference string) (value string) {
+		if err == nil {
+			value, err = lookup(strings.Trim(reference, "${}"))
+		}
+		if size += len(value); size > maxWord {
+			value, err = "", mistake{fmt.Errorf("a word grows beyond %d bytes", maxWord)}
+		}
+		return value
+	})
+	return text, err
+}
+
+// unknown is the error for a word that is not among the known ones.
+func unknown(what, given string, known []string) error {
+	if near := spelling.Nearest(fmt.Sprintf("%.40s", given), known); len(near) > 0 {
+		return fmt.Errorf("there is no %s %.40q; did you mean %s?", what, given, strings.Join(near, " or "))
+	}
+	if len(known) == 0 || len(known) > 30 {
+		return fmt.Errorf("there is no %s %.40q", what, given)
+	}
+	return fmt.Errorf("there is no %s %.40q: there are %s", what, given, list(known))
+}
+
+func list(names []string) string { return strings.Join(names, ", ") }
+
+// maxDuration bounds each time in a scenario.
+const maxDuration = time.Hour
+
+func parseDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil || d < 0 || d > maxDuration {
+		return 0, fmt.Errorf("%.40q is no time from 0s to 1h, such as 200ms", text)
+	}
+	return d, nil
+}
+
+func parseNumber(text string, least, most int) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < least || n > most {
+		return 0, fmt.Errorf("%.40q is no number from %d to %d", text, least, most)
+	}
+	return n, nil
+}
+
+func parseSeed(text string) (uint64, error) {
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%.40q is no seed, such as 7", text)
+	}
+	return seed, nil
+}
+
+// option is a flag of a statement. It sets either on or, from its value, something else.
+type option struct {
+	name string
+	on   *bool
+	set  func(value string) error
+}
+
+func numberOption(name string, to *int, least, most int) option {
+	return option{name: name, set: func(value string) (err error) {
+		*to, err = parseNumber(value, least, most)
+		return err
+	}}
+}
+
+func durationOption(name string, to *time.Duration) option {
+	return option{name: name, set: func(value string) (err error) {
+		if *to, err = parseDuration(value); err == nil && *to == 0 {
+			err = errors.New("take more than 0s")
+		}
+		return err
+	}}
+}
+
+// parseOptions reads "--name value" and "--name=value".
+func parseOptions(words []word, options ...option) error {
+	var names []string
+	for _, o := range options {
+		names = append(names, o.name)
+	}
+	for ; len(words) > 0; words = words[1:] {
+		name, value, joined := strings.Cut(words[0].text, "=")
+		at := slices.Index(names, name)
+		switch {
+		case at < 0:
+			return unknown("flag", name, names)
+		case options[at].on != nil && joined:
+			return fmt.Errorf("%s takes no value", name)
+		case options[at].on != nil:
+			*options[at].on = true
+			continue
+		case !joined && len(words) == 1:
+			return fmt.Errorf("%s needs a value", name)
+		case !joined:
+			words = words[1:]
+			value = words[0].text
+		}
+		if err := options[at].set(value); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}

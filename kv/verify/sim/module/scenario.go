@@ -1,0 +1,110 @@
+//go:build wasip1
+
+package main
+
+import (
+	"context"
+	"math/rand/v2"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim/protocol"
+	"raftkv/kv/verify/sim/trial"
+)
+
+// runScenario runs the interpreter of scenarios on a new cluster.
+func runScenario(job scenario.Job) error {
+	s, err := scenario.Parse("", job.Text)
+	if err != nil {
+		return err
+	}
+	s.Setup = job.Setup
+	ctx := context.Background()
+	c, err := startCluster(ctx, s.Cluster)
+	if err != nil {
+		return err
+	}
+	record := scenario.Run(ctx, s, &machines{c: c}, scenario.Options{Timeout: job.Timeout, Dir: trial.OutDir})
+	if err := os.MkdirAll(trial.OutDir, 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(path.Join(trial.OutDir, scenario.RecordFile), encode(record), 0o600)
+}
+
+// machines is a simulated cluster as a scenario controls it. No supervisor restarts its nodes.
+type machines struct {
+	c *cluster
+
+	mu        sync.Mutex
+	forgotten []string
+}
+
+var (
+	_ scenario.Cluster   = (*machines)(nil)
+	_ scenario.Sequencer = (*machines)(nil)
+)
+
+func (m *machines) Nodes() (nodes []scenario.Node) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i, name := range m.c.names() {
+		if !slices.Contains(m.forgotten, name) {
+			nodes = append(nodes, scenario.Node{
+				ID: name, Redis: address(redisPort, i+1), Standalone: address(standalonePort, i+1), HTTP: address(httpPort, i+1),
+			})
+		}
+	}
+	return nodes
+}
+
+func (m *machines) Running(node string) bool {
+	return order(protocol.Order{Op: protocol.Inspect, Machine: node}).Running
+}
+
+func (m *machines) Log(node string) []byte {
+	return order(protocol.Order{Op: protocol.Inspect, Machine: node, Path: "node.jsonl", Count: scenario.LogTail}).Payload
+}
+
+func control(op protocol.Op, node string) error {
+	order(protocol.Order{Op: op, Machine: node})
+	return nil
+}
+
+// Start lets a node join the present members. A first node that was wiped must not begin another cluster.
+func (m *machines) Start(node string) error {
+	spec := nodeSpec{Cluster: m.c.shape, Number: slices.Index(m.c.names(), node) + 1}
+	for _, n := range m.Nodes() {
+		if n.ID != node {
+			spec.Join = append(spec.Join, address(peerPort, slices.Index(m.c.names(), n.ID)+1))
+		}
+	}
+	order(protocol.Order{Op: protocol.Start, Machine: node, Args: []string{modeNode, string(encode(spec))}})
+	return nil
+}
+
+func (m *machines) Kill(node string) error   { return control(protocol.PowerLoss, node) }
+func (m *machines) Pause(node string) error  { return control(protocol.Pause, node) }
+func (m *machines) Resume(node string) error { return control(protocol.Resume, node) }
+func (m *machines) Wipe(node string) error   { return control(protocol.Wipe, node) }
+
+func (m *machines) Add(context.Context) (string, error) { return m.c.addNode(), nil }
+
+func (m *machines) Forget(node string) error {
+	m.c.count(m.c.down, node, 1) // no sequence starts it
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.forgotten = append(m.forgotten, node)
+	return nil
+}
+
+func (m *machines) Sequence(ctx context.Context, name string, length time.Duration, seed uint64, slot uint16) (string, error) {
+	f := trial.Fault{For: length, Sequence: name, Seed: seed}
+	a := &activeFault{cluster: m.c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(seed, 0)), group: 1, slot: slot}
+	err := a.run()
+	return strings.Join(a.story, "; "), err
+}

@@ -1,0 +1,43 @@
+//go:build long
+
+package simulator
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
+)
+
+func TestScenariosOnProcesses(t *testing.T) { testLibrary(t, "--jobs=2") }
+
+func TestScenariosRepeatExactly(t *testing.T) {
+	modulePath(t)
+	r := runScenarios(t, "--sim", "--seeds=2", "--jobs=1", "figure-8", "figure-8")
+	if len(r) != 4 || r[0].Hash != r[2].Hash || r[1].Hash != r[3].Hash || r[0].Hash == r[1].Hash {
+		t.Errorf("seeds 1 and 2, twice: %+v", r)
+	}
+}
+
+// A scenario that proves nothing must not pass.
+func TestScenariosThatFail(t *testing.T) {
+	modulePath(t)
+	for text, want := range map[string]string{
+		"when role(n1) == down: GET x":           "still after 1s",
+		"after 100ms: GET x -> 1":                "actual:   nil",
+		"SET x 1\nassert GET x -> 2 for 1s":      "actual:   1",
+		"kill-all\nGET x":                        "does not run",
+		"SET x 1\nwait until log(n1) lacks SET ": "SET x 1",
+	} {
+		file := filepath.Join(t.TempDir(), "test"+scenario.Extension)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if r := runScenarios(t, "--sim", "--timeout=1s", file)[0]; r.Verdict != history.Violated || !strings.Contains(r.Explanation(), want) {
+			t.Errorf("%q: want a failure with %q: %s\n%s", text, want, r.Summary(), r.Explanation())
+		}
+	}
+}
