@@ -64,7 +64,8 @@ func (w *sentinelWriter) runProgram(ctx context.Context, args []string) error {
 }
 
 func (w *sentinelWriter) runGoRedis(ctx context.Context, sentinels []string) {
-	client := goredis.NewFailoverClient(&goredis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: sentinels})
+	// By default go-redis dials a dead Sentinel for 3 s before it asks another.
+	client := goredis.NewFailoverClient(&goredis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: sentinels, DialerRetries: 1})
 	defer client.Close()
 	for n := 1; ctx.Err() == nil; n++ {
 		if client.SAdd(ctx, w.name, n).Err() == nil {
