@@ -62,6 +62,33 @@ func (n *Node) Close() error {
 	return n.closeErr
 }
 
+// commandGrace is how long commands in flight may take to commit. Without a quorum they would wait for longer than
+// drainTimeout leaves of closeTimeout.
+const commandGrace = 2 * time.Second
+
+// closeListenersAndGroups closes the replicas when all clients have their replies, or after commandGrace. That ends the
+// remaining commands.
+func (n *Node) closeListenersAndGroups() error {
+	var httpErr error
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		if n.redis != nil {
+			n.redis.Close()
+		}
+		if n.http != nil {
+			httpErr = n.closeHTTP()
+		}
+	}()
+	select {
+	case <-closed:
+	case <-time.After(commandGrace):
+	}
+	err := n.closeGroups()
+	<-closed
+	return errors.Join(httpErr, err)
+}
+
 // closeGroups closes the replicas concurrently, so that one with a hung disk does not keep the others open as leaders.
 func (n *Node) closeGroups() error {
 	return errors.Join(calls.FanOut(n.cluster.Groups(), (*group.Group).Close)...)
@@ -80,14 +107,7 @@ func (n *Node) close() error {
 	n.cancel()
 	n.loops.Wait()
 	n.moves.Wait()
-	var errs []error
-	if n.redis != nil {
-		n.redis.Close()
-	}
-	if n.http != nil {
-		errs = append(errs, n.closeHTTP())
-	}
-	errs = append(errs, n.closeGroups())
+	errs := []error{n.closeListenersAndGroups()}
 	if n.cluster.Transport != nil {
 		errs = append(errs, n.cluster.Transport.Close())
 	}
