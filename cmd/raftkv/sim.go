@@ -156,9 +156,13 @@ func loadSimulator(ctx context.Context, stderr io.Writer) (*sim.Module, error) {
 	if err != nil {
 		return nil, err
 	}
-	slow := time.AfterFunc(3*time.Second, func() { fmt.Fprintln(stderr, "compiling the simulator, once for this build: about half a minute") })
+	slow := time.AfterFunc(3*time.Second, func() { fmt.Fprintln(stderr, "loading the simulator; a new build compiles for half a minute") })
 	defer slow.Stop()
-	return sim.Load(ctx, path)
+	module, err := sim.Load(ctx, path)
+	if err != nil && ctx.Err() != nil {
+		return nil, verdict{exitUndecided, "interrupted before the first run"}
+	}
+	return module, err
 }
 
 // search runs the seeds until one fails. Seeds under way still finish, so the lowest one that fails is returned.

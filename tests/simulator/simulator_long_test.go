@@ -122,24 +122,6 @@ func TestPlantedBugIsReducedAndRepeats(t *testing.T) {
 	}
 }
 
-func TestEverySequenceOfFaultsRuns(t *testing.T) {
-	var faults []trial.Fault
-	for i, name := range trial.Sequences {
-		faults = append(faults, trial.Fault{At: time.Duration(2*i) * time.Second, For: 300 * time.Millisecond, Sequence: name, Seed: uint64(i)})
-	}
-	planned := smallTrial(time.Duration(2*len(faults)+1)*time.Second, faults...)
-	planned.Groups = 2
-	r := must(load(t).Run(t.Context(), planned))(t)
-	if r.Verdict != history.Correct || len(r.Faults) != len(faults) {
-		t.Errorf("%d of %d faults: %v %v", len(r.Faults), len(faults), r.Problems, r.Undecided)
-	}
-	for _, f := range r.Faults {
-		if f.Error != "" {
-			t.Errorf("%s: %s", f.Fault, f.Error)
-		}
-	}
-}
-
 func TestRefusalsSayWhatToDo(t *testing.T) {
 	alone := filepath.Join(t.TempDir(), "raftkv")
 	if err := os.WriteFile(alone, must(os.ReadFile(cluster.Binary(t)))(t), 0o700); err != nil {

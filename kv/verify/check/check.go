@@ -160,11 +160,12 @@ func (r *run) hurry(ctx, working, judging context.Context, end func()) {
 }
 
 // Rejudge judges a history that a run has written. What is not judged when ctx ends stays
-// undecided.
-func Rejudge(ctx context.Context, ops []history.Operation, patience time.Duration) *Report {
+// undecided. workloads are those of the run, if they are known.
+func Rejudge(ctx context.Context, ops []history.Operation, patience time.Duration, workloads ...Workload) *Report {
 	r := &Report{Checks: newChecks(), Problems: []Problem{}, Faults: []Injected{}}
 	patience = cmp.Or(patience, time.Minute)
 	r.judge(ctx, 0, ops, patience, "")
+	r.requireTransactions(workloads)
 	r.conclude()
 	r.drop(Watches, Answers, Replicas, Ownership, Serving) // no history tells
 	return r

@@ -301,24 +301,26 @@ func (r *run) finish(ctx context.Context) {
 	if err := r.archive.err; err != nil {
 		r.report.undecided(Acknowledged, "the history could not be written: "+err.Error())
 	}
-	r.requireTransactions()
+	if !r.config.SkipSearch {
+		r.report.requireTransactions(r.config.Workloads)
+	}
 	Attribute(r.report.Problems, r.report.Faults)
 	r.report.conclude()
 }
 
 // requireTransactions withholds the verdict if a run was meant for transactions and none committed. Among other workloads
 // their checks are only left out then.
-func (r *run) requireTransactions() {
-	if r.config.SkipSearch || slices.ContainsFunc(r.config.Workloads, func(w Workload) bool { return !w.transactional() }) {
+func (r *Report) requireTransactions(workloads []Workload) {
+	if slices.ContainsFunc(workloads, func(w Workload) bool { return !w.transactional() }) {
 		return
 	}
-	for _, w := range r.config.Workloads {
-		name, counts := Balances, r.report.counts.balances
+	for _, w := range workloads {
+		name, counts := Balances, r.counts.balances
 		if w == ListAppend {
-			name, counts = Serializable, r.report.counts.lists
+			name, counts = Serializable, r.counts.lists
 		}
 		if counts.Writes == 0 {
-			r.report.undecided(name, "no write was acknowledged")
+			r.undecided(name, "no write was acknowledged")
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -137,8 +136,18 @@ func (r *Result) problem(name, format string, args ...any) {
 	r.Problems = append(r.Problems, check.Problem{Check: name, Text: fmt.Sprintf(format, args...)})
 }
 
-// injectedFailure matches the reasons for which a node must exit under faults of its disk.
-var injectedFailure = regexp.MustCompile(`injected fault|the disk has not answered`)
+// expectedExit reports whether an injected fault explains why a node has exited with this reason.
+func expectedExit(exit protocol.Exit, reason string, log []byte) bool {
+	switch {
+	case exit.Code != 1:
+		return false
+	case strings.Contains(reason, "the disk has not answered"): // a pause during a write looks the same
+		return exit.ResumedAt > 0 || bytes.Contains(log, []byte(`"fault":"hang-fsync`))
+	case strings.Contains(reason, "could not be closed within"):
+		return exit.ResumedAt > 0 && exit.At-exit.ResumedAt < closeTimeout
+	}
+	return strings.Contains(reason, "injected fault")
+}
 
 func (r *Result) judgeProcesses(w *host.World) {
 	if conflict := w.Conflict(); conflict != "" {
@@ -152,10 +161,9 @@ func (r *Result) judgeProcesses(w *host.World) {
 			reason, _, _ := strings.Cut(strings.TrimSpace(exit.Output), "\n")
 			switch {
 			case exit.Code == 0 || exit.Code == protocol.ExitKilled:
-			case exit.ResumedAt > 0 && exit.At-exit.ResumedAt < closeTimeout && strings.Contains(reason, "could not be closed within"):
 			case machine == trial.Driver:
 				r.problem(RunEnds, "the driver exited with code %d: %s", exit.Code, reason)
-			case exit.Code != 1 || !injectedFailure.MatchString(exit.Output):
+			case !expectedExit(exit, reason, w.Logs(machine)["node.jsonl"]):
 				r.problem(NodesSurvive, "%s exited with code %d at %s: %s", machine, exit.Code, host.Epoch.Add(exit.At).Format("15:04:05.000"), reason)
 			}
 		}
@@ -184,7 +192,7 @@ func (r *Result) judgeHistory(ctx context.Context) error {
 	if r.Operations == 0 {
 		r.Undecided = append(r.Undecided, "no operation was answered")
 	}
-	for _, part := range []*check.Report{check.Rejudge(ctx, ops, searchTimeout), &report} {
+	for _, part := range []*check.Report{check.Rejudge(ctx, ops, searchTimeout, r.Trial.Workloads...), &report} {
 		r.Problems = append(r.Problems, part.Problems...)
 		for _, c := range part.Checks {
 			if c.Result == history.Undecided {

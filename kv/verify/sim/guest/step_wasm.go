@@ -28,11 +28,12 @@ func send(kind protocol.Kind, id uint32, data []byte) {
 var Terminated, terminate = context.WithCancel(context.Background())
 
 var (
-	mu      sync.Mutex
-	lastID  = ^uint32(0) // so that the first one is 1
-	calls   = make(map[uint32]chan []byte)
-	handler func(request []byte) []byte
-	serving = make(chan struct{}) // closed when handler is set
+	mu       sync.Mutex
+	lastID   = ^uint32(0) // so that the first one is 1
+	calls    = make(map[uint32]chan []byte)
+	handler  func(request []byte) []byte
+	serving  = make(chan struct{}) // closed when handler is set
+	answered = serving             // closed when the last request has been answered
 
 	inbox []byte
 	token [1]byte
@@ -67,9 +68,11 @@ func dispatch(kind protocol.Kind, id uint32, data []byte) {
 		calls[id] <- slices.Clone(data)
 		delete(calls, id)
 	case protocol.Request:
-		request := slices.Clone(data)
+		request, previous, done := slices.Clone(data), answered, make(chan struct{})
+		answered = done
 		go func() { // the host owns the request, and answers it itself if the process ends first
-			<-serving
+			defer close(done)
+			<-previous
 			send(protocol.Reply, id, handler(request))
 		}()
 	default:
@@ -77,7 +80,7 @@ func dispatch(kind protocol.Kind, id uint32, data []byte) {
 	}
 }
 
-// Serve sets the function that answers protocol.Ask, each time on a goroutine of its own. Earlier requests wait for it.
+// Serve sets the function that answers protocol.Ask, in order: an undo must not overtake its fault. Earlier requests wait for it.
 func Serve(handle func(request []byte) []byte) {
 	handler = handle
 	close(serving)

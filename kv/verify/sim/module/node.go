@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/faultcontrol"
@@ -76,6 +79,7 @@ type nodeRequest struct {
 type nodeAnswer struct {
 	Leads map[uint32]uint64 // the term, by group; nil: the node has not answered
 	Has   []uint32          `json:",omitempty"` // groups with a replica here
+	Votes bool              `json:",omitempty"` // in one of them
 	Error string            `json:",omitempty"`
 }
 
@@ -101,6 +105,8 @@ func answerDriver(n *node.Node, settings node.Reloadable, r nodeRequest) nodeAns
 		answer.Error = err.Error()
 	}
 	for _, g := range n.OpenReplicas() {
+		votes := func(s raft.Server) bool { return s.ID == g.Replica() && s.Suffrage == raft.Voter }
+		answer.Votes = answer.Votes || slices.ContainsFunc(g.Servers(), votes)
 		if answer.Has = append(answer.Has, g.ID()); g.Serving() {
 			answer.Leads[g.ID()] = g.Term()
 		}

@@ -92,7 +92,9 @@ func addNode(a *activeFault) error {
 	}
 	a.note("it is drained")
 	for ; a.ctx.Err() == nil; a.wait(500 * ms) {
-		if answer := a.askAll(nodeRequest{})[name]; answer.Leads == nil || len(answer.Has) > 1 { // all nodes have group 0
+		// It keeps a replica of group 0 to the end. While that one votes, one more failure could destroy the quorum.
+		answer := a.askAll(nodeRequest{})[name]
+		if answer.Leads == nil || len(answer.Has) > 1 || answer.Votes {
 			continue
 		}
 		a.end(name, protocol.Stop) // for good

@@ -72,7 +72,9 @@ func (a *activeFault) readAfterWrite(writer, reader, key string, between func())
 }
 
 // newKeys returns keys that no other fault uses.
-func (a *activeFault) newKeys(count int) []string { return a.keys(fmt.Sprint("fault", a.Seed), count) }
+func (a *activeFault) newKeys(count int) []string {
+	return a.keys(fmt.Sprint("fault", time.Now().UnixNano()), count)
+}
 
 // racingTransactions aims at transactions that share a batch. Several watch the same version of a large hash, and queue
 // behind a script that only reads it. At most one of them may succeed.

@@ -1,0 +1,56 @@
+//go:build long
+
+package simulator
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/verify/sim"
+	"raftkv/tests/cluster"
+)
+
+// paths narrows the search for each rare state, so that a few short seeds reach it.
+var paths = map[probe.State]string{
+	probe.SnapshotInstalled:     "--workloads=counter --faults=lagging-follower,move-slot",
+	probe.InstalledInMigration:  "--workloads=counter --faults=lagging-follower,move-slot",
+	probe.MigrationTakenOver:    "--workloads=append --faults=interrupted-move",
+	probe.MigrationCanceled:     "--workloads=append --faults=interrupted-move",
+	probe.ForwardAcrossElection: "--workloads=order --faults=election",
+	probe.ForwardFenced:         "--workloads=order --faults=late-requests",
+	probe.PopRefused:            "--workloads=disconnect --faults=late-requests,held-packets",
+	probe.EntriesOverwritten:    "--workloads=counter --faults=unsynced-leader",
+	probe.TornWrite:             "--workloads=counter --faults=crash-in-write",
+	probe.EntryRefused:          "--workloads=counter --faults=failing-disk",
+	probe.TransactionConflict:   "--workloads=bank --faults=racing-transactions",
+	probe.SessionRepeated:       "--workloads=session --faults=resets,disk",
+	probe.KeysEvicted:           "--workloads=register --faults=eviction",
+	probe.ReplicaMoved:          "--workloads=counter --faults=add-node,wipe",
+}
+
+// All of these runs must also be correct.
+func TestReachesEveryRareState(t *testing.T) {
+	modulePath(t)
+	reached := make(map[string]int)
+	for _, state := range probe.States {
+		for seed := 1; reached[string(state)] == 0; seed++ {
+			if paths[state] == "" || seed > 40 {
+				t.Errorf("%q is not reached with %q", state, paths[state])
+				break
+			}
+			command := fmt.Sprintf("sim --json --shrink=0 --for=8s --seed=%d %s", seed, paths[state])
+			code, stdout, stderr := run(t, cluster.Binary(t), strings.Fields(command)...)
+			var r sim.Result
+			if err := json.Unmarshal([]byte(stdout), &r); err != nil || code != 0 {
+				t.Fatalf("%s: exit code %d\n%s%s", command, code, stdout, stderr)
+			}
+			for name, n := range r.Reached {
+				reached[name] += n
+			}
+			t.Log(command, r.Reached)
+		}
+	}
+}
