@@ -196,7 +196,7 @@ func (o *runOptions) run(ctx context.Context, scenarios []*scenario.Scenario) er
 	}
 	err := o.runAll(ctx, scenarios)
 	if ctx.Err() != nil {
-		err = errInterrupted
+		err = errors.New("interrupted; the runs that are not shown have no verdict")
 	}
 	err = errors.Join(err, scenario.WriteJUnit(report, o.results))
 	counts := make(map[history.Result]int)

@@ -67,6 +67,8 @@ func witnessOn(wrong use, uses []use) []Operation {
 			before--
 		}
 		return first(ever, func(u use) bool { return u.count() > before })
+	case wrong.Kind == Append && wrong.collection() != InSet && only(Get, Append): // nor does a length
+		return first(ever, func(u use) bool { return u.Kind == Append && u.Number >= wrong.Number })
 	case wrong.Kind != Get:
 		return nil
 	case only(Get, Append): // nothing that was appended goes away

@@ -18,6 +18,7 @@ func TestWitness(t *testing.T) {
 		"lost first write":     {[]Step{get(""), set("a"), get("a"), get("")}, []int{1, 3}},
 		"lost increment":       {[]Step{incr(1), incr(2), incr(3), incr(2)}, []int{1, 3}},
 		"lost append":          {[]Step{add("[1]"), add("[2]"), add("[3]"), get("[1][3]")}, []int{1, 3}},
+		"shorter than before":  {[]Step{{Kind: Append, Number: 3}, {Kind: Append, Number: 6}, {Kind: Append, Number: 5}}, []int{1, 2}},
 		"value written twice":  {[]Step{set("a"), set("b"), set("a"), set("c"), get("a")}, nil},
 		"increment done twice": {[]Step{incr(1), get("2")}, nil},
 	} {

@@ -167,8 +167,8 @@ func (e *env) namedClient(name string) *client {
 }
 
 func (c *client) close() {
-	for _, n := range c.runner.cluster.Nodes() { // in a fixed order, for the simulator
-		c.disconnect(n.ID)
+	for node := range c.conns {
+		c.disconnect(node)
 	}
 }
 

@@ -269,11 +269,10 @@ func (r *Runner) healAll(ctx context.Context) error {
 	if dead := r.faults.unexplainedDeath(r.cluster); dead != "" {
 		return mismatch{"all nodes run that no fault has ended", dead + " has exited by itself"}
 	}
-	ended, _, err := r.faults.end(r.cluster, r.now(), func(*activeFault) bool { return true })
-	healed := len(ended) == 0 && r.faults.changeCount() == 0
-	if err != nil {
+	if _, _, err := r.faults.end(r.cluster, r.now(), func(*activeFault) bool { return true }); err != nil {
 		return err
 	}
+	healed := false
 	return r.await(ctx, r.opts.Timeout, "all nodes serve again", func() error {
 		nodes := r.cluster.Nodes()
 		// A fault of the disk may end a process a moment after it was healed.

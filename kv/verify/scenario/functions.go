@@ -257,7 +257,8 @@ func (r *Runner) lastEvents() (shown []string) {
 	const most, clock = 8, len("15:04:05.000")
 	messages := []string{logline.Serves, logline.RaftStepsDown, logline.HandsOver, logline.Fails, logline.CannotStart, logline.Stalled}
 	for _, line := range r.logLines(nodeIDs(r.cluster.Nodes())) {
-		if slices.Contains(messages, line.message) || line.topic == "migration" || line.topic == "snapshot" || line.topic == "membership" {
+		decision := strings.Contains(line.text, " kind=") && line.topic == "membership" // of the controller
+		if slices.Contains(messages, line.message) || line.topic == "migration" || line.topic == "snapshot" || decision {
 			_, at, _ := strings.Cut(line.time, "T")
 			shown = append(shown, fmt.Sprintf("%.*s %s %.160s", clock, at, line.node, line.text))
 		}

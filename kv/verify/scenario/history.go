@@ -66,12 +66,12 @@ func (h *recorder) record(c *client, words []string, a *answer, call, end time.D
 		if strings.EqualFold(words[0], command.Once) && len(words) > 4 {
 			session, words = fmt.Sprint(shard.Slot([]byte(words[1])), words[2:4]), words[4:]
 		}
-		step, modelled := stepOf(words)
-		if !modelled {
+		switch step, modelled := stepOf(words); {
+		case !modelled:
 			h.exclude(words)
-		} else if a.outcome == nodeclient.Unknown {
+		case a.outcome == nodeclient.Unknown:
 			op.Steps = append(op.Steps, step)
-		} else if replies[i].Kind != kv.Error {
+		case replies[i].Kind != kv.Error:
 			single := history.Operation{Steps: []history.Step{step}}
 			single.Answered(&replies[i])
 			op.Steps = append(op.Steps, single.Steps[0])

@@ -52,7 +52,7 @@ func (p *parser) parseWorkload(args []word) (action, error) {
 		}
 		w.names = append(w.names, slices.DeleteFunc(names, func(n check.Workload) bool { return slices.Contains(w.names, n) })...)
 	}
-	return w, parseOptions(args[1:], numberOption("--clients", &w.clients, 1, maxClients), numberOption("--keys", &w.keys, 1, maxClients),
+	return w, parseOptions(args[1:], numberOption("--clients", &w.clients, maxClients), numberOption("--keys", &w.keys, maxClients),
 		option{name: "--migrations", on: &w.migrations}, option{name: "--in-step", on: &w.inStep}, durationOption("--think", &w.think))
 }
 
@@ -194,8 +194,8 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 func (r *Runner) sendTraffic(ctx context.Context, slots []uint16, batch int) {
 	homes, conns := make(map[uint16]string), make(map[string]*nodeclient.Conn)
 	defer func() {
-		for _, addr := range slices.Sorted(maps.Keys(conns)) {
-			conns[addr].Close()
+		for _, conn := range conns {
+			conn.Close()
 		}
 	}()
 	for round := 0; ctx.Err() == nil; round++ {
@@ -205,8 +205,8 @@ func (r *Runner) sendTraffic(ctx context.Context, slots []uint16, batch int) {
 			addr := cmp.Or(homes[slot], nodes[round%len(nodes)].Redis)
 			byAddr[addr] = append(byAddr[addr], slot)
 		}
-		for _, addr := range slices.Sorted(maps.Keys(byAddr)) {
-			if !readSlots(ctx, conns, addr, byAddr[addr], homes) {
+		for addr, slots := range byAddr {
+			if !readSlots(ctx, conns, addr, slots, homes) {
 				delete(conns, addr)
 				maps.DeleteFunc(homes, func(_ uint16, home string) bool { return home == addr })
 			}

@@ -125,8 +125,8 @@ func (p *parser) parseLine(words []word, st Statement) (err error) {
 func (p *parser) parseCluster(words []word) error {
 	c := &p.Cluster
 	err := parseOptions(words,
-		numberOption("--nodes", &c.Nodes, 1, trial.MaxNodes), numberOption("--groups", &c.Groups, 1, maxGroups),
-		numberOption("--copies", &c.Copies, 1, trial.MaxNodes), option{name: "--trace", on: &c.Trace},
+		numberOption("--nodes", &c.Nodes, trial.MaxNodes), numberOption("--groups", &c.Groups, maxGroups),
+		numberOption("--copies", &c.Copies, trial.MaxNodes), option{name: "--trace", on: &c.Trace},
 		durationOption("--replay-budget", &c.ReplayBudget),
 		option{name: "--unsafe", set: func(rule string) error { c.Unsafe = rule; return CheckRule(rule) }},
 		option{name: "--profile", set: func(name string) error {

@@ -129,8 +129,8 @@ func (s *Scenario) Trial() (trial.Trial, bool) {
 			for _, v := range values {
 				words = append(words, v.word.text)
 			}
-			kind := faultinject.Kind(words[0])
-			if kind == faultinject.Restart || kind == faultinject.Wipe || slices.ContainsFunc(values, func(v value) bool { return v.function != nil }) {
+			kind, computed := faultinject.Kind(words[0]), slices.ContainsFunc(values, func(v value) bool { return v.function != nil })
+			if computed || kind == faultinject.Restart || kind == faultinject.Wipe {
 				return t, false
 			}
 			item.Lines = append(item.Lines, faultLine(words))

@@ -154,9 +154,9 @@ type option struct {
 	set  func(value string) error
 }
 
-func numberOption(name string, to *int, least, most int) option {
+func numberOption(name string, to *int, most int) option {
 	return option{name: name, set: func(value string) (err error) {
-		*to, err = parseNumber(value, least, most)
+		*to, err = parseNumber(value, 1, most)
 		return err
 	}}
 }
