@@ -10,6 +10,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 )
 
@@ -131,6 +132,17 @@ func TestPipelineWhoseEntryFails(t *testing.T) {
 			if got := strings.Join(p.pipeline(x.commands...), ","); !regexp.MustCompile("^" + x.want + "$").MatchString(got) {
 				t.Errorf("after %s: %s instead of %s", x.failure, got, x.want)
 			}
+		}
+	})
+}
+
+// ioredis sends a script's text once on a connection, and its digest from then on, without waiting for the reply.
+func TestPipelinedTransactionLoadsItsScript(t *testing.T) {
+	digest := command.ScriptSHA(strings.Split(incrScript, "|")[1])
+	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		got := strings.Join(w.dial(t).pipeline("MULTI", incrScript+"k", "EXEC", "EVALSHA|"+digest+"|1|k"), ",")
+		if want := "OK,QUEUED,[1],2"; got != want {
+			t.Errorf("%s instead of %s", got, want)
 		}
 	})
 }
