@@ -32,6 +32,7 @@ const (
 	ErrNoQuorum    ReplyError = "CLUSTERDOWN leadership could not be confirmed by a quorum; try again"
 	ErrClosing     ReplyError = "CLUSTERDOWN this node is shutting down; try again"
 	ErrUnserved    ReplyError = "CLUSTERDOWN Hash slot not served"
+	ErrLocked      ReplyError = "CLUSTERDOWN a transaction across groups has locked the slot and waits for its coordinator; try again"
 	ErrBusy        ReplyError = "BUSY too many commands wait for this group; try again later"
 	ErrOutOfMemory ReplyError = "OOM command not allowed when used memory > 'maxmemory'."
 	ErrDiskFull    ReplyError = "ERR the node's disk is nearly full; writes are refused until space returns"

@@ -108,8 +108,8 @@ func printGroups(out io.Writer, groups []listedGroup) error {
 const foundTimeout = 30 * time.Second
 
 // divided says what the second group of a cluster ends.
-const divided = "one group has all slots now, so commands, transactions and scripts take any keys, and clients may use " +
-	"databases 1 to 15. A second group ends that: keys that are used together must share a {tag} then, and others get CROSSSLOT"
+const divided = "one group has all slots now, so every port takes any keys together. With a second group only the standalone port " +
+	"does, from feature level 8 on; cluster clients and HTTP then get CROSSSLOT for keys without a common {tag}, and only database 0"
 
 func newGroupAdd() *cobra.Command {
 	var where admin
@@ -121,8 +121,8 @@ func newGroupAdd() *cobra.Command {
 		Long: `Add a group, and wait until it can own slots. At first it owns none: move some to it, or wait for the
 balancer. Each call adds another group.
 
-A cluster of one group is undivided: it does what one Redis does. A second group ends that,
-so it takes --yes.`,
+A cluster of one group is undivided: every port takes any keys together. With a second group
+only the standalone port does, so that takes --yes.`,
 		Example: `  raftkv group add                      # on the nodes with the fewest replicas
   raftkv group add --nodes n1,n2,n3
   raftkv slots move --slots 0-99 --to 4`,

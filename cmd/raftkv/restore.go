@@ -140,7 +140,7 @@ func describeExceptions(r *restore.Result) (text string) {
 		text += fmt.Sprintf("; %s with other values left as they are", humanize.Count(r.Skipped, "key"))
 	}
 	if r.Databases > 0 {
-		text += fmt.Sprintf("; %s of databases 1 to 15 left out: they need a cluster of one group and the role admin",
+		text += fmt.Sprintf("; %s of databases 1 to 15 left out: they need the role admin, and feature level 8 or one group",
 			humanize.Count(r.Databases, "key"))
 	}
 	if r.Expired > 0 {

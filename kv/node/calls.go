@@ -9,6 +9,7 @@ import (
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/frontend/slottable"
+	"raftkv/kv/frontend/txn"
 	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
@@ -54,6 +55,12 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 		return n.routes.ServeFenced(ctx, payload, func(fence *slottable.Fence, method uint8, request []byte) ([]byte, error) {
 			return n.serveForwarded(ctx, fence, method, request)
 		})
+	case calls.ReadKeys:
+		return txn.ServeReadKeys(ctx, n.routes, payload)
+	case calls.Step:
+		return txn.ServeStep(ctx, n.routes, payload)
+	case calls.Resolve, calls.PauseTransactions:
+		return n.serveCoordinator(ctx, method, payload)
 	case calls.ClientWaiting:
 		if redis := n.answering.Load(); redis != nil {
 			return redis.ServeWaiting(payload)

@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/frontend/limits"
+	"raftkv/kv/frontend/txn"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/raftlog"
@@ -132,6 +133,7 @@ type Config struct {
 	Faults bool
 	// Processes, if set, lets clients kill, pause and restart nodes through this one.
 	Processes faultcontrol.Processes
+	onPhase   func(txn.Phase) // for tests: see txn.Options
 	// Unsafe names a rule that the node breaks, see faultcontrol.Unsafes; empty: none. It is refused
 	// unless Faults is set.
 	Unsafe string

@@ -1,74 +1,47 @@
 package node
 
 import (
-	"context"
 	"fmt"
-	"strings"
 	"testing"
 
-	"raftkv/kv/cluster/adminops"
-	"raftkv/kv/wire"
+	"raftkv/kv/platform/nettest"
+	"raftkv/kv/redis/database"
 	"raftkv/shard"
 	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
 
-// A client may write to database 1 while a second group is added, with which nobody could reach that key. The group
-// goes again, and if it could not, no slot leaves the first one.
-func TestKeysAreNotStranded(t *testing.T) { inVirtualTime(t, testKeysAreNotStranded) }
+// A client of the standalone port keeps its database, and its commands on several keys, while the cluster is divided.
+func TestDividingGoesUnnoticed(t *testing.T) { inVirtualTime(t, testDividingGoesUnnoticed) }
 
-func testKeysAreNotStranded(t *testing.T) {
-	c := newNodes(t)
-	n := c.open(1, t.TempDir())
-	c.change(n, controller.SetBalance(false))
-	conn, err := dialRedis(t, n.config.Redis)
+func testDividingGoesUnnoticed(t *testing.T) {
+	s := &sharded{nodes: newNodes(t)}
+	s.edit = func(config *Config) { config.Standalone = fmt.Sprint("127.0.0.1:", nettest.Memory.FreePorts(1)) }
+	n := s.open(1, t.TempDir())
+	s.change(n, controller.SetBalance(false))
+	first, second := s.dial(n), s.dial(n)
+	second.want("SELECT 1", "+OK")
+	second.want("SET k v", "+OK")
+	first.want("MSET a 1 b 2", "+OK")
+
+	added, err := n.orders.AddGroup(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
-	do := func(words ...string) {
-		t.Helper()
-		if r, err := conn.Do(words...); err != nil || string(r.Str) != "OK" {
-			t.Fatalf("%v: %v, %v", words, r, err)
-		}
-	}
-	reached := func() {
-		t.Helper()
-		cluster.Eventually(t, "the key of database 1", func() error {
-			r, err := conn.Do("GET", "k")
-			if err == nil && string(r.Str) != "v" {
-				err = fmt.Errorf("%v", r) // the routes follow the map a little later
-			}
-			return err
-		})
-	}
-	looks := 0
-	orders := adminops.New(n.cluster, func(ctx context.Context) wire.Status {
-		is := n.Status(ctx)
-		if looks++; looks == 1 {
-			do("SELECT", "1")
-			do("SET", "k", "v")
-		}
-		return is
-	}, nil)
-	if reply, err := orders.AddGroup(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "database 1 has 1 keys") {
-		t.Errorf("a group is added: %v, %v", reply, err)
-	}
-	reached()
-
-	c.change(n, controller.AddGroup([]string{"n1"}))
-	groups := n.cluster.Map().DataGroups()
-	second := groups[len(groups)-1].ID
+	a, db := shard.Slot([]byte("a")), database.Slot(1)
 	cluster.Eventually(t, "a migration to the second group", func() error {
-		_, err := n.orders.MoveSlots(t.Context(), []shard.Range{{0, 99}}, second, "a test")
+		_, err := n.orders.MoveSlots(t.Context(), shard.Normalize([]shard.Range{{a, a}, {db, db}}), added.Group, "a test")
 		return err // until the group has a leader
 	})
 	cluster.Eventually(t, "its end", func() error {
-		if left := n.cluster.Map().Migrations; len(left) > 0 {
-			return fmt.Errorf("%v", left)
+		moved := n.routes.Owner(a) == added.Group && n.routes.Owner(db) == added.Group
+		first.want("RENAME a c", "+OK")
+		first.want("RENAME c a", "+OK")
+		first.want("MGET a b", "*2 $1 1 $1 2")
+		second.want("GET k", "$1 v")
+		if !moved {
+			return fmt.Errorf("%v", n.cluster.Map().Migrations)
 		}
 		return nil
 	})
-	c.change(n, controller.RemoveGroup(second))
-	reached()
 }

@@ -122,6 +122,9 @@ func (n *Node) serveForwarded(ctx context.Context, fence *slottable.Fence, metho
 	if fence == nil {
 		return redis.ServeProxied(ctx, face, nil, payload)
 	}
+	if fence.Group() == shard.Controller { // the coordinator has no slots
+		return redis.ServeProxied(ctx, face, fence, payload)
+	}
 	return redis.ServeProxied(ctx, redisFenced{face, fence}, fence, payload)
 }
 

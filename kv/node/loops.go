@@ -19,6 +19,7 @@ func (n *Node) backgroundLoops() []func(context.Context) {
 		n.reconciler(n.control.Step),  // the controller's decisions
 		n.reconciler(n.moves.Drive),   // migrations out of the groups that this node leads
 		n.reconciler(n.followMap),     // events for changes of the map
+		n.reconciler(n.resolveLocks),  // transactions that have lost their coordinator
 		n.reconciler(n.detectLostLeaders),
 		n.reconciler(func(context.Context) { n.redis.FollowMaster() }),
 		n.reconciler(n.member.DiscoverPeers),

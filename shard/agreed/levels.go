@@ -6,6 +6,8 @@ const (
 	StreamsLevel     = 7 // streams and the expiry of hash fields
 	BoundsLevel      = 8 // limits on the data that an entry creates and a session keeps
 
+	TransactionsLevel = 8 // two-phase commit, and transactions on several slots of a group
+
 	// NewestLevel is the highest level that this program knows.
 	NewestLevel = 8
 )

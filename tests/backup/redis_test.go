@@ -195,7 +195,6 @@ func TestKeysThatStayOut(t *testing.T) {
 	for text, says := range map[string]string{
 		many + "RPUSH list " + strings.Repeat("y", 110<<10) + "\n" + many: `did not take 1 key, such as "list"`,
 		"FUNCTION LOAD \"#!lua name=lib\"\n":                              "functions were left out",
-		"SELECT 1\nSET list 1\nSELECT 0\n":                                "1 key of the file left out",
 	} {
 		is("OK", "MSET", "list", "old")
 		is("OK", "MSET", "other", "old")
@@ -209,10 +208,11 @@ func TestKeysThatStayOut(t *testing.T) {
 
 	begun := filepath.Join(t.TempDir(), "data")
 	t.Cleanup(func() { cluster.Must(t, "down", "--data", begun) })
-	if err := os.WriteFile(path, []byte("SET a 1\nSELECT 1\nSET b 1\n"), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte("SET a 1\nFUNCTION LOAD \"#!lua name=lib\"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, "the cluster runs, but: 1 key", "up", "--detach", "--data", begun, "--nodes", "1", "--groups", "2", "--ports", "auto", "--min-free", "1mb", "--restore", path)
+	refused(t, "the cluster runs, but: ", "up", "--detach", "--data", begun, "--nodes", "1", "--groups", "2", "--ports", "auto",
+		"--min-free", "1mb", "--restore", path)
 
 	// A large collection that has expired since the backup stays away.
 	at := time.Now().Add(time.Hour).UnixMilli()

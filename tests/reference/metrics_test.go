@@ -46,6 +46,7 @@ func gathered(t *testing.T) []*dto.MetricFamily {
 		},
 		Cluster:         func() metrics.ShardMap { return metrics.ShardMap{} },
 		Commands:        func(emit func(command, outcome string, n uint64)) { emit("get", "ok", 1) },
+		Transactions:    func(emit func(event string, n uint64)) { emit("job", 1) },
 		Reads:           func() metrics.Distribution { return metrics.Distribution{} },
 		Writes:          func() metrics.Distribution { return metrics.Distribution{} },
 		Connections:     func() metrics.Connections { return metrics.Connections{} },

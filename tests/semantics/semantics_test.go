@@ -265,6 +265,13 @@ func TestUndividedAsRedis(t *testing.T) {
 	play(t, "testdata/undivided/keys.txt", c.At("n1").Redis, redis)
 }
 
+// So does the standalone port of a cluster with several groups.
+func TestAcrossGroupsAsRedis(t *testing.T) {
+	redis := startRedis(t)
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 3, Standalone: true})
+	play(t, "testdata/undivided/keys.txt", c.At("n1").Standalone, redis)
+}
+
 // play sends the lines of a file to both, in both versions of the protocol.
 func play(t *testing.T, file, raftkv, redis string) {
 	for _, version := range []string{"2", "3"} {

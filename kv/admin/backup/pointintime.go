@@ -39,6 +39,8 @@ type PointInTime struct {
 	status wire.Status
 	until  archive.Moment // for the remaining groups
 	flush  bool           // the target entry is a FLUSHALL
+	// lastCommit is the latest commit timestamp of the transactions to include, in µs; see archive.CommitTime.
+	lastCommit int64
 
 	missing []shard.Range // slots that no group has served
 	end     End
@@ -53,6 +55,7 @@ func (p *PointInTime) Progress() uint64 { return p.entries.Load() }
 func (p *PointInTime) Take(ctx context.Context, from Source, w *Writer, moment RecoveryTarget) (End, error) {
 	p.from, p.to, p.missing = from, w, []shard.Range{shard.All}
 	p.until = archive.Moment{AtMS: moment.At.UnixMilli(), Before: moment.Before}
+	p.lastCommit = p.until.AtMS*1000 + 999
 	if _, err := from.Fetch(ctx, "/v1/status", &p.status); err != nil {
 		return p.end, err
 	}
@@ -134,9 +137,9 @@ func (p *PointInTime) oldest() time.Time {
 
 // replay rebuilds a group's state at the target from the history of the node at addr.
 func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ *archive.Replayer, permanent bool, err error) {
-	path := fmt.Sprintf("/v1/history/%d?at=%d", group, p.until.AtMS)
+	path := fmt.Sprintf("/v1/history/%d?at=%d&rest=true", group, p.until.AtMS)
 	if p.until.Before > 0 {
-		path = fmt.Sprintf("/v1/history/%d?before=%d", group, p.until.Before)
+		path = fmt.Sprintf("/v1/history/%d?before=%d&rest=true", group, p.until.Before)
 	}
 	answer, permanent, err := openResponse(ctx, p.from, addr, path)
 	if err != nil {
@@ -147,27 +150,46 @@ func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ 
 	if err == nil {
 		err = p.checkFlushWindow(past)
 	}
+	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {
+		err = errors.New("its history begins with a later transaction, because the clocks of the groups differed; choose another moment")
+	}
 	if err == nil {
 		err = past.Replay(p.isPastTarget)
+	}
+	until, lastCommit, flush := p.until, p.lastCommit, p.flush
+	if err == nil && until.Before > 0 {
+		if past.Next == nil {
+			return nil, true, fmt.Errorf("group %d has no entry %d yet: its last one is %d", group, until.Before, past.Index)
+		}
+		flush = isFlush(past.Next)
+		until, lastCommit = momentBefore(past)
+	}
+	if err == nil {
+		err = past.ResolvePrepared(lastCommit)
 	}
 	if err != nil {
 		return nil, !errors.Is(err, archive.ErrBroken), fmt.Errorf("group %d from %s: %w", group, addr, answer.cause(err))
 	}
 	if p.until.Before == 0 {
 		past.Advance(p.until.AtMS)
-		return past, false, nil
 	}
-	if past.Next == nil {
-		return nil, true, fmt.Errorf("group %d has no entry %d yet: its last one is %d", group, p.until.Before, past.Index)
-	}
-	// Recover the other groups to the time of that entry.
-	p.flush = isFlush(past.Next)
-	clock := past.State.Clock()
-	if e, err := fsm.DecodeEntry(past.Next.Data); past.Next.Type == raft.LogCommand && err == nil {
-		clock = e.Clock - 1
-	}
-	p.until = archive.Moment{AtMS: clock}
+	p.until, p.lastCommit, p.flush = until, lastCommit, flush
 	return past, false, nil
+}
+
+// momentBefore returns the target for the other groups, given a group that was replayed to just before past.Next. They
+// get the same transactions as that group.
+func momentBefore(past *archive.Replayer) (_ archive.Moment, lastCommit int64) {
+	clock, committed := past.State.Clock(), past.State.LastCommit().Time
+	lastCommit = clock*1000 - 1
+	if e, err := fsm.DecodeEntry(past.Next.Data); past.Next.Type == raft.LogCommand && err == nil {
+		clock, lastCommit = e.Clock-1, e.Clock*1000-1
+	}
+	if next := archive.CommitTime(past.Next); next > committed { // the entry commits a transaction
+		lastCommit = min(lastCommit, next-1)
+	}
+	lastCommit = max(lastCommit, committed)
+	return archive.Moment{AtMS: max(clock, lastCommit/1000)}, lastCommit
 }
 
 // checkFlushWindow fails if a FLUSHALL is to be undone, and the group's own FLUSHALL may already be part of the
@@ -185,7 +207,7 @@ func (p *PointInTime) checkFlushWindow(past *archive.Replayer) error {
 // isPastTarget reports whether an entry lies beyond the target.
 func (p *PointInTime) isPastTarget(log *raft.Log) bool {
 	p.entries.Add(1)
-	if p.until.Excludes(log) {
+	if p.until.Excludes(log) || p.until.Before == 0 && archive.CommitTime(log) > p.lastCommit {
 		return true
 	}
 	return p.flush && archive.Clock(log) >= p.until.AtMS-flushWindow.Milliseconds() && isFlush(log)

@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 	"raftkv/snapshot"
@@ -36,8 +39,8 @@ type Source interface {
 	Open(ctx context.Context, addr, path string) (answer io.ReadCloser, permanent bool, err error)
 }
 
-// Take writes a backup of all slots into w, each slot as of one moment. It survives node failures as long as each group
-// has a replica that answers.
+// Take writes a backup of all slots into w, each slot as of one moment and with whole transactions (cut.go). It
+// survives node failures as long as each group has a replica that answers.
 func Take(ctx context.Context, from Source, w *Writer) (End, error) {
 	t := &backupRun{from: from, to: w, failures: make(map[uint32]int)}
 	for {
@@ -66,6 +69,11 @@ type backupRun struct {
 	to     *Writer
 	status wire.Status // the latest one
 
+	// See cut.go.
+	cut      map[uint32]fsm.BackupMeta // by group; nil: none is known or needed
+	unserved []shard.Range             // by the last search for a cut
+	changes  int                       // attempts that a new version has ended
+
 	mu       sync.Mutex
 	progress time.Time // when a part came last, or a node was still sending one
 	copied   [shard.Slots]bool
@@ -93,30 +101,57 @@ func (t *backupRun) round(ctx context.Context) ([]shard.Range, error) {
 	} else if len(t.status.Nodes) == 0 || ctx.Err() != nil {
 		return nil, err
 	} // otherwise go on with the previous status
+	if t.cut == nil && needsCut(&t.status) {
+		if err := t.findCut(ctx); err != nil || t.cut == nil {
+			if len(t.unserved) == 0 { // two groups have answered for the same slot
+				t.unserved = t.missingSlots()
+			}
+			return t.unserved, errors.Join(err, ctx.Err())
+		}
+	}
 	left := t.missingSlots()
+	attempt, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	var final error
 	for _, g := range t.status.Groups {
-		wanted := shard.Common(shard.Normalize(g.Slots), left)
+		slots := shard.Normalize(g.Slots)
+		if t.cut != nil {
+			slots = t.cut[g.ID].Served
+		}
+		wanted := shard.Common(slots, left)
 		if g.ID == shard.Controller || len(wanted) == 0 {
 			continue
 		}
 		all.Go(func() {
-			if err := t.copyGroup(ctx, &t.status, &g, wanted); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				final = cmp.Or(final, err) // the other errors are usually the same
-			}
+			err := t.askReplica(&g, func(addr string) (bool, error) {
+				part, permanent, err := t.copyPart(attempt, addr, g.ID, wanted)
+				if err == nil {
+					t.add(part)
+				} else if errors.Is(err, errVersionChanged) {
+					cancel(err)
+				}
+				return permanent, err
+			})
+			mu.Lock()
+			defer mu.Unlock()
+			final = cmp.Or(final, err) // the other errors are usually the same
 		})
 	}
 	all.Wait()
+	removed := slices.ContainsFunc(slices.Collect(maps.Keys(t.cut)), func(id uint32) bool { return t.status.Group(id) == nil })
+	if cause := context.Cause(attempt); errors.Is(cause, errVersionChanged) || removed && t.missingSlots() != nil {
+		t.restart()
+		t.changes, t.lastErr = t.changes+1, cmp.Or(cause, errVersionChanged)
+	}
 	return t.missingSlots(), errors.Join(final, ctx.Err())
 }
 
-// copyGroup copies slots of a group from one of its replicas. An error is permanent: no replica is left to try.
-func (t *backupRun) copyGroup(ctx context.Context, is *wire.Status, g *wire.GroupStatus, wanted []shard.Range) error {
-	addrs := replicaAddrs(is, g)
+// askReplica calls ask for one replica of a group, and for the next after a permanent failure. It notes other failures
+// for the next round. An error is permanent: no replica is left to try.
+func (t *backupRun) askReplica(g *wire.GroupStatus, ask func(addr string) (permanent bool, err error)) error {
+	addrs := replicaAddrs(&t.status, g)
 	if len(addrs) == 0 {
 		t.noteFailure(g.ID, fmt.Errorf("no node of group %d answers", g.ID))
 		return nil
@@ -126,10 +161,9 @@ func (t *backupRun) copyGroup(ctx context.Context, is *wire.Status, g *wire.Grou
 	t.mu.Unlock()
 	var lacking error
 	for i := range addrs {
-		part, permanent, err := t.copyPart(ctx, addrs[(first+i)%len(addrs)], g.ID, wanted)
+		permanent, err := ask(addrs[(first+i)%len(addrs)])
 		switch {
-		case err == nil:
-			t.add(part)
+		case err == nil, errors.Is(err, errVersionChanged):
 			return nil
 		case !permanent:
 			t.noteFailure(g.ID, err)
@@ -199,13 +233,15 @@ func (t *backupRun) copyPart(ctx context.Context, addr string, group uint32, wan
 	to := t.to.Part()
 	decoded := &partReader{to: keyCounter{t.to}}
 	// Decode while writing, so that an incomplete part is detected and requested again.
-	header, footer, err := snapshot.ReadInOrder(io.TeeReader(answer, to), decoded)
+	header, footer, err := snapshot.ReadInOrder(io.TeeReader(answer, to), versionCheck{decoded, t.cut[group].Version})
 	if err != nil {
 		if full := t.to.Err(); full != nil {
 			return Part{}, true, full
 		}
-		t.noteInterruption(group)
-		return Part{}, false, fmt.Errorf("group %d from %s: %w", group, addr, answer.cause(err))
+		if err = answer.cause(err); !errors.Is(err, errVersionChanged) {
+			t.noteInterruption(group)
+		}
+		return Part{}, false, fmt.Errorf("group %d from %s: %w", group, addr, err)
 	}
 	return Part{
 		Number: to.number, Group: group, Slots: decoded.meta.Slots, Index: header.Index, ClockMS: header.Clock,

@@ -172,6 +172,12 @@ func (v *versionTracker) changedBy(log *raft.Log, exists bool, before store.Item
 		by = "expired"
 	}
 	_ = fsm.EachCommand(e.Payload, func(args [][]byte) {
+		if e.Kind == fsm.TwoPhase {
+			if step, err := fsm.DecodeStep(e.Payload); err == nil && (exists || by == "") {
+				by = "transaction " + step.Committed.ID.String() + " across groups"
+			}
+			return
+		}
 		if fsm.CommitsRestore(args) {
 			by = "a restore"
 			return

@@ -18,11 +18,10 @@ type Conn interface {
 
 // routedPool is a connection pool with a routing table from slots to leaders. It is safe for concurrent use.
 type routedPool struct {
-	cluster Destination
-	keys    int64 // in the cluster at the last refresh
-	level   int   // its feature level
-	// undivided: it has the databases 1 to 15.
-	undivided bool
+	cluster   Destination
+	keys      int64 // in the cluster at the last refresh
+	level     int   // its feature level
+	databases bool  // it has the databases 1 to 15
 
 	mu     sync.Mutex
 	owners [shard.Slots]string
@@ -52,7 +51,7 @@ func (t *routedPool) refresh(ctx context.Context) error {
 			t.owners[slot] = addrs[g.Leader]
 		}
 	}
-	t.undivided = divisions == 1 && t.level >= fsm.UndividedLevel
+	t.databases = divisions == 1 && t.level >= fsm.UndividedLevel || t.level >= fsm.TransactionsLevel
 	return nil
 }
 

@@ -159,7 +159,7 @@ func (r *Run) Restore(ctx context.Context, to Destination, mode Mode, from Sourc
 		return r.result, err
 	}
 	defer routes.close()
-	if !routes.undivided {
+	if !routes.databases {
 		from = r.onlyFirstDatabase(from)
 	}
 	if routes.level < fsm.CollectionsLevel {
@@ -180,8 +180,8 @@ func (r *Run) Restore(ctx context.Context, to Destination, mode Mode, from Sourc
 	return r.finish(r.restoreKeyByKey(ctx, routes, mode, r.withoutExpired(requireKindUpTo(store.String, onlyKeys(r.onlyFirstDatabase(from))))))
 }
 
-// onlyFirstDatabase filters out and counts the keys of other databases. Only an undivided cluster has those, and only
-// administrators may restore them.
+// onlyFirstDatabase filters out and counts the keys of other databases. Below feature level 8 only an undivided
+// cluster has those, and only administrators may restore them.
 func (r *Run) onlyFirstDatabase(from Source) Source {
 	return func(fn func(Record) error) error {
 		r.mu.Lock()

@@ -19,6 +19,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 )
 
@@ -156,14 +157,17 @@ func (or *Orders) AddGroup(ctx context.Context, nodes []string) (controller.Repl
 	}
 }
 
-// mayDivide refuses a second group while databases have keys that nobody could reach then: there is one database
-// where groups share the slots. Migrations look once more before the first slot leaves (package migration).
+// mayDivide refuses a second group while databases have keys that nobody could reach then: below feature level 8 a
+// divided cluster has one database. Migrations look once more before the first slot leaves (package migration).
 func (or *Orders) mayDivide(ctx context.Context, m *shard.Map) error {
 	if !m.Undivided() {
 		return nil
 	}
-	only := m.DataGroups()[0].ID
-	for _, g := range or.status(ctx).Groups {
+	only, is := m.DataGroups()[0].ID, or.status(ctx)
+	if is.FeatureLevel >= agreed.TransactionsLevel {
+		return nil
+	}
+	for _, g := range is.Groups {
 		for _, r := range g.Replicas {
 			if g.ID != only || r.Role != wire.RoleLeader || r.Node != g.Leader {
 				continue

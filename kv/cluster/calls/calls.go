@@ -50,6 +50,12 @@ const (
 	LatencyRose      uint8 = 62 // JSON duration -> JSON whether client latency is higher than that long ago
 	Fenced           uint8 = 63 // Proxy or Part, fenced by a term; from feature level 8 on: see slottable/fencing.go
 	ClientWaiting    uint8 = 64 // id of a forwarded blocking command, 8 bytes -> 1 if its client is still connected, else 0
+
+	// Transactions across groups, from feature level 8 on: see kv/frontend/txn.
+	ReadKeys          uint8 = 70 // JSON request for copies of keys, or their validation -> JSON response
+	Step              uint8 = 71 // group 4 bytes, flags 1 byte, an fsm.Step -> its reply
+	Resolve           uint8 = 72 // group 4 bytes: the coordinator is to resolve its prepared transaction
+	PauseTransactions uint8 = 73 // ms, 4 bytes: the coordinator is to wait before its next transaction
 )
 
 // unknownMethodText identifies ErrUnknown. It must not change: only the text of an error crosses the network.

@@ -220,10 +220,11 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 }
 
 // strands returns why a migration must not begin, or "": it would take the first slots from a group that has all, and
-// keys of databases that only such a cluster has. A client may have written them while the second group was added.
+// keys of databases that only such a cluster has below feature level 8. A client may have written them while the second
+// group was added.
 func strands(m *shard.Map, x shard.Migration, source *fsm.FSM) string {
 	begun := slices.ContainsFunc(source.Migrations(), func(st migrate.Status) bool { return st.Migration == x.Epoch })
-	if begun || x.Canceled || !shard.Whole(m.SlotsOf(x.From)) {
+	if begun || x.Canceled || source.Level() >= fsm.TransactionsLevel || !shard.Whole(m.SlotsOf(x.From)) {
 		return ""
 	}
 	for db, keys := range source.Databases() {

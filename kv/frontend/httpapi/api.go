@@ -67,6 +67,8 @@ type Node interface {
 	// DigestAt sums up the replica of one group as it is between the entry at index and the next
 	// one, for which it waits. It fails with a NOTFOUND if there is no replica here.
 	DigestAt(ctx context.Context, group uint32, index uint64) (wire.Digest, error)
+	// PauseTransactions returns when no transaction across groups is in progress, and delays the next one.
+	PauseTransactions(ctx context.Context, d time.Duration) error
 	// Backup returns what writes all that clients have stored in those of slots that a group
 	// serves, or the keys that match a pattern unless that is nil.
 	Backup(ctx context.Context, group uint32, slots []shard.Range, pattern []byte) (func(io.Writer) error, error)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strconv"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
@@ -22,6 +24,15 @@ func (h *handler) backupKeys(w http.ResponseWriter, r *http.Request) {
 	if err := command.CheckPattern(pattern); err != "" {
 		writeError(w, http.StatusBadRequest, string(err))
 		return
+	}
+	if text := r.URL.Query().Get("pause"); text != "" {
+		ms, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			writeError(w, http.StatusBadRequest, "ERR pause="+text+" is no time in ms")
+			return
+		}
+		// Without a coordinator there is nothing to pause, and the client checks the versions of its parts anyway.
+		_ = h.node.PauseTransactions(r.Context(), time.Duration(ms)*time.Millisecond)
 	}
 	h.streamBackup(w, r, pattern)
 }

@@ -24,6 +24,7 @@ func (h *handler) history(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, "ERR "+err.Error())
 		return
 	}
+	moment.Rest = r.URL.Query().Get("rest") == "true"
 	h.stream(w, r, func(ctx context.Context) (func(io.Writer) error, error) { return h.node.History(ctx, id, moment) })
 }
 

@@ -53,6 +53,8 @@ func (*fullNode) History(context.Context, uint32, archive.Moment) (func(io.Write
 	return func(io.Writer) error { return nil }, nil
 }
 
+func (*fullNode) PauseTransactions(context.Context, time.Duration) error { return nil }
+
 func (*fullNode) Backup(context.Context, uint32, []shard.Range, []byte) (func(io.Writer) error, error) {
 	return func(w io.Writer) error { _, err := io.WriteString(w, "backup"); return err }, nil
 }

@@ -162,6 +162,7 @@ var routes = []Route{
 		Parameters: []Parameter{
 			{inQuery, "slots", "0-99,512", "only these slots"},
 			{inQuery, "match", "user:*", "only keys that match this pattern"},
+			{inQuery, "pause", "50", "first pauses transactions across groups for so many ms, 2000 at most"},
 		},
 	},
 	{
@@ -170,6 +171,7 @@ var routes = []Route{
 		Parameters: []Parameter{
 			{inQuery, "at", "1767225600000", "the moment, in ms since 1970"},
 			{inQuery, "before", "1200", "the moment before the entry with this index, whatever `at` says"},
+			{inQuery, "rest", "true", "the later entries too, which have the outcome of a transaction that was in progress"},
 			{inQuery, "slot", "512", "all that is kept of this slot, and of no other, whatever `at` and `before` say"},
 		},
 	},

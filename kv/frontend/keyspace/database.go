@@ -69,10 +69,15 @@ func (s *Space) CatchUp() (away Counts) {
 
 // randomKey returns a key of a database: the first one after a random position.
 func randomKey(g routing.Group, db int) kv.Reply {
+	slots := []shard.Range{shard.All}
+	if db > 0 {
+		slots = []shard.Range{{database.Slot(db), database.Slot(db)}}
+	}
 	nowhere := strconv.AppendUint([]byte(database.Prefix(db)), rand.Uint64(), 10)
 	for _, cursor := range []uint64{store.Cursor(nowhere), 0} {
 		for more := true; more; more = cursor != 0 {
-			page := SearchPart(g, []shard.Range{shard.All}, [][]byte{[]byte("scan"), strconv.AppendUint(nil, cursor, 10), []byte("match"), []byte(database.Prefix(db) + "*")})
+			scan := [][]byte{[]byte("scan"), strconv.AppendUint(nil, cursor, 10), []byte("match"), []byte(database.Prefix(db) + "*")}
+			page := SearchPart(g, slots, scan)
 			if page.Kind == kv.Error {
 				return page
 			}

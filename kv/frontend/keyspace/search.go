@@ -51,21 +51,27 @@ func (s *Space) search(args [][]byte) (covered []routing.Part, reply kv.Reply) {
 		lately, askParts = ScanTime, askNearest(store.SlotAt(from), ask)
 	}
 	parts, pages, failed := s.sweepBy(lately, askParts)
-	switch {
-	case failed != nil:
+	if failed != nil {
 		return nil, *failed
+	}
+	return parts, MergePages(args, pages)
+}
+
+// MergePages combines the successful results of SearchPart for different slots.
+func MergePages(args [][]byte, pages []kv.Reply) kv.Reply {
+	switch {
 	case len(pages) == 0:
-		return parts, emptyReply(args)
+		return emptyReply(args)
 	case len(pages) == 1:
-		return parts, pages[0]
-	case keys:
+		return pages[0]
+	case command.Is(args[0], "keys"):
 		found := make([][]kv.Reply, len(pages))
 		for i := range pages {
 			found[i] = pages[i].Elems
 		}
-		return parts, kv.Reply{Kind: kv.Array, Elems: memory.Concat(found...)}
+		return kv.Reply{Kind: kv.Array, Elems: memory.Concat(found...)}
 	}
-	return parts, mergeScans(pages)
+	return mergeScans(pages)
 }
 
 // askNearest asks for pages of a SCAN from a slot on. It leaves out the parts that have nothing between there and the
@@ -108,7 +114,7 @@ func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []sh
 	if command.Is(args[0], "flushall") || command.Is(args[0], "flushdb") {
 		return routing.Propose(g, nil, resp.AppendCommand(nil, args...))
 	}
-	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
+	if err := g.ReadIndex(ctx, group.Resolved); err != nil {
 		return routing.ErrorOf(err).Reply()
 	}
 	if command.Is(args[0], "info") {

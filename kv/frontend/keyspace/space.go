@@ -5,6 +5,7 @@ package keyspace
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
+	"raftkv/shard"
 )
 
 // Node is what the package needs of the node. Its methods may be called from any goroutine.
@@ -94,13 +96,23 @@ func emptyReply(args [][]byte) kv.Reply {
 	return execute.Run(&execute.Ctx{Store: store.New()}, command.Lookup(args[0]), args)
 }
 
-// ofDatabase asks a part that is a whole group for something about a database: its size, or a key by chance.
+// ofDatabase asks a part that is a whole group for something about a database: its size, or a key by chance. The
+// databases 1 to 15 have one slot each, so all other parts have no keys of them.
 func (s *Space) ofDatabase(db int, name string) func(routing.Part) kv.Reply {
 	ask := [][]byte{[]byte(name)}
 	if db > 0 {
 		ask = append(ask, []byte(database.Prefix(db)))
 	}
-	return func(p routing.Part) kv.Reply { return s.onPart(p, ask) }
+	return func(p routing.Part) kv.Reply {
+		if !hasDatabase(p, db) {
+			return kv.IntReply(0)
+		}
+		return s.onPart(p, ask)
+	}
+}
+
+func hasDatabase(p routing.Part, db int) bool {
+	return db == 0 || slices.ContainsFunc(p.Slots, func(r shard.Range) bool { return r.Contains(database.Slot(db)) })
 }
 
 // Size answers DBSIZE.
@@ -150,11 +162,11 @@ func (s *Space) Flush(args [][]byte) kv.Reply {
 	return kv.OK
 }
 
-// FlushDatabase answers FLUSHDB in an undivided cluster. The group is asked again and again, for a part of the
+// FlushDatabase answers FLUSHDB in a cluster that has databases. Each group is asked again and again, for a part of the
 // keys each time: others go on meanwhile.
 func (s *Space) FlushDatabase(db int) kv.Reply {
 	_, replies, failed := s.sweep(func(p routing.Part) (r kv.Reply) {
-		for more := true; more; more = r.Kind == kv.Int && r.Int > 0 {
+		for more := hasDatabase(p, db); more; more = r.Kind == kv.Int && r.Int > 0 {
 			r = s.onPart(p, execute.ClearCommand(db, r.Int))
 		}
 		return r
@@ -162,7 +174,7 @@ func (s *Space) FlushDatabase(db int) kv.Reply {
 	switch {
 	case failed != nil:
 		return *failed
-	case len(replies) == 0:
+	case len(replies) == 0 && s.node.Undivided():
 		return kv.ErrNoLeader.Reply()
 	}
 	return kv.OK

@@ -12,16 +12,12 @@ import (
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
-	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
 // admit checks a command on data before anything is done. The slot of RAFTKV.ONCE is that of its session,
 // where it is known whether the command was executed.
 func (s *Server) admit(cmd command.Parsed) kv.ReplyError {
-	if cmd.Slot >= shard.Slots && !s.node.Undivided() {
-		return kv.ErrCrossSlot
-	}
 	if cmd.Spec.Name == command.Once {
 		if _, _, err := command.ParseOnce(cmd.Args); err != "" {
 			return err

@@ -16,7 +16,9 @@ import (
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
+	"raftkv/shard"
 )
 
 // This file is where BLPOP and the other blocking commands (BLMOVE, BZPOPMIN, XREAD BLOCK ...) wait.
@@ -103,7 +105,10 @@ func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
 	}
-	if err := c.server.admitSoon(cmd); err != "" {
+	if err = c.checkSlots(cmd.Slot); err == "" {
+		err = c.server.admitSoon(cmd)
+	}
+	if err != "" {
 		return c.refuse(cmd.Spec, err)
 	}
 	b := &blockedCommand{
@@ -142,7 +147,7 @@ func (c *conn) waitForReply(b *blockedCommand) kv.Reply {
 	for failing := (time.Time{}); ; {
 		var r kv.Reply
 		b.waited = false
-		if to := c.remoteGroup(b.Slot); to != nil {
+		if to := c.remoteGroup(b.Slot); to != nil && !c.divided(b.Slot) {
 			r = c.blockRemote(to, b) // the remote node records the statistics
 		} else if r = c.waitLocal(b); !routing.IsUndelivered(&r) {
 			c.server.Stats.Count(b.Spec, stats.OutcomeOf(&r), time.Since(start))
@@ -200,9 +205,12 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 		held := c.server.pause.Held(b.Spec)
 		if due && held == nil {
 			var r kv.Reply
-			if w.ReadOnly {
+			switch {
+			case c.divided(b.Slot) && c.spansGroups():
+				r = c.tryAcross(w, b)
+			case w.ReadOnly:
 				r = c.tryStreamRead(b)
-			} else {
+			default:
 				r = c.tryPop(w, b)
 			}
 			if r.Kind != kv.NilArray && r.Kind != kv.Nil || c.closing {
@@ -218,8 +226,14 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 		if last {
 			break
 		}
+		var poll <-chan time.Time
+		if c.needsPolling(b) {
+			poll = time.After(remotePollInterval)
+		}
 		select {
 		case <-w.Woken():
+			due = true
+		case <-poll:
 			due = true
 		case <-over: // make a last attempt: the waiter may never have been woken
 			due, last = true, true
@@ -248,6 +262,14 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 
 // unreachable returns an error if this node would not learn of a new element, and "" otherwise.
 func (c *conn) unreachable(b *blockedCommand) kv.ReplyError {
+	if c.divided(b.Slot) && c.spansGroups() {
+		for _, key := range b.Sources() {
+			if route := c.node.Route(shard.Slot(key)); !route.Leader && route.Remote == nil {
+				return kv.ErrNoLeader
+			}
+		}
+		return ""
+	}
 	route := c.node.Route(b.Slot)
 	if route.Leader {
 		return ""
@@ -293,11 +315,13 @@ func (c *conn) tryStreamRead(b *blockedCommand) kv.Reply {
 			}
 		}
 		r, next := kv.ErrUnserved.Reply(), b.Args
-		g.View(func(st *store.Store) {
+		if err := routing.ViewUnlocked(c.server.ctx, g, locksSlot(slot), func(st *store.Store) {
 			if x := (&execute.Ctx{Store: st, Limit: g.Limits()}); g.Serves(slot) {
 				r, next = execute.Run(x, spec, b.Args), x.ResolveStreamIDs(b.Args)
 			}
-		})
+		}); err != "" {
+			return err.Reply()
+		}
 		if !first && r.Kind == kv.Error && kv.ReplyError(r.Str) == execute.ErrWrongType { // it may become a stream again
 			r = kv.Reply{Kind: kv.NilArray}
 		}
@@ -308,6 +332,10 @@ func (c *conn) tryStreamRead(b *blockedCommand) kv.Reply {
 		}
 		return r
 	})
+}
+
+func locksSlot(slot uint16) func(*fsm.Locks) bool {
+	return func(l *fsm.Locks) bool { return l.Has(slot) }
 }
 
 // availability describes the elements that the local state has for a blocking pop.
@@ -362,7 +390,9 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 			if err := g.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
 				return routing.ErrorOf(err).Reply()
 			}
-			g.View(look)
+			if err := routing.ViewUnlocked(c.server.ctx, g, locksSlot(slot), look); err != "" {
+				return err.Reply()
+			}
 		}
 		if c.closing = c.left(); c.closing {
 			return kv.Reply{Kind: kv.NilArray}

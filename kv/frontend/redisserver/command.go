@@ -93,7 +93,7 @@ func (c *conn) dispatch(raw []byte) bool {
 	if err := spec.Check(args); err != nil {
 		return c.turn.settled() && c.refuse(spec, c.arityError(spec, err))
 	}
-	spec, args, raw, bad := c.server.rewriteForDatabase(c.db, spec, args, raw)
+	spec, args, raw, bad := c.server.rewriteForDatabase(c, c.db, spec, args, raw)
 	if bad != "" {
 		return c.refuse(spec, bad)
 	}
@@ -152,6 +152,9 @@ func (c *conn) checkAllowed(cmd command.Parsed) (err kv.ReplyError, ok bool) {
 
 // dispatchData passes a data command to the group that serves its slot. It returns false if it would block.
 func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
+	if err := c.checkSlots(cmd.Slot); err != "" {
+		return c.refuse(cmd.Spec, err)
+	}
 	err := c.server.admit(cmd)
 	if err == kv.ErrOutOfMemory {
 		if c.inline {
@@ -162,6 +165,9 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	}
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
+	}
+	if c.divided(cmd.Slot) {
+		return c.dispatchAcross(cmd)
 	}
 	write := cmd.Spec.Write()
 	if !write && c.inline && limits.Long(cmd) {
@@ -368,6 +374,9 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 // reply answers a command, unless CLIENT REPLY has turned replies off. Subscription confirmations are pushes, and are
 // sent regardless, as in Redis.
 func (c *conn) reply(r kv.Reply) {
+	if r.Kind == kv.Error && kv.ReplyError(r.Str).Uncertain() {
+		c.fenced = make(map[uint32]bool)
+	}
 	if c.replyFault != nil && r.Kind != kv.Push {
 		c.replyWithFault(r)
 		return

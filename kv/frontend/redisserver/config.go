@@ -40,7 +40,7 @@ func (c *conn) settings() []setting {
 		return setting{name: name, value: strconv.FormatInt(n.Load(), 10), number: n, minimum: least}
 	}
 	databases := 1
-	if c.node.Undivided() {
+	if c.anyKeys() {
 		databases = database.Count
 	}
 	slow := c.server.slow

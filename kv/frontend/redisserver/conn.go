@@ -71,6 +71,8 @@ type conn struct {
 	replies   replies
 	turn      turn
 	multi     transaction
+	// fenced is nil until a reply is UNCERTAIN. Then it has the groups in which that command can no longer take effect.
+	fenced map[uint32]bool
 
 	replyFault *faultinject.Hit // applies to the next reply; see clientfaults.go
 	endOrder   func()           // set while the reply to RAFTKV.FAULT waits to be flushed

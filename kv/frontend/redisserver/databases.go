@@ -16,7 +16,8 @@ import (
 // strips the prefix from keys in replies.
 
 // errDivided refuses databases where groups share the slots. The first words are Redis's.
-const errDivided = " is not allowed in cluster mode: several groups share the keys of this cluster. Databases 1 to 15 are to be had in one that begins with 'raftkv up --groups 1'; here, begin the names of keys with a word of their own"
+const errDivided = " is not allowed in cluster mode: several groups share the keys of this cluster. " +
+	"Databases 1 to 15 are at the standalone port, from feature level 8 on, and in a cluster that begins with 'raftkv up --groups 1'"
 
 // errReservedPrefix keeps clients of database 0 from reaching keys of other databases.
 const errReservedPrefix kv.ReplyError = `ERR in database 0 no name of a key begins with "{\x00db1}" to "{\x00db15}": keys of other databases are stored so`
@@ -32,8 +33,10 @@ func noDatabases(node Node, subject string) kv.ReplyError {
 }
 
 // rewriteForDatabase returns a command with the prefix of database db on its keys, and its new encoding unless raw is
-// nil. It does not modify its arguments.
-func (s *Server) rewriteForDatabase(db int, spec *command.Spec, args [][]byte, raw []byte) (_ *command.Spec, _ [][]byte, _ []byte, err kv.ReplyError) {
+// nil. It does not modify its arguments. c is nil for a command without a connection.
+func (s *Server) rewriteForDatabase(c *conn, db int, spec *command.Spec, args [][]byte, raw []byte) (
+	_ *command.Spec, _ [][]byte, _ []byte, err kv.ReplyError,
+) {
 	if spec == once && len(command.OwnerOf(args)) > 0 { // only a node may name the user: see conn.withSessionOwner
 		return spec, args, raw, command.ErrOnceSeq
 	}
@@ -41,10 +44,10 @@ func (s *Server) rewriteForDatabase(db int, spec *command.Spec, args [][]byte, r
 	if db == 0 && !crosses && !slices.ContainsFunc(args, database.IsReserved) { // nearly always
 		return spec, args, raw, ""
 	}
-	switch undivided := s.node.Undivided(); {
-	case !undivided && db > 0 && (spec.Meant(args).OnKeys() || databaseWideCommands[spec.Name]):
+	switch databases := s.node.Undivided() || c != nil && c.spansGroups(); {
+	case !databases && db > 0 && (spec.Meant(args).OnKeys() || databaseWideCommands[spec.Name]):
 		return spec, args, raw, noDatabases(s.node, "database "+strconv.Itoa(db))
-	case !undivided:
+	case !databases:
 		crosses = false // refused where it is executed
 	}
 	out := slices.Clone(args)
@@ -167,7 +170,7 @@ func parseDatabase(arg []byte) (int, kv.ReplyError) {
 
 // selectable parses the argument of SELECT and checks that the database is available.
 func (c *conn) selectable(arg []byte) (db int, err kv.ReplyError) {
-	if db, err = parseDatabase(arg); err == "" && db > 0 && !c.node.Undivided() {
+	if db, err = parseDatabase(arg); err == "" && db > 0 && !c.anyKeys() {
 		err = noDatabases(c.node, "SELECT")
 	}
 	return db, err

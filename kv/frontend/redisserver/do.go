@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/security/access"
+	"raftkv/shard"
 )
 
 // Do executes one command on data without a connection, as for a client that has
@@ -29,7 +30,7 @@ func (s *Server) Do(ctx context.Context, args [][]byte) kv.Reply {
 	if !spec.IsData(args) {
 		return kv.ErrorReply("ERR '" + spec.Name + "' is not available here: use a Redis client")
 	}
-	spec, args, _, bad := s.rewriteForDatabase(0, spec, args, nil)
+	spec, args, _, bad := s.rewriteForDatabase(nil, 0, spec, args, nil)
 	if bad != "" {
 		return bad.Reply()
 	}
@@ -40,6 +41,9 @@ func (s *Server) Do(ctx context.Context, args [][]byte) kv.Reply {
 }
 
 func (s *Server) do(ctx context.Context, cmd command.Parsed) kv.Reply {
+	if cmd.Slot >= shard.Slots && !s.node.Undivided() {
+		return kv.ErrCrossSlot.Reply()
+	}
 	if err := s.admitSoon(cmd); err != "" {
 		return err.Reply()
 	}
@@ -68,7 +72,7 @@ func (s *Server) writeOne(g routing.Group, cmd command.Parsed) kv.Reply {
 // feature level of the command yet. All other commands are proxied to remote. That includes reads, so that they count
 // towards the leader's load and do not wait for a replica that lags.
 func (s *Server) Forward(ctx context.Context, local routing.Group, remote routing.RemoteGroup, args [][]byte) kv.Reply {
-	spec, args, _, bad := s.rewriteForDatabase(0, command.Lookup(args[0]), args, nil)
+	spec, args, _, bad := s.rewriteForDatabase(nil, 0, command.Lookup(args[0]), args, nil)
 	if bad != "" {
 		return bad.Reply()
 	}

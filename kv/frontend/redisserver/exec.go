@@ -28,6 +28,9 @@ import (
 // Commands that the connection answers itself, such as PUBLISH, run after the data commands, and only if those were
 // executed.
 
+// execAborted precedes the reason why a transaction was not executed.
+const execAborted kv.ReplyError = "EXECABORT Transaction discarded because of: "
+
 // exec serves EXEC.
 func exec(c *conn, _ [][]byte) kv.Reply {
 	t, err := c.takeTransaction()
@@ -49,10 +52,10 @@ func (c *conn) takeTransaction() (*transaction, kv.ReplyError) {
 	}
 	for _, q := range t.queue { // the user may have lost rights since
 		if err := c.denied(q.Parsed); err != "" {
-			return nil, "EXECABORT Transaction discarded because of: " + err
+			return nil, execAborted + err
 		}
 	}
-	if slices.ContainsFunc(t.queue, func(q *queued) bool { return q.db > 0 }) && !c.node.Undivided() {
+	if slices.ContainsFunc(t.queue, func(q *queued) bool { return q.db > 0 }) && !c.anyKeys() {
 		return nil, "EXECABORT Transaction discarded because of: the cluster was divided meanwhile, and has one database now"
 	}
 	return &t, ""
@@ -116,9 +119,24 @@ func (c *conn) executeTransaction(t *transaction) kv.Reply {
 		}
 		slot, keys = wants.slot, wants.keys
 	}
-	if slot >= shard.Slots && !c.node.Undivided() {
-		return kv.ErrCrossSlot.Reply()
+	if err := c.checkSlots(slot); err != "" {
+		return err.Reply()
 	}
+	if c.divided(slot) {
+		if !c.spansGroups() || !c.inOneGroup(keys) {
+			return c.executeAcross(t, keys)
+		}
+		slot = shard.First(slot)
+	}
+	r := c.executeInGroup(t, slot, keys)
+	if c.needsCoordinator(&r) {
+		return c.executeAcross(t, keys)
+	}
+	return r
+}
+
+// executeInGroup is executeTransaction in the group of slot. It fails with kv.ErrCrossSlot if a key is in another one.
+func (c *conn) executeInGroup(t *transaction, slot uint16, keys [][]byte) kv.Reply {
 	r := c.localOrRemote(slot, func() kv.Reply { return c.executeLocal(t, slot, keys) }, func(to routing.RemoteGroup) kv.Reply { return c.execRemote(to, t) })
 	if !t.mayWrite() { // it may have shared an entry with writes
 		r = makeDefinite(r, kv.ErrNoLeader)
@@ -127,7 +145,7 @@ func (c *conn) executeTransaction(t *transaction) kv.Reply {
 }
 
 func (t *transaction) mayWrite() bool {
-	return slices.ContainsFunc(t.queue, func(q *queued) bool { return mayWrite(q.Spec) })
+	return !t.readOnly && slices.ContainsFunc(t.queue, func(q *queued) bool { return mayWrite(q.Spec) })
 }
 
 // dataCommands returns the queued commands that a group executes.
@@ -185,10 +203,13 @@ func (c *conn) proposeTransaction(slot uint16, keys [][]byte, raw []byte, weight
 	return c.router.UntilServed(slot, func(g routing.Group) kv.Reply {
 		for _, q := range onData { // some may have been queued as reads while another node led
 			if err := tooEarly(g, q.Parsed, true); err != "" {
-				return ("EXECABORT Transaction discarded because of: " + err).Reply()
+				return (execAborted + err).Reply()
 			}
 		}
 		r := routing.ProposeWeighted(g, c.author(), weight, raw) // versions differ between groups: a watched slot that moved aborts
+		if home, _ := command.HomeOf(keys); r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrUnserved && c.divided(home) {
+			return kv.ErrCrossSlot.Reply() // another slot than the first may have moved
+		}
 		c.countExec(g, slot, onData, &r)
 		return r
 	})
@@ -243,14 +264,14 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 	out, start := kv.Reply{Kind: kv.Array}, time.Now()
 	replies, most := limits.NewReplyMemory(), limits.MaxReplyMemory
 	if on != nil {
-		most = min(most, int(on.Group().Limits().Reply))
+		most = min(most, int(on.Limits().Reply))
 	}
 	for _, q := range commands {
 		c.turn.worker.Yield()
 		if time.Since(start) > script.MaxTime+time.Duration(on.UsedKeys())*script.TimePerKey {
 			return kv.Reply{}, errLongTransaction
 		}
-		r, err := c.executeQueued(on, q)
+		r, err := c.executeQueued(on, q, len(commands) == 1)
 		if err != nil {
 			return kv.Reply{}, err
 		}
@@ -263,8 +284,8 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 }
 
 // executeQueued runs one command of a transaction. The command's own error becomes its reply and does not roll back the
-// others. A returned error aborts the whole transaction.
-func (c *conn) executeQueued(on *txn.Workspace, q *queued) (kv.Reply, error) {
+// others. A returned error aborts the whole transaction. alone says that there is no other command.
+func (c *conn) executeQueued(on *txn.Workspace, q *queued, alone bool) (kv.Reply, error) {
 	if txn.IsKeyspaceCommand(q.Spec) {
 		return onAllKeys(on, q.db, q.Spec, q.Args)
 	}
@@ -278,6 +299,9 @@ func (c *conn) executeQueued(on *txn.Workspace, q *queued) (kv.Reply, error) {
 	r, failed, err := on.Attempt(call.run)
 	if call.usesReserve && !failed && on != nil { // this node has admitted the other commands
 		on.MarkWorker()
+	}
+	if alone {
+		call.mark(on, !failed && err == nil)
 	}
 	if q.published = call.published; failed {
 		q.published = nil

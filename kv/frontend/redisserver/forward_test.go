@@ -266,6 +266,7 @@ func TestWriteOutlivesItsReplica(t *testing.T) {
 // expiringFence is valid until a proposal asks.
 type expiringFence struct{ node *routedNode }
 
+func (expiringFence) Group() uint32                        { return 1 }
 func (expiringFence) Confirm(context.Context, uint64) bool { return false }
 
 func (f expiringFence) Valid() bool {

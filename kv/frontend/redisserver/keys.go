@@ -47,7 +47,8 @@ func search(c *conn, args [][]byte) kv.Reply {
 }
 
 // onlyUndivided is why scripts and transactions refuse commands on all keys.
-const onlyUndivided = ": several groups share the keys of this cluster. It can in one that begins with 'raftkv up --groups 1'"
+const onlyUndivided = ": several groups share the keys of this cluster. " +
+	"It can at the standalone port, from feature level 8 on, and in a cluster that begins with 'raftkv up --groups 1'"
 
 // onAllKeys executes a command on all keys for a script or a transaction, which may have no workspace yet.
 func onAllKeys(on *txn.Workspace, db int, spec *command.Spec, args [][]byte) (kv.Reply, error) {
@@ -65,7 +66,7 @@ func flush(c *conn, args [][]byte) kv.Reply {
 	if len(args) > 2 || len(args) == 2 && !command.Is(args[1], "sync") && !command.Is(args[1], "async") {
 		return command.ErrSyntax.Reply()
 	}
-	if command.Lookup(args[0]).Name == "flushdb" && c.node.Undivided() {
+	if command.Lookup(args[0]).Name == "flushdb" && (c.node.Undivided() || c.server.hasTransactions()) {
 		return c.keys.FlushDatabase(c.db)
 	}
 	return c.keys.Flush(args)

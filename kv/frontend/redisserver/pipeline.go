@@ -207,6 +207,9 @@ func (c *conn) nextJobReply() kv.Reply {
 	}
 	r := q.results[0]
 	q.results[0], q.results = kv.Reply{}, q.results[1:]
+	if c.needsCoordinator(&r) { // it has used a key of another group, and no later job has run
+		return j.alone()
+	}
 	return j.finish(r)
 }
 

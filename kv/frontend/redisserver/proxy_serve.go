@@ -19,6 +19,7 @@ import (
 	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/security/access"
+	"raftkv/shard"
 )
 
 // Request forwarding for groups without a local replica: the leader's side. See proxy_send.go for the sender.
@@ -194,10 +195,14 @@ func (c *conn) execProxied(t *transaction) kv.Reply {
 	for _, q := range t.queue {
 		// Admission depends on the leader's memory.
 		if err := cmp.Or(c.server.admitSoon(q.Parsed), c.server.admitGrowth(t, q.Parsed)); err != "" {
-			return ("EXECABORT Transaction discarded because of: " + err).Reply()
+			return (execAborted + err).Reply()
 		}
 	}
-	r := c.executeTransaction(t)
+	execute := c.executeTransaction
+	if f := c.proxy.fence; f != nil && f.Group() == shard.Controller {
+		execute = c.coordinateProxied
+	}
+	r := execute(t)
 	if r.Kind == kv.Array {
 		for _, q := range t.queue {
 			c.publishAll(q.published)

@@ -3,6 +3,7 @@ package redisserver
 import (
 	"context"
 	"slices"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
@@ -12,6 +13,7 @@ import (
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 )
 
@@ -37,10 +39,13 @@ const errLargeReplies kv.ReplyError = "BUSY other clients have not yet read thei
 // readBatch is the state of a run's current batch of reads.
 type readBatch struct {
 	replyBytes int64
-	largeNext  bool // the next read has a large reply
+	largeNext  bool       // the next read has a large reply
+	locks      *fsm.Locks // the next read must wait for them
 }
 
-func (b *readBatch) ended() bool { return b.largeNext || b.replyBytes >= BatchReplies }
+func (b *readBatch) ended() bool {
+	return b.largeNext || b.locks != nil || b.replyBytes >= BatchReplies
+}
 
 // execute runs the next batch of reads, or the next large one.
 func (r *run) execute(c *conn) {
@@ -64,6 +69,7 @@ func (r *run) execute(c *conn) {
 // readAll is execute after the read index. It takes the state's lock once for all reads between two long ones.
 func (r *run) readAll(c *conn) {
 	now := r.group.Now().UnixMilli()
+	var deadline time.Time // for locks
 	for len(r.replies) < len(r.reads) && !r.batch.ended() {
 		if read := r.reads[len(r.replies)]; limits.Long(read) {
 			c.turn.worker.Yield()
@@ -77,6 +83,14 @@ func (r *run) readAll(c *conn) {
 			w.add(r)
 			w.execute()
 		})
+		if locks := r.batch.locks; locks != nil { // the read index stays valid
+			if r.batch.locks = nil; deadline.IsZero() {
+				deadline = time.Now().Add(fsm.LockTimeout)
+			}
+			if locks.Wait(c.server.ctx, deadline) != "" || time.Now().After(deadline) {
+				r.failReads(kv.ErrLocked.Reply())
+			}
+		}
 	}
 }
 
@@ -153,6 +167,10 @@ func (w *readWindow) execute() {
 		read := &r.reads[len(r.replies)]
 		if !r.group.Serves(read.Slot) { // it has moved away since the command came
 			r.replies = append(r.replies, kv.ErrUnserved.Reply())
+			continue
+		}
+		if locks := r.group.Locks(); locks.Has(read.Slot) {
+			r.batch.locks = locks
 			continue
 		}
 		w.ctx.Hint = found[i]

@@ -107,12 +107,27 @@ func (x *scriptCall) runAlone(cmd command.Parsed) kv.Reply {
 			return x.finish(r)
 		}
 		slot, keys = wants.slot, wants.keys
-	case slot >= shard.Slots && !c.node.Undivided():
-		return kv.ErrCrossSlot.Reply()
+	case c.checkSlots(slot) != "":
+		return c.checkSlots(slot).Reply()
 	default:
 		c.server.HotKeys.Observe(keys[0])
 	}
-	return c.localOrProxied(slot, cmd.Args, func() kv.Reply { return x.finish(x.runOnSlot(slot, keys)) })
+	if c.divided(slot) {
+		if !c.spansGroups() || !c.inOneGroup(keys) {
+			return x.runAcross(cmd, keys)
+		}
+		slot = shard.First(slot)
+	}
+	returned := false // the error is the script's own reply, and its writes have committed
+	r := c.localOrProxied(slot, cmd.Args, func() kv.Reply {
+		r := x.runOnSlot(slot, keys)
+		returned = r.Kind != kv.Error
+		return x.finish(r)
+	})
+	if !returned && c.needsCoordinator(&r) {
+		return x.runAcross(cmd, keys)
+	}
+	return r
 }
 
 // scriptCall parses the arguments of EVAL or one of its variants, for a client in database db.
@@ -148,17 +163,22 @@ func (c *conn) scriptCall(db int, cmd command.Parsed) (*scriptCall, kv.ReplyErro
 // script's writes commit; an unwrapped error means that the run failed.
 func (x *scriptCall) runStandalone(on *txn.Workspace) (kv.Reply, error) {
 	x.published = nil
-	if on != nil && x.script.Flags.AllowOOM {
-		on.MarkEssential()
-	}
 	r, err := x.run(on)
-	if err == nil && on != nil && x.role == worker {
-		on.MarkWorker()
-	}
+	x.mark(on, err == nil)
 	if x.wrapped = err == nil && r.Kind == kv.Error; x.wrapped {
 		r = kv.ArrayReply(r)
 	}
 	return r, err
+}
+
+// mark declares the limits that a job may exceed if it is only this script. on may be nil.
+func (x *scriptCall) mark(on *txn.Workspace, succeeded bool) {
+	if on != nil && x.script.Flags.AllowOOM {
+		on.MarkEssential()
+	}
+	if on != nil && succeeded && x.role == worker {
+		on.MarkWorker()
+	}
 }
 
 // finish unwraps the reply of runStandalone and publishes the script's messages, unless the run failed.
@@ -309,7 +329,7 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 // execute is Call for a command whose arity has been checked.
 func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error) {
 	x.conn.server.feedMonitors(x.db, "lua", spec, args)
-	spec, args, _, bad := x.conn.server.rewriteForDatabase(x.db, spec, args, nil)
+	spec, args, _, bad := x.conn.server.rewriteForDatabase(x.conn, x.db, spec, args, nil)
 	if bad != "" {
 		return bad.Reply(), nil
 	}
@@ -333,7 +353,7 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	case spec.NoScript():
 		return kv.ErrorReply("ERR This Redis command is not allowed from script"), nil
 	case txn.IsKeyspaceCommand(spec):
-		if !x.conn.node.Undivided() {
+		if !x.conn.anyKeys() {
 			return kv.ErrorReply("ERR '" + spec.Name + "' cannot be used in a script" + onlyUndivided), nil
 		}
 	case !introspectionCommands[spec.Name] && (!spec.OnStore || spec.FirstKey == 0):
@@ -364,12 +384,12 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 			err, x.usesReserve = "", true
 		}
 	}
-	switch {
-	case err != "" && err != kv.ErrCrossSlot:
+	switch crosses := x.conn.checkSlots(cmd.Slot) != ""; {
+	case !crosses && err != "":
 		return err.Reply(), nil
-	case err == "" && x.workspace == nil:
+	case !crosses && x.workspace == nil:
 		return kv.Reply{}, undeclaredKeysError{cmd.Slot, cloned(cmd.Keys)}
-	case err != "" || !x.workspace.CoversSlot(cmd.Slot):
+	case crosses || !x.workspace.CoversSlot(cmd.Slot) && !x.conn.spansGroups():
 		return kv.ErrorReply("ERR Script attempted to access a non local key in a cluster node"), nil
 	}
 	if err := tooEarly(x.workspace.Group(), cmd, spec.Level >= fsm.CollectionsLevel); err != "" {

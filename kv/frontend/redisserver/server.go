@@ -24,6 +24,7 @@ import (
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/script"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/security/access"
@@ -70,6 +71,12 @@ type Options struct {
 	Tracking   *tracking.Table  // is told of what changes; nil: of nothing
 	Blocked    *blocking.Queues // likewise
 
+	// Cluster lets clients of the standalone port use keys of several groups together; nil: they cannot. For Limits and
+	// OnPhase see txn.Options.
+	Cluster txn.Cluster
+	Limits  func() execute.Usage
+	OnPhase func(txn.Phase)
+
 	ClientFaults *faultinject.Set // nil: faults are not enabled
 
 	// NoEventLoops gives each connection a goroutine, as on systems without epoll.
@@ -111,6 +118,7 @@ type Server struct {
 	// have asked; 0: all have one.
 	unsettled    atomic.Int64
 	txns         *txn.Runner
+	coordinator  *txn.Coordinator
 	largeReplies *semaphore.Weighted // see reads.go
 	sizes        limits.Sizes
 	inboxes      inbox.Bounds
@@ -178,7 +186,11 @@ func New(node Node, opts Options) *Server {
 	s.sizes = limits.Sizes{MaxKey: opts.MaxKey, MaxValue: opts.MaxValue, MaxCommand: opts.MaxCommand}
 	s.inboxes.MaxValue, s.inboxes.MaxAhead = opts.MaxValue, opts.MaxAhead
 	s.largeReplies = semaphore.NewWeighted(largeShares)
-	s.txns = txn.NewRunner(ctx, txn.Options{Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply})
+	s.txns = txn.NewRunner(ctx, txn.Options{
+		Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply,
+		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase,
+	})
+	s.coordinator = txn.NewCoordinator(s.txns)
 	s.SetMaxClients(opts.MaxClients)
 	return s
 }
@@ -320,6 +332,6 @@ func (s *Server) Close() {
 		}
 	}
 	s.wait.Wait()
-	s.txns.Wait()
+	s.coordinator.Wait()
 	s.hub.Close()
 }

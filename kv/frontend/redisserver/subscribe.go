@@ -11,7 +11,6 @@ import (
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
-	"raftkv/shard"
 )
 
 // checkSubscribedMode refuses most commands of a RESP2 subscriber, which cannot distinguish replies from messages.
@@ -37,8 +36,8 @@ func subscribe(c *conn, a [][]byte) kv.Reply {
 	if len(a)-1+c.hears[t] > pubsub.MaxSubscriptions {
 		return kv.ErrorReply(fmt.Sprintf("ERR a client may listen to %d names, and this would be more", pubsub.MaxSubscriptions))
 	}
-	if cmd.Slot >= shard.Slots && !c.node.Undivided() {
-		return kv.ErrCrossSlot.Reply()
+	if err := c.checkSlots(cmd.Slot); err != "" {
+		return err.Reply()
 	}
 	var last kv.Reply
 	for i, what := range a[1:] {

@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"raftkv/kv"
@@ -125,7 +126,11 @@ func (c *conn) invalidateStale(keys [][]byte) {
 		c.holdPushes() // until the reply has gone
 	}
 	stale := c.tracked.reader.Stale(keys)
-	if route := c.node.Route(shard.Slot(keys[0])); !c.readonly && !(route.Leader && route.Group.Serving()) {
+	follows := func(key []byte) bool {
+		route := c.node.Route(shard.Slot(key))
+		return !route.Leader || !route.Group.Serving()
+	}
+	if !c.readonly && slices.ContainsFunc(keys, follows) {
 		// A follower learns of a change later than the leader's clients do, so its replies must not be cached.
 		stale = keys
 	}

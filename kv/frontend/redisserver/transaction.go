@@ -26,6 +26,10 @@ type transaction struct {
 	watched map[string]bool // their keys
 	missing []missing       // of the watched keys
 	db      int             // that was selected before MULTI
+
+	// For a command that is executed as a transaction (across.go):
+	readOnly  bool        // it is a script that must not write
+	abandoned func() bool // if set and true, it must not commit; any goroutine may call it
 }
 
 // missing is a watched key that was not there, with its store.Store.DeleteMark. The log does not tell whether it has come
@@ -77,12 +81,18 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 		c.turn.settle() // pending commands may free memory, must not wait for this one's slot, and must not see its SELECT
 	}
 	switch all := txn.IsKeyspaceCommand(spec); {
-	case all && !c.node.Undivided():
+	case all && !c.anyKeys():
 		return c.refuse(spec, kv.ReplyError("ERR '"+spec.Name+"' cannot be used in a transaction"+onlyUndivided))
 	case !all && !transactional(spec):
 		return c.refuse(spec, kv.ReplyError("ERR '"+spec.Name+"' cannot be used in a transaction"))
 	}
-	err := c.server.admitSoon(cmd)
+	err := c.checkSlots(slot)
+	if err == "" {
+		err = c.server.admitSoon(cmd)
+	}
+	if c.divided(slot) {
+		slot = shard.First(slot)
+	}
 	if err == "" && len(cmd.Keys) > 0 {
 		switch route := c.router.Resolve(slot); {
 		case route.Leader:
@@ -192,8 +202,11 @@ func watchForExec(c *conn, args [][]byte) kv.Reply {
 // that another node can give it.
 func (c *conn) marks(args [][]byte) kv.Reply {
 	slot, _ := command.HomeOf(args[1:])
-	if slot >= shard.Slots && !c.node.Undivided() {
-		return kv.ErrCrossSlot.Reply()
+	if err := c.checkSlots(slot); err != "" {
+		return err.Reply()
+	}
+	if c.divided(slot) {
+		return c.marksAcross(args)
 	}
 	look := func(g routing.Group) kv.Reply {
 		out := kv.ArrayReply()

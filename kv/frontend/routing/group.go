@@ -9,6 +9,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 	"raftkv/shard/heat"
@@ -31,6 +32,8 @@ type Group interface {
 	Limits() execute.Usage
 	// Serves reports whether the group serves slot. Slots migrate, so the result holds for a read only inside View.
 	Serves(slot uint16) bool
+	// Locks returns the locks of a transaction across groups, or nil. Readers must check them inside View.
+	Locks() *fsm.Locks
 	// View runs fn under the state's read lock.
 	View(fn func(*store.Store))
 	// Now returns the group's time, for replies that depend on it.

@@ -22,6 +22,8 @@ type RemoteGroup interface {
 // Fence decides whether a forwarded request may still take effect; package slottable has the fencing rules. Its methods
 // may be called from any goroutine.
 type Fence interface {
+	// Group returns the group to whose leader the request was sent. Group 0 stands for the coordinator.
+	Group() uint32
 	// Valid returns false if a later command of the same client may have been executed. Once false, it stays false.
 	Valid() bool
 	// Confirm asks the forwarding node whether the client of a blocking command is still connected. If the answer is

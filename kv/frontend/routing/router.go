@@ -124,13 +124,13 @@ func (r *Router) Redirect(route Route, slot uint16) kv.ReplyError {
 	return kv.Moved(shard.First(slot), addr)
 }
 
-// Retryable reports whether r is a definite error caused by a routing change: the slot has moved, the replica is not
-// the leader or not ready, or it is closing.
+// Retryable reports whether r is a definite error caused by a routing change: the slot has moved or is locked, the
+// replica is not the leader or not ready, or it is closing.
 func Retryable(r *kv.Reply) bool { return r.Kind == kv.Error && retryable(r) }
 
 func retryable(r *kv.Reply) bool {
 	err := kv.ReplyError(r.Str)
-	return err == kv.ErrUnserved || err == kv.ErrNoLeader || err == kv.ErrNotReady || err == kv.ErrClosing
+	return err == kv.ErrUnserved || err == kv.ErrNoLeader || err == kv.ErrNotReady || err == kv.ErrClosing || err == kv.ErrLocked
 }
 
 func unserved(r *kv.Reply) bool { return kv.ReplyError(r.Str) == kv.ErrUnserved }

@@ -89,7 +89,7 @@ func (ro *Routes) ServeFenced(ctx context.Context, payload []byte, serve func(f 
 		return nil, errors.New("a forwarded request is cut off")
 	}
 	g := ro.Cluster.Group(h.group)
-	if g == nil || g.ID() == shard.Controller {
+	if g == nil {
 		return nil, routing.ErrUndelivered
 	}
 	for until := time.Now().Add(routing.HandoverTimeout); g.Settling() && ctx.Err() == nil && time.Now().Before(until); {
@@ -163,6 +163,9 @@ type Fence struct {
 }
 
 var _ routing.Fence = (*Fence)(nil)
+
+// Group implements routing.Fence.
+func (f *Fence) Group() uint32 { return f.header.group }
 
 // Valid implements routing.Fence.
 func (f *Fence) Valid() bool {

@@ -153,7 +153,7 @@ func (mgr *Manager) holdSnapshot(ctx context.Context, id uint32) (a listResponse
 	if g == nil || !known {
 		return a, kv.ErrNoLeader
 	}
-	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
+	if err := g.ReadIndex(ctx, group.Resolved); err != nil {
 		return a, err
 	}
 	l := heard.(*observer)

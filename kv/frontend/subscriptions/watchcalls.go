@@ -110,7 +110,7 @@ func (mgr *Manager) ServeState(ctx context.Context, payload []byte) ([]byte, err
 		gave := g.State().MovedOut(*r.Gave)
 		return json.Marshal(stateResponse{At: changelog.EndOf(g.State().LastEffect()), Gave: gave})
 	}
-	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
+	if err := g.ReadIndex(ctx, group.Resolved); err != nil {
 		return nil, err
 	}
 	if !g.State().Log().Enabled() {

@@ -72,5 +72,5 @@ type watchedGroup struct {
 }
 
 func (g watchedGroup) ReadIndex(ctx context.Context) error {
-	return g.group.ReadIndex(ctx, group.Linearizable)
+	return g.group.ReadIndex(ctx, group.Resolved)
 }

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"errors"
 	"time"
 
 	"raftkv/kv"
@@ -89,6 +90,9 @@ func (p *Workspace) runNext(run Job) (reply kv.Reply, kept bool, err error) {
 	mustWait := func() bool { return p.marks.isolated && p.completed > 0 }
 	reply, _, err = p.Attempt(func(*Workspace) (kv.Reply, error) {
 		reply, err := run(p)
+		if abort, ok := errors.AsType[abortError](err); ok {
+			err, p.fetchErr = abort.reply, nil
+		}
 		if err == nil && mustWait() {
 			err = errNotFirst
 		}

@@ -95,7 +95,7 @@ func (p *Workspace) guardHashExpiry(spec *command.Spec, keys [][]byte) {
 // noteExpired is execute.Ctx.OnExpiredField. It logs an HDEL for a field that has expired by the workspace's clock but
 // not yet by the state's.
 func (p *Workspace) noteExpired(key, field []byte, at int64) {
-	if at > p.readAt {
+	if at > p.readAt || p.groups != nil { // readAt may be another group's
 		p.commands = append(p.commands, [][]byte{[]byte("HDEL"), bytes.Clone(key), bytes.Clone(field)})
 		p.size += len(key) + len(field)
 	}
@@ -114,7 +114,7 @@ func (p *Workspace) timeIndependentCommands() [][][]byte {
 			last = append(last, expireAt(c.key, is.ExpireAt))
 		}
 	}
-	if len(p.commands) == 0 {
+	if len(p.commands) == 0 && p.groups == nil {
 		return last
 	}
 	return append(append(first, p.commands...), last...)

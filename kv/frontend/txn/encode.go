@@ -27,28 +27,15 @@ func (p *Workspace) errSize(bytes int) kv.ReplyError {
 // encodeTransaction returns the command to propose: the read set as preconditions, then the writes. It returns nil if
 // nothing was written.
 func (p *Workspace) encodeTransaction(limit int) ([]byte, error) {
+	commands, err := p.effects(limit)
+	if len(commands) == 0 {
+		return nil, err
+	}
 	var watches []command.Watch
-	var commands [][][]byte
 	for _, c := range p.readSet {
 		watches = append(watches, c.precondition())
-		if !p.logsCommands && p.written(c) {
-			commands = append(commands, p.effect(c))
-		}
 	}
-	if p.logsCommands {
-		if commands = p.timeIndependentCommands(); p.keyBytes+p.size > limit {
-			return nil, tooLargeError{p.errSize(p.keyBytes + p.size)}
-		}
-	}
-	if len(commands) == 0 {
-		return nil, nil
-	}
-	if p.ctx.ValidUntil != 0 {
-		watches = append(watches, command.Watch{Key: p.readSet[0].key, Mark: uint64(p.ctx.ValidUntil), Of: command.OfClock}) //nolint:gosec // a time to come
-	}
-	if p.logsCommands && p.ctx.Level >= agreed.BoundsLevel {
-		watches = command.AppendNeeds(watches, p.readSet[0].key, p.usage.Data, p.usage.Reply)
-	}
+	watches = p.appendPreconditions(watches, true)
 	if err := limits.CheckLoggedArgs(p.ctx.Level, watches, commands); err != "" {
 		return nil, tooLargeError{err}
 	}
@@ -57,6 +44,40 @@ func (p *Workspace) encodeTransaction(limit int) ([]byte, error) {
 		return nil, tooLargeError{p.errSize(len(raw))}
 	}
 	return raw, nil
+}
+
+// effects returns the commands that the replicas execute.
+func (p *Workspace) effects(limit int) (commands [][][]byte, err error) {
+	if p.logsCommands {
+		if p.keyBytes+p.size > limit {
+			return nil, tooLargeError{p.errSize(p.keyBytes + p.size)}
+		}
+		return p.timeIndependentCommands(), nil
+	}
+	size := p.keyBytes
+	for _, c := range p.readSet {
+		if p.written(c) {
+			commands = append(commands, p.effect(c))
+			size += limits.Size(commands[len(commands)-1], 0)
+		}
+	}
+	if p.groups != nil && size > limit {
+		return nil, tooLargeError{p.errSize(size)}
+	}
+	return commands, nil
+}
+
+// appendPreconditions adds the conditions on time and memory to those on the keys of one group.
+func (p *Workspace) appendPreconditions(watches []command.Watch, writes bool) []command.Watch {
+	key := watches[0].Key
+	if p.ctx.ValidUntil != 0 {
+		until := uint64(p.ctx.ValidUntil) //nolint:gosec // a time to come
+		watches = append(watches, command.Watch{Key: key, Mark: until, Of: command.OfClock})
+	}
+	if writes && p.logsCommands && p.ctx.Level >= agreed.BoundsLevel {
+		watches = command.AppendNeeds(watches, key, p.usage.Data, p.usage.Reply)
+	}
+	return watches
 }
 
 // precondition returns the check that validates the key. A hash with expiring fields is checked by version unless the

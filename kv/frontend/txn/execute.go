@@ -11,6 +11,7 @@ import (
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
 )
 
 // This file executes commands in a workspace, and records them for the log.
@@ -23,6 +24,15 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 	}
 	if err := p.Fetch(keys); err != nil {
 		return kv.Reply{}, err
+	}
+	var before map[string]uint64
+	switch {
+	case !spec.Write() || cmd.Slot < shard.Slots && p.groups == nil:
+	case p.needsSplit(cmd):
+		before = p.versionsOf(keys)
+	case p.groups == nil && len(spec.Patterns(args)) > 0 && !p.group.Serves(cmd.Slot): // the state machine would refuse it
+		p.Isolate()
+		return kv.Reply{}, errOtherGroup
 	}
 	var was store.Item
 	if loggedByOutcome[spec.Name] {
@@ -50,17 +60,26 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 		p.usage = p.usage.Add(p.ctx.Used)
 	}
 	p.logsCommands = p.logsCommands || p.ctx.Store.Collections() > 0 || spec.Level >= fsm.CollectionsLevel
-	if spec.Write() && reply.Kind != kv.Error {
-		if args = p.commandToLog(spec, args, &reply, was); args == nil {
-			return reply, nil
-		}
-		if p.size += limits.Size(args, 0); p.keyBytes+p.size <= p.maxSize {
-			p.commands = append(p.commands, args)
-		} else if p.logsCommands {
-			return kv.Reply{}, tooLargeError{p.errSize(p.keyBytes + p.size)}
-		}
+	switch {
+	case !spec.Write() || reply.Kind == kv.Error:
+		return reply, nil
+	case before != nil:
+		return reply, p.logSplit(cmd, &reply, before)
 	}
-	return reply, nil
+	return reply, p.logCommand(p.commandToLog(spec, args, &reply, was))
+}
+
+// logCommand records a command for the log, unless it is nil.
+func (p *Workspace) logCommand(args [][]byte) error {
+	if args == nil {
+		return nil
+	}
+	if p.size += limits.Size(args, 0); p.keyBytes+p.size <= p.maxSize {
+		p.commands = append(p.commands, args)
+	} else if p.logsCommands {
+		return tooLargeError{p.errSize(p.keyBytes + p.size)}
+	}
+	return nil
 }
 
 // fetchAborted is the panic value that unwinds a command when a B-tree node cannot be fetched. run recovers it.
@@ -100,6 +119,10 @@ func (p *Workspace) commandToLog(spec *command.Spec, args [][]byte, reply *kv.Re
 			return nil // nothing was popped
 		}
 	}
+	return cloneArgs(args)
+}
+
+func cloneArgs(args [][]byte) [][]byte {
 	out := slices.Clone(args)
 	for i, a := range args {
 		out[i] = bytes.Clone(a)
@@ -136,5 +159,5 @@ func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
 // AsJobError reports whether err is the job's own failure, which becomes its reply. Any other error invalidates the
 // whole workspace.
 func AsJobError(err error) (own kv.ReplyError, ok bool) {
-	return own, errors.As(err, &own) && own != kv.ErrUnserved
+	return own, errors.As(err, &own) && own != kv.ErrUnserved && own != kv.ErrLocked
 }

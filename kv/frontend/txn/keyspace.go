@@ -1,7 +1,10 @@
 package txn
 
 import (
+	"cmp"
+	"context"
 	"slices"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/keyspace"
@@ -10,10 +13,11 @@ import (
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 )
 
-// Keyspace commands (KEYS, SCAN, DBSIZE, FLUSHDB, FLUSHALL) see the group's state overlaid with the workspace. Only the
+// Keyspace commands (KEYS, SCAN, DBSIZE, FLUSHDB, FLUSHALL) see the state of the groups overlaid with the workspace. Only the
 // read set is validated, because validating the set of all keys would conflict with every writer of the group. So
 // phantoms are possible: a key that another client adds or removes meanwhile may or may not be seen, as in a plain
 // SCAN.
@@ -30,7 +34,8 @@ func IsKeyspaceCommand(spec *command.Spec) bool {
 // ExecuteOnKeyspace runs a keyspace command in database db.
 func (p *Workspace) ExecuteOnKeyspace(db int, spec *command.Spec, args [][]byte) (kv.Reply, error) {
 	if p.slot < shard.Slots {
-		return kv.Reply{}, kv.ErrCrossSlot // the cluster was divided meanwhile
+		p.Isolate()
+		return kv.Reply{}, errOtherGroup
 	}
 	switch spec.Name {
 	case "dbsize":
@@ -54,10 +59,15 @@ func (p *Workspace) ExecuteOnKeyspace(db int, spec *command.Spec, args [][]byte)
 // dbSize answers DBSIZE.
 func (p *Workspace) dbSize(db int) (_ kv.Reply, err error) {
 	n := 0
-	p.group.View(func(st *store.Store) {
-		n, _ = st.Database(db)
-		err = p.validateAndRead(st, nil)
-	})
+	if p.groups == nil {
+		err = p.view(nil, func(st *store.Store) { n, _ = st.Database(db) })
+	} else {
+		var sizes []kv.Reply
+		sizes, err = p.queryGroups(keyspaceQuery{Database: db})
+		for _, size := range sizes {
+			n += int(size.Int)
+		}
+	}
 	if err != nil {
 		return kv.Reply{}, err
 	}
@@ -77,10 +87,33 @@ func (p *Workspace) answerSearch(spec *command.Spec, args [][]byte) (reply kv.Re
 	} else {
 		reply = keyspace.Scan(args, p.search)
 	}
-	if routing.Retryable(&reply) {
-		return kv.Reply{}, kv.ErrUnserved
+	return reply, searchFailure(&reply)
+}
+
+// searchFailure returns the error with which the job must start over after a search, or nil.
+func searchFailure(r *kv.Reply) error {
+	switch {
+	case routing.IsUndelivered(r):
+		return errUnavailable
+	case routing.Retryable(r):
+		return kv.ErrUnserved
 	}
-	return reply, nil
+	return nil
+}
+
+// searchState executes KEYS or SCAN on the state of the group, or of all groups.
+func (p *Workspace) searchState(args [][]byte) kv.Reply {
+	if p.groups == nil {
+		if err := p.group.Locks().Wait(context.Background(), time.Now().Add(fsm.LockTimeout)); err != "" {
+			return err.Reply()
+		}
+		return keyspace.SearchPart(p.group, []shard.Range{shard.All}, args)
+	}
+	pages, err := p.queryGroups(keyspaceQuery{Search: args})
+	if err != nil {
+		return errorOf(err).Reply()
+	}
+	return keyspace.MergePages(args, pages)
 }
 
 // search executes KEYS, or a SCAN whose cursors are store positions.
@@ -90,7 +123,7 @@ func (p *Workspace) search(args [][]byte) kv.Reply {
 		return bad.Reply()
 	}
 	prefix, spec := database.Prefix(s.Database()), command.Lookup(args[0])
-	reply := keyspace.SearchPart(p.group, []shard.Range{shard.All}, args)
+	reply := p.searchState(args)
 	if reply.Kind == kv.Error || p.ctx.Store == nil {
 		return reply
 	}
@@ -128,7 +161,7 @@ func (p *Workspace) flushDatabase(db int) error {
 	for more := true; more; {
 		page := p.search(scan)
 		if page.Kind == kv.Error {
-			return kv.ReplyError(page.Str)
+			return cmp.Or[error](searchFailure(&page), kv.ReplyError(page.Str))
 		}
 		del := [][]byte{[]byte("DEL")}
 		for _, name := range page.Elems[1].Elems {

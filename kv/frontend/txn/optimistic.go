@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
@@ -55,6 +56,11 @@ type Options struct {
 	limits.Sizes
 	// OnReply is called for statistics with the reply of each completed job, and the time at which it arrived.
 	OnReply func(group uint32, write bool, r *kv.Reply, start time.Time)
+
+	// These are for jobs on several groups.
+	Cluster Cluster
+	Limits  func() execute.Usage // of a workspace, by this node's memory
+	OnPhase func(Phase)          // may be nil; tests inject faults with it
 }
 
 // Runner runs the jobs of a server under optimistic concurrency control. It is safe for concurrent use.

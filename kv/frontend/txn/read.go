@@ -43,7 +43,7 @@ func (r *Runner) Read(g routing.Group, slot uint16, run Job) kv.Reply {
 			return reply
 		}
 		if !errors.Is(err, errConflict) {
-			return routing.ErrorOf(err).Reply()
+			return errorOf(err).Reply()
 		}
 	}
 	return ErrTooManyConflicts.Reply()

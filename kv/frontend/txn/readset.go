@@ -2,14 +2,18 @@ package txn
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
+	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 )
 
@@ -19,6 +23,7 @@ import (
 type readEntry struct {
 	key         []byte
 	modRevision uint64
+	deleteMark  uint64     // of a missing key, in a workspace over several groups
 	original    store.Item // zero if the key did not exist
 	exists      bool
 	watched     bool // the client has WATCHed it
@@ -53,11 +58,14 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 		return nil
 	}
 	var err error
-	if keyBytes > p.maxSize {
+	switch {
+	case keyBytes > p.maxSize:
 		p.Isolate()
 		err = p.errSize(keyBytes)
-	} else {
-		p.group.View(func(st *store.Store) { err = p.validateAndRead(st, wanted) })
+	case p.groups != nil:
+		err = p.readFromGroups(wanted)
+	default:
+		err = p.view(wanted, nil)
 	}
 	if err != nil {
 		for _, c := range wanted { // later jobs must not mistake them for fetched keys
@@ -95,7 +103,24 @@ func (p *Workspace) UsedKeys() int {
 func (p *Workspace) validate() (err error) {
 	if p.partial {
 		p.validated, p.index = 0, 0
-		p.group.View(func(st *store.Store) { err = p.validateAndRead(st, nil) })
+		err = p.view(nil, nil)
+	}
+	return err
+}
+
+// view calls validateAndRead, and then fn unless that is nil, on a state in which none of the keys is locked.
+func (p *Workspace) view(wanted []*readEntry, fn func(*store.Store)) (err error) {
+	blocked := func(l *fsm.Locks) bool {
+		locked := func(c *readEntry) bool { return l.Has(shard.Slot(c.key)) }
+		return slices.ContainsFunc(wanted, locked) || l != p.passedLocks && slices.ContainsFunc(p.readSet, locked)
+	}
+	if timeout := routing.ViewUnlocked(context.Background(), p.group, blocked, func(st *store.Store) {
+		if err = p.validateAndRead(st, wanted); err == nil && fn != nil {
+			fn(st)
+		}
+		p.passedLocks = p.group.Locks()
+	}); timeout != "" {
+		return timeout
 	}
 	return err
 }
@@ -106,13 +131,17 @@ func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error 
 	if !p.group.Serves(p.slot) {
 		return kv.ErrUnserved
 	}
+	if p.slot < shard.Slots && slices.ContainsFunc(wanted, func(c *readEntry) bool { return !p.group.Serves(shard.Slot(c.key)) }) {
+		p.Isolate() // later jobs of its client must wait for it
+		return errOtherGroup
+	}
 	if index := st.Index(); index != p.index { // at the same index nothing can have changed
 		check, partial := p.trees, len(p.readSet) > smallReadSet && len(p.readSet) < 2*p.validated
 		if !partial {
 			check = p.readSet
 		}
 		for _, c := range check {
-			if !c.stillValid(st) {
+			if !c.stillValid(st) || !p.group.Serves(shard.Slot(c.key)) {
 				return errConflict
 			}
 		}
@@ -132,12 +161,7 @@ func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error 
 		}
 	}
 	if p.ctx.Store == nil {
-		p.ctx.Store = storeAt(p.clock(st))
-		if st.VersionsEnabled() {
-			p.ctx.Store.EnableVersions()
-		}
-		p.ctx.Store.Savepoint()
-		p.ctx.Store.OnMissingNode(p.fetchNode)
+		p.openStore(p.clock(st), st.VersionsEnabled())
 	}
 	return nil
 }
@@ -145,14 +169,13 @@ func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error 
 // fetchNode copies a B-tree node of a collection in the read set. On a conflict, or over the memory limit, it aborts
 // the running command by a panic, because the command must not see nodes of a newer version.
 func (p *Workspace) fetchNode(key []byte) (out []byte) {
-	if p.inSnapshot[store.CollectionOfTreeNode(key)] {
+	switch {
+	case p.groups != nil:
+		out, p.fetchErr = p.readNodeFromGroups(key)
+	case p.inSnapshot[store.CollectionOfTreeNode(key)]:
 		out = p.snapshot.TreeNodeAt(key)
-	} else {
-		p.group.View(func(st *store.Store) {
-			if p.fetchErr = p.validateAndRead(st, nil); p.fetchErr == nil {
-				out = st.TreeNodeAt(key)
-			}
-		})
+	default:
+		p.fetchErr = p.view(nil, func(st *store.Store) { out = st.TreeNodeAt(key) })
 	}
 	p.fetchedBytes += int64(len(out))
 	if most := max(p.limit.Data, p.limit.Reply); p.fetchErr == nil && p.fetchedBytes+p.usage.Data+p.ctx.Used.Data > most {

@@ -8,13 +8,14 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 )
 
-// Workspace is a private store with copies of the keys that its jobs use. The keys are all in one slot, or in any slot
-// of an undivided cluster. It is not safe for concurrent use.
+// Workspace is a private store with copies of the keys that its jobs use. The keys are in any slots of one group, or in
+// several groups (groups.go). It is not safe for concurrent use.
 //
-// Invariants:
+// Invariants, for one group:
 //
 //   - All copies belong to one state of the group. Each fetch first revalidates the read set and fails with errConflict
 //     if a key has changed, so a script sees a consistent state of the keys that it names. KEYS, SCAN and DBSIZE may
@@ -22,11 +23,13 @@ import (
 //     validates only the B-trees, and all keys each time their number has doubled. validate checks the rest before any
 //     reply is used.
 //   - Every key that a job has read or written is in the read set, and becomes a precondition of the log entry.
+//   - No key of the read set is locked in that state.
 //   - The group's state does not change before that entry is applied.
 type Workspace struct {
-	group routing.Group
-	slot  uint16
-	ctx   execute.Ctx
+	group  routing.Group // group 0 if groups is set
+	groups *groupSet
+	slot   uint16
+	ctx    execute.Ctx
 	// now is the group's time when the workspace was created. A writing workspace uses it as its clock. A read-only one
 	// uses the state's clock: a key that expired by any other clock could reappear in a later read.
 	now      time.Time
@@ -44,10 +47,11 @@ type Workspace struct {
 	common    marks // of all completed jobs
 	completed int   // jobs
 
-	index   uint64 // applied index at the last validation of the read set
-	readAt  int64  // the state's clock at that index
-	readSet []*readEntry
-	byKey   map[string]*readEntry
+	index       uint64     // applied index at the last validation of the read set
+	readAt      int64      // the state's clock at that index
+	passedLocks *fsm.Locks // the last locks, which are known not to cover the read set
+	readSet     []*readEntry
+	byKey       map[string]*readEntry
 
 	trees     []*readEntry // the large collections of readSet
 	validated int          // length of readSet at its last full validation
@@ -103,6 +107,9 @@ func (p *Workspace) CoversSlot(slot uint16) bool { return slot == p.slot || p.sl
 // Group returns the group whose state is copied.
 func (p *Workspace) Group() routing.Group { return p.group }
 
+// Limits returns the memory that the jobs may use.
+func (p *Workspace) Limits() execute.Usage { return p.limit }
+
 // Now returns the group's time when the workspace was created.
 func (p *Workspace) Now() time.Time { return p.now }
 
@@ -140,6 +147,16 @@ func (p *Workspace) clock(st *store.Store) int64 {
 		return st.Clock()
 	}
 	return max(st.Clock(), p.now.UnixMilli())
+}
+
+// openStore creates the private store.
+func (p *Workspace) openStore(clock int64, versions bool) {
+	p.ctx.Store = storeAt(clock)
+	if versions {
+		p.ctx.Store.EnableVersions()
+	}
+	p.ctx.Store.Savepoint()
+	p.ctx.Store.OnMissingNode(p.fetchNode)
 }
 
 // storeAt returns an empty store with the given clock. A store's clock cannot go back, so a pooled one may not do.

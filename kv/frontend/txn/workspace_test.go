@@ -39,6 +39,7 @@ func (g bareGroup) Now() time.Time             { return time.UnixMilli(max(g.now
 func (g bareGroup) State() *fsm.FSM            { return g.state }
 func (g bareGroup) Level() int                 { return g.state.Level() }
 func (g bareGroup) Serves(slot uint16) bool    { return g.state.Serves(slot) }
+func (g bareGroup) Locks() *fsm.Locks          { return g.state.Locks() }
 func (g bareGroup) View(fn func(*store.Store)) { g.state.View(fn) }
 
 func (g bareGroup) Limits() execute.Usage {

@@ -16,7 +16,7 @@ func (sr *StatusReporter) Backup(ctx context.Context, id uint32, slots []shard.R
 	if g == nil {
 		return nil, kv.ReplyError("CLUSTERDOWN this node has no copy of the group now; ask another one")
 	}
-	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
+	if err := g.ReadIndex(ctx, group.Resolved); err != nil {
 		return nil, err
 	}
 	b, err := g.State().Backup(slots, pattern)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"raftkv/kv/platform/diskfile"
 
@@ -113,6 +114,14 @@ func (sr *StatusReporter) MetricSources() metrics.Sources {
 		Commands: func(emit func(command, outcome string, n uint64)) {
 			served.Each(func(name string, o stats.Outcome, count uint64) { emit(name, o.String(), count) })
 		},
+		Transactions: func(emit func(event string, n uint64)) {
+			s := &sr.clients.Load().Coordinator().Stats
+			emit("job", s.Jobs.Load())
+			emit("commit", s.Commits.Load())
+			emit("conflict", s.Conflicts.Load())
+			emit("abort", s.Aborts.Load())
+			emit("recovery", s.Recoveries.Load())
+		},
 		Reads:  latency(&served.Reads),
 		Writes: latency(&served.Writes),
 		Connections: func() metrics.Connections {
@@ -144,6 +153,9 @@ func (sr *StatusReporter) groupStates() []metrics.GroupState {
 			ID: g.ID(), Serving: g.Serving(), Status: g.Status(sr.cluster.Self), Sessions: g.State().Sessions(),
 			Heat:    g.Heat().Total(),
 			Matches: make(map[string]uint64),
+		}
+		if locks := g.Locks(); locks != nil {
+			state.LockedFor = time.Since(locks.Since)
 		}
 		for id, match := range g.Matches() {
 			state.Matches[shard.NodeOf(id)] = match

@@ -64,7 +64,8 @@ func (sr *StatusReporter) localStatus() localStatus {
 
 // Problem says why the node is not healthy, or "".
 func (sr *StatusReporter) Problem() string {
-	return cmp.Or(sr.Refuses(), sr.damaged(), sr.outOfMemory(), sr.full(), sr.early(), sr.o.Certificate.Problem(), sr.o.PasswordProblem())
+	return cmp.Or(sr.Refuses(), sr.damaged(), sr.outOfMemory(), sr.full(), sr.early(), sr.o.Certificate.Problem(), sr.o.PasswordProblem(),
+		sr.locked())
 }
 
 // damaged names the groups of which the node has a damaged copy that nobody can replace now, or "".
@@ -83,6 +84,16 @@ func (sr *StatusReporter) damaged() string {
 func (sr *StatusReporter) full() string {
 	if s := sr.clients.Load(); s != nil && s.Full() > 0 {
 		return fmt.Sprintf("it refuses clients, since it has %d, as many as --max-clients permits", s.Full())
+	}
+	return ""
+}
+
+// locked says that slots of a group which the node leads have waited long for their transaction, or "".
+func (sr *StatusReporter) locked() string {
+	for _, g := range sr.cluster.Groups() {
+		if locks := g.Locks(); locks != nil && g.Serving() && time.Since(locks.Since) > fsm.LockTimeout {
+			return fmt.Sprintf("transaction %v has locked slots of group %d, and waits for the leader of group 0", locks.ID, g.ID())
+		}
 	}
 	return ""
 }

@@ -26,7 +26,10 @@ var (
 	descLogLen    = desc("log_disk_bytes", "Size of the log on disk.", "group")
 	descWaiting   = desc("proposer_waiting", "Proposals that wait for the entry in flight.", "group")
 	descWaitLen   = desc("proposer_waiting_bytes", "Bytes of the proposals that wait for the entry in flight.", "group")
+	descLocked    = desc("transaction_locked_seconds", "Age of the locks of a transaction across groups; 0: none.", "group")
 
+	descTransactions = desc("transactions_total", "Work as coordinator of transactions across groups, by event: job (a command, "+
+		"MULTI or script), commit (of a batch), conflict, abort, recovery.", "event")
 	descCommands = desc("commands_total", "Commands of clients, by outcome: ok, error (no change), moved, uncertain.", "command", "outcome")
 	descLatency  = desc("command_seconds", "How long clients' pipelines took in the server, counted for each command.", "kind")
 
@@ -60,7 +63,7 @@ func (p *puller) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descRole, descState, descTerm, descCommit, descApplied, descLast, descMatch,
 		descSnapIndex, descSnapTime, descKeys, descStateLen, descSessions, descLogLen, descWaiting, descWaitLen,
-		descCommands, descLatency,
+		descCommands, descLatency, descLocked, descTransactions,
 		descClients, descAccepted, descRejected, descIn, descOut, descProtocol, descSlow,
 		descMemory, descLimit, descDiskFree, descRefuses, descDropped, descCertDays,
 	}, clusterDescs...) {
@@ -85,6 +88,9 @@ func (p *puller) Collect(ch chan<- prometheus.Metric) {
 		s.Commands(func(command, outcome string, n uint64) {
 			sendCounter(ch, descCommands, float64(n), command, outcome)
 		})
+	}
+	if s.Transactions != nil {
+		s.Transactions(func(event string, n uint64) { sendCounter(ch, descTransactions, float64(n), event) })
 	}
 	if s.Reads != nil {
 		sendDistribution(ch, descLatency, s.Reads(), "read")
@@ -150,6 +156,7 @@ func collectGroup(ch chan<- prometheus.Metric, g *GroupState) {
 	sendGauge(ch, descLogLen, float64(r.LogBytes), id)
 	sendGauge(ch, descWaiting, float64(g.WaitingProposals), id)
 	sendGauge(ch, descWaitLen, float64(g.WaitingBytes), id)
+	sendGauge(ch, descLocked, g.LockedFor.Seconds(), id)
 }
 
 // label is the value of the label group.

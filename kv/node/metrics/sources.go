@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"time"
+
 	"raftkv/kv/wire"
 	"raftkv/shard/heat"
 )
@@ -18,6 +20,8 @@ type Sources struct {
 	// Reads and Writes are how long clients waited, from the arrival of a
 	// pipeline in the server to its replies.
 	Reads, Writes func() Distribution
+	// Transactions calls emit for each counter of the node's coordinator.
+	Transactions func(emit func(event string, n uint64))
 	// Connections describes the Redis listener.
 	Connections func() Connections
 	// Memory estimates the bytes of the state: keys, values and sessions; Limit
@@ -45,6 +49,8 @@ type GroupState struct {
 	Matches map[string]uint64
 	// WaitingProposals and WaitingBytes have not entered the log yet.
 	WaitingProposals, WaitingBytes int
+	// LockedFor is the age of the locks of a prepared transaction; 0: there are none.
+	LockedFor time.Duration
 }
 
 // Distribution is a histogram: the number of observations at or below each

@@ -39,8 +39,24 @@ const (
 	UnconfirmedPop Bug = "unconfirmed-pop" // a leader pops for another node's client without asking whether it is connected
 )
 
+// Bugs of transactions across groups. One is listed in Bugs only once a test of the simulator finds it.
+const (
+	BlindPrepare       Bug = "blind-prepare"        // a participant votes yes although keys have changed
+	WritePastLock      Bug = "write-past-lock"      // commands in the log ignore locks
+	ReadPastLock       Bug = "read-past-lock"       // readers ignore locks
+	MoveLockedSlot     Bug = "move-locked-slot"     // a migration ignores locks
+	ExpireLockedKey    Bug = "expire-locked-key"    // keys expire between prepare and commit
+	LateStep           Bug = "late-step"            // a participant applies steps in any order
+	OldCoordinator     Bug = "old-coordinator"      // a decision counts in a later term
+	UncertainIsAbort   Bug = "uncertain-is-abort"   // the coordinator aborts although its decision may commit
+	OneLook            Bug = "one-look"             // a read across groups is not validated
+	MissingIsUnchanged Bug = "missing-is-unchanged" // that validation overlooks keys that have come and gone
+)
+
 // Bugs lists them.
-var Bugs = []Bug{NoApplyGate, NoCommitGate, ForeignTerms, LeftVotes, HollowSnapshots, WatchByRecord, LateForward, UnconfirmedPop}
+var Bugs = []Bug{
+	NoApplyGate, NoCommitGate, ForeignTerms, LeftVotes, HollowSnapshots, WatchByRecord, LateForward, UnconfirmedPop,
+}
 
 // Planted reports whether this node has the bug.
 func Planted(bug Bug) bool { return Enabled && simulator.Planted(bug) }
@@ -64,9 +80,12 @@ const (
 	SessionRepeated       State = "repeated command answered from its session"
 	KeysEvicted           State = "keys evicted"
 	ReplicaMoved          State = "replica moved to another node"
+	WriteDeferred         State = "write deferred by a transaction's locks"
+	DecisionUncertain     State = "decision of a transaction uncertain"
+	TransactionRecovered  State = "transaction resolved at a participant's request"
 )
 
-// States lists them.
+// States lists those that a test of the simulator reaches.
 var States = []State{
 	SnapshotInstalled, InstalledInMigration, MigrationTakenOver, MigrationCanceled, ForwardAcrossElection, ForwardFenced, PopRefused,
 	EntriesOverwritten, TornWrite, EntryRefused, TransactionConflict, SessionRepeated, KeysEvicted, ReplicaMoved,

@@ -5,11 +5,11 @@ const (
 	ofNode   = "At the Redis port it covers the slots of the node, or of its master if it is a replica. " + together
 	listed   = "Replicas are all listed only with --advertise-replicas, at addresses of their own."
 	flushes  = "At the Redis port it removes the keys of the slots that the node leads. " + together
-	together = "Only undivided clusters take it in transactions and scripts."
+	together = "There only undivided clusters take it in transactions and scripts."
 	script   = "A script that fails is undone."
 	own      = "Redis does not have it."
 
-	apart = "Only undivided clusters have the databases 1 to 15."
+	apart = "The Redis port has the databases 1 to 15 only in undivided clusters."
 
 	ofRestore = own + " It is for `raftkv restore`."
 )
@@ -51,7 +51,7 @@ var differences = map[string]string{
 	"ssubscribe":          "Any node takes it, and it goes on when the slot moves.",
 	"slowlog|get":         "The time counts from the arrival to the reply, including the log and other nodes. Of commands that were executed together, the first is kept.",
 	"flushall":            flushes,
-	"flushdb":             flushes + " In an undivided cluster it removes the keys of the selected database, in steps.",
+	"flushdb":             flushes + " It removes the keys of the selected database, in steps.",
 	"hgetdel":             own + " Redis 8 has it.",
 	"hgetex":              own + " Redis 8 has it.",
 	"hsetex":              own + " Redis 8 has it.",
@@ -61,7 +61,7 @@ var differences = map[string]string{
 	"lolwut":              "Displays only the version.",
 	"msetex":              own + " Redis 8.4 has it.",
 	"msetnx":              "Has no request_policy tip, so that clients do not split it: in parts it would not be atomic.",
-	"multi":               "Only undivided clusters take commands on all keys, such as KEYS and FLUSHALL.",
+	"multi":               "At the Redis port only undivided clusters take commands on all keys, such as KEYS and FLUSHALL.",
 	"object|freq":         "Counts the uses that this node has seen, and only with --max-memory.",
 	"object|idletime":     "Always 0.",
 	"pfcount":             "Does not keep the count in the value, so that GET and DUMP return other bytes afterwards.",

@@ -51,7 +51,12 @@ func AppendNeeds(watches []Watch, key []byte, data, replies int64) []Watch {
 
 // AppendExec appends a transaction as one RESP array to dst.
 func AppendExec(dst []byte, watches []Watch, commands [][][]byte) []byte {
-	args := [][]byte{[]byte(ExecName), strconv.AppendInt(nil, int64(len(watches)), 10)}
+	return resp.AppendCommand(dst, AppendExecArgs([][]byte{[]byte(ExecName)}, watches, commands)...)
+}
+
+// AppendExecArgs appends the arguments of a transaction that follow the name of its command.
+func AppendExecArgs(args [][]byte, watches []Watch, commands [][][]byte) [][]byte {
+	args = append(args, strconv.AppendInt(nil, int64(len(watches)), 10))
 	for _, w := range watches {
 		var mark []byte
 		if w.Of != 0 {
@@ -62,7 +67,7 @@ func AppendExec(dst []byte, watches []Watch, commands [][][]byte) []byte {
 	for _, c := range commands {
 		args = append(append(args, strconv.AppendInt(nil, int64(len(c)), 10)), c...)
 	}
-	return resp.AppendCommand(dst, args...)
+	return args
 }
 
 // DecodeExec is the reverse of AppendExec. What it returns points into args.

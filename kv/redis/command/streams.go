@@ -79,3 +79,10 @@ func milliseconds(arg []byte) (time.Duration, kv.ReplyError) {
 	}
 	return time.Duration(min(n, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond, ""
 }
+
+// OneStream returns the arguments of a valid XREAD or XREADGROUP for its stream number i alone.
+func OneStream(cmd Parsed, i int) [][]byte {
+	n := len(cmd.Keys)
+	options, ids := cmd.Args[:len(cmd.Args)-2*n], cmd.Args[len(cmd.Args)-n:]
+	return append(options[:len(options):len(options)], cmd.Keys[i], ids[i])
+}

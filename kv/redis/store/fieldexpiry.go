@@ -86,6 +86,10 @@ func (s *Store) ExpireFields(most int) (keys int) {
 		l, _ := s.fieldExpiries.PopMin()
 		key := []byte(l.key)
 		slot, pos := position(key)
+		if s.suspended.covers(slot) {
+			s.suspended.fields = append(s.suspended.fields, l)
+			continue
+		}
 		if t := s.trails[slot]; t != nil && t.mirror { // see holds
 			t.heldKeys = append(t.heldKeys, key)
 			continue

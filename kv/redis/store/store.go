@@ -53,6 +53,7 @@ type Store struct {
 	deadlines     *btree.BTreeG[deadline]
 	fieldExpiries *btree.BTreeG[fieldExpiry] // of hashes whose fields have deadlines
 	displaced     *btree.Set[string]         // keys of displaced collections
+	suspended     suspension                 // see SuspendExpiry
 	slotStats     *slotStatsTable
 	epoch         int32 // of the slotStats that no view shares
 
@@ -143,6 +144,10 @@ func (s *Store) Advance(clock int64, index uint64) (keys int) {
 		}
 		s.deadlines.PopMin()
 		slot := uint16(d.position >> hashBits)
+		if s.suspended.covers(slot) {
+			s.suspended.keys = append(s.suspended.keys, d)
+			continue
+		}
 		tree := s.trees[treeOf(slot)]
 		c := tree.get(d.position)
 		if s.holds(slot, c, d) {

@@ -110,10 +110,15 @@ func concerns(slot uint16, args [][]byte) bool {
 }
 
 // dependsOnOtherSlots reports whether the slot's history cannot be replayed alone: a command has keys in it and in
-// another slot, as in an undivided cluster, or it shares an entry's limits with a command of another slot.
+// another slot, as in an undivided cluster, or it shares an entry's limits with a command of another slot, or there are
+// transactions across groups, whose locks may refuse any command.
 func (s *Stream) dependsOnOtherSlots(slot uint16) (mixed bool, err error) {
 	err = s.each(func(log *raft.Log) error {
 		e, wrong := fsm.DecodeEntry(log.Data)
+		if log.Type == raft.LogCommand && wrong == nil && e.Kind == fsm.TwoPhase {
+			mixed = true
+			return errStop
+		}
 		if log.Type != raft.LogCommand || wrong != nil || e.Kind != fsm.Commands {
 			return nil
 		}

@@ -23,6 +23,8 @@ type Moment struct {
 	Before uint64 // if not 0, it replaces AtMS: entries from this index on are excluded
 	// Slot, if set, selects the whole history of one slot instead, up to the present.
 	Slot *uint16
+	// Rest makes a stream continue beyond the moment, up to the present: see Replayer.ResolvePrepared.
+	Rest bool
 }
 
 // ErrTooOld means that the moment is before the start of the history.
@@ -33,7 +35,7 @@ var errGap = errors.New("entries are missing in the history")
 
 // streamHeader is the first line of a stream, in JSON. The snapshot follows, if there is one, and then the entries,
 // each prefixed by its length as a uvarint. A length of 0 ends the stream. The last entry is the first one after the
-// moment, if there is such an entry.
+// moment, if there is such an entry, unless Moment.Rest is set.
 type streamHeader struct {
 	Format int    `json:"format"`
 	Group  uint32 `json:"group"`
@@ -176,7 +178,7 @@ func (s *Stream) entries(w io.Writer) error {
 		if _, err := w.Write(raftlog.AppendEntry(out, log)); err != nil {
 			return err
 		}
-		if s.moment.Excludes(log) {
+		if !s.moment.Rest && s.moment.Excludes(log) {
 			return errStop
 		}
 		return nil

@@ -142,8 +142,8 @@ func Keys(words []string) []string {
 	for i, w := range words {
 		args[i] = []byte(w)
 	}
-	if strings.EqualFold(words[0], command.ExecName) {
-		return execKeys(args)
+	if exec, ok := command.AsExec(args); ok {
+		return execKeys(exec)
 	}
 	return keysOf(nil, args)
 }

@@ -2,9 +2,12 @@ package fsm
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"runtime"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
@@ -25,6 +28,10 @@ type Backup struct {
 // BackupMeta is the meta section of a Backup, in JSON.
 type BackupMeta struct {
 	Slots []shard.Range `json:"slots"` // the requested slots that the group served
+	// From feature level 8 on: all slots that the group served, and a text that changes whenever these change hands or a
+	// transaction across groups commits here.
+	Served  []shard.Range `json:"served,omitempty"`
+	Version string        `json:"version,omitempty"`
 }
 
 // Backup returns a backup of the given slots, which must be sorted: all keys and sessions or, with a pattern, only the
@@ -66,6 +73,23 @@ func (f *FSM) backup(slots []shard.Range, pattern []byte, states ...SlotState) (
 // Slots returns the slots that the backup covers.
 func (b *Backup) Slots() []shard.Range { return b.slots }
 
+func (b *Backup) meta() BackupMeta {
+	meta := BackupMeta{Slots: b.slots}
+	if b.image.header.Level < TransactionsLevel {
+		return meta
+	}
+	var epoch uint64 // a slot that leaves and returns has a higher one
+	for _, r := range b.image.meta.Slots {
+		if r.State == Owned.String() || r.State == Exporting.String() {
+			meta.Served, epoch = append(meta.Served, r.Range), epoch+r.Epoch*uint64(shard.SlotCount([]shard.Range{r.Range}))
+		}
+	}
+	meta.Served = shard.Normalize(meta.Served)
+	slots := xxhash.Sum64String(shard.FormatRanges(meta.Served))
+	meta.Version = fmt.Sprintf("%v/%x/%d", b.image.meta.TwoPhase.Committed.ID, slots, epoch)
+	return meta
+}
+
 // Write writes the backup in the format of snapshots.
 func (b *Backup) Write(w io.Writer) error {
 	_, err := b.Copy(w)
@@ -74,7 +98,7 @@ func (b *Backup) Write(w io.Writer) error {
 
 // Copy is Write, and also returns the footer with the totals.
 func (b *Backup) Copy(w io.Writer) (snapshot.Footer, error) {
-	meta, err := json.Marshal(BackupMeta{b.slots})
+	meta, err := json.Marshal(b.meta())
 	if err != nil {
 		return snapshot.Footer{}, err
 	}

@@ -47,6 +47,8 @@ const (
 	// Raise raises the group's feature level (see level.go). Programs of before there
 	// were levels stop at it, as they should.
 	Raise EntryKind = 5
+	// TwoPhase carries one command of two-phase commit (twophase.go), from feature level 8 on. Clients cannot propose it.
+	TwoPhase EntryKind = 6
 )
 
 func (k EntryKind) String() string {
@@ -61,6 +63,8 @@ func (k EntryKind) String() string {
 		return "admin"
 	case Raise:
 		return "feature level"
+	case TwoPhase:
+		return "two-phase commit"
 	}
 	return fmt.Sprintf("kind %d", uint8(k))
 }
@@ -116,7 +120,7 @@ func DecodeEntry(data []byte) (Entry, error) {
 		limit := func(at int) int64 { return int64(min(binary.BigEndian.Uint64(data[at:]), math.MaxInt64/2)) } //nolint:gosec // it fits
 		e.Limit, e.Payload = execute.Usage{Data: limit(entryHeader), Reply: limit(entryHeader + 8)}, data[MaxHeader:]
 	}
-	if e.Kind < Commands || e.Kind > Raise {
+	if e.Kind < Commands || e.Kind > TwoPhase {
 		// A kind that only a newer program knows would be skipped here and
 		// applied there: as bad as an unknown version.
 		return Entry{}, fmt.Errorf("%w: %s", ErrVersion, e.Kind)

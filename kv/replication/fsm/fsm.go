@@ -95,6 +95,7 @@ type FSM struct {
 	level      atomic.Int64
 	clock      atomic.Int64
 	serves     atomic.Pointer[servedSlots]
+	locks      atomic.Pointer[Locks]
 	shardMap   atomic.Pointer[shard.Map]         // in group 0
 	users      atomic.Pointer[storedUsers]       // likewise
 	settings   atomic.Pointer[map[string]string] // likewise
@@ -152,6 +153,7 @@ func (f *FSM) publish() {
 		f.state.live.InvalidateSlots(changed.ranges())
 	}
 	f.state.slots.changed = false
+	f.publishLocks()
 	if f.opts.GateChanged != nil {
 		f.opts.GateChanged()
 	}
@@ -259,6 +261,9 @@ func (f *FSM) applyEntry(log *raft.Log) any {
 	}
 	if f.state.slots.changed {
 		f.publish()
+	}
+	if entry.Kind == TwoPhase {
+		f.publishLocks()
 	}
 	if entry.Kind == Admin {
 		f.users.Store(f.state.users)

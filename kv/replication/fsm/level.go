@@ -25,7 +25,7 @@ import (
 //	   database; a transaction that found a key missing requires only that it is still missing
 //	7  streams; geo commands; expiry of hash fields
 //	8  limits on the data that an entry creates and on the replies that sessions keep; RENAME displaces collections;
-//	   transactions with more than agreed.MaxArgs arguments
+//	   transactions with more than agreed.MaxArgs arguments, on several slots of a group, and across groups
 //
 // Any change to the effect of an entry needs a new level.
 const Level = agreed.NewestLevel
@@ -45,6 +45,9 @@ const CollectionsLevel = agreed.CollectionsLevel
 
 // StreamsLevel is the feature level from which on keys may hold streams, and fields of hashes may have deadlines.
 const StreamsLevel = agreed.StreamsLevel
+
+// TransactionsLevel is the feature level from which on transactions may span slots and groups.
+const TransactionsLevel = agreed.TransactionsLevel
 
 const adminLevel = "RAFTKV.LEVEL" // the feature level from here on, in entries of kind Raise
 

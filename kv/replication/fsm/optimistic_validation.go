@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
 	"raftkv/shard"
@@ -28,32 +30,11 @@ func (s *state) transaction(args [][]byte, wanted bool) kv.Reply {
 	if err != nil {
 		return kv.ErrorReply("ERR " + err.Error())
 	}
-	for _, w := range watches {
-		if slot := shard.Slot(w.Key); !s.slots.state[slot].Serves() {
-			return kv.ErrUnserved.Reply()
-		}
-		if !s.isMet(w) && s.broken&Marks == 0 {
-			return kv.Reply{Kind: kv.NilArray}
-		}
+	if refusal, ok := s.validate(watches, commands); !ok {
+		return refusal
 	}
-	// A slot that is not served must fail the whole transaction, not one
-	// command of it.
-	for _, c := range commands {
-		spec := s.lookup(c[0])
-		if spec == nil {
-			return command.UnknownCommand(c).Reply()
-		}
-		slot, hasKeys, err := spec.SlotAt(s.level, c)
-		if err != "" && s.level >= UndividedLevel && !s.undivided() { // earlier it was the reply of that command
-			return err.Reply()
-		}
-		if hasKeys && !s.slots.state[slot].Serves() {
-			return kv.ErrUnserved.Reply()
-		}
-	}
-	if err := s.budget.admitTransaction(watches); err != "" && s.level >= agreed.BoundsLevel {
-		return err.Reply()
-	}
+	s.keysChecked = s.level >= TransactionsLevel
+	defer func() { s.keysChecked = false }()
 	out := make([]kv.Reply, len(commands))
 	refused := false
 	for i, c := range commands {
@@ -65,6 +46,46 @@ func (s *state) transaction(args [][]byte, wanted bool) kv.Reply {
 		refused = s.exec.Refusal != "" && s.lookup(c[0]).Write()
 	}
 	return kv.Reply{Kind: kv.Array, Elems: out}
+}
+
+// validate checks that all keys are served, that the read set is unchanged and that the entry has room.
+func (s *state) validate(watches []command.Watch, commands [][][]byte) (refusal kv.Reply, ok bool) {
+	for _, w := range watches {
+		if slot := shard.Slot(w.Key); !s.slots.state[slot].Serves() {
+			return kv.ErrUnserved.Reply(), false
+		}
+		if !s.isMet(w) && s.broken&Marks == 0 {
+			return kv.Reply{Kind: kv.NilArray}, false
+		}
+	}
+	// A slot that is not served must fail the whole transaction, not one
+	// command of it.
+	for _, c := range commands {
+		spec := s.lookup(c[0])
+		if spec == nil {
+			return command.UnknownCommand(c).Reply(), false
+		}
+		slot, hasKeys, err := spec.SlotAt(s.level, c)
+		if err != "" && s.level >= TransactionsLevel && s.servesKeys(spec, c) {
+			continue
+		}
+		if err != "" && s.level >= UndividedLevel && !s.undivided() { // earlier it was the reply of that command
+			return err.Reply(), false
+		}
+		if hasKeys && !s.slots.state[slot].Serves() {
+			return kv.ErrUnserved.Reply(), false
+		}
+	}
+	if err := s.budget.admitTransaction(watches); err != "" && s.level >= agreed.BoundsLevel {
+		return err.Reply(), false
+	}
+	return refusal, true
+}
+
+// servesKeys reports whether all keys that a command may use are served. The patterns of SORT may match any key.
+func (s *state) servesKeys(spec *command.Spec, args [][]byte) bool {
+	unserved := func(key []byte) bool { return !s.slots.state[shard.Slot(key)].Serves() }
+	return s.undivided() || len(spec.Patterns(args)) == 0 && !slices.ContainsFunc(spec.Parse(args).Keys, unserved)
 }
 
 // isMet validates one element of a read set against the current state.

@@ -56,11 +56,14 @@ func (f *FSM) SlotKeys() *[shard.Slots]int32 {
 }
 
 // ResetOwnership makes the group own exactly the given slots, and ends its migrations. A slot that was absent starts
-// empty at epoch, the epoch of the new shard map.
+// empty at epoch, the epoch of the new shard map. A prepared transaction is aborted, and the IDs of the old cluster's
+// steps are forgotten, because the new coordinator's may be lower.
 func (f *FSM) ResetOwnership(epoch uint64, owns func(slot uint16) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.state
+	s.setPrepared(nil)
+	s.tx.Seen = TxID{}
 	s.store.Relocate(math.MaxInt) // slots may leave
 	for _, m := range s.moves.active {
 		s.store.Untrack(m.Number)
@@ -95,6 +98,7 @@ func (f *FSM) Rebuild(r controller.Survivor, after uint64) error {
 	if f.state.controller == nil {
 		return errors.New("only group 0 holds the shard map")
 	}
+	f.state.tx = twoPhaseState{} // the new cluster may use the same transaction IDs
 	err := f.state.controller.Rebuild(r, after, f.state.store.Clock())
 	f.publishMap()
 	return err

@@ -108,7 +108,7 @@ func (r *Replay) Apply(log *raft.Log) {
 // needs to be executed in its place.
 func (r *Replay) collect(log *raft.Log) bool {
 	f, s := r.f, r.f.state
-	if log.Type != raft.LogCommand || f.Err() != nil || f.opts.LocalClock != nil || r.workers < 2 {
+	if log.Type != raft.LogCommand || f.Err() != nil || f.opts.LocalClock != nil || r.workers < 2 || s.locks != nil {
 		return false
 	}
 	entry, err := DecodeEntry(log.Data)

@@ -12,7 +12,7 @@ import (
 // Rules are rules that Options.Broken takes away: a checker that does not find the
 // violations that follow proves nothing. They are part of the state machine's
 // definition: every replica must lack the same ones.
-type Rules uint8
+type Rules uint16
 
 // The rules.
 const (
@@ -28,7 +28,35 @@ const (
 	Telling
 	// Pushes: what is pushed to a list is in it.
 	Pushes
+	// PrepareValidation: a participant votes yes only if the keys that the transaction has read are unchanged.
+	PrepareValidation
+	// WriteLocks: no command in the log uses a locked slot.
+	WriteLocks
+	// ReadLocks: readers wait for locked slots.
+	ReadLocks
+	// LockedMoves: a locked slot does not move to another group.
+	LockedMoves
+	// LockedExpiry: nothing expires in a locked slot.
+	LockedExpiry
+	// StepOrder: a participant ignores late steps.
+	StepOrder
+	// DecisionTerm: a decision counts only in its coordinator's term.
+	DecisionTerm
 )
+
+// plantedRules returns the rules that the simulator has switched off.
+func plantedRules() (broken Rules) {
+	for bug, rule := range map[probe.Bug]Rules{
+		probe.BlindPrepare: PrepareValidation, probe.WritePastLock: WriteLocks, probe.ReadPastLock: ReadLocks,
+		probe.MoveLockedSlot: LockedMoves, probe.ExpireLockedKey: LockedExpiry, probe.LateStep: StepOrder,
+		probe.OldCoordinator: DecisionTerm,
+	} {
+		if probe.Planted(bug) {
+			broken |= rule
+		}
+	}
+	return broken
+}
 
 // runLossy breaks the rule Pushes: one element in ten thousand is gone when its push is answered. Its
 // bytes decide, so all replicas lose the same ones.

@@ -62,6 +62,9 @@ func (s *state) freeze(number uint64, a *arguments) *kv.Reply {
 	if r == nil && s.store.Displaced() > 0 {
 		return refused("migration %d: collections have their pieces in other slots", number)
 	}
+	if r == nil && s.locks.locksAny(m.Slots) {
+		return new(kv.ErrLocked.Reply())
+	}
 	if r == nil && m.Phase == migrate.Exporting {
 		to := Frozen
 		if s.broken&Freeze != 0 {

@@ -42,6 +42,10 @@ type state struct {
 	by         any            // whose command is executed, for live
 	prefetch   prefetchWindow
 	budget     budget
+	tx         twoPhaseState
+	locks      *Locks // of tx.Prepared
+	// keysChecked is set while the commands of a transaction run: their keys are served, and may be in several slots.
+	keysChecked bool
 }
 
 func newState(st *store.Store) *state {
@@ -65,9 +69,10 @@ func (s *state) useStore(st *store.Store) {
 
 // set takes over what options say of the state itself.
 func (s *state) set(o *Options) {
-	s.broken, s.partial = o.Broken, o.Partial
+	s.broken, s.partial = o.Broken|plantedRules(), o.Partial
 	s.exec.AnyVersion = o.Broken&NamedVersion != 0
 	s.store.TrackAccess(o.NotesUse)
+	s.setPrepared(s.tx.Prepared)
 }
 
 // apply executes one entry. Replies are appended to replies if wanted is set;
@@ -91,14 +96,20 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 	s.sessions.end(s.store.Clock(), index, s.migrates, s.sessionEnds)
 	changed = any && due <= s.store.Clock()
 
+	blocked := false // see locks.go
 	err := s.prefetch.each(e.Payload, agreed.LoggedArgs(s.level), s.store.PrefetchForWrite, func(args [][]byte) {
 		var r kv.Reply
 		if s.by = from.next(); s.live != nil {
 			s.live.BeginCommand(nil, args, s.by) // what it executes may be another one
 		}
-		if e.Kind == Admin {
+		switch {
+		case e.Kind == Admin:
 			r = s.admin(args)
-		} else {
+		case e.Kind == TwoPhase:
+			r = s.twoPhase(args)
+		case s.locks != nil && (blocked || s.locks.blocksCommand(args)):
+			r, blocked = kv.ErrLocked.Reply(), true
+		default:
 			s.budget.next()
 			r = s.command(args, wanted)
 		}
@@ -176,7 +187,7 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 	if err := spec.CheckArity(len(args)); err != nil {
 		return kv.ErrorReply(err.Error())
 	}
-	if !s.undivided() {
+	if !s.undivided() && !s.keysChecked {
 		slot, hasKeys, err := spec.SlotAt(s.level, args)
 		if err != "" {
 			return err.Reply()
@@ -261,6 +272,8 @@ type describe struct {
 	Moves []migration      `json:"migrations,omitempty"`
 	Ended []endedMigration `json:"ended_migrations,omitempty"`
 	Floor uint64           `json:"migrations_forgotten,omitempty"` // up to this number
+
+	TwoPhase twoPhaseState `json:"two_phase,omitzero"`
 }
 
 // describe returns what the meta section holds. It shares nothing with the state
@@ -268,7 +281,7 @@ type describe struct {
 func (s *state) describe() describe {
 	d := describe{
 		Slots: s.slots.ranges(), Had: s.slots.had.ranges(), Limit: s.exec.MaxValue,
-		Ended: slices.Clone(s.moves.ended), Floor: s.moves.floor,
+		Ended: slices.Clone(s.moves.ended), Floor: s.moves.floor, TwoPhase: s.tx,
 	}
 	if s.controller != nil {
 		d.Controller = s.controller.Clone()
@@ -327,6 +340,10 @@ func (s *state) restoreDescription(d describe) error {
 		s.scripts.add(text)
 	}
 	s.moves.ended, s.moves.floor = d.Ended, d.Floor
+	if err := d.TwoPhase.check(); err != nil {
+		return fmt.Errorf("meta section: %w", err)
+	}
+	s.tx = d.TwoPhase // set takes its locks
 	return nil
 }
 

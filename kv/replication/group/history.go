@@ -3,7 +3,9 @@ package group
 import (
 	"context"
 	"fmt"
+	"time"
 
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/wire"
@@ -43,6 +45,13 @@ func (g *Group) Past(ctx context.Context, moment archive.Moment) (*archive.Strea
 	}
 	if err := g.ReadIndex(ctx, Linearizable); err != nil {
 		return nil, err
+	}
+	// A transaction with an earlier timestamp can still be prepared until the group's clock has passed the moment.
+	if ahead := time.UnixMilli(moment.AtMS + 1).Sub(g.Now()); moment.Rest && ahead > 0 && ahead < readTimeout {
+		timing.Pause(ctx, ahead)
+		if err := g.ReadIndex(ctx, Linearizable); err != nil {
+			return nil, err
+		}
 	}
 	return g.history.Open(g.config.ID, moment, g.fsm.Applied())
 }

@@ -63,7 +63,7 @@ func (m *entryBuilder) send(batch []*Proposal) inflightBatch {
 		}
 	}
 	head := fsm.Entry{Kind: kind, Clock: m.now()}
-	if kind == fsm.Commands && m.limits != nil {
+	if (kind == fsm.Commands || kind == fsm.TwoPhase) && m.limits != nil {
 		head.Limit = m.limits()
 	}
 	entry := head.AppendHeader(rawio.AllocNoZero(fsm.MaxHeader + size)[:0])

@@ -200,6 +200,7 @@ func (g *Group) start() {
 			}
 		},
 	}})
+	g.proposer.locks = g.Locks
 	g.forwarder = newForwarder(g)
 	g.led.Store(time.Now().UnixNano()) // a leader will be known soon: see Settling
 	g.leaderReads = newReader(readTimeout, g.confirmLeader)

@@ -52,6 +52,7 @@ type Proposal struct {
 
 	within      uint64        // only the leader of this term may execute it; 0: any
 	forwardedBy uint64        // the node that has passed it on, as forward.Request.Sender; 0: none
+	onlyFrees   bool          // for kind fsm.TwoPhase: it adds no data
 	lent        bool          // Commands began in somebody else's memory
 	own         []byte        // then: what to use again
 	kind        fsm.EntryKind // 0: clients' commands, or a tick if there are none
@@ -86,7 +87,7 @@ func (p *Proposal) Reset() {
 	clear(p.Replies)
 	p.Replies, p.Weight = p.Replies[:0], 0
 	p.within, p.forwardedBy, p.term, p.index, p.failure, p.Finished, p.Needed, p.Author = 0, 0, 0, 0, "", nil, false, nil
-	p.Valid, p.Worker = nil, false
+	p.Valid, p.Worker, p.onlyFrees = nil, false, false
 }
 
 // Add appends one command, given as a RESP array. It must not change before Reset.
@@ -129,6 +130,9 @@ const smallNeed = 16 << 10
 // mayGoOn tells whether the commands are executed on a nearly full disk, too. Who has none left must
 // be able to make some: what takes no room but that of its own entry, such as DEL, goes on.
 func (p *Proposal) mayGoOn() bool {
+	if p.onlyFrees {
+		return true
+	}
 	if p.kind == fsm.Admin || p.kind == fsm.Raise || p.Needed {
 		return len(p.Commands) <= smallNeed // slots that move away or are served again, changes of the map
 	}

@@ -51,6 +51,9 @@ type proposer struct {
 	term       func() uint64 // in which this replica serves as leader; nil: that does not matter
 	freeMemory func() int64  // see Config.FreeMemory
 
+	locks    func() *fsm.Locks // nil on a follower's proposer
+	deferred lockWaiters
+
 	mu     sync.Mutex
 	queue  []*Proposal
 	bytes  int
@@ -137,7 +140,9 @@ func (q *proposer) take(batch []*Proposal) []*Proposal {
 		}
 		size += len(p.Commands)
 		commands += len(p.Ends)
-		n++
+		if n++; p.kind == fsm.TwoPhase { // it has an entry of its own
+			break
+		}
 	}
 	batch = append(batch[:0], q.queue[:n]...)
 	rest := copy(q.queue, q.queue[n:])
@@ -160,10 +165,14 @@ func (q *proposer) run() {
 			return
 		}
 		for {
+			q.resumeDeferred()
 			q.await(company)
 			batch = q.take(batch)
 			if len(batch) == 0 {
 				break
+			}
+			if batch = q.deferLocked(batch); len(batch) == 0 {
+				continue
 			}
 			start, prompt := time.Now(), 0
 			for _, p := range batch {
@@ -281,6 +290,7 @@ func (q *proposer) timeoutOf(batch []*Proposal) time.Duration {
 func (q *proposer) outlast(outcome <-chan error) {
 	tick := time.NewTicker(q.timeout / 4)
 	defer tick.Stop()
+	q.requeueDeferred()
 	for {
 		select {
 		case <-outcome:
@@ -313,6 +323,7 @@ func (q *proposer) expire(t time.Time) {
 
 // drain refuses all that waits.
 func (q *proposer) drain() {
+	q.requeueDeferred()
 	q.mu.Lock()
 	waiting := q.queue
 	q.queue, q.bytes = nil, 0

@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/platform/probe"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/transport"
 )
 
@@ -122,6 +123,9 @@ const (
 	Linearizable ReadMode = iota
 	// Stale reads see whatever this replica has applied.
 	Stale
+	// Resolved reads are linearizable, and also wait for the transaction that is prepared at the read index, which may
+	// have committed. They are for readers of many keys that do not check the locks of each slot.
+	Resolved
 )
 
 // ReadIndex waits until the local state may be read: as soon as it returns nil,
@@ -139,7 +143,11 @@ func (g *Group) ReadIndex(ctx context.Context, mode ReadMode) error {
 	if g.serving.Load() != 0 {
 		r = g.leaderReads
 	}
-	if err := r.join(ctx); err != "" {
+	err := r.join(ctx)
+	if err == "" && mode == Resolved {
+		err = g.Locks().Wait(ctx, time.Now().Add(fsm.LockTimeout))
+	}
+	if err != "" {
 		return err
 	}
 	return nil

@@ -1,0 +1,294 @@
+package redisserver
+
+import (
+	"slices"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/txn"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
+)
+
+// At the standalone port commands, transactions and scripts may use keys of any groups. This file takes them to where
+// they run. A command or a script is treated as a transaction of one command.
+//
+//	keys of one group      one log entry of that group, as for one slot (exec.go)
+//	reads of several       this node, without a log entry (txn.Runner.ReadAcross)
+//	all others             the coordinator, through a proxied request if it is another node (txn.Coordinator)
+//
+// A script that uses an undeclared key of another group ends with kv.ErrCrossSlot and no effect, and starts over here.
+
+// spansGroups reports whether the client may use keys of several groups together. A node that has just started does not
+// know the feature level yet, and leaves the decision to executeAcross.
+func (c *conn) spansGroups() bool {
+	return c.standalone && c.server.hasTransactions()
+}
+
+func (s *Server) hasTransactions() bool {
+	if s.opts.Cluster == nil {
+		return false
+	}
+	g := s.opts.Cluster.LocalReplica(shard.Controller)
+	return g != nil && (g.Level() >= fsm.TransactionsLevel || !g.Replayed())
+}
+
+// anyKeys reports whether the client may use any keys together, and all databases.
+func (c *conn) anyKeys() bool { return c.node.Undivided() || c.spansGroups() }
+
+// errCrossSlotUpgrade is kv.ErrCrossSlot at the standalone port, whose clients do not expect it.
+const errCrossSlotUpgrade = kv.ErrCrossSlot + ". Keys of several groups need feature level 8: end the upgrade " +
+	"(raftkv upgrade --finish), or give them a common {tag}"
+
+// checkSlots refuses keys of several slots, as named by command.HomeOf, unless the client may use them together.
+func (c *conn) checkSlots(slot uint16) kv.ReplyError {
+	switch {
+	case slot < shard.Slots || c.anyKeys():
+		return ""
+	case c.standalone && c.proxy == nil:
+		return errCrossSlotUpgrade
+	}
+	return kv.ErrCrossSlot
+}
+
+// divided reports whether keys with this slot, as named by command.HomeOf, may be in several groups.
+func (c *conn) divided(slot uint16) bool { return slot >= shard.Slots && !c.node.Undivided() }
+
+func (c *conn) groupOf(key []byte) uint32 { return c.server.opts.Cluster.Owner(shard.Slot(key)) }
+
+// inOneGroup reports whether the shard map gives all keys to the same group.
+func (c *conn) inOneGroup(keys [][]byte) bool {
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(key []byte) bool { return c.groupOf(key) != c.groupOf(keys[0]) })
+}
+
+// needsCoordinator reports whether an attempt in one group has had no effect, and executeAcross may succeed.
+func (c *conn) needsCoordinator(r *kv.Reply) bool {
+	if r.Kind != kv.Error || c.proxy != nil || !c.spansGroups() {
+		return false
+	}
+	err := kv.ReplyError(r.Str)
+	return err == kv.ErrCrossSlot || err == txn.ErrTooManyConflicts && !c.node.Undivided()
+}
+
+// dispatchAcross executes a data command whose keys are in several slots of a divided cluster. Other commands of the
+// pipeline must not pass it, so it runs alone. It returns false if it would block.
+func (c *conn) dispatchAcross(cmd command.Parsed) bool {
+	if c.inline {
+		return false
+	}
+	c.server.HotKeys.Observe(cmd.Key())
+	c.runAlone(cmd, func() kv.Reply {
+		t := c.transactionOf(cmd)
+		return c.replyOf(t, c.executeTransaction(t))
+	})
+	return true
+}
+
+// transactionOf returns a transaction of commands that the client did not enclose in MULTI.
+func (c *conn) transactionOf(commands ...command.Parsed) *transaction {
+	t := &transaction{db: c.db}
+	for _, cmd := range commands {
+		t.queue = append(t.queue, &queued{Parsed: cmd, db: c.db})
+	}
+	return t
+}
+
+// replyOf returns the reply to the first command of a transaction from transactionOf.
+func (c *conn) replyOf(t *transaction, all kv.Reply) kv.Reply {
+	if all.Kind != kv.Array || len(all.Elems) == 0 {
+		return withoutExecAbort(all)
+	}
+	c.publishAll(t.queue[0].published)
+	return all.Elems[0]
+}
+
+func withoutExecAbort(r kv.Reply) kv.Reply {
+	if n := len(execAborted); r.Kind == kv.Error && len(r.Str) > n && kv.ReplyError(r.Str[:n]) == execAborted {
+		r.Str = r.Str[n:]
+	}
+	return r
+}
+
+// executeAcross is executeTransaction for keys of any groups. keys are those that it is known to use.
+func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
+	if c.proxy != nil { // the sender decides where it runs
+		return kv.ErrCrossSlot.Reply()
+	}
+	if r := c.checkMissing(t); r.Kind != kv.Array {
+		return r
+	}
+	start, writes := time.Now(), t.mayWrite()
+	r := txn.ErrTooManyConflicts.Reply()
+	if !writes {
+		r = c.untilDelivered(func() kv.Reply { return c.server.txns.ReadAcross(keys, c.jobOf(t)) })
+	}
+	if r.Kind == kv.Error && kv.ReplyError(r.Str) == txn.ErrTooManyConflicts {
+		if r = c.fenceEarlierWrites(keys); r.Kind != kv.Error {
+			r = c.untilDelivered(func() kv.Reply { return c.coordinate(t, keys) })
+		}
+	}
+	if !writes {
+		r = makeDefinite(r, kv.ErrNoLeader)
+	}
+	if r.Kind != kv.Error && len(keys) > 0 { // the caller counts errors
+		c.server.RecordReply(c.groupOf(keys[0]), writes, &r, start)
+	}
+	return r
+}
+
+// errGroupUnavailable is the client's error after untilDelivered has given up.
+const errGroupUnavailable kv.ReplyError = "CLUSTERDOWN group 0 or the group of one of the keys has no leader now, or a slot is moving;" +
+	" nothing was done, try again"
+
+// untilDelivered retries routing.ErrUndelivered for up to routing.HandoverTimeout.
+func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
+	for until := time.Now().Add(routing.HandoverTimeout); ; timing.Pause(c.server.ctx, routing.PollInterval) {
+		r := routing.ErrUndelivered.Reply()
+		if !c.spansGroups() {
+			return errCrossSlotUpgrade.Reply()
+		}
+		if c.server.opts.Cluster.Remote(shard.Controller).Fenced() { // the feature level is known
+			r = try()
+		}
+		if !routing.IsUndelivered(&r) {
+			return r
+		}
+		if time.Now().After(until) || c.server.ctx.Err() != nil {
+			return errGroupUnavailable.Reply()
+		}
+	}
+}
+
+// jobOf returns the job that runs a transaction's data commands in a workspace.
+func (c *conn) jobOf(t *transaction) txn.Job {
+	queue := t.dataCommands()
+	return func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t.watches, queue) }
+}
+
+func (c *conn) isCoordinator() bool {
+	g := c.server.opts.Cluster.LocalReplica(shard.Controller)
+	return g != nil && g.Serving()
+}
+
+// coordinate makes one attempt to run a transaction at the coordinator.
+func (c *conn) coordinate(t *transaction, keys [][]byte) kv.Reply {
+	if t.abandoned != nil && t.abandoned() {
+		return kv.Reply{Kind: kv.NilArray}
+	}
+	if c.isCoordinator() {
+		return c.server.coordinator.Write(keys, c.jobOf(t), func() bool { return t.abandoned == nil || !t.abandoned() })
+	}
+	for _, q := range t.queue { // the coordinator publishes them
+		q.published = nil
+	}
+	to := c.server.opts.Cluster.Remote(shard.Controller)
+	r := c.execRemote(to, t)
+	if r.Kind != kv.Error || !kv.ReplyError(r.Str).Uncertain() {
+		return r
+	}
+	// The request may still be on its way, and the client's next command will not pass the coordinator. Any request that
+	// arrives there fences it off. If none does, the connection cannot keep its order.
+	fence := c.untilDelivered(func() kv.Reply {
+		if c.isCoordinator() {
+			return kv.OK
+		}
+		return c.execRemote(to, new(transaction))
+	})
+	c.closing = c.closing || fence.Kind == kv.Error
+	return r
+}
+
+// coordinateProxied runs the transaction of a request to group 0.
+func (c *conn) coordinateProxied(t *transaction) kv.Reply {
+	keys := t.allKeys()
+	if len(keys) == 0 && len(t.queue) == 0 { // it has raised the fence
+		return kv.ArrayReply()
+	}
+	return c.server.coordinator.Write(keys, c.jobOf(t), c.proxy.fence.Valid)
+}
+
+// fenceEarlierWrites keeps a write that has ended with UNCERTAIN from taking effect after a transaction on the same
+// group, which takes another path. An empty transaction on the write's own path fences it off.
+func (c *conn) fenceEarlierWrites(keys [][]byte) kv.Reply {
+	for _, key := range keys {
+		if c.fenced == nil {
+			break
+		}
+		id, slot := c.groupOf(key), shard.Slot(key)
+		if c.fenced[id] {
+			continue
+		}
+		r := c.localOrRemote(slot, func() kv.Reply {
+			empty := command.AppendExec(nil, nil, nil)
+			return c.router.UntilServed(slot, func(g routing.Group) kv.Reply { return routing.Propose(g, nil, empty) })
+		}, func(to routing.RemoteGroup) kv.Reply { return c.execRemote(to, new(transaction)) })
+		if r.Kind == kv.Error {
+			return makeDefinite(r, kv.ErrNoLeader)
+		}
+		c.fenced[id] = true
+	}
+	return kv.OK
+}
+
+// checkMissing is stillMissing for keys of any groups: each slot is checked by the node that has answered its WATCH.
+// The reply is an array if no key has existed since.
+func (c *conn) checkMissing(t *transaction) kv.Reply {
+	bySlot := make(map[uint16]*transaction)
+	for _, m := range t.missing {
+		slot := shard.Slot(m.Key)
+		if bySlot[slot] == nil {
+			bySlot[slot] = &transaction{watches: []command.Watch{{Key: m.Key}}} // a missing key has the mark 0
+		}
+		bySlot[slot].missing = append(bySlot[slot].missing, m)
+	}
+	for _, m := range t.missing {
+		if part := bySlot[shard.Slot(m.Key)]; part != nil {
+			delete(bySlot, shard.Slot(m.Key))
+			if r := c.executeInGroup(part, shard.Slot(m.Key), part.allKeys()); r.Kind != kv.Array {
+				return makeDefinite(r, kv.ErrNoLeader)
+			}
+		}
+	}
+	return kv.ArrayReply()
+}
+
+// marksAcross is marks for keys of several slots. WATCH need not read them at one moment.
+func (c *conn) marksAcross(args [][]byte) kv.Reply {
+	keys, bySlot := args[1:], make(map[uint16][]int)
+	for i, key := range keys {
+		bySlot[shard.Slot(key)] = append(bySlot[shard.Slot(key)], i)
+	}
+	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, len(keys))}
+	for i, key := range keys {
+		same := bySlot[shard.Slot(key)]
+		if same[0] != i {
+			continue
+		}
+		part := [][]byte{args[0]}
+		for _, at := range same {
+			part = append(part, keys[at])
+		}
+		marks := c.marks(part)
+		if marks.Kind != kv.Array || len(marks.Elems) != len(same) {
+			return marks
+		}
+		for n, at := range same {
+			out.Elems[at] = marks.Elems[n]
+		}
+	}
+	return out
+}
+
+// runAcross runs a script outside MULTI on keys of any groups. keys are those that it is known to use.
+func (x *scriptCall) runAcross(cmd command.Parsed, keys [][]byte) kv.Reply {
+	c := x.conn
+	t := c.transactionOf(cmd)
+	t.readOnly = x.readOnly
+	return c.replyOf(t, c.executeAcross(t, keys))
+}
+
+// Coordinator returns this node's coordinator of transactions across groups.
+func (s *Server) Coordinator() *txn.Coordinator { return s.coordinator }

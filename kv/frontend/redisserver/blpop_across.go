@@ -1,0 +1,103 @@
+package redisserver
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/blocking"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/store"
+	"raftkv/shard"
+)
+
+// A blocking command on keys of several slots of a divided cluster waits at the client's node, like any other, and each
+// attempt is a transaction. No lock is held while it waits.
+
+// remotePollInterval is how often such a command is attempted if a group has no replica here that could wake it.
+const remotePollInterval = 100 * time.Millisecond
+
+// needsPolling reports whether this node would not notice an element for one of the command's keys.
+func (c *conn) needsPolling(b *blockedCommand) bool {
+	return c.divided(b.Slot) && slices.ContainsFunc(b.Sources(), func(key []byte) bool { return c.remoteGroup(shard.Slot(key)) != nil })
+}
+
+// tryAcross makes one attempt of a blocking command.
+func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
+	if w.ReadOnly {
+		return c.tryStreamReadAcross(b)
+	}
+	key, count := c.firstAvailable(w.Kind, b)
+	ctx, cancel := context.WithTimeout(c.server.ctx, yieldTimeout)
+	defer cancel()
+	for count > 0 && w.WaitForEarlier(ctx) {
+		key, count = c.firstAvailable(w.Kind, b)
+	}
+	if count == 0 && b.waited && !c.needsPolling(b) {
+		return kv.Reply{Kind: kv.NilArray}
+	}
+	t := c.transactionOf(b.Parsed)
+	t.abandoned = c.left
+	r := c.replyOf(t, c.executeTransaction(t))
+	if count > 0 {
+		w.WakeNext(key, count)
+	}
+	if r.Kind == kv.Error && b.waited && w.Kind != store.Stream && count == 0 && kv.ReplyError(r.Str) == execute.ErrWrongType {
+		return kv.Reply{Kind: kv.NilArray} // a key of another type does not end the wait
+	}
+	return r
+}
+
+// firstAvailable returns the first key for which a local replica has elements, and how many commands they could serve.
+func (c *conn) firstAvailable(kind store.Kind, b *blockedCommand) (key []byte, count int) {
+	for i, key := range b.Sources() {
+		g := c.node.Route(shard.Slot(key)).Group
+		if g == nil {
+			continue
+		}
+		g.View(func(st *store.Store) {
+			if x := (&execute.Ctx{Store: st}); kind == store.Stream {
+				_, count = x.Undelivered(command.OneStream(b.Parsed, i))
+			} else {
+				count = x.Len(key, kind)
+			}
+		})
+		if count > 0 {
+			return key, count
+		}
+	}
+	return nil, 0
+}
+
+// tryStreamReadAcross makes one attempt of XREAD. The first one also reads the last entry of each stream, whose ID
+// replaces "$" and "+" from then on.
+func (c *conn) tryStreamReadAcross(b *blockedCommand) kv.Reply {
+	commands, relative := []command.Parsed{b.Parsed}, hasRelativeID(b.Parsed)
+	for i := 0; relative && i < len(b.Keys); i++ {
+		last := [][]byte{[]byte("XREVRANGE"), b.Keys[i], []byte("+"), []byte("-"), []byte("COUNT"), []byte("1")}
+		commands = append(commands, command.Parse(last))
+	}
+	t := c.transactionOf(commands...)
+	all := c.executeTransaction(t)
+	r := c.replyOf(t, all)
+	if b.waited && r.Kind == kv.Error && kv.ReplyError(r.Str) == execute.ErrWrongType { // it may become a stream again
+		return kv.Reply{Kind: kv.NilArray}
+	}
+	if r.Kind != kv.NilArray || !relative || len(all.Elems) != len(commands) {
+		return r
+	}
+	next := slices.Clone(b.Args)
+	ids := next[len(next)-len(b.Keys):]
+	for i, last := range all.Elems[1:] {
+		if id := string(ids[i]); id != "$" && id != "+" {
+			continue
+		}
+		if ids[i] = []byte("0-0"); len(last.Elems) > 0 && len(last.Elems[0].Elems) > 0 {
+			ids[i] = last.Elems[0].Elems[0].Str
+		}
+	}
+	b.foundNothing(next)
+	return r
+}

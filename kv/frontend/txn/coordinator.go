@@ -1,0 +1,292 @@
+package txn
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
+)
+
+// The coordinator runs the jobs whose keys are in several groups. It is the leader of group 0, and commits one batch of
+// jobs at a time, as one transaction, by two-phase commit:
+//
+//  1. Run the jobs in a workspace over all groups (groups.go).
+//  2. Prepare: each group locks the slots, validates the keys, keeps its effects and votes (twophase.go).
+//  3. After a conflict run the jobs again, now under the locks, and go back to 2.
+//  4. Decide: if all have voted yes, group 0 logs the decision. This is the commit point.
+//  5. Resolve: each group applies or drops its effects, and releases its locks. Then the clients get their replies.
+//
+// Invariants:
+//
+//   - Only one transaction holds locks, so there is no deadlock.
+//   - The coordinator sends no step while the outcome of its last decision is unknown. Each step tells the participant
+//     what group 0 has committed, and so aborts everything else.
+//   - Every failure before the decision is definite. Only a decision of unknown outcome is UNCERTAIN.
+//   - No reply leaves before the keys that it depends on are validated.
+//
+// Recovery is step 5. A participant whose locks stay asks the current coordinator for it (Resolve).
+
+const (
+	// maxCoordinatedBatch bounds the jobs of one transaction.
+	maxCoordinatedBatch = 256
+	// A batch locks all slots of its groups after lockAllAfter conflicts, and fails after maxCoordinatedTries. A script
+	// may use other keys in each run, and locks do not stop keys from expiring between two prepare steps.
+	lockAllAfter, maxCoordinatedTries = 2, 8
+	// MaxPause bounds Pause.
+	MaxPause = 2 * time.Second
+)
+
+const errCoordinatorBusy kv.ReplyError = "BUSY other transactions across groups have taken too long; nothing was done, try again"
+
+// Coordinator is a node's coordinator. It works only while the node leads group 0. It is safe for concurrent use.
+type Coordinator struct {
+	*Runner
+	Stats CoordinatorStats
+
+	mu         sync.Mutex
+	queue      []*coordinatedJob
+	unresolved map[uint32]bool // groups that have asked for a resolve step
+	pause      *pauseRequest
+	running    bool // a goroutine runs serve
+
+	// Only that goroutine uses these.
+	last      fsm.TxID // of the last step
+	uncertain bool     // the outcome of the last decision is unknown
+}
+
+type pauseRequest struct {
+	length time.Duration
+	begun  chan struct{}
+}
+
+// CoordinatorStats counts the work of a node's coordinator.
+type CoordinatorStats struct {
+	Jobs       atomic.Uint64 // commands, transactions and scripts that were answered
+	Commits    atomic.Uint64 // decisions in group 0, each for a batch
+	Conflicts  atomic.Uint64 // runs of a batch that had to be repeated
+	Aborts     atomic.Uint64 // batches that failed after they took locks
+	Recoveries atomic.Uint64 // resolve steps that participants asked for
+}
+
+type coordinatedJob struct {
+	job
+	declared [][]byte
+	valid    func() bool // may be nil
+}
+
+func (j *coordinatedJob) fenced() bool { return j.valid != nil && !j.valid() }
+
+// NewCoordinator returns a coordinator whose work the runner's Wait waits for. The runner needs Options.Cluster.
+func NewCoordinator(r *Runner) *Coordinator { return &Coordinator{Runner: r} }
+
+// Write runs a job on keys of any groups, and returns its reply. keys are those that it is known to use. The job does not
+// commit once valid, which may be nil, returns false. routing.ErrUndelivered means that a retry may help, perhaps at
+// another node.
+func (c *Coordinator) Write(keys [][]byte, run Job, valid func() bool) kv.Reply {
+	j := &coordinatedJob{job: job{runs: []Job{run}, since: time.Now(), done: make(chan struct{})}, declared: keys, valid: valid}
+	if !c.submit(func() { c.queue = append(c.queue, j) }) {
+		return routing.ErrUndelivered.Reply()
+	}
+	if <-j.done; j.err != "" {
+		return j.err.Reply()
+	}
+	return j.replies[0]
+}
+
+// Resolve has the prepared transaction of a group committed or aborted soon. It does not wait.
+func (c *Coordinator) Resolve(id uint32) {
+	c.submit(func() {
+		if c.unresolved == nil {
+			c.unresolved = make(map[uint32]bool)
+		}
+		c.unresolved[id] = true
+	})
+}
+
+// Pause waits for the current batch and delays the next, so that a backup finds all groups between the same two
+// transactions. A batch runs between any two pauses.
+func (c *Coordinator) Pause(ctx context.Context, d time.Duration) {
+	var request *pauseRequest
+	if !c.submit(func() {
+		if c.pause == nil {
+			c.pause = &pauseRequest{begun: make(chan struct{})}
+		}
+		request = c.pause
+		request.length = max(request.length, min(d, MaxPause))
+	}) {
+		return
+	}
+	select {
+	case <-request.begun:
+	case <-ctx.Done():
+	}
+}
+
+// ServeResolve answers calls.Resolve.
+func (c *Coordinator) ServeResolve(payload []byte) error {
+	if len(payload) != 4 {
+		return fmt.Errorf("a request to resolve a transaction has %d bytes instead of 4", len(payload))
+	}
+	c.Resolve(binary.BigEndian.Uint32(payload))
+	return nil
+}
+
+// ServePause answers calls.PauseTransactions.
+func (c *Coordinator) ServePause(ctx context.Context, payload []byte) error {
+	if len(payload) != 4 {
+		return fmt.Errorf("a request to pause transactions has %d bytes instead of 4", len(payload))
+	}
+	c.Pause(ctx, time.Duration(binary.BigEndian.Uint32(payload))*time.Millisecond)
+	return nil
+}
+
+// submit calls add under the lock, and starts serve unless it runs. It returns false if the node is closing.
+func (c *Coordinator) submit(add func()) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ctx.Err() != nil {
+		return false
+	}
+	if add(); !c.running {
+		c.running = true
+		c.wait.Go(c.serve)
+	}
+	return true
+}
+
+// Wait is Runner.Wait. It may be called at the same time as Resolve, once the context has ended.
+func (c *Coordinator) Wait() {
+	c.submit(nil) // a call that has passed its check of the context has now started its goroutine
+	c.Runner.Wait()
+}
+
+// serve works until nothing is left to do.
+func (c *Coordinator) serve() {
+	for {
+		c.mu.Lock()
+		unresolved, pause := c.unresolved, c.pause
+		c.unresolved, c.pause = nil, nil
+		if c.running = len(c.queue) > 0 || len(unresolved) > 0 || pause != nil; !c.running {
+			c.mu.Unlock()
+			return
+		}
+		c.mu.Unlock()
+		if len(unresolved) > 0 {
+			if t := c.begin(); t != nil {
+				c.Stats.Recoveries.Add(uint64(len(unresolved)))
+				probe.Reached(probe.TransactionRecovered)
+				t.participants = unresolved
+				t.resolve()
+			}
+		}
+		if pause != nil {
+			close(pause.begun)
+			timing.Pause(c.ctx, pause.length)
+		}
+		if jobs := c.takeJobs(); len(jobs) > 0 {
+			c.serveJobs(jobs)
+		}
+	}
+}
+
+// takeJobs removes the next batch from the queue. It fails the jobs that must not run any more.
+func (c *Coordinator) takeJobs() (jobs []*coordinatedJob) {
+	c.mu.Lock()
+	n := min(len(c.queue), maxCoordinatedBatch)
+	jobs = slices.Clone(c.queue[:n])
+	c.queue = slices.Delete(c.queue, 0, n)
+	c.mu.Unlock()
+	return slices.DeleteFunc(jobs, func(j *coordinatedJob) bool {
+		switch {
+		case j.fenced():
+			j.err = routing.ErrUndelivered
+		case time.Since(j.since) > lockTimeout:
+			j.err = errCoordinatorBusy
+		default:
+			return false
+		}
+		close(j.done)
+		return true
+	})
+}
+
+// keepFirst returns the first n jobs, and puts the others back at the head of the queue.
+func (c *Coordinator) keepFirst(jobs []*coordinatedJob, n int) []*coordinatedJob {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queue = slices.Insert(c.queue, 0, jobs[n:]...)
+	return jobs[:n]
+}
+
+// serveJobs commits a prefix of the jobs, and answers it.
+func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
+	err := routing.ErrUndelivered
+	if t := c.begin(); t != nil {
+		if jobs, err = c.commit(t, jobs); err != "" && !err.Uncertain() && len(t.participants) > 0 {
+			c.Stats.Aborts.Add(1)
+		}
+		t.resolve()
+	}
+	for _, j := range jobs {
+		if j.err = err; err == "" {
+			c.Stats.Jobs.Add(1)
+		}
+		close(j.done)
+	}
+}
+
+// commit takes a prefix of the jobs through the steps 1 to 4, and returns it with the error that applies to all of it.
+func (c *Coordinator) commit(t *transaction, jobs []*coordinatedJob) ([]*coordinatedJob, kv.ReplyError) {
+	locks := make(map[uint32][]shard.Range) // beyond those of a step's own keys
+	for conflicts := 0; conflicts < maxCoordinatedTries; {
+		x, n, err := t.runJobs(jobs, slices.Collect(maps.Keys(locks)))
+		if n > 0 {
+			jobs = c.keepFirst(jobs, n)
+		}
+		if err == nil {
+			err = t.prepareWorkspace(x, locks)
+		}
+		if errors.Is(err, errConflict) {
+			c.Stats.Conflicts.Add(1)
+			conflicts++
+			err = t.lockAfterConflict(x, locks, conflicts >= lockAllAfter)
+		}
+		x.Close()
+		if err == nil {
+			return jobs, t.decide(func() bool { return !slices.ContainsFunc(jobs, (*coordinatedJob).fenced) })
+		}
+		switch failure := errorOf(err); {
+		case errors.Is(err, errConflict):
+		case len(jobs) > 1 && failure != routing.ErrUndelivered: // a limit, within which each job may stay alone
+			jobs = c.keepFirst(jobs, 1)
+		default:
+			return jobs, failure
+		}
+	}
+	return jobs, ErrTooManyConflicts
+}
+
+// runJobs runs a prefix of the jobs in a new workspace, and returns the prefix's length.
+func (t *transaction) runJobs(jobs []*coordinatedJob, locked []uint32) (x *Workspace, n int, err error) {
+	var keys [][]byte
+	batch := make([]*job, len(jobs))
+	for i, j := range jobs {
+		keys, batch[i] = append(keys, j.declared...), &j.job
+	}
+	x = t.newGroupsWorkspace(t.controller, keys, locked, false)
+	x.groups.ownAfter = &t.began
+	timing.RunLong(t.Hurry, func() { n, err = x.runAll(batch) })
+	return x, n, err
+}

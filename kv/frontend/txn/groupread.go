@@ -1,0 +1,210 @@
+package txn
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/cluster/calls"
+	"raftkv/kv/frontend/keyspace"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/forward"
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/group"
+	"raftkv/shard"
+)
+
+// This file reads from one group for a workspace over several. The same request is served by the local replica, or in
+// JSON by the leader (calls.ReadKeys).
+
+// readRequest is answered from one state of a group.
+type readRequest struct {
+	Group     uint32
+	ReadIndex bool
+	Keys      [][]byte     // to copy, even from locked slots
+	Node      *nodeRequest // to copy
+	Checks    []keyCheck   // keys that must be unchanged and unlocked
+	Wait      bool         // wait for their locks
+	Query     *keyspaceQuery
+}
+
+// keyspaceQuery is KEYS or SCAN on some slots, or without Search the size of a database in a group with these slots.
+type keyspaceQuery struct {
+	Slots    []shard.Range
+	Search   [][]byte
+	Database int
+	OwnAfter *fsm.TxID // see groupSet
+}
+
+// nodeRequest names a B-tree node, and the record of its collection. Field expiry changes the nodes but not the version.
+type nodeRequest struct {
+	Key, Root        []byte
+	Version, Changed uint64
+}
+
+// keyCheck is a precondition. A missing key must also not have existed in between: of two keys that exist in turns,
+// each could be missing at both of its reads.
+type keyCheck struct {
+	command.Watch
+	Missing    bool
+	DeleteMark uint64
+}
+
+type readStatus uint8
+
+const (
+	readUnavailable readStatus = iota // the group has no leader, or its feature level is too low
+	readOK
+	readChanged // a check has failed
+	readMoving  // a slot is not served, or has stayed locked
+)
+
+type readResponse struct {
+	Status     readStatus
+	Clock, Now int64 // of the state, and of the group's next entry, in ms
+	MaxValue   int
+	Keys       []keyCopy // a prefix of the requested keys
+	Node       []byte
+	Result     []byte // of the query, as by forward.AppendReply
+}
+
+type keyCopy struct {
+	store.Item
+	Exists                  bool
+	ModRevision, DeleteMark uint64
+}
+
+// maxRemoteRead is the size of values at which a response to another node ends, in bytes.
+const maxRemoteRead = 4 << 20
+
+func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
+	response := new(readResponse)
+	if id == shard.Controller { // the slot has no owner yet
+		return response
+	}
+	if g := s.cluster.LocalReplica(id); g != nil && g.Leader() != "" && g.Replayed() {
+		return request.serve(s.ctx, g, math.MaxInt)
+	}
+	request.Group = id
+	payload, _ := json.Marshal(request) // cannot fail for this type
+	answer, err := s.cluster.CallLeader(s.ctx, id, calls.ReadKeys, payload)
+	if err != nil || json.Unmarshal(answer, response) != nil {
+		return new(readResponse)
+	}
+	return response
+}
+
+// ServeReadKeys answers calls.ReadKeys.
+func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte, error) {
+	var request readRequest
+	if err := json.Unmarshal(payload, &request); err != nil {
+		return nil, fmt.Errorf("a request for keys: %w", err)
+	}
+	g := cluster.LocalReplica(request.Group)
+	if g == nil {
+		return nil, routing.ErrUndelivered
+	}
+	return json.Marshal(request.serve(ctx, g, maxRemoteRead))
+}
+
+func (r *readRequest) serve(ctx context.Context, g *group.Group, maxBytes int) *readResponse {
+	out := new(readResponse)
+	if r.ReadIndex && g.ReadIndex(ctx, group.Linearizable) != nil || g.Level() < fsm.TransactionsLevel {
+		return out
+	}
+	now := g.Now().UnixMilli()
+	out.MaxValue = g.State().MaxValue()
+	if r.Query != nil {
+		out.Result, out.Status = r.Query.serve(ctx, g)
+		return out
+	}
+	locked := func(l *fsm.Locks) bool {
+		return slices.ContainsFunc(r.Checks, func(c keyCheck) bool { return l.Has(shard.Slot(c.Key)) })
+	}
+	if routing.ViewUnlocked(ctx, g, func(l *fsm.Locks) bool { return r.Wait && locked(l) }, func(st *store.Store) {
+		out.Clock, out.Now = st.Clock(), max(now, st.Clock())
+		if out.Status = readChanged; !locked(g.Locks()) && r.unchanged(g, st) {
+			out.Status = r.copy(g, st, maxBytes, out)
+		}
+	}) != "" {
+		out.Status = readMoving
+	}
+	return out
+}
+
+// serve waits for a prepared transaction of others, which may have committed. The coordinator must resolve it instead.
+func (q *keyspaceQuery) serve(ctx context.Context, g *group.Group) ([]byte, readStatus) {
+	switch locks := g.Locks(); {
+	case locks == nil || q.OwnAfter != nil && locks.ID.After(*q.OwnAfter):
+	case q.OwnAfter != nil || locks.Wait(ctx, time.Now().Add(fsm.LockTimeout)) != "":
+		return nil, readMoving
+	}
+	result := kv.ErrUnserved.Reply()
+	if len(q.Search) > 1 {
+		result = keyspace.SearchPart(g, q.Slots, q.Search)
+	} else if q.Database >= 0 && q.Database < database.Count {
+		g.View(func(st *store.Store) {
+			keys, _ := st.Database(q.Database)
+			result = kv.IntReply(int64(keys))
+		})
+		if served, _ := g.State().Ownership(); !slices.Equal(served, shard.Normalize(q.Slots)) {
+			return nil, readMoving
+		}
+	}
+	if routing.Retryable(&result) {
+		return nil, readMoving
+	}
+	return forward.AppendReply(nil, &result), readOK
+}
+
+// unchanged validates the checks, and the collection of the requested node.
+func (r *readRequest) unchanged(g *group.Group, st *store.Store) bool {
+	for _, c := range r.Checks {
+		same := st.ModRevision(c.Key) == c.Mark
+		if c.Of == command.OfVersion {
+			it, _ := st.Get(c.Key)
+			same = it.Version == c.Mark
+		}
+		if c.Missing && !probe.Planted(probe.MissingIsUnchanged) {
+			same = same && !st.CreatedSince(c.Key, c.DeleteMark)
+		}
+		if !same || !g.Serves(shard.Slot(c.Key)) {
+			return false
+		}
+	}
+	if n := r.Node; n != nil {
+		it, exists := st.Get(n.Root)
+		return exists && it.Version == n.Version && it.Changed == n.Changed && g.Serves(shard.Slot(n.Root))
+	}
+	return true
+}
+
+func (r *readRequest) copy(g *group.Group, st *store.Store, maxBytes int, out *readResponse) readStatus {
+	if r.Node != nil {
+		out.Node = st.TreeNodeAt(r.Node.Key)
+	}
+	for _, key := range r.Keys {
+		slot := shard.Slot(key)
+		if !g.Serves(slot) {
+			return readMoving
+		}
+		c := keyCopy{ModRevision: st.ModRevision(key)}
+		if c.Item, c.Exists = st.Get(key); !c.Exists {
+			c.DeleteMark = st.DeleteMark(key)
+		}
+		g.Heat().Read(slot, len(c.Value))
+		out.Keys = append(out.Keys, c)
+		if maxBytes -= len(c.Value); maxBytes <= 0 {
+			break
+		}
+	}
+	return readOK
+}

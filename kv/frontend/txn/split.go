@@ -1,0 +1,163 @@
+package txn
+
+import (
+	"slices"
+	"strconv"
+
+	"raftkv/kv"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
+)
+
+// A group can execute only commands on its own keys. This file replaces a command on several groups by commands on
+// single keys, and distributes the effects of a workspace over the prepare steps.
+
+// needsSplit reports whether a write command may use keys of several groups.
+func (p *Workspace) needsSplit(cmd command.Parsed) bool {
+	if p.groups == nil || len(cmd.Keys) == 0 {
+		return false
+	}
+	first := p.groups.groupOf(cmd.Keys[0])
+	elsewhere := func(key []byte) bool { return p.groups.groupOf(key) != first }
+	return len(cmd.Spec.Patterns(cmd.Args)) > 0 || slices.ContainsFunc(cmd.Keys, elsewhere)
+}
+
+// versionsOf returns the current versions of keys; 0 for a missing one.
+func (p *Workspace) versionsOf(keys [][]byte) map[string]uint64 {
+	out := make(map[string]uint64, len(keys))
+	for _, key := range keys {
+		it, _ := p.ctx.Store.Get(key)
+		out[string(key)] = it.Version
+	}
+	return out
+}
+
+// logSplit records one command for each key that cmd has just written. before is from versionsOf.
+func (p *Workspace) logSplit(cmd command.Parsed, reply *kv.Reply, before map[string]uint64) error {
+	for i, key := range cmd.Keys {
+		is, _ := p.ctx.Store.Get(key)
+		was, first := before[string(key)]
+		if cmd.Spec.ReadsStreams() { // it may name a stream twice, with different IDs
+			if was == is.Version {
+				continue
+			}
+		} else if delete(before, string(key)); !first || was == is.Version {
+			continue
+		}
+		args := partialEffect(cmd, i, reply)
+		if args == nil {
+			var err error
+			if args, err = p.wholeEffect(key); err != nil {
+				return err
+			}
+		}
+		if err := p.logCommand(cloneArgs(args)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// partialEffect returns what a command that moves or pops elements has done to its key number i, or nil for other
+// commands. The cost of these must not depend on the size of the collection.
+func partialEffect(cmd command.Parsed, i int, reply *kv.Reply) [][]byte {
+	args, key, one := cmd.Args, cmd.Keys[i], []byte("1")
+	move := func(fromLeft, toLeft bool) [][]byte {
+		end := map[bool]string{true: "L", false: "R"}
+		if i == 0 {
+			return [][]byte{[]byte(end[fromLeft] + "POP"), key}
+		}
+		return [][]byte{[]byte(end[toLeft] + "PUSH"), key, reply.Str}
+	}
+	switch cmd.Spec.Name {
+	case "lmove", "blmove":
+		return move(command.IsOption(args[3], "left"), command.IsOption(args[4], "left"))
+	case "rpoplpush", "brpoplpush":
+		return move(false, true)
+	case "smove":
+		return [][]byte{[]byte([...]string{"SREM", "SADD"}[i]), key, args[3]}
+	case "blpop", "brpop", "bzpopmin", "bzpopmax":
+		return [][]byte{args[0], key, []byte("0")}
+	case "lmpop", "blmpop", "zmpop", "bzmpop":
+		at := cmd.Spec.CountAt
+		return slices.Concat(args[:at], [][]byte{one, key}, args[at+1+len(cmd.Keys):])
+	case "xreadgroup":
+		return command.OneStream(cmd, i)
+	}
+	return nil
+}
+
+// wholeEffect returns the command that gives a key its current value. Its expiry time is deferred: see deadlines.go.
+func (p *Workspace) wholeEffect(key []byte) ([][]byte, error) {
+	is, exists := p.ctx.Store.Get(key)
+	if is.ExpireAt != 0 {
+		p.deferExpiry(is.ExpireAt)
+	}
+	switch {
+	case !exists:
+		return [][]byte{[]byte("DEL"), key}, nil
+	case is.Kind == store.String:
+		return [][]byte{[]byte("SET"), key, is.Value}, nil
+	}
+	dump, err := p.runInternal([]byte("DUMP"), key)
+	if err != nil {
+		return nil, err
+	}
+	// A committed effect must not fail, so the workspace tries it first.
+	restore, replace := []byte("RESTORE"), []byte("REPLACE")
+	_, err = p.runInternal(restore, key, strconv.AppendInt(nil, is.ExpireAt, 10), dump.Str, replace, []byte("ABSTTL"))
+	return [][]byte{restore, key, []byte("0"), dump.Str, replace}, err
+}
+
+// runInternal executes a command without recording it. An error reply fails the job.
+func (p *Workspace) runInternal(args ...[]byte) (kv.Reply, error) {
+	p.ctx.Limit = p.limit.Without(p.usage)
+	reply := p.run(command.Lookup(args[0]), args)
+	switch {
+	case p.fetchErr != nil:
+		return reply, p.fetchErr
+	case reply.Kind == kv.Error:
+		p.Isolate()
+		return reply, kv.ReplyError(reply.Str)
+	}
+	p.usage.Data += p.ctx.Used.Data
+	return reply, nil
+}
+
+// prepareSteps returns the prepare step of each group that the jobs have used, without IDs, and whether any has effects.
+func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err error) {
+	effects, err := p.effects(p.maxSize)
+	if err != nil {
+		return nil, false, err
+	}
+	steps = make(map[uint32]*fsm.Step)
+	for _, c := range p.readSet {
+		id := p.groups.groupOf(c.key)
+		if steps[id] == nil {
+			steps[id] = &fsm.Step{Prepare: true}
+		}
+		steps[id].Watches = append(steps[id].Watches, c.precondition())
+	}
+	for _, args := range effects {
+		step := steps[p.groups.groupOf(command.Parse(args).Key())] // each key of an effect is in the read set
+		step.Effects = append(step.Effects, args)
+	}
+	for _, step := range steps {
+		step.Watches = p.appendPreconditions(step.Watches, len(step.Effects) > 0)
+	}
+	return steps, len(effects) > 0, nil
+}
+
+// usedSlots adds the slots of all keys that the jobs have tried to use to those of their groups.
+func (p *Workspace) usedSlots(slots map[uint32][]shard.Range) {
+	for slot, id := range p.groups.owners {
+		if failure, asked := p.groups.synced[id]; asked && failure == nil {
+			slots[id] = append(slots[id], shard.Range{slot, slot})
+		}
+	}
+	for id := range slots {
+		slots[id] = shard.Normalize(slots[id])
+	}
+}

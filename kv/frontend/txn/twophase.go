@@ -1,0 +1,225 @@
+package txn
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+
+	"raftkv/kv"
+	"raftkv/kv/cluster/calls"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/replication/forward"
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/group"
+	"raftkv/shard"
+)
+
+// This file has the messages of two-phase commit; coordinator.go has their order and the invariants.
+
+// Phase is a point in two-phase commit at which Options.OnPhase is called.
+type Phase uint8
+
+// The phases, in order.
+const (
+	BeforePrepare Phase = iota
+	BeforeDecision
+	BeforeResolve
+	BeforeReply
+)
+
+// transaction is the coordinator's state of one batch.
+type transaction struct {
+	*Coordinator
+	controller   *group.Group
+	participants map[uint32]bool // groups that may hold locks
+	began        fsm.TxID        // of the last step before it
+
+	// Of the last prepare step:
+	commit fsm.Commit
+	voters []uint32 // set if all have voted yes
+	sent   bool     // the step was for the last run of the jobs, and its groups hold their locks
+}
+
+// begin returns a new transaction, or nil if this node cannot coordinate now.
+func (c *Coordinator) begin() *transaction {
+	g := c.Cluster.LocalReplica(shard.Controller)
+	if g == nil || c.ctx.Err() != nil {
+		return nil
+	}
+	term := g.Term() // a leader serves only after it has applied the decisions of all earlier terms
+	if term == 0 {
+		return nil
+	}
+	if term != c.last.Term {
+		c.last, c.uncertain = fsm.TxID{Term: term}, false
+	}
+	t := &transaction{Coordinator: c, controller: g, began: c.last, participants: make(map[uint32]bool)}
+	if !t.knowsOutcome() {
+		return nil
+	}
+	return t
+}
+
+// knowsOutcome reports whether the local state of group 0 has the outcome of the last decision, and tries to learn it.
+func (t *transaction) knowsOutcome() bool {
+	t.uncertain = t.uncertain && t.controller.Barrier(t.last.Term) != nil
+	return !t.uncertain
+}
+
+func (t *transaction) reach(p Phase) {
+	if t.OnPhase != nil {
+		t.OnPhase(p)
+	}
+}
+
+// prepareWorkspace validates the run in x, and prepares its effects. A first run without effects needs no locks.
+func (t *transaction) prepareWorkspace(x *Workspace, locks map[uint32][]shard.Range) error {
+	t.voters = nil
+	steps, writes, err := x.prepareSteps()
+	switch {
+	case err != nil:
+		return err
+	case !writes && len(t.participants) == 0:
+		return x.confirm()
+	}
+	for id, step := range steps {
+		step.Slots = locks[id]
+	}
+	err = t.prepare(steps, group.Admission{Needed: x.common.essential, Worker: x.common.worker})
+	if t.sent = errors.Is(err, errConflict); err == nil {
+		t.voters = slices.Sorted(maps.Keys(steps))
+	}
+	return err
+}
+
+// lockAfterConflict adds the slots that x has used to locks, or all slots of their groups, and makes sure that they are
+// locked. It returns errConflict if the jobs can run again.
+func (t *transaction) lockAfterConflict(x *Workspace, locks map[uint32][]shard.Range, all bool) error {
+	x.usedSlots(locks)
+	held := t.sent && !all
+	if t.sent = false; held {
+		return errConflict
+	}
+	steps := make(map[uint32]*fsm.Step, len(locks))
+	for id := range locks {
+		if all {
+			locks[id] = []shard.Range{shard.All}
+		}
+		steps[id] = &fsm.Step{Prepare: true, Slots: locks[id]}
+	}
+	if err := t.prepare(steps, group.Admission{}); err != nil {
+		return err
+	}
+	return errConflict
+}
+
+// prepare sends prepare steps, and returns nil if all groups vote yes.
+func (t *transaction) prepare(steps map[uint32]*fsm.Step, a group.Admission) (err error) {
+	t.reach(BeforePrepare)
+	votes := t.send(steps, a)
+	t.commit = fsm.Commit{ID: t.last}
+	for _, id := range slices.Sorted(maps.Keys(votes)) {
+		vote := votes[id]
+		t.participants[id] = true
+		switch refusal := kv.ReplyError(vote.Str); {
+		case vote.Kind == kv.Int:
+			t.commit.Time = max(t.commit.Time, vote.Int)
+		case vote.Kind == kv.NilArray || refusal == kv.ErrUnserved: // the next run fails only the jobs whose slots move
+			if err == nil {
+				err = errConflict
+			}
+		case vote.Kind != kv.Error || refusal.Uncertain() || refusal.Code() == "CLUSTERDOWN": // without a decision it aborts
+			err = errUnavailable
+		default:
+			err = refusal
+		}
+	}
+	return err
+}
+
+// decide commits the transaction that all groups have voted for.
+func (t *transaction) decide(valid func() bool) kv.ReplyError {
+	if len(t.voters) == 0 {
+		return ""
+	}
+	t.reach(BeforeDecision)
+	reply := t.controller.Decide(fsm.DecideCommand(t.commit, t.voters), valid)
+	err := kv.ReplyError(reply.Str)
+	switch {
+	case reply.Kind != kv.Error:
+		t.Stats.Commits.Add(1)
+		return ""
+	case err.Uncertain():
+		probe.Reached(probe.DecisionUncertain)
+		if t.uncertain = true; probe.Planted(probe.UncertainIsAbort) {
+			t.uncertain = false
+		}
+	case err.Code() == "CLUSTERDOWN":
+		return routing.ErrUndelivered
+	}
+	return err
+}
+
+// resolve ends the transaction in all groups that may hold its locks. One that is not reached asks for it later.
+func (t *transaction) resolve() {
+	if len(t.participants) == 0 || !t.knowsOutcome() {
+		return
+	}
+	t.reach(BeforeResolve)
+	steps := make(map[uint32]*fsm.Step, len(t.participants))
+	for id := range t.participants {
+		steps[id] = new(fsm.Step)
+	}
+	t.send(steps, group.Admission{})
+	t.reach(BeforeReply)
+}
+
+// send gives the steps the next ID, sends them in parallel, and returns the replies.
+func (t *transaction) send(steps map[uint32]*fsm.Step, a group.Admission) map[uint32]kv.Reply {
+	t.last.Seq++
+	return inParallel(steps, func(id uint32, step *fsm.Step) kv.Reply {
+		step.ID, step.Committed = t.last, t.controller.State().Decided(id)
+		return t.sendStep(id, step.Encode(), a)
+	})
+}
+
+// A request of calls.Step is the group (4 bytes), these flags (1 byte), and the encoded step. The response is its reply.
+const (
+	flagNeeded = 1 << iota
+	flagWorker
+)
+
+func (t *transaction) sendStep(id uint32, raw []byte, a group.Admission) (reply kv.Reply) {
+	if g := t.Cluster.LocalReplica(id); g != nil && g.Serving() {
+		return g.Step(t.ctx, raw, a)
+	}
+	var flags byte
+	if a.Needed {
+		flags |= flagNeeded
+	}
+	if a.Worker {
+		flags |= flagWorker
+	}
+	request := append(append(binary.BigEndian.AppendUint32(nil, id), flags), raw...)
+	answer, err := t.Cluster.CallLeader(t.ctx, id, calls.Step, request)
+	if _, ok := forward.ReadReply(answer, &reply); err != nil || !ok {
+		return kv.ErrNoLeader.Reply()
+	}
+	return reply
+}
+
+// ServeStep answers calls.Step.
+func ServeStep(ctx context.Context, cluster Cluster, payload []byte) ([]byte, error) {
+	if len(payload) < 5 {
+		return nil, errors.New("a step of a transaction is cut off")
+	}
+	g := cluster.LocalReplica(binary.BigEndian.Uint32(payload))
+	if g == nil || g.ID() == shard.Controller {
+		return nil, kv.ErrNoLeader
+	}
+	reply := g.Step(ctx, payload[5:], group.Admission{Needed: payload[4]&flagNeeded != 0, Worker: payload[4]&flagWorker != 0})
+	return forward.AppendReply(nil, &reply), nil
+}

@@ -1,0 +1,161 @@
+package group
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
+)
+
+// This file is a leader's part in two-phase commit: it proposes the coordinator's commands, and defers proposals that
+// meet locks.
+//
+// One entry is in flight and a step has an entry of its own, so the proposer knows the locks under which its next entry
+// will be applied. Deferred proposals return to the head of the queue when the locks change: they enter the log
+// directly after the transaction, and a stream of transactions cannot starve them. Deferring is only an optimization,
+// because the state machine refuses the same commands.
+
+// Admission says which resource limits a prepare step may exceed; see Proposal.
+type Admission struct{ Needed, Worker bool }
+
+// Locks returns the locks of the prepared transaction, or nil; see fsm.FSM.Locks.
+func (g *Group) Locks() *fsm.Locks { return g.fsm.Locks() }
+
+// Step proposes an encoded fsm.Step on the leader, and returns its reply. Only effects are
+// subject to the limits on memory and disk: a transaction that has voted can always be resolved.
+func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Reply) {
+	step, err := fsm.DecodeStep(raw)
+	if err != nil {
+		return kv.ErrorReply("ERR " + err.Error())
+	}
+	p := NewProposal()
+	p.Needed = a.Needed
+	p.onlyFrees = !slices.ContainsFunc(step.Effects, func(args [][]byte) bool { return !onlyFrees(args) })
+	switch {
+	case p.onlyFrees || a.Needed || a.Worker || !g.Serving():
+	case g.config.Room != nil && !g.config.Room(ctx):
+		return kv.ErrOutOfMemory.Reply()
+	case len(raw) > SmallWrite && g.config.FreeMemory != nil && int64(len(raw)) > g.config.FreeMemory():
+		return ErrNoRoom.Reply()
+	}
+	if reply = g.proposeTwoPhase(p, raw); reply.Kind == kv.Int {
+		g.countEffects(step.Effects)
+	}
+	g.TellCommit() // readers at the followers wait for the locks
+	return reply
+}
+
+// Decide proposes an fsm.DecideCommand on the leader of group 0. valid is Proposal.Valid.
+func (g *Group) Decide(raw []byte, valid func() bool) kv.Reply {
+	p := NewProposal()
+	p.Valid, p.onlyFrees = valid, true
+	return g.proposeTwoPhase(p, raw)
+}
+
+// Barrier returns nil once the outcome of all earlier proposals of this leader is applied, if it still leads in term.
+func (g *Group) Barrier(term uint64) error {
+	p := NewProposal()
+	p.kind, p.within = barrierKind, term
+	g.proposer.propose(p)
+	if p.Wait(); p.failure != "" || p.term != term {
+		return kv.ErrNoLeader
+	}
+	return nil
+}
+
+func (g *Group) proposeTwoPhase(p *Proposal, raw []byte) kv.Reply {
+	if p.within = g.Term(); p.within == 0 {
+		return g.whyNotServing().Reply()
+	}
+	if g.Level() < fsm.TransactionsLevel { // an older replica would stop at the entry
+		return kv.ErrNotReady.Reply()
+	}
+	p.kind = fsm.TwoPhase
+	p.Add(raw)
+	g.Propose(p)
+	p.Wait()
+	return p.Replies[0]
+}
+
+// countEffects adds the effects of a transaction to the load statistics of their slots.
+func (g *Group) countEffects(effects [][][]byte) {
+	for _, args := range effects {
+		size := 0
+		for _, a := range args {
+			size += len(a)
+		}
+		g.heat.Write(shard.First(command.Parse(args).Slot), size)
+	}
+}
+
+// maxLockWait is the age of locks up to which proposals wait for them. Older locks have probably lost their
+// coordinator. Proposals then fail at once, because a follower forwards nothing else while one of its proposals waits.
+const maxLockWait = 100 * time.Millisecond
+
+// lockWaiters are the proposals that wait for locks, in order. Only the proposer's goroutine uses them.
+type lockWaiters struct {
+	locks     *fsm.Locks
+	proposals []*Proposal
+	timer     *time.Timer // wakes the proposer at maxLockWait
+}
+
+// deferLocked removes the proposals that meet locks from a batch. Later proposals of the same follower wait too: they
+// must not overtake one whose client has been answered with UNCERTAIN.
+func (q *proposer) deferLocked(batch []*Proposal) []*Proposal {
+	if q.locks == nil {
+		return batch
+	}
+	locks, w := q.locks(), &q.deferred
+	if locks == nil {
+		return batch
+	}
+	left, kept := maxLockWait-time.Since(locks.Since), batch[:0]
+	for _, p := range batch {
+		kind := p.kind
+		if kind == 0 {
+			kind = fsm.Commands
+		}
+		follows := p.forwardedBy != 0 && slices.ContainsFunc(w.proposals, func(o *Proposal) bool { return o.forwardedBy == p.forwardedBy })
+		switch {
+		case kind == fsm.TwoPhase || !follows && !locks.Blocks(kind, p.Commands):
+			kept = append(kept, p)
+		case left <= 0:
+			p.fail(kv.ErrLocked)
+		default:
+			if len(w.proposals) == 0 {
+				w.locks, w.timer = locks, time.AfterFunc(left, q.wake)
+			}
+			probe.Reached(probe.WriteDeferred)
+			w.proposals = append(w.proposals, p)
+		}
+	}
+	clear(batch[len(kept):])
+	return kept
+}
+
+// resumeDeferred requeues the deferred proposals if their locks are gone or too old.
+func (q *proposer) resumeDeferred() {
+	if w := &q.deferred; len(w.proposals) > 0 && (q.locks() != w.locks || time.Since(w.locks.Since) >= maxLockWait) {
+		q.requeueDeferred()
+	}
+}
+
+func (q *proposer) requeueDeferred() {
+	w := q.deferred
+	if len(w.proposals) == 0 {
+		return
+	}
+	w.timer.Stop()
+	q.deferred = lockWaiters{}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.queue = slices.Insert(q.queue, 0, w.proposals...)
+	for _, p := range w.proposals {
+		q.bytes += len(p.Commands)
+	}
+}

@@ -1,0 +1,152 @@
+//go:build long
+
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/admin/backup"
+	"raftkv/kv/wire"
+	"raftkv/shard"
+	"raftkv/tests/cluster"
+)
+
+// httpSource is the cluster as a backup sees it. Its requests take time, in which transactions commit.
+type httpSource struct{ addr string }
+
+func (h httpSource) Fetch(ctx context.Context, path string, out any) ([]byte, error) {
+	body, _, err := h.Open(ctx, h.addr, path)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	return nil, json.NewDecoder(body).Decode(out)
+}
+
+func (httpSource) Open(ctx context.Context, addr, path string) (io.ReadCloser, bool, error) {
+	time.Sleep(rand.N(8 * time.Millisecond))
+	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, false, err
+	}
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		text, _ := io.ReadAll(response.Body)
+		return nil, response.StatusCode < 500, fmt.Errorf("%s: %s", path, text)
+	}
+	return response.Body, false, nil
+}
+
+// sumOfBackup returns the sum of all values in the backup that take writes.
+func sumOfBackup(t *testing.T, take func(*backup.Writer) (backup.End, error)) (sum int) {
+	t.Helper()
+	var file bytes.Buffer
+	w, err := backup.NewWriter(&file, backup.Head{})
+	if err == nil {
+		_, err = take(w)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	contents, err := backup.Verify(bytes.NewReader(file.Bytes()))
+	if err == nil {
+		err = backup.Read(&file, contents, (*valueSum)(&sum))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sum
+}
+
+type valueSum int
+
+func (s *valueSum) Key(_, value []byte, _ uint8, _ int64, _ bool) error {
+	n, err := strconv.Atoi(string(value))
+	*s += valueSum(n)
+	return err
+}
+
+func (*valueSum) Session(uint16, []byte, uint64, int64, []byte) error { return nil }
+
+// Clients transfer money within and between groups while slots move. Every backup of the present and of the past has
+// the same total.
+func TestBackupsHaveWholeTransactions(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: []string{cluster.Steady}})
+	const total, transfer = 600, "redis.call('decr', KEYS[1]) return redis.call('incr', KEYS[2])"
+	accounts, source := []string{"a", "b", "c", "d", "e", "f"}, httpSource{c.At("n1").HTTP}
+	c.Eventually("the accounts", func() error {
+		r, err := cluster.DoAt(c.At("n1").Standalone, "MSET", "a", "100", "b", "100", "c", "100", "d", "100", "e", "100", "f", "100")
+		if err != nil {
+			return err
+		}
+		return r.Err()
+	})
+	ctx, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stop()
+	var transfers atomic.Int64
+	for _, id := range c.IDs() {
+		conn := cluster.MustDial(t, c.At(id).Standalone)
+		clients.Go(func() {
+			for ctx.Err() == nil {
+				if r, _ := conn.Do("EVAL", transfer, "2", accounts[rand.N(len(accounts))], accounts[rand.N(len(accounts))]); r.Kind == kv.Int {
+					transfers.Add(1)
+				}
+			}
+		})
+	}
+	goesOn := func() {
+		want := transfers.Load() + 30
+		c.Eventually("more transfers", func() error {
+			if n := transfers.Load(); n < want {
+				return fmt.Errorf("%d of %d", n, want)
+			}
+			return nil
+		})
+	}
+	for _, key := range accounts[:3] {
+		goesOn()
+		cluster.RunWithRetries(t, "slots", "move", "--slots", fmt.Sprint(shard.Slot([]byte(key))), "--to", "2", "--addr", source.addr)
+		if sum := sumOfBackup(t, func(w *backup.Writer) (backup.End, error) { return backup.Take(t.Context(), source, w) }); sum != total {
+			t.Errorf("a backup has the sum %d", sum)
+		}
+	}
+	goesOn()
+	began := time.Now()
+	goesOn()
+	var targets []backup.RecoveryTarget
+	for i := range 8 {
+		targets = append(targets, backup.RecoveryTarget{At: began.Add(time.Since(began) * time.Duration(i) / 8)})
+	}
+	var status wire.Status
+	if _, err := source.Fetch(t.Context(), "/v1/status", &status); err != nil {
+		t.Fatal(err)
+	}
+	for back := range uint64(4) { // prepare and resolve steps among them
+		targets = append(targets, backup.RecoveryTarget{Group: 2, Before: status.Group(2).Replicas[0].Applied - back})
+	}
+	stop()
+	clients.Wait()
+	for _, target := range targets {
+		take := func(w *backup.Writer) (backup.End, error) {
+			return new(backup.PointInTime).Take(t.Context(), source, w, target)
+		}
+		if sum := sumOfBackup(t, take); sum != total {
+			t.Errorf("the backup of %+v has the sum %d", target, sum)
+		}
+	}
+}
