@@ -149,10 +149,24 @@ func randomCommand(rng *rand.Rand) string {
 
 const keyKinds, keysPerKind = "SPHLTZX", 4
 
+// A key that could not be fetched must not count as missing, even if a later fetch succeeds.
+func testSortByKeysOfOtherGroups(s *sharded) {
+	c, large := s.dial(s.list[0]), "HSET {b}weight f 1"
+	for i := range 1000 {
+		large += fmt.Sprint(" field", i, " value")
+	}
+	c.want(large, ":1001")
+	c.want("HSET {a}weight f 9", ":1")
+	c.want("RPUSH {b}sorted {a} {b}", ":2")
+	c.want("SORT_RO {b}sorted BY *weight->f", "*2 $3 {b} $3 {a}")
+	c.want("DEL {b}sorted {a}weight {b}weight", ":3")
+}
+
 func TestTransactionsAcrossGroups(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
 		testLockedSlotsWait(t, s)
+		testSortByKeysOfOtherGroups(s)
 		s.dial(s.list[0]).want("FLUSHALL", "+OK")
 		testCommandsAcrossGroups(t, s, 1, 40)
 	})

@@ -137,9 +137,12 @@ func (p *PointInTime) oldest() time.Time {
 
 // replay rebuilds a group's state at the target from the history of the node at addr.
 func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ *archive.Replayer, permanent bool, err error) {
-	path := fmt.Sprintf("/v1/history/%d?at=%d&rest=true", group, p.until.AtMS)
+	path := fmt.Sprintf("/v1/history/%d?at=%d", group, p.until.AtMS)
 	if p.until.Before > 0 {
-		path = fmt.Sprintf("/v1/history/%d?before=%d&rest=true", group, p.until.Before)
+		path = fmt.Sprintf("/v1/history/%d?before=%d", group, p.until.Before)
+	}
+	if p.status.FeatureLevel >= fsm.TransactionsLevel { // earlier releases refuse the parameter
+		path += "&rest=true"
 	}
 	answer, permanent, err := openResponse(ctx, p.from, addr, path)
 	if err != nil {

@@ -169,6 +169,9 @@ func (s *Space) FlushDatabase(db int) kv.Reply {
 		for more := hasDatabase(p, db); more; more = r.Kind == kv.Int && r.Int > 0 {
 			r = s.onPart(p, execute.ClearCommand(db, r.Int))
 		}
+		if db > 0 && r.Kind == kv.Int { // this fails if the database's slot has left meanwhile, and the sweep starts over
+			r = s.ofDatabase(db, "dbsize")(p)
+		}
 		return r
 	})
 	switch {

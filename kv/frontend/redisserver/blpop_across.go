@@ -38,6 +38,9 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 	if count == 0 && b.waited && !c.needsPolling(b) {
 		return kv.Reply{Kind: kv.NilArray}
 	}
+	if c.closing = c.left(); c.closing {
+		return kv.Reply{Kind: kv.NilArray}
+	}
 	t := c.transactionOf(b.Parsed)
 	t.abandoned = c.left
 	r := c.replyOf(t, c.executeTransaction(t))

@@ -170,6 +170,7 @@ func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error 
 // the running command by a panic, because the command must not see nodes of a newer version.
 func (p *Workspace) fetchNode(key []byte) (out []byte) {
 	switch {
+	case p.fetchErr != nil: // of a key that the command has looked up by itself
 	case p.groups != nil:
 		out, p.fetchErr = p.readNodeFromGroups(key)
 	case p.inSnapshot[store.CollectionOfTreeNode(key)]:

@@ -86,8 +86,8 @@ func newWorkspace(g routing.Group, slot uint16, maxValue int) *Workspace {
 	p := &Workspace{group: g, slot: slot, now: now, limit: g.Limits(), ctx: execute.Ctx{MaxValue: maxValue, Now: now.UnixMilli(), Tentative: true, Level: g.Level()}, byKey: make(map[string]*readEntry)}
 	p.maxSize = limits.DefaultMaxCommand
 	p.ctx.Fetch = func(key []byte) {
-		if err := p.Fetch([][]byte{key}); err != nil {
-			p.fetchErr = err
+		if p.fetchErr == nil {
+			p.fetchErr = p.Fetch([][]byte{key})
 		}
 	}
 	return p

@@ -251,13 +251,9 @@ func (c *client) connect(n Node) error {
 	return err
 }
 
-// maxFinalReads bounds how many keys readAll reads.
-const maxFinalReads = 1000
-
 // readAll reads the keys of the history once more, so that a lost write shows without a statement that asks.
 func (e *env) readAll(ctx context.Context) error {
-	keys := e.history.keys()
-	for _, key := range keys[:min(len(keys), maxFinalReads)] {
+	for _, key := range e.history.keys() {
 		read := &redisCommand{client: "final_read", words: []word{{text: "GET"}, {key, '\''}}}
 		if _, err := read.run(ctx, e); err != nil {
 			return err

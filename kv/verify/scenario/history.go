@@ -89,10 +89,12 @@ func (h *recorder) add(op history.Operation, session string) {
 		return
 	}
 	if at, repeated := h.sessions[session]; repeated {
-		if first := &h.ops[at]; first.Unknown {
-			op.Call, op.At = first.Call, first.At
+		first := &h.ops[at]
+		call := min(first.Call, op.Call) // attempts may overlap
+		if first.Unknown {
 			*first = op
 		}
+		first.Call, first.At = call, call
 		return
 	}
 	if session != "" {
@@ -144,7 +146,8 @@ func (h *recorder) exclude(words []string) {
 		return
 	}
 	keys := spec.Parse(args).TouchedKeys()
-	h.blind = h.blind || spec.Scripts() || spec.Name == "select" || spec.Name == "config" || spec.Write() && len(keys) == 0
+	configures := spec.Name == "config" && len(args) > 1 && strings.EqualFold(string(args[1]), "set")
+	h.blind = h.blind || spec.Scripts() || spec.Name == "select" || configures || spec.Write() && len(keys) == 0
 	if h.opaque == nil {
 		h.opaque = make(map[string]bool)
 	}
