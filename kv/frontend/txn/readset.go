@@ -181,8 +181,8 @@ func (p *Workspace) fetchNode(key []byte) (out []byte) {
 	p.fetchedBytes += int64(len(out))
 	if most := max(p.limit.Data, p.limit.Reply); p.fetchErr == nil && p.fetchedBytes+p.usage.Data+p.ctx.Used.Data > most {
 		p.Isolate()
-		p.fetchErr = kv.ReplyError(fmt.Sprintf("OOM the script or transaction needs more than %d bytes for copies of the collections that it uses"+
-			" (flag --max-memory); nothing was done", most))
+		p.fetchErr = kv.ReplyError(fmt.Sprintf("OOM the script or transaction needs more than %d bytes for copies of the collections"+
+			" that it uses (flag --max-memory); nothing was done", most))
 	}
 	if p.fetchErr != nil {
 		panic(fetchAborted{})

@@ -116,7 +116,8 @@ func pushesReturn(before []instruction) bool {
 
 func binaryOperator(op int) bool {
 	between := func(first, last int) bool { return first <= op && op <= last }
-	return between(0x46, 0x4f) || between(0x51, 0x66) || between(0x6a, 0x78) || between(0x7c, 0x8a) || between(0x92, 0x98) || between(0xa0, 0xa6)
+	return between(0x46, 0x4f) || between(0x51, 0x66) || between(0x6a, 0x78) || between(0x7c, 0x8a) ||
+		between(0x92, 0x98) || between(0xa0, 0xa6)
 }
 
 // shareChecks rewrites a segment. The temporary of a local is that local plus f.locals.
