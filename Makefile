@@ -62,7 +62,7 @@ build test test-long lint: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpat
 tools: # what tests need besides Go
 	@sh tests/setup.sh $(SETUP)
 
-test: tools build sim-module ## run the most useful tests, in up to eight minutes, and name the slowest
+test: tools build sim-module ## run the most useful tests, the first time in about 15 minutes, and name the slowest
 	@$(GO) run ./tests/budget 4m sh tests/long/run.sh short $(GO) -timeout 15m
 
 test-all: SETUP = libraries
