@@ -1,8 +1,9 @@
 package main
 
 import (
-	"os"
 	"testing"
+
+	"raftkv/kv/admin/localcluster"
 )
 
 func TestExecRefusesBeforeStarting(t *testing.T) {
@@ -12,10 +13,18 @@ func TestExecRefusesBeforeStarting(t *testing.T) {
 	want(t, exitNotFound, []string{"command not found"}, "exec", "--faults", "--", "no-such-command", "--nodes=11")
 }
 
-func TestHelperDeletesOnlyClusters(t *testing.T) {
+func TestHelperDeletesOnlyTemporaryClusters(t *testing.T) {
 	dir := t.TempDir()
 	want(t, exitFailure, []string{"no cluster"}, "helper", "destroy", dir)
-	if _, err := os.Stat(dir); err != nil {
+	c, err := localcluster.Open(dir, "raftkv")
+	if err == nil {
+		err = c.Create(localcluster.Spec{Nodes: 1, RedisPort: 7001, HTTPPort: 8001, PeerPort: 9001})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	want(t, exitFailure, nil, "helper", "destroy", dir)
+	if _, err := c.Nodes(); err != nil {
 		t.Error(err)
 	}
 }

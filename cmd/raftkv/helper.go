@@ -32,7 +32,7 @@ func newHelper() *cobra.Command {
 	return &cobra.Command{
 		Use:     "helper ACTION DIR [LINE]",
 		Short:   "Act on a local cluster when standard input ends; for raftkv's own use",
-		Example: "  raftkv helper stop raftkv-data",
+		Example: "  raftkv helper stop /tmp/raftkv-exec-123",
 		Hidden:  true,
 		Args:    rangeArgs(2, 3, "ACTION DIR [LINE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -49,6 +49,9 @@ func newHelper() *cobra.Command {
 			c, err := local.open("")
 			if err != nil {
 				return err
+			}
+			if !c.Temporary() {
+				return fmt.Errorf("%s is no temporary cluster: use `%s down`", local.data, program())
 			}
 			_, _ = io.Copy(io.Discard, cmd.InOrStdin())
 			return endCluster(c, args[0] == "stop")

@@ -12,8 +12,10 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim"
 )
 
 // runOnProcesses runs a scenario on a temporary cluster. The caller must close the result.
@@ -24,6 +26,9 @@ func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Opt
 	}
 	if s.Profile != "" {
 		spec.Flags = append(spec.Flags, "--profile="+s.Profile)
+	}
+	if s.LogStore != "" {
+		spec.Flags = append(spec.Flags, "--log-store="+s.LogStore)
 	}
 	if s.ReplayBudget != 0 {
 		spec.Flags = append(spec.Flags, fmt.Sprint("--replay-budget=", s.ReplayBudget))
@@ -42,6 +47,12 @@ func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Opt
 	}
 	opts.Web, opts.Dir = t.Web, t.Local.Dir()
 	record := scenario.Run(ctx, s, scenario.Local{Target: t.Target}, opts)
+	nodes, _ := t.Local.Nodes() // without its file the run has failed already
+	for _, n := range nodes {
+		if line := n.Panic(); line != "" { // heal starts such a node again, like one that a fault has ended
+			record.Problems = append(record.Problems, check.Problem{Check: sim.NodesSurvive, Text: n.ID + " exited: " + line})
+		}
+	}
 	stop := sync.OnceFunc(func() { // the nodes write the rest of their logs
 		if _, err := t.Local.Stop(operate.StopGrace); err != nil {
 			fmt.Fprintln(stderr, "raftkv:", err)

@@ -14,6 +14,28 @@ import (
 
 func TestScenariosOnProcesses(t *testing.T) { testLibrary(t, "--jobs=2") }
 
+// scenarioFile returns the name of a new file with this text.
+func scenarioFile(t *testing.T, text string) string {
+	file := filepath.Join(t.TempDir(), "test"+scenario.Extension)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// The simulator has neither of the real stores, and the other scenarios use raft-wal.
+func TestScenariosOnBoltDB(t *testing.T) {
+	args := []string{"--jobs=2"}
+	for _, name := range []string{"kill-all", "snapshot-install"} {
+		args = append(args, scenarioFile(t, "cluster --log-store boltdb\n"+must(scenario.Builtin(name))(t).Text))
+	}
+	for _, r := range runScenarios(t, args...) {
+		if r.Verdict != history.Correct {
+			t.Errorf("%s\n%s", r.Summary(), r.Explanation())
+		}
+	}
+}
+
 func TestScenariosRepeatExactly(t *testing.T) {
 	modulePath(t)
 	r := runScenarios(t, "--sim", "--seeds=2", "--jobs=1", "figure-8", "figure-8")
@@ -32,10 +54,7 @@ func TestScenariosThatFail(t *testing.T) {
 		"kill-all\nGET x":                        "does not run",
 		"SET x 1\nwait until log(n1) lacks SET ": "SET x 1",
 	} {
-		file := filepath.Join(t.TempDir(), "test"+scenario.Extension)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := scenarioFile(t, text)
 		if r := runScenarios(t, "--sim", "--timeout=1s", file)[0]; r.Verdict != history.Violated || !strings.Contains(r.Explanation(), want) {
 			t.Errorf("%q: want a failure with %q: %s\n%s", text, want, r.Summary(), r.Explanation())
 		}

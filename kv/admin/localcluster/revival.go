@@ -17,6 +17,12 @@ func (c *Cluster) Revives() bool {
 	return err == nil && f.Revival != NoRevival
 }
 
+// Temporary reports whether the cluster belongs to a command that deletes it at its end.
+func (c *Cluster) Temporary() bool {
+	f, err := c.read()
+	return err == nil && f.Revival == ReviveAlways
+}
+
 // SetRevival changes the setting, unless it is ReviveAlways.
 func (c *Cluster) SetRevival(r Revival) error {
 	return c.update(func(f *file) error {

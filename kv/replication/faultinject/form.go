@@ -62,7 +62,7 @@ var forms = []form{
 	{kind: Compact, least: 1, most: 1, value: aGroup, optional: true, example: "compact n1 1",
 		meaning: "the node takes a snapshot and keeps only the last 64 entries"},
 	{kind: CrashAt, most: many, value: aStep, example: "crash-at elected n3 group 1",
-		meaning: "the node that reaches the step dies there; then the fault ends"},
+		meaning: "the first node at the step dies there, or several if they reach it together; then the fault ends"},
 	{kind: StopAt, most: many, value: aStep, example: "stop-at migration-freeze", meaning: "the step waits until the fault ends"},
 
 	{SlowFsync, 1, 1, aDuration, false, false, false, false, "slow-fsync n2 200ms", "each write of raft's log takes longer"},

@@ -65,9 +65,12 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 		return nil, errors.New("write the fault without RAFTKV.FAULT, in small letters")
 	case strings.HasSuffix(spec.Name, "subscribe") || spec.Name == "monitor":
 		return nil, fmt.Errorf("%s has many replies, and a scenario expects one for each command", c.words[0].text)
+	case spec.Name == "client" && len(c.words) > 1 && slices.Contains([]string{"tracking", "reply"}, strings.ToLower(c.words[1].text)):
+		return nil, fmt.Errorf("CLIENT %s adds or omits replies, and a scenario expects one for each command", c.words[1].text)
 	case c.expect == nil && spec.CheckArity(len(c.words)) != nil:
 		return nil, errors.New("write: " + spec.Syntax() + " [-> EXPECTED REPLY]")
 	}
+	p.flushes = p.flushes || spec.Name == "flushall" || spec.Name == "flushdb"
 	for _, w := range c.words {
 		if _, err := w.expand(p.sample); err != nil {
 			return nil, err
@@ -253,8 +256,9 @@ func (c *client) connect(n Node) error {
 
 // readAll reads the keys of the history once more, so that a lost write shows without a statement that asks.
 func (e *env) readAll(ctx context.Context) error {
+	defer e.client.close()
 	for _, key := range e.history.keys() {
-		read := &redisCommand{client: "final_read", words: []word{{text: "GET"}, {key, '\''}}}
+		read := &redisCommand{words: []word{{text: "GET"}, {key, '\''}}}
 		if _, err := read.run(ctx, e); err != nil {
 			return err
 		}

@@ -70,8 +70,10 @@ type parser struct {
 	line, depth int
 	// samples has a plausible value for each variable so far. With them, lines are checked before they run.
 	samples  map[string]string
-	sampled  int  // names of nodes that were made up
-	workload bool // was seen
+	expanded expansion
+	sampled  int // names of nodes that were made up
+
+	workload, flushes bool // were seen
 }
 
 // Parse reads a scenario. Errors begin with its name and the line.
@@ -114,6 +116,9 @@ func (p *parser) parseLine(words []word, st Statement) (err error) {
 	if setup == nil || assigned(words) > 0 {
 		st.action, err = p.parse(words)
 		p.Statements = append(p.Statements, st)
+		if err == nil && p.workload && p.flushes {
+			return errors.New("FLUSHALL and FLUSHDB would delete the keys of the workload, and its checker would take them for lost")
+		}
 		return err
 	}
 	if len(p.Statements) > 0 {
@@ -129,12 +134,7 @@ func (p *parser) parseCluster(words []word) error {
 		numberOption("--copies", &c.Copies, trial.MaxNodes), option{name: "--trace", on: &c.Trace},
 		durationOption("--replay-budget", &c.ReplayBudget),
 		option{name: "--unsafe", set: func(rule string) error { c.Unsafe = rule; return CheckRule(rule) }},
-		option{name: "--profile", set: func(name string) error {
-			if c.Profile = name; name != "local" && name != "wan" {
-				return unknown("profile", name, []string{"local", "wan"})
-			}
-			return nil
-		}})
+		choiceOption("--profile", &c.Profile, "local", "wan"), choiceOption("--log-store", &c.LogStore, "wal", "boltdb"))
 	if err == nil && c.Copies != 0 {
 		err = controller.CheckCopies(c.Copies)
 	}
@@ -277,7 +277,7 @@ func cutHead(words []word) (head, rest []word, ok bool) {
 
 func (p *parser) sample(name string) (string, error) {
 	if value, ok := p.samples[name]; ok {
-		return value, nil
+		return p.expanded.add(value)
 	}
 	return "", fmt.Errorf("%w (single quotes keep a $ as it is)", unknown("variable", name, slices.Sorted(maps.Keys(p.samples))))
 }

@@ -50,8 +50,9 @@ type Runner struct {
 	stopTimers context.CancelFunc
 	timers     sync.WaitGroup
 
-	history recorder
-	faults  faultTable
+	history  recorder
+	faults   faultTable
+	expanded expansion
 
 	mu        sync.Mutex // guards the rest; never held while waiting
 	record    Record
@@ -193,7 +194,7 @@ func (r *Runner) Finish() *Record {
 	r.join()
 	r.stopTimers()
 	r.timers.Wait()
-	e := &env{Runner: r, statement: &Statement{Text: "the end: heal, and read all keys"}, client: r.main}
+	e := &env{Runner: r, statement: &Statement{Text: "the end: heal, and read all keys"}, client: r.newClient("final_read")}
 	if r.ctx.Err() == nil {
 		err := r.healAll(r.ctx)
 		if err == nil {

@@ -25,6 +25,8 @@ func parse(t *testing.T, text string) *Scenario {
 }
 
 func TestMistakesNameTheLineAndTheRightWord(t *testing.T) {
+	doubling := "x = x\n" + strings.Repeat("x = $x$x\n", 19)
+	manyCopies, manyWords := strings.Repeat("$x", 200), strings.Repeat("$x ", 200)
 	for text, want := range map[string]string{
 		"# nothing":                          "no statement",
 		"SET x 1\n\nisolat n1":               `f:3: there is no statement "isolat"; did you mean isolate`,
@@ -55,6 +57,11 @@ func TestMistakesNameTheLineAndTheRightWord(t *testing.T) {
 		"repeat 2: repeat 2: GET x":          "cannot be nested",
 		"meanwhile: join":                    "stands alone",
 		"SUBSCRIBE news":                     "many replies",
+		"CLIENT TRACKING on":                 "adds or omits replies",
+		"workload counter\nFLUSHALL":         "f:2: FLUSHALL",
+		"cluster --log-store bolt":           "boltdb",
+		doubling + "x = " + manyCopies:       "more than 64 MiB",
+		doubling + "DEL " + manyWords:        "more than 64 MiB",
 		"meanwhile:":                         "statement is missing",
 		"x = two words":                      "put quotes",
 		strings.Repeat("meanwhile: ", 9):     "nested",

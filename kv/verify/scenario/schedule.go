@@ -35,7 +35,7 @@ func header(lesson string, s Setup) string {
 	}{
 		{s.Copies != 0, fmt.Sprint(" --copies ", s.Copies)}, {s.Profile != "", " --profile " + s.Profile},
 		{s.Unsafe != "", " --unsafe " + s.Unsafe}, {s.Trace, " --trace"},
-		{s.ReplayBudget != 0, fmt.Sprint(" --replay-budget ", s.ReplayBudget)},
+		{s.ReplayBudget != 0, fmt.Sprint(" --replay-budget ", s.ReplayBudget)}, {s.LogStore != "", " --log-store " + s.LogStore},
 	} {
 		if flag.given {
 			text += flag.text

@@ -275,7 +275,7 @@ func (e *env) lookup(name string) (string, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if text, ok := e.variables[name]; ok {
-		return text, nil
+		return e.expanded.add(text)
 	}
 	return "", fmt.Errorf("$%s has no value yet", name)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv/platform/spelling"
@@ -86,21 +87,29 @@ var (
 	variablePattern = regexp.MustCompile(`\$[a-z][a-z0-9_]*|\$\{[a-z][a-z0-9_]*\}`)
 )
 
-// maxWord bounds a word after its variables are replaced: a line could otherwise double a value again and again.
-const maxWord = 1 << 20
+// maxExpansion bounds the bytes that replace variables in one scenario: a few lines could otherwise double a value until
+// the memory is full.
+const maxExpansion = 64 << 20
+
+// expansion counts those bytes.
+type expansion struct{ bytes atomic.Int64 }
+
+// add returns the value of a variable, unless it exceeds the limit.
+func (x *expansion) add(value string) (string, error) {
+	if x.bytes.Add(int64(len(value))) > maxExpansion {
+		return "", mistake{fmt.Errorf("variables expand to more than %d MiB in all", maxExpansion>>20)}
+	}
+	return value, nil
+}
 
 // expand replaces the variables in a word, unless it has single quotes.
 func (w word) expand(lookup func(name string) (string, error)) (text string, err error) {
 	if w.quote == '\'' || !strings.Contains(w.text, "$") {
 		return w.text, nil
 	}
-	size := len(w.text)
 	text = variablePattern.ReplaceAllStringFunc(w.text, func(reference string) (value string) {
 		if err == nil {
 			value, err = lookup(strings.Trim(reference, "${}"))
-		}
-		if size += len(value); size > maxWord {
-			value, err = "", mistake{fmt.Errorf("a word grows beyond %d bytes", maxWord)}
 		}
 		return value
 	})
@@ -167,6 +176,15 @@ func durationOption(name string, to *time.Duration) option {
 			err = errors.New("take more than 0s")
 		}
 		return err
+	}}
+}
+
+func choiceOption(name string, to *string, choices ...string) option {
+	return option{name: name, set: func(value string) error {
+		if *to = value; !slices.Contains(choices, value) {
+			return unknown("value", value, choices)
+		}
+		return nil
 	}}
 }
 

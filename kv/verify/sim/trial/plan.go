@@ -57,6 +57,9 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 	}
 	if slices.Contains(kinds, lateRequests) {
 		t.Nodes = max(t.Nodes, 4) // one has no replica
+		if focus.Workloads == nil && !slices.Contains(t.Workloads, check.Disconnecting) {
+			t.Workloads = append(t.Workloads, check.Disconnecting) // chance alone would combine them once in 30 seeds
+		}
 	}
 	if t.Groups > 1 && focus.Faults == nil {
 		kinds = append(kinds, moveSlot)

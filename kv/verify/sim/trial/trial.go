@@ -22,6 +22,8 @@ type Cluster struct {
 	Profile string `json:"profile,omitempty"` // of timeouts; empty: local
 	Unsafe  string `json:"unsafe,omitempty"`  // a planted bug: see Bugs
 	Trace   bool   `json:"trace,omitempty"`   // nodes write trace.jsonl
+	// LogStore is that of `raftkv serve`. It concerns only real processes: simulated nodes have a store of their own.
+	LogStore string `json:"log_store,omitempty"`
 	// ReplayBudget is that of `raftkv serve`; 0: its default, with which a short run takes no snapshots.
 	ReplayBudget time.Duration `json:"replay_budget_ns,omitempty"`
 }
