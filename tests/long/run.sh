@@ -23,7 +23,8 @@ deferred='./cmd/logfilter ./kv/admin/compare ./kv/admin/restore ./kv/frontend/ke
 indirect='./kv/replication/fsm/replay_test.go ./kv/replication/raftlog/*_test.go ./kv/logs/scan/*_test.go ./snapshot/*_test.go'
 # These take longest, so they start first.
 slowest='./tests/netns ./tests/simulator ./tests/backup ./tests/packages ./tests/page ./tests/clients ./tests/faults ./tests/recovery ./tests/groups
-  ./tests/check ./tests/upgrade ./tests/moves ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./kv/replication/fsm'
+  ./tests/check ./tests/upgrade ./tests/moves ./tests/program ./tests/limits ./tests/views ./tests/semantics
+  ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./tests/locks ./kv/admin/operate ./kv/replication/fsm ./kv/verify/loadgen'
 
 goroutine='^[[:space:]]*go |\.Go\('
 lines() { printf '%s\n' "$@"; }
@@ -75,7 +76,8 @@ else
 fi
 
 # The compiler and the linker are a fifth faster with less garbage collection. Tests and their nodes keep the default.
-run() { GOGC=400 $go test -json -vet=off -exec 'env -u GOGC' $tags $flags "$@"; }
+# With -exec, Go would cache no results.
+run() { $go test -json -vet=off -toolexec 'env GOGC=400' $tags $flags "$@"; }
 
 # A package may run with and without the detector, but never twice at a time, because events name only the package.
 unit_tests() {
