@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -134,5 +135,27 @@ func TestWrongPasswordsOverHTTP(t *testing.T) {
 	}
 	if lines := strings.Count(log.String(), "\n"); lines < 1 || lines > 2 || !strings.Contains(log.String(), `client=192.0.2.1:1234 user="(no such user)"`) {
 		t.Errorf("the log has %q", log.String())
+	}
+}
+
+type pausedNode struct {
+	Node
+	pauses int
+}
+
+func (n *pausedNode) PauseTransactions(context.Context, time.Duration) error {
+	n.pauses++
+	return nil
+}
+
+// A pause delays the writes of all users.
+func TestOnlyAdminsPauseTransactions(t *testing.T) {
+	for role, want := range map[access.Role]int{access.Read: 0, access.Write: 0, access.Admin: 1} {
+		node := new(pausedNode)
+		ctx := context.WithValue(t.Context(), userKey{}, &access.User{Name: "u", Role: role, On: true})
+		(&handler{node: node}).backupKeys(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/?pause=2000", nil))
+		if node.pauses != want {
+			t.Errorf("the role %s has paused them %d times", role, node.pauses)
+		}
 	}
 }

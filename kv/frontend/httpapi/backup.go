@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/security/access"
 	"raftkv/shard"
 )
 
@@ -31,8 +32,10 @@ func (h *handler) backupKeys(w http.ResponseWriter, r *http.Request) {
 			writeError(w, http.StatusBadRequest, "ERR pause="+text+" is no time in ms")
 			return
 		}
-		// Without a coordinator there is nothing to pause, and the client checks the versions of its parts anyway.
-		_ = h.node.PauseTransactions(r.Context(), time.Duration(ms)*time.Millisecond)
+		// A pause delays the writes of all users. It may be left out or fail: the client checks the versions of its parts.
+		if u, known := r.Context().Value(userKey{}).(*access.User); known && u.May(access.Admin) {
+			_ = h.node.PauseTransactions(r.Context(), time.Duration(ms)*time.Millisecond)
+		}
 	}
 	h.streamBackup(w, r, pattern)
 }

@@ -162,7 +162,7 @@ var routes = []Route{
 		Parameters: []Parameter{
 			{inQuery, "slots", "0-99,512", "only these slots"},
 			{inQuery, "match", "user:*", "only keys that match this pattern"},
-			{inQuery, "pause", "50", "first pauses transactions across groups for so many ms, 2000 at most"},
+			{inQuery, "pause", "50", "for an admin, first pauses transactions across groups for so many ms, 2000 at most"},
 		},
 	},
 	{

@@ -22,8 +22,7 @@ import (
 //
 // A script that uses an undeclared key of another group ends with kv.ErrCrossSlot and no effect, and starts over here.
 
-// spansGroups reports whether the client may use keys of several groups together. A node that has just started does not
-// know the feature level yet, and leaves the decision to executeAcross.
+// spansGroups reports whether the client may use keys of several groups together.
 func (c *conn) spansGroups() bool {
 	return c.standalone && c.server.hasTransactions()
 }
@@ -32,8 +31,25 @@ func (s *Server) hasTransactions() bool {
 	if s.opts.Cluster == nil {
 		return false
 	}
-	g := s.opts.Cluster.LocalReplica(shard.Controller)
-	return g != nil && (g.Level() >= fsm.TransactionsLevel || !g.Replayed())
+	level, _ := s.opts.Cluster.FeatureLevel()
+	return level >= fsm.TransactionsLevel
+}
+
+// awaitLevel holds the first commands of a starting node until it knows the feature level, which decides the keys and
+// databases that they may use. Group 0 is small, so its replay is short. It returns false if it would block.
+func (c *conn) awaitLevel() bool {
+	s := c.server
+	for until := time.Now().Add(routing.HandoverTimeout); s.opts.Cluster != nil && time.Now().Before(until) && s.ctx.Err() == nil; {
+		if level, known := s.opts.Cluster.FeatureLevel(); known || level >= fsm.TransactionsLevel {
+			break
+		}
+		if c.inline {
+			return false
+		}
+		timing.Pause(s.ctx, routing.PollInterval)
+	}
+	s.levelAwaited.Store(true)
+	return true
 }
 
 // anyKeys reports whether the client may use any keys together, and all databases.
@@ -146,13 +162,10 @@ const errGroupUnavailable kv.ReplyError = "CLUSTERDOWN group 0 or the group of o
 // untilDelivered retries routing.ErrUndelivered for up to routing.HandoverTimeout.
 func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 	for until := time.Now().Add(routing.HandoverTimeout); ; timing.Pause(c.server.ctx, routing.PollInterval) {
-		r := routing.ErrUndelivered.Reply()
 		if !c.spansGroups() {
 			return errCrossSlotUpgrade.Reply()
 		}
-		if c.server.opts.Cluster.Remote(shard.Controller).Fenced() { // the feature level is known
-			r = try()
-		}
+		r := try()
 		if !routing.IsUndelivered(&r) {
 			return r
 		}

@@ -93,6 +93,9 @@ func (c *conn) dispatch(raw []byte) bool {
 	if err := spec.Check(args); err != nil {
 		return c.turn.settled() && c.refuse(spec, c.arityError(spec, err))
 	}
+	if !c.server.levelAwaited.Load() && !c.awaitLevel() {
+		return false
+	}
 	spec, args, raw, bad := c.server.rewriteForDatabase(c, c.db, spec, args, raw)
 	if bad != "" {
 		return c.refuse(spec, bad)
@@ -261,8 +264,9 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 		if !g.Serving() {
 			cost = cost.WithForwardedRead(g, cmd)
 		}
+		small := len(r.proposal.Commands)+len(raw) <= maxTurnBytes // the leader may refuse a larger proposal for lack of memory
 		switch {
-		case !limits.Long(cmd) && cost.ForwardedReplyBytes <= limits.MaxForwardedReplyBytes && cost.Weight() <= group.MaxEntryWeight:
+		case small && !limits.Long(cmd) && cost.ForwardedReplyBytes <= limits.MaxForwardedReplyBytes && cost.Weight() <= group.MaxEntryWeight:
 			r.cost, r.proposal.Weight = cost, cost.Weight()
 		case t.settled():
 			r = t.runOf(g, nil)

@@ -30,6 +30,9 @@ type fakeNode struct {
 	full   atomic.Bool // no memory is left
 	unled  atomic.Bool // it has ceased to lead
 
+	undividedCalls atomic.Int64
+	dividesAt      atomic.Int64 // the first call of Undivided that returns false; 0: none
+
 	settings  sync.Map
 	scripts   sync.Map // texts by SHA1
 	scriptEra atomic.Uint64
@@ -53,8 +56,12 @@ func (n *fakeNode) Covered(time.Duration) (all []routing.Part) {
 	return all
 }
 
+func (n *fakeNode) Undivided() bool {
+	at := n.dividesAt.Load()
+	return len(n.groups) == 1 && (at == 0 || n.undividedCalls.Add(1) < at)
+}
+
 func (n *fakeNode) Changed() <-chan struct{}       { return nil }
-func (n *fakeNode) Undivided() bool                { return len(n.groups) == 1 }
 func (n *fakeNode) Topology() clusterinfo.Topology { return clusterinfo.Topology{} }
 func (n *fakeNode) Info() clusterinfo.Info         { return clusterinfo.Info{} }
 func (n *fakeNode) Broadcast([]byte)               {}
@@ -121,6 +128,7 @@ type fakeGroup struct {
 
 	look atomic.Pointer[chan struct{}] // closed when somebody looks at the state, if it is set
 
+	worker   atomic.Bool                   // of the last proposal
 	proposed atomic.Int64                  // proposals that have come
 	last     atomic.Pointer[chan struct{}] // closes when the newest are executed: a log keeps their order
 
@@ -203,6 +211,7 @@ func (g *fakeGroup) apply(p *group.Proposal) {
 	defer g.mu.Unlock()
 	g.most = max(g.most, len(p.Ends))
 	g.author = p.Author
+	g.worker.Store(p.Worker)
 	fsm.EachCommand(p.Commands, func(args [][]byte) {
 		g.index++
 		g.store.Advance(1, g.index)

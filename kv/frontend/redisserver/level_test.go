@@ -3,8 +3,15 @@ package redisserver_test
 import (
 	"bufio"
 	"fmt"
+	"net"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+
+	"raftkv/kv/frontend/clusterinfo"
+	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/frontend/txn"
 )
 
 // While a cluster is upgraded, nothing comes into the log that old replicas do not know:
@@ -59,5 +66,51 @@ func TestQueuedReadsWaitForTheEndOfAnUpgrade(t *testing.T) {
 	defer g.mu.Unlock()
 	if g.logged["APPEND"] || g.logged["GETBIT"] {
 		t.Errorf("the log has %v", g.logged)
+	}
+}
+
+// startingCluster is a cluster whose group 0 replays its log until level is set.
+type startingCluster struct {
+	txn.Cluster
+	level atomic.Int64
+	asked chan struct{}
+}
+
+func (c *startingCluster) FeatureLevel() (int, bool) {
+	level := int(c.level.Load())
+	select {
+	case c.asked <- struct{}{}:
+	default:
+	}
+	return level, level > 0
+}
+
+type standaloneNode struct{ *fakeNode }
+
+func (standaloneNode) Topology() clusterinfo.Topology { return clusterinfo.Topology{Standalone: true} }
+
+// A starting node neither grants nor refuses databases before it knows the feature level.
+func TestFirstCommandsWaitForTheLevel(t *testing.T) {
+	for level, want := range map[int64]string{7: "ERR SELECT is not allowed", 8: "OK"} {
+		cluster := &startingCluster{asked: make(chan struct{}, 1)}
+		var listeners [2]net.Listener
+		for i := range listeners {
+			var err error
+			if listeners[i], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var serving sync.WaitGroup
+		t.Cleanup(serving.Wait)
+		w := serve(t, listeners[0], redisserver.Options{Cluster: cluster})
+		w.addr = listeners[1].Addr().String()
+		serving.Go(func() { w.ServeAs(listeners[1], standaloneNode{w.node}, w.addr) })
+		p := w.dial(t)
+		p.send("SELECT", "1")
+		<-cluster.asked
+		cluster.level.Store(level)
+		if got := p.get(); !strings.HasPrefix(got, want) {
+			t.Errorf("level %d: %q", level, got)
+		}
 	}
 }

@@ -217,6 +217,9 @@ func (c *conn) nextJobReply() kv.Reply {
 func (c *conn) runSharedJobs() []kv.Reply {
 	q := &c.turn.queue
 	slot, undivided := q.jobs[0].slot, c.node.Undivided()
+	if undivided {
+		slot |= shard.Several
+	}
 	var runs []txn.Job
 	var keys [][]byte
 	for i, j := range q.jobs {

@@ -2,6 +2,7 @@ package redisserver_test
 
 import (
 	"fmt"
+	"net"
 	"regexp"
 	"strings"
 	"testing"
@@ -145,4 +146,20 @@ func TestPipelinedTransactionLoadsItsScript(t *testing.T) {
 			t.Errorf("%s instead of %s", got, want)
 		}
 	})
+}
+
+// Scripts on single slots succeed at whichever moment the cluster is divided.
+func TestPipelinedScriptsWhileTheClusterIsDivided(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := serveGroups(t, l, redisserver.Options{}, newFakeGroup(1))
+	p := w.dial(t)
+	for calls := range int64(12) {
+		w.node.dividesAt.Store(w.node.undividedCalls.Load() + calls + 1)
+		fmt.Fprint(p, "EVAL \"return redis.call('incr', KEYS[1])\" 1 a\r\nEVAL \"return redis.call('incr', KEYS[1])\" 1 b\r\n")
+		p.want(fmt.Sprint(calls + 1))
+		p.want(fmt.Sprint(calls + 1))
+	}
 }

@@ -88,6 +88,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 		return nil, err
 	}
 	defer leave()
+	c.awaitLevel()
 	c.turn.begin(time.Now())
 	if e.Exec {
 		r := c.execProxied(&transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB})

@@ -118,16 +118,36 @@ func (x *scriptCall) runAlone(cmd command.Parsed) kv.Reply {
 		}
 		slot = shard.First(slot)
 	}
-	returned := false // the error is the script's own reply, and its writes have committed
-	r := c.localOrProxied(slot, cmd.Args, func() kv.Reply {
-		r := x.runOnSlot(slot, keys)
-		returned = r.Kind != kv.Error
-		return x.finish(r)
-	})
-	if !returned && c.needsCoordinator(&r) {
+	r := x.runInGroup(cmd, slot, keys)
+	switch {
+	case c.needsCoordinator(&r):
 		return x.runAcross(cmd, keys)
+	case r.Kind == kv.Array && len(r.Elems) == 1:
+		return r.Elems[0]
 	}
-	return r
+	return withoutExecAbort(r)
+}
+
+// runInGroup runs the script in the group of slot. It returns an error, or an array with the script's reply: that may
+// have the text of an error which asks for a retry, although the script's writes have committed.
+func (x *scriptCall) runInGroup(cmd command.Parsed, slot uint16, keys [][]byte) kv.Reply {
+	c := x.conn
+	return c.localOrRemote(slot, func() kv.Reply {
+		r := x.runOnSlot(slot, keys)
+		if r.Kind == kv.Error {
+			return x.finish(r)
+		}
+		return kv.ArrayReply(x.finish(r))
+	}, func(to routing.RemoteGroup) kv.Reply {
+		if !x.readOnly && c.spansGroups() {
+			return c.execRemote(to, c.transactionOf(cmd))
+		}
+		r := c.proxyCommand(to, cmd.Args)
+		if r.Kind != kv.Error {
+			r = kv.ArrayReply(r)
+		}
+		return r
+	})
 }
 
 // scriptCall parses the arguments of EVAL or one of its variants, for a client in database db.

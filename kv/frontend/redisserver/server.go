@@ -117,6 +117,7 @@ type Server struct {
 	// unsettled is since when some slots have no leader, Unix time in ns, as far as clients
 	// have asked; 0: all have one.
 	unsettled    atomic.Int64
+	levelAwaited atomic.Bool // see awaitLevel
 	txns         *txn.Runner
 	coordinator  *txn.Coordinator
 	largeReplies *semaphore.Weighted // see reads.go

@@ -140,3 +140,33 @@ func TestWorkersGoOnAtFullMemory(t *testing.T) {
 		}
 	})
 }
+
+// The leader checks a large proposal again, one after the other, unless the script has only moved its data.
+func TestGrowingScriptsAreCheckedByTheLeader(t *testing.T) {
+	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		const script = "for i = 1, ARGV[2] do redis.call('set', KEYS[1] .. i, ARGV[1]) end"
+		p := w.dial(t)
+		for i, c := range []struct {
+			keys   string
+			exempt bool
+		}{{"4", false}, {"4", true}, {"6", false}} {
+			p.do("EVAL", script, "1", "{k}", strings.Repeat(string(rune('a'+i)), 700<<10), c.keys)
+			if got := w.of("k").worker.Load(); got != c.exempt {
+				t.Errorf("script %d is exempt: %v", i, got)
+			}
+		}
+	})
+}
+
+// The leader may refuse a large proposal for lack of memory, which must not hit a read.
+func TestReadsStayOutOfLargeProposals(t *testing.T) {
+	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		request := resp.AppendCommand([]byte(`{"User":"default"}`+"\n"), "SET", "k", strings.Repeat("v", 300<<10))
+		if _, err := w.ServeProxied(t.Context(), w.node, nil, resp.AppendCommand(request, "STRLEN", "k")); err != nil {
+			t.Fatal(err)
+		}
+		if w.of("k").most != 1 {
+			t.Error("the read has shared the proposal")
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/replication/group"
+	"raftkv/shard"
 )
 
 const (
@@ -19,6 +20,16 @@ const (
 
 // LocalReplica returns this node's replica of a group, or nil.
 func (ro *Routes) LocalReplica(id uint32) *group.Group { return ro.Cluster.Group(id) }
+
+// FeatureLevel returns the level of group 0 on this node. It is not known yet while that replica replays its log.
+func (ro *Routes) FeatureLevel() (level int, known bool) {
+	g := ro.Cluster.Group(shard.Controller)
+	if g == nil {
+		return 0, true
+	}
+	known = g.Replayed() // before the level, which the replay raises
+	return g.Level(), known
+}
 
 // CallLeader makes one RPC to the leader of a group on another node. It gives up as soon as another leader is known, so
 // the call must be harmless if it arrives late.

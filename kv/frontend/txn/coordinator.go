@@ -285,8 +285,7 @@ func (t *transaction) runJobs(jobs []*coordinatedJob, locked []uint32) (x *Works
 	for i, j := range jobs {
 		keys, batch[i] = append(keys, j.declared...), &j.job
 	}
-	x = t.newGroupsWorkspace(t.controller, keys, locked, false)
-	x.groups.ownAfter = &t.began
+	x = t.newGroupsWorkspace(t.controller, keys, locked, &t.began)
 	timing.RunLong(t.Hurry, func() { n, err = x.runAll(batch) })
 	return x, n, err
 }

@@ -2,7 +2,9 @@ package txn
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -50,6 +52,14 @@ type nodeRequest struct {
 	Version, Changed uint64
 }
 
+func (n *nodeRequest) valid() bool {
+	if len(n.Key) < 2 {
+		return false
+	}
+	slot := binary.BigEndian.Uint16(n.Key)
+	return slot < 2*store.TreeNodeSlots && store.IsTreeNodeKey(slot, n.Key)
+}
+
 // keyCheck is a precondition. A missing key must also not have existed in between: of two keys that exist in turns,
 // each could be missing at both of its reads.
 type keyCheck struct {
@@ -74,6 +84,8 @@ type readResponse struct {
 	Keys       []keyCopy // a prefix of the requested keys
 	Node       []byte
 	Result     []byte // of the query, as by forward.AppendReply
+
+	remote bool // another node has answered
 }
 
 type keyCopy struct {
@@ -86,11 +98,11 @@ type keyCopy struct {
 const maxRemoteRead = 4 << 20
 
 func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
-	response := new(readResponse)
+	response := &readResponse{remote: true}
 	if id == shard.Controller { // the slot has no owner yet
 		return response
 	}
-	if g := s.cluster.LocalReplica(id); g != nil && g.Leader() != "" && g.Replayed() {
+	if g := s.cluster.LocalReplica(id); g != nil && s.readsLocally(g, request) {
 		return request.serve(s.ctx, g, math.MaxInt)
 	}
 	request.Group = id
@@ -102,10 +114,26 @@ func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
 	return response
 }
 
+// readsLocally reports whether the local replica is to serve a request. The coordinator does not wait for one that lags,
+// because all transactions would wait with it. It takes the read index here, and otherwise turns to the leader.
+func (s *groupSet) readsLocally(g *group.Group, request *readRequest) bool {
+	if s.remote[g.ID()] || g.Leader() == "" || !g.Replayed() {
+		return false
+	}
+	if s.ownAfter != nil && request.ReadIndex {
+		request.ReadIndex = g.ReadIndex(s.ctx, group.Prompt) != nil
+		return !request.ReadIndex
+	}
+	return true
+}
+
 // ServeReadKeys answers calls.ReadKeys.
 func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte, error) {
 	var request readRequest
 	if err := json.Unmarshal(payload, &request); err != nil {
+		return nil, fmt.Errorf("a request for keys: %w", err)
+	}
+	if err := request.check(); err != nil {
 		return nil, fmt.Errorf("a request for keys: %w", err)
 	}
 	g := cluster.LocalReplica(request.Group)
@@ -113,6 +141,24 @@ func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte
 		return nil, routing.ErrUndelivered
 	}
 	return json.Marshal(request.serve(ctx, g, maxRemoteRead))
+}
+
+// check validates a request of another node.
+func (r *readRequest) check() error {
+	if r.Node != nil && !r.Node.valid() {
+		return fmt.Errorf("%.40q names no node of a collection", r.Node.Key)
+	}
+	q := r.Query
+	switch {
+	case q == nil:
+	case slices.ContainsFunc(q.Slots, func(r shard.Range) bool { return r.From() > r.To() || r.To() >= shard.Slots }):
+		return errors.New("a range of slots is invalid")
+	case q.Database < 0 || q.Database >= database.Count:
+		return fmt.Errorf("there is no database %d", q.Database)
+	case q.Search != nil && (len(q.Search) < 2 || !command.Is(q.Search[0], "keys") && !command.Is(q.Search[0], "scan")):
+		return errors.New("the search is no KEYS or SCAN")
+	}
+	return nil
 }
 
 func (r *readRequest) serve(ctx context.Context, g *group.Group, maxBytes int) *readResponse {
@@ -147,10 +193,10 @@ func (q *keyspaceQuery) serve(ctx context.Context, g *group.Group) ([]byte, read
 	case q.OwnAfter != nil || locks.Wait(ctx, time.Now().Add(fsm.LockTimeout)) != "":
 		return nil, readMoving
 	}
-	result := kv.ErrUnserved.Reply()
-	if len(q.Search) > 1 {
+	var result kv.Reply
+	if q.Search != nil {
 		result = keyspace.SearchPart(g, q.Slots, q.Search)
-	} else if q.Database >= 0 && q.Database < database.Count {
+	} else {
 		g.View(func(st *store.Store) {
 			keys, _ := st.Database(q.Database)
 			result = kv.IntReply(int64(keys))

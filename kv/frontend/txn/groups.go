@@ -28,6 +28,8 @@ import (
 
 // Cluster gives access to all groups. Its methods may be called from any goroutine.
 type Cluster interface {
+	// FeatureLevel returns the level of group 0 on this node. It is not known yet while that replica replays its log.
+	FeatureLevel() (level int, known bool)
 	// Owner returns the group that the shard map gives a slot, or shard.Controller if there is none.
 	Owner(slot uint16) uint32
 	// LocalReplica returns this node's replica of a group, or nil.
@@ -67,6 +69,7 @@ type groupSet struct {
 	cluster Cluster
 	owners  map[uint16]uint32 // the first answer of the map for each slot
 	synced  map[uint32]error  // groups of which a read index was requested, with its failure
+	remote  map[uint32]bool   // groups that are read at their leader: the local replica has had no read index
 	trees   map[store.CollectionID]*readEntry
 
 	shardMap *shard.Map
@@ -75,13 +78,13 @@ type groupSet struct {
 }
 
 // newGroupsWorkspace returns a workspace over all groups, after a read index of those that it is known to need. Its
-// clock is the latest of theirs. The caller must close it.
-func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, also []uint32, readOnly bool) *Workspace {
+// clock is the latest of theirs. Without ownAfter it is read-only. The caller must close it.
+func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, also []uint32, ownAfter *fsm.TxID) *Workspace {
 	p := newWorkspace(controller, shard.Several, r.MaxValue)
 	p.maxSize, p.limit, p.ctx.MaxValue = r.CommandLimit(), r.Limits(), r.MaxValue
-	p.readOnly, p.ctx.Tentative = readOnly, !readOnly
+	p.readOnly, p.ctx.Tentative = ownAfter == nil, ownAfter != nil
 	s := &groupSet{ctx: r.ctx, cluster: r.Cluster, owners: make(map[uint16]uint32), synced: make(map[uint32]error)}
-	s.shardMap, p.groups = controller.State().Map(), s
+	s.remote, s.ownAfter, s.shardMap, p.groups = make(map[uint32]bool), ownAfter, controller.State().Map(), s
 	requests := make(map[uint32]*readRequest)
 	for _, id := range also {
 		requests[id] = new(readRequest)
@@ -145,7 +148,7 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 	responses = inParallel(requests, func(id uint32, request *readRequest) *readResponse { return s.read(id, request) })
 	for _, id := range slices.Sorted(maps.Keys(responses)) {
 		response := responses[id]
-		s.synced[id] = nil
+		s.synced[id], s.remote[id] = nil, response.remote
 		switch response.Status {
 		case readOK:
 			p.readAt, p.ctx.MaxValue = max(p.readAt, response.Clock), min(p.ctx.MaxValue, response.MaxValue)
@@ -290,7 +293,7 @@ func (r *Runner) ReadAcross(keys [][]byte, run Job) kv.Reply {
 		return routing.ErrUndelivered.Reply()
 	}
 	for range maxReadAcrossTries {
-		x := r.newGroupsWorkspace(controller, keys, nil, true)
+		x := r.newGroupsWorkspace(controller, keys, nil, nil)
 		j := &job{runs: []Job{run}}
 		var err error
 		timing.RunLong(r.Hurry, func() { _, err = x.runAll([]*job{j}) })

@@ -99,11 +99,12 @@ func isError(r *kv.Reply, err kv.ReplyError) bool {
 
 // WritePipeline is Write for consecutive jobs of one client. It runs a prefix of them, commits it in one log entry, and
 // returns its replies, which are all UNCERTAIN if the entry's outcome is unknown. The other jobs have had no effect.
+// slot has the flag shard.Several unless all jobs are on that slot.
 //
 // After a definite failure the prefix is empty, because another job than the first may be the cause. The caller must
 // then run the first with Write.
 func (r *Runner) WritePipeline(slot uint16, keys [][]byte, runs []Job) []kv.Reply {
-	replies, err := r.write(r.workspaceSlot(slot), keys, runs...)
+	replies, err := r.write(slot, keys, runs...)
 	if err == "" {
 		return replies
 	}
@@ -251,8 +252,10 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	if err != nil {
 		return kv.Reply{}, err
 	}
-	moves := len(raw) > limits.SmallWrite && x.Growth() < int64(len(raw)/2) // the leader would judge it by its size
-	x.Close()                                                               // free the copies before the state machine builds the same values
+	// The leader judges a large proposal by its size. Only small growth may skip that check: it alone keeps concurrent
+	// writes from claiming the same free memory.
+	moves := len(raw) > limits.SmallWrite && x.Growth() < min(int64(len(raw)/2), limits.SmallWrite)
+	x.Close() // free the copies before the state machine builds the same values
 	reply := kv.OK
 	switch {
 	case raw == nil:

@@ -126,8 +126,8 @@ func (r *pendingRecord) encode() kv.Reply {
 	return kv.BulkReply(r.data)
 }
 
-// decodePending is the inverse of encode. It must accept any reply, because nothing keeps a client from using the id of
-// a record for its own session.
+// decodePending is the inverse of encode. It must accept any reply, because below feature level 8 a client can use the id
+// of a record for its own session.
 func decodePending(x *session) pendingRecord {
 	r := pendingRecord{slot: x.slot, id: x.id, data: x.reply.Str}
 	switch kind, e, isPart := x.reply.Kind, x.reply.Elems, strings.HasPrefix(x.id, pendingPrefix); {

@@ -16,6 +16,9 @@ import (
 // first try of a command and its retry may differ in this, in either order. Therefore a session or command without a
 // user matches those of all users. A command with a user never prolongs a session without one, so these end
 // agreed.SessionIdle after an upgrade.
+//
+// A session without a user is named by its client id, unless that could be the name of a restore's record
+// (pendingrecord.go). It is then named as for a user with an empty name.
 
 const (
 	ownerSeparator = " of user "
@@ -54,10 +57,14 @@ func (s *state) sessionFor(slot uint16, id, owner []byte) (name string, last *se
 			}
 			return matches
 		})
-		return string(id), last
+		if name = string(id); strings.HasPrefix(name, decisionPrefix) || strings.HasPrefix(name, pendingPrefix) {
+			name = prefix
+		}
+		return name, last
 	}
 	name = prefix + string(owner)
 	match(s.sessions.find(slot, []byte(name)))
+	match(s.sessions.find(slot, []byte(prefix)))
 	if !bytes.Contains(id, []byte(ownerSeparator)) { // else the id could be the name of another user's session
 		match(s.sessions.find(slot, id))
 	}

@@ -70,3 +70,22 @@ func TestDestinationOfSortByLevel(t *testing.T) {
 		}
 	}
 }
+
+// The records of a restore are stored among the sessions, under names that a client may choose as its id.
+func TestSessionsLeaveRestoresAlone(t *testing.T) {
+	const key = "{06S}"
+	if shard.Slot([]byte(key)) != DecisionSlot {
+		t.Fatal("the key is in another slot")
+	}
+	m := newMachine()
+	m.apply(Raise, 0, RaiseLevel(agreed.BoundsLevel))
+	m.do(0, "RAFTKV.SHOW", key, "r", "decide", "replace", "0-9")
+	for _, seq := range []string{"1", "1", "1@shop"} {
+		if got := text(m.do(0, "RAFTKV.ONCE", key, decisionPrefix+"r", seq, "INCR", key)); !strings.HasPrefix(got, ":1") {
+			t.Errorf("number %s: %q", seq, got)
+		}
+	}
+	if got := m.Decisions(); len(got) != 1 || got[0].How != "replace" {
+		t.Errorf("the decisions are %v", got)
+	}
+}

@@ -126,6 +126,9 @@ const (
 	// Resolved reads are linearizable, and also wait for the transaction that is prepared at the read index, which may
 	// have committed. They are for readers of many keys that do not check the locks of each slot.
 	Resolved
+	// Prompt reads are linearizable, but fail soon on a follower that lags. They are for readers that can ask the leader
+	// instead. On a follower each costs a confirmation of its own.
+	Prompt
 )
 
 // ReadIndex waits until the local state may be read: as soon as it returns nil,
@@ -142,6 +145,8 @@ func (g *Group) ReadIndex(ctx context.Context, mode ReadMode) error {
 	r := g.followerReads
 	if g.serving.Load() != 0 {
 		r = g.leaderReads
+	} else if mode == Prompt {
+		return g.confirmPromptly(ctx)
 	}
 	err := r.join(ctx)
 	if err == "" && mode == Resolved {
@@ -233,6 +238,31 @@ func (g *Group) confirmFollower(ctx context.Context) kv.ReplyError {
 		return kv.ErrNotReady
 	}
 	return ""
+}
+
+// promptLag is how long a Prompt read waits for the follower's state, beyond two round trips to the leader.
+const promptLag = 20 * time.Millisecond
+
+// confirmPromptly is confirmFollower for a Prompt read. After a failure it fails at once until the replica has the index
+// that it has missed.
+func (g *Group) confirmPromptly(ctx context.Context) error {
+	if g.fsm.Applied() < g.missed.Load() {
+		return kv.ErrNotReady
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	start := time.Now()
+	index, err := g.askLeader(ctx)
+	if err != nil {
+		return kv.ErrNoLeader
+	}
+	ctx, cancel = context.WithTimeout(ctx, promptLag+2*time.Since(start))
+	defer cancel()
+	if g.fsm.WaitApplied(ctx, index) != nil {
+		g.missed.Store(index)
+		return kv.ErrNotReady
+	}
+	return nil
 }
 
 // groupTime is a group's time as its leader has told it, and when that was.
