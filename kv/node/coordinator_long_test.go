@@ -4,6 +4,8 @@ package node
 
 import (
 	"fmt"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -75,6 +77,68 @@ func TestCoordinatorReadsPastItsLaggingReplica(t *testing.T) {
 		}
 		if took := time.Since(start); took > time.Second {
 			t.Errorf("ten transactions took %v", took)
+		}
+	})
+}
+
+func TestOnceAcrossGroups(t *testing.T) {
+	for _, copies := range []int{1, 3} {
+		t.Run(fmt.Sprint(copies, " copies"), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) { testOnceAcrossGroups(t, newSharded(t, copies)) })
+		})
+	}
+}
+
+func testOnceAcrossGroups(t *testing.T, s *sharded) {
+	c := s.dial(s.list[0])
+	c.want("RPUSH a 1 2 3 4", ":4")
+	for seq, session := range []string{"a", "b", "c"} {
+		line, want := fmt.Sprintf("RAFTKV.ONCE %s me %d LMOVE a b LEFT RIGHT", session, seq+5), fmt.Sprint("$1 ", seq+1)
+		var tries sync.WaitGroup
+		for _, n := range s.list {
+			c := s.dial(n)
+			tries.Go(func() {
+				if got := c.do(line); got != want {
+					t.Errorf("%s at %s: got %q, want %q", line, n.ID(), got, want)
+				}
+			})
+		}
+		tries.Wait()
+		c.want(line, want)
+	}
+	c.want("LRANGE b 0 -1", "*3 $1 1 $1 2 $1 3")
+	if got := c.do("RAFTKV.ONCE c me 1 DEL a b"); !strings.HasPrefix(got, "-SEQOUTDATED") {
+		t.Errorf("an old sequence number: %q", got)
+	}
+	refused := c.do("RAFTKV.ONCE c me 8 INCR a")
+	c.want("DEL a", ":1")
+	if c.want("RAFTKV.ONCE c me 8 INCR a", refused); !strings.HasPrefix(refused, "-WRONGTYPE") {
+		t.Errorf("INCR of a list: %q", refused)
+	}
+}
+
+// While one group cannot commit, FLUSHALL empties no other.
+func TestFlushAllIsAtomic(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		for i, slow := range []string{"a", "b", "c"} {
+			writer, reader := s.dial(s.list[i]), s.dial(s.list[(i+1)%3])
+			writer.want("MSET a 1 b 1 c 1 moved 1", "+OK")
+			writer.want("MOVE moved 2", ":1")
+			heal := s.inject("hold entries group %d", s.groupOf(slow))
+			var clients sync.WaitGroup
+			var flushed, seen string
+			clients.Go(func() { flushed = writer.do("FLUSHALL") })
+			time.Sleep(20 * time.Millisecond)
+			clients.Go(func() { seen = reader.do("EXISTS a b c") })
+			time.Sleep(20 * time.Millisecond)
+			heal()
+			if clients.Wait(); flushed != "+OK" || seen != ":0" && seen != ":3" {
+				t.Errorf("the replies are %q to FLUSHALL and %q to EXISTS", flushed, seen)
+			}
+			reader.want("DBSIZE", ":0")
+			reader.want("SELECT 2", "+OK")
+			reader.want("DBSIZE", ":0")
 		}
 	})
 }

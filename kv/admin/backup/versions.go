@@ -104,6 +104,7 @@ type versionTracker struct {
 	last   store.Item
 	exists bool
 	text   string // of last
+	flush  string // the command of the prepared transaction, if that is FLUSHALL
 }
 
 func (v *versionTracker) replay(ctx context.Context, from Source, addr string, group uint32) (permanent bool, err error) {
@@ -139,6 +140,9 @@ func (v *versionTracker) observe(past *archive.Replayer, log *raft.Log) {
 			}
 		})
 	}
+	if log != nil {
+		defer v.notePrepared(log)
+	}
 	came := served && !v.served
 	changed := served && (exists != v.exists || is.Changed != v.last.Changed || is.ExpireAt != v.last.ExpireAt)
 	before := v.last
@@ -162,6 +166,15 @@ func (v *versionTracker) observe(past *archive.Replayer, log *raft.Log) {
 	}
 }
 
+// notePrepared sets v.flush after a step of a transaction. A later step applies the effects without naming them.
+func (v *versionTracker) notePrepared(log *raft.Log) {
+	if step, ok := archive.StepOf(log); ok {
+		if v.flush = ""; len(step.Effects) == 1 && fsm.IsFlush(step.Effects[0]) {
+			v.flush = string(step.Effects[0][0])
+		}
+	}
+}
+
 // changedBy describes the command in an entry that changed the key.
 func (v *versionTracker) changedBy(log *raft.Log, exists bool, before store.Item) (by string) {
 	e, err := fsm.DecodeEntry(log.Data)
@@ -174,7 +187,7 @@ func (v *versionTracker) changedBy(log *raft.Log, exists bool, before store.Item
 	_ = fsm.EachCommand(e.Payload, func(args [][]byte) {
 		if e.Kind == fsm.TwoPhase {
 			if step, err := fsm.DecodeStep(e.Payload); err == nil && (exists || by == "") {
-				by = "transaction " + step.Committed.ID.String() + " across groups"
+				by = cmp.Or(v.flush, "transaction "+step.Committed.ID.String()+" across groups")
 			}
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 )
@@ -86,7 +87,7 @@ func (c *conn) needsCoordinator(r *kv.Reply) bool {
 		return false
 	}
 	err := kv.ReplyError(r.Str)
-	return err == kv.ErrCrossSlot || err == txn.ErrTooManyConflicts && !c.node.Undivided()
+	return err.Code() == kv.ErrCrossSlot.Code() || err == txn.ErrTooManyConflicts && !c.node.Undivided()
 }
 
 // dispatchAcross executes a data command whose keys are in several slots of a divided cluster. Other commands of the
@@ -96,18 +97,44 @@ func (c *conn) dispatchAcross(cmd command.Parsed) bool {
 		return false
 	}
 	c.server.HotKeys.Observe(cmd.Key())
-	c.runAlone(cmd, func() kv.Reply {
-		t := c.transactionOf(cmd)
-		return c.replyOf(t, c.executeTransaction(t))
-	})
+	c.runAlone(cmd, func() kv.Reply { return c.executeAlone(cmd) })
 	return true
+}
+
+// executeAlone executes a data command on keys of any groups.
+func (c *conn) executeAlone(cmd command.Parsed) kv.Reply {
+	t := c.transactionOf(cmd)
+	if cmd.Inner == nil {
+		return c.replyOf(t, c.executeTransaction(t))
+	}
+	// The group of a session answers a repetition, and refuses a new command on other slots.
+	askSession := func() kv.Reply {
+		return c.localOrProxied(cmd.Slot, cmd.Args, func() kv.Reply {
+			return c.router.UntilServed(cmd.Slot, func(g routing.Group) kv.Reply {
+				return routing.Write(g, cmd.Slot, c.withSessionOwner(g, cmd, resp.AppendCommand(nil, cmd.Args...)))
+			})
+		})
+	}
+	if r := askSession(); !c.needsCoordinator(&r) {
+		return r
+	}
+	all := c.executeAcross(t, cmd.TouchedKeys())
+	if all.Kind == kv.Error && kv.ReplyError(all.Str) == fsm.ErrSessionUsed {
+		return askSession()
+	}
+	return c.replyOf(t, all)
+}
+
+// isOnceAcross reports whether a client's RAFTKV.ONCE has keys outside the slot of its session, and needs a transaction.
+func (c *conn) isOnceAcross(cmd command.Parsed) bool {
+	return cmd.Inner != nil && cmd.Inner.Slot != cmd.Slot && c.proxy == nil && !c.node.Undivided() && c.spansGroups()
 }
 
 // transactionOf returns a transaction of commands that the client did not enclose in MULTI.
 func (c *conn) transactionOf(commands ...command.Parsed) *transaction {
-	t := &transaction{db: c.db}
-	for _, cmd := range commands {
-		t.queue = append(t.queue, &queued{Parsed: cmd, db: c.db})
+	t, all := &transaction{db: c.db, queue: make([]*queued, len(commands))}, make([]queued, len(commands))
+	for i, cmd := range commands {
+		all[i], t.queue[i] = queued{Parsed: cmd, db: c.db}, &all[i]
 	}
 	return t
 }
@@ -137,19 +164,22 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 		return r
 	}
 	start, writes := time.Now(), t.mayWrite()
-	r := txn.ErrTooManyConflicts.Reply()
+	r, deliver := txn.ErrTooManyConflicts.Reply(), c.untilDelivered
+	if t.pipelined {
+		deliver = func(try func() kv.Reply) kv.Reply { return try() }
+	}
 	if !writes {
-		r = c.untilDelivered(func() kv.Reply { return c.server.txns.ReadAcross(keys, c.jobOf(t)) })
+		r = deliver(func() kv.Reply { return c.server.txns.ReadAcross(keys, c.jobOf(t)) })
 	}
 	if r.Kind == kv.Error && kv.ReplyError(r.Str) == txn.ErrTooManyConflicts {
 		if r = c.fenceEarlierWrites(keys); r.Kind != kv.Error {
-			r = c.untilDelivered(func() kv.Reply { return c.coordinate(t, keys) })
+			r = deliver(func() kv.Reply { return c.coordinate(t, keys) })
 		}
 	}
 	if !writes {
 		r = makeDefinite(r, kv.ErrNoLeader)
 	}
-	if r.Kind != kv.Error && len(keys) > 0 { // the caller counts errors
+	if r.Kind != kv.Error && len(keys) > 0 && !t.pipelined { // the caller counts errors, and the steps of a turn
 		c.server.RecordReply(c.groupOf(keys[0]), writes, &r, start)
 	}
 	return r
@@ -178,6 +208,13 @@ func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 // jobOf returns the job that runs a transaction's data commands in a workspace.
 func (c *conn) jobOf(t *transaction) txn.Job {
 	queue := t.dataCommands()
+	if t.pipelined {
+		commands := make([]command.Parsed, len(queue))
+		for i, q := range queue {
+			commands[i] = q.Parsed
+		}
+		return func(on *txn.Workspace) (kv.Reply, error) { return on.ExecutePipeline(commands) }
+	}
 	return func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t.watches, queue) }
 }
 
@@ -224,13 +261,23 @@ func (c *conn) coordinateProxied(t *transaction) kv.Reply {
 }
 
 // fenceEarlierWrites keeps a write that has ended with UNCERTAIN from taking effect after a transaction on the same
-// group, which takes another path. An empty transaction on the write's own path fences it off.
+// group, which takes another path. An empty transaction on the write's own path fences it off. A transaction without
+// keys may use all groups.
 func (c *conn) fenceEarlierWrites(keys [][]byte) kv.Reply {
-	for _, key := range keys {
-		if c.fenced == nil {
-			break
+	if c.fenced == nil {
+		return kv.OK
+	}
+	slots := make([]uint16, len(keys))
+	for i, key := range keys {
+		slots[i] = shard.Slot(key)
+	}
+	if len(keys) == 0 {
+		for _, part := range c.node.Covered(0) {
+			slots = append(slots, part.Slots[0].From())
 		}
-		id, slot := c.groupOf(key), shard.Slot(key)
+	}
+	for _, slot := range slots {
+		id := c.server.opts.Cluster.Owner(slot)
 		if c.fenced[id] {
 			continue
 		}

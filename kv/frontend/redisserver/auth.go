@@ -130,10 +130,18 @@ func (c *conn) denied(cmd command.Parsed) kv.ReplyError {
 // withSessionOwner returns a write as it goes into the log of g. RAFTKV.ONCE gets the connection's user name, so that
 // users do not share sessions. Without a password there is only one user.
 func (c *conn) withSessionOwner(g routing.Group, cmd command.Parsed, raw []byte) []byte {
-	if cmd.Spec.Name != command.Once || c.server.opts.Access.Open() || g.Level() < agreed.BoundsLevel || len(command.OwnerOf(cmd.Args)) > 0 {
+	if cmd.Spec.Name != command.Once || c.server.opts.Access.Open() || g.Level() < agreed.BoundsLevel {
 		return raw
 	}
-	return resp.AppendCommand(nil, command.WithOwner(cmd.Args, c.user.Name)...)
+	return resp.AppendCommand(nil, c.withUser(cmd.Args)...)
+}
+
+// withUser is withSessionOwner for the arguments of a RAFTKV.ONCE, from agreed.BoundsLevel on.
+func (c *conn) withUser(args [][]byte) [][]byte {
+	if c.server.opts.Access.Open() || len(command.OwnerOf(args)) > 0 {
+		return args
+	}
+	return command.WithOwner(args, c.user.Name)
 }
 
 func auth(c *conn, a [][]byte) kv.Reply {

@@ -213,6 +213,9 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 			default:
 				r = c.tryPop(w, b)
 			}
+			if b.Slot >= shard.Slots && c.needsCoordinator(&r) { // the cluster was divided meanwhile
+				r = c.tryAcross(w, b)
+			}
 			if r.Kind != kv.NilArray && r.Kind != kv.Nil || c.closing {
 				return r
 			}

@@ -23,7 +23,7 @@ import (
 //	dispatchData  checks sizes (admit.go), and asks groupFor for the group that serves the slot
 //	write         adds the command to the turn's proposal for that group
 //	read          adds it to the turn's reads from that group, which share a read index (reads.go)
-//	settle        proposes the writes, runs the reads and waits for both
+//	settle        proposes the writes, runs the reads and waits for both; order.go has the exception
 //	answer        collects the results in command order
 //	reply         appends them to the output buffer, which output.go sends
 //
@@ -169,7 +169,7 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
 	}
-	if c.divided(cmd.Slot) {
+	if c.divided(cmd.Slot) || c.isOnceAcross(cmd) {
 		return c.dispatchAcross(cmd)
 	}
 	write := cmd.Spec.Write()
@@ -182,6 +182,8 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 		return false
 	case err == routing.ErrUndelivered && c.proxy == nil:
 		ok = c.turn.addProxied(cmd, raw)
+	case err == kv.ErrCrossSlot && c.spansGroups(): // the cluster was divided meanwhile
+		return c.dispatchAcross(cmd)
 	case err != "":
 		return c.refuse(cmd.Spec, err)
 	case !write:
@@ -290,6 +292,11 @@ func (t *turn) settle() {
 	if !t.pending() {
 		return
 	}
+	if len(t.runs) > 1 && t.conn.proxy == nil && t.conn.spansGroups() {
+		t.beginSequence()
+		t.answer()
+		return
+	}
 	var proxied []chan struct{}
 	for _, r := range t.runs {
 		if r.remote != nil {
@@ -322,6 +329,10 @@ func (t *turn) answer() bool {
 	t.prefetchSlotStats()
 	for ; t.next < len(t.steps); t.next++ {
 		s := &t.steps[t.next]
+		if t.sequence.commands != nil && s.run != nil && t.next >= t.sequence.begun {
+			t.executeNext()
+			took = time.Since(t.start)
+		}
 		if s.own != nil {
 			s.own()
 			continue
@@ -333,11 +344,11 @@ func (t *turn) answer() bool {
 			s.run.execute(c)
 		}
 		r := s.reply()
-		if c.inline && (routing.Retryable(r) || len(c.out) > FlushBytes || large(r)) {
+		if c.inline && (routing.Retryable(r) || c.needsCoordinator(r) || len(c.out) > FlushBytes || large(r)) {
 			return false
 		}
 		switch {
-		case s.run.remote != nil: // the other node has counted it
+		case s.run.remote != nil, t.next < t.sequence.combined: // the other node or the transaction has counted it
 		case s.read:
 			routing.CountRead(s.run.group, s.slot, r)
 		default:
@@ -362,6 +373,9 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 	c := t.conn
 	if s.run.remote == nil && routing.Retryable(r) || routing.IsUndelivered(r) { // a remote node has already retried
 		*r = t.again(s)
+	}
+	if r.Kind == kv.Error && c.needsCoordinator(r) && !s.overtaken() { // the cluster was divided meanwhile
+		*r = c.executeAlone(s.spec.Parse(s.args(nil)))
 	}
 	if r.Kind == kv.Error { // a read behind a write shares the outcome of its proposal
 		*r = definiteIfReadOnly(s.spec, *r, kv.ErrNoLeader)

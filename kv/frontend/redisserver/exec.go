@@ -287,10 +287,14 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 // executeQueued runs one command of a transaction. The command's own error becomes its reply and does not roll back the
 // others. A returned error aborts the whole transaction. alone says that there is no other command.
 func (c *conn) executeQueued(on *txn.Workspace, q *queued, alone bool) (kv.Reply, error) {
-	if txn.IsKeyspaceCommand(q.Spec) {
+	switch {
+	case alone && on.SpansGroups() && q.Spec.Name == "flushall":
+		return on.FlushAll(q.Args), nil
+	case alone && on.SpansGroups() && q.Inner != nil:
+		return on.ExecuteOnce(q.Spec.Parse(c.withUser(q.Args)))
+	case txn.IsKeyspaceCommand(q.Spec):
 		return onAllKeys(on, q.db, q.Spec, q.Args)
-	}
-	if !q.Spec.Scripts() {
+	case !q.Spec.Scripts():
 		return on.Execute(q.Parsed)
 	}
 	call, bad := c.scriptCall(q.db, q.Parsed)

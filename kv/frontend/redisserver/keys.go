@@ -63,11 +63,15 @@ func flush(c *conn, args [][]byte) kv.Reply {
 	if c.node.Topology().SelfIsReplica() {
 		return kv.ErrReadOnly.Reply()
 	}
-	if len(args) > 2 || len(args) == 2 && !command.Is(args[1], "sync") && !command.Is(args[1], "async") {
+	if !txn.IsValidFlush(args) {
 		return command.ErrSyntax.Reply()
 	}
-	if command.Lookup(args[0]).Name == "flushdb" && (c.node.Undivided() || c.server.hasTransactions()) {
+	switch cmd, undivided := command.Parse(args), c.node.Undivided(); {
+	case cmd.Spec.Name == "flushdb" && (undivided || c.server.hasTransactions()):
 		return c.keys.FlushDatabase(c.db)
+	case !undivided && c.spansGroups():
+		t := c.transactionOf(cmd)
+		return c.replyOf(t, c.executeAcross(t, nil))
 	}
 	return c.keys.Flush(args)
 }

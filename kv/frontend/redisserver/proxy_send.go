@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/forward"
+	"raftkv/kv/replication/group"
 )
 
 // Request forwarding for groups without a local replica: the sender's side.
@@ -44,10 +45,11 @@ type proxiedRequest struct {
 	Resolve bool `json:",omitempty"`
 
 	// Of a transaction:
-	Exec    bool            `json:",omitempty"`
-	DBs     []int           `json:",omitempty"` // of each command
-	Watches []command.Watch `json:",omitempty"`
-	Missing []missing       `json:",omitempty"`
+	Exec      bool            `json:",omitempty"`
+	DBs       []int           `json:",omitempty"` // of each command
+	Watches   []command.Watch `json:",omitempty"`
+	Missing   []missing       `json:",omitempty"`
+	Pipelined bool            `json:",omitempty"` // only to the coordinator
 }
 
 // newProxiedRequest returns a request with the client's current identity.
@@ -172,33 +174,41 @@ func (t *turn) addProxied(cmd command.Parsed, raw []byte) bool {
 
 // sendProxied sends the request of a run in the background. The channel closes when the run has its replies.
 func (t *turn) sendProxied(r *run) chan struct{} {
-	e, p, done := t.conn.newProxiedRequest(t.conn.db), r.proposal, make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if len(p.Ends) == 0 {
-			return
-		}
-		p.Replies = e.send(t.conn.server.ctx, r.remote, p.Commands, len(p.Ends))
-		lost := routing.ErrUndelivered
-		for _, s := range slices.Backward(t.steps) {
-			if s.run != r {
-				continue
-			}
-			if p.Replies[s.at] = definiteIfReadOnly(s.spec, p.Replies[s.at], lost); s.spec.Write() {
-				lost = kv.ErrNoLeader // do not retry earlier reads: they could see this later write
-			}
-		}
+		t.callProxied(r, r.proposal, t.steps)
 	}()
 	return done
+}
+
+// callProxied sends the commands of p, which are those of the run among steps, and sets their replies.
+func (t *turn) callProxied(r *run, p *group.Proposal, steps []step) {
+	if len(p.Ends) == 0 {
+		return
+	}
+	p.Replies = t.conn.newProxiedRequest(t.conn.db).send(t.conn.server.ctx, r.remote, p.Commands, len(p.Ends))
+	at, lost := len(p.Ends), routing.ErrUndelivered
+	for _, s := range slices.Backward(steps) {
+		if s.run != r {
+			continue
+		}
+		at--
+		if p.Replies[at] = definiteIfReadOnly(s.spec, p.Replies[at], lost); s.spec.Write() {
+			lost = kv.ErrNoLeader // do not retry earlier reads: they could see this later write
+		}
+	}
 }
 
 // execRemote executes a transaction on the leader of a remote group. The reply is as for executeTransaction.
 func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	e := c.newProxiedRequest(t.db)
-	e.Exec, e.Watches, e.Missing = true, t.watches, t.missing
+	e.Exec, e.Watches, e.Missing, e.Pipelined = true, t.watches, t.missing, t.pipelined
 	var commands []byte
 	for _, q := range t.dataCommands() {
-		commands, e.DBs = c.server.appendProxied(commands, q.Args), append(e.DBs, q.db)
+		if commands = c.server.appendProxied(commands, q.Args); !t.pipelined { // a pipeline has one database
+			e.DBs = append(e.DBs, q.db)
+		}
 	}
 	r := e.send(c.server.ctx, to, commands, 1)[0]
 	if t.mayWrite() {

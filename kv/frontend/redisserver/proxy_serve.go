@@ -91,7 +91,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	c.awaitLevel()
 	c.turn.begin(time.Now())
 	if e.Exec {
-		r := c.execProxied(&transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB})
+		r := c.execProxied(&transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB, pipelined: e.Pipelined})
 		p.addReply(&r)
 		return p.replies, nil
 	}

@@ -29,6 +29,7 @@ type transaction struct {
 
 	// For a command that is executed as a transaction (across.go):
 	readOnly  bool        // it is a script that must not write
+	pipelined bool        // only a prefix of its commands need run, and it is tried once (order.go)
 	abandoned func() bool // if set and true, it must not commit; any goroutine may call it
 }
 
@@ -90,7 +91,7 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 	if err == "" {
 		err = c.server.admitSoon(cmd)
 	}
-	if c.divided(slot) {
+	if c.divided(slot) || c.spansGroups() { // the cluster may be divided at any moment
 		slot = shard.First(slot)
 	}
 	if err == "" && len(cmd.Keys) > 0 {
@@ -223,7 +224,11 @@ func (c *conn) marks(args [][]byte) kv.Reply {
 		}
 		return out
 	}
-	return c.localOrProxied(slot, args, func() kv.Reply { return c.lookFrom(slot, look) })
+	r := c.localOrProxied(slot, args, func() kv.Reply { return c.lookFrom(slot, look) })
+	if slot >= shard.Slots && c.needsCoordinator(&r) { // the cluster was divided meanwhile
+		return c.marksAcross(args)
+	}
+	return r
 }
 
 // lookFrom calls fn with the group from which the connection reads a slot.

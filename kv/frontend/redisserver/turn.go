@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"slices"
 	"time"
 
 	"raftkv/kv"
@@ -30,6 +31,7 @@ type turn struct {
 	free           []*run
 	steps          []step
 	queue          jobQueue        // see pipeline.go
+	sequence       sequence        // see order.go
 	next           int             // the step to be answered next
 	homes          map[uint16]*run // where the slots of steps are, if there are several runs
 	arena          [][]byte        // arguments of the turn's commands
@@ -77,6 +79,11 @@ func (s *step) reply() *kv.Reply {
 		return &s.run.replies[s.at]
 	}
 	return &s.run.proposal.Replies[s.at]
+}
+
+// overtaken reports whether a later command of the step's proposal has been executed.
+func (s *step) overtaken() bool {
+	return !s.read && slices.ContainsFunc(s.run.proposal.Replies[s.at+1:], func(r kv.Reply) bool { return r.Kind != kv.Error })
 }
 
 // run is what a turn does in one group.
@@ -268,6 +275,6 @@ func (t *turn) clear() {
 	t.runs = t.runs[:0]
 	clear(t.steps)
 	clear(t.homes)
-	t.found, t.missing, t.queue = 0, 0, jobQueue{}
+	t.found, t.missing, t.queue, t.sequence = 0, 0, jobQueue{}, sequence{}
 	t.steps, t.next, t.until = t.steps[:0], 0, time.Time{}
 }

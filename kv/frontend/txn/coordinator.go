@@ -48,6 +48,9 @@ const (
 	MaxPause = 2 * time.Second
 )
 
+// batchRule has a batch wait for the clients of the one before, since its 2k + 1 entries cost more than most jobs.
+var batchRule = timing.GatherRule{Prompt: 2, Patience: 1, Share: 0.9, Most: 64}
+
 const errCoordinatorBusy kv.ReplyError = "BUSY other transactions across groups have taken too long; nothing was done, try again"
 
 // Coordinator is a node's coordinator. It works only while the node leads group 0. It is safe for concurrent use.
@@ -59,11 +62,15 @@ type Coordinator struct {
 	queue      []*coordinatedJob
 	unresolved map[uint32]bool // groups that have asked for a resolve step
 	pause      *pauseRequest
-	running    bool // a goroutine runs serve
+	running    bool          // a goroutine runs serve
+	gathering  int           // the length of queue at which gathered is signalled; 0: nobody waits
+	gathered   chan struct{} // capacity 1
 
 	// Only that goroutine uses these.
 	last      fsm.TxID // of the last step
 	uncertain bool     // the outcome of the last decision is unknown
+	company   *timing.Gather
+	answered  time.Time // when the last batch ended
 }
 
 type pauseRequest struct {
@@ -89,7 +96,9 @@ type coordinatedJob struct {
 func (j *coordinatedJob) fenced() bool { return j.valid != nil && !j.valid() }
 
 // NewCoordinator returns a coordinator whose work the runner's Wait waits for. The runner needs Options.Cluster.
-func NewCoordinator(r *Runner) *Coordinator { return &Coordinator{Runner: r} }
+func NewCoordinator(r *Runner) *Coordinator {
+	return &Coordinator{Runner: r, gathered: make(chan struct{}, 1), company: timing.NewGather(batchRule)}
+}
 
 // Write runs a job on keys of any groups, and returns its reply. keys are those that it is known to use. The job does not
 // commit once valid, which may be nil, returns false. routing.ErrUndelivered means that a retry may help, perhaps at
@@ -163,6 +172,10 @@ func (c *Coordinator) submit(add func()) bool {
 		c.running = true
 		c.wait.Go(c.serve)
 	}
+	if c.gathering > 0 && len(c.queue) >= c.gathering {
+		c.gathering = 0
+		c.gathered <- struct{}{}
+	}
 	return true
 }
 
@@ -195,9 +208,38 @@ func (c *Coordinator) serve() {
 			close(pause.begun)
 			timing.Pause(c.ctx, pause.length)
 		}
+		c.gather()
 		if jobs := c.takeJobs(); len(jobs) > 0 {
 			c.serveJobs(jobs)
 		}
+	}
+}
+
+// gather waits briefly for the next jobs of the clients that the last batch has just answered.
+func (c *Coordinator) gather() {
+	if !c.company.Prompt(c.answered, time.Now()) {
+		return
+	}
+	c.mu.Lock()
+	want, limit := c.company.Next(len(c.queue))
+	c.gathering = want
+	c.mu.Unlock()
+	if want == 0 {
+		return
+	}
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	select {
+	case <-c.gathered:
+		c.company.Gathered(true)
+	case <-timer.C:
+		c.company.Gathered(false)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.gathering == 0 { // the signal has just come
+			<-c.gathered
+		}
+		c.gathering = 0
 	}
 }
 
@@ -232,13 +274,17 @@ func (c *Coordinator) keepFirst(jobs []*coordinatedJob, n int) []*coordinatedJob
 
 // serveJobs commits a prefix of the jobs, and answers it.
 func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
-	err := routing.ErrUndelivered
+	start, err := time.Now(), routing.ErrUndelivered
 	if t := c.begin(); t != nil {
 		if jobs, err = c.commit(t, jobs); err != "" && !err.Uncertain() && len(t.participants) > 0 {
 			c.Stats.Aborts.Add(1)
 		}
 		t.resolve()
 	}
+	c.answered = time.Now()
+	c.mu.Lock()
+	c.company.Finished(len(jobs), len(c.queue), c.answered.Sub(start))
+	c.mu.Unlock()
 	for _, j := range jobs {
 		if j.err = err; err == "" {
 			c.Stats.Jobs.Add(1)

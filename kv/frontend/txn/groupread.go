@@ -212,7 +212,7 @@ func (q *keyspaceQuery) serve(ctx context.Context, g *group.Group) ([]byte, read
 }
 
 // unchanged validates the checks, and the collection of the requested node.
-func (r *readRequest) unchanged(g *group.Group, st *store.Store) bool {
+func (r *readRequest) unchanged(g routing.Group, st *store.Store) bool {
 	for _, c := range r.Checks {
 		same := st.ModRevision(c.Key) == c.Mark
 		if c.Of == command.OfVersion {

@@ -145,7 +145,7 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 		}
 		request.ReadIndex = request.ReadIndex || !asked
 	}
-	responses = inParallel(requests, func(id uint32, request *readRequest) *readResponse { return s.read(id, request) })
+	responses = s.readAll(requests)
 	for _, id := range slices.Sorted(maps.Keys(responses)) {
 		response := responses[id]
 		s.synced[id], s.remote[id] = nil, response.remote
@@ -163,6 +163,20 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 		delete(responses, id)
 	}
 	return responses, err
+}
+
+// readAll serves the requests in parallel, unless all are copies from local replicas, which take less than a goroutine.
+func (s *groupSet) readAll(requests map[uint32]*readRequest) map[uint32]*readResponse {
+	for id, request := range requests {
+		if request.ReadIndex || request.Query != nil || s.remote[id] {
+			return inParallel(requests, s.read)
+		}
+	}
+	responses := make(map[uint32]*readResponse, len(requests))
+	for id, request := range requests {
+		responses[id] = s.read(id, request)
+	}
+	return responses
 }
 
 // readFromGroups copies keys from their groups.

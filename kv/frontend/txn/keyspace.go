@@ -43,7 +43,7 @@ func (p *Workspace) ExecuteOnKeyspace(db int, spec *command.Spec, args [][]byte)
 	case "keys", "scan":
 		return p.answerSearch(spec, args)
 	}
-	if len(args) > 2 || len(args) == 2 && !command.Is(args[1], "sync") && !command.Is(args[1], "async") {
+	if !IsValidFlush(args) {
 		return command.ErrSyntax.Reply(), nil
 	}
 	for each := range database.Count {

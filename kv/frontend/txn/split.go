@@ -147,7 +147,10 @@ func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err
 	for _, step := range steps {
 		step.Watches = p.appendPreconditions(step.Watches, len(step.Effects) > 0)
 	}
-	return steps, len(effects) > 0, nil
+	if p.flush != nil {
+		p.addFlush(steps)
+	}
+	return steps, len(effects) > 0 || p.flush != nil, nil
 }
 
 // usedSlots adds the slots of all keys that the jobs have tried to use to those of their groups.

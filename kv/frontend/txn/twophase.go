@@ -86,9 +86,12 @@ func (t *transaction) prepareWorkspace(x *Workspace, locks map[uint32][]shard.Ra
 		return x.confirm()
 	}
 	for id, step := range steps {
-		step.Slots = locks[id]
+		step.Slots = append(step.Slots, locks[id]...)
 	}
 	err = t.prepare(steps, group.Admission{Needed: x.common.essential, Worker: x.common.worker})
+	if x.flush != nil && errors.Is(err, errConflict) { // slots are moving, which locks would only delay
+		return errUnavailable
+	}
 	if t.sent = errors.Is(err, errConflict); err == nil {
 		t.voters = slices.Sorted(maps.Keys(steps))
 	}

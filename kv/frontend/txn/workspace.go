@@ -66,6 +66,7 @@ type Workspace struct {
 	commands     [][][]byte
 	size         int            // of commands, in bytes
 	fetchErr     error          // why a fetch failed in the middle of a command
+	flush        [][]byte       // the only effect, in all groups: see FlushAll
 	deferred     map[int64]bool // deadlines that were left out of commands: see deadlines.go
 
 	// See snapshot.go.

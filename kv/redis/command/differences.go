@@ -72,7 +72,7 @@ var differences = map[string]string{
 	"raftkv.spop":         own,
 	"raftkv.move":         own,
 	"raftkv.fault":        own + " Needs --enable-faults, and is taken only from the node's own machine or with the password.",
-	"raftkv.once":         own + " The command must be one that writes, with keys in the slot of key; sequence counts up from 1.",
+	"raftkv.once":         own + " The command must be one that writes, at the Redis port in the slot of key; sequence counts up from 1.",
 	"raftkv.show":         ofRestore,
 	"raftkv.version":      own + " WITHVALUE adds the value.",
 	"raftkv.list":         own + " The first element is the position of the next page, empty behind the last; then each key has its name, value, version and expiry in Unix ms.",

@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"raftkv/kv/redis/resp"
@@ -56,7 +57,11 @@ func AppendExec(dst []byte, watches []Watch, commands [][][]byte) []byte {
 
 // AppendExecArgs appends the arguments of a transaction that follow the name of its command.
 func AppendExecArgs(args [][]byte, watches []Watch, commands [][][]byte) [][]byte {
-	args = append(args, strconv.AppendInt(nil, int64(len(watches)), 10))
+	n := 1 + 2*len(watches)
+	for _, c := range commands {
+		n += 1 + len(c)
+	}
+	args = append(slices.Grow(args, n), strconv.AppendInt(nil, int64(len(watches)), 10))
 	for _, w := range watches {
 		var mark []byte
 		if w.Of != 0 {
@@ -80,7 +85,7 @@ func DecodeExec(args [][]byte) (watches []Watch, commands [][][]byte, err error)
 	if err != nil || n < 0 || n > len(rest)/2 {
 		return nil, nil, fmt.Errorf("transaction with %q watches", args[1])
 	}
-	for ; n > 0; n-- {
+	for watches = slices.Grow(watches, n); n > 0; n-- {
 		w, mark := Watch{Key: rest[0]}, rest[1]
 		if len(mark) > 0 && (mark[0] == OfVersion || mark[0] == OfClock || mark[0] == OfBudget || mark[0] == OfReplies) {
 			w.Of, mark = mark[0], mark[1:]

@@ -46,15 +46,10 @@ func ParseOnce(args [][]byte) (inner [][]byte, seq uint64, err kv.ReplyError) {
 	if len(args) < 5 {
 		return nil, 0, "ERR wrong number of arguments for 'raftkv.once' command; it takes: key client-id seq COMMAND [arg ...]"
 	}
-	id, inner := args[2], args[4:]
-	if len(id) == 0 || len(id) > agreed.MaxClientID {
-		return nil, 0, kv.ReplyError(fmt.Sprintf("ERR RAFTKV.ONCE client-id must have 1 to %d bytes", agreed.MaxClientID))
+	if seq, err = ParseSession(args); err != "" {
+		return nil, 0, err
 	}
-	number, owner, _ := bytes.Cut(args[3], []byte(ownerMark))
-	seq, parseErr := strconv.ParseUint(string(number), 10, 64)
-	if parseErr != nil || seq == 0 || len(owner) > maxOwner || len(owner) == 0 && len(number) < len(args[3]) {
-		return nil, 0, ErrOnceSeq
-	}
+	inner = args[4:]
 	spec := Lookup(inner[0])
 	if spec == nil {
 		return nil, 0, UnknownCommand(inner)
@@ -69,6 +64,19 @@ func ParseOnce(args [][]byte) (inner [][]byte, seq uint64, err kv.ReplyError) {
 		return nil, 0, kv.ReplyError(fmt.Sprintf("ERR RAFTKV.ONCE needs a command with keys; '%s' has none", spec.Name))
 	}
 	return inner, seq, ""
+}
+
+// ParseSession checks the client id and the sequence number of a RAFTKV.ONCE that has them, and returns the number.
+func ParseSession(args [][]byte) (seq uint64, err kv.ReplyError) {
+	if id := args[2]; len(id) == 0 || len(id) > agreed.MaxClientID {
+		return 0, kv.ReplyError(fmt.Sprintf("ERR RAFTKV.ONCE client-id must have 1 to %d bytes", agreed.MaxClientID))
+	}
+	number, owner, _ := bytes.Cut(args[3], []byte(ownerMark))
+	seq, parseErr := strconv.ParseUint(string(number), 10, 64)
+	if parseErr != nil || seq == 0 || len(owner) > maxOwner || len(owner) == 0 && len(number) < len(args[3]) {
+		return 0, ErrOnceSeq
+	}
+	return seq, ""
 }
 
 // OnceSlots returns CROSSSLOT if the session of RAFTKV.ONCE, which is in its key's slot, and the keys of its

@@ -14,7 +14,8 @@ import (
 //   - A replay stops before an entry that commits a later transaction (CommitTime).
 //   - An earlier one was prepared before the moment, but may have been resolved after it (ResolvePrepared).
 
-func stepOf(log *raft.Log) (step fsm.Step, ok bool) {
+// StepOf returns the step of two-phase commit that an entry has.
+func StepOf(log *raft.Log) (step fsm.Step, ok bool) {
 	e, err := fsm.DecodeEntry(log.Data)
 	if log.Type != raft.LogCommand || err != nil || e.Kind != fsm.TwoPhase {
 		return step, false
@@ -25,7 +26,7 @@ func stepOf(log *raft.Log) (step fsm.Step, ok bool) {
 
 // CommitTime returns the timestamp of the last transaction that an entry names as committed, in µs, or 0.
 func CommitTime(log *raft.Log) int64 {
-	step, _ := stepOf(log)
+	step, _ := StepOf(log)
 	return step.Committed.Time
 }
 
@@ -40,7 +41,7 @@ func (p *Replayer) ResolvePrepared(until int64) error {
 	index := p.Index
 	defer func() { p.Index = index }()
 	for log := p.Next; log != nil; {
-		if step, ok := stepOf(log); ok && step.ID.After(locks.ID) {
+		if step, ok := StepOf(log); ok && step.ID.After(locks.ID) {
 			resolve := fsm.Step{ID: step.ID}
 			if step.Committed.Time <= until {
 				resolve.Committed = step.Committed

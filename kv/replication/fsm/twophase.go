@@ -80,7 +80,7 @@ func (s *state) prepare(step *Step) kv.Reply {
 	}
 	for _, args := range step.Effects {
 		spec := s.lookup(args[0])
-		if spec == nil || !spec.OnStore || !spec.IsData(args) || spec.Check(args) != nil || len(spec.Patterns(args)) > 0 {
+		if !s.isEffect(spec, args) {
 			return kv.ErrorReply(fmt.Sprintf("ERR %.40q cannot be an effect of a transaction across groups", args[0]))
 		}
 		for _, key := range spec.Parse(args).Keys {
@@ -103,7 +103,9 @@ func (s *state) prepare(step *Step) kv.Reply {
 		watches = nil
 	}
 	vote, ok := s.validate(watches, step.Effects)
-	if ok {
+	if err := s.refuseEffects(step, p.Slots); ok && err != "" {
+		vote = err.Reply()
+	} else if ok {
 		vote = kv.IntReply(max(p.Clock*1000, s.tx.Committed.Time+1))
 		for _, args := range step.Effects {
 			p.Effects = resp.AppendCommand(p.Effects, args...)
@@ -128,7 +130,8 @@ func (s *state) resolve(c Commit) {
 	s.budget, s.exec.MaxValue = newBudget(execute.Usage{Data: math.MaxInt64 / 2, Reply: math.MaxInt64 / 2}), p.MaxValue
 	s.keysChecked = true
 	s.store.WithClock(p.Clock, func() {
-		_ = EachCommand(p.Effects, func(args [][]byte) { s.command(args, false) }) // prepare has encoded them
+		var window prefetchWindow                                                                 // that of the state is in use for this step
+		_ = window.each(p.Effects, agreed.MaxLoggedArgs, s.store.PrefetchForWrite, s.applyEffect) // prepare has encoded them
 	})
 	s.budget, s.exec.MaxValue, s.keysChecked = budget, maxValue, false
 }

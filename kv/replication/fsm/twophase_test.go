@@ -307,3 +307,37 @@ func FuzzTwoPhase(f *testing.F) {
 		}
 	})
 }
+
+// A slot outside the step could be on its way from or to a group that has been emptied already.
+func TestFlushNeedsExactlyTheServedSlots(t *testing.T) {
+	m := &machine{FSM: New(Options{Group: 1})}
+	m.apply(Admin, 0, OwnSlots(1, shard.Range{0, 9999}))
+	m.apply(Raise, 0, RaiseLevel(TransactionsLevel))
+	m.do(0, "SET", "b", "1")
+	for i, c := range []struct {
+		last uint16
+		keys int64
+	}{{9998, 1}, {10000, 1}, {9999, 0}} {
+		id := TxID{uint64(i + 1), 1}
+		vote := m.step(0, Step{ID: id, Prepare: true, Slots: []shard.Range{{0, c.last}}, Effects: effects("FLUSHALL")})
+		m.step(0, Step{ID: TxID{id.Term, 2}, Committed: Commit{ID: id}})
+		if (vote.Kind == kv.Int) != (c.keys == 0) || m.Keys() != c.keys {
+			t.Errorf("slots up to %d: the vote is %v, and %d keys are left", c.last, vote, m.Keys())
+		}
+	}
+}
+
+// A client cannot plant a reply, and a session keeps that of a transaction across a restart.
+func TestSessionEffect(t *testing.T) {
+	m, effect := newParticipant(0), SessionEffect(effects("RAFTKV.ONCE a me 3")[0], []byte(":7\r\n"))
+	if r := m.do(0, "RAFTKV.ONCE", "a", "me", "3", "ECHO", ":7\r\n"); r.Kind != kv.Error {
+		t.Errorf("a client's command: %v", r)
+	}
+	m.step(0, Step{ID: TxID{1, 1}, Prepare: true, Effects: [][][]byte{effect}})
+	m = restored(t, m.snapshot(t), m.index)
+	vote := m.step(0, Step{ID: TxID{1, 2}, Committed: Commit{ID: TxID{1, 1}}, Prepare: true, Effects: [][][]byte{effect}})
+	m.step(0, Step{ID: TxID{1, 3}})
+	if r := m.do(0, "RAFTKV.ONCE", "a", "me", "3", "INCR", "b"); r.Int != 7 || kv.ReplyError(vote.Str) != ErrSessionUsed {
+		t.Errorf("a repetition gets the vote %v and the reply %v", vote, r)
+	}
+}

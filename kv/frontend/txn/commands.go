@@ -1,0 +1,103 @@
+package txn
+
+import (
+	"slices"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/resp"
+	"raftkv/kv/replication/fsm"
+)
+
+// This file has the jobs across groups that are neither MULTI nor scripts: pipelines, RAFTKV.ONCE and FLUSHALL.
+
+const (
+	// pipelineFetch is the number of commands of a pipeline whose keys are fetched together.
+	pipelineFetch = 16
+	// maxPipelineBytes is the size of the copied keys and the replies at which a pipeline's job ends.
+	maxPipelineBytes = 4 << 20
+)
+
+// ExecutePipeline executes a prefix of data commands, at least one, and returns an array of their replies.
+func (p *Workspace) ExecutePipeline(commands []command.Parsed) (kv.Reply, error) {
+	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, 0, len(commands))}
+	start, copied, replies := time.Now(), p.copied, int64(0)
+	p.logsCommands = true // watchers must see each write
+	var keys [][]byte
+	for some := range slices.Chunk(commands, pipelineFetch) {
+		if len(out.Elems) > 0 && (!p.hasRoom(start) || p.copied-copied > maxPipelineBytes) {
+			break
+		}
+		keys = keys[:0]
+		for i := range some {
+			keys = append(keys, some[i].Keys...)
+		}
+		if err := p.Fetch(keys); err != nil {
+			return kv.Reply{}, err
+		}
+		for _, cmd := range some {
+			r, err := p.Execute(cmd)
+			if err != nil {
+				return kv.Reply{}, err
+			}
+			out.Elems = append(out.Elems, r)
+			if replies += int64(execute.ReplySize(&r)); replies > maxPipelineBytes {
+				return out, nil
+			}
+		}
+	}
+	return out, nil
+}
+
+// ExecuteOnce executes the command of a valid RAFTKV.ONCE, and has the session's group remember the reply. That group
+// votes fsm.ErrSessionUsed unless the sequence number is new, so the workspace need not read the session.
+func (p *Workspace) ExecuteOnce(cmd command.Parsed) (kv.Reply, error) {
+	p.Isolate() // another job of the batch could be a repetition
+	if err := p.Fetch(cmd.TouchedKeys()); err != nil {
+		return kv.Reply{}, err
+	}
+	p.logsCommands, p.ctx.KeepsReply = true, true
+	defer func() { p.ctx.KeepsReply = false }()
+	reply, err := p.Execute(*cmd.Inner)
+	if err != nil {
+		return kv.Reply{}, err
+	}
+	return reply, p.logCommand(fsm.SessionEffect(cloneArgs(cmd.Args[:4]), resp.AppendReply(nil, &reply, 3)))
+}
+
+// SpansGroups reports whether the workspace may hold keys of any groups. p may be nil.
+func (p *Workspace) SpansGroups() bool { return p != nil && p.groups != nil }
+
+// FlushAll executes FLUSHALL as the only command of a job across groups. It locks all slots instead of reading the keys,
+// so it costs the same for any number of them.
+func (p *Workspace) FlushAll(args [][]byte) kv.Reply {
+	if !IsValidFlush(args) {
+		return command.ErrSyntax.Reply()
+	}
+	if p.Isolate(); p.completed == 0 { // otherwise the job is undone
+		p.flush = cloneArgs(args[:1])
+	}
+	return kv.OK
+}
+
+// IsValidFlush reports whether FLUSHALL or FLUSHDB has valid arguments.
+func IsValidFlush(args [][]byte) bool {
+	return len(args) == 1 || len(args) == 2 && (command.Is(args[1], "sync") || command.Is(args[1], "async"))
+}
+
+// addFlush makes the steps empty all groups. Each votes yes only if it serves exactly the slots of its step.
+func (p *Workspace) addFlush(steps map[uint32]*fsm.Step) {
+	m := p.groups.shardMap
+	for _, g := range m.DataGroups() {
+		slots := m.SlotsOf(g.ID)
+		if len(slots) == 0 {
+			continue
+		}
+		if steps[g.ID] == nil {
+			steps[g.ID] = &fsm.Step{Prepare: true}
+		}
+		steps[g.ID].Slots, steps[g.ID].Effects = slots, [][][]byte{p.flush}
+	}
+}

@@ -1,0 +1,83 @@
+package fsm
+
+import (
+	"slices"
+
+	"raftkv/kv"
+	"raftkv/kv/redis/command"
+	"raftkv/shard"
+)
+
+// The effects of a transaction across groups are data commands on the keys that they name, with two exceptions:
+//
+//	FLUSHALL                                   needs the locks of all slots of all groups
+//	RAFTKV.ONCE key client-id seq ECHO reply   makes a session remember a reply, given in RESP3. Clients cannot send it
+
+// ErrSessionUsed is the vote on a RAFTKV.ONCE whose session has that sequence number already, or a later one.
+const ErrSessionUsed kv.ReplyError = "BUSY another try of the command was faster; nothing was done now, try again"
+
+const nameEcho = "ECHO"
+
+// SessionEffect returns the effect that remembers a reply. session is a RAFTKV.ONCE up to its sequence number.
+func SessionEffect(session [][]byte, reply []byte) [][]byte {
+	return append(slices.Clip(session), []byte(nameEcho), reply)
+}
+
+// sessionOfEffect decodes a SessionEffect. It returns the new session, or nil if the effect is malformed, and the one that
+// it follows, or nil.
+func (s *state) sessionOfEffect(args [][]byte) (next, last *session) {
+	if len(args) != 6 || string(args[4]) != nameEcho {
+		return nil, nil
+	}
+	seq, bad := command.ParseSession(args)
+	reply, err := keptReply(args[5])
+	if bad != "" || err != nil {
+		return nil, nil
+	}
+	slot := shard.Slot(args[1])
+	name, last := s.sessionFor(slot, args[2], command.OwnerOf(args))
+	return &session{slot: slot, id: name, seq: seq, active: s.store.Clock(), reply: reply, changed: s.store.Index()}, last
+}
+
+// isEffect reports whether a command may be an effect. spec may be nil.
+func (s *state) isEffect(spec *command.Spec, args [][]byte) bool {
+	switch {
+	case spec == nil:
+		return false
+	case spec.Name == command.Once:
+		next, _ := s.sessionOfEffect(args)
+		return next != nil
+	case spec.Name == "flushall":
+		return len(args) == 1
+	}
+	return spec.OnStore && spec.IsData(args) && spec.Check(args) == nil && len(spec.Patterns(args)) == 0
+}
+
+// refuseEffects returns the vote against the two exceptions in a step that has locked the given slots, or "".
+//
+// If each group serves exactly the slots that the coordinator's map gives it, then all slots are locked. None can reach
+// a group before its FLUSHALL is applied.
+func (s *state) refuseEffects(step *Step, locked []shard.Range) kv.ReplyError {
+	for _, args := range step.Effects {
+		if isCommand(args[0], nameOnce) {
+			if next, last := s.sessionOfEffect(args); last != nil && last.seq >= next.seq && s.broken&Sessions == 0 {
+				return ErrSessionUsed
+			}
+		}
+		if IsFlush(args) && (!slices.Equal(locked, step.Slots) || shard.SlotCount(locked) != s.slots.served) {
+			return kv.ErrUnserved
+		}
+	}
+	return ""
+}
+
+// IsFlush reports whether an effect is FLUSHALL.
+func IsFlush(effect [][]byte) bool { return command.Is(effect[0], "flushall") }
+
+func (s *state) applyEffect(args [][]byte) {
+	if !isCommand(args[0], nameOnce) {
+		s.command(args, false)
+	} else if next, _ := s.sessionOfEffect(args); next != nil {
+		s.sessions.remember(next)
+	}
+}
