@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -23,6 +24,8 @@ import (
 const (
 	// mostWays is how many commands --trace follows: the last ones.
 	mostWays = 5
+	// mostSteps is how many entries of a transaction across groups it follows.
+	mostSteps = 65
 	// afterReply is how long after a reply followers may learn of the commit, and by how
 	// much clocks may differ.
 	afterReply = int64(3 * time.Second)
@@ -70,6 +73,9 @@ func (o *options) followWay(ctx context.Context, w io.Writer, logs []source.Stre
 		return err
 	}
 	finder.Close()
+	if err := addSteps(finder, search, groups); err != nil {
+		return err
+	}
 	if len(finder.Found) == 0 && finder.Index != 0 && traced {
 		finder.Found = o.entriesAt(search, finder.Index)
 	}
@@ -114,6 +120,26 @@ func (o *options) followWay(ctx context.Context, w io.Writer, logs []source.Stre
 		}
 	}
 	_, err := told.print(w, followers)
+	return err
+}
+
+// addSteps adds the other entries of a transaction across groups, if the last entry found belongs to one.
+func addSteps(finder *way.Finder, search func(func(*event.Event)) error, groups func(uint64) bool) error {
+	n := len(finder.Found)
+	if n == 0 || finder.Found[n-1].Transaction == "" {
+		return nil
+	}
+	steps := &way.Finder{Name: finder.Found[n-1].Transaction, Most: mostSteps}
+	err := search(func(e *event.Event) {
+		if groups == nil || groups(e.Group.Value) {
+			steps.Event(e)
+		}
+	})
+	if steps.Close(); finder.Name == steps.Name {
+		finder.Earlier = steps.Earlier
+	}
+	finder.Found = slices.DeleteFunc(finder.Found, func(x way.Entry) bool { return x.Transaction == steps.Name })
+	finder.Found = append(finder.Found, steps.Found...)
 	return err
 }
 

@@ -132,6 +132,7 @@ func printStatus(out io.Writer, s wire.Status, now time.Time) error {
 		}
 		t.Flush()
 		fmt.Fprintf(out, "\ngroup %d: leader %s, term %d, %s, %d keys\n", g.ID, leader, g.Term, slots, g.Keys)
+		printTransactions(out, &g)
 		fmt.Fprintln(t, "REPLICA\tROLE\tAPPLIED\tCOMMIT\tLAST\tMATCH")
 		for _, r := range g.Replicas {
 			if r.Role == wire.RoleUnknown {
@@ -170,6 +171,18 @@ func printStatus(out io.Writer, s wire.Status, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// printTransactions shows what the leader of a group knows of transactions across groups.
+func printTransactions(out io.Writer, g *wire.GroupStatus) {
+	for _, r := range g.Replicas {
+		if r.Node == g.Leader && r.Transaction != "" {
+			fmt.Fprintf(out, "last transaction across groups: %s\n", r.Transaction)
+		}
+		if r.Node == g.Leader && r.Prepared != "" {
+			fmt.Fprintf(out, "transaction %s has locked slots for %v\n", r.Prepared, time.Duration(r.LockedMS)*time.Millisecond)
+		}
+	}
 }
 
 // ageText leaves out the seconds of hours.

@@ -7,6 +7,8 @@ import (
 
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/frontend/txn"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/shard"
 )
 
 // resolveAfter is the age at which locks are taken to have lost their coordinator or its message. A request that comes
@@ -24,6 +26,19 @@ func (n *Node) resolveLocks(ctx context.Context) {
 		here := func() ([]byte, error) { return n.serveCoordinator(ctx, calls.Resolve, payload) }
 		_, err := n.cluster.CallController(ctx, calls.Resolve, payload, here)
 		n.retryLog.Record("locked slots wait for the coordinator of their transaction", g.ID(), err)
+	}
+}
+
+// reachPhase lets faults and tests act between the steps of the coordinator.
+func (n *Node) reachPhase(p txn.Phase) {
+	switch p {
+	case txn.BeforeDecision:
+		n.faults.ReachStep(faultinject.StepTransactionPrepared, shard.Controller)
+	case txn.AfterDecision:
+		n.faults.ReachStep(faultinject.StepTransactionDecided, shard.Controller)
+	}
+	if n.config.onPhase != nil {
+		n.config.onPhase(p)
 	}
 }
 

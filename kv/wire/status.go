@@ -131,6 +131,11 @@ type ReplicaStatus struct {
 	LogBytes  int64       `json:"log_bytes"` // on disk
 	// History is how far back `raftkv backup --at` can go with this replica.
 	History HistoryStatus `json:"history"`
+	// Transaction is the ID of the last transaction across groups whose effects the replica has applied.
+	Transaction string `json:"transaction,omitempty"`
+	// Prepared is the ID of the one that locks slots now, and LockedMS the age of its locks.
+	Prepared string `json:"prepared,omitempty"`
+	LockedMS int64  `json:"locked_ms,omitempty"`
 	// Damaged: a fault has changed its files. It will find out at its next start, and begin anew.
 	Damaged bool `json:"damaged,omitempty"`
 }

@@ -50,11 +50,13 @@ func TestReferenceFaults(t *testing.T) {
 	steps := faultinject.Steps()
 	migration := slices.IndexFunc(steps, func(step string) bool { return strings.HasPrefix(step, "migration-") })
 	meanings := map[string]string{
-		"voted":             "the node's vote is on its disk, and the reply has not left",
-		"elected":           "the node has won an election and has sent nothing yet",
-		"snapshot-written":  "its own snapshot is written, but neither synced nor in place",
-		"snapshot-stored":   "that snapshot is in place, and the log is not compacted yet",
-		"snapshot-received": "the leader's snapshot is on its disk, and its state is not replaced yet",
+		"voted":                "the node's vote is on its disk, and the reply has not left",
+		"elected":              "the node has won an election and has sent nothing yet",
+		"snapshot-written":     "its own snapshot is written, but neither synced nor in place",
+		"snapshot-stored":      "that snapshot is in place, and the log is not compacted yet",
+		"snapshot-received":    "the leader's snapshot is on its disk, and its state is not replaced yet",
+		"transaction-prepared": "all groups of a transaction have voted yes, and its coordinator has decided nothing yet",
+		"transaction-decided":  "group 0 has committed it, and its groups are still locked",
 	}
 	rows = nil
 	for _, step := range steps[:migration] {

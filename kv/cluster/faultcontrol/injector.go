@@ -120,11 +120,16 @@ func (inj *Injector) WrapTransport(o *transport.Options) {
 	}
 }
 
-// ReachMigration is called before each step of a migration from a group. It may block, or end the process.
-func (inj *Injector) ReachMigration(step migrate.Step, group uint32) {
+// ReachStep is called at one of faultinject.Steps. It may block, or end the process.
+func (inj *Injector) ReachStep(step string, group uint32) {
 	if inj.set != nil {
-		inj.set.Reach(faultinject.MigrationStep(step), group)
+		inj.set.Reach(step, group)
 	}
+}
+
+// ReachMigration is ReachStep before a step of a migration from a group.
+func (inj *Injector) ReachMigration(step migrate.Step, group uint32) {
+	inj.ReachStep(faultinject.MigrationStep(step), group)
 }
 
 // Active lists the faults on this node.

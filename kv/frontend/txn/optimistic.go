@@ -60,7 +60,7 @@ type Options struct {
 	// These are for jobs on several groups.
 	Cluster Cluster
 	Limits  func() execute.Usage // of a workspace, by this node's memory
-	OnPhase func(Phase)          // may be nil; tests inject faults with it
+	OnPhase func(Phase)          // may be nil; faults are injected with it
 }
 
 // Runner runs the jobs of a server under optimistic concurrency control. It is safe for concurrent use.

@@ -26,6 +26,7 @@ type Phase uint8
 const (
 	BeforePrepare Phase = iota
 	BeforeDecision
+	AfterDecision // only of a commit
 	BeforeResolve
 	BeforeReply
 )
@@ -149,11 +150,12 @@ func (t *transaction) decide(valid func() bool) kv.ReplyError {
 		return ""
 	}
 	t.reach(BeforeDecision)
-	reply := t.controller.Decide(fsm.DecideCommand(t.commit, t.voters), valid)
+	reply := t.controller.Decide(t.commit, t.voters, valid)
 	err := kv.ReplyError(reply.Str)
 	switch {
 	case reply.Kind != kv.Error:
 		t.Stats.Commits.Add(1)
+		t.reach(AfterDecision)
 		return ""
 	case err.Uncertain():
 		probe.Reached(probe.DecisionUncertain)

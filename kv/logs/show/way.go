@@ -82,6 +82,9 @@ func (p *wayPrinter) heading(f *way.Follower, legs []way.Leg) {
 		fmt.Fprint(p.out, p.colour.text(red, ", never answered"))
 	}
 	fmt.Fprintln(p.out)
+	if f.Transaction != "" {
+		fmt.Fprintf(p.out, "  transaction %s across groups: %s\n", safe(f.Transaction), safe(f.Step))
+	}
 	if len(f.Keys) > 0 {
 		keys := slices.Compact(slices.Clone(f.Keys))
 		text := strings.Join(keys[:min(8, len(keys))], " ")

@@ -11,8 +11,8 @@ import (
 // Finder looks for the entries that carried what somebody asks for. Feed it the
 // proposals and answers of the traces in the order of time, then look at Found.
 type Finder struct {
-	// Name is a key or the id of a session; Index one of raft's indexes, 0 if a name
-	// is looked for.
+	// Name is a key, or the id of a session or of a transaction across groups; Index one of raft's indexes, 0 if a
+	// name is looked for.
 	Name  string
 	Index uint64
 	// Most is how many entries are kept: the last ones.
@@ -41,7 +41,7 @@ func (f *Finder) Event(e *event.Event) {
 	switch {
 	case isProposal(e):
 		f.unanswered(at)
-		if f.Name == "" || names(e, "keys", f.Name) || names(e, "sessions", f.Name) {
+		if f.Name == "" || names(e, "keys", f.Name) || names(e, "sessions", f.Name) || names(e, "transaction", f.Name) {
 			f.pending[at] = proposed(e)
 		}
 	case isAnswer(e):

@@ -26,6 +26,8 @@ type Entry struct {
 	Commands, Bytes            uint64
 	Keys                       []string
 	More                       uint64 // commands whose keys the trace left out
+	// Transaction is the ID of the transaction across groups of which the entry is a Step: prepare, decide or resolve.
+	Transaction, Step string
 }
 
 // Leg is a part of the way.
@@ -42,6 +44,7 @@ func proposed(e *event.Event) Entry {
 		Group: e.Group.Value, Node: e.Node, Proposal: e.Uint("proposal"),
 		Queued: e.Time - e.Length("waited"), Proposed: e.Time, Commands: e.Uint("commands"), Bytes: e.Uint("bytes"),
 		Keys: strings.Fields(e.Text("keys")), More: e.Uint("more"),
+		Transaction: strings.Clone(e.Text("transaction")), Step: strings.Clone(e.Text("step")),
 	}
 }
 

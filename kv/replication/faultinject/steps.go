@@ -17,12 +17,19 @@ const (
 	StepSnapshotReceived = "snapshot-received" // a leader's snapshot is in place, and the state is not replaced yet
 )
 
+// Steps of the coordinator of a transaction across groups.
+const (
+	StepTransactionPrepared = "transaction-prepared" // all groups have voted yes, and nothing is decided yet
+	StepTransactionDecided  = "transaction-decided"  // it has committed, and no group knows that yet
+)
+
 // MigrationStep returns the name of the moment before a step of a migration.
 func MigrationStep(step migrate.Step) string { return "migration-" + string(step) }
 
 // Steps lists the steps that CrashAt and StopAt take.
 func Steps() []string {
 	names := []string{transport.StepVoted, transport.StepElected, StepSnapshotWritten, StepSnapshotStored, StepSnapshotReceived}
+	names = append(names, StepTransactionPrepared, StepTransactionDecided)
 	for _, step := range migrate.Steps {
 		names = append(names, MigrationStep(step))
 	}

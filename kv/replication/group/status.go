@@ -14,7 +14,7 @@ func (g *Group) Status(node string) wire.ReplicaStatus {
 	newest := g.snapshots.Newest()
 	first, last := g.log.Bounds()
 	applied := g.fsm.Applied()
-	return wire.ReplicaStatus{
+	s := wire.ReplicaStatus{
 		History: g.historyStatus(),
 		Node:    node,
 		Replica: string(g.config.Replica),
@@ -37,6 +37,13 @@ func (g *Group) Status(node string) wire.ReplicaStatus {
 		Bytes:     g.fsm.Memory(),
 		LogBytes:  g.log.SizeBytes(),
 	}
+	if last := g.fsm.LastCommit().ID; last.Term != 0 {
+		s.Transaction = last.String()
+	}
+	if locks := g.Locks(); locks != nil {
+		s.Prepared, s.LockedMS = locks.ID.String(), time.Since(locks.Since).Milliseconds()
+	}
+	return s
 }
 
 // Matches returns, on the leader, the last index known to be in each other

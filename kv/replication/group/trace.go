@@ -3,6 +3,7 @@ package group
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -85,6 +86,9 @@ func (t *entryTrace) tell(p proposing, at time.Time, failed bool) {
 	more += unnamed
 	line.Uint("proposal", t.next).Text("kind", p.kind.String()).Uint("commands", uint64(p.commands)).Uint("bytes", uint64(p.size)).
 		Took("waited", p.start.Sub(oldest)).Text("keys", keys).Text("sessions", sessions)
+	if p.kind == fsm.TwoPhase {
+		line.Text("transaction", p.batch[0].transaction.String()).Text("step", stepName(p.batch[0].Commands))
+	}
 	if more > 0 {
 		line.Uint("more", uint64(more))
 	}
@@ -116,7 +120,7 @@ func (t *entryTrace) answered(p proposing, response any, failure error) {
 // names lists the keys and the sessions of a batch, and tells how many commands are
 // left out for want of room.
 func names(batch []*Proposal, kind fsm.EntryKind) (keys, sessions string, more int) {
-	if kind != fsm.Commands {
+	if kind != fsm.Commands && kind != fsm.TwoPhase {
 		return "", "", 0
 	}
 	var keyText, sessionText []byte
@@ -127,6 +131,9 @@ func names(batch []*Proposal, kind fsm.EntryKind) (keys, sessions string, more i
 			if len(keyText)+len(sessionText) > namedBytes {
 				more++
 				return
+			}
+			if exec, ok := command.AsExec(args); ok {
+				keyText = appendWritten(keyText, exec)
 			}
 			spec := command.Lookup(args[0])
 			if spec == nil {
@@ -142,6 +149,27 @@ func names(batch []*Proposal, kind fsm.EntryKind) (keys, sessions string, more i
 		})
 	}
 	return string(keyText), string(sessionText), more
+}
+
+// appendWritten adds the keys of the commands of a transaction to a list, as far as there is room.
+func appendWritten(list []byte, exec [][]byte) []byte {
+	_, commands, _ := command.DecodeExec(exec)
+	for _, args := range commands {
+		if spec := command.Lookup(args[0]); spec != nil {
+			spec.EachKey(args, func(key *[]byte) {
+				if len(list) <= namedBytes {
+					list = appendName(list, *key)
+				}
+			})
+		}
+	}
+	return list
+}
+
+// stepName returns prepare, decide or resolve for a command of two-phase commit.
+func stepName(raw []byte) (name string) {
+	_ = fsm.EachCommand(raw, func(args [][]byte) { name = strings.TrimPrefix(strings.ToLower(string(args[0])), "raftkv.") })
+	return name
 }
 
 // appendName adds a name to a list with spaces between.

@@ -34,7 +34,10 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 		return kv.ErrorReply("ERR " + err.Error())
 	}
 	p := NewProposal()
-	p.Needed = a.Needed
+	p.Needed, p.transaction = a.Needed, step.ID
+	if locks := g.Locks(); locks != nil && !step.Prepare {
+		p.transaction = locks.ID
+	}
 	p.onlyFrees = !slices.ContainsFunc(step.Effects, func(args [][]byte) bool { return !onlyFrees(args) })
 	switch {
 	case p.onlyFrees || a.Needed || a.Worker || !g.Serving():
@@ -50,11 +53,11 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 	return reply
 }
 
-// Decide proposes an fsm.DecideCommand on the leader of group 0. valid is Proposal.Valid.
-func (g *Group) Decide(raw []byte, valid func() bool) kv.Reply {
+// Decide commits a transaction of some groups, on the leader of group 0. valid is Proposal.Valid.
+func (g *Group) Decide(c fsm.Commit, groups []uint32, valid func() bool) kv.Reply {
 	p := NewProposal()
-	p.Valid, p.onlyFrees = valid, true
-	return g.proposeTwoPhase(p, raw)
+	p.Valid, p.onlyFrees, p.transaction = valid, true, c.ID
+	return g.proposeTwoPhase(p, fsm.DecideCommand(c, groups))
 }
 
 // Barrier returns nil once the outcome of all earlier proposals of this leader is applied, if it still leads in term.
