@@ -7,7 +7,7 @@ DATE    ?= $(shell git log -1 --format=%cs 2>/dev/null)
 LDFLAGS  = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BIN      = .build/raftkv
 
-.PHONY: help build install package up down tools test test-all test-long vuln lint docs fuzz sim sim-module faults bench bench-sharding bench-logfilter bench-trace clean
+.PHONY: help build install package up down tools test test-all test-long vuln lint docs fuzz sim sim-module playground faults bench bench-sharding bench-logfilter bench-trace clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -22,16 +22,21 @@ sim-module: ## build the module that `raftkv sim` needs into .build/
 	  -o .build/unoptimized.wasm ./kv/verify/sim/module
 	GOOS= GOARCH= $(GO) run ./kv/verify/sim/optimize .build/unoptimized.wasm .build/raftkv-sim.wasm
 
+playground: sim-module ## build .build/playground.html, a simulated cluster that needs only a browser
+	GOOS=wasip1 GOARCH=wasm $(GO) build -trimpath -buildvcs=false -buildmode=c-shared -ldflags '-s -w' \
+	  -o .build/browser.wasm ./kv/verify/sim/browser
+	GOOS= GOARCH= CGO_ENABLED=0 $(GO) run -trimpath ./kv/ui/playground .build/browser.wasm .build/unoptimized.wasm .build/playground.html
+
 # Man pages and completion come from programs for this machine, whatever the others are for.
 PREFIX ?= /usr/local
 TO      = $(DESTDIR)$(PREFIX)
 STATIC  = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w $(LDFLAGS)'
-install: sim-module ## install the programs, the simulator, man pages, completion and a systemd unit into PREFIX (/usr/local)
+install: playground ## install the programs, the simulator, the playground, man pages, completion and a systemd unit into PREFIX (/usr/local)
 	@mkdir -p .build/host '$(TO)/bin' '$(TO)/lib/raftkv' '$(TO)/share/doc/raftkv'
 	$(STATIC) -o '$(TO)/bin/' ./cmd/...
 	@GOOS= GOARCH= $(STATIC) -o .build/host/ ./cmd/...
 	@install -m 644 .build/raftkv-sim.wasm '$(TO)/lib/raftkv/'
-	@cp -R LICENSE docs/* '$(TO)/share/doc/raftkv/'
+	@cp -R LICENSE docs/* .build/playground.html '$(TO)/share/doc/raftkv/'
 	@sed 's|](docs/|](|g' README.md >'$(TO)/share/doc/raftkv/README.md'
 	@sh .ci/package/manual.sh .build/host '$(TO)/share'
 	@if [ "$$($(GO) env GOOS)" = linux ]; then mkdir -p '$(TO)/lib/systemd/system' && \
@@ -69,7 +74,7 @@ test-all: SETUP = libraries
 test-all: test test-long ## run all tests, at length, about 35 minutes
 
 test-long: SETUP = libraries
-test-long: tools build sim-module ## run what `make test` leaves out, about 27 minutes; what fails is kept in .build/artifacts
+test-long: tools build playground ## run what `make test` leaves out, about 27 minutes; what fails is kept in .build/artifacts
 	@mkdir -p $(ARTIFACTS)
 	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
 	@$(GO) run ./tests/budget 20m sh tests/long/run.sh long $(GO) -count=1 -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)

@@ -139,6 +139,9 @@ func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scena
 			if !o.simulated && !o.list && !o.print {
 				err = s.CheckReal()
 			}
+			if s.Recording != nil && (o.unsafe != "" || o.shrink > 0) {
+				err = fmt.Errorf("%s: a run of the playground takes neither --unsafe nor --shrink", s.Name)
+			}
 		}
 		if err != nil {
 			return nil, verdict{exitUndecided, sanitize.Line(err.Error())}
@@ -233,6 +236,12 @@ func (o *runOptions) runAll(ctx context.Context, scenarios []*scenario.Scenario)
 	runs, ctx := errgroup.WithContext(ctx)
 	runs.SetLimit(o.jobs)
 	for _, first := range scenarios {
+		if r := first.Recording; r != nil && r.Build != o.module.Build() {
+			o.mu.Lock()
+			fmt.Fprintf(o.stderr, "raftkv: %s is of build %s, and this is %s: the run may differ\n",
+				sanitize.Line(first.Name), r.Build, o.module.Build())
+			o.mu.Unlock()
+		}
 		ended, end := context.WithCancel(ctx) // by a run that does not pass
 		defer end()
 		var once sync.Once

@@ -18,8 +18,8 @@ import (
 	"raftkv/kv/verify/sim"
 )
 
-// runOnProcesses runs a scenario on a temporary cluster. The caller must close the result.
-func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Options, stderr io.Writer) (*finishedRun, error) {
+// startForScenario starts a temporary cluster of a scenario's shape. The caller must close it.
+func startForScenario(ctx context.Context, s *scenario.Scenario, stderr io.Writer) (*temporary, error) {
 	spec := localcluster.Spec{Nodes: s.Nodes, Groups: s.Groups, Copies: s.Copies, Flags: []string{"--" + faultsFlag + "=true"}}
 	if s.Unsafe != "" {
 		spec.Flags = append(spec.Flags, "--unsafe="+s.Unsafe)
@@ -40,11 +40,20 @@ func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Opt
 	if err != nil {
 		return nil, err
 	}
-	r := &finishedRun{close: func() { t.close(stderr) }}
 	if err := t.start(ctx); err != nil {
-		r.close()
+		t.close(stderr)
 		return nil, err
 	}
+	return t, nil
+}
+
+// runOnProcesses runs a scenario on a temporary cluster. The caller must close the result.
+func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Options, stderr io.Writer) (*finishedRun, error) {
+	t, err := startForScenario(ctx, s, stderr)
+	if err != nil {
+		return nil, err
+	}
+	r := &finishedRun{close: func() { t.close(stderr) }}
 	opts.Web, opts.Dir = t.Web, t.Local.Dir()
 	record := scenario.Run(ctx, s, scenario.Local{Target: t.Target}, opts)
 	nodes, _ := t.Local.Nodes() // without its file the run has failed already

@@ -117,6 +117,7 @@ func (o *upOptions) servePage(c *localcluster.Cluster, out io.Writer) (*pageServ
 type pageServer struct {
 	panel    *controls.Panel
 	console  *console.Console
+	scenario scenarioPage
 	server   *http.Server
 	listener net.Listener
 	served   chan error
@@ -134,11 +135,15 @@ func openPage(c *operate.Target, port int) (*pageServer, error) {
 	p := &pageServer{listener: listener, served: make(chan error, 1), stopping: make(chan struct{})}
 	p.console = console.New(console.Options{Local: c.Local, Addrs: addrsOf(c), Web: c.Web, Password: c.Password})
 	p.panel = controls.New(controls.Options{Cluster: &on, Console: p.console})
-	options := page.Options{Report: p.panel.WriteReport, Stopping: p.stopping}
+	options := page.Options{Report: p.panel.WriteReport, Stopping: p.stopping, Scenarios: controls.Scenarios(p.scenario.open)}
 	if c.Password != "" {
 		options.Password = httpapi.Authorized(&access.Authenticator{Passwords: cmp.Or(c.Web.Passwords, password.Fixed(c.Password))})
 	}
-	p.server = &http.Server{Handler: page.New(p.panel, options), ReadHeaderTimeout: 10 * time.Second}
+	p.scenario.password = options.Password
+	mux := http.NewServeMux()
+	mux.Handle("/", page.New(p.panel, options))
+	mux.Handle(scenarioPath+"/", &p.scenario)
+	p.server = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	go func() { p.served <- p.server.Serve(listener) }()
 	return p, nil
 }
@@ -167,6 +172,7 @@ func (p *pageServer) url() string { return "http://" + p.listener.Addr().String(
 // close ends the page and what its buttons have broken for a while.
 func (p *pageServer) close() error {
 	close(p.stopping)
+	ended := p.scenario.close()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	err := p.server.Shutdown(ctx)
@@ -178,7 +184,7 @@ func (p *pageServer) close() error {
 	}
 	p.panel.Close()
 	p.console.Close()
-	return err
+	return errors.Join(err, ended)
 }
 
 // nodePage is the page that a node serves at its HTTP port.

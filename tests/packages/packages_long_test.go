@@ -80,6 +80,9 @@ func runUnpacked(t *testing.T, out string) {
 	if err != nil || len(programs) != 1 {
 		t.Fatalf("programs in %s: %v, %v", tars[0], programs, err)
 	}
+	if _, err := os.Stat(filepath.Join(filepath.Dir(programs[0]), "..", "share", "doc", "raftkv", "playground.html")); err != nil {
+		t.Error(err)
+	}
 	if said, err := exec.Command(programs[0], "version").CombinedOutput(); err != nil || !strings.Contains(string(said), version) {
 		t.Errorf("the unpacked program says %q, %v", said, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"raftkv/kv/platform/diskfile"
 	"raftkv/shard"
@@ -47,6 +48,8 @@ type Cluster struct {
 	dir     string
 	binary  string
 	environ []string // for the nodes, beside this process's
+
+	updating sync.Mutex // orders updates within this process, where the simulator has no file locks
 }
 
 // Spec says what a new cluster is made of.

@@ -15,10 +15,9 @@ import (
 )
 
 // Exiting reports whether the node's process was killed but has not gone yet. For a moment it still appears to run.
-func (n *Node) Exiting() bool {
-	if n.State() == Dead {
-		return false
-	}
+func (n *Node) Exiting() bool { return n.State() != Dead && system.Exiting(n) }
+
+func (operatingSystem) Exiting(n *Node) bool {
 	if stat, ok := readStat(n.PID); ok && stat.ending {
 		return true
 	}

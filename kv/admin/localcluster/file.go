@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -90,12 +88,14 @@ func (c *Cluster) parse(b []byte) (f file, err error) {
 
 // update changes the file, one process at a time. The change is whole or none.
 func (c *Cluster) update(change func(*file) error) error {
+	c.updating.Lock()
+	defer c.updating.Unlock()
 	lock, err := os.OpenFile(filepath.Join(c.dir, fileName+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+	if err := awaitLock(lock); err != nil {
 		return err
 	}
 	f, err := c.read()

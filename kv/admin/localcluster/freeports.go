@@ -7,8 +7,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"syscall"
 
-	"golang.org/x/sys/unix"
+	"raftkv/kv/platform/diskfile"
 )
 
 // portStep is the distance between the ports of two clusters, or a multiple of it for larger clusters. 7001, 7011 and
@@ -58,7 +59,7 @@ func lockPorts(ctx context.Context) (release func(), err error) {
 		if err != nil {
 			return nil, err
 		}
-		err = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err = diskfile.TryLock(lock)
 		if err == nil && isSameFile(path, lock) {
 			return func() {
 				os.Remove(path) // while it is locked, so that a waiter sees that it is gone
@@ -69,7 +70,7 @@ func lockPorts(ctx context.Context) (release func(), err error) {
 		if err == nil {
 			continue
 		}
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, syscall.EAGAIN) {
 			err = sleep(ctx, poll)
 		}
 		if err != nil {

@@ -64,7 +64,7 @@ func (c *Cluster) start(id string, unlessDown bool) (*Process, error) {
 	})
 	if err != nil && started != nil {
 		// Its pid could not be written down: nobody would find it again.
-		syscall.Kill(started.Node.PID, syscall.SIGKILL)
+		_ = started.Node.send(syscall.SIGKILL) // it is a child
 		<-started.Done()
 		return nil, err
 	}
@@ -91,16 +91,17 @@ func (c *Cluster) spawn(f *file, n *Node) (*Process, error) {
 	cmd := exec.Command(c.binary, args...)
 	cmd.Env = append(env, f.standaloneEnv(n)...)
 	cmd.Stdout, cmd.Stderr = console, console
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
+	pid, wait, err := system.Start(n, cmd)
+	if err != nil {
 		return nil, err
 	}
 	f.Down = false
-	n.PID, n.ConsoleFrom = cmd.Process.Pid, from
+	n.PID, n.ConsoleFrom = pid, from
 	p := &Process{Node: *n, done: make(chan struct{})}
 	go func() {
-		p.err = cmd.Wait()
-		p.how, _ = cmd.ProcessState.Sys().(syscall.WaitStatus)
+		if p.err = wait(); cmd.ProcessState != nil {
+			p.how, _ = cmd.ProcessState.Sys().(syscall.WaitStatus)
+		}
 		close(p.done)
 	}()
 	return p, nil

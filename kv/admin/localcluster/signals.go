@@ -53,7 +53,7 @@ func (c *Cluster) signal(id string, sig syscall.Signal, until State) error {
 
 // send sends a signal to a node's process. It is no error if that has ended.
 func (n *Node) send(sig syscall.Signal) error {
-	err := syscall.Kill(n.PID, sig)
+	err := system.Signal(n, sig)
 	if errors.Is(err, syscall.EPERM) {
 		return fmt.Errorf("%s (pid %d) is another user's: %w", n.ID, n.PID, err)
 	}
@@ -123,7 +123,7 @@ func stop(ctx context.Context, nodes []Node, grace time.Duration) (int, error) {
 			errs = append(errs, err) // the others are to end all the same
 			return true
 		}
-		syscall.Kill(n.PID, syscall.SIGCONT) // a paused process ends only when it goes on
+		_ = n.send(syscall.SIGCONT) // a paused process ends only when it goes on
 		return false
 	})
 	deadline := time.Now().Add(grace)
@@ -136,7 +136,7 @@ func stop(ctx context.Context, nodes []Node, grace time.Duration) (int, error) {
 		if n.State() == Dead {
 			continue
 		}
-		syscall.Kill(n.PID, syscall.SIGKILL)
+		_ = n.send(syscall.SIGKILL) // the state below tells
 		for forced := time.Now().Add(patience); n.State() != Dead && time.Now().Before(forced); {
 			time.Sleep(poll)
 		}

@@ -29,7 +29,9 @@ func (n *Node) dataFlag() string { return "--data=" + n.Dir }
 // State looks at the node's process. A process id alone is not believed: the
 // system uses them again. A process that is ending counts as running until it
 // has let go of its files.
-func (n *Node) State() State {
+func (n *Node) State() State { return system.State(n) }
+
+func (operatingSystem) State(n *Node) State {
 	for range 50 {
 		if state, known := n.inspect(); known {
 			return state

@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"syscall"
 
-	"golang.org/x/sys/unix"
+	"raftkv/kv/platform/diskfile"
 )
 
 // ErrInUse: a process uses a node's folder that this cluster does not know.
@@ -40,9 +41,9 @@ func (n *Node) lock() (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := diskfile.TryLock(lock); err != nil {
 		lock.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, syscall.EAGAIN) {
 			err = ErrInUse
 		}
 		return nil, fmt.Errorf("%s %w: end that one first", n.Dir, err)

@@ -34,6 +34,8 @@ type Scene struct {
 	// SnapshotRun and BalanceRun are the newest experiments of their kinds; nil: there was none.
 	SnapshotRun *SnapshotRun `json:"snapshot_run,omitempty"`
 	BalanceRun  *BalanceRun  `json:"balance_run,omitempty"`
+	// Scenario is the scenario that controls the cluster; nil: none does.
+	Scenario *ScenarioRun `json:"scenario,omitempty"`
 	// Lesson is the chapter that the demo is at; nil: there is no demo.
 	Lesson *Lesson `json:"lesson,omitempty"`
 }

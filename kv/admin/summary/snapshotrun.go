@@ -15,6 +15,7 @@ type SnapshotRun struct {
 	Node    string `json:"node"`
 	Running bool   `json:"running"`
 	Failed  bool   `json:"failed,omitempty"`
+	Untimed bool   `json:"untimed,omitempty"` // computing takes no time in the simulator, so only entries are compared
 	// Text and Detail describe the current step, or the result.
 	Text   string `json:"text"`
 	Detail string `json:"more"`
@@ -80,6 +81,12 @@ func (x *SnapshotRun) Faster() bool {
 
 // ConcludeRace sets the result from the two restarts.
 func (x *SnapshotRun) ConcludeRace() {
+	if x.Untimed {
+		x.Text = fmt.Sprintf("Entries that %s replayed: %s with a snapshot, %s without.", x.Node,
+			humanize.Comma(int(x.Restarts[1].Entries)), humanize.Comma(int(x.Restarts[0].Entries)))
+		x.Detail = "A log grows with every write; a snapshot is only as large as the keys. Only a real cluster can time that."
+		return
+	}
 	without, with := x.Restarts[0].Took(), x.Restarts[1].Took()
 	if x.Faster() {
 		x.Text = fmt.Sprintf("With a snapshot %s rebuilt its keys %.0f times as fast: %s instead of %s.",

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/client"
@@ -90,7 +91,10 @@ func (t *task) connect(ctx context.Context) (*client.Client, []string, error) {
 	defer t.Console.mu.Unlock()
 	if t.client == nil {
 		secret := func() string { return t.opts.Web.Secret(t.opts.Password) }
-		t.client, err = client.New(client.Options{Addrs: addrs, User: t.opts.Web.User, PasswordFunc: secret, TLS: t.opts.Web.TLS, TLSForPassword: !t.opts.Web.Insecure})
+		t.client, err = client.New(client.Options{
+			Addrs: addrs, User: t.opts.Web.User, PasswordFunc: secret, TLS: t.opts.Web.TLS, TLSForPassword: !t.opts.Web.Insecure,
+			Dial: nodeclient.Dial,
+		})
 	}
 	return t.client, addrs, err
 }

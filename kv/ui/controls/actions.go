@@ -9,9 +9,9 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/timing"
@@ -112,7 +112,7 @@ func runDetached(ctx context.Context, c *exec.Cmd) error {
 		return err
 	}
 	c.Stderr = said
-	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	localcluster.Detach(c)
 	if err := c.Start(); err != nil {
 		return err
 	}

@@ -26,6 +26,8 @@ const (
 	// acts on. They are many, so that slow answers hardly lower the rate.
 	loadClients  = 128
 	loadInterval = 40 * time.Millisecond
+	// simulatedClients send 800 commands a second, which is still enough for the balancer.
+	simulatedClients = 32
 	// loadTime is the longest duration of an experiment's load, and levelShown how long it goes on once it is level.
 	loadTime   = 40 * time.Second
 	levelShown = 10 * time.Second
@@ -120,7 +122,7 @@ func (s *Panel) runBalanceTrial(ctx context.Context, now *summary.Scene, kind su
 		defer c.Close()
 	}
 	if err == nil {
-		defer timing.Background(ctx, func(ctx context.Context) { sendLoad(ctx, c, keys) })()
+		defer timing.Background(ctx, func(ctx context.Context) { s.sendLoad(ctx, c, keys) })()
 		err = change(ctx)
 	}
 	for until := time.Now().Add(loadTime); err == nil && ctx.Err() == nil && time.Now().Before(until); timing.Pause(ctx, time.Second) {
@@ -139,9 +141,13 @@ func (s *Panel) runBalanceTrial(ctx context.Context, now *summary.Scene, kind su
 
 // sendLoad reads and writes keys until ctx ends. The keys expire soon after that. Failures need no report, because the
 // nodes count the answers.
-func sendLoad(ctx context.Context, c *client.Client, keys []string) {
+func (s *Panel) sendLoad(ctx context.Context, c *client.Client, keys []string) {
 	var clients sync.WaitGroup
-	for range loadClients {
+	count := loadClients
+	if s.opts.Simulated {
+		count = simulatedClients
+	}
+	for range count {
 		clients.Go(func() {
 			for timing.Pause(ctx, rand.N(loadInterval)); ctx.Err() == nil; {
 				begun, words := time.Now(), []string{"GET", keys[rand.IntN(len(keys))]}

@@ -257,6 +257,9 @@ func groupOf(s *summary.Scene, nodes []string) string {
 // Press injects or undoes a button's fault, and returns once that is under way. The button shows the pending action at
 // once, and a second press undoes it at any point.
 func (s *Panel) Press(ctx context.Context, id string) error {
+	if s.opts.Scenario != nil {
+		return s.pressScenario(id)
+	}
 	if at := slices.IndexFunc(experiments, func(e experiment) bool { return e.id == id }); at >= 0 {
 		return s.pressExperiment(&experiments[at])
 	}

@@ -16,6 +16,7 @@ import (
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/ui/page"
 	"raftkv/kv/verify/livecheck"
+	"raftkv/kv/verify/scenario"
 	"raftkv/kv/wire"
 )
 
@@ -33,7 +34,14 @@ type Options struct {
 	// DetachedCommand returns a command that performs a process fault in a separate process, because this process may
 	// be the victim and could then not undo it. If it is nil, this process performs the fault.
 	DetachedCommand func(words ...string) *exec.Cmd
+	// Simulated makes all loads lighter, so that the simulator keeps up with real time, and leaves out durations of computing.
+	Simulated bool
+	// Scenario plays on the cluster, which must be local and new. The panel then has neither test clients nor other buttons.
+	Scenario *scenario.Scenario
 }
+
+// simulatedRate is the operations a second of the test clients in the simulator.
+const simulatedRate = 60
 
 // Panel is the control panel of one cluster. It is safe for concurrent use.
 type Panel struct {
@@ -46,6 +54,8 @@ type Panel struct {
 	recorder Recorder
 	viewers  viewers
 
+	scenarioPresses chan string // ids of buttons; unbuffered
+
 	mu           sync.Mutex   // guards what follows
 	films        []storedFilm // the newest ones
 	filmCount    int          // including dropped ones
@@ -57,6 +67,7 @@ type Panel struct {
 	experiment   *experimentRun        // the newest one; nil: there was none
 	snapshotRun  *summary.SnapshotRun  // replaced, never changed: scenes share it
 	balanceRun   *summary.BalanceRun   // likewise
+	scenarioRun  *summary.ScenarioRun  // likewise
 	hotSpots     []summary.FaultRecord // past and current
 	traffic      *livecheck.Traffic    // made once it is known whom to ask
 	trafficEnded bool                  // the test load must not start again
@@ -64,7 +75,7 @@ type Panel struct {
 
 var _ page.Backend = (*Panel)(nil)
 
-// New returns a panel, which is idle until Follow is called.
+// New returns a panel, which is idle until Follow is called, unless it has a scenario.
 func New(opts Options) *Panel {
 	s := &Panel{opts: opts, pending: make(map[string]*action)}
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
@@ -72,6 +83,11 @@ func New(opts Options) *Panel {
 		Source: opts.Cluster, Web: opts.Cluster.Web, Password: opts.Cluster.Password,
 		ExitReason: opts.Cluster.ExitReason, Traffic: s.trafficState, Decorate: s.decorate,
 	})
+	if file := opts.Scenario; file != nil {
+		s.scenarioRun = &summary.ScenarioRun{Text: file.Text, Busy: true, Caption: file.Lesson, Outcomes: make(map[int]string)}
+		s.scenarioPresses = make(chan string)
+		s.background.Go(func() { s.playScenario(s.lifetime) })
+	}
 	return s
 }
 
@@ -113,7 +129,9 @@ func (s *Panel) decorate(now *summary.Scene) {
 	now.LastCommand, now.Lesson = s.lastCommand, s.lesson
 	s.opts.Cluster.Advise(now)
 	s.addExperiments(now)
-	now.Buttons = s.buttons(now)
+	if now.Scenario = s.scenarioRun; now.Scenario == nil {
+		now.Buttons = s.buttons(now)
+	}
 	s.last = *now
 }
 
@@ -139,11 +157,17 @@ func (s *Panel) ensureTraffic() (*livecheck.Traffic, error) {
 	if s.trafficEnded {
 		return nil, errors.New("the cluster is stopping")
 	}
+	if s.opts.Scenario != nil {
+		return nil, errors.New("a scenario has its own clients")
+	}
 	if s.traffic != nil {
 		return s.traffic, nil
 	}
 	c := s.opts.Cluster
 	o := livecheck.Options{Password: c.Password, Web: c.Web, Name: s.nameOf}
+	if s.opts.Simulated {
+		o.Rate = simulatedRate
+	}
 	for _, n := range s.last.Nodes {
 		o.Redis = append(o.Redis, n.Redis)
 	}

@@ -26,6 +26,8 @@ import (
 const (
 	tagsPerGroup = 4
 	keysPerTag   = 250
+	// simulatedKeys replaces keysPerTag in the simulator. The commands are as many, so the writes are fewer.
+	simulatedKeys = 5
 	// raceWrites makes replaying take tens of times as long as loading the snapshot. A slow machine stops at writeTime.
 	raceWrites = 600_000
 	// awayWrites gives each of three groups several times the entries that a compacted log keeps.
@@ -65,6 +67,7 @@ type snapshotTrial struct {
 	panel  *Panel
 	node   *summary.Node
 	groups int // of which the node has a replica
+	keys   int // of each tag
 	client *client.Client
 	tags   []string // hash tags in these groups
 	run    summary.SnapshotRun
@@ -79,8 +82,11 @@ func (s *Panel) keepAway(ctx context.Context, now *summary.Scene) {
 }
 
 func (s *Panel) runSnapshotTrial(ctx context.Context, now *summary.Scene, id string, steps func(*snapshotTrial, context.Context) error) {
-	t := &snapshotTrial{panel: s, node: s.subject(now)}
-	t.run = summary.SnapshotRun{Button: id, Node: t.node.ID, Running: true}
+	t := &snapshotTrial{panel: s, node: s.subject(now), keys: keysPerTag}
+	if s.opts.Simulated {
+		t.keys = simulatedKeys
+	}
+	t.run = summary.SnapshotRun{Button: id, Node: t.node.ID, Running: true, Untimed: s.opts.Simulated}
 	owners := s.watcher.Load().Owners
 	for _, g := range now.Groups {
 		if slices.ContainsFunc(g.Replicas, func(r summary.Replica) bool { return r.Node == t.node.ID }) {
@@ -155,6 +161,9 @@ func (t *snapshotTrial) restart(ctx context.Context) error {
 	}
 	return t.await(ctx, "to replay its logs", func(past *wire.Past) bool {
 		r, complete := summary.MeasureRestart(past)
+		if t.run.Untimed {
+			r.RestoreUS, r.ApplyUS = 0, 0
+		}
 		if complete {
 			t.run.Restarts = append(t.run.Restarts, r)
 		}
@@ -261,18 +270,18 @@ func (t *snapshotTrial) write(ctx context.Context, writes int) (string, error) {
 	for i, tag := range t.tags {
 		writers.Go(func() {
 			words := []string{"MSET"}
-			for k := range keysPerTag {
+			for k := range t.keys {
 				words = append(words, t.key(tag, k), strconv.Itoa(k))
 			}
-			for done.Load() < int64(writes) && time.Now().Before(until) && failures[i] == nil {
+			for done.Load() < int64(writes/keysPerTag*t.keys) && time.Now().Before(until) && failures[i] == nil {
 				if _, failures[i] = t.client.Do(ctx, words...); failures[i] == nil {
-					done.Add(keysPerTag)
+					done.Add(int64(t.keys))
 				}
 			}
 		})
 	}
 	writers.Wait()
-	return fmt.Sprintf("%s writes to %s keys", humanize.Comma(int(done.Load())), humanize.Comma(len(t.tags)*keysPerTag)), cmp.Or(failures...)
+	return fmt.Sprintf("%s writes to %s keys", humanize.Comma(int(done.Load())), humanize.Comma(len(t.tags)*t.keys)), cmp.Or(failures...)
 }
 
 // deleteKeys deletes the keys, unless the cluster does not serve.
@@ -282,7 +291,7 @@ func (t *snapshotTrial) deleteKeys(ctx context.Context) {
 	var deleting sync.WaitGroup
 	for _, tag := range t.tags {
 		words := []string{"DEL"}
-		for k := range keysPerTag {
+		for k := range t.keys {
 			words = append(words, t.key(tag, k))
 		}
 		deleting.Go(func() { _, _ = t.client.Do(ctx, words...) })

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/admin/slowmotion"
 )
 
@@ -19,6 +20,7 @@ const (
 type actionRequest struct {
 	On   *bool  `json:"on"`
 	Line string `json:"line"`
+	Text string `json:"text"`
 }
 
 // actionHandler reads a request's body, and answers what do returns.
@@ -46,6 +48,16 @@ func (h *handler) traffic(r *http.Request, o actionRequest) (any, error) {
 		return nil, badRequestError(`ERR say {"on":true} or {"on":false}`)
 	}
 	return struct{}{}, h.backend.Traffic(r.Context(), *o.On)
+}
+
+func (h *handler) scenario(r *http.Request, o actionRequest) (any, error) {
+	if h.opts.Scenarios == nil {
+		return nil, badRequestError("ERR this server plays no scenarios: `raftkv ui` does")
+	}
+	if err := h.opts.Scenarios.Open(r.Context(), o.Text); err != nil {
+		return nil, kv.ReplyError("ERR " + err.Error())
+	}
+	return struct{}{}, nil
 }
 
 // commandResponse is what a command printed.

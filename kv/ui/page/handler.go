@@ -36,6 +36,7 @@ func New(backend Backend, opts Options) http.Handler {
 		"POST /page/command":        h.command,
 		"POST /page/complete":       h.complete,
 		"POST /page/write":          h.write,
+		"POST /page/scenario":       h.scenario,
 	} {
 		mux.Handle(pattern, h.sameOrigin(h.localOrAuthenticated(h.password(actionHandler(do)))))
 	}

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"context"
 	"io"
 	"net/http"
 )
@@ -18,6 +19,22 @@ type Options struct {
 	Password func(http.Handler) http.Handler
 	// Report writes the run until now as a file, with WriteReport. Nil: there is none to save.
 	Report func(w io.Writer) error
+	// Scenarios plays scenarios. Nil: this server cannot.
+	Scenarios Scenarios
 	// Stopping closes when the server stops: pages are let go then. It may be nil.
 	Stopping <-chan struct{}
+}
+
+// Scenarios starts the cluster of a scenario. Its page is at /scenario/, unless this is the playground.
+type Scenarios interface {
+	// Library returns the scenarios that the page offers.
+	Library() []ScenarioFile
+	// Open ends the last scenario, and starts the one with this text unless it is empty.
+	Open(ctx context.Context, text string) error
+}
+
+// ScenarioFile is a scenario's name and text.
+type ScenarioFile struct {
+	Name string `json:"name"`
+	Text string `json:"text"`
 }

@@ -24,6 +24,11 @@ func WriteReport(w io.Writer, scenes [][]byte) error {
 	if err != nil {
 		return err
 	}
+	return writeFile(w, "raftkv: a run", "", `<script type="application/json" id="run">`+run+`</script>`)
+}
+
+// writeFile writes the page as one file. policy continues the sources of scripts, and data are elements for them to read.
+func writeFile(w io.Writer, title, policy, data string) error {
 	style, err := inlineStyles()
 	if err != nil {
 		return err
@@ -32,22 +37,23 @@ func WriteReport(w io.Writer, scenes [][]byte) error {
 	if err != nil {
 		return err
 	}
-	// The policy proves that the file asks nobody for anything. All that is not ours is base64,
+	// The policy proves that the file asks nobody for anything. All that is not ours is encoded,
 	// so nothing can end an element early.
 	_, err = fmt.Fprintf(w, `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; script-src 'unsafe-inline' data:; style-src 'unsafe-inline'; font-src data:">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; font-src data:;
+  script-src 'unsafe-inline' data:%s">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>raftkv: a run</title>
+<title>%s</title>
 <style>%s</style>
 <script type="importmap">%s</script>
 <body>
-<script type="application/json" id="run">%s</script>
+%s
 <script type="module">import 'main.js'</script>
 </body>
 </html>
-`, style, modules, run)
+`, policy, title, style, modules, data)
 	return err
 }
 

@@ -25,6 +25,8 @@ type serverInfo struct {
 	Node   string `json:"node"`   // that serves it; empty: a program beside the cluster
 	Orders bool   `json:"orders"` // whether they are taken from this page
 	Report bool   `json:"report"` // whether the run can be saved
+
+	Scenarios []ScenarioFile `json:"scenarios,omitempty"`
 }
 
 // scene streams what happens, as server-sent events: one "about", then scenes.
@@ -39,7 +41,11 @@ func (h *handler) scene(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", "text/event-stream")
 	s := stream{w, http.NewResponseController(w)}
-	if s.send("about", serverInfo{h.opts.Node, h.mayAct(r), h.opts.Report != nil}) != nil {
+	about := serverInfo{Node: h.opts.Node, Orders: h.mayAct(r), Report: h.opts.Report != nil}
+	if h.opts.Scenarios != nil {
+		about.Scenarios = h.opts.Scenarios.Library()
+	}
+	if s.send("about", about) != nil {
 		return
 	}
 

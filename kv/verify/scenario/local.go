@@ -1,5 +1,3 @@
-//go:build !wasm
-
 package scenario
 
 import (
@@ -11,7 +9,7 @@ import (
 	"raftkv/kv/admin/operate"
 )
 
-// Local is a Cluster of real processes. Its nodes must permit faults, and have standalone ports.
+// Local is a Cluster that package localcluster manages. Its nodes must permit faults, and have standalone ports.
 type Local struct{ Target *operate.Target }
 
 var _ Cluster = Local{}

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/verify/sim/recording"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard/controller"
 )
@@ -35,6 +36,7 @@ type Scenario struct {
 	Setup
 	FailsWith  string // a rule without which the scenario must fail
 	Statements []Statement
+	Recording  *recording.Recording // instead of statements, in a file of the playground
 
 	needsSimulator int // the first line that does; 0: none
 }
@@ -82,6 +84,9 @@ func Parse(name, text string) (*Scenario, error) {
 		return nil, fmt.Errorf("%s: a scenario is text in UTF-8, of at most %d bytes", name, MaxSize)
 	}
 	s := &Scenario{Name: name, Text: text, Setup: Setup{Cluster: trial.Cluster{Nodes: 3, Groups: 1}, Seed: 1}}
+	if recording.Is(text) {
+		return s.parseRecording()
+	}
 	p := &parser{Scenario: s, samples: make(map[string]string)}
 	var comments []string
 	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
@@ -170,6 +175,9 @@ func (p *parser) parseFails(words []word) error {
 
 // CheckReal returns an error if the scenario cannot run on real processes.
 func (s *Scenario) CheckReal() error {
+	if s.Recording != nil {
+		return fmt.Errorf("%s: a run of the playground needs the simulator: add --sim", s.Name)
+	}
 	if s.needsSimulator > 0 {
 		return fmt.Errorf("%s:%d: this sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
 	}

@@ -9,6 +9,8 @@
 //	protocol  the messages between these two
 //	module    the program: a node, or the driver with clients and faults
 //	trial     the description of a run, and the plan for a seed
+//	recording a run of the playground: its text, and its execution
+//	browser   the program that runs host in the playground's worker
 //
 // This package runs the module under wazero. Module.Run checks a cluster under faults, Module.Shrink reduces a failure,
 // and Module.RunScenario runs a scenario file. docs/internals/testing.md lists what is not simulated.

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"raftkv/kv/verify/sim/host"
+	"raftkv/kv/verify/sim/recording"
 )
 
 // ModuleFile is the name of the WebAssembly module.
@@ -39,6 +40,7 @@ func FindModule(program string) (string, error) {
 type Module struct {
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
+	build    string
 }
 
 // Load compiles the module in a file. That takes about half a minute, so the machine code is kept in a cache folder.
@@ -51,7 +53,7 @@ func Load(ctx context.Context, path string) (*Module, error) {
 	if cache, err := openCache(); err == nil { // without a cache it is only slower
 		config = config.WithCompilationCache(cache)
 	}
-	m := &Module{runtime: wazero.NewRuntimeWithConfig(ctx, config)}
+	m := &Module{runtime: wazero.NewRuntimeWithConfig(ctx, config), build: recording.BuildOf(code)}
 	m.compiled, err = m.runtime.CompileModule(experimental.WithCompilationWorkers(ctx, runtime.GOMAXPROCS(0)), code)
 	if err == nil {
 		err = m.link(ctx)

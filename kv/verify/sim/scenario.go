@@ -22,6 +22,9 @@ type ScenarioRun struct {
 // RunScenario runs a scenario and judges it. timeout is scenario.Options.Timeout. It fails only if ctx ends or the
 // simulator itself cannot work.
 func (m *Module) RunScenario(ctx context.Context, s *scenario.Scenario, timeout time.Duration) (*ScenarioRun, error) {
+	if s.Recording != nil {
+		return m.replay(ctx, s)
+	}
 	if t, schedule := s.Trial(); schedule {
 		r, err := m.Run(ctx, t)
 		if err != nil {

@@ -1,6 +1,8 @@
 // What time it is for the one who looks at the cluster; its clock may differ from the browser's.
 import { known } from './store.js';
 
+const EPOCH = Date.UTC(2030, 0, 1); // when simulated time begins: host.Epoch
+
 // The newest steps come a moment late, so the axis ends a moment before now.
 export const LATE = 800;
 
@@ -14,5 +16,6 @@ export function hear(at) {
 
 export function now() {
   if (known.replay) return known.replay.at + LATE;
+  if (known.simulated) return EPOCH + known.simulated.at;
   return ahead === null ? Date.now() : performance.now() + ahead;
 }

@@ -46,7 +46,7 @@ export class Dots extends Component {
     const { scene, trouble, replay } = known;
     if (!scene || still.matches) return;
     const n = perDot(scene.links);
-    if (!trouble && !(replay && !replay.plays)) {
+    if (!trouble && ((replay ?? known.simulated)?.plays ?? true)) {
       for (const l of scene.links) this.send(l, n, passed, t);
     }
     this.draw(scene, t);

@@ -2,6 +2,7 @@
 import { html } from './html.js';
 import { known } from './store.js';
 import { Player } from './player.js';
+import { Transport } from './transport.js';
 
 let copied = '';
 
@@ -11,6 +12,7 @@ async function copy(text) {
 }
 
 export function Foot({ scene }) {
+  if (known.simulated) return html`<footer><${Transport} /></footer>`;
   return html`<footer>
     ${known.replay && html`<${Player} scene=${scene} />`}
     ${!known.replay && scene.order && html`<div class="order"><span>The same in a terminal:</span><code>${scene.order}</code>

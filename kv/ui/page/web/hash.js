@@ -1,7 +1,7 @@
 // What the user looks at stands in the address, so that it survives a reload and can be sent.
 import { changed } from './store.js';
 
-export const TABS = ['demo', 'logs', 'snapshots', 'load', 'slots', 'keys', 'events', 'console'];
+export const TABS = ['demo', 'logs', 'snapshots', 'load', 'slots', 'keys', 'events', 'console', 'scenarios'];
 export const SPANS = [60, 180, 600]; // s
 
 export const view = { tab: '', span: 60 }; // no tab: the first one

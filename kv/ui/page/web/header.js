@@ -13,13 +13,13 @@ const shapes = {
 };
 
 export function Header({ scene }) {
-  const say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? 'What you see is how it was then.' : '' } : scene?.say ?? { mood: 'trouble', text: 'Connecting …', more: '' };
+  const say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? 'What you see is how it was then.' : '' } : scene?.say ?? { mood: 'trouble', text: known.simulated ? 'Starting the nodes …' : 'Connecting …', more: '' };
   const long = say.text.length > 105 ? 'longer' : say.text.length > 66 ? 'long' : '';
   return html`<header class=${say.mood}>
     <div class="sentence"><svg class="mood" viewBox="0 0 40 40" role="img" aria-label=${say.mood}>${shapes[say.mood] ?? shapes.trouble}</svg>
     <div class="say" aria-live="polite"><h1 class=${long} title=${say.text}><bdi>${say.text}</bdi></h1>
       ${(say.more || say.do) && html`<p title=${say.more} class=${say.more.length + (say.do?.length ?? 0) * 1.2 > 105 ? 'long' : ''}><bdi>${say.more}</bdi>${say.do && html`<code>${say.do}</code>`}</p>`}</div></div>
-    ${scene && html`<${Check} traffic=${scene.traffic} />`}
+    ${scene && !scene.scenario && html`<${Check} traffic=${scene.traffic} />`}
   </header>`;
 }
 

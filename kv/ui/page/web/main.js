@@ -11,6 +11,9 @@ import { Tabs } from './tabs.js';
 import { Foot } from './foot.js';
 import { follow } from './stream.js';
 import { recording, replay } from './replay.js';
+import { packed, simulate } from './simulator.js';
+import { openLink } from './share.js';
+import { ScenarioCard } from './scenario.js';
 
 const root = document.createElement('div');
 root.id = 'page';
@@ -19,7 +22,13 @@ document.body.prepend(root);
 function Page() {
   const { scene } = known;
   return html`<${Top} scene=${scene} /><${Header} scene=${scene} />
-    ${scene && html`<${Ring} scene=${scene} /><${Axis} />${known.replay ? html`<${Happened} />` : html`<${Buttons} scene=${scene} />`}<${Tabs} scene=${scene} /><${Foot} scene=${scene} />`}`;
+    ${scene && html`<${Ring} scene=${scene} /><${Axis} /><${Actions} scene=${scene} /><${Tabs} scene=${scene} />`}
+    ${(scene || known.simulated) && html`<${Foot} scene=${scene} />`}`;
+}
+
+function Actions({ scene }) {
+  if (known.replay) return html`<${Happened} />`;
+  return scene.scenario ? html`<${ScenarioCard} scenario=${scene.scenario} />` : html`<${Buttons} scene=${scene} />`;
 }
 
 let due = false;
@@ -37,4 +46,7 @@ function draw() {
 onChange(draw);
 draw();
 if (recording()) replay(recording());
-else follow();
+else if (packed()) {
+  simulate();
+  openLink();
+} else follow();

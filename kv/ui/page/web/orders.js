@@ -1,9 +1,11 @@
 // What the page asks of the server, besides the stream.
 import { known, changed } from './store.js';
+import { request } from './simulator.js';
 
 // ask returns the answer, or throws what the server says against it.
 export async function ask(path, body) {
-  const response = await fetch(`page/${path}`, body ? { method: 'POST', body: JSON.stringify(body) } : undefined);
+  const text = body && JSON.stringify(body);
+  const response = await (known.simulated ? request(path, text) : fetch(`page/${path}`, body && { method: 'POST', body: text }));
   const answer = await response.json().catch(() => ({ error: `the server answers ${response.status}` }));
   if (!response.ok) throw new Error(said(answer.error));
   return answer;

@@ -18,13 +18,14 @@ const took = r => (r.restore_us + r.apply_us) / 1000;
 
 function Race({ run }) {
   const restarts = run.restarts ?? [];
-  const most = Math.max(0.001, ...restarts.map(took));
+  const most = Math.max(0.001, ...restarts.map(r => (run.untimed ? r.entries / 1000 : took(r))));
   const width = us => `${us / 1000 / most * 100}%`;
   return html`<div class="race" style=${{ '--node': color(run.node) }}>
     ${NAMES.map((name, i) => {
       const r = restarts[i];
-      return html`<div><p><b>${name}</b>${r ? html`<span>${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span><b>${lasting(took(r))}</b>` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
-        <div class="track">${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i><i style=${{ width: width(r.apply_us) }}></i>`}</div></div>`;
+      return html`<div><p><b>${name}</b>${r ? html`<span>${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span>${!run.untimed && html`<b>${lasting(took(r))}</b>`}` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
+        <div class="track">${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i><i style=${{ width: width(run.untimed ? r.entries : r.apply_us) }}></i>`}</div></div>`;
     })}
-    <p class="legend"><span><i class="restore"></i>loading the snapshot</span><span><i></i>replaying entries</span><span>timed by ${run.node} for its slowest group, without the wait for a leader</span></p></div>`;
+    ${run.untimed ? html`<p class="legend">Computing takes no simulated time, so the bars show entries.</p>`
+    : html`<p class="legend"><span><i class="restore"></i>loading the snapshot</span><span><i></i>replaying entries</span><span>timed by ${run.node} for its slowest group, without the wait for a leader</span></p>`}</div>`;
 }

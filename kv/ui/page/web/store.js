@@ -12,6 +12,7 @@ export const known = {
   about: { node: '', orders: false, report: false },
   trouble: '', // why there are no news; empty: there are
   replay: null, // the recording that is played, if any
+  simulated: null, // the state of the run, in the playground
   version: 0, // grows with each change
 };
 

@@ -70,7 +70,7 @@ async function read(stop, heard) {
 
 const refusal = why => Object.assign(new Error(why), { refusal: why });
 
-function parse(event) {
+export function parse(event) {
   const out = { name: 'beat', data: null };
   for (const line of event.split('\n')) {
     if (line.startsWith('event: ')) out.name = line.slice(7);

@@ -11,12 +11,14 @@ import { Slots } from './slots.js';
 import { Keys } from './keys.js';
 import { Events } from './events.js';
 import { Console } from './console.js';
+import { Scenarios } from './scenario.js';
 
-const names = { demo: 'Demo', logs: 'Logs', snapshots: 'Snapshots', load: 'Load', slots: 'Slots', keys: 'Hot keys', events: 'Events', console: 'Console' };
-const parts = { demo: Lesson, logs: Logs, snapshots: Snapshots, load: Balance, slots: Slots, keys: Keys, events: Events, console: Console };
+const names = { demo: 'Demo', logs: 'Logs', snapshots: 'Snapshots', load: 'Load', slots: 'Slots', keys: 'Hot keys', events: 'Events', console: 'Console', scenarios: 'Scenarios' };
+const parts = { demo: Lesson, logs: Logs, snapshots: Snapshots, load: Balance, slots: Slots, keys: Keys, events: Events, console: Console, scenarios: Scenarios };
 
 // A recorded run knows only what was shown all the time.
-const there = () => (known.replay ? ['demo', 'logs', 'snapshots', 'load', 'events'] : TABS).filter(t => t !== 'demo' || known.scene.lesson);
+const there = () => (known.replay ? ['demo', 'logs', 'snapshots', 'load', 'events'] : TABS)
+  .filter(t => (t !== 'demo' || known.scene.lesson) && (t !== 'scenarios' || known.about.scenarios));
 
 // shown is the tab that was chosen, or the first one.
 const shown = () => (there().includes(view.tab) ? view.tab : there()[0]);

@@ -1,4 +1,6 @@
 // Numbers, times and lists as people say them.
+import { known } from './store.js';
+
 const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 
 export const number = n => whole.format(n);
@@ -43,5 +45,5 @@ export function list(words) {
   return parts.length < 2 ? parts.join('') : `${parts.slice(0, -1).join(', ')} and ${parts.at(-1)}`;
 }
 
-// clock says when something was, by the clock on the wall.
-export const clock = ms => new Date(ms).toLocaleTimeString('en-GB');
+// clock says when something was, by the clock on the wall, or since a simulated run began.
+export const clock = ms => new Date(ms).toLocaleTimeString('en-GB', known.simulated ? { timeZone: 'UTC' } : {});

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"path"
+
 	"raftkv/kv/verify/sim/protocol"
 )
 
@@ -26,7 +28,7 @@ func (w *World) machine(name string) *machine {
 	return m
 }
 
-// Do executes an order. It calls reply once: at once, or for protocol.Ask when the process has answered or ended.
+// Do executes an order. It calls reply once: at once, or for protocol.Ask and Await when the process has answered or ended.
 func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
 	switch o.Op {
 	case protocol.Impair:
@@ -42,6 +44,12 @@ func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
 		reply(protocol.Result{Running: w.Running(o.Machine), Payload: log[max(len(log)-o.Count, 0):]})
 	case protocol.Ask:
 		w.machine(o.Machine).ask(o.Payload, func(answer []byte) { reply(protocol.Result{Payload: answer}) })
+	case protocol.Await:
+		if p := w.machine(o.Machine).process; p != nil {
+			p.requests[p.newID()] = func([]byte) { reply(protocol.Result{}) }
+			return
+		}
+		reply(protocol.Result{})
 	default:
 		w.control(w.machine(o.Machine), o)
 		reply(protocol.Result{})
@@ -69,6 +77,13 @@ func (w *World) control(m *machine, o protocol.Order) {
 		p.setPaused(o.Op == protocol.Pause)
 	case protocol.CrashAfter:
 		m.crashPath, m.crashAfter = o.Path, o.Count
+	case protocol.Mount:
+		if m.disk.find(protocol.DataDir) == nil {
+			m.disk.root.setEntry(path.Base(protocol.DataDir), m.disk.newInode(true))
+		}
+		if folder := w.machine(protocol.Driver).disk.find(path.Dir(o.Path)); folder != nil && folder.entries != nil {
+			folder.setEntry(path.Base(o.Path), m.disk.find(protocol.DataDir))
+		}
 	case protocol.IgnoreSync:
 		m.ignoreSync = o.Path
 	}

@@ -185,6 +185,10 @@ func (p *Process) handle(kind protocol.Kind, id uint32, data []byte) {
 		p.world.reached[string(data)]++
 	case protocol.Claim:
 		p.world.claim(p.machine.name, string(data))
+	case protocol.Output:
+		if p.world.OnOutput != nil {
+			p.world.OnOutput(data)
+		}
 	case protocol.Reply:
 		if reply := p.requests[id]; reply != nil {
 			delete(p.requests, id)

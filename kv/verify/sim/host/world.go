@@ -42,6 +42,11 @@ type Instance interface {
 
 // World is a set of machines. It is not safe for concurrent use.
 type World struct {
+	// OnOutput gets the data of each protocol.Output, and OnDelivery each segment that reaches a process. They may be nil,
+	// and must not call the world.
+	OnOutput   func(data []byte)
+	OnDelivery func(from, to string, data []byte)
+
 	runtime  Runtime
 	chance   *rand.Rand
 	now      time.Duration

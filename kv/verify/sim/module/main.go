@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/recording"
 	"raftkv/kv/verify/sim/trial"
 )
 
@@ -40,6 +41,8 @@ func run(mode string, input []byte) error {
 		return decoded(input, runCheck)
 	case trial.ModeScenario:
 		return decoded(input, runScenario)
+	case recording.Mode:
+		return decoded(input, runPlayground)
 	}
 	return fmt.Errorf("there is no mode %q", mode)
 }

@@ -29,8 +29,14 @@ const modeNode = "node"
 type nodeSpec struct {
 	trial.Cluster
 	Number int      // from 1
-	Join   []string // empty: it bootstraps the cluster
+	Join   []string // empty: it bootstraps the cluster, unless it Restarts
+
+	Restarts  bool           `json:",omitempty"`
+	Addresses *nodeAddresses `json:",omitempty"` // nil: those of its number
+	Sampled   bool           `json:",omitempty"` // it traces as `raftkv serve` does by default
 }
+
+type nodeAddresses struct{ Redis, HTTP, Peer, Standalone string }
 
 // The ports are those of `raftkv up`, plus a node's number.
 const standalonePort, redisPort, httpPort, peerPort = 6000, 7000, 8000, 9000
@@ -45,7 +51,7 @@ func runNode(spec nodeSpec) error {
 		ID: nodeName(spec.Number), Dir: protocol.DataDir, Network: guest.Network{}, Version: "simulated", Faults: true,
 		Redis: address(redisPort, spec.Number), HTTP: address(httpPort, spec.Number), Peer: address(peerPort, spec.Number),
 		Standalone: address(standalonePort, spec.Number), History: node.DefaultHistory,
-		Bootstrap: len(spec.Join) == 0, Join: spec.Join, Groups: spec.Groups, InitialNodes: spec.Nodes,
+		Bootstrap: len(spec.Join) == 0 && !spec.Restarts, Join: spec.Join, Groups: spec.Groups, InitialNodes: spec.Nodes,
 		Copies: spec.Copies, Profile: spec.Profile,
 	}
 	if probes.bug = probe.Bug(spec.Unsafe); faultcontrol.CheckUnsafe(spec.Unsafe, true) == nil {
@@ -54,6 +60,12 @@ func runNode(spec nodeSpec) error {
 	config.ReplayBudget = spec.ReplayBudget
 	if spec.Trace {
 		config.Trace, config.TraceSample = eventlog.TraceTopics(), 1
+	}
+	if spec.Sampled {
+		config.Trace, config.TraceSample = eventlog.TraceTopics(), eventlog.DefaultTraceSample
+	}
+	if a := spec.Addresses; a != nil {
+		config.Redis, config.HTTP, config.Peer, config.Standalone = a.Redis, a.HTTP, a.Peer, a.Standalone
 	}
 	n, err := node.Open(config)
 	if err != nil {

@@ -18,6 +18,7 @@ const (
 	Call                     // an Order, as JSON; a Reply with a Result follows
 	Reached                  // the name of a probe.State
 	Claim                    // a subject, a newline, and the value on which all processes must agree
+	Output                   // for the program around the world
 )
 
 // Messages of the host. It chooses even IDs for accepted connections and for requests.
@@ -56,6 +57,9 @@ func Each(inbox []byte, handle func(kind Kind, id uint32, data []byte)) {
 	}
 }
 
+// Driver is the machine of the process that starts the nodes and has the clients.
+const Driver = "driver"
+
 // Folders of a machine.
 const (
 	DataDir = "/data"
@@ -79,6 +83,8 @@ const (
 	IgnoreSync Op = "ignore-sync" // from now on fsync does nothing for files whose path contains Path
 	Inspect    Op = "inspect"     // returns whether a process runs, and the last Count bytes of the log named Path
 	Ask        Op = "ask"         // sends Payload as a Request, and returns the Reply
+	Await      Op = "await"       // returns when the process has ended
+	Mount      Op = "mount"       // makes the machine's DataDir appear at Path on the disk of the Driver
 	Impair     Op = "impair"      // the Links, by Hold or Delay, until Repair
 	Repair     Op = "repair"      // ends the impairment with this ID
 	Break      Op = "break"       // resets the connections of the Links; data in flight is lost

@@ -1,9 +1,11 @@
 package trial
 
+import "raftkv/kv/verify/sim/protocol"
+
 // The driver is the simulated process that starts the nodes, has the clients, and injects the faults. Its arguments are
 // a mode and the JSON of that mode's input.
 const (
-	Driver = "driver" // the name of its machine
+	Driver = protocol.Driver // the name of its machine
 
 	// ModeCheck runs a Trial, leaves check's report and history in OutDir, and exits.
 	ModeCheck = "check"

@@ -1,0 +1,45 @@
+// Command playground writes the playground as one HTML file: playground HOST MODULE OUT. `make playground` runs it with
+// the modules of kv/verify/sim/browser and kv/verify/sim/module.
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/klauspost/compress/zstd"
+
+	"raftkv/kv/ui/page"
+	"raftkv/kv/verify/sim/recording"
+)
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "playground:", err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	if len(args) != 3 {
+		return errors.New("usage: playground HOST MODULE OUT")
+	}
+	host, errHost := os.ReadFile(args[0])
+	module, errModule := os.ReadFile(args[1])
+	var packedHost, file bytes.Buffer
+	zip, errZip := gzip.NewWriterLevel(&packedHost, gzip.BestCompression)
+	encoder, errEncoder := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression), zstd.WithWindowSize(64<<20))
+	if err := errors.Join(errHost, errModule, errZip, errEncoder); err != nil {
+		return err
+	}
+	_, err := zip.Write(host)
+	if err = errors.Join(err, zip.Close()); err != nil {
+		return err
+	}
+	if err := page.WritePlayground(&file, recording.BuildOf(module), packedHost.Bytes(), encoder.EncodeAll(module, nil)); err != nil {
+		return err
+	}
+	return os.WriteFile(args[2], file.Bytes(), 0o644) //nolint:gosec // packages install it for all users
+}

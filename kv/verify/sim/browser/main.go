@@ -1,0 +1,144 @@
+//go:build wasip1
+
+// Command browser is the simulator's host as a WebAssembly module of its own. The playground's worker
+// (kv/ui/page/web/worker.js) calls its exports, and instantiates the simulator's module for it.
+//
+// A text goes in through buffer, and out through emit, as a name, a newline and the text. Times are virtual milliseconds.
+package main
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+	"unsafe"
+
+	"github.com/klauspost/compress/zstd"
+
+	"raftkv/kv/verify/sim/recording"
+)
+
+func main() {}
+
+var (
+	input   []byte
+	session *recording.Session
+)
+
+//go:wasmimport worker emit
+func emitBytes(data unsafe.Pointer, size uint32)
+
+//go:wasmimport worker compile
+func compile(code unsafe.Pointer, size uint32)
+
+func pointer(b []byte) (unsafe.Pointer, uint32) {
+	return unsafe.Pointer(unsafe.SliceData(b)), uint32(len(b))
+}
+
+func emit(name, text string) { emitBytes(pointer([]byte(name + "\n" + text))) }
+
+// failed reports an error to the worker.
+func failed(err error) bool {
+	if err != nil {
+		emit("error", err.Error())
+	}
+	return err != nil
+}
+
+// buffer returns where the worker writes the argument of the next call.
+//
+//go:wasmexport buffer
+func buffer(size uint32) unsafe.Pointer {
+	input = make([]byte, size)
+	return unsafe.Pointer(unsafe.SliceData(input))
+}
+
+// unpack decompresses the simulator's module. With gzip, the only format of all browsers, it would be 2 MB larger.
+//
+//go:wasmexport unpack
+func unpack() {
+	decoder, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.IgnoreChecksum(true))
+	if failed(err) {
+		return
+	}
+	defer decoder.Close()
+	if code, err := decoder.DecodeAll(input, nil); !failed(err) {
+		compile(pointer(code))
+	}
+}
+
+// open begins the run of a recording's text.
+//
+//go:wasmexport open
+func open() {
+	r, err := recording.Parse(string(input))
+	if failed(err) {
+		return
+	}
+	about, _ := json.Marshal(map[string]any{ // plain data always encodes
+		"build": r.Build, "nodes": r.Nodes, "end": r.End.Milliseconds(), "history": r.History, "limit": recording.MaxLength.Milliseconds(),
+	})
+	emit("opened", string(about))
+	begin(*r)
+}
+
+// restart begins the same run again.
+//
+//go:wasmexport restart
+func restart() { begin(*session.Recording) }
+
+func begin(r recording.Recording) {
+	if session != nil {
+		session.World.Close()
+	}
+	session = recording.Start(instances{}, r, func(output []byte) { emitBytes(pointer(output)) })
+}
+
+func now() float64 { return float64(session.World.Now().Milliseconds()) }
+
+func milliseconds(ms float64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+//go:wasmexport run
+func run(until float64) float64 {
+	_, err := session.Run(milliseconds(until), nil)
+	failed(err)
+	return now()
+}
+
+// step runs until a message of Raft arrives at a node, and emits it.
+//
+//go:wasmexport step
+func step(until float64) float64 {
+	var arrived []message
+	session.World.OnDelivery = func(from, to string, data []byte) {
+		for _, text := range describe(data) {
+			arrived = append(arrived, message{from, to, text})
+		}
+	}
+	_, err := session.Run(milliseconds(until), func() bool { return len(arrived) > 0 })
+	if session.World.OnDelivery = nil; !failed(err) && len(arrived) > 0 {
+		encoded, _ := json.Marshal(slices.Compact(arrived)) // likewise
+		emit("messages", string(encoded))
+	}
+	return now()
+}
+
+// add records a path and a body, and returns the number of the input.
+//
+//go:wasmexport add
+func add() int32 {
+	path, body, _ := strings.Cut(string(input), " ")
+	number, err := session.Add(path, body)
+	failed(err)
+	return int32(number)
+}
+
+//go:wasmexport save
+func save() {
+	if r, err := session.Save(string(input)); !failed(err) {
+		emit("saved", r.String())
+	}
+}
+
+//go:wasmexport history
+func history() { emit("history", session.History()) }

@@ -1,0 +1,106 @@
+//go:build wasip1
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/admin/operate"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/ui/console"
+	"raftkv/kv/ui/controls"
+	"raftkv/kv/ui/page"
+	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/protocol"
+	"raftkv/kv/verify/sim/recording"
+	"raftkv/kv/verify/sim/trial"
+)
+
+// loadInterval is how often the page gets the distribution of the load.
+const loadInterval = 2500 * time.Millisecond
+
+// runPlayground is `raftkv up` with its page. Requests come from the host, and answers go to it. It returns only an
+// error, so its goroutines last as long as the process.
+func runPlayground(setup recording.Setup) (err error) {
+	ctx := context.Background()
+	shape := trial.Cluster{Nodes: setup.Nodes, Groups: 3, Copies: setup.Nodes | 1}
+	options := controls.Options{Simulated: true}
+	if setup.Scenario != "" {
+		if options.Scenario, err = controls.ParseScenario(setup.Scenario); err != nil {
+			return err
+		}
+		shape = options.Scenario.Cluster
+	}
+	http.DefaultClient = &http.Client{Transport: &http.Transport{DialContext: nodeclient.Dial}} // for localcluster's probes
+	if err := os.MkdirAll(os.TempDir(), 0o700); err != nil {
+		return err
+	}
+	local, err := startLocal(ctx, shape)
+	if err != nil {
+		return err
+	}
+	options.Console = console.New(console.Options{Local: local})
+	options.Cluster = &operate.Target{
+		Addrs: func() ([]string, error) { return operate.LocalAddrs(local) }, Local: local, Progress: func(string) {},
+		Command: func(words ...string) string { return strings.Join(append([]string{"raftkv"}, words...), " ") },
+	}
+	// The browser begins a new run for a scenario, once this one has accepted its text.
+	accept := func(context.Context, *scenario.Scenario) error { return nil }
+	handler := page.New(controls.New(options), page.Options{Scenarios: controls.Scenarios(accept)})
+	serveJSON(func(r recording.Request) struct{} {
+		go func() {
+			w := serveRequest(handler, r.Path, r.Body, new(response))
+			show(fmt.Sprint(r.Number, " ", w.status), w.body.Bytes())
+		}()
+		return struct{}{}
+	})
+	go timing.Every(ctx, loadInterval, func(context.Context) {
+		show(recording.OutputLoad, serveRequest(handler, "load", "", new(response)).body.Bytes())
+	})
+	return fmt.Errorf("the stream of scenes has ended: %s", &serveRequest(handler, "scene", "", &response{streams: true}).body)
+}
+
+func show(name string, text []byte) { guest.Report(protocol.Output, name+"\n"+string(text)) }
+
+// serveRequest answers a request of the page. One with a body is a POST.
+func serveRequest(handler http.Handler, path, body string, w *response) *response {
+	method := http.MethodGet
+	if body != "" {
+		method = http.MethodPost
+	}
+	w.header, w.status = make(http.Header), http.StatusOK
+	r, err := http.NewRequestWithContext(context.Background(), method, "http://localhost/page/"+path, strings.NewReader(body))
+	if err != nil || !w.streams && r.URL.Path == "/page/scene" {
+		w.status = http.StatusBadRequest
+		return w
+	}
+	r.RemoteAddr = "127.0.0.1:1"
+	handler.ServeHTTP(w, r)
+	return w
+}
+
+// response implements http.ResponseWriter, with the methods that a stream needs.
+type response struct {
+	streams bool
+	header  http.Header
+	status  int
+	body    bytes.Buffer
+}
+
+func (w *response) Header() http.Header            { return w.header }
+func (w *response) WriteHeader(status int)         { w.status = status }
+func (w *response) Write(b []byte) (int, error)    { return w.body.Write(b) }
+func (*response) SetWriteDeadline(time.Time) error { return nil }
+
+func (w *response) Flush() {
+	show(recording.OutputStream, w.body.Bytes())
+	w.body.Reset()
+}

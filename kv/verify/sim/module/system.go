@@ -1,0 +1,111 @@
+//go:build wasip1
+
+package main
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/verify/sim/protocol"
+	"raftkv/kv/verify/sim/trial"
+)
+
+// simulatedSystem runs the nodes of a localcluster.Cluster on simulated machines. Each node's folder is mounted at the
+// path where the cluster expects it.
+type simulatedSystem struct {
+	shape trial.Cluster
+
+	mu     sync.Mutex                 // guards the rest; never held while waiting
+	states map[int]localcluster.State // by process ID
+}
+
+var _ localcluster.System = (*simulatedSystem)(nil)
+
+// firstPID is above the ID that Go gives every simulated process, and that nodes write into their lock files.
+const firstPID = 100
+
+func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int, wait func() error, err error) {
+	spec := nodeSpec{Cluster: s.shape, Addresses: &nodeAddresses{n.Redis, n.HTTP, n.Peer, n.Standalone}, Sampled: !s.shape.Trace}
+	if spec.Number, err = strconv.Atoi(strings.TrimPrefix(n.ID, "n")); err != nil {
+		return 0, nil, err
+	}
+	spec.Restarts = !slices.Contains(serve.Args, "--bootstrap")
+	for _, arg := range serve.Args {
+		if members, ok := strings.CutPrefix(arg, "--join="); ok {
+			spec.Join = strings.Split(members, ",")
+		}
+	}
+	if !n.HasJoined() { // its folder may have been deleted, which the machine's undo logs do not know
+		order(protocol.Order{Op: protocol.Wipe, Machine: n.ID})
+	}
+	order(protocol.Order{Op: protocol.Mount, Machine: n.ID, Path: n.Dir})
+	order(protocol.Order{Op: protocol.Start, Machine: n.ID, Args: []string{modeNode, string(encode(spec))}})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pid = firstPID + len(s.states)
+	s.states[pid] = localcluster.Running
+	id := n.ID
+	return pid, func() error {
+		order(protocol.Order{Op: protocol.Await, Machine: id})
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.states[pid] = localcluster.Dead
+		return errors.New("the simulated process has ended")
+	}, nil
+}
+
+func (s *simulatedSystem) State(n *localcluster.Node) localcluster.State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if state, known := s.states[n.PID]; known {
+		return state
+	}
+	return localcluster.Dead
+}
+
+func (*simulatedSystem) Exiting(*localcluster.Node) bool { return false }
+
+func (s *simulatedSystem) Signal(n *localcluster.Node, sig syscall.Signal) error {
+	if s.State(n) == localcluster.Dead {
+		return syscall.ESRCH
+	}
+	ops := map[syscall.Signal]protocol.Op{
+		syscall.SIGKILL: protocol.Kill, syscall.SIGTERM: protocol.Stop, syscall.SIGSTOP: protocol.Pause, syscall.SIGCONT: protocol.Resume,
+	}
+	order(protocol.Order{Op: ops[sig], Machine: n.ID})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch state := s.states[n.PID]; {
+	case sig == syscall.SIGSTOP && state == localcluster.Running:
+		s.states[n.PID] = localcluster.Paused
+	case sig == syscall.SIGCONT && state == localcluster.Paused:
+		s.states[n.PID] = localcluster.Running
+	}
+	return nil
+}
+
+// startLocal starts a simulated cluster under the management of package localcluster.
+func startLocal(ctx context.Context, shape trial.Cluster) (*localcluster.Cluster, error) {
+	localcluster.UseSystem(&simulatedSystem{shape: shape, states: make(map[int]localcluster.State)})
+	c, err := localcluster.Open("/raftkv-data", "/raftkv")
+	if err != nil {
+		return nil, err
+	}
+	err = c.Create(localcluster.Spec{
+		Nodes: shape.Nodes, Groups: shape.Groups, Copies: shape.Copies, RedisPort: redisPort + 1, HTTPPort: httpPort + 1, PeerPort: peerPort + 1,
+	})
+	if err == nil {
+		err = c.Standalone(standalonePort + 1)
+	}
+	if err == nil {
+		_, err = c.BringUp(ctx, nil, (*localcluster.Node).Ready, nil)
+	}
+	return c, err
+}

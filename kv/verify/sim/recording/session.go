@@ -1,0 +1,112 @@
+package recording
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"hash"
+	"slices"
+	"time"
+
+	"raftkv/kv/verify/sim/host"
+	"raftkv/kv/verify/sim/protocol"
+)
+
+// Mode is the mode of the module's driver that takes a Setup, answers each Request, and never exits.
+const Mode = "playground"
+
+// Request is an input as the driver gets it.
+type Request struct {
+	Number     int // from 1
+	Path, Body string
+}
+
+// The driver's outputs are a name, a newline, and a text. An answer is named by its request's number and its HTTP status,
+// as in "7 200".
+const (
+	OutputStream = "stream" // an event of /page/scene
+	OutputLoad   = "load"   // the answer of /page/load; the driver sends it unasked, so that looking is no input
+)
+
+// Session executes a recording, and adds inputs to it. Where a caller interrupts Run has no effect on the run: an input
+// takes effect after all events up to its time, and before all later ones.
+type Session struct {
+	*Recording
+	World *host.World
+
+	sent    int // inputs
+	outputs hash.Hash
+}
+
+// Start begins a run. show gets the driver's outputs, and must not call the session.
+func Start(runtime host.Runtime, r Recording, show func(output []byte)) *Session {
+	r.Inputs = slices.Clone(r.Inputs)
+	s := &Session{Recording: &r, World: host.New(runtime, r.Seed), outputs: sha256.New()}
+	s.World.OnOutput = func(output []byte) {
+		s.outputs.Write(output)
+		show(output)
+	}
+	setup, _ := json.Marshal(r.Setup) // plain data always encodes
+	s.World.Do(protocol.Order{Op: protocol.Start, Machine: protocol.Driver, Args: []string{Mode, string(setup)}}, func(protocol.Result) {})
+	return s
+}
+
+// Run advances as host.World.Run does, but at most to MaxLength. It fails if the driver has exited.
+func (s *Session) Run(deadline time.Duration, done func() bool) (bool, error) {
+	for deadline = min(deadline, MaxLength); ; s.sent++ {
+		until, due := deadline, s.sent < len(s.Inputs) && s.Inputs[s.sent].At <= deadline
+		if due {
+			until = s.Inputs[s.sent].At
+		}
+		finished, err := s.World.Run(until, done)
+		if exits := s.World.Exits(protocol.Driver); err == nil && len(exits) > 0 {
+			err = fmt.Errorf("the driver exited with code %d: %.500s", exits[0].Code, exits[0].Output)
+		}
+		if finished || err != nil || !due {
+			return finished, err
+		}
+		in := s.Inputs[s.sent]
+		request, _ := json.Marshal(Request{s.sent + 1, in.Path, in.Body}) // likewise
+		s.World.Do(protocol.Order{Op: protocol.Ask, Machine: protocol.Driver, Payload: request}, func(protocol.Result) {})
+	}
+}
+
+// next returns a time that no event has reached yet, unless the run is over.
+func (s *Session) next() time.Duration {
+	return min(s.World.Now().Truncate(time.Millisecond)+time.Millisecond, MaxLength)
+}
+
+// Add sends an input in the next millisecond, and returns its number. It replaces all later inputs.
+func (s *Session) Add(path, body string) (number int, err error) {
+	at := s.next()
+	if at == MaxLength {
+		return 0, fmt.Errorf("a run ends after %v: rewind it, or begin a new one", MaxLength)
+	}
+	s.Inputs = s.Inputs[:s.sent]
+	if err := s.add(Input{at, path, body}); err != nil {
+		return 0, err
+	}
+	_, err = s.Run(at, nil)
+	return len(s.Inputs), err
+}
+
+// Save advances to the next millisecond, and returns the run until then as one of this build.
+func (s *Session) Save(build string) (*Recording, error) {
+	r := *s.Recording
+	r.Build, r.End = build, s.next()
+	_, err := s.Run(r.End, nil)
+	r.Inputs, r.History = s.Inputs[:s.sent], s.History()
+	return &r, err
+}
+
+// History returns a hash of all outputs and all logs so far.
+func (s *Session) History() string {
+	h := sha256.New()
+	h.Write(s.outputs.Sum(nil))
+	for _, machine := range s.World.Machines() {
+		h.Write(s.World.Logs(machine)["node.jsonl"])
+		h.Write(s.World.Logs(machine)["trace.jsonl"])
+	}
+	return hex.EncodeToString(h.Sum(nil)[:8])
+}

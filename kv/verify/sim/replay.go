@@ -1,0 +1,70 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"raftkv/kv/admin/summary"
+	"raftkv/kv/verify/history"
+	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim/recording"
+)
+
+// Build names the module as recordings do.
+func (m *Module) Build() string { return m.build }
+
+// replay executes a run of the playground. Its verdict is that of the page's test clients, or of its scenario.
+func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun, error) {
+	r := *s.Recording
+	r.Seed = s.Seed
+	var newest []byte
+	session := recording.Start(m, r, func(output []byte) {
+		if scene, ok := bytes.CutPrefix(output, []byte(recording.OutputStream+"\ndata: ")); ok {
+			newest = scene
+		}
+	})
+	defer session.World.Close()
+	var err error
+	for at := time.Duration(0); at < r.End && err == nil && ctx.Err() == nil; {
+		at = min(at+100*time.Millisecond, r.End)
+		_, err = session.Run(at, nil)
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	var found Result
+	var scene summary.Scene
+	if err == nil && newest != nil {
+		err = json.Unmarshal(newest, &scene)
+	}
+	if err != nil {
+		found.problem(RunEnds, "%v", err)
+	}
+	if conflict := session.World.Conflict(); conflict != "" {
+		found.problem(NodesAgree, "%s", conflict)
+	}
+	if wrong := scene.Traffic.LastViolation; wrong != nil {
+		found.problem("test clients", "%s", wrong.Text)
+	}
+	result := &scenario.Aborted(s).Result
+	if played := scene.Scenario; played != nil && played.Verdict == string(history.Violated) {
+		found.problem("scenario", "%s", played.Explanation)
+	} else if played != nil && played.Verdict == string(history.Undecided) {
+		result.Undecided = append(result.Undecided, played.Explanation)
+	}
+	result.Simulated, result.Hash, result.Took, result.Operations = true, session.History(), r.End.Seconds(), int(scene.Traffic.Answers)
+	if r.Build == m.build && r.Seed == s.Recording.Seed && r.History != "" && r.History != result.Hash {
+		result.Undecided = append(result.Undecided, fmt.Sprint("the file was edited, or does not repeat: its history was ", r.History))
+	}
+	switch result.Problems, result.Verdict = append(result.Problems, found.Problems...), history.Correct; {
+	case len(result.Problems) > 0:
+		result.Verdict = history.Violated
+	case len(result.Undecided) > 0:
+		result.Verdict = history.Undecided
+	}
+	files := logs(session.World)
+	return &ScenarioRun{result, func(dir string) error { return saveFiles(dir, files) }}, nil
+}
