@@ -50,6 +50,7 @@ func (p *tab) share() (text, link string) {
 	p.click("[data-control=share]")
 	p.wait(`document.querySelector('.share[open] pre')`)
 	text, link = tell[string](p, `document.querySelector('.share pre').textContent`), tell[string](p, `document.querySelector('.share input').value`)
+	p.picture("share")
 	p.click(".share .close")
 	return text, link
 }
@@ -71,6 +72,7 @@ func TestPlayground(t *testing.T) {
 	p.wait(`document.querySelector('[data-control=play]').textContent === 'Play'`)
 	p.click("[data-control=step]")
 	p.wait(`/^n\d → n\d: .*(AppendEntries|heartbeats|Vote)/.test(document.querySelector('.message')?.textContent)`)
+	p.picture("step")
 
 	// After a rewind to before the cut, another button replaces it.
 	before, _ := p.share()

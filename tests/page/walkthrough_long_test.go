@@ -61,10 +61,12 @@ func (p *tab) walkThrough(raceResult string) {
 	p.click("#tab-snapshots")
 	p.press("race")
 	p.wait(raceResult + ".test(document.body.innerText)")
+	p.picture("race")
 
 	p.click("#tab-load")
 	p.press("hot")
 	p.sees("The hot spot was cured")
+	p.picture("hot-spot")
 	p.sees("every one of them was right")
 
 	p.playScenario("figure-8", "c's last entry has the higher term")
@@ -89,6 +91,7 @@ func (p *tab) playScenario(name, caption string) {
 		tell[bool](p, "!!(window.stepped = "+current+")")
 		p.press("step")
 		p.wait(verdict + " || " + ready + " && window.stepped !== " + current)
+		p.picture(name + "-" + tell[string](p, current+"?.textContent.slice(0, 12) ?? 'end'"))
 		captioned = captioned || tell[bool](p, fmt.Sprintf(`document.querySelector('.caption').textContent.includes(%q)`, caption))
 	}
 	if got := tell[string](p, verdict); got != "correct" || !captioned {

@@ -7,7 +7,7 @@ import (
 )
 
 // WritePlayground writes the page as one HTML file whose cluster is simulated in a worker. host is compressed with gzip,
-// and module with Zstandard; build names the module.
+// and module by package pack; build names the module.
 func WritePlayground(w io.Writer, build string, host, module []byte) error {
 	const element = `<script type="application/octet-stream" id=%q data-build=%q>%s</script>`
 	data := fmt.Sprintf(element+"\n"+element, "host", build, sevenBits(host), "module", build, sevenBits(module))

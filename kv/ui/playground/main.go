@@ -9,9 +9,8 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/klauspost/compress/zstd"
-
 	"raftkv/kv/ui/page"
+	"raftkv/kv/verify/sim/pack"
 	"raftkv/kv/verify/sim/recording"
 )
 
@@ -30,15 +29,15 @@ func run(args []string) error {
 	module, errModule := os.ReadFile(args[1])
 	var packedHost, file bytes.Buffer
 	zip, errZip := gzip.NewWriterLevel(&packedHost, gzip.BestCompression)
-	encoder, errEncoder := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression), zstd.WithWindowSize(64<<20))
-	if err := errors.Join(errHost, errModule, errZip, errEncoder); err != nil {
+	packedModule, errPack := pack.Compress(module)
+	if err := errors.Join(errHost, errModule, errZip, errPack); err != nil {
 		return err
 	}
 	_, err := zip.Write(host)
 	if err = errors.Join(err, zip.Close()); err != nil {
 		return err
 	}
-	if err := page.WritePlayground(&file, recording.BuildOf(module), packedHost.Bytes(), encoder.EncodeAll(module, nil)); err != nil {
+	if err := page.WritePlayground(&file, recording.BuildOf(module), packedHost.Bytes(), packedModule); err != nil {
 		return err
 	}
 	return os.WriteFile(args[2], file.Bytes(), 0o644) //nolint:gosec // packages install it for all users

@@ -11,6 +11,7 @@
 //	trial     the description of a run, and the plan for a seed
 //	recording a run of the playground: its text, and its execution
 //	browser   the program that runs host in the playground's worker
+//	pack      the compression of the module in the playground
 //
 // This package runs the module under wazero. Module.Run checks a cluster under faults, Module.Shrink reduces a failure,
 // and Module.RunScenario runs a scenario file. docs/internals/testing.md lists what is not simulated.

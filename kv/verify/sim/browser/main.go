@@ -13,8 +13,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/klauspost/compress/zstd"
-
+	"raftkv/kv/verify/sim/pack"
 	"raftkv/kv/verify/sim/recording"
 )
 
@@ -53,16 +52,11 @@ func buffer(size uint32) unsafe.Pointer {
 	return unsafe.Pointer(unsafe.SliceData(input))
 }
 
-// unpack decompresses the simulator's module. With gzip, the only format of all browsers, it would be 2 MB larger.
+// unpack decompresses the simulator's module.
 //
 //go:wasmexport unpack
 func unpack() {
-	decoder, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.IgnoreChecksum(true))
-	if failed(err) {
-		return
-	}
-	defer decoder.Close()
-	if code, err := decoder.DecodeAll(input, nil); !failed(err) {
+	if code, err := pack.Expand(input); !failed(err) {
 		compile(pointer(code))
 	}
 }
