@@ -17,7 +17,9 @@ type message struct {
 
 // methods names the methods of Raft in the frames of kv/replication/transport/frame.go. Importing that package would make
 // the playground too large.
-var methods = map[byte]string{1: "AppendEntries", 2: "RequestVote", 3: "RequestPreVote", 4: "TimeoutNow", 5: "InstallSnapshot", 7: "heartbeats"}
+var methods = map[byte]string{
+	1: "AppendEntries", 2: "RequestVote", 3: "RequestPreVote", 4: "TimeoutNow", 5: "InstallSnapshot", 7: "heartbeats",
+}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

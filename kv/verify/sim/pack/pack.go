@@ -10,7 +10,8 @@ import (
 
 // Compress returns a module in the form that Expand takes.
 func Compress(module []byte) ([]byte, error) {
-	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression), zstd.WithWindowSize(64<<20), zstd.WithEncoderCRC(false))
+	encoder, err := zstd.NewWriter(nil,
+		zstd.WithEncoderLevel(zstd.SpeedBestCompression), zstd.WithWindowSize(64<<20), zstd.WithEncoderCRC(false))
 	if err != nil {
 		return nil, err
 	}
