@@ -117,7 +117,7 @@ func (o *upOptions) servePage(c *localcluster.Cluster, out io.Writer) (*pageServ
 type pageServer struct {
 	panel    *controls.Panel
 	console  *console.Console
-	scenario scenarioPage
+	scenario *scenarioPage
 	server   *http.Server
 	listener net.Listener
 	served   chan error
@@ -135,14 +135,17 @@ func openPage(c *operate.Target, port int) (*pageServer, error) {
 	p := &pageServer{listener: listener, served: make(chan error, 1), stopping: make(chan struct{})}
 	p.console = console.New(console.Options{Local: c.Local, Addrs: addrsOf(c), Web: c.Web, Password: c.Password})
 	p.panel = controls.New(controls.Options{Cluster: &on, Console: p.console})
-	options := page.Options{Report: p.panel.WriteReport, Stopping: p.stopping, Scenarios: controls.Scenarios(p.scenario.open)}
+	options := page.Options{Report: p.panel.WriteReport, Stopping: p.stopping}
 	if c.Password != "" {
 		options.Password = httpapi.Authorized(&access.Authenticator{Passwords: cmp.Or(c.Web.Passwords, password.Fixed(c.Password))})
 	}
-	p.scenario.password = options.Password
-	mux := http.NewServeMux()
-	mux.Handle("/", page.New(p.panel, options))
-	mux.Handle(scenarioPath+"/", &p.scenario)
+	p.scenario = newScenarioPage(options.Password)
+	options.Scenarios = controls.Scenarios(p.scenario.open)
+	mux, own := http.NewServeMux(), page.New(p.panel, options)
+	mux.Handle("/", own)
+	mux.Handle(scenarioPath+"/", p.scenario)
+	// The page of a scenario that has ended can still open another one, or leave.
+	mux.Handle(scenarioPath+"/page/scenario", http.StripPrefix(scenarioPath, own))
 	p.server = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	go func() { p.served <- p.server.Serve(listener) }()
 	return p, nil
@@ -172,7 +175,7 @@ func (p *pageServer) url() string { return "http://" + p.listener.Addr().String(
 // close ends the page and what its buttons have broken for a while.
 func (p *pageServer) close() error {
 	close(p.stopping)
-	ended := p.scenario.close()
+	p.scenario.close()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	err := p.server.Shutdown(ctx)
@@ -184,7 +187,7 @@ func (p *pageServer) close() error {
 	}
 	p.panel.Close()
 	p.console.Close()
-	return errors.Join(err, ended)
+	return err
 }
 
 // nodePage is the page that a node serves at its HTTP port.

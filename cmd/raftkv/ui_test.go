@@ -4,7 +4,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"raftkv/kv/node"
 	"raftkv/kv/security/certs"
@@ -40,4 +43,30 @@ func TestPageComesBackWithItsCA(t *testing.T) {
 		t.Fatal(err)
 	}
 	look(http.StatusOK)
+}
+
+// A scenario's cluster runs while its page is open, and ends some time after that.
+func TestScenarioEndsWithoutViewers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ended := newScenarioPage(nil), make(chan struct{})
+		defer p.close()
+		p.opening.Lock()
+		p.end = func() { close(ended) }
+		p.setHandler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Hour) }))
+		p.opening.Unlock()
+		stream := httptest.NewRequest(http.MethodGet, "/scenario/page/scene", nil)
+		p.ServeHTTP(httptest.NewRecorder(), stream)
+		left := time.Now()
+		select {
+		case <-ended:
+		case <-time.After(time.Hour):
+		}
+		if after := time.Since(left); after < 10*time.Minute || after > 11*time.Minute {
+			t.Fatalf("the cluster still ran %v after its viewer had left, want 10 to 11 minutes", after)
+		}
+		w := httptest.NewRecorder()
+		if p.ServeHTTP(w, stream); w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), "has ended") {
+			t.Errorf("a viewer who returns gets %d %s", w.Code, w.Body)
+		}
+	})
 }

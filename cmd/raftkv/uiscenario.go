@@ -3,10 +3,13 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"sync"
+	"time"
 
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/console"
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/ui/page"
@@ -16,28 +19,37 @@ import (
 // scenarioPath is the address of a scenario's page, below that of the cluster's page.
 const scenarioPath = "/scenario"
 
+// scenarioIdleTime is how long a scenario's cluster outlasts its last viewer. It is long, because a hidden tab is no viewer.
+const scenarioIdleTime = 10 * time.Minute
+
 // scenarioPage serves the page of one scenario at a time. A scenario gets a temporary cluster, as in `raftkv run`, so it
 // cannot harm the user's.
 type scenarioPage struct {
 	password func(http.Handler) http.Handler // see page.Options
+	stop     func()                          // ends the check for viewers
 
 	opening sync.Mutex // held while a cluster starts or ends; guards end and closed
 	end     func()     // nil: no scenario is open
 	closed  bool
 
-	mu      sync.Mutex
-	handler http.Handler
+	mu       sync.Mutex // guards the rest
+	handler  http.Handler
+	requests int       // that are being answered; each viewer has one
+	lastUse  time.Time // of the last change of handler or requests
+}
+
+// newScenarioPage returns a page without a scenario. It must be closed.
+func newScenarioPage(password func(http.Handler) http.Handler) *scenarioPage {
+	p := &scenarioPage{password: password}
+	p.stop = timing.Background(context.Background(), func(ctx context.Context) { timing.Every(ctx, time.Minute, p.endIfIdle) })
+	return p
 }
 
 // open ends the current scenario, and starts another one unless s is nil.
 func (p *scenarioPage) open(ctx context.Context, s *scenario.Scenario) error {
 	p.opening.Lock()
 	defer p.opening.Unlock()
-	if p.end != nil {
-		p.setHandler(nil)
-		p.end()
-		p.end = nil
-	}
+	p.endCurrent()
 	if s == nil {
 		return nil
 	}
@@ -48,7 +60,6 @@ func (p *scenarioPage) open(ctx context.Context, s *scenario.Scenario) error {
 	if err != nil {
 		return err
 	}
-	t.Progress = func(string) {}
 	prompt, stopping := console.New(console.Options{Local: t.Local}), make(chan struct{})
 	panel := controls.New(controls.Options{Cluster: t.Target, Console: prompt, Scenario: s})
 	p.setHandler(http.StripPrefix(scenarioPath, page.New(panel, page.Options{
@@ -63,29 +74,59 @@ func (p *scenarioPage) open(ctx context.Context, s *scenario.Scenario) error {
 	return nil
 }
 
-func (p *scenarioPage) close() error {
+// endCurrent must be called with opening held.
+func (p *scenarioPage) endCurrent() {
+	if p.end != nil {
+		p.setHandler(nil)
+		p.end()
+		p.end = nil
+	}
+}
+
+func (p *scenarioPage) endIfIdle(context.Context) {
 	p.opening.Lock()
+	defer p.opening.Unlock()
+	p.mu.Lock()
+	idle := p.requests == 0 && time.Since(p.lastUse) >= scenarioIdleTime
+	p.mu.Unlock()
+	if idle {
+		p.endCurrent()
+	}
+}
+
+func (p *scenarioPage) close() {
+	p.stop()
+	p.opening.Lock()
+	defer p.opening.Unlock()
 	p.closed = true
-	p.opening.Unlock()
-	return p.open(context.Background(), nil)
+	p.endCurrent()
 }
 
 func (p *scenarioPage) setHandler(handler http.Handler) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.handler = handler
+	p.handler, p.lastUse = handler, time.Now()
+}
+
+// count changes the number of requests, and returns the current handler.
+func (p *scenarioPage) count(change int) http.Handler {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.requests, p.lastUse = p.requests+change, time.Now()
+	return p.handler
 }
 
 func (p *scenarioPage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	p.mu.Lock()
-	handler := p.handler
-	p.mu.Unlock()
+	handler := p.count(1)
+	defer p.count(-1)
 	switch {
 	case handler != nil:
 		handler.ServeHTTP(w, r)
 	case r.URL.Path == scenarioPath+"/":
 		http.Redirect(w, r, "/", http.StatusSeeOther)
 	default:
-		http.NotFound(w, r)
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprintln(w, `{"code":"NOTFOUND","error":"NOTFOUND the scenario's cluster has ended"}`)
 	}
 }
