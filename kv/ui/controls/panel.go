@@ -54,7 +54,7 @@ type Panel struct {
 	recorder Recorder
 	viewers  viewers
 
-	scenarioPresses chan string // ids of buttons; unbuffered
+	scenarioPressed chan struct{} // a button has changed scenarioRun; it buffers one signal
 
 	mu           sync.Mutex   // guards what follows
 	films        []storedFilm // the newest ones
@@ -85,7 +85,7 @@ func New(opts Options) *Panel {
 	})
 	if file := opts.Scenario; file != nil {
 		s.scenarioRun = &summary.ScenarioRun{Text: file.Text, Busy: true, Caption: file.Lesson, Outcomes: make(map[int]string)}
-		s.scenarioPresses = make(chan string)
+		s.scenarioPressed = make(chan struct{}, 1)
 		s.background.Go(func() { s.playScenario(s.lifetime) })
 	}
 	return s

@@ -11,6 +11,7 @@ import (
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/ui/page"
 	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim/recording"
 )
 
 // The buttons of a scenario.
@@ -19,18 +20,16 @@ const (
 	playButton = "scenario-play" // a second press stops after the current statement
 )
 
-// Limits of a scenario on the page. Each scene contains its text.
+// A playing scenario waits before each statement, and longer before one with a caption.
 const (
-	maxScenarioSize = 16 << 10
-	// A playing scenario waits before each statement, and longer before one with a caption.
 	statementDelay = 400 * time.Millisecond
 	captionDelay   = 2500 * time.Millisecond
 )
 
 // ParseScenario reads a scenario that the page can play.
 func ParseScenario(text string) (*scenario.Scenario, error) {
-	if len(text) > maxScenarioSize {
-		return nil, fmt.Errorf("the page plays scenarios of up to %d bytes; `raftkv run` takes larger ones", maxScenarioSize)
+	if len(text) > recording.MaxScenario {
+		return nil, fmt.Errorf("the page plays scenarios of up to %d bytes; `raftkv run` takes larger ones", recording.MaxScenario)
 	}
 	s, err := scenario.Parse("scenario", text)
 	if err == nil && s.CheckReal() != nil {
@@ -99,21 +98,23 @@ func (s *Panel) playScenario(ctx context.Context) {
 	})
 }
 
-// awaitTurn waits for a press of stepButton, or for a delay while the scenario plays.
+// awaitTurn waits until stepButton has made the run busy, or for a delay while the scenario plays.
 func (s *Panel) awaitTurn(ctx context.Context, delay time.Duration) {
 	for {
-		var elapsed <-chan time.Time
 		s.mu.Lock()
-		if s.scenarioRun.Playing {
+		x := s.scenarioRun
+		s.mu.Unlock()
+		if x.Busy {
+			return
+		}
+		var elapsed <-chan time.Time
+		if x.Playing {
 			elapsed = time.After(delay)
 		}
-		s.mu.Unlock()
 		select {
-		case button := <-s.scenarioPresses:
-			if button == playButton {
-				delay = 0
-				continue
-			}
+		case <-s.scenarioPressed:
+			delay = 0
+			continue
 		case <-elapsed:
 		case <-ctx.Done():
 		}
@@ -134,9 +135,13 @@ func (s *Panel) pressScenario(id string) error {
 	if id != stepButton && id != playButton {
 		return errors.New("not now: a scenario controls this cluster")
 	}
-	s.updateScenario(func(x *summary.ScenarioRun) { x.Playing = id == playButton && !x.Playing && x.Verdict == "" })
+	s.updateScenario(func(x *summary.ScenarioRun) {
+		if x.Verdict == "" {
+			x.Playing, x.Busy = id == playButton && !x.Playing, x.Busy || id == stepButton
+		}
+	})
 	select {
-	case s.scenarioPresses <- id:
+	case s.scenarioPressed <- struct{}{}:
 	default:
 	}
 	return nil

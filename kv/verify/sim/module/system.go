@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -35,6 +36,9 @@ func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int,
 	spec := nodeSpec{Cluster: s.shape, Addresses: &nodeAddresses{n.Redis, n.HTTP, n.Peer, n.Standalone}, Sampled: !s.shape.Trace}
 	if spec.Number, err = strconv.Atoi(strings.TrimPrefix(n.ID, "n")); err != nil {
 		return 0, nil, err
+	}
+	if spec.Number > trial.MaxNodes { // a shared run could otherwise add nodes until the memory is used up
+		return 0, nil, fmt.Errorf("the simulator has at most %d nodes", trial.MaxNodes)
 	}
 	spec.Restarts = !slices.Contains(serve.Args, "--bootstrap")
 	for _, arg := range serve.Args {

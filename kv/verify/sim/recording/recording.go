@@ -32,6 +32,9 @@ const (
 	maxSize   = 256 << 10
 	maxInputs = 2000
 	maxPath   = 200
+
+	// MaxScenario is the size of a scenario on any page, in bytes. Each scene contains its text.
+	MaxScenario = 16 << 10
 )
 
 // Setup is the start of a run.
@@ -118,8 +121,8 @@ func (r *Recording) parseLine(line string) (err error) {
 	case keyword == "playground" && r.Nodes == 0:
 		return r.parseSetup(words)
 	case keyword == "scenario":
-		if r.Scenario, err = strconv.Unquote(rest); err != nil {
-			return errors.New(`write: scenario "TEXT"`)
+		if r.Scenario, err = strconv.Unquote(rest); err != nil || len(r.Scenario) > MaxScenario {
+			return fmt.Errorf(`write: scenario "TEXT", with up to %d bytes`, MaxScenario)
 		}
 		return nil
 	case keyword == "at" && len(words) >= 2:

@@ -33,6 +33,8 @@ func TestLimits(t *testing.T) {
 		first + "at 1s: \x1b[2J":                           "an input is a path",
 		first + strings.Repeat("at 1s: load\n", 2001):      "2000 inputs",
 		first + "at 1s: x " + strings.Repeat("x", 256<<10): "262144 bytes",
+
+		first + `scenario "` + strings.Repeat("x", 16<<10+1) + `"`: "16384 bytes",
 	} {
 		if _, err := recording.Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.70q: got %v, want %q", text, err, want)
