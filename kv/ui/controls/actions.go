@@ -189,10 +189,13 @@ func (s *Panel) start(ctx context.Context, node string) error {
 // as pending meanwhile.
 func (s *Panel) runAction(ctx context.Context, button string, o *action, do func() error) error {
 	o.done = make(chan struct{})
-	s.mu.Lock()
-	s.pending[button], s.lastCommand = o, o.command
-	s.mu.Unlock()
 	done := make(chan error, 1)
+	s.mu.Lock()
+	if s.lifetime.Err() != nil { // Close may already be waiting for the background
+		s.mu.Unlock()
+		return errors.New("the page is closing")
+	}
+	s.pending[button], s.lastCommand = o, o.command
 	s.background.Go(func() {
 		err := do()
 		o.at = time.Now().UnixMilli()
@@ -206,6 +209,7 @@ func (s *Panel) runAction(ctx context.Context, button string, o *action, do func
 		}
 		done <- err
 	})
+	s.mu.Unlock()
 	select {
 	case err := <-done:
 		return err
