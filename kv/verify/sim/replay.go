@@ -2,12 +2,15 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/platform/sanitize"
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/recording"
@@ -15,6 +18,8 @@ import (
 
 // Build names the module as recordings do.
 func (m *Module) Build() string { return m.build }
+
+var errNoScene = errors.New("the run ends before its cluster has started")
 
 // replay executes a run of the playground. Its verdict is that of the page's test clients, or of its scenario.
 func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun, error) {
@@ -37,7 +42,10 @@ func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun
 	}
 	var found Result
 	var scene summary.Scene
-	if err == nil && newest != nil {
+	if newest == nil { // as with a mistake in its scenario, which says nothing about the cluster
+		return nil, fmt.Errorf("%s: %s", sanitize.Line(s.Name), sanitize.Line(cmp.Or(err, errNoScene).Error()))
+	}
+	if err == nil {
 		err = json.Unmarshal(newest, &scene)
 	}
 	if err != nil {
@@ -50,12 +58,15 @@ func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun
 		found.problem("test clients", "%s", wrong.Text)
 	}
 	result := &scenario.Aborted(s).Result
-	if played := scene.Scenario; played != nil && played.Verdict == string(history.Violated) {
-		found.problem("scenario", "%s", played.Explanation)
-	} else if played != nil && played.Verdict == string(history.Undecided) {
-		result.Undecided = append(result.Undecided, played.Explanation)
-	}
 	result.Simulated, result.Hash, result.Took, result.Operations = true, session.History(), r.End.Seconds(), int(scene.Traffic.Answers)
+	if played := scene.Scenario; played != nil {
+		result.Operations = played.Operations
+		if played.Verdict == string(history.Violated) {
+			found.problem("scenario", "%s", played.Explanation)
+		} else if played.Verdict != string(history.Correct) {
+			result.Undecided = append(result.Undecided, cmp.Or(played.Explanation, "the run ends before its scenario does"))
+		}
+	}
 	if r.Build == m.build && r.Seed == s.Recording.Seed && r.History != "" && r.History != result.Hash {
 		result.Undecided = append(result.Undecided, fmt.Sprint("the file was edited, or does not repeat: its history was ", r.History))
 	}

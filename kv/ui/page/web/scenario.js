@@ -44,8 +44,9 @@ export function Scenarios({ scene }) {
 
 function caption(x) {
   if (!x.verdict) return x.caption;
-  if (x.verdict === 'correct') return `Every statement held, and the checker found ${plural(x.operations, 'operation')} correct.`;
-  return x.explanation;
+  if (x.verdict !== 'correct') return x.explanation;
+  if (!x.operations) return 'Every statement held. The checker had no operation to judge.';
+  return `Every statement held, and the checker found ${plural(x.operations, 'operation')} correct.`;
 }
 
 export class ScenarioCard extends Component {
