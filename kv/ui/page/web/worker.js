@@ -90,8 +90,9 @@ export function work() {
     host._initialize();
   }
 
-  // pass calls an export of the host with an argument.
+  // pass calls an export of the host with an argument. Afterwards failure is that of this call.
   function pass(name, data) {
+    failure = '';
     if (typeof data === 'string') data = encoder.encode(data);
     const at = host.buffer(data.length);
     hostBytes().set(data, at);
