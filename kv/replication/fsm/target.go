@@ -109,6 +109,8 @@ func (s *state) activate(number uint64, a *arguments) *kv.Reply {
 		return wrongPhase(number, is)
 	case m.Attempt != attempt:
 		return refusal(codeOutdated, "migration %d is in attempt %d, not %d", number, m.Attempt, attempt)
+	case s.flushIsPrepared():
+		return new(kv.ErrLocked.Reply())
 	}
 	if got := s.digest(m); got != want && !s.partial {
 		return refusal(codeMismatch, "migration %d: the slots have digest %x here and %x there", number, got, want)

@@ -130,8 +130,8 @@ func (s *state) resolve(c Commit) {
 	s.budget, s.exec.MaxValue = newBudget(execute.Usage{Data: math.MaxInt64 / 2, Reply: math.MaxInt64 / 2}), p.MaxValue
 	s.keysChecked = true
 	s.store.WithClock(p.Clock, func() {
-		var window prefetchWindow                                                                 // that of the state is in use for this step
-		_ = window.each(p.Effects, agreed.MaxLoggedArgs, s.store.PrefetchForWrite, s.applyEffect) // prepare has encoded them
+		// The state's window is in use for this step. There is no error, because prepare has encoded the effects.
+		_ = new(prefetchWindow).each(p.Effects, agreed.MaxLoggedArgs, s.store.PrefetchForWrite, s.applyEffect)
 	})
 	s.budget, s.exec.MaxValue, s.keysChecked = budget, maxValue, false
 }

@@ -55,11 +55,10 @@ func (s *state) isEffect(spec *command.Spec, args [][]byte) bool {
 
 // refuseEffects returns the vote against the two exceptions in a step that has locked the given slots, or "".
 //
-// If each group serves exactly the slots that the coordinator's map gives it, then all slots are locked. None can reach
-// a group before its FLUSHALL is applied.
+// If each group serves exactly the slots that the coordinator's map gives it, then all slots are locked.
 func (s *state) refuseEffects(step *Step, locked []shard.Range) kv.ReplyError {
 	for _, args := range step.Effects {
-		if isCommand(args[0], nameOnce) {
+		if IsSessionEffect(args) {
 			if next, last := s.sessionOfEffect(args); last != nil && last.seq >= next.seq && s.broken&Sessions == 0 {
 				return ErrSessionUsed
 			}
@@ -74,8 +73,20 @@ func (s *state) refuseEffects(step *Step, locked []shard.Range) kv.ReplyError {
 // IsFlush reports whether an effect is FLUSHALL.
 func IsFlush(effect [][]byte) bool { return command.Is(effect[0], "flushall") }
 
+// flushIsPrepared reports whether the group must not begin to serve more slots. Their source may have applied the same
+// FLUSHALL already, so their keys may be newer than it.
+func (s *state) flushIsPrepared() (found bool) {
+	if p := s.tx.Prepared; p != nil {
+		_ = EachCommand(p.Effects, func(args [][]byte) { found = found || IsFlush(args) }) // prepare has encoded them
+	}
+	return found
+}
+
+// IsSessionEffect reports whether an effect is a SessionEffect.
+func IsSessionEffect(effect [][]byte) bool { return isCommand(effect[0], nameOnce) }
+
 func (s *state) applyEffect(args [][]byte) {
-	if !isCommand(args[0], nameOnce) {
+	if !IsSessionEffect(args) {
 		s.command(args, false)
 	} else if next, _ := s.sessionOfEffect(args); next != nil {
 		s.sessions.remember(next)

@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
+	"raftkv/shard/migrate"
 )
 
 func newParticipant(broken Rules) *machine {
@@ -339,5 +340,25 @@ func TestSessionEffect(t *testing.T) {
 	m.step(0, Step{ID: TxID{1, 3}})
 	if r := m.do(0, "RAFTKV.ONCE", "a", "me", "3", "INCR", "b"); r.Int != 7 || kv.ReplyError(vote.Str) != ErrSessionUsed {
 		t.Errorf("a repetition gets the vote %v and the reply %v", vote, r)
+	}
+}
+
+// The source may have applied the FLUSHALL already, and taken writes since, which this group's FLUSHALL would remove.
+func TestNoSlotArrivesDuringAFlush(t *testing.T) {
+	for effect, waits := range map[string]bool{"FLUSHALL": true, "SET b 1": false} {
+		m, own := &machine{FSM: New(Options{Group: 1})}, []shard.Range{{0, 9999}}
+		m.apply(Admin, 0, OwnSlots(1, own...))
+		m.apply(Raise, 0, RaiseLevel(TransactionsLevel))
+		m.apply(Admin, 0, InstallSlots(shard.Migration{Epoch: 2, From: 2, To: 1, Slots: []shard.Range{{10000, 16383}}}, 1, 1))
+		m.step(0, Step{ID: TxID{1, 1}, Prepare: true, Slots: own, Effects: effects(effect)})
+		m = restored(t, m.snapshot(t), m.index)
+		activate := ActivateSlots(2, 1, 0, migrate.Digest{})
+		if r := m.apply(Admin, 0, activate)[0]; isLocked(r) != waits || m.Serves(10000) == waits {
+			t.Errorf("while %s is prepared: %v", effect, r)
+		}
+		m.step(0, Step{ID: TxID{1, 2}, Committed: Commit{ID: TxID{1, 1}}})
+		if r := m.apply(Admin, 0, activate)[0]; !m.Serves(10000) {
+			t.Errorf("after %s: %v", effect, r)
+		}
 	}
 }
