@@ -4,6 +4,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -139,6 +140,29 @@ func TestFlushAllIsAtomic(t *testing.T) {
 			reader.want("DBSIZE", ":0")
 			reader.want("SELECT 2", "+OK")
 			reader.want("DBSIZE", ":0")
+		}
+	})
+}
+
+// Deletions and a worker's moves go on at full memory, as they do within a group.
+func TestDrainingAcrossGroupsAtFullMemory(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		c := s.dial(s.list[0])
+		c.want("RPUSH a 1 2 3 4", ":4")
+		c.want("MSET {b}x 1 {c}x 1", "+OK")
+		c.want("SETRANGE filler 1099999 x", ":1100000")
+		for _, n := range s.list {
+			s.dial(n).want("STRLEN filler", ":1100000")
+			if err := n.Reload(Reloadable{MaxMemory: 1 << 20}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got := c.pipeline("RAFTKV.ONCE c me 1 DEL {b}x {c}x", "LMOVE a b LEFT LEFT", "BLMOVE a b LEFT LEFT 1",
+			"RAFTKV.ONCE c me 2 RPOPLPUSH a b", "MULTI", "LMOVE a b LEFT LEFT", "DEL c", "EXEC", "MSET {b}x 1 {c}x 1")
+		want := []string{":2", "$1 1", "$1 2", "$1 4", "+OK", "+QUEUED", "+QUEUED", "*2 $1 3 :0", "-" + string(kv.ErrOutOfMemory)}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	})
 }

@@ -215,7 +215,26 @@ func (c *conn) jobOf(t *transaction) txn.Job {
 		}
 		return func(on *txn.Workspace) (kv.Reply, error) { return on.ExecutePipeline(commands) }
 	}
-	return func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t.watches, queue) }
+	worker := onlyMoves(queue)
+	return func(on *txn.Workspace) (kv.Reply, error) {
+		if worker { // a group sees only the push, and would refuse it at full memory
+			on.MarkWorker()
+		}
+		return c.executeInWorkspace(on, t.watches, queue)
+	}
+}
+
+// onlyMoves reports whether some of the commands move elements, and no other one may add data.
+func onlyMoves(queue []*queued) (moves bool) {
+	for _, q := range queue {
+		switch cmd := q.Unwrap(); {
+		case cmd.Spec.Moves():
+			moves = true
+		case cmd.Spec.Scripts() || cmd.Spec.Meant(cmd.Args).DenyOOM():
+			return false
+		}
+	}
+	return moves
 }
 
 func (c *conn) isCoordinator() bool {

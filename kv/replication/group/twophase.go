@@ -38,7 +38,7 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 	if locks := g.Locks(); locks != nil && !step.Prepare {
 		p.transaction = locks.ID
 	}
-	p.onlyFrees = !slices.ContainsFunc(step.Effects, func(args [][]byte) bool { return !onlyFrees(args) })
+	p.onlyFrees = !slices.ContainsFunc(step.Effects, func(args [][]byte) bool { return !onlyFrees(args) && !fsm.IsSessionEffect(args) })
 	switch {
 	case p.onlyFrees || a.Needed || a.Worker || !g.Serving():
 	case g.config.Room != nil && !g.config.Room(ctx):
