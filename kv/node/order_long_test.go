@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv"
+	"raftkv/kv/replication/forward"
 	"raftkv/shard"
 )
 
@@ -111,4 +113,32 @@ func testPipelinesAcrossGroups(t *testing.T, s *sharded) {
 			t.Errorf("a pipeline at %s has taken %d entries of one group", n.ID(), entries)
 		}
 	}
+}
+
+// A transaction cannot answer these commands, or not through another node.
+func TestPipelineCommandsThatStayOutOfTransactions(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		n := s.list[0]
+		if n == s.leaderOf(shard.Controller) {
+			n = s.list[1]
+		}
+		c := s.dial(n)
+		got := c.pipeline("SET a 1", "SET b 1", "SET a 2", "SET b 2", "SET c 1 WITHVERSION", "SET a 3")
+		if version := c.do("RAFTKV.VERSION c"); got[4] != version || got[5] != "+OK" {
+			t.Errorf("the version is %s, and the replies are %q", version, got)
+		}
+
+		c.want("SETRANGE b 999999 x", ":1000000")
+		large := append([]string{"MGET"}, slices.Repeat([]string{"b"}, forward.MaxReplyBytes/1_000_000+1)...)
+		commands := [][]string{{"INCR", "a"}, {"INCR", "c"}, {"INCR", "a"}, large, {"INCR", "c"}}
+		if err := c.SendAll(commands); err != nil {
+			t.Fatal(err)
+		}
+		for _, args := range commands {
+			if r, err := c.Receive(); err != nil || r.Kind == kv.Error {
+				t.Errorf("%s %s: %s %v", args[0], args[1], r.Str, err)
+			}
+		}
+	})
 }

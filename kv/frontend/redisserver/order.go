@@ -76,7 +76,7 @@ func (t *turn) combinable() (end, segments int) {
 		if s.run == nil {
 			continue
 		}
-		if s.own != nil || s.slot >= shard.Slots || strings.HasPrefix(s.spec.Name, "raftkv.") || limits.Long(t.sequence.commands[end]) {
+		if s.own != nil || s.slot >= shard.Slots || !mayCombine(&t.sequence.commands[end]) {
 			break
 		}
 		if s.run != last {
@@ -84,6 +84,18 @@ func (t *turn) combinable() (end, segments int) {
 		}
 	}
 	return end, segments
+}
+
+// mayCombine reports whether a command is cheap, and has the same reply in a workspace, which knows neither sessions nor
+// the versions of its writes.
+func mayCombine(cmd *command.Parsed) bool {
+	namesVersion := func(arg []byte) bool {
+		return command.IsOption(arg, "withversion") || command.IsOption(arg, "ifversion")
+	}
+	if cmd.Spec.Name == "set" && slices.ContainsFunc(cmd.Args[3:], namesVersion) {
+		return false
+	}
+	return !strings.HasPrefix(cmd.Spec.Name, "raftkv.") && !limits.Long(*cmd)
 }
 
 // readInPlace executes the next steps, up to end, if they all read local replicas. It returns false if that has failed.

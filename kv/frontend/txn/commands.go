@@ -20,7 +20,8 @@ const (
 	maxPipelineBytes = 4 << 20
 )
 
-// ExecutePipeline executes a prefix of data commands, at least one, and returns an array of their replies.
+// ExecutePipeline executes a prefix of data commands, and returns an array of their replies. The prefix ends before a read
+// with a large reply, which might not reach the client's node and would then make the writes UNCERTAIN.
 func (p *Workspace) ExecutePipeline(commands []command.Parsed) (kv.Reply, error) {
 	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, 0, len(commands))}
 	start, copied, replies := time.Now(), p.copied, int64(0)
@@ -42,8 +43,11 @@ func (p *Workspace) ExecutePipeline(commands []command.Parsed) (kv.Reply, error)
 			if err != nil {
 				return kv.Reply{}, err
 			}
-			out.Elems = append(out.Elems, r)
-			if replies += int64(execute.ReplySize(&r)); replies > maxPipelineBytes {
+			size := int64(execute.ReplySize(&r))
+			if size <= maxPipelineBytes || cmd.Spec.Write() {
+				out.Elems = append(out.Elems, r)
+			}
+			if replies += size; replies > maxPipelineBytes {
 				return out, nil
 			}
 		}
