@@ -89,22 +89,28 @@ type standaloneNode struct{ *fakeNode }
 
 func (standaloneNode) Topology() clusterinfo.Topology { return clusterinfo.Topology{Standalone: true} }
 
+// serveStandalone runs a server whose address is that of a standalone port.
+func serveStandalone(t *testing.T, cluster txn.Cluster, groups ...*fakeGroup) *world {
+	var listeners [2]net.Listener
+	for i := range listeners {
+		var err error
+		if listeners[i], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	w := serveGroups(t, listeners[0], redisserver.Options{Cluster: cluster}, groups...)
+	w.addr = listeners[1].Addr().String()
+	serving.Go(func() { w.ServeAs(listeners[1], standaloneNode{w.node}, w.addr) })
+	return w
+}
+
 // A starting node neither grants nor refuses databases before it knows the feature level.
 func TestFirstCommandsWaitForTheLevel(t *testing.T) {
 	for level, want := range map[int64]string{7: "ERR SELECT is not allowed", 8: "OK"} {
 		cluster := &startingCluster{asked: make(chan struct{}, 1)}
-		var listeners [2]net.Listener
-		for i := range listeners {
-			var err error
-			if listeners[i], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-				t.Fatal(err)
-			}
-		}
-		var serving sync.WaitGroup
-		t.Cleanup(serving.Wait)
-		w := serve(t, listeners[0], redisserver.Options{Cluster: cluster})
-		w.addr = listeners[1].Addr().String()
-		serving.Go(func() { w.ServeAs(listeners[1], standaloneNode{w.node}, w.addr) })
+		w := serveStandalone(t, cluster, newFakeGroup(1), newFakeGroup(2))
 		p := w.dial(t)
 		p.send("SELECT", "1")
 		<-cluster.asked

@@ -164,7 +164,8 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 	r.proposal.Add(command.AppendExec(nil, watches, args))
 	t.add(step{spec: exec.Spec, slot: slot, run: r, at: at, own: func() {
 		reply := r.proposal.Replies[at]
-		if routing.Retryable(&reply) {
+		// On several slots it may be refused while later commands on one of them are executed.
+		if (routing.Retryable(&reply) || c.needsCoordinator(&reply)) && (slot < shard.Slots || !t.steps[t.next].overtaken()) {
 			reply = t.retry(reply, func() kv.Reply { return c.executeTransaction(tx) })
 		} else {
 			c.countExec(g, slot, tx.queue, &reply)

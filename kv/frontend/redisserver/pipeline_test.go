@@ -163,3 +163,20 @@ func TestPipelinedScriptsWhileTheClusterIsDivided(t *testing.T) {
 		p.want(fmt.Sprint(calls + 1))
 	}
 }
+
+// At the moment when the cluster is divided, the group refuses transactions on several slots. They run again, but not
+// after a later command of their pipeline.
+func TestPipelinedTransactionsWhileTheClusterIsDivided(t *testing.T) {
+	cluster, g := new(startingCluster), newFakeGroup(1)
+	cluster.level.Store(8)
+	p := serveStandalone(t, cluster, g).dial(t)
+	g.refuseWith(kv.ErrCrossSlot, 1)
+	if got := p.pipeline("MULTI", "MSET|a|0|b|0", "EXEC", "PING"); got[2] != "[OK]" {
+		t.Errorf("after CROSSSLOT: %q", got)
+	}
+	g.refuse(1)
+	got := p.pipeline("MULTI", "SET|a|1", "SET|b|1", "EXEC", "SET|b|2")
+	if b := p.pipeline("GET|b")[0]; b != "2" {
+		t.Errorf("b is %s after %q", b, got)
+	}
+}
