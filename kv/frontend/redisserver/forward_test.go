@@ -347,3 +347,23 @@ func TestReplicaServesXReadBlock(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// A workspace would panic at these commands.
+func TestMalformedProxiedTransactionsAreRefused(t *testing.T) {
+	w, node := serveRouted(t, new(hookedGroup), true)
+	for _, c := range []struct{ fields, commands string }{
+		{`"DB":0`, "RAFTKV.ONCE k me 1 INCR k,EVAL return 1 k"},
+		{`"DB":0`, "RAFTKV.ONCE k me 1 INCR k"},
+		{`"DB":0`, "RANDOMKEY"},
+		{`"Pipelined":true`, "FLUSHALL"},
+		{`"Pipelined":true`, "EVAL return 1 k"},
+	} {
+		request := []byte(`{"User":"default","Exec":true,` + c.fields + "}\n")
+		for line := range strings.SplitSeq(c.commands, ",") {
+			request = resp.AppendCommand(request, strings.Fields(line)...)
+		}
+		if answer, err := w.ServeProxied(t.Context(), node, nil, request); err == nil {
+			t.Errorf("%v: %q", c, answer)
+		}
+	}
+}

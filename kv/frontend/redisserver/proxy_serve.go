@@ -70,6 +70,9 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 		return nil, fmt.Errorf("a proxied request: %w", err)
 	}
 	queue, err := e.parseCommands(rest)
+	if err == nil && e.Exec {
+		err = e.checkTransaction(queue, isForCoordinator(fence))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("a proxied request: %w", err)
 	}
@@ -120,6 +123,27 @@ func (e *proxiedRequest) parseCommands(commands []byte) (queue []*queued, bad er
 		queue = append(queue, q)
 	})
 	return queue, errors.Join(err, bad)
+}
+
+// checkTransaction refuses the commands that no node sends in a transaction, and that a workspace cannot execute.
+func (e *proxiedRequest) checkTransaction(queue []*queued, coordinator bool) error {
+	for _, q := range queue {
+		valid := transactional(q.Spec) || txn.IsKeyspaceCommand(q.Spec)
+		switch {
+		case e.Pipelined:
+			valid = valid && q.Spec.IsData(q.Args)
+		case q.Spec.Name == command.Once:
+			valid = coordinator && len(queue) == 1
+		}
+		if !valid {
+			return fmt.Errorf("'%s' cannot be in this transaction", q.Spec.Name)
+		}
+	}
+	return nil
+}
+
+func isForCoordinator(fence routing.Fence) bool {
+	return fence != nil && fence.Group() == shard.Controller
 }
 
 // actAs logs the connection in as a user that the sender has authenticated. The sender has also authorized the
@@ -200,7 +224,7 @@ func (c *conn) execProxied(t *transaction) kv.Reply {
 		}
 	}
 	execute := c.executeTransaction
-	if f := c.proxy.fence; f != nil && f.Group() == shard.Controller {
+	if isForCoordinator(c.proxy.fence) {
 		execute = c.coordinateProxied
 	}
 	r := execute(t)
