@@ -30,7 +30,8 @@ import (
 // The first pause, which doubles with each attempt. The coordinator bounds it.
 const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 
-var errVersionChanged = errors.New("transactions or slot moves have changed it during each attempt; only an admin's backup pauses transactions")
+var errVersionChanged = errors.New("transactions or slot moves have changed it during each attempt; " +
+	"only an admin's backup pauses transactions")
 
 // needsCut reports whether transactions may span the parts of a backup.
 func needsCut(is *wire.Status) bool {
