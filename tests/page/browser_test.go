@@ -150,13 +150,23 @@ func tell[T any](p *tab, expression string) T {
 	return out
 }
 
-// wait waits until an expression is true.
+// virtualTime is an expression for the playground's clock, in milliseconds. On other pages it is 0.
+const virtualTime = `Number(document.querySelector('.transport input')?.value ?? 0)`
+
+// wait waits until an expression is true. In the playground the timeout counts in virtual time, while that advances.
 func (p *tab) wait(expression string) {
 	p.t.Helper()
+	var clock []float64 // virtualTime at each timeout
 	for {
 		_, err := chromedp.Run(p.ctx, chromedp.Poll[bool]("!!("+expression+")", chromedp.WithPollingTimeout(cluster.Patience)))
 		if err == nil {
 			return
+		}
+		if errors.Is(err, chromedp.ErrPollingTimeout) {
+			clock = append(clock, tell[float64](p, virtualTime))
+			if last := len(clock) - 1; clock[last] > 0 && clock[last]-clock[0] < 30_000 && (last == 0 || clock[last] > clock[last-1]) {
+				continue
+			}
 		}
 		// Who navigates is asked once more, on the next page.
 		if left := strings.Contains(err.Error(), "navigated") || strings.Contains(err.Error(), "Cannot find context"); !left {

@@ -49,8 +49,9 @@ func (p *tab) share() (text, link string) {
 	p.t.Helper()
 	p.click("[data-control=share]")
 	p.wait(`document.querySelector('.share[open] pre')`)
-	text, link = tell[string](p, `document.querySelector('.share pre').textContent`), tell[string](p, `document.querySelector('.share input').value`)
-	p.picture("share")
+	text = tell[string](p, `document.querySelector('.share pre').textContent`)
+	link = tell[string](p, `document.querySelector('.share input').value`)
+	p.pictureWithPhone("share")
 	p.click(".share .close")
 	return text, link
 }
@@ -72,7 +73,7 @@ func TestPlayground(t *testing.T) {
 	p.wait(`document.querySelector('[data-control=play]').textContent === 'Play'`)
 	p.click("[data-control=step]")
 	p.wait(`/^n\d → n\d: .*(AppendEntries|heartbeats|Vote)/.test(document.querySelector('.message')?.textContent)`)
-	p.picture("step")
+	p.pictureWithPhone("step")
 
 	// After a rewind to before the cut, another button replaces it.
 	before, _ := p.share()
@@ -80,7 +81,7 @@ func TestPlayground(t *testing.T) {
 	if at == nil {
 		t.Fatalf("the run lacks the cut:\n%s", before)
 	}
-	tell[bool](p, fmt.Sprintf(`(s => (s.value = %s * 1000 - 2, s.dispatchEvent(new Event('change'))))(document.querySelector('.transport input'))`, at[1]))
+	p.choose(".transport input", at[1]+" * 1000 - 2")
 	p.wait(`document.querySelector('.transport progress')`)
 	p.wait(`document.querySelector('.transport input')`)
 	p.click("[data-button=kill]")
@@ -98,7 +99,8 @@ func TestPlayground(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out := cluster.Must(t, "run", "--sim", "--out", t.TempDir(), file); !strings.Contains(out, history) || strings.Contains(out, "may differ") {
+	out := cluster.Must(t, "run", "--sim", "--out", t.TempDir(), file)
+	if !strings.Contains(out, history) || strings.Contains(out, "may differ") {
 		t.Errorf("the browser had %s, but the command says: %s", history, out)
 	}
 
@@ -110,4 +112,22 @@ func TestPlayground(t *testing.T) {
 		tell[string](again, fmt.Sprintf("location.hash = %q", link(text)))
 		again.sees(want)
 	}
+}
+
+// Five nodes start from a link. The log has their speed, which only an idle machine can show.
+func TestPlaygroundWithFiveNodes(t *testing.T) {
+	p := open(t, browser(t), playground(t)+link("playground --build 00 --nodes 5 --seed 1\n"), "1280x720", "light")
+	p.sees("leads group")
+	t.Logf("a leader is shown after %.0f ms", tell[float64](p, "performance.now()"))
+	p.sees("n5")
+	if tell[string](p, `document.querySelector('[data-control=play]').textContent`) == "Play" {
+		p.click("[data-control=play]")
+	}
+	p.click(".transport .choice button:last-child")
+	p.wait(virtualTime + " > 3000")
+	start := tell[[]float64](p, "["+virtualTime+", performance.now()]")
+	p.wait(virtualTime + " > 9000")
+	end := tell[[]float64](p, "["+virtualTime+", performance.now()]")
+	t.Logf("it runs at %.1f times real time", (end[0]-start[0])/(end[1]-start[1]))
+	p.pictureWithPhone("five")
 }

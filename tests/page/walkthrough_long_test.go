@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strconv"
 	"testing"
 
 	"raftkv/tests/cluster"
@@ -50,6 +51,23 @@ func (p *tab) press(id string) {
 	p.click(fmt.Sprintf("[data-button=%s]:not([aria-disabled=true], :disabled)", id))
 }
 
+// choose sets an input to the value of an expression.
+func (p *tab) choose(selector, value string) {
+	p.t.Helper()
+	tell[bool](p, fmt.Sprintf(`(s => (s.value = %s, s.dispatchEvent(new Event('change'))))(document.querySelector(%q))`, value, selector))
+}
+
+// pictureWithPhone is picture, also on a phone's width, which the page must not exceed.
+func (p *tab) pictureWithPhone(name string) {
+	p.t.Helper()
+	p.picture(name)
+	p.show("390x1700", "light")
+	p.wait(`innerWidth === 390 && document.documentElement.scrollWidth <= innerWidth`)
+	p.picture(name + "-phone")
+	p.show("1280x720", "light")
+	p.wait(`innerWidth === 1280`)
+}
+
 func (p *tab) walkThrough(raceResult string) {
 	p.sees("every one of them was right")
 	p.press("kill")
@@ -61,12 +79,12 @@ func (p *tab) walkThrough(raceResult string) {
 	p.click("#tab-snapshots")
 	p.press("race")
 	p.wait(raceResult + ".test(document.body.innerText)")
-	p.picture("race")
+	p.pictureWithPhone("race")
 
 	p.click("#tab-load")
 	p.press("hot")
 	p.sees("The hot spot was cured")
-	p.picture("hot-spot")
+	p.pictureWithPhone("hot-spot")
 	p.sees("every one of them was right")
 
 	p.playScenario("figure-8", "c's last entry has the higher term")
@@ -80,7 +98,7 @@ func (p *tab) playScenario(name, caption string) {
 	p.t.Helper()
 	p.click("#tab-scenarios")
 	p.wait(`document.querySelector('.scenarios select')`)
-	tell[bool](p, fmt.Sprintf(`(s => (s.value = %q, s.dispatchEvent(new Event('change'))))(document.querySelector('.scenarios select'))`, name))
+	p.choose(".scenarios select", strconv.Quote(name))
 	p.click(".scenarios button")
 	const ready, verdict = `document.querySelector('[data-button=step]:enabled')`, `document.querySelector('.scenario')?.dataset.verdict`
 	const current = `document.querySelector('.scenario .current')`
@@ -94,6 +112,7 @@ func (p *tab) playScenario(name, caption string) {
 		p.picture(name + "-" + tell[string](p, current+"?.textContent.slice(0, 12) ?? 'end'"))
 		captioned = captioned || tell[bool](p, fmt.Sprintf(`document.querySelector('.caption').textContent.includes(%q)`, caption))
 	}
+	p.pictureWithPhone(name)
 	if got := tell[string](p, verdict); got != "correct" || !captioned {
 		p.t.Errorf("%s is %s, and has shown its caption: %v; %s", name, got, captioned, tell[string](p, "document.body.innerText"))
 	}

@@ -59,7 +59,7 @@ func healthyHeadline(s *Scene) Headline {
 		say.Detail = capitalize(FaultToleranceText(s.FaultTolerance)) + ". "
 	}
 	if s.Rates.Reads+s.Rates.Writes > 0 {
-		say.Detail += fmt.Sprintf("%s writes and %s reads a second.", humanize.Comma(s.Rates.Writes), humanize.Comma(s.Rates.Reads))
+		say.Detail += fmt.Sprintf("%s and %s a second.", requests(s.Rates.Writes, "write"), requests(s.Rates.Reads, "read"))
 	} else {
 		say.Detail += "No requests right now."
 	}
@@ -69,6 +69,14 @@ func healthyHeadline(s *Scene) Headline {
 		say.Detail += fmt.Sprintf(" %s ago %s.", span(s.AtMS-m.AtMS), strings.Replace(m.Text, " from ", " moved from ", 1))
 	}
 	return say
+}
+
+// requests is humanize.Count with thousands separators.
+func requests(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return humanize.Comma(n) + " " + noun + "s"
 }
 
 // jobsOf counts the jobs of the test clients' queue, as a sentence that follows another one.

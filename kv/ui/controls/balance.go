@@ -26,8 +26,9 @@ const (
 	// acts on. They are many, so that slow answers hardly lower the rate.
 	loadClients  = 128
 	loadInterval = 40 * time.Millisecond
-	// simulatedClients send 800 commands a second, which is still enough for the balancer.
-	simulatedClients = 32
+	// simulatedClients send 1,400 commands a second. The balancer ignores a node below 500, so a third of the load must be
+	// near that for three nodes to level out.
+	simulatedClients = 56
 	// loadTime is the longest duration of an experiment's load, and levelShown how long it goes on once it is level.
 	loadTime   = 40 * time.Second
 	levelShown = 10 * time.Second

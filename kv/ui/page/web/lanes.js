@@ -60,15 +60,15 @@ function laidOut(g, p, size) {
   const taken = [];
   for (const f of out.toReversed()) {
     const wide = g.measureText(f.b.text).width + 2 * pad;
-    const others = out.filter(o => o !== f && o.row === f.row).map(o => [o.from, o.to]).concat(taken.filter(t => t.row === f.row).map(t => [t.from, t.to]));
-    const free = from => from >= p.left && from + wide <= p.right + 1 && !others.some(([a, b]) => a < from + wide && from < b && !(a < f.from && b > f.from));
-    const from = [f.from, f.from - wide].find(free);
-    if (from === undefined) { // as much of it as its own bar holds
-      if (f.to - f.from > 4 * p.rem && !others.some(([a, b]) => a < f.to && f.from < b)) [f.text, f.most] = [f.from + pad, f.to - f.from - pad];
-      continue;
-    }
-    f.text = from + pad;
-    taken.push({ row: f.row, from, to: from + wide });
+    const bars = out.filter(o => o !== f && o.row === f.row && !(o.from < f.from && o.to > f.from));
+    const others = bars.concat(taken.filter(t => t.row === f.row));
+    const free = ([from, to]) => from >= p.left && to <= p.right + 1 && !others.some(o => o.from < to && from < o.to);
+    const places = [[f.from, f.from + wide], [f.from - wide, f.from]];
+    if (f.to - f.from > 4 * p.rem) places.push([f.from, f.to]); // as much of the name as its own bar holds
+    const [from, to] = places.find(free) ?? [];
+    if (from === undefined) continue;
+    [f.text, f.most] = [from + pad, to - from - pad];
+    taken.push({ row: f.row, from, to });
   }
   return { all: out, rows: Math.max(1, ends.length) };
 }
