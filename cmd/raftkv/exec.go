@@ -100,7 +100,7 @@ cannot be executed, and 127 if it was not found.`,
 	o.settings.add(f)
 	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true }) // the help of up explains them
 	f.IntVar(&o.spec.Nodes, "nodes", 3, "how many nodes")
-	f.IntVar(&o.spec.Groups, "groups", 1, "number of groups that share the slots; with 1, commands take any keys together")
+	f.IntVar(&o.spec.Groups, "groups", 1, "number of groups that share the slots; with 1, every port takes any keys together")
 	f.IntVar(&o.spec.Copies, "copies", 0, "how many nodes have a copy of each group; 0: as for 'raftkv up'")
 	f.StringArrayVar(&o.lists, "faults", nil, "inject random faults: all, or classes and lines as for 'raftkv check --faults'")
 	f.Uint64Var(&o.schedule.Seed, "seed", 0, "seed for the faults; 0: a new one each time")

@@ -339,6 +339,9 @@ func (o *runOptions) report(s *scenario.Scenario, r *finishedRun, suffix string)
 
 // folder returns where the files of a run go. Scenarios of the same name get different ones.
 func (o *runOptions) folder(s *scenario.Scenario, suffix string) string {
+	if o.simulated { // it must not replace the logs of a real failure
+		suffix = "-sim" + suffix
+	}
 	name := fmt.Sprintf("%s-seed-%d%s", strings.TrimSuffix(filepath.Base(s.Name), scenario.Extension), s.Seed, suffix)
 	dir := filepath.Join(o.out, strings.TrimLeft(name, "-."))
 	for n, base := 2, dir; o.folders[dir]; n++ {

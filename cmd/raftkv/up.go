@@ -24,6 +24,7 @@ import (
 	"raftkv/kv/security/password"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // upOptions are the flags of up.
@@ -113,7 +114,7 @@ same folder, it uses the same data and settings, except for the flags that you g
 	f := cmd.Flags()
 	o.localCluster.add(f)
 	f.IntVar(&o.spec.Nodes, "nodes", 3, "how many nodes")
-	f.IntVar(&o.spec.Groups, "groups", 0, "number of groups that share the slots; 0: one for each node; 1: undivided, so that commands take any keys together")
+	f.IntVar(&o.spec.Groups, "groups", 0, "number of groups that share the slots; 0: one for each node; 1: undivided, so that every port takes any keys together")
 	f.IntVar(&o.spec.Copies, "copies", 0, "how many nodes have a copy of each group: 1, 3, 5 or 7; 0: 3, or 5 with five or six nodes, or 7 with more")
 	o.portsFlag.add(f)
 	f.IntVar(&o.spec.RedisPort, "redis-port", 7001, "Redis port of the first node; the others count up")
@@ -357,6 +358,9 @@ func (o *upOptions) greet(ctx context.Context, out io.Writer, c *localcluster.Cl
 	fmt.Fprintf(out, "      %s    # who leads now?\n", o.command("node", "kill", "n1"))
 	if first.Standalone != "" {
 		fmt.Fprintf(out, "Any Redis program:  redis://%s\n", first.Standalone)
+		if groups > 1 && o.upgrading(ctx) {
+			fmt.Fprintf(out, "      with keys of several groups only after `%s`\n", o.command("upgrade", "--finish"))
+		}
 	}
 	if o.detach {
 		fmt.Fprintf(out, "Stop it with:  %s\n", o.command("down"))
@@ -386,6 +390,14 @@ func (o *upOptions) groups(ctx context.Context) (n int, err error) {
 	to := &operate.Target{Addrs: o.addrs, Web: o.web(), Password: o.password, Command: o.command}
 	_, err = to.Fetch(ctx, "/v1/map", &m)
 	return len(m.DataGroups()), err
+}
+
+// upgrading reports whether the cluster is known to be below the feature level of transactions across groups.
+func (o *upOptions) upgrading(ctx context.Context) bool {
+	var status wire.Status
+	to := &operate.Target{Addrs: o.addrs, Web: o.web(), Password: o.password, Command: o.command}
+	_, err := to.Fetch(ctx, "/v1/status", &status)
+	return err == nil && status.FeatureLevel < agreed.TransactionsLevel
 }
 
 // watch tells what happens to the nodes and what the cluster decides, until ctx ends.

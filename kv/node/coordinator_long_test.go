@@ -150,7 +150,7 @@ func TestDrainingAcrossGroupsAtFullMemory(t *testing.T) {
 		s := newSharded(t, 3)
 		c := s.dial(s.list[0])
 		c.want("RPUSH a 1 2 3 4", ":4")
-		c.want("MSET {b}x 1 {c}x 1", "+OK")
+		c.want("MSET {b}x 1 {c}x 1 {a}name 1", "+OK")
 		c.want("SETRANGE filler 1099999 x", ":1100000")
 		for _, n := range s.list {
 			s.dial(n).want("STRLEN filler", ":1100000")
@@ -163,6 +163,46 @@ func TestDrainingAcrossGroupsAtFullMemory(t *testing.T) {
 		want := []string{":2", "$1 1", "$1 2", "$1 4", "+OK", "+QUEUED", "+QUEUED", "*2 $1 3 :0", "-" + string(kv.ErrOutOfMemory)}
 		if !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+		c.want("RENAME {a}name {b}name", "+OK")
+	})
+}
+
+// A transaction whose groups have voted commits although all disks are full by then. The next one is refused as a whole.
+func TestTransactionAtFullDisks(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		s.onPhase.Store(new(func(_ string, p txn.Phase) {
+			if p != txn.BeforeDecision {
+				return
+			}
+			s.onPhase.Store(nil)
+			for _, n := range s.list {
+				if _, err := n.faults.Fault(t.Context(), "full "+n.ID(), false); err != nil {
+					t.Error(err)
+				}
+			}
+			time.Sleep(2 * time.Second) // the nodes measure their disks
+		}))
+		c := s.dial(s.list[0])
+		c.want("MSET a 1 b 1 c 1", "+OK")
+		if got := c.do("MSET a 2 b 2 c 2"); !strings.Contains(got, "disk is nearly full") {
+			t.Errorf("a transaction at full disks: %s", got)
+		}
+		c.want("MGET a b c", "*3 $1 1 $1 1 $1 1")
+		c.want("DEL a b c", ":3")
+	})
+}
+
+// The patterns of SORT may name keys of any group, so a later command must not pass its transaction.
+func TestPipelinedTransactionWithPatterns(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		for _, n := range s.list {
+			got := s.dial(n).pipeline("MULTI", "RPUSH l 1", "SORT l BY w_*", "EXEC", "DEL l", "EXISTS l")
+			if want := []string{"*2 :1 *1 $1 1", ":1", ":0"}; !slices.Equal(got[3:], want) {
+				t.Errorf("%s: got %q, want %q", n.ID(), got, want)
+			}
 		}
 	})
 }

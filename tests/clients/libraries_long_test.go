@@ -66,7 +66,7 @@ func (w *worker) since(t time.Time) error {
 	return nil
 }
 
-// The libraries that people use work while leaders die: each recovers by itself, and what it was
+// The libraries that people use work while leaders die and slots move: each recovers by itself, and what it was
 // told is written stays written.
 func TestLibrariesOverFailover(t *testing.T) {
 	dir := t.TempDir()
@@ -118,7 +118,7 @@ func workOverFailover(t *testing.T, opts cluster.Options, libraries map[string]s
 		})
 	}
 	rounds("at first")
-	for _, id := range c.IDs() {
+	for round, id := range c.IDs() {
 		c.Eventually(id+" to lead a group", func() error {
 			s, err := c.Status()
 			if err == nil && !slices.ContainsFunc(s.Groups, func(g wire.GroupStatus) bool { return g.Leader == id }) {
@@ -126,6 +126,7 @@ func workOverFailover(t *testing.T, opts cluster.Options, libraries map[string]s
 			}
 			return err
 		})
+		c.BeginMove(round)
 		if err := c.Kill(id); err != nil {
 			t.Fatal(err)
 		}

@@ -76,9 +76,9 @@ func (w *sentinelWriter) runGoRedis(ctx context.Context, sentinels []string) {
 }
 
 // Libraries that know only Sentinel addresses keep writing, and lose nothing, while each node in turn is the master and
-// is killed, and when the master is cut off from the other nodes but not from them.
+// is killed, and when the master is cut off from the other nodes but not from them. Slots move meanwhile.
 func TestSentinelFailover(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Standalone: true, Flags: []string{"--enable-faults"}})
+	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: []string{"--enable-faults"}})
 	var addrs []string
 	for _, id := range c.IDs() {
 		addrs = append(addrs, c.At(id).Standalone)
@@ -96,11 +96,16 @@ func TestSentinelFailover(t *testing.T) {
 			})
 		}
 	}
+	master := func() string { // in a divided cluster, the leader of group 0
+		status, _ := c.Status()
+		return status.Leader(0)
+	}
 	progress("at first")
-	for _, id := range c.IDs() {
+	for round, id := range c.IDs() {
+		c.BeginMove(round)
 		c.Eventually("all nodes to name "+id, func() error {
-			if c.Leader() != id {
-				if out, err := cluster.Run(t, "leader", "move", "--group", "1", "--to", id, "--addr", c.At(id).HTTP); err != nil {
+			if master() != id {
+				if out, err := cluster.Run(t, "leader", "move", "--group", "0", "--to", id, "--addr", c.At(id).HTTP); err != nil {
 					return fmt.Errorf("%w: %s", err, out)
 				}
 			}
@@ -117,7 +122,12 @@ func TestSentinelFailover(t *testing.T) {
 		cluster.Must(t, "fault", "isolate", id, "--addr", c.At(id).HTTP)
 		progress("while " + id + " is cut off")
 		cluster.Must(t, "fault", "heal", "--addr", c.At(id).HTTP)
-		c.Eventually("all nodes to agree", func() error { return allName(addrs, c.At(c.Leader()).Standalone) })
+		c.Eventually("all nodes to agree", func() error {
+			if id := master(); id != "" {
+				return allName(addrs, c.At(id).Standalone)
+			}
+			return errors.New("group 0 has no leader")
+		})
 	}
 	for _, w := range writers {
 		acked := w.members()

@@ -110,6 +110,8 @@ func TestFaultsThroughNodes(t *testing.T) {
 	c.Heal()
 	want(0, "PING", "PONG")
 
+	want(0, "RAFTKV.FAULT cut leader n9", `no node "n9"`) // so it has found the leader
+
 	begun := time.Now()
 	want(2, "RAFTKV.FAULT pause n3 for 500ms", "")
 	want(2, "PING", "PONG")

@@ -20,10 +20,11 @@ import (
 )
 
 var (
-	which = flag.String("libraries", "bullmq,sidekiq", "which libraries work, or all")
-	lasts = flag.Duration("for", time.Minute, "how long leaders die")
-	every = flag.Duration("every", 50*time.Millisecond, "the pause of a producer between two jobs")
-	grace = flag.Duration("grace", 0, "how long libraries have in the end to find jobs again, before the rest counts as missing")
+	which   = flag.String("libraries", "bullmq,sidekiq", "which libraries work, or all")
+	divided = flag.Bool("divided", true, "use three groups whose slots move, instead of one group")
+	lasts   = flag.Duration("for", time.Minute, "how long leaders die")
+	every   = flag.Duration("every", 50*time.Millisecond, "the pause of a producer between two jobs")
+	grace   = flag.Duration("grace", 0, "how long libraries have in the end to find jobs again, before the rest counts as missing")
 )
 
 // reign is the time between two deaths.
@@ -34,7 +35,11 @@ func TestMain(m *testing.M) { cluster.Main(m) }
 // Libraries work unchanged while a leader dies every five seconds. Those that keep a job in the store until it is
 // done lose none, and the others no more than they held when leaders died.
 func TestWorkersWhileLeadersDie(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Standalone: true})
+	opts := cluster.Options{Standalone: true}
+	if *divided {
+		opts.Groups = 3
+	}
+	c := cluster.Start(t, opts)
 	var nodes []string
 	for _, id := range c.IDs() {
 		nodes = append(nodes, c.At(id).Standalone)
@@ -54,7 +59,8 @@ func TestWorkersWhileLeadersDie(t *testing.T) {
 	c.Eventually("all jobs", func() error { return finished(apps, last, deaths) })
 }
 
-// start starts the applications, each with a database of its own, behind one port.
+// start starts the applications behind one port. In a divided cluster all use database 0, because each other one lies in
+// a single group.
 func start(t *testing.T, port string) (apps []*application) {
 	dir, logs := t.TempDir(), t.ArtifactDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {
@@ -63,6 +69,9 @@ func start(t *testing.T, port string) (apps []*application) {
 	for db, l := range libraries {
 		if *which != "all" && !slices.Contains(strings.Split(*which, ","), l.name) {
 			continue
+		}
+		if *divided {
+			db = 0
 		}
 		prepare := exec.CommandContext(t.Context(), l.prepare[0], l.prepare[1:]...)
 		prepare.Dir = dir
@@ -94,6 +103,10 @@ func killLeaders(t *testing.T, c *cluster.Cluster, b *balancer) (deaths int) {
 	for end := time.Now().Add(*lasts); time.Until(end) > reign/2; deaths++ {
 		<-pace.C
 		leader := c.Leader()
+		if *divided { // each node leads a group, and one of them coordinates
+			leader = c.IDs()[deaths%len(c.IDs())]
+			c.BeginMove(deaths)
+		}
 		if err := c.Kill(leader); err != nil {
 			t.Fatal(err)
 		}

@@ -43,6 +43,17 @@ var searches = map[string]string{
 	"unconfirmed-pop":    "--workloads=disconnect --faults=late-requests",
 	"vote-twice":         "--workloads=counter --faults=late-votes,election",
 	"watch-by-record":    "--workloads=counter --faults=racing-transactions",
+
+	"blind-prepare":        "--workloads=counter --faults=late-prepare",
+	"expire-locked-key":    "--workloads=counter --faults=expiry-in-transaction",
+	"late-step":            "--workloads=counter --faults=late-prepare",
+	"missing-is-unchanged": "--workloads=counter --faults=half-resolved",
+	"move-locked-slot":     "--workloads=counter --faults=stalled-transaction",
+	"old-coordinator":      "--workloads=counter --faults=stalled-transaction",
+	"one-look":             "--workloads=counter --faults=half-resolved",
+	"read-past-lock":       "--workloads=counter --faults=half-resolved",
+	"uncertain-is-abort":   "--workloads=counter --faults=uncertain-decision",
+	"write-past-lock":      "--workloads=counter --faults=stalled-transaction",
 }
 
 type printedRun struct {

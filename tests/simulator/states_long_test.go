@@ -29,6 +29,9 @@ var paths = map[probe.State]string{
 	probe.SessionRepeated:       "--workloads=session --faults=resets,disk",
 	probe.KeysEvicted:           "--workloads=register --faults=eviction",
 	probe.ReplicaMoved:          "--workloads=counter --faults=add-node,wipe",
+	probe.WriteDeferred:         "--workloads=counter --faults=stalled-transaction",
+	probe.DecisionUncertain:     "--workloads=counter --faults=uncertain-decision",
+	probe.TransactionRecovered:  "--workloads=counter --faults=uncertain-decision",
 }
 
 // All of these runs must also be correct.

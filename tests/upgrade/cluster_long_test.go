@@ -32,6 +32,10 @@ var slot = shard.Slot([]byte("a"))
 const groups = 2
 
 func begin(t *testing.T, program string, nodes, groups int) *upgraded {
+	return beginWith(t, program, nodes, groups, false)
+}
+
+func beginWith(t *testing.T, program string, nodes, groups int, standalone bool) *upgraded {
 	u := &upgraded{t: t, dir: t.TempDir()}
 	open := func(program string) *localcluster.Cluster {
 		c, err := localcluster.Open(u.dir, program)
@@ -41,13 +45,18 @@ func begin(t *testing.T, program string, nodes, groups int) *upgraded {
 		return c
 	}
 	u.before, u.now = open(program), open(cluster.Binary(t))
-	base := cluster.FreePorts(t, 3*nodes)
+	base := cluster.FreePorts(t, 4*nodes)
 	spec := localcluster.Spec{
 		Nodes: nodes, Groups: groups, RedisPort: base, HTTPPort: base + nodes, PeerPort: base + 2*nodes,
 		Flags: []string{"--min-free=1mb", "--replay-budget=-1s"},
 	}
 	if err := u.before.Create(spec); err != nil {
 		t.Fatal(err)
+	}
+	if standalone {
+		if err := u.before.Standalone(base + 3*nodes); err != nil {
+			t.Fatal(err)
+		}
 	}
 	var err error
 	if u.nodes, err = u.before.Nodes(); err != nil {

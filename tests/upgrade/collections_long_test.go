@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/tests/cluster"
 )
 
 // rollWithCollections upgrades a cluster node by node, takes one node back and forth, and finishes
@@ -30,8 +31,11 @@ func rollWithCollections(t *testing.T, u *upgraded) {
 		u.move(owner)
 		counting.goOn()
 		c.verify()
+		u.writeAllGroups("CROSSSLOT")
 	}
+	u.writeAllGroups("raftkv upgrade --finish")
 	u.do("upgrade", "--finish")
+	u.writeAllGroups("OK")
 	c.repeatLast()
 	c.grow(400)
 	counting.goOn()
@@ -40,6 +44,22 @@ func rollWithCollections(t *testing.T, u *upgraded) {
 	for _, n := range u.nodes {
 		u.do("leader", "move", "--group", fmt.Sprint(owner), "--to", n.ID)
 		c.verify()
+	}
+}
+
+// writeAllGroups waits until each standalone port answers an MSET across groups with a text. No other reply may be OK.
+func (u *upgraded) writeAllGroups(want string) {
+	for _, n := range u.nodes {
+		cluster.Eventually(u.t, n.ID+" answers "+want, func() error {
+			reply, err := cluster.DoAt(n.Standalone, "MSET", "b", "1", "c", "1", "d", "1")
+			switch got := string(reply.Str); {
+			case strings.Contains(got, want):
+				return nil
+			case got == "OK":
+				u.t.Fatalf("%s writes to several groups during the upgrade", n.ID)
+			}
+			return fmt.Errorf("%s, %v", reply.Str, err)
+		})
 	}
 }
 

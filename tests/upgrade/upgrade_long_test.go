@@ -55,7 +55,7 @@ func TestUpgrades(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			program := build(t, release)
 			if release != firstRelease && release != "0e222fc" {
-				t.Run("collections", func(t *testing.T) { rollWithCollections(t, begin(t, program, 3, groups)) })
+				t.Run("collections", func(t *testing.T) { rollWithCollections(t, beginWith(t, program, 3, groups, true)) })
 				return
 			}
 			t.Run("restart", func(t *testing.T) { restartBehindMoves(t, begin(t, program, 1, groups)) })

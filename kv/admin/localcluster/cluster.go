@@ -123,7 +123,7 @@ func (c *Cluster) Create(spec Spec) error {
 		if f.begun() {
 			return fmt.Errorf("%s has a cluster already", c.dir)
 		}
-		*f = file{Format: fileFormat, Groups: spec.Groups, Copies: spec.copies()}
+		*f = file{Format: fileFormat, Groups: spec.Groups, Copies: spec.InitialCopies()}
 		for i := 0; ; i++ {
 			id := fmt.Sprintf("n%d", i+1)
 			n := Node{
@@ -141,8 +141,8 @@ func (c *Cluster) Create(spec Spec) error {
 	})
 }
 
-// copies returns how many replicas each group is to have.
-func (s *Spec) copies() int {
+// InitialCopies returns how many replicas each group is to have.
+func (s *Spec) InitialCopies() int {
 	return cmp.Or(s.Copies, max(shard.DefaultCopies, shard.CopiesOn(agreed.MaxCopies, s.Nodes)))
 }
 
@@ -154,7 +154,7 @@ func (s *Spec) Check() error {
 	if s.Groups < 0 || s.Groups > 1024 {
 		return fmt.Errorf("%d groups: take up to 1024, or 0 for as many as nodes", s.Groups)
 	}
-	if err := controller.CheckCopies(s.copies()); err != nil {
+	if err := controller.CheckCopies(s.InitialCopies()); err != nil {
 		return err
 	}
 	used := make(map[int]string)

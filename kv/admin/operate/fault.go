@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -78,25 +76,11 @@ func WriteFaults(out io.Writer, list []wire.FaultStatus, now time.Time) error {
 	return t.Flush()
 }
 
-// ResolveLeader replaces the word "leader" in a fault, and an optional group number after it, with that group's
-// leader. The default is group 1.
+// ResolveLeader is faultinject.NameLeader with the leaders that a node reports.
 func (c *Target) ResolveLeader(ctx context.Context, words []string) ([]string, error) {
-	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "leader") })
-	if at < 1 {
-		return words, nil
-	}
-	group, end := uint64(1), at+1
-	if end < len(words) {
-		if n, err := strconv.ParseUint(words[end], 10, 32); err == nil {
-			group, end = n, end+1
-		}
-	}
-	var status wire.Status
-	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
-		return nil, err
-	}
-	if leader := status.Leader(uint32(group)); leader != "" {
-		return slices.Concat(words[:at], []string{leader}, words[end:]), nil
-	}
-	return nil, fmt.Errorf("nobody leads group %d now", group)
+	return faultinject.NameLeader(words, func(group uint32) (string, error) {
+		var status wire.Status
+		_, err := c.Fetch(ctx, "/v1/status", &status)
+		return status.Leader(group), err
+	})
 }

@@ -42,7 +42,7 @@ func (inj *Injector) Fault(ctx context.Context, line string, noted bool) (out wi
 	if inj.set == nil {
 		return out, errNoFaults
 	}
-	f, err := faultinject.Parse(line)
+	f, err := inj.parse(line)
 	if err != nil {
 		return out, kv.Refused("%v", err)
 	}
@@ -97,6 +97,18 @@ func (inj *Injector) Fault(ctx context.Context, line string, noted bool) (out wi
 		return out, kv.Refused("nothing was broken: %v", errors.Join(failed...))
 	}
 	return out, nil
+}
+
+// parse reads a line in which "leader" may stand for a node, unless a node has that name.
+func (inj *Injector) parse(line string) (f faultinject.Fault, err error) {
+	words := strings.Fields(line)
+	if inj.Cluster.Map().Node("leader") == nil {
+		words, err = faultinject.NameLeader(words, func(group uint32) (string, error) { return inj.Cluster.LeaderOf(group), nil })
+	}
+	if err != nil {
+		return f, err
+	}
+	return faultinject.ParseWords(words)
 }
 
 // diedOf tells whether a node has taken a fault that ends it in its next write, and come to that

@@ -90,6 +90,14 @@ func (c *conn) needsCoordinator(r *kv.Reply) bool {
 	return err.Code() == kv.ErrCrossSlot.Code() || err == txn.ErrTooManyConflicts && !c.node.Undivided()
 }
 
+// asRetryable replaces the CROSSSLOT of a command that cannot run again, because a later one of its pipeline has run.
+func (c *conn) asRetryable(r kv.Reply) kv.Reply {
+	if c.needsCoordinator(&r) && kv.ReplyError(r.Str).Code() == kv.ErrCrossSlot.Code() {
+		return errGroupUnavailable.Reply()
+	}
+	return r
+}
+
 // dispatchAcross executes a data command whose keys are in several slots of a divided cluster. Other commands of the
 // pipeline must not pass it, so it runs alone. It returns false if it would block.
 func (c *conn) dispatchAcross(cmd command.Parsed) bool {
@@ -215,26 +223,19 @@ func (c *conn) jobOf(t *transaction) txn.Job {
 		}
 		return func(on *txn.Workspace) (kv.Reply, error) { return on.ExecutePipeline(commands) }
 	}
-	worker := onlyMoves(queue)
+	worker := !slices.ContainsFunc(queue, mayAddData)
 	return func(on *txn.Workspace) (kv.Reply, error) {
-		if worker { // a group sees only the push, and would refuse it at full memory
+		if worker { // a group sees only the push of LMOVE or the SET of RENAME, and would refuse it at full memory
 			on.MarkWorker()
 		}
 		return c.executeInWorkspace(on, t.watches, queue)
 	}
 }
 
-// onlyMoves reports whether some of the commands move elements, and no other one may add data.
-func onlyMoves(queue []*queued) (moves bool) {
-	for _, q := range queue {
-		switch cmd := q.Unwrap(); {
-		case cmd.Spec.Moves():
-			moves = true
-		case cmd.Spec.Scripts() || cmd.Spec.Meant(cmd.Args).DenyOOM():
-			return false
-		}
-	}
-	return moves
+// mayAddData reports whether a group would refuse the command at full memory, or needs to see its effects to decide that.
+func mayAddData(q *queued) bool {
+	cmd := q.Unwrap()
+	return !cmd.Spec.Moves() && (cmd.Spec.Scripts() || cmd.Spec.Meant(cmd.Args).DenyOOM())
 }
 
 func (c *conn) isCoordinator() bool {

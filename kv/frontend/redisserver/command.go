@@ -378,7 +378,7 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 		*r = c.executeAlone(s.spec.Parse(s.args(nil)))
 	}
 	if r.Kind == kv.Error { // a read behind a write shares the outcome of its proposal
-		*r = definiteIfReadOnly(s.spec, *r, kv.ErrNoLeader)
+		*r = definiteIfReadOnly(s.spec, c.asRetryable(*r), kv.ErrNoLeader)
 	}
 	noteAnswer(&s.run.answers, r, s.spec.Write())
 	if r.Kind == kv.Error {

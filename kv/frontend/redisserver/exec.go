@@ -264,11 +264,12 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 	}
 	out, start := kv.Reply{Kind: kv.Array}, time.Now()
 	replies, most := limits.NewReplyMemory(), limits.MaxReplyMemory
+	yield := c.turn.worker.Yield
 	if on != nil {
-		most = min(most, int(on.Limits().Reply))
+		most, yield = min(most, int(on.Limits().Reply)), on.Yield
 	}
 	for _, q := range commands {
-		c.turn.worker.Yield()
+		yield()
 		if time.Since(start) > script.MaxTime+time.Duration(on.UsedKeys())*script.TimePerKey {
 			return kv.Reply{}, errLongTransaction
 		}

@@ -121,6 +121,7 @@ func (c *conn) pipelineExec(cmd command.Parsed) {
 	shares := hasKeys && len(t.watches) == 0 && t.mayWrite()
 	for i, q := range t.queue {
 		commands[i], shares = q.Parsed, shares && q.isDataCommand()
+		slot |= q.Slot & shard.Several // the patterns of SORT are not among the keys
 	}
 	var g routing.Group
 	if shares {
@@ -168,6 +169,7 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 		if (routing.Retryable(&reply) || c.needsCoordinator(&reply)) && (slot < shard.Slots || !t.steps[t.next].overtaken()) {
 			reply = t.retry(reply, func() kv.Reply { return c.executeTransaction(tx) })
 		} else {
+			reply = c.asRetryable(reply)
 			c.countExec(g, slot, tx.queue, &reply)
 		}
 		c.replyLocal(exec, c.finishTransaction(tx, reply), time.Since(t.start))

@@ -29,6 +29,9 @@ func (p *Workspace) MarkEssential() { p.marks.essential = true }
 // MarkWorker marks the running job as one that the leader admits at full memory, if all jobs of the batch are marked.
 func (p *Workspace) MarkWorker() { p.marks.worker = true }
 
+// Yield is timing.Yielder.Yield for the work of the whole batch. A job's time in the queue does not count as work.
+func (p *Workspace) Yield() { p.yielder.Yield() }
+
 // Isolate keeps the running job from sharing a log entry. p may be nil.
 func (p *Workspace) Isolate() {
 	if p != nil {

@@ -6,6 +6,7 @@ import (
 
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
@@ -46,6 +47,7 @@ type Workspace struct {
 	marks     marks // of the running job
 	common    marks // of all completed jobs
 	completed int   // jobs
+	yielder   timing.Yielder
 
 	index       uint64     // applied index at the last validation of the read set
 	readAt      int64      // the state's clock at that index

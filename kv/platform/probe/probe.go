@@ -39,7 +39,7 @@ const (
 	UnconfirmedPop Bug = "unconfirmed-pop" // a leader pops for another node's client without asking whether it is connected
 )
 
-// Bugs of transactions across groups. One is listed in Bugs only once a test of the simulator finds it.
+// Bugs of transactions across groups.
 const (
 	BlindPrepare       Bug = "blind-prepare"        // a participant votes yes although keys have changed
 	WritePastLock      Bug = "write-past-lock"      // commands in the log ignore locks
@@ -56,6 +56,8 @@ const (
 // Bugs lists them.
 var Bugs = []Bug{
 	NoApplyGate, NoCommitGate, ForeignTerms, LeftVotes, HollowSnapshots, WatchByRecord, LateForward, UnconfirmedPop,
+	BlindPrepare, WritePastLock, ReadPastLock, MoveLockedSlot, ExpireLockedKey, LateStep, OldCoordinator, UncertainIsAbort, OneLook,
+	MissingIsUnchanged,
 }
 
 // Planted reports whether this node has the bug.
@@ -85,10 +87,11 @@ const (
 	TransactionRecovered  State = "transaction resolved at a participant's request"
 )
 
-// States lists those that a test of the simulator reaches.
+// States lists them.
 var States = []State{
 	SnapshotInstalled, InstalledInMigration, MigrationTakenOver, MigrationCanceled, ForwardAcrossElection, ForwardFenced, PopRefused,
 	EntriesOverwritten, TornWrite, EntryRefused, TransactionConflict, SessionRepeated, KeysEvicted, ReplicaMoved,
+	WriteDeferred, DecisionUncertain, TransactionRecovered,
 }
 
 // Reached counts a state.

@@ -2,6 +2,7 @@ package timing
 
 import (
 	"os"
+	"sync"
 	"syscall"
 	"time"
 	"unsafe"
@@ -26,11 +27,31 @@ type systemTimer struct {
 }
 
 func newSystemTimer(fire func()) (timer, error) {
+	t, err := openSystemTimer()
+	if err != nil {
+		return nil, err
+	}
+	t.done = make(chan struct{})
+	go t.run(fire)
+	return t, nil
+}
+
+// pollerTimer has no reader and is never closed. Its events only end the runtime's wait for the network.
+var pollerTimer = sync.OnceValues(openSystemTimer)
+
+// wakePoller makes an idle process look at its timers after d. By itself it would wait for at least a millisecond.
+func wakePoller(d time.Duration) {
+	if t, err := pollerTimer(); err == nil {
+		t.set(d)
+	}
+}
+
+func openSystemTimer() (*systemTimer, error) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
 		return nil, os.NewSyscallError("timerfd_create", err)
 	}
-	t := &systemTimer{file: os.NewFile(uintptr(fd), "timer"), done: make(chan struct{})}
+	t := &systemTimer{file: os.NewFile(uintptr(fd), "timer")}
 	// That fails where the runtime cannot wait for it: then it would never go off.
 	if err = t.file.SetReadDeadline(time.Time{}); err == nil {
 		t.raw, err = t.file.SyscallConn()
@@ -39,7 +60,6 @@ func newSystemTimer(fire func()) (timer, error) {
 		t.file.Close()
 		return nil, err
 	}
-	go t.run(fire)
 	return t, nil
 }
 

@@ -2,6 +2,11 @@
 
 package timing
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 func newSystemTimer(func()) (timer, error) { return nil, errors.ErrUnsupported }
+
+func wakePoller(time.Duration) {}

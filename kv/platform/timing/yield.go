@@ -22,6 +22,7 @@ func (w *Yielder) Yield() {
 	case w.since.IsZero():
 		w.since = now
 	case now.Sub(w.since) > yieldInterval:
+		wakePoller(2 * yieldSleep)
 		time.Sleep(yieldSleep)
 		w.since = time.Now()
 	}

@@ -8,7 +8,7 @@ import (
 
 const (
 	errNoVersions kv.ReplyError = "ERR versions need feature level 4: when all nodes run the new program, end the upgrade (raftkv upgrade --finish)"
-	errTentative  kv.ReplyError = "ERR what a script writes has its version when the script has ended: ask for it then, or use SET with IFVERSION"
+	errTentative  kv.ReplyError = "ERR keys get their versions when the script or transaction has ended: ask then, or use SET with IFVERSION"
 )
 
 // version executes RAFTKV.VERSION key [WITHVALUE].

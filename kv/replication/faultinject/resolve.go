@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -12,6 +13,26 @@ import (
 type World struct {
 	Nodes  []string // all of them
 	Leader func(group uint32) string
+}
+
+// NameLeader replaces the word "leader" in a line, and an optional group number after it, with that group's leader.
+// The default is group 1. leaderOf returns "" if there is none.
+func NameLeader(words []string, leaderOf func(group uint32) (string, error)) ([]string, error) {
+	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "leader") })
+	if at < 1 || strings.EqualFold(words[at-1], "key") || strings.EqualFold(words[at-1], "client") {
+		return words, nil
+	}
+	group, end := uint64(1), at+1
+	if end < len(words) {
+		if n, err := strconv.ParseUint(words[end], 10, 32); err == nil {
+			group, end = n, end+1
+		}
+	}
+	leader, err := leaderOf(uint32(group))
+	if err == nil && leader == "" {
+		err = fmt.Errorf("nobody leads group %d now", group)
+	}
+	return slices.Concat(words[:at], []string{leader}, words[end:]), err
 }
 
 // ByChance tells whether the seed matters to the fault.

@@ -1,6 +1,10 @@
 package group
 
-import "context"
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+)
 
 // beatLoop makes raft beat when the transport wants it (transport.Group.OnBeat). To
 // verify that it leads, raft sends heartbeats to all followers at once, which is all
@@ -18,6 +22,7 @@ func (g *Group) beatLoop(ctx context.Context) {
 		default:
 		}
 	})
+	g.config.Transport.SetLeads(func(term uint64) bool { return g.raft.State() == raft.Leader && g.raft.CurrentTerm() == term })
 	for {
 		select {
 		case <-wanted:

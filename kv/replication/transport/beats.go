@@ -207,8 +207,11 @@ func (b *beats) due() (due map[*clientConn][]*beat, asked []func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for to := range b.waiting {
-		call := to.call
+		call, leads := to.call, to.group.leads.Load()
 		switch {
+		case leads != nil && !(*leads)(call.args.Term): // more heartbeats would keep the followers from electing a successor
+			b.release(to, beatOutcome{err: raft.ErrNotLeader})
+			continue
 		case call.left.IsZero():
 			call.left = now
 		case call.args.Term == to.term && now.Sub(to.heard) < min(2*to.answered.Value(now), mostLate):

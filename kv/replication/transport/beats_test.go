@@ -505,3 +505,29 @@ func testBeatsPassStuckConnection(t *testing.T) {
 		t.Error("no heartbeat leaves while a connection takes nothing")
 	}
 }
+
+// A leader that has stepped down for lack of answers must fall silent, or its followers would not elect another.
+func TestBeatsEndWithTheLeadership(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := listen(t, "c", nil), listen(t, "c", nil)
+		var received atomic.Int64
+		answerBeats(b.Group(1, "b.1"), func(rpc raft.RPC) {
+			received.Add(1)
+			rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: 7, Success: true}, nil)
+		})
+		tapped, g := newTap(t, b.Addr()), a.Group(1, "a.1")
+		g.SetLeads(func(uint64) bool { return received.Load() < 3 })
+		send := func() error {
+			args := &raft.AppendEntriesRequest{RPCHeader: header, Term: 7}
+			return g.AppendEntries("b.1", raft.ServerAddress(tapped.addr), args, new(raft.AppendEntriesResponse))
+		}
+		if err := send(); err != nil {
+			t.Fatal(err)
+		}
+		tapped.answers <- struct{}{} // holds them back
+		if err := send(); err == nil || received.Load() != 3 {
+			t.Errorf("%d heartbeats arrived, and the call ended with %v", received.Load(), err)
+		}
+		<-tapped.answers
+	})
+}

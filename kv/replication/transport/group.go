@@ -43,6 +43,7 @@ type Group struct {
 	cancel  context.CancelFunc
 	onAck   atomic.Pointer[AckFunc]
 	onBeat  atomic.Pointer[func()]
+	leads   atomic.Pointer[func(term uint64) bool]
 	receive atomic.Pointer[ReceiveFunc]
 	install atomic.Pointer[InstallFunc]
 	short   atomic.Pointer[ShortCut]
@@ -82,6 +83,9 @@ func (g *Group) OnAck(fn AckFunc) { g.onAck.Store(&fn) }
 // OnBeat sets who is told that raft shall send its next heartbeats to all followers,
 // as VerifyLeader makes it. It must not block.
 func (g *Group) OnBeat(fn func()) { g.onBeat.Store(&fn) }
+
+// SetLeads sets the function that reports whether the replica still leads in a term. It must not block.
+func (g *Group) SetLeads(fn func(term uint64) bool) { g.leads.Store(&fn) }
 
 // ReceiveFunc sees, and may change or refuse, an append before raft gets it. previous is when
 // the leader's entry before those was appended, 0 if it does not tell. It must not block.

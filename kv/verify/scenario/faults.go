@@ -51,6 +51,10 @@ func (p *parser) parseFault(words []word) (action, error) {
 		return nil, err
 	}
 	for _, line := range splitAt(words, "+") {
+		atStep := len(line) > 1 && (line[0].is(string(faultinject.CrashAt)) || line[0].is(string(faultinject.StopAt)))
+		if atStep && functions[line[1].text] != nil { // such as commit
+			return nil, unknown("step", line[1].text, faultinject.Steps())
+		}
 		values, samples, err := p.parseValues(line)
 		if err != nil {
 			return nil, err

@@ -259,7 +259,7 @@ func (p *parser) parse(words []word) (action, error) {
 		return nil, unknownCommand(first)
 	}
 	known := slices.Concat(slices.Sorted(maps.Keys(keywords)), faultKinds(), []string{"at", "cluster", "seed", "fails"})
-	return nil, unknown("statement", first, known)
+	return nil, fmt.Errorf("%w (`raftkv fault --help` lists the faults, such as split and isolate)", unknown("statement", first, known))
 }
 
 func unknownCommand(name string) error {

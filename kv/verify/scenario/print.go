@@ -27,7 +27,10 @@ func (r *Result) Title() string {
 		title += " --unsafe " + r.Unsafe
 	}
 	if r.Simulated {
-		title += fmt.Sprint(" --sim --seed ", r.Seed)
+		title += " --sim"
+	}
+	if r.Simulated || r.Seed != 1 {
+		title += fmt.Sprint(" --seed ", r.Seed)
 	}
 	return sanitize.Line(title)
 }

@@ -30,6 +30,9 @@ func TestMistakesNameTheLineAndTheRightWord(t *testing.T) {
 	for text, want := range map[string]string{
 		"# nothing":                          "no statement",
 		"SET x 1\n\nisolat n1":               `f:3: there is no statement "isolat"; did you mean isolate`,
+		"partition n1":                       "raftkv fault --help",
+		"SET x 1 => OK":                      "follows ->",
+		"crash-at commit":                    "no step \"commit\": there are voted",
 		"GTE x":                              "did you mean GET",
 		"at n1: GTE x":                       "did you mean GET",
 		"at n1 GET x":                        "[CLIENT] [at NODE]: COMMAND",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/node"
@@ -52,7 +53,7 @@ func runNode(spec nodeSpec) error {
 		Redis: address(redisPort, spec.Number), HTTP: address(httpPort, spec.Number), Peer: address(peerPort, spec.Number),
 		Standalone: address(standalonePort, spec.Number), History: node.DefaultHistory,
 		Bootstrap: len(spec.Join) == 0 && !spec.Restarts, Join: spec.Join, Groups: spec.Groups, InitialNodes: spec.Nodes,
-		Copies: spec.Copies, Profile: spec.Profile,
+		Copies: (&localcluster.Spec{Nodes: spec.Nodes, Copies: spec.Copies}).InitialCopies(), Profile: spec.Profile,
 	}
 	if probes.bug = probe.Bug(spec.Unsafe); faultcontrol.CheckUnsafe(spec.Unsafe, true) == nil {
 		config.Unsafe = spec.Unsafe

@@ -31,7 +31,7 @@ func (p *prober) Claim(fact probe.Fact, group uint32, number uint64, value strin
 		}
 		p.terms[group] = number
 	}
-	guest.Report(protocol.Claim, fmt.Sprintf("group %d, %s %d\n%s", group, fact, number, value))
+	claim(fmt.Sprintf("group %d, %s %d", group, fact, number), value)
 }
 
 func (p *prober) Stall(point probe.Point) { time.Sleep(p.stalls[point]) }

@@ -18,6 +18,9 @@ var sequences = map[string]func(*activeFault) error{
 	"unsynced-leader": unsyncedLeader, "late-answers": lateAnswers, "late-votes": lateVotes, "slow-step-down": slowStepDown,
 	"failing-disk": failingDisk, "lagging-follower": laggingFollower, "interrupted-move": interruptedMove, "wipe": wipe,
 	"late-requests": lateRequests, "early-read": earlyRead, "racing-transactions": racingTransactions, trial.Eviction: evict,
+	"stalled-transaction": acrossGroups(stalledTransaction), "expiry-in-transaction": acrossGroups(expiryInTransaction),
+	"late-prepare": acrossGroups(latePrepare), "uncertain-decision": acrossGroups(uncertainDecision),
+	"half-resolved": acrossGroups(halfResolved),
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.

@@ -18,11 +18,20 @@ import (
 
 // Some sequences need a command at an exact moment, which the checker's clients would rarely hit. They use keys of their own.
 
-// keys returns keys of the fault's group. There are none if no node knows the map.
-func (a *activeFault) keys(prefix string, count int) (keys []string) {
+// claim states a fact. The run fails if a subject gets two different values.
+func claim(subject, value string) { guest.Report(protocol.Claim, subject+"\n"+value) }
+
+// expect fails the run unless both values print alike.
+func expect(subject string, want, got any) {
+	claim(subject, fmt.Sprint(want))
+	claim(subject, fmt.Sprint(got))
+}
+
+// keys returns keys of a group. There are none if no node knows the map.
+func (a *activeFault) keys(group uint32, prefix string, count int) (keys []string) {
 	m := a.shardMap(a.ctx)
 	for i := 0; m != nil && len(keys) < count && i < shard.Slots; i++ {
-		if key := fmt.Sprint(prefix, ":", i); m.Owner[shard.Slot([]byte(key))] == a.group {
+		if key := fmt.Sprint(prefix, ":", i); m.Owner[shard.Slot([]byte(key))] == group {
 			keys = append(keys, key)
 		}
 	}
@@ -36,13 +45,17 @@ func (a *activeFault) dial(node string) (*nodeclient.Conn, error) {
 // send executes commands at a node's standalone port, one after the other, until one fails or takes long. It returns the
 // last reply if all succeed.
 func (a *activeFault) send(node string, commands ...[]string) (reply kv.Reply, ok bool) {
+	return a.sendWithin(200*ms, node, commands...)
+}
+
+func (a *activeFault) sendWithin(timeout time.Duration, node string, commands ...[]string) (reply kv.Reply, ok bool) {
 	conn, err := a.dial(node)
 	if err != nil {
 		return reply, false
 	}
 	defer conn.Close()
 	for _, words := range commands {
-		if reply, err = conn.Do(200*ms, words); err != nil || reply.Err() != nil || a.ctx.Err() != nil {
+		if reply, err = conn.Do(timeout, words); err != nil || reply.Err() != nil || a.ctx.Err() != nil {
 			return reply, false
 		}
 	}
@@ -52,7 +65,7 @@ func (a *activeFault) send(node string, commands ...[]string) (reply kv.Reply, o
 // write sets so many keys, each in an entry of its own. options follow the value.
 func (a *activeFault) write(node string, count, size int, options ...string) {
 	var sets [][]string
-	for _, key := range a.keys("filler", count) {
+	for _, key := range a.keys(a.group, "filler", count) {
 		sets = append(sets, append([]string{"SET", key, strings.Repeat("x", size)}, options...))
 	}
 	a.send(node, sets...)
@@ -65,15 +78,13 @@ func (a *activeFault) readAfterWrite(writer, reader, key string, between func())
 	}
 	between()
 	if reply, ok := a.send(reader, []string{"GET", key}); ok {
-		subject := fmt.Sprintf("key %s, written at %s and then read at %s\n", key, writer, reader)
-		guest.Report(protocol.Claim, subject+`"written"`)
-		guest.Report(protocol.Claim, fmt.Sprintf("%s%q", subject, reply.Str))
+		expect(fmt.Sprintf("key %s, written at %s and then read at %s", key, writer, reader), `"written"`, fmt.Sprintf("%q", reply.Str))
 	}
 }
 
 // newKeys returns keys that no other fault uses.
 func (a *activeFault) newKeys(count int) []string {
-	return a.keys(fmt.Sprint("fault", time.Now().UnixNano()), count)
+	return a.keys(a.group, fmt.Sprint("fault", time.Now().UnixNano()), count)
 }
 
 // racingTransactions aims at transactions that share a batch. Several watch the same version of a large hash, and queue
@@ -108,13 +119,13 @@ func racingTransactions(a *activeFault) error {
 			}
 			time.Sleep(time.Until(start))
 			var reply kv.Reply
-			for _, words := range [][]string{{"MULTI"}, {"HSET", key, "n", fmt.Sprint(i + 1)}, {"EVAL", "return 1", "0"}, {"EXEC"}} {
+			for _, words := range multi([]string{"HSET", key, "n", fmt.Sprint(i + 1)}, []string{"EVAL", "return 1", "0"}) {
 				if reply, err = conn.Do(time.Second, words); err != nil {
 					return
 				}
 			}
 			if reply.Kind == kv.Array {
-				guest.Report(protocol.Claim, fmt.Sprintf("the transaction that succeeds after WATCH %s\nthat of client %d", key, i+1))
+				claim("the transaction that succeeds after WATCH "+key, fmt.Sprint("that of client ", i+1))
 			}
 		})
 	}

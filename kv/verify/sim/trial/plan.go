@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv/verify/check"
+	"raftkv/shard"
 )
 
 // Focus narrows a search. Each seed chooses among the listed workloads and kinds of faults, or among all if none are listed.
@@ -45,14 +46,15 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 		Clients: 3 + rnd.IntN(4), Think: 40 * time.Millisecond << rnd.IntN(3), InStep: rnd.IntN(3) > 0,
 		Workloads: some(rnd, focus.Workloads, check.Workloads, 1+rnd.IntN(7)),
 	}
-	if len(t.Workloads) > 2 { // many have clients of their own, and operations cost most of the processor time
+	t.Copies = shard.DefaultCopies // so that larger clusters have nodes without a replica
+	if len(t.Workloads) > 2 {      // many have clients of their own, and operations cost most of the processor time
 		t.Think *= 3
 	}
 	if rnd.IntN(3) == 0 {
 		t.ReplayBudget = 5 * time.Millisecond // a snapshot after some hundred entries
 	}
 	kinds := some(rnd, focus.Faults, Kinds(), 3+rnd.IntN(5))
-	if slices.Contains(kinds, moveSlot) || slices.Contains(kinds, interruptedMove) {
+	if slices.ContainsFunc(kinds, func(kind string) bool { return slices.Contains(severalGroups, kind) }) {
 		t.Groups = max(t.Groups, 2)
 	}
 	if slices.Contains(kinds, lateRequests) {

@@ -18,7 +18,7 @@ import (
 type Cluster struct {
 	Nodes   int    `json:"nodes"`
 	Groups  int    `json:"groups"`
-	Copies  int    `json:"copies,omitempty"`  // 0: the usual number
+	Copies  int    `json:"copies,omitempty"`  // 0: as for `raftkv up`
 	Profile string `json:"profile,omitempty"` // of timeouts; empty: local
 	Unsafe  string `json:"unsafe,omitempty"`  // a planted bug: see Bugs
 	Trace   bool   `json:"trace,omitempty"`   // nodes write trace.jsonl
@@ -54,29 +54,35 @@ type Fault struct {
 
 // Longest returns how long the fault can disturb the cluster.
 func (f *Fault) Longest() time.Duration {
-	switch f.Sequence {
-	case "":
+	switch {
+	case f.Sequence == "":
 		return f.For
-	case lateRequests:
+	case f.Sequence == lateRequests:
 		return 8 * time.Second
+	case slices.Contains(severalGroups, f.Sequence):
+		return 2*f.For + 4*time.Second
 	}
 	return 2*f.For + 2*time.Second
 }
 
 // Sequences are faults that fault lines cannot express, because they need the simulator's control of disks and
 // connections, or react to the cluster's state.
-var Sequences = []string{
+var Sequences = append([]string{
 	"held-packets", "slow-links", "resets", "crash-in-write", "restart", "add-node", "wipe", "lagging-follower", Eviction,
 	"crashes-in-election", "winner-cut-off", "unsynced-leader", "late-answers", "late-votes", "slow-step-down", "failing-disk",
-	"early-read", "racing-transactions", lateRequests, moveSlot, interruptedMove,
+	"early-read", "racing-transactions", lateRequests,
+}, severalGroups...)
+
+// severalGroups are the sequences that need more than one group.
+var severalGroups = []string{
+	moveSlot, "interrupted-move", "stalled-transaction", "expiry-in-transaction", "late-prepare", "uncertain-decision", "half-resolved",
 }
 
 // Sequences that a plan treats specially.
 const (
-	Eviction        = "eviction" // of any key that expires
-	lateRequests    = "late-requests"
-	moveSlot        = "move-slot"
-	interruptedMove = "interrupted-move"
+	Eviction     = "eviction" // of any key that expires
+	lateRequests = "late-requests"
+	moveSlot     = "move-slot"
 )
 
 // LyingDisks are planted bugs of the machines, not of the nodes, each with the file whose fsync does nothing.
