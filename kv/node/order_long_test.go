@@ -142,3 +142,31 @@ func TestPipelineCommandsThatStayOutOfTransactions(t *testing.T) {
 		}
 	})
 }
+
+// The coordinator does not copy the keys of a pipeline of SETs. A later job of the same batch must still see their values.
+func TestJobsBehindBlindWrites(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		coordinator := s.leaderOf(shard.Controller)
+		for script, want := range map[string]string{
+			"redis.call('incr', KEYS[2]) return redis.call('incr', KEYS[1])":        ":11",
+			"redis.call('del', '{b}no') return redis.call('dbsize')":                ":3",
+			"redis.call('del', '{b}no') return #redis.call('keys', '*')":            ":3",
+			"redis.call('flushall') return redis.call('exists', KEYS[1], KEYS[2]) ": ":0",
+		} {
+			s.dial(coordinator).want("FLUSHALL", "+OK")
+			if err := coordinator.PauseTransactions(t.Context(), time.Second); err != nil {
+				t.Fatal(err)
+			}
+			var load sync.WaitGroup
+			loader := s.dial(coordinator)
+			load.Go(func() { loader.pipeline("SET a 1", "SET b 1", "SET c 1", "SET b 10", "SET a 10") })
+			time.Sleep(100 * time.Millisecond) // virtual: the pipeline is first in the queue
+			s.dial(coordinator).want("EVAL|"+script+"|2|a|b", want)
+			load.Wait()
+			if want == ":0" {
+				s.dial(coordinator).want("DBSIZE", ":0")
+			}
+		}
+	})
+}

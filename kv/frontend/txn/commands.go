@@ -23,9 +23,12 @@ const (
 // ExecutePipeline executes a prefix of data commands, and returns an array of their replies. The prefix ends before a read
 // with a large reply, which might not reach the client's node and would then make the writes UNCERTAIN.
 func (p *Workspace) ExecutePipeline(commands []command.Parsed) (kv.Reply, error) {
+	p.logsCommands = true // watchers must see each write
+	if replies, err := p.writeBlindly(commands); len(replies) > 0 || err != nil {
+		return kv.Reply{Kind: kv.Array, Elems: replies}, err
+	}
 	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, 0, len(commands))}
 	start, copied, replies := time.Now(), p.copied, int64(0)
-	p.logsCommands = true // watchers must see each write
 	var keys [][]byte
 	for some := range slices.Chunk(commands, pipelineFetch) {
 		if len(out.Elems) > 0 && (!p.hasRoom(start) || p.copied-copied > maxPipelineBytes) {

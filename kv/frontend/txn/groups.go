@@ -85,6 +85,9 @@ func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, also
 	p.readOnly, p.ctx.Tentative = ownAfter == nil, ownAfter != nil
 	s := &groupSet{ctx: r.ctx, cluster: r.Cluster, owners: make(map[uint16]uint32), synced: make(map[uint32]error)}
 	s.remote, s.ownAfter, s.shardMap, p.groups = make(map[uint32]bool), ownAfter, controller.State().Map(), s
+	if ownAfter != nil && len(also) == 0 { // after a conflict, copies show which jobs have met a moving slot
+		p.blind.keys = make(map[string]bool)
+	}
 	requests := make(map[uint32]*readRequest)
 	for _, id := range also {
 		requests[id] = new(readRequest)

@@ -37,6 +37,9 @@ func (p *Workspace) ExecuteOnKeyspace(db int, spec *command.Spec, args [][]byte)
 		p.Isolate()
 		return kv.Reply{}, errOtherGroup
 	}
+	if len(p.blind.keys) > 0 {
+		p.Isolate()
+	}
 	switch spec.Name {
 	case "dbsize":
 		return p.dbSize(db)

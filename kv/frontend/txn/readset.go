@@ -44,6 +44,9 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 	for _, key := range keys {
 		c := p.byKey[string(key)]
 		if c == nil {
+			if p.blind.keys[string(key)] {
+				p.Isolate()
+			}
 			c = &readEntry{key: bytes.Clone(key), job: -1}
 			p.byKey[string(key)] = c
 			wanted = append(wanted, c)

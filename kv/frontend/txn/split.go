@@ -133,19 +133,25 @@ func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err
 		return nil, false, err
 	}
 	steps = make(map[uint32]*fsm.Step)
-	for _, c := range p.readSet {
-		id := p.groups.groupOf(c.key)
+	stepOf := func(key []byte) *fsm.Step {
+		id := p.groups.groupOf(key)
 		if steps[id] == nil {
 			steps[id] = &fsm.Step{Prepare: true}
 		}
-		steps[id].Watches = append(steps[id].Watches, c.precondition())
+		return steps[id]
+	}
+	for _, c := range p.readSet {
+		step := stepOf(c.key)
+		step.Watches = append(step.Watches, c.precondition())
 	}
 	for _, args := range effects {
-		step := steps[p.groups.groupOf(command.Parse(args).Key())] // each key of an effect is in the read set
+		step := stepOf(command.Parse(args).Key())
 		step.Effects = append(step.Effects, args)
 	}
 	for _, step := range steps {
-		step.Watches = p.appendPreconditions(step.Watches, len(step.Effects) > 0)
+		if len(step.Watches) > 0 { // blind writes have no conditions
+			step.Watches = p.appendPreconditions(step.Watches, len(step.Effects) > 0)
+		}
 	}
 	if p.flush != nil {
 		p.addFlush(steps)

@@ -71,6 +71,8 @@ type Workspace struct {
 	flush        [][]byte       // the only effect, in all groups: see FlushAll
 	deferred     map[int64]bool // deadlines that were left out of commands: see deadlines.go
 
+	blind blindWrites
+
 	// See snapshot.go.
 	snapshot      *store.View
 	inSnapshot    map[store.CollectionID]bool // hashes whose B-tree nodes are read from the snapshot
@@ -142,7 +144,7 @@ func (p *Workspace) Growth() int64 {
 	if p.ctx.Store == nil {
 		return 0
 	}
-	return p.ctx.Store.Bytes() - p.copied - p.fetchedBytes
+	return p.ctx.Store.Bytes() - p.copied - p.fetchedBytes + p.blind.bytes
 }
 
 func (p *Workspace) clock(st *store.Store) int64 {

@@ -78,7 +78,11 @@ func (s *state) prepare(step *Step) kv.Reply {
 	for _, w := range step.Watches {
 		add(w.Key)
 	}
+	size := 0 // of the encoded effects, roughly
 	for _, args := range step.Effects {
+		for _, arg := range args {
+			size += len(arg) + len("$1000\r\n\r\n")
+		}
 		spec := s.lookup(args[0])
 		if !s.isEffect(spec, args) {
 			return kv.ErrorReply(fmt.Sprintf("ERR %.40q cannot be an effect of a transaction across groups", args[0]))
@@ -107,6 +111,7 @@ func (s *state) prepare(step *Step) kv.Reply {
 		vote = err.Reply()
 	} else if ok {
 		vote = kv.IntReply(max(p.Clock*1000, s.tx.Committed.Time+1))
+		p.Effects = make([]byte, 0, size)
 		for _, args := range step.Effects {
 			p.Effects = resp.AppendCommand(p.Effects, args...)
 		}
