@@ -202,7 +202,9 @@ func (o *serveOptions) add(f *pflag.FlagSet) {
 	f.StringVar(&c.AnnouncePeer, "announce-peer", "", "the same for --peer and other nodes")
 	f.BoolVar(&c.Bootstrap, "bootstrap", false, "begin a new cluster with this node")
 	f.StringVar(&o.first.path, "restore", "", "with --bootstrap: begin with the keys of this backup, or another file that 'raftkv restore' takes")
-	f.IntVar(&c.Groups, "groups", 0, "with --bootstrap: how many groups the cluster begins with; 0: as many as --initial-nodes; 1: undivided, so that every port takes any keys together")
+	f.IntVar(&c.Groups, "groups", 0,
+		"with --bootstrap: how many groups the cluster begins with; 0: as many as --initial-nodes; "+
+			"1: undivided, so that every port takes any keys together")
 	f.IntVar(&c.InitialNodes, "initial-nodes", 1, "with --bootstrap: the cluster makes its groups once it has this many nodes")
 	f.IntVar(&c.Copies, "copies", shard.DefaultCopies, "with --bootstrap: how many nodes have a copy of each group, if there are that many: 1, 3, 5 or 7; 'raftkv copies' changes it")
 	f.StringSliceVar(&c.Join, "join", nil, "join the cluster of the nodes at these peer addresses")

@@ -114,7 +114,8 @@ same folder, it uses the same data and settings, except for the flags that you g
 	f := cmd.Flags()
 	o.localCluster.add(f)
 	f.IntVar(&o.spec.Nodes, "nodes", 3, "how many nodes")
-	f.IntVar(&o.spec.Groups, "groups", 0, "number of groups that share the slots; 0: one for each node; 1: undivided, so that every port takes any keys together")
+	f.IntVar(&o.spec.Groups, "groups", 0,
+		"number of groups that share the slots; 0: one for each node; 1: undivided, so that every port takes any keys together")
 	f.IntVar(&o.spec.Copies, "copies", 0, "how many nodes have a copy of each group: 1, 3, 5 or 7; 0: 3, or 5 with five or six nodes, or 7 with more")
 	o.portsFlag.add(f)
 	f.IntVar(&o.spec.RedisPort, "redis-port", 7001, "Redis port of the first node; the others count up")

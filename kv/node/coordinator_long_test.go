@@ -151,9 +151,11 @@ func TestDrainingAcrossGroupsAtFullMemory(t *testing.T) {
 		c := s.dial(s.list[0])
 		c.want("RPUSH a 1 2 3 4", ":4")
 		c.want("MSET {b}x 1 {c}x 1 {a}name 1", "+OK")
+		c.want("SETRANGE {a}large 4999999 x", ":5000000")
 		c.want("SETRANGE filler 1099999 x", ":1100000")
 		for _, n := range s.list {
 			s.dial(n).want("STRLEN filler", ":1100000")
+			s.dial(n).want("STRLEN {a}large", ":5000000")
 			if err := n.Reload(Reloadable{MaxMemory: 1 << 20}); err != nil {
 				t.Fatal(err)
 			}
@@ -165,6 +167,7 @@ func TestDrainingAcrossGroupsAtFullMemory(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		c.want("RENAME {a}name {b}name", "+OK")
+		c.want("RENAME {a}large {b}large", "-"+string(kv.ErrOutOfMemory)) // beyond the workers' reserve
 	})
 }
 

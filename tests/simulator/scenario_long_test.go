@@ -60,3 +60,23 @@ func TestScenariosThatFail(t *testing.T) {
 		}
 	}
 }
+
+// A leader that cannot tell group 0 of a new voter must not retry in a busy loop, which the simulator reports.
+func TestPromotionWithoutGroupZero(t *testing.T) {
+	modulePath(t)
+	file := scenarioFile(t, `cluster --nodes 4 --copies 3
+spare = others(voters)
+hold entries to $spare group 1
+meanwhile: remove-node follower
+wait until events has "members: add epoch=" and events(leader) has "AddNonvoter group=1"
+discard all group 0
+sleep 2s
+release
+wait until events(leader) has "members: record"
+sleep 1s
+heal
+`)
+	if r := runScenarios(t, "--sim", file)[0]; r.Verdict != history.Correct {
+		t.Error(r.Explanation())
+	}
+}

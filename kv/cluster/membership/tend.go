@@ -131,7 +131,7 @@ func (te *Tender) prefer(m *shard.Map, g *group.Group) (waits bool, err error) {
 
 // alignMembers makes one change, if one is needed, by which the members of a group
 // that this node leads come nearer to the map.
-func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group) error {
+func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group) (err error) {
 	placed := m.Group(g.ID())
 	if placed == nil {
 		return nil
@@ -157,7 +157,11 @@ func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group
 		return nil
 	}
 	te.Log.Info("members: "+string(step.kind), "topic", "membership", "group", g.ID(), "replica", string(step.id), "epoch", m.Epoch)
-	defer te.Changed() // there may be more to do
+	defer func() {
+		if err == nil { // there may be more to do. A step that fails at once would be repeated in a busy loop.
+			te.Changed()
+		}
+	}()
 	ctx, cancel := context.WithTimeout(ctx, calls.ChangeTimeout)
 	defer cancel()
 	switch step.kind {

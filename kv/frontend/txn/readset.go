@@ -40,13 +40,11 @@ var errConflict = errors.New("a key has changed")
 // Fetch copies the keys that are not yet in the workspace and adds them to the read set.
 func (p *Workspace) Fetch(keys [][]byte) error {
 	var wanted []*readEntry
-	keyBytes := p.keyBytes
+	keyBytes, blind := p.keyBytes, false
 	for _, key := range keys {
 		c := p.byKey[string(key)]
 		if c == nil {
-			if p.blind.keys[string(key)] {
-				p.Isolate()
-			}
+			blind = blind || p.blind.keys[string(key)]
 			c = &readEntry{key: bytes.Clone(key), job: -1}
 			p.byKey[string(key)] = c
 			wanted = append(wanted, c)
@@ -62,6 +60,9 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 	}
 	var err error
 	switch {
+	case blind: // only a job behind another can meet such a key
+		p.Isolate()
+		err = errNotFirst
 	case keyBytes > p.maxSize:
 		p.Isolate()
 		err = p.errSize(keyBytes)

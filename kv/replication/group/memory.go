@@ -15,6 +15,9 @@ import (
 const (
 	// SmallWrite is the growth in bytes that is admitted whenever memory is not full, as in Redis. More must fit.
 	SmallWrite = 1 << 20
+	// WorkerReserve is the memory beyond the limit that only workers may use, in bytes. Taking a job adds a lock or a
+	// second index before finishing the job frees memory, so a full queue could not drain without it.
+	WorkerReserve = 8 << 20
 	// recheckedBytes is the size above which a proposal is checked again when it leaves the queue. It is then a single
 	// write: pipelines are cut at this size.
 	recheckedBytes = 256 << 10

@@ -40,7 +40,11 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 	}
 	p.onlyFrees = !slices.ContainsFunc(step.Effects, func(args [][]byte) bool { return !onlyFrees(args) && !fsm.IsSessionEffect(args) })
 	switch {
-	case p.onlyFrees || a.Needed || a.Worker || !g.Serving():
+	case p.onlyFrees || a.Needed || !g.Serving():
+	case a.Worker: // its data may come from a group that this node has no copy of
+		if g.config.FreeMemory != nil && int64(len(raw))-WorkerReserve > g.config.FreeMemory() {
+			return kv.ErrOutOfMemory.Reply()
+		}
 	case g.config.Room != nil && !g.config.Room(ctx):
 		return kv.ErrOutOfMemory.Reply()
 	case len(raw) > SmallWrite && g.config.FreeMemory != nil && int64(len(raw)) > g.config.FreeMemory():

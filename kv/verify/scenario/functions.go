@@ -257,8 +257,8 @@ func (r *Runner) lastEvents() (shown []string) {
 	const most, clock = 8, len("15:04:05.000")
 	messages := []string{logline.Serves, logline.RaftStepsDown, logline.HandsOver, logline.Fails, logline.CannotStart, logline.Stalled}
 	for _, line := range r.logLines(nodeIDs(r.cluster.Nodes())) {
-		decision := strings.Contains(line.text, " kind=") && line.topic == "membership"                       // of the controller
-		effect := line.topic == "fault" && line.message != logline.Fault && line.message != logline.FaultEnds // such as a crash
+		decision := strings.Contains(line.text, " kind=") && line.topic == "membership" // of the controller
+		effect := line.topic == "fault" && strings.Contains(line.text, " group=")       // such as a crash at a step
 		if slices.Contains(messages, line.message) || line.topic == "migration" || line.topic == "snapshot" || decision || effect {
 			_, at, _ := strings.Cut(line.time, "T")
 			shown = append(shown, fmt.Sprintf("%.*s %s %.160s", clock, at, line.node, line.text))
