@@ -130,15 +130,23 @@ func (l *Log) append(e entry) {
 
 func (e *entry) size() int { return entryOverhead + len(e.change.Key) + len(e.change.Value) }
 
+// covers returns an error if a change after at has been discarded. mu must be held.
+func (l *Log) covers(at Offset) error {
+	switch {
+	case l.enabled && at.Before(l.cleared):
+		return errCleared
+	case !l.enabled || at.Before(l.compacted):
+		return errTooOld
+	}
+	return nil
+}
+
 // after returns up to n entries after at. It fails if any of them has been discarded.
 func (l *Log) after(at Offset, n int) ([]entry, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch {
-	case l.enabled && at.Before(l.cleared):
-		return nil, errCleared
-	case !l.enabled || at.Before(l.compacted):
-		return nil, errTooOld
+	if err := l.covers(at); err != nil {
+		return nil, err
 	}
 	from, found := slices.BinarySearchFunc(l.entries, at, func(e entry, at Offset) int {
 		switch {
@@ -158,18 +166,25 @@ func (l *Log) after(at Offset, n int) ([]entry, error) {
 
 // HasMoveOut reports whether the Log has the marker of RecordMoveOut for m.
 func (l *Log) HasMoveOut(m Move) bool {
-	_, found := l.findMoveOut(m)
-	return found
-}
-
-// findMoveOut returns the offset of that marker, or false if the Log does not have it.
-func (l *Log) findMoveOut(m Move) (Offset, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.findMoveOut(m) != Offset{}
+}
+
+// moveOutAfter returns the offset of that marker, or zero. Like after, it fails if a change after at has been discarded,
+// since the marker may be among them.
+func (l *Log) moveOutAfter(at Offset, m Move) (Offset, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.findMoveOut(m), l.covers(at)
+}
+
+// findMoveOut must be called with mu held.
+func (l *Log) findMoveOut(m Move) Offset {
 	for i := len(l.entries) - 1; i >= 0; i-- {
 		if e := &l.entries[i]; e.move != nil && !e.movedIn && e.move.Number == m.Number && e.move.Attempt == m.Attempt {
-			return e.at, true
+			return e.at
 		}
 	}
-	return Offset{}, false
+	return Offset{}
 }

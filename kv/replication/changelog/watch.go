@@ -410,9 +410,15 @@ func (w *Watch) drainSource(ctx context.Context, b *batch, m Move) (bool, error)
 	if !g.MovedOut(m) {
 		return false, nil
 	}
-	end, found := g.Log().findMoveOut(m)
-	if !found || !at.Before(end) {
-		return true, nil // the handover precedes the Log or the watch
+	end, err := g.Log().moveOutAfter(at, m)
+	if errors.Is(err, errTooOld) && w.backfill(ctx, m.From) == nil { // the handover came in a snapshot
+		end, err = g.Log().moveOutAfter(at, m)
+	}
+	if err != nil {
+		return false, err
+	}
+	if !at.Before(end) {
+		return true, nil // the handover precedes the watch
 	}
 	return w.readGroup(ctx, b, m.From, end)
 }

@@ -29,6 +29,7 @@ type step struct {
 // lagging is a replica. It has applied the first steps of its group.
 type lagging struct {
 	log     Log
+	remote  Log // of another replica, which has never installed a snapshot
 	steps   []step
 	applied int
 	// barriers is how many entries without effect came behind the steps.
@@ -38,12 +39,16 @@ type lagging struct {
 	quarter  map[uint64]int // by migration
 }
 
-func (w *world) Cluster() string                                { return "c" }
-func (w *world) Changed() <-chan struct{}                       { return w.news }
-func (w *world) Done() <-chan struct{}                          { return nil }
-func (w *world) Backfill(context.Context, uint32, Offset) error { return errTooOld }
-func (w *world) Groups() []uint32                               { return []uint32{1, 2, 3} }
-func (w *world) Group(id uint32) Group                          { return w.groups[id] }
+func (w *world) Cluster() string          { return "c" }
+func (w *world) Changed() <-chan struct{} { return w.news }
+func (w *world) Done() <-chan struct{}    { return nil }
+func (w *world) Groups() []uint32         { return []uint32{1, 2, 3} }
+func (w *world) Group(id uint32) Group    { return w.groups[id] }
+
+func (w *world) Backfill(_ context.Context, id uint32, at Offset) error {
+	g := w.groups[id]
+	return g.log.Backfill(at, func(at Offset) (Page, error) { return g.remote.ReadPage(at, g.LastEffect()), nil })
+}
 
 func (g *lagging) ReadIndex(context.Context) error { return nil }
 func (g *lagging) Log() *Log                       { return &g.log }
@@ -71,21 +76,23 @@ func (g *lagging) apply() {
 	s := g.steps[g.applied]
 	g.applied++
 	index := uint64(g.applied)
-	switch {
-	case s.move == nil:
-		g.log.RecordSet(index, s.key, s.value, 0)
-	case s.came:
-		g.serves[g.quarter[s.move.Number]] = true
-		g.log.RecordMoveIn(index, *s.move)
-	default:
-		g.serves[g.quarter[s.move.Number]] = false
-		g.gave = append(g.gave, *s.move)
-		g.log.RecordMoveOut(index, Move{Number: s.move.Number, Attempt: s.move.Attempt})
+	for _, log := range []*Log{&g.log, &g.remote} {
+		switch {
+		case s.move == nil:
+			log.RecordSet(index, s.key, s.value, 0)
+		case s.came:
+			g.serves[g.quarter[s.move.Number]] = true
+			log.RecordMoveIn(index, *s.move)
+		default:
+			g.serves[g.quarter[s.move.Number]] = false
+			g.gave = append(g.gave, *s.move)
+			log.RecordMoveOut(index, Move{Number: s.move.Number, Attempt: s.move.Attempt})
+		}
 	}
 }
 
 // Whatever moves, and however far each replica is behind, a watch sees every number of every
-// counter in order, also from a position in between.
+// counter in order, also from a position in between, and on a replica that catches up by a snapshot.
 func TestOrderOverMoves(t *testing.T) {
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -95,6 +102,7 @@ func TestOrderOverMoves(t *testing.T) {
 		for id := uint32(1); id <= 3; id++ {
 			g := &lagging{quarter: quarter}
 			g.log.Enable(Offset{})
+			g.remote.Enable(Offset{})
 			for q, o := range owner {
 				g.serves[q] = o == id
 			}
@@ -158,6 +166,9 @@ func TestOrderOverMoves(t *testing.T) {
 			g := w.groups[uint32(1+random.IntN(3))]
 			for range random.IntN(12) {
 				g.apply()
+			}
+			if random.IntN(8) == 0 {
+				g.log.Reset(EndOf(g.LastEffect()))
 			}
 			if random.IntN(3) == 0 {
 				read()
