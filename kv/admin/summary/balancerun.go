@@ -79,7 +79,7 @@ func loadOf(loads []NodeLoad, node string) (load NodeLoad, percent int) {
 	return load, (load.Ops*100 + total/2) / max(total, 1)
 }
 
-// busiest returns the node with the most load, and its percentage of all requests.
+// busiest returns the node with the most load, and its percentage of all requests. Without load, node is empty.
 func busiest(loads []NodeLoad) (node string, percent int) {
 	for _, l := range loads {
 		if _, share := loadOf(loads, l.Node); share > percent {
@@ -159,6 +159,8 @@ func (x *BalanceRun) describe(s *Scene, loads []NodeLoad) {
 		x.Text, x.Detail = "A new node is starting.", "Clients use thousands of keys evenly meanwhile."
 	case x.Node == "":
 		x.Text, x.Detail = "More clients are starting.", "The load of each node is being measured."
+	case node == "":
+		x.Text, x.Detail = "No requests are served at the moment.", "The experiment goes on when the groups answer again."
 	case x.Kind == HotKey:
 		x.Text = fmt.Sprintf("One key is hot: %s serves %d%% of all requests. No move can cure that.", node, most)
 		x.Detail = "A key lies in one slot, and a slot cannot be split. Read it from followers, cache it, or split the key."
@@ -194,6 +196,8 @@ func (x *BalanceRun) End(s *Scene) {
 	case x.LevelMS > 0:
 	case x.Node == "":
 		x.Text, x.Detail = "The experiment ended before it had a result.", ""
+	case node == "":
+		x.Text, x.Detail = "The experiment has no result: no requests were served at its end.", ""
 	case x.Kind == HotKey:
 		x.Text = fmt.Sprintf("One key was hot: in the end %s served %d%% of all requests.", node, most)
 	case x.Kind == NewNode && len(s.Groups) < len(s.Nodes):

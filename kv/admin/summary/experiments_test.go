@@ -61,6 +61,9 @@ func TestBalanceRun(t *testing.T) {
 		"moved to the next node": {HotSpot, []phase{
 			{3000, []int{900, 50, 50}, false, ""}, {5000, []int{50, 900, 50}, true, "n2, serves 90%"},
 		}, "before it was level: after 1 move, n2 served 90%"},
+		"no node serves": {HotSpot, []phase{
+			{3000, []int{900, 50, 50}, false, ""}, {3000, []int{0, 0, 0}, true, "No requests are served"},
+		}, "no requests were served"},
 		"one key": {HotKey, []phase{{9000, []int{50, 900, 50}, true, "n2 serves 90% of all requests. No move"}}, "n2 served 90%"},
 		"a new node": {NewNode, []phase{
 			{3000, []int{340, 330, 330}, false, "A new node is starting"},

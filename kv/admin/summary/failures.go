@@ -125,12 +125,16 @@ func leaderlessIssues(s *Scene) (out []issue) {
 	stuck, slots, all := []uint32{}, 0, 0
 	var away []string
 	var copies int
+	staleReads := false
 	for _, g := range s.Groups {
 		all += g.Slots
-		if g.Leader != "" {
-			continue
-		}
 		gone, votes := unavailableVoters(s, &g), countVoters(&g)
+		if g.Leader != "" {
+			if len(gone)*2 < votes || !allowsStaleReads(s) {
+				continue
+			}
+			staleReads = true
+		}
 		if len(s.DamagedOf(g.ID))*2 >= votes && votes > 0 {
 			continue // already reported
 		}
@@ -151,10 +155,7 @@ func leaderlessIssues(s *Scene) (out []issue) {
 	if len(stuck) == 0 {
 		return out
 	}
-	what := "Nothing can be written or read"
-	if slots < all {
-		what = fmt.Sprintf("%d%% of the keys can be neither written nor read", max(1, slots*100/all))
-	}
+	what := outageText(slots, all, staleReads)
 	var silent, cut, why []string
 	for _, id := range away {
 		if n := s.Node(id); n != nil && n.State == CutOff {
@@ -193,6 +194,28 @@ func leaderlessIssues(s *Scene) (out []issue) {
 		}
 	}
 	return append(out, issue{90, say})
+}
+
+// allowsStaleReads reports whether the rule is off that makes a leader without a majority stop serving.
+func allowsStaleReads(s *Scene) bool {
+	return slices.ContainsFunc(s.Faults, func(b FaultRecord) bool {
+		f, err := faultinject.Parse(b.Spec)
+		return err == nil && b.ToMS == 0 && f.Rule == "stale-reads"
+	})
+}
+
+// outageText describes the effect on clients when some of all slots have no majority.
+func outageText(slots, all int, staleReads bool) string {
+	percent := max(1, slots*100/max(all, 1))
+	switch {
+	case staleReads && slots < all:
+		return fmt.Sprintf("%d%% of the keys cannot be written, and reads may be stale", percent)
+	case staleReads:
+		return "No key can be written, and reads may be stale"
+	case slots < all:
+		return fmt.Sprintf("%d%% of the keys can be neither written nor read", percent)
+	}
+	return "Nothing can be written or read"
 }
 
 // unavailableVoters lists a group's voters that are unavailable.

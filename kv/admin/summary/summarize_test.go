@@ -241,6 +241,14 @@ func TestSummarize(t *testing.T) {
 			a.leaders = map[uint32]string{}
 			return a.pass(6000)
 		}, Critical, "Nothing can be written or read: n2 does not answer, n1 and n3 are cut off, and 1 of 3 is no majority.", "Links are cut, too. Nothing is lost: it goes on when enough of them hear each other.", "raftkv fault heal"},
+		"leaders without a majority go on, because a rule is off": {func(a *fakeCluster) Headline {
+			a.pass(5000)
+			a.gone["n2"], a.cut["n1"] = true, true
+			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
+			a.leaders = map[uint32]string{1: "n1", 2: "n1", 3: "n3"}
+			return a.pass(6000)
+		}, Critical, "No key can be written, and reads may be stale: n2 does not answer, n1 and n3 are cut off, and 1 of 3 is no majority.",
+			"Links are cut, too. Nothing is lost: it goes on when enough of them hear each other.", "raftkv fault heal"},
 		"back again": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n3"] = true
