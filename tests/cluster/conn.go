@@ -22,8 +22,10 @@ const callTimeout = 15 * time.Second
 // redirect, so that a test knows what was sent. Not safe for concurrent use.
 type Conn struct {
 	Addr string
-	nc   net.Conn
-	r    *bufio.Reader
+	// Timeout bounds each write and each reply. Tests of the largest commands raise it.
+	Timeout time.Duration
+	nc      net.Conn
+	r       *bufio.Reader
 }
 
 // Dial connects to a Redis address.
@@ -37,7 +39,7 @@ func Dial(addr string) (*Conn, error) {
 
 // NewConn wraps a connection to addr that the caller has opened.
 func NewConn(addr string, nc net.Conn) *Conn {
-	return &Conn{Addr: addr, nc: nc, r: bufio.NewReader(nc)}
+	return &Conn{Addr: addr, Timeout: callTimeout, nc: nc, r: bufio.NewReader(nc)}
 }
 
 // MustDial is Dial for a node that must accept the connection. The caller closes it.
@@ -69,14 +71,14 @@ func (c *Conn) SendAll(commands [][]string) error {
 	for _, args := range commands {
 		out = resp.AppendCommand(out, args...)
 	}
-	c.nc.SetDeadline(time.Now().Add(callTimeout))
+	c.nc.SetDeadline(time.Now().Add(c.Timeout))
 	_, err := c.nc.Write(out)
 	return err
 }
 
 // Receive reads the next reply.
 func (c *Conn) Receive() (kv.Reply, error) {
-	c.nc.SetDeadline(time.Now().Add(callTimeout))
+	c.nc.SetDeadline(time.Now().Add(c.Timeout))
 	return resp.ReadReply(c.r)
 }
 

@@ -29,7 +29,7 @@ import (
 
 var (
 	wild     = flag.Duration("wild", 30*time.Second, "how long TestRandomClicks clicks")
-	wildSeed = flag.Uint64("wild-seed", 0, "what it clicks on; 0: something else each time")
+	wildSeed = flag.Uint64("wild-seed", 1, "the seed of its clicks; 0: another one each time")
 )
 
 // Whoever clicks on everything, again and again, is never told what is not so, and leaves nothing
@@ -127,9 +127,9 @@ func (p *tab) clickSomewhere(chance *rand.Rand) {
 	// A new node would take ports that the test has not reserved.
 	const find = `[...document.querySelectorAll('button:not([data-button=add]), a[href^="#"], .link, canvas, input, [role=tab]')].map(e => {
 		const b = e.getBoundingClientRect();
-		return [b.left + b.width * Math.random(), b.top + b.height * Math.random(), e.dataset.button ? 1 : 0, b.width * b.height];
+		return [b.left + b.width * %f, b.top + b.height * %f, e.dataset.button ? 1 : 0, b.width * b.height];
 	}).filter(b => b[3] > 0 && b[0] > 0 && b[1] > 0 && b[0] < innerWidth && b[1] < innerHeight)`
-	places := tell[[][]float64](p, find)
+	places := tell[[][]float64](p, fmt.Sprintf(find, chance.Float64(), chance.Float64()))
 	breaks := slices.DeleteFunc(slices.Clone(places), func(at []float64) bool { return at[2] == 0 })
 	if len(breaks) > 0 && chance.IntN(3) > 0 {
 		places = breaks
