@@ -163,10 +163,8 @@ func (w *Watch) resumable(ctx context.Context) error {
 		if err := g.ReadIndex(ctx); err != nil {
 			return err
 		}
-		if !g.Log().Enabled() {
-			if _, err := g.WatchSnapshot(ctx, ""); err != nil { // this enables the Log
-				return err
-			}
+		if err := enableLog(ctx, g); err != nil {
+			return err
 		}
 		if !waitApplied(ctx, g, at) {
 			return resetError("the position lies in the future: the cluster has been replaced")
@@ -180,6 +178,14 @@ func (w *Watch) resumable(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// enableLog makes a group record its changes. A mirror starts with its first snapshot.
+func enableLog(ctx context.Context, g Group) (err error) {
+	if !g.Log().Enabled() {
+		_, err = g.WatchSnapshot(ctx, "")
+	}
+	return err
 }
 
 // waitApplied waits until the group has applied the entry of at, since the position may come from a faster replica. It
@@ -353,7 +359,7 @@ func (w *Watch) readGroup(ctx context.Context, b *batch, id uint32, until Offset
 	for !b.full() {
 		through := EndOf(g.LastEffect())
 		entries, err := g.Log().after(w.at[id], batchChanges)
-		if errors.Is(err, errTooOld) && w.backfill(ctx, id) == nil { // the replica may be new here
+		if errors.Is(err, errTooOld) && w.backfill(ctx, id, g) == nil { // the replica may be new here
 			entries, err = g.Log().after(w.at[id], batchChanges)
 		}
 		if err != nil {
@@ -392,9 +398,12 @@ func (w *Watch) readGroup(ctx context.Context, b *batch, id uint32, until Offset
 }
 
 // backfill extends a group's Log back to the watch's offset. It releases the Limiter during the RPCs.
-func (w *Watch) backfill(ctx context.Context, id uint32) error {
+func (w *Watch) backfill(ctx context.Context, id uint32, g Group) error {
 	w.Limiter.Release()
-	err := w.host.Backfill(ctx, id, w.at[id])
+	err := enableLog(ctx, g)
+	if err == nil {
+		err = w.host.Backfill(ctx, id, w.at[id])
+	}
 	_ = w.Limiter.Acquire(context.WithoutCancel(ctx)) // read releases it
 	return err
 }
@@ -411,7 +420,7 @@ func (w *Watch) drainSource(ctx context.Context, b *batch, m Move) (bool, error)
 		return false, nil
 	}
 	end, err := g.Log().moveOutAfter(at, m)
-	if errors.Is(err, errTooOld) && w.backfill(ctx, m.From) == nil { // the handover came in a snapshot
+	if errors.Is(err, errTooOld) && w.backfill(ctx, m.From, g) == nil { // the handover came in a snapshot
 		end, err = g.Log().moveOutAfter(at, m)
 	}
 	if err != nil {

@@ -60,6 +60,7 @@ func (g *lagging) MovedOut(m Move) bool {
 
 func (g *lagging) WatchSnapshot(context.Context, string) (Snapshot, error) {
 	m := Snapshot{At: EndOf(uint64(g.applied))}
+	g.log.Enable(m.At)
 	for q, serves := range g.serves {
 		if serves {
 			m.Slots = append(m.Slots, shard.Range{uint16(q * shard.Slots / 4), uint16((q+1)*shard.Slots/4 - 1)})
@@ -92,7 +93,8 @@ func (g *lagging) apply() {
 }
 
 // Whatever moves, and however far each replica is behind, a watch sees every number of every
-// counter in order, also from a position in between, and on a replica that catches up by a snapshot.
+// counter in order, also from a position in between. A replica may catch up by a snapshot, or be replaced by
+// a mirror that has not started yet.
 func TestOrderOverMoves(t *testing.T) {
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -167,8 +169,11 @@ func TestOrderOverMoves(t *testing.T) {
 			for range random.IntN(12) {
 				g.apply()
 			}
-			if random.IntN(8) == 0 {
+			switch random.IntN(16) {
+			case 0, 1:
 				g.log.Reset(EndOf(g.LastEffect()))
+			case 2:
+				g.log.Disable()
 			}
 			if random.IntN(3) == 0 {
 				read()

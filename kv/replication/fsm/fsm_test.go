@@ -101,6 +101,15 @@ func restored(t interface{ Fatal(...any) }, b []byte, index uint64) *machine {
 
 func text(r kv.Reply) string { return string(resp.AppendReply(nil, &r, 3)) }
 
+func TestRestoreWakesWatches(t *testing.T) {
+	woken := false
+	f := New(Options{Group: 1, Watched: func() { woken = true }})
+	f.Watch(true)
+	if err := f.Restore(io.NopCloser(bytes.NewReader(newMachine().snapshot(t)))); err != nil || !woken {
+		t.Errorf("woken: %v, %v", woken, err)
+	}
+}
+
 func TestOnce(t *testing.T) {
 	m := newMachine()
 	once := func(clock int64, client string, seq int, args ...string) string {

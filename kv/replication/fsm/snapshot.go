@@ -180,7 +180,11 @@ func (f *FSM) Restore(source io.ReadCloser) error {
 	f.atSnapshot.Store(f.busy.Load())
 	f.restoreTook.Store(int64(time.Since(start)))
 	f.applied.reach(header.Index) // under the lock still: see applyLog
+	watched := fresh.watched != nil
 	f.mu.Unlock()
+	if watched && f.opts.Watched != nil {
+		f.opts.Watched()
+	}
 	return nil
 }
 
