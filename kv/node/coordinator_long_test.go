@@ -171,6 +171,25 @@ func TestDrainingAcrossGroupsAtFullMemory(t *testing.T) {
 	})
 }
 
+// A script that finishes a job frees memory, so it needs nothing of the workers' reserve.
+func TestFinishingJobsAcrossGroupsBeyondTheReserve(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		c := s.dial(s.list[0])
+		c.want("SETRANGE {a}job 999 x", ":1000")
+		c.want("SETRANGE filler 4999999 x", ":5000000")
+		c.want("COPY filler {filler}2", ":1")
+		for _, n := range s.list {
+			s.dial(n).want("STRLEN {filler}2", ":5000000")
+			s.dial(n).want("STRLEN {a}job", ":1000")
+			if err := n.Reload(Reloadable{MaxMemory: 1 << 20}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.want("EVAL redis.call('del',KEYS[1]);return(redis.call('zadd',KEYS[2],1,'job')) 2 {a}job {b}done", ":1")
+	})
+}
+
 // A transaction whose groups have voted commits although all disks are full by then. The next one is refused as a whole.
 func TestTransactionAtFullDisks(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

@@ -89,7 +89,7 @@ func (t *transaction) prepareWorkspace(x *Workspace, locks map[uint32][]shard.Ra
 	for id, step := range steps {
 		step.Slots = append(step.Slots, locks[id]...)
 	}
-	err = t.prepare(steps, group.Admission{Needed: x.common.essential, Worker: x.common.worker})
+	err = t.prepare(steps, group.Admission{Needed: x.common.essential, Worker: x.common.worker, Shrinks: x.Growth() <= 0})
 	if x.flush != nil && errors.Is(err, errConflict) { // slots are moving, which locks would only delay
 		return errUnavailable
 	}
@@ -195,6 +195,7 @@ func (t *transaction) send(steps map[uint32]*fsm.Step, a group.Admission) map[ui
 const (
 	flagNeeded = 1 << iota
 	flagWorker
+	flagShrinks
 )
 
 func (t *transaction) sendStep(id uint32, raw []byte, a group.Admission) (reply kv.Reply) {
@@ -207,6 +208,9 @@ func (t *transaction) sendStep(id uint32, raw []byte, a group.Admission) (reply 
 	}
 	if a.Worker {
 		flags |= flagWorker
+	}
+	if a.Shrinks {
+		flags |= flagShrinks
 	}
 	request := append(append(binary.BigEndian.AppendUint32(nil, id), flags), raw...)
 	answer, err := t.Cluster.CallLeader(t.ctx, id, calls.Step, request)
@@ -225,6 +229,8 @@ func ServeStep(ctx context.Context, cluster Cluster, payload []byte) ([]byte, er
 	if g == nil || g.ID() == shard.Controller {
 		return nil, kv.ErrNoLeader
 	}
-	reply := g.Step(ctx, payload[5:], group.Admission{Needed: payload[4]&flagNeeded != 0, Worker: payload[4]&flagWorker != 0})
+	flags := payload[4]
+	a := group.Admission{Needed: flags&flagNeeded != 0, Worker: flags&flagWorker != 0, Shrinks: flags&flagShrinks != 0}
+	reply := g.Step(ctx, payload[5:], a)
 	return forward.AppendReply(nil, &reply), nil
 }

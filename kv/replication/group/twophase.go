@@ -21,7 +21,11 @@ import (
 // because the state machine refuses the same commands.
 
 // Admission says which resource limits a prepare step may exceed; see Proposal.
-type Admission struct{ Needed, Worker bool }
+type Admission struct {
+	Needed, Worker bool
+	// Shrinks says that the transaction as a whole adds no data. A worker's small writes then need no reserve.
+	Shrinks bool
+}
 
 // Locks returns the locks of the prepared transaction, or nil; see fsm.FSM.Locks.
 func (g *Group) Locks() *fsm.Locks { return g.fsm.Locks() }
@@ -38,11 +42,13 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 	if locks := g.Locks(); locks != nil && !step.Prepare {
 		p.transaction = locks.ID
 	}
-	p.onlyFrees = !slices.ContainsFunc(step.Effects, func(args [][]byte) bool { return !onlyFrees(args) && !fsm.IsSessionEffect(args) })
+	added := addedBytes(step.Effects)
+	p.onlyFrees = added == 0
 	switch {
 	case p.onlyFrees || a.Needed || !g.Serving():
+	case a.Worker && a.Shrinks && added <= SmallWrite:
 	case a.Worker: // its data may come from a group that this node has no copy of
-		if g.config.FreeMemory != nil && int64(len(raw))-WorkerReserve > g.config.FreeMemory() {
+		if g.config.FreeMemory != nil && int64(added)-WorkerReserve > g.config.FreeMemory() {
 			return kv.ErrOutOfMemory.Reply()
 		}
 	case g.config.Room != nil && !g.config.Room(ctx):
@@ -55,6 +61,23 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 	}
 	g.TellCommit() // readers at the followers wait for the locks
 	return reply
+}
+
+// addedBytes returns the size of the effects that may add data.
+func addedBytes(effects [][][]byte) (size int) {
+	for _, args := range effects {
+		if !onlyFrees(args) && !fsm.IsSessionEffect(args) {
+			size += sizeOf(args)
+		}
+	}
+	return size
+}
+
+func sizeOf(args [][]byte) (size int) {
+	for _, a := range args {
+		size += len(a)
+	}
+	return size
 }
 
 // Decide commits a transaction of some groups, on the leader of group 0. valid is Proposal.Valid.
@@ -92,11 +115,7 @@ func (g *Group) proposeTwoPhase(p *Proposal, raw []byte) kv.Reply {
 // countEffects adds the effects of a transaction to the load statistics of their slots.
 func (g *Group) countEffects(effects [][][]byte) {
 	for _, args := range effects {
-		size := 0
-		for _, a := range args {
-			size += len(a)
-		}
-		g.heat.Write(shard.First(command.Parse(args).Slot), size)
+		g.heat.Write(shard.First(command.Parse(args).Slot), sizeOf(args))
 	}
 }
 
