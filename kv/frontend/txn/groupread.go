@@ -85,7 +85,7 @@ type readResponse struct {
 	Node       []byte
 	Result     []byte // of the query, as by forward.AppendReply
 
-	remote bool // another node has answered
+	local *group.Group // the replica that has answered; nil if that was another node
 }
 
 type keyCopy struct {
@@ -94,16 +94,26 @@ type keyCopy struct {
 	ModRevision, DeleteMark uint64
 }
 
+func copyOf(st *store.Store, key []byte) keyCopy {
+	c := keyCopy{ModRevision: st.ModRevision(key)}
+	if c.Item, c.Exists = st.Get(key); !c.Exists {
+		c.DeleteMark = st.DeleteMark(key)
+	}
+	return c
+}
+
 // maxRemoteRead is the size of values at which a response to another node ends, in bytes.
 const maxRemoteRead = 4 << 20
 
 func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
-	response := &readResponse{remote: true}
+	response := new(readResponse)
 	if id == shard.Controller { // the slot has no owner yet
 		return response
 	}
 	if g := s.cluster.LocalReplica(id); g != nil && s.readsLocally(g, request) {
-		return request.serve(s.ctx, g, math.MaxInt)
+		response = request.serve(s.ctx, g, math.MaxInt)
+		response.local = g
+		return response
 	}
 	request.Group = id
 	payload, _ := json.Marshal(request) // cannot fail for this type
@@ -117,7 +127,7 @@ func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
 // readsLocally reports whether the local replica is to serve a request. The coordinator does not wait for one that lags,
 // because all transactions would wait with it. It takes the read index here, and otherwise turns to the leader.
 func (s *groupSet) readsLocally(g *group.Group, request *readRequest) bool {
-	if s.remote[g.ID()] || g.Leader() == "" || !g.Replayed() {
+	if s.isRemote(g.ID()) || g.Leader() == "" || !g.Replayed() {
 		return false
 	}
 	if s.ownAfter != nil && request.ReadIndex {
@@ -242,10 +252,7 @@ func (r *readRequest) copy(g *group.Group, st *store.Store, maxBytes int, out *r
 		if !g.Serves(slot) {
 			return readMoving
 		}
-		c := keyCopy{ModRevision: st.ModRevision(key)}
-		if c.Item, c.Exists = st.Get(key); !c.Exists {
-			c.DeleteMark = st.DeleteMark(key)
-		}
+		c := copyOf(st, key)
 		g.Heat().Read(slot, len(c.Value))
 		out.Keys = append(out.Keys, c)
 		if maxBytes -= len(c.Value); maxBytes <= 0 {

@@ -67,12 +67,13 @@ func errorOf(err error) kv.ReplyError {
 type groupSet struct {
 	ctx     context.Context
 	cluster Cluster
-	owners  map[uint16]uint32 // the first answer of the map for each slot
-	synced  map[uint32]error  // groups of which a read index was requested, with its failure
-	remote  map[uint32]bool   // groups that are read at their leader: the local replica has had no read index
+	synced  map[uint32]error        // groups of which a read index was requested, with its failure
+	local   map[uint32]*group.Group // the replica that has answered last; nil if that was another node
 	trees   map[store.CollectionID]*readEntry
 
+	// shardMap places all keys of the workspace, even if a newer map arrives. used are the slots that it was asked for.
 	shardMap *shard.Map
+	used     [shard.Slots / 64]uint64
 	// ownAfter is set on the coordinator: locks with a later ID are those of the running jobs.
 	ownAfter *fsm.TxID
 }
@@ -83,8 +84,8 @@ func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, also
 	p := newWorkspace(controller, shard.Several, r.MaxValue)
 	p.maxSize, p.limit, p.ctx.MaxValue = r.CommandLimit(), r.Limits(), r.MaxValue
 	p.readOnly, p.ctx.Tentative = ownAfter == nil, ownAfter != nil
-	s := &groupSet{ctx: r.ctx, cluster: r.Cluster, owners: make(map[uint16]uint32), synced: make(map[uint32]error)}
-	s.remote, s.ownAfter, s.shardMap, p.groups = make(map[uint32]bool), ownAfter, controller.State().Map(), s
+	s := &groupSet{ctx: r.ctx, cluster: r.Cluster, synced: make(map[uint32]error), local: make(map[uint32]*group.Group)}
+	s.ownAfter, s.shardMap, p.groups = ownAfter, controller.State().Map(), s
 	if ownAfter != nil && len(also) == 0 { // after a conflict, copies show which jobs have met a moving slot
 		p.blind.keys = make(map[string]bool)
 	}
@@ -111,12 +112,14 @@ func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, also
 
 func (s *groupSet) groupOf(key []byte) uint32 {
 	slot := shard.Slot(key)
-	id, known := s.owners[slot]
-	if !known {
-		id = s.cluster.Owner(slot)
-		s.owners[slot] = id
-	}
-	return id
+	s.used[slot/64] |= 1 << (slot % 64)
+	return s.shardMap.Owner[slot]
+}
+
+// isRemote reports whether a group is read at its leader, because the local replica has had no read index.
+func (s *groupSet) isRemote(id uint32) bool {
+	g, asked := s.local[id]
+	return asked && g == nil
 }
 
 // inParallel calls fn for each group, and returns the results.
@@ -151,7 +154,7 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 	responses = s.readAll(requests)
 	for _, id := range slices.Sorted(maps.Keys(responses)) {
 		response := responses[id]
-		s.synced[id], s.remote[id] = nil, response.remote
+		s.synced[id], s.local[id] = nil, response.local
 		switch response.Status {
 		case readOK:
 			p.readAt, p.ctx.MaxValue = max(p.readAt, response.Clock), min(p.ctx.MaxValue, response.MaxValue)
@@ -159,7 +162,7 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 		case readChanged:
 			err = errConflict
 		case readUnavailable:
-			s.synced[id], err = errUnavailable, errUnavailable
+			s.synced[id], s.local[id], err = errUnavailable, nil, errUnavailable
 		default:
 			err = errUnavailable
 		}
@@ -171,7 +174,7 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 // readAll serves the requests in parallel, unless all are copies from local replicas, which take less than a goroutine.
 func (s *groupSet) readAll(requests map[uint32]*readRequest) map[uint32]*readResponse {
 	for id, request := range requests {
-		if request.ReadIndex || request.Query != nil || s.remote[id] {
+		if request.ReadIndex || request.Query != nil || s.isRemote(id) {
 			return inParallel(requests, s.read)
 		}
 	}
@@ -186,8 +189,9 @@ func (s *groupSet) readAll(requests map[uint32]*readRequest) map[uint32]*readRes
 func (p *Workspace) readFromGroups(wanted []*readEntry) error {
 	s, left := p.groups, make(map[uint32][]*readEntry)
 	for _, c := range wanted {
-		id := s.groupOf(c.key)
-		left[id] = append(left[id], c)
+		if id := s.groupOf(c.key); !p.copyLocally(s.local[id], c) {
+			left[id] = append(left[id], c)
+		}
 	}
 	for len(left) > 0 {
 		requests := make(map[uint32]*readRequest, len(left))
@@ -206,8 +210,7 @@ func (p *Workspace) readFromGroups(wanted []*readEntry) error {
 				return errUnavailable
 			}
 			for i, k := range response.Keys {
-				c := left[id][i]
-				c.original, c.exists, c.modRevision, c.deleteMark = k.Item, k.Exists, k.ModRevision, k.DeleteMark
+				left[id][i].set(k)
 			}
 			if left[id] = left[id][len(response.Keys):]; len(left[id]) == 0 {
 				delete(left, id)
@@ -228,6 +231,30 @@ func (p *Workspace) readFromGroups(wanted []*readEntry) error {
 		}
 	}
 	return nil
+}
+
+// copyLocally copies a key without a request, which would cost more than the copy. g is a replica that has had its read
+// index, or nil. It reports whether g serves the key.
+func (p *Workspace) copyLocally(g *group.Group, c *readEntry) (served bool) {
+	if g == nil {
+		return false
+	}
+	slot := shard.Slot(c.key)
+	g.View(func(st *store.Store) {
+		if served = g.Serves(slot); served {
+			c.set(copyOf(st, c.key))
+			p.readAt = max(p.readAt, st.Clock())
+		}
+	})
+	// The coordinator copies keys wherever their slots are, so the balancer cannot move that load.
+	if served && p.groups.ownAfter == nil {
+		g.Heat().Read(slot, len(c.original.Value))
+	}
+	return served
+}
+
+func (c *readEntry) set(k keyCopy) {
+	c.original, c.exists, c.modRevision, c.deleteMark = k.Item, k.Exists, k.ModRevision, k.DeleteMark
 }
 
 // readNodeFromGroups returns a B-tree node of a copied collection, which must be unchanged.

@@ -161,7 +161,11 @@ func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err
 
 // usedSlots adds the slots of all keys that the jobs have tried to use to those of their groups.
 func (p *Workspace) usedSlots(slots map[uint32][]shard.Range) {
-	for slot, id := range p.groups.owners {
+	for slot := range uint16(shard.Slots) {
+		if p.groups.used[slot/64]&(1<<(slot%64)) == 0 {
+			continue
+		}
+		id := p.groups.shardMap.Owner[slot]
 		if failure, asked := p.groups.synced[id]; asked && failure == nil {
 			slots[id] = append(slots[id], shard.Range{slot, slot})
 		}

@@ -49,6 +49,9 @@ func ParseLongCommand(buf []byte, args [][]byte, maxBulk, maxArgs int) ([][]byte
 	if !ok || count > maxArgs {
 		return args, 0, ProtocolError("invalid multibulk length")
 	}
+	if count > cap(args) { // the count alone must not cause a large allocation
+		args = make([][]byte, 0, min(count, len(buf)/len("$0\r\n\r\n")))
+	}
 	for range count {
 		line, start, err := header(buf, pos, "too big bulk count string")
 		if err != nil {

@@ -1,6 +1,10 @@
 package fsm
 
-import "raftkv/shard"
+import (
+	"math/bits"
+
+	"raftkv/shard"
+)
 
 // slotSet is a set of slots.
 type slotSet [shard.Slots / 64]uint64
@@ -18,15 +22,15 @@ type servedSlots struct {
 // ranges lists the set in order.
 func (s *slotSet) ranges() []shard.Range {
 	var out []shard.Range
-	for slot := range uint16(shard.Slots) {
-		if !s.has(slot) {
-			continue
+	for i, word := range s {
+		for ; word != 0; word &= word - 1 {
+			slot := uint16(i*64 + bits.TrailingZeros64(word)) //nolint:gosec // below shard.Slots
+			if n := len(out); n > 0 && out[n-1].To()+1 == slot {
+				out[n-1][1] = slot
+			} else {
+				out = append(out, shard.Range{slot, slot})
+			}
 		}
-		if n := len(out); n > 0 && out[n-1].To()+1 == slot {
-			out[n-1][1] = slot
-			continue
-		}
-		out = append(out, shard.Range{slot, slot})
 	}
 	return out
 }

@@ -73,10 +73,17 @@ func (s *state) twoPhase(args [][]byte) kv.Reply {
 // a conflict, or an error. The locks are taken even then, so that the coordinator can run the transaction again
 // without a conflict.
 func (s *state) prepare(step *Step) kv.Reply {
-	wanted := slices.Clone(step.Slots)
-	add := func(key []byte) { wanted = append(wanted, shard.Range{shard.Slot(key), shard.Slot(key)}) }
+	var wanted slotSet
+	add := func(slot uint16) {
+		if s.slots.state[slot].Serves() {
+			wanted.add(slot)
+		}
+	}
+	for slot := range shard.Each(shard.Normalize(slices.Clone(step.Slots))) {
+		add(slot)
+	}
 	for _, w := range step.Watches {
-		add(w.Key)
+		add(shard.Slot(w.Key))
 	}
 	size := 0 // of the encoded effects, roughly
 	for _, args := range step.Effects {
@@ -88,20 +95,10 @@ func (s *state) prepare(step *Step) kv.Reply {
 			return kv.ErrorReply(fmt.Sprintf("ERR %.40q cannot be an effect of a transaction across groups", args[0]))
 		}
 		for _, key := range spec.Parse(args).Keys {
-			add(key)
+			add(shard.Slot(key))
 		}
 	}
-	p := &prepared{ID: step.ID, Clock: s.store.Clock(), MaxValue: s.exec.MaxValue}
-	for slot := range shard.Each(shard.Normalize(wanted)) {
-		if !s.slots.state[slot].Serves() {
-			continue
-		}
-		if last := len(p.Slots) - 1; last >= 0 && p.Slots[last].To()+1 == slot {
-			p.Slots[last][1] = slot
-		} else {
-			p.Slots = append(p.Slots, shard.Range{slot, slot})
-		}
-	}
+	p := &prepared{ID: step.ID, Slots: wanted.ranges(), Clock: s.store.Clock(), MaxValue: s.exec.MaxValue}
 	watches := step.Watches
 	if s.broken&PrepareValidation != 0 {
 		watches = nil
