@@ -61,6 +61,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 			return n.secrets.Distribute(ctx, m, certified)
 		},
 		EventsAfter: n.feed.Told, OnDecision: n.metrics.Decided,
+		InLongTransaction: func() bool { return n.redis.Coordinator().InLongBatch() },
 	})
 	n.tender = membership.New(membership.Options{
 		Cluster: n.cluster, RetryLog: n.retryLog, Log: n.log, MaxValue: n.config.MaxValue,

@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
 	"raftkv/shard"
+	"raftkv/shard/controller"
 )
 
 // inject starts a fault, and returns the function that ends all faults.
@@ -168,6 +169,31 @@ func TestDrainingAcrossGroupsAtFullMemory(t *testing.T) {
 		}
 		c.want("RENAME {a}name {b}name", "+OK")
 		c.want("RENAME {a}large {b}large", "-"+string(kv.ErrOutOfMemory)) // beyond the workers' reserve
+	})
+}
+
+// A slot that moved during a long script would make it run again, perhaps after its job's lock has expired.
+func TestBalancerWaitsForLongTransaction(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		n := s.leaderOf(shard.Controller)
+		if _, err := n.orders.MoveSlots(t.Context(), n.routes.SlotsOf(2), 1, "a test"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute) // the slots' cooldown
+		moved := func() bool { return len(n.cluster.Map().Migrations) > 0 || len(n.routes.SlotsOf(2)) > 0 }
+		s.onPhase.Store(new(func(string, txn.Phase) {
+			s.onPhase.Store(nil)
+			time.Sleep(time.Second)
+			s.change(n, controller.SetBalance(true))
+			if time.Sleep(8 * time.Second); moved() {
+				t.Error("slots have moved during the transaction")
+			}
+		}))
+		s.dial(n).want("MSET a 1 b 1", "+OK")
+		if time.Sleep(10 * time.Second); !moved() {
+			t.Error("no slots have moved after the transaction")
+		}
 	})
 }
 

@@ -47,6 +47,8 @@ type Options struct {
 	DistributeSecret func(ctx context.Context, m *shard.Map, certified bool) error
 	// EventsAfter returns the cluster events after a sequence number.
 	EventsAfter func(after uint64) []wire.Event
+	// InLongTransaction reports whether a transaction across groups is running that a move of slots would set back.
+	InLongTransaction func() bool
 	// OnDecision is called for each executed action of the planner.
 	OnDecision func(kind string)
 }

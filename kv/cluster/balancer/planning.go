@@ -200,6 +200,9 @@ func (co *Controller) followPlan(ctx context.Context, g *group.Group) {
 	co.planning.acted = len(actions) > 0
 	co.planning.hot = findHotSlot(in)
 	co.planning.mu.Unlock()
+	if co.InLongTransaction() { // the next plan has them again
+		actions = slices.DeleteFunc(actions, func(a plan.Action) bool { return a.Kind == plan.MoveSlots })
+	}
 	co.CarryOutPlan(ctx, in, actions)
 }
 

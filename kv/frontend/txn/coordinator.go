@@ -44,6 +44,7 @@ const (
 	// A batch locks all slots of its groups after lockAllAfter conflicts, and fails after maxCoordinatedTries. A script
 	// may use other keys in each run, and locks do not stop keys from expiring between two prepare steps.
 	lockAllAfter, maxCoordinatedTries = 2, 8
+	longBatch                         = 100 * time.Millisecond
 	// MaxPause bounds Pause.
 	MaxPause = 2 * time.Second
 )
@@ -57,6 +58,8 @@ const errCoordinatorBusy kv.ReplyError = "BUSY other transactions across groups 
 type Coordinator struct {
 	*Runner
 	Stats CoordinatorStats
+
+	batchBegan atomic.Pointer[time.Time] // nil between batches
 
 	mu         sync.Mutex
 	queue      []*coordinatedJob
@@ -141,6 +144,13 @@ func (c *Coordinator) Pause(ctx context.Context, d time.Duration) {
 	case <-request.begun:
 	case <-ctx.Done():
 	}
+}
+
+// InLongBatch reports whether the running batch has taken so long that it should not have to run again. A slot that moves
+// after its keys were copied would cause that.
+func (c *Coordinator) InLongBatch() bool {
+	began := c.batchBegan.Load()
+	return began != nil && time.Since(*began) > longBatch
 }
 
 // ServeResolve answers calls.Resolve.
@@ -275,6 +285,8 @@ func (c *Coordinator) keepFirst(jobs []*coordinatedJob, n int) []*coordinatedJob
 // serveJobs commits a prefix of the jobs, and answers it.
 func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
 	start, err := time.Now(), routing.ErrUndelivered
+	c.batchBegan.Store(&start)
+	defer c.batchBegan.Store(nil)
 	if t := c.begin(); t != nil {
 		if jobs, err = c.commit(t, jobs); err != "" && !err.Uncertain() && len(t.participants) > 0 {
 			c.Stats.Aborts.Add(1)
