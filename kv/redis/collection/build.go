@@ -46,6 +46,33 @@ func (t *Tree) Build(entries func(add func(key, value []byte))) {
 	t.grow(t.rebuild(1, out.children))
 }
 
+// AddAll is Add for many keys of a Hashed tree without values, and returns the number of new ones. It rebuilds the tree, so
+// its cost also grows with the entries that the tree has.
+func (t *Tree) AddAll(keys [][]byte) (added int) {
+	all, before := make([]probe, 0, t.count+len(keys)), t.count
+	t.Ascend(0, func(key, _ []byte) bool {
+		all = append(all, Hashed.probe(key))
+		return true
+	})
+	for _, key := range keys {
+		all = append(all, Hashed.probe(key))
+	}
+	slices.SortFunc(all, func(a, b probe) int {
+		if a.head != b.head {
+			return cmp.Compare(a.head, b.head)
+		}
+		return bytes.Compare(a.key, b.key)
+	})
+	if all = slices.CompactFunc(all, func(a, b probe) bool { return a.head == b.head && bytes.Equal(a.key, b.key) }); len(all) > before {
+		t.Build(func(add func(key, value []byte)) {
+			for _, p := range all {
+				add(p.key, nil)
+			}
+		})
+	}
+	return t.count - before
+}
+
 // leafWriter packs sorted entries into full leaves. It splits at the same points as splitLeaf does for appends.
 type leafWriter struct {
 	tree      *Tree

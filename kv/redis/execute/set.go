@@ -15,7 +15,19 @@ import (
 	"raftkv/shard/agreed"
 )
 
-func sAdd(h handle, a [][]byte) kv.Reply { return changeEach(a[2:], h.Main.Add, h.save) }
+// bulkAdd is the number of members from which SADD bulk-loads a small set. That shapes the tree, so replicas must agree on it.
+const bulkAdd = 8192
+
+func sAdd(h handle, a [][]byte) kv.Reply {
+	if len(a[2:]) < bulkAdd || h.Main.Large() || h.ctx.Level < agreed.BoundsLevel {
+		return changeEach(a[2:], h.Main.Add, h.save)
+	}
+	added := h.Main.AddAll(a[2:])
+	if added > 0 {
+		h.save()
+	}
+	return kv.IntReply(int64(added))
+}
 
 func sRem(h handle, a [][]byte) kv.Reply {
 	return changeEach(a[2:], func(member []byte) bool {

@@ -78,4 +78,20 @@ func BenchmarkElements(b *testing.B) {
 	}
 }
 
+// BenchmarkLargeAdd applies one SADD of many members. Level 7 inserts them one by one.
+func BenchmarkLargeAdd(b *testing.B) {
+	args := []string{"SADD", "k"}
+	for n := range 300_000 {
+		args = append(args, "user:"+scattered(n))
+	}
+	command := cmd(args...)
+	for _, level := range []int{7, Level} {
+		b.Run("level "+strconv.Itoa(level), func(b *testing.B) {
+			for b.Loop() {
+				atLevel(level).apply(Commands, 1, command)
+			}
+		})
+	}
+}
+
 func scattered(n int) string { return strconv.Itoa(int(uint32(n) * 2654435761)) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -90,6 +91,38 @@ func (m *machine) expect(t *testing.T, want string, args [][]byte) {
 	t.Helper()
 	if got := m.words(1, args).String(); !strings.Contains(got, want) {
 		t.Fatalf("%.40q: %.200s, want %s", args, got, want)
+	}
+}
+
+// A bulk-loaded set has the members of one that was filled one by one.
+func TestBulkAddEqualsSingleAdds(t *testing.T) {
+	for _, c := range []struct{ old, sent, distinct int }{
+		{0, 8191, 8191}, {0, 8192, 8192}, {100, 20_000, 9000}, {100, 9000, 50}, {3, 9000, 5}, {5000, 9000, 9000},
+	} {
+		var results []string
+		for _, m := range []*machine{atLevel(7), atLevel(Level)} {
+			add := func(n, distinct int) kv.Reply {
+				args := []string{"SADD", "k"}
+				for i := range n {
+					args = append(args, strconv.Itoa(i%distinct))
+				}
+				return m.do(1, args...)
+			}
+			add(c.old, c.old)
+			m.do(1, "PEXPIREAT", "k", "9000")
+			added, again := add(c.sent, c.distinct), add(c.sent, c.distinct)
+			m = restored(t, m.snapshot(t), m.index)
+			removed := m.do(1, "SREM", "k", "0", "4", "none")
+			var members []string
+			for _, e := range m.do(1, "SMEMBERS", "k").Elems {
+				members = append(members, string(e.Str))
+			}
+			slices.Sort(members)
+			results = append(results, fmt.Sprint(added, again, removed, m.do(1, "SCARD", "k"), m.do(1, "PEXPIRETIME", "k"), members))
+		}
+		if results[0] != results[1] {
+			t.Errorf("%+v: %.100s instead of %.100s", c, results[1], results[0])
+		}
 	}
 }
 
