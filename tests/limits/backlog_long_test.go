@@ -17,8 +17,15 @@ import (
 
 // The default limits admit the bulk work of queue libraries. The scripts do what the libraries' do.
 func TestBulkWorkFitsTheDefaults(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Nodes: 1, Flags: []string{cluster.Steady}})
-	conn := dial(t, c)
+	t.Run("one group", func(t *testing.T) { testBulkWork(t, 1) })
+	t.Run("three groups", func(t *testing.T) { testBulkWork(t, 3) })
+}
+
+func testBulkWork(t *testing.T, groups int) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Groups: groups, Standalone: true, Flags: []string{cluster.Steady}})
+	conn := cluster.MustDial(t, c.At("n1").Standalone)
+	defer conn.Close()
+	conn.Timeout = cluster.Patience
 	want := func(what string, n int, args ...string) {
 		t.Helper()
 		if r := do(t, conn, args...); r.Kind == kv.Error || int(r.Int)+len(r.Elems) != n {

@@ -25,7 +25,6 @@ func TestMain(m *testing.M) { cluster.Main(m) }
 func dial(t *testing.T, c *cluster.Cluster) *cluster.Conn {
 	t.Helper()
 	conn := cluster.MustDial(t, c.At("n1").Redis)
-	conn.Timeout = cluster.Patience
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }
