@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -315,7 +316,7 @@ func (r *run) inject(ctx context.Context, p planned) {
 	}
 	if p.move {
 		what, err := r.config.Breaker.Move(ctx, slot, p.node)
-		note(what, err)
+		note(cmp.Or(what, "move a slot"), err)
 		return
 	}
 	faults, err := r.resolve(ctx, &p, slot)
