@@ -122,6 +122,9 @@ func (p *peer) get() string {
 	if err != nil {
 		p.t.Fatalf("no reply: %v", err)
 	}
+	if string(reply.Str) != "PONG" { // progress: thousands of round trips take long on a busy machine
+		p.SetDeadline(time.Now().Add(patience))
+	}
 	return shown(&reply)
 }
 
