@@ -59,7 +59,10 @@ export const step = () => worker.postMessage({ action: 'step' });
 export async function request(path, body = '') {
   if (path === 'load') return load ? new Response(load) : Response.json({ error: 'ERR the load is not known yet' }, { status: 503 });
   if (known.simulated.broken) return Response.json({ error: `ERR ${known.simulated.broken}` }, { status: 503 });
-  if (path.startsWith('press/scenario-')) pace({ plays: true });
+  if (path.startsWith('press/scenario-')) {
+    if (held) held.at = Infinity; // a pause for the last step would keep this one from running
+    pace({ plays: true });
+  }
   return call('ask', { path, body, waits: !path.startsWith('press/') });
 }
 
