@@ -26,7 +26,7 @@ func installPrograms(t *testing.T) {
 	t.Setenv("PATH", filepath.Dir(cluster.Binary(t))+":"+os.Getenv("PATH"))
 }
 
-// Each example of the page fails as the page shows, outside the source tree.
+// Each example of the page ends as the page shows, outside the source tree.
 func TestApplicationExamples(t *testing.T) {
 	installPrograms(t)
 	root, rootErr := filepath.Abs(source)
@@ -35,16 +35,23 @@ func TestApplicationExamples(t *testing.T) {
 	if err := errors.Join(rootErr, readErr, err); err != nil {
 		t.Fatal(err)
 	}
-	for _, example := range []struct{ language, file, script string }{
-		// Debian's package belongs to Debian's Python, which may not be the first one.
-		{"python", "test_visits.py", `P=python3; $P -c 'import redis' || P=/usr/bin/python3; raftkv exec -- $P -m unittest test_visits.py`},
-		{"js", "visits.test.js", `cp "$0"/tests/clients/testdata/libraries/package*.json .
+	// Debian's package belongs to Debian's Python, which may not be the first one.
+	const unittest = `P=python3; $P -c 'import redis' || P=/usr/bin/python3; raftkv exec -- $P -m unittest`
+	for _, example := range []struct {
+		file, command string
+		exit          int
+		script        string
+	}{
+		{"test_visits.py", "test_visits.py", 1, unittest},
+		{"test_orders.py", "test_orders.py", 0, unittest},
+		{"visits.test.js", "node --test", 1, `cp "$0"/tests/clients/testdata/libraries/package*.json .
 			npm ci --ignore-scripts --no-audit --no-fund --prefer-offline; raftkv exec -- node --test visits.test.js`},
-		{"go", "visits_test.go", `go mod init visits; cp "$0/go.sum" .; go mod edit -replace raftkv="$0" -require raftkv@v0.0.0
+		{"visits_test.go", "$ go test", 1, `go mod init visits; cp "$0/go.sum" .; go mod edit -replace raftkv="$0" -require raftkv@v0.0.0
 			go test -mod=mod -vet=off`},
 	} {
-		t.Run(example.language, func(t *testing.T) {
-			at := slices.IndexFunc(blocks, func(b block) bool { return b.language == example.language })
+		t.Run(example.file, func(t *testing.T) {
+			// The code is in the block before its command.
+			at := slices.IndexFunc(blocks, func(b block) bool { return strings.Contains(strings.Join(b.text, "\n"), example.command) }) - 1
 			cmd := exec.CommandContext(t.Context(), "sh", "-ec", example.script, root)
 			cmd.Dir = t.TempDir()
 			if err := os.WriteFile(filepath.Join(cmd.Dir, example.file), []byte(strings.Join(blocks[at].text, "\n")), 0o600); err != nil {
@@ -52,8 +59,8 @@ func TestApplicationExamples(t *testing.T) {
 			}
 			shown := blocks[at+1].text
 			want := strings.TrimSpace(shown[len(shown)-1])
-			if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), want) {
-				t.Errorf("want exit code 1 and %q, got %v:\n%s", want, err, out)
+			if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != example.exit || !strings.Contains(string(out), want) {
+				t.Errorf("want exit code %d and %q, got %v:\n%s", example.exit, want, err, out)
 			}
 		})
 	}
