@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -162,11 +163,39 @@ func testSortByKeysOfOtherGroups(s *sharded) {
 	c.want("DEL {b}sorted {a}weight {b}weight", ":3")
 }
 
+// SCAN finds all keys of each database, from a client and from a script, although other groups answer too.
+func testScansOfDatabases(s *sharded) {
+	const keys = 60
+	for _, db := range []string{"2", "9", "15"} {
+		c := s.dial(s.list[0])
+		c.want("SELECT "+db, "+OK")
+		c.want("EVAL|for i = 1, ARGV[1] do redis.call('set', i, i) end|0|"+strconv.Itoa(keys), "$-1")
+		for _, scan := range []string{"SCAN", "EVAL|return redis.call('scan', ARGV[1])|0"} {
+			found := make(map[string]bool)
+			for cursor := ""; cursor != "0"; {
+				page, err := c.Do(append(words(scan), cmp.Or(cursor, "0"))...)
+				if err != nil || len(page.Elems) != 2 {
+					s.t.Fatalf("%s: %v, %v", scan, page, err)
+				}
+				cursor = string(page.Elems[0].Str)
+				for _, key := range page.Elems[1].Elems {
+					found[string(key.Str)] = true
+				}
+			}
+			if len(found) != keys {
+				s.t.Errorf("%s finds %d of %d keys in database %s", scan, len(found), keys, db)
+			}
+		}
+		c.want("FLUSHDB", "+OK")
+	}
+}
+
 func TestTransactionsAcrossGroups(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
 		testLockedSlotsWait(t, s)
 		testSortByKeysOfOtherGroups(s)
+		testScansOfDatabases(s)
 		s.dial(s.list[0]).want("FLUSHALL", "+OK")
 		testCommandsAcrossGroups(t, s, 1, 40)
 	})

@@ -71,7 +71,11 @@ func MergePages(args [][]byte, pages []kv.Reply) kv.Reply {
 		}
 		return kv.Reply{Kind: kv.Array, Elems: memory.Concat(found...)}
 	}
-	return mergeScans(pages)
+	search, err := execute.NewSearch(args)
+	if err != "" {
+		return err.Reply()
+	}
+	return mergeScans(pages, search.Database())
 }
 
 // askNearest asks for pages of a SCAN from a slot on. It leaves out the parts that have nothing between there and the
@@ -173,17 +177,18 @@ func servesAll(g routing.Group, slots []shard.Range) bool {
 	return true
 }
 
-func mergeScans(pages []kv.Reply) kv.Reply {
+// mergeScans keeps the keys before the nearest next cursor. Their positions depend on the prefix, which pages omit.
+func mergeScans(pages []kv.Reply, db int) kv.Reply {
 	next := uint64(0)
 	for i := range pages {
 		if n := NextCursor(&pages[i]); n != 0 && (next == 0 || n < next) {
 			next = n
 		}
 	}
-	found := []kv.Reply{}
+	found, prefix := []kv.Reply{}, []byte(database.Prefix(db))
 	for _, p := range pages {
 		for _, key := range p.Elems[1].Elems {
-			if next == 0 || store.Cursor(key.Str) < next {
+			if next == 0 || store.Cursor(append(prefix, key.Str...)) < next {
 				found = append(found, key)
 			}
 		}
