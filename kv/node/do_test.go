@@ -23,7 +23,6 @@ import (
 //
 // It runs in real time: its clients never pause, so virtual time would not advance.
 func TestCommandsForANodeThatStarts(t *testing.T) {
-	t.Parallel()
 	c := newNodes(t)
 	n1, dir := c.open(1, t.TempDir()), t.TempDir()
 	c.stop(c.open(2, dir))
@@ -66,7 +65,6 @@ func (d *heldDisk) release()                      { d.free.Do(d.mu.Unlock) }
 //
 // It runs in real time: a goroutine waits for a mutex, which would stop virtual time.
 func TestForwardedCommandsBlockNoOtherCall(t *testing.T) {
-	t.Parallel()
 	const commands = 300 // more than a node carries out at a time for one connection
 	c := newNodes(t)
 	disk := new(heldDisk)

@@ -16,7 +16,6 @@ import (
 //
 // It runs in real time: evictions wait for each other on a mutex, which could stop virtual time.
 func TestAllGroupsMakeRoom(t *testing.T) {
-	t.Parallel()
 	const limit, size = 4 << 20, 16 << 10
 	c := newNodes(t)
 	c.edit = func(config *Config) {
@@ -68,7 +67,6 @@ func TestAllGroupsMakeRoom(t *testing.T) {
 //
 // It runs in real time: evictions wait for each other on a mutex, which could stop virtual time.
 func TestEvictionCountsLargeCollections(t *testing.T) {
-	t.Parallel()
 	const limit, elements, size = 16 << 20, 900, 1000
 	c := newNodes(t)
 	c.edit = func(config *Config) {

@@ -22,7 +22,6 @@ import (
 //
 // It runs in real time: its clients never pause, so virtual time would not advance.
 func TestClientsWaitForAHandover(t *testing.T) {
-	t.Parallel()
 	c := newNodes(t)
 	c.edit = func(config *Config) { config.Groups = 1 }
 	for i := 1; i <= 3; i++ {

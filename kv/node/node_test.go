@@ -38,6 +38,8 @@ const mostNodes = 6
 
 // inVirtualTime runs a test of a cluster in a synctest bubble, in parallel with others because they wait for the disk.
 // The clock advances only while all goroutines are blocked, so a loop that polls must sleep.
+//
+// Such tests never leave the processors idle. A test in real time must not be parallel to them: it would miss heartbeats.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	synctest.Test(t, test)
