@@ -197,7 +197,7 @@ func TestBalancerWaitsForLongTransaction(t *testing.T) {
 	})
 }
 
-// A script that finishes a job frees memory, so it needs nothing of the workers' reserve.
+// A script that finishes a job frees memory, so it goes on after the workers' reserve is used up.
 func TestFinishingJobsAcrossGroupsBeyondTheReserve(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
@@ -205,14 +205,26 @@ func TestFinishingJobsAcrossGroupsBeyondTheReserve(t *testing.T) {
 		c.want("SETRANGE {a}job 999 x", ":1000")
 		c.want("SETRANGE filler 4999999 x", ":5000000")
 		c.want("COPY filler {filler}2", ":1")
-		for _, n := range s.list {
-			s.dial(n).want("STRLEN {filler}2", ":5000000")
-			s.dial(n).want("STRLEN {a}job", ":1000")
-			if err := n.Reload(Reloadable{MaxMemory: 1 << 20}); err != nil {
-				t.Fatal(err)
+		limit := func(bytes int64) {
+			time.Sleep(time.Second) // all replicas have the writes
+			for _, n := range s.list {
+				if err := n.Reload(Reloadable{MaxMemory: bytes}); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
-		c.want("EVAL redis.call('del',KEYS[1]);return(redis.call('zadd',KEYS[2],1,'job')) 2 {a}job {b}done", ":1")
+		limit(1 << 20)
+		const finish = "EVAL redis.call('del',KEYS[1]);return(redis.call('zadd',KEYS[2],1,KEYS[1])) 2 "
+		c.want(finish+"{a}job {b}done", ":1")
+
+		// A node cannot know that the freed memory is its own, so this has a bound, too.
+		limit(1 << 30)
+		for i := range 6 {
+			c.want(fmt.Sprint("COPY filler {filler}more", i), ":1")
+		}
+		c.want("SETRANGE {a}next 999 x", ":1000")
+		limit(1 << 20)
+		c.want(finish+"{a}next {b}done", "-"+string(kv.ErrOutOfMemory))
 	})
 }
 

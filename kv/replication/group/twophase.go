@@ -23,8 +23,17 @@ import (
 // Admission says which resource limits a prepare step may exceed; see Proposal.
 type Admission struct {
 	Needed, Worker bool
-	// Shrinks says that the transaction as a whole adds no data. A worker's small writes then need no reserve.
+	// Shrinks says that the transaction as a whole adds no data.
 	Shrinks bool
+}
+
+// reserve returns the memory beyond the limit that a worker's step may use in order to add so many bytes. Finishing a job
+// must still work when taking jobs has used up WorkerReserve. It is bounded too: the memory may be freed on other nodes.
+func (a Admission) reserve(added int) int64 {
+	if a.Shrinks && added <= SmallWrite {
+		return 4 * WorkerReserve
+	}
+	return WorkerReserve
 }
 
 // Locks returns the locks of the prepared transaction, or nil; see fsm.FSM.Locks.
@@ -46,9 +55,8 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 	p.onlyFrees = added == 0
 	switch {
 	case p.onlyFrees || a.Needed || !g.Serving():
-	case a.Worker && a.Shrinks && added <= SmallWrite:
 	case a.Worker: // its data may come from a group that this node has no copy of
-		if g.config.FreeMemory != nil && int64(added)-WorkerReserve > g.config.FreeMemory() {
+		if g.config.FreeMemory != nil && int64(added)-a.reserve(added) > g.config.FreeMemory() {
 			return kv.ErrOutOfMemory.Reply()
 		}
 	case g.config.Room != nil && !g.config.Room(ctx):
