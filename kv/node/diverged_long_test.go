@@ -16,8 +16,11 @@ import (
 
 // Folders that were copied one after the other while the cluster went on come back with one
 // that is ahead. Its replicas notice, and begin anew.
+//
+// It is not parallel to other tests: missed heartbeats would let the node that is ahead win elections.
 func TestFoldersOfDifferentTimes(t *testing.T) {
-	c := newNodesOnTCP(t)
+	c := newNodes(t)
+	c.tcp, c.base = true, cluster.FreePorts(t, 3*mostNodes)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	n1 := c.open(1, dirs[0])
 	c.change(n1, controller.SetBalance(false))
