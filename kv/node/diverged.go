@@ -1,13 +1,10 @@
 package node
 
-import (
-	"context"
+import "raftkv/shard"
 
-	"raftkv/shard"
-)
-
-// replaceDiverged closes replicas that have diverged from their groups, and requests empty replacements.
-func (n *Node) replaceDiverged(ctx context.Context) {
+// closeDiverged closes replicas that have diverged from their groups, and notes that they need empty replacements. Their
+// files are intact, so only that note keeps them closed: an open one could be elected, and make all others diverge.
+func (n *Node) closeDiverged() {
 	for _, g := range n.cluster.Groups() {
 		err := g.Diverged()
 		if err == nil {
@@ -18,8 +15,8 @@ func (n *Node) replaceDiverged(ctx context.Context) {
 		if id == shard.Controller {
 			n.member.SetReplica("") // member.Keep asks for another id
 			n.keepHurt(replica, err)
-		} else if placed := n.cluster.Map().Group(id); placed != nil {
-			n.retryLog.Record("a replica is not replaced yet", id, n.recoverDamaged(ctx, placed, replica, err))
+		} else {
+			n.diverged[id] = hurt{replica, err}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"time"
 
 	"raftkv/kv/replication/group"
 	"raftkv/kv/wire"
@@ -16,11 +17,10 @@ import (
 
 // Folders that were copied one after the other while the cluster went on come back with one
 // that is ahead. Its replicas notice, and begin anew.
-//
-// It is not parallel to other tests: missed heartbeats would let the node that is ahead win elections.
-func TestFoldersOfDifferentTimes(t *testing.T) {
+func TestFoldersOfDifferentTimes(t *testing.T) { inVirtualTime(t, testFoldersOfDifferentTimes) }
+
+func testFoldersOfDifferentTimes(t *testing.T) {
 	c := newNodes(t)
-	c.tcp, c.base = true, cluster.FreePorts(t, 3*mostNodes)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	n1 := c.open(1, dirs[0])
 	c.change(n1, controller.SetBalance(false))
@@ -51,30 +51,37 @@ func TestFoldersOfDifferentTimes(t *testing.T) {
 	c.stop(n2)
 	c.stop(n1)
 
-	// Should the leader be out of reach just when the node comes that is ahead, then that one is
-	// elected: so it is with copies. It must not be the rule.
-	for try := 0; ; try++ {
-		copies := []string{copyOf(t, early[0]), copyOf(t, early[1]), copyOf(t, dirs[2])}
-		n1, n2 = c.start(1, copies[0]), c.start(2, copies[1])
-		c.do(n1, "SET", "b", "2")
-		n3 = c.start(3, copies[2])
-		keys := 0
-		cluster.Eventually(t, "the same state everywhere", func() (err error) {
-			keys, err = sameKeys(n1, n2, n3)
-			return err
-		})
-		if keys == 2 {
-			break
+	dirs = append(early, dirs[2])
+	restored := time.Now()
+	n1, n2 = c.start(1, dirs[0]), c.start(2, dirs[1])
+	c.do(n1, "SET", "b", "2")
+	n3 = c.start(3, dirs[2])
+	var elected bool
+	cluster.Eventually(t, "a replica that has diverged", func() error {
+		if elected = len(n1.closedCopies())+len(n2.closedCopies()) > 0; elected {
+			return nil
 		}
-		if try == 5 {
-			t.Fatalf("the cluster has %d keys of the node that was ahead", keys)
-		}
+		return haveKeys(2, n1, n2, n3)
+	})
+	if elected { // n3's higher term has ended the leader's before any entry was compared; the manual's way out follows
+		time.Sleep(5 * time.Second)
 		c.stop(n3)
 		c.stop(n2)
 		c.stop(n1)
+		n1, n2 = c.start(1, dirs[0]), c.start(2, dirs[1])
+		c.do(n1, "SET", "b", "2")
+		n3 = c.start(3, dirs[2])
 	}
+	cluster.Eventually(t, "the same state everywhere", func() error { return haveKeys(2, n1, n2, n3) })
 	if n3.cluster.Group(1).Replica() == had.Replica() {
 		t.Error("the replica that was ahead goes on")
+	}
+	for _, dir := range dirs {
+		for _, e := range lines(t, dir) {
+			if e.Msg == "the replica is open" && e.Time.After(restored) && e.Attrs["replica"] != string(n3.cluster.Group(1).Replica()) {
+				t.Fatalf("replica %v was opened again after it had diverged, so that it could be elected", e.Attrs["replica"])
+			}
+		}
 	}
 }
 
@@ -87,24 +94,24 @@ func copyOf(t *testing.T, dir string) string {
 	return aside
 }
 
-// sameKeys returns how many keys group 1 has, if all nodes have the same.
-func sameKeys(nodes ...*Node) (int, error) {
+// haveKeys fails unless group 1 has the same state, of so many keys, on all nodes.
+func haveKeys(keys int, nodes ...*Node) error {
 	var first wire.GroupDigest
 	for _, n := range nodes {
 		g := n.cluster.Group(1)
 		if g == nil {
-			return 0, errors.New(n.ID() + " has no replica")
+			return errors.New(n.ID() + " has no replica")
 		}
 		d, err := g.State().Digest()
 		if err != nil {
-			return 0, err
+			return err
 		}
 		if first.Sum == "" {
 			first = d
 		}
-		if d.Sum != first.Sum || d.Keys < 2 {
-			return 0, fmt.Errorf("%s has %+v, the first %+v", n.ID(), d, first)
+		if d.Sum != first.Sum || int(d.Keys) != keys {
+			return fmt.Errorf("%s has %+v, the first %+v", n.ID(), d, first)
 		}
 	}
-	return int(first.Keys), nil
+	return nil
 }

@@ -91,6 +91,7 @@ type Node struct {
 	ledAt     atomic.Int64      // when this node began to lead group 0, Unix time in ms
 	followed  uint64            // followMap's: the epoch of the last map that it has read
 	hurt      *hurt             // alignController's, or nil
+	diverged  map[uint32]hurt   // alignReplicas's, by group: see closeDiverged
 	damages   sync.Map          // groups whose replica here stays closed, since it may be the last copy
 
 	wakes    []chan struct{} // capacity 1 each: something may have changed
@@ -133,6 +134,7 @@ func Open(config Config) (*Node, error) {
 		started: time.Now(),
 		fatal:   make(chan struct{}),
 	}
+	n.diverged = make(map[uint32]hurt)
 	n.board = reports.New(n.pulse, n.tell)
 	n.hurry.processors = config.HurryProcessors
 	n.ctx, n.cancel = context.WithCancel(context.Background())

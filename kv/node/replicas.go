@@ -123,7 +123,7 @@ func (n *Node) addGroup(g *group.Group) {
 // deletes those that it no longer does. It is the only one to do so while the
 // node runs.
 func (n *Node) alignReplicas(ctx context.Context) {
-	n.replaceDiverged(ctx)
+	n.closeDiverged()
 	n.alignController(ctx)
 	m := n.cluster.Map()
 	if n.member.Recorded(m) {
@@ -254,6 +254,9 @@ func (n *Node) openPlaced(ctx context.Context, placed *shard.Group, replica stri
 	}
 	if file != nil && file.Replica == replica && file.Lost {
 		return n.replaceLost(ctx, id, replica)
+	}
+	if closed := n.diverged[id]; closed.replica == replica {
+		return n.recoverDamaged(ctx, placed, replica, closed.reason)
 	}
 	founders, err := n.founders(ctx, placed, replica)
 	if err != nil {
