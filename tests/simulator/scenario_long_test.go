@@ -3,13 +3,16 @@
 package simulator
 
 import (
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/scenario"
+	"raftkv/tests/cluster"
 )
 
 func TestScenariosOnProcesses(t *testing.T) { testLibrary(t, "--jobs=2") }
@@ -57,6 +60,20 @@ func TestScenariosThatFail(t *testing.T) {
 		file := scenarioFile(t, text)
 		if r := runScenarios(t, "--sim", "--timeout=1s", file)[0]; r.Verdict != history.Violated || !strings.Contains(r.Explanation(), want) {
 			t.Errorf("%q: want a failure with %q: %s\n%s", text, want, r.Summary(), r.Explanation())
+		}
+	}
+}
+
+// A short file of a stranger must not exhaust the memory.
+func TestScenariosHaveLimits(t *testing.T) {
+	for text, want := range map[string]string{
+		"SETRANGE k 8000000 x\nrepeat 100000: GET k": "more than 256 MiB",
+		"repeat 10000: traffic 0-16383 10/s":         "up to 100 statements",
+		"repeat 2: traffic 0-16383 60000/s":          "100000 reads a second in all",
+	} {
+		out, err := exec.Command(cluster.Binary(t), "run", "--out", t.TempDir(), scenarioFile(t, text)).CombinedOutput()
+		if exit, failed := errors.AsType[*exec.ExitError](err); !failed || exit.ExitCode() != 2 || !strings.Contains(string(out), want) {
+			t.Errorf("%q: %v, want exit code 2 and %q:\n%s", text, err, want, out)
 		}
 	}
 }

@@ -198,7 +198,7 @@ func (f *Fault) Concerns(node string) bool {
 // period is how often something happens that happens again and again.
 func (f *Fault) period() time.Duration {
 	if f.Every > 0 {
-		return f.Every
+		return max(f.Every, time.Millisecond) // or the node would do nothing else
 	}
 	return time.Second
 }

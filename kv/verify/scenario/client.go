@@ -226,6 +226,9 @@ func (c *client) send(ctx context.Context, node string, words []string) (a *answ
 		a.outcome, _ = nodeclient.OutcomeOf(a.reply, a.err)
 	}
 	r.history.record(c, words, a, call, r.now())
+	if r.exchanged.Add(exchangeSize(words, &a.reply)) > maxExchanged {
+		return nil, mistake{fmt.Errorf("commands and replies have more than %d MiB in all; use traffic or a workload for load", maxExchanged>>20)}
+	}
 	switch name := strings.ToLower(words[0]); {
 	case a.err != nil:
 		c.disconnect(node)
@@ -239,6 +242,22 @@ func (c *client) send(ctx context.Context, node string, words []string) (a *answ
 		c.chosen = -1
 	}
 	return a, context.Cause(ctx)
+}
+
+// maxExchanged bounds the bytes of a scenario's commands and replies, which its history and its variables keep.
+const maxExchanged = 256 << 20
+
+// exchangeSize estimates the memory that keeping a command and its reply takes.
+func exchangeSize(words []string, reply *kv.Reply) int64 {
+	const overhead = 128
+	size := int64(overhead + len(reply.Str))
+	for _, word := range words {
+		size += int64(len(word))
+	}
+	for i := range reply.Elems {
+		size += exchangeSize(nil, &reply.Elems[i])
+	}
+	return size
 }
 
 // connect makes sure of a connection. One to an earlier process would turn a definite failure into an unknown outcome.

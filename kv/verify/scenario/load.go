@@ -161,7 +161,8 @@ func readHistory(path string) ([]history.Operation, error) {
 // Traffic comes in batches, which cost little in the simulator.
 const (
 	trafficInterval = 100 * time.Millisecond
-	maxRate         = 100_000
+	maxRate         = 100_000 // of all statements together
+	maxTraffic      = 100     // statements, each with its own connections
 )
 
 // parseTraffic's statement reads keys of some slots in turn until the scenario ends. It is load, and nothing judges it.
@@ -179,10 +180,10 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 		return err
 	}
 	return p.withValues(args, 2, 2, check, func(_ context.Context, r *Runner, args []string) (string, error) {
-		if r.running.Add(1) > maxBackground {
-			return "", mistake{fmt.Errorf("more than %d statements run in the background", maxBackground)}
-		}
 		slots, rate, _ := parse(args)
+		if r.traffic.Add(int64(max(rate, maxRate/maxTraffic))) > maxRate {
+			return "", mistake{fmt.Errorf("traffic may have %d reads a second in all, in up to %d statements", maxRate, maxTraffic)}
+		}
 		r.timers.Go(func() {
 			r.sendTraffic(r.timersCtx, slices.Collect(shard.Each(slots)), rate/int(time.Second/trafficInterval))
 		})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard"
 )
 
@@ -50,9 +51,11 @@ type Runner struct {
 	stopTimers context.CancelFunc
 	timers     sync.WaitGroup
 
-	history  recorder
-	faults   faultTable
-	expanded expansion
+	history   recorder
+	faults    faultTable
+	expanded  expansion
+	exchanged atomic.Int64 // see maxExchanged
+	traffic   atomic.Int64 // reads a second of all traffic statements
 
 	mu        sync.Mutex // guards the rest; never held while waiting
 	record    Record
@@ -79,8 +82,13 @@ func (m mismatch) Error() string { return "expected " + m.expected + ", but got 
 // mistake is an error that says nothing about the cluster, and that no waiting cures: a node that does not exist, for example.
 type mistake struct{ error }
 
+// maxRun bounds a run. It leaves the longest schedule time to start and to heal.
+const maxRun = trial.MaxLength + 5*time.Minute
+
 // Run executes a whole scenario.
 func Run(ctx context.Context, s *Scenario, c Cluster, opts Options) *Record {
+	ctx, cancel := context.WithTimeoutCause(ctx, maxRun, fmt.Errorf("a scenario may take at most %v", maxRun))
+	defer cancel()
 	r := Start(ctx, s, c, opts)
 	for r.Next() != nil {
 		r.Step()

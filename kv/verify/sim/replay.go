@@ -51,9 +51,7 @@ func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun
 	if err != nil {
 		found.problem(RunEnds, "%v", err)
 	}
-	if conflict := session.World.Conflict(); conflict != "" {
-		found.problem(NodesAgree, "%s", conflict)
-	}
+	found.judgeNodes(session.World)
 	if wrong := scene.Traffic.LastViolation; wrong != nil {
 		found.problem("test clients", "%s", wrong.Text)
 	}

@@ -150,11 +150,15 @@ func expectedExit(exit protocol.Exit, reason string, log []byte) bool {
 }
 
 func (r *Result) judgeProcesses(w *host.World) {
-	if conflict := w.Conflict(); conflict != "" {
-		r.problem(NodesAgree, "%s", conflict)
-	}
+	r.judgeNodes(w)
 	if w.Running(trial.Driver) {
 		r.problem(RunEnds, "the run has not ended %v after the clients' work", overtime)
+	}
+}
+
+func (r *Result) judgeNodes(w *host.World) {
+	if conflict := w.Conflict(); conflict != "" {
+		r.problem(NodesAgree, "%s", conflict)
 	}
 	for _, machine := range w.Machines() {
 		for _, exit := range w.Exits(machine) {
