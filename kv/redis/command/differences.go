@@ -34,7 +34,7 @@ var differences = map[string]string{
 	"copy":                apart,
 	"move":                apart,
 	"select":              apart,
-	"debug":               "Only SLEEP exists, and it blocks the connection, not the node. It is taken only from the node's own machine or with the password.",
+	"debug":               "Only SLEEP exists. It blocks the connection, not the node, and needs the password or the node's own machine.",
 	"delifeq":             own + " Valkey 9 has it.",
 	"eval":                script,
 	"eval_ro":             script,
