@@ -59,7 +59,7 @@ func (m *mirror) WatchSnapshot(ctx context.Context, prefix string) (changelog.Sn
 		look, err := m.manager.requestState(ctx, peer, stateRequest{Group: m.id, Prefix: prefix})
 		if err == nil {
 			m.begin(look.At)
-			return changelog.Snapshot{At: look.At, Slots: look.Slots, Keys: m.keys(ctx, peer, look.Held)}, nil
+			return changelog.Snapshot{At: look.At, Slots: look.Slots, Epoch: look.Epoch, Keys: m.keys(ctx, peer, look.Held)}, nil
 		}
 		errs = append(errs, err)
 	}

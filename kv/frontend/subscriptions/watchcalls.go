@@ -76,6 +76,7 @@ type stateRequest struct {
 type stateResponse struct {
 	At    changelog.Offset
 	Slots []shard.Range
+	Epoch uint64
 	Gave  bool
 	Held  string // ID of the snapshot
 	Keys  []changelog.WireChange
@@ -120,7 +121,7 @@ func (mgr *Manager) ServeState(ctx context.Context, payload []byte) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(stateResponse{At: m.At, Slots: m.Slots, Held: mgr.watches.hold(m.Keys)})
+	return json.Marshal(stateResponse{At: m.At, Slots: m.Slots, Epoch: m.Epoch, Held: mgr.watches.hold(m.Keys)})
 }
 
 func (w *watchState) hold(keys iter.Seq2[kv.Change, error]) string {

@@ -48,6 +48,7 @@ type Group interface {
 type Snapshot struct {
 	At    Offset
 	Slots []shard.Range // that it serves
+	Epoch uint64        // of the last change of its slots
 	// Keys yields each key as a kv.ChangeSet, and stops at an error.
 	Keys iter.Seq2[kv.Change, error]
 }
@@ -232,10 +233,33 @@ func (w *Watch) snapshotAll(ctx context.Context) ([]Snapshot, error) {
 	}
 }
 
+// trySnapshotAll reads several groups twice. A slot can move away and back between the snapshots of two groups, and the
+// watch would miss its writes in between; the second reading shows that no slot has moved.
 func (w *Watch) trySnapshotAll(ctx context.Context) ([]Snapshot, error) {
-	var snapshots []Snapshot
-	at := make(map[uint32]Offset)
 	groups := w.host.Groups()
+	snapshots, err := w.snapshotGroups(ctx, groups)
+	if err != nil {
+		return nil, err
+	}
+	if len(groups) > 1 {
+		later, err := w.snapshotGroups(ctx, groups)
+		if err != nil {
+			return nil, err
+		}
+		sameSlots := func(a, b Snapshot) bool { return a.Epoch == b.Epoch && slices.Equal(a.Slots, b.Slots) }
+		if !slices.EqualFunc(snapshots, later, sameSlots) {
+			return nil, errors.New("slots are moving")
+		}
+	}
+	w.position = position{w.host.Cluster(), make(map[uint32]Offset)}
+	for i, id := range groups {
+		w.at[id] = snapshots[i].At
+	}
+	return snapshots, nil
+}
+
+// snapshotGroups returns a snapshot of each group, if together they serve each slot once.
+func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32) (snapshots []Snapshot, _ error) {
 	for _, id := range groups {
 		g := w.host.Group(id)
 		if g == nil {
@@ -258,13 +282,12 @@ func (w *Watch) trySnapshotAll(ctx context.Context) ([]Snapshot, error) {
 		if !g.Log().Enabled() {
 			return nil, fmt.Errorf("group %d is just coming", id)
 		}
-		snapshots, at[id] = append(snapshots, m), m.At
+		snapshots = append(snapshots, m)
 		served = append(served, m.Slots...)
 	}
 	if !shard.Whole(served) {
 		return nil, errors.New("some slots are served by no group now")
 	}
-	w.position = position{w.host.Cluster(), at}
 	return snapshots, nil
 }
 

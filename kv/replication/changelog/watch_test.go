@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,6 +38,8 @@ type lagging struct {
 	serves   [4]bool // quarters of the slots
 	gave     []Move
 	quarter  map[uint64]int // by migration
+
+	beforeSnapshot func()
 }
 
 func (w *world) Cluster() string          { return "c" }
@@ -59,7 +62,10 @@ func (g *lagging) MovedOut(m Move) bool {
 }
 
 func (g *lagging) WatchSnapshot(context.Context, string) (Snapshot, error) {
-	m := Snapshot{At: EndOf(uint64(g.applied))}
+	if g.beforeSnapshot != nil {
+		g.beforeSnapshot()
+	}
+	m := Snapshot{At: EndOf(uint64(g.applied)), Epoch: uint64(len(g.gave))}
 	g.log.Enable(m.At)
 	for q, serves := range g.serves {
 		if serves {
@@ -189,6 +195,27 @@ func TestOrderOverMoves(t *testing.T) {
 			t.Fatalf("seed %d: %v of %v are seen", seed, seen, counters)
 		}
 		watch.Close()
+	}
+}
+
+// A slot that moves away and back between the snapshots of two groups must not lose the writes in between.
+func TestSnapshotsAroundTwoMoves(t *testing.T) {
+	away, back, quarter := &Move{Number: 1, Attempt: 1, From: 1}, &Move{Number: 2, Attempt: 1, From: 2}, map[uint64]int{}
+	home := &lagging{steps: []step{{move: away}, {move: back, came: true}}, serves: [4]bool{true, true, true, true}, quarter: quarter}
+	other := &lagging{steps: []step{{move: away, came: true}, {key: "a"}, {move: back}}, quarter: quarter}
+	other.beforeSnapshot = func() {
+		for range other.steps {
+			home.apply()
+			other.apply()
+		}
+	}
+	watch, err := Begin(t.Context(), &world{groups: map[uint32]*lagging{1: home, 2: other, 3: {}}}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer watch.Close()
+	if batch, err := watch.Next(t.Context(), time.Microsecond); err != nil || !strings.HasPrefix(batch.Position, "c,1:2,2:3") {
+		t.Errorf("the watch begins at %q, want after both moves in both groups: %v", batch.Position, err)
 	}
 }
 

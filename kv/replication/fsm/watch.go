@@ -37,7 +37,8 @@ func (f *FSM) WatchSnapshot(_ context.Context, prefix string) (changelog.Snapsho
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	slots := f.state.slots.serving()
-	return changelog.Snapshot{At: changelog.EndOf(f.LastEffect()), Slots: slots, Keys: changelog.Keys(f.state.store.Snapshot(), slots, prefix)}, nil
+	keys := changelog.Keys(f.state.store.Snapshot(), slots, prefix)
+	return changelog.Snapshot{At: changelog.EndOf(f.LastEffect()), Slots: slots, Epoch: f.state.epoch, Keys: keys}, nil
 }
 
 // WithView calls fn with a view of the store and the served slots. No entry is applied until fn returns.
