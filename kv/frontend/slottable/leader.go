@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// leaderCallTimeout exceeds the time after which a leader reports a timeout of its own.
+	// leaderCallTimeout exceeds the time after which a leader reports a timeout of its own. Each MiB sent adds a second.
 	leaderCallTimeout = calls.ChangeTimeout + time.Second
 	// leaderCallCheck is how often a pending call checks whether its node still leads.
 	leaderCallCheck = 50 * time.Millisecond
@@ -41,7 +41,7 @@ func (ro *Routes) CallLeader(ctx context.Context, id uint32, method uint8, paylo
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	ctx, cancel := context.WithTimeout(ctx, leaderCallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, leaderCallTimeout+time.Duration(len(payload)>>20)*time.Second)
 	defer cancel()
 	watching.Go(func() {
 		ticker := time.NewTicker(leaderCallCheck)

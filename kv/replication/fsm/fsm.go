@@ -197,7 +197,11 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 const largeEntry = 4 << 20
 
 func (f *FSM) applyLog(log *raft.Log) any {
-	if len(log.Data) > largeEntry && f.opts.Hurry != nil {
+	size := len(log.Data)
+	if locks := f.Locks(); locks != nil { // the entry may commit the prepared transaction
+		size += locks.effectBytes
+	}
+	if size > largeEntry && f.opts.Hurry != nil {
 		defer f.opts.Hurry()()
 	}
 	if f.opts.Tracker == nil {

@@ -23,13 +23,14 @@ type Locks struct {
 	ID    TxID
 	Since time.Time // when this replica applied them; not replicated
 
-	slots    slotSet
-	broken   Rules
-	released chan struct{}
+	slots       slotSet
+	effectBytes int
+	broken      Rules
+	released    chan struct{}
 }
 
 func newLocks(p *prepared, broken Rules) *Locks {
-	l := &Locks{ID: p.ID, broken: broken, released: make(chan struct{})}
+	l := &Locks{ID: p.ID, effectBytes: len(p.Effects), broken: broken, released: make(chan struct{})}
 	for slot := range shard.Each(p.Slots) {
 		l.slots.add(slot)
 	}

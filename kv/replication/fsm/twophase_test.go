@@ -69,6 +69,17 @@ func TestLockedSlotsRefuseCommands(t *testing.T) {
 	}
 }
 
+// The entry that resolves a transaction is small, however large its effects are.
+func TestLargeEffectsGetMoreProcessors(t *testing.T) {
+	m, hurried := newParticipant(0), 0
+	m.step(0, Step{ID: TxID{1, 1}, Prepare: true, Effects: effects("SET a " + strings.Repeat("x", largeEntry))})
+	m.opts.Hurry = func() func() { return func() { hurried++ } }
+	m.step(0, Step{ID: TxID{1, 2}, Committed: Commit{ID: TxID{1, 1}}})
+	if m.do(0, "SET", "b", "1"); hurried != 1 {
+		t.Errorf("%d entries have hurried, want the one that resolves", hurried)
+	}
+}
+
 func TestTwoPhaseNeedsItsLevel(t *testing.T) {
 	m := newMachine()
 	if r := m.step(0, Step{ID: TxID{1, 1}, Prepare: true, Effects: effects("SET a 1")}); r.Kind != kv.Error || m.Locks() != nil {
