@@ -228,6 +228,32 @@ func TestFinishingJobsAcrossGroupsBeyondTheReserve(t *testing.T) {
 	})
 }
 
+// The locks of a transaction can keep the evictor from making room, so the transaction must not wait for it.
+func TestTransactionDoesNotWaitForEvictionOfItsKeys(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		c, other := s.dial(s.list[0]), s.dial(s.list[1])
+		c.want("CONFIG SET maxmemory-policy allkeys-lru", "+OK")
+		c.want("SETRANGE {a}filler 1999999 x", ":2000000")
+		prepares := 0
+		s.onPhase.Store(new(func(_ string, p txn.Phase) {
+			if p != txn.BeforePrepare {
+				return
+			}
+			if prepares++; prepares == 1 {
+				other.want("SET a 1", "+OK") // the conflict leaves the slot locked
+				return
+			}
+			for _, n := range s.list {
+				if err := n.Reload(Reloadable{MaxMemory: 1 << 20}); err != nil {
+					t.Error(err)
+				}
+			}
+		}))
+		c.want("EVAL redis.call('incr',KEYS[1]);return(redis.call('incr',KEYS[2])) 2 a b", ":1")
+	})
+}
+
 // A transaction whose groups have voted commits although all disks are full by then. The next one is refused as a whole.
 func TestTransactionAtFullDisks(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

@@ -37,7 +37,7 @@ type Evictor struct {
 	evicted    atomic.Int64
 	wake       chan struct{} // signals that the limit may be exceeded
 	failedAt   sync.Map      // peer address -> time of its last failed RPC
-	groupLocks sync.Map      // group -> *sync.Mutex that serializes its evictions
+	groupLocks sync.Map      // group -> channel of one element that serializes its evictions
 }
 
 // New returns the Evictor of a node. Run does the work.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"sync"
 	"time"
 
 	"raftkv/kv"
@@ -56,10 +55,14 @@ func (e *Evictor) failedWithin(peer string, lately time.Duration) bool {
 
 // shrinkAsLeader is shrink for a group that this node leads.
 func (e *Evictor) shrinkAsLeader(ctx context.Context, g *group.Group, limit int64) (gone bool) {
-	lock, _ := e.groupLocks.LoadOrStore(g.ID(), new(sync.Mutex))
-	turn := lock.(*sync.Mutex)
-	turn.Lock()
-	defer turn.Unlock()
+	lock, _ := e.groupLocks.LoadOrStore(g.ID(), make(chan struct{}, 1))
+	turn := lock.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+		return false
+	}
 	for ctx.Err() == nil && g.Serving() && g.Level() >= fsm.VersionsLevel {
 		r := &batch{Evictor: e, group: g, policy: e.Policy(), bytes: min(g.State().Memory()-limit, maxBatchFreed)}
 		if r.bytes <= 0 || !r.policy.evicts() {

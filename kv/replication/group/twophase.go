@@ -59,7 +59,8 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 		if g.config.FreeMemory != nil && int64(added)-a.reserve(added) > g.config.FreeMemory() {
 			return kv.ErrOutOfMemory.Reply()
 		}
-	case g.config.Room != nil && !g.config.Room(ctx):
+	case g.Locks() == nil && g.config.Room != nil && !g.config.Room(ctx), // locks could keep the evictor from making room
+		g.Locks() != nil && g.config.FreeMemory != nil && g.config.FreeMemory() < 0:
 		return kv.ErrOutOfMemory.Reply()
 	case len(raw) > SmallWrite && g.config.FreeMemory != nil && int64(len(raw)) > g.config.FreeMemory():
 		return ErrNoRoom.Reply()
