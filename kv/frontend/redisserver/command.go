@@ -257,7 +257,7 @@ func (t *turn) write(g routing.Group, cmd command.Parsed, raw []byte) bool {
 
 // read adds a read-only command to the turn. It returns false if it would block.
 func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
-	r := t.runFor(cmd.Slot, g)
+	r := t.runForRead(cmd.Slot, g)
 	if r == nil {
 		return false
 	}

@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"sync"
 
-	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/rawio"
 	"raftkv/kv/platform/timing"
 )
@@ -29,7 +28,7 @@ type loop struct {
 
 	mu         sync.Mutex
 	conns      map[uint64]*conn
-	reads      map[routing.Group]*readers
+	reads      map[readTarget]*readers
 	company    map[uint32]*timing.Gather // of groups without readers
 	written    []*conn                   // whose proposals have come back
 	concluding bool
@@ -60,7 +59,7 @@ func newLoop(s *Server) (*loop, error) {
 	}
 	l := &loop{
 		server: s, poller: poller, sockets: rawio.NewExchanger(),
-		conns: make(map[uint64]*conn), reads: make(map[routing.Group]*readers), company: make(map[uint32]*timing.Gather),
+		conns: make(map[uint64]*conn), reads: make(map[readTarget]*readers), company: make(map[uint32]*timing.Gather),
 	}
 	l.events, l.pass, l.answers = make([]rawio.Event, maxEvents), &pass{loop: l}, &pass{loop: l}
 	return l, nil

@@ -1,15 +1,17 @@
 package redisserver
 
 import (
+	"slices"
 	"time"
 
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
+	"raftkv/shard"
 )
 
-// readers are a loop's connections that want to read from a group. One read index
+// readers are a loop's connections that want to read from the same groups. One read index
 // serves all that have come before it is asked for; who comes later waits for the next
 // one. The loop's lock guards it.
 //
@@ -17,7 +19,7 @@ import (
 // the server works, and the other way round.
 type readers struct {
 	loop    *loop
-	group   routing.Group
+	target  readTarget
 	waiting []*conn
 	reads   int            // of those who wait
 	company *timing.Gather // used by run alone
@@ -29,19 +31,40 @@ type readers struct {
 // leader has nobody to serve while it is asked for.
 var readRule = timing.GatherRule{Prompt: 4, Patience: 4, Share: 0.75, Most: 128}
 
-// atOnce is how many reads are executed under one lock of the state, and then answered, unless a turn has more: entries
-// that are to be applied wait for the lock, and clients for their replies.
-const atOnce = 64
+// readTarget identifies the groups that a turn reads. Turns share rounds only with turns of the same groups, so that a
+// group without a quorum delays no others.
+type readTarget struct {
+	group   routing.Group // if it is one
+	several uint64        // otherwise a bit for each, by its ID modulo 64
+}
+
+func (t *turn) readTarget() (target readTarget) {
+	if len(t.runs) == 1 {
+		return readTarget{group: t.runs[0].group}
+	}
+	for _, r := range t.runs {
+		target.several |= 1 << (r.group.ID() % 64)
+	}
+	return target
+}
+
+// id is the key in loop.company. All sets of groups share one, which bounds its size.
+func (t readTarget) id() uint32 {
+	if t.group == nil {
+		return shard.Controller
+	}
+	return t.group.ID()
+}
 
 // read takes over connections whose turns only read, and which came at now.
 func (l *loop) read(conns []*conn, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, c := range conns {
-		g := c.turn.runs[0].group
+		g := c.turn.readTarget()
 		r := l.reads[g]
 		if r == nil {
-			r = &readers{loop: l, group: g, company: l.takeCompany(g), enough: make(chan struct{}, 1)}
+			r = &readers{loop: l, target: g, company: l.takeCompany(g), enough: make(chan struct{}, 1)}
 			l.reads[g] = r
 			l.server.wait.Go(r.run)
 		}
@@ -55,16 +78,21 @@ func (l *loop) read(conns []*conn, now time.Time) {
 }
 
 // reads returns how many commands the turn has, if it only reads.
-func (c *conn) reads() int { return len(c.turn.runs[0].reads) }
+func (c *conn) reads() (n int) {
+	for _, r := range c.turn.runs {
+		n += len(r.reads)
+	}
+	return n
+}
 
 // takeCompany hands out what earlier readers of a group have learned; l.mu must be held.
 // It outlasts a replica, and so goes by the group's number.
-func (l *loop) takeCompany(g routing.Group) *timing.Gather {
-	known := l.company[g.ID()]
+func (l *loop) takeCompany(g readTarget) *timing.Gather {
+	known := l.company[g.id()]
 	if known == nil {
 		return timing.NewGather(readRule)
 	}
-	delete(l.company, g.ID())
+	delete(l.company, g.id())
 	return known
 }
 
@@ -84,7 +112,11 @@ func (r *readers) run() {
 				prompt += c.reads()
 			}
 		}
-		r.serve(all, p)
+		if r.target.group != nil {
+			r.serve(all, p)
+		} else {
+			r.serveAcross(all, p)
+		}
 		r.company.Finished(prompt, r.count(), time.Since(start))
 	}
 }
@@ -132,17 +164,17 @@ func (r *readers) take(spare []*conn) []*conn {
 	all := r.waiting
 	r.waiting, r.reads = spare, 0
 	if len(all) == 0 {
-		delete(r.loop.reads, r.group)
-		r.loop.company[r.group.ID()] = r.company
+		delete(r.loop.reads, r.target)
+		r.loop.company[r.target.id()] = r.company
 	}
 	return all
 }
 
 func (r *readers) serve(all []*conn, p *pass) {
-	server := r.loop.server
+	server, g := r.loop.server, r.target.group
 	// A group answers in bounded time.
-	err := r.group.ReadIndex(server.ctx, group.Linearizable)
-	clock := r.group.Now().UnixMilli()
+	err := g.ReadIndex(server.ctx, group.Linearizable)
+	clock := g.Now().UnixMilli()
 	p.begin()
 	for len(all) > 0 {
 		n := 0
@@ -156,7 +188,7 @@ func (r *readers) serve(all []*conn, p *pass) {
 				c.turn.runs[0].failReads(routing.ErrorOf(err).Reply())
 			}
 		} else {
-			r.group.View(func(st *store.Store) {
+			g.View(func(st *store.Store) {
 				w := newReadWindow(st, clock)
 				for _, c := range some {
 					w.add(c.turn.runs[0])
@@ -169,6 +201,28 @@ func (r *readers) serve(all []*conn, p *pass) {
 			c.loop.answered = now
 		}
 		p.conclude(some) // they are somebody else's then
+	}
+	p.end()
+}
+
+// serveAcross is serve for turns of several groups. A turn whose reads have failed goes on alone, on a goroutine.
+func (r *readers) serveAcross(all []*conn, p *pass) {
+	turns := make([]*turn, len(all))
+	for i, c := range all {
+		turns[i] = &c.turn
+	}
+	readAcross(r.loop.server.ctx, turns...)
+	p.begin()
+	for some := range slices.Chunk(all, max(atOnce/all[0].reads(), 1)) {
+		done := some[:0]
+		for _, c := range some {
+			if c.loop.answered = p.now; c.turn.hasAllReads() {
+				done = append(done, c)
+			} else {
+				c.goOn(c.finishTurn)
+			}
+		}
+		p.conclude(done)
 	}
 	p.end()
 }

@@ -4,16 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
 )
 
 // waitingReaders returns readers of whom one waits, and three shall before they read.
 func waitingReaders() *readers {
-	l := &loop{reads: make(map[routing.Group]*readers), company: make(map[uint32]*timing.Gather)}
+	l := &loop{reads: make(map[readTarget]*readers), company: make(map[uint32]*timing.Gather)}
 	r := &readers{loop: l, company: timing.NewGather(readRule), enough: make(chan struct{}, 1)}
-	l.reads[nil] = r
+	l.reads[readTarget{}] = r
 	l.read(readingConn(1), time.Now())
 	r.company.Finished(4, 0, 8*time.Millisecond)
 	return r

@@ -6,8 +6,6 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
-	"raftkv/kv/frontend/routing"
-	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
@@ -17,7 +15,7 @@ import (
 // with several groups does not run them side by side. It executes its steps as their replies become due:
 //
 //	a segment      consecutive steps of one group: one proposal, one read index or one proxied request
-//	only reads     executed at once on the local replicas, and validated after a read index of each
+//	only reads     executed at once on the local replicas, and validated after a read index of each (reads_across.go)
 //	many segments  one transaction across groups (across.go), which costs about as much as maxSegments of them
 //
 // Invariants:
@@ -104,18 +102,20 @@ func (t *turn) readInPlace(end int) bool {
 	if q.copies || slices.ContainsFunc(t.steps[t.next:end], func(s step) bool { return s.run != nil && !s.read }) {
 		return false
 	}
-	groups := make([]routing.Group, 0, end-t.next)
 	for i := t.next; i < end; i++ {
 		if r := t.steps[i].run; r != nil {
-			groups = append(groups, r.group)
+			r.reads = append(r.reads, q.commands[i])
 		}
 	}
-	replies := txn.ReadInPlace(t.conn.server.ctx, groups, t.commandsUpTo(end))
-	if q.copies = replies == nil; q.copies {
-		return false
+	if readAcross(t.conn.server.ctx, t); t.hasAllReads() {
+		q.begun = end
+		return true
 	}
-	t.setReplies(replies)
-	return true
+	for _, r := range t.runs {
+		r.reads = slices.Delete(r.reads, len(r.replies), len(r.reads))
+	}
+	q.copies = true
+	return false
 }
 
 // commandsUpTo returns the data commands of the next steps.

@@ -34,6 +34,10 @@ const (
 	largeShares = 1024
 )
 
+// atOnce is how many reads are executed under one lock of the state, and then answered, unless a turn has more: entries
+// that are to be applied wait for the lock, and clients for their replies.
+const atOnce = 64
+
 const errLargeReplies kv.ReplyError = "BUSY other clients have not yet read their large replies; nothing was done, try again"
 
 // readBatch is the state of a run's current batch of reads.

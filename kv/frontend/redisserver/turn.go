@@ -95,6 +95,7 @@ type run struct {
 	reads    []command.Parsed
 	replies  []kv.Reply // of reads
 	batch    readBatch
+	inPlace  inPlace
 	answers  stats.Answers
 }
 
@@ -164,6 +165,15 @@ func (t *turn) runFor(slot uint16, g routing.Group) *run {
 	return r
 }
 
+// runForRead is runFor for a read. A turn that only reads may have several groups on the event loop, too. It needs no
+// check for moved slots, because it keeps the order of all its steps.
+func (t *turn) runForRead(slot uint16, g routing.Group) *run {
+	if t.conn.inline && len(t.runs) > 0 && len(t.runs[0].reads) > 0 && (len(t.runs) > 1 || t.runs[0].group == g || t.conn.spansGroups()) {
+		return t.runOf(g, nil)
+	}
+	return t.runFor(slot, g)
+}
+
 // hasMoved tells whether commands on slot wait in another run than r, because the slot has
 // changed hands since they came. The group that had it refuses them, and if the new one
 // executed those behind them first, the earlier would overwrite the later.
@@ -193,7 +203,7 @@ func (t *turn) hasMoved(slot uint16, r *run) bool {
 
 // foreign tells whether g is another group than that of a turn which may have only one.
 func (t *turn) foreign(g routing.Group) bool {
-	return t.conn.inline && len(t.runs) > 0 && t.runs[0].group != g
+	return t.conn.inline && len(t.runs) > 0 && (len(t.runs) > 1 || t.runs[0].group != g)
 }
 
 func (t *turn) add(s step) { t.steps = append(t.steps, s) }

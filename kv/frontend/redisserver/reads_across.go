@@ -1,0 +1,114 @@
+package redisserver
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/txn"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/group"
+	"raftkv/shard"
+)
+
+// Pipelined reads of several groups must take effect in their order, but the local replicas lag by different amounts.
+// So the reads are executed first, on the states as they are, and validated after a read index of each group. If no key
+// has changed or is locked, all replies were true at one moment: between the last read and the first read index.
+
+// inPlace is the state of a run's reads between execution and validation.
+type inPlace struct {
+	first int // index of the first of them
+	marks txn.Marks
+	valid bool
+}
+
+// readAcross executes the unanswered reads of turns. Each turn gets all their replies or none; see turn.hasAllReads.
+func readAcross(ctx context.Context, turns ...*turn) {
+	var groups [][]*run
+	for _, t := range turns {
+		for _, r := range t.runs {
+			// The runs of a turn share the memory for a batch of replies.
+			r.batch = readBatch{replyBytes: BatchReplies - BatchReplies/int64(len(t.runs))}
+			if r.inPlace.first, r.inPlace.valid = len(r.replies), true; len(r.reads) == len(r.replies) {
+				continue
+			}
+			at := slices.IndexFunc(groups, func(runs []*run) bool { return runs[0].group == r.group })
+			if at < 0 {
+				at, groups = len(groups), append(groups, make([]*run, 0, len(turns)))
+			}
+			groups[at] = append(groups[at], r)
+		}
+	}
+	for _, runs := range groups {
+		inViews(runs, func(st *store.Store, runs []*run) { executeInPlace(st, runs, BatchReplies/int64(len(groups))) })
+	}
+	var validations sync.WaitGroup
+	for _, runs := range groups {
+		validations.Go(func() { validateInPlace(ctx, runs) })
+	}
+	validations.Wait()
+	for _, t := range turns {
+		failed := slices.ContainsFunc(t.runs, func(r *run) bool { return !r.inPlace.valid })
+		for _, r := range t.runs {
+			if failed {
+				r.replies = slices.Delete(r.replies, r.inPlace.first, len(r.replies))
+			}
+			r.batch = readBatch{}
+			r.inPlace.marks.Reset()
+		}
+	}
+}
+
+// hasAllReads reports whether each read of the turn has its reply.
+func (t *turn) hasAllReads() bool {
+	return !slices.ContainsFunc(t.runs, func(r *run) bool { return len(r.replies) < len(r.reads) })
+}
+
+// inViews calls fn for runs of one group under the lock of its state, for about atOnce reads at a time.
+func inViews(runs []*run, fn func(st *store.Store, runs []*run)) {
+	for len(runs) > 0 {
+		n := 0
+		for reads := 0; n < len(runs) && reads < atOnce; n++ {
+			reads += len(runs[n].reads) - runs[n].inPlace.first
+		}
+		runs[0].group.View(func(st *store.Store) { fn(st, runs[:n]) })
+		runs = runs[n:]
+	}
+}
+
+func executeInPlace(st *store.Store, runs []*run, maxReply int64) {
+	w := newReadWindow(st, runs[0].group.Now().UnixMilli())
+	w.ctx.Limit.Reply = maxReply
+	for _, r := range runs {
+		if !slices.ContainsFunc(r.reads[r.inPlace.first:], readsMoreThanItsKeys) {
+			w.add(r)
+		}
+	}
+	w.execute()
+	for _, r := range runs {
+		p := &r.inPlace
+		p.valid = len(r.replies) == len(r.reads) &&
+			!slices.ContainsFunc(r.replies[p.first:], func(reply kv.Reply) bool { return routing.Retryable(&reply) })
+		for i := p.first; p.valid && i < len(r.reads); i++ {
+			p.marks.Add(st, r.reads[i].Keys)
+		}
+	}
+}
+
+// readsMoreThanItsKeys reports whether the revisions of a command's keys cannot validate its reply.
+func readsMoreThanItsKeys(cmd command.Parsed) bool {
+	return cmd.Slot >= shard.Slots || !mayCombine(&cmd) || len(cmd.Spec.Patterns(cmd.Args)) > 0
+}
+
+func validateInPlace(ctx context.Context, runs []*run) {
+	g := runs[0].group
+	err := g.ReadIndex(ctx, group.Linearizable)
+	inViews(runs, func(st *store.Store, runs []*run) {
+		for _, r := range runs {
+			r.inPlace.valid = r.inPlace.valid && err == nil && r.inPlace.marks.Unchanged(g, st)
+		}
+	})
+}

@@ -1,0 +1,42 @@
+package txn
+
+import (
+	"slices"
+
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/store"
+	"raftkv/shard"
+)
+
+// Marks records the revisions of keys that were read from a local replica, so that they can be validated after a read
+// index, as in confirm. The methods that take a store must be called inside the group's View.
+type Marks struct {
+	index  uint64
+	checks []keyCheck
+}
+
+// Add records keys. All calls up to Reset must be in the same View.
+func (m *Marks) Add(st *store.Store, keys [][]byte) {
+	m.index = st.Index()
+	for _, key := range keys {
+		check := keyCheck{Watch: command.Watch{Key: key, Mark: st.ModRevision(key)}}
+		if check.Missing = check.Mark == 0; check.Missing {
+			check.DeleteMark = st.DeleteMark(key)
+		}
+		m.checks = append(m.checks, check)
+	}
+}
+
+// Unchanged reports whether no key has changed since Add, and none is locked.
+func (m *Marks) Unchanged(g routing.Group, st *store.Store) bool {
+	locks := g.Locks()
+	locked := locks != nil && slices.ContainsFunc(m.checks, func(c keyCheck) bool { return locks.Has(shard.Slot(c.Key)) })
+	return !locked && (st.Index() == m.index || (&readRequest{Checks: m.checks}).unchanged(g, st))
+}
+
+// Reset forgets all keys, and keeps the memory.
+func (m *Marks) Reset() {
+	clear(m.checks)
+	m.checks = m.checks[:0]
+}
