@@ -198,7 +198,7 @@ const largeEntry = 4 << 20
 
 func (f *FSM) applyLog(log *raft.Log) any {
 	size := len(log.Data)
-	if locks := f.Locks(); locks != nil { // the entry may commit the prepared transaction
+	if locks := f.Locks(); locks != nil && size > 1 && EntryKind(log.Data[1]) == TwoPhase { // it may commit the prepared transaction
 		size += locks.effectBytes
 	}
 	if size > largeEntry && f.opts.Hurry != nil {

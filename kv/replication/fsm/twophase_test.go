@@ -74,6 +74,7 @@ func TestLargeEffectsGetMoreProcessors(t *testing.T) {
 	m, hurried := newParticipant(0), 0
 	m.step(0, Step{ID: TxID{1, 1}, Prepare: true, Effects: effects("SET a " + strings.Repeat("x", largeEntry))})
 	m.opts.Hurry = func() func() { return func() { hurried++ } }
+	m.do(0, "SET", "b", "1")
 	m.step(0, Step{ID: TxID{1, 2}, Committed: Commit{ID: TxID{1, 1}}})
 	if m.do(0, "SET", "b", "1"); hurried != 1 {
 		t.Errorf("%d entries have hurried, want the one that resolves", hurried)

@@ -48,7 +48,8 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 	}
 	p := NewProposal()
 	p.Needed, p.transaction = a.Needed, step.ID
-	if locks := g.Locks(); locks != nil && !step.Prepare {
+	locks := g.Locks()
+	if locks != nil && !step.Prepare {
 		p.transaction = locks.ID
 	}
 	added := addedBytes(step.Effects)
@@ -59,8 +60,8 @@ func (g *Group) Step(ctx context.Context, raw []byte, a Admission) (reply kv.Rep
 		if g.config.FreeMemory != nil && int64(added)-a.reserve(added) > g.config.FreeMemory() {
 			return kv.ErrOutOfMemory.Reply()
 		}
-	case g.Locks() == nil && g.config.Room != nil && !g.config.Room(ctx), // locks could keep the evictor from making room
-		g.Locks() != nil && g.config.FreeMemory != nil && g.config.FreeMemory() < 0:
+	case locks == nil && g.config.Room != nil && !g.config.Room(ctx), // locks could keep the evictor from making room
+		locks != nil && g.config.FreeMemory != nil && g.config.FreeMemory() < 0:
 		return kv.ErrOutOfMemory.Reply()
 	case len(raw) > SmallWrite && g.config.FreeMemory != nil && int64(len(raw)) > g.config.FreeMemory():
 		return ErrNoRoom.Reply()
