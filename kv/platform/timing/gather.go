@@ -13,6 +13,8 @@ type GatherRule struct {
 	Patience int
 	// Share is the part of the expected callers that is enough, above 0 and up to 1.
 	Share float64
+	// Few is the number of callers up to which all are waited for, regardless of Share.
+	Few int
 	// Most is how many share what a round costs well enough: a round with as many
 	// waits for nobody.
 	Most int
@@ -63,7 +65,7 @@ func (g *Gather) Next(waiting int) (want int, limit time.Duration) {
 		g.skip--
 		return 0, 0
 	}
-	want = min(int(float64(g.expected)*g.rule.Share), g.rule.Most)
+	want = min(max(int(float64(g.expected)*g.rule.Share), min(g.expected, g.rule.Few)), g.rule.Most)
 	if waiting >= want || waiting == 0 {
 		return 0, 0
 	}

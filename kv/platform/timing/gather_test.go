@@ -217,3 +217,13 @@ func TestLateComer(t *testing.T) {
 		}
 	}
 }
+
+func TestFewCallersAreAllWaitedFor(t *testing.T) {
+	for expected, want := range map[int]int{2: 2, 16: 16, 20: 16, 64: 48, 1000: 256} {
+		g := NewGather(GatherRule{Patience: 1, Share: 0.75, Few: 16, Most: 256})
+		g.Finished(expected, 0, time.Millisecond)
+		if got, _ := g.Next(1); got != want {
+			t.Errorf("of %d callers %d are waited for, want %d", expected, got, want)
+		}
+	}
+}

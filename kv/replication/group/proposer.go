@@ -36,9 +36,9 @@ const (
 
 var errTooLarge = kv.ReplyError(fmt.Sprintf("ERR the command, or the transaction with the keys that it watches, has more than %d MiB; nothing was done", MaxProposal>>20))
 
-// writeRule says for whom an entry waits: all who are likely to come, since an entry costs
-// three nodes about as much as thirty of its commands.
-var writeRule = timing.GatherRule{Prompt: 2, Patience: 3, Share: 1, Most: 256}
+// writeRule makes an entry wait for most of the expected clients, since an entry costs three nodes about as much as
+// thirty of its commands. It does not wait for all: a client's next key may be in another group.
+var writeRule = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, Most: 256}
 
 // proposer turns the proposals of all connections into raft entries. All that
 // wait become ONE entry, and one entry is in flight at a time: while it is on
