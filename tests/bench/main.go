@@ -23,6 +23,7 @@ import (
 var modes = map[string]func(ctx context.Context, args []string, out io.Writer) error{
 	"table":       table,
 	"pairs":       pairs,
+	"standalone":  standalone,
 	"memory":      memory,
 	"growth":      growth,
 	"collections": collections,
@@ -65,7 +66,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	mode, ok := modes[args[0]]
 	if !ok {
-		return fmt.Errorf("there is no mode %q: there are table, pairs, memory, growth, collections, large, waiters, restart, snapshot, failover, jobs, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
+		return fmt.Errorf("there is no mode %q: there are table, pairs, standalone, memory, growth, collections, large, "+
+			"waiters, restart, snapshot, failover, jobs, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
 	}
 	if !strings.HasSuffix(args[0], "-member") && args[0] != "greedy" {
 		generate()
