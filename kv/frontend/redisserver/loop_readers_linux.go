@@ -219,6 +219,7 @@ func (r *readers) serveAcross(all []*conn, p *pass) {
 			if c.loop.answered = p.now; c.turn.hasAllReads() {
 				done = append(done, c)
 			} else {
+				c.turn.sequence.copies = true
 				c.goOn(c.finishTurn)
 			}
 		}

@@ -46,12 +46,14 @@ func readAcross(ctx context.Context, turns ...*turn) {
 		inViews(runs, func(st *store.Store, runs []*run) { executeInPlace(st, runs, BatchReplies/int64(len(groups))) })
 	}
 	var validations sync.WaitGroup
-	for _, runs := range groups {
-		validations.Go(func() { validateInPlace(ctx, runs) })
+	if slices.ContainsFunc(turns, (*turn).readsValid) {
+		for _, runs := range groups {
+			validations.Go(func() { validateInPlace(ctx, runs) })
+		}
 	}
 	validations.Wait()
 	for _, t := range turns {
-		failed := slices.ContainsFunc(t.runs, func(r *run) bool { return !r.inPlace.valid })
+		failed := !t.readsValid()
 		for _, r := range t.runs {
 			if failed {
 				r.replies = slices.Delete(r.replies, r.inPlace.first, len(r.replies))
@@ -60,6 +62,10 @@ func readAcross(ctx context.Context, turns ...*turn) {
 			r.inPlace.marks.Reset()
 		}
 	}
+}
+
+func (t *turn) readsValid() bool {
+	return !slices.ContainsFunc(t.runs, func(r *run) bool { return !r.inPlace.valid })
 }
 
 // hasAllReads reports whether each read of the turn has its reply.
@@ -90,7 +96,7 @@ func executeInPlace(st *store.Store, runs []*run, maxReply int64) {
 	w.execute()
 	for _, r := range runs {
 		p := &r.inPlace
-		p.valid = len(r.replies) == len(r.reads) &&
+		p.valid = len(r.replies) == len(r.reads) && r.batch.replyBytes <= BatchReplies &&
 			!slices.ContainsFunc(r.replies[p.first:], func(reply kv.Reply) bool { return routing.Retryable(&reply) })
 		for i := p.first; p.valid && i < len(r.reads); i++ {
 			p.marks.Add(st, r.reads[i].Keys)

@@ -35,8 +35,10 @@ func (m *Marks) Unchanged(g routing.Group, st *store.Store) bool {
 	return !locked && (st.Index() == m.index || (&readRequest{Checks: m.checks}).unchanged(g, st))
 }
 
-// Reset forgets all keys, and keeps the memory.
+// Reset forgets all keys, and keeps the memory for a usual pipeline.
 func (m *Marks) Reset() {
 	clear(m.checks)
-	m.checks = m.checks[:0]
+	if m.checks = m.checks[:0]; cap(m.checks) > 256 {
+		m.checks = nil
+	}
 }
