@@ -32,26 +32,20 @@ type replacement struct {
 // itself. more is the change in its entry count. The result may reuse the slice below, and buf once the child is
 // stored.
 func (t *Tree) updateBranch(s step, more int, below []replacement, buf []byte) []replacement {
-	k, _ := s.node.child(s.at)
+	k, next := s.node.child(s.at)
 	if len(below) == 1 && (len(below[0].node) > mergeBytes/2 || t.keepsShape(s.node, s.at, below[0].node)) { // common case
 		t.nodes.SetNode(k.number, below[0].node)
 		below[0] = replacement{node: s.node.recount(buf, s.at, below[0].count), count: s.count + more}
 		return below
 	}
-	return t.restructure(s.node, k.number, below)
-}
-
-// restructure is the slow path of updateBranch, for a branch that may gain or lose children.
-func (t *Tree) restructure(n node, number uint64, below []replacement) []replacement {
-	children := n.children(make([]child, 0, typicalFanout))
-	i := slices.IndexFunc(children, func(k child) bool { return k.number == number })
-	return t.rebuild(n.height(), t.merge(t.replaceChild(children, i, below), i))
+	children := t.replaceChild(make([]byte, 0, stackEntryBytes), k, below)
+	return t.rebuild(t.merge(s.node.splice(buf, s.at, next, children), s.at), s.count+more)
 }
 
 // keepsShape reports whether merge and rebuild would leave a branch unchanged although the child at an offset has
 // become small. That is common at the ends of lists and streams.
 func (t *Tree) keepsShape(n node, at int, short node) bool {
-	size, before := t.sizeAndPrev(n, at)
+	size, _, before := t.measure(n, at)
 	if size >= nodeBytes {
 		return false
 	}
@@ -67,23 +61,24 @@ func (t *Tree) keepsShape(n node, at int, short node) bool {
 	return true
 }
 
-// sizeAndPrev returns the size of a branch as rebuild computes it, and the offset of the child before the one at the
-// given offset, or 0 if there is none.
-func (t *Tree) sizeAndPrev(n node, at int) (size, before int) {
+// measure returns the nominal size of a branch, the number of its children, and the offset of the child before the one
+// at the given offset, or 0 if there is none.
+func (t *Tree) measure(n node, at int) (size, children, before int) {
 	if t.order == Listed {
 		if at > 1 {
 			before = n.prevListChild(at)
 		}
-		return childBytes * bytes.Count(n, []byte{0}), before
+		children = bytes.Count(n, []byte{0})
+		return childBytes * children, children, before
 	}
-	for first := 1; first < len(n); {
+	for first := 1; first < len(n); children++ {
 		k, next := n.child(first)
 		if size += len(k.separator) + childBytes; next == at {
 			before = first
 		}
 		first = next
 	}
-	return size, before
+	return size, children, before
 }
 
 func mergeable(a, b node) bool { return len(a)+len(b) <= mergeBytes && a.height() == b.height() }
@@ -98,74 +93,89 @@ func (n node) recount(buf []byte, at, count int) node {
 	return n.splice(buf, from, to, binary.AppendUvarint(make([]byte, 0, binary.MaxVarintLen64), uint64(count)))
 }
 
-// replaceChild stores the replacements of child i and puts them in its place.
-func (t *Tree) replaceChild(children []child, i int, below []replacement) []child {
+// replaceChild stores the replacements of a child, and appends the children that take its place to dst.
+func (t *Tree) replaceChild(dst []byte, k child, below []replacement) []byte {
 	if len(below) == 0 {
-		t.nodes.DropNode(children[i].number)
-		return slices.Delete(children, i, i+1)
+		t.nodes.DropNode(k.number)
+		return dst
 	}
-	t.nodes.SetNode(children[i].number, below[0].node)
-	children[i].count = below[0].count
-	for j, b := range below[1:] {
-		children = slices.Insert(children, i+1+j, child{t.nodes.add(b.node), b.count, b.separator})
-	}
-	return children
+	t.nodes.SetNode(k.number, below[0].node)
+	k.count = below[0].count
+	return t.addChildren(appendChild(dst, k), below[1:])
 }
 
-// merge merges child i with a sibling if both are small.
-func (t *Tree) merge(children []child, i int) []child {
-	if i >= len(children) || len(t.nodes.node(children[i].number)) > mergeBytes/2 {
-		return children
+// addChildren stores new nodes, and appends the children that refer to them to dst.
+func (t *Tree) addChildren(dst []byte, parts []replacement) []byte {
+	for _, p := range parts {
+		dst = appendChild(dst, child{t.nodes.add(p.node), p.count, p.separator})
 	}
-	for _, left := range [2]int{i - 1, i} {
-		if left < 0 || left+1 >= len(children) {
+	return dst
+}
+
+// merge merges the child at an offset with a sibling if both are small, and returns the branch.
+func (t *Tree) merge(n node, at int) node {
+	if k, _ := n.child(at); at >= len(n) || len(t.nodes.node(k.number)) > mergeBytes/2 {
+		return n
+	}
+	_, _, before := t.measure(n, at)
+	for _, from := range [2]int{before, at} {
+		left, middle := n.child(from)
+		if from == 0 || middle >= len(n) {
 			continue
 		}
-		a, b := t.nodes.node(children[left].number), t.nodes.node(children[left+1].number)
+		right, to := n.child(middle)
+		a, b := t.nodes.node(left.number), t.nodes.node(right.number)
 		if !mergeable(a, b) {
 			continue
 		}
-		var both node
+		both := append(make(node, 0, len(a)+len(b)+len(right.separator)), a...)
 		if a.height() == 0 {
-			both = append(slices.Clone(a), b[1:]...)
+			both = append(both, b[1:]...)
 		} else {
-			first := a.children(make([]child, 0, typicalFanout))
-			all := b.children(first)
-			all[len(first)].separator = children[left+1].separator
-			both = encodeBranch(a.height(), all)
+			both = withSeparator(both, b[1:], right.separator)
 		}
-		t.nodes.SetNode(children[left].number, both)
-		children[left].count += children[left+1].count
+		t.nodes.SetNode(left.number, both)
 		// Empty the node first: DropNode would also drop its subtree, which now belongs to the sibling.
-		t.nodes.SetNode(children[left+1].number, emptyLeaf)
-		t.nodes.DropNode(children[left+1].number)
-		return slices.Delete(children, left+1, left+2)
+		t.nodes.SetNode(right.number, emptyLeaf)
+		t.nodes.DropNode(right.number)
+		left.count += right.count
+		return n.splice(nil, from, to, appendChild(make([]byte, 0, stackEntryBytes), left))
 	}
-	return children
+	return n
 }
 
-// rebuild distributes children evenly over one or more new branches.
-func (t *Tree) rebuild(height int, children []child) []replacement {
-	if len(children) == 0 {
-		return nil
-	}
-	size := 0
-	for _, k := range children {
-		size += len(k.separator) + childBytes
-	}
-	var out []replacement
+// rebuild distributes the children of a branch with count entries evenly over one or more new branches. They share no
+// memory with n, whose first child may still have a separator.
+func (t *Tree) rebuild(n node, count int) []replacement {
+	size, children, _ := t.measure(n, 0)
 	// Split into at most half as many branches as children, however long the separators are. Otherwise the tree could
 	// grow in height forever.
-	for parts := max(min(size/nodeBytes+1, len(children)/2), 1); parts > 0; parts-- {
-		n := (len(children) + parts - 1) / parts
-		e := replacement{node: encodeBranch(height, children[:n]), separator: slices.Clone(children[0].separator)} // the old branch will be overwritten
-		for _, k := range children[:n] {
-			e.count += k.count
+	var out []replacement
+	for from, parts := 1, min(size/nodeBytes+1, children/2); from < len(n); parts-- {
+		to, entries := len(n), count
+		if parts > 1 {
+			share := (children + parts - 1) / parts
+			to, entries = n.skip(from, share)
+			children -= share
 		}
-		out = append(out, e)
-		children = children[n:]
+		first, _ := n.child(from)
+		branch := withSeparator(append(make(node, 0, 1+to-from), n[0]), n[from:to], nil)
+		out = append(out, replacement{node: branch, count: entries, separator: slices.Clone(first.separator)})
+		from, count = to, count-entries
 	}
 	return out
+}
+
+// skip returns the offset behind some children that begin at an offset, and the number of entries below them.
+func (n node) skip(at, children int) (next, entries int) {
+	for range children {
+		var count int
+		_, at = n.field(at)
+		count, at = n.field(at)
+		_, at = n.separator(at)
+		entries += count
+	}
+	return at, entries
 }
 
 // edge says where in a leaf an entry was inserted.
@@ -252,11 +262,7 @@ func (t *Tree) setRoot(parts []replacement) {
 // grow adds levels of branches above the nodes until a single root remains.
 func (t *Tree) grow(parts []replacement) {
 	for len(parts) > 1 {
-		children := make([]child, 0, len(parts))
-		for _, p := range parts {
-			children = append(children, child{t.nodes.add(p.node), p.count, p.separator})
-		}
-		parts = t.rebuild(parts[0].node.height()+1, children)
+		parts = t.rebuild(t.addChildren(node{parts[0].node[0] + 1}, parts), t.count)
 	}
 	t.root = parts[0].node
 }

@@ -15,7 +15,7 @@ import (
 //
 // Build stores each leaf as soon as it is full. Only a Hashed tree needs memory for a second copy, to sort it.
 func (t *Tree) Build(entries func(add func(key, value []byte))) {
-	out := leafWriter{tree: t, leaf: node{0}}
+	out := leafWriter{tree: t, branch: node{1}, leaf: node{0}}
 	var unsorted hashSorter
 	write := out.add
 	if t.order == Hashed {
@@ -43,7 +43,7 @@ func (t *Tree) Build(entries func(add func(key, value []byte))) {
 	}
 	unsorted.each(out.add)
 	out.flush()
-	t.grow(t.rebuild(1, out.children))
+	t.grow(t.rebuild(out.branch, count))
 }
 
 // AddAll is Add for many keys of a Hashed tree without values, and returns the number of new ones. It rebuilds the tree, so
@@ -76,7 +76,7 @@ func (t *Tree) AddAll(keys [][]byte) (added int) {
 // leafWriter packs sorted entries into full leaves. It splits at the same points as splitLeaf does for appends.
 type leafWriter struct {
 	tree      *Tree
-	children  []child // the leaves that are stored
+	branch    node // has the stored leaves as children
 	leaf      node
 	count     int    // of entries in leaf
 	last      int    // offset of the last one
@@ -97,7 +97,7 @@ func (w *leafWriter) add(key, value []byte) {
 }
 
 func (w *leafWriter) flush() {
-	w.children = append(w.children, child{w.tree.nodes.add(w.leaf), w.count, w.separator})
+	w.branch = appendChild(w.branch, child{w.tree.nodes.add(w.leaf), w.count, w.separator})
 }
 
 // hashSorter sorts entries into Hashed order. Its references contain no pointers, so the garbage collector skips them.

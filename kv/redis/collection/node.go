@@ -100,38 +100,20 @@ func (n node) separator(at int) (from, to int) {
 	return from, min(from+to, len(n))
 }
 
-// children appends all children of a branch to out.
-func (n node) children(out []child) []child {
-	for at := 1; at < len(n); {
-		var k child
-		k, at = n.child(at)
-		out = append(out, k)
-	}
-	return out
-}
-
-// typicalFanout is a capacity that usually holds the children of a full branch and those added by a split.
-const typicalFanout = nodeBytes/childBytes + 8
-
 // prevListChild returns the offset of the child that ends at the given offset, in a branch of a Listed tree. There
 // separators are empty and numbers are not 0, so a zero byte ends each child and occurs nowhere else.
 func (n node) prevListChild(at int) int { return max(bytes.LastIndexByte(n[:at-1], 0)+1, 1) }
 
-func encodeBranch(height int, children []child) node {
-	size := 1
-	for _, k := range children {
-		size += len(k.separator) + 6 // an estimate
-	}
-	out := append(make(node, 0, size), byte(height))
-	for i, k := range children {
-		out = binary.AppendUvarint(out, k.number)
-		out = binary.AppendUvarint(out, uint64(k.count))
-		if i == 0 {
-			k.separator = nil
-		}
-		out = append(binary.AppendUvarint(out, uint64(len(k.separator))), k.separator...)
-	}
-	return out
+func appendChild(dst []byte, k child) []byte {
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, k.number), uint64(k.count)) //nolint:gosec // not negative
+	return append(binary.AppendUvarint(dst, uint64(len(k.separator))), k.separator...)
+}
+
+// withSeparator appends the encoded children to dst, and gives the first of them another separator.
+func withSeparator(dst []byte, children node, separator []byte) node {
+	first, next := children.child(0)
+	first.separator = separator
+	return append(appendChild(dst, first), children[next:]...)
 }
 
 // Order is how the entries of a tree are sorted.

@@ -129,31 +129,22 @@ func (t *Tree) deleteRange(s step, from, to int) []replacement {
 	if k, _ := n.child(s.at); to <= before+k.count && to-from < k.count {
 		return t.updateBranch(s, from-to, t.deleteRange(t.down(s), from-before, to-before), nil)
 	}
-	children := n.children(make([]child, 0, typicalFanout))
-	for i, pos := 0, 0; i < len(children) && pos < to; {
-		k := children[i]
-		first, last := max(from-pos, 0), min(to-pos, k.count)
-		pos += k.count
-		switch {
+	rest := append(make(node, 0, len(n)), n[0])
+	for at, pos := 1, 0; at < len(n); {
+		k, next := n.child(at)
+		switch first, last := max(from-pos, 0), min(to-pos, k.count); {
 		case first >= last:
-			i++
+			rest = append(rest, n[at:next]...)
 		case first == 0 && last == k.count:
 			t.nodes.DropNode(k.number)
-			children = slices.Delete(children, i, i+1)
 		default:
-			below := t.deleteRange(step{node: t.nodes.node(k.number), count: k.count}, first, last)
-			before := len(children)
-			children = t.replaceChild(children, i, below)
-			i += 1 + len(children) - before
+			rest = t.replaceChild(rest, k, t.deleteRange(step{node: t.nodes.node(k.number), count: k.count}, first, last))
 		}
+		at, pos = next, pos+k.count
 	}
-	for i, pos := len(children)-1, count-(to-from); i >= 0; i-- { // find the child at the deleted range
-		if pos -= children[i].count; pos <= from {
-			children = t.merge(children, i)
-			break
-		}
-	}
-	return t.rebuild(n.height(), children)
+	count -= to - from
+	gap, _ := t.childAt(step{node: rest, count: count}, min(from, count-1))
+	return t.rebuild(t.merge(rest, gap), count)
 }
 
 // Insert inserts keys into a Listed tree, before the entry at a position.
