@@ -32,6 +32,12 @@ type handle struct {
 
 // openKey opens the collection of a key. A missing key yields an empty collection.
 func (c *Ctx) openKey(key []byte, kind store.Kind) (h handle, err kv.ReplyError) {
+	if h = c.run.unsaved; h.Collection != nil { // of this key: see BeginCommand
+		if h.kind != kind {
+			return handle{}, ErrWrongType
+		}
+		return h, ""
+	}
 	it, found := c.Store.GetWithHint(key, c.Hint)
 	if found && it.Kind != kind {
 		return h, ErrWrongType
@@ -61,6 +67,9 @@ func (c *Ctx) Len(key []byte, kind store.Kind) int {
 
 // save writes the collection to its key, or deletes the key if the collection is empty.
 func (h *handle) save() {
+	if h.postponeSave() {
+		return
+	}
 	if record := h.Record(); record != nil {
 		if h.replaced != nil {
 			h.replaced.Main.Clear()

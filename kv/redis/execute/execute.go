@@ -53,6 +53,7 @@ type Ctx struct {
 	Refusal kv.ReplyError
 	// legacy is set by Run for a write below agreed.BoundsLevel, which must do what older releases did.
 	legacy bool
+	run    addRun
 }
 
 func (c *Ctx) now() int64 { return max(c.Now, c.Store.Clock()) }

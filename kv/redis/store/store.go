@@ -288,13 +288,36 @@ func (s *Store) Keep(key, value []byte, kind Kind, expireAt int64) {
 		return
 	}
 	slot, pos := position(key)
-	old := s.put(slot, pos, key, value, kind, expireAt, s.nextVersion(slot))
-	if old != "" && s.expired(old) { // but not removed yet: what the key has now is another one
-		s.dropChildren(slot, old)
-	}
+	s.putCollection(slot, pos, key, value, kind, expireAt, s.nextVersion(slot))
 	if expireAt != 0 && expireAt <= s.clock {
 		s.Delete(key)
 	}
+}
+
+func (s *Store) putCollection(slot uint16, pos uint64, key, value []byte, kind Kind, expireAt int64, version uint64) {
+	old := s.put(slot, pos, key, value, kind, expireAt, version)
+	if old != "" && s.expired(old) { // but not removed yet: what the key has now is another one
+		s.dropChildren(slot, old)
+	}
+}
+
+// Announce is the first half of Keep for a collection that has not expired: it notifies the observer, and returns the
+// version of the change. One call of KeepAnnounced completes any number of them, before the store is used otherwise.
+func (s *Store) Announce(key []byte, expireAt int64) (version uint64) {
+	slot := shard.Slot(key)
+	if s.observer != nil && !s.stats(slot).hidden {
+		s.observer.RecordSet(s.index, string(key), "", expireAt)
+	}
+	return s.nextVersion(slot)
+}
+
+// KeepAnnounced is the second half of Keep: it stores the record.
+func (s *Store) KeepAnnounced(key, value []byte, kind Kind, expireAt int64, version uint64) {
+	slot, pos := position(key)
+	observer := s.observer
+	s.observer = nil
+	s.putCollection(slot, pos, key, value, kind, expireAt, version)
+	s.observer = observer
 }
 
 // put is Set for any kind, deadline and version. It returns what was there.

@@ -99,6 +99,7 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 	blocked := false // see locks.go
 	err := s.prefetch.each(e.Payload, agreed.LoggedArgs(s.level), s.store.PrefetchForWrite, func(args [][]byte) {
 		var r kv.Reply
+		s.exec.BeginCommand(args)
 		if s.by = from.next(); s.live != nil {
 			s.live.BeginCommand(nil, args, s.by) // what it executes may be another one
 		}
@@ -118,6 +119,7 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 			replies = append(replies, r)
 		}
 	})
+	s.exec.EndRun()
 	s.prefetch.reset()
 	s.expireFields(2 * s.exec.Deadlines)
 	if err != nil && wanted {
