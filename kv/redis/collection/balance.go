@@ -157,18 +157,20 @@ func (t *Tree) rebuild(n node, count int) []replacement {
 			share := (children + parts - 1) / parts
 			to, entries = n.skip(from, share)
 			children -= share
+		} else if len(out) > 0 { // subtracting from a corrupt count could give a negative one
+			_, entries = n.skip(from, len(n))
 		}
 		first, _ := n.child(from)
 		branch := withSeparator(append(make(node, 0, 1+to-from), n[0]), n[from:to], nil)
 		out = append(out, replacement{node: branch, count: entries, separator: slices.Clone(first.separator)})
-		from, count = to, count-entries
+		from = to
 	}
 	return out
 }
 
-// skip returns the offset behind some children that begin at an offset, and the number of entries below them.
+// skip returns the offset behind up to so many children that begin at an offset, and the number of entries below them.
 func (n node) skip(at, children int) (next, entries int) {
-	for range children {
+	for ; children > 0 && at < len(n); children-- {
 		var count int
 		_, at = n.field(at)
 		count, at = n.field(at)

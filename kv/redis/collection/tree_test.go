@@ -170,3 +170,17 @@ func FuzzOpen(f *testing.F) {
 
 // discardStorage has lost all nodes.
 type discardStorage struct{ emptyStorage }
+
+// A wrong count in a record must not spread into branches, where it could make a walk endless.
+func TestSplitIgnoresCorruptCount(t *testing.T) {
+	s := &memoryStorage{t, map[uint64][]byte{}}
+	list := &Open(nil, Listed, func(uint64) Storage { return s }).Main
+	pushed := 0
+	for ; list.root.height() < 2; pushed++ {
+		list.count = min(list.count, 10)
+		list.Insert(0, make([]byte, nodeBytes))
+	}
+	if _, entries := list.root.skip(1, 2); entries != pushed {
+		t.Errorf("the children of the root count %d entries, not %d", entries, pushed)
+	}
+}

@@ -79,3 +79,16 @@ func TestAccessFrequency(t *testing.T) {
 		t.Errorf("of two replicas one knows the later use and the other more: %x", both)
 	}
 }
+
+func TestAnnouncedChangesCountAsAccesses(t *testing.T) {
+	s, on := New(), new(atomic.Bool)
+	s.TrackAccess(on)
+	on.Store(true)
+	s.Keep([]byte("k"), []byte{0}, Hash, 0)
+	for range 1000 {
+		s.Announce([]byte("k"), 0)
+	}
+	if got := useOf(s, "k").Frequency(0); got <= lfuInitial+2 {
+		t.Errorf("the frequency is %d after 1000 changes", got)
+	}
+}

@@ -304,7 +304,8 @@ func (s *Store) putCollection(slot uint16, pos uint64, key, value []byte, kind K
 // Announce is the first half of Keep for a collection that has not expired: it notifies the observer, and returns the
 // version of the change. One call of KeepAnnounced completes any number of them, before the store is used otherwise.
 func (s *Store) Announce(key []byte, expireAt int64) (version uint64) {
-	slot := shard.Slot(key)
+	slot, pos := position(key)
+	s.touch(pos)
 	if s.observer != nil && !s.stats(slot).hidden {
 		s.observer.RecordSet(s.index, string(key), "", expireAt)
 	}
