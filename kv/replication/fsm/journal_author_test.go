@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"raftkv/kv"
 	"raftkv/kv/redis/rdb"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/security/access"
@@ -28,21 +29,21 @@ var journalName = flag.String("journal", "", "keep what TestNewJournals writes a
 // TestNewJournals executes random logs, and replays them: replicas that restart come to the same states.
 func TestNewJournals(t *testing.T) {
 	var packed bytes.Buffer
-	out := gzip.NewWriter(&packed)
-	entries := 300
+	entries, level := 300, gzip.BestSpeed
 	if *journalName != "" {
-		entries = 1200
+		entries, level = 1200, gzip.BestCompression
 	}
-	for _, group := range []uint32{1, shard.Controller} {
-		j := writeJournal(t, group, entries)
-		t.Run(fmt.Sprint("group ", group), j.replay)
-		t.Run(fmt.Sprint("group ", group, " on several processors"), j.replayParallel)
+	out, _ := gzip.NewWriterLevel(&packed, level) // both levels are valid
+	journals := []*journal{writeJournal(t, 1, entries), writeJournal(t, shard.Controller, entries)}
+	for n, j := range append(journals, writeLevelEight(t, *journalName != "")...) {
+		t.Run(fmt.Sprint(n), j.replay)
+		t.Run(fmt.Sprint(n, " on several processors"), j.replayParallel)
 		j.pack(out)
 	}
 	if err := out.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if *journalName != "" {
+	if *journalName != "" && !t.Failed() {
 		if err := os.WriteFile(filepath.Join("testdata/journals", *journalName+".gz"), packed.Bytes(), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -61,25 +62,42 @@ func (j *journal) pack(out *gzip.Writer) {
 // journalGenerator makes up what clients, drivers of migrations and the controller propose.
 type journalGenerator struct {
 	*rand.Rand
-	m     *machine
-	clock int64
-	next  uint64 // migration
-	seqs  map[string]int
+	t       *testing.T
+	journal *journal
+	sums    *sums
+	m       *machine
+	clock   int64
+	next    uint64 // migration
+	seqs    map[string]int
+}
+
+func newJournalGenerator(t *testing.T, group uint32, seed uint64) *journalGenerator {
+	j := &journal{group: group}
+	return &journalGenerator{
+		Rand: rand.New(rand.NewPCG(seed, uint64(group))), t: t, journal: j, m: j.machine(), sums: newSums(),
+		clock: 1_700_000_000_000, seqs: map[string]int{},
+	}
+}
+
+// record applies an entry, adds it to the journal and returns its replies.
+func (w *journalGenerator) record(entry []byte) []kv.Reply {
+	j := w.journal
+	j.entries = append(j.entries, entry)
+	w.m.Want(entry)
+	result, ok := w.m.Apply(j.log(len(j.entries) - 1)).(*Result)
+	if !ok {
+		w.t.Fatalf("entry %d was not applied: %.300q", len(j.entries), entry)
+	}
+	j.hashes = append(j.hashes, w.m.state.hash(w.sums))
+	return result.Replies
 }
 
 func writeJournal(t *testing.T, group uint32, entries int) *journal {
-	j := &journal{group: group}
-	w := &journalGenerator{Rand: rand.New(rand.NewPCG(1, uint64(group))), m: j.machine(), clock: 1_700_000_000_000, seqs: map[string]int{}}
-	sums, phases := newSums(), map[migrate.Phase]int{}
+	w, phases := newJournalGenerator(t, group, 1), map[migrate.Phase]int{}
+	j := w.journal
 	write := func(kind EntryKind, commands ...[]byte) {
-		entry := AppendHeader(nil, kind, w.clock-w.Int64N(20)) // another leader's clock may be behind
-		for _, c := range commands {
-			entry = append(entry, c...)
-		}
-		j.entries = append(j.entries, entry)
-		w.m.Want(entry)
-		w.m.Apply(j.log(len(j.entries) - 1))
-		j.hashes = append(j.hashes, w.m.state.hash(sums))
+		header := AppendHeader(nil, kind, w.clock-w.Int64N(20)) // another leader's clock may be behind
+		w.record(append(header, bytes.Join(commands, nil)...))
 		for _, st := range w.m.Migrations() {
 			phases[st.Phase]++
 		}

@@ -9,17 +9,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // A journal is the log of a group as some release has executed it, with a hash of the state behind
@@ -117,11 +121,14 @@ func (j *journal) replay(t *testing.T) {
 		if got := m.state.hash(sums); got != j.hashes[i] {
 			t.Fatalf("entry %d of %d leads to another state than it did: %.300q", i+1, len(j.entries), j.entries[i])
 		}
-		if rnd.IntN(300) == 0 {
+		if rnd.IntN(300) == 0 || m.state.hasUnfinishedWork() && rnd.IntN(10) == 0 {
 			m = j.restored(t, m, uint64(i+1))
 		}
 	}
 }
+
+// hasUnfinishedWork reports whether the state has short-lived parts, which a restart at a random entry would rarely meet.
+func (s *state) hasUnfinishedWork() bool { return s.tx.Prepared != nil || s.store.Displaced() > 0 }
 
 // replayParallel does what a node does that starts again.
 func (j *journal) replayParallel(t *testing.T) {
@@ -215,7 +222,31 @@ func (s *state) hash(known *sums) uint64 {
 		fmt.Fprintln(h, known.ofMap(m.Map()), canonicalJSON(last))
 		fmt.Fprintln(h, s.scripts.generation, s.scripts.order, canonicalJSON(s.users), s.settings)
 	}
+	if s.level >= agreed.TransactionsLevel { // the hashes of earlier levels must stay as they are
+		s.hashLevelEight(h, known)
+	}
 	return h.Sum64()
+}
+
+// hashLevelEight adds two-phase commit, displaced collections and the numbered databases.
+func (s *state) hashLevelEight(h io.Writer, known *sums) {
+	fmt.Fprintln(h, s.tx.Seen, s.tx.Committed.ID, s.tx.Committed.Time, s.store.Displaced())
+	if p := s.tx.Prepared; p != nil {
+		fmt.Fprintln(h, p.ID, p.Slots, p.Clock, p.MaxValue, xxhash.Sum64(p.Effects), s.locks.slots.ranges())
+	}
+	for _, group := range slices.Sorted(maps.Keys(s.tx.Decided)) {
+		fmt.Fprintln(h, group, s.tx.Decided[group].ID, s.tx.Decided[group].Time)
+	}
+	keys := uint64(0)
+	for db := 1; db < database.Count; db++ {
+		for _, slot := range [2]uint16{database.Slot(db), database.Slot(db) + store.TreeNodeSlots} {
+			s.store.AscendSlot(slot, func(key []byte, it store.Item) bool {
+				keys += known.key(key, it)
+				return true
+			})
+		}
+	}
+	fmt.Fprintln(h, keys)
 }
 
 // canonicalJSON is JSON without what is empty: so fields may be added.
