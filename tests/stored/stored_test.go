@@ -1,5 +1,5 @@
 // Package stored opens data folders that earlier versions wrote. Each sample is the folder of a stopped cluster, named
-// by the commit that wrote it. Add a sample with every change of a stored format.
+// by the commit that wrote it or by its feature level. Add a sample with every change of a stored format.
 package stored
 
 import (
@@ -47,6 +47,9 @@ func TestEarlierVersionsOpen(t *testing.T) {
 	for _, sample := range samples {
 		t.Run(strings.TrimSuffix(sample, ".tar.gz"), func(t *testing.T) {
 			dir := cluster.UnpackSample(t, sample)
+			if sample == levelEightSample {
+				wantLevelEightFiles(t, dir)
+			}
 			t.Cleanup(func() { run(t, cluster.Binary(t), "down", "--data", dir) })
 			run(t, cluster.Binary(t), "up", "--detach", "--data", dir)
 			client := cluster.ClientOf("127.0.0.1:7301", "127.0.0.1:7302", "127.0.0.1:7303") // where it was made
@@ -97,6 +100,9 @@ func TestEarlierVersionsOpen(t *testing.T) {
 			}
 			if db, has := allTypesIn[sample]; has {
 				wantAllTypes(t, db)
+			}
+			if sample == levelEightSample {
+				wantLevelEight(t, client)
 			}
 			if _, err := client.Must("SET", "key:1", "new"); err != nil {
 				t.Error(err)
