@@ -12,23 +12,29 @@ import (
 	"raftkv/tests/cluster"
 )
 
-// rollWithCollections upgrades a cluster node by node, takes one node back and forth, and finishes
-// the upgrade. Between the steps collections of all types grow from one record to trees, and their
-// slot moves. At the end every replica has every element.
+// rollWithCollections upgrades a cluster node by node, takes one node back and forth, and finishes the upgrade. Meanwhile
+// clients count, others are blocked, and slots move all the time. Between the steps collections of all types grow from
+// one record to trees, and a script runs that the earlier release has stored. At the end every replica has every element.
 func rollWithCollections(t *testing.T, u *upgraded) {
 	c := &collections{u: u}
 	c.grow(5)
+	c.loadScript()
 	counting := count(t, u.nodes)
-	owner := u.home
+	moving := u.moveAllTheTime()
 	for _, step := range []struct {
 		program *localcluster.Cluster
 		node    string
-	}{{u.now, "n1"}, {u.now, "n2"}, {u.before, "n1"}, {u.now, "n3"}, {u.now, "n1"}} {
+	}{{u.now, "n1"}, {u.now, "n2"}, {u.now, "n3"}, {u.before, "n1"}, {u.now, "n1"}} {
+		blocked := u.blockClients()
+		if step.program == u.now { // a node waits 5 s for its blocked client when it stops, so only one step keeps that
+			blocked[step.node].Close()
+		}
 		replace(t, step.program, step.node)
 		c.repeatLast()
 		c.grow(400)
-		owner = groups + 1 - owner
-		u.move(owner)
+		c.runScript()
+		moving.goOn()
+		c.serveBlocked(blocked, step.node)
 		counting.goOn()
 		c.verify()
 		u.writeAllGroups("CROSSSLOT")
@@ -38,9 +44,13 @@ func rollWithCollections(t *testing.T, u *upgraded) {
 	u.writeAllGroups("OK")
 	c.repeatLast()
 	c.grow(400)
+	c.runScript()
+	moving.goOn()
+	moving.stop()
 	counting.goOn()
 	counting.finish()
-	replace(t, u.now, "n2") // replays entries of both levels
+	u.refusesEarlierProgram("n2") // and then replays entries of both levels
+	owner := u.owner()
 	for _, n := range u.nodes {
 		u.do("leader", "move", "--group", fmt.Sprint(owner), "--to", n.ID)
 		c.verify()
@@ -70,6 +80,31 @@ type collections struct {
 	batches  int      // entries of the stream
 	seq      int
 	last     []string // the last write
+	script   string   // its SHA-1
+	runs     int      // of the script
+}
+
+// loadScript stores a script that adds its argument to a set, and returns the set's size. So it may be retried.
+func (c *collections) loadScript() {
+	reply, err := c.u.client.Must("SCRIPT", "LOAD", "redis.call('sadd', KEYS[1], ARGV[1]) return redis.call('scard', KEYS[1])")
+	if err != nil || reply.Err() != nil {
+		c.u.t.Fatal(reply, err)
+	}
+	c.script = string(reply.Str)
+}
+
+// runScript runs that script through every node.
+func (c *collections) runScript() {
+	for _, n := range c.u.nodes {
+		c.runs++
+		cluster.Eventually(c.u.t, "the script runs through "+n.ID, func() error {
+			reply, err := cluster.DoAt(n.Standalone, "EVALSHA", c.script, "1", "{a}runs", fmt.Sprint(c.runs))
+			if err != nil || reply.Int != int64(c.runs) {
+				return fmt.Errorf("%v, want %d; %v", reply, c.runs, err)
+			}
+			return nil
+		})
+	}
 }
 
 // write executes a command exactly once.

@@ -133,26 +133,30 @@ func rollAndBack(t *testing.T, u *upgraded, ends bool) {
 	moving.stop()
 	if ends {
 		finish(t, u.nodes, u.dir)
+	} else {
+		u.do("upgrade", "--finish")
 	}
 	counting.goOn()
 	counting.finish()
 	u.verify()
-	if !ends {
-		return
+	if ends { // later releases know feature levels, and rollWithCollections checks one of them
+		u.refusesEarlierProgram("n3")
 	}
+}
 
-	// The first release does not know what the log may hold now, and leaves it alone.
-	last := u.nodes[2].ID
-	if err := u.now.Kill(last); err != nil {
+// refusesEarlierProgram checks that a node cannot go back after the upgrade has ended, and that the attempt does no harm.
+func (u *upgraded) refusesEarlierProgram(id string) {
+	t := u.t
+	if err := u.now.Kill(id); err != nil {
 		t.Fatal(err)
 	}
-	p := start(t, u.before, last)
+	p := start(t, u.before, id)
 	select {
 	case <-p.Done():
 	case <-time.After(cluster.Patience):
-		t.Error("the first release runs in a cluster whose upgrade has ended")
+		t.Error("the earlier release runs in a cluster whose upgrade has ended")
 	}
-	replace(t, u.now, last)
+	replace(t, u.now, id)
 }
 
 // takeSeveralSlots has a cluster of one group take keys of several slots once its upgrade has ended, and no
