@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -40,14 +41,16 @@ func (f *files) Entries() (EntryStore, error) {
 	return s, nil
 }
 
-// memoryStable is a StableStore. A record is the key's length in one byte, the key and the value. No method blocks
-// while it uses the map, and WebAssembly has one thread, so there is no lock.
+// memoryStable is a StableStore. A record is the key's length in one byte, the key and the value.
 type memoryStable struct {
 	*journal
+	mu     sync.Mutex
 	values map[string][]byte
 }
 
 func (s *memoryStable) apply(record []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if len(record) == 0 || int(record[0]) >= len(record) {
 		return ErrDamaged
 	}
@@ -61,6 +64,8 @@ func (s *memoryStable) Set(key, value []byte) error {
 }
 
 func (s *memoryStable) Get(key []byte) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	value, ok := s.values[string(key)]
 	if !ok {
 		return nil, errKeyNotFound
@@ -92,10 +97,13 @@ const (
 // memoryEntries is an EntryStore. Like raft-wal, it refuses gaps.
 type memoryEntries struct {
 	*journal
+	mu   sync.Mutex
 	logs []raft.Log
 }
 
 func (s *memoryEntries) apply(record []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	switch {
 	case len(record) > 0 && record[0] == recordAppend:
 		return s.applyAppend(record[1:])
@@ -136,6 +144,7 @@ func (s *memoryEntries) applyDelete(from, to uint64) error {
 	return nil
 }
 
+// bounds must be called with s.mu held.
 func (s *memoryEntries) bounds() (first, last uint64) {
 	if len(s.logs) == 0 {
 		return 0, 0
@@ -144,16 +153,22 @@ func (s *memoryEntries) bounds() (first, last uint64) {
 }
 
 func (s *memoryEntries) FirstIndex() (uint64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	first, _ := s.bounds()
 	return first, nil
 }
 
 func (s *memoryEntries) LastIndex() (uint64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	_, last := s.bounds()
 	return last, nil
 }
 
 func (s *memoryEntries) GetLog(index uint64, log *raft.Log) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	first, last := s.bounds()
 	if last == 0 || index < first || index > last {
 		return raft.ErrLogNotFound
@@ -173,7 +188,7 @@ func (s *memoryEntries) StoreLogs(logs []*raft.Log) error {
 }
 
 func (s *memoryEntries) DeleteRange(from, to uint64) error {
-	if first, _ := s.bounds(); from > first {
+	if first, _ := s.FirstIndex(); from > first {
 		probe.Reached(probe.EntriesOverwritten)
 	}
 	return s.commit(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte{recordDelete}, from), to))

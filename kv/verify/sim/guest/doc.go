@@ -2,5 +2,6 @@
 // the host. It compiles only for wasip1.
 //
 // WebAssembly has one thread, and Go switches goroutines there only when one blocks or the garbage collector needs it.
-// The package's state is nevertheless guarded by one mutex, which is never held while waiting.
+// The latter can happen at any call, even inside an access to a map, so shared state needs locks as anywhere else. This
+// package has one mutex, which is never held while waiting.
 package guest

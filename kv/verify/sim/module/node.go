@@ -5,7 +5,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -113,7 +112,7 @@ func answerDriver(n *node.Node, settings node.Reloadable, r nodeRequest) nodeAns
 		}
 		err = n.Reload(settings)
 	}
-	maps.Copy(probes.stalls, r.Stalls)
+	probes.setStalls(r.Stalls)
 	if err != nil {
 		answer.Error = err.Error()
 	}

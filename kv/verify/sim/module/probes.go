@@ -4,6 +4,8 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"sync"
 	"time"
 
 	"raftkv/kv/platform/probe"
@@ -11,11 +13,13 @@ import (
 	"raftkv/kv/verify/sim/protocol"
 )
 
-// probes is this process's probe.Simulator. No method blocks while it uses a map, and there is one thread.
+// probes is this process's probe.Simulator.
 var probes = &prober{stalls: make(map[probe.Point]time.Duration), terms: make(map[uint32]uint64)}
 
 type prober struct {
-	bug    probe.Bug
+	bug probe.Bug // set before the node starts
+
+	mu     sync.Mutex // guards the rest
 	stalls map[probe.Point]time.Duration
 	terms  map[uint32]uint64 // that this process has last claimed to lead, by group
 }
@@ -25,13 +29,29 @@ func (p *prober) Planted(bug probe.Bug) bool { return bug == p.bug }
 func (*prober) Reached(state probe.State) { guest.Report(protocol.Reached, string(state)) }
 
 func (p *prober) Claim(fact probe.Fact, group uint32, number uint64, value string) {
-	if fact == probe.LeaderOfTerm {
-		if p.terms[group] == number { // each heartbeat repeats it
-			return
-		}
-		p.terms[group] = number
+	if fact != probe.LeaderOfTerm || p.newTerm(group, number) { // each heartbeat repeats the term
+		claim(fmt.Sprintf("group %d, %s %d", group, fact, number), value)
 	}
-	claim(fmt.Sprintf("group %d, %s %d", group, fact, number), value)
 }
 
-func (p *prober) Stall(point probe.Point) { time.Sleep(p.stalls[point]) }
+// newTerm records a group's term, and reports whether it has changed.
+func (p *prober) newTerm(group uint32, term uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := p.terms[group]
+	p.terms[group] = term
+	return term != last
+}
+
+func (p *prober) setStalls(stalls map[probe.Point]time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.Copy(p.stalls, stalls)
+}
+
+func (p *prober) Stall(point probe.Point) {
+	p.mu.Lock()
+	delay := p.stalls[point]
+	p.mu.Unlock()
+	time.Sleep(delay)
+}
