@@ -5,6 +5,7 @@ package faults
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -64,8 +65,12 @@ func TestDamagedFollowerRecovers(t *testing.T) {
 				}
 				node := c.At(victim)
 				named := damage(t, filepath.Join(node.Dir, "groups", "1"))
+				// The lines about an earlier damage must not pass for this one.
+				if err := os.Truncate(filepath.Join(node.Dir, "log", "node.jsonl"), 0); err != nil {
+					t.Fatal(err)
+				}
 				c.StartAll()
-				broken{c, t}.logged(victim, "damaged files")
+				broken{c, t}.logged(victim, "damaged files", "set aside")
 				broken{c, t}.logged(victim, named)
 				if aside, _ := filepath.Glob(filepath.Join(node.Dir, "groups", "1.damaged-*")); len(aside) == 0 {
 					t.Error("the damaged folder was not set aside")

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -81,11 +82,16 @@ func damages(store string) map[string]func(t *testing.T, group string) string {
 		},
 		"truncated log": func(t *testing.T, group string) string {
 			path := match(t, filepath.Join(group, log))
-			info, err := os.Stat(path)
+			content, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := os.Truncate(path, min(info.Size()/2, 8192)); err != nil {
+			// A new segment may hold less than 8 KiB, and the loss of its unused space is no damage.
+			marked := bytes.Index(content, []byte("marked-value-7"))
+			if marked < 0 {
+				t.Fatalf("%s does not hold the marked value", path)
+			}
+			if err := os.Truncate(path, int64(min(marked, 8192))); err != nil {
 				t.Fatal(err)
 			}
 			return group
