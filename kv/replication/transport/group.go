@@ -46,6 +46,7 @@ type Group struct {
 	leads   atomic.Pointer[func(term uint64) bool]
 	receive atomic.Pointer[ReceiveFunc]
 	install atomic.Pointer[InstallFunc]
+	vote    atomic.Pointer[VoteFunc]
 	short   atomic.Pointer[ShortCut]
 	disk    Disk
 	clock   Clock // nil: clocks are not told
@@ -91,7 +92,7 @@ func (g *Group) SetLeads(fn func(term uint64) bool) { g.leads.Store(&fn) }
 // the leader's entry before those was appended, 0 if it does not tell. It must not block.
 type ReceiveFunc func(args *raft.AppendEntriesRequest, previous time.Time) error
 
-// Admit lets requests through to the ReceiveFunc, the InstallFunc and raft. Until then they wait, so none escapes its check.
+// Admit lets requests through to the functions that check them, and to raft. Until then they wait, so none escapes its check.
 func (g *Group) Admit() { g.admitOnce.Do(func() { close(g.admitted) }) }
 
 // OnAppend sets who sees what a leader sends before raft does.
@@ -111,6 +112,12 @@ type InstallFunc func(args *raft.InstallSnapshotRequest) (has bool, err error)
 
 // OnInstall sets who sees a leader's snapshot before raft does.
 func (g *Group) OnInstall(fn InstallFunc) { g.install.Store(&fn) }
+
+// VoteFunc may change the header of a request for a vote or pre-vote before raft gets it. It must not block.
+type VoteFunc func(candidate *raft.RPCHeader)
+
+// OnVote sets the VoteFunc.
+func (g *Group) OnVote(fn VoteFunc) { g.vote.Store(&fn) }
 
 // Close takes the replica off the network. What is under way fails.
 func (g *Group) Close() error {
@@ -391,12 +398,8 @@ func (g *Group) execute(ctx context.Context, from string, f frame, data io.Reade
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if args, ok := command.(*raft.AppendEntriesRequest); ok {
-		if receive := g.receive.Load(); receive != nil {
-			if err := (*receive)(args, decodePrevious(more)); err != nil {
-				return nil, err
-			}
-		}
+	if err := g.check(command, more); err != nil {
+		return nil, err
 	}
 	began := time.Now()
 	followed := g.follows(command)
@@ -428,6 +431,25 @@ func (g *Group) execute(ctx context.Context, from string, f frame, data io.Reade
 	}
 	g.traceAnswered(f.id, from, followed, began, command, payload, err)
 	return payload, err
+}
+
+// check passes a request to the ReceiveFunc or the VoteFunc. more is the rest of its payload.
+func (g *Group) check(command any, more []byte) error {
+	var candidate *raft.RPCHeader
+	switch args := command.(type) {
+	case *raft.AppendEntriesRequest:
+		if receive := g.receive.Load(); receive != nil {
+			return (*receive)(args, decodePrevious(more))
+		}
+	case *raft.RequestVoteRequest:
+		candidate = &args.RPCHeader
+	case *raft.RequestPreVoteRequest:
+		candidate = &args.RPCHeader
+	}
+	if vote := g.vote.Load(); vote != nil && candidate != nil {
+		(*vote)(candidate)
+	}
+	return nil
 }
 
 func (g *Group) response(ctx context.Context, responses <-chan raft.RPCResponse) ([]byte, error) {

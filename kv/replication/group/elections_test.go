@@ -1,0 +1,161 @@
+package group
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/replication/raftlog"
+	"raftkv/kv/replication/transport"
+)
+
+// replicaSet runs the replicas of one group, which can be stopped and started again.
+type replicaSet struct {
+	t        *testing.T
+	founders []raft.Server
+	networks map[raft.ServerID]*transport.Transport
+	dirs     map[raft.ServerID]string
+	running  map[raft.ServerID]*Group
+}
+
+// startReplicaSet starts a group of so many voters.
+func startReplicaSet(t *testing.T, voters int) *replicaSet {
+	s := &replicaSet{
+		t: t, networks: map[raft.ServerID]*transport.Transport{}, dirs: map[raft.ServerID]string{}, running: map[raft.ServerID]*Group{},
+	}
+	for range voters {
+		s.founders = append(s.founders, s.newServer())
+	}
+	for _, founder := range s.founders {
+		s.start(founder.ID)
+	}
+	return s
+}
+
+func (s *replicaSet) newServer() raft.Server {
+	node := fmt.Sprint("n", len(s.dirs)+1)
+	id := raft.ServerID(node + ".1")
+	s.networks[id], s.dirs[id] = listenTransport(s.t, node), s.t.TempDir()
+	return raft.Server{ID: id, Address: raft.ServerAddress(s.networks[id].Addr())}
+}
+
+func (s *replicaSet) start(id raft.ServerID) {
+	config := Config{
+		ID: 1, Cluster: "c", Node: string(id[:2]), Replica: id, Dir: s.dirs[id], Timing: Timings["local"],
+		Transport: s.networks[id].Group(1, id), Log: raftlog.Options{Logger: hclog.NewNullLogger()},
+		Now: time.Now, Logger: slog.New(slog.DiscardHandler), RaftLog: hclog.NewNullLogger(),
+	}
+	if slices.ContainsFunc(s.founders, func(f raft.Server) bool { return f.ID == id }) {
+		config.Founders = s.founders
+	}
+	g, err := Open(config)
+	s.must(err)
+	s.running[id] = g
+	s.t.Cleanup(func() { s.stop(id) })
+}
+
+func (s *replicaSet) stop(ids ...raft.ServerID) {
+	for _, id := range ids {
+		if g := s.running[id]; g != nil {
+			delete(s.running, id)
+			s.must(g.Close())
+		}
+	}
+}
+
+func (s *replicaSet) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// elect waits for a leader that commits entries, and returns it and the other running replicas.
+func (s *replicaSet) elect() (leader *Group, followers []raft.ServerID) {
+	s.t.Helper()
+	for range 30 {
+		time.Sleep(time.Second)
+		for id, g := range s.running {
+			if _, err := g.SettledServers(); err == nil {
+				return g, slices.DeleteFunc(slices.Sorted(maps.Keys(s.running)), func(other raft.ServerID) bool { return other == id })
+			}
+		}
+	}
+	s.t.Fatalf("the replicas %v elect no leader", slices.Sorted(maps.Keys(s.running)))
+	return nil, nil
+}
+
+// A follower that has missed a change of members still votes for the new member, which has the longer log.
+func TestStaleFollowerVotesForNewMember(t *testing.T) {
+	for name, sawAddition := range map[string]bool{"unknown to it": false, "a non-voter to it": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startReplicaSet(t, 3)
+				leader, followers := s.elect()
+				stale, replaced, added := followers[0], followers[1], s.newServer()
+				if !sawAddition {
+					s.stop(stale)
+				}
+				s.start(added.ID)
+				s.must(leader.AddNonvoter(t.Context(), added.ID, added.Address))
+				time.Sleep(time.Second)
+				s.stop(stale)
+				s.must(leader.Promote(t.Context(), added.ID))
+				s.must(leader.RemoveReplica(t.Context(), replaced))
+
+				s.stop(replaced, leader.Replica())
+				s.start(stale)
+				if next, _ := s.elect(); next.Replica() != added.ID {
+					t.Errorf("%s leads without the committed entries", next.Replica())
+				}
+			})
+		})
+	}
+}
+
+// The leader dies when only the removed voter can have received its removal. The others need that voter for a quorum.
+func TestElectionAfterUnfinishedRemoval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 4)
+		leader, followers := s.elect()
+		s.stop(followers[1:]...)
+		leader.raft.RemoveServer(followers[0], 0, 0) // as if the others had died just after RemoveReplica asked them
+		time.Sleep(time.Second)
+		if len(leader.Servers()) != 3 {
+			t.Fatalf("the leader did not begin the removal: %v", leader.Servers())
+		}
+
+		s.stop(leader.Replica())
+		s.start(followers[1])
+		s.start(followers[2])
+		s.elect()
+	})
+}
+
+// A removed voter that does not know of its removal campaigns again and again. It neither wins nor raises the term.
+func TestRemovedVoterDoesNotDisturb(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 4)
+		leader, followers := s.elect()
+		removed, term := followers[0], leader.Term()
+		s.stop(removed)
+		s.must(leader.RemoveReplica(t.Context(), removed))
+		s.start(removed)
+		time.Sleep(10 * time.Second)
+		if leader.Term() != term {
+			t.Errorf("the leader of term %d has stepped down", term)
+		}
+
+		s.stop(leader.Replica())
+		if next, _ := s.elect(); next.Replica() == removed {
+			t.Error("the removed replica leads")
+		}
+	})
+}
