@@ -47,12 +47,22 @@ func testLargestMessagesAreDelivered(t *testing.T) {
 
 // Large writes that are admitted at the same time, by any node, do not together exceed the memory limit.
 func TestConcurrentWritesRespectMemory(t *testing.T) {
-	inVirtualTime(t, testConcurrentWritesRespectMemory)
+	for name, script := range map[string]string{
+		"producers": "return redis.call('set', KEYS[1], ARGV[1])",
+		"workers":   "redis.call('del', KEYS[1]) return redis.call('set', KEYS[1], ARGV[1])",
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) { testConcurrentWritesRespectMemory(t, script) })
+		})
+	}
 }
 
-func testConcurrentWritesRespectMemory(t *testing.T) {
+func testConcurrentWritesRespectMemory(t *testing.T, script string) {
 	const limit, size, writers = 4 << 20, 1200 << 10, 8
 	c := openStandalone(t, 2, func(config *Config) { config.MaxMemory, config.Faults = limit, true })
+	for i := range writers {
+		c.do(c.all["n1"], "SET", fmt.Sprint(i), "small")
+	}
 	if _, err := c.all["n1"].faults.Fault(t.Context(), "delay n1 n2 20ms", false); err != nil { // all arrive before one commits
 		t.Fatal(err)
 	}
@@ -61,7 +71,7 @@ func testConcurrentWritesRespectMemory(t *testing.T) {
 	for i := range writers {
 		command := []string{"SET", fmt.Sprint(i), value}
 		if i%4 > 1 {
-			command = []string{"EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", fmt.Sprint(i), value}
+			command = []string{"EVAL", script, "1", fmt.Sprint(i), value}
 		}
 		all.Go(func() {
 			if _, r := c.pipeline(fmt.Sprint("n", 1+i%2), command); r[0].Kind == kv.Error && kv.ReplyError(r[0].Str).Code() != "OOM" {

@@ -254,14 +254,15 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	}
 	// The leader judges a large proposal by its size. Only small growth may skip that check: it alone keeps concurrent
 	// writes from claiming the same free memory.
-	moves := len(raw) > limits.SmallWrite && x.Growth() < min(int64(len(raw)/2), limits.SmallWrite)
+	moves := len(raw) > limits.SmallWrite && x.Growth() < int64(len(raw)/2)
+	exempt := (x.common.worker || moves) && x.Growth() <= limits.SmallWrite
 	x.Close() // free the copies before the state machine builds the same values
 	reply := kv.OK
 	switch {
 	case raw == nil:
 	case x.common.essential:
 		reply = routing.WriteNeeded(x.group, x.slot, raw)
-	case x.common.worker, moves:
+	case exempt:
 		reply = routing.WriteForWorker(x.group, x.slot, raw)
 	default:
 		reply = routing.Write(x.group, x.slot, raw)
