@@ -72,13 +72,24 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 	case c.expect == nil && spec.CheckArity(len(c.words)) != nil:
 		return nil, errors.New("write: " + spec.Syntax() + " [-> EXPECTED REPLY]")
 	}
-	p.flushes = p.flushes || spec.Name == "flushall" || spec.Name == "flushdb"
+	p.flushes = p.flushes || mayFlush(spec, c.words)
 	for _, w := range c.words {
 		if _, err := w.expand(p.sample); err != nil {
 			return nil, err
 		}
 	}
 	return c, nil
+}
+
+// mayFlush reports whether a command is FLUSHALL or FLUSHDB, or has a script that names one of them.
+func mayFlush(spec *command.Spec, words []word) bool {
+	if spec.Name != "eval" && spec.Name != "script" && spec.Name != "function" {
+		words = words[:1]
+	}
+	return slices.ContainsFunc(words, func(w word) bool {
+		text := strings.ToLower(w.text)
+		return strings.Contains(text, "flushall") || strings.Contains(text, "flushdb")
+	})
 }
 
 // run repeats the command while that is safe and its answer is not the expected one. An election may come at any time.

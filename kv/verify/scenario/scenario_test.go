@@ -62,6 +62,7 @@ func TestMistakesNameTheLineAndTheRightWord(t *testing.T) {
 		"SUBSCRIBE news":                     "many replies",
 		"CLIENT TRACKING on":                 "adds or omits replies",
 		"workload counter\nFLUSHALL":         "f:2: FLUSHALL",
+		"workload bank\nEVAL f('FlushDB') 0": "f:2: FLUSHALL",
 		"cluster --log-store bolt":           "boltdb",
 		doubling + "x = " + manyCopies:       "more than 64 MiB",
 		doubling + "DEL " + manyWords:        "more than 64 MiB",
