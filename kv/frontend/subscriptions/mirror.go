@@ -53,10 +53,10 @@ func (m *mirror) Applied() uint64 { return max(m.through.Load(), m.applied.Load(
 // ReadIndex does nothing: Look asks the group itself.
 func (m *mirror) ReadIndex(context.Context) error { return nil }
 
-func (m *mirror) WatchSnapshot(ctx context.Context, prefix string) (changelog.Snapshot, error) {
+func (m *mirror) WatchSnapshot(ctx context.Context, prefix string, withKeys bool) (changelog.Snapshot, error) {
 	var errs []error
 	for _, peer := range m.manager.Cluster.ReplicaPeers(m.id) {
-		look, err := m.manager.requestState(ctx, peer, stateRequest{Group: m.id, Prefix: prefix})
+		look, err := m.manager.requestState(ctx, peer, stateRequest{Group: m.id, Prefix: prefix, NoKeys: !withKeys})
 		if err == nil {
 			m.begin(look.At)
 			return changelog.Snapshot{At: look.At, Slots: look.Slots, Epoch: look.Epoch, Keys: m.keys(ctx, peer, look.Held)}, nil

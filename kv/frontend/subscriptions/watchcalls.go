@@ -69,6 +69,7 @@ func (mgr *Manager) ServeChanges(ctx context.Context, payload []byte) ([]byte, e
 type stateRequest struct {
 	Group  uint32          `json:",omitempty"`
 	Prefix string          `json:",omitempty"`
+	NoKeys bool            `json:",omitempty"` // the keys will not be read, and need not be held
 	Gave   *changelog.Move `json:",omitempty"` // only report whether these slots have been handed over
 	Held   string          `json:",omitempty"`
 }
@@ -117,11 +118,15 @@ func (mgr *Manager) ServeState(ctx context.Context, payload []byte) ([]byte, err
 	if !g.State().Log().Enabled() {
 		return nil, calls.ErrStarting
 	}
-	m, err := g.State().WatchSnapshot(ctx, r.Prefix)
+	m, err := g.State().WatchSnapshot(ctx, r.Prefix, !r.NoKeys)
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(stateResponse{At: m.At, Slots: m.Slots, Epoch: m.Epoch, Held: mgr.watches.hold(m.Keys)})
+	response := stateResponse{At: m.At, Slots: m.Slots, Epoch: m.Epoch}
+	if !r.NoKeys {
+		response.Held = mgr.watches.hold(m.Keys)
+	}
+	return json.Marshal(response)
 }
 
 func (w *watchState) hold(keys iter.Seq2[kv.Change, error]) string {

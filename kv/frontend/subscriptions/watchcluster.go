@@ -30,6 +30,8 @@ func (w watchCluster) Groups() (out []uint32) {
 	return out
 }
 
+func (w watchCluster) MapEpoch() uint64 { return w.manager.Cluster.Map().Epoch }
+
 func (w watchCluster) Group(id uint32) changelog.Group {
 	if g := w.manager.Cluster.Group(id); g != nil {
 		return watchedGroup{g.State(), g}

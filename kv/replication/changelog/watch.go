@@ -19,6 +19,8 @@ type Host interface {
 	Cluster() string
 	// Groups lists the groups of the map that may have slots, in order.
 	Groups() []uint32
+	// MapEpoch returns the epoch of the node's map.
+	MapEpoch() uint64
 	// Group returns the local replica or mirror of a group, or nil.
 	Group(id uint32) Group
 	// Changed returns a channel that is closed at the next change of any group.
@@ -38,8 +40,9 @@ type Group interface {
 	// Applied returns the applied index, which also counts entries without an effect.
 	Applied() uint64
 	Log() *Log
-	// Snapshot returns the current state, restricted to the keys with the prefix.
-	WatchSnapshot(ctx context.Context, prefix string) (Snapshot, error)
+	// WatchSnapshot returns the current state, restricted to the keys with the prefix. Without withKeys the caller must
+	// not use Snapshot.Keys, and no other node has to keep them.
+	WatchSnapshot(ctx context.Context, prefix string, withKeys bool) (Snapshot, error)
 	// MovedOut reports whether this replica has applied the final handover of a migration's slots.
 	MovedOut(m Move) bool
 }
@@ -133,7 +136,7 @@ const (
 func Begin(ctx context.Context, world Host, o Options) (*Watch, error) {
 	w := &Watch{host: world, opts: o}
 	if o.Since == "" {
-		snapshots, err := w.snapshotAll(ctx)
+		snapshots, err := w.snapshotAll(ctx, o.State)
 		if err == nil && o.State {
 			w.startState(snapshots, "")
 		}
@@ -184,7 +187,7 @@ func (w *Watch) resumable(ctx context.Context) error {
 // enableLog makes a group record its changes. A mirror starts with its first snapshot.
 func enableLog(ctx context.Context, g Group) (err error) {
 	if !g.Log().Enabled() {
-		_, err = g.WatchSnapshot(ctx, "")
+		_, err = g.WatchSnapshot(ctx, "", false)
 	}
 	return err
 }
@@ -209,7 +212,7 @@ func waitApplied(ctx context.Context, g Group, at Offset) bool {
 
 // restart sends the watcher a reset and the current state.
 func (w *Watch) restart(ctx context.Context, why resetError) error {
-	snapshots, err := w.snapshotAll(ctx)
+	snapshots, err := w.snapshotAll(ctx, true)
 	if err == nil {
 		w.startState(snapshots, string(why))
 	}
@@ -218,11 +221,11 @@ func (w *Watch) restart(ctx context.Context, why resetError) error {
 
 // snapshotAll moves the watch past all acknowledged writes, and returns the groups' states there. It retries until each
 // slot is served by exactly one group.
-func (w *Watch) snapshotAll(ctx context.Context) ([]Snapshot, error) {
+func (w *Watch) snapshotAll(ctx context.Context, withKeys bool) ([]Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	for {
-		snapshots, err := w.trySnapshotAll(ctx)
+		snapshots, err := w.trySnapshotAll(ctx, withKeys)
 		if err == nil || ctx.Err() != nil {
 			return snapshots, err
 		}
@@ -235,14 +238,19 @@ func (w *Watch) snapshotAll(ctx context.Context) ([]Snapshot, error) {
 
 // trySnapshotAll reads several groups twice. A slot can move away and back between the snapshots of two groups, and the
 // watch would miss its writes in between; the second reading shows that no slot has moved.
-func (w *Watch) trySnapshotAll(ctx context.Context) ([]Snapshot, error) {
+func (w *Watch) trySnapshotAll(ctx context.Context, withKeys bool) ([]Snapshot, error) {
+	epoch := w.host.MapEpoch() // first, so that groups is at least as new
 	groups := w.host.Groups()
-	snapshots, err := w.snapshotGroups(ctx, groups)
+	snapshots, err := w.snapshotGroups(ctx, groups, withKeys)
 	if err != nil {
 		return nil, err
 	}
+	// Slots may have come from a group that is not listed yet. The watch would read its old changes as new ones.
+	if slices.ContainsFunc(snapshots, func(s Snapshot) bool { return s.Epoch > epoch }) {
+		return nil, errors.New("this node's shard map is out of date")
+	}
 	if len(groups) > 1 {
-		later, err := w.snapshotGroups(ctx, groups)
+		later, err := w.snapshotGroups(ctx, groups, false)
 		if err != nil {
 			return nil, err
 		}
@@ -259,7 +267,7 @@ func (w *Watch) trySnapshotAll(ctx context.Context) ([]Snapshot, error) {
 }
 
 // snapshotGroups returns a snapshot of each group, if together they serve each slot once.
-func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32) (snapshots []Snapshot, _ error) {
+func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32, withKeys bool) (snapshots []Snapshot, _ error) {
 	for _, id := range groups {
 		g := w.host.Group(id)
 		if g == nil {
@@ -275,7 +283,7 @@ func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32) (snapshots 
 		if g == nil {
 			return nil, fmt.Errorf("group %d has just gone", id)
 		}
-		m, err := g.WatchSnapshot(ctx, w.opts.Prefix)
+		m, err := g.WatchSnapshot(ctx, w.opts.Prefix, withKeys)
 		if err != nil {
 			return nil, err
 		}

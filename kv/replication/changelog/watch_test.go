@@ -3,11 +3,13 @@ package changelog
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv"
@@ -18,6 +20,8 @@ import (
 type world struct {
 	groups map[uint32]*lagging
 	news   chan struct{}
+	// mapLags is the number of times that MapEpoch still reports a map without the last group.
+	mapLags int
 }
 
 // step is the effect of one entry on a replica.
@@ -45,8 +49,21 @@ type lagging struct {
 func (w *world) Cluster() string          { return "c" }
 func (w *world) Changed() <-chan struct{} { return w.news }
 func (w *world) Done() <-chan struct{}    { return nil }
-func (w *world) Groups() []uint32         { return []uint32{1, 2, 3} }
 func (w *world) Group(id uint32) Group    { return w.groups[id] }
+
+func (w *world) Groups() []uint32 {
+	if w.mapLags > 0 {
+		return []uint32{1, 2}
+	}
+	return []uint32{1, 2, 3}
+}
+
+func (w *world) MapEpoch() uint64 {
+	if w.mapLags--; w.mapLags > 0 {
+		return 0
+	}
+	return math.MaxUint64
+}
 
 func (w *world) Backfill(_ context.Context, id uint32, at Offset) error {
 	g := w.groups[id]
@@ -61,7 +78,7 @@ func (g *lagging) MovedOut(m Move) bool {
 	return slices.ContainsFunc(g.gave, func(o Move) bool { return o.Number == m.Number })
 }
 
-func (g *lagging) WatchSnapshot(context.Context, string) (Snapshot, error) {
+func (g *lagging) WatchSnapshot(context.Context, string, bool) (Snapshot, error) {
 	if g.beforeSnapshot != nil {
 		g.beforeSnapshot()
 	}
@@ -217,6 +234,34 @@ func TestSnapshotsAroundTwoMoves(t *testing.T) {
 	if batch, err := watch.Next(t.Context(), time.Microsecond); err != nil || !strings.HasPrefix(batch.Position, "c,1:2,2:3") {
 		t.Errorf("the watch begins at %q, want after both moves in both groups: %v", batch.Position, err)
 	}
+}
+
+// A slot has moved to a new group and back before the node's map lists that group. Its changes there are old.
+func TestBeginWithOldMap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		away, back, quarter := &Move{Number: 1, Attempt: 1, From: 1}, &Move{Number: 2, Attempt: 1, From: 3}, map[uint64]int{}
+		home := &lagging{serves: [4]bool{true, true, true, true}, quarter: quarter}
+		home.steps = []step{{move: away}, {move: back, came: true}, {key: "a", value: "new"}}
+		added := &lagging{steps: []step{{move: away, came: true}, {key: "a", value: "old"}, {move: back}}, quarter: quarter}
+		home.log.Enable(Offset{})
+		added.log.Enable(Offset{})
+		for range 3 {
+			home.apply()
+			added.apply()
+		}
+		w := &world{groups: map[uint32]*lagging{1: home, 2: {}, 3: added}, mapLags: 5}
+		watch, err := Begin(t.Context(), w, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer watch.Close()
+		w.mapLags = 0
+		for range 2 {
+			if batch, err := watch.Next(t.Context(), time.Second); err != nil || len(batch.Changes) > 0 {
+				t.Errorf("changes from before the watch: %+v, %v", batch.Changes, err)
+			}
+		}
+	})
 }
 
 // A position may name an entry without effect: a replica that restored a snapshot tells it so. Another one

@@ -33,7 +33,7 @@ func (f *FSM) Watch(on bool) {
 func (f *FSM) Log() *changelog.Log { return &f.watched }
 
 // WatchSnapshot returns the current keys with a prefix, and the changelog position at which a new watcher continues.
-func (f *FSM) WatchSnapshot(_ context.Context, prefix string) (changelog.Snapshot, error) {
+func (f *FSM) WatchSnapshot(_ context.Context, prefix string, _ bool) (changelog.Snapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	slots := f.state.slots.serving()
