@@ -258,7 +258,7 @@ func (n *Node) openPlaced(ctx context.Context, placed *shard.Group, replica stri
 	if closed := n.diverged[id]; closed.replica == replica {
 		return n.recoverDamaged(ctx, placed, replica, closed.reason)
 	}
-	founders, err := n.founders(ctx, placed, replica)
+	founders, err := n.founders(ctx, placed, replica, file != nil && file.Replica == replica)
 	if err != nil {
 		return err
 	}
@@ -284,15 +284,18 @@ func (n *Node) openPlaced(ctx context.Context, placed *shard.Group, replica stri
 // of the same number, and an empty one. While a node starts it may read an old
 // map, in which a group that has long moved away from here is still to be founded.
 // So the map is asked for as it is now.
-func (n *Node) founders(ctx context.Context, g *shard.Group, replica string) ([]raft.Server, error) {
-	if g.Founded {
+//
+// The same holds for every replica that has no folder yet: an old map may list one that was deleted. It would come back
+// without its votes and entries, and could elect a follower that lacks committed entries.
+func (n *Node) founders(ctx context.Context, g *shard.Group, replica string, hasFolder bool) ([]raft.Server, error) {
+	if g.Founded && hasFolder {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
 	defer cancel()
 	m, err := n.cluster.ReadMap(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("is the group founded? %w", err)
+		return nil, fmt.Errorf("read the current map: %w", err)
 	}
 	g = m.Group(g.ID)
 	if g == nil || g.On(n.config.ID) == nil || g.On(n.config.ID).ID != replica {
