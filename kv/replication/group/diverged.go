@@ -23,9 +23,6 @@ func (g *Group) checkAppend(args *raft.AppendEntriesRequest, previous time.Time)
 		return err
 	}
 	last := g.skipCommitted(args)
-	if err := g.refuseOwnRemoval(args); err != nil {
-		return err
-	}
 	for _, e := range args.Entries {
 		if e.Index > last {
 			break

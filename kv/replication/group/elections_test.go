@@ -1,10 +1,12 @@
 package group
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,6 +94,21 @@ func (s *replicaSet) elect() (leader *Group, followers []raft.ServerID) {
 	return nil, nil
 }
 
+// loseEntries makes appends with entries to the replicas get lost, until the returned function is called.
+func (s *replicaSet) loseEntries(ids ...raft.ServerID) (heal func()) {
+	var healed atomic.Bool
+	for _, id := range ids {
+		g := s.running[id]
+		g.config.Transport.OnAppend(func(args *raft.AppendEntriesRequest, previous time.Time) error {
+			if !healed.Load() && len(args.Entries) > 0 {
+				return errors.New("lost")
+			}
+			return g.checkAppend(args, previous)
+		})
+	}
+	return func() { healed.Store(true) }
+}
+
 // A follower that has missed a change of members still votes for the new member, which has the longer log.
 func TestStaleFollowerVotesForNewMember(t *testing.T) {
 	for name, sawAddition := range map[string]bool{"unknown to it": false, "a non-voter to it": true} {
@@ -136,6 +153,75 @@ func TestElectionAfterUnfinishedRemoval(t *testing.T) {
 		s.start(followers[1])
 		s.start(followers[2])
 		s.elect()
+	})
+}
+
+// A leader stores a promotion only locally. The next leader can reach only the non-voter with entries, and dies. The
+// first leader then needs the vote of that replica, and the third voter needs the vote of the first leader.
+func TestElectionAfterUnfinishedPromotion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		first, followers := s.elect()
+		added := s.newServer()
+		s.start(added.ID)
+		s.must(first.AddNonvoter(t.Context(), added.ID, added.Address))
+		time.Sleep(time.Second)
+		healFollowers, healAdded := s.loseEntries(followers...), s.loseEntries(added.ID)
+		first.raft.AddVoter(added.ID, added.Address, 0, 0)
+		time.Sleep(200 * time.Millisecond)
+		s.stop(first.Replica())
+		healAdded()
+		time.Sleep(3 * time.Second)
+		second := slices.IndexFunc(followers, func(id raft.ServerID) bool { return s.running[id].raft.State() == raft.Leader })
+		if second < 0 {
+			t.Fatal("no second leader")
+		}
+
+		s.stop(followers[second])
+		healFollowers()
+		s.start(first.Replica())
+		s.elect()
+	})
+}
+
+// A removed voter learns of its removal, and so does not campaign. A late leadership transfer to it has no effect.
+func TestRemovedVoterStaysQuiet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 4)
+		leader, followers := s.elect()
+		removed, _ := leader.server(followers[0])
+		term, network := leader.Term(), leader.config.Transport
+		s.must(leader.RemoveReplica(t.Context(), removed.ID))
+		time.Sleep(3 * time.Second)
+		if state := s.running[removed.ID].raft.State(); state != raft.Follower {
+			t.Errorf("the removed replica is a %v", state)
+		}
+
+		transfer := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+		s.must(network.TimeoutNow(removed.ID, removed.Address, transfer, new(raft.TimeoutNowResponse)))
+		time.Sleep(3 * time.Second)
+		if leader.Term() != term {
+			t.Errorf("the leader of term %d has stepped down", term)
+		}
+	})
+}
+
+// Nodes can swap their addresses during a term. A vote belongs to the candidate, not to its address.
+func TestOneVoteForTwoCandidatesAtOneAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		voter, _ := leader.server(followers[0])
+		ask := func(candidate raft.ServerID) bool {
+			request := &raft.RequestVoteRequest{Term: 9, LastLogIndex: 100, LastLogTerm: 8, LeadershipTransfer: true}
+			request.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(candidate), Addr: []byte("same:1")}
+			var response raft.RequestVoteResponse
+			s.must(leader.config.Transport.RequestVote(voter.ID, voter.Address, request, &response))
+			return response.Granted
+		}
+		if got := []bool{ask(followers[1]), ask(leader.Replica()), ask(followers[1])}; !slices.Equal(got, []bool{true, false, true}) {
+			t.Errorf("votes for the first, the second and again the first candidate: %v", got)
+		}
 	})
 }
 

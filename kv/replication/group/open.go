@@ -77,7 +77,8 @@ func Open(config Config) (_ *Group, err error) {
 	// The checks need the log and raft. Unchecked entries could hide for good that the log has diverged.
 	config.Transport.OnAppend(g.checkAppend)
 	config.Transport.OnInstall(g.checkInstall)
-	config.Transport.OnVote(g.admitCandidate)
+	config.Transport.OnSend(g.delayAppend)
+	config.Transport.SetVoters(g.voters)
 	config.Transport.Admit()
 	// Restore while the election runs.
 	if err := g.restore(); err != nil {

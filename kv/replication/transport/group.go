@@ -46,7 +46,8 @@ type Group struct {
 	leads   atomic.Pointer[func(term uint64) bool]
 	receive atomic.Pointer[ReceiveFunc]
 	install atomic.Pointer[InstallFunc]
-	vote    atomic.Pointer[VoteFunc]
+	send    atomic.Pointer[SendFunc]
+	voters  atomic.Pointer[func() []raft.ServerID]
 	short   atomic.Pointer[ShortCut]
 	disk    Disk
 	clock   Clock // nil: clocks are not told
@@ -92,7 +93,7 @@ func (g *Group) SetLeads(fn func(term uint64) bool) { g.leads.Store(&fn) }
 // the leader's entry before those was appended, 0 if it does not tell. It must not block.
 type ReceiveFunc func(args *raft.AppendEntriesRequest, previous time.Time) error
 
-// Admit lets requests through to the functions that check them, and to raft. Until then they wait, so none escapes its check.
+// Admit lets requests through to the ReceiveFunc, the InstallFunc and raft. Until then they wait, so none escapes its check.
 func (g *Group) Admit() { g.admitOnce.Do(func() { close(g.admitted) }) }
 
 // OnAppend sets who sees what a leader sends before raft does.
@@ -113,11 +114,18 @@ type InstallFunc func(args *raft.InstallSnapshotRequest) (has bool, err error)
 // OnInstall sets who sees a leader's snapshot before raft does.
 func (g *Group) OnInstall(fn InstallFunc) { g.install.Store(&fn) }
 
-// VoteFunc may change the header of a request for a vote or pre-vote before raft gets it. It must not block.
-type VoteFunc func(candidate *raft.RPCHeader)
+// SendFunc may delay or refuse an append before it is sent to a peer. Heartbeats do not wait for it.
+type SendFunc func(peer raft.ServerID, args *raft.AppendEntriesRequest) error
 
-// OnVote sets the VoteFunc.
-func (g *Group) OnVote(fn VoteFunc) { g.vote.Store(&fn) }
+// OnSend sets the SendFunc.
+func (g *Group) OnSend(fn SendFunc) { g.send.Store(&fn) }
+
+func (g *Group) beforeSend(peer raft.ServerID, args *raft.AppendEntriesRequest) error {
+	if fn := g.send.Load(); fn != nil {
+		return (*fn)(peer, args)
+	}
+	return nil
+}
 
 // Close takes the replica off the network. What is under way fails.
 func (g *Group) Close() error {
@@ -138,12 +146,6 @@ func (g *Group) Node() *Transport { return g.t }
 // Pulse returns what this node's heartbeats leave at.
 func (g *Group) Pulse() *timing.Pulse { return g.t.opts.Pulse }
 
-// EncodePeer and DecodePeer are for logs of early raft versions.
-func (g *Group) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { return []byte(addr) }
-
-// DecodePeer is the reverse of EncodePeer.
-func (g *Group) DecodePeer(b []byte) raft.ServerAddress { return raft.ServerAddress(b) }
-
 // SetHeartbeatHandler sets the short cut for heartbeats past raft's main loop.
 func (g *Group) SetHeartbeatHandler(fn func(raft.RPC)) {
 	g.mu.Lock()
@@ -157,6 +159,9 @@ func (g *Group) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	g.announce(args.Term)
 	if isHeartbeat(args) {
 		return g.beat(id, target, args, resp)
+	}
+	if err := g.beforeSend(id, args); err != nil {
+		return err
 	}
 	for i, part := range g.parts(args) {
 		answer := resp
@@ -398,9 +403,14 @@ func (g *Group) execute(ctx context.Context, from string, f frame, data io.Reade
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if err := g.check(command, more); err != nil {
-		return nil, err
+	if args, ok := command.(*raft.AppendEntriesRequest); ok {
+		if receive := g.receive.Load(); receive != nil {
+			if err := (*receive)(args, decodePrevious(more)); err != nil {
+				return nil, err
+			}
+		}
 	}
+	g.adaptVote(command)
 	began := time.Now()
 	followed := g.follows(command)
 	if followed {
@@ -431,25 +441,6 @@ func (g *Group) execute(ctx context.Context, from string, f frame, data io.Reade
 	}
 	g.traceAnswered(f.id, from, followed, began, command, payload, err)
 	return payload, err
-}
-
-// check passes a request to the ReceiveFunc or the VoteFunc. more is the rest of its payload.
-func (g *Group) check(command any, more []byte) error {
-	var candidate *raft.RPCHeader
-	switch args := command.(type) {
-	case *raft.AppendEntriesRequest:
-		if receive := g.receive.Load(); receive != nil {
-			return (*receive)(args, decodePrevious(more))
-		}
-	case *raft.RequestVoteRequest:
-		candidate = &args.RPCHeader
-	case *raft.RequestPreVoteRequest:
-		candidate = &args.RPCHeader
-	}
-	if vote := g.vote.Load(); vote != nil && candidate != nil {
-		(*vote)(candidate)
-	}
-	return nil
 }
 
 func (g *Group) response(ctx context.Context, responses <-chan raft.RPCResponse) ([]byte, error) {

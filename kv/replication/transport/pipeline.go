@@ -55,6 +55,9 @@ func (g *Group) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddres
 // AppendEntries sends. It blocks while too many are under way. What it has to send in parts has
 // an answer for each.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if err := p.group.beforeSend(p.target, args); err != nil {
+		return nil, err
+	}
 	var last raft.AppendFuture
 	for i, part := range p.group.parts(args) {
 		if i > 0 {
