@@ -19,12 +19,8 @@ const commitPoll = 5 * time.Millisecond
 // that it waits for does not depend on that peer.
 func (g *Group) delayAppend(peer raft.ServerID, args *raft.AppendEntriesRequest) error {
 	for _, e := range args.Entries {
-		if e.Term != args.Term || e.Index <= args.LeaderCommitIndex {
-			continue
-		}
-		// Raft begins each term with a no-op. It sends a removed member all entries up to the removal.
-		if e.Type == raft.LogNoop && !slices.Contains(g.voters(), peer) || e.Type == raft.LogConfiguration && !lists(e, peer) {
-			if err := g.awaitCommit(e); err != nil {
+		if e.Index > args.LeaderCommitIndex && g.mustBeCommitted(e, args.Term, peer) {
+			if err := g.awaitCommit(e.Index, args.Term); err != nil {
 				return err
 			}
 		}
@@ -32,19 +28,24 @@ func (g *Group) delayAppend(peer raft.ServerID, args *raft.AppendEntriesRequest)
 	return nil
 }
 
-// lists reports whether a configuration entry has a member. This leader has encoded the entry, so it decodes.
-func lists(configuration *raft.Log, id raft.ServerID) bool {
-	return slices.Contains(ReplicaIDs(raft.DecodeConfiguration(configuration.Data).Servers), string(id))
+// mustBeCommitted reports whether the leader of a term may send an entry to a peer only after its commit.
+func (g *Group) mustBeCommitted(e *raft.Log, term uint64, peer raft.ServerID) bool {
+	// Raft begins each term with a no-op. Until that is committed, a voter may have a conflicting promotion of the peer.
+	if e.Term != term || e.Type == raft.LogNoop {
+		return !slices.Contains(g.voters(), peer)
+	}
+	// Raft sends a removed member all entries up to its removal. This leader has encoded the entry, so it decodes.
+	return e.Type == raft.LogConfiguration && !slices.Contains(ReplicaIDs(raft.DecodeConfiguration(e.Data).Servers), string(peer))
 }
 
-// awaitCommit waits until an entry that this leader has appended is committed.
-func (g *Group) awaitCommit(e *raft.Log) error {
+// awaitCommit waits until an index is committed while the replica leads in a term.
+func (g *Group) awaitCommit(index, term uint64) error {
 	for {
 		committed := g.raft.CommitIndex() // before the term: a later leader may commit another entry at this index
-		if g.raft.State() != raft.Leader || g.raft.CurrentTerm() != e.Term {
-			return fmt.Errorf("entry %d is not sent: %w", e.Index, raft.ErrLeadershipLost)
+		if g.raft.State() != raft.Leader || g.raft.CurrentTerm() != term {
+			return fmt.Errorf("entry %d is not sent: %w", index, raft.ErrLeadershipLost)
 		}
-		if committed >= e.Index {
+		if committed >= index {
 			return nil
 		}
 		time.Sleep(commitPoll)

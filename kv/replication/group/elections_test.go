@@ -94,6 +94,21 @@ func (s *replicaSet) elect() (leader *Group, followers []raft.ServerID) {
 	return nil, nil
 }
 
+// awaitElection returns the winner of an election, which need not be able to commit.
+func (s *replicaSet) awaitElection() *Group {
+	s.t.Helper()
+	for range 300 {
+		time.Sleep(100 * time.Millisecond)
+		for _, g := range s.running {
+			if g.raft.State() == raft.Leader && g.raft.Stats()["last_log_term"] == fmt.Sprint(g.raft.CurrentTerm()) {
+				return g
+			}
+		}
+	}
+	s.t.Fatal("no replica wins an election")
+	return nil
+}
+
 // loseEntries makes appends with entries to the replicas get lost, until the returned function is called.
 func (s *replicaSet) loseEntries(ids ...raft.ServerID) (heal func()) {
 	var healed atomic.Bool
@@ -171,13 +186,17 @@ func TestElectionAfterUnfinishedPromotion(t *testing.T) {
 		time.Sleep(200 * time.Millisecond)
 		s.stop(first.Replica())
 		healAdded()
-		time.Sleep(3 * time.Second)
-		second := slices.IndexFunc(followers, func(id raft.ServerID) bool { return s.running[id].raft.State() == raft.Leader })
-		if second < 0 {
-			t.Fatal("no second leader")
-		}
+		second := s.awaitElection()
+		// Raft sends entries of earlier terms without the no-op only if replication wins a race, so the test does it.
+		earlier := &raft.AppendEntriesRequest{Term: second.raft.CurrentTerm(), Entries: []*raft.Log{{Index: second.raft.LastIndex(), Term: 1}}}
+		delayed := make(chan error)
+		go func() { delayed <- second.delayAppend(added.ID, earlier) }()
+		time.Sleep(time.Second)
 
-		s.stop(followers[second])
+		s.stop(second.Replica())
+		if err := <-delayed; !errors.Is(err, raft.ErrLeadershipLost) {
+			t.Errorf("an uncommitted entry of an earlier term goes to the non-voter: %v", err)
+		}
 		healFollowers()
 		s.start(first.Replica())
 		s.elect()
