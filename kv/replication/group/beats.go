@@ -1,10 +1,6 @@
 package group
 
-import (
-	"context"
-
-	"github.com/hashicorp/raft"
-)
+import "context"
 
 // beatLoop makes raft beat when the transport wants it (transport.Group.OnBeat). To
 // verify that it leads, raft sends heartbeats to all followers at once, which is all
@@ -22,7 +18,7 @@ func (g *Group) beatLoop(ctx context.Context) {
 		default:
 		}
 	})
-	g.config.Transport.SetLeads(func(term uint64) bool { return g.raft.State() == raft.Leader && g.raft.CurrentTerm() == term })
+	g.config.Transport.SetLeads(g.leadsIn)
 	for {
 		select {
 		case <-wanted:

@@ -35,6 +35,9 @@ func (g *Group) leading() bool {
 	return r != nil && r.State() == raft.Leader
 }
 
+// leadsIn reports whether the replica still leads in a term in which it has led.
+func (g *Group) leadsIn(term uint64) bool { return g.leading() && g.raft.CurrentTerm() == term }
+
 // durableFSM applies entries only once they are on this replica's disk, and what came
 // before them is applied.
 type durableFSM struct {

@@ -42,7 +42,7 @@ func (g *Group) mustBeCommitted(e *raft.Log, term uint64, peer raft.ServerID) bo
 func (g *Group) awaitCommit(index, term uint64) error {
 	for {
 		committed := g.raft.CommitIndex() // before the term: a later leader may commit another entry at this index
-		if g.raft.State() != raft.Leader || g.raft.CurrentTerm() != term {
+		if !g.leadsIn(term) {
 			return fmt.Errorf("entry %d is not sent: %w", index, raft.ErrLeadershipLost)
 		}
 		if committed >= index {

@@ -78,6 +78,7 @@ func Open(config Config) (_ *Group, err error) {
 	config.Transport.OnAppend(g.checkAppend)
 	config.Transport.OnInstall(g.checkInstall)
 	config.Transport.OnSend(g.delayAppend)
+	config.Transport.SetBacklog(g.backlog)
 	config.Transport.SetVoters(g.voters)
 	config.Transport.Admit()
 	// Restore while the election runs.

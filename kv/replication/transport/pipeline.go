@@ -52,9 +52,25 @@ func (g *Group) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddres
 	return p, nil
 }
 
-// AppendEntries sends. It blocks while too many are under way. What it has to send in parts has
-// an answer for each.
+// AppendEntries sends an append and then the follower's backlog. It blocks while too many are under way.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	first := *args // raft reads the request again with the answer, in another goroutine
+	last, err := p.send(&first, resp)
+	backlog := p.group.backlog.Load()
+	if err != nil || backlog == nil {
+		return last, err
+	}
+	for next := range (*backlog)(p.target, &first) {
+		if last, err = p.send(next, new(raft.AppendEntriesResponse)); err != nil {
+			return nil, err
+		}
+		*args = *next // raft continues after the entries that args has when this returns
+	}
+	return last, nil
+}
+
+// send sends one append. If it is split into parts, each has its own answer.
+func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if err := p.group.beforeSend(p.target, args); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,92 @@
+package group
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// appendMany commits entries one by one.
+func (s *replicaSet) appendMany(leader *Group, entries int) {
+	s.t.Helper()
+	for range entries {
+		s.must(leader.raft.Barrier(0).Error())
+	}
+}
+
+// pauseAppends makes a replica leave appends with entries unanswered, until the returned function is called.
+func (s *replicaSet) pauseAppends(id raft.ServerID) (resume func()) {
+	g, resumed := s.running[id], make(chan struct{})
+	g.config.Transport.OnAppend(func(args *raft.AppendEntriesRequest, previous time.Time) error {
+		if len(args.Entries) > 0 {
+			<-resumed
+		}
+		return g.checkAppend(args, previous)
+	})
+	return func() { close(resumed) }
+}
+
+// A follower gets all missing entries at once, although no new entry makes the leader send.
+func TestFollowerCatchesUpWithoutWrites(t *testing.T) {
+	absences := map[string]func(*replicaSet, raft.ServerID) (end func()){
+		"paused": (*replicaSet).pauseAppends,
+		"restarted": func(s *replicaSet, id raft.ServerID) func() {
+			s.stop(id)
+			time.Sleep(5 * time.Second) // raft has now chosen the entries to send when it is back
+			return func() { s.start(id) }
+		},
+	}
+	for name, absence := range absences {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startReplicaSet(t, 3)
+				leader, followers := s.elect()
+				end := absence(s, followers[0])
+				s.appendMany(leader, 20*maxAppendEntries+1)
+				end()
+				time.Sleep(time.Second)
+				if got, want := s.running[followers[0]].raft.LastIndex(), leader.raft.LastIndex(); got != want {
+					t.Errorf("the follower has %d of %d entries", got, want)
+				}
+			})
+		})
+	}
+}
+
+// A backlog continues an append without a gap up to the end of the log, but only from the leader and to a member.
+func TestBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 4)
+		leader, followers := s.elect()
+		s.must(leader.RemoveReplica(t.Context(), followers[0]))
+		s.appendMany(leader, 4*maxAppendEntries)
+		end, term := leader.raft.LastIndex(), leader.Term()
+		// reach returns the last index that a peer is sent after a full append that ends at an index.
+		reach := func(peer raft.ServerID, last uint64) uint64 {
+			sent := &raft.AppendEntriesRequest{Term: term, Entries: leader.readEntries(last-maxAppendEntries+1, last)}
+			for next := range leader.backlog(peer, sent) {
+				if next.PrevLogEntry != last || next.PrevLogTerm != term || next.Entries[0].Index != last+1 {
+					t.Errorf("after entry %d comes %+v", last, next)
+				}
+				last += uint64(len(next.Entries))
+			}
+			return last
+		}
+
+		for _, missing := range []uint64{0, 1, maxAppendEntries - 1, maxAppendEntries, maxAppendEntries + 1, 2 * maxAppendEntries} {
+			if got := reach(followers[1], end-missing); got != end {
+				t.Errorf("a backlog of %d entries ends at %d, not at %d", missing, got, end)
+			}
+		}
+		if reach(followers[0], end-1) == end {
+			t.Error("the removed member gets a backlog")
+		}
+		s.stop(followers...)
+		time.Sleep(time.Second)
+		if reach(followers[1], end-1) == end {
+			t.Error("a leader that has stepped down sends a backlog")
+		}
+	})
+}
