@@ -16,29 +16,32 @@ build: ## build the program into .build/
 	@mkdir -p .build
 	$(GO) build -ldflags '$(LDFLAGS)' -o .build/ ./cmd/...
 
+# The folder for the simulator and the playground. `make package` uses a temporary one.
+WORK = .build
+
 # The simulator's WebAssembly module. It is no part of `build`, which would take twice as long.
 sim-module: ## build the module that `raftkv sim` needs into .build/
 	GOOS=wasip1 GOARCH=wasm GOGC=400 $(GO) build -trimpath -buildvcs=false -buildmode=c-shared -ldflags '-s -w' \
-	  -o .build/unoptimized.wasm ./kv/verify/sim/module
-	GOOS= GOARCH= $(GO) run ./kv/verify/sim/optimize .build/unoptimized.wasm .build/raftkv-sim.wasm
+	  -o '$(WORK)/unoptimized.wasm' ./kv/verify/sim/module
+	GOOS= GOARCH= $(GO) run ./kv/verify/sim/optimize '$(WORK)/unoptimized.wasm' '$(WORK)/raftkv-sim.wasm'
 
 playground: sim-module ## build .build/playground.html, a simulated cluster that needs only a browser
 	GOOS=wasip1 GOARCH=wasm $(GO) build -trimpath -buildvcs=false -buildmode=c-shared -ldflags '-s -w' \
-	  -o .build/browser.wasm ./kv/verify/sim/browser
-	GOOS= GOARCH= CGO_ENABLED=0 $(GO) run -trimpath ./kv/ui/playground .build/browser.wasm .build/unoptimized.wasm .build/playground.html
+	  -o '$(WORK)/browser.wasm' ./kv/verify/sim/browser
+	GOOS= GOARCH= CGO_ENABLED=0 $(GO) run -trimpath ./kv/ui/playground '$(WORK)/browser.wasm' '$(WORK)/unoptimized.wasm' '$(WORK)/playground.html'
 
 # Man pages and completion come from programs for this machine, whatever the others are for.
 PREFIX ?= /usr/local
 TO      = $(DESTDIR)$(PREFIX)
 STATIC  = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w $(LDFLAGS)'
 install: playground ## install the programs, the simulator, the playground, man pages, completion and a systemd unit into PREFIX (/usr/local)
-	@mkdir -p .build/host '$(TO)/bin' '$(TO)/lib/raftkv' '$(TO)/share/doc/raftkv'
+	@mkdir -p '$(WORK)/host' '$(TO)/bin' '$(TO)/lib/raftkv' '$(TO)/share/doc/raftkv'
 	$(STATIC) -o '$(TO)/bin/' ./cmd/...
-	@GOOS= GOARCH= $(STATIC) -o .build/host/ ./cmd/...
-	@install -m 644 .build/raftkv-sim.wasm '$(TO)/lib/raftkv/'
-	@cp -R LICENSE docs/* .build/playground.html '$(TO)/share/doc/raftkv/'
+	@GOOS= GOARCH= $(STATIC) -o '$(WORK)/host/' ./cmd/...
+	@install -m 644 '$(WORK)/raftkv-sim.wasm' '$(TO)/lib/raftkv/'
+	@cp -R LICENSE docs/* '$(WORK)/playground.html' '$(TO)/share/doc/raftkv/'
 	@sed 's|](docs/|](|g' README.md >'$(TO)/share/doc/raftkv/README.md'
-	@sh .ci/package/manual.sh .build/host '$(TO)/share'
+	@sh .ci/package/manual.sh '$(WORK)/host' '$(TO)/share'
 	@if [ "$$($(GO) env GOOS)" = linux ]; then mkdir -p '$(TO)/lib/systemd/system' && \
 	  sed 's|=/usr/bin/|=$(PREFIX)/bin/|' docs/deploying/raftkv.service >'$(TO)/lib/systemd/system/raftkv.service'; fi
 

@@ -17,13 +17,19 @@ PACKAGE_VERSION=$(echo "$PACKAGE_VERSION" | tr - .)
 export SOURCE_DATE_EPOCH PACKAGE_VERSION
 nfpm=$(go tool -modfile=.ci/package/go.mod -n nfpm)
 
+# Programs may be reading the simulator and the playground in .build, so packages get their own. All platforms share them.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+trap 'exit 130' INT TERM
+make --no-print-directory playground WORK="$work"
+
 mkdir -p "$out"
 for platform in ${*:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}; do
   GOOS=${platform%/*} GOARCH=${platform#*/}
   STAGE=$out/raftkv-$version-$GOOS-$GOARCH
   export GOOS GOARCH STAGE
   rm -rf "$STAGE"
-  make --no-print-directory install VERSION="$version" DESTDIR="$STAGE" PREFIX=/usr
+  make --no-print-directory --old-file=playground install WORK="$work" VERSION="$version" DESTDIR="$STAGE" PREFIX=/usr
   find "$STAGE" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
   $tar -C "$STAGE" --transform "s|^usr|${STAGE##*/}|" --sort=name --owner=0 --group=0 --numeric-owner --mode=go-w --format=gnu -cf - usr |
     gzip -9n >"$STAGE.tar.gz"

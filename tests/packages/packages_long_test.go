@@ -46,12 +46,25 @@ func build(t *testing.T, out string, platforms ...string) map[string][sha256.Siz
 	return sums
 }
 
+// sharedFiles returns the names and modification times of the simulator's module and the playground in .build, if they exist.
+func sharedFiles() (files []string) {
+	for _, name := range []string{"raftkv-sim.wasm", "playground.html"} {
+		if info, err := os.Stat("../../.build/" + name); err == nil {
+			files = append(files, fmt.Sprint(name, " ", info.ModTime()))
+		}
+	}
+	return files
+}
+
 // Whoever builds a commit gets the same bytes. The .deb installs where no raftkv ever was, runs
 // there as its service would, and leaves only data when it goes.
 func TestPackages(t *testing.T) {
 	here := "linux/" + runtime.GOARCH
-	out := t.TempDir()
+	out, before := t.TempDir(), sharedFiles()
 	first := build(t, out, here, "darwin/arm64")
+	if after := sharedFiles(); !slices.Equal(before, after) {
+		t.Errorf("building packages has rewritten files that other tests read: %v, before %v", after, before)
+	}
 	for name, sum := range build(t, t.TempDir(), here) {
 		if first[name] != sum {
 			t.Errorf("%s has other bytes when it is built again", name)
