@@ -23,11 +23,11 @@ type watcher struct {
 	changes     int
 	resets      int
 	unsupported bool          // the cluster's release has no watches
-	done        chan struct{} // capacity 1
+	removed     chan struct{} // capacity 1
 }
 
 func newWatcher(r *run) *watcher {
-	return &watcher{run: r, values: make(map[string]string), final: make(map[string]string), done: make(chan struct{}, 1)}
+	return &watcher{run: r, values: make(map[string]string), final: make(map[string]string), removed: make(chan struct{}, 1)}
 }
 
 // watch runs until ctx ends. It calls began once no change can be missed.
@@ -67,6 +67,15 @@ func (w *watcher) reset() {
 	clear(w.values)
 	clear(w.final)
 	w.resets++
+	w.wake()
+}
+
+// wake makes await count the expected deletions again. It must follow each removal from final by the watch.
+func (w *watcher) wake() {
+	select {
+	case w.removed <- struct{}{}:
+	default:
+	}
 }
 
 // onChange checks one change.
@@ -87,12 +96,7 @@ func (w *watcher) onChange(change *kv.Change, state bool) {
 		}
 		delete(w.values, key)
 		delete(w.final, key)
-		if len(w.final) == 0 {
-			select {
-			case w.done <- struct{}{}:
-			default:
-			}
-		}
+		w.wake()
 		return
 	}
 	if !state && !w.follows(key, before, change.Value) {
@@ -167,7 +171,7 @@ func (w *watcher) await(ctx context.Context) {
 			return
 		}
 		select {
-		case <-w.done:
+		case <-w.removed:
 		case <-ctx.Done():
 			w.reportViolation("the deletion of %d keys was not received", missing)
 			return
@@ -193,10 +197,7 @@ func (w *watcher) markUnsupported() {
 	w.unsupported = true
 	clear(w.final)
 	w.mu.Unlock()
-	select {
-	case w.done <- struct{}{}:
-	default:
-	}
+	w.wake()
 	w.run.mu.Lock()
 	defer w.run.mu.Unlock()
 	w.run.report.drop(Watches)

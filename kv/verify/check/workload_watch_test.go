@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv/verify/history"
@@ -31,5 +32,25 @@ func TestWatcherIsNotAwaitedAfterAViolation(t *testing.T) {
 	r.watcher.await(ctx)
 	if got := r.report.check(Watches).Result; ctx.Err() != nil || got != history.Undecided {
 		t.Errorf("watches are %v, after %v", got, ctx.Err())
+	}
+}
+
+// After a restart of all nodes a watch may come back only when the keys are deleted. It then gets a reset instead of the deletions.
+func TestResetEndsTheWaitForDeletions(t *testing.T) {
+	for _, want := range []history.Result{history.Correct, history.Violated} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &run{report: Report{Checks: newChecks()}}
+			r.watcher = newWatcher(r)
+			r.watcher.expectDeletion(map[string]string{"check:{x}:counter": "3"})
+			if want == history.Correct {
+				time.AfterFunc(time.Second, r.watcher.reset)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			r.watcher.await(ctx)
+			if got := r.report.check(Watches); got.Result != want {
+				t.Errorf("watches are %+v, not %v", got, want)
+			}
+		})
 	}
 }
