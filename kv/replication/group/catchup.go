@@ -9,18 +9,18 @@ import (
 // backlog returns the appends that follow a full one, up to the present end of the log. Into a pipeline raft itself sends only
 // one append for each new entry or commit timeout, so a follower of an idle leader would get about 20 entries a second.
 //
-// It ends early when raft has to decide what to send next. Entries that are added meanwhile make raft send again.
+// Entries that are added meanwhile make raft send again. Like raft's appends, these must pass delayAppend.
 func (g *Group) backlog(peer raft.ServerID, sent *raft.AppendEntriesRequest) iter.Seq[*raft.AppendEntriesRequest] {
 	return func(yield func(*raft.AppendEntriesRequest) bool) {
-		end := g.raft.LastIndex()
-		for len(sent.Entries) == maxAppendEntries {
-			previous := sent.Entries[maxAppendEntries-1]
-			next := *sent
+		if len(sent.Entries) < maxAppendEntries {
+			return // raft has reached the end of the log
+		}
+		for end := g.raft.LastIndex(); ; {
+			previous, next := sent.Entries[len(sent.Entries)-1], *sent
 			next.PrevLogEntry, next.PrevLogTerm = previous.Index, previous.Term
-			next.Entries = g.readEntries(previous.Index+1, min(previous.Index+maxAppendEntries, end))
-			// Check after reading: a later leader may have replaced the entries, and a removed member gets none after its removal.
-			_, member := g.server(peer)
-			if len(next.Entries) == 0 || !member || !g.leadsIn(next.Term) || !yield(&next) {
+			next.Entries = g.readBatch(previous.Index+1, end)
+			// Check after reading, so that a removed member gets no entry after its removal.
+			if _, member := g.server(peer); !member || len(next.Entries) == 0 || !yield(&next) {
 				return
 			}
 			sent = &next
@@ -28,15 +28,15 @@ func (g *Group) backlog(peer raft.ServerID, sent *raft.AppendEntriesRequest) ite
 	}
 }
 
-// readEntries returns the entries from first to last, or those before an unreadable one. Raft meets that error again and handles it.
-func (g *Group) readEntries(first, last uint64) []*raft.Log {
-	var entries []*raft.Log
-	for index := first; index <= last; index++ {
+// readBatch returns the entries for one append, from first to at most last. It stops at an unreadable entry: raft meets that
+// error again, and sends a snapshot if the entry was compacted.
+func (g *Group) readBatch(first, last uint64) (entries []*raft.Log) {
+	for index, bytes := first, 0; index <= last && len(entries) < maxAppendEntries && bytes < maxEntryBytes; index++ {
 		entry := new(raft.Log)
 		if g.log.GetLog(index, entry) != nil {
 			break
 		}
-		entries = append(entries, entry)
+		entries, bytes = append(entries, entry), bytes+len(entry.Data)
 	}
 	return entries
 }

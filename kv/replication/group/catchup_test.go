@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,7 +56,7 @@ func TestFollowerCatchesUpWithoutWrites(t *testing.T) {
 	}
 }
 
-// A backlog continues an append without a gap up to the end of the log, but only from the leader and to a member.
+// A backlog continues an append without a gap up to the end of the log, but only to a member.
 func TestBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startReplicaSet(t, 4)
@@ -65,7 +66,7 @@ func TestBacklog(t *testing.T) {
 		end, term := leader.raft.LastIndex(), leader.Term()
 		// reach returns the last index that a peer is sent after a full append that ends at an index.
 		reach := func(peer raft.ServerID, last uint64) uint64 {
-			sent := &raft.AppendEntriesRequest{Term: term, Entries: leader.readEntries(last-maxAppendEntries+1, last)}
+			sent := &raft.AppendEntriesRequest{Term: term, Entries: leader.readBatch(last-maxAppendEntries+1, last)}
 			for next := range leader.backlog(peer, sent) {
 				if next.PrevLogEntry != last || next.PrevLogTerm != term || next.Entries[0].Index != last+1 {
 					t.Errorf("after entry %d comes %+v", last, next)
@@ -83,10 +84,22 @@ func TestBacklog(t *testing.T) {
 		if reach(followers[0], end-1) == end {
 			t.Error("the removed member gets a backlog")
 		}
-		s.stop(followers...)
+	})
+}
+
+// Raft may read the log and send once more after it has stepped down, when the log can be that of a later leader.
+func TestFormerLeaderSendsNoEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		last := leader.raft.LastIndex()
+		late := &raft.AppendEntriesRequest{Term: leader.Term(), LeaderCommitIndex: last, Entries: leader.readBatch(last, last)}
+		s.must(leader.raft.LeadershipTransfer().Error())
 		time.Sleep(time.Second)
-		if reach(followers[1], end-1) == end {
-			t.Error("a leader that has stepped down sends a backlog")
+		peer, _ := leader.server(followers[0])
+		err := leader.config.Transport.AppendEntries(peer.ID, peer.Address, late, new(raft.AppendEntriesResponse))
+		if !errors.Is(err, raft.ErrLeadershipLost) {
+			t.Errorf("the append was sent: %v", err)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,17 +14,16 @@ import (
 // commitPoll is how often a delayed append checks the commit index; raft has no notification for it.
 const commitPoll = 5 * time.Millisecond
 
-// delayAppend waits until an append may be sent to a peer. It fails if the replica stops leading meanwhile. The commit
-// that it waits for does not depend on that peer.
+// delayAppend waits until an append may be sent to a peer. The commit that it waits for does not depend on that peer.
+// It fails once the replica has stopped leading, even without a wait: the entries may have been read from a later leader's log.
 func (g *Group) delayAppend(peer raft.ServerID, args *raft.AppendEntriesRequest) error {
+	var awaited uint64
 	for _, e := range args.Entries {
 		if e.Index > args.LeaderCommitIndex && g.mustBeCommitted(e, args.Term, peer) {
-			if err := g.awaitCommit(e.Index, args.Term); err != nil {
-				return err
-			}
+			awaited = e.Index
 		}
 	}
-	return nil
+	return g.awaitCommit(awaited, args.Term)
 }
 
 // mustBeCommitted reports whether the leader of a term may send an entry to a peer only after its commit.
@@ -43,7 +41,7 @@ func (g *Group) awaitCommit(index, term uint64) error {
 	for {
 		committed := g.raft.CommitIndex() // before the term: a later leader may commit another entry at this index
 		if !g.leadsIn(term) {
-			return fmt.Errorf("entry %d is not sent: %w", index, raft.ErrLeadershipLost)
+			return raft.ErrLeadershipLost
 		}
 		if committed >= index {
 			return nil

@@ -12,7 +12,9 @@ const maxLag = 100
 // still, or the collector is at work. Then the follower would acknowledge nothing, and two
 // such followers stop all writes. So while more is to come, a follower's raft learns of no
 // more commits than it can pass on; it learns the rest from later appends. One without
-// entries may say everything: nobody waits for its answer.
+// entries may say everything: nobody waits for its answer. The leader sends one after
+// a commit timeout without writes, and when a follower reads (TellCommit). Until then the
+// follower applies at most maxLag entries for each append.
 
 // limitCommits lowers the commit index of what a leader has sent, before raft sees it. The log ends with
 // entry last.
