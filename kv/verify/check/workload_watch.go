@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -161,32 +162,36 @@ func (w *watcher) cancelExpectedDeletion(final map[string]string) {
 	}
 }
 
-// await waits until all expected deletions have arrived, or ctx ends.
+// await waits until all expected deletions have arrived. Those that are missing at the deadline of ctx are a violation.
 func (w *watcher) await(ctx context.Context) {
 	for {
+		ended := ctx.Err()
 		w.mu.Lock()
 		missing := len(w.final)
 		w.mu.Unlock()
-		if missing == 0 || w.stopsEarly() {
+		if missing == 0 || w.stopsEarly(errors.Is(ended, context.Canceled)) {
+			return
+		}
+		if ended != nil {
+			w.reportViolation("the deletion of %d keys was not received", missing)
 			return
 		}
 		select {
 		case <-w.removed:
 		case <-ctx.Done():
-			w.reportViolation("the deletion of %d keys was not received", missing)
-			return
 		}
 	}
 }
 
-// stopsEarly gives up the verdict on watches if the run is to stop at a violation and has one: a cluster that has lost
-// writes may never report their deletion.
-func (w *watcher) stopsEarly() bool {
+// stopsEarly gives up the verdict on watches if the run is interrupted or the cluster does not serve. It also does so if the
+// run is to stop at a violation and has one: a cluster that has lost writes may never report their deletion.
+func (w *watcher) stopsEarly(interrupted bool) bool {
 	w.run.mu.Lock()
 	defer w.run.mu.Unlock()
-	stops := w.run.config.StopEarly && len(w.run.report.Problems) > 0
+	report := &w.run.report
+	stops := interrupted || report.check(Serving).Result == history.Violated || w.run.config.StopEarly && len(report.Problems) > 0
 	if stops {
-		w.run.report.undecided(Watches, "the run stopped before the last changes were received")
+		report.undecided(Watches, "the run stopped before the last changes were received")
 	}
 	return stops
 }

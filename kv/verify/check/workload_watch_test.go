@@ -54,3 +54,24 @@ func TestResetEndsTheWaitForDeletions(t *testing.T) {
 		})
 	}
 }
+
+// An interrupted run, or a cluster that does not serve, leaves the watch no time for its last changes.
+func TestUnfinishedWatchIsUndecided(t *testing.T) {
+	for name, end := range map[string]func(*run, context.CancelFunc){
+		"interrupted": func(_ *run, interrupt context.CancelFunc) { time.AfterFunc(time.Second, interrupt) },
+		"not serving": func(r *run, _ context.CancelFunc) { r.report.wrong(Problem{Check: Serving, Text: "no leader"}) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &run{report: Report{Checks: newChecks()}}
+			r.watcher = newWatcher(r)
+			r.watcher.expectDeletion(map[string]string{"check:{x}:counter": "3"})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			end(r, cancel)
+			r.watcher.await(ctx)
+			if got := r.report.check(Watches); got.Result != history.Undecided {
+				t.Errorf("%s: watches are %+v", name, got)
+			}
+		})
+	}
+}
