@@ -87,6 +87,24 @@ func TestBacklog(t *testing.T) {
 	})
 }
 
+// A batch ends with the entry that fills it, so a backlog of large entries needs little memory.
+func TestBacklogOfLargeEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 1)
+		leader, _ := s.elect()
+		first := leader.raft.LastIndex() + 1
+		s.must(leader.raft.Shutdown().Error()) // the entries are only read, not applied
+		for i, size := range []int{maxEntryBytes - 1, 1, maxEntryBytes + 1, 1} {
+			s.must(leader.log.StoreLog(&raft.Log{Index: first + uint64(i), Term: leader.Term(), Data: make([]byte, size)}))
+		}
+		for offset, want := range []int{2, 2, 1, 1} {
+			if got := len(leader.readBatch(first+uint64(offset), first+3)); got != want {
+				t.Errorf("the batch from entry %d on has %d entries, not %d", offset, got, want)
+			}
+		}
+	})
+}
+
 // Raft may read the log and send once more after it has stepped down, when the log can be that of a later leader.
 func TestFormerLeaderSendsNoEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
