@@ -11,7 +11,10 @@ import (
 )
 
 // allTypesIn names the database in which a sample has a small and a large collection of each type.
-var allTypesIn = map[string]string{"6cb232b8-wal.tar.gz": "0", "6cb232b8-boltdb.tar.gz": "3", levelEightSample: "3"}
+var allTypesIn = map[string]string{
+	"6cb232b8-wal.tar.gz": "0", "6cb232b8-boltdb.tar.gz": "3", levelEightSample: "3",
+	"cfd38775-wal.tar.gz": "0", "cfd38775-boltdb.tar.gz": "3",
+}
 
 // wantAllTypes checks every element of those collections.
 func wantAllTypes(t *testing.T, db string) {

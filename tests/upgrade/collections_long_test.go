@@ -15,7 +15,12 @@ import (
 // rollWithCollections upgrades a cluster node by node, takes one node back and forth, and finishes the upgrade. Meanwhile
 // clients count, others are blocked, and slots move all the time. Between the steps collections of all types grow from
 // one record to trees, and a script runs that the earlier release has stored. At the end every replica has every element.
-func rollWithCollections(t *testing.T, u *upgraded) {
+// If the upgrade raises the feature level, writes across groups begin only with its end.
+func rollWithCollections(t *testing.T, u *upgraded, raisesLevel bool) {
+	acrossGroups := "OK"
+	if raisesLevel {
+		acrossGroups = "CROSSSLOT"
+	}
 	c := &collections{u: u}
 	c.grow(5)
 	c.loadScript()
@@ -37,9 +42,11 @@ func rollWithCollections(t *testing.T, u *upgraded) {
 		c.serveBlocked(blocked, step.node)
 		counting.goOn()
 		c.verify()
-		u.writeAllGroups("CROSSSLOT")
+		u.writeAllGroups(acrossGroups)
 	}
-	u.writeAllGroups("raftkv upgrade --finish")
+	if raisesLevel {
+		u.writeAllGroups("raftkv upgrade --finish")
+	}
 	u.do("upgrade", "--finish")
 	u.writeAllGroups("OK")
 	c.repeatLast()
@@ -49,7 +56,11 @@ func rollWithCollections(t *testing.T, u *upgraded) {
 	moving.stop()
 	counting.goOn()
 	counting.finish()
-	u.refusesEarlierProgram("n2") // and then replays entries of both levels
+	if raisesLevel {
+		u.refusesEarlierProgram("n2") // and then replays entries of both levels
+	} else {
+		replace(t, u.before, "n2")
+	}
 	owner := u.owner()
 	for _, n := range u.nodes {
 		u.do("leader", "move", "--group", fmt.Sprint(owner), "--to", n.ID)

@@ -23,10 +23,13 @@ import (
 func TestMain(m *testing.M) { cluster.Main(m) }
 
 // releases are the commits whose clusters can be upgraded while they run.
-var releases = []string{firstRelease, "0e222fc", "6cb232b8"}
+var releases = []string{firstRelease, "0e222fc", "6cb232b8", latestRelease}
 
 // firstRelease has no feature levels: its upgrade has an end.
 const firstRelease = "a1cf2dd"
+
+// latestRelease has the present feature level: its nodes can return at any time.
+const latestRelease = "cfd38775"
 
 // build makes the program of a release from the repository's history.
 func build(t *testing.T, release string) string {
@@ -55,7 +58,9 @@ func TestUpgrades(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			program := build(t, release)
 			if release != firstRelease && release != "0e222fc" {
-				t.Run("collections", func(t *testing.T) { rollWithCollections(t, beginWith(t, program, 3, groups, true)) })
+				t.Run("collections", func(t *testing.T) {
+					rollWithCollections(t, beginWith(t, program, 3, groups, true), release != latestRelease)
+				})
 				return
 			}
 			t.Run("restart", func(t *testing.T) { restartBehindMoves(t, begin(t, program, 1, groups)) })
