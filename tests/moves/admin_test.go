@@ -83,20 +83,22 @@ func askAny(c *cluster.Cluster, method, path, body string, out any) error {
 
 // still starts a cluster of three nodes and groups in which nothing moves by
 // itself.
-func still(t *testing.T) *cluster.Cluster {
+func still(t *testing.T, flags ...string) *cluster.Cluster {
 	t.Helper()
-	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--replay-budget=100ms"}})
+	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: append(flags, "--replay-budget=100ms")})
 	c.Eventually("a cluster that does not balance itself", func() error {
 		return askAny(c, http.MethodPut, "/v1/balance", `{"on":false}`, nil)
 	})
-	c.Eventually("a still cluster", func() error {
-		m, err := mapOf(c)
-		if err == nil && len(m.Migrations) > 0 {
-			err = fmt.Errorf("there are migrations: %+v", m.Migrations)
-		}
-		return err
-	})
+	c.Eventually("a still cluster", func() error { return noMigrations(c) })
 	return c
+}
+
+func noMigrations(c *cluster.Cluster) error {
+	m, err := mapOf(c)
+	if err == nil && len(m.Migrations) > 0 {
+		err = fmt.Errorf("there are migrations: %+v", m.Migrations)
+	}
+	return err
 }
 
 func mapOf(c *cluster.Cluster) (*shard.Map, error) {

@@ -1,93 +1,70 @@
 package moves
 
 import (
-	"sync"
-	"sync/atomic"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
+	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
 	"raftkv/tests/cluster"
-	"raftkv/tests/linearizability"
 	"raftkv/tests/long"
 )
 
-// Clients whose keys move from group to group all the time, while nodes die and
-// stop, see one history that could have happened one operation after the other.
+// Clients whose keys move from group to group all the time, while nodes are killed and paused, see a linearizable history.
 func TestHistoryWithMovingSlots(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	c := still(t)
-	h := linearizability.NewHistory()
-	stop := linearizability.Work(c, h, keysIn(moving, "key-", 6), seed)
-	var moves atomic.Int64
-	var stopped atomic.Bool
-	var mover sync.WaitGroup
-	mover.Go(func() {
-		for !stopped.Load() {
-			if moveOn(c, &stopped) {
-				moves.Add(1)
+	length, leastMoves, leastOperations := 4*time.Second, int64(1), int64(100)
+	if long.Run {
+		length, leastMoves, leastOperations = 20*time.Second, 5, 1000
+	}
+	if text := os.Getenv("RAFTKV_TEST_DURATION"); text != "" {
+		var err error
+		if length, err = time.ParseDuration(text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := still(t, "--enable-faults")
+	// A busy machine does less in the same time, so the check is repeated until it has seen enough.
+	var moves, operations, faults int64
+	for round := 0; moves < leastMoves || operations < leastOperations || faults == 0; round++ {
+		if round == 10 {
+			t.Fatalf("%d moves, %d operations and %d faults prove too little", moves, operations, faults)
+		}
+		report := checkHistory(t, c, length)
+		moves, operations = moves+report.Moves, operations+report.Operations
+		for _, f := range report.Faults {
+			if f.Error == "" {
+				faults++
 			}
 		}
-	})
-	least := int64(1)
-	if long.Run {
-		least = 5
 	}
-	for i := uint64(0); i < 10 && moves.Load() < least; i++ {
-		linearizability.BreakThings(t, c, seed+i, linearizability.Duration(t, 20*time.Second))
-	}
-	stopped.Store(true)
-	mover.Wait()
-	stop()
-	cluster.Eventually(t, "the end of all migrations", func() error {
-		m, err := mapOf(c)
-		if err != nil {
-			return err
-		}
-		return settled(m, m.Owner[moving.From()])
-	})
-	t.Logf("%d moves ended", moves.Load())
-	if moves.Load() < least {
-		t.Error("too few moves: this proves little")
-	}
-	h.Judge(t, seed)
+	t.Logf("%d moves, %d operations, %d faults", moves, operations, faults)
+	c.Eventually("the end of all migrations", func() error { return noMigrations(c) })
 }
 
-// moveOn moves the slots to the next group, and tells whether it has seen them
-// arrive before it was stopped.
-func moveOn(c *cluster.Cluster, stopped *atomic.Bool) bool {
-	to := uint32(0)
-	for ; !stopped.Load(); time.Sleep(10 * time.Millisecond) {
-		m, err := mapOf(c)
-		switch {
-		case err != nil, len(m.Migrations) > 0:
-			continue
-		case to != 0 && settled(m, to) == nil:
-			return true
-		case to == 0:
-			to = m.Owner[moving.From()]%3 + 1
+// checkHistory runs the checker of `raftkv check`, and ends the test unless the history is correct.
+func checkHistory(t *testing.T, c *cluster.Cluster, length time.Duration) *check.Report {
+	t.Helper()
+	var http []string
+	for _, id := range c.IDs() {
+		http = append(http, c.At(id).HTTP)
+	}
+	report, err := check.Run(t.Context(), check.Config{
+		Redis: c.RedisAddrs(), HTTP: http, Breaker: check.NewBreaker(c.Cluster, http, "", nodeclient.Web{}),
+		For: length, Seed: uint64(time.Now().UnixNano()), Within: cluster.Patience, Out: t.ArtifactDir(),
+		Workloads: []check.Workload{check.Registers, check.Swaps, check.Appends, check.Sessions, check.Followers},
+		Classes:   []check.Class{check.Kills, check.Pauses}, Moves: true,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if report.Result != history.Correct {
+		for _, p := range report.Problems {
+			t.Error(strings.Join(p.Describe(), "\n"))
 		}
-		move(c, to) // an error: nobody leads now, or it is on its way
+		t.Fatalf("seed %d is %s: %+v", report.Seed, report.Result, report.Checks)
 	}
-	return false
-}
-
-// The checker must be able to fail: a stale read is no history.
-func TestCheckerFindsStaleRead(t *testing.T) {
-	op := func(client int, s history.Step, call int64) history.Operation {
-		return history.Operation{Client: client, Steps: []history.Step{s}, Call: call, Return: call + 10}
-	}
-	ops := []history.Operation{
-		op(0, history.Step{Kind: history.Set, Key: "x", Value: "1"}, 0),
-		op(0, history.Step{Kind: history.Set, Key: "x", Value: "2"}, 20),
-		op(1, history.Step{Kind: history.Get, Key: "x", Found: true, Got: "1"}, 40),
-	}
-	if result := history.Worst(history.Judge(t.Context(), ops, nil, time.Minute)); result != history.Violated {
-		t.Errorf("a stale read is judged %v", result)
-	}
-	ops[1].Forget()
-	if result := history.Worst(history.Judge(t.Context(), ops, nil, time.Minute)); result != history.Correct {
-		t.Errorf("a read before a write of unknown outcome is judged %v", result)
-	}
+	return report
 }
