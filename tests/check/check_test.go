@@ -35,22 +35,18 @@ type tooth struct {
 
 var teeth = []tooth{
 	{"ack-before-commit", 1, "none", "", []string{check.Linearizable}},
-	{"no-sessions", 1, "slow-fsync LEADER 300ms", "", []string{check.Linearizable, check.ExactlyOnce, check.Counters}},
 	{"no-fsync", 1, "kill-all", "--gap 1s", []string{check.Acknowledged, check.Counters, check.Linearizable}}, // time to elect a leader
-	{"double-owner", 2, "migrate", "", []string{check.Acknowledged, check.Counters, check.Linearizable}},
-	{"stale-reads", 1, "pause LEADER", "", []string{check.Linearizable}},
 	{"any-version", 1, "none", "--workloads version", []string{check.Linearizable}},
 	{"blind-scripts", 1, "none", "--workloads lock,counter", []string{check.Counters, check.Linearizable}},
 	{"forgetful-watch", 1, "none", "--workloads watch", []string{check.Watches}},
 	{"lossy-queue", 1, "none", "--workload jobs", []string{check.Jobs}},
 }
 
-// TestTeeth breaks one rule after the other, and the check must find each. A short run breaks one of the first four.
-// Rules whose violation takes much luck in real time are left to tests/simulator.
+// TestTeeth breaks one rule after the other, and the check must find each. A short run breaks the first.
+// Rules whose violation takes luck in real time are left to the scenarios and planted bugs of tests/simulator.
 func TestTeeth(t *testing.T) {
-	turn := os.Getpid()
 	for i, tooth := range teeth {
-		if !long.Run && i != turn%4 {
+		if !long.Run && i > 0 {
 			continue
 		}
 		t.Run(tooth.rule, func(t *testing.T) {
