@@ -1,4 +1,4 @@
-# raftkv. `make up` starts a local cluster, `make test` tests all of it.
+# raftkv. `make up` starts a local cluster, `make test` tests it.
 
 GO      ?= go
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -7,12 +7,13 @@ DATE    ?= $(shell git log -1 --format=%cs 2>/dev/null)
 LDFLAGS  = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BIN      = .build/raftkv
 
-.PHONY: help build install package up down tools test test-all test-long vuln lint docs fuzz sim sim-module playground faults bench bench-sharding bench-logfilter bench-trace clean
+.PHONY: help build install package up down test-tools test test-all test-long vuln lint docs fuzz sim sim-module playground faults bench bench-sharding bench-logfilter bench-trace clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 
 build: ## build the program into .build/
+	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies: about two minutes on two cores.'
 	@mkdir -p .build
 	$(GO) build -ldflags '$(LDFLAGS)' -o .build/ ./cmd/...
 
@@ -61,26 +62,25 @@ down: build ## stop a cluster that was started with `raftkv up --detach`
 ARTIFACTS = .build/artifacts
 test test-long: export RAFTKV_TEST_RUN := $(shell date +%s)
 test test-long: export RAFTKV_TEST_PROGRAMS = $(CURDIR)/.build
-test test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.txt atexit_sleep_ms=0
+test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.txt atexit_sleep_ms=0
 
 # With the flags of the packages, Go compiles the code once for the programs, the tests, the linter and `make package`.
 build test test-long lint: export CGO_ENABLED = 0
 build test test-long lint: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-tools: # what tests need besides Go
-	@sh tests/setup.sh $(SETUP)
+test: build ## run the tests that need only Go, in about 3 minutes
+	@$(GO) run ./tests/summary '`make test-long` adds the race detector, the simulator, a browser and redis-server.' \
+	  sh tests/long/run.sh short $(GO) -timeout 15m
 
-test: tools build sim-module ## run the most useful tests, the first time in about 15 minutes, and name the slowest
-	@$(GO) run ./tests/budget 4m sh tests/long/run.sh short $(GO) -timeout 15m
+test-all: test test-long ## run `make test`, then `make test-long`
 
-test-all: SETUP = libraries
-test-all: test test-long ## run all tests, at length, about 35 minutes
+test-tools: # what the long tests need besides Go
+	@sh tests/setup.sh libraries
 
-test-long: SETUP = libraries
-test-long: tools build playground ## run what `make test` leaves out, about 27 minutes; what fails is kept in .build/artifacts
+test-long: test-tools build playground ## run every test at full length, about 20 minutes; as root it installs missing programs
 	@mkdir -p $(ARTIFACTS)
 	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
-	@$(GO) run ./tests/budget 20m sh tests/long/run.sh long $(GO) -count=1 -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
+	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own

@@ -14,6 +14,7 @@ import (
 )
 
 func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	put(t, nodesOf(t, data)[0].HTTP, "a", "1")
@@ -44,6 +45,7 @@ func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
 }
 
 func TestHealStartsWhatADiskHasStopped(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	for _, kind := range []string{"fail-fsync", "torn-write"} {
@@ -70,6 +72,7 @@ func TestHealStartsWhatADiskHasStopped(t *testing.T) {
 
 // Scripts for earlier releases heal over HTTP, and then start the nodes themselves.
 func TestNodesReviveOnlyAfterTheyHaveKilled(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, []string{`"redis_url"`}, append([]string{"up", "--detach", "--json", "--data", data}, ports...)...)
 	ask := func(method string, body any, state localcluster.State) {

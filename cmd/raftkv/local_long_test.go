@@ -10,6 +10,7 @@ import (
 )
 
 func TestPortsThatAnotherClusterHas(t *testing.T) {
+	instrumentNodes(t)
 	base := cluster.FreePorts(t, 30) // the others' are 10 and 20 behind
 	ports := []string{"--nodes=1", "--redis-port=" + itoa(base), "--http-port=" + itoa(base+1), "--peer-port=" + itoa(base+2), "--min-free=1mb"}
 	first, _ := newFolder(t, 1)

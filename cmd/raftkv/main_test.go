@@ -19,7 +19,6 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/admin/localcluster"
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 // asProgram makes this test's program act as raftkv: `up` starts its nodes so. Its value is the path
@@ -37,12 +36,15 @@ func TestMain(m *testing.M) {
 		return
 	}
 	program := itself
-	if dir := os.Getenv("RAFTKV_TEST_PROGRAMS"); dir != "" && !long.Run {
+	if dir := os.Getenv("RAFTKV_TEST_PROGRAMS"); dir != "" {
 		program = filepath.Join(dir, "raftkv")
 	}
 	os.Setenv(asProgram, program)
 	os.Exit(m.Run())
 }
+
+// instrumentNodes makes the test's nodes run this program, so that the race detector sees them.
+func instrumentNodes(t *testing.T) { t.Setenv(asProgram, itself) }
 
 // result is what a command answered.
 type result struct {

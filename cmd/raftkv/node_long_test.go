@@ -13,6 +13,7 @@ import (
 
 // All nodes are restarted one after the other, and keys stay.
 func TestRollingRestart(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	want(t, 0, nil, "set", "a", "1", "--data", data)
@@ -32,6 +33,7 @@ func TestRollingRestart(t *testing.T) {
 // A node that is stopped sends its clients to the new leader before it leaves them. On a busy
 // machine nobody may be fit to lead just then; so it is tried again.
 func TestStoppedNodeSendsClientsOn(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	const tries = 10

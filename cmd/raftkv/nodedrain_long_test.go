@@ -11,6 +11,7 @@ import (
 
 // A cluster of `up` grows and shrinks again, and keys stay.
 func TestNodesAreAddedAndLeave(t *testing.T) {
+	instrumentNodes(t)
 	data, _ := newFolder(t, 1)
 	base := cluster.FreePorts(t, 6)
 	want(t, 0, nil, "up", "--detach", "--data", data, "--nodes=1", "--min-free=1mb",

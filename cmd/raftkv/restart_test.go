@@ -18,6 +18,7 @@ import (
 
 // Whatever way a cluster went down, and however short ago that was, `up` makes it serve.
 func TestUpRightAfterAnyEnd(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	var others sync.WaitGroup

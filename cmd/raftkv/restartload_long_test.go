@@ -60,6 +60,7 @@ func failures(all []*counters) (n int64) {
 // twice because its answer was lost. On a busy machine leaders are lost for other reasons, too;
 // so it is tried again.
 func TestRestartLosesNoCommand(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	var addrs []string

@@ -16,6 +16,7 @@ import (
 )
 
 func TestUpStopsWithCtrlC(t *testing.T) {
+	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	self, err := os.Executable()
 	if err != nil {

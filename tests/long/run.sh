@@ -1,11 +1,12 @@
 #!/bin/sh
 # Runs the tests and prints the events of `go test -json`: run.sh short|long GO [FLAG...].
 #
-# Processor time is the limit, and the race detector multiplies it by five. So packages fall into three classes:
+# The short run has the tests without a build tag. The long run has all tests. Processor time is its limit, and the race
+# detector multiplies that by five. So packages fall into three classes:
 #
 #   processes   tests/...: the nodes are other processes, which the detector cannot see
 #   concurrent  code that starts goroutines or imports sync: with the detector
-#   computing   all others, and those that call race.FewerChecks: the detector runs only their concurrent tests, in the long run
+#   computing   all others, and those that call race.FewerChecks: the detector repeats only their concurrent tests
 #
 # Tests of processes mostly wait, so they run beside the other two classes.
 set -u
@@ -16,14 +17,13 @@ cd "$(dirname "$0")/../.."
 
 # Packages under tests/ that run concurrent code of kv/client in the test's own process.
 clients='./tests/locks ./tests/watches'
-# Concurrent packages whose tests mostly compute. They meet the detector only in the long run.
-deferred='./cmd/logfilter ./kv/admin/compare ./kv/admin/restore ./kv/frontend/keylist ./kv/frontend/txn ./kv/redis/rdb
-  ./kv/replication/archive ./kv/replication/changelog ./kv/security/clustersecret ./kv/verify/loadgen ./shard/heat'
+# Packages that call race.FewerChecks, but whose tests all reach concurrent code.
+threaded='./kv/replication/raftlog ./kv/logs/scan ./snapshot'
 # Tests of computing packages that start no goroutine themselves, but call code that does.
-indirect='./kv/replication/fsm/replay_test.go ./kv/replication/raftlog/*_test.go ./kv/logs/scan/*_test.go ./snapshot/*_test.go'
+indirect='./kv/replication/fsm/replay_test.go'
 # These take longest, so they start first.
 slowest='./tests/netns ./tests/simulator ./tests/backup ./tests/packages ./tests/page ./tests/clients ./tests/faults ./tests/recovery ./tests/groups
-  ./tests/check ./tests/upgrade ./tests/moves ./tests/program ./tests/limits ./tests/views ./tests/semantics
+  ./tests/check ./tests/upgrade ./tests/moves ./tests/manual ./tests/program ./tests/limits ./tests/views ./tests/semantics
   ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./tests/locks ./kv/admin/operate ./kv/replication/fsm ./kv/verify/loadgen'
 
 goroutine='^[[:space:]]*go |\.Go\('
@@ -38,10 +38,9 @@ tags=
 all=$($go list -e $tags -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $slowest ./...) || exit 1
 all=$(lines $all | sed 's|^raftkv|.|')
 processes=$(lines $all | grep '^\./tests/' | except "$(lines $clients)")
-fewer=$(files '*_test.go' '\brace\.FewerChecks\(m' | folders)
+fewer=$(files '*_test.go' '\brace\.FewerChecks\(m' | folders | except "$(lines $threaded)")
 synchronized=$(files '*.go' "$goroutine"'|AfterFunc\(|"sync(/atomic)?"' | folders)
-concurrent=$(lines $all | among "$synchronized" | except "$(lines $processes $fewer)")
-[ "$length" = long ] || concurrent=$(lines $concurrent | except "$(lines $deferred)")
+concurrent=$(lines $all | among "$(lines $synchronized $threaded)" | except "$(lines $processes $fewer)")
 computing=$(lines $all | except "$(lines $processes $concurrent)")
 
 # selection PACKAGES FILE... prints the arguments of `go test` for the tests of those files that are in one of the packages.
@@ -57,38 +56,26 @@ selection() {
   echo "-run ^($(lines $names | sort -u | paste -sd '|' -))\$$chosen"
 }
 
-if [ "$length" = long ]; then
-  # The short run has done the tests of all other files. A file without tests that asks for the length affects its whole package.
-  longer=$(files '*_test.go' '^//go:build.* long\b')
-  for file in $(files '*.go' '"raftkv/tests/long"'); do
-    if grep -q '^func Test' "$file"; then longer="$longer $file"; else longer="$longer ${file%/*}/*_test.go"; fi
-  done
-  for package in $fewer $deferred; do
-    longer="$longer $package/*_test.go"
-  done
-  parallel=$(for package in $fewer; do grep -lE "$goroutine" "$package"/*_test.go; done)
-  concurrent=$(selection "$concurrent $fewer" $(lines $longer | grep -vE "^($(lines $fewer | paste -sd '|' -))/[^/]*\$") $parallel $indirect)
-  processes=$(selection "$processes" $longer)
-  computing=$(selection "$computing" $longer)
-  waiting=3 working=2
-else
-  waiting=4 working=3
-fi
-
 # The compiler and the linker are a fifth faster with less garbage collection. Tests and their nodes keep the default.
 # With -exec, Go would cache no results.
 run() { $go test -json -vet=off -toolexec 'env GOGC=400' $tags $flags "$@"; }
+race() { (export CGO_ENABLED=1 && run -race -p 2 "$@"); }
 
 # A package may run with and without the detector, but never twice at a time, because events name only the package.
 unit_tests() {
+  if [ "$length" = short ]; then
+    run -p 3 $(lines $all | except "$(lines $processes)")
+    return
+  fi
   failed=0
-  (export CGO_ENABLED=1 && run -race -p $working $concurrent) || failed=1
-  run -p $working $computing || failed=1
+  race $concurrent || failed=1
+  race $(selection "$fewer" $indirect $(for package in $fewer; do grep -lE "$goroutine" "$package"/*_test.go; done)) || failed=1
+  run -p 2 $computing || failed=1
   return $failed
 }
 
 process_tests() {
-  run -p $waiting $processes
+  run -p 4 $processes
   failed=$?
   read -r others && [ "$others" = 0 ] && return $failed
   return 1

@@ -3,8 +3,13 @@
 package manual
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"raftkv/tests/cluster"
 )
 
 // TestPages types what the other pages say.
@@ -19,3 +24,55 @@ func TestPages(t *testing.T) {
 		})
 	}
 }
+
+func TestMain(m *testing.M) { cluster.Main(m) }
+
+// timeout is how long one command may take.
+const timeout = 2 * time.Minute
+
+// newReader returns a reader with a folder, programs and ports.
+func newReader(t *testing.T) *pageRunner {
+	t.Helper()
+	root, err := filepath.Abs(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	programs, err := filepath.Abs(filepath.Dir(cluster.Binary(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &pageRunner{
+		dir: t.TempDir(), programs: programs, source: root, timeout: timeout, log: t.Logf,
+		places: portMapping{firstPort: cluster.FreePorts(t, kinds*portsOfAKind)},
+	}
+}
+
+// tries is how often a page is read. On a busy machine a node may lose its lead by itself, and
+// what a page shows of others then does not happen.
+const tries = 3
+
+// try does what a page says.
+func try(t *testing.T, path string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(source, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := 1; ; n++ {
+		r := newReader(t)
+		failures := r.runPage(string(page))
+		if len(failures) == 0 {
+			return
+		}
+		for _, failure := range failures {
+			t.Logf("%s, %v", path, failure)
+		}
+		t.Log(r.logTail())
+		if n == tries {
+			t.Fatalf("%s differs from what happens, %d times", path, n)
+		}
+	}
+}
+
+// TestReadme types what README.md says.
+func TestReadme(t *testing.T) { try(t, "README.md") }

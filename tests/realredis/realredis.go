@@ -1,4 +1,7 @@
-// Package realredis starts the redis-server that tests compare replies with.
+//go:build long
+
+// Package realredis starts the redis-server that tests compare replies with. Its build tag keeps those tests out of
+// `make test`, which needs no redis-server.
 package realredis
 
 import (

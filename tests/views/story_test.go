@@ -169,8 +169,13 @@ func TestTheTimelineTellsTheTruth(t *testing.T) {
 	}
 
 	checkWay(t, s, leader, "after:kill")
-	checkPage(t, s)
+	for _, check := range browserChecks {
+		check(t, s)
+	}
 }
+
+// browserChecks look at the same logs in a browser. A file of the long run adds them.
+var browserChecks []func(*testing.T, *stage)
 
 // waitTrace waits until a key is in a node's trace, with what comes after it.
 func (s *stage) waitTrace(node, key string) {

@@ -36,3 +36,8 @@ func TestNamesOfCommandsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// extensions are commands that redis-server 7.0 does not have.
+var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list",
+	"raftkv.move", "raftkv.once", "raftkv.put", "raftkv.show", "raftkv.spop", "raftkv.version", "raftkv.watch",
+	"sentinel", "waitaof", "hgetdel", "hgetex", "hsetex", "msetex"}
