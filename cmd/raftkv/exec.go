@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -42,10 +43,11 @@ var clientFaults = []check.Class{"lose-reply 5%", "lose-request 5%", "uncertain 
 // execOptions are the flags of exec.
 type execOptions struct {
 	settings
-	spec     localcluster.Spec
-	lists    []string // of --faults
-	schedule check.Config
-	keep     bool
+	spec       localcluster.Spec
+	lists      []string // of --faults
+	schedule   check.Config
+	keep       bool
+	failUnused bool
 }
 
 func newExec() *cobra.Command {
@@ -64,7 +66,8 @@ if raftkv is killed. The command finds the cluster in its environment:
 
 The command can inject faults itself, as with RAFTKV.FAULT lose-reply INCR once. With --faults,
 random faults come while it runs. The flags of 'raftkv up' that configure nodes, such as
---max-memory, work here too.
+--max-memory, work here too. At the end exec prints how often each fault of clients or at a
+step has fired, and warns about those that never did.
 
 The exit code is the command's; 125 if the cluster or its faults failed, 126 if the command
 cannot be executed, and 127 if it was not found.`,
@@ -106,6 +109,7 @@ cannot be executed, and 127 if it was not found.`,
 	f.Uint64Var(&o.schedule.Seed, "seed", 0, "seed for the faults; 0: a new one each time")
 	f.DurationVar(&o.schedule.Gap, "gap", 800*time.Millisecond, "mean time between two faults")
 	f.BoolVar(&o.keep, "keep", false, "keep the folder with the nodes' data and logs")
+	f.BoolVar(&o.failUnused, failUnusedFlag, false, "exit with 125 if a fault of clients or at a step never fired")
 	return cmd
 }
 
@@ -138,6 +142,8 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 		return misuse{fmt.Errorf("--gap %v: take 1ms or more", s.Gap)}
 	case len(s.Classes) > 0 && !o.breakable:
 		return misuse{fmt.Errorf("--faults needs --%s", faultsFlag)}
+	case o.failUnused && strings.EqualFold(o.logLevel.String(), "error"):
+		return misuse{fmt.Errorf("--%s reads the nodes' logs, and needs --log-level warn or lower", failUnusedFlag)}
 	case s.Seed == 0:
 		s.Seed = 1 + rand.Uint64N(1_000_000)
 	}
@@ -168,6 +174,7 @@ func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
 	child := exec.Command(words[0], words[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), rawWriter(cmd.OutOrStdout()), rawWriter(cmd.ErrOrStderr())
 	child.Env = append(os.Environ(), environmentOf(a, o.password)...)
+	defer func() { err = cmp.Or(err, o.reportUsage(cmd.ErrOrStderr(), cluster.Local)) }()
 	if len(o.schedule.Classes) == 0 {
 		return runChild(child)
 	}

@@ -54,7 +54,8 @@ type Node struct {
 }
 
 // Start starts three nodes with one group, waits until they serve, and deletes them when the test ends. flags are those
-// of `raftkv exec`, such as "--nodes=5" or "--faults=all". The test's log gets the output of that command.
+// of `raftkv exec`, such as "--nodes=5" or "--faults=all". The test's log gets the output of that command, which
+// says how often each fault has fired. With "--fail-unused-faults", a fault that never fired fails the test.
 func Start(t testing.TB, flags ...string) *Cluster {
 	t.Helper()
 	program, err := findProgram()

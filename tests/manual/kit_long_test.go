@@ -131,6 +131,22 @@ func TestFaultsThroughNodes(t *testing.T) {
 	serves(0)
 }
 
+func TestExecReportsTheUseOfFaults(t *testing.T) {
+	installPrograms(t)
+	const script = `raftkv fault lose-reply INCR once; raftkv fault delay-reply 1ms key a; raftkv fault uncertain DEL 1%
+		for key in a a a b; do raftkv set $key 1; done; raftkv fault restart n1`
+	for flag, code := range map[string]int{"--fail-unused-faults=false": 0, "--fail-unused-faults": 125} {
+		cmd := exec.CommandContext(t.Context(), "raftkv", "exec", "--nodes=1", flag, "--", "sh", "-ec", script)
+		out, _ := cmd.CombinedOutput()
+		for _, want := range []string{`warning: "lose-reply INCR once" never fired; commands seen instead: `, `"delay-reply 1ms key a" fired `,
+			`raftkv: "uncertain DEL 1%" fired 0 times`} {
+			if !strings.Contains(string(out), want) || cmd.ProcessState.ExitCode() != code {
+				t.Errorf("%s: want exit code %d and %q, got %v:\n%s", flag, code, want, cmd.ProcessState, out)
+			}
+		}
+	}
+}
+
 func TestKilledExecLeavesNothing(t *testing.T) {
 	script := `"$0" fault pause n1 >&2; echo "$RAFTKV_DATA $REDIS_HOST:$REDIS_PORT"; exec sleep 600`
 	cmd := exec.CommandContext(t.Context(), cluster.Binary(t), "exec", "--nodes=1", "--", "sh", "-c", script, cluster.Binary(t))

@@ -54,6 +54,7 @@ func TestScenariosThatFail(t *testing.T) {
 		"when role(n1) == down: GET x":           "still after 1s",
 		"after 100ms: GET x -> 1":                "actual:   nil",
 		"SET x 1\nassert GET x -> 2 for 1s":      "actual:   1",
+		"lose-reply INCRBY once\nINCR n":         "never fired; commands seen instead: INCR",
 		"kill-all\nGET x":                        "does not run",
 		"SET x 1\nwait until log(n1) lacks SET ": "SET x 1",
 	} {

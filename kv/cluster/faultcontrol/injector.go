@@ -63,7 +63,7 @@ func New(ctx context.Context, o Options) *Injector {
 	if o.Enabled {
 		inj.set = faultinject.New(faultinject.Options{
 			Node: o.Cluster.Self, MinFree: o.MinFree, Now: o.Now, Body: body{inj}, Report: inj.onEvent, Claim: inj.claim,
-			Stopping: ctx.Done(),
+			Stopping: ctx.Done(), Log: o.Log,
 			Reached: func(kind faultinject.Kind, step string, group uint32) {
 				o.Log.Warn(string(kind)+" has reached its step", "topic", "fault", "group", group, "step", step)
 			},

@@ -160,6 +160,7 @@ func (c *conn) writeAside(cmd command.Parsed) bool {
 	c.server.Stats.Count(cmd.Spec, stats.OutcomeOf(&r), took)
 	c.server.Stats.Writes.Observe(took, 1)
 	c.server.HotKeys.Observe(cmd.Key())
+	c.selectReplyFault(cmd, &r)
 	c.reply(r)
 	return true
 }

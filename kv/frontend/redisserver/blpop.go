@@ -126,6 +126,7 @@ func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
 		b.deadline = time.Now().Add(timeout)
 	}
 	r := c.waitForReply(b)
+	c.selectReplyFault(b.Parsed, &r)
 	c.reply(r)
 	if c.proxy != nil && b.waited && routing.IsUndelivered(&r) {
 		c.reply(kv.BulkString(string(b.raw)))

@@ -7,12 +7,21 @@ import (
 )
 
 // This file applies the faults of clients' connections (faultinject/clients.go). While one is active, commands leave
-// the event loop, and a command that a fault selects runs alone: the replies before it have been sent, and the commands
-// behind it have not started. So the next reply of the connection is that command's.
+// the event loop. A command's fault is chosen when it arrives. Faults of replies get a second chance with the reply: those
+// that began while the command ran, and all of them for a blocking command.
+//
+// A command that is selected on arrival runs alone, unless its reply is only delayed: the replies before it have been
+// sent, and the commands behind it have not started.
 //
 // Faults act at the node to which the client is connected, never on a request that another node has proxied.
 
 const errInjected = kv.ErrUncertain + " (injected fault)"
+
+// faultsActive reports whether faults of clients concern the connection. It does not block.
+func (c *conn) faultsActive() bool {
+	faults := c.server.opts.ClientFaults
+	return faults != nil && faults.AffectsClients()
+}
 
 // dispatchWithFaults is route while faults of clients are active. It returns false if it would block.
 func (c *conn) dispatchWithFaults(cmd command.Parsed, raw []byte) bool {
@@ -29,16 +38,26 @@ func (c *conn) dispatchWithFaults(cmd command.Parsed, raw []byte) bool {
 			request.Queued = append(request.Queued, q.Parsed)
 		}
 	}
-	hit := c.server.opts.ClientFaults.Select(c.server.ctx, &request)
-	if hit == nil {
+	hit, newest := c.server.opts.ClientFaults.SelectOnArrival(c.server.ctx, &request)
+	if newest > c.newestFault {
+		c.turn.settle() // the earlier commands have not met the new fault
+		c.newestFault = newest
+	}
+	switch {
+	case hit == nil:
 		return c.route(cmd, raw)
+	case hit.Kind == faultinject.DelayReply:
+		c.turn.inOrder(func() { c.replyFault = hit })
+		c.route(cmd, raw)
+		c.turn.inOrder(func() { c.replyFault = nil })
+		return true
 	}
 	c.turn.settle()
 	if c.flush() != nil {
 		return true
 	}
 	switch {
-	case hit.Kind != faultinject.LoseRequest && hit.Kind != faultinject.UncertainLost:
+	case hit.Kind.OfReplies():
 		c.replyFault = hit
 		c.route(cmd, raw)
 		c.turn.settle()
@@ -57,17 +76,36 @@ func (c *conn) dispatchWithFaults(cmd command.Parsed, raw []byte) bool {
 	return true
 }
 
+// selectReplyFault chooses a fault for the reply that comes next, if the command got none on arrival.
+func (c *conn) selectReplyFault(cmd command.Parsed, r *kv.Reply) {
+	if !c.faultsActive() || c.replyFault != nil || c.proxy != nil || c.inline || c.closing || r.Kind == kv.Push {
+		return
+	}
+	after, blocking := c.newestFault, cmd.Spec.Waits(cmd.Args)
+	if blocking {
+		after = 0
+	}
+	hit := c.server.opts.ClientFaults.SelectOnReply(&faultinject.Request{Client: c.Name(), Command: cmd}, after)
+	if hit != nil && hit.OneShot && blocking && (r.Kind == kv.NilArray || r.Kind == kv.Nil) {
+		hit.Pass("timed out") // a worker's idle polls must not spend the fault that is meant for its job
+		return
+	}
+	c.replyFault = hit
+}
+
 // replyWithFault is reply for the command that c.replyFault has selected. An error, such as MOVED or NOSCRIPT, passes
 // and leaves the fault for the client's next attempt.
 func (c *conn) replyWithFault(r kv.Reply) {
 	hit := c.replyFault
 	c.replyFault = nil
 	switch {
-	case r.Kind == kv.Error || !hit.Claim():
+	case r.Kind == kv.Error:
+		hit.Pass("got an error")
+	case c.gone || !hit.Claim():
 	case hit.Kind == faultinject.LoseReply:
 		c.gone, c.closing = true, true
 	case hit.Kind == faultinject.DelayReply:
-		hit.Delay(c.server.ctx)
+		c.delayNextReply(hit)
 	default:
 		r = errInjected.Reply()
 	}

@@ -1,13 +1,17 @@
 package redisserver_test
 
 import (
+	"bytes"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/faultinject"
+	"raftkv/shard"
 )
 
 // noRules is the part of a node that faults of clients need.
@@ -56,6 +60,87 @@ func TestClientFaults(t *testing.T) {
 			other.send("GET", "k")
 			if got := other.get(); got != test.value {
 				t.Errorf("%s: k is %s, want %s", test.fault, got, test.value)
+			}
+		}
+	})
+}
+
+// withFaults is blocks with a function that injects a fault.
+func withFaults(t *testing.T, test func(t *testing.T, w *world, faults *faultinject.Set, inject func(line string))) {
+	faults := faultinject.New(faultinject.Options{Node: "n1", Body: noRules{}})
+	defer faults.Close()
+	blocks(t, redisserver.Options{ClientFaults: faults}, func(t *testing.T, w *world) {
+		defer faults.Heal("")
+		test(t, w, faults, func(line string) {
+			if _, err := faults.Start(faultinject.Order{ID: kv.RandomHex(8), Fault: line}); err != nil {
+				t.Fatal(err)
+			}
+		})
+	})
+}
+
+// eventually waits until a condition holds.
+func eventually(t *testing.T, condition string, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !holds(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("never: %s", condition)
+		}
+	}
+}
+
+func TestFaultsHitCommandsThatWait(t *testing.T) {
+	withFaults(t, func(t *testing.T, w *world, _ *faultinject.Set, inject func(string)) {
+		worker, other := w.dial(t), w.dial(t)
+		worker.waits(w, other, "BRPOP jobs 0")
+		inject("lose-reply BRPOP once")
+		other.send("BRPOP", "idle", "0.001")
+		other.get() // a timeout does not spend the fault
+		other.sees("LPUSH jobs one", "1")
+		worker.wantEnd()
+		other.sees("LLEN jobs", "0")
+
+		worker = w.dial(t)
+		other.sees("XGROUP CREATE s g $ MKSTREAM", "OK")
+		worker.waits(w, other, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >")
+		inject("uncertain XREADGROUP once")
+		other.sees("XADD s 1-1 a b", "1-1")
+		worker.want(string(kv.ErrUncertain) + " (injected fault)")
+
+		g := w.node.Route(shard.Slot([]byte("k"))).Group.(*fakeGroup)
+		proposed := g.proposed.Load()
+		g.gate.Lock()
+		worker.send("INCR", "k")
+		eventually(t, "the write waits for its group", func() bool { return g.proposed.Load() > proposed })
+		inject("lose-reply INCR once")
+		g.gate.Unlock()
+		worker.wantEnd()
+		other.sees("GET k", "1")
+	})
+}
+
+func TestDelayHoldsBackOnlyReplies(t *testing.T) {
+	withFaults(t, func(t *testing.T, w *world, faults *faultinject.Set, inject func(string)) {
+		const commands = 3000 // several turns
+		for _, line := range []string{"delay-reply 1h INCR", "delay-reply 1h INCR once"} {
+			p, other := w.dial(t), w.dial(t)
+			other.sees("SET k 0", "OK")
+			inject(line)
+			p.Write(bytes.Repeat(resp.AppendCommand(resp.AppendCommand(nil, "PING"), "INCR", "k"), commands))
+			p.want("PONG")
+			eventually(t, "all commands are executed", func() bool { return other.do("GET", "k") == strconv.Itoa(commands) })
+			p.send("INCR", "k")
+			eventually(t, "a later command is executed", func() bool { return other.do("GET", "k") == strconv.Itoa(commands+1) })
+			p.SetReadDeadline(time.Now().Add(time.Millisecond))
+			if early, _ := p.r.Peek(1); len(early) > 0 {
+				t.Fatalf("%s: a reply was not delayed", line)
+			}
+			p.SetReadDeadline(time.Now().Add(patience))
+			faults.Heal("")
+			for i := 1; i <= commands+1; i++ {
+				if p.want(strconv.Itoa(i)); i < commands {
+					p.want("PONG")
+				}
 			}
 		}
 	})

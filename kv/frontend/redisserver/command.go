@@ -119,7 +119,7 @@ func (c *conn) dispatch(raw []byte) bool {
 		}
 		c.server.pause.Wait(c.server.ctx, held)
 	}
-	if faults := c.server.opts.ClientFaults; faults != nil && faults.AffectsClients() {
+	if c.faultsActive() {
 		return c.dispatchWithFaults(cmd, raw)
 	}
 	return c.route(cmd, raw)
@@ -325,6 +325,9 @@ func (t *turn) settle() {
 // call continues where this one stopped.
 func (t *turn) answer() bool {
 	c, took := t.conn, time.Since(t.start)
+	if c.inline && c.faultsActive() {
+		return false
+	}
 	c.takeInvalidations()
 	t.prefetchSlotStats()
 	for ; t.next < len(t.steps); t.next++ {
@@ -384,6 +387,9 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 	if r.Kind == kv.Error {
 		c.server.noteClusterError(r)
 		t.traceError(s, r)
+	}
+	if c.faultsActive() {
+		c.selectReplyFault(s.spec.Parse(s.args(nil)), r)
 	}
 	c.reply(*r)
 	c.invalidateStale(s.keep)

@@ -74,8 +74,10 @@ type conn struct {
 	// fenced is nil until a reply is UNCERTAIN. Then it has the groups in which that command can no longer take effect.
 	fenced map[uint32]bool
 
-	replyFault *faultinject.Hit // applies to the next reply; see clientfaults.go
-	endOrder   func()           // set while the reply to RAFTKV.FAULT waits to be flushed
+	replyFault  *faultinject.Hit // applies to the next reply; see clientfaults.go
+	newestFault uint64           // the number of the last fault that the pending commands met on arrival
+	delayed     delayedReplies
+	endOrder    func() // set while the reply to RAFTKV.FAULT waits to be flushed
 
 	blocked atomic.Pointer[blockedCommand] // nil: it does not wait for an element
 	// streamStart is that of the last XREAD BLOCK with $, or nil.
@@ -133,6 +135,11 @@ func (c *conn) begin(now time.Time) {
 func (c *conn) finishTurn() bool {
 	err := c.execute()
 	c.turn.settle()
+	for err == nil && c.awaitInputWhileDelayed() {
+		c.begin(time.Now())
+		err = c.execute()
+		c.turn.settle()
+	}
 	if err != nil {
 		c.violated(err)
 	}

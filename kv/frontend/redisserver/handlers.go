@@ -198,6 +198,7 @@ func (c *conn) replyLocal(cmd command.Parsed, r kv.Reply, took time.Duration) {
 	c.server.Stats.Count(cmd.Spec, stats.OutcomeOf(&r), took)
 	c.server.recordClusterError(&r, c.turn.start)
 	c.takeInvalidations()
+	c.selectReplyFault(cmd, &r)
 	c.reply(r)
 }
 

@@ -184,6 +184,15 @@ func (c *conn) write() (int, error) {
 	return c.loop.socket.WriteWhile(c.out, c.receiveAhead)
 }
 
+// readAvailable reads ahead the input that has arrived.
+func (c *conn) readAvailable() {
+	if c.loop.socket == nil {
+		c.readBriefly()
+	} else {
+		c.receiveAhead()
+	}
+}
+
 // receiveAhead keeps what is in the socket while the replies wait.
 func (c *conn) receiveAhead() {
 	for {

@@ -32,6 +32,14 @@ func (c *conn) flush() error {
 	if c.holding && !c.midReply {
 		defer c.releasePushes()
 	}
+	for c.sendUntilDelay() {
+		c.pauseForDelay()
+	}
+	return c.writeOutput()
+}
+
+// writeOutput is flush without regard to pushes and delays.
+func (c *conn) writeOutput() error {
 	if len(c.out) == 0 {
 		return nil
 	}

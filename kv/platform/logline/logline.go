@@ -68,6 +68,9 @@ const (
 const (
 	Fault     = "a fault begins"
 	FaultEnds = "a fault ends"
+	// FaultFired has "times", the hits since the last such line. FaultMissed has "command".
+	FaultFired  = "a fault has fired"
+	FaultMissed = "a command has passed a fault that has not fired yet"
 )
 
 // Messages of hashicorp/raft.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
 )
@@ -28,6 +27,9 @@ func (f *Fault) OfClients() bool {
 	}
 	return false
 }
+
+// OfReplies reports whether a fault of clients lets the command execute, and acts on its reply.
+func (k Kind) OfReplies() bool { return k == LoseReply || k == DelayReply || k == Uncertain }
 
 // onlyWrites reports whether the fault spares reads, which never end with UNCERTAIN.
 func (f *Fault) onlyWrites() bool { return f.Kind == Uncertain || f.Kind == UncertainLost }
@@ -110,11 +112,15 @@ type Request struct {
 	Queued  []command.Parsed // of an EXEC: a filter that selects one of them selects the EXEC
 }
 
+func (r *Request) commands() []command.Parsed {
+	return append([]command.Parsed{r.Command}, r.Queued...)
+}
+
 func (f *Fault) selects(r *Request) bool {
 	if f.Client != "" && !command.Match([]byte(f.Client), []byte(r.Client)) {
 		return false
 	}
-	return slices.ContainsFunc(append([]command.Parsed{r.Command}, r.Queued...), func(cmd command.Parsed) bool {
+	return slices.ContainsFunc(r.commands(), func(cmd command.Parsed) bool {
 		named := func(spec *command.Spec) bool { return slices.Contains(f.Commands, spec.Name) }
 		inner := cmd.Unwrap().Spec
 		switch {
@@ -129,10 +135,10 @@ func (f *Fault) selects(r *Request) bool {
 	})
 }
 
-// AffectsClients reports whether commands must pass Select. It does not block.
+// AffectsClients reports whether commands must pass SelectOnArrival and SelectOnReply. It does not block.
 func (s *Set) AffectsClients() bool { return s.clients.Load() != nil || s.held.Load() != nil }
 
-// HoldClients makes Select wait until release is called. A node that has confirmed its own kill or pause must not
+// HoldClients makes SelectOnArrival wait until release is called. A node that has confirmed its own kill or pause must not
 // execute the client's next command before the signal arrives.
 func (s *Set) HoldClients() (release func()) {
 	released := make(chan struct{})
@@ -143,24 +149,47 @@ func (s *Set) HoldClients() (release func()) {
 	}
 }
 
-// Select returns the oldest fault that selects a request, or nil. It waits while clients are held, or until ctx ends.
-func (s *Set) Select(ctx context.Context, r *Request) *Hit {
+// SelectOnArrival returns the oldest fault that selects a request, or nil. Faults of replies are left to SelectOnReply if
+// the command can block. newest is the number of the last fault that was considered. It waits while clients are held,
+// or until ctx ends.
+func (s *Set) SelectOnArrival(ctx context.Context, r *Request) (hit *Hit, newest uint64) {
 	if released := s.held.Load(); released != nil {
 		select {
 		case <-*released:
 		case <-ctx.Done():
 		}
 	}
+	blocking := r.Command.Spec.Waits(r.Command.Args)
+	return s.selectAmong(r, func(a *active) bool { return !blocking || !a.fault.Kind.OfReplies() })
+}
+
+// SelectOnReply returns the oldest fault of replies that selects a request, or nil. It considers only the faults after the
+// one with the given number, so that a percentage is drawn once.
+func (s *Set) SelectOnReply(r *Request, after uint64) *Hit {
+	hit, _ := s.selectAmong(r, func(a *active) bool { return a.number > after && a.fault.Kind.OfReplies() })
+	return hit
+}
+
+func (s *Set) selectAmong(r *Request, eligible func(*active) bool) (hit *Hit, newest uint64) {
 	faults := s.clients.Load()
 	if faults == nil {
-		return nil
+		return nil, 0
 	}
 	for _, a := range *faults {
-		if a.fault.selects(r) && a.draws() {
-			return &Hit{Kind: a.fault.Kind, set: s, fault: a}
+		newest = a.number
+		switch {
+		case !eligible(a):
+		case !a.fault.selects(r):
+			s.recordUnselected(a, r)
+		case hit != nil:
+			s.recordMiss(a, r.Command.Spec.Name, func() string { return " (an older fault took it)" })
+		case a.draws():
+			hit = &Hit{Kind: a.fault.Kind, OneShot: a.fault.OneShot, set: s, fault: a, command: r.Command.Spec.Name}
+		default:
+			s.recordMiss(a, r.Command.Spec.Name, func() string { return " (spared by chance)" })
 		}
 	}
-	return nil
+	return hit, newest
 }
 
 // draws decides whether a fault with a percentage hits this time.
@@ -172,21 +201,34 @@ func (a *active) draws() bool {
 
 // Hit is a fault that has selected a command.
 type Hit struct {
-	Kind  Kind
-	set   *Set
-	fault *active
+	Kind    Kind
+	OneShot bool
+
+	set        *Set
+	fault      *active
+	command    string
+	claimed    time.Time
+	healsOfAll uint64 // of the set, when the fault was claimed
 }
 
 // Claim reports whether the fault takes effect. Of all commands that a one-shot fault selects, only one gets true. It
 // may wait for other nodes.
 func (h *Hit) Claim() bool {
-	switch claim := h.set.opts.Claim; {
-	case !h.fault.fault.OneShot:
-		return true
-	case claim != nil:
-		return claim(h.fault.id)
+	claim := h.set.opts.Claim
+	if claim == nil {
+		claim = h.set.Spend
 	}
-	return h.set.Spend(h.fault.id)
+	h.claimed, h.healsOfAll = time.Now(), h.set.healsOfAll.Load()
+	if h.OneShot && !claim(h.fault.id) {
+		return false
+	}
+	h.set.recordHit(h.fault)
+	return true
+}
+
+// Pass leaves the fault for another command, for a reason such as "timed out".
+func (h *Hit) Pass(reason string) {
+	h.set.recordMiss(h.fault, h.command, func() string { return " (" + reason + ")" })
 }
 
 // Spend ends a one-shot fault on this node, and reports whether it was active.
@@ -194,15 +236,17 @@ func (s *Set) Spend(id string) bool {
 	s.mu.Lock()
 	s.healed[id] = time.Now() // its order may still be on the way
 	s.mu.Unlock()
-	return s.end(id, "it has happened once")
+	return s.end(id, spent)
 }
 
-// Delay waits for the time of a DelayReply, or until ctx ends or the fault is healed.
-func (h *Hit) Delay(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	if !h.fault.fault.OneShot { // Claim has ended that one already
-		defer context.AfterFunc(h.fault.ctx, cancel)()
+// DelayLeft returns how much longer a claimed DelayReply holds its reply back. That is 0 once the fault is healed.
+func (h *Hit) DelayLeft() time.Duration {
+	ended := h.fault.ctx.Err() != nil
+	if h.OneShot { // Claim has ended it already
+		ended = h.set.healsOfAll.Load() > h.healsOfAll
 	}
-	timing.Pause(ctx, h.fault.fault.Time)
+	if ended {
+		return 0
+	}
+	return max(h.fault.fault.Time-time.Since(h.claimed), 0)
 }

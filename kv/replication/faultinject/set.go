@@ -3,6 +3,7 @@ package faultinject
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -20,6 +21,7 @@ type Options struct {
 	MinFree uint64           // low-water mark of free disk in bytes, for Full
 	Now     func() time.Time // the wall clock
 	Body    Body
+	Log     *slog.Logger // for the use of faults; nil: none
 	// Report is told of each fault that starts or ends here. It must not block.
 	Report func(Event)
 	// Claim calls Set.Spend on all nodes, and reports whether this caller was the first. nil: there are no other nodes.
@@ -83,13 +85,15 @@ type Set struct {
 	// where faults act, and are replaced, never changed.
 	links, messages, steps, disk, clock, clients atomic.Pointer[[]*active]
 
-	held     atomic.Pointer[chan struct{}] // see HoldClients
-	crashing atomic.Bool                   // see Reach
+	held       atomic.Pointer[chan struct{}] // see HoldClients
+	crashing   atomic.Bool                   // see Reach
+	healsOfAll atomic.Uint64                 // see DelayLeft
 
 	mu     sync.Mutex
 	faults []*active // in order of their start
 	conns  map[*conn]struct{}
 	closed bool
+	added  uint64 // how many faults have started here
 	// When faults were healed, by their ids; "" is all of them. Words of a fault and of its
 	// end may overtake each other.
 	healed map[string]time.Time
@@ -101,6 +105,7 @@ const rememberHealed = time.Minute
 // active is a fault that has started.
 type active struct {
 	id      string
+	number  uint64 // in order of start on this node, from 1
 	fault   Fault
 	started time.Time
 	timer   *time.Timer
@@ -110,6 +115,7 @@ type active struct {
 	mu     sync.Mutex // guards what follows
 	chance *rand.Rand
 	free   map[string]time.Time // Bandwidth: when a link is free, by the node at its end
+	usage
 }
 
 // periods is how many of the fault's periods are over.
@@ -117,6 +123,9 @@ func (a *active) periods(now time.Time) int64 { return int64(now.Sub(a.started) 
 
 // New returns a Set without faults. Close ends it.
 func New(opts Options) *Set {
+	if opts.Log == nil {
+		opts.Log = slog.New(slog.DiscardHandler)
+	}
 	s := &Set{opts: opts, conns: make(map[*conn]struct{}), healed: make(map[string]time.Time)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -169,6 +178,8 @@ func (s *Set) add(a *active) (bool, error) {
 	if healed || a.started.Before(s.healed[""]) || slices.ContainsFunc(s.faults, func(b *active) bool { return b.id == a.id }) {
 		return false, nil
 	}
+	s.added++
+	a.number = s.added
 	s.faults = append(s.faults, a)
 	s.publish()
 	if f := &a.fault; f.For > 0 {
@@ -235,6 +246,9 @@ func (s *Set) Heal(id string) []string {
 	maps.DeleteFunc(s.healed, func(_ string, at time.Time) bool { return time.Since(at) > rememberHealed })
 	s.healed[id] = time.Now()
 	s.mu.Unlock()
+	if id == "" {
+		s.healsOfAll.Add(1)
+	}
 	healed := []string{}
 	for _, a := range faults {
 		if (id == "" || a.id == id) && s.end(a.id, "it was healed") {

@@ -68,10 +68,12 @@ func (s *Set) Reach(step string, group uint32) {
 			s.opts.Reached(a.fault.Kind, step, group)
 		}
 		if a.fault.Kind == StopAt {
+			s.recordHit(a)
 			s.block(a.ctx)
 			continue
 		}
 		if s.crashing.CompareAndSwap(false, true) {
+			s.recordHit(a)
 			s.end(a.id, Crashed)
 			if s.opts.Claim != nil {
 				s.opts.Claim(a.id) // or the next node to reach the step, and this one's next process, would crash too

@@ -122,6 +122,7 @@ func (f *fault) run(ctx context.Context, e *env) (outcome string, err error) {
 		var active []*activeFault
 		if active, err = e.inject(ctx, faults[i]); err == nil {
 			begun, lines = append(begun, active...), append(lines, active[0].line)
+			e.expectFiring(&faults[i], active[0].id)
 		}
 	}
 	if f.timed && len(begun) > 0 {

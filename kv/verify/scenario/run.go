@@ -53,6 +53,7 @@ type Runner struct {
 
 	history   recorder
 	faults    faultTable
+	oneShots  oneShots
 	expanded  expansion
 	exchanged atomic.Int64 // see maxExchanged
 	traffic   atomic.Int64 // reads a second of all traffic statements
@@ -217,6 +218,7 @@ func (r *Runner) Finish() *Record {
 	}
 	r.record.History, r.record.Unjudged = r.history.operations()
 	r.endWorkload()
+	r.failUnusedFault()
 	if r.record.Events == nil {
 		r.record.Events = r.lastEvents()
 	}

@@ -1,0 +1,152 @@
+package faultinject
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/redis/database"
+)
+
+// Faults of clients and of steps act only when a command or a step matches, so a test can pass without its fault. This
+// file logs their use, and reads it back. The record is in the nodes' logs because tests kill nodes.
+
+// UsageInterval is the longest time until a hit is logged. The first hit is logged at once.
+const UsageInterval = 100 * time.Millisecond
+
+// maxMisses bounds the commands that a node logs for a fault that has not fired.
+const maxMisses = 12
+
+// spent is the reason for the end of a one-shot fault that has fired.
+const spent = "it has happened once"
+
+// usage is the part of an active fault that counts its hits. The fault's mutex guards it.
+type usage struct {
+	fired    bool
+	unlogged int             // hits that the next line will count
+	missed   map[string]bool // commands that have been logged
+}
+
+// recordHit notes that a fault has fired.
+func (s *Set) recordHit(a *active) {
+	log := func(times int) { s.opts.Log.Warn(logline.FaultFired, "topic", "fault", "id", a.id, "times", times) }
+	a.mu.Lock()
+	first := !a.fired
+	if a.fired = true; !first {
+		a.unlogged++
+	}
+	due := a.unlogged == 1
+	a.mu.Unlock()
+	switch {
+	case first:
+		log(1)
+	case due:
+		s.begin(func() {
+			timing.Pause(s.ctx, UsageInterval)
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			log(a.unlogged)
+			a.unlogged = 0
+		})
+	}
+}
+
+// recordMiss notes a command that has passed a fault which has not fired yet. Each name is logged once.
+func (s *Set) recordMiss(a *active, name string, detail func() string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.fired || a.missed[name] || len(a.missed) == maxMisses {
+		return
+	}
+	if a.missed == nil {
+		a.missed = make(map[string]bool)
+	}
+	a.missed[name] = true
+	s.opts.Log.Warn(logline.FaultMissed, "topic", "fault", "id", a.id, "command", strings.ToUpper(name)+detail())
+}
+
+// recordUnselected is recordMiss for a request that the fault's filter does not select. It adds the key and the client's
+// name if the filter asks for them.
+func (s *Set) recordUnselected(a *active, r *Request) {
+	for _, cmd := range r.commands() {
+		cmd = cmd.Unwrap()
+		if cmd.Spec.Group == "connection" || cmd.Spec.Name == "raftkv.fault" {
+			continue
+		}
+		s.recordMiss(a, cmd.Spec.Name, func() (detail string) {
+			if a.fault.Key != "" && len(cmd.Keys) > 0 {
+				detail = fmt.Sprintf(" %.60q", database.Name(cmd.Keys[0]))
+			}
+			if a.fault.Client != "" {
+				detail += fmt.Sprintf(" from client %.60q", r.Client)
+			}
+			return detail
+		})
+	}
+}
+
+// Usage says how often a fault has fired in the whole cluster.
+type Usage struct {
+	ID     string
+	Fault  Fault
+	Fired  int
+	Missed []string // commands that passed it before it fired
+
+	began time.Time
+}
+
+// Instead describes the commands that have passed the fault.
+func (u *Usage) Instead() string {
+	switch {
+	case u.Fault.ofSteps():
+		return "no node reached the step"
+	case len(u.Missed) == 0:
+		return "no command was seen instead"
+	}
+	return "commands seen instead: " + strings.Join(u.Missed, ", ")
+}
+
+// ReadUsage returns the faults of clients and of steps whose start is in some logs of nodes, in order of start.
+func ReadUsage(logs ...[]byte) (list []Usage) {
+	type line struct {
+		T                               time.Time
+		Msg, ID, Fault, Reason, Command string
+		Times                           int
+	}
+	byID := make(map[string][]line)
+	for _, log := range logs {
+		for text := range bytes.Lines(log) {
+			var l line
+			if bytes.Contains(text, []byte(`"topic":"fault"`)) && json.Unmarshal(text, &l) == nil { // a crash may tear a line
+				byID[l.ID] = append(byID[l.ID], l)
+			}
+		}
+	}
+	for id, lines := range byID {
+		u, least := Usage{ID: id}, 0
+		for _, l := range lines {
+			switch {
+			case l.Msg == logline.Fault && (u.began.IsZero() || l.T.Before(u.began)): // a restarted node logs it again
+				u.Fault, _ = Parse(l.Fault) // else it has no kind, and is left out
+				u.began = l.T
+			case l.Msg == logline.FaultFired:
+				u.Fired += l.Times
+			case l.Msg == logline.FaultMissed && !slices.Contains(u.Missed, l.Command):
+				u.Missed = append(u.Missed, l.Command)
+			case l.Msg == logline.FaultEnds && l.Reason == spent: // the log of the node where it fired may be wiped
+				least = 1
+			}
+		}
+		if u.Fired = max(u.Fired, least); u.Fault.OfClients() || u.Fault.ofSteps() {
+			list = append(list, u)
+		}
+	}
+	slices.SortFunc(list, func(a, b Usage) int { return cmp.Or(a.began.Compare(b.began), strings.Compare(a.ID, b.ID)) })
+	return list
+}

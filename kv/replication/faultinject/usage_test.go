@@ -1,0 +1,52 @@
+package faultinject
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftkv/kv/redis/command"
+)
+
+type withoutRules struct{ Body }
+
+func (withoutRules) Break([]string) {}
+
+func TestUsageIsReadFromTheLogs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lines := []string{"lose-reply INCR once", "uncertain key a", "delay-reply 1s GET key b client w", "stop-at elected", "cut n1 n2"}
+		var logs [2]bytes.Buffer
+		for i := range logs {
+			s := New(Options{Node: fmt.Sprint("n", i+1), Body: withoutRules{}, Log: slog.New(slog.NewJSONHandler(&logs[i], nil))})
+			for id, line := range lines {
+				if _, err := s.Start(Order{ID: fmt.Sprint(id), Fault: line}); err != nil {
+					t.Fatal(err)
+				}
+				s.opts.Log.Warn("a fault begins", "topic", "fault", "id", fmt.Sprint(id), "fault", line)
+			}
+			for _, line := range strings.Split("PING;GET b"+strings.Repeat(";INCRBY a 1", 500), ";") {
+				request := &Request{Client: "x", Command: command.Parse(bytes.Fields([]byte(line)))}
+				if hit, _ := s.SelectOnArrival(t.Context(), request); hit != nil {
+					hit.Claim()
+				}
+			}
+			time.Sleep(UsageInterval)
+			s.Close()
+		}
+		var got []string
+		for _, u := range ReadUsage(logs[0].Bytes(), append([]byte(`"topic":"fault" is torn`+"\n"), logs[1].Bytes()...)) {
+			got = append(got, fmt.Sprintf("%d; %s", u.Fired, u.Instead()))
+		}
+		want := `0; commands seen instead: GET, INCRBY
+1000; commands seen instead: GET "b"
+0; commands seen instead: GET "b" from client "x", INCRBY "a" from client "x"
+0; no node reached the step`
+		if all := strings.Join(got, "\n"); all != want || logs[0].Len() > 4000 {
+			t.Errorf("from %d bytes of log:\n%s\nwant:\n%s", logs[0].Len(), all, want)
+		}
+	})
+}
