@@ -41,9 +41,13 @@ func TestScenariosOnBoltDB(t *testing.T) {
 
 func TestScenariosRepeatExactly(t *testing.T) {
 	modulePath(t)
-	r := runScenarios(t, "--sim", "--seeds=2", "--jobs=1", "figure-8", "figure-8")
+	edited := "# Another layout.\r\n" + strings.ReplaceAll(must(scenario.Builtin("figure-8"))(t).Text, "\n", "  # note\r\n\t")
+	r := runScenarios(t, "--sim", "--seeds=2", "--jobs=1", "figure-8", scenarioFile(t, edited))
 	if len(r) != 4 || r[0].Hash != r[2].Hash || r[1].Hash != r[3].Hash || r[0].Hash == r[1].Hash {
-		t.Errorf("seeds 1 and 2, twice: %+v", r)
+		t.Fatalf("seeds 1 and 2, twice: %+v", r)
+	}
+	if step := r[2].Steps[0]; step.Line != r[0].Steps[0].Line+1 || step.Text != "SET x 1" {
+		t.Errorf("the first statement of the edited file is %+v", step)
 	}
 }
 

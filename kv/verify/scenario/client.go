@@ -61,8 +61,6 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 	switch {
 	case spec == nil:
 		return nil, unknownCommand(c.words[0].text)
-	case c.expect == nil && index(c.words, "=>") >= 0:
-		return nil, errors.New(`the expected reply follows ->; put quotes around "=>" if it is an argument`)
 	case spec.Name == "raftkv.fault":
 		return nil, errors.New("write the fault without RAFTKV.FAULT, in small letters")
 	case strings.HasSuffix(spec.Name, "subscribe") || spec.Name == "monitor":

@@ -3,7 +3,7 @@
 // One interpreter serves real processes and the simulator. It is ordinary Go code that sleeps and dials: it reaches nodes
 // through their Redis and HTTP ports, and their processes through a Cluster. In the simulator it runs inside the driver.
 //
-//	Parse         text to a Scenario, with all checks that need no cluster    parse.go, words.go
+//	Parse         text to a Scenario, with all checks that need no cluster    parse.go, lines.go, typos.go
 //	Start, Step   execute it one statement at a time; Run does all of them    run.go
 //	Record.Judge  checks the history, outside the simulator                   result.go
 //	Shrink        reduces a scenario that fails                               shrink.go

@@ -84,6 +84,9 @@ func (p *parser) parseExpectation(words []word) (expectation, error) {
 			if i > 0 && depth == 0 && !words[0].is("error") {
 				return nil, errExpectation
 			}
+			if depth > 0 && w.quote == 0 && strings.HasSuffix(w.text, ",") && i+1 < len(words) && !words[i+1].is("]") {
+				return nil, errors.New("a list has no commas: write [a b], and put quotes around text that ends in one")
+			}
 			if w.is("[") {
 				depth++
 			} else if w.is("]") {
@@ -143,6 +146,8 @@ func matches(want []word, a *answer) bool {
 			prefix = append(prefix, w.text)
 		}
 		return a.reply.Kind == kv.Error && strings.HasPrefix(string(a.reply.Str), strings.Join(prefix, " "))
+	case a.reply.Kind == kv.Simple && len(want) == 1 && first.quote != 0: // a status is no data: ok and +OK mean OK
+		return strings.EqualFold(strings.TrimPrefix(first.text, "+"), strings.TrimPrefix(string(a.reply.Str), "+"))
 	}
 	return slices.Equal(want, tokens(nil, &a.reply))
 }

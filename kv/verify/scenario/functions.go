@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,31 +21,42 @@ import (
 // function reads the cluster's state.
 type function struct {
 	syntax      string
-	least, most int  // arguments
-	nodes       bool // it returns names of nodes
+	least, most int // arguments
+	kind        kind
 	call        func(ctx context.Context, r *Runner, args []string) (string, error)
 }
 
-var functions = map[string]*function{
-	"leader":   {"leader or leader(GROUP)", 0, 1, true, leader},
-	"follower": {"follower or follower(GROUP)", 0, 1, true, follower},
-	"others":   {"others(NODE, ...)", 1, 9, true, others},
-	"voters":   {"voters or voters(GROUP)", 0, 1, true, voters},
+// kind is what the parser knows about a value.
+type kind int
 
-	"role":    {"role(NODE) or role(NODE, GROUP)", 1, 2, false, role},
+const (
+	textKind  kind = iota // anything
+	nodesKind             // names of nodes
+	numberKind
+	roleKind
+)
+
+// After a received snapshot a log is empty. Then first and last are the bounds that it would have after a compaction.
+var functions = map[string]*function{
+	"leader":   {"leader or leader(GROUP)", 0, 1, nodesKind, leader},
+	"follower": {"follower or follower(GROUP)", 0, 1, nodesKind, follower},
+	"others":   {"others(NODE, ...)", 1, 9, nodesKind, others},
+	"voters":   {"voters or voters(GROUP)", 0, 1, nodesKind, voters},
+
+	"role":    {"role(NODE) or role(NODE, GROUP)", 1, 2, roleKind, role},
 	"term":    ofReplica("term", func(g *wire.PastGroup) uint64 { return g.Term }),
-	"first":   ofReplica("first", func(g *wire.PastGroup) uint64 { return g.First }),
-	"last":    ofReplica("last", func(g *wire.PastGroup) uint64 { return g.Last }),
+	"first":   ofReplica("first", func(g *wire.PastGroup) uint64 { return cmp.Or(g.First, g.Snapshot.Index+1) }),
+	"last":    ofReplica("last", func(g *wire.PastGroup) uint64 { return cmp.Or(g.Last, g.Snapshot.Index) }),
 	"commit":  ofReplica("commit", func(g *wire.PastGroup) uint64 { return g.Commit }),
 	"applied": ofReplica("applied", func(g *wire.PastGroup) uint64 { return g.Applied }),
 	"keys":    ofReplica("keys", func(g *wire.PastGroup) uint64 { return uint64(g.Keys) }),
-	"log":     {"log(NODE) or log(NODE, GROUP)", 1, 2, false, raftLog},
-	"events":  {"events or events(NODE)", 0, 1, false, events},
+	"log":     {"log(NODE) or log(NODE, GROUP)", 1, 2, textKind, raftLog},
+	"events":  {"events or events(NODE)", 0, 1, textKind, events},
 
-	"slot":       {"slot(KEY)", 1, 1, false, slot},
-	"owner":      {"owner(KEY)", 1, 1, false, owner},
-	"migrations": {"migrations", 0, 0, false, migrations},
-	"busiest":    {"busiest", 0, 0, false, busiest},
+	"slot":       {"slot(KEY)", 1, 1, numberKind, slot},
+	"owner":      {"owner(KEY)", 1, 1, numberKind, owner},
+	"migrations": {"migrations", 0, 0, numberKind, migrations},
+	"busiest":    {"busiest", 0, 0, numberKind, busiest},
 }
 
 // roles are the results of role.
@@ -96,7 +108,7 @@ func ofReplica(name string, field func(*wire.PastGroup) uint64) *function {
 		}
 		return strconv.FormatUint(field(g), 10), nil
 	}
-	return &function{fmt.Sprintf("%s(NODE) or %s(NODE, GROUP)", name, name), 1, 2, false, call}
+	return &function{fmt.Sprintf("%s(NODE) or %s(NODE, GROUP)", name, name), 1, 2, numberKind, call}
 }
 
 // leadership returns the node that serves as leader in the latest term, and the nodes that follow it.

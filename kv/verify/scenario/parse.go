@@ -53,6 +53,7 @@ type Statement struct {
 	Line    int
 	Text    string // without its comment
 	Comment string // on the lines before it, or at its end
+	code    string // see sourceLine
 	action  action
 }
 
@@ -72,6 +73,7 @@ type parser struct {
 	line, depth int
 	// samples has a plausible value for each variable so far. With them, lines are checked before they run.
 	samples  map[string]string
+	kinds    map[string]kind // of the variables
 	expanded expansion
 	sampled  int // names of nodes that were made up
 
@@ -87,28 +89,30 @@ func Parse(name, text string) (*Scenario, error) {
 	if recording.Is(text) {
 		return s.parseRecording()
 	}
-	p := &parser{Scenario: s, samples: make(map[string]string)}
+	p := &parser{Scenario: s, samples: make(map[string]string), kinds: make(map[string]kind)}
 	var comments []string
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
-		if p.line++; len(line) > maxLine || len(s.Statements) == maxStatements {
-			return nil, fmt.Errorf("%s:%d: a scenario has up to %d statements of up to %d bytes", name, p.line, maxStatements, maxLine)
+	for text = strings.TrimPrefix(text, "\ufeff"); text != ""; {
+		p.line++
+		l, rest, err := readLine(text)
+		if l.comment != "" {
+			comments = append(comments, l.comment)
 		}
-		words, code, comment, err := split(line)
-		if comment != "" {
-			comments = append(comments, comment)
-		}
-		if p.line == 1 && len(words) == 0 {
-			s.Lesson = comment
-		}
-		if len(words) > 0 {
-			err = p.parseLine(words, Statement{Line: p.line, Text: code, Comment: strings.Join(comments, " ")})
+		switch {
+		case err != nil:
+		case len(text)-len(rest) > maxLine || len(l.words) > 0 && len(s.Statements) == maxStatements:
+			err = fmt.Errorf("a scenario has up to %d statements of up to %d bytes", maxStatements, maxLine)
+		case len(l.words) > 0:
+			err = p.parseLine(l.words, Statement{Line: p.line, Text: l.text, Comment: strings.Join(comments, " "), code: l.code})
+		case p.line == 1:
+			s.Lesson = l.comment
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", name, p.line, err)
 		}
-		if len(words) > 0 || strings.TrimSpace(line) == "" {
+		if len(l.words) > 0 || endOfLine(text) {
 			comments = nil
 		}
+		text = rest
 	}
 	if len(s.Statements) == 0 {
 		return nil, fmt.Errorf("%s: there is no statement to run; `raftkv run --print stale-leader` shows an example", name)
@@ -116,7 +120,19 @@ func Parse(name, text string) (*Scenario, error) {
 	return s, nil
 }
 
+// Code returns the statements, one a line, without the comments, spacing and line ends of the file.
+func (s *Scenario) Code() string {
+	var b strings.Builder
+	for _, st := range s.Statements {
+		b.WriteString(st.code + "\n")
+	}
+	return b.String()
+}
+
 func (p *parser) parseLine(words []word, st Statement) (err error) {
+	if err := checkWords(words); err != nil {
+		return err
+	}
 	setup := map[string]func([]word) error{"cluster": p.parseCluster, "seed": p.parseSeeds, "fails": p.parseFails}[words[0].text]
 	if setup == nil || assigned(words) > 0 {
 		st.action, err = p.parse(words)
@@ -250,16 +266,18 @@ func (p *parser) parse(words []word) (action, error) {
 		}
 		return a, err
 	}
-	switch {
-	case slices.Contains(faultKinds(), first):
+	if slices.Contains(faultKinds(), first) {
 		return p.parseFault(words)
+	}
+	switch err := checkBeginning(words); {
+	case err != nil:
+		return nil, err
 	case isCommand(words):
 		return p.parseCommand(words)
 	case first == strings.ToUpper(first):
 		return nil, unknownCommand(first)
 	}
-	known := slices.Concat(slices.Sorted(maps.Keys(keywords)), faultKinds(), []string{"at", "cluster", "seed", "fails"})
-	return nil, fmt.Errorf("%w (`raftkv fault --help` lists the faults, such as split and isolate)", unknown("statement", first, known))
+	return nil, fmt.Errorf("%w (`raftkv fault --help` lists the faults, such as split and isolate)", unknown("statement", first, statementNames()))
 }
 
 func unknownCommand(name string) error {

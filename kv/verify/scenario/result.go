@@ -110,10 +110,28 @@ func (r *Record) WriteHistory(dir string) error {
 }
 
 // Job is a scenario as the simulator hands it to its driver, which leaves the Record in RecordFile.
+// It has nothing of the file's layout, which would change the driver's memory, and with that the run.
 type Job struct {
-	Text    string
+	Code    string // see Scenario.Code
 	Setup   Setup
 	Timeout time.Duration
+}
+
+// Locate gives the record of a Job the lines and texts of the scenario's file.
+func (r *Record) Locate(s *Scenario) {
+	locate := func(line *int, text *string) {
+		if *line > 0 && *line <= len(s.Statements) {
+			st := &s.Statements[*line-1]
+			*line, *text = st.Line, st.Text
+		}
+	}
+	for i := range r.Steps {
+		locate(&r.Steps[i].Line, &r.Steps[i].Text)
+	}
+	if r.Failure != nil {
+		locate(&r.Failure.Line, &r.Failure.Text)
+	}
+	r.Name = s.Name
 }
 
 // RecordFile is in trial.OutDir.

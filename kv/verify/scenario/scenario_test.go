@@ -111,6 +111,8 @@ func TestExpectations(t *testing.T) {
 	}{
 		{text("nil"), []string{`"nil"`, "any"}, []string{"nil", "error", "[nil]"}},
 		{kv.Reply{Kind: kv.Nil}, []string{"nil", "1 or nil"}, []string{`"nil"`, `""`, "lost"}},
+		{kv.Reply{Kind: kv.Simple, Str: []byte("OK")}, []string{"OK", "ok", "+OK"}, []string{"okay", "nil", "[OK]"}},
+		{text("OK"), []string{"OK"}, []string{"ok"}},
 		{kv.IntReply(12), []string{"12"}, []string{"1", "refused", "unknown"}},
 		{list(text("a b"), list(), kv.Reply{}), []string{`["a b" [] nil]`}, []string{"[a b [] nil]", `["a b" nil]`}},
 		{kv.ErrNoLeader.Reply(), []string{"error", "error CLUSTERDOWN no", "refused"}, []string{"error ERR", "unknown"}},

@@ -17,16 +17,23 @@ type value struct {
 	function *function // nil: the word itself
 	args     []value
 	sample   string // see parser.samples
+	kind     kind
+}
+
+func (v *value) constant() bool {
+	return v.function == nil && (v.word.quote == '\'' || !variablePattern.MatchString(v.word.text))
 }
 
 func (p *parser) parseValue(w word, depth int) (v value, err error) {
 	name, inner, call := strings.Cut(w.text, "(")
 	v = value{word: w, function: functions[name]}
 	if w.quote != 0 || v.function == nil {
-		if w.quote == 0 && call && namePattern.MatchString(name) {
+		if w.quote == 0 && call && (namePattern.MatchString(name) || functions[strings.ToLower(name)] != nil) {
 			return v, unknown("function", name, slices.Sorted(maps.Keys(functions)))
 		}
-		v.function = nil
+		if v.function = nil; !v.constant() && variablePattern.FindString(w.text) == w.text {
+			v.kind = p.kinds[strings.Trim(w.text, "${}")]
+		}
 		v.sample, err = w.expand(p.sample)
 		return v, err
 	}
@@ -36,13 +43,16 @@ func (p *parser) parseValue(w word, depth int) (v value, err error) {
 		return v, fmt.Errorf("write %s instead of %.60q", v.function.syntax, w.text)
 	}
 	for _, text := range args {
+		if strings.IndexAny(text, `"'`+typographicQuotes) == 0 {
+			return v, errors.New("the arguments of a function take no quotes; assign such text to a variable first")
+		}
 		arg, err := p.parseValue(word{text: text}, depth+1)
 		if err != nil {
 			return v, err
 		}
 		v.args = append(v.args, arg)
 	}
-	if v.sample = "1"; v.function.nodes {
+	if v.sample, v.kind = "1", v.function.kind; v.kind == nodesKind {
 		v.sample = p.sampleNode()
 	}
 	return v, nil
@@ -142,21 +152,26 @@ func (p *parser) parseComparison(words []word) (condition, error) {
 	if len(words) != 3 {
 		return nil, errors.New(`a condition has three words, such as: leader != $old, or: log(n1) has "SET x 1"`)
 	}
-	operator, right := words[1].text, words[2]
+	operator := words[1].text
 	if !slices.Contains(operators, operator) {
 		return nil, fmt.Errorf("%.40q is no operator: there are %s", operator, list(operators))
 	}
-	if strings.HasPrefix(words[0].text, "role(") && !strings.ContainsAny(right.text, "$(") {
-		if right.quote = '\''; !slices.Contains(roles, right.text) { // here leader and follower are no functions
-			return nil, unknown("role", right.text, roles)
-		}
-	}
-	sides, _, err := p.parseValues([]word{words[0], right})
+	sides, _, err := p.parseValues([]word{words[0], words[2]})
 	if err != nil {
 		return nil, err
 	}
-	if sides[0].function == nil && sides[1].function == nil && !strings.Contains(words[0].text+right.text, "$") {
-		return nil, fmt.Errorf("the condition is constant: %w", unknown("function", words[0].text, slices.Sorted(maps.Keys(functions))))
+	for i, v := range sides {
+		other := sides[1-i]
+		if other.kind != roleKind || other.function == nil && !strings.Contains(operator, "=") || strings.ContainsAny(v.word.text, "$(") {
+			continue
+		}
+		if !slices.Contains(roles, v.word.text) {
+			return nil, unknown("role", v.word.text, roles)
+		}
+		sides[i] = value{word: word{v.word.text, '\''}} // here leader and follower are no functions
+	}
+	if err := p.checkSides(sides[0], sides[1]); err != nil {
+		return nil, err
 	}
 	return func(ctx context.Context, e *env) error {
 		a, err := sides[0].now(ctx, e)
@@ -213,15 +228,15 @@ func assigned(words []word) int {
 
 func (p *parser) parseAssignment(targets, words []word) (action, error) {
 	var source action
-	sample, err := "1", error(nil)
+	sample, kind, err := "1", textKind, error(nil)
 	switch {
 	case len(words) == 1 && words[0].is("add-node"):
 		source, err = p.parse(words)
-		sample = p.sampleNode()
+		sample, kind = p.sampleNode(), nodesKind
 	case len(words) == 1 && (words[0].text != strings.ToUpper(words[0].text) || !isCommand(words)):
 		var v value
 		v, err = p.parseValue(words[0], 0)
-		sample = v.sample
+		sample, kind = v.sample, v.kind
 		source = actionFunc(func(ctx context.Context, e *env) (string, error) {
 			texts, err := e.evaluate(ctx, v)
 			return strings.Join(texts, ""), err
@@ -240,7 +255,7 @@ func (p *parser) parseAssignment(targets, words []word) (action, error) {
 		if len(targets) > 1 {
 			sample = p.sampleNode()
 		}
-		p.samples[names[len(names)-1]] = sample
+		p.samples[names[len(names)-1]], p.kinds[names[len(names)-1]] = sample, kind
 	}
 	return actionFunc(func(ctx context.Context, e *env) (string, error) {
 		text, err := source.run(ctx, e)

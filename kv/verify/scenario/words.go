@@ -33,55 +33,6 @@ func splitAt(words []word, keyword string) (parts [][]word) {
 	return append(parts, words)
 }
 
-// split cuts a line into words and its comment. code is the line without the comment.
-func split(line string) (words []word, code, comment string, err error) {
-	expecting := false // after the arrow, brackets are words
-	for rest := strings.TrimSpace(line); rest != ""; rest = strings.TrimLeft(rest, " \t") {
-		w, size := word{}, 1
-		switch c := rest[0]; {
-		case c == '#':
-			return words, strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(line), rest)), strings.TrimSpace(rest[1:]), nil
-		case c == '\'':
-			end := strings.IndexByte(rest[1:], c)
-			if end < 0 {
-				return nil, "", "", errors.New("a quote is not closed")
-			}
-			w, size = word{rest[1 : end+1], c}, end+2
-		case c == '"':
-			quoted, err := strconv.QuotedPrefix(rest)
-			if err != nil {
-				return nil, "", "", errors.New(`a quote is not closed, or has an unknown escape; there are \n, \t, \", \\ and \xFF`)
-			}
-			text, _ := strconv.Unquote(quoted)
-			w, size = word{text, c}, len(quoted)
-		case expecting && (c == '[' || c == ']'):
-			w.text = rest[:1]
-		default:
-			size = bareWord(rest, expecting)
-			w.text = rest[:size]
-			expecting = expecting || w.text == "->"
-		}
-		words, rest = append(words, w), rest[size:]
-	}
-	return words, strings.TrimSpace(line), "", nil
-}
-
-// bareWord returns the length of the unquoted word at the start of text. The arguments of a function may have spaces.
-func bareWord(text string, expecting bool) int {
-	depth, call := 0, false
-	for i := range len(text) {
-		switch c := text[i]; {
-		case c == '(' && (call || functions[text[:i]] != nil):
-			depth, call = depth+1, true
-		case c == ')' && call:
-			depth--
-		case (c == ' ' || c == '\t') && depth <= 0, c == ']' && expecting:
-			return i
-		}
-	}
-	return len(text)
-}
-
 var (
 	namePattern     = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
 	variablePattern = regexp.MustCompile(`\$[a-z][a-z0-9_]*|\$\{[a-z][a-z0-9_]*\}`)

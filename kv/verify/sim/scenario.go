@@ -34,7 +34,7 @@ func (m *Module) RunScenario(ctx context.Context, s *scenario.Scenario, timeout 
 	}
 	w := host.New(m, s.Seed^s.Timing<<40)
 	defer w.Close()
-	startDriver(w, trial.ModeScenario, scenario.Job{Text: s.Text, Setup: s.Setup, Timeout: timeout})
+	startDriver(w, trial.ModeScenario, scenario.Job{Code: s.Code(), Setup: s.Setup, Timeout: timeout})
 	if err := runUntil(ctx, w, trial.MaxLength+overtime, func() bool { return !w.Running(trial.Driver) }); err != nil {
 		return nil, err
 	}
@@ -48,7 +48,8 @@ func (m *Module) RunScenario(ctx context.Context, s *scenario.Scenario, timeout 
 	processes.judgeProcesses(w)
 	files := logs(w)
 	files[scenario.RecordFile] = written
-	record.Name, record.Simulated, record.Hash = s.Name, true, hashFiles(files)
+	record.Locate(s)
+	record.Simulated, record.Hash = true, hashFiles(files)
 	record.Problems = append(record.Problems, processes.Problems...)
 	delete(files, scenario.RecordFile)
 	return &ScenarioRun{record.Judge(ctx), func(dir string) error {

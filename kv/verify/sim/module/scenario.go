@@ -19,7 +19,7 @@ import (
 
 // runScenario runs the interpreter of scenarios on a new cluster.
 func runScenario(job scenario.Job) error {
-	s, err := scenario.Parse("", job.Text)
+	s, err := scenario.Parse("", job.Code)
 	if err != nil {
 		return err
 	}
