@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/kv/admin/localcluster"
-	"raftkv/kv/admin/operate"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/ui/demo"
@@ -78,31 +77,23 @@ func chapterList() string {
 
 func (o *demoOptions) run(cmd *cobra.Command) (err error) {
 	out := cmd.OutOrStdout()
-	dir, err := os.MkdirTemp("", "raftkv-demo-")
+	spec := localcluster.Spec{Nodes: 3, Groups: 3, Flags: []string{"--" + faultsFlag + "=true"}}
+	t, err := newTemporary(spec, "raftkv-demo-", "", false)
 	if err != nil {
 		return err
 	}
-	local, begun := localCluster{data: dir}, time.Now()
+	begun := time.Now()
 	defer func() {
-		if errors.Is(err, demo.ErrCheckFailed) {
-			fmt.Fprintf(out, "\nThe nodes' folders are kept. To see what went wrong in their logs:\n  %s\n", local.why(begun))
-			return
+		t.keep = errors.Is(err, demo.ErrCheckFailed)
+		if t.close(cmd.ErrOrStderr()); t.keep {
+			fmt.Fprintf(out, "\nThe nodes' folders are kept. To see what went wrong in their logs:\n  %s\n", t.local.why(begun))
 		}
-		err = errors.Join(err, os.RemoveAll(dir))
 	}()
-	c, err := local.open("")
-	if err != nil {
-		return err
-	}
 	fmt.Fprintln(out, "Starting three nodes in a temporary folder ...")
-	defer func() {
-		_, stopErr := c.Stop(operate.StopGrace)
-		err = errors.Join(err, stopErr)
-	}()
-	if err := startDemo(cmd.Context(), c); err != nil {
+	if err := t.start(cmd.Context()); err != nil {
 		return err
 	}
-	cluster := &operate.Target{Addrs: local.addrs, Web: local.web(), Local: c, Command: local.command, Progress: func(string) {}}
+	cluster := t.Target
 	options := demo.Options{Cluster: cluster, Out: coloursOf(out).writer(out), Chapter: o.chapter, ReadingTime: o.every, Logfilter: findLogfilter()}
 	if o.pace == "enter" {
 		options.Next = cmd.InOrStdin()
@@ -146,26 +137,6 @@ func recordRun(ctx context.Context, s *controls.Panel, path string) (write func(
 		}
 		return nil
 	}
-}
-
-// startDemo starts the demo's nodes, at ports that nobody uses.
-func startDemo(ctx context.Context, c *localcluster.Cluster) error {
-	spec := localcluster.Spec{Nodes: 3, Groups: 3, RedisPort: 7001, HTTPPort: 8001, PeerPort: 9001, Flags: []string{"--" + faultsFlag + "=true"}}
-	spec, release, err := spec.WithFreePorts(ctx)
-	if err != nil {
-		return err
-	}
-	defer release()
-	if err := c.Create(spec); err != nil {
-		return err
-	}
-	if err := c.Standalone(0); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	_, err = c.BringUp(ctx, nil, (*localcluster.Node).Ready, nil)
-	return err
 }
 
 // findLogfilter returns the path of logfilter: beside this program, or where the shell finds it.
