@@ -67,7 +67,8 @@ func newCheck() *cobra.Command {
 		Long: `Start clients that use a few keys of a running cluster, inject faults, heal them, and judge
 every answer: whether one order of all operations explains it (linearizability, by Porcupine),
 whether transactions are strictly serializable, whether a command ran twice or a write got lost,
-whether replicas are equal, and whether the cluster answers again soon.
+whether replicas are equal, whether the cluster answers again soon, and whether a node of
+'raftkv up' has died without a fault.
 
 Faults need a cluster of 'raftkv up'. Those of links, disks and clocks also work with --addr, if
 the nodes run with --enable-faults.
@@ -263,10 +264,6 @@ func (o *checkOptions) find(ctx context.Context) error {
 	if err := o.mayEnter(status.Nodes); err != nil {
 		return err // else the cluster would look as if it lost every write
 	}
-	if len(c.Classes) == 0 {
-		c.Breaker = check.NewBreaker(nil, c.HTTP, c.Password, c.Web) // for migrations
-		return nil
-	}
 	var local *localcluster.Cluster
 	if o.addr == "" {
 		var err error
@@ -279,12 +276,14 @@ func (o *checkOptions) find(ctx context.Context) error {
 			return err
 		}
 	}
+	if c.Breaker = check.NewBreaker(local, c.HTTP, c.Password, c.Web); len(c.Classes) == 0 {
+		return nil
+	}
 	if local == nil {
 		if c.Classes = check.WithoutProcesses(c.Classes); len(c.Classes) == 0 {
 			return errors.New("--faults names only faults of processes, for which `raftkv up` must have started the cluster on this machine; --faults none checks without any")
 		}
 	}
-	c.Breaker = check.NewBreaker(local, c.HTTP, c.Password, c.Web)
 	if err := c.Breaker.Enabled(ctx); err != nil {
 		return fmt.Errorf("faults cannot be injected; use --faults none, or other nodes: %w", err)
 	}

@@ -69,8 +69,8 @@ random faults come while it runs. The flags of 'raftkv up' that configure nodes,
 --max-memory, work here too. At the end exec prints how often each fault of clients or at a
 step has fired, and warns about those that never did.
 
-The exit code is the command's; 125 if the cluster or its faults failed, 126 if the command
-cannot be executed, and 127 if it was not found.`,
+The exit code is the command's; 125 if the cluster or its faults failed, or a node died without
+a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
 		Example: `  raftkv exec -- pytest
   raftkv exec --nodes 5 --groups 3 -- npm test
   raftkv exec --faults all -- go test -count=1 ./...
@@ -171,6 +171,7 @@ func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
 	if err != nil {
 		return err
 	}
+	defer func() { err = judgeDeaths(cluster.Local, err, cmd.ErrOrStderr()) }()
 	child := exec.Command(words[0], words[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), rawWriter(cmd.OutOrStdout()), rawWriter(cmd.ErrOrStderr())
 	child.Env = append(os.Environ(), environmentOf(a, o.password)...)

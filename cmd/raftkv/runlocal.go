@@ -12,10 +12,8 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
-	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/scenario"
-	"raftkv/kv/verify/sim"
 )
 
 // startForScenario starts a temporary cluster of a scenario's shape. The caller must close it.
@@ -56,12 +54,6 @@ func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Opt
 	r := &finishedRun{close: func() { t.close(stderr) }}
 	opts.Web, opts.Dir = t.Web, t.Local.Dir()
 	record := scenario.Run(ctx, s, scenario.Local{Target: t.Target}, opts)
-	nodes, _ := t.Local.Nodes() // without its file the run has failed already
-	for _, n := range nodes {
-		if line := n.Panic(); line != "" { // heal starts such a node again, like one that a fault has ended
-			record.Problems = append(record.Problems, check.Problem{Check: sim.NodesSurvive, Text: n.ID + " exited: " + line})
-		}
-	}
 	stop := sync.OnceFunc(func() { // the nodes write the rest of their logs
 		if _, err := t.Local.Stop(operate.StopGrace); err != nil {
 			fmt.Fprintln(stderr, "raftkv:", err)

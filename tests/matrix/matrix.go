@@ -123,10 +123,13 @@ func (m *matrix) one(ctx context.Context, c *cell, work time.Duration) (result, 
 	waited := busy.stop()
 	if err != nil {
 		r.Verdict, r.Why = history.Undecided, err.Error()
+		if deaths, _ := m.cluster.Deaths(); len(deaths) > 0 { // since the last cell
+			r.Verdict, r.Why = history.Violated, deaths[0].String()
+		}
 	} else {
 		r.conclude(c, report, waited)
 	}
-	if text := m.cluster.crashes(); text != "" {
+	if text := m.cluster.race(); text != "" {
 		r.Verdict, r.Why = history.Violated, text
 	}
 	if r.Verdict == history.Correct {

@@ -81,19 +81,15 @@ func (m *matrix) stop(clean bool) error {
 	return os.RemoveAll(c.Dir())
 }
 
-// crashes tells of a node that has panicked: it is started again like one that was
-// killed, and would not be missed.
-func (c *target) crashes() string {
+// race returns a message if the race detector of a node has found something. The node goes on after that.
+func (c *target) race() string {
 	for _, path := range c.consoles {
 		b, err := os.ReadFile(path)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err.Error()
 		}
-		for _, mark := range []string{"panic: ", "fatal error: ", "DATA RACE"} {
-			if at := bytes.Index(b, []byte(mark)); at >= 0 {
-				line, _, _ := bytes.Cut(b[at:], []byte("\n"))
-				return fmt.Sprintf("a node crashed: %s, see %s", line, path)
-			}
+		if bytes.Contains(b, []byte("DATA RACE")) {
+			return "a node has a data race, see " + path
 		}
 	}
 	return ""

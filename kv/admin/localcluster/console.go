@@ -64,24 +64,9 @@ func (n *Node) Complaint() string {
 			lines = append(lines, l)
 		}
 	}
-	if crash := slices.IndexFunc(lines, beginsPanic); crash >= 0 {
+	if crash := slices.IndexFunc(lines, crashPattern.MatchString); crash >= 0 {
 		lines = lines[crash:]
 		lines = lines[:min(len(lines), consoleLines)]
 	}
 	return strings.Join(append(lines[max(0, len(lines)-consoleLines):], poison...), "\n")
-}
-
-func beginsPanic(line string) bool {
-	return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
-}
-
-// Panic returns the first line of the first panic in any of the node's processes, or "".
-func (n *Node) Panic() string {
-	console, _ := os.ReadFile(n.console()) // a wiped node has none
-	for line := range strings.Lines(string(console)) {
-		if beginsPanic(line) {
-			return strings.TrimSpace(line)
-		}
-	}
-	return ""
 }

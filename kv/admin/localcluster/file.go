@@ -26,6 +26,7 @@ type file struct {
 	Down    bool     `json:"down,omitempty"`    // stopped on purpose, and nothing was started since
 	Revival Revival  `json:"revival,omitempty"`
 	Nodes   []Node   `json:"nodes"`
+	Deaths  []Death  `json:"deaths,omitempty"`
 }
 
 // node returns the node itself, for changing it.

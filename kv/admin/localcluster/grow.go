@@ -103,6 +103,7 @@ func (c *Cluster) Forget(id string) error {
 		if len(f.Nodes) == 1 {
 			return fmt.Errorf("%s is the only node", id)
 		}
+		f.recordDeath(n)
 		f.Nodes = slices.DeleteFunc(f.Nodes, func(o Node) bool { return o.ID == id })
 		return nil
 	})

@@ -83,6 +83,7 @@ func (c *Cluster) spawn(f *file, n *Node) (*Process, error) {
 	if err := diskfile.MkdirAll(n.Dir); err != nil {
 		return nil, err
 	}
+	f.recordDeath(n)
 	console, from, err := n.openConsole()
 	if err != nil {
 		return nil, err
@@ -95,6 +96,7 @@ func (c *Cluster) spawn(f *file, n *Node) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.removeMarkers()
 	f.Down = false
 	n.PID, n.ConsoleFrom = pid, from
 	p := &Process{Node: *n, done: make(chan struct{})}

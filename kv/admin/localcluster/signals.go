@@ -53,6 +53,7 @@ func (c *Cluster) signal(id string, sig syscall.Signal, until State) error {
 
 // send sends a signal to a node's process. It is no error if that has ended.
 func (n *Node) send(sig syscall.Signal) error {
+	n.mark(sig)
 	err := system.Signal(n, sig)
 	if errors.Is(err, syscall.EPERM) {
 		return fmt.Errorf("%s (pid %d) is another user's: %w", n.ID, n.PID, err)

@@ -105,7 +105,11 @@ func (p *Process) retryable() bool {
 	if p.Err() == nil || p.how.Signaled() && (p.how.Signal() == syscall.SIGKILL || p.how.Signal() == syscall.SIGTERM) {
 		return true
 	}
-	said := p.Node.Complaint()
+	return heldByAnother(p.Node.Complaint())
+}
+
+// heldByAnother reports whether a process has said that it cannot start because its port or folder is in use.
+func heldByAnother(said string) bool {
 	return strings.Contains(said, syscall.EADDRINUSE.Error()) || strings.Contains(said, folderLockedMessage)
 }
 

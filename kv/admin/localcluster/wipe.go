@@ -28,7 +28,11 @@ func (c *Cluster) Wipe(id string, force bool) error {
 		return err
 	}
 	defer lock.Close() // no process starts to use the folder during the deletion
-	return os.RemoveAll(n.Dir)
+	err = c.update(func(f *file) error {
+		f.recordDeath(&n)
+		return nil
+	})
+	return errors.Join(err, os.RemoveAll(n.Dir))
 }
 
 // lock takes the lock on the node's folder. Every process that uses the folder holds it, so it proves liveness even

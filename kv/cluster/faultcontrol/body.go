@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/platform/logline"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
@@ -181,6 +182,7 @@ func (b body) Die() {
 	case <-told:
 	case <-time.After(lastWords):
 	}
+	fmt.Fprintln(os.Stderr, logline.ConsoleInjected) // the log may be late, and tests must tell this exit from a crash
 	err := syscall.Kill(os.Getpid(), syscall.SIGKILL)
 	b.inj.Fail(errors.Join(fmt.Errorf("process %d lives", os.Getpid()), err)) // it does not
 }

@@ -35,7 +35,7 @@ type ExitMessage struct {
 const maxStackLines = 12
 
 // crashes are how Go says that it ends a process.
-var crashes = []string{"panic: ", "fatal error: ", "SIGQUIT: "}
+var crashes = []string{"panic: ", "fatal error: ", "SIGQUIT: ", "SIGSEGV: ", "SIGABRT: ", "SIGBUS: ", "SIGILL: "}
 
 // Console finds the exit messages of a node's processes in its console file. It is not safe for concurrent use.
 type Console struct {

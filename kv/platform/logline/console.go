@@ -10,6 +10,8 @@ const (
 	ConsoleRuns = " runs; log: "
 	// ConsoleError starts an error message of the program, as opposed to one of Go's runtime.
 	ConsoleError = "raftkv: "
+	// ConsoleInjected is the last line of a process that kills itself for a fault.
+	ConsoleInjected = "an injected fault ends this process"
 	// ConsolePoison begins the lines about an entry in which earlier processes died.
 	ConsolePoison = "poison entry: "
 	// ServesLater is in the line of a process that keeps running although it does not serve yet.

@@ -30,6 +30,8 @@ type processes interface {
 	strike(faultinject.Fault) error
 	// revive resumes paused nodes, starts those that have ended, and waits until they answer. They need not serve yet.
 	revive(context.Context) error
+	// deaths describes the exits that no fault explains, since the Breaker was made.
+	deaths() ([]string, error)
 }
 
 func (b *Breaker) revive(ctx context.Context) error {
@@ -37,6 +39,21 @@ func (b *Breaker) revive(ctx context.Context) error {
 		return nil
 	}
 	return b.local.revive(ctx)
+}
+
+// judgeDeaths makes the check NodesSurvive, which needs a local cluster. b may be nil.
+func (b *Breaker) judgeDeaths(r *Report) {
+	if b == nil || b.local == nil {
+		r.drop(NodesSurvive)
+		return
+	}
+	deaths, err := b.local.deaths()
+	if err != nil {
+		r.undecided(NodesSurvive, err.Error())
+	}
+	for _, text := range deaths {
+		r.wrong(Problem{Check: NodesSurvive, Text: text})
+	}
 }
 
 // NewRemoteBreaker is NewBreaker for a cluster whose processes cannot be broken.

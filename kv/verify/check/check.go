@@ -167,6 +167,6 @@ func Rejudge(ctx context.Context, ops []history.Operation, patience time.Duratio
 	r.judge(ctx, 0, ops, patience, "")
 	r.requireTransactions(workloads)
 	r.conclude()
-	r.drop(Watches, Answers, Replicas, Ownership, Serving) // no history tells
+	r.drop(Watches, Answers, Replicas, Ownership, Serving, NodesSurvive) // no history tells
 	return r
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
@@ -17,13 +18,27 @@ import (
 func NewBreaker(local *localcluster.Cluster, addrs []string, password string, web nodeclient.Web) *Breaker {
 	b := NewRemoteBreaker(addrs, password, web)
 	if local != nil {
-		id, _ := local.ID() // else the first cluster that answers is meant
-		b.local, b.cluster.web.Cluster = localProcesses{local}, nodeclient.NewClusterID(id)
+		id, _ := local.ID()          // else the first cluster that answers is meant
+		earlier, _ := local.Deaths() // else all count
+		b.local, b.cluster.web.Cluster = localProcesses{local, earlier}, nodeclient.NewClusterID(id)
 	}
 	return b
 }
 
-type localProcesses struct{ *localcluster.Cluster }
+type localProcesses struct {
+	*localcluster.Cluster
+	earlier []localcluster.Death
+}
+
+func (l localProcesses) deaths() (texts []string, err error) {
+	all, err := l.Deaths()
+	for _, d := range all {
+		if !slices.Contains(l.earlier, d) {
+			texts = append(texts, d.String())
+		}
+	}
+	return texts, err
+}
 
 func (l localProcesses) strike(f faultinject.Fault) error {
 	names := f.Nodes

@@ -26,6 +26,7 @@ const (
 	Replicas     = "replicas equal"      // replicas of a group at the same index hold the same
 	Ownership    = "slots owned once"    // each slot by one group
 	Serving      = "serves again"        // soon after all faults are healed
+	NodesSurvive = "nodes survive"       // none exits without a fault: see localcluster.Exit
 
 	ConnectionOrder = "connection order" // no write takes effect after a later acknowledged one of its connection
 	Disconnects     = "disconnects"      // blocked clients that have gone take no element
@@ -114,7 +115,7 @@ func newChecks() []Check {
 	var out []Check
 	for _, name := range []string{
 		Linearizable, ExactlyOnce, Acknowledged, Counters, LockOrder, Watches, Jobs, LostAnswers, ConnectionOrder, Disconnects,
-		Serializable, Balances, Answers, Replicas, Ownership, Serving,
+		Serializable, Balances, Answers, Replicas, Ownership, Serving, NodesSurvive,
 	} {
 		out = append(out, Check{Name: name, Result: history.Correct})
 	}
@@ -172,6 +173,7 @@ func (r *Report) conclude() {
 		Counters:     fmt.Sprintf("%d between acknowledged and attempted", n.counters),
 		LockOrder:    fmt.Sprintf("%d keys written under locks, in the order of the fencing tokens", n.diaries),
 		Answers:      "every reply had a valid form",
+		NodesSurvive: "no node exited without a fault",
 
 		ConnectionOrder: fmt.Sprintf("%d writes in the order of their connections, %d of them directly after an UNCERTAIN", n.ordered, n.afterUncertain),
 		Disconnects:     fmt.Sprintf("%d blocked clients disconnected; all %d elements pushed after that are there", n.disconnects, n.pushes),

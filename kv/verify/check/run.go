@@ -293,6 +293,7 @@ func (r *run) finish(ctx context.Context) {
 	defer cancel()
 	r.keeper.verify(ctx, &r.report)
 	r.report.inspect(ctx, r.cluster)
+	r.config.Breaker.judgeDeaths(&r.report)
 	r.report.Took = seconds(time.Since(r.began))
 	r.report.Refused = r.refusals.Load()
 	r.report.Silence = seconds(time.Duration(r.silence.Load()))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/timing"
 	"raftkv/shard"
@@ -21,6 +22,8 @@ type Cluster interface {
 	Running(node string) bool
 	// Log returns the end of a node's log, also of a dead node, as JSON lines. The first line may be cut.
 	Log(node string) []byte
+	// Deaths lists the exits that no fault explains.
+	Deaths() ([]localcluster.Death, error)
 
 	// Start starts a process, and does not wait until it answers.
 	Start(node string) error

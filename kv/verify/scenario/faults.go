@@ -173,7 +173,6 @@ func (f *fault) runSequence(ctx context.Context, e *env, seed uint64) (story str
 	if simulated, ok := e.cluster.(Sequencer); f.sequence == moveSlot {
 		story, err = e.breaker().Move(ctx, e.slotInUse(choice), choice)
 	} else if ok {
-		e.faults.allowDeaths()
 		story, err = simulated.Sequence(ctx, f.sequence, f.length, seed, e.slotInUse(choice))
 	} else {
 		err = mistake{errors.New("this sequence needs the simulator")}
@@ -199,9 +198,6 @@ func (r *Runner) inject(ctx context.Context, f faultinject.Fault) (begun []*acti
 		a.nodes = nodeIDs(r.cluster.Nodes())
 	}
 	if !f.OfProcess() {
-		if f.EndsProcess() {
-			r.faults.allowDeaths()
-		}
 		if err := r.order(ctx, http.MethodPost, "/v1/faults", body, &st, f.Nodes...); err != nil {
 			return nil, err
 		}
@@ -271,9 +267,6 @@ func (r *Runner) awaitStarted(ctx context.Context, nodes []string) error {
 
 // healAll ends all faults, and waits until all nodes serve.
 func (r *Runner) healAll(ctx context.Context) error {
-	if dead := r.faults.unexplainedDeath(r.cluster); dead != "" {
-		return mismatch{"all nodes run that no fault has ended", dead + " has exited by itself"}
-	}
 	if _, _, err := r.faults.end(r.cluster, r.now(), func(*activeFault) bool { return true }); err != nil {
 		return err
 	}

@@ -29,7 +29,6 @@ type faultTable struct {
 	starts       map[string]int // by node
 	changes      int            // of active
 	missed       int            // faults that could not be injected
-	deaths       bool           // a fault may have made a node exit by itself
 }
 
 func (t *faultTable) locked(f func()) {
@@ -45,8 +44,6 @@ func (t *faultTable) add(a *activeFault) {
 func (t *faultTable) addEnded(a *activeFault, now time.Duration) {
 	t.locked(func() { a.ended, t.past, t.changes = now, append(t.past, a), t.changes+1 })
 }
-
-func (t *faultTable) allowDeaths() { t.locked(func() { t.deaths = true }) }
 
 func (t *faultTable) count(err error) {
 	if err != nil {
@@ -148,18 +145,6 @@ func (t *faultTable) revive(c Cluster, nodes []string) (started []string, err er
 		started, err = append(started, n.ID), errors.Join(err, c.Start(n.ID))
 	}
 	return started, err
-}
-
-// unexplainedDeath returns a node that has exited without any fault that could make it, or "".
-func (t *faultTable) unexplainedDeath(c Cluster) string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, n := range c.Nodes() {
-		if !t.deaths && !t.stops(n.ID, false) && !t.stops(n.ID, true) && !c.Running(n.ID) {
-			return n.ID
-		}
-	}
-	return ""
 }
 
 // injected lists all faults of the run in order of their start.

@@ -3,7 +3,6 @@ package scenario
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 
 	"raftkv/kv/admin/localcluster"
@@ -44,32 +43,10 @@ func (l Local) Start(node string) error {
 func (l Local) Kill(node string) error   { return l.Target.Local.Kill(node) }
 func (l Local) Pause(node string) error  { return unlessDead(l.Target.Local.Pause(node)) }
 func (l Local) Resume(node string) error { return unlessDead(l.Target.Local.Resume(node)) }
+func (l Local) Wipe(node string) error   { return l.Target.Local.Wipe(node, false) }
+func (l Local) Forget(node string) error { return l.Target.ForgetNode(node) }
 
-func (l Local) Wipe(node string) error {
-	if err := l.panicOf(node); err != nil {
-		return err
-	}
-	return l.Target.Local.Wipe(node, false)
-}
-
-func (l Local) Forget(node string) error {
-	if err := l.panicOf(node); err != nil {
-		return err
-	}
-	return l.Target.ForgetNode(node)
-}
-
-// panicOf returns an error if a node has panicked. Deleting the node would delete the only evidence.
-func (l Local) panicOf(node string) error {
-	n, err := l.Target.Local.Node(node)
-	if err != nil {
-		return err
-	}
-	if line := n.Panic(); line != "" {
-		return fmt.Errorf("%s exited: %s", node, line)
-	}
-	return nil
-}
+func (l Local) Deaths() ([]localcluster.Death, error) { return l.Target.Local.Deaths() }
 
 func (l Local) Add(ctx context.Context) (string, error) {
 	n, err := l.Target.AddNode(ctx)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard"
 )
@@ -219,6 +220,7 @@ func (r *Runner) Finish() *Record {
 	r.record.History, r.record.Unjudged = r.history.operations()
 	r.endWorkload()
 	r.failUnusedFault()
+	r.recordDeaths()
 	if r.record.Events == nil {
 		r.record.Events = r.lastEvents()
 	}
@@ -233,6 +235,16 @@ func (r *Runner) Finish() *Record {
 	}
 	r.record.Took = seconds(r.now())
 	return &r.record
+}
+
+func (r *Runner) recordDeaths() {
+	deaths, err := r.cluster.Deaths()
+	if err != nil {
+		r.record.Undecided = append(r.record.Undecided, check.NodesSurvive+": "+err.Error())
+	}
+	for _, d := range deaths {
+		r.record.Problems = append(r.record.Problems, check.Problem{Check: check.NodesSurvive, Text: d.String()})
+	}
 }
 
 func seconds(d time.Duration) float64 { return d.Round(time.Millisecond).Seconds() }

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
@@ -27,10 +28,9 @@ import (
 
 // Checks of the simulator, besides those of package check.
 const (
-	NodesSurvive = "nodes survive" // no node panics, spins, or exits without an injected reason
-	FilesIntact  = "files intact"  // no crash leaves files that a node takes for damaged
-	NodesAgree   = "nodes agree"   // on the leader of each term, and on each entry and its effect
-	RunEnds      = "run ends"      // the cluster starts, and the driver finishes
+	FilesIntact = "files intact" // no crash leaves files that a node takes for damaged
+	NodesAgree  = "nodes agree"  // on the leader of each term, and on each entry and its effect
+	RunEnds     = "run ends"     // the cluster starts, and the driver finishes
 )
 
 const (
@@ -38,8 +38,6 @@ const (
 	overtime = 10 * time.Minute
 	// searchTimeout bounds, in real time, the search for an order of the operations on one set of keys.
 	searchTimeout = time.Minute
-	// closeTimeout is the time after which a node gives up on its shutdown. A pause may use it up.
-	closeTimeout = 10 * time.Second
 )
 
 // Result is the outcome of a trial.
@@ -136,17 +134,13 @@ func (r *Result) problem(name, format string, args ...any) {
 	r.Problems = append(r.Problems, check.Problem{Check: name, Text: fmt.Sprintf(format, args...)})
 }
 
-// expectedExit reports whether an injected fault explains why a node has exited with this reason.
-func expectedExit(exit protocol.Exit, reason string, log []byte) bool {
-	switch {
-	case exit.Code != 1:
-		return false
-	case strings.Contains(reason, "the disk has not answered"): // a pause during a write looks the same
-		return exit.ResumedAt > 0 || bytes.Contains(log, []byte(`"fault":"hang-fsync`))
-	case strings.Contains(reason, "could not be closed within"):
-		return exit.ResumedAt > 0 && exit.At-exit.ResumedAt < closeTimeout
+// unexplained returns the cause of a node's exit that no fault explains, or "".
+func unexplained(exit protocol.Exit, log []byte) string {
+	e := localcluster.Exit{Requested: exit.Code == 0 || exit.Code == protocol.ExitKilled, Output: exit.Output, Log: log}
+	if exit.ResumedAt > 0 {
+		e.SinceResume = max(exit.At-exit.ResumedAt, 1)
 	}
-	return strings.Contains(reason, "injected fault")
+	return e.Unexplained()
 }
 
 func (r *Result) judgeProcesses(w *host.World) {
@@ -162,13 +156,13 @@ func (r *Result) judgeNodes(w *host.World) {
 	}
 	for _, machine := range w.Machines() {
 		for _, exit := range w.Exits(machine) {
-			reason, _, _ := strings.Cut(strings.TrimSpace(exit.Output), "\n")
-			switch {
-			case exit.Code == 0 || exit.Code == protocol.ExitKilled:
-			case machine == trial.Driver:
+			switch cause := unexplained(exit, w.Logs(machine)["node.jsonl"]); {
+			case machine == trial.Driver && exit.Code != 0:
+				reason, _, _ := strings.Cut(strings.TrimSpace(exit.Output), "\n")
 				r.problem(RunEnds, "the driver exited with code %d: %s", exit.Code, reason)
-			case !expectedExit(exit, reason, w.Logs(machine)["node.jsonl"]):
-				r.problem(NodesSurvive, "%s exited with code %d at %s: %s", machine, exit.Code, host.Epoch.Add(exit.At).Format("15:04:05.000"), reason)
+			case cause != "":
+				at := host.Epoch.Add(exit.At).Format("15:04:05.000")
+				r.problem(check.NodesSurvive, "%s exited with code %d at %s: %s", machine, exit.Code, at, cause)
 			}
 		}
 		for _, message := range []string{logline.DamagedAside, logline.DamagedClosed, logline.DamagedMap} {

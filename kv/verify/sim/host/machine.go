@@ -46,7 +46,7 @@ func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
 		w.machine(o.Machine).ask(o.Payload, func(answer []byte) { reply(protocol.Result{Payload: answer}) })
 	case protocol.Await:
 		if p := w.machine(o.Machine).process; p != nil {
-			p.requests[p.newID()] = func([]byte) { reply(protocol.Result{}) }
+			p.requests[p.newID()] = func([]byte) { reply(protocol.Result{Payload: p.stderr}) }
 			return
 		}
 		reply(protocol.Result{})

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
@@ -69,6 +70,9 @@ func (m *machines) Running(node string) bool {
 func (m *machines) Log(node string) []byte {
 	return order(protocol.Order{Op: protocol.Inspect, Machine: node, Path: "node.jsonl", Count: scenario.LogTail}).Payload
 }
+
+// Deaths lists none: the host judges all exits, and knows their codes.
+func (*machines) Deaths() ([]localcluster.Death, error) { return nil, nil }
 
 func control(op protocol.Op, node string) error {
 	order(protocol.Order{Op: op, Machine: node})

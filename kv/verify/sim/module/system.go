@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,14 +57,24 @@ func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int,
 	defer s.mu.Unlock()
 	pid = firstPID + len(s.states)
 	s.states[pid] = localcluster.Running
-	id := n.ID
+	id, dir := n.ID, n.Dir
 	return pid, func() error {
-		order(protocol.Order{Op: protocol.Await, Machine: id})
+		appendToConsole(dir, order(protocol.Order{Op: protocol.Await, Machine: id}).Payload)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.states[pid] = localcluster.Dead
 		return errors.New("the simulated process has ended")
 	}, nil
+}
+
+// appendToConsole puts a process's last output where localcluster looks for the cause of its exit.
+func appendToConsole(dir string, output []byte) {
+	console, err := os.OpenFile(filepath.Join(dir, "console.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return // the node was wiped
+	}
+	defer console.Close()
+	_, _ = console.Write(output) // simulated disks have room
 }
 
 func (s *simulatedSystem) State(n *localcluster.Node) localcluster.State {

@@ -83,7 +83,7 @@ const (
 	IgnoreSync Op = "ignore-sync" // from now on fsync does nothing for files whose path contains Path
 	Inspect    Op = "inspect"     // returns whether a process runs, and the last Count bytes of the log named Path
 	Ask        Op = "ask"         // sends Payload as a Request, and returns the Reply
-	Await      Op = "await"       // returns when the process has ended
+	Await      Op = "await"       // returns when the process has ended, with its standard error
 	Mount      Op = "mount"       // makes the machine's DataDir appear at Path on the disk of the Driver
 	Impair     Op = "impair"      // the Links, by Hold or Delay, until Repair
 	Repair     Op = "repair"      // ends the impairment with this ID
