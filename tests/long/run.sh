@@ -1,8 +1,8 @@
 #!/bin/sh
 # Runs the tests and prints the events of `go test -json`: run.sh short|long GO [FLAG...].
 #
-# The short run has the tests without a build tag. The long run has all tests. Processor time is its limit, and the race
-# detector multiplies that by five. So packages fall into three classes:
+# The short run has the tests without a build tag, in the packages chosen below. The long run has all tests. Processor time is
+# its limit, and the race detector multiplies that by five. So packages fall into three classes:
 #
 #   processes   tests/...: the nodes are other processes, which the detector cannot see
 #   concurrent  code that starts goroutines or imports sync: with the detector
@@ -15,6 +15,11 @@ shift 2
 flags=$*
 cd "$(dirname "$0")/../.."
 
+# The short run must end within four minutes on two cores, compilation included. Of tests/ it has only these packages,
+short_tests='./tests/moves ./tests/views ./tests/stored ./tests/manual ./tests/reference'
+# and it leaves out these, whose tests start processes or wait in real time.
+long_only='./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console ./kv/verify/livecheck ./kv/verify/loadgen'
+
 # Packages under tests/ that run concurrent code of kv/client in the test's own process.
 clients='./tests/locks ./tests/watches'
 # Packages that call race.FewerChecks, but whose tests all reach concurrent code.
@@ -24,7 +29,8 @@ indirect='./kv/replication/fsm/replay_test.go'
 # These take longest, so they start first.
 slowest='./tests/netns ./tests/simulator ./tests/backup ./tests/packages ./tests/page ./tests/clients ./tests/faults ./tests/recovery ./tests/groups
   ./tests/check ./tests/upgrade ./tests/moves ./tests/manual ./tests/program ./tests/limits ./tests/views ./tests/semantics
-  ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./tests/locks ./kv/admin/operate ./kv/replication/fsm ./kv/verify/loadgen'
+  ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./tests/locks ./kv/admin/operate ./kv/replication/fsm ./kv/verify/loadgen
+  ./kv/replication/raftlog ./kv/replication/group'
 
 goroutine='^[[:space:]]*go |\.Go\('
 lines() { printf '%s\n' "$@"; }
@@ -37,6 +43,9 @@ tags=
 [ "$length" = long ] && tags=-tags=long
 all=$($go list -e $tags -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $slowest ./...) || exit 1
 all=$(lines $all | sed 's|^raftkv|.|')
+if [ "$length" = short ]; then
+  all=$(lines $short_tests; lines $all | grep -v '^\./tests/' | except "$(lines $long_only)")
+fi
 processes=$(lines $all | grep '^\./tests/' | except "$(lines $clients)")
 fewer=$(files '*_test.go' '\brace\.FewerChecks\(m' | folders | except "$(lines $threaded)")
 synchronized=$(files '*.go' "$goroutine"'|AfterFunc\(|"sync(/atomic)?"' | folders)
@@ -64,7 +73,7 @@ race() { (export CGO_ENABLED=1 && run -race -p 2 "$@"); }
 # A package may run with and without the detector, but never twice at a time, because events name only the package.
 unit_tests() {
   if [ "$length" = short ]; then
-    run -p 3 $(lines $all | except "$(lines $processes)")
+    run -p 4 $(lines $all | except "$(lines $processes)")
     return
   fi
   failed=0
