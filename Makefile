@@ -13,7 +13,7 @@ help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 
 build: ## build the program into .build/
-	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies: up to three minutes on two cores.'
+	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies: about three minutes on two cores.'
 	@mkdir -p .build
 	$(GO) build -ldflags '$(LDFLAGS)' -o .build/ ./cmd/...
 
