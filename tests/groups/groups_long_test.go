@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -111,12 +110,4 @@ func TestEightGroupsOnFiveNodes(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// goRedis returns a client that asks who leads soon after a leader's death: by
-// itself it would believe for a minute what it knew.
-func goRedis(t *testing.T, c *cluster.Cluster) *redis.ClusterClient {
-	rdb := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.RedisAddrs(), DialerRetries: 1, ClusterStateReloadInterval: 500 * time.Millisecond})
-	t.Cleanup(func() { rdb.Close() })
-	return rdb
 }

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"raftkv/kv"
 	"raftkv/shard"
@@ -97,4 +100,12 @@ func check(t *testing.T, c *cluster.Cluster, value string) {
 			t.Fatalf("%s is %q, want %q (%v)", key(i), reply.Str, value, err)
 		}
 	}
+}
+
+// goRedis returns a client that asks who leads soon after a leader's death: by
+// itself it would believe for a minute what it knew.
+func goRedis(t *testing.T, c *cluster.Cluster) *redis.ClusterClient {
+	rdb := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.RedisAddrs(), DialerRetries: 1, ClusterStateReloadInterval: 500 * time.Millisecond})
+	t.Cleanup(func() { rdb.Close() })
+	return rdb
 }

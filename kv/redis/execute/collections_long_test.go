@@ -20,46 +20,69 @@ import (
 // ofCollections are the templates of commands on collections, by what they are mostly used on.
 var ofCollections = map[string][]string{
 	"hash": {
-		"HSET <key> <value> <value>", "HSET <key> <value> <value> <value> <value>", "HSET <key> <value>", "HMSET <key> <value> <value>", "HSETNX <key> <value> <value>",
-		"HGET <key> <value>", "HMGET <key> <value> <value>", "HDEL <key> <value> <value>", "HLEN <key>", "HSTRLEN <key> <value>", "HEXISTS <key> <value>",
-		"HGETALL <key>", "HKEYS <key>", "HVALS <key>", "HINCRBY <key> <value> <int>", "HINCRBYFLOAT <key> <value> <float>", "HSCAN <key> 0 COUNT 100", "HSCAN <key> 0 MATCH <glob> COUNT 100",
+		"HSET <key> <value> <value>", "HSET <key> <value> <value> <value> <value>", "HSET <key> <value>", "HMSET <key> <value> <value>",
+		"HSETNX <key> <value> <value>",
+		"HGET <key> <value>", "HMGET <key> <value> <value>", "HDEL <key> <value> <value>", "HLEN <key>", "HSTRLEN <key> <value>",
+		"HEXISTS <key> <value>",
+		"HGETALL <key>", "HKEYS <key>", "HVALS <key>", "HINCRBY <key> <value> <int>", "HINCRBYFLOAT <key> <value> <float>",
+		"HSCAN <key> 0 COUNT 100", "HSCAN <key> 0 MATCH <glob> COUNT 100",
 		"HRANDFIELD <key> 100", "HRANDFIELD <key> 100 WITHVALUES", "HRANDFIELD <key> 0",
 	},
 	"list": {
-		"LPUSH <key> <value>", "RPUSH <key> <value> <value> <value>", "LPUSHX <key> <value>", "RPUSHX <key> <value>", "LPOP <key>", "RPOP <key>", "LPOP <key> <count>", "RPOP <key> <count>",
-		"LLEN <key>", "LINDEX <key> <index>", "LSET <key> <index> <value>", "LRANGE <key> <index> <index>", "LTRIM <key> <index> <index>", "LREM <key> <index> <value>",
+		"LPUSH <key> <value>", "RPUSH <key> <value> <value> <value>", "LPUSHX <key> <value>", "RPUSHX <key> <value>", "LPOP <key>",
+		"RPOP <key>", "LPOP <key> <count>", "RPOP <key> <count>",
+		"LLEN <key>", "LINDEX <key> <index>", "LSET <key> <index> <value>", "LRANGE <key> <index> <index>", "LTRIM <key> <index> <index>",
+		"LREM <key> <index> <value>",
 		"LINSERT <key> <side> <value> <value>", "LPOS <key> <value>", "LPOS <key> <value> <lposopt>", "LPOS <key> <value> <lposopt> <lposopt>",
 		"RPOPLPUSH <key> <key>", "LMOVE <key> <key> <end> <end>", "LMPOP <keys> <end>", "LMPOP <keys> <end> COUNT <count>",
 	},
 	"set": {
-		"SADD <key> <value>", "SADD <key> <value> <value> <value>", "SREM <key> <value> <value>", "SCARD <key>", "SISMEMBER <key> <value>", "SMISMEMBER <key> <value> <value>", "SMEMBERS <key>",
-		"SMOVE <key> <key> <value>", "SINTER <key> <key>", "SUNION <key> <key> <key>", "SDIFF <key> <key>", "SINTERSTORE <key> <key> <key>", "SUNIONSTORE <key> <key> <key>", "SDIFFSTORE <key> <key> <key>",
-		"SINTERCARD <keys>", "SINTERCARD <keys> LIMIT <count>", "SSCAN <key> 0 COUNT 100", "SPOP <key> 100", "SRANDMEMBER <key> 100", "SPOP <key> 0",
+		"SADD <key> <value>", "SADD <key> <value> <value> <value>", "SREM <key> <value> <value>", "SCARD <key>", "SISMEMBER <key> <value>",
+		"SMISMEMBER <key> <value> <value>", "SMEMBERS <key>",
+		"SMOVE <key> <key> <value>", "SINTER <key> <key>", "SUNION <key> <key> <key>", "SDIFF <key> <key>",
+		"SINTERSTORE <key> <key> <key>", "SUNIONSTORE <key> <key> <key>", "SDIFFSTORE <key> <key> <key>",
+		"SINTERCARD <keys>", "SINTERCARD <keys> LIMIT <count>", "SSCAN <key> 0 COUNT 100", "SPOP <key> 100", "SRANDMEMBER <key> 100",
+		"SPOP <key> 0",
 	},
 	"zset": {
-		"ZADD <key> <score> <value>", "ZADD <key> <score> <value> <score> <value>", "ZADD <key> <zaddopt> <score> <value>", "ZADD <key> <zaddopt> <zaddopt> <score> <value> <score> <value>",
-		"ZINCRBY <key> <score> <value>", "ZSCORE <key> <value>", "ZMSCORE <key> <value> <value>", "ZCARD <key>", "ZREM <key> <value> <value>", "ZRANK <key> <value>", "ZREVRANK <key> <value>",
-		"ZRANGE <key> <index> <index>", "ZRANGE <key> <index> <index> WITHSCORES", "ZRANGE <key> <index> <index> REV", "ZREVRANGE <key> <index> <index> WITHSCORES",
-		"ZRANGEBYSCORE <key> <bound> <bound>", "ZRANGEBYSCORE <key> <bound> <bound> WITHSCORES LIMIT <index> <index>", "ZREVRANGEBYSCORE <key> <bound> <bound> LIMIT <index> <index>",
-		"ZRANGE <key> <bound> <bound> BYSCORE", "ZRANGE <key> <bound> <bound> BYSCORE REV LIMIT <index> <index> WITHSCORES", "ZRANGE <key> <index> <index> LIMIT 0 1",
-		"ZCOUNT <key> <bound> <bound>", "ZREMRANGEBYSCORE <key> <bound> <bound>", "ZREMRANGEBYRANK <key> <index> <index>", "ZPOPMIN <key>", "ZPOPMAX <key>", "ZPOPMIN <key> <count>", "ZPOPMAX <key> <count>",
-		"ZMPOP <keys> <minmax>", "ZMPOP <keys> <minmax> COUNT <count>", "ZRANGESTORE <key> <key> <index> <index>", "ZRANGESTORE <key> <key> <bound> <bound> BYSCORE",
-		"ZUNION <keys>", "ZUNION <keys> WITHSCORES", "ZINTER <keys> WITHSCORES", "ZDIFF <keys> WITHSCORES", "ZUNIONSTORE <key> <keys>", "ZINTERSTORE <key> <keys> AGGREGATE <aggregate>", "ZDIFFSTORE <key> <keys>",
-		"ZUNION 2 <key> <key> WEIGHTS <score> <score> WITHSCORES", "ZINTERCARD <keys>", "ZINTERCARD <keys> LIMIT <count>", "ZSCAN <key> 0 COUNT 100", "ZRANDMEMBER <key> 100 WITHSCORES",
+		"ZADD <key> <score> <value>", "ZADD <key> <score> <value> <score> <value>", "ZADD <key> <zaddopt> <score> <value>",
+		"ZADD <key> <zaddopt> <zaddopt> <score> <value> <score> <value>",
+		"ZINCRBY <key> <score> <value>", "ZSCORE <key> <value>", "ZMSCORE <key> <value> <value>", "ZCARD <key>",
+		"ZREM <key> <value> <value>", "ZRANK <key> <value>", "ZREVRANK <key> <value>",
+		"ZRANGE <key> <index> <index>", "ZRANGE <key> <index> <index> WITHSCORES", "ZRANGE <key> <index> <index> REV",
+		"ZREVRANGE <key> <index> <index> WITHSCORES",
+		"ZRANGEBYSCORE <key> <bound> <bound>", "ZRANGEBYSCORE <key> <bound> <bound> WITHSCORES LIMIT <index> <index>",
+		"ZREVRANGEBYSCORE <key> <bound> <bound> LIMIT <index> <index>",
+		"ZRANGE <key> <bound> <bound> BYSCORE", "ZRANGE <key> <bound> <bound> BYSCORE REV LIMIT <index> <index> WITHSCORES",
+		"ZRANGE <key> <index> <index> LIMIT 0 1",
+		"ZCOUNT <key> <bound> <bound>", "ZREMRANGEBYSCORE <key> <bound> <bound>", "ZREMRANGEBYRANK <key> <index> <index>", "ZPOPMIN <key>",
+		"ZPOPMAX <key>", "ZPOPMIN <key> <count>", "ZPOPMAX <key> <count>",
+		"ZMPOP <keys> <minmax>", "ZMPOP <keys> <minmax> COUNT <count>", "ZRANGESTORE <key> <key> <index> <index>",
+		"ZRANGESTORE <key> <key> <bound> <bound> BYSCORE",
+		"ZUNION <keys>", "ZUNION <keys> WITHSCORES", "ZINTER <keys> WITHSCORES", "ZDIFF <keys> WITHSCORES", "ZUNIONSTORE <key> <keys>",
+		"ZINTERSTORE <key> <keys> AGGREGATE <aggregate>", "ZDIFFSTORE <key> <keys>",
+		"ZUNION 2 <key> <key> WEIGHTS <score> <score> WITHSCORES", "ZINTERCARD <keys>", "ZINTERCARD <keys> LIMIT <count>",
+		"ZSCAN <key> 0 COUNT 100", "ZRANDMEMBER <key> 100 WITHSCORES",
 	},
 	"any": {
-		"TYPE <key>", "DEL <key>", "EXISTS <key>", "RENAME <key> <key>", "COPY <key> <key> REPLACE", "EXPIRE <key> 100000", "PERSIST <key>", "TTL <key>", "SET <key> <value>", "GET <key>", "APPEND <key> <value>",
-		"MGET <key> <key>", "SCAN 0 COUNT 100 TYPE <type>", "SET <key> <value> GET", "GETSET <key> <value>", "INCRBY <key> <int>", "SORT <key> ALPHA", "SORT <key> ALPHA DESC LIMIT <index> <index>", "SORT <key>", "SORT <key> ALPHA STORE <key>",
+		"TYPE <key>", "DEL <key>", "EXISTS <key>", "RENAME <key> <key>", "COPY <key> <key> REPLACE", "EXPIRE <key> 100000",
+		"PERSIST <key>", "TTL <key>", "SET <key> <value>", "GET <key>", "APPEND <key> <value>",
+		"MGET <key> <key>", "SCAN 0 COUNT 100 TYPE <type>", "SET <key> <value> GET", "GETSET <key> <value>", "INCRBY <key> <int>",
+		"SORT <key> ALPHA", "SORT <key> ALPHA DESC LIMIT <index> <index>", "SORT <key>", "SORT <key> ALPHA STORE <key>",
 		"STRLEN <key>", "SETRANGE <key> <offset> <value>", "GETDEL <key>", "GETEX <key> PERSIST", "BITCOUNT <key>",
 	},
 }
 
 func init() {
 	for word, of := range map[string][]string{
-		"keys": {"1 {t}a", "2 {t}a {t}b", "3 {t}a {t}b {t}c", "0 {t}a", "x {t}a", "9 {t}a"}, "count": {"0", "1", "2", "100", "-1", "x"}, "end": {"LEFT", "RIGHT", "left", "BAD"}, "side": {"BEFORE", "AFTER", "BAD"},
-		"lposopt": {"RANK 1", "RANK 2", "RANK -1", "RANK 0", "COUNT 0", "COUNT 2", "COUNT -1", "MAXLEN 2", "MAXLEN 0", "BAD 1", "RANK"}, "glob": {"*", "1*", "[a-h]*"},
-		"score": {"0", "1", "2", "-1", "1.5", "-2.25", "3e4", "inf", "-inf", "+inf", "nan", "x"}, "bound": {"0", "1", "(1", "2", "-inf", "+inf", "(inf", "(-1", "1.5", "x", "(3", "100"},
-		"zaddopt": {"NX", "XX", "GT", "LT", "CH", "INCR", "nx", "ch"}, "minmax": {"MIN", "MAX", "BAD"}, "aggregate": {"SUM", "MIN", "MAX", "BAD"}, "type": {"string", "hash", "list", "set", "zset", "stream", "x"},
+		"keys": {"1 {t}a", "2 {t}a {t}b", "3 {t}a {t}b {t}c", "0 {t}a", "x {t}a", "9 {t}a"}, "count": {"0", "1", "2", "100", "-1", "x"},
+		"end": {"LEFT", "RIGHT", "left", "BAD"}, "side": {"BEFORE", "AFTER", "BAD"},
+		"lposopt": {"RANK 1", "RANK 2", "RANK -1", "RANK 0", "COUNT 0", "COUNT 2", "COUNT -1", "MAXLEN 2", "MAXLEN 0", "BAD 1", "RANK"},
+		"glob":    {"*", "1*", "[a-h]*"},
+		"score":   {"0", "1", "2", "-1", "1.5", "-2.25", "3e4", "inf", "-inf", "+inf", "nan", "x"},
+		"bound":   {"0", "1", "(1", "2", "-inf", "+inf", "(inf", "(-1", "1.5", "x", "(3", "100"},
+		"zaddopt": {"NX", "XX", "GT", "LT", "CH", "INCR", "nx", "ch"}, "minmax": {"MIN", "MAX", "BAD"},
+		"aggregate": {"SUM", "MIN", "MAX", "BAD"}, "type": {"string", "hash", "list", "set", "zset", "stream", "x"},
 	} {
 		choices[word] = of
 	}
@@ -67,7 +90,8 @@ func init() {
 
 // unordered are replies whose order is nobody's promise.
 func unordered(name string) bool {
-	return strings.Contains(" SMEMBERS SINTER SUNION SDIFF SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER SSCAN HSCAN ZSCAN HGETALL HKEYS HVALS SCAN SORT ", " "+name+" ")
+	const names = " SMEMBERS SINTER SUNION SDIFF SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER SSCAN HSCAN ZSCAN HGETALL HKEYS HVALS SCAN SORT "
+	return strings.Contains(names, " "+name+" ")
 }
 
 func TestRandomCollectionsLikeRedis(t *testing.T) {
@@ -107,7 +131,8 @@ func (p *pair) compareSorted(t rapid.TB, args [][]byte) {
 	}
 	reply := p.local.do(args...)
 	ours, theirs := resp.AppendReply(nil, &reply, p.version), p.redis.Do(args...)
-	theirs = bytes.ReplaceAll(bytes.ReplaceAll(theirs, []byte("$2\r\n-0\r\n"), []byte("$1\r\n0\r\n")), []byte(",-0\r\n"), []byte(",0\r\n")) // a score of -0 is 0 here
+	theirs = bytes.ReplaceAll(bytes.ReplaceAll(theirs, []byte("$2\r\n-0\r\n"), []byte("$1\r\n0\r\n")), []byte(",-0\r\n"),
+		[]byte(",0\r\n")) // a score of -0 is 0 here
 	if unordered(name) {
 		ours, theirs = flat(t, ours), flat(t, theirs)
 	}
@@ -119,7 +144,9 @@ func (p *pair) compareSorted(t rapid.TB, args [][]byte) {
 // compareContent compares what a key holds.
 func (p *pair) compareContent(t rapid.TB, key string) {
 	t.Helper()
-	how := map[string][]string{"hash": {"HGETALL", key}, "list": {"LRANGE", key, "0", "-1"}, "set": {"SMEMBERS", key}, "zset": {"ZRANGE", key, "0", "-1", "WITHSCORES"}, "stream": {"XRANGE", key, "-", "+"}, "string": {"GET", key}, "none": {"EXISTS", key}}
+	how := map[string][]string{"hash": {"HGETALL", key}, "list": {"LRANGE", key, "0", "-1"}, "set": {"SMEMBERS", key},
+		"zset": {"ZRANGE", key, "0", "-1", "WITHSCORES"}, "stream": {"XRANGE", key, "-", "+"}, "string": {"GET", key},
+		"none": {"EXISTS", key}}
 	var words [][]byte
 	for _, w := range how[string(p.local.doWords("TYPE", key).Str)] {
 		words = append(words, []byte(w))
@@ -140,16 +167,23 @@ func TestLargeCollectionsLikeRedis(t *testing.T) {
 		"z": func() []string { return []string{"ZADD", "z", n(), "m" + n(), n(), "m" + n(), "1.5", "m" + n()} },
 	}
 	use := map[string][]func() []string{
-		"h": {func() []string { return []string{"HGET", "h", n()} }, func() []string { return []string{"HDEL", "h", n(), n()} }, func() []string { return []string{"HLEN", "h"} }},
+		"h": {func() []string { return []string{"HGET", "h", n()} }, func() []string { return []string{"HDEL", "h", n(), n()} },
+			func() []string { return []string{"HLEN", "h"} }},
 		"l": {
-			func() []string { return []string{"LRANGE", "l", n(), n()} }, func() []string { return []string{"LINDEX", "l", "-" + n()} }, func() []string { return []string{"LSET", "l", n(), n()} },
-			func() []string { return []string{"LREM", "l", "-2", n()} }, func() []string { return []string{"LINSERT", "l", "AFTER", n(), n()} }, func() []string { return []string{"LPOP", "l", "3"} },
+			func() []string { return []string{"LRANGE", "l", n(), n()} }, func() []string { return []string{"LINDEX", "l", "-" + n()} },
+			func() []string { return []string{"LSET", "l", n(), n()} },
+			func() []string { return []string{"LREM", "l", "-2", n()} },
+			func() []string { return []string{"LINSERT", "l", "AFTER", n(), n()} }, func() []string { return []string{"LPOP", "l", "3"} },
 			func() []string { return []string{"LPOS", "l", n(), "RANK", "-1"} }, func() []string { return []string{"RPOPLPUSH", "l", "l"} },
 		},
-		"s": {func() []string { return []string{"SISMEMBER", "s", n()} }, func() []string { return []string{"SREM", "s", n(), n()} }, func() []string { return []string{"SCARD", "s"} }},
+		"s": {func() []string { return []string{"SISMEMBER", "s", n()} }, func() []string { return []string{"SREM", "s", n(), n()} },
+			func() []string { return []string{"SCARD", "s"} }},
 		"z": {
-			func() []string { return []string{"ZRANK", "z", "m" + n()} }, func() []string { return []string{"ZRANGE", "z", n(), n(), "WITHSCORES"} }, func() []string { return []string{"ZSCORE", "z", "m" + n()} },
-			func() []string { return []string{"ZRANGEBYSCORE", "z", "(" + n(), n(), "LIMIT", "3", "20"} }, func() []string { return []string{"ZREM", "z", "m" + n()} }, func() []string { return []string{"ZCOUNT", "z", n(), "inf"} },
+			func() []string { return []string{"ZRANK", "z", "m" + n()} },
+			func() []string { return []string{"ZRANGE", "z", n(), n(), "WITHSCORES"} },
+			func() []string { return []string{"ZSCORE", "z", "m" + n()} },
+			func() []string { return []string{"ZRANGEBYSCORE", "z", "(" + n(), n(), "LIMIT", "3", "20"} },
+			func() []string { return []string{"ZREM", "z", "m" + n()} }, func() []string { return []string{"ZCOUNT", "z", n(), "inf"} },
 			func() []string { return []string{"ZPOPMIN", "z", "2"} }, func() []string { return []string{"ZREVRANGEBYSCORE", "z", n(), "(1"} },
 		},
 	}

@@ -18,30 +18,46 @@ import (
 
 // ofStreams are the templates of commands on streams. Those that make something are there several times.
 var ofStreams = []string{
-	"XADD <skey> <newid> f <value>", "XADD <skey> <newid> f <value>", "XADD <skey> 5-* f <value> g <value>", "XADD <skey> 5-* f 1", "XADD <skey> 5-* f 1", "XADD <skey> <trim> <newid> f 1",
-	"XADD <skey> NOMKSTREAM <newid> f <value>", "XADD <skey> <newid> f 1 g", "XADD <skey> <trim> <trim> 9-* f 1", "XTRIM <skey> <trim>", "XDEL <skey> <id> <id>", "XLEN <skey>",
-	"XRANGE <skey> <edge> <edge>", "XRANGE <skey> - + COUNT <count>", "XREVRANGE <skey> <edge> <edge> COUNT <count>", "XREVRANGE <skey> + - BAD", "XSETID <skey> <highid>", "XSETID <skey> <highid> <setid>",
+	"XADD <skey> <newid> f <value>", "XADD <skey> <newid> f <value>", "XADD <skey> 5-* f <value> g <value>", "XADD <skey> 5-* f 1",
+	"XADD <skey> 5-* f 1", "XADD <skey> <trim> <newid> f 1",
+	"XADD <skey> NOMKSTREAM <newid> f <value>", "XADD <skey> <newid> f 1 g", "XADD <skey> <trim> <trim> 9-* f 1", "XTRIM <skey> <trim>",
+	"XDEL <skey> <id> <id>", "XLEN <skey>",
+	"XRANGE <skey> <edge> <edge>", "XRANGE <skey> - + COUNT <count>", "XREVRANGE <skey> <edge> <edge> COUNT <count>",
+	"XREVRANGE <skey> + - BAD", "XSETID <skey> <highid>", "XSETID <skey> <highid> <setid>",
 	"XREAD STREAMS <skey> <from>", "XREAD COUNT <count> STREAMS {t}a {t}b <from> <from>", "XREAD <readopt> STREAMS <skey> 0",
-	"XGROUP CREATE <skey> <group> <from> MKSTREAM", "XGROUP CREATE <skey> <group> 0 MKSTREAM", "XGROUP CREATE <skey> <group> 0 <groupopt>", "XGROUP SETID <skey> <group> <from>", "XGROUP SETID <skey> <group> 0 <groupopt>",
+	"XGROUP CREATE <skey> <group> <from> MKSTREAM", "XGROUP CREATE <skey> <group> 0 MKSTREAM",
+	"XGROUP CREATE <skey> <group> 0 <groupopt>", "XGROUP SETID <skey> <group> <from>", "XGROUP SETID <skey> <group> 0 <groupopt>",
 	"XGROUP DESTROY <skey> <group>", "XGROUP DELCONSUMER <skey> <group> <consumer>", "XGROUP BAD <skey> <group>", "XGROUP DESTROY <skey>",
-	"XREADGROUP GROUP <group> <consumer> STREAMS <skey> >", "XREADGROUP GROUP <group> <consumer> COUNT <count> STREAMS <skey> >", "XREADGROUP GROUP <group> <consumer> COUNT 1 STREAMS {t}a {t}a > >",
-	"XREADGROUP GROUP <group> <consumer> <readopt> STREAMS <skey> <from>", "XREADGROUP GROUP <group> <consumer> COUNT 2 STREAMS {t}a {t}b 0 >", "XREADGROUP COUNT 1 COUNT 1 STREAMS <skey> >",
-	"XACK <skey> <group> <id> <id>", "XPENDING <skey> <group>", "XPENDING <skey> <group> <edge> <edge> <count>", "XPENDING <skey> <group> IDLE <idle> - + 10 <consumer>", "XPENDING <skey> <group> - +",
-	"XCLAIM <skey> <group> <consumer> <idle> <id> <id>", "XCLAIM <skey> <group> <consumer> <idle> 5-0 5-1 <claimopt> <claimopt>", "XAUTOCLAIM <skey> <group> <consumer> <idle> <edge>",
-	"XAUTOCLAIM <skey> <group> <consumer> 0 - COUNT <count> JUSTID", "XINFO STREAM <skey>", "XINFO STREAM <skey> FULL COUNT <count>", "XINFO STREAM <skey> BAD", "XINFO GROUPS <skey>", "XINFO CONSUMERS <skey> <group>",
+	"XREADGROUP GROUP <group> <consumer> STREAMS <skey> >", "XREADGROUP GROUP <group> <consumer> COUNT <count> STREAMS <skey> >",
+	"XREADGROUP GROUP <group> <consumer> COUNT 1 STREAMS {t}a {t}a > >",
+	"XREADGROUP GROUP <group> <consumer> <readopt> STREAMS <skey> <from>",
+	"XREADGROUP GROUP <group> <consumer> COUNT 2 STREAMS {t}a {t}b 0 >", "XREADGROUP COUNT 1 COUNT 1 STREAMS <skey> >",
+	"XACK <skey> <group> <id> <id>", "XPENDING <skey> <group>", "XPENDING <skey> <group> <edge> <edge> <count>",
+	"XPENDING <skey> <group> IDLE <idle> - + 10 <consumer>", "XPENDING <skey> <group> - +",
+	"XCLAIM <skey> <group> <consumer> <idle> <id> <id>", "XCLAIM <skey> <group> <consumer> <idle> 5-0 5-1 <claimopt> <claimopt>",
+	"XAUTOCLAIM <skey> <group> <consumer> <idle> <edge>",
+	"XAUTOCLAIM <skey> <group> <consumer> 0 - COUNT <count> JUSTID", "XINFO STREAM <skey>", "XINFO STREAM <skey> FULL COUNT <count>",
+	"XINFO STREAM <skey> BAD", "XINFO GROUPS <skey>", "XINFO CONSUMERS <skey> <group>",
 	"<other>",
 }
 
 func init() {
 	for word, of := range map[string][]string{
-		"skey": {"{t}a", "{t}a", "{t}a", "{t}b"}, "group": {"g", "g", "g", "h"}, "consumer": {"ann", "bob"}, "idle": {"0", "0", "-1", "5000000", "x"},
-		"newid": {"1", "1-1", "2-*", "0-*", "5-*", "6-7", "0", "-", "1-2-3", "1-2-*", "x", "7-18446744073709551615"}, "id": {"1", "1-1", "5", "5-1", "5-2", "5-3", "6-7", "+"},
-		"edge": {"-", "-", "+", "+", "5", "5-1", "(5-1", "(5", "(0-0", "(-", "(18446744073709551615-18446744073709551615", "x", "("}, "from": {"0", "0", "5", "5-1", "$", ">", "9", "-", "x"},
-		"trim":   {"MAXLEN 2", "MAXLEN = 3", "MAXLEN 0", "MAXLEN -1", "MAXLEN x", "MINID 5-1", "MINID = 2", "MINID x", "MAXLEN ~ 50", "MAXLEN ~ 0", "MAXLEN 1 LIMIT 1", "MAXLEN ~ 1 LIMIT -1", "LIMIT 1"},
-		"highid": {"9-9", "9-9", "x"}, "setid": {"ENTRIESADDED 70", "ENTRIESADDED 1", "ENTRIESADDED -1", "MAXDELETEDID 5-1", "MAXDELETEDID 99", "BAD"},
-		"readopt": {"NOACK", "COUNT 1", "COUNT x", "GROUP g ann", "BLOCK x", "BLOCK -1", "BAD"}, "groupopt": {"ENTRIESREAD 2", "ENTRIESREAD -1", "ENTRIESREAD -2", "ENTRIESREAD", "BAD"},
+		"skey": {"{t}a", "{t}a", "{t}a", "{t}b"}, "group": {"g", "g", "g", "h"}, "consumer": {"ann", "bob"},
+		"idle":  {"0", "0", "-1", "5000000", "x"},
+		"newid": {"1", "1-1", "2-*", "0-*", "5-*", "6-7", "0", "-", "1-2-3", "1-2-*", "x", "7-18446744073709551615"},
+		"id":    {"1", "1-1", "5", "5-1", "5-2", "5-3", "6-7", "+"},
+		"edge":  {"-", "-", "+", "+", "5", "5-1", "(5-1", "(5", "(0-0", "(-", "(18446744073709551615-18446744073709551615", "x", "("},
+		"from":  {"0", "0", "5", "5-1", "$", ">", "9", "-", "x"},
+		"trim": {"MAXLEN 2", "MAXLEN = 3", "MAXLEN 0", "MAXLEN -1", "MAXLEN x", "MINID 5-1", "MINID = 2", "MINID x", "MAXLEN ~ 50",
+			"MAXLEN ~ 0", "MAXLEN 1 LIMIT 1", "MAXLEN ~ 1 LIMIT -1", "LIMIT 1"},
+		"highid":   {"9-9", "9-9", "x"},
+		"setid":    {"ENTRIESADDED 70", "ENTRIESADDED 1", "ENTRIESADDED -1", "MAXDELETEDID 5-1", "MAXDELETEDID 99", "BAD"},
+		"readopt":  {"NOACK", "COUNT 1", "COUNT x", "GROUP g ann", "BLOCK x", "BLOCK -1", "BAD"},
+		"groupopt": {"ENTRIESREAD 2", "ENTRIESREAD -1", "ENTRIESREAD -2", "ENTRIESREAD", "BAD"},
 		"claimopt": {"FORCE", "FORCE", "JUSTID", "IDLE 9000000", "IDLE x", "TIME 1", "RETRYCOUNT 7", "LASTID 5-2", "LASTID x", "BAD"},
-		"other":    {"TYPE {t}a", "DEL {t}b", "SET {t}b 1", "COPY {t}a {t}b REPLACE", "RENAME {t}a {t}b", "GET {t}a", "LPUSH {t}b 1", "SORT {t}a", "SCAN 0 TYPE stream MATCH *a"},
+		"other": {"TYPE {t}a", "DEL {t}b", "SET {t}b 1", "COPY {t}a {t}b REPLACE", "RENAME {t}a {t}b", "GET {t}a", "LPUSH {t}b 1",
+			"SORT {t}a", "SCAN 0 TYPE stream MATCH *a"},
 	} {
 		choices[word] = of
 	}
@@ -75,7 +91,8 @@ func TestRandomStreamsLikeRedis(t *testing.T) {
 		rapid.Check(t, func(rt *rapid.T) {
 			p.flush()
 			if rapid.Bool().Draw(rt, "in use") {
-				for _, line := range []string{"XGROUP CREATE {t}a g 0 MKSTREAM", "XADD {t}a 5-0 f 1", "XADD {t}a 5-1 f 1", "XADD {t}a 5-2 f 1", "XREADGROUP GROUP g ann COUNT 2 STREAMS {t}a >"} {
+				for _, line := range []string{"XGROUP CREATE {t}a g 0 MKSTREAM", "XADD {t}a 5-0 f 1", "XADD {t}a 5-1 f 1", "XADD {t}a 5-2 f 1",
+					"XREADGROUP GROUP g ann COUNT 2 STREAMS {t}a >"} {
 					p.compareLine(rt, "%s", line)
 				}
 			}

@@ -124,7 +124,8 @@ func timeless(name string, r kv.Reply) kv.Reply {
 			text = e.String()
 		}
 		switch {
-		case slices.Contains([]string{"radix-tree-keys", "radix-tree-nodes", "idle", "inactive", "seen-time", "active-time", "entries-read", "lag"}, string(e.Str)),
+		case slices.Contains([]string{"radix-tree-keys", "radix-tree-nodes", "idle", "inactive", "seen-time", "active-time",
+			"entries-read", "lag"}, string(e.Str)),
 			string(e.Str) == "consumers" && r.Elems[i+1].Kind == kv.Int:
 			i++
 		case !strings.Contains(text, `"lag"`) && (strings.Contains(text, `"pending" 0`) || strings.Contains(text, `"pel-count" 0`)):
