@@ -51,6 +51,22 @@ func TestScenariosRepeatExactly(t *testing.T) {
 	}
 }
 
+// Without a supervisor n2 would stay down. The file lacks the line "schedule", like those of earlier releases.
+func TestSavedScheduleTakesConditions(t *testing.T) {
+	modulePath(t)
+	file := scenarioFile(t, `seed 1
+workload counter --clients 1 --think 100ms
+after 1.2s: torn-write n2 for 5s seed 1
+after 100ms: pause n3 for 500ms seed 2
+wait until role(n3) == paused within 1s
+wait until role(n2) == down within 4s
+wait until role(n2) != down within 2s
+sleep 1s`)
+	if r := runScenarios(t, "--sim", file)[0]; r.Verdict != history.Correct || len(r.Faults) != 2 {
+		t.Errorf("%s\n%s", r.Summary(), r.Explanation())
+	}
+}
+
 // A scenario that proves nothing must not pass.
 func TestScenariosThatFail(t *testing.T) {
 	modulePath(t)

@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard"
 )
 
@@ -37,14 +38,19 @@ type Cluster interface {
 	Forget(node string) error
 }
 
-// Sequencer is a Cluster that can run trial.Sequences.
-type Sequencer interface {
-	// Sequence returns when its faults are undone, and describes them. slot is that of keys in use.
-	Sequence(ctx context.Context, name string, length time.Duration, seed uint64, slot uint16) (story string, err error)
+// Simulator is a Cluster that can inject faults below the network, among them trial.Sequences.
+type Simulator interface {
+	// Inject returns when the fault is undone, and describes it. slot returns the slot of keys in use, by any number.
+	Inject(ctx context.Context, f trial.Fault, slot func(choice int) uint16) (story string, err error)
+	// Paused reports whether such a fault pauses a node.
+	Paused(node string) bool
 }
 
 // Node is a member of a Cluster, with its addresses.
-type Node struct{ ID, Redis, Standalone, HTTP string }
+type Node struct {
+	ID, Redis, Standalone, HTTP string
+	Transient                   bool // a sequence has added it, and may be removing it
+}
 
 // LogTail is how many bytes Cluster.Log returns at most.
 const LogTail = 1 << 20
@@ -65,6 +71,11 @@ func nodeIDs(nodes []Node) (ids []string) {
 		ids = append(ids, n.ID)
 	}
 	return ids
+}
+
+// members lists the nodes that must serve and agree in the end.
+func (r *Runner) members() []Node {
+	return slices.DeleteFunc(r.cluster.Nodes(), func(n Node) bool { return n.Transient })
 }
 
 // awake lists the nodes that run and are not paused.

@@ -116,9 +116,16 @@ type background struct {
 	inner action
 }
 
+func newBackground(delay time.Duration, inner action) *background {
+	if f, ok := inner.(*fault); ok {
+		f.scheduled = f.timed && f.seeded
+	}
+	return &background{delay: delay, inner: inner}
+}
+
 func (p *parser) parseMeanwhile(args []word) (action, error) {
 	inner, err := p.parse(args)
-	return &background{inner: inner}, err
+	return newBackground(0, inner), err
 }
 
 func (p *parser) parseAfter(args []word) (action, error) {
@@ -128,7 +135,7 @@ func (p *parser) parseAfter(args []word) (action, error) {
 	}
 	delay, errDelay := parseDuration(head[0].text)
 	inner, err := p.parse(rest)
-	return &background{delay: delay, inner: inner}, errors.Join(errDelay, err)
+	return newBackground(delay, inner), errors.Join(errDelay, err)
 }
 
 func (p *parser) parseWhen(args []word) (action, error) {
@@ -147,7 +154,7 @@ func (p *parser) parseWhen(args []word) (action, error) {
 // scheduled returns the fault of "after TIME: FAULT for TIME seed N", or nil. That is an item of a random schedule. It may
 // find its node dead or the run over, which is no failure.
 func (b *background) scheduled() *fault {
-	if f, ok := b.inner.(*fault); ok && b.when == nil && f.timed && f.seeded {
+	if f, ok := b.inner.(*fault); ok && f.scheduled {
 		return f
 	}
 	return nil

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type fault struct {
 	length        time.Duration
 	seed          uint64
 	timed, seeded bool
+	scheduled     bool // see background.scheduled
 }
 
 // cutOptions takes "for TIME" and "seed N" off the end of a statement, in either order.
@@ -111,7 +113,14 @@ func (f *fault) run(ctx context.Context, e *env) (outcome string, err error) {
 		seed = e.chance.Uint64N(1_000_000) + 1
 		e.mu.Unlock()
 	}
-	defer func() { e.faults.count(err) }()
+	defer func() {
+		if ctx.Err() == nil { // the end of the run may interrupt a scheduled fault
+			e.faults.count(err)
+		}
+	}()
+	if simulator, ok := e.cluster.(Simulator); ok && f.belongsToSimulator(e.scenario) {
+		return f.simulate(ctx, e, simulator, seed)
+	}
 	if f.sequence != "" {
 		return f.runSequence(ctx, e, seed)
 	}
@@ -139,15 +148,22 @@ func (f *fault) run(ctx context.Context, e *env) (outcome string, err error) {
 	return strings.Join(lines, " + "), err
 }
 
-// resolve evaluates the lines. LEADER is the leader of keys in use.
-func (f *fault) resolve(ctx context.Context, e *env, seed uint64) ([]faultinject.Fault, error) {
-	var lines []string
+func (f *fault) evaluate(ctx context.Context, e *env) (lines []string, err error) {
 	for _, values := range f.lines {
 		words, err := e.evaluate(ctx, values...)
 		if err != nil {
 			return nil, err
 		}
 		lines = append(lines, faultLine(words))
+	}
+	return lines, nil
+}
+
+// resolve evaluates the lines. LEADER is the leader of keys in use.
+func (f *fault) resolve(ctx context.Context, e *env, seed uint64) ([]faultinject.Fault, error) {
+	lines, err := f.evaluate(ctx, e)
+	if err != nil {
+		return nil, err
 	}
 	leader, choice := "", int(seed%(1<<20))
 	if all := strings.Join(lines, " "); strings.Contains(all, "LEADER") || strings.Contains(all, "NODE") || strings.Contains(all, "OTHERS") {
@@ -167,19 +183,36 @@ func (f *fault) resolve(ctx context.Context, e *env, seed uint64) ([]faultinject
 	return faults, nil
 }
 
-func (f *fault) runSequence(ctx context.Context, e *env, seed uint64) (story string, err error) {
-	choice := int(seed % (1 << 20))
-	a := &activeFault{line: "sequence " + f.sequence, began: e.now()}
-	if simulated, ok := e.cluster.(Sequencer); f.sequence == moveSlot {
-		story, err = e.breaker().Move(ctx, e.slotInUse(choice), choice)
-	} else if ok {
-		story, err = simulated.Sequence(ctx, f.sequence, f.length, seed, e.slotInUse(choice))
-	} else {
-		err = mistake{errors.New("this sequence needs the simulator")}
+// belongsToSimulator reports whether a Simulator injects the fault itself. It knows no restart.
+func (f *fault) belongsToSimulator(s *Scenario) bool {
+	restarts := slices.ContainsFunc(f.lines, func(line []value) bool { return line[0].word.text == string(faultinject.Restart) })
+	return s.Schedule && f.scheduled && !restarts || f.sequence != "" && f.sequence != moveSlot
+}
+
+// simulate returns when the fault is undone.
+func (f *fault) simulate(ctx context.Context, e *env, simulator Simulator, seed uint64) (string, error) {
+	lines, err := f.evaluate(ctx, e)
+	if err != nil {
+		return "", err
 	}
+	a := &activeFault{began: e.now()}
+	story, err := simulator.Inject(ctx, trial.Fault{For: f.length, Lines: lines, Sequence: f.sequence, Seed: seed}, e.slotInUse)
+	if a.line = cmp.Or(story, "(nothing: the cluster was not in the state for "+f.sequence+")"); err != nil {
+		a.line, a.failure = f.sequence+strings.Join(lines, " + "), err.Error()
+	}
+	e.faults.addEnded(a, e.now())
+	return story, err
+}
+
+// runSequence runs the one sequence that needs no simulator.
+func (f *fault) runSequence(ctx context.Context, e *env, seed uint64) (string, error) {
+	if f.sequence != moveSlot {
+		return "", mistake{errors.New("this sequence needs the simulator")}
+	}
+	choice, began := int(seed%(1<<20)), e.now()
+	story, err := e.breaker().Move(ctx, e.slotInUse(choice), choice)
 	if err == nil {
-		a.line += ": " + story
-		e.faults.addEnded(a, e.now())
+		e.faults.addEnded(&activeFault{line: "sequence " + f.sequence + ": " + story, began: began}, e.now())
 	}
 	return story, err
 }
@@ -270,9 +303,12 @@ func (r *Runner) healAll(ctx context.Context) error {
 	if _, _, err := r.faults.end(r.cluster, r.now(), func(*activeFault) bool { return true }); err != nil {
 		return err
 	}
-	healed := false
-	return r.await(ctx, r.opts.Timeout, "all nodes serve again", func() error {
-		nodes := r.cluster.Nodes()
+	healed, limit := false, r.opts.Timeout
+	if r.scenario.Schedule { // overlapping faults leave more to repair
+		limit = max(limit, time.Minute)
+	}
+	return r.await(ctx, limit, "all nodes serve again", func() error {
+		nodes := r.members()
 		// A fault of the disk may end a process a moment after it was healed.
 		if _, err := r.faults.revive(r.cluster, nodeIDs(nodes)); err != nil {
 			return err

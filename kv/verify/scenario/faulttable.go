@@ -17,6 +17,7 @@ type activeFault struct {
 	kind         faultinject.Kind
 	nodes        []string // whose processes it may stop
 	began, ended time.Duration
+	failure      string // why it did not happen
 }
 
 func (a *activeFault) ofProcess() bool { return (&faultinject.Fault{Kind: a.kind}).OfProcess() }
@@ -66,6 +67,9 @@ func (t *faultTable) anyPaused() bool {
 }
 
 func (r *Runner) paused(node string) (paused bool) {
+	if simulator, ok := r.cluster.(Simulator); ok && simulator.Paused(node) {
+		return true
+	}
 	r.faults.locked(func() { paused = r.faults.stops(node, true) })
 	return paused
 }
@@ -158,7 +162,7 @@ func (t *faultTable) injected(now time.Duration) []check.Injected {
 	slices.SortStableFunc(all, func(a, b *activeFault) int { return int(a.began - b.began) })
 	for i, a := range all {
 		if i == 0 || a.line != all[i-1].line || a.began != all[i-1].began {
-			list = append(list, check.Injected{Fault: a.line, At: seconds(a.began), For: seconds(a.ended - a.began)})
+			list = append(list, check.Injected{Fault: a.line, At: seconds(a.began), For: seconds(a.ended - a.began), Error: a.failure})
 		}
 	}
 	return list

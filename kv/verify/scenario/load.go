@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -57,6 +58,7 @@ func (p *parser) parseWorkload(args []word) (action, error) {
 }
 
 type runningWorkload struct {
+	names  []check.Workload
 	began  time.Duration
 	slot   func(choice int) uint16
 	stop   context.CancelFunc
@@ -66,7 +68,7 @@ type runningWorkload struct {
 }
 
 func (r *Runner) httpAddrs() (addrs []string) {
-	for _, n := range r.cluster.Nodes() {
+	for _, n := range r.members() {
 		addrs = append(addrs, n.HTTP)
 	}
 	return addrs
@@ -77,7 +79,7 @@ func (r *Runner) breaker() *check.Breaker {
 }
 
 func (w *workload) run(ctx context.Context, e *env) (string, error) {
-	running, begun := &runningWorkload{done: make(chan struct{})}, make(chan struct{})
+	running, begun := &runningWorkload{names: w.names, done: make(chan struct{})}, make(chan struct{})
 	config := check.Config{
 		HTTP: e.httpAddrs(), Members: e.httpAddrs, Web: e.opts.Web, Breaker: e.breaker(), Out: filepath.Join(e.opts.Dir, "workload"),
 		For: 1000 * time.Hour, Within: max(e.opts.Timeout, time.Minute), Seed: e.scenario.Seed, Hurry: ctx.Done(), SkipSearch: true,
@@ -88,7 +90,7 @@ func (w *workload) run(ctx context.Context, e *env) (string, error) {
 			return nil
 		},
 	}
-	for _, n := range e.cluster.Nodes() {
+	for _, n := range e.members() {
 		config.Redis = append(config.Redis, n.Redis)
 	}
 	ctx, running.stop = context.WithCancel(ctx)
@@ -128,16 +130,14 @@ func (r *Runner) endWorkload() {
 	}
 	w.stop()
 	<-w.done
-	ops, err := readHistory(w.report.History)
-	if err = errors.Join(w.err, err); err != nil {
-		record.Undecided = append(record.Undecided, "the workload: "+err.Error())
+	record.Workload = &WorkloadRecord{Names: w.names, History: w.report.History, Began: w.began}
+	err := w.err
+	if !r.opts.LeaveHistory {
+		text, errRead := os.ReadFile(w.report.History)
+		err = errors.Join(err, errRead, record.AddWorkload(text))
 	}
-	for _, op := range ops {
-		op.Call, op.At = op.Call+int64(w.began), op.At+int64(w.began)
-		if op.Return != history.Never {
-			op.Return += int64(w.began)
-		}
-		record.History = append(record.History, op)
+	if err != nil {
+		record.Undecided = append(record.Undecided, "the workload: "+err.Error())
 	}
 	record.Problems = append(record.Problems, w.report.Problems...)
 	if r.ctx.Err() != nil {
@@ -149,13 +149,18 @@ func (r *Runner) endWorkload() {
 	}
 }
 
-func readHistory(path string) ([]history.Operation, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+// AddWorkload adds the operations in the text of Workload.History to the history.
+func (r *Record) AddWorkload(text []byte) error {
+	ops, err := history.Read(bytes.NewReader(text))
+	began := int64(r.Workload.Began)
+	for _, op := range ops {
+		op.Call, op.At = op.Call+began, op.At+began
+		if op.Return != history.Never {
+			op.Return += began
+		}
+		r.History = append(r.History, op)
 	}
-	defer f.Close()
-	return history.Read(f)
+	return err
 }
 
 // Traffic comes in batches, which cost little in the simulator.

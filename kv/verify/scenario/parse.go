@@ -46,6 +46,8 @@ type Setup struct {
 	trial.Cluster
 	Seed   uint64 `json:"seed"`
 	Timing uint64 `json:"timing,omitempty"` // see trial.Trial
+	// Schedule is set by the line of that name: see schedule.go.
+	Schedule bool `json:"schedule,omitempty"`
 }
 
 // Statement is one line.
@@ -77,7 +79,7 @@ type parser struct {
 	expanded expansion
 	sampled  int // names of nodes that were made up
 
-	workload, flushes bool // were seen
+	workload, flushes, seeded bool // were seen
 }
 
 // Parse reads a scenario. Errors begin with its name and the line.
@@ -117,6 +119,7 @@ func Parse(name, text string) (*Scenario, error) {
 	if len(s.Statements) == 0 {
 		return nil, fmt.Errorf("%s: there is no statement to run; `raftkv run --print stale-leader` shows an example", name)
 	}
+	s.Schedule = s.Schedule || p.isOldSchedule()
 	return s, nil
 }
 
@@ -133,7 +136,9 @@ func (p *parser) parseLine(words []word, st Statement) (err error) {
 	if err := checkWords(words); err != nil {
 		return err
 	}
-	setup := map[string]func([]word) error{"cluster": p.parseCluster, "seed": p.parseSeeds, "fails": p.parseFails}[words[0].text]
+	setup := map[string]func([]word) error{
+		"cluster": p.parseCluster, "seed": p.parseSeeds, "fails": p.parseFails, "schedule": p.parseSchedule,
+	}[words[0].text]
 	if setup == nil || assigned(words) > 0 {
 		st.action, err = p.parse(words)
 		p.Statements = append(p.Statements, st)
@@ -175,6 +180,7 @@ func (p *parser) parseSeeds(words []word) (err error) {
 	if len(words) != 1 && (len(words) != 3 || !words[1].is("timing")) {
 		return errors.New("write: seed NUMBER [timing NUMBER]")
 	}
+	p.seeded = true
 	if p.Seed, err = parseSeed(words[0].text); err == nil && len(words) == 3 {
 		p.Timing, err = parseSeed(words[2].text)
 	}

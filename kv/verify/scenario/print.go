@@ -79,13 +79,13 @@ func (r *Result) Explanation() string {
 	for _, why := range r.Undecided {
 		line("undecided: %s", why)
 	}
-	if len(r.Steps) > 0 {
+	if len(r.Steps) > 0 && (!r.Schedule || r.Failure != nil) {
 		line("last statements:")
 		for _, e := range r.Steps[max(len(r.Steps)-steps, 0):] {
 			b.WriteString(e.String() + "\n")
 		}
 	}
-	if len(r.Steps) == 0 && len(r.Faults) > 0 { // a simulated schedule
+	if r.Schedule && len(r.Faults) > 0 {
 		line("faults:")
 		for _, f := range r.Faults {
 			if f.Error == "" {

@@ -52,7 +52,15 @@ type Failure struct {
 // Record is a run before its history is judged.
 type Record struct {
 	Result
-	History []history.Operation `json:"operation_list"`
+	History  []history.Operation `json:"operation_list"`
+	Workload *WorkloadRecord     `json:"workload,omitempty"`
+}
+
+// WorkloadRecord describes the workload of a run.
+type WorkloadRecord struct {
+	Names   []check.Workload
+	History string        // the file with its operations
+	Began   time.Duration // in the run
 }
 
 func newResult(s *Scenario) Result {
@@ -68,7 +76,11 @@ const searchTimeout = time.Minute
 // Judge checks the history, and returns the result with its verdict. It must run in real time: in the simulator nothing
 // could interrupt a long search.
 func (r *Record) Judge(ctx context.Context) *Result {
-	report := check.Rejudge(ctx, r.History, searchTimeout)
+	var workloads []check.Workload
+	if r.Workload != nil {
+		workloads = r.Workload.Names
+	}
+	report := check.Rejudge(ctx, r.History, searchTimeout, workloads...)
 	for _, p := range r.Problems {
 		if !slices.ContainsFunc(report.Problems, func(q check.Problem) bool { return p.Text == q.Text }) {
 			report.Problems = append(report.Problems, p)

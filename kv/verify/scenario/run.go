@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard"
@@ -27,6 +28,8 @@ type Options struct {
 	Timeout time.Duration
 	Web     nodeclient.Web
 	Dir     string // for the files of the workload
+	// LeaveHistory leaves the workload's operations in their file. The caller must pass it to Record.AddWorkload.
+	LeaveHistory bool
 	// OnEvent, if set, is called for each Event, by one goroutine at a time. It must not call the Runner.
 	OnEvent func(Event)
 }
@@ -51,6 +54,8 @@ type Runner struct {
 	timersCtx  context.Context // of timed faults and traffic, which end with the last statement
 	stopTimers context.CancelFunc
 	timers     sync.WaitGroup
+
+	stopSupervisor func() // nil: there is none
 
 	history   recorder
 	faults    faultTable
@@ -108,7 +113,9 @@ func Start(ctx context.Context, s *Scenario, c Cluster, opts Options) *Runner {
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	r.timersCtx, r.stopTimers = context.WithCancel(r.ctx)
 	r.main = r.newClient("")
-	if err := r.prepare(); err != nil {
+	if s.Schedule {
+		r.stopSupervisor = timing.Background(r.ctx, r.supervise)
+	} else if err := r.prepare(); err != nil {
 		(&env{Runner: r, statement: &Statement{Text: "the start"}}).fail(mistake{err})
 	}
 	r.began = time.Now()
@@ -116,7 +123,7 @@ func Start(ctx context.Context, s *Scenario, c Cluster, opts Options) *Runner {
 }
 
 // prepare waits until all replicas vote, because the first statement may kill a node. It stops the balancer, which would
-// move leaders between two statements. A random schedule keeps it.
+// move leaders between two statements.
 func (r *Runner) prepare() error {
 	err := r.await(r.ctx, max(r.opts.Timeout, time.Minute), "all replicas vote", func() error {
 		m, err := r.shardMap(r.ctx)
@@ -132,7 +139,7 @@ func (r *Runner) prepare() error {
 		}
 		return nil
 	})
-	if _, schedule := r.scenario.Trial(); err != nil || schedule {
+	if err != nil {
 		return err
 	}
 	return r.order(r.ctx, http.MethodPut, "/v1/balance", map[string]bool{"on": false}, nil)
@@ -220,12 +227,15 @@ func (r *Runner) Finish() *Record {
 	r.record.History, r.record.Unjudged = r.history.operations()
 	r.endWorkload()
 	r.failUnusedFault()
+	if r.stopSupervisor != nil {
+		r.stopSupervisor()
+	}
 	r.recordDeaths()
-	if r.record.Events == nil {
+	if r.record.Events == nil && !r.scenario.Schedule { // the end of a random run says nothing about its violations
 		r.record.Events = r.lastEvents()
 	}
 	r.record.Faults = r.faults.injected(r.now())
-	if r.faults.missed > 0 && len(r.record.Faults) == 0 {
+	if r.faults.missed > 0 && !slices.ContainsFunc(r.record.Faults, func(f check.Injected) bool { return f.Error == "" }) {
 		r.record.Undecided = append(r.record.Undecided, "no fault could be injected")
 	}
 	r.cancel(context.Canceled)

@@ -171,8 +171,28 @@ func TestTrialsSurviveTheirFiles(t *testing.T) {
 	for seed := range uint64(100) {
 		want := trial.Plan(seed, 30*time.Second, trial.Focus{})
 		want.Timing, want.Trace, want.Unsafe = seed%3, seed%2 == 0, trial.Bugs()[seed%uint64(len(trial.Bugs()))]
-		if got, ok := parse(t, FromTrial(want)).Trial(); !ok || !reflect.DeepEqual(got, want) {
+		s := parse(t, FromTrial(want))
+		if got, ok := s.Trial(); !ok || !s.Schedule || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%s\nis   %+v, %v\nwant %+v", FromTrial(want), got, ok, want)
+		}
+	}
+}
+
+func TestScheduleStaysOneWhenStatementsAreAdded(t *testing.T) {
+	const old = "cluster --nodes 3 --groups 1\nseed 7\nworkload counter --clients 3 --think 40ms\n" +
+		"after 1s: kill LEADER for 1s seed 4\nsleep 5s\n"
+	for text, want := range map[string]bool{
+		old:                             true,
+		old + "assert migrations == 0":  true,
+		old + "wait until GET x -> nil": true,
+		strings.Replace(old, "after", "assert term(n1) > 0\nafter", 1): true,
+		"schedule\n" + old + "SET x 1\nkill n1":                        true,
+		old + "kill n1":                                                false,
+		"workload counter\nsleep 1s\nassert leader == n1":              false,
+		"seed 1\nassert leader == n1":                                  false,
+	} {
+		if got := parse(t, text).Schedule; got != want {
+			t.Errorf("%v for\n%s", got, text)
 		}
 	}
 }
@@ -196,7 +216,7 @@ func TestShrinkKeepsWhatTheFailureNeeds(t *testing.T) {
 	}, func(s *Scenario, _ *Result) { smallest = s })
 	want := "workload counter --clients 2 --think 40ms\n" +
 		"after 2s: pause LEADER for 1s seed 2\nafter 4s: kill-all for 1s seed 4\nsleep 7s\n"
-	if !strings.HasSuffix(smallest.Text, "seed 1\n"+want) {
+	if !strings.HasSuffix(smallest.Text, "seed 1\nschedule\n"+want) {
 		t.Errorf("got\n%swant\n%s", smallest.Text, want)
 	}
 }

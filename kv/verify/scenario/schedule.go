@@ -1,24 +1,59 @@
 package scenario
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/trial"
 )
 
-// A schedule is a scenario of one form: a workload, faults at fixed times, and a sleep.
+// `raftkv check` and `raftkv sim` write their runs as scenarios, and `raftkv sim` executes each seed as one:
 //
+//	schedule
 //	workload counter,cas --clients 4 --think 80ms
 //	after 1.2s: kill LEADER for 800ms seed 17
 //	sleep 30s
 //
-// It says exactly what a trial.Trial says. The simulator runs it as that trial, so a seed of `raftkv sim` repeats from
-// its file byte for byte. On real processes it runs like any other scenario.
+// The line "schedule" selects the conditions of a random test, whatever statements follow:
+//
+//   - The balancer stays on, and the statements begin as soon as the nodes serve.
+//   - A supervisor starts nodes that have exited.
+//   - A Simulator injects the scheduled faults itself. They then begin at once even while nodes are paused, and their seed
+//     decides whether a killed node also loses power.
+
+func (p *parser) parseSchedule(words []word) error {
+	if p.Schedule = true; len(words) > 0 {
+		return errors.New("schedule stands alone on its line")
+	}
+	return nil
+}
+
+// isOldSchedule reports whether a file has the form of a schedule that was saved without that line. A saved one has a
+// seed, and a user may have added conditions to it.
+func (p *parser) isOldSchedule() bool {
+	s := *p.Scenario
+	if p.seeded {
+		s.Statements = slices.DeleteFunc(slices.Clone(s.Statements), func(st Statement) bool {
+			return strings.HasPrefix(st.code, "assert ") || strings.HasPrefix(st.code, "wait until ")
+		})
+	}
+	_, ok := s.Trial()
+	return ok
+}
+
+// supervise starts the nodes that have exited by themselves, as a service manager does, until ctx ends.
+func (r *Runner) supervise(ctx context.Context) {
+	for timing.Pause(ctx, time.Second); ctx.Err() == nil; timing.Pause(ctx, time.Second) {
+		_, _ = r.faults.revive(r.cluster, nodeIDs(r.cluster.Nodes())) // healAll reports a node that does not start
+	}
+}
 
 // ScheduleFile is the name under which `raftkv check` and `raftkv sim` write a schedule.
 const ScheduleFile = "schedule" + Extension
@@ -44,6 +79,9 @@ func header(lesson string, s Setup) string {
 	if text += fmt.Sprint("\nseed ", s.Seed); s.Timing != 0 {
 		text += fmt.Sprint(" timing ", s.Timing)
 	}
+	if s.Schedule {
+		text += "\nschedule"
+	}
 	return text + "\n"
 }
 
@@ -67,6 +105,7 @@ func (w *workload) String() string {
 
 func scheduleText(lesson string, s Setup, w *workload, faults []trial.Fault, length time.Duration) string {
 	var b strings.Builder
+	s.Schedule = true
 	fmt.Fprintln(&b, header(lesson, s)+w.String())
 	for _, f := range faults {
 		what := strings.Join(f.Lines, " + ")
@@ -79,7 +118,7 @@ func scheduleText(lesson string, s Setup, w *workload, faults []trial.Fault, len
 	return b.String()
 }
 
-// FromTrial returns the text of the schedule that Scenario.Trial turns into the same trial.
+// FromTrial returns the scenario of a trial.
 func FromTrial(t trial.Trial) string {
 	w := &workload{names: t.Workloads, clients: t.Clients, think: t.Think, inStep: t.InStep, keys: defaultKeys}
 	return scheduleText("A schedule of `raftkv sim`. With the same build, `raftkv run --sim` repeats it exactly.",
@@ -108,9 +147,12 @@ func FromCheck(cluster trial.Cluster, config check.Config, report *check.Report)
 		Setup{Cluster: cluster, Seed: report.Seed}, w, faults, length)
 }
 
-// Trial returns the trial that a schedule describes, and false for any other scenario.
+// Trial is the inverse of FromTrial. It returns false if a scenario has other statements.
 func (s *Scenario) Trial() (trial.Trial, bool) {
 	t, last := trial.Trial{Seed: s.Seed, Timing: s.Timing, Cluster: s.Cluster}, len(s.Statements)-1
+	if last < 0 {
+		return t, false
+	}
 	w, begins := s.Statements[0].action.(*workload)
 	length, ends := s.Statements[last].action.(sleep)
 	if !begins || !ends || w.keys != defaultKeys || w.migrations {

@@ -45,7 +45,7 @@ func checkWords(words []word) error {
 
 // statementNames lists the words with which a line that is no Redis command may begin.
 func statementNames() []string {
-	return slices.Concat(slices.Sorted(maps.Keys(keywords)), faultKinds(), []string{"at", "cluster", "seed", "fails"})
+	return slices.Concat(slices.Sorted(maps.Keys(keywords)), faultKinds(), []string{"at", "cluster", "seed", "fails", "schedule"})
 }
 
 // checkBeginning refuses the usual wrong beginnings of a statement that is neither an assignment, a keyword nor a fault.

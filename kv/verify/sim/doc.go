@@ -13,6 +13,6 @@
 //	browser   the program that runs host in the playground's worker
 //	pack      the compression of the module in the playground
 //
-// This package runs the module under wazero. Module.Run checks a cluster under faults, Module.Shrink reduces a failure,
-// and Module.RunScenario runs a scenario file. docs/internals/testing.md lists what is not simulated.
+// This package runs the module under wazero. Module.RunScenario runs a scenario, Module.Run that of a trial, and
+// Module.Shrink reduces a failure. docs/internals/testing.md lists what is not simulated.
 package sim

@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/sanitize"
+	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/recording"
@@ -40,7 +41,7 @@ func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	var found Result
+	var found []check.Problem
 	var scene summary.Scene
 	if newest == nil { // as with a mistake in its scenario, which says nothing about the cluster
 		return nil, fmt.Errorf("%s: %s", sanitize.Line(s.Name), sanitize.Line(cmp.Or(err, errNoScene).Error()))
@@ -49,18 +50,18 @@ func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun
 		err = json.Unmarshal(newest, &scene)
 	}
 	if err != nil {
-		found.problem(RunEnds, "%v", err)
+		found = append(found, problem(RunEnds, "%v", err))
 	}
-	found.judgeNodes(session.World)
+	found = append(found, judgeNodes(session.World)...)
 	if wrong := scene.Traffic.LastViolation; wrong != nil {
-		found.problem("test clients", "%s", wrong.Text)
+		found = append(found, problem("test clients", "%s", wrong.Text))
 	}
 	result := &scenario.Aborted(s).Result
 	result.Simulated, result.Hash, result.Took, result.Operations = true, session.History(), r.End.Seconds(), int(scene.Traffic.Answers)
 	if played := scene.Scenario; played != nil {
 		result.Operations = played.Operations
 		if played.Verdict == string(history.Violated) {
-			found.problem("scenario", "%s", played.Explanation)
+			found = append(found, problem("scenario", "%s", played.Explanation))
 		} else if played.Verdict != string(history.Correct) {
 			result.Undecided = append(result.Undecided, cmp.Or(played.Explanation, "the run ends before its scenario does"))
 		}
@@ -68,12 +69,12 @@ func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun
 	if r.Build == m.build && r.Seed == s.Recording.Seed && r.History != "" && r.History != result.Hash {
 		result.Undecided = append(result.Undecided, fmt.Sprint("the file was edited, or does not repeat: its history was ", r.History))
 	}
-	switch result.Problems, result.Verdict = append(result.Problems, found.Problems...), history.Correct; {
+	switch result.Problems, result.Verdict = append(result.Problems, found...), history.Correct; {
 	case len(result.Problems) > 0:
 		result.Verdict = history.Violated
 	case len(result.Undecided) > 0:
 		result.Verdict = history.Undecided
 	}
 	files := logs(session.World)
-	return &ScenarioRun{result, func(dir string) error { return saveFiles(dir, files) }}, nil
+	return &ScenarioRun{Result: result, Save: func(dir string) error { return saveFiles(dir, files) }}, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"raftkv/kv/admin/localcluster"
@@ -33,12 +31,8 @@ const (
 	RunEnds     = "run ends"     // the cluster starts, and the driver finishes
 )
 
-const (
-	// overtime is how much longer than the clients' work a run may take.
-	overtime = 10 * time.Minute
-	// searchTimeout bounds, in real time, the search for an order of the operations on one set of keys.
-	searchTimeout = time.Minute
-)
+// overtime is how much longer than the clients' work a run may take.
+const overtime = 10 * time.Minute
 
 // Result is the outcome of a trial.
 type Result struct {
@@ -52,49 +46,34 @@ type Result struct {
 	Undecided  []string         `json:"undecided,omitempty"`
 	Reached    map[string]int   `json:"reached"` // how often, by probe.State
 
-	files map[string][]byte // by relative path
+	run *ScenarioRun
 }
 
-// Run runs a trial and judges it. It fails only if ctx ends or the simulator itself cannot work.
+// Run runs the scenario of a trial. It fails only if ctx ends or the simulator itself cannot work.
 func (m *Module) Run(ctx context.Context, t trial.Trial) (*Result, error) {
 	if err := t.Check(); err != nil {
 		return nil, err
 	}
-	w := host.New(m, t.Seed^t.Timing<<40)
-	defer w.Close()
-	startDriver(w, trial.ModeCheck, t)
-	stop := sync.OnceFunc(func() { w.Do(protocol.Order{Op: protocol.Stop, Machine: trial.Driver}, func(protocol.Result) {}) })
-	finished := func() bool {
-		if w.Conflict() != "" { // the rest of the run would only show consequences
-			stop()
+	s, err := scenario.Parse(scenario.ScheduleFile, scenario.FromTrial(t))
+	if err != nil {
+		return nil, err
+	}
+	run, err := m.execute(ctx, s, scenario.DefaultTimeout, t.Length)
+	if err != nil {
+		return nil, err
+	}
+	// A trial has no statement that could be wrong, so only the cluster can make one fail.
+	if f := run.Failure; f != nil {
+		found := problem(RunEnds, "%s: %s", f.Text, f.Error)
+		if f.Error == "" {
+			found = problem(check.Serving, "expected %s, but got %s", f.Expected, f.Actual)
 		}
-		return !w.Running(trial.Driver)
+		run.Problems, run.Verdict = append(run.Problems, found), history.Violated
 	}
-	if err := runUntil(ctx, w, t.Length+overtime, finished); err != nil {
-		return nil, err
-	}
-	r := &Result{Trial: t, Virtual: w.Now().Round(time.Millisecond).Seconds(), Problems: []check.Problem{}, files: logs(w)}
-	for _, name := range []string{"history.jsonl", "report.json"} {
-		r.files[name] = w.ReadFile(trial.Driver, path.Join(trial.OutDir, name))
-	}
-	r.Hash, r.Reached = hashFiles(r.files), w.Reached()
-	r.judgeProcesses(w)
-	if err := r.judgeHistory(ctx); err != nil {
-		return nil, err
-	}
-	check.Attribute(r.Problems, r.Faults)
-	switch r.Verdict = history.Correct; {
-	case len(r.Problems) > 0:
-		r.Verdict = history.Violated
-	case len(r.Undecided) > 0:
-		r.Verdict = history.Undecided
-	}
-	return r, ctx.Err()
-}
-
-func startDriver(w *host.World, mode string, input any) {
-	encoded, _ := json.Marshal(input) // plain data always encodes
-	w.Do(protocol.Order{Op: protocol.Start, Machine: trial.Driver, Args: []string{mode, string(encoded)}}, func(protocol.Result) {})
+	return &Result{
+		Trial: t, Verdict: run.Verdict, Hash: run.Hash, Virtual: run.virtual.Round(time.Millisecond).Seconds(), Operations: run.answered,
+		Faults: run.Faults, Problems: run.Problems, Undecided: run.Undecided, Reached: run.reached, run: run,
+	}, nil
 }
 
 // runUntil runs the world until done or the deadline. Its pauses, in which it looks at ctx, do not affect the run.
@@ -130,8 +109,8 @@ func hashFiles(files map[string][]byte) string {
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
-func (r *Result) problem(name, format string, args ...any) {
-	r.Problems = append(r.Problems, check.Problem{Check: name, Text: fmt.Sprintf(format, args...)})
+func problem(name, format string, args ...any) check.Problem {
+	return check.Problem{Check: name, Text: fmt.Sprintf(format, args...)}
 }
 
 // unexplained returns the cause of a node's exit that no fault explains, or "".
@@ -143,70 +122,37 @@ func unexplained(exit protocol.Exit, log []byte) string {
 	return e.Unexplained()
 }
 
-func (r *Result) judgeProcesses(w *host.World) {
-	r.judgeNodes(w)
-	if w.Running(trial.Driver) {
-		r.problem(RunEnds, "the run has not ended %v after the clients' work", overtime)
-	}
-}
-
-func (r *Result) judgeNodes(w *host.World) {
+// judgeNodes returns the problems that only the host sees.
+func judgeNodes(w *host.World) (problems []check.Problem) {
 	if conflict := w.Conflict(); conflict != "" {
-		r.problem(NodesAgree, "%s", conflict)
+		problems = append(problems, problem(NodesAgree, "%s", conflict))
 	}
 	for _, machine := range w.Machines() {
 		for _, exit := range w.Exits(machine) {
 			switch cause := unexplained(exit, w.Logs(machine)["node.jsonl"]); {
 			case machine == trial.Driver && exit.Code != 0:
 				reason, _, _ := strings.Cut(strings.TrimSpace(exit.Output), "\n")
-				r.problem(RunEnds, "the driver exited with code %d: %s", exit.Code, reason)
+				problems = append(problems, problem(RunEnds, "the driver exited with code %d: %s", exit.Code, reason))
 			case cause != "":
 				at := host.Epoch.Add(exit.At).Format("15:04:05.000")
-				r.problem(check.NodesSurvive, "%s exited with code %d at %s: %s", machine, exit.Code, at, cause)
+				problems = append(problems, problem(check.NodesSurvive, "%s exited with code %d at %s: %s", machine, exit.Code, at, cause))
 			}
 		}
 		for _, message := range []string{logline.DamagedAside, logline.DamagedClosed, logline.DamagedMap} {
 			if bytes.Contains(w.Logs(machine)["node.jsonl"], []byte(message)) {
-				r.problem(FilesIntact, "%s logged: %s", machine, message)
+				problems = append(problems, problem(FilesIntact, "%s logged: %s", machine, message))
 			}
 		}
 	}
-}
-
-// judgeHistory adds the driver's report, and the search for an order of the operations that the driver left out.
-func (r *Result) judgeHistory(ctx context.Context) error {
-	if r.files["report.json"] == nil {
-		return nil // judgeProcesses has the reason
-	}
-	var report check.Report
-	if err := json.Unmarshal(r.files["report.json"], &report); err != nil {
-		return fmt.Errorf("the driver's report: %w", err)
-	}
-	ops, err := history.Read(bytes.NewReader(r.files["history.jsonl"]))
-	if err != nil {
-		return fmt.Errorf("the driver's history: %w", err)
-	}
-	r.Faults, r.Operations = report.Faults, report.Operations
-	if r.Operations == 0 {
-		r.Undecided = append(r.Undecided, "no operation was answered")
-	}
-	for _, part := range []*check.Report{check.Rejudge(ctx, ops, searchTimeout, r.Trial.Workloads...), &report} {
-		r.Problems = append(r.Problems, part.Problems...)
-		for _, c := range part.Checks {
-			if c.Result == history.Undecided {
-				r.Undecided = append(r.Undecided, c.Name+": "+c.Detail)
-			}
-		}
-	}
-	return nil
+	return problems
 }
 
 // Save writes the trial as a scenario, the history and the logs into a folder. logfilter reads it like that of `raftkv up`.
 func (r *Result) Save(dir string) error {
-	files := maps.Clone(r.files)
-	delete(files, "report.json") // it lacks the search
-	files[scenario.ScheduleFile] = []byte(scenario.FromTrial(r.Trial))
-	return saveFiles(dir, files)
+	if err := r.run.Save(dir); err != nil {
+		return err
+	}
+	return saveFiles(dir, map[string][]byte{scenario.ScheduleFile: []byte(scenario.FromTrial(r.Trial))})
 }
 
 func saveFiles(dir string, files map[string][]byte) error {

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"sync"
 	"time"
 
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/host"
+	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
 )
 
@@ -17,6 +19,10 @@ type ScenarioRun struct {
 	*scenario.Result
 	// Save writes the history and the logs into a folder, which logfilter reads like that of `raftkv up`.
 	Save func(dir string) error
+
+	virtual  time.Duration  // with the start of the cluster
+	answered int64          // operations
+	reached  map[string]int // how often, by probe.State
 }
 
 // RunScenario runs a scenario and judges it. timeout is scenario.Options.Timeout. It fails only if ctx ends or the
@@ -25,46 +31,70 @@ func (m *Module) RunScenario(ctx context.Context, s *scenario.Scenario, timeout 
 	if s.Recording != nil {
 		return m.replay(ctx, s)
 	}
-	if t, schedule := s.Trial(); schedule {
-		r, err := m.Run(ctx, t)
-		if err != nil {
-			return nil, err
-		}
-		return &ScenarioRun{r.asScenario(s), r.Save}, nil
-	}
+	return m.execute(ctx, s, timeout, trial.MaxLength)
+}
+
+// execute runs a scenario whose statements take at most length.
+func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, length time.Duration) (*ScenarioRun, error) {
 	w := host.New(m, s.Seed^s.Timing<<40)
 	defer w.Close()
-	startDriver(w, trial.ModeScenario, scenario.Job{Code: s.Code(), Setup: s.Setup, Timeout: timeout})
-	if err := runUntil(ctx, w, trial.MaxLength+overtime, func() bool { return !w.Running(trial.Driver) }); err != nil {
+	job, _ := json.Marshal(scenario.Job{Code: s.Code(), Setup: s.Setup, Timeout: timeout}) // plain data always encodes
+	order := func(op protocol.Op, args ...string) {
+		w.Do(protocol.Order{Op: op, Machine: trial.Driver, Args: args}, func(protocol.Result) {})
+	}
+	order(protocol.Start, trial.ModeScenario, string(job))
+	stop := sync.OnceFunc(func() { order(protocol.Stop) })
+	err := runUntil(ctx, w, length+overtime, func() bool {
+		if w.Conflict() != "" { // the rest of the run would only show consequences
+			stop()
+		}
+		return !w.Running(trial.Driver)
+	})
+	if err != nil {
 		return nil, err
 	}
-	record, written := scenario.Aborted(s), w.ReadFile(trial.Driver, path.Join(trial.OutDir, scenario.RecordFile))
-	if written != nil { // otherwise judgeProcesses has the reason
-		if err := json.Unmarshal(written, record); err != nil {
-			return nil, fmt.Errorf("the driver's record: %w", err)
-		}
+	record, err := readRecord(w, s)
+	if err != nil {
+		return nil, err
 	}
-	var processes Result
-	processes.judgeProcesses(w)
 	files := logs(w)
-	files[scenario.RecordFile] = written
-	record.Locate(s)
-	record.Simulated, record.Hash = true, hashFiles(files)
-	record.Problems = append(record.Problems, processes.Problems...)
-	delete(files, scenario.RecordFile)
-	return &ScenarioRun{record.Judge(ctx), func(dir string) error {
+	run := &ScenarioRun{Result: record.Judge(ctx), virtual: w.Now(), reached: w.Reached(), Save: func(dir string) error {
 		if err := saveFiles(dir, files); err != nil {
 			return err
 		}
 		return record.WriteHistory(dir)
-	}}, ctx.Err()
+	}}
+	for i := range record.History {
+		if op := &record.History[i]; !op.Unknown && !op.Aborted {
+			run.answered++
+		}
+	}
+	return run, ctx.Err()
 }
 
-// asScenario returns the result of a trial as that of its schedule. Both share their problems.
-func (r *Result) asScenario(s *scenario.Scenario) *scenario.Result {
-	result := &scenario.Aborted(s).Result
-	result.Verdict, result.Simulated, result.Hash, result.Took = r.Verdict, true, r.Hash, r.Virtual
-	result.Problems, result.Undecided, result.Operations = r.Problems, r.Undecided, int(r.Operations)
-	result.Faults = append(result.Faults, r.Faults...)
-	return result
+// readRecord returns what the driver has left, with the findings of the host.
+func readRecord(w *host.World, s *scenario.Scenario) (*scenario.Record, error) {
+	record, files := scenario.Aborted(s), logs(w)
+	files[scenario.RecordFile] = w.ReadFile(trial.Driver, path.Join(trial.OutDir, scenario.RecordFile))
+	if files[scenario.RecordFile] != nil { // otherwise the driver has failed
+		if err := json.Unmarshal(files[scenario.RecordFile], record); err != nil {
+			return nil, fmt.Errorf("the driver's record: %w", err)
+		}
+	}
+	if record.Workload != nil {
+		files["workload"] = w.ReadFile(trial.Driver, record.Workload.History)
+		if err := record.AddWorkload(files["workload"]); err != nil {
+			return nil, fmt.Errorf("the driver's history: %w", err)
+		}
+	}
+	record.Locate(s)
+	record.Simulated, record.Hash = true, hashFiles(files)
+	if w.Conflict() != "" {
+		record.Undecided = nil // the run was cut short on purpose
+	}
+	record.Problems = append(judgeNodes(w), record.Problems...)
+	if w.Running(trial.Driver) {
+		record.Problems = append(record.Problems, problem(RunEnds, "the run has not ended %v after the clients' work", overtime))
+	}
+	return record, nil
 }

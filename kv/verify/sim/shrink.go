@@ -15,7 +15,7 @@ func (m *Module) Shrink(ctx context.Context, failed *Result, budget int, progres
 		return failed // it is beyond the limits of a scenario
 	}
 	best, last := failed, failed
-	scenario.Shrink(schedule, failed.asScenario(schedule), budget, func(s *scenario.Scenario) (_ *scenario.Result, err error) {
+	scenario.Shrink(schedule, failed.run.Result, budget, func(s *scenario.Scenario) (_ *scenario.Result, err error) {
 		t, ok := s.Trial()
 		if !ok {
 			return nil, errors.New("the schedule is no trial")
@@ -23,7 +23,7 @@ func (m *Module) Shrink(ctx context.Context, failed *Result, budget int, progres
 		if last, err = m.Run(ctx, t); err != nil {
 			return nil, err
 		}
-		return last.asScenario(s), nil
+		return last.run.Result, nil
 	}, func(*scenario.Scenario, *scenario.Result) {
 		if best = last; progress != nil {
 			progress(best)

@@ -29,7 +29,8 @@ type cluster struct {
 	down   map[string]int // how many faults keep a node from starting
 	paused map[string]int
 	wiped  map[string]int
-	faults int // so far
+	gone   []string // nodes that have left the cluster for good
+	faults int      // so far
 }
 
 // startCluster starts the nodes, and returns when all of them serve.
@@ -109,15 +110,6 @@ func (c *cluster) start(name string) {
 	order(protocol.Order{Op: protocol.Start, Machine: name, Args: []string{modeNode, string(encode(spec))}})
 }
 
-// supervise restarts nodes that have exited by themselves, as a service manager does, until ctx ends.
-func (c *cluster) supervise(ctx context.Context) {
-	for timing.Pause(ctx, time.Second); ctx.Err() == nil; timing.Pause(ctx, time.Second) {
-		for _, name := range c.names() {
-			c.start(name)
-		}
-	}
-}
-
 // end ends a node's process by Kill, PowerLoss, Wipe or Stop.
 func (c *cluster) end(name string, op protocol.Op) (restart func()) {
 	if op == protocol.Wipe {
@@ -129,6 +121,20 @@ func (c *cluster) end(name string, op protocol.Op) (restart func()) {
 		c.count(c.down, name, -1)
 		c.start(name)
 	}
+}
+
+// forget keeps a dead node from being started again.
+func (c *cluster) forget(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.down[name]++
+	c.gone = append(c.gone, name)
+}
+
+func (c *cluster) isGone(name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Contains(c.gone, name)
 }
 
 func (c *cluster) pause(name string) (resume func()) {

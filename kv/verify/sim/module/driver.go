@@ -7,69 +7,19 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/check"
-	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/trial"
 )
-
-// runCheck runs the workloads of `raftkv check` under a trial's faults.
-func runCheck(t trial.Trial) error {
-	ctx := context.Background()
-	c, err := startCluster(ctx, t.Cluster)
-	if err != nil {
-		return err
-	}
-	defer timing.Background(ctx, c.supervise)()
-	_, err = check.Run(guest.Terminated, check.Config{
-		Redis: c.addresses(redisPort), HTTP: c.addresses(httpPort), Out: trial.OutDir,
-		For: t.Length, Seed: t.Seed, Clients: t.Clients, Think: t.Think, InStep: t.InStep, Workloads: t.Workloads,
-		Keys: 2, Within: time.Minute,
-		// Nothing interrupts a goroutine that computes, so the search could not time out here. It is also faster natively.
-		SkipSearch: true,
-		Nemesis: func(ctx context.Context, slot func(int) uint16) []check.Injected {
-			return followSchedule(ctx, c, t.Faults, slot)
-		},
-	})
-	return err
-}
-
-// followSchedule injects faults until ctx ends, and returns when all are undone.
-func followSchedule(ctx context.Context, c *cluster, faults []trial.Fault, slot func(int) uint16) []check.Injected {
-	began := time.Now()
-	injected := make([]check.Injected, len(faults))
-	var running sync.WaitGroup
-	for i, f := range faults {
-		running.Go(func() {
-			if timing.Pause(ctx, f.At); ctx.Err() != nil {
-				return
-			}
-			a := &activeFault{cluster: c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
-			a.slot = slot(a.rnd.IntN(1 << 20))
-			err := a.run()
-			injected[i] = check.Injected{
-				Fault: cmp.Or(strings.Join(a.story, "; "), "(nothing: the cluster was not in the state for "+f.Sequence+")"),
-				At:    f.At.Seconds(), For: (time.Since(began) - f.At).Round(time.Millisecond).Seconds(),
-			}
-			if err != nil {
-				injected[i].Fault, injected[i].Error = f.Sequence+strings.Join(f.Lines, " + "), err.Error()
-			}
-		})
-	}
-	running.Wait()
-	return slices.DeleteFunc(injected, func(i check.Injected) bool { return i.Fault == "" })
-}
 
 // activeFault is a fault of the schedule while it runs.
 type activeFault struct {
 	*cluster
 	trial.Fault
-	ctx   context.Context // ends with the clients' work
+	ctx   context.Context // ends with the last statement
 	rnd   *rand.Rand
 	slot  uint16 // of keys in use
 	group uint32 // that owns the slot

@@ -37,8 +37,6 @@ func run(mode string, input []byte) error {
 	switch mode {
 	case modeNode:
 		return decoded(input, runNode)
-	case trial.ModeCheck:
-		return decoded(input, runCheck)
 	case trial.ModeScenario:
 		return decoded(input, runScenario)
 	case recording.Mode:

@@ -97,7 +97,8 @@ func addNode(a *activeFault) error {
 		if answer.Leads == nil || len(answer.Has) > 1 || answer.Votes {
 			continue
 		}
-		a.end(name, protocol.Stop) // for good
+		a.end(name, protocol.Stop)
+		a.forget(name)
 		for a.ctx.Err() == nil {
 			if a.wait(time.Second); a.request(http.MethodDelete, "/v1/nodes/"+name) == nil {
 				a.note("and removed")

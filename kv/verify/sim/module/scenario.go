@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
 )
@@ -30,33 +30,35 @@ func runScenario(job scenario.Job) error {
 	if err != nil {
 		return err
 	}
-	record := scenario.Run(ctx, s, &machines{c: c}, scenario.Options{Timeout: job.Timeout, Dir: trial.OutDir})
+	// The host reads a long history much faster, and has the memory for it.
+	record := scenario.Run(guest.Terminated, s, &machines{c: c}, scenario.Options{Timeout: job.Timeout, Dir: trial.OutDir, LeaveHistory: true})
 	if err := os.MkdirAll(trial.OutDir, 0o700); err != nil {
 		return err
 	}
 	return os.WriteFile(path.Join(trial.OutDir, scenario.RecordFile), encode(record), 0o600)
 }
 
-// machines is a simulated cluster as a scenario controls it. No supervisor restarts its nodes.
+// machines is a simulated cluster as a scenario controls it.
 type machines struct {
 	c *cluster
 
-	mu        sync.Mutex
-	forgotten []string
+	mu    sync.Mutex
+	added []string // by the scenario, not by a sequence
 }
 
 var (
 	_ scenario.Cluster   = (*machines)(nil)
-	_ scenario.Sequencer = (*machines)(nil)
+	_ scenario.Simulator = (*machines)(nil)
 )
 
 func (m *machines) Nodes() (nodes []scenario.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i, name := range m.c.names() {
-		if !slices.Contains(m.forgotten, name) {
+		if !m.c.isGone(name) {
 			nodes = append(nodes, scenario.Node{
 				ID: name, Redis: address(redisPort, i+1), Standalone: address(standalonePort, i+1), HTTP: address(httpPort, i+1),
+				Transient: i >= m.c.shape.Nodes && !slices.Contains(m.added, name),
 			})
 		}
 	}
@@ -81,6 +83,9 @@ func control(op protocol.Op, node string) error {
 
 // Start lets a node join the present members. A first node that was wiped must not begin another cluster.
 func (m *machines) Start(node string) error {
+	if m.c.count(m.c.down, node, 0) > 0 {
+		return nil // a fault of Inject starts it when it ends
+	}
 	spec := nodeSpec{Cluster: m.c.shape, Number: slices.Index(m.c.names(), node) + 1}
 	for _, n := range m.Nodes() {
 		if n.ID != node {
@@ -96,19 +101,24 @@ func (m *machines) Pause(node string) error  { return control(protocol.Pause, no
 func (m *machines) Resume(node string) error { return control(protocol.Resume, node) }
 func (m *machines) Wipe(node string) error   { return control(protocol.Wipe, node) }
 
-func (m *machines) Add(context.Context) (string, error) { return m.c.addNode(), nil }
-
-func (m *machines) Forget(node string) error {
-	m.c.count(m.c.down, node, 1) // no sequence starts it
+func (m *machines) Add(context.Context) (string, error) {
+	name := m.c.addNode()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.forgotten = append(m.forgotten, node)
+	m.added = append(m.added, name)
+	return name, nil
+}
+
+func (m *machines) Forget(node string) error {
+	m.c.forget(node)
 	return nil
 }
 
-func (m *machines) Sequence(ctx context.Context, name string, length time.Duration, seed uint64, slot uint16) (string, error) {
-	f := trial.Fault{For: length, Sequence: name, Seed: seed}
-	a := &activeFault{cluster: m.c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(seed, 0)), group: 1, slot: slot}
+func (m *machines) Paused(node string) bool { return m.c.count(m.c.paused, node, 0) > 0 }
+
+func (m *machines) Inject(ctx context.Context, f trial.Fault, slot func(int) uint16) (string, error) {
+	a := &activeFault{cluster: m.c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
+	a.slot = slot(a.rnd.IntN(1 << 20))
 	err := a.run()
 	return strings.Join(a.story, "; "), err
 }

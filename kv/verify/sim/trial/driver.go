@@ -7,8 +7,6 @@ import "raftkv/kv/verify/sim/protocol"
 const (
 	Driver = protocol.Driver // the name of its machine
 
-	// ModeCheck runs a Trial, leaves check's report and history in OutDir, and exits.
-	ModeCheck = "check"
 	// ModeScenario runs a scenario.Job, leaves its record in OutDir, and exits.
 	ModeScenario = "scenario"
 
