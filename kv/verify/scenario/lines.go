@@ -86,7 +86,7 @@ func readWord(text string, expecting bool) (w word, size int, err error) {
 	}
 	if at := strings.IndexFunc(w.text, isOddSpace); at >= 0 {
 		c, _ := utf8.DecodeRuneInString(w.text[at:])
-		return w, 0, fmt.Errorf("%.40q has a no-break or other special space (%U): type an ordinary space, or put quotes around the text", w.text, c)
+		return w, 0, fmt.Errorf("%.40q has a no-break or other special space (%U): type a plain one, or put quotes around the text", w.text, c)
 	}
 	return w, len(w.text), nil
 }

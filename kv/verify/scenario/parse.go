@@ -283,7 +283,8 @@ func (p *parser) parse(words []word) (action, error) {
 	case first == strings.ToUpper(first):
 		return nil, unknownCommand(first)
 	}
-	return nil, fmt.Errorf("%w (`raftkv fault --help` lists the faults, such as split and isolate)", unknown("statement", first, statementNames()))
+	err := unknown("statement", first, statementNames())
+	return nil, fmt.Errorf("%w (`raftkv fault --help` lists the faults, such as split and isolate)", err)
 }
 
 func unknownCommand(name string) error {

@@ -77,6 +77,7 @@ func TestTextThatLooksLikeATypoStaysText(t *testing.T) {
 		"XRANGE s - +":                     {"XRANGE", "s", "-", "+"},
 		"XREADGROUP GROUP g c STREAMS s >": {"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"},
 		"ZCOUNT z (1 -1 # → “\u00a0”":      {"ZCOUNT", "z", "(1", "-1"},
+		"set X Nil -> ok":                  {"set", "X", "Nil"},
 		"WAIT 1 0":                         {"WAIT", "1", "0"},
 		"\u00a0GET x\u00a0":                {"GET", "x"},
 		"RPUSH l '→' \"a\u00a0->\" '“a\rb”' '(nil)'": {"RPUSH", "l", "→", "a\u00a0->", "“a\rb”", "(nil)"},
