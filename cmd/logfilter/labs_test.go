@@ -74,6 +74,33 @@ func TestShapesOfLabs(t *testing.T) {
 	}
 }
 
+// A label that logfilter does not know must never make the file the leader.
+func TestUnknownLabelsNameNoLeader(t *testing.T) {
+	for _, line := range []string{
+		"2025/03/04 10:00:0{t} raft.go:210: id:{s} term:{t} state:Leader has enough votes, become leader",
+		"2025/03/04 10:00:0{t} [INFO] become leader, self={s} term={t}",
+		"2025/03/04 10:00:0{t} 节点{s} 成为 Leader",
+		"2025/03/04 10:00:0{t} won the election",
+		"2025/03/04 10:00:0{t} port 800{s} became leader at term {t}",
+		"2025/03/04 10:00:0{t} [gid 100] machine #{s} became leader at term {t}",
+		`{"time":"2025-03-04T10:00:0{t}Z","level":"INFO","msg":"became leader","who":{s},"term":{t}}`,
+	} {
+		for leaders := 1; leaders <= 3; leaders++ {
+			var log strings.Builder
+			for i := range leaders {
+				fmt.Fprintln(&log, strings.NewReplacer("{s}", fmt.Sprint(2-i), "{t}", fmt.Sprint(1+2*i)).Replace(line))
+			}
+			for flags, want := range map[string]string{
+				"--timeline": "--one-node", "--why": "doubtful leader", "--diagram d.svg": "doubtful leader",
+			} {
+				if out := executeOn(t, log.String(), flags); strings.Contains(out, "app leads") || !strings.Contains(out, want) {
+					t.Errorf("%s of\n%sprints\n%swant %q", flags, &log, out, want)
+				}
+			}
+		}
+	}
+}
+
 // executeOn runs logfilter on a file with that content.
 func executeOn(t *testing.T, content, flags string) string {
 	t.Helper()

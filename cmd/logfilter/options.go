@@ -78,6 +78,7 @@ func (o *options) add(cmd *cobra.Command) {
 	o.view.Add(f)
 
 	f.StringVar(&o.data, "data", "raftkv-data", "the local cluster's folder, which logfilter reads without an argument")
+	f.BoolVar(&o.format.OneNode, "one-node", false, "each file is the log of one node, although its lines do not show that")
 	f.StringVar(&o.format.Format, "format", "", "take all files for "+strings.Join(format.Names(), ", "))
 	f.StringSliceVar(&o.fields, "field", nil, "the name of a field in the files: node=pod,time=when")
 	f.StringArrayVar(&o.patterns, "pattern", nil, "read lines of this form: '{time} {node}: {msg}', a regular expression with (?P<time>...), or @FILE with one a line")

@@ -309,16 +309,22 @@ func (c *Collector) Data() *Data {
 		}
 	}
 	slices.SortFunc(d.Marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
-	for _, g := range c.reader.Groups() {
-		if c.opts.Group != nil && !c.opts.Group(g.ID) {
-			continue
-		}
+	groups := slices.DeleteFunc(c.reader.AllGroups(), func(g reign.Group) bool { return c.opts.Group != nil && !c.opts.Group(g.ID) })
+	if doubtful := reign.Omitted(groups); doubtful != "" {
+		d.Notes = append(d.Notes, "left out "+doubtful)
+	}
+	unknown := make(map[float64]bool) // when a node began to lead that the lines do not name
+	for _, g := range groups {
 		for _, x := range g.Reigns {
-			if x.To >= c.first && x.From <= c.last {
+			if x.Node == reign.NoNode {
+				unknown[at(x.From)] = true
+			}
+			if g.Doubt.Reason == "" && x.To >= c.first && x.From <= c.last {
 				d.Reigns = append(d.Reigns, Reign{c.node(x.Node), g.ID, x.Term, at(max(first, x.From)), at(min(c.last, x.To)), x.Cause})
 			}
 		}
 	}
+	d.Marks = slices.DeleteFunc(d.Marks, func(m Mark) bool { return m.Kind == "leader" && unknown[m.At] })
 	for _, s := range spans {
 		if s.To < c.first || s.From > c.last {
 			continue

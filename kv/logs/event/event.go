@@ -58,6 +58,9 @@ type Event struct {
 	// Anonymous is set if such a line does not name its server: Node is then only the file's name.
 	Shared, Anonymous bool
 
+	// Unattributed is set if Node is only the file's name, and the user has not said that the file is of one node.
+	Unattributed bool
+
 	// Doubt is set on an event that is shown because nobody can tell whether it
 	// should be: its level or its time was asked for, and it has none.
 	Doubt bool

@@ -26,6 +26,8 @@ type Options struct {
 	Patterns []string
 	// Layout, if not "", is the layout of their times in the sense of package time.
 	Layout string
+	// OneNode says that each file is the log of a single node.
+	OneNode bool
 	// Written is when the file was written to last, in nanoseconds since 1970: it
 	// completes times that have no year or no day. 0 stands for now.
 	Written int64
@@ -62,6 +64,7 @@ type File struct {
 	calendar
 	forms   *formIndex
 	servers servers
+	oneNode bool
 	journal bool // what journalctl -o json writes
 	array   bool // the file is one JSON array
 	// countsLater says that most lines have a number since 1970 behind other words.
@@ -78,6 +81,7 @@ func Detect(sample []byte, o Options) *File {
 	c.infer(sample, lines)
 	f := &File{
 		only:     o.Format,
+		oneNode:  o.OneNode,
 		json:     &JSON{resolve(o.Names, jsonKeys(lines)), resolve(o.Names, none), c},
 		logfmt:   &Logfmt{resolve(o.Names, pairKeys(lines)), c},
 		text:     resolve(o.Names, none),
@@ -94,7 +98,9 @@ func Detect(sample []byte, o Options) *File {
 	lab := f.detectForms(lines)
 	f.detectEpochTimes(lines)
 	f.inferYear(lines)
-	f.detectServers(lines, lab)
+	if !o.OneNode {
+		f.detectServers(lines, lab)
+	}
 	return f
 }
 
@@ -160,10 +166,16 @@ func (f *File) detectEpochTimes(lines [][]byte) {
 // it reports false.
 func (f *File) Parse(line []byte, e *event.Event) bool {
 	file := e.Node
+	e.Node = ""
 	inner, fits := f.read(line, e, false)
+	unnamed := e.Node == ""
+	if unnamed {
+		e.Node = file
+	}
 	if f.servers.named && !f.servers.probing {
 		f.servers.take(e, file)
 	}
+	e.Unattributed = unnamed && e.Node == file && !f.oneNode
 	if !fits {
 		e.Continues = e.Level == event.NoLevel && isContinuation(inner) || e.Level != event.NoLevel && e.Level == crashLevel(inner)
 	}

@@ -1,11 +1,14 @@
 package reign
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/format"
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/platform/sanitize"
 )
 
 // Ambiguity says why the lines support no consistent timeline, and what the user can do. The zero value means that they
@@ -15,10 +18,18 @@ type Ambiguity struct{ Reason, Advice string }
 // GroupFlags are the flags that tell groups apart.
 const GroupFlags = "--field group=NAME, or --pattern with {group}"
 
+// NoNode is the node of a reign whose line does not tell it.
+const NoNode = "?"
+
 var (
 	unknownNode = Ambiguity{
 		"it cannot tell which node a line is of",
 		"Say where the node stands: --field node=NAME, or --pattern with {node} and perhaps {group}, as in '{time} [{node}] {msg}'",
+	}
+	unknownSource = Ambiguity{
+		"its lines name no node in a way that it knows, and nothing shows that the file is of one node",
+		"If each file is of one node: --one-node. Else say where the node stands: --field node=NAME, or --pattern with {node}, " +
+			"as in '{time} {_} id:{node} {msg}'",
 	}
 	unknownTime = Ambiguity{
 		"lines have no time that it knows",
@@ -90,4 +101,20 @@ func findAmbiguity(reigns []Reign, exact bool) Ambiguity {
 		leaders[x.Term], highest[of] = x.Node, x.Term
 	}
 	return Ambiguity{}
+}
+
+// Omitted describes the groups that Groups leaves out, for a view to report. It returns "" if there are none.
+func Omitted(all []Group) string {
+	var first *Group
+	leaders := 0
+	for i, g := range all {
+		if g.Doubt.Reason != "" {
+			leaders += len(g.Reigns)
+			first = cmp.Or(first, &all[i])
+		}
+	}
+	if first == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s (%s; see --timeline)", humanize.Count(leaders, "doubtful leader"), sanitize.Line(first.Doubt.Reason))
 }

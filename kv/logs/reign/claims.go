@@ -20,6 +20,7 @@ type claim struct {
 	// mentioned is the highest term in the lines of its server since that server's last claim.
 	mentioned                uint64
 	timed, shared, anonymous bool
+	source                   sourceEvidence
 }
 
 // noteClaim keeps a line if it is a claim.
@@ -36,6 +37,7 @@ func (r *Reader) noteClaim(e *event.Event) {
 		statement: statement{state: strings.Clone(s.state), status: s.status}, story: r.timelineOf(e), node: strings.Clone(e.Node), time: e.Time,
 		term: e.Term, mentioned: r.mentioned[key], timed: e.HasTime, shared: e.Shared, anonymous: e.Anonymous,
 	}
+	c.source = sourceOf(e)
 	delete(r.mentioned, key)
 	if _, named := serverOf(e.Node); !named && (!e.Shared || e.Anonymous) {
 		c.subject = subjectOf(strings.Clone(s.before))
@@ -62,10 +64,11 @@ type member struct {
 type nodeResolver struct {
 	subjects map[member]map[string]bool // that a log has
 	owners   map[string]string          // the log whose name ends with a server's number and that has this server
+	single   singleNodeLogs
 }
 
 func newNodeResolver(claims []claim) *nodeResolver {
-	n := &nodeResolver{make(map[member]map[string]bool), make(map[string]string)}
+	n := &nodeResolver{make(map[member]map[string]bool), make(map[string]string), findSingleNodeLogs(claims)}
 	for _, c := range claims {
 		if c.subject.name == "" {
 			continue
@@ -97,9 +100,9 @@ func (n *nodeResolver) node(c claim) string {
 		return prefix + "S" + s.name
 	case c.anonymous:
 		return ""
-	case !several:
+	case !several && (n.single.has(c) || n.owns(c.node)):
 		return c.node
-	case s.node, s.name != "" && c.story.group.Set:
+	case s.node, several && s.name != "" && c.story.group.Set && n.single.has(c):
 		return prefix + s.name
 	case s.name == "" && n.owns(c.node):
 		return c.node
@@ -181,8 +184,10 @@ func (p *replay) lead(c claim, m member) {
 	p.end(m, c, false)
 	x := Reign{Group: m.story.group.Value, Node: m.node, Term: term, From: c.time, Line: c.line, Untimed: !c.timed, story: m.story, shared: c.shared}
 	switch {
+	case m.node == "" && c.source.unattributed && !c.anonymous:
+		x.Node, x.doubt = NoNode, unknownSource
 	case m.node == "":
-		x.Node, x.doubt = "?", unknownNode
+		x.Node, x.doubt = NoNode, unknownNode
 	case !c.timed:
 		x.doubt = unknownTime
 	}

@@ -96,7 +96,7 @@ func (r *Reader) AllGroups() []Group {
 	stories := make(map[timelineKey][]Reign)
 	for _, x := range r.reigns {
 		if a := r.addresses[replicaKey{x.Node, x.Group}]; a != nil && a.mixed {
-			x.doubt, x.Node = unknownNode, "?"
+			x.doubt, x.Node = unknownNode, NoNode
 		}
 		stories[x.story] = append(stories[x.story], x)
 	}

@@ -76,7 +76,11 @@ func NewFinder() *Finder {
 
 // Event takes the next line.
 func (f *Finder) Event(e *event.Event) {
-	if !e.HasTime || e.Topic == eventlog.TopicFault {
+	if e.Topic == eventlog.TopicFault {
+		return
+	}
+	if !e.HasTime { // it may begin a test, or tell of a leader
+		f.reigns.Event(e)
 		return
 	}
 	if f.first == 0 {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/reign"
 	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/source"
 	"raftkv/kv/platform/eventlog"
@@ -79,6 +80,9 @@ func (v *View) Close() error {
 	troubles = slices.DeleteFunc(troubles, func(t *Incident) bool { return t.To < v.Window.Since || t.From > v.Window.Until })
 	if others := all - len(troubles); others > 0 {
 		v.left = append(v.left, fmt.Sprintf("%d of %d troubles by time", others, all))
+	}
+	if doubtful := reign.Omitted(v.finder.reigns.AllGroups()); doubtful != "" {
+		v.left = append(v.left, doubtful)
 	}
 	named := slices.IndexFunc(troubles, func(t *Incident) bool { return t.weight < minWeight })
 	if named < 0 {
