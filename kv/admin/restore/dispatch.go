@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
-	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/script"
 	"raftkv/kv/redis/store"
@@ -56,13 +56,13 @@ func (s *emulator) dispatch(args [][]byte) kv.Reply {
 		}
 		return kv.OK
 	case "select":
-		return withDatabase(args[1], func(db int) kv.Reply {
+		return s.withDatabase(args[1], func(db int) kv.Reply {
 			s.selected = db
 			return kv.OK
 		})
 	case "swapdb":
-		return withDatabase(args[1], func(a int) kv.Reply {
-			return withDatabase(args[2], func(b int) kv.Reply {
+		return s.withDatabase(args[1], func(a int) kv.Reply {
+			return s.withDatabase(args[2], func(b int) kv.Reply {
 				s.databases[a], s.databases[b] = s.databases[b], s.databases[a]
 				return kv.OK
 			})
@@ -76,10 +76,10 @@ func (s *emulator) dispatch(args [][]byte) kv.Reply {
 	case "flushdb":
 		spec = command.Lookup([]byte("flushall")) // of this database's store
 	case "move":
-		return withDatabase(args[2], func(db int) kv.Reply { return s.move(args[1], db) })
+		return s.withDatabase(args[2], func(db int) kv.Reply { return s.move(args[1], db) })
 	case "copy":
 		if at := optionAt(args, 3, "db"); at > 0 && at+1 < len(args) {
-			return withDatabase(args[at+1], func(db int) kv.Reply { return s.copy(slices.Delete(args, at, at+2), db) })
+			return s.withDatabase(args[at+1], func(db int) kv.Reply { return s.copy(slices.Delete(args, at, at+2), db) })
 		}
 	case "eval", "evalsha", "script":
 		return s.evaluate(spec.Name, args)
@@ -93,10 +93,13 @@ func (s *emulator) dispatch(args [][]byte) kv.Reply {
 	return execute.Run(c, spec, args)
 }
 
-func withDatabase(number []byte, do func(db int) kv.Reply) kv.Reply {
+func (s *emulator) withDatabase(number []byte, do func(db int) kv.Reply) kv.Reply {
 	db, ok := command.ParseInt(number)
-	if !ok || db < 0 || db >= database.Count {
-		return kv.ErrorReply(fmt.Sprintf("ERR there is no database %.20s, only 0 to %d", number, database.Count-1))
+	if !ok || db < 0 || db > math.MaxInt32 {
+		return kv.ErrorReply(fmt.Sprintf("ERR there is no database %.20s", number))
+	}
+	if !s.openDatabase(int(db)) {
+		return kv.ErrorReply(fmt.Sprintf("ERR the file uses more than %d databases: let Redis load it, and restore its RDB file", maxDatabases))
 	}
 	return do(int(db))
 }

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -24,8 +26,8 @@ import (
 // to restore. Its clock is frozen just before the time of its creation.
 type emulator struct {
 	file      *File
-	clock     int64 // ms since 1970
-	databases [database.Count]*execute.Ctx
+	clock     int64                // ms since 1970
+	databases map[int]*execute.Ctx // also those that a cluster lacks: a later command may move or delete their keys
 	selected  int
 	scripts   map[string]*script.Script // by SHA
 
@@ -36,10 +38,22 @@ type emulator struct {
 
 func newEmulator(f *File) *emulator {
 	s := &emulator{file: f, clock: time.Now().UnixMilli() - 1, scripts: make(map[string]*script.Script)}
-	for db := range s.databases {
-		s.databases[db] = newDatabase(s.clock)
+	s.databases = make(map[int]*execute.Ctx)
+	for db := range database.Count {
+		s.openDatabase(db)
 	}
 	return s
+}
+
+// maxDatabases bounds how many databases a file may use, because even an empty store takes memory.
+const maxDatabases = 1024
+
+// openDatabase creates a database unless it exists. It returns false if there are too many.
+func (s *emulator) openDatabase(db int) bool {
+	if s.databases[db] == nil && len(s.databases) < maxDatabases {
+		s.databases[db] = newDatabase(s.clock)
+	}
+	return s.databases[db] != nil
 }
 
 func newDatabase(clock int64) *execute.Ctx {
@@ -193,6 +207,13 @@ func (s *emulator) executeAll(r *commandReader) (line int, err error) {
 // finish makes the emulator's keys the source of the file.
 func (s *emulator) finish() error {
 	f := s.file
+	_ = s.eachKey(func(db int, key []byte, _ store.Item) error {
+		if db >= database.Count {
+			f.noteUnsupported(missingDatabase(db), append([]byte{}, key...))
+		}
+		return nil
+	})
+	maps.DeleteFunc(s.databases, func(db int, _ *execute.Ctx) bool { return db >= database.Count })
 	f.Source = func(fn func(Record) error) error {
 		return s.eachKey(func(db int, key []byte, it store.Item) error {
 			if it.Kind == store.String {
@@ -208,7 +229,8 @@ func (s *emulator) finish() error {
 }
 
 func (s *emulator) eachKey(fn func(db int, key []byte, it store.Item) error) (err error) {
-	for db, c := range s.databases {
+	for _, db := range slices.Sorted(maps.Keys(s.databases)) {
+		c := s.databases[db]
 		for slot := uint16(0); slot < shard.Slots && err == nil; slot++ {
 			if c.Store.SlotLen(slot) > 0 {
 				c.Store.AscendSlot(slot, func(key []byte, it store.Item) bool {

@@ -85,7 +85,7 @@ func (f *File) readRDB(in *bufio.Reader, fn func(rdb.Entry)) (commands bool, err
 func unsupportedReason(e *rdb.Entry) string {
 	switch {
 	case e.Database >= database.Count:
-		return fmt.Sprintf("keys of database %d", e.Database)
+		return missingDatabase(e.Database)
 	case store.KindOf(e.Type).String() != e.Type:
 		return e.Type
 	case len(e.Key)+len(e.Value) > maxArgument, slices.ContainsFunc(e.Elements, func(x rdb.Element) bool { return len(x.Name)+len(x.Value) > maxArgument }):
@@ -93,6 +93,8 @@ func unsupportedReason(e *rdb.Entry) string {
 	}
 	return ""
 }
+
+func missingDatabase(db int) string { return fmt.Sprintf("keys of database %d", db) }
 
 // isEmpty reports a collection without elements, which Redis skips when it loads a file.
 func isEmpty(e *rdb.Entry) bool { return e.Type != "string" && len(e.Elements) == 0 }
