@@ -227,7 +227,7 @@ func (h *Hub) deliver(t Topic, channel, message []byte, elsewhere bool) (heard i
 				continue
 			}
 			if command.Match([]byte(pattern), channel) {
-				send(to, []byte("pmessage"), []byte(pattern), channel, message)
+				send(entitled(to, pattern, channel), []byte("pmessage"), []byte(pattern), channel, message)
 			}
 		}
 	}

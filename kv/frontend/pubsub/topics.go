@@ -68,9 +68,11 @@ func CheckNames(names [][]byte) kv.ReplyError {
 // MaySubscribe tells whether a channel is one of the user's, as keys are; all that a pattern matches
 // must be.
 func MaySubscribe(u *access.User, t Topic, name []byte) bool {
-	if isSentinelSubscription(t, name) {
-		return true
-	}
+	return isSentinelSubscription(t, name) || hasChannel(u, t, name)
+}
+
+// hasChannel is MaySubscribe without the exemption for Sentinel events.
+func hasChannel(u *access.User, t Topic, name []byte) bool {
 	if u.NoChannels {
 		return false
 	}

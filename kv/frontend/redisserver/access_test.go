@@ -329,3 +329,21 @@ var rolesOfCommands = map[access.Role]string{
 		psync replconf sync
 		raftkv.bring raftkv.fault raftkv.show replicaof save script|flush script|kill shutdown slaveof slowlog|get slowlog|len slowlog|reset swapdb`,
 }
+
+// Every user may subscribe to Sentinel's patterns, which also match channels that anybody can publish to.
+func TestSentinelPatternsRevealNoOtherChannel(t *testing.T) {
+	eachWay(t, redisserver.Options{Access: withAuthenticator("boss")}, func(t *testing.T, w *world) {
+		admin, listener, shop := w.dial(t), w.dial(t), w.dial(t)
+		admin.sees("AUTH boss", "OK")
+		admin.sees("ACL SETUSER shop on "+hashedPassword("p")+" ~shop:* +@read resetchannels", "OK")
+		listener.sees("AUTH boss", "OK")
+		shop.sees("AUTH shop p", "OK")
+		for i, pattern := range []string{"switch-master", "[-+]odown"} {
+			channel := strings.Replace(pattern, "[-+]", "+", 1)
+			shop.sees("PSUBSCRIBE "+pattern, fmt.Sprintf("[psubscribe %s %d]", pattern, i+1))
+			listener.sees("PSUBSCRIBE "+pattern, fmt.Sprintf("[psubscribe %s %d]", pattern, i+1))
+			admin.sees("PUBLISH "+channel+" private", "1")
+			listener.want("[pmessage " + pattern + " " + channel + " private]")
+		}
+	})
+}

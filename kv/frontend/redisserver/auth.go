@@ -104,6 +104,18 @@ func (s *Server) recheckSubscribers() {
 	}
 }
 
+// CurrentUser returns the connection's user with the latest rights, or nil. It is safe for concurrent use.
+func (c *conn) CurrentUser() *access.User {
+	gate, u := c.server.opts.Access, c.User()
+	if gate.Open() {
+		return access.Default()
+	}
+	if u != nil {
+		u, _ = gate.Revalidate(u)
+	}
+	return u
+}
+
 // receivesPushes reports whether the client receives out-of-band messages.
 func (c *conn) receivesPushes() bool { return c.PublishedState().Tracked || c.isSubscriberOrMonitor() }
 
