@@ -67,15 +67,10 @@ func Authorized(gate *access.Authenticator) func(http.Handler) http.Handler {
 
 // authenticate returns the user of a request, or writes an error and returns nil.
 func authenticate(gate *access.Authenticator, w http.ResponseWriter, r *http.Request) *access.User {
-	u, err := login(gate, r)
+	u, err := loginAndReport(gate, w, r)
 	if errors.Is(err, access.ErrUsersStale) {
 		writeDown(w, err)
 		return nil
-	}
-	if errors.Is(err, access.ErrInvalidCredentials) {
-		name, _, _ := r.BasicAuth()
-		gate.Refused(r.RemoteAddr, name)
-		w.Header().Set("Connection", "close") // as on the Redis port: each guess costs a new connection
 	}
 	if err != nil {
 		w.Header().Set("WWW-Authenticate", `Basic realm="raftkv"`)
@@ -83,6 +78,17 @@ func authenticate(gate *access.Authenticator, w http.ResponseWriter, r *http.Req
 		return nil
 	}
 	return u
+}
+
+// loginAndReport is login for a request whose response shows whether the password was right.
+func loginAndReport(gate *access.Authenticator, w http.ResponseWriter, r *http.Request) (*access.User, error) {
+	u, err := login(gate, r)
+	if errors.Is(err, access.ErrInvalidCredentials) {
+		name, _, _ := r.BasicAuth()
+		gate.Refused(r.RemoteAddr, name)
+		w.Header().Set("Connection", "close") // as on the Redis port: each guess costs a new connection
+	}
+	return u, err
 }
 
 // login finds the user by basic auth, or by a bearer token: the password of the user default, or

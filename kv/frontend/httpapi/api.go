@@ -151,7 +151,9 @@ func (h *handler) own(next http.HandlerFunc) http.HandlerFunc {
 }
 
 func (h *handler) status(w http.ResponseWriter, r *http.Request) {
-	writeJSON(w, http.StatusOK, h.node.Status(r.Context()))
+	status := h.node.Status(r.Context())
+	status.Faults = h.visibleFaults(w, r, status.Faults)
+	writeJSON(w, http.StatusOK, status)
 }
 
 // shardMap answers the shard map, with ?epoch=N an earlier one.

@@ -64,7 +64,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 	defer beat.Stop()
 	for {
 		events, more := h.node.Events(at)
-		if s.send(events) != nil {
+		if s.send(h.visibleEvents(w, r, events)) != nil {
 			return // the client has gone, or does not read
 		}
 		if len(events) > 0 {

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 
+	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/security/access"
 	"raftkv/kv/wire"
 )
 
@@ -47,7 +50,38 @@ func (h *handler) faults(w http.ResponseWriter, r *http.Request) {
 		writeError(w, statusOf(err), err.Error())
 		return
 	}
-	writeJSON(w, http.StatusOK, list)
+	writeJSON(w, http.StatusOK, h.visibleFaults(w, r, list))
+}
+
+// visibleText returns a text about a fault as the request's user may see it. Patterns name keys and clients, so they are
+// only for those who may inject faults.
+func (h *handler) visibleText(w http.ResponseWriter, r *http.Request, text string) string {
+	hidden := faultinject.HidePatterns(text)
+	if hidden == text {
+		return text
+	}
+	if u, err := loginAndReport(h.opts.Access, w, r); err == nil && u.May(access.Admin) {
+		return text
+	}
+	return hidden
+}
+
+func (h *handler) visibleFaults(w http.ResponseWriter, r *http.Request, list []wire.FaultStatus) []wire.FaultStatus {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Fault = h.visibleText(w, r, list[i].Fault)
+	}
+	return list
+}
+
+func (h *handler) visibleEvents(w http.ResponseWriter, r *http.Request, events []wire.Event) []wire.Event {
+	events = slices.Clone(events)
+	for i, e := range events {
+		if e.Kind == wire.EventFault {
+			events[i].Text = h.visibleText(w, r, e.Text)
+		}
+	}
+	return events
 }
 
 func (h *handler) beginFault(r *http.Request, o order) (any, error) {

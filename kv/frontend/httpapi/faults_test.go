@@ -2,12 +2,17 @@ package httpapi
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"raftkv/kv"
+	"raftkv/kv/security/access"
+	"raftkv/kv/security/password"
 	"raftkv/kv/wire"
 )
 
@@ -76,5 +81,47 @@ func TestFaults(t *testing.T) {
 	r.RemoteAddr = "127.0.0.1:5"
 	if w := new(fakeNode).give("secret", r); w.Code != http.StatusUnauthorized {
 		t.Errorf("without the password: %d", w.Code)
+	}
+}
+
+// nodeWithPatterns has a fault that names a key and a client.
+type nodeWithPatterns struct{ *fakeNode }
+
+var faultWithPatterns = []wire.FaultStatus{{ID: "a", Fault: "lose-reply key secret:cart client payroll for 20s"}}
+
+func (nodeWithPatterns) Faults(context.Context) ([]wire.FaultStatus, error) {
+	return faultWithPatterns, nil
+}
+func (nodeWithPatterns) Status(context.Context) wire.Status {
+	return wire.Status{Faults: faultWithPatterns}
+}
+func (nodeWithPatterns) Past(int64) wire.Past { return wire.Past{Faults: faultWithPatterns} }
+
+func (nodeWithPatterns) Events(wire.EventPosition) ([]wire.Event, <-chan struct{}) {
+	return []wire.Event{{Kind: wire.EventFault, Text: "fault a begins: " + faultWithPatterns[0].Fault}}, nil
+}
+
+func TestOnlyAdminsSeePatternsOfFaults(t *testing.T) {
+	users := access.Users{}
+	for _, role := range []access.Role{access.Write, access.Admin} {
+		users = users.With(access.User{Name: string(role), Role: role, Keys: []string{"*"}, Passwords: hashed("p"), On: true})
+	}
+	gate := &access.Authenticator{Passwords: password.Fixed("boss"), StoredUsers: func() *access.Users { return &users }}
+	server := httptest.NewServer(New(nodeWithPatterns{new(fakeNode)}, Options{Access: gate, Metrics: prometheus.NewRegistry()}))
+	defer server.Close()
+	const hidden = "lose-reply key (hidden) client (hidden) for 20s"
+	whole := faultWithPatterns[0].Fault
+	for _, path := range []string{"/v1/faults", "/v1/status", "/v1/past", "/v1/events?follow=false"} {
+		for login, want := range map[string]string{"": hidden, ":wrong@": hidden, "write:p@": hidden, "admin:p@": whole, ":boss@": whole} {
+			response, err := http.Get(strings.Replace(server.URL, "//", "//"+login, 1) + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, _ := io.ReadAll(response.Body)
+			response.Body.Close()
+			if !strings.Contains(string(body), want) {
+				t.Errorf("%s as %q: %s, want %q", path, login, body, want)
+			}
+		}
 	}
 }

@@ -19,7 +19,9 @@ func (h *handler) past(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	writeJSON(w, http.StatusOK, h.node.Past(since))
+	past := h.node.Past(since)
+	past.Faults = h.visibleFaults(w, r, past.Faults)
+	writeJSON(w, http.StatusOK, past)
 }
 
 // maxTraceSpan bounds the time range of one request for trace lines.

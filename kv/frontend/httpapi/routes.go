@@ -298,7 +298,7 @@ var routes = []Route{
 
 	{
 		Method: "GET", Path: "/v1/faults", Answer: []wire.FaultStatus{}, handle: (*handler).faults, Statuses: []int{200, 409, 500, 503, 504},
-		Does: "The faults that are active.",
+		Does: "The faults that are active. Here and on other routes, only admins see their patterns of keys and clients.",
 	},
 	{
 		Method: "POST", Path: "/v1/faults", Answer: wire.FaultStatus{}, order: (*handler).beginFault, Password: true, Local: true, Statuses: adminStatuses,

@@ -250,3 +250,16 @@ func (h *Hit) DelayLeft() time.Duration {
 	}
 	return max(h.fault.fault.Time-time.Since(h.claimed), 0)
 }
+
+// HidePatterns returns a text that ends with a fault's line, without the patterns of keys and clients. The line still parses.
+func HidePatterns(text string) string {
+	words := strings.Split(text, " ")
+	from := slices.IndexFunc(words, func(word string) bool { return (&Fault{Kind: Kind(word)}).OfClients() })
+	for i := from; from >= 0 && i+1 < len(words); i++ {
+		if words[i] == "key" || words[i] == "client" {
+			i++
+			words[i] = "(hidden)"
+		}
+	}
+	return strings.Join(words, " ")
+}
