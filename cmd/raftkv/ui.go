@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +27,6 @@ import (
 	"raftkv/kv/node"
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/certs"
-	"raftkv/kv/security/password"
 	"raftkv/kv/ui/console"
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/ui/page"
@@ -137,7 +135,7 @@ func openPage(c *operate.Target, port int) (*pageServer, error) {
 	p.panel = controls.New(controls.Options{Cluster: &on, Console: p.console})
 	options := page.Options{Report: p.panel.WriteReport, Stopping: p.stopping}
 	if c.Password != "" {
-		options.Password = httpapi.Authorized(&access.Authenticator{Passwords: cmp.Or(c.Web.Passwords, password.Fixed(c.Password))})
+		options.Password = adminsOf(c)
 	}
 	p.scenario = newScenarioPage(options.Password)
 	options.Scenarios = controls.Scenarios(p.scenario.open)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"raftkv/kv/admin/operate"
 	"raftkv/kv/node"
 	"raftkv/kv/security/certs"
 	"raftkv/kv/security/password"
@@ -69,4 +71,34 @@ func TestScenarioEndsWithoutViewers(t *testing.T) {
 			t.Errorf("a viewer who returns gets %d %s", w.Code, w.Body)
 		}
 	})
+}
+
+// The page beside a cluster admits the same users as a node's own page.
+func TestPageAdmitsNamedAdmins(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch name, secret, _ := r.BasicAuth(); {
+		case secret != "p":
+			w.WriteHeader(http.StatusUnauthorized)
+		case name != "root":
+			w.WriteHeader(http.StatusForbidden)
+		}
+	}))
+	defer node.Close()
+	c := &operate.Target{Addrs: func() ([]string, error) { return []string{node.Listener.Addr().String()}, nil }, Password: "boss"}
+	page := adminsOf(c)(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	check := func(codes map[string]int) {
+		t.Helper()
+		for login, want := range codes {
+			for _, header := range []string{"Basic " + base64.StdEncoding.EncodeToString([]byte(login)), "Bearer " + login} {
+				r, w := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+				r.Header.Set("Authorization", header)
+				if page.ServeHTTP(w, r); w.Code != want {
+					t.Errorf("%s as %.6s: %d, want %d", login, header, w.Code, want)
+				}
+			}
+		}
+	}
+	check(map[string]int{":boss": 200, "root:p": 200, "root:wrong": 401, "root:": 401, ":p": 401, "reader:p": 403})
+	node.Close()
+	check(map[string]int{"anybody:boss": 200, "root:p": 503})
 }
