@@ -112,6 +112,8 @@ func TestPlayground(t *testing.T) {
 		tell[string](again, fmt.Sprintf("location.hash = %q", link(text)))
 		again.sees(want)
 	}
+	tell[string](again, fmt.Sprintf("location.hash = %q", link("playground --build 00 --nodes 1 --seed 1\n")[:len("#run=")+5]))
+	again.sees("it is incomplete")
 }
 
 // Five nodes start from a link. The log has their speed, which only an idle machine can show.

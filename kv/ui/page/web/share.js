@@ -14,12 +14,15 @@ async function toLink(text) {
 
 // fromLink stops reading at the limit, because a short link can expand to gigabytes.
 async function fromLink(base64) {
-  const zipped = new Blob([Uint8Array.from(atob(base64), c => c.charCodeAt(0))]);
-  const reader = zipped.stream().pipeThrough(new DecompressionStream('deflate')).pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
-  for (let part; !(part = await reader.read()).done;) {
-    if ((text += part.value).length > MAX_TEXT) throw new Error(`a run has up to ${MAX_TEXT} bytes`);
+  try {
+    const zipped = new Blob([Uint8Array.from(atob(base64), c => c.charCodeAt(0))]);
+    const reader = zipped.stream().pipeThrough(new DecompressionStream('deflate')).pipeThrough(new TextDecoderStream()).getReader();
+    for (let part; text.length <= MAX_TEXT && !(part = await reader.read()).done;) text += part.value;
+  } catch {
+    throw new Error('it is incomplete or damaged. Copy the whole link, or open the run as a file');
   }
+  if (text.length > MAX_TEXT) throw new Error(`a run has up to ${MAX_TEXT} bytes`);
   return text;
 }
 
