@@ -24,7 +24,11 @@ func TestCrashWhileAFileIsMade(t *testing.T) {
 			if err != nil || len(files) != 1 {
 				return errors.Join(err, errors.New("there is no segment, or more than one"))
 			}
-			return errors.Join(os.Truncate(files[0], 0), os.Rename(files[0], files[0]+unfinished))
+			stable, err := openStable(filepath.Join(dir, "raft.db")) // which records a segment only when it is whole
+			if err != nil {
+				return err
+			}
+			return errors.Join(newestFile{stable}.set(""), stable.Close(), os.Truncate(files[0], 0), os.Rename(files[0], files[0]+unfinished))
 		},
 		"raft.db": func(dir string) error {
 			return errors.Join(os.RemoveAll(filepath.Join(dir, "wal")),
@@ -159,7 +163,7 @@ func TestNoRoomForTheNextSegment(t *testing.T) {
 	for _, back := range []bool{true, false} {
 		dir := t.TempDir()
 		var told strings.Builder
-		s, err := openWAL(dir, 1<<20, 0, nil, nil, hclog.New(&hclog.LoggerOptions{Output: &told}))
+		s, err := openWAL(dir, 1<<20, files{opts: Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &told})}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -184,7 +188,7 @@ func TestNoRoomForTheNextSegment(t *testing.T) {
 		if !strings.Contains(told.String(), "next segment") {
 			t.Errorf("the log says nothing: %s", told.String())
 		}
-		if s, err = openWAL(dir, 1<<20, 0, nil, nil, hclog.NewNullLogger()); err != nil {
+		if s, err = openWAL(dir, 1<<20, files{opts: Options{Logger: hclog.NewNullLogger()}}); err != nil {
 			t.Fatal(err)
 		}
 		if got := s.lastOnDisk(); got != last {

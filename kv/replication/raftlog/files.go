@@ -5,6 +5,7 @@ package raftlog
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 )
 
@@ -17,6 +18,7 @@ var (
 type files struct {
 	opts       Options
 	remembered uint64 // the last entry when the log was closed, 0 if nobody knows
+	newest     newestFile
 }
 
 // Stable opens raft.db. It returns nil with an error, and not a nil store.
@@ -28,6 +30,7 @@ func (f *files) Stable() (StableStore, error) {
 	if f.remembered, err = rememberedEnd(s); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	f.newest = newestFile{s}
 	return s, nil
 }
 
@@ -35,14 +38,19 @@ func (f *files) Stable() (StableStore, error) {
 func (f *files) Entries() (EntryStore, error) {
 	var s EntryStore
 	var err error
+	var newest string
 	unflushed := []string{"raft.db", "."}
 	switch f.opts.Store {
 	case WAL:
-		s, err = openWAL(filepath.Join(f.opts.Dir, "wal"), segmentSize, f.remembered, f.opts.Flushed, f.opts.Keeper, f.opts.Logger)
+		var w *walStore
+		if w, err = openWAL(filepath.Join(f.opts.Dir, "wal"), segmentSize, *f); err == nil {
+			s, newest = w, w.tailName()
+		}
 		unflushed = append(unflushed, "wal") // tailWriter.recover flushes the last segment
 	case BoltDB:
-		s, err = openBolt(filepath.Join(f.opts.Dir, "log.db"), f.opts.Flushed)
-		unflushed = append(unflushed, "log.db")
+		newest = "log.db"
+		s, err = f.openBolt(newest)
+		unflushed = append(unflushed, newest)
 	default:
 		err = fmt.Errorf("log store %q: there are %s and %s", f.opts.Store, WAL, BoltDB)
 	}
@@ -56,5 +64,20 @@ func (f *files) Entries() (EntryStore, error) {
 			return nil, errors.Join(err, s.Close())
 		}
 	}
+	if err := f.newest.set(newest); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	return s, nil
+}
+
+func (f *files) openBolt(name string) (*boltStore, error) {
+	path := filepath.Join(f.opts.Dir, name)
+	recorded, err := f.newest.get()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(path); recorded == name && errors.Is(err, os.ErrNotExist) {
+		return nil, errMissing(path)
+	}
+	return openBolt(path, f.opts.Flushed)
 }

@@ -30,14 +30,17 @@ func hasIndex(b []byte) (found bool) {
 // sealLast records the last segment as sealed, with entries up to last, and an empty
 // one behind it, whose file raft-wal makes. raft-wal must have looked at the segment,
 // which tells what last is, and be closed.
-func (m *walMeta) sealLast(last uint64) error {
+func (m *walMeta) sealLast(last uint64, newest newestFile) error {
 	state, err := m.Load(m.dir)
 	if err != nil {
 		return err
 	}
 	full := &state.Segments[len(state.Segments)-1]
 	if last < full.BaseIndex {
-		// All that was in it was torn: it is begun anew.
+		// All that was in it was torn: it is begun anew. A crash before that must not look like a lost file.
+		if err := newest.set(""); err != nil {
+			return err
+		}
 		err := os.Remove(filepath.Join(m.dir, segmentName(*full)))
 		if errors.Is(err, os.ErrNotExist) {
 			return nil

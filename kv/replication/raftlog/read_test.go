@@ -13,7 +13,7 @@ import (
 
 func openOfSegments(t rapid.TB, dir string, size int) *walStore {
 	t.Helper()
-	s, err := openWAL(dir, size, 0, nil, nil, hclog.NewNullLogger())
+	s, err := openWAL(dir, size, files{opts: Options{Logger: hclog.NewNullLogger()}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,7 @@
 package raftlog
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"sync"
@@ -28,6 +29,7 @@ type segments struct {
 	ending   chan struct{} // closed when the log is about to close
 	flusher  flusher
 	filer    *filer
+	newest   newestFile
 
 	mu      sync.Mutex
 	changed sync.Cond // what follows has changed
@@ -59,10 +61,22 @@ func openSegments(dir string, flushed func(time.Duration), logger hclog.Logger) 
 // retryAfter is how long to wait before a segment is tried again.
 const retryAfter = 100 * time.Millisecond
 
-// Create makes a segment. raft-wal begins the next one when the last is full, and only
+// Create makes a segment and records it as the newest file.
+func (s *segments) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
+	w, err := s.create(info)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.newest.set(segmentName(info)); err != nil {
+		return nil, errors.Join(err, w.Close())
+	}
+	return w, nil
+}
+
+// create makes a segment. raft-wal begins the next one when the last is full, and only
 // once: if that failed, it would refuse every append until the next start. So a running
 // log tries until there is room, and a file descriptor. Appends wait meanwhile.
-func (s *segments) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
+func (s *segments) create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	for told := false; ; told = true {
 		w, err := s.SegmentFiler.Create(info)
 		s.mu.Lock()

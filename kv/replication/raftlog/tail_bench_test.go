@@ -18,7 +18,7 @@ func BenchmarkAppend(b *testing.B) {
 			var all sync.WaitGroup
 			start := make(chan struct{})
 			for i := range logs {
-				s, err := openWAL(filepath.Join(dir, fmt.Sprint(i)), segmentSize, 0, nil, nil, nil)
+				s, err := openWAL(filepath.Join(dir, fmt.Sprint(i)), segmentSize, files{})
 				if err != nil {
 					b.Fatal(err)
 				}

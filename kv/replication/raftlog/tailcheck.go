@@ -25,13 +25,20 @@ import (
 //     zeros. No frame starts with a zero, so if the last append is followed by zeros, and by nothing else, no entry is
 //     lost. If the file ends exactly after an append, only the last index recorded at Close can prove that.
 
-// checkTail looks for damage in the last segment. remembered is explained at openWAL.
-func (s *walStore) checkTail(remembered uint64) error {
+// checkTail looks for damage in the last segment. remembered is the log's last index when it was closed, or 0.
+func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
+	recorded, err := newest.get()
+	if err != nil {
+		return err
+	}
 	meta := new(metadb.BoltMetaDB)
 	if _, err := os.Stat(filepath.Join(s.dir, metadb.FileName)); errors.Is(err, os.ErrNotExist) {
 		// Either a new log, or one that has lost its metadata.
 		if files, _ := diskfile.Glob(s.dir, "*.wal"); len(files) > 0 {
 			return fmt.Errorf("%s: %w: %s is missing beside its segments", s.dir, ErrDamaged, metadb.FileName)
+		}
+		if recorded != "" {
+			return errMissing(filepath.Join(s.dir, recorded))
 		}
 		return nil
 	}
@@ -49,6 +56,9 @@ func (s *walStore) checkTail(remembered uint64) error {
 	path := filepath.Join(s.dir, segmentName(tail))
 	if tail.SealTime.IsZero() {
 		if err := extendTruncated(path, int64(tail.SizeLimit), tail.BaseIndex, remembered); errors.Is(err, os.ErrNotExist) {
+			if recorded == segmentName(tail) {
+				return errMissing(path)
+			}
 			return nil // a crash before the first append; raft-wal makes it anew
 		} else if err != nil {
 			return err

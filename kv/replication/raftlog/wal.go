@@ -8,9 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
@@ -34,14 +32,13 @@ type walStore struct {
 	full     bool // the last segment was full when it was opened (fullsegment.go)
 }
 
-// openWAL opens the log in a folder, or makes one. remembered is the last entry that it had when it was
-// closed, 0 if nobody knows.
-func openWAL(dir string, segmentSize int, remembered uint64, flushed func(time.Duration), keeper Archiver, logger hclog.Logger) (*walStore, error) {
+// openWAL opens the log in a folder, or makes one.
+func openWAL(dir string, segmentSize int, f files) (*walStore, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	s := &walStore{dir: dir, meta: &walMeta{dir: dir}, segments: openSegments(dir, flushed, logger)}
-	s.segments.keeper, s.segments.keepable = keeper, s.archivable
+	s := &walStore{dir: dir, meta: &walMeta{dir: dir}, segments: openSegments(dir, f.opts.Flushed, f.opts.Logger)}
+	s.segments.keeper, s.segments.keepable, s.segments.newest = f.opts.Keeper, s.archivable, f.newest
 	s.ahead = &readAhead{dir: dir, segments: s.meta.segments}
 	err := withoutPanic(dir, func() error {
 		if err := checkBolt(filepath.Join(dir, metadb.FileName)); err != nil {
@@ -49,7 +46,7 @@ func openWAL(dir string, segmentSize int, remembered uint64, flushed func(time.D
 		}
 		// raft-wal repairs its tail when it opens it, which destroys what tells
 		// damage from a torn write: look first.
-		if err := s.checkTail(remembered); err != nil {
+		if err := s.checkTail(f.remembered, f.newest); err != nil {
 			return err
 		}
 		if err := s.meta.begin(min(segmentSize, firstSegmentSize)); err != nil {
@@ -60,7 +57,7 @@ func openWAL(dir string, segmentSize int, remembered uint64, flushed func(time.D
 				wal.WithSegmentSize(segmentSize),
 				wal.WithMetaStore(s.meta),
 				wal.WithSegmentFiler(s.segments),
-				wal.WithLogger(logger))
+				wal.WithLogger(f.opts.Logger))
 			return err
 		}
 		if err := open(); err != nil || !s.full {
@@ -70,7 +67,7 @@ func openWAL(dir string, segmentSize int, remembered uint64, flushed func(time.D
 		if err := s.WAL.Close(); err != nil {
 			return err
 		}
-		if err := s.meta.sealLast(last); err != nil {
+		if err := s.meta.sealLast(last, f.newest); err != nil {
 			return err
 		}
 		return open()
@@ -99,6 +96,12 @@ func (s *walStore) Close() error {
 func (s *walStore) lastOnDisk() uint64 {
 	last, _ := s.WAL.LastIndex() // fails only when it is closed
 	return last
+}
+
+// tailName returns the name of the segment that takes appends.
+func (s *walStore) tailName() string {
+	all := s.meta.segments()
+	return segmentName(all[len(all)-1])
 }
 
 // Path returns the folder.

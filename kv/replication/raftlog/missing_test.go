@@ -1,0 +1,85 @@
+package raftlog
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// copyOfOpenLog returns the options of a copy of an open log, as kill -9 leaves it. The log has so many entries of 512 KiB.
+func copyOfOpenLog(t *testing.T, store string, entries uint64) Options {
+	t.Helper()
+	opts := Options{Dir: t.TempDir(), Store: store}
+	l := open(t, opts, 0)
+	for index := uint64(1); index <= entries; index++ {
+		if err := l.StoreLog(&raft.Log{Index: index, Term: 1, Data: make([]byte, 512<<10)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	copied := Options{Dir: t.TempDir(), Store: store}
+	if err := os.CopyFS(copied.Dir, os.DirFS(opts.Dir)); err != nil {
+		t.Fatal(err)
+	}
+	return copied
+}
+
+func newestSegment(t *testing.T, dir string) string {
+	t.Helper()
+	all, err := Segments(filepath.Join(dir, "wal"))
+	if err != nil || len(all) == 0 {
+		t.Fatalf("segments: %v, %v", all, err)
+	}
+	return all[len(all)-1].Path
+}
+
+func TestMissingFileIsDamage(t *testing.T) {
+	for _, c := range []struct {
+		name, store string
+		entries     uint64
+		file        string // empty: the newest segment
+	}{
+		{"only segment", WAL, 1, ""},
+		{"second segment", WAL, 3, ""},
+		{"folder of segments", WAL, 1, "wal"},
+		{"log.db", BoltDB, 1, "log.db"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			opts := copyOfOpenLog(t, c.store, c.entries)
+			path := filepath.Join(opts.Dir, c.file)
+			if c.file == "" {
+				path = newestSegment(t, opts.Dir)
+			}
+			if err := os.RemoveAll(path); err != nil {
+				t.Fatal(err)
+			}
+			for range 2 { // a failed start must not repair the evidence
+				l, err := Open(opts)
+				if err == nil {
+					err = errors.Join(l.Check(0), l.Close())
+				}
+				if !errors.Is(err, ErrDamaged) {
+					t.Fatalf("the log opens with %v", err)
+				}
+			}
+		})
+	}
+}
+
+// raft-wal lists a segment before it creates the file. A crash in between loses nothing.
+func TestSegmentThatWasNeverCreatedIsNoDamage(t *testing.T) {
+	opts := copyOfOpenLog(t, WAL, 3)
+	stable, err := openStable(filepath.Join(opts.Dir, "raft.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(os.Remove(newestSegment(t, opts.Dir)), newestFile{stable}.set(filepath.Base(newestSegment(t, opts.Dir))), stable.Close())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first, last := open(t, opts, 0).Bounds(); first != 1 || last != 2 {
+		t.Errorf("the log has entries %d to %d", first, last)
+	}
+}
