@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
+	"raftkv/kv/replication/raftlog"
 	"raftkv/shard"
 )
 
@@ -67,6 +69,7 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	n.redis.HotKeys.Fold(time.Now())
 	gauge.Begin()
 	for _, g := range n.cluster.Groups() {
+		r.DiskFull = r.DiskFull || errors.Is(g.Writable(), raftlog.ErrFull)
 		if term := g.Term(); term != 0 {
 			r.Leads[g.ID()] = term
 			if g.ID() == shard.Controller {

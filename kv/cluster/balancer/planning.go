@@ -114,7 +114,7 @@ func (co *Controller) planNodes(g *group.Group, m *shard.Map) plan.Input {
 			silent = max(silent, in.Options.LeadWithin+1)
 		}
 		crashes, back := co.Board.Crashes(info.ID)
-		in.Nodes[info.ID] = plan.Node{Silent: silent, Crashes: crashes, Back: back}
+		in.Nodes[info.ID] = plan.Node{Silent: silent, Crashes: crashes, Back: back, DiskFull: co.Board.DiskFull(info.ID)}
 	}
 	return in
 }

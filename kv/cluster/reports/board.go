@@ -52,6 +52,8 @@ type Report struct {
 	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
 	// Leaving says that the node is about to end, and should not lead anything.
 	Leaving bool `json:"leaving,omitempty"`
+	// DiskFull says that the node refuses writes for lack of space, and should not lead anything.
+	DiskFull bool `json:"disk_full,omitempty"`
 	// Tells says that it will tell before it ends; older programs do not.
 	Tells bool `json:"tells,omitempty"`
 	// Heard says how many ms ago it had word of the other nodes that it hears.
@@ -100,6 +102,7 @@ type Board struct {
 	desired map[uint32]string          // by group: whom the balancer has let lead it, until somebody does
 	heard   map[string]time.Time       // when any node that reports had word of each last
 	lives   map[string]*restartHistory // by node
+	full    map[string]bool            // by node: DiskFull of its last report
 }
 
 // told is what a group's last leader has told of its slots. It stands until
@@ -112,7 +115,7 @@ type told struct {
 // New returns a board without a leader, which answers at p's full intervals if it
 // has no news. What becomes known by the reports is given to tell.
 func New(p *timing.Pulse, tell func(term uint64, e wire.Event)) *Board {
-	return &Board{pulse: p, now: new(Bulletin), changed: make(chan struct{}), tell: tell}
+	return &Board{pulse: p, now: new(Bulletin), changed: make(chan struct{}), tell: tell, full: make(map[string]bool)}
 }
 
 // Begin clears the board if another term has come. It begins with what the node
@@ -199,6 +202,13 @@ func (b *Board) Leaves(node string) bool {
 	return b.now.Leaving[node]
 }
 
+// DiskFull tells whether a node refuses writes for lack of space.
+func (b *Board) DiskFull(node string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.full[node]
+}
+
 // post must be called with mu held.
 func (b *Board) post(next *Bulletin) {
 	b.now = next
@@ -226,6 +236,7 @@ func (b *Board) edit(change func(*Bulletin) bool) {
 func (b *Board) Enter(r Report) {
 	b.edit(func(next *Bulletin) (changed bool) {
 		b.recordRestart(r)
+		b.full[r.Node] = r.DiskFull
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving := next.noteLeaving(r)
 		changed = replica || standalone || leaving || r.SentinelInUse && !next.SentinelInUse

@@ -37,6 +37,8 @@ type Node struct {
 	// that was last.
 	Crashes int
 	Back    time.Duration
+	// DiskFull says that the node refuses writes. Its replicas hand their leadership over by themselves.
+	DiskFull bool
 }
 
 // Recent tells what has been moved a short while ago. Older entries are ignored

@@ -39,6 +39,9 @@ func (p *planner) leaders() {
 			soft := p.in.Nodes[n.ID]
 			p.note("%s has crashed %d times lately: it gets no group to lead until it has run for %v", n.ID, soft.Crashes, trial(soft.Crashes))
 		}
+		if n := &p.nodes[i]; n.ready() && n.diskFull {
+			p.note("the disk of %s is nearly full: nothing is moved to it", n.ID)
+		}
 	}
 	before := len(p.actions)
 	if p.busy {

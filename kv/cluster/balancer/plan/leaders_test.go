@@ -185,6 +185,51 @@ func TestCrashingNodeGetsNoLead(t *testing.T) {
 	}
 }
 
+func TestNodeWithFullDiskGetsNothing(t *testing.T) {
+	for kind, prepare := range map[Kind]func() *sim{
+		TransferLeader: func() *sim {
+			s := rested(t, 3, Options{}, nil)
+			s.leaders[1], s.leaders[2], s.leaders[3] = "n1", "n1", "n2"
+			return s
+		},
+		MoveSlots: func() *sim {
+			s := rested(t, 3, Options{}, nil)
+			s.leaders[1], s.leaders[2], s.leaders[3] = "n1", "n2", "n3"
+			for slot := range s.m.Owner {
+				s.m.Owner[slot] = uint32(1 + slot/(shard.Slots/2))
+			}
+			return s
+		},
+		AddReplica: func() *sim {
+			s := rested(t, 3, Options{}, nil)
+			g := s.m.Group(1)
+			s.leaders[1], s.leaders[2], s.leaders[3] = "n1", "n2", "n3"
+			g.Replicas = slices.DeleteFunc(g.Replicas, func(r shard.Replica) bool { return r.Node == "n3" })
+			return s
+		},
+	} {
+		for _, full := range []bool{false, true} {
+			s := prepare()
+			s.nodes["n3"] = Node{DiskFull: full}
+			if got, notes := Explain(s.input()); count(got, kind) > 0 == full || noted(notes, "n3 is nearly full") > 0 != full {
+				t.Errorf("%s, full disk %v: %v, %q", kind, full, got, notes)
+			}
+		}
+	}
+}
+
+func TestDrainHandsNoGroupToAFullDisk(t *testing.T) {
+	s := rested(t, 2, Options{}, nil)
+	s.leaders[1], s.leaders[2] = "n1", "n1"
+	s.m.Nodes[0].State = shard.Draining
+	for _, full := range []bool{false, true} {
+		s.nodes["n1"], s.nodes["n2"] = Node{DiskFull: full}, Node{DiskFull: true}
+		if got := Plan(s.input()); count(got, TransferLeader) > 0 != full {
+			t.Errorf("the disk of the draining leader is full: %v; %v", full, got)
+		}
+	}
+}
+
 // Unless it is said otherwise, a second without a word is too long, and never is it
 // longer than what counts as live.
 func TestLeadWithin(t *testing.T) {

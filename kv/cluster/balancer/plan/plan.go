@@ -77,6 +77,7 @@ type node struct {
 	live     bool    // heard a short while ago
 	prompt   bool    // heard just now: it has hardly died since
 	steady   bool    // it has been there for long enough to lead, see trial
+	diskFull bool    // it refuses writes
 	dead     bool    // silent for so long that it is replaced; else, not live, it may come back
 	replicas int     // that are to stay, the controller's left out
 	leads    []int   // groups, by index
@@ -90,7 +91,7 @@ func (n *node) usable() bool { return !n.dead && n.State != shard.Draining }
 func (n *node) ready() bool { return n.live && n.usable() }
 
 // mayLead tells whether the node can be handed a lead, which takes its word at once.
-func (n *node) mayLead() bool { return n.ready() && n.prompt && n.steady }
+func (n *node) mayLead() bool { return n.ready() && n.prompt && n.steady && !n.diskFull }
 
 // trial returns how long a node must be back before it is handed a lead, if it crashed so often lately:
 // clients would wait for each of its groups at every crash.
@@ -152,6 +153,7 @@ func (p *planner) look(n *shard.Node) node {
 		out.live = soft.Silent <= p.opt.LiveWithin
 		out.prompt = soft.Silent <= p.opt.LeadWithin
 		out.steady = soft.Back >= trial(soft.Crashes)
+		out.diskFull = soft.DiskFull
 		out.dead = !out.live && soft.Silent >= p.opt.ReplaceAfter
 	}
 	if soft.Weight > 0 {

@@ -182,13 +182,12 @@ func (p *planner) room(g *group) (count int) {
 	return count
 }
 
-// place returns the ready node without a replica of g that would hold least, or
-// -1.
+// place returns the ready node with free disk and without a replica of g that would hold least, or -1.
 func (p *planner) place(g *group) int {
 	best := -1
 	for i := range p.nodes {
 		n := &p.nodes[i]
-		if n.ready() && g.On(n.ID) == nil && (best < 0 || p.emptier(i, best) < 0) {
+		if n.ready() && !n.diskFull && g.On(n.ID) == nil && (best < 0 || p.emptier(i, best) < 0) {
 			best = i
 		}
 	}
@@ -197,10 +196,12 @@ func (p *planner) place(g *group) int {
 
 // successor returns the ready voter of g, other than its leader, that leads
 // least, or -1. One that may have died just now, or may soon, is taken if there is no other.
+// One with a full disk would hand the group back to a leader with room.
 func (p *planner) successor(g *group) int {
 	best := -1
 	for i, at := range g.on {
-		if g.Replicas[i].Voter && at != g.leader && p.nodes[at].ready() && (best < 0 || p.fitter(at, best)) {
+		handsBack := p.nodes[at].diskFull && !p.nodes[g.leader].diskFull
+		if g.Replicas[i].Voter && at != g.leader && p.nodes[at].ready() && !handsBack && (best < 0 || p.fitter(at, best)) {
 			best = at
 		}
 	}
