@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/cluster/view"
@@ -113,6 +114,11 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 			return nil, err // who asks finds the leader by itself
 		}
 		return n.cluster.ServeChangeMap(payload)
+	case group.CallSpace:
+		if n.leaving.Load() {
+			return nil, kv.ErrClosing // it must not get back a leadership that it has just handed over
+		}
+		return group.ServeCall(ctx, n.cluster.Group, method, payload)
 	case group.CallReadIndex, group.CallReadNow, group.CallSnapshot, group.CallMembers, group.CallTurn,
 		forward.CallPropose, forward.CallOverflow, forward.CallLeaseKeys:
 		return group.ServeCall(ctx, n.cluster.Group, method, payload)

@@ -58,7 +58,7 @@ func wantData(t *testing.T, client *cluster.Client) {
 }
 
 // TestOneOfThreeIsLeft makes a cluster of one of three folders, at other addresses; a new node
-// joins it and one of the old cluster cannot.
+// joins it after a restart, and one of the old cluster cannot.
 func TestOneOfThreeIsLeft(t *testing.T) {
 	dir := sample(t)
 	left := filepath.Join(dir, "n2")
@@ -70,6 +70,16 @@ func TestOneOfThreeIsLeft(t *testing.T) {
 		t.Errorf("without --yes it says: %s", before)
 	}
 	cluster.Must(t, "recover", "--data", left, "--yes", "--force") // others may use the old addresses
+	t.Run("first start", func(t *testing.T) {                      // afterwards the log begins right after the snapshot
+		redis, _ := serve(t, left)
+		client := cluster.ClientOf(redis)
+		defer client.Close()
+		for range 3 {
+			if _, err := client.Must("INCR", "counter"); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 	redis, peer := serve(t, left)
 	client := cluster.ClientOf(redis)
 	defer client.Close()

@@ -248,13 +248,18 @@ func (sr *StatusReporter) askAll(ctx context.Context) []localStatus {
 		s := localStatus{Epoch: sr.cluster.Map().Epoch,
 			Node: wire.NodeStatus{ID: info.ID, Redis: info.Redis, HTTP: info.HTTP, Peer: info.Peer, State: wire.NodeUnreachable}}
 		answer, err := sr.cluster.Transport.Call(ctx, info.Peer, calls.Status, nil)
+		var told localStatus
 		if err == nil {
-			err = json.Unmarshal(answer, &s)
+			err = json.Unmarshal(answer, &told)
+		}
+		if err == nil && told.Node.ID != info.ID {
+			err = fmt.Errorf("its address %s leads to node %s", info.Peer, told.Node.ID)
 		}
 		if err != nil {
 			s.Node.Problem, s.Node.Ended = err.Error(), sr.ended(info.ID, err)
+			return s
 		}
-		return s
+		return told
 	})
 	all = append(all, self)
 	slices.SortFunc(all, func(a, b localStatus) int { return cmp.Compare(a.Node.ID, b.Node.ID) })

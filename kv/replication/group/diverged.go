@@ -31,12 +31,8 @@ func (g *Group) checkAppend(args *raft.AppendEntriesRequest, previous time.Time)
 			return err
 		}
 	}
-	if n := len(args.Entries); n > 0 && args.Entries[n-1].Index > last {
-		// Raft would report a storage failure as a log mismatch. The leader would then back up entry by entry until it
-		// sends a snapshot, which may be older than the acknowledged entries.
-		if err := g.log.Storable(); err != nil {
-			return err
-		}
+	if err := g.checkSpace(args.Entries, last); err != nil {
+		return err
 	}
 	g.limitCommits(args, last)
 	return nil

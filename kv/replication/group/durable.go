@@ -20,13 +20,37 @@ import (
 // than a quorum for a moment, and nothing must come of it before it is:
 //
 //   - it is not applied, so nobody is answered and nothing can be read (here);
-//   - no follower learns of the commit (transport.Group.OnDisk);
+//   - nothing else acts on the commit, and no follower learns of it (commitIndex);
 //   - a leader that becomes a follower vouches for no entry before it is on disk
 //     (there as well);
 //   - changes of membership are on disk before raft counts them (raftlog).
 //
 // If the leader crashes meanwhile it has promised nothing: the entry is one that
 // some followers have and that may or may not survive, as any other in flight.
+
+// commitIndex returns up to which index the log is on a quorum of disks. Everything that acts on a commit calls it. Only
+// confirmLeader uses raft's own index, as a bound to wait for (TestOneCommitIndex).
+func (g *Group) commitIndex() uint64 {
+	r := g.running.Load()
+	if r == nil {
+		return 0
+	}
+	return min(r.CommitIndex(), g.log.Durable())
+}
+
+// disk is the replica's transport.Disk.
+type disk struct {
+	*raftlog.Log
+	group *Group
+}
+
+// Committed is 0 until the replay has ended, so that followers leave shared processors to their leader (newWay).
+func (d disk) Committed() uint64 {
+	if !d.group.replay.over() {
+		return 0
+	}
+	return d.group.commitIndex()
+}
 
 // leading tells whether raft appends as a leader. Raft changes its state on the
 // goroutine that appends, so the answer holds while it does.
@@ -39,7 +63,7 @@ func (g *Group) leading() bool {
 func (g *Group) leadsIn(term uint64) bool { return g.leading() && g.raft.CurrentTerm() == term }
 
 // durableFSM applies entries only once they are on this replica's disk, and what came
-// before them is applied.
+// before them is applied. It skips the entries of the replay.
 type durableFSM struct {
 	*fsm.FSM
 	group  uint32
@@ -55,6 +79,11 @@ type durableFSM struct {
 	reach   func(step string) // see transport.Group.Reach; may be nil
 	// received, if set, gets the Unix time in ms of each Restore. Raft calls that only for a leader's snapshot.
 	received *atomic.Int64
+	// handled is the last index that raft has handed over and that is applied or skipped. advanced, if set, is told when it
+	// has grown.
+	handled  atomic.Uint64
+	advanced func()
+	image    func(raft.FSMSnapshot) raft.FSMSnapshot // wraps each snapshot; may be nil
 }
 
 var _ raft.BatchingFSM = (*durableFSM)(nil)
@@ -64,20 +93,30 @@ func (d *durableFSM) Apply(log *raft.Log) any { return d.ApplyBatch([]*raft.Log{
 
 // ApplyBatch applies entries in order, and none behind one that it has refused.
 func (d *durableFSM) ApplyBatch(logs []*raft.Log) []any {
+	out, replayed := make([]any, len(logs)), 0
+	for replayed < len(logs) && d.replay.covers(logs[replayed].Index) {
+		replayed++ // without waiting for the replay: raft's main loop would block behind these entries
+	}
+	if replayed < len(logs) {
+		d.applyAll(logs[replayed:], out[replayed:])
+	}
+	d.advance(logs[len(logs)-1].Index)
+	return out
+}
+
+func (d *durableFSM) applyAll(logs []*raft.Log, out []any) {
 	start := time.Now()
 	if d.refused == nil {
 		d.refused = d.ready(logs[len(logs)-1].Index)
 	}
 	if d.refused != nil {
 		probe.Reached(probe.EntryRefused)
-		out := make([]any, len(logs))
 		for i := range out {
 			out[i] = d.refused
 		}
-		return out
+		return
 	}
 	durable := time.Now()
-	out := make([]any, len(logs))
 	for i, log := range logs {
 		d.stall()
 		out[i] = d.apply(log)
@@ -85,8 +124,17 @@ func (d *durableFSM) ApplyBatch(logs []*raft.Log) []any {
 	if d.traced != nil {
 		d.traced(logs, durable.Sub(start), time.Since(durable))
 	}
-	return out
 }
+
+func (d *durableFSM) advance(index uint64) {
+	d.handled.Store(index)
+	if d.advanced != nil {
+		d.advanced()
+	}
+}
+
+// aheadOfRaft reports whether the replay applies entries that raft has not handed over yet.
+func (d *durableFSM) aheadOfRaft() bool { return d.replay.covers(d.handled.Load() + 1) }
 
 // longestStall bounds how long one entry waits for a snapshot, so that commands slow down and do not time out.
 const longestStall = 50 * time.Millisecond
@@ -112,8 +160,11 @@ func (d *durableFSM) ready(index uint64) error {
 	return nil
 }
 
-// Snapshot takes an image of the state, unless that lacks an entry which raft counts in.
+// Snapshot takes an image of the state, unless that differs from the state at raft's index.
 func (d *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
+	if d.aheadOfRaft() {
+		return nil, raft.ErrNothingNewToSnapshot
+	}
 	if err := d.replay.wait(); err != nil {
 		return nil, err
 	}
@@ -121,8 +172,8 @@ func (d *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, d.refused
 	}
 	image, err := d.FSM.Snapshot()
-	if err == nil && d.reach != nil {
-		image = steppedImage{image, d.reach}
+	if err == nil && d.image != nil {
+		image = d.image(image)
 	}
 	return image, err
 }
@@ -137,9 +188,12 @@ func (d *durableFSM) Restore(source io.ReadCloser) error {
 		d.reach(faultinject.StepSnapshotReceived)
 	}
 	defer d.probeRestored(d.Applied())
-	err := d.FSM.Restore(source)
-	if err == nil && d.received != nil {
+	if err := d.FSM.Restore(source); err != nil {
+		return err
+	}
+	if d.received != nil {
 		d.received.Store(time.Now().UnixMilli())
 	}
-	return err
+	d.advance(d.Applied())
+	return nil
 }

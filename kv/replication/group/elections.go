@@ -17,9 +17,9 @@ const commitPoll = 5 * time.Millisecond
 // delayAppend waits until an append may be sent to a peer. The commit that it waits for does not depend on that peer.
 // It fails once the replica has stopped leading, even without a wait: the entries may have been read from a later leader's log.
 func (g *Group) delayAppend(peer raft.ServerID, args *raft.AppendEntriesRequest) error {
-	var awaited uint64
+	committed, awaited := g.commitIndex(), uint64(0)
 	for _, e := range args.Entries {
-		if e.Index > args.LeaderCommitIndex && g.mustBeCommitted(e, args.Term, peer) {
+		if e.Index > committed && g.mustBeCommitted(e, args.Term, peer) {
 			awaited = e.Index
 		}
 	}
@@ -39,7 +39,7 @@ func (g *Group) mustBeCommitted(e *raft.Log, term uint64, peer raft.ServerID) bo
 // awaitCommit waits until an index is committed while the replica leads in a term.
 func (g *Group) awaitCommit(index, term uint64) error {
 	for {
-		committed := g.raft.CommitIndex() // before the term: a later leader may commit another entry at this index
+		committed := g.commitIndex() // before the term: a later leader may commit another entry at this index
 		if !g.leadsIn(term) {
 			return raft.ErrLeadershipLost
 		}

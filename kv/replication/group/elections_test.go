@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,12 +26,14 @@ type replicaSet struct {
 	networks map[raft.ServerID]*transport.Transport
 	dirs     map[raft.ServerID]string
 	running  map[raft.ServerID]*Group
+	disks    map[raft.ServerID]*smallDisk
 }
 
 // startReplicaSet starts a group of so many voters.
 func startReplicaSet(t *testing.T, voters int) *replicaSet {
 	s := &replicaSet{
 		t: t, networks: map[raft.ServerID]*transport.Transport{}, dirs: map[raft.ServerID]string{}, running: map[raft.ServerID]*Group{},
+		disks: map[raft.ServerID]*smallDisk{},
 	}
 	for range voters {
 		s.founders = append(s.founders, s.newServer())
@@ -44,14 +47,18 @@ func startReplicaSet(t *testing.T, voters int) *replicaSet {
 func (s *replicaSet) newServer() raft.Server {
 	node := fmt.Sprint("n", len(s.dirs)+1)
 	id := raft.ServerID(node + ".1")
-	s.networks[id], s.dirs[id] = listenTransport(s.t, node), s.t.TempDir()
+	s.dirs[id], s.disks[id] = s.t.TempDir(), new(smallDisk)
+	s.disks[id].free.Store(1 << 30)
+	s.networks[id] = listenTransport(s.t, node, func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
+		return ServeCall(ctx, func(uint32) *Group { return s.disks[id].replica.Load() }, method, payload)
+	})
 	return raft.Server{ID: id, Address: raft.ServerAddress(s.networks[id].Addr())}
 }
 
 func (s *replicaSet) start(id raft.ServerID) {
 	config := Config{
 		ID: 1, Cluster: "c", Node: string(id[:2]), Replica: id, Dir: s.dirs[id], Timing: Timings["local"],
-		Transport: s.networks[id].Group(1, id), Log: raftlog.Options{Logger: hclog.NewNullLogger()},
+		Transport: s.networks[id].Group(1, id), Log: raftlog.Options{Logger: hclog.NewNullLogger(), Faults: s.disks[id], MinFree: 1 << 20},
 		Now: time.Now, Logger: slog.New(slog.DiscardHandler), RaftLog: hclog.NewNullLogger(),
 	}
 	if slices.ContainsFunc(s.founders, func(f raft.Server) bool { return f.ID == id }) {
@@ -60,6 +67,7 @@ func (s *replicaSet) start(id raft.ServerID) {
 	g, err := Open(config)
 	s.must(err)
 	s.running[id] = g
+	s.disks[id].replica.Store(g)
 	s.t.Cleanup(func() { s.stop(id) })
 }
 

@@ -1,18 +1,25 @@
 package group
 
 import (
+	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
 )
 
 // smallDisk has as many free bytes as it is told.
-type smallDisk struct{ free atomic.Uint64 }
+type smallDisk struct {
+	free    atomic.Uint64
+	replica atomic.Pointer[Group] // that has opened it last
+}
 
 func (d *smallDisk) Before(string) error           { return nil }
 func (d *smallDisk) Free() (uint64, bool)          { return d.free.Load(), true }
@@ -27,20 +34,20 @@ func testFullDiskIsNotALogMismatch(t *testing.T) {
 	disk := new(smallDisk)
 	disk.free.Store(1 << 30)
 	g, send := openFollower(t, Timings["wan"], func(c *Config) { c.Log.Faults, c.Log.MinFree = disk, 1<<20 })
-	tick := func(index uint64) *raft.AppendEntriesRequest {
+	write := func(index uint64) *raft.AppendEntriesRequest {
 		return &raft.AppendEntriesRequest{PrevLogEntry: index - 1, PrevLogTerm: min(99*(index-2)+1, 100), Entries: []*raft.Log{
-			{Index: index, Term: 100, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1)},
+			{Index: index, Term: 100, Type: raft.LogCommand, Data: resp.AppendCommand(fsm.AppendHeader(nil, fsm.Commands, 1), "SET", "k", "v")},
 		}}
 	}
 	takes := func(index uint64) {
 		t.Helper()
-		if answer, err := send(tick(index)); err != nil || !answer.Success {
+		if answer, err := send(write(index)); err != nil || !answer.Success {
 			t.Fatalf("entry %d: %+v, %v", index, answer, err)
 		}
 	}
 	takes(2)
 	disk.free.Store(1000)
-	if answer, err := send(tick(3)); err == nil {
+	if answer, err := send(write(3)); err == nil {
 		t.Errorf("a full disk is answered with %+v", answer)
 	}
 	takes(2) // it has that one
@@ -73,6 +80,74 @@ func testFullDiskRefusesProposals(t *testing.T) {
 		if p.Replies[0].Kind != kv.Error {
 			t.Errorf("it is answered %s", p.Replies[0])
 		}
+	}
+}
+
+// Raft uses a configuration even if it could not store it.
+func TestChangeOfMembersOnFullDiskIsStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		for _, disk := range s.disks {
+			disk.free.Store(1000)
+		}
+		s.must(leader.RemoveReplica(t.Context(), followers[0]))
+		s.stop(leader.Replica())
+		s.start(leader.Replica())
+		if members := s.running[leader.Replica()].Servers(); len(members) != 2 {
+			t.Errorf("the log has the members %v", members)
+		}
+	})
+}
+
+func run(g *Group, args ...string) error {
+	p := NewProposal()
+	p.Add(resp.AppendCommand(nil, args...))
+	g.Propose(p)
+	p.Wait()
+	return p.Replies[0].Err()
+}
+
+func TestLeaderWithFullDisk(t *testing.T) {
+	const room, low, full = 1 << 30, 1 << 19, 1000 // low is enough to follow
+	for name, c := range map[string]struct {
+		free  [3]uint64 // of the leader and its followers
+		leads int
+	}{
+		"one voter has room":        {[3]uint64{full, low, room}, 2},
+		"the old leader can follow": {[3]uint64{low, room, full}, 1},
+		"no voter has room":         {[3]uint64{low, low, low}, 0},
+		"no quorum can store":       {[3]uint64{full, room, full}, 0},
+		"all disks are full":        {[3]uint64{full, full, full}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startReplicaSet(t, 3)
+				old, followers := s.elect()
+				_, err := old.Admin(fsm.OwnSlots(1, shard.All))
+				s.must(err)
+				s.must(run(old, "SET", "k", "v", "PX", "2000")) // a read will need a tick
+				time.Sleep(time.Second)
+				ids, term := append([]raft.ServerID{old.Replica()}, followers...), old.Term()
+				for i, id := range ids {
+					s.disks[id].free.Store(c.free[i])
+				}
+				time.Sleep(10 * time.Second)
+				leader := s.running[ids[c.leads]]
+				if want := term + uint64(min(c.leads, 1)); leader.Term() != want {
+					t.Fatalf("%s serves in term %d, want %d", leader.Replica(), leader.Term(), want)
+				}
+				s.must(leader.ReadIndex(t.Context(), Linearizable))
+				if err := run(leader, "SET", "k", "w"); c.leads > 0 && err != nil || c.leads == 0 && !errors.Is(err, kv.ErrDiskFull) {
+					t.Errorf("a write: %v", err)
+				}
+				if c.leads == 0 { // its successor serves reads, too
+					s.stop(leader.Replica())
+					leader, _ = s.elect()
+					s.must(leader.ReadIndex(t.Context(), Linearizable))
+				}
+			})
+		})
 	}
 }
 

@@ -2,7 +2,6 @@ package group
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -45,6 +44,7 @@ const (
 type Group struct {
 	config    Config
 	fsm       *fsm.FSM
+	state     *durableFSM // fsm as raft sees it
 	log       *raftlog.Log
 	snapshots SnapshotStore
 	history   *archive.History // nil: log and snapshots do not lie in files that can be kept
@@ -65,25 +65,26 @@ type Group struct {
 	leaderReads   *reader
 	followerReads *reader
 
-	serving  atomic.Uint64 // the term in which this replica serves as leader, or 0
-	led      atomic.Int64  // when a leader was known last, Unix time in ns; see Settling
-	reigns   reigns
-	jitter   heartbeatJitter
-	barred   atomic.Uint64 // the last term in which a barrier was applied
-	opened   atomic.Bool
-	failed   atomic.Pointer[error] // the first reason to stop
-	diverged atomic.Pointer[error]
-	publish  chan struct{} // has room for one, see Publish
-	fence    forward.Fence
-	overflow forward.Overflow
-	lease    keyLease
-	asked    atomic.Int64              // when another replica last asked for a read index, Unix time in ns
-	time     atomic.Pointer[groupTime] // while another replica leads; nil: it has told none
-	missed   atomic.Uint64             // the last read index that a Prompt read has given up on
-	timeless atomic.Uint64             // the last term whose leader tells none
-	replay   *replay
-	snapping atomic.Bool
-	received atomic.Int64 // see SnapshotReceivedMS
+	serving      atomic.Uint64 // the term in which this replica serves as leader, or 0
+	led          atomic.Int64  // when a leader was known last, Unix time in ns; see Settling
+	reigns       reigns
+	jitter       heartbeatJitter
+	barred       atomic.Uint64 // the last term in which a barrier was applied
+	opened       atomic.Bool
+	failed       atomic.Pointer[error] // the first reason to stop
+	diverged     atomic.Pointer[error]
+	publish      chan struct{} // has room for one, see Publish
+	fence        forward.Fence
+	overflow     forward.Overflow
+	lease        keyLease
+	asked        atomic.Int64              // when another replica last asked for a read index, Unix time in ns
+	time         atomic.Pointer[groupTime] // while another replica leads; nil: it has told none
+	missed       atomic.Uint64             // the last read index that a Prompt read has given up on
+	timeless     atomic.Uint64             // the last term whose leader tells none
+	replay       *replay
+	withheld     withheldCommit
+	snapshotting snapshotLock
+	received     atomic.Int64 // see SnapshotReceivedMS
 
 	snapshotsPaused atomic.Pointer[time.Time] // until when; nil: they never were
 
@@ -105,11 +106,10 @@ func (g *Group) ID() uint32 { return g.config.ID }
 // each comes back in bounded time, and failures stand in the replies: definite ones, or
 // UNCERTAIN.
 func (g *Group) Propose(proposals ...*Proposal) {
-	full := g.log.Writable()
-	if full != nil || g.config.Broken.any(Commit) {
+	if g.log.Writable() != nil || g.config.Broken.any(Commit) {
 		proposals = slices.DeleteFunc(slices.Clone(proposals), func(p *Proposal) bool {
-			if full != nil && len(p.Ends) > 0 && !(p.mayGoOn() && g.log.Deletable()) {
-				p.fail(writeRefused(full))
+			if refusal := g.spaceRefusal(p); refusal != "" {
+				p.fail(refusal)
 				return true
 			}
 			return g.acknowledgeEarly(p)
@@ -180,14 +180,6 @@ func (g *Group) State() *fsm.FSM { return g.fsm }
 // Quorum returns how many voters make a quorum.
 func (g *Group) Quorum() int { return len(g.voters())/2 + 1 }
 
-// writeRefused is the definite error for a log that takes no entries now.
-func writeRefused(err error) kv.ReplyError {
-	if errors.Is(err, raftlog.ErrFull) {
-		return kv.ErrDiskFull
-	}
-	return kv.ErrClosing
-}
-
 // Writable returns nil, or why writes are refused on this replica now.
 func (g *Group) Writable() error { return g.log.Writable() }
 
@@ -202,7 +194,7 @@ func (g *Group) Heard(replica string) time.Time {
 }
 
 // Snapshotting tells whether a snapshot is being taken.
-func (g *Group) Snapshotting() bool { return g.snapping.Load() }
+func (g *Group) Snapshotting() bool { return g.snapshotting.own.Load() }
 
 // Waiting returns how much waits for the proposer.
 func (g *Group) Waiting() (proposals, bytes int) { return g.proposer.waiting() }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"errors"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +14,32 @@ import (
 
 // errTruncated stops the node, because raft has to reload its log.
 var errTruncated = errors.New("the end of the log was not the group's and is cut off: stopping, so that the replica begins anew; start this node again")
+
+var errNoFollower = errors.New("only a follower installs a snapshot")
+
+// install is the replica's transport.InstallFunc.
+func (g *Group) install(ctx context.Context, args *raft.InstallSnapshotRequest, install func() error) error {
+	if has, err := g.checkInstall(args); has || err != nil {
+		return err
+	}
+	if args.Term < g.raft.CurrentTerm() {
+		return install() // raft only answers with its term
+	}
+	if err := g.snapshotting.lockForInstall(ctx); err != nil {
+		return err
+	}
+	defer g.snapshotting.unlock()
+	// A candidate would note the sender as its leader and stay a candidate. Only followers forget a silent leader, so it would
+	// refuse all votes if the sender died. The sender's next heartbeat makes it a follower.
+	if g.raft.State() != raft.Follower {
+		return errNoFollower
+	}
+	err := install()
+	if g.raft.State() == raft.Candidate { // its timeout came between the check and the snapshot
+		g.config.Transport.Repeat(&raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term})
+	}
+	return err
+}
 
 // checkInstall reports whether this replica already has all entries that a leader's snapshot covers.
 func (g *Group) checkInstall(args *raft.InstallSnapshotRequest) (has bool, err error) {

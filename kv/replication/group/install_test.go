@@ -7,6 +7,7 @@ import (
 	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -179,4 +180,27 @@ func lead(t *testing.T, g *Group, args *raft.AppendEntriesRequest) (*raft.Append
 	args.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2.1"), Addr: []byte(from.LocalAddr())}
 	answer := new(raft.AppendEntriesResponse)
 	return answer, from.AppendEntries("n1.1", g.config.Transport.LocalAddr(), args, answer)
+}
+
+// Only followers forget a silent leader, so a replica that has noted the sender of a snapshot must not stay a candidate.
+func TestCandidateAndSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, _, _ := follow(t, 5)
+		args := &raft.InstallSnapshotRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2.1"), Addr: []byte("n2")},
+			Term:      100, LastLogIndex: 20, LastLogTerm: 100,
+		}
+		timeOut := func() error {
+			for g.raft.State() != raft.Candidate {
+				time.Sleep(time.Second)
+			}
+			return nil
+		}
+		if err := g.install(t.Context(), args, timeOut); err != nil || g.raft.State() != raft.Follower {
+			t.Errorf("after a timeout between the check and the snapshot: %v, %v", g.raft.State(), err)
+		}
+		if err := errors.Join(timeOut(), g.install(t.Context(), args, timeOut)); !errors.Is(err, errNoFollower) {
+			t.Errorf("a candidate: %v", err)
+		}
+	})
 }

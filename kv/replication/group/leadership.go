@@ -223,7 +223,7 @@ func (g *Group) LeaderPeer() raft.ServerAddress {
 // group would stand still for as long as that is on its way.
 func (g *Group) TransferLeadership(to raft.ServerID) error {
 	if to == "" {
-		if to = g.successor(); to == "" {
+		if to = g.successor(g.voters()); to == "" {
 			return fmt.Errorf("transfer leadership of group %d: no other voter answers and has caught up", g.config.ID)
 		}
 	}
@@ -261,12 +261,12 @@ func (g *Group) awaitWhole(id raft.ServerID) error {
 	return nil
 }
 
-// successor returns the voter that has most of the log, of those that could lead now, or "".
+// successor returns the candidate that has most of the log, of those that could lead now, or "".
 // Of several it is the one that was heard of last.
-func (g *Group) successor() (best raft.ServerID) {
+func (g *Group) successor(candidates []raft.ServerID) (best raft.ServerID) {
 	var most uint64
 	var last time.Time
-	for _, id := range g.voters() {
+	for _, id := range candidates {
 		if id == g.config.Replica || g.mayLead(id) != nil {
 			continue
 		}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -98,17 +99,19 @@ func (m *entryBuilder) send(batch []*Proposal) inflightBatch {
 
 var _ proposalSink = (*entryBuilder)(nil)
 
-// dropStale enforces fencing at the last moment before a batch is sent. It removes the proposals that are bound to
-// another term or whose Valid returns false, and fails them with a definite error.
-func (q *proposer) dropStale(batch []*Proposal) []*Proposal {
-	kept := batch[:0]
-	for _, p := range batch {
+// dropRefused makes the checks that must hold at the last moment before a batch is sent. It removes the proposals that are
+// bound to another term, whose Valid returns false, or for which the disk has no room, and fails them with a definite error.
+func (q *proposer) dropRefused(batch []*Proposal) []*Proposal {
+	return slices.DeleteFunc(batch, func(p *Proposal) bool {
+		var refusal kv.ReplyError
 		if p.within != 0 && q.term != nil && p.within != q.term() || p.Valid != nil && !p.Valid() {
-			p.fail(kv.ErrNoLeader)
-			continue
+			refusal = kv.ErrNoLeader
+		} else if q.space != nil {
+			refusal = q.space(p)
 		}
-		kept = append(kept, p)
-	}
-	clear(batch[len(kept):])
-	return kept
+		if refusal != "" {
+			p.fail(refusal)
+		}
+		return refusal != ""
+	})
 }

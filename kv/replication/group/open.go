@@ -37,8 +37,10 @@ func Open(config Config) (_ *Group, err error) {
 		heat:     heat.New(heatHalfLife),
 		pulse:    config.Transport.Pulse(),
 		replay:   newReplay(),
+		withheld: withheldCommit{changed: make(chan struct{}, 1)},
 		lease:    keyLease{slot: make(chan struct{}, 1), ttl: config.Timing.Heartbeat},
 	}
+	g.snapshotting.held = make(chan struct{}, 1)
 	defer func() {
 		if err != nil {
 			config.Transport.Close()
@@ -76,7 +78,7 @@ func Open(config Config) (_ *Group, err error) {
 	}
 	// The checks need the log and raft. Unchecked entries could hide for good that the log has diverged.
 	config.Transport.OnAppend(g.checkAppend)
-	config.Transport.OnInstall(g.checkInstall)
+	config.Transport.OnInstall(g.install)
 	config.Transport.OnSend(g.delayAppend)
 	config.Transport.SetBacklog(g.backlog)
 	config.Transport.SetVoters(g.voters)
@@ -147,7 +149,7 @@ func (g *Group) startRaft() error {
 	c.NoLegacyTelemetry = true
 	// Snapshots are taken by replay budget (snapshots.go), not by raft's count.
 	c.SnapshotThreshold = math.MaxUint64
-	c.SnapshotInterval = 24 * time.Hour
+	c.SnapshotInterval = 10 * 365 * 24 * time.Hour
 	c.TrailingLogs = minTrailing
 	c.NoSnapshotRestoreOnStart = true // see replay.go
 
@@ -156,22 +158,24 @@ func (g *Group) startRaft() error {
 	}
 	g.config.Transport.OnAck(g.acks.record)
 	g.config.Transport.OnClock(g.clock)
-	g.config.Transport.OnDisk(told{g.log, g.replay})
-	snapshots, err := g.begin()
-	if err != nil {
+	g.config.Transport.OnDisk(disk{g.log, g})
+	if err := g.planReplay(); err != nil {
 		return err
 	}
 	short := &heartbeatFastPath{StableStore: g.log, running: &g.running, silent: g.silent}
 	g.config.Transport.OnHeartbeat(func(term uint64, answer func()) bool {
 		g.jitter.record(term, time.Now())
+		g.withheld.leaderHeard()
 		return short.try(term, answer)
 	})
-	g.log.Starting(g.replay.to)
-	state := &durableFSM{
+	g.state = &durableFSM{
 		FSM: g.fsm, log: g.log, replay: g.replay, traced: g.traceApplied, reach: g.config.Transport.Reach,
-		group: g.config.ID, received: &g.received,
+		group: g.config.ID, received: &g.received, advanced: g.withheld.wake, image: g.ownImage,
 	}
-	g.raft, err = raft.NewRaft(c, state, g.log, short, snapshots, g.config.Transport)
+	g.state.handled.Store(g.replay.from)
+	g.log.Starting(g.replay.from)
+	var err error
+	g.raft, err = raft.NewRaft(c, g.state, g.log, short, g.snapshots, g.config.Transport)
 	g.log.Started()
 	if err != nil {
 		return err
@@ -203,7 +207,7 @@ func (g *Group) start() {
 			}
 		},
 	}})
-	g.proposer.locks = g.Locks
+	g.proposer.locks, g.proposer.space = g.Locks, g.spaceRefusal
 	g.forwarder = newForwarder(g)
 	g.led.Store(time.Now().UnixNano()) // a leader will be known soon: see Settling
 	g.leaderReads = newReader(readTimeout, g.confirmLeader)
@@ -211,6 +215,8 @@ func (g *Group) start() {
 	g.followerReads = newReader(readTimeout, g.confirmFollower)
 	g.background.Go(func() { g.watchLeadership(ctx) })
 	g.background.Go(func() { g.replayLog(ctx) })
+	g.background.Go(func() { g.catchUpLoop(ctx) })
+	g.background.Go(func() { g.spaceLoop(ctx) })
 	g.background.Go(func() { g.beatLoop(ctx) })
 	g.background.Go(func() { g.watchLeader(ctx) })
 	g.background.Go(func() { g.expireLoop(ctx) })

@@ -47,9 +47,10 @@ var writeRule = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, 
 // proposer").
 type proposer struct {
 	to         proposalSink
-	timeout    time.Duration // after which those whose outcome is not known are told so
-	term       func() uint64 // in which this replica serves as leader; nil: that does not matter
-	freeMemory func() int64  // see Config.FreeMemory
+	timeout    time.Duration                 // after which those whose outcome is not known are told so
+	term       func() uint64                 // in which this replica serves as leader; nil: that does not matter
+	freeMemory func() int64                  // see Config.FreeMemory
+	space      func(*Proposal) kv.ReplyError // see Group.spaceRefusal; nil on a follower's proposer
 
 	locks    func() *fsm.Locks // nil on a follower's proposer
 	deferred lockWaiters
@@ -181,7 +182,7 @@ func (q *proposer) run() {
 				}
 			}
 			q.flight <- struct{}{}
-			if batch = q.dropOversized(q.dropStale(batch)); len(batch) > 0 {
+			if batch = q.dropOversized(q.dropRefused(batch)); len(batch) > 0 {
 				q.submit(batch)
 			}
 			<-q.flight

@@ -354,7 +354,7 @@ func (g *Group) Publish() {
 // learn it from raft, a little later. It does not wait.
 func (g *Group) TellCommit() {
 	term := g.serving.Load()
-	commit := g.raft.CommitIndex()
+	commit := g.commitIndex()
 	// A leader that serves has committed an entry of its term, so what is committed behind it is of
 	// that term, too, as long as no other has begun.
 	if term != 0 && g.raft.CurrentTerm() == term {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,10 +13,9 @@ import (
 	"raftkv/kv/wire"
 )
 
-// A replica that starts applies what its log proves to be committed (raftlog.Committed)
-// while its group elects a leader. Raft itself would wait for the leader's word. It is
-// told that a snapshot ends where the proof does, and so begins behind it; from there on
-// all is as with a snapshot that has some log before its end.
+// A replica that starts applies the entries that its log proves to be committed (raftlog.Committed) while its group elects a
+// leader. Raft knows nothing of that: it starts at the newest snapshot, and hands the same entries over once a leader has
+// committed them. durableFSM skips them.
 //
 // Nothing is answered meanwhile: a leader serves when its barrier is applied, which
 // comes behind all that, and a follower's reads wait for the leader's index.
@@ -40,8 +38,11 @@ func (r *replay) finish(err error) {
 	close(r.done)
 }
 
-// wait waits until the state is as the snapshot says that raft began with; it fails if
-// it will never be so. A nil replay has nothing to do.
+// covers reports whether an entry is applied by the replay. A nil replay covers none.
+func (r *replay) covers(index uint64) bool { return r != nil && index <= r.to }
+
+// wait waits until the replay has ended; it fails if
+// the state is incomplete. A nil replay has nothing to do.
 func (r *replay) wait() error {
 	if r == nil {
 		return nil
@@ -60,49 +61,17 @@ func (r *replay) over() bool {
 	}
 }
 
-// beginning is what raft finds when it starts, in place of the snapshots that there are.
-type beginning struct {
-	SnapshotStore
-	first atomic.Pointer[raft.SnapshotMeta] // what the first List shows alone; nil: what there is
-}
-
-// List returns the snapshots, newest first. NewRaft asks once, before it starts any
-// goroutine, and opens none (raft.Config.NoSnapshotRestoreOnStart); all others send or
-// count snapshots.
-func (b *beginning) List() ([]*raft.SnapshotMeta, error) {
-	if meta := b.first.Swap(nil); meta != nil {
-		return []*raft.SnapshotMeta{meta}, nil
-	}
-	return b.SnapshotStore.List()
-}
-
-// begin finds out from where raft is to begin, and what is to be done up to there.
-func (g *Group) begin() (*beginning, error) {
+// planReplay finds the newest snapshot, and the entries after it that are known to be committed.
+func (g *Group) planReplay() error {
 	list, err := g.snapshots.List()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var from raft.SnapshotMeta
 	if len(list) > 0 {
-		from = *list[0]
-		g.replay.snapshot, g.replay.from = from.ID, from.Index
+		g.replay.snapshot, g.replay.from = list[0].ID, list[0].Index
 	}
-	g.replay.to = from.Index
-	b := &beginning{SnapshotStore: g.snapshots}
-	known := g.log.Committed()
-	if known.Index <= from.Index {
-		return b, nil
-	}
-	from.Version = raft.SnapshotVersionMax
-	from.Index, from.Term = known.Index, known.Term
-	if known.MembersIndex > from.ConfigurationIndex {
-		from.Configuration, from.ConfigurationIndex = raft.DecodeConfiguration(known.Members), known.MembersIndex
-	}
-	if len(from.Configuration.Servers) > 0 {
-		g.replay.to = from.Index
-		b.first.Store(&from)
-	}
-	return b, nil
+	g.replay.to = max(g.replay.from, g.log.Committed())
+	return nil
 }
 
 // restore brings the state to where the newest snapshot ends. Raft would go on with an
@@ -223,7 +192,7 @@ func (g *Group) hurry() (slower func()) {
 // Until somebody leads, each rests as long as it works: processors may be shared, and votes
 // come first. Then a follower lets the leader go first, for at most leaderFirst: nobody can
 // use its state before the leader serves, be it for reads or as the next leader's. That the
-// leader is through its replay, a follower sees by its commit index (told).
+// leader is through its replay, a follower sees by its commit index (disk.Committed).
 const (
 	leaderFirst = 5 * time.Second
 	// lookAgain is how long a follower rests before it looks again.
@@ -242,26 +211,11 @@ func (g *Group) newWay(ctx context.Context) func() time.Duration {
 		if g.raft.State() != raft.Leader && g.Leader() == "" {
 			time.Sleep(min(work, longestRest))
 		}
-		for g.raft.State() == raft.Follower && g.raft.CommitIndex() == 0 && g.Leader() != "" && time.Since(began) < leaderFirst && ctx.Err() == nil {
+		for g.raft.State() == raft.Follower && g.commitIndex() == 0 && g.Leader() != "" && time.Since(began) < leaderFirst && ctx.Err() == nil {
 			time.Sleep(lookAgain)
 		}
 		stopped := resumed.Add(work)
 		resumed = time.Now()
 		return resumed.Sub(stopped)
 	}
-}
-
-// told is the log as this replica's messages speak of it. A leader tells of no commit
-// before it has replayed its log.
-type told struct {
-	*raftlog.Log
-	replay *replay
-}
-
-// Durable returns the index up to which followers may learn of commits.
-func (t told) Durable() uint64 {
-	if !t.replay.over() {
-		return 0
-	}
-	return t.Log.Durable()
 }

@@ -1,8 +1,10 @@
 package group
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +20,7 @@ import (
 )
 
 // A replica whose group has no leader applies what its log proves to be committed, and no
-// more; raft knows the members, and where to go on.
+// more; raft knows the members, and nothing of the replay.
 func TestReplayNeedsNoLeader(t *testing.T) { synctest.Test(t, testReplayNeedsNoLeader) }
 
 func testReplayNeedsNoLeader(t *testing.T) {
@@ -67,7 +69,7 @@ func testReplayNeedsNoLeader(t *testing.T) {
 	if g.State().Applied() != 5 || value != "committed" {
 		t.Errorf("applied up to %d, and the key holds %q", g.State().Applied(), value)
 	}
-	if g.raft.AppliedIndex() != 5 || g.raft.LastIndex() != 6 || len(g.Servers()) != 3 {
+	if g.raft.AppliedIndex() != 0 || g.raft.LastIndex() != 6 || len(g.Servers()) != 3 {
 		t.Errorf("raft has applied up to %d of %d, and knows %v", g.raft.AppliedIndex(), g.raft.LastIndex(), g.Servers())
 	}
 	if status := g.Status("n1"); status.Commit != 5 {
@@ -116,7 +118,7 @@ func testLeaderReplacesNothingThatIsReplayed(t *testing.T) {
 	}
 }
 
-// Before the log is replayed, raft's entries wait, and a leader tells of no commit; if it
+// Before the log is replayed, raft's entries wait; if it
 // cannot be replayed, nothing is applied behind it.
 func TestNothingOvertakesTheReplay(t *testing.T) { synctest.Test(t, testNothingOvertakesTheReplay) }
 
@@ -140,19 +142,66 @@ func testNothingOvertakesTheReplay(t *testing.T) {
 			t.Fatal("applied before the log was replayed")
 		case <-time.After(20 * time.Millisecond):
 		}
-		if n := (told{log, r}).Durable(); n != 0 {
-			t.Errorf("followers may learn of commits up to %d", n)
-		}
 		r.finish(failure)
 		answer := <-applied
 		if err, _ := answer.(error); !errors.Is(err, failure) || failure == nil && machine.Applied() != 1 || failure != nil && machine.Applied() != 0 {
 			t.Errorf("with %v: answer %v, applied up to %d", failure, answer, machine.Applied())
 		}
-		if n := (told{log, r}).Durable(); n != 1 {
-			t.Errorf("followers may learn of commits up to %d", n)
-		}
 		if _, err := machine.Snapshot(); !errors.Is(err, failure) {
 			t.Errorf("with %v: a snapshot: %v", failure, err)
 		}
 	}
+}
+
+// Raft hands the replayed entries over again. None is applied twice, and no snapshot is noted under an index that the
+// state has passed.
+func TestRaftPassesTheReplay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var applied atomic.Int64
+		g, send := openFollower(t, Timings["wan"], func(c *Config) {
+			log, err := raftlog.Open(raftlog.Options{Dir: c.Dir})
+			if err != nil {
+				t.Fatal(err)
+			}
+			logs := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{Servers: c.Founders})}}
+			for index := uint64(2); index <= 6; index++ {
+				logs = append(logs, &raft.Log{
+					Index: index, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1), Extensions: raftlog.Claim(index - 1),
+				})
+			}
+			if err := errors.Join(log.Check(0), log.SetUint64([]byte("CurrentTerm"), 1), log.StoreLogs(logs), log.Close()); err != nil {
+				t.Fatal(err)
+			}
+			c.Founders, c.Observe.Applied = nil, func(int, int, time.Duration) { applied.Add(1) }
+		})
+		synctest.Wait()
+		applied.Store(0)
+		for _, c := range []struct{ commit, snapshot uint64 }{{3, 0}, {4, 0}, {5, 5}, {6, 6}} {
+			if _, err := send(&raft.AppendEntriesRequest{PrevLogEntry: 6, PrevLogTerm: 1, LeaderCommitIndex: c.commit}); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second/10)
+			err := errors.Join(g.Snapshot(), g.OrderSnapshot(ctx))
+			cancel()
+			if got := g.snapshots.Newest().Index; got != c.snapshot || errors.Is(err, errReplayed) != (got == 0) {
+				t.Errorf("at commit index %d: a snapshot of index %d, want %d; %v", c.commit, got, c.snapshot, err)
+			}
+		}
+		if applied.Load() != 1 {
+			t.Errorf("%d entries were applied after the replay, want 1", applied.Load())
+		}
+	})
+}
+
+func TestLeaderTellsNoCommitDuringItsReplay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := openAlone(t)
+		defer g.Close()
+		replaying := &Group{log: g.log, replay: newReplay()}
+		replaying.running.Store(g.raft)
+		if before, after := (disk{g.log, replaying}).Committed(), (disk{g.log, g}).Committed(); before != 0 || after == 0 {
+			t.Errorf("followers may learn of commits up to %d during the replay, and %d after it", before, after)
+		}
+	})
 }

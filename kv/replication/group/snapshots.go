@@ -80,7 +80,7 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 		}
 		due, reason := g.snapshotDue(time.Since(since))
 		paused := g.snapshotsPaused.Load()
-		if !due || time.Since(failed) < rest || paused != nil && time.Now().Before(*paused) {
+		if !due || g.snapshotting.locked() || time.Since(failed) < rest || paused != nil && time.Now().Before(*paused) {
 			wait = nil
 			return
 		}
@@ -97,7 +97,7 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 			rest = snapshotInterval
 		} else if !errors.Is(err, raft.ErrNothingNewToSnapshot) && ctx.Err() == nil {
 			level := slog.LevelWarn
-			if strings.Contains(err.Error(), logline.RaftSnapshotLater) {
+			if errors.Is(err, errSnapshotRuns) || strings.Contains(err.Error(), logline.RaftSnapshotLater) {
 				level = slog.LevelInfo
 			} else {
 				rest, failed = min(2*rest, longestSnapshotRest), time.Now()
@@ -136,22 +136,23 @@ func (g *Group) RestoreTook() time.Duration { return g.fsm.RestoreTook() }
 
 // Snapshot takes a snapshot now, be it this replica's turn or not, and compacts the log
 // behind it. It runs beside traffic.
-func (g *Group) Snapshot() error { return g.takeSnapshot(g.setTrailing) }
+func (g *Group) Snapshot() error { return g.takeSnapshot(g.trailing) }
 
 // Compact is Snapshot that keeps no log for followers that lag. It is for injected faults.
-func (g *Group) Compact() error {
-	return g.takeSnapshot(func() error { return g.reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = minTrailing }) })
-}
+func (g *Group) Compact() error { return g.takeSnapshot(func() uint64 { return minTrailing }) }
 
 // OrderSnapshot is Snapshot for an operator: it waits for a snapshot that is being taken, and succeeds if the newest one
 // is up to date.
 func (g *Group) OrderSnapshot(ctx context.Context) error {
 	for {
-		err := g.Snapshot()
+		err := errReplayed
+		if !g.state.aheadOfRaft() {
+			err = g.Snapshot()
+		}
 		if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			return nil
 		}
-		if !errors.Is(err, errSnapshotRuns) || ctx.Err() != nil {
+		if !errors.Is(err, errSnapshotRuns) && !errors.Is(err, errReplayed) || ctx.Err() != nil {
 			return err
 		}
 		timing.Pause(ctx, snapshotInterval/10)
@@ -167,19 +168,23 @@ func (g *Group) PauseSnapshots(d time.Duration) {
 // SnapshotReceivedMS returns when the replica last installed a leader's snapshot, as Unix time; 0: not since Open.
 func (g *Group) SnapshotReceivedMS() int64 { return g.received.Load() }
 
-var errSnapshotRuns = errors.New("a snapshot is being taken already")
+var (
+	errSnapshotRuns = errors.New("a snapshot is being taken or installed already")
+	errReplayed     = errors.New("the replica has restarted, and can take a snapshot only when its group has a leader again")
+)
 
-func (g *Group) takeSnapshot(setTrailing func() error) error {
-	if !g.snapping.CompareAndSwap(false, true) {
+// takeSnapshot takes a snapshot. trailing returns how many entries the log keeps.
+func (g *Group) takeSnapshot(trailing func() uint64) error {
+	if !g.snapshotting.tryLockOwn(trailing) {
 		return errSnapshotRuns
 	}
-	defer g.snapping.Store(false)
-	if err := setTrailing(); err != nil {
-		return err
-	}
+	defer g.snapshotting.unlock()
 	defer g.tellWriting()()
 	start := time.Now()
 	if err := ending(g, g.raft.Snapshot()).Error(); err != nil {
+		if g.snapshotting.installWaits.Load() {
+			return errSnapshotRuns
+		}
 		return fmt.Errorf("snapshot: %w", err)
 	}
 	if g.config.Observe.Snapshot != nil {
@@ -188,9 +193,9 @@ func (g *Group) takeSnapshot(setTrailing func() error) error {
 	return nil
 }
 
-// setTrailing tells raft how many entries to keep: entries differ in size by a
+// trailing returns how many entries to keep: entries differ in size by a
 // factor of thousands, so the number follows from their average.
-func (g *Group) setTrailing() error {
+func (g *Group) trailing() uint64 {
 	first, last := g.log.Bounds()
 	entries := last - first + 1
 	if last == 0 {
@@ -204,7 +209,7 @@ func (g *Group) setTrailing() error {
 			keep = held
 		}
 	}
-	return g.reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = min(keep, 1<<20) })
+	return min(keep, 1<<20)
 }
 
 // heldFor returns how many entries a live follower still lacks.

@@ -22,7 +22,7 @@ func (g *Group) Status(node string) wire.ReplicaStatus {
 		Term:    g.raft.CurrentTerm(),
 		Applied: applied,
 		// Raft does not know yet what the log alone has proved (replay.go).
-		Commit: max(g.raft.CommitIndex(), applied),
+		Commit: max(g.commitIndex(), applied),
 		First:  first,
 		Last:   last,
 		Snapshot: wire.SnapshotStatus{

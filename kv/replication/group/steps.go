@@ -3,9 +3,6 @@ package group
 import (
 	"errors"
 
-	"github.com/hashicorp/raft"
-
-	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 )
 
@@ -19,28 +16,4 @@ func (g *Group) Campaign() error {
 	}
 	g.config.Transport.Campaign()
 	return nil
-}
-
-// steppedImage passes the named steps of a snapshot on to the node's faults.
-type steppedImage struct {
-	raft.FSMSnapshot
-	reach func(step string)
-}
-
-func (i steppedImage) Persist(sink raft.SnapshotSink) error {
-	err := i.FSMSnapshot.Persist(steppedSink{sink, i.reach})
-	if err == nil {
-		i.reach(faultinject.StepSnapshotStored)
-	}
-	return err
-}
-
-type steppedSink struct {
-	raft.SnapshotSink
-	reach func(step string)
-}
-
-func (s steppedSink) Close() error {
-	s.reach(faultinject.StepSnapshotWritten)
-	return s.SnapshotSink.Close()
 }

@@ -19,7 +19,7 @@ func openError(path string, err error) error {
 	case errors.Is(err, errLocked):
 		return fmt.Errorf("%s is in use by another process: %w", path, err)
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EMFILE),
-		errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOMEM), errors.Is(err, syscall.EROFS):
+		errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOMEM), errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	return fmt.Errorf("%s: %w: %w", path, ErrDamaged, err)
@@ -58,10 +58,10 @@ func (l *Log) Check(snapshot uint64) error {
 		first, last = 0, 0
 	}
 	size := int64(0)
-	var proof prover
+	var seen summary
 	err = withoutPanic(path, func() error {
 		var err error
-		size, err = l.readAll(first, last, &proof)
+		size, err = l.readAll(first, last, &seen)
 		return err
 	})
 	if err != nil {
@@ -73,7 +73,8 @@ func (l *Log) Check(snapshot uint64) error {
 	l.whole.Store(true)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.first, l.last, l.bytes, l.committed, l.terms = first, last, size, proof.committed(), proof.terms
+	l.first, l.last, l.bytes = first, last, size
+	l.committed, l.terms, l.marks = seen.committed, seen.terms, seen.marks
 	l.writer.reached(last)
 	return nil
 }
@@ -86,8 +87,8 @@ type reader interface {
 	each(from, to uint64, fn func(*raft.Log) error) error
 }
 
-// readAll verifies every entry, and shows it to proof.
-func (l *Log) readAll(first, last uint64, proof *prover) (size int64, err error) {
+// readAll verifies every entry, and adds it to seen.
+func (l *Log) readAll(first, last uint64, seen *summary) (size int64, err error) {
 	if last == 0 {
 		return 0, nil
 	}
@@ -98,7 +99,7 @@ func (l *Log) readAll(first, last uint64, proof *prover) (size int64, err error)
 		}
 		index, term = index+1, log.Term
 		size += int64(encodedSize(log))
-		proof.see(log)
+		seen.add(log)
 		return nil
 	}
 	if store, ok := l.entries.(reader); ok {

@@ -1,7 +1,6 @@
 package raftlog
 
 import (
-	"bytes"
 	"encoding/binary"
 
 	"github.com/hashicorp/raft"
@@ -50,52 +49,21 @@ func claimed(log *raft.Log) uint64 {
 	return index
 }
 
-// Committed is what a log itself tells of how far it is committed.
-type Committed struct {
-	Index, Term uint64 // of the last entry that is known to be; 0: none is
-	// MembersIndex is that of the newest change of membership up to there, 0 if the
-	// log holds none, and Members its data.
-	MembersIndex uint64
-	Members      []byte
+// summary is collected from all entries of a log, in order, when it is checked.
+type summary struct {
+	committed uint64 // the highest claim
+	terms     terms
+	marks     sizeMarks
 }
 
-// prover finds that out by looking at all entries in order.
-type prover struct {
-	index   uint64
-	terms   terms
-	changes []change // of membership
+func (s *summary) add(log *raft.Log) {
+	s.committed = max(s.committed, claimed(log))
+	s.terms.add(log)
+	s.marks.add(log)
 }
 
-type change struct {
-	index   uint64
-	members []byte
-}
-
-func (p *prover) see(log *raft.Log) {
-	p.index = max(p.index, claimed(log))
-	p.terms.add(log)
-	if log.Type == raft.LogConfiguration {
-		p.changes = append(p.changes, change{log.Index, bytes.Clone(log.Data)})
-	}
-}
-
-// committed returns what follows from the entries that were seen.
-func (p *prover) committed() (out Committed) {
-	for _, t := range p.terms {
-		if t.From <= p.index {
-			out.Index, out.Term = p.index, t.Term
-		}
-	}
-	for _, c := range p.changes {
-		if c.index <= out.Index {
-			out.MembersIndex, out.Members = c.index, c.members
-		}
-	}
-	return out
-}
-
-// Committed returns what the log told of itself when it was checked.
-func (l *Log) Committed() Committed {
+// Committed returns up to which index the log proved to be committed when it was checked.
+func (l *Log) Committed() uint64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.committed

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What entries say of the log before them is found at the next start, with the term and
-// the members at that point; nonsense is not believed.
+// What entries say of the log before them is found at the next start;
+// nonsense is not believed.
 func TestCommittedIsProved(t *testing.T) {
 	eachStore(t, func(t *testing.T, store string) {
 		dir := t.TempDir()
@@ -34,13 +34,13 @@ func TestCommittedIsProved(t *testing.T) {
 		if err := l.StoreLogs(logs); err != nil {
 			t.Fatal(err)
 		}
-		if l.Committed().Index != 0 {
+		if l.Committed() != 0 {
 			t.Errorf("an empty log proves %+v", l.Committed())
 		}
 		l.Close()
 		l = open(t, Options{Dir: dir, Store: store}, 0)
 		defer l.Close()
-		if got := l.Committed(); got.Index != 7 || got.Term != 2 || got.MembersIndex != 4 || !bytes.Equal(got.Members, logs[3].Data) {
+		if got := l.Committed(); got != 7 {
 			t.Errorf("the log proves %+v", got)
 		}
 		var seen []uint64

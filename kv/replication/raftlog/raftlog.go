@@ -6,7 +6,8 @@
 //   - a vote is one transaction (stable.go);
 //   - the first failed write latches: nothing is acknowledged ever after;
 //   - a disk that does not answer is noticed (guard.go);
-//   - a disk that is nearly full refuses entries before it is full (space.go);
+//   - callers can ask for free space before raft gets an entry (space.go): a
+//     write is never refused, since raft's memory would then differ from the log;
 //   - every entry has a checksum, and the whole log is checked before raft
 //     sees any of it (check.go).
 package raftlog
@@ -35,7 +36,7 @@ var (
 	ErrHole = errors.New("entries are missing between snapshot and log")
 )
 
-// ErrFull: the disk is below its low-water mark and the entry was not written.
+// ErrFull: the disk is below a low-water mark.
 var ErrFull = errors.New("the disk is nearly full")
 
 // Names of the stores for log entries.
@@ -90,7 +91,7 @@ type Options struct {
 	Logger hclog.Logger
 }
 
-// Reserve returns below how many bytes of free disk no entries are taken at all.
+// Reserve returns below how many bytes of free disk no entries with data are taken.
 func (o Options) Reserve() uint64 { return o.MinFree / 4 }
 
 // Log implements raft.LogStore and raft.StableStore. Raft calls StoreLogs and
@@ -107,10 +108,11 @@ type Log struct {
 	last     uint64
 	bytes    int64 // encoded, of the entries first..last, estimated after a compaction
 	terms    terms
+	marks    sizeMarks
 	cache    cache
 	voteTerm uint64 // of the vote that raft is about to write
 
-	committed Committed   // when it was checked
+	committed uint64      // the highest claim when it was checked
 	whole     atomic.Bool // Check found it so
 
 	pass      atomic.Pointer[pass] // while raft starts
@@ -219,14 +221,10 @@ func (l *Log) SizeBytes() int64 {
 func (l *Log) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
 // StoreLogs appends entries durably, or begins to if Options.Early says so.
-// ErrFull means that nothing was written; after any other error nothing can be
-// written ever again.
+// After an error nothing can be written ever again.
 func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
-	}
-	if err := l.Storable(); err != nil {
-		return err
 	}
 	size := 0
 	for _, log := range logs {
@@ -308,6 +306,9 @@ func (l *Log) appended(logs []*raft.Log, size int) {
 		l.cache.shrink(l.writer.durable.Load())
 	}
 	l.terms.appended(logs)
+	for _, log := range logs {
+		l.marks.add(log)
+	}
 }
 
 // Durable returns the index up to which the log is on disk.
@@ -340,14 +341,6 @@ func (l *Log) WaitAllDurable() error {
 // DeleteRange removes a prefix or a suffix of the log.
 func (l *Log) DeleteRange(from, to uint64) error {
 	first, last := l.Bounds()
-	// The files begin a new segment where their end was cut off. All else makes room, and is done
-	// however little there is: raft goes on behind an installed snapshot even if the old log is left,
-	// and the next entry would not join that.
-	if from > first {
-		if err := l.space.check(l.opts.MinFree / 8); err != nil {
-			return err
-		}
-	}
 	// What goes must have arrived. If the end of the log goes, then on the
 	// goroutine that appends to it.
 	if l.opts.Cut != nil && from > first && from <= last && to >= last {
@@ -385,6 +378,7 @@ func (l *Log) remove(from, to uint64) error {
 		l.bytes = int64(float64(l.bytes) * share)
 		l.terms.trim(l.first, l.last)
 	}
+	l.marks.trim(l.first, l.last)
 	end := l.last
 	l.mu.Unlock()
 	if to >= oldLast {
@@ -402,12 +396,10 @@ func (l *Log) Writable() error {
 	return l.space.checkCached(l.opts.MinFree)
 }
 
-// Storable returns nil, or why StoreLogs takes no entries now. It is cheap.
+// Storable returns nil, or why a follower should refuse a leader's data now. It is cheap.
 //
-// Clients' writes are refused at the mark (Writable). Below it there is room
-// left for what must go on: votes, a new leader's first entry, and the
-// entries of a leader whose own disk has room. It is not measured each time:
-// a system call that the scheduler is told of costs as much as the append.
+// Clients' writes are refused earlier (Writable), so a follower still follows a leader that has room. The rest of the
+// disk is for votes and for entries without data.
 func (l *Log) Storable() error { return l.space.checkCached(l.opts.Reserve()) }
 
 // Deletable tells whether there is room for entries that will free some, though clients' writes

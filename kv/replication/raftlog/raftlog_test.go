@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -320,49 +321,28 @@ func TestHungWriteIsReported(t *testing.T) {
 	})
 }
 
-func TestNearlyFullDiskRefusesAndRecovers(t *testing.T) {
+// The log tells of a nearly full disk and refuses no write for it: raft goes on as if a failed write had happened.
+func TestNearlyFullDiskRefusesNoWrite(t *testing.T) {
 	eachStore(t, func(t *testing.T, store string) {
-		f := &faults{free: 1 << 30}
+		f := &faults{free: 1000}
 		l := open(t, Options{Dir: t.TempDir(), Store: store, Faults: f, MinFree: 1 << 20}, 0)
-		fill(t, l, 1, 1)
-		f.set(func(f *faults) { f.free = 1000 })
-		if err := l.StoreLog(entry(2, 1)); !errors.Is(err, ErrFull) {
-			t.Fatalf("an append with a full disk: %v", err)
+		if !errors.Is(l.Writable(), ErrFull) || !errors.Is(l.Storable(), ErrFull) || l.Deletable() {
+			t.Errorf("writable: %v, storable: %v, deletable: %v", l.Writable(), l.Storable(), l.Deletable())
 		}
-		waitFor(t, func() bool { return errors.Is(l.Writable(), ErrFull) })
-		if err := l.SetUint64([]byte("CurrentTerm"), 3); err != nil {
-			t.Errorf("a vote needs no new space: %v", err)
+		fill(t, l, 1, 9)
+		if err := errors.Join(l.SetUint64([]byte("CurrentTerm"), 3), l.DeleteRange(1, 4), l.DeleteRange(8, 9)); err != nil {
+			t.Error(err)
 		}
+		expect(t, l, 5, 7)
 		f.set(func(f *faults) { f.free = 1 << 30 })
 		waitFor(t, func() bool { return l.Writable() == nil })
-		fill(t, l, 2, 2)
-		expect(t, l, 1, 2)
 	})
 }
 
-// On a nearly full disk entries still go that are not needed: the log is compacted, and goes on behind a
-// snapshot that was installed. Its end stays, for what replaces it would find no room.
-func TestNearlyFullDiskLetsEntriesGo(t *testing.T) {
-	eachStore(t, func(t *testing.T, store string) {
-		f := &faults{free: 1 << 30}
-		l := open(t, Options{Dir: t.TempDir(), Store: store, Faults: f, MinFree: 1 << 20}, 0)
-		fill(t, l, 1, 9)
-		f.set(func(f *faults) { f.free = 1000 })
-		if err := l.DeleteRange(1, 4); err != nil {
-			t.Errorf("a compaction: %v", err)
-		}
-		if err := l.DeleteRange(8, 9); !errors.Is(err, ErrFull) {
-			t.Errorf("the end is cut off: %v", err)
-		}
-		expect(t, l, 5, 9)
-		if err := l.DeleteRange(5, 9); err != nil {
-			t.Errorf("all goes: %v", err)
-		}
-		f.set(func(f *faults) { f.free = 1 << 30 })
-		waitFor(t, func() bool { return l.Writable() == nil })
-		fill(t, l, 50, 51)
-		expect(t, l, 50, 51)
-	})
+func TestFullQuotaIsNoDamage(t *testing.T) {
+	if err := openError("raft.db", &os.PathError{Op: "write", Err: syscall.EDQUOT}); errors.Is(err, ErrDamaged) {
+		t.Error(err)
+	}
 }
 
 func waitFor(t *testing.T, cond func() bool) {

@@ -92,10 +92,10 @@ func (l *Log) Starting(snapshot uint64) {
 func (l *Log) Started() { l.pass.Store(nil) }
 
 // AppendedAt returns when the leader that made an entry appended it: no two entries with the
-// same index and term have the same time. It is zero if the log does not tell.
-func (l *Log) AppendedAt(index uint64) time.Time {
+// same index and term have the same time. It is zero if the log has no such entry, or does not tell.
+func (l *Log) AppendedAt(index, term uint64) time.Time {
 	var log raft.Log
-	if l.GetLog(index, &log) != nil {
+	if l.GetLog(index, &log) != nil || log.Term != term {
 		return time.Time{}
 	}
 	return log.AppendedAt

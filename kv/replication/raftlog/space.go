@@ -46,9 +46,6 @@ func (s *space) faulty() (free uint64, ok bool) {
 }
 
 func (s *space) measure() uint64 {
-	if free, ok := s.faulty(); ok {
-		return free
-	}
 	free, _, err := snapshot.DiskSpace(s.dir)
 	if err != nil {
 		return math.MaxUint64 // it cannot be told: let the write find out
@@ -57,13 +54,6 @@ func (s *space) measure() uint64 {
 }
 
 func (s *space) checkCached(mark uint64) error { return full(s.free(), mark) }
-
-func (s *space) check(mark uint64) error {
-	if mark == 0 {
-		return nil
-	}
-	return full(s.measure(), mark)
-}
 
 func full(free, mark uint64) error {
 	if free >= mark {

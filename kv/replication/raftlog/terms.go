@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"errors"
+	"sort"
 
 	"github.com/hashicorp/raft"
 
@@ -25,6 +26,11 @@ func (t *terms) appended(logs []*raft.Log) {
 	for _, log := range logs {
 		t.add(log)
 	}
+}
+
+// from returns the terms that start at index or later.
+func (t *terms) from(index uint64) terms {
+	return (*t)[sort.Search(len(*t), func(i int) bool { return (*t)[i].From >= index }):]
 }
 
 // trim drops the terms outside first..last.

@@ -42,13 +42,13 @@ func (s *serverConn) authExpired() bool {
 
 // authenticate answers a hello and challenges the dialer to prove the cluster's secret.
 func (s *serverConn) authenticate(h hello) error {
-	guard := s.t.opts.Guard
+	guard, welcome := s.t.opts.Guard, frame{id: addrHash(s.t.opts.Addr)}
 	if guard == nil || !h.proves {
 		if s.t.authRequired() {
 			s.respond(frame{})(nil, errNoProof)
 			return errNoProof
 		}
-		s.respond(frame{})(nil, nil)
+		s.respond(welcome)(nil, nil)
 		return nil
 	}
 	s.era = guard.Era()
@@ -57,7 +57,7 @@ func (s *serverConn) authenticate(h hello) error {
 		s.respond(frame{})(nil, err)
 		return err
 	}
-	s.respond(frame{})(question, nil)
+	s.respond(welcome)(question, nil)
 	if question == nil {
 		return nil
 	}
@@ -106,12 +106,12 @@ func (t *Transport) Handshake(ctx context.Context, addr string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	nc, proven, err := t.dial(addr, true, unconfirmed)
+	nc, greeted, err := t.dial(addr, true, unconfirmed)
 	if err != nil {
 		return err
 	}
 	nc.Close()
-	if !proven {
+	if !greeted.proven {
 		return errors.New(addr + " does not give the cluster's secret: is the password (RAFTKV_PASSWORD) the same on both nodes?")
 	}
 	return nil

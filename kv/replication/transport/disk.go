@@ -10,13 +10,13 @@ import (
 // raft knows of it (raftlog.Options.Early), and then nobody else must learn of a
 // commit that counts on it.
 type Disk interface {
-	// Durable returns the index up to which the log is on disk.
-	Durable() uint64
+	// Committed returns the commit index that counts only entries which are on this disk.
+	Committed() uint64
 	// WaitAllDurable waits until all that was stored so far is on disk.
 	WaitAllDurable() error
 	// AppendedAt returns when the leader that made an entry appended it; the zero time
-	// if the log does not tell.
-	AppendedAt(index uint64) time.Time
+	// if the log has no entry of that term there, as after a later leader has replaced it.
+	AppendedAt(index, term uint64) time.Time
 }
 
 // OnDisk sets whose disk this replica's messages speak of. Without it, all that
@@ -30,12 +30,12 @@ func (g *Group) honest(args *raft.AppendEntriesRequest) *raft.AppendEntriesReque
 	if g.disk == nil {
 		return args
 	}
-	durable := g.disk.Durable()
-	if args.LeaderCommitIndex <= durable {
+	committed := g.disk.Committed()
+	if args.LeaderCommitIndex <= committed {
 		return args
 	}
 	limited := *args
-	limited.LeaderCommitIndex = durable
+	limited.LeaderCommitIndex = committed
 	return &limited
 }
 
@@ -56,7 +56,7 @@ func (g *Group) encodeAppend(dst []byte, out *frameWriter, target raft.ServerID,
 	if g.disk == nil || args.PrevLogEntry == 0 {
 		return dst
 	}
-	if at := g.disk.AppendedAt(args.PrevLogEntry); !at.IsZero() {
+	if at := g.disk.AppendedAt(args.PrevLogEntry, args.PrevLogTerm); !at.IsZero() {
 		dst = putNumber(dst, uint64(at.UnixNano()))
 	}
 	return dst

@@ -14,12 +14,12 @@ type slowDisk struct {
 	whole   chan struct{}
 }
 
-func (d *slowDisk) Durable() uint64 { return d.durable }
+func (d *slowDisk) Committed() uint64 { return d.durable }
 func (d *slowDisk) WaitAllDurable() error {
 	<-d.whole
 	return nil
 }
-func (d *slowDisk) AppendedAt(index uint64) time.Time { return time.Unix(0, int64(index)) }
+func (d *slowDisk) AppendedAt(index, _ uint64) time.Time { return time.Unix(0, int64(index)) }
 
 // With an append, a follower learns when the leader's entry before those was appended.
 func TestAppendsTellOfTheEntryBefore(t *testing.T) {

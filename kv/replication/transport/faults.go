@@ -65,10 +65,7 @@ func (g *Group) announce(term uint64) {
 // Campaign starts an election without a pre-vote, as a handover does. The replica must be a voter that does not lead.
 func (g *Group) Campaign() {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.replica), Addr: []byte(g.LocalAddr())}
-	select {
-	case g.consume <- raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1)}:
-	case <-g.ctx.Done():
-	}
+	g.submit(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}})
 }
 
 // parts is split. While faults look at messages, the entries of earlier terms also travel apart from the leader's own.
@@ -186,8 +183,9 @@ func (s *serverConn) intercept(f frame) bool {
 			<-previous
 		}
 		if s.admit(m, f) {
-			select {
-			case queue <- f:
+			select { // it waits for room: a fault releases many requests at once
+			case queue.frames <- f:
+				queue.bytes.Add(int64(len(f.payload)))
 			case <-s.ctx.Done():
 			}
 		}

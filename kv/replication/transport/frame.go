@@ -110,6 +110,12 @@ func readFrame(r *bufio.Reader) (frame, error) { return readFrameOf(r, maxFrame)
 
 // readFrameOf is readFrame for a frame of limit bytes at most.
 func readFrameOf(r *bufio.Reader, limit uint32) (frame, error) {
+	return readFrameWith(r, limit, func(frame) {})
+}
+
+// readFrameWith is readFrameOf that calls progress with the header whenever a part of the payload has arrived, and more is
+// to come.
+func readFrameWith(r *bufio.Reader, limit uint32, progress func(frame)) (frame, error) {
 	header, err := r.Peek(frameHeader)
 	if err != nil {
 		return frame{}, err
@@ -127,8 +133,14 @@ func readFrameOf(r *bufio.Reader, limit uint32) (frame, error) {
 	}
 	r.Discard(frameHeader) // what was peeked
 	payload := rawio.AllocNoZero(int(n - (frameHeader - 4)))
-	if _, err = io.ReadFull(r, payload); err != nil {
-		return frame{}, err
+	for rest := payload; len(rest) > 0; {
+		read, err := io.ReadAtLeast(r, rest, 1)
+		if err != nil {
+			return frame{}, err
+		}
+		if rest = rest[read:]; len(rest) > 0 {
+			progress(f)
+		}
 	}
 	if crc32.Checksum(payload, castagnoli) != sum {
 		return frame{}, fmt.Errorf("%w: the checksum of a frame of %d bytes is wrong", ErrCorrupt, n)

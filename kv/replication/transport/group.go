@@ -48,6 +48,8 @@ type Group struct {
 	disk    Disk
 	clock   Clock // nil: clocks are not told
 
+	logLock chan struct{} // see lockLog
+
 	admitted  chan struct{} // closed by Admit
 	admitOnce sync.Once
 
@@ -70,7 +72,7 @@ var (
 
 func newGroup(t *Transport, id uint32, replica raft.ServerID) *Group {
 	g := &Group{t: t, id: id, replica: replica, consume: make(chan raft.RPC, queued), beaters: make(map[raft.ServerID]*beater)}
-	g.admitted = make(chan struct{})
+	g.admitted, g.logLock = make(chan struct{}), make(chan struct{}, 1)
 	g.ctx, g.cancel = context.WithCancel(t.ctx)
 	return g
 }
@@ -143,16 +145,17 @@ func (g *Group) appendPart(id raft.ServerID, target raft.ServerAddress, args *ra
 	sent := time.Now()
 	honest := g.honest(args)
 	x := &exchange{conn: c, done: make(chan struct{}), sending: g.sendingAppend(id, honest)}
-	if err := c.startOf(x, methodAppend, g.id, func(dst []byte, out *frameWriter) []byte { return g.encodeAppend(dst, out, id, honest) }); err != nil {
+	encode := func(dst []byte, out *frameWriter) []byte { return g.encodeAppend(dst, out, id, honest) }
+	if err := c.startWhen(g.ctx, true, x, methodAppend, g.id, encode); err != nil {
 		return err
 	}
-	return g.finishAppend(bulkTimeout, x, id, sent, args, resp)
+	return g.finishAppend(x, id, sent, args, resp)
 }
 
-func (g *Group) finishAppend(timeout time.Duration, x *exchange, id raft.ServerID, sent time.Time, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	ctx, cancel := context.WithTimeout(g.ctx, timeout)
-	defer cancel()
-	payload, err := x.wait(ctx)
+func (g *Group) finishAppend(x *exchange, id raft.ServerID, sent time.Time, args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse,
+) error {
+	payload, err := x.waitWhileMoving(g.ctx, bulkTimeout)
 	if err == nil {
 		err = g.appendAnswer(id, sent, payload, resp)
 	}
@@ -193,30 +196,6 @@ func (g *Group) confirm(c *clientConn, to raft.ServerID, args *raft.AppendEntrie
 		}
 	}}
 	return c.startWhen(context.Background(), patient, x, methodAppend, g.id, func(dst []byte, _ *frameWriter) []byte { return encodeAppend(dst, to, args) })
-}
-
-// TellCommit tells the peers, without waiting, that all up to index is committed. Raft does so with
-// the next entry, or after a while. Whoever calls it must have led in term when index was committed,
-// and the entry there must be of term: then a follower that has one of the same term there has the
-// same entries up to it.
-func (g *Group) TellCommit(peers []raft.Server, term, index uint64) {
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.replica), Addr: []byte(g.LocalAddr())}
-	args := g.honest(&raft.AppendEntriesRequest{RPCHeader: header, Term: term, PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index})
-	for _, peer := range peers {
-		if peer.ID == g.replica {
-			continue
-		}
-		// Behind the entries that are on their way there.
-		c := g.peer(peer.ID, peer.Address).bulk.live()
-		if c != nil && errors.Is(g.tellCommit(c, peer.ID, args, false), errBusy) {
-			c.sendBehind(func() { _ = g.tellCommit(c, peer.ID, args, true) })
-		}
-	}
-}
-
-func (g *Group) tellCommit(c *clientConn, to raft.ServerID, args *raft.AppendEntriesRequest, patient bool) error {
-	x := &exchange{conn: c, answered: func([]byte, error) {}} // who has not heard of it will from raft
-	return c.startWhen(context.Background(), patient, x, methodAppend, g.id, func(dst []byte, out *frameWriter) []byte { return g.encodeAppend(dst, out, to, args) })
 }
 
 func (g *Group) acknowledge(id raft.ServerID, sent time.Time, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
@@ -331,80 +310,4 @@ func (g *Group) sendSnapshot(number uint64, id raft.ServerID, target raft.Server
 		return nil, fmt.Errorf("%s has not confirmed the snapshot: %w", id, err)
 	}
 	return f.result()
-}
-
-// execute hands a request of node from to raft and returns raft's answer.
-func (g *Group) execute(ctx context.Context, from string, f frame, data io.Reader) ([]byte, error) {
-	target, command, more, err := decodeRequest(f.method, f.payload)
-	if err != nil {
-		return nil, err
-	}
-	if target != g.replica {
-		// Whoever that was has voted and acknowledged under its name. This
-		// replica has no part in that and must not speak for it.
-		return nil, fmt.Errorf("the replica here is %s, not %s", g.replica, target)
-	}
-	select {
-	case <-g.admitted:
-	case <-g.ctx.Done():
-		return nil, errTransportClosed
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	if args, ok := command.(*raft.AppendEntriesRequest); ok {
-		if receive := g.receive.Load(); receive != nil {
-			if err := (*receive)(args, decodePrevious(more)); err != nil {
-				return nil, err
-			}
-		}
-	}
-	g.adaptVote(command)
-	began := time.Now()
-	followed := g.follows(command)
-	if followed {
-		g.traceReceived(f.id, from, time.Time{}, command)
-	}
-	responses := make(chan raft.RPCResponse, 1)
-	rpc := raft.RPC{Command: command, RespChan: responses}
-	if s, ok := command.(*raft.InstallSnapshotRequest); ok {
-		rpc.Reader = io.LimitReader(data, s.Size)
-		if install := g.install.Load(); install != nil {
-			if has, err := (*install)(s); has || err != nil {
-				_, _ = io.Copy(io.Discard, rpc.Reader) // the leader reads no answer before it has sent all
-				responses <- raft.RPCResponse{Response: &raft.InstallSnapshotResponse{Term: s.Term, Success: has}, Error: err}
-				return g.response(ctx, responses)
-			}
-		}
-	}
-	select {
-	case g.consume <- rpc:
-	case <-g.ctx.Done():
-		return nil, errTransportClosed
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	payload, err := g.response(ctx, responses)
-	if err == nil {
-		err = g.vouch(command)
-	}
-	g.traceAnswered(f.id, from, followed, began, command, payload, err)
-	return payload, err
-}
-
-func (g *Group) response(ctx context.Context, responses <-chan raft.RPCResponse) ([]byte, error) {
-	select {
-	case r := <-responses:
-		if r.Error != nil {
-			return nil, r.Error
-		}
-		if vote, ok := r.Response.(*raft.RequestVoteResponse); ok && vote.Granted {
-			g.Reach(StepVoted)
-		}
-		payload, err := encodeAnswer(r.Response)
-		return g.appendClock(r.Response, payload), err
-	case <-g.ctx.Done():
-		return nil, errTransportClosed
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
 }

@@ -10,7 +10,7 @@ import (
 
 // A connection begins with the dialer's hello: "RKV2", a byte of flags, its cluster
 // and node, each as length byte and text, and the CRC32C of all that, big endian.
-// The other side answers with a frame, or with its refusal. If the frame has a payload, it
+// The other side answers with a frame (see reached.go), or with its refusal. If the frame has a payload, it
 // is a question for the cluster's secret (Guard), and two more frames follow: the dialer's
 // answer and the counterproof.
 const helloMagic = "RKV2"

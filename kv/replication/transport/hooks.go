@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"iter"
 	"time"
 
@@ -42,9 +43,9 @@ type ShortCut func(term uint64, answer func()) (answered bool)
 // others wait for that as other requests do. Without it, none does.
 func (g *Group) OnHeartbeat(fn ShortCut) { g.short.Store(&fn) }
 
-// InstallFunc tells whether a replica has all that a leader's snapshot has, so that raft need not
-// get it. An error refuses it. It may wait for the disk.
-type InstallFunc func(args *raft.InstallSnapshotRequest) (has bool, err error)
+// InstallFunc decides about a leader's snapshot. It calls install to have raft install it. If it returns nil without
+// that call, the leader is told that the replica has the snapshot's entries. It may wait until ctx ends.
+type InstallFunc func(ctx context.Context, args *raft.InstallSnapshotRequest, install func() error) error
 
 // OnInstall sets who sees a leader's snapshot before raft does.
 func (g *Group) OnInstall(fn InstallFunc) { g.install.Store(&fn) }

@@ -111,7 +111,8 @@ func (p *pipeline) append(args *raft.AppendEntriesRequest, resp *raft.AppendEntr
 	f := &appendFuture{start: time.Now(), bytes: size, args: args, resp: resp, done: make(chan struct{})}
 	honest := p.group.honest(args)
 	x := &exchange{conn: p.conn, done: make(chan struct{}), sending: p.group.sendingAppend(p.target, honest)}
-	if err := p.conn.startOf(x, methodAppend, p.group.id, func(dst []byte, out *frameWriter) []byte { return p.group.encodeAppend(dst, out, p.target, honest) }); err != nil {
+	encode := func(dst []byte, out *frameWriter) []byte { return p.group.encodeAppend(dst, out, p.target, honest) }
+	if err := p.conn.startWhen(p.group.ctx, true, x, methodAppend, p.group.id, encode); err != nil {
 		return nil, err
 	}
 	f.exchange = x
@@ -132,7 +133,7 @@ func (p *pipeline) collect() {
 	for {
 		select {
 		case f := <-p.sent:
-			f.err = p.group.finishAppend(bulkTimeout, f.exchange, p.target, f.start, f.args, f.resp)
+			f.err = p.group.finishAppend(f.exchange, p.target, f.start, f.args, f.resp)
 			close(f.done)
 			if good && (f.err != nil || !f.resp.Success) {
 				good = false

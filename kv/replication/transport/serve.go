@@ -7,16 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/platform/rawio"
 )
-
-// queued is how many requests of a group may wait on a connection before it is
-// not read any further.
-const queued = 32
 
 // maxCalls bounds how many calls of one connection are executed at a time.
 const maxCalls = 256
@@ -32,9 +30,13 @@ type serverConn struct {
 	traffic *traffic
 	r       *bufio.Reader
 	ctx     context.Context // ends with the connection
-	queues  map[uint32]chan frame
+	queues  map[uint32]*requestQueue
 	calls   chan struct{}
 	wait    sync.WaitGroup
+
+	// Only the reader uses these.
+	reported    time.Time // see reportProgress
+	carriesRaft bool      // a request other than a call has arrived
 
 	holding  atomic.Int64              // requests that faults hold back
 	lastHeld map[heldKey]chan struct{} // closed when the newest of them has gone on
@@ -47,7 +49,10 @@ type serverConn struct {
 func (t *Transport) serve(nc net.Conn) {
 	limitUnconfirmed(nc, unconfirmed)
 	nc = rawio.Conn(nc)
-	s := &serverConn{t: t, nc: nc, traffic: new(traffic), r: bufio.NewReaderSize(nc, 64<<10), queues: make(map[uint32]chan frame), calls: make(chan struct{}, maxCalls)}
+	s := &serverConn{
+		t: t, nc: nc, traffic: new(traffic), r: bufio.NewReaderSize(nc, 64<<10),
+		queues: make(map[uint32]*requestQueue), calls: make(chan struct{}, maxCalls),
+	}
 	// Not nc itself: what stands around it may have to send the last answer still.
 	defer func() { s.nc.Close() }()
 	if err := s.welcome(); err != nil {
@@ -58,8 +63,9 @@ func (t *Transport) serve(nc net.Conn) {
 	s.ctx = ctx
 	defer s.wait.Wait()
 	defer cancel()
+	progress := s.reportProgress
 	for {
-		f, err := readFrame(s.r)
+		f, err := readFrameWith(s.r, maxFrame, progress)
 		if err != nil {
 			t.complain(s.nc, err)
 			return
@@ -68,20 +74,13 @@ func (t *Transport) serve(nc net.Conn) {
 			return // the node dials again and proves the secret
 		}
 		t.recordReceived(s.traffic)
+		s.carriesRaft = s.carriesRaft || f.method != methodCall
 		if s.intercept(f) {
 			continue
 		}
 		switch f.method {
 		case methodCall:
-			select {
-			case s.calls <- struct{}{}:
-			case <-ctx.Done():
-				return
-			}
-			s.wait.Go(func() {
-				defer func() { <-s.calls }()
-				s.respond(f)(s.t.opts.Handle(ctx, uint8(f.group), f.payload))
-			})
+			s.call(f)
 		case methodSnapshot:
 			if !s.snapshot(f) {
 				return
@@ -94,13 +93,27 @@ func (t *Transport) serve(nc net.Conn) {
 			}
 			fallthrough
 		default:
-			select {
-			case s.queue(f.group) <- f:
-			case <-ctx.Done():
-				return
-			}
+			s.enqueue(s.queue(f.group), f)
 		}
 	}
+}
+
+// call starts a call. With maxCalls under way it waits for the end of one, which slows the caller down; but it refuses
+// the call if heartbeats and votes would wait behind it.
+func (s *serverConn) call(f frame) {
+	if s.carriesRaft && len(s.calls) == maxCalls {
+		s.respond(f)(nil, kv.ErrBusy)
+		return
+	}
+	select {
+	case s.calls <- struct{}{}:
+	case <-s.ctx.Done():
+		return
+	}
+	s.wait.Go(func() {
+		defer func() { <-s.calls }()
+		s.respond(f)(s.t.opts.Handle(s.ctx, uint8(f.group), f.payload)) //nolint:gosec // a call has its method there
+	})
 }
 
 // welcome reads the hello and answers it.
@@ -143,26 +156,6 @@ func (s *serverConn) heartbeat(f frame) bool {
 
 func (s *serverConn) noReplica(group uint32) error {
 	return fmt.Errorf("node %s has no replica of group %d", s.t.opts.Node, group)
-}
-
-// queue returns where a group's requests wait, and begins to work on them.
-func (s *serverConn) queue(group uint32) chan frame {
-	q := s.queues[group]
-	if q == nil {
-		q = make(chan frame, queued)
-		s.queues[group] = q
-		s.wait.Go(func() {
-			for {
-				select {
-				case f := <-q:
-					s.raft(f)
-				case <-s.ctx.Done():
-					return
-				}
-			}
-		})
-	}
-	return q
 }
 
 // raft executes one raft request.
@@ -215,14 +208,22 @@ func (s *serverConn) respond(f frame) func(payload []byte, err error) {
 		}
 		s.writeMu.Lock()
 		defer s.writeMu.Unlock()
-		s.buf = appendFrame(s.buf[:0], out, func(dst []byte) []byte { return append(dst, payload...) })
+		s.write(out, payload)
+	}
+}
+
+// write sends a frame; writeMu must be held. Each piece of a large one has its own deadline.
+func (s *serverConn) write(f frame, payload []byte) {
+	s.buf = appendFrame(s.buf[:0], f, func(dst []byte) []byte { return append(dst, payload...) })
+	s.traffic.sent.Add(1)
+	for piece := range slices.Chunk(s.buf, chunkSize) {
 		s.deadline.extend(s.nc)
-		s.traffic.sent.Add(1)
-		if _, err := s.nc.Write(s.buf); err != nil {
-			s.nc.Close() // the reader notices
+		if _, err := s.nc.Write(piece); err != nil {
+			_ = s.nc.Close() // the reader notices
+			break
 		}
-		if cap(s.buf) > 1<<20 {
-			s.buf = nil
-		}
+	}
+	if cap(s.buf) > 1<<20 {
+		s.buf = nil
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -49,9 +50,9 @@ func listenStuck(t *testing.T, addr string, stuck *atomic.Bool, blocked, mended 
 
 // A node that takes nothing holds up no message to the others: neither one that confirms reads, nor one
 // that tells of a commit. It gets its own when it goes on.
-//
-// It runs in real time: a goroutine waits for a mutex, which would stop virtual time.
-func TestStuckNodeBlocksNoOtherPeer(t *testing.T) {
+func TestStuckNodeBlocksNoOtherPeer(t *testing.T) { synctest.Test(t, testStuckNodeBlocksNoOtherPeer) }
+
+func testStuckNodeBlocksNoOtherPeer(t *testing.T) {
 	hello := func(context.Context, uint8, []byte) ([]byte, error) { return nil, nil }
 	b, c := listen(t, "c", hello), listen(t, "c", nil)
 	var stuck atomic.Bool
@@ -111,9 +112,11 @@ func TestStuckNodeBlocksNoOtherPeer(t *testing.T) {
 
 // A call that was given up while it waited behind another one is not sent when the node goes on: the driver
 // of a migration would make the target own slots after its time.
-//
-// It runs in real time: a goroutine waits for a mutex, which would stop virtual time.
 func TestCallThatWaitedTooLongIsNotSent(t *testing.T) {
+	synctest.Test(t, testCallThatWaitedTooLongIsNotSent)
+}
+
+func testCallThatWaitedTooLongIsNotSent(t *testing.T) {
 	asked := make(chan uint8, 10)
 	b := listen(t, "c", func(_ context.Context, method uint8, _ []byte) ([]byte, error) {
 		asked <- method
@@ -122,8 +125,7 @@ func TestCallThatWaitedTooLongIsNotSent(t *testing.T) {
 	var stuck atomic.Bool
 	blocked, mended := make(chan struct{}, 10), make(chan struct{})
 	a := listenStuck(t, b.Addr(), &stuck, blocked, mended)
-	c, err := a.peer(b.Addr()).urgent.get(t.Context())
-	if err != nil {
+	if _, err := a.peer(b.Addr()).urgent.get(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	stuck.Store(true)
@@ -136,11 +138,7 @@ func TestCallThatWaitedTooLongIsNotSent(t *testing.T) {
 	<-blocked
 	ctx, cancel := context.WithCancel(t.Context())
 	go call(ctx, 2)
-	for waiting := 0; waiting < 2; time.Sleep(time.Millisecond) {
-		c.mu.Lock()
-		waiting = len(c.pending)
-		c.mu.Unlock()
-	}
+	synctest.Wait()
 	cancel()
 	stuck.Store(false)
 	close(mended)

@@ -54,7 +54,7 @@ type Options struct {
 
 	// Wrap, if set, is where faults are injected: it stands around each connection
 	// but those for Control. node tells who is at the other end, "" if that is not
-	// known yet. A call of Write has whole frames or a part of a snapshot.
+	// known yet. A call of Write has whole frames, or a part of a large answer or of a snapshot.
 	Wrap func(nc net.Conn, node func() string) net.Conn
 	// NodeAt tells, for Wrap, which node has a peer address, or "".
 	NodeAt func(addr string) string

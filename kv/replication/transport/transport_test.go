@@ -161,6 +161,7 @@ func testSuccessorIsNotHeldUp(t *testing.T) {
 	}
 	waitForQueue(t, b.group(1))
 	serve(b.Group(1, "b.2"), func(rpc raft.RPC) { rpc.Respond(&raft.RequestVoteResponse{Term: 2, Granted: true}, nil) })
+	synctest.Wait() // the full queue empties at once
 	if err := vote("b.2"); err != nil {
 		t.Errorf("the successor: %v", err)
 	}
@@ -292,6 +293,7 @@ func testAppendWaitsForThePeer(t *testing.T) {
 	if err := ga.AppendEntries("b.1", raft.ServerAddress(addr), heartbeat, new(raft.AppendEntriesResponse)); err == nil {
 		t.Fatal("a heartbeat to nobody succeeds")
 	}
+	synctest.Wait() // the append has dialed
 	select {
 	case err := <-done:
 		t.Fatalf("the append did not wait: %v", err)

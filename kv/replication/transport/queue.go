@@ -1,0 +1,52 @@
+package transport
+
+import "sync/atomic"
+
+// A connection carries the requests of all groups, so its reader never waits for one of them: each group has a queue, and
+// a full queue refuses. The bounds are above what a leader's pipeline and commit notices have under way.
+const (
+	queued      = 32
+	queuedBytes = 2 * inFlightBytes // exceeded by one request at most
+)
+
+const errQueueFull = RemoteError("too many requests wait for the replica here")
+
+// requestQueue holds the requests of one group on one connection, which are executed in order.
+type requestQueue struct {
+	frames chan frame
+	bytes  atomic.Int64
+}
+
+// queue returns a group's queue, and starts its goroutine at the first call. Only the connection's reader calls it.
+func (s *serverConn) queue(group uint32) *requestQueue {
+	q := s.queues[group]
+	if q == nil {
+		q = &requestQueue{frames: make(chan frame, queued)}
+		s.queues[group] = q
+		s.wait.Go(func() {
+			for {
+				select {
+				case f := <-q.frames:
+					q.bytes.Add(-int64(len(f.payload)))
+					s.raft(f)
+				case <-s.ctx.Done():
+					return
+				}
+			}
+		})
+	}
+	return q
+}
+
+// enqueue adds a request to a queue, or refuses it.
+func (s *serverConn) enqueue(q *requestQueue, f frame) {
+	if q.bytes.Load() < queuedBytes {
+		select {
+		case q.frames <- f:
+			q.bytes.Add(int64(len(f.payload)))
+			return
+		default:
+		}
+	}
+	s.respond(f)(nil, errQueueFull)
+}
