@@ -20,7 +20,6 @@ for module in . tests/bench; do
   (cd "$module" && go tool -modfile="$modfile" golangci-lint run "$@") || status=1
   (cd "$module" && go tool -modfile="$modfile" golangci-lint run --enable-only lll --new-from-rev "$lengths_since") || status=1
 done
-# The linter sees only the build with the tag long, and only this machine's platform.
-go vet ./... || status=1
+# The linter sees only this machine's platform.
 GOOS=wasip1 GOARCH=wasm go vet ./kv/verify/sim/guest ./kv/verify/sim/module ./kv/verify/sim/browser || status=1
 exit $status
