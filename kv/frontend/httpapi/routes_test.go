@@ -123,6 +123,7 @@ func (u uses) parameters() []string { return slices.Sorted(maps.Keys(u.read)) }
 // look returns what a function uses, and all that it calls.
 func (f functions) look(name string) uses {
 	all := uses{map[string]bool{}, map[int]bool{}, map[string]bool{name: true}}
+	all.calls["loginAndReport"] = true // credentials are no parameter of one route: every route takes them
 	for todo := []string{name}; len(todo) > 0; todo = todo[1:] {
 		own := f.own(todo[0])
 		maps.Copy(all.read, own.read)
