@@ -101,6 +101,30 @@ func TestUnknownLabelsNameNoLeader(t *testing.T) {
 	}
 }
 
+// Neither a file's name nor a sibling file makes one node of a log whose leaders have different labels.
+func TestLabelsOutweighFileNames(t *testing.T) {
+	const at = "2025/03/04 10:00:0"
+	for name, files := range map[string]map[string]string{
+		"name": {"server1.log": at + "1 id:2 term:1 state:Leader become leader\n" + at + "2 id:1 term:3 state:Leader become leader\n"},
+		"sibling": {
+			"a.log": at + "1 [A] became leader at term 1\n" + at + "2 [B] became leader at term 2\n",
+			"b.log": at + "3 became follower at term 2\n",
+		},
+	} {
+		t.Chdir(t.TempDir())
+		args := "--timeline"
+		for file, text := range files {
+			args += " " + file
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if out := execute(t, args); strings.Count(out, "? leads") != 2 || !strings.Contains(out, "--one-node") {
+			t.Errorf("%s:\n%s", name, out)
+		}
+	}
+}
+
 // executeOn runs logfilter on a file with that content.
 func executeOn(t *testing.T, content, flags string) string {
 	t.Helper()

@@ -32,17 +32,48 @@ var nodeFile = wording(`(?:^n|node|server|peer|replica|member)[-_.]?\d+$`)
 
 // sourceEvidence is what a claim's line shows of the log that it is in.
 type sourceEvidence struct {
-	unattributed bool // see event.Event
-	known        bool // it has the wording of a known server
-	bare         bool // it has a term, and no other number that could be a server's
+	unattributed bool     // see event.Event
+	known        bool     // it has the wording of a known server
+	bare         bool     // it has a term, and no other number that could be a server's
+	words        []string // of its text, without the term and counts of votes
 }
 
 func sourceOf(e *event.Event) sourceEvidence {
 	if !e.Unattributed {
 		return sourceEvidence{}
 	}
-	numbered := strings.ContainsAny(noise.ReplaceAllString(e.Topic+" "+plain(e.Msg), ""), "0123456789")
-	return sourceEvidence{unattributed: true, known: knownServers.Match(e.Raw), bare: e.Term.Set && !numbered}
+	text := noise.ReplaceAllString(e.Topic+" "+plain(e.Msg), "")
+	return sourceEvidence{
+		unattributed: true, known: knownServers.Match(e.Raw), bare: e.Term.Set && !strings.ContainsAny(text, "0123456789"),
+		words: strings.Fields(voteCount.ReplaceAllString(text, "")),
+	}
+}
+
+var voteCount = wording(`\d+(?:/\d+)? votes?|votes?\W{0,2}\d+`)
+
+// logsWithLabels returns the logs in which one message of a leader varies in a few words. Those may name servers.
+func logsWithLabels(claims []claim) map[string]bool {
+	type message struct {
+		log   string
+		words int
+	}
+	found, first := make(map[string]bool), make(map[message][]string)
+	for _, c := range claims {
+		if !c.source.unattributed || c.state != Leads {
+			continue
+		}
+		key, differing := message{c.node, len(c.source.words)}, 0
+		if first[key] == nil {
+			first[key] = c.source.words
+		}
+		for i, word := range first[key] {
+			if word != c.source.words[i] {
+				differing++
+			}
+		}
+		found[c.node] = found[c.node] || differing > 0 && 2*differing <= key.words
+	}
+	return found
 }
 
 // singleNodeLogs are the logs that are known to be of one node, by name.
@@ -52,17 +83,17 @@ type singleNodeLogs map[string]bool
 func (logs singleNodeLogs) has(c claim) bool { return !c.source.unattributed || logs[c.node] }
 
 func findSingleNodeLogs(claims []claim) singleNodeLogs {
-	logs, bare := make(singleNodeLogs), make(map[string]bool)
+	logs, bare, labeled := make(singleNodeLogs), make(map[string]bool), logsWithLabels(claims)
 	for _, c := range claims {
 		if !c.source.unattributed {
 			continue
 		}
-		inTest := c.story.test != nil // the output of go test has all servers
-		if c.source.known || !inTest && nodeFile.MatchString(c.node) {
+		shared := labeled[c.node] || c.story.test != nil // the output of go test has all servers
+		if c.source.known || !shared && nodeFile.MatchString(c.node) {
 			logs[c.node] = true
 		}
 		allBare, seen := bare[c.node]
-		bare[c.node] = (allBare || !seen) && !inTest && (c.source.bare || c.state != Leads)
+		bare[c.node] = (allBare || !seen) && !shared && (c.source.bare || c.state != Leads)
 	}
 	// If these are runs instead of nodes, each begins with the first terms, and findAmbiguity sees that.
 	for log, allBare := range bare {
