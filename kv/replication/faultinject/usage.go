@@ -112,7 +112,7 @@ func (u *Usage) Instead() string {
 	return "commands seen instead: " + strings.Join(u.Missed, ", ")
 }
 
-// ReadUsage returns the faults of clients and of steps whose start is in some logs of nodes, in order of start.
+// ReadUsage returns the faults of clients and of steps whose start or end is in some logs of nodes, in order of start.
 func ReadUsage(logs ...[]byte) (list []Usage) {
 	type line struct {
 		T                               time.Time
@@ -131,9 +131,11 @@ func ReadUsage(logs ...[]byte) (list []Usage) {
 	for id, lines := range byID {
 		u, least := Usage{ID: id}, 0
 		for _, l := range lines {
+			if l.Fault != "" { // also of its end, since its start may have left the log's tail
+				u.Fault, _ = Parse(l.Fault) // else it has no kind, and is left out
+			}
 			switch {
 			case l.Msg == logline.Fault && (u.began.IsZero() || l.T.Before(u.began)): // a restarted node logs it again
-				u.Fault, _ = Parse(l.Fault) // else it has no kind, and is left out
 				u.began = l.T
 			case l.Msg == logline.FaultFired:
 				u.Fired += l.Times

@@ -185,11 +185,12 @@ func TestScheduleStaysOneWhenStatementsAreAdded(t *testing.T) {
 		old:                             true,
 		old + "assert migrations == 0":  true,
 		old + "wait until GET x -> nil": true,
-		strings.Replace(old, "after", "assert term(n1) > 0\nafter", 1): true,
-		"schedule\n" + old + "SET x 1\nkill n1":                        true,
-		old + "kill n1":                                                false,
-		"workload counter\nsleep 1s\nassert leader == n1":              false,
-		"seed 1\nassert leader == n1":                                  false,
+		strings.Replace(old, "after", "assert term(n1) > 0\nafter", 1):   true,
+		"schedule\n" + old + "SET x 1\nkill n1":                          true,
+		old + "kill n1":                                                  false,
+		"workload counter\nsleep 1s\nassert leader == n1":                false,
+		"seed 7\nworkload counter\nassert leader == n1 for 5s\nsleep 1s": false,
+		"seed 1\nassert leader == n1":                                    false,
 	} {
 		if got := parse(t, text).Schedule; got != want {
 			t.Errorf("%v for\n%s", got, text)

@@ -36,7 +36,7 @@ func (p *parser) parseSchedule(words []word) error {
 }
 
 // isOldSchedule reports whether a file has the form of a schedule that was saved without that line. A saved one has a
-// seed, and a user may have added conditions to it.
+// seed and faults, and a user may have added conditions to it.
 func (p *parser) isOldSchedule() bool {
 	s := *p.Scenario
 	if p.seeded {
@@ -44,8 +44,8 @@ func (p *parser) isOldSchedule() bool {
 			return strings.HasPrefix(st.code, "assert ") || strings.HasPrefix(st.code, "wait until ")
 		})
 	}
-	_, ok := s.Trial()
-	return ok
+	t, ok := s.Trial()
+	return ok && (len(t.Faults) > 0 || len(s.Statements) == len(p.Statements))
 }
 
 // supervise starts the nodes that have exited by themselves, as a service manager does, until ctx ends.

@@ -42,6 +42,12 @@ func TestTyposNameTheLineAndTheFix(t *testing.T) {
 		"RPUSH l a –> 7":                 "follows ->",
 		"RPUSH l a —> 7":                 "follows ->",
 		"RPUSH l a =>7":                  "follows ->",
+		"RPUSH l a=> 7":                  "follows ->",
+		"RPUSH l a -&gt; 7":              "follows ->",
+		"RPUSH l a 🡒 7":                  "follows ->",
+		"assert log(leader) lacks $X":    "no variable",
+		"assert $Odl != $old":            "did you mean $old",
+		"assert leader != 1":             "names of nodes",
 		"RPUSH l a - > 7":                "follows ->",
 		"RPUSH l a-> 7":                  "follows ->",
 		"RPUSH l a→ 7":                   "follows ->",
@@ -97,7 +103,7 @@ func TestTextThatLooksLikeATypoStaysText(t *testing.T) {
 		r = role(n1)
 		assert leader != "old" and owner(old) == 1 and follower != $follower and voters == n1,n2,n3 and leader != none
 		assert role(n1) != candidate and leader == role(n1) and $r == leader and $candidate == word and busiest < 0.5
-		assert events lacks Leader and log(n1) has x$old`)
+		assert events lacks Leader and log(n1) has x$old and $r != ""`)
 }
 
 func TestVariantsOfAFileHaveTheSameCode(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 
 const (
 	typographicQuotes = "“”„‟‘’‚‛«»‹›″′＂＇"
-	unicodeArrow      = `[\x{2190}-\x{21ff}\x{2794}-\x{27bf}\x{27f0}-\x{27ff}\x{2900}-\x{297f}\x{2b05}-\x{2b07}\x{2b95}]`
+	unicodeArrow      = `[\x{2190}-\x{21ff}\x{2794}-\x{27bf}\x{27f0}-\x{27ff}\x{2900}-\x{297f}\x{2b05}-\x{2b07}\x{2b95}\x{1f800}-\x{1f8ff}]`
 )
 
-var arrowPattern = regexp.MustCompile(`^([\p{Pd}−=~]+[>＞›]|` + unicodeArrow + `)|(->|` + unicodeArrow + `)$`)
+var arrowPattern = regexp.MustCompile(`^([\p{Pd}−=~]+([>＞›]|&gt;)|` + unicodeArrow + `)|([-=]>|` + unicodeArrow + `)$`)
 
 // redisCLIForms are words of redis-cli's output, each with an example of the right form.
 var redisCLIForms = map[string]string{"(nil)": "nil", "(integer)": "7", "(double)": "1.5", "(error)": "error ERR", "(empty": "[]"}
@@ -74,8 +74,9 @@ func checkBeginning(words []word) error {
 
 // Constants that a value of nodes or a number can equal. `wait until leader != none` waits for any leader.
 var (
-	nodesPattern  = regexp.MustCompile(`^([n0-9,]+|none|nil)$`)
-	numberPattern = regexp.MustCompile(`^[-+.0-9][-+.0-9eE_]*$`)
+	nodesPattern      = regexp.MustCompile(`^([n0-9,]*n[n0-9,]*|none|nil)$`)
+	dollarNamePattern = regexp.MustCompile(`^\$[A-Za-z]`)
+	numberPattern     = regexp.MustCompile(`^[-+.0-9][-+.0-9eE_]*$`)
 )
 
 // checkSides refuses a comparison whose result cannot depend on the cluster.
@@ -110,6 +111,8 @@ func (p *parser) checkConstant(v value, other kind) error {
 	switch {
 	case variable:
 		return fmt.Errorf("%.40s is text here: write $%s for the variable, or put quotes around the text", text, name)
+	case dollarNamePattern.MatchString(text):
+		return fmt.Errorf("%.40s is no variable: put quotes around it if it is text%s", text, p.suggestValue(name))
 	case other == nodesKind && !nodesPattern.MatchString(text):
 		return fmt.Errorf("%.40q is compared with names of nodes, such as n1%s", text, p.suggestValue(text))
 	case other == numberKind && !numberPattern.MatchString(text):

@@ -162,7 +162,8 @@ func (p *parser) parseComparison(words []word) (condition, error) {
 	}
 	for i, v := range sides {
 		other := sides[1-i]
-		if other.kind != roleKind || other.function == nil && !strings.Contains(operator, "=") || strings.ContainsAny(v.word.text, "$(") {
+		text := other.function == nil && (v.word.quote != 0 || !strings.Contains(operator, "=")) // a variable may hold anything
+		if other.kind != roleKind || text || strings.ContainsAny(v.word.text, "$(") {
 			continue
 		}
 		if !slices.Contains(roles, v.word.text) {

@@ -31,7 +31,11 @@ func (m *Module) RunScenario(ctx context.Context, s *scenario.Scenario, timeout 
 	if s.Recording != nil {
 		return m.replay(ctx, s)
 	}
-	return m.execute(ctx, s, timeout, trial.MaxLength)
+	run, err := m.execute(ctx, s, timeout, trial.MaxLength)
+	if run != nil && s.Schedule { // the figures of `raftkv sim`, whose run it repeats
+		run.Operations, run.Took = int(run.answered), run.virtual.Round(time.Millisecond).Seconds()
+	}
+	return run, err
 }
 
 // execute runs a scenario whose statements take at most length.
