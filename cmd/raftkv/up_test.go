@@ -111,7 +111,7 @@ func interruptAfter(t *testing.T, text string, times, code int, args ...string) 
 	}
 }
 
-// A new cluster cannot begin on a full disk, and an older one has no leaders.
+// A new cluster cannot begin on a full disk, and an older one serves only reads.
 func TestUpSaysThatTheDiskIsFull(t *testing.T) {
 	data, ports := newFolder(t, 1)
 	up := append([]string{"up", "--detach", "--data", data}, ports...)
@@ -121,8 +121,9 @@ func TestUpSaysThatTheDiskIsFull(t *testing.T) {
 	data, ports = newFolder(t, 1)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	want(t, 0, nil, "down", "--data", data)
-	interruptAfter(t, "the disk is nearly full", 1, exitFailure, "up", "--detach", "--data", data, "--min-free=999999gb")
-	wantAll(t, data, localcluster.Dead)
+	want(t, 0, nil, "up", "--detach", "--data", data, "--min-free=999999gb")
+	want(t, exitFailure, []string{"disk is nearly full"}, "set", "a", "1", "--data", data)
+	want(t, 0, nil, "down", "--data", data)
 }
 
 // Whoever interrupts `up --detach` is told that nothing runs, and so are scripts.

@@ -21,6 +21,9 @@ func (g *Group) found(c *raft.Config) error {
 	case len(g.config.Founders) == 0:
 		return nil
 	}
+	if err := g.log.Storable(); err != nil { // the group could not even take its slots
+		return err
+	}
 	members := raft.Configuration{Servers: g.config.Founders}
 	return raft.BootstrapCluster(c, g.log, unfounded{g.log}, g.snapshots, g.config.Transport, members)
 }

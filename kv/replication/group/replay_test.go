@@ -163,7 +163,8 @@ func TestRaftPassesTheReplay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			logs := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{Servers: c.Founders})}}
+			members := raft.EncodeConfiguration(raft.Configuration{Servers: c.Founders})
+			logs := []*raft.Log{{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: members}}
 			for index := uint64(2); index <= 6; index++ {
 				logs = append(logs, &raft.Log{
 					Index: index, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1), Extensions: raftlog.Claim(index - 1),

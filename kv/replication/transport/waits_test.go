@@ -213,7 +213,7 @@ func TestCallsHoldUpNoVote(t *testing.T) {
 		}
 		vote()
 		for range maxCalls {
-			go a.Call(t.Context(), b.Addr(), 1, nil) //nolint:errcheck // it ends with the test
+			go a.Call(t.Context(), b.Addr(), 1, nil)
 		}
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
