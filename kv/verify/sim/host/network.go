@@ -154,6 +154,7 @@ func (n *network) accept(p *pipe, addr []byte) {
 		n.send(p.back, protocol.Refused, nil)
 		return
 	}
+	p.to, p.back.from = port.machine, port.machine // unknown at the dial if the port has opened since
 	p.receiver, p.id = port.listener, port.listener.newID()
 	p.receiver.conns[p.id] = p.back
 	p.receiver.post(protocol.Accepted, p.id, addr)

@@ -171,9 +171,13 @@ func expiryInTransaction(t *twoGroups) error {
 // latePrepare delays a prepare step until its key has changed, or until the next coordinator has prepared a transaction.
 func latePrepare(t *twoGroups) error {
 	t.increase(t.coordinator, true) // opens the connections
+	// The transaction reads before it prepares. So the answer to its read waits until later requests are held back.
+	answer := impair(protocol.Links{From: []string{t.leader}, To: []string{t.coordinator}, Dialer: t.coordinator}, 0)
+	t.increase(t.coordinator, true)
 	release := t.holdSteps()
 	defer release()
-	t.increase(t.coordinator, true)
+	answer()
+	t.wait(10 * ms)
 	if t.rnd.IntN(2) == 0 {
 		t.increase(t.leader, false)
 		release()
