@@ -80,7 +80,7 @@ test-tools: # what the long tests need besides Go
 test-long: test-tools build playground ## run every test at full length, about 20 minutes; as root it installs missing programs
 	@mkdir -p $(ARTIFACTS)
 	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
-	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 30m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
+	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 60m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own

@@ -84,7 +84,7 @@ unit_tests() {
 }
 
 process_tests() {
-  run -p 4 $processes
+  run -p 3 $processes
   failed=$?
   read -r others && [ "$others" = 0 ] && return $failed
   return 1
