@@ -77,7 +77,7 @@ test-all: test test-long ## run `make test`, then `make test-long`
 test-tools: # what the long tests need besides Go
 	@sh tests/setup.sh libraries
 
-test-long: test-tools build playground ## run every test at full length, about 20 minutes; as root it installs missing programs
+test-long: test-tools build playground ## run every test at full length, the first time in up to an hour; as root it installs missing programs
 	@mkdir -p $(ARTIFACTS)
 	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
 	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 60m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
