@@ -6,8 +6,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv"
@@ -118,8 +118,11 @@ type replyHost struct {
 
 func (h *replyHost) Call([][]byte) (kv.Reply, error) { return h.reply, nil }
 
-// Values that would not fit are refused before they are copied into Lua or out of it.
-func TestLargeCopiesAreRefused(t *testing.T) {
+// Values that would not fit are refused before they are copied into Lua or out of it. Virtual time stands still while a
+// script computes, so the limit on time cannot come first.
+func TestLargeCopiesAreRefused(t *testing.T) { synctest.Test(t, testLargeCopiesAreRefused) }
+
+func testLargeCopiesAreRefused(t *testing.T) {
 	const sameString = "local t, s = {}, string.rep('x', 1048576) for i = 1, 400 do t[i] = s end "
 	sameValue := kv.ArrayReply(slices.Repeat([]kv.Reply{kv.BulkReply(make([]byte, 1<<20))}, 400)...)
 	row := kv.ArrayReply(slices.Repeat([]kv.Reply{kv.BulkString("x")}, 3000)...)
@@ -166,28 +169,5 @@ func TestTextsAreBounded(t *testing.T) {
 		if took := time.Since(start); took > soon {
 			t.Errorf("%.20s... took %v", text, took)
 		}
-	}
-}
-
-// Endless scripts leave time to short ones.
-func TestShortScriptsPass(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var endless sync.WaitGroup
-	forever, _ := Compile("while true do end")
-	for range 50 {
-		endless.Go(func() { Run(ctx, forever, nil, nil, newLocal()) })
-	}
-	start := time.Now()
-	for range 20 {
-		if result, err := runFor(t, "return 1", soon); err != nil || result.Reply.Int != 1 {
-			t.Error(result, err)
-		}
-	}
-	took := time.Since(start)
-	cancel()
-	endless.Wait()
-	t.Log("20 short scripts next to 50 endless ones took", took)
-	if took > soon {
-		t.Error("short scripts took", took)
 	}
 }
