@@ -16,8 +16,10 @@ import (
 
 // A node that starts sees maps of long ago. That nobody else had the data then does not
 // make it stop.
-func TestLostFolderAndOldMaps(t *testing.T) {
-	c := newNodesOnTCP(t)
+func TestLostFolderAndOldMaps(t *testing.T) { inVirtualTime(t, testLostFolderAndOldMaps) }
+
+func testLostFolderAndOldMaps(t *testing.T) {
+	c := newNodes(t)
 	dir := t.TempDir()
 	n1 := c.open(1, dir)
 	c.change(n1, controller.SetBalance(false))

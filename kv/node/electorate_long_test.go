@@ -89,7 +89,11 @@ func (c *nodes) sameElectors() bool {
 // The seat of a voter of group 0 that has died goes to a node that had none, and then
 // the dead one's vote goes: else each death would leave the controller closer to none.
 func TestDeadVoterOfTheControllerIsReplaced(t *testing.T) {
-	c := newNodesOnTCP(t)
+	inVirtualTime(t, testDeadVoterOfTheControllerIsReplaced)
+}
+
+func testDeadVoterOfTheControllerIsReplaced(t *testing.T) {
+	c := newNodes(t)
 	c.edit = func(config *Config) { config.ReplaceAfter = 5 * time.Second }
 	spare := sixNodes(c)
 	var dead string
@@ -128,7 +132,11 @@ func (c *nodes) replaced(node, by string) {
 
 // So does the seat of one that drains, though it lives.
 func TestDrainingVoterOfTheControllerIsReplaced(t *testing.T) {
-	c := newNodesOnTCP(t)
+	inVirtualTime(t, testDrainingVoterOfTheControllerIsReplaced)
+}
+
+func testDrainingVoterOfTheControllerIsReplaced(t *testing.T) {
+	c := newNodes(t)
 	spare := sixNodes(c)
 	drained := "n2"
 	if spare == drained {
@@ -140,8 +148,10 @@ func TestDrainingVoterOfTheControllerIsReplaced(t *testing.T) {
 
 // A node that drains gives its vote away and then stays as it is: while it runs it
 // follows the map, without a vote, and nothing more is done about it.
-func TestDrainedNodeRests(t *testing.T) {
-	c := newNodesOnTCP(t)
+func TestDrainedNodeRests(t *testing.T) { inVirtualTime(t, testDrainedNodeRests) }
+
+func testDrainedNodeRests(t *testing.T) {
+	c := newNodes(t)
 	c.edit = func(config *Config) { config.Groups = 1 }
 	for i := range 3 {
 		c.open(i+1, t.TempDir())

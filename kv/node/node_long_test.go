@@ -18,8 +18,10 @@ import (
 
 // A node whose replica was replaced while it was away finds that out, deletes what
 // it has, and goes on with the successor; the controller's group included.
-func TestReplacedWhileAway(t *testing.T) {
-	c := newNodesOnTCP(t)
+func TestReplacedWhileAway(t *testing.T) { inVirtualTime(t, testReplacedWhileAway) }
+
+func testReplacedWhileAway(t *testing.T) {
+	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	c.open(2, t.TempDir())
 	dir := t.TempDir()
@@ -56,7 +58,11 @@ func TestReplacedWhileAway(t *testing.T) {
 // member, whatever the map says; and it is not removed while the quorum needs it, though
 // the leader does not know yet that another one is gone.
 func TestReplicaStaysWhileItIsAMember(t *testing.T) {
-	c := newNodesOnTCP(t)
+	inVirtualTime(t, testReplicaStaysWhileItIsAMember)
+}
+
+func testReplicaStaysWhileItIsAMember(t *testing.T) {
+	c := newNodes(t)
 	n1 := c.open(1, t.TempDir())
 	dir := t.TempDir()
 	n2 := c.open(2, dir)
