@@ -38,6 +38,7 @@ STATIC  = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w $(
 install: playground ## install the programs, the simulator, the playground, man pages, completion and a systemd unit into PREFIX (/usr/local)
 	@mkdir -p '$(WORK)/host' '$(TO)/bin' '$(TO)/lib/raftkv' '$(TO)/share/doc/raftkv'
 	$(STATIC) -o '$(TO)/bin/' ./cmd/...
+	@cp '$(TO)/bin/raftkv' '$(TO)/bin/logfilter' '$(WORK)/host/' # Go need not link them again if they are for this machine
 	@GOOS= GOARCH= $(STATIC) -o '$(WORK)/host/' ./cmd/...
 	@install -m 644 '$(WORK)/raftkv-sim.wasm' '$(TO)/lib/raftkv/'
 	@cp -R LICENSE docs/* '$(WORK)/playground.html' '$(TO)/share/doc/raftkv/'
@@ -79,7 +80,6 @@ test-tools: # what the long tests need besides Go
 
 test-long: test-tools build playground ## run every test at full length, the first time in up to an hour; as root it installs missing programs
 	@mkdir -p $(ARTIFACTS)
-	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) build ./... # as tests/packages does, so that it is compiled once
 	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 60m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 

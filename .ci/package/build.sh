@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds packages: build.sh [OS/ARCH...]. The same commit and the same Go give the same bytes: no
-# time but the commit's gets into them.
+# time but the commit's gets into them. FORMATS chooses among "tar deb rpm".
 set -eu
 cd "$(dirname "$0")/../.."
 umask 022
@@ -31,13 +31,14 @@ for platform in ${*:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}; do
   rm -rf "$STAGE"
   make --no-print-directory --old-file=playground install WORK="$work" VERSION="$version" DESTDIR="$STAGE" PREFIX=/usr
   find "$STAGE" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
-  $tar -C "$STAGE" --transform "s|^usr|${STAGE##*/}|" --sort=name --owner=0 --group=0 --numeric-owner --mode=go-w --format=gnu -cf - usr |
-    gzip -9n >"$STAGE.tar.gz"
-  if [ "$GOOS" = linux ]; then
-    for kind in deb rpm; do
-      "$nfpm" package --config .ci/package/nfpm.yaml --packager "$kind" --target "$out/"
-    done
-  fi
+  for format in ${FORMATS:-tar deb rpm}; do
+    if [ "$format" = tar ]; then
+      $tar -C "$STAGE" --transform "s|^usr|${STAGE##*/}|" --sort=name --owner=0 --group=0 --numeric-owner --mode=go-w --format=gnu -cf - usr |
+        gzip -n >"$STAGE.tar.gz"
+    elif [ "$GOOS" = linux ]; then
+      "$nfpm" package --config .ci/package/nfpm.yaml --packager "$format" --target "$out/"
+    fi
+  done
   rm -rf "$STAGE"
 done
 ls -l "$out"

@@ -120,7 +120,7 @@ func newTour(t *testing.T) *tour {
 func buildPackage(t *testing.T, out, version string) {
 	t.Helper()
 	cmd := exec.Command("sh", "../../.ci/package/build.sh", "linux/"+runtime.GOARCH)
-	cmd.Env = append(os.Environ(), "VERSION="+version, "OUT="+out)
+	cmd.Env = append(os.Environ(), "VERSION="+version, "OUT="+out, "FORMATS=deb")
 	if said, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, said)
 	}
