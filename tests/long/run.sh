@@ -2,13 +2,14 @@
 # Runs the tests and prints the events of `go test -json`: run.sh short|long GO [FLAG...].
 #
 # The short run has the tests without a build tag, in the packages chosen below. The long run has all tests. Processor time is
-# its limit, and the race detector multiplies that by five. So packages fall into three classes:
+# its limit, and the race detector multiplies that by five. So packages fall into four classes:
 #
 #   processes   tests/...: the nodes are other processes, which the detector cannot see
-#   concurrent  code that starts goroutines or imports sync: with the detector
+#   batch       the simulator and the packages: they only need processor time, and get it at a low priority
+#   concurrent  code that starts goroutines or imports sync: with the detector, except files with the build tag !race
 #   computing   all others, and those that call race.FewerChecks: the detector repeats only their concurrent tests
 #
-# Tests of processes mostly wait, so they run beside the other two classes.
+# Tests of processes mostly wait, so the first two classes run beside the others.
 set -u
 length=$1 go=$2
 shift 2
@@ -20,6 +21,9 @@ short_tests='./tests/moves ./tests/views ./tests/stored ./tests/manual ./tests/r
 # and it leaves out these, whose tests start processes or wait in real time.
 long_only='./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console ./kv/verify/livecheck ./kv/verify/loadgen'
 
+batch='./tests/simulator ./tests/packages'
+# These tests of the batch packages run nodes in real time.
+real_time='^TestScenariosOn(Processes|BoltDB)$'
 # Packages under tests/ that run concurrent code of kv/client in the test's own process.
 clients='./tests/locks ./tests/watches'
 # Packages that call race.FewerChecks, but whose tests all reach concurrent code.
@@ -27,8 +31,8 @@ threaded='./kv/replication/raftlog ./kv/logs/scan ./snapshot'
 # Tests of computing packages that start no goroutine themselves, but call code that does.
 indirect='./kv/replication/fsm/replay_test.go'
 # These take longest, so they start first.
-slowest='./tests/netns ./tests/simulator ./tests/backup ./tests/packages ./tests/page ./tests/clients ./tests/faults ./tests/recovery ./tests/groups
-  ./tests/check ./tests/upgrade ./tests/moves ./tests/manual ./tests/program ./tests/limits ./tests/views ./tests/semantics
+slowest='./tests/netns ./tests/page ./tests/upgrade ./tests/clients ./tests/backup ./tests/faults ./tests/recovery ./tests/groups
+  ./tests/check ./tests/moves ./tests/manual ./tests/program ./tests/limits ./tests/views ./tests/semantics
   ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./tests/locks ./kv/admin/operate ./kv/replication/fsm ./kv/verify/loadgen
   ./kv/replication/raftlog ./kv/replication/group'
 
@@ -40,7 +44,12 @@ among() { grep -xF "$1"; }
 except() { grep -vxF "$1"; }
 
 tags=
-[ "$length" = long ] && tags=-tags=long
+if [ "$length" = long ]; then
+  tags=-tags=long
+  # wazero's cache depends on its version, which a test program does not know. It would compile the simulator again.
+  wazero=github.com/tetratelabs/wazero
+  flags="$flags -ldflags=-X=$wazero/internal/version.version=$($go list -m -f '{{.Version}}' $wazero)"
+fi
 all=$($go list -e $tags -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $slowest ./...) || exit 1
 all=$(lines $all | sed 's|^raftkv|.|')
 if [ "$length" = short ]; then
@@ -67,7 +76,8 @@ selection() {
 
 # The compiler and the linker are a fifth faster with less garbage collection. Tests and their nodes keep the default.
 # With -exec, Go would cache no results.
-run() { $go test -json -vet=off -toolexec 'env GOGC=400' $tags $flags "$@"; }
+priority=
+run() { $priority $go test -json -vet=off -toolexec 'env GOGC=400' $tags $flags "$@"; }
 race() { (export CGO_ENABLED=1 && run -race -p 2 "$@"); }
 
 # A package may run with and without the detector, but never twice at a time, because events name only the package.
@@ -80,16 +90,30 @@ unit_tests() {
   race $concurrent || failed=1
   race $(selection "$fewer" $indirect $(for package in $fewer; do grep -lE "$goroutine" "$package"/*_test.go; done)) || failed=1
   run -p 2 $computing || failed=1
+  run -p 2 $(selection "$concurrent" $(files '*_test.go' '^//go:build .*!race')) || failed=1
   return $failed
 }
 
-process_tests() {
-  run -p 3 $processes
-  failed=$?
-  read -r others && [ "$others" = 0 ] && return $failed
-  return 1
+batch_tests() {
+  [ "$length" = long ] || return 0
+  failed=0
+  run -run "$real_time" ./tests/simulator || failed=1
+  priority=nice
+  run -skip "$real_time" -p 2 $batch || failed=1
+  return $failed
 }
 
-# The pipe carries only the exit status. Unlike a background job, a pipeline receives Ctrl-C.
+process_tests() { run -p 3 $(lines $processes | except "$(lines $batch)"); }
+
+# beside FUNCTION runs tests, and prints their exit status after the statuses on its input. Unlike background jobs, the
+# commands of a pipeline receive Ctrl-C.
+beside() {
+  "$1" >&3 3>&- </dev/null
+  own=$?
+  cat
+  echo $own
+}
+
 exec 3>&1
-{ unit_tests >&3 3>&-; echo $?; } | process_tests 3>&-
+statuses=$(: | beside unit_tests | beside batch_tests | beside process_tests)
+[ "$statuses" = "$(lines 0 0 0)" ]

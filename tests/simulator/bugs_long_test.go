@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -56,45 +57,69 @@ var searches = map[string]string{
 	"write-past-lock":      "--workloads=counter --faults=stalled-transaction",
 }
 
-type printedRun struct {
-	sim.Result
-	Dir string
+// violation returns the first run of a search that breaks a promise.
+func violation(t *testing.T, search string) *sim.Result {
+	t.Helper()
+	const seeds = 60
+	for seed := range uint64(seeds) {
+		if r := must(load(t).Run(t.Context(), plan(t, seed+1, search)))(t); r.Verdict == history.Violated {
+			return r
+		}
+	}
+	t.Fatalf("raftkv sim --seeds=%d %s finds nothing", seeds, search)
+	return nil
 }
 
-// violation runs `raftkv sim`, which must find one, and returns its last run.
-func violation(t *testing.T, args ...string) (last printedRun) {
-	t.Helper()
-	code, stdout, stderr := run(t, cluster.Binary(t), append([]string{"sim", "--json", "--jobs=1", "--out=" + t.TempDir()}, args...)...)
+func TestFindsEveryPlantedBug(t *testing.T) {
+	for _, bug := range trial.Bugs() {
+		t.Run(bug, func(t *testing.T) {
+			t.Parallel()
+			if searches[bug] == "" {
+				t.Fatal("add a search for this bug")
+			}
+			found := violation(t, fmt.Sprintf("--unsafe=%s --for=5s %s", bug, searches[bug]))
+			t.Logf("seed %d, %d faults: %s", found.Trial.Seed, len(found.Trial.Faults), found.Problems[0].Check)
+			if *repeats > 0 {
+				reduceAndRepeat(t, found)
+			}
+		})
+	}
+}
+
+func reduceAndRepeat(t *testing.T, found *sim.Result) {
+	reduced, dir := load(t).Shrink(t.Context(), found, 8, nil), t.TempDir()
+	if len(reduced.Trial.Faults) > 5 {
+		t.Errorf("it was reduced to %d faults", len(reduced.Trial.Faults))
+	}
+	if err := reduced.Save(dir); err != nil {
+		t.Fatal(err)
+	}
+	for range *repeats {
+		if again := runScenarios(t, "--sim", filepath.Join(dir, scenario.ScheduleFile))[0]; again.Hash != reduced.Hash {
+			t.Fatalf("history %s was repeated as %s", reduced.Hash, again.Hash)
+		}
+	}
+}
+
+// The command runs the same trials as the tests here, stops at the first violation, and keeps its schedule.
+func TestSearchStopsAtAViolation(t *testing.T) {
+	search := "--unsafe=no-fsync --for=5s " + searches["no-fsync"]
+	want := violation(t, search)
+	command := "sim --json --jobs=1 --seeds=60 --shrink=0 --out=" + t.TempDir() + " " + search
+	code, stdout, stderr := run(t, cluster.Binary(t), strings.Fields(command)...)
+	var last struct {
+		sim.Result
+		Dir string
+	}
 	for line := range strings.Lines(stdout) {
-		last = printedRun{}
 		if err := json.Unmarshal([]byte(line), &last); err != nil {
 			t.Fatalf("%v in %s", err, line)
 		}
 	}
-	if code != 1 || last.Verdict != history.Violated {
-		t.Fatalf("exit code %d, and seed %d is %s\n%s", code, last.Trial.Seed, last.Verdict, stderr)
+	if code != 1 || last.Verdict != history.Violated || last.Hash != want.Hash {
+		t.Fatalf("exit code %d, want 1 and history %s\n%s%s", code, want.Hash, stdout, stderr)
 	}
-	return last
-}
-
-func TestFindsEveryPlantedBug(t *testing.T) {
-	modulePath(t)
-	for _, bug := range trial.Bugs() {
-		t.Run(bug, func(t *testing.T) {
-			if searches[bug] == "" {
-				t.Fatal("add a search for this bug")
-			}
-			search := fmt.Sprintf("--unsafe=%s --seeds=60 --for=5s --shrink=%d %s", bug, min(*repeats, 1)*8, searches[bug])
-			found := violation(t, strings.Fields(search)...)
-			t.Logf("seed %d, %d faults: %s", found.Trial.Seed, len(found.Trial.Faults), found.Problems[0].Check)
-			if *repeats > 0 && len(found.Trial.Faults) > 5 {
-				t.Errorf("it was reduced to %d faults", len(found.Trial.Faults))
-			}
-			for range *repeats {
-				if again := runScenarios(t, "--sim", filepath.Join(found.Dir, scenario.ScheduleFile))[0]; again.Hash != found.Hash {
-					t.Fatalf("history %s was repeated as %s", found.Hash, again.Hash)
-				}
-			}
-		})
+	if _, err := os.Stat(filepath.Join(last.Dir, scenario.ScheduleFile)); err != nil {
+		t.Error(err)
 	}
 }

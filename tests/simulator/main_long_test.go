@@ -7,13 +7,54 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 
+	"github.com/spf13/pflag"
+
+	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim"
+	"raftkv/kv/verify/sim/trial"
 	"raftkv/tests/cluster"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
+
+// All tests share the module, because loading takes as long as a short run.
+var (
+	loading sync.Mutex
+	loaded  *sim.Module
+)
+
+func load(t *testing.T) *sim.Module {
+	loading.Lock()
+	defer loading.Unlock()
+	if loaded == nil {
+		loaded = must(sim.Load(t.Context(), modulePath(t)))(t)
+	}
+	return loaded
+}
+
+// plan returns the trial of a seed that `raftkv sim` runs with these of its flags.
+func plan(t *testing.T, seed uint64, line string) trial.Trial {
+	flags := pflag.NewFlagSet("sim", pflag.ContinueOnError)
+	length, unsafe := flags.Duration("for", 0, ""), flags.String("unsafe", "", "")
+	workloads, faults := flags.StringSlice("workloads", nil, ""), flags.StringSlice("faults", nil, "")
+	if err := flags.Parse(strings.Fields(line)); err != nil {
+		t.Fatal(err)
+	}
+	focus := trial.Focus{Faults: *faults}
+	for _, name := range *workloads {
+		focus.Workloads = append(focus.Workloads, check.Workload(name))
+	}
+	if err := focus.Check(); err != nil {
+		t.Fatal(err)
+	}
+	planned := trial.Plan(seed, *length, focus)
+	planned.Unsafe = *unsafe
+	return planned
+}
 
 // modulePath returns the module beside the program under test, and builds it there if make has not.
 func modulePath(t *testing.T) string {

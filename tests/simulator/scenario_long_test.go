@@ -70,6 +70,7 @@ sleep 1s`)
 // Each file has shown a fault at the border between raftkv and the Raft library.
 func TestReplicationRegressions(t *testing.T) {
 	modulePath(t)
+	t.Parallel()
 	files := must(filepath.Glob(filepath.Join("testdata", "replication", "*"+scenario.Extension)))(t)
 	for _, r := range runScenarios(t, append([]string{"--sim", "--jobs=1"}, files...)...) {
 		if r.Verdict != history.Correct {

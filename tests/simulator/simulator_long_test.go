@@ -23,15 +23,6 @@ import (
 	"raftkv/tests/cluster"
 )
 
-func load(t *testing.T) *sim.Module {
-	m, err := sim.Load(t.Context(), modulePath(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { m.Close() })
-	return m
-}
-
 func must[T any](value T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()

@@ -3,14 +3,10 @@
 package simulator
 
 import (
-	"encoding/json"
-	"fmt"
-	"strings"
 	"testing"
 
 	"raftkv/kv/platform/probe"
-	"raftkv/kv/verify/sim"
-	"raftkv/tests/cluster"
+	"raftkv/kv/verify/history"
 )
 
 // paths narrows the search for each rare state, so that a few short seeds reach it.
@@ -36,24 +32,24 @@ var paths = map[probe.State]string{
 
 // All of these runs must also be correct.
 func TestReachesEveryRareState(t *testing.T) {
-	modulePath(t)
+	load(t)
+	t.Parallel()
 	reached := make(map[string]int)
 	for _, state := range probe.States {
-		for seed := 1; reached[string(state)] == 0; seed++ {
+		for seed := uint64(1); reached[string(state)] == 0; seed++ {
 			if paths[state] == "" || seed > 40 {
 				t.Errorf("%q is not reached with %q", state, paths[state])
 				break
 			}
-			command := fmt.Sprintf("sim --json --shrink=0 --for=8s --seed=%d %s", seed, paths[state])
-			code, stdout, stderr := run(t, cluster.Binary(t), strings.Fields(command)...)
-			var r sim.Result
-			if err := json.Unmarshal([]byte(stdout), &r); err != nil || code != 0 {
-				t.Fatalf("%s: exit code %d\n%s%s", command, code, stdout, stderr)
+			search := "--for=8s " + paths[state]
+			r := must(load(t).Run(t.Context(), plan(t, seed, search)))(t)
+			if r.Verdict != history.Correct {
+				t.Fatalf("raftkv sim --seed=%d %s is %s: %v %v", seed, search, r.Verdict, r.Problems, r.Undecided)
 			}
 			for name, n := range r.Reached {
 				reached[name] += n
 			}
-			t.Log(command, r.Reached)
+			t.Log(seed, search, r.Reached)
 		}
 	}
 }
