@@ -21,10 +21,8 @@ type readers struct {
 	loop    *loop
 	target  readTarget
 	waiting []*conn
-	reads   int            // of those who wait
-	company *timing.Gather // used by run alone
-	need    int            // how many reads must wait before enough tells so; 0: run does not wait
-	enough  chan struct{}  // capacity 1
+	reads   int // of those who wait
+	company *timing.Gather
 }
 
 // readRule says for whom a read index waits: not for all, since with all of them in it the
@@ -64,16 +62,14 @@ func (l *loop) read(conns []*conn, now time.Time) {
 		g := c.turn.readTarget()
 		r := l.reads[g]
 		if r == nil {
-			r = &readers{loop: l, target: g, company: l.takeCompany(g), enough: make(chan struct{}, 1)}
+			r = &readers{loop: l, target: g, company: l.takeCompany(g)}
 			l.reads[g] = r
 			l.server.wait.Go(r.run)
 		}
 		c.loop.came = now
 		r.waiting = append(r.waiting, c)
-		if r.reads += c.reads(); r.need > 0 && r.reads >= r.need {
-			r.need = 0
-			r.enough <- struct{}{}
-		}
+		r.reads += c.reads()
+		r.company.Arrived(r.reads)
 	}
 }
 
@@ -121,33 +117,8 @@ func (r *readers) run() {
 	}
 }
 
-// await waits for those who should read together with those who wait already.
-func (r *readers) await() {
-	mu := &r.loop.mu
-	mu.Lock()
-	want, limit := r.company.Next(r.reads)
-	r.need = want
-	mu.Unlock()
-	if want == 0 {
-		return
-	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	select {
-	case <-r.enough:
-		r.company.Gathered(true)
-		return
-	case <-timer.C:
-	}
-	mu.Lock()
-	late := r.need == 0 // enough came after the time was up, and have told so
-	r.need = 0
-	mu.Unlock()
-	if late {
-		<-r.enough
-	}
-	r.company.Gathered(late)
-}
+// await waits for the reads that should share the next read index.
+func (r *readers) await() { r.company.Wait(&r.loop.mu, func() int { return r.reads }) }
 
 // count returns how many reads wait.
 func (r *readers) count() int {

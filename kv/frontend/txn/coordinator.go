@@ -65,14 +65,12 @@ type Coordinator struct {
 	queue      []*coordinatedJob
 	unresolved map[uint32]bool // groups that have asked for a resolve step
 	pause      *pauseRequest
-	running    bool          // a goroutine runs serve
-	gathering  int           // the length of queue at which gathered is signalled; 0: nobody waits
-	gathered   chan struct{} // capacity 1
+	running    bool // a goroutine runs serve
+	company    *timing.Gather
 
 	// Only that goroutine uses these.
-	last      fsm.TxID // of the last step
-	uncertain bool     // the outcome of the last decision is unknown
-	company   *timing.Gather
+	last      fsm.TxID  // of the last step
+	uncertain bool      // the outcome of the last decision is unknown
 	answered  time.Time // when the last batch ended
 }
 
@@ -100,7 +98,7 @@ func (j *coordinatedJob) fenced() bool { return j.valid != nil && !j.valid() }
 
 // NewCoordinator returns a coordinator whose work the runner's Wait waits for. The runner needs Options.Cluster.
 func NewCoordinator(r *Runner) *Coordinator {
-	return &Coordinator{Runner: r, gathered: make(chan struct{}, 1), company: timing.NewGather(batchRule)}
+	return &Coordinator{Runner: r, company: timing.NewGather(batchRule)}
 }
 
 // Write runs a job on keys of any groups, and returns its reply. keys are those that it is known to use. The job does not
@@ -182,10 +180,7 @@ func (c *Coordinator) submit(add func()) bool {
 		c.running = true
 		c.wait.Go(c.serve)
 	}
-	if c.gathering > 0 && len(c.queue) >= c.gathering {
-		c.gathering = 0
-		c.gathered <- struct{}{}
-	}
+	c.company.Arrived(len(c.queue))
 	return true
 }
 
@@ -227,29 +222,8 @@ func (c *Coordinator) serve() {
 
 // gather waits briefly for the next jobs of the clients that the last batch has just answered.
 func (c *Coordinator) gather() {
-	if !c.company.Prompt(c.answered, time.Now()) {
-		return
-	}
-	c.mu.Lock()
-	want, limit := c.company.Next(len(c.queue))
-	c.gathering = want
-	c.mu.Unlock()
-	if want == 0 {
-		return
-	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	select {
-	case <-c.gathered:
-		c.company.Gathered(true)
-	case <-timer.C:
-		c.company.Gathered(false)
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.gathering == 0 { // the signal has just come
-			<-c.gathered
-		}
-		c.gathering = 0
+	if c.company.Prompt(c.answered, time.Now()) {
+		c.company.Wait(&c.mu, func() int { return len(c.queue) })
 	}
 }
 

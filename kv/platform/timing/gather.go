@@ -1,6 +1,9 @@
 package timing
 
-import "time"
+import (
+	"sync"
+	"time"
+)
 
 // GatherRule says for whom to wait, and for how long. Times are in what a round takes, the
 // mean of the last ones.
@@ -30,7 +33,7 @@ const (
 )
 
 // Gather decides how long a round of shared work waits for company. It follows the rounds of one kind of
-// work, and is not safe for concurrent use.
+// work. Only Arrived may be called beside the goroutine that runs the rounds.
 //
 // Clients in a closed loop come back as soon as they are answered. If the next round
 // began with those alone who had waited meanwhile, two halves would take turns for
@@ -47,10 +50,13 @@ type Gather struct {
 	took     time.Duration // by rounds, the mean
 	skip     int           // rounds that do not wait
 	penalty  int           // rounds to skip after the next failure
+
+	want   int           // callers that Wait waits for; 0: it does not wait, or has been signalled
+	enough chan struct{} // capacity 1
 }
 
 // NewGather returns a Gather for work that has had no round yet.
-func NewGather(rule GatherRule) *Gather { return &Gather{rule: rule} }
+func NewGather(rule GatherRule) *Gather { return &Gather{rule: rule, enough: make(chan struct{}, 1)} }
 
 // Prompt tells whether a caller who was answered at one instant, zero for never, and
 // came at another came back promptly.
@@ -70,6 +76,42 @@ func (g *Gather) Next(waiting int) (want int, limit time.Duration) {
 		return 0, 0
 	}
 	return want, time.Duration(g.rule.Patience) * g.took
+}
+
+// Wait delays the next round as Next says, until Arrived reports enough callers. mu guards the callers' queue and must not
+// be held. waiting returns the length of the queue, and is called under mu.
+func (g *Gather) Wait(mu sync.Locker, waiting func() int) {
+	mu.Lock()
+	want, limit := g.Next(waiting())
+	g.want = want
+	mu.Unlock()
+	if want == 0 {
+		return
+	}
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	select {
+	case <-g.enough:
+		g.Gathered(true)
+		return
+	case <-timer.C:
+	}
+	mu.Lock()
+	signalled := g.want == 0
+	g.want = 0
+	mu.Unlock()
+	if signalled { // just after the timer; the signal must not end the next wait
+		<-g.enough
+	}
+	g.Gathered(signalled)
+}
+
+// Arrived reports the length of the queue after a caller has joined it. The mutex of Wait must be held.
+func (g *Gather) Arrived(waiting int) {
+	if g.want > 0 && waiting >= g.want {
+		g.want = 0
+		g.enough <- struct{}{}
+	}
 }
 
 // Gathered tells how a wait ended: whether as many had come as Next wanted.
