@@ -4,5 +4,5 @@
 // replica (poison), decoders for people (dump), and fault injection (faultinject).
 //
 // Its packages import kv, kv/wire, shard, snapshot, kv/platform, kv/security and kv/redis. Begin with group:
-// logentry.go for writes, readindex.go for reads. Package forward passes a follower's writes on to the leader.
+// proposer.go for writes, readindex.go for reads. Package forward passes a follower's writes on to the leader.
 package replication

@@ -223,7 +223,7 @@ func (f *FSM) applyEntry(log *raft.Log) any {
 		f.applied.reach(log.Index)
 		return nil
 	}
-	entry, err := DecodeEntry(log.Data)
+	entry, err := f.decode(log.Data)
 	if errors.Is(err, ErrVersion) {
 		f.fail(fmt.Errorf("entry %d: %w", log.Index, err))
 		return err
@@ -231,9 +231,6 @@ func (f *FSM) applyEntry(log *raft.Log) any {
 	if err != nil {
 		f.applied.reach(log.Index)
 		return err
-	}
-	if f.opts.LocalClock != nil {
-		entry.Clock = f.opts.LocalClock()
 	}
 	start := time.Now()
 	wanted := &log.Data[0] == f.wanted.Load()
@@ -368,6 +365,13 @@ func (f *FSM) Clock() int64 { return f.clock.Load() }
 
 // Applied returns the index of the last entry that was applied.
 func (f *FSM) Applied() uint64 { return f.applied.index.Load() }
+
+// AppliedTerm returns the term of the last command entry that was applied.
+func (f *FSM) AppliedTerm() uint64 {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.state.term
+}
 
 // LastEffect returns the index of the last applied entry that changed what a
 // reader sees; later ones were barriers and idle ticks.

@@ -7,7 +7,11 @@ import (
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
+	"raftkv/shard/migrate"
 )
+
+// This file has the planted bugs on the path of a command, so that the other files show only the correct algorithm. While no
+// rule is broken, each function that they call here does only what its comment's first sentence says.
 
 // Rules are rules that Options.Broken takes away: a checker that does not find the
 // violations that follow proves nothing. They are part of the state machine's
@@ -56,6 +60,47 @@ func plantedRules() (broken Rules) {
 		}
 	}
 	return broken
+}
+
+// decode decodes an entry. With Options.LocalClock it replaces the entry's time.
+func (f *FSM) decode(data []byte) (Entry, error) {
+	entry, err := DecodeEntry(data)
+	if err == nil && f.opts.LocalClock != nil {
+		entry.Clock = f.opts.LocalClock()
+	}
+	return entry, err
+}
+
+// lastSession is sessionFor. Without Sessions it finds none.
+func (s *state) lastSession(slot uint16, id, owner []byte) (name string, last *session) {
+	if s.broken&Sessions != 0 {
+		return "", nil
+	}
+	return s.sessionFor(slot, id, owner)
+}
+
+// remember stores a session. Without Sessions it does nothing.
+func (s *state) remember(x *session) {
+	if s.broken&Sessions == 0 {
+		s.sessions.remember(x)
+	}
+}
+
+// stopServing freezes a migration and its slots. Without Freeze the slots are still served.
+func (s *state) stopServing(m *migration) {
+	to := Frozen
+	if s.broken&Freeze != 0 {
+		to = Exporting
+	}
+	s.enter(m, migrate.Frozen, to)
+}
+
+// execute runs a command on the store, within the entry's budget. Without Pushes it is runLossy.
+func (s *state) execute(spec *command.Spec, args [][]byte) kv.Reply {
+	if s.broken&Pushes != 0 {
+		return s.runLossy(spec, args)
+	}
+	return s.budget.run(&s.exec, spec, args)
 }
 
 // runLossy breaks the rule Pushes: one element in ten thousand is gone when its push is answered. Its

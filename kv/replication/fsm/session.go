@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"encoding/binary"
-	"fmt"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -182,30 +181,4 @@ func (s *sessions) len() int { return s.byKey.Len() }
 
 func (x *session) bytes() int64 {
 	return int64(len(x.id)+execute.ReplySize(&x.reply)) + sessionOverhead
-}
-
-// errSeqOutdated refuses a sequence number below the remembered one: its
-// command was answered before, and its reply is no longer known.
-func errSeqOutdated(seq, last uint64) kv.ReplyError {
-	return kv.ReplyError(fmt.Sprintf("SEQOUTDATED sequence number %d is older than %d, the last one of this client in this slot; nothing was done now", seq, last))
-}
-
-// repeated returns what a session's command was answered. Snapshots and migrations keep replies in RESP3, in which pairs
-// look like arrays of arrays, and the streams of XREADGROUP like a map: the command tells what they were.
-func (s *state) repeated(last *session, args [][]byte) kv.Reply {
-	if last.reply.Kind == kv.Map && isCommand(args[0], []byte("xreadgroup")) {
-		return kv.Reply{Kind: kv.Keyed, Elems: last.reply.Elems}
-	}
-	pops := isCommand(args[0], []byte("zpopmin")) || isCommand(args[0], []byte("zpopmax"))
-	if !pops || len(args) != 3 || last.reply.Kind != kv.Array || s.level < StreamsLevel {
-		return last.reply
-	}
-	out := kv.Reply{Kind: kv.Pairs, Elems: make([]kv.Reply, 0, 2*len(last.reply.Elems))}
-	for _, pair := range last.reply.Elems {
-		if len(pair.Elems) != 2 { // the client has used the number for another command
-			return last.reply
-		}
-		out.Elems = append(out.Elems, pair.Elems...)
-	}
-	return out
 }

@@ -12,6 +12,13 @@ import (
 // These are the commands of the group that gives slots away
 // (docs/internals/migration.md). Each returns an error reply and changes nothing, or
 // nil.
+//
+// Invariants:
+//
+//   - The source stops serving the slots (freeze) before it lets the target serve them (seal).
+//   - After seal it serves them again only if the target has committed never to activate that attempt (fenced).
+//   - It deletes the keys only after seal, and its driver asks for that only once the target has activated.
+//   - A command names its migration, so a repeated or late one does no harm.
 
 func (s *state) export(number uint64, a *arguments) *kv.Reply {
 	to, slots := a.number(), a.slots()
@@ -66,11 +73,7 @@ func (s *state) freeze(number uint64, a *arguments) *kv.Reply {
 		return new(kv.ErrLocked.Reply())
 	}
 	if r == nil && m.Phase == migrate.Exporting {
-		to := Frozen
-		if s.broken&Freeze != 0 {
-			to = Exporting
-		}
-		s.enter(m, migrate.Frozen, to)
+		s.stopServing(m)
 	}
 	return r
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"raftkv/kv"
-	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
@@ -201,58 +200,7 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 	if s.live != nil {
 		s.live.BeginCommand(spec, args, s.by)
 	}
-	if s.broken&Pushes != 0 {
-		return s.runLossy(spec, args)
-	}
-	return s.budget.run(&s.exec, spec, args)
-}
-
-// once executes RAFTKV.ONCE key client-id seq COMMAND args...: at most once
-// for a client's sequence number in the key's slot (Raft dissertation,
-// section 6.3). Who asks again is answered as at first, also if the command's keys
-// are in several groups by now.
-func (s *state) once(args [][]byte) kv.Reply {
-	owner := command.OwnerOf(args)
-	if len(owner) > 0 && s.level < agreed.BoundsLevel {
-		return command.ErrOnceSeq.Reply()
-	}
-	inner, seq, err := command.ParseOnce(args)
-	if err != "" {
-		return err.Reply()
-	}
-	slot := shard.Slot(args[1])
-	if !s.slots.state[slot].Serves() {
-		return kv.ErrUnserved.Reply()
-	}
-	name, last := s.sessionFor(slot, args[2], owner)
-	if last != nil && s.broken&Sessions == 0 {
-		if seq == last.seq {
-			probe.Reached(probe.SessionRepeated)
-			s.events.add(sayRepeated, last, args[1], seq)
-			return s.repeated(last, inner)
-		}
-		if seq < last.seq {
-			s.events.add(sayOutdated, last, args[1], seq)
-			return errSeqOutdated(seq, last.seq).Reply()
-		}
-	}
-	if err := command.OnceSlots(s.level, args); err != "" && !s.undivided() {
-		return err.Reply()
-	}
-	bounded := s.level >= agreed.BoundsLevel
-	if bounded && s.budget.dataLeft() < 0 { // the size of a single value is known only afterwards
-		return execute.ErrBudget(0).Reply()
-	}
-	s.exec.KeepsReply, s.exec.Refusal = true, ""
-	reply := s.run(command.Lookup(inner[0]), inner)
-	if s.exec.KeepsReply = false; s.broken&Sessions != 0 || s.exec.Refusal != "" { // a later try may have room
-		return reply
-	}
-	if size := execute.ReplySize(&reply); size > agreed.FreeData {
-		s.budget.created += int64(size)
-	}
-	s.sessions.remember(&session{slot: slot, id: name, seq: seq, active: s.store.Clock(), reply: reply.Clone(), changed: s.store.Index()})
-	return reply
+	return s.execute(spec, args)
 }
 
 func (s *state) sessionEnds(x *session) { s.events.add(sayForgot, x, nil, 0) }

@@ -12,11 +12,24 @@ import (
 
 // Raft's commit index counts the leader's copy before it is on disk.
 func TestOneCommitIndex(t *testing.T) {
+	if callers := callersOf(t, "CommitIndex"); !slices.Equal(callers, []string{"commitIndex", "confirmLeader"}) {
+		t.Errorf("raft's CommitIndex is used by %v: call commitIndex instead", callers)
+	}
+}
+
+// An entry that bypasses the proposer would be a second one in flight.
+func TestOneWayIntoTheLog(t *testing.T) {
+	if callers := callersOf(t, "ApplyLog"); !slices.Equal(callers, []string{"applyLog"}) {
+		t.Errorf("raft's ApplyLog is used by %v: call Propose instead", callers)
+	}
+}
+
+// callersOf returns the functions of this package that use a method, sorted.
+func callersOf(t *testing.T, method string) (callers []string) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var callers []string
 	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
@@ -28,13 +41,12 @@ func TestOneCommitIndex(t *testing.T) {
 			case *ast.FuncDecl:
 				caller = n.Name.Name
 			case *ast.SelectorExpr:
-				if n.Sel.Name == "CommitIndex" {
+				if n.Sel.Name == method {
 					callers = append(callers, caller)
 				}
 			}
 		}
 	}
-	if slices.Sort(callers); !slices.Equal(callers, []string{"commitIndex", "confirmLeader"}) {
-		t.Errorf("raft's CommitIndex is used by %v: call commitIndex instead", callers)
-	}
+	slices.Sort(callers)
+	return callers
 }

@@ -104,6 +104,7 @@ func (d *durableFSM) ApplyBatch(logs []*raft.Log) []any {
 	return out
 }
 
+// applyAll waits for the disk, and then applies the entries. Their results in out reach the proposer through Raft's futures.
 func (d *durableFSM) applyAll(logs []*raft.Log, out []any) {
 	start := time.Now()
 	if d.refused == nil {
@@ -119,11 +120,26 @@ func (d *durableFSM) applyAll(logs []*raft.Log, out []any) {
 	durable := time.Now()
 	for i, log := range logs {
 		d.stall()
-		out[i] = d.apply(log)
+		previous := d.Applied()
+		out[i] = d.FSM.Apply(log)
+		d.probeApplied(log, previous)
 	}
 	if d.traced != nil {
 		d.traced(logs, durable.Sub(start), time.Since(durable))
 	}
+}
+
+// ready waits until entries up to index may be applied. It fails if they never may: the node
+// stops for it, and what comes of them is not known, since followers may have them.
+func (d *durableFSM) ready(index uint64) error {
+	err := d.replay.wait()
+	if err == nil {
+		err = d.log.WaitDurable(index)
+	}
+	if err != nil {
+		return fmt.Errorf("not applied: %w", err)
+	}
+	return nil
 }
 
 func (d *durableFSM) advance(index uint64) {
@@ -147,19 +163,6 @@ func (d *durableFSM) stall() {
 	}
 }
 
-// ready waits until entries up to index may be applied. It fails if they never may: the node
-// stops for it, and what comes of them is not known, since followers may have them.
-func (d *durableFSM) ready(index uint64) error {
-	err := d.replay.wait()
-	if err == nil {
-		err = d.log.WaitDurable(index)
-	}
-	if err != nil {
-		return fmt.Errorf("not applied: %w", err)
-	}
-	return nil
-}
-
 // Snapshot takes an image of the state, unless that differs from the state at raft's index.
 func (d *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if d.aheadOfRaft() {
@@ -168,8 +171,8 @@ func (d *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := d.replay.wait(); err != nil {
 		return nil, err
 	}
-	if d.refused != nil && !probe.Planted(probe.HollowSnapshots) {
-		return nil, d.refused
+	if err := d.missingEntry(); err != nil {
+		return nil, err
 	}
 	image, err := d.FSM.Snapshot()
 	if err == nil && d.image != nil {

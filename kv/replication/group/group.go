@@ -3,7 +3,6 @@ package group
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,7 +68,6 @@ type Group struct {
 	led          atomic.Int64  // when a leader was known last, Unix time in ns; see Settling
 	reigns       reigns
 	jitter       heartbeatJitter
-	barred       atomic.Uint64 // the last term in which a barrier was applied
 	opened       atomic.Bool
 	failed       atomic.Pointer[error] // the first reason to stop
 	diverged     atomic.Pointer[error]
@@ -88,8 +86,7 @@ type Group struct {
 
 	snapshotsPaused atomic.Pointer[time.Time] // until when; nil: they never were
 
-	leaseTerm atomic.Uint64 // see leased
-	leaseEnd  atomic.Int64  // Unix time in ns
+	readLease readLease // only for a planted bug: see rules.go
 
 	reloading sync.Mutex // guards raft's reloadable settings between reading and writing them
 
@@ -101,25 +98,6 @@ type Group struct {
 
 // ID returns the group's number.
 func (g *Group) ID() uint32 { return g.config.ID }
-
-// Propose queues proposals, which travel together if there is room. It never blocks;
-// each comes back in bounded time, and failures stand in the replies: definite ones, or
-// UNCERTAIN.
-func (g *Group) Propose(proposals ...*Proposal) {
-	if g.log.Writable() != nil || g.config.Broken.any(Commit) {
-		proposals = slices.DeleteFunc(slices.Clone(proposals), func(p *Proposal) bool {
-			if refusal := g.spaceRefusal(p); refusal != "" {
-				p.fail(refusal)
-				return true
-			}
-			return g.acknowledgeEarly(p)
-		})
-	}
-	if g.lease.held.Load() {
-		proposals = g.lease.deferConflicting(proposals)
-	}
-	g.proposer.propose(proposals...)
-}
 
 // Admin proposes one of package fsm's admin commands and waits for its reply. An
 // error in the reply is returned as such.
@@ -150,14 +128,6 @@ func (g *Group) Limits() execute.Usage {
 		return execute.Usage{Data: agreed.DefaultBudget, Reply: agreed.MaxReplySize}
 	}
 	return g.config.Limits()
-}
-
-// entryLimits returns Limits if all replicas can read an entry that has them.
-func (g *Group) entryLimits() execute.Usage {
-	if g.Level() < agreed.BoundsLevel {
-		return execute.Usage{}
-	}
-	return g.Limits()
 }
 
 // View calls fn under the state's read lock. fn must neither keep the store nor
@@ -198,24 +168,6 @@ func (g *Group) Snapshotting() bool { return g.snapshotting.own.Load() }
 
 // Waiting returns how much waits for the proposer.
 func (g *Group) Waiting() (proposals, bytes int) { return g.proposer.waiting() }
-
-// expireLoop lets keys expire that nobody asks for.
-func (g *Group) expireLoop(ctx context.Context) {
-	interval := func() time.Duration {
-		if !g.Serving() {
-			return followerTick
-		}
-		if due, any := g.fsm.NextDeadline(); any && due <= g.fsm.Clock() { // an entry removes only so much
-			return tickInterval / 10
-		}
-		return tickInterval
-	}
-	every(ctx, g.pulse, interval, func() {
-		if g.Serving() {
-			_ = g.expireDue(ctx) // the next turn tries again
-		}
-	})
-}
 
 // hung is called when the disk does not answer. Raft's heartbeats would go on
 // and nobody would elect another leader (hashicorp/raft issue 503), so the

@@ -14,6 +14,15 @@ import (
 	"raftkv/kv/replication/fsm"
 )
 
+// This file decides when a Raft leader may serve clients.
+//
+// Invariants:
+//
+//   - Group.serving holds a term only after a barrier, an empty entry of that term, is applied here. All entries that
+//     earlier leaders have committed precede the barrier, so they are applied too.
+//   - serving is cleared before a leadership transfer begins, and when Raft reports a change of leadership. That report can
+//     be late, so serving alone proves nothing: a write needs its commit, and a read needs a quorum (readindex.go).
+
 const barrierKind = fsm.Barrier
 
 // barrierRetry is how long a leader waits before it proposes its barrier again.
@@ -31,7 +40,6 @@ func (t Timing) refusals() int { return int(10 * t.Election / barrierRetry) }
 // raft blocks on it.
 func (g *Group) watchLeadership(ctx context.Context) {
 	var leading bool
-	var clinging <-chan time.Time // set while it goes on to serve, though it leads no more
 	barrier := make(chan *Proposal, 1)
 	pending, late, refused := false, false, 0
 	start := func() {
@@ -44,14 +52,7 @@ func (g *Group) watchLeadership(ctx context.Context) {
 			if !leading {
 				probe.Stall(probe.SteppingDown)
 			}
-			if clinging = nil; !leading && g.Clings() {
-				clinging = time.After(clingRetry)
-				continue
-			}
-			g.serve(0)
-			if leading && g.config.Broken.any(Barrier) {
-				g.serve(g.raft.CurrentTerm())
-			}
+			g.stopServing(ctx, leading) // a new leader, too: it waits for its barrier
 			if leading && !pending {
 				start()
 			}
@@ -64,7 +65,6 @@ func (g *Group) watchLeadership(ctx context.Context) {
 			switch {
 			case !leading || ctx.Err() != nil:
 			case term != 0 && term == g.raft.CurrentTerm():
-				g.barred.Store(term)
 				g.serve(term)
 				if late {
 					g.Publish() // followers wait for it (newWay)
@@ -78,11 +78,6 @@ func (g *Group) watchLeadership(ctx context.Context) {
 					continue
 				}
 				start()
-			}
-		case <-clinging:
-			if clinging = time.After(clingRetry); !g.Clings() {
-				clinging = nil
-				g.serve(0)
 			}
 		case <-g.resume:
 			if leading && !pending {
@@ -100,16 +95,6 @@ func (g *Group) watchLeadership(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// clingRetry is how often a replica that clings to its lead looks whether it still may.
-const clingRetry = 20 * time.Millisecond
-
-// Clings tells whether the replica goes on to serve until it hears of another leader. That
-// happens only where Confirmation or NoLease is broken: raft gives the lead up before anybody
-// else can have it, so that one that is cut off would never give a stale answer.
-func (g *Group) Clings() bool {
-	return (g.config.Broken.any(Confirmation) || g.leased()) && g.serving.Load() == g.raft.CurrentTerm()
 }
 
 // errStuck ends a node whose raft leads, takes no entries and does not hand over: nobody else is

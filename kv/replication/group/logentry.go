@@ -6,78 +6,42 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftkv/kv"
 	"raftkv/kv/platform/rawio"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/raftlog"
+	"raftkv/shard/agreed"
 )
 
-// This is where a write such as SET becomes a Raft log entry, by group commit:
+// This file turns a batch of proposals into one log entry, and hands it to Raft. proposer.go has the whole path of a write.
 //
-//  1. Connections queue their commands as Proposals (Group.Propose).
-//  2. The proposer takes the queued proposals as one batch (proposer.go).
-//  3. entryBuilder.send concatenates the batch behind one header and hands the entry to Raft.
-//  4. Once the entry is committed and applied, the proposer distributes its replies.
+// Invariants:
 //
-// Only one entry is in flight, and the next batch accumulates meanwhile. All commands of a batch share the cost of one
-// fsync and one round trip to the followers. A proposal is never split, and keeps its order within the entry.
+//   - The entry carries everything that its result depends on, including the time and the limits, so that all replicas
+//     reach the same result.
+//   - applyLog is the only caller of Raft's ApplyLog. A failure before it is definite; outcomeOf classifies the later ones.
 
-// proposalSink is the destination of a proposer's batches: the Raft log on a leader, the leader on a follower.
-type proposalSink interface {
-	// send submits a batch, to be executed as a unit and in order. The proposals must not change before it returns.
-	send(batch []*Proposal) inflightBatch
-}
-
-// inflightBatch is a batch that has been handed to a proposalSink.
-type inflightBatch struct {
-	// outcome waits for a *fsm.Result, or an error that outcomeOf can classify. It is called once, and returns in
-	// bounded time.
-	outcome func() (response any, err error)
-	// ended is called before the clients get their replies.
-	ended func(response any, failure error)
-}
-
-// entryBuilder is the leader's proposalSink: it turns each batch into one log entry.
+// entryBuilder is the leader's proposalSink. Only the proposer's goroutine uses it.
 type entryBuilder struct {
-	apply       func(entry []byte, traced bool, timeout time.Duration) raft.ApplyFuture // traced: by all nodes
-	wantReplies func(entry []byte)
-	authors     func([]fsm.Author)   // reports the authors of that entry; may be nil
-	now         func() int64         // ms since the Unix epoch
-	limits      func() execute.Usage // resource limits of the next entry; nil or zero: none
-	observe     func(commands, bytes int, took time.Duration)
-	trace       entryTrace
-	// committed is called after an entry is committed. It may be nil.
-	committed func()
+	group *Group
+	trace entryTrace
 }
 
-func (m *entryBuilder) send(batch []*Proposal) inflightBatch {
-	size, commands := 0, 0
-	for _, p := range batch {
-		size += len(p.Commands)
-		commands += len(p.Ends)
+var _ proposalSink = (*entryBuilder)(nil)
+
+// send proposes a batch as one entry.
+func (b *entryBuilder) send(batch []*Proposal) inflightBatch {
+	g := b.group
+	head := fsm.Entry{Kind: kindOf(batch), Clock: g.now().UnixMilli()}
+	if head.Kind == fsm.Commands || head.Kind == fsm.TwoPhase {
+		head.Limit = g.entryLimits()
 	}
-	kind := batch[0].kind
-	if kind == 0 {
-		kind = fsm.Commands
-		if commands == 0 {
-			kind = fsm.Tick
-		}
-	}
-	head := fsm.Entry{Kind: kind, Clock: m.now()}
-	if (kind == fsm.Commands || kind == fsm.TwoPhase) && m.limits != nil {
-		head.Limit = m.limits()
-	}
-	entry := head.AppendHeader(rawio.AllocNoZero(fsm.MaxHeader + size)[:0])
-	for _, p := range batch {
-		entry = rawio.Append(entry, p.Commands)
-	}
-	if m.authors != nil {
-		m.authors(authorsOf(batch))
-	}
-	m.wantReplies(entry)
-	p := proposing{batch, kind, commands, len(entry), time.Now()}
-	m.trace.proposed(p)
-	future := m.apply(entry, m.trace.rare, proposeTimeout)
+	entry, commands := encodeEntry(head, batch)
+	g.fsm.SetAuthors(authorsOf(batch))
+	g.fsm.Want(entry) // only this replica makes the replies
+	p := proposing{batch, head.Kind, commands, len(entry), time.Now()}
+	b.trace.proposed(p)
+	future := g.applyLog(entry, b.trace.rare)
 	return inflightBatch{
 		outcome: func() (any, error) {
 			if err := future.Error(); err != nil {
@@ -85,33 +49,73 @@ func (m *entryBuilder) send(batch []*Proposal) inflightBatch {
 			}
 			return future.Response(), nil
 		},
-		ended: func(response any, failure error) {
-			m.trace.answered(p, response, failure)
-			if failure == nil && m.observe != nil {
-				m.observe(commands, len(entry), time.Since(p.start))
-			}
-			if failure == nil && m.committed != nil {
-				m.committed()
-			}
-		},
+		ended: func(response any, failure error) { b.ended(p, response, failure) },
 	}
 }
 
-var _ proposalSink = (*entryBuilder)(nil)
+// applyLog hands an entry to Raft, like Start in the 6.5840 labs. Raft stores and replicates it, and passes it to
+// durableFSM.ApplyBatch once it is committed. The future then has the state machine's result. With traced, all replicas
+// trace the entry.
+func (g *Group) applyLog(entry []byte, traced bool) raft.ApplyFuture {
+	claim := raftlog.Claim
+	if traced {
+		claim = raftlog.Traced
+	}
+	return ending(g, g.raft.ApplyLog(raft.Log{Data: entry, Extensions: claim(g.fsm.Applied())}, proposeTimeout))
+}
 
-// dropRefused makes the checks that must hold at the last moment before a batch is sent. It removes the proposals that are
-// bound to another term, whose Valid returns false, or for which the disk has no room, and fails them with a definite error.
-func (q *proposer) dropRefused(batch []*Proposal) []*Proposal {
-	return slices.DeleteFunc(batch, func(p *Proposal) bool {
-		var refusal kv.ReplyError
-		if p.within != 0 && q.term != nil && p.within != q.term() || p.Valid != nil && !p.Valid() {
-			refusal = kv.ErrNoLeader
-		} else if q.space != nil {
-			refusal = q.space(p)
-		}
-		if refusal != "" {
-			p.fail(refusal)
-		}
-		return refusal != ""
-	})
+// ended reports the outcome of an entry to the trace, the metrics and the followers.
+func (b *entryBuilder) ended(p proposing, response any, failure error) {
+	b.trace.answered(p, response, failure)
+	if failure != nil {
+		return
+	}
+	if observe := b.group.config.Observe.Proposed; observe != nil {
+		observe(p.commands, p.size, time.Since(p.start))
+	}
+	b.group.tellCommitIfAsked()
+}
+
+// kindOf returns the kind of a batch's entry. All proposals of a batch have the same kind.
+func kindOf(batch []*Proposal) fsm.EntryKind {
+	switch {
+	case batch[0].kind != 0:
+		return batch[0].kind
+	case slices.ContainsFunc(batch, func(p *Proposal) bool { return len(p.Ends) > 0 }):
+		return fsm.Commands
+	}
+	return fsm.Tick
+}
+
+// encodeEntry concatenates the commands of a batch behind a header.
+func encodeEntry(head fsm.Entry, batch []*Proposal) (entry []byte, commands int) {
+	size := 0
+	for _, p := range batch {
+		size += len(p.Commands)
+		commands += len(p.Ends)
+	}
+	entry = head.AppendHeader(rawio.AllocNoZero(fsm.MaxHeader + size)[:0])
+	for _, p := range batch {
+		entry = rawio.Append(entry, p.Commands)
+	}
+	return entry, commands
+}
+
+// entryLimits returns Limits if all replicas can read an entry that has them.
+func (g *Group) entryLimits() execute.Usage {
+	if g.Level() < agreed.BoundsLevel {
+		return execute.Usage{}
+	}
+	return g.Limits()
+}
+
+// authorsOf returns nil if no proposal has one, as most have none.
+func authorsOf(batch []*Proposal) (out []fsm.Author) {
+	if !slices.ContainsFunc(batch, func(p *Proposal) bool { return p.Author != nil }) {
+		return nil
+	}
+	for _, p := range batch {
+		out = append(out, fsm.Author{Commands: len(p.Ends), Client: p.Author})
+	}
+	return out
 }

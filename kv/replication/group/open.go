@@ -187,30 +187,13 @@ func (g *Group) startRaft() error {
 func (g *Group) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
-	g.proposer = newProposer(&proposer{timeout: proposeTimeout, term: g.Term, freeMemory: g.config.FreeMemory, to: &entryBuilder{
-		limits: g.entryLimits,
-		apply: func(entry []byte, traced bool, timeout time.Duration) raft.ApplyFuture {
-			claim := raftlog.Claim
-			if traced {
-				claim = raftlog.Traced
-			}
-			return ending(g, g.raft.ApplyLog(raft.Log{Data: entry, Extensions: claim(g.fsm.Applied())}, timeout))
-		},
-		wantReplies: g.fsm.Want,
-		authors:     g.fsm.SetAuthors,
-		now:         func() int64 { return g.now().UnixMilli() },
-		observe:     g.config.Observe.Proposed,
-		trace:       entryTrace{trace: g.config.Trace, group: g.config.ID},
-		committed: func() {
-			if time.Now().UnixNano()-g.asked.Load() < int64(askedLately) {
-				g.TellCommit()
-			}
-		},
-	}})
-	g.proposer.locks, g.proposer.space = g.Locks, g.spaceRefusal
+	g.proposer = newProposer(&proposer{
+		to:      &entryBuilder{group: g, trace: entryTrace{trace: g.config.Trace, group: g.config.ID}},
+		timeout: proposeTimeout, term: g.Term, freeMemory: g.config.FreeMemory, locks: g.Locks, space: g.spaceRefusal,
+	})
 	g.forwarder = newForwarder(g)
 	g.led.Store(time.Now().UnixNano()) // a leader will be known soon: see Settling
-	g.leaderReads = newReader(readTimeout, g.confirmLeader)
+	g.leaderReads = newReader(readTimeout, g.leaderRound)
 	g.leaderReads.observe = g.config.Observe.ReadRound
 	g.followerReads = newReader(readTimeout, g.confirmFollower)
 	g.background.Go(func() { g.watchLeadership(ctx) })

@@ -9,16 +9,12 @@ import (
 	"raftkv/kv/platform/probe"
 )
 
-// apply applies an entry. In the simulator all replicas must agree on the entry, on the one before it, and on the result.
-func (d *durableFSM) apply(log *raft.Log) any {
-	if !probe.Enabled {
-		return d.FSM.Apply(log)
+// probeApplied lets the simulator check that all replicas agree on an entry, on the one before it, and on the result.
+func (d *durableFSM) probeApplied(log *raft.Log, previous uint64) {
+	if probe.Enabled {
+		probe.Claim(probe.AppliedEntry, d.group, log.Index,
+			fmt.Sprintf("%d keys (term %d, checksum %08x, after entry %d)", d.Keys(), log.Term, crc32.ChecksumIEEE(log.Data), previous))
 	}
-	previous := d.Applied()
-	result := d.FSM.Apply(log)
-	probe.Claim(probe.AppliedEntry, d.group, log.Index,
-		fmt.Sprintf("%d keys (term %d, checksum %08x, after entry %d)", d.Keys(), log.Term, crc32.ChecksumIEEE(log.Data), previous))
-	return result
 }
 
 // probeRestored counts a snapshot that has replaced a state, as opposed to one that was read at a start.

@@ -15,6 +15,22 @@ import (
 	"raftkv/kv/replication/fsm"
 )
 
+// The path of a write on the leader, by group commit:
+//
+//  1. Connections queue their commands as Proposals (Group.Propose).
+//  2. The proposer's goroutine takes the queued proposals as one batch (run, take).
+//  3. The batch becomes one entry, which is handed to Raft (submit; entryBuilder.send and applyLog in logentry.go).
+//  4. Raft replicates the entry. When a quorum has it on disk, the state machine applies it (durable.go).
+//  5. The proposer distributes the entry's replies (answer).
+//
+// Invariants:
+//
+//   - One entry is in flight, even after its clients have timed out. So proposals enter the log in the order of the queue,
+//     except those that wait for a transaction's locks (twophase.go).
+//   - A proposal is never split: its commands are adjacent in one entry.
+//   - Every proposal is finished exactly once, in bounded time, and with success only after its entry is applied.
+//   - An error is definite if the entry cannot be in any log, and UNCERTAIN otherwise (outcomeOf).
+
 // Bounds of the proposer.
 const (
 	// maxEntryBytes and maxEntryCommands cut entries. Nobody reads while one is executed: that
@@ -35,10 +51,6 @@ const (
 )
 
 var errTooLarge = kv.ReplyError(fmt.Sprintf("ERR the command, or the transaction with the keys that it watches, has more than %d MiB; nothing was done", MaxProposal>>20))
-
-// writeRule makes an entry wait for most of the expected clients, since an entry costs three nodes about as much as
-// thirty of its commands. It does not wait for all: a client's next key may be in another group.
-var writeRule = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, Most: 256}
 
 // proposer turns the proposals of all connections into raft entries. All that
 // wait become ONE entry, and one entry is in flight at a time: while it is on
@@ -66,6 +78,21 @@ type proposer struct {
 	flight chan struct{} // capacity 1: full while an entry is on its way, or none may be
 }
 
+// proposalSink is the destination of a proposer's batches: the Raft log on a leader, the leader on a follower.
+type proposalSink interface {
+	// send submits a batch, to be executed as a unit and in order. The proposals must not change before it returns.
+	send(batch []*Proposal) inflightBatch
+}
+
+// inflightBatch is a batch that has been handed to a proposalSink.
+type inflightBatch struct {
+	// outcome waits for a *fsm.Result, or an error that outcomeOf can classify. It is called once, and returns in
+	// bounded time.
+	outcome func() (response any, err error)
+	// ended is called before the clients get their replies.
+	ended func(response any, failure error)
+}
+
 func newProposer(p *proposer) *proposer {
 	p.need = 1
 	p.signal = make(chan struct{}, 1)
@@ -73,6 +100,16 @@ func newProposer(p *proposer) *proposer {
 	p.done = make(chan struct{})
 	p.flight = make(chan struct{}, 1)
 	return p
+}
+
+// Propose queues proposals, which share an entry if there is room. It never blocks. Each is finished in bounded time, with
+// any failure in its replies.
+func (g *Group) Propose(proposals ...*Proposal) {
+	proposals = g.admit(proposals) // a full disk refuses most writes
+	if g.lease.held.Load() {       // a script has leased some keys: see keylease.go
+		proposals = g.lease.deferConflicting(proposals)
+	}
+	g.proposer.propose(proposals...)
 }
 
 // propose queues proposals. It never blocks.
@@ -100,57 +137,6 @@ func (q *proposer) propose(proposals ...*Proposal) {
 	for why, all := range refused {
 		fail(all, why)
 	}
-}
-
-// refusal tells why p cannot be queued; the caller holds mu.
-func (q *proposer) refusal(p *Proposal) kv.ReplyError {
-	switch {
-	case q.closed:
-		return kv.ErrClosing
-	case len(p.Commands) > MaxProposal:
-		return errTooLarge
-	case len(q.queue) >= maxQueued || q.bytes+len(p.Commands) > maxQueueBytes && len(q.queue) > 0:
-		return kv.ErrBusy
-	}
-	return ""
-}
-
-func (q *proposer) wake() {
-	select {
-	case q.signal <- struct{}{}:
-	default:
-	}
-}
-
-// waiting tells how many proposals and bytes wait.
-func (q *proposer) waiting() (proposals, bytes int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.queue), q.bytes
-}
-
-// take removes what the next entry carries.
-func (q *proposer) take(batch []*Proposal) []*Proposal {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	size, commands, weight, n := 0, 0, int64(0), 0
-	for n < len(q.queue) {
-		p := q.queue[n]
-		if weight += p.Weight; n > 0 && (weight > MaxEntryWeight || size+len(p.Commands) > maxEntryBytes || commands+len(p.Ends) > maxEntryCommands || p.kind != q.queue[0].kind) {
-			break
-		}
-		size += len(p.Commands)
-		commands += len(p.Ends)
-		if n++; p.kind == fsm.TwoPhase { // it has an entry of its own
-			break
-		}
-	}
-	batch = append(batch[:0], q.queue[:n]...)
-	rest := copy(q.queue, q.queue[n:])
-	clear(q.queue[rest:])
-	q.queue = q.queue[:rest]
-	q.bytes -= size
-	return batch
 }
 
 // run proposes until close is called.
@@ -193,55 +179,45 @@ func (q *proposer) run() {
 	}
 }
 
-// hold waits until no entry is on its way, and keeps others from it until release is called.
-// What comes meanwhile waits. It waits no longer than patience: a disk may hang.
-func (q *proposer) hold(patience time.Duration) (release func()) {
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
-	select {
-	case q.flight <- struct{}{}:
-		return func() { <-q.flight }
-	case <-timer.C:
-		return func() {}
-	}
-}
-
-// await waits for proposals that should travel with those that wait already.
-func (q *proposer) await(company *timing.Gather) {
-	waiting, bytes := q.waiting()
-	want, limit := company.Next(waiting)
-	if want == 0 || bytes >= maxEntryBytes {
-		return
-	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	q.expect(want)
-	defer q.expect(1)
-	for {
-		select {
-		case <-q.signal:
-			if waiting, bytes = q.waiting(); waiting >= want || bytes >= maxEntryBytes {
-				company.Gathered(true)
-				return
-			}
-		case <-timer.C:
-			company.Gathered(false)
-			return
-		case <-q.stop:
-			return
+// take removes what the next entry carries.
+func (q *proposer) take(batch []*Proposal) []*Proposal {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	size, commands, weight, n := 0, 0, int64(0), 0
+	for n < len(q.queue) {
+		p := q.queue[n]
+		if weight += p.Weight; n > 0 && (weight > MaxEntryWeight || size+len(p.Commands) > maxEntryBytes || commands+len(p.Ends) > maxEntryCommands || p.kind != q.queue[0].kind) {
+			break
+		}
+		size += len(p.Commands)
+		commands += len(p.Ends)
+		if n++; p.kind == fsm.TwoPhase { // it has an entry of its own
+			break
 		}
 	}
+	batch = append(batch[:0], q.queue[:n]...)
+	rest := copy(q.queue, q.queue[n:])
+	clear(q.queue[rest:])
+	q.queue = q.queue[:rest]
+	q.bytes -= size
+	return batch
 }
 
-// expect sets how many proposals must wait before run is told.
-func (q *proposer) expect(n int) {
-	q.mu.Lock()
-	q.need = n
-	enough := len(q.queue) >= n
-	q.mu.Unlock()
-	if enough {
-		q.wake()
-	}
+// dropRefused makes the checks that must hold at the last moment before a batch is sent. It removes the proposals that are
+// bound to another term, whose Valid returns false, or for which the disk has no room, and fails them with a definite error.
+func (q *proposer) dropRefused(batch []*Proposal) []*Proposal {
+	return slices.DeleteFunc(batch, func(p *Proposal) bool {
+		var refusal kv.ReplyError
+		if p.within != 0 && q.term != nil && p.within != q.term() || p.Valid != nil && !p.Valid() {
+			refusal = kv.ErrNoLeader
+		} else if q.space != nil {
+			refusal = q.space(p)
+		}
+		if refusal != "" {
+			p.fail(refusal)
+		}
+		return refusal != ""
+	})
 }
 
 // submit has a batch executed, waits for its outcome and answers.
@@ -278,68 +254,26 @@ func (q *proposer) submit(batch []*Proposal) {
 	}
 }
 
-// timeoutOf returns how long the clients of a batch wait for its outcome. A command of many small elements takes seconds
-// to apply, and must not end with UNCERTAIN for that.
-func (q *proposer) timeoutOf(batch []*Proposal) time.Duration {
-	const perMiB = time.Second
-	return q.timeout + time.Duration(max(len(batch[0].Commands)-maxEntryBytes, 0)>>20)*perMiB // a large proposal is alone
-}
-
-// outlast waits for the outcome of an entry whose clients have been answered.
-// Meanwhile those who queue up are refused when they have waited too long:
-// nothing of theirs was done.
-func (q *proposer) outlast(outcome <-chan error) {
-	tick := time.NewTicker(q.timeout / 4)
-	defer tick.Stop()
-	q.requeueDeferred()
-	for {
-		select {
-		case <-outcome:
-			return
-		case <-tick.C:
-			q.expire(time.Now().Add(-q.timeout))
-		case <-q.stop:
-			q.drain()
-			<-outcome
-			return
+// answer hands every proposal its part of the entry's replies.
+func answer(batch []*Proposal, response any) {
+	result, ok := response.(*fsm.Result)
+	if !ok {
+		err, _ := response.(error)
+		fail(batch, kv.Uncertain(err))
+		return
+	}
+	replies, now := result.Replies, time.Now()
+	for _, p := range batch {
+		n := min(len(p.Ends), len(replies))
+		p.Replies = append(p.Replies, replies[:n]...)
+		replies = replies[n:]
+		p.term, p.index = result.Term, result.Index
+		if n < len(p.Ends) {
+			p.fail(kv.ErrUncertain) // the entry did not decode to its end
+			continue
 		}
-	}
-}
-
-// expire refuses proposals queued before t.
-func (q *proposer) expire(t time.Time) {
-	q.mu.Lock()
-	n := 0
-	for n < len(q.queue) && q.queue[n].queuedAt.Before(t) {
-		q.bytes -= len(q.queue[n].Commands)
-		n++
-	}
-	late := append([]*Proposal(nil), q.queue[:n]...)
-	rest := copy(q.queue, q.queue[n:])
-	clear(q.queue[rest:])
-	q.queue = q.queue[:rest]
-	q.mu.Unlock()
-	fail(late, kv.ErrBusy)
-}
-
-// drain refuses all that waits.
-func (q *proposer) drain() {
-	q.requeueDeferred()
-	q.mu.Lock()
-	waiting := q.queue
-	q.queue, q.bytes = nil, 0
-	q.mu.Unlock()
-	fail(waiting, kv.ErrClosing)
-}
-
-// close refuses new proposals and those that wait. The one in flight is
-// answered when raft answers it; wait for that with <-q.done.
-func (q *proposer) close() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if !q.closed {
-		q.closed = true
-		close(q.stop)
+		p.answered = now
+		p.Finish()
 	}
 }
 
@@ -366,38 +300,4 @@ func fail(batch []*Proposal, err kv.ReplyError) {
 	for _, p := range batch {
 		p.fail(err)
 	}
-}
-
-// answer hands every proposal its part of the entry's replies.
-func answer(batch []*Proposal, response any) {
-	result, ok := response.(*fsm.Result)
-	if !ok {
-		err, _ := response.(error)
-		fail(batch, kv.Uncertain(err))
-		return
-	}
-	replies, now := result.Replies, time.Now()
-	for _, p := range batch {
-		n := min(len(p.Ends), len(replies))
-		p.Replies = append(p.Replies, replies[:n]...)
-		replies = replies[n:]
-		p.term, p.index = result.Term, result.Index
-		if n < len(p.Ends) {
-			p.fail(kv.ErrUncertain) // the entry did not decode to its end
-			continue
-		}
-		p.answered = now
-		p.Finish()
-	}
-}
-
-// authorsOf returns nil if no proposal has one, as most have none.
-func authorsOf(batch []*Proposal) (out []fsm.Author) {
-	if !slices.ContainsFunc(batch, func(p *Proposal) bool { return p.Author != nil }) {
-		return nil
-	}
-	for _, p := range batch {
-		out = append(out, fsm.Author{Commands: len(p.Ends), Client: p.Author})
-	}
-	return out
 }

@@ -29,39 +29,32 @@ func newStub() *raftStub {
 	return &raftStub{arrived: make(chan struct{}, 1000), release: make(chan error, 1000)}
 }
 
-type stubFuture struct {
-	stub  *raftStub
-	entry []byte
-	index uint64
-	once  sync.Once
-	err   error
-}
-
-func (f *stubFuture) Error() error {
-	f.once.Do(func() { f.err = <-f.stub.release })
-	return f.err
-}
-func (f *stubFuture) Index() uint64 { return f.index }
-func (f *stubFuture) Response() any {
-	e, err := fsm.DecodeEntry(f.entry)
-	if err != nil {
-		return err
-	}
-	r := &fsm.Result{Term: 1, Index: f.index}
-	fsm.EachCommand(e.Payload, func(args [][]byte) { r.Replies = append(r.Replies, kv.BulkString(string(args[0]))) })
-	return r
-}
-
-func (s *raftStub) apply(entry []byte, _ bool, _ time.Duration) raft.ApplyFuture {
+func (s *raftStub) send(batch []*Proposal) inflightBatch {
+	entry, _ := encodeEntry(fsm.Entry{Kind: kindOf(batch), Clock: 1}, batch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.entries = append(s.entries, entry)
 	s.arrived <- struct{}{}
-	return &stubFuture{stub: s, entry: entry, index: uint64(len(s.entries))}
+	index := uint64(len(s.entries))
+	return inflightBatch{outcome: func() (any, error) { return s.outcome(entry, index) }, ended: func(any, error) {}}
+}
+
+// outcome waits for the entry's release, and answers each command with its name.
+func (s *raftStub) outcome(entry []byte, index uint64) (any, error) {
+	if err := <-s.release; err != nil {
+		return nil, err
+	}
+	e, err := fsm.DecodeEntry(entry)
+	if err != nil {
+		return nil, err
+	}
+	r := &fsm.Result{Term: 1, Index: index}
+	fsm.EachCommand(e.Payload, func(args [][]byte) { r.Replies = append(r.Replies, kv.BulkString(string(args[0]))) })
+	return r, nil
 }
 
 func startProposer(t *testing.T, s *raftStub, timeout time.Duration) *proposer {
-	q := newProposer(&proposer{to: &entryBuilder{apply: s.apply, wantReplies: func([]byte) {}, now: func() int64 { return 1 }}, timeout: timeout})
+	q := newProposer(&proposer{to: s, timeout: timeout})
 	go q.run()
 	t.Cleanup(func() {
 		q.close()

@@ -3,7 +3,7 @@ package group
 import (
 	"bytes"
 	"errors"
-	"sync/atomic"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,10 +16,19 @@ import (
 	"raftkv/shard"
 )
 
-// lostEntry is the future of an entry whose leader has lost its leadership meanwhile.
-type lostEntry struct{ raft.ApplyFuture }
+// losingSink loses its leadership with every entry after the one that contains "value".
+type losingSink struct {
+	proposalSink
+	loses bool
+}
 
-func (lostEntry) Error() error { return raft.ErrLeadershipLost }
+func (s *losingSink) send(batch []*Proposal) inflightBatch {
+	if s.loses {
+		return inflightBatch{outcome: func() (any, error) { return nil, raft.ErrLeadershipLost }, ended: func(any, error) {}}
+	}
+	s.loses = slices.ContainsFunc(batch, func(p *Proposal) bool { return bytes.Contains(p.Commands, []byte("value")) })
+	return s.proposalSink.send(batch)
+}
 
 // A read that cannot wait for a key to expire was not done, and says so: nothing about it is
 // uncertain.
@@ -28,16 +37,7 @@ func TestReadsFailDefinitely(t *testing.T) { synctest.Test(t, testReadsFailDefin
 func testReadsFailDefinitely(t *testing.T) {
 	g := openAlone(t)
 	defer g.Close()
-	var loses atomic.Bool
-	entries := g.proposer.to.(*entryBuilder)
-	apply := entries.apply
-	entries.apply = func(entry []byte, traced bool, timeout time.Duration) raft.ApplyFuture {
-		if loses.Load() {
-			return lostEntry{}
-		}
-		loses.Store(bytes.Contains(entry, []byte("value"))) // all behind the SET
-		return apply(entry, traced, timeout)
-	}
+	g.proposer.to = &losingSink{proposalSink: g.proposer.to}
 	if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {
 		t.Fatal(err)
 	}

@@ -2,10 +2,18 @@ package group
 
 import (
 	"bytes"
+	"context"
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/platform/timing"
 )
+
+// This file has the planted bugs of a replica (`--unsafe`, and the simulator's), so that the other files show only the
+// correct algorithm. Invariant: while no rule is broken, each function here does only what its comment's first sentence says.
 
 // Rules are rules that answers depend on: a checker that does not find the violations that
 // follow without them proves nothing. Those of the log and of the state machine are
@@ -36,16 +44,92 @@ const (
 	PreVote
 )
 
-// leased reports whether the rule NoLease is broken, and the lease has not run out by the node's wall clock.
-func (g *Group) leased() bool {
-	return g.config.Broken.any(NoLease) && g.leaseTerm.Load() == g.serving.Load() && g.config.Now().UnixNano() < g.leaseEnd.Load()
+// leaderRound calls confirmLeader. Without Confirmation it never does, and without NoLease only once in a lease.
+func (g *Group) leaderRound(ctx context.Context) kv.ReplyError {
+	if !g.config.Broken.any(Confirmation | NoLease) {
+		return g.confirmLeader(ctx)
+	}
+	term := g.Term()
+	if term == 0 {
+		return g.whyNotServing()
+	}
+	if g.skipsQuorum() {
+		return ""
+	}
+	end := g.config.Now().Add(g.config.Timing.Lease)
+	if err := g.confirmLeader(ctx); err != "" {
+		return err
+	}
+	g.readLease.end.Store(end.UnixNano())
+	g.readLease.term.Store(term)
+	return ""
+}
+
+// readLease is the leader lease that replaces the quorum if NoLease is broken.
+type readLease struct {
+	term atomic.Uint64
+	end  atomic.Int64 // Unix time in ns, by the node's wall clock
+}
+
+// skipsQuorum is false. It is true without Confirmation, and without NoLease while the lease lasts.
+func (g *Group) skipsQuorum() bool {
+	return g.config.Broken.any(Confirmation) ||
+		g.config.Broken.any(NoLease) && g.readLease.term.Load() == g.Term() && g.config.Now().UnixNano() < g.readLease.end.Load()
+}
+
+// hasLeftTerm reports whether Raft is in a later term. With probe.LeftVotes it never is.
+func (g *Group) hasLeftTerm(term uint64) bool {
+	return g.raft.CurrentTerm() != term && !probe.Planted(probe.LeftVotes)
+}
+
+// stopServing clears serving after a change of leadership. A deposed leader first waits while it Clings, and without Barrier
+// a new leader serves at once.
+func (g *Group) stopServing(ctx context.Context, leading bool) {
+	const poll = 20 * time.Millisecond
+	for !leading && g.Clings() && ctx.Err() == nil {
+		timing.Pause(ctx, poll)
+	}
+	g.serve(0)
+	if leading && g.config.Broken.any(Barrier) {
+		g.serve(g.raft.CurrentTerm())
+	}
+}
+
+// Clings is false. A leader that skips the quorum also serves until it hears of a later term: Raft steps down before
+// another leader can be elected, so the bug would otherwise never cause a stale read.
+func (g *Group) Clings() bool { return g.skipsQuorum() && g.Term() == g.raft.CurrentTerm() }
+
+// skipsBarrier is false. Without Barrier it is true until an entry of the leader's term is applied.
+func (g *Group) skipsBarrier() bool {
+	return g.config.Broken.any(Barrier) && g.fsm.AppliedTerm() != g.Term()
+}
+
+// missingEntry returns why the state lacks an entry that Raft takes for applied, or nil. probe.HollowSnapshots hides that.
+func (d *durableFSM) missingEntry() error {
+	if probe.Planted(probe.HollowSnapshots) {
+		return nil
+	}
+	return d.refused
+}
+
+// admit fails the proposals for which the disk has no room, and returns the others. Without Commit it also answers plain SETs.
+func (g *Group) admit(proposals []*Proposal) []*Proposal {
+	if g.log.Writable() == nil && !g.config.Broken.any(Commit) {
+		return proposals
+	}
+	return slices.DeleteFunc(slices.Clone(proposals), func(p *Proposal) bool {
+		if refusal := g.spaceRefusal(p); refusal != "" {
+			p.fail(refusal)
+			return true
+		}
+		return g.acknowledgeEarly(p)
+	})
 }
 
 // setWords begins the plain SET, the one command whose answer is known beforehand.
 var setWords = []byte("*3\r\n$3\r\nSET\r\n")
 
-// acknowledgeEarly answers a proposal of plain SETs before anything has come of it.
-// That happens only where the rule Commit is broken.
+// acknowledgeEarly returns false. Without Commit it answers a proposal of plain SETs at once, and proposes a copy.
 func (g *Group) acknowledgeEarly(p *Proposal) bool {
 	if !g.config.Broken.any(Commit) || !g.Serving() || p.kind != 0 || len(p.Ends) == 0 {
 		return false
