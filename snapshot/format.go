@@ -91,7 +91,7 @@ type Header struct {
 	Term    uint64 `json:"term"`
 	Epoch   uint64 `json:"epoch"`
 	Clock   int64  `json:"clock"` // the log's time in ms
-	// Level is the group's feature level (fsm.Level).
+	// Level is the group's feature level (shard/agreed/levels.go).
 	Level int `json:"level,omitempty"`
 }
 
@@ -105,7 +105,7 @@ const (
 	formatStreams   = 5 // from feature level 7 on: with streams, and deadlines of fields
 	formatDisplaced = 6 // from feature level 8 on: with collections whose pieces are in another slot
 
-	levelOfVersions  = 4 // fsm.VersionsLevel
+	levelOfVersions  = 4 // agreed.VersionsLevel
 	levelOfKinds     = 6
 	levelOfStreams   = 7
 	levelOfDisplaced = 8

@@ -8,7 +8,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/platform/nettest"
-	"raftkv/kv/replication/fsm"
+	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
@@ -28,7 +28,7 @@ func openStandalone(t *testing.T, count int, edit func(*Config)) *nodes {
 	c.voters(ids...)
 	for _, n := range c.all {
 		cluster.Eventually(t, "the newest level", func() error {
-			if n.cluster.Group(1).Level() < fsm.Level {
+			if n.cluster.Group(1).Level() < agreed.NewestLevel {
 				return errors.New("it is not raised yet")
 			}
 			return nil

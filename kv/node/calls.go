@@ -12,12 +12,13 @@ import (
 	"raftkv/kv/frontend/slottable"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/replication/forward"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
+	"raftkv/shard/agreed"
 )
 
 func (n *Node) hello() calls.HelloReply {
-	return calls.HelloReply{Cluster: n.folder.Cluster(), Node: n.config.ID, Incarnation: n.folder.Identity().Incarnation, Level: fsm.Level, Certified: n.hasNodeCert()}
+	return calls.HelloReply{Cluster: n.folder.Cluster(), Node: n.config.ID, Incarnation: n.folder.Identity().Incarnation,
+		Level: agreed.NewestLevel, Certified: n.hasNodeCert()}
 }
 
 // serveCall answers another node.

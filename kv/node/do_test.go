@@ -14,7 +14,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/resp"
-	"raftkv/kv/replication/fsm"
+	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
@@ -132,7 +132,7 @@ func testDoOnAnyNode(t *testing.T) {
 		if n2.cluster.Group(1).Serving() {
 			leader, follower = n2, n1
 		}
-		if !follower.routes.Remote(1).Fenced() || follower.cluster.Group(1).Level() != fsm.Level {
+		if !follower.routes.Remote(1).Fenced() || follower.cluster.Group(1).Level() != agreed.NewestLevel {
 			return errors.New("the feature level is not raised yet")
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)

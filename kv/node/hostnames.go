@@ -9,11 +9,8 @@ import (
 
 	"raftkv/kv/security/crossorigin"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
-
-// hostCheckLevel is the feature level from which a node that is reachable from other machines, and has no password,
-// refuses HTTP requests for keys and administration under an unknown host name. Below that level it only warns.
-const hostCheckLevel = 2
 
 // hostNames lists the names that the node accepts in the HTTP Host header.
 func (c *Config) hostNames() []string {
@@ -39,7 +36,7 @@ func (n *Node) originGuard() crossorigin.Guard {
 	} else if !isLoopback(n.config.listenAt(n.config.HTTP)) {
 		var told atomic.Int64 // Unix time
 		g.Spare = func(name string) bool {
-			if c := n.cluster.Group(shard.Controller); c != nil && c.Level() >= hostCheckLevel {
+			if c := n.cluster.Group(shard.Controller); c != nil && c.Level() >= agreed.HostCheckLevel {
 				return false
 			}
 			if now, last := time.Now().Unix(), told.Load(); now-last >= 3600 && told.CompareAndSwap(last, now) {

@@ -32,10 +32,10 @@ import (
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/timing"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/certs"
 	"raftkv/kv/security/clustersecret"
+	"raftkv/shard/agreed"
 )
 
 // Node is a running server process. Several may run in one process, each with
@@ -195,7 +195,7 @@ func settle(c Config) (Config, *datadir.Identity, error) {
 	}
 	if c.Bootstrap {
 		id.Cluster = kv.RandomHex(8)
-		id.Initial = datadir.Initial{Groups: c.Groups, Nodes: c.InitialNodes, Level: fsm.Level, Copies: c.Copies}
+		id.Initial = datadir.Initial{Groups: c.Groups, Nodes: c.InitialNodes, Level: agreed.NewestLevel, Copies: c.Copies}
 		// Before node.json: a cluster that has begun never lacks it.
 		err = createSecret(&c, id.Cluster)
 	}

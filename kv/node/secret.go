@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"raftkv/kv/cluster/balancer"
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/security/certs"
 	"raftkv/kv/security/clustersecret"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // useToken parses the join token, if any, and adds its addresses to c.Join.
@@ -52,7 +52,7 @@ func createSecret(c *Config, cluster string) error {
 func (n *Node) openKeys() (*clustersecret.Keys, error) {
 	keys, err := clustersecret.Open(clustersecret.Options{Dir: n.config.Dir, Passwords: n.config.Passwords.Valid, Cluster: n.folder.Cluster, Raised: func() bool {
 		g := n.cluster.Group(shard.Controller)
-		return g != nil && g.State().Level() >= balancer.SecretLevel
+		return g != nil && g.State().Level() >= agreed.SecretLevel
 	}})
 	if err != nil || n.credentials == nil || n.credentials.ForNode() {
 		return keys, err

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"raftkv/kv/cluster/balancer"
 	"raftkv/kv/cluster/join"
 	"raftkv/kv/security/clustersecret"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/tests/cluster"
 )
 
@@ -65,7 +65,7 @@ func TestUpgradeGivesTheClusterASecret(t *testing.T) {
 		if first.cluster.Group(shard.Controller).Serving() {
 			leader = first
 		}
-		if _, err := leader.control.ServeRaise(t.Context(), []byte{balancer.SecretLevel}); err != nil {
+		if _, err := leader.control.ServeRaise(t.Context(), []byte{agreed.SecretLevel}); err != nil {
 			return err
 		}
 		for _, dir := range dirs {

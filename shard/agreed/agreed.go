@@ -2,7 +2,7 @@
 //
 // Each replica applies its group's log on its own: while it runs, when it replays the log after a restart, and beside
 // replicas of other releases during a rolling upgrade. All must reach the same state, or acknowledged writes are lost.
-// So a constant here never changes. A new value is a new constant, used from a new feature level on (fsm.Level).
+// So a constant here never changes. A new value is a new constant, used from a new feature level on (levels.go).
 //
 // The same rule covers behaviour that is defined elsewhere:
 //

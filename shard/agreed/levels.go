@@ -1,14 +1,44 @@
 package agreed
 
-// Feature levels at which commands change their behaviour. fsm.Level lists all levels.
+// The feature level of a group determines which features its entries may use. It is stored in the group's log, and raised
+// only when all nodes support the next one. So all replicas apply every entry identically, even during a rolling upgrade.
+// Any change to the effect of an entry needs a new level.
+//
+// Each feature has one name here, whose value is the level that introduced it. Level 0 is the first release. Package
+// snapshot, which imports nothing of raftkv, repeats the levels that changed its format (TestSnapshotFormatsFollowLevels).
 const (
-	CollectionsLevel = 6 // lists, hashes, sets, sorted sets and databases
-	StreamsLevel     = 7 // streams and the expiry of hash fields
-	BoundsLevel      = 8 // limits on the data that an entry creates and a session keeps
+	ScriptsLevel      = 1 // scripts are stored in group 0
+	BinaryValuesLevel = 1 // bitmaps, HyperLogLogs, DUMP and RESTORE
 
-	TransactionsLevel = 8 // two-phase commit, and transactions on several slots of a group
+	UsersLevel     = 2 // users are stored in group 0
+	SecretLevel    = 2 // all nodes have the cluster secret, and prove it when they connect
+	HostCheckLevel = 2 // a reachable node without a password refuses HTTP requests under unknown host names; before, it warns
 
-	// NewestLevel is the highest level that this program knows.
+	PendingLevel = 3 // restores whose keys become visible together, with their sessions: RAFTKV.BRING and RAFTKV.SHOW
+
+	VersionsLevel = 4 // each change of a key has a version
+	SettingsLevel = 4 // settings for all nodes are stored in group 0
+
+	CopiesLevel = 5 // the shard map has the number of replicas of a group
+
+	CollectionsLevel = 6 // lists, hashes, sets and sorted sets
+	DatabasesLevel   = 6 // numbered databases
+	// A group that has all slots executes commands with keys in several of them. A transaction that found a key missing
+	// requires only that it is still missing.
+	UndividedLevel = 6
+
+	StreamsLevel = 7 // streams, geo commands and the expiry of hash fields
+
+	// Limits on the data that an entry creates and on the replies that sessions keep; transactions with more than MaxArgs
+	// arguments; RENAME displaces collections; and the corrections of commands that came with these.
+	BoundsLevel        = 8
+	TransactionsLevel  = 8 // transactions on several slots of a group, and across groups by two-phase commit
+	FencingLevel       = 8 // a write that is forwarded to a group without a local replica carries a fence
+	RestrictionsLevel  = 8 // the ACL rules -@admin, -@dangerous and resetchannels
+	SessionOwnersLevel = 8 // a session belongs to a user
+	Redis8Level        = 8 // the commands that came with Redis 8
+
+	// NewestLevel is the highest level that this program supports.
 	NewestLevel = 8
 )
 

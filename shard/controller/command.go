@@ -15,7 +15,7 @@ import (
 //
 // The log is replayed by replicas of other versions, so an op must never change its meaning:
 // a new rule is a new op. A new op or field goes into the log only once the cluster has the
-// feature level (fsm.Level) that came with it: older replicas would differ.
+// feature level (shard/agreed/levels.go) that came with it: older replicas would differ.
 type command struct {
 	Op string `json:"op"`
 	// If is the epoch that the map must have for the command to be carried out.

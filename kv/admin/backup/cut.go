@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/snapshot"
 )
 
@@ -36,7 +37,7 @@ var errVersionChanged = errors.New("transactions or slot moves have changed it d
 // needsCut reports whether transactions may span the parts of a backup.
 func needsCut(is *wire.Status) bool {
 	dataGroups := slices.DeleteFunc(slices.Clone(is.Groups), func(g wire.GroupStatus) bool { return g.ID == shard.Controller })
-	return is.FeatureLevel >= fsm.TransactionsLevel && len(dataGroups) > 1
+	return is.FeatureLevel >= agreed.TransactionsLevel && len(dataGroups) > 1
 }
 
 // restart forgets all parts and versions.

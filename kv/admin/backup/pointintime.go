@@ -17,6 +17,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // RecoveryTarget is the point in time of a backup of the past.
@@ -141,7 +142,7 @@ func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ 
 	if p.until.Before > 0 {
 		path = fmt.Sprintf("/v1/history/%d?before=%d", group, p.until.Before)
 	}
-	if p.status.FeatureLevel >= fsm.TransactionsLevel { // earlier releases refuse the parameter
+	if p.status.FeatureLevel >= agreed.TransactionsLevel { // earlier releases refuse the parameter
 		path += "&rest=true"
 	}
 	answer, permanent, err := openResponse(ctx, p.from, addr, path)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"raftkv/kv"
-	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // Conn is a connection to a node's Redis port, as nodeclient.Conn.
@@ -51,7 +51,7 @@ func (t *routedPool) refresh(ctx context.Context) error {
 			t.owners[slot] = addrs[g.Leader]
 		}
 	}
-	t.databases = divisions == 1 && t.level >= fsm.UndividedLevel || t.level >= fsm.TransactionsLevel
+	t.databases = divisions == 1 && t.level >= agreed.UndividedLevel || t.level >= agreed.TransactionsLevel
 	return nil
 }
 

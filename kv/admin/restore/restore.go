@@ -13,9 +13,9 @@ import (
 	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/store"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/snapshot"
 )
 
@@ -162,12 +162,12 @@ func (r *Run) Restore(ctx context.Context, to Destination, mode Mode, from Sourc
 	if !routes.databases {
 		from = r.onlyFirstDatabase(from)
 	}
-	if routes.level < fsm.CollectionsLevel {
+	if routes.level < agreed.CollectionsLevel {
 		from = requireKindUpTo(store.String, from)
-	} else if routes.level < fsm.StreamsLevel {
+	} else if routes.level < agreed.StreamsLevel {
 		from = requireKindUpTo(store.SortedSet, from)
 	}
-	if routes.level < fsm.PendingLevel {
+	if routes.level < agreed.PendingLevel {
 		r.result.KeyByKey = fmt.Sprintf("the cluster has feature level %d: see `raftkv upgrade`", routes.level)
 	} else {
 		err := r.restoreAtomically(ctx, routes, mode, r.withoutExpired(from))
@@ -205,16 +205,16 @@ func (r *Run) onlyFirstDatabase(from Source) Source {
 func requireKindUpTo(last store.Kind, from Source) Source {
 	return func(fn func(Record) error) error {
 		return from(func(x Record) error {
-			if kind, level := store.Kind(x.Kind&^snapshot.More), fsm.CollectionsLevel; kind > last {
+			if kind, level := store.Kind(x.Kind&^snapshot.More), agreed.CollectionsLevel; kind > last {
 				if kind > store.SortedSet {
-					level = fsm.StreamsLevel
+					level = agreed.StreamsLevel
 				}
 				return fmt.Errorf("%.40q is a %s: restoring it needs the role admin and a cluster with feature level %d (raftkv upgrade)",
 					x.Key, kind, level)
 			}
 			if x.Kind != 0 && collection.IsTimedChunk(x.Value) {
 				return fmt.Errorf("%.40q has fields with deadlines: restoring it needs a cluster with feature level %d (raftkv upgrade)",
-					x.Key, fsm.StreamsLevel)
+					x.Key, agreed.StreamsLevel)
 			}
 			return fn(x)
 		})

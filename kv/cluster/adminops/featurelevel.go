@@ -8,20 +8,20 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/platform/timing"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
+	"raftkv/shard/agreed"
 )
 
-// The cluster's feature level (fsm.Level) is the level of group 0, of which every node has a replica. The other groups
+// The cluster's feature level (shard/agreed/levels.go) is the level of group 0, of which every node has a replica. The other groups
 // follow it: see membership.Tender. A new cluster starts at the level of its first node's program. Later only an
 // operator raises it, because that rules out a downgrade.
 
 // Raise raises the cluster's feature level to the highest that this program supports, and returns it. It fails if a
 // node is unreachable or does not support that level.
 func (or *Orders) Raise(ctx context.Context) (level int, err error) {
-	here := func() ([]byte, error) { return or.serveRaise(ctx, []byte{fsm.Level}) }
+	here := func() ([]byte, error) { return or.serveRaise(ctx, []byte{agreed.NewestLevel}) }
 	for tries := new(calls.Attempts); ; {
-		answer, err := or.cluster.CallController(ctx, calls.RaiseLevel, []byte{fsm.Level}, here)
+		answer, err := or.cluster.CallController(ctx, calls.RaiseLevel, []byte{agreed.NewestLevel}, here)
 		var known kv.ReplyError
 		switch {
 		case err == nil && len(answer) == 1:

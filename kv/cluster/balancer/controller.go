@@ -20,9 +20,9 @@ import (
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/platform/eventlog"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 )
 
@@ -77,7 +77,7 @@ func (co *Controller) Step(ctx context.Context) {
 	leaders := co.leaders()
 	// Setting the number of replicas needs a feature level, which may be reached only after the bootstrap.
 	lacksCopies := func(m *shard.Map) bool {
-		return m.Copies == 0 && initial.Copies != 0 && initial.Copies != m.WantedCopies() && g.Level() >= fsm.CopiesLevel
+		return m.Copies == 0 && initial.Copies != 0 && initial.Copies != m.WantedCopies() && g.Level() >= agreed.CopiesLevel
 	}
 	for range maxActionsPerStep {
 		m := co.Cluster.Map()

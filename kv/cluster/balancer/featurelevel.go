@@ -8,14 +8,10 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
-
-// SecretLevel is the feature level from which nodes must authenticate with the cluster secret. A cluster that was
-// bootstrapped at this level or above requires the secret from the start.
-const SecretLevel = 2
 
 // ServeRaise raises the cluster's feature level, on the controller's leader, and returns it.
 func (co *Controller) ServeRaise(ctx context.Context, payload []byte) ([]byte, error) {
@@ -41,8 +37,8 @@ func (co *Controller) raiseLevel(ctx context.Context, g *group.Group, level int)
 		return err
 	}
 	var without []string
-	if level > fsm.Level {
-		without = append(without, fmt.Sprintf("%s knows level %d", co.Cluster.Self, fsm.Level))
+	if level > agreed.NewestLevel {
+		without = append(without, fmt.Sprintf("%s knows level %d", co.Cluster.Self, agreed.NewestLevel))
 	}
 	helloCtx, cancel := context.WithTimeout(ctx, calls.Timeout)
 	defer cancel()
@@ -69,7 +65,7 @@ func (co *Controller) raiseLevel(ctx context.Context, g *group.Group, level int)
 	if len(without) > 0 {
 		return kv.Refused("the feature level cannot be raised to %d: %s. Upgrade and start these nodes first, or remove them", level, strings.Join(without, ", "))
 	}
-	if level >= SecretLevel {
+	if level >= agreed.SecretLevel {
 		if err := co.DistributeSecret(ctx, g.State().Map(), certified); err != nil {
 			return err
 		}

@@ -9,8 +9,8 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/redis/store"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
+	"raftkv/shard/agreed"
 )
 
 // A full node may be a follower of groups whose leaders have room. It therefore sends each leader a target size. A
@@ -63,7 +63,7 @@ func (e *Evictor) shrinkAsLeader(ctx context.Context, g *group.Group, limit int6
 	case <-ctx.Done():
 		return false
 	}
-	for ctx.Err() == nil && g.Serving() && g.Level() >= fsm.VersionsLevel {
+	for ctx.Err() == nil && g.Serving() && g.Level() >= agreed.VersionsLevel {
 		r := &batch{Evictor: e, group: g, policy: e.Policy(), bytes: min(g.State().Memory()-limit, maxBatchFreed)}
 		if r.bytes <= 0 || !r.policy.evicts() {
 			break

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/transport"
+	"raftkv/shard/agreed"
 )
 
 // Each failure to join has its own advice.
@@ -38,7 +39,7 @@ func TestJoinErrorGivesAdvice(t *testing.T) {
 // A node whose program is too old for the cluster ends with the reason.
 func TestTooOldProgramEnds(t *testing.T) {
 	me := New(Options{Folder: datadir.New("", new(datadir.Identity), nil)})
-	refusal := fsm.TooNew(fsm.Level, fsm.Level-1).Error()
+	refusal := fsm.TooNew(agreed.NewestLevel, agreed.NewestLevel-1).Error()
 	if why := me.permanentRefusal(transport.RemoteError(refusal)); why == nil || why.Error() != refusal {
 		t.Errorf("the node ends with %v", why)
 	}

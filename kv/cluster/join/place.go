@@ -17,6 +17,7 @@ import (
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 )
 
@@ -108,7 +109,7 @@ func (me *Member) hearsController() bool {
 func (me *Member) AskPlace(ctx context.Context) (got Place, err error) {
 	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
 	defer cancel()
-	request := Request{Node: me.Info, Replica: me.place.Load().Replica, Had: me.Folder.Replica(shard.Controller), Level: fsm.Level}
+	request := Request{Node: me.Info, Replica: me.place.Load().Replica, Had: me.Folder.Replica(shard.Controller), Level: agreed.NewestLevel}
 	if g := me.Cluster.Group(shard.Controller); g != nil && g.Serving() {
 		answer, err := me.Admit(ctx, request)
 		if err != nil {

@@ -25,6 +25,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 	"raftkv/shard/migrate"
 )
@@ -224,7 +225,7 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 // group was added.
 func strands(m *shard.Map, x shard.Migration, source *fsm.FSM) string {
 	begun := slices.ContainsFunc(source.Migrations(), func(st migrate.Status) bool { return st.Migration == x.Epoch })
-	if begun || x.Canceled || source.Level() >= fsm.TransactionsLevel || !shard.Whole(m.SlotsOf(x.From)) {
+	if begun || x.Canceled || source.Level() >= agreed.TransactionsLevel || !shard.Whole(m.SlotsOf(x.From)) {
 		return ""
 	}
 	for db, keys := range source.Databases() {

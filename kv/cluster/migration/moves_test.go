@@ -9,6 +9,7 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // Below the level of transactions nobody could reach database 1 in a divided cluster, so no slot may leave.
@@ -17,7 +18,7 @@ func TestDatabasesAreNotStranded(t *testing.T) {
 	for slot := range m.Owner {
 		m.Owner[slot] = 1
 	}
-	for level, refused := range map[int]bool{fsm.TransactionsLevel - 1: true, fsm.TransactionsLevel: false} {
+	for level, refused := range map[int]bool{agreed.TransactionsLevel - 1: true, agreed.TransactionsLevel: false} {
 		source := fsm.New(fsm.Options{Group: 1})
 		apply := func(kind fsm.EntryKind, command []byte) {
 			entry := append(fsm.AppendHeader(nil, kind, 0), command...)

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // At the standalone port commands, transactions and scripts may use keys of any groups. This file takes them to where
@@ -33,7 +34,7 @@ func (s *Server) hasTransactions() bool {
 		return false
 	}
 	level, _ := s.opts.Cluster.FeatureLevel()
-	return level >= fsm.TransactionsLevel
+	return level >= agreed.TransactionsLevel
 }
 
 // awaitLevel holds the first commands of a starting node until it knows the feature level, which decides the keys and
@@ -41,7 +42,7 @@ func (s *Server) hasTransactions() bool {
 func (c *conn) awaitLevel() bool {
 	s := c.server
 	for until := time.Now().Add(routing.HandoverTimeout); s.opts.Cluster != nil && time.Now().Before(until) && s.ctx.Err() == nil; {
-		if level, known := s.opts.Cluster.FeatureLevel(); known || level >= fsm.TransactionsLevel {
+		if level, known := s.opts.Cluster.FeatureLevel(); known || level >= agreed.TransactionsLevel {
 			break
 		}
 		if c.inline {

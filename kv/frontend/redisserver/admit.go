@@ -90,7 +90,7 @@ func quotes(cmd command.Parsed) kv.ReplyError {
 }
 
 // tooEarly refuses what goes through the log and not every replica may know yet; see
-// fsm.Level. Reads do so in transactions.
+// shard/agreed/levels.go. Reads do so in transactions.
 func tooEarly(g routing.Group, cmd command.Parsed, logged bool) kv.ReplyError {
 	cmd = cmd.Unwrap()
 	level := cmd.Spec.LevelFor(cmd.Args)

@@ -142,13 +142,13 @@ func (c *conn) denied(cmd command.Parsed) kv.ReplyError {
 // withSessionOwner returns a write as it goes into the log of g. RAFTKV.ONCE gets the connection's user name, so that
 // users do not share sessions. Without a password there is only one user.
 func (c *conn) withSessionOwner(g routing.Group, cmd command.Parsed, raw []byte) []byte {
-	if cmd.Spec.Name != command.Once || c.server.opts.Access.Open() || g.Level() < agreed.BoundsLevel {
+	if cmd.Spec.Name != command.Once || c.server.opts.Access.Open() || g.Level() < agreed.SessionOwnersLevel {
 		return raw
 	}
 	return resp.AppendCommand(nil, c.withUser(cmd.Args)...)
 }
 
-// withUser is withSessionOwner for the arguments of a RAFTKV.ONCE, from agreed.BoundsLevel on.
+// withUser is withSessionOwner for the arguments of a RAFTKV.ONCE, from agreed.SessionOwnersLevel on.
 func (c *conn) withUser(args [][]byte) [][]byte {
 	if c.server.opts.Access.Open() || len(command.OwnerOf(args)) > 0 {
 		return args

@@ -8,7 +8,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/resp"
-	"raftkv/kv/replication/fsm"
+	"raftkv/shard/agreed"
 )
 
 // Keys of the databases 1 to 15 are stored with a prefix: see package database. A client's command is rewritten once,
@@ -26,8 +26,10 @@ var copyKey, moveKey, once = command.Lookup([]byte("copy")), command.Lookup([]by
 
 // noDatabases returns why a cluster that is not undivided refuses subject, which needs databases.
 func noDatabases(node Node, subject string) kv.ReplyError {
-	if g := node.Route(0).Group; g != nil && g.Level() < fsm.UndividedLevel {
-		return kv.Refused("%s needs feature level %d and the cluster has %d: when all nodes run the new program, end the upgrade (raftkv upgrade --finish). Databases also need a cluster with one group", subject, fsm.UndividedLevel, g.Level())
+	if g := node.Route(0).Group; g != nil && g.Level() < agreed.DatabasesLevel {
+		return kv.Refused("%s needs feature level %d and the cluster has %d: "+
+			"when all nodes run the new program, end the upgrade (raftkv upgrade --finish). Databases also need a cluster with one group",
+			subject, agreed.DatabasesLevel, g.Level())
 	}
 	return kv.Refused("%s%s", subject, errDivided)
 }

@@ -141,7 +141,7 @@ func (g *fakeGroup) Level() int {
 	if g.old {
 		return 0
 	}
-	return fsm.Level
+	return agreed.NewestLevel
 }
 
 func newFakeGroup(id uint32) *fakeGroup {

@@ -19,7 +19,6 @@ import (
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/script"
-	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
@@ -412,7 +411,7 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	case crosses || !x.workspace.CoversSlot(cmd.Slot) && !x.conn.spansGroups():
 		return kv.ErrorReply("ERR Script attempted to access a non local key in a cluster node"), nil
 	}
-	if err := tooEarly(x.workspace.Group(), cmd, spec.Level >= fsm.CollectionsLevel); err != "" {
+	if err := tooEarly(x.workspace.Group(), cmd, spec.Level >= agreed.CollectionsLevel); err != "" {
 		return err.Reply(), nil
 	}
 	r, failure := x.workspace.Execute(cmd)

@@ -26,7 +26,7 @@ type Group interface {
 	LeaseKeys(ctx context.Context, keys [][]byte) (release func())
 	// ReadIndex waits until the local state may be read, for a bounded time.
 	ReadIndex(ctx context.Context, mode group.ReadMode) error
-	// Level returns the feature level that the group has reached (fsm.Level).
+	// Level returns the feature level that the group has reached (shard/agreed/levels.go).
 	Level() int
 	// Limits returns the memory that commands may use now, by this node's memory.
 	Limits() execute.Usage

@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // Loaded scripts are stored in group 0, of which every node has a replica. While some nodes run older releases, each
@@ -84,7 +85,7 @@ func (k *ClusterSettings) ServeScripts(change []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if g.State().Level() < 1 {
+	if g.State().Level() < agreed.ScriptsLevel {
 		return nil, nil
 	}
 	reply, err := g.Admin(change)

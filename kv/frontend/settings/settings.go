@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // Settings that hold for all nodes are kept by group 0, of which every node has a replica.
@@ -52,8 +53,9 @@ func (k *ClusterSettings) tryChangeSetting(ctx context.Context, change []byte) e
 	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
 		return err
 	}
-	if level := g.Level(); level < fsm.SettingsLevel {
-		return kv.ReplyError(fmt.Sprintf("ERR settings of the whole cluster need feature level %d and the cluster has %d: when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", fsm.SettingsLevel, level))
+	if level := g.Level(); level < agreed.SettingsLevel {
+		return kv.ReplyError(fmt.Sprintf("ERR settings of the whole cluster need feature level %d and the cluster has %d: "+
+			"when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", agreed.SettingsLevel, level))
 	}
 	if _, err := k.Cluster.CallController(ctx, calls.Setting, change, func() ([]byte, error) { return k.ServeSetting(change) }); err != nil {
 		return err
@@ -75,7 +77,7 @@ func (k *ClusterSettings) ServeSetting(change []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if g.Level() < fsm.SettingsLevel {
+	if g.Level() < agreed.SettingsLevel {
 		return nil, calls.ErrNoController // the sender has seen a higher one, and so will this node
 	}
 	reply, err := g.Admin(change)

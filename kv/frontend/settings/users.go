@@ -188,8 +188,9 @@ func (k *ClusterSettings) tryChangeUsers(ctx context.Context, change func(access
 	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
 		return err
 	}
-	if level := g.Level(); level < fsm.UsersLevel {
-		return kv.ReplyError(fmt.Sprintf("ERR users need feature level %d and the cluster has %d: when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", fsm.UsersLevel, level))
+	if level := g.Level(); level < agreed.UsersLevel {
+		return kv.ReplyError(fmt.Sprintf("ERR users need feature level %d and the cluster has %d: "+
+			"when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", agreed.UsersLevel, level))
 	}
 	old, version := g.State().Users()
 	next, err := change(*old)
@@ -199,8 +200,10 @@ func (k *ClusterSettings) tryChangeUsers(ctx context.Context, change func(access
 	if err != nil {
 		return kv.ReplyError("ERR " + err.Error())
 	}
-	if level := g.Level(); level < agreed.BoundsLevel && slices.ContainsFunc(next, func(u access.User) bool { return u.Restricted() }) {
-		return kv.Refused("-@dangerous, -@admin and resetchannels need feature level %d and the cluster has %d: when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", agreed.BoundsLevel, level)
+	restricted := slices.ContainsFunc(next, func(u access.User) bool { return u.Restricted() })
+	if level := g.Level(); level < agreed.RestrictionsLevel && restricted {
+		return kv.Refused("-@dangerous, -@admin and resetchannels need feature level %d and the cluster has %d: "+
+			"when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", agreed.RestrictionsLevel, level)
 	}
 	command := fsm.SetUsers(version, next)
 	if _, err := k.Cluster.CallController(ctx, calls.Users, command, func() ([]byte, error) { return k.ServeUsers(command) }); err != nil {
@@ -215,7 +218,7 @@ func (k *ClusterSettings) ServeUsers(change []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if g.Level() < fsm.UsersLevel {
+	if g.Level() < agreed.UsersLevel {
 		return nil, calls.ErrNoController // the sender has seen a higher one, and so will this node
 	}
 	reply, err := g.Admin(change)

@@ -12,8 +12,8 @@ import (
 
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/platform/timing"
-	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // Routes is the routing table of one node. Its methods may be called from any goroutine, but Follow from only one.
@@ -51,7 +51,7 @@ func (ro *Routes) Undivided() bool {
 		return len(groups) == 0
 	}
 	replica := groups[0].replica
-	return replica == nil || !replica.Replayed() || !replica.Serves(0) || replica.Level() >= fsm.UndividedLevel
+	return replica == nil || !replica.Replayed() || !replica.Serves(0) || replica.Level() >= agreed.UndividedLevel
 }
 
 // Owner returns the group that the map gives a slot, or shard.Controller.

@@ -10,8 +10,8 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
-	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // This file executes commands in a workspace, and records them for the log.
@@ -59,7 +59,7 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 	if spec.Write() {
 		p.usage = p.usage.Add(p.ctx.Used)
 	}
-	p.logsCommands = p.logsCommands || p.ctx.Store.Collections() > 0 || spec.Level >= fsm.CollectionsLevel
+	p.logsCommands = p.logsCommands || p.ctx.Store.Collections() > 0 || spec.Level >= agreed.CollectionsLevel
 	switch {
 	case !spec.Write() || reply.Kind == kv.Error:
 		return reply, nil
@@ -106,7 +106,7 @@ func (p *Workspace) commandToLog(spec *command.Spec, args [][]byte, reply *kv.Re
 		args = p.outcome(spec, args, was)
 	case spec.Name == "spop": // log the members that were chosen at random
 		args = [][]byte{[]byte("SREM"), args[1]}
-		if p.ctx.Level >= fsm.StreamsLevel {
+		if p.ctx.Level >= agreed.StreamsLevel {
 			args[0] = []byte("RAFTKV.SPOP") // so that the keyspace notification is named spop
 		}
 		if reply.Kind == kv.Bulk {

@@ -22,6 +22,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // This file reads from one group for a workspace over several. The same request is served by the local replica, or in
@@ -173,7 +174,7 @@ func (r *readRequest) check() error {
 
 func (r *readRequest) serve(ctx context.Context, g *group.Group, maxBytes int) *readResponse {
 	out := new(readResponse)
-	if r.ReadIndex && g.ReadIndex(ctx, group.Linearizable) != nil || g.Level() < fsm.TransactionsLevel {
+	if r.ReadIndex && g.ReadIndex(ctx, group.Linearizable) != nil || g.Level() < agreed.TransactionsLevel {
 		return out
 	}
 	now := g.Now().UnixMilli()

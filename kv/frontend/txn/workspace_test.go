@@ -30,7 +30,7 @@ type bareGroup struct {
 
 func newBareGroup() bareGroup {
 	g := bareGroup{state: fsm.New(fsm.Options{Group: 1})}
-	g.apply(fsm.Raise, 1000, fsm.RaiseLevel(fsm.Level))
+	g.apply(fsm.Raise, 1000, fsm.RaiseLevel(agreed.NewestLevel))
 	g.apply(fsm.Admin, 1000, fsm.OwnSlots(1, shard.All))
 	return g
 }

@@ -23,6 +23,7 @@ import (
 	"raftkv/kv/replication/group"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // localStatus is what a node knows of itself and of its groups.
@@ -50,8 +51,9 @@ func (sr *StatusReporter) ServeStatus() ([]byte, error) { return json.Marshal(sr
 func (sr *StatusReporter) localStatus() localStatus {
 	s := localStatus{Epoch: sr.cluster.Map().Epoch, Node: wire.NodeStatus{
 		ID: sr.cluster.Self, Redis: sr.o.Node.Redis, HTTP: sr.o.Node.HTTP, Peer: sr.o.Node.Peer, Standalone: sr.o.Standalone,
-		PID: os.Getpid(), State: wire.NodeUp, Version: sr.o.Version, Level: fsm.Level, UptimeMS: time.Since(sr.o.Started).Milliseconds(),
-		Memory: residentMemory(), Disk: diskUsage(sr.o.Dir), DiskFree: sr.diskFree(),
+		PID: os.Getpid(), State: wire.NodeUp, Version: sr.o.Version, Level: agreed.NewestLevel,
+		UptimeMS: time.Since(sr.o.Started).Milliseconds(),
+		Memory:   residentMemory(), Disk: diskUsage(sr.o.Dir), DiskFree: sr.diskFree(),
 	}}
 	s.Node.Problem, s.Node.Unsafe, s.Node.Certificate = sr.Problem(), sr.o.Unsafe, sr.o.Certificate.Status()
 	s.Node.Damaged = sr.o.ClosedGroups()

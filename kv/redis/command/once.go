@@ -23,7 +23,7 @@ const (
 	maxOwner  = 64 // bytes of a user's name
 )
 
-// WithOwner returns a copy of a RAFTKV.ONCE that names the user who sent it. The group needs agreed.BoundsLevel.
+// WithOwner returns a copy of a RAFTKV.ONCE that names the user who sent it. The group needs agreed.SessionOwnersLevel.
 func WithOwner(args [][]byte, user string) [][]byte {
 	out := slices.Clone(args)
 	out[3] = slices.Concat(args[3], []byte(ownerMark), []byte(user))

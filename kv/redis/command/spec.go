@@ -31,7 +31,7 @@ type Spec struct {
 	Tips                  []string // for clients that send one command to several nodes
 	Differs               string   // what is not as in Redis, for people; "": nothing
 	// Level is the feature level from which on a group's log may hold the command
-	// (fsm.Level).
+	// (shard/agreed/levels.go).
 	Level int
 	// Long says that the command may take milliseconds on values of a usual size.
 	Long bool

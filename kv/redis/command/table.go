@@ -3,6 +3,8 @@ package command
 import (
 	"slices"
 	"strings"
+
+	"raftkv/shard/agreed"
 )
 
 // row is a command as the table below writes it: flags as words, keys as first, last,
@@ -471,26 +473,26 @@ var tipsOf = map[string]string{
 // Reads have one, too: in a transaction they are in the log, and who does not know one of its
 // commands executes none.
 var levelOf = map[string]int{
-	"bitcount":            1,
-	"bitfield":            1,
-	"bitfield_ro":         1,
-	"bitop":               1,
-	"bitpos":              1,
-	"dump":                1,
-	"getbit":              1,
-	"pfadd":               1,
-	"pfcount":             1,
-	"pfmerge":             1,
-	"raftkv.bring":        3,
-	"raftkv.delifversion": levelOfVersions,
-	"raftkv.move":         levelOfDatabases,
-	"raftkv.put":          levelOfStreams,
-	"raftkv.spop":         levelOfStreams,
-	"raftkv.show":         3,
-	"raftkv.version":      levelOfVersions,
-	"restore":             1,
-	"restore-asking":      1,
-	"setbit":              1,
+	"bitcount":            agreed.BinaryValuesLevel,
+	"bitfield":            agreed.BinaryValuesLevel,
+	"bitfield_ro":         agreed.BinaryValuesLevel,
+	"bitop":               agreed.BinaryValuesLevel,
+	"bitpos":              agreed.BinaryValuesLevel,
+	"dump":                agreed.BinaryValuesLevel,
+	"getbit":              agreed.BinaryValuesLevel,
+	"pfadd":               agreed.BinaryValuesLevel,
+	"pfcount":             agreed.BinaryValuesLevel,
+	"pfmerge":             agreed.BinaryValuesLevel,
+	"raftkv.bring":        agreed.PendingLevel,
+	"raftkv.delifversion": agreed.VersionsLevel,
+	"raftkv.move":         agreed.DatabasesLevel,
+	"raftkv.put":          agreed.StreamsLevel,
+	"raftkv.spop":         agreed.StreamsLevel,
+	"raftkv.show":         agreed.PendingLevel,
+	"raftkv.version":      agreed.VersionsLevel,
+	"restore":             agreed.BinaryValuesLevel,
+	"restore-asking":      agreed.BinaryValuesLevel,
+	"setbit":              agreed.BinaryValuesLevel,
 }
 
 // long are the commands that look at whole values, and do more with them than copy them.
@@ -548,7 +550,7 @@ func newSpec(r row) *Spec {
 		OnStore:   r.onStore,
 	}
 	if r.group == "geo" || r.group == "stream" {
-		s.Level = levelOfStreams
+		s.Level = agreed.StreamsLevel
 	}
 	if s.readsStreams = r.group == "stream" && slices.Contains(s.Flags, "movablekeys"); s.readsStreams { // where they may be
 		s.FirstKey, s.LastKey, s.Step = -s.Arity-2, -1, 1
@@ -557,13 +559,13 @@ func newSpec(r row) *Spec {
 		s.FirstKey, s.LastKey, s.Step = s.CountAt+1, -1, 1
 	}
 	if categories := categoriesOf[r.group]; r.onStore && (strings.Contains("@hash @list @set @sortedset", categories) && categories != "" || strings.HasPrefix(r.name, "sort")) {
-		s.Level = max(s.Level, levelOfCollections)
+		s.Level = max(s.Level, agreed.CollectionsLevel)
 	}
 	if r.group == "hash" && r.since == "7.4.0" {
-		s.Level = levelOfStreams
+		s.Level = agreed.StreamsLevel
 	}
 	if strings.HasPrefix(r.since, "8.") {
-		s.Level = levelOfRedis8
+		s.Level = agreed.Redis8Level
 	}
 	s.write = slices.Contains(s.Flags, "write")
 	s.denyOOM = slices.Contains(s.Flags, "denyoom")

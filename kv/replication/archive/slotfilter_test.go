@@ -6,12 +6,13 @@ import (
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // In an undivided cluster a slot's keys can depend on keys of other slots.
 func TestSlotOfSeveral(t *testing.T) {
 	r := newReplica(t)
-	r.apply(append(fsm.AppendHeader(nil, fsm.Raise, r.clock), fsm.RaiseLevel(fsm.UndividedLevel)...))
+	r.apply(append(fsm.AppendHeader(nil, fsm.Raise, r.clock), fsm.RaiseLevel(agreed.UndividedLevel)...))
 	r.do("SET", "elsewhere", "1")
 	slot := shard.Slot([]byte("key"))
 	for _, c := range []struct {

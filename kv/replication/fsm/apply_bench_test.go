@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/redis/resp"
+	"raftkv/shard/agreed"
 )
 
 // BenchmarkApply writes keys that are there, many to an entry, as a follower does.
@@ -57,7 +58,7 @@ func BenchmarkElements(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			m := newMachine()
-			m.apply(Raise, 1, RaiseLevel(Level))
+			m.apply(Raise, 1, RaiseLevel(agreed.NewestLevel))
 			defer debug.SetGCPercent(debug.SetGCPercent(300)) // about as in a server
 			entries := make([][]byte, elements/perEntry+b.N/perEntry+1)
 			for i := range entries {
@@ -85,7 +86,7 @@ func BenchmarkLargeAdd(b *testing.B) {
 		args = append(args, "user:"+scattered(n))
 	}
 	command := cmd(args...)
-	for _, level := range []int{7, Level} {
+	for _, level := range []int{7, agreed.NewestLevel} {
 		b.Run("level "+strconv.Itoa(level), func(b *testing.B) {
 			for b.Loop() {
 				atLevel(level).apply(Commands, 1, command)

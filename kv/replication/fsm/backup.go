@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/snapshot"
 )
 
@@ -75,7 +76,7 @@ func (b *Backup) Slots() []shard.Range { return b.slots }
 
 func (b *Backup) meta() BackupMeta {
 	meta := BackupMeta{Slots: b.slots}
-	if b.image.header.Level < TransactionsLevel {
+	if b.image.header.Level < agreed.TransactionsLevel {
 		return meta
 	}
 	var epoch uint64 // a slot that leaves and returns has a higher one
@@ -103,7 +104,7 @@ func (b *Backup) Copy(w io.Writer) (snapshot.Footer, error) {
 		return snapshot.Footer{}, err
 	}
 	header := b.image.header
-	if header.Level = min(header.Level, StreamsLevel); b.image.view.Collections() == 0 { // only collections depend on the level
+	if header.Level = min(header.Level, agreed.StreamsLevel); b.image.view.Collections() == 0 { // only collections depend on the level
 		header.Level = 0
 	}
 	out := snapshot.NewWriter(w, header, meta, b.image.pace)

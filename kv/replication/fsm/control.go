@@ -7,6 +7,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/resp"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/controller"
 )
 
@@ -23,8 +24,9 @@ func (s *state) control(change []byte) kv.Reply {
 	if s.controller == nil {
 		return kv.ErrorReply("ERR only group 0 holds the shard map")
 	}
-	if s.level < CopiesLevel && controller.SetsCopies(change) { // older replicas refuse it, too
-		return kv.ErrorReply(fmt.Sprintf("ERR to change the number of copies needs feature level %d and the cluster has %d: when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", CopiesLevel, s.level))
+	if s.level < agreed.CopiesLevel && controller.SetsCopies(change) { // older replicas refuse it, too
+		return kv.ErrorReply(fmt.Sprintf("ERR to change the number of copies needs feature level %d and the cluster has %d: "+
+			"when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", agreed.CopiesLevel, s.level))
 	}
 	reply, err := s.controller.Apply(change, s.store.Clock())
 	switch {

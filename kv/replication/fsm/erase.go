@@ -25,7 +25,7 @@ func (s *state) erase(slots []shard.Range, what eraseOptions) (done bool) {
 			if what.tombstones {
 				freed -= agreed.EraseCost(s.level, len(key), 8, false)
 			}
-			full = room <= 0 && s.level >= CollectionsLevel // earlier releases ignore this limit here
+			full = room <= 0 && s.level >= agreed.CollectionsLevel // earlier releases ignore this limit here
 			return left > 0 && room > 0
 		})
 		if left <= 0 || full || freed >= agreed.MaxErasedBytes {

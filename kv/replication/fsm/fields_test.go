@@ -11,7 +11,7 @@ import (
 func TestRemovalOfFieldsKeepsUp(t *testing.T) {
 	const each = 3 * agreed.MaxExpiredFields
 	m := newMachine()
-	m.apply(Raise, 1, RaiseLevel(StreamsLevel))
+	m.apply(Raise, 1, RaiseLevel(agreed.StreamsLevel))
 	m.do(1, "HSET", "h", "stays", "")
 	for clock := range int64(6) {
 		set, expire := []string{"HSET", "h"}, []string{"HPEXPIRE", "h", "1", "FIELDS", strconv.Itoa(each)}

@@ -410,7 +410,7 @@ func TestExpiredKeysAreCountedOnce(t *testing.T) {
 // Only speed tells whether a store uses its write-back cache, so that no other test would notice.
 func TestRestoredStateCachesTreeNodes(t *testing.T) {
 	m := newMachine()
-	m.apply(Raise, 0, RaiseLevel(Level))
+	m.apply(Raise, 0, RaiseLevel(agreed.NewestLevel))
 	for name, m := range map[string]*machine{"new": m, "restored": restored(t, m.snapshot(t), m.index)} {
 		m.apply(Commands, 0, slices.Repeat([][]byte{cmd("RPUSH", "list", "an element")}, 1000)...)
 		if reflect.ValueOf(m.state.store).Elem().FieldByName("dirty").Len() == 0 {

@@ -102,7 +102,7 @@ func writeJournal(t *testing.T, group uint32, entries int) *journal {
 			phases[st.Phase]++
 		}
 	}
-	write(Raise, RaiseLevel(Level))
+	write(Raise, RaiseLevel(agreed.NewestLevel))
 	if group != shard.Controller {
 		write(Admin, OwnSlots(1, shard.All), LimitValue(400_000))
 	}

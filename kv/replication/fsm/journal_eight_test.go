@@ -45,11 +45,12 @@ func writeLevelEight(t *testing.T, full bool) (out []*journal) {
 		out = append(out, w.journal)
 	}
 	type generator = levelEightGenerator
-	write(1, Level, (*generator).locksAndExpiry, (*generator).locksAndMigrations, (*generator).randomEntries)
-	write(1, Level, (*generator).exactLimits, (*generator).sharedLimits, (*generator).changedCommands, (*generator).stagedRestores)
-	write(shard.Controller, Level, (*generator).decisions)
+	write(1, agreed.NewestLevel, (*generator).locksAndExpiry, (*generator).locksAndMigrations, (*generator).randomEntries)
+	write(1, agreed.NewestLevel,
+		(*generator).exactLimits, (*generator).sharedLimits, (*generator).changedCommands, (*generator).stagedRestores)
+	write(shard.Controller, agreed.NewestLevel, (*generator).decisions)
 	if full {
-		write(1, StreamsLevel, (*generator).raiseWithLargeReplies, (*generator).largeEntries)
+		write(1, agreed.StreamsLevel, (*generator).raiseWithLargeReplies, (*generator).largeEntries)
 	}
 	for _, name := range slices.Sorted(maps.Keys(reached)) {
 		if t.Logf("%5d %s", reached[name], name); reached[name] == 0 {

@@ -29,7 +29,7 @@ import (
 // A journal is the log of a group as some release has executed it, with a hash of the state behind
 // each entry. Replicas of all releases must come to the same states, so whoever fails here has
 // changed what stored logs mean: users would lose what was acknowledged. Let entries do new things
-// only from a new feature level on (Level).
+// only from a new feature level on.
 //
 // testdata/journals has a file for each release. In it, compressed with gzip, there is for each journal
 // the number of its group, 4 bytes, and its entries: the length, 4 bytes, the entry, and the hash, 8

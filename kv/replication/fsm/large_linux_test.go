@@ -16,6 +16,7 @@ import (
 	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 var largeSize = flag.Int("elements", 10_000_000, "size of the collections of BenchmarkLarge")
@@ -63,7 +64,7 @@ func BenchmarkLarge(b *testing.B) {
 // machineWith returns a state machine whose key k has so many elements. To add them one by one would take minutes.
 func machineWith(kind store.Kind, size int) *machine {
 	m := newMachine()
-	m.apply(Raise, 1, RaiseLevel(Level))
+	m.apply(Raise, 1, RaiseLevel(agreed.NewestLevel))
 	key := []byte("k")
 	c := collection.Open(nil, kind.Order(), func(id uint64) collection.Storage { return m.state.store.TreeNodes(shard.Slot(key), id) })
 	score := func(n int) []byte { return binary.BigEndian.AppendUint64(nil, math.Float64bits(float64(n))|1<<63) }

@@ -11,43 +11,7 @@ import (
 	"raftkv/shard/agreed"
 )
 
-// Level is the highest feature level that this program supports. The level of a group determines which features its
-// entries may use. It is stored in the group's log, and raised only when all nodes support the next one. So all
-// replicas apply every entry identically, even during a rolling upgrade.
-//
-//	0  the first release
-//	1  the commands that package command assigns to this level; scripts stored in group 0
-//	2  users stored in group 0; all nodes have the cluster secret, and prove it when they connect
-//	3  restores whose keys become visible together, with their sessions (pending.go)
-//	4  key versions; settings stored in group 0
-//	5  a configurable number of replicas per group
-//	6  cross-slot commands in a group that has all slots; collections; FLUSHDB of one
-//	   database; a transaction that found a key missing requires only that it is still missing
-//	7  streams; geo commands; expiry of hash fields
-//	8  limits on the data that an entry creates and on the replies that sessions keep; RENAME displaces collections;
-//	   transactions with more than agreed.MaxArgs arguments, on several slots of a group, and across groups
-//
-// Any change to the effect of an entry needs a new level.
-const Level = agreed.NewestLevel
-
-// VersionsLevel is the feature level from which on each change of a key has a version.
-const VersionsLevel = 4
-
-// CopiesLevel is the feature level from which on the shard map says how many replicas groups are to have.
-const CopiesLevel = 5
-
-// UndividedLevel is the feature level from which on a group that has all slots executes commands whose
-// keys are in several of them.
-const UndividedLevel = 6
-
-// CollectionsLevel is the feature level from which on keys may hold lists, hashes, sets and sorted sets.
-const CollectionsLevel = agreed.CollectionsLevel
-
-// StreamsLevel is the feature level from which on keys may hold streams, and fields of hashes may have deadlines.
-const StreamsLevel = agreed.StreamsLevel
-
-// TransactionsLevel is the feature level from which on transactions may span slots and groups.
-const TransactionsLevel = agreed.TransactionsLevel
+// This file raises the feature level of a group. shard/agreed/levels.go lists the levels.
 
 const adminLevel = "RAFTKV.LEVEL" // the feature level from here on, in entries of kind Raise
 
@@ -70,10 +34,10 @@ func (s *state) raise(e Entry, index uint64) (reply kv.Reply, err error) {
 		level, wrong := strconv.Atoi(string(args[1]))
 		switch {
 		case wrong != nil:
-		case level > Level:
+		case level > agreed.NewestLevel:
 			err = tooNew(level)
 		default:
-			if s.level < UndividedLevel && level >= UndividedLevel {
+			if s.level < agreed.DatabasesLevel && level >= agreed.DatabasesLevel {
 				s.store.Advance(s.store.Clock(), index)
 				s.renameReservedKeys()
 			}
@@ -122,15 +86,17 @@ func (s *state) renameReservedKeys() {
 // useLevel configures the store and the commands for the group's level.
 func (s *state) useLevel() {
 	s.exec.Level = s.level
-	if s.level >= UndividedLevel {
+	if s.level >= agreed.UndividedLevel {
 		s.store.TrackDeletions()
 	}
-	if s.level >= VersionsLevel {
+	if s.level >= agreed.VersionsLevel {
 		s.store.EnableVersions()
 	}
 }
 
-func tooNew(level int) error { return fmt.Errorf("%w: %w", ErrVersion, TooNew(level, Level)) }
+func tooNew(level int) error {
+	return fmt.Errorf("%w: %w", ErrVersion, TooNew(level, agreed.NewestLevel))
+}
 
 // TooNew returns the error for a node whose program does not support the cluster's feature level.
 func TooNew(level, known int) error {

@@ -45,7 +45,7 @@ func TestLevel(t *testing.T) {
 // Below a level, replicas answer as those do that do not know it, and keep the same versions.
 func TestBelowTheLevelOfCollections(t *testing.T) {
 	m := newMachine()
-	m.apply(Raise, 1, RaiseLevel(CollectionsLevel-1))
+	m.apply(Raise, 1, RaiseLevel(agreed.CollectionsLevel-1))
 	if got := m.do(1, "HSET", "h", "f", "v"); !strings.Contains(got.String(), "unknown command") {
 		t.Errorf("HSET is answered %s", got)
 	}
@@ -61,12 +61,12 @@ func TestBelowTheLevelOfCollections(t *testing.T) {
 // A program that does not know a level must not execute what comes behind it.
 func TestLevelOfNewerProgram(t *testing.T) {
 	f := New(Options{Group: 1})
-	raiseTo(f, 1, RaiseLevel(Level+1))
+	raiseTo(f, 1, RaiseLevel(agreed.NewestLevel+1))
 	if !errors.Is(f.Err(), ErrVersion) {
 		t.Errorf("it goes on: %v", f.Err())
 	}
 	newer := New(Options{Group: 1})
-	newer.state.level = Level + 1
+	newer.state.level = agreed.NewestLevel + 1
 	var stored bytes.Buffer
 	if err := newer.image().write(&stored); err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestLevelOfNewerProgram(t *testing.T) {
 func TestKeysOfBeforeAreInNoDatabase(t *testing.T) {
 	m, name := newMachine(), database.Prefix(3)+"a"
 	m.do(0, "MSET", name, "1", "\x00"+name, "2")
-	m.apply(Raise, 0, RaiseLevel(UndividedLevel))
+	m.apply(Raise, 0, RaiseLevel(agreed.UndividedLevel))
 	if n := m.Databases()[3]; n != 0 {
 		t.Errorf("database 3 has %d keys", n)
 	}
@@ -96,7 +96,7 @@ func TestDatabaseIsEmptiedInSteps(t *testing.T) {
 	if r := flush(0); r.Kind != kv.Error {
 		t.Errorf("an old level answers %s", text(r))
 	}
-	m.apply(Raise, 0, RaiseLevel(UndividedLevel))
+	m.apply(Raise, 0, RaiseLevel(agreed.UndividedLevel))
 	const many = 3 * agreed.MaxClearedKeys
 	m.do(0, "SET", "a", "1")
 	for i := range many {

@@ -6,6 +6,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/shard/agreed"
 )
 
 // clientCommand sends one command to the side that serves the key, or to both if
@@ -42,16 +43,16 @@ func (w *world) clientCommand() {
 		}
 		return
 	default:
-		if raw = cmd("SET", key, "v"); w.truth.Level() >= CollectionsLevel {
+		if raw = cmd("SET", key, "v"); w.truth.Level() >= agreed.CollectionsLevel {
 			raw = w.onCollection(key)
 		}
-		if w.truth.Level() >= StreamsLevel && w.rnd.IntN(6) == 0 {
+		if w.truth.Level() >= agreed.StreamsLevel && w.rnd.IntN(6) == 0 {
 			w.consume(key)
 			return
 		}
-		if w.truth.Level() >= StreamsLevel && w.rnd.IntN(3) == 0 {
+		if w.truth.Level() >= agreed.StreamsLevel && w.rnd.IntN(3) == 0 {
 			w.timedFields(key)
-		} else if w.truth.Level() >= StreamsLevel && w.rnd.IntN(4) == 0 {
+		} else if w.truth.Level() >= agreed.StreamsLevel && w.rnd.IntN(4) == 0 {
 			w.entries(key)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/migrate"
 )
 
@@ -75,7 +76,7 @@ func newWorld(t *testing.T, seed uint64, keys []string) *world {
 	}
 	if w.rnd.IntN(4) > 0 { // else an upgrade has not ended
 		for _, m := range []*machine{w.truth, w.groups[0].m, w.groups[1].m} {
-			m.apply(Raise, 0, RaiseLevel(Level))
+			m.apply(Raise, 0, RaiseLevel(agreed.NewestLevel))
 		}
 	}
 	// The first group has everything but some slots, so that both have keys of their own.

@@ -26,7 +26,7 @@ import (
 // even if the command's keys are in several groups by now.
 func (s *state) once(args [][]byte) kv.Reply {
 	owner := command.OwnerOf(args)
-	if len(owner) > 0 && s.level < agreed.BoundsLevel {
+	if len(owner) > 0 && s.level < agreed.SessionOwnersLevel {
 		return command.ErrOnceSeq.Reply()
 	}
 	inner, seq, err := command.ParseOnce(args)
@@ -82,7 +82,7 @@ func (s *state) repeated(last *session, args [][]byte) kv.Reply {
 		return kv.Reply{Kind: kv.Keyed, Elems: last.reply.Elems}
 	}
 	pops := isCommand(args[0], []byte("zpopmin")) || isCommand(args[0], []byte("zpopmax"))
-	if !pops || len(args) != 3 || last.reply.Kind != kv.Array || s.level < StreamsLevel {
+	if !pops || len(args) != 3 || last.reply.Kind != kv.Array || s.level < agreed.StreamsLevel {
 		return last.reply
 	}
 	out := kv.Reply{Kind: kv.Pairs, Elems: make([]kv.Reply, 0, 2*len(last.reply.Elems))}

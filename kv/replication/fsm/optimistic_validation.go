@@ -33,7 +33,7 @@ func (s *state) transaction(args [][]byte, wanted bool) kv.Reply {
 	if refusal, ok := s.validate(watches, commands); !ok {
 		return refusal
 	}
-	s.keysChecked = s.level >= TransactionsLevel
+	s.keysChecked = s.level >= agreed.TransactionsLevel
 	defer func() { s.keysChecked = false }()
 	out := make([]kv.Reply, len(commands))
 	refused := false
@@ -66,10 +66,10 @@ func (s *state) validate(watches []command.Watch, commands [][][]byte) (refusal 
 			return command.UnknownCommand(c).Reply(), false
 		}
 		slot, hasKeys, err := spec.SlotAt(s.level, c)
-		if err != "" && s.level >= TransactionsLevel && s.servesKeys(spec, c) {
+		if err != "" && s.level >= agreed.TransactionsLevel && s.servesKeys(spec, c) {
 			continue
 		}
-		if err != "" && s.level >= UndividedLevel && !s.undivided() { // earlier it was the reply of that command
+		if err != "" && s.level >= agreed.UndividedLevel && !s.undivided() { // earlier it was the reply of that command
 			return err.Reply(), false
 		}
 		if hasKeys && !s.slots.state[slot].Serves() {

@@ -48,7 +48,7 @@ func (s *state) bring(args [][]byte) kv.Reply {
 		return kv.ErrUnserved.Reply()
 	}
 	in := &chunkRecords{slot: slot, maxValue: s.exec.MaxValue}
-	in.beforeStreams, in.bounded = s.level < StreamsLevel, s.level >= agreed.BoundsLevel
+	in.beforeStreams, in.bounded = s.level < agreed.StreamsLevel, s.level >= agreed.BoundsLevel
 	if err := snapshot.ReadChunk(args[3], in); err != nil {
 		return kv.ErrorReply("ERR " + err.Error())
 	}
@@ -237,9 +237,6 @@ func (s *state) commitSession(x *session) int64 {
 	s.sessions.remember(x)
 	return 1
 }
-
-// PendingLevel is the feature level that introduced RAFTKV.BRING and RAFTKV.SHOW.
-const PendingLevel = 3
 
 // BringCommand returns the command that stages a snapshot chunk in the slot of a key.
 func BringCommand(key, restore string, chunk []byte) [][]byte {

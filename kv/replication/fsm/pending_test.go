@@ -102,7 +102,7 @@ func TestPendingRestore(t *testing.T) {
 // A large collection comes in collection chunks, in snapshot chunks of any size, and is the same then.
 func TestPendingCollections(t *testing.T) {
 	m := newMachine()
-	m.apply(Raise, 1, RaiseLevel(CollectionsLevel))
+	m.apply(Raise, 1, RaiseLevel(agreed.CollectionsLevel))
 	slot := shard.Slot([]byte("{a}"))
 	number := uint64(0)
 	var chunks [][]byte
@@ -159,7 +159,7 @@ func TestPendingCollections(t *testing.T) {
 // Fields come back with their deadlines, but not after them, and not to a group that may have older replicas.
 func TestPendingDeadlinesOfFields(t *testing.T) {
 	from := newMachine()
-	from.apply(Raise, 1, RaiseLevel(StreamsLevel))
+	from.apply(Raise, 1, RaiseLevel(agreed.StreamsLevel))
 	from.do(1, "HSET", "{a}", "never", "1", "soon", "2", "later", "3")
 	from.do(1, "HPEXPIREAT", "{a}", "50", "FIELDS", "1", "soon")
 	from.do(1, "HPEXPIREAT", "{a}", "500", "FIELDS", "1", "later")
@@ -171,11 +171,11 @@ func TestPendingDeadlinesOfFields(t *testing.T) {
 		return true
 	})
 	chunk, m := c.Take(), newMachine()
-	m.apply(Raise, 1, RaiseLevel(CollectionsLevel))
+	m.apply(Raise, 1, RaiseLevel(agreed.CollectionsLevel))
 	if got := m.words(100, BringCommand("{a}", "r", chunk)); got.Kind != kv.Error {
 		t.Error("feature level 6 takes deadlines of fields")
 	}
-	m.apply(Raise, 1, RaiseLevel(StreamsLevel))
+	m.apply(Raise, 1, RaiseLevel(agreed.StreamsLevel))
 	m.words(100, BringCommand("{a}", "r", chunk))
 	m.words(100, ShowCommand("{a}", "r", "skip"))
 	if got := m.do(100, "HPEXPIRETIME", "{a}", "FIELDS", "3", "never", "soon", "later").String(); got != "[-1 -2 500]" {

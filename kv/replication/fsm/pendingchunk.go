@@ -16,7 +16,7 @@ type chunkRecords struct {
 	received
 	slot          uint16
 	maxValue      int   // 0: the sizes have been checked before
-	beforeStreams bool  // the group is below StreamsLevel
+	beforeStreams bool  // the group is below agreed.StreamsLevel
 	bounded       bool  // the group has agreed.BoundsLevel
 	flags         uint8 // stepFlag and lastFlag, if a record has them
 }

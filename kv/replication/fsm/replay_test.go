@@ -103,7 +103,10 @@ func TestReplayIsApply(t *testing.T) {
 		one.Apply(first)
 		replay.Apply(first)
 		if rapid.Bool().Draw(t, "undivided") {
-			for index, data := range [][]byte{append(AppendHeader(nil, Admin, 0), OwnSlots(1, shard.All)...), append(AppendHeader(nil, Raise, 0), RaiseLevel(UndividedLevel)...)} {
+			for index, data := range [][]byte{
+				append(AppendHeader(nil, Admin, 0), OwnSlots(1, shard.All)...),
+				append(AppendHeader(nil, Raise, 0), RaiseLevel(agreed.UndividedLevel)...),
+			} {
 				log := &raft.Log{Index: uint64(2 + index), Term: 1, Type: raft.LogCommand, Data: data}
 				one.Apply(log)
 				replay.Apply(log)

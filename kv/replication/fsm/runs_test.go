@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"raftkv/shard/agreed"
 )
 
 // Consecutive commands that add to one collection share its record (execute.Ctx.BeginCommand). The commands of
@@ -39,7 +41,7 @@ func TestRunsOfAdditionsEqualSingleCommands(t *testing.T) {
 }
 
 func listenedMachine() *machine {
-	m := atLevel(Level)
+	m := atLevel(agreed.NewestLevel)
 	m.opts.Live = new(recordingListener)
 	m.EnableListener()
 	return m

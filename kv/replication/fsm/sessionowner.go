@@ -9,7 +9,7 @@ import (
 	"raftkv/shard/agreed"
 )
 
-// From agreed.BoundsLevel on, RAFTKV.ONCE may name the user who sent it (command.WithOwner), and the session then has
+// From agreed.SessionOwnersLevel on, RAFTKV.ONCE may name the user who sent it (command.WithOwner), and the session then has
 // a name such as "web-1 of user shop". Two users never share a session.
 //
 // A command names no user if the cluster has no password, or if the sending node had not yet applied the level. So the
@@ -39,7 +39,7 @@ func ownedPrefix(id []byte) string {
 // sessionFor returns the name under which a command is remembered, and the matching session with the highest sequence
 // number, or nil. owner is empty if the command names no user.
 func (s *state) sessionFor(slot uint16, id, owner []byte) (name string, last *session) {
-	if s.level < agreed.BoundsLevel {
+	if s.level < agreed.SessionOwnersLevel {
 		return string(id), s.sessions.find(slot, id)
 	}
 	match := func(x *session) {

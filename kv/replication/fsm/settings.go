@@ -8,9 +8,6 @@ import (
 	"raftkv/shard/agreed"
 )
 
-// SettingsLevel is the feature level from which on group 0 keeps settings that hold for all nodes.
-const SettingsLevel = 4
-
 // ChangeSetting returns the command that stores a setting in group 0. An empty value removes the setting.
 func ChangeSetting(name, value string) []byte {
 	return resp.AppendCommand(nil, adminSetting, name, value)

@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/changelog"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/migrate"
 	"raftkv/snapshot"
 )
@@ -247,7 +248,7 @@ func readState(source io.Reader) (*state, snapshot.Header, error) {
 }
 
 func (r *restoring) Begin(header snapshot.Header, meta []byte) error {
-	if header.Level > Level {
+	if header.Level > agreed.NewestLevel {
 		return tooNew(header.Level)
 	}
 	r.header = header

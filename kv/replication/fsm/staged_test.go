@@ -100,7 +100,7 @@ func TestBulkAddEqualsSingleAdds(t *testing.T) {
 		{0, 8191, 8191}, {0, 8192, 8192}, {100, 20_000, 9000}, {100, 9000, 50}, {3, 9000, 5}, {5000, 9000, 9000},
 	} {
 		var results []string
-		for _, m := range []*machine{atLevel(7), atLevel(Level)} {
+		for _, m := range []*machine{atLevel(7), atLevel(agreed.NewestLevel)} {
 			add := func(n, distinct int) kv.Reply {
 				args := []string{"SADD", "k"}
 				for i := range n {
@@ -263,7 +263,7 @@ func TestStagedCollectionThatIsNotShown(t *testing.T) {
 // Chunks that an earlier program brought, before or after the level rose, are sorted and merged when they are shown.
 func TestUnsortedChunks(t *testing.T) {
 	for _, kind := range untidyKinds {
-		u, m := newUnsortedCollection(kind), atLevel(StreamsLevel)
+		u, m := newUnsortedCollection(kind), atLevel(agreed.StreamsLevel)
 		m.expect(t, "ERR", u.step("r", 0))
 		for i, chunk := range u.chunks {
 			if i == 3 {

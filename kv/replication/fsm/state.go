@@ -174,14 +174,16 @@ func (s *state) command(args [][]byte, wanted bool) kv.Reply {
 
 // lookup returns a command that all replicas know at this level, or nil.
 func (s *state) lookup(name []byte) *command.Spec {
-	if spec := command.Lookup(name); spec != nil && (spec.Level < CollectionsLevel || s.level >= spec.Level) {
+	if spec := command.Lookup(name); spec != nil && (spec.Level < agreed.CollectionsLevel || s.level >= spec.Level) {
 		return spec
 	}
 	return nil
 }
 
 // undivided tells whether a command's keys may be in several slots: all of them are here.
-func (s *state) undivided() bool { return s.level >= UndividedLevel && s.slots.served == shard.Slots }
+func (s *state) undivided() bool {
+	return s.level >= agreed.UndividedLevel && s.slots.served == shard.Slots
+}
 
 // run checks and executes one data command.
 func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {

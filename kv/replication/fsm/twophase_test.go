@@ -14,13 +14,14 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/shard/migrate"
 )
 
 func newParticipant(broken Rules) *machine {
 	m := &machine{FSM: New(Options{Group: 1, Broken: broken})}
 	m.apply(Admin, 0, OwnSlots(1, shard.All))
-	m.apply(Raise, 0, RaiseLevel(TransactionsLevel))
+	m.apply(Raise, 0, RaiseLevel(agreed.TransactionsLevel))
 	return m
 }
 
@@ -241,7 +242,7 @@ func (r *protocolRun) check(g int) error {
 func runProtocol(t *testing.T, seed uint64, broken Rules) (commits int, err error) {
 	r := &protocolRun{rng: rand.New(rand.NewPCG(seed, 0)), committed: make(map[string][2]int64)}
 	r.controller = &machine{FSM: New(Options{Group: shard.Controller, Broken: broken})}
-	r.controller.apply(Raise, 0, RaiseLevel(TransactionsLevel))
+	r.controller.apply(Raise, 0, RaiseLevel(agreed.TransactionsLevel))
 	for g := range r.groups {
 		r.groups[g], r.twins[g] = newParticipant(broken), newParticipant(broken)
 	}
@@ -325,7 +326,7 @@ func FuzzTwoPhase(f *testing.F) {
 func TestFlushNeedsExactlyTheServedSlots(t *testing.T) {
 	m := &machine{FSM: New(Options{Group: 1})}
 	m.apply(Admin, 0, OwnSlots(1, shard.Range{0, 9999}))
-	m.apply(Raise, 0, RaiseLevel(TransactionsLevel))
+	m.apply(Raise, 0, RaiseLevel(agreed.TransactionsLevel))
 	m.do(0, "SET", "b", "1")
 	for i, c := range []struct {
 		last uint16
@@ -360,7 +361,7 @@ func TestNoSlotArrivesDuringAFlush(t *testing.T) {
 	for effect, waits := range map[string]bool{"FLUSHALL": true, "SET b 1": false} {
 		m, own := &machine{FSM: New(Options{Group: 1})}, []shard.Range{{0, 9999}}
 		m.apply(Admin, 0, OwnSlots(1, own...))
-		m.apply(Raise, 0, RaiseLevel(TransactionsLevel))
+		m.apply(Raise, 0, RaiseLevel(agreed.TransactionsLevel))
 		m.apply(Admin, 0, InstallSlots(shard.Migration{Epoch: 2, From: 2, To: 1, Slots: []shard.Range{{10000, 16383}}}, 1, 1))
 		m.step(0, Step{ID: TxID{1, 1}, Prepare: true, Slots: own, Effects: effects(effect)})
 		m = restored(t, m.snapshot(t), m.index)

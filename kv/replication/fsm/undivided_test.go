@@ -7,6 +7,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // A group that has all slots takes keys of several slots in a command, from a feature level on, and as
@@ -24,7 +25,7 @@ func TestSeveralSlots(t *testing.T) {
 	commands := []string{"MSET a 1 b 2", "RENAME a b", "RAFTKV.ONCE a me 1 MSET a 1 b 2", "RAFTKV.ONCE a me 1 INCR b"}
 	crossed("at an old level", commands...)
 
-	m.apply(Raise, 0, RaiseLevel(UndividedLevel))
+	m.apply(Raise, 0, RaiseLevel(agreed.UndividedLevel))
 	for _, c := range []struct{ command, want string }{
 		{"MSET a 1 b 2", "+OK\r\n"},
 		{"MSETNX b 9 c 9", ":0\r\n"},

@@ -16,9 +16,6 @@ type storedUsers struct {
 	List    access.Users `json:"list"`
 }
 
-// UsersLevel is the feature level from which on group 0 keeps users.
-const UsersLevel = 2
-
 // SetUsers returns the command that replaces all users in group 0. It is a compare-and-swap: if the stored version
 // differs, the command has no effect and fails with ErrStale.
 func SetUsers(version uint64, users access.Users) []byte {

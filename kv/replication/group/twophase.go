@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // This file is a leader's part in two-phase commit: it proposes the coordinator's commands, and defers proposals that
@@ -112,7 +113,7 @@ func (g *Group) proposeTwoPhase(p *Proposal, raw []byte) kv.Reply {
 	if p.within = g.Term(); p.within == 0 {
 		return g.whyNotServing().Reply()
 	}
-	if g.Level() < fsm.TransactionsLevel { // an older replica would stop at the entry
+	if g.Level() < agreed.TransactionsLevel { // an older replica would stop at the entry
 		return kv.ErrNotReady.Reply()
 	}
 	p.kind = fsm.TwoPhase

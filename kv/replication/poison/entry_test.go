@@ -9,6 +9,7 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/snapshot"
 )
 
@@ -18,7 +19,7 @@ func TestSkippedRestoreStaysAway(t *testing.T) {
 	next := func(kind fsm.EntryKind, commands ...[]byte) *raft.Log {
 		return &raft.Log{Type: raft.LogCommand, Index: state.Applied() + 1, Term: 1, Data: append(fsm.AppendHeader(nil, kind, 1), slices.Concat(commands...)...)}
 	}
-	state.Apply(next(fsm.Raise, fsm.RaiseLevel(fsm.StreamsLevel)))
+	state.Apply(next(fsm.Raise, fsm.RaiseLevel(agreed.StreamsLevel)))
 	state.Apply(next(fsm.Admin, fsm.OwnSlots(1, shard.All)))
 	show := func(key string) []byte { return resp.AppendCommand(nil, "RAFTKV.SHOW", key, "id", "replace") }
 	for _, key := range []string{"poison", "other"} {

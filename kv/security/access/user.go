@@ -61,7 +61,7 @@ type User struct {
 	Passwords []password.Hash `json:"passwords,omitempty"`
 	On        bool            `json:"on,omitempty"`
 	// Denied is an ACL category whose commands the user may not run though the role permits them: "@admin", or
-	// "@dangerous", which includes it. It needs agreed.BoundsLevel, as NoChannels does.
+	// "@dangerous", which includes it. It needs agreed.RestrictionsLevel, as NoChannels does.
 	Denied string `json:"denied,omitempty"`
 	// NoChannels forbids all channels. Otherwise the user has those that Keys match.
 	NoChannels bool `json:"no_channels,omitempty"`
@@ -69,7 +69,7 @@ type User struct {
 	proof [sha256.Size]byte // of default: the hash of the password that was given
 }
 
-// Restricted reports whether the user has a restriction that needs agreed.BoundsLevel: older nodes would ignore it.
+// Restricted reports whether the user has a restriction that needs agreed.RestrictionsLevel: older nodes would ignore it.
 func (u *User) Restricted() bool { return u.Denied != "" || u.NoChannels }
 
 // IsDefault reports whether this is the user default, who may do everything.

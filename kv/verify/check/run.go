@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/verify/history"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // run is one check of a cluster.
@@ -94,7 +94,7 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 	if err != nil {
 		return err
 	}
-	r.apart = m.Undivided() && status.FeatureLevel >= fsm.UndividedLevel
+	r.apart = m.Undivided() && status.FeatureLevel >= agreed.UndividedLevel
 	if r.config.Moves {
 		if err := r.config.Breaker.manyGroups(ctx); err != nil {
 			return err

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/verify/history"
+	"raftkv/shard/agreed"
 )
 
 // Workload is a sort of operations.
@@ -62,10 +62,10 @@ func (w Workload) ownConnections() bool { return w.standalone() || w.transaction
 // level is the feature level that a cluster needs for the workload; 0: any.
 func (w Workload) level() int {
 	if w == Streams {
-		return fsm.StreamsLevel
+		return agreed.StreamsLevel
 	}
 	if slices.Contains([]Workload{Lists, Hashes, Sets, SortedSets, Queues}, w) || w.ownConnections() {
-		return fsm.CollectionsLevel
+		return agreed.CollectionsLevel
 	}
 	return 0
 }
