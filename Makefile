@@ -23,7 +23,7 @@ WORK = .build
 # The simulator's WebAssembly module. It is no part of `build`, which would take twice as long.
 sim-module: ## build the module that `raftkv sim` needs into .build/
 	GOOS=wasip1 GOARCH=wasm GOGC=400 $(GO) build -trimpath -buildvcs=false -buildmode=c-shared -ldflags '-s -w' \
-	  -o '$(WORK)/unoptimized.wasm' ./kv/verify/sim/module
+	  -o '$(WORK)/unoptimized.wasm' ./kv/ui/playground/module
 	GOOS= GOARCH= $(GO) run ./kv/verify/sim/optimize '$(WORK)/unoptimized.wasm' '$(WORK)/raftkv-sim.wasm'
 
 playground: sim-module ## build .build/playground.html, a simulated cluster that needs only a browser

@@ -21,5 +21,5 @@ for module in . tests/bench; do
   (cd "$module" && go tool -modfile="$modfile" golangci-lint run --enable-only lll --new-from-rev "$lengths_since") || status=1
 done
 # The linter sees only this machine's platform.
-GOOS=wasip1 GOARCH=wasm go vet ./kv/verify/sim/guest ./kv/verify/sim/module ./kv/verify/sim/browser || status=1
+GOOS=wasip1 GOARCH=wasm go vet ./kv/verify/sim/guest ./kv/verify/sim/module ./kv/ui/playground/module ./kv/verify/sim/browser || status=1
 exit $status

@@ -29,7 +29,6 @@ var mayImport = map[string]string{
 	"admin":       "kv wire shard snapshot platform security redis replication logs cluster",
 	"verify":      "kv wire shard platform security redis replication client cluster node admin",
 	"ui":          "kv wire shard platform security redis replication client admin verify",
-	"module":      "kv wire shard platform security redis replication client cluster node admin verify ui",
 }
 
 // Imports point one way, and whoever works on one neighbourhood need not know those above it.
@@ -69,9 +68,6 @@ func TestImportsPointOneWay(t *testing.T) {
 
 // neighbourhood returns the part of the program that a package belongs to, by its folder.
 func neighbourhood(dir string) string {
-	if dir == "kv/verify/sim/module" { // a program like those in cmd, which nothing can import
-		return "module"
-	}
 	top, rest, _ := strings.Cut(dir, "/")
 	if top != "kv" || rest == "" || rest == "." {
 		return top

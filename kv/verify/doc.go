@@ -10,5 +10,5 @@
 //   - loadgen is the load generator of `raftkv bench`.
 //
 // Its packages import kv, kv/wire, shard, kv/platform, kv/security, kv/redis, kv/replication, kv/client
-// and kv/admin; the simulator also imports kv/cluster and kv/node, and its module kv/ui. Begin with check.
+// and kv/admin; the simulator also imports kv/cluster and kv/node. Begin with check.
 package verify

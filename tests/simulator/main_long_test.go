@@ -60,7 +60,7 @@ func plan(t *testing.T, seed uint64, line string) trial.Trial {
 func modulePath(t *testing.T) string {
 	path := filepath.Join(filepath.Dir(cluster.Binary(t)), sim.ModuleFile)
 	if _, err := os.Stat(path); err != nil {
-		build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-o", path, "raftkv/kv/verify/sim/module")
+		build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-o", path, "raftkv/kv/ui/playground/module")
 		build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 		if out, err := build.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)

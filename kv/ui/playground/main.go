@@ -1,5 +1,5 @@
 // Command playground writes the playground as one HTML file: playground HOST MODULE OUT. `make playground` runs it with
-// the modules of kv/verify/sim/browser and kv/verify/sim/module.
+// the modules of kv/verify/sim/browser and kv/ui/playground/module.
 package main
 
 import (

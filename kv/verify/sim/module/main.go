@@ -1,8 +1,8 @@
 //go:build wasip1
 
-// Command module is the simulator's WebAssembly module. Each instance is one process: a node, or the driver (see package
-// trial). `make sim-module` builds it as a reactor, so that it returns to its host between steps.
-package main
+// Package module is the code of the simulator's WebAssembly module. Each instance is one process: a node, or the driver
+// (see package trial). The entry point is kv/ui/playground/module, which adds the playground's page.
+package module
 
 import (
 	"context"
@@ -18,12 +18,12 @@ import (
 	"raftkv/kv/verify/sim/trial"
 )
 
-// A reactor's main never runs. The process's goroutine starts here, runs from the first step on, and ends the process.
-func init() {
+// Start starts the process's goroutine, which runs from the first step on, and ends the process.
+func Start(page Page) {
 	probe.Attach(probes)
 	nodeclient.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) { return guest.Network{}.Dial(ctx, addr) }
 	go func() {
-		if err := run(os.Args[1], []byte(os.Args[2])); err != nil {
+		if err := run(os.Args[1], []byte(os.Args[2]), page); err != nil {
 			fmt.Fprintln(os.Stderr, "raftkv:", err)
 			os.Exit(1)
 		}
@@ -31,16 +31,14 @@ func init() {
 	}()
 }
 
-func main() {}
-
-func run(mode string, input []byte) error {
+func run(mode string, input []byte, page Page) error {
 	switch mode {
 	case modeNode:
 		return decoded(input, runNode)
 	case trial.ModeScenario:
 		return decoded(input, runScenario)
 	case recording.Mode:
-		return decoded(input, runPlayground)
+		return decoded(input, page.run)
 	}
 	return fmt.Errorf("there is no mode %q", mode)
 }

@@ -1,6 +1,6 @@
 //go:build wasip1
 
-package main
+package module
 
 import (
 	"bytes"
@@ -11,12 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
-	"raftkv/kv/admin/operate"
 	"raftkv/kv/platform/timing"
-	"raftkv/kv/ui/console"
-	"raftkv/kv/ui/controls"
-	"raftkv/kv/ui/page"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
@@ -27,17 +24,25 @@ import (
 // loadInterval is how often the page gets the distribution of the load.
 const loadInterval = 2500 * time.Millisecond
 
-// runPlayground is `raftkv up` with its page. Requests come from the host, and answers go to it. It returns only an
+// Page is the user interface of the playground.
+type Page struct {
+	// Parse reads a scenario that the page can play.
+	Parse func(text string) (*scenario.Scenario, error)
+	// Open returns the page of a running cluster. The scenario may be nil.
+	Open func(*localcluster.Cluster, *scenario.Scenario) http.Handler
+}
+
+// run is `raftkv up` with its page. Requests come from the host, and answers go to it. It returns only an
 // error, so its goroutines last as long as the process.
-func runPlayground(setup recording.Setup) (err error) {
+func (p Page) run(setup recording.Setup) (err error) {
 	ctx := context.Background()
 	shape := trial.Cluster{Nodes: setup.Nodes, Groups: 3, Copies: setup.Nodes | 1}
-	options := controls.Options{Simulated: true}
+	var played *scenario.Scenario
 	if setup.Scenario != "" {
-		if options.Scenario, err = controls.ParseScenario(setup.Scenario); err != nil {
+		if played, err = p.Parse(setup.Scenario); err != nil {
 			return err
 		}
-		shape = options.Scenario.Cluster
+		shape = played.Cluster
 	}
 	http.DefaultClient = &http.Client{Transport: &http.Transport{DialContext: nodeclient.Dial}} // for localcluster's probes
 	if err := os.MkdirAll(os.TempDir(), 0o700); err != nil {
@@ -47,14 +52,7 @@ func runPlayground(setup recording.Setup) (err error) {
 	if err != nil {
 		return err
 	}
-	options.Console = console.New(console.Options{Local: local})
-	options.Cluster = &operate.Target{
-		Addrs: func() ([]string, error) { return operate.LocalAddrs(local) }, Local: local, Progress: func(string) {},
-		Command: func(words ...string) string { return strings.Join(append([]string{"raftkv"}, words...), " ") },
-	}
-	// The browser begins a new run for a scenario, once this one has accepted its text.
-	accept := func(context.Context, *scenario.Scenario) error { return nil }
-	handler := page.New(controls.New(options), page.Options{Scenarios: controls.Scenarios(accept)})
+	handler := p.Open(local, played)
 	serveJSON(func(r recording.Request) struct{} {
 		go func() {
 			w := serveRequest(handler, r.Path, r.Body, new(response))
