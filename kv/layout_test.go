@@ -4,7 +4,9 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,6 +65,18 @@ func TestImportsPointOneWay(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestDocsNameTheirPackages(t *testing.T) {
+	for name := range mayImport {
+		folders, _ := os.ReadDir(name) // "kv" is not a folder here
+		doc, _ := os.ReadFile(filepath.Join(name, "doc.go"))
+		for _, f := range folders {
+			if f.IsDir() && f.Name() != "testdata" && !regexp.MustCompile(`\b`+f.Name()+`\b`).Match(doc) {
+				t.Errorf("kv/%s/doc.go does not name %s", name, f.Name())
+			}
+		}
 	}
 }
 

@@ -1,7 +1,16 @@
 // Package admin holds the operations that run on a cluster from outside, and the views of its state. The commands of
 // cmd/raftkv, the prompt and the page share them.
 //
+//	operate          kills and starts nodes, injects faults, moves slots, reads the status
+//	nodeclient       one request to one node
+//	localcluster     the processes of `raftkv up`
+//	backup, restore  copy the data into a file, and load files
+//	compare          compares two servers' keys
+//	recovery         continues after the permanent loss of a quorum
+//	doctor, report   checks of machine and cluster; the support bundle
+//	summary          a cluster's state in one sentence
+//	slowmotion       the page's replays of Raft messages
+//
 // Its packages import kv, kv/wire, shard, snapshot, kv/platform, kv/security, kv/redis, kv/replication, kv/logs
-// and kv/cluster, but never kv/frontend or kv/node: they reach nodes over the network. Begin with operate;
-// summary condenses a cluster's state into one sentence.
+// and kv/cluster, but never kv/frontend or kv/node: they reach nodes over the network. Begin with operate.
 package admin

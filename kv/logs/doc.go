@@ -5,7 +5,7 @@
 // of whole lines; format reads a line by the form that it fits; filter decides whether to keep it;
 // scan does all that on all cores, and follows growing files; merge orders the events of several
 // logs by time; show prints them. The views reign (--timeline), why (--why), way (--trace) and
-// diagram (--diagram) explain events. skew finds wrong clocks.
+// diagram (--diagram) explain events. message parses the trace of RPCs, and skew finds wrong clocks.
 //
 // # Rules
 //

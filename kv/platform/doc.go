@@ -1,6 +1,12 @@
 // Package platform holds utilities for sockets, timers, files, memory, logging and formatting. They know nothing of
 // Redis, Raft or clusters.
 //
-// Its packages import nothing else of raftkv. Begin with eventlog, the structured log; rawio has the fast paths for
-// sockets and disks.
+//	eventlog, logline   the structured log; the texts that logfilter knows
+//	rawio, diskfile     fast paths for sockets and disks; atomic replacement of files
+//	timing, memory      periodic work and batching delays; memory use and garbage collection
+//	humanize, sanitize  numbers for people; escaping of untrusted text
+//	spelling, manpage   suggestions for misspelt words; man pages
+//	probe, nettest      the simulator's hooks; connections for tests
+//
+// Its packages import nothing else of raftkv. Begin with eventlog.
 package platform

@@ -1,5 +1,6 @@
-// Package security holds authentication and authorization: users and permissions (access), passwords, TLS certificates,
-// the shared secret of a cluster's nodes, and protection against cross-origin requests.
+// Package security holds authentication and authorization: users and permissions (access), passwords (password), TLS
+// certificates (certs), the shared secret of a cluster's nodes (clustersecret), and protection against cross-origin
+// requests (crossorigin).
 //
 // Its packages import only shard and kv/platform. Begin with access.
 package security

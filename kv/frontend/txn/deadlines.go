@@ -30,7 +30,8 @@ var loggedByOutcome = map[string]bool{
 	"set": true, "setex": true, "psetex": true, "restore": true, "restore-asking": true, "raftkv.put": true, "raftkv.delifversion": true,
 }
 
-// outcome returns the command to log for one of loggedByOutcome, or nil. was is the key before the command.
+// outcome returns a command that repeats the effect of an executed command of loggedByOutcome, whatever the time is. It
+// returns nil if the key is unchanged, or if only its deferred expiry time has changed. was is the key before the command.
 func (p *Workspace) outcome(spec *command.Spec, args [][]byte, was store.Item) [][]byte {
 	key := args[1]
 	is, exists := p.ctx.Store.Get(key)

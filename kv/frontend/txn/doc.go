@@ -17,5 +17,14 @@
 //
 // A cheap EXEC without scripts skips the read phase, and its commands go into the log as they are: see mode.go.
 //
-// Correctness rests on validation alone. The lock queues (lockqueues.go) and key leases only make conflicts rare.
+// Within one group, correctness rests on validation alone. The lock queues (lockqueues.go) and key leases only make
+// conflicts rare.
+//
+// # Across groups
+//
+// A job with keys in several groups commits by two-phase commit, which the leader of group 0 coordinates. Each group
+// validates its part of the read set and locks its slots when it prepares; an entry in group 0 is the commit point; then
+// each group applies or drops its writes and unlocks. Here correctness also rests on those locks, which are replicated state
+// (kv/replication/fsm/locks.go). coordinator.go has the steps and their invariants, twophase.go the messages, and
+// groups.go the reads from several groups.
 package txn

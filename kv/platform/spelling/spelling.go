@@ -1,4 +1,4 @@
-// Package guess finds the word that somebody meant who misspelt it.
+// Package spelling suggests the intended word for a misspelt one.
 package spelling
 
 import (

@@ -120,7 +120,8 @@ func (k *shrinker) try(statements []Statement) bool {
 	return false
 }
 
-// failsAlike prefers the checker's finding. A wrong reply alone proves little, since it may only lack its write.
+// failsAlike reports whether r fails like the original run. If that run violated a check, r must violate the same one, which
+// is then moved to the front of r.Problems. A wrong reply alone proves little, since it may only lack its write.
 func (k *shrinker) failsAlike(r *Result) bool {
 	if want := k.failed.Problems; len(want) > 0 {
 		i := slices.IndexFunc(r.Problems, func(p check.Problem) bool { return p.Check == want[0].Check })

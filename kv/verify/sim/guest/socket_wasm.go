@@ -194,7 +194,8 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 }
 
-// armTimer leaves a timer that fires too early as it is: deadlines move far more often than they pass.
+// armTimer makes sure that a blocked reader wakes no later than its deadline. A timer that fires earlier is kept, because
+// deadlines move far more often than they pass.
 func (c *conn) armTimer() {
 	if c.readDeadline.IsZero() || !c.timerAt.IsZero() && !c.timerAt.After(c.readDeadline) {
 		return
