@@ -3,3 +3,5 @@
 package sim
 
 func adviseHugePages([]byte) {}
+
+func collapseCode() {}

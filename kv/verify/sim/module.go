@@ -61,6 +61,7 @@ func Load(ctx context.Context, path string) (*Module, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), m.Close())
 	}
+	collapseCode()
 	return m, nil
 }
 
