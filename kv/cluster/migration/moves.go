@@ -197,7 +197,7 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 	}
 	err := migrate.Run(ctx, x, fsm.Source{Group: group.Leader{Group: g}}, mo.target(x.To), moveRecord{mo, run}, migrate.Options{
 		Progress:    run.set,
-		FreezeLimit: mo.FreezeLimit,
+		FreezeLimit: probe.Vary(probe.FreezeTime, mo.FreezeLimit),
 		Mixed:       g.State().Level() == 0,
 		Before: func(step migrate.Step) {
 			if step == migrate.StepAbort {

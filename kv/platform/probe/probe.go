@@ -13,6 +13,10 @@ type Simulator interface {
 	Reached(State)
 	Claim(fact Fact, group uint32, number uint64, value string)
 	Stall(Point)
+	Audited() bool
+	Observe(Event)
+	Lowered(Limit) int64 // 0: it has its usual value
+	AnswerLost() bool
 }
 
 var simulator Simulator

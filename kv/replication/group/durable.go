@@ -174,6 +174,7 @@ func (d *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := d.missingEntry(); err != nil {
 		return nil, err
 	}
+	d.probeState()
 	image, err := d.FSM.Snapshot()
 	if err == nil && d.image != nil {
 		image = d.image(image)

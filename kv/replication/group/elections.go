@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/probe"
 )
 
 // During a change of members the replicas have different configurations. A replica that is no voter in its own never
@@ -44,6 +46,7 @@ func (g *Group) awaitCommit(index, term uint64) error {
 			return raft.ErrLeadershipLost
 		}
 		if committed >= index {
+			probe.Observe(probe.Event{Kind: probe.Committed, Group: g.config.ID, Index: index})
 			return nil
 		}
 		time.Sleep(commitPoll)

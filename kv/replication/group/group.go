@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
@@ -116,6 +117,9 @@ func (g *Group) order(kind fsm.EntryKind, command []byte) (kv.Reply, error) {
 	p.Add(command)
 	g.Propose(p)
 	p.Wait()
+	if probe.AnswerLost() {
+		return kv.ErrUncertain.Reply(), kv.ErrUncertain
+	}
 	return p.Replies[0], p.Replies[0].Err()
 }
 

@@ -19,7 +19,9 @@ const catchUpDistance = 8
 // latest configuration in its log, committed or not. They are raft's own and must not
 // be changed.
 func (g *Group) Servers() []raft.Server {
-	return g.raft.GetConfiguration().Configuration().Servers
+	servers := g.raft.GetConfiguration().Configuration().Servers
+	g.probeServers(servers)
+	return servers
 }
 
 // SettledServers returns the members of the group. Call it on the leader. No other leader can know

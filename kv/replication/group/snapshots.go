@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/raftlog"
@@ -204,7 +205,7 @@ func (g *Group) trailing() uint64 {
 	keep := uint64(minTrailing)
 	if entries > 0 {
 		average := max(uint64(g.log.SizeBytes())/entries, 1)
-		keep = max(keep, trailingBytes/average)
+		keep = probe.Vary(probe.TrailingEntries, max(keep, trailingBytes/average))
 		if held := g.heldFor(first, last); held > keep && held*average <= holdBytes {
 			keep = held
 		}

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/probe"
 )
 
 // Disk tells how far a replica's log is on disk. A leader's may lie behind what
@@ -52,6 +54,7 @@ func (g *Group) vouch(command any) error {
 // encodeAppend adds to a request when the entry before those was appended: by that a follower
 // knows that its own one is the same (OnAppend).
 func (g *Group) encodeAppend(dst []byte, out *frameWriter, target raft.ServerID, args *raft.AppendEntriesRequest) []byte {
+	probe.Observe(probe.Event{Kind: probe.Committed, Group: g.id, Index: args.LeaderCommitIndex})
 	dst = encodeAppendOf(dst, target, args, out.put)
 	if g.disk == nil || args.PrevLogEntry == 0 {
 		return dst

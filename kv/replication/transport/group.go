@@ -271,7 +271,11 @@ func (g *Group) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 	if err != nil {
 		return err
 	}
-	return decodeSnapshotAnswer(payload, resp)
+	if err := decodeSnapshotAnswer(payload, resp); err != nil || !resp.Success {
+		return err
+	}
+	probe.Observe(probe.Event{Kind: probe.SentSnapshot, Group: g.id, Index: args.LastLogIndex, Term: args.Term, Text: string(id)})
+	return nil
 }
 
 func (g *Group) sendSnapshot(number uint64, id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, data io.Reader) ([]byte, error) {

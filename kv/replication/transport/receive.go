@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/probe"
 )
 
 // This file hands the requests of other replicas to raft.
@@ -150,6 +152,7 @@ func (g *Group) response(ctx context.Context, responses <-chan raft.RPCResponse)
 			return nil, r.Error
 		}
 		if vote, ok := r.Response.(*raft.RequestVoteResponse); ok && vote.Granted {
+			probe.Observe(probe.Event{Kind: probe.Voted, Group: g.id, Term: vote.Term})
 			g.Reach(StepVoted)
 		}
 		payload, err := encodeAnswer(r.Response)

@@ -2,6 +2,8 @@ package transport
 
 import (
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/probe"
 )
 
 // maxAppendBytes bounds the data in one message to a follower, unless a single entry is larger. Raft limits only the
@@ -11,14 +13,15 @@ const maxAppendBytes = 4 << 20
 
 // split divides args into consecutive appends of at most maxAppendBytes each.
 func split(args *raft.AppendEntriesRequest) []*raft.AppendEntriesRequest {
-	if dataSize(args.Entries) <= maxAppendBytes {
+	limit := probe.Vary(probe.AppendBytes, maxAppendBytes)
+	if dataSize(args.Entries) <= limit {
 		return []*raft.AppendEntriesRequest{args}
 	}
 	var parts []*raft.AppendEntriesRequest
 	rest := *args
 	for len(rest.Entries) > 0 {
 		n, bytes := 1, len(rest.Entries[0].Data)
-		for n < len(rest.Entries) && bytes+len(rest.Entries[n].Data) <= maxAppendBytes {
+		for n < len(rest.Entries) && bytes+len(rest.Entries[n].Data) <= limit {
 			bytes += len(rest.Entries[n].Data)
 			n++
 		}

@@ -16,6 +16,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -25,6 +26,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 )
 
@@ -227,7 +229,11 @@ func (c *clientConn) call(ctx context.Context, method uint8, payload []byte) ([]
 	if err != nil {
 		return nil, err
 	}
-	return request.wait(ctx)
+	answer, err := request.wait(ctx)
+	if err == nil && probe.AnswerLost() {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return answer, err
 }
 
 func (t *Transport) peer(addr string) *peer {

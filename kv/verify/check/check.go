@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/history"
 )
 
@@ -38,6 +39,11 @@ type Config struct {
 	Think   time.Duration // mean pause of a client between two operations
 	// InStep ends all pauses at multiples of Think, so that even slow clients send their operations at the same time.
 	InStep bool
+	// Pause, if set, makes these pauses. It may change their length.
+	Pause func(context.Context, time.Duration)
+	// Skew, if set, returns how wrong the cluster's time may be between two moments of the work. Otherwise one tolerance
+	// holds for the whole run.
+	Skew func(from, to time.Duration) time.Duration
 	// Workloads are what clients do; none: all. Without Followers they read from leaders
 	// alone, and followers do not learn at once what is committed.
 	Workloads []Workload
@@ -86,6 +92,9 @@ func (c *Config) fill() error {
 	c.Think = cmp.Or(c.Think, 2*time.Millisecond)
 	c.Within = cmp.Or(c.Within, 20*time.Second)
 	c.Patience = cmp.Or(c.Patience, time.Minute)
+	if c.Pause == nil {
+		c.Pause = timing.Pause
+	}
 	if len(c.Workloads) == 0 {
 		c.Workloads = Workloads
 	}
@@ -100,10 +109,16 @@ func (c *Config) fill() error {
 	return nil
 }
 
-// skew is how wrong clocks may be, by the faults that are injected, and a little.
-func (c *Config) skew() time.Duration {
+// MaxSkew is how wrong the cluster's time may be under the class Clocks.
+const MaxSkew = 2 * clockError
+
+// skew is how wrong clocks may be between two moments, by the faults that are injected, and a little.
+func (c *Config) skew(from, to time.Duration) time.Duration {
+	if c.Skew != nil {
+		return c.Skew(from, to)
+	}
 	if c.Nemesis != nil || slices.Contains(c.Classes, Clocks) {
-		return 2 * clockError
+		return MaxSkew
 	}
 	return 5 * time.Millisecond // of rounding
 }

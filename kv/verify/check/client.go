@@ -62,7 +62,13 @@ func newClient(r *run, id int) *client {
 // settleDown makes a third of the clients such that know nothing of clusters, if nodes have an address for
 // these: each stays with one node, whoever leads.
 func (c *client) settleDown() {
-	if all := c.run.plain; len(all) > 0 && c.id%3 == 2 {
+	if c.id%3 == 2 {
+		c.useStandalone()
+	}
+}
+
+func (c *client) useStandalone() {
+	if all := c.run.plain; len(all) > 0 {
 		c.leader.Addrs, c.plain = []string{all[c.id/3%len(all)]}, true
 	}
 }
@@ -90,7 +96,7 @@ func (c *client) think(ctx context.Context, mean time.Duration) {
 	if step := c.run.config.Think; c.run.config.InStep {
 		pause += step - (time.Duration(c.run.now())+pause)%step
 	}
-	timing.Pause(ctx, pause)
+	c.run.config.Pause(ctx, pause)
 }
 
 func (c *client) close() {
@@ -202,12 +208,13 @@ func (c *client) expiry(o *history.Operation) (history.Operation, bool) {
 	}
 	ttl := time.Duration(s.TTL) * time.Millisecond
 	e := history.Operation{Client: c.run.config.Clients + c.id, Note: "by the clock", Steps: []history.Step{{Kind: history.Expire, Key: s.Key, Value: s.Value}}}
-	e.Call = max(o.Call, o.Call+int64(ttl-c.run.skew))
+	skew := c.run.config.skew(time.Duration(o.Call), time.Duration(c.run.now())+ttl)
+	e.Call = max(o.Call, o.Call+int64(ttl-skew))
 	e.At = e.Call
 	if o.Unknown {
 		e.Forget()
 	} else {
-		e.Return = o.Return + int64(ttl+c.run.skew)
+		e.Return = o.Return + int64(ttl+skew)
 	}
 	return e, true
 }

@@ -96,7 +96,7 @@ func TestViolation(t *testing.T) {
 // A deadline ends a key no sooner than the time after its call, and no later than
 // the time after its return.
 func TestExpiry(t *testing.T) {
-	c := &client{run: &run{skew: 5 * time.Millisecond}}
+	c := &client{run: new(run)}
 	set := op(int64(time.Second), int64(2*time.Second), history.Step{Kind: history.Set, Key: "x", Value: "a", TTL: 100})
 	e, leased := c.expiry(&set)
 	if !leased || e.Call != int64(1095*time.Millisecond) || e.Return != int64(2105*time.Millisecond) || e.Unknown {
@@ -106,7 +106,7 @@ func TestExpiry(t *testing.T) {
 	if e, _ = c.expiry(&set); !e.Unknown || e.Call != int64(1095*time.Millisecond) {
 		t.Errorf("of a set whose outcome is unknown: %+v", e)
 	}
-	c.run.skew = time.Second
+	c.run.config.Skew = func(_, _ time.Duration) time.Duration { return time.Second }
 	if e, _ = c.expiry(&set); e.Call != set.Call {
 		t.Errorf("it happens before its set was called: %+v", e)
 	}

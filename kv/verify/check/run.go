@@ -24,7 +24,6 @@ type run struct {
 	cluster  *cluster
 	web      *http.Client
 	identity uint64 // of this run: two with the same seed must not share keys
-	skew     time.Duration
 	began    time.Time
 	names    map[string]string // of nodes, by Redis, HTTP and standalone address
 	plain    []string          // the standalone addresses of those that have one
@@ -51,7 +50,7 @@ type run struct {
 func newRun(config Config) (*run, error) {
 	web := config.Web
 	web.Cluster = nodeclient.NewClusterID("")
-	r := &run{config: config, mix: newMix(config.Workloads), cluster: &cluster{http: config.HTTP, password: config.Password, web: web}, web: config.Web.Client(), skew: config.skew(), windows: make(chan *window, 1000),
+	r := &run{config: config, mix: newMix(config.Workloads), cluster: &cluster{http: config.HTTP, password: config.Password, web: web}, web: config.Web.Client(), windows: make(chan *window, 1000),
 		identity: rand.Uint64() >> 32, report: Report{Seed: config.Seed, Checks: newChecks(), Problems: []Problem{}, Faults: []Injected{}}, began: time.Now()}
 	if err := os.MkdirAll(config.Out, 0o700); err != nil {
 		return nil, err

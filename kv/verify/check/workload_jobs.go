@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/history"
 )
 
@@ -66,7 +65,9 @@ func (r *run) jobClients() (n int, rest time.Duration) {
 func (r *run) runJobClient(ctx context.Context, number int, rest time.Duration) {
 	c := newClient(r, 3*r.config.Clients+lockClients+number) // behind all others
 	defer c.close()
-	c.settleDown()
+	if c.settleDown(); number%4 == 1 { // even among four clients one worker's blocking pops are forwarded
+		c.useStandalone()
+	}
 	for ctx.Err() == nil {
 		w := r.current.Load()
 		if !w.enter() {
@@ -89,7 +90,7 @@ func (r *run) runJobClient(ctx context.Context, number int, rest time.Duration) 
 			c.consume(queue, do)
 		}
 		w.leave()
-		timing.Pause(ctx, time.Duration(c.rnd.Int64N(int64(2*rest))))
+		r.config.Pause(ctx, time.Duration(c.rnd.Int64N(int64(2*rest))))
 	}
 }
 

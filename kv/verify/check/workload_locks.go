@@ -11,7 +11,6 @@ import (
 
 	"raftkv/kv/admin/nodeclient"
 	kvclient "raftkv/kv/client"
-	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/history"
 )
 
@@ -61,7 +60,7 @@ func (r *run) runLockClient(ctx context.Context, id int) {
 		}
 		end()
 		w.leave()
-		timing.Pause(ctx, time.Duration(rnd.Int64N(int64(2*r.config.Think))))
+		r.config.Pause(ctx, time.Duration(rnd.Int64N(int64(2*r.config.Think))))
 	}
 }
 

@@ -44,6 +44,8 @@ type Simulator interface {
 	Inject(ctx context.Context, f trial.Fault, slot func(choice int) uint16) (story string, err error)
 	// Paused reports whether such a fault pauses a node.
 	Paused(node string) bool
+	// Think is check.Config.Pause: sequences shorten and prolong the pauses of the workload's clients.
+	Think(ctx context.Context, d time.Duration)
 }
 
 // Node is a member of a Cluster, with its addresses.

@@ -90,6 +90,12 @@ func (w *workload) run(ctx context.Context, e *env) (string, error) {
 			return nil
 		},
 	}
+	if simulator, ok := e.cluster.(Simulator); ok {
+		config.Pause = simulator.Think
+		if t, ok := e.scenario.Trial(); ok && e.scenario.Schedule { // only then are the times of all faults known
+			config.Skew = t.Skew
+		}
+	}
 	for _, n := range e.members() {
 		config.Redis = append(config.Redis, n.Redis)
 	}

@@ -30,6 +30,9 @@ type Result struct {
 	Faults     []check.Injected `json:"faults"`
 	Events     []string         `json:"events,omitempty"` // of the nodes' logs, up to the failure
 	Dir        string           `json:"dir,omitempty"`    // with the logs, if they were kept
+
+	// ViolatedAt is when the simulator saw a rule broken, since the first statement; 0: it has not.
+	ViolatedAt time.Duration `json:"-"`
 }
 
 // Event is the end of a statement. A background statement has two: when it is begun, and when it is done.
@@ -52,6 +55,7 @@ type Failure struct {
 // Record is a run before its history is judged.
 type Record struct {
 	Result
+	Began    time.Time           `json:"began"` // the first statement
 	History  []history.Operation `json:"operation_list"`
 	Workload *WorkloadRecord     `json:"workload,omitempty"`
 }

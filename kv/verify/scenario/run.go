@@ -119,6 +119,7 @@ func Start(ctx context.Context, s *Scenario, c Cluster, opts Options) *Runner {
 		(&env{Runner: r, statement: &Statement{Text: "the start"}}).fail(mistake{err})
 	}
 	r.began = time.Now()
+	r.record.Began = r.began
 	return r
 }
 

@@ -22,6 +22,7 @@ const (
 // given one, right after its run.
 func Shrink(s *Scenario, failed *Result, budget int, run func(*Scenario) (*Result, error), found func(*Scenario, *Result)) {
 	k := &shrinker{best: s, failed: failed, budget: budget, run: run, found: found}
+	k.cut()
 	// A run without its last statements is the same up to them, so removing begins at the end.
 	k.removeChunks(func() int { return len(k.removable()) }, func(from, to int) []Statement {
 		gone := k.removable()[from:to]
@@ -47,6 +48,30 @@ type shrinker struct {
 	budget int
 	run    func(*Scenario) (*Result, error)
 	found  func(*Scenario, *Result)
+}
+
+// cut tries a schedule that ends soon after the violation, without the faults that begin later.
+func (k *shrinker) cut() {
+	at := k.failed.ViolatedAt
+	if at <= 0 && len(k.failed.Problems) > 0 {
+		for _, op := range k.failed.Problems[0].Part {
+			if !op.Unknown {
+				at = max(at, time.Duration(op.Return))
+			}
+		}
+	}
+	if at <= 0 || !isSchedule(k.best.Statements) {
+		return
+	}
+	statements := slices.DeleteFunc(slices.Clone(k.best.Statements), func(st Statement) bool {
+		b, ok := st.action.(*background)
+		return ok && b.delay > at
+	})
+	last, end := &statements[len(statements)-1], at.Round(time.Millisecond)+aftermath
+	if length, _ := last.action.(sleep); end < time.Duration(length) {
+		last.Text, last.action = "sleep "+end.String(), sleep(end)
+		k.try(statements)
+	}
 }
 
 // removable lists the lines that a candidate may lack. A schedule keeps its form.

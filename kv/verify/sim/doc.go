@@ -5,6 +5,7 @@
 // has a single thread, and takes all time and all chance from its host. So neither Go nor hashicorp/raft needs a patch.
 //
 //	host      the world: clock, network and disks, behind WASI
+//	audit     the rules of replication, checked against the disks
 //	guest     the module's side of the network
 //	protocol  the messages between these two
 //	module    the program: a node, or the driver with clients and faults

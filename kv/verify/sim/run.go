@@ -26,9 +26,9 @@ import (
 
 // Checks of the simulator, besides those of package check.
 const (
-	FilesIntact = "files intact" // no crash leaves files that a node takes for damaged
-	NodesAgree  = "nodes agree"  // on the leader of each term, and on each entry and its effect
-	RunEnds     = "run ends"     // the cluster starts, and the driver finishes
+	FilesIntact = "files intact"  // no crash leaves files that a node takes for damaged
+	NodesAgree  = host.NodesAgree // on the leader of each term, and on each entry and its effect
+	RunEnds     = "run ends"      // the cluster starts, and the driver finishes
 )
 
 // overtime is how much longer than the clients' work a run may take.
@@ -115,7 +115,8 @@ func problem(name, format string, args ...any) check.Problem {
 
 // unexplained returns the cause of a node's exit that no fault explains, or "".
 func unexplained(exit protocol.Exit, log []byte) string {
-	e := localcluster.Exit{Requested: exit.Code == 0 || exit.Code == protocol.ExitKilled, Output: exit.Output, Log: log}
+	refused := exit.Restored && exit.Code == 1 // an old folder
+	e := localcluster.Exit{Requested: exit.Code == 0 || exit.Code == protocol.ExitKilled || refused, Output: exit.Output, Log: log}
 	if exit.ResumedAt > 0 {
 		e.SinceResume = max(exit.At-exit.ResumedAt, 1)
 	}
@@ -124,8 +125,8 @@ func unexplained(exit protocol.Exit, log []byte) string {
 
 // judgeNodes returns the problems that only the host sees.
 func judgeNodes(w *host.World) (problems []check.Problem) {
-	if conflict := w.Conflict(); conflict != "" {
-		problems = append(problems, problem(NodesAgree, "%s", conflict))
+	if v := w.Violation(); v != nil {
+		problems = append(problems, problem(v.Check, "%s", v.Text))
 	}
 	for _, machine := range w.Machines() {
 		for _, exit := range w.Exits(machine) {
@@ -139,8 +140,9 @@ func judgeNodes(w *host.World) (problems []check.Problem) {
 			}
 		}
 		for _, message := range []string{logline.DamagedAside, logline.DamagedClosed, logline.DamagedMap} {
-			if bytes.Contains(w.Logs(machine)["node.jsonl"], []byte(message)) {
-				problems = append(problems, problem(FilesIntact, "%s logged: %s", machine, message))
+			if _, rest, found := bytes.Cut(w.Logs(machine)["node.jsonl"], []byte(message)); found {
+				fields, _, _ := bytes.Cut(rest, []byte("\n")) // they name the file
+				problems = append(problems, problem(FilesIntact, "%s logged: %s%s", machine, message, fields))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"raftkv/kv/verify/scenario"
+	"raftkv/kv/verify/sim/audit"
 	"raftkv/kv/verify/sim/host"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
@@ -42,6 +43,8 @@ func (m *Module) RunScenario(ctx context.Context, s *scenario.Scenario, timeout 
 func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, length time.Duration) (*ScenarioRun, error) {
 	w := host.New(m, s.Seed^s.Timing<<40)
 	defer w.Close()
+	auditor := audit.New(w)
+	w.OnSync, w.OnEvent = auditor.Synced, auditor.Observe
 	job, _ := json.Marshal(scenario.Job{Code: s.Code(), Setup: s.Setup, Timeout: timeout}) // plain data always encodes
 	order := func(op protocol.Op, args ...string) {
 		w.Do(protocol.Order{Op: op, Machine: trial.Driver, Args: args}, func(protocol.Result) {})
@@ -49,7 +52,7 @@ func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, len
 	order(protocol.Start, trial.ModeScenario, string(job))
 	stop := sync.OnceFunc(func() { order(protocol.Stop) })
 	err := runUntil(ctx, w, length+overtime, func() bool {
-		if w.Conflict() != "" { // the rest of the run would only show consequences
+		if w.Violation() != nil { // the rest of the run would only show consequences
 			stop()
 		}
 		return !w.Running(trial.Driver)
@@ -93,7 +96,8 @@ func readRecord(w *host.World, s *scenario.Scenario) (*scenario.Record, error) {
 	}
 	record.Locate(s)
 	record.Simulated, record.Hash = true, hashFiles(files)
-	if w.Conflict() != "" {
+	if v := w.Violation(); v != nil {
+		record.ViolatedAt = v.At - record.Began.Sub(host.Epoch)
 		record.Undecided = nil // the run was cut short on purpose
 	}
 	record.Problems = append(judgeNodes(w), record.Problems...)

@@ -106,7 +106,7 @@ func Do(ctx context.Context, order protocol.Order) (result protocol.Result, err 
 	}
 }
 
-// Report sends a message of the kind protocol.Reached, Claim or Output.
+// Report sends a message of the kind protocol.Reached, Claim, Output, Event or Violated.
 func Report(kind protocol.Kind, text string) { send(kind, 0, []byte(text)) }
 
 // preempt stands for the operating system's scheduler: at a system call, a goroutine sometimes lets others overtake it.

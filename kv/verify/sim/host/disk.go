@@ -1,6 +1,7 @@
 package host
 
 import (
+	"maps"
 	"math/rand/v2"
 	"path"
 	"slices"
@@ -20,6 +21,8 @@ type disk struct {
 	inodes  uint64
 	renames []nameChange
 	dirty   []*inode // files that may have unsynced writes
+
+	restored bool // from a backup
 }
 
 type inode struct {
@@ -69,6 +72,33 @@ func (d *disk) find(name string) *inode {
 		}
 	}
 	return n
+}
+
+// durable returns the inode at an absolute path if no loss of power can change its contents or any name of its path.
+func (d *disk) durable(name string) *inode {
+	n := d.root
+	for part := range strings.SplitSeq(strings.TrimPrefix(path.Clean(name), "/"), "/") {
+		for _, undo := range d.renames {
+			for _, change := range undo {
+				if change.folder == n && change.name == part {
+					return nil
+				}
+			}
+		}
+		if n = n.entries[part]; n == nil || len(n.writes) > 0 {
+			return nil
+		}
+	}
+	return n
+}
+
+// clone copies a file or a tree of folders. The copy is durable.
+func (n *inode) clone() *inode {
+	c := &inode{number: n.number, data: slices.Clone(n.data), modified: n.modified, entries: maps.Clone(n.entries)}
+	for name, entry := range c.entries {
+		c.entries[name] = entry.clone()
+	}
+	return c
 }
 
 // binding gives a name to an inode, or removes the name if the inode is nil. Its folder must exist.

@@ -94,3 +94,21 @@ func TestPowerLossSparesSyncedBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestDurableNeedsContentsAndName(t *testing.T) {
+	d := newDisk()
+	file := createFile(d, "/log", "ab")
+	for i, step := range []struct {
+		change  func()
+		durable bool
+	}{
+		{func() { d.sync(file) }, false},
+		{func() { d.sync(d.root) }, true},
+		{func() { d.writeAt(file, []byte("c"), 2) }, false},
+		{func() { d.sync(file) }, true},
+	} {
+		if step.change(); (d.durable("/log") != nil) != step.durable {
+			t.Errorf("after step %d durable is not %v", i, step.durable)
+		}
+	}
+}

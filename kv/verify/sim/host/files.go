@@ -194,6 +194,9 @@ func (p *Process) fdSeek(f *openFile, a Args) Errno {
 func (p *Process) fdSync(f *openFile, _ Args) Errno {
 	if m := p.machine; m.ignoreSync == "" || !strings.Contains(f.path, m.ignoreSync) {
 		m.disk.sync(f.inode)
+		if p.world.OnSync != nil {
+			p.world.OnSync(m.name, f.path)
+		}
 	}
 	return p.changed(f.path)
 }

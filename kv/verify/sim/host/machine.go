@@ -10,6 +10,7 @@ import (
 type machine struct {
 	name    string
 	disk    *disk
+	backup  *disk    // see protocol.Backup
 	process *Process // nil: none runs
 	logs    map[string][]byte
 	exits   []protocol.Exit
@@ -42,6 +43,12 @@ func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
 	case protocol.Inspect:
 		log := w.Logs(o.Machine)[o.Path]
 		reply(protocol.Result{Running: w.Running(o.Machine), Payload: log[max(len(log)-o.Count, 0):]})
+	case protocol.LastExit:
+		var r protocol.Result
+		if exits := w.Exits(o.Machine); len(exits) > 0 && !w.Running(o.Machine) {
+			r.Exit = &exits[len(exits)-1]
+		}
+		reply(r)
 	case protocol.Ask:
 		w.machine(o.Machine).ask(o.Payload, func(answer []byte) { reply(protocol.Result{Payload: answer}) })
 	case protocol.Await:
@@ -71,6 +78,12 @@ func (w *World) control(m *machine, o protocol.Order) {
 	case protocol.Wipe:
 		p.end(protocol.ExitKilled)
 		m.disk = newDisk()
+	case protocol.Backup:
+		m.backup = &disk{root: m.disk.root.clone(), inodes: m.disk.inodes, restored: true}
+	case protocol.Restore:
+		if p.end(protocol.ExitKilled); m.backup != nil {
+			m.disk, m.backup = m.backup, nil
+		}
 	case protocol.Stop:
 		p.post(protocol.Terminate, 0, nil)
 	case protocol.Pause, protocol.Resume:

@@ -98,12 +98,25 @@ func (n *network) dial(p *Process, id uint32, addr []byte) {
 
 // write sends data, sometimes in two segments, so that readers meet incomplete messages.
 func (n *network) write(p *pipe, data []byte) {
+	if i := slices.IndexFunc(n.impairments, func(i impairment) bool { return i.Rate > 0 && i.affects(p) }); i >= 0 {
+		n.trickle(p, data, n.impairments[i].Rate)
+		return
+	}
 	if chance := n.world.chance; len(data) > 1 && chance.IntN(32) == 0 {
 		cut := 1 + chance.IntN(len(data)-1)
 		n.send(p, protocol.Data, data[:cut])
 		data = data[cut:]
 	}
 	n.send(p, protocol.Data, data)
+}
+
+// trickle sends data at a rate, in segments of a quarter of a second. Each connection has the whole rate, so heartbeats
+// overtake a large entry, as they do when TCP shares a slow link.
+func (n *network) trickle(p *pipe, data []byte, rate int) {
+	for piece := range slices.Chunk(data, max(rate/4, 1)) {
+		p.lastAt = max(p.lastAt, n.world.now) + time.Duration(len(piece))*time.Second/time.Duration(rate)
+		n.send(p, protocol.Data, piece)
+	}
 }
 
 func (n *network) send(p *pipe, kind protocol.Kind, data []byte) {

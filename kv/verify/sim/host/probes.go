@@ -21,13 +21,29 @@ func (w *World) claim(machine, text string) {
 	switch first, known := w.claims[subject]; {
 	case !known:
 		w.claims[subject] = claim{value, machine, w.now}
-	case first.value != value && w.conflict == "":
-		w.conflict = fmt.Sprintf("%s: %v, but %v", subject, first, claim{value, machine, w.now})
+	case first.value != value:
+		w.Violate(NodesAgree, fmt.Sprintf("%s: %v, but %v", subject, first, claim{value, machine, w.now}))
 	}
 }
 
-// Conflict describes the first two claims that contradict each other, or is empty.
-func (w *World) Conflict() string { return w.conflict }
+// NodesAgree is the check that fails if two claims contradict each other.
+const NodesAgree = "nodes agree"
+
+// Violation is a broken rule that was seen while the world ran.
+type Violation struct {
+	Check, Text string
+	At          time.Duration
+}
+
+// Violate records a violation, unless there is one already: later ones may only be its consequences.
+func (w *World) Violate(check, text string) {
+	if w.violation == nil {
+		w.violation = &Violation{check, text, w.now}
+	}
+}
+
+// Violation returns the first violation, or nil.
+func (w *World) Violation() *Violation { return w.violation }
 
 // Reached returns how often the processes have reached each rare state.
 func (w *World) Reached() map[string]int { return w.reached }

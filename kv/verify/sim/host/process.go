@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"raftkv/kv/verify/sim/protocol"
@@ -158,7 +159,9 @@ func (p *Process) end(code int) {
 	p.ended, p.inbox = true, nil
 	m := p.machine
 	m.process = nil
-	m.exits = append(m.exits, protocol.Exit{At: p.world.now, Code: code, Output: string(p.stderr), ResumedAt: p.resumed})
+	m.exits = append(m.exits, protocol.Exit{
+		At: p.world.now, Code: code, Output: string(p.stderr), ResumedAt: p.resumed, Restored: m.disk.restored,
+	})
 	p.world.network.disconnect(p)
 	for _, id := range slices.Sorted(maps.Keys(p.requests)) {
 		p.requests[id](nil)
@@ -185,6 +188,13 @@ func (p *Process) handle(kind protocol.Kind, id uint32, data []byte) {
 		p.world.reached[string(data)]++
 	case protocol.Claim:
 		p.world.claim(p.machine.name, string(data))
+	case protocol.Violated:
+		check, text, _ := strings.Cut(string(data), "\n")
+		p.world.Violate(check, text)
+	case protocol.Event:
+		if p.world.OnEvent != nil {
+			p.world.OnEvent(p.machine.name, data)
+		}
 	case protocol.Output:
 		if p.world.OnOutput != nil {
 			p.world.OnOutput(data)

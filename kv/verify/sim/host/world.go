@@ -46,19 +46,23 @@ type World struct {
 	// and must not call the world.
 	OnOutput   func(data []byte)
 	OnDelivery func(from, to string, data []byte)
+	// OnSync follows each fsync, and OnEvent gets the data of each protocol.Event. They may be nil, and may read disks and
+	// call Violate.
+	OnSync  func(machine, path string)
+	OnEvent func(machine string, data []byte)
 
-	runtime  Runtime
-	chance   *rand.Rand
-	now      time.Duration
-	events   eventQueue
-	created  uint64 // events so far
-	machines map[string]*machine
-	network  network
-	jitter   time.Duration // the longest usual delay before a process reacts
-	reached  map[string]int
-	claims   map[string]claim // by subject
-	conflict string
-	err      error // of the runtime; it ends the world
+	runtime   Runtime
+	chance    *rand.Rand
+	now       time.Duration
+	events    eventQueue
+	created   uint64 // events so far
+	machines  map[string]*machine
+	network   network
+	jitter    time.Duration // the longest usual delay before a process reacts
+	reached   map[string]int
+	claims    map[string]claim // by subject
+	violation *Violation
+	err       error // of the runtime; it ends the world
 }
 
 // New returns a world without machines. The seed also chooses how fast its network and its processes are.
@@ -121,6 +125,22 @@ const Console = "console.log"
 func (w *World) ReadFile(machine, path string) []byte {
 	if file := w.machine(machine).disk.find(path); file != nil {
 		return file.data
+	}
+	return nil
+}
+
+// ReadDurable is ReadFile that fails unless the file or folder would survive a loss of power as it is.
+func (w *World) ReadDurable(machine, path string) (data []byte, ok bool) {
+	if file := w.machine(machine).disk.durable(path); file != nil {
+		return file.data, true
+	}
+	return nil, false
+}
+
+// ReadFolder lists the names in a folder of a machine.
+func (w *World) ReadFolder(machine, path string) []string {
+	if folder := w.machine(machine).disk.find(path); folder != nil {
+		return slices.Sorted(maps.Keys(folder.entries))
 	}
 	return nil
 }

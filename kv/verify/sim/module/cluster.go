@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
@@ -31,11 +32,19 @@ type cluster struct {
 	wiped  map[string]int
 	gone   []string // nodes that have left the cluster for good
 	faults int      // so far
+	limits limits
+	taken  map[string]int // see mayLoseData and asOperator
+	pace   pace
+	active map[*activeFault]context.CancelFunc
+	alone  bool // one fault runs, and no other may begin
 }
 
 // startCluster starts the nodes, and returns when all of them serve.
 func startCluster(ctx context.Context, shape trial.Cluster) (*cluster, error) {
-	c := &cluster{shape: shape, down: make(map[string]int), paused: make(map[string]int), wiped: make(map[string]int)}
+	c := &cluster{
+		shape: shape, down: make(map[string]int), paused: make(map[string]int), wiped: make(map[string]int), taken: make(map[string]int),
+		active: make(map[*activeFault]context.CancelFunc),
+	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for range shape.Nodes {
@@ -103,16 +112,40 @@ func (c *cluster) start(name string) {
 	if c.count(c.down, name, 0) > 0 {
 		return
 	}
-	spec := nodeSpec{Cluster: c.shape, Number: slices.Index(c.names(), name) + 1}
-	if spec.Number > 1 || c.count(c.wiped, name, 0) > 0 {
-		spec.Join = slices.DeleteFunc(c.addresses(peerPort), func(addr string) bool { return addr == address(peerPort, spec.Number) })
+	var join []string
+	if c.number(name) > 1 || c.count(c.wiped, name, 0) > 0 {
+		join = slices.DeleteFunc(c.addresses(peerPort), func(addr string) bool { return addr == address(peerPort, c.number(name)) })
 	}
+	c.launch(name, join)
+}
+
+func (c *cluster) number(name string) int { return slices.Index(c.names(), name) + 1 }
+
+// launch starts a process. If the cluster has refused the node's old folder, it first empties that, as the error advises.
+func (c *cluster) launch(name string, join []string) {
+	if c.count(c.wiped, name, 0) > 0 {
+		exit := order(protocol.Order{Op: protocol.LastExit, Machine: name}).Exit
+		if exit != nil && exit.Restored && exit.Code == 1 && (&localcluster.Exit{Output: exit.Output}).Unexplained() != "" {
+			order(protocol.Order{Op: protocol.Wipe, Machine: name})
+		}
+	}
+	spec := nodeSpec{Cluster: c.shape, Number: c.number(name), Join: join, Audited: true}
+	c.locked(func() { spec.Limits = c.limits })
 	order(protocol.Order{Op: protocol.Start, Machine: name, Args: []string{modeNode, string(encode(spec))}})
 }
 
-// end ends a node's process by Kill, PowerLoss, Wipe or Stop.
+func (c *cluster) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+// members lists the nodes that have not left.
+func (c *cluster) members() []string { return slices.DeleteFunc(c.names(), c.isGone) }
+
+// end ends a node's process by Kill, PowerLoss, Wipe, Restore or Stop.
 func (c *cluster) end(name string, op protocol.Op) (restart func()) {
-	if op == protocol.Wipe {
+	if op == protocol.Wipe || op == protocol.Restore {
 		c.count(c.wiped, name, 1)
 	}
 	c.count(c.down, name, 1)
@@ -225,15 +258,32 @@ func (c *cluster) leader(group uint32) string {
 
 // shardMap returns the map of the first node that answers, or nil.
 func (c *cluster) shardMap(ctx context.Context) *shard.Map {
-	for _, addr := range c.addresses(httpPort) {
-		m := new(shard.Map)
-		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-		err := nodeclient.Question{Addr: addr, Path: "/v1/map"}.Into(ctx, m)
-		if cancel(); err == nil {
+	for _, name := range c.members() {
+		if m := c.mapOf(ctx, name); m != nil {
 			return m
 		}
 	}
 	return nil
+}
+
+// newestMap returns the newest map of some nodes, or nil.
+func (c *cluster) newestMap(ctx context.Context, names []string) (newest *shard.Map) {
+	for _, name := range names {
+		if m := c.mapOf(ctx, name); m != nil && (newest == nil || m.Epoch > newest.Epoch) {
+			newest = m
+		}
+	}
+	return newest
+}
+
+func (c *cluster) mapOf(ctx context.Context, name string) *shard.Map {
+	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	m := new(shard.Map)
+	if err := (nodeclient.Question{Addr: address(httpPort, c.number(name)), Path: "/v1/map"}).Into(ctx, m); err != nil {
+		return nil
+	}
+	return m
 }
 
 // inject starts a fault of package faultinject. A killed node's machine also loses power, unless the fault's seed is a

@@ -19,7 +19,7 @@ import (
 type activeFault struct {
 	*cluster
 	trial.Fault
-	ctx   context.Context // ends with the last statement
+	ctx   context.Context // ends with the last statement, or when a check of liveness begins
 	rnd   *rand.Rand
 	slot  uint16 // of keys in use
 	group uint32 // that owns the slot

@@ -34,6 +34,14 @@ type nodeSpec struct {
 	Restarts  bool           `json:",omitempty"`
 	Addresses *nodeAddresses `json:",omitempty"` // nil: those of its number
 	Sampled   bool           `json:",omitempty"` // it traces as `raftkv serve` does by default
+	Audited   bool           `json:",omitempty"` // it reports each probe.Event
+	Limits    limits         `json:",omitzero"`
+}
+
+// limits are lower than usual. Zero values are not.
+type limits struct {
+	Probed       map[probe.Limit]int64 `json:",omitempty"`
+	ReplaceAfter time.Duration         `json:",omitempty"`
 }
 
 type nodeAddresses struct{ Redis, HTTP, Peer, Standalone string }
@@ -57,7 +65,9 @@ func runNode(spec nodeSpec) error {
 	if probes.bug = probe.Bug(spec.Unsafe); faultcontrol.CheckUnsafe(spec.Unsafe, true) == nil {
 		config.Unsafe = spec.Unsafe
 	}
-	config.ReplayBudget = spec.ReplayBudget
+	// The rules of --unsafe are there to test the checker of histories, so their consequences must reach the clients.
+	probes.audited, probes.limits = spec.Audited && config.Unsafe == "", spec.Limits.Probed
+	config.ReplayBudget, config.ReplaceAfter = spec.ReplayBudget, spec.Limits.ReplaceAfter
 	if spec.Trace {
 		config.Trace, config.TraceSample = eventlog.TraceTopics(), 1
 	}
@@ -72,7 +82,7 @@ func runNode(spec nodeSpec) error {
 		return err
 	}
 	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
-	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, config.Reloadable, r) })
+	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, &config.Reloadable, r) })
 	if err = n.Wait(guest.Terminated); err != nil {
 		probe.Stall(probe.Failing)
 	}
@@ -85,7 +95,10 @@ type nodeRequest struct {
 	Heal   string                        `json:",omitempty"` // a fault's ID
 	Stalls map[probe.Point]time.Duration `json:",omitempty"`
 	// Room sets the node's memory limit so many bytes above its use, with eviction of keys that expire. 0 removes it.
-	Room *int64 `json:",omitempty"`
+	Room     *int64  `json:",omitempty"`
+	Limits   *limits `json:",omitempty"`
+	Losing   *int    `json:",omitempty"` // percent of the answers to its calls
+	Replicas bool    `json:",omitempty"` // the answer is to describe them
 }
 
 type nodeAnswer struct {
@@ -93,9 +106,34 @@ type nodeAnswer struct {
 	Has   []uint32          `json:",omitempty"` // groups with a replica here
 	Votes bool              `json:",omitempty"` // in one of them
 	Error string            `json:",omitempty"`
+
+	Replicas map[uint32]replicaState `json:",omitempty"`
 }
 
-func answerDriver(n *node.Node, settings node.Reloadable, r nodeRequest) nodeAnswer {
+// replicaState has the latest configuration that a replica knows, with sorted ids.
+type replicaState struct {
+	ID              string
+	Applied         uint64
+	Members, Voters []string
+}
+
+func describeReplicas(n *node.Node) map[uint32]replicaState {
+	states := make(map[uint32]replicaState)
+	for _, g := range n.OpenReplicas() {
+		state := replicaState{ID: string(g.Replica()), Applied: g.State().Applied()}
+		for _, s := range g.Servers() {
+			if state.Members = append(state.Members, string(s.ID)); s.Suffrage == raft.Voter {
+				state.Voters = append(state.Voters, string(s.ID))
+			}
+		}
+		slices.Sort(state.Members)
+		slices.Sort(state.Voters)
+		states[g.ID()] = state
+	}
+	return states
+}
+
+func answerDriver(n *node.Node, settings *node.Reloadable, r nodeRequest) nodeAnswer {
 	answer := nodeAnswer{Leads: make(map[uint32]uint64)}
 	var err error
 	switch {
@@ -104,13 +142,21 @@ func answerDriver(n *node.Node, settings node.Reloadable, r nodeRequest) nodeAns
 	case r.Heal != "":
 		_, err = n.FaultInjector().Serve(calls.Heal, []byte(r.Heal))
 	case r.Room != nil:
-		if *r.Room > 0 {
+		if settings.MaxMemory, settings.MemoryPolicy = 0, ""; *r.Room > 0 {
 			settings.MaxMemory, settings.MemoryPolicy = *r.Room, "volatile-lru"
 			for _, g := range n.OpenReplicas() {
 				settings.MaxMemory += g.State().Footprint()
 			}
 		}
-		err = n.Reload(settings)
+		err = n.Reload(*settings)
+	case r.Limits != nil:
+		probes.locked(func() { probes.limits = r.Limits.Probed })
+		settings.ReplaceAfter = r.Limits.ReplaceAfter
+		err = n.Reload(*settings)
+	case r.Losing != nil:
+		probes.locked(func() { probes.losing = *r.Losing })
+	case r.Replicas:
+		answer.Replicas = describeReplicas(n)
 	}
 	probes.setStalls(r.Stalls)
 	if err != nil {

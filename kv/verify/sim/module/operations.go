@@ -7,17 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/protocol"
-	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard/migrate"
 )
 
-// These sequences do the work of an operator, or make the cluster reorganize itself.
+// These sequences make the cluster move slots, send snapshots and evict keys.
 
 func moveSlot(a *activeFault) error {
 	move, err := check.NewRemoteBreaker(a.addresses(httpPort), "", nodeclient.Web{}).Move(a.ctx, a.slot, a.rnd.IntN(1<<20))
@@ -46,7 +46,7 @@ func interruptedMove(a *activeFault) error {
 		return err
 	case a.rnd.IntN(2) == 0:
 		a.note("it is canceled")
-		return a.request(http.MethodDelete, fmt.Sprint("/v1/migrations/", m.Migrations[0].Epoch))
+		return a.request(http.MethodDelete, fmt.Sprint("/v1/migrations/", m.Migrations[0].Epoch), nil)
 	}
 	a.note("%s, the leader, reboots", leader)
 	a.end(leader, protocol.PowerLoss)()
@@ -79,45 +79,41 @@ func laggingFollower(a *activeFault) error {
 	return err
 }
 
-// addNode lets a node join, to which the balancer then moves replicas. One is enough, and nodes are expensive. It is
-// drained and removed again, if the time allows.
-func addNode(a *activeFault) error {
-	if n := len(a.names()); n > a.shape.Nodes || n >= trial.MaxNodes {
+// awkwardInstall sends a follower a snapshot while it writes one of its own, or restarts it right afterwards. It then has
+// to lead, or to complete the quorum.
+func awkwardInstall(a *activeFault) error {
+	leader, followers := a.roles(a.group)
+	if leader == "" || len(followers) < 2 {
 		return nil
 	}
-	name := a.cluster.addNode()
-	a.note("%s joins", name)
-	if a.wait(2*time.Second + 2*a.For); a.request(http.MethodPost, "/v1/nodes/"+name+"/drain") != nil {
-		return nil
+	followers = some(a.rnd, followers, 2)
+	inject := func(format string, args ...any) (undo func()) {
+		undo, _ = a.injectLines(fmt.Sprintf(format, args...)) // without one of them the sequence is only easier
+		return sync.OnceFunc(undo)
 	}
-	a.note("it is drained")
-	for ; a.ctx.Err() == nil; a.wait(500 * ms) {
-		// It keeps a replica of group 0 to the end. While that one votes, one more failure could destroy the quorum.
-		answer := a.askAll(nodeRequest{})[name]
-		if answer.Leads == nil || len(answer.Has) > 1 || answer.Votes {
-			continue
-		}
-		a.end(name, protocol.Stop)
-		a.forget(name)
-		for a.ctx.Err() == nil {
-			if a.wait(time.Second); a.request(http.MethodDelete, "/v1/nodes/"+name) == nil {
-				a.note("and removed")
-				return nil
-			}
-		}
+	a.For += 5 * time.Second // of the lines
+	finishOwn := func() {}
+	if a.rnd.IntN(2) == 0 {
+		finishOwn = inject("stop-at %s %s group %d", faultinject.StepSnapshotWritten, followers[0], a.group)
+		storm := inject("snapshot-storm %d every 100ms", a.group)
+		a.wait(300 * ms)
+		storm()
+	}
+	install := inject("discard entries,snapshots to %s group %d", followers[0], a.group)
+	a.write(leader, 80, 1) // more entries than a snapshot leaves
+	defer inject("discard entries,snapshots to %s group %d", followers[1], a.group)()
+	inject("%s", a.compact(leader))
+	install()
+	a.wait(1500 * ms)
+	finishOwn()
+	a.wait(200 * ms)
+	if a.write(leader, 3, 1); a.rnd.IntN(2) == 0 {
+		a.note("%s reboots", followers[0])
+		a.end(followers[0], protocol.PowerLoss)()
+		a.wait(500 * ms)
+		a.elect(followers[0], a.group)
 	}
 	return nil
-}
-
-// wipe replaces a node's disk. A second one could destroy a quorum.
-func wipe(a *activeFault) error {
-	if a.count(a.wiped, "", 1) > 1 || a.shape.Nodes < 3 {
-		return nil
-	}
-	undo, err := a.injectLines("wipe " + a.victim())
-	defer undo()
-	a.wait(a.For)
-	return err
 }
 
 // evict writes more keys with an expiry than the nodes have room for.
@@ -131,11 +127,11 @@ func evict(a *activeFault) error {
 }
 
 // request sends an operator's request to one node after the other, until one accepts it.
-func (a *activeFault) request(method, path string) error {
+func (a *activeFault) request(method, path string, body any) error {
 	var errs []error
 	for _, addr := range a.addresses(httpPort) {
 		ctx, cancel := context.WithTimeout(a.ctx, time.Second)
-		_, err := nodeclient.Question{Addr: addr, Method: method, Path: path}.Raw(ctx)
+		_, err := nodeclient.Question{Addr: addr, Method: method, Path: path, Body: body}.Raw(ctx)
 		if cancel(); err == nil {
 			return nil
 		}

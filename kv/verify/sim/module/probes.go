@@ -5,6 +5,7 @@ package module
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -14,14 +15,25 @@ import (
 )
 
 // probes is this process's probe.Simulator.
-var probes = &prober{stalls: make(map[probe.Point]time.Duration), terms: make(map[uint32]uint64)}
+var probes = &prober{
+	stalls: make(map[probe.Point]time.Duration), terms: make(map[uint32]uint64), last: make(map[eventSource]probe.Event),
+}
+
+type eventSource struct {
+	kind  probe.EventKind
+	group uint32
+}
 
 type prober struct {
-	bug probe.Bug // set before the node starts
+	bug     probe.Bug // set before the node starts
+	audited bool      // likewise
 
 	mu     sync.Mutex // guards the rest
 	stalls map[probe.Point]time.Duration
 	terms  map[uint32]uint64 // that this process has last claimed to lead, by group
+	last   map[eventSource]probe.Event
+	limits map[probe.Limit]int64
+	losing int // percent of answers
 }
 
 func (p *prober) Planted(bug probe.Bug) bool { return bug == p.bug }
@@ -29,9 +41,42 @@ func (p *prober) Planted(bug probe.Bug) bool { return bug == p.bug }
 func (*prober) Reached(state probe.State) { guest.Report(protocol.Reached, string(state)) }
 
 func (p *prober) Claim(fact probe.Fact, group uint32, number uint64, value string) {
-	if fact != probe.LeaderOfTerm || p.newTerm(group, number) { // each heartbeat repeats the term
-		claim(fmt.Sprintf("group %d, %s %d", group, fact, number), value)
+	if fact == probe.LeaderOfTerm {
+		if !p.newTerm(group, number) { // each heartbeat repeats the term
+			return
+		}
+		probe.Observe(probe.Event{Kind: probe.Voted, Group: group, Term: number}) // for itself
 	}
+	claim(fmt.Sprintf("group %d, %s %d", group, fact, number), value)
+}
+
+func (p *prober) Audited() bool { return p.audited }
+
+func (p *prober) Observe(e probe.Event) {
+	p.mu.Lock()
+	source := eventSource{e.Kind, e.Group}
+	repeated := p.last[source] == e && e.Kind != probe.SentSnapshot // those are counted
+	p.last[source] = e
+	p.mu.Unlock()
+	if !repeated && (e.Kind != probe.Committed || e.Index > 0) {
+		guest.Report(protocol.Event, string(encode(e)))
+	}
+}
+
+func (p *prober) locked(f func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f()
+}
+
+func (p *prober) Lowered(limit probe.Limit) (value int64) {
+	p.locked(func() { value = p.limits[limit] })
+	return value
+}
+
+func (p *prober) AnswerLost() (lost bool) {
+	p.locked(func() { lost = p.losing > 0 && rand.IntN(100) < p.losing })
+	return lost
 }
 
 // newTerm records a group's term, and reports whether it has changed.

@@ -4,12 +4,14 @@ package module
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/verify/scenario"
@@ -32,6 +34,9 @@ func runScenario(job scenario.Job) error {
 	}
 	// The host reads a long history much faster, and has the memory for it.
 	record := scenario.Run(guest.Terminated, s, &machines{c: c}, scenario.Options{Timeout: job.Timeout, Dir: trial.OutDir, LeaveHistory: true})
+	if s.Schedule && record.Failure == nil && len(record.Problems) == 0 {
+		c.checkSettled(guest.Terminated)
+	}
 	if err := os.MkdirAll(trial.OutDir, 0o700); err != nil {
 		return err
 	}
@@ -86,13 +91,13 @@ func (m *machines) Start(node string) error {
 	if m.c.count(m.c.down, node, 0) > 0 {
 		return nil // a fault of Inject starts it when it ends
 	}
-	spec := nodeSpec{Cluster: m.c.shape, Number: slices.Index(m.c.names(), node) + 1}
+	var join []string
 	for _, n := range m.Nodes() {
 		if n.ID != node {
-			spec.Join = append(spec.Join, address(peerPort, slices.Index(m.c.names(), n.ID)+1))
+			join = append(join, address(peerPort, m.c.number(n.ID)))
 		}
 	}
-	order(protocol.Order{Op: protocol.Start, Machine: node, Args: []string{modeNode, string(encode(spec))}})
+	m.c.launch(node, join)
 	return nil
 }
 
@@ -116,8 +121,16 @@ func (m *machines) Forget(node string) error {
 
 func (m *machines) Paused(node string) bool { return m.c.count(m.c.paused, node, 0) > 0 }
 
+func (m *machines) Think(ctx context.Context, d time.Duration) { m.c.think(ctx, d) }
+
 func (m *machines) Inject(ctx context.Context, f trial.Fault, slot func(int) uint16) (string, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	a := &activeFault{cluster: m.c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
+	if !m.c.admit(a, cancel) {
+		return "", errors.New("a check of liveness is running")
+	}
+	defer m.c.locked(func() { delete(m.c.active, a) })
 	a.slot = slot(a.rnd.IntN(1 << 20))
 	err := a.run()
 	return strings.Join(a.story, "; "), err

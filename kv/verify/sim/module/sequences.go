@@ -3,8 +3,10 @@
 package module
 
 import (
+	"fmt"
 	"time"
 
+	"raftkv/kv/node"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
 )
@@ -14,13 +16,17 @@ const ms = time.Millisecond
 // sequences implements trial.Sequences. Each undoes its faults before it returns.
 var sequences = map[string]func(*activeFault) error{
 	"held-packets": heldPackets, "slow-links": slowLinks, "resets": resets, "crash-in-write": crashInWrite, "restart": restart,
-	"move-slot": moveSlot, "add-node": addNode, "crashes-in-election": crashesInElection, "winner-cut-off": winnerCutOff,
+	"move-slot": moveSlot, "add-node": asOperator(addNode), "crashes-in-election": crashesInElection, "winner-cut-off": winnerCutOff,
 	"unsynced-leader": unsyncedLeader, "late-answers": lateAnswers, "late-votes": lateVotes, "slow-step-down": slowStepDown,
 	"failing-disk": failingDisk, "lagging-follower": laggingFollower, "interrupted-move": interruptedMove, "wipe": wipe,
 	"late-requests": lateRequests, "early-read": earlyRead, "racing-transactions": racingTransactions, trial.Eviction: evict,
 	"stalled-transaction": acrossGroups(stalledTransaction), "expiry-in-transaction": acrossGroups(expiryInTransaction),
 	"late-prepare": acrossGroups(latePrepare), "uncertain-decision": acrossGroups(uncertainDecision),
-	"half-resolved": acrossGroups(halfResolved),
+	"half-resolved": acrossGroups(halfResolved), "lost-answers": lostAnswers, "full-disks": fullDisks, "narrow-links": narrowLinks,
+	"small-limits": smallLimits, "burst": burst, "quiet": quiet, "drain": asOperator(drain), "remove-node": asOperator(removeNode),
+	"change-copies": asOperator(changeCopies), "failed-join": asOperator(failedJoin), "empty-folder": emptyFolders(1),
+	"empty-folders": emptyFolders(2), "old-folder": oldFolder, "liveness": liveness(completeFailures),
+	"liveness-partial": liveness(partialFailures), "liveness-narrow": livenessOnNarrowLinks, "awkward-install": awkwardInstall,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.
@@ -80,4 +86,49 @@ func restart(a *activeFault) error {
 	defer a.end(name, protocol.Stop)()
 	a.wait(a.For)
 	return nil
+}
+
+// lostAnswers lets calls between nodes, and commands to groups, succeed and report a failure. A migration has most kinds.
+func lostAnswers(a *activeFault) error {
+	percent := 10 + a.rnd.IntN(25)
+	a.note("%d%% of the answers to calls are lost", percent)
+	a.askAll(nodeRequest{Losing: &percent})
+	defer a.askAll(nodeRequest{Losing: new(int)})
+	for range 3 {
+		if a.shape.Groups > 1 && a.ctx.Err() == nil {
+			_ = moveSlot(a) // the last move may be under way
+		}
+		a.wait(a.For / 2)
+	}
+	return nil
+}
+
+// fullDisks leaves some nodes a random amount of space, below any of the marks that derive from --min-free.
+func fullDisks(a *activeFault) error {
+	var lines []string
+	for range 1 + a.rnd.IntN(3) {
+		lines = append(lines, fmt.Sprintf("full %s %dmb", a.victim(), 1+a.rnd.IntN(node.DefaultMinFree>>20>>a.rnd.IntN(3))))
+	}
+	undo, err := a.injectLines(lines...)
+	defer undo()
+	a.wait(a.For)
+	return err
+}
+
+// narrowLinks lets a value need the whole time of the fault to reach the followers.
+func narrowLinks(a *activeFault) error {
+	name := a.victim()
+	defer a.narrow([]string{name})()
+	a.write(name, 1, int(narrowRate*a.For/time.Second))
+	a.wait(a.For)
+	return nil
+}
+
+// narrowRate in bytes a second is enough for the workloads.
+const narrowRate = 32 << 10
+
+func (a *activeFault) narrow(senders []string) (repair func()) {
+	a.note("connections from %v carry %d KiB/s", senders, narrowRate>>10)
+	id := order(protocol.Order{Op: protocol.Impair, Links: protocol.Links{From: senders, To: a.names()}, Rate: narrowRate}).ID
+	return func() { order(protocol.Order{Op: protocol.Repair, ID: id}) }
 }

@@ -4,7 +4,6 @@ package module
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -39,7 +38,7 @@ func (a *activeFault) keys(group uint32, prefix string, count int) (keys []strin
 }
 
 func (a *activeFault) dial(node string) (*nodeclient.Conn, error) {
-	return nodeclient.Redis{}.Dial(address(standalonePort, 1+slices.Index(a.names(), node)))
+	return nodeclient.Redis{}.Dial(address(standalonePort, a.number(node)))
 }
 
 // send executes commands at a node's standalone port, one after the other, until one fails or takes long. It returns the

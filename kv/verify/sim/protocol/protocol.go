@@ -19,6 +19,8 @@ const (
 	Reached                  // the name of a probe.State
 	Claim                    // a subject, a newline, and the value on which all processes must agree
 	Output                   // for the program around the world
+	Event                    // a probe.Event, as JSON
+	Violated                 // the name of a check, a newline, and a description
 )
 
 // Messages of the host. It chooses even IDs for accepted connections and for requests.
@@ -76,16 +78,19 @@ const (
 	Kill       Op = "kill"        // the process; the disk keeps its page cache
 	PowerLoss  Op = "power-loss"  // Kill, and the disk loses some or all of the writes that were not synced
 	Wipe       Op = "wipe"        // Kill, and the machine gets an empty disk
+	Backup     Op = "backup"      // keeps a copy of the disk
+	Restore    Op = "restore"     // Kill, and the machine gets the disk of the last Backup
 	Stop       Op = "stop"        // sends Terminate
 	Pause      Op = "pause"       // the process runs nothing, timers included, until Resume
 	Resume     Op = "resume"      // ends Pause
 	CrashAfter Op = "crash-after" // PowerLoss after Count more changes of files whose path contains Path; 0 cancels
 	IgnoreSync Op = "ignore-sync" // from now on fsync does nothing for files whose path contains Path
 	Inspect    Op = "inspect"     // returns whether a process runs, and the last Count bytes of the log named Path
+	LastExit   Op = "last-exit"   // returns the Exit of the last process, if none runs
 	Ask        Op = "ask"         // sends Payload as a Request, and returns the Reply
 	Await      Op = "await"       // returns when the process has ended, with its standard error
 	Mount      Op = "mount"       // makes the machine's DataDir appear at Path on the disk of the Driver
-	Impair     Op = "impair"      // the Links, by Hold or Delay, until Repair
+	Impair     Op = "impair"      // the Links, by Hold, Delay or Rate, until Repair
 	Repair     Op = "repair"      // ends the impairment with this ID
 	Break      Op = "break"       // resets the connections of the Links; data in flight is lost
 )
@@ -101,6 +106,7 @@ type Order struct {
 	Links   Links         `json:",omitzero"`
 	Hold    bool          `json:",omitempty"` // nothing arrives, and nothing is lost, as with TCP across a partition
 	Delay   time.Duration `json:",omitempty"` // the mean of an additional latency
+	Rate    int           `json:",omitempty"` // bytes a second of each connection
 	ID      int           `json:",omitempty"`
 }
 
@@ -116,6 +122,7 @@ type Result struct {
 	Payload []byte `json:",omitempty"` // Ask; nil if the process ended first
 	ID      int    `json:",omitempty"` // Impair
 	Running bool   `json:",omitempty"` // Inspect
+	Exit    *Exit  `json:",omitempty"` // LastExit
 }
 
 // Exit describes the end of a process.
@@ -124,6 +131,7 @@ type Exit struct {
 	Code      int
 	Output    string        // the end of its standard error
 	ResumedAt time.Duration // when it was last resumed; 0: never
+	Restored  bool          // it ran on a disk from Restore, which the cluster may refuse
 }
 
 // Exit codes besides those of the program.

@@ -11,7 +11,8 @@ import (
 	"raftkv/shard"
 )
 
-// Focus narrows a search. Each seed chooses among the listed workloads and kinds of faults, or among all if none are listed.
+// Focus narrows a search. Each seed chooses among the listed workloads and kinds of faults, or among all if none are listed,
+// except KnownFailures.
 type Focus struct {
 	Workloads []check.Workload
 	Faults    []string // of Kinds
@@ -53,7 +54,7 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 	if rnd.IntN(3) == 0 {
 		t.ReplayBudget = 5 * time.Millisecond // a snapshot after some hundred entries
 	}
-	kinds := some(rnd, focus.Faults, Kinds(), 3+rnd.IntN(5))
+	kinds := some(rnd, focus.Faults, swarmKinds(), 3+rnd.IntN(5))
 	if slices.ContainsFunc(kinds, func(kind string) bool { return slices.Contains(severalGroups, kind) }) {
 		t.Groups = max(t.Groups, 2)
 	}
@@ -79,6 +80,9 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 			f.Lines, f.For = check.Draw(rnd, check.Class(kind))
 		}
 		t.Faults = append(t.Faults, f)
+	}
+	if focus.Faults == nil && length >= shapedLength {
+		t.drawShape(rnd, focus)
 	}
 	return t
 }

@@ -1,0 +1,73 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+
+	"github.com/cespare/xxhash/v2"
+
+	"raftkv/kv/redis/store"
+	"raftkv/shard"
+)
+
+// The simulator compares replicas by these descriptions. They read the live state and share no code with snapshots, so
+// they also show data that a snapshot omits. Digest cannot.
+
+// LiveCounts describes the state in constant time.
+func (f *FSM) LiveCounts() string {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	s := f.state
+	return fmt.Sprintf("%d keys, %d deadlines, %d sessions, %d slots, %d migrations, clock %d",
+		s.store.Len(), s.store.Expiring(), s.sessions.len(), s.slots.served, len(s.moves.active), s.store.Clock())
+}
+
+// LiveHashes has a hash for each part of the state.
+func (f *FSM) LiveHashes() string {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	s := f.state
+	var sessions uint64
+	for _, x := range s.sessions.bySlot() {
+		sessions += x.sum + uint64(x.active) //nolint:gosec // a hash
+	}
+	var shardMap *shard.Map
+	if s.controller != nil {
+		shardMap = f.shardMap.Load()
+	}
+	return fmt.Sprintf("keys %x, sessions %x, slots %x, transactions %x, map %x, settings %x",
+		hashKeys(s.store), sessions, hashJSON(s.slots.ranges(), s.slots.had.ranges(), s.moves.ended, s.moves.floor), hashJSON(s.tx),
+		hashJSON(shardMap), hashJSON(s.level, s.exec.MaxValue, s.scripts.texts(), s.users.Version, len(s.settings)))
+}
+
+// hashKeys covers the served keys, with the tree nodes of their collections.
+func hashKeys(st *store.Store) (sum uint64) {
+	var b []byte
+	add := func(key, value []byte, numbers ...uint64) {
+		b = append(append(append(b[:0], key...), 0), value...)
+		for _, n := range numbers {
+			b = binary.BigEndian.AppendUint64(b, n)
+		}
+		sum += xxhash.Sum64(b)
+	}
+	withNodes := make(map[uint16]bool)
+	st.Scan(0, st.Len()+1<<20, func(key []byte, it store.Item) {
+		add(key, it.Value, uint64(it.Kind), uint64(it.ExpireAt), it.Version) //nolint:gosec // a hash
+		if it.Kind != store.String {
+			withNodes[shard.Slot(key)] = true
+		}
+	})
+	for slot := range withNodes {
+		st.AscendSlot(store.TreeNodeSlots+slot, func(key []byte, _ store.Item) bool {
+			add(key, st.TreeNodeAt(key)) // the record may be older than the cached node
+			return true
+		})
+	}
+	return sum
+}
+
+func hashJSON(values ...any) uint32 {
+	b, _ := json.Marshal(values)   // snapshots encode the same types
+	return uint32(xxhash.Sum64(b)) //nolint:gosec // a shorter hash
+}

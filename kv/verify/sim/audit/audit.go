@@ -1,0 +1,187 @@
+// Package audit checks the rules of replication at the moment at which they must hold, against the contents of the
+// simulated disks. Otherwise a broken rule would show only if further faults turned it into a wrong answer.
+//
+//   - An entry is applied only from the replica's own disk. It is applied or announced as committed only when a quorum has
+//     synced it.
+//   - A replica deletes no committed entry that its durable snapshot lacks, and a snapshot has its name only when it is synced.
+//   - A vote is synced before it counts, and a replica has one in each term.
+//   - The voters in use are those of a synced configuration, and a configuration changes one voter at most.
+//   - No two groups serve a slot.
+//   - Replicas have the same state after the same entry.
+//   - A leader does not send the same snapshot to a member again and again.
+//
+// The auditor only reads, so it does not change a run.
+package audit
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/verify/sim/host"
+	"raftkv/shard"
+)
+
+// The checks.
+const (
+	Durability = "synced before use"
+	OneVote    = "one vote in a term"
+	Members    = "configurations"
+	OneOwner   = "one owner for each slot"
+	EqualState = "equal live state"
+	NoLoop     = "snapshots are continued"
+)
+
+// World is the part of a host.World that an Auditor uses.
+type World interface {
+	Now() time.Duration
+	ReadFile(machine, path string) []byte
+	ReadDurable(machine, path string) (data []byte, ok bool)
+	ReadFolder(machine, path string) []string
+	Violate(check, text string)
+}
+
+// Auditor checks one world. It is not safe for concurrent use.
+type Auditor struct {
+	world     World
+	groups    map[uint32]*group
+	owners    [shard.Slots]uint32 // 0: none
+	snapshots map[probe.Event]int // how often each was sent
+}
+
+// group has all that its replicas have ever synced. A disk that is lost later has still counted for a commit.
+type group struct {
+	id        uint32
+	replicas  map[string]*replica
+	entries   map[position]*entry
+	changes   []*entry // of the configuration
+	committed uint64
+	slotsAt   uint64            // the last entry that has told the served slots
+	states    map[uint64]string // by index, with the replica that has told it first
+}
+
+type position struct{ index, term uint64 }
+
+type entry struct {
+	position
+	previous  *entry
+	voters    []string // from this entry on, sorted
+	holders   []string // the replicas that have synced it
+	committed bool
+}
+
+// New returns an auditor, whose Synced and Observe the world must call.
+func New(w World) *Auditor {
+	return &Auditor{world: w, groups: make(map[uint32]*group), snapshots: make(map[probe.Event]int)}
+}
+
+func (a *Auditor) violate(check string, r *replica, format string, args ...any) {
+	at := host.Epoch.Add(a.world.Now()).Format("15:04:05.000")
+	a.world.Violate(check, fmt.Sprintf("at %s replica %s of group %d ", at, r.id, r.group.id)+fmt.Sprintf(format, args...))
+}
+
+// maxRepeats is how often a member may confirm the same snapshot in one term. A restart can make it need one again.
+const maxRepeats = 10
+
+// Observe checks a probe.Event of a machine, which comes as JSON.
+func (a *Auditor) Observe(machine string, data []byte) {
+	var e probe.Event
+	if err := json.Unmarshal(data, &e); err != nil {
+		a.world.Violate(Durability, fmt.Sprintf("%s has sent the event %q: %v", machine, data, err))
+		return
+	}
+	r := a.read(machine, e.Group)
+	if r == nil {
+		return // it is being deleted
+	}
+	switch e.Kind {
+	case probe.Applied:
+		if own := r.group.entries[position{e.Index, e.Term}]; own == nil || !slices.Contains(own.holders, r.id) {
+			a.violate(Durability, r, "applies entry %d of term %d, which it has not synced", e.Index, e.Term)
+		}
+		a.checkCommit(r, e.Index)
+	case probe.Committed:
+		a.checkCommit(r, e.Index)
+	case probe.Voted:
+		if r.votes[e.Term] == "" {
+			a.violate(Durability, r, "votes in term %d, but has synced no such vote", e.Term)
+		}
+	case probe.UsesVoters:
+		if !r.configurations[e.Text] {
+			a.violate(Members, r, "uses the voters %s, which neither its synced log nor a snapshot has", e.Text)
+		}
+	case probe.ServesSlots:
+		a.checkSlots(r, e)
+	case probe.HasState:
+		a.checkState(r, e)
+	case probe.SentSnapshot:
+		if a.snapshots[e]++; a.snapshots[e] > maxRepeats {
+			a.violate(NoLoop, r, "has sent its snapshot at entry %d to %s %d times in term %d", e.Index, e.Text, a.snapshots[e], e.Term)
+		}
+	}
+}
+
+// checkCommit checks the first use of a commit. Raft counts by the leader's newest configuration, which may be later than the
+// entry, and for a configuration itself also by the one before it.
+func (a *Auditor) checkCommit(r *replica, index uint64) {
+	g := r.group
+	if index <= g.committed {
+		return
+	}
+	e := r.log[index]
+	if e == nil {
+		a.violate(Durability, r, "takes entry %d for committed, which it has not synced", index)
+		return
+	}
+	enough := e.heldByQuorum(e.voters) || e.previous != nil && e.heldByQuorum(e.previous.voters) ||
+		slices.ContainsFunc(g.changes, func(c *entry) bool { return c.index > index && e.heldByQuorum(c.voters) })
+	if !enough {
+		a.violate(Durability, r, "takes entry %d of term %d for committed, but of the voters %v only %v have synced it",
+			index, e.term, e.voters, e.holders)
+	}
+	for g.committed = index; e != nil && !e.committed; e = e.previous {
+		e.committed = true
+	}
+}
+
+func (e *entry) heldByQuorum(voters []string) bool {
+	return len(voters)-len(without(voters, e.holders)) > len(voters)/2
+}
+
+func without(list, unwanted []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(unwanted, s) })
+}
+
+// checkSlots follows the replica of each group that is furthest ahead.
+func (a *Auditor) checkSlots(r *replica, e probe.Event) {
+	g := r.group
+	var slots []shard.Range
+	if e.Index <= g.slotsAt || json.Unmarshal([]byte(e.Text), &slots) != nil {
+		return
+	}
+	g.slotsAt = e.Index
+	for slot, owner := range &a.owners {
+		if owner == g.id {
+			a.owners[slot] = 0
+		}
+	}
+	for slot := range shard.Each(slots) {
+		if other := a.owners[slot]; other != 0 {
+			a.violate(OneOwner, r, "serves slot %d after entry %d, and so does group %d", slot, e.Index, other)
+			return
+		}
+		a.owners[slot] = g.id
+	}
+}
+
+func (a *Auditor) checkState(r *replica, e probe.Event) {
+	first, known := r.group.states[e.Index]
+	if !known {
+		r.group.states[e.Index] = r.id + " has " + e.Text
+	} else if !strings.HasSuffix(first, " has "+e.Text) {
+		a.violate(EqualState, r, "has %s after entry %d, but %s", e.Text, e.Index, first)
+	}
+}

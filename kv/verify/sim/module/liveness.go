@@ -1,0 +1,373 @@
+//go:build wasip1
+
+package module
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/protocol"
+	"raftkv/shard"
+)
+
+// Healing all faults hides most stuck groups: the node that comes back completes the quorum, or wins an election. So a check
+// of liveness heals only a core of nodes that has a quorum of every group. The other nodes fail for as long as the check lasts.
+// The idea is from TigerBeetle's article "Simulation Testing For Liveness".
+
+// The checks of this file.
+const (
+	coreProgresses = "core makes progress"
+	clusterSettles = "cluster settles"
+)
+
+const (
+	progressTimeout = 30 * time.Second
+	settleTimeout   = time.Minute
+	// startTime is how long a core may need to open its replicas.
+	startTime = 3 * time.Second
+)
+
+// failure makes a node fail until undo.
+type failure func(a *activeFault, name string) (undo func())
+
+// line returns a failure by a fault line, with %s for the node.
+func line(format string) failure {
+	return func(a *activeFault, name string) func() {
+		undo, _ := a.injectLines(fmt.Sprintf(format, name)) // a node without the fault only helps the core
+		return undo
+	}
+}
+
+var completeFailures = []failure{
+	line("kill %s"), line("kill %s"), line("pause %s"), line("full %s 1mb"),
+	func(a *activeFault, name string) func() {
+		a.note("%s is cut off", name)
+		return split([]string{name}, a.others(name))
+	},
+	func(a *activeFault, name string) func() {
+		a.note("%s receives nothing", name)
+		return impair(protocol.Links{From: a.others(name), To: []string{name}}, 0)
+	},
+	func(a *activeFault, name string) func() {
+		a.note("%s sends nothing", name)
+		return impair(protocol.Links{From: []string{name}, To: a.others(name)}, 0)
+	},
+}
+
+// partialFailures leave a node well enough to keep its leaderships.
+var partialFailures = []failure{
+	line("discard entries,snapshots from %s"), line("slow-fsync %s 3s"),
+	func(a *activeFault, name string) func() {
+		other := a.pick(a.others(name))
+		a.note("%s and %s are cut from each other", name, other)
+		return split([]string{name}, []string{other})
+	},
+}
+
+// admit registers a fault, unless another must run alone.
+func (c *cluster) admit(a *activeFault, cancel context.CancelFunc) (admitted bool) {
+	c.locked(func() {
+		if admitted = !c.alone; admitted {
+			c.active[a] = cancel
+		}
+	})
+	return admitted
+}
+
+// runAlone keeps other faults from beginning, and lets this one outlast the schedule. It fails if another one does so.
+func (a *activeFault) runAlone() (end func(), err error) {
+	a.locked(func() {
+		if a.alone {
+			err = errors.New("another check of liveness is running")
+		}
+		a.alone = true
+	})
+	a.ctx, a.For = guest.Terminated, 4*progressTimeout
+	return func() { a.locked(func() { a.alone = false }) }, err
+}
+
+// endOtherFaults returns when they are undone.
+func (a *activeFault) endOtherFaults() {
+	for others := 1; others > 0; a.wait(10 * ms) {
+		a.locked(func() {
+			others = len(a.active) - 1
+			for other, cancel := range a.active {
+				if other != a {
+					cancel()
+				}
+			}
+		})
+		if a.ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+func (c *cluster) faultCount() (n int) {
+	c.locked(func() { n = c.faults })
+	return n
+}
+
+// revive starts the dead nodes that no fault keeps down, and heals the faults with the given numbers again: a node that was
+// starting has missed their healing.
+func (c *cluster) revive(healed []int) {
+	for _, name := range c.members() {
+		if c.count(c.paused, name, 0) == 0 {
+			c.start(name)
+		}
+	}
+	for _, number := range healed {
+		c.askAll(nodeRequest{Heal: fmt.Sprint("f", number)})
+	}
+}
+
+func some(rnd *rand.Rand, names []string, count int) []string {
+	rnd.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	return names[:min(count, len(names))]
+}
+
+// liveness lets a minority of the nodes fail, often a leader among them, and demands progress of the rest.
+func liveness(failures []failure) func(*activeFault) error {
+	return func(a *activeFault) error {
+		end, err := a.runAlone()
+		if err != nil {
+			return err
+		}
+		defer end()
+		var healed []int
+		for i := range a.faultCount() {
+			healed = append(healed, i+1)
+		}
+		failed, undo := []string(nil), make(map[string]func())
+		for range 1 + a.rnd.IntN(2) {
+			if name := a.victim(); undo[name] == nil && len(failed) < (len(a.members())-1)/2 && !a.isGone(name) {
+				failed, undo[name] = append(failed, name), failures[a.rnd.IntN(len(failures))](a, name)
+			}
+		}
+		defer func() {
+			for _, name := range failed {
+				undo[name]()
+			}
+		}()
+		a.endOtherFaults() // only now, so that a dead node does not come back in between
+		core := func() []string {
+			return slices.DeleteFunc(a.members(), func(name string) bool { return slices.Contains(failed, name) })
+		}
+		// The configurations of dead nodes are known only when they run again, so the core grows until it has all quorums.
+		for {
+			err := a.demandProgress(core(), progressTimeout, func() error {
+				if a.revive(healed); len(failed) > 0 && !a.hasQuorums(core()) {
+					return errNoQuorum
+				}
+				return nil
+			})
+			if !errors.Is(err, errNoQuorum) {
+				return nil
+			}
+			a.note("%s is needed for a quorum, and recovers", failed[0])
+			undo[failed[0]]()
+			failed = failed[1:]
+		}
+	}
+}
+
+// livenessOnNarrowLinks demands progress behind an entry that needs longer than any timeout to reach the followers.
+func livenessOnNarrowLinks(a *activeFault) error {
+	const transfer = 24 * time.Second
+	end, err := a.runAlone()
+	if err != nil {
+		return err
+	}
+	defer end()
+	a.endOtherFaults()
+	revive := func() error {
+		a.revive(nil)
+		return nil
+	}
+	if a.demandProgress(a.members(), progressTimeout, revive) != nil {
+		return nil
+	}
+	if leader := a.leader(a.group); leader != "" {
+		defer a.narrow(a.names())()
+		a.locked(func() { a.pace.quiet = time.Now().Add(transfer) })
+		a.write(leader, 1, int(narrowRate*transfer/time.Second))
+		_ = a.demandProgress(a.members(), 3*transfer+progressTimeout, revive) // it has reported the violation
+	}
+	return nil
+}
+
+var errNoQuorum = errors.New("the core lacks a quorum")
+
+// demandProgress fails the run unless each group commits, the migrations under way end, and the core's replicas catch up.
+// See await for stalled.
+func (a *activeFault) demandProgress(core []string, timeout time.Duration, stalled func() error) error {
+	began := time.Now()
+	err := await(a.ctx, timeout, stalled, func() error { return a.commitEverywhere(core) }, a.endMigrations(core), a.catchUp(core))
+	switch {
+	case err == nil:
+		a.note("%v make progress within %v", core, time.Since(began).Round(ms))
+	case a.ctx.Err() == nil && !errors.Is(err, errNoQuorum):
+		violate(coreProgresses, "%v have had no fault for %v (%s), but %v", core, timeout, strings.Join(a.story, "; "), err)
+	}
+	return err
+}
+
+func violate(check, format string, args ...any) {
+	guest.Report(protocol.Violated, check+"\n"+fmt.Sprintf(format, args...))
+}
+
+// await waits for one condition after the other. Every startTime it calls stalled, if that is set, whose error ends the wait.
+func await(ctx context.Context, timeout time.Duration, stalled func() error, conditions ...func() error) error {
+	began, called := time.Now(), time.Now()
+	for _, condition := range conditions {
+		for err := condition(); err != nil; err = condition() {
+			late := time.Since(began) > timeout
+			if stalled != nil && (late || time.Since(called) > startTime) {
+				if err := stalled(); err != nil {
+					return err
+				}
+				called = time.Now()
+			}
+			if timing.Pause(ctx, 250*ms); late || ctx.Err() != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// hasQuorums reports whether some nodes have a quorum of every group, in each configuration that one of them uses.
+func (a *activeFault) hasQuorums(core []string) bool {
+	m, answers := a.newestMap(a.ctx, core), a.ask(core, nodeRequest{Replicas: true})
+	return m != nil && !slices.ContainsFunc(m.Groups, func(g shard.Group) bool {
+		var ids []string
+		var configurations [][]string
+		for _, name := range core {
+			if r := answers[name].Replicas[g.ID]; len(r.Voters) > 0 {
+				ids, configurations = append(ids, r.ID), append(configurations, r.Voters)
+			}
+		}
+		return len(ids) == 0 || slices.ContainsFunc(configurations, func(voters []string) bool {
+			present := slices.DeleteFunc(slices.Clone(voters), func(id string) bool { return !slices.Contains(ids, id) })
+			return len(present) <= len(voters)/2
+		})
+	})
+}
+
+var errNoMap = errors.New("no node has the shard map")
+
+// commitEverywhere writes to group 0, to each other group, and to all of them in a transaction, at each of some nodes.
+func (a *activeFault) commitEverywhere(nodes []string) error {
+	m := a.newestMap(a.ctx, nodes)
+	if m == nil {
+		return errNoMap
+	}
+	commands, across := [][]string{{"SCRIPT", "LOAD", fmt.Sprint("return ", time.Now().UnixNano())}}, []string{"MSET"}
+	for _, g := range m.DataGroups() {
+		if slots := m.SlotsOf(g.ID); len(slots) > 0 {
+			key := fmt.Sprintf("group-%d{%s}", g.ID, shard.KeyOf(slots[0].From()))
+			commands, across = append(commands, []string{"SET", key, "1"}), append(across, key, "2")
+		}
+	}
+	for _, name := range nodes {
+		for _, words := range append(commands, across) {
+			if reply, ok := a.sendWithin(2*time.Second, name, words); !ok {
+				return fmt.Errorf("%s at %s fails: %q", strings.Join(words, " "), name, reply.Str)
+			}
+		}
+	}
+	return nil
+}
+
+// endMigrations returns the condition that the migrations have ended which are under way at its first call.
+func (a *activeFault) endMigrations(nodes []string) func() error {
+	var epoch uint64
+	return func() error {
+		m := a.newestMap(a.ctx, nodes)
+		if m == nil {
+			return errNoMap
+		}
+		if epoch == 0 {
+			epoch = m.Epoch
+		}
+		if len(m.Migrations) > 0 && m.Migrations[0].Epoch <= epoch {
+			return fmt.Errorf("the migration %+v does not end", m.Migrations[0])
+		}
+		return nil
+	}
+}
+
+// leaders returns the leader's replica of each group that has one.
+func leaders(answers map[string]nodeAnswer) map[uint32]replicaState {
+	found, terms := make(map[uint32]replicaState), make(map[uint32]uint64)
+	for _, answer := range answers {
+		for group, term := range answer.Leads {
+			if term > terms[group] {
+				found[group], terms[group] = answer.Replicas[group], term
+			}
+		}
+	}
+	return found
+}
+
+// catchUp returns the condition that the members on some nodes have applied as much as their leaders had when it first saw them.
+func (c *cluster) catchUp(nodes []string) func() error {
+	goals := make(map[uint32]uint64)
+	return func() error {
+		answers := c.askAll(nodeRequest{Replicas: true})
+		led := leaders(answers)
+		for _, group := range slices.Sorted(maps.Keys(led)) {
+			if goals[group] == 0 {
+				goals[group] = led[group].Applied
+			}
+			for _, name := range nodes {
+				if r := answers[name].Replicas[group]; slices.Contains(led[group].Members, r.ID) && r.Applied < goals[group] {
+					return fmt.Errorf("replica %s of group %d stays at entry %d, behind entry %d", r.ID, group, r.Applied, goals[group])
+				}
+			}
+		}
+		return nil
+	}
+}
+
+// checkSettled fails the run unless, without faults and clients, Raft's members become those of the map and catch up.
+func (c *cluster) checkSettled(ctx context.Context) {
+	revive := func() error {
+		c.revive(nil)
+		return nil
+	}
+	err := await(ctx, settleTimeout, revive, func() error { return c.followsMap(ctx) }, c.catchUp(c.members()))
+	if err != nil && ctx.Err() == nil {
+		violate(clusterSettles, "%v after the end of all faults %v", settleTimeout, err)
+	}
+}
+
+func (c *cluster) followsMap(ctx context.Context) error {
+	m, led := c.newestMap(ctx, c.members()), leaders(c.askAll(nodeRequest{Replicas: true}))
+	if m == nil {
+		return errNoMap
+	}
+	for _, g := range m.Groups {
+		var members, voters []string
+		for _, r := range g.Replicas {
+			if members = append(members, r.ID); r.Voter {
+				voters = append(voters, r.ID)
+			}
+		}
+		slices.Sort(members)
+		slices.Sort(voters)
+		if raft := led[g.ID]; !slices.Equal(raft.Voters, voters) || !slices.Equal(raft.Members, members) {
+			return fmt.Errorf("group %d has the voters %v of %v in the map, but %v of %v on its leader %q",
+				g.ID, voters, members, raft.Voters, raft.Members, raft.ID)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package trial
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/kv/verify/check"
+)
+
+// The swarm gives each kind of faults to about one seed in eight. The kinds below combine well with all others, so a search
+// without a focus draws them separately, and far more often.
+
+// shapedLength is the shortest run that has time for them.
+const shapedLength = 10 * time.Second
+
+var (
+	operatorKinds = []string{"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder"}
+	livenessKinds = []string{liveness, "liveness-partial"}
+	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{"liveness-narrow", smallLimits, burst, quiet})
+)
+
+func withoutKnownFailures(kinds []string) []string {
+	return slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return KnownFailures[kind] != "" })
+}
+
+func swarmKinds() []string {
+	return slices.DeleteFunc(withoutKnownFailures(Kinds()), func(kind string) bool { return slices.Contains(shapeKinds, kind) })
+}
+
+// drawShape adds small limits, uneven load, a long fault, lost answers, operators and checks of liveness to a schedule.
+func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
+	oneIn := func(n int) bool { return rnd.IntN(n) == 0 }
+	add := func(at time.Duration, kinds ...string) {
+		if kinds = withoutKnownFailures(kinds); len(kinds) > 0 {
+			f := Fault{At: at, For: time.Second + upTo(rnd, 3*time.Second), Sequence: kinds[rnd.IntN(len(kinds))], Seed: rnd.Uint64() >> 32}
+			t.Faults = append(t.Faults, f)
+		}
+	}
+	if len(t.Faults) > 0 && oneIn(4) { // it outlasts the timeouts of calls, writes and hung disks
+		if f := &t.Faults[rnd.IntN(len(t.Faults))]; f.Sequence == "" {
+			f.For = 10*time.Second + upTo(rnd, 15*time.Second)
+		}
+	}
+	if oneIn(2) {
+		add(0, smallLimits)
+		t.ReplayBudget = cmp.Or(t.ReplayBudget, 5*time.Millisecond)
+	}
+	for range rnd.IntN(3) {
+		at := upTo(rnd, t.Length*2/3)
+		if add(at, operatorKinds...); oneIn(2) { // while members change
+			add(at+upTo(rnd, 2*time.Second), fullDisks, awkwardInstall)
+		}
+	}
+	for range rnd.IntN(3) {
+		add(upTo(rnd, t.Length), lostAnswers, lostAnswers, fullDisks, awkwardInstall)
+	}
+	for range rnd.IntN(3) {
+		at := upTo(rnd, t.Length)
+		if len(t.Faults) > 0 && oneIn(2) { // many operations are in flight when a fault begins
+			at = max(t.Faults[rnd.IntN(len(t.Faults))].At-100*time.Millisecond, 0)
+		}
+		add(at, burst)
+	}
+	if oneIn(3) {
+		add(upTo(rnd, t.Length), quiet)
+	}
+	if at := t.Length/2 + upTo(rnd, t.Length/2); oneIn(12) {
+		add(at, "liveness-narrow")
+	} else {
+		add(at, livenessKinds...)
+	}
+	if focus.Workloads == nil && oneIn(8) {
+		t.aimAtDeadlines(rnd)
+	}
+	slices.SortStableFunc(t.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+}
+
+// aimAtDeadlines keeps only the faults under which deadlines must be exact, and lets one node's clock run ahead.
+func (t *Trial) aimAtDeadlines(rnd *rand.Rand) {
+	if !slices.Contains(t.Workloads, check.Deadlines) {
+		t.Workloads = append(t.Workloads, check.Deadlines)
+	}
+	t.Faults = slices.DeleteFunc(t.Faults, func(f Fault) bool { return !f.keepsTime() && !strings.HasPrefix(f.Sequence, liveness) })
+	line := fmt.Sprintf("clock n%d +%v", 1+rnd.IntN(t.Nodes), time.Second+upTo(rnd, 2*time.Second))
+	t.Faults = append(t.Faults, Fault{At: upTo(rnd, t.Length/4), For: t.Length / 2, Lines: []string{line}, Seed: rnd.Uint64() >> 32})
+}
