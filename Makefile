@@ -7,7 +7,7 @@ DATE    ?= $(shell git log -1 --format=%cs 2>/dev/null)
 LDFLAGS  = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BIN      = .build/raftkv
 
-.PHONY: help build install package up down test-tools test test-all test-long vuln lint docs fuzz sim sim-module playground faults bench bench-sharding bench-logfilter bench-trace clean
+.PHONY: help build install package up down test-tools test test-all test-long vuln lint docs fuzz sim sim-module mutants playground faults bench bench-sharding bench-logfilter bench-trace clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -105,6 +105,11 @@ LENGTH ?= 30s
 UNSAFE ?=
 sim: build sim-module ## check SEEDS simulated clusters from SEED on, for LENGTH of virtual time each; UNSAFE plants a bug
 	@$(BIN) sim --seed $(SEED) --seeds $(SEEDS) --for $(LENGTH) --unsafe '$(UNSAFE)' --out $(ARTIFACTS)/sim
+
+MUTANTS ?= tests/mutants/patches
+SECONDS_EACH ?= 600
+mutants: build ## plant each bug of the folder MUTANTS in a copy of the tree, and print how soon `make sim` finds it
+	@sh tests/mutants/run.sh $(SECONDS_EACH) $(MUTANTS)/*.patch
 
 DURATION  ?= 20m
 WORKLOADS ?= all
