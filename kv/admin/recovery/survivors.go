@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/cluster/datadir"
+	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 	"raftkv/shard/controller"
 )
@@ -62,6 +63,7 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 		return nil, errors.Join(append([]error{errors.New("the shard map (group 0) cannot be read, without which nobody knows what was where: give the data folder of another node")}, r.Unreadable[shard.Controller]...)...)
 	}
 	r.Map = root.State.Map()
+	r.finishTransactions()
 	held := make(map[uint32]claims)
 	for id, c := range r.Copies {
 		if id != shard.Controller {
@@ -70,6 +72,17 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 	}
 	r.SlotAssignment = assignSlots(r.Map, held)
 	return r, nil
+}
+
+// finishTransactions applies the prepared transactions that any copy knows to have committed. Write aborts the others.
+func (r *Survivors) finishTransactions() {
+	var commits []fsm.Commit
+	for _, c := range r.Copies {
+		commits = append(commits, c.State.Commits()...)
+	}
+	for _, c := range r.Copies {
+		c.State.CommitPrepared(commits)
+	}
 }
 
 // Groups lists the groups that go on: those that are left and have slots, or are in the map.

@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"errors"
+	"maps"
 	"math"
+	"slices"
 
 	"raftkv/shard"
 	"raftkv/shard/controller"
@@ -53,6 +55,28 @@ func (f *FSM) SlotKeys() *[shard.Slots]int32 {
 	out := new([shard.Slots]int32)
 	f.state.store.SlotLens(out)
 	return out
+}
+
+// Commits returns the transactions across groups that this state knows to have committed.
+func (f *FSM) Commits() []Commit {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return append(slices.Collect(maps.Values(f.state.tx.Decided)), f.state.tx.Committed)
+}
+
+// CommitPrepared applies the prepared transaction if it is one of the given ones.
+func (f *FSM) CommitPrepared(commits []Commit) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.state
+	for _, c := range commits {
+		if p := s.tx.Prepared; p != nil && p.ID == c.ID {
+			s.resolve(c)
+			s.exec.EndRun()
+		}
+	}
+	f.measure()
+	f.publish()
 }
 
 // ResetOwnership makes the group own exactly the given slots, and ends its migrations. A slot that was absent starts
