@@ -100,13 +100,15 @@ func (c *conn) asRetryable(r kv.Reply) kv.Reply {
 }
 
 // dispatchAcross executes a data command whose keys are in several slots of a divided cluster. Other commands of the
-// pipeline must not pass it, so it runs alone. It returns false if it would block.
+// pipeline must not pass it, so it runs alone or as one of the turn's jobs. It returns false if it would block.
 func (c *conn) dispatchAcross(cmd command.Parsed) bool {
 	if c.inline {
 		return false
 	}
 	c.server.HotKeys.Observe(cmd.Key())
-	c.runAlone(cmd, func() kv.Reply { return c.executeAlone(cmd) })
+	if !c.pipelineCommand(cmd) {
+		c.runAlone(cmd, func() kv.Reply { return c.executeAlone(cmd) })
+	}
 	return true
 }
 
@@ -224,10 +226,19 @@ func (c *conn) jobOf(t *transaction) txn.Job {
 		}
 		return func(on *txn.Workspace) (kv.Reply, error) { return on.ExecutePipeline(commands) }
 	}
-	worker := !slices.ContainsFunc(queue, mayAddData)
+	worker, writes := !slices.ContainsFunc(queue, mayAddData), t.mayWrite()
 	return func(on *txn.Workspace) (kv.Reply, error) {
+		if len(queue) != 1 || !queue[0].Spec.Scripts() { // as in one group, watchers see only the outcome of a script
+			on.LogCommands()
+		}
+		if !writes {
+			on.MarkReadOnly()
+		}
 		if worker { // a group sees only the push of LMOVE or the SET of RENAME, and would refuse it at full memory
 			on.MarkWorker()
+		}
+		if err := on.FetchWatched(t.watches); err != nil {
+			return kv.Reply{}, err
 		}
 		return c.executeInWorkspace(on, t.watches, queue)
 	}
@@ -250,7 +261,10 @@ func (c *conn) coordinate(t *transaction, keys [][]byte) kv.Reply {
 		return kv.Reply{Kind: kv.NilArray}
 	}
 	if c.isCoordinator() {
-		return c.server.coordinator.Write(keys, c.jobOf(t), func() bool { return t.abandoned == nil || !t.abandoned() })
+		return c.coordinateHere(t, keys, func() bool { return t.abandoned == nil || !t.abandoned() })
+	}
+	if err := t.interrupted(); err != "" { // the other node would start it anew
+		return err.Reply()
 	}
 	for _, q := range t.queue { // the coordinator publishes them
 		q.published = nil
@@ -278,7 +292,23 @@ func (c *conn) coordinateProxied(t *transaction) kv.Reply {
 	if len(keys) == 0 && len(t.queue) == 0 { // it has raised the fence
 		return kv.ArrayReply()
 	}
-	return c.server.coordinator.Write(keys, c.jobOf(t), c.proxy.fence.Valid)
+	r := c.coordinateHere(t, keys, c.proxy.fence.Valid)
+	if err := t.interrupted(); err != "" && routing.IsUndelivered(&r) { // the sender would start it anew
+		return err.Reply()
+	}
+	return r
+}
+
+// coordinateHere runs a transaction at this node's coordinator. For parts the reply is an array of their replies.
+func (c *conn) coordinateHere(t *transaction, keys [][]byte, valid func() bool) kv.Reply {
+	if t.parts == nil {
+		return c.server.coordinator.Write(keys, c.jobOf(t), valid)
+	}
+	runs := make([]txn.Job, len(t.parts))
+	for i, part := range t.parts {
+		runs[i] = c.jobOf(part)
+	}
+	return c.server.coordinator.WritePipeline(keys, runs, valid)
 }
 
 // fenceEarlierWrites keeps a write that has ended with UNCERTAIN from taking effect after a transaction on the same
@@ -314,51 +344,83 @@ func (c *conn) fenceEarlierWrites(keys [][]byte) kv.Reply {
 	return kv.OK
 }
 
-// checkMissing is stillMissing for keys of any groups: each slot is checked by the node that has answered its WATCH.
-// The reply is an array if no key has existed since.
-func (c *conn) checkMissing(t *transaction) kv.Reply {
-	bySlot := make(map[uint16]*transaction)
-	for _, m := range t.missing {
-		slot := shard.Slot(m.Key)
-		if bySlot[slot] == nil {
-			bySlot[slot] = &transaction{watches: []command.Watch{{Key: m.Key}}} // a missing key has the mark 0
-		}
-		bySlot[slot].missing = append(bySlot[slot].missing, m)
+// askByGroup calls ask with the indexes of the keys of each group, and a slot of that group. If ask fails with
+// kv.ErrCrossSlot because a slot has moved, it is called for each slot instead. askByGroup returns the first reply that is
+// no array, or else an array.
+func (c *conn) askByGroup(keys [][]byte, ask func(slot uint16, indexes []int) kv.Reply) kv.Reply {
+	all := make([]int, len(keys))
+	for i := range all {
+		all[i] = i
 	}
-	for _, m := range t.missing {
-		if part := bySlot[shard.Slot(m.Key)]; part != nil {
-			delete(bySlot, shard.Slot(m.Key))
-			if r := c.executeInGroup(part, shard.Slot(m.Key), part.allKeys()); r.Kind != kv.Array {
-				return makeDefinite(r, kv.ErrNoLeader)
+	slotOf := func(i int) uint16 { return shard.Slot(keys[i]) }
+	for _, inGroup := range groupBy(all, func(i int) uint32 { return c.groupOf(keys[i]) }) {
+		r := ask(slotOf(inGroup[0]), inGroup)
+		if c.needsCoordinator(&r) {
+			for _, inSlot := range groupBy(inGroup, slotOf) {
+				if r = ask(slotOf(inSlot[0]), inSlot); r.Kind != kv.Array {
+					break
+				}
 			}
+		}
+		if r.Kind != kv.Array {
+			return r
 		}
 	}
 	return kv.ArrayReply()
 }
 
+// groupBy partitions indexes by their classes, in the order of first occurrence.
+func groupBy[Class comparable](indexes []int, classOf func(int) Class) (parts [][]int) {
+	positions := make(map[Class]int)
+	for _, i := range indexes {
+		class := classOf(i)
+		if _, seen := positions[class]; !seen {
+			positions[class], parts = len(parts), append(parts, nil)
+		}
+		parts[positions[class]] = append(parts[positions[class]], i)
+	}
+	return parts
+}
+
+// checkMissing is stillMissing for keys of any groups: each is checked by the node that has answered its WATCH. The reply
+// is an array if no key has existed since.
+func (c *conn) checkMissing(t *transaction) kv.Reply {
+	keys := make([][]byte, len(t.missing))
+	for i, m := range t.missing {
+		keys[i] = m.Key
+	}
+	return c.askByGroup(keys, func(slot uint16, indexes []int) kv.Reply {
+		part := new(transaction)
+		for _, i := range indexes { // a missing key has the mark 0
+			part.watches, part.missing = append(part.watches, command.Watch{Key: keys[i]}), append(part.missing, t.missing[i])
+		}
+		return c.executeInGroup(part, slot, part.allKeys())
+	})
+}
+
 // marksAcross is marks for keys of several slots. WATCH need not read them at one moment.
 func (c *conn) marksAcross(args [][]byte) kv.Reply {
-	keys, bySlot := args[1:], make(map[uint16][]int)
-	for i, key := range keys {
-		bySlot[shard.Slot(key)] = append(bySlot[shard.Slot(key)], i)
+	keys := args[1:]
+	if c.proxy != nil { // the sender has divided the keys
+		return c.marksInGroup(shard.Slot(keys[0]), args)
 	}
 	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, len(keys))}
-	for i, key := range keys {
-		same := bySlot[shard.Slot(key)]
-		if same[0] != i {
-			continue
-		}
+	r := c.askByGroup(keys, func(slot uint16, indexes []int) kv.Reply {
 		part := [][]byte{args[0]}
-		for _, at := range same {
-			part = append(part, keys[at])
+		for _, i := range indexes {
+			part = append(part, keys[i])
 		}
-		marks := c.marks(part)
-		if marks.Kind != kv.Array || len(marks.Elems) != len(same) {
-			return marks
+		marks := c.marksInGroup(slot, part)
+		if marks.Kind == kv.Array && len(marks.Elems) != len(indexes) {
+			return kv.ErrorReply("ERR another node has answered WATCH with a wrong number of marks")
 		}
-		for n, at := range same {
-			out.Elems[at] = marks.Elems[n]
+		for n, mark := range marks.Elems {
+			out.Elems[indexes[n]] = mark
 		}
+		return marks
+	})
+	if r.Kind != kv.Array {
+		return r
 	}
 	return out
 }

@@ -70,6 +70,9 @@ func (s *Server) admitSoon(cmd command.Parsed) kv.ReplyError {
 	return err
 }
 
+// mayEvict reports whether keys can be evicted to make room, if memory is full.
+func (s *Server) mayEvict() bool { return s.opts.FreeMemory != nil && s.opts.FreeMemory() > 0 }
+
 // reserveHolds reports whether a worker may add so many bytes although memory is full.
 func (s *Server) reserveHolds(bytes int64) bool {
 	return bytes <= 0 || s.opts.FreeMemory != nil && bytes <= s.opts.FreeMemory()+limits.WorkerReserve

@@ -52,6 +52,7 @@ type blockedCommand struct {
 	deadline time.Time // zero: none
 	waited   bool      // the current attempt has reached the group and found nothing
 	barrier  *blocking.StreamBarrier
+	streams  []byte // what the streams were like before the last attempt: see mayFindElements
 }
 
 // remaining returns the time until the deadline, at least 1 ms to allow a last attempt, or 0 if there is no deadline.

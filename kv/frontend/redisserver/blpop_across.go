@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -9,14 +10,16 @@ import (
 	"raftkv/kv/frontend/blocking"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
 )
 
 // A blocking command on keys of several slots of a divided cluster waits at the client's node, like any other, and each
-// attempt is a transaction. No lock is held while it waits.
+// attempt is a transaction. No lock is held while it waits. A read precedes an attempt that is likely to find nothing, so an
+// idle client causes no log entry and no work of the coordinator.
 
-// remotePollInterval is how often such a command is attempted if a group has no replica here that could wake it.
+// remotePollInterval is how often such a command reads its keys if a group has no replica here that could wake it.
 const remotePollInterval = 100 * time.Millisecond
 
 // needsPolling reports whether this node would not notice an element for one of the command's keys.
@@ -38,6 +41,11 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 	if count == 0 && b.waited && !c.needsPolling(b) {
 		return kv.Reply{Kind: kv.NilArray}
 	}
+	if count == 0 {
+		if may, r := c.mayFindElements(w.Kind, b); !may {
+			return r
+		}
+	}
 	if c.closing = c.left(); c.closing {
 		return kv.Reply{Kind: kv.NilArray}
 	}
@@ -51,6 +59,40 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 		return kv.Reply{Kind: kv.NilArray} // a key of another type does not end the wait
 	}
 	return r
+}
+
+// mayFindElements reads the keys of a pop, and reports whether an attempt may have an effect or find a wrong type. If not,
+// it also returns the attempt's reply.
+func (c *conn) mayFindElements(kind store.Kind, b *blockedCommand) (bool, kv.Reply) {
+	var reads []command.Parsed
+	for _, key := range b.Sources() {
+		if kind == store.Stream {
+			reads = append(reads, command.Parse([][]byte{[]byte("XINFO"), []byte("GROUPS"), key}), lastEntryOf(key))
+		} else {
+			reads = append(reads, command.Parse([][]byte{[]byte("TYPE"), key}))
+		}
+	}
+	all := c.executeTransaction(c.transactionOf(reads...))
+	if all.Kind != kv.Array {
+		return false, withoutExecAbort(all)
+	}
+	if kind == store.Stream { // the first attempt registers the consumer in its group
+		before := b.streams
+		b.streams = resp.AppendReply(nil, &all, 2)
+		return !b.waited || !bytes.Equal(before, b.streams), kv.Reply{Kind: kv.NilArray}
+	}
+	wanted := map[store.Kind]string{store.List: "list", store.SortedSet: "zset"}[kind]
+	if slices.ContainsFunc(all.Elems, func(r kv.Reply) bool { return string(r.Str) == wanted || !b.waited && string(r.Str) != "none" }) {
+		return true, kv.Reply{}
+	}
+	if b.waited {
+		return false, kv.Reply{Kind: kv.NilArray}
+	}
+	return false, execute.WithoutKeys(b.Spec, b.Args) // it reports bad arguments
+}
+
+func lastEntryOf(key []byte) command.Parsed {
+	return command.Parse([][]byte{[]byte("XREVRANGE"), key, []byte("+"), []byte("-"), []byte("COUNT"), []byte("1")})
 }
 
 // firstAvailable returns the first key for which a local replica has elements, and how many commands they could serve.
@@ -79,8 +121,7 @@ func (c *conn) firstAvailable(kind store.Kind, b *blockedCommand) (key []byte, c
 func (c *conn) tryStreamReadAcross(b *blockedCommand) kv.Reply {
 	commands, relative := []command.Parsed{b.Parsed}, hasRelativeID(b.Parsed)
 	for i := 0; relative && i < len(b.Keys); i++ {
-		last := [][]byte{[]byte("XREVRANGE"), b.Keys[i], []byte("+"), []byte("-"), []byte("COUNT"), []byte("1")}
-		commands = append(commands, command.Parse(last))
+		commands = append(commands, lastEntryOf(b.Keys[i]))
 	}
 	t := c.transactionOf(commands...)
 	all := c.executeTransaction(t)

@@ -149,6 +149,16 @@ func (t *transaction) mayWrite() bool {
 	return !t.readOnly && slices.ContainsFunc(t.queue, func(q *queued) bool { return mayWrite(q.Spec) })
 }
 
+// interrupted returns the error of a command that must not run again, or "".
+func (t *transaction) interrupted() kv.ReplyError {
+	for _, q := range t.queue {
+		if q.interrupted != "" {
+			return q.interrupted
+		}
+	}
+	return ""
+}
+
 // dataCommands returns the queued commands that a group executes.
 func (t *transaction) dataCommands() []*queued {
 	return slices.DeleteFunc(slices.Clone(t.queue), func(q *queued) bool { return !q.isDataCommand() })
@@ -257,6 +267,10 @@ func (c *conn) executeWithoutKeys(commands []*queued) (kv.Reply, *undeclaredKeys
 // executeInWorkspace runs the commands of a transaction in a workspace. It returns a nil array if a watched key has
 // changed.
 func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, commands []*queued) (kv.Reply, error) {
+	if slices.ContainsFunc(commands, func(q *queued) bool { return q.interrupted == errLongTransaction }) {
+		on.MarkInterrupted()
+		return kv.Reply{}, errLongTransaction
+	}
 	for _, w := range watches {
 		if same, err := on.Unchanged(w); err != nil || !same {
 			return kv.Reply{Kind: kv.NilArray}, err
@@ -271,6 +285,8 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 	for _, q := range commands {
 		yield()
 		if time.Since(start) > script.MaxTime+time.Duration(on.UsedKeys())*script.TimePerKey {
+			q.interrupted = errLongTransaction
+			on.MarkInterrupted()
 			return kv.Reply{}, errLongTransaction
 		}
 		r, err := c.executeQueued(on, q, len(commands) == 1)
@@ -302,7 +318,9 @@ func (c *conn) executeQueued(on *txn.Workspace, q *queued, alone bool) (kv.Reply
 	if bad != "" {
 		return bad.Reply(), nil
 	}
+	call.interrupted = q.interrupted
 	r, failed, err := on.Attempt(call.run)
+	q.interrupted = call.interrupted
 	if call.usesReserve && !failed && on != nil { // this node has admitted the other commands
 		on.MarkWorker()
 	}

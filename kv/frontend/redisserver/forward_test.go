@@ -357,6 +357,7 @@ func TestMalformedProxiedTransactionsAreRefused(t *testing.T) {
 		{`"DB":0`, "RANDOMKEY"},
 		{`"Pipelined":true`, "FLUSHALL"},
 		{`"Pipelined":true`, "EVAL return 1 k"},
+		{`"Pipelined":true`, "MULTI,EVAL return 1 k"},
 	} {
 		request := []byte(`{"User":"default","Exec":true,` + c.fields + "}\n")
 		for line := range strings.SplitSeq(c.commands, ",") {

@@ -114,10 +114,16 @@ func peek(st *store.Store, key []byte) (it store.Item, found bool) {
 	return it, found
 }
 
-func object(c *conn, a [][]byte) kv.Reply {
-	sub := strings.ToLower(string(a[1]))
-	lfu := sub == "freq" && strings.HasSuffix(c.node.Info().MemoryPolicy, "-lfu")
-	return c.onKey(a, func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
+func object(c *conn, a [][]byte) kv.Reply { return c.onKey(a, c.describeObject(a)) }
+
+func (c *conn) asksFrequency(a [][]byte) bool {
+	return command.Is(a[1], "freq") && strings.HasSuffix(c.node.Info().MemoryPolicy, "-lfu")
+}
+
+// describeObject returns the function that answers OBJECT.
+func (c *conn) describeObject(a [][]byte) func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
+	sub, lfu := strings.ToLower(string(a[1])), c.asksFrequency(a)
+	return func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
 		if !found {
 			return kv.Reply{}
 		}
@@ -135,7 +141,36 @@ func object(c *conn, a [][]byte) kv.Reply {
 			return kv.ErrorReply("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
 		}
 		return unknownSub(a)
-	})
+	}
+}
+
+// describeUsage returns the function that answers MEMORY USAGE.
+func describeUsage(key []byte) func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
+	return func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
+		if !found {
+			return kv.Reply{}
+		}
+		return kv.IntReply(x.MemoryUsage(key, it))
+	}
+}
+
+// inspectsKey reports whether a command is OBJECT or MEMORY USAGE with a key and valid options.
+func inspectsKey(cmd command.Parsed) bool {
+	a := cmd.Args
+	return len(a) > 2 && (cmd.Spec.Name == "object" || cmd.Spec.Name == "memory" && command.Is(a[1], "usage") && checkSamples(a[3:]) == "")
+}
+
+// inspectInWorkspace answers such a command of a script across groups, which may hold the lock of the key.
+func (c *conn) inspectInWorkspace(on *txn.Workspace, cmd command.Parsed) (kv.Reply, error) {
+	a := cmd.Args
+	if cmd.Spec.Name == "memory" {
+		return on.Inspect(a[2], describeUsage(a[2]))
+	}
+	r, err := on.Inspect(a[2], c.describeObject(a))
+	if err == nil && r.Kind == kv.Int && c.asksFrequency(a) { // a workspace has no access statistics
+		r.Int, err = on.Frequency(a[2])
+	}
+	return r, err
 }
 
 // checkSamples checks the options of MEMORY USAGE. They are for values of many elements.
@@ -161,12 +196,7 @@ func memory(c *conn, a [][]byte) kv.Reply {
 		if err := checkSamples(a[3:]); err != "" {
 			return err.Reply()
 		}
-		return c.onKey(a, func(x *execute.Ctx, it store.Item, found bool) kv.Reply {
-			if !found {
-				return kv.Reply{}
-			}
-			return kv.IntReply(x.MemoryUsage(a[2], it))
-		})
+		return c.onKey(a, describeUsage(a[2]))
 	case "purge":
 		return kv.OK
 	case "doctor":

@@ -14,7 +14,8 @@ import (
 
 // This file lets the scripts and transactions of a pipeline share log entries. A transaction that goes into the log as
 // it is joins the turn's proposal, like a plain write. Scripts and the other transactions become the turn's jobs, and
-// consecutive jobs run in one workspace (txn.Runner.WritePipeline). Invariants:
+// consecutive jobs run in one workspace (txn.Runner.WritePipeline), or in one transaction across groups
+// (pipeline_across.go). Invariants:
 //
 //   - A turn has pending jobs or pending proposals and reads, never both. So commands take effect in their order.
 //   - The connection's state does not change while commands are pending, except for c.multi.
@@ -25,17 +26,22 @@ import (
 type pipelinedJob struct {
 	slot  uint16
 	keys  [][]byte
-	run   txn.Job
+	run   txn.Job         // in one group, or nil
+	tx    *transaction    // the same job for the coordinator, or nil
 	alone func() kv.Reply // executes the command without sharing, and returns the client's reply
 	// finish turns the result of run, or UNCERTAIN, into the client's reply.
 	finish func(kv.Reply) kv.Reply
+	isExec bool // the client gets the whole reply of tx, and not that of its only command
 }
 
 // jobQueue holds the jobs of a turn that have not been answered.
 type jobQueue struct {
 	jobs    []pipelinedJob
 	results []kv.Reply // of the first jobs, which have run
+	across  bool       // they have run at the coordinator
 	window  int        // the most jobs that the next entry is offered; 0: all
+
+	failedAcross bool // a transaction across groups has failed as a whole
 }
 
 // mayShareEntries reports whether scripts and transactions may wait in the turn. Tracking and MONITOR order their
@@ -56,7 +62,7 @@ func (c *conn) pipeline(cmd command.Parsed) bool {
 		c.yieldToStreamReaders(cmd)
 		c.pipelineExec(cmd)
 	case "eval", "evalsha":
-		if len(cmd.Keys) == 0 || c.groupToShare(cmd.Slot) == nil {
+		if len(cmd.Keys) == 0 || !c.mayQueue(cmd.Slot) {
 			return false
 		}
 		c.yieldToStreamReaders(cmd)
@@ -101,10 +107,20 @@ func (c *conn) pipelineScript(cmd command.Parsed) {
 		c.runAlone(cmd, alone)
 		return
 	}
-	c.turn.addJob(cmd, pipelinedJob{cmd.Slot, cmd.Keys, call.runStandalone, alone, func(r kv.Reply) kv.Reply {
+	j := pipelinedJob{slot: cmd.Slot, keys: cmd.Keys, run: call.runStandalone, alone: alone, finish: func(r kv.Reply) kv.Reply {
 		c.server.HotKeys.Observe(cmd.Keys[0])
 		return call.finish(r)
-	}})
+	}}
+	if c.sharesAcross() {
+		tx := c.transactionOf(cmd)
+		j.tx, j.alone = tx, func() kv.Reply {
+			if err := tx.interrupted(); err != "" {
+				return err.Reply()
+			}
+			return alone()
+		}
+	}
+	c.turn.addJob(cmd, j)
 }
 
 func (c *conn) pipelineExec(cmd command.Parsed) {
@@ -127,13 +143,21 @@ func (c *conn) pipelineExec(cmd command.Parsed) {
 	if shares {
 		g = c.groupToShare(slot)
 	}
-	if g == nil {
+	j := pipelinedJob{slot: slot, keys: keys, alone: alone, finish: finish, isExec: true}
+	if shares && c.sharesAcross() && !slices.ContainsFunc(t.queue, func(q *queued) bool { return !mayCombine(&q.Parsed) }) {
+		j.tx = t
+	}
+	switch {
+	case g == nil && j.tx != nil:
+		c.turn.addJob(cmd, j)
+		return
+	case g == nil:
 		c.runAlone(cmd, alone)
 		return
 	}
 	if mode, _ := c.server.txns.ChooseMode(routing.Route{Group: g, Leader: true}, commands, false); mode == txn.InWorkspace {
-		run := func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, nil, t.queue) }
-		c.turn.addJob(cmd, pipelinedJob{slot, keys, run, alone, finish})
+		j.run = func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, nil, t.queue) }
+		c.turn.addJob(cmd, j)
 	} else if !c.turn.addTransaction(cmd, g, slot, keys[0], t) {
 		c.runAlone(cmd, alone)
 	}
@@ -197,7 +221,10 @@ func (t *turn) settleJobs() {
 func (c *conn) nextJobReply() kv.Reply {
 	q := &c.turn.queue
 	if len(q.results) == 0 {
-		q.results = c.runSharedJobs()
+		q.results, q.across = c.runSharedJobs(), false
+	}
+	if len(q.results) == 0 {
+		q.results, q.across = c.runJobsAcross(), true
 	}
 	j := q.jobs[0]
 	q.jobs = q.jobs[1:]
@@ -210,6 +237,9 @@ func (c *conn) nextJobReply() kv.Reply {
 	}
 	r := q.results[0]
 	q.results[0], q.results = kv.Reply{}, q.results[1:]
+	if q.across {
+		return c.finishAcross(j, r)
+	}
 	if c.needsCoordinator(&r) { // it has used a key of another group, and no later job has run
 		return j.alone()
 	}
@@ -226,7 +256,7 @@ func (c *conn) runSharedJobs() []kv.Reply {
 	var runs []txn.Job
 	var keys [][]byte
 	for i, j := range q.jobs {
-		if i > 0 && i == q.window || !undivided && j.slot != slot {
+		if i > 0 && i == q.window || j.run == nil || !undivided && j.slot != slot {
 			break
 		}
 		if i == 0 || !slices.EqualFunc(j.keys, q.jobs[i-1].keys, slices.Equal) {

@@ -49,7 +49,7 @@ type proxiedRequest struct {
 	DBs       []int           `json:",omitempty"` // of each command
 	Watches   []command.Watch `json:",omitempty"`
 	Missing   []missing       `json:",omitempty"`
-	Pipelined bool            `json:",omitempty"` // only to the coordinator
+	Pipelined bool            `json:",omitempty"` // only to the coordinator. If it has parts, each begins with MULTI
 }
 
 // newProxiedRequest returns a request with the client's current identity.
@@ -205,9 +205,18 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	e := c.newProxiedRequest(t.db)
 	e.Exec, e.Watches, e.Missing, e.Pipelined = true, t.watches, t.missing, t.pipelined
 	var commands []byte
-	for _, q := range t.dataCommands() {
-		if commands = c.server.appendProxied(commands, q.Args); !t.pipelined { // a pipeline has one database
-			e.DBs = append(e.DBs, q.db)
+	parts := t.parts
+	if parts == nil {
+		parts = []*transaction{t}
+	}
+	for _, part := range parts {
+		if t.parts != nil { // a coordinator of an earlier release refuses this, whereas it would ignore a new field
+			commands = resp.AppendCommand(commands, "MULTI")
+		}
+		for _, q := range part.dataCommands() {
+			if commands = c.server.appendProxied(commands, q.Args); !t.pipelined { // a pipeline has one database
+				e.DBs = append(e.DBs, q.db)
+			}
 		}
 	}
 	r := e.send(c.server.ctx, to, commands, 1)[0]

@@ -70,8 +70,12 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 		return nil, fmt.Errorf("a proxied request: %w", err)
 	}
 	queue, err := e.parseCommands(rest)
+	t := &transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB, pipelined: e.Pipelined}
 	if err == nil && e.Exec {
-		err = e.checkTransaction(queue, isForCoordinator(fence))
+		if e.Pipelined && isForCoordinator(fence) {
+			t.splitIntoParts()
+		}
+		err = t.checkProxied(isForCoordinator(fence))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("a proxied request: %w", err)
@@ -94,7 +98,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	c.awaitLevel()
 	c.turn.begin(time.Now())
 	if e.Exec {
-		r := c.execProxied(&transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB, pipelined: e.Pipelined})
+		r := c.execProxied(t)
 		p.addReply(&r)
 		return p.replies, nil
 	}
@@ -125,15 +129,15 @@ func (e *proxiedRequest) parseCommands(commands []byte) (queue []*queued, bad er
 	return queue, errors.Join(err, bad)
 }
 
-// checkTransaction refuses the commands that no node sends in a transaction, and that a workspace cannot execute.
-func (e *proxiedRequest) checkTransaction(queue []*queued, coordinator bool) error {
-	for _, q := range queue {
+// checkProxied refuses the commands that no node sends in a transaction, and that a workspace cannot execute.
+func (t *transaction) checkProxied(coordinator bool) error {
+	for _, q := range t.queue {
 		valid := transactional(q.Spec) || txn.IsKeyspaceCommand(q.Spec)
 		switch {
-		case e.Pipelined:
+		case t.pipelined && t.parts == nil:
 			valid = valid && q.Spec.IsData(q.Args)
 		case q.Spec.Name == command.Once:
-			valid = coordinator && len(queue) == 1
+			valid = coordinator && len(t.queue) == 1 && t.parts == nil
 		}
 		if !valid {
 			return fmt.Errorf("'%s' cannot be in this transaction", q.Spec.Name)
@@ -228,10 +232,21 @@ func (c *conn) execProxied(t *transaction) kv.Reply {
 		execute = c.coordinateProxied
 	}
 	r := execute(t)
+	if t.parts == nil {
+		c.publishIfCommitted(t, r)
+		return r
+	}
+	for i, result := range r.Elems {
+		c.publishIfCommitted(t.parts[i], result)
+	}
+	return r
+}
+
+// publishIfCommitted publishes the messages of a transaction's scripts, unless r says that it has failed.
+func (c *conn) publishIfCommitted(t *transaction, r kv.Reply) {
 	if r.Kind == kv.Array {
 		for _, q := range t.queue {
 			c.publishAll(q.published)
 		}
 	}
-	return r
 }

@@ -265,6 +265,8 @@ type scriptCall struct {
 	usesReserve bool       // it has added data although memory is full
 	wrapped     bool       // see runStandalone
 	published   [][][]byte // buffered PUBLISH commands
+
+	interrupted kv.ReplyError // see queued
 }
 
 var _ script.Host = (*scriptCall)(nil)
@@ -281,6 +283,10 @@ func (w undeclaredKeysError) Error() string { return fmt.Sprintf("the script nee
 // opposed to returning one, has no effect.
 func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 	x.workspace, x.role, x.usesReserve = on, undecided, false
+	if x.interrupted != "" {
+		on.MarkInterrupted()
+		return kv.Reply{}, x.interrupted
+	}
 	var before int64
 	if on != nil {
 		before = on.Growth()
@@ -293,8 +299,14 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 	if x.db = x.selected; x.db > 0 {
 		keys = stripPrefixes(keys)
 	}
-	result, err := s.scripts.Run(s.ctx, x.script, keys, x.args, x)
+	ctx, cancel := on.Context(s.ctx)
+	defer cancel()
+	result, err := s.scripts.Run(ctx, x.script, keys, x.args, x)
 	switch {
+	case script.Interrupted(err):
+		x.interrupted = routing.ErrorOf(err)
+		on.MarkInterrupted()
+		return kv.Reply{}, err
 	case errors.Is(err, context.Canceled):
 		return kv.Reply{}, kv.ErrClosing
 	case err != nil:
@@ -325,7 +337,8 @@ func withoutBigNumbers(r *kv.Reply) {
 // keylessScriptCommands are the commands without a key that scripts may use.
 var keylessScriptCommands = map[string]bool{"ping": true, "echo": true, "time": true, "lastsave": true}
 
-// introspectionCommands see the state of the node and the group, without the script's uncommitted writes.
+// introspectionCommands see the state of the node and the group, without the script's uncommitted writes. For the
+// exception see inspectInWorkspace.
 var introspectionCommands = map[string]bool{"info": true, "memory": true, "object": true, "pubsub": true}
 
 // Call executes a command of the script. Errors are worded as in Redis.
@@ -381,6 +394,9 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	if reason, _ := acl.Denies(x.conn.user, cmd); reason != "" {
 		return kv.ErrorReply("ERR The user executing the script can't run this command, or can't access one of its keys"), nil
 	}
+	if x.workspace.SpansGroups() && inspectsKey(cmd) {
+		return x.conn.inspectInWorkspace(x.workspace, cmd)
+	}
 	if introspectionCommands[spec.Name] {
 		x.workspace.Isolate() // it must see the writes of earlier scripts
 		return x.conn.answer(spec, args), nil
@@ -397,6 +413,8 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 		err = ""
 	case err != kv.ErrOutOfMemory:
 	case x.script.Flags.AllowOOM:
+		err = ""
+	case x.workspace.HoldsLocks() && x.conn.server.mayEvict(): // eviction may wait for these locks
 		err = ""
 	default:
 		if err = x.conn.server.admitSoon(cmd); err == kv.ErrOutOfMemory && x.role == worker {

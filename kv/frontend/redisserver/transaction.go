@@ -3,6 +3,7 @@ package redisserver
 import (
 	"bytes"
 	"cmp"
+	"slices"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
@@ -11,6 +12,9 @@ import (
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
 
@@ -28,9 +32,10 @@ type transaction struct {
 	db      int             // that was selected before MULTI
 
 	// For a command that is executed as a transaction (across.go):
-	readOnly  bool        // it is a script that must not write
-	pipelined bool        // only a prefix of its commands need run, and it is tried once (order.go)
-	abandoned func() bool // if set and true, it must not commit; any goroutine may call it
+	readOnly  bool           // it is a script that must not write
+	pipelined bool           // only a prefix of its commands or parts need run, and it is tried once (order.go)
+	parts     []*transaction // the jobs of a pipeline, whose commands make up queue (pipeline_across.go)
+	abandoned func() bool    // if set and true, it must not commit; any goroutine may call it
 }
 
 // missing is a watched key that was not there, with its store.Store.DeleteMark. The log does not tell whether it has come
@@ -46,6 +51,8 @@ type queued struct {
 
 	db        int        // that is selected when it comes
 	published [][][]byte // PUBLISH by the script that it has run
+	// interrupted is the error of a run that was killed or has reached a limit. It is final: a retry does not run it again.
+	interrupted kv.ReplyError
 }
 
 // controlsTransaction tells which commands are executed inside of MULTI rather
@@ -78,7 +85,7 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 		return false
 	}
 	spec, args, slot := cmd.Spec, cmd.Args, cmd.Slot
-	if !c.mayShareEntries() || len(cmd.Keys) == 0 || c.groupToShare(slot) == nil || c.node.OverMemory() {
+	if !c.mayShareEntries() || len(cmd.Keys) == 0 || !c.mayQueue(slot) || c.node.OverMemory() {
 		c.turn.settle() // pending commands may free memory, must not wait for this one's slot, and must not see its SELECT
 	}
 	switch all := txn.IsKeyspaceCommand(spec); {
@@ -209,13 +216,39 @@ func (c *conn) marks(args [][]byte) kv.Reply {
 	if c.divided(slot) {
 		return c.marksAcross(args)
 	}
+	r := c.marksInGroup(slot, args)
+	if slot >= shard.Slots && c.needsCoordinator(&r) { // the cluster was divided meanwhile
+		return c.marksAcross(args)
+	}
+	return r
+}
+
+// marksInGroup is marks in the group of slot. It fails with kv.ErrCrossSlot if a key is in another one.
+func (c *conn) marksInGroup(slot uint16, args [][]byte) kv.Reply {
+	locked := func(l *fsm.Locks) bool {
+		return slices.ContainsFunc(args[1:], func(key []byte) bool { return l.Has(shard.Slot(key)) })
+	}
 	look := func(g routing.Group) kv.Reply {
+		if g == nil {
+			return kv.ErrNoLeader.Reply()
+		}
+		if err := g.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
+			return routing.ErrorOf(err).Reply()
+		}
 		out := kv.ArrayReply()
-		if err := routing.ViewSlot(c.server.ctx, g, slot, func(x *execute.Ctx) {
+		if err := routing.ViewUnlocked(c.server.ctx, g, locked, func(st *store.Store) {
+			if !g.Serves(slot) {
+				out = kv.ErrUnserved.Reply()
+				return
+			}
 			for _, key := range args[1:] {
-				mark := kv.ArrayReply(kv.IntReply(int64(x.Store.ModRevision(key))))
-				if _, found := x.Store.Get(key); !found {
-					mark.Elems = append(mark.Elems, kv.IntReply(int64(x.Store.DeleteMark(key))), kv.IntReply(c.server.id))
+				if !g.Serves(shard.Slot(key)) {
+					out = kv.ErrCrossSlot.Reply()
+					return
+				}
+				mark := kv.ArrayReply(kv.IntReply(int64(st.ModRevision(key))))
+				if _, found := st.Get(key); !found {
+					mark.Elems = append(mark.Elems, kv.IntReply(int64(st.DeleteMark(key))), kv.IntReply(c.server.id))
 				}
 				out.Elems = append(out.Elems, mark)
 			}
@@ -224,11 +257,7 @@ func (c *conn) marks(args [][]byte) kv.Reply {
 		}
 		return out
 	}
-	r := c.localOrProxied(slot, args, func() kv.Reply { return c.lookFrom(slot, look) })
-	if slot >= shard.Slots && c.needsCoordinator(&r) { // the cluster was divided meanwhile
-		return c.marksAcross(args)
-	}
-	return r
+	return c.localOrProxied(slot, args, func() kv.Reply { return c.lookFrom(slot, look) })
 }
 
 // lookFrom calls fn with the group from which the connection reads a slot.

@@ -6,6 +6,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/replication/group"
 	"raftkv/shard/agreed"
 )
@@ -20,7 +21,7 @@ import (
 const batchTime = 20 * time.Millisecond
 
 // marks are the properties that a job declares while it runs.
-type marks struct{ essential, worker, isolated bool }
+type marks struct{ essential, worker, isolated, readOnly, interrupted bool }
 
 // MarkEssential marks the running job as one that is admitted even if memory or disk is nearly full. The batch is
 // admitted only if all of its jobs are marked.
@@ -28,6 +29,17 @@ func (p *Workspace) MarkEssential() { p.marks.essential = true }
 
 // MarkWorker marks the running job as one that the leader admits at full memory, if all jobs of the batch are marked.
 func (p *Workspace) MarkWorker() { p.marks.worker = true }
+
+// MarkReadOnly marks the running job as one that writes nothing, and may therefore read versions.
+func (p *Workspace) MarkReadOnly() { p.marks.readOnly = true }
+
+// MarkInterrupted marks the running job as one that was killed or has timed out. It answers further runs at once, so a
+// retry of its batch must not leave it to the client's node, which would start it anew. p may be nil.
+func (p *Workspace) MarkInterrupted() {
+	if p != nil {
+		p.marks.interrupted = true
+	}
+}
 
 // Yield is timing.Yielder.Yield for the work of the whole batch. A job's time in the queue does not count as work.
 func (p *Workspace) Yield() { p.yielder.Yield() }
@@ -66,25 +78,42 @@ func (p *Workspace) runAll(batch []*job) (n int, err error) {
 
 // runPipeline runs as much of j as the batch has room for, and sets j.replies.
 func (p *Workspace) runPipeline(j *job, start time.Time) error {
-	j.replies = j.replies[:0]
+	j.replies, p.replied = j.replies[:0], 0
 	if p.ctx.Level < agreed.BoundsLevel { // older replicas may not know the commands
 		j.runs = j.runs[:1]
 	}
-	for _, run := range j.runs {
-		if p.completed > 0 && !p.hasRoom(start) {
+	for i, run := range j.runs {
+		if p.completed > 0 && (p.marks.isolated || i >= j.interrupted && !p.hasRoom(start)) {
 			break
 		}
-		p.logsCommands = p.logsCommands || len(j.runs) > 1
+		p.logsCommands = p.logsCommands || len(j.runs) > 1 || p.groups != nil && p.completed > 0
+		if p.groups != nil && len(j.runs) > 1 {
+			run = inPipelineAcross(run)
+		}
 		reply, kept, err := p.runNext(run)
 		if !kept {
 			return err
 		}
-		j.replies = append(j.replies, reply)
+		if j.replies = append(j.replies, reply); p.marks.interrupted {
+			j.interrupted = max(j.interrupted, i+1)
+		}
 	}
-	if len(j.replies) > 1 && time.Since(start) > 5*batchTime { // the last was slow: a conflict must not repeat it
+	if len(j.replies) > max(1, j.interrupted) && time.Since(start) > 5*batchTime { // the last was slow: a conflict must not repeat it
 		j.runs = j.runs[:len(j.replies)-1]
 	}
 	return nil
+}
+
+// inPipelineAcross ends a pipeline across groups at a job that its client will try again, since no later job may pass
+// that. It also ends it before a large reply, which might not reach the client's node and make all jobs UNCERTAIN.
+func inPipelineAcross(run Job) Job {
+	return func(p *Workspace) (kv.Reply, error) {
+		reply, err := run(p)
+		if p.replied += execute.ReplySize(&reply); p.replied > maxPipelineBytes || errors.Is(err, errUnavailable) {
+			p.Isolate()
+		}
+		return reply, err
+	}
 }
 
 // runNext runs one job. kept is false if the job was undone in order to run alone, and after an error.

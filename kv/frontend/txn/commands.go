@@ -23,7 +23,7 @@ const (
 // ExecutePipeline executes a prefix of data commands, and returns an array of their replies. The prefix ends before a read
 // with a large reply, which might not reach the client's node and would then make the writes UNCERTAIN.
 func (p *Workspace) ExecutePipeline(commands []command.Parsed) (kv.Reply, error) {
-	p.logsCommands = true // watchers must see each write
+	p.LogCommands()
 	if replies, err := p.writeBlindly(commands); len(replies) > 0 || err != nil {
 		return kv.Reply{Kind: kv.Array, Elems: replies}, err
 	}

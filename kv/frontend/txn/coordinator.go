@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,7 +15,6 @@ import (
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/fsm"
-	"raftkv/shard"
 )
 
 // The coordinator runs the jobs whose keys are in several groups. It is the leader of group 0, and commits one batch of
@@ -24,7 +22,7 @@ import (
 //
 //  1. Run the jobs in a workspace over all groups (groups.go).
 //  2. Prepare: each group locks the slots, validates the keys, keeps its effects and votes (twophase.go).
-//  3. After a conflict run the jobs again, now under the locks, and go back to 2.
+//  3. After a conflict run the jobs again, now under the locks (underlocks.go), and go back to 2.
 //  4. Decide: if all have voted yes, group 0 logs the decision. This is the commit point.
 //  5. Resolve: each group applies or drops its effects, and releases its locks. Then the clients get their replies.
 //
@@ -35,16 +33,20 @@ import (
 //     what group 0 has committed, and so aborts everything else.
 //   - Every failure before the decision is definite. Only a decision of unknown outcome is UNCERTAIN.
 //   - No reply leaves before the keys that it depends on are validated.
+//   - A batch holds its locks for at most maxLockTime and one more run, and waits only briefly for a group (stalls.go).
 //
 // Recovery is step 5. A participant whose locks stay asks the current coordinator for it (Resolve).
 
 const (
 	// maxCoordinatedBatch bounds the jobs of one transaction.
 	maxCoordinatedBatch = 256
-	// A batch locks all slots of its groups after lockAllAfter conflicts, and fails after maxCoordinatedTries. A script
-	// may use other keys in each run, and locks do not stop keys from expiring between two prepare steps.
-	lockAllAfter, maxCoordinatedTries = 2, 8
-	longBatch                         = 100 * time.Millisecond
+	// A script may use other keys in each run. So a batch locks all slots of its groups after lockAllAfter conflicts, if
+	// it is likely to end within maxRunUnderAllLocks. Its scripts are then canceled after that time.
+	lockAllAfter, maxRunUnderAllLocks = 2, time.Second
+	// A batch fails after maxCoordinatedTries conflicts, or if it has to run again after maxLockTime under locks.
+	maxCoordinatedTries, maxLockTime = 8, 2 * time.Second
+
+	longBatch = 100 * time.Millisecond
 	// MaxPause bounds Pause.
 	MaxPause = 2 * time.Second
 )
@@ -60,6 +62,7 @@ type Coordinator struct {
 	Stats CoordinatorStats
 
 	batchBegan atomic.Pointer[time.Time] // nil between batches
+	stalls     stalls
 
 	mu         sync.Mutex
 	queue      []*coordinatedJob
@@ -98,21 +101,31 @@ func (j *coordinatedJob) fenced() bool { return j.valid != nil && !j.valid() }
 
 // NewCoordinator returns a coordinator whose work the runner's Wait waits for. The runner needs Options.Cluster.
 func NewCoordinator(r *Runner) *Coordinator {
-	return &Coordinator{Runner: r, company: timing.NewGather(batchRule)}
+	return &Coordinator{Runner: r, company: timing.NewGather(batchRule), stalls: stalls{groups: make(map[uint32]*groupCalls)}}
 }
 
 // Write runs a job on keys of any groups, and returns its reply. keys are those that it is known to use. The job does not
 // commit once valid, which may be nil, returns false. routing.ErrUndelivered means that a retry may help, perhaps at
 // another node.
 func (c *Coordinator) Write(keys [][]byte, run Job, valid func() bool) kv.Reply {
-	j := &coordinatedJob{job: job{runs: []Job{run}, since: time.Now(), done: make(chan struct{})}, declared: keys, valid: valid}
+	all := c.WritePipeline(keys, []Job{run}, valid)
+	if all.Kind == kv.Error {
+		return all
+	}
+	return all.Elems[0]
+}
+
+// WritePipeline is Write for consecutive jobs of one client. It commits a prefix of them, and returns an array of its
+// replies, or an error for all. If a job's reply is routing.ErrUndelivered, no later job has run.
+func (c *Coordinator) WritePipeline(keys [][]byte, runs []Job, valid func() bool) kv.Reply {
+	j := &coordinatedJob{job: job{runs: runs, since: time.Now(), done: make(chan struct{})}, declared: keys, valid: valid}
 	if !c.submit(func() { c.queue = append(c.queue, j) }) {
 		return routing.ErrUndelivered.Reply()
 	}
 	if <-j.done; j.err != "" {
 		return j.err.Reply()
 	}
-	return j.replies[0]
+	return kv.ArrayReply(j.replies...)
 }
 
 // Resolve has the prepared transaction of a group committed or aborted soon. It does not wait.
@@ -273,7 +286,7 @@ func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
 	c.mu.Unlock()
 	for _, j := range jobs {
 		if j.err = err; err == "" {
-			c.Stats.Jobs.Add(1)
+			c.Stats.Jobs.Add(uint64(len(j.replies)))
 		}
 		close(j.done)
 	}
@@ -281,19 +294,20 @@ func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
 
 // commit takes a prefix of the jobs through the steps 1 to 4, and returns it with the error that applies to all of it.
 func (c *Coordinator) commit(t *transaction, jobs []*coordinatedJob) ([]*coordinatedJob, kv.ReplyError) {
-	locks := make(map[uint32][]shard.Range) // beyond those of a step's own keys
-	for conflicts := 0; conflicts < maxCoordinatedTries; {
-		x, n, err := t.runJobs(jobs, slices.Collect(maps.Keys(locks)))
+	for conflicts := 0; conflicts < maxCoordinatedTries && t.mayRun(); {
+		start := time.Now()
+		x, n, err := t.runJobs(jobs)
+		short := time.Since(start) < maxRunUnderAllLocks/2
 		if n > 0 {
 			jobs = c.keepFirst(jobs, n)
 		}
 		if err == nil {
-			err = t.prepareWorkspace(x, locks)
+			err = t.prepareWorkspace(x)
 		}
 		if errors.Is(err, errConflict) {
 			c.Stats.Conflicts.Add(1)
 			conflicts++
-			err = t.lockAfterConflict(x, locks, conflicts >= lockAllAfter)
+			err = t.lockAfterConflict(x, conflicts >= lockAllAfter && short)
 		}
 		x.Close()
 		if err == nil {
@@ -310,14 +324,25 @@ func (c *Coordinator) commit(t *transaction, jobs []*coordinatedJob) ([]*coordin
 	return jobs, ErrTooManyConflicts
 }
 
+// mayRun reports whether the batch may begin another run.
+func (t *transaction) mayRun() bool {
+	if t.lockedAt.IsZero() && len(t.participants) > 0 {
+		t.lockedAt = time.Now()
+	}
+	return t.lockedAt.IsZero() || time.Since(t.lockedAt) < maxLockTime
+}
+
 // runJobs runs a prefix of the jobs in a new workspace, and returns the prefix's length.
-func (t *transaction) runJobs(jobs []*coordinatedJob, locked []uint32) (x *Workspace, n int, err error) {
+func (t *transaction) runJobs(jobs []*coordinatedJob) (x *Workspace, n int, err error) {
 	var keys [][]byte
 	batch := make([]*job, len(jobs))
 	for i, j := range jobs {
 		keys, batch[i] = append(keys, j.declared...), &j.job
 	}
-	x = t.newGroupsWorkspace(t.controller, keys, locked, &t.began)
+	x = t.newGroupsWorkspace(t.controller, keys, t)
+	if t.locksAll {
+		x.groups.deadline = time.Now().Add(maxRunUnderAllLocks)
+	}
 	timing.RunLong(t.Hurry, func() { n, err = x.runAll(batch) })
 	return x, n, err
 }

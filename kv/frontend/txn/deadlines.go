@@ -21,7 +21,7 @@ import (
 //     absolute times, so no key expires between two of its commands.
 //   - Field expiry times on which a result depends are covered by execute.Ctx.ValidUntil.
 //   - The leader's clock may be behind the workspace's, so keys and fields that a command found expired are deleted
-//     explicitly first.
+//     explicitly first. Over several groups no key has expired by that clock alone: see groupclocks.go.
 
 // loggedByOutcome lists the single-key commands that are logged by their outcome, because their effect depends on the
 // clock, on the key's expiry time, or on its version, which a deferred expiry time changes.
@@ -96,7 +96,7 @@ func (p *Workspace) guardHashExpiry(spec *command.Spec, keys [][]byte) {
 // noteExpired is execute.Ctx.OnExpiredField. It logs an HDEL for a field that has expired by the workspace's clock but
 // not yet by the state's.
 func (p *Workspace) noteExpired(key, field []byte, at int64) {
-	if at > p.readAt || p.groups != nil { // readAt may be another group's
+	if at > p.readAt || p.groups != nil { // its hash may have come from a group with another time
 		p.commands = append(p.commands, [][]byte{[]byte("HDEL"), bytes.Clone(key), bytes.Clone(field)})
 		p.size += len(key) + len(field)
 	}
@@ -115,7 +115,7 @@ func (p *Workspace) timeIndependentCommands() [][][]byte {
 			last = append(last, expireAt(c.key, is.ExpireAt))
 		}
 	}
-	if len(p.commands) == 0 && p.groups == nil {
+	if len(p.commands) == 0 {
 		return last
 	}
 	return append(append(first, p.commands...), last...)

@@ -35,7 +35,7 @@ func (p *Workspace) encodeTransaction(limit int) ([]byte, error) {
 	for _, c := range p.readSet {
 		watches = append(watches, c.precondition())
 	}
-	watches = p.appendPreconditions(watches, true)
+	watches = p.appendPreconditions(watches, watches[0].Key, p.ctx.ValidUntil, true)
 	if err := limits.CheckLoggedArgs(p.ctx.Level, watches, commands); err != "" {
 		return nil, tooLargeError{err}
 	}
@@ -67,11 +67,10 @@ func (p *Workspace) effects(limit int) (commands [][][]byte, err error) {
 	return commands, nil
 }
 
-// appendPreconditions adds the conditions on time and memory to those on the keys of one group.
-func (p *Workspace) appendPreconditions(watches []command.Watch, writes bool) []command.Watch {
-	key := watches[0].Key
-	if p.ctx.ValidUntil != 0 {
-		until := uint64(p.ctx.ValidUntil) //nolint:gosec // a time to come
+// appendPreconditions adds the conditions on time and memory to those on the keys of one group. key is any of these.
+func (p *Workspace) appendPreconditions(watches []command.Watch, key []byte, validUntil int64, writes bool) []command.Watch {
+	if validUntil != 0 {
+		until := uint64(validUntil) //nolint:gosec // a time to come
 		watches = append(watches, command.Watch{Key: key, Mark: until, Of: command.OfClock})
 	}
 	if writes && p.logsCommands && p.ctx.Level >= agreed.BoundsLevel {
@@ -95,7 +94,7 @@ func (p *Workspace) effect(c *readEntry) [][]byte {
 	switch {
 	case !exists:
 		return [][]byte{[]byte("DEL"), c.key}
-	case !c.exists || !bytes.Equal(is.Value, c.original.Value) || is.ExpireAt == c.original.ExpireAt:
+	case !c.exists || c.omitted > 0 || c.rewritten || !bytes.Equal(is.Value, c.original.Value) || is.ExpireAt == c.original.ExpireAt:
 		set := [][]byte{[]byte("SET"), c.key, is.Value}
 		if is.ExpireAt != 0 {
 			set = append(set, []byte("PXAT"), strconv.AppendInt(nil, is.ExpireAt, 10))

@@ -18,13 +18,35 @@ import (
 
 // Execute runs a data command in the workspace, and records it for the log if it writes.
 func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
-	spec, args, keys := cmd.Spec, cmd.Args, cmd.Keys
-	if len(keys) == 0 && spec.FirstKey > 0 { // p may be nil here
-		return execute.WithoutKeys(spec, args), nil
+	if len(cmd.Keys) == 0 && cmd.Spec.FirstKey > 0 { // p may be nil here
+		return execute.WithoutKeys(cmd.Spec, cmd.Args), nil
 	}
-	if err := p.Fetch(keys); err != nil {
+	if err := p.fetchFor(cmd); err != nil {
 		return kv.Reply{}, err
 	}
+	if p.groups == nil || len(cmd.Keys) == 0 {
+		return p.executeFetched(cmd)
+	}
+	if !p.readOnly {
+		p.ctx.Tentative = !p.marks.readOnly
+	}
+	if p.marks.readOnly && cmd.Spec.Name == "raftkv.version" && p.written(p.byKey[string(cmd.Keys[0])]) {
+		p.Isolate() // the write of an earlier job has no version yet
+	}
+	p.beginCommand(cmd.Keys)
+	defer p.endCommand()
+	return p.executeFetched(cmd)
+}
+
+func (p *Workspace) fetchFor(cmd command.Parsed) error {
+	if p.groups != nil && ignoresValues[cmd.Spec.Name] {
+		return p.fetch(cmd.Keys, unneededValues)
+	}
+	return p.fetchValues(cmd.Keys)
+}
+
+func (p *Workspace) executeFetched(cmd command.Parsed) (kv.Reply, error) {
+	spec, args, keys := cmd.Spec, cmd.Args, cmd.Keys
 	var before map[string]uint64
 	switch {
 	case !spec.Write() || cmd.Slot < shard.Slots && p.groups == nil:
@@ -49,7 +71,7 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 	if p.fetchErr != nil {
 		return kv.Reply{}, p.fetchErr
 	}
-	if p.sawExpiredField() {
+	if p.groups == nil && p.sawExpiredField() {
 		return kv.Reply{}, errConflict
 	}
 	if p.ctx.Refusal != "" { // the commands that follow may depend on this one
@@ -65,6 +87,8 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 		return reply, nil
 	case before != nil:
 		return reply, p.logSplit(cmd, &reply, before)
+	case p.HoldsLocks():
+		p.noteEffectOn(keys...)
 	}
 	return reply, p.logCommand(p.commandToLog(spec, args, &reply, was))
 }
@@ -82,17 +106,22 @@ func (p *Workspace) logCommand(args [][]byte) error {
 	return nil
 }
 
-// fetchAborted is the panic value that unwinds a command when a B-tree node cannot be fetched. run recovers it.
+// fetchAborted is the panic value that unwinds a command when a B-tree node cannot be fetched.
 type fetchAborted struct{}
 
 // run executes a command whose keys have been fetched.
-func (p *Workspace) run(spec *command.Spec, args [][]byte) (reply kv.Reply) {
+func (p *Workspace) run(spec *command.Spec, args [][]byte) kv.Reply {
+	return untilFetchFails(func() kv.Reply { return execute.Run(&p.ctx, spec, args) })
+}
+
+// untilFetchFails calls fn, and recovers fetchAborted. The workspace then has a fetchErr.
+func untilFetchFails(fn func() kv.Reply) kv.Reply {
 	defer func() {
 		if r := recover(); r != nil && r != any(fetchAborted{}) {
 			panic(r)
 		}
 	}()
-	return execute.Run(&p.ctx, spec, args)
+	return fn()
 }
 
 // commandToLog returns a deterministic command with the same effect as the one just executed, or nil if it had none.
@@ -133,10 +162,10 @@ func cloneArgs(args [][]byte) [][]byte {
 // Attempt runs a job, or a part of one, under a savepoint. If it fails with a job error (see AsJobError), its writes
 // are rolled back and the error becomes the reply. p is nil for a job without keys.
 func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
-	changes, commands, size := 0, 0, 0
+	changes, commands, size, rewritten := 0, 0, 0, 0
 	var usage execute.Usage
 	if p != nil {
-		usage = p.usage
+		usage, rewritten = p.usage, len(p.rewritten)
 		if commands, size = len(p.commands), p.size; p.ctx.Store != nil {
 			changes = p.ctx.Store.Savepoint()
 		}
@@ -149,6 +178,7 @@ func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
 	if p != nil && p.ctx.Store != nil {
 		p.ctx.Store.RollbackTo(changes)
 		p.commands, p.size, p.usage = p.commands[:commands], size, usage
+		p.undoRewrites(rewritten)
 		if errors.Is(p.fetchErr, own) {
 			p.fetchErr = nil
 		}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -37,6 +36,30 @@ type readRequest struct {
 	Checks    []keyCheck   // keys that must be unchanged and unlocked
 	Wait      bool         // wait for their locks
 	Query     *keyspaceQuery
+	copyOptions
+	FrequencyOf []byte `json:",omitempty"` // a key
+
+	remote bool // see groupSet.isRemote
+}
+
+// copyOptions say how keys are copied. A node of an earlier release ignores them, which is correct too.
+type copyOptions struct {
+	// Longest, unless 0, is the length of values beyond which they may be omitted: see values.go.
+	Longest int `json:",omitempty"`
+	// Keys under locks with an ID after OwnAfter are read at the time AsOf: see underlocks.go.
+	OwnAfter *fsm.TxID `json:",omitempty"`
+	AsOf     int64     `json:",omitempty"`
+}
+
+// stateFor returns the state from which a key is read, and whether the reader holds its lock.
+func (o copyOptions) stateFor(g routing.Group, st *store.Store, key []byte) (_ *store.Store, locked bool) {
+	if o.OwnAfter == nil {
+		return st, false
+	}
+	if locks := g.Locks(); !locks.Has(shard.Slot(key)) || !locks.ID.After(*o.OwnAfter) {
+		return st, false
+	}
+	return st.AsOf(o.AsOf), true
 }
 
 // keyspaceQuery is KEYS or SCAN on some slots, or without Search the size of a database in a group with these slots.
@@ -44,7 +67,7 @@ type keyspaceQuery struct {
 	Slots    []shard.Range
 	Search   [][]byte
 	Database int
-	OwnAfter *fsm.TxID // see groupSet
+	OwnAfter *fsm.TxID // see groupSet.ownAfter
 }
 
 // nodeRequest names a B-tree node, and the record of its collection. Field expiry changes the nodes but not the version.
@@ -81,6 +104,8 @@ const (
 type readResponse struct {
 	Status     readStatus
 	Clock, Now int64 // of the state, and of the group's next entry, in ms
+	Quiet      int64 // the latest time up to Now at which no further key has expired
+	Frequency  int64 `json:",omitempty"`
 	MaxValue   int
 	Keys       []keyCopy // a prefix of the requested keys
 	Node       []byte
@@ -93,12 +118,24 @@ type keyCopy struct {
 	store.Item
 	Exists                  bool
 	ModRevision, DeleteMark uint64
+	Locked                  bool `json:",omitempty"` // by the reader
+	Omitted                 int  `json:",omitempty"` // length of the value, which the Item lacks
+
+	shared *store.SharedRecord
 }
 
-func copyOf(st *store.Store, key []byte) keyCopy {
-	c := keyCopy{ModRevision: st.ModRevision(key)}
+// copyOf reads a key. local says that the reader is on this node.
+func (o copyOptions) copyOf(g routing.Group, st *store.Store, key []byte, local bool) (c keyCopy) {
+	st, c.Locked = o.stateFor(g, st, key)
+	c.ModRevision = st.ModRevision(key)
 	if c.Item, c.Exists = st.Get(key); !c.Exists {
 		c.DeleteMark = st.DeleteMark(key)
+	} else if local {
+		c.shared = st.Share(key, c.Item)
+	}
+	// The store needs the value of a collection that has B-tree nodes, or that expires with its fields.
+	if c.shared == nil && o.Longest > 0 && len(c.Value) > o.Longest && !isTree(key, c.Item) && c.FirstFieldExpiry() == 0 {
+		c.Omitted, c.Value = len(c.Value), nil
 	}
 	return c
 }
@@ -112,7 +149,7 @@ func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
 		return response
 	}
 	if g := s.cluster.LocalReplica(id); g != nil && s.readsLocally(g, request) {
-		response = request.serve(s.ctx, g, math.MaxInt)
+		response = request.serve(s.ctx, g, true)
 		response.local = g
 		return response
 	}
@@ -128,10 +165,10 @@ func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
 // readsLocally reports whether the local replica is to serve a request. The coordinator does not wait for one that lags,
 // because all transactions would wait with it. It takes the read index here, and otherwise turns to the leader.
 func (s *groupSet) readsLocally(g *group.Group, request *readRequest) bool {
-	if s.isRemote(g.ID()) || g.Leader() == "" || !g.Replayed() {
+	if request.remote || g.Leader() == "" || !g.Replayed() {
 		return false
 	}
-	if s.ownAfter != nil && request.ReadIndex {
+	if s.tx != nil && request.ReadIndex {
 		request.ReadIndex = g.ReadIndex(s.ctx, group.Prompt) != nil
 		return !request.ReadIndex
 	}
@@ -151,7 +188,7 @@ func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte
 	if g == nil {
 		return nil, routing.ErrUndelivered
 	}
-	return json.Marshal(request.serve(ctx, g, maxRemoteRead))
+	return json.Marshal(request.serve(ctx, g, false))
 }
 
 // check validates a request of another node.
@@ -172,14 +209,18 @@ func (r *readRequest) check() error {
 	return nil
 }
 
-func (r *readRequest) serve(ctx context.Context, g *group.Group, maxBytes int) *readResponse {
+func (r *readRequest) serve(ctx context.Context, g *group.Group, local bool) *readResponse {
 	out := new(readResponse)
 	if r.ReadIndex && g.ReadIndex(ctx, group.Linearizable) != nil || g.Level() < agreed.TransactionsLevel {
 		return out
 	}
 	now := g.Now().UnixMilli()
 	out.MaxValue = g.State().MaxValue()
+	readClocks := func(st *store.Store) {
+		out.Clock, out.Now, out.Quiet = st.Clock(), max(now, st.Clock()), st.LastTimeBeforeExpiry(now)
+	}
 	if r.Query != nil {
+		g.View(readClocks)
 		out.Result, out.Status = r.Query.serve(ctx, g)
 		return out
 	}
@@ -187,9 +228,9 @@ func (r *readRequest) serve(ctx context.Context, g *group.Group, maxBytes int) *
 		return slices.ContainsFunc(r.Checks, func(c keyCheck) bool { return l.Has(shard.Slot(c.Key)) })
 	}
 	if routing.ViewUnlocked(ctx, g, func(l *fsm.Locks) bool { return r.Wait && locked(l) }, func(st *store.Store) {
-		out.Clock, out.Now = st.Clock(), max(now, st.Clock())
+		readClocks(st)
 		if out.Status = readChanged; !locked(g.Locks()) && r.unchanged(g, st) {
-			out.Status = r.copy(g, st, maxBytes, out)
+			out.Status = r.copy(g, st, local, out)
 		}
 	}) != "" {
 		out.Status = readMoving
@@ -238,25 +279,30 @@ func (r *readRequest) unchanged(g routing.Group, st *store.Store) bool {
 		}
 	}
 	if n := r.Node; n != nil {
+		st, _ = r.stateFor(g, st, n.Root)
 		it, exists := st.Get(n.Root)
 		return exists && it.Version == n.Version && it.Changed == n.Changed && g.Serves(shard.Slot(n.Root))
 	}
 	return true
 }
 
-func (r *readRequest) copy(g *group.Group, st *store.Store, maxBytes int, out *readResponse) readStatus {
+func (r *readRequest) copy(g *group.Group, st *store.Store, local bool, out *readResponse) readStatus {
 	if r.Node != nil {
 		out.Node = st.TreeNodeAt(r.Node.Key)
 	}
+	if r.FrequencyOf != nil {
+		out.Frequency = int64(st.AccessAt(store.Cursor(r.FrequencyOf)).Frequency(st.Clock()))
+	}
+	room := maxRemoteRead
 	for _, key := range r.Keys {
 		slot := shard.Slot(key)
 		if !g.Serves(slot) {
 			return readMoving
 		}
-		c := copyOf(st, key)
+		c := r.copyOf(g, st, key, local)
 		g.Heat().Read(slot, len(c.Value))
 		out.Keys = append(out.Keys, c)
-		if maxBytes -= len(c.Value); maxBytes <= 0 {
+		if room -= len(c.Value); room <= 0 && !local {
 			break
 		}
 	}

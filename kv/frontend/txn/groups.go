@@ -6,9 +6,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
@@ -74,24 +76,38 @@ type groupSet struct {
 	// shardMap places all keys of the workspace, even if a newer map arrives. used are the slots that it was asked for.
 	shardMap *shard.Map
 	used     [shard.Slots / 64]uint64
-	// ownAfter is set on the coordinator: locks with a later ID are those of the running jobs.
-	ownAfter *fsm.TxID
+
+	clocks      map[uint32]groupClock // see groupclocks.go
+	commandKeys []*readEntry          // of the running command
+
+	copiedBytes   int64 // see values.go
+	copiedByReads *atomic.Int64
+
+	// On the coordinator:
+	tx       *transaction
+	locked   bool      // the transaction holds locks
+	deadline time.Time // of scripts, or zero
 }
 
-// newGroupsWorkspace returns a workspace over all groups, after a read index of those that it is known to need. Its
-// clock is the latest of theirs. Without ownAfter it is read-only. The caller must close it.
-func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, also []uint32, ownAfter *fsm.TxID) *Workspace {
+// newGroupsWorkspace returns a workspace over all groups, after a read index of those that it is known to need. It is
+// read-only if t is nil. The caller must close it.
+func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, t *transaction) *Workspace {
 	p := newWorkspace(controller, shard.Several, r.MaxValue)
 	p.maxSize, p.limit, p.ctx.MaxValue = r.CommandLimit(), r.Limits(), r.MaxValue
-	p.readOnly, p.ctx.Tentative = ownAfter == nil, ownAfter != nil
-	s := &groupSet{ctx: r.ctx, cluster: r.Cluster, synced: make(map[uint32]error), local: make(map[uint32]*group.Group)}
-	s.ownAfter, s.shardMap, p.groups = ownAfter, controller.State().Map(), s
-	if ownAfter != nil && len(also) == 0 { // after a conflict, copies show which jobs have met a moving slot
-		p.blind.keys = make(map[string]bool)
+	p.readOnly, p.ctx.Tentative = t == nil, t != nil
+	s := &groupSet{
+		ctx: r.ctx, cluster: r.Cluster, shardMap: controller.State().Map(), copiedByReads: &r.copiedByReads, tx: t,
+		synced: make(map[uint32]error), local: make(map[uint32]*group.Group), clocks: make(map[uint32]groupClock),
 	}
+	p.groups = s
 	requests := make(map[uint32]*readRequest)
-	for _, id := range also {
-		requests[id] = new(readRequest)
+	if t != nil {
+		for id := range t.locks {
+			requests[id] = new(readRequest)
+		}
+		if s.locked = len(t.participants) > 0; !s.locked { // after a conflict, copies show which jobs have met a moving slot
+			p.blind.keys = make(map[string]bool)
+		}
 	}
 	for _, key := range keys {
 		if id := s.groupOf(key); requests[id] == nil {
@@ -99,15 +115,32 @@ func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, also
 		}
 	}
 	responses, _ := p.readGroups(requests) // a job fails when it uses an unavailable group
-	if len(responses) > 0 {
-		p.ctx.Now = 0
-	}
+	var latest int64
 	for _, response := range responses {
-		p.ctx.Now = max(p.ctx.Now, response.Now)
+		latest = max(latest, response.Now)
 	}
-	p.now = time.UnixMilli(p.ctx.Now)
-	p.openStore(p.ctx.Now, true)
+	if latest > 0 {
+		p.now = time.UnixMilli(latest)
+	}
+	p.openStore(0, true)
 	return p
+}
+
+// ownAfter returns the ID after which locks are those of the running jobs, or nil if this is not the coordinator.
+func (s *groupSet) ownAfter() *fsm.TxID {
+	if s.tx == nil {
+		return nil
+	}
+	return &s.tx.began
+}
+
+// copyOptions returns how the keys of a group are to be copied.
+func (s *groupSet) copyOptions(id uint32, longest int) copyOptions {
+	o := copyOptions{Longest: longest}
+	if clock, fixed := s.clocks[id]; fixed && s.locked {
+		o.OwnAfter, o.AsOf = s.ownAfter(), clock.keys
+	}
+	return o
 }
 
 func (s *groupSet) groupOf(key []byte) uint32 {
@@ -149,15 +182,19 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 		if failure != nil {
 			return nil, failure
 		}
-		request.ReadIndex = request.ReadIndex || !asked
+		request.ReadIndex, request.remote = request.ReadIndex || !asked, s.isRemote(id)
 	}
 	responses = s.readAll(requests)
-	for _, id := range slices.Sorted(maps.Keys(responses)) {
+	for _, id := range slices.Sorted(maps.Keys(requests)) {
 		response := responses[id]
+		if response == nil { // the group is stalled
+			response = new(readResponse)
+		}
 		s.synced[id], s.local[id] = nil, response.local
 		switch response.Status {
 		case readOK:
-			p.readAt, p.ctx.MaxValue = max(p.readAt, response.Clock), min(p.ctx.MaxValue, response.MaxValue)
+			p.ctx.MaxValue = min(p.ctx.MaxValue, response.MaxValue)
+			s.noteClock(id, response)
 			continue
 		case readChanged:
 			err = errConflict
@@ -172,11 +209,20 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 }
 
 // readAll serves the requests in parallel, unless all are copies from local replicas, which take less than a goroutine.
+// The coordinator gets no responses of stalled groups.
 func (s *groupSet) readAll(requests map[uint32]*readRequest) map[uint32]*readResponse {
-	for id, request := range requests {
-		if request.ReadIndex || request.Query != nil || s.isRemote(id) {
-			return inParallel(requests, s.read)
-		}
+	mayWait, searches, keys := false, false, 0
+	for _, r := range requests {
+		mayWait, searches, keys = mayWait || r.ReadIndex || r.remote, searches || r.Query != nil, keys+len(r.Keys)+len(r.Checks)
+	}
+	switch {
+	case searches || mayWait && s.tx == nil: // the time of a search depends on the size of the group
+		return inParallel(requests, s.read)
+	case mayWait:
+		return callGroups(s.tx, requests, keys*limits.KeyOverhead, func(id uint32, r *readRequest) (*readResponse, bool) {
+			response := s.read(id, r)
+			return response, response.Status != readUnavailable
+		})
 	}
 	responses := make(map[uint32]*readResponse, len(requests))
 	for id, request := range requests {
@@ -185,44 +231,23 @@ func (s *groupSet) readAll(requests map[uint32]*readRequest) map[uint32]*readRes
 	return responses
 }
 
-// readFromGroups copies keys from their groups.
-func (p *Workspace) readFromGroups(wanted []*readEntry) error {
+// readFromGroups copies keys from their groups. For longest see values.go.
+func (p *Workspace) readFromGroups(wanted []*readEntry, longest int) error {
 	s, left := p.groups, make(map[uint32][]*readEntry)
 	for _, c := range wanted {
-		if id := s.groupOf(c.key); !p.copyLocally(s.local[id], c) {
-			left[id] = append(left[id], c)
+		c.group = s.groupOf(c.key)
+		if k, served := s.copyLocally(c, longest); !served {
+			left[c.group] = append(left[c.group], c)
+		} else if err := p.accept(c, k); err != nil {
+			return err
 		}
 	}
 	for len(left) > 0 {
-		requests := make(map[uint32]*readRequest, len(left))
-		for id, entries := range left {
-			requests[id] = new(readRequest)
-			for _, c := range entries {
-				requests[id].Keys = append(requests[id].Keys, c.key)
-			}
-		}
-		responses, err := p.readGroups(requests)
-		if err != nil {
+		if err := p.requestCopies(left, longest); err != nil {
 			return err
 		}
-		for id, response := range responses {
-			if n := len(response.Keys); n == 0 || n > len(left[id]) {
-				return errUnavailable
-			}
-			for i, k := range response.Keys {
-				left[id][i].set(k)
-			}
-			if left[id] = left[id][len(response.Keys):]; len(left[id]) == 0 {
-				delete(left, id)
-			}
-		}
 	}
-	clock := p.ctx.Store.Clock()
 	for _, c := range wanted {
-		// What expires only by this workspace's clock could reappear in a later read. A writing workspace deletes it.
-		if first := c.original.FirstFieldExpiry(); p.readOnly && (c.original.ExpiredAt(clock) || first != 0 && first <= clock) {
-			return errConflict
-		}
 		if id, large := store.CollectionOf(c.key, c.original); c.exists && large {
 			if s.trees == nil {
 				s.trees = make(map[store.CollectionID]*readEntry)
@@ -233,28 +258,66 @@ func (p *Workspace) readFromGroups(wanted []*readEntry) error {
 	return nil
 }
 
-// copyLocally copies a key without a request, which would cost more than the copy. g is a replica that has had its read
-// index, or nil. It reports whether g serves the key.
-func (p *Workspace) copyLocally(g *group.Group, c *readEntry) (served bool) {
-	if g == nil {
-		return false
+// requestCopies sends one request to each group, and removes the keys that it has copied from left.
+func (p *Workspace) requestCopies(left map[uint32][]*readEntry, longest int) error {
+	requests := make(map[uint32]*readRequest, len(left))
+	for id, entries := range left {
+		requests[id] = &readRequest{copyOptions: p.groups.copyOptions(id, longest)}
+		for _, c := range entries {
+			requests[id].Keys = append(requests[id].Keys, c.key)
+		}
 	}
-	slot := shard.Slot(c.key)
+	responses, err := p.readGroups(requests)
+	if err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(responses)) {
+		copies := responses[id].Keys
+		if len(copies) == 0 || len(copies) > len(left[id]) {
+			return errUnavailable
+		}
+		for i, k := range copies {
+			if err := p.accept(left[id][i], k); err != nil {
+				return err
+			}
+		}
+		if left[id] = left[id][len(copies):]; len(left[id]) == 0 {
+			delete(left, id)
+		}
+	}
+	return nil
+}
+
+// copyLocally copies a key without a request, which would cost more than the copy. It reports whether a local replica
+// that has had its read index serves the key.
+func (s *groupSet) copyLocally(c *readEntry, longest int) (k keyCopy, served bool) {
+	g, slot := s.local[c.group], shard.Slot(c.key)
+	if g == nil {
+		return k, false
+	}
 	g.View(func(st *store.Store) {
 		if served = g.Serves(slot); served {
-			c.set(copyOf(st, c.key))
-			p.readAt = max(p.readAt, st.Clock())
+			k = s.copyOptions(c.group, longest).copyOf(g, st, c.key, true)
 		}
 	})
 	// The coordinator copies keys wherever their slots are, so the balancer cannot move that load.
-	if served && p.groups.ownAfter == nil {
-		g.Heat().Read(slot, len(c.original.Value))
+	if served && s.tx == nil {
+		g.Heat().Read(slot, len(k.Value))
 	}
-	return served
+	return k, served
 }
 
-func (c *readEntry) set(k keyCopy) {
+// accept fills an entry of the read set with the copy of its key.
+func (p *Workspace) accept(c *readEntry, k keyCopy) error {
 	c.original, c.exists, c.modRevision, c.deleteMark = k.Item, k.Exists, k.ModRevision, k.DeleteMark
+	c.locked, c.omitted, c.shared = k.Locked, k.Omitted, k.shared
+	switch {
+	case p.groups.clocks[c.group].expiredEarly(c):
+		return errConflict
+	case k.shared != nil:
+		return nil
+	}
+	return p.chargeCopy(len(k.Value))
 }
 
 // readNodeFromGroups returns a B-tree node of a copied collection, which must be unchanged.
@@ -265,11 +328,11 @@ func (p *Workspace) readNodeFromGroups(key []byte) ([]byte, error) {
 	}
 	id := p.groups.groupOf(c.key)
 	node := &nodeRequest{Key: key, Root: c.key, Version: c.original.Version, Changed: c.original.Changed}
-	responses, err := p.readGroups(map[uint32]*readRequest{id: {Node: node}})
+	responses, err := p.readGroups(map[uint32]*readRequest{id: {Node: node, copyOptions: p.groups.copyOptions(id, allValues)}})
 	if err != nil {
 		return nil, err
 	}
-	return responses[id].Node, nil
+	return responses[id].Node, p.chargeCopy(len(responses[id].Node))
 }
 
 // queryGroups executes a keyspace query on each group, for its slots. Their results are not validated.
@@ -277,7 +340,7 @@ func (p *Workspace) queryGroups(query keyspaceQuery) (results []kv.Reply, err er
 	requests := make(map[uint32]*readRequest)
 	for _, g := range p.groups.shardMap.DataGroups() {
 		part := query
-		if part.Slots, part.OwnAfter = p.groups.shardMap.SlotsOf(g.ID), p.groups.ownAfter; len(part.Slots) > 0 {
+		if part.Slots, part.OwnAfter = p.groups.shardMap.SlotsOf(g.ID), p.groups.ownAfter(); len(part.Slots) > 0 {
 			requests[g.ID] = &readRequest{Query: &part}
 		}
 	}
@@ -312,17 +375,16 @@ func (p *Workspace) confirm() error {
 	for _, c := range p.readSet {
 		id := p.groups.groupOf(c.key)
 		if requests[id] == nil {
-			requests[id] = &readRequest{ReadIndex: true, Wait: p.groups.ownAfter == nil} // the coordinator would wait for itself
+			requests[id] = &readRequest{ReadIndex: true, Wait: p.groups.tx == nil} // the coordinator would wait for itself
 		}
 		requests[id].Checks = append(requests[id].Checks, keyCheck{c.precondition(), !c.exists, c.deleteMark})
 	}
-	if _, err := p.readGroups(requests); err != nil {
-		return err
-	}
-	if p.sawExpiredField() {
+	responses, err := p.readGroups(requests)
+	sawExpiredField := func(c *readEntry) bool { return c.validUntil != 0 && c.validUntil <= responses[c.group].Clock }
+	if err == nil && slices.ContainsFunc(p.readSet, sawExpiredField) {
 		return errConflict
 	}
-	return nil
+	return err
 }
 
 // maxReadAcrossTries bounds the runs of a read-only job over several groups. The coordinator is the better third try.
@@ -337,7 +399,7 @@ func (r *Runner) ReadAcross(keys [][]byte, run Job) kv.Reply {
 		return routing.ErrUndelivered.Reply()
 	}
 	for range maxReadAcrossTries {
-		x := r.newGroupsWorkspace(controller, keys, nil, nil)
+		x := r.newGroupsWorkspace(controller, keys, nil)
 		j := &job{runs: []Job{run}}
 		var err error
 		timing.RunLong(r.Hurry, func() { _, err = x.runAll([]*job{j}) })

@@ -61,6 +61,8 @@ type job struct {
 	err       kv.ReplyError // of the whole batch
 	since     time.Time
 	done      chan struct{}
+
+	interrupted int // number of the runs up to the last that has called MarkInterrupted
 }
 
 // addKeys adds keys to the job's lock set.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -69,6 +70,8 @@ type Runner struct {
 	ctx   context.Context
 	locks lockQueues
 	wait  sync.WaitGroup
+
+	copiedByReads atomic.Int64 // bytes; see values.go
 }
 
 // NewRunner returns a Runner. Cancelling ctx ends all waits.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"raftkv/kv"
@@ -29,6 +28,14 @@ type readEntry struct {
 	watched     bool // the client has WATCHed it
 	pinned      bool // the copy stays valid when the state removes expired fields
 	job         int  // the last job that used it
+
+	// In a workspace over several groups:
+	group      uint32
+	validUntil int64               // see groupclocks.go
+	omitted    int                 // length of the value if original lacks it; see values.go
+	shared     *store.SharedRecord // of original, or nil
+
+	locked, rewritten, validated bool // see underlocks.go
 }
 
 // smallReadSet is the number of keys up to which every fetch validates the whole read set.
@@ -38,7 +45,19 @@ const smallReadSet = 1024
 var errConflict = errors.New("a key has changed")
 
 // Fetch copies the keys that are not yet in the workspace and adds them to the read set.
-func (p *Workspace) Fetch(keys [][]byte) error {
+func (p *Workspace) Fetch(keys [][]byte) error { return p.fetch(keys, prefetchedValues) }
+
+// FetchWatched is Fetch for keys of which only the mod revisions are needed.
+func (p *Workspace) FetchWatched(watches []command.Watch) error {
+	keys := make([][]byte, len(watches))
+	for i, w := range watches {
+		keys[i] = w.Key
+	}
+	return p.fetch(keys, unneededValues)
+}
+
+// fetch is Fetch that may omit values above a length: see values.go.
+func (p *Workspace) fetch(keys [][]byte, longest int) error {
 	var wanted []*readEntry
 	keyBytes, blind := p.keyBytes, false
 	for _, key := range keys {
@@ -67,7 +86,7 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 		p.Isolate()
 		err = p.errSize(keyBytes)
 	case p.groups != nil:
-		err = p.readFromGroups(wanted)
+		err = p.readFromGroups(wanted, longest)
 	default:
 		err = p.view(wanted, nil)
 	}
@@ -77,7 +96,6 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 		}
 		return err
 	}
-	before := p.ctx.Store.Bytes()
 	for _, c := range wanted {
 		if c.exists {
 			if _, large := store.CollectionOf(c.key, c.original); large {
@@ -85,14 +103,29 @@ func (p *Workspace) Fetch(keys [][]byte) error {
 			}
 			p.logsCommands = p.logsCommands || c.original.Kind != store.String
 			p.ctx.Store.RaiseVersion(shard.Slot(c.key), c.original.Version) // see written
-			p.ctx.Store.WithoutUndo(func() {
-				p.ctx.Store.Install(c.key, c.original.Value, c.original.Kind, c.original.ExpireAt, c.original.Version)
-			})
+			if p.install(c); c.omitted > 0 {
+				p.omitted = append(p.omitted, c)
+			}
 		}
 	}
 	p.readSet, p.keyBytes = append(p.readSet, wanted...), keyBytes
-	p.copied += p.ctx.Store.Bytes() - before
 	return nil
+}
+
+// install puts the original of a key into the store.
+func (p *Workspace) install(c *readEntry) {
+	st, before := p.ctx.Store, p.ctx.Store.Bytes()
+	st.WithoutUndo(func() {
+		if c.shared != nil {
+			st.InstallShared(c.shared)
+		} else {
+			st.Install(c.key, c.original.Value, c.original.Kind, c.original.ExpireAt, c.original.Version)
+		}
+	})
+	if p.copied += st.Bytes() - before; p.groups != nil && c.shared == nil && len(c.original.Value) > unneededValues {
+		it, _ := st.AsOf(0).Get(c.key)
+		c.original.Value = it.Value // frees the response of another node
+	}
 }
 
 // UsedKeys returns the number of distinct keys that the running job, or its pipeline, has used. p may be nil.
@@ -183,10 +216,9 @@ func (p *Workspace) fetchNode(key []byte) (out []byte) {
 		p.fetchErr = p.view(nil, func(st *store.Store) { out = st.TreeNodeAt(key) })
 	}
 	p.fetchedBytes += int64(len(out))
-	if most := max(p.limit.Data, p.limit.Reply); p.fetchErr == nil && p.fetchedBytes+p.usage.Data+p.ctx.Used.Data > most {
+	if most := p.copyLimit(); p.fetchErr == nil && p.fetchedBytes+p.usage.Data+p.ctx.Used.Data > most {
 		p.Isolate()
-		p.fetchErr = kv.ReplyError(fmt.Sprintf("OOM the script or transaction needs more than %d bytes for copies of the collections"+
-			" that it uses (flag --max-memory); nothing was done", most))
+		p.fetchErr = errCopies(most)
 	}
 	if p.fetchErr != nil {
 		panic(fetchAborted{})

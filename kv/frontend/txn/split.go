@@ -14,14 +14,15 @@ import (
 // A group can execute only commands on its own keys. This file replaces a command on several groups by commands on
 // single keys, and distributes the effects of a workspace over the prepare steps.
 
-// needsSplit reports whether a write command may use keys of several groups.
+// needsSplit reports whether a write command may use keys of several groups, or one that must be rewritten.
 func (p *Workspace) needsSplit(cmd command.Parsed) bool {
 	if p.groups == nil || len(cmd.Keys) == 0 {
 		return false
 	}
 	first := p.groups.groupOf(cmd.Keys[0])
 	elsewhere := func(key []byte) bool { return p.groups.groupOf(key) != first }
-	return len(cmd.Spec.Patterns(cmd.Args)) > 0 || slices.ContainsFunc(cmd.Keys, elsewhere)
+	return len(cmd.Spec.Patterns(cmd.Args)) > 0 || slices.ContainsFunc(cmd.Keys, elsewhere) ||
+		p.groups.locked && !cmd.Spec.ReadsStreams() && slices.ContainsFunc(cmd.Keys, p.mustRewrite)
 }
 
 // versionsOf returns the current versions of keys; 0 for a missing one.
@@ -47,12 +48,14 @@ func (p *Workspace) logSplit(cmd command.Parsed, reply *kv.Reply, before map[str
 			continue
 		}
 		args := partialEffect(cmd, i, reply)
-		if args == nil {
+		if args == nil || p.mustRewrite(key) {
 			var err error
 			if args, err = p.wholeEffect(key); err != nil {
 				return err
 			}
+			p.noteRewritten(key)
 		}
+		p.noteEffectOn(key)
 		if err := p.logCommand(cloneArgs(args)); err != nil {
 			return err
 		}
@@ -140,18 +143,26 @@ func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err
 		}
 		return steps[id]
 	}
+	firstKeys, validUntil := make(map[uint32][]byte), make(map[uint32]int64)
 	for _, c := range p.readSet {
 		step := stepOf(c.key)
-		step.Watches = append(step.Watches, c.precondition())
+		if firstKeys[c.group] == nil {
+			firstKeys[c.group] = c.key
+		}
+		if !c.locked || c.validated { // see underlocks.go
+			step.Watches = append(step.Watches, c.precondition())
+		}
+		if !c.locked || c.validated || c.rewritten {
+			validUntil[c.group] = earlier(validUntil[c.group], c.validUntil)
+		}
 	}
 	for _, args := range effects {
 		step := stepOf(command.Parse(args).Key())
 		step.Effects = append(step.Effects, args)
 	}
-	for _, step := range steps {
-		if len(step.Watches) > 0 { // blind writes have no conditions
-			step.Watches = p.appendPreconditions(step.Watches, len(step.Effects) > 0)
-		}
+	for id, key := range firstKeys { // blind writes have no conditions
+		step := steps[id]
+		step.Watches = p.appendPreconditions(step.Watches, key, validUntil[id], len(step.Effects) > 0)
 	}
 	if p.flush != nil {
 		p.addFlush(steps)

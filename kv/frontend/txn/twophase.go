@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
@@ -37,10 +38,15 @@ type transaction struct {
 	controller   *group.Group
 	participants map[uint32]bool // groups that may hold locks
 	began        fsm.TxID        // of the last step before it
+	start        time.Time
+
+	locks    map[uint32][]shard.Range // slots that each step locks beyond those of its own keys
+	locksAll bool                     // they are all slots of their groups
+	lockedAt time.Time                // since when jobs have run under locks, or zero
 
 	// Of the last prepare step:
 	commit fsm.Commit
-	voters []uint32 // set if all have voted yes
+	voters []uint32 // set if all have voted yes for a transaction with effects
 	sent   bool     // the step was for the last run of the jobs, and its groups hold their locks
 }
 
@@ -57,10 +63,14 @@ func (c *Coordinator) begin() *transaction {
 	if term != c.last.Term {
 		c.last, c.uncertain = fsm.TxID{Term: term}, false
 	}
-	t := &transaction{Coordinator: c, controller: g, began: c.last, participants: make(map[uint32]bool)}
+	t := &transaction{
+		Coordinator: c, controller: g, began: c.last, start: time.Now(),
+		participants: make(map[uint32]bool), locks: make(map[uint32][]shard.Range),
+	}
 	if !t.knowsOutcome() {
 		return nil
 	}
+	t.probeStalledGroups()
 	return t
 }
 
@@ -77,7 +87,7 @@ func (t *transaction) reach(p Phase) {
 }
 
 // prepareWorkspace validates the run in x, and prepares its effects. A first run without effects needs no locks.
-func (t *transaction) prepareWorkspace(x *Workspace, locks map[uint32][]shard.Range) error {
+func (t *transaction) prepareWorkspace(x *Workspace) error {
 	t.voters = nil
 	steps, writes, err := x.prepareSteps()
 	switch {
@@ -85,34 +95,37 @@ func (t *transaction) prepareWorkspace(x *Workspace, locks map[uint32][]shard.Ra
 		return err
 	case !writes && len(t.participants) == 0:
 		return x.confirm()
+	case x.HoldsLocks(): // the step need not name the keys that are locked now
+		x.usedSlots(t.locks)
 	}
 	for id, step := range steps {
-		step.Slots = append(step.Slots, locks[id]...)
+		step.Slots = append(step.Slots, t.locks[id]...)
 	}
 	err = t.prepare(steps, group.Admission{Needed: x.common.essential, Worker: x.common.worker, Shrinks: x.Growth() <= 0})
 	if x.flush != nil && errors.Is(err, errConflict) { // slots are moving, which locks would only delay
 		return errUnavailable
 	}
-	if t.sent = errors.Is(err, errConflict); err == nil {
+	if t.sent = errors.Is(err, errConflict); err == nil && writes {
 		t.voters = slices.Sorted(maps.Keys(steps))
 	}
 	return err
 }
 
-// lockAfterConflict adds the slots that x has used to locks, or all slots of their groups, and makes sure that they are
+// lockAfterConflict adds the slots that x has used to t.locks, or all slots of their groups, and makes sure that they are
 // locked. It returns errConflict if the jobs can run again.
-func (t *transaction) lockAfterConflict(x *Workspace, locks map[uint32][]shard.Range, all bool) error {
-	x.usedSlots(locks)
+func (t *transaction) lockAfterConflict(x *Workspace, all bool) error {
+	x.usedSlots(t.locks)
+	t.locksAll = t.locksAll || all
 	held := t.sent && !all
 	if t.sent = false; held {
 		return errConflict
 	}
-	steps := make(map[uint32]*fsm.Step, len(locks))
-	for id := range locks {
+	steps := make(map[uint32]*fsm.Step, len(t.locks))
+	for id := range t.locks {
 		if all {
-			locks[id] = []shard.Range{shard.All}
+			t.locks[id] = []shard.Range{shard.All}
 		}
-		steps[id] = &fsm.Step{Prepare: true, Slots: locks[id]}
+		steps[id] = &fsm.Step{Prepare: true, Slots: t.locks[id]}
 	}
 	if err := t.prepare(steps, group.Admission{}); err != nil {
 		return err
@@ -125,7 +138,8 @@ func (t *transaction) prepare(steps map[uint32]*fsm.Step, a group.Admission) (er
 	t.reach(BeforePrepare)
 	votes := t.send(steps, a)
 	t.commit = fsm.Commit{ID: t.last}
-	for _, id := range slices.Sorted(maps.Keys(votes)) {
+	unavailable := false // it ends the batch, because its step may still arrive
+	for _, id := range slices.Sorted(maps.Keys(steps)) {
 		vote := votes[id]
 		t.participants[id] = true
 		switch refusal := kv.ReplyError(vote.Str); {
@@ -136,10 +150,13 @@ func (t *transaction) prepare(steps map[uint32]*fsm.Step, a group.Admission) (er
 				err = errConflict
 			}
 		case vote.Kind != kv.Error || refusal.Uncertain() || refusal.Code() == "CLUSTERDOWN": // without a decision it aborts
-			err = errUnavailable
+			unavailable = true
 		default:
 			err = refusal
 		}
+	}
+	if unavailable {
+		return errUnavailable
 	}
 	return err
 }
@@ -182,13 +199,40 @@ func (t *transaction) resolve() {
 	t.reach(BeforeReply)
 }
 
-// send gives the steps the next ID, sends them in parallel, and returns the replies.
+// send gives the steps the next ID, sends them in parallel, and returns the replies. Stalled groups have none.
 func (t *transaction) send(steps map[uint32]*fsm.Step, a group.Admission) map[uint32]kv.Reply {
 	t.last.Seq++
-	return inParallel(steps, func(id uint32, step *fsm.Step) kv.Reply {
-		step.ID, step.Committed = t.last, t.controller.State().Decided(id)
-		return t.sendStep(id, step.Encode(), a)
+	encoded, bytes := make(map[uint32][]byte, len(steps)), 0
+	for id, step := range steps {
+		encoded[id] = t.encode(id, step)
+		bytes += len(encoded[id])
+	}
+	return callGroups(t, encoded, bytes, func(id uint32, raw []byte) (kv.Reply, bool) {
+		reply := t.sendStep(id, raw, a)
+		return reply, answered(reply)
 	})
+}
+
+func (t *transaction) encode(id uint32, step *fsm.Step) []byte {
+	step.ID, step.Committed = t.last, t.controller.State().Decided(id)
+	return step.Encode()
+}
+
+// answered reports whether the reply to a step comes from a working group. OOM may follow a long wait for eviction.
+func answered(r kv.Reply) bool {
+	return r.Kind != kv.Error || kv.ReplyError(r.Str).Code() == kv.ErrOutOfMemory.Code()
+}
+
+// probeStalledGroups sends them a resolve step, and does not wait for the replies.
+func (t *transaction) probeStalledGroups() {
+	for _, id := range t.stalls.beginProbes() {
+		t.last.Seq++
+		raw := t.encode(id, new(fsm.Step))
+		t.wait.Go(func() {
+			reply := t.sendStep(id, raw, group.Admission{})
+			t.stalls.end(id, time.Since(t.start), answered(reply))
+		})
+	}
 }
 
 // A request of calls.Step is the group (4 bytes), these flags (1 byte), and the encoded step. The response is its reply.

@@ -47,6 +47,7 @@ type Workspace struct {
 	marks     marks // of the running job
 	common    marks // of all completed jobs
 	completed int   // jobs
+	replied   int   // bytes of the replies of the running pipeline
 	yielder   timing.Yielder
 
 	index       uint64     // applied index at the last validation of the read set
@@ -63,7 +64,7 @@ type Workspace struct {
 	copied    int64        // bytes of the store that are copies: see Growth
 
 	// Strings are logged as their final values. Once a collection is involved, the executed commands are logged
-	// instead, because its value may be large. So are those of a pipeline, whose intermediate values watchers must see.
+	// instead, because its value may be large. So are those whose intermediate values watchers must see (LogCommands).
 	logsCommands bool
 	commands     [][][]byte
 	size         int            // of commands, in bytes
@@ -71,7 +72,9 @@ type Workspace struct {
 	flush        [][]byte       // the only effect, in all groups: see FlushAll
 	deferred     map[int64]bool // deadlines that were left out of commands: see deadlines.go
 
-	blind blindWrites
+	blind     blindWrites
+	omitted   []*readEntry // see values.go
+	rewritten []*readEntry // see underlocks.go
 
 	// See snapshot.go.
 	snapshot      *store.View
@@ -92,7 +95,10 @@ func newWorkspace(g routing.Group, slot uint16, maxValue int) *Workspace {
 	p.maxSize = limits.DefaultMaxCommand
 	p.ctx.Fetch = func(key []byte) {
 		if p.fetchErr == nil {
-			p.fetchErr = p.Fetch([][]byte{key})
+			p.fetchErr = p.fetchValues([][]byte{key})
+		}
+		if p.fetchErr == nil && p.groups != nil {
+			p.joinCommand(key)
 		}
 	}
 	return p
@@ -109,6 +115,9 @@ func newReadWorkspace(g routing.Group, slot uint16, maxValue int) *Workspace {
 // CoversSlot reports whether the workspace may hold keys of a slot, as returned by command.HomeOf.
 func (p *Workspace) CoversSlot(slot uint16) bool { return slot == p.slot || p.slot >= shard.Slots }
 
+// LogCommands has each write logged, and so shown to watchers, instead of the final values of strings.
+func (p *Workspace) LogCommands() { p.logsCommands = true }
+
 // Group returns the group whose state is copied.
 func (p *Workspace) Group() routing.Group { return p.group }
 
@@ -120,7 +129,7 @@ func (p *Workspace) Now() time.Time { return p.now }
 
 // Peek returns the value of a string that has been fetched.
 func (p *Workspace) Peek(key []byte) (value []byte, found bool) {
-	if p.ctx.Store == nil {
+	if c := p.byKey[string(key)]; p.ctx.Store == nil || c != nil && c.omitted > 0 && p.fetchValues([][]byte{key}) != nil {
 		return nil, false
 	}
 	it, found := p.ctx.Store.Get(key)
@@ -131,6 +140,9 @@ func (p *Workspace) Peek(key []byte) (value []byte, found bool) {
 func (p *Workspace) Close() {
 	if p.ctx.Store == nil {
 		return
+	}
+	if s := p.groups; s != nil && p.readOnly {
+		s.copiedByReads.Add(-s.copiedBytes)
 	}
 	if len(p.readSet) <= smallReadSet {
 		p.ctx.Store.Reset()
@@ -144,7 +156,7 @@ func (p *Workspace) Growth() int64 {
 	if p.ctx.Store == nil {
 		return 0
 	}
-	return p.ctx.Store.Bytes() - p.copied - p.fetchedBytes + p.blind.bytes
+	return p.ctx.Store.Bytes() - p.copied - p.fetchedBytes + p.blind.bytes - p.freedByOmitted()
 }
 
 func (p *Workspace) clock(st *store.Store) int64 {
@@ -164,12 +176,10 @@ func (p *Workspace) openStore(clock int64, versions bool) {
 	p.ctx.Store.OnMissingNode(p.fetchNode)
 }
 
-// storeAt returns an empty store with the given clock. A store's clock cannot go back, so a pooled one may not do.
+// storeAt returns an empty store with the given clock.
 func storeAt(clock int64) *store.Store {
 	st := storePool.Get().(*store.Store)
-	if st.Clock() > clock {
-		st = store.New()
-	}
+	st.SetClock(0)
 	st.Advance(clock, 1<<62) // without EnableVersions the index is the version of writes: no copied key may have it
 	return st
 }

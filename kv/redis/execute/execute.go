@@ -17,7 +17,7 @@ type Ctx struct {
 	// MaxValue bounds, in bytes, values that commands build up.
 	MaxValue int
 	// Now is the wall clock in ms for the replies of TTL and PTTL, which must keep falling while no entry advances the
-	// log's clock. 0 selects the log's clock.
+	// log's clock. Relative deadlines count from it too. 0 selects the log's clock, as state machines must.
 	Now int64
 	// AnyVersion disables the version checks of conditional writes, for mutation tests: see fsm.Rules.
 	AnyVersion bool

@@ -79,10 +79,10 @@ func (c *Ctx) deadline(arg []byte, unit expiryUnit, positive bool, name string) 
 		n *= 1000
 	}
 	if !unit.absolute {
-		if n > math.MaxInt64-c.Store.Clock() {
+		if n > math.MaxInt64-c.now() {
 			return 0, errExpireTime(name)
 		}
-		n += c.Store.Clock()
+		n += c.now()
 	}
 	return n, ""
 }

@@ -2,6 +2,7 @@ package script
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -117,4 +118,9 @@ func (a *Cache) Kill() kv.Reply {
 	}
 	oldest.cancel(errKilled)
 	return kv.OK
+}
+
+// Interrupted reports whether a run has failed because it was killed, or took too much time or memory.
+func Interrupted(err error) bool {
+	return errors.Is(err, errKilled) || errors.Is(err, ErrTime) || errors.Is(err, ErrMemory)
 }

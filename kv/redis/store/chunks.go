@@ -108,14 +108,12 @@ func (c *chunks) at(r ref) string {
 // place makes room for a string of n bytes, which must be written before anything
 // else happens.
 func (c *chunks) place(n int) (ref, []byte) {
-	c.live += int64(n)
-	c.slack += slackOf(n)
 	if n > longString {
 		b := rawio.AllocNoZero(n)
-		number := c.add(b)
-		c.use[number].filled, c.use[number].live = n, n
-		return ref(number) << 32, b
+		return c.adopt(b), b
 	}
+	c.live += int64(n)
+	c.slack += slackOf(n)
 	if n > len(c.openFree) {
 		size := minBlock
 		for size < maxBlock && (size < n || int64(size) < c.held/4) {
@@ -133,6 +131,15 @@ func (c *chunks) place(n int) (ref, []byte) {
 	u.filled += n
 	u.live += n
 	return ref(c.open)<<32 | ref(offset)<<16 | ref(n), b
+}
+
+// adopt makes a long string a block of its own, without a copy.
+func (c *chunks) adopt(b []byte) ref {
+	c.live += int64(len(b))
+	c.slack += slackOf(len(b))
+	number := c.add(b)
+	c.use[number].filled, c.use[number].live = len(b), len(b)
+	return ref(number) << 32
 }
 
 // add gives a block a number.

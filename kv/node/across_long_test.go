@@ -1,0 +1,296 @@
+//go:build long
+
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
+	"raftkv/kv/frontend/txn"
+	"raftkv/kv/redis/execute"
+	"raftkv/shard"
+)
+
+// These tests show that keys in several groups give the same results as in one, at a similar cost.
+
+// entries returns the length of all logs together.
+func (s *sharded) entries() (sum uint64) {
+	for id := range uint32(4) {
+		sum += s.leaderOf(id).cluster.Group(id).State().Applied()
+	}
+	return sum
+}
+
+func TestKeysExpireByTheTimeOfTheirGroup(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		c := s.dial(s.list[0])
+		s.inject("clock %s +40s", s.leaderOf(s.groupOf("b")).ID())
+		time.Sleep(4 * time.Second)
+		c.want("SET a mine EX 30", "+OK")
+		c.pipeline("HSET {a}hash f 1 g 2", "HEXPIRE {a}hash 30 FIELDS 1 f")
+		before := s.entries()
+		if c.want("MGET a b", "*2 $4 mine $-1"); s.entries() != before {
+			t.Errorf("a read has made %d entries", s.entries()-before)
+		}
+		c.want("EVAL|local r = redis.call r('set', 'b', 1, 'ex', 20) r('set', '{a}new', 1, 'ex', 20) "+
+			"return {r('ttl', 'a'), r('hincrby', '{a}hash', 'f', 1), r('exists', 'a', 'b', '{a}new')}|2|a|b", "*3 :30 :2 :3")
+		c.want("MSETEX 2 {a}both 1 {b}both 1 EX 10", ":1")
+		if got := c.pipeline("TTL a", "TTL b", "TTL {a}new", "TTL {b}both"); !slices.Equal(got, []string{":30", ":20", ":20", ":10"}) {
+			t.Errorf("the times to live are %q", got)
+		}
+	})
+}
+
+// inOneBatch has the coordinator find commands of different clients together, in their order, and returns their replies.
+func (s *sharded) inOneBatch(lines ...string) []string {
+	n, replies := s.leaderOf(shard.Controller), make([]string, len(lines))
+	if err := n.PauseTransactions(s.t.Context(), time.Second); err != nil {
+		s.t.Fatal(err)
+	}
+	var clients sync.WaitGroup
+	for i, line := range lines {
+		c := s.dial(n)
+		clients.Go(func() { replies[i] = c.do(line) })
+		time.Sleep(10 * time.Millisecond)
+	}
+	clients.Wait()
+	return replies
+}
+
+func TestWatchShowsEachWriteOfABatch(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		c, watch := s.dial(s.list[0]), s.dial(s.list[1])
+		watch.do("RAFTKV.WATCH a")
+		watch.do("RAFTKV.CHANGES") // it says that the watch has begun
+		s.inOneBatch("MSET a 1 b 1", "MSET a 2 b 1")
+		s.inOneBatch(slices.Repeat([]string{"EVAL|redis.call('incr', 'a') redis.call('incr', 'b')|2|a|b"}, 2)...)
+		c.pipeline("MULTI", "INCR a", "INCR a", "INCR b", "EXEC", "SET a end")
+		var seen []string
+		for !slices.Contains(seen, "end") {
+			changes, err := watch.Do("RAFTKV.CHANGES")
+			if err != nil || changes.Kind == kv.Error {
+				t.Fatal(changes, err)
+			}
+			for _, change := range changes.Elems {
+				seen = append(seen, string(change.Elems[2].Str))
+			}
+		}
+		if want := strings.Fields("1 2 3 4 5 6 end"); !slices.Equal(seen, want) {
+			t.Errorf("the watch shows %q, want %q", seen, want)
+		}
+	})
+}
+
+// Writers make a read of versions conflict, so that it goes to the coordinator. There it follows a write of its key.
+func TestVersionsAreReadAtTheCoordinator(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		n := s.leaderOf(shard.Controller)
+		local, remote := "a", "b"
+		for _, key := range []string{"a", "b", "c"} {
+			if s.leaderOf(s.groupOf(key)) == n {
+				local = key
+			} else {
+				remote = key
+			}
+		}
+		reader, writer, across := s.dial(n), s.dial(n), s.dial(n)
+		s.inject("delay %s 5ms", s.leaderOf(s.groupOf(remote)).ID())
+		if err := n.PauseTransactions(t.Context(), time.Second); err != nil {
+			t.Fatal(err)
+		}
+		var clients sync.WaitGroup
+		clients.Go(func() { across.do("MSET " + local + " last " + remote + " last") })
+		clients.Go(func() {
+			for range 200 {
+				writer.do("INCR " + local)
+				time.Sleep(2 * time.Millisecond)
+			}
+		})
+		got := reader.pipeline("MULTI", "RAFTKV.VERSION "+local, "RAFTKV.VERSION "+remote, "EXEC")[3]
+		clients.Wait()
+		if want := "*2 " + reader.do("RAFTKV.VERSION "+local) + " " + reader.do("RAFTKV.VERSION "+remote); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// The values of each group are above the limit for copies, so a job succeeds only if it copies few of them.
+func TestCopiesOfValuesAreBounded(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		n := s.leaderOf(shard.Controller)
+		c, local, remote := s.dial(n), "", ""
+		for _, tag := range []string{"a", "b", "c"} {
+			keys := fmt.Sprintf(" {%s}1 {%[1]s}2 {%[1]s}3", tag)
+			for key := range strings.FieldsSeq(keys) {
+				c.want("SETRANGE "+key+" 99999 x", ":100000")
+			}
+			if s.leaderOf(s.groupOf(tag)) == n {
+				local = keys
+			} else {
+				remote = keys
+			}
+		}
+		runner := txn.NewRunner(t.Context(), txn.Options{
+			Cluster: n.routes, Sizes: limits.Sizes{MaxValue: 1 << 20},
+			Limits: func() execute.Usage { return execute.Usage{Data: 250_000, Reply: 250_000} },
+		})
+		read := func(line string, takes time.Duration) string {
+			return showReply(runner.ReadAcross(nil, jobOf(line, takes)))
+		}
+		for line, want := range map[string]string{"EXISTS" + local + remote: ":6", "MGET" + local: "*3", "MGET" + remote: "-OOM"} {
+			if got := read(line, 0); !strings.HasPrefix(got, want) {
+				t.Errorf("%s: got %.50q, want %q", line, got, want)
+			}
+		}
+
+		// Concurrent reads share the limit. The one that is refused would go to the coordinator.
+		two := "MGET " + strings.Join(strings.Fields(remote)[:2], " ")
+		var first sync.WaitGroup
+		first.Go(func() { read(two, time.Second) })
+		time.Sleep(100 * time.Millisecond)
+		if got := read(two, 0); got != "-"+string(txn.ErrTooManyConflicts) {
+			t.Errorf("beside another read: %.50q", got)
+		}
+		if first.Wait(); !strings.HasPrefix(read(two, 0), "*2") {
+			t.Error("a read has kept its share of the limit")
+		}
+
+		// A value that was omitted is fetched when a command needs it, also after a rollback.
+		key := strings.Fields(remote)[0]
+		got := c.pipeline("MULTI", "EXISTS"+local+remote, "EVAL|redis.call('del', KEYS[1]) error('undone')|1|"+key, "APPEND "+key+" y", "EXEC")
+		if !strings.HasSuffix(got[4], " :100001") {
+			t.Errorf("got %q", got[4])
+		}
+		c.want("DEL"+local+remote, ":6")
+	})
+}
+
+func TestPipelinedJobsShareATransaction(t *testing.T) {
+	withCopies(t, func(t *testing.T, s *sharded) {
+		const transfer = "EVAL|redis.call('decr', KEYS[1]) return redis.call('incr', KEYS[2])|2|"
+		for _, n := range s.list {
+			across, within := s.dial(n), s.dial(n)
+			within.want("SELECT 1", "+OK")
+			for _, lines := range [][]string{
+				{transfer + "a|b"},
+				{transfer + "a|{a}2", transfer + "b|{b}2"},
+				{"MULTI", "INCR a", "MSET b 7 c 7", "EXEC"},
+				{"MSET a 1 b 1", "MGET a b c", "DEL a c"},
+				{transfer + "a|b", "EVAL|redis.call('incr', 'a') error('undone')|2|a|b", "EVAL|return {err = 'OWN ' .. redis.call('incr', 'c')}|2|a|b"},
+			} {
+				lines = slices.Repeat(lines, 30)
+				before := s.entries()
+				got := across.pipeline(lines...)
+				if entries := s.entries() - before; entries > 30 {
+					t.Errorf("%q at %s: %d entries", lines[:3], n.ID(), entries)
+				}
+				if want := within.pipeline(lines...); !slices.Equal(got, want) {
+					t.Errorf("%q at %s:\n got %q\nwant %q", lines[:3], n.ID(), got, want)
+				}
+			}
+		}
+	})
+}
+
+// A job that fails because of its group runs again before the jobs behind it, and each publishes its message once.
+func TestPipelinedJobsKeepTheirOrder(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		for _, n := range s.list {
+			c, subscriber := s.dial(n), s.dial(n)
+			subscriber.do("SUBSCRIBE jobs")
+			c.do("DEL a")
+			heal := s.inject("discard all group %d", s.groupOf("c"))
+			time.Sleep(time.Second)
+			var lines, want []string
+			for i, key := range []string{"b", "b", "c", "b", "b"} {
+				lines = append(lines, "EVAL|local n = redis.call('incr', 'a') redis.call('publish', 'jobs', n) return n|2|a|"+key)
+				want = append(want, fmt.Sprint(":", i+1))
+			}
+			var healing sync.WaitGroup
+			healing.Go(func() { time.Sleep(time.Second); heal() })
+			got := c.pipeline(lines...)
+			if healing.Wait(); !slices.Equal(got, want) {
+				t.Fatalf("at %s: got %q, want %q", n.ID(), got, want)
+			}
+			var messages []string
+			for len(messages) <= len(want) {
+				if len(messages) == len(want) {
+					c.do("PUBLISH jobs end")
+				}
+				message, err := subscriber.Receive()
+				if err != nil {
+					t.Fatal(err)
+				}
+				messages = append(messages, ":"+string(message.Elems[2].Str))
+			}
+			if slices.Sort(messages); !slices.Equal(messages, append(want, ":end")) {
+				t.Errorf("at %s: the messages are %q", n.ID(), messages)
+			}
+		}
+	})
+}
+
+func TestWatchAsksEachGroupOnce(t *testing.T) {
+	withCopies(t, func(t *testing.T, s *sharded) {
+		c, watch := s.dial(s.list[0]), "WATCH"
+		for i := range 100 {
+			watch += fmt.Sprint(" w", i)
+		}
+		s.inject("delay 5ms")
+		start := time.Now()
+		got := c.pipeline(watch, "MULTI", "SET w0 1", "EXEC")
+		if took := time.Since(start); got[3] != "*1 +OK" || took > 300*time.Millisecond {
+			t.Errorf("%q after %v", got, took)
+		}
+	})
+}
+
+func TestIdleBlockedClientsWriteNothing(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		n, other := s.list[0], "q0" // another slot in the group of a
+		if n == s.leaderOf(s.groupOf("a")) {
+			n = s.list[1]
+		}
+		for i := 1; s.groupOf(other) != s.groupOf("a"); i++ {
+			other = fmt.Sprint("q", i)
+		}
+		c, jobs := s.dial(n), &s.coordinator().Stats.Jobs
+		c.pipeline("XGROUP CREATE {a}x g $ MKSTREAM", "XGROUP CREATE {"+other+"}x g $ MKSTREAM")
+		if got := c.do("BLMPOP 0 2 a b SIDEWAYS"); got != "-ERR syntax error" {
+			t.Errorf("bad arguments: %q", got)
+		}
+		for _, test := range []struct{ pop, push, want string }{
+			{"BRPOP b a 0", "RPUSH a job", "job"},
+			{"BRPOP a " + other + " 0", "RPUSH " + other + " job", "job"},
+			{"BZPOPMIN a " + other + " 0", "ZADD a 1 job", "job"},
+			{"XREADGROUP GROUP g me BLOCK 0 STREAMS {a}x {" + other + "}x > >", "XADD {a}x * job 1", "job"},
+		} {
+			var worker sync.WaitGroup
+			var got string
+			worker.Go(func() { got = c.do(test.pop) })
+			if strings.HasPrefix(test.pop, "X") { // it registers its consumer
+				time.Sleep(500 * time.Millisecond)
+			}
+			before := s.entries() + jobs.Load()
+			if time.Sleep(time.Second); s.entries()+jobs.Load() != before {
+				t.Errorf("%s: %d entries and jobs of the coordinator", test.pop, s.entries()+jobs.Load()-before)
+			}
+			s.dial(n).do(test.push)
+			if worker.Wait(); !strings.Contains(got, test.want) {
+				t.Errorf("%s: %q", test.pop, got)
+			}
+		}
+	})
+}
