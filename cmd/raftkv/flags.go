@@ -194,10 +194,10 @@ func (h *holding) do(ctx context.Context, keys *keyspace, words ...string) (kv.R
 }
 
 // environmentHelp ends the help of every command that has flags.
-const environmentHelp = `{{if .HasAvailableLocalFlags}}
+const environmentHelp = `
 Every flag can be given as environment variable too: --log-level is RAFTKV_LOG_LEVEL.
 The flag wins.
-{{end}}`
+`
 
 // passwordVariable is how nodes get their password: on a command line it would
 // be seen by every user of the machine.

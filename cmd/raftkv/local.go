@@ -141,8 +141,9 @@ func (p *portsFlag) listens() {
 func newDown() *cobra.Command {
 	var local localCluster
 	cmd := &cobra.Command{
-		Use:   "down",
-		Short: "Stop a local cluster; its data stays",
+		Use:        "down",
+		SuggestFor: []string{"stop"},
+		Short:      "Stop a local cluster; its data stays",
 		Long: `Stop a local cluster; its data stays. Nodes that do not shut down within
 15 seconds are killed.`,
 		Example: "  raftkv down\n  raftkv down --data demo",

@@ -97,29 +97,6 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return exitFailure
 }
 
-// purposes are what people come for, in the order in which the help shows them, and their commands.
-var purposes = []struct{ title, commands string }{
-	{"Try it:", "up down demo ui set get del keys"},
-	{"Look at it:", "status events hot map migrations history watch doctor report dump version"},
-	{"Break it, and prove that it stays right:", "fault run exec check sim bench"},
-	{"Operate it:", "serve node group slots leader balance upgrade backup restore compare recover cert config lock elect copies"},
-}
-
-// groupCommands lets the help show the commands by purpose.
-func groupCommands(root *cobra.Command) {
-	for _, p := range purposes {
-		root.AddGroup(&cobra.Group{ID: p.title, Title: p.title})
-		for _, c := range root.Commands() {
-			if slices.Contains(strings.Fields(p.commands), c.Name()) {
-				c.GroupID = p.title
-			}
-		}
-	}
-	last := purposes[len(purposes)-1].title
-	root.SetHelpCommandGroupID(last)
-	root.SetCompletionCommandGroupID(last)
-}
-
 // subcommands lists what the program can do. Each family of commands has a file.
 func subcommands() []*cobra.Command {
 	return []*cobra.Command{
@@ -138,7 +115,7 @@ func newRoot() *cobra.Command {
 		Short: "A sharded, linearizable key/value store on Raft that speaks the Redis protocol",
 		Long:  "raftkv is a linearizable key/value store on Raft that speaks the Redis protocol.",
 		Example: `  raftkv up                               # three nodes on this machine
-  raftkv set greeting hello               # or any Redis client, at port 7001
+  raftkv set greeting hello               # or any Redis client, at port 6001
   raftkv status
   raftkv node kill n1                     # and see who leads now`,
 		SilenceUsage:  true,
@@ -155,7 +132,8 @@ func newRoot() *cobra.Command {
 	}
 	root.Version = versionText()
 	root.SetVersionTemplate("raftkv {{.Version}}\n")
-	root.SetUsageTemplate(root.UsageTemplate() + environmentHelp)
+	root.SetUsageTemplate(root.UsageTemplate() + "{{if .HasAvailableLocalFlags}}" + environmentHelp + "{{end}}")
+	addHelp(root)
 	return root
 }
 
@@ -171,14 +149,6 @@ func family(cmd *cobra.Command, members ...*cobra.Command) {
 		return unknownCommand(cmd, args[0])
 	}
 	cmd.SuggestionsMinimumDistance = 2
-}
-
-func unknownCommand(cmd *cobra.Command, word string) error {
-	text := fmt.Sprintf("unknown command %q for %q", word, cmd.CommandPath())
-	if near := cmd.SuggestionsFor(word); len(near) > 0 {
-		text += "; did you mean " + strings.Join(near, " or ") + "?"
-	}
-	return misuse{errors.New(text)}
 }
 
 // wordBehind returns the word that follows a command on the command line, unless it is a flag.

@@ -50,8 +50,9 @@ type upOptions struct {
 func newUp() *cobra.Command {
 	var o upOptions
 	cmd := &cobra.Command{
-		Use:   "up",
-		Short: "Start a local cluster, one process a node",
+		Use:        "up",
+		SuggestFor: []string{"start"},
+		Short:      "Start a local cluster, one process a node",
 		Long: `Start a local cluster with a process for each node. Ctrl-C, or 'raftkv down' in another terminal,
 stops it. The command reports nodes that die, hang or come back, and the cluster's decisions with
 their reasons; 'raftkv events' shows the same.
@@ -128,6 +129,7 @@ same folder, it uses the same data and settings, except for the flags that you g
 	f.BoolVar(&o.json, "json", false, "print the addresses as one line of JSON once the cluster serves, and all text to standard error")
 	o.breakable = true
 	o.settings.add(f)
+	showFirst(cmd, "nodes", "groups", "data", "detach")
 	return cmd
 }
 

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// programHelp fits a screen of 80 by 24 with the shell's prompt.
+const programHelp = `raftkv is a sharded, linearizable key/value store on Raft for Redis clients.
+
+Usage: raftkv COMMAND [flags]
+
+  up      Start a cluster on this machine
+  set     Write a key; any Redis client can too, at port 6001
+  get     Read a key
+  status  Show the nodes, and the groups that each one leads
+  node    Kill, start, pause or add a node
+  fault   Cut links, or break disks and clocks; 'fault heal' ends that
+  check   Inject random faults, and check every answer
+  down    Stop the cluster; its data stays
+  demo    Eight guided experiments, on a temporary cluster
+  run     Run a fault-injection scenario, on a temporary cluster
+
+Examples:
+  raftkv up --detach
+  raftkv node kill n1
+  logfilter --timeline    # a second program: who led when, and why, from logs
+
+'raftkv help all' lists all commands, and 'raftkv COMMAND --help' explains one.
+Each flag has an environment variable, such as RAFTKV_LOG_LEVEL for --log-level.
+`
+
+// purposes group the commands for `raftkv help all` and the reference.
+var purposes = []struct{ title, commands string }{
+	{"Try it:", "up down demo ui set get del keys"},
+	{"Look at it:", "status events hot map migrations history watch doctor report dump version"},
+	{"Break it, and prove that it stays right:", "fault run exec check sim bench"},
+	{"Operate it:", "serve node group slots leader balance upgrade backup restore compare recover cert config lock elect copies " +
+		"completion help"},
+}
+
+// groupCommands assigns each command to its purpose.
+func groupCommands(root *cobra.Command) {
+	for _, p := range purposes {
+		root.AddGroup(&cobra.Group{ID: p.title, Title: p.title})
+		for _, c := range root.Commands() {
+			if slices.Contains(strings.Fields(p.commands), c.Name()) {
+				c.GroupID = p.title
+			}
+		}
+	}
+	last := purposes[len(purposes)-1].title
+	root.SetHelpCommandGroupID(last)
+	root.SetCompletionCommandGroupID(last)
+}
+
+// addHelp installs programHelp and `help all`.
+func addHelp(root *cobra.Command) {
+	standard := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if cmd == root {
+			fmt.Fprint(cmd.OutOrStdout(), programHelp)
+			return
+		}
+		standard(cmd, args)
+	})
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"})
+	help.Use, help.Example = "help [all | COMMAND]", "  raftkv help all\n  raftkv help node kill"
+	help.Long = "List all commands, or explain one."
+	explain := help.Run
+	help.Run = func(cmd *cobra.Command, args []string) {
+		if slices.Equal(args, []string{"all"}) {
+			listCommands(root)
+			return
+		}
+		explain(cmd, args)
+	}
+}
+
+func listCommands(root *cobra.Command) {
+	out := root.OutOrStdout()
+	for _, p := range purposes {
+		fmt.Fprintln(out, p.title)
+		for name := range strings.FieldsSeq(p.commands) {
+			cmd, _, _ := root.Find([]string{name})
+			fmt.Fprintf(out, "  %-11s %s\n", name, cmd.Short)
+		}
+		fmt.Fprintln(out)
+	}
+	fmt.Fprintln(out, "'raftkv COMMAND --help' explains a command, and 'logfilter --help' the program that reads the logs.")
+}
+
+// showFirst puts some flags at the beginning of the help of a command that has many, and no sub-commands.
+func showFirst(cmd *cobra.Command, names ...string) {
+	const width = 100
+	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
+		first, others := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
+		first.SortFlags = false
+		for _, name := range names {
+			first.AddFlag(cmd.Flags().Lookup(name))
+		}
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if !slices.Contains(names, f.Name) {
+				others.AddFlag(f)
+			}
+		})
+		_, err := fmt.Fprintf(cmd.OutOrStderr(), "Usage:\n  %s\n\nCommon flags:\n%s\nExamples:\n%s\n\nOther flags:\n%s%s",
+			cmd.UseLine(), first.FlagUsagesWrapped(width), cmd.Example, others.FlagUsages(), environmentHelp)
+		return err
+	})
+}
+
+func unknownCommand(cmd *cobra.Command, word string) error {
+	text := fmt.Sprintf("unknown command %q for %q", word, cmd.CommandPath())
+	near := commandsNamed(cmd, word)
+	if len(near) == 0 {
+		near = cmd.SuggestionsFor(word)
+	}
+	if len(near) > 0 {
+		text += "; did you mean " + strings.Join(near, " or ") + "?"
+	}
+	return misuse{errors.New(text)}
+}
+
+// commandsNamed returns the commands below cmd that have exactly this name, one level further down or as a synonym.
+func commandsNamed(cmd *cobra.Command, word string) (paths []string) {
+	for _, child := range cmd.Commands() {
+		if child.Hidden {
+			continue
+		}
+		if slices.Contains(child.SuggestFor, word) {
+			paths = append(paths, "'"+child.CommandPath()+"'")
+		}
+		for _, c := range child.Commands() {
+			if c.Name() == word && !c.Hidden {
+				paths = append(paths, "'"+c.CommandPath()+"'")
+			}
+		}
+	}
+	slices.Reverse(paths) // node and up before fault
+	return paths
+}
