@@ -30,7 +30,7 @@ func measured() *overview {
 func TestOverviewUpdatesThePage(t *testing.T) {
 	root := t.TempDir()
 	docs, readme := filepath.Join(root, "docs"), filepath.Join(root, "README.md")
-	oldRow := "| writes a second, 64 clients | 1 with one group | 2 | 3 alone |\n"
+	oldRow := "| writes a second, 64 clients | 9 with three; 1 with one group | 2 | 3 alone |\n"
 	if err := errors.Join(os.Mkdir(docs, 0o755), os.WriteFile(readme, []byte(oldRow), 0o644)); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,8 @@ func TestOverviewUpdatesThePage(t *testing.T) {
 	if strings.Contains(string(page), "old\n") {
 		t.Error("the last table is still there")
 	}
-	if got, _ := os.ReadFile(readme); string(got) != "| writes a second, 64 clients | 50k with one group | 5k | - alone |\n" {
+	newRow := "| writes a second, 64 clients | 9 with three; 50k with one group | 5k | - alone |\n"
+	if got, _ := os.ReadFile(readme); string(got) != newRow {
 		t.Errorf("the README is %q", got)
 	}
 	picture, err := os.Open(filepath.Join(docs, "performance.svg"))

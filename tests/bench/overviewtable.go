@@ -159,7 +159,8 @@ func (v *overview) update(docs string) error {
 }
 
 // readmeRow matches the README's row of throughput. Its groups are the text before the figures of raftkv, etcd and Redis.
-var readmeRow = regexp.MustCompile(`(?m)^(\| writes a second, [^|]*\| )\S+([^|]*\| )\S+([^|]*\| )\S+`)
+// The figure of several groups, before a semicolon, comes from another benchmark and stays.
+var readmeRow = regexp.MustCompile(`(?m)^(\| writes a second, [^|]*\| (?:[^|;]*; )?)\S+([^|]*\| )\S+([^|]*\| )\S+`)
 
 func (v *overview) updateReadme(path string) error {
 	page, err := os.ReadFile(path)
