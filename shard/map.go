@@ -32,6 +32,9 @@ type Node struct {
 	State       NodeState `json:"state"`
 }
 
+// LostIncarnation is recorded for a node whose folder an operator has given up. No folder has it.
+const LostIncarnation = "lost"
+
 // Replica is one node's copy of a group.
 type Replica struct {
 	Node string `json:"node"`

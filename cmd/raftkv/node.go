@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -120,7 +121,7 @@ func listNodes(v view) []listedNode {
 				l.Group0 = v.part(g, n.ID)
 				continue
 			}
-			if g.On(n.ID) != nil {
+			if g.On(n.ID) != nil || v.votesInRaft(g.ID, n.ID) {
 				l.Replicas++
 			}
 			if v.status.Leader(g.ID) == n.ID {
@@ -136,14 +137,22 @@ func listNodes(v view) []listedNode {
 // part tells what a node is in a group.
 func (v view) part(g *shard.Group, node string) string {
 	switch r := g.On(node); {
-	case r == nil:
-		return "none"
 	case v.status.Leader(g.ID) == node:
 		return "leads"
-	case r.Voter:
+	case r != nil && r.Voter, v.votesInRaft(g.ID, node):
 		return "votes"
+	case r == nil:
+		return "none"
 	}
 	return "copy"
+}
+
+// votesInRaft tells whether a group's leader replicates to a voter on a node. The map may have dropped it already.
+func (v view) votesInRaft(group uint32, node string) bool {
+	g := v.status.Group(group)
+	return g != nil && slices.ContainsFunc(g.Replicas, func(r wire.ReplicaStatus) bool {
+		return r.Node == node && (r.Role == wire.RoleLeader || r.Role == wire.RoleFollower && r.Match > 0)
+	})
 }
 
 func printNodes(out io.Writer, nodes []listedNode) error {

@@ -40,12 +40,8 @@ copies: an odd number, or two. The last usable node cannot be drained.`,
 		ValidArgsFunction: where.nodeNames,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id := args[0]
-			var body any
-			if force {
-				body = map[string]bool{"force": true}
-			}
 			var reply wire.Drained
-			if err := where.order(cmd.Context(), http.MethodPost, nodePath(id, "drain"), body, &reply); err != nil {
+			if err := where.order(cmd.Context(), http.MethodPost, nodePath(id, "drain"), forceBody(force), &reply); err != nil {
 				return err
 			}
 			fewer := ""
@@ -92,6 +88,14 @@ func newNodeUndrain() *cobra.Command {
 	return cmd
 }
 
+// forceBody returns the body of a request with --force, or nil.
+func forceBody(force bool) any {
+	if !force {
+		return nil
+	}
+	return map[string]bool{"force": true}
+}
+
 // nodePath is where an order about a node is given.
 func nodePath(id, order string) string { return "/v1/nodes/" + url.PathEscape(id) + "/" + order }
 
@@ -99,6 +103,10 @@ func nodePath(id, order string) string { return "/v1/nodes/" + url.PathEscape(id
 // vote in group 0 that others can do without, and tells of each one that goes. It
 // returns what a person should know of the empty node.
 func (a *admin) awaitEmpty(cmd *cobra.Command, id string) (note string, err error) {
+	c, err := a.askedNode.cluster(nil)
+	if err != nil {
+		return "", err
+	}
 	told := ""
 	err = operate.Await(cmd.Context(), math.MaxInt64, id+" to be empty", func(ctx context.Context) (bool, error) {
 		v, err := a.look(ctx)
@@ -106,8 +114,16 @@ func (a *admin) awaitEmpty(cmd *cobra.Command, id string) (note string, err erro
 			return false, nil // the next node may answer
 		}
 		var left string
-		if left, note = v.holds(id); left == "" {
-			return true, nil
+		if left, note = v.holds(id); left == "" && note != "" {
+			return true, nil // the note says that it must not be stopped
+		}
+		if left == "" { // the map may be old, and Raft may not have followed it
+			status, err := c.DrainStatus(ctx, id)
+			if left = status.Waits; err != nil {
+				left = "is not confirmed to be empty: " + err.Error()
+			} else if status.Empty {
+				return true, nil
+			}
 		}
 		if left != told {
 			told = left
@@ -139,12 +155,17 @@ func (v view) holds(id string) (leaving, keeps string) {
 
 func newNodeRemove() *cobra.Command {
 	var where admin
+	var force bool
 	cmd := &cobra.Command{
 		Use:   "remove ID",
 		Short: "Remove a stopped, empty node from the cluster",
 		Long: `Remove a node from the cluster. The cluster refuses while the node has replicas, and
 while it runs, since it would join again: drain it, wait until it is empty, stop
-it, and remove it. A cluster of 'raftkv up' does not start it again.`,
+it, and remove it. A cluster of 'raftkv up' does not start it again.
+
+--force confirms that the node's data folder is lost for good, and gives up its replicas. The
+cluster never accepts that folder again. A group that needs it for a quorum stays down. If
+the node waits with an empty folder, it then joins as a new one.`,
 		Example: `  raftkv node drain n4 --wait
   raftkv node stop n4
   raftkv node remove n4`,
@@ -153,7 +174,7 @@ it, and remove it. A cluster of 'raftkv up' does not start it again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id := args[0]
 			var reply controller.Reply
-			if err := where.order(cmd.Context(), http.MethodDelete, "/v1/nodes/"+url.PathEscape(id), nil, &reply); err != nil {
+			if err := where.order(cmd.Context(), http.MethodDelete, "/v1/nodes/"+url.PathEscape(id), forceBody(force), &reply); err != nil {
 				return err
 			}
 			if c, err := where.cluster(cmd); err != nil {
@@ -168,6 +189,7 @@ it, and remove it. A cluster of 'raftkv up' does not start it again.`,
 		},
 	}
 	where.add(cmd.Flags())
+	cmd.Flags().BoolVar(&force, "force", false, "its data folder is lost for good: give up its replicas")
 	return cmd
 }
 

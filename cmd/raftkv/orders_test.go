@@ -26,6 +26,7 @@ type fakeNode struct {
 	code     int
 	progress *wire.MoveProgress // of all migrations
 	listed   bool               // somebody has asked for them
+	waits    string             // why the drained node is not empty in Raft, when asked first
 	next     func()             // called after each look at the map
 }
 
@@ -71,6 +72,9 @@ func newFakeNode(t *testing.T) *fakeNode {
 				list = append(list, wire.Migration{Migration: x, Progress: f.progress})
 			}
 			json.NewEncoder(w).Encode(list)
+		case strings.HasSuffix(r.URL.Path, "/drain") && r.Method == http.MethodGet:
+			json.NewEncoder(w).Encode(wire.DrainStatus{Empty: f.waits == "", Waits: f.waits})
+			f.waits = ""
 		case r.URL.Path == "/v1/status":
 			json.NewEncoder(w).Encode(f.status)
 		default:
@@ -122,6 +126,7 @@ func TestOrders(t *testing.T) {
 		{"node undrain n1", nothing, "POST /v1/nodes/n1/undrain", "n1 is not draining"},
 		{"node undrain n1 --json", did, "POST /v1/nodes/n1/undrain", did},
 		{"node remove n2", did, "DELETE /v1/nodes/n2", "n2 is removed"},
+		{"node remove n2 --force", did, `DELETE /v1/nodes/n2 {"force":true}`, "n2 is removed"},
 		{"node remove n/9", nothing, "DELETE /v1/nodes/n/9", "no node n/9 to remove"},
 		{"group remove 2", did, "DELETE /v1/groups/2", "group 2 is removed"},
 		{"group remove 2", nothing, "DELETE /v1/groups/2", "group 2 has been removed before"},
@@ -200,13 +205,15 @@ func TestOrderRefused(t *testing.T) {
 func TestDrainWaits(t *testing.T) {
 	f := newFakeNode(t)
 	f.answer = `{"epoch":8,"changed":true,"copies":1}`
+	f.waits = "still votes in group 1"
 	looks := 0
 	f.next = func() {
 		if looks++; looks == 2 {
 			f.m.Groups[1].Replicas = f.m.Groups[1].Replicas[:1]
 		}
 	}
-	want(t, 0, []string{"n2 is draining; groups keep at most 1 replica\n", "n2 has 1 replica and leads 0 groups\n", "n2 is empty"}, "node", "drain", "n2", "--wait", f.addr())
+	want(t, 0, []string{"n2 is draining; groups keep at most 1 replica\n", "n2 has 1 replica and leads 0 groups\n",
+		"n2 still votes in group 1\nn2 is empty"}, "node", "drain", "n2", "--wait", f.addr())
 }
 
 // A node that still votes in group 0 is empty only when that vote is gone, or when

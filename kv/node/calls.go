@@ -26,6 +26,12 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 	switch method {
 	case calls.Hello:
 		return json.Marshal(n.hello())
+	case calls.Relay:
+		return n.cluster.ServeRelay(ctx, payload)
+	case calls.ReadMap:
+		return n.cluster.ServeMap(ctx, payload)
+	case calls.Members:
+		return n.cluster.ServeMembers(payload)
 	case calls.Join:
 		return n.member.ServePlace(ctx, payload)
 	case calls.Addresses:

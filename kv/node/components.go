@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -36,7 +37,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 	}
 	n.metrics = metrics.New(n.config.ID, n.config.Version)
 	n.folder = datadir.New(n.config.Dir, id, n.log)
-	n.cluster = &view.View{ID: n.folder.Cluster, Self: n.config.ID, Peer: n.config.Peer, Log: n.log}
+	n.cluster = &view.View{ID: n.folder.Cluster, Self: n.config.ID, Peer: n.config.Peer, Log: n.log, Serve: n.serveCall}
 	n.retryLog = eventlog.NewRetryLog(n.ctx, n.log)
 	n.routes = slottable.New(n.cluster, n.config.Redis, n.hurry.begin)
 	n.routes.StandaloneAddr = n.config.announcedStandalone()
@@ -67,6 +68,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 		Cluster: n.cluster, RetryLog: n.retryLog, Log: n.log, MaxValue: n.config.MaxValue,
 		Electorate: n.control.DesiredVoters, Changed: n.nudge,
 	})
+	n.slotChecker = membership.NewSlotChecker(n.cluster, n.log, n.routes.NotifyChanged)
 	n.StatusReporter = diagnostics.New(n.cluster, diagnostics.Options{
 		Node: n.info(id), Standalone: n.config.Standalone, Dir: n.config.Dir, Version: n.config.Version, Unsafe: n.config.Unsafe, Started: n.started,
 		Control: n.control, Certificate: &n.certificate, Failure: n.Failure, DroppedLogLines: n.events.Dropped,
@@ -78,6 +80,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 		Faults:           func() []wire.FaultStatus { return n.faults.Active() },
 		Damaged:          func(replica string) bool { return n.faults.Damaged(replica) },
 		ClosedGroups:     n.closedCopies,
+		WrongFolder:      func() string { return cmp.Or(n.member.Problem(), n.slotChecker.Problem()) },
 	})
 	n.health = diagnostics.NewHealthMonitor(diagnostics.HealthOptions{
 		Cluster: n.cluster, Log: n.log, Pulse: n.pulse, Now: n.now, HotSlot: n.control.HotSlot,

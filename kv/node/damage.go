@@ -7,10 +7,8 @@ import (
 	"os"
 	"slices"
 
-	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/platform/logline"
-	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/shard"
 	"raftkv/shard/controller"
@@ -63,13 +61,7 @@ const lastCopy = "they may be the last copy, so they stay as they are and the re
 
 // servedElsewhere returns nil if a quorum of other replicas has a group's data now.
 func (n *Node) servedElsewhere(ctx context.Context, id uint32) error {
-	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
-	defer cancel()
-	leader := n.cluster.LeaderOf(id)
-	if leader == n.config.ID {
-		return kv.ErrNoLeader
-	}
-	_, err := group.AskReadIndex(ctx, n.cluster.Transport, n.cluster.PeerOf(leader), id, 0)
+	_, err := n.cluster.SettledMembers(ctx, id)
 	return err
 }
 

@@ -51,8 +51,11 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 			n.nudge()
 			n.routes.NotifyChanged()
 		},
-		GateChanged: n.routes.NotifyChanged,
-		MapChanged:  n.nudge,
+		GateChanged: func() {
+			n.slotChecker.GateChanged()
+			n.routes.NotifyChanged()
+		},
+		MapChanged: n.nudge,
 		Observe: group.Observer{
 			Proposed: m.Proposed, Applied: applied, Snapshot: m.Snapshot, ReadRound: m.ReadRound,
 			Restored: m.Restored, Replayed: m.Replayed, Leadership: m.Leadership,

@@ -20,6 +20,8 @@ func (n *Node) backgroundLoops() []func(context.Context) {
 		n.reconciler(n.moves.Drive),   // migrations out of the groups that this node leads
 		n.reconciler(n.followMap),     // events for changes of the map
 		n.reconciler(n.resolveLocks),  // transactions that have lost their coordinator
+		n.reconciler(n.slotChecker.Check),
+		n.reconciler(n.checkRoutes),
 		n.reconciler(n.detectLostLeaders),
 		n.reconciler(func(context.Context) { n.redis.FollowMaster() }),
 		n.reconciler(n.member.DiscoverPeers),
@@ -56,6 +58,12 @@ func (n *Node) reconciler(step func(context.Context)) func(context.Context) {
 			case <-ctx.Done():
 			}
 		}
+	}
+}
+
+func (n *Node) checkRoutes(ctx context.Context) {
+	if n.cluster.CheckRoutes(ctx) {
+		n.nudge()
 	}
 }
 

@@ -64,6 +64,7 @@ type Node struct {
 	routes        *slottable.Routes
 	member        *join.Member
 	tender        *membership.Tender
+	slotChecker   *membership.SlotChecker
 	moves         *migration.Mover
 	control       *balancer.Controller
 	orders        *adminops.Orders

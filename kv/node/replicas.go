@@ -2,15 +2,12 @@ package node
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/hashicorp/raft"
 
-	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/platform/logline"
@@ -80,10 +77,14 @@ func (n *Node) openKept(id uint32) error {
 	config := n.groupConfig(id, file.Replica, nil)
 	config.NotEmpty = true
 	g, err := group.Open(config)
-	if err == nil {
-		n.addGroup(g)
+	if err != nil {
+		return err
 	}
-	return err
+	if n.knowsOthers() {
+		n.slotChecker.Hold(g)
+	}
+	n.addGroup(g)
+	return nil
 }
 
 // openController opens this node's replica of group 0.
@@ -191,33 +192,17 @@ func (n *Node) closeGone(ctx context.Context, m *shard.Map, g *group.Group) erro
 			return nil
 		}
 		// While raft counts on the replica, it must go on: the quorum may need it.
-		ids, err := n.askMembers(ctx, g.ID())
-		if err != nil || slices.Contains(ids, id) {
+		if g.Serving() {
+			return nil
+		}
+		servers, err := n.cluster.SettledMembers(ctx, g.ID())
+		if err != nil || slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == g.Replica() }) {
 			return err
 		}
 	}
 	probe.Reached(probe.ReplicaMoved)
 	n.log.Info("the replica has moved away: it is closed and its data deleted", "topic", "membership", "group", g.ID(), "replica", id, "epoch", m.Epoch)
 	return n.removeGroup(g)
-}
-
-// askMembers asks a group's leader for the replica ids of its members.
-func (n *Node) askMembers(ctx context.Context, id uint32) ([]string, error) {
-	peer := n.cluster.PeerOf(n.cluster.LeaderOf(id))
-	if peer == "" || peer == n.config.Peer {
-		return nil, kv.ErrNoLeader
-	}
-	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
-	defer cancel()
-	answer, err := n.cluster.Transport.Call(ctx, peer, group.CallMembers, binary.BigEndian.AppendUint32(nil, id))
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	if err := json.Unmarshal(answer, &out); err != nil {
-		return nil, fmt.Errorf("the members of group %d by %s: %w", id, peer, err)
-	}
-	return out, nil
 }
 
 // removeGroup closes a replica and deletes its folder.

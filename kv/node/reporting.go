@@ -52,6 +52,7 @@ func (n *Node) reportNow() {
 func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r := reports.Report{Node: n.config.ID, Leads: make(map[uint32]uint64), Load: make(map[uint32][]byte), Seen: n.cluster.Bulletin().Version, Told: n.feed.Position().Seq, Moves: n.moves.Progress(), Faults: n.faultNews.All(), Replica: n.routes.ReplicaAddr, Leaving: n.leaving.Load(), Tells: true, Started: n.started.UnixMilli()}
 	r.Standalone, r.SentinelInUse = n.routes.StandaloneAddr, n.routes.SentinelInUse()
+	r.Stalled = n.tender.Stalled()
 	r.Heard = make(map[string]int64)
 	nodes, at := n.cluster.Map().Nodes, make(map[string]int)
 	for _, peer := range nodes {
@@ -85,24 +86,20 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 
 // sendReport sends a report to the leader of group 0 and returns the bulletin.
 func (n *Node) sendReport(ctx context.Context, r reports.Report) (*reports.Bulletin, error) {
-	leads, leader, err := n.cluster.Controller()
-	if err != nil {
-		return nil, err
-	}
-	if leads != nil {
+	if _, err := n.cluster.ControllerIfLeader(); err == nil {
 		return n.control.HandleReport(ctx, r)
 	}
 	request, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := n.cluster.Transport.Call(ctx, leader, calls.Report, request)
+	answer, err := n.cluster.CallLeader(ctx, shard.Controller, calls.Report, request)
 	if err != nil {
 		return nil, err
 	}
 	out := new(reports.Bulletin)
 	if err := json.Unmarshal(answer, out); err != nil {
-		return nil, fmt.Errorf("the bulletin of %s: %w", leader, err)
+		return nil, fmt.Errorf("the bulletin: %w", err)
 	}
 	return out, nil
 }

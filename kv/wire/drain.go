@@ -8,3 +8,11 @@ type Drained struct {
 	// fewer than now.
 	Copies int `json:"copies,omitempty"`
 }
+
+// DrainStatus is what GET /v1/nodes/{id}/drain answers.
+type DrainStatus struct {
+	// Empty says that no group counts on the node, so it may be stopped.
+	Empty bool `json:"empty"`
+	// Waits says why not, as a sentence without its subject: "still votes in group 0".
+	Waits string `json:"waits,omitempty"`
+}

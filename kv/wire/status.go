@@ -87,6 +87,13 @@ type NodeStatus struct {
 	Certificate *CertificateStatus `json:"certificate,omitempty"`
 }
 
+// The beginnings of NodeStatus.Problem for a node that was started with the wrong data folder.
+// They must not change: other releases recognize them.
+const (
+	EmptyFolderProblem = "its data folder is empty"
+	OldFolderProblem   = "its data folder is older than a move of slots"
+)
+
 // CertificateStatus describes the certificate that a node shows.
 type CertificateStatus struct {
 	DaysLeft int   `json:"days_left"` // until it, or its CA's, ends; less than 0 afterwards

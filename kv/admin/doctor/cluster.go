@@ -21,6 +21,8 @@ func checkNodes(s *summary.Scene) Finding {
 	var away, ill []string
 	for _, n := range s.Nodes {
 		switch why := n.State.UnavailableReason(); {
+		case n.HasWrongFolder():
+			return newFinding("nodes", n.ID+": "+n.Problem, "see docs/recovery.md", "")
 		case why != "":
 			away = append(away, n.ID+" "+why)
 		case n.Problem != "":

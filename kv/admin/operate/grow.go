@@ -34,13 +34,14 @@ func (c *Target) AddNode(ctx context.Context) (localcluster.Node, error) {
 	return c.Local.Node(added.ID)
 }
 
-// ForgetNode stops a local cluster from starting a node that was removed from it. It ignores nodes of other clusters.
+// ForgetNode stops a local cluster from starting a node that was removed from it. It ignores nodes of other clusters,
+// and one that runs: that has a new folder, and joins again.
 func (c *Target) ForgetNode(id string) error {
 	if c.Local == nil {
 		return nil
 	}
 	nodes, err := c.Local.Nodes()
-	if err != nil || !slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return n.ID == id }) {
+	if err != nil || !slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return n.ID == id && n.State() != localcluster.Running }) {
 		return err
 	}
 	return c.Local.Forget(id)

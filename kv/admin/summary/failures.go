@@ -110,6 +110,26 @@ func damageIssues(s *Scene) (out []issue) {
 	return out
 }
 
+// HasWrongFolder reports whether the node's problem is an empty or an old data folder.
+func (n *Node) HasWrongFolder() bool {
+	return strings.HasPrefix(n.Problem, wire.EmptyFolderProblem) || strings.HasPrefix(n.Problem, wire.OldFolderProblem)
+}
+
+// wrongFolderIssues reports such nodes. Their problem is the cause of others, and names the remedy.
+func wrongFolderIssues(s *Scene) (out []issue) {
+	for _, n := range s.Nodes {
+		if !n.HasWrongFolder() {
+			continue
+		}
+		found := issue{92, Headline{Severity: Critical, Text: fmt.Sprintf("%s has a problem: %s.", n.ID, n.Problem)}}
+		if strings.Contains(n.Problem, "has an outdated copy") { // the owner serves the slots
+			found.weight, found.headline.Severity = 71, Degraded
+		}
+		out = append(out, found)
+	}
+	return out
+}
+
 // countVoters counts the copies of a group that have votes.
 func countVoters(g *Group) (votes int) {
 	for _, r := range g.Replicas {

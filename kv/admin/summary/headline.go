@@ -28,8 +28,8 @@ type issue struct {
 func Summarize(s *Scene) Headline {
 	var all []issue
 	for _, find := range []func(*Scene) []issue{
-		violationIssues, disabledRuleIssues, damageIssues, leaderlessIssues, nodeReportedIssues, lostNodeIssues, slowdownIssues,
-		startingIssues, catchUpIssues, membershipIssues, recoveryIssues, electionIssues, migrationIssues,
+		violationIssues, disabledRuleIssues, damageIssues, wrongFolderIssues, leaderlessIssues, nodeReportedIssues, lostNodeIssues,
+		slowdownIssues, startingIssues, catchUpIssues, membershipIssues, recoveryIssues, electionIssues, migrationIssues,
 	} {
 		all = append(all, find(s)...)
 	}

@@ -14,6 +14,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/cluster/balancer/plan"
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/cluster/reports"
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/fsm"
@@ -76,47 +77,6 @@ func (or *Orders) order(ctx context.Context, change []byte) (reply controller.Re
 // catchUp waits until this node's map has what was changed, if the controller still answers.
 func (or *Orders) catchUp(ctx context.Context) { _, _ = or.cluster.ReadMap(ctx) }
 
-// RemoveNode takes a node out of the cluster. It is refused while the node has
-// replicas beside the controller's, and while it runs: it would join again.
-func (or *Orders) RemoveNode(ctx context.Context, id string) (reply controller.Reply, err error) {
-	m, err := or.cluster.ReadMap(ctx)
-	if err != nil {
-		return reply, err
-	}
-	for _, g := range m.DataGroups() {
-		if r := g.On(id); r != nil {
-			return reply, kv.Refused("node %s still has replica %s of group %d; drain the node and wait until it is empty", id, r.ID, g.ID)
-		}
-	}
-	if info := m.Node(id); info != nil && or.runs(ctx, info) {
-		return reply, mustStop(m, or.cluster.Bulletin().Dead, id)
-	}
-	return or.Change(ctx, controller.RemoveNode(id))
-}
-
-// mustStop returns why a node without replicas of groups with slots cannot be removed
-// while it runs, and what to do first: whoever stops several such nodes that vote in
-// group 0 costs it its quorum.
-func mustStop(m *shard.Map, dead []string, id string) error {
-	votes, goes := m.ControllerVote(id, func(n *shard.Node) bool { return !slices.Contains(dead, n.ID) })
-	switch {
-	case goes:
-		return kv.Refused("node %s runs and still votes in group 0; drain it and wait until others do without its vote (raftkv node drain %s --wait), then stop its process", id, id)
-	case votes:
-		return kv.Refused("group 0 still needs the vote of node %s, because too few other nodes answer: add a node, or start those that are down, before you stop it", id)
-	}
-	return kv.Refused("node %s is empty but still runs, and would join again; stop its process first", id)
-}
-
-// runs tells whether a node answers. Another one may have its address by now.
-func (or *Orders) runs(ctx context.Context, info *shard.Node) bool {
-	if info.ID == or.cluster.Self {
-		return true
-	}
-	there, err := or.cluster.Hello(ctx, info.Peer)
-	return err == nil && there.Node == info.ID
-}
-
 // AddGroup makes a group with a replica on each of the nodes; with none given, on
 // those that have the fewest.
 func (or *Orders) AddGroup(ctx context.Context, nodes []string) (controller.Reply, error) {
@@ -128,9 +88,9 @@ func (or *Orders) AddGroup(ctx context.Context, nodes []string) (controller.Repl
 		if err := or.mayDivide(ctx, m); err != nil {
 			return controller.Reply{}, err
 		}
-		on := nodes
-		if len(on) == 0 {
-			on = emptiest(m, or.cluster.Bulletin().Dead)
+		on, err := founders(m, or.cluster.Bulletin(), nodes)
+		if err != nil {
+			return controller.Reply{}, err
 		}
 		// Done twice it would make two groups. A map that has moved on may have this
 		// one, if an answer was lost.
@@ -179,6 +139,23 @@ func (or *Orders) mayDivide(ctx context.Context, m *shard.Map) error {
 		}
 	}
 	return kv.Down(fmt.Errorf("the leader of group %d does not say whether databases 1 to 15 are empty, and a second group ends these; try again", only))
+}
+
+// founders returns the nodes of a new group: the given ones, or else the emptiest. A full disk could not found it.
+func founders(m *shard.Map, told *reports.Bulletin, given []string) ([]string, error) {
+	on := given
+	if len(given) == 0 {
+		on = emptiest(m, told.Dead)
+		if roomy := emptiest(m, slices.Concat(told.Dead, told.DiskFull)); len(roomy) == len(on) {
+			on = roomy
+		}
+	}
+	for _, id := range on {
+		if slices.Contains(told.DiskFull, id) {
+			return nil, kv.Refused("the disk of %s is nearly full: free some space there, add a node, or name other nodes", id)
+		}
+	}
+	return on, nil
 }
 
 // emptiest returns the nodes that a new group is best put on.

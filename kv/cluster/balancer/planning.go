@@ -80,13 +80,15 @@ func (co *Controller) PlanInput(g *group.Group) plan.Input {
 	if p.term != g.Term() || p.before == nil { // 0 if it has just lost the lead
 		p.term = g.Term()
 		p.recent = plan.Recent{Slots: make(map[uint16]time.Time), Leaders: make(map[uint32]time.Time)}
+		p.recent.Stalled = make(map[plan.Placement]time.Time)
 		p.before = make(map[uint16]heat.SlotHeat)
 	}
-	in.Leaders = co.leaders()
+	maps.DeleteFunc(p.recent.Stalled, func(_ plan.Placement, at time.Time) bool { return time.Since(at) > plan.StallRest })
+	in.Leaders, in.Stalled = co.leaders(), co.Board.Stalled()
 	in.Heat, in.Keys = co.Board.Load(m)
 	p.follow(m, in.Heat)
 	in.Heat = p.steady(in.Heat)
-	in.Recent = plan.Recent{Slots: maps.Clone(p.recent.Slots), Leaders: maps.Clone(p.recent.Leaders)}
+	in.Recent = plan.Recent{Slots: maps.Clone(p.recent.Slots), Leaders: maps.Clone(p.recent.Leaders), Stalled: maps.Clone(p.recent.Stalled)}
 	return in
 }
 
@@ -105,6 +107,7 @@ func (co *Controller) planNodes(g *group.Group, m *shard.Map) plan.Input {
 		Now: time.Now(),
 	}
 	met := co.newcomers.meet(m, in.Now)
+	told, _ := co.Board.Read()
 	for _, info := range m.Nodes {
 		silent, known := co.silent(g, m, met, info.ID)
 		if !known && silent < in.Options.ReplaceAfter {
@@ -114,7 +117,10 @@ func (co *Controller) planNodes(g *group.Group, m *shard.Map) plan.Input {
 			silent = max(silent, in.Options.LeadWithin+1)
 		}
 		crashes, back := co.Board.Crashes(info.ID)
-		in.Nodes[info.ID] = plan.Node{Silent: silent, Crashes: crashes, Back: back, DiskFull: co.Board.DiskFull(info.ID)}
+		in.Nodes[info.ID] = plan.Node{
+			Silent: silent, Crashes: crashes, Back: back, DiskFull: slices.Contains(told.DiskFull, info.ID),
+			Relayed: silent > reports.AliveFor && co.Board.ReportedWithin(info.ID, 2*reports.ReportInterval),
+		}
 	}
 	return in
 }
@@ -231,6 +237,9 @@ func (co *Controller) CarryOutPlan(ctx context.Context, in plan.Input, actions [
 func (p *planning) remember(a plan.Action, loads []heat.SlotHeat) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if a.Stalled != "" {
+		p.recent.Stalled[plan.Placement{Group: a.Group, Node: a.Stalled}] = time.Now()
+	}
 	switch a.Kind {
 	case plan.MoveSlots:
 		p.moving(a.Slots, loads)

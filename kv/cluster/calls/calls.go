@@ -51,6 +51,11 @@ const (
 	Fenced           uint8 = 63 // Proxy or Part, fenced by a term; from feature level 8 on: see slottable/fencing.go
 	ClientWaiting    uint8 = 64 // id of a forwarded blocking command, 8 bytes -> 1 if its client is still connected, else 0
 
+	// Calls that make the control plane independent of single links and cached maps: see kv/cluster/view.
+	Relay   uint8 = 80 // group 4 bytes, may forward 1 byte, method 1 byte, its payload -> the reply of the group's leader
+	ReadMap uint8 = 81 // the caller's epoch, 8 bytes -> JSON shard.Map, or nothing if that is current
+	Members uint8 = 82 // group 4 bytes -> JSON Raft configuration
+
 	// Transactions across groups, from feature level 8 on: see kv/frontend/txn.
 	ReadKeys          uint8 = 70 // JSON request for copies of keys, or their validation -> JSON response
 	Step              uint8 = 71 // group 4 bytes, flags 1 byte, an fsm.Step -> its reply

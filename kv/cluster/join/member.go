@@ -45,6 +45,7 @@ type Member struct {
 	lastControllerContact time.Time             // used by Keep only
 	leaderlessSince       time.Time             // used by DiscoverPeers only; zero while there is a leader
 	addresses             addressBook
+	waiting               atomic.Pointer[string] // see Problem
 }
 
 // New returns a Member that has not joined yet.

@@ -87,6 +87,7 @@ func (me *Member) Keep(ctx context.Context) {
 		return
 	}
 	me.RetryLog.Record(NoPlace, shard.Controller, err)
+	me.noteWaiting(err)
 	if why := me.permanentRefusal(err); why != nil {
 		me.Fail(why)
 		return
@@ -266,6 +267,9 @@ func (me *Member) giveReplica(ctx context.Context, g *group.Group, request Reque
 		return "", err
 	}
 	if err := refuseRemoved(m, request); err != nil {
+		return "", unlessVoting(g, request, err)
+	}
+	if err := me.refuseEmptyFolder(ctx, m, info); err != nil {
 		return "", err
 	}
 	of := func(m *shard.Map) *shard.Replica {
@@ -284,7 +288,11 @@ func (me *Member) giveReplica(ctx context.Context, g *group.Group, request Reque
 	}
 	switch {
 	case !sameNode(old, info):
-		if _, err := me.Cluster.ServeChangeMap(controller.PutNode(info)); err != nil {
+		change := controller.PutNode(info)
+		if old != nil && old.Incarnation != info.Incarnation { // refuseEmptyFolder has checked the groups of m
+			change = controller.At(m.Epoch, change)
+		}
+		if _, err := me.Cluster.ServeChangeMap(change); err != nil {
 			return "", err
 		}
 	case of(m) == nil:

@@ -4,10 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/hashicorp/raft"
+
 	"raftkv/kv/cluster/datadir"
+	"raftkv/kv/cluster/view"
 	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/transport"
 	"raftkv/kv/security/clustersecret"
 	"raftkv/shard"
@@ -25,6 +30,18 @@ func refuseRemoved(m *shard.Map, request Request) error {
 		return nil
 	}
 	return fmt.Errorf("node %s%s: start it with an empty data folder to let it join again", request.Node.ID, removedText)
+}
+
+// unlessVoting postpones the refusal of a removed node while Raft counts its vote in group 0: the node stops on a refusal.
+func unlessVoting(g *group.Group, request Request, refusal error) error {
+	servers, err := g.SettledServers()
+	if err != nil {
+		return err
+	}
+	if slices.Contains(view.Voters(servers), raft.ServerID(request.Replica)) {
+		return fmt.Errorf("node %s is leaving the cluster, and still votes in group 0", request.Node.ID)
+	}
+	return refusal
 }
 
 // permanentRefusal returns an error for the operator if a join request has failed for good, and nil if it may be

@@ -17,6 +17,7 @@ const (
 	add      stepKind = "add"       // as a member without a vote, or at another address
 	promote  stepKind = "promote"   // give it a vote
 	record   stepKind = "record"    // tell the controller that it votes
+	retract  stepKind = "retract"   // tell the controller that it has no vote and does not catch up
 	handOver stepKind = "hand over" // leadership, to a member that stays
 	remove   stepKind = "remove"
 )
@@ -45,6 +46,7 @@ type membersView struct {
 	mayVote  func(raft.ServerID) bool
 	alive    func(raft.ServerID) bool
 	caughtUp func(raft.ServerID) bool
+	stalled  []string // ids of wanted members without a vote that make no progress
 }
 
 // next returns the one change to make now. Raft changes one member at a time, and
@@ -78,16 +80,19 @@ func (v membersView) next() step {
 	}
 	waiting := false
 	for _, w := range v.want {
-		switch s := v.find(w.id); {
+		switch s, stalled := v.find(w.id), slices.Contains(v.stalled, string(w.id)); {
+		case stalled && w.voter && (s == nil || s.Suffrage != raft.Voter):
+			// The map gives a joining node its vote in group 0 at once, and the planner counts on it.
+			return step{kind: retract, id: w.id}
 		case s == nil:
-			waiting = true
+			waiting = waiting || !stalled
 		case s.Suffrage == raft.Voter && !w.voter:
 			return step{kind: record, id: w.id}
 		case s.Suffrage == raft.Voter || v.voting() >= v.voters || !v.mayVote(w.id):
 		case v.caughtUp(w.id) && v.alive(w.id): // it may have died since it caught up
 			return step{kind: promote, id: w.id}
 		default:
-			waiting = true
+			waiting = waiting || !stalled
 		}
 	}
 	if waiting {

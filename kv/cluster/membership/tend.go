@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sort"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -49,6 +51,8 @@ type Tender struct {
 	Options
 	ledSince   map[uint32]time.Time  // when new groups came to be led here
 	slotsTaken map[uint32]*shard.Map // the newest map whose slots a group has
+	learners   map[learnerKey]learner
+	stalled    atomic.Pointer[map[uint32][]string]
 }
 
 // New returns a tender that has seen no map yet.
@@ -61,12 +65,23 @@ func New(o Options) *Tender {
 // what fails is tried again when it is called next.
 func (te *Tender) Tend(ctx context.Context) {
 	m := te.Cluster.Map()
+	te.watchLearners(m)
+	// Without group 0, one timeout is enough for all groups.
+	var unreadable error
+	readMap := func() (m *shard.Map, err error) {
+		if unreadable == nil {
+			ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
+			defer cancel()
+			m, unreadable = te.Cluster.ReadMap(ctx)
+		}
+		return m, unreadable
+	}
 	for _, g := range te.Cluster.Groups() {
 		if !g.Serving() || ctx.Err() != nil {
 			continue
 		}
 		te.RetryLog.Record("the group is not set up yet", g.ID(), te.establish(m, g))
-		te.RetryLog.Record("the group's members are not those of the map yet", g.ID(), te.alignMembers(ctx, m, g))
+		te.RetryLog.Record("the group's members are not those of the map yet", g.ID(), te.alignMembers(ctx, m, g, readMap))
 	}
 }
 
@@ -92,6 +107,13 @@ func (te *Tender) establish(m *shard.Map, g *group.Group) error {
 		return nil
 	}
 	slots := g.State().Untouched(m.SlotsOf(g.ID()))
+	if len(slots) > 0 {
+		first, err := te.firstSlots(m, g.ID())
+		if err != nil {
+			return err
+		}
+		slots = shard.Common(slots, first)
+	}
 	if len(slots) == 0 {
 		te.slotsTaken[g.ID()] = m
 		return nil
@@ -106,6 +128,29 @@ func (te *Tender) establish(m *shard.Map, g *group.Group) error {
 	te.Log.Info("the new group takes its slots", "topic", "membership", "group", g.ID(), "epoch", m.Epoch, "slots", fmt.Sprint(slots))
 	_, err := g.Admin(fsm.OwnSlots(m.Epoch, slots...))
 	return err
+}
+
+// firstSlots returns the slots that a group owned when all slots first had an owner, or owns in m if that is yet to come.
+// Others have come by migrations: a log that lacks them is from an old folder, and must not serve them empty.
+func (te *Tender) firstSlots(m *shard.Map, id uint32) ([]shard.Range, error) {
+	from := m.Epoch // `raftkv recover` assigns slots anew, and gives all replicas new ids
+	for _, r := range m.Group(id).Replicas {
+		from = min(from, shard.CreationEpoch(r.ID))
+	}
+	first, failure := m, error(nil)
+	sort.Search(int(m.Epoch-from), func(i int) bool { //nolint:gosec // a number of changes
+		old, err := te.Cluster.MapAt(from + uint64(i)) //nolint:gosec // not negative
+		if err != nil {
+			failure = err
+			return false
+		}
+		assigned := !slices.Contains(old.Owner[:], shard.Controller)
+		if assigned {
+			first = old
+		}
+		return assigned
+	})
+	return first.SlotsOf(id), failure
 }
 
 // prefer hands a new group to the replica that shall lead it. It tells whether to
@@ -129,14 +174,13 @@ func (te *Tender) prefer(m *shard.Map, g *group.Group) (waits bool, err error) {
 	return true, g.TransferLeadership(raft.ServerID(first))
 }
 
-// alignMembers makes one change, if one is needed, by which the members of a group
-// that this node leads come nearer to the map.
-func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group) (err error) {
+// nextStep returns the change by which the members of a group that this node leads come nearer to m.
+func (te *Tender) nextStep(m *shard.Map, g *group.Group) step {
 	placed := m.Group(g.ID())
 	if placed == nil {
-		return nil
+		return step{}
 	}
-	view := membersView{self: g.Replica(), have: g.Servers(), voters: len(placed.Replicas)}
+	view := membersView{self: g.Replica(), have: g.Servers(), voters: len(placed.Replicas), stalled: te.Stalled()[g.ID()]}
 	view.mayVote = func(raft.ServerID) bool { return true }
 	if g.ID() == shard.Controller {
 		electorate := te.Electorate(m, g)
@@ -152,8 +196,22 @@ func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group
 		return id == g.Replica() || time.Since(g.Heard(string(id))) < reports.AliveFor
 	}
 	view.caughtUp = func(id raft.ServerID) bool { return id == g.Replica() || g.CaughtUp(id) }
-	step := view.next()
-	if step.kind == nothing {
+	return view.next()
+}
+
+// alignMembers makes the next change of a group's members, if one is needed.
+//
+// An old map lacks members that another leader has added, and has those that it has removed. So members come and go
+// only by a map that was read linearizably in this leader's term.
+func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group, readMap func() (*shard.Map, error)) (err error) {
+	term, step := g.Term(), te.nextStep(m, g)
+	if step.kind == add || step.kind == remove || step.kind == handOver {
+		if m, err = readMap(); err != nil {
+			return fmt.Errorf("read the current map: %w", err)
+		}
+		step = te.nextStep(m, g)
+	}
+	if step.kind == nothing || g.Term() != term {
 		return nil
 	}
 	te.Log.Info("members: "+string(step.kind), "topic", "membership", "group", g.ID(), "replica", string(step.id), "epoch", m.Epoch)
@@ -169,13 +227,29 @@ func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group
 		return g.AddNonvoter(ctx, step.id, step.addr)
 	case promote:
 		return g.Promote(ctx, step.id)
-	case record:
-		_, err := te.Cluster.ChangeMap(ctx, controller.PromoteReplica(g.ID(), string(step.id)))
-		return err
+	case record, retract:
+		return te.recordVote(ctx, g, step)
 	case handOver:
 		return g.TransferLeadership(step.id)
 	case remove:
 		return g.RemoveReplica(ctx, step.id)
 	}
 	return nil
+}
+
+// recordVote corrects a member's vote in the map, if Raft's committed configuration agrees with the step.
+func (te *Tender) recordVote(ctx context.Context, g *group.Group, s step) error {
+	servers, err := g.SettledServers()
+	if err != nil {
+		return err
+	}
+	if slices.Contains(view.Voters(servers), s.id) != (s.kind == record) {
+		return fmt.Errorf("the vote of %s has changed meanwhile", s.id)
+	}
+	change := controller.PromoteReplica(g.ID(), string(s.id))
+	if s.kind == retract { // no command takes only the vote
+		change = controller.Because("it has not caught up, so it has no vote", controller.ReplaceReplica(g.ID(), string(s.id)))
+	}
+	_, err = te.Cluster.ChangeMap(ctx, change)
+	return err
 }

@@ -100,6 +100,7 @@ type driver struct {
 // which this node leads, and for no other.
 func (mo *Mover) Drive(ctx context.Context) {
 	m := mo.Cluster.Map()
+	mo.abortOrphans(ctx, m)
 	mo.mu.Lock()
 	defer mo.mu.Unlock()
 	for epoch := range mo.ended {
@@ -195,7 +196,7 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 	if probe.Enabled && len(g.State().Migrations()) > 0 {
 		probe.Reached(probe.MigrationTakenOver)
 	}
-	err := migrate.Run(ctx, x, fsm.Source{Group: group.Leader{Group: g}}, mo.target(x.To), moveRecord{mo, run}, migrate.Options{
+	err := migrate.Run(ctx, x, fsm.Source{Group: group.Leader{Group: g}}, mo.target(x.To), moveRecord{mo, run, x}, migrate.Options{
 		Progress:    run.set,
 		FreezeLimit: probe.Vary(probe.FreezeTime, mo.FreezeLimit),
 		Mixed:       g.State().Level() == 0,
@@ -214,6 +215,9 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 		},
 		Pace: func(bytes int) { pacer.pace(ctx, bytes) },
 	})
+	if err != nil && ctx.Err() == nil {
+		err = mo.endWithoutTarget(ctx, x, g, err)
+	}
 	if err == nil {
 		mo.RetryLog.Record("a migration is not making progress", x.From, nil)
 	}
@@ -250,6 +254,7 @@ func (d *driver) state() migrate.Progress {
 type moveRecord struct {
 	mover *Mover
 	run   *driver
+	x     shard.Migration
 }
 
 var _ migrate.Record = moveRecord{}
@@ -263,9 +268,11 @@ func (r moveRecord) Canceled(epoch uint64) bool {
 	return false
 }
 
+// Ended lets a sealed source delete its keys. If the map still gives it the slots, the record was aborted and the source's
+// log is from an old folder: then the driver asks the target.
 func (r moveRecord) Ended(epoch uint64) bool {
 	m := r.mover.Cluster.Map()
-	return m.Epoch >= epoch && !slices.ContainsFunc(m.Migrations, func(x shard.Migration) bool { return x.Epoch == epoch })
+	return over(m, epoch) && !ownsAny(m, r.x.From, r.x.Slots)
 }
 
 func (r moveRecord) Finish(ctx context.Context, epoch uint64) error {
@@ -293,19 +300,18 @@ func (mo *Mover) target(id uint32) fsm.Target {
 		if g := mo.Cluster.Group(id); g != nil && g.Serving() {
 			return fsm.Move(ctx, group.Leader{Group: g}, number, command)
 		}
-		peer := mo.Cluster.PeerOf(mo.Cluster.LeaderOf(id))
-		if peer == "" || peer == mo.Cluster.Peer {
-			return migrate.Status{}, fmt.Errorf("group %d has no leader now", id)
-		}
 		request := binary.BigEndian.AppendUint32(nil, id)
 		request = append(binary.BigEndian.AppendUint64(request, number), command...)
-		answer, err := mo.Cluster.Transport.Spread(ctx, peer, calls.Move, request) // parts are large, and heartbeats must not wait
+		answer, err := mo.Cluster.CallLeader(ctx, id, calls.Move, request)
+		if errors.Is(err, kv.ErrNoLeader) {
+			err = fmt.Errorf("group %d has no leader now", id)
+		}
 		if err != nil {
 			return migrate.Status{}, err
 		}
 		var status migrate.Status
 		if err := json.Unmarshal(answer, &status); err != nil {
-			return status, fmt.Errorf("the answer of %s to migration %d: %w", peer, number, err)
+			return status, fmt.Errorf("the answer of group %d to migration %d: %w", id, number, err)
 		}
 		return status, nil
 	}

@@ -54,6 +54,8 @@ type Report struct {
 	Leaving bool `json:"leaving,omitempty"`
 	// DiskFull says that the node refuses writes for lack of space, and should not lead anything.
 	DiskFull bool `json:"disk_full,omitempty"`
+	// Stalled has the ids of the learners that make no progress, for the groups that it leads.
+	Stalled map[uint32][]string `json:"stalled,omitempty"`
 	// Tells says that it will tell before it ends; older programs do not.
 	Tells bool `json:"tells,omitempty"`
 	// Heard says how many ms ago it had word of the other nodes that it hears.
@@ -67,6 +69,8 @@ type Bulletin struct {
 	Version uint64             `json:"version"`
 	Leaders map[uint32]Leading `json:"leaders"` // by group
 	Dead    []string           `json:"dead"`    // nodes that do not answer, sorted
+	// DiskFull are the nodes that refuse writes for lack of space.
+	DiskFull []string `json:"disk_full,omitempty"`
 	// Replicas are the replica addresses of the nodes that have one.
 	Replicas map[string]string `json:"replicas,omitempty"`
 	// Standalone are the standalone addresses of the nodes that have one.
@@ -102,7 +106,13 @@ type Board struct {
 	desired map[uint32]string          // by group: whom the balancer has let lead it, until somebody does
 	heard   map[string]time.Time       // when any node that reports had word of each last
 	lives   map[string]*restartHistory // by node
-	full    map[string]bool            // by node: DiskFull of its last report
+	last    map[string]lastReport      // by node
+}
+
+// lastReport is the part of a node's last report that only the planner uses.
+type lastReport struct {
+	at      time.Time
+	stalled map[uint32][]string
 }
 
 // told is what a group's last leader has told of its slots. It stands until
@@ -115,7 +125,7 @@ type told struct {
 // New returns a board without a leader, which answers at p's full intervals if it
 // has no news. What becomes known by the reports is given to tell.
 func New(p *timing.Pulse, tell func(term uint64, e wire.Event)) *Board {
-	return &Board{pulse: p, now: new(Bulletin), changed: make(chan struct{}), tell: tell, full: make(map[string]bool)}
+	return &Board{pulse: p, now: new(Bulletin), changed: make(chan struct{}), tell: tell, last: make(map[string]lastReport)}
 }
 
 // Begin clears the board if another term has come. It begins with what the node
@@ -202,11 +212,34 @@ func (b *Board) Leaves(node string) bool {
 	return b.now.Leaving[node]
 }
 
-// DiskFull tells whether a node refuses writes for lack of space.
-func (b *Board) DiskFull(node string) bool {
+// noteDiskFull notes whether a node's disk is full, and tells whether that is news.
+func (b *Bulletin) noteDiskFull(r Report) bool {
+	if slices.Contains(b.DiskFull, r.Node) == r.DiskFull {
+		return false
+	}
+	b.DiskFull = slices.DeleteFunc(slices.Clone(b.DiskFull), func(node string) bool { return node == r.Node })
+	if r.DiskFull {
+		b.DiskFull = append(b.DiskFull, r.Node)
+	}
+	return true
+}
+
+// ReportedWithin tells whether a report of a node has arrived lately, directly or relayed.
+func (b *Board) ReportedWithin(node string, d time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.full[node]
+	return time.Since(b.last[node].at) < d
+}
+
+// Stalled returns the learners of each group that make no progress, according to its leader.
+func (b *Board) Stalled() map[uint32][]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	out := make(map[uint32][]string)
+	for group, leader := range b.now.Leaders {
+		out[group] = b.last[leader.Node].stalled[group]
+	}
+	return out
 }
 
 // post must be called with mu held.
@@ -236,10 +269,10 @@ func (b *Board) edit(change func(*Bulletin) bool) {
 func (b *Board) Enter(r Report) {
 	b.edit(func(next *Bulletin) (changed bool) {
 		b.recordRestart(r)
-		b.full[r.Node] = r.DiskFull
+		b.last[r.Node] = lastReport{time.Now(), r.Stalled}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
-		leaving := next.noteLeaving(r)
-		changed = replica || standalone || leaving || r.SentinelInUse && !next.SentinelInUse
+		leaving, full := next.noteLeaving(r), next.noteDiskFull(r)
+		changed = replica || standalone || leaving || full || r.SentinelInUse && !next.SentinelInUse
 		next.SentinelInUse = next.SentinelInUse || r.SentinelInUse
 		for group, term := range r.Leads {
 			if was := next.Leaders[group]; term > was.Term || term == was.Term && was.Node != r.Node {

@@ -21,20 +21,13 @@ type TransferRequest struct {
 // TransferLeader forwards a leadership transfer to the group's current leader. It does nothing if the target already
 // leads.
 func (c *View) TransferLeader(ctx context.Context, order TransferRequest) error {
-	if g := c.Group(order.Group); g != nil && g.Serving() {
-		return c.TransferLocalLeader(order)
-	}
-	peer := c.PeerOf(c.LeaderOf(order.Group))
-	if peer == "" || peer == c.Peer {
-		return kv.ErrNoLeader
-	}
 	request, err := json.Marshal(order)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, calls.ChangeTimeout)
 	defer cancel()
-	_, err = c.Transport.Call(ctx, peer, calls.TransferLeader, request)
+	_, err = c.CallLeader(ctx, order.Group, calls.TransferLeader, request)
 	return err
 }
 

@@ -71,33 +71,20 @@ func (c *View) ControllerIfLeader() (*group.Group, error) {
 
 // CallController makes an RPC to the leader of group 0. If that is this node, it calls here instead.
 func (c *View) CallController(ctx context.Context, method uint8, payload []byte, here func() ([]byte, error)) ([]byte, error) {
-	leads, peer, err := c.Controller()
-	if err != nil {
-		return nil, err
-	}
-	if leads != nil {
+	if c.leads(shard.Controller) {
 		return here()
 	}
 	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
 	defer cancel()
-	return c.Transport.Call(ctx, peer, method, payload)
+	return c.CallLeader(ctx, shard.Controller, method, payload)
 }
 
 // ChangeMap forwards a command of package controller to the leader of group 0. All these commands are idempotent, so
 // the caller may retry after an uncertain outcome.
 func (c *View) ChangeMap(ctx context.Context, change []byte) (reply controller.Reply, err error) {
-	leads, peer, err := c.Controller()
-	if err != nil {
-		return reply, err
-	}
-	var answer []byte
-	if leads != nil {
-		answer, err = c.ServeChangeMap(change)
-	} else {
-		ctx, cancel := context.WithTimeout(ctx, controlTimeout)
-		defer cancel()
-		answer, err = c.Transport.Call(ctx, peer, calls.ChangeMap, change)
-	}
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
+	answer, err := c.CallLeader(ctx, shard.Controller, calls.ChangeMap, change)
 	if err == nil {
 		err = json.Unmarshal(answer, &reply)
 	}

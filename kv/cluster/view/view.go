@@ -8,10 +8,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
-	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
@@ -25,10 +23,14 @@ type View struct {
 	Peer      string        // its peer address
 	Transport *transport.Transport
 	Log       *slog.Logger
+	// Serve executes an RPC on this node.
+	Serve func(ctx context.Context, method uint8, payload []byte) ([]byte, error)
 
 	groups   atomic.Pointer[[]*group.Group] // sorted; replaced, never changed
 	bulletin atomic.Pointer[reports.Bulletin]
 	lost     atomic.Pointer[lost] // LookForLost's; replaced, never changed
+	routes   routes
+	fetched  atomic.Pointer[shard.Map] // the newest result of fetchMap
 }
 
 // emptyMap is the map of a node that has no replica of group 0 yet.
@@ -36,10 +38,15 @@ var emptyMap = new(shard.Map)
 
 // Map returns the newest map that has come to this node.
 func (c *View) Map() *shard.Map {
-	if g := c.Group(shard.Controller); g != nil {
-		return g.State().Map()
+	g := c.Group(shard.Controller)
+	if g == nil {
+		return emptyMap
 	}
-	return emptyMap
+	m := g.State().Map()
+	if fetched := c.fetched.Load(); fetched != nil && fetched.Epoch > m.Epoch {
+		return fetched
+	}
+	return m
 }
 
 // MapAt returns the map of an epoch, or the newest that this node has if epoch is 0.
@@ -49,24 +56,9 @@ func (c *View) MapAt(epoch uint64) (*shard.Map, error) {
 	case g == nil:
 		return nil, calls.ErrStarting
 	case epoch == 0:
-		return g.State().Map(), nil
+		return c.Map(), nil
 	}
 	return g.State().MapAt(epoch)
-}
-
-// ReadMap returns the shard map by a linearizable read. It retries until ctx ends.
-func (c *View) ReadMap(ctx context.Context) (*shard.Map, error) {
-	for {
-		err := error(kv.ErrNotReady)
-		if g := c.Group(shard.Controller); g != nil {
-			if err = g.ReadIndex(ctx, group.Linearizable); err == nil {
-				return g.State().Map(), nil
-			}
-		}
-		if timing.Pause(ctx, calls.RetryInterval); ctx.Err() != nil {
-			return nil, err
-		}
-	}
 }
 
 // Groups returns the open local replicas, sorted by group. The caller must not modify the slice.

@@ -26,8 +26,10 @@ type Admin interface {
 	// Drain marks a node as draining. Only if it is forced may groups lose replicas that
 	// nobody can take over.
 	Drain(ctx context.Context, id string, force bool) (wire.Drained, error)
-	// RemoveNode takes out a node that is empty and does not run.
-	RemoveNode(ctx context.Context, id string) (controller.Reply, error)
+	// DrainStatus tells whether a node may be stopped.
+	DrainStatus(ctx context.Context, id string) (wire.DrainStatus, error)
+	// RemoveNode takes out a node that does not run. Unless it is forced, the node must be empty.
+	RemoveNode(ctx context.Context, id string, force bool) (controller.Reply, error)
 	// Invite returns what a new node needs to join.
 	Invite(ctx context.Context, renew bool) (wire.Invitation, error)
 	// AddGroup makes a group on these nodes, or where there is most room if none is
@@ -129,8 +131,12 @@ func (h *handler) undrainNode(r *http.Request, _ order) (any, error) {
 	return h.node.Change(r.Context(), controller.Undrain(r.PathValue("id")))
 }
 
-func (h *handler) removeNode(r *http.Request, _ order) (any, error) {
-	return h.node.RemoveNode(r.Context(), r.PathValue("id"))
+func (h *handler) drainStatus(r *http.Request, _ order) (any, error) {
+	return h.node.DrainStatus(r.Context(), r.PathValue("id"))
+}
+
+func (h *handler) removeNode(r *http.Request, o order) (any, error) {
+	return h.node.RemoveNode(r.Context(), r.PathValue("id"), o.Force)
 }
 
 func (h *handler) invite(r *http.Request, o order) (any, error) {

@@ -41,8 +41,13 @@ func (f *fakeNode) Drain(_ context.Context, id string, force bool) (wire.Drained
 	return wire.Drained{Epoch: 9, Changed: true, Copies: 2}, f.err
 }
 
-func (f *fakeNode) RemoveNode(_ context.Context, id string) (controller.Reply, error) {
-	f.note("remove %s", id)
+func (f *fakeNode) DrainStatus(_ context.Context, id string) (wire.DrainStatus, error) {
+	f.note("is %s empty", id)
+	return wire.DrainStatus{Waits: "still votes in group 0"}, f.err
+}
+
+func (f *fakeNode) RemoveNode(_ context.Context, id string, force bool) (controller.Reply, error) {
+	f.note("remove %s, force %v", id, force)
 	return controller.Reply{Epoch: 9, Changed: true}, f.err
 }
 
@@ -106,7 +111,9 @@ func TestOrders(t *testing.T) {
 		{"POST /v1/nodes/n1/drain", "", 200, "drain n1, force false", `{"epoch":9,"changed":true,"copies":2}`},
 		{"POST /v1/nodes/n1/drain", `{"force":true}`, 200, "drain n1, force true", `{"epoch":9,"changed":true,"copies":2}`},
 		{"POST /v1/nodes/n1/undrain", "", 200, string(controller.Undrain("n1")), `{"epoch":9,"changed":true}`},
-		{"DELETE /v1/nodes/n1", "", 200, "remove n1", `{"epoch":9,"changed":true}`},
+		{"DELETE /v1/nodes/n1", "", 200, "remove n1, force false", `{"epoch":9,"changed":true}`},
+		{"DELETE /v1/nodes/n1", `{"force":true}`, 200, "remove n1, force true", `{"epoch":9,"changed":true}`},
+		{"GET /v1/nodes/n1/drain", "", 200, "is n1 empty", `{"empty":false,"waits":"still votes in group 0"}`},
 		{"POST /v1/groups", "", 200, "add on []", `{"epoch":9,"changed":true,"group":4}`},
 		{"POST /v1/groups", `{"nodes":["n1","n2"]}`, 200, "add on [n1 n2]", `{"epoch":9,"changed":true,"group":4}`},
 		{"POST /v1/groups", `{"nodes":"n1"}`, 400, "", ""},

@@ -219,12 +219,18 @@ var routes = []Route{
 		Parameters: []Parameter{{inBody, "force", "true", "do it even so"}},
 	},
 	{
+		Method: "GET", Path: "/v1/nodes/{id}/drain", Answer: wire.DrainStatus{}, order: (*handler).drainStatus, Password: true,
+		Statuses: []int{200, 400, 503},
+		Does:     "Tells whether a draining node is `empty` and may be stopped, by the committed members of every group.",
+	},
+	{
 		Method: "POST", Path: "/v1/nodes/{id}/undrain", Answer: controller.Reply{}, order: (*handler).undrainNode, Password: true, Statuses: adminStatuses,
 		Does: "Lets a drained node have replicas again.",
 	},
 	{
 		Method: "DELETE", Path: "/v1/nodes/{id}", Answer: controller.Reply{}, order: (*handler).removeNode, Password: true, Statuses: adminStatuses,
-		Does: "Removes a node from the cluster. Refused while it has replicas or runs.",
+		Does:       "Removes a node from the cluster. Refused while it has replicas or runs.",
+		Parameters: []Parameter{{inBody, "force", "true", "its data folder is lost: give up its replicas"}},
 	},
 	{
 		Method: "POST", Path: "/v1/invitation", Answer: wire.Invitation{}, order: (*handler).invite, Password: true, Statuses: adminStatuses,

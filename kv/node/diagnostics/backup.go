@@ -2,6 +2,7 @@ package diagnostics
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"raftkv/kv"
@@ -18,6 +19,11 @@ func (sr *StatusReporter) Backup(ctx context.Context, id uint32, slots []shard.R
 	}
 	if err := g.ReadIndex(ctx, group.Resolved); err != nil {
 		return nil, err
+	}
+	for slot := range shard.Each(slots) {
+		if slot < shard.Slots && g.State().Serves(slot) && !g.Serves(slot) {
+			return nil, kv.Down(fmt.Errorf("this node's copy of slot %d may be outdated: see `raftkv status`", slot))
+		}
 	}
 	b, err := g.State().Backup(slots, pattern)
 	if err != nil {

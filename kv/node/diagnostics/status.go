@@ -66,8 +66,8 @@ func (sr *StatusReporter) localStatus() localStatus {
 
 // Problem says why the node is not healthy, or "".
 func (sr *StatusReporter) Problem() string {
-	return cmp.Or(sr.Refuses(), sr.damaged(), sr.outOfMemory(), sr.full(), sr.early(), sr.o.Certificate.Problem(), sr.o.PasswordProblem(),
-		sr.locked())
+	return cmp.Or(sr.Refuses(), sr.o.WrongFolder(), sr.damaged(), sr.outOfMemory(), sr.full(), sr.early(), sr.o.Certificate.Problem(),
+		sr.o.PasswordProblem(), sr.locked())
 }
 
 // damaged names the groups of which the node has a damaged copy that nobody can replace now, or "".
@@ -288,6 +288,9 @@ func (sr *StatusReporter) Ready(ctx context.Context) error {
 		return err
 	}
 	err := sr.serves(ctx)
+	if why := sr.o.WrongFolder(); err != nil && why != "" {
+		return kv.Down(errors.New(why))
+	}
 	if why := sr.damaged(); err != nil && why != "" {
 		return kv.Down(errors.New(why + ", and too few other nodes serve it: start those, or, if theirs are damaged, too, stop all nodes and save what is whole with `raftkv recover --also`"))
 	}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"raftkv/shard"
 )
@@ -111,6 +112,15 @@ func (t *slotTable) serving() []shard.Range {
 		}
 	}
 	return set.ranges()
+}
+
+// ServedSlots returns the slots that the group serves, with the epochs at which they came, and the newest epoch of a
+// change to its slots.
+func (f *FSM) ServedSlots() ([]SlotRange, uint64) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	t := f.state.slots
+	return slices.DeleteFunc(t.ranges(), func(r SlotRange) bool { return !t.state[r.Range.From()].Serves() }), f.state.epoch
 }
 
 // untouched returns those of slots that the group has never had to do with.

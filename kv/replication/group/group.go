@@ -20,6 +20,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/poison"
 	"raftkv/kv/replication/raftlog"
+	"raftkv/shard"
 	"raftkv/shard/agreed"
 	"raftkv/shard/heat"
 )
@@ -87,6 +88,8 @@ type Group struct {
 
 	snapshotsPaused atomic.Pointer[time.Time] // until when; nil: they never were
 
+	suspended atomic.Pointer[[shard.Slots]bool] // see Suspend; nil: none
+
 	readLease readLease // only for a planted bug: see rules.go
 
 	reloading sync.Mutex // guards raft's reloadable settings between reading and writing them
@@ -140,7 +143,7 @@ func (g *Group) View(fn func(*store.Store)) { g.fsm.View(fn) }
 
 // Serves tells whether the group serves slot, by what this replica has applied.
 // It takes no lock: it is on the way of every command.
-func (g *Group) Serves(slot uint16) bool { return g.fsm.Serves(slot) }
+func (g *Group) Serves(slot uint16) bool { return g.fsm.Serves(slot) && !g.isSuspended(slot) }
 
 // Heat counts what this replica serves as leader.
 func (g *Group) Heat() *heat.Counter { return g.heat }

@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim/trial"
+	"raftkv/kv/wire"
 	"raftkv/shard"
 )
 
@@ -147,14 +148,12 @@ func (p *parser) parseRemoveNode(args []word) (action, error) {
 }
 
 func (r *Runner) drained(ctx context.Context, id string) error {
-	m, err := r.shardMap(ctx)
-	if err != nil {
+	var status wire.DrainStatus
+	if err := r.askAny(ctx, http.MethodGet, "/v1/nodes/"+id+"/drain", nil, &status); err != nil {
 		return err
 	}
-	for i := range m.Groups {
-		if replica := m.Groups[i].On(id); replica != nil && (replica.Voter || m.Groups[i].ID != shard.Controller) {
-			return fmt.Errorf("%s has a replica of group %d", id, m.Groups[i].ID)
-		}
+	if !status.Empty {
+		return fmt.Errorf("%s %s", id, status.Waits)
 	}
 	return nil
 }

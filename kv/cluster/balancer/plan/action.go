@@ -36,6 +36,8 @@ type Action struct {
 	To      uint32        `json:"to,omitempty"`
 	Assign  []Assignment  `json:"assign,omitempty"`
 	Reason  string        `json:"reason"` // for a person
+	// Stalled is the node whose stalled learner is the reason, for Recent.Stalled.
+	Stalled string `json:"-"`
 }
 
 // Assignment gives a group its first slots.

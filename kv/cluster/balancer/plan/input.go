@@ -16,6 +16,8 @@ type Input struct {
 	// Leaders tells which node leads a group now. A group without one is left as
 	// it is until it has one.
 	Leaders map[uint32]string
+	// Stalled has the ids of the learners of each group that make no progress, according to its leader.
+	Stalled map[uint32][]string
 	// Heat is what each slot serves, in any order. Slots that are missing are idle.
 	// Nil means that heat is not known yet, and keeps slots where they are; so a new
 	// leader of group 0 passes nil until all have reported. For a group whose new
@@ -39,13 +41,17 @@ type Node struct {
 	Back    time.Duration
 	// DiskFull says that the node refuses writes. Its replicas hand their leadership over by themselves.
 	DiskFull bool
+	// Relayed says that the node reports although it is silent: its link to the leader of group 0 is broken. It gets
+	// nothing new, and counts as live in the data groups that it is in.
+	Relayed bool
 }
 
 // Recent tells what has been moved a short while ago. Older entries are ignored
 // and may be dropped.
 type Recent struct {
-	Slots   map[uint16]time.Time // when a slot last changed its group
-	Leaders map[uint32]time.Time // when a group was last told to change its leader
+	Slots   map[uint16]time.Time    // when a slot last changed its group
+	Leaders map[uint32]time.Time    // when a group was last told to change its leader
+	Stalled map[Placement]time.Time // when a learner was last found stalled
 }
 
 // Options say what the planner aims at. The zero value of each field means its

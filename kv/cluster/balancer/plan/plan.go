@@ -78,6 +78,7 @@ type node struct {
 	prompt   bool    // heard just now: it has hardly died since
 	steady   bool    // it has been there for long enough to lead, see trial
 	diskFull bool    // it refuses writes
+	relayed  bool    // see Node.Relayed
 	dead     bool    // silent for so long that it is replaced; else, not live, it may come back
 	replicas int     // that are to stay, the controller's left out
 	leads    []int   // groups, by index
@@ -89,6 +90,9 @@ func (n *node) usable() bool { return !n.dead && n.State != shard.Draining }
 
 // ready tells whether the node can be given something.
 func (n *node) ready() bool { return n.live && n.usable() }
+
+// liveIn tells whether the node can take part in a group's quorum.
+func (n *node) liveIn(group uint32) bool { return n.live || n.relayed && group != shard.Controller }
 
 // mayLead tells whether the node can be handed a lead, which takes its word at once.
 func (n *node) mayLead() bool { return n.ready() && n.prompt && n.steady && !n.diskFull }
@@ -133,7 +137,7 @@ func newPlanner(in Input) *planner {
 		for j, r := range g.Replicas {
 			n := &p.nodes[g.on[j]]
 			n.replicas++
-			if !r.Voter && n.live {
+			if !r.Voter && n.live && !p.stalled(g, j) {
 				p.adds--
 			}
 		}
@@ -154,7 +158,8 @@ func (p *planner) look(n *shard.Node) node {
 		out.prompt = soft.Silent <= p.opt.LeadWithin
 		out.steady = soft.Back >= trial(soft.Crashes)
 		out.diskFull = soft.DiskFull
-		out.dead = !out.live && soft.Silent >= p.opt.ReplaceAfter
+		out.relayed = soft.Relayed
+		out.dead = !out.live && !out.relayed && soft.Silent >= p.opt.ReplaceAfter
 	}
 	if soft.Weight > 0 {
 		out.weight = soft.Weight
@@ -169,7 +174,7 @@ func (p *planner) view(g *shard.Group) group {
 		at := p.node(r.Node)
 		out.on[i] = at
 		n := &p.nodes[at]
-		if r.Node == leader && r.Voter && n.live {
+		if r.Node == leader && r.Voter && n.liveIn(g.ID) {
 			out.leader = at
 		}
 		out.shaky = out.shaky || !n.live && !n.dead

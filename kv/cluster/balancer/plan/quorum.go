@@ -24,10 +24,10 @@ func (p *planner) count(g *group) (c census) {
 		if n.State != shard.Draining {
 			c.seats++
 		}
-		if n.live {
+		if n.liveIn(g.ID) {
 			c.liveVoters++
 		}
-		if n.ready() {
+		if n.liveIn(g.ID) && n.usable() {
 			c.stayLive++
 		}
 	}
@@ -86,11 +86,11 @@ func (p *planner) removable(g *group, i, want int) bool {
 		want = min(want, p.usable())
 	}
 	live := c.liveVoters
-	if n.live {
+	if n.liveIn(g.ID) {
 		live--
 	}
 	stay := c.stayLive
-	if n.ready() {
+	if n.liveIn(g.ID) && n.usable() {
 		stay--
 	}
 	if n.dead && n.State != shard.Draining {

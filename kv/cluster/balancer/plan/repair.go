@@ -34,6 +34,9 @@ func (p *planner) repair() {
 	short := 0
 	for _, i := range order {
 		g := &p.groups[i]
+		if p.unstall(g) {
+			continue
+		}
 		left := p.leave(g)
 		if !p.replenish(g) {
 			short++
@@ -86,6 +89,10 @@ func (p *planner) replenish(g *group) bool {
 	}
 	to := p.place(g)
 	if to < 0 {
+		to = p.placeExcept(g, func(string) bool { return false })
+	}
+	if to < 0 {
+		p.note("group %d needs another replica, and no node that answers and has free disk can take it", g.ID)
 		return false
 	}
 	reason := fmt.Sprintf("group %d has %d of %d replicas", g.ID, have, want)
@@ -182,12 +189,17 @@ func (p *planner) room(g *group) (count int) {
 	return count
 }
 
-// place returns the ready node with free disk and without a replica of g that would hold least, or -1.
+// place returns the ready node with free disk and without a replica of g that would hold least, or -1. It skips the
+// nodes that g avoids.
 func (p *planner) place(g *group) int {
+	return p.placeExcept(g, func(node string) bool { return p.avoids(g, node) })
+}
+
+func (p *planner) placeExcept(g *group, skip func(node string) bool) int {
 	best := -1
 	for i := range p.nodes {
 		n := &p.nodes[i]
-		if n.ready() && !n.diskFull && g.On(n.ID) == nil && (best < 0 || p.emptier(i, best) < 0) {
+		if n.ready() && !n.diskFull && g.On(n.ID) == nil && !skip(n.ID) && (best < 0 || p.emptier(i, best) < 0) {
 			best = i
 		}
 	}

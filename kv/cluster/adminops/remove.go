@@ -1,0 +1,151 @@
+package adminops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv"
+	"raftkv/kv/cluster/calls"
+	"raftkv/kv/cluster/view"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/wire"
+	"raftkv/shard"
+	"raftkv/shard/controller"
+)
+
+// DrainStatus tells whether a node may be stopped. The map is only the intention, so it also asks each group for its
+// committed Raft configuration.
+func (or *Orders) DrainStatus(ctx context.Context, id string) (wire.DrainStatus, error) {
+	m, err := or.cluster.ReadMap(ctx)
+	if err != nil {
+		return wire.DrainStatus{}, err
+	}
+	var waits string
+	switch n := m.Node(id); {
+	case n == nil:
+	case n.State != shard.Draining:
+		waits = "is not draining"
+	case firstReplica(m, id) != nil:
+		waits = fmt.Sprintf("has a replica of group %d", firstReplica(m, id).ID)
+	case m.Group(shard.Controller).On(id) != nil && m.Group(shard.Controller).On(id).Voter:
+		waits = "still votes in group 0"
+	default:
+		waits = or.membership(ctx, m.Groups, id)
+	}
+	return wire.DrainStatus{Empty: waits == "", Waits: waits}, nil
+}
+
+// firstReplica returns the first data group that the map gives a replica on a node, or nil.
+func firstReplica(m *shard.Map, id string) *shard.Group {
+	groups := m.DataGroups()
+	if at := slices.IndexFunc(groups, func(g shard.Group) bool { return g.On(id) != nil }); at >= 0 {
+		return &groups[at]
+	}
+	return nil
+}
+
+// membership says which of the groups may count on a node in Raft, or returns "". A copy of the map without a vote does not count.
+func (or *Orders) membership(ctx context.Context, groups []shard.Group, id string) string {
+	return cmp.Or(calls.FanOut(groups, func(g shard.Group) string {
+		if !g.Founded {
+			return ""
+		}
+		servers, err := or.cluster.SettledMembers(ctx, g.ID)
+		switch {
+		case err != nil:
+			return fmt.Sprintf("may still vote in group %d, which has no leader to confirm its members", g.ID)
+		case view.HasVoter(servers, id):
+			return fmt.Sprintf("still votes in group %d", g.ID)
+		case g.ID != shard.Controller && slices.ContainsFunc(servers, func(s raft.Server) bool { return shard.NodeOf(s.ID) == id }):
+			return fmt.Sprintf("is still a member of group %d", g.ID)
+		}
+		return ""
+	})...)
+}
+
+// leaveTimeout is how long RemoveNode waits for Raft to follow the map.
+const leaveTimeout = 4 * time.Second
+
+// RemoveNode takes a node out of the cluster. It is refused while the node runs, because it would join again. It is also
+// refused while a data group counts on the node, unless force says that the node's folder is lost.
+func (or *Orders) RemoveNode(ctx context.Context, id string, force bool) (reply controller.Reply, err error) {
+	for began, unsure := time.Now(), false; ; timing.Pause(ctx, calls.RetryInterval) {
+		m, err := or.cluster.ReadMap(ctx)
+		if err != nil {
+			return reply, (&calls.Attempts{Uncertain: unsure}).Outcome(err)
+		}
+		info := m.Node(id)
+		if info == nil {
+			return controller.Reply{Epoch: m.Epoch, Changed: unsure}, nil
+		}
+		if g := firstReplica(m, id); g != nil && !force {
+			return reply, kv.Refused("node %s still has replica %s of group %d; drain the node and wait until it is empty", id, g.On(id).ID, g.ID)
+		}
+		switch runs := or.runs(ctx, info); {
+		case runs && firstReplica(m, id) != nil:
+			return reply, kv.Refused("node %s runs with its data; drain the node and wait until it is empty", id)
+		case runs:
+			return reply, mustStop(m, or.cluster.Bulletin().Dead, id)
+		}
+		if !force {
+			waits := or.membership(ctx, m.DataGroups(), id)
+			if waits != "" && time.Since(began) < leaveTimeout {
+				continue
+			}
+			if waits != "" {
+				return reply, kv.Refused("node %s %s: start the nodes that are down, or say --force if its folder is lost for good", id, waits)
+			}
+		}
+		reply, maybe, err := or.removeAt(ctx, m, *info)
+		if known := kv.ReplyError(""); errors.As(err, &known) && known.Code() == fsm.ErrStale {
+			unsure = unsure || maybe
+			continue
+		}
+		if err == nil {
+			or.catchUp(ctx)
+		}
+		return reply, err
+	}
+}
+
+// removeAt removes a node with its replicas, if the map is still m.
+func (or *Orders) removeAt(ctx context.Context, m *shard.Map, info shard.Node) (reply controller.Reply, unsure bool, err error) {
+	reply.Epoch = m.Epoch
+	if firstReplica(m, info.ID) != nil { // a new incarnation drops the replicas, even the last voter of a group
+		info.Incarnation = shard.LostIncarnation
+		if reply, unsure, err = or.order(ctx, controller.At(m.Epoch, controller.PutNode(info))); err != nil {
+			return reply, unsure, err
+		}
+	}
+	return or.order(ctx, controller.At(reply.Epoch, controller.RemoveNode(info.ID)))
+}
+
+// mustStop returns why a node without replicas of groups with slots cannot be removed
+// while it runs, and what to do first: whoever stops several such nodes that vote in
+// group 0 costs it its quorum.
+func mustStop(m *shard.Map, dead []string, id string) error {
+	votes, goes := m.ControllerVote(id, func(n *shard.Node) bool { return !slices.Contains(dead, n.ID) })
+	switch {
+	case goes:
+		return kv.Refused("node %s runs and still votes in group 0; drain it and wait until others do without its vote (raftkv node drain %s --wait), then stop its process", id, id)
+	case votes:
+		return kv.Refused("group 0 still needs the vote of node %s, because too few other nodes answer: add a node, or start those that are down, before you stop it", id)
+	}
+	return kv.Refused("node %s is empty but still runs, and would join again; stop its process first", id)
+}
+
+// runs tells whether a node answers with its recorded folder. Another process may have its address by now.
+func (or *Orders) runs(ctx context.Context, info *shard.Node) bool {
+	if info.ID == or.cluster.Self {
+		return true
+	}
+	there, err := or.cluster.Hello(ctx, info.Peer)
+	return err == nil && there.Node == info.ID && there.Incarnation == info.Incarnation
+}

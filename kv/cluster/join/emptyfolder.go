@@ -1,0 +1,67 @@
+package join
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftkv/kv/cluster/calls"
+	"raftkv/kv/cluster/view"
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/wire"
+	"raftkv/shard"
+)
+
+// refuseEmptyFolder refuses a known node with a new data folder while a group may need the old one for its quorum.
+// Admission drops the old folder's replicas from the map, and the cluster refuses that folder from then on.
+func (me *Member) refuseEmptyFolder(ctx context.Context, m *shard.Map, info shard.Node) error {
+	old := m.Node(info.ID)
+	if old == nil || old.Incarnation == info.Incarnation || old.Incarnation == shard.LostIncarnation {
+		return nil
+	}
+	// Group 0 has just served a linearizable read. A group that is not founded has no data.
+	needs := calls.FanOut(m.DataGroups(), func(g shard.Group) string {
+		if !g.Founded || !me.needsVote(ctx, &g, info.ID) {
+			return ""
+		}
+		return fmt.Sprint("group ", g.ID)
+	})
+	if needs = slices.DeleteFunc(needs, func(name string) bool { return name == "" }); len(needs) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s, and without the old one there is no quorum in %s: stop the node and put the old folder back, or start the "+
+		"other nodes. If the folder is lost for good, `raftkv recover` saves the remaining data, and `raftkv node remove %s --force` "+
+		"gives it up", wire.EmptyFolderProblem, humanize.List(needs), info.ID)
+}
+
+// needsVote reports whether a group has a voter on a node, and does not serve without it.
+func (me *Member) needsVote(ctx context.Context, g *shard.Group, node string) bool {
+	servers, err := me.Cluster.SettledMembers(ctx, g.ID)
+	if err != nil {
+		return me.Cluster.MayVote(ctx, g, node)
+	}
+	// The old process may still run behind a broken link, and be part of the quorum that has answered.
+	const smallestTolerant = 3
+	return view.HasVoter(servers, node) && len(view.Voters(servers)) < smallestTolerant
+}
+
+// Problem says why the node waits with an empty folder, or returns "".
+func (me *Member) Problem() string {
+	if p := me.waiting.Load(); p != nil {
+		return *p
+	}
+	return ""
+}
+
+// noteWaiting keeps the result of a request for a place for Problem.
+func (me *Member) noteWaiting(err error) {
+	problem := ""
+	if err != nil {
+		if _, rest, found := strings.Cut(err.Error(), wire.EmptyFolderProblem); found {
+			rest, _, _ = strings.Cut(rest, "\n") // the errors of other peers follow
+			problem = wire.EmptyFolderProblem + rest
+		}
+	}
+	me.waiting.Store(&problem)
+}

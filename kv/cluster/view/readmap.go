@@ -1,0 +1,83 @@
+package view
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+
+	"raftkv/kv"
+	"raftkv/kv/cluster/calls"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/group"
+	"raftkv/shard"
+)
+
+// ReadMap returns the shard map by a linearizable read. It retries until ctx ends.
+func (c *View) ReadMap(ctx context.Context) (*shard.Map, error) {
+	for {
+		m, err := c.readMapOnce(ctx)
+		if err == nil {
+			return m, nil
+		}
+		if timing.Pause(ctx, calls.RetryInterval); ctx.Err() != nil {
+			return nil, err
+		}
+	}
+}
+
+func (c *View) readMapOnce(ctx context.Context) (*shard.Map, error) {
+	g := c.Group(shard.Controller)
+	if g == nil {
+		return nil, kv.ErrNotReady
+	}
+	if !g.Serving() && c.routes.of(shard.Controller).relay != "" {
+		m, err := c.fetchMap(ctx)
+		if err != nil {
+			return nil, kv.ErrNoLeader // definite, as for every read
+		}
+		return m, nil
+	}
+	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
+		return nil, err
+	}
+	return g.State().Map(), nil
+}
+
+// fetchMap reads the map linearizably on the leader of group 0, and keeps it for Map.
+func (c *View) fetchMap(ctx context.Context) (*shard.Map, error) {
+	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
+	defer cancel()
+	had := c.Map()
+	answer, err := c.CallLeader(ctx, shard.Controller, calls.ReadMap, binary.BigEndian.AppendUint64(nil, had.Epoch))
+	if err != nil || len(answer) == 0 {
+		return had, err
+	}
+	m := new(shard.Map)
+	if err := json.Unmarshal(answer, m); err != nil {
+		return nil, err
+	}
+	for {
+		if old := c.fetched.Load(); old != nil && old.Epoch >= m.Epoch || c.fetched.CompareAndSwap(old, m) {
+			return m, nil
+		}
+	}
+}
+
+// ServeMap answers fetchMap on the leader of group 0. The reply is empty if the caller has the current map.
+func (c *View) ServeMap(ctx context.Context, request []byte) ([]byte, error) {
+	if len(request) != 8 {
+		return nil, errors.New("a read of the map: 8 bytes expected")
+	}
+	g, err := c.ControllerIfLeader()
+	if err == nil {
+		err = g.ReadIndex(ctx, group.Linearizable)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if m := g.State().Map(); m.Epoch != binary.BigEndian.Uint64(request) {
+		return json.Marshal(m)
+	}
+	return nil, nil
+}

@@ -1,0 +1,349 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/cluster/view"
+	"raftkv/shard"
+	"raftkv/shard/controller"
+	"raftkv/tests/cluster"
+)
+
+// These tests combine a change of the cluster with one more problem. See "Rules for operations" in
+// docs/internals/cluster.md.
+
+// startCluster starts nodes with faults enabled and the balancer off. Group 1 is on n1 and the next nodes, group 2 on n2
+// and the next ones, and so on.
+func startCluster(t *testing.T, count, groups, copies int) *nodes {
+	c := newNodes(t)
+	c.edit = func(config *Config) {
+		config.Faults, config.InitialNodes, config.Groups, config.Copies = true, count, groups, copies
+	}
+	for i := range count {
+		c.start(i+1, t.TempDir())
+	}
+	for _, n := range c.all {
+		cluster.Eventually(t, n.ID()+" ready", func() error { return n.Ready(t.Context()) })
+	}
+	c.change(c.all["n1"], controller.SetBalance(false))
+	c.waitForMembers(shard.Controller, "n1")
+	return c
+}
+
+// waitForMembers waits until Raft's voters are those of the map, on the replica of a node.
+func (c *nodes) waitForMembers(group uint32, node string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, fmt.Sprintf("the voters of group %d are those of the map", group), func() error {
+		var placed []string
+		for _, r := range c.all[node].cluster.Map().Group(group).Replicas {
+			if r.Voter {
+				placed = append(placed, r.Node)
+			}
+		}
+		if voters := c.raftVoters(group, node); !slices.Equal(voters, placed) {
+			return fmt.Errorf("the map has %v, Raft %v", placed, voters)
+		}
+		return nil
+	})
+}
+
+func (c *nodes) raftVoters(group uint32, node string) (voters []string) {
+	if g := c.all[node].cluster.Group(group); g != nil {
+		for _, s := range g.Servers() {
+			if s.Suffrage.String() == "Voter" {
+				voters = append(voters, shard.NodeOf(s.ID))
+			}
+		}
+	}
+	slices.Sort(voters)
+	return voters
+}
+
+func (c *nodes) lead(node string, group uint32) {
+	c.t.Helper()
+	cluster.Eventually(c.t, fmt.Sprintf("%s leads group %d", node, group), func() error {
+		if g := c.all[node].cluster.Group(group); g != nil && g.Serving() {
+			return nil
+		}
+		return errors.Join(errors.New("not yet"), c.all[node].cluster.TransferLeader(c.t.Context(), view.TransferRequest{Group: group, Node: node}))
+	})
+}
+
+func (c *nodes) fault(line string) {
+	c.t.Helper()
+	if _, err := c.all["n1"].faults.Fault(c.t.Context(), line, false); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// request sends an HTTP request to n1, and decodes the answer into out unless that is nil.
+func (c *nodes) request(method, path, body string, out any) error {
+	r, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+c.addr(1, 1)+path, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	response, err := httpClient.Do(r)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(response.Body)
+	switch {
+	case err == nil && response.StatusCode != http.StatusOK:
+		return errors.New(string(answer))
+	case err == nil && out != nil:
+		return json.Unmarshal(answer, out)
+	}
+	return err
+}
+
+func (c *nodes) order(method, path, body string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, method+" "+path, func() error { return c.request(method, path, body, nil) })
+}
+
+func (c *nodes) migrationsEnd(node string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, "the end of all migrations", func() error {
+		if left := c.all[node].cluster.Map().Migrations; len(left) > 0 {
+			return fmt.Errorf("%+v", left)
+		}
+		return nil
+	})
+}
+
+func (c *nodes) reports(n *Node, problem string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, n.ID()+" reports its problem", func() error {
+		if got := n.Problem(); !strings.Contains(got, problem) {
+			return fmt.Errorf("it says %q", got)
+		}
+		return nil
+	})
+}
+
+// A leader that gets no entries of group 0 must not remove the voters that its map lacks.
+func TestOldMapRemovesNoVoter(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 5)
+		c.lead("n1", shard.Controller)
+		c.lead("n2", 1)
+		c.fault("discard all to n3 group 0")
+		c.open(4, t.TempDir())
+		c.open(5, t.TempDir())
+		c.voters("n1", "n2", "n3", "n4", "n5")
+		c.lead("n3", 1)
+		time.Sleep(5 * time.Second)
+		if voters := c.raftVoters(1, "n2"); len(voters) != 5 {
+			t.Errorf("the voters are %v", voters)
+		}
+	})
+}
+
+// The map gives a joining node a vote in group 0 that it may never get in Raft. Drains must end nevertheless.
+func TestDrainAfterFailedJoin(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3)
+		c.change(c.all["n1"], controller.PutNode(shard.Node{ID: "n9", Peer: c.addr(2, 6), Incarnation: "x"}))
+		c.open(4, t.TempDir())
+		c.order("POST", "/v1/nodes/n3/drain", "")
+		cluster.Eventually(t, "n3 is empty", func() error {
+			var status struct{ Empty bool }
+			if err := c.request("GET", "/v1/nodes/n3/drain", "", &status); err != nil || !status.Empty {
+				return fmt.Errorf("the voters of group 0 are %v (%w)", c.raftVoters(0, "n1"), err)
+			}
+			return nil
+		})
+		for group := range uint32(2) {
+			if voters := c.raftVoters(group, c.all["n1"].cluster.LeaderOf(group)); !slices.Equal(voters, []string{"n1", "n2", "n4"}) {
+				t.Errorf("n3 is called empty, and the voters of group %d are %v", group, voters)
+			}
+		}
+		c.waitForMembers(shard.Controller, "n1") // the map has taken back the vote of n9
+	})
+}
+
+func TestEmptyFoldersWait(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 1, 3)
+		c.do(c.all["n1"], "SET", "a", "1")
+		c.lead("n1", shard.Controller)
+		intact := []string{c.all["n2"].config.Dir, c.all["n3"].config.Dir}
+		c.stop(c.all["n2"])
+		c.stop(c.all["n3"])
+		for _, i := range []int{2, 3} {
+			n := c.start(i, t.TempDir())
+			c.reports(n, "its data folder is empty, and without the old one there is no quorum in group 1")
+			c.stop(n)
+		}
+		n2 := c.open(2, intact[0])
+		if got := c.do(n2, "GET", "a"); got != "1" {
+			t.Errorf("a is %q", got)
+		}
+		c.open(3, t.TempDir()) // the others serve now
+		c.voters("n1", "n2", "n3")
+	})
+}
+
+func TestConfirmedLossAdmitsEmptyFolder(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 2, 1)
+		c.stop(c.all["n2"])
+		n2 := c.start(2, t.TempDir())
+		c.reports(n2, "raftkv node remove n2 --force")
+		if err := c.request("DELETE", "/v1/nodes/n2", "", nil); err == nil {
+			t.Fatal("the only replica of group 2 is given up without --force")
+		}
+		if err := c.request("DELETE", "/v1/nodes/n1", `{"force":true}`, nil); err == nil {
+			t.Fatal("a node that runs with its data is removed")
+		}
+		c.order("DELETE", "/v1/nodes/n2", `{"force":true}`)
+		cluster.Eventually(t, "n2 joins", func() error { return n2.Ready(t.Context()) })
+		if problem := n2.Problem(); problem != "" {
+			t.Errorf("n2 still says %q", problem)
+		}
+	})
+}
+
+// The folder of the source, or of the target, is put back from a copy that is older than a migration.
+func TestOldFolderServesNoMovedSlot(t *testing.T) {
+	for i, problem := range map[int]string{1: "group 1 has an outdated copy of slot 3300", 2: "group 2 lacks slot 3300"} {
+		name := fmt.Sprint("n", i)
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startCluster(t, 3, 2, 1)
+				c.do(c.all["n1"], "SET", "b", "before") // slot 3300
+				dir, old := c.all[name].config.Dir, t.TempDir()
+				c.stop(c.all[name])
+				if err := errors.Join(os.CopyFS(old, os.DirFS(dir)), os.Chmod(old, 0o700)); err != nil {
+					t.Fatal(err)
+				}
+				c.open(i, dir)
+				c.order("POST", "/v1/migrations", `{"slots":[[3300,3300]],"to":2}`)
+				c.migrationsEnd("n1")
+				c.do(c.all["n1"], "SET", "b", "after")
+				c.stop(c.all[name])
+				n := c.start(i, old)
+				for range 20 { // from its first moment on
+					ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+					if r := n.Do(ctx, []byte("GET"), []byte("b")); r.Kind != kv.Error && string(r.Str) != "after" {
+						t.Fatalf("b is %q", r.Str)
+					}
+					cancel()
+					time.Sleep(100 * time.Millisecond)
+				}
+				c.reports(n, problem)
+				c.do(n, "SET", "f", "1") // slot 3168 of group 1
+				c.stop(n)
+				if got := c.do(c.open(i, dir), "GET", "b"); got != "after" {
+					t.Errorf("with the newer folder b is %q", got)
+				}
+			})
+		})
+	}
+}
+
+// A drain does not depend on the link between the leader of group 1 and one other node.
+func TestDrainWithBrokenLink(t *testing.T) {
+	for name, test := range map[string]struct {
+		nodes  int
+		cut    string
+		voters []string
+	}{
+		"to the new replica":       {5, "n4", []string{"n1", "n2", "n5"}},
+		"to the only spare node":   {4, "n4", []string{"n1", "n2", "n4"}},
+		"to the leader of group 0": {5, "n5", []string{"n1", "n2", "n4"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startCluster(t, test.nodes, 1, 3)
+				if test.cut == "n5" {
+					c.lead("n5", shard.Controller)
+				} else {
+					c.lead("n2", shard.Controller)
+				}
+				c.lead("n1", 1)
+				c.fault("cut n1 " + test.cut)
+				c.order("POST", "/v1/nodes/n3/drain", "")
+				c.voters(test.voters...)
+			})
+		})
+	}
+}
+
+// The source's leader reaches neither the target's leader nor that of group 0.
+func TestMigrationWithBrokenLink(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 2, 3)
+		c.do(c.all["n1"], "SET", "b", "1")
+		c.lead("n4", shard.Controller)
+		c.lead("n1", 1)
+		c.lead("n4", 2)
+		c.fault("cut n1 n4")
+		c.change(c.all["n4"], controller.StartMigration([]shard.Range{{3300, 3300}}, 1, 2, "test"))
+		c.migrationsEnd("n4")
+		if got := c.do(c.all["n5"], "GET", "b"); got != "1" || c.all["n4"].cluster.Map().Owner[3300] != 2 {
+			t.Errorf("b is %q, in group %d", got, c.all["n4"].cluster.Map().Owner[3300])
+		}
+	})
+}
+
+// The record ends without the target. When that comes back it deletes its partial copy, so the slots can still move there.
+func TestCancelWithLostTarget(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 2, 1)
+		n1, dir := c.all["n1"], c.all["n2"].config.Dir
+		c.do(n1, "SET", "b", "1")
+		c.lead("n1", shard.Controller)
+		c.fault("stop-at migration-freeze")
+		c.order("POST", "/v1/migrations", `{"slots":[[3300,3300]],"to":2}`)
+		cluster.Eventually(t, "the key in the target", func() error {
+			if got := c.all["n2"].cluster.Group(2).State().Migrations(); len(got) != 1 || got[0].Keys != 1 {
+				return fmt.Errorf("%+v", got)
+			}
+			return nil
+		})
+		c.stop(c.all["n2"])
+		c.change(n1, controller.CancelMigration(n1.cluster.Map().Migrations[0].Epoch))
+		if _, err := n1.faults.Heal(t.Context(), ""); err != nil {
+			t.Fatal(err)
+		}
+		c.migrationsEnd("n1")
+		c.do(n1, "SET", "b", "2")
+		n2 := c.open(2, dir)
+		c.order("POST", "/v1/migrations", `{"slots":[[3300,3300]],"to":2}`)
+		c.migrationsEnd("n1")
+		if got := c.do(n2, "GET", "b"); got != "2" || n1.cluster.Map().Owner[3300] != 2 {
+			t.Errorf("b is %q, in group %d", got, n1.cluster.Map().Owner[3300])
+		}
+	})
+}
+
+func TestNoGroupIsFoundedOnFullDisk(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 4, 1, 3)
+		c.fault("full n4")
+		time.Sleep(3 * time.Second) // n4 reports it
+		if err := c.request("POST", "/v1/groups", `{"nodes":["n4"]}`, nil); err == nil || !strings.Contains(err.Error(), "disk of n4") {
+			t.Errorf("a group on n4: %v", err)
+		}
+		var added controller.Reply
+		if err := c.request("POST", "/v1/groups", "", &added); err != nil {
+			t.Fatal(err)
+		}
+		if g := c.all["n1"].cluster.Map().Group(added.Group); g.On("n4") != nil {
+			t.Errorf("the new group is on %v", g.Replicas)
+		}
+	})
+}
