@@ -319,6 +319,13 @@ func TestCancelWithLostTarget(t *testing.T) {
 		if _, err := n1.faults.Heal(t.Context(), ""); err != nil {
 			t.Fatal(err)
 		}
+		cluster.Eventually(t, "the reason for the wait", func() error {
+			var list json.RawMessage
+			if err := c.request("GET", "/v1/migrations", "", &list); err != nil || !strings.Contains(string(list), "group 2") {
+				return fmt.Errorf("%s (%w)", list, err)
+			}
+			return nil
+		})
 		c.migrationsEnd("n1")
 		c.do(n1, "SET", "b", "2")
 		n2 := c.open(2, dir)

@@ -32,6 +32,8 @@ type MoveProgress struct {
 	Bytes     int64  `json:"bytes"`
 	ElapsedMS int64  `json:"elapsed_ms"`
 	FrozenMS  int64  `json:"frozen_ms,omitempty"` // how long clients have waited
+	// LastError is why the migration has last had to start again.
+	LastError string `json:"last_error,omitempty"`
 }
 
 // Percent returns how much of the keys has been copied. Keys that change meanwhile
@@ -59,6 +61,13 @@ func (p MoveProgress) Copying() bool {
 
 // String says how far the migration is, for a person.
 func (p MoveProgress) String() string {
+	if p.LastError != "" {
+		return fmt.Sprintf("%s (last error: %s)", p.state(), p.LastError)
+	}
+	return p.state()
+}
+
+func (p MoveProgress) state() string {
 	switch p.Step {
 	case "freeze", "last", "seal", "activate":
 		return "hands the slots over"

@@ -5,6 +5,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -32,10 +33,10 @@ import (
 
 const (
 	// migrationRetry is how long a migration that failed rests before its driver
-	// tries again, and twice as long each time up to longestRetry: what fails may freeze
+	// tries again, and twice as long each time up to mostDoublings: what fails may freeze
 	// the slots each time.
 	migrationRetry = 500 * time.Millisecond
-	longestRetry   = 8 * migrationRetry
+	mostDoublings  = 3
 	// moveTimeout bounds one command of a migration on the target's leader.
 	moveTimeout = 5 * time.Second
 )
@@ -63,16 +64,16 @@ type Options struct {
 // Its methods may be called from any goroutine, Drive by one.
 type Mover struct {
 	Options
-	mu      sync.Mutex
-	running map[uint64]*driver       // by the migration's epoch
-	ended   map[uint64]bool          // here; the map that this node has may not know yet
-	rests   map[uint64]time.Duration // after failures, by the migration's epoch
-	wait    sync.WaitGroup
+	mu       sync.Mutex
+	running  map[uint64]*driver  // by the migration's epoch
+	ended    map[uint64]bool     // here; the map that this node has may not know yet
+	failures map[uint64]failures // by the migration's epoch
+	wait     sync.WaitGroup
 }
 
 // New returns a mover that has nothing to do yet.
 func New(o Options) *Mover {
-	return &Mover{Options: o, running: make(map[uint64]*driver), ended: make(map[uint64]bool), rests: make(map[uint64]time.Duration)}
+	return &Mover{Options: o, running: make(map[uint64]*driver), ended: make(map[uint64]bool), failures: make(map[uint64]failures)}
 }
 
 // Wait returns when all drivers have ended. The context of Drive must have.
@@ -162,26 +163,32 @@ func (mo *Mover) drive(ctx context.Context, x shard.Migration, g *group.Group) {
 				"records", p.Records, "bytes", p.Bytes, "frozen", p.Frozen.Round(time.Microsecond).String())
 		case ctx.Err() == nil:
 			mo.RetryLog.Record("a migration is not making progress", x.From, err)
-			timing.Pause(ctx, mo.rest(x.Epoch))
+			timing.Pause(ctx, mo.rest(x.Epoch, err))
 		}
 		mo.mu.Lock()
 		delete(mo.running, x.Epoch)
 		if err == nil {
 			mo.ended[x.Epoch] = true
-			delete(mo.rests, x.Epoch)
+			delete(mo.failures, x.Epoch)
 		}
 		mo.mu.Unlock()
 		mo.Changed()
 	})
 }
 
+// failures are those of a migration's drivers on this node.
+type failures struct {
+	count int
+	last  string
+}
+
 // rest returns how long a migration rests that has failed once more.
-func (mo *Mover) rest(epoch uint64) time.Duration {
+func (mo *Mover) rest(epoch uint64, err error) time.Duration {
 	mo.mu.Lock()
 	defer mo.mu.Unlock()
-	rest := max(mo.rests[epoch], migrationRetry)
-	mo.rests[epoch] = min(2*rest, longestRetry)
-	return rest
+	before := mo.failures[epoch].count
+	mo.failures[epoch] = failures{before + 1, cmp.Or(errors.Unwrap(err), err).Error()} // without the migration's name
+	return migrationRetry << min(before, mostDoublings)
 }
 
 func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group, run *driver) error {
@@ -304,10 +311,10 @@ func (mo *Mover) target(id uint32) fsm.Target {
 		request = append(binary.BigEndian.AppendUint64(request, number), command...)
 		answer, err := mo.Cluster.CallLeader(ctx, id, calls.Move, request)
 		if errors.Is(err, kv.ErrNoLeader) {
-			err = fmt.Errorf("group %d has no leader now", id)
+			return migrate.Status{}, fmt.Errorf("group %d has no leader now", id)
 		}
 		if err != nil {
-			return migrate.Status{}, err
+			return migrate.Status{}, fmt.Errorf("the leader of group %d: %w", id, err)
 		}
 		var status migrate.Status
 		if err := json.Unmarshal(answer, &status); err != nil {

@@ -15,17 +15,17 @@ import (
 // never activate the slots: the source has not sealed them, or the target has committed a fence. So the record may end
 // without the target. A target that comes back finds an orphan, a migration without a record, and aborts it by itself.
 
-// targetRest is the rest after failures from which a canceled migration no longer waits for its target: that after two.
-const targetRest = 4 * migrationRetry
+// targetRetries is how often a failed migration is retried before a cancel no longer waits for the target.
+const targetRetries = 2
 
 // endWithoutTarget ends the record of a migration that the source has canceled and that keeps failing. It returns
 // failure if it does not.
 func (mo *Mover) endWithoutTarget(ctx context.Context, x shard.Migration, source *group.Group, failure error) error {
 	mo.mu.Lock()
-	rest := mo.rests[x.Epoch]
+	retries := mo.failures[x.Epoch].count
 	mo.mu.Unlock()
 	// An applied entry is committed, and the phase is final.
-	if rest < targetRest || migrate.Final(failure) || source.State().Migration(x.Epoch).Phase != migrate.Canceled {
+	if retries < targetRetries || migrate.Final(failure) || source.State().Migration(x.Epoch).Phase != migrate.Canceled {
 		return failure
 	}
 	_, err := mo.Cluster.ChangeMap(ctx, controller.Because("the target does not answer", controller.AbortMigration(x.Epoch)))

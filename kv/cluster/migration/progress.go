@@ -19,7 +19,7 @@ func (mo *Mover) Progress() map[uint64]reports.Move {
 		p := run.state()
 		out[epoch] = reports.Move{Group: run.group, MoveProgress: wire.MoveProgress{
 			Step: string(p.Step), Keys: run.keys, Records: int64(p.Records), Bytes: p.Bytes,
-			ElapsedMS: time.Since(run.began).Milliseconds(), FrozenMS: p.Frozen.Milliseconds(),
+			ElapsedMS: time.Since(run.began).Milliseconds(), FrozenMS: p.Frozen.Milliseconds(), LastError: mo.failures[epoch].last,
 		}}
 	}
 	return out
