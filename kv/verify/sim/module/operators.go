@@ -3,12 +3,15 @@
 package module
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"time"
 
+	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
+	"raftkv/kv/wire"
 	"raftkv/shard"
 )
 
@@ -86,7 +89,7 @@ func removeNode(a *activeFault) error {
 }
 
 // failedJoin adds a node that no other can dial, as with a wrong --announce-peer. The operator does not notice, and removes
-// an old node as soon as the map calls it empty.
+// an old node as soon as the cluster calls it empty.
 func failedJoin(a *activeFault) error {
 	old, name := a.victim(), a.join()
 	if name == "" {
@@ -102,7 +105,7 @@ func failedJoin(a *activeFault) error {
 	return nil
 }
 
-// retire drains a node, stops it when the map calls it empty and mayStop agrees, and removes it.
+// retire drains a node, stops it when the cluster calls it empty and mayStop agrees, and removes it.
 func (a *activeFault) retire(name string, mayStop func(name string) bool) {
 	if a.isGone(name) || a.insist(http.MethodPost, "/v1/nodes/"+name+"/drain", nil) != nil {
 		return
@@ -123,13 +126,17 @@ func (a *activeFault) retire(name string, mayStop func(name string) bool) {
 	}
 }
 
-// isEmpty reports whether the map gives a node only its copy of the map, without a vote.
+// isEmpty asks as `raftkv node drain --wait` does.
 func (a *activeFault) isEmpty(name string) bool {
-	m := a.newestMap(a.ctx, a.members())
-	return m != nil && !slices.ContainsFunc(m.Groups, func(g shard.Group) bool {
-		r := g.On(name)
-		return r != nil && (r.Voter || g.ID != shard.Controller)
-	})
+	for _, addr := range a.addresses(httpPort) {
+		var status wire.DrainStatus
+		ctx, cancel := context.WithTimeout(a.ctx, time.Second)
+		err := nodeclient.Question{Addr: addr, Path: "/v1/nodes/" + name + "/drain"}.Into(ctx, &status)
+		if cancel(); err == nil {
+			return status.Empty
+		}
+	}
+	return false
 }
 
 // hasNoVote asks the node itself. While its replica of group 0 votes, one more failure could destroy the quorum.
