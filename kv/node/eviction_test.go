@@ -5,12 +5,35 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"raftkv/kv/cluster/view"
 	"raftkv/shard"
 	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
+
+// fill makes a node the leader of a group, and writes keys of a size to it.
+func (c *nodes) fill(leader *Node, group uint32, keys, size int) {
+	t := c.t
+	cluster.Eventually(t, fmt.Sprintf("%s leads group %d", leader.ID(), group), func() error {
+		if err := leader.cluster.TransferLeader(t.Context(), view.TransferRequest{Group: group, Node: leader.ID()}); err != nil {
+			return err
+		}
+		if !leader.cluster.Group(group).Serving() {
+			return fmt.Errorf("it does not yet")
+		}
+		return nil
+	})
+	tag := shard.KeyOf(leader.cluster.Map().SlotsOf(group)[0].From())
+	for i := 0; i < keys; i += 8 {
+		command := []string{"MSET"}
+		for n := range 8 {
+			command = append(command, fmt.Sprintf("{%s}%d", tag, i+n), strings.Repeat("v", size))
+		}
+		c.do(leader, command...)
+	}
+}
 
 // A node whose memory is full has all groups let keys go of which it has copies, also those that nodes with room lead.
 //
@@ -31,27 +54,8 @@ func TestAllGroupsMakeRoom(t *testing.T) {
 		cluster.Eventually(t, n.ID()+" ready", func() error { return n.Ready(t.Context()) })
 	}
 	c.change(n1, controller.SetBalance(false))
-	fill := func(leader *Node, group uint32, keys int) {
-		cluster.Eventually(t, fmt.Sprintf("%s leads group %d", leader.ID(), group), func() error {
-			if err := leader.cluster.TransferLeader(t.Context(), view.TransferRequest{Group: group, Node: leader.ID()}); err != nil {
-				return err
-			}
-			if !leader.cluster.Group(group).Serving() {
-				return fmt.Errorf("it does not yet")
-			}
-			return nil
-		})
-		tag := shard.KeyOf(leader.cluster.Map().SlotsOf(group)[0].From())
-		for i := 0; i < keys; i += 8 {
-			command := []string{"MSET"}
-			for n := range 8 {
-				command = append(command, fmt.Sprintf("{%s}%d", tag, i+n), strings.Repeat("v", size))
-			}
-			c.do(leader, command...)
-		}
-	}
-	fill(n1, 1, limit/size/4)
-	fill(n2, 2, limit/size) // more than fits; much more would take nearly all keys of group 1 by chance
+	c.fill(n1, 1, limit/size/4, size)
+	c.fill(n2, 2, limit/size, size) // more than fits; much more would take nearly all keys of group 1 by chance
 	cluster.Eventually(t, "room on n1", func() error {
 		if has := n1.StateMemory(); has > limit {
 			return fmt.Errorf("%d bytes are used", has)
@@ -95,5 +99,35 @@ func TestEvictionCountsLargeCollections(t *testing.T) {
 	}
 	if most < 10 || most > 17 {
 		t.Errorf("%d lists of 900 KB fit into 16 MiB", most)
+	}
+}
+
+// A replica that lags is smaller than its group. Its node must not ask the leader to shrink the group to that size.
+func TestLaggingReplicaEvictsNothing(t *testing.T) { inVirtualTime(t, testLaggingReplicaEvictsNothing) }
+
+func testLaggingReplicaEvictsNothing(t *testing.T) {
+	const limit, size, keys = 1 << 20, 16 << 10, 32
+	c := newNodes(t)
+	c.edit = func(config *Config) {
+		config.Groups, config.InitialNodes, config.MemoryPolicy, config.Faults = 2, 3, "allkeys-random", true
+		if config.ID == "n1" {
+			config.MaxMemory = limit
+		}
+	}
+	n1, n2 := c.start(1, t.TempDir()), c.start(2, t.TempDir())
+	c.start(3, t.TempDir())
+	for _, n := range c.all {
+		cluster.Eventually(t, n.ID()+" ready", func() error { return n.Ready(t.Context()) })
+	}
+	c.change(n1, controller.SetBalance(false))
+	c.fill(n2, 2, 8, size)
+	if _, err := n1.faults.Fault(t.Context(), "discard entries to n1 group 2", false); err != nil {
+		t.Fatal(err)
+	}
+	c.fill(n2, 2, keys, size)
+	c.fill(n1, 1, 2*limit/size, size)
+	time.Sleep(5 * time.Second)
+	if left := n2.cluster.Group(2).State().Keys(); left != keys || n1.StateMemory() > limit {
+		t.Errorf("group 2 has %d of %d keys, and n1 uses %d bytes", left, keys, n1.StateMemory())
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
-	"raftkv/shard"
 )
 
 // Options are the dependencies of an Evictor.
@@ -37,6 +36,7 @@ type Evictor struct {
 	evicted    atomic.Int64
 	wake       chan struct{} // signals that the limit may be exceeded
 	failedAt   sync.Map      // peer address -> time of its last failed RPC
+	lagging    sync.Map      // group -> lag
 	groupLocks sync.Map      // group -> channel of one element that serializes its evictions
 }
 
@@ -149,16 +149,16 @@ func (e *Evictor) Run(ctx context.Context) {
 // local group contributes in proportion to its size, wherever its leader is.
 func (e *Evictor) evictToLowWater(ctx context.Context) {
 	for e.excess() > 0 && ctx.Err() == nil && e.Policy().evicts() {
+		groups := e.shrinkable(ctx)
+		if e.excess() <= 0 {
+			return // the replicas have caught up with evictions of other nodes
+		}
 		excess := float64(e.excess() + lowWaterMargin(e.Limit())/8)
-		var groups []*group.Group
 		var total, footprint, keys int64
-		for _, g := range e.Cluster.Groups() {
-			if g.ID() != shard.Controller && (g.Serving() || e.leader(g.ID()) != "") {
-				groups = append(groups, g)
-				total += g.State().Memory()
-				footprint += g.State().Footprint()
-				keys += g.State().Keys()
-			}
+		for _, g := range groups {
+			total += g.State().Memory()
+			footprint += g.State().Footprint()
+			keys += g.State().Keys()
 		}
 		excess *= float64(total) / float64(max(footprint, 1)) // groups shrink by Memory, which all releases agree on
 		if float64(total) <= max(excess, 0) {

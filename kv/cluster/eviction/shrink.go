@@ -4,18 +4,54 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
+	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
 // A full node may be a follower of groups whose leaders have room. It therefore sends each leader a target size. A
-// group has the same size on every replica, so the request is idempotent: if several nodes send it, keys are evicted
-// once.
+// group has the same size on every replica that has caught up, so the request is idempotent: if several nodes send it,
+// keys are evicted once. A replica that lags must not ask: an empty learner would have the whole group evicted.
+
+// shrinkable returns the data groups that this node leads, and those whose replica here has just caught up.
+func (e *Evictor) shrinkable(ctx context.Context) []*group.Group {
+	return slices.DeleteFunc(calls.FanOut(e.Cluster.Groups(), func(g *group.Group) *group.Group {
+		if g.ID() != shard.Controller && (g.Serving() || e.leader(g.ID()) != "" && e.catchUp(ctx, g)) {
+			return g
+		}
+		return nil
+	}), func(g *group.Group) bool { return g == nil })
+}
+
+// lag is the last failure of catchUp.
+type lag struct {
+	applied uint64
+	at      time.Time
+}
+
+// lagBackoff is how long a replica that makes no progress is not waited for again, since the wait delays all evictions.
+const lagBackoff = 5 * time.Second
+
+// catchUp waits until a follower has all committed entries, and reports whether it has.
+func (e *Evictor) catchUp(ctx context.Context, g *group.Group) bool {
+	stored, _ := e.lagging.Load(g.ID())
+	if last, ok := stored.(lag); ok && last.applied == g.State().Applied() && time.Since(last.at) < lagBackoff {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout/2)
+	defer cancel()
+	if g.ReadIndex(ctx, group.Linearizable) != nil {
+		e.lagging.Store(g.ID(), lag{g.State().Applied(), time.Now()})
+		return false
+	}
+	return true
+}
 
 // shrink evicts keys until the group's state takes at most limit bytes. It reports whether any memory was freed.
 func (e *Evictor) shrink(ctx context.Context, g *group.Group, limit int64) (gone bool) {
