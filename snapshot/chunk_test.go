@@ -58,3 +58,12 @@ func FuzzReadChunk(f *testing.F) {
 		}
 	})
 }
+
+// Slots beyond those of keys hold only nodes of collections.
+func TestSessionBeyondTheSlotsIsDamage(t *testing.T) {
+	var c Chunk
+	c.Session(keySlots+6, "id", 3, 4, []byte("+OK\r\n"))
+	if err := ReadChunk(c.Take(), newContent()); !errors.Is(err, ErrDamaged) {
+		t.Errorf("the chunk is read with %v", err)
+	}
+}

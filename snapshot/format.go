@@ -77,10 +77,13 @@ const (
 // Partitions is into how many parts the slots are divided.
 const Partitions = 64
 
-const slotsPerPartition = 16384 / Partitions
+const slotsPerPartition = keySlots / Partitions
 
 // mostSlots counts the slots of pieces, too.
-const mostSlots = 2 * 16384
+const mostSlots = 2 * keySlots
+
+// keySlots is the number of slots that hold keys and sessions.
+const keySlots = 16384
 
 // Header says what a snapshot is of.
 type Header struct {

@@ -110,6 +110,9 @@ func readRecords(b []byte, partition int, to Records, keys, sessions *uint64) er
 			if p.bad {
 				break
 			}
+			if slot >= keySlots {
+				return damaged("a session is in slot %d", slot)
+			}
 			*sessions++
 			err = to.Session(uint16(slot), id, seq, int64(active), reply)
 		case tagTombstone:

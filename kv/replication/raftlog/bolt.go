@@ -3,6 +3,8 @@
 package raftlog
 
 import (
+	"bytes"
+	"fmt"
 	"os"
 	"runtime"
 	"time"
@@ -107,10 +109,17 @@ func checkBolt(path string) error {
 	})
 }
 
-// readBucket touches every page of a bucket.
+// readBucket touches every page of a bucket, and checks the order of its keys. If opening for writing found them out of
+// order, bbolt would panic and keep its lock on the file.
 func readBucket(b *bbolt.Bucket) error {
 	touched := byte(0)
+	var previous []byte
+	search := b.Cursor()
 	err := b.ForEach(func(k, v []byte) error {
+		if found, _ := search.Seek(k); bytes.Compare(k, previous) <= 0 || !bytes.Equal(found, k) {
+			return fmt.Errorf("%w: key %.40q is out of order", ErrDamaged, k)
+		}
+		previous = k
 		if v == nil {
 			return readBucket(b.Bucket(k))
 		}

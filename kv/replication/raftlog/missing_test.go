@@ -1,6 +1,8 @@
 package raftlog
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -55,17 +57,64 @@ func TestMissingFileIsDamage(t *testing.T) {
 			if err := os.RemoveAll(path); err != nil {
 				t.Fatal(err)
 			}
-			for range 2 { // a failed start must not repair the evidence
-				l, err := Open(opts)
-				if err == nil {
-					err = errors.Join(l.Check(0), l.Close())
-				}
-				if !errors.Is(err, ErrDamaged) {
-					t.Fatalf("the log opens with %v", err)
-				}
-			}
+			wantDamage(t, opts)
 		})
 	}
+}
+
+// wantDamage opens a log twice: a failed start must neither repair the evidence nor keep a file locked.
+func wantDamage(t *testing.T, opts Options) {
+	t.Helper()
+	for range 2 {
+		l, err := Open(opts)
+		if err == nil {
+			err = errors.Join(l.Check(0), l.Close())
+		}
+		if !errors.Is(err, ErrDamaged) {
+			t.Fatalf("the log opens with %v", err)
+		}
+	}
+}
+
+// bbolt falls back to its previous transaction if the newest meta page is damaged. raft-wal would then delete the segment.
+func TestOldListOfSegmentsIsDamage(t *testing.T) {
+	old, opts := copyOfOpenLog(t, WAL, 1), copyOfOpenLog(t, WAL, 3)
+	newest, list := newestSegment(t, opts.Dir), filepath.Join("wal", "wal-meta.db")
+	if err := os.Rename(filepath.Join(old.Dir, list), filepath.Join(opts.Dir, list)); err != nil {
+		t.Fatal(err)
+	}
+	wantDamage(t, opts)
+	if _, err := os.Stat(newest); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestShortNumberIsDamage(t *testing.T) {
+	for _, key := range []string{"CurrentTerm", string(keyEnd), string(keyFormat)} {
+		opts := copyOfOpenLog(t, WAL, 1)
+		stable, err := openStable(filepath.Join(opts.Dir, "raft.db"))
+		if err == nil {
+			err = errors.Join(stable.Set([]byte(key), []byte{1}), stable.Close())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantDamage(t, opts)
+	}
+}
+
+func TestKeysOutOfOrderAreDamage(t *testing.T) {
+	opts := copyOfOpenLog(t, BoltDB, 3)
+	path := filepath.Join(opts.Dir, "log.db")
+	file, err := os.ReadFile(path)
+	if err == nil {
+		second, ninth := binary.BigEndian.AppendUint64(nil, 2), binary.BigEndian.AppendUint64(nil, 9)
+		err = os.WriteFile(path, bytes.ReplaceAll(file, append(second, 0x86), append(ninth, 0x86)), 0o600) // a key, and the start of its value
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantDamage(t, opts)
 }
 
 // raft-wal lists a segment before it creates the file. A crash in between loses nothing.

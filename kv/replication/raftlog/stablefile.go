@@ -58,6 +58,11 @@ const stableFormat = 0
 var keyFormat = []byte("raftkv:Format")
 
 func checkFormat(s *raftboltdb.BoltStore, path string) error {
+	for _, key := range [][]byte{keyFormat, keyEnd, []byte("CurrentTerm")} { // GetUint64 panics on a short value
+		if value, err := s.Get(key); err == nil && len(value) != 8 {
+			return fmt.Errorf("%s: %w: %s has %d bytes", path, ErrDamaged, key, len(value))
+		}
+	}
 	format, err := s.GetUint64(keyFormat)
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return err

@@ -218,8 +218,10 @@ func (s *walStore) reader(last uint64) *readAhead {
 }
 
 func segmentName(s types.SegmentInfo) string {
-	return fmt.Sprintf("%020d-%016x.wal", s.BaseIndex, s.ID)
+	return fmt.Sprintf(segmentFormat, s.BaseIndex, s.ID)
 }
+
+const segmentFormat = "%020d-%016x.wal"
 
 // archivable reports whether a dead segment was compacted, rather than truncated from the end of the log, where entries
 // may be uncommitted.
