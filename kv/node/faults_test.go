@@ -190,3 +190,16 @@ func testSilentFollowerIsHandedNothing(t *testing.T) {
 		return errors.New("nobody leads")
 	})
 }
+
+func TestLeaderIsGuardedLikeItsNode(t *testing.T) { inVirtualTime(t, testLeaderIsGuardedLikeItsNode) }
+
+func testLeaderIsGuardedLikeItsNode(t *testing.T) {
+	c := newNodes(t)
+	c.edit = func(config *Config) { config.Faults = true }
+	n := c.open(1, t.TempDir())
+	for _, line := range []string{"flip-log n1 1", "flip-log leader 1"} {
+		if err := n.faults.MayLose(t.Context(), line); err == nil {
+			t.Errorf("%s may destroy the only copy", line)
+		}
+	}
+}

@@ -15,8 +15,11 @@ import (
 // MayLose refuses a fault that would destroy the data of a majority of a group's voters, which cannot be undone. It
 // ignores a line that does not parse: Fault reports that.
 func (inj *Injector) MayLose(ctx context.Context, line string) error {
-	f, err := faultinject.Parse(line)
-	if inj.set == nil || err != nil || !f.Destroys() {
+	if inj.set == nil {
+		return nil
+	}
+	f, err := inj.parse(line)
+	if err != nil || !f.Destroys() {
 		return nil
 	}
 	s := inj.Status(ctx)
