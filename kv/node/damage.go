@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"raftkv/kv/cluster/calls"
@@ -42,11 +41,10 @@ func (n *Node) recoverDamaged(ctx context.Context, placed *shard.Group, replica 
 		n.fail(n.explain(err))
 		return err
 	}
-	if files, _ := os.ReadDir(n.folder.Group(placed.ID)); len(files) > 0 { // else there is nothing to keep
-		if unserved := n.servedElsewhere(ctx, placed.ID); unserved != nil {
-			n.damages.Store(placed.ID, true)
-			return fmt.Errorf("%w; %s (%w)", err, lastCopy, unserved)
-		}
+	// A folder that is missing may come back, too.
+	if unserved := n.servedElsewhere(ctx, placed.ID); unserved != nil {
+		n.damages.Store(placed.ID, true)
+		return fmt.Errorf("%w; %s (%w)", err, lastCopy, unserved)
 	}
 	if err := n.folder.Quarantine(placed.ID, replica, err); err != nil {
 		return err

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -36,18 +37,26 @@ func testLostFolderLosesNoWrite(t *testing.T) {
 	}
 	n3 = c.start(3, dirs[2])
 	n2 = c.start(2, dirs[1])
-	cluster.Eventually(t, "a new id for the replica on n3", func() error {
-		g := n2.cluster.Map().Group(1) // n2 begins with none, and then old ones
-		if g == nil || g.On("n3") == nil || g.On("n3").ID == had {
-			return fmt.Errorf("group 1 is %+v", g)
+	cluster.Eventually(t, "n3 to wait for its folder", func() error {
+		if closed := n3.closedCopies(); len(closed) != 1 {
+			return fmt.Errorf("it waits for groups %v", closed)
 		}
 		return nil
 	})
+	if _, err := os.Stat(folder); err == nil {
+		t.Error("the folder was given up, although the group may need it")
+	}
 	if g := n3.cluster.Group(1); g != nil && string(g.Replica()) == had {
 		t.Fatalf("an empty folder speaks as %s", had)
 	}
 	c.start(1, dirs[0])
 	c.voters("n1", "n2", "n3")
+	cluster.Eventually(t, "a new id for the replica on n3", func() error {
+		if g := n3.cluster.Group(1); g == nil || string(g.Replica()) == had {
+			return errors.New("it has none")
+		}
+		return nil
+	})
 	if got := c.do(n2, "GET", "a"); got != "2" {
 		t.Errorf("the acknowledged write is gone: a is %q", got)
 	}

@@ -258,6 +258,7 @@ func (n *Node) openPlaced(ctx context.Context, placed *shard.Group, replica stri
 		return err
 	}
 	n.log.Info("the replica is open", "topic", "membership", "group", id, "replica", replica, "founder", len(founders) > 0)
+	n.damages.Delete(id) // its files have been put back
 	n.addGroup(g)
 	return nil
 }

@@ -37,11 +37,11 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			id, err := strconv.ParseUint(e.Name(), 10, 32)
-			if err != nil || !e.IsDir() {
-				continue // set aside
+			group, ok := datadir.GroupOf(e)
+			if !ok {
+				continue
 			}
-			group, folder := uint32(id), filepath.Join(dir, "groups", e.Name())
+			folder := filepath.Join(dir, "groups", e.Name())
 			folders[group] = append(folders[group], folder)
 			switch c, err := Read(folder, group, cluster); {
 			case errors.Is(err, errEmpty):

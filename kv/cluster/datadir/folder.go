@@ -96,14 +96,19 @@ func (f *Folder) RecordReplica(group uint32, replica string) error {
 	if f.Replica(group) == replica {
 		return nil
 	}
-	return f.Update(func(id *Identity) {
+	return f.Update(withReplica(group, replica))
+}
+
+// withReplica returns the change that records a replica, or none for "".
+func withReplica(group uint32, replica string) func(*Identity) {
+	return func(id *Identity) {
 		next := make(map[uint32]string)
 		maps.Copy(next, id.Replicas)
 		if next[group] = replica; replica == "" {
 			delete(next, group)
 		}
 		id.Replicas = next
-	})
+	}
 }
 
 // Group returns the folder of this node's replica of a group.

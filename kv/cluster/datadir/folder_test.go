@@ -121,3 +121,26 @@ func TestIdentityWhileItIsWritten(t *testing.T) {
 		}
 	}
 }
+
+// On a full disk only the deletion makes room for node.json.
+func TestDeleteNeedsNoWrite(t *testing.T) {
+	f := New(t.TempDir(), new(Identity), slog.New(slog.DiscardHandler))
+	identity := IdentityPath(f.Dir)
+	if err := errors.Join(f.CreateReplica(1, "n1.7"), os.Remove(identity), os.Mkdir(identity, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	err := f.Delete(1)
+	if groups, _ := f.Groups(); err != nil || len(groups) > 0 || f.Replica(1) != "" {
+		t.Errorf("groups %v and replica %q are left: %v", groups, f.Replica(1), err)
+	}
+}
+
+func TestGroupFolderMayBeALink(t *testing.T) {
+	f := New(t.TempDir(), new(Identity), slog.New(slog.DiscardHandler))
+	if err := errors.Join(f.CreateReplica(1, "n1.7"), os.Symlink(t.TempDir(), f.Group(2))); err != nil {
+		t.Fatal(err)
+	}
+	if groups, err := f.Groups(); err != nil || len(groups) != 2 {
+		t.Errorf("the groups are %v, %v", groups, err)
+	}
+}

@@ -27,11 +27,7 @@ func Lock(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
 	if err := f.Truncate(0); err == nil {
-		_, err = fmt.Fprintf(f, "%d\n", os.Getpid())
-		if err != nil {
-			f.Close()
-			return nil, err
-		}
+		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid()) // it serves only the message above, and the disk may be full
 	}
 	return f, nil
 }

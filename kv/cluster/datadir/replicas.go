@@ -40,12 +40,17 @@ func (f *Folder) Groups() ([]uint32, error) {
 			}
 			continue
 		}
-		// Other names are quarantined folders.
-		if id, err := strconv.ParseUint(e.Name(), 10, 32); err == nil && e.IsDir() {
-			out = append(out, uint32(id))
+		if id, ok := GroupOf(e); ok {
+			out = append(out, id)
 		}
 	}
 	return out, err
+}
+
+// GroupOf returns the group of an entry of groups/, which is a folder or a link to one. Other names are quarantined folders.
+func GroupOf(e fs.DirEntry) (group uint32, ok bool) {
+	id, err := strconv.ParseUint(e.Name(), 10, 32)
+	return uint32(id), err == nil && (e.IsDir() || e.Type()&fs.ModeSymlink != 0)
 }
 
 // CreateReplica creates the folder of a new replica and records it in node.json.
@@ -82,7 +87,9 @@ func (f *Folder) resetReplicaDir(group uint32, replica string) error {
 func (f *Folder) Delete(group uint32) error {
 	dir := f.Group(group)
 	gone := dir + deletedSuffix
-	if err := errors.Join(f.RecordReplica(group, ""), os.RemoveAll(gone)); err != nil {
+	// A full disk has room for node.json only afterwards. A stale record names a replica that the map has dropped.
+	_ = f.UpdateBestEffort(withReplica(group, ""))
+	if err := os.RemoveAll(gone); err != nil {
 		return err
 	}
 	if err := os.Rename(dir, gone); err != nil {
