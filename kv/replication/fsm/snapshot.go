@@ -180,7 +180,7 @@ func (f *FSM) Restore(source io.ReadCloser) error {
 	f.effect.Store(header.Index)
 	f.atSnapshot.Store(f.busy.Load())
 	f.restoreTook.Store(int64(time.Since(start)))
-	f.applied.reach(header.Index) // under the lock still: see applyLog
+	f.applied.reach(header.Index) // under the lock still: see applyEntry
 	watched := fresh.watched != nil
 	f.mu.Unlock()
 	if watched && f.opts.Watched != nil {

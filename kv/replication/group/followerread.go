@@ -33,7 +33,7 @@ func (g *Group) confirmFollower(ctx context.Context) kv.ReplyError {
 // serveReadIndex answers a follower's request. Entries after the index that it returns have changed nothing.
 func (g *Group) serveReadIndex(ctx context.Context, applied []byte) ([]byte, error) {
 	if len(applied) != 8 {
-		return nil, errors.New("read index: 12 bytes expected")
+		return nil, errors.New("read index: 8 bytes expected after the group")
 	}
 	if g.serving.Load() == 0 {
 		return nil, g.whyNotServing()
