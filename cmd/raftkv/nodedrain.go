@@ -103,7 +103,7 @@ func nodePath(id, order string) string { return "/v1/nodes/" + url.PathEscape(id
 // vote in group 0 that others can do without, and tells of each one that goes. It
 // returns what a person should know of the empty node.
 func (a *admin) awaitEmpty(cmd *cobra.Command, id string) (note string, err error) {
-	c, err := a.askedNode.cluster(nil)
+	c, err := a.cluster(cmd)
 	if err != nil {
 		return "", err
 	}

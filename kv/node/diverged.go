@@ -1,12 +1,21 @@
 package node
 
-import "raftkv/shard"
+import (
+	"fmt"
+
+	"raftkv/kv/replication/raftlog"
+	"raftkv/shard"
+)
 
 // closeDiverged closes replicas that have diverged from their groups, and notes that they need empty replacements. Their
 // files are intact, so only that note keeps them closed: an open one could be elected, and make all others diverge.
 func (n *Node) closeDiverged() {
 	for _, g := range n.cluster.Groups() {
 		err := g.Diverged()
+		if err == nil && n.slotChecker.Superseded(g) {
+			err = fmt.Errorf("%s: %w: it is from before the group had its present voters", n.folder.Group(g.ID()), raftlog.ErrDamaged)
+			n.log.Error("a replica from an old data folder is closed", "topic", "membership", "group", g.ID(), "error", err)
+		}
 		if err == nil {
 			continue
 		}

@@ -76,7 +76,8 @@ func (c *nodes) lead(node string, group uint32) {
 		if g := c.all[node].cluster.Group(group); g != nil && g.Serving() {
 			return nil
 		}
-		return errors.Join(errors.New("not yet"), c.all[node].cluster.TransferLeader(c.t.Context(), view.TransferRequest{Group: group, Node: node}))
+		err := c.all[node].cluster.TransferLeader(c.t.Context(), view.TransferRequest{Group: group, Node: node})
+		return errors.Join(errors.New("not yet"), err)
 	})
 }
 
@@ -123,6 +124,20 @@ func (c *nodes) migrationsEnd(node string) {
 	})
 }
 
+func (c *nodes) isEmpty(node string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, node+" is empty", func() error {
+		var status struct {
+			Empty bool
+			Waits string
+		}
+		if err := c.request("GET", "/v1/nodes/"+node+"/drain", "", &status); err != nil || status.Empty {
+			return err
+		}
+		return errors.New(status.Waits)
+	})
+}
+
 func (c *nodes) reports(n *Node, problem string) {
 	c.t.Helper()
 	cluster.Eventually(c.t, n.ID()+" reports its problem", func() error {
@@ -158,13 +173,7 @@ func TestDrainAfterFailedJoin(t *testing.T) {
 		c.change(c.all["n1"], controller.PutNode(shard.Node{ID: "n9", Peer: c.addr(2, 6), Incarnation: "x"}))
 		c.open(4, t.TempDir())
 		c.order("POST", "/v1/nodes/n3/drain", "")
-		cluster.Eventually(t, "n3 is empty", func() error {
-			var status struct{ Empty bool }
-			if err := c.request("GET", "/v1/nodes/n3/drain", "", &status); err != nil || !status.Empty {
-				return fmt.Errorf("the voters of group 0 are %v (%w)", c.raftVoters(0, "n1"), err)
-			}
-			return nil
-		})
+		c.isEmpty("n3")
 		for group := range uint32(2) {
 			if voters := c.raftVoters(group, c.all["n1"].cluster.LeaderOf(group)); !slices.Equal(voters, []string{"n1", "n2", "n4"}) {
 				t.Errorf("n3 is called empty, and the voters of group %d are %v", group, voters)
@@ -199,6 +208,11 @@ func TestEmptyFoldersWait(t *testing.T) {
 func TestConfirmedLossAdmitsEmptyFolder(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, 3, 2, 1)
+		c.lead("n3", shard.Controller)
+		c.fault("cut n1 n2 for 8s")
+		if err := c.request("DELETE", "/v1/nodes/n2", `{"force":true}`, nil); err == nil {
+			t.Fatal("a node that runs behind a broken link is removed")
+		}
 		c.stop(c.all["n2"])
 		n2 := c.start(2, t.TempDir())
 		c.reports(n2, "raftkv node remove n2 --force")
@@ -210,9 +224,13 @@ func TestConfirmedLossAdmitsEmptyFolder(t *testing.T) {
 		}
 		c.order("DELETE", "/v1/nodes/n2", `{"force":true}`)
 		cluster.Eventually(t, "n2 joins", func() error { return n2.Ready(t.Context()) })
+		c.lead("n1", shard.Controller)
 		if problem := n2.Problem(); problem != "" {
 			t.Errorf("n2 still says %q", problem)
 		}
+		c.reports(c.all["n1"], "group 2 stays down")
+		c.order("POST", "/v1/nodes/n3/drain", "")
+		c.isEmpty("n3") // the lost group does not hold it up
 	})
 }
 
@@ -263,20 +281,17 @@ func TestDrainWithBrokenLink(t *testing.T) {
 	}{
 		"to the new replica":       {5, "n4", []string{"n1", "n2", "n5"}},
 		"to the only spare node":   {4, "n4", []string{"n1", "n2", "n4"}},
-		"to the leader of group 0": {5, "n5", []string{"n1", "n2", "n4"}},
+		"to the leader of group 0": {4, "n2", []string{"n1", "n2", "n4"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
 				c := startCluster(t, test.nodes, 1, 3)
-				if test.cut == "n5" {
-					c.lead("n5", shard.Controller)
-				} else {
-					c.lead("n2", shard.Controller)
-				}
+				c.lead("n2", shard.Controller)
 				c.lead("n1", 1)
 				c.fault("cut n1 " + test.cut)
 				c.order("POST", "/v1/nodes/n3/drain", "")
 				c.voters(test.voters...)
+				c.isEmpty("n3")
 			})
 		})
 	}
@@ -351,6 +366,60 @@ func TestNoGroupIsFoundedOnFullDisk(t *testing.T) {
 		}
 		if g := c.all["n1"].cluster.Map().Group(added.Group); g.On("n4") != nil {
 			t.Errorf("the new group is on %v", g.Replicas)
+		}
+	})
+}
+
+// The old folder has the only voter of a group that has moved away since.
+func TestOldFolderOfMovedGroup(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 1)
+		c.do(c.all["n1"], "SET", "b", "before")
+		dir, old := c.all["n1"].config.Dir, t.TempDir()
+		c.stop(c.all["n1"])
+		if err := os.CopyFS(old, os.DirFS(dir)); err != nil {
+			t.Fatal(err)
+		}
+		c.change(c.open(1, dir), controller.Drain("n1"))
+		c.voters("n2")
+		c.do(c.all["n2"], "SET", "b", "after")
+		c.stop(c.all["n1"])
+		n1 := c.start(1, old)
+		for range 5 {
+			if got := c.do(n1, "GET", "b"); got != "after" {
+				t.Fatalf("b is %q", got)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+func TestEmptyFolderThatGroupZeroNeeds(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 2, 1, 3)
+		c.stop(c.all["n2"])
+		c.reports(c.start(2, t.TempDir()), "its data folder is empty, and without the old one there is no quorum in group 0")
+	})
+}
+
+func TestTargetFinishesForLostSource(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 2, 1)
+		c.do(c.all["n1"], "SET", "b", "1")
+		c.fault("stop-at migration-finish")
+		c.order("POST", "/v1/migrations", `{"slots":[[3300,3300]],"to":2}`)
+		cluster.Eventually(t, "the target serves", func() error {
+			if !c.all["n2"].cluster.Group(2).Serves(3300) {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+		c.lead("n3", shard.Controller)
+		c.fault("cut n1 n2")
+		c.fault("cut n1 n3")
+		c.migrationsEnd("n3")
+		if got := c.do(c.all["n3"], "GET", "b"); got != "1" {
+			t.Errorf("b is %q", got)
 		}
 	})
 }

@@ -94,6 +94,9 @@ const (
 	OldFolderProblem   = "its data folder is older than a move of slots"
 )
 
+// LostGroupProblem begins NodeStatus.Problem if a group's voters have been given up.
+const LostGroupProblem = "most voters of a group are lost for good"
+
 // CertificateStatus describes the certificate that a node shows.
 type CertificateStatus struct {
 	DaysLeft int   `json:"days_left"` // until it, or its CA's, ends; less than 0 afterwards

@@ -21,7 +21,7 @@ func checkNodes(s *summary.Scene) Finding {
 	var away, ill []string
 	for _, n := range s.Nodes {
 		switch why := n.State.UnavailableReason(); {
-		case n.HasWrongFolder():
+		case n.NeedsRecovery():
 			return newFinding("nodes", n.ID+": "+n.Problem, "see docs/recovery.md", "")
 		case why != "":
 			away = append(away, n.ID+" "+why)

@@ -110,15 +110,16 @@ func damageIssues(s *Scene) (out []issue) {
 	return out
 }
 
-// HasWrongFolder reports whether the node's problem is an empty or an old data folder.
-func (n *Node) HasWrongFolder() bool {
-	return strings.HasPrefix(n.Problem, wire.EmptyFolderProblem) || strings.HasPrefix(n.Problem, wire.OldFolderProblem)
+// NeedsRecovery reports whether the node's problem is an empty or an old data folder, or a lost group.
+func (n *Node) NeedsRecovery() bool {
+	return strings.HasPrefix(n.Problem, wire.EmptyFolderProblem) || strings.HasPrefix(n.Problem, wire.OldFolderProblem) ||
+		strings.HasPrefix(n.Problem, wire.LostGroupProblem)
 }
 
-// wrongFolderIssues reports such nodes. Their problem is the cause of others, and names the remedy.
-func wrongFolderIssues(s *Scene) (out []issue) {
+// recoveryNeededIssues reports such nodes. Their problem is the cause of others, and names the remedy.
+func recoveryNeededIssues(s *Scene) (out []issue) {
 	for _, n := range s.Nodes {
-		if !n.HasWrongFolder() {
+		if !n.NeedsRecovery() {
 			continue
 		}
 		found := issue{92, Headline{Severity: Critical, Text: fmt.Sprintf("%s has a problem: %s.", n.ID, n.Problem)}}

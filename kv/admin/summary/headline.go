@@ -28,7 +28,7 @@ type issue struct {
 func Summarize(s *Scene) Headline {
 	var all []issue
 	for _, find := range []func(*Scene) []issue{
-		violationIssues, disabledRuleIssues, damageIssues, wrongFolderIssues, leaderlessIssues, nodeReportedIssues, lostNodeIssues,
+		violationIssues, disabledRuleIssues, damageIssues, recoveryNeededIssues, leaderlessIssues, nodeReportedIssues, lostNodeIssues,
 		slowdownIssues, startingIssues, catchUpIssues, membershipIssues, recoveryIssues, electionIssues, migrationIssues,
 	} {
 		all = append(all, find(s)...)

@@ -29,8 +29,7 @@ func (or *Orders) DrainStatus(ctx context.Context, id string) (wire.DrainStatus,
 	}
 	var waits string
 	switch n := m.Node(id); {
-	case n == nil:
-	case n.State != shard.Draining:
+	case n != nil && n.State != shard.Draining:
 		waits = "is not draining"
 	case firstReplica(m, id) != nil:
 		waits = fmt.Sprintf("has a replica of group %d", firstReplica(m, id).ID)
@@ -60,7 +59,10 @@ func (or *Orders) membership(ctx context.Context, groups []shard.Group, id strin
 		servers, err := or.cluster.SettledMembers(ctx, g.ID)
 		switch {
 		case err != nil:
-			return fmt.Sprintf("may still vote in group %d, which has no leader to confirm its members", g.ID)
+			// A group that is lost for good must not hold up the nodes that it does not know.
+			if votes, answered := or.cluster.MayVote(ctx, &g, id); votes || !answered && len(g.Replicas) > 0 || g.ID == shard.Controller {
+				return fmt.Sprintf("may still vote in group %d, which has no leader to confirm its members", g.ID)
+			}
 		case view.HasVoter(servers, id):
 			return fmt.Sprintf("still votes in group %d", g.ID)
 		case g.ID != shard.Controller && slices.ContainsFunc(servers, func(s raft.Server) bool { return shard.NodeOf(s.ID) == id }):
@@ -70,20 +72,21 @@ func (or *Orders) membership(ctx context.Context, groups []shard.Group, id strin
 	})...)
 }
 
-// leaveTimeout is how long RemoveNode waits for Raft to follow the map.
-const leaveTimeout = 4 * time.Second
+// leaveTimeout is how long RemoveNode waits for Raft to follow the map, or for a node to be found dead.
+const leaveTimeout = 5 * time.Second
 
 // RemoveNode takes a node out of the cluster. It is refused while the node runs, because it would join again. It is also
 // refused while a data group counts on the node, unless force says that the node's folder is lost.
 func (or *Orders) RemoveNode(ctx context.Context, id string, force bool) (reply controller.Reply, err error) {
+	gaveUp := false // the node's replicas
 	for began, unsure := time.Now(), false; ; timing.Pause(ctx, calls.RetryInterval) {
 		m, err := or.cluster.ReadMap(ctx)
 		if err != nil {
 			return reply, (&calls.Attempts{Uncertain: unsure}).Outcome(err)
 		}
 		info := m.Node(id)
-		if info == nil {
-			return controller.Reply{Epoch: m.Epoch, Changed: unsure}, nil
+		if info == nil || gaveUp && info.Incarnation != shard.LostIncarnation { // or it has joined with its empty folder meanwhile
+			return controller.Reply{Epoch: m.Epoch, Changed: unsure || gaveUp}, nil
 		}
 		if g := firstReplica(m, id); g != nil && !force {
 			return reply, kv.Refused("node %s still has replica %s of group %d; drain the node and wait until it is empty", id, g.On(id).ID, g.ID)
@@ -94,16 +97,23 @@ func (or *Orders) RemoveNode(ctx context.Context, id string, force bool) (reply 
 		case runs:
 			return reply, mustStop(m, or.cluster.Bulletin().Dead, id)
 		}
-		if !force {
-			waits := or.membership(ctx, m.DataGroups(), id)
-			if waits != "" && time.Since(began) < leaveTimeout {
-				continue
-			}
-			if waits != "" {
-				return reply, kv.Refused("node %s %s: start the nodes that are down, or say --force if its folder is lost for good", id, waits)
-			}
+		if refusal := or.stillNeeded(ctx, m, info, force); refusal != nil && time.Since(began) < leaveTimeout {
+			continue
+		} else if refusal != nil {
+			return reply, refusal
 		}
-		reply, maybe, err := or.removeAt(ctx, m, *info)
+		change := controller.RemoveNode(id)
+		drops := firstReplica(m, id) != nil
+		if drops { // a new incarnation drops the replicas, even the last voter of a group
+			lost := *info
+			lost.Incarnation = shard.LostIncarnation
+			change = controller.PutNode(lost)
+		}
+		reply, maybe, err := or.order(ctx, controller.At(m.Epoch, change))
+		if err == nil && drops {
+			gaveUp = true
+			continue
+		}
 		if known := kv.ReplyError(""); errors.As(err, &known) && known.Code() == fsm.ErrStale {
 			unsure = unsure || maybe
 			continue
@@ -115,16 +125,22 @@ func (or *Orders) RemoveNode(ctx context.Context, id string, force bool) (reply 
 	}
 }
 
-// removeAt removes a node with its replicas, if the map is still m.
-func (or *Orders) removeAt(ctx context.Context, m *shard.Map, info shard.Node) (reply controller.Reply, unsure bool, err error) {
-	reply.Epoch = m.Epoch
-	if firstReplica(m, info.ID) != nil { // a new incarnation drops the replicas, even the last voter of a group
-		info.Incarnation = shard.LostIncarnation
-		if reply, unsure, err = or.order(ctx, controller.At(m.Epoch, controller.PutNode(info))); err != nil {
-			return reply, unsure, err
+// stillNeeded returns why a node that has not answered with its folder cannot be removed yet, or nil.
+func (or *Orders) stillNeeded(ctx context.Context, m *shard.Map, info *shard.Node, force bool) error {
+	if !force {
+		if waits := or.membership(ctx, m.DataGroups(), info.ID); waits != "" {
+			return kv.Refused("node %s %s: start the nodes that are down, or say --force if its folder is lost for good", info.ID, waits)
 		}
+		return nil
 	}
-	return or.order(ctx, controller.At(reply.Epoch, controller.RemoveNode(info.ID)))
+	if firstReplica(m, info.ID) == nil || slices.Contains(or.cluster.Bulletin().Dead, info.ID) {
+		return nil
+	}
+	// One silent link proves nothing, but an answer with another folder does.
+	if there, err := or.cluster.Hello(ctx, info.Peer); err == nil && there.Node == info.ID && there.Incarnation != info.Incarnation {
+		return nil
+	}
+	return kv.Refused("other nodes still hear node %s, which may run with its data; stop its process first", info.ID)
 }
 
 // mustStop returns why a node without replicas of groups with slots cannot be removed
@@ -134,9 +150,11 @@ func mustStop(m *shard.Map, dead []string, id string) error {
 	votes, goes := m.ControllerVote(id, func(n *shard.Node) bool { return !slices.Contains(dead, n.ID) })
 	switch {
 	case goes:
-		return kv.Refused("node %s runs and still votes in group 0; drain it and wait until others do without its vote (raftkv node drain %s --wait), then stop its process", id, id)
+		return kv.Refused("node %s runs and still votes in group 0; drain it and wait until others do "+
+			"without its vote (raftkv node drain %s --wait), then stop its process", id, id)
 	case votes:
-		return kv.Refused("group 0 still needs the vote of node %s, because too few other nodes answer: add a node, or start those that are down, before you stop it", id)
+		return kv.Refused("group 0 still needs the vote of node %s, because too few other nodes answer: "+
+			"add a node, or start those that are down, before you stop it", id)
 	}
 	return kv.Refused("node %s is empty but still runs, and would join again; stop its process first", id)
 }

@@ -35,11 +35,24 @@ func (me *Member) refuseEmptyFolder(ctx context.Context, m *shard.Map, info shar
 		"gives it up", wire.EmptyFolderProblem, humanize.List(needs), info.ID)
 }
 
+// explainNoController adds the likely cause to a refusal for lack of a leader of group 0: the node that asks has a vote in
+// it, and has come with an empty folder. The local map will do, because nothing is changed.
+func (me *Member) explainNoController(info shard.Node, err error) error {
+	m := me.Cluster.Map()
+	old, g := m.Node(info.ID), m.Group(shard.Controller)
+	if old == nil || old.Incarnation == info.Incarnation || g.On(info.ID) == nil || !g.On(info.ID).Voter {
+		return err
+	}
+	return fmt.Errorf("%s, and without the old one there is no quorum in group 0: stop the node and put the old folder back, or start "+
+		"the other nodes. If most folders are lost for good, `raftkv recover` saves the remaining data", wire.EmptyFolderProblem)
+}
+
 // needsVote reports whether a group has a voter on a node, and does not serve without it.
 func (me *Member) needsVote(ctx context.Context, g *shard.Group, node string) bool {
 	servers, err := me.Cluster.SettledMembers(ctx, g.ID)
 	if err != nil {
-		return me.Cluster.MayVote(ctx, g, node)
+		votes, _ := me.Cluster.MayVote(ctx, g, node)
+		return votes
 	}
 	// The old process may still run behind a broken link, and be part of the quorum that has answered.
 	const smallestTolerant = 3

@@ -218,7 +218,7 @@ func (me *Member) ServePlace(ctx context.Context, payload []byte) ([]byte, error
 func (me *Member) Admit(ctx context.Context, request Request) ([]byte, error) {
 	g, leader, err := me.Cluster.Controller()
 	if err != nil {
-		return nil, err
+		return nil, me.explainNoController(request.Node, err)
 	}
 	if g == nil {
 		payload, err := json.Marshal(request)

@@ -47,6 +47,8 @@ type membersView struct {
 	alive    func(raft.ServerID) bool
 	caughtUp func(raft.ServerID) bool
 	stalled  []string // ids of wanted members without a vote that make no progress
+	// earlyVotes is set for group 0, in which the map gives a joining node its vote before Raft does.
+	earlyVotes bool
 }
 
 // next returns the one change to make now. Raft changes one member at a time, and
@@ -81,8 +83,8 @@ func (v membersView) next() step {
 	waiting := false
 	for _, w := range v.want {
 		switch s, stalled := v.find(w.id), slices.Contains(v.stalled, string(w.id)); {
-		case stalled && w.voter && (s == nil || s.Suffrage != raft.Voter):
-			// The map gives a joining node its vote in group 0 at once, and the planner counts on it.
+		case stalled && v.earlyVotes && w.voter && (s == nil || s.Suffrage != raft.Voter):
+			// The planner counts on the vote.
 			return step{kind: retract, id: w.id}
 		case s == nil:
 			waiting = waiting || !stalled

@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/replication/fsm"
@@ -40,6 +44,7 @@ type SlotChecker struct {
 	gateChanges atomic.Uint64
 	checked     map[*group.Group]*verdict
 	problem     atomic.Pointer[string]
+	superseded  sync.Map // *group.Group -> true
 }
 
 // verdict is the result of comparing one replica with one map.
@@ -89,7 +94,13 @@ func (sc *SlotChecker) Check(ctx context.Context) {
 		if g.ID() == shard.Controller {
 			continue
 		}
-		v := sc.checked[g]
+		if sc.checkSuperseded(ctx, m, g) {
+			continue
+		}
+		v, m := sc.checked[g], m
+		if v != nil && v.m.Epoch > m.Epoch { // the replica of group 0 has been replaced, and starts empty
+			m = v.m
+		}
 		if v == nil || v.m != m || v.gateChanges != gateChanges {
 			v = sc.compare(g, v, m, gateChanges)
 		}
@@ -110,10 +121,47 @@ func (sc *SlotChecker) Check(ctx context.Context) {
 	sc.problem.Store(&problem)
 }
 
+// Superseded reports whether a replica takes itself for the only voter of a group that has other voters. Its node must close
+// it. Any goroutine may call this.
+func (sc *SlotChecker) Superseded(g *group.Group) bool {
+	_, found := sc.superseded.Load(g)
+	return found
+}
+
+// checkSuperseded suspends such a replica for good. m may be from before the group has shrunk, so the current map decides.
+func (sc *SlotChecker) checkSuperseded(ctx context.Context, m *shard.Map, g *group.Group) bool {
+	if !sc.Superseded(g) && lacksVoters(m, g) {
+		ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
+		defer cancel()
+		if m, err := sc.cluster.ReadMap(ctx); err == nil && lacksVoters(m, g) {
+			g.Suspend([]shard.Range{shard.All})
+			sc.superseded.Store(g, true)
+			sc.changed()
+		}
+	}
+	return sc.Superseded(g)
+}
+
+// lacksVoters reports whether a data group's replica is the only voter in its log, while m has another one. With the current
+// map that proves an old folder: the map records a vote after Raft has it, and drops it first.
+func lacksVoters(m *shard.Map, g *group.Group) bool {
+	placed := m.Group(g.ID())
+	return g.ID() != shard.Controller && placed != nil && placed.Founded &&
+		slices.Equal(view.Voters(g.Servers()), []raft.ServerID{g.Replica()}) &&
+		slices.ContainsFunc(placed.Replicas, func(r shard.Replica) bool { return r.Voter && r.ID != string(g.Replica()) })
+}
+
 func (sc *SlotChecker) compare(g *group.Group, old *verdict, m *shard.Map, gateChanges uint64) *verdict {
 	v := &verdict{m: m, gateChanges: gateChanges}
 	served, epoch := g.State().ServedSlots()
 	v.extra, v.missing = contradictions(m, g.ID(), served, epoch)
+	if untouched := g.State().Untouched(v.missing); len(untouched) > 0 { // a new group may be about to take them
+		first, err := firstSlots(sc.cluster, m, g.ID())
+		if err != nil {
+			first = untouched
+		}
+		v.missing = shard.Without(v.missing, shard.Common(untouched, first))
+	}
 	if old != nil {
 		v.since = old.since
 	}
@@ -131,7 +179,8 @@ func contradictions(m *shard.Map, id uint32, served []fsm.SlotRange, epoch uint6
 	var explained []shard.Range
 	for _, r := range served {
 		// The slots came with migration r.Epoch. Until the map has finished it, it shows the previous owner.
-		arriving := r.Epoch > m.Epoch || slices.ContainsFunc(m.Migrations, func(x shard.Migration) bool { return x.Epoch == r.Epoch && x.To == id })
+		arriving := r.Epoch > m.Epoch ||
+			slices.ContainsFunc(m.Migrations, func(x shard.Migration) bool { return x.Epoch == r.Epoch && x.To == id })
 		if slots := []shard.Range{r.Range}; !arriving && !slices.Equal(shard.Common(slots, owned), slots) {
 			extra = append(extra, shard.Without(slots, owned)...)
 		}

@@ -108,7 +108,7 @@ func (te *Tender) establish(m *shard.Map, g *group.Group) error {
 	}
 	slots := g.State().Untouched(m.SlotsOf(g.ID()))
 	if len(slots) > 0 {
-		first, err := te.firstSlots(m, g.ID())
+		first, err := firstSlots(te.Cluster, m, g.ID())
 		if err != nil {
 			return err
 		}
@@ -132,14 +132,14 @@ func (te *Tender) establish(m *shard.Map, g *group.Group) error {
 
 // firstSlots returns the slots that a group owned when all slots first had an owner, or owns in m if that is yet to come.
 // Others have come by migrations: a log that lacks them is from an old folder, and must not serve them empty.
-func (te *Tender) firstSlots(m *shard.Map, id uint32) ([]shard.Range, error) {
+func firstSlots(c *view.View, m *shard.Map, id uint32) ([]shard.Range, error) {
 	from := m.Epoch // `raftkv recover` assigns slots anew, and gives all replicas new ids
 	for _, r := range m.Group(id).Replicas {
 		from = min(from, shard.CreationEpoch(r.ID))
 	}
 	first, failure := m, error(nil)
 	sort.Search(int(m.Epoch-from), func(i int) bool { //nolint:gosec // a number of changes
-		old, err := te.Cluster.MapAt(from + uint64(i)) //nolint:gosec // not negative
+		old, err := c.MapAt(from + uint64(i)) //nolint:gosec // not negative
 		if err != nil {
 			failure = err
 			return false
@@ -177,14 +177,14 @@ func (te *Tender) prefer(m *shard.Map, g *group.Group) (waits bool, err error) {
 // nextStep returns the change by which the members of a group that this node leads come nearer to m.
 func (te *Tender) nextStep(m *shard.Map, g *group.Group) step {
 	placed := m.Group(g.ID())
-	if placed == nil {
+	if placed == nil || lacksVoters(m, g) { // it would overwrite the logs of the real voters
 		return step{}
 	}
 	view := membersView{self: g.Replica(), have: g.Servers(), voters: len(placed.Replicas), stalled: te.Stalled()[g.ID()]}
 	view.mayVote = func(raft.ServerID) bool { return true }
 	if g.ID() == shard.Controller {
 		electorate := te.Electorate(m, g)
-		view.voters = mostVoters
+		view.voters, view.earlyVotes = mostVoters, true
 		view.mayVote = func(id raft.ServerID) bool { return slices.Contains(electorate, string(id)) }
 	}
 	for _, r := range placed.Replicas {

@@ -69,6 +69,8 @@ type Mover struct {
 	ended    map[uint64]bool     // here; the map that this node has may not know yet
 	failures map[uint64]failures // by the migration's epoch
 	wait     sync.WaitGroup
+
+	sourceless map[uint64]time.Time // Drive's, by the migration's epoch: see finishForSources
 }
 
 // New returns a mover that has nothing to do yet.
@@ -102,6 +104,7 @@ type driver struct {
 func (mo *Mover) Drive(ctx context.Context) {
 	m := mo.Cluster.Map()
 	mo.abortOrphans(ctx, m)
+	mo.finishForSources(ctx, m)
 	mo.mu.Lock()
 	defer mo.mu.Unlock()
 	for epoch := range mo.ended {

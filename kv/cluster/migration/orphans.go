@@ -1,9 +1,13 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"time"
 
+	"raftkv/kv/cluster/calls"
+	"raftkv/kv/cluster/reports"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
@@ -51,6 +55,26 @@ func (mo *Mover) abortOrphans(ctx context.Context, m *shard.Map) {
 			mo.RetryLog.Record("the keys of a canceled migration are not deleted yet", g.ID(), err)
 		}
 	}
+}
+
+// finishForSources finishes the records of migrations that a group led here has activated, and whose source has had no
+// leader, and so no driver, for a while. Until then other nodes route the slots to the source.
+func (mo *Mover) finishForSources(ctx context.Context, m *shard.Map) {
+	sourceless := make(map[uint64]time.Time)
+	for _, x := range m.Migrations {
+		g := mo.Cluster.Group(x.To)
+		if g == nil || !g.Serving() || mo.Cluster.LeaderOf(x.From) != "" || g.State().Migration(x.Epoch).Phase != migrate.Activated {
+			continue
+		}
+		sourceless[x.Epoch] = cmp.Or(mo.sourceless[x.Epoch], time.Now())
+		if time.Since(sourceless[x.Epoch]) > reports.AliveFor {
+			ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
+			_, err := mo.Cluster.ChangeMap(ctx, controller.Because("the source has no leader", controller.FinishMigration(x.Epoch)))
+			cancel()
+			mo.RetryLog.Record("a migration is not finished yet", x.To, err)
+		}
+	}
+	mo.sourceless = sourceless
 }
 
 // over reports whether a migration's record has ended. An old map may be believed in this, because none begins twice.

@@ -80,21 +80,23 @@ func (c *View) membersOfOlderLeader(ctx context.Context, id uint32, request []by
 }
 
 // MayVote reports whether the map, or the log of a replica that answers, gives a node a vote in a group. It is for
-// groups without a leader, whose committed configuration is unknown.
-func (c *View) MayVote(ctx context.Context, placed *shard.Group, node string) bool {
-	if r := placed.On(node); r != nil && r.Voter {
-		return true
-	}
-	if g := c.Group(placed.ID); g != nil && HasVoter(g.Servers(), node) {
-		return true
-	}
+// groups without a leader, whose committed configuration is unknown. answered is false if no log could be consulted.
+func (c *View) MayVote(ctx context.Context, placed *shard.Group, node string) (votes, answered bool) {
 	ctx, cancel := context.WithTimeout(ctx, calls.HelloTimeout)
 	defer cancel()
-	return slices.Contains(calls.FanOut(c.ReplicaPeers(placed.ID), func(peer string) bool {
+	logs := calls.FanOut(c.ReplicaPeers(placed.ID), func(peer string) []raft.Server {
 		answer, err := c.Transport.Call(ctx, peer, calls.Members, binary.BigEndian.AppendUint32(nil, placed.ID))
 		var got members
-		return err == nil && json.Unmarshal(answer, &got) == nil && HasVoter(got.Servers, node)
-	}), true)
+		if err != nil || json.Unmarshal(answer, &got) != nil {
+			return nil
+		}
+		return got.Servers
+	})
+	if g := c.Group(placed.ID); g != nil {
+		logs = append(logs, g.Servers())
+	}
+	servers, r := slices.Concat(logs...), placed.On(node)
+	return r != nil && r.Voter || HasVoter(servers, node), len(servers) > 0
 }
 
 // Voters returns the voters of a Raft configuration.

@@ -67,7 +67,7 @@ func (sr *StatusReporter) localStatus() localStatus {
 // Problem says why the node is not healthy, or "".
 func (sr *StatusReporter) Problem() string {
 	return cmp.Or(sr.Refuses(), sr.o.WrongFolder(), sr.damaged(), sr.outOfMemory(), sr.full(), sr.early(), sr.o.Certificate.Problem(),
-		sr.o.PasswordProblem(), sr.locked())
+		sr.o.PasswordProblem(), sr.locked(), sr.lostGroup())
 }
 
 // damaged names the groups of which the node has a damaged copy that nobody can replace now, or "".

@@ -41,8 +41,8 @@ type Node struct {
 	Back    time.Duration
 	// DiskFull says that the node refuses writes. Its replicas hand their leadership over by themselves.
 	DiskFull bool
-	// Relayed says that the node reports although it is silent: its link to the leader of group 0 is broken. It gets
-	// nothing new, and counts as live in the data groups that it is in.
+	// Relayed says that the node reports although it is silent: its link to the leader of group 0 is broken. It counts as
+	// live in its data groups, and gets a new replica only if no other node can take it.
 	Relayed bool
 }
 

@@ -91,6 +91,9 @@ func (n *node) usable() bool { return !n.dead && n.State != shard.Draining }
 // ready tells whether the node can be given something.
 func (n *node) ready() bool { return n.live && n.usable() }
 
+// running tells whether the node's replicas are to stay, and could serve under some leader.
+func (n *node) running() bool { return (n.live || n.relayed) && n.usable() }
+
 // liveIn tells whether the node can take part in a group's quorum.
 func (n *node) liveIn(group uint32) bool { return n.live || n.relayed && group != shard.Controller }
 

@@ -27,7 +27,7 @@ func (p *planner) count(g *group) (c census) {
 		if n.liveIn(g.ID) {
 			c.liveVoters++
 		}
-		if n.liveIn(g.ID) && n.usable() {
+		if n.running() {
 			c.stayLive++
 		}
 	}
@@ -90,7 +90,7 @@ func (p *planner) removable(g *group, i, want int) bool {
 		live--
 	}
 	stay := c.stayLive
-	if n.liveIn(g.ID) && n.usable() {
+	if n.running() {
 		stay--
 	}
 	if n.dead && n.State != shard.Draining {

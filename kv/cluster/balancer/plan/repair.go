@@ -88,8 +88,8 @@ func (p *planner) replenish(g *group) bool {
 		return false
 	}
 	to := p.place(g)
-	if to < 0 {
-		to = p.placeExcept(g, func(string) bool { return false })
+	if to < 0 { // a doubtful node is better than none
+		to = p.placeAmong(g, (*node).running)
 	}
 	if to < 0 {
 		p.note("group %d needs another replica, and no node that answers and has free disk can take it", g.ID)
@@ -182,7 +182,7 @@ func (p *planner) emptier(a, b int) int {
 // room counts the nodes that can have a replica of g in the end.
 func (p *planner) room(g *group) (count int) {
 	for i := range p.nodes {
-		if n := &p.nodes[i]; n.ready() || n.State != shard.Draining && g.On(n.ID) != nil {
+		if n := &p.nodes[i]; n.running() || n.State != shard.Draining && g.On(n.ID) != nil {
 			count++
 		}
 	}
@@ -192,14 +192,14 @@ func (p *planner) room(g *group) (count int) {
 // place returns the ready node with free disk and without a replica of g that would hold least, or -1. It skips the
 // nodes that g avoids.
 func (p *planner) place(g *group) int {
-	return p.placeExcept(g, func(node string) bool { return p.avoids(g, node) })
+	return p.placeAmong(g, func(n *node) bool { return n.ready() && !p.avoids(g, n.ID) })
 }
 
-func (p *planner) placeExcept(g *group, skip func(node string) bool) int {
+func (p *planner) placeAmong(g *group, fit func(*node) bool) int {
 	best := -1
 	for i := range p.nodes {
 		n := &p.nodes[i]
-		if n.ready() && !n.diskFull && g.On(n.ID) == nil && !skip(n.ID) && (best < 0 || p.emptier(i, best) < 0) {
+		if fit(n) && !n.diskFull && g.On(n.ID) == nil && (best < 0 || p.emptier(i, best) < 0) {
 			best = i
 		}
 	}
