@@ -338,7 +338,8 @@ func (c *cluster) catchUp(nodes []string) func() error {
 	}
 }
 
-// checkSettled fails the run unless, without faults and clients, Raft's members become those of the map and catch up.
+// checkSettled fails the run unless, without faults and clients, drains end, and Raft's members become those of the
+// map and catch up.
 func (c *cluster) checkSettled(ctx context.Context) {
 	revive := func() error {
 		c.revive(nil)
@@ -355,9 +356,13 @@ func (c *cluster) followsMap(ctx context.Context) error {
 	if m == nil {
 		return errNoMap
 	}
+	active := slices.DeleteFunc(slices.Clone(m.Nodes), func(n shard.Node) bool { return n.State != shard.Active })
 	for _, g := range m.Groups {
 		var members, voters []string
 		for _, r := range g.Replicas {
+			if g.ID != shard.Controller && m.Node(r.Node).State == shard.Draining && len(active) >= m.WantedCopies() {
+				return fmt.Errorf("%s is drained, but keeps its replica of group %d", r.Node, g.ID)
+			}
 			if members = append(members, r.ID); r.Voter {
 				voters = append(voters, r.ID)
 			}

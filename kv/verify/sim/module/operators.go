@@ -187,13 +187,14 @@ func wipe(a *activeFault) error {
 	return err
 }
 
-// emptyFolders starts nodes without their volumes, and later with them again. The cluster may then refuse these: see launch.
+// emptyFolders starts nodes of one group without their volumes, and later with them. The cluster may refuse these: see launch.
 func emptyFolders(count int) func(*activeFault) error {
 	return func(a *activeFault) error {
-		if !a.mayLoseData() {
+		leader, followers := a.roles(a.group)
+		if leader == "" || !a.mayLoseData() {
 			return nil
 		}
-		names := some(a.rnd, a.members(), count)
+		names := some(a.rnd, append(followers, leader), count)
 		a.note("%v start with empty folders, and later with their own", names)
 		for _, name := range names {
 			restart := a.end(name, protocol.Kill)

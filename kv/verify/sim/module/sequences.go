@@ -65,7 +65,10 @@ func resets(a *activeFault) error {
 // crashInWrite cuts the power between two system calls, in the middle of a snapshot or of any other write.
 func crashInWrite(a *activeFault) error {
 	crash := protocol.Order{Op: protocol.CrashAfter, Machine: a.victim(), Count: 1 + a.rnd.IntN(20)}
-	if a.rnd.IntN(3) > 0 {
+	switch a.rnd.IntN(5) {
+	case 0, 1:
+		crash.Path, crash.Count = ".journal", crash.Count|1 // writes and fsyncs alternate, so a write is under way
+	case 2, 3:
 		crash.Path = "/snapshots"
 		undo, err := a.injectLines("snapshot-storm every 200ms")
 		defer undo()
