@@ -50,8 +50,9 @@ type run struct {
 func newRun(config Config) (*run, error) {
 	web := config.Web
 	web.Cluster = nodeclient.NewClusterID("")
-	r := &run{config: config, mix: newMix(config.Workloads), cluster: &cluster{http: config.HTTP, password: config.Password, web: web}, web: config.Web.Client(), windows: make(chan *window, 1000),
-		identity: rand.Uint64() >> 32, report: Report{Seed: config.Seed, Checks: newChecks(), Problems: []Problem{}, Faults: []Injected{}}, began: time.Now()}
+	r := &run{config: config, mix: newMix(config.Workloads), cluster: &cluster{http: config.HTTP, password: config.Password, web: web},
+		web: config.Web.Client(), windows: make(chan *window, 1000), identity: rand.Uint64() >> 32,
+		report: Report{Seed: config.Seed, Checks: newChecks(), Problems: []Problem{}, Faults: []Injected{}}, began: time.Now()}
 	if err := os.MkdirAll(config.Out, 0o700); err != nil {
 		return nil, err
 	}
