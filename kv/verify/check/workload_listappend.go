@@ -43,11 +43,16 @@ func (c *standaloneClient) appendToLists(ctx context.Context, w *window) {
 	if l == nil {
 		return
 	}
-	form := []string{"", "", "multi", "multi", "multi", "script", "script", "watch"}[c.rnd.IntN(8)]
-	if form == "watch" {
+	if c.rnd.IntN(8) == 0 {
 		c.appendWatched(w, l)
 		return
 	}
+	c.commitSome(w, l, func() pipelined { return c.listOperation(w, l) })
+}
+
+// listOperation returns a random command, transaction or script.
+func (c *standaloneClient) listOperation(w *window, l *standaloneConn) pipelined {
+	form := []string{"", "", "multi", "multi", "multi", "script", "script"}[c.rnd.IntN(7)]
 	steps := []history.Step{c.listStep(w.transactions, c.rnd.IntN(2) == 0)}
 	if form != "" {
 		readOnly := steps[0].Kind == history.Get && c.rnd.IntN(2) == 0 // these take another path through a node
@@ -68,12 +73,13 @@ func (c *standaloneClient) appendToLists(ctx context.Context, w *window) {
 		}
 		words = [][]string{script(command, listScript, keysOf(steps), tokens...)}
 	}
-	switch reply, ok := c.commit(w, l, &o, words...); {
-	case ok && form == "":
-		c.run.recordReplies(w, &o, []kv.Reply{*reply})
-	case ok:
-		c.run.recordReplies(w, &o, reply.Elems)
-	}
+	return pipelined{&o, words, func(reply *kv.Reply) {
+		if form == "" {
+			c.run.recordReplies(w, &o, []kv.Reply{*reply})
+		} else {
+			c.run.recordReplies(w, &o, reply.Elems)
+		}
+	}}
 }
 
 // appendWatched watches and reads lists, and then appends in a transaction. If EXEC succeeds, the watched lists were

@@ -34,8 +34,8 @@ func (c *standaloneClient) writeInOrder(ctx context.Context, w *window) {
 	}
 }
 
-// pipeline pushes up to three tokens at a time, as commands, transactions and scripts. It reports whether an outcome
-// is unknown.
+// pipeline pushes up to three tokens at a time, as commands, transactions and scripts. Beside the workloads of
+// transactions, some pipelines have only scripts that also name keys of other groups. It reports whether an outcome is unknown.
 func (c *standaloneClient) pipeline(ctx context.Context, w *window, key string) (unknown bool) {
 	l := c.connTo(ctx, c.run.plain[c.id%len(c.run.plain)])
 	if l == nil || ctx.Err() != nil {
@@ -44,15 +44,19 @@ func (c *standaloneClient) pipeline(ctx context.Context, w *window, key string) 
 	var ops []history.Operation
 	var commands [][]string
 	var ends []int // of each operation's commands
+	keys := []string{key}
+	if c.run.owners != nil && c.rnd.IntN(4) == 0 {
+		keys = append(keys, w.transactions.token.accounts...)
+	}
 	for range 1 + c.rnd.IntN(3) {
 		o := c.begin(l, history.Step{Kind: history.Append, Key: key, Value: c.token()}, "")
 		o.Connection = l.id
 		push := o.Steps[0].Command()
-		switch c.rnd.IntN(8) {
-		case 0:
+		switch form := c.rnd.IntN(8); {
+		case form == 1 || len(keys) > 1:
+			o.Note, commands = "script", append(commands, script("EVAL", "return redis.call('RPUSH', KEYS[1], ARGV[1])", keys, o.Steps[0].Value))
+		case form == 0:
 			o.Note, commands = "multi", append(commands, together([][]string{push})...)
-		case 1:
-			o.Note, commands = "script", append(commands, []string{"EVAL", "return redis.call('RPUSH', KEYS[1], ARGV[1])", "1", key, o.Steps[0].Value})
 		default:
 			commands = append(commands, push)
 		}

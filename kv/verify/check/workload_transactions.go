@@ -25,6 +25,8 @@ const (
 	spareTags = 64
 	// mixedTransactionPause is the least time between the transactions of a client in a mix with other workloads.
 	mixedTransactionPause = 25 * time.Millisecond
+	// pipelineShare is the percentage of requests that have up to maxPipelined operations instead of one.
+	pipelineShare, maxPipelined = 25, 5
 	// crossSlotTimeout bounds the question whether the cluster accepts keys of several slots.
 	crossSlotTimeout = 10 * time.Second
 )
@@ -153,9 +155,41 @@ func isError(r kv.Reply) bool { return r.Kind == kv.Error }
 // commit sends a command, a script or a transaction. If it was executed, commit returns the last reply, and the caller
 // records the operation. Otherwise commit records a write as unknown or aborted.
 func (c *standaloneClient) commit(w *window, l *standaloneConn, o *history.Operation, commands ...[]string) (*kv.Reply, bool) {
-	replies := c.request(w, l, o, commands...)
+	return c.committed(w, o, c.request(w, l, o, commands...))
+}
+
+// pipelined is an operation with its commands, and the function that takes its last reply if it was executed.
+type pipelined struct {
+	o        *history.Operation
+	commands [][]string
+	executed func(*kv.Reply)
+}
+
+// commitSome is commit for the operations that next returns: usually one, and sometimes a pipeline of several.
+func (c *standaloneClient) commitSome(w *window, l *standaloneConn, next func() pipelined) {
+	all := []pipelined{next()}
+	if c.rnd.IntN(100) < pipelineShare {
+		for range 1 + c.rnd.IntN(maxPipelined-1) {
+			all = append(all, next())
+		}
+	}
+	var commands [][]string
+	for _, p := range all {
+		commands = append(commands, p.commands...)
+	}
+	replies := c.request(w, l, all[0].o, commands...)
+	for _, p := range all {
+		if reply, ok := c.committed(w, p.o, replies[:len(p.commands)]); ok {
+			p.executed(reply)
+		}
+		replies = replies[len(p.commands):]
+	}
+}
+
+// committed is the part of commit that follows the request.
+func (c *standaloneClient) committed(w *window, o *history.Operation, replies []kv.Reply) (*kv.Reply, bool) {
 	last := &replies[len(replies)-1]
-	if c.succeeded(w, o, replies) && (len(commands) == 1 || last.Kind == kv.Array) { // else a watched key has changed
+	if c.succeeded(w, o, replies) && (len(replies) == 1 || last.Kind == kv.Array) { // else a watched key has changed
 		return last, true
 	}
 	if !o.Unknown && o.Writes() {
