@@ -45,7 +45,59 @@ func TestKeysExpireByTheTimeOfTheirGroup(t *testing.T) {
 		if got := c.pipeline("TTL a", "TTL b", "TTL {a}new", "TTL {b}both"); !slices.Equal(got, []string{":30", ":20", ":20", ":10"}) {
 			t.Errorf("the times to live are %q", got)
 		}
+
+		// The deadline of a has passed in the group of b.
+		got := c.pipeline("SET a 41 EX 30", "MULTI", "RENAME a b", "INCR b", "EXEC", "GET b")
+		if !slices.Equal(got[4:], []string{"*2 +OK :1", "$1 1"}) {
+			t.Errorf("a key that has expired by its RENAME: %q", got)
+		}
 	})
+}
+
+// While other keys are due, a group's clock in the workspace is behind its time.
+func TestExpireAtOnceAcrossGroups(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		c := s.dial(s.leaderOf(shard.Controller))
+		c.pipeline("RPUSH a old", "RPUSH b old", "RPUSH c old")
+		c.do("EVAL|for i = 1, 600 do redis.call('set', '{' .. KEYS[i % 3 + 1] .. '}' .. i, 1, 'px', math.ceil(i / 3)) end|3|a|b|c")
+		s.inject("delay 3ms")
+		c.want("EVAL|local n = 0 for _, k in ipairs(KEYS) do redis.call('expire', k, 0) "+
+			"n = n + redis.call('rpush', k, 'x') end return n|3|a|b|c", ":3")
+		c.want("EXISTS a b c", ":3")
+	})
+}
+
+// The first answer of a group says that a slot has moved, and has no time.
+func TestTimeOfAGroupAfterAMovedSlot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		n, stays := s.leaderOf(shard.Controller), s.keyBeside("a")
+		var move sync.Once
+		s.coordinator().Write(nil, func(on *txn.Workspace) (kv.Reply, error) {
+			move.Do(func() {
+				slot := shard.Slot([]byte("a"))
+				if _, err := n.orders.MoveSlots(t.Context(), []shard.Range{{slot, slot}}, s.groupOf("b"), "a test"); err != nil {
+					t.Error(err)
+				}
+				time.Sleep(2 * time.Second)
+				if _, err := jobOf("GET a", 0)(on); err == nil {
+					t.Error("the slot has not moved")
+				}
+			})
+			return jobOf("SET "+stays+" 1 EX 100", 0)(on)
+		}, nil)
+		s.dial(n).want("TTL "+stays, ":100")
+	})
+}
+
+// keyBeside returns a key of another slot in the same group.
+func (s *sharded) keyBeside(key string) string {
+	for i := 0; ; i++ {
+		if other := fmt.Sprint("q", i); s.groupOf(other) == s.groupOf(key) {
+			return other
+		}
+	}
 }
 
 // inOneBatch has the coordinator find commands of different clients together, in their order, and returns their replies.
@@ -259,12 +311,9 @@ func TestWatchAsksEachGroupOnce(t *testing.T) {
 func TestIdleBlockedClientsWriteNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 1)
-		n, other := s.list[0], "q0" // another slot in the group of a
+		n, other := s.list[0], s.keyBeside("a")
 		if n == s.leaderOf(s.groupOf("a")) {
 			n = s.list[1]
-		}
-		for i := 1; s.groupOf(other) != s.groupOf("a"); i++ {
-			other = fmt.Sprint("q", i)
 		}
 		c, jobs := s.dial(n), &s.coordinator().Stats.Jobs
 		c.pipeline("XGROUP CREATE {a}x g $ MKSTREAM", "XGROUP CREATE {"+other+"}x g $ MKSTREAM")

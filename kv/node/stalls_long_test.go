@@ -116,7 +116,8 @@ func testWritesOfKeysThatExpireUnderLocks(t *testing.T, s *sharded) {
 		before := stats.Conflicts.Load()
 		line := "EVAL|local r = redis.call r('incr', 'a') " + test.script + "|2|a|b"
 		reply := s.underLocks(c, line, "a", func() { time.Sleep(300 * time.Millisecond) })
-		if got, conflicts := c.do(test.read), stats.Conflicts.Load()-before; reply != test.reply || got != test.want || conflicts != test.conflicts {
+		got, conflicts := c.do(test.read), stats.Conflicts.Load()-before
+		if reply != test.reply || got != test.want || conflicts != test.conflicts {
 			t.Errorf("%s: %q after %d conflicts, and then %s answers %q", test.script, reply, conflicts, test.read, got)
 		}
 	}
@@ -196,12 +197,52 @@ func TestKilledScriptDoesNotRunAgain(t *testing.T) {
 	}
 }
 
+// The transaction of a pipeline fails as a whole, after one of its scripts has timed out at the coordinator.
+func TestTimedOutScriptOfAPipelineDoesNotRunAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		n := s.list[0]
+		if n == s.leaderOf(shard.Controller) {
+			n = s.list[1]
+		}
+		s.inject("full %s", s.leaderOf(s.groupOf("a")).ID())
+		time.Sleep(2 * time.Second) // the node measures its disk
+		s.inject("delay 4ms")       // so time passes in the script
+		start := time.Now()
+		got := s.dial(n).pipeline("MSET a 1 b 1", "EVAL|while true do redis.call('dbsize') end|2|a|b", "MSET b 1 c 1")
+		if took := time.Since(start); took > 8*time.Second || got[0][0] != '-' || !strings.Contains(got[1], "longer than") || got[2] != "+OK" {
+			t.Errorf("%q after %v", got, took)
+		}
+	})
+}
+
+// The step's own timeout ends before the coordinator's, which grows with the time of the batch.
+func TestStalledGroupIsNoticedByASlowBatch(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		defer s.inject("hold entries group %d", s.groupOf("c"))()
+		s.coordinator().Write(nil, jobOf("MSET a 1 c 1", 2*time.Second), nil)
+		for _, line := range []string{"MSET a 1 c 1", "DBSIZE"} {
+			start, job := time.Now(), jobOf(line, 0)
+			if args := [][]byte{[]byte(line)}; line == "DBSIZE" {
+				job = func(on *txn.Workspace) (kv.Reply, error) {
+					return on.ExecuteOnKeyspace(0, command.Lookup(args[0]), args)
+				}
+			}
+			if r := s.coordinator().Write(nil, job, nil); r.Kind != kv.Error || time.Since(start) > 100*time.Millisecond {
+				t.Errorf("%s: %s after %v", line, showReply(r), time.Since(start))
+			}
+		}
+	})
+}
+
 func TestScriptDoesNotWaitForItsOwnLocks(t *testing.T) {
 	withCopies(t, func(t *testing.T, s *sharded) {
 		c, start := s.dial(s.list[0]), time.Now()
 		c.want("CONFIG SET maxmemory-policy allkeys-lfu", "+OK")
 		c.want("SET a 1", "+OK")
-		for call, want := range map[string]string{"'memory', 'usage'": c.do("MEMORY USAGE a"), "'object', 'encoding'": "$3 int", "'object', 'freq'": ":"} {
+		calls := map[string]string{"'memory', 'usage'": c.do("MEMORY USAGE a"), "'object', 'encoding'": "$3 int", "'object', 'freq'": ":"}
+		for call, want := range calls {
 			got := s.underLocks(c, "EVAL|redis.call('incr', 'b') return redis.call("+call+", 'a')|2|a|b", "a", func() {})
 			if !strings.HasPrefix(got, want) || time.Since(start) > time.Second {
 				t.Errorf("%s: %q after %v, want %q", call, got, time.Since(start), want)

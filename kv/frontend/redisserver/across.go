@@ -292,11 +292,7 @@ func (c *conn) coordinateProxied(t *transaction) kv.Reply {
 	if len(keys) == 0 && len(t.queue) == 0 { // it has raised the fence
 		return kv.ArrayReply()
 	}
-	r := c.coordinateHere(t, keys, c.proxy.fence.Valid)
-	if err := t.interrupted(); err != "" && routing.IsUndelivered(&r) { // the sender would start it anew
-		return err.Reply()
-	}
-	return r
+	return c.coordinateHere(t, keys, c.proxy.fence.Valid)
 }
 
 // coordinateHere runs a transaction at this node's coordinator. For parts the reply is an array of their replies.
@@ -308,7 +304,7 @@ func (c *conn) coordinateHere(t *transaction, keys [][]byte, valid func() bool) 
 	for i, part := range t.parts {
 		runs[i] = c.jobOf(part)
 	}
-	return c.server.coordinator.WritePipeline(keys, runs, valid)
+	return t.withInterruptedParts(c.server.coordinator.WritePipeline(keys, runs, valid))
 }
 
 // fenceEarlierWrites keeps a write that has ended with UNCERTAIN from taking effect after a transaction on the same
@@ -429,7 +425,7 @@ func (c *conn) marksAcross(args [][]byte) kv.Reply {
 func (x *scriptCall) runAcross(cmd command.Parsed, keys [][]byte) kv.Reply {
 	c := x.conn
 	t := c.transactionOf(cmd)
-	t.readOnly = x.readOnly
+	t.readOnly, t.queue[0].interrupted = x.readOnly, x.interrupted
 	return c.replyOf(t, c.executeAcross(t, keys))
 }
 

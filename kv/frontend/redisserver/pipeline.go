@@ -113,11 +113,10 @@ func (c *conn) pipelineScript(cmd command.Parsed) {
 	}}
 	if c.sharesAcross() {
 		tx := c.transactionOf(cmd)
-		j.tx, j.alone = tx, func() kv.Reply {
-			if err := tx.interrupted(); err != "" {
-				return err.Reply()
-			}
-			return alone()
+		j.tx, j.run = tx, func(on *txn.Workspace) (kv.Reply, error) {
+			r, err := call.runStandalone(on)
+			tx.queue[0].interrupted = call.interrupted
+			return r, err
 		}
 	}
 	c.turn.addJob(cmd, j)

@@ -88,16 +88,39 @@ func (c *conn) runJobsAcross() []kv.Reply {
 	if all.Kind == kv.Error && kv.ReplyError(all.Str).Uncertain() {
 		return slices.Repeat([]kv.Reply{all}, len(q.jobs))
 	}
-	results := all.Elems[:min(len(all.Elems), len(t.parts))]
-	if n := len(results); n > 0 && routing.IsUndelivered(&results[n-1]) {
-		results = results[:n-1]
-	}
+	results := executedPrefix(all.Elems[:min(len(all.Elems), len(t.parts))])
 	for _, part := range t.parts[len(results):] { // they may run again on another node
 		for _, undone := range part.queue {
 			undone.published = nil
 		}
 	}
 	q.window, q.failedAcross = 2*len(results), all.Kind == kv.Error
+	return results
+}
+
+// withInterruptedParts extends the coordinator's reply to the last part that was killed or has timed out, which the
+// client's node would otherwise start anew. The parts that it adds have had no effect, and get errors.
+func (t *transaction) withInterruptedParts(all kv.Reply) kv.Reply {
+	if t.interrupted() == "" || all.Kind == kv.Error && kv.ReplyError(all.Str).Uncertain() {
+		return all
+	}
+	results, failure := executedPrefix(all.Elems), errGroupUnavailable.Reply()
+	if all.Kind == kv.Error && !routing.IsUndelivered(&all) {
+		failure = all
+	}
+	for i, part := range t.parts {
+		if err := part.interrupted(); err != "" && i >= len(results) {
+			results = append(append(results, slices.Repeat([]kv.Reply{failure}, i-len(results))...), err.Reply())
+		}
+	}
+	return kv.ArrayReply(results...)
+}
+
+// executedPrefix removes the result of a last part that is to be tried again.
+func executedPrefix(results []kv.Reply) []kv.Reply {
+	if n := len(results); n > 0 && routing.IsUndelivered(&results[n-1]) {
+		return results[:n-1]
+	}
 	return results
 }
 

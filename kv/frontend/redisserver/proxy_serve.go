@@ -233,6 +233,9 @@ func (c *conn) execProxied(t *transaction) kv.Reply {
 	}
 	r := execute(t)
 	if t.parts == nil {
+		if err := t.interrupted(); err != "" && r.Kind == kv.Error && !kv.ReplyError(r.Str).Uncertain() {
+			return (execAborted + err).Reply() // after other errors the sender may start it anew
+		}
 		c.publishIfCommitted(t, r)
 		return r
 	}

@@ -307,7 +307,7 @@ func (c *Coordinator) commit(t *transaction, jobs []*coordinatedJob) ([]*coordin
 		if errors.Is(err, errConflict) {
 			c.Stats.Conflicts.Add(1)
 			conflicts++
-			err = t.lockAfterConflict(x, conflicts >= lockAllAfter && short)
+			err = t.lockAfterConflict(x, conflicts >= lockAllAfter && short && x.usedUnlockedKey())
 		}
 		x.Close()
 		if err == nil {

@@ -292,7 +292,7 @@ func (p *Workspace) requestCopies(left map[uint32][]*readEntry, longest int) err
 // that has had its read index serves the key.
 func (s *groupSet) copyLocally(c *readEntry, longest int) (k keyCopy, served bool) {
 	g, slot := s.local[c.group], shard.Slot(c.key)
-	if g == nil {
+	if _, hasClock := s.clocks[c.group]; g == nil || !hasClock {
 		return k, false
 	}
 	g.View(func(st *store.Store) {
@@ -337,12 +337,18 @@ func (p *Workspace) readNodeFromGroups(key []byte) ([]byte, error) {
 
 // queryGroups executes a keyspace query on each group, for its slots. Their results are not validated.
 func (p *Workspace) queryGroups(query keyspaceQuery) (results []kv.Reply, err error) {
-	requests := make(map[uint32]*readRequest)
+	requests, first := make(map[uint32]*readRequest), make(map[uint32]*readRequest)
 	for _, g := range p.groups.shardMap.DataGroups() {
 		part := query
 		if part.Slots, part.OwnAfter = p.groups.shardMap.SlotsOf(g.ID), p.groups.ownAfter(); len(part.Slots) > 0 {
 			requests[g.ID] = &readRequest{Query: &part}
+			if _, asked := p.groups.synced[g.ID]; !asked && p.groups.tx != nil {
+				first[g.ID] = new(readRequest)
+			}
 		}
+	}
+	if _, err := p.readGroups(first); err != nil { // unlike a search, a read index does not wait for a stalled group
+		return nil, err
 	}
 	responses, err := p.readGroups(requests)
 	if err != nil {

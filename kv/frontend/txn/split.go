@@ -22,7 +22,7 @@ func (p *Workspace) needsSplit(cmd command.Parsed) bool {
 	first := p.groups.groupOf(cmd.Keys[0])
 	elsewhere := func(key []byte) bool { return p.groups.groupOf(key) != first }
 	return len(cmd.Spec.Patterns(cmd.Args)) > 0 || slices.ContainsFunc(cmd.Keys, elsewhere) ||
-		p.groups.locked && !cmd.Spec.ReadsStreams() && slices.ContainsFunc(cmd.Keys, p.mustRewrite)
+		p.needsRewrite(cmd)
 }
 
 // versionsOf returns the current versions of keys; 0 for a missing one.
@@ -95,6 +95,10 @@ func partialEffect(cmd command.Parsed, i int, reply *kv.Reply) [][]byte {
 // wholeEffect returns the command that gives a key its current value. Its expiry time is deferred: see deadlines.go.
 func (p *Workspace) wholeEffect(key []byte) ([][]byte, error) {
 	is, exists := p.ctx.Store.Get(key)
+	if is.ExpiredAt(p.groups.clocks[p.groups.groupOf(key)].keys) { // the deadline is from a group whose time is behind
+		p.ctx.Store.Delete(key)
+		is, exists = store.Item{}, false
+	}
 	if is.ExpireAt != 0 {
 		p.deferExpiry(is.ExpireAt)
 	}

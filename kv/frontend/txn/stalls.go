@@ -68,13 +68,13 @@ func (s *stalls) beginProbes() (ids []uint32) {
 	return ids
 }
 
-// end records the end of a call. A group that fails quickly delays nobody, so it is not stalled.
+// end records the end of a call. A group that fails slowly is stalled. One that fails quickly delays nobody.
 func (s *stalls) end(id uint32, took time.Duration, answered bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g, slow := s.groups[id], took >= minStallTimeout
 	g.running--
-	if g.stalled = g.stalled && slow && !answered; slow && answered {
+	if g.stalled = slow && !answered; slow && answered {
 		g.slow, g.slowAt = took, time.Now()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
 )
 
@@ -17,7 +18,8 @@ import (
 //	rewritten  its first write is logged as its whole new value, and its deadline is set again at the end, or
 //	validated  as without locks. That fails only if the key, or a field that the job has used, expires meanwhile.
 //
-// Keys that expire soon are rewritten, unless they are large, streams, or hashes with deadlines of fields.
+// Keys that expire soon are rewritten, unless they are large, streams or hashes with deadlines of fields, or the effects are
+// large already.
 
 const (
 	// expiresSoon is longer than a run under locks usually takes.
@@ -37,6 +39,17 @@ func (p *Workspace) Context(parent context.Context) (context.Context, context.Ca
 	return context.WithDeadlineCause(parent, p.groups.deadline, abortError{ErrTooManyConflicts})
 }
 
+// needsRewrite reports whether a write within one group is to be logged as the whole values of its keys.
+func (p *Workspace) needsRewrite(cmd command.Parsed) bool {
+	large := func(key []byte) bool { return isTree(key, p.byKey[string(key)].original) }
+	return p.groups.locked && !cmd.Spec.ReadsStreams() && slices.ContainsFunc(cmd.Keys, p.mustRewrite) && !slices.ContainsFunc(cmd.Keys, large)
+}
+
+// usedUnlockedKey reports whether more locks could have prevented a conflict of the run.
+func (p *Workspace) usedUnlockedKey() bool {
+	return slices.ContainsFunc(p.readSet, func(c *readEntry) bool { return !c.locked })
+}
+
 // mustRewrite reports whether the next write of a fetched key is to be logged as its whole value.
 func (p *Workspace) mustRewrite(key []byte) bool {
 	c := p.byKey[string(key)]
@@ -44,8 +57,8 @@ func (p *Workspace) mustRewrite(key []byte) bool {
 	if !c.locked || c.rewritten || c.validated || at == 0 || at > p.groups.clocks[c.group].now+expiresSoon.Milliseconds() {
 		return false
 	}
-	it := c.original
-	return !isTree(key, it) && len(it.Value) <= maxRewrittenValue && it.Kind != store.Stream && it.FirstFieldExpiry() == 0
+	it, hasRoom := c.original, p.size < p.maxSize/4
+	return hasRoom && !isTree(key, it) && len(it.Value) <= maxRewrittenValue && it.Kind != store.Stream && it.FirstFieldExpiry() == 0
 }
 
 // noteRewritten records that the log has a key's whole value, so that later commands do not depend on its deadline.

@@ -58,7 +58,7 @@ func (p *Workspace) fetchValues(keys [][]byte) error {
 	return nil
 }
 
-// replaced is written at any clock of the store.
+// replaced is like written, but does not depend on the clock of the running command.
 func (p *Workspace) replaced(c *readEntry) bool {
 	is, _ := p.ctx.Store.AsOf(0).Get(c.key)
 	return is.Version != c.original.Version

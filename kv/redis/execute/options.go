@@ -79,10 +79,14 @@ func (c *Ctx) deadline(arg []byte, unit expiryUnit, positive bool, name string) 
 		n *= 1000
 	}
 	if !unit.absolute {
-		if n > math.MaxInt64-c.now() {
+		from := c.now()
+		if n <= 0 { // the deadline must have passed by the store's clock
+			from = c.Store.Clock()
+		}
+		if n > math.MaxInt64-from {
 			return 0, errExpireTime(name)
 		}
-		n += c.now()
+		n += from
 	}
 	return n, ""
 }
