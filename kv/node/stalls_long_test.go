@@ -277,7 +277,7 @@ func TestStalledGroupDelaysNoOthers(t *testing.T) {
 			}
 			heal := s.inject("hold entries group %d", s.groupOf("c"))
 			time.Sleep(20 * time.Millisecond)
-			end := time.Now().Add(map[bool]time.Duration{false: 15, true: 3}[expiring] * time.Second) // the first outlasts a probe
+			end := time.Now().Add(map[bool]time.Duration{false: 15 * time.Second, true: 3 * time.Second}[expiring]) // 15 s outlast a probe
 			var clients sync.WaitGroup
 			clients.Go(func() {
 				for start := time.Now(); start.Before(end); start = time.Now() {

@@ -72,7 +72,8 @@ func (s *state) once(args [][]byte) kv.Reply {
 // errSeqOutdated refuses a sequence number below the remembered one: its
 // command was answered before, and its reply is no longer known.
 func errSeqOutdated(seq, last uint64) kv.ReplyError {
-	return kv.ReplyError(fmt.Sprintf("SEQOUTDATED sequence number %d is older than %d, the last one of this client in this slot; nothing was done now", seq, last))
+	return kv.ReplyError(fmt.Sprintf(
+		"SEQOUTDATED sequence number %d is older than %d, the last one of this client in this slot; nothing was done now", seq, last))
 }
 
 // repeated returns what a session's command was answered. Snapshots and migrations keep replies in RESP3, in which pairs

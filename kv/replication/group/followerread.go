@@ -19,7 +19,7 @@ import (
 func (g *Group) confirmFollower(ctx context.Context) kv.ReplyError {
 	index, err := g.askLeader(ctx)
 	if err != nil {
-		if reply, ok := err.(kv.ReplyError); ok {
+		if reply, ok := errors.AsType[kv.ReplyError](err); ok {
 			return reply
 		}
 		return kv.ErrNoLeader
@@ -104,7 +104,9 @@ func AskReadIndex(ctx context.Context, node *transport.Transport, peer string, g
 }
 
 // askIndex returns the index, and behind it the time if the call is one that tells it.
-func askIndex(ctx context.Context, node *transport.Transport, peer string, call uint8, group uint32, applied uint64) (index, ms uint64, err error) {
+func askIndex(
+	ctx context.Context, node *transport.Transport, peer string, call uint8, group uint32, applied uint64,
+) (index, ms uint64, err error) {
 	if peer == "" {
 		return 0, 0, kv.ErrNoLeader
 	}

@@ -186,7 +186,9 @@ func (q *proposer) take(batch []*Proposal) []*Proposal {
 	size, commands, weight, n := 0, 0, int64(0), 0
 	for n < len(q.queue) {
 		p := q.queue[n]
-		if weight += p.Weight; n > 0 && (weight > MaxEntryWeight || size+len(p.Commands) > maxEntryBytes || commands+len(p.Ends) > maxEntryCommands || p.kind != q.queue[0].kind) {
+		weight += p.Weight
+		full := weight > MaxEntryWeight || size+len(p.Commands) > maxEntryBytes || commands+len(p.Ends) > maxEntryCommands
+		if n > 0 && (full || p.kind != q.queue[0].kind) {
 			break
 		}
 		size += len(p.Commands)

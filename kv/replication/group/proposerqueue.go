@@ -108,13 +108,13 @@ func (q *proposer) outlast(outcome <-chan error) {
 	q.requeueDeferred()
 	for {
 		select {
-		case <-outcome:
+		case <-outcome: //nolint:errcheck // the clients have their answer
 			return
 		case <-tick.C:
 			q.expire(time.Now().Add(-q.timeout))
 		case <-q.stop:
 			q.drain()
-			<-outcome
+			<-outcome //nolint:errcheck // likewise
 			return
 		}
 	}
