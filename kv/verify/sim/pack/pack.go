@@ -1,5 +1,5 @@
 // Package pack compresses the simulator's module for the playground. With gzip, the only format of all browsers, it would
-// not fit into the playground's 12 MB.
+// make the playground's file much larger.
 package pack
 
 import (
