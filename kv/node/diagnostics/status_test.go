@@ -15,6 +15,7 @@ func TestReadyWithoutController(t *testing.T) {
 		Certificate:  new(Certificate),
 		Failure:      func() error { return nil },
 		JoinError:    func() string { return "" },
+		WrongFolder:  func() string { return "" },
 		ClosedGroups: func() []uint32 { return nil },
 	})
 	if err := n.Ready(t.Context()); err == nil || !strings.HasPrefix(err.Error(), "CLUSTERDOWN ") || !strings.Contains(err.Error(), calls.ErrStarting.Error()) {
