@@ -103,7 +103,8 @@ batch_tests() {
   return $failed
 }
 
-process_tests() { run -p 3 $(lines $processes | except "$(lines $batch)"); }
+# More packages at a time would not end sooner in the long run, which leaves no processor idle, and their nodes would time out.
+process_tests() { run -p "$([ "$length" = long ] && echo 2 || echo 3)" $(lines $processes | except "$(lines $batch)"); }
 
 # beside FUNCTION runs tests, and prints their exit status after the statuses on its input. Unlike background jobs, the
 # commands of a pipeline receive Ctrl-C.
