@@ -78,9 +78,9 @@ test-all: test test-long ## run `make test`, then `make test-long`
 test-tools: # what the long tests need besides Go
 	@sh tests/setup.sh libraries
 
-test-long: test-tools build playground ## run every test at full length, the first time in up to an hour; as root it installs missing programs
+test-long: test-tools build playground ## run every test at full length, in about an hour; as root it installs missing programs
 	@mkdir -p $(ARTIFACTS)
-	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 60m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
+	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 80m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own

@@ -5,7 +5,7 @@
 # its limit, and the race detector multiplies that by five. So packages fall into four classes:
 #
 #   processes   tests/...: the nodes are other processes, which the detector cannot see
-#   batch       the simulator and the packages: they only need processor time, and get it at a low priority
+#   simulator   it needs only processor time, and gets it at a lower priority
 #   concurrent  code that starts goroutines or imports sync: with the detector, except files with the build tag !race
 #   computing   all others, and those that call race.FewerChecks: the detector repeats only their concurrent tests
 #
@@ -21,9 +21,9 @@ short_tests='./tests/moves ./tests/views ./tests/stored ./tests/manual ./tests/r
 # and it leaves out these, whose tests start processes or wait in real time.
 long_only='./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console ./kv/verify/livecheck ./kv/verify/loadgen'
 
-batch='./tests/simulator ./tests/packages'
-# These tests of the batch packages run nodes in real time.
-real_time='^TestScenariosOn(Processes|BoltDB)$'
+simulator=./tests/simulator
+# Its tests that run nodes in real time.
+real_time='^TestScenarios(OnProcesses|OnBoltDB|HaveLimits)$'
 # Packages under tests/ that run concurrent code of kv/client in the test's own process.
 clients='./tests/locks ./tests/watches'
 # Packages that call race.FewerChecks, but whose tests all reach concurrent code.
@@ -31,7 +31,7 @@ threaded='./kv/replication/raftlog ./kv/logs/scan ./snapshot'
 # Tests of computing packages that start no goroutine themselves, but call code that does.
 indirect='./kv/replication/fsm/replay_test.go'
 # These take longest, so they start first.
-slowest='./tests/netns ./tests/page ./tests/upgrade ./tests/clients ./tests/backup ./tests/faults ./tests/recovery ./tests/groups
+slowest='./tests/netns ./tests/page ./tests/packages ./tests/upgrade ./tests/clients ./tests/backup ./tests/faults ./tests/recovery ./tests/groups
   ./tests/check ./tests/moves ./tests/manual ./tests/program ./tests/limits ./tests/views ./tests/semantics
   ./cmd/raftkv ./kv/node ./kv/frontend/redisserver ./tests/locks ./kv/admin/operate ./kv/replication/fsm ./kv/verify/loadgen
   ./kv/replication/raftlog ./kv/replication/group'
@@ -94,17 +94,17 @@ unit_tests() {
   return $failed
 }
 
-batch_tests() {
+simulator_tests() {
   [ "$length" = long ] || return 0
   failed=0
-  run -run "$real_time" ./tests/simulator || failed=1
-  priority=nice
-  run -skip "$real_time" -p 2 $batch || failed=1
+  run -run "$real_time" $simulator || failed=1
+  priority='nice -n 3'
+  run -skip "$real_time" $simulator || failed=1
   return $failed
 }
 
 # More packages at a time would not end sooner in the long run, which leaves no processor idle, and their nodes would time out.
-process_tests() { run -p "$([ "$length" = long ] && echo 2 || echo 3)" $(lines $processes | except "$(lines $batch)"); }
+process_tests() { run -p "$([ "$length" = long ] && echo 2 || echo 3)" $(lines $processes | except $simulator); }
 
 # beside FUNCTION runs tests, and prints their exit status after the statuses on its input. Unlike background jobs, the
 # commands of a pipeline receive Ctrl-C.
@@ -116,5 +116,5 @@ beside() {
 }
 
 exec 3>&1
-statuses=$(: | beside unit_tests | beside batch_tests | beside process_tests)
+statuses=$(: | beside unit_tests | beside simulator_tests | beside process_tests)
 [ "$statuses" = "$(lines 0 0 0)" ]
