@@ -24,6 +24,8 @@ long_only='./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/conso
 simulator=./tests/simulator
 # Its tests that run nodes in real time.
 real_time='^TestScenarios(OnProcesses|OnBoltDB|HaveLimits)$'
+# This test of tests/limits needs half a core to meet the product's time limit for scripts, so it runs last and alone.
+alone='^TestBulkWorkFitsTheDefaults$'
 # Packages under tests/ that run concurrent code of kv/client in the test's own process.
 clients='./tests/locks ./tests/watches'
 # Packages that call race.FewerChecks, but whose tests all reach concurrent code.
@@ -104,7 +106,7 @@ simulator_tests() {
 }
 
 # More packages at a time would not end sooner in the long run, which leaves no processor idle, and their nodes would time out.
-process_tests() { run -p "$([ "$length" = long ] && echo 2 || echo 3)" $(lines $processes | except $simulator); }
+process_tests() { run -skip "$alone" -p "$([ "$length" = long ] && echo 2 || echo 3)" $(lines $processes | except $simulator); }
 
 # beside FUNCTION runs tests, and prints their exit status after the statuses on its input. Unlike background jobs, the
 # commands of a pipeline receive Ctrl-C.
@@ -117,4 +119,7 @@ beside() {
 
 exec 3>&1
 statuses=$(: | beside unit_tests | beside simulator_tests | beside process_tests)
+if [ "$length" = long ]; then
+  run -run "$alone" ./tests/limits || exit 1
+fi
 [ "$statuses" = "$(lines 0 0 0)" ]
