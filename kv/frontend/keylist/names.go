@@ -10,14 +10,14 @@
 package keylist
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/tidwall/btree"
-
 	"raftkv/kv"
+	"raftkv/kv/platform/sorted"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
 )
@@ -25,7 +25,7 @@ import (
 // Names is a sorted index of a group's key names. The group's state lock guards it, so it is always consistent with the
 // state. The zero value has no index.
 type Names struct {
-	tree *btree.BTreeG[string] // nil: nobody has asked lately
+	tree sorted.Set[string] // nil: nobody has asked lately
 	// since tells of the names that have come (true) or gone while a tree is being made; nil: none is.
 	since map[string]bool
 	used  atomic.Int64 // last use, in Unix ms; 0 if unused since the index was dropped
@@ -66,7 +66,7 @@ func (n *Names) DropIfIdle(still WithLockedState, since time.Time) {
 
 // Snapshot is a group's keys at one time. It may be read by any goroutine.
 type Snapshot struct {
-	names *btree.BTreeG[string]
+	names sorted.Set[string]
 	view  *store.View
 	Slots []shard.Range // that the group served
 }
@@ -128,10 +128,10 @@ func (m *Snapshot) unsorted() []string {
 }
 
 // sort makes a tree of all names.
-func (m *Snapshot) sort() *btree.BTreeG[string] {
+func (m *Snapshot) sort() sorted.Set[string] {
 	names := m.unsorted()
 	slices.Sort(names)
-	tree := btree.NewBTreeGOptions(func(a, b string) bool { return a < b }, btree.Options{NoLocks: true})
+	tree := sorted.New(cmp.Less[string])
 	for _, name := range names {
 		tree.Load(name)
 	}

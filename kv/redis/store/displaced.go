@@ -92,7 +92,7 @@ func (s *Store) Relocate(bytes int) {
 func (s *Store) indexKey(r record) {
 	s.addFieldExpiry(r)
 	if r.displaced() {
-		s.displaced.Insert(strings.Clone(r.key())) // the record's block may be freed
+		s.displaced.Set(strings.Clone(r.key())) // the record's block may be freed
 	}
 }
 

@@ -3,8 +3,7 @@ package store
 import (
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"raftkv/kv/platform/sorted"
 	"raftkv/kv/redis/collection"
 )
 
@@ -21,8 +20,8 @@ type fieldExpiry struct {
 
 func (l fieldExpiry) before(m fieldExpiry) bool { return l.at < m.at || l.at == m.at && l.key < m.key }
 
-func newFieldExpiries() *btree.BTreeG[fieldExpiry] {
-	return btree.NewBTreeGOptions(fieldExpiry.before, btree.Options{NoLocks: true})
+func newFieldExpiries() sorted.Set[fieldExpiry] {
+	return sorted.New(fieldExpiry.before)
 }
 
 // fieldTimes returns the deadlines of the first and the last field of a hash; 0 means never.

@@ -8,12 +8,13 @@
 package store
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/tidwall/btree"
 
+	"raftkv/kv/platform/sorted"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
@@ -50,10 +51,10 @@ type Item struct {
 // Store is a key space.
 type Store struct {
 	trees         [allTrees]*tree
-	deadlines     *btree.BTreeG[deadline]
-	fieldExpiries *btree.BTreeG[fieldExpiry] // of hashes whose fields have deadlines
-	displaced     *btree.Set[string]         // keys of displaced collections
-	suspended     suspension                 // see SuspendExpiry
+	deadlines     sorted.Set[deadline]
+	fieldExpiries sorted.Set[fieldExpiry] // of hashes whose fields have deadlines
+	displaced     sorted.Set[string]      // keys of displaced collections
+	suspended     suspension              // see SuspendExpiry
 	slotStats     *slotStatsTable
 	epoch         int32 // of the slotStats that no view shares
 
@@ -108,7 +109,7 @@ func New() *Store {
 	s := &Store{
 		deadlines:     newDeadlines(),
 		fieldExpiries: newFieldExpiries(),
-		displaced:     new(btree.Set[string]),
+		displaced:     sorted.New(cmp.Less[string]),
 		slotStats:     new(slotStatsTable),
 	}
 	for i := range s.trees {
@@ -120,8 +121,8 @@ func New() *Store {
 	return s
 }
 
-func newDeadlines() *btree.BTreeG[deadline] {
-	return btree.NewBTreeGOptions(deadline.before, btree.Options{NoLocks: true})
+func newDeadlines() sorted.Set[deadline] {
+	return sorted.New(deadline.before)
 }
 
 // position is where a key stands in the order of all keys: by slot, then by
@@ -424,15 +425,12 @@ func (s *Store) NextDeadline() (int64, bool) {
 
 // Outdated tells whether readers may see something that is due at a time. They do not see what is due by the store's own
 // clock, though it may take many entries to remove it: the tree nodes of a large collection, for one.
-func (s *Store) Outdated(at int64) (yes bool) {
+func (s *Store) Outdated(at int64) bool {
 	if l, any := s.fieldExpiries.Min(); any && l.at <= at { // it does not tell when the other fields of its hash are due
 		return true
 	}
-	s.deadlines.Ascend(deadline{at: s.clock + 1}, func(d deadline) bool {
-		yes = d.at <= at
-		return false
-	})
-	return yes
+	next, ok := s.deadlines.Ceiling(deadline{at: s.clock + 1})
+	return ok && next.at <= at
 }
 
 // DeleteSlots removes keys of the slots from..to, in order, and the tree nodes of their collections. more is told of

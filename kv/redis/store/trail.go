@@ -4,8 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"raftkv/kv/platform/sorted"
 	"raftkv/shard"
 )
 
@@ -29,11 +28,11 @@ type trail struct {
 	// graves are records, by position, of what has gone: changed is the index of
 	// the deletion, and the value is the digest of the record that was there.
 	graves   *tree
-	changes  *btree.BTreeG[change] // not in a mirror
-	ghosts   uint64                // sum of the digests in the graves of a mirror
-	held     []deadline            // of a mirror, see holds
-	heldKeys [][]byte              // likewise: hashes with fields that are due
-	bytes    int64                 // of the graves
+	changes  sorted.Set[change] // not in a mirror
+	ghosts   uint64             // sum of the digests in the graves of a mirror
+	held     []deadline         // of a mirror, see holds
+	heldKeys [][]byte           // likewise: hashes with fields that are due
+	bytes    int64              // of the graves
 
 	digest uint64 // in a view: of the slots' content
 }
@@ -57,7 +56,7 @@ func newTrail(number uint64, slots []shard.Range, mirror bool, base, cleared uin
 func (t *trail) clear(index uint64) {
 	t.cleared = index
 	t.graves = newTree()
-	t.changes = btree.NewBTreeGOptions(change.before, btree.Options{NoLocks: true})
+	t.changes = sorted.New(change.before)
 	t.ghosts, t.bytes = 0, 0
 }
 

@@ -25,10 +25,9 @@ func (s *Store) LastTimeBeforeExpiry(now int64) int64 {
 	if first, ok := s.fieldExpiries.Min(); ok {
 		now = min(now, first.at-1)
 	}
-	s.deadlines.Ascend(deadline{at: s.clock + 1}, func(d deadline) bool {
-		now = min(now, d.at-1)
-		return false
-	})
+	if next, ok := s.deadlines.Ceiling(deadline{at: s.clock + 1}); ok {
+		now = min(now, next.at-1)
+	}
 	return max(now, s.clock)
 }
 

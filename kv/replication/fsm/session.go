@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/tidwall/btree"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/sorted"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
 	"raftkv/shard"
@@ -34,8 +34,8 @@ type session struct {
 // sessions holds the sessions of a group. Not safe for concurrent use; copies
 // are independent and cost O(1).
 type sessions struct {
-	byKey  *btree.BTreeG[*session]
-	byAge  *btree.BTreeG[*session]
+	byKey  sorted.Set[*session]
+	byAge  sorted.Set[*session]
 	memory int64
 
 	digest  *[shard.Slots]uint64 // sums by slot
@@ -46,10 +46,9 @@ type sessions struct {
 }
 
 func newSessions() *sessions {
-	options := btree.Options{NoLocks: true}
 	return &sessions{
-		byKey: btree.NewBTreeGOptions(bySlotAndID, options),
-		byAge: btree.NewBTreeGOptions(byActivity, options),
+		byKey: sorted.New(bySlotAndID),
+		byAge: sorted.New(byActivity),
 
 		digest:  new([shard.Slots]uint64),
 		count:   new([shard.Slots]int32),
