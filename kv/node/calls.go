@@ -30,6 +30,8 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 		return n.cluster.ServeRelay(ctx, payload)
 	case calls.ReadMap:
 		return n.cluster.ServeMap(ctx, payload)
+	case calls.MapAt:
+		return n.cluster.ServeMapAt(payload)
 	case calls.Members:
 		return n.cluster.ServeMembers(payload)
 	case calls.Join:

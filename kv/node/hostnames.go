@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"raftkv/kv/security/crossorigin"
-	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
@@ -36,7 +35,7 @@ func (n *Node) originGuard() crossorigin.Guard {
 	} else if !isLoopback(n.config.listenAt(n.config.HTTP)) {
 		var told atomic.Int64 // Unix time
 		g.Spare = func(name string) bool {
-			if c := n.cluster.Group(shard.Controller); c != nil && c.Level() >= agreed.HostCheckLevel {
+			if n.cluster.FeatureLevel() >= agreed.HostCheckLevel {
 				return false
 			}
 			if now, last := time.Now().Unix(), told.Load(); now-last >= 3600 && told.CompareAndSwap(last, now) {

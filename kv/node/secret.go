@@ -8,7 +8,6 @@ import (
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/security/certs"
 	"raftkv/kv/security/clustersecret"
-	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
@@ -51,8 +50,7 @@ func createSecret(c *Config, cluster string) error {
 
 func (n *Node) openKeys() (*clustersecret.Keys, error) {
 	keys, err := clustersecret.Open(clustersecret.Options{Dir: n.config.Dir, Passwords: n.config.Passwords.Valid, Cluster: n.folder.Cluster, Raised: func() bool {
-		g := n.cluster.Group(shard.Controller)
-		return g != nil && g.State().Level() >= agreed.SecretLevel
+		return n.cluster.FeatureLevel() >= agreed.SecretLevel
 	}})
 	if err != nil || n.credentials == nil || n.credentials.ForNode() {
 		return keys, err

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"raftkv/kv/platform/nettest"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/archive"
+	"raftkv/shard"
 	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
@@ -331,4 +333,27 @@ func testLockedSlotsWait(t *testing.T, s *sharded) {
 		all.Wait()
 		s.dial(s.list[0]).want("DEL {a}new", ":1")
 	}
+}
+
+// A node's new replica of group 0 starts empty, but the cluster has not gone back to an earlier feature level.
+func TestLevelSurvivesReplacedController(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		s.lead("n1", shard.Controller)
+		n := s.list[2]
+		c, old := s.dial(n), n.cluster.Group(shard.Controller)
+		s.fault("discard all to n3 group 0")
+		s.change(s.list[0], controller.ReplaceReplica(shard.Controller, string(old.Replica())))
+		cluster.Eventually(t, "an empty replica, and a map from the leader", func() error {
+			if g := n.cluster.Group(shard.Controller); g == nil || g == old || len(n.cluster.Map().Groups) == 0 {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+		time.Sleep(time.Second)
+		if got := c.do("MSET a 1 b 1"); strings.Contains(got, "CROSSSLOT") {
+			t.Error(got)
+		}
+		c.want("SELECT 1", "+OK")
+	})
 }

@@ -55,6 +55,7 @@ const (
 	Relay   uint8 = 80 // group 4 bytes, may forward 1 byte, method 1 byte, its payload -> the reply of the group's leader
 	ReadMap uint8 = 81 // the caller's epoch, 8 bytes -> JSON shard.Map, or nothing if that is current
 	Members uint8 = 82 // group 4 bytes -> JSON Raft configuration
+	MapAt   uint8 = 83 // an epoch, 8 bytes -> JSON shard.Map
 
 	// Transactions across groups, from feature level 8 on: see kv/frontend/txn.
 	ReadKeys          uint8 = 70 // JSON request for copies of keys, or their validation -> JSON response

@@ -139,6 +139,9 @@ func firstSlots(c *view.View, m *shard.Map, id uint32) ([]shard.Range, error) {
 	}
 	first, failure := m, error(nil)
 	sort.Search(int(m.Epoch-from), func(i int) bool { //nolint:gosec // a number of changes
+		if failure != nil { // each further call could wait for its timeout
+			return false
+		}
 		old, err := c.MapAt(from + uint64(i)) //nolint:gosec // not negative
 		if err != nil {
 			failure = err

@@ -64,6 +64,34 @@ func (c *View) fetchMap(ctx context.Context) (*shard.Map, error) {
 	}
 }
 
+// fetchMapAt asks the leader of group 0 for the map of an epoch.
+func (c *View) fetchMapAt(epoch uint64) (*shard.Map, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), calls.Timeout)
+	defer cancel()
+	answer, err := c.CallLeader(ctx, shard.Controller, calls.MapAt, binary.BigEndian.AppendUint64(nil, epoch))
+	if err != nil {
+		return nil, err
+	}
+	m := new(shard.Map)
+	return m, json.Unmarshal(answer, m)
+}
+
+// ServeMapAt answers fetchMapAt.
+func (c *View) ServeMapAt(request []byte) ([]byte, error) {
+	if len(request) != 8 {
+		return nil, errors.New("a read of an earlier map: 8 bytes expected")
+	}
+	g, err := c.ControllerIfLeader()
+	if err != nil {
+		return nil, err
+	}
+	m, err := g.State().MapAt(binary.BigEndian.Uint64(request))
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(m)
+}
+
 // ServeMap answers fetchMap on the leader of group 0. The reply is empty if the caller has the current map.
 func (c *View) ServeMap(ctx context.Context, request []byte) ([]byte, error) {
 	if len(request) != 8 {

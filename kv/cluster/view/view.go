@@ -31,6 +31,8 @@ type View struct {
 	lost     atomic.Pointer[lost] // LookForLost's; replaced, never changed
 	routes   routes
 	fetched  atomic.Pointer[shard.Map] // the newest result of fetchMap
+
+	pastLevel atomic.Int64 // the feature level of the last replica of group 0 that was removed
 }
 
 // emptyMap is the map of a node that has no replica of group 0 yet.
@@ -57,8 +59,20 @@ func (c *View) MapAt(epoch uint64) (*shard.Map, error) {
 		return nil, calls.ErrStarting
 	case epoch == 0:
 		return c.Map(), nil
+	case g.State().Map().Epoch < epoch && epoch <= c.Map().Epoch: // the newest map has come by fetchMap
+		return c.fetchMapAt(epoch)
 	}
 	return g.State().MapAt(epoch)
+}
+
+// FeatureLevel returns the highest feature level that group 0 has had on this node since it started. A replica that
+// replaces another starts empty, but a cluster's level never falls.
+func (c *View) FeatureLevel() int {
+	level := 0
+	if g := c.Group(shard.Controller); g != nil { // before pastLevel, which Remove sets first
+		level = g.Level()
+	}
+	return max(level, int(c.pastLevel.Load()))
 }
 
 // Groups returns the open local replicas, sorted by group. The caller must not modify the slice.
@@ -88,6 +102,9 @@ func (c *View) Add(g *group.Group) {
 
 // Remove unregisters a replica.
 func (c *View) Remove(g *group.Group) {
+	if g.ID() == shard.Controller {
+		c.pastLevel.Store(int64(c.FeatureLevel()))
+	}
 	rest := slices.DeleteFunc(slices.Clone(c.Groups()), func(other *group.Group) bool { return other == g })
 	c.groups.Store(&rest)
 }

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/frontend/clusterinfo"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/txn"
+	"raftkv/kv/replication/group"
 )
 
 // While a cluster is upgraded, nothing comes into the log that old replicas do not know:
@@ -84,6 +85,8 @@ func (c *startingCluster) FeatureLevel() (int, bool) {
 	}
 	return level, level > 0
 }
+
+func (*startingCluster) LocalReplica(uint32) *group.Group { return new(group.Group) }
 
 type standaloneNode struct{ *fakeNode }
 

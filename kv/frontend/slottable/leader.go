@@ -21,14 +21,12 @@ const (
 // LocalReplica returns this node's replica of a group, or nil.
 func (ro *Routes) LocalReplica(id uint32) *group.Group { return ro.Cluster.Group(id) }
 
-// FeatureLevel returns the level of group 0 on this node. It is not known yet while that replica replays its log.
+// FeatureLevel returns the level of group 0 on this node. It is not known yet while that replica is missing, replays its
+// log, or has not received the entry that created it.
 func (ro *Routes) FeatureLevel() (level int, known bool) {
 	g := ro.Cluster.Group(shard.Controller)
-	if g == nil {
-		return 0, true
-	}
-	known = g.Replayed() // before the level, which the replay raises
-	return g.Level(), known
+	known = g != nil && g.Replayed() && g.State().Map().Epoch >= shard.CreationEpoch(string(g.Replica()))
+	return ro.Cluster.FeatureLevel(), known // in this order, because the replica raises the level as it catches up
 }
 
 // CallLeader makes one RPC to the leader of a group on another node. It gives up as soon as another leader is known, so

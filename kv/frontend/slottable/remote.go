@@ -14,7 +14,6 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/transport"
-	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
@@ -62,8 +61,7 @@ func (c remoteClient) ID() uint32 { return c.group }
 
 // Fenced depends on the controller's feature level, which rises only when all nodes support the new one.
 func (c remoteClient) Fenced() bool {
-	controller := c.routes.Cluster.Group(shard.Controller)
-	return controller != nil && controller.Level() >= agreed.FencingLevel && !probe.Planted(probe.LateForward)
+	return c.routes.Cluster.FeatureLevel() >= agreed.FencingLevel && !probe.Planted(probe.LateForward)
 }
 
 // leader returns the newest leader that this node knows of. Its Node is empty if there is none.
