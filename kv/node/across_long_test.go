@@ -13,6 +13,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/txn"
+	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/shard"
 )
@@ -238,6 +239,7 @@ func TestPipelinedJobsShareATransaction(t *testing.T) {
 				{transfer + "a|{a}2", transfer + "b|{b}2"},
 				{"MULTI", "INCR a", "MSET b 7 c 7", "EXEC"},
 				{"MSET a 1 b 1", "MGET a b c", "DEL a c"},
+				{"EVAL|local t = redis.call('incr', 'a') for i = 1, 15 do t = {t} end return t|2|a|b"},
 				{transfer + "a|b", "EVAL|redis.call('incr', 'a') error('undone')|2|a|b", "EVAL|return {err = 'OWN ' .. redis.call('incr', 'c')}|2|a|b"},
 			} {
 				lines = slices.Repeat(lines, 30)
@@ -288,6 +290,62 @@ func TestPipelinedJobsKeepTheirOrder(t *testing.T) {
 			}
 			if slices.Sort(messages); !slices.Equal(messages, append(want, ":end")) {
 				t.Errorf("at %s: the messages are %q", n.ID(), messages)
+			}
+		}
+	})
+}
+
+// The request for a transaction is neither answered nor fenced off, so it could overwrite any later write of its connection.
+func TestNoCommandPassesAnUnfencedTransaction(t *testing.T) {
+	for _, next := range []string{"SET b 2", "EVAL|return redis.call('set', 'b', 2)|1|b", "FLUSHALL", "BLMOVE {b}from {b}to LEFT LEFT 1"} {
+		t.Run(words(next)[0], func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) { testNoCommandPassesAnUnfencedTransaction(t, next) })
+		})
+	}
+}
+
+func testNoCommandPassesAnUnfencedTransaction(t *testing.T, next string) {
+	s := newSharded(t, 3)
+	s.lead("n1", shard.Controller)
+	s.lead("n2", s.groupOf("b"))
+	c, other := s.dial(s.list[1]), s.dial(s.list[1])
+	other.pipeline("SET {b}kept 1", "RPUSH {b}from 1")
+	s.beforePrepare(func(int) {
+		s.onPhase.Store(nil)
+		s.inject("cut n1 n2")
+	})
+	if err := c.SendAll([][]string{words("MSET a 1 b 1"), words(next)}); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := c.Receive(); err != nil || !kv.ReplyError(r.Str).Uncertain() {
+		t.Fatalf("MSET: %s, %v", showReply(r), err)
+	}
+	if r, err := c.Receive(); err == nil {
+		t.Errorf("%s: %s", next, showReply(r))
+	}
+	other.want("EXISTS {b}kept {b}from", ":2")
+	if other.do("GET b") == "$1 2" {
+		t.Errorf("%s has run", next)
+	}
+}
+
+// The coordinator has never seen the scripts, so their texts travel with the request: once for many calls, and within a limit.
+func TestRequestOfAPipelineHasEachScriptOnce(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		s.lead("n1", shard.Controller)
+		c, commits := s.dial(s.list[1]), &s.coordinator().Stats.Commits
+		var calls []string
+		for i := range 64 {
+			text := fmt.Sprint("if ARGV[1] then return redis.call('incr', 'a') end --", i, strings.Repeat("x", 60<<10))
+			c.want("EVAL|"+text+"|0", "$-1")
+			calls = append(calls, "EVALSHA "+command.ScriptSHA(text)+" 2 a b go")
+		}
+		for transactions, lines := range map[uint64][]string{1: slices.Repeat(calls[:1], 64), 2: calls} {
+			c.do("DEL a")
+			before := commits.Load()
+			if got := c.pipeline(lines...); got[63] != ":64" || commits.Load()-before != transactions {
+				t.Errorf("%s after %d transactions, want %d", got[63], commits.Load()-before, transactions)
 			}
 		}
 	})

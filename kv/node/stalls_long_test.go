@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -142,19 +143,21 @@ func TestTimeUnderLocksIsBounded(t *testing.T) {
 			t.Errorf("a slow job: %s after %v", showReply(r), took)
 		}
 
-		// A job that has been quick gets whole groups, but not for long.
-		runs, start = 0, time.Now()
-		r = s.coordinator().Write(nil, func(on *txn.Workspace) (kv.Reply, error) {
-			if runs < 2 {
-				return conflict(on, 0)
+		// A job that has been quick gets its slots after one conflict, and whole groups after two, but not for long.
+		for conflicts, limit := range map[int]time.Duration{1: 2500 * time.Millisecond, 2: 1500 * time.Millisecond} {
+			runs, start = 0, time.Now()
+			r = s.coordinator().Write(nil, func(on *txn.Workspace) (kv.Reply, error) {
+				if runs < conflicts {
+					return conflict(on, 0)
+				}
+				ctx, cancel := on.Context(t.Context())
+				defer cancel()
+				timing.Pause(ctx, time.Minute)
+				return kv.Reply{}, context.Cause(ctx)
+			}, nil)
+			if took := time.Since(start); showReply(r) != "-"+string(txn.ErrTooManyConflicts) || took > limit {
+				t.Errorf("a job that becomes endless after %d conflicts: %s after %v", conflicts, showReply(r), took)
 			}
-			ctx, cancel := on.Context(t.Context())
-			defer cancel()
-			timing.Pause(ctx, time.Minute)
-			return kv.Reply{}, context.Cause(ctx)
-		}, nil)
-		if took := time.Since(start); showReply(r) != "-"+string(txn.ErrTooManyConflicts) || took > 2*time.Second {
-			t.Errorf("a job that becomes endless: %s after %v", showReply(r), took)
 		}
 	})
 }
@@ -307,5 +310,17 @@ func TestStalledGroupDelaysNoOthers(t *testing.T) {
 		})
 		stalled.want("MSET a 2 c 2", "+OK")
 		healing.Wait()
+	})
+}
+
+func TestPipelineOnStalledGroupFailsQuickly(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		defer s.inject("hold entries group %d", s.groupOf("c"))()
+		start := time.Now()
+		got := s.dial(s.list[0]).pipeline(append(slices.Repeat([]string{"MSET a 1 c 1"}, 20), "MSET a 1 b 1")...)
+		if took := time.Since(start); took > 5*time.Second || !strings.HasPrefix(got[19], "-CLUSTERDOWN") || got[20] != "+OK" {
+			t.Errorf("%q after %v", got, took)
+		}
 	})
 }

@@ -45,6 +45,9 @@ func (c *conn) awaitLevel() bool {
 		if level, known := s.opts.Cluster.FeatureLevel(); known || level >= agreed.TransactionsLevel {
 			break
 		}
+		if s.opts.Cluster.LocalReplica(shard.Controller) == nil { // the node has not joined, and serves no keys yet
+			return true
+		}
 		if c.inline {
 			return false
 		}
@@ -200,7 +203,8 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 const errGroupUnavailable kv.ReplyError = "CLUSTERDOWN group 0 or the group of one of the keys has no leader now, or a slot is moving;" +
 	" nothing was done, try again"
 
-// untilDelivered retries routing.ErrUndelivered for up to routing.HandoverTimeout.
+// untilDelivered retries routing.ErrUndelivered for up to routing.HandoverTimeout. Only one job of a turn waits so long in
+// vain, because a pipeline may have thousands.
 func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 	for until := time.Now().Add(routing.HandoverTimeout); ; timing.Pause(c.server.ctx, routing.PollInterval) {
 		if !c.spansGroups() {
@@ -210,7 +214,8 @@ func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 		if !routing.IsUndelivered(&r) {
 			return r
 		}
-		if time.Now().After(until) || c.server.ctx.Err() != nil {
+		if q := &c.turn.queue; q.gaveUp || time.Now().After(until) || c.server.ctx.Err() != nil {
+			q.gaveUp = len(q.jobs) > 0
 			return errGroupUnavailable.Reply()
 		}
 	}
@@ -282,8 +287,19 @@ func (c *conn) coordinate(t *transaction, keys [][]byte) kv.Reply {
 		}
 		return c.execRemote(to, new(transaction))
 	})
-	c.closing = c.closing || fence.Kind == kv.Error
+	if fence.Kind == kv.Error {
+		c.unfenced, c.closing = true, true
+	}
 	return r
+}
+
+// mustDrop reports whether the connection may execute no further command, because an earlier transaction could still take
+// effect after it. Commands that were parsed meanwhile are dropped without a reply, and the connection closes.
+func (c *conn) mustDrop() bool {
+	if c.unfenced {
+		c.replies, c.closing = noReplies, true
+	}
+	return c.unfenced
 }
 
 // coordinateProxied runs the transaction of a request to group 0.

@@ -156,6 +156,9 @@ func (c *conn) writeAside(cmd command.Parsed) bool {
 		return false
 	}
 	c.turn.settle()
+	if c.mustDrop() {
+		return true
+	}
 	start := time.Now()
 	r := c.server.txns.Write(cmd.Slot, cmd.Keys, c.fenceJob(cmd.Slot, func(on *txn.Workspace) (kv.Reply, error) { return on.Execute(cmd) }))
 	took := time.Since(start)

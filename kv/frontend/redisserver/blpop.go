@@ -102,6 +102,9 @@ func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
 	}
 	defer c.streamStart.End()
 	c.turn.settle()
+	if c.mustDrop() {
+		return true
+	}
 	timeout, err := command.BlockTimeout(cmd.Spec, cmd.Args)
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
@@ -399,7 +402,7 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 				return err.Reply()
 			}
 		}
-		if c.closing = c.left(); c.closing {
+		if c.closing = c.closing || c.left(); c.closing {
 			return kv.Reply{Kind: kv.NilArray}
 		}
 		if p := c.proxy; o.execute && p != nil && p.fence != nil && !p.fence.Confirm(p.ctx, p.request.Waiter) {

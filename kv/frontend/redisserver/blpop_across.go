@@ -46,7 +46,7 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 			return r
 		}
 	}
-	if c.closing = c.left(); c.closing {
+	if c.closing = c.closing || c.left(); c.closing {
 		return kv.Reply{Kind: kv.NilArray}
 	}
 	t := c.transactionOf(b.Parsed)

@@ -292,6 +292,10 @@ func (t *turn) settle() {
 	if !t.pending() {
 		return
 	}
+	if t.conn.mustDrop() {
+		t.clear()
+		return
+	}
 	if len(t.runs) > 1 && t.conn.proxy == nil && t.conn.spansGroups() {
 		t.beginSequence()
 		t.answer()
@@ -331,6 +335,10 @@ func (t *turn) answer() bool {
 	c.takeInvalidations()
 	t.prefetchSlotStats()
 	for ; t.next < len(t.steps); t.next++ {
+		if c.mustDrop() {
+			t.clear()
+			return true
+		}
 		s := &t.steps[t.next]
 		if t.sequence.commands != nil && s.run != nil && t.next >= t.sequence.begun {
 			t.executeNext()

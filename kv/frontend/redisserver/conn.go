@@ -44,6 +44,7 @@ type conn struct {
 	protocol int  // 2 or 3
 	closing  bool // after the replies
 	gone     bool // the client does not take replies any more
+	unfenced bool // see mustDrop
 	beside   backgroundReader
 	pushes   pushes
 	holding  bool // pushes, until the replies have gone

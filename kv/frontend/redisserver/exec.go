@@ -289,6 +289,9 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 			on.MarkInterrupted()
 			return kv.Reply{}, errLongTransaction
 		}
+		if err := on.CheckDeadline(); err != nil {
+			return kv.Reply{}, err
+		}
 		r, err := c.executeQueued(on, q, len(commands) == 1)
 		if err != nil {
 			return kv.Reply{}, err

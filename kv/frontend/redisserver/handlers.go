@@ -173,6 +173,9 @@ func (c *conn) mayBePassed(spec *command.Spec) bool {
 
 // runLocal answers a command with the result of execute.
 func (c *conn) runLocal(cmd command.Parsed, execute func() kv.Reply) {
+	if c.mustDrop() {
+		return
+	}
 	start := c.turn.start
 	if !c.inline {
 		c.turn.worker.Yield()

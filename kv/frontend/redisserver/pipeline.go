@@ -42,6 +42,7 @@ type jobQueue struct {
 	window  int        // the most jobs that the next entry is offered; 0: all
 
 	failedAcross bool // a transaction across groups has failed as a whole
+	gaveUp       bool // see untilDelivered
 }
 
 // mayShareEntries reports whether scripts and transactions may wait in the turn. Tracking and MONITOR order their

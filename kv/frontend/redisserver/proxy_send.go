@@ -205,15 +205,10 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	e := c.newProxiedRequest(t.db)
 	e.Exec, e.Watches, e.Missing, e.Pipelined = true, t.watches, t.missing, t.pipelined
 	var commands []byte
-	parts := t.parts
-	if parts == nil {
-		parts = []*transaction{t}
-	}
-	for _, part := range parts {
-		if t.parts != nil { // a coordinator of an earlier release refuses this, whereas it would ignore a new field
-			commands = resp.AppendCommand(commands, "MULTI")
-		}
-		for _, q := range part.dataCommands() {
+	if t.parts != nil {
+		commands = c.server.appendParts(nil, t.parts)
+	} else {
+		for _, q := range t.dataCommands() {
 			if commands = c.server.appendProxied(commands, q.Args); !t.pipelined { // a pipeline has one database
 				e.DBs = append(e.DBs, q.db)
 			}

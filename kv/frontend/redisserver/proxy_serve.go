@@ -16,6 +16,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/redis/script"
 	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/security/access"
@@ -39,6 +40,7 @@ type proxyConn struct {
 	request *proxiedRequest
 	client  clientAddr
 	replies []byte
+	scripts map[string]*script.Script // by SHA1: see compileAll
 }
 
 type clientAddr string
@@ -95,7 +97,10 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 		return nil, err
 	}
 	defer leave()
-	c.awaitLevel()
+	if !s.levelAwaited.Load() {
+		c.awaitLevel()
+	}
+	p.scripts = s.compileAll(t.parts)
 	c.turn.begin(time.Now())
 	if e.Exec {
 		r := c.execProxied(t)

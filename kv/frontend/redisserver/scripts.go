@@ -161,7 +161,13 @@ func (c *conn) scriptCall(db int, cmd command.Parsed) (*scriptCall, kv.ReplyErro
 	}
 	var s *script.Script
 	if strings.HasPrefix(spec.Name, "evalsha") {
-		s, err = c.server.scriptOf(strings.ToLower(string(a[1])))
+		sha := strings.ToLower(string(a[1]))
+		if c.proxy != nil {
+			s = c.proxy.scripts[sha]
+		}
+		if s == nil {
+			s, err = c.server.scriptOf(sha)
+		}
 	} else {
 		s, err = c.server.scripts.Compile(string(a[1]))
 	}

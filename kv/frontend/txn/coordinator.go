@@ -33,7 +33,7 @@ import (
 //     what group 0 has committed, and so aborts everything else.
 //   - Every failure before the decision is definite. Only a decision of unknown outcome is UNCERTAIN.
 //   - No reply leaves before the keys that it depends on are validated.
-//   - A batch holds its locks for at most maxLockTime and one more run, and waits only briefly for a group (stalls.go).
+//   - A batch holds its locks for at most maxLockTime and one more command, and waits only briefly for a group (stalls.go).
 //
 // Recovery is step 5. A participant whose locks stay asks the current coordinator for it (Resolve).
 
@@ -43,7 +43,7 @@ const (
 	// A script may use other keys in each run. So a batch locks all slots of its groups after lockAllAfter conflicts, if
 	// it is likely to end within maxRunUnderAllLocks. Its scripts are then canceled after that time.
 	lockAllAfter, maxRunUnderAllLocks = 2, time.Second
-	// A batch fails after maxCoordinatedTries conflicts, or if it has to run again after maxLockTime under locks.
+	// A batch fails after maxCoordinatedTries conflicts, or after maxLockTime under locks.
 	maxCoordinatedTries, maxLockTime = 8, 2 * time.Second
 
 	longBatch = 100 * time.Millisecond
@@ -340,8 +340,12 @@ func (t *transaction) runJobs(jobs []*coordinatedJob) (x *Workspace, n int, err 
 		keys, batch[i] = append(keys, j.declared...), &j.job
 	}
 	x = t.newGroupsWorkspace(t.controller, keys, t)
-	if t.locksAll {
-		x.groups.deadline = time.Now().Add(maxRunUnderAllLocks)
+	if !t.lockedAt.IsZero() {
+		left := maxLockTime - time.Since(t.lockedAt)
+		if t.locksAll {
+			left = min(left, maxRunUnderAllLocks)
+		}
+		x.groups.deadline = time.Now().Add(left)
 	}
 	timing.RunLong(t.Hurry, func() { n, err = x.runAll(batch) })
 	return x, n, err

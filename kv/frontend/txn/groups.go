@@ -30,7 +30,7 @@ import (
 
 // Cluster gives access to all groups. Its methods may be called from any goroutine.
 type Cluster interface {
-	// FeatureLevel returns the level of group 0 on this node. It is not known yet while that replica replays its log.
+	// FeatureLevel returns the level of group 0 on this node. It is not known yet while that replica catches up.
 	FeatureLevel() (level int, known bool)
 	// Owner returns the group that the shard map gives a slot, or shard.Controller if there is none.
 	Owner(slot uint16) uint32
@@ -86,7 +86,7 @@ type groupSet struct {
 	// On the coordinator:
 	tx       *transaction
 	locked   bool      // the transaction holds locks
-	deadline time.Time // of scripts, or zero
+	deadline time.Time // of a run under locks, or zero
 }
 
 // newGroupsWorkspace returns a workspace over all groups, after a read index of those that it is known to need. It is

@@ -31,7 +31,15 @@ const (
 // HoldsLocks reports whether the jobs run under the locks of their own transaction. p may be nil.
 func (p *Workspace) HoldsLocks() bool { return p.SpansGroups() && p.groups.locked }
 
-// Context returns the context for a script. It ends early if the script keeps whole groups locked. p may be nil.
+// CheckDeadline returns an error if the jobs have run under locks for too long. p may be nil.
+func (p *Workspace) CheckDeadline() error {
+	if p.HoldsLocks() && time.Now().After(p.groups.deadline) {
+		return abortError{ErrTooManyConflicts}
+	}
+	return nil
+}
+
+// Context returns the context for a script. It ends early if the script runs under locks. p may be nil.
 func (p *Workspace) Context(parent context.Context) (context.Context, context.CancelFunc) {
 	if !p.SpansGroups() || p.groups.deadline.IsZero() {
 		return parent, func() {}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"raftkv/kv"
-	"raftkv/shard/agreed"
 )
 
 // A reply is encoded as its kind (1 byte), then nothing for nil, a varint for an integer or boolean, or a uvarint with
@@ -13,6 +12,9 @@ import (
 
 // MaxReplyBytes bounds the total size of the replies in one response; see overflow.go.
 const MaxReplyBytes = 64 << 20
+
+// maxReplyDepth bounds the decoder's recursion. A script may nest 1,000 arrays, and transactions add a few.
+const maxReplyDepth = 1024
 
 // ErrReplyTooLarge replaces a reply that would exceed MaxReplyBytes.
 var ErrReplyTooLarge = kv.ReplyError(fmt.Sprintf("UNCERTAIN the command was executed, but its reply is lost: "+
@@ -60,7 +62,7 @@ func appendReply(dst []byte, r *kv.Reply) []byte {
 func ReadReply(src []byte, r *kv.Reply) (rest []byte, ok bool) { return readReply(src, r, 0) }
 
 func readReply(src []byte, r *kv.Reply, depth int) (rest []byte, ok bool) {
-	if len(src) == 0 || depth > agreed.MaxReplyDepth {
+	if len(src) == 0 || depth > maxReplyDepth {
 		return nil, false
 	}
 	r.Kind, src = kv.Kind(src[0]), src[1:]
