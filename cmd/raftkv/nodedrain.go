@@ -26,7 +26,7 @@ func newNodeDrain() *cobra.Command {
 		Long: `Move a node's replicas and leaderships to other nodes, and give it no new ones.
 'raftkv node list' shows the progress. --wait shows it too, and returns when the node is
 empty: then it has no replicas of groups that own slots, and no vote in group 0. If too few
-other nodes answer, it keeps that vote, and the command says so. You can stop and remove an
+other nodes answer, it keeps that vote, and the command fails. You can stop and remove an
 empty node.
 
 The cluster refuses if too few other nodes would remain for the copies that groups have now
@@ -52,11 +52,10 @@ copies: an odd number, or two. The last usable node cannot be drained.`,
 				if fewer != "" {
 					where.progress(cmd, "%s is draining%s", id, fewer)
 				}
-				note, err := where.awaitEmpty(cmd, id)
-				if err != nil {
+				if err := where.awaitEmpty(cmd, id); err != nil {
 					return err
 				}
-				return where.say(cmd, reply, "%s is empty%s", id, note)
+				return where.say(cmd, reply, "%s is empty", id)
 			}
 			if !reply.Changed {
 				return where.say(cmd, reply, "%s is draining already", id)
@@ -99,23 +98,21 @@ func forceBody(force bool) any {
 // nodePath is where an order about a node is given.
 func nodePath(id, order string) string { return "/v1/nodes/" + url.PathEscape(id) + "/" + order }
 
-// awaitEmpty waits until a node has no replicas of groups with slots any more, and no
-// vote in group 0 that others can do without, and tells of each one that goes. It
-// returns what a person should know of the empty node.
-func (a *admin) awaitEmpty(cmd *cobra.Command, id string) (note string, err error) {
+// awaitEmpty waits until a node may be stopped, and shows the progress. It fails if group 0 cannot do without the node's vote.
+func (a *admin) awaitEmpty(cmd *cobra.Command, id string) error {
 	c, err := a.cluster(cmd)
 	if err != nil {
-		return "", err
+		return err
 	}
-	told := ""
+	told, needed := "", false
 	err = operate.Await(cmd.Context(), math.MaxInt64, id+" to be empty", func(ctx context.Context) (bool, error) {
 		v, err := a.look(ctx)
 		if err != nil {
 			return false, nil // the next node may answer
 		}
 		var left string
-		if left, note = v.holds(id); left == "" && note != "" {
-			return true, nil // the note says that it must not be stopped
+		if left, needed = v.holds(id); needed {
+			return true, nil
 		}
 		if left == "" { // the map may be old, and Raft may not have followed it
 			status, err := c.DrainStatus(ctx, id)
@@ -132,25 +129,28 @@ func (a *admin) awaitEmpty(cmd *cobra.Command, id string) (note string, err erro
 		return false, nil
 	})
 	if errors.Is(err, context.Canceled) {
-		return "", fmt.Errorf("the wait was ended, and %s goes on draining: `%s` shows what it waits for, `%s` takes it back", id, a.command("balance", "plan"), a.command("node", "undrain", id))
+		return fmt.Errorf("the wait was ended, and %s goes on draining: `%s` shows what it waits for, `%s` takes it back", id, a.command("balance", "plan"), a.command("node", "undrain", id))
 	}
-	return note, err
+	if needed {
+		return fmt.Errorf("%s has no data any more, but group 0 still needs its vote, because too few other nodes answer: "+
+			"add a node, or start those that are down, before you stop it", id)
+	}
+	return err
 }
 
-// holds tells what a draining node still has that goes elsewhere, and what it keeps.
-func (v view) holds(id string) (leaving, keeps string) {
+// holds describes the replicas and the vote that a draining node still has to give up. needed says that only a vote is
+// left, which no other node can take.
+func (v view) holds(id string) (leaving string, needed bool) {
 	for _, n := range listNodes(v) {
 		if n.ID == id && n.Replicas > 0 {
-			return fmt.Sprintf("has %s and leads %s", humanize.Count(n.Replicas, "replica"), humanize.Count(n.Leads, "group")), ""
+			return fmt.Sprintf("has %s and leads %s", humanize.Count(n.Replicas, "replica"), humanize.Count(n.Leads, "group")), false
 		}
 	}
-	switch votes, goes := v.m.ControllerVote(id, func(n *shard.Node) bool { return v.answers(n.ID) }); {
-	case goes:
-		return "has no replica of a group with slots any more, and votes in group 0 until others do without its vote", ""
-	case votes:
-		return "", ", but group 0 still needs its vote, because too few other nodes answer: add a node, or start those that are down, before you stop it"
+	votes, goes := v.m.ControllerVote(id, func(n *shard.Node) bool { return v.answers(n.ID) })
+	if goes {
+		return "has no replica of a group with slots any more, and votes in group 0 until others do without its vote", false
 	}
-	return "", ""
+	return "", votes
 }
 
 func newNodeRemove() *cobra.Command {

@@ -219,11 +219,11 @@ func TestDrainWaits(t *testing.T) {
 // A node that still votes in group 0 is empty only when that vote is gone, or when
 // nobody could vote in its place, which is said.
 func TestDrainWaitsForTheVote(t *testing.T) {
-	drain := func(t *testing.T, f *fakeNode) result {
+	drain := func(t *testing.T, f *fakeNode, code int, says string, flags ...string) result {
 		f.answer = `{"epoch":8,"changed":true}`
 		f.m.Groups[1].Replicas = f.m.Groups[1].Replicas[:1] // n2 has no other replica
 		f.m.Groups[0].Replicas = append(f.m.Groups[0].Replicas, shard.Replica{Node: "n2", ID: "n2.1", Voter: true})
-		return want(t, 0, []string{"n2 is empty"}, "node", "drain", "n2", "--wait", f.addr())
+		return want(t, code, []string{says}, append([]string{"node", "drain", "n2", "--wait", f.addr()}, flags...)...)
 	}
 	const waits = "votes in group 0 until others do without its vote"
 	t.Run("goes", func(t *testing.T) {
@@ -236,14 +236,14 @@ func TestDrainWaitsForTheVote(t *testing.T) {
 				f.m.Groups[0].Replicas[1].Voter = false
 			}
 		}
-		if r := drain(t, f); !strings.HasSuffix(r.stdout, waits+"\nn2 is empty\n") || looks != 3 {
+		if r := drain(t, f, 0, "n2 is empty"); !strings.HasSuffix(r.stdout, waits+"\nn2 is empty\n") || looks != 3 {
 			t.Errorf("%d looks, and it says\n%s", looks, r.stdout)
 		}
 	})
 	t.Run("stays", func(t *testing.T) {
 		f := newFakeNode(t)
 		f.status.Nodes[0].State = wire.NodeUnreachable // the only other
-		if r := drain(t, f); strings.Contains(r.stdout, waits) || !strings.Contains(r.stdout, "n2 is empty, but group 0 still needs its vote") {
+		if r := drain(t, f, 1, "group 0 still needs its vote", "--json"); strings.Contains(r.stdout, waits) {
 			t.Errorf("it says\n%s", r.stdout)
 		}
 	})

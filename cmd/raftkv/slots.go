@@ -222,6 +222,8 @@ func printMigrations(out io.Writer, migrations []wire.Migration) error {
 		text := operate.MigrationText(x.Migration)
 		if x.Progress != nil {
 			text += fmt.Sprintf("; %v after %v", x.Progress, operate.Elapsed(*x.Progress))
+		} else {
+			text += fmt.Sprintf("; waits for a leader of group %d", x.From)
 		}
 		if _, err := fmt.Fprintln(out, text); err != nil {
 			return err

@@ -24,8 +24,13 @@ func (n *Node) closeDiverged() {
 		if id == shard.Controller {
 			n.member.SetReplica("") // member.Keep asks for another id
 			n.keepHurt(replica, err)
-		} else {
-			n.diverged[id] = hurt{replica, err}
+			continue
+		}
+		n.diverged[id] = hurt{replica, err}
+		// openPlaced deals only with a replica that the map still has. Another one would serve again after a restart.
+		placed := n.cluster.Map().Group(id)
+		if placed == nil || placed.On(n.config.ID) == nil || placed.On(n.config.ID).ID != replica {
+			n.retryLog.Record("an outdated replica is not moved aside", id, n.folder.Quarantine(id, replica, err))
 		}
 	}
 }

@@ -297,6 +297,19 @@ func TestDrainWithBrokenLink(t *testing.T) {
 	}
 }
 
+// The first choice of a successor is behind the broken link.
+func TestDrainOfLeaderWithBrokenLink(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 4, 1, 3)
+		c.lead("n3", shard.Controller)
+		c.lead("n1", 1)
+		c.fault("cut n1 n2")
+		c.order("POST", "/v1/nodes/n1/drain", "")
+		c.voters("n2", "n3", "n4")
+		c.isEmpty("n1")
+	})
+}
+
 // The source's leader reaches neither the target's leader nor that of group 0.
 func TestMigrationWithBrokenLink(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
@@ -391,6 +404,32 @@ func TestOldFolderOfMovedGroup(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
+
+		// The node remembers that without the map.
+		for _, name := range []string{"n1", "n2", "n3"} {
+			c.stop(c.all[name])
+		}
+		n1 = c.start(1, old)
+		time.Sleep(10 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if r := n1.Do(ctx, []byte("GET"), []byte("b")); r.Kind != kv.Error {
+			t.Errorf("alone, n1 says that b is %q", r.Str)
+		}
+	})
+}
+
+// Raft may count on a node that the map does not show, and no replica of the group is there to rule that out.
+func TestEmptyFolderWaitsForSilentGroup(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 2, 1)
+		dir := c.all["n2"].config.Dir
+		c.stop(c.all["n2"])
+		c.stop(c.all["n4"])
+		n4 := c.start(4, t.TempDir())
+		c.reports(n4, "its data folder is empty, and without the old one there is no quorum in group 2")
+		c.open(2, dir)
+		cluster.Eventually(t, "n4 joins", func() error { return n4.Ready(t.Context()) })
 	})
 }
 
@@ -420,6 +459,65 @@ func TestTargetFinishesForLostSource(t *testing.T) {
 		c.migrationsEnd("n3")
 		if got := c.do(c.all["n3"], "GET", "b"); got != "1" {
 			t.Errorf("b is %q", got)
+		}
+	})
+}
+
+// One side of a migration is lost for good. Once the operator has confirmed that, a cancel ends the migration at any step.
+func TestCancelAfterConfirmedLoss(t *testing.T) {
+	for _, test := range []struct{ step, lost, waits string }{
+		{"activate", "n3", "group 3"},
+		{"freeze", "n2", ""},
+	} {
+		t.Run(test.step, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startCluster(t, 3, 3, 1)
+				n1 := c.all["n1"]
+				c.do(n1, "SET", "c", "1") // slot 7365 of group 2
+				c.lead("n1", shard.Controller)
+				c.fault("stop-at migration-" + test.step)
+				c.order("POST", "/v1/migrations", `{"slots":[[7365,7365]],"to":3}`)
+				time.Sleep(300 * time.Millisecond)
+				c.stop(c.all[test.lost])
+				if _, err := n1.faults.Heal(t.Context(), ""); err != nil {
+					t.Fatal(err)
+				}
+				cluster.Eventually(t, "the reason for the wait", func() error {
+					var list json.RawMessage
+					if err := c.request("GET", "/v1/migrations", "", &list); err != nil || !strings.Contains(string(list), test.waits) {
+						return fmt.Errorf("%s (%w)", list, err)
+					}
+					return nil
+				})
+				c.change(n1, controller.CancelMigration(n1.cluster.Map().Migrations[0].Epoch))
+				time.Sleep(20 * time.Second)
+				if len(n1.cluster.Map().Migrations) == 0 {
+					t.Fatal("the migration has ended although the node may come back")
+				}
+				c.order("DELETE", "/v1/nodes/"+test.lost, `{"force":true}`)
+				c.migrationsEnd("n1")
+				if test.lost == "n3" && c.do(n1, "GET", "c") != "1" {
+					t.Error("the source has not kept its key")
+				}
+			})
+		})
+	}
+}
+
+// A new group needs an earlier map to take its first slots. Its leader gets no entries of group 0.
+func TestFirstSlotsWithBrokenLink(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newNodes(t)
+		c.edit = func(config *Config) { config.Faults, config.InitialNodes, config.Groups, config.Copies = true, 4, 4, 1 }
+		for i := range 3 {
+			c.start(i+1, t.TempDir())
+		}
+		time.Sleep(2 * time.Second)
+		c.lead("n1", shard.Controller)
+		c.fault("cut n1 n3")
+		n4 := c.open(4, t.TempDir())
+		for _, key := range []string{"b", "c", "d", "a"} { // one of each group
+			c.do(n4, "SET", key, "1")
 		}
 	})
 }

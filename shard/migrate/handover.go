@@ -117,9 +117,10 @@ func because(err, cause error) error {
 }
 
 // fence makes the target refuse an attempt for ever. ended tells that the
-// migration has ended there: it can be finished, or undone.
+// migration has ended there: it can be finished, or undone. After a cancel it gives up, so that the caller can find out
+// whether the target is lost for good.
 func (d *driver) fence(ctx context.Context, attempt uint64) (ended bool, err error) {
-	for {
+	for tries := 1; ; tries++ {
 		d.step(StepFence)
 		st, err := d.target.Install(ctx, d.m, attempt+1, d.run)
 		switch {
@@ -128,8 +129,9 @@ func (d *driver) fence(ctx context.Context, attempt uint64) (ended bool, err err
 			return false, nil
 		case errors.Is(err, ErrActivated), errors.Is(err, ErrEnded):
 			return true, nil
-		case Final(err), !d.pause(ctx):
+		case Final(err), d.canceled() && tries >= d.Tries, !d.pause(ctx):
 			return false, err
 		}
+		d.progress.Err = err
 	}
 }

@@ -80,15 +80,19 @@ func (co *Controller) PlanInput(g *group.Group) plan.Input {
 	if p.term != g.Term() || p.before == nil { // 0 if it has just lost the lead
 		p.term = g.Term()
 		p.recent = plan.Recent{Slots: make(map[uint16]time.Time), Leaders: make(map[uint32]time.Time)}
-		p.recent.Stalled = make(map[plan.Placement]time.Time)
+		p.recent.Stalled, p.recent.Offered = make(map[plan.Placement]time.Time), make(map[plan.Placement]time.Time)
 		p.before = make(map[uint16]heat.SlotHeat)
 	}
 	maps.DeleteFunc(p.recent.Stalled, func(_ plan.Placement, at time.Time) bool { return time.Since(at) > plan.StallRest })
+	maps.DeleteFunc(p.recent.Offered, func(_ plan.Placement, at time.Time) bool { return time.Since(at) > offerMemory })
 	in.Leaders, in.Stalled = co.leaders(), co.Board.Stalled()
 	in.Heat, in.Keys = co.Board.Load(m)
 	p.follow(m, in.Heat)
 	in.Heat = p.steady(in.Heat)
-	in.Recent = plan.Recent{Slots: maps.Clone(p.recent.Slots), Leaders: maps.Clone(p.recent.Leaders), Stalled: maps.Clone(p.recent.Stalled)}
+	in.Recent = plan.Recent{
+		Slots: maps.Clone(p.recent.Slots), Leaders: maps.Clone(p.recent.Leaders),
+		Stalled: maps.Clone(p.recent.Stalled), Offered: maps.Clone(p.recent.Offered),
+	}
 	return in
 }
 
@@ -233,6 +237,9 @@ func (co *Controller) CarryOutPlan(ctx context.Context, in plan.Input, actions [
 	}
 }
 
+// offerMemory is long enough for a leader to try all other voters of its group.
+const offerMemory = time.Minute
+
 // remember notes for the next plans what was done, or may have been.
 func (p *planning) remember(a plan.Action, loads []heat.SlotHeat) {
 	p.mu.Lock()
@@ -244,7 +251,7 @@ func (p *planning) remember(a plan.Action, loads []heat.SlotHeat) {
 	case plan.MoveSlots:
 		p.moving(a.Slots, loads)
 	case plan.TransferLeader:
-		p.recent.Leaders[a.Group] = time.Now()
+		p.recent.Leaders[a.Group], p.recent.Offered[plan.Placement{Group: a.Group, Node: a.Node}] = time.Now(), time.Now()
 	}
 }
 

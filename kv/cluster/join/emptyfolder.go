@@ -47,12 +47,12 @@ func (me *Member) explainNoController(info shard.Node, err error) error {
 		"the other nodes. If most folders are lost for good, `raftkv recover` saves the remaining data", wire.EmptyFolderProblem)
 }
 
-// needsVote reports whether a group has a voter on a node, and does not serve without it.
+// needsVote reports whether a group may have a voter on a node, and does not serve without it.
 func (me *Member) needsVote(ctx context.Context, g *shard.Group, node string) bool {
 	servers, err := me.Cluster.SettledMembers(ctx, g.ID)
 	if err != nil {
-		votes, _ := me.Cluster.MayVote(ctx, g, node)
-		return votes
+		votes, answered := me.Cluster.MayVote(ctx, g, node)
+		return votes || !answered && len(g.Replicas) > 0
 	}
 	// The old process may still run behind a broken link, and be part of the quorum that has answered.
 	const smallestTolerant = 3

@@ -105,6 +105,7 @@ func (mo *Mover) Drive(ctx context.Context) {
 	m := mo.Cluster.Map()
 	mo.abortOrphans(ctx, m)
 	mo.finishForSources(ctx, m)
+	mo.endWithoutSources(ctx, m)
 	mo.mu.Lock()
 	defer mo.mu.Unlock()
 	for epoch := range mo.ended {

@@ -16,10 +16,13 @@ func (mo *Mover) Progress() map[uint64]reports.Move {
 	defer mo.mu.Unlock()
 	out := make(map[uint64]reports.Move, len(mo.running))
 	for epoch, run := range mo.running {
-		p := run.state()
+		p, lastError := run.state(), mo.failures[epoch].last
+		if p.Err != nil {
+			lastError = p.Err.Error()
+		}
 		out[epoch] = reports.Move{Group: run.group, MoveProgress: wire.MoveProgress{
 			Step: string(p.Step), Keys: run.keys, Records: int64(p.Records), Bytes: p.Bytes,
-			ElapsedMS: time.Since(run.began).Milliseconds(), FrozenMS: p.Frozen.Milliseconds(), LastError: mo.failures[epoch].last,
+			ElapsedMS: time.Since(run.began).Milliseconds(), FrozenMS: p.Frozen.Milliseconds(), LastError: lastError,
 		}}
 	}
 	return out

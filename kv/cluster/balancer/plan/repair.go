@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"raftkv/shard"
 )
@@ -208,12 +209,17 @@ func (p *planner) placeAmong(g *group, fit func(*node) bool) int {
 
 // successor returns the ready voter of g, other than its leader, that leads
 // least, or -1. One that may have died just now, or may soon, is taken if there is no other.
-// One with a full disk would hand the group back to a leader with room.
+// One with a full disk would hand the group back to a leader with room. The voters take turns, because the leader may
+// not reach the one that was chosen last.
 func (p *planner) successor(g *group) int {
 	best := -1
+	offered := func(at int) time.Time { return p.in.Recent.Offered[Placement{g.ID, p.nodes[at].ID}] }
+	better := func(at int) bool {
+		return best < 0 || offered(at).Before(offered(best)) || offered(at).Equal(offered(best)) && p.fitter(at, best)
+	}
 	for i, at := range g.on {
 		handsBack := p.nodes[at].diskFull && !p.nodes[g.leader].diskFull
-		if g.Replicas[i].Voter && at != g.leader && p.nodes[at].ready() && !handsBack && (best < 0 || p.fitter(at, best)) {
+		if g.Replicas[i].Voter && at != g.leader && p.nodes[at].ready() && !handsBack && better(at) {
 			best = at
 		}
 	}
