@@ -80,9 +80,6 @@ var Sequences = append([]string{
 // KnownFailures are the kinds of faults under which the server is known to break a promise. A search draws them only if it
 // names them. Remove a kind together with its cause.
 var KnownFailures = map[string]string{
-	"empty-folders":    "nodes that start with empty folders are admitted although a group loses its quorum by it",
-	"old-folder":       "a restored replica serves slots that have moved since",
-	"failed-join":      "a node that never catches up counts as a voter, and keeps drained nodes from losing their votes",
 	"liveness-partial": "a leader keeps its role while its heartbeats are answered, although it cannot commit or be reached",
 }
 
