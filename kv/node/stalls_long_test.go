@@ -324,3 +324,17 @@ func TestPipelineOnStalledGroupFailsQuickly(t *testing.T) {
 		}
 	})
 }
+
+func TestPipelineOnUnreachableGroupFailsQuickly(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		s.lead("n1", shard.Controller)
+		s.stop(s.leaderOf(s.groupOf("a")))
+		time.Sleep(5 * time.Second)
+		start := time.Now()
+		got := s.dial(s.list[0]).pipeline(slices.Repeat([]string{"EVAL|return redis.call('incr', 'a')|1|a"}, 5)...)
+		if took := time.Since(start); took > 7*time.Second || !strings.HasPrefix(got[4], "-CLUSTERDOWN") {
+			t.Errorf("%q after %v", got, took)
+		}
+	})
+}

@@ -351,8 +351,11 @@ func TestLevelSurvivesReplacedController(t *testing.T) {
 			return nil
 		})
 		time.Sleep(time.Second)
-		if got := c.do("MSET a 1 b 1"); strings.Contains(got, "CROSSSLOT") {
-			t.Error(got)
+		s.dial(s.list[0]).want("SET a 1", "+OK")
+		for _, line := range []string{"MSET a 1 b 1", "EVAL_RO|return redis.call('dbsize')|0"} {
+			if got := c.do(line); strings.Contains(got, "CROSSSLOT") || got == ":0" {
+				t.Errorf("%s: %s", line, got)
+			}
 		}
 		c.want("SELECT 1", "+OK")
 	})

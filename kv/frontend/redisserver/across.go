@@ -203,8 +203,7 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 const errGroupUnavailable kv.ReplyError = "CLUSTERDOWN group 0 or the group of one of the keys has no leader now, or a slot is moving;" +
 	" nothing was done, try again"
 
-// untilDelivered retries routing.ErrUndelivered for up to routing.HandoverTimeout. Only one job of a turn waits so long in
-// vain, because a pipeline may have thousands.
+// untilDelivered retries routing.ErrUndelivered for up to routing.HandoverTimeout.
 func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 	for until := time.Now().Add(routing.HandoverTimeout); ; timing.Pause(c.server.ctx, routing.PollInterval) {
 		if !c.spansGroups() {
@@ -214,8 +213,7 @@ func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 		if !routing.IsUndelivered(&r) {
 			return r
 		}
-		if q := &c.turn.queue; q.gaveUp || time.Now().After(until) || c.server.ctx.Err() != nil {
-			q.gaveUp = len(q.jobs) > 0
+		if c.turn.queue.givesUp(until) || c.server.ctx.Err() != nil {
 			return errGroupUnavailable.Reply()
 		}
 	}

@@ -42,7 +42,17 @@ type jobQueue struct {
 	window  int        // the most jobs that the next entry is offered; 0: all
 
 	failedAcross bool // a transaction across groups has failed as a whole
-	gaveUp       bool // see untilDelivered
+	gaveUp       bool // see givesUp
+}
+
+// givesUp reports whether retries end that may last until a time. Only one job of a turn waits so long in vain, because a
+// pipeline may have thousands. The others get one try each.
+func (q *jobQueue) givesUp(until time.Time) bool {
+	if time.Now().After(until) {
+		q.gaveUp = len(q.jobs) > 0
+		return true
+	}
+	return q.gaveUp
 }
 
 // mayShareEntries reports whether scripts and transactions may wait in the turn. Tracking and MONITOR order their

@@ -145,7 +145,8 @@ func (c *conn) localOrRemote(slot uint16, here func() kv.Reply, there func(routi
 		}
 		if until.IsZero() {
 			until = time.Now().Add(routing.HandoverTimeout)
-		} else if time.Now().After(until) {
+		}
+		if c.turn.queue.givesUp(until) {
 			return r
 		}
 	}

@@ -404,6 +404,9 @@ func (r *Runner) ReadAcross(keys [][]byte, run Job) kv.Reply {
 	if controller == nil {
 		return routing.ErrUndelivered.Reply()
 	}
+	if controller.State().Map().Epoch < shard.CreationEpoch(string(controller.Replica())) { // it is new, unlike the coordinator's
+		return ErrTooManyConflicts.Reply()
+	}
 	for range maxReadAcrossTries {
 		x := r.newGroupsWorkspace(controller, keys, nil)
 		j := &job{runs: []Job{run}}
