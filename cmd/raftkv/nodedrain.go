@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -98,13 +99,16 @@ func forceBody(force bool) any {
 // nodePath is where an order about a node is given.
 func nodePath(id, order string) string { return "/v1/nodes/" + url.PathEscape(id) + "/" + order }
 
+// voteNeededFor is how long group 0 must need a vote before a drain fails. Another node may be just starting.
+const voteNeededFor = 3 * time.Second
+
 // awaitEmpty waits until a node may be stopped, and shows the progress. It fails if group 0 cannot do without the node's vote.
 func (a *admin) awaitEmpty(cmd *cobra.Command, id string) error {
 	c, err := a.cluster(cmd)
 	if err != nil {
 		return err
 	}
-	told, needed := "", false
+	told, needed, lastSpared := "", false, time.Now()
 	err = operate.Await(cmd.Context(), math.MaxInt64, id+" to be empty", func(ctx context.Context) (bool, error) {
 		v, err := a.look(ctx)
 		if err != nil {
@@ -112,8 +116,9 @@ func (a *admin) awaitEmpty(cmd *cobra.Command, id string) error {
 		}
 		var left string
 		if left, needed = v.holds(id); needed {
-			return true, nil
+			return time.Since(lastSpared) > voteNeededFor, nil
 		}
+		lastSpared = time.Now()
 		if left == "" { // the map may be old, and Raft may not have followed it
 			status, err := c.DrainStatus(ctx, id)
 			if left = status.Waits; err != nil {
@@ -165,7 +170,8 @@ it, and remove it. A cluster of 'raftkv up' does not start it again.
 
 --force confirms that the node's data folder is lost for good, and gives up its replicas. The
 cluster never accepts that folder again. A group that needs it for a quorum stays down. If
-the node waits with an empty folder, it then joins as a new one.`,
+the node waits with an empty folder, it then joins as a new one. Make sure that its old process
+has ended: behind a broken network it could go on serving a group with one copy.`,
 		Example: `  raftkv node drain n4 --wait
   raftkv node stop n4
   raftkv node remove n4`,

@@ -223,7 +223,7 @@ func printMigrations(out io.Writer, migrations []wire.Migration) error {
 		if x.Progress != nil {
 			text += fmt.Sprintf("; %v after %v", x.Progress, operate.Elapsed(*x.Progress))
 		} else {
-			text += fmt.Sprintf("; waits for a leader of group %d", x.From)
+			text += fmt.Sprintf("; no leader of group %d reports on it", x.From)
 		}
 		if _, err := fmt.Fprintln(out, text); err != nil {
 			return err
@@ -238,7 +238,10 @@ func newMigrationsCancel() *cobra.Command {
 		Use:   "cancel EPOCH",
 		Short: "Undo a migration that is under way",
 		Long: `Undo a migration that is under way; 'raftkv migrations' shows its epoch. The slots stay with their old
-group. If the new group already answers clients, it is too late, and the migration finishes.`,
+group. If the new group already answers clients, it is too late, and the migration finishes.
+
+During the handover a cancel waits for a group that is down. It ends once 'raftkv node remove --force' has given
+up all replicas of that group. But if the old group is lost, the new one keeps its keys for 'raftkv recover'.`,
 		Example: `  raftkv migrations cancel 41`,
 		Args:    exactArgs("EPOCH"),
 		RunE: func(cmd *cobra.Command, args []string) error {

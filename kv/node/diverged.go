@@ -28,8 +28,11 @@ func (n *Node) closeDiverged() {
 		}
 		n.diverged[id] = hurt{replica, err}
 		// openPlaced deals only with a replica that the map still has. Another one would serve again after a restart.
-		placed := n.cluster.Map().Group(id)
-		if placed == nil || placed.On(n.config.ID) == nil || placed.On(n.config.ID).ID != replica {
+		m := n.cluster.Map()
+		if m.Epoch < shard.CreationEpoch(replica) {
+			continue
+		}
+		if placed := m.Group(id); placed == nil || placed.On(n.config.ID) == nil || placed.On(n.config.ID).ID != replica {
 			n.retryLog.Record("an outdated replica is not moved aside", id, n.folder.Quarantine(id, replica, err))
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/view"
+	"raftkv/kv/wire"
 	"raftkv/shard"
 	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
@@ -310,6 +311,19 @@ func TestDrainOfLeaderWithBrokenLink(t *testing.T) {
 	})
 }
 
+// The only other voter does not reach the leader of group 0.
+func TestDrainToNodeBehindBrokenLink(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 1)
+		c.lead("n3", shard.Controller)
+		c.fault("cut n2 n3")
+		time.Sleep(5 * time.Second)
+		c.change(c.all["n3"], controller.AddReplica(1, "n2"))
+		c.change(c.all["n3"], controller.Drain("n1"))
+		c.voters("n2")
+	})
+}
+
 // The source's leader reaches neither the target's leader nor that of group 0.
 func TestMigrationWithBrokenLink(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
@@ -463,16 +477,17 @@ func TestTargetFinishesForLostSource(t *testing.T) {
 	})
 }
 
-// One side of a migration is lost for good. Once the operator has confirmed that, a cancel ends the migration at any step.
+// One side of a migration is lost for good. Once the operator has confirmed that, a cancel ends the migration, unless the
+// target has the last copy of keys.
 func TestCancelAfterConfirmedLoss(t *testing.T) {
-	for _, test := range []struct{ step, lost, waits string }{
-		{"activate", "n3", "group 3"},
-		{"freeze", "n2", ""},
-	} {
+	for _, test := range []struct {
+		step, lost string
+		ends       bool
+	}{{"activate", "n3", true}, {"begin", "n2", true}, {"seal", "n2", false}} {
 		t.Run(test.step, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
 				c := startCluster(t, 3, 3, 1)
-				n1 := c.all["n1"]
+				n1, sourceLost := c.all["n1"], test.lost == "n2"
 				c.do(n1, "SET", "c", "1") // slot 7365 of group 2
 				c.lead("n1", shard.Controller)
 				c.fault("stop-at migration-" + test.step)
@@ -482,21 +497,29 @@ func TestCancelAfterConfirmedLoss(t *testing.T) {
 				if _, err := n1.faults.Heal(t.Context(), ""); err != nil {
 					t.Fatal(err)
 				}
-				cluster.Eventually(t, "the reason for the wait", func() error {
-					var list json.RawMessage
-					if err := c.request("GET", "/v1/migrations", "", &list); err != nil || !strings.Contains(string(list), test.waits) {
-						return fmt.Errorf("%s (%w)", list, err)
-					}
-					return nil
-				})
-				c.change(n1, controller.CancelMigration(n1.cluster.Map().Migrations[0].Epoch))
-				time.Sleep(20 * time.Second)
+				time.Sleep(5 * time.Second)
+				var list []wire.Migration
+				if err := c.request("GET", "/v1/migrations", "", &list); err != nil {
+					t.Fatal(err)
+				}
+				if p := list[0].Progress; sourceLost != (p == nil) || p != nil && !strings.Contains(p.LastError, "group 3") {
+					t.Errorf("the progress is %+v", p)
+				}
+				c.change(n1, controller.CancelMigration(list[0].Epoch))
+				time.Sleep(10 * time.Second)
 				if len(n1.cluster.Map().Migrations) == 0 {
 					t.Fatal("the migration has ended although the node may come back")
 				}
 				c.order("DELETE", "/v1/nodes/"+test.lost, `{"force":true}`)
+				if !test.ends {
+					time.Sleep(5 * time.Second)
+					if st := c.all["n3"].cluster.Group(3).State().Migration(list[0].Epoch); st.Keys != 1 {
+						t.Errorf("the target has %+v", st)
+					}
+					return
+				}
 				c.migrationsEnd("n1")
-				if test.lost == "n3" && c.do(n1, "GET", "c") != "1" {
+				if !sourceLost && c.do(n1, "GET", "c") != "1" {
 					t.Error("the source has not kept its key")
 				}
 			})

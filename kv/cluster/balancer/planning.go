@@ -84,8 +84,10 @@ func (co *Controller) PlanInput(g *group.Group) plan.Input {
 		p.before = make(map[uint16]heat.SlotHeat)
 	}
 	maps.DeleteFunc(p.recent.Stalled, func(_ plan.Placement, at time.Time) bool { return time.Since(at) > plan.StallRest })
-	maps.DeleteFunc(p.recent.Offered, func(_ plan.Placement, at time.Time) bool { return time.Since(at) > offerMemory })
 	in.Leaders, in.Stalled = co.leaders(), co.Board.Stalled()
+	maps.DeleteFunc(p.recent.Offered, func(to plan.Placement, at time.Time) bool {
+		return in.Leaders[to.Group] == to.Node || time.Since(at) > offerMemory
+	})
 	in.Heat, in.Keys = co.Board.Load(m)
 	p.follow(m, in.Heat)
 	in.Heat = p.steady(in.Heat)

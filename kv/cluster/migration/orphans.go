@@ -61,12 +61,12 @@ func (mo *Mover) abandoned(ctx context.Context, epoch uint64, side uint32) bool 
 	return err == nil && shows(m)
 }
 
-// endWithoutSources ends the records of migrations to groups led here whose sources are abandoned, unless the target
-// has activated the slots: then finishForSources ends them.
+// endWithoutSources ends the records of migrations to groups led here whose sources are abandoned. A target with
+// keys keeps them for `raftkv recover`, because they are the last copy. If it has activated them, finishForSources applies.
 func (mo *Mover) endWithoutSources(ctx context.Context, m *shard.Map) {
 	for _, x := range m.Migrations {
 		g := mo.Cluster.Group(x.To)
-		if g == nil || !g.Serving() || !mo.abandoned(ctx, x.Epoch, x.From) {
+		if g == nil || !g.Serving() || g.State().Migration(x.Epoch).Keys > 0 || !mo.abandoned(ctx, x.Epoch, x.From) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, calls.ChangeTimeout)

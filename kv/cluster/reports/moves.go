@@ -28,6 +28,7 @@ type moveState struct {
 	node      string    // that drives it
 	lastEvent string    // the last event without its numbers
 	at        time.Time // of the last event
+	heard     time.Time // of the last report
 }
 
 // RecordMoves records the progress of the reporter's migrations and forgets those that it no longer drives. For slow
@@ -44,7 +45,7 @@ func (b *Board) RecordMoves(r Report) {
 	})
 	for epoch, state := range r.Moves {
 		told := b.moves[epoch]
-		told.Move, told.node = state, r.Node
+		told.Move, told.node, told.heard = state, r.Node, time.Now()
 		said := state.String()
 		if state.Copying() {
 			said = "copies"
@@ -67,14 +68,14 @@ func (b *Board) RecordMoves(r Report) {
 	}
 }
 
-// Migrations returns the migrations in m with their reported progress, and forgets all others.
+// Migrations returns the migrations in m with their progress if a live node reports it, and forgets all others.
 func (b *Board) Migrations(m *shard.Map) []wire.Migration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	out, known := []wire.Migration{}, make(map[uint64]moveState)
 	for _, x := range m.Migrations {
 		one := wire.Migration{Migration: x}
-		if told, ok := b.moves[x.Epoch]; ok {
+		if told, ok := b.moves[x.Epoch]; ok && time.Since(told.heard) < AliveFor {
 			known[x.Epoch] = told
 			one.Progress = &told.MoveProgress
 		}

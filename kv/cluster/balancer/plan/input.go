@@ -52,7 +52,7 @@ type Recent struct {
 	Slots   map[uint16]time.Time    // when a slot last changed its group
 	Leaders map[uint32]time.Time    // when a group was last told to change its leader
 	Stalled map[Placement]time.Time // when a learner was last found stalled
-	Offered map[Placement]time.Time // when a node was last to become a group's leader
+	Offered map[Placement]time.Time // when a node was last chosen to lead a group, unless it has led since
 }
 
 // Options say what the planner aims at. The zero value of each field means its

@@ -207,7 +207,7 @@ func (p *planner) placeAmong(g *group, fit func(*node) bool) int {
 	return best
 }
 
-// successor returns the ready voter of g, other than its leader, that leads
+// successor returns the live voter of g, other than its leader, that leads
 // least, or -1. One that may have died just now, or may soon, is taken if there is no other.
 // One with a full disk would hand the group back to a leader with room. The voters take turns, because the leader may
 // not reach the one that was chosen last.
@@ -219,7 +219,8 @@ func (p *planner) successor(g *group) int {
 	}
 	for i, at := range g.on {
 		handsBack := p.nodes[at].diskFull && !p.nodes[g.leader].diskFull
-		if g.Replicas[i].Voter && at != g.leader && p.nodes[at].ready() && !handsBack && better(at) {
+		usable := p.nodes[at].usable() && p.nodes[at].liveIn(g.ID)
+		if g.Replicas[i].Voter && at != g.leader && usable && !handsBack && better(at) {
 			best = at
 		}
 	}
