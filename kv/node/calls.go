@@ -123,7 +123,7 @@ func (n *Node) serveCall(ctx context.Context, method uint8, payload []byte) ([]b
 			return nil, err // who asks finds the leader by itself
 		}
 		return n.cluster.ServeChangeMap(payload)
-	case group.CallSpace:
+	case group.CallFitness:
 		if n.leaving.Load() {
 			return nil, kv.ErrClosing // it must not get back a leadership that it has just handed over
 		}

@@ -38,6 +38,7 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 		Poisoned:     func(entry *raft.Log, deaths int) { n.reportPoison(id, entry, deaths) },
 		Diverged:     n.nudge,
 		Now:          n.time.Now,
+		Scripted:     n.faults.Scripted,
 		Hurry:        n.hurry.begin,
 		LeaderChanged: func(serving bool) {
 			if serving && id == shard.Controller {

@@ -26,10 +26,13 @@ import (
 
 // startCluster starts nodes with faults enabled and the balancer off. Group 1 is on n1 and the next nodes, group 2 on n2
 // and the next ones, and so on.
-func startCluster(t *testing.T, count, groups, copies int) *nodes {
+func startCluster(t *testing.T, count, groups, copies int, edits ...func(*Config)) *nodes {
 	c := newNodes(t)
 	c.edit = func(config *Config) {
 		config.Faults, config.InitialNodes, config.Groups, config.Copies = true, count, groups, copies
+		for _, edit := range edits {
+			edit(config)
+		}
 	}
 	for i := range count {
 		c.start(i+1, t.TempDir())

@@ -52,7 +52,7 @@ func (n *Node) reportNow() {
 func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r := reports.Report{Node: n.config.ID, Leads: make(map[uint32]uint64), Load: make(map[uint32][]byte), Seen: n.cluster.Bulletin().Version, Told: n.feed.Position().Seq, Moves: n.moves.Progress(), Faults: n.faultNews.All(), Replica: n.routes.ReplicaAddr, Leaving: n.leaving.Load(), Tells: true, Started: n.started.UnixMilli()}
 	r.Standalone, r.SentinelInUse = n.routes.StandaloneAddr, n.routes.SentinelInUse()
-	r.Stalled = n.tender.Stalled()
+	r.Stalled, r.Resigned = n.tender.Stalled(), make(map[uint32]reports.Resignation)
 	r.Heard = make(map[string]int64)
 	nodes, at := n.cluster.Map().Nodes, make(map[string]int)
 	for _, peer := range nodes {
@@ -73,6 +73,9 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 		r.DiskFull = r.DiskFull || errors.Is(g.Writable(), raftlog.ErrFull)
 		if term := g.Term(); term != 0 {
 			r.Leads[g.ID()] = term
+			if old, reason := g.PredecessorTrouble(); reason != "" {
+				r.Resigned[g.ID()] = reports.Resignation{Term: old, Reason: reason}
+			}
 			if g.ID() == shard.Controller {
 				continue
 			}

@@ -38,7 +38,21 @@ func (inj *Injector) nodeAt(peer string) string {
 
 // Fault injects the fault of a line. With noted it is a fault of processes that the caller carries out, and the nodes
 // only record it; for others of processes see breakProcesses. Nodes that do not answer have no part in the fault.
-func (inj *Injector) Fault(ctx context.Context, line string, noted bool) (out wire.FaultStatus, err error) {
+func (inj *Injector) Fault(ctx context.Context, line string, noted bool) (wire.FaultStatus, error) {
+	return inj.inject(ctx, line, noted, false)
+}
+
+// ScriptedFault is Fault for a scenario: see faultinject.Order.Scripted.
+func (inj *Injector) ScriptedFault(ctx context.Context, line string) (wire.FaultStatus, error) {
+	return inj.inject(ctx, line, false, true)
+}
+
+// Scripted reports whether a scenario holds or discards messages, and has not said "balance on".
+func (inj *Injector) Scripted() bool {
+	return inj.set != nil && inj.set.Scripted() && !inj.Cluster.Map().Balance
+}
+
+func (inj *Injector) inject(ctx context.Context, line string, noted, scripted bool) (out wire.FaultStatus, err error) {
 	if inj.set == nil {
 		return out, errNoFaults
 	}
@@ -69,7 +83,7 @@ func (inj *Injector) Fault(ctx context.Context, line string, noted bool) (out wi
 	if f, err = f.Resolve(world); err != nil {
 		return out, kv.Refused("%v", err)
 	}
-	order := faultinject.Order{ID: kv.RandomHex(3), Fault: f.String()}
+	order := faultinject.Order{ID: kv.RandomHex(3), Fault: f.String(), Scripted: scripted}
 	out = wire.FaultStatus{ID: order.ID, Fault: order.Fault, StartedMS: time.Now().UnixMilli(), Nodes: []string{}}
 	if f.For > 0 {
 		out.UntilMS = time.Now().Add(f.For).UnixMilli()

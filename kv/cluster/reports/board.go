@@ -56,6 +56,8 @@ type Report struct {
 	DiskFull bool `json:"disk_full,omitempty"`
 	// Stalled has the ids of the learners that make no progress, for the groups that it leads.
 	Stalled map[uint32][]string `json:"stalled,omitempty"`
+	// Resigned has the former leaders that have just asked it to take their place, for the groups that it leads.
+	Resigned map[uint32]Resignation `json:"resigned,omitempty"`
 	// Tells says that it will tell before it ends; older programs do not.
 	Tells bool `json:"tells,omitempty"`
 	// Heard says how many ms ago it had word of the other nodes that it hears.
@@ -87,6 +89,12 @@ type Bulletin struct {
 type Leading struct {
 	Node string `json:"node"`
 	Term uint64 `json:"term"`
+}
+
+// Resignation says why the leader of a term could not do its work.
+type Resignation struct {
+	Term   uint64 `json:"term"`
+	Reason string `json:"reason"`
 }
 
 // Board collects the reports, on the leader of the controller's group. Its
@@ -277,7 +285,7 @@ func (b *Board) Enter(r Report) {
 		for group, term := range r.Leads {
 			if was := next.Leaders[group]; term > was.Term || term == was.Term && was.Node != r.Node {
 				next.Leaders[group] = Leading{Node: r.Node, Term: term}
-				b.tellLeader(group, next)
+				b.tellLeader(group, next, r.Resigned[group])
 				changed = true
 			}
 		}
@@ -292,7 +300,7 @@ func (b *Board) Enter(r Report) {
 }
 
 // tellLeader tells of a group's new leader. It must be called with mu held.
-func (b *Board) tellLeader(group uint32, now *Bulletin) {
+func (b *Board) tellLeader(group uint32, now *Bulletin, resigned Resignation) {
 	is, was := now.Leaders[group], b.led[group]
 	if is == was {
 		return // it was silent, and leads still
@@ -310,6 +318,8 @@ func (b *Board) tellLeader(group uint32, now *Bulletin) {
 		e.Reason = fmt.Sprintf("elected again; it led in term %d, too", was.Term)
 	case slices.Contains(now.Dead, was.Node):
 		e.Reason = fmt.Sprintf("elected; %s, which led it in term %d, does not answer", was.Node, was.Term)
+	case resigned.Term >= was.Term:
+		e.Reason = fmt.Sprintf("%s, which led it in term %d, resigned: %s", was.Node, was.Term, resigned.Reason)
 	default:
 		e.Reason = fmt.Sprintf("elected; %s led it in term %d", was.Node, was.Term)
 	}

@@ -62,20 +62,21 @@ const (
 
 // order is the body of all requests that have one; each uses its own fields.
 type order struct {
-	Nodes  []string      `json:"nodes"`
-	Node   string        `json:"node"`
-	Force  bool          `json:"force"`
-	Slots  []shard.Range `json:"slots"`
-	To     *uint32       `json:"to"`
-	Reason string        `json:"reason"`
-	On     *bool         `json:"on"`
-	Copies int           `json:"copies"`
-	Topics *[]string     `json:"topics"`
-	Sample *uint64       `json:"sample"`
-	Fault  string        `json:"fault"`
-	For    string        `json:"for"`
-	Noted  bool          `json:"noted"`
-	Renew  bool          `json:"renew"`
+	Nodes    []string      `json:"nodes"`
+	Node     string        `json:"node"`
+	Force    bool          `json:"force"`
+	Slots    []shard.Range `json:"slots"`
+	To       *uint32       `json:"to"`
+	Reason   string        `json:"reason"`
+	On       *bool         `json:"on"`
+	Copies   int           `json:"copies"`
+	Topics   *[]string     `json:"topics"`
+	Sample   *uint64       `json:"sample"`
+	Fault    string        `json:"fault"`
+	For      string        `json:"for"`
+	Noted    bool          `json:"noted"`
+	Scripted bool          `json:"scripted"`
+	Renew    bool          `json:"renew"`
 }
 
 // errOrder marks what is wrong with a request itself.

@@ -18,6 +18,8 @@ type Faults interface {
 	// Fault begins the fault of this line, such as "cut n1 n2 for 10s". With noted it
 	// is one of processes, which whoever asks carries out.
 	Fault(ctx context.Context, line string, noted bool) (wire.FaultStatus, error)
+	// ScriptedFault is Fault for a scenario that holds or discards messages.
+	ScriptedFault(ctx context.Context, line string) (wire.FaultStatus, error)
 	// MayLose refuses a fault after which data would be lost for good.
 	MayLose(ctx context.Context, line string) error
 	// Heal ends a fault, or all if id is empty, and returns their lines.
@@ -96,6 +98,9 @@ func (h *handler) beginFault(r *http.Request, o order) (any, error) {
 		if err := h.node.MayLose(r.Context(), line); err != nil {
 			return nil, err
 		}
+	}
+	if o.Scripted {
+		return h.node.ScriptedFault(r.Context(), line)
 	}
 	st, err := h.node.Fault(r.Context(), line, o.Noted)
 	if err != nil || o.Force || !o.Noted {

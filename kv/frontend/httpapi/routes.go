@@ -313,6 +313,7 @@ var routes = []Route{
 			{inBody, "fault", `"cut n1 n2"`, "its line; required"},
 			{inBody, "for", `"10s"`, "how long; without it until it is healed"},
 			{inBody, "noted", "true", "for a fault of processes: the client carries it out, and the nodes take note of it"},
+			{inBody, "scripted", "true", "for hold and discard: while the balancer is off, leaders keep their role without progress"},
 			{inBody, "force", "true", "even if no majority of a group keeps its data, which is refused otherwise"},
 		},
 	},

@@ -121,6 +121,8 @@ func (r *Reader) why(group uint64, old, x *Reign) (cause string, proof []Evidenc
 			continue
 		}
 		switch {
+		case s.what == logline.Resigns && s.Node == old.Node:
+			cause = cmp.Or(cause, old.Node+" resigned"+strings.TrimPrefix(s.Text, logline.Resigns))
 		case s.what == logline.HandsOver && s.Node == old.Node, s.what == logline.RaftTransfer && s.Node == old.Node:
 			cause = cmp.Or(cause, old.Node+" handed over")
 		case s.what == logline.RaftStepsDown && s.Node == old.Node:

@@ -127,6 +127,8 @@ func (r *Reader) lead(e *event.Event) {
 		if to := e.Text("to"); to != "" {
 			msg += " to " + to
 		}
+	case logline.Resigns:
+		msg += ": " + e.Text("reason")
 	case logline.Fails:
 		msg += ": " + e.Text("error")
 	case logline.RaftStepsDown, logline.RaftTransfer:

@@ -115,7 +115,8 @@ func (f *Finder) Event(e *event.Event) {
 // isPoint reports whether a line alone names an incident.
 func isPoint(e *event.Event) bool {
 	switch e.Msg {
-	case logline.Stalled, logline.ClockSet, logline.Fails, logline.CannotStart, logline.DamagedAside, logline.DamagedClosed, logline.Corrupt:
+	case logline.Stalled, logline.ClockSet, logline.Fails, logline.CannotStart, logline.DamagedAside, logline.DamagedClosed, logline.Corrupt,
+		logline.Resigns:
 		return true
 	}
 	return strings.HasPrefix(e.Msg, logline.DamagedMap) || aboutCertificate(e)

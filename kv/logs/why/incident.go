@@ -25,6 +25,7 @@ const (
 	FullDisk      Kind = "full disk"
 	FailedDisk    Kind = "failing disk"
 	ClockSet      Kind = "clock"
+	SickLeader    Kind = "sick leader"
 	NoQuorum      Kind = "lost quorum"
 	Flapping      Kind = "flapping leader"
 	HotSlot       Kind = "hot slot"
@@ -85,6 +86,7 @@ func (f *Finder) Incidents() []*Incident {
 	all = append(all, hung...)
 	all = append(all, f.deaths(all)...)
 	all = append(all, f.silences(all)...)
+	all = f.addResignations(all)
 	all = append(all, f.flapping(all)...)
 	all = f.mergeQuorumLosses(all)
 	named := slices.ContainsFunc(all, func(t *Incident) bool { return t.weight >= minWeight })

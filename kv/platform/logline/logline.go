@@ -61,7 +61,10 @@ const (
 	Serves     = "serving as leader"
 	HandsOver  = "handing leadership over"
 	LeaderLost = "the leader is lost: it does not answer, and no other is known"
-	MoveBegins = "migration begins"
+	// Resigns has "reason", such as EntriesLost.
+	Resigns     = "the leader cannot do its work, and resigns"
+	EntriesLost = "its entries do not reach a majority"
+	MoveBegins  = "migration begins"
 )
 
 // Faults that were injected.

@@ -93,3 +93,6 @@ func (s *Set) Intercept(m transport.Message, from string, group uint32) (discard
 	}
 	return false, released
 }
+
+// Scripted reports whether the latest fault of messages was Order.Scripted. That outlasts the fault, as Raft's backoff does.
+func (s *Set) Scripted() bool { return s.scripted.Load() }

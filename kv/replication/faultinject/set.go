@@ -58,6 +58,8 @@ type Order struct {
 	ID    string        `json:"id"`
 	Fault string        `json:"fault"`            // its line, resolved, with its seed
 	Age   time.Duration `json:"age_ns,omitempty"` // how long others have had it
+	// Scripted marks a fault of messages with which a scenario steers Raft step by step.
+	Scripted bool `json:"scripted,omitempty"`
 }
 
 // Recovery tells another node that a fault was healed. It is JSON between nodes.
@@ -87,6 +89,7 @@ type Set struct {
 
 	held       atomic.Pointer[chan struct{}] // see HoldClients
 	crashing   atomic.Bool                   // see Reach
+	scripted   atomic.Bool                   // see Scripted
 	healsOfAll atomic.Uint64                 // see DelayLeft
 
 	mu     sync.Mutex
@@ -155,6 +158,9 @@ func (s *Set) Start(o Order) (result string, err error) {
 	if added, err := s.add(a); !added {
 		a.cancel()
 		return "", err
+	}
+	if f.ofMessages() {
+		s.scripted.Store(o.Scripted)
 	}
 	s.report(Event{Start: true, ID: a.id, Fault: f.String()})
 	if f.Reset {
@@ -359,7 +365,7 @@ func (s *Set) Lasting() []Order {
 	out := []Order{}
 	for _, a := range s.faults {
 		if a.fault.Persists() {
-			out = append(out, Order{ID: a.id, Fault: a.fault.String(), Age: time.Since(a.started)})
+			out = append(out, Order{ID: a.id, Fault: a.fault.String(), Age: time.Since(a.started), Scripted: s.Scripted()})
 		}
 	}
 	return out

@@ -21,7 +21,7 @@ const (
 	CallMembers   uint8 = 9  // -> JSON list of its members' replica ids
 	CallReadNow   uint8 = 26 // applied 8 bytes -> index, the group's time in ms, 8 bytes each
 	CallTurn      uint8 = 16 // Turn 1 byte, replica id -> id of the replica whose turn it is to write a snapshot
-	CallSpace     uint8 = 74 // -> 1 byte: noSpace, spaceToFollow or spaceToLead
+	CallFitness   uint8 = 74 // JSON fitnessQuestion -> JSON fitnessAnswer
 )
 
 // ServeCall handles one of these RPCs. replica returns this node's replica of a group, or nil.
@@ -44,8 +44,8 @@ func ServeCall(ctx context.Context, replica func(group uint32) *Group, method ui
 		return binary.BigEndian.AppendUint64(index, uint64(g.now().UnixMilli())), nil
 	case CallSnapshot:
 		return nil, g.Snapshot()
-	case CallSpace:
-		return []byte{g.space()}, nil
+	case CallFitness:
+		return g.serveFitness(ctx, payload)
 	case CallMembers:
 		if !g.Serving() {
 			return nil, kv.ErrNoLeader

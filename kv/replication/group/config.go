@@ -97,6 +97,9 @@ type Config struct {
 	// leader. It must not block.
 	LeaderChanged func(serving bool)
 
+	// Scripted reports whether a scenario holds messages on purpose. A leader then keeps its role without progress. Nil: never.
+	Scripted func() bool
+
 	// GateChanged is called when the group begins or ends to serve slots. It must
 	// not block nor ask the group.
 	GateChanged func()

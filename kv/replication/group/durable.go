@@ -59,8 +59,10 @@ func (g *Group) leading() bool {
 	return r != nil && r.State() == raft.Leader
 }
 
-// leadsIn reports whether the replica still leads in a term in which it has led.
-func (g *Group) leadsIn(term uint64) bool { return g.leading() && g.raft.CurrentTerm() == term }
+// leadsIn reports whether the replica still leads in a term in which it has led, and has not resigned.
+func (g *Group) leadsIn(term uint64) bool {
+	return g.leading() && g.raft.CurrentTerm() == term && g.fitness.resigned.Load() != term
+}
 
 // durableFSM applies entries only once they are on this replica's disk, and what came
 // before them is applied. It skips the entries of the replay.

@@ -15,13 +15,18 @@ import (
 	"raftkv/shard"
 )
 
-// smallDisk has as many free bytes as it is told.
+// smallDisk has as many free bytes as it is told, and is as slow.
 type smallDisk struct {
 	free    atomic.Uint64
+	delay   atomic.Int64          // of each write, in ns
 	replica atomic.Pointer[Group] // that has opened it last
 }
 
-func (d *smallDisk) Before(string) error           { return nil }
+func (d *smallDisk) Before(string) error {
+	time.Sleep(time.Duration(d.delay.Load()))
+	return nil
+}
+
 func (d *smallDisk) Free() (uint64, bool)          { return d.free.Load(), true }
 func (d *smallDisk) Torn() (float64, func(), bool) { return 0, nil, false }
 

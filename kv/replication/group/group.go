@@ -69,6 +69,8 @@ type Group struct {
 	serving      atomic.Uint64 // the term in which this replica serves as leader, or 0
 	led          atomic.Int64  // when a leader was known last, Unix time in ns; see Settling
 	reigns       reigns
+	fitness      fitness
+	lastQuestion atomic.Pointer[askedQuestion] // see PredecessorTrouble
 	jitter       heartbeatJitter
 	opened       atomic.Bool
 	failed       atomic.Pointer[error] // the first reason to stop

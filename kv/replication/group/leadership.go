@@ -64,7 +64,7 @@ func (g *Group) watchLeadership(ctx context.Context) {
 			}
 			switch {
 			case !leading || ctx.Err() != nil:
-			case term != 0 && term == g.raft.CurrentTerm():
+			case term != 0 && term == g.raft.CurrentTerm() && term != g.fitness.resigned.Load():
 				g.serve(term)
 				if late {
 					g.Publish() // followers wait for it (newWay)

@@ -199,7 +199,7 @@ func (g *Group) start() {
 	g.background.Go(func() { g.watchLeadership(ctx) })
 	g.background.Go(func() { g.replayLog(ctx) })
 	g.background.Go(func() { g.catchUpLoop(ctx) })
-	g.background.Go(func() { g.spaceLoop(ctx) })
+	g.background.Go(func() { g.fitnessLoop(ctx) })
 	g.background.Go(func() { g.beatLoop(ctx) })
 	g.background.Go(func() { g.watchLeader(ctx) })
 	g.background.Go(func() { g.expireLoop(ctx) })

@@ -20,6 +20,7 @@ type guard struct {
 	turn  chan struct{}
 	since atomic.Int64
 	name  atomic.Pointer[string]
+	slow  slowSeries
 	stop  chan struct{}
 	done  chan struct{}
 }
@@ -42,7 +43,9 @@ func (g *guard) write(name string, fn func() error) error {
 		return err
 	}
 	g.name.Store(&name)
-	g.since.Store(time.Now().UnixNano())
+	began := time.Now()
+	g.since.Store(began.UnixNano())
+	defer g.slow.record(began) // after the next line, or the write would count twice for a moment
 	defer g.since.Store(0)
 	var err error
 	if g.opts.Faults != nil {

@@ -33,6 +33,8 @@ type clientConn struct {
 	writer  context.Context                       // of the request that is being written, or nil
 	behind  int                                   // how many requests of sendBehind wait
 	err     error                                 // why it is closed
+
+	progressed time.Time // when the last progress frame came; mu guards it
 }
 
 // writeDeadline is when a connection's writes end that the other side does not take.

@@ -53,7 +53,8 @@ type Group struct {
 	admitted  chan struct{} // closed by Admit
 	admitOnce sync.Once
 
-	announced atomic.Uint64 // the last term in which this replica has passed StepElected
+	announced     atomic.Uint64             // the last term in which this replica has passed StepElected
+	abstainsUntil atomic.Pointer[time.Time] // see Abstain
 
 	// Guarded by t.beats.mu.
 	beaters  map[raft.ServerID]*beater
@@ -245,6 +246,10 @@ func (g *Group) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 
 // RequestPreVote asks whether a vote would be given.
 func (g *Group) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if g.abstains() {
+		*resp = raft.RequestPreVoteResponse{Term: args.Term}
+		return nil
+	}
 	payload, err := g.roundTrip(id, target, urgentTimeout, methodPreVote, args, func(dst []byte) []byte { return encodePreVote(dst, id, args) })
 	if err != nil {
 		return err

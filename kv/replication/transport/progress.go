@@ -44,6 +44,7 @@ func (c *clientConn) noteProgress(payload []byte) {
 	_ = c.nc.SetWriteDeadline(now.Add(writeTimeout)) // it fails only on a closed connection
 	c.mu.Lock()
 	writer := c.writer
+	c.progressed = now
 	for id, x := range c.pending {
 		if id >= arriving {
 			x.progressed = now

@@ -226,6 +226,9 @@ func (r *Runner) inject(ctx context.Context, f faultinject.Fault) (begun []*acti
 	}
 	var st wire.FaultStatus
 	body := map[string]any{"fault": f.String(), "noted": f.OfProcess(), "force": true}
+	if f.Kind == faultinject.Hold || f.Kind == faultinject.Discard {
+		body["scripted"] = true
+	}
 	a := activeFault{kind: f.Kind, nodes: f.Nodes, began: r.now()}
 	if len(a.nodes) == 0 {
 		a.nodes = nodeIDs(r.cluster.Nodes())

@@ -1,0 +1,30 @@
+package why
+
+import (
+	"fmt"
+	"slices"
+
+	"raftkv/kv/platform/logline"
+)
+
+// addResignations adds the leaders that gave up their role: to the incident of their disk, or as incidents of their own.
+func (f *Finder) addResignations(all []*Incident) []*Incident {
+	for _, p := range f.points {
+		if p.what != logline.Resigns {
+			continue
+		}
+		reason := p.attrs["reason"]
+		disk := slices.IndexFunc(all, func(t *Incident) bool {
+			return (t.Kind == SlowDisk || t.Kind == FullDisk) && reason != logline.EntriesLost && t.explains(p.node, p.from, p.to)
+		})
+		if disk >= 0 {
+			all[disk].weight = max(all[disk].weight, certainWeight)
+			continue
+		}
+		text := fmt.Sprintf("%s resigned as leader: %s", p.node, reason)
+		all = join(all, &Incident{
+			Kind: SickLeader, Nodes: []string{p.node}, From: p.from, To: p.to, Text: text, Proof: p.line, weight: certainWeight,
+		})
+	}
+	return all
+}

@@ -1,0 +1,158 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"raftkv/kv/platform/nettest"
+	"raftkv/kv/replication/transport"
+	"raftkv/kv/wire"
+	"raftkv/shard"
+	"raftkv/tests/cluster"
+)
+
+// promisedTime is the README's bound for a healthy majority to take writes again.
+const promisedTime = 15 * time.Second
+
+func withStandalone(config *Config) {
+	config.Standalone = fmt.Sprint("127.0.0.1:", nettest.Memory.FreePorts(1))
+}
+
+// try sends a command to a node's standalone port, and gives it 2 s.
+func (c *nodes) try(node string, args ...string) error {
+	conn, err := dialRedis(c.t, c.all[node].config.Standalone)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer time.AfterFunc(2*time.Second, func() { conn.Close() }).Stop()
+	reply, err := conn.Do(args...)
+	if err != nil {
+		return err
+	}
+	return reply.Err()
+}
+
+// writesResume demands that some nodes write to group 0, to each other group and across them within promisedTime.
+func (c *nodes) writesResume(nodes ...string) {
+	c.t.Helper()
+	began := time.Now()
+	for _, node := range nodes {
+		for _, line := range []string{"SET a 2", "SET b 2", "SET c 2", "SCRIPT LOAD return'" + node + "'", "MSET a 3 b 3 c 3"} {
+			cluster.Eventually(c.t, line+" at "+node, func() error { return c.try(node, strings.Fields(line)...) })
+		}
+	}
+	c.t.Logf("writes resumed after %v", time.Since(began))
+	if time.Since(began) > promisedTime {
+		c.t.Errorf("that is more than %v", promisedTime)
+	}
+}
+
+// hasEvent waits until a node knows of a new leader of a group with these words in the reason.
+func (c *nodes) hasEvent(node string, kind wire.EventKind, group uint32, reason string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, fmt.Sprintf("an event of group %d with %q", group, reason), func() error {
+		events, _ := c.all[node].Events(wire.EventPosition{})
+		events = slices.DeleteFunc(slices.Clone(events), func(e wire.Event) bool { return e.Kind != kind || e.Group != group })
+		if !slices.ContainsFunc(events, func(e wire.Event) bool { return strings.Contains(e.Reason, reason) }) {
+			return fmt.Errorf("%+v", events)
+		}
+		return nil
+	})
+}
+
+// The balancer is off.
+func TestSickLeaderResigns(t *testing.T) {
+	for fault, reason := range map[string]string{
+		"full n2":                 "resigned: its disk is nearly full",
+		"slow-fsync n2 3s":        "resigned: its disk takes seconds",
+		"discard entries from n2": "resigned: its entries do not reach",
+		"hold entries from n2":    "resigned: its entries do not reach",
+	} {
+		t.Run(fault, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startCluster(t, 3, 1, 3, withStandalone)
+				c.lead("n2", shard.Controller)
+				c.lead("n2", 1)
+				time.Sleep(time.Second) // all nodes learn of it
+				c.fault(fault)
+				defer c.all["n1"].faults.Heal(t.Context(), "")
+				c.writesResume("n1", "n3")
+				c.hasEvent("n1", wire.EventLeader, shard.Controller, reason)
+				c.hasEvent("n1", wire.EventLeader, 1, reason)
+			})
+		})
+	}
+}
+
+func TestLeaderWithoutProgressStays(t *testing.T) {
+	for name, inject := range map[string]func(*nodes){
+		"no voter would do better": func(c *nodes) { c.fault("discard entries group 1") },
+		"a scenario holds its entries": func(c *nodes) {
+			c.order("POST", "/v1/faults", `{"fault":"discard entries from n2","scripted":true}`)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startCluster(t, 3, 1, 3, withStandalone)
+				c.lead("n2", 1)
+				g := c.all["n2"].cluster.Group(1)
+				term := g.Term()
+				inject(c)
+				if err := c.try("n2", "SET", "a", "1"); err == nil {
+					t.Error("the fault has no effect")
+				}
+				time.Sleep(10 * time.Second)
+				if g.Term() != term {
+					t.Errorf("the leader of term %d has resigned", term)
+				}
+				c.all["n1"].faults.Heal(t.Context(), "")
+			})
+		})
+	}
+}
+
+// narrowNetwork carries 32 KiB/s on each connection that it dials. The fault "bandwidth" delays whole messages instead.
+type narrowNetwork struct{ transport.Network }
+
+func (n narrowNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	nc, err := n.Network.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return narrowConn{nc}, nil
+}
+
+type narrowConn struct{ net.Conn }
+
+func (c narrowConn) Write(b []byte) (written int, err error) {
+	for piece := range slices.Chunk(b, 4<<10) {
+		time.Sleep(time.Duration(len(piece)>>10) * time.Second / 32)
+		n, err := c.Conn.Write(piece)
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+func TestArrivingBytesAreProgress(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3, withStandalone, func(config *Config) { config.Network = narrowNetwork{config.Network} })
+		c.lead("n2", 1)
+		g := c.all["n2"].cluster.Group(1)
+		term := g.Term()
+		if err := c.try("n2", "SET", "a", strings.Repeat("x", 384<<10)); err == nil {
+			t.Error("the value has needed no time")
+		}
+		time.Sleep(12 * time.Second)
+		if got := c.do(c.all["n2"], "GET", "a"); len(got) != 384<<10 || g.Term() != term {
+			t.Errorf("%d bytes are stored, and the leader of term %d serves in term %d", len(got), term, g.Term())
+		}
+	})
+}

@@ -1,0 +1,200 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/logline"
+	"raftkv/kv/replication/raftlog"
+)
+
+// Raft keeps a leader for as long as its heartbeats are answered. This file makes a leader resign that cannot do its work.
+//
+// Invariants:
+//
+//   - A leader resigns only after other voters have shown that they would do better (successors.go). So it stays if all
+//     are equally slow or full.
+//   - Resigning only drops messages, so safety does not depend on any of this.
+//   - Votes are never withheld, and campaigns only briefly: the old leader may be the only one that can win.
+
+// trouble is a reason to resign. The numbers are part of the protocol.
+type trouble int
+
+const (
+	noTrouble trouble = iota
+	diskFull
+	diskSlow
+	entriesLost
+)
+
+func (t trouble) String() string {
+	switch t {
+	case diskFull:
+		return "its disk is nearly full"
+	case diskSlow:
+		return "its disk takes seconds for a write"
+	case entriesLost:
+		return logline.EntriesLost
+	}
+	return "it cannot do its work"
+}
+
+const (
+	// fitnessInterval is how often a replica examines itself.
+	fitnessInterval = 500 * time.Millisecond
+	// fitnessRetry is the pause after a question to the other voters, which costs each of them a write.
+	fitnessRetry = 2 * time.Second
+	// handoverRetry follows a failed handover, which has interrupted reads.
+	handoverRetry = 5 * time.Second
+	// A replica whose entries were lost stays unfit for at least minProbation. That doubles, up to maxProbation, until it
+	// commits as a leader: the empty append that ends the probation may pass where entries do not.
+	minProbation = 10 * time.Second
+	maxProbation = 5 * time.Minute
+)
+
+// stallChecks is how many checks in a row must find no progress. They are counted, so that a pause of the process is one.
+func (t Timing) stallChecks() int { return max(int(16*t.Heartbeat/fitnessInterval), 2) }
+
+// abstention is how long a leader does not campaign after it has resigned: enough for several elections.
+func (t Timing) abstention() time.Duration { return 12 * t.Election }
+
+// fitness is a replica's knowledge of its own ability to lead. Only fitnessLoop uses the fields that are not atomic.
+type fitness struct {
+	resigned    atomic.Uint64 // the last term in which it has withheld its heartbeats
+	stalled     atomic.Bool   // see Stalled
+	onProbation atomic.Bool   // see EntriesLost
+
+	term, commit uint64                   // at the last check
+	matches      map[raft.ServerID]uint64 // likewise, while the commit index stands still
+	idleChecks   int                      // in a row, without progress
+
+	probation time.Duration
+	next      time.Time // the earliest time of the next question to other replicas
+}
+
+// SlowDisk reports whether this replica's writes take seconds.
+func (g *Group) SlowDisk() bool { return g.log.Slow() }
+
+// Stalled reports whether this replica leads, and has brought its entries no closer to a quorum for seconds.
+func (g *Group) Stalled() bool { return g.fitness.stalled.Load() }
+
+// EntriesLost reports whether this replica has resigned because its entries did not arrive, and has not shown yet that
+// they do.
+func (g *Group) EntriesLost() bool { return g.fitness.onProbation.Load() }
+
+func (g *Group) fitnessLoop(ctx context.Context) {
+	f := &g.fitness
+	every(ctx, g.pulse, func() time.Duration { return fitnessInterval }, func() {
+		if g.log.NeedsProbe() {
+			g.background.Go(func() { g.log.Probe() })
+		}
+		term := g.raft.CurrentTerm()
+		t := g.examine(term)
+		switch {
+		case time.Now().Before(f.next):
+		case t != noTrouble:
+			g.resign(ctx, term, t)
+		case f.onProbation.Load():
+			f.onProbation.Store(len(g.reachedVoters(ctx))+1 < g.Quorum())
+			f.next = time.Now().Add(fitnessRetry)
+		}
+	})
+}
+
+// examine returns the replica's trouble as the leader of a term.
+func (g *Group) examine(term uint64) trouble {
+	f, leads := &g.fitness, g.leadsIn(term)
+	if f.idleChecks++; !leads || g.progresses(term) {
+		f.idleChecks = 0
+	}
+	f.stalled.Store(f.idleChecks >= g.config.Timing.stallChecks())
+	switch {
+	case !leads:
+		return noTrouble
+	case g.log.Slow():
+		return diskSlow
+	case f.stalled.Load() && !g.scripted():
+		return entriesLost
+	case g.Serving() && errors.Is(g.log.Writable(), raftlog.ErrFull):
+		return diskFull
+	}
+	return noTrouble
+}
+
+func (g *Group) scripted() bool { return g.config.Scripted != nil && g.config.Scripted() }
+
+// progresses reports whether the leader has committed since the last check, or has nothing to commit, or whether a quorum
+// has its entries or is receiving them.
+func (g *Group) progresses(term uint64) bool {
+	f := &g.fitness
+	last := g.raft.LastIndex()
+	commit := g.commitIndex()
+	if term != f.term || commit != f.commit || commit >= last {
+		if term == f.term && commit > f.commit {
+			f.probation = 0
+			f.onProbation.Store(false)
+		}
+		if term != f.term {
+			f.next = time.Time{}
+		}
+		f.term, f.commit, f.matches = term, commit, nil
+		return true
+	}
+	before, moving := f.matches, 1
+	f.matches = make(map[raft.ServerID]uint64)
+	for _, s := range g.otherVoters() {
+		match, _ := g.acks.match(s.ID, term)
+		f.matches[s.ID] = match
+		if match >= last || match > before[s.ID] || g.config.Transport.Arriving(s) {
+			moving++
+		}
+	}
+	return moving >= g.Quorum()
+}
+
+func (g *Group) otherVoters() []raft.Server {
+	return slices.DeleteFunc(slices.Clone(g.Servers()), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter || s.ID == g.config.Replica
+	})
+}
+
+// resign gives up the leadership of a term if other voters would do better: by a handover if one of them has the whole
+// log, and otherwise by withholding heartbeats.
+func (g *Group) resign(ctx context.Context, term uint64, t trouble) {
+	f := &g.fitness
+	candidates, independent := g.findSuccessors(ctx, term, t)
+	f.next = time.Now().Add(fitnessRetry)
+	to, mayWithhold := g.successor(candidates), independent && !g.scripted()
+	if to == "" && !mayWithhold || g.examine(term) != t {
+		return
+	}
+	log := g.config.Logger.With("topic", "leadership", "group", g.config.ID, "term", term)
+	log.Warn(logline.Resigns, "reason", t.String())
+	if t == entriesLost {
+		f.probation = min(max(2*f.probation, minProbation), maxProbation)
+		f.next = time.Now().Add(f.probation)
+		f.onProbation.Store(true)
+	}
+	if to != "" {
+		err := g.TransferLeadership(to)
+		if err == nil {
+			return
+		}
+		if !mayWithhold {
+			f.next = time.Now().Add(handoverRetry)
+			log.Info("leadership stays where it is", "error", err)
+			return
+		}
+	}
+	// No append of the term leaves any more (leadsIn), so raft steps down when its lease ends, and the followers elect.
+	g.config.Transport.Abstain(g.config.Timing.abstention())
+	f.resigned.Store(term)
+	if g.Term() == term {
+		g.serve(0)
+	}
+}

@@ -1,0 +1,140 @@
+package group
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// This file is the question of a leader in trouble to the other voters: would they do better?
+
+const (
+	// reachTimeout bounds the test of a link.
+	reachTimeout = 750 * time.Millisecond
+	// questionTimeout allows for a voter's tests of its disk and of its links.
+	questionTimeout = 1500 * time.Millisecond
+	// causeLifetime is how long after a question a new term is attributed to the leader's trouble.
+	causeLifetime = 10 * time.Second
+)
+
+// fitnessQuestion is the request of CallFitness.
+type fitnessQuestion struct {
+	Term    uint64  `json:"term"`
+	Trouble trouble `json:"trouble"`
+}
+
+// fitnessAnswer is the reply. The zero value stands for a voter that is silent, or of a release without the call.
+type fitnessAnswer struct {
+	Follows bool            `json:"follows"` // it stores a leader's entries promptly
+	Leads   bool            `json:"leads"`   // it would also take clients' writes
+	Reaches []raft.ServerID `json:"reaches"` // the other voters that get its appends
+}
+
+// findSuccessors returns the voters that could commit in this leader's place. independent says that one of them does not
+// need this replica for its quorum.
+func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (found []raft.ServerID, independent bool) {
+	voters := g.otherVoters()
+	answers := askEach(voters, func(s raft.Server) fitnessAnswer { return g.askFitness(ctx, s, fitnessQuestion{term, t}) })
+	for i, candidate := range answers {
+		if !candidate.Leads {
+			continue
+		}
+		storing := 1
+		for j, follower := range answers {
+			if follower.Follows && slices.Contains(candidate.Reaches, voters[j].ID) {
+				storing++
+			}
+		}
+		independent = independent || storing >= g.Quorum()
+		if t == diskFull && g.log.Storable() == nil {
+			storing++
+		}
+		if storing >= g.Quorum() {
+			found = append(found, voters[i].ID)
+		}
+	}
+	return found, independent
+}
+
+// askEach calls ask for all servers at once.
+func askEach[T any](servers []raft.Server, ask func(raft.Server) T) []T {
+	answers := make([]T, len(servers))
+	var asking sync.WaitGroup
+	for i, s := range servers {
+		asking.Go(func() { answers[i] = ask(s) })
+	}
+	asking.Wait()
+	return answers
+}
+
+func (g *Group) askFitness(ctx context.Context, s raft.Server, q fitnessQuestion) (answer fitnessAnswer) {
+	question, err := json.Marshal(q)
+	if _, heard := g.acks.match(s.ID, q.Term); err != nil || time.Since(heard) > g.config.Timing.settling() {
+		return answer
+	}
+	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
+	defer cancel()
+	request := append(binary.BigEndian.AppendUint32(nil, g.config.ID), question...)
+	reply, err := g.config.Transport.Node().Call(ctx, string(s.Address), CallFitness, request)
+	if err != nil || json.Unmarshal(reply, &answer) != nil {
+		return fitnessAnswer{}
+	}
+	return answer
+}
+
+// serveFitness answers CallFitness.
+func (g *Group) serveFitness(ctx context.Context, request []byte) ([]byte, error) {
+	var q fitnessQuestion
+	if err := json.Unmarshal(request, &q); err != nil {
+		return nil, fmt.Errorf("a question about fitness: %w", err)
+	}
+	g.lastQuestion.Store(&askedQuestion{q, time.Now()})
+	// A new leader would have to send a snapshot again from its start.
+	installing := g.snapshotting.locked() && !g.Snapshotting()
+	a := fitnessAnswer{Follows: g.log.Storable() == nil && !installing}
+	if q.Trouble == diskFull { // a slow successor is better than a leader that refuses all writes
+		for _, s := range g.otherVoters() {
+			a.Reaches = append(a.Reaches, s.ID)
+		}
+	} else if a.Follows {
+		// A fast last write proves nothing: a disk that the nodes share may have stalled since.
+		a.Follows = !g.log.Suspect() && g.log.Probe()
+		a.Reaches = g.reachedVoters(ctx)
+	}
+	a.Leads = a.Follows && g.log.Writable() == nil && !g.EntriesLost()
+	return json.Marshal(a)
+}
+
+// reachedVoters returns the other voters that get this replica's appends.
+func (g *Group) reachedVoters(ctx context.Context) (reached []raft.ServerID) {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	voters := g.otherVoters()
+	for i, ok := range askEach(voters, func(s raft.Server) bool { return g.config.Transport.Reaches(ctx, s) }) {
+		if ok {
+			reached = append(reached, voters[i].ID)
+		}
+	}
+	return reached
+}
+
+type askedQuestion struct {
+	fitnessQuestion
+	at time.Time
+}
+
+// PredecessorTrouble returns the term and the complaint of a leader that has just asked this replica to take its place,
+// or 0 and "".
+func (g *Group) PredecessorTrouble() (term uint64, reason string) {
+	q := g.lastQuestion.Load()
+	if q == nil || time.Since(q.at) > causeLifetime {
+		return 0, ""
+	}
+	return q.Term, q.Trouble.String()
+}
