@@ -3,24 +3,27 @@ package node
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
-	"raftkv/kv/replication/raftlog"
 	"raftkv/shard"
 )
 
 // reportLoop is the node's heartbeat to the controller. It reports leaderships and load, and receives the bulletin:
 // once a second, and at once if either side has a change.
 func (n *Node) reportLoop(ctx context.Context, wake <-chan struct{}) {
-	gauge := new(reports.Gauge)
+	gauge, wasSick := new(reports.Gauge), false
 	for ctx.Err() == nil {
 		asking, cancel := context.WithTimeout(ctx, 2*reports.ReportInterval)
 		n.reporting.Store(&cancel)
 		reported := n.buildReport(gauge)
+		sick := reported.SlowDisk || len(reported.EntriesLost) > 0
+		if sick && !wasSick {
+			n.testLeaders()
+		}
+		wasSick = sick
 		now, err := n.sendReport(asking, reported)
 		cancel()
 		if err == nil {
@@ -41,6 +44,16 @@ func (n *Node) reportLoop(ctx context.Context, wake <-chan struct{}) {
 	}
 }
 
+// testLeaders makes the node's leaders commit an empty entry. An idle one would otherwise notice the trouble of the others
+// only with a client's write.
+func (n *Node) testLeaders() {
+	for _, g := range n.cluster.Groups() {
+		if g.Serving() {
+			g.Publish()
+		}
+	}
+}
+
 // reportNow cancels the current long poll, so that a new report is sent.
 func (n *Node) reportNow() {
 	if cancel := n.reporting.Load(); cancel != nil {
@@ -53,6 +66,7 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r := reports.Report{Node: n.config.ID, Leads: make(map[uint32]uint64), Load: make(map[uint32][]byte), Seen: n.cluster.Bulletin().Version, Told: n.feed.Position().Seq, Moves: n.moves.Progress(), Faults: n.faultNews.All(), Replica: n.routes.ReplicaAddr, Leaving: n.leaving.Load(), Tells: true, Started: n.started.UnixMilli()}
 	r.Standalone, r.SentinelInUse = n.routes.StandaloneAddr, n.routes.SentinelInUse()
 	r.Stalled, r.Resigned = n.tender.Stalled(), make(map[uint32]reports.Resignation)
+	r.Health = n.Health()
 	r.Heard = make(map[string]int64)
 	nodes, at := n.cluster.Map().Nodes, make(map[string]int)
 	for _, peer := range nodes {
@@ -70,7 +84,6 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	n.redis.HotKeys.Fold(time.Now())
 	gauge.Begin()
 	for _, g := range n.cluster.Groups() {
-		r.DiskFull = r.DiskFull || errors.Is(g.Writable(), raftlog.ErrFull)
 		if term := g.Term(); term != 0 {
 			r.Leads[g.ID()] = term
 			if old, reason := g.PredecessorTrouble(); reason != "" {

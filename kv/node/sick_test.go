@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"raftkv/kv/platform/nettest"
+	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/transport"
 	"raftkv/kv/wire"
 	"raftkv/shard"
+	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
 
@@ -53,7 +55,7 @@ func (c *nodes) writesResume(nodes ...string) {
 	}
 }
 
-// hasEvent waits until a node knows of a new leader of a group with these words in the reason.
+// hasEvent waits until a node knows of an event of a group with these words in the reason.
 func (c *nodes) hasEvent(node string, kind wire.EventKind, group uint32, reason string) {
 	c.t.Helper()
 	cluster.Eventually(c.t, fmt.Sprintf("an event of group %d with %q", group, reason), func() error {
@@ -153,6 +155,44 @@ func TestArrivingBytesAreProgress(t *testing.T) {
 		time.Sleep(12 * time.Second)
 		if got := c.do(c.all["n2"], "GET", "a"); len(got) != 384<<10 || g.Term() != term {
 			t.Errorf("%d bytes are stored, and the leader of term %d serves in term %d", len(got), term, g.Term())
+		}
+	})
+}
+
+// The chain of the Omni-Paxos paper: only n3 reaches both others.
+func TestLeadersMoveAwayFromCutLink(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 3, 3, withStandalone)
+		for group, node := range []string{"n1", "n1", "n2", "n3"} {
+			c.lead(node, uint32(group))
+		}
+		c.change(c.all["n1"], controller.SetBalance(true))
+		time.Sleep(5 * time.Second) // the nodes get used to each other's traffic
+		c.fault("cut n1 n2")
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		c.writesResume("n3", "n1", "n2")
+		c.hasEvent("n3", wire.EventLeader, shard.Controller, "cannot reach n2")
+		c.hasEvent("n3", wire.EventLetLead, 2, "n2 cannot reach n1")
+	})
+}
+
+func TestBalancerSparesSickNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 3, 3, withStandalone)
+		c.lead("n1", shard.Controller)
+		c.change(c.all["n1"], controller.SetBalance(true))
+		c.fault("slow-fsync n2 3s")
+		c.writesResume("n1")
+		leads := func() bool { return slices.ContainsFunc(c.all["n2"].cluster.Groups(), (*group.Group).Serving) }
+		time.Sleep(5 * time.Second)
+		for range 20 {
+			if time.Sleep(500 * time.Millisecond); leads() || !c.all["n1"].cluster.Bulletin().Health["n2"].SlowDisk {
+				t.Fatalf("n2 leads: %v; %+v", leads(), c.all["n1"].cluster.Bulletin())
+			}
+		}
+		c.all["n1"].faults.Heal(t.Context(), "")
+		if time.Sleep(15 * time.Second); !leads() {
+			t.Error("n2 gets no group back")
 		}
 	})
 }

@@ -146,12 +146,12 @@ func founders(m *shard.Map, told *reports.Bulletin, given []string) ([]string, e
 	on := given
 	if len(given) == 0 {
 		on = emptiest(m, told.Dead)
-		if roomy := emptiest(m, slices.Concat(told.Dead, told.DiskFull)); len(roomy) == len(on) {
+		if roomy := emptiest(m, slices.Concat(told.Dead, told.SickNodes())); len(roomy) == len(on) {
 			on = roomy
 		}
 	}
 	for _, id := range on {
-		if slices.Contains(told.DiskFull, id) {
+		if told.Health[id].DiskFull {
 			return nil, kv.Refused("the disk of %s is nearly full: free some space there, add a node, or name other nodes", id)
 		}
 	}

@@ -124,7 +124,8 @@ func (co *Controller) planNodes(g *group.Group, m *shard.Map) plan.Input {
 		}
 		crashes, back := co.Board.Crashes(info.ID)
 		in.Nodes[info.ID] = plan.Node{
-			Silent: silent, Crashes: crashes, Back: back, DiskFull: slices.Contains(told.DiskFull, info.ID),
+			Silent: silent, Crashes: crashes, Back: back, DiskFull: told.Health[info.ID].DiskFull,
+			Sick: told.Health[info.ID].Sick(), Cuts: told.Cuts(info.ID),
 			Relayed: silent > reports.AliveFor && co.Board.ReportedWithin(info.ID, 2*reports.ReportInterval),
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,8 +53,7 @@ type Report struct {
 	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
 	// Leaving says that the node is about to end, and should not lead anything.
 	Leaving bool `json:"leaving,omitempty"`
-	// DiskFull says that the node refuses writes for lack of space, and should not lead anything.
-	DiskFull bool `json:"disk_full,omitempty"`
+	Health
 	// Stalled has the ids of the learners that make no progress, for the groups that it leads.
 	Stalled map[uint32][]string `json:"stalled,omitempty"`
 	// Resigned has the former leaders that have just asked it to take their place, for the groups that it leads.
@@ -71,8 +71,8 @@ type Bulletin struct {
 	Version uint64             `json:"version"`
 	Leaders map[uint32]Leading `json:"leaders"` // by group
 	Dead    []string           `json:"dead"`    // nodes that do not answer, sorted
-	// DiskFull are the nodes that refuse writes for lack of space.
-	DiskFull []string `json:"disk_full,omitempty"`
+	// Health has the last report of each node that is not healthy.
+	Health map[string]Health `json:"health,omitempty"`
 	// Replicas are the replica addresses of the nodes that have one.
 	Replicas map[string]string `json:"replicas,omitempty"`
 	// Standalone are the standalone addresses of the nodes that have one.
@@ -220,18 +220,6 @@ func (b *Board) Leaves(node string) bool {
 	return b.now.Leaving[node]
 }
 
-// noteDiskFull notes whether a node's disk is full, and tells whether that is news.
-func (b *Bulletin) noteDiskFull(r Report) bool {
-	if slices.Contains(b.DiskFull, r.Node) == r.DiskFull {
-		return false
-	}
-	b.DiskFull = slices.DeleteFunc(slices.Clone(b.DiskFull), func(node string) bool { return node == r.Node })
-	if r.DiskFull {
-		b.DiskFull = append(b.DiskFull, r.Node)
-	}
-	return true
-}
-
 // ReportedWithin tells whether a report of a node has arrived lately, directly or relayed.
 func (b *Board) ReportedWithin(node string, d time.Duration) bool {
 	b.mu.Lock()
@@ -279,8 +267,8 @@ func (b *Board) Enter(r Report) {
 		b.recordRestart(r)
 		b.last[r.Node] = lastReport{time.Now(), r.Stalled}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
-		leaving, full := next.noteLeaving(r), next.noteDiskFull(r)
-		changed = replica || standalone || leaving || full || r.SentinelInUse && !next.SentinelInUse
+		leaving, health := next.noteLeaving(r), next.noteHealth(r)
+		changed = replica || standalone || leaving || health || r.SentinelInUse && !next.SentinelInUse
 		next.SentinelInUse = next.SentinelInUse || r.SentinelInUse
 		for group, term := range r.Leads {
 			if was := next.Leaders[group]; term > was.Term || term == was.Term && was.Node != r.Node {
@@ -320,6 +308,8 @@ func (b *Board) tellLeader(group uint32, now *Bulletin, resigned Resignation) {
 		e.Reason = fmt.Sprintf("elected; %s, which led it in term %d, does not answer", was.Node, was.Term)
 	case resigned.Term >= was.Term:
 		e.Reason = fmt.Sprintf("%s, which led it in term %d, resigned: %s", was.Node, was.Term, resigned.Reason)
+	case len(now.Cuts(was.Node)) > 0: // the decision to move group 0 may have stayed on its old leader
+		e.Reason = fmt.Sprintf("%s, which led it in term %d, cannot reach %s", was.Node, was.Term, strings.Join(now.Cuts(was.Node), ", "))
 	default:
 		e.Reason = fmt.Sprintf("elected; %s led it in term %d", was.Node, was.Term)
 	}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv/cluster/balancer"
@@ -54,10 +55,11 @@ type HealthOptions struct {
 
 // HealthMonitor checks one node for problems that affect clients: errors, a slow or full disk, unreachable peers,
 // leaderless groups and hot slots. It logs an alert when a problem starts, while it lasts, and when it ends.
-// ObserveWrite is safe for concurrent use.
+// ObserveWrite and Unreachable are safe for concurrent use.
 type HealthMonitor struct {
 	HealthOptions
-	disk diskLatency
+	disk        diskLatency
+	unreachable atomic.Pointer[[]string]
 }
 
 // NewHealthMonitor returns a HealthMonitor. The caller runs Run and WatchStalls.

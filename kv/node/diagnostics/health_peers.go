@@ -15,6 +15,7 @@ type peerHealth struct {
 	activeChecks int // consecutive checks that found recent traffic
 	lastProbe    time.Time
 	probeError   string    // of the last probe; "" if it answered
+	failures     int       // of probes, in a row
 	lastContact  time.Time // zero if never: the node may still be joining
 	since        time.Time // the earliest time at which it may have failed
 }
@@ -35,7 +36,7 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 			p.lastContact = now.Add(-heard)
 		}
 		if heard >= 0 && heard < reports.AnswersWithin {
-			p.probeError = ""
+			p.probeError, p.failures = "", 0
 			p.activeChecks++
 			continue
 		}
@@ -56,8 +57,9 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 			asking.Go(func() {
 				if _, err := hm.Cluster.Hello(ctx, addr); err != nil {
 					p.probeError = err.Error()
+					p.failures++
 				} else {
-					p.probeError = ""
+					p.probeError, p.failures = "", 0
 				}
 			})
 		}
@@ -66,11 +68,24 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 	if ctx.Err() != nil {
 		return nil
 	}
+	var unreachable []string
 	for _, info := range hm.Cluster.Map().Nodes {
 		if p := peers[info.ID]; p != nil && p.probeError != "" && !p.lastContact.IsZero() {
 			silent = append(silent, info.ID)
+			if p.failures > 1 { // one probe may have spanned a pause of either process
+				unreachable = append(unreachable, info.ID)
+			}
 			t.raise(alertKey{logline.Silent, info.ID}, logline.SilentOver, p.since, []any{"topic", eventlog.TopicReplication, "peer", info.ID}, []any{"error", p.probeError})
 		}
 	}
+	hm.unreachable.Store(&unreachable)
 	return silent
+}
+
+// Unreachable returns the nodes that keep failing this node's probes, sorted. The caller must not modify the slice.
+func (hm *HealthMonitor) Unreachable() []string {
+	if nodes := hm.unreachable.Load(); nodes != nil {
+		return *nodes
+	}
+	return nil
 }

@@ -26,6 +26,8 @@ type Options struct {
 	Certificate  *Certificate
 	// Failure returns why the node had to stop, or nil.
 	Failure func() error
+	// Unreachable is HealthMonitor.Unreachable.
+	Unreachable func() []string
 	// PasswordProblem returns why the password file cannot be read, or "".
 	PasswordProblem func() string
 	// LacksUsers reports whether another node has not yet acknowledged an ACL change that was made here.

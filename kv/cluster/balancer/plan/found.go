@@ -69,17 +69,17 @@ func (p *planner) wanted() int {
 	return p.ready()
 }
 
-// seats chooses the ready nodes with free disk that hold least for a new group's replicas.
+// seats chooses the ready, healthy nodes that hold least for a new group's replicas.
 func (p *planner) seats() []string {
 	var ready []int
 	for i := range p.nodes {
-		if p.nodes[i].ready() && !p.nodes[i].diskFull {
+		if p.nodes[i].ready() && !p.nodes[i].sick {
 			ready = append(ready, i)
 		}
 	}
 	copies := shard.CopiesOn(p.opt.Replicas, p.ready())
 	if len(ready) < copies {
-		p.note("a new group needs %d nodes with free disk, and there are %d", copies, len(ready))
+		p.note("a new group needs %d nodes with a free and fast disk, and there are %d", copies, len(ready))
 		return nil
 	}
 	slices.SortStableFunc(ready, p.emptier)

@@ -41,6 +41,10 @@ type Node struct {
 	Back    time.Duration
 	// DiskFull says that the node refuses writes. Its replicas hand their leadership over by themselves.
 	DiskFull bool
+	// Sick says that it is unfit in this or another way: see reports.Health.Sick.
+	Sick bool
+	// Cuts are the live nodes to which its link is cut.
+	Cuts []string
 	// Relayed says that the node reports although it is silent: its link to the leader of group 0 is broken. It counts as
 	// live in its data groups, and gets a new replica only if no other node can take it.
 	Relayed bool

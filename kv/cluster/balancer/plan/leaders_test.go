@@ -215,6 +215,11 @@ func TestNodeWithFullDiskGetsNothing(t *testing.T) {
 				t.Errorf("%s, full disk %v: %v, %q", kind, full, got, notes)
 			}
 		}
+		s := prepare()
+		s.nodes["n3"] = Node{Sick: true}
+		if got := Plan(s.input()); count(got, kind) > 0 {
+			t.Errorf("%s to a sick node: %v", kind, got)
+		}
 	}
 }
 

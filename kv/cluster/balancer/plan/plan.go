@@ -35,6 +35,9 @@ func Explain(in Input) (actions []Action, notes []string) {
 		return p.actions, p.notes
 	}
 	p.measure()
+	if p.avoidCuts() {
+		return p.actions, p.notes
+	}
 	p.leaders()
 	p.slots()
 	p.spread()
@@ -74,15 +77,17 @@ type planner struct {
 type node struct {
 	*shard.Node
 	weight   float64
-	live     bool    // heard a short while ago
-	prompt   bool    // heard just now: it has hardly died since
-	steady   bool    // it has been there for long enough to lead, see trial
-	diskFull bool    // it refuses writes
-	relayed  bool    // see Node.Relayed
-	dead     bool    // silent for so long that it is replaced; else, not live, it may come back
-	replicas int     // that are to stay, the controller's left out
-	leads    []int   // groups, by index
-	load     float64 // of the slots of those groups
+	live     bool     // heard a short while ago
+	prompt   bool     // heard just now: it has hardly died since
+	steady   bool     // it has been there for long enough to lead, see trial
+	diskFull bool     // it refuses writes
+	sick     bool     // it gets no leadership, replica or slot
+	cuts     []string // see Node.Cuts
+	relayed  bool     // see Node.Relayed
+	dead     bool     // silent for so long that it is replaced; else, not live, it may come back
+	replicas int      // that are to stay, the controller's left out
+	leads    []int    // groups, by index
+	load     float64  // of the slots of those groups
 }
 
 // usable tells whether replicas on the node are to stay.
@@ -98,7 +103,9 @@ func (n *node) running() bool { return (n.live || n.relayed) && n.usable() }
 func (n *node) liveIn(group uint32) bool { return n.live || n.relayed && group != shard.Controller }
 
 // mayLead tells whether the node can be handed a lead, which takes its word at once.
-func (n *node) mayLead() bool { return n.ready() && n.prompt && n.steady && !n.diskFull }
+func (n *node) mayLead() bool {
+	return n.ready() && n.prompt && n.steady && !n.sick && len(n.cuts) == 0
+}
 
 // trial returns how long a node must be back before it is handed a lead, if it crashed so often lately:
 // clients would wait for each of its groups at every crash.
@@ -160,7 +167,7 @@ func (p *planner) look(n *shard.Node) node {
 		out.live = soft.Silent <= p.opt.LiveWithin
 		out.prompt = soft.Silent <= p.opt.LeadWithin
 		out.steady = soft.Back >= trial(soft.Crashes)
-		out.diskFull = soft.DiskFull
+		out.diskFull, out.sick, out.cuts = soft.DiskFull, soft.DiskFull || soft.Sick, soft.Cuts
 		out.relayed = soft.Relayed
 		out.dead = !out.live && !out.relayed && soft.Silent >= p.opt.ReplaceAfter
 	}

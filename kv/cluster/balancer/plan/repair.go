@@ -200,7 +200,7 @@ func (p *planner) placeAmong(g *group, fit func(*node) bool) int {
 	best := -1
 	for i := range p.nodes {
 		n := &p.nodes[i]
-		if fit(n) && !n.diskFull && g.On(n.ID) == nil && (best < 0 || p.emptier(i, best) < 0) {
+		if fit(n) && !n.sick && g.On(n.ID) == nil && (best < 0 || p.emptier(i, best) < 0) {
 			best = i
 		}
 	}
@@ -209,7 +209,7 @@ func (p *planner) placeAmong(g *group, fit func(*node) bool) int {
 
 // successor returns the live voter of g, other than its leader, that leads
 // least, or -1. One that may have died just now, or may soon, is taken if there is no other.
-// One with a full disk would hand the group back to a leader with room. The voters take turns, because the leader may
+// A sick one would hand the group back to a healthy leader. The voters take turns, because the leader may
 // not reach the one that was chosen last.
 func (p *planner) successor(g *group) int {
 	best := -1
@@ -218,7 +218,7 @@ func (p *planner) successor(g *group) int {
 		return best < 0 || offered(at).Before(offered(best)) || offered(at).Equal(offered(best)) && p.fitter(at, best)
 	}
 	for i, at := range g.on {
-		handsBack := p.nodes[at].diskFull && !p.nodes[g.leader].diskFull
+		handsBack := p.nodes[at].sick && !p.nodes[g.leader].sick
 		usable := p.nodes[at].usable() && p.nodes[at].liveIn(g.ID)
 		if g.Replicas[i].Voter && at != g.leader && usable && !handsBack && better(at) {
 			best = at

@@ -109,7 +109,7 @@ func (b *balance) byNode() {
 	total, weight := 0.0, 0.0
 	for i := range b.nodes {
 		n := &b.nodes[i]
-		if !n.ready() || n.diskFull {
+		if !n.ready() || n.sick {
 			continue
 		}
 		b.bins = append(b.bins, bin{name: n.ID, groups: n.leads, weight: n.weight, load: n.load})
@@ -127,7 +127,7 @@ func (b *balance) byGroup() {
 	total := 0.0
 	for i := range b.groups {
 		g := &b.groups[i]
-		if !g.Founded || g.leader < 0 || b.nodes[g.leader].diskFull {
+		if !g.Founded || g.leader < 0 || b.nodes[g.leader].sick {
 			continue
 		}
 		b.bins = append(b.bins, bin{name: fmt.Sprintf("group %d", g.ID), groups: []int{i}, weight: 1, load: float64(len(g.slots))})
