@@ -4,10 +4,10 @@ groups:
   - name: raftkv
     rules:
       - alert: RaftkvGroupWithoutLeader
-        # A group whose nodes follow a leader has one, which is not among the targets.
+        # A group whose nodes hear a leader has one, which is not among the targets.
         expr: >-
           max by (job, group) (raftkv_raft_leader) == 0
-          unless (max by (job, group) (raftkv_raft_role{role="follower"})
+          unless (max by (job, group) (raftkv_raft_leader_known) == 1
           unless max by (job, group) (raftkv_raft_role{role="leader"}))
         for: 30s
         labels: {severity: page}
@@ -44,6 +44,20 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.job }}: clients are told again and again that nobody knows whether their writes were done"
+
+      - alert: RaftkvGroupCannotCommit
+        expr: raftkv_unhealthy{condition="uncommitted"} == 1
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.node }} leads a group that commits no writes"
+
+      - alert: RaftkvNodeUnhealthy
+        expr: raftkv_unhealthy{condition=~"slow_disk|cut_link|entries_lost"} == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.node }} has the condition {{ $labels.condition }}"
 
       - alert: RaftkvDiskFillsUp
         expr: predict_linear(raftkv_disk_free_bytes[1h], 6 * 3600) < 128 * 1024 * 1024
@@ -98,7 +112,9 @@ groups:
           summary: "{{ $labels.job }}: the certificate of {{ $labels.node }} ends in {{ $value }} days"
 
       - alert: RaftkvVersionsDiffer
-        expr: count by (job) (count by (job, version) (raftkv_build_info)) > 1
+        expr: >-
+          count by (job) (count by (job, version) (raftkv_build_info)) > 1
+          or max by (job) (raftkv_feature_levels_behind) > 0
         for: 1d
         labels: {severity: ticket}
         annotations:

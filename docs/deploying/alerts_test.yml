@@ -55,8 +55,9 @@ tests:
     interval: 30s
     input_series:
       - {series: 'raftkv_raft_leader{job="raftkv", group="1", node="n1"}', values: '0x20'}
-      - {series: 'raftkv_raft_role{job="raftkv", group="1", node="n1", role="follower"}', values: '1x9 stale'}
-      - {series: 'raftkv_raft_role{job="raftkv", group="1", node="n1", role="candidate"}', values: '_x9 1x10'}
+      - {series: 'raftkv_raft_role{job="raftkv", group="1", node="n1", role="follower"}', values: '1x20'}
+      - {series: 'raftkv_raft_leader_known{job="raftkv", group="1", node="n1"}', values: '1x9 0x10'}
+      - {series: 'raftkv_raft_leader_known{job="raftkv", group="2", node="n1"}', values: '1x20'}
       - {series: 'raftkv_raft_leader{job="raftkv", group="2", node="n1"}', values: '0x20'}
       - {series: 'raftkv_raft_leader{job="raftkv", group="2", node="n2"}', values: '0x20'}
       - {series: 'raftkv_raft_role{job="raftkv", group="2", node="n1", role="follower"}', values: '1x20'}
@@ -77,6 +78,33 @@ tests:
           - exp_labels: {severity: page, job: raftkv, group: "2"}
             exp_annotations:
               summary: "raftkv: group 2 has no leader, so its keys can neither be read nor written"
+
+  - name: sick nodes, and an upgrade that was never finished
+    interval: 1m
+    input_series:
+      - {series: 'raftkv_unhealthy{job="raftkv", node="n1", condition="uncommitted"}', values: '1x5'}
+      - {series: 'raftkv_unhealthy{job="raftkv", node="n2", condition="cut_link"}', values: '1x5'}
+      - {series: 'raftkv_unhealthy{job="raftkv", node="n3", condition="cut_link"}', values: '0x5'}
+      - {series: 'raftkv_feature_levels_behind{job="raftkv", node="n1", group="0"}', values: '1x1500'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RaftkvGroupCannotCommit
+        exp_alerts:
+          - exp_labels: {severity: page, job: raftkv, node: n1, condition: uncommitted}
+            exp_annotations:
+              summary: "raftkv: n1 leads a group that commits no writes"
+      - eval_time: 3m
+        alertname: RaftkvNodeUnhealthy
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftkv, node: n2, condition: cut_link}
+            exp_annotations:
+              summary: "raftkv: n2 has the condition cut_link"
+      - eval_time: 25h
+        alertname: RaftkvVersionsDiffer
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: raftkv}
+            exp_annotations:
+              summary: "raftkv: an upgrade has not been finished for a day"
 
   - name: limits that only some nodes have
     interval: 1m

@@ -80,6 +80,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 		Faults:           func() []wire.FaultStatus { return n.faults.Active() },
 		Damaged:          func(replica string) bool { return n.faults.Damaged(replica) },
 		Unreachable:      func() []string { return n.health.Unreachable() },
+		Stopping:         n.leaving.Load,
 		ClosedGroups:     n.closedCopies,
 		WrongFolder:      func() string { return cmp.Or(n.member.Problem(), n.slotChecker.Problem()) },
 	})

@@ -74,6 +74,7 @@ func testReplicaStaysWhileItIsAMember(t *testing.T) {
 	if err := n2.Close(); err != nil {
 		t.Fatal(err)
 	}
+	time.Sleep(time.Millisecond) // in virtual time its last answer could otherwise pass for one to a later question
 	c.change(n1, controller.ReplaceReplica(0, had))
 	var got join.Place
 	cluster.Eventually(t, "the place of n3", func() (err error) {

@@ -16,6 +16,8 @@ type Past struct {
 	Peers   []PastPeer  `json:"peers"`
 	Unsafe  string      `json:"unsafe,omitempty"`  // the rule that it breaks on purpose
 	Problem string      `json:"problem,omitempty"` // why the node is not healthy, for people
+	// Degraded is as that of NodeStatus.
+	Degraded string `json:"degraded,omitempty"`
 	// Damaged are as those of NodeStatus.
 	Damaged []uint32 `json:"damaged_groups,omitempty"`
 	// Faults are the active faults that the node knows of. It is nil if the node's release does not report them here.

@@ -78,6 +78,8 @@ type NodeStatus struct {
 	UptimeMS   int64    `json:"uptime_ms,omitempty"`
 	Unsafe     string   `json:"unsafe,omitempty"`  // the rule that it breaks on purpose
 	Problem    string   `json:"problem,omitempty"` // why the node is not healthy, for people
+	// Degraded names a condition that the cluster works around, such as a slow disk or a cut link. It is for people.
+	Degraded string `json:"degraded,omitempty"`
 	// Damaged are groups of which the node has a damaged copy. It stays closed until others serve the group.
 	Damaged  []uint32 `json:"damaged_groups,omitempty"`
 	Memory   int64    `json:"memory_bytes,omitempty"`

@@ -45,6 +45,7 @@ func gathered(t *testing.T) []*dto.MetricFamily {
 			return []metrics.GroupState{{ID: 1, Serving: true, Status: wire.ReplicaStatus{Role: wire.RoleLeader}, Matches: map[string]uint64{"n2": 1}}}
 		},
 		Cluster:         func() metrics.ShardMap { return metrics.ShardMap{} },
+		Conditions:      func(emit func(metrics.Condition)) { emit(metrics.Condition{Name: "slow_disk"}) },
 		Commands:        func(emit func(command, outcome string, n uint64)) { emit("get", "ok", 1) },
 		Transactions:    func(emit func(event string, n uint64)) { emit("job", 1) },
 		Reads:           func() metrics.Distribution { return metrics.Distribution{} },

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -25,8 +26,8 @@ func checkNodes(s *summary.Scene) Finding {
 			return newFinding("nodes", n.ID+": "+n.Problem, "see docs/recovery.md", "")
 		case why != "":
 			away = append(away, n.ID+" "+why)
-		case n.Problem != "":
-			ill = append(ill, n.ID+": "+n.Problem)
+		case n.Problem != "" || n.Degraded != "":
+			ill = append(ill, n.ID+": "+cmp.Or(n.Problem, n.Degraded))
 		}
 	}
 	switch {

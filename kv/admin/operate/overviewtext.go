@@ -25,6 +25,9 @@ func (o *Overview) Write(out io.Writer) error {
 		if n.Problem != "" && !strings.Contains(o.Headline.Text, n.Problem) {
 			fmt.Fprintf(w, "  %s: %s\n", n.ID, sanitize.Line(n.Problem))
 		}
+		if n.Degraded != "" && !strings.Contains(o.Headline.Text+o.Headline.Detail, n.Degraded) {
+			fmt.Fprintf(w, "  %s: %s\n", n.ID, sanitize.Line(n.Degraded))
+		}
 		if n.LacksUsers {
 			fmt.Fprintf(w, "  %s has not heard that users have changed, and admits only the user default until it has\n", n.ID)
 		}

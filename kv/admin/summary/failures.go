@@ -272,6 +272,16 @@ func nodeReportedIssues(s *Scene) (out []issue) {
 	return out
 }
 
+// degradedNodeIssues reports conditions that the cluster works around, such as a cut link.
+func degradedNodeIssues(s *Scene) (out []issue) {
+	for _, n := range s.Nodes {
+		if n.Degraded != "" {
+			out = append(out, issue{34, Headline{Severity: Degraded, Text: fmt.Sprintf("%s is not well: %s.", n.ID, n.Degraded)}})
+		}
+	}
+	return out
+}
+
 func refusalText(leads []uint32) string {
 	if len(leads) == 0 {
 		return "it takes no new entries; the others go on"

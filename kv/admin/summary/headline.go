@@ -33,6 +33,10 @@ func Summarize(s *Scene) Headline {
 	} {
 		all = append(all, find(s)...)
 	}
+	// Any other trouble, such as an injected fault, usually is the cause of a degraded node, and explains more.
+	if !slices.ContainsFunc(all, func(x issue) bool { return x.headline.Severity != Healthy }) {
+		all = append(all, degradedNodeIssues(s)...)
+	}
 	if len(all) == 0 {
 		return healthyHeadline(s)
 	}

@@ -131,8 +131,9 @@ type Node struct {
 	ExitReason    wire.ExitKind `json:"ended,omitempty"` // of a dead one
 	Leads         []uint32      `json:"leads"`           // groups, without the controller's
 	Problem       string        `json:"problem,omitempty"`
-	Unsafe        string        `json:"unsafe,omitempty"`  // the rule that it breaks on purpose
-	Damaged       []uint32      `json:"damaged,omitempty"` // groups whose copy on it is damaged, and closed
+	Degraded      string        `json:"degraded,omitempty"` // see wire.NodeStatus
+	Unsafe        string        `json:"unsafe,omitempty"`   // the rule that it breaks on purpose
+	Damaged       []uint32      `json:"damaged,omitempty"`  // groups whose copy on it is damaged, and closed
 	// LacksUsers is set if the node has missed a change of the ACL users, and therefore admits none.
 	LacksUsers bool  `json:"lacks_users,omitempty"`
 	Memory     int64 `json:"memory_bytes,omitempty"`

@@ -15,23 +15,24 @@ import (
 // and so on. Clients ask all the time.
 type fakeCluster struct {
 	*Observer
-	now     int64
-	skew    map[string]int64 // of clocks
-	gone    map[string]bool
-	ended   wire.ExitKind // how, if anybody knows
-	silent  map[string]bool
-	cut     map[string]bool
-	leaders map[uint32]string // empty: nobody
-	terms   map[uint32]uint64
-	reigns  map[string][]wire.PastReign
-	since   map[string]int64 // when each node started
-	behind  map[string]uint64
-	problem map[string]string
-	damaged map[string][]uint32
-	faults  []wire.FaultStatus
-	quiet   bool // no client asks
-	loading map[string]bool
-	slow    bool // the cluster's status does not come
+	now      int64
+	skew     map[string]int64 // of clocks
+	gone     map[string]bool
+	ended    wire.ExitKind // how, if anybody knows
+	silent   map[string]bool
+	cut      map[string]bool
+	leaders  map[uint32]string // empty: nobody
+	terms    map[uint32]uint64
+	reigns   map[string][]wire.PastReign
+	since    map[string]int64 // when each node started
+	behind   map[string]uint64
+	problem  map[string]string
+	degraded map[string]string
+	damaged  map[string][]uint32
+	faults   []wire.FaultStatus
+	quiet    bool // no client asks
+	loading  map[string]bool
+	slow     bool // the cluster's status does not come
 }
 
 const began = 1_000_000_000_000
@@ -112,6 +113,7 @@ func (a *fakeCluster) status() wire.Status {
 func (a *fakeCluster) past(id string) wire.Past {
 	clock := a.now - a.skew[id]
 	p := wire.Past{Node: id, NowMS: clock, UptimeMS: a.now - a.since[id], StepMS: stepMS, Reigns: a.reigns[id], Problem: a.problem[id], Damaged: a.damaged[id]}
+	p.Degraded = a.degraded[id]
 	p.Faults = append([]wire.FaultStatus{}, a.faults...)
 	step := wire.PastStep{AtMS: clock - stepMS, Groups: map[uint32]uint32{}}
 	for g := uint32(1); g <= 3; g++ {
@@ -265,6 +267,10 @@ func TestSummarize(t *testing.T) {
 			a.problem["n2"] = "the disk is nearly full: 12 MB are free"
 			return a.pass(5000)
 		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.", "Free some space there; it goes on by itself.", ""},
+		"a link is cut without a fault": {func(a *fakeCluster) Headline {
+			a.degraded = map[string]string{"n2": "it cannot reach n1"}
+			return a.pass(5000)
+		}, Degraded, "n2 is not well: it cannot reach n1.", "", ""},
 		"full memory": {func(a *fakeCluster) Headline {
 			a.problem["n2"] = "its memory is full"
 			return a.pass(5000)

@@ -1,6 +1,7 @@
 package diagnostics
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"raftkv/kv/node/metrics"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 	"raftkv/snapshot"
 )
 
@@ -30,6 +32,13 @@ func (sr *StatusReporter) Info(covered []routing.Part) clusterinfo.Info {
 		info.Fields = append(info.Fields, clusterinfo.Field{Name: "unsafe", Value: sr.o.Unsafe},
 			clusterinfo.Field{Name: "warning", Value: faultcontrol.UnsafeWarning(sr.o.Unsafe)})
 	}
+	var unhealthy []string
+	for _, c := range sr.conditions() {
+		if c.Holds {
+			unhealthy = append(unhealthy, c.Name)
+		}
+	}
+	info.Fields = append(info.Fields, clusterinfo.Field{Name: "health", Value: cmp.Or(strings.Join(unhealthy, ","), "ok")})
 	for _, g := range sr.cluster.Groups() {
 		status := g.Status(sr.cluster.Self)
 		if slices.ContainsFunc(covered, func(p routing.Part) bool { return p.Group != nil && p.Group.ID() == g.ID() }) {
@@ -111,6 +120,11 @@ func (sr *StatusReporter) MetricSources() metrics.Sources {
 	return metrics.Sources{
 		Groups:  sr.groupStates,
 		Cluster: sr.clusterState,
+		Conditions: func(emit func(metrics.Condition)) {
+			for _, c := range sr.conditions() {
+				emit(c.Condition)
+			}
+		},
 		Commands: func(emit func(command, outcome string, n uint64)) {
 			served.Each(func(name string, o stats.Outcome, count uint64) { emit(name, o.String(), count) })
 		},
@@ -151,7 +165,7 @@ func (sr *StatusReporter) groupStates() []metrics.GroupState {
 	for _, g := range sr.cluster.Groups() {
 		state := metrics.GroupState{
 			ID: g.ID(), Serving: g.Serving(), Status: g.Status(sr.cluster.Self), Sessions: g.State().Sessions(),
-			Heat:    g.Heat().Total(),
+			Heat: g.Heat().Total(), KnowsLeader: g.Leader() != "", Level: g.Level(), NewestLevel: agreed.NewestLevel,
 			Matches: make(map[string]uint64),
 		}
 		if locks := g.Locks(); locks != nil {

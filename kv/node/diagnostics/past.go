@@ -17,7 +17,7 @@ func (sr *StatusReporter) Past(since int64) wire.Past {
 		Node: sr.cluster.Self, StepMS: stats.StepTime.Milliseconds(), Steps: sr.clients.Load().Recent.Since(since),
 		UptimeMS: time.Since(sr.o.Started).Milliseconds(), Unsafe: sr.o.Unsafe, Problem: sr.Problem(), Damaged: sr.o.ClosedGroups(),
 		Groups: []wire.PastGroup{}, Reigns: []wire.PastReign{}, Peers: []wire.PastPeer{},
-		Faults: append([]wire.FaultStatus{}, sr.o.Faults()...),
+		Faults: append([]wire.FaultStatus{}, sr.o.Faults()...), Degraded: sr.degraded(),
 	}
 	for _, g := range sr.cluster.Groups() {
 		s := g.Status(sr.cluster.Self)

@@ -26,6 +26,8 @@ type Options struct {
 	Certificate  *Certificate
 	// Failure returns why the node had to stop, or nil.
 	Failure func() error
+	// Stopping reports whether a graceful shutdown has begun.
+	Stopping func() bool
 	// Unreachable is HealthMonitor.Unreachable.
 	Unreachable func() []string
 	// PasswordProblem returns why the password file cannot be read, or "".
@@ -53,9 +55,10 @@ type Options struct {
 
 // StatusReporter answers status queries about one node and its cluster. It is safe for concurrent use.
 type StatusReporter struct {
-	o       Options
-	cluster *view.View
-	clients atomic.Pointer[redisserver.Server] // nil during startup, when other nodes may already ask
+	o        Options
+	cluster  *view.View
+	clients  atomic.Pointer[redisserver.Server] // nil during startup, when other nodes may already ask
+	hadVotes atomic.Bool                        // see awaitsVote
 }
 
 // New returns the StatusReporter of the node with view c.

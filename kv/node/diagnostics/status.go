@@ -14,7 +14,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/platform/timing"
@@ -56,7 +55,7 @@ func (sr *StatusReporter) localStatus() localStatus {
 		Memory:   residentMemory(), Disk: diskUsage(sr.o.Dir), DiskFree: sr.diskFree(),
 	}}
 	s.Node.Problem, s.Node.Unsafe, s.Node.Certificate = sr.Problem(), sr.o.Unsafe, sr.o.Certificate.Status()
-	s.Node.Damaged = sr.o.ClosedGroups()
+	s.Node.Damaged, s.Node.Degraded = sr.o.ClosedGroups(), sr.degraded()
 	s.Faults = sr.o.Faults()
 	for _, g := range sr.cluster.Groups() {
 		s.Groups = append(s.Groups, sr.localGroup(g))
@@ -278,72 +277,4 @@ func (sr *StatusReporter) ended(id string, err error) wire.ExitKind {
 		return wire.Crashed
 	}
 	return ""
-}
-
-// Ready returns nil if the node is a member and can serve linearizable reads of
-// all groups that have a voter here now: itself, or by asking their leaders; and if
-// all slots have an owner. A cluster all of whose nodes are ready serves all slots.
-func (sr *StatusReporter) Ready(ctx context.Context) error {
-	if err := sr.o.Failure(); err != nil {
-		return err
-	}
-	err := sr.serves(ctx)
-	if why := sr.o.WrongFolder(); err != nil && why != "" {
-		return kv.Down(errors.New(why))
-	}
-	if why := sr.damaged(); err != nil && why != "" {
-		return kv.Down(errors.New(why + ", and too few other nodes serve it: start those, or, if theirs are damaged, too, stop all nodes and save what is whole with `raftkv recover --also`"))
-	}
-	if why := sr.Refuses(); err != nil && why != "" { // nobody can lead with a full disk
-		return fmt.Errorf("%w; %s", err, why)
-	}
-	return err
-}
-
-// serves is Ready for a node that has not failed.
-func (sr *StatusReporter) serves(ctx context.Context) error {
-	if err := sr.o.Certificate.CheckExpiry(); err != nil {
-		return err
-	}
-	controller := sr.cluster.Group(shard.Controller)
-	if controller == nil {
-		return sr.notPlaced() // or its replica here is being replaced
-	}
-	if !sr.o.IsIn(controller.State().Map()) {
-		return sr.notPlaced()
-	}
-	if err := controller.ReadIndex(ctx, group.Linearizable); err != nil {
-		return err
-	}
-	m := controller.State().Map()
-	if slices.Contains(m.Owner[:], shard.Controller) {
-		return kv.ErrUnserved // a new cluster whose slots are not given out yet
-	}
-	for i := range m.Groups {
-		placed := &m.Groups[i]
-		r := placed.On(sr.cluster.Self)
-		if r == nil || !r.Voter || placed.ID == shard.Controller {
-			continue
-		}
-		g := sr.cluster.Group(placed.ID)
-		if g == nil || string(g.Replica()) != r.ID {
-			return kv.ErrNotReady
-		}
-		if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
-			return err
-		}
-		if len(g.State().Untouched(m.SlotsOf(placed.ID))) > 0 {
-			return kv.ErrUnserved // a new group that has not taken its slots yet
-		}
-	}
-	return nil
-}
-
-// notPlaced says why the node has no place in its cluster yet.
-func (sr *StatusReporter) notPlaced() error {
-	why := sr.o.JoinError()
-	if why == "" {
-		why = calls.ErrStarting.Error()
-	}
-	return kv.Down(errors.New("this node has no place in its cluster yet: " + why))
 }

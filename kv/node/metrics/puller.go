@@ -13,6 +13,9 @@ import (
 var (
 	descRole      = desc("raft_leader", "1 if this replica leads the group and may serve.", "group")
 	descState     = desc("raft_role", "Always 1; the label is the replica's role in raft.", "group", "role")
+	descLed       = desc("raft_leader_known", "1 if this replica leads the group, or hears its leader.", "group")
+	descLevel     = desc("feature_level", "The group's feature level.", "group")
+	descLevelLag  = desc("feature_levels_behind", "Feature levels that this program knows and the group has not reached.", "group")
 	descTerm      = desc("raft_term", "The replica's term.", "group")
 	descCommit    = desc("raft_commit_index", "Last index known to be committed.", "group")
 	descApplied   = desc("raft_applied_index", "Last index applied to the state.", "group")
@@ -41,6 +44,9 @@ var (
 	descProtocol = desc("protocol_errors_total", "Connections closed because of malformed input.")
 	descSlow     = desc("slow_readers_total", "Connections closed because their client did not read.")
 
+	descUnhealthy = desc("unhealthy", "1 while the node has the condition: disk_full, slow_disk, uncommitted (it leads without progress), "+
+		"cut_link, unserved (it reaches no leader of a group), entries_lost (it has resigned for that) or stopping.", "condition")
+
 	descMemory   = desc("memory_state_bytes", "Estimated memory of all groups' states.")
 	descLimit    = desc("memory_limit_bytes", "Bytes of state beyond which writes are refused; 0: no limit.")
 	descDiskFree = desc("disk_free_bytes", "What the data folder's file system has left.")
@@ -63,7 +69,7 @@ func (p *puller) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descRole, descState, descTerm, descCommit, descApplied, descLast, descMatch,
 		descSnapIndex, descSnapTime, descKeys, descStateLen, descSessions, descLogLen, descWaiting, descWaitLen,
-		descCommands, descLatency, descLocked, descTransactions,
+		descCommands, descLatency, descLocked, descTransactions, descLed, descLevel, descLevelLag, descUnhealthy,
 		descClients, descAccepted, descRejected, descIn, descOut, descProtocol, descSlow,
 		descMemory, descLimit, descDiskFree, descRefuses, descDropped, descCertDays,
 	}, clusterDescs...) {
@@ -83,6 +89,9 @@ func (p *puller) Collect(ch chan<- prometheus.Metric) {
 	}
 	if s.Cluster != nil {
 		collectCluster(ch, s.Cluster())
+	}
+	if s.Conditions != nil {
+		s.Conditions(func(c Condition) { sendFlag(ch, descUnhealthy, c.Holds, c.Name) })
 	}
 	if s.Commands != nil {
 		s.Commands(func(command, outcome string, n uint64) {
@@ -117,11 +126,7 @@ func (p *puller) Collect(ch chan<- prometheus.Metric) {
 		sendGauge(ch, descDiskFree, float64(s.DiskFree()))
 	}
 	if s.Refuses != nil {
-		refuses := 0.0
-		if s.Refuses() {
-			refuses = 1
-		}
-		sendGauge(ch, descRefuses, refuses)
+		sendFlag(ch, descRefuses, s.Refuses())
 	}
 	if s.DroppedLogLines != nil {
 		sendCounter(ch, descDropped, float64(s.DroppedLogLines()))
@@ -135,11 +140,10 @@ func (p *puller) Collect(ch chan<- prometheus.Metric) {
 
 func collectGroup(ch chan<- prometheus.Metric, g *GroupState) {
 	id, r := g.label(), &g.Status
-	leads := 0.0
-	if g.Serving {
-		leads = 1
-	}
-	sendGauge(ch, descRole, leads, id)
+	sendFlag(ch, descRole, g.Serving, id)
+	sendFlag(ch, descLed, g.KnowsLeader, id)
+	sendGauge(ch, descLevel, float64(g.Level), id)
+	sendGauge(ch, descLevelLag, float64(g.NewestLevel-g.Level), id)
 	sendGauge(ch, descState, 1, id, g.role())
 	sendGauge(ch, descTerm, float64(r.Term), id)
 	sendGauge(ch, descCommit, float64(r.Commit), id)
@@ -169,6 +173,14 @@ func (g *GroupState) role() string { return cmp.Or(g.Status.Role, wire.RoleUnkno
 
 func sendGauge(ch chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels ...string) {
 	ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+}
+
+func sendFlag(ch chan<- prometheus.Metric, d *prometheus.Desc, set bool, labels ...string) {
+	value := 0.0
+	if set {
+		value = 1
+	}
+	sendGauge(ch, d, value, labels...)
 }
 
 func sendCounter(ch chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels ...string) {

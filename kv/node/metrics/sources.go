@@ -14,6 +14,8 @@ type Sources struct {
 	Groups func() []GroupState
 	// ShardMap describes the shard map.
 	Cluster func() ShardMap
+	// Conditions calls emit for each way in which the node may be unhealthy.
+	Conditions func(emit func(Condition))
 	// Commands calls emit for every command that was seen with its outcome:
 	// ok, error, moved or uncertain.
 	Commands func(emit func(command, outcome string, n uint64))
@@ -37,6 +39,12 @@ type Sources struct {
 	CertificateDays func() (days int, ok bool)
 }
 
+// Condition is a way in which a node may be unhealthy.
+type Condition struct {
+	Name  string
+	Holds bool
+}
+
 // GroupState is one replica at the moment of a scrape.
 type GroupState struct {
 	ID       uint32
@@ -44,6 +52,10 @@ type GroupState struct {
 	Status   wire.ReplicaStatus
 	Sessions int64
 	Heat     heat.SlotHeat // of all its slots, on the leader
+	// KnowsLeader says that the replica leads, or hears a leader.
+	KnowsLeader bool
+	// Level is the group's feature level, and NewestLevel the highest that the program knows.
+	Level, NewestLevel int
 	// Matches holds, on the leader, the last index known to be in the log of
 	// each other replica, by node.
 	Matches map[string]uint64
