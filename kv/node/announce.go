@@ -76,13 +76,18 @@ func (c *Config) listenAt(addr string) string {
 	return net.JoinHostPort(cmp.Or(c.Listen, host), port)
 }
 
-// announcedStandalone returns the standalone address for Sentinel clients, or "". By default a wildcard host, and the
-// host that the Redis port binds, are replaced by the announced host of the Redis port.
 func (c *Config) announcedStandalone() string {
-	if c.AnnounceStandalone != "" {
-		return c.AnnounceStandalone
-	}
-	host, port, err := net.SplitHostPort(c.Standalone)
+	return cmp.Or(c.AnnounceStandalone, c.announced(c.Standalone))
+}
+
+func (c *Config) announcedSentinel() string {
+	return cmp.Or(c.AnnounceSentinel, c.announced(c.Sentinel))
+}
+
+// announced returns a bind address as Sentinel clients get it by default, or "". A wildcard host, and the host that the
+// Redis port binds, are replaced by the announced host of the Redis port.
+func (c *Config) announced(addr string) string {
+	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return ""
 	}

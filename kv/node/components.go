@@ -41,6 +41,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 	n.retryLog = eventlog.NewRetryLog(n.ctx, n.log)
 	n.routes = slottable.New(n.cluster, n.config.Redis, n.hurry.begin)
 	n.routes.StandaloneAddr = n.config.announcedStandalone()
+	n.routes.RefreshBulletin = n.refreshBulletin
 	n.settings = &settings.ClusterSettings{Cluster: n.cluster}
 	n.evictor = eviction.New(eviction.Options{
 		Cluster: n.cluster, Limit: func() int64 { return n.reloadable().MaxMemory }, Policy: n.memoryPolicy,

@@ -123,8 +123,10 @@ type Config struct {
 	// Standalone is an address for clients that know nothing of clusters: there the node is one server that
 	// has all keys. Empty: there is none.
 	Standalone string
-	// AnnounceStandalone is given to Sentinel clients instead of Standalone; empty: see announcedStandalone.
+	// AnnounceStandalone is given to Sentinel clients instead of Standalone; empty: see announced.
 	AnnounceStandalone string
+	// Sentinel is an address that is only a Sentinel; empty: Standalone is one, too. AnnounceSentinel is as AnnounceStandalone.
+	Sentinel, AnnounceSentinel string
 	// Failpoint, if set, stops migrations that this node drives before the steps of
 	// these names (a,b) until a file allows them to go on: see package migration. For tests.
 	Failpoint string
@@ -221,16 +223,21 @@ func (c *Config) fill() error {
 			return err
 		}
 	}
-	if c.Standalone != "" {
-		if err := c.checkAddr("--standalone-addr", c.Standalone); err != nil {
-			return err
+	for _, a := range []struct{ name, addr, announced string }{
+		{"standalone", c.Standalone, c.AnnounceStandalone}, {"sentinel", c.Sentinel, c.AnnounceSentinel},
+	} {
+		flag := "--" + a.name + "-addr"
+		if a.addr != "" {
+			if err := cmp.Or(c.checkAddr(flag, a.addr), c.checkAddr("--listen: "+flag, c.listenAt(a.addr))); err != nil {
+				return err
+			}
 		}
-		if err := c.checkAddr("--listen: --standalone-addr", c.listenAt(c.Standalone)); err != nil {
-			return err
+		if _, _, err := net.SplitHostPort(a.announced); a.announced != "" && (err != nil || a.addr == "") {
+			return fmt.Errorf("--announce-%s takes host:port, and needs %s", a.name, flag)
 		}
 	}
-	if _, _, err := net.SplitHostPort(c.AnnounceStandalone); c.AnnounceStandalone != "" && (err != nil || c.Standalone == "") {
-		return errors.New("--announce-standalone takes host:port, and needs --standalone-addr")
+	if c.Sentinel != "" && c.Standalone == "" {
+		return errors.New("--sentinel-addr needs --standalone-addr: Sentinels name that address as the master")
 	}
 	return c.checkReplica()
 }
@@ -256,7 +263,7 @@ func (c *Config) openWarning() string {
 	if c.Password != "" {
 		return ""
 	}
-	for _, addr := range []string{c.Redis, c.HTTP, c.Peer, c.Standalone} {
+	for _, addr := range []string{c.Redis, c.HTTP, c.Peer, c.Standalone, c.Sentinel} {
 		if addr = c.listenAt(addr); addr != "" && !isLoopback(addr) {
 			return "other machines reach this node at " + addr + ", and it has no password: whoever does may read and change everything and add nodes; set RAFTKV_PASSWORD on all nodes"
 		}

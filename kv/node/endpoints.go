@@ -36,6 +36,16 @@ type standaloneEndpoint struct {
 	endpointBase
 }
 
+// sentinelEndpoint serves the address that is only a Sentinel.
+type sentinelEndpoint struct{ standaloneEndpoint }
+
+// Topology shows a Sentinel.
+func (r sentinelEndpoint) Topology() clusterinfo.Topology {
+	t := r.standaloneEndpoint.Topology()
+	t.Sentinel = true
+	return t
+}
+
 // endpointBase is the part that all Redis endpoints share.
 type endpointBase struct {
 	*settings.ClusterSettings

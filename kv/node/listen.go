@@ -25,7 +25,7 @@ type clientListener struct {
 // and n.http owns its listener.
 func (n *Node) openListeners() (opened []clientListener, err error) {
 	for _, l := range []clientListener{
-		{name: "redis", open: func() (net.Listener, error) { return n.listenRedis(n.config.Redis) }, serve: func(l net.Listener) error {
+		{name: "redis", open: func() (net.Listener, error) { return n.listenRedis(n.config.Redis, false) }, serve: func(l net.Listener) error {
 			return n.redis.Serve(l)
 		}},
 		{name: "http", open: func() (net.Listener, error) { return nil, n.serveHTTP() }},
@@ -34,6 +34,10 @@ func (n *Node) openListeners() (opened []clientListener, err error) {
 		}},
 		{name: "standalone", open: n.listenStandalone, serve: func(l net.Listener) error {
 			return n.redis.ServeAs(l, standaloneEndpoint{slottable.Standalone{Routes: n.routes}, n.endpointBase()}, n.config.Standalone)
+		}},
+		{name: "sentinel", open: n.listenSentinel, serve: func(l net.Listener) error {
+			standalone := standaloneEndpoint{slottable.Standalone{Routes: n.routes}, n.endpointBase()}
+			return n.redis.ServeAs(l, sentinelEndpoint{standalone}, n.config.Sentinel)
 		}},
 	} {
 		l.bound, err = l.open()
@@ -70,16 +74,23 @@ func (n *Node) listenStandalone() (net.Listener, error) {
 	if n.config.Standalone == "" {
 		return nil, nil
 	}
-	return n.listenRedis(n.config.Standalone)
+	return n.listenRedis(n.config.Standalone, n.config.Sentinel == "")
+}
+
+func (n *Node) listenSentinel() (net.Listener, error) {
+	if n.config.Sentinel == "" {
+		return nil, nil
+	}
+	return n.listenRedis(n.config.Sentinel, true)
 }
 
 // listenRedis opens a port for Redis clients. They get LOADING until a server takes the listener over.
-func (n *Node) listenRedis(addr string) (net.Listener, error) {
+func (n *Node) listenRedis(addr string, sentinel bool) (net.Listener, error) {
 	l, err := n.listen(addr, listener.SpareFiles{Spare: listener.SpareForRedis, Part: 4, Refusal: listener.TooManyClients})
 	if err != nil {
 		return nil, err
 	}
-	loading := redisserver.NewLoadingResponder(n.ctx, l, n.loadingError)
+	loading := redisserver.NewLoadingResponder(n.ctx, l, sentinel, n.loadingError)
 	n.tasks.Go(loading.Wait)
 	return loading, nil
 }
@@ -117,7 +128,7 @@ func (n *Node) listenReplicas() (net.Listener, error) {
 		return nil, nil
 	case n.config.Replica != "":
 		n.routes.ReplicaAddr = n.config.Replica
-		return n.listenRedis(n.routes.ReplicaAddr)
+		return n.listenRedis(n.routes.ReplicaAddr, false)
 	}
 	host, port, err := slottable.SplitAddr(n.config.Redis)
 	if err != nil {
@@ -126,10 +137,10 @@ func (n *Node) listenReplicas() (net.Listener, error) {
 	if port += replicaPortOffset; port > 65535 {
 		port -= 2 * replicaPortOffset
 	}
-	l, err := n.listenRedis(net.JoinHostPort(host, strconv.Itoa(port)))
+	l, err := n.listenRedis(net.JoinHostPort(host, strconv.Itoa(port)), false)
 	if err != nil {
 		n.log.Warn("the port for reads from replicas is taken, so any free one is used", "topic", "node", "error", err)
-		if l, err = n.listenRedis(net.JoinHostPort(host, "0")); err != nil {
+		if l, err = n.listenRedis(net.JoinHostPort(host, "0"), false); err != nil {
 			return nil, err
 		}
 		port = l.Addr().(*net.TCPAddr).Port

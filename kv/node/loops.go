@@ -11,7 +11,7 @@ const retryInterval = 200 * time.Millisecond
 // backgroundLoops returns all of the node's loops. Each runs on its own goroutine, owned by n.loops, until ctx ends at
 // the latest. It fills n.wakes, so it must be called before any goroutine can call nudge.
 func (n *Node) backgroundLoops() []func(context.Context) {
-	reportWake := n.newWake()
+	n.reportWake = n.newWake()
 	return []func(context.Context){
 		n.reconciler(n.member.Keep),   // this node's record in the shard map, and its replica of group 0
 		n.reconciler(n.alignReplicas), // the open replicas and the routes
@@ -25,7 +25,7 @@ func (n *Node) backgroundLoops() []func(context.Context) {
 		n.reconciler(n.detectLostLeaders),
 		n.reconciler(func(context.Context) { n.redis.FollowMaster() }),
 		n.reconciler(n.member.DiscoverPeers),
-		func(ctx context.Context) { n.reportLoop(ctx, reportWake) },
+		n.reportLoop,
 		n.health.WatchStalls,
 		n.watchDataDir,
 		n.trimHistories,
@@ -74,7 +74,7 @@ func (n *Node) detectLostLeaders(ctx context.Context) {
 }
 
 // newWake returns a channel that nudge signals.
-func (n *Node) newWake() <-chan struct{} {
+func (n *Node) newWake() chan struct{} {
 	wake := make(chan struct{}, 1)
 	n.wakes = append(n.wakes, wake)
 	return wake

@@ -85,15 +85,17 @@ type Node struct {
 	handler     swappableHandler // of http
 	opening     atomic.Int32     // how many replicas the folder has, when the node starts
 
-	board     *reports.Board // of use on the controller's leader
-	reporting atomic.Pointer[context.CancelFunc]
-	feed      reports.Feed      // events, of the whole cluster
-	faultNews reports.FaultNews // what began or ended here, and was not told yet
-	ledAt     atomic.Int64      // when this node began to lead group 0, Unix time in ms
-	followed  uint64            // followMap's: the epoch of the last map that it has read
-	hurt      *hurt             // alignController's, or nil
-	diverged  map[uint32]hurt   // alignReplicas's, by group: see closeDiverged
-	damages   sync.Map          // groups whose replica here stays closed, since it may be the last copy
+	board      *reports.Board // of use on the controller's leader
+	reporting  atomic.Pointer[context.CancelFunc]
+	reportWake chan struct{}     // ends reportLoop's pause after a failure
+	reportTerm atomic.Uint64     // of the controller that the latest report was sent to
+	feed       reports.Feed      // events, of the whole cluster
+	faultNews  reports.FaultNews // what began or ended here, and was not told yet
+	ledAt      atomic.Int64      // when this node began to lead group 0, Unix time in ms
+	followed   uint64            // followMap's: the epoch of the last map that it has read
+	hurt       *hurt             // alignController's, or nil
+	diverged   map[uint32]hurt   // alignReplicas's, by group: see closeDiverged
+	damages    sync.Map          // groups whose replica here stays closed, since it may be the last copy
 
 	wakes    []chan struct{} // capacity 1 each: something may have changed
 	failed   atomic.Pointer[error]

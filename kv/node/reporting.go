@@ -13,11 +13,14 @@ import (
 
 // reportLoop is the node's heartbeat to the controller. It reports leaderships and load, and receives the bulletin:
 // once a second, and at once if either side has a change.
-func (n *Node) reportLoop(ctx context.Context, wake <-chan struct{}) {
+func (n *Node) reportLoop(ctx context.Context) {
 	gauge, wasSick := new(reports.Gauge), false
 	for ctx.Err() == nil {
 		asking, cancel := context.WithTimeout(ctx, 2*reports.ReportInterval)
 		n.reporting.Store(&cancel)
+		if g := n.cluster.Group(shard.Controller); g != nil && g.Leader() != "" {
+			n.reportTerm.Store(g.CurrentTerm())
+		}
 		reported := n.buildReport(gauge)
 		sick := reported.SlowDisk || len(reported.EntriesLost) > 0
 		if sick && !wasSick {
@@ -37,7 +40,7 @@ func (n *Node) reportLoop(ctx context.Context, wake <-chan struct{}) {
 			continue
 		}
 		select {
-		case <-wake:
+		case <-n.reportWake:
 		case <-time.After(retryInterval):
 		case <-ctx.Done():
 		}
@@ -61,10 +64,21 @@ func (n *Node) reportNow() {
 	}
 }
 
+// refreshBulletin sends a report to the controller of a term at once. A poll of an earlier one may hang until its timeout.
+func (n *Node) refreshBulletin(term uint64) {
+	if n.reportTerm.Load() != term {
+		n.reportNow()
+	}
+	select {
+	case n.reportWake <- struct{}{}:
+	default:
+	}
+}
+
 // buildReport returns the node's current report. The load data in it belongs to gauge.
 func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r := reports.Report{Node: n.config.ID, Leads: make(map[uint32]uint64), Load: make(map[uint32][]byte), Seen: n.cluster.Bulletin().Version, Told: n.feed.Position().Seq, Moves: n.moves.Progress(), Faults: n.faultNews.All(), Replica: n.routes.ReplicaAddr, Leaving: n.leaving.Load(), Tells: true, Started: n.started.UnixMilli()}
-	r.Standalone, r.SentinelInUse = n.routes.StandaloneAddr, n.routes.SentinelInUse()
+	r.Standalone, r.Sentinel, r.SentinelInUse = n.routes.StandaloneAddr, n.config.announcedSentinel(), n.routes.SentinelInUse()
 	r.Stalled, r.Resigned = n.tender.Stalled(), make(map[uint32]reports.Resignation)
 	r.Health = n.Health()
 	r.Heard = make(map[string]int64)

@@ -115,7 +115,7 @@ func (n *Node) loadCredentials() (err error) {
 // createServers creates the Redis server, and replaces the HTTP port's LOADING handler with the API.
 func (n *Node) createServers() {
 	n.redis = redisserver.New(clusterEndpoint{n.routes, n.endpointBase()}, redisserver.Options{
-		Addr: n.config.Redis, Forwarding: slottable.Standalone{Routes: n.routes}, Sentinel: n.routes,
+		Addr: n.config.Redis, Forwarding: slottable.Standalone{Routes: n.routes}, Sentinel: n.routes, SentinelPort: n.config.Sentinel != "",
 		MaxCommand: n.config.MaxCommand, FreeMemory: n.evictor.FreeMemory,
 		MaxClients: n.config.MaxClients, IdleTimeout: n.config.IdleTimeout, MaxValue: n.config.MaxValue,
 		ClientFaults: n.faults.ClientFaults(),

@@ -75,7 +75,7 @@ func (w *sentinelWriter) runGoRedis(ctx context.Context, sentinels []string) {
 	}
 }
 
-// Libraries that know only Sentinel addresses keep writing, and lose nothing, while each node in turn is the master and
+// Libraries that know only Sentinel addresses keep writing, and lose nothing, while one master after the other
 // is killed, and when the master is cut off from the other nodes but not from them. Slots move meanwhile.
 func TestSentinelFailover(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: []string{"--enable-faults"}})
@@ -96,21 +96,21 @@ func TestSentinelFailover(t *testing.T) {
 			})
 		}
 	}
-	master := func() string { // in a divided cluster, the leader of group 0
-		status, _ := c.Status()
-		return status.Leader(0)
-	}
-	progress("at first")
-	for round, id := range c.IDs() {
-		c.BeginMove(round)
-		c.Eventually("all nodes to name "+id, func() error {
-			if master() != id {
-				if out, err := cluster.Run(t, "leader", "move", "--group", "0", "--to", id, "--addr", c.At(id).HTTP); err != nil {
-					return fmt.Errorf("%w: %s", err, out)
+	master := func() (agreed string) {
+		c.Eventually("all nodes to name one master", func() (err error) {
+			for _, agreed = range c.IDs() {
+				if err = allName(addrs, c.At(agreed).Standalone); err == nil {
+					break
 				}
 			}
-			return allName(addrs, c.At(id).Standalone)
+			return err
 		})
+		return agreed
+	}
+	progress("at first")
+	for round := range c.IDs() {
+		c.BeginMove(round)
+		id := master()
 		if err := c.Kill(id); err != nil {
 			t.Fatal(err)
 		}
@@ -122,12 +122,7 @@ func TestSentinelFailover(t *testing.T) {
 		cluster.Must(t, "fault", "isolate", id, "--addr", c.At(id).HTTP)
 		progress("while " + id + " is cut off")
 		cluster.Must(t, "fault", "heal", "--addr", c.At(id).HTTP)
-		c.Eventually("all nodes to agree", func() error {
-			if id := master(); id != "" {
-				return allName(addrs, c.At(id).Standalone)
-			}
-			return errors.New("group 0 has no leader")
-		})
+		master()
 	}
 	for _, w := range writers {
 		acked := w.members()

@@ -73,6 +73,7 @@ func (co *Controller) Step(ctx context.Context) {
 	}
 	co.Board.Begin(g.Term(), co.Cluster.Bulletin())
 	co.detectDeadNodes(g)
+	co.chooseMaster(g)
 	initial := co.Initial()
 	leaders := co.leaders()
 	// Setting the number of replicas needs a feature level, which may be reached only after the bootstrap.

@@ -13,10 +13,14 @@ import (
 // HandleReport records a node's report and returns the bulletin. It is a long poll: it returns when the bulletin is
 // newer than the one that the node has, or after a timeout.
 func (co *Controller) HandleReport(ctx context.Context, r reports.Report) (*reports.Bulletin, error) {
-	if _, err := co.requireLeader(); err != nil {
+	g, err := co.requireLeader()
+	if err != nil {
 		return nil, err
 	}
 	co.Board.Enter(r)
+	if r.Node == co.Cluster.Self || r.Leaving || r.Seen>>32 != g.Term() { // otherwise the next Step is soon enough
+		co.chooseMaster(g)
+	}
 	co.Board.Listen(r)
 	co.Board.Measure(r)
 	co.Board.RecordMoves(r)
@@ -53,6 +57,22 @@ func (co *Controller) detectDeadNodes(g *group.Group) {
 		}
 	}
 	co.Board.SetDead(dead, m)
+}
+
+// chooseMaster names the Sentinel master. It gives up a silent one about as fast as followers give up a leader.
+func (co *Controller) chooseMaster(g *group.Group) {
+	m, begun := co.Cluster.Map(), co.Board.Begun()
+	predecessor := co.Cluster.Bulletin().Leaders[shard.Controller].Node
+	co.Board.ChooseMaster(m, co.Cluster.Self, func(node string) bool {
+		var heard time.Time
+		if r := m.Group(shard.Controller).On(node); r != nil {
+			heard = g.Heard(r.ID)
+		}
+		if heard.IsZero() && node == predecessor { // its silence may have caused this term
+			return co.Cluster.Transport.Peer(node, co.Cluster.PeerOf(node)).HeardMS >= co.Heartbeat.Milliseconds()
+		}
+		return time.Since(latest(heard, begun)) > 2*co.Heartbeat
+	})
 }
 
 func latest(a, b time.Time) time.Time {

@@ -49,6 +49,8 @@ type Report struct {
 	Replica string `json:"replica,omitempty"`
 	// Standalone is the address of its standalone port, or empty.
 	Standalone string `json:"standalone,omitempty"`
+	// Sentinel is the address of its port that is only a Sentinel, or empty.
+	Sentinel string `json:"sentinel,omitempty"`
 	// SentinelInUse says that a client has asked some node for the Sentinel master.
 	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
 	// Leaving says that the node is about to end, and should not lead anything.
@@ -77,6 +79,12 @@ type Bulletin struct {
 	Replicas map[string]string `json:"replicas,omitempty"`
 	// Standalone are the standalone addresses of the nodes that have one.
 	Standalone map[string]string `json:"standalone,omitempty"`
+	// Sentinels are the addresses of the nodes that have a port which is only a Sentinel.
+	Sentinels map[string]string `json:"sentinels,omitempty"`
+	// Master is the Sentinel master of a divided cluster, and Avoid are the nodes that Sentinel clients should leave: see
+	// master.go. An older controller sets neither.
+	Master string   `json:"master,omitempty"`
+	Avoid  []string `json:"avoid,omitempty"`
 	// SentinelInUse is set once any report has had it.
 	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
 	// Leaving tells whether a node was about to end when it was heard last, of those that would tell.
@@ -84,6 +92,9 @@ type Bulletin struct {
 	// Events are those that the reporter does not have yet.
 	Events []wire.Event `json:"events,omitempty"`
 }
+
+// Term returns the term of the controller that has made the bulletin.
+func (b *Bulletin) Term() uint64 { return b.Version >> 32 }
 
 // Leading says who leads a group.
 type Leading struct {
@@ -100,21 +111,22 @@ type Resignation struct {
 // Board collects the reports, on the leader of the controller's group. Its
 // methods may be called from any goroutine.
 type Board struct {
-	pulse   *timing.Pulse
-	mu      sync.Mutex
-	term    uint64    // of the controller's leader whose board it is
-	since   time.Time // when that was
-	now     *Bulletin
-	changed chan struct{} // closed and replaced with each version
-	loads   map[uint32]told
-	tell    func(term uint64, e wire.Event) // must not ask the board
-	led     map[uint32]Leading              // who led each group at last
-	moves   map[uint64]moveState            // by the migration's epoch
-	faults  faultsTold
-	desired map[uint32]string          // by group: whom the balancer has let lead it, until somebody does
-	heard   map[string]time.Time       // when any node that reports had word of each last
-	lives   map[string]*restartHistory // by node
-	last    map[string]lastReport      // by node
+	pulse    *timing.Pulse
+	mu       sync.Mutex
+	term     uint64    // of the controller's leader whose board it is
+	since    time.Time // when that was
+	now      *Bulletin
+	changed  chan struct{} // closed and replaced with each version
+	loads    map[uint32]told
+	tell     func(term uint64, e wire.Event) // must not ask the board
+	led      map[uint32]Leading              // who led each group at last
+	moves    map[uint64]moveState            // by the migration's epoch
+	faults   faultsTold
+	desired  map[uint32]string          // by group: whom the balancer has let lead it, until somebody does
+	heard    map[string]time.Time       // when any node that reports had word of each last
+	lives    map[string]*restartHistory // by node
+	last     map[string]lastReport      // by node
+	impaired map[string]time.Time       // since when a node has been so, in this term
 }
 
 // lastReport is the part of a node's last report that only the planner uses.
@@ -144,7 +156,7 @@ func (b *Board) Begin(term uint64, known *Bulletin) {
 	defer b.mu.Unlock()
 	if b.term != term || b.led == nil { // 0 from a leader that has just lost the lead
 		b.term, b.since = term, time.Now()
-		b.moves, b.faults = nil, make(faultsTold)
+		b.moves, b.faults, b.impaired = nil, make(faultsTold), nil
 		b.loads, b.led, b.desired = make(map[uint32]told), make(map[uint32]Leading), make(map[uint32]string)
 		b.heard, b.lives = make(map[string]time.Time), make(map[string]*restartHistory)
 		maps.Copy(b.led, known.Leaders)
@@ -268,7 +280,8 @@ func (b *Board) Enter(r Report) {
 		b.last[r.Node] = lastReport{time.Now(), r.Stalled}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
-		changed = replica || standalone || leaving || health || r.SentinelInUse && !next.SentinelInUse
+		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)
+		changed = replica || standalone || sentinel || leaving || health || r.SentinelInUse && !next.SentinelInUse
 		next.SentinelInUse = next.SentinelInUse || r.SentinelInUse
 		for group, term := range r.Leads {
 			if was := next.Leaders[group]; term > was.Term || term == was.Term && was.Node != r.Node {

@@ -91,6 +91,9 @@ func (s *Source) Answer(a [][]byte) kv.Reply {
 		if !everything && !(all && usual) && !slices.Contains(wanted, section.name) {
 			continue
 		}
+		if s.Topology.Sentinel && !slices.Contains([]string{"server", "clients", "stats", "cpu", "raftkv"}, section.name) {
+			continue
+		}
 		if b.Len() > 0 {
 			b.WriteString("\r\n")
 		}

@@ -1,6 +1,7 @@
 package clusterinfo
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -8,14 +9,30 @@ import (
 )
 
 // SelfIsReplica tells whether the node that is asked follows another one.
-func (t Topology) SelfIsReplica() bool { return t.Follows(t.Self) != "" }
+func (t Topology) SelfIsReplica() bool { return t.Follows(t.Self) != "" || t.Demoted != nil }
+
+// master returns the node that this one is shown to follow, or nil. Alive tells the state of the link.
+func (t Topology) master() *Node {
+	if t.Demoted != nil {
+		port, _ := strconv.Atoi(t.Demoted.Port) // 0 without a master
+		return &Node{Host: cmp.Or(t.Demoted.Host, "?"), Port: port}
+	}
+	if n := t.find(t.Follows(t.Self)); n != nil {
+		return &Node{Host: n.Host, Port: n.Port, Alive: true}
+	}
+	return nil
+}
 
 // Role answers ROLE. The epoch stands for the offset of a replication that has none, as in
 // CLUSTER SHARDS.
 func (t Topology) Role() kv.Reply {
 	offset := kv.IntReply(int64(t.Epoch))
-	if master := t.find(t.Follows(t.Self)); master != nil {
-		return kv.ArrayReply(kv.BulkString("slave"), kv.BulkString(master.Host), kv.IntReply(int64(master.Port)), kv.BulkString("connected"), offset)
+	if master := t.master(); master != nil {
+		link := "connected"
+		if !master.Alive {
+			link = "connect"
+		}
+		return kv.ArrayReply(kv.BulkString("slave"), kv.BulkString(master.Host), kv.IntReply(int64(master.Port)), kv.BulkString(link), offset)
 	}
 	replicas := kv.ArrayReply()
 	for _, n := range t.replicas(t.Self) {
@@ -26,11 +43,15 @@ func (t Topology) Role() kv.Reply {
 
 // Replication writes the section of INFO that clients and exporters read the role from.
 func (t Topology) Replication(line func(name string, value any)) {
-	if master := t.find(t.Follows(t.Self)); master != nil {
+	if master := t.master(); master != nil {
+		link := "up"
+		if !master.Alive {
+			link = "down"
+		}
 		line("role", "slave")
 		line("master_host", master.Host)
 		line("master_port", master.Port)
-		line("master_link_status", "up")
+		line("master_link_status", link)
 		line("slave_read_only", 1)
 		line("connected_slaves", 0)
 	} else {

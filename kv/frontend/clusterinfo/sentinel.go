@@ -7,7 +7,7 @@ import (
 	"raftkv/kv"
 )
 
-// Sentinel is a node's view of the cluster as a Redis Sentinel. All addresses are those of standalone ports.
+// Sentinel is a node's view of the cluster as a Redis Sentinel. Master and Self have the addresses of standalone ports.
 type Sentinel struct {
 	// InUse is set once a client has asked any node of the cluster for the master.
 	InUse bool
@@ -16,7 +16,9 @@ type Sentinel struct {
 	// Master is the node that clients should use. It is zero during an election, and if this node has lost the quorum.
 	Master SentinelNode
 	Self   SentinelNode
-	Others []SentinelNode
+	Others []SentinelNode // the other Sentinels
+	// Avoid means that this node cannot serve all keys promptly, and that the master can.
+	Avoid bool
 }
 
 // SentinelNode is a node with a standalone port.
@@ -27,6 +29,9 @@ type SentinelNode struct {
 
 // CutOff reports whether the node has been without a leader for longer than an election takes.
 func (s Sentinel) CutOff() bool { return s.Master.ID == "" && !s.Electing }
+
+// Unfit reports whether Sentinel clients should leave this node.
+func (s Sentinel) Unfit() bool { return s.InUse && (s.CutOff() || s.Avoid) }
 
 // MasterReply describes the master as SENTINEL MASTER does. Without a master it describes this node, as down.
 func (s Sentinel) MasterReply(name string) kv.Reply {

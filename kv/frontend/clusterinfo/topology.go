@@ -23,10 +23,17 @@ type Topology struct {
 	EachGroup bool
 	// Standalone says that clients are to see one server without cluster mode.
 	Standalone bool
+	// Sentinel says that clients are to see only a Sentinel. Standalone is set, too.
+	Sentinel bool
+	// Demoted is set while Sentinel clients should leave this node. It is their master, which may be the zero value.
+	Demoted *SentinelNode
 }
 
 // Mode is the node's as HELLO and INFO tell it.
 func (t Topology) Mode() string {
+	if t.Sentinel {
+		return "sentinel"
+	}
 	if t.Standalone {
 		return "standalone"
 	}

@@ -44,6 +44,9 @@ func (c *conn) login(name, password []byte) kv.ReplyError {
 		return ""
 	}
 	if errors.Is(err, access.ErrUsersStale) {
+		if c.standalone { // it may be a library that is about to ask for the master
+			c.hangUp()
+		}
 		return kv.Down(err)
 	}
 	c.server.opts.Access.Refused(from, string(name))
@@ -209,13 +212,17 @@ func hello(c *conn, a [][]byte) kv.Reply {
 		}
 	}
 	c.protocol = protocol
+	topology, role := c.topology(), "master"
+	if topology.SelfIsReplica() {
+		role = "replica"
+	}
 	return kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
 		kv.BulkString("server"), kv.BulkString("redis"),
 		kv.BulkString("version"), kv.BulkString(clusterinfo.RedisVersion),
 		kv.BulkString("proto"), kv.IntReply(int64(c.protocol)),
 		kv.BulkString("id"), kv.IntReply(int64(c.ID)),
-		kv.BulkString("mode"), kv.BulkString(c.node.Topology().Mode()),
-		kv.BulkString("role"), kv.BulkString(c.role()),
+		kv.BulkString("mode"), kv.BulkString(topology.Mode()),
+		kv.BulkString("role"), kv.BulkString(role),
 		kv.BulkString("modules"), kv.ArrayReply(),
 	}}
 }

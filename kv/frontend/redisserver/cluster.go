@@ -96,11 +96,11 @@ func (s *Server) noteSettled() {
 func info(c *conn, a [][]byte) kv.Reply {
 	s := c.server
 	var away keyspace.Counts
-	if c.standalone {
+	if c.standalone && !c.sentinelOnly {
 		away = c.keys.CatchUp()
 	}
 	source := clusterinfo.Source{
-		Node: c.node.Info(), Topology: c.node.Topology(), Stats: s.Stats, Recent: s.Recent, Tracking: s.opts.Tracking, Hub: s.hub,
+		Node: c.node.Info(), Topology: c.topology(), Stats: s.Stats, Recent: s.Recent, Tracking: s.opts.Tracking, Hub: s.hub,
 		Version: s.opts.Version, Port: c.port(), Start: s.start, Clients: s.Clients(), Blocked: s.pause.Waiting() + s.opts.Blocked.Len(), Scripts: s.scripts.Len(), MaxClients: s.maxClients.Load(),
 	}
 	source.Awaited, source.AwaitedByGroups = s.opts.Blocked.Keys()

@@ -87,7 +87,16 @@ func (c *conn) dispatch(raw []byte) bool {
 	if c.LastCommand.Load() != &spec.Name { // an atomic store is a memory barrier, so avoid it if possible
 		c.LastCommand.Store(&spec.Name)
 	}
+	if c.sentinelOnly && !slices.Contains(sentinelCommands, spec.Name) {
+		return c.refuse(nil, command.UnknownCommand(args))
+	}
 	if err := c.checkAuthenticated(); err != "" && !spec.Anybody() {
+		if spec.Name == "sentinel" && c.user != nil { // the node does not know whether the user still exists
+			if !c.turn.settled() {
+				return false
+			}
+			c.hangUp()
+		}
 		return c.refuse(spec, err)
 	}
 	if err := spec.Check(args); err != nil {

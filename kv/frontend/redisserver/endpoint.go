@@ -16,6 +16,8 @@ type endpoint struct {
 	keys   *keyspace.Space
 	// standalone is set if the clients are not cluster-aware.
 	standalone bool
+	// sentinelOnly is set, besides standalone, if the port has only the commands of a Sentinel.
+	sentinelOnly bool
 }
 
 func newEndpoint(ctx context.Context, node Node, addr string, opts *Options) *endpoint {
@@ -26,12 +28,4 @@ func newEndpoint(ctx context.Context, node Node, addr string, opts *Options) *en
 func (f *endpoint) port() string {
 	_, port, _ := net.SplitHostPort(f.addr)
 	return port
-}
-
-// role returns the node's role as HELLO reports it.
-func (f *endpoint) role() string {
-	if f.node.Topology().SelfIsReplica() {
-		return "replica"
-	}
-	return "master"
 }

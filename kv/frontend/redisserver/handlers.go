@@ -63,7 +63,7 @@ func init() { // not a literal: handlers look at the table themselves
 		"readonly":       inCluster(func(c *conn, _ [][]byte) kv.Reply { c.readonly = true; return kv.OK }),
 		"readwrite":      inCluster(func(c *conn, _ [][]byte) kv.Reply { c.readonly = false; return kv.OK }),
 		"reset":          reset,
-		"role":           func(c *conn, _ [][]byte) kv.Reply { return c.node.Topology().Role() },
+		"role":           role,
 		"scan":           search,
 		"script":         scriptCommand,
 		"select":         selectDB,

@@ -22,6 +22,7 @@ import (
 type LoadingResponder struct {
 	net.Listener
 	reason   func() kv.ReplyError
+	sentinel bool // the port is going to answer SENTINEL
 	server   atomic.Pointer[Server]
 	endpoint *endpoint       // the endpoint of the connections that are handed over
 	served   context.Context // ends at the handover, or at shutdown
@@ -32,9 +33,10 @@ type LoadingResponder struct {
 // maxLoadingCommand bounds an argument, in bytes. A longer one closes the connection.
 const maxLoadingCommand = 1 << 20
 
-// NewLoadingResponder accepts clients of l until a server takes over.
-func NewLoadingResponder(ctx context.Context, l net.Listener, why func() kv.ReplyError) *LoadingResponder {
-	b := &LoadingResponder{Listener: l, reason: why}
+// NewLoadingResponder accepts clients of l until a server takes over. sentinel says that they may take the port for a
+// Sentinel.
+func NewLoadingResponder(ctx context.Context, l net.Listener, sentinel bool, why func() kv.ReplyError) *LoadingResponder {
+	b := &LoadingResponder{Listener: l, reason: why, sentinel: sentinel}
 	b.served, b.serve = context.WithCancel(ctx)
 	b.wait.Go(b.acceptLoop)
 	return b
@@ -120,6 +122,12 @@ func (b *LoadingResponder) serveConn(nc net.Conn) {
 
 var loading = kv.BulkString("# Persistence\r\nloading:1\r\n")
 
+// isHandshake reports whether libraries send a command before SENTINEL, and give up if it fails.
+func isHandshake(args [][]byte) bool {
+	setsName := command.Is(args[0], "client") && len(args) > 1 && command.Is(args[1], "setname")
+	return setsName || command.Is(args[0], "auth") || command.Is(args[0], "hello")
+}
+
 // refuse answers the complete commands in got and returns the remaining bytes. If broken is set, the connection must close.
 func (b *LoadingResponder) refuse(got []byte) (rest, answers []byte, broken bool) {
 	no := b.reason().Reply()
@@ -135,7 +143,7 @@ func (b *LoadingResponder) refuse(got []byte) (rest, answers []byte, broken bool
 		if errors.Is(err, resp.ErrIncomplete) {
 			return got, answers, len(got) > 2*maxLoadingCommand
 		}
-		if len(args) > 0 && command.Is(args[0], "sentinel") { // some libraries ask the next Sentinel only if the connection closes
+		if len(args) > 0 && (command.Is(args[0], "sentinel") || b.sentinel && isHandshake(args)) { // see conn.hangUp
 			return nil, answers, true
 		}
 		if len(args) > 0 && command.Is(args[0], "info") { // clients poll INFO to learn whether a server is ready

@@ -18,7 +18,7 @@ func TestLoadingResponder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	responder := redisserver.NewLoadingResponder(t.Context(), l, func() kv.ReplyError { return "LOADING 1 of 2" })
+	responder := redisserver.NewLoadingResponder(t.Context(), l, true, func() kv.ReplyError { return "LOADING 1 of 2" })
 	t.Cleanup(responder.Wait)
 	w := &world{addr: l.Addr().String()}
 	idle, busy := w.dial(t), w.dial(t)
@@ -28,6 +28,11 @@ func TestLoadingResponder(t *testing.T) {
 	idle.send("INFO")
 	if got := idle.get(); !strings.Contains(got, "loading:1") {
 		t.Errorf("INFO is answered %q", got)
+	}
+	for _, handshake := range [][]string{{"AUTH", "app", "x"}, {"HELLO", "3"}, {"SENTINEL", "masters"}} {
+		p := w.dial(t)
+		p.send(handshake...)
+		p.wantEnd()
 	}
 	fmt.Fprint(busy, "*1\r\n$4\r\nPING\r\n*1\r\n$4\r\nPI")
 	busy.want(loading)

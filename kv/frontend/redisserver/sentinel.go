@@ -13,8 +13,9 @@ import (
 	"raftkv/kv/platform/timing"
 )
 
-// The standalone port also answers as a Redis Sentinel. Libraries ask for the master when they open a connection, and
-// some follow +switch-master. None asks again after an error reply, so a node that is cut off closes its connections.
+// The standalone port also answers as a Redis Sentinel, unless the node has a port for that alone. Libraries ask for the
+// master when they open a connection, and some follow +switch-master. None asks again after an error reply, so a node
+// that cannot serve them closes its connections, and fails their check of ROLE.
 //
 // A cluster whose clients have never asked for the master publishes no events and closes no connections.
 
@@ -48,6 +49,8 @@ func sentinel(c *conn, a [][]byte) kv.Reply {
 	s, sub := c.server, strings.ToLower(string(a[1]))
 	name := s.masterName()
 	switch {
+	case s.opts.SentinelPort && !c.sentinelOnly:
+		return kv.ErrorReply("ERR this node answers as a Sentinel only at --sentinel-addr")
 	case !c.standalone || s.opts.Sentinel == nil:
 		return kv.ErrorReply("ERR nodes answer as Sentinels at their standalone port (--standalone-addr), not at this one")
 	case sub == "myid":
@@ -68,12 +71,37 @@ func sentinel(c *conn, a [][]byte) kv.Reply {
 		return view.MasterReply(name)
 	case known:
 		return kv.ArrayReply(kv.BulkString(view.Master.Host), kv.BulkString(view.Master.Port))
-	case sub != "master" && c.protocol == 2:
-		// Only a closed connection makes all older libraries ask the next Sentinel: redis-rb 4 raises an error reply, and
-		// Predis a nil. go-redis, which speaks RESP3, would retry a closed connection with backoff.
-		c.replies, c.closing = noReplies, true
 	}
+	c.hangUp()
 	return kv.ErrorReply("IDONTKNOW this node cannot reach a quorum; ask another one")
+}
+
+// hangUp closes the connection in place of the current reply. Only that makes all libraries ask the next Sentinel: redis-rb,
+// redis-py and Lettuce raise an error reply, and Predis a nil.
+func (c *conn) hangUp() { c.replies, c.closing = noReplies, true }
+
+// topology is the node's Topology with the role that this connection is shown.
+func (c *conn) topology() clusterinfo.Topology {
+	t := c.node.Topology()
+	if c.standalone && !c.sentinelOnly && c.server.opts.Sentinel != nil {
+		if view := c.server.opts.Sentinel.Sentinel(); view.Unfit() {
+			t.Demoted = &view.Master
+		}
+	}
+	return t
+}
+
+// role serves ROLE.
+func role(c *conn, _ [][]byte) kv.Reply {
+	if c.sentinelOnly {
+		return kv.ArrayReply(kv.BulkString("sentinel"), kv.ArrayReply(kv.BulkString(c.server.masterName())))
+	}
+	return c.topology().Role()
+}
+
+// sentinelCommands are the commands of a port that is only a Sentinel.
+var sentinelCommands = []string{
+	"auth", "client", "command", "hello", "info", "ping", "psubscribe", "punsubscribe", "quit", "role", "sentinel", "subscribe", "unsubscribe",
 }
 
 // awaitMaster returns the node's view after waiting out an election.
@@ -88,27 +116,31 @@ func (s *Server) awaitMaster() clusterinfo.Sentinel {
 // sentinelState is the view at the previous call of FollowMaster.
 type sentinelState struct {
 	master clusterinfo.SentinelNode // the last known one
-	cutOff bool
+	unfit  bool
 }
 
 // FollowMaster moves Sentinel clients to the current master. One goroutine must call it several times a second.
 func (s *Server) FollowMaster() {
 	view, was := s.opts.Sentinel.Sentinel(), s.sentinel
-	s.sentinel = sentinelState{master: cmp.Or(view.Master, was.master), cutOff: view.CutOff()}
-	switch old, now := was.master, s.sentinel.master; {
-	case !view.InUse || old.ID == "":
-	case view.CutOff() && !was.cutOff:
-		s.opts.Logger.Warn("the node has no leader; it closes its standalone connections, so that Sentinel clients move on", "topic", "server")
-		for _, c := range s.list() {
-			if c.standalone {
-				c.Expel()
-			}
-		}
-	case now != old:
+	s.sentinel = sentinelState{master: cmp.Or(view.Master, was.master), unfit: view.CutOff() || view.Avoid}
+	old, now := was.master, s.sentinel.master
+	if !view.InUse || old.ID == "" {
+		return
+	}
+	if now != old {
 		name := s.masterName()
 		s.hub.Publish(pubsub.Channels, []byte("+switch-master"), fmt.Appendf(nil, "%s %s %s %s %s", name, old.Host, old.Port, now.Host, now.Port))
 		// Redis follows with this event, and node-redis reacts only to it.
 		demoted := fmt.Appendf(nil, "slave %s %s %s @ %s %s %s", old.Addr(), old.Host, old.Port, name, now.Host, now.Port)
 		s.hub.Publish(pubsub.Channels, []byte("+slave"), demoted)
+	}
+	if view.Unfit() && !was.unfit {
+		s.opts.Logger.Warn("the node cannot serve all keys; it closes its standalone connections, so that Sentinel clients move on",
+			"topic", "server")
+		for _, c := range s.list() {
+			if c.standalone {
+				c.Expel()
+			}
+		}
 	}
 }

@@ -87,7 +87,11 @@ func TestSentinel(t *testing.T) {
 	p = standalone.dial(t)
 	expect(p, "SENTINEL masters", "flags s_down,master")
 	follow(clusterinfo.SentinelNode{})
-	expect(p, "SENTINEL master jobs", "IDONTKNOW")
-	p.send("SENTINEL", "get-master-addr-by-name", "jobs")
-	p.wantEnd()
+	expect(p, "ROLE", "[slave ? 0 connect")
+	for _, sub := range []string{"master", "get-master-addr-by-name"} {
+		p = standalone.dial(t)
+		expect(p, "HELLO 3", "replica")
+		p.send("SENTINEL", sub, "jobs")
+		p.wantEnd()
+	}
 }

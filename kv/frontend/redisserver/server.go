@@ -66,10 +66,12 @@ type Options struct {
 	Now        func() time.Time // the node's clock; nil: the machine's
 	Faults     Faults           // of RAFTKV.FAULT; nil: it is refused
 	Sentinel   Sentinel         // of SENTINEL; nil: it is refused
-	Logger     *slog.Logger
-	Trace      *eventlog.Tracer // nil: no trace
-	Tracking   *tracking.Table  // is told of what changes; nil: of nothing
-	Blocked    *blocking.Queues // likewise
+	// SentinelPort says that a port is only a Sentinel. The others then refuse SENTINEL.
+	SentinelPort bool
+	Logger       *slog.Logger
+	Trace        *eventlog.Tracer // nil: no trace
+	Tracking     *tracking.Table  // is told of what changes; nil: of nothing
+	Blocked      *blocking.Queues // likewise
 
 	// Cluster lets clients of the standalone port use keys of several groups together; nil: they cannot. For Limits and
 	// OnPhase see txn.Options.
@@ -205,7 +207,8 @@ func (s *Server) Serve(l net.Listener) error { return s.serve(l, s.endpoint) }
 // ServeAs is Serve for one more listener, whose clients know it by addr and see node.
 func (s *Server) ServeAs(l net.Listener, node Node, addr string) error {
 	f := newEndpoint(s.ctx, node, addr, &s.opts)
-	f.standalone = node.Topology().Standalone
+	topology := node.Topology()
+	f.standalone, f.sentinelOnly = topology.Standalone, topology.Sentinel
 	return s.serve(l, f)
 }
 

@@ -24,6 +24,8 @@ type Routes struct {
 	ReplicaAddr string
 	// StandaloneAddr is the announced address of the standalone port, or empty. It is set before the first use.
 	StandaloneAddr string
+	// RefreshBulletin asks for a bulletin of the controller of a term. It must not block.
+	RefreshBulletin func(term uint64)
 	// Hurry raises GOMAXPROCS until slower is called.
 	Hurry func() (slower func())
 

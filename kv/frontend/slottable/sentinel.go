@@ -1,6 +1,7 @@
 package slottable
 
 import (
+	"cmp"
 	"net"
 	"slices"
 
@@ -9,8 +10,8 @@ import (
 )
 
 // Any standalone port serves all keys, so safety never depends on the master that a Sentinel names. Nodes still have to
-// agree on it, because clients close their connections whenever the answer changes. Raft provides that agreement, and
-// the failure detector: the master is the leader of the only data group, which saves forwarding, or else of group 0.
+// agree on it, because clients close their connections whenever the answer changes. In an undivided cluster the master
+// is the leader of the data group, which saves forwarding. Otherwise the controller names it (reports.Bulletin.Master).
 
 // UseSentinel records that a client has asked this node for the master. The node's reports spread that.
 func (ro *Routes) UseSentinel() { ro.sentinelInUse.Store(true) }
@@ -29,13 +30,15 @@ func (ro *Routes) Sentinel() clusterinfo.Sentinel {
 	t, bulletin := ro.table.Load(), ro.Cluster.Bulletin()
 	leader, electing := ro.sentinelLeader(t)
 	s := clusterinfo.Sentinel{InUse: ro.SentinelInUse(), Electing: electing, Self: sentinelNode(ro.Cluster.Self, ro.StandaloneAddr)}
+	s.Avoid = leader != ro.Cluster.Self && slices.Contains(bulletin.Avoid, ro.Cluster.Self)
 	for _, info := range t.shardMap.Nodes {
 		n := sentinelNode(info.ID, bulletin.Standalone[info.ID])
 		n.Down = slices.Contains(bulletin.Dead, info.ID)
 		if info.ID == ro.Cluster.Self {
 			n = s.Self
-		} else if n.ID != "" {
-			s.Others = append(s.Others, n)
+		} else if other := sentinelNode(info.ID, cmp.Or(bulletin.Sentinels[info.ID], bulletin.Standalone[info.ID])); other.ID != "" {
+			other.Down = n.Down
+			s.Others = append(s.Others, other)
 		}
 		// If the leader has no standalone port, the first live node that has one takes its place.
 		if leader != "" && (n.ID == leader || s.Master.ID == "" && !n.Down) {
@@ -45,7 +48,7 @@ func (ro *Routes) Sentinel() clusterinfo.Sentinel {
 	return s
 }
 
-// sentinelLeader returns the node whose leadership decides the master, or "" and whether an election is under way.
+// sentinelLeader returns the node that is to be the master, or "" and whether an election is under way.
 func (ro *Routes) sentinelLeader(t *table) (node string, electing bool) {
 	id := shard.Controller
 	if len(t.targets) == 2 {
@@ -60,6 +63,13 @@ func (ro *Routes) sentinelLeader(t *table) (node string, electing bool) {
 		return "", false
 	case g.Leader() == "":
 		return "", g.Settling() && !g.Isolated()
+	}
+	if told := ro.Cluster.Bulletin(); id == shard.Controller && told.Master != "" { // an older controller is the master itself
+		if term := g.CurrentTerm(); told.Term() != term {
+			ro.RefreshBulletin(term)
+			return "", true
+		}
+		return told.Master, false
 	}
 	node = ro.Cluster.LeaderOf(id)
 	return node, node == ""
