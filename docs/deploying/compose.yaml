@@ -6,8 +6,9 @@
 #
 # The containers' user has to read the file, and the folder keeps other users of the machine out.
 #
-# Applications connect to n1:7001, n2:7001 and n3:7001 with that password. Names of containers are
-# unknown outside of them, so cluster clients on the machine itself cannot follow redirects.
+# Applications connect to n1, n2 and n3 with that password: at port 6001 as to one Redis server or a
+# Sentinel, or at port 7001 as to a cluster. Names of containers are unknown outside of them, so
+# cluster clients on the machine itself cannot follow redirects.
 
 x-node: &node
   image: raftkv
@@ -20,18 +21,18 @@ services:
     <<: *node
     # --bootstrap begins a new cluster if the volume is empty. When the cluster runs, give n1 the
     # --join of the others, with their names: if its volume is lost it then gets its data from them.
-    command: serve --id=n1 --data=/data --listen=0.0.0.0 --redis=n1:7001 --http=n1:8001 --peer=n1:9001 --insecure --password-file=/run/secrets/password --bootstrap --initial-nodes=3
+    command: serve --id=n1 --data=/data --listen=0.0.0.0 --redis=n1:7001 --standalone-addr=n1:6001 --http=n1:8001 --peer=n1:9001 --insecure --password-file=/run/secrets/password --bootstrap --initial-nodes=3
     environment: {RAFTKV_ADDR: "n1:8001"}
     volumes: [n1:/data]
     ports: ["127.0.0.1:8001:8001"] # the page on which the cluster is watched, and the HTTP port
   n2:
     <<: *node
-    command: serve --id=n2 --data=/data --listen=0.0.0.0 --redis=n2:7001 --http=n2:8001 --peer=n2:9001 --insecure --password-file=/run/secrets/password --join=n1:9001,n3:9001
+    command: serve --id=n2 --data=/data --listen=0.0.0.0 --redis=n2:7001 --standalone-addr=n2:6001 --http=n2:8001 --peer=n2:9001 --insecure --password-file=/run/secrets/password --join=n1:9001,n3:9001
     environment: {RAFTKV_ADDR: "n2:8001"}
     volumes: [n2:/data]
   n3:
     <<: *node
-    command: serve --id=n3 --data=/data --listen=0.0.0.0 --redis=n3:7001 --http=n3:8001 --peer=n3:9001 --insecure --password-file=/run/secrets/password --join=n1:9001,n2:9001
+    command: serve --id=n3 --data=/data --listen=0.0.0.0 --redis=n3:7001 --standalone-addr=n3:6001 --http=n3:8001 --peer=n3:9001 --insecure --password-file=/run/secrets/password --join=n1:9001,n2:9001
     environment: {RAFTKV_ADDR: "n3:8001"}
     volumes: [n3:/data]
 

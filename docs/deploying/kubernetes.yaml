@@ -1,12 +1,12 @@
 # Three nodes on three machines. Make the secret first, with names of this namespace, `default`:
 #
-#   raftkv cert raftkv-0.raftkv.default.svc,raftkv-1.raftkv.default.svc,raftkv-2.raftkv.default.svc
+#   raftkv cert raftkv-0.raftkv.default.svc,raftkv-1.raftkv.default.svc,raftkv-2.raftkv.default.svc,raftkv.default.svc,raftkv-ready.default.svc
 #   kubectl create secret generic raftkv --from-literal=password=change-me --from-file=ca.crt=certs/ca.crt \
 #     --from-file=node.crt=certs/raftkv-0.raftkv.default.svc.crt --from-file=node.key=certs/raftkv-0.raftkv.default.svc.key
 #   kubectl apply -f kubernetes.yaml
 #
-# Applications connect to raftkv.default.svc:7001, with TLS and the password. Those that know one Redis server
-# instead of a cluster take port 6001.
+# Applications connect to raftkv-ready.default.svc, with TLS and the password: at port 6001 as to one Redis
+# server, or at port 7001 as to a cluster.
 
 apiVersion: v1
 kind: ConfigMap
@@ -37,6 +37,16 @@ spec:
     - {name: http, port: 8001}
     - {name: peer, port: 9001}
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  name: raftkv-ready
+spec: # for applications: it leads only to nodes that are ready
+  selector: {app: raftkv}
+  ports:
+    - {name: redis, port: 7001}
+    - {name: standalone, port: 6001}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -66,6 +76,11 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: {matchLabels: {app: raftkv}}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # machines may have no zones
+          labelSelector: {matchLabels: {app: raftkv}}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001

@@ -195,9 +195,10 @@ func TestCompose(t *testing.T) {
 
 // object is what matters here of Kubernetes' objects.
 type object struct {
-	Kind string
-	Data map[string]string
-	Spec struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
 		Replicas int
 		Template struct {
 			Spec struct {
@@ -211,13 +212,13 @@ type object struct {
 }
 
 func TestKubernetes(t *testing.T) {
-	f, err := os.Open(files + "kubernetes.yaml")
+	text, err := os.ReadFile(files + "kubernetes.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
 	objects := make(map[string]object)
-	for in := yaml.NewDecoder(f); ; {
+	var services []string
+	for in := yaml.NewDecoder(strings.NewReader(string(text))); ; {
 		var o object
 		if err := in.Decode(&o); errors.Is(err, io.EOF) {
 			break
@@ -225,16 +226,25 @@ func TestKubernetes(t *testing.T) {
 			t.Fatal(err)
 		}
 		objects[o.Kind] = o
+		if o.Kind == "Service" {
+			services = append(services, o.Metadata.Name)
+		}
 	}
 	set := objects["StatefulSet"].Spec
 	settings := objects["ConfigMap"].Data
 	if len(settings) != set.Replicas || len(set.Template.Spec.Containers) != 1 {
 		t.Fatalf("%+v", objects)
 	}
-	var names, certified []string
+	var names []string
 	for i := range set.Replicas {
 		names = append(names, fmt.Sprint("raftkv-", i))
-		certified = append(certified, names[i]+".raftkv.default.svc")
+	}
+	_, command, _ := strings.Cut(string(text), "raftkv cert ")
+	certified := strings.Split(strings.Fields(command)[0], ",")
+	for _, service := range services {
+		if !slices.Contains(certified, service+".default.svc") {
+			t.Errorf("the certificate lacks the Service %s", service)
+		}
 	}
 	certs := t.TempDir()
 	cluster.Must(t, "cert", "--dir="+certs, strings.Join(append(certified, "127.0.0.1"), ","))
