@@ -20,14 +20,18 @@ const (
 	// freeLines is how many questions of Follows are granted in each second of the wall
 	// clock whatever the index. A write of its own takes its leader about a dozen.
 	freeLines = 256
+	// A steady load gets only one such line each freeLineCost, once it has used up freeReserve: 32 a second, after 4096.
+	freeLineCost = time.Second / 32
+	freeReserve  = 4096 * freeLineCost
 )
 
 // sampling is how a Tracer chooses.
 type sampling struct {
-	every atomic.Uint64 // 0 counts as DefaultTraceSample
-	free  budget        // of Follows
-	names budget        // of Affords
-	rare  budget        // of FollowsRare
+	every  atomic.Uint64 // 0 counts as DefaultTraceSample
+	free   budget        // of Follows
+	steady allowance     // likewise
+	names  budget        // of Affords
+	rare   budget        // of FollowsRare
 }
 
 // budget is what has been granted: the second's lower 32 bits above the count.
@@ -56,7 +60,28 @@ func (t *Tracer) Follows(topic string, index uint64, entries int) bool {
 	if every == 1 {
 		return true
 	}
-	return index != 0 && (chosen(every, index, uint64(entries)) || t.sampling.free.grant(time.Now(), 1))
+	return index != 0 && (chosen(every, index, uint64(entries)) || t.sampling.grantFree(time.Now()))
+}
+
+func (s *sampling) grantFree(now time.Time) bool { return s.free.grant(now, 1) && s.steady.grant(now) }
+
+// allowance is a token bucket, kept as the Unix time in ns at which it is full again.
+type allowance struct{ full atomic.Int64 }
+
+func (a *allowance) grant(now time.Time) bool {
+	for {
+		old := a.full.Load()
+		next := max(old, now.UnixNano()) + int64(freeLineCost)
+		debt := time.Duration(next - now.UnixNano())
+		if debt > freeReserve+time.Second { // the clock was set back
+			next = now.Add(freeReserve).UnixNano()
+		} else if debt > freeReserve {
+			return false
+		}
+		if a.full.CompareAndSwap(old, next) {
+			return true
+		}
+	}
 }
 
 // rareCost is how many lines a node writes of a write that all follow: so some 16 a second are.

@@ -42,6 +42,26 @@ func TestFreeLinesOfASecond(t *testing.T) {
 	}
 }
 
+// A light load that never exceeds the free lines of a second must not be traced in full for ever.
+func TestSteadyLoadIsSampled(t *testing.T) {
+	var s sampling
+	now := time.Unix(1700000000, 0)
+	granted := func(seconds int) (lines int) {
+		for range 200 * seconds {
+			if now = now.Add(time.Second / 200); s.grantFree(now) {
+				lines++
+			}
+		}
+		return lines
+	}
+	if first, _, later := granted(10), granted(60), granted(60); first != 2000 || later > 60*33 {
+		t.Errorf("%d lines in the first 10 s, and %d in a later minute", first, later)
+	}
+	if now = now.Add(-time.Hour); granted(10) < 10*30 {
+		t.Error("nothing is free after the clock was set back")
+	}
+}
+
 func TestFollows(t *testing.T) {
 	path := t.TempDir() + "/trace.jsonl"
 	tr, err := OpenTracer(Options{Path: path, Node: "n1"})
