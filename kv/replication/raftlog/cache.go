@@ -55,15 +55,15 @@ func (c *cache) add(logs []*raft.Log) {
 	c.logs = c.logs[drop:]
 }
 
-// smallCacheBytes is the bound of shrink, in which each entry counts entryOverhead bytes more.
+// smallCacheBytes is the bound when memory is short. In shrink each entry counts entryOverhead bytes more.
 const (
 	smallCacheBytes = 2 << 20
 	entryOverhead   = 160
 )
 
-// shrink drops the oldest entries down to smallCacheBytes. Those behind durable stay: they are nowhere else yet.
-func (c *cache) shrink(durable uint64) {
-	for c.bytes+len(c.logs)*entryOverhead > smallCacheBytes && c.logs[0].Index <= durable {
+// shrink drops the oldest entries down to limit. Those behind durable stay: they are nowhere else yet.
+func (c *cache) shrink(limit int, durable uint64) {
+	for c.bytes+len(c.logs)*entryOverhead > limit && c.logs[0].Index <= durable {
 		c.bytes -= encodedSize(c.logs[0])
 		c.logs[0], c.logs = nil, c.logs[1:]
 	}

@@ -13,7 +13,7 @@ func TestShrinkKeepsEntriesThatAreNotDurable(t *testing.T) {
 		c.add([]*raft.Log{{Index: index + 1, Data: make([]byte, 900<<10)}})
 	}
 	for _, step := range []struct{ durable, first uint64 }{{0, 1}, {2, 3}, {6, 5}} {
-		c.shrink(step.durable)
+		c.shrink(smallCacheBytes, step.durable)
 		if !c.get(step.first, new(raft.Log)) || c.get(step.first-1, new(raft.Log)) {
 			t.Errorf("with %d durable entries the cache does not begin at %d", step.durable, step.first)
 		}

@@ -302,9 +302,11 @@ func (l *Log) appended(logs []*raft.Log, size int) {
 	l.bytes += int64(size)
 	l.cache.limit = cacheBytes
 	l.cache.add(logs)
+	limit := cacheBytes
 	if l.opts.SaveMemory != nil && l.opts.SaveMemory() {
-		l.cache.shrink(l.writer.durable.Load())
+		limit = smallCacheBytes
 	}
+	l.cache.shrink(limit, l.writer.durable.Load())
 	l.terms.appended(logs)
 	for _, log := range logs {
 		l.marks.add(log)
