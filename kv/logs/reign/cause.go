@@ -195,7 +195,7 @@ func (r *Reader) deathOf(old *Reign, to int64) (ended bool, text string, at int6
 			return true, old.Node + " stopped in order", p.Last
 		case again && p.Last <= to:
 			return true, old.Node + "'s process ended without a word", p.Last
-		case !again && !old.said && !old.shared && p.Last <= to && r.last-p.Last > before:
+		case !again && !old.said && !old.shared && p.Last <= to && (r.last-p.Last > before || r.Heard(old.Node, p.Last, to) != 0):
 			return true, old.Node + "'s log ends", p.Last
 		}
 	}
