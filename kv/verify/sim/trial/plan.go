@@ -11,8 +11,7 @@ import (
 	"raftkv/shard"
 )
 
-// Focus narrows a search. Each seed chooses among the listed workloads and kinds of faults, or among all if none are listed,
-// except KnownFailures.
+// Focus narrows a search. Each seed chooses among the listed workloads and kinds of faults, or among all if none are listed.
 type Focus struct {
 	Workloads []check.Workload
 	Faults    []string // of Kinds

@@ -1,14 +1,13 @@
 package trial
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"raftkv/kv/verify/check"
 )
 
-func TestSearchDrawsEverySequenceButKnownFailures(t *testing.T) {
+func TestSearchDrawsEverySequence(t *testing.T) {
 	drawn := make(map[string]bool)
 	for seed := range uint64(100) {
 		for _, f := range Plan(seed+1, 30*time.Second, Focus{}).Faults {
@@ -16,14 +15,8 @@ func TestSearchDrawsEverySequenceButKnownFailures(t *testing.T) {
 		}
 	}
 	for _, kind := range Sequences {
-		if known := KnownFailures[kind] != ""; drawn[kind] == known {
-			t.Errorf("%s: drawn %v, known to fail %v", kind, drawn[kind], known)
-		}
-	}
-	for kind := range KnownFailures {
-		named := Plan(1, 30*time.Second, Focus{Faults: []string{kind}}).Faults
-		if !slices.ContainsFunc(named, func(f Fault) bool { return f.Sequence == kind }) {
-			t.Errorf("%s is not drawn although it is named", kind)
+		if !drawn[kind] {
+			t.Errorf("%s is never drawn", kind)
 		}
 	}
 }

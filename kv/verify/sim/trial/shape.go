@@ -23,22 +23,16 @@ var (
 	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{"liveness-narrow", smallLimits, burst, quiet})
 )
 
-func withoutKnownFailures(kinds []string) []string {
-	return slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return KnownFailures[kind] != "" })
-}
-
 func swarmKinds() []string {
-	return slices.DeleteFunc(withoutKnownFailures(Kinds()), func(kind string) bool { return slices.Contains(shapeKinds, kind) })
+	return slices.DeleteFunc(Kinds(), func(kind string) bool { return slices.Contains(shapeKinds, kind) })
 }
 
 // drawShape adds small limits, uneven load, a long fault, lost answers, operators and checks of liveness to a schedule.
 func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 	oneIn := func(n int) bool { return rnd.IntN(n) == 0 }
 	add := func(at time.Duration, kinds ...string) {
-		if kinds = withoutKnownFailures(kinds); len(kinds) > 0 {
-			f := Fault{At: at, For: time.Second + upTo(rnd, 3*time.Second), Sequence: kinds[rnd.IntN(len(kinds))], Seed: rnd.Uint64() >> 32}
-			t.Faults = append(t.Faults, f)
-		}
+		f := Fault{At: at, For: time.Second + upTo(rnd, 3*time.Second), Sequence: kinds[rnd.IntN(len(kinds))], Seed: rnd.Uint64() >> 32}
+		t.Faults = append(t.Faults, f)
 	}
 	if len(t.Faults) > 0 && oneIn(4) { // it outlasts the timeouts of calls, writes and hung disks
 		if f := &t.Faults[rnd.IntN(len(t.Faults))]; f.Sequence == "" {

@@ -77,12 +77,6 @@ var Sequences = append([]string{
 	liveness, "liveness-narrow", "liveness-partial",
 }, severalGroups...)
 
-// KnownFailures are the kinds of faults under which the server is known to break a promise. A search draws them only if it
-// names them. Remove a kind together with its cause.
-var KnownFailures = map[string]string{
-	"liveness-partial": "a leader keeps its role while its heartbeats are answered, although it cannot commit or be reached",
-}
-
 // severalGroups are the sequences that need more than one group.
 var severalGroups = []string{
 	moveSlot, "interrupted-move", "stalled-transaction", "expiry-in-transaction", "late-prepare", "uncertain-decision", "half-resolved",
