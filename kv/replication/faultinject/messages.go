@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"raftkv/kv/replication/transport"
 )
@@ -94,5 +95,13 @@ func (s *Set) Intercept(m transport.Message, from string, group uint32) (discard
 	return false, released
 }
 
-// Scripted reports whether the latest fault of messages was Order.Scripted. That outlasts the fault, as Raft's backoff does.
-func (s *Set) Scripted() bool { return s.scripted.Load() }
+// scriptedLingers covers Raft's backoff, which outlasts a fault of messages by up to 10 s.
+const scriptedLingers = 15 * time.Second
+
+// Scripted reports whether the latest fault of messages was Order.Scripted, until shortly after the last one has ended.
+func (s *Set) Scripted() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	lasts := slices.ContainsFunc(s.faults, func(a *active) bool { return a.fault.ofMessages() })
+	return s.scripted.Load() && (lasts || time.Since(s.messagesEnded) < scriptedLingers)
+}

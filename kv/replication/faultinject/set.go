@@ -100,6 +100,8 @@ type Set struct {
 	// When faults were healed, by their ids; "" is all of them. Words of a fault and of its
 	// end may overtake each other.
 	healed map[string]time.Time
+
+	messagesEnded time.Time // when a fault of messages ended last
 }
 
 // rememberHealed is for how long orders of a fault may come that was healed.
@@ -296,6 +298,9 @@ func (s *Set) end(id, reason string) bool {
 	}
 	a := s.faults[at]
 	s.faults = slices.Delete(s.faults, at, at+1)
+	if a.fault.ofMessages() {
+		s.messagesEnded = time.Now()
+	}
 	s.publish()
 	if a.timer != nil {
 		a.timer.Stop()
@@ -365,7 +370,7 @@ func (s *Set) Lasting() []Order {
 	out := []Order{}
 	for _, a := range s.faults {
 		if a.fault.Persists() {
-			out = append(out, Order{ID: a.id, Fault: a.fault.String(), Age: time.Since(a.started), Scripted: s.Scripted()})
+			out = append(out, Order{ID: a.id, Fault: a.fault.String(), Age: time.Since(a.started), Scripted: s.scripted.Load()})
 		}
 	}
 	return out

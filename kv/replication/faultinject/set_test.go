@@ -9,6 +9,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv/wire"
@@ -279,4 +280,22 @@ func TestMergedFaultsAreNotOutlived(t *testing.T) {
 	if got := Merge([]wire.FaultStatus{pause}, []wire.FaultStatus{others}); len(got) != 1 {
 		t.Errorf("others know that it is paused: %+v", got)
 	}
+}
+
+func TestScriptedLapses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _, _ := newSet(t)
+		if _, err := s.Start(Order{ID: "a", Fault: "discard entries from n2 for 1m", Scripted: true}); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		for _, c := range []struct {
+			after time.Duration
+			want  bool
+		}{{50 * time.Second, true}, {71 * time.Second, true}, {80 * time.Second, false}} {
+			if time.Sleep(c.after - time.Since(began)); s.Scripted() != c.want {
+				t.Errorf("scripted after %v: %v", c.after, !c.want)
+			}
+		}
+	})
 }
