@@ -37,7 +37,7 @@ func (p *planner) betterConnected(g *group) int {
 	lowest := leader.cutCost(g)
 	for i, at := range g.on {
 		n := &p.nodes[at]
-		if !g.Replicas[i].Voter || !n.ready() || !n.prompt || n.sick || slices.Contains(leader.cuts, n.ID) {
+		if !g.Replicas[i].Voter || !n.ready() || !n.prompt || !n.steady || n.sick || slices.Contains(leader.cuts, n.ID) {
 			continue
 		}
 		if cost := n.cutCost(g); cost < lowest || cost == lowest && best >= 0 && p.fitter(at, best) {

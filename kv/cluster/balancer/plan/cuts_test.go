@@ -12,9 +12,11 @@ func TestLeadersAvoidCutLinks(t *testing.T) {
 	s := rested(t, 3, Options{}, nil)
 	maps.Copy(s.leaders, map[uint32]string{shard.Controller: "n1", 1: "n1", 2: "n2", 3: "n3"})
 	s.nodes["n1"], s.nodes["n2"] = Node{Cuts: []string{"n2"}}, Node{Cuts: []string{"n1"}}
-	s.nodes["n3"] = Node{Sick: true}
-	if got := Plan(s.input()); len(got) > 0 {
-		t.Errorf("only a sick node reaches all others: %v", got)
+	for _, unfit := range []Node{{Sick: true}, {Crashes: 3}} {
+		s.nodes["n3"] = unfit
+		if got := Plan(s.input()); len(got) > 0 {
+			t.Errorf("only %+v reaches all others: %v", unfit, got)
+		}
 	}
 	s.nodes["n3"] = Node{}
 	for _, want := range [][]uint32{{shard.Controller}, {1, 2}, nil} {
