@@ -192,6 +192,7 @@ func (h *Hub) Publish(t Topic, channel, message []byte) (heard int) {
 func (h *Hub) deliver(t Topic, channel, message []byte, elsewhere bool) (heard int) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
+	sentinelEvent := t == Channels && IsSentinelChannel(channel)
 	send := func(to map[Subscriber]struct{}, words ...[]byte) {
 		if len(to) == 0 {
 			return
@@ -202,7 +203,7 @@ func (h *Hub) deliver(t Topic, channel, message []byte, elsewhere bool) (heard i
 		}
 		var encoded [4][]byte // by version of the protocol
 		for c := range to {
-			if elsewhere && !wantsAllKeyEvents(c) {
+			if elsewhere && !wantsAllKeyEvents(c) || sentinelEvent && !wantsSentinelEvents(c) {
 				continue
 			}
 			version := c.Protocol()

@@ -19,6 +19,12 @@ func IsSentinelChannel(name []byte) bool {
 	return len(name) > 0 && (name[0] == '+' || name[0] == '-') && slices.Contains(sentinelChannels, string(name))
 }
 
+// wantsSentinelEvents reports whether a client gets the messages of Sentinel channels.
+func wantsSentinelEvents(c Subscriber) bool {
+	client, ok := c.(interface{ WantsSentinelEvents() bool })
+	return !ok || client.WantsSentinelEvents()
+}
+
 // isSentinelSubscription is IsSentinelChannel for a channel or a pattern.
 func isSentinelSubscription(t Topic, name []byte) bool {
 	return IsSentinelChannel(name) || t == Patterns && slices.Contains(sentinelChannels, string(name))

@@ -80,6 +80,9 @@ func sentinel(c *conn, a [][]byte) kv.Reply {
 // redis-py and Lettuce raise an error reply, and Predis a nil.
 func (c *conn) hangUp() { c.replies, c.closing = noReplies, true }
 
+// WantsSentinelEvents reports false at the other ports of a node that has one for Sentinel clients.
+func (c *conn) WantsSentinelEvents() bool { return c.sentinelOnly || !c.server.opts.SentinelPort }
+
 // topology is the node's Topology with the role that this connection is shown.
 func (c *conn) topology() clusterinfo.Topology {
 	t := c.node.Topology()

@@ -95,3 +95,38 @@ func TestSentinel(t *testing.T) {
 		p.wantEnd()
 	}
 }
+
+// Applications that subscribe to all channels do not expect a Sentinel's events from a server that is none.
+func TestSentinelEventsStayAtSentinelPort(t *testing.T) {
+	n1, n2 := clusterinfo.SentinelNode{ID: "n1", Host: "one", Port: "1"}, clusterinfo.SentinelNode{ID: "n2", Host: "two", Port: "2"}
+	node := &fakeSentinel{view: clusterinfo.Sentinel{Self: n1, InUse: true}}
+	w := serveOneGroup(t, redisserver.Options{Sentinel: node, SentinelPort: true})
+	dial := func(endpoint redisserver.Node) *peer {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var serving sync.WaitGroup
+		serving.Go(func() { w.ServeAs(l, endpoint, "one:1") })
+		t.Cleanup(serving.Wait)
+		p := (&world{addr: l.Addr().String()}).dial(t)
+		p.send("PSUBSCRIBE", "*")
+		p.want("[psubscribe * 1]")
+		return p
+	}
+	defer w.Close()
+	application, library := dial(sentinelEndpoint{w.node}), dial(sentinelOnlyEndpoint{w.node})
+	for _, master := range []clusterinfo.SentinelNode{n1, n2} {
+		node.setMaster(master)
+		w.FollowMaster()
+	}
+	library.want("[pmessage * +switch-master mymaster one 1 two 2]")
+	application.send("PUNSUBSCRIBE", "*")
+	application.want("[punsubscribe * 0]")
+}
+
+type sentinelOnlyEndpoint struct{ *fakeNode }
+
+func (sentinelOnlyEndpoint) Topology() clusterinfo.Topology {
+	return clusterinfo.Topology{Standalone: true, Sentinel: true}
+}
