@@ -80,7 +80,7 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r := reports.Report{Node: n.config.ID, Leads: make(map[uint32]uint64), Load: make(map[uint32][]byte), Seen: n.cluster.Bulletin().Version, Told: n.feed.Position().Seq, Moves: n.moves.Progress(), Faults: n.faultNews.All(), Replica: n.routes.ReplicaAddr, Leaving: n.leaving.Load(), Tells: true, Started: n.started.UnixMilli()}
 	r.Standalone, r.Sentinel, r.SentinelInUse = n.routes.StandaloneAddr, n.config.announcedSentinel(), n.routes.SentinelInUse()
 	r.Stalled, r.Resigned = n.tender.Stalled(), make(map[uint32]reports.Resignation)
-	r.Health = n.Health()
+	r.Health, r.FollowsMaster = n.Health(), true
 	r.Heard = make(map[string]int64)
 	nodes, at := n.cluster.Map().Nodes, make(map[string]int)
 	for _, peer := range nodes {

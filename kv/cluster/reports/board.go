@@ -53,6 +53,8 @@ type Report struct {
 	Sentinel string `json:"sentinel,omitempty"`
 	// SentinelInUse says that a client has asked some node for the Sentinel master.
 	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
+	// FollowsMaster says that it names Bulletin.Master. Older releases name the controller's node.
+	FollowsMaster bool `json:"follows_master,omitempty"`
 	// Leaving says that the node is about to end, and should not lead anything.
 	Leaving bool `json:"leaving,omitempty"`
 	Health
@@ -129,10 +131,11 @@ type Board struct {
 	impaired map[string]time.Time       // since when a node has been so, in this term
 }
 
-// lastReport is the part of a node's last report that only the planner uses.
+// lastReport is the part of a node's last report that only the controller uses.
 type lastReport struct {
-	at      time.Time
-	stalled map[uint32][]string
+	at            time.Time
+	stalled       map[uint32][]string
+	followsMaster bool
 }
 
 // told is what a group's last leader has told of its slots. It stands until
@@ -277,7 +280,7 @@ func (b *Board) edit(change func(*Bulletin) bool) {
 func (b *Board) Enter(r Report) {
 	b.edit(func(next *Bulletin) (changed bool) {
 		b.recordRestart(r)
-		b.last[r.Node] = lastReport{time.Now(), r.Stalled}
+		b.last[r.Node] = lastReport{time.Now(), r.Stalled, r.FollowsMaster}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
 		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)

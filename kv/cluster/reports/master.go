@@ -26,12 +26,16 @@ func (b *Board) ChooseMaster(m *shard.Map, self string, silent func(node string)
 	}
 	b.edit(func(next *Bulletin) bool {
 		var running, healthy, avoid []string
+		mixed := false // a node of an older release names self, whatever is chosen here
 		impaired := make(map[string]time.Time)
 		for _, n := range m.Nodes {
 			if next.Standalone[n.ID] == "" || gone[n.ID] || next.Leaving[n.ID] {
 				continue
 			}
 			running = append(running, n.ID)
+			if last, known := b.last[n.ID]; known && !last.at.Before(b.since) && !last.followsMaster {
+				mixed = true
+			}
 			if next.Health[n.ID].impaired() {
 				since, known := b.impaired[n.ID]
 				if !known {
@@ -51,7 +55,8 @@ func (b *Board) ChooseMaster(m *shard.Map, self string, silent func(node string)
 			candidates, avoid = running, nil
 		}
 		// The controller's node is preferred, because it coordinates transactions. Until a client has asked, a change is free.
-		if keeps := next.SentinelInUse && slices.Contains(running, master) && !slices.Contains(avoid, master); !keeps && len(candidates) > 0 {
+		keeps := next.SentinelInUse && slices.Contains(running, master) && !slices.Contains(avoid, master)
+		if (!keeps || mixed && slices.Contains(candidates, self)) && len(candidates) > 0 {
 			master = candidates[max(slices.Index(candidates, self), 0)]
 		}
 		changed := master != next.Master || !slices.Equal(avoid, next.Avoid)
