@@ -92,6 +92,105 @@ func TestSickLeaderResigns(t *testing.T) {
 	}
 }
 
+// n2 cannot ask n3, and n1 refuses n3's pre-votes as long as it gets heartbeats.
+func TestSickLeaderWithCutLinkResigns(t *testing.T) {
+	for _, fault := range []string{"full n2 1KB", "slow-fsync n2 3s", "discard entries from n2"} {
+		t.Run(fault, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startCluster(t, 3, 1, 3, withStandalone)
+				c.lead("n1", shard.Controller)
+				c.lead("n2", 1)
+				defer c.all["n1"].faults.Heal(t.Context(), "")
+				c.fault("cut n2 n3")
+				time.Sleep(2 * time.Second)
+				c.fault(fault)
+				_ = c.try("n1", "SET", "a", "1") // the fault shows only with a write
+				c.resigns("n2", 1, promisedTime-5*time.Second)
+				c.writesResume("n1", "n3")
+			})
+		})
+	}
+}
+
+// resigns waits until a node no longer serves a group.
+func (c *nodes) resigns(node string, group uint32, within time.Duration) {
+	c.t.Helper()
+	for began := time.Now(); c.all[node].cluster.Group(group).Serving(); time.Sleep(100 * time.Millisecond) {
+		if time.Since(began) > within {
+			c.t.Fatalf("%s still leads group %d after %v", node, group, within)
+		}
+	}
+}
+
+// The receiver confirms the parts of a large append before it decides about the whole.
+func TestRefusedBytesAreNoProgress(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3, withStandalone)
+		c.lead("n2", 1)
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		c.fault("discard entries from n2")
+		if err := c.try("n2", "SET", "a", strings.Repeat("x", 128<<10)); err == nil {
+			t.Error("the fault has no effect")
+		}
+		c.resigns("n2", 1, 6*time.Second)
+	})
+}
+
+// Small entries may pass where others do not, so one commit does not end the doubling.
+func TestProbationDoubles(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3, withStandalone)
+		for _, want := range []bool{false, true} {
+			c.lead("n2", 1)
+			time.Sleep(time.Second)
+			c.do(c.all["n2"], "SET", "a", "1")
+			time.Sleep(time.Second)
+			c.fault("discard entries from n2 group 1")
+			_ = c.try("n2", "SET", "a", "2") // the fault shows only with a write
+			c.resigns("n2", 1, 6*time.Second)
+			c.all["n1"].faults.Heal(t.Context(), "")
+			if time.Sleep(13 * time.Second); c.all["n2"].Health().Sick() != want {
+				t.Errorf("n2 is sick 13 s after it has resigned: %v, want %v", !want, want)
+			}
+		}
+	})
+}
+
+// Raft's backoff keeps the leader stalled for some seconds after its followers have space again.
+func TestLeaderStaysWhenFollowersRecover(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3, withStandalone)
+		c.lead("n2", 1)
+		g := c.all["n2"].cluster.Group(1)
+		term := g.Term()
+		c.fault("full n1 1KB")
+		c.fault("full n3 1KB")
+		if err := c.try("n2", "SET", "a", "1"); err == nil {
+			t.Error("the faults have no effect")
+		}
+		time.Sleep(10 * time.Second)
+		c.all["n1"].faults.Heal(t.Context(), "")
+		if time.Sleep(12 * time.Second); g.Term() != term || g.Stalled() {
+			t.Errorf("the leader of term %d serves in term %d; stalled: %v", term, g.Term(), g.Stalled())
+		}
+	})
+}
+
+func TestRefusedQuestionIsNoResignation(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3, withStandalone)
+		c.lead("n1", shard.Controller)
+		c.lead("n2", 1)
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		for _, node := range []string{"n1", "n3", "n2"} {
+			c.fault("full " + node)
+		}
+		time.Sleep(3 * time.Second)
+		c.fault("isolate n2")
+		c.hasEvent("n1", wire.EventLeader, 1, "elected; n2")
+	})
+}
+
 func TestLeaderWithoutProgressStays(t *testing.T) {
 	for name, inject := range map[string]func(*nodes){
 		"no voter would do better": func(c *nodes) { c.fault("discard entries group 1") },
@@ -192,6 +291,29 @@ func TestBalancerSparesSickNode(t *testing.T) {
 		}
 		c.all["n1"].faults.Heal(t.Context(), "")
 		if time.Sleep(15 * time.Second); !leads() {
+			t.Error("n2 gets no group back")
+		}
+	})
+}
+
+// One fast write does not show that a disk has stopped stalling.
+func TestBalancerWaitsAfterSlowDisk(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 3, 3, withStandalone)
+		for group, node := range []string{"n1", "n1", "n2", "n3"} {
+			c.lead(node, uint32(group))
+		}
+		c.change(c.all["n1"], controller.SetBalance(true))
+		time.Sleep(2 * time.Second)
+		c.fault("slow-fsync n2 3s")
+		c.all["n2"].cluster.Group(2).Publish()
+		c.resigns("n2", 2, promisedTime)
+		c.all["n1"].faults.Heal(t.Context(), "")
+		leads := func() bool { return slices.ContainsFunc(c.all["n2"].cluster.Groups(), (*group.Group).Serving) }
+		if time.Sleep(9 * time.Second); leads() {
+			t.Error("n2 has got a group back at once")
+		}
+		if time.Sleep(6 * time.Second); !leads() {
 			t.Error("n2 gets no group back")
 		}
 	})

@@ -10,6 +10,8 @@ import (
 type Health struct {
 	DiskFull bool `json:"disk_full,omitempty"` // it refuses writes for lack of space
 	SlowDisk bool `json:"slow_disk,omitempty"` // its writes take seconds
+	// RecentlySlow says that it has resigned for a slow disk a short time ago. It may serve well meanwhile.
+	RecentlySlow bool `json:"recently_slow,omitempty"`
 	// EntriesLost has the groups in which it has resigned because its entries did not arrive, until they do.
 	EntriesLost []uint32 `json:"entries_lost,omitempty"`
 	// Uncommitted has the groups that it leads without progress.
@@ -21,7 +23,9 @@ type Health struct {
 }
 
 // Sick reports whether the node should get no leadership, replica or slot.
-func (h Health) Sick() bool { return h.DiskFull || h.SlowDisk || len(h.EntriesLost) > 0 }
+func (h Health) Sick() bool {
+	return h.DiskFull || h.SlowDisk || h.RecentlySlow || len(h.EntriesLost) > 0
+}
 
 // noteHealth records a node's health, and reports whether that is news.
 func (b *Bulletin) noteHealth(r Report) bool {

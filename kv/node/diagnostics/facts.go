@@ -18,6 +18,7 @@ func (sr *StatusReporter) Health() reports.Health {
 	for _, g := range sr.cluster.Groups() {
 		h.DiskFull = h.DiskFull || errors.Is(g.Writable(), raftlog.ErrFull)
 		h.SlowDisk = h.SlowDisk || g.SlowDisk()
+		h.RecentlySlow = h.RecentlySlow || g.RecentlySlow()
 		if g.EntriesLost() {
 			h.EntriesLost = append(h.EntriesLost, g.ID())
 		}

@@ -51,10 +51,12 @@ const (
 	fitnessRetry = 2 * time.Second
 	// handoverRetry follows a failed handover, which has interrupted reads.
 	handoverRetry = 5 * time.Second
-	// A replica whose entries were lost stays unfit for at least minProbation. That doubles, up to maxProbation, until it
-	// commits as a leader: the empty append that ends the probation may pass where entries do not.
+	// A replica that has resigned for lost entries or a slow disk stays unfit for at least minProbation. That doubles, up to
+	// maxProbation, until it has led without trouble for provenAfter: an empty append may pass where entries do not, and a
+	// disk may stall in bursts.
 	minProbation = 10 * time.Second
 	maxProbation = 5 * time.Minute
+	provenAfter  = time.Minute
 )
 
 // stallChecks is how many checks in a row must find no progress. They are counted, so that a pause of the process is one.
@@ -65,20 +67,34 @@ func (t Timing) abstention() time.Duration { return 12 * t.Election }
 
 // fitness is a replica's knowledge of its own ability to lead. Only fitnessLoop uses the fields that are not atomic.
 type fitness struct {
-	resigned    atomic.Uint64 // the last term in which it has withheld its heartbeats
-	stalled     atomic.Bool   // see Stalled
-	onProbation atomic.Bool   // see EntriesLost
+	resigned    atomic.Uint64             // the last term in which it has withheld its heartbeats
+	stalled     atomic.Bool               // see Stalled
+	onProbation atomic.Bool               // see EntriesLost
+	slowUntil   atomic.Pointer[time.Time] // see RecentlySlow
 
 	term, commit uint64                   // at the last check
 	matches      map[raft.ServerID]uint64 // likewise, while the commit index stands still
 	idleChecks   int                      // in a row, without progress
 
 	probation time.Duration
+	fitSince  time.Time // since when it has led without trouble
 	next      time.Time // the earliest time of the next question to other replicas
+}
+
+// extendProbation doubles the probation, and returns the end of one that begins now.
+func (f *fitness) extendProbation() time.Time {
+	f.probation = min(max(2*f.probation, minProbation), maxProbation)
+	return time.Now().Add(f.probation)
 }
 
 // SlowDisk reports whether this replica's writes take seconds.
 func (g *Group) SlowDisk() bool { return g.log.Slow() }
+
+// RecentlySlow reports whether this replica is on probation after it has resigned for a slow disk.
+func (g *Group) RecentlySlow() bool {
+	until := g.fitness.slowUntil.Load()
+	return until != nil && time.Now().Before(*until)
+}
 
 // Stalled reports whether this replica leads, and has brought its entries no closer to a quorum for seconds.
 func (g *Group) Stalled() bool { return g.fitness.stalled.Load() }
@@ -95,6 +111,11 @@ func (g *Group) fitnessLoop(ctx context.Context) {
 		}
 		term := g.raft.CurrentTerm()
 		t := g.examine(term)
+		if t != noTrouble || !g.leadsIn(term) {
+			f.fitSince = time.Now()
+		} else if time.Since(f.fitSince) >= provenAfter {
+			f.probation = 0
+		}
 		switch {
 		case time.Now().Before(f.next):
 		case t != noTrouble:
@@ -136,7 +157,6 @@ func (g *Group) progresses(term uint64) bool {
 	commit := g.commitIndex()
 	if term != f.term || commit != f.commit || commit >= last {
 		if term == f.term && commit > f.commit {
-			f.probation = 0
 			f.onProbation.Store(false)
 		}
 		if term != f.term {
@@ -176,20 +196,23 @@ func (g *Group) resign(ctx context.Context, term uint64, t trouble) {
 	log := g.config.Logger.With("topic", "leadership", "group", g.config.ID, "term", term)
 	log.Warn(logline.Resigns, "reason", t.String())
 	if t == entriesLost {
-		f.probation = min(max(2*f.probation, minProbation), maxProbation)
-		f.next = time.Now().Add(f.probation)
+		f.next = f.extendProbation()
 		f.onProbation.Store(true)
 	}
+	handedOver := false
 	if to != "" {
 		err := g.TransferLeadership(to)
-		if err == nil {
-			return
-		}
-		if !mayWithhold {
+		if handedOver = err == nil; !handedOver && !mayWithhold {
 			f.next = time.Now().Add(handoverRetry)
 			log.Info("leadership stays where it is", "error", err)
 			return
 		}
+	}
+	if t == diskSlow {
+		f.slowUntil.Store(new(f.extendProbation()))
+	}
+	if handedOver {
+		return
 	}
 	// No append of the term leaves any more (leadsIn), so raft steps down when its lease ends, and the followers elect.
 	g.config.Transport.Abstain(g.config.Timing.abstention())

@@ -71,6 +71,7 @@ type Group struct {
 	reigns       reigns
 	fitness      fitness
 	lastQuestion atomic.Pointer[askedQuestion] // see PredecessorTrouble
+	refusedAt    atomic.Pointer[time.Time]     // see awaitsRetry
 	jitter       heartbeatJitter
 	opened       atomic.Bool
 	failed       atomic.Pointer[error] // the first reason to stop

@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -39,9 +40,22 @@ func (g *Group) checkSpace(entries []*raft.Log, last uint64) error {
 	}
 	err := g.log.Storable()
 	if err == nil || !slices.ContainsFunc(entries, func(e *raft.Log) bool { return g.needsSpace(e, last) }) {
+		if g.refusedAt.Load() != nil {
+			g.refusedAt.Store(nil)
+		}
 		return nil
 	}
+	g.refusedAt.Store(new(time.Now()))
 	return err
+}
+
+// longestBackoff exceeds raft's longest pause before it repeats a failed append, 10.24 s.
+const longestBackoff = 11 * time.Second
+
+// awaitsRetry reports whether checkSpace has refused the latest entries, and the leader may not have tried again yet.
+func (g *Group) awaitsRetry() bool {
+	at := g.refusedAt.Load()
+	return at != nil && time.Since(*at) < longestBackoff
 }
 
 func (g *Group) needsSpace(e *raft.Log, last uint64) bool {

@@ -34,6 +34,8 @@ type fitnessAnswer struct {
 	Follows bool            `json:"follows"` // it stores a leader's entries promptly
 	Leads   bool            `json:"leads"`   // it would also take clients' writes
 	Reaches []raft.ServerID `json:"reaches"` // the other voters that get its appends
+
+	unheard bool // it was not asked, because the leader does not hear it
 }
 
 // findSuccessors returns the voters that could commit in this leader's place. independent says that one of them does not
@@ -47,7 +49,8 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 		}
 		storing := 1
 		for j, follower := range answers {
-			if follower.Follows && slices.Contains(candidate.Reaches, voters[j].ID) {
+			// Only the candidate can speak for a voter that is cut from this leader.
+			if (follower.Follows || follower.unheard) && slices.Contains(candidate.Reaches, voters[j].ID) {
 				storing++
 			}
 		}
@@ -74,8 +77,11 @@ func askEach[T any](servers []raft.Server, ask func(raft.Server) T) []T {
 }
 
 func (g *Group) askFitness(ctx context.Context, s raft.Server, q fitnessQuestion) (answer fitnessAnswer) {
+	if _, heard := g.acks.match(s.ID, q.Term); time.Since(heard) > g.config.Timing.settling() {
+		return fitnessAnswer{unheard: true}
+	}
 	question, err := json.Marshal(q)
-	if _, heard := g.acks.match(s.ID, q.Term); err != nil || time.Since(heard) > g.config.Timing.settling() {
+	if err != nil {
 		return answer
 	}
 	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
@@ -94,20 +100,19 @@ func (g *Group) serveFitness(ctx context.Context, request []byte) ([]byte, error
 	if err := json.Unmarshal(request, &q); err != nil {
 		return nil, fmt.Errorf("a question about fitness: %w", err)
 	}
-	g.lastQuestion.Store(&askedQuestion{q, time.Now()})
 	// A new leader would have to send a snapshot again from its start.
 	installing := g.snapshotting.locked() && !g.Snapshotting()
-	a := fitnessAnswer{Follows: g.log.Storable() == nil && !installing}
-	if q.Trouble == diskFull { // a slow successor is better than a leader that refuses all writes
-		for _, s := range g.otherVoters() {
-			a.Reaches = append(a.Reaches, s.ID)
-		}
-	} else if a.Follows {
+	// Entries that this replica has refused itself are not the leader's fault.
+	refused := q.Trouble == entriesLost && g.awaitsRetry()
+	a := fitnessAnswer{Follows: g.log.Storable() == nil && !installing && !refused}
+	if a.Follows && q.Trouble != diskFull { // a slow successor is better than a leader that refuses all writes
 		// A fast last write proves nothing: a disk that the nodes share may have stalled since.
 		a.Follows = !g.log.Suspect() && g.log.Probe()
-		a.Reaches = g.reachedVoters(ctx)
 	}
-	a.Leads = a.Follows && g.log.Writable() == nil && !g.EntriesLost()
+	if a.Leads = a.Follows && g.log.Writable() == nil && !g.EntriesLost(); a.Leads {
+		a.Reaches = g.reachedVoters(ctx)
+		g.lastQuestion.Store(&askedQuestion{q, time.Now()})
+	}
 	return json.Marshal(a)
 }
 
@@ -129,7 +134,7 @@ type askedQuestion struct {
 	at time.Time
 }
 
-// PredecessorTrouble returns the term and the complaint of a leader that has just asked this replica to take its place,
+// PredecessorTrouble returns the term and the complaint of a leader whose place this replica has just offered to take,
 // or 0 and "".
 func (g *Group) PredecessorTrouble() (term uint64, reason string) {
 	q := g.lastQuestion.Load()

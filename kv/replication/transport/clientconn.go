@@ -55,6 +55,7 @@ func (d *writeDeadline) extend(nc net.Conn) {
 type exchange struct {
 	conn    *clientConn
 	id      uint64
+	group   uint32
 	done    chan struct{}
 	payload []byte
 	err     error
@@ -117,7 +118,7 @@ func (c *clientConn) startWhen(ctx context.Context, patient bool, x *exchange, m
 		return err
 	}
 	defer func() { <-c.writeLock }()
-	if err := c.register(ctx, x); err != nil {
+	if err := c.register(ctx, x, group); err != nil {
 		return err
 	}
 	if x.sending != nil {
@@ -154,13 +155,13 @@ func (c *clientConn) lockWrites(ctx context.Context, patient bool) error {
 }
 
 // register numbers a request. The caller holds writeLock, so numbers rise in the order of the wire.
-func (c *clientConn) register(ctx context.Context, x *exchange) error {
+func (c *clientConn) register(ctx context.Context, x *exchange, group uint32) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := cmp.Or(c.err, ctx.Err()); err != nil {
 		return err
 	}
-	x.id = c.t.numbers.Add(1)
+	x.id, x.group = c.t.numbers.Add(1), group
 	c.pending[x.id], c.writer = x, ctx
 	return nil
 }

@@ -9,7 +9,8 @@ import (
 
 // This file serves a replica that doubts whether it can lead: see kv/replication/group/fitness.go.
 
-// Arriving reports whether a peer has just confirmed a part of a large append, of any group: they share a connection.
+// Arriving reports whether a peer has just confirmed a part of a large append for which this group waits: its own, or
+// another group's ahead of it on their connection. An append that has been refused since is no longer pending.
 func (g *Group) Arriving(peer raft.Server) bool {
 	c := g.peer(peer.ID, peer.Address).bulk.live()
 	if c == nil {
@@ -17,7 +18,16 @@ func (g *Group) Arriving(peer raft.Server) bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return time.Since(c.progressed) < 3*progressInterval
+	recent := func(at time.Time) bool { return time.Since(at) < 3*progressInterval }
+	if c.writer != nil && recent(c.progressed) { // this group may be waiting for writeLock
+		return true
+	}
+	for _, x := range c.pending {
+		if x.group == g.id && recent(x.progressed) {
+			return true
+		}
+	}
+	return false
 }
 
 // Reaches reports whether appends get through to a voter's raft. It sends an empty one of term 0, which raft refuses

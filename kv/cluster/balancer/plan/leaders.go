@@ -42,7 +42,7 @@ func (p *planner) leaders() {
 		if n := &p.nodes[i]; n.ready() && n.diskFull {
 			p.note("the disk of %s is nearly full: nothing is moved to it", n.ID)
 		} else if n.ready() && n.sick {
-			p.note("%s has a slow disk, or its entries did not arrive: nothing is moved to it", n.ID)
+			p.note("%s has had a slow disk, or its entries did not arrive: nothing is moved to it", n.ID)
 		}
 	}
 	before := len(p.actions)
