@@ -156,6 +156,25 @@ func TestProbationDoubles(t *testing.T) {
 	})
 }
 
+// Both followers have recovered from faults of their own, but are still on probation.
+func TestReplicaOnProbationSucceedsSickLeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3, withStandalone)
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		for _, node := range []string{"n2", "n2", "n3"} { // the second probation of n2 lasts for 20 s
+			c.lead(node, 1)
+			time.Sleep(time.Second)
+			c.fault("discard entries from " + node + " group 1")
+			_ = c.try(node, "SET", "a", "2") // the fault shows only with a write
+			c.resigns(node, 1, 6*time.Second)
+			c.all["n1"].faults.Heal(t.Context(), "")
+		}
+		c.lead("n1", 1)
+		c.fault("full n1")
+		c.resigns("n1", 1, 3*time.Second)
+	})
+}
+
 // Raft's backoff keeps the leader stalled for some seconds after its followers have space again.
 func TestLeaderStaysWhenFollowersRecover(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

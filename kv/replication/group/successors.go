@@ -34,6 +34,8 @@ type fitnessAnswer struct {
 	Follows bool            `json:"follows"` // it stores a leader's entries promptly
 	Leads   bool            `json:"leads"`   // it would also take clients' writes
 	Reaches []raft.ServerID `json:"reaches"` // the other voters that get its appends
+	// OnProbation makes it the last choice: see EntriesLost.
+	OnProbation bool `json:"on_probation,omitempty"`
 
 	unheard bool // it was not asked, because the leader does not hear it
 }
@@ -43,6 +45,7 @@ type fitnessAnswer struct {
 func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (found []raft.ServerID, independent bool) {
 	voters := g.otherVoters()
 	answers := askEach(voters, func(s raft.Server) fitnessAnswer { return g.askFitness(ctx, s, fitnessQuestion{term, t}) })
+	var lastChoice []raft.ServerID
 	for i, candidate := range answers {
 		if !candidate.Leads {
 			continue
@@ -58,9 +61,16 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 		if t == diskFull && g.log.Storable() == nil {
 			storing++
 		}
-		if storing >= g.Quorum() {
+		switch {
+		case storing < g.Quorum():
+		case candidate.OnProbation:
+			lastChoice = append(lastChoice, voters[i].ID)
+		default:
 			found = append(found, voters[i].ID)
 		}
+	}
+	if found == nil {
+		found = lastChoice
 	}
 	return found, independent
 }
@@ -104,12 +114,12 @@ func (g *Group) serveFitness(ctx context.Context, request []byte) ([]byte, error
 	installing := g.snapshotting.locked() && !g.Snapshotting()
 	// Entries that this replica has refused itself are not the leader's fault.
 	refused := q.Trouble == entriesLost && g.awaitsRetry()
-	a := fitnessAnswer{Follows: g.log.Storable() == nil && !installing && !refused}
+	a := fitnessAnswer{Follows: g.log.Storable() == nil && !installing && !refused, OnProbation: g.EntriesLost()}
 	if a.Follows && q.Trouble != diskFull { // a slow successor is better than a leader that refuses all writes
 		// A fast last write proves nothing: a disk that the nodes share may have stalled since.
 		a.Follows = !g.log.Suspect() && g.log.Probe()
 	}
-	if a.Leads = a.Follows && g.log.Writable() == nil && !g.EntriesLost(); a.Leads {
+	if a.Leads = a.Follows && g.log.Writable() == nil; a.Leads {
 		a.Reaches = g.reachedVoters(ctx)
 		g.lastQuestion.Store(&askedQuestion{q, time.Now()})
 	}
