@@ -10,6 +10,7 @@
 //	doctor, report   checks of machine and cluster; the support bundle
 //	summary          a cluster's state in one sentence
 //	slowmotion       the page's replays of Raft messages
+//	logreport        logfilter's output for the page
 //
 // Its packages import kv, kv/wire, shard, snapshot, kv/platform, kv/security, kv/redis, kv/replication, kv/logs
 // and kv/cluster, but never kv/frontend or kv/node: they reach nodes over the network. Begin with operate.

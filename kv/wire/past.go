@@ -102,6 +102,9 @@ type Entries struct {
 	Group   uint32  `json:"group"`
 	Commit  uint64  `json:"commit"`
 	Entries []Entry `json:"entries"`
+
+	State *RaftState  `json:"state,omitempty"` // nil if the node's release does not report it
+	Terms []TermStart `json:"terms,omitempty"` // as in PastGroup
 }
 
 // Entry is one entry of a raft log, for people. Users' text in it is escaped.

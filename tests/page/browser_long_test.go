@@ -211,7 +211,7 @@ func (p *tab) fits() {
 	const ask = `(() => {
 		const out = [], root = document.documentElement;
 		if (root.scrollWidth > innerWidth || root.scrollHeight > innerHeight) out.push('the page scrolls');
-		const parts = '#page, .card, .check, h1, .say bdi, .buttons button, .buttons b, .buttons span, footer, .tabs';
+		const parts = '#page, .card, .cell, .check, h1, .say bdi, .buttons button, .buttons b, .buttons span, footer, .tabs';
 		for (const e of document.querySelectorAll(parts)) {
 			const box = e.getBoundingClientRect(), name = e.tagName + ' ' + e.className + ' ' + e.textContent.slice(0, 40);
 			if (box.right > innerWidth + 1 || box.bottom > innerHeight + 1 || box.left < 0 || box.top < 0) out.push(name + ' leaves the screen');

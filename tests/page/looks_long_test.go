@@ -64,13 +64,17 @@ func TestLooksOfTabs(t *testing.T) {
 	for _, x := range []struct{ tab, size, says string }{
 		{"snapshots", "1280x720", "3,728 entries replayed 0.62 s"}, {"snapshots", "1024x640", "20 times as fast: 31 ms instead of 0.62 s"},
 		{"load", "1280x720", "92% 36%"}, {"load", "1024x640", "group 2 → 3 n2 has more load than n3"},
-		{"slots", "1024x640", ""}, {"keys", "1024x640", "900 a second"},
+		{"load slots", "1024x640", ""}, {"load keys", "1024x640", "900 a second"},
 		{"events", "1024x640", "n1 killed"}, {"console", "1024x640", "GET a"},
 	} {
 		p.show(x.size, "light")
 		p.wait(drawn)
-		p.click("#tab-" + x.tab)
-		p.wait(`document.querySelector('#tab-` + x.tab + `[aria-selected=true]')`)
+		tab, part, _ := strings.Cut(x.tab, " ")
+		p.click("#tab-" + tab)
+		p.wait(`document.querySelector('#tab-` + tab + `[aria-selected=true]')`)
+		if part != "" {
+			p.click("[data-part=" + part + "]")
+		}
 		p.wait(`document.querySelector('[role=tabpanel]').childElementCount && !document.body.innerText.includes('asking where')`)
 		p.sees(x.says)
 		p.fits()

@@ -81,7 +81,7 @@ func TestTextIsNeverMarkup(t *testing.T) {
 	p.wait(fmt.Sprintf(whole, ".events"))
 	p.click("#tab-load")
 	p.wait(fmt.Sprintf(whole, ".says"))
-	p.click("#tab-keys")
+	p.click("[data-part=keys]")
 	p.wait(fmt.Sprintf(whole, ".keys"))
 	p.click(".check .link")
 	p.wait(fmt.Sprintf(whole, "dialog"))

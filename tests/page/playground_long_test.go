@@ -56,45 +56,89 @@ func (p *tab) share() (text, link string) {
 	return text, link
 }
 
-// A run with a button, a command, single steps and a rewind repeats from its link, and on the command line.
+// stepUntil clicks "Next event" until an expression holds, and returns the headlines.
+func (p *tab) stepUntil(expression string) (events []string) {
+	p.t.Helper()
+	for {
+		p.wait(`document.querySelector('[data-control=step]:enabled') && document.querySelector('.guide')`)
+		events = append(events, tell[string](p, `document.querySelector('h1').textContent`))
+		if tell[bool](p, "!!("+expression+")") || len(events) > 60 {
+			return events
+		}
+		p.click("[data-control=step]")
+	}
+}
+
+// stepThroughFailover kills the leader of a paused run from its menu.
+func (p *tab) stepThroughFailover() {
+	p.t.Helper()
+	old := tell[string](p, `document.querySelector('.replica.leads').dataset.node`)
+	p.click(".replica.leads circle")
+	p.click("[data-fault=kill]")
+	p.stepUntil(`document.querySelector('.replica.down')`)
+	if !tell[bool](p, fmt.Sprintf(`document.querySelector('[data-node=%s].down') && !document.querySelector('.replica.leads')`, old)) {
+		p.t.Errorf("%s is not drawn as down, or a leader is drawn", old)
+	}
+	if events := p.stepUntil(`document.querySelector('.replica.leads')`); len(events) > 14 {
+		p.t.Errorf("an election takes these steps: %q", events)
+	}
+	p.click("[data-control=back]")
+	p.sees("votes for")
+	p.click(".raftevents .current .chip")
+	p.wait(`/RequestVote.*lastLogTerm.*answers yes/s.test(document.querySelector('.message')?.innerText)`)
+	p.fits()
+	p.pictureWithPhone("message")
+}
+
+// A run with a command, faults, single steps and an action in the past repeats from its link, and on the command line.
 func TestPlayground(t *testing.T) {
 	p := open(t, browser(t), playground(t)+"#tab=console", "1280x720", "light")
-	p.sees("leads group")
-	t.Logf("a leader is shown after %.0f ms", tell[float64](p, "performance.now()"))
-	p.sees("time, network and disks are simulated")
 	p.sees("answers checked")
 	p.fits()
-	p.click(".console input")
-	p.keys("SET a <b>\r")
-	p.sees("SET a <b> OK")
-	p.click("[data-button=cut]")
-	p.sees("or by itself in")
+	p.click(".switch")
+	p.sees("Test clients are off")
 	p.click("[data-control=play]")
 	p.wait(`document.querySelector('[data-control=play]').textContent === 'Play'`)
-	p.click("[data-control=step]")
-	p.wait(`/^n\d → n\d: .*(AppendEntries|heartbeats|Vote)/.test(document.querySelector('.message')?.textContent)`)
-	p.pictureWithPhone("step")
 
-	// After a rewind to before the cut, another button replaces it.
-	before, _ := p.share()
-	at := regexp.MustCompile(`at (\S+)s: press/cut`).FindStringSubmatch(before)
-	if at == nil {
-		t.Fatalf("the run lacks the cut:\n%s", before)
+	// A command waits while the run is paused, and is stepped through in the group of its key.
+	p.click(".console input")
+	p.keys("SET a <b>\r")
+	p.wait(`document.querySelector('.reply.waits')`)
+	events := strings.Join(p.stepUntil(`!document.querySelector('.reply.waits')`), " ")
+	if !regexp.MustCompile(`appends entry .*stores entry .*commits entry .*reply: OK`).MatchString(events) {
+		t.Errorf("the steps of a write are: %s", events)
 	}
-	p.choose(".transport input", at[1]+" * 1000 - 2")
+	p.stepThroughFailover()
+
+	// Looking back replays nothing. An action there replaces the kill.
+	before, _ := p.share()
+	at := regexp.MustCompile(`at (\S+)s: command {"line":"kill`).FindStringSubmatch(before)
+	if at == nil {
+		t.Fatalf("the run lacks the kill:\n%s", before)
+	}
+	look := `(s => (s.value = %s * 1000 - 1, s.dispatchEvent(new Event('input'))))(document.querySelector('.transport input'))`
+	tell[bool](p, fmt.Sprintf(look, at[1]))
+	if !tell[bool](p, `!document.querySelector('.replica.down, .transport progress') && !!document.querySelector('.replica.leads')`) {
+		t.Errorf("the past is not shown at once: %s", tell[string](p, "document.body.innerText"))
+	}
+	p.press("overview")
+	p.press("cut")
 	p.wait(`document.querySelector('.transport progress')`)
 	p.wait(`document.querySelector('.transport input')`)
-	p.click("[data-button=kill]")
+	p.stepUntil("true")
+	p.press("overview")
 	p.click("[data-control=play]")
-	p.sees("in slow motion")
+	p.sees("or by itself in")
 	text, address := p.share()
 	history := regexp.MustCompile(`history [0-9a-f]{16}`).FindString(text)
-	if history == "" || strings.Contains(text, "press/cut") || !strings.Contains(text, "press/kill") || !strings.Contains(text, "SET a <b>") {
+	if history == "" || strings.Contains(text, "kill") || !strings.Contains(text, "press/cut") || !strings.Contains(text, "SET a <b>") {
 		t.Fatalf("the run is:\n%s", text)
 	}
 
 	again := open(t, browser(t), address, "1280x720", "light")
 	again.sees("The run repeated exactly: " + history)
+	again.click("#tab-console")
+	again.sees("SET a <b> OK")
 	file := filepath.Join(t.TempDir(), "playground.scenario")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -116,20 +160,11 @@ func TestPlayground(t *testing.T) {
 	again.sees("it is incomplete")
 }
 
-// Five nodes start from a link. The log has their speed, which only an idle machine can show.
 func TestPlaygroundWithFiveNodes(t *testing.T) {
 	p := open(t, browser(t), playground(t)+link("playground --build 00 --nodes 5 --seed 1\n"), "1280x720", "light")
 	p.sees("leads group")
-	t.Logf("a leader is shown after %.0f ms", tell[float64](p, "performance.now()"))
-	p.sees("n5")
-	if tell[string](p, `document.querySelector('[data-control=play]').textContent`) == "Play" {
-		p.click("[data-control=play]")
-	}
-	p.click(".transport .choice button:last-child")
-	p.wait(virtualTime + " > 3000")
-	start := tell[[]float64](p, "["+virtualTime+", performance.now()]")
-	p.wait(virtualTime + " > 9000")
-	end := tell[[]float64](p, "["+virtualTime+", performance.now()]")
-	t.Logf("it runs at %.1f times real time", (end[0]-start[0])/(end[1]-start[1]))
+	p.click("[data-control=raft]")
+	p.wait(`document.querySelectorAll('.replica').length === 5`)
+	p.fits()
 	p.pictureWithPhone("five")
 }

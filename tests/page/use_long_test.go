@@ -5,6 +5,7 @@ package page_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -17,7 +18,7 @@ func TestEveryButton(t *testing.T) {
 	s := play(t, "well")
 	p := open(t, browser(t), serve(t, s, page.Options{}).URL, "1280x720", "light")
 	var want []string
-	for _, id := range []string{"kill", "freeze", "cut", "majority", "disk", "clock", "hot", "rule"} {
+	for _, id := range []string{"kill", "freeze", "cut", "majority", "disk", "clock", "rule"} {
 		button := "[data-button=" + id + "]"
 		// The command line is told before one presses.
 		p.hover(button)
@@ -45,22 +46,36 @@ func (p *tab) hover(selector string) {
 // A cell of the logs opens its entry, and the keys go from there to others.
 func TestEntry(t *testing.T) {
 	p := open(t, browser(t), serve(t, play(t, "well"), page.Options{}).URL, "1280x720", "light")
-	p.wait(`document.querySelector('.whole canvas')?.width`)
-	at := tell[[]float64](p, `(b => [b.right - 60, b.top + 10])(document.querySelector('.whole').getBoundingClientRect())`)
-	if err := chromedp.Do(p.ctx, chromedp.MouseEvent("mouseMoved", at[0], at[1])); err != nil {
-		t.Fatal(err)
-	}
-	p.sees("written by n1 in term 2")
-	if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(at[0], at[1])); err != nil {
-		t.Fatal(err)
-	}
-	p.sees("SET user:")
+	p.wait(`document.querySelector('.cell.committed bdi')?.textContent`)
+	p.click(".cell.committed")
 	p.sees("written by n1, committed")
 	first := tell[string](p, `document.querySelector('.entry b').textContent`)
 	p.keys(kb.ArrowLeft)
 	p.wait(fmt.Sprintf("document.querySelector('.entry b').textContent !== %q", first))
 	p.keys(kb.Escape)
 	p.wait(`!document.querySelector('.entry')`)
+}
+
+// A click on a node or link offers its faults, which are lines of the console.
+func TestFaultMenus(t *testing.T) {
+	s := play(t, "well")
+	p := open(t, browser(t), serve(t, s, page.Options{}).URL, "1280x720", "light")
+	p.click("[data-control=raft]")
+	p.sees("n1 leads group 1 in term")
+	p.fits()
+	var want []string
+	for _, x := range [][2]string{
+		{"[data-node=n1] circle", "kill n1"}, {"[data-node=n1] circle", "pause n1"}, {"[data-node=n2] circle", "isolate n2"},
+		{"[data-node=n3] circle", "campaign n3 1"}, {"[data-link='n2 n3']", "cut n2 n3"},
+	} {
+		p.click(x[0])
+		p.click("[data-fault=" + strings.Fields(x[1])[0] + "]")
+		p.sees("you said " + x[1])
+		want = append(want, x[1])
+	}
+	if got := s.Commands(); !slices.Equal(got, want) {
+		t.Errorf("the commands were %q", got)
+	}
 }
 
 // A gap tells its story.

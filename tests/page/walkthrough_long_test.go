@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"strconv"
 	"testing"
 
 	"raftkv/tests/cluster"
 )
 
-// TestWalkThrough does the main steps of the walk-through in docs/watching.md. With -count it repeats them.
+// TestWalkThrough takes the tour and the first steps of the walk-through in docs/watching.md. At each step of a scenario it
+// compares the Raft view with the replicas.
 func TestWalkThrough(t *testing.T) {
 	t.Run("real", func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults=true"}})
@@ -36,12 +36,23 @@ func TestWalkThrough(t *testing.T) {
 		p.mu.Lock()
 		p.offline, p.refused = true, true // a scenario's page ends before the browser has left it
 		p.mu.Unlock()
-		p.walkThrough(`/rebuilt its keys|no clear gain/`) // a busy machine distorts the times, and the page says so
+		p.sees("Raft keeps copies")
+		p.walkThrough()
+		p.press("tour")
+		p.takeTour()
+		p.playScenario("stale-leader")
+		p.press("leave")
+		p.sees("Kill the leader")
 	})
 	t.Run("playground", func(t *testing.T) {
 		p := open(t, browser(t), playground(t), "1280x720", "light")
+		p.wait(`document.querySelector('.replica.leads')`)
+		t.Logf("a leader is shown after %.0f ms", tell[float64](p, "performance.now()"))
+		p.sees("Raft keeps copies")
 		p.click(".transport .choice button:last-child")
-		p.walkThrough(`/replayed: \d{1,3} with a snapshot, \d{1,3}(,\d{3})? without/`)
+		p.click(nextButton)
+		p.takeTour()
+		p.playScenario("stale-leader")
 	})
 }
 
@@ -68,7 +79,7 @@ func (p *tab) pictureWithPhone(name string) {
 	p.wait(`innerWidth === 1280`)
 }
 
-func (p *tab) walkThrough(raceResult string) {
+func (p *tab) walkThrough() {
 	p.sees("every one of them was right")
 	p.press("kill")
 	p.sees("in slow motion")
@@ -78,42 +89,7 @@ func (p *tab) walkThrough(raceResult string) {
 
 	p.click("#tab-snapshots")
 	p.press("race")
-	p.wait(raceResult + ".test(document.body.innerText)")
+	p.wait(`/rebuilt its keys|no clear gain/.test(document.body.innerText)`) // a busy machine distorts the times, and the page says so
 	p.pictureWithPhone("race")
-
-	p.click("#tab-load")
-	p.press("hot")
-	p.sees("The hot spot was cured")
-	p.pictureWithPhone("hot-spot")
 	p.sees("every one of them was right")
-
-	p.playScenario("figure-8", "c's last entry has the higher term")
-	p.playScenario("lost-reply", "The group remembers the reply")
-	p.press("leave")
-	p.sees("Kill the leader")
-}
-
-// playScenario steps through a built-in scenario, which must show a caption and pass.
-func (p *tab) playScenario(name, caption string) {
-	p.t.Helper()
-	p.click("#tab-scenarios")
-	p.wait(`document.querySelector('.scenarios select')`)
-	p.choose(".scenarios select", strconv.Quote(name))
-	p.click(".scenarios button")
-	const ready, verdict = `document.querySelector('[data-button=step]:enabled')`, `document.querySelector('.scenario')?.dataset.verdict`
-	const current = `document.querySelector('.scenario .current')`
-	p.wait(ready)
-	p.fits()
-	captioned := false
-	for tell[bool](p, "!"+verdict) {
-		tell[bool](p, "!!(window.stepped = "+current+")")
-		p.press("step")
-		p.wait(verdict + " || " + ready + " && window.stepped !== " + current)
-		p.picture(name + "-" + tell[string](p, current+"?.textContent.slice(0, 12) ?? 'end'"))
-		captioned = captioned || tell[bool](p, fmt.Sprintf(`document.querySelector('.caption').textContent.includes(%q)`, caption))
-	}
-	p.pictureWithPhone(name)
-	if got := tell[string](p, verdict); got != "correct" || !captioned {
-		p.t.Errorf("%s is %s, and has shown its caption: %v; %s", name, got, captioned, tell[string](p, "document.body.innerText"))
-	}
 }

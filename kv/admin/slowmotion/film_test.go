@@ -71,6 +71,26 @@ func TestElection(t *testing.T) {
 	}
 }
 
+// A leader answers only when its own disk has the entry, even if the others are a majority.
+func TestWriteWaitsForTheLeadersDisk(t *testing.T) {
+	trace := readTrace(t, "write.jsonl")
+	own := trace[0].Lines[3]
+	trace[0].Lines[3] = bytes.Replace(own, []byte("03.081693240Z"), []byte("03.082100000Z"), 1)
+	trace[0].Lines = append(trace[0].Lines, bytes.Replace(own, []byte(`"n1"`), []byte(`"n3"`), 1))
+	f, err := Write(3, nodes, "greeting", trace)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, f, `
+1.6 n1 arrives: The command reaches n1, which leads group 3
+1.7 n1 asks: n1 writes it to its log as entry 36377, and sends that to the others
+5.7 n3 stored: n3 has it on its disk
+5.8 n2 stored: n2 has it on its disk: 2 of 3, a majority
+6.1 n1 stored: n1 has it on its disk, too: the reply waited for that, because n1 leads
+6.1 n1 answered: The client gets its reply, 4.6 ms after it asked
+`)
+}
+
 // n3 was away, so the write had to reach both others.
 func TestWrite(t *testing.T) {
 	f, err := Write(3, nodes, "greeting", readTrace(t, "write.jsonl"))

@@ -142,6 +142,10 @@ func recoveryIssues(s *Scene) []issue {
 		text = humanize.List(back) + " are back, and have all that they missed."
 	case lostLeadershipWhilePaused(s, back[0]):
 		text = back[0] + " woke up and thought that it still led. The others had gone on, so it stepped down."
+		if leads := s.Node(back[0]).Leads; len(leads) > 0 {
+			text = fmt.Sprintf("%s woke up, saw that the others had gone on, stepped down, and has since been given %s to lead.",
+				back[0], groupList(leads))
+		}
 	case receivedSnapshot(s, back[0]):
 		text = back[0] + " is back. The log no longer had all that it missed, so it received a snapshot."
 	default:

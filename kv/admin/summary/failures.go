@@ -145,7 +145,7 @@ func countVoters(g *Group) (votes int) {
 func leaderlessIssues(s *Scene) (out []issue) {
 	stuck, slots, all := []uint32{}, 0, 0
 	var away []string
-	var copies int
+	var copies, missing int // of the last stuck group
 	staleReads := false
 	for _, g := range s.Groups {
 		all += g.Slots
@@ -160,7 +160,8 @@ func leaderlessIssues(s *Scene) (out []issue) {
 			continue // already reported
 		}
 		if len(gone)*2 >= votes && votes > 0 {
-			stuck, slots, away, copies = append(stuck, g.ID), slots+g.Slots, gone, votes
+			stuck, slots, copies, missing = append(stuck, g.ID), slots+g.Slots, votes, len(gone)
+			away = slices.Compact(slices.Sorted(slices.Values(append(away, gone...))))
 			continue
 		}
 		if at := slices.IndexFunc(s.Gaps, func(x Gap) bool { return x.Group == g.ID && x.ToMS == 0 }); at >= 0 {
@@ -192,14 +193,18 @@ func leaderlessIssues(s *Scene) (out []issue) {
 		}
 		why = append(why, humanize.List(silent)+" "+not)
 	}
-	most := copies - len(away) // that are in contact with each other
+	most := copies - missing // that are in contact with each other
 	if len(cut) > 0 {
 		why, most = append(why, humanize.List(cut)+" "+isOrAre(cut)+" cut off"), max(most, 1)
 	}
 	say := Headline{Severity: Critical, Text: fmt.Sprintf("%s: %s, and %d of %d is no majority.", what, strings.Join(why, ", "), most, copies)}
 	back := "one of them is"
-	if lacks := copies/2 + 1 - (copies - len(away)); lacks > 1 {
+	if lacks := copies/2 + 1 - (copies - missing); lacks > 1 {
 		back = fmt.Sprintf("%d of them are", lacks)
+	}
+	if len(away) > missing { // the groups lack different nodes
+		away = neededNodes(s, stuck)
+		back = humanize.List(away) + " " + isOrAre(away)
 	}
 	say.Detail = "Nothing is lost: it goes on when " + back + " back."
 	for _, b := range s.Faults {

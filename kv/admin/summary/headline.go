@@ -79,14 +79,10 @@ func requests(n int, noun string) string {
 	return humanize.Comma(n) + " " + noun + "s"
 }
 
-// jobsOf counts the jobs of the test clients' queue, as a sentence that follows another one.
+// jobsOf counts the lost jobs of the test clients' queue, as a sentence that follows another one.
 func jobsOf(t *Traffic) string {
-	if !t.On || t.Jobs < 2 {
+	if !t.On || t.LostJobs == 0 {
 		return ""
 	}
-	lost := "none"
-	if t.LostJobs > 0 {
-		lost = humanize.Comma(int(t.LostJobs))
-	}
-	return fmt.Sprintf(" %s jobs done, %s lost.", humanize.Comma(int(t.Jobs)), lost)
+	return fmt.Sprintf(" The test clients' queue lost %s of %s jobs.", humanize.Comma(int(t.LostJobs)), humanize.Comma(int(t.Jobs+t.LostJobs)))
 }

@@ -22,6 +22,8 @@ func (sr *StatusReporter) Entries(group uint32, from uint64, count int) (wire.En
 	for i := range logs {
 		out.Entries = append(out.Entries, dump.Brief(&logs[i]))
 	}
-	out.Commit = g.Status(sr.cluster.Self).Commit
+	state := g.RaftState()
+	state.Vote = g.Vote(state.Term)
+	out.Commit, out.State, out.Terms = state.Commit, &state, g.Terms()
 	return out, err
 }

@@ -56,7 +56,7 @@ func (l *Log) GetUint64(key []byte) (uint64, error) {
 		if l.opts.Broken&OneVote != 0 {
 			return 0, nil
 		}
-		term, _, err := l.vote()
+		term, _, err := l.Vote()
 		return term, err
 	}
 	return l.stable.GetUint64(key)
@@ -65,13 +65,14 @@ func (l *Log) GetUint64(key []byte) (uint64, error) {
 // Get reads a value.
 func (l *Log) Get(key []byte) ([]byte, error) {
 	if string(key) == keyVoteCandidate {
-		_, candidate, err := l.vote()
+		_, candidate, err := l.Vote()
 		return candidate, err
 	}
 	return l.stable.Get(key)
 }
 
-func (l *Log) vote() (term uint64, candidate []byte, err error) {
+// Vote returns the last vote, with the candidate as Raft has recorded it.
+func (l *Log) Vote() (term uint64, candidate []byte, err error) {
 	vote, err := l.stable.Get([]byte(keyVote))
 	if err != nil {
 		return 0, nil, err

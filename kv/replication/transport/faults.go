@@ -140,6 +140,7 @@ func (s *serverConn) admit(m Message, f frame) bool {
 	for s.t.affectsMessages() {
 		discard, released := s.t.opts.Faults.Intercept(m, s.peer, f.group)
 		if discard {
+			watchDiscarded(s.peer, f)
 			s.respond(f)(nil, errDiscarded)
 			return false
 		}

@@ -119,6 +119,7 @@ func (g *Group) handOver(in incoming) ([]byte, error) {
 		err = g.vouch(command)
 	}
 	g.traceAnswered(in.id, in.from, followed, began, command, payload, err)
+	g.watchAnswered(in.from, command, payload, err)
 	return payload, err
 }
 

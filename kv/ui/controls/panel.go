@@ -84,7 +84,7 @@ func New(opts Options) *Panel {
 		ExitReason: opts.Cluster.ExitReason, Traffic: s.trafficState, Decorate: s.decorate,
 	})
 	if file := opts.Scenario; file != nil {
-		s.scenarioRun = &summary.ScenarioRun{Text: file.Text, Busy: true, Caption: file.Lesson, Outcomes: make(map[int]string)}
+		s.scenarioRun = newScenarioRun(file)
 		s.scenarioPressed = make(chan struct{}, 1)
 		s.background.Go(func() { s.playScenario(s.lifetime) })
 	}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/page"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/recording"
@@ -17,17 +19,23 @@ import (
 // The buttons of a scenario.
 const (
 	stepButton = "scenario-step"
-	playButton = "scenario-play" // a second press stops after the current statement
+	playButton = "scenario-play" // a second press stops after the current step
 )
 
-// A playing scenario waits before each statement, and longer before one with a caption.
 const (
-	statementDelay = 400 * time.Millisecond
-	captionDelay   = 2500 * time.Millisecond
+	// stepDelay is the time for reading a caption while a scenario plays.
+	stepDelay = 3 * time.Second
+	// settleTime ends each step, so that followers learn the commit index and the scene shows the step's effect.
+	settleTime = 600 * time.Millisecond
+	// maxExchanges are kept for the page, with texts of up to maxExchangeText characters.
+	maxExchanges, maxExchangeText = 12, 200
 )
 
-// ParseScenario reads a scenario that the page can play.
+// ParseScenario reads a scenario that the page can play, from its text or the name of a built-in one.
 func ParseScenario(text string) (*scenario.Scenario, error) {
+	if slices.Contains(scenario.BuiltinNames(), text) {
+		return scenario.Builtin(text)
+	}
 	if len(text) > recording.MaxScenario {
 		return nil, fmt.Errorf("the page plays scenarios of up to %d bytes; `raftkv run` takes larger ones", recording.MaxScenario)
 	}
@@ -45,7 +53,7 @@ type Scenarios func(context.Context, *scenario.Scenario) error
 func (Scenarios) Library() (files []page.ScenarioFile) {
 	for _, name := range scenario.BuiltinNames() {
 		if s, err := scenario.Builtin(name); err == nil {
-			files = append(files, page.ScenarioFile{Name: name, Text: s.Text})
+			files = append(files, page.ScenarioFile{Name: name, Lesson: s.Lesson, Text: s.Text})
 		}
 	}
 	return files
@@ -63,9 +71,20 @@ func (open Scenarios) Open(ctx context.Context, text string) error {
 	return open(ctx, s)
 }
 
-// playScenario executes Options.Scenario at the pace of its buttons, until it ends or the panel closes.
+func newScenarioRun(file *scenario.Scenario) *summary.ScenarioRun {
+	x := &summary.ScenarioRun{Text: file.Text, Lesson: file.Lesson, Busy: true, Outcomes: make(map[int]string)}
+	for i := range file.Statements {
+		if file.BeginsStep(&file.Statements[i]) {
+			x.Steps++
+		}
+	}
+	return x
+}
+
+// playScenario executes Options.Scenario at the pace of its buttons, until it ends or the panel closes. The statements before
+// the first step run at once. The final check waits for a press too, because it heals all faults.
 func (s *Panel) playScenario(ctx context.Context) {
-	file, options := s.opts.Scenario, scenario.Options{Web: s.opts.Cluster.Web, Dir: s.opts.Cluster.Local.Dir()}
+	file, options := s.opts.Scenario, scenario.Options{Web: s.opts.Cluster.Web, Dir: s.opts.Cluster.Local.Dir(), OnCommand: s.recordCommand}
 	options.OnEvent = func(e scenario.Event) {
 		s.updateScenario(func(x *summary.ScenarioRun) {
 			x.Outcomes = maps.Clone(x.Outcomes)
@@ -73,19 +92,20 @@ func (s *Panel) playScenario(ctx context.Context) {
 		})
 	}
 	r := scenario.Start(ctx, file, scenario.Local{Target: s.opts.Cluster}, options)
+	captioned := new(scenario.Statement)
 	for st := r.Next(); st != nil; st = r.Next() {
-		s.updateScenario(func(x *summary.ScenarioRun) { x.Line, x.Busy = st.Line, false })
-		delay := statementDelay
-		if st.Comment != "" {
-			delay = captionDelay
+		if file.BeginsStep(st) {
+			s.awaitTurn(ctx, st.Line)
+			captioned = st
+			s.updateScenario(func(x *summary.ScenarioRun) { x.Step++ })
 		}
-		s.awaitTurn(ctx, delay)
-		s.updateScenario(func(x *summary.ScenarioRun) {
-			if x.Busy = true; st.Comment != "" {
-				x.Caption = st.Comment
-			}
-		})
+		s.showStatement(st.Line, r.Caption(captioned))
 		r.Step()
+		s.showStatement(st.Line, r.Caption(captioned)) // the statement may have set a variable
+	}
+	if !r.Failed() {
+		s.awaitTurn(ctx, 0)
+		s.showStatement(0, r.Caption(captioned))
 	}
 	result := r.Finish().Judge(ctx)
 	s.updateScenario(func(x *summary.ScenarioRun) {
@@ -98,9 +118,15 @@ func (s *Panel) playScenario(ctx context.Context) {
 	})
 }
 
-// awaitTurn waits until stepButton has made the run busy, or for a delay while the scenario plays.
-func (s *Panel) awaitTurn(ctx context.Context, delay time.Duration) {
-	for {
+func (s *Panel) showStatement(line int, caption string) {
+	s.updateScenario(func(x *summary.ScenarioRun) { x.Line, x.Busy, x.Caption = line, true, caption })
+}
+
+// awaitTurn ends a step, and waits until stepButton has made the run busy, or for a delay while the scenario plays.
+func (s *Panel) awaitTurn(ctx context.Context, line int) {
+	timing.Pause(ctx, settleTime)
+	s.updateScenario(func(x *summary.ScenarioRun) { x.Line, x.Busy = line, false })
+	for delay := stepDelay; ; {
 		s.mu.Lock()
 		x := s.scenarioRun
 		s.mu.Unlock()
@@ -122,6 +148,26 @@ func (s *Panel) awaitTurn(ctx context.Context, delay time.Duration) {
 	}
 }
 
+// recordCommand implements scenario.Options.OnCommand.
+func (s *Panel) recordCommand(client, node, command string) func(reply string, lost bool) {
+	e := summary.Exchange{Client: client, Node: node, Command: fmt.Sprintf("%.*s", maxExchangeText, command), SentUS: time.Now().UnixMicro()}
+	s.updateScenario(func(x *summary.ScenarioRun) {
+		if n := len(x.Exchanges); n > 0 {
+			e.Number = x.Exchanges[n-1].Number + 1
+		}
+		x.Exchanges = append(slices.Clone(x.Exchanges[max(0, len(x.Exchanges)+1-maxExchanges):]), e)
+	})
+	return func(reply string, lost bool) {
+		e.Reply, e.Lost, e.RepliedUS = fmt.Sprintf("%.*s", maxExchangeText, reply), lost, time.Now().UnixMicro()
+		s.updateScenario(func(x *summary.ScenarioRun) {
+			if at := slices.IndexFunc(x.Exchanges, func(old summary.Exchange) bool { return old.Number == e.Number }); at >= 0 {
+				x.Exchanges = slices.Clone(x.Exchanges)
+				x.Exchanges[at] = e
+			}
+		})
+	}
+}
+
 func (s *Panel) updateScenario(change func(*summary.ScenarioRun)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,7 +176,7 @@ func (s *Panel) updateScenario(change func(*summary.ScenarioRun)) {
 	s.scenarioRun = &next
 }
 
-// pressScenario handles all presses while a scenario has the cluster. A step during a statement is ignored.
+// pressScenario handles all presses while a scenario has the cluster. A step during another one is ignored.
 func (s *Panel) pressScenario(id string) error {
 	if id != stepButton && id != playButton {
 		return errors.New("not now: a scenario controls this cluster")

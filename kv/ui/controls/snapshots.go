@@ -134,7 +134,7 @@ func (t *snapshotTrial) race(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.step("Step 2 of 3: %s is killed, and starts again without a new snapshot.", "Its log has "+written+".")
+	t.step("Step 2 of 3: %s is killed, and starts again without a new snapshot.", "Its log has "+written+", many in each entry.")
 	if err := t.restart(ctx); err != nil {
 		return err
 	}

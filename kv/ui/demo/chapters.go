@@ -1,13 +1,19 @@
 package demo
 
+import (
+	"context"
+
+	"raftkv/kv/ui/tour"
+)
+
 var chapters = []chapter{
 	{
-		title:       "A leader dies",
+		title:       tour.Failover.Title,
 		intro:       "Ten clients write and read. We pull the plug of the node that leads group 1.",
-		question:    "What will the clients notice?",
-		choices:     []string{"nothing", "a pause", "lost writes"},
-		correct:     1,
-		explanation: "The others wait a moment before they believe that a leader is dead, then vote.",
+		question:    tour.Failover.Question,
+		choices:     tour.Failover.Choices,
+		correct:     tour.Failover.Correct,
+		explanation: tour.Failover.Lesson,
 		run:         leaderDies,
 	},
 	{
@@ -46,15 +52,7 @@ var chapters = []chapter{
 		explanation: "A log grows with every write; a snapshot is only as large as the keys.",
 		run:         restarts,
 	},
-	{
-		title:       "A hot spot",
-		intro:       "Suddenly most clients want the same few dozen keys. They all belong to one group, so to one node.",
-		question:    "What does the cluster do?",
-		choices:     []string{"nothing: somebody has to be called", "it moves slots to other groups", "it refuses some clients"},
-		correct:     1,
-		explanation: "Keys are spread over 16384 slots. Slots move while clients go on, and nobody gets an error.",
-		run:         hotSpot,
-	},
+	chapterOf(tour.HotSpot, hotSpot),
 	{
 		title:       "A broken rule",
 		intro:       "We switch off the rule of chapter 2: a leader answers without asking whether it still leads.",
@@ -64,13 +62,9 @@ var chapters = []chapter{
 		explanation: "No order of the operations explains that answer. This is what linearizable means.",
 		run:         brokenRule,
 	},
-	{
-		title:       "What happened? Ask the logs",
-		intro:       "All nodes write logs. logfilter merges them and says who led when, and why that changed.",
-		question:    "How many lines does it take to see the cause?",
-		choices:     []string{"a few", "thousands"},
-		correct:     0,
-		explanation: "Try it on your own logs: logfilter --why",
-		run:         askLogs,
-	},
+	chapterOf(tour.Logs, askLogs),
+}
+
+func chapterOf(s tour.Stop, run func(context.Context, *runner) (string, error)) chapter {
+	return chapter{title: s.Title, intro: s.Intro, question: s.Question, choices: s.Choices, correct: s.Correct, explanation: s.Lesson, run: run}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"raftkv/kv/admin/logreport"
 	"raftkv/kv/admin/slowmotion"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/wire"
@@ -69,6 +70,14 @@ func (s *fakeBackend) Entries(_ context.Context, node string, group uint32, from
 		out.Entries = append(out.Entries, wire.Entry{Index: from + i})
 	}
 	return out, nil
+}
+
+func (s *fakeBackend) Replicas(_ context.Context, group uint32) []wire.Entries {
+	return []wire.Entries{{Node: "n1", Group: group}}
+}
+
+func (s *fakeBackend) LogReport() (logreport.Report, error) {
+	return logreport.Report{Why: "n1 died"}, nil
 }
 
 func (s *fakeBackend) Load(context.Context) (summary.Load, error) {

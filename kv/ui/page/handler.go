@@ -24,6 +24,8 @@ func New(backend Backend, opts Options) http.Handler {
 	for pattern, answer := range map[string]http.HandlerFunc{
 		"GET /page/scene":   h.scene,
 		"GET /page/entries": jsonHandler(queryTimeout, h.entries),
+		"GET /page/raft":    jsonHandler(queryTimeout, h.raft),
+		"GET /page/logs":    jsonHandler(queryTimeout, h.logs),
 		"GET /page/load":    jsonHandler(queryTimeout, h.load),
 		"GET /page/film":    jsonHandler(queryTimeout, h.film),
 		"GET /page/report":  h.report,

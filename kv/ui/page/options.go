@@ -29,12 +29,13 @@ type Options struct {
 type Scenarios interface {
 	// Library returns the scenarios that the page offers.
 	Library() []ScenarioFile
-	// Open ends the last scenario, and starts the one with this text unless it is empty.
+	// Open ends the last scenario, and starts the one with this text or built-in name unless it is empty.
 	Open(ctx context.Context, text string) error
 }
 
-// ScenarioFile is a scenario's name and text.
+// ScenarioFile is a scenario's name, lesson and text.
 type ScenarioFile struct {
-	Name string `json:"name"`
-	Text string `json:"text"`
+	Name   string `json:"name"`
+	Lesson string `json:"lesson"`
+	Text   string `json:"text"`
 }

@@ -4,6 +4,7 @@ package page
 import (
 	"context"
 
+	"raftkv/kv/admin/logreport"
 	"raftkv/kv/admin/slowmotion"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/wire"
@@ -31,6 +32,10 @@ type Backend interface {
 	Write(ctx context.Context, line string) (string, slowmotion.Film, error)
 	// Entries returns up to count entries of a group's log on one node, starting at an index.
 	Entries(ctx context.Context, node string, group uint32, from uint64, count int) (wire.Entries, error)
+	// Replicas returns the state and the newest entries of a group's replicas, as far as their nodes answer.
+	Replicas(ctx context.Context, group uint32) []wire.Entries
+	// LogReport returns logfilter's explanation of the nodes' logs.
+	LogReport() (logreport.Report, error)
 	// Load returns the slots' heat over time, and the hot keys.
 	Load(ctx context.Context) (summary.Load, error)
 }

@@ -30,6 +30,18 @@ func (h *handler) entries(r *http.Request) (any, error) {
 	return h.backend.Entries(r.Context(), node, uint32(group), from, int(count))
 }
 
+// raft answers the state of a group's replicas.
+func (h *handler) raft(r *http.Request) (any, error) {
+	group, err := strconv.ParseUint(r.URL.Query().Get("group"), 10, 32)
+	if err != nil || group == 0 {
+		return nil, badRequestError("ERR say which group: ?group=1")
+	}
+	return h.backend.Replicas(r.Context(), uint32(group)), nil
+}
+
+// logs answers logfilter's explanation of the nodes' logs.
+func (h *handler) logs(*http.Request) (any, error) { return h.backend.LogReport() }
+
 // film answers how a group got another leader.
 func (h *handler) film(r *http.Request) (any, error) {
 	group, errGroup := strconv.ParseUint(r.URL.Query().Get("group"), 10, 32)

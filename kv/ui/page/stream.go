@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/ui/tour"
 )
 
 const (
@@ -27,6 +28,7 @@ type serverInfo struct {
 	Report bool   `json:"report"` // whether the run can be saved
 
 	Scenarios []ScenarioFile `json:"scenarios,omitempty"`
+	Tour      []tour.Stop    `json:"tour,omitempty"`
 }
 
 // scene streams what happens, as server-sent events: one "about", then scenes.
@@ -43,7 +45,7 @@ func (h *handler) scene(w http.ResponseWriter, r *http.Request) {
 	s := stream{w, http.NewResponseController(w)}
 	about := serverInfo{Node: h.opts.Node, Orders: h.mayAct(r), Report: h.opts.Report != nil}
 	if h.opts.Scenarios != nil {
-		about.Scenarios = h.opts.Scenarios.Library()
+		about.Scenarios, about.Tour = h.opts.Scenarios.Library(), tour.Stops
 	}
 	if s.send("about", about) != nil {
 		return

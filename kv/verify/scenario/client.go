@@ -226,6 +226,10 @@ func (c *client) send(ctx context.Context, node string, words []string) (a *answ
 		return nil, err
 	}
 	c.node, a = node, &answer{node: node, outcome: nodeclient.Refused}
+	if r.opts.OnCommand != nil && c.name != finalReader {
+		replied, answer := r.opts.OnCommand(c.name, node, strings.Join(words, " ")), a
+		defer func() { replied(answer.String(), answer.err != nil) }()
+	}
 	call := r.now()
 	if a.err = c.connect(n); a.err == nil {
 		conn := c.conns[node]
@@ -283,6 +287,9 @@ func (c *client) connect(n Node) error {
 	}
 	return err
 }
+
+// finalReader is the name of readAll's client.
+const finalReader = "final_read"
 
 // readAll reads the keys of the history once more, so that a lost write shows without a statement that asks.
 func (e *env) readAll(ctx context.Context) error {

@@ -32,6 +32,9 @@ type Options struct {
 	LeaveHistory bool
 	// OnEvent, if set, is called for each Event, by one goroutine at a time. It must not call the Runner.
 	OnEvent func(Event)
+	// OnCommand, if set, is called before a client of a statement sends a command. The function that it returns gets the reply in
+	// the form of an expectation. Several goroutines may call both.
+	OnCommand func(client, node, command string) (replied func(reply string, lost bool))
 }
 
 // Runner executes one scenario on its cluster. Step and Finish are for one goroutine. The first failure, also of a
@@ -154,6 +157,9 @@ func (r *Runner) Next() *Statement {
 	return &r.scenario.Statements[r.next]
 }
 
+// Failed reports whether a failure or the end of the context has ended the run.
+func (r *Runner) Failed() bool { return r.ctx.Err() != nil }
+
 // Step executes the statement that Next returns.
 func (r *Runner) Step() {
 	st := r.Next()
@@ -212,7 +218,7 @@ func (r *Runner) Finish() *Record {
 	r.join()
 	r.stopTimers()
 	r.timers.Wait()
-	e := &env{Runner: r, statement: &Statement{Text: "the end: heal, and read all keys"}, client: r.newClient("final_read")}
+	e := &env{Runner: r, statement: &Statement{Text: "the end: heal, and read all keys"}, client: r.newClient(finalReader)}
 	if r.ctx.Err() == nil {
 		err := r.healAll(r.ctx)
 		if err == nil {

@@ -11,6 +11,7 @@
 //	module    the program: a node, or the driver with clients and faults
 //	trial     the description of a run, and the plan for a seed
 //	recording a run of the playground: its text, and its execution
+//	observe   the states and messages of a node's replicas, for the playground
 //	browser   the program that runs host in the playground's worker
 //	pack      the compression of the module in the playground
 //

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/admin/logreport"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/wire"
 )
@@ -46,6 +47,33 @@ func (s *Stage) Entries(_ context.Context, node string, group uint32, from uint6
 		out.Entries = append(out.Entries, e)
 	}
 	return out, nil
+}
+
+// Replicas implements page.Backend.
+func (s *Stage) Replicas(ctx context.Context, group uint32) []wire.Entries {
+	const window = 16
+	now, out := time.Now(), []wire.Entries{}
+	scene := s.Scene(now, now)
+	for _, g := range scene.Groups {
+		for _, r := range g.Replicas {
+			if g.ID != group || scene.Node(r.Node).State == summary.Dead {
+				continue
+			}
+			count := min(r.Last, window)
+			e, _ := s.Entries(ctx, r.Node, group, r.Last-count+1, int(count))
+			e.Terms = r.Terms
+			e.State = &wire.RaftState{
+				Role: r.Role, Term: g.Term, Vote: g.Leader, Leader: g.Leader, Commit: r.Commit, First: r.First, Last: r.Last, Snapshot: r.Snapshot,
+			}
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// LogReport implements page.Backend.
+func (s *Stage) LogReport() (logreport.Report, error) {
+	return logreport.Report{}, kv.ReplyError("ERR a stage has no logs")
 }
 
 // Load implements page.Backend.

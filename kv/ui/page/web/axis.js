@@ -5,13 +5,13 @@ import { known } from './store.js';
 import { now, LATE } from './clock.js';
 import { paint } from './colors.js';
 import { view, look, SPANS } from './hash.js';
-import { drawAnswers, drawSlowest } from './curves.js';
+import { drawAnswers } from './curves.js';
 import { pauses, nearest, drawReigns, drawNobody, drawBroken, drawGaps, nameGaps } from './lanes.js';
 import { canFilm, showPause } from './film.js';
 import { changes, drawChanges } from './changes.js';
 import { tell } from './moment.js';
 import { showTip, hideTip } from './tip.js';
-import { clock, number, lasting, plural } from './words.js';
+import { clock, number, plural } from './words.js';
 
 const MAX_GROUPS = 9;
 
@@ -46,10 +46,8 @@ export function plan({ w, h, rem }) {
   const p = { w, h, rem, from, to, left, right, groups, more, each, bottom: room };
   p.x = at => left + (at - from) / (to - from) * (right - left);
   p.time = x => from + (x - left) / (right - left) * (to - from);
-  const share = above > 6 * rem ? 0.62 : 0.5;
-  p.answers = { y: 0.15 * rem, h: above * share };
-  p.slowest = { y: p.answers.y + p.answers.h + 0.3 * rem, h: above * (1 - share) };
-  p.reigns = { y: p.slowest.y + p.slowest.h + 0.45 * rem, h: lanes };
+  p.answers = { y: 0.15 * rem, h: above + 0.3 * rem };
+  p.reigns = { y: p.answers.y + p.answers.h + 0.45 * rem, h: lanes };
   p.changes = { y: p.reigns.y + lanes + 0.1 * rem, h: changed, all: marks };
   p.broken = { y: p.reigns.y + lanes + changed + 0.15 * rem, h: broken };
   return p;
@@ -64,7 +62,6 @@ function draw(g, size) {
   g.clip();
   drawGaps(g, p);
   drawAnswers(g, p);
-  drawSlowest(g, p);
   drawReigns(g, p);
   drawNobody(g, p);
   drawChanges(g, p);
@@ -94,7 +91,7 @@ function drawUnknown(g, p) {
   const since = known.steps.length ? known.steps[0].at_ms : p.to;
   const until = known.trouble && known.scene ? known.scene.at_ms : p.to;
   // Who led is known longer than what clients felt.
-  const curves = p.slowest.y + p.slowest.h;
+  const curves = p.answers.y + p.answers.h;
   for (const [from, to, high, why] of [[p.from, since, curves, `nothing recorded before ${clock(since).slice(0, 5)}`], [until, p.to, p.bottom, 'unknown']]) {
     const [a, b] = [Math.max(p.left, p.x(from)), Math.min(p.right, p.x(to))];
     if (b - a < 2) continue;
@@ -109,10 +106,9 @@ function drawNames(g, p) {
     write(g, text, 0, more ? y - 0.5 * p.rem : y, { size: 0.84 * p.rem, weight: 600, color: paint('--ink'), most: p.left });
     if (more) write(g, more, 0, y + 0.5 * p.rem, { size: 0.72 * p.rem, color: paint('--dim'), most: p.left });
   };
-  const { answers, errors, slowest } = lately(p.to);
+  const { answers, errors } = lately(p.to);
   name('Answers', p.answers.y + p.answers.h / 2, p.left < 6 * p.rem ? answers.replace(' a second', '/s') : answers);
   if (errors && p.answers.h > 3.4 * p.rem) write(g, errors, 0, p.answers.y + p.answers.h / 2 + 1.5 * p.rem, { size: 0.72 * p.rem, most: p.left, weight: 600, color: paint('--bad') });
-  name('Slowest', p.slowest.y + p.slowest.h / 2, slowest);
   p.groups.forEach((group, i) => {
     write(g, `Group ${group.id}`, 0, p.reigns.y + (i + 0.5) * p.each, { size: Math.min(0.84 * p.rem, p.each * 0.86), weight: 600, color: paint('--ink') });
   });
@@ -121,15 +117,14 @@ function drawNames(g, p) {
   name('Broken', p.broken.y + p.broken.h / 2);
 }
 
-let told = { at: 0, answers: '', errors: '', slowest: '' };
+let told = { at: 0, answers: '', errors: '' };
 
-// lately says how many answers there are, and how long the slowest takes. It changes once a
-// second: who reads a number needs time.
+// lately says how many answers there are. It changes once a second, so that it can be read.
 function lately(to) {
   if (Math.abs(to - told.at) < 1000 && !known.trouble) return told;
-  const { reads, writes, errors, slowest_ms: slowest } = known.scene.now;
-  told = { at: to, answers: `${number(reads + writes)} a second`, errors: errors ? `${number(errors)} errors a second` : '', slowest: slowest ? lasting(slowest) : 'no answer' };
-  if (known.trouble) told.answers = told.slowest = 'unknown';
+  const { reads, writes, errors } = known.scene.now;
+  told = { at: to, answers: `${number(reads + writes)} a second`, errors: errors ? `${number(errors)} errors a second` : '' };
+  if (known.trouble) told.answers = 'unknown';
   return told;
 }
 
@@ -186,7 +181,7 @@ export class Axis extends Component {
       <div class="head"><h2>The last ${spanName(span())}: what clients felt, who led, what was broken</h2>
         <div class="choice">${SPANS.map(s => html`<button aria-pressed=${view.span === s} onClick=${() => look({ span: s })}>${s / 60} min</button>`)}</div></div>
       <div class="fill" ref=${c => { this.box = c; }} tabindex="0" aria-label="The arrow keys go from one trouble to the next, Enter plays a time without answers in slow motion" onKeyDown=${this.key} onBlur=${hideTip} onPointerMove=${this.hover} onPointerLeave=${hideTip} onClick=${this.film} onWheel=${this.zoom}>
-        <${Canvas} draw=${draw} stamp=${this.stamp} role="img" aria-label="Answers a second, slowest answer, leaders and faults over time" />
+        <${Canvas} draw=${draw} stamp=${this.stamp} role="img" aria-label="Answers a second, leaders and faults over time" />
       </div></section>`;
   }
 }

@@ -1,5 +1,8 @@
 // The load of each node as bars, and the moves of slots that level it.
 import { html } from './html.js';
+import { known, changed } from './store.js';
+import { Slots } from './slots.js';
+import { Keys } from './keys.js';
 import { Experiment } from './buttons.js';
 import { changes } from './changes.js';
 import { color } from './colors.js';
@@ -21,18 +24,44 @@ function share(all, node) {
   return total ? Math.round((all.find(l => l.node === node)?.ops ?? 0) * 100 / total) : 0;
 }
 
+const PARTS = { nodes: 'Nodes', slots: 'Slots', keys: 'Hot keys' };
+let part = 'nodes';
+
+function choose(name) {
+  part = name;
+  changed();
+}
+
 export function Balance({ scene }) {
   const run = scene.balance_run;
-  const now = loads(scene);
+  const Part = { slots: Slots, keys: Keys }[part];
+  return html`<${Experiment} scene=${scene} tab="load" says=${run ?? INTRO}>
+    ${!known.replay && html`<div class="choice parts">${Object.entries(PARTS).map(([name, text]) => html`<button data-part=${name}
+      aria-pressed=${part === name} onClick=${() => choose(name)}>${text}</button>`)}</div>`}
+    ${Part ? html`<div class="fill"><${Part} scene=${scene} /></div>` : html`<${Shares} run=${run} now=${loads(scene)} />`}<//>`;
+}
+
+let atSteps = []; // the load at the end of each step of the scenario
+
+// ScenarioLoad compares the load with that after the first step. It keeps the last one when the scenario's traffic has ended.
+export function ScenarioLoad({ scene }) {
+  const { step, steps, busy, line, verdict } = scene.scenario;
+  if (step === 0) atSteps = [];
+  if (!busy && !verdict) atSteps[step] = loads(scene);
+  const now = step === steps && !line && atSteps[step] || loads(scene);
+  return html`<section class="card wide"><h2>The load of each node</h2>
+    <${Shares} run=${step > 1 ? { before: atSteps[1] } : undefined} now=${now} /></section>`;
+}
+
+function Shares({ run, now }) {
   const series = [
-    ['before', run?.button === 'add' ? 'before' : 'at the peak', run?.node && run.before],
+    ['before', run?.button === 'add' ? 'before' : 'at the peak', (run?.node || !run?.button) && run?.before],
     ['after', 'after the moves', run?.after],
     ['now', 'now', now],
   ].filter(s => s[2]?.length);
   const most = Math.max(50, ...series.flatMap(s => now.map(l => share(s[2], l.node))));
   const moves = changes(run?.from_ms ?? 0).filter(c => c.move).slice(-MAX_MOVES).reverse();
-  return html`<${Experiment} scene=${scene} tab="load" says=${run ?? INTRO}>
-    <div class="balance"><div class=${`chart ${now.length * series.length > 15 ? 'crowded' : ''}`}>
+  return html`<div class="balance"><div class=${`chart ${now.length * series.length > 15 ? 'crowded' : ''}`}>
       <div class="bars" role="img" aria-label=${now.map(l => `${l.node} serves ${share(now, l.node)}%`).join(', ')}>
         ${now.map(l => html`<div key=${l.node} style=${{ '--node': color(l.node) }}>
           <div>${series.map(([kind, , all]) => html`<i key=${kind} class=${kind} style=${{ height: `${share(all, l.node) / most * 100}%` }}><em>${share(all, l.node)}%</em></i>`)}</div>
@@ -40,5 +69,5 @@ export function Balance({ scene }) {
       <p class="legend"><span>share of all requests</span>${series.map(([kind, name]) => html`<span><i class=${kind}></i>${name}</span>`)}</p></div>
     <ol class="moves" tabindex="0"><li class="note">Moves of slots, newest first</li>${moves.map(c => html`<li key=${c.id} data-tip=${`${c.text}\n${c.reason}`}>
         <time>${clock(c.at)}</time> <b>${c.label}</b><small><bdi>${c.reason.split(': ')[0]}</bdi></small></li>`)}
-      ${!moves.length && html`<li class="note">No slot has moved${run ? ' since it began' : ' lately'}.</li>`}</ol></div><//>`;
+      ${!moves.length && html`<li class="note">No slot has moved${run ? ' since it began' : ' lately'}.</li>`}</ol></div>`;
 }

@@ -9,10 +9,8 @@ const HEARD = 4000; // ms: after that the cluster has told what came of a click
 
 const clicked = new Map(); // by id: what the button said, and what it says until there is an answer
 
-const HOT = 'hot'; // this experiment is also among the faults
-
 export function Buttons({ scene }) {
-  const buttons = scene.buttons.filter(b => !b.tab || b.id === HOT);
+  const buttons = scene.buttons.filter(b => !b.tab);
   return html`<section class="card break"><h2>Break it</h2>
     ${buttons.length ? html`<div class=${`buttons ${buttons.length > 8 ? 'many' : ''}`}>${buttons.map(b => html`<${Button} key=${b.id} button=${b} />`)}</div>` : html`<p class="note">Nothing can be broken from here. Where it can: <code>raftkv up</code></p>`}
     ${refusal.text && html`<div class="said" role="alert">${refusal.text}</div>`}</section>`;
@@ -50,7 +48,7 @@ function Button({ button: b }) {
   const left = Math.ceil((b.until_ms - now()) / 1000);
   const waits = says(b);
   const text = waits || b.text;
-  const first = b.first && !waits && !why;
+  const first = b.first && !known.about.tour && !waits && !why;
   const hint = waits ? 'a second click undoes it' : b.on && b.until_ms ? (left > 0 ? `or by itself in ${left} s` : 'any moment now') : b.hint;
   return html`<button class=${`${b.on || waits ? 'on' : ''} ${first ? 'first' : ''}`} aria-pressed=${String(!!b.on)} aria-disabled=${String(!!why)} data-button=${b.id}
     data-tip=${why || `${b.hint}${b.command ? '\nThe same in a terminal:' : ''}`} data-command=${b.command || undefined} onClick=${e => why || click(b, e)}>

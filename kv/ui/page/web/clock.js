@@ -1,7 +1,6 @@
 // What time it is for the one who looks at the cluster; its clock may differ from the browser's.
 import { known } from './store.js';
-
-const EPOCH = Date.UTC(2030, 0, 1); // when simulated time begins: host.Epoch
+import { EPOCH } from './timeline.js';
 
 // The newest steps come a moment late, so the axis ends a moment before now.
 export const LATE = 800;
@@ -16,6 +15,6 @@ export function hear(at) {
 
 export function now() {
   if (known.replay) return known.replay.at + LATE;
-  if (known.simulated) return EPOCH + known.simulated.at;
+  if (known.simulated) return EPOCH + (known.simulated.cursor ?? known.simulated.at);
   return ahead === null ? Date.now() : performance.now() + ahead;
 }

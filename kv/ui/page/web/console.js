@@ -1,22 +1,20 @@
 // Let me type: Redis commands, and those of raftkv.
 import { html, Component } from './html.js';
 import { ask } from './orders.js';
-import { known, changed } from './store.js';
+import { known } from './store.js';
+import { runLine, shownLines } from './commands.js';
 
-const KEEP = 200;
 const EXAMPLES = ['SET a 1', 'GET a', 'status', 'hot'];
 
-// What was typed and answered outlives the tab.
-const lines = []; // {line, text, bad}
 let place = 0; // in the history; its end is the empty line
 
 export class Console extends Component {
   componentDidMount() { this.down(); }
-  componentDidUpdate() { if (this.shown !== lines.at(-1)?.text) this.down(); }
+  componentDidUpdate() { if (this.shown !== shownLines().at(-1)?.text) this.down(); }
 
   // down shows the end of the newest answer, once that is drawn.
   down() {
-    this.shown = lines.at(-1)?.text;
+    this.shown = shownLines().at(-1)?.text;
     this.out.scrollTop = this.out.scrollHeight;
   }
 
@@ -24,7 +22,7 @@ export class Console extends Component {
     const input = e.target;
     if (e.key === 'ArrowUp' || e.key === 'ArrowDown') {
       e.preventDefault();
-      const typed = lines.filter((l, i) => l.line !== lines[i - 1]?.line);
+      const typed = shownLines().filter((l, i, all) => l.line !== all[i - 1]?.line);
       place = Math.min(typed.length, Math.max(0, Math.min(place, typed.length) + (e.key === 'ArrowUp' ? -1 : 1)));
       input.value = typed[place]?.line ?? '';
       return;
@@ -48,26 +46,18 @@ export class Console extends Component {
     this.setState({ choices: line === typed ? choices : [] });
   }
 
-  async run(line) {
+  run(line) {
     this.setState({ choices: [] });
-    const entry = { line, text: '…' };
-    lines.push(entry);
-    if (lines.length > KEEP) lines.shift();
     place = Infinity;
-    changed();
-    try {
-      entry.text = (await ask('command', { line })).text;
-    } catch (why) {
-      Object.assign(entry, { text: why.message, bad: true });
-    }
-    changed();
+    runLine(line);
   }
 
   render(_, { choices }) {
+    const lines = shownLines();
     const may = known.about.orders && !known.replay;
     return html`<div class="console"><div class="out" ref=${c => { this.out = c; }} role="log">
       ${lines.length === 0 && html`<p class="note">Redis commands and those of raftkv, for example ${EXAMPLES.map(line => html`<button disabled=${!may} onClick=${() => this.run(line)}><code>${line}</code></button>`)}</p>`}
-      ${lines.map(l => html`<pre><b>${`> ${l.line}`}</b>${`\n${l.text}`}</pre>`)}</div>
+      ${lines.map(l => html`<pre><b>${`> ${l.line}`}</b>${`\n${l.replied_us ? l.text : '…'}`}</pre>`)}</div>
       ${choices?.length > 1 && html`<p class="note mono">${choices.slice(0, 30).join('  ')}</p>`}
       <label><span class="mono">></span><input class="mono" aria-label="command" autocomplete="off" autocapitalize="off" spellcheck=${false} disabled=${!may} onKeyDown=${this.key}
         placeholder=${may ? 'type a command; the arrow keys bring back earlier ones' : known.replay ? 'a recording takes no commands' : 'commands work only on the machine of the cluster, unless it has a password'} /></label></div>`;

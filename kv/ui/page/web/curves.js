@@ -1,13 +1,9 @@
-// What clients felt: answers a second, errors, and the slowest answer. Neither belongs to a node,
-// so both are grey; errors are trouble.
+// What clients felt: answers and errors a second. Answers belong to no node, so they are grey.
 import { write } from './canvas.js';
 import { known, after } from './store.js';
 import { paint } from './colors.js';
-import { pauses } from './lanes.js';
-import { lasting } from './words.js';
 
 const STEP = 250; // ms
-const SLOW = 100; // ms: people feel that
 
 // columns sums up steps, so that each column is a pixel wide at least.
 function columns(p) {
@@ -21,11 +17,10 @@ function columns(p) {
   for (let i = after(known.steps, Math.max(begin, Math.floor(p.from / each) * each)); i < known.steps.length && known.steps[i].at_ms < end; i++) {
     const s = known.steps[i];
     const at = Math.floor(s.at_ms / each) * each;
-    if (column?.at !== at) out.push(column = { at, each, n: 0, reads: 0, writes: 0, errors: 0, slowest: 0 });
+    if (column?.at !== at) out.push(column = { at, each, n: 0, reads: 0, writes: 0, errors: 0 });
     column.reads += s.reads / wide;
     column.writes += s.writes / wide;
     column.errors += s.errors / wide;
-    column.slowest = Math.max(column.slowest, s.slowest_ms);
   }
   return out;
 }
@@ -66,47 +61,4 @@ export function drawAnswers(g, p) {
   const [writes, reads] = [usual('writes'), usual('reads')];
   if (writes > 0.7 * p.rem) label('writes', writes / 2);
   if (reads > 0.7 * p.rem) label('reads', writes + reads / 2);
-}
-
-export function drawSlowest(g, p) {
-  const all = columns(p);
-  const { y, h } = p.slowest;
-  const most = Math.max(40, ...all.map(c => c.slowest));
-  const tall = ms => Math.sqrt(ms / most) * h;
-  for (const slow of [false, true]) {
-    g.fillStyle = paint(slow ? '--bad' : '--area-2');
-    for (const c of all) {
-      if (c.slowest >= SLOW !== slow) continue;
-      const x = p.x(c.at);
-      g.fillRect(x, y + h - tall(c.slowest), Math.max(1, p.x(c.at + c.each) - x - 1), tall(c.slowest));
-    }
-  }
-  g.fillStyle = paint('--line');
-  g.fillRect(p.left, y + h, p.right - p.left, 1);
-  nameSlowest(g, p, all);
-}
-
-// cause explains an answer that waited in a frozen node. Other clients had long been served by the next leader.
-function cause(c) {
-  const frozen = known.scene.broken.find(b => /^pause /.test(b.fault ?? '') && b.node && c.slowest > 1000
-    && Math.abs(c.at - c.slowest - b.from_ms) < 2000);
-  return frozen ? `, sent to frozen ${frozen.node}` : '';
-}
-
-// nameSlowest writes beside the two slowest answers how long they took.
-function nameSlowest(g, p, all) {
-  const named = pauses(); // how long they took is said already
-  const peaks = all.filter(c => c.slowest >= SLOW && !named.some(n => c.at + c.each >= n.from && c.at <= n.to + c.each));
-  const taken = [];
-  for (const c of peaks.sort((a, b) => b.slowest - a.slowest)) {
-    const x = p.x(c.at);
-    const text = lasting(c.slowest) + cause(c);
-    const wide = (1 + text.length * 0.45) * p.rem;
-    const late = x > p.right - wide;
-    const begin = late ? x - wide : x;
-    if (taken.length === 2) return;
-    if (taken.some(([from, to]) => begin < to + p.rem && from < begin + wide + p.rem)) continue;
-    taken.push([begin, begin + wide]);
-    write(g, text, late ? x - 0.35 * p.rem : x + 0.6 * p.rem, p.slowest.y + 0.5 * p.rem, { size: 0.8 * p.rem, weight: 650, color: paint('--bad'), halo: paint('--card'), align: late ? 'right' : 'left' });
-  }
 }

@@ -3,8 +3,8 @@ import { html, Component } from './html.js';
 import { ask } from './orders.js';
 import { known } from './store.js';
 import { number, bytes } from './words.js';
-import { writer } from './logplan.js';
 
+/** Entry takes {replica: Replica, group: number, index: number, close: () => void}. The replica is as it was at the click. */
 export class Entry extends Component {
   state = { index: this.props.index, answer: null, why: '' };
 
@@ -13,17 +13,15 @@ export class Entry extends Component {
     this.load(this.state.index);
   }
 
-  componentDidUpdate(before) {
-    if (before.index !== this.props.index) this.load(this.props.index);
-  }
-
   async load(index) {
     if (index < 1) return;
     this.setState({ index });
-    const { node, group } = this.props;
+    const { replica, group } = this.props;
     try {
       if (known.replay) throw new Error('a recording has no commands');
-      const answer = await ask(`entries?${new URLSearchParams({ node, group, from: index, count: 1 })}`);
+      const recorded = replica.entries.some(e => e.index === index);
+      if (!recorded && known.simulated?.plays === false) throw new Error('while the run is paused, only the newest entries can be read');
+      const answer = recorded ? replica : await ask(`entries?${new URLSearchParams({ node: replica.node, group, from: index, count: 1 })}`);
       if (this.state.index === index) this.setState({ answer, why: '' });
     } catch (e) {
       if (this.state.index === index) this.setState({ answer: null, why: e.message });
@@ -36,10 +34,9 @@ export class Entry extends Component {
     if (e.key === 'Escape') this.props.close();
   };
 
-  render({ node, group, close }, { index, answer, why }) {
+  render({ replica: { node }, group, close }, { index, answer, why }) {
     const entry = answer?.entries?.find(e => e.index === index);
-    const of = known.scene.groups.find(g => g.id === group);
-    const by = entry && of ? writer({ ...of }, { terms: [{ from: 0, term: entry.term }] }, index).node : '';
+    const by = known.scene?.reigns.find(r => r.group === group && r.term === entry?.term)?.node;
     return html`<div class="entry" tabindex="-1" ref=${c => { this.box = c; }} onKeyDown=${this.key}>
       <div class="head"><b>Entry ${number(index)}</b><span class="note">of group ${group}, on ${node}</span>
         <button onClick=${() => this.load(index - 1)} aria-label="the one before">‹</button><button onClick=${() => this.load(index + 1)} aria-label="the next one">›</button><button onClick=${close} aria-label="close">×</button></div>

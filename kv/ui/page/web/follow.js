@@ -2,13 +2,15 @@
 import { html } from './html.js';
 import { known } from './store.js';
 import { showWrite } from './film.js';
+import { runLine } from './commands.js';
 
 const EXAMPLE = 'SET greeting hello';
 
 function go(e) {
   e.preventDefault();
   const line = e.target.elements.line.value.trim() || EXAMPLE;
-  showWrite(line);
+  if (known.simulated?.plays === false) runLine(line); // its way can then be stepped through
+  else showWrite(line);
 }
 
 export function Follow() {

@@ -1,21 +1,30 @@
 // What the user looks at stands in the address, so that it survives a reload and can be sent.
 import { changed } from './store.js';
 
-export const TABS = ['demo', 'logs', 'snapshots', 'load', 'slots', 'keys', 'events', 'console', 'scenarios'];
+export const TABS = ['demo', 'logs', 'snapshots', 'load', 'events', 'console', 'scenarios'];
 export const SPANS = [60, 180, 600]; // s
 
-export const view = { tab: '', span: 60 }; // no tab: the first one
+export const WELCOME = -1; // the stop before the first one
+
+// No tab: the first one. raft: 1 for the Raft view. stop: of the tour, from 1; 0: no tour. guess: the prediction at that stop.
+export const view = { tab: '', span: 60, raft: 0, group: 0, stop: 0, guess: '' };
+
+export const narrow = matchMedia('(max-width: 700px)'); // as in phone.css
+narrow.addEventListener('change', changed);
 
 function read() {
   const q = new URLSearchParams(location.hash.slice(1));
-  if (TABS.includes(q.get('tab'))) view.tab = q.get('tab');
+  const tab = ['slots', 'keys'].includes(q.get('tab')) ? 'load' : q.get('tab'); // links of earlier releases
+  if (TABS.includes(tab)) view.tab = tab;
   const span = Number(q.get('span'));
   if (span >= 10 && span <= 600) view.span = span;
+  for (const name of ['raft', 'group', 'stop']) view[name] = Math.trunc(Number(q.get(name))) || 0;
+  view.guess = q.get('guess') ?? '';
 }
 
 export function look(at) {
   Object.assign(view, at);
-  history.replaceState(null, '', `#${new URLSearchParams(view)}`);
+  history.replaceState(null, '', `#${new URLSearchParams(Object.entries(view).filter(([, value]) => value))}`);
   changed();
 }
 

@@ -11,10 +11,10 @@ const TAIL = 9;
 const named = key => key.replace(/^raftkv:traffic:[0-9a-f]+:/, 'test:');
 
 export const Keys = withLoad(({ load }) => {
-  const keys = (load.keys ?? []).filter(k => k.ops >= 0.5).slice(0, 16);
+  const keys = (load.keys ?? []).filter(k => k.ops >= 0.5).slice(0, 7);
   if (!keys.length) return html`<p class="note">No key has more load than others.</p>`;
   const most = keys[0].ops;
-  return html`<ol class=${`keys ${keys.length > 8 ? '' : 'few'}`}>${keys.map(k => html`<li key=${`${k.node} ${k.key}`} data-tip=${`${k.key}\nin slot ${k.slot}, on ${k.node}`}>
+  return html`<ol class="keys">${keys.map(k => html`<li key=${`${k.node} ${k.key}`} data-tip=${`${k.key}\nin slot ${k.slot}, on ${k.node}`}>
     <bdi class="mono"><span>${named(k.key).slice(0, -TAIL)}</span><span>${named(k.key).slice(-TAIL)}</span></bdi><b style=${{ color: color(k.node) }}>${k.node}</b>
     <i><i style=${{ width: `${Math.max(1, k.ops / most * 100)}%`, background: color(k.node) }}></i></i>
     <span>${number(k.ops)} a second</span></li>`)}</ol>`;

@@ -13,7 +13,10 @@ import { follow } from './stream.js';
 import { recording, replay } from './replay.js';
 import { packed, simulate } from './simulator.js';
 import { openLink } from './share.js';
-import { ScenarioCard } from './scenario.js';
+import { ScenarioHeader } from './scenario.js';
+import { RaftHeader, RaftView } from './raftview.js';
+import { LogStop, Tour, explainsLogs } from './tour.js';
+import { view } from './hash.js';
 
 const root = document.createElement('div');
 root.id = 'page';
@@ -21,14 +24,20 @@ document.body.prepend(root);
 
 function Page() {
   const { scene } = known;
-  return html`<${Top} scene=${scene} /><${Header} scene=${scene} />
-    ${scene && html`<${Ring} scene=${scene} /><${Axis} /><${Actions} scene=${scene} /><${Tabs} scene=${scene} />`}
+  const touring = view.stop !== 0 && (known.simulated || known.about.tour);
+  const scenario = known.replay && !view.raft ? undefined : scene?.scenario;
+  const raft = touring || scenario || view.raft && scene;
+  root.className = raft ? 'raft' : '';
+  return html`<${Top} scene=${scene} />
+    ${touring ? html`<${Tour} />` : scenario ? html`<${ScenarioHeader} scenario=${scenario} />`
+    : raft ? html`<${RaftHeader} />` : html`<${Header} scene=${scene} />`}
+    ${!raft ? scene && html`<${Overview} scene=${scene} />` : explainsLogs() ? html`<${LogStop} />` : html`<${RaftView} scene=${scene} />`}
     ${(scene || known.simulated) && html`<${Foot} scene=${scene} />`}`;
 }
 
-function Actions({ scene }) {
-  if (known.replay) return html`<${Happened} />`;
-  return scene.scenario ? html`<${ScenarioCard} scenario=${scene.scenario} />` : html`<${Buttons} scene=${scene} />`;
+function Overview({ scene }) {
+  return html`<${Ring} scene=${scene} /><${Axis} />${known.replay ? html`<${Happened} />` : html`<${Buttons} scene=${scene} />`}
+    <${Tabs} scene=${scene} />`;
 }
 
 let due = false;

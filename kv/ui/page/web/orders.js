@@ -12,7 +12,7 @@ export async function ask(path, body) {
 }
 
 // said leaves out the code that errors begin with: it is for programs.
-const said = text => (text ?? 'it failed').replace(/^[A-Z]+ /, '');
+export const said = text => (text ?? 'it failed').replace(/^[A-Z]+ /, '');
 
 export const refusal = { text: '' };
 let timer = 0;

@@ -22,25 +22,13 @@ export function Ring({ scene }) {
       <svg viewBox="0 0 ${WIDE} ${HIGH}">
         ${pairs(scene).map(p => html`<${Line} key=${p.key} pair=${p} place=${place} nodes=${nodes} r=${r} />`)}
         ${nodes.map((n, i) => html`<${Node} key=${n.id} node=${n} at=${at[i]} r=${r} many=${nodes.length > 5} up=${isUpper(at[i], nodes.length)} idle=${idle(scene, n.id)} />`)}
-        ${known.simulated?.messages.map(m => html`<${Arrow} from=${place.get(m.from)} to=${place.get(m.to)} r=${r} node=${m.from} />`)}
       </svg></div></section>`;
-}
-
-// Arrow is a message at which the playground has stopped.
-function Arrow({ from, to, r, node }) {
-  if (!from || !to) return null;
-  const [dx, dy] = [to[0] - from[0], to[1] - from[1]];
-  const tip = Math.hypot(dx, dy) - r - 4;
-  return html`<path transform="translate(${from[0]} ${from[1]}) rotate(${Math.atan2(dy, dx) * 180 / Math.PI})" d="M${r + 4} 0H${tip}m-9 -6l9 6l-9 6"
-    fill="none" stroke=${color(node)} stroke-width="3.5" stroke-linecap="round" stroke-linejoin="round" />`;
 }
 
 const NEWS = 30000; // ms
 
 // Legend offers the newest pause in slow motion while it is news.
 function Legend({ scene }) {
-  const messages = known.simulated?.messages ?? [];
-  if (messages.length) return html`<span class="note message">${messages[0].from} → ${messages[0].to}: ${messages.map(m => m.text).join('; ')}</span>`;
   const last = pauses().findLast(p => p.gaps.some(g => g.felt) && canFilm(p));
   if (!last || scene.at_ms - last.to > NEWS) return html`<span class="note">${legend(scene)}</span>`;
   return html`<button class="watch" onClick=${() => showPause(last)}>▶ ${lasting(last.to - last.from)} in slow motion</button>`;

@@ -1,28 +1,29 @@
-// Scenarios: the tab that chooses or edits one, and the card that steps through it.
+// Scenarios: the tab that chooses or edits one, the header that steps through it, and its text.
 import { html, Component } from './html.js';
 import { known, changed } from './store.js';
-import { ask, order, refusal } from './orders.js';
+import { ask, order } from './orders.js';
 import { look } from './hash.js';
 import { begin } from './simulator.js';
+import { inPast, lookAt, play, scenes } from './stepping.js';
 import { plural } from './words.js';
 
-const draft = { name: '', text: null, error: '', opens: false }; // it outlives the tab
+export const draft = { name: '', text: null, error: '', opens: false }; // it outlives the tab
 
-// go starts a scenario's cluster, or without a text returns to the ordinary one.
-async function go(text) {
+/** openScenario starts the cluster of a text or a built-in name. Without one it returns to the ordinary cluster. */
+export async function openScenario(text) {
   Object.assign(draft, { error: '', opens: true });
-  changed();
+  look({ raft: 0, group: 0 });
   try {
-    await ask('scenario', { text });
-    look({ tab: 'logs' });
+    const checked = known.simulated && (!text || known.about.scenarios.some(f => f.name === text));
+    if (!checked) await ask('scenario', { text });
     if (known.simulated) await begin({ scenario: text, seed: /^\s*seed\s+(\d+)/m.exec(text)?.[1] });
-    else if (text && known.scene.scenario) location.reload();
-    else location.assign(text ? '/scenario/' : '/');
+    else if (location.pathname === (text ? '/scenario/' : '/')) return location.reload();
+    else return location.assign(`${text ? '/scenario/' : '/'}${location.hash}`);
   } catch (e) {
     draft.error = e.message;
   }
   draft.opens = false;
-  changed();
+  return changed();
 }
 
 function choose(name) {
@@ -35,39 +36,76 @@ export function Scenarios({ scene }) {
   draft.text ??= scene.scenario?.text ?? files.find(f => f.name === 'figure-8').text;
   draft.name ||= files.find(f => f.text === draft.text)?.name ?? '';
   return html`<div class="scenarios"><div>
-      <select size="5" aria-label="built-in scenarios" value=${draft.name} onChange=${e => choose(e.target.value)}>${files.map(f => html`<option>${f.name}</option>`)}</select>
-      <button class="watch" disabled=${draft.opens || !known.about.orders} onClick=${() => go(draft.text)}
+      <select size="5" aria-label="built-in scenarios" value=${draft.name} onChange=${e => choose(e.target.value)}>${files.map(f => html`<option value=${f.name}>${f.name}: ${f.lesson}</option>`)}</select>
+      <button class="watch" disabled=${draft.opens || !known.about.orders} onClick=${() => openScenario(draft.text)}
         data-tip=${known.simulated ? 'Begins a new run' : 'On a temporary cluster; yours is not touched'}>${draft.opens ? 'Starting …' : 'Open on a new cluster'}</button></div>
     <div><textarea class="mono" aria-label="the scenario; you can edit it" spellcheck=${false} wrap="off" value=${draft.text} onInput=${e => { draft.text = e.target.value; }} />
       ${draft.error && html`<p class="bad" role="alert"><bdi>${draft.error}</bdi></p>`}</div></div>`;
 }
 
-function caption(x) {
-  if (!x.verdict) return x.caption;
-  if (x.verdict !== 'correct') return x.explanation;
-  if (!x.operations) return 'Every statement held. The checker had no operation to judge.';
-  return `Every statement held, and the checker found ${plural(x.operations, 'operation')} correct.`;
+/** verdictOf says how a scenario has ended. @type {(run: object) => string} */
+export function verdictOf(run) {
+  if (run.verdict !== 'correct') return run.explanation;
+  if (!run.operations) return 'Every statement held. The checker had no operation to judge.';
+  return `Every statement held, and the checker found ${plural(run.operations, 'operation')} correct.`;
 }
 
-export class ScenarioCard extends Component {
+/** captionOf hides the variables that the running step has not set yet. @type {(run: object) => string} */
+export const captionOf = run => (run.busy ? run.caption.replace(/\$\{?[a-z]\w*\}?/g, '…') : run.caption);
+
+let began = { step: 0, at: 0 };
+
+/** stepBegan returns a Unix time in ms between the shown step of a scenario and the one before; 0 without a scenario. */
+export function stepBegan() {
+  const { scenario: run, at_ms: at } = known.scene ?? {};
+  if (known.simulated) return run && scenes.findLast(s => s.scenario.step < run.step)?.at_ms || 0;
+  const since = run?.step === began.step + 1 ? began.seen : began.at;
+  began = { step: run?.step ?? 0, at: since ?? 0, seen: at };
+  return began.at;
+}
+
+// press acts in the present of the playground, which it resumes.
+function press(button) {
+  if (known.simulated) {
+    lookAt(null);
+    play();
+  }
+  return order(`press/scenario-${button}`);
+}
+
+/** nextStep runs the next step. While the playground looks back, it only returns to the present. */
+export function nextStep() {
+  return known.simulated && inPast() && known.scene.scenario.step < scenes.at(-1).scenario.step ? lookAt(null) : press('step');
+}
+
+export function ScenarioHeader({ scenario: run }) {
+  const failed = run.verdict && run.verdict !== 'correct';
+  const title = run.verdict ? 'The lesson' : run.step ? `Step ${run.step} of ${run.steps}` : `${plural(run.steps, 'step')}`;
+  const text = failed ? 'The scenario has failed.' : (!run.verdict && captionOf(run)) || run.lesson || 'A scenario';
+  return html`<header class="guide scenario" data-verdict=${run.verdict}>
+    <div aria-live="polite"><h3>${failed ? 'The end' : title}</h3><h1><bdi>${known.trouble || text}</bdi></h1>
+      ${run.verdict && html`<p class=${failed ? 'bad' : ''}><bdi>${verdictOf(run)}</bdi></p>`}</div>
+    ${!run.verdict && !known.replay && html`
+      <button class="link" data-button="play" onClick=${() => press('play')}>${run.playing ? 'Stop' : 'Play all'}</button>
+      <button class="next" data-button="next" disabled=${run.busy} onClick=${nextStep}>${run.busy ? 'Running …' : 'Next →'}</button>`}
+  </header>`;
+}
+
+export class Script extends Component {
   componentDidUpdate() {
-    const current = this.list.querySelector('.current');
-    if (!current || current === this.shown) return;
+    const current = this.list.querySelector('.current') ?? this.list.lastElementChild;
+    if (current === this.shown) return;
     this.shown = current;
-    this.list.scrollTop = current.offsetTop - this.list.clientHeight / 2;
+    this.list.scrollTop = current.offsetTop - this.list.clientHeight * 0.75;
   }
 
   render({ scenario: x }) {
     const lines = x.text.split('\n').map((text, i) => ({ text: text.trim(), number: i + 1 })).filter(l => l.text && !l.text.startsWith('#'));
     const outcome = ({ text, number }) => (text.endsWith(x.outcomes[number]) ? '' : x.outcomes[number]);
-    const failed = x.verdict && x.verdict !== 'correct';
-    return html`<section class="card break scenario" data-verdict=${x.verdict}><div class="head"><h2>Scenario</h2>
-        <button class="watch" data-button="step" disabled=${x.busy || !!x.verdict} onClick=${() => order('press/scenario-step')}>Next line</button>
-        <button class="watch" data-button="play" disabled=${!!x.verdict} onClick=${() => order('press/scenario-play')}>${x.playing ? 'Stop' : 'Play all'}</button>
-        <button class="link" data-button="leave" onClick=${() => go('')}>Leave</button></div>
-      <p class=${`caption ${failed ? 'bad' : ''}`} aria-live="polite"><bdi>${caption(x)}</bdi></p>
-      <ol class="mono" ref=${c => { this.list = c; }}>${lines.map(l => html`<li key=${l.number} class=${l.number === x.line ? 'current' : l.number in x.outcomes ? '' : 'later'}>
-        <i>${l.number === x.line && !failed ? (x.busy ? '…' : '▶') : l.number}</i><span><bdi>${l.text}</bdi>${outcome(l) && html`<em><bdi>${outcome(l)}</bdi></em>`}</span></li>`)}</ol>
-      ${refusal.text && html`<div class="said" role="alert">${refusal.text}</div>`}</section>`;
+    const mark = l => (l.number !== x.line || x.verdict ? l.number : x.busy ? '…' : '▶');
+    return html`<section class="card script"><h2>The scenario's statements</h2>
+      <ol class="mono" ref=${c => { this.list = c; }}>${lines.map(l => html`<li key=${l.number}
+        class=${l.number === x.line ? 'current' : l.number in x.outcomes ? '' : 'later'}>
+        <i>${mark(l)}</i><span><bdi>${l.text}</bdi>${outcome(l) && html`<em><bdi>${outcome(l)}</bdi></em>`}</span></li>`)}</ol></section>`;
   }
 }

@@ -1,7 +1,10 @@
 // A run of the playground as a link or a file, and the start of another run.
 import { html, render, Component } from './html.js';
 import { known, changed } from './store.js';
-import { begin, open, save, pace, MAX_TEXT } from './simulator.js';
+import { begin, open, save, MAX_TEXT } from './simulator.js';
+import { lookAt } from './stepping.js';
+import { view, look, WELCOME } from './hash.js';
+import { FIRST } from './tour.js';
 
 const dialog = document.createElement('dialog');
 dialog.className = 'film share';
@@ -28,10 +31,12 @@ async function fromLink(base64) {
 
 const linked = () => new URLSearchParams(location.hash.slice(1)).get('run');
 
-// openLink replays the run in the address. Without one, or if that is wrong, it begins a new run.
+// openLink replays the run in the address. Without one, or if that is wrong, it begins a new run: that of the
+// tour's first stop, unless the address names a view.
 export async function openLink() {
+  if (location.hash.length < 2) view.stop = WELCOME;
   try {
-    await (linked() ? open(await fromLink(linked())) : begin({}));
+    await (linked() ? open(await fromLink(linked())) : begin({ scenario: view.stop ? FIRST : '' }));
   } catch (e) {
     await begin({});
     known.simulated.notice = `The link is no run of the playground: ${e.message}`;
@@ -42,7 +47,7 @@ export async function openLink() {
 addEventListener('hashchange', () => known.simulated && linked() && openLink());
 
 export async function showShare() {
-  pace({ plays: false });
+  lookAt(null);
   const text = await save().catch(() => ''); // a run that has stopped can only be replaced
   document.body.append(dialog);
   render(html`<${Share} key=${text} text=${text} link=${text && await toLink(text)} />`, dialog);
@@ -53,6 +58,7 @@ class Share extends Component {
   async attempt(action) {
     try {
       await action();
+      look({ stop: 0 });
       dialog.close();
     } catch (e) {
       this.setState({ error: e.message });

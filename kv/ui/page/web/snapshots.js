@@ -5,7 +5,7 @@ import { Logs } from './logs.js';
 import { color } from './colors.js';
 import { lasting, number } from './words.js';
 
-const NAMES = ['Without a new snapshot', 'With a snapshot'];
+const NAMES = ['Without a fresh snapshot', 'With a fresh snapshot'];
 const INTRO = { text: 'A snapshot holds the keys as of one entry, so a restart replays only the entries after it.', more: '' };
 
 export function Snapshots({ scene }) {
@@ -26,6 +26,8 @@ function Race({ run }) {
       return html`<div><p><b>${name}</b>${r ? html`<span>${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span>${!run.untimed && html`<b>${lasting(took(r))}</b>`}` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
         <div class="track">${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i><i style=${{ width: width(run.untimed ? r.entries : r.apply_us) }}></i>`}</div></div>`;
     })}
-    ${run.untimed ? html`<p class="legend">Computing takes no simulated time, so the bars show entries.</p>`
-    : html`<p class="legend"><span><i class="restore"></i>loading the snapshot</span><span><i></i>replaying entries</span><span>timed by ${run.node} for its slowest group, without the wait for a leader</span></p>`}</div>`;
+    ${run.untimed ? html`<p class="legend">Computing takes no simulated time, so the bars show entries, each with many writes.</p>`
+    : html`<p class="legend"><span><i class="restore"></i>loading the snapshot, or an older one</span>
+      <span><i></i>replaying entries, each with many writes</span>
+      <span>timed by ${run.node} for its slowest group, without the wait for a leader</span></p>`}</div>`;
 }

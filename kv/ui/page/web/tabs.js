@@ -7,14 +7,12 @@ import { Lesson } from './lesson.js';
 import { Logs } from './logs.js';
 import { Snapshots } from './snapshots.js';
 import { Balance } from './balance.js';
-import { Slots } from './slots.js';
-import { Keys } from './keys.js';
 import { Events } from './events.js';
 import { Console } from './console.js';
 import { Scenarios } from './scenario.js';
 
-const names = { demo: 'Demo', logs: 'Logs', snapshots: 'Snapshots', load: 'Load', slots: 'Slots', keys: 'Hot keys', events: 'Events', console: 'Console', scenarios: 'Scenarios' };
-const parts = { demo: Lesson, logs: Logs, snapshots: Snapshots, load: Balance, slots: Slots, keys: Keys, events: Events, console: Console, scenarios: Scenarios };
+const names = { demo: 'Demo', logs: 'Raft', snapshots: 'Snapshots', load: 'Load', events: 'Events', console: 'Console', scenarios: 'Scenarios' };
+const parts = { demo: Lesson, logs: Logs, snapshots: Snapshots, load: Balance, events: Events, console: Console, scenarios: Scenarios };
 
 // A recorded run knows only what was shown all the time.
 const there = () => (known.replay ? ['demo', 'logs', 'snapshots', 'load', 'events'] : TABS)

@@ -1,21 +1,31 @@
-// The first line: what this is, for whoever has never seen it, and where it is.
+// The first line: what this is, and the ways to the tour and back.
 import { html } from './html.js';
 import { known } from './store.js';
-import { plural } from './words.js';
+import { view, look, WELCOME } from './hash.js';
 import { showShare } from './share.js';
+import { openScenario } from './scenario.js';
+import { WHAT, goTo, leaveTour } from './tour.js';
 
-export function Top({ scene }) {
-  if (known.simulated) return html`<${Simulated} />`;
-  const n = scene?.nodes.length ?? 0;
-  const what = n > 1 ? `${n} nodes keep one set of keys.` : 'A key/value store that survives node failures.';
-  const may = scene?.buttons.length && known.about.orders;
-  return html`<div class="top"><b>raftkv</b><span class="what">${what}${known.replay ? ' This is a recorded run.' : scene?.scenario ? ' This cluster is temporary.' : may ? ` Break ${n > 1 ? 'them' : 'it'}.` : ''}</span>
-    ${scene && html`<span class="where">${known.replay ? '' : location.host}</span><span class="where">${plural(n, 'node')}, ${plural(scene.groups.length, 'group')}</span>`}
-    ${known.about.report && !known.replay && html`<a href="page/report" download>Save this run</a>`}</div>`;
+function Way({ scene }) {
+  const link = (name, text, go) => html`<button class="link" data-button=${name} onClick=${go}>${text}</button>`;
+  if (view.stop) return link('leave', view.stop === WELCOME ? 'Skip the tour' : 'Leave the tour', leaveTour);
+  if (scene?.scenario && !known.replay) return link('leave', 'Leave the scenario', () => openScenario(''));
+  if (view.raft) return link('overview', 'Back to the overview', () => look({ raft: 0 }));
+  return known.about.tour && known.about.orders
+    && html`<button class="watch" data-button="tour" onClick=${() => goTo(1)}>Next: a tour of Raft →</button>`;
 }
 
-function Simulated() {
-  const { notice, recorded } = known.simulated;
-  return html`<div class="top"><b>raftkv</b><span class="what" title=${notice}>${notice && html`<bdi class="notice">${notice} </bdi>`}The real code runs in this tab; time, network and disks are simulated.</span>
-    <button class="link" data-control="share" disabled=${!recorded} onClick=${showShare}>Share, or new run</button></div>`;
+function what(scene) {
+  if (known.replay) return `This is a recorded run. ${WHAT}`;
+  if (view.stop || scene?.scenario) return known.simulated ? 'Its real code, in a simulator.' : 'This cluster is temporary.';
+  return WHAT.replace('raftkv ', '');
+}
+
+export function Top({ scene }) {
+  const { notice, recorded } = known.simulated ?? {};
+  return html`<div class="top"><b>raftkv</b>
+    <span class="what" title=${notice || WHAT}>${notice ? html`<bdi class="notice">${notice}</bdi>` : what(scene)}</span>
+    ${known.simulated && html`<button class="link" data-control="share" disabled=${!recorded} onClick=${showShare}
+      data-tip="The real code runs in this tab; time, network and disks are simulated.">Share, or new run</button>`}
+    ${known.about.report && !known.replay && html`<a href="page/report" download>Save this run</a>`}<${Way} scene=${scene} /></div>`;
 }

@@ -121,12 +121,13 @@ export function work() {
     for (const i of WebAssembly.Module.imports(module)) (imports[i.module] ??= {})[i.name] = forward(pass('lookup', i.name));
   }
 
-  // The run. Times are virtual ms. It hurries to goal, and while an answer or the first scene is missing.
-  const run = { at: 0, end: 0, goal: 0, speed: 1, plays: false, starts: false, broken: '' };
+  // The run. Times are virtual ms. It hurries to goal, and while the first scene or an answer that waits is missing.
+  const run = { at: 0, goal: 0, speed: 1, plays: false, starts: false, broken: '' };
   const awaited = new Map(); // by the number of an input: {id, waits}
   let opened = null; // the host's description of the recording
   let anchor = null; // {real, at}: the pace is measured from here
   let timer = 0;
+  let sought = 0; // the id of a seek that is answered at the goal
 
   function begin(goal) {
     for (const { id } of awaited.values()) outputs.push(['answer', { id, status: 409, text: '{"error":"ERR the run began again"}' }]);
@@ -143,27 +144,24 @@ export function work() {
       if (failure) return;
       opened = JSON.parse(outputs.findLast(([name]) => name === 'opened')[1]);
       begin(opened.end);
-      Object.assign(run, { end: opened.end, plays: opened.end === 0 });
+      run.plays = opened.end === 0;
     },
-    seek({ at }) {
-      opened.history = '';
-      run.plays = false;
-      if (at >= run.at && !run.broken) run.goal = at;
-      else {
-        host.restart();
-        begin(at);
-      }
+    seek({ id, at }) {
+      [opened.history, run.plays, sought] = ['', false, id];
+      host.restart();
+      begin(at);
     },
     pace({ plays = run.plays, speed = run.speed }) { Object.assign(run, { plays, speed }); },
-    step() {
-      Object.assign(run, { plays: false, at: host.step(run.at + 2000), broken: failure });
+    step({ id, group }) {
+      Object.assign(run, { plays: false, at: host.step(run.at + 100, group), broken: failure });
+      outputs.push(['answer', { id, status: 200, text: '{}' }]);
     },
     ask({ id, path, body, waits }) {
       const number = pass('add', `${path} ${body}`);
       if (failure) return outputs.push(['answer', { id, status: 409, text: JSON.stringify({ error: failure }) }]);
       awaited.set(number, { id, waits });
       opened.history = '';
-      run.goal = run.end = run.at;
+      run.goal = run.at;
     },
     save({ id, build }) {
       pass('save', build);
@@ -175,7 +173,7 @@ export function work() {
   // target returns how far the run should be by now.
   function target() {
     if (run.at < run.goal) return run.goal;
-    if (run.starts || !run.plays && [...awaited.values()].some(a => a.waits)) return run.at + STRIDE;
+    if (run.starts || !run.plays && [...awaited.values()].some(a => a.waits)) return run.at + (run.starts ? STRIDE : 1);
     if (!run.plays) return run.at;
     anchor ??= { real: performance.now(), at: run.at };
     const due = anchor.at + (performance.now() - anchor.real) * run.speed;
@@ -209,7 +207,10 @@ export function work() {
     }
     if (opened && run.at >= opened.limit) run.plays = false;
     if (!run.plays || run.starts || run.at < run.goal) anchor = null;
-    run.end = Math.max(run.end, run.at);
+    if (sought && (run.at >= run.goal || run.broken)) {
+      outputs.push(['answer', { id: sought, status: 200, text: '{}' }]);
+      sought = 0;
+    }
     postMessage({ run, outputs });
     outputs = [];
     clearTimeout(timer);

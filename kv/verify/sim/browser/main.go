@@ -7,8 +7,10 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unsafe"
@@ -22,6 +24,7 @@ func main() {}
 var (
 	input   []byte
 	session *recording.Session
+	stops   []string // names of the outputs that end the current step; nil: one has come
 )
 
 //go:wasmimport worker emit
@@ -85,7 +88,12 @@ func begin(r recording.Recording) {
 	if session != nil {
 		session.World.Close()
 	}
-	session = recording.Start(instances{}, r, func(output []byte) { emitBytes(pointer(output)) })
+	session = recording.Start(instances{}, r, func(output []byte) {
+		if name, _, _ := bytes.Cut(output, []byte("\n")); slices.Contains(stops, string(name)) {
+			stops = nil
+		}
+		emitBytes(pointer(output))
+	})
 }
 
 func now() float64 { return float64(session.World.Now().Milliseconds()) }
@@ -99,21 +107,14 @@ func run(until float64) float64 {
 	return now()
 }
 
-// step runs until a message of Raft arrives at a node, and emits it.
+// step runs until a replica of a group changes, or a node, or the console.
 //
 //go:wasmexport step
-func step(until float64) float64 {
-	var arrived []message
-	session.World.OnDelivery = func(from, to string, data []byte) {
-		for _, text := range describe(data) {
-			arrived = append(arrived, message{from, to, text})
-		}
-	}
-	_, err := session.Run(milliseconds(until), func() bool { return len(arrived) > 0 })
-	if session.World.OnDelivery = nil; !failed(err) && len(arrived) > 0 {
-		encoded, _ := json.Marshal(slices.Compact(arrived)) // likewise
-		emit("messages", string(encoded))
-	}
+func step(until float64, group uint32) float64 {
+	stops = []string{recording.OutputRaft + " " + strconv.Itoa(int(group)), recording.OutputRaft, recording.OutputCommand}
+	_, err := session.Run(milliseconds(until), func() bool { return stops == nil })
+	stops = nil
+	failed(err)
 	return now()
 }
 

@@ -37,6 +37,7 @@ var (
 
 	inbox []byte
 	token [1]byte
+	ended chan struct{} // see AfterEachStep; nil: nothing runs then
 )
 
 // newID must be called with mu held.
@@ -57,6 +58,22 @@ func step(size uint32) {
 		mu.Unlock()
 	}
 	_, _ = os.Stdin.Read(token[:]) // the host provides input exactly when the scheduler is idle
+	select {
+	case ended <- struct{}{}:
+		_, _ = os.Stdin.Read(token[:])
+	default:
+	}
+}
+
+// AfterEachStep calls f when all other goroutines have blocked, within the same step. f has a goroutine of its own, as long as
+// the process lasts, so it may wait for a lock.
+func AfterEachStep(f func()) {
+	ended = make(chan struct{})
+	go func() {
+		for range ended {
+			f()
+		}
+	}()
 }
 
 // dispatch must be called with mu held, and must not keep data.

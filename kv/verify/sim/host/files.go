@@ -77,6 +77,7 @@ func (p *Process) fdFdstatGet(a Args) Errno {
 	var stat [24]byte
 	switch f := p.files[a.u32(0)]; {
 	case a.u32(0) == 0:
+		p.idle = false // the step may wait once more
 		stat[0], stat[2] = typeDevice, flagNonblock
 	case a.u32(0) < rootFD:
 		stat[0] = typeDevice

@@ -147,9 +147,6 @@ func (n *network) deliver(p *pipe) {
 			n.accept(p, s.data)
 		case p.receiver != nil:
 			p.receiver.post(s.kind, p.id, s.data)
-			if observe := n.world.OnDelivery; observe != nil {
-				observe(p.from, p.to, s.data)
-			}
 			if s.kind == protocol.Reset || s.kind == protocol.Refused {
 				delete(p.receiver.conns, p.id)
 				p.receiver = nil

@@ -42,10 +42,8 @@ type Instance interface {
 
 // World is a set of machines. It is not safe for concurrent use.
 type World struct {
-	// OnOutput gets the data of each protocol.Output, and OnDelivery each segment that reaches a process. They may be nil,
-	// and must not call the world.
-	OnOutput   func(data []byte)
-	OnDelivery func(from, to string, data []byte)
+	// OnOutput gets the data of each protocol.Output. It may be nil, and must not call the world.
+	OnOutput func(data []byte)
 	// OnSync follows each fsync, and OnEvent gets the data of each protocol.Event. They may be nil, and may read disks and
 	// call Violate.
 	OnSync  func(machine, path string)

@@ -18,7 +18,9 @@ import (
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/replication/transport"
 	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/observe"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
 )
@@ -35,6 +37,7 @@ type nodeSpec struct {
 	Addresses *nodeAddresses `json:",omitempty"` // nil: those of its number
 	Sampled   bool           `json:",omitempty"` // it traces as `raftkv serve` does by default
 	Audited   bool           `json:",omitempty"` // it reports each probe.Event
+	Watched   bool           `json:",omitempty"` // it reports its replicas to the playground
 	Limits    limits         `json:",omitzero"`
 }
 
@@ -77,9 +80,16 @@ func runNode(spec nodeSpec) error {
 	if a := spec.Addresses; a != nil {
 		config.Redis, config.HTTP, config.Peer, config.Standalone = a.Redis, a.HTTP, a.Peer, a.Standalone
 	}
+	observer := new(observe.Observer)
+	if spec.Watched {
+		transport.Watch = observer.Record
+	}
 	n, err := node.Open(config)
 	if err != nil {
 		return err
+	}
+	if spec.Watched {
+		watchNode(n, observer)
 	}
 	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
 	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, &config.Reloadable, r) })

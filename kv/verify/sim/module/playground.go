@@ -55,7 +55,9 @@ func (p Page) run(setup recording.Setup) (err error) {
 	handler := p.Open(local, played)
 	serveJSON(func(r recording.Request) struct{} {
 		go func() {
+			showCommand(r, nil)
 			w := serveRequest(handler, r.Path, r.Body, new(response))
+			showCommand(r, w.body.Bytes())
 			show(fmt.Sprint(r.Number, " ", w.status), w.body.Bytes())
 		}()
 		return struct{}{}
@@ -67,6 +69,15 @@ func (p Page) run(setup recording.Setup) (err error) {
 }
 
 func show(name string, text []byte) { guest.Report(protocol.Output, name+"\n"+string(text)) }
+
+// showCommand reports a line of the console when it arrives, and again with its answer. So a replay fills the console, too.
+func showCommand(r recording.Request, answer []byte) {
+	if r.Path == "command" {
+		show(recording.OutputCommand, encode(map[string]any{
+			"number": r.Number, "at_us": time.Now().UnixMicro(), "request": r.Body, "answer": string(answer),
+		}))
+	}
+}
 
 // serveRequest answers a request of the page. One with a body is a POST.
 func serveRequest(handler http.Handler, path, body string, w *response) *response {

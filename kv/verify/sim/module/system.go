@@ -36,6 +36,7 @@ const firstPID = 100
 
 func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int, wait func() error, err error) {
 	spec := nodeSpec{Cluster: s.shape, Addresses: &nodeAddresses{n.Redis, n.HTTP, n.Peer, n.Standalone}, Sampled: !s.shape.Trace}
+	spec.Watched = true
 	if spec.Number, err = strconv.Atoi(strings.TrimPrefix(n.ID, "n")); err != nil {
 		return 0, nil, err
 	}
@@ -60,6 +61,7 @@ func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int,
 	id, dir := n.ID, n.Dir
 	return pid, func() error {
 		appendToConsole(dir, order(protocol.Order{Op: protocol.Await, Machine: id}).Payload)
+		nodeNews{Node: id, Process: "down"}.show()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.states[pid] = localcluster.Dead
@@ -101,8 +103,10 @@ func (s *simulatedSystem) Signal(n *localcluster.Node, sig syscall.Signal) error
 	switch state := s.states[n.PID]; {
 	case sig == syscall.SIGSTOP && state == localcluster.Running:
 		s.states[n.PID] = localcluster.Paused
+		nodeNews{Node: n.ID, Process: "paused"}.show()
 	case sig == syscall.SIGCONT && state == localcluster.Paused:
 		s.states[n.PID] = localcluster.Running
+		nodeNews{Node: n.ID, Process: "running"}.show()
 	}
 	return nil
 }

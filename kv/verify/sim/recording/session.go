@@ -22,11 +22,14 @@ type Request struct {
 	Path, Body string
 }
 
-// The driver's outputs are a name, a newline, and a text. An answer is named by its request's number and its HTTP status,
+// The outputs are a name, a newline, and a text. An answer is named by its request's number and its HTTP status,
 // as in "7 200".
 const (
 	OutputStream = "stream" // an event of /page/scene
 	OutputLoad   = "load"   // the answer of /page/load; the driver sends it unasked, so that looking is no input
+	// OutputRaft is a change of a node's process or faults. A change of a replica has its group after the name, as in "raft 1".
+	OutputRaft    = "raft"
+	OutputCommand = "command" // a line of the console
 )
 
 // Session executes a recording, and adds inputs to it. Where a caller interrupts Run has no effect on the run: an input
@@ -39,7 +42,7 @@ type Session struct {
 	outputs hash.Hash
 }
 
-// Start begins a run. show gets the driver's outputs, and must not call the session.
+// Start begins a run. show gets the outputs, and must not call the session.
 func Start(runtime host.Runtime, r Recording, show func(output []byte)) *Session {
 	r.Inputs = slices.Clone(r.Inputs)
 	s := &Session{Recording: &r, World: host.New(runtime, r.Seed), outputs: sha256.New()}

@@ -1,0 +1,56 @@
+// The clients of the Raft view: each command with the reply that it really got.
+import { html, Component } from './html.js';
+import { known } from './store.js';
+import { asOfNow, runLine, shownLines } from './commands.js';
+import { color } from './colors.js';
+import { unwrap } from './replica.js';
+
+/** @typedef {{client?: string, node?: string, command: string, reply: string, lost?: boolean, sent_us: number, replied_us: number}} Exchange */
+
+/** exchanges lists those of the scenario and of the console, oldest first. @type {() => Exchange[]} */
+function exchanges() {
+  const typed = shownLines().map(l => ({ ...l, client: 'you', command: l.line, reply: l.text }));
+  return [...asOfNow(known.scene?.scenario?.exchanges ?? []), ...typed].sort((a, b) => a.sent_us - b.sent_us);
+}
+
+const failed = e => e.replied_us > 0 && (e.lost || e.bad || /^\(?error/.test(e.reply));
+
+/** clientArrows draws the newest exchange with a known node, unless it began before a time. @returns {import('./raftring.js').Arrow[]} */
+export function clientArrows(sinceUS) {
+  const e = exchanges().findLast(x => x.node);
+  if (!e || e.sent_us < sinceUS) return [];
+  if (!e.replied_us) return [{ from: 'client', to: e.node, text: unwrap(e.command)[0] }];
+  return [{ from: e.node, to: 'client', text: e.lost ? 'reply lost' : `reply: ${e.reply.replace(/^error (\w+).*/s, '$1')}`, bad: failed(e) }];
+}
+
+/** @param {{e: Exchange}} props */
+function Row({ e }) {
+  const [command, session] = unwrap(e.command);
+  const reply = !e.replied_us ? 'waits …' : e.lost ? 'no reply: connection lost' : e.reply;
+  return html`<li><span class="note">${e.client || 'client'}${e.node && html` → <b style=${{ color: color(e.node) }}>${e.node}</b>`}</span>
+    <span class="mono"><bdi>${command}</bdi>${session && html` <small>as <bdi>${session}</bdi></small>`}</span>
+    <bdi class=${`reply ${!e.replied_us ? 'waits' : failed(e) ? 'bad' : ''}`} title=${reply}>${reply}</bdi></li>`;
+}
+
+function submit(e) {
+  e.preventDefault();
+  const input = e.target.elements.line;
+  if (input.value.trim()) runLine(input.value.trim());
+  input.value = '';
+}
+
+/** Clients takes {typing: boolean}. */
+export class Clients extends Component {
+  componentDidUpdate() {
+    if (this.height !== this.list.scrollHeight) this.list.scrollTop = this.height = this.list.scrollHeight;
+  }
+
+  render({ typing }) {
+    const all = exchanges().slice(-30);
+    return html`<section class="card clients"><h2>Clients: commands and their replies</h2>
+      <ol ref=${c => { this.list = c; }}>${all.map(e => html`<${Row} e=${e} />`)}
+        ${!all.length && html`<p class="note">No command yet.</p>`}</ol>
+      ${typing && html`<form onSubmit=${submit}><input name="line" class="mono" aria-label="command" placeholder="type a command, such as SET x 1"
+        autocomplete="off" autocapitalize="off" spellcheck=${false} /></form>`}</section>`;
+  }
+}

@@ -1,0 +1,69 @@
+// The logs of a group's replicas in aligned cells, as in the figures of the Raft paper.
+import { html, Component } from './html.js';
+import { color } from './colors.js';
+import { Entry } from './entry.js';
+import { entryAt, label, leads, roleText, termStyle } from './replica.js';
+import { narrow } from './hash.js';
+import { number } from './words.js';
+
+/** @typedef {import('./replica.js').Replica} Replica @typedef {{from: number, to: number, gap?: boolean}} Column */
+
+/** columnsOf chooses the newest indexes, and the end of the shortest log if that is before them. @returns {Column[]} */
+function columnsOf(replicas, count) {
+  const newest = Math.max(count, ...replicas.map(r => r.last));
+  const cells = (from, length) => Array.from({ length }, (_, i) => ({ from: from + i, to: from + i }));
+  const shortest = Math.min(...replicas.map(r => r.last || Infinity));
+  if (shortest > newest - count) return cells(newest - count + 1, count);
+  return [...cells(shortest, 1), { from: shortest + 1, to: newest - count + 2, gap: true }, ...cells(newest - count + 3, count - 2)];
+}
+
+/** @param {{r: Replica}} props */
+function Head({ r }) {
+  return html`<div class="who" style=${{ '--node': color(r.node) }}>
+    <p><b class=${leads(r) ? 'name leads' : 'name'}>${r.node}</b><b class="role">${roleText(r)}</b>
+      ${r.term > 0 && html`<span class="term" style=${termStyle(r.term)}>term ${r.term}</span>`}</p>
+    <p class="note">${r.term > 0 && html`<span>vote: ${r.vote || 'none'}</span>`}<span>commit: ${number(r.commit)}</span>
+      ${r.snapshot > 0 && html`<span>snapshot: ${number(r.snapshot)}</span>`}</p></div>`;
+}
+
+/** @param {{r: Replica, column: Column}} props */
+function Gap({ r, column: { from, to } }) {
+  if (r.last < from) return html`<div class="cell none">lacks these</div>`;
+  if (r.first <= from) return html`<div class="cell gap">…</div>`;
+  return html`<div class="cell compacted">${r.first > to ? 'in snapshot' : `in snapshot up to ${number(r.first - 1)}`}</div>`;
+}
+
+/** @param {{r: Replica, index: number, open: () => void}} props */
+function Cell({ r, index, open }) {
+  const old = r.overwritten.find(e => e.index === index);
+  const was = old && html`<del data-tip=${`Overwritten: ${label(old)[0]} of term ${old.term}`}><bdi>${label(old)[0]}</bdi></del>`;
+  if (index > r.last) return html`<div class="cell none">${was}</div>`;
+  if (index < r.first) return html`<div class="cell compacted" data-index=${index}>in snapshot</div>`;
+  const e = entryAt(r, index);
+  const [command, more] = label(e);
+  return html`<button class=${`cell ${index <= r.commit ? 'committed' : 'open'} ${e.kind === 'commands' ? '' : 'internal'}`} onClick=${open}
+    style=${termStyle(e.term)} data-index=${index} data-term=${e.term}>
+    <small>term ${e.term || '?'}</small><bdi>${command}</bdi>${more && html`<small><bdi>${more}</bdi></small>`}${was}</button>`;
+}
+
+/** RaftLog takes {replicas: Replica[], group: number}. */
+export class RaftLog extends Component {
+  state = { open: null }; // {replica, index}
+
+  render({ replicas, group }, { open }) {
+    if (!replicas.length) return html`<p class="note">No node has a replica yet.</p>`;
+    const columns = columnsOf(replicas, narrow.matches ? 5 : 7);
+    const cell = (r, c) => (c.gap ? html`<${Gap} r=${r} column=${c} />`
+      : html`<${Cell} key=${c.from} r=${r} index=${c.from} open=${() => this.setState({ open: { replica: r, index: c.from } })} />`);
+    return html`<div class="raftlog" style=${{ '--columns': columns.length }}>
+      <div class="row indexes"><span class="who">index</span>
+        ${columns.map(c => html`<span>${c.from === c.to ? number(c.from) : `${number(c.from)}–${number(c.to)}`}</span>`)}</div>
+      ${replicas.map(r => html`<div class=${`row ${r.process}`} key=${r.node} data-replica=${r.node}>
+        <${Head} r=${r} />${columns.map(c => cell(r, c))}</div>`)}
+      <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>not committed</span>
+        <span><del>overwritten</del></span><span><i class="compacted"></i>compacted</span>
+        <span>no-op, barrier: a new leader's empty entries</span></p></div>
+    ${open && html`<${Entry} key=${`${open.replica.node} ${open.index}`} ...${open} group=${group}
+      close=${() => this.setState({ open: null })} />`}`;
+  }
+}

@@ -1,0 +1,66 @@
+// Package tour has the stops of the page's tour. The demo asks some of the same questions.
+package tour
+
+// Stop asks for a prediction, shows an experiment, and ends with its lesson.
+type Stop struct {
+	Title    string   `json:"title"`
+	Intro    string   `json:"intro"`
+	Question string   `json:"ask"`
+	Choices  []string `json:"among"`
+	Correct  int      `json:"right"` // index into Choices
+	Lesson   string   `json:"why"`
+	// Scenario names the built-in scenario that is the experiment. Without one, the stop explains the logs of the first stop.
+	Scenario string `json:"scenario,omitempty"`
+}
+
+// Stops lists the stops in their order.
+var Stops = []Stop{Failover, snapshots, HotSpot, figure8, exactlyOnce, Logs}
+
+// The stops.
+var (
+	Failover = Stop{
+		Title: "A leader dies", Scenario: "failover",
+		Intro:    "Three nodes keep copies of one log, and one of them leads. We pull the leader's plug.",
+		Question: "What will the clients notice?",
+		Choices:  []string{"nothing", "a pause", "lost writes"}, Correct: 1,
+		Lesson: "The others wait a moment before they believe that a leader is dead, then vote. " +
+			"Every confirmed write is on a majority, so the new leader has it.",
+	}
+	snapshots = Stop{
+		Title: "Snapshots", Scenario: "snapshot-install",
+		Intro:    "A log cannot grow for ever, so nodes replace old entries by a snapshot of the keys. One node is down meanwhile.",
+		Question: "It needs entries that no log has any more. How does it catch up?",
+		Choices:  []string{"a person copies the data", "the leader sends its snapshot", "it cannot"}, Correct: 1,
+		Lesson: "A log grows with every write; a snapshot is only as large as the keys. It shortens restarts, and replaces missing entries.",
+	}
+	HotSpot = Stop{
+		Title: "A hot spot", Scenario: "hot-spot",
+		Intro:    "Suddenly most clients want the same few dozen keys. They all belong to one group, so to one node.",
+		Question: "What does the cluster do?",
+		Choices:  []string{"nothing: somebody has to be called", "it moves slots to other groups", "it refuses some clients"}, Correct: 1,
+		Lesson: "Keys are spread over 16384 slots. Slots move while clients go on, and nobody gets an error.",
+	}
+	figure8 = Stop{
+		Title: "Figure 8", Scenario: "figure-8",
+		Intro:    "The hardest case in the Raft paper. A write reaches two of three nodes, but only in a later term than its own.",
+		Question: "Is a write safe once a majority has it?",
+		Choices:  []string{"yes, always", "no, it can still be overwritten"}, Correct: 1,
+		Lesson: "A vote compares the terms of the last entries, not the number of copies. So a leader commits only an entry of its own " +
+			"term by counting copies, and older ones with it. The overwritten write was never confirmed.",
+	}
+	exactlyOnce = Stop{
+		Title: "Exactly once", Scenario: "lost-reply",
+		Intro:    "A client counts one visit with INCR. The reply is lost, so the client sends the command again.",
+		Question: "What does the counter say then?",
+		Choices:  []string{"1: Raft removes duplicates", "2", "0"}, Correct: 1,
+		Lesson: "Only the reply was lost, not the command. To Raft the retry is a new command, so the visit counted twice. " +
+			"A client id and a sequence number let the group recognize a retry.",
+	}
+	Logs = Stop{
+		Title:    "What happened? Ask the logs",
+		Intro:    "All nodes write logs. logfilter merges them and says who led when, and why that changed.",
+		Question: "How many lines does it take to see the cause?",
+		Choices:  []string{"a few", "thousands"}, Correct: 0,
+		Lesson: "Try it on your own logs: logfilter --why",
+	}
+)

@@ -1,0 +1,50 @@
+//go:build wasip1
+
+package module
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"raftkv/kv/node"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/observe"
+	"raftkv/kv/verify/sim/recording"
+)
+
+// nodeNews is the text of recording.OutputRaft. It has one of Change, Process and Faults.
+type nodeNews struct {
+	AtUS    int64           `json:"at_us"` // Unix time
+	Node    string          `json:"node"`
+	Change  *observe.Change `json:"change,omitempty"`
+	Process string          `json:"process,omitempty"` // "down", "paused" or "running"
+	Faults  []string        `json:"faults,omitzero"`   // the active ones that the node knows of
+}
+
+func (n nodeNews) show() {
+	name := recording.OutputRaft
+	if n.Change != nil {
+		name += fmt.Sprint(" ", n.Change.Group)
+	}
+	n.AtUS = time.Now().UnixMicro()
+	show(name, encode(n))
+}
+
+// watchNode reports the changes of a node's replicas and faults after each step of this process.
+func watchNode(n *node.Node, observer *observe.Observer) {
+	var reported []string
+	guest.AfterEachStep(func() {
+		faults := []string{}
+		for _, f := range n.FaultInjector().Active() {
+			faults = append(faults, f.Fault)
+		}
+		if !slices.Equal(faults, reported) {
+			reported = faults
+			nodeNews{Node: n.ID(), Faults: faults}.show()
+		}
+		for _, change := range observer.Changes(n.OpenReplicas()) {
+			nodeNews{Node: n.ID(), Change: &change}.show()
+		}
+	})
+}
