@@ -7,7 +7,7 @@ import (
 )
 
 // Watch gets each request of Raft that a replica has answered, except for most heartbeats. The response is nil if a fault has
-// discarded the request. Only the simulator calls it; it must be set before the node starts.
+// discarded the request. Only the simulator sets and calls it.
 var Watch func(group uint32, from string, request, response any)
 
 func (g *Group) watchAnswered(from string, request any, payload []byte, err error) {

@@ -61,6 +61,6 @@ var (
 		Intro:    "All nodes write logs. logfilter merges them and says who led when, and why that changed.",
 		Question: "How many lines does it take to see the cause?",
 		Choices:  []string{"a few", "thousands"}, Correct: 0,
-		Lesson: "Try it on your own logs: logfilter --why",
+		Lesson: "One command names the cause, its effect on clients, and the proof. Try it on your own logs: logfilter --why",
 	}
 )

@@ -26,10 +26,10 @@ export function clientArrows(sinceUS) {
 /** @param {{e: Exchange}} props */
 function Row({ e }) {
   const [command, session] = unwrap(e.command);
-  const reply = !e.replied_us ? 'waits …' : e.lost ? 'no reply: connection lost' : e.reply;
+  const reply = !e.replied_us ? 'waits …' : e.lost ? 'no reply: connection lost' : e.reply.replace(/^error (UNCERTAIN .*?) \(.*/, '$1');
   return html`<li><span class="note">${e.client || 'client'}${e.node && html` → <b style=${{ color: color(e.node) }}>${e.node}</b>`}</span>
     <span class="mono"><bdi>${command}</bdi>${session && html` <small>as <bdi>${session}</bdi></small>`}</span>
-    <bdi class=${`reply ${!e.replied_us ? 'waits' : failed(e) ? 'bad' : ''}`} title=${reply}>${reply}</bdi></li>`;
+    <bdi class=${`reply ${!e.replied_us ? 'waits' : failed(e) ? 'bad' : ''}`} title=${e.reply}>${reply}</bdi></li>`;
 }
 
 function submit(e) {

@@ -32,7 +32,7 @@ function Page() {
     ${touring ? html`<${Tour} />` : scenario ? html`<${ScenarioHeader} scenario=${scenario} />`
     : raft ? html`<${RaftHeader} />` : html`<${Header} scene=${scene} />`}
     ${!raft ? scene && html`<${Overview} scene=${scene} />` : explainsLogs() ? html`<${LogStop} />` : html`<${RaftView} scene=${scene} />`}
-    ${(scene || known.simulated) && html`<${Foot} scene=${scene} />`}`;
+    ${(scene || known.simulated) && !(touring && explainsLogs()) && html`<${Foot} scene=${scene} />`}`;
 }
 
 function Overview({ scene }) {

@@ -25,10 +25,13 @@ export function MessageDetails({ message: m, close }) {
       ${m.answer === 'lost' ? 'A fault has discarded it.' : html`${m.to} answers <b>${answerText(m)}</b>`}</p></div>`;
 }
 
+// After a scenario's step the list shows how that began.
+const fromStart = () => known.simulated.cursor === null && known.scene?.scenario?.busy === false;
+
 /** RaftEvents takes {group: number, since: number, open: (m: Delivered) => void}. It lists no event before since. */
 export class RaftEvents extends Component {
   componentDidUpdate() {
-    const current = this.list.querySelector('.current') ?? this.list.lastElementChild;
+    const current = this.list.querySelector('.current') ?? (fromStart() ? this.list.firstElementChild : this.list.lastElementChild);
     if (!current || current === this.shown) return;
     this.shown = current;
     this.list.scrollTop = current.offsetTop + current.offsetHeight - this.list.clientHeight * (current.nextElementSibling ? 0.7 : 1);
@@ -36,9 +39,10 @@ export class RaftEvents extends Component {
 
   render({ group, since, open }) {
     const all = eventsOf(group);
-    const end = countUntil(all, known.simulated.cursor ?? Infinity);
+    const first = countUntil(all, since);
+    const middle = fromStart() ? first + AROUND : countUntil(all, known.simulated.cursor ?? Infinity);
     const current = shownEvent(group);
-    const events = all.slice(Math.max(countUntil(all, since), end - AROUND), end + AROUND);
+    const events = all.slice(Math.max(first, middle - AROUND), middle + AROUND);
     const opener = (e, m) => () => {
       lookAt(e.at_ms);
       open({ ...m, to: e.node });

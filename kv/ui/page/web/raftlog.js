@@ -60,9 +60,9 @@ export class RaftLog extends Component {
         ${columns.map(c => html`<span>${c.from === c.to ? number(c.from) : `${number(c.from)}–${number(c.to)}`}</span>`)}</div>
       ${replicas.map(r => html`<div class=${`row ${r.process}`} key=${r.node} data-replica=${r.node}>
         <${Head} r=${r} />${columns.map(c => cell(r, c))}</div>`)}
-      <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>not committed</span>
+      <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>not known as committed</span>
         <span><del>overwritten</del></span><span><i class="compacted"></i>compacted</span>
-        <span>no-op, barrier: a new leader's empty entries</span></p></div>
+        <span>grey text: internal entry, such as a new leader's no-op</span></p></div>
     ${open && html`<${Entry} key=${`${open.replica.node} ${open.index}`} ...${open} group=${group}
       close=${() => this.setState({ open: null })} />`}`;
   }

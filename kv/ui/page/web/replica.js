@@ -58,4 +58,4 @@ export const roleText = r => ({ running: r.role, paused: `${r.role}, paused`, do
 export const leads = r => r.role === 'leader' && (r.process === 'running' || r.process === 'paused');
 
 /** termStyle gives an element the colour of a term. Successive terms differ widely. @type {(term: number) => object} */
-export const termStyle = term => ({ '--hue': [250, 85, 330, 165, 290, 120][term % 6], '--chroma': term ? 1 : 0 });
+export const termStyle = term => ({ '--hue': [320, 45, 200, 92, 262, 145][term % 6], '--chroma': term ? 1 : 0 });

@@ -59,6 +59,7 @@ function add(group, us, node, change, messages = []) {
 
 /** recordChange takes the report of a replica. @type {(group: number, news: object) => void} */
 export function recordChange(group, { at_us: us, node, change }) {
+  const messages = change.message ? [change.message] : [];
   add(group, us, node, replicas => {
     const old = replicas[node];
     if (!change.state) {
@@ -66,8 +67,8 @@ export function recordChange(group, { at_us: us, node, change }) {
       return `${node} closes its replica.`;
     }
     replicas[node] = advance(old, node, change);
-    return describeChange(old, replicas[node], change.messages ?? []);
-  }, change.messages);
+    return describeChange(old, replicas[node], messages);
+  }, messages);
 }
 
 /** recordEvent adds an event to all groups. @type {(us: number, text: string) => void} */

@@ -121,7 +121,7 @@ export function work() {
     for (const i of WebAssembly.Module.imports(module)) (imports[i.module] ??= {})[i.name] = forward(pass('lookup', i.name));
   }
 
-  // The run. Times are virtual ms. It hurries to goal, and while the first scene or an answer that waits is missing.
+  // The run. Times are virtual ms. It hurries to goal, and until the cluster is ready, and while an answer that waits is missing.
   const run = { at: 0, goal: 0, speed: 1, plays: false, starts: false, broken: '' };
   const awaited = new Map(); // by the number of an input: {id, waits}
   let opened = null; // the host's description of the recording
@@ -184,7 +184,10 @@ export function work() {
   function collect(from) {
     for (const output of outputs.slice(from)) {
       const [number, status] = output[0].split(' ').map(Number);
-      if (output[0] === 'stream' && output[1].startsWith('data: ')) run.starts = false;
+      if (run.starts && output[0] === 'stream' && output[1].startsWith('data: ')) {
+        const { scenario } = JSON.parse(output[1].slice('data: '.length));
+        run.starts = !!scenario?.busy && !scenario.step;
+      }
       if (!awaited.has(number)) continue;
       output.splice(0, 2, 'answer', { id: awaited.get(number).id, status, text: output[1] });
       awaited.delete(number);

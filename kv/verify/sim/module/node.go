@@ -18,9 +18,7 @@ import (
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/faultinject"
-	"raftkv/kv/replication/transport"
 	"raftkv/kv/verify/sim/guest"
-	"raftkv/kv/verify/sim/observe"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
 )
@@ -80,16 +78,12 @@ func runNode(spec nodeSpec) error {
 	if a := spec.Addresses; a != nil {
 		config.Redis, config.HTTP, config.Peer, config.Standalone = a.Redis, a.HTTP, a.Peer, a.Standalone
 	}
-	observer := new(observe.Observer)
-	if spec.Watched {
-		transport.Watch = observer.Record
-	}
 	n, err := node.Open(config)
 	if err != nil {
 		return err
 	}
 	if spec.Watched {
-		watchNode(n, observer)
+		watchNode(n)
 	}
 	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
 	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, &config.Reloadable, r) })

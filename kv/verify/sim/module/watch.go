@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv/node"
+	"raftkv/kv/replication/transport"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/observe"
 	"raftkv/kv/verify/sim/recording"
@@ -32,7 +33,9 @@ func (n nodeNews) show() {
 }
 
 // watchNode reports the changes of a node's replicas and faults after each step of this process.
-func watchNode(n *node.Node, observer *observe.Observer) {
+func watchNode(n *node.Node) {
+	observer := observe.New(n.ID(), func(c observe.Change) { nodeNews{Node: n.ID(), Change: &c}.show() })
+	transport.Watch = observer.Record // the simulator has one thread
 	var reported []string
 	guest.AfterEachStep(func() {
 		faults := []string{}
@@ -43,8 +46,6 @@ func watchNode(n *node.Node, observer *observe.Observer) {
 			reported = faults
 			nodeNews{Node: n.ID(), Faults: faults}.show()
 		}
-		for _, change := range observer.Changes(n.OpenReplicas()) {
-			nodeNews{Node: n.ID(), Change: &change}.show()
-		}
+		observer.Look(n.OpenReplicas())
 	})
 }

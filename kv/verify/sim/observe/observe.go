@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hashicorp/raft"
+
 	"raftkv/kv/replication/dump"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/wire"
@@ -20,119 +22,117 @@ const (
 	windowBytes   = 1 << 20
 )
 
-// Change is the state of a replica after a step that has changed it, or in which it has answered a notable request.
+// Change is the state of a replica that has changed, or has answered a notable request.
 type Change struct {
-	Group    uint32           `json:"-"`
-	State    *wire.RaftState  `json:"state"` // nil: the replica is closed
-	Terms    []wire.TermStart `json:"terms,omitempty"`
-	Entries  []wire.Entry     `json:"entries,omitempty"` // those of the newest that were not reported yet
-	Messages []Message        `json:"messages,omitempty"`
+	Group   uint32           `json:"-"`
+	State   *wire.RaftState  `json:"state"` // nil: the replica is closed
+	Terms   []wire.TermStart `json:"terms,omitempty"`
+	Entries []wire.Entry     `json:"entries,omitempty"` // those of the newest that were not reported yet
+	Message *Message         `json:"message,omitempty"`
 }
 
-// Observer follows the replicas of one node. The zero value is ready.
+// Observer follows the replicas of one node, except that of the controller.
 type Observer struct {
-	reported map[uint32]*replica // only Changes uses it
+	node   string
+	report func(Change)
 
-	mu       sync.Mutex // guards the rest
-	groups   []*group.Group
-	messages map[uint32][]Message // since the last call of Changes
+	mu       sync.Mutex // guards the rest; held during report, so that reports keep their order
+	replicas map[uint32]*replica
+}
+
+// New returns the observer of a node.
+func New(node string, report func(Change)) *Observer {
+	return &Observer{node: node, report: report, replicas: make(map[uint32]*replica)}
 }
 
 // replica is the last report about a replica.
 type replica struct {
+	*group.Group
 	state    wire.RaftState
 	terms    map[uint64]uint64 // of the reported entries, by index
 	messages map[string]string // the last one, by sender, name and answer
 }
 
-// Record implements transport.Watch.
+// Record implements transport.Watch. It reports before the answer leaves, so no report of its effect comes first.
 func (o *Observer) Record(id uint32, from string, request, response any) {
 	o.mu.Lock()
-	groups := o.groups
-	o.mu.Unlock()
-	at := slices.IndexFunc(groups, func(g *group.Group) bool { return g.ID() == id })
-	if at < 0 || id == shard.Controller {
+	defer o.mu.Unlock()
+	r := o.replicas[id]
+	if r == nil {
 		return
 	}
-	var state wire.RaftState
-	if answerOf(response) == No {
-		state = groups[at].RaftState()
-		state.Vote = groups[at].Vote(state.Term)
+	now := o.stateOf(r)
+	if vote, ok := response.(*raft.RequestVoteResponse); ok && vote.Granted && vote.Term == now.Term {
+		now.Vote = from
 	}
-	m := describe(from, request, response, state)
+	if m := describe(from, request, response, now); now != r.state || !r.isRoutine(m) {
+		o.update(r, now, &m)
+	}
+}
+
+// Look reports the changes of a node's open replicas.
+func (o *Observer) Look(groups []*group.Group) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.messages == nil {
-		o.messages = make(map[uint32][]Message)
-	}
-	o.messages[id] = append(o.messages[id], m)
-}
-
-// Changes returns the changes of a node's open replicas since the last call, without those of the controller.
-func (o *Observer) Changes(groups []*group.Group) (changes []Change) {
-	o.mu.Lock()
-	messages := o.messages
-	o.groups, o.messages = groups, nil
-	o.mu.Unlock()
-	if o.reported == nil {
-		o.reported = make(map[uint32]*replica)
-	}
 	open := 0
 	for _, g := range groups {
-		id := g.ID()
-		if id == shard.Controller {
+		if g.ID() == shard.Controller {
 			continue
 		}
-		if open++; o.reported[id] == nil {
-			o.reported[id] = &replica{messages: make(map[string]string)}
-		}
-		if c, changed := o.reported[id].update(g, messages[id]); changed {
-			changes = append(changes, c)
-		}
-	}
-	if open == len(o.reported) {
-		return changes
-	}
-	for _, id := range slices.Sorted(maps.Keys(o.reported)) {
-		if !slices.ContainsFunc(groups, func(g *group.Group) bool { return g.ID() == id }) {
-			delete(o.reported, id)
-			changes = append(changes, Change{Group: id})
+		open++
+		if r := o.replicas[g.ID()]; r == nil || r.Group != g {
+			r, now := &replica{Group: g, messages: make(map[string]string)}, g.RaftState()
+			o.replicas[g.ID()], now.Vote = r, g.Vote(now.Term)
+			o.update(r, now, nil)
+		} else if now := o.stateOf(r); now != r.state {
+			o.update(r, now, nil)
 		}
 	}
-	return changes
+	if open == len(o.replicas) {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(o.replicas)) {
+		if !slices.Contains(groups, o.replicas[id].Group) {
+			delete(o.replicas, id)
+			o.report(Change{Group: id})
+		}
+	}
 }
 
-func (r *replica) update(g *group.Group, messages []Message) (c Change, changed bool) {
-	old, now := r.state, g.RaftState()
-	// The vote is on the disk. It changes only with the term, the role, or a request.
-	asked := slices.ContainsFunc(messages, func(m Message) bool { return m.Name == "RequestVote" })
-	if now.Vote = old.Vote; asked || now.Term != old.Term || now.Vote == "" && now.Role == wire.RoleCandidate || now.Role != old.Role {
-		now.Vote = g.Vote(now.Term)
+// stateOf follows the vote instead of reading it, which would wait for the disk beyond the end of the step. A new term
+// begins without a vote, or with that for the replica itself.
+func (o *Observer) stateOf(r *replica) wire.RaftState {
+	now := r.RaftState()
+	if now.Term == r.state.Term {
+		now.Vote = r.state.Vote
+	} else if now.Role == wire.RoleCandidate || now.Role == wire.RoleLeader {
+		now.Vote = o.node
 	}
-	if now == old {
-		messages = slices.DeleteFunc(messages, r.isRoutine)
-		if len(messages) == 0 {
-			return c, false
-		}
+	return now
+}
+
+func (o *Observer) update(r *replica, now wire.RaftState, m *Message) {
+	c := Change{Group: r.ID(), State: &now, Terms: r.Terms(), Message: m}
+	if now.Last != r.state.Last || now.LastTerm != r.state.LastTerm {
+		c.Entries = r.newEntries()
 	}
 	r.state = now
-	c = Change{Group: g.ID(), State: &now, Terms: g.Terms(), Messages: messages}
-	if now.Last != old.Last || now.LastTerm != old.LastTerm {
-		c.Entries = r.newEntries(g)
-	}
-	return c, true
+	o.report(c)
 }
 
 // isRoutine reports whether a message that has changed nothing is a heartbeat, or a retry.
 func (r *replica) isRoutine(m Message) bool {
 	key, text := m.From+m.Name+string(m.Answer), fmt.Sprint(m)
+	if m.Answer == Lost { // its retries differ in their entries
+		text = fmt.Sprint(r.state.Term)
+	}
 	repeated := r.messages[key] == text
 	r.messages[key] = text
 	return repeated || m.Empty && m.Answer != No
 }
 
-func (r *replica) newEntries(g *group.Group) (entries []wire.Entry) {
-	logs, _ := g.Entries(0, windowEntries, windowBytes) // the page then shows terms without commands
+func (r *replica) newEntries() (entries []wire.Entry) {
+	logs, _ := r.Entries(0, windowEntries, windowBytes) // the page then shows terms without commands
 	terms := make(map[uint64]uint64, len(logs))
 	for i := range logs {
 		log := &logs[i]

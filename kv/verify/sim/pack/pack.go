@@ -4,6 +4,7 @@ package pack
 
 import (
 	"bytes"
+	"encoding/binary"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -36,6 +37,12 @@ func filter(code []byte, undo bool) []byte {
 	const i64Const, store, least, most = 0x42, "\x37\x03\x00", 4, 5
 	var previous [most]byte
 	for i := 0; i+most+len(store) < len(code); i++ {
+		// Loops are slow in WebAssembly, and this one delays the playground's start. So it rules out four places at a time.
+		const mask, long = 0x808080ff, 0x80808000 | i64Const
+		if w := binary.LittleEndian.Uint64(code[i:]); w&mask != long && w>>8&mask != long && w>>16&mask != long && w>>24&mask != long {
+			i += 3
+			continue
+		}
 		if code[i] != i64Const {
 			continue
 		}
