@@ -20,7 +20,8 @@ export function clientArrows(sinceUS) {
   const e = exchanges().findLast(x => x.node);
   if (!e || e.sent_us < sinceUS) return [];
   if (!e.replied_us) return [{ from: 'client', to: e.node, text: unwrap(e.command)[0] }];
-  return [{ from: e.node, to: 'client', text: e.lost ? 'reply lost' : `reply: ${e.reply.replace(/^error (\w+).*/s, '$1')}`, bad: failed(e) }];
+  const text = e.lost ? 'reply lost' : /^error (\w+)/.exec(e.reply)?.[1] ?? `${unwrap(e.command)[0]} → ${e.reply}`;
+  return [{ from: e.node, to: 'client', text, bad: failed(e) }];
 }
 
 /** @param {{e: Exchange}} props */

@@ -22,6 +22,7 @@ export const blocks = (faults, from, to) => faults.find(f => stops(f, from, to))
 
 /** explain puts a fault of messages into words. @type {(fault: string) => string} */
 export function explain(fault) {
+  if (/^isolate \S+$/.test(fault)) return `${fault.split(' ')[1]} is cut off`;
   const m = /^discard (entries|new-entries) from (\S+)(?: to (\S+))?/.exec(fault);
   return m ? `${m[2]}'s ${m[1] === 'entries' ? 'entries' : 'entries of its own term'} do not reach ${m[3] ?? 'anyone'}` : fault;
 }

@@ -2,6 +2,7 @@
 import { after } from './store.js';
 import { advance } from './replica.js';
 import { describeChange } from './eventtext.js';
+import { explain } from './faultmenu.js';
 
 /**
  * @typedef {{from: string, name: string, fields: {name: string, value: string}[], answer: 'yes'|'no'|'lost', reason?: string}} Message
@@ -84,10 +85,8 @@ export function recordNode({ at_us: us, node, process, faults: own }) {
   else if (process !== 'running') faultsOf.delete(node);
   const before = faults;
   faults = [...new Set([...faultsOf.values()].flat())].filter(f => !/^(kill|pause|campaign|compact)\b/.test(f));
-  const news = [
-    ...faults.filter(f => !before.includes(f)).map(f => `Fault: ${f}.`), ...before.filter(f => !faults.includes(f)).map(f => `Healed: ${f}.`),
-  ];
-  if (news.length) recordEvent(us, news.join(' '));
+  for (const fault of faults.filter(f => !before.includes(f))) recordEvent(us, `Fault: ${explain(fault)}.`);
+  for (const fault of before.filter(f => !faults.includes(f))) recordEvent(us, `No longer: ${explain(fault)}.`);
   for (const group of process ? timelines.keys() : []) {
     add(group, us, node, replicas => {
       if (!replicas[node]) return '';

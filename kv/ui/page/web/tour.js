@@ -1,6 +1,6 @@
 // The tour. Each stop asks for a prediction, steps through a scenario, and ends with its lesson. Its texts come from kv/ui/tour.
 import { html, Component } from './html.js';
-import { known, changed } from './store.js';
+import { known } from './store.js';
 import { ask } from './orders.js';
 import { view, look } from './hash.js';
 import { captionOf, draft, nextStep, openScenario, verdictOf } from './scenario.js';
@@ -52,9 +52,10 @@ export function leaveTour() {
   return openScenario('');
 }
 
-function Frame({ title, text, more, next, label = 'Next', children }) {
+function Frame({ title, before, text, more, next, label = 'Next', children }) {
   return html`<header class="guide tour" aria-busy=${draft.opens}>
-    <div aria-live="polite"><h3>${title}</h3><h1><bdi>${text}</bdi></h1>${more && html`<p>${more}</p>`}
+    <div aria-live="polite"><h3>${title}</h3>${before && html`<p class="before">${before}</p>`}
+      <h1><bdi>${text}</bdi></h1>${more && html`<p>${more}</p>`}
       ${children}${draft.error && html`<p class="bad" role="alert"><bdi>${draft.error}</bdi></p>`}</div>
     <button class="next" data-button="next" disabled=${!next} onClick=${next}>${next ? `${label} →` : 'Running …'}</button></header>`;
 }
@@ -66,7 +67,7 @@ function Welcome() {
 
 /** @param {{stop: Stop, title: string}} props */
 function Question({ stop, title }) {
-  return html`<${Frame} title=${title} text=${`${stop.intro} ${stop.ask}`} label="Show me" next=${() => look({ guess: SKIPPED })}>
+  return html`<${Frame} title=${title} before=${stop.intro} text=${stop.ask} label="Show me" next=${() => look({ guess: SKIPPED })}>
     <div class="guesses"><span>Your prediction:</span>
       ${stop.among.map((text, i) => html`<button data-guess=${i} onClick=${() => look({ guess: 'abc'[i] })}>${text}</button>`)}</div><//>`;
 }
@@ -76,7 +77,7 @@ function Lesson({ stop, title }) {
   const [guess, right] = [stop.among['abc'.indexOf(view.guess)], stop.among[stop.right]];
   const judged = !guess ? '' : guess === right ? ' You were right.' : ` You said "${guess}".`;
   const last = view.stop === known.about.tour.length;
-  return html`<${Frame} title=${`${title} · The lesson`} text=${stop.why} more=${`${stop.ask} Answer: ${right}.${judged}`}
+  return html`<${Frame} title=${`${title} · The lesson`} text=${stop.why} before=${`${stop.ask} Answer: ${right}.${judged}`}
     label=${last ? 'Explore' : 'Next stop'} next=${() => goTo(view.stop + 1)} />`;
 }
 
@@ -108,13 +109,19 @@ export class Tour extends Component {
 /** explainsLogs reports whether the tour is at the stop that has no cluster. @type {() => boolean} */
 export const explainsLogs = () => !!currentStop() && !currentStop().scenario;
 
+/** Output wraps each line by itself, except for the timeline's bar and its scale. @param {{command: string, text: string}} props */
+function Output({ command, text }) {
+  const drawing = line => /━|^[\d\s:.]+$/.test(line);
+  return html`<pre><b>$ ${command}</b>${text.split('\n').map(line => html`<span class=${drawing(line) ? 'drawing' : ''}>${line}</span>`)}</pre>`;
+}
+
 export function LogStop() {
   const logs = firstLogs();
   if (!logs) {
     return html`<section class="card wide"><p>This stop reads the logs of the first one.
-      <button class="link" onClick=${() => goTo(1).then(changed)}>Go to the first stop</button></p></section>`;
+      <button class="link" onClick=${() => goTo(1)}>Go to the first stop</button></p></section>`;
   }
   return html`<section class="card wide terminal"><h2>The three nodes wrote ${number(logs.lines)} log lines during the failover of stop 1</h2>
-    ${view.guess ? html`<pre><b>$ logfilter --why</b>${`\n${logs.why}\n`}<b>$ logfilter --timeline --group 1</b>${`\n${logs.timeline}`}</pre>`
-    : html`<pre><b>$ logfilter --why</b></pre>`}</section>`;
+    <div><${Output} command="logfilter --why" text=${view.guess ? logs.why : ''} />
+      ${view.guess && html`<${Output} command="logfilter --timeline --group 1" text=${logs.timeline} />`}</div></section>`;
 }

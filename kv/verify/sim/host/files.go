@@ -77,7 +77,6 @@ func (p *Process) fdFdstatGet(a Args) Errno {
 	var stat [24]byte
 	switch f := p.files[a.u32(0)]; {
 	case a.u32(0) == 0:
-		p.idle = false // the step may wait once more
 		stat[0], stat[2] = typeDevice, flagNonblock
 	case a.u32(0) < rootFD:
 		stat[0] = typeDevice
@@ -108,6 +107,7 @@ func (p *Process) fdRead(a Args) Errno {
 	case a.u32(0) == 0 && !p.idle: // see pollOneoff
 		return errAgain
 	case a.u32(0) == 0:
+		p.idle = false // the step may wait once more
 		return p.storeNumber(a.u32(3), 4, 1)
 	case f == nil:
 		return errBadFile
