@@ -35,6 +35,9 @@ func TestMain(m *testing.M) {
 	cluster.Main(m, func() { endBrowser() })
 }
 
+// unusedFeatures begins with those that chromedp disables.
+const unusedFeatures = "site-per-process,Translate,BlinkGenPropertyTrees,WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI"
+
 // started is the browser of all tests, without a window.
 var started = sync.OnceValues(func() (context.Context, error) {
 	path := ""
@@ -47,7 +50,9 @@ var started = sync.OnceValues(func() (context.Context, error) {
 	if path == "" {
 		return nil, errors.New("the page cannot be tested without a browser: sudo apt-get install chromium")
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute),
+		// An emulated GPU and the web pages of the browser's own toolbar would take a third of the processor time.
+		chromedp.DisableGPU, chromedp.Flag("disable-software-rasterizer", true), chromedp.Flag("disable-features", unusedFeatures))
 	process, kill := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, end := chromedp.NewContext(process)
 	endBrowser = func() {

@@ -26,7 +26,8 @@ type drawnReplica struct {
 }
 
 const drawnReplicas = `[...document.querySelectorAll('[data-replica]')].map(row => ({
-	Node: row.dataset.replica, Role: row.querySelector('.role').textContent, Head: row.querySelector('.who').innerText.replace(/\s+/g, ' ') + ' ',
+	Node: row.dataset.replica, Role: row.querySelector('.role').textContent,
+	Head: row.querySelector('.who').innerText.replace(/\s+/g, ' ') + ' ',
 	Ring: [...document.querySelectorAll('[data-node=' + row.dataset.replica + '] text')].map(t => t.textContent).join(' '),
 	Cells: [...row.querySelectorAll('[data-index]')].map(c => ({
 		Index: Number(c.dataset.index), Text: [...c.children].filter(e => e.tagName !== 'DEL').map(e => e.textContent).join('|'),

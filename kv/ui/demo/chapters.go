@@ -66,5 +66,7 @@ var chapters = []chapter{
 }
 
 func chapterOf(s tour.Stop, run func(context.Context, *runner) (string, error)) chapter {
-	return chapter{title: s.Title, intro: s.Intro, question: s.Question, choices: s.Choices, correct: s.Correct, explanation: s.Lesson, run: run}
+	return chapter{
+		title: s.Title, intro: s.Intro, question: s.Question, choices: s.Choices, correct: s.Correct, explanation: s.Lesson, run: run,
+	}
 }

@@ -5,7 +5,10 @@ import { asOfNow, runLine, shownLines } from './commands.js';
 import { color } from './colors.js';
 import { unwrap } from './replica.js';
 
-/** @typedef {{client?: string, node?: string, command: string, reply: string, lost?: boolean, sent_us: number, replied_us: number}} Exchange */
+/**
+ * @typedef {{client?: string, node?: string, command: string, reply: string, lost?: boolean, sent_us: number,
+ *   replied_us: number}} Exchange
+ */
 
 /** exchanges lists those of the scenario and of the console, oldest first. @type {() => Exchange[]} */
 function exchanges() {
@@ -50,8 +53,8 @@ export class Clients extends Component {
     const all = exchanges().slice(-30);
     return html`<section class="card clients"><h2>Clients: commands and their replies</h2>
       <ol ref=${c => { this.list = c; }}>${all.map(e => html`<${Row} e=${e} />`)}
-        ${!all.length && html`<p class="note">No command yet.</p>`}</ol>
-      ${typing && html`<form onSubmit=${submit}><input name="line" class="mono" aria-label="command" placeholder="type a command, such as SET x 1"
-        autocomplete="off" autocapitalize="off" spellcheck=${false} /></form>`}</section>`;
+        ${!all.length && html`<p class="note">No command yet.${known.scene?.traffic.on && ' Test clients are not listed.'}</p>`}</ol>
+      ${typing && html`<form onSubmit=${submit}><input name="line" class="mono" aria-label="command"
+        placeholder="type a command, such as SET x 1" autocomplete="off" autocapitalize="off" spellcheck=${false} /></form>`}</section>`;
   }
 }

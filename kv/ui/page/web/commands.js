@@ -53,12 +53,13 @@ function decode(text) {
   }
 }
 
-/** recordLine takes the playground's report of a line, or of its answer. @type {(report: object) => void} */
+/** recordLine takes the playground's report of a line, or of its answer. @type {(report: object) => Line} */
 export function recordLine({ number, at_us: us, request, answer }) {
   const line = String(decode(request).line ?? '');
   const entry = lines.find(l => l.number === number) ?? add({ number, line, text: '', sent_us: us, replied_us: 0 });
   const { text, error } = decode(answer);
   if (answer) Object.assign(entry, { text: error ? said(error) : text ?? '', bad: !!error, replied_us: us });
-  if (FAULT.test(line)) return;
+  if (FAULT.test(line)) return entry;
   recordEvent(us, answer ? `The client gets its reply: ${entry.text.split('\n')[0].slice(0, 60)}` : `A client sends ${line.slice(0, 60)}`);
+  return entry;
 }

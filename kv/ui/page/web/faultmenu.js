@@ -55,6 +55,6 @@ export function FaultMenu({ picked, state, close }) {
   return html`<div class="popup menu" role="menu" onKeyDown=${e => e.key === 'Escape' && close()}>
     <div class="head"><b>${picked.peer ? `${picked.node} – ${picked.peer}` : picked.node}</b>
       <button onClick=${close} aria-label="close">×</button></div>
-    ${offers(picked, state).map(([text, line]) => html`<button role="menuitem" data-fault=${line.split(' ')[0]} onClick=${() => choose(line)}>
-      ${text}<code>${line}</code></button>`)}</div>`;
+    ${offers(picked, state).map(([text, line]) => html`<button role="menuitem" data-fault=${line.split(' ')[0]}
+      onClick=${() => choose(line)}>${text}<code>${line}</code></button>`)}</div>`;
 }

@@ -13,7 +13,10 @@ const shapes = {
 };
 
 export function Header({ scene }) {
-  const say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? 'What you see is how it was then.' : '' } : scene?.say ?? { mood: 'trouble', text: known.simulated ? 'Starting the nodes …' : 'Connecting …', more: '' };
+  let say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? 'What you see is how it was then.' : '' }
+    : scene?.say ?? { mood: 'trouble', text: known.simulated ? 'Starting the nodes …' : 'Connecting …', more: '' };
+  // Between two steps the summary may be a poll behind the nodes.
+  if (scene && known.simulated?.cursor != null) say = { ...say, more: 'This is the nearest poll. The Raft view is exact.', do: '' };
   const long = say.text.length > 105 ? 'longer' : say.text.length > 66 ? 'long' : '';
   return html`<header class=${say.mood}>
     <div class="sentence"><svg class="mood" viewBox="0 0 40 40" role="img" aria-label=${say.mood}>${shapes[say.mood] ?? shapes.trouble}</svg>

@@ -12,6 +12,7 @@ export function GroupChoice() {
 
 export function Logs() {
   return html`<div class="logs"><${Polling} />
-    <div class="head"><${GroupChoice} /><button class="watch" data-control="raft" onClick=${() => look({ raft: 1 })}>Raft view</button></div>
+    <div class="head"><${GroupChoice} />
+      <button class="watch" data-control="raft" onClick=${() => look({ raft: 1 })}>Raft view</button></div>
     <${RaftLog} replicas=${groupState().replicas} group=${shownGroup()} /></div>`;
 }

@@ -47,11 +47,13 @@ export class RaftEvents extends Component {
       lookAt(e.at_ms);
       open({ ...m, to: e.node });
     };
-    return html`<section class="card raftevents"><div class="head"><h2>What the nodes did</h2><span class="note">click to look back</span></div>
+    return html`<section class="card raftevents">
+      <div class="head"><h2>What the nodes did</h2><span class="note">click to look back</span></div>
       <ol ref=${c => { this.list = c; }}>${events.map((e, i) => html`<li key=${e.at_ms}
         class=${e === current ? 'current' : current && i > events.indexOf(current) ? 'later' : ''}>
         <button onClick=${() => lookAt(e.at_ms)}><time>${(e.at_ms / 1000).toFixed(3)}</time><i style=${{ background: color(e.node) }}></i>
           <bdi>${e.text}</bdi></button>
-        ${e.messages.map(m => html`<button class=${`chip ${m.answer}`} onClick=${opener(e, m)}>${m.name}</button>`)}</li>`)}</ol></section>`;
+        ${e.messages.map(m => html`<button class=${`chip ${m.answer}`} onClick=${opener(e, m)}>${m.name}</button>`)}</li>`)}
+      </ol></section>`;
   }
 }

@@ -29,8 +29,8 @@ function Link({ a, b, place, faults, pick }) {
 
 function Node({ r, at: [x, y], radius, above, pick }) {
   const small = radius < 25;
-  return html`<g class=${`replica ${r.process} ${r.role} ${leads(r) ? 'leads' : ''}`} style=${{ '--node': color(r.node) }} data-node=${r.node}
-    ...${pressable(`${r.node}, ${roleText(r)}`, pick && (() => pick({ node: r.node })))}>
+  return html`<g class=${`replica ${r.process} ${r.role} ${leads(r) ? 'leads' : ''}`} style=${{ '--node': color(r.node) }}
+    data-node=${r.node} ...${pressable(`${r.node}, ${roleText(r)}`, pick && (() => pick({ node: r.node })))}>
     <circle cx=${x} cy=${y} r=${radius} />
     <text class="name" x=${x} y=${y + (r.term && !small ? 1 : 6)} font-size=${small ? 14 : 18}>${r.node}</text>
     ${r.term > 0 && !small && html`<text class="in" x=${x} y=${y + 15} font-size="11">term ${r.term}</text>`}

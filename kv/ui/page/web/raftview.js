@@ -42,7 +42,8 @@ export class RaftView extends Component {
 
   arrows(event) {
     const messages = (event?.messages ?? []).map(m => ({
-      from: m.from, to: event.node, text: `${m.name}: ${m.answer}`, bad: m.answer !== 'yes', open: () => this.open({ ...m, to: event.node }),
+      from: m.from, to: event.node, text: `${m.name}: ${m.answer}`, bad: m.answer !== 'yes',
+      open: () => this.open({ ...m, to: event.node }),
     }));
     return messages.length ? messages.slice(-1) : clientArrows(stepBegan() * 1000);
   }
@@ -58,7 +59,8 @@ export class RaftView extends Component {
         <div class="ring"><${RaftRing} ...${state} arrows=${this.arrows(event)} pick=${may ? this.pick : undefined} /></div>
         <ul class="faults">${state.faults.filter(f => !f.startsWith('kill')).map(f => html`<li><bdi>${explain(f)}</bdi></li>`)}</ul>
         ${picked && html`<${FaultMenu} picked=${picked} state=${state} close=${this.close} />`}
-        ${message && event?.messages.some(m => m.fields === message.fields) && html`<${MessageDetails} message=${message} close=${this.close} />`}
+        ${message && event?.messages.some(m => m.fields === message.fields)
+          && html`<${MessageDetails} message=${message} close=${this.close} />`}
         ${refusal.text && html`<div class="said" role="alert">${refusal.text}</div>`}</section>
       <section class="card copies"><h2>Each node's log</h2><${RaftLog} replicas=${state.replicas} group=${group} /></section>
       <div class="below"><${Clients} typing=${may} />

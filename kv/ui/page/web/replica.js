@@ -48,11 +48,13 @@ export function label(e) {
 /** unwrap splits RAFTKV.ONCE into its command and its session. @type {(line: string) => [string, string?]} */
 export function unwrap(line) {
   const once = /^RAFTKV\.ONCE \S+ (\S+) (\d+) (.+)/is.exec(line);
-  return once ? [once[3], `${once[1].slice(0, 8)}, ${once[2]}`] : [line];
+  return once ? [once[3], `${once[1].length > 8 ? 'session' : once[1]}, ${once[2]}`] : [line];
 }
 
 /** roleText says what a replica is now. @type {(r: Replica) => string} */
-export const roleText = r => ({ running: r.role, paused: `${r.role}, paused`, down: 'down', silent: 'no answer' })[r.process];
+export function roleText({ role, process }) {
+  return { running: role, paused: role === 'leader' ? 'leader, paused' : 'paused', down: 'down', silent: 'no answer' }[process];
+}
 
 /** leads reports whether a replica takes itself for the leader. @type {(r: Replica) => boolean} */
 export const leads = r => r.role === 'leader' && (r.process === 'running' || r.process === 'paused');

@@ -36,7 +36,8 @@ export function Scenarios({ scene }) {
   draft.text ??= scene.scenario?.text ?? files.find(f => f.name === 'figure-8').text;
   draft.name ||= files.find(f => f.text === draft.text)?.name ?? '';
   return html`<div class="scenarios"><div>
-      <select size="5" aria-label="built-in scenarios" value=${draft.name} onChange=${e => choose(e.target.value)}>${files.map(f => html`<option value=${f.name}>${f.name}: ${f.lesson}</option>`)}</select>
+      <select size="5" aria-label="built-in scenarios" value=${draft.name} onChange=${e => choose(e.target.value)}>
+        ${files.map(f => html`<option value=${f.name}>${f.name}: ${f.lesson}</option>`)}</select>
       <button class="watch" disabled=${draft.opens || !known.about.orders} onClick=${() => openScenario(draft.text)}
         data-tip=${known.simulated ? 'Begins a new run' : 'On a temporary cluster; yours is not touched'}>${draft.opens ? 'Starting …' : 'Open on a new cluster'}</button></div>
     <div><textarea class="mono" aria-label="the scenario; you can edit it" spellcheck=${false} wrap="off" value=${draft.text} onInput=${e => { draft.text = e.target.value; }} />

@@ -88,10 +88,7 @@ export async function request(path, body = '') {
   const waits = LOCAL.includes(path);
   if (inPast() && !waits) await call('seek', { at: Math.ceil(s.cursor) });
   const answer = call('ask', { path, body, waits });
-  if (!s.plays && (path === 'command' || known.scene?.buttons.some(b => !b.tab && path === `press/${b.id}`))) {
-    if (path === 'command') showGroupOf(JSON.parse(body).line);
-    nextEvent();
-  }
+  if (!s.plays && (path === 'command' || known.scene?.buttons.some(b => !b.tab && path === `press/${b.id}`))) nextEvent();
   return answer;
 }
 
@@ -116,7 +113,10 @@ const handlers = {
     forgetLines();
   },
   load(text) { load = text; },
-  command(text) { recordLine(JSON.parse(text)); },
+  command(text) {
+    const { line, replied_us: replied } = recordLine(JSON.parse(text));
+    if (known.simulated.seeking && !replied) showGroupOf(line);
+  },
   raft(text, group) {
     if (group) recordChange(Number(group), JSON.parse(text));
     else recordNode(JSON.parse(text));

@@ -1,4 +1,4 @@
-// The heat of all slots, on the same time axis as above, with what the balancer decided.
+// The heat of all slots, over the same time as the axis above, with what the balancer decided.
 import { html, Component } from './html.js';
 import { withLoad } from './load.js';
 import { Canvas, write } from './canvas.js';

@@ -11,7 +11,9 @@ import { Events } from './events.js';
 import { Console } from './console.js';
 import { Scenarios } from './scenario.js';
 
-const names = { demo: 'Demo', logs: 'Raft', snapshots: 'Snapshots', load: 'Load', events: 'Events', console: 'Console', scenarios: 'Scenarios' };
+const names = {
+  demo: 'Demo', logs: 'Raft', snapshots: 'Snapshots', load: 'Load', events: 'Events', console: 'Console', scenarios: 'Scenarios',
+};
 const parts = { demo: Lesson, logs: Logs, snapshots: Snapshots, load: Balance, events: Events, console: Console, scenarios: Scenarios };
 
 // A recorded run knows only what was shown all the time.

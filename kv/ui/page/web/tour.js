@@ -112,7 +112,8 @@ export const explainsLogs = () => !!currentStop() && !currentStop().scenario;
 /** Output wraps each line by itself, except for the timeline's bar and its scale. @param {{command: string, text: string}} props */
 function Output({ command, text }) {
   const drawing = line => /━|^[\d\s:.]+$/.test(line);
-  return html`<pre><b>$ ${command}</b>${text.split('\n').map(line => html`<span class=${drawing(line) ? 'drawing' : ''}>${line}</span>`)}</pre>`;
+  return html`<pre><b>$ ${command}</b>
+    ${text.split('\n').map(line => html`<span class=${drawing(line) ? 'drawing' : ''}>${line}</span>`)}</pre>`;
 }
 
 export function LogStop() {
@@ -121,7 +122,8 @@ export function LogStop() {
     return html`<section class="card wide"><p>This stop reads the logs of the first one.
       <button class="link" onClick=${() => goTo(1)}>Go to the first stop</button></p></section>`;
   }
-  return html`<section class="card wide terminal"><h2>The three nodes wrote ${number(logs.lines)} log lines during the failover of stop 1</h2>
+  return html`<section class="card wide terminal">
+    <h2>The three nodes wrote ${number(logs.lines)} log lines during the failover of stop 1</h2>
     <div><${Output} command="logfilter --why" text=${view.guess ? logs.why : ''} />
       ${view.guess && html`<${Output} command="logfilter --timeline --group 1" text=${logs.timeline} />`}</div></section>`;
 }

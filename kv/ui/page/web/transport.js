@@ -26,7 +26,7 @@ export class Transport extends Component {
       <button data-control="play" onClick=${() => (plays ? lookAt(s.cursor) : play())}>${plays ? 'Pause' : 'Play'}</button>
       <div>${replays ? html`<progress aria-label="replaying" max=${s.goal} value=${s.at} />`
         : html`<input type="range" aria-label="time; move it to look back" max=${s.at} value=${s.cursor ?? s.at} onInput=${drag}
-          data-tip="Move it to look back. If you act in the past, the run is computed again up to there. A run lasts up to 10 minutes." />`}</div>
+          data-tip="Move it to look back. Acting in the past computes the run again. A run lasts up to 10 minutes." />`}</div>
       <time>${timeText(s)}</time>
       <button data-control="back" disabled=${replays || s.starts} onClick=${previousEvent}>Back</button>
       <button data-control="step" disabled=${replays || s.starts || !!s.seeking} onClick=${nextEvent}

@@ -53,8 +53,10 @@ func (p Page) run(setup recording.Setup) (err error) {
 		return err
 	}
 	handler := p.Open(local, played)
+	showLoad := func(context.Context) { show(recording.OutputLoad, serveRequest(handler, "load", "", new(response)).body.Bytes()) }
 	serveJSON(func(r recording.Request) struct{} {
 		go func() {
+			showLoad(ctx) // with it the page finds the group of a command's key
 			showCommand(r, nil)
 			w := serveRequest(handler, r.Path, r.Body, new(response))
 			showCommand(r, w.body.Bytes())
@@ -62,9 +64,7 @@ func (p Page) run(setup recording.Setup) (err error) {
 		}()
 		return struct{}{}
 	})
-	go timing.Every(ctx, loadInterval, func(context.Context) {
-		show(recording.OutputLoad, serveRequest(handler, "load", "", new(response)).body.Bytes())
-	})
+	go timing.Every(ctx, loadInterval, showLoad)
 	return fmt.Errorf("the stream of scenes has ended: %s", &serveRequest(handler, "scene", "", &response{streams: true}).body)
 }
 
