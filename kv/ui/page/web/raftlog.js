@@ -22,8 +22,8 @@ function Head({ r }) {
   return html`<div class="who" style=${{ '--node': color(r.node) }}>
     <p><b class=${leads(r) ? 'name leads' : 'name'}>${r.node}</b><b class="role">${roleText(r)}</b>
       ${r.term > 0 && html`<span class="term" style=${termStyle(r.term)}>term ${r.term}</span>`}</p>
-    <p class="note">${r.term > 0 && html`<span>vote: ${r.vote || 'none'}</span>`}<span>commit: ${number(r.commit)}</span>
-      ${r.snapshot > 0 && html`<span>snapshot: ${number(r.snapshot)}</span>`}</p></div>`;
+    <p class="note">${r.term > 0 && html`<span class="vote">vote: ${r.vote || 'none'}</span>`}<span>commit: ${number(r.commit)}</span>
+      ${r.snapshot > 0 && html`<span class="snapshot">snapshot: ${number(r.snapshot)}</span>`}</p></div>`;
 }
 
 /** @param {{r: Replica, column: Column}} props */

@@ -7,7 +7,7 @@ import { openScenario } from './scenario.js';
 import { WHAT, goTo, leaveTour } from './tour.js';
 
 function Way({ scene }) {
-  const link = (name, text, go) => html`<button class="link" data-button=${name} onClick=${go}>${text}</button>`;
+  const link = (name, text, go) => html`<button key=${name} class="link" data-button=${name} onClick=${go}>${text}</button>`;
   if (view.stop) return link('leave', view.stop === WELCOME ? 'Skip the tour' : 'Leave the tour', leaveTour);
   if (scene?.scenario && !known.replay) return link('leave', 'Leave the scenario', () => openScenario(''));
   if (view.raft) return link('overview', 'Back to the overview', () => look({ raft: 0 }));

@@ -53,7 +53,9 @@ func (p Page) run(setup recording.Setup) (err error) {
 		return err
 	}
 	handler := p.Open(local, played)
-	showLoad := func(context.Context) { show(recording.OutputLoad, serveRequest(handler, "load", "", new(response)).body.Bytes()) }
+	showLoad := func(context.Context) {
+		show(recording.OutputLoad, serveRequest(handler, "load", "", new(response)).body.Bytes())
+	}
 	serveJSON(func(r recording.Request) struct{} {
 		go func() {
 			showLoad(ctx) // with it the page finds the group of a command's key

@@ -15,7 +15,7 @@ type Message struct {
 	Fields []Field `json:"fields"` // likewise
 	Answer Answer  `json:"answer"`
 	Reason string  `json:"reason,omitempty"` // for No, in the receiver's words
-	Empty bool `json:"-"` // an AppendEntries without entries
+	Empty  bool    `json:"-"`                // an AppendEntries without entries
 }
 
 // Field is a field of a request.
