@@ -107,6 +107,7 @@ func (p *Process) fdRead(a Args) Errno {
 	case a.u32(0) == 0 && !p.idle: // see pollOneoff
 		return errAgain
 	case a.u32(0) == 0:
+		p.idle = false // the step may wait once more
 		return p.storeNumber(a.u32(3), 4, 1)
 	case f == nil:
 		return errBadFile

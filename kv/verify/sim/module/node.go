@@ -35,6 +35,7 @@ type nodeSpec struct {
 	Addresses *nodeAddresses `json:",omitempty"` // nil: those of its number
 	Sampled   bool           `json:",omitempty"` // it traces as `raftkv serve` does by default
 	Audited   bool           `json:",omitempty"` // it reports each probe.Event
+	Watched   bool           `json:",omitempty"` // it reports its replicas to the playground
 	Limits    limits         `json:",omitzero"`
 }
 
@@ -80,6 +81,9 @@ func runNode(spec nodeSpec) error {
 	n, err := node.Open(config)
 	if err != nil {
 		return err
+	}
+	if spec.Watched {
+		watchNode(n)
 	}
 	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
 	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, &config.Reloadable, r) })

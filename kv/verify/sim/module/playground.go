@@ -53,20 +53,33 @@ func (p Page) run(setup recording.Setup) (err error) {
 		return err
 	}
 	handler := p.Open(local, played)
+	showLoad := func(context.Context) {
+		show(recording.OutputLoad, serveRequest(handler, "load", "", new(response)).body.Bytes())
+	}
 	serveJSON(func(r recording.Request) struct{} {
 		go func() {
+			showLoad(ctx) // with it the page finds the group of a command's key
+			showCommand(r, nil)
 			w := serveRequest(handler, r.Path, r.Body, new(response))
+			showCommand(r, w.body.Bytes())
 			show(fmt.Sprint(r.Number, " ", w.status), w.body.Bytes())
 		}()
 		return struct{}{}
 	})
-	go timing.Every(ctx, loadInterval, func(context.Context) {
-		show(recording.OutputLoad, serveRequest(handler, "load", "", new(response)).body.Bytes())
-	})
+	go timing.Every(ctx, loadInterval, showLoad)
 	return fmt.Errorf("the stream of scenes has ended: %s", &serveRequest(handler, "scene", "", &response{streams: true}).body)
 }
 
 func show(name string, text []byte) { guest.Report(protocol.Output, name+"\n"+string(text)) }
+
+// showCommand reports a line of the console when it arrives, and again with its answer. So a replay fills the console, too.
+func showCommand(r recording.Request, answer []byte) {
+	if r.Path == "command" {
+		show(recording.OutputCommand, encode(map[string]any{
+			"number": r.Number, "at_us": time.Now().UnixMicro(), "request": r.Body, "answer": string(answer),
+		}))
+	}
+}
 
 // serveRequest answers a request of the page. One with a body is a POST.
 func serveRequest(handler http.Handler, path, body string, w *response) *response {
