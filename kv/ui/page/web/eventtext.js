@@ -23,7 +23,7 @@ function ofRole(old, now) {
   const newTerm = now.term > old.term;
   if (now.role === 'leader') return old.role !== 'leader' || newTerm ? `has a majority of votes, leads term ${now.term}` : undefined;
   if (now.role === 'candidate' && newTerm) return `begins term ${now.term}, votes for itself, asks for more votes`;
-  if (now.role === 'candidate') return old.role === 'candidate' ? undefined : 'hears no leader, asks whether it could win';
+  if (now.role === 'candidate') return old.role === 'candidate' ? undefined : 'waits no longer for a leader, becomes a candidate';
   if (old.role === 'leader') return newTerm ? `sees term ${now.term}, steps down` : 'steps down';
   if (now.leader && now.leader !== old.leader) return `follows ${now.leader}`;
   return newTerm ? `sees term ${now.term}` : undefined;

@@ -85,8 +85,8 @@ export function recordNode({ at_us: us, node, process, faults: own }) {
   else if (process !== 'running') faultsOf.delete(node);
   const before = faults;
   faults = [...new Set([...faultsOf.values()].flat())].filter(f => !/^(kill|pause|campaign|compact)\b/.test(f));
-  for (const fault of faults.filter(f => !before.includes(f))) recordEvent(us, `Fault: ${explain(fault)}.`);
-  for (const fault of before.filter(f => !faults.includes(f))) recordEvent(us, `No longer: ${explain(fault)}.`);
+  for (const fault of faults.filter(f => !before.includes(f))) recordEvent(us, `A fault begins: ${explain(fault)}.`);
+  for (const fault of before.filter(f => !faults.includes(f))) recordEvent(us, `A fault ends (${explain(fault)}).`);
   for (const group of process ? timelines.keys() : []) {
     add(group, us, node, replicas => {
       if (!replicas[node]) return '';
