@@ -163,7 +163,7 @@ func (p *tab) takeTour() {
 		shows            map[int]string // by step
 	}{
 		{"failover", "the new leader has it", map[int]string{2: " down term "}},
-		{"snapshot-install", "replaces missing entries", map[int]string{2: "in snapshot up to", 3: "snapshot: "}},
+		{"snapshot-install", "replaces missing entries", map[int]string{2: "dropped up to", 3: "snapshot: "}},
 		{"hot-spot", "Slots move while clients go on", map[int]string{1: "100%", 2: "group 1 → "}},
 		{"figure-8", "never confirmed", map[int]string{1: "SET x 2", 5: "GET x 1"}},
 		{"lost-reply", "counted twice", map[int]string{1: "INCR visits no reply", 2: "INCR visits 2", 4: "GET orders 1"}},

@@ -35,7 +35,7 @@ var (
 	}
 	HotSpot = Stop{
 		Title: "A hot spot", Scenario: "hot-spot",
-		Intro:    "Suddenly most clients want the same few dozen keys. They all belong to one group, so to one node.",
+		Intro:    "Suddenly the clients want the same few dozen keys. They all belong to one group, so one leader has all the work.",
 		Question: "What does the cluster do?",
 		Choices:  []string{"nothing: somebody has to be called", "it moves slots to other groups", "it refuses some clients"}, Correct: 1,
 		Lesson: "Keys are spread over 16384 slots. Slots move while clients go on, and nobody gets an error.",
@@ -58,9 +58,9 @@ var (
 	}
 	Logs = Stop{
 		Title:    "What happened? Ask the logs",
-		Intro:    "All nodes write logs. logfilter merges them and says who led when, and why that changed.",
+		Intro:    "Besides the Raft log, all nodes write log files. logfilter merges them and says who led when, and why that changed.",
 		Question: "How many lines does it take to see the cause?",
-		Choices:  []string{"a few", "thousands"}, Correct: 0,
+		Choices:  []string{"a few", "all of them"}, Correct: 0,
 		Lesson: "One command names the cause, its effect on clients, and the proof. Try it on your own logs: logfilter --why",
 	}
 )

@@ -30,7 +30,7 @@ function Head({ r }) {
 function Gap({ r, column: { from, to } }) {
   if (r.last < from) return html`<div class="cell none">lacks these</div>`;
   if (r.first <= from) return html`<div class="cell gap">…</div>`;
-  return html`<div class="cell compacted">${r.first > to ? 'in snapshot' : `in snapshot up to ${number(r.first - 1)}`}</div>`;
+  return html`<div class="cell compacted">${r.first > to ? 'in snapshot' : `dropped up to ${number(r.first - 1)}`}</div>`;
 }
 
 /** @param {{r: Replica, index: number, open: () => void}} props */
@@ -62,7 +62,7 @@ export class RaftLog extends Component {
         <${Head} r=${r} />${columns.map(c => cell(r, c))}</div>`)}
       <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>not known as committed</span>
         <span><del>overwritten</del></span><span><i class="compacted"></i>compacted</span>
-        <span>grey text: internal entry, such as a new leader's no-op</span></p></div>
+        <span>grey text: raftkv's own entries, such as a new leader's no-op</span></p></div>
     ${open && html`<${Entry} key=${`${open.replica.node} ${open.index}`} ...${open} group=${group}
       close=${() => this.setState({ open: null })} />`}`;
   }
