@@ -14,6 +14,8 @@ fi
 lengths_since=9a7038993583511f585c641bf44ddce1d0a43aec
 modfile=$PWD/.ci/lint/go.mod
 export GOGC="${GOGC:-200}" # the linter and its compilation spend much time on garbage collection
+# Beyond this limit git no longer follows moved files, and all their lines would count as new.
+export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=10000
 status=0
 # Each module is linted by itself.
 for module in . tests/bench; do

@@ -134,7 +134,8 @@ func (a *admin) awaitEmpty(cmd *cobra.Command, id string) error {
 		return false, nil
 	})
 	if errors.Is(err, context.Canceled) {
-		return fmt.Errorf("the wait was ended, and %s goes on draining: `%s` shows what it waits for, `%s` takes it back", id, a.command("balance", "plan"), a.command("node", "undrain", id))
+		return fmt.Errorf("the wait was ended, and %s goes on draining: `%s` shows what it waits for, `%s` takes it back",
+			id, a.command("balance", "plan"), a.command("node", "undrain", id))
 	}
 	if needed {
 		return fmt.Errorf("%s has no data any more, but group 0 still needs its vote, because too few other nodes answer: "+

@@ -50,7 +50,8 @@ var started = sync.OnceValues(func() (context.Context, error) {
 	if path == "" {
 		return nil, errors.New("the page cannot be tested without a browser: sudo apt-get install chromium")
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute),
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
+		chromedp.WSURLReadTimeout(time.Minute),
 		// An emulated GPU and the web pages of the browser's own toolbar only cost processor time.
 		chromedp.DisableGPU, chromedp.Flag("disable-software-rasterizer", true), chromedp.Flag("disable-features", unusedFeatures))
 	process, kill := chromedp.NewExecAllocator(context.Background(), options...)
