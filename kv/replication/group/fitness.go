@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/raftlog"
 )
 
@@ -183,6 +184,17 @@ func (g *Group) otherVoters() []raft.Server {
 	})
 }
 
+// retestDisk gives the disk a chance to show that it is fast again. If the nodes share it, it has recovered for all of them,
+// and this replica may only not have written since.
+func (g *Group) retestDisk(ctx context.Context) {
+	for until := time.Now().Add(questionTimeout); g.log.Slow() && time.Now().Before(until) && ctx.Err() == nil; {
+		if g.log.Writing() == 0 {
+			g.background.Go(func() { g.log.Probe() })
+		}
+		timing.Pause(ctx, fitnessInterval/5)
+	}
+}
+
 // resign gives up the leadership of a term if other voters would do better: by a handover if one of them has the whole
 // log, and otherwise by withholding heartbeats.
 func (g *Group) resign(ctx context.Context, term uint64, t trouble) {
@@ -190,7 +202,13 @@ func (g *Group) resign(ctx context.Context, term uint64, t trouble) {
 	candidates, independent := g.findSuccessors(ctx, term, t)
 	f.next = time.Now().Add(fitnessRetry)
 	to, mayWithhold := g.successor(candidates), independent && !g.scripted()
-	if to == "" && !mayWithhold || g.examine(term) != t {
+	if to == "" && !mayWithhold {
+		return
+	}
+	if t == diskSlow {
+		g.retestDisk(ctx)
+	}
+	if g.examine(term) != t {
 		return
 	}
 	log := g.config.Logger.With("topic", "leadership", "group", g.config.ID, "term", term)

@@ -20,7 +20,7 @@ func TestLeaderWithSlowDisk(t *testing.T) {
 	}{
 		"only the leader is slow":     {[3]time.Duration{3 * s, 0, 0}, 15 * s, true},
 		"the leader's disk hangs":     {[3]time.Duration{14 * s, 0, 0}, 15 * s, true},
-		"one write is slow":           {[3]time.Duration{3 * s, 0, 0}, s, false},
+		"one write is slow":           {[3]time.Duration{3 * s, 0, 0}, 3*s - 100*ms, false},
 		"it takes less than a second": {[3]time.Duration{800 * ms, 0, 0}, 15 * s, false},
 		"all are slow":                {[3]time.Duration{3 * s, 3 * s, 3 * s}, 15 * s, false},
 		"all are nearly as slow":      {[3]time.Duration{1100 * ms, 900 * ms, 900 * ms}, 15 * s, false},

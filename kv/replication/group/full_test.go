@@ -23,7 +23,9 @@ type smallDisk struct {
 }
 
 func (d *smallDisk) Before(string) error {
-	time.Sleep(time.Duration(d.delay.Load()))
+	for began := time.Now(); time.Since(began) < time.Duration(d.delay.Load()); { // a disk that recovers ends its pending writes
+		time.Sleep(50 * time.Millisecond)
+	}
 	return nil
 }
 
