@@ -21,6 +21,10 @@ func (f *fakeNode) Fault(_ context.Context, line string, noted bool) (wire.Fault
 	return wire.FaultStatus{ID: "a", Fault: line, Nodes: []string{"n1"}}, f.err
 }
 
+func (f *fakeNode) ScriptedFault(ctx context.Context, line string) (wire.FaultStatus, error) {
+	return f.Fault(ctx, line, false)
+}
+
 func (f *fakeNode) MayLose(_ context.Context, line string) error {
 	if line == "wipe n2" || line == "flip-log n2" || line == "wipe n3" && len(f.orders) > 0 { // n3: somebody else was as quick
 		return kv.ReplyError("ERR its data would be lost")

@@ -14,6 +14,7 @@ func TestReadyWithoutController(t *testing.T) {
 	n := New(new(view.View), Options{
 		Certificate:  new(Certificate),
 		Failure:      func() error { return nil },
+		Stopping:     func() bool { return false },
 		JoinError:    func() string { return "" },
 		WrongFolder:  func() string { return "" },
 		ClosedGroups: func() []uint32 { return nil },
