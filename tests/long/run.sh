@@ -18,8 +18,9 @@ cd "$(dirname "$0")/../.."
 
 # The short run must end within four minutes on two cores, compilation included. Of tests/ it has only these packages,
 short_tests='./tests/moves ./tests/views ./tests/stored ./tests/manual ./tests/reference'
-# and it leaves out these, whose tests start processes or wait in real time.
-long_only='./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console ./kv/verify/livecheck ./kv/verify/loadgen'
+# and it leaves out these, whose tests run whole clusters or wait in real time, and the packages of the page and the simulator.
+long_only='./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./kv/node ./kv/verify/livecheck ./kv/verify/loadgen'
+long_only_trees='^\./(tests|kv/ui|kv/verify/sim)(/|$)'
 
 simulator=./tests/simulator
 # Its tests that run nodes in real time.
@@ -55,7 +56,7 @@ fi
 all=$($go list -e $tags -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $slowest ./...) || exit 1
 all=$(lines $all | sed 's|^raftkv|.|')
 if [ "$length" = short ]; then
-  all=$(lines $short_tests; lines $all | grep -v '^\./tests/' | except "$(lines $long_only)")
+  all=$(lines $short_tests; lines $all | grep -vE "$long_only_trees" | except "$(lines $long_only)")
 fi
 processes=$(lines $all | grep '^\./tests/' | except "$(lines $clients)")
 fewer=$(files '*_test.go' '\brace\.FewerChecks\(m' | folders | except "$(lines $threaded)")
