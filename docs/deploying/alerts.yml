@@ -53,7 +53,7 @@ groups:
           summary: "{{ $labels.job }}: {{ $labels.node }} leads a group that commits no writes"
 
       - alert: RaftkvNodeUnhealthy
-        expr: raftkv_unhealthy{condition=~"slow_disk|cut_link|entries_lost"} == 1
+        expr: raftkv_unhealthy{condition=~"slow_disk|cut_link|entries_lost|unserved"} == 1
         for: 2m
         labels: {severity: ticket}
         annotations:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"raftkv/kv/frontend/routing"
+	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
 
@@ -94,5 +95,28 @@ func TestSignalsAgree(t *testing.T) {
 				return nil
 			})
 		}
+	})
+}
+
+func TestLeaderlessGroupIsUnservedWithoutReplica(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 1, 3)
+		c.lead("n4", 0)
+		c.stop(c.all["n2"])
+		c.stop(c.all["n3"])
+		c.holds("n5", "unserved", "reaches no leader of group 1")
+	})
+}
+
+// Four live nodes keep three copies, so the fourth has no vote to wait for.
+func TestReadyAlthoughAnotherNodeIsDead(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 1, 3)
+		dir := c.all["n4"].config.Dir
+		c.stop(c.all["n5"])
+		time.Sleep(5 * time.Second)
+		c.change(c.all["n1"], controller.SetCopies(5))
+		c.stop(c.all["n4"])
+		c.open(4, dir)
 	})
 }

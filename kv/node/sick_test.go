@@ -175,6 +175,43 @@ func TestReplicaOnProbationSucceedsSickLeader(t *testing.T) {
 	})
 }
 
+// The only other voter could not commit, and the leader at least serves reads.
+func TestFullLeaderStaysIfSuccessorDoesNotReachIt(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3)
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		c.lead("n1", 1)
+		c.stop(c.all["n3"])
+		c.fault("discard entries from n2 group 1")
+		c.fault("full n1")
+		if time.Sleep(5 * time.Second); !c.all["n1"].cluster.Group(1).Serving() {
+			t.Error("n1 has resigned")
+		}
+	})
+}
+
+// A replica whose entries were lost leaves the next election to the others, however long its successor has led.
+func TestReplicaOnProbationLetsOthersCampaign(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 1, 5, withStandalone)
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		c.lead("n1", 1)
+		c.fault("discard entries from n1 group 1")
+		_ = c.try("n1", "SET", "a", "1") // the fault shows only with a write
+		c.resigns("n1", 1, 6*time.Second)
+		time.Sleep(5 * time.Second)
+		sick := c.all["n1"].cluster.Group(1)
+		for range 12 {
+			c.lead("n2", 1)
+			time.Sleep(time.Second)
+			c.fault("discard all from n2 group 1 for 1500ms")
+			if time.Sleep(2 * time.Second); sick.Leader() == sick.Replica() {
+				t.Fatal("n1 has won again")
+			}
+		}
+	})
+}
+
 // Raft's backoff keeps the leader stalled for some seconds after its followers have space again.
 func TestLeaderStaysWhenFollowersRecover(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

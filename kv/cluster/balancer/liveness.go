@@ -68,6 +68,9 @@ func (co *Controller) chooseMaster(g *group.Group) {
 		if r := m.Group(shard.Controller).On(node); r != nil {
 			heard = g.Heard(r.ID)
 		}
+		if !g.Serving() { // a handover has just begun, and Heard knows no node any more
+			return false
+		}
 		if heard.IsZero() && node == predecessor { // its silence may have caused this term
 			return co.Cluster.Transport.Peer(node, co.Cluster.PeerOf(node)).HeardMS >= co.Heartbeat.Milliseconds()
 		}

@@ -40,8 +40,9 @@ func (ro *Routes) Sentinel() clusterinfo.Sentinel {
 			other.Down = n.Down
 			s.Others = append(s.Others, other)
 		}
-		// If the leader has no standalone port, the first live node that has one takes its place.
-		if leader != "" && (n.ID == leader || s.Master.ID == "" && !n.Down) {
+		// If the leader has no standalone port, the first live node that has one takes its place, if possible a healthy one.
+		replaceable := s.Master.ID == "" || s.Master.ID != leader && slices.Contains(bulletin.Avoid, s.Master.ID)
+		if leader != "" && n.ID != "" && (n.ID == leader || replaceable && !n.Down) {
 			s.Master, s.Master.Down = n, false
 		}
 	}

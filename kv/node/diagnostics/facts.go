@@ -37,7 +37,8 @@ func (sr *StatusReporter) Health() reports.Health {
 func (sr *StatusReporter) reachesLeader(id uint32, unreachable []string) bool {
 	g := sr.cluster.Group(id)
 	if g == nil {
-		return !slices.Contains(unreachable, sr.cluster.LeaderOf(id))
+		leader := sr.cluster.LeaderOf(id)
+		return leader != "" && !slices.Contains(unreachable, leader)
 	}
 	return g.Leader() != "" || g.Settling()
 }

@@ -93,11 +93,14 @@ func (sr *StatusReporter) awaitsVote(m *shard.Map) error {
 	if sr.hadVotes.Load() || self == nil || self.State != shard.Active || sr.Health().DiskFull {
 		return nil
 	}
-	active := len(slices.DeleteFunc(slices.Clone(m.Nodes), func(n shard.Node) bool { return n.State != shard.Active }))
-	want := shard.CopiesOn(m.WantedCopies(), active)
+	dead := sr.cluster.Bulletin().Dead
 	empty := !slices.ContainsFunc(m.DataGroups(), func(g shard.Group) bool { return g.On(self.ID) != nil })
 	for i := range m.Groups {
 		g := &m.Groups[i]
+		active := len(slices.DeleteFunc(slices.Clone(m.Nodes), func(n shard.Node) bool { // as the planner counts them
+			return n.State != shard.Active || n.ID != self.ID && g.On(n.ID) == nil && slices.Contains(dead, n.ID)
+		}))
+		want := shard.CopiesOn(m.WantedCopies(), active)
 		voters := len(slices.DeleteFunc(slices.Clone(g.Replicas), func(r shard.Replica) bool { return !r.Voter }))
 		r := g.On(self.ID)
 		learns := r != nil && !r.Voter

@@ -117,6 +117,9 @@ func (g *Group) fitnessLoop(ctx context.Context) {
 		} else if time.Since(f.fitSince) >= provenAfter {
 			f.probation = 0
 		}
+		if leader := g.Leader(); f.onProbation.Load() && leader != "" && leader != g.config.Replica {
+			g.config.Transport.Abstain(g.config.Timing.abstention()) // two such replicas could otherwise take turns
+		}
 		switch {
 		case time.Now().Before(f.next):
 		case t != noTrouble:

@@ -49,13 +49,13 @@ func (g *Group) checkSpace(entries []*raft.Log, last uint64) error {
 	return err
 }
 
-// longestBackoff exceeds raft's longest pause before it repeats a failed append, 10.24 s.
+// longestBackoff exceeds raft's longest pause before it repeats a failed append, 10.24 s. Up to two commit timeouts precede it.
 const longestBackoff = 11 * time.Second
 
 // awaitsRetry reports whether checkSpace has refused the latest entries, and the leader may not have tried again yet.
 func (g *Group) awaitsRetry() bool {
 	at := g.refusedAt.Load()
-	return at != nil && time.Since(*at) < longestBackoff
+	return at != nil && time.Since(*at) < longestBackoff+2*g.config.Timing.Commit
 }
 
 func (g *Group) needsSpace(e *raft.Log, last uint64) bool {

@@ -58,7 +58,7 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 			}
 		}
 		independent = independent || storing >= g.Quorum()
-		if t == diskFull && g.log.Storable() == nil {
+		if t == diskFull && g.log.Storable() == nil && slices.Contains(candidate.Reaches, g.config.Replica) {
 			storing++
 		}
 		switch {
