@@ -53,7 +53,6 @@ func TestSentinelMasterServesAllKeys(t *testing.T) {
 		c.lead("n1", 1)
 		c.lead("n2", 2)
 		c.namesMaster("n1", "n1", "n2", "n3")
-		time.Sleep(2 * time.Second) // all nodes learn that Sentinels are in use
 		for _, node := range []string{"n2", "n3", "n1"} {
 			c.lead(node, shard.Controller)
 			if took := c.namesMaster("n1", "n1", "n2", "n3"); took > 100*time.Millisecond {

@@ -55,7 +55,9 @@ func (b *Board) ChooseMaster(m *shard.Map, self string, silent func(node string)
 			candidates, avoid = running, nil
 		}
 		// The controller's node is preferred, because it coordinates transactions. Until a client has asked, a change is free.
-		keeps := next.SentinelInUse && slices.Contains(running, master) && !slices.Contains(avoid, master)
+		// A new controller knows that only when all nodes have reported.
+		inUse := next.SentinelInUse || time.Since(b.since) < AliveFor
+		keeps := inUse && slices.Contains(running, master) && !slices.Contains(avoid, master)
 		if (!keeps || mixed && slices.Contains(candidates, self)) && len(candidates) > 0 {
 			master = candidates[max(slices.Index(candidates, self), 0)]
 		}
