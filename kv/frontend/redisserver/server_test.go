@@ -296,9 +296,10 @@ func TestReaderCatchesUp(t *testing.T) {
 				p.Write(resp.AppendCommand(nil, "GET", "k"))
 			}
 		}()
-		// Nothing is read before the server has had to wait for room.
+		// Nothing is read before the server has had to wait for room. With small buffers it waits within the first reply,
+		// whose bytes it has not counted then.
 		other := w.dial(t)
-		for w.Stats.BytesOut.Load() < 1<<20 {
+		for start := time.Now(); w.Stats.BytesOut.Load() < 1<<20 && time.Since(start) < time.Second; {
 			other.ping()
 		}
 		for range n {
