@@ -19,7 +19,7 @@ func TestButtons(t *testing.T) {
 	w := watch(t)
 	w.await("all is well", allWell)
 	w.press("freeze", "has not answered for", func() { w.awaitHeadline("since then") })
-	w.awaitHeadline("woke up and thought that it still led")
+	w.awaitHeadline("stepped down") // the balancer may already have made it a leader again
 	w.press("majority", "is no majority", func() {
 		cluster.Eventually(t, "the film of a refused write", func() error {
 			text, film, err := w.stage.Write(t.Context(), "SET a 1")
