@@ -13,7 +13,7 @@ help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 
 build: ## build the program into .build/
-	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies: three to four minutes on two cores.'
+	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies: about three minutes on two cores.'
 	@mkdir -p .build
 	$(GO) build -ldflags '$(LDFLAGS)' -o .build/ ./cmd/...
 
@@ -69,7 +69,7 @@ test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.txt at
 build test test-long lint: export CGO_ENABLED = 0
 build test test-long lint: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-test: build ## run the unit tests and some clusters, the first time in about 5 minutes; it needs only Go
+test: build ## run the unit tests and some clusters, the first time in about 3 minutes; it needs only Go
 	@$(GO) run ./tests/summary '`make test-long` runs the rest: more faults, the race detector, the simulator, a browser and redis-server.' \
 	  sh tests/long/run.sh short $(GO) -timeout 15m
 
