@@ -326,6 +326,7 @@ func TestLeadersMoveAwayFromCutLink(t *testing.T) {
 		c.fault("cut n1 n2")
 		defer c.all["n1"].faults.Heal(t.Context(), "")
 		c.writesResume("n3", "n1", "n2")
+		c.hasEvent("n3", wire.EventLetLead, shard.Controller, "n1 cannot reach n2")
 		c.hasEvent("n3", wire.EventLeader, shard.Controller, "cannot reach n2")
 		c.hasEvent("n3", wire.EventLetLead, 2, "n2 cannot reach n1")
 	})

@@ -6,6 +6,7 @@ import (
 
 	"raftkv/kv/cluster/balancer/plan"
 	"raftkv/kv/cluster/view"
+	"raftkv/shard"
 	"raftkv/shard/controller"
 )
 
@@ -43,6 +44,9 @@ func (co *Controller) Execute(ctx context.Context, epoch uint64, a plan.Action) 
 		return co.changeMapAt(ctx, epoch, controller.StartMigration(a.Slots, a.From, a.To, a.Reason), "")
 	case plan.TransferLeader:
 		co.Board.LetLead(a.Group, a.Node, a.Reason)
+		if a.Group == shard.Controller { // the next controller begins with its own copy of the bulletin
+			co.Board.AwaitDelivery(ctx, a.Node)
+		}
 		err := co.Cluster.TransferLeader(ctx, view.TransferRequest{Group: a.Group, Node: a.Node})
 		if err != nil {
 			co.Board.LetLeadFailed(a.Group, a.Node, err)

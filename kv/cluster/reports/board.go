@@ -134,6 +134,7 @@ type Board struct {
 // lastReport is the part of a node's last report that only the controller uses.
 type lastReport struct {
 	at            time.Time
+	seen          uint64 // see Report.Seen
 	stalled       map[uint32][]string
 	followsMaster bool
 }
@@ -280,7 +281,7 @@ func (b *Board) edit(change func(*Bulletin) bool) {
 func (b *Board) Enter(r Report) {
 	b.edit(func(next *Bulletin) (changed bool) {
 		b.recordRestart(r)
-		b.last[r.Node] = lastReport{time.Now(), r.Stalled, r.FollowsMaster}
+		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
 		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)
@@ -324,7 +325,7 @@ func (b *Board) tellLeader(group uint32, now *Bulletin, resigned Resignation) {
 		e.Reason = fmt.Sprintf("elected; %s, which led it in term %d, does not answer", was.Node, was.Term)
 	case resigned.Term >= was.Term:
 		e.Reason = fmt.Sprintf("%s, which led it in term %d, resigned: %s", was.Node, was.Term, resigned.Reason)
-	case len(now.Cuts(was.Node)) > 0: // the decision to move group 0 may have stayed on its old leader
+	case len(now.Cuts(was.Node)) > 0: // b.desired has stayed on the old leader of group 0
 		e.Reason = fmt.Sprintf("%s, which led it in term %d, cannot reach %s", was.Node, was.Term, strings.Join(now.Cuts(was.Node), ", "))
 	default:
 		e.Reason = fmt.Sprintf("elected; %s led it in term %d", was.Node, was.Term)
@@ -345,6 +346,21 @@ func (b *Board) LetLead(group uint32, node, reason string) {
 		})
 		return true
 	})
+}
+
+// AwaitDelivery returns when a node has confirmed the current bulletin and its events, or after half a report interval.
+func (b *Board) AwaitDelivery(ctx context.Context, node string) {
+	ctx, cancel := context.WithTimeout(ctx, ReportInterval/2)
+	defer cancel()
+	sent, _ := b.Read()
+	delivered := func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return b.last[node].seen >= sent.Version
+	}
+	for ctx.Err() == nil && !delivered() {
+		timing.Pause(ctx, 5*time.Millisecond)
+	}
 }
 
 // LetLeadFailed takes LetLead back, so that a later election of that node does not count as the balancer's work.

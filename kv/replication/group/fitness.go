@@ -21,7 +21,8 @@ import (
 //   - A leader resigns only after other voters have shown that they would do better (successors.go). So it stays if all
 //     are equally slow or full.
 //   - Resigning only drops messages, so safety does not depend on any of this.
-//   - Votes are never withheld, and campaigns only briefly: the old leader may be the only one that can win.
+//   - Votes are never withheld, and campaigns only for Timing.abstention after the loss of a leader: this replica may be the only
+//     one that can win.
 
 // trouble is a reason to resign. The numbers are part of the protocol.
 type trouble int
