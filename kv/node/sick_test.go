@@ -332,6 +332,23 @@ func TestLeadersMoveAwayFromCutLink(t *testing.T) {
 	})
 }
 
+// A node that starts behind a cut link has never heard the other end.
+func TestLeadersMoveAwayFromCutLinkAfterRestart(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 3, 3, withStandalone)
+		for group, node := range []string{"n3", "n1", "n1", "n3"} {
+			c.lead(node, uint32(group))
+		}
+		dir := c.all["n2"].config.Dir
+		c.stop(c.all["n2"])
+		c.change(c.all["n1"], controller.SetBalance(true))
+		c.fault("cut n1 n2")
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		c.open(2, dir) // it is ready when it reaches all leaders
+		c.writesResume("n2", "n1")
+	})
+}
+
 func TestBalancerSparesSickNode(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, 3, 3, 3, withStandalone)

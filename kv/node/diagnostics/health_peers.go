@@ -70,11 +70,17 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 	}
 	var unreachable []string
 	for _, info := range hm.Cluster.Map().Nodes {
-		if p := peers[info.ID]; p != nil && p.probeError != "" && !p.lastContact.IsZero() {
+		p := peers[info.ID]
+		if p == nil {
+			continue
+		}
+		// One probe may have spanned a pause of either process. Earlier contact is not needed: the link may have been cut
+		// before this process started.
+		if p.failures > 1 {
+			unreachable = append(unreachable, info.ID)
+		}
+		if p.probeError != "" && !p.lastContact.IsZero() {
 			silent = append(silent, info.ID)
-			if p.failures > 1 { // one probe may have spanned a pause of either process
-				unreachable = append(unreachable, info.ID)
-			}
 			t.raise(alertKey{logline.Silent, info.ID}, logline.SilentOver, p.since, []any{"topic", eventlog.TopicReplication, "peer", info.ID}, []any{"error", p.probeError})
 		}
 	}
