@@ -8,6 +8,7 @@ const (
 	TrailingEntries Limit = "trailing entries" // that stay in the log after a snapshot
 	AppendBytes     Limit = "append bytes"     // in one message to a follower
 	FreezeTime      Limit = "freeze time"      // of a migration's slots, in ns
+	PartRecords     Limit = "part records"     // in one part of a migration
 )
 
 // Vary returns the usual value of a limit, unless a fault has lowered it.

@@ -244,6 +244,11 @@ func (s *Store) Len() int { return s.len - s.hidden }
 // that expire at the same time count once.
 func (s *Store) Expiring() int { return s.deadlines.Len() }
 
+// IndexSizes returns the sizes of the indexes that are derived from the records, with their suspended items.
+func (s *Store) IndexSizes() (deadlines, fieldExpiries, displaced int) {
+	return s.deadlines.Len() + len(s.suspended.keys), s.fieldExpiries.Len() + len(s.suspended.fields), s.displaced.Len()
+}
+
 // Bytes estimates the memory of the store.
 func (s *Store) Bytes() int64 { return s.bytes }
 

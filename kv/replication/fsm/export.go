@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
@@ -88,7 +89,7 @@ func (x *exporter) version(it store.Item) uint64 {
 
 // parts is migrate.View's Parts.
 func (x *exporter) parts(since uint64, emit func(migrate.Part) error) error {
-	p := &parts{emit: emit, records: x.partRecords}
+	p := &parts{emit: emit, records: probe.Vary(probe.PartRecords, x.partRecords)}
 	if x.versions {
 		p.chunk.Newest = x.view.MaxVersion
 	}

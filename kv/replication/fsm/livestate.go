@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"io"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -19,8 +21,38 @@ func (f *FSM) LiveCounts() string {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	s := f.state
-	return fmt.Sprintf("%d keys, %d deadlines, %d sessions, %d slots, %d migrations, clock %d",
-		s.store.Len(), s.store.Expiring(), s.sessions.len(), s.slots.served, len(s.moves.active), s.store.Clock())
+	deadlines, fields, displaced := s.store.IndexSizes()
+	return fmt.Sprintf("%d keys, %d collections, %d+%d deadlines, %d displaced, %d sessions, %d slots, %d migrations, locks %t, clock %d",
+		s.store.Len(), s.store.Collections(), deadlines, fields, displaced, s.sessions.len(), s.slots.served,
+		len(s.moves.active), f.Locks() != nil, s.store.Clock())
+}
+
+// LiveFeatures names the optional parts that the state has now.
+func (f *FSM) LiveFeatures() string {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	s := f.state
+	switch {
+	case len(s.moves.active) > 0:
+		return fmt.Sprint(s.moves.active[0].Phase, s.locks != nil)
+	case s.controller != nil:
+		return fmt.Sprint(len(f.shardMap.Load().Migrations) > 0, len(s.tx.Decided) > 0, s.scripts.generation > 0, len(s.settings) > 0)
+	}
+	deadlines, fields, displaced := s.store.IndexSizes()
+	return fmt.Sprint(deadlines > 0, fields > 0, displaced > 0, s.sessions.len() > 0, len(s.moves.ended) > 0, s.locks != nil)
+}
+
+// RoundTrip returns a state machine that has restored a snapshot of this one. It must be called between two entries.
+func (f *FSM) RoundTrip() (*FSM, error) {
+	restored := New(Options{Group: f.opts.Group, Cluster: f.opts.Cluster, Fatal: func(error) {}})
+	image := f.image()
+	defer image.Release()
+	image.pace = nil
+	var written bytes.Buffer
+	if err := image.write(&written); err != nil {
+		return restored, err
+	}
+	return restored, restored.Restore(io.NopCloser(&written))
 }
 
 // LiveHashes has a hash for each part of the state.
@@ -36,9 +68,14 @@ func (f *FSM) LiveHashes() string {
 	if s.controller != nil {
 		shardMap = f.shardMap.Load()
 	}
-	return fmt.Sprintf("keys %x, sessions %x, slots %x, transactions %x, map %x, settings %x",
-		hashKeys(s.store), sessions, hashJSON(s.slots.ranges(), s.slots.had.ranges(), s.moves.ended, s.moves.floor), hashJSON(s.tx),
-		hashJSON(shardMap), hashJSON(s.level, s.exec.MaxValue, s.scripts.texts(), s.users.Version, len(s.settings)))
+	moves := []any{s.moves.ended, s.moves.floor}
+	for _, m := range s.moves.active {
+		base, cleared := s.store.Trail(m.Number)
+		moves = append(moves, m.Number, m.Phase, m.Slots, m.Peer, m.Attempt, m.Run, m.Chunk, m.Through, base, cleared, s.store.Digest(m.Number))
+	}
+	return fmt.Sprintf("keys %x, sessions %x, slots %x, migrations %x, transactions %x, map %x, settings %x",
+		hashKeys(s.store), sessions, hashJSON(s.slots.ranges(), s.slots.had.ranges(), s.epoch), hashJSON(moves...), hashJSON(s.tx),
+		hashJSON(shardMap), hashJSON(s.level, s.exec.MaxValue, s.scripts.texts(), s.scripts.generation, s.users.Version, len(s.settings)))
 }
 
 // hashKeys covers the served keys, with the tree nodes of their collections.

@@ -175,7 +175,7 @@ func (g *Group) startRaft() error {
 	g.state.handled.Store(g.replay.from)
 	g.log.Starting(g.replay.from)
 	var err error
-	g.raft, err = raft.NewRaft(c, g.state, g.log, short, g.snapshots, g.config.Transport)
+	g.raft, err = raft.NewRaft(c, g.state, g.logStore(), short, g.snapshots, g.config.Transport)
 	g.log.Started()
 	if err != nil {
 		return err

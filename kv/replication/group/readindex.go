@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/fsm"
 )
 
@@ -50,6 +51,18 @@ func (g *Group) ReadIndex(ctx context.Context, mode ReadMode) error {
 	if mode == Stale {
 		return nil
 	}
+	if !probe.Audited() {
+		return g.confirmRead(ctx, mode)
+	}
+	served := g.probeRead()
+	err := g.confirmRead(ctx, mode)
+	if err == nil {
+		served()
+	}
+	return err
+}
+
+func (g *Group) confirmRead(ctx context.Context, mode ReadMode) error {
 	r := g.followerReads
 	if g.serving.Load() != 0 {
 		r = g.leaderReads

@@ -1,6 +1,11 @@
 package transport
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+
+	"raftkv/kv/platform/probe"
+)
 
 // A connection carries the requests of all groups, so its reader never waits for one of them: each group has a queue, and
 // a full queue refuses. The bounds are above what a leader's pipeline and commit notices have under way.
@@ -40,6 +45,12 @@ func (s *serverConn) queue(group uint32) *requestQueue {
 
 // enqueue adds a request to a queue, or refuses it.
 func (s *serverConn) enqueue(q *requestQueue, f frame) {
+	if probe.Enabled { // there computing takes no time
+		began := time.Now()
+		defer func() {
+			probe.Assert(time.Since(began) < 10*time.Millisecond, f.group, "the reader of a connection waits for no group")
+		}()
+	}
 	if q.bytes.Load() < queuedBytes {
 		select {
 		case q.frames <- f:

@@ -66,7 +66,7 @@ func (r *run) startStandaloneClients(ctx context.Context, workers *sync.WaitGrou
 						s.round(c, ctx, w)
 						w.leave()
 						if s.workload.transactional() {
-							timing.Pause(ctx, c.untilNextBurst(burst))
+							r.config.Pause(ctx, c.untilNextBurst(burst))
 						} else {
 							c.think(ctx, rest)
 						}

@@ -6,8 +6,10 @@
 //   - A replica deletes no committed entry that its durable snapshot lacks, and a snapshot has its name only when it is synced.
 //   - A vote is synced before it counts, and a replica has one in each term.
 //   - The voters in use are those of a synced configuration, and a configuration changes one voter at most.
+//   - A node is called empty only when no committed configuration has a voter on it.
 //   - No two groups serve a slot.
-//   - Replicas have the same state after the same entry.
+//   - Replicas have the same state after the same entry, and so has a snapshot of it.
+//   - A linearizable read sees every entry that any replica had applied when the read began.
 //   - A leader does not send the same snapshot to a member again and again.
 //
 // The auditor only reads, so it does not change a run.
@@ -16,6 +18,7 @@ package audit
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +36,8 @@ const (
 	OneOwner   = "one owner for each slot"
 	EqualState = "equal live state"
 	NoLoop     = "snapshots are continued"
+	FreshReads = "reads see applied entries"
+	Assertions = "assertions of replicas"
 )
 
 // World is the part of a host.World that an Auditor uses.
@@ -50,6 +55,12 @@ type Auditor struct {
 	groups    map[uint32]*group
 	owners    [shard.Slots]uint32 // 0: none
 	snapshots map[probe.Event]int // how often each was sent
+	reads     map[read]uint64     // the entry that each must see
+}
+
+type read struct {
+	machine string
+	number  uint64
 }
 
 // group has all that its replicas have ever synced. A disk that is lost later has still counted for a commit.
@@ -59,6 +70,8 @@ type group struct {
 	entries   map[position]*entry
 	changes   []*entry // of the configuration
 	committed uint64
+	voters    []string          // after that entry
+	visible   uint64            // the last applied entry that readers can see
 	slotsAt   uint64            // the last entry that has told the served slots
 	states    map[uint64]string // by index, with the replica that has told it first
 }
@@ -75,12 +88,16 @@ type entry struct {
 
 // New returns an auditor, whose Synced and Observe the world must call.
 func New(w World) *Auditor {
-	return &Auditor{world: w, groups: make(map[uint32]*group), snapshots: make(map[probe.Event]int)}
+	return &Auditor{world: w, groups: make(map[uint32]*group), snapshots: make(map[probe.Event]int), reads: make(map[read]uint64)}
 }
 
 func (a *Auditor) violate(check string, r *replica, format string, args ...any) {
+	a.violateAt(check, r.id, r.group.id, format, args...)
+}
+
+func (a *Auditor) violateAt(check, replica string, group uint32, format string, args ...any) {
 	at := host.Epoch.Add(a.world.Now()).Format("15:04:05.000")
-	a.world.Violate(check, fmt.Sprintf("at %s replica %s of group %d ", at, r.id, r.group.id)+fmt.Sprintf(format, args...))
+	a.world.Violate(check, fmt.Sprintf("at %s replica %s of group %d ", at, replica, group)+fmt.Sprintf(format, args...))
 }
 
 // maxRepeats is how often a member may confirm the same snapshot in one term. A restart can make it need one again.
@@ -93,16 +110,54 @@ func (a *Auditor) Observe(machine string, data []byte) {
 		a.world.Violate(Durability, fmt.Sprintf("%s has sent the event %q: %v", machine, data, err))
 		return
 	}
-	r := a.read(machine, e.Group)
-	if r == nil {
-		return // it is being deleted
+	switch e.Kind {
+	case probe.ReadBegins, probe.ReadServed:
+		a.checkRead(machine, e)
+	case probe.CalledEmpty:
+		a.checkEmpty(e.Text)
+	case probe.RuleBroken:
+		a.violateAt(Assertions, machine, e.Group, "breaks the rule that %s", e.Text)
+	default:
+		if r := a.read(machine, e.Group); r != nil { // otherwise it is being deleted
+			a.checkDisks(r, e)
+		}
 	}
+}
+
+func (a *Auditor) checkRead(machine string, e probe.Event) {
+	g, id := a.groups[e.Group], read{machine, e.Read}
+	if g == nil {
+		return
+	}
+	if e.Kind == probe.ReadBegins {
+		a.reads[id] = g.visible
+		return
+	}
+	if e.Index < a.reads[id] {
+		a.violateAt(FreshReads, machine, g.id, "serves a read after entry %d, but entry %d was applied before it began", e.Index, a.reads[id])
+	}
+	delete(a.reads, id)
+}
+
+func (a *Auditor) checkEmpty(node string) {
+	for _, id := range slices.Sorted(maps.Keys(a.groups)) {
+		for _, voter := range a.groups[id].voters {
+			if strings.HasPrefix(voter, node+".") {
+				a.violateAt(Members, voter, id, "still votes, but an operator is told that %s may be stopped", node)
+			}
+		}
+	}
+}
+
+func (a *Auditor) checkDisks(r *replica, e probe.Event) {
 	switch e.Kind {
 	case probe.Applied:
 		if own := r.group.entries[position{e.Index, e.Term}]; own == nil || !slices.Contains(own.holders, r.id) {
 			a.violate(Durability, r, "applies entry %d of term %d, which it has not synced", e.Index, e.Term)
 		}
-		a.checkCommit(r, e.Index)
+		if a.checkCommit(r, e.Index); e.Text != "" {
+			r.group.visible = max(r.group.visible, e.Index)
+		}
 	case probe.Committed:
 		a.checkCommit(r, e.Index)
 	case probe.Voted:
@@ -142,7 +197,7 @@ func (a *Auditor) checkCommit(r *replica, index uint64) {
 		a.violate(Durability, r, "takes entry %d of term %d for committed, but of the voters %v only %v have synced it",
 			index, e.term, e.voters, e.holders)
 	}
-	for g.committed = index; e != nil && !e.committed; e = e.previous {
+	for g.committed, g.voters = index, e.voters; e != nil && !e.committed; e = e.previous {
 		e.committed = true
 	}
 }

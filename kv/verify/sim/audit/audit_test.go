@@ -147,6 +147,22 @@ func TestRules(t *testing.T) {
 		"different states": {
 			func(d *disks) { d.event("a", probe.HasState, 2, "x"); d.event("b", probe.HasState, 2, "x") },
 			func(d *disks) { d.event("c", probe.HasState, 2, "y") }, EqualState},
+		"stale read": {
+			func(d *disks) {
+				d.event("b", probe.ReadBegins, 0, "")
+				d.event("a", probe.Applied, 2, "visible")
+				d.event("c", probe.ReadBegins, 0, "")
+				d.event("b", probe.ReadServed, 1, "")
+			},
+			func(d *disks) { d.event("c", probe.ReadServed, 1, "") }, FreshReads},
+		"a voter is called empty": {
+			func(d *disks) {
+				d.store("abc", 3, "a", "b", "c", "n4.1")
+				d.event("driver", probe.CalledEmpty, 0, "n4")
+				d.event("a", probe.Committed, 3, "")
+			},
+			func(d *disks) { d.event("driver", probe.CalledEmpty, 0, "n4") }, Members},
+		"assertion": {func(*disks) {}, func(d *disks) { d.event("a", probe.RuleBroken, 0, "x") }, Assertions},
 		"snapshot loop": {
 			func(d *disks) {
 				for range maxRepeats {

@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/sim/protocol"
+	"raftkv/shard"
 )
 
 // These sequences each bring about one course of events that chance would rarely produce.
@@ -33,7 +34,7 @@ func crashesInElection(a *activeFault) error {
 // winnerCutOff aims at votes: the winner of an election is cut off with its first entries, and its voters reboot and vote
 // again.
 func winnerCutOff(a *activeFault) error {
-	old, voters := a.roles(a.group)
+	old, voters := a.awaitRoles()
 	if old == "" {
 		return nil
 	}
@@ -60,7 +61,7 @@ func winnerCutOff(a *activeFault) error {
 // unsyncedLeader aims at the leader's early append. Its disk hangs while entries reach one follower. It then loses power,
 // and comes back with only the follower that lacks the entries.
 func unsyncedLeader(a *activeFault) error {
-	leader, followers := a.roles(a.group)
+	leader, followers := a.awaitRoles()
 	if leader == "" || len(followers) < 2 {
 		return nil
 	}
@@ -86,6 +87,46 @@ func unsyncedLeader(a *activeFault) error {
 	return nil
 }
 
+// slowWinner aims at the first entry of a term. The winner's disk is slow, and the entry reaches only some of its followers.
+// Group 0 is the only one that has non-voters at all times.
+func slowWinner(a *activeFault) error {
+	if a.rnd.IntN(2) == 0 {
+		a.group = shard.Controller
+	}
+	leader, followers := a.awaitRoles()
+	if leader == "" || len(followers) < 2 {
+		return nil
+	}
+	followers = some(a.rnd, followers, 2)
+	undo, err := a.injectLines(fmt.Sprint("slow-fsync ", followers[0], " ", a.between(20*ms, 120*ms)),
+		fmt.Sprintf("discard entries from %s to %s group %d", followers[0], a.pick([]string{leader, followers[1]}), a.group),
+		a.campaign(followers[0]))
+	defer undo()
+	a.wait(500 * ms)
+	return err
+}
+
+// fullAtConflict fills the disk of a leader whose last entry its successor will replace.
+func fullAtConflict(a *activeFault) error {
+	leader, followers := a.awaitRoles()
+	if leader == "" || len(followers) < 2 {
+		return nil
+	}
+	a.locked(func() { a.pace.quiet = time.Now().Add(time.Second) }) // so the successor's log is no longer
+	discard, err := a.injectLines(fmt.Sprintf("discard entries from %s group %d", leader, a.group))
+	defer discard()
+	if err != nil {
+		return err
+	}
+	a.write(leader, 1, 1)
+	full, err := a.injectLines(a.full(leader))
+	defer full()
+	a.wait(300 * ms)
+	a.elect(a.pick(followers), a.group)
+	a.wait(a.For / 2)
+	return err
+}
+
 // lateAnswers aims at reads of a deposed leader: its followers' answers still arrive after they have elected another.
 // The delay grows in steps, because a leader steps down when answers stop.
 func lateAnswers(a *activeFault) error {
@@ -106,7 +147,7 @@ func lateAnswers(a *activeFault) error {
 
 // lateVotes aims at a candidate: its votes arrive after another node has won a later term, and has sent it only heartbeats.
 func lateVotes(a *activeFault) error {
-	leader, followers := a.roles(a.group)
+	leader, followers := a.awaitRoles()
 	if leader == "" || len(followers) < 2 {
 		return nil
 	}
@@ -132,7 +173,7 @@ func (a *activeFault) campaign(node string) string {
 // slowStepDown aims at reads of a leader that has voted for its successor and has not noticed yet, while the third replica
 // knows of neither.
 func slowStepDown(a *activeFault) error {
-	leader, followers := a.roles(a.group)
+	leader, followers := a.awaitRoles()
 	if leader == "" || len(followers) < 2 {
 		return nil
 	}
@@ -155,7 +196,7 @@ func slowStepDown(a *activeFault) error {
 
 // earlyRead aims at reads of a new leader that cannot commit an entry yet, and does not know of its predecessor's last commit.
 func earlyRead(a *activeFault) error {
-	leader, followers := a.roles(a.group)
+	leader, followers := a.awaitRoles()
 	if leader == "" || len(followers) == 0 {
 		return nil
 	}
@@ -198,7 +239,7 @@ func (a *activeFault) compact(node string) string { return fmt.Sprint("compact "
 // lateRequests aims at commands that a node forwards. Its connections to the leader stall until it gives up on them. New
 // connections work before the old ones deliver their data.
 func lateRequests(a *activeFault) error {
-	leader, followers := a.roles(a.group)
+	leader, followers := a.awaitRoles()
 	senders := a.others(append(followers, leader)...) // without a replica, if there are any
 	if len(senders) == 0 {
 		senders = followers

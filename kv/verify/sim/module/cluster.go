@@ -33,10 +33,12 @@ type cluster struct {
 	gone   []string // nodes that have left the cluster for good
 	faults int      // so far
 	limits limits
-	taken  map[string]int // see mayLoseData and asOperator
+	taken  map[string]int // see mayLoseData, asOperator and sampleData
 	pace   pace
 	active map[*activeFault]context.CancelFunc
 	alone  bool // one fault runs, and no other may begin
+
+	finalChecks []func(*activeFault) // see checkAtEnd
 }
 
 // startCluster starts the nodes, and returns when all of them serve.

@@ -73,6 +73,17 @@ func (a *activeFault) between(least, most time.Duration) time.Duration {
 
 func (a *activeFault) pick(names []string) string { return names[a.rnd.IntN(len(names))] }
 
+// awaitRoles is roles for the fault's group. It waits a moment for a leader with two followers, without which most aimed
+// sequences do nothing.
+func (a *activeFault) awaitRoles() (leader string, followers []string) {
+	for began := time.Now(); ; a.wait(100 * ms) {
+		leader, followers = a.roles(a.group)
+		if leader != "" && len(followers) >= 2 || time.Since(began) >= trial.RolesTimeout || a.ctx.Err() != nil {
+			return leader, followers
+		}
+	}
+}
+
 // victim returns the group's leader half of the time, and otherwise any node.
 func (a *activeFault) victim() string {
 	name := a.pick(a.names())

@@ -182,6 +182,7 @@ func liveness(failures []failure) func(*activeFault) error {
 // livenessOnNarrowLinks demands progress behind an entry that needs longer than any timeout to reach the followers.
 func livenessOnNarrowLinks(a *activeFault) error {
 	const transfer = 24 * time.Second
+	const timeout = 3*transfer + progressTimeout
 	end, err := a.runAlone()
 	if err != nil {
 		return err
@@ -197,9 +198,9 @@ func livenessOnNarrowLinks(a *activeFault) error {
 	}
 	if leader := a.leader(a.group); leader != "" {
 		defer a.narrow(a.names())()
-		a.locked(func() { a.pace.quiet = time.Now().Add(transfer) })
+		a.locked(func() { a.pace.quiet = time.Now().Add(timeout) }) // some workloads alone would fill the links
 		a.write(leader, 1, int(narrowRate*transfer/time.Second))
-		_ = a.demandProgress(a.members(), 3*transfer+progressTimeout, revive) // it has reported the violation
+		_ = a.demandProgress(a.members(), timeout, revive) // it has reported the violation
 	}
 	return nil
 }
@@ -338,17 +339,29 @@ func (c *cluster) catchUp(nodes []string) func() error {
 	}
 }
 
-// checkSettled fails the run unless, without faults and clients, drains end, and Raft's members become those of the
-// map and catch up.
+// checkSettled fails the run unless, without faults and clients, drains and migrations end, and Raft's members become
+// those of the map and catch up. Then it runs the checks of checkAtEnd.
 func (c *cluster) checkSettled(ctx context.Context) {
 	revive := func() error {
 		c.revive(nil)
 		return nil
 	}
-	err := await(ctx, settleTimeout, revive, func() error { return c.followsMap(ctx) }, c.catchUp(c.members()))
+	end := &activeFault{cluster: c, ctx: ctx}
+	err := await(ctx, settleTimeout, revive, func() error { return c.followsMap(ctx) }, end.endMigrations(c.members()),
+		c.catchUp(c.members()))
 	if err != nil && ctx.Err() == nil {
 		violate(clusterSettles, "%v after the end of all faults %v", settleTimeout, err)
 	}
+	var checks []func(*activeFault)
+	c.locked(func() { checks = c.finalChecks })
+	for i := 0; i < len(checks) && err == nil; i++ {
+		checks[i](end)
+	}
+}
+
+// checkAtEnd adds a check that needs a cluster without faults. Its argument replaces the fault, whose context has ended.
+func (c *cluster) checkAtEnd(check func(*activeFault)) {
+	c.locked(func() { c.finalChecks = append(c.finalChecks, check) })
 }
 
 func (c *cluster) followsMap(ctx context.Context) error {

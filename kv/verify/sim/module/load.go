@@ -50,6 +50,9 @@ func smallLimits(a *activeFault) error {
 		l.Probed[probe.FreezeTime] = int64(a.between(40*ms, 150*ms))
 	}
 	if a.rnd.IntN(2) == 0 {
+		l.Probed[probe.PartRecords] = 4 + a.rnd.Int64N(16)
+	}
+	if a.rnd.IntN(2) == 0 {
 		l.ReplaceAfter = a.between(3*time.Second, 6*time.Second)
 	}
 	a.note("limits are %+v", l)

@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/protocol"
+	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard/migrate"
 )
 
@@ -27,7 +28,10 @@ func moveSlot(a *activeFault) error {
 
 // beginMove begins a migration that waits before one of its steps until resume.
 func (a *activeFault) beginMove() (resume func(), err error) {
-	steps := []migrate.Step{migrate.StepInstall, migrate.StepFreeze, migrate.StepSeal, migrate.StepActivate, migrate.StepFinish}
+	steps := []migrate.Step{
+		migrate.StepInstall, migrate.StepFreeze, migrate.StepSeal, migrate.StepFinish,
+		migrate.StepActivate, migrate.StepActivate, // it changes the owner
+	}
 	resume, err = a.injectLines("stop-at " + faultinject.MigrationStep(steps[a.rnd.IntN(len(steps))]))
 	if err == nil {
 		err = moveSlot(a)
@@ -56,7 +60,7 @@ func interruptedMove(a *activeFault) error {
 // laggingFollower makes a follower miss entries that are then compacted, so that it needs a snapshot. Often a slot is
 // moving meanwhile.
 func laggingFollower(a *activeFault) error {
-	leader, followers := a.roles(a.group)
+	leader, followers := a.awaitRoles()
 	if leader == "" || len(followers) < 2 {
 		return nil
 	}
@@ -82,7 +86,7 @@ func laggingFollower(a *activeFault) error {
 // awkwardInstall sends a follower a snapshot while it writes one of its own, or restarts it right afterwards. It then has
 // to lead, or to complete the quorum.
 func awkwardInstall(a *activeFault) error {
-	leader, followers := a.roles(a.group)
+	leader, followers := a.awaitRoles()
 	if leader == "" || len(followers) < 2 {
 		return nil
 	}
@@ -120,6 +124,7 @@ func awkwardInstall(a *activeFault) error {
 func evict(a *activeFault) error {
 	const room, size = 1 << 20, 64 << 10
 	a.note("nodes have %d KiB of memory left, and a client writes twice as much", room>>10)
+	a.count(a.taken, trial.Eviction, 1)
 	a.askAll(nodeRequest{Room: new(int64(room))})
 	defer a.askAll(nodeRequest{Room: new(int64)})
 	a.write(a.pick(a.names()), 2*room/size, size, "EX", "3600")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/kv/wire"
@@ -133,6 +134,9 @@ func (a *activeFault) isEmpty(name string) bool {
 		ctx, cancel := context.WithTimeout(a.ctx, time.Second)
 		err := nodeclient.Question{Addr: addr, Path: "/v1/nodes/" + name + "/drain"}.Into(ctx, &status)
 		if cancel(); err == nil {
+			if status.Empty {
+				probes.Observe(probe.Event{Kind: probe.CalledEmpty, Text: name})
+			}
 			return status.Empty
 		}
 	}

@@ -27,6 +27,8 @@ var sequences = map[string]func(*activeFault) error{
 	"change-copies": asOperator(changeCopies), "failed-join": asOperator(failedJoin), "empty-folder": emptyFolders(1),
 	"empty-folders": emptyFolders(2), "old-folder": oldFolder, "liveness": liveness(completeFailures),
 	"liveness-partial": liveness(partialFailures), "liveness-narrow": livenessOnNarrowLinks, "awkward-install": awkwardInstall,
+	"slow-winner": slowWinner, "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
+	"blocked-clients": blockedClients,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.
@@ -93,10 +95,10 @@ func restart(a *activeFault) error {
 
 // lostAnswers lets calls between nodes, and commands to groups, succeed and report a failure. A migration has most kinds.
 func lostAnswers(a *activeFault) error {
-	percent := 10 + a.rnd.IntN(25)
-	a.note("%d%% of the answers to calls are lost", percent)
-	a.askAll(nodeRequest{Losing: &percent})
-	defer a.askAll(nodeRequest{Losing: new(int)})
+	if a.shape.Groups > 1 && a.rnd.IntN(2) == 0 {
+		return loseAnswersFromStep(a)
+	}
+	defer a.loseAnswers(a.names(), 10+a.rnd.IntN(25))()
 	for range 3 {
 		if a.shape.Groups > 1 && a.ctx.Err() == nil {
 			_ = moveSlot(a) // the last move may be under way
@@ -106,11 +108,33 @@ func lostAnswers(a *activeFault) error {
 	return nil
 }
 
-// fullDisks leaves some nodes a random amount of space, below any of the marks that derive from --min-free.
+// loseAnswersFromStep lets a migration lose all answers from one of its steps on, until its retries are exhausted.
+func loseAnswersFromStep(a *activeFault) error {
+	resume, err := a.beginMove()
+	a.wait(100 * ms)
+	if leader := a.leader(a.group); leader != "" {
+		defer a.loseAnswers([]string{leader}, 100)()
+	}
+	resume()
+	a.wait(time.Second + a.For/2)
+	return err
+}
+
+func (a *activeFault) loseAnswers(callers []string, percent int) (undo func()) {
+	a.note("%d%% of the answers to calls of %v are lost", percent, callers)
+	a.ask(callers, nodeRequest{Losing: &percent})
+	return func() { a.ask(callers, nodeRequest{Losing: new(int)}) }
+}
+
+// full returns the line that leaves a node a random amount of space, below any of the marks that derive from --min-free.
+func (a *activeFault) full(name string) string {
+	return fmt.Sprintf("full %s %dmb", name, 1+a.rnd.IntN(node.DefaultMinFree>>20>>a.rnd.IntN(3)))
+}
+
 func fullDisks(a *activeFault) error {
 	var lines []string
 	for range 1 + a.rnd.IntN(3) {
-		lines = append(lines, fmt.Sprintf("full %s %dmb", a.victim(), 1+a.rnd.IntN(node.DefaultMinFree>>20>>a.rnd.IntN(3))))
+		lines = append(lines, a.full(a.victim()))
 	}
 	undo, err := a.injectLines(lines...)
 	defer undo()

@@ -86,6 +86,33 @@ func (a *activeFault) newKeys(count int) []string {
 	return a.keys(a.group, fmt.Sprint("fault", time.Now().UnixNano()), count)
 }
 
+// keyIn returns a key of a slot that no other fault uses.
+func (a *activeFault) keyIn(slot uint16) string {
+	return fmt.Sprintf("fault:{%s}:%x", shard.KeyOf(slot), a.rnd.Uint64())
+}
+
+// commandsOf splits a text into commands at semicolons, and these into words. Each pair of names is a placeholder and its key.
+func commandsOf(text string, names ...string) (commands [][]string) {
+	for command := range strings.SplitSeq(strings.NewReplacer(names...).Replace(text), "; ") {
+		commands = append(commands, strings.Fields(command))
+	}
+	return commands
+}
+
+// answer repeats some commands until a member executes them. It is for the checks at the end.
+func (a *activeFault) answer(commands [][]string) (reply kv.Reply, ok bool) {
+	err := await(a.ctx, progressTimeout, nil, func() error {
+		if reply, ok = a.sendWithin(2*time.Second, a.members()[0], commands...); !ok {
+			return fmt.Errorf("%v fails: %q", commands, reply.Str)
+		}
+		return nil
+	})
+	if err != nil && a.ctx.Err() == nil {
+		violate(clusterSettles, "after the end of all faults %v", err)
+	}
+	return reply, ok
+}
+
 // racingTransactions aims at transactions that share a batch. Several watch the same version of a large hash, and queue
 // behind a script that only reads it. At most one of them may succeed.
 func racingTransactions(a *activeFault) error {

@@ -30,6 +30,7 @@ type twoGroups struct {
 // acrossGroups turns a function into a sequence, which does nothing if the setting cannot be arranged.
 func acrossGroups(sequence func(*twoGroups) error) func(*activeFault) error {
 	return func(a *activeFault) error {
+		a.awaitRoles()
 		m := a.shardMap(a.ctx)
 		if m == nil {
 			return nil

@@ -20,14 +20,16 @@ const shapedLength = 10 * time.Second
 var (
 	operatorKinds = []string{"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder"}
 	livenessKinds = []string{liveness, "liveness-partial"}
-	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{"liveness-narrow", smallLimits, burst, quiet})
+	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{
+		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients,
+	})
 )
 
 func swarmKinds() []string {
 	return slices.DeleteFunc(Kinds(), func(kind string) bool { return slices.Contains(shapeKinds, kind) })
 }
 
-// drawShape adds small limits, uneven load, a long fault, lost answers, operators and checks of liveness to a schedule.
+// drawShape adds small limits, uneven load, a long fault, disrupted writes, operators and further checks to a schedule.
 func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 	oneIn := func(n int) bool { return rnd.IntN(n) == 0 }
 	add := func(at time.Duration, kinds ...string) {
@@ -49,8 +51,13 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 			add(at+upTo(rnd, 2*time.Second), fullDisks, awkwardInstall)
 		}
 	}
-	for range rnd.IntN(3) {
-		add(upTo(rnd, t.Length), lostAnswers, lostAnswers, fullDisks, awkwardInstall)
+	add(0, sampleData)
+	add(upTo(rnd, t.Length/2), blockedClients)
+	for range 1 + rnd.IntN(3) {
+		add(upTo(rnd, t.Length*2/3), lostAnswers, lostAnswers, awkwardInstall, awkwardInstall, slowWinner, fullAtConflict)
+	}
+	for range 2 + rnd.IntN(3) {
+		add(upTo(rnd, t.Length*2/3), disruptedWrites)
 	}
 	for range rnd.IntN(3) {
 		at := upTo(rnd, t.Length)
@@ -62,7 +69,7 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 	if oneIn(3) {
 		add(upTo(rnd, t.Length), quiet)
 	}
-	if at := t.Length/2 + upTo(rnd, t.Length/2); oneIn(12) {
+	if at := t.Length*2/3 + upTo(rnd, t.Length/3); oneIn(10) {
 		add(at, "liveness-narrow")
 	} else {
 		add(at, livenessKinds...)

@@ -22,7 +22,7 @@ const (
 var timeKeepers = []string{
 	"kill", "kill-all", "full", "torn-write", "lost-write", "fail-fsync", "slow-fsync", "transfer-storm", "snapshot-storm",
 	"restart", "crash-in-write", "crashes-in-election", "resets", fullDisks, "add-node", "drain", "remove-node", "wipe",
-	moveSlot, "interrupted-move", smallLimits, burst, quiet,
+	moveSlot, "interrupted-move", smallLimits, burst, quiet, sampleData, blockedClients,
 }
 
 func (f *Fault) keepsTime() bool {

@@ -52,6 +52,9 @@ type Fault struct {
 	Seed     uint64   `json:"seed"` // for its choices, so that they do not depend on other faults
 }
 
+// RolesTimeout is how long a sequence may wait for a leader before it begins.
+const RolesTimeout = 2 * time.Second
+
 // Longest returns how long the fault can disturb the cluster.
 func (f *Fault) Longest() time.Duration {
 	switch {
@@ -60,11 +63,11 @@ func (f *Fault) Longest() time.Duration {
 	case strings.HasPrefix(f.Sequence, liveness):
 		return time.Minute
 	case f.Sequence == lateRequests || f.Sequence == awkwardInstall:
-		return 8 * time.Second
+		return RolesTimeout + 8*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
-		return 2*f.For + 4*time.Second
+		return RolesTimeout + 2*f.For + 4*time.Second
 	}
-	return 2*f.For + 2*time.Second
+	return RolesTimeout + 2*f.For + 2*time.Second
 }
 
 // Sequences are faults that fault lines cannot express, because they need the simulator's control of disks and
@@ -74,7 +77,7 @@ var Sequences = append([]string{
 	"crashes-in-election", "winner-cut-off", "unsynced-leader", "late-answers", "late-votes", "slow-step-down", "failing-disk",
 	"early-read", "racing-transactions", lateRequests, lostAnswers, fullDisks, "narrow-links", awkwardInstall, smallLimits, burst, quiet,
 	"drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder",
-	liveness, "liveness-narrow", "liveness-partial",
+	liveness, "liveness-narrow", "liveness-partial", slowWinner, fullAtConflict, disruptedWrites, sampleData, blockedClients,
 }, severalGroups...)
 
 // severalGroups are the sequences that need more than one group.
@@ -95,6 +98,12 @@ const (
 	quiet          = "quiet"
 	changeCopies   = "change-copies"
 	liveness       = "liveness"
+
+	slowWinner      = "slow-winner"
+	fullAtConflict  = "full-at-conflict"
+	disruptedWrites = "disrupted-writes"
+	sampleData      = "sample-data"
+	blockedClients  = "blocked-clients"
 )
 
 // LyingDisks are planted bugs of the machines, not of the nodes, each with the file whose fsync does nothing.
