@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
@@ -179,7 +180,7 @@ func liveness(failures []failure) func(*activeFault) error {
 	}
 }
 
-// livenessOnNarrowLinks demands progress behind an entry that needs longer than any timeout to reach the followers.
+// livenessOnNarrowLinks demands the commit of an entry that needs longer than any timeout to reach the followers.
 func livenessOnNarrowLinks(a *activeFault) error {
 	const transfer = 24 * time.Second
 	const timeout = 3*transfer + progressTimeout
@@ -196,11 +197,18 @@ func livenessOnNarrowLinks(a *activeFault) error {
 	if a.demandProgress(a.members(), progressTimeout, revive) != nil {
 		return nil
 	}
-	if leader := a.leader(a.group); leader != "" {
-		defer a.narrow(a.names())()
-		a.locked(func() { a.pace.quiet = time.Now().Add(timeout) }) // some workloads alone would fill the links
-		a.write(leader, 1, int(narrowRate*transfer/time.Second))
-		_ = a.demandProgress(a.members(), timeout, revive) // it has reported the violation
+	leader, keys := a.leader(a.group), a.newKeys(1)
+	if leader == "" || len(keys) == 0 {
+		return nil
+	}
+	defer a.narrow(a.names())()
+	a.locked(func() { a.pace.quiet = time.Now().Add(timeout) }) // some workloads alone would fill the links
+	reply, _ := a.sendWithin(time.Second, leader, []string{"SET", keys[0], strings.Repeat("x", int(narrowRate*transfer/time.Second))})
+	if reply.Kind == kv.Error || a.demandProgress(a.members(), timeout, revive) != nil {
+		return nil
+	}
+	if reply, ok := a.sendWithin(2*time.Second, leader, []string{"EXISTS", keys[0]}); ok && reply.Int == 0 {
+		violate(coreProgresses, "%s has given up the large value %s, although its links were only slow", leader, keys[0])
 	}
 	return nil
 }

@@ -96,22 +96,24 @@ func awkwardInstall(a *activeFault) error {
 		return sync.OnceFunc(undo)
 	}
 	a.For += 5 * time.Second // of the lines
-	finishOwn := func() {}
-	if a.rnd.IntN(2) == 0 {
+	finishOwn, writesOwn := func() {}, a.rnd.IntN(2) == 0
+	if writesOwn {
 		finishOwn = inject("stop-at %s %s group %d", faultinject.StepSnapshotWritten, followers[0], a.group)
 		storm := inject("snapshot-storm %d every 100ms", a.group)
 		a.wait(300 * ms)
 		storm()
 	}
-	install := inject("discard entries,snapshots to %s group %d", followers[0], a.group)
-	a.write(leader, 80, 1) // more entries than a snapshot leaves
+	install := inject("discard snapshots to %s group %d", followers[0], a.group)
+	appendAgain := inject("discard entries to %s group %d", followers[0], a.group) // so its log ends with the snapshot
+	a.write(leader, 80, 1)                                                         // more entries than a snapshot leaves
 	defer inject("discard entries,snapshots to %s group %d", followers[1], a.group)()
 	inject("%s", a.compact(leader))
 	install()
 	a.wait(1500 * ms)
 	finishOwn()
 	a.wait(200 * ms)
-	if a.write(leader, 3, 1); a.rnd.IntN(2) == 0 {
+	appendAgain()
+	if a.write(leader, 3, 1); !writesOwn {
 		a.note("%s reboots", followers[0])
 		a.end(followers[0], protocol.PowerLoss)()
 		a.wait(500 * ms)

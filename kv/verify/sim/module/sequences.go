@@ -27,7 +27,7 @@ var sequences = map[string]func(*activeFault) error{
 	"change-copies": asOperator(changeCopies), "failed-join": asOperator(failedJoin), "empty-folder": emptyFolders(1),
 	"empty-folders": emptyFolders(2), "old-folder": oldFolder, "liveness": liveness(completeFailures),
 	"liveness-partial": liveness(partialFailures), "liveness-narrow": livenessOnNarrowLinks, "awkward-install": awkwardInstall,
-	"slow-winner": slowWinner, "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
+	"slow-winner": asOperator(slowWinner), "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
 	"blocked-clients": blockedClients,
 }
 

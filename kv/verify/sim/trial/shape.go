@@ -17,6 +17,9 @@ import (
 // shapedLength is the shortest run that has time for them.
 const shapedLength = 10 * time.Second
 
+// opening is the time at the start of a run in which one sequence is alone. Other faults often spoil those with many steps.
+const opening = 3 * time.Second
+
 var (
 	operatorKinds = []string{"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder"}
 	livenessKinds = []string{liveness, "liveness-partial"}
@@ -41,20 +44,15 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 			f.For = 10*time.Second + upTo(rnd, 15*time.Second)
 		}
 	}
-	if oneIn(2) {
-		add(0, smallLimits)
-		t.ReplayBudget = cmp.Or(t.ReplayBudget, 5*time.Millisecond)
-	}
 	for range rnd.IntN(3) {
 		at := upTo(rnd, t.Length*2/3)
 		if add(at, operatorKinds...); oneIn(2) { // while members change
 			add(at+upTo(rnd, 2*time.Second), fullDisks, awkwardInstall)
 		}
 	}
-	add(0, sampleData)
 	add(upTo(rnd, t.Length/2), blockedClients)
-	for range 1 + rnd.IntN(3) {
-		add(upTo(rnd, t.Length*2/3), lostAnswers, lostAnswers, awkwardInstall, awkwardInstall, slowWinner, fullAtConflict)
+	for range rnd.IntN(3) {
+		add(upTo(rnd, t.Length*2/3), lostAnswers, lostAnswers, fullDisks, awkwardInstall)
 	}
 	for range 2 + rnd.IntN(3) {
 		add(upTo(rnd, t.Length*2/3), disruptedWrites)
@@ -69,11 +67,20 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 	if oneIn(3) {
 		add(upTo(rnd, t.Length), quiet)
 	}
-	if at := t.Length*2/3 + upTo(rnd, t.Length/3); oneIn(10) {
+	if at := t.Length*2/3 + upTo(rnd, t.Length/3); oneIn(8) {
 		add(at, "liveness-narrow")
 	} else {
 		add(at, livenessKinds...)
 	}
+	for i := range t.Faults {
+		f := &t.Faults[i]
+		f.At = opening + time.Duration(float64(f.At)*float64(t.Length-opening)/float64(t.Length)).Truncate(time.Millisecond)
+	}
+	if add(0, sampleData); oneIn(2) {
+		add(0, smallLimits)
+		t.ReplayBudget = cmp.Or(t.ReplayBudget, 5*time.Millisecond)
+	}
+	add(300*time.Millisecond, awkwardInstall, awkwardInstall, slowWinner, fullAtConflict, lostAnswers, disruptedWrites)
 	if focus.Workloads == nil && oneIn(8) {
 		t.aimAtDeadlines(rnd)
 	}

@@ -62,7 +62,7 @@ func (f *Fault) Longest() time.Duration {
 		return f.For
 	case strings.HasPrefix(f.Sequence, liveness):
 		return time.Minute
-	case f.Sequence == lateRequests || f.Sequence == awkwardInstall:
+	case f.Sequence == lateRequests || f.Sequence == awkwardInstall || f.Sequence == slowWinner:
 		return RolesTimeout + 8*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
 		return RolesTimeout + 2*f.For + 4*time.Second
