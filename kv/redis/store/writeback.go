@@ -34,6 +34,9 @@ type dirtyNode struct {
 	storedLen int    // length of the node in the record
 }
 
+// HasDirtyNodes reports whether the cache is in use.
+func (s *Store) HasDirtyNodes() bool { return len(s.dirty) > 0 }
+
 // EnableWriteBack turns the cache on. It must not be combined with Savepoint.
 func (s *Store) EnableWriteBack() {
 	if s.dirty == nil {

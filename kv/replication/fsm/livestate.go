@@ -27,7 +27,7 @@ func (f *FSM) LiveCounts() string {
 		len(s.moves.active), f.Locks() != nil, s.store.Clock())
 }
 
-// LiveFeatures names the optional parts that the state has now.
+// LiveFeatures names the optional parts that the state has now, and its rough size.
 func (f *FSM) LiveFeatures() string {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -39,7 +39,8 @@ func (f *FSM) LiveFeatures() string {
 		return fmt.Sprint(len(f.shardMap.Load().Migrations) > 0, len(s.tx.Decided) > 0, s.scripts.generation > 0, len(s.settings) > 0)
 	}
 	deadlines, fields, displaced := s.store.IndexSizes()
-	return fmt.Sprint(deadlines > 0, fields > 0, displaced > 0, s.sessions.len() > 0, len(s.moves.ended) > 0, s.locks != nil)
+	return fmt.Sprint(s.store.Bytes()/(128<<10), s.store.HasDirtyNodes(),
+		deadlines > 0, fields > 0, displaced > 0, s.sessions.len() > 0, len(s.moves.ended) > 0, s.locks != nil)
 }
 
 // RoundTrip returns a state machine that has restored a snapshot of this one. It must be called between two entries.

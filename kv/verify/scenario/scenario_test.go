@@ -222,6 +222,20 @@ func TestShrinkKeepsWhatTheFailureNeeds(t *testing.T) {
 	}
 }
 
+func TestShrinkFirstCutsAtTheViolation(t *testing.T) {
+	s := parse(t, `workload counter --clients 2
+		after 1s: kill NODE for 1s seed 1
+		after 4s: kill-all for 1s seed 2
+		after 20s: isolate NODE for 1s seed 3
+		sleep 30s`)
+	failed := &Result{Problems: []check.Problem{{Check: check.Linearizable}}, ViolatedAt: 3 * time.Second}
+	smallest := s
+	Shrink(s, failed, 1, func(*Scenario) (*Result, error) { return failed, nil }, func(s *Scenario, _ *Result) { smallest = s })
+	if want := "after 1s: kill NODE for 1s seed 1\nsleep 5s\n"; !strings.HasSuffix(smallest.Text, want) {
+		t.Errorf("got\n%swant\n%s", smallest.Text, want)
+	}
+}
+
 func TestTextOfAFileStaysText(t *testing.T) {
 	const hostile = "]]></failure>\x1b[2J\n\x00"
 	r := &Result{Name: hostile, Verdict: history.Violated, Failure: &Failure{1, hostile, hostile, hostile, ""},

@@ -37,7 +37,7 @@ var writeKinds = []struct {
 
 // obstacles keep requests under way for a long time.
 var obstacles = []failure{
-	holdAnswersOf, holdAnswersOf, holdAnswersOf, line("pause %s"), line("slow-fsync %s 700ms"), line("isolate %s"),
+	holdAnswersOf, holdAnswersOf, holdAnswersOf, holdAnswersOf, line("pause %s"), line("slow-fsync %s 700ms"), line("isolate %s"),
 	func(a *activeFault, name string) func() {
 		a.note("answers to %s are held back", name)
 		return impair(protocol.Links{From: a.others(name), To: []string{name}, Dialer: name}, 0)

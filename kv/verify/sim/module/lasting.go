@@ -4,6 +4,7 @@ package module
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,7 +31,7 @@ var samples = []struct{ write, read string }{
 	{"HSET $key a 1 b 2; HPEXPIRE $key 86400000 FIELDS 1 a", "HPEXPIRETIME $key FIELDS 2 a b"},
 	{"RAFTKV.ONCE $key $key 1 INCR $key", "RAFTKV.ONCE $key $key 1 INCR $key"},
 	{"XADD $key 1-1 a 1; XGROUP CREATE $key g 0; XREADGROUP GROUP g c STREAMS $key >", "XPENDING $key g"},
-	{"RPUSH $key" + strings.Repeat(" "+strings.Repeat("x", 100), 100) + " last", "LRANGE $key -2 -1"}, // it needs tree nodes
+	{"RPUSH $key" + strings.Repeat(" "+strings.Repeat("x", 100), 100) + "; RPUSH $key y; LPOP $key", "LRANGE $key -2 -1"}, // tree nodes
 	{"ZADD $key 1 a 2 b; ZREM $key a", "ZRANGE $key 0 -1 WITHSCORES"},
 	{"SET $key x; DEL $key", "EXISTS $key"},
 	{"SCRIPT LOAD return(7)", "EVALSHA bc70ae583496ef68242126e5f723b4224435af02 1 $key"},
@@ -39,6 +40,9 @@ var samples = []struct{ write, read string }{
 func sampleData(a *activeFault) error {
 	node := a.pick(a.names())
 	a.note("%s stores data of all kinds", node)
+	if a.rnd.IntN(4) == 0 { // snapshots and migrations then need several blocks
+		a.sendWithin(time.Second, node, commandsOf("SETRANGE $a 150000 x; SETRANGE $b 150000 x", "$a", a.keyIn(a.slot), "$b", a.keyIn(a.slot))...)
+	}
 	for i, s := range samples {
 		key := a.keyIn(a.slot)
 		read := commandsOf(s.read, "$key", key)
@@ -83,24 +87,28 @@ func blockedClients(a *activeFault) error {
 	list := a.keyIn(a.slot)
 	w := &waiters{names: []string{"$list", list, "$other", a.keyIn(a.slot), "$taken", a.keyIn(a.slot), "$string", a.keyIn(a.slot)}}
 	a.note("clients block on %s", list)
-	w.block(a, a.names())
-	push := commandsOf(a.pick([]string{"RPUSH $list x", "MULTI; RPUSH $list x; RPUSH $other y; EXEC"}), w.names...)
+	w.block(a, some(a.rnd, a.names(), 3))
 	a.checkAtEnd(func(end *activeFault) {
 		defer w.close()
+		end.rnd = a.rnd
 		end.answer(commandsOf("SET $string x", w.names...))
-		w.block(&activeFault{cluster: a.cluster, ctx: end.ctx, rnd: a.rnd}, []string{a.pick(a.members())})
-		for i := 0; i < len(w.conns) && w.blocked.Load() > 0; i++ {
-			if _, ok := end.answer(push); !ok || !end.awaitPop(list, &w.blocked) {
+		for range 6 {
+			w.block(end, some(end.rnd, end.members(), 1+2*end.rnd.IntN(2)))
+			push := commandsOf(end.pick([]string{"RPUSH $list x", "MULTI; RPUSH $list x; RPUSH $other y; EXEC"}), w.names...)
+			// Pushes in quick succession meet the attempts of woken clients.
+			if _, ok := end.answer(slices.Repeat(push, 1+end.rnd.IntN(int(w.blocked.Load())+1))); !ok || !end.awaitPop(list, &w.blocked) {
 				return
 			}
+			end.answer(commandsOf("DEL $list $other", w.names...))
 		}
 	})
 	return nil
 }
 
+// block adds clients, at one node after the other, until three are blocked.
 func (w *waiters) block(a *activeFault, nodes []string) {
-	for range 3 {
-		conn, err := a.dial(a.pick(nodes))
+	for i := range 3 - w.blocked.Load() {
+		conn, err := a.dial(nodes[int(i)%len(nodes)])
 		if err != nil {
 			continue
 		}

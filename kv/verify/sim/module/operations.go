@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
+	"raftkv/shard"
 	"raftkv/shard/migrate"
 )
 
@@ -55,6 +56,32 @@ func interruptedMove(a *activeFault) error {
 	a.note("%s, the leader, reboots", leader)
 	a.end(leader, protocol.PowerLoss)()
 	return nil
+}
+
+// stalledMove lets a migration fail from one of its steps on, for longer than its retries and timeouts last: its answers are
+// lost, or one of its three groups has no leader.
+func stalledMove(a *activeFault) error {
+	a.awaitRoles()
+	resume, err := a.beginMove()
+	defer resume()
+	a.wait(100 * ms)
+	m, leader := a.shardMap(a.ctx), a.leader(a.group)
+	if err != nil || m == nil || len(m.Migrations) == 0 || leader == "" {
+		return err
+	}
+	if a.rnd.IntN(2) == 0 {
+		defer a.loseAnswers([]string{leader}, 100)()
+		resume()
+		a.wait(time.Second + a.For/2)
+		return nil
+	}
+	group := []uint32{a.group, a.group, m.Migrations[0].To, shard.Controller}[a.rnd.IntN(4)]
+	undo, err := a.injectLines(fmt.Sprint("discard all group ", group))
+	defer undo()
+	a.wait(a.between(0, 500*ms))
+	resume()
+	a.wait(4*time.Second + a.For/2)
+	return err
 }
 
 // laggingFollower makes a follower miss entries that are then compacted, so that it needs a snapshot. Often a slot is
@@ -104,11 +131,13 @@ func awkwardInstall(a *activeFault) error {
 		storm()
 	}
 	install := inject("discard snapshots to %s group %d", followers[0], a.group)
-	appendAgain := inject("discard entries to %s group %d", followers[0], a.group) // so its log ends with the snapshot
-	a.write(leader, 80, 1)                                                         // more entries than a snapshot leaves
+	appendAgain := inject("discard entries to %s group %d", followers[0], a.group)
+	a.write(leader, 80, 1) // more entries than a snapshot leaves
 	defer inject("discard entries,snapshots to %s group %d", followers[1], a.group)()
 	inject("%s", a.compact(leader))
-	install()
+	if install(); !writesOwn { // otherwise its log is to end with the snapshot
+		appendAgain()
+	}
 	a.wait(1500 * ms)
 	finishOwn()
 	a.wait(200 * ms)

@@ -28,7 +28,7 @@ var sequences = map[string]func(*activeFault) error{
 	"empty-folders": emptyFolders(2), "old-folder": oldFolder, "liveness": liveness(completeFailures),
 	"liveness-partial": liveness(partialFailures), "liveness-narrow": livenessOnNarrowLinks, "awkward-install": awkwardInstall,
 	"slow-winner": asOperator(slowWinner), "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
-	"blocked-clients": blockedClients,
+	"blocked-clients": blockedClients, "stalled-move": stalledMove,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.
@@ -95,9 +95,6 @@ func restart(a *activeFault) error {
 
 // lostAnswers lets calls between nodes, and commands to groups, succeed and report a failure. A migration has most kinds.
 func lostAnswers(a *activeFault) error {
-	if a.shape.Groups > 1 && a.rnd.IntN(2) == 0 {
-		return loseAnswersFromStep(a)
-	}
 	defer a.loseAnswers(a.names(), 10+a.rnd.IntN(25))()
 	for range 3 {
 		if a.shape.Groups > 1 && a.ctx.Err() == nil {
@@ -106,18 +103,6 @@ func lostAnswers(a *activeFault) error {
 		a.wait(a.For / 2)
 	}
 	return nil
-}
-
-// loseAnswersFromStep lets a migration lose all answers from one of its steps on, until its retries are exhausted.
-func loseAnswersFromStep(a *activeFault) error {
-	resume, err := a.beginMove()
-	a.wait(100 * ms)
-	if leader := a.leader(a.group); leader != "" {
-		defer a.loseAnswers([]string{leader}, 100)()
-	}
-	resume()
-	a.wait(time.Second + a.For/2)
-	return err
 }
 
 func (a *activeFault) loseAnswers(callers []string, percent int) (undo func()) {

@@ -169,7 +169,8 @@ func expiryInTransaction(t *twoGroups) error {
 	return err
 }
 
-// latePrepare delays a prepare step until its key has changed, or until the next coordinator has prepared a transaction.
+// latePrepare delays a prepare step until its key has changed, until its coordinator has given up, or until the next one
+// has prepared a transaction.
 func latePrepare(t *twoGroups) error {
 	t.increase(t.coordinator, true) // opens the connections
 	// The transaction reads before it prepares. So the answer to its read waits until later requests are held back.
@@ -179,9 +180,17 @@ func latePrepare(t *twoGroups) error {
 	defer release()
 	answer()
 	t.wait(10 * ms)
-	if t.rnd.IntN(2) == 0 {
+	switch t.rnd.IntN(3) {
+	case 0:
 		t.increase(t.leader, false)
 		release()
+		return nil
+	case 1:
+		t.wait(1500 * ms)
+		order(protocol.Order{Op: protocol.Break, Links: protocol.Links{From: []string{t.coordinator}, To: []string{t.leader}}})
+		release()
+		t.wait(500 * ms)
+		t.checkKeys()
 		return nil
 	}
 	t.elect(t.leader, shard.Controller)

@@ -54,6 +54,10 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 	for range rnd.IntN(3) {
 		add(upTo(rnd, t.Length*2/3), lostAnswers, lostAnswers, fullDisks, awkwardInstall)
 	}
+	if t.Groups > 1 {
+		add(upTo(rnd, t.Length*2/3), stalledMove)
+		add(upTo(rnd, t.Length*2/3), "late-prepare", "late-prepare", "stalled-transaction", "uncertain-decision", "half-resolved")
+	}
 	for range 2 + rnd.IntN(3) {
 		add(upTo(rnd, t.Length*2/3), disruptedWrites)
 	}
@@ -80,7 +84,14 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 		add(0, smallLimits)
 		t.ReplayBudget = cmp.Or(t.ReplayBudget, 5*time.Millisecond)
 	}
-	add(300*time.Millisecond, awkwardInstall, awkwardInstall, slowWinner, fullAtConflict, lostAnswers, disruptedWrites)
+	first := []string{awkwardInstall, awkwardInstall, awkwardInstall, fullAtConflict, disruptedWrites}
+	if t.Nodes > t.Copies {
+		first = append(first, slowWinner, slowWinner, slowWinner)
+	}
+	if t.Groups > 1 {
+		first = append(first, stalledMove, stalledMove)
+	}
+	add(300*time.Millisecond, first...)
 	if focus.Workloads == nil && oneIn(8) {
 		t.aimAtDeadlines(rnd)
 	}

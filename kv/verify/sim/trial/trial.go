@@ -62,7 +62,7 @@ func (f *Fault) Longest() time.Duration {
 		return f.For
 	case strings.HasPrefix(f.Sequence, liveness):
 		return time.Minute
-	case f.Sequence == lateRequests || f.Sequence == awkwardInstall || f.Sequence == slowWinner:
+	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove}, f.Sequence):
 		return RolesTimeout + 8*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
 		return RolesTimeout + 2*f.For + 4*time.Second
@@ -83,6 +83,7 @@ var Sequences = append([]string{
 // severalGroups are the sequences that need more than one group.
 var severalGroups = []string{
 	moveSlot, "interrupted-move", "stalled-transaction", "expiry-in-transaction", "late-prepare", "uncertain-decision", "half-resolved",
+	stalledMove,
 }
 
 // Sequences that a plan treats specially.
@@ -99,6 +100,7 @@ const (
 	changeCopies   = "change-copies"
 	liveness       = "liveness"
 
+	stalledMove     = "stalled-move"
 	slowWinner      = "slow-winner"
 	fullAtConflict  = "full-at-conflict"
 	disruptedWrites = "disrupted-writes"
