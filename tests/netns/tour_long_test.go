@@ -119,7 +119,8 @@ func newTour(t *testing.T) *tour {
 // buildPackage makes the .deb of a version, alone in a folder.
 func buildPackage(t *testing.T, out, version string) {
 	t.Helper()
-	cmd := exec.Command("sh", "../../.ci/package/build.sh", "linux/"+runtime.GOARCH)
+	// The build may download its tools.
+	cmd := exec.Command("nsenter", "--net="+os.Getenv(machineNetwork), "sh", "../../.ci/package/build.sh", "linux/"+runtime.GOARCH)
 	cmd.Env = append(os.Environ(), "VERSION="+version, "OUT="+out, "FORMATS=deb")
 	if said, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, said)
