@@ -20,7 +20,7 @@ type peerHealth struct {
 	since        time.Time // the earliest time at which it may have failed
 }
 
-// checkPeers returns the unreachable nodes. It probes only nodes from which no traffic has come recently.
+// checkPeers returns the nodes that have fallen silent, and updates Unreachable. It probes only nodes without recent traffic.
 func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[string]*peerHealth) (silent []string) {
 	now := time.Now()
 	quiet := make(map[string]string) // peer addresses by node

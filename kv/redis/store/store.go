@@ -244,9 +244,19 @@ func (s *Store) Len() int { return s.len - s.hidden }
 // that expire at the same time count once.
 func (s *Store) Expiring() int { return s.deadlines.Len() }
 
-// IndexSizes returns the sizes of the indexes that are derived from the records, with their suspended items.
+// IndexSizes returns the sizes of the indexes that are derived from the records. Deadlines that are due do not count:
+// locks and migrations keep them aside, but a snapshot restores them into the indexes.
 func (s *Store) IndexSizes() (deadlines, fieldExpiries, displaced int) {
-	return s.deadlines.Len() + len(s.suspended.keys), s.fieldExpiries.Len() + len(s.suspended.fields), s.displaced.Len()
+	deadlines, fieldExpiries = s.deadlines.Len(), s.fieldExpiries.Len()
+	s.deadlines.Scan(func(d deadline) bool {
+		deadlines -= one(d.at <= s.clock)
+		return d.at <= s.clock
+	})
+	s.fieldExpiries.Scan(func(f fieldExpiry) bool {
+		fieldExpiries -= one(f.at <= s.clock)
+		return f.at <= s.clock
+	})
+	return deadlines, fieldExpiries, s.displaced.Len()
 }
 
 // Bytes estimates the memory of the store.

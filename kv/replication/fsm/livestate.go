@@ -16,7 +16,7 @@ import (
 // The simulator compares replicas by these descriptions. They read the live state and share no code with snapshots, so
 // they also show data that a snapshot omits. Digest cannot.
 
-// LiveCounts describes the state in constant time.
+// LiveCounts describes the state without reading its keys.
 func (f *FSM) LiveCounts() string {
 	f.mu.RLock()
 	defer f.mu.RUnlock()

@@ -45,7 +45,7 @@ func (s *serverConn) queue(group uint32) *requestQueue {
 
 // enqueue adds a request to a queue, or refuses it.
 func (s *serverConn) enqueue(q *requestQueue, f frame) {
-	if probe.Enabled { // there computing takes no time
+	if probe.Enabled { // in the simulator, computing takes no time
 		began := time.Now()
 		defer func() {
 			probe.Assert(time.Since(began) < 10*time.Millisecond, f.group, "the reader of a connection waits for no group")

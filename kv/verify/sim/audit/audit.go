@@ -155,7 +155,8 @@ func (a *Auditor) checkDisks(r *replica, e probe.Event) {
 		if own := r.group.entries[position{e.Index, e.Term}]; own == nil || !slices.Contains(own.holders, r.id) {
 			a.violate(Durability, r, "applies entry %d of term %d, which it has not synced", e.Index, e.Term)
 		}
-		if a.checkCommit(r, e.Index); e.Text != "" {
+		a.checkCommit(r, e.Index)
+		if e.Text != "" {
 			r.group.visible = max(r.group.visible, e.Index)
 		}
 	case probe.Committed:
@@ -197,7 +198,8 @@ func (a *Auditor) checkCommit(r *replica, index uint64) {
 		a.violate(Durability, r, "takes entry %d of term %d for committed, but of the voters %v only %v have synced it",
 			index, e.term, e.voters, e.holders)
 	}
-	for g.committed, g.voters = index, e.voters; e != nil && !e.committed; e = e.previous {
+	g.committed, g.voters = index, e.voters
+	for ; e != nil && !e.committed; e = e.previous {
 		e.committed = true
 	}
 }

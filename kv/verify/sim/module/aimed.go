@@ -129,7 +129,7 @@ func fullAtConflict(a *activeFault) error {
 	if leader == "" || len(followers) < 2 {
 		return nil
 	}
-	a.locked(func() { a.pace.quiet = time.Now().Add(time.Second) }) // so the successor's log is no longer
+	a.locked(func() { a.pace.quiet = time.Now().Add(time.Second) }) // so the successor's log is not longer than the leader's
 	discard, err := a.injectLines(fmt.Sprintf("discard entries from %s group %d", leader, a.group))
 	defer discard()
 	if err != nil {

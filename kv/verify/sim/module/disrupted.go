@@ -22,7 +22,7 @@ import (
 // repliesAreTrue is the check of this file.
 const repliesAreTrue = "replies tell the outcome"
 
-// writeKinds each move an element from the list $from to the list $to. All take another path through the nodes.
+// writeKinds each move an element from the list $from to the list $to. Each takes a different path through the nodes.
 var writeKinds = []struct {
 	commands string
 	clients  int

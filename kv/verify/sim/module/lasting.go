@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/verify/sim/trial"
+	"raftkv/shard/agreed"
 )
 
 // These sequences leave data and clients in the cluster, which must outlast all later faults. Their keys are in a slot of the
@@ -43,7 +44,8 @@ func sampleData(a *activeFault) error {
 	if a.rnd.IntN(4) == 0 { // snapshots and migrations then need several blocks
 		a.sendWithin(time.Second, node, commandsOf("SETRANGE $a 150000 x; SETRANGE $b 150000 x", "$a", a.keyIn(a.slot), "$b", a.keyIn(a.slot))...)
 	}
-	for i, s := range samples {
+	written := time.Now()
+	for _, s := range samples {
 		key := a.keyIn(a.slot)
 		read := commandsOf(s.read, "$key", key)
 		first, ok := a.sendWithin(time.Second, node, append(commandsOf(s.write, "$key", key), read...)...)
@@ -51,7 +53,8 @@ func sampleData(a *activeFault) error {
 			continue
 		}
 		a.checkAtEnd(func(a *activeFault) {
-			if i == 0 && a.count(a.taken, trial.Eviction, 0) > 0 {
+			evicted := strings.Contains(s.write, " PX ") && a.count(a.taken, trial.Eviction, 0) > 0
+			if evicted || strings.Contains(s.write, "ONCE") && time.Since(written) > agreed.SessionIdle/2 {
 				return
 			}
 			if last, ok := a.answer(read); ok && describeReply(last, nil) != describeReply(first, nil) {

@@ -197,14 +197,19 @@ func livenessOnNarrowLinks(a *activeFault) error {
 	if a.demandProgress(a.members(), progressTimeout, revive) != nil {
 		return nil
 	}
-	leader, keys := a.leader(a.group), a.newKeys(1)
-	if leader == "" || len(keys) == 0 {
+	leader, keys, before := a.leader(a.group), a.newKeys(1), a.newestMap(a.ctx, a.members())
+	if leader == "" || len(keys) == 0 || before == nil {
 		return nil
 	}
 	defer a.narrow(a.names())()
 	a.locked(func() { a.pace.quiet = time.Now().Add(timeout) }) // some workloads alone would fill the links
+	defer a.locked(func() { a.pace.quiet = time.Time{} })
 	reply, _ := a.sendWithin(time.Second, leader, []string{"SET", keys[0], strings.Repeat("x", int(narrowRate*transfer/time.Second))})
-	if reply.Kind == kv.Error || a.demandProgress(a.members(), timeout, revive) != nil {
+	// The reply comes much later. So the value is in the log only if it was not refused, and has met no handover or migration.
+	after := a.mapOf(a.ctx, leader)
+	appended := reply.Kind != kv.Error && a.leader(a.group) == leader &&
+		after != nil && after.Epoch == before.Epoch && len(after.Migrations) == 0
+	if a.demandProgress(a.members(), timeout, revive) != nil || !appended {
 		return nil
 	}
 	if reply, ok := a.sendWithin(2*time.Second, leader, []string{"EXISTS", keys[0]}); ok && reply.Int == 0 {

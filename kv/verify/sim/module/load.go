@@ -24,7 +24,11 @@ func (c *cluster) think(ctx context.Context, d time.Duration) {
 	if c.locked(func() { p = c.pace }); time.Now().Before(p.burst) {
 		d /= burstFactor
 	}
-	timing.Pause(ctx, max(d, time.Until(p.quiet)))
+	for timing.Pause(ctx, d); ctx.Err() == nil; timing.Pause(ctx, min(time.Until(p.quiet), time.Second)) {
+		if c.locked(func() { p = c.pace }); !time.Now().Before(p.quiet) {
+			return
+		}
+	}
 }
 
 func burst(a *activeFault) error {

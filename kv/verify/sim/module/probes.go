@@ -55,7 +55,7 @@ func (p *prober) Audited() bool { return p.audited }
 func (p *prober) Observe(e probe.Event) {
 	p.mu.Lock()
 	source := eventSource{e.Kind, e.Group}
-	repeated := p.last[source] == e && e.Kind != probe.SentSnapshot // those are counted
+	repeated := p.last[source] == e && e.Kind != probe.SentSnapshot && e.Kind != probe.CalledEmpty // each of those counts
 	p.last[source] = e
 	p.mu.Unlock()
 	if !repeated && (e.Kind != probe.Committed || e.Index > 0) {

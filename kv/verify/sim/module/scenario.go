@@ -34,7 +34,7 @@ func runScenario(job scenario.Job) error {
 	}
 	// The host reads a long history much faster, and has the memory for it.
 	record := scenario.Run(guest.Terminated, s, &machines{c: c}, scenario.Options{Timeout: job.Timeout, Dir: trial.OutDir, LeaveHistory: true})
-	if s.Schedule && record.Failure == nil && len(record.Problems) == 0 {
+	if (s.Schedule || len(c.finalChecks) > 0) && record.Failure == nil && len(record.Problems) == 0 {
 		c.checkSettled(guest.Terminated)
 	}
 	if err := os.MkdirAll(trial.OutDir, 0o700); err != nil {

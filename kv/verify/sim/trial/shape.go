@@ -17,14 +17,14 @@ import (
 // shapedLength is the shortest run that has time for them.
 const shapedLength = 10 * time.Second
 
-// opening is the time at the start of a run in which one sequence is alone. Other faults often spoil those with many steps.
+// opening is the time at the start of a run in which only one sequence begins. Other faults often spoil those with many steps.
 const opening = 3 * time.Second
 
 var (
 	operatorKinds = []string{"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder"}
 	livenessKinds = []string{liveness, "liveness-partial"}
 	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{
-		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients,
+		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner,
 	})
 )
 
