@@ -3,9 +3,7 @@
 package module
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -86,41 +84,6 @@ func unsyncedLeader(a *activeFault) error {
 	restart()
 	a.wait(2*time.Second + a.For)
 	return nil
-}
-
-// slowWinner aims at the first entry of a term. The winner's disk is slow, and the entry reaches only one other voter. If
-// there is a spare node, the group has a non-voter meanwhile.
-func slowWinner(a *activeFault) error {
-	leader, followers := a.awaitRoles()
-	if leader == "" || len(followers) < 2 {
-		return nil
-	}
-	followers = some(a.rnd, followers, len(followers))
-	defer a.addNonVoter(leader, followers)()
-	a.locked(func() { a.pace.quiet = time.Now().Add(time.Second) }) // the candidate must not fall behind
-	a.wait(300 * ms)
-	undo, err := a.injectLines(fmt.Sprint("slow-fsync ", followers[0], " ", a.between(20*ms, 120*ms)),
-		fmt.Sprintf("discard entries from %s to %s group %d", followers[0], followers[1], a.group), a.campaign(followers[0]))
-	defer undo()
-	a.wait(500 * ms)
-	return err
-}
-
-// addNonVoter drains the last follower, and keeps its replacement from catching up.
-func (a *activeFault) addNonVoter(leader string, followers []string) (undo func()) {
-	spares, drained := a.others(append(followers, leader)...), "/v1/nodes/"+followers[len(followers)-1]
-	if len(spares) == 0 || a.request(http.MethodPost, drained+"/drain", nil) != nil {
-		return func() {}
-	}
-	a.For += 5 * time.Second // of the lines
-	catchUp, _ := a.injectLines(fmt.Sprintf("discard entries,snapshots to %s group %d", strings.Join(spares, ","), a.group))
-	_ = await(a.ctx, 4*time.Second, nil, func() error { // without one the sequence is only easier
-		if r := a.ask([]string{leader}, nodeRequest{Replicas: true})[leader].Replicas[a.group]; len(r.Members) == len(r.Voters) {
-			return errors.New("all members vote")
-		}
-		return nil
-	})
-	return all(catchUp, func() { _ = a.insist(http.MethodPost, drained+"/undrain", nil) }) // a drain may also stay
 }
 
 // fullAtConflict fills the disk of a leader whose last entry its successor will replace.

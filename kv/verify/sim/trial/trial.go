@@ -63,7 +63,7 @@ func (f *Fault) Longest() time.Duration {
 	case strings.HasPrefix(f.Sequence, liveness):
 		return time.Minute
 	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove}, f.Sequence):
-		return RolesTimeout + 8*time.Second
+		return RolesTimeout + 9*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
 		return RolesTimeout + 2*f.For + 4*time.Second
 	}
