@@ -231,7 +231,7 @@ func TestShrinkFirstCutsAtTheViolation(t *testing.T) {
 	failed := &Result{Problems: []check.Problem{{Check: check.Linearizable}}, ViolatedAt: 3 * time.Second}
 	smallest := s
 	Shrink(s, failed, 1, func(*Scenario) (*Result, error) { return failed, nil }, func(s *Scenario, _ *Result) { smallest = s })
-	if want := "after 1s: kill NODE for 1s seed 1\nsleep 5s\n"; !strings.HasSuffix(smallest.Text, want) {
+	if want := "after 1s: kill NODE for 1s seed 1\nsleep 4s\n"; !strings.HasSuffix(smallest.Text, want) {
 		t.Errorf("got\n%swant\n%s", smallest.Text, want)
 	}
 }

@@ -352,23 +352,21 @@ func (c *cluster) catchUp(nodes []string) func() error {
 	}
 }
 
-// checkSettled fails the run unless, without faults and clients, drains and migrations end, and Raft's members become
-// those of the map and catch up. Then it runs the checks of checkAtEnd.
+// checkSettled fails the run unless, without faults and clients, drains and migrations end, and the groups' slots and
+// members become those of the map and catch up. Then it runs the checks of checkAtEnd.
 func (c *cluster) checkSettled(ctx context.Context) {
 	revive := func() error {
 		c.revive(nil)
 		return nil
 	}
-	end := &activeFault{cluster: c, ctx: ctx}
-	err := await(ctx, settleTimeout, revive, func() error { return c.followsMap(ctx) }, end.endMigrations(c.members()),
-		c.catchUp(c.members()))
+	err := await(ctx, settleTimeout, revive, func() error { return c.followsMap(ctx) }, c.catchUp(c.members()))
 	if err != nil && ctx.Err() == nil {
 		violate(clusterSettles, "%v after the end of all faults %v", settleTimeout, err)
 	}
 	var checks []func(*activeFault)
 	c.locked(func() { checks = c.finalChecks })
 	for i := 0; i < len(checks) && err == nil; i++ {
-		checks[i](end)
+		checks[i](&activeFault{cluster: c, ctx: ctx})
 	}
 }
 
@@ -381,6 +379,9 @@ func (c *cluster) followsMap(ctx context.Context) error {
 	m, led := c.newestMap(ctx, c.members()), leaders(c.askAll(nodeRequest{Replicas: true}))
 	if m == nil {
 		return errNoMap
+	}
+	if len(m.Migrations) > 0 {
+		return fmt.Errorf("the migration %+v does not end", m.Migrations[0])
 	}
 	active := slices.DeleteFunc(slices.Clone(m.Nodes), func(n shard.Node) bool { return n.State != shard.Active })
 	for _, g := range m.Groups {
@@ -398,6 +399,10 @@ func (c *cluster) followsMap(ctx context.Context) error {
 		if raft := led[g.ID]; !slices.Equal(raft.Voters, voters) || !slices.Equal(raft.Members, members) {
 			return fmt.Errorf("group %d has the voters %v of %v in the map, but %v of %v on its leader %q",
 				g.ID, voters, members, raft.Voters, raft.Members, raft.ID)
+		}
+		owned, served := m.SlotsOf(g.ID), led[g.ID].Slots
+		if g.ID != shard.Controller && !slices.Equal(slices.Collect(shard.Each(owned)), slices.Collect(shard.Each(served))) {
+			return fmt.Errorf("group %d has the slots %v in the map, but serves %v", g.ID, owned, served)
 		}
 	}
 	return nil

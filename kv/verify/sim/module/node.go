@@ -21,6 +21,7 @@ import (
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/kv/verify/sim/trial"
+	"raftkv/shard"
 )
 
 const modeNode = "node"
@@ -119,12 +120,14 @@ type replicaState struct {
 	ID              string
 	Applied         uint64
 	Members, Voters []string
+	Slots           []shard.Range // that it serves
 }
 
 func describeReplicas(n *node.Node) map[uint32]replicaState {
 	states := make(map[uint32]replicaState)
 	for _, g := range n.OpenReplicas() {
 		state := replicaState{ID: string(g.Replica()), Applied: g.State().Applied()}
+		state.Slots, _ = g.State().Ownership()
 		for _, s := range g.Servers() {
 			if state.Members = append(state.Members, string(s.ID)); s.Suffrage == raft.Voter {
 				state.Voters = append(state.Voters, string(s.ID))
