@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -47,7 +48,15 @@ func (p *tab) hover(selector string) {
 func TestEntry(t *testing.T) {
 	p := open(t, browser(t), serve(t, play(t, "well"), page.Options{}).URL, "1280x720", "light")
 	p.wait(`document.querySelector('.cell.committed bdi')?.textContent`)
-	p.click(".cell.committed")
+	// The log grows while the button is down.
+	const index = `document.querySelector('.cell.committed').dataset.index`
+	at := p.middle(".cell.committed")
+	for _, event := range []input.DispatchMouseEventType{"mousePressed", "mouseReleased"} {
+		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(event, at[0], at[1], chromedp.ButtonLeft, chromedp.ClickCount(1))); err != nil {
+			t.Fatal(err)
+		}
+		p.wait(fmt.Sprintf("%s !== %q", index, tell[string](p, index)))
+	}
 	p.sees("written by n1, committed")
 	first := tell[string](p, `document.querySelector('.entry b').textContent`)
 	p.keys(kb.ArrowLeft)

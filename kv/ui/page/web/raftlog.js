@@ -53,8 +53,9 @@ export class RaftLog extends Component {
   render({ replicas, group }, { open }) {
     if (!replicas.length) return html`<p class="note">No node has a replica yet.</p>`;
     const columns = columnsOf(replicas, narrow.matches ? 5 : 7);
+    // Cells have no key: a click would be lost if its element were replaced while the log grows.
     const cell = (r, c) => (c.gap ? html`<${Gap} r=${r} column=${c} />`
-      : html`<${Cell} key=${c.from} r=${r} index=${c.from} open=${() => this.setState({ open: { replica: r, index: c.from } })} />`);
+      : html`<${Cell} r=${r} index=${c.from} open=${() => this.setState({ open: { replica: r, index: c.from } })} />`);
     return html`<div class="raftlog" style=${{ '--columns': columns.length }}>
       <div class="row indexes"><span class="who">index</span>
         ${columns.map(c => html`<span>${c.from === c.to ? number(c.from) : `${number(c.from)}–${number(c.to)}`}</span>`)}</div>
