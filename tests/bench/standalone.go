@@ -1,58 +1,51 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"net"
-	"os/exec"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 )
 
 type standaloneOptions struct {
-	ops, others   list
-	groups        numbers
-	runs, clients int
-	duration      time.Duration
-	redis         bool
+	ops, others     list
+	groups          numbers
+	runs, clients   int
+	duration        time.Duration
+	redis, follower bool
 }
 
 func (o *standaloneOptions) add(f *flag.FlagSet) {
 	o.ops, o.groups = list{"SET", "GET", "SET:16", "GET:16", "LPUSH:16", "HSET:16", "ZADD:16"}, numbers{1, manyGroups}
-	f.Var(&o.ops, "ops", "tests of redis-benchmark; :16 asks for pipelines of 16")
+	o.ops = append(o.ops, applications...)
+	f.Var(&o.ops, "ops", "tests of redis-benchmark, where :16 asks for pipelines of 16, and workloads of applications.js with their sizes")
 	f.Var(&o.groups, "groups", "numbers of groups")
 	f.Var(&o.others, "others", "other raftkv programs to compare with")
 	f.BoolVar(&o.redis, "redis", true, "measure redis-server, too")
+	f.BoolVar(&o.follower, "follower", true, "measure one group at a follower's port, too")
 	f.IntVar(&o.runs, "runs", 5, "how often everything is measured")
-	f.IntVar(&o.clients, "clients", 64, "number of clients")
+	f.IntVar(&o.clients, "clients", 64, "number of clients of redis-benchmark")
 	f.DurationVar(&o.duration, "duration", 2*time.Second, "about how long each measurement takes")
 }
 
 // startupTime is how long a new replica records changes for watchers that it may not know of yet.
 const startupTime = 6 * time.Second
 
-// contender is a system at the one address that redis-benchmark uses.
+// contender is a system at the one address that its clients use.
 type contender struct {
 	system
-	addr string
-	base *contender // the denominator of its ratio, or nil
-	runs []benchmarkRun
+	label    string
+	addr     string
+	follower string     // the address of a follower, if there is one group
+	base     *contender // the denominator of its ratio, or nil
+	runs     []benchmarkRun
 }
 
-// benchmarkRun is one run of redis-benchmark. Processor times are in microseconds for a command.
-type benchmarkRun struct {
-	rate                 float64
-	busiest, all, client float64
-}
-
-// standalone measures what redis-benchmark gets from the standalone port of one node, beside redis-server.
+// standalone measures what redis-benchmark and applications get from the standalone port of one node, beside redis-server.
 func standalone(ctx context.Context, args []string, out io.Writer) error {
 	var o standaloneOptions
 	l, err := labFor(ctx, "standalone", args, o.add)
@@ -81,8 +74,8 @@ func standalone(ctx context.Context, args []string, out io.Writer) error {
 	return nil
 }
 
-// contenders starts all systems. The first cluster is compared with redis-server, those with more groups with the first,
-// and those of other programs with their counterparts.
+// contenders starts all systems. The first cluster is compared with redis-server, its follower and the clusters with more
+// groups with the first, and those of other programs with their counterparts.
 func (l *lab) contenders(ctx context.Context, o *standaloneOptions) (all []*contender, _ error) {
 	var base *contender
 	if o.redis {
@@ -90,7 +83,7 @@ func (l *lab) contenders(ctx context.Context, o *standaloneOptions) (all []*cont
 		if err != nil {
 			return nil, err
 		}
-		base = &contender{system: s, addr: localAddr(s.(*redis).port)}
+		base = &contender{system: s, label: redisName, addr: localAddr(s.(*redis).port)}
 		all = append(all, base)
 	}
 	for i, groups := range o.groups {
@@ -101,6 +94,9 @@ func (l *lab) contenders(ctx context.Context, o *standaloneOptions) (all []*cont
 		}
 		if all = append(all, own); i == 0 {
 			base = own
+		}
+		if groups == 1 && o.follower {
+			all = append(all, &contender{system: own.system, label: name + " follower", addr: own.follower, base: own})
 		}
 		for _, program := range o.others {
 			other, err := l.standaloneCluster(ctx, name+" "+filepath.Base(program), program, groups, own)
@@ -132,23 +128,23 @@ func (l *lab) standaloneCluster(ctx context.Context, name, program string, group
 		return nil, err
 	}
 	leader, err := r.leader(ctx)
-	return &contender{system: r, addr: localAddr(port + leader), base: base}, err
+	return &contender{system: r, label: name, addr: localAddr(port + leader), follower: localAddr(port + (leader+1)%nodes), base: base}, err
 }
 
 // measure lets the contenders take turns. A first run of each warms it up, and sizes the others.
 func (o *standaloneOptions) measure(ctx context.Context, all []*contender, op string) error {
-	requests := make([]int, len(all))
+	rates := make([]float64, len(all))
 	for i, c := range all {
-		first, err := c.benchmark(ctx, op, o.clients, 1000*o.clients)
+		first, err := o.run(ctx, c, op, 0)
 		if err != nil {
 			return err
 		}
-		requests[i], c.runs = int(first.rate*o.duration.Seconds()), nil
+		rates[i], c.runs = first.rate, nil
 	}
 	for run := range o.runs {
 		for i := range all {
 			at := (i + run) % len(all)
-			result, err := all[at].benchmark(ctx, op, o.clients, requests[at])
+			result, err := o.run(ctx, all[at], op, rates[at])
 			if err != nil {
 				return err
 			}
@@ -158,38 +154,15 @@ func (o *standaloneOptions) measure(ctx context.Context, all []*contender, op st
 	return nil
 }
 
-func (c *contender) benchmark(ctx context.Context, op string, clients, requests int) (r benchmarkRun, _ error) {
+// run measures once. The number of requests follows from the rate of an earlier run, or is a first guess if that is 0.
+func (o *standaloneOptions) run(ctx context.Context, c *contender, op string, rate float64) (benchmarkRun, error) {
 	if err := awaitQuiet(ctx); err != nil {
-		return r, err
+		return benchmarkRun{}, err
 	}
-	_, port, _ := net.SplitHostPort(c.addr)
-	test, depth, pipelined := strings.Cut(op, ":")
-	if !pipelined {
-		depth = "1"
+	if isApplication(op) {
+		return c.application(ctx, op, o.duration)
 	}
-	cmd := exec.CommandContext(ctx, "redis-benchmark", "--csv", "-p", port, "-t", test, "-P", depth, //nolint:gosec // the user's flags
-		"-c", strconv.Itoa(clients), "-n", strconv.Itoa(requests), "-r", "100000", "-d", "100")
-	pids := c.pids()
-	times := make([]time.Duration, len(pids))
-	for i, pid := range pids {
-		times[i] = -cpuTime(pid)
-	}
-	output, err := cmd.Output()
-	if err != nil {
-		return r, fmt.Errorf("redis-benchmark, %s at %s: %w", op, c.name(), errors.Join(err, c.alive()))
-	}
-	each := func(d time.Duration) float64 { return float64(d.Microseconds()) / float64(requests) }
-	for i, pid := range pids {
-		times[i] += cpuTime(pid)
-		r.all += each(times[i])
-	}
-	r.busiest, r.client = each(slices.Max(times)), each(cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
-	rows, err := csv.NewReader(strings.NewReader(string(output))).ReadAll()
-	if err != nil || len(rows) != 2 || len(rows[1]) < 2 {
-		return r, fmt.Errorf("redis-benchmark has printed %q for %s", output, op)
-	}
-	r.rate, err = strconv.ParseFloat(rows[1][1], 64)
-	return r, err
+	return c.redisBenchmark(ctx, op, o.clients, cmp.Or(int(rate*o.duration.Seconds()), 1000*o.clients))
 }
 
 func (c *contender) writeRow(out io.Writer, op string) {
@@ -202,9 +175,9 @@ func (c *contender) writeRow(out io.Writer, op string) {
 	}
 	ratio, base := "", ""
 	if c.base != nil {
-		ratio, base = of(func(i int, r benchmarkRun) float64 { return r.rate / c.base.runs[i].rate }).text(twoDigits), c.base.name()
+		ratio, base = of(func(i int, r benchmarkRun) float64 { return r.rate / c.base.runs[i].rate }).text(twoDigits), c.base.label
 	}
-	fmt.Fprintf(out, "| %s | %s | %s | %s | %s | %.1f | %.1f | %.2f |\n", op, c.name(),
+	fmt.Fprintf(out, "| %s | %s | %s | %s | %s | %.1f | %.1f | %.2f |\n", op, c.label,
 		count(of(func(_ int, r benchmarkRun) float64 { return r.rate }).median), ratio, base,
 		of(func(_ int, r benchmarkRun) float64 { return r.busiest }).median,
 		of(func(_ int, r benchmarkRun) float64 { return r.all }).median,

@@ -84,6 +84,7 @@ type Waiter struct {
 	// Guarded by queues.mu.
 	arrival     uint64        // sequence number, assigned at the first failed attempt; 0 before it
 	awake       bool          // it has been woken and has not ended its attempt
+	inFlight    bool          // the attempt has proposed its pop, so later pops follow it in the log
 	retry       bool          // it was woken again during the attempt, and must make another
 	deferred    []*Waiter     // waiters that joined during the attempt; they are woken when it ends
 	attemptDone chan struct{} // closed when the attempt ends; nil unless the waiter is in Queues.woken
@@ -107,7 +108,7 @@ func (q *Queues) Join(want WaitClass, keys [][]byte, others ...[]byte) *Waiter {
 			q.byKey[key] = make(map[WaitClass][]*Waiter)
 		}
 		queue := q.byKey[key][want]
-		if len(queue) > 0 && queue[0].awake && !want.ReadOnly {
+		if hasUnserved(queue) && queue[0].awake && !want.ReadOnly {
 			first = queue[0]
 		}
 		q.byKey[key][want] = append(queue, w)
@@ -118,6 +119,21 @@ func (q *Queues) Join(want WaitClass, keys [][]byte, others ...[]byte) *Waiter {
 		w.wakeLocked()
 	}
 	return w
+}
+
+// hasUnserved reports whether a waiter of the queue has not proposed its pop.
+func hasUnserved(queue []*Waiter) bool {
+	return slices.ContainsFunc(queue, func(w *Waiter) bool { return !w.inFlight })
+}
+
+// HasUnservedWaiters reports whether a pop from the keys that is proposed now would pass a waiter.
+func (q *Queues) HasUnservedWaiters(want WaitClass, keys [][]byte) bool {
+	if q.waiterCount.Load() == 0 {
+		return false
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.ContainsFunc(keys, func(key []byte) bool { return hasUnserved(q.byKey[string(key)][want]) })
 }
 
 func (w *Waiter) addKeys(keys [][]byte, seen map[string]bool) {
@@ -153,7 +169,7 @@ func (w *Waiter) endAttempt() {
 	for _, o := range w.deferred {
 		o.wakeLocked()
 	}
-	w.awake, w.deferred = false, nil
+	w.awake, w.inFlight, w.deferred = false, false, nil
 	w.markProposed()
 	if q := w.queues; w.attemptDone != nil {
 		for _, key := range w.keys {
@@ -240,6 +256,7 @@ func (w *Waiter) WakeNext(key []byte, n int) {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
 	w.markProposed()
+	w.inFlight = true
 	queue := w.queues.byKey[string(key)][w.WaitClass]
 	for _, o := range queue[:min(n, len(queue))] {
 		if !o.awake {

@@ -146,7 +146,9 @@ func (c *conn) writeInWorkspace(slot uint16, keys [][]byte, run txn.Job) kv.Repl
 	if route := c.router.Resolve(slot); !route.Leader {
 		return c.router.Redirect(route, slot).Reply()
 	}
-	return c.server.txns.Write(slot, keys, c.fenceJob(slot, run))
+	r := c.server.txns.Write(slot, keys, c.fenceJob(slot, run))
+	c.answered = time.Now()
+	return r
 }
 
 // writeAside executes a write that takes long beside the state, so that only what comes of it goes

@@ -23,7 +23,8 @@ import (
 
 // This file is where BLPOP and the other blocking commands (BLMOVE, BZPOPMIN, XREAD BLOCK ...) wait.
 //
-//	serveBlocking  checks the command and computes its deadline
+//	serveBlocking  treats a pop that will find an element as a plain write (blpop_ready.go)
+//	block          checks the command and computes its deadline
 //	waitForReply   follows the slot's leader through failovers and migrations
 //	waitLocal      sleeps in the wait queues of package blocking until a key is written
 //	tryPop         proposes the command once the local state has an element; tryStreamRead serves XREAD
@@ -91,9 +92,13 @@ func (b *blockedCommand) notify() {
 	}
 }
 
-// serveBlocking serves BLPOP, XREADGROUP and the other blocking commands. On the event loop it returns false, and the
-// command is dispatched again on a goroutine.
+// serveBlocking serves BLPOP, XREADGROUP and the other blocking commands. It returns false if it would block.
 func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
+	return c.turn.addPop(cmd, raw) || c.block(cmd, raw)
+}
+
+// block is serveBlocking for a command that may have to wait. On the event loop it returns false.
+func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 	if c.streamStart.Ended() && hasRelativeID(cmd) { // before the event loop reads later commands of other clients
 		c.streamStart = c.server.opts.Blocked.StreamBarriers.Begin(cmd.Sources(), yieldTimeout)
 	}
@@ -415,12 +420,13 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 			return o.reply
 		}
 		p := group.NewProposal()
-		p.Author, p.Valid = c.author(), func() bool { return !c.left() }
+		p.Author, p.Valid, p.Answered = c.author(), c.isConnected, c.answered
 		p.Add(raw)
 		g.Propose(p)
 		w.WakeNext(o.key, o.count) // later waiters propose after this one
 		p.Wait()
 		r := p.Replies[0]
+		c.answered = p.Answered
 		routing.CountWrite(g, slot, len(raw), &r)
 		return r
 	})

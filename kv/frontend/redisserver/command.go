@@ -338,8 +338,13 @@ func (t *turn) settle() {
 // call continues where this one stopped.
 func (t *turn) answer() bool {
 	c, took := t.conn, time.Since(t.start)
-	if c.inline && c.faultsActive() {
+	missed := t.missedPop()
+	if c.inline && (missed || c.faultsActive()) {
 		return false
+	}
+	if missed {
+		t.repeatPop()
+		return true
 	}
 	c.takeInvalidations()
 	t.prefetchSlotStats()
@@ -354,6 +359,9 @@ func (t *turn) answer() bool {
 			took = time.Since(t.start)
 		}
 		if s.own != nil {
+			if c.inline && s.run != nil && c.mayBlock(s.reply()) {
+				return false
+			}
 			s.own()
 			continue
 		}
@@ -364,7 +372,7 @@ func (t *turn) answer() bool {
 			s.run.execute(c)
 		}
 		r := s.reply()
-		if c.inline && (routing.Retryable(r) || c.needsCoordinator(r) || len(c.out) > FlushBytes || large(r)) {
+		if c.inline && c.mayBlock(r) {
 			return false
 		}
 		switch {
@@ -385,6 +393,11 @@ func (t *turn) answer() bool {
 	t.observe(took)
 	t.clear()
 	return true
+}
+
+// mayBlock reports whether a step with this result is tried again, or may have to wait for the client's socket.
+func (c *conn) mayBlock(r *kv.Reply) bool {
+	return routing.Retryable(r) || c.needsCoordinator(r) || len(c.out) > FlushBytes || large(r)
 }
 
 // finish appends one reply. If the group no longer served the slot, the command had no effect, and is retried or

@@ -39,7 +39,8 @@ type conn struct {
 	proxy  *proxyConn // nc, if the client is another node's
 
 	inbox    inbox.Inbox
-	out      []byte // replies not yet written
+	out      []byte    // replies not yet written
+	answered time.Time // when the last write got its reply; see group.Proposal.Answered
 	args     [][]byte
 	protocol int  // 2 or 3
 	closing  bool // after the replies

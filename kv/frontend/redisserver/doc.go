@@ -31,8 +31,8 @@
 // A loop never blocks. While a connection runs on it (conn.inline), a function that would block returns false instead.
 // The turn then stops with errMustWait, and a goroutine continues it and returns the connection to the loop
 // (conn.goOn). That happens to a command on another group than those before it, a write after reads, a command on a
-// moving slot, commands in a transaction, SCAN, CLUSTER and INFO, long reads such as LCS, and a client that does not
-// read its replies. The goroutine or loop that runs a turn owns the connection; the state idle, busy or again records
+// moving slot, scripts, EXEC after WATCH, a pop that must wait, SCAN, CLUSTER and INFO, long reads such as LCS, and a client
+// that does not read its replies. The goroutine or loop that runs a turn owns the connection; the state idle, busy or again records
 // the owner.
 //
 // Systems without epoll, and TLS connections, have a goroutine for each connection, which runs the same turns. The

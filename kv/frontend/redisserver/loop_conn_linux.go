@@ -235,7 +235,7 @@ func (c *conn) delivered(n int, errno unix.Errno) bool {
 // goOn has a goroutine do what may have to wait; then it goes on without waiting,
 // unless that has returned false.
 func (c *conn) goOn(work func() bool) {
-	c.server.wait.Go(func() {
+	c.server.pool.Go(func() {
 		c.inline = false
 		ok := work()
 		c.inline = true

@@ -177,7 +177,7 @@ func (l *loop) wroteBack(c *conn) {
 	l.concluding = true
 	l.mu.Unlock()
 	if begin {
-		l.server.wait.Go(l.conclude)
+		l.server.pool.Go(l.conclude)
 	}
 }
 

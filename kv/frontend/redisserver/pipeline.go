@@ -58,22 +58,24 @@ func (q *jobQueue) givesUp(until time.Time) bool {
 // mayShareEntries reports whether scripts and transactions may wait in the turn. Tracking and MONITOR order their
 // output by single commands.
 func (c *conn) mayShareEntries() bool {
-	return !c.inline && c.proxy == nil && c.tracked == nil && c.server.monitors.Load() == nil
+	return c.proxy == nil && c.tracked == nil && c.server.monitors.Load() == nil
 }
 
-// pipeline adds a script, MULTI or EXEC to the turn. It returns false if the command must take the usual path.
+// pipeline adds a script, MULTI or EXEC to the turn. It returns false if the command must take the usual path, which
+// includes that it would block.
 func (c *conn) pipeline(cmd command.Parsed) bool {
-	if !c.mayShareEntries() || !c.turn.pending() && c.inbox.Len() == 0 {
+	if !c.mayShareEntries() {
 		return false
 	}
 	switch cmd.Spec.Name {
 	case "multi":
 		c.answerInOrder(cmd, multi(c, nil))
 	case "exec":
-		c.yieldToStreamReaders(cmd)
-		c.pipelineExec(cmd)
+		if !c.yieldToStreamReaders(cmd) || !c.pipelineExec(cmd) {
+			return false
+		}
 	case "eval", "evalsha":
-		if len(cmd.Keys) == 0 || !c.mayQueue(cmd.Slot) {
+		if c.inline || c.isAlone() || len(cmd.Keys) == 0 || !c.mayQueue(cmd.Slot) {
 			return false
 		}
 		c.yieldToStreamReaders(cmd)
@@ -84,6 +86,9 @@ func (c *conn) pipeline(cmd command.Parsed) bool {
 	c.inbox.Widen(maxTurnBytes)
 	return true
 }
+
+// isAlone reports whether the current command is the only one of its turn that waits for a reply.
+func (c *conn) isAlone() bool { return !c.turn.pending() && c.inbox.Len() == 0 }
 
 // groupToShare returns the group of slot if this node can propose to it now, and nil otherwise.
 func (c *conn) groupToShare(slot uint16) routing.Group {
@@ -133,14 +138,18 @@ func (c *conn) pipelineScript(cmd command.Parsed) {
 	c.turn.addJob(cmd, j)
 }
 
-func (c *conn) pipelineExec(cmd command.Parsed) {
+// pipelineExec adds EXEC to the turn, or runs it alone. It returns false if it would block: the event loop can only add it
+// to the turn's proposal.
+func (c *conn) pipelineExec(cmd command.Parsed) bool {
+	if c.inline && c.multi.bytes > maxTurnBytes {
+		return false
+	}
+	db := c.db
 	t, err := c.takeTransaction()
 	if err != "" {
 		c.answerInOrder(cmd, err.Reply())
-		return
+		return true
 	}
-	finish := func(r kv.Reply) kv.Reply { return c.finishTransaction(t, r) }
-	alone := func() kv.Reply { return finish(c.executeTransaction(t)) }
 	keys := t.allKeys()
 	slot, hasKeys := command.HomeOf(keys)
 	commands := make([]command.Parsed, len(t.queue))
@@ -153,29 +162,41 @@ func (c *conn) pipelineExec(cmd command.Parsed) {
 	if shares {
 		g = c.groupToShare(slot)
 	}
+	inLog := false
+	if g != nil {
+		mode, _ := c.server.txns.ChooseMode(routing.Route{Group: g, Leader: true}, commands, false)
+		if inLog = mode != txn.InWorkspace; inLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {
+			return true
+		}
+	}
+	if c.inline {
+		c.multi, c.db = *t, db
+		return false
+	}
+	finish := func(r kv.Reply) kv.Reply { return c.finishTransaction(t, r) }
+	alone := func() kv.Reply { return finish(c.executeTransaction(t)) }
 	j := pipelinedJob{slot: slot, keys: keys, alone: alone, finish: finish, isExec: true}
 	if shares && c.sharesAcross() && !slices.ContainsFunc(t.queue, func(q *queued) bool { return !mayCombine(&q.Parsed) }) {
 		j.tx = t
 	}
-	switch {
-	case g == nil && j.tx != nil:
-		c.turn.addJob(cmd, j)
-		return
-	case g == nil:
-		c.runAlone(cmd, alone)
-		return
-	}
-	if mode, _ := c.server.txns.ChooseMode(routing.Route{Group: g, Leader: true}, commands, false); mode == txn.InWorkspace {
+	if g != nil {
 		j.run = func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, nil, t.queue) }
-		c.turn.addJob(cmd, j)
-	} else if !c.turn.addTransaction(cmd, g, slot, keys[0], t) {
-		c.runAlone(cmd, alone)
 	}
+	if inLog || j.run == nil && j.tx == nil || c.isAlone() {
+		c.runAlone(cmd, alone)
+	} else {
+		c.turn.addJob(cmd, j)
+	}
+	return true
 }
 
-// addTransaction adds a transaction to the turn's proposal for g. It returns false if that would not be cheap and safe.
+// addTransaction adds a transaction to the turn's proposal for g. It returns false if that would block, or would not be
+// cheap and safe.
 func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16, key []byte, tx *transaction) bool {
 	c, r := t.conn, t.runFor(slot, g)
+	if r == nil {
+		return false
+	}
 	cost, fits := r.cost, len(r.reads) == 0 && len(r.proposal.Commands)+tx.bytes <= maxTurnBytes
 	args := make([][][]byte, len(tx.queue))
 	for i := 0; fits && i < len(args); i++ {
@@ -186,8 +207,9 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 		fits = !cost.ExceedsProposal() && tooEarly(g, q.Parsed, true) == "" && !c.server.txns.Locked(q.Parsed)
 	}
 	if !fits {
-		t.settle()
-		t.clear() // settle keeps a run without steps
+		if t.settled() {
+			t.clear() // settle keeps a run without steps
+		}
 		return false
 	}
 	var watches []command.Watch

@@ -88,7 +88,9 @@ func (s *Server) scriptOf(sha string) (*script.Script, kv.ReplyError) {
 // eval serves EVAL, EVALSHA, EVAL_RO and EVALSHA_RO.
 func eval(c *conn, a [][]byte) kv.Reply {
 	cmd := command.Parse(a)
-	c.server.feedMonitors(c.db, c.nc.RemoteAddr().String(), cmd.Spec, c.args) // without database prefixes
+	if c.server.monitors.Load() != nil {
+		c.server.feedMonitors(c.db, c.nc.RemoteAddr().String(), cmd.Spec, c.args) // without database prefixes
+	}
 	call, err := c.scriptCall(c.db, cmd)
 	if err != "" {
 		return err.Reply()
@@ -225,7 +227,6 @@ func (x *scriptCall) runOnSlot(slot uint16, keys [][]byte) kv.Reply {
 		if r, done := x.runReadOnly(slot); done {
 			return r
 		}
-		return makeDefinite(x.conn.writeInWorkspace(slot, keys, x.runStandalone), kv.ErrNoLeader) // it may share an entry with writes
 	}
 	return x.conn.writeInWorkspace(slot, keys, x.runStandalone)
 }
@@ -296,6 +297,7 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 	var before int64
 	if on != nil {
 		before = on.Growth()
+		on.Follows(x.conn.answered)
 		if err := on.Fetch(x.keys); err != nil {
 			return kv.Reply{}, err
 		}

@@ -146,6 +146,7 @@ type Server struct {
 	closed bool
 	nextID atomic.Uint64
 	wait   sync.WaitGroup
+	pool   *timing.Pool // runs the work that leaves the event loops
 }
 
 // New returns a server for node. Serve starts it.
@@ -189,6 +190,7 @@ func New(node Node, opts Options) *Server {
 	s.sizes = limits.Sizes{MaxKey: opts.MaxKey, MaxValue: opts.MaxValue, MaxCommand: opts.MaxCommand}
 	s.inboxes.MaxValue, s.inboxes.MaxAhead = opts.MaxValue, opts.MaxAhead
 	s.largeReplies = semaphore.NewWeighted(largeShares)
+	s.pool = timing.NewPool(ctx, &s.wait)
 	s.txns = txn.NewRunner(ctx, txn.Options{
 		Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply,
 		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase,

@@ -81,11 +81,11 @@ func (t *transaction) holds(spec *command.Spec) *command.Spec {
 // enqueue keeps a command for EXEC. All its checks happen now, so that EXEC can
 // refuse the whole. False: see inline.
 func (c *conn) enqueue(cmd command.Parsed) bool {
-	if c.inline { // its slot may be moving, and transactions are not what must be quickest
-		return false
-	}
 	spec, args, slot := cmd.Spec, cmd.Args, cmd.Slot
 	if !c.mayShareEntries() || len(cmd.Keys) == 0 || !c.mayQueue(slot) || c.node.OverMemory() {
+		if c.inline {
+			return false
+		}
 		c.turn.settle() // pending commands may free memory, must not wait for this one's slot, and must not see its SELECT
 	}
 	switch all := txn.IsKeyspaceCommand(spec); {
@@ -96,13 +96,26 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 	}
 	err := c.checkSlots(slot)
 	if err == "" {
+		err = c.server.admit(cmd)
+	}
+	if err == kv.ErrOutOfMemory {
+		if c.inline {
+			return false
+		}
 		err = c.server.admitSoon(cmd)
 	}
 	if c.divided(slot) || c.spansGroups() { // the cluster may be divided at any moment
 		slot = shard.First(slot)
 	}
 	if err == "" && len(cmd.Keys) > 0 {
-		switch route := c.router.Resolve(slot); {
+		route := c.node.Route(slot)
+		if route.Moving || !route.Leader {
+			if c.inline {
+				return false
+			}
+			route = c.router.Resolve(slot)
+		}
+		switch {
 		case route.Leader:
 			err = tooEarly(route.Group, cmd, true)
 		case route.Remote != nil: // EXEC will be proxied

@@ -38,6 +38,7 @@ type turn struct {
 	found, missing uint64          // values that the answered reads have returned, and have not found
 	shares         int64           // of the memory for large replies, held for the next step
 	until          time.Time       // when steps are tried again no more; zero: none has been
+	pop            bool            // its only step is a blocking pop: see blpop_ready.go
 	awaited        bool            // see awaitSubscribers
 	// worker makes room for others between commands that take long.
 	worker timing.Yielder
@@ -145,7 +146,7 @@ func (t *turn) runOf(g routing.Group, remote routing.RemoteGroup) *run {
 	} else {
 		r = &run{proposal: group.NewProposal()}
 	}
-	r.group, r.remote = g, remote
+	r.group, r.remote, r.proposal.Answered = g, remote, t.conn.answered
 	t.runs = append(t.runs, r)
 	return r
 }
@@ -274,6 +275,9 @@ func (t *turn) clear() {
 	}
 	for _, r := range t.runs {
 		r.group, r.remote = nil, nil
+		if r.proposal.Answered.After(t.conn.answered) {
+			t.conn.answered = r.proposal.Answered
+		}
 		r.proposal.Reset()
 		r.cost = limits.Cost{}
 		clear(r.reads)
@@ -286,5 +290,5 @@ func (t *turn) clear() {
 	clear(t.steps)
 	clear(t.homes)
 	t.found, t.missing, t.queue, t.sequence = 0, 0, jobQueue{}, sequence{}
-	t.steps, t.next, t.until = t.steps[:0], 0, time.Time{}
+	t.steps, t.next, t.until, t.pop = t.steps[:0], 0, time.Time{}, false
 }

@@ -76,24 +76,11 @@ func ViewUnlocked(ctx context.Context, g Group, blocked func(*fsm.Locks) bool, f
 
 // Write executes one command for slot, as a RESP array, through a group's log.
 func Write(g Group, slot uint16, raw []byte) kv.Reply {
-	r := Propose(g, nil, raw)
-	CountWrite(g, slot, len(raw), &r)
-	return r
+	return WriteAs(g, group.NewProposal(), slot, raw)
 }
 
-// WriteNeeded is Write for a small command that must also succeed on a nearly full disk.
-func WriteNeeded(g Group, slot uint16, raw []byte) kv.Reply {
-	p := group.NewProposal()
-	p.Needed = true
-	r := proposeAndWait(g, p, raw)
-	CountWrite(g, slot, len(raw), &r)
-	return r
-}
-
-// WriteForWorker is Write for a command that a leader with full memory must accept; see group.Proposal.Worker.
-func WriteForWorker(g Group, slot uint16, raw []byte) kv.Reply {
-	p := group.NewProposal()
-	p.Worker = true
+// WriteAs is Write with an empty proposal whose options the caller has set.
+func WriteAs(g Group, p *group.Proposal, slot uint16, raw []byte) kv.Reply {
 	r := proposeAndWait(g, p, raw)
 	CountWrite(g, slot, len(raw), &r)
 	return r

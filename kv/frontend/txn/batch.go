@@ -21,7 +21,7 @@ import (
 const batchTime = 20 * time.Millisecond
 
 // marks are the properties that a job declares while it runs.
-type marks struct{ essential, worker, isolated, readOnly, interrupted bool }
+type marks struct{ essential, worker, isolated, readOnly, interrupted, wrote bool }
 
 // MarkEssential marks the running job as one that is admitted even if memory or disk is nearly full. The batch is
 // admitted only if all of its jobs are marked.
@@ -40,6 +40,9 @@ func (p *Workspace) MarkInterrupted() {
 		p.marks.interrupted = true
 	}
 }
+
+// Follows sets group.Proposal.Answered for the batch's entry.
+func (p *Workspace) Follows(answered time.Time) { p.answered = answered }
 
 // Yield is timing.Yielder.Yield for the work of the whole batch. A job's time in the queue does not count as work.
 func (p *Workspace) Yield() { p.yielder.Yield() }
@@ -78,7 +81,7 @@ func (p *Workspace) runAll(batch []*job) (n int, err error) {
 
 // runPipeline runs as much of j as the batch has room for, and sets j.replies.
 func (p *Workspace) runPipeline(j *job, start time.Time) error {
-	j.replies, p.replied = j.replies[:0], 0
+	j.replies, j.onlyRead, p.replied = j.replies[:0], j.onlyRead[:0], 0
 	if p.ctx.Level < agreed.BoundsLevel { // older replicas may not know the commands
 		j.runs = j.runs[:1]
 	}
@@ -93,6 +96,9 @@ func (p *Workspace) runPipeline(j *job, start time.Time) error {
 		reply, kept, err := p.runNext(run)
 		if !kept {
 			return err
+		}
+		if !p.marks.wrote {
+			j.onlyRead = append(j.onlyRead, i)
 		}
 		if j.replies = append(j.replies, reply); p.marks.interrupted {
 			j.interrupted = max(j.interrupted, i+1)

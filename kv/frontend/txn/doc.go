@@ -2,8 +2,8 @@
 // commands. They run on one node, on private copies of their keys, and only their effects are replicated. Replicas
 // never run scripts.
 //
-//  1. Read. After a read index, a job runs in a Workspace (workspace.go). The workspace copies each key on first use,
-//     records its mod revision in the read set (readset.go), and buffers all writes (execute.go).
+//  1. Read. A job runs in a Workspace (workspace.go). The workspace copies each key on first use, records its mod
+//     revision in the read set (readset.go), and buffers all writes (execute.go). readindex.go says when that needs a read index.
 //  2. Validate. The read set and the writes are proposed as one command (encode.go). When its entry is applied, every
 //     replica compares the mod revisions with its state. That check is not in this package: see
 //     kv/replication/fsm/optimistic_validation.go. It also validates WATCH for a plain EXEC.

@@ -65,6 +65,7 @@ func (p *Workspace) executeFetched(cmd command.Parsed) (kv.Reply, error) {
 	}
 	p.ctx.Rewritten, p.ctx.Limit, p.ctx.OnExpiredField = nil, p.limit, nil
 	if spec.Write() {
+		p.marks.wrote = true
 		p.ctx.Limit, p.ctx.OnExpiredField = p.limit.Without(p.usage), p.noteExpired
 	}
 	reply := p.run(spec, args)

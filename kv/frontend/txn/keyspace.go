@@ -37,6 +37,9 @@ func (p *Workspace) ExecuteOnKeyspace(db int, spec *command.Spec, args [][]byte)
 		p.Isolate()
 		return kv.Reply{}, errOtherGroup
 	}
+	if p.readIndex != nil && !p.readIndex.taken {
+		return kv.Reply{}, errNeedsReadIndex
+	}
 	if len(p.blind.keys) > 0 {
 		p.Isolate()
 	}

@@ -58,6 +58,7 @@ type job struct {
 	running   bool
 	blockedAt int           // index in keys: see mayJoin
 	replies   []kv.Reply    // of a prefix of runs
+	onlyRead  []int         // indexes of the replies whose runs have executed no write
 	err       kv.ReplyError // of the whole batch
 	since     time.Time
 	done      chan struct{}

@@ -101,20 +101,17 @@ func isError(r *kv.Reply, err kv.ReplyError) bool {
 }
 
 // WritePipeline is Write for consecutive jobs of one client. It runs a prefix of them, commits it in one log entry, and
-// returns its replies, which are all UNCERTAIN if the entry's outcome is unknown. The other jobs have had no effect.
+// returns its replies, which are all errors if the entry's outcome is unknown. The other jobs have had no effect.
 // slot has the flag shard.Several unless all jobs are on that slot.
 //
 // After a definite failure the prefix is empty, because another job than the first may be the cause. The caller must
 // then run the first with Write.
 func (r *Runner) WritePipeline(slot uint16, keys [][]byte, runs []Job) []kv.Reply {
 	replies, err := r.write(slot, keys, runs...)
-	if err == "" {
-		return replies
-	}
-	if !err.Uncertain() {
+	if err != "" {
 		return nil
 	}
-	return slices.Repeat([]kv.Reply{err.Reply()}, len(replies))
+	return replies
 }
 
 // workspaceSlot returns the slot for a job's workspace. In an undivided cluster a job may use keys of any slot.
@@ -125,12 +122,17 @@ func (r *Runner) workspaceSlot(slot uint16) uint16 {
 	return slot
 }
 
-// write returns the replies of the last run of the jobs, and the error that invalidates them, if any.
+// write returns the replies of the last run of the jobs, and the definite error that invalidates them, if any.
 func (r *Runner) write(slot uint16, keys [][]byte, runs ...Job) ([]kv.Reply, kv.ReplyError) {
 	j := &job{slot: slot, runs: runs, since: time.Now(), done: make(chan struct{})}
 	j.addKeys(keys)
 	if b := r.locks.add(j); b != nil {
-		r.startBatches(b)
+		r.startBatches(r.serveBatch(b)...)
+		select {
+		case <-j.done:
+			return j.replies, j.err
+		default: // it was requeued
+		}
 	}
 	timeout := time.NewTimer(lockTimeout)
 	defer timeout.Stop()
@@ -167,11 +169,25 @@ func (r *Runner) serveBatch(b *batch) []*batch {
 	reply := r.Router.UntilServed(b.slot, func(g routing.Group) kv.Reply { return r.runBatch(g, b) })
 	for _, j := range b.jobs {
 		if reply.Kind == kv.Error {
-			j.err = kv.ReplyError(reply.Str)
+			j.fail(kv.ReplyError(reply.Str))
 		}
 		close(j.done)
 	}
 	return r.locks.release(b)
+}
+
+// fail gives a job the error of its batch. A run that has only read has had no effect, whatever became of the entry.
+func (j *job) fail(err kv.ReplyError) {
+	if !err.Uncertain() {
+		j.err = err
+		return
+	}
+	for i := range j.replies {
+		j.replies[i] = err.Reply()
+	}
+	for _, i := range j.onlyRead {
+		j.replies[i] = kv.ErrNoLeader.Reply()
+	}
 }
 
 // runBatch runs a batch and commits its effects. It requeues jobs if the batch takes too long, is too large for one
@@ -181,8 +197,15 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 		release := g.LeaseKeys(r.ctx, keys)
 		defer r.wait.Go(release) // release the lease in the background
 	}
+	// A follower's state lags, and a retry holds up plain writes, so neither should run on an old state.
+	index, indexFirst := &readIndex{ctx: r.ctx, group: g}, !g.Serving() || b.unlocked != nil
 	for {
-		x, n, err := r.runInWorkspace(g, b.slot, b.jobs)
+		if indexFirst {
+			if err := index.await(); err != nil {
+				return routing.ErrorOf(err).Reply()
+			}
+		}
+		x, n, err := r.runInWorkspace(index, b.slot, b.jobs)
 		if n > 0 {
 			r.keepFirst(b, n)
 		}
@@ -200,6 +223,8 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 			return kv.ErrorReply(large.Error())
 		case err == nil:
 			return reply
+		case errors.Is(err, errNeedsReadIndex):
+			indexFirst = true
 		case !errors.Is(err, errConflict):
 			return routing.ErrorOf(err).Reply()
 		default:
@@ -235,12 +260,9 @@ func (r *Runner) retryBatch(b *batch) {
 
 // runInWorkspace is the read phase: it runs a prefix of the batch in a new workspace, and returns the prefix's length.
 // It fails with errConflict if a key changes meanwhile.
-func (r *Runner) runInWorkspace(g routing.Group, slot uint16, batch []*job) (x *Workspace, n int, err error) {
-	if err := g.ReadIndex(r.ctx, group.Linearizable); err != nil {
-		return new(Workspace), 0, err
-	}
-	x = newWorkspace(g, slot, r.MaxValue)
-	x.maxSize = r.CommandLimit()
+func (r *Runner) runInWorkspace(index *readIndex, slot uint16, batch []*job) (x *Workspace, n int, err error) {
+	x = newWorkspace(index.group, slot, r.MaxValue)
+	x.maxSize, x.readIndex = r.CommandLimit(), index
 	if slices.ContainsFunc(batch, func(j *job) bool { return j.snapshot }) {
 		x.takeSnapshot()
 	}
@@ -252,6 +274,9 @@ func (r *Runner) runInWorkspace(g routing.Group, slot uint16, batch []*job) (x *
 // validation failed; commit then returns errConflict.
 func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	raw, err := x.encodeTransaction(x.maxSize)
+	if raw == nil && err == nil {
+		err = x.awaitReadIndex()
+	}
 	if err != nil {
 		return kv.Reply{}, err
 	}
@@ -261,14 +286,10 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	exempt := (x.common.worker || moves) && x.Growth() <= limits.SmallWrite
 	x.Close() // free the copies before the state machine builds the same values
 	reply := kv.OK
-	switch {
-	case raw == nil:
-	case x.common.essential:
-		reply = routing.WriteNeeded(x.group, x.slot, raw)
-	case exempt:
-		reply = routing.WriteForWorker(x.group, x.slot, raw)
-	default:
-		reply = routing.Write(x.group, x.slot, raw)
+	if raw != nil {
+		p := group.NewProposal()
+		p.Needed, p.Worker, p.Answered = x.common.essential, exempt && !x.common.essential, x.answered
+		reply = routing.WriteAs(x.group, p, x.slot, raw)
 	}
 	if reply.Kind == kv.NilArray {
 		return reply, errConflict

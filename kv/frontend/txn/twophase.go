@@ -28,8 +28,7 @@ const (
 	BeforePrepare Phase = iota
 	BeforeDecision
 	AfterDecision // only of a commit
-	BeforeResolve
-	BeforeReply
+	BeforeResolve // the clients have their replies
 )
 
 // transaction is the coordinator's state of one batch.
@@ -196,7 +195,6 @@ func (t *transaction) resolve() {
 		steps[id] = new(fsm.Step)
 	}
 	t.send(steps, group.Admission{})
-	t.reach(BeforeReply)
 }
 
 // send gives the steps the next ID, sends them in parallel, and returns the replies. Stalled groups have none.

@@ -35,6 +35,8 @@ type Workspace struct {
 	// uses the state's clock: a key that expired by any other clock could reappear in a later read.
 	now      time.Time
 	readOnly bool
+	// readIndex is nil if the workspace always begins behind one.
+	readIndex *readIndex
 
 	job  int      // number of the running job
 	used [][]byte // keys that the running job has used
@@ -49,6 +51,7 @@ type Workspace struct {
 	completed int   // jobs
 	replied   int   // bytes of the replies of the running pipeline
 	yielder   timing.Yielder
+	answered  time.Time // see Follows
 
 	index       uint64     // applied index at the last validation of the read set
 	readAt      int64      // the state's clock at that index

@@ -52,7 +52,13 @@ func AppendNeeds(watches []Watch, key []byte, data, replies int64) []Watch {
 
 // AppendExec appends a transaction as one RESP array to dst.
 func AppendExec(dst []byte, watches []Watch, commands [][][]byte) []byte {
-	return resp.AppendCommand(dst, AppendExecArgs([][]byte{[]byte(ExecName)}, watches, commands)...)
+	args := AppendExecArgs([][]byte{[]byte(ExecName)}, watches, commands)
+	const framing = len("$123\r\n\r\n")
+	size := framing
+	for _, arg := range args {
+		size += framing + len(arg)
+	}
+	return resp.AppendCommand(slices.Grow(dst, size), args...)
 }
 
 // AppendExecArgs appends the arguments of a transaction that follow the name of its command.

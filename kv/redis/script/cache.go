@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
@@ -28,18 +27,12 @@ type Cache struct {
 	seen     uint64             // generation of the cached scripts
 	compiled map[string]*Script // by SHA1
 	bytes    int                // of their texts
-	running  map[*running]struct{}
-}
-
-// running is a script that is being run.
-type running struct {
-	since  time.Time
-	cancel context.CancelCauseFunc
+	running  map[*run]struct{}
 }
 
 // NewCache returns an empty cache, which is flushed whenever the callback returns a new generation.
 func NewCache(era func() uint64) *Cache {
-	return &Cache{generation: era, compiled: make(map[string]*Script), running: make(map[*running]struct{})}
+	return &Cache{generation: era, compiled: make(map[string]*Script), running: make(map[*run]struct{})}
 }
 
 // Find returns a script that is compiled here, or nil.
@@ -89,9 +82,8 @@ func (a *Cache) Compile(text string) (*Script, kv.ReplyError) {
 
 // Run executes a script so that SCRIPT KILL finds it.
 func (a *Cache) Run(ctx context.Context, s *Script, keys, args [][]byte, host Host) (Result, error) {
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	r := &running{since: time.Now(), cancel: end}
+	r := begin(ctx)
+	defer r.stop()
 	a.mu.Lock()
 	a.running[r] = struct{}{}
 	a.mu.Unlock()
@@ -100,14 +92,14 @@ func (a *Cache) Run(ctx context.Context, s *Script, keys, args [][]byte, host Ho
 		defer a.mu.Unlock()
 		delete(a.running, r)
 	}()
-	return Run(ctx, s, keys, args, host)
+	return r.execute(s, keys, args, host)
 }
 
 // Kill ends the script that has run longest.
 func (a *Cache) Kill() kv.Reply {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var oldest *running
+	var oldest *run
 	for r := range a.running {
 		if oldest == nil || r.since.Before(oldest.since) {
 			oldest = r

@@ -234,10 +234,15 @@ type Host interface {
 // Run executes a script. An error means that it did not finish, and is the host's error, ErrTime, ErrMemory, or the
 // cause of ctx.
 func Run(ctx context.Context, s *Script, keys, args [][]byte, host Host) (Result, error) {
-	on := begin(ctx)
-	defer on.stop()
+	r := begin(ctx)
+	defer r.stop()
+	return r.execute(s, keys, args, host)
+}
+
+// execute runs a script on a pooled machine.
+func (r *run) execute(s *Script, keys, args [][]byte, host Host) (Result, error) {
 	m := machines.Get().(*machine)
-	result, err := m.execute(on, s, keys, args, host)
+	result, err := m.execute(r, s, keys, args, host)
 	if err == nil && !m.broken { // else its stacks may hold what was left undone
 		m.run, m.host, m.script = nil, nil, nil
 		m.threads = slices.Delete(m.threads, min(len(m.threads), maxIdleThreads), len(m.threads))

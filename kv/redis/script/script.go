@@ -73,7 +73,10 @@ func compile(text, name string) (proto *lua.FunctionProto, err error) {
 		return nil, syntaxError(err, text, name)
 	}
 	(&rewriter{gotoAlias: gotoAlias}).walk(reflect.ValueOf(chunk), 0)
-	return lua.Compile(chunk, name)
+	if proto, err = lua.Compile(chunk, name); err == nil {
+		proto.IsVarArg &^= lua.VarArgNeedsArg // Lua gives a chunk no table "arg", and it would take 3 KB in each run
+	}
+	return proto, err
 }
 
 // parseText parses a program. gopher-lua reserves the word "goto", and Lua 5.1 does not. If that may be why it fails, the

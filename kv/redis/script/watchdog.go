@@ -3,6 +3,7 @@ package script
 import (
 	"context"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,7 @@ var longRunSlots = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 type run struct {
 	context.Context
 	cancel       context.CancelCauseFunc
+	since        time.Time
 	sliceExpired atomic.Bool   // set by the timer
 	baseline     atomic.Uint64 // memory in use when it was first measured
 	keys         atomic.Int64  // see TimePerKey
@@ -51,28 +53,33 @@ type run struct {
 	steps        int           // see goOn
 	doneCalls    int           // how often Done was called
 	worker       timing.Yielder
-	timer        *time.Timer
+
+	mu    sync.Mutex // keeps watch from seeing timer before it is set
+	timer *time.Timer
 }
 
 func begin(parent context.Context) *run {
-	r := new(run)
+	r := &run{since: time.Now()}
 	r.Context, r.cancel = context.WithCancelCause(parent)
-	start := time.Now()
-	ready := make(chan struct{})
-	r.timer = time.AfterFunc(timeSlice, func() {
-		<-ready
-		switch {
-		case time.Since(start) > MaxTime+time.Duration(r.keys.Load())*TimePerKey:
-			r.cancel(ErrTime)
-		case !r.fits(0):
-			r.cancel(ErrMemory)
-		case r.Err() == nil:
-			r.sliceExpired.Store(true)
-			r.timer.Reset(timeSlice)
-		}
-	})
-	close(ready)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.timer = time.AfterFunc(timeSlice, r.watch)
 	return r
+}
+
+// watch checks the limits after each time slice.
+func (r *run) watch() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case time.Since(r.since) > MaxTime+time.Duration(r.keys.Load())*TimePerKey:
+		r.cancel(ErrTime)
+	case !r.fits(0):
+		r.cancel(ErrMemory)
+	case r.Err() == nil:
+		r.sliceExpired.Store(true)
+		r.timer.Reset(timeSlice)
+	}
 }
 
 // fits reports whether the script may allocate that many more bytes.

@@ -264,7 +264,7 @@ func (b *branch) merge(i int) {
 
 // merge merges branch n with a neighbour if together they fill at most half a branch.
 func (x *index) merge(n int) {
-	if x.len == 0 {
+	if x.len == 0 && (len(x.branches) > 1 || len(x.branches[0].leaves) > 1) { // one leaf stays: a workspace is emptied after each script
 		x.lows, x.branches = nil, nil
 		return
 	}

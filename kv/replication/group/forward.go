@@ -95,7 +95,7 @@ func (g *Group) serveForwarded(ctx context.Context, payload []byte) ([]byte, err
 		for i, in := range request.Proposals {
 			p := &batch[i]
 			p.Commands, p.Ends, p.Needed, p.Worker, p.Weight = in.Commands, in.Ends, in.Needed, in.Worker, in.Weight
-			p.within, p.forwardedBy, p.answered, p.Finished = request.Term, request.Sender, answered, wait.Done
+			p.within, p.forwardedBy, p.Answered, p.Finished = request.Term, request.Sender, answered, wait.Done
 			if full && !p.mayGoOn() && !p.drains() {
 				p.fail(kv.ErrOutOfMemory)
 				continue

@@ -50,6 +50,10 @@ type Proposal struct {
 	// fails with kv.ErrNoLeader and has no effect. It runs on the proposer's goroutine and must not block.
 	Valid func() bool
 
+	// Answered is when the client's previous write got its reply, or zero. Group commit waits for clients that come back
+	// promptly. A successful proposal gets the time of its own reply, which Reset keeps.
+	Answered time.Time
+
 	within      uint64        // only the leader of this term may execute it; 0: any
 	forwardedBy uint64        // the node that has passed it on, as forward.Request.Sender; 0: none
 	onlyFrees   bool          // for kind fsm.TwoPhase: it adds no data
@@ -58,8 +62,7 @@ type Proposal struct {
 	own         []byte        // then: what to use again
 	kind        fsm.EntryKind // 0: clients' commands, or a tick if there are none
 	queuedAt    time.Time
-	answered    time.Time // when it last came back with replies; zero: never
-	term        uint64    // of the entry that carried it; 0 if it failed
+	term        uint64 // of the entry that carried it; 0 if it failed
 	index       uint64
 	failure     kv.ReplyError // of the proposal as a whole
 	done        chan struct{}

@@ -163,7 +163,7 @@ func (q *proposer) run() {
 			}
 			start, prompt := time.Now(), 0
 			for _, p := range batch {
-				if company.Prompt(p.answered, p.queuedAt) {
+				if company.Prompt(p.Answered, p.queuedAt) {
 					prompt++
 				}
 			}
@@ -274,7 +274,7 @@ func answer(batch []*Proposal, response any) {
 			p.fail(kv.ErrUncertain) // the entry did not decode to its end
 			continue
 		}
-		p.answered = now
+		p.Answered = now
 		p.Finish()
 	}
 }

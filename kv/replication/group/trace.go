@@ -34,7 +34,7 @@ const rareAfter = time.Second
 
 // isRare tells whether a proposal is of such a client.
 func (p *Proposal) isRare() bool {
-	return p.kind == 0 && len(p.Ends) > 0 && (p.answered.IsZero() || p.queuedAt.Sub(p.answered) > rareAfter)
+	return p.kind == 0 && len(p.Ends) > 0 && (p.Answered.IsZero() || p.queuedAt.Sub(p.Answered) > rareAfter)
 }
 
 // proposing is an entry that is handed to raft.

@@ -82,7 +82,7 @@ func TestTheTraceFollowsWhoSeldomWrites(t *testing.T) {
 	write := func(key string, answered time.Time) *Proposal {
 		p := NewProposal()
 		p.Add(resp.AppendCommand(nil, "SET", key, "x"))
-		p.queuedAt, p.answered = now, answered
+		p.queuedAt, p.Answered = now, answered
 		return p
 	}
 	busy := write("counter", now.Add(-time.Millisecond))
