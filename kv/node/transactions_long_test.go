@@ -37,7 +37,7 @@ func testTransactionSurvivesFailures(t *testing.T) {
 	s := newSharded(t, 3)
 	const increment = "EVAL|for _, k in ipairs(KEYS) do redis.call('incr', k) end return 1|3|a|b|c"
 	for _, coordinator := range []bool{true, false} {
-		for phase := txn.BeforePrepare; phase <= txn.BeforeResolve; phase++ {
+		for phase := txn.BeforePrepare; phase <= txn.BeforeReply; phase++ {
 			victim := s.leaderOf(shard.Controller)
 			for group := uint32(1); !coordinator && group <= 3 && victim == s.leaderOf(shard.Controller); group++ {
 				victim = s.leaderOf(group)
@@ -48,7 +48,6 @@ func testTransactionSurvivesFailures(t *testing.T) {
 			}
 			c := s.dial(other)
 			c.want("MSET a 0 b 0 c 0", "+OK")
-			c.want("MGET a b c", "*3 $1 0 $1 0 $1 0") // it waits for the last phase of MSET
 			var once sync.Once
 			s.onPhase.Store(new(func(_ string, p txn.Phase) {
 				if p == phase {
@@ -60,6 +59,7 @@ func testTransactionSurvivesFailures(t *testing.T) {
 				}
 			}))
 			reply := c.do(increment)
+			s.onPhase.Store(nil)
 			var got string
 			cluster.Eventually(t, "the keys", func() error {
 				if got = s.dial(other).do("MGET a b c"); strings.HasPrefix(got, "-") {
@@ -67,7 +67,6 @@ func testTransactionSurvivesFailures(t *testing.T) {
 				}
 				return nil
 			})
-			s.onPhase.Store(nil)
 			done, undone := got == "*3 $1 1 $1 1 $1 1", got == "*3 $1 0 $1 0 $1 0"
 			uncertain, refused := strings.HasPrefix(reply, "-UNCERTAIN"), strings.HasPrefix(reply, "-CLUSTERDOWN")
 			if !(reply == ":1" && done || uncertain && (done || undone) || refused && undone) || phase > txn.BeforeDecision && !done {

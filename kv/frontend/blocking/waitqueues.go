@@ -108,7 +108,7 @@ func (q *Queues) Join(want WaitClass, keys [][]byte, others ...[]byte) *Waiter {
 			q.byKey[key] = make(map[WaitClass][]*Waiter)
 		}
 		queue := q.byKey[key][want]
-		if hasUnserved(queue) && queue[0].awake && !want.ReadOnly {
+		if len(queue) > 0 && queue[0].awake && !want.ReadOnly {
 			first = queue[0]
 		}
 		q.byKey[key][want] = append(queue, w)
@@ -121,19 +121,20 @@ func (q *Queues) Join(want WaitClass, keys [][]byte, others ...[]byte) *Waiter {
 	return w
 }
 
-// hasUnserved reports whether a waiter of the queue has not proposed its pop.
-func hasUnserved(queue []*Waiter) bool {
-	return slices.ContainsFunc(queue, func(w *Waiter) bool { return !w.inFlight })
-}
-
-// HasUnservedWaiters reports whether a pop from the keys that is proposed now would pass a waiter.
-func (q *Queues) HasUnservedWaiters(want WaitClass, keys [][]byte) bool {
+// Waiters returns the number of waiters of the keys, if all have proposed their pops. Otherwise a new pop would pass one.
+func (q *Queues) Waiters(want WaitClass, keys [][]byte) (n int, allProposed bool) {
 	if q.waiterCount.Load() == 0 {
-		return false
+		return 0, true
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return slices.ContainsFunc(keys, func(key []byte) bool { return hasUnserved(q.byKey[string(key)][want]) })
+	for _, key := range keys {
+		queue := q.byKey[string(key)][want]
+		if n += len(queue); slices.ContainsFunc(queue, func(w *Waiter) bool { return !w.inFlight }) {
+			return 0, false
+		}
+	}
+	return n, true
 }
 
 func (w *Waiter) addKeys(keys [][]byte, seen map[string]bool) {
@@ -264,6 +265,13 @@ func (w *Waiter) WakeNext(key []byte, n int) {
 			return
 		}
 	}
+}
+
+// PopFailed reports that the proposed pop has had no effect. Later pops must wait for the waiter again.
+func (w *Waiter) PopFailed() {
+	w.queues.mu.Lock()
+	defer w.queues.mu.Unlock()
+	w.inFlight = false
 }
 
 // Leave removes the waiter from its queues. If it was awake, the next waiter is woken, because elements may remain.

@@ -426,7 +426,9 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 		w.WakeNext(o.key, o.count) // later waiters propose after this one
 		p.Wait()
 		r := p.Replies[0]
-		c.answered = p.Answered
+		if c.answered = p.Answered; r.Kind == kv.Error {
+			w.PopFailed()
+		}
 		routing.CountWrite(g, slot, len(raw), &r)
 		return r
 	})

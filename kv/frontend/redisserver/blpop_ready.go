@@ -2,6 +2,7 @@ package redisserver
 
 import (
 	"bytes"
+	"sync/atomic"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
@@ -14,6 +15,12 @@ import (
 //
 //   - Such a pop is the only step of its turn, so no later command passes it, and Proposal.Valid concerns nothing else.
 //   - It passes no waiting client: each waiter of its keys has already proposed its own pop.
+//   - It has no place in a wait queue, so it should not miss: the key has more elements than there are pops in flight.
+
+// readyPops counts these pops while they are in flight. Slots share counters, which only sends some pops the longer way.
+type readyPops [256]atomic.Int32
+
+func (p *readyPops) of(slot uint16) *atomic.Int32 { return &p[int(slot)%len(p)] }
 
 // addPop adds a blocking pop to an empty turn if this node leads the group and has an element. It never blocks.
 func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
@@ -30,10 +37,13 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	}
 	var found availability
 	g.View(func(st *store.Store) { found = checkAvailability(st, class.Kind, cmd, false) })
-	if !found.execute || s.opts.Blocked.HasUnservedWaiters(class, cmd.Sources()) || !t.write(g, cmd, raw) {
+	ready := s.readyPops.of(cmd.Slot)
+	waiters, allProposed := s.opts.Blocked.Waiters(class, cmd.Sources())
+	if !allProposed || found.count <= waiters+int(ready.Load()) || !t.write(g, cmd, raw) {
 		return false
 	}
-	t.pop, t.runs[0].proposal.Valid = true, c.isConnected
+	ready.Add(1)
+	t.pop, t.runs[0].proposal.Valid = ready, c.isConnected
 	return true
 }
 
@@ -41,7 +51,7 @@ func (c *conn) isConnected() bool { return !c.left() }
 
 // missedPop reports whether the turn is a pop that has had no effect, and must wait or go elsewhere.
 func (t *turn) missedPop() bool {
-	if !t.pop {
+	if t.pop == nil {
 		return false
 	}
 	r := t.steps[0].reply()

@@ -112,7 +112,7 @@ func TestPipelinesEqualSingleCommands(t *testing.T) {
 	})
 }
 
-// All commands of a shared entry learn that its outcome is unknown. After a definite failure they run again, in order.
+// All writes of a shared entry learn that its outcome is unknown. After a definite failure they run again, in order.
 func TestPipelineWhoseEntryFails(t *testing.T) {
 	transaction := []string{"MULTI", "INCR|k", "EXEC"}
 	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
@@ -126,7 +126,7 @@ func TestPipelineWhoseEntryFails(t *testing.T) {
 			{kv.ErrUnserved, 1, []string{incrScript + "k", incrScript + "k", incrScript + "k"}, "1,2,3"},
 			{kv.ErrUnserved, 2, append(transaction[:3:3], transaction...), `OK,QUEUED,\[1\],OK,QUEUED,\[2\]`},
 			{kv.ErrOutOfMemory, 2, []string{incrScript + "k", incrScript + "k", incrScript + "k"}, "OOM[^,]*,1,2"},
-			{kv.ErrUncertain, 1, []string{incrScript + "k", "EVAL|return redis.call('get', KEYS[1])|1|k"}, "UNCERTAIN.*,(UNCERTAIN.*|.nil.)"},
+			{kv.ErrUncertain, 1, []string{incrScript + "k", "EVAL|return redis.call('get', KEYS[1])|1|k"}, "UNCERTAIN[^,]*,(CLUSTERDOWN.*|.nil.)"},
 		} {
 			p.do("DEL", "k")
 			g.refuseWith(x.failure, x.refusals)

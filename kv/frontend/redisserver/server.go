@@ -147,6 +147,8 @@ type Server struct {
 	nextID atomic.Uint64
 	wait   sync.WaitGroup
 	pool   *timing.Pool // runs the work that leaves the event loops
+
+	readyPops readyPops
 }
 
 // New returns a server for node. Serve starts it.

@@ -2,6 +2,7 @@ package redisserver
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -38,7 +39,7 @@ type turn struct {
 	found, missing uint64          // values that the answered reads have returned, and have not found
 	shares         int64           // of the memory for large replies, held for the next step
 	until          time.Time       // when steps are tried again no more; zero: none has been
-	pop            bool            // its only step is a blocking pop: see blpop_ready.go
+	pop            *atomic.Int32   // if set, the only step is a blocking pop, which counts here: see blpop_ready.go
 	awaited        bool            // see awaitSubscribers
 	// worker makes room for others between commands that take long.
 	worker timing.Yielder
@@ -290,5 +291,8 @@ func (t *turn) clear() {
 	clear(t.steps)
 	clear(t.homes)
 	t.found, t.missing, t.queue, t.sequence = 0, 0, jobQueue{}, sequence{}
-	t.steps, t.next, t.until, t.pop = t.steps[:0], 0, time.Time{}, false
+	if t.pop != nil {
+		t.pop.Add(-1)
+	}
+	t.steps, t.next, t.until, t.pop = t.steps[:0], 0, time.Time{}, nil
 }

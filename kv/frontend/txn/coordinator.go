@@ -23,9 +23,8 @@ import (
 //  1. Run the jobs in a workspace over all groups (groups.go).
 //  2. Prepare: each group locks the slots, validates the keys, keeps its effects and votes (twophase.go).
 //  3. After a conflict run the jobs again, now under the locks (underlocks.go), and go back to 2.
-//  4. Decide: if all have voted yes, group 0 logs the decision. This is the commit point, and the clients get their replies.
-//  5. Resolve: each group applies or drops its effects, and releases its locks. Until then the locks hold back all reads and
-//     writes of these slots, so no client can miss an acknowledged transaction.
+//  4. Decide: if all have voted yes, group 0 logs the decision. This is the commit point.
+//  5. Resolve: each group applies or drops its effects, and releases its locks. Then the clients get their replies.
 //
 // Invariants:
 //
@@ -270,7 +269,7 @@ func (c *Coordinator) keepFirst(jobs []*coordinatedJob, n int) []*coordinatedJob
 	return jobs[:n]
 }
 
-// serveJobs commits a prefix of the jobs, answers it, and resolves its transaction.
+// serveJobs commits a prefix of the jobs, and answers it.
 func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
 	start, err := time.Now(), routing.ErrUndelivered
 	c.batchBegan.Store(&start)
@@ -279,7 +278,7 @@ func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
 		if jobs, err = c.commit(t, jobs); err != "" && !err.Uncertain() && len(t.participants) > 0 {
 			c.Stats.Aborts.Add(1)
 		}
-		defer t.resolve() // after the replies, while the clients send their next jobs
+		t.resolve()
 	}
 	c.answered = time.Now()
 	c.mu.Lock()

@@ -217,14 +217,14 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 		large, isLarge := errors.AsType[tooLargeError](err)
 		noRoom := isError(&reply, kv.ErrDiskFull) || isError(&reply, kv.ErrOutOfMemory) || isError(&reply, limits.ErrNoRoom)
 		switch {
+		case errors.Is(err, errNeedsReadIndex), isLarge && !index.taken:
+			indexFirst = true
 		case (isLarge || noRoom) && len(b.jobs) > 1: // each may fit alone
 			r.keepFirst(b, 1)
 		case isLarge:
 			return kv.ErrorReply(large.Error())
 		case err == nil:
 			return reply
-		case errors.Is(err, errNeedsReadIndex):
-			indexFirst = true
 		case !errors.Is(err, errConflict):
 			return routing.ErrorOf(err).Reply()
 		default:

@@ -10,8 +10,8 @@ import (
 
 // On a leader a batch begins without a read index, which would cost a round trip: its log entry validates the read set,
 // and commits only if the state was current. Invariant: a result that no entry validates is read, or validated, behind a read
-// index that began after the batch did. That concerns a batch that writes nothing, and keyspace commands, whose results are
-// not in the read set.
+// index that began after the batch did. That concerns a batch that writes nothing or too much, and keyspace commands, whose
+// results are not in the read set. OBJECT and MEMORY USAGE take their own read index, and INFO promises none.
 
 // errNeedsReadIndex has a batch run again at once, behind a read index. It does not count as a conflict.
 var errNeedsReadIndex = errors.New("the batch must run behind a read index")

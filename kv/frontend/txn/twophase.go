@@ -28,7 +28,8 @@ const (
 	BeforePrepare Phase = iota
 	BeforeDecision
 	AfterDecision // only of a commit
-	BeforeResolve // the clients have their replies
+	BeforeResolve
+	BeforeReply
 )
 
 // transaction is the coordinator's state of one batch.
@@ -195,6 +196,7 @@ func (t *transaction) resolve() {
 		steps[id] = new(fsm.Step)
 	}
 	t.send(steps, group.Admission{})
+	t.reach(BeforeReply)
 }
 
 // send gives the steps the next ID, sends them in parallel, and returns the replies. Stalled groups have none.

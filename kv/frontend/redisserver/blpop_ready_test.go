@@ -1,0 +1,100 @@
+package redisserver_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"raftkv/kv/frontend/redisserver"
+)
+
+// proposes sends a command, and returns when the group has got a proposal.
+func (p *peer) proposes(g *fakeGroup, other *peer, args ...string) {
+	p.t.Helper()
+	before := g.proposed.Load()
+	p.send(args...)
+	for until := time.Now().Add(patience); g.proposed.Load() == before; other.ping() {
+		if time.Now().After(until) {
+			p.t.Fatalf("%s is not proposed", args)
+		}
+	}
+}
+
+// A pop whose element an earlier command of the log has taken waits, and the commands behind it too.
+func TestPopThatMissesItsElementWaits(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		first, second, other, g := w.dial(t), w.dial(t), w.dial(t), w.of("q")
+		other.sees("RPUSH q a", "1")
+		g.hold()
+		first.proposes(g, other, "LPOP", "q")
+		second.proposes(g, other, "BLPOP", "q", "0")
+		second.send("LLEN", "q")
+		g.release()
+		first.want("a")
+		other.sees("RPUSH q b c", "2")
+		second.want("[q b]")
+		second.want("1")
+	})
+}
+
+// A pop that the group refuses, for example because its slot has moved, is tried again and takes one element.
+func TestRefusedPopIsRepeated(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		p := w.dial(t)
+		p.sees("RPUSH q a b", "2")
+		w.of("q").refuse(2)
+		p.sees("BLPOP q 0", "[q a]")
+		p.sees("LRANGE q 0 -1", "[b]")
+	})
+}
+
+// A new pop that sees an element leaves it to a client that was waiting before.
+func TestReadyPopPassesNoWaiter(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		waiter, late, other, g := w.dial(t), w.dial(t), w.dial(t), w.of("q")
+		waiter.waits(w, other, "BLPOP q 0")
+		g.away.Store(true) // the woken waiter needs a read index, which is held
+		g.hold()
+		looked := g.nextLook()
+		g.write("RPUSH", "q", "a")
+		<-looked
+		g.away.Store(false)
+		looked = g.nextLook()
+		late.send("BLPOP", "q", "0")
+		<-looked
+		other.ping()
+		g.release()
+		waiter.want("[q a]")
+		other.do("RPUSH", "q", "b")
+		late.want("[q b]")
+	})
+}
+
+// Clients that arrive while the last element is on its way to another one are served in their order.
+func TestPopsBehindTheLastElementKeepTheirOrder(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		other, g := w.dial(t), w.of("q")
+		other.sees("RPUSH q 0", "1")
+		g.hold()
+		all := []*peer{w.dial(t), w.dial(t), w.dial(t)}
+		all[0].proposes(g, other, "BLPOP", "q", "0")
+		all[1].proposes(g, other, "BLPOP", "q", "0")
+		before, looked := g.proposed.Load(), g.nextLook()
+		all[2].send("BLPOP", "q", "0")
+		<-looked
+		if other.ping(); g.proposed.Load() != before {
+			t.Error("a pop without an element has been proposed, and has no place in the queue")
+		}
+		g.release()
+		for i, p := range all {
+			p.want(fmt.Sprintf("[q %d]", i))
+			for until := time.Now().Add(patience); i == 0 && !strings.Contains(other.do("INFO", "clients"), "blocked_clients:2"); {
+				if time.Now().After(until) {
+					t.Fatal("the others do not wait")
+				}
+			}
+			other.do("RPUSH", "q", fmt.Sprint(i+1))
+		}
+	})
+}
