@@ -15,7 +15,7 @@ func (n *Node) backgroundLoops() []func(context.Context) {
 	return []func(context.Context){
 		n.reconciler(n.member.Keep),   // this node's record in the shard map, and its replica of group 0
 		n.reconciler(n.alignReplicas), // the open replicas and the routes
-		n.reconciler(n.tender.Tend),   // slots and members of the groups that this node leads
+		n.reconciler(n.tend),          // slots and members of the groups that this node leads
 		n.reconciler(n.control.Step),  // the controller's decisions
 		n.reconciler(n.moves.Drive),   // migrations out of the groups that this node leads
 		n.reconciler(n.followMap),     // events for changes of the map
@@ -38,6 +38,12 @@ func (n *Node) backgroundLoops() []func(context.Context) {
 		n.settings.SyncUsersLoop,
 		n.faults.Learn,
 		n.member.FailIfWrongCluster,
+	}
+}
+
+func (n *Node) tend(ctx context.Context) {
+	if n.config.noTending == nil || !n.config.noTending() {
+		n.tender.Tend(ctx)
 	}
 }
 

@@ -28,6 +28,7 @@ type sharded struct {
 	*nodes
 	list    []*Node
 	onPhase atomic.Pointer[func(node string, p txn.Phase)]
+	busy    atomic.Bool // the nodes do not tend their groups
 }
 
 func newSharded(t *testing.T, copies int) *sharded {
@@ -36,6 +37,7 @@ func newSharded(t *testing.T, copies int) *sharded {
 		config.Standalone = fmt.Sprint("127.0.0.1:", nettest.Memory.FreePorts(1))
 		config.Groups, config.InitialNodes, config.Copies, config.Faults = 3, 3, copies, true
 		config.History = archive.Limits{Age: time.Hour, Bytes: 1 << 30}
+		config.noTending = s.busy.Load
 		config.onPhase = func(p txn.Phase) {
 			if fn := s.onPhase.Load(); fn != nil {
 				(*fn)(config.ID, p)

@@ -309,7 +309,7 @@ func (mo *Mover) target(id uint32) fsm.Target {
 		ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 		defer cancel()
 		if g := mo.Cluster.Group(id); g != nil && g.Serving() {
-			return fsm.Move(ctx, group.Leader{Group: g}, number, command)
+			return mo.executeOnTarget(ctx, g, number, command)
 		}
 		request := binary.BigEndian.AppendUint32(nil, id)
 		request = append(binary.BigEndian.AppendUint64(request, number), command...)
@@ -328,6 +328,35 @@ func (mo *Mover) target(id uint32) fsm.Target {
 	}
 }
 
+// executeOnTarget executes a migration's command in a group that this node leads.
+func (mo *Mover) executeOnTarget(ctx context.Context, g *group.Group, number uint64, command []byte) (migrate.Status, error) {
+	if err := mo.raiseTarget(ctx, g, number); err != nil {
+		return migrate.Status{}, fmt.Errorf("group %d is not at the cluster's feature level yet: %w", g.ID(), err)
+	}
+	return fsm.Move(ctx, group.Leader{Group: g}, number, command)
+}
+
+// raiseTarget brings a target to the level of group 0. A new group starts at level 0, and its tender may be busy. A later
+// raise would take the keys that have arrived for those of an old release, and rename them or reset their versions.
+func (mo *Mover) raiseTarget(ctx context.Context, g *group.Group, number uint64) error {
+	if g.Level() >= agreed.NewestLevel {
+		return nil
+	}
+	zero := mo.Cluster.Group(shard.Controller)
+	if zero == nil {
+		return kv.ErrNotReady
+	}
+	if g.State().Migration(number).Phase == migrate.Unknown { // later steps must not depend on a quorum of group 0
+		if err := zero.ReadIndex(ctx, group.Linearizable); err != nil {
+			return err
+		}
+	}
+	if zero.Level() > g.Level() {
+		return g.Raise(zero.Level())
+	}
+	return nil
+}
+
 // Serve executes a migration's command for a driver on another node.
 func (mo *Mover) Serve(ctx context.Context, payload []byte) ([]byte, error) {
 	if len(payload) < 12 {
@@ -337,7 +366,7 @@ func (mo *Mover) Serve(ctx context.Context, payload []byte) ([]byte, error) {
 	if g == nil || !g.Serving() {
 		return nil, kv.ErrNoLeader
 	}
-	status, err := fsm.Move(ctx, group.Leader{Group: g}, binary.BigEndian.Uint64(payload[4:]), payload[12:])
+	status, err := mo.executeOnTarget(ctx, g, binary.BigEndian.Uint64(payload[4:]), payload[12:])
 	if err != nil {
 		return nil, err
 	}
