@@ -67,7 +67,7 @@ async function emptyQueue() {
 const workloads = {
   limiter: () => script(limiter, () => [randomKey('limit')], 60000),
   hotlimiter: () => script(limiter, () => ['hot'], 60000),
-  transfer: () => script(transfer, () => [randomKey('{a}'), randomKey('{b}')]),
+  transfer: () => script(transfer, () => [randomKey('account'), randomKey('account')]),
 
   async multi() {
     const clients = await connectMany(size);

@@ -8,10 +8,11 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/group"
 )
 
-// While a queue has a backlog, its blocking pops need not wait. They go into the turn's proposal like any write, and so stay
-// on the event loop. A pop that has missed its element after all starts over in blpop.go. Invariants:
+// While a queue has a backlog, its blocking pops need not wait. They go into the turn's proposal like any write, and at the
+// leader stay on the event loop. A pop that has missed its element after all starts over in blpop.go. Invariants:
 //
 //   - Such a pop is the only step of its turn, so no later command passes it, and Proposal.Valid concerns nothing else.
 //   - It passes no waiting client: each waiter of its keys has already proposed its own pop.
@@ -22,29 +23,48 @@ type readyPops [256]atomic.Int32
 
 func (p *readyPops) of(slot uint16) *atomic.Int32 { return &p[int(slot)%len(p)] }
 
-// addPop adds a blocking pop to an empty turn if this node leads the group and has an element. It never blocks.
+// addPop adds a blocking pop to an empty turn if the local replica has an element for it. It returns false if the pop must
+// take the way of blpop.go, or would block.
 func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	c, s := t.conn, t.conn.server
 	if !c.isAlone() || c.proxy != nil || cmd.Spec.ReadsStreams() {
 		return false
 	}
-	g, class := c.groupToShare(cmd.Slot), waitClassOf(cmd)
-	if _, err := command.BlockTimeout(cmd.Spec, cmd.Args); err != "" || g == nil || !g.Serving() { // for followers see tryPop
+	g := c.groupToShare(cmd.Slot)
+	if _, err := command.BlockTimeout(cmd.Spec, cmd.Args); err != "" || g == nil {
 		return false
 	}
-	if s.admit(cmd) != "" || tooEarly(g, cmd, true) != "" || s.txns.Locked(cmd) {
+	follower := !g.Serving()
+	if follower && c.inline || s.admit(cmd) != "" || tooEarly(g, cmd, true) != "" || s.txns.Locked(cmd) {
 		return false
 	}
-	var found availability
-	g.View(func(st *store.Store) { found = checkAvailability(st, class.Kind, cmd, false) })
 	ready := s.readyPops.of(cmd.Slot)
-	waiters, allProposed := s.opts.Blocked.Waiters(class, cmd.Sources())
-	if !allProposed || found.count <= waiters+int(ready.Load()) || !t.write(g, cmd, raw) {
+	mayPop := s.unclaimedElements(g, cmd) >= int(ready.Add(1))
+	var err error
+	if mayPop && follower { // as in tryPop
+		err = g.ReadIndex(s.ctx, group.Linearizable)
+		mayPop = err == nil && s.unclaimedElements(g, cmd) > 0
+	}
+	if mayPop && t.write(g, cmd, raw) {
+		t.pop, t.runs[0].proposal.Valid = ready, c.isConnected
+		return true
+	}
+	if ready.Add(-1); err == nil {
 		return false
 	}
-	ready.Add(1)
-	t.pop, t.runs[0].proposal.Valid = ready, c.isConnected
-	return true
+	failure := routing.ErrorOf(err)
+	return !routing.Retryable(new(failure.Reply())) && c.refuse(cmd.Spec, failure)
+}
+
+// unclaimedElements returns how many elements a pop finds behind those of the waiters, or 0 if it would pass one of them.
+func (s *Server) unclaimedElements(g routing.Group, cmd command.Parsed) int {
+	var found availability
+	class := waitClassOf(cmd)
+	g.View(func(st *store.Store) { found = checkAvailability(st, class.Kind, cmd, false) })
+	if waiters, allProposed := s.opts.Blocked.Waiters(class, cmd.Sources()); allProposed {
+		return found.count - waiters
+	}
+	return 0
 }
 
 func (c *conn) isConnected() bool { return !c.left() }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
 )
 
@@ -96,5 +97,19 @@ func TestPopsBehindTheLastElementKeepTheirOrder(t *testing.T) {
 			}
 			other.do("RPUSH", "q", fmt.Sprint(i+1))
 		}
+	})
+}
+
+// A follower that is cut off may show an element that is gone. Its pop would arrive late, and take a newer one.
+func TestReadyPopOnFollowerNeedsReadIndex(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		p, g := w.dial(t), w.of("q")
+		p.sees("RPUSH q a b", "2")
+		g.away.Store(true)
+		p.sees("BLPOP q 0", "[q a]")
+		g.alone.Store(true)
+		p.sees("BLPOP q 0", string(kv.ErrNoQuorum))
+		g.alone.Store(false)
+		p.sees("BLPOP q 0", "[q b]")
 	})
 }
