@@ -39,6 +39,8 @@ type cluster struct {
 	alone  bool // one fault runs, and no other may begin
 
 	finalChecks []func(*activeFault) // see checkAtEnd
+	lastCheck   func(*activeFault)   // nil, or a check that destroys the data of those
+	databases   int                  // that rareCommands has used
 }
 
 // startCluster starts the nodes, and returns when all of them serve.

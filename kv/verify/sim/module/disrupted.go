@@ -96,10 +96,7 @@ func disruptedWrites(a *activeFault) error {
 	if leader == "" || m == nil {
 		return nil
 	}
-	farSlot := a.slot
-	if other := slices.IndexFunc(m.Owner[:], func(id uint32) bool { return id != a.group }); other >= 0 {
-		farSlot = uint16(other) //nolint:gosec // a slot
-	}
+	farSlot := a.farSlot(m)
 	writes := a.prepareWrites(farSlot, append(followers, leader))
 	resume := a.stopAtSomeStep()
 	defer resume()
@@ -210,7 +207,7 @@ func (w *disruptedWrite) send(a *activeFault, node string) (done bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case outcome == nodeclient.Unknown || slices.ContainsFunc(reply.Elems, func(r kv.Reply) bool { return r.Kind == kv.Error }):
+	case outcome == nodeclient.Unknown || slices.ContainsFunc(reply.Elems, isError):
 		w.most = 1
 	case reply.Kind == kv.Bulk || reply.Kind == kv.Array:
 		w.least, w.most, done = 1, 1, true

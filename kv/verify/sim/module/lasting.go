@@ -32,7 +32,7 @@ var samples = []struct{ write, read string }{
 	{"HSET $key a 1 b 2; HPEXPIRE $key 86400000 FIELDS 1 a", "HPEXPIRETIME $key FIELDS 2 a b"},
 	{"RAFTKV.ONCE $key $key 1 INCR $key", "RAFTKV.ONCE $key $key 1 INCR $key"},
 	{"XADD $key 1-1 a 1; XGROUP CREATE $key g 0; XREADGROUP GROUP g c STREAMS $key >", "XPENDING $key g"},
-	{"RPUSH $key" + strings.Repeat(" "+strings.Repeat("x", 100), 100) + "; RPUSH $key y; LPOP $key", "LRANGE $key -2 -1"}, // tree nodes
+	{"RPUSH $key" + largeList + "; RPUSH $key y; LPOP $key", "LRANGE $key -2 -1"}, // tree nodes
 	{"ZADD $key 1 a 2 b; ZREM $key a", "ZRANGE $key 0 -1 WITHSCORES"},
 	{"SET $key x; DEL $key", "EXISTS $key"},
 	{"SCRIPT LOAD return(7)", "EVALSHA bc70ae583496ef68242126e5f723b4224435af02 1 $key"},

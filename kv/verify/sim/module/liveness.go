@@ -364,7 +364,11 @@ func (c *cluster) checkSettled(ctx context.Context) {
 		violate(clusterSettles, "%v after the end of all faults %v", settleTimeout, err)
 	}
 	var checks []func(*activeFault)
-	c.locked(func() { checks = c.finalChecks })
+	c.locked(func() {
+		if checks = c.finalChecks; c.lastCheck != nil {
+			checks = append(checks, c.lastCheck)
+		}
+	})
 	for i := 0; i < len(checks) && err == nil; i++ {
 		checks[i](&activeFault{cluster: c, ctx: ctx})
 	}

@@ -24,7 +24,7 @@ var (
 	operatorKinds = []string{"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder"}
 	livenessKinds = []string{liveness, "liveness-partial"}
 	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{
-		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner,
+		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner, rareCommands,
 	})
 )
 
@@ -94,6 +94,8 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 	add(300*time.Millisecond, first...)
 	if focus.Workloads == nil && oneIn(8) {
 		t.aimAtDeadlines(rnd)
+	} else {
+		add(opening+upTo(rnd, t.Length/2), rareCommands)
 	}
 	slices.SortStableFunc(t.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }

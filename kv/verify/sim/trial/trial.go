@@ -78,6 +78,7 @@ var Sequences = append([]string{
 	"early-read", "racing-transactions", lateRequests, lostAnswers, fullDisks, "narrow-links", awkwardInstall, smallLimits, burst, quiet,
 	"drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder",
 	liveness, "liveness-narrow", "liveness-partial", slowWinner, fullAtConflict, disruptedWrites, sampleData, blockedClients,
+	rareCommands,
 }, severalGroups...)
 
 // severalGroups are the sequences that need more than one group.
@@ -106,6 +107,7 @@ const (
 	disruptedWrites = "disrupted-writes"
 	sampleData      = "sample-data"
 	blockedClients  = "blocked-clients"
+	rareCommands    = "rare-commands"
 )
 
 // LyingDisks are planted bugs of the machines, not of the nodes, each with the file whose fsync does nothing.
