@@ -9,6 +9,8 @@ import (
 	"raftkv/kv/cluster/datadir"
 )
 
+const recoveryName = "recovery-20260101T140307.512"
+
 // steps are what installRecovered does to the files, one after the other.
 var steps = []func(dir, from, aside string) error{
 	func(_, _, aside string) error { return os.Mkdir(aside, 0o700) },
@@ -37,7 +39,7 @@ var steps = []func(dir, from, aside string) error{
 func TestFinishAfterACrash(t *testing.T) {
 	for cut := range len(steps) + 1 {
 		dir := filepath.Join(t.TempDir(), "copy [1]")
-		from, aside := filepath.Join(dir, "recovery-T"), filepath.Join(dir, "before-recovery-T")
+		from, aside := filepath.Join(dir, recoveryName), filepath.Join(dir, "before-"+recoveryName)
 		files(t, dir, "old")
 		files(t, from, "new")
 		for _, step := range steps[:cut] {
@@ -60,13 +62,36 @@ func TestFinishAfterACrash(t *testing.T) {
 func TestUndecidedIsForgotten(t *testing.T) {
 	dir := t.TempDir()
 	files(t, dir, "old")
-	files(t, filepath.Join(dir, "recovery-T.tmp"), "new")
+	files(t, filepath.Join(dir, recoveryName+".tmp"), "new")
 	if aside, err := datadir.FinishRecovery(dir); aside != "" || err != nil {
 		t.Fatalf("%q, %v", aside, err)
 	}
 	want(t, 0, dir, "old")
 	if left, _ := filepath.Glob(filepath.Join(dir, "*recovery*")); len(left) > 0 {
 		t.Errorf("%q stay", left)
+	}
+}
+
+// Operators keep their own files in data folders.
+func TestOtherNamesAreNoRecovery(t *testing.T) {
+	for name, isDir := range map[string]bool{"recovery-n4": true, "recovery-x.tmp": true, "recovery-notes.txt": false, recoveryName: false} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			path := filepath.Join(dir, name)
+			files(t, dir, "old")
+			if isDir {
+				files(t, path, "copy")
+			} else if err := os.WriteFile(path, nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if aside, err := datadir.FinishRecovery(dir); aside != "" || err != nil {
+				t.Errorf("%q, %v", aside, err)
+			}
+			want(t, 0, dir, "old")
+			if _, err := os.Stat(path); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 

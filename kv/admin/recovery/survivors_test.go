@@ -32,7 +32,7 @@ func TestPreparedTransactionIsKeptIfItHasCommitted(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		for group, steps := range test.steps {
-			writeGroup(t, dir, uint32(group), steps)
+			writeGroup(t, dir, raftlog.WAL, uint32(group), steps)
 		}
 		survivors, err := ReadSurvivors([]string{dir}, "new")
 		if err != nil {
@@ -48,9 +48,51 @@ func TestPreparedTransactionIsKeptIfItHasCommitted(t *testing.T) {
 	}
 }
 
+// A node has one --log-store for all its groups.
+func TestGroupsGetTheStoreOfTheFirstFolder(t *testing.T) {
+	first, also := t.TempDir(), t.TempDir()
+	writeGroup(t, first, raftlog.BoltDB, 0, nil)
+	writeGroup(t, also, raftlog.WAL, 1, nil)
+	unused := filepath.Join(first, "groups", "2") // of a replica that was never opened
+	if err := os.Mkdir(unused, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	survivors, err := ReadSurvivors([]string{first, also}, "new")
+	if err != nil {
+		t.Fatal(err)
+	}
+	written := t.TempDir()
+	if err := survivors.Copies[1].write(written, raft.Server{ID: "n1.1", Address: "a"}); err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range []string{written, unused} {
+		if log, err := raftlog.Open(raftlog.Options{Dir: dir, Store: raftlog.BoltDB}); err != nil {
+			t.Error(err)
+		} else {
+			log.Close()
+		}
+	}
+}
+
+func TestSnapshotIsSalvagedWithoutLogDB(t *testing.T) {
+	dir := t.TempDir()
+	writeGroup(t, dir, raftlog.BoltDB, 0, nil)
+	writeGroup(t, dir, raftlog.BoltDB, 1, nil)
+	if err := os.Remove(filepath.Join(dir, "groups", "1", "log.db")); err != nil {
+		t.Fatal(err)
+	}
+	survivors, err := ReadSurvivors([]string{dir}, "new")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c := survivors.Copies[1]; c == nil || c.Missing == "" || c.store != raftlog.BoltDB {
+		t.Errorf("the copy is %+v: %v", c, survivors.Unreadable[1])
+	}
+}
+
 // writeGroup stores a group that has applied steps of two-phase commit. The groups 1 and 2 each own half of the slots.
-func writeGroup(t *testing.T, dir string, group uint32, steps [][]byte) {
-	c := &Copy{State: fsm.New(fsm.Options{Group: group}), Term: 1, store: raftlog.WAL, currentTerm: 1}
+func writeGroup(t *testing.T, dir, logStore string, group uint32, steps [][]byte) {
+	c := &Copy{State: fsm.New(fsm.Options{Group: group}), Term: 1, store: logStore, currentTerm: 1}
 	apply := func(kind fsm.EntryKind, command []byte) {
 		c.Index++
 		c.State.Apply(&raft.Log{Type: raft.LogCommand, Index: c.Index, Term: 1, Data: append(fsm.AppendHeader(nil, kind, 0), command...)})

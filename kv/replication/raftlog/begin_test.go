@@ -24,11 +24,7 @@ func TestCrashWhileAFileIsMade(t *testing.T) {
 			if err != nil || len(files) != 1 {
 				return errors.Join(err, errors.New("there is no segment, or more than one"))
 			}
-			stable, err := openStable(filepath.Join(dir, "raft.db")) // which records a segment only when it is whole
-			if err != nil {
-				return err
-			}
-			return errors.Join(newestFile{stable}.set(""), stable.Close(), os.Truncate(files[0], 0), os.Rename(files[0], files[0]+unfinished))
+			return errors.Join(forgetNewestFile(dir), os.Truncate(files[0], 0), os.Rename(files[0], files[0]+unfinished))
 		},
 		"raft.db": func(dir string) error {
 			return errors.Join(os.RemoveAll(filepath.Join(dir, "wal")),
@@ -37,9 +33,19 @@ func TestCrashWhileAFileIsMade(t *testing.T) {
 		"raft.db of an older version": func(dir string) error {
 			return errors.Join(os.RemoveAll(filepath.Join(dir, "wal")), os.Truncate(filepath.Join(dir, "raft.db"), 0))
 		},
+		"log.db": func(dir string) error {
+			path := filepath.Join(dir, "log.db")
+			return errors.Join(forgetNewestFile(dir), os.Remove(path), os.WriteFile(path+unfinished, []byte("half"), 0o600))
+		},
+		"log.db of an older version": func(dir string) error {
+			return errors.Join(forgetNewestFile(dir), os.Truncate(filepath.Join(dir, "log.db"), 0))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			opts := Options{Dir: t.TempDir(), Store: WAL}
+			if strings.HasPrefix(name, "log.db") {
+				opts.Store = BoltDB
+			}
 			open(t, opts, 0).Close()
 			if err := crash(opts.Dir); err != nil {
 				t.Fatal(err)
@@ -48,11 +54,33 @@ func TestCrashWhileAFileIsMade(t *testing.T) {
 			fill(t, l, 1, 3)
 			l.Close()
 			left, err := filepath.Glob(filepath.Join(opts.Dir, "*", "*"+unfinished))
-			if err != nil || len(left) > 0 {
+			beside, _ := filepath.Glob(filepath.Join(opts.Dir, "*"+unfinished))
+			if left = append(left, beside...); err != nil || len(left) > 0 {
 				t.Errorf("%q are left, %v", left, err)
 			}
 		})
 	}
+}
+
+// forgetNewestFile removes the record that raft.db gets when a file of the log is complete.
+func forgetNewestFile(dir string) error {
+	stable, err := openStable(filepath.Join(dir, "raft.db"))
+	if err != nil {
+		return err
+	}
+	return errors.Join(newestFile{stable}.set(""), stable.Close())
+}
+
+// Early releases have not recorded log.db, but the term shows that it was in use.
+func TestEmptiedLogOfEarlyReleaseIsDamage(t *testing.T) {
+	opts := Options{Dir: t.TempDir(), Store: BoltDB}
+	l := open(t, opts, 0)
+	err := errors.Join(l.SetUint64([]byte("CurrentTerm"), 1), l.Close(),
+		forgetNewestFile(opts.Dir), os.Truncate(filepath.Join(opts.Dir, "log.db"), 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantDamage(t, opts)
 }
 
 // An empty raft.db beside a log has lost its votes, and so has one that is missing.
