@@ -3,15 +3,10 @@
 package raftlog
 
 import (
-	"bytes"
-	"fmt"
-	"os"
-	"runtime"
 	"time"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 )
 
 // boltStore keeps entries in raft-boltdb. Each is wrapped into our own format,
@@ -25,7 +20,7 @@ type boltStore struct {
 func openBolt(path string, flushed func(took time.Duration)) (*boltStore, error) {
 	s := &boltStore{file: path, flushed: flushed}
 	err := withoutPanic(path, func() error {
-		if err := checkBolt(path); err != nil {
+		if err := checkBolt(path, confBucket, logsBucket); err != nil {
 			return err
 		}
 		var err error
@@ -87,47 +82,5 @@ func (s *boltStore) GetLog(index uint64, log *raft.Log) error {
 		return err
 	}
 	_, err := decodeEntry(wrapped.Data, log)
-	return err
-}
-
-// checkBolt reads all of a bbolt file, if it is there. It must be called within
-// withoutPanic, before the file is opened for writing: then bbolt reads it in a
-// goroutine of its own, whose panic at a damaged page nobody can recover.
-func checkBolt(path string) error {
-	if _, err := os.Stat(path); err != nil {
-		return nil // it will be made
-	}
-	options := boltOptions()
-	options.ReadOnly = true
-	db, err := bbolt.Open(path, 0o600, options)
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	return db.View(func(tx *bbolt.Tx) error {
-		return tx.ForEach(func(_ []byte, b *bbolt.Bucket) error { return readBucket(b) })
-	})
-}
-
-// readBucket touches every page of a bucket, and checks the order of its keys. If opening for writing found them out of
-// order, bbolt would panic and keep its lock on the file.
-func readBucket(b *bbolt.Bucket) error {
-	touched := byte(0)
-	var previous []byte
-	search := b.Cursor()
-	err := b.ForEach(func(k, v []byte) error {
-		if found, _ := search.Seek(k); bytes.Compare(k, previous) <= 0 || !bytes.Equal(found, k) {
-			return fmt.Errorf("%w: key %.40q is out of order", ErrDamaged, k)
-		}
-		previous = k
-		if v == nil {
-			return readBucket(b.Bucket(k))
-		}
-		for i := len(v) - 1; i >= 0; i -= 4096 {
-			touched ^= v[i]
-		}
-		return nil
-	})
-	runtime.KeepAlive(touched)
 	return err
 }

@@ -35,7 +35,7 @@ func openStable(path string) (*raftboltdb.BoltStore, error) {
 		if err := beginStable(path); err != nil {
 			return err
 		}
-		if err := checkBolt(path); err != nil {
+		if err := checkBolt(path, confBucket, logsBucket); err != nil {
 			return err
 		}
 		var err error

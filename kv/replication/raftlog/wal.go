@@ -41,7 +41,7 @@ func openWAL(dir string, segmentSize int, f files) (*walStore, error) {
 	s.segments.keeper, s.segments.keepable, s.segments.newest = f.opts.Keeper, s.archivable, f.newest
 	s.ahead = &readAhead{dir: dir, segments: s.meta.segments}
 	err := withoutPanic(dir, func() error {
-		if err := checkBolt(filepath.Join(dir, metadb.FileName)); err != nil {
+		if err := checkBolt(filepath.Join(dir, metadb.FileName), metadb.StableBucket, metadb.MetaBucket); err != nil {
 			return err
 		}
 		// raft-wal repairs its tail when it opens it, which destroys what tells
