@@ -3,12 +3,15 @@
 package raftlog
 
 import (
+	"bytes"
+	"encoding/binary"
 	"iter"
+	"math"
 	"os"
 	"path/filepath"
 
+	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
 // IntactEntries salvages a possibly damaged log: it yields the entries with valid checksums in order, and skips
@@ -51,32 +54,93 @@ func intactInSegment(b []byte, s Span, yield func(*raft.Log) bool) bool {
 }
 
 func intactInBolt(path string, yield func(*raft.Log) bool) {
-	options := boltOptions()
-	options.ReadOnly = true
-	var store *raftboltdb.BoltStore
-	var first, last uint64
+	s := boltSalvage{path: path}
 	err := withoutPanic(path, func() (err error) {
-		if store, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options}); err != nil {
-			return err
-		}
-		if first, err = store.FirstIndex(); err != nil {
-			return err
-		}
-		last, err = store.LastIndex()
+		s.file, err = openBoltFile(path)
 		return err
 	})
-	if store != nil {
-		defer store.Close()
-	}
-	if err != nil || first == 0 {
+	if err != nil {
 		return
 	}
-	s := &boltStore{store: store}
-	for index := first; index <= last; index++ {
-		log := new(raft.Log)
-		err := withoutPanic(path, func() error { return s.GetLog(index, log) })
-		if err == nil && log.Index == index && !yield(log) {
+	defer s.file.Close()
+	for _, e := range s.elements(s.file.root, nil) {
+		var root uint64
+		var inline boltPage
+		// The only other bucket is empty, so the names, which may be damaged, do not matter.
+		if s.try(func() (err error) { root, inline, err = e.bucket(); return err }) && !s.walk(root, inline, 0, math.MaxUint64, yield) {
 			return
 		}
 	}
+}
+
+// boltSalvage visits the pages of log.db that can still be reached. It does not search the others: a free page may hold
+// entries that were overwritten.
+type boltSalvage struct {
+	path string
+	file *boltFile
+	last uint64 // the entry that was yielded last
+}
+
+// try reports whether a read of the file succeeds.
+func (s *boltSalvage) try(read func() error) bool { return withoutPanic(s.path, read) == nil }
+
+// elements returns the readable elements of the inline page p, or else of the page id.
+func (s *boltSalvage) elements(id uint64, p boltPage) (all []boltElement) {
+	s.try(func() (err error) {
+		if p == nil {
+			if p, err = s.file.page(id); err != nil {
+				return err
+			}
+		}
+		for i := range p.count() {
+			if len(all) > 0 && boltPageHeader+i*boltElementSize >= all[0].from {
+				break // the count is too high: here the data begins
+			}
+			if e, err := p.element(i); err == nil {
+				all = append(all, e)
+			}
+		}
+		return nil
+	})
+	return all
+}
+
+// walk yields the intact entries under a page that have an index in from..limit-1. Others show that a damaged reference
+// has led to the page. It returns false if yield does.
+func (s *boltSalvage) walk(id uint64, inline boltPage, from, limit uint64, yield func(*raft.Log) bool) bool {
+	all := s.elements(id, inline)
+	for i, e := range all {
+		if e.child != 0 {
+			if !s.walk(e.child, nil, s.indexOf(all[i:], from), s.indexOf(all[i+1:], limit), yield) {
+				return false
+			}
+			continue
+		}
+		log := new(raft.Log)
+		if s.try(func() error { return unwrap(e.value, log) }) && log.Index > s.last && from <= log.Index && log.Index < limit {
+			if s.last = log.Index; !yield(log) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// indexOf returns the key of the first element as an index, or the fallback if there is none.
+func (s *boltSalvage) indexOf(elements []boltElement, fallback uint64) uint64 {
+	index := fallback
+	if len(elements) > 0 && len(elements[0].key) == 8 {
+		s.try(func() error { index = binary.BigEndian.Uint64(elements[0].key); return nil })
+	}
+	return index
+}
+
+// unwrap decodes a value that raft-boltdb has stored. log does not point into it.
+func unwrap(value []byte, log *raft.Log) error {
+	var wrapped raft.Log
+	if err := codec.NewDecoderBytes(value, new(codec.MsgpackHandle)).Decode(&wrapped); err != nil {
+		return err
+	}
+	_, err := decodeEntry(bytes.Clone(wrapped.Data), log)
+	return err
 }
