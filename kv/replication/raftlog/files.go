@@ -76,8 +76,21 @@ func (f *files) openBolt(name string) (*boltStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(path); recorded == name && errors.Is(err, os.ErrNotExist) {
+	info, err := os.Stat(path)
+	missing := errors.Is(err, os.ErrNotExist)
+	if missing && recorded == name {
 		return nil, errMissing(path)
 	}
+	// Earlier releases created the file in place, so a crash may have left it empty. Raft stores a term before any entry.
+	if missing || err == nil && info.Size() == 0 && recorded != name && !f.hasTerm() {
+		if err := createBolt(path); err != nil {
+			return nil, openError(path, err)
+		}
+	}
 	return openBolt(path, f.opts.Flushed)
+}
+
+func (f *files) hasTerm() bool {
+	_, err := f.newest.stable.Get(keyTerm)
+	return !errors.Is(err, errKeyNotFound)
 }

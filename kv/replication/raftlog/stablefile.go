@@ -55,10 +55,13 @@ func openStable(path string) (*raftboltdb.BoltStore, error) {
 // key for it.
 const stableFormat = 0
 
-var keyFormat = []byte("raftkv:Format")
+var (
+	keyFormat = []byte("raftkv:Format")
+	keyTerm   = []byte("CurrentTerm") // raft's
+)
 
 func checkFormat(s *raftboltdb.BoltStore, path string) error {
-	for _, key := range [][]byte{keyFormat, keyEnd, []byte("CurrentTerm")} { // GetUint64 panics on a short value
+	for _, key := range [][]byte{keyFormat, keyEnd, keyTerm} { // GetUint64 panics on a short value
 		if value, err := s.Get(key); err == nil && len(value) != 8 {
 			return fmt.Errorf("%s: %w: %s has %d bytes", path, ErrDamaged, key, len(value))
 		}
@@ -98,6 +101,11 @@ func beginStable(path string) error {
 			}
 		}
 	}
+	return createBolt(path)
+}
+
+// createBolt makes a bbolt file without buckets, which gets its name when it is complete.
+func createBolt(path string) error {
 	if err := os.Remove(path + unfinished); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
