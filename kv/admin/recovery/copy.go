@@ -19,6 +19,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/snapshot"
@@ -39,14 +40,14 @@ type Copy struct {
 	// Missing describes the data lost to damaged files; empty: none.
 	Missing string
 
-	store       string // of its log
+	store       string // the log store that write uses
 	currentTerm uint64 // the replica's current term
 }
 
 // Read reads the copy in a group's folder, which no node may have open. It changes nothing, except for the repairs that
 // every start makes.
 func Read(dir string, group uint32, cluster string) (_ *Copy, err error) {
-	c := &Copy{Group: group, Dir: dir, store: storeOf(dir)}
+	c := &Copy{Group: group, Dir: dir}
 	log, newest, err := openLog(dir)
 	if err != nil {
 		return nil, err
@@ -75,12 +76,27 @@ func Read(dir string, group uint32, cluster string) (_ *Copy, err error) {
 	return c, nil
 }
 
-// storeOf returns the log store that a group's folder uses.
+// storeOf returns the log store that a group's folder uses. Opening a folder without a log creates one, which must fit
+// the node's other groups.
 func storeOf(dir string) string {
-	if _, err := os.Stat(filepath.Join(dir, "log.db")); err == nil {
-		return raftlog.BoltDB
+	if store := raftlog.StoreOf(dir); store != "" {
+		return store
 	}
-	return raftlog.WAL
+	return storeOfGroups(filepath.Dir(dir))
+}
+
+// storeOfGroups returns the log store of the node that has this folder of groups, or "" if it has no log.
+func storeOfGroups(groups string) string {
+	entries, _ := os.ReadDir(groups) // reading the groups reports the error
+	for _, e := range entries {
+		if _, ok := datadir.GroupOf(e); !ok {
+			continue
+		}
+		if store := raftlog.StoreOf(filepath.Join(groups, e.Name())); store != "" {
+			return store
+		}
+	}
+	return ""
 }
 
 // openLog opens and checks the log in a group's folder, and returns it with the newest snapshot.

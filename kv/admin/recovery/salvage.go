@@ -28,7 +28,7 @@ type position struct{ index, term uint64 }
 // salvage reconstructs a group from all folders that have a copy of it, damaged or not. It starts at the newest intact
 // snapshot and applies the entries with valid checksums from any folder.
 func salvage(dirs []string, group uint32, cluster string) (*Copy, error) {
-	c := &Copy{Group: group, Dir: dirs[0], store: storeOf(dirs[0])}
+	c := &Copy{Group: group, Dir: dirs[0]}
 	if err := c.restoreSnapshot(dirs, cluster); err != nil {
 		return nil, err
 	}

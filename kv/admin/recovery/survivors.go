@@ -31,7 +31,11 @@ type Survivors struct {
 func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 	r := &Survivors{Copies: make(map[uint32]*Copy), Unreadable: make(map[uint32][]error)}
 	folders, broken := make(map[uint32][]string), make(map[uint32]bool)
+	store := "" // a node has one log store for all groups, and the first folder's node will open them
 	for _, dir := range dirs {
+		if store == "" {
+			store = storeOfGroups(filepath.Join(dir, "groups"))
+		}
 		entries, err := os.ReadDir(filepath.Join(dir, "groups"))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
@@ -66,6 +70,7 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 	r.finishTransactions()
 	held := make(map[uint32]claims)
 	for id, c := range r.Copies {
+		c.store = store
 		if id != shard.Controller {
 			held[id] = c.State.SlotOwnerships()
 		}

@@ -3,10 +3,13 @@
 package raftlog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"go.etcd.io/bbolt"
 )
 
 var (
@@ -19,6 +22,40 @@ type files struct {
 	opts       Options
 	remembered uint64 // the last entry when the log was closed, 0 if nobody knows
 	newest     newestFile
+}
+
+// StoreOf returns the store of the closed log in dir, or "" if there is no log. The files decide only if raft.db cannot
+// tell, because they may be missing.
+func StoreOf(dir string) string {
+	var recorded []byte
+	path := filepath.Join(dir, "raft.db")
+	_ = withoutPanic(path, func() error { // Open reports the damage
+		if err := checkBolt(path, confBucket, logsBucket); err != nil {
+			return err
+		}
+		options := boltOptions()
+		options.ReadOnly = true
+		db, err := bbolt.Open(path, 0o600, options)
+		if err != nil {
+			return err
+		}
+		defer db.Close()
+		return db.View(func(tx *bbolt.Tx) error {
+			if conf := tx.Bucket([]byte(confBucket)); conf != nil {
+				recorded = bytes.Clone(conf.Get(keyStore))
+			}
+			return nil
+		})
+	})
+	switch store := string(recorded); {
+	case store == WAL, store == BoltDB:
+		return store
+	case exists(filepath.Join(dir, "log.db")):
+		return BoltDB
+	case exists(filepath.Join(dir, "wal")):
+		return WAL
+	}
+	return ""
 }
 
 // Stable opens raft.db. It returns nil with an error, and not a nil store.

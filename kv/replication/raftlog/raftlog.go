@@ -180,6 +180,8 @@ func (l *Log) settleStore() error {
 		return l.stable.Set(keyStore, []byte(l.opts.Store))
 	case err != nil:
 		return err
+	case string(was) != WAL && string(was) != BoltDB: // a new store would come with a new stableFormat
+		return fmt.Errorf("%s: %w: raft.db names the log store %.40q", l.opts.Dir, ErrDamaged, was)
 	case string(was) != l.opts.Store:
 		return fmt.Errorf("%s was made with --log-store=%s and cannot be opened with --log-store=%s", l.opts.Dir, was, l.opts.Store)
 	}
