@@ -18,6 +18,8 @@ const (
 	newPrefix = "recovery-"
 	oldPrefix = "before-recovery-"
 	tmpSuffix = ".tmp"
+
+	recoveryTimeLayout = "20060102T150405.000"
 )
 
 // recoveredNames are the files that a recovery replaces. The order makes sure that the new cluster's node.json never
@@ -35,7 +37,7 @@ func RecoveredGroup(written string, group uint32) string {
 
 // BeginRecovery makes the folder in which the new files are to be written.
 func BeginRecovery(dir string) (string, error) {
-	path := filepath.Join(dir, newPrefix+time.Now().UTC().Format("20060102T150405.000")+tmpSuffix)
+	path := filepath.Join(dir, newPrefix+time.Now().UTC().Format(recoveryTimeLayout)+tmpSuffix)
 	return path, os.Mkdir(path, 0o700)
 }
 
@@ -67,6 +69,11 @@ func FinishRecovery(dir string) (aside string, err error) {
 		return "", err
 	}
 	for _, path := range found {
+		if ours, err := isRecovery(path); err != nil {
+			return "", err
+		} else if !ours {
+			continue
+		}
 		if strings.HasSuffix(path, tmpSuffix) {
 			if err := os.RemoveAll(path); err != nil {
 				return "", err
@@ -79,6 +86,16 @@ func FinishRecovery(dir string) (aside string, err error) {
 		}
 	}
 	return aside, nil
+}
+
+// isRecovery reports whether a path comes from BeginRecovery. An operator's files may have names with the same prefix.
+func isRecovery(path string) (bool, error) {
+	stamp := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), newPrefix), tmpSuffix)
+	if _, err := time.Parse(recoveryTimeLayout, stamp); err != nil {
+		return false, nil
+	}
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir(), err
 }
 
 // installRecovered moves the new files into place and the old ones to aside. It is idempotent, so it can be repeated
