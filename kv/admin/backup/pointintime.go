@@ -39,7 +39,7 @@ type PointInTime struct {
 	to     *Writer
 	status wire.Status
 	until  archive.Moment // for the remaining groups
-	flush  bool           // the target entry is a FLUSHALL
+	flush  bool           // the target entry is a flush that other groups may have too: see isFlush
 	// lastCommit is the latest commit timestamp of the transactions to include, in µs; see archive.CommitTime.
 	lastCommit int64
 
@@ -138,9 +138,19 @@ func (p *PointInTime) oldest() time.Time {
 
 // replay rebuilds a group's state at the target from the history of the node at addr.
 func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ *archive.Replayer, permanent bool, err error) {
+	r := &rewind{before: p.until.Before}
+	for {
+		past, permanent, err := p.replayOnce(ctx, addr, group, r)
+		if !errors.Is(err, errRewind) {
+			return past, permanent, err
+		}
+	}
+}
+
+func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32, r *rewind) (*archive.Replayer, bool, error) {
 	path := fmt.Sprintf("/v1/history/%d?at=%d", group, p.until.AtMS)
-	if p.until.Before > 0 {
-		path = fmt.Sprintf("/v1/history/%d?before=%d", group, p.until.Before)
+	if r.before > 0 {
+		path = fmt.Sprintf("/v1/history/%d?before=%d", group, r.before)
 	}
 	if p.status.FeatureLevel >= agreed.TransactionsLevel { // earlier releases refuse the parameter
 		path += "&rest=true"
@@ -158,7 +168,7 @@ func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ 
 		err = errors.New("its history begins with a later transaction, because the clocks of the groups differed; choose another moment")
 	}
 	if err == nil {
-		err = past.Replay(p.isPastTarget)
+		err = p.applyEntries(past, r)
 	}
 	until, lastCommit, flush := p.until, p.lastCommit, p.flush
 	if err == nil && until.Before > 0 {
@@ -179,6 +189,28 @@ func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ 
 	}
 	p.until, p.lastCommit, p.flush = until, lastCommit, flush
 	return past, false, nil
+}
+
+// applyEntries applies the entries up to the target, or to r.before. It fails with errRewind if those were too many.
+func (p *PointInTime) applyEntries(past *archive.Replayer, r *rewind) error {
+	var undone databaseSet
+	if p.until.Before > 0 {
+		undone = allDatabases
+	} else if p.flush {
+		undone = firstDatabase
+	}
+	base := past.Index
+	err := past.Replay(func(log *raft.Log) bool {
+		if p.isPastTarget(log) || log.Index == r.before {
+			return true
+		}
+		r.note(log, undone != 0)
+		return false
+	})
+	if err != nil {
+		return err
+	}
+	return r.check(past, base, p.until, undone)
 }
 
 // momentBefore returns the target for the other groups, given a group that was replayed to just before past.Next. They
@@ -217,17 +249,10 @@ func (p *PointInTime) isPastTarget(log *raft.Log) bool {
 	return p.flush && archive.Clock(log) >= p.until.AtMS-flushWindow.Milliseconds() && isFlush(log)
 }
 
-// isFlush reports whether an entry has FLUSHALL or FLUSHDB.
-func isFlush(log *raft.Log) (found bool) {
-	e, err := fsm.DecodeEntry(log.Data)
-	if log.Type != raft.LogCommand || err != nil || e.Kind != fsm.Commands {
-		return false
-	}
-	_ = fsm.EachCommand(e.Payload, func(args [][]byte) {
-		name := string(args[0])
-		found = found || strings.EqualFold(name, "FLUSHALL") || strings.EqualFold(name, "FLUSHDB")
-	})
-	return found
+// isFlush reports whether an entry flushes database 0, the only one that spans groups.
+func isFlush(log *raft.Log) bool {
+	begun, continued := flushesOf(log)
+	return (begun | continued).has(0)
 }
 
 // write writes those missing slots that the group served at the target.
