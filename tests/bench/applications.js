@@ -51,6 +51,35 @@ async function script(text, keys, ...args) {
   return timeLeft => repeat(clients, timeLeft, (send, chosen = keys()) => send(['EVALSHA', sha, chosen.length, ...chosen, ...args]));
 }
 
+async function counter(enclose) {
+  const clients = await connectMany(size);
+  return timeLeft => repeat(clients, timeLeft, (send, key = randomKey('count')) => send(...enclose([['INCR', key], ['EXPIRE', key, 60]])));
+}
+
+// jobs has 16 producers keep a backlog of at most size jobs for 16 workers.
+async function jobs(command, ...timeout) {
+  const ready = '{jobs}ready', active = '{jobs}active';
+  const producers = await connectMany(16), workers = await connectMany(16), paused = [];
+  const push = (send, count) => send(['LPUSH', ready, ...Array.from({ length: count }, () => `job${pushed++}`)]);
+  let pushed = 0, done = 0, stopped = false;
+  await producers[0](['DEL', ready, active]);
+  await push(producers[0], size);
+  return async timeLeft => {
+    const working = repeat(workers, () => !stopped, async send => {
+      await send(['LREM', active, 1, bulkString(await send([command, ready, active, 'RIGHT', 'LEFT', ...timeout]))]);
+      done++;
+      paused.shift()?.();
+    });
+    await repeat(producers, timeLeft, async send => {
+      if (pushed - done >= size) await new Promise(resume => paused.push(resume));
+      await push(send, 1);
+    });
+    stopped = true;
+    await push(producers[0], workers.length); // ends the workers that are blocked
+    return working;
+  };
+}
+
 const limiter = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n";
 const transfer = "redis.call('DECRBY', KEYS[1], 1) return redis.call('INCRBY', KEYS[2], 1)";
 const job = { name: 'job', data: { user: 42 }, opts: { removeOnComplete: true } };
@@ -68,36 +97,10 @@ const workloads = {
   limiter: () => script(limiter, () => [randomKey('limit')], 60000),
   hotlimiter: () => script(limiter, () => ['hot'], 60000),
   transfer: () => script(transfer, () => [randomKey('account'), randomKey('account')]),
-
-  async multi() {
-    const clients = await connectMany(size);
-    return timeLeft => repeat(clients, timeLeft, (send, key = randomKey('multi')) =>
-      send(['MULTI'], ['INCR', key], ['EXPIRE', key, 60], ['EXEC']));
-  },
-
-  // 16 producers keep a backlog of at most size jobs for 16 workers.
-  async blmove() {
-    const ready = '{jobs}ready', active = '{jobs}active';
-    const producers = await connectMany(16), workers = await connectMany(16), paused = [];
-    const push = (send, count) => send(['LPUSH', ready, ...Array.from({ length: count }, () => `job${pushed++}`)]);
-    let pushed = 0, done = 0, stopped = false;
-    await producers[0](['DEL', ready, active]);
-    await push(producers[0], size);
-    return async timeLeft => {
-      const working = repeat(workers, () => !stopped, async send => {
-        await send(['LREM', active, 1, bulkString(await send(['BLMOVE', ready, active, 'RIGHT', 'LEFT', 0]))]);
-        done++;
-        paused.shift()?.();
-      });
-      await repeat(producers, timeLeft, async send => {
-        if (pushed - done >= size) await new Promise(resume => paused.push(resume));
-        await push(send, 1);
-      });
-      stopped = true;
-      await push(producers[0], workers.length); // ends the workers that are blocked
-      return working;
-    };
-  },
+  multi: () => counter(commands => [['MULTI'], ...commands, ['EXEC']]),
+  nomulti: () => counter(commands => commands),
+  blmove: () => jobs('BLMOVE', 0),
+  lmove: () => jobs('LMOVE'), // only for a backlog that never runs out
 
   async bulladd() {
     const queue = await emptyQueue();
@@ -106,13 +109,14 @@ const workloads = {
 
   // It works off 3,000 jobs, however long that takes.
   async bullprocess() {
-    const queue = await emptyQueue(), jobs = 3000;
-    for (let added = 0; added < jobs; added += 250) await queue.addBulk(Array(250).fill(job));
-    const worker = new (require('bullmq').Worker)(queue.name, async () => {}, { connection: { host, port }, concurrency: size, autorun: false });
+    const queue = await emptyQueue(), count = 3000;
+    for (let added = 0; added < count; added += 250) await queue.addBulk(Array(250).fill(job));
+    const options = { connection: { host, port }, concurrency: size, autorun: false };
+    const worker = new (require('bullmq').Worker)(queue.name, async () => {}, options);
     await worker.waitUntilReady();
     return () => new Promise(resolve => {
       let done = 0;
-      worker.on('completed', () => { if (++done === jobs) resolve(done); }).run();
+      worker.on('completed', () => { if (++done === count) resolve(done); }).run();
     });
   },
 };

@@ -24,8 +24,8 @@ var applicationsScript string
 
 // applications are the workloads of applications.js, each with its number of clients or the size of its backlog.
 var applications = list{
-	"limiter:64", "hotlimiter:64", "hotlimiter:1", "multi:64", "blmove:1000", "blmove:16", "bulladd:32", "bullprocess:32",
-	"transfer:64", "transfer:1",
+	"limiter:64", "hotlimiter:64", "hotlimiter:1", "multi:64", "nomulti:64", "blmove:1000", "lmove:1000", "blmove:16",
+	"bulladd:32", "bullprocess:32", "transfer:64", "transfer:1",
 }
 
 // bullMQ is where `npm ci` installs the library.

@@ -21,5 +21,5 @@ func Vary[T ~int | ~int64 | ~uint64](limit Limit, usual T) T {
 	return usual
 }
 
-// AnswerLost reports whether a call that has succeeded is to end like one whose answer did not arrive.
+// AnswerLost reports whether a call that was executed is to end like one whose answer did not arrive.
 func AnswerLost() bool { return Enabled && simulator.AnswerLost() }

@@ -230,7 +230,7 @@ func (c *clientConn) call(ctx context.Context, method uint8, payload []byte) ([]
 		return nil, err
 	}
 	answer, err := request.wait(ctx)
-	if err == nil && probe.AnswerLost() {
+	if probe.AnswerLost() { // a refusal can be lost too
 		return nil, io.ErrUnexpectedEOF
 	}
 	return answer, err
