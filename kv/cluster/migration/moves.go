@@ -331,7 +331,7 @@ func (mo *Mover) target(id uint32) fsm.Target {
 // executeOnTarget executes a migration's command in a group that this node leads.
 func (mo *Mover) executeOnTarget(ctx context.Context, g *group.Group, number uint64, command []byte) (migrate.Status, error) {
 	if err := mo.raiseTarget(ctx, g, number); err != nil {
-		return migrate.Status{}, fmt.Errorf("group %d is not at the cluster's feature level yet: %w", g.ID(), err)
+		return migrate.Status{}, fmt.Errorf("bring group %d to the cluster's feature level: %w", g.ID(), err)
 	}
 	return fsm.Move(ctx, group.Leader{Group: g}, number, command)
 }
@@ -342,16 +342,17 @@ func (mo *Mover) raiseTarget(ctx context.Context, g *group.Group, number uint64)
 	if g.Level() >= agreed.NewestLevel {
 		return nil
 	}
-	zero := mo.Cluster.Group(shard.Controller)
-	if zero == nil {
+	// The first step needs the level of the moment when the migration began. Later ones must not depend on group 0.
+	zero, first := mo.Cluster.Group(shard.Controller), g.State().Migration(number).Phase == migrate.Unknown
+	if first && zero == nil {
 		return kv.ErrNotReady
 	}
-	if g.State().Migration(number).Phase == migrate.Unknown { // later steps must not depend on a quorum of group 0
+	if first && zero.State().Map().Epoch < number {
 		if err := zero.ReadIndex(ctx, group.Linearizable); err != nil {
 			return err
 		}
 	}
-	if zero.Level() > g.Level() {
+	if zero != nil && zero.Level() > g.Level() {
 		return g.Raise(zero.Level())
 	}
 	return nil

@@ -39,11 +39,13 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 		return false
 	}
 	ready := s.readyPops.of(cmd.Slot)
-	mayPop := s.unclaimedElements(g, cmd) >= int(ready.Add(1))
+	rank := int(ready.Add(1))
+	waiters, allProposed := s.opts.Blocked.Waiters(waitClassOf(cmd), cmd.Sources())
+	mayPop := allProposed && elementsFor(g, cmd) >= waiters+rank
 	var err error
-	if mayPop && follower { // as in tryPop
+	if mayPop && follower { // as in tryPop. Clients that have begun to wait meanwhile come later.
 		err = g.ReadIndex(s.ctx, group.Linearizable)
-		mayPop = err == nil && s.unclaimedElements(g, cmd) > 0
+		mayPop = err == nil && elementsFor(g, cmd) >= min(rank, int(ready.Load()))
 	}
 	if mayPop && t.write(g, cmd, raw) {
 		t.pop, t.runs[0].proposal.Valid = ready, c.isConnected
@@ -56,15 +58,10 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	return !routing.Retryable(new(failure.Reply())) && c.refuse(cmd.Spec, failure)
 }
 
-// unclaimedElements returns how many elements a pop finds behind those of the waiters, or 0 if it would pass one of them.
-func (s *Server) unclaimedElements(g routing.Group, cmd command.Parsed) int {
-	var found availability
-	class := waitClassOf(cmd)
-	g.View(func(st *store.Store) { found = checkAvailability(st, class.Kind, cmd, false) })
-	if waiters, allProposed := s.opts.Blocked.Waiters(class, cmd.Sources()); allProposed {
-		return found.count - waiters
-	}
-	return 0
+// elementsFor returns how many such pops the local state could serve.
+func elementsFor(g routing.Group, cmd command.Parsed) (n int) {
+	g.View(func(st *store.Store) { n = checkAvailability(st, waitClassOf(cmd).Kind, cmd, false).count })
+	return n
 }
 
 func (c *conn) isConnected() bool { return !c.left() }
