@@ -221,7 +221,7 @@ func (a *admin) add(f *pflag.FlagSet) {
 
 // addDatabase adds the flag of commands about keys.
 func (a *admin) addDatabase(f *pflag.FlagSet) {
-	f.IntVar(&a.database, "database", 0, "the keys' database: an undivided cluster has 0 to 15")
+	f.IntVar(&a.database, "database", 0, "the keys' database, 0 to 15")
 }
 
 // cluster is askedNode's; what it tells goes to standard error if standard output is

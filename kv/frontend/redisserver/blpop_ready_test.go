@@ -22,6 +22,17 @@ func (p *peer) proposes(g *fakeGroup, other *peer, args ...string) {
 	}
 }
 
+// awaitPops returns when the server has dispatched the BLPOP of so many clients.
+func (p *peer) awaitPops(clients int) {
+	p.t.Helper()
+	for until := time.Now().Add(patience); strings.Count(p.do("CLIENT", "LIST"), "cmd=blpop") < clients; {
+		if time.Now().After(until) {
+			p.t.Fatal("a pop has not arrived")
+		}
+	}
+	p.ping()
+}
+
 // A pop whose element an earlier command of the log has taken waits, and the commands behind it too.
 func TestPopThatMissesItsElementWaits(t *testing.T) {
 	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
@@ -61,10 +72,8 @@ func TestReadyPopPassesNoWaiter(t *testing.T) {
 		g.write("RPUSH", "q", "a")
 		<-looked
 		g.away.Store(false)
-		looked = g.nextLook()
 		late.send("BLPOP", "q", "0")
-		<-looked
-		other.ping()
+		other.awaitPops(2)
 		g.release()
 		waiter.want("[q a]")
 		other.do("RPUSH", "q", "b")
@@ -81,10 +90,9 @@ func TestPopsBehindTheLastElementKeepTheirOrder(t *testing.T) {
 		all := []*peer{w.dial(t), w.dial(t), w.dial(t)}
 		all[0].proposes(g, other, "BLPOP", "q", "0")
 		all[1].proposes(g, other, "BLPOP", "q", "0")
-		before, looked := g.proposed.Load(), g.nextLook()
+		before := g.proposed.Load()
 		all[2].send("BLPOP", "q", "0")
-		<-looked
-		if other.ping(); g.proposed.Load() != before {
+		if other.awaitPops(3); g.proposed.Load() != before {
 			t.Error("a pop without an element has been proposed, and has no place in the queue")
 		}
 		g.release()

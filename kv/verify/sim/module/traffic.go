@@ -76,8 +76,15 @@ func (a *activeFault) readAfterWrite(writer, reader, key string, between func())
 		return
 	}
 	between()
-	if reply, ok := a.send(reader, []string{"GET", key}); ok {
-		expect(fmt.Sprintf("key %s, written at %s and then read at %s", key, writer, reader), `"written"`, fmt.Sprintf("%q", reply.Str))
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	for _, read := range commandsOf("GET $key; EVAL return(redis.call('GET',KEYS[1])) 1 $key", "$key", key) {
+		clients.Go(func() {
+			if reply, ok := a.send(reader, read); ok {
+				subject := fmt.Sprintf("key %s, written at %s and then read at %s by %s", key, writer, reader, read[0])
+				expect(subject, `"written"`, fmt.Sprintf("%q", reply.Str))
+			}
+		})
 	}
 }
 
