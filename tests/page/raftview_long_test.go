@@ -78,12 +78,19 @@ func getJSON(addr, path string, out any) error {
 
 func (p *tab) simulated() bool { return tell[bool](p, `!!document.querySelector('.transport')`) }
 
+func (p *tab) callStepping(call string) {
+	p.t.Helper()
+	tell[bool](p, fmt.Sprintf(`window.called = false, !import('stepping.js').then(m => { m.%s; window.called = true; })`, call))
+	p.wait("window.called")
+}
+
 // compareReplicas fails unless the page draws the roles, terms, votes and logs that the replicas have.
 func (p *tab) compareReplicas() {
 	p.t.Helper()
 	if p.simulated() { // nodes answer only while time passes
-		p.click("[data-control=play]")
-		defer p.click("[data-control=play]")
+		// The button would toggle, and it may not show yet that the page has paused the run after a step.
+		p.callStepping("play()")
+		defer p.callStepping("lookAt(null)")
 	}
 	cluster.Eventually(p.t, "the page draws the replicas' state", func() (err error) {
 		own, rows := p.ownReplicas(), tell[[]drawnReplica](p, drawnReplicas)
