@@ -32,7 +32,7 @@ func newHelper() *cobra.Command {
 	return &cobra.Command{
 		Use:     "helper ACTION DIR [LINE]",
 		Short:   "Act on a local cluster when standard input ends; for raftkv's own use",
-		Example: "  raftkv helper stop /tmp/raftkv-exec-123",
+		Example: "  raftkv helper stop FOLDER",
 		Hidden:  true,
 		Args:    rangeArgs(2, 3, "ACTION DIR [LINE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
