@@ -316,6 +316,8 @@ func (b *Board) tellLeader(group uint32, now *Bulletin, resigned Resignation) {
 		Text: fmt.Sprintf("%s leads group %d in term %d", is.Node, group, is.Term),
 	}
 	switch {
+	case was.Node == "" && resigned.Reason != "": // this controller began after the resignation
+		e.Reason = fmt.Sprintf("the leader of term %d resigned: %s", resigned.Term, resigned.Reason)
 	case was.Node == "":
 	case b.desired[group] == is.Node && was.Node != is.Node:
 		e.Reason = fmt.Sprintf("moved by the balancer; %s led it in term %d", was.Node, was.Term)

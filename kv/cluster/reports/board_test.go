@@ -190,3 +190,14 @@ func TestBoardKnowsWhoIsHeard(t *testing.T) {
 		}
 	})
 }
+
+// A sick node resigns from all its groups at once, so a new controller may begin between two leaders of a group.
+func TestNewControllerTellsOfResignation(t *testing.T) {
+	var reasons []string
+	b := New(timing.Portable(), func(_ uint64, e wire.Event) { reasons = append(reasons, e.Reason) })
+	b.Begin(7, new(Bulletin))
+	b.Enter(Report{Node: "n1", Leads: map[uint32]uint64{1: 5}, Resigned: map[uint32]Resignation{1: {4, "its disk is nearly full"}}})
+	if want := []string{"the leader of term 4 resigned: its disk is nearly full"}; !slices.Equal(reasons, want) {
+		t.Errorf("the reasons are %q, want %q", reasons, want)
+	}
+}
