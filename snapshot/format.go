@@ -43,6 +43,9 @@ import (
 // ErrDamaged: the bytes are not those that were written, or not all of them.
 var ErrDamaged = errors.New("the snapshot is damaged")
 
+// ErrNewer says that a snapshot has a format that this program does not know. It is intact, and must stay.
+var ErrNewer = errors.New("written by a newer version of raftkv")
+
 // More marks the kind of a key's record that goes on where the last one of the same key has ended. Only backups have
 // such: a collection of any size is cut into portions there.
 const More = 0x80

@@ -96,7 +96,8 @@ func (d *decoder) begin() (Header, error) {
 		return header, damaged("header: %v", err)
 	}
 	if header.Format < formatOld || header.Format > formatDisplaced {
-		return header, fmt.Errorf("written by a newer version of raftkv: the snapshot has format %d, this program knows %d; upgrade it on this node", header.Format, formatDisplaced)
+		return header, fmt.Errorf("%w: the snapshot has format %d, this program knows %d; upgrade it on this node",
+			ErrNewer, header.Format, formatDisplaced)
 	}
 	b, meta, err := d.next(nil)
 	if err != nil {

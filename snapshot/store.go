@@ -101,7 +101,7 @@ func decodeMeta(b []byte) (meta, error) {
 		return m, damaged("wrong checksum")
 	}
 	if m.Format > metaFormat {
-		return m, fmt.Errorf("written by a newer version of raftkv: it has format %d, this program knows %d; upgrade it on this node", m.Format, metaFormat)
+		return m, fmt.Errorf("%w: it has format %d, this program knows %d; upgrade it on this node", ErrNewer, m.Format, metaFormat)
 	}
 	return m, nil
 }

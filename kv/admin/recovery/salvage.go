@@ -16,11 +16,6 @@ import (
 	"raftkv/snapshot"
 )
 
-// isCorruption reports whether a copy was unreadable because its files are corrupt.
-func isCorruption(err error) bool {
-	return errors.Is(err, raftlog.ErrDamaged) || errors.Is(err, raftlog.ErrHole) || errors.Is(err, snapshot.ErrDamaged)
-}
-
 // position is that of an entry. No two entries of a group have the same one, and two logs with the same
 // entry are the same up to there (Raft, "log matching").
 type position struct{ index, term uint64 }

@@ -13,8 +13,10 @@ import (
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/raftlog"
 	"raftkv/shard"
 	"raftkv/shard/controller"
+	"raftkv/snapshot"
 )
 
 // Survivors are the surviving copies of a cluster's groups.
@@ -30,7 +32,7 @@ type Survivors struct {
 // each group. cluster is the id of the new cluster.
 func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 	r := &Survivors{Copies: make(map[uint32]*Copy), Unreadable: make(map[uint32][]error)}
-	folders, broken := make(map[uint32][]string), make(map[uint32]bool)
+	folders := make(map[uint32][]string)
 	store := "" // a node has one log store for all groups, and the first folder's node will open them
 	for _, dir := range dirs {
 		if store == "" {
@@ -49,15 +51,16 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 			folders[group] = append(folders[group], folder)
 			switch c, err := Read(folder, group, cluster); {
 			case errors.Is(err, errEmpty):
+			case errors.Is(err, raftlog.ErrNewer), errors.Is(err, snapshot.ErrNewer), errors.Is(err, fsm.ErrVersion):
+				return nil, fmt.Errorf("recover with the release that wrote %s: %w", folder, err)
 			case err != nil:
 				r.Unreadable[group] = append(r.Unreadable[group], err)
-				broken[group] = broken[group] || isCorruption(err)
 			case c.newerThan(r.Copies[group]):
 				r.Copies[group] = c
 			}
 		}
 	}
-	for group := range broken {
+	for group := range r.Unreadable {
 		if c, err := salvage(folders[group], group, cluster); err == nil && c.newerThan(r.Copies[group]) {
 			r.Copies[group] = c
 		}

@@ -1,12 +1,14 @@
 package recovery
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
@@ -87,6 +89,23 @@ func TestSnapshotIsSalvagedWithoutLogDB(t *testing.T) {
 	}
 	if c := survivors.Copies[1]; c == nil || c.Missing == "" || c.store != raftlog.BoltDB {
 		t.Errorf("the copy is %+v: %v", c, survivors.Unreadable[1])
+	}
+}
+
+// Salvage would skip the files of the newer release, and so drop data that is intact.
+func TestFolderOfNewerReleaseIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	writeGroup(t, dir, raftlog.BoltDB, 0, nil)
+	writeGroup(t, dir, raftlog.BoltDB, 1, nil)
+	stable, err := raftboltdb.NewBoltStore(filepath.Join(dir, "groups", "1", "raft.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(stable.SetUint64([]byte("raftkv:Format"), 1000), stable.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ReadSurvivors([]string{dir}, "new"); !errors.Is(err, raftlog.ErrNewer) {
+		t.Errorf("the error is %v", err)
 	}
 }
 
