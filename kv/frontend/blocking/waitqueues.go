@@ -76,6 +76,9 @@ func (q *Queues) Keys() (all, ofGroups int) {
 // Waiter is one blocked command in the queues of its keys.
 type Waiter struct {
 	WaitClass
+	// PopsSeveral says that its pop may take more than one element, so no later pop can count on any. Only its client sets it.
+	PopsSeveral bool
+
 	queues  *Queues
 	keys    []string // the command's distinct keys; those that it waits on come first
 	sources int      // the number of keys that it waits on
@@ -84,7 +87,7 @@ type Waiter struct {
 	// Guarded by queues.mu.
 	arrival     uint64        // sequence number, assigned at the first failed attempt; 0 before it
 	awake       bool          // it has been woken and has not ended its attempt
-	inFlight    bool          // the attempt has proposed its pop, so later pops follow it in the log
+	inFlight    bool          // the attempt has proposed its pop of one element, so later pops follow it in the log
 	retry       bool          // it was woken again during the attempt, and must make another
 	deferred    []*Waiter     // waiters that joined during the attempt; they are woken when it ends
 	attemptDone chan struct{} // closed when the attempt ends; nil unless the waiter is in Queues.woken
@@ -257,7 +260,7 @@ func (w *Waiter) WakeNext(key []byte, n int) {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
 	w.markProposed()
-	w.inFlight = true
+	w.inFlight = !w.PopsSeveral
 	queue := w.queues.byKey[string(key)][w.WaitClass]
 	for _, o := range queue[:min(n, len(queue))] {
 		if !o.awake {

@@ -199,6 +199,7 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 	changed := c.node.Changed() // after a leader change, cluster-aware clients are redirected
 	sources := b.Sources()
 	w := c.server.opts.Blocked.Join(waitClassOf(b.Parsed), sources, b.Keys[len(sources):]...)
+	w.PopsSeveral = hasCount(b.Parsed)
 	defer w.Leave()
 	var over <-chan time.Time
 	if !b.deadline.IsZero() {

@@ -16,7 +16,8 @@ import (
 //
 //   - Such a pop is the only step of its turn, so no later command passes it, and Proposal.Valid concerns nothing else.
 //   - It passes no waiting client: each waiter of its keys has already proposed its own pop.
-//   - It has no place in a wait queue, so it should not miss: the key has more elements than there are pops in flight.
+//   - It has no place in a wait queue, so it should not miss: the key has more elements than there are pops in flight, each
+//     of which takes one.
 
 // readyPops counts these pops while they are in flight. Slots share counters, which only sends some pops the longer way.
 type readyPops [256]atomic.Int32
@@ -27,7 +28,7 @@ func (p *readyPops) of(slot uint16) *atomic.Int32 { return &p[int(slot)%len(p)] 
 // take the way of blpop.go, or would block.
 func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	c, s := t.conn, t.conn.server
-	if !c.isAlone() || c.proxy != nil || cmd.Spec.ReadsStreams() {
+	if !c.isAlone() || c.proxy != nil || cmd.Spec.ReadsStreams() || hasCount(cmd) {
 		return false
 	}
 	g := c.groupToShare(cmd.Slot)
@@ -56,6 +57,11 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	}
 	failure := routing.ErrorOf(err)
 	return !routing.Retryable(new(failure.Reply())) && c.refuse(cmd.Spec, failure)
+}
+
+// hasCount reports whether BLMPOP or BZMPOP has more than its name, timeout, number of keys, keys and direction.
+func hasCount(cmd command.Parsed) bool {
+	return cmd.Spec.CountAt > 0 && len(cmd.Args) > len(cmd.Keys)+4
 }
 
 // elementsFor returns how many such pops the local state could serve.

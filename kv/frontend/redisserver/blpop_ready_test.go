@@ -33,6 +33,15 @@ func (p *peer) awaitPops(clients int) {
 	p.ping()
 }
 
+func (p *peer) awaitInfo(field string, want int) {
+	p.t.Helper()
+	for until := time.Now().Add(patience); !strings.Contains(p.do("INFO", "clients"), fmt.Sprint(field, ":", want)); {
+		if time.Now().After(until) {
+			p.t.Fatalf("%s does not become %d", field, want)
+		}
+	}
+}
+
 // A pop whose element an earlier command of the log has taken waits, and the commands behind it too.
 func TestPopThatMissesItsElementWaits(t *testing.T) {
 	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
@@ -97,14 +106,32 @@ func TestPopsBehindTheLastElementKeepTheirOrder(t *testing.T) {
 		}
 		g.release()
 		for i, p := range all {
-			p.want(fmt.Sprintf("[q %d]", i))
-			for until := time.Now().Add(patience); i == 0 && !strings.Contains(other.do("INFO", "clients"), "blocked_clients:2"); {
-				if time.Now().After(until) {
-					t.Fatal("the others do not wait")
-				}
+			if p.want(fmt.Sprintf("[q %d]", i)); i == 0 {
+				other.awaitInfo("blocked_clients", 2)
 			}
 			other.do("RPUSH", "q", fmt.Sprint(i+1))
 		}
+	})
+}
+
+// A pop with COUNT may leave no element for the next one, which must not lose its place then.
+func TestPopsBehindPopWithCountKeepTheirOrder(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		other, g := w.dial(t), w.of("q")
+		other.sees("RPUSH q a b", "2")
+		g.hold()
+		batch, second, third := w.dial(t), w.dial(t), w.dial(t)
+		batch.proposes(g, other, "BLMPOP", "0", "1", "q", "LEFT", "COUNT", "2")
+		for i, p := range []*peer{second, third} {
+			p.send("BLPOP", "q", fmt.Sprint("{q}", i), "0") // its own key shows that it has joined the queues
+			other.awaitInfo("total_blocking_keys", i+2)
+		}
+		g.release()
+		batch.want("[q [a b]]")
+		other.awaitInfo("blocked_clients", 2)
+		other.do("RPUSH", "q", "c", "d")
+		second.want("[q c]")
+		third.want("[q d]")
 	})
 }
 
