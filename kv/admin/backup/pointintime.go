@@ -161,7 +161,7 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 	}
 	defer answer.Close()
 	past, err := archive.NewReplayer(answer, group, p.to.head.Cluster, false)
-	if err == nil {
+	if err == nil && r.before == 0 { // a rewind may begin later, but the first replay has covered the window
 		err = p.checkFlushWindow(past)
 	}
 	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {

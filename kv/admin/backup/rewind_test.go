@@ -217,3 +217,15 @@ func TestBackupAtMomentOfMoveBetweenSkewedClocks(t *testing.T) {
 		})
 	}
 }
+
+// The second replay of the move's target begins with a snapshot that is younger than flushWindow.
+func TestBackupBeforeFlushDuringMove(t *testing.T) {
+	all := newHistories(7)
+	move := shard.Migration{Epoch: 2, From: 2, To: 1, Slots: []shard.Range{{7, 7}}}
+	source := all[1].add(fsm.Admin, 90, fsm.ExportSlots(move))
+	flush := all[1].flushStep(100, 0, 0)
+	target := all[0].add(fsm.Admin, 40, fsm.InstallSlots(move, 1, 1))
+	all[0].snapshot(t, 1)
+	all[0].add(fsm.Admin, 60, fsm.ActivateSlots(2, 1, startMS+110, migrate.Digest{}))
+	all.want(t, RecoveryTarget{Group: 2, Before: flush}, [2]uint64{target, source})
+}
