@@ -8,10 +8,12 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/view"
@@ -415,11 +417,15 @@ func TestOldFolderOfMovedGroup(t *testing.T) {
 		c.do(c.all["n2"], "SET", "b", "after")
 		c.stop(c.all["n1"])
 		n1 := c.start(1, old)
+		superseded := weak.Make(n1.cluster.Group(1))
 		for range 5 {
 			if got := c.do(n1, "GET", "b"); got != "after" {
 				t.Fatalf("b is %q", got)
 			}
 			time.Sleep(time.Second)
+		}
+		if runtime.GC(); superseded.Value() != nil {
+			t.Error("the old replica's data stays in memory")
 		}
 
 		// The node remembers that without the map.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/hashicorp/raft"
 
@@ -44,7 +45,7 @@ type SlotChecker struct {
 	gateChanges atomic.Uint64
 	checked     map[*group.Group]*verdict
 	problem     atomic.Pointer[string]
-	superseded  sync.Map // *group.Group -> true
+	superseded  sync.Map // weak.Pointer[group.Group] -> true; a closed replica must not stay in memory
 }
 
 // verdict is the result of comparing one replica with one map.
@@ -124,7 +125,7 @@ func (sc *SlotChecker) Check(ctx context.Context) {
 // Superseded reports whether a replica takes itself for the only voter of a group that has other voters. Its node must close
 // it. Any goroutine may call this.
 func (sc *SlotChecker) Superseded(g *group.Group) bool {
-	_, found := sc.superseded.Load(g)
+	_, found := sc.superseded.Load(weak.Make(g))
 	return found
 }
 
@@ -135,7 +136,7 @@ func (sc *SlotChecker) checkSuperseded(ctx context.Context, m *shard.Map, g *gro
 		defer cancel()
 		if m, err := sc.cluster.ReadMap(ctx); err == nil && lacksVoters(m, g) {
 			g.Suspend([]shard.Range{shard.All})
-			sc.superseded.Store(g, true)
+			sc.superseded.Store(weak.Make(g), true)
 			sc.changed()
 		}
 	}
