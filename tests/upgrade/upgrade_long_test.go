@@ -57,6 +57,9 @@ func TestUpgrades(t *testing.T) {
 	for _, release := range releases {
 		t.Run(release, func(t *testing.T) {
 			program := build(t, release)
+			if release == latestRelease {
+				t.Run("transactions", func(t *testing.T) { rollWithTransactions(t, beginWith(t, program, 3, groups, true)) })
+			}
 			if release != firstRelease && release != "0e222fc" {
 				t.Run("collections", func(t *testing.T) {
 					rollWithCollections(t, beginWith(t, program, 3, groups, true), release != latestRelease)
