@@ -5,4 +5,98 @@
 //
 // Its packages import kv, kv/wire, shard, snapshot, kv/platform, kv/security and kv/redis. Begin with group:
 // proposer.go for writes, readindex.go for reads. Package forward passes a follower's writes on to the leader.
+//
+// # What hashicorp/raft 1.7.3 assumes
+//
+//   - LogStore: stored entries are durable. After a failed write Raft's memory may differ from the log.
+//   - StableStore: each write is durable at once; otherwise Raft panics.
+//   - SnapshotStore: each listed snapshot can be opened, sent, and continued from the log. Snapshots end in the order of their
+//     indexes.
+//   - Transport: requests arrive unchanged, and answers are the peer's. Messages may be lost, late or repeated.
+//   - FSM: each entry that Raft hands over is applied, and Snapshot is the state at the last of them.
+//
+// # Tests of the main deviations
+//
+// "Guard rails" in docs/internals/replication.md has the rules, and explains these deviations. A scenario is a file in
+// tests/simulator/testdata/replication, a simulation is a bug planted in the simulator, and the matrix is `make faults`.
+//
+//	early write                      TestNothingIsAppliedBeforeItIsOnDisk, scenario learner-ahead-of-disk
+//	replay during the election       TestRaftPassesTheReplay
+//	no commit index during a replay  TestLeaderTellsNoCommitDuringItsReplay
+//	commit notices                   TestOneUnansweredNotice, scenario snapshot-blocks-other-group
+//	own pipeline                     TestFollowerCatchesUpWithoutWrites
+//	heartbeats and timeouts          transport/beats_test.go, group/patience_test.go
+//	read index                       TestConfirmed, simulations stale-reads and left-votes, transfer in the matrix
+//	barrier                          simulation no-barrier
+//	transfer of leadership           TestTransferNeedsCompleteLog
+//	appends to non-voters            TestElectionAfterUnfinishedRemoval
+//	replica ids and pre-votes        TestReplacedWhileAway, TestDeadNodeIsReplacedAndComesBack
+//	a vote is one write              TestVoteIsOneWrite, simulations vote-twice and forgotten-votes
+//	heartbeat fast path              simulation foreign-terms
+//	leaders that resign              TestLeaderWithSlowDisk, TestSickLeaderResigns
+//	hung disks and failed fsyncs     TestHungWriteIsReported, TestFirstFailureLatches, disk in the matrix
+//	snapshots older than the log     TestOldSnapshotLeavesTheLog, TestCompactedEntriesAreKnown
+//	a follower's commit index        TestNothingIsCommittedUnseen, TestFollowerAppliesItsBacklogInBoundedSteps
+//
+// # Other deviations
+//
+// Each item says what Raft does, then what raftkv does about it, and then names the tests.
+//
+// Elections and members:
+//
+//   - It counts a term without a log as founded. group/founding.go hides the term. founding_test.go.
+//   - It refuses candidates that it does not know, and records a vote by the address. transport/votes.go changes the
+//     candidate's id and address. TestStaleFollowerVotesForNewMember.
+//   - It refuses two members at one address. kv/cluster/membership/next.go sets the old one aside under its id.
+//   - It steps down when heartbeats are late on a busy machine. In transport/beats.go a recent answer stands for a late
+//     one, but never for reads. transport/beats_test.go.
+//
+// The log:
+//
+//   - It goes on as if a failed append had happened, and the leader takes the failure for a log mismatch. group/space.go
+//     checks space first. TestChangeOfMembersOnFullDiskIsStored, TestFullDiskIsNotALogMismatch, scenario full-disk-truncation.
+//   - It panics on damage, and falls back to an older snapshot than the log needs. raftlog/check.go checks all files first,
+//     and group/replay.go restores the newest snapshot itself. TestDamageIsFoundAtStart, TestDamagedStoreDoesNotOpen.
+//   - It takes entries of equal index and term for identical, also in folders of different times. group/diverged.go sends
+//     and compares their times. diverged_test.go, scenario false-divergence.
+//   - It notes an entry as applied although the state machine has refused it. group/durable.go permits no snapshot and no
+//     entry afterwards. Simulation hollow-snapshots.
+//   - It compacts by bounds that may have changed. raftlog/raftlog.go changes bounds and files together.
+//   - It reads entries at its start. raftlog/read.go gives them one buffer, whose gain was not measured alone. read_test.go.
+//
+// Snapshots:
+//
+//   - It takes the snapshot that ends last for the newest (issue 248). group/snapshotlock.go permits one at a time.
+//     Scenario own-snapshot-overtaken.
+//   - A candidate keeps the sender of a snapshot as its leader. In group/install.go only a follower accepts a snapshot; if
+//     the timeout comes after that check, the request is repeated as a heartbeat. TestCandidateAndSnapshot, scenario
+//     candidate-keeps-leader.
+//   - It applies nothing while it asks for a snapshot. So an image takes microseconds. TestSnapshotBesideApply.
+//   - It may ask for a snapshot before it has handed over the entries that group/replay.go has applied. The state machine
+//     gives none until then. Scenario snapshot-loop-after-restart.
+//   - Its user Restore aborts writes in flight. raftkv never calls it.
+//
+// Messages and waits:
+//
+//   - It sends only one batch into a pipeline for each new entry or commit timeout. group/catchup.go adds the rest of the
+//     log. TestFollowerCatchesUpWithoutWrites.
+//   - It bounds messages, and the log after a snapshot, by entries. transport/split.go (4 MiB each, 8 MiB under way) and
+//     group/snapshots.go bound them by bytes. TestProposerCutsEntries, TestFollowerCatchesUpBySnapshot.
+//   - It backs off for up to 10 s after failures. In transport/group.go an append waits for the connection.
+//     TestAppendWaitsForThePeer.
+//   - Some futures never end (issue 498), and a shutdown waits for lost followers. group/future.go sets their private
+//     channel, and group/open.go closes the transport meanwhile. TestOutcomes.
+//   - It blocks on its notify channel. group/leadership.go always drains that.
+//
+// # Workarounds for raft-wal 0.4.0 and bbolt
+//
+// Later releases of raft-wal add methods to the interface of segments, so raftlog/tailwriter.go does not build with them.
+// After an upgrade, remove the workarounds that it makes unnecessary. The comments in these files of raftlog explain them:
+//
+//   - Traps that endanger the log: codec.go, walmeta.go, fullsegment.go, tailcheck.go and newestfile.go; Close and settle
+//     in wal.go; create in segments.go and tail.go.
+//   - Traps that slow it down: tail.go, tailwriter.go, segments.go and readahead.go.
+//
+// bbolt would write its growing list of free pages with each commit (boltOptions in stablefile.go), and it panics on damage
+// (boltcheck.go). flusher_linux.go and kv/platform/rawio explain how system calls and Go's scheduler interact.
 package replication
