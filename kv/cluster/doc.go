@@ -8,4 +8,11 @@
 //
 // Its packages import kv, kv/wire, shard, kv/platform, kv/security, kv/redis and kv/replication. Begin with view, which
 // all others use.
+//
+// If you change a rule of balancer/plan: sim_test.go plays plans on a simulated cluster, and TestPlannerSettlesEverything
+// looks for clusters that never converge. The first command below prints how fast skewed load evens out, and the second
+// what a plan costs:
+//
+//	go test -tags long -run Zipf -v ./kv/cluster/balancer/plan
+//	go test -tags long -run Table -v ./kv/cluster/balancer/plan
 package cluster

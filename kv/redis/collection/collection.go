@@ -6,6 +6,10 @@
 // therefore rewrites one short record per tree level. And because nodes are ordinary records, copy-on-write snapshots,
 // incremental slot migration, digests and memory accounting need no code for collections.
 //
+// The first tree is ordered by position in a list, by the hash of the member or field in a set or hash, and by score and then
+// member in a sorted set. In a stream it has the entries by id, then groups, consumers and pending entries (package stream). The
+// second tree has the scores by member of a large sorted set, or the deadlines of a hash's fields.
+//
 // Invariants:
 //   - The encoding and the points at which nodes split and merge are a stored format. Replicas must produce identical
 //     nodes, and snapshots and migrations carry them.

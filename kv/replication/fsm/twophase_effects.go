@@ -12,6 +12,9 @@ import (
 //
 //	FLUSHALL                                   needs the locks of all slots of all groups
 //	RAFTKV.ONCE key client-id seq ECHO reply   makes a session remember a reply, given in RESP3. Clients cannot send it
+//
+// A RAFTKV.ONCE across groups first asks the group of its session, which answers a repetition. Otherwise the command becomes a
+// transaction whose last effect remembers the reply. That group votes no if another try was faster (ErrSessionUsed).
 
 // ErrSessionUsed is the vote on a RAFTKV.ONCE whose session has that sequence number already, or a later one.
 const ErrSessionUsed kv.ReplyError = "BUSY another try of the command was faster; nothing was done now, try again"
