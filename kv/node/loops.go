@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"time"
+
+	"raftkv/kv/platform/probe"
 )
 
 // retryInterval is how long a loop waits before it retries a failed step.
@@ -42,6 +44,7 @@ func (n *Node) backgroundLoops() []func(context.Context) {
 }
 
 func (n *Node) tend(ctx context.Context) {
+	probe.Stall(probe.Tending)
 	if n.config.noTending == nil || !n.config.noTending() {
 		n.tender.Tend(ctx)
 	}

@@ -128,6 +128,7 @@ type Point string
 const (
 	SteppingDown Point = "stepping down" // Raft has left the leader's state, and the replica has not noticed yet
 	Failing      Point = "failing"       // the node must stop, and its replicas still run
+	Tending      Point = "tending"       // a leader is about to bring its groups in line with the map
 )
 
 // Stall delays the goroutine if a fault asks for that.

@@ -40,7 +40,7 @@ type cluster struct {
 
 	finalChecks []func(*activeFault) // see checkAtEnd
 	lastCheck   func(*activeFault)   // nil, or a check that destroys the data of those
-	databases   int                  // that rareCommands has used
+	databases   int                  // that faults have used
 }
 
 // startCluster starts the nodes, and returns when all of them serve.

@@ -94,6 +94,9 @@ func blockedClients(a *activeFault) error {
 	a.checkAtEnd(func(end *activeFault) {
 		defer w.close()
 		end.rnd = a.rnd
+		for range 4 {
+			end.checkOrderOfPops(a.slot)
+		}
 		end.answer(commandsOf("SET $string x", w.names...))
 		for range 6 {
 			w.block(end, some(end.rnd, end.members(), 1+2*end.rnd.IntN(2)))

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/probe"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/protocol"
@@ -81,6 +83,39 @@ func stalledMove(a *activeFault) error {
 	a.wait(a.between(0, 500*ms))
 	resume()
 	a.wait(4*time.Second + a.For/2)
+	return err
+}
+
+// addGroup moves the slot of a numbered database to a new group before its leader has set it up.
+func addGroup(a *activeFault) error {
+	const lasts = 3 * time.Second
+	db, ok := a.unusedDatabase()
+	if !ok || a.count(a.taken, "new group", 1) > 1 {
+		return nil
+	}
+	names := []string{"$db", fmt.Sprint(db)}
+	if _, ok := a.sendWithin(time.Second, a.pick(a.names()), commandsOf("SELECT $db; HSET h field x", names...)...); ok {
+		a.checkAtEnd(func(a *activeFault) {
+			if reply, ok := a.answer(commandsOf("SELECT $db; HGET h field", names...)); ok && string(reply.Str) != "x" {
+				violate(dataStays, "a hash of database %d has lost its field: %q", db, describeReply(reply, nil))
+			}
+		})
+	}
+	for _, name := range a.names() {
+		defer a.stall(probe.Tending, lasts, name)()
+	}
+	if err := a.request(http.MethodPost, "/v1/groups", nil); err != nil {
+		return err
+	}
+	a.wait(100 * ms)
+	m := a.shardMap(a.ctx)
+	if m == nil {
+		return errNoMap
+	}
+	slot, to := database.Slot(db), m.Groups[len(m.Groups)-1].ID
+	a.note("slot %d moves to the new group %d, whose leader sets it up %v late", slot, to, lasts)
+	err := a.insist(http.MethodPost, "/v1/migrations", map[string]any{"slots": [][2]uint16{{slot, slot}}, "to": to})
+	a.wait(lasts)
 	return err
 }
 

@@ -54,8 +54,8 @@ func rareCommands(a *activeFault) error {
 	for _, i := range a.rnd.Perm(len(dialogues)) {
 		d, db := dialogues[i], 0
 		if strings.Contains(d.pipelines, "$db") {
-			a.locked(func() { a.databases++; db = a.databases }) // a late write must not meet a later dialogue
-			if db >= database.Count {
+			var ok bool
+			if db, ok = a.unusedDatabase(); !ok { // a late write must not meet a later dialogue
 				continue
 			}
 		}
@@ -67,6 +67,12 @@ func rareCommands(a *activeFault) error {
 		a.wait(a.For / 8)
 	}
 	return nil
+}
+
+// unusedDatabase returns the number of a database that no other fault uses, while there is one.
+func (c *cluster) unusedDatabase() (db int, ok bool) {
+	c.locked(func() { c.databases++; db = c.databases })
+	return db, db < database.Count
 }
 
 // farSlot returns a slot of another group than the fault's, if there is one.

@@ -28,7 +28,7 @@ var sequences = map[string]func(*activeFault) error{
 	"empty-folders": emptyFolders(2), "old-folder": oldFolder, "liveness": liveness(completeFailures),
 	"liveness-partial": liveness(partialFailures), "liveness-narrow": livenessOnNarrowLinks, "awkward-install": awkwardInstall,
 	"slow-winner": asOperator(slowWinner), "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
-	"blocked-clients": blockedClients, "stalled-move": stalledMove, "rare-commands": rareCommands,
+	"blocked-clients": blockedClients, "stalled-move": stalledMove, "rare-commands": rareCommands, "add-group": addGroup,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.

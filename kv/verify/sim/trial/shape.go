@@ -24,7 +24,7 @@ var (
 	operatorKinds = []string{"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder"}
 	livenessKinds = []string{liveness, "liveness-partial"}
 	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{
-		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner, rareCommands,
+		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner, rareCommands, addGroup,
 	})
 )
 
@@ -96,6 +96,9 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 		t.aimAtDeadlines(rnd)
 	} else {
 		add(opening+upTo(rnd, t.Length/2), rareCommands)
+		if t.Groups > 1 && oneIn(2) {
+			add(opening+upTo(rnd, t.Length/2), addGroup)
+		}
 	}
 	slices.SortStableFunc(t.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }

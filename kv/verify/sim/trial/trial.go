@@ -62,7 +62,7 @@ func (f *Fault) Longest() time.Duration {
 		return f.For
 	case strings.HasPrefix(f.Sequence, liveness):
 		return time.Minute
-	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove}, f.Sequence):
+	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove, addGroup}, f.Sequence):
 		return RolesTimeout + 9*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
 		return RolesTimeout + 2*f.For + 4*time.Second
@@ -84,7 +84,7 @@ var Sequences = append([]string{
 // severalGroups are the sequences that need more than one group.
 var severalGroups = []string{
 	moveSlot, "interrupted-move", "stalled-transaction", "expiry-in-transaction", "late-prepare", "uncertain-decision", "half-resolved",
-	stalledMove,
+	stalledMove, addGroup,
 }
 
 // Sequences that a plan treats specially.
@@ -108,6 +108,7 @@ const (
 	sampleData      = "sample-data"
 	blockedClients  = "blocked-clients"
 	rareCommands    = "rare-commands"
+	addGroup        = "add-group"
 )
 
 // LyingDisks are planted bugs of the machines, not of the nodes, each with the file whose fsync does nothing.
