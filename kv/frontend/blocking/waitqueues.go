@@ -159,8 +159,12 @@ func (w *Waiter) wakeLocked() {
 	}
 	w.awake = true
 	w.wake <- struct{}{} // never blocks: the previous signal was received
-	if q := w.queues; w.arrival > 0 && !w.ReadOnly {
-		w.attemptDone, w.proposed = make(chan struct{}), make(chan struct{})
+	if w.ReadOnly {
+		return
+	}
+	w.proposed = make(chan struct{})
+	if q := w.queues; w.arrival > 0 {
+		w.attemptDone = make(chan struct{})
 		for _, key := range w.keys {
 			q.woken[key] = append(q.woken[key], w)
 		}
@@ -192,7 +196,7 @@ func (w *Waiter) markProposed() {
 	}
 }
 
-// WaitForEarlier blocks until all woken waiters that arrived earlier for the same keys have proposed their pops or
+// WaitForEarlier blocks until all awake waiters before this one in its queues have proposed their pops or
 // ended their attempts. This keeps waiters that are woken together in FIFO order. It returns true if it waited and ctx
 // is still live; the caller must then check the key again, because the earlier waiters may take its elements.
 func (w *Waiter) WaitForEarlier(ctx context.Context) (waited bool) {
@@ -207,12 +211,14 @@ func (w *Waiter) WaitForEarlier(ctx context.Context) (waited bool) {
 	return waited
 }
 
+// earlierUnproposed returns the channel of the nearest such waiter, so that each proposal wakes only one goroutine.
 func (w *Waiter) earlierUnproposed() <-chan struct{} {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
 	for _, key := range w.keys[:w.sources] {
-		for _, o := range w.queues.woken[key] {
-			if o.proposed != nil && o.arrival < w.arrival && o.WaitClass == w.WaitClass {
+		queue := w.queues.byKey[key][w.WaitClass]
+		for _, o := range slices.Backward(queue[:slices.Index(queue, w)]) {
+			if o.proposed != nil {
 				return o.proposed
 			}
 		}

@@ -35,7 +35,7 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 	key, count := c.firstAvailable(w.Kind, b)
 	ctx, cancel := context.WithTimeout(c.server.ctx, yieldTimeout)
 	defer cancel()
-	for count > 0 && w.WaitForEarlier(ctx) {
+	for count > 0 && b.waited && w.WaitForEarlier(ctx) { // new clients share a transaction, instead of taking turns
 		key, count = c.firstAvailable(w.Kind, b)
 	}
 	if count == 0 && b.waited && !c.needsPolling(b) {

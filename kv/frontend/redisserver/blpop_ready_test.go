@@ -114,25 +114,28 @@ func TestPopsBehindTheLastElementKeepTheirOrder(t *testing.T) {
 	})
 }
 
-// A pop with COUNT may leave no element for the next one, which must not lose its place then.
+// A pop with COUNT may leave too few elements for the next ones, which must not lose their places then.
 func TestPopsBehindPopWithCountKeepTheirOrder(t *testing.T) {
-	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
-		other, g := w.dial(t), w.of("q")
-		other.sees("RPUSH q a b", "2")
-		g.hold()
-		batch, second, third := w.dial(t), w.dial(t), w.dial(t)
-		batch.proposes(g, other, "BLMPOP", "0", "1", "q", "LEFT", "COUNT", "2")
-		for i, p := range []*peer{second, third} {
-			p.send("BLPOP", "q", fmt.Sprint("{q}", i), "0") // its own key shows that it has joined the queues
-			other.awaitInfo("total_blocking_keys", i+2)
-		}
-		g.release()
-		batch.want("[q [a b]]")
-		other.awaitInfo("blocked_clients", 2)
-		other.do("RPUSH", "q", "c", "d")
-		second.want("[q c]")
-		third.want("[q d]")
-	})
+	elements := []string{"a", "b", "c", "d", "e", "f"}
+	for _, backlog := range []int{2, 3, 5} {
+		blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+			other, g := w.dial(t), w.of("q")
+			other.do(append([]string{"RPUSH", "q"}, elements[:backlog]...)...)
+			g.hold()
+			batch, later := w.dial(t), []*peer{w.dial(t), w.dial(t), w.dial(t), w.dial(t)}
+			batch.proposes(g, other, "BLMPOP", "0", "1", "q", "LEFT", "COUNT", "2")
+			for i, p := range later {
+				p.send("BLPOP", "q", fmt.Sprint("{q}", i), "0") // its own key shows that it has joined the queues
+				other.awaitInfo("total_blocking_keys", i+2)
+			}
+			g.release()
+			batch.want("[q [a b]]")
+			other.do(append([]string{"RPUSH", "q"}, elements[backlog:]...)...)
+			for i, p := range later {
+				p.want("[q " + elements[2+i] + "]")
+			}
+		})
+	}
 }
 
 // A follower that is cut off may show an element that is gone. Its pop would arrive late, and take a newer one.

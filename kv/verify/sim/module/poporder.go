@@ -35,7 +35,7 @@ func (a *activeFault) checkOrderOfPops(slot uint16) {
 	if leader == "" || len(a.others(leader)) == 0 {
 		return
 	}
-	began, backlog := term(), 1+a.rnd.IntN(3)
+	began, backlog := term(), 1+a.rnd.IntN(clients)
 	if !push(1, backlog) {
 		return
 	}
@@ -43,7 +43,7 @@ func (a *activeFault) checkOrderOfPops(slot uint16) {
 	got, pops := make([]int, clients), make([]string, clients)
 	var popping sync.WaitGroup
 	for i := range pops {
-		pops[i] = a.pick([]string{"BLPOP $list 5", "BLPOP $list 5", "BLMPOP 5 1 $list LEFT COUNT 3"})
+		pops[i] = a.pick([]string{"BLPOP $list 5", "BLPOP $list 5", "BLMPOP 5 1 $list LEFT COUNT 2"})
 		popping.Go(func() {
 			if reply, ok := a.sendWithin(6*time.Second, leader, commandsOf(pops[i], "$list", list)...); ok {
 				got[i] = lastNumber(reply)
@@ -54,7 +54,7 @@ func (a *activeFault) checkOrderOfPops(slot uint16) {
 	a.wait(clients * gap)
 	repair()
 	a.wait(clients * gap)
-	push(1+backlog, 3*clients)
+	push(1+backlog, 2*clients)
 	popping.Wait()
 	after := a.mapOf(a.ctx, leader)
 	if term() == began && after != nil && after.Epoch == before.Epoch && !slices.Contains(got, 0) && !slices.IsSorted(got) {
