@@ -53,6 +53,8 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 			case errors.Is(err, errEmpty):
 			case errors.Is(err, raftlog.ErrNewer), errors.Is(err, snapshot.ErrNewer), errors.Is(err, fsm.ErrVersion):
 				return nil, fmt.Errorf("recover with the release that wrote %s: %w", folder, err)
+			case errors.Is(err, os.ErrPermission): // salvage would skip intact files
+				return nil, fmt.Errorf("recover as the user that owns %s: %w", folder, err)
 			case err != nil:
 				r.Unreadable[group] = append(r.Unreadable[group], err)
 			case c.newerThan(r.Copies[group]):
