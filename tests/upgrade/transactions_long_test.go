@@ -26,8 +26,7 @@ func rollWithTransactions(t *testing.T, u *upgraded) {
 	transferring := u.transferAllTheTime()
 	for _, n := range u.nodes {
 		restoring, prefix := u.beginRestore(n.ID)
-		replace(t, u.now, n.ID)
-		restoring.Signal(syscall.SIGCONT)
+		replaceDuring(t, u, n.ID, restoring)
 		if out, err := restoring.Wait(); err != nil {
 			t.Fatalf("the restore fails because %s was replaced: %v\n%s", n.ID, err, out)
 		}
@@ -41,6 +40,15 @@ func rollWithTransactions(t *testing.T, u *upgraded) {
 		transferring.goOn()
 	}
 	transferring.finish()
+}
+
+// replaceDuring resumes a paused restore when the node is replaced, or earlier on a slow machine: the cluster aborts a restore that
+// is silent for 30 s.
+func replaceDuring(t *testing.T, u *upgraded, node string, paused *cluster.Command) {
+	resume := func() { paused.Signal(syscall.SIGCONT) }
+	defer resume()
+	defer time.AfterFunc(10*time.Second, resume).Stop()
+	replace(t, u.now, node)
 }
 
 const restoredKeys, restoredSize = 10_000, 1000
