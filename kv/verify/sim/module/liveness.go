@@ -259,11 +259,20 @@ func await(ctx context.Context, timeout time.Duration, stalled func() error, con
 }
 
 // hasQuorums reports whether some nodes have a quorum of every group, in each configuration that one of them uses.
+// A group that shrinks to one copy needs each voter that the map still has: its leader may already use such a configuration.
 func (a *activeFault) hasQuorums(core []string) bool {
 	m, answers := a.newestMap(a.ctx, core), a.ask(core, nodeRequest{Replicas: true})
 	return m != nil && !slices.ContainsFunc(m.Groups, func(g shard.Group) bool {
-		var ids []string
+		var ids, placed []string
 		var configurations [][]string
+		for _, r := range g.Replicas {
+			if r.Voter {
+				placed = append(placed, r.ID)
+			}
+		}
+		if len(placed) <= 2 {
+			configurations = append(configurations, placed)
+		}
 		for _, name := range core {
 			if r := answers[name].Replicas[g.ID]; len(r.Voters) > 0 {
 				ids, configurations = append(ids, r.ID), append(configurations, r.Voters)
