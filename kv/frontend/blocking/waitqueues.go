@@ -158,7 +158,10 @@ func (w *Waiter) wakeLocked() {
 		return
 	}
 	w.awake = true
-	w.wake <- struct{}{} // never blocks: the previous signal was received
+	select {
+	case w.wake <- struct{}{}:
+	default: // a client that polls has made its last attempt without the previous signal
+	}
 	if w.ReadOnly {
 		return
 	}

@@ -211,3 +211,20 @@ func TestFailedAttemptKeepsPosition(t *testing.T) {
 		t.Error("the second client may take the element before the first")
 	}
 }
+
+// A client that polls makes attempts without a signal, so one may still be pending when the attempt ends.
+func TestWritesDuringPollDoNotDeadlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := New()
+		w := q.Join(WaitClass{Kind: store.List}, [][]byte{[]byte("a")})
+		<-w.Woken()
+		w.KeepWaiting()
+		q.KeyWritten("a")
+		q.KeyWritten("a")
+		w.KeepWaiting()
+		<-w.Woken()
+		if w.Leave(); q.HasWokenWaiters() {
+			t.Error("commands still yield to the client")
+		}
+	})
+}
