@@ -66,6 +66,30 @@ func (n *Node) Close() error {
 // drainTimeout leaves of closeTimeout.
 const commandGrace = 2 * time.Second
 
+// stopLoops ends the background loops and migrations. One that waits for a commit ends only with its replica, so after commandGrace
+// the replicas are closed early.
+func (n *Node) stopLoops() error {
+	n.cancel()
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		n.loops.Wait()
+		n.moves.Wait()
+	}()
+	return n.closeGroupsUnless(stopped)
+}
+
+// closeGroupsUnless waits until done is closed, and closes the replicas if that takes longer than commandGrace.
+func (n *Node) closeGroupsUnless(done <-chan struct{}) (err error) {
+	select {
+	case <-done:
+	case <-time.After(commandGrace):
+		err = n.closeGroups()
+		<-done
+	}
+	return err
+}
+
 // closeListenersAndGroups closes the replicas when all clients have their replies, or after commandGrace. That ends the
 // remaining commands.
 func (n *Node) closeListenersAndGroups() error {
@@ -80,13 +104,8 @@ func (n *Node) closeListenersAndGroups() error {
 			httpErr = n.closeHTTP()
 		}
 	}()
-	select {
-	case <-closed:
-	case <-time.After(commandGrace):
-	}
-	err := n.closeGroups()
-	<-closed
-	return errors.Join(httpErr, err)
+	err := n.closeGroupsUnless(closed)
+	return errors.Join(httpErr, err, n.closeGroups())
 }
 
 // closeGroups closes the replicas concurrently, so that one with a hung disk does not keep the others open as leaders.
@@ -104,10 +123,7 @@ func (n *Node) close() error {
 		n.drain()
 		n.announceShutdown()
 	}
-	n.cancel()
-	n.loops.Wait()
-	n.moves.Wait()
-	errs := []error{n.closeListenersAndGroups()}
+	errs := []error{n.stopLoops(), n.closeListenersAndGroups()}
 	if n.cluster.Transport != nil {
 		errs = append(errs, n.cluster.Transport.Close())
 	}

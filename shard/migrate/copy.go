@@ -134,6 +134,9 @@ func (d *driver) part(ctx context.Context, p Part, through uint64, served bool) 
 	}
 	d.step(StepChunk)
 	err := d.try(ctx, func() error {
+		if served && d.canceled() { // the tries of a large part may take minutes
+			return errCanceled
+		}
 		return d.target.Chunk(ctx, d.m.Epoch, d.run, d.seq+1, through, p.Bytes)
 	})
 	if err != nil {
@@ -188,7 +191,7 @@ func (d *driver) try(ctx context.Context, do func() error) (err error) {
 		if n > 0 && !d.pause(ctx) {
 			return err
 		}
-		if err = do(); err == nil || Final(err) {
+		if err = do(); err == nil || Final(err) || errors.Is(err, errCanceled) {
 			return err
 		}
 	}

@@ -37,8 +37,10 @@ const (
 	// the slots each time.
 	migrationRetry = 500 * time.Millisecond
 	mostDoublings  = 3
-	// moveTimeout bounds one command of a migration on the target's leader.
+	// moveTimeout bounds one command of a migration on the target's leader. It doubles with each timeout in a row, but only as far as
+	// the command's size explains at slowestRate, in bytes a second: a target that hangs must be noticed soon.
 	moveTimeout = 5 * time.Second
+	slowestRate = 4 << 10
 )
 
 // Options are what a mover needs of its node.
@@ -305,9 +307,16 @@ func (r moveRecord) Abort(ctx context.Context, epoch uint64) error {
 // target executes a migration's commands on the leader of a group, wherever that
 // is.
 func (mo *Mover) target(id uint32) fsm.Target {
+	timeout := moveTimeout // a driver sends one command at a time
 	return func(ctx context.Context, number uint64, command []byte) (migrate.Status, error) {
-		ctx, cancel := context.WithTimeout(ctx, moveTimeout)
+		timeout = min(timeout, moveTimeout+time.Duration(len(command)/slowestRate)*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
+		defer func() {
+			if timeout *= 2; ctx.Err() == nil {
+				timeout = moveTimeout
+			}
+		}()
 		if g := mo.Cluster.Group(id); g != nil && g.Serving() {
 			return mo.executeOnTarget(ctx, g, number, command)
 		}
