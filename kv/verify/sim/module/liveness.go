@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -197,6 +198,14 @@ func livenessOnNarrowLinks(a *activeFault) error {
 	if a.demandProgress(a.members(), progressTimeout, revive) != nil {
 		return nil
 	}
+	// A migration of the value would need minutes. So the balancer is to begin none, and those under way end first.
+	if m := a.shardMap(a.ctx); m != nil && m.Balance {
+		balance := func(on bool) error { return a.insist(http.MethodPut, "/v1/balance", map[string]bool{"on": on}) }
+		defer func() { _ = balance(true) }() // no check needs it
+		if balance(false) != nil || a.demandProgress(a.members(), progressTimeout, revive) != nil {
+			return nil
+		}
+	}
 	leader, keys, before := a.leader(a.group), a.newKeys(1), a.newestMap(a.ctx, a.members())
 	if leader == "" || len(keys) == 0 || before == nil {
 		return nil
@@ -205,9 +214,9 @@ func livenessOnNarrowLinks(a *activeFault) error {
 	a.locked(func() { a.pace.quiet = time.Now().Add(timeout) }) // some workloads alone would fill the links
 	defer a.locked(func() { a.pace.quiet = time.Time{} })
 	reply, _ := a.sendWithin(time.Second, leader, []string{"SET", keys[0], strings.Repeat("x", int(narrowRate*transfer/time.Second))})
-	// The reply comes much later. So the value is in the log only if it was not refused, and has met no handover or migration.
+	// The reply comes much later. So the value is in the log only if it was not refused, and has met no handover, shutdown or migration.
 	after := a.mapOf(a.ctx, leader)
-	appended := reply.Kind != kv.Error && a.leader(a.group) == leader &&
+	appended := reply.Kind != kv.Error && a.leader(a.group) == leader && !a.ask([]string{leader}, nodeRequest{})[leader].Stopping &&
 		after != nil && after.Epoch == before.Epoch && len(after.Migrations) == 0
 	if a.demandProgress(a.members(), timeout, revive) != nil || !appended {
 		return nil

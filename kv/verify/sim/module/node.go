@@ -112,6 +112,8 @@ type nodeAnswer struct {
 	Votes bool              `json:",omitempty"` // in one of them
 	Error string            `json:",omitempty"`
 
+	Stopping bool `json:",omitempty"`
+
 	Replicas map[uint32]replicaState `json:",omitempty"`
 }
 
@@ -141,7 +143,7 @@ func describeReplicas(n *node.Node) map[uint32]replicaState {
 }
 
 func answerDriver(n *node.Node, settings *node.Reloadable, r nodeRequest) nodeAnswer {
-	answer := nodeAnswer{Leads: make(map[uint32]uint64)}
+	answer := nodeAnswer{Leads: make(map[uint32]uint64), Stopping: guest.Terminated.Err() != nil}
 	var err error
 	switch {
 	case r.Fault != nil:
