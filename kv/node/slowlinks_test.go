@@ -37,6 +37,25 @@ func TestLargeValueMovesOverNarrowLinks(t *testing.T) {
 	})
 }
 
+// The source's leader reaches the target's only through another node, which must wait long enough too.
+func TestLargeValueMovesThroughRelay(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 2, 3, withStandalone, func(config *Config) { config.Network = narrowNetwork{config.Network} })
+		c.lead("n2", shard.Controller)
+		c.lead("n1", 1)
+		c.lead("n4", 2)
+		_ = c.try("n1", "SET", "b", strings.Repeat("x", 384<<10)) // it commits later
+		time.Sleep(15 * time.Second)
+		c.fault("cut n1 n4")
+		c.order("POST", "/v1/migrations", `{"slots":[[3300,3300]],"to":2}`)
+		time.Sleep(5 * time.Minute)
+		c.migrationsEnd("n2")
+		if got, owner := len(c.do(c.all["n4"], "GET", "b")), c.all["n4"].routes.Owner(3300); got != 384<<10 || owner != 2 {
+			t.Errorf("b has %d bytes, in group %d", got, owner)
+		}
+	})
+}
+
 // The migration's driver waits for an entry that never commits, and the leader cannot hand over.
 func TestLeaderWithoutProgressShutsDown(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

@@ -92,6 +92,12 @@ const (
 	RetryInterval = 50 * time.Millisecond
 )
 
+// TransferTime is the time that a payload needs on the slowest link that must still work, in whole seconds.
+func TransferTime(payload []byte) time.Duration {
+	const bytesPerSecond = 4 << 10
+	return time.Duration(len(payload)/bytesPerSecond) * time.Second
+}
+
 // HelloReply identifies a node.
 type HelloReply struct {
 	Cluster     string `json:"cluster"`

@@ -38,9 +38,8 @@ const (
 	migrationRetry = 500 * time.Millisecond
 	mostDoublings  = 3
 	// moveTimeout bounds one command of a migration on the target's leader. It doubles with each timeout in a row, but only as far as
-	// the command's size explains at slowestRate, in bytes a second: a target that hangs must be noticed soon.
+	// the command's size explains: a target that hangs must be noticed soon.
 	moveTimeout = 5 * time.Second
-	slowestRate = 4 << 10
 )
 
 // Options are what a mover needs of its node.
@@ -309,7 +308,7 @@ func (r moveRecord) Abort(ctx context.Context, epoch uint64) error {
 func (mo *Mover) target(id uint32) fsm.Target {
 	timeout := moveTimeout // a driver sends one command at a time
 	return func(ctx context.Context, number uint64, command []byte) (migrate.Status, error) {
-		timeout = min(timeout, moveTimeout+time.Duration(len(command)/slowestRate)*time.Second)
+		timeout = min(timeout, moveTimeout+calls.TransferTime(command))
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		defer func() {

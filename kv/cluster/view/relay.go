@@ -161,7 +161,7 @@ func (c *View) ServeRelay(ctx context.Context, request []byte) ([]byte, error) {
 	if err != nil || !forward {
 		return nil, kv.ErrNoLeader
 	}
-	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout+calls.TransferTime(payload)) // a migration's part may be large
 	defer cancel()
 	answer, err := c.send(ctx, peer, method, calls.Relay, relayRequest(group, false, method, payload))
 	_, refused := errors.AsType[transport.RemoteError](err)
