@@ -46,6 +46,7 @@ const (
 )
 
 // After quickTime a quick overview repeats nothing: on a slow machine the last points are measured fewer times.
+// An explicit -runs has no such limit.
 const quickTime = 12 * time.Minute
 
 type overviewOptions struct {
@@ -78,7 +79,9 @@ func (o *overviewOptions) sizes() {
 	if o.quick {
 		o.Keys, o.Duration, o.Warmup, o.restarts, o.idle = 500_000, time.Second, 250*time.Millisecond, 2, 5*time.Second
 		runs = 2
-		o.until = time.Now().Add(quickTime)
+		if o.runs == 0 {
+			o.until = time.Now().Add(quickTime)
+		}
 	}
 	if o.runs == 0 {
 		o.runs = runs
