@@ -37,6 +37,32 @@ func TestLargeValueMovesOverNarrowLinks(t *testing.T) {
 	})
 }
 
+// Each part needs longer to commit than the target's leader waits for an entry.
+func TestSeveralLargeValuesMoveOverNarrowLinks(t *testing.T) {
+	for _, leader := range []string{"n1", "n2"} { // of the source; n1 leads the target
+		t.Run(leader, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startCluster(t, 3, 2, 3, withStandalone, func(config *Config) { config.Network = narrowNetwork{config.Network} })
+				keys := []string{"{a}1", "{a}2", "{a}3"}
+				source := c.moveKey("a", func(source uint32) {
+					c.lead(leader, source)
+					for _, key := range keys {
+						_ = c.try(leader, "SET", key, strings.Repeat("x", 384<<10)) // it commits later
+						time.Sleep(15 * time.Second)
+					}
+				})
+				time.Sleep(4 * time.Minute)
+				c.migrationsEnd("n1")
+				for _, key := range keys {
+					if got := c.do(c.all["n1"], "GET", key); len(got) != 384<<10 || c.all["n1"].routes.Owner(shard.Slot([]byte(key))) == source {
+						t.Errorf("%s has not moved, or has %d bytes", key, len(got))
+					}
+				}
+			})
+		})
+	}
+}
+
 // The source's leader reaches the target's only through another node, which must wait long enough too.
 func TestLargeValueMovesThroughRelay(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

@@ -133,10 +133,17 @@ func (d *driver) part(ctx context.Context, p Part, through uint64, served bool) 
 		d.unpaced = 0
 	}
 	d.step(StepChunk)
+	sent := false
 	err := d.try(ctx, func() error {
 		if served && d.canceled() { // the tries of a large part may take minutes
 			return errCanceled
 		}
+		if sent { // on a slow link every try may time out, although its part commits later
+			if st, err := d.target.Status(ctx, d.m.Epoch); err == nil && st.Run == d.run && st.Chunk > d.seq {
+				return nil
+			}
+		}
+		sent = true
 		return d.target.Chunk(ctx, d.m.Epoch, d.run, d.seq+1, through, p.Bytes)
 	})
 	if err != nil {

@@ -37,8 +37,8 @@ const (
 	// the slots each time.
 	migrationRetry = 500 * time.Millisecond
 	mostDoublings  = 3
-	// moveTimeout bounds one command of a migration on the target's leader. It doubles with each timeout in a row, but only as far as
-	// the command's size explains: a target that hangs must be noticed soon.
+	// moveTimeout bounds one command of a migration on the target's leader. It doubles with each timeout until a command succeeds,
+	// but only as far as the command's size explains: a target that hangs must be noticed soon.
 	moveTimeout = 5 * time.Second
 )
 
@@ -306,14 +306,18 @@ func (r moveRecord) Abort(ctx context.Context, epoch uint64) error {
 // target executes a migration's commands on the leader of a group, wherever that
 // is.
 func (mo *Mover) target(id uint32) fsm.Target {
-	timeout := moveTimeout // a driver sends one command at a time
-	return func(ctx context.Context, number uint64, command []byte) (migrate.Status, error) {
-		timeout = min(timeout, moveTimeout+calls.TransferTime(command))
+	next := moveTimeout // a driver sends one command at a time
+	return func(ctx context.Context, number uint64, command []byte) (_ migrate.Status, err error) {
+		timeout := min(next, moveTimeout+calls.TransferTime(command))
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		defer func() {
-			if timeout *= 2; ctx.Err() == nil {
-				timeout = moveTimeout
+			switch {
+			case len(command) == 0: // a request for the status, between the tries of a part
+			case err == nil:
+				next = moveTimeout
+			case ctx.Err() != nil:
+				next = 2 * timeout
 			}
 		}()
 		if g := mo.Cluster.Group(id); g != nil && g.Serving() {
