@@ -76,6 +76,11 @@ func TestRandomClicks(t *testing.T) {
 
 	p := open(t, browser(t), url, "1280x720", "light")
 	p.wait(`document.querySelector('[data-button=kill]')`)
+	// The tour and the scenarios navigate to another cluster, which the judge does not follow.
+	tell[bool](p, `(sheet => {
+		sheet.insertRule('[data-button=tour], .scenarios button { display: none !important }');
+		return document.adoptedStyleSheets.push(sheet) > 0;
+	})(new CSSStyleSheet())`)
 	p.mu.Lock()
 	p.refused = true
 	p.mu.Unlock()
@@ -91,6 +96,9 @@ func TestRandomClicks(t *testing.T) {
 		}
 	}
 	p.keys(kb.Escape)
+	if !tell[bool](p, `document.adoptedStyleSheets.length > 0`) {
+		t.Error("a click has left the page of the judged cluster")
+	}
 
 	// What is broken still ends by itself, or by those who undo it.
 	cluster.Eventually(t, "all to be well", func() error {
