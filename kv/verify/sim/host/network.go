@@ -46,6 +46,7 @@ type pipe struct {
 	id       uint32   // the receiver's for the connection
 	queue    []segment
 	lastAt   time.Duration // when the newest segment arrives
+	trickles bool          // its queue is timed for a limited rate
 }
 
 type segment struct {
@@ -98,8 +99,8 @@ func (n *network) dial(p *Process, id uint32, addr []byte) {
 
 // write sends data, sometimes in two segments, so that readers meet incomplete messages.
 func (n *network) write(p *pipe, data []byte) {
-	if i := slices.IndexFunc(n.impairments, func(i impairment) bool { return i.Rate > 0 && i.affects(p) }); i >= 0 {
-		n.trickle(p, data, n.impairments[i].Rate)
+	if rate := n.rate(p); rate > 0 {
+		n.trickle(p, data, rate)
 		return
 	}
 	if chance := n.world.chance; len(data) > 1 && chance.IntN(32) == 0 {
@@ -110,9 +111,20 @@ func (n *network) write(p *pipe, data []byte) {
 	n.send(p, protocol.Data, data)
 }
 
+// rate returns a pipe's limit in bytes a second, or 0.
+func (n *network) rate(p *pipe) int {
+	for _, i := range n.impairments {
+		if i.Rate > 0 && i.affects(p) {
+			return i.Rate
+		}
+	}
+	return 0
+}
+
 // trickle sends data at a rate, in segments of a quarter of a second. Each connection has the whole rate, so heartbeats
 // overtake a large entry, as they do when TCP shares a slow link.
 func (n *network) trickle(p *pipe, data []byte, rate int) {
+	p.trickles = true
 	for piece := range slices.Chunk(data, max(rate/4, 1)) {
 		p.lastAt = max(p.lastAt, n.world.now) + time.Duration(len(piece))*time.Second/time.Duration(rate)
 		n.send(p, protocol.Data, piece)
@@ -196,6 +208,12 @@ func (n *network) impair(o protocol.Order) (id int) {
 func (n *network) repair(id int) {
 	n.impairments = slices.DeleteFunc(n.impairments, func(i impairment) bool { return i.ID == id })
 	for _, p := range n.pipes {
+		if p.trickles && n.rate(p) == 0 { // its backlog must not outlast the fault
+			p.trickles, p.lastAt = false, n.world.now
+			for i := range p.queue {
+				p.queue[i].at = n.world.now
+			}
+		}
 		if len(p.queue) > 0 {
 			n.world.at(n.world.now+n.world.upTo(4*n.latency), func() { n.deliver(p) })
 		}

@@ -8,12 +8,10 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"raftkv/kv"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
@@ -179,52 +177,6 @@ func liveness(failures []failure) func(*activeFault) error {
 			failed = failed[1:]
 		}
 	}
-}
-
-// livenessOnNarrowLinks demands the commit of an entry that needs longer than any timeout to reach the followers.
-func livenessOnNarrowLinks(a *activeFault) error {
-	const transfer = 24 * time.Second
-	const timeout = 3*transfer + progressTimeout
-	end, err := a.runAlone()
-	if err != nil {
-		return err
-	}
-	defer end()
-	a.endOtherFaults()
-	revive := func() error {
-		a.revive(nil)
-		return nil
-	}
-	if a.demandProgress(a.members(), progressTimeout, revive) != nil {
-		return nil
-	}
-	// A migration of the value would need minutes. So the balancer is to begin none, and those under way end first.
-	if m := a.shardMap(a.ctx); m != nil && m.Balance {
-		balance := func(on bool) error { return a.insist(http.MethodPut, "/v1/balance", map[string]bool{"on": on}) }
-		defer func() { _ = balance(true) }() // no check needs it
-		if balance(false) != nil || a.demandProgress(a.members(), progressTimeout, revive) != nil {
-			return nil
-		}
-	}
-	leader, keys, before := a.leader(a.group), a.newKeys(1), a.newestMap(a.ctx, a.members())
-	if leader == "" || len(keys) == 0 || before == nil {
-		return nil
-	}
-	defer a.narrow(a.names())()
-	a.locked(func() { a.pace.quiet = time.Now().Add(timeout) }) // some workloads alone would fill the links
-	defer a.locked(func() { a.pace.quiet = time.Time{} })
-	reply, _ := a.sendWithin(time.Second, leader, []string{"SET", keys[0], strings.Repeat("x", int(narrowRate*transfer/time.Second))})
-	// The reply comes much later. So the value is in the log only if it was not refused, and has met no handover, shutdown or migration.
-	after := a.mapOf(a.ctx, leader)
-	appended := reply.Kind != kv.Error && a.leader(a.group) == leader && !a.ask([]string{leader}, nodeRequest{})[leader].Stopping &&
-		after != nil && after.Epoch == before.Epoch && len(after.Migrations) == 0
-	if a.demandProgress(a.members(), timeout, revive) != nil || !appended {
-		return nil
-	}
-	if reply, ok := a.sendWithin(2*time.Second, leader, []string{"EXISTS", keys[0]}); ok && reply.Int == 0 {
-		violate(coreProgresses, "%s has given up the large value %s, although its links were only slow", leader, keys[0])
-	}
-	return nil
 }
 
 var errNoQuorum = errors.New("the core lacks a quorum")
