@@ -35,6 +35,7 @@ func Start(t testing.TB, flags ...string) (socket string) {
 	server := exec.Command(program, append([]string{
 		"--port", "0", "--unixsocket", socket, "--dir", dir, "--save", "", "--appendonly", "no", "--logfile", filepath.Join(dir, "log"),
 	}, flags...)...)
+	server.Env = append(os.Environ(), "LC_ALL=C") // SORT ALPHA follows the locale
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,7 @@ func init() {
 
 // unordered are replies whose order is nobody's promise.
 func unordered(name string) bool {
-	const names = " SMEMBERS SINTER SUNION SDIFF SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER SSCAN HSCAN ZSCAN HGETALL HKEYS HVALS SCAN SORT "
+	const names = " SMEMBERS SINTER SUNION SDIFF SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER SSCAN HSCAN ZSCAN HGETALL HKEYS HVALS SCAN "
 	return strings.Contains(names, " "+name+" ")
 }
 
@@ -125,6 +125,10 @@ func TestRandomCollectionsLikeRedis(t *testing.T) {
 func (p *pair) compareSorted(t rapid.TB, args [][]byte) {
 	t.Helper()
 	name := strings.ToUpper(string(args[0]))
+	if name == "SORT" {
+		p.compareSort(t, args)
+		return
+	}
 	if !unordered(name) && !strings.HasPrefix(name, "Z") {
 		p.compare(t, isTime(args[0]), args...)
 		return
@@ -137,6 +141,25 @@ func (p *pair) compareSorted(t rapid.TB, args [][]byte) {
 		ours, theirs = flat(t, ours), flat(t, theirs)
 	}
 	if !bytes.Equal(ours, theirs) {
+		t.Errorf("%q\n  raftkv %.300q\n  redis  %.300q", args, ours, theirs)
+	}
+}
+
+// compareSort compares the elements of a SORT in order, each up to its first zero byte. With ALPHA and without STORE,
+// Redis's strcoll reads no further, and the order of such ties is arbitrary.
+func (p *pair) compareSort(t rapid.TB, args [][]byte) {
+	t.Helper()
+	encode := func(r kv.Reply) []byte {
+		for i := range r.Elems {
+			r.Elems[i].Str, _, _ = bytes.Cut(r.Elems[i].Str, []byte{0})
+		}
+		return resp.AppendReply(nil, &r, p.version)
+	}
+	reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(p.redis.Do(args...))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if ours, theirs := encode(p.local.do(args...)), encode(reply); !bytes.Equal(ours, theirs) {
 		t.Errorf("%q\n  raftkv %.300q\n  redis  %.300q", args, ours, theirs)
 	}
 }
