@@ -63,6 +63,7 @@ down: build ## stop a cluster that was started with `raftkv up --detach`
 ARTIFACTS = .build/artifacts
 test test-long: export RAFTKV_TEST_RUN := $(shell date +%s)
 test test-long: export RAFTKV_TEST_PROGRAMS = $(CURDIR)/.build
+test test-long: export RAPID_SEED = $(SEED)
 test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.txt atexit_sleep_ms=0
 
 # With the flags of the packages, Go compiles the code once for the programs, the tests, the linter and `make package`.

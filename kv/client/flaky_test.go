@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"raftkv/tests/seeded"
 )
 
 // Over a cluster that loses connections, answers UNCERTAIN, hangs, elects leaders
@@ -22,9 +23,7 @@ func TestExactlyOnceOverAFlakyCluster(t *testing.T) {
 
 func testExactlyOnceOverAFlakyCluster(t *testing.T) {
 	const callers, calls, keys = 16, 150, 4
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0)) // guarded by the cluster's lock
+	random := seeded.Rand(t) // guarded by the cluster's lock
 	f := newFake(t, 3)
 	leader := 0
 	f.owner = func(uint16) *fakeNode { return f.nodes[leader] }

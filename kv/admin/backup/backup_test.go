@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 	"raftkv/snapshot"
+	"raftkv/tests/seeded"
 )
 
 // sample writes a backup of two parts whose frames are interleaved, and of one interrupted part.
@@ -107,11 +107,11 @@ func TestReadSkipsInterruptedParts(t *testing.T) {
 	}
 }
 
-// Whatever byte is another one or missing, the file is refused. Not all are tried each time.
+// Whatever byte is another one or missing, the file is refused. The seed selects the bytes.
 func TestVerifyFindsAllDamage(t *testing.T) {
 	const stride = 41
 	file := sample(t)
-	for i := rand.IntN(stride); i < len(file); i += stride {
+	for i := seeded.Rand(t).IntN(stride); i < len(file); i += stride {
 		bad := bytes.Clone(file)
 		bad[i] ^= 1 << (i % 8)
 		if _, err := Verify(bytes.NewReader(bad)); !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrForeign) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +23,7 @@ import (
 	"raftkv/shard"
 	"raftkv/snapshot"
 	"raftkv/tests/cluster"
+	"raftkv/tests/seeded"
 )
 
 // replica is one whose log and snapshots go the way that raft lets them go.
@@ -174,26 +174,26 @@ func (m *moment) check(t *testing.T, p *Replayer, names int) {
 // files go from log and snapshots into the history, and as it gets shorter.
 func TestStateAsItWas(t *testing.T) {
 	const names = 20
-	r := newReplica(t)
+	r, rnd := newReplica(t), seeded.Rand(t)
 	model := make(map[string]value)
 	var moments []*moment
 	big := strings.Repeat("x", 1<<20)
 	for i := range 400 {
-		r.clock += 1 + rand.Int64N(20)
-		key := fmt.Sprint("key", rand.IntN(names))
-		switch rand.IntN(20) {
+		r.clock += 1 + rnd.Int64N(20)
+		key := fmt.Sprint("key", rnd.IntN(names))
+		switch rnd.IntN(20) {
 		case 0:
 			r.do("DEL", key)
 			delete(model, key)
 		case 1:
-			ttl := 1 + rand.Int64N(2000)
+			ttl := 1 + rnd.Int64N(2000)
 			r.do("SET", key, "soon", "PX", fmt.Sprint(ttl))
 			model[key] = value{"soon", r.clock + ttl}
 		case 2:
 			r.do("SET", "key0", big) // segments have 16 MiB
 			model["key0"] = value{big, 0}
 		case 3:
-			if rand.IntN(5) == 0 {
+			if rnd.IntN(5) == 0 {
 				r.do("FLUSHALL")
 				clear(model)
 			}
@@ -202,13 +202,13 @@ func TestStateAsItWas(t *testing.T) {
 			r.do("SET", key, text)
 			model[key] = value{text, 0}
 		}
-		if rand.IntN(40) == 0 {
+		if rnd.IntN(40) == 0 {
 			moments = append(moments, &moment{r.clock, r.index, maps.Clone(model)})
 		}
-		if rand.IntN(100) == 0 {
+		if rnd.IntN(100) == 0 {
 			r.compact()
 		}
-		if rand.IntN(200) == 0 {
+		if rnd.IntN(200) == 0 {
 			if err := r.log.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -218,7 +218,7 @@ func TestStateAsItWas(t *testing.T) {
 	r.compact()
 	for _, m := range moments {
 		at := Moment{AtMS: m.at}
-		if rand.IntN(2) == 0 {
+		if rnd.IntN(2) == 0 {
 			at = Moment{Before: m.index + 1}
 		}
 		p, err := r.past(at)
@@ -234,7 +234,7 @@ func TestStateAsItWas(t *testing.T) {
 		reach := r.history.Coverage()
 		bytes = reach.Bytes
 		for range min(2, len(moments)) {
-			m := moments[rand.IntN(len(moments))]
+			m := moments[rnd.IntN(len(moments))]
 			p, err := r.past(Moment{Before: m.index + 1})
 			if reachable := m.index >= reach.Index; reachable != (err == nil) || !reachable && !errors.Is(err, ErrTooOld) {
 				t.Fatalf("entry %d, and the history begins behind %d: %v", m.index, reach.Index, err)
@@ -326,7 +326,7 @@ func TestBrokenStream(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for size := rand.IntN(50); size < len(b); size += 50 {
+	for size := seeded.Rand(t).IntN(50); size < len(b); size += 50 {
 		p, err := NewReplayer(bytes.NewReader(b[:size]), 1, "", false)
 		if err == nil {
 			err = p.Replay(func(*raft.Log) bool { return false })

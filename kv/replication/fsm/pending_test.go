@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"raftkv/shard"
 	"raftkv/shard/agreed"
 	"raftkv/snapshot"
+	"raftkv/tests/seeded"
 )
 
 // words executes a command given as package restore gives it.
@@ -129,8 +129,9 @@ func TestPendingCollections(t *testing.T) {
 		})
 	}
 	chunks = append(chunks, c.Take())
+	rnd := seeded.Rand(t)
 	bring := func() {
-		for _, i := range rand.Perm(len(chunks)) {
+		for _, i := range rnd.Perm(len(chunks)) {
 			if got := m.words(100, BringCommand("{a}", "r", chunks[i])); got.Kind == kv.Error {
 				t.Fatal(got)
 			}
