@@ -22,17 +22,23 @@ import (
 
 func TestMain(m *testing.M) { cluster.Main(m) }
 
-// releases are the commits whose clusters can be upgraded while they run.
-var releases = []string{firstRelease, "0e222fc", "6cb232b8", latestRelease}
+// release is a commit whose clusters can be upgraded while they run.
+type release struct {
+	commit string
+	level  int // its feature level
+}
 
-// firstRelease has no feature levels: its upgrade has an end.
-const firstRelease = "a1cf2dd"
+// releases are in the order of their publication.
+var releases = []release{{"a1cf2dd", 0}, {"0e222fc", 4}, {"6cb232b8", 7}, {"cfd38775", 8}, {"c680caf9", 8}}
 
-// latestRelease has the present feature level: its nodes can return at any time.
-const latestRelease = "cfd38775"
+// Feature levels that decide which tests a release can run.
+const (
+	collectionsLevel  = 7
+	transactionsLevel = 8
+)
 
 // build makes the program of a release from the repository's history.
-func build(t *testing.T, release string) string {
+func build(t *testing.T, commit string) string {
 	t.Helper()
 	source, program := t.TempDir(), filepath.Join(t.TempDir(), "raftkv")
 	archive := filepath.Join(source, "source.tar")
@@ -40,7 +46,7 @@ func build(t *testing.T, release string) string {
 		dir  string
 		line []string
 	}{
-		{"../..", []string{"git", "archive", "--output", archive, release}},
+		{"../..", []string{"git", "archive", "--output", archive, commit}},
 		{source, []string{"tar", "-xf", archive}},
 		{source, []string{"go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/raftkv"}}, // so Go's cache has it next time
 	} {
@@ -53,25 +59,29 @@ func build(t *testing.T, release string) string {
 	return program
 }
 
-func TestUpgrades(t *testing.T) {
-	for _, release := range releases {
-		t.Run(release, func(t *testing.T) {
-			program := build(t, release)
-			if release == latestRelease {
-				t.Run("transactions", func(t *testing.T) { rollWithTransactions(t, beginWith(t, program, 3, groups, true)) })
-			}
-			if release != firstRelease && release != "0e222fc" {
-				t.Run("collections", func(t *testing.T) {
-					rollWithCollections(t, beginWith(t, program, 3, groups, true), release != latestRelease)
-				})
-				return
-			}
-			t.Run("restart", func(t *testing.T) { restartBehindMoves(t, begin(t, program, 1, groups)) })
-			t.Run("leader", func(t *testing.T) { leadBehindMoves(t, begin(t, program, 3, groups)) })
-			t.Run("rolling", func(t *testing.T) { rollAndBack(t, begin(t, program, 3, groups), release == firstRelease) })
-			t.Run("undivided", func(t *testing.T) { takeSeveralSlots(t, begin(t, program, 3, 1)) })
-		})
+func TestUpgradeFromLastRelease(t *testing.T) { testUpgrade(t, releases[len(releases)-1]) }
+
+func TestUpgradeFromOlderReleases(t *testing.T) {
+	for _, r := range releases[:len(releases)-1] {
+		t.Run(r.commit, func(t *testing.T) { testUpgrade(t, r) })
 	}
+}
+
+func testUpgrade(t *testing.T, from release) {
+	program := build(t, from.commit)
+	if from.level >= transactionsLevel {
+		t.Run("transactions", func(t *testing.T) { rollWithTransactions(t, beginWith(t, program, 3, groups, true)) })
+	}
+	if from.level >= collectionsLevel {
+		t.Run("collections", func(t *testing.T) {
+			rollWithCollections(t, beginWith(t, program, 3, groups, true), from.level < transactionsLevel)
+		})
+		return
+	}
+	t.Run("restart", func(t *testing.T) { restartBehindMoves(t, begin(t, program, 1, groups)) })
+	t.Run("leader", func(t *testing.T) { leadBehindMoves(t, begin(t, program, 3, groups)) })
+	t.Run("rolling", func(t *testing.T) { rollAndBack(t, begin(t, program, 3, groups), from.level == 0) })
+	t.Run("undivided", func(t *testing.T) { takeSeveralSlots(t, begin(t, program, 3, 1)) })
 }
 
 // restartBehindMoves replays a log with a slot that has left its group and come back.
