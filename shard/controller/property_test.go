@@ -1,9 +1,6 @@
 package controller
 
 import (
-	"encoding/json"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -127,21 +124,15 @@ func drawCommand(t *rapid.T, m *shard.Map, seen []string) []byte {
 	return cmd
 }
 
-// grow makes a cluster in which most commands have something to do.
-func grow(t testing.TB) (s *State, maps []*shard.Map) {
-	s = New()
-	maps = append(maps, s.Map())
-	for _, cmd := range [][]byte{
+// growth returns the commands that make a cluster in which most commands have something to do.
+func growth() [][]byte {
+	return [][]byte{
 		PutNode(node("n1")), PutNode(node("n2")), PutNode(node("n3")), PutNode(node("n4")), PutNode(node("n5")),
 		AddGroup([]string{"n1", "n2"}), AddGroup([]string{"n2", "n3"}), AddGroup([]string{"n4"}),
 		FoundGroup(1), FoundGroup(2), FoundGroup(3),
 		AssignSlots(1, []shard.Range{{0, 99}}), AssignSlots(2, []shard.Range{{100, 179}}),
 		StartMigration([]shard.Range{{20, 39}}, 1, 2, "heat"), AddReplica(3, "n1"),
-	} {
-		apply(t, s, cmd)
-		maps = append(maps, s.Map())
 	}
-	return s, maps
 }
 
 // plain is a map as JSON but for its epoch, which comes first.
@@ -151,135 +142,51 @@ func plain(t rapid.TB, m *shard.Map) string {
 }
 
 func TestAnyCommandsKeepThePromises(t *testing.T) {
-	accepted := map[string]int{}
-	grown, grownMaps := grow(t)
-	grown.history.limit = 1 << 30
-	var grownTexts []string
-	for _, m := range grownMaps {
-		grownTexts = append(grownTexts, text(t, m))
+	grown := newChecked(t)
+	for _, cmd := range growth() {
+		grown.mustChange(t, cmd)
 	}
-	check := func(t *rapid.T) {
-		s, shared, maps := New(), grownMaps[:1:1], grownTexts[:1:1]
-		s.history.limit = 1 << 30
+	rapid.Check(t, func(t *rapid.T) {
+		c := newChecked(t)
 		if rapid.IntRange(0, 3).Draw(t, "grown") > 0 {
-			s, shared, maps = grown.Clone(), slices.Clip(grownMaps), slices.Clip(grownTexts)
+			c = grown.clone()
 		}
-		twin, now := s.Clone(), text(t, s)
-		var seen []string            // replica ids, in the order of their making
-		known := map[string]string{} // replica id -> group and node
 		for range rapid.IntRange(15, 50).Draw(t, "commands") {
-			cmd := drawCommand(t, s.Map(), seen)
-			old := s.Map()
+			accepted := c.apply(t, drawCommand(t, c.state.Map(), c.replicas)) == nil
+			if accepted && rapid.IntRange(0, 9).Draw(t, "restart") == 0 {
+				c.restartTwin(t)
+			}
+		}
+		c.checkHistory(t)
+	})
+}
 
-			reply, err := s.Apply(cmd, 0)
-			again, errAgain := twin.Apply(cmd, 0)
-			if string(reply) != string(again) || fmt.Sprint(err) != fmt.Sprint(errAgain) {
-				t.Fatalf("%s: one state answers %s, %v, its twin %s, %v", cmd, reply, err, again, errAgain)
-			}
-			m := s.Map()
-			if err := m.Check(); err != nil {
-				t.Fatalf("%s: %v", cmd, err)
-			}
-			before := now
-			now = text(t, s)
-			switch {
-			case err != nil:
-				if now != before || m != old {
-					t.Fatalf("%s: refused (%v), but the state changed", cmd, err)
-				}
-				continue
-			case m.Epoch == old.Epoch:
-				if now != before || m != old {
-					t.Fatalf("%s: changed the state without a new epoch", cmd)
-				}
-			case m.Epoch == old.Epoch+1:
-				if plain(t, m) == plain(t, old) {
-					t.Fatalf("%s: made epoch %d of nothing", cmd, m.Epoch)
-				}
-				maps = append(maps, text(t, m))
-				shared = append(shared, m)
-				c, _ := decode(cmd)
-				accepted[c.Op]++
-			default:
-				t.Fatalf("%s: from epoch %d to %d", cmd, old.Epoch, m.Epoch)
-			}
-			var r Reply
-			if err := json.Unmarshal(reply, &r); err != nil || r.Epoch != m.Epoch {
-				t.Fatalf("%s: reply %s at epoch %d, %v", cmd, reply, m.Epoch, err)
-			}
-			present := map[string]bool{}
-			for _, g := range m.Groups {
-				if g.ID == shard.Controller && voters(&g) == 0 {
-					t.Fatalf("%s: group 0 has no voters", cmd)
-				}
-				for _, r := range g.Replicas {
-					home := fmt.Sprint(g.ID, "/", r.Node)
-					was, ok := known[r.ID]
-					if ok && was != home {
-						t.Fatalf("%s: replica %s of %s is one of %s now", cmd, r.ID, was, home)
-					}
-					if !ok {
-						known[r.ID] = home
-						seen = append(seen, r.ID)
-					}
-					present[r.ID] = true
-				}
-			}
-			for id := range known {
-				if !present[id] {
-					known[id] = "one that was removed" // never again
-				}
-			}
-			for _, g := range old.Groups {
-				now := m.Group(g.ID)
-				if c, _ := decode(cmd); now != nil && c.Op != "put-node" && voters(&g) > 0 && voters(now) == 0 {
-					t.Fatalf("%s: took the last vote of group %d", cmd, g.ID)
-				}
-			}
-			if rapid.IntRange(0, 9).Draw(t, "restart") == 0 {
-				// The twin goes on from a snapshot.
-				b := text(t, twin)
-				twin = New()
-				if err := json.Unmarshal([]byte(b), twin); err != nil {
-					t.Fatal(err)
-				}
-				twin.history.limit = 1 << 30
-				if got := text(t, twin); got != b {
-					t.Fatalf("%s\nbecomes %s", b, got)
-				}
-			}
-		}
-		if a, b := text(t, s), text(t, twin); a != b {
-			t.Fatalf("twins differ:\n%s\n%s", a, b)
-		}
-		for epoch, want := range maps {
-			if got := text(t, shared[epoch]); got != want {
-				t.Fatalf("the map of epoch %d has been changed, from %s to %s", epoch, want, got)
-			}
-			m, err := twin.MapAt(uint64(epoch))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := text(t, m); got != want {
-				t.Fatalf("MapAt(%d) = %s, want %s", epoch, got, want)
-			}
+// Random commands of some kinds are rarely accepted, so a fixed sequence covers every kind.
+func TestEveryCommandKeepsThePromises(t *testing.T) {
+	c, covered := newChecked(t), map[string]bool{}
+	run := func(cmds ...[]byte) {
+		t.Helper()
+		for _, cmd := range cmds {
+			c.mustChange(t, cmd)
+			c.restartTwin(t)
+			decoded, _ := decode(cmd)
+			covered[decoded.Op] = true
 		}
 	}
-	missing := func() (ops []string) {
-		for op := range rules {
-			if accepted[op] == 0 {
-				ops = append(ops, op)
-			}
+	migration := func() uint64 { return c.state.Map().Migrations[0].Epoch }
+	replica := func(node string) string { return c.state.Map().Group(3).On(node).ID }
+
+	run(growth()...)
+	run(FinishMigration(migration()), StartMigration([]shard.Range{{40, 49}}, 1, 2, "heat"))
+	run(CancelMigration(migration()), AbortMigration(migration()))
+	run(PromoteReplica(3, replica("n1")), ReplaceReplica(3, replica("n4")))
+	run(RemoveReplica(3, replica("n4")), RemoveGroup(3))
+	run(Drain("n5"), Undrain("n5"), RemoveNode("n5"))
+	run(SetBalance(!c.state.Map().Balance), SetCopies(5))
+	c.checkHistory(t)
+	for op := range rules {
+		if !covered[op] {
+			t.Errorf("the sequence lacks the command %s", op)
 		}
-		return ops
-	}
-	// Some commands are accepted a few times in a hundred tests, so that of few tests there
-	// may be none.
-	for tries := 0; tries == 0 || tries < 10 && len(missing()) > 0 && !t.Failed(); tries++ {
-		rapid.Check(t, check)
-	}
-	t.Log(accepted)
-	if ops := missing(); len(ops) > 0 {
-		t.Errorf("never accepted, so that the test says nothing about them: %v", ops)
 	}
 }
