@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,7 +12,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/localcluster"
-	"raftkv/tests/long"
+	"raftkv/tests/seeded"
 )
 
 // Whatever way a cluster went down, and however short ago that was, `up` makes it serve.
@@ -23,8 +22,7 @@ func TestUpRightAfterAnyEnd(t *testing.T) {
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	var others sync.WaitGroup
 	defer others.Wait()
-	seed := rand.Uint64()
-	chance := rand.New(rand.NewPCG(seed, 0))
+	chance := seeded.Rand(t)
 	send := func(signal syscall.Signal) {
 		for _, n := range nodesOf(t, data) {
 			if err := syscall.Kill(n.PID, signal); err != nil && !errors.Is(err, syscall.ESRCH) {
@@ -59,19 +57,14 @@ func TestUpRightAfterAnyEnd(t *testing.T) {
 			others.Go(func() { _ = up.Wait() }) // how it ends depends on how far it was
 		}},
 	}
-	rounds := 3
-	if !long.Run {
-		rounds = 1
-		chance.Shuffle(len(ways), func(i, j int) { ways[i], ways[j] = ways[j], ways[i] })
-		ways = ways[:2]
-	}
+	const rounds = 3
 	for range rounds {
 		for _, way := range ways {
 			put(t, nodesOf(t, data)[0].HTTP, "a", way.name)
 			way.end()
 			delay := time.Duration(chance.Int64N(int64(time.Second))) * time.Duration(chance.IntN(2))
 			<-time.After(delay)
-			t.Logf("%s, up after %v, seed %d", way.name, delay, seed)
+			t.Logf("%s, up after %v", way.name, delay)
 			began := time.Now()
 			r := call(t, "up", "--detach", "--data", data)
 			// An order to stop that comes late, as on a busy machine, is one for this up.

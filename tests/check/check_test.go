@@ -19,7 +19,6 @@ import (
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/history"
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
@@ -42,13 +41,10 @@ var teeth = []tooth{
 	{"lossy-queue", 1, "none", "--workload jobs", []string{check.Jobs}},
 }
 
-// TestTeeth breaks one rule after the other, and the check must find each. A short run breaks the first.
+// TestTeeth breaks one rule after the other, and the check must find each.
 // Rules whose violation takes luck in real time are left to the scenarios and planted bugs of tests/simulator.
 func TestTeeth(t *testing.T) {
-	for i, tooth := range teeth {
-		if !long.Run && i > 0 {
-			continue
-		}
+	for _, tooth := range teeth {
 		t.Run(tooth.rule, func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Groups: tooth.groups, Flags: []string{"--enable-faults", "--unsafe=" + tooth.rule}})
 			report, code := run(t, c, tooth.faults, "--for 400s --window 2s --stop-early "+tooth.flags)
@@ -116,11 +112,9 @@ func judgeAgain(t *testing.T, report *check.Report) {
 // cluster support, and send all commands to one node, leader or not.
 func TestSafe(t *testing.T) {
 	runs, lasts := []tooth{{faults: "all"}}, 6*time.Second
-	if long.Run { // "all" includes the faults of the teeth, but not their workloads
-		for _, r := range teeth {
-			if r.faults == "none" {
-				runs = append(runs, r)
-			}
+	for _, r := range teeth { // "all" includes the faults of the teeth, but not their workloads
+		if r.faults == "none" {
+			runs = append(runs, r)
 		}
 	}
 	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults"}, Standalone: true})

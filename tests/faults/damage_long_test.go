@@ -11,21 +11,17 @@ import (
 	"testing"
 
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 // A damaged follower says which file is damaged, serves nothing from it, and
 // gets the data again from the leader.
 func TestDamagedFollowerRecovers(t *testing.T) {
-	for _, store := range stores(long.Run) {
+	for _, store := range stores {
 		c := cluster.Start(t, cluster.Options{Flags: []string{"--log-store=" + store, "--replay-budget=1ms"}})
 		client := c.Client()
 		defer client.Close()
 		big := strings.Repeat("x", 200<<10)
 		for name, damage := range damages(store) {
-			if !long.Run && !strings.HasPrefix(name, "flipped") {
-				continue
-			}
 			t.Run(store+" "+name, func(t *testing.T) {
 				victim := c.Followers()[0]
 				// A log that begins behind the first entry, so that it needs its snapshot.

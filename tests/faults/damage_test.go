@@ -13,7 +13,6 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/wire"
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 // flip inverts a bit of a file.
@@ -145,7 +144,7 @@ func fillForDamage(t *testing.T, c *cluster.Cluster, client *cluster.Client) {
 // A node that has nobody to get the data from refuses to start, and names the
 // file.
 func TestDamagedLonelyNodeRefusesToStart(t *testing.T) {
-	for _, store := range stores(long.Run) {
+	for _, store := range stores {
 		t.Run(store, func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Nodes: 1, Flags: []string{"--log-store=" + store}})
 			client := c.Client()

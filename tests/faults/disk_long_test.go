@@ -10,13 +10,12 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 // A failed or hung fsync ends its node, with a clear message, and another one
 // leads: what was not written is never acknowledged.
 func TestDiskFailsOrHangs(t *testing.T) {
-	for _, store := range stores(long.Run) {
+	for _, store := range stores {
 		for _, fault := range []string{"fail", "hang"} {
 			t.Run(store+" "+fault, func(t *testing.T) {
 				bad := disks{t, t.TempDir()}

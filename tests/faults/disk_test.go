@@ -14,7 +14,6 @@ import (
 	"raftkv/kv/admin/localcluster"
 	kvclient "raftkv/kv/client"
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 // disks lets a test make the disk of one node fail.
@@ -40,7 +39,7 @@ func (d disks) set(lines ...string) {
 // A nearly full disk refuses writes definitely, reads go on, and writes resume by
 // themselves when there is room.
 func TestDiskFull(t *testing.T) {
-	for _, store := range stores(long.Run) {
+	for _, store := range stores {
 		t.Run(store, func(t *testing.T) {
 			d := disks{t, t.TempDir()}
 			d.set()

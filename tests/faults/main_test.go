@@ -15,13 +15,8 @@ import (
 
 func TestMain(m *testing.M) { cluster.Main(m) }
 
-// stores are the kinds of log that all must hold for; a short run tries the usual one.
-func stores(atLength bool) []string {
-	if atLength {
-		return []string{"wal", "boltdb"}
-	}
-	return []string{"wal"}
-}
+// stores are the kinds of log that all must hold for.
+var stores = []string{"wal", "boltdb"}
 
 // load writes keys of its own from several clients until it is stopped, and
 // remembers which writes were acknowledged.

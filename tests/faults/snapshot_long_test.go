@@ -8,13 +8,12 @@ import (
 	"testing"
 
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 // A follower that was down until the log it lacks was compacted away gets a
 // snapshot, and then entries again.
 func TestFollowerCatchesUpBySnapshot(t *testing.T) {
-	for _, store := range stores(long.Run) {
+	for _, store := range stores {
 		t.Run(store, func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Flags: []string{"--replay-budget=100ms", "--log-store=" + store}})
 			client := c.Client()

@@ -12,7 +12,6 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
-	"raftkv/kv/redis/script"
 	"raftkv/tests/cluster"
 )
 
@@ -30,11 +29,6 @@ func testBulkWork(t *testing.T, groups int) {
 	want := func(what string, n int, args ...string) {
 		t.Helper()
 		r := do(t, conn, args...)
-		// The limit on a script's time is in real time, and other tests may take the processors. Such a script has no effect.
-		for try := 1; try < 8 && r.Kind == kv.Error && strings.Contains(string(r.Str), string(script.ErrTime)); try++ {
-			t.Logf("%s: try %d was too slow", what, try)
-			r = do(t, conn, args...)
-		}
 		if r.Kind == kv.Error || int(r.Int)+len(r.Elems) != n {
 			t.Errorf("%s: %d, %d elements, %.200q; want %d", what, r.Int, len(r.Elems), r.Str, n)
 		}

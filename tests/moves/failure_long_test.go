@@ -12,31 +12,21 @@ import (
 
 	"raftkv/shard/migrate"
 	"raftkv/tests/cluster"
-	"raftkv/tests/long"
 )
 
 // Whoever dies while a migration is being repaired or undone: it ends all the same.
-// A short run tries one failure with one victim, another from run to run.
 func TestFailedMigrationSurvivesKills(t *testing.T) {
 	victims := append(victims, both)
 	c := still(t)
 	l := newLoad(t, c)
 	from, to := uint32(1), uint32(2)
-	turn := os.Getpid()
-	for i, failure := range failures {
-		tried := victims
-		if !long.Run {
-			if far := (i - turn%len(failures) + len(failures)) % len(failures); far > 0 {
-				continue
-			}
-			tried = victims[(turn/len(failures)+i)%len(victims):][:1]
-		}
+	for _, failure := range failures {
 		c.KillAll()
 		if err := c.AddFlags([]string{fmt.Sprintf("--failpoint=%s,%s", failure.hold, failure.step)}); err != nil {
 			t.Fatal(err)
 		}
 		c.StartAll()
-		for _, victim := range tried {
+		for _, victim := range victims {
 			name := fmt.Sprintf("held at %s, %s dies before %s", failure.hold, victim, failure.step)
 			ok := t.Run(name, func(t *testing.T) {
 				spread(c, from, to)

@@ -11,6 +11,7 @@ import (
 	"raftkv/kv/verify/history"
 	"raftkv/tests/cluster"
 	"raftkv/tests/long"
+	"raftkv/tests/seeded"
 )
 
 // Clients whose keys move from group to group all the time, while nodes are killed and paused, see a linearizable history.
@@ -25,14 +26,14 @@ func TestHistoryWithMovingSlots(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := still(t, "--enable-faults")
+	c, random := still(t, "--enable-faults"), seeded.Rand(t)
 	// A busy machine does less in the same time, so the check is repeated until it has seen enough.
 	var moves, operations, faults int64
 	for round := 0; moves < leastMoves || operations < leastOperations || faults == 0; round++ {
 		if round == 10 {
 			t.Fatalf("%d moves, %d operations and %d faults prove too little", moves, operations, faults)
 		}
-		report := checkHistory(t, c, length)
+		report := checkHistory(t, c, length, random.Uint64())
 		moves, operations = moves+report.Moves, operations+report.Operations
 		for _, f := range report.Faults {
 			if f.Error == "" {
@@ -45,7 +46,7 @@ func TestHistoryWithMovingSlots(t *testing.T) {
 }
 
 // checkHistory runs the checker of `raftkv check`, and ends the test unless the history is correct.
-func checkHistory(t *testing.T, c *cluster.Cluster, length time.Duration) *check.Report {
+func checkHistory(t *testing.T, c *cluster.Cluster, length time.Duration, seed uint64) *check.Report {
 	t.Helper()
 	var http []string
 	for _, id := range c.IDs() {
@@ -53,7 +54,7 @@ func checkHistory(t *testing.T, c *cluster.Cluster, length time.Duration) *check
 	}
 	report, err := check.Run(t.Context(), check.Config{
 		Redis: c.RedisAddrs(), HTTP: http, Breaker: check.NewBreaker(c.Cluster, http, "", nodeclient.Web{}),
-		For: length, Seed: uint64(time.Now().UnixNano()), Within: cluster.Patience, Out: t.ArtifactDir(),
+		For: length, Seed: seed, Within: cluster.Patience, Out: t.ArtifactDir(),
 		Workloads: []check.Workload{check.Registers, check.Swaps, check.Appends, check.Sessions, check.Followers},
 		Classes:   []check.Class{check.Kills, check.Pauses}, Moves: true,
 	})

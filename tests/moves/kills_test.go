@@ -2,13 +2,13 @@ package moves
 
 import (
 	"fmt"
-	"os"
 	"testing"
 
 	"raftkv/shard"
 	"raftkv/shard/migrate"
 	"raftkv/tests/cluster"
 	"raftkv/tests/long"
+	"raftkv/tests/seeded"
 )
 
 // steps are those of a migration in which nothing fails.
@@ -26,12 +26,12 @@ var victims = []string{driver, target, controller}
 
 // Whoever dies before whichever step of a migration: it ends, by itself, with
 // nothing lost and nothing done twice. A short run tries one of three steps, each with one
-// victim; which ones changes from run to run.
+// victim; the seed chooses them.
 func TestMigrationSurvivesKills(t *testing.T) {
 	c := still(t)
 	l := newLoad(t, c)
 	from, to := uint32(1), uint32(2)
-	turn := os.Getpid() // what is tried by a short run
+	turn := seeded.Rand(t).IntN(1 << 16)
 	for i, step := range steps {
 		tried := victims
 		if !long.Run {
