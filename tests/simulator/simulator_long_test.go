@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,26 +45,34 @@ func run(t *testing.T, program string, args ...string) (int, string, string) {
 	return cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()
 }
 
-func TestSeedsRepeatExactly(t *testing.T) {
-	modulePath(t)
-	hashes := func(jobs string) []string {
-		code, stdout, stderr := run(t, cluster.Binary(t), "sim", "--seeds=3", "--for=5s", "--json", "--jobs="+jobs)
-		if code != 0 {
-			t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
+// searchHashes runs `raftkv sim` for the first seeds, which must all be correct, and returns the hashes of their histories.
+func searchHashes(t *testing.T, seeds int, flags ...string) []string {
+	t.Helper()
+	args := append([]string{"sim", fmt.Sprint("--seeds=", seeds)}, flags...)
+	code, stdout, stderr := run(t, cluster.Binary(t), append(args, "--json", "--shrink=0", "--out", t.ArtifactDir())...)
+	hashes := make([]string, seeds)
+	for line := range strings.Lines(stdout) {
+		var r sim.Result
+		if err := json.Unmarshal([]byte(line), &r); err != nil {
+			t.Fatalf("%v in %s", err, line)
 		}
-		bySeed := make([]string, 3)
-		for line := range strings.Lines(stdout) {
-			var r sim.Result
-			if err := json.Unmarshal([]byte(line), &r); err != nil || r.Operations == 0 {
-				t.Fatalf("%v in %s", err, line)
-			}
-			bySeed[r.Trial.Seed-1] = r.Hash
+		if r.Verdict != history.Correct || r.Operations == 0 {
+			t.Errorf("seed %d is %s after %d operations: %v %v", r.Trial.Seed, r.Verdict, r.Operations, r.Problems, r.Undecided)
 		}
-		return bySeed
+		hashes[r.Trial.Seed-1] = r.Hash
 	}
-	alone, together := hashes("1"), hashes("3")
-	if !slices.Equal(alone, together) || slices.Contains(alone, "") || alone[0] == alone[1] {
-		t.Errorf("the histories are %v one after the other, and %v in parallel", alone, together)
+	if code != 0 || slices.Contains(hashes, "") {
+		t.Fatalf("raftkv %s: exit code %d, histories %q\n%s", strings.Join(args, " "), code, hashes, stderr)
+	}
+	return hashes
+}
+
+// Only the default search has operators, the liveness check and disrupted writes: a focus or a short run leaves them out.
+func TestDefaultSearch(t *testing.T) {
+	modulePath(t)
+	together, alone := searchHashes(t, 10, "--jobs=2"), searchHashes(t, 1)
+	if alone[0] != together[0] || together[0] == together[1] {
+		t.Errorf("the histories are %v in parallel, and the first one alone is %v", together, alone)
 	}
 }
 
