@@ -7,7 +7,7 @@ DATE    ?= $(shell git log -1 --format=%cs 2>/dev/null)
 LDFLAGS  = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BIN      = .build/raftkv
 
-.PHONY: help build install package up down test-tools test test-all test-long vuln lint docs fuzz sim sim-module mutants playground faults bench bench-sharding bench-logfilter bench-trace clean
+.PHONY: help build install package up down test-tools test test-gate test-all test-long vuln lint docs fuzz sim sim-module mutants playground faults bench bench-sharding bench-logfilter bench-trace clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -57,31 +57,31 @@ up: build ## start three nodes and three groups on this machine; Ctrl-C stops th
 down: build ## stop a cluster that was started with `raftkv up --detach`
 	@$(BIN) down
 
-# Tests use the programs in .build. Go answers for packages that have not changed since they passed, but
-# not for those that start processes, which it knows nothing of: they ask for RAFTKV_TEST_RUN. The race
-# detector would let each process wait for a second at its end. `make lint` runs go vet, so tests need not.
-ARTIFACTS = .build/artifacts
-test test-long: export RAFTKV_TEST_RUN := $(shell date +%s)
-test test-long: export RAFTKV_TEST_PROGRAMS = $(CURDIR)/.build
-test test-long: export RAPID_SEED = $(SEED)
-test-long: export GORACE = suppressions=$(CURDIR)/tests/race/suppressions.txt atexit_sleep_ms=0
+# Tests use the programs in .build. The race detector would let each process wait for a second at its end.
+TESTS = test test-gate test-long
+$(TESTS): export RAFTKV_TEST_PROGRAMS = $(CURDIR)/.build
+$(TESTS): export RAPID_SEED = $(SEED)
+$(TESTS): export GORACE = suppressions="$(CURDIR)/tests/race/suppressions.txt" atexit_sleep_ms=0
 
 # With the flags of the packages, Go compiles the code once for the programs, the tests, the linter and `make package`.
-build test test-long lint: export CGO_ENABLED = 0
-build test test-long lint: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+build lint $(TESTS): export CGO_ENABLED = 0
+build lint $(TESTS): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
 test: build ## run the unit tests and some clusters, the first time in about 3 minutes; it needs only Go
-	@$(GO) run ./tests/summary '`make test-long` runs the rest: more faults, the race detector, the simulator, a browser and redis-server.' \
-	  sh tests/long/run.sh short $(GO) -timeout 15m
+	@$(GO) run ./tests/runner short
+
+test-gate: build sim-module ## run the long tests that .ci/run demands of every change; as root it installs missing programs
+	@sh tests/setup.sh
+	@$(GO) run ./tests/runner gate
 
 test-all: test test-long ## run `make test`, then `make test-long`
 
 test-tools: # what the long tests need besides Go
 	@sh tests/setup.sh libraries
 
-test-long: test-tools build playground ## run every test at full length, in about an hour; as root it installs missing programs
-	@mkdir -p $(ARTIFACTS)
-	@$(GO) run ./tests/summary '' sh tests/long/run.sh long $(GO) -count=1 -timeout 80m -artifacts -outputdir $(CURDIR)/$(ARTIFACTS)
+PACKAGES =
+test-long: test-tools build playground ## run every test, in about an hour, or those of PACKAGES; as root it installs missing programs
+	@$(GO) run ./tests/runner long $(PACKAGES)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own
@@ -100,6 +100,7 @@ fuzz: ## fuzz the parsers, FUZZTIME each
 	    echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; \
 	  done; done
 
+ARTIFACTS = .build/artifacts
 SEEDS  ?= 100
 SEED   ?= 1
 LENGTH ?= 30s

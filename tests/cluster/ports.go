@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"sync"
 	"syscall"
 	"testing"
@@ -31,7 +30,6 @@ var ports struct {
 // at most. No other test gets them.
 func FreePorts(t testing.TB, n int) int {
 	t.Helper()
-	disableTestCache()
 	ports.Lock()
 	defer ports.Unlock()
 	for {
@@ -52,13 +50,8 @@ func FreePorts(t testing.TB, n int) int {
 func claimBlock() error {
 	for i := range portBlocks {
 		block := (os.Getpid() + i) % portBlocks
-		path := filepath.Join(os.TempDir(), fmt.Sprintf("raftkv-test-ports-%d.lock", block))
-		file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o666)
+		file, err := lockFile(fmt.Sprintf("raftkv-test-ports-%d.lock", block), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err != nil {
-			continue // another user's
-		}
-		if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-			file.Close()
 			continue
 		}
 		ports.held = append(ports.held, file)

@@ -49,13 +49,8 @@ func Binary(t testing.TB) string { return program(t, "raftkv") }
 // Logfilter returns the path of logfilter.
 func Logfilter(t testing.TB) string { return program(t, "logfilter") }
 
-// disableTestCache prevents cached test results, since these tests depend on processes, ports and time. `go test` keys
-// its cache on the variables that a test reads, and `make test` gives this one a new value each time.
-func disableTestCache() { _ = os.Getenv("RAFTKV_TEST_RUN") }
-
 func program(t testing.TB, name string) string {
 	t.Helper()
-	disableTestCache()
 	dir, err := programs()
 	if err != nil {
 		t.Fatal(err)

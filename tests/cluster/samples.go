@@ -90,12 +90,8 @@ func lockSamples() error {
 	samples.Lock()
 	defer samples.Unlock()
 	if samples.users == 0 {
-		lock, err := os.OpenFile(filepath.Join(os.TempDir(), "raftkv-test-samples.lock"), os.O_CREATE|os.O_RDONLY, 0o666)
+		lock, err := lockFile("raftkv-test-samples.lock", syscall.LOCK_EX)
 		if err != nil {
-			return err
-		}
-		if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-			lock.Close()
 			return err
 		}
 		samples.lock = lock

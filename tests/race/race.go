@@ -12,8 +12,7 @@ import (
 )
 
 // FewerChecks is the TestMain of a package whose tests mostly compute. Package rapid tries so many examples of each property
-// in the long run, and a third of them in the short run. Only the package's concurrent tests meet the race detector:
-// tests/long/run.sh selects them.
+// in the long run, and a third of them in the short run.
 func FewerChecks(m *testing.M, checks int) {
 	if !long.Run {
 		checks = checks/3 + 1

@@ -1,55 +1,16 @@
-// Command summary runs `go test -json` and prints the usual output of `go test`, the slowest and the skipped tests, and a
-// last line with the result. The first argument ends that line if all tests pass.
-//
-//	summary 'Run make lint next.' go test -json ./...
 package main
 
 import (
 	"bufio"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 )
-
-func main() {
-	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: summary HINT go test -json ...")
-		os.Exit(2)
-	}
-	if err := run(os.Args[1], os.Args[2:]); err != nil {
-		exit := new(exec.ExitError)
-		if errors.As(err, &exit) {
-			os.Exit(max(exit.ExitCode(), 1))
-		}
-		fmt.Fprintln(os.Stderr, "summary:", err)
-		os.Exit(1)
-	}
-}
-
-func run(hint string, command []string) error {
-	began := time.Now()
-	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Stderr = os.Stderr
-	events, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	tests := show(events, os.Stdout)
-	err = cmd.Wait()
-	summarize(os.Stdout, tests, time.Since(began), err == nil, hint)
-	return err
-}
 
 func summarize(to io.Writer, tests []event, took time.Duration, passed bool, hint string) {
 	tests = slices.SortedStableFunc(slices.Values(tests), func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
@@ -110,9 +71,7 @@ func show(events io.Reader, to io.Writer) (tests []event) {
 			case e.Test == "":
 				o.show(to, e.Action == "fail")
 				delete(running, e.Package)
-				if !o.cached() {
-					tests = append(tests, o.ended...)
-				}
+				tests = append(tests, o.ended...)
 			case !strings.Contains(e.Test, "/"):
 				o.ended = append(o.ended, e)
 				fallthrough
@@ -129,11 +88,6 @@ type output struct {
 	tests map[string]*testOutput
 	own   []string // lines of the package
 	ended []event  // of its tests
-}
-
-// cached reports whether go has answered with the result of an earlier run.
-func (o *output) cached() bool {
-	return len(o.own) > 0 && strings.HasSuffix(o.own[len(o.own)-1], "\t(cached)\n")
 }
 
 type testOutput struct {

@@ -17,9 +17,6 @@ func TestShow(t *testing.T) {
 {"Package":"a","Action":"output","Output":"PASS\n"}
 {"Package":"a","Action":"output","Output":"ok  \ta\t2.1s\n"}
 {"Package":"a","Action":"pass","Elapsed":2.1}
-{"Package":"d","Test":"TestGood","Action":"pass","Elapsed":9}
-{"Package":"d","Action":"output","Output":"ok  \td\t(cached)\n"}
-{"Package":"d","Action":"pass","Elapsed":0}
 {"Package":"b","Test":"TestGood","Action":"output","Output":"    b_test.go:1: hidden\n"}
 {"Package":"b","Test":"TestGood","Action":"output","Output":"WARNING: DATA RACE\n"}
 {"Package":"b","Test":"TestGood","Action":"pass","Elapsed":1}
@@ -35,7 +32,6 @@ func TestShow(t *testing.T) {
 	const want = `c.go:1: undefined: x
 FAIL	c [build failed]
 ok  	a	2.1s
-ok  	d	(cached)
 WARNING: DATA RACE
 --- FAIL: TestBad (3.00s)
     b_test.go:2: wrong
