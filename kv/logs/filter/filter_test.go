@@ -3,6 +3,7 @@ package filter
 import (
 	"bytes"
 	"math"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -76,7 +77,7 @@ func drawFilter(t *rapid.T) *Filter {
 // by parsing every line.
 func TestHintsRefuseNothing(t *testing.T) {
 	kept, refused := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	property := func(t *rapid.T) {
 		var lines []string
 		for range rapid.IntRange(0, 12).Draw(t, "lines") {
 			lines = append(lines, drawLine(t))
@@ -104,10 +105,17 @@ func TestHintsRefuseNothing(t *testing.T) {
 			}
 			start += len(line) + 1
 		}
-	})
-	if kept == 0 || refused == 0 {
-		t.Errorf("%d lines were kept, %d refused: this tests nothing", kept, refused)
 	}
+	// Coverage is counted on fixed draws, so that it does not depend on the seed.
+	source, draws := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
+	for range 20 {
+		source.Read(draws)
+		t.Run("fixed", func(t *testing.T) { rapid.MakeFuzz(property)(t, draws) })
+	}
+	if kept == 0 || refused == 0 {
+		t.Fatalf("%d lines were kept, %d refused: this tests nothing", kept, refused)
+	}
+	rapid.Check(t, property)
 }
 
 func TestQuery(t *testing.T) {

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -11,7 +12,7 @@ import (
 // Peek must agree with Parse.
 func TestPeek(t *testing.T) {
 	glanced := 0
-	rapid.Check(t, func(t *rapid.T) {
+	property := func(t *rapid.T) {
 		pick := func(of ...string) string { return rapid.SampledFrom(of).Draw(t, "part") }
 		var lines []string
 		text := ""
@@ -47,8 +48,15 @@ func TestPeek(t *testing.T) {
 				t.Errorf("%q: a glance tells %v, reading it %v", line, level, e.Level)
 			}
 		}
-	})
-	if glanced == 0 {
-		t.Error("no line was read at a glance: this tests nothing")
 	}
+	// Coverage is counted on fixed draws, so that it does not depend on the seed.
+	source, draws := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
+	for range 20 {
+		source.Read(draws)
+		t.Run("fixed", func(t *testing.T) { rapid.MakeFuzz(property)(t, draws) })
+	}
+	if glanced == 0 {
+		t.Fatal("no line was read at a glance: this tests nothing")
+	}
+	rapid.Check(t, property)
 }

@@ -2,6 +2,7 @@ package scan
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -17,7 +18,7 @@ import (
 // in the chunk before.
 func TestRecords(t *testing.T) {
 	shown := 0
-	rapid.Check(t, func(t *rapid.T) {
+	property := func(t *rapid.T) {
 		var lines []string
 		for range rapid.IntRange(1, 12).Draw(t, "lines") {
 			lines = append(lines, rapid.SampledFrom([]string{
@@ -93,8 +94,15 @@ func TestRecords(t *testing.T) {
 			}
 		}
 		shown += len(want)
-	})
-	if shown == 0 {
-		t.Error("nothing was shown: this tests nothing")
 	}
+	// Coverage is counted on fixed draws, so that it does not depend on the seed.
+	source, draws := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
+	for range 20 {
+		source.Read(draws)
+		t.Run("fixed", func(t *testing.T) { rapid.MakeFuzz(property)(t, draws) })
+	}
+	if shown == 0 {
+		t.Fatal("nothing was shown: this tests nothing")
+	}
+	rapid.Check(t, property)
 }

@@ -9,8 +9,6 @@ import (
 
 	"github.com/anishathalye/porcupine"
 	"pgregory.net/rapid"
-
-	"raftkv/tests/long"
 )
 
 // plainly judges as if a deadline were an operation like any other, which is what
@@ -61,8 +59,8 @@ func leased(rnd *rand.Rand, count int, skew int64) (ops []Operation) {
 // they have seen.
 func TestDeadlinesAreJudgedAsTheyAreTold(t *testing.T) {
 	results := map[Result]int{}
-	rapid.Check(t, func(rt *rapid.T) {
-		rnd := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 0))
+	property := func(rt rapid.TB, seed uint64) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
 		ops := leased(rnd, 14, []int64{0, 100, 600, 3000}[rnd.IntN(4)])
 		gets := slices.DeleteFunc(slices.Clone(ops), func(o Operation) bool { return o.Steps[0].Kind != Get })
 		for range min(rnd.IntN(3), len(gets)) { // wrong answers, mostly
@@ -81,14 +79,16 @@ func TestDeadlinesAreJudgedAsTheyAreTold(t *testing.T) {
 			rt.Fatalf("judged %s, want %s", got, want)
 		}
 		results[got]++
-	})
-	least := 10
-	if !long.Run {
-		least = 3
 	}
+	// Outcomes are counted on fixed histories, so that their numbers do not depend on RAPID_SEED.
+	for seed := range uint64(40) {
+		property(t, seed)
+	}
+	const least = 10
 	if results[Correct] < least || results[Violated] < least {
-		t.Errorf("histories were %v", results)
+		t.Fatalf("histories were %v", results)
 	}
+	rapid.Check(t, func(rt *rapid.T) { property(rt, rapid.Uint64().Draw(rt, "seed")) })
 }
 
 // One SET that hangs for long, among many deadlines that are wide because clocks are

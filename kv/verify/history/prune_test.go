@@ -13,8 +13,8 @@ import (
 func TestPruningIsSound(t *testing.T) {
 	ctx := t.Context()
 	quick, slow := 0, 0
-	rapid.Check(t, func(rt *rapid.T) {
-		rnd := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 0))
+	property := func(rt rapid.TB, seed uint64) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
 		var state contents
 		var ops []Operation
 		for i := range int64(12) {
@@ -51,10 +51,15 @@ func TestPruningIsSound(t *testing.T) {
 				quick++
 			}
 		}
-	})
-	if quick < slow/5 {
-		t.Errorf("of %d histories that are correct, what was seen tells it of %d", slow, quick)
 	}
+	// Outcomes are counted on fixed histories, so that their numbers do not depend on RAPID_SEED.
+	for seed := range uint64(100) {
+		property(t, seed)
+	}
+	if quick < slow/5 {
+		t.Fatalf("of %d histories that are correct, what was seen tells it of %d", slow, quick)
+	}
+	rapid.Check(t, func(rt *rapid.T) { property(rt, rapid.Uint64().Draw(rt, "seed")) })
 }
 
 // Many writes of which nobody knows what became do not make the search long.
