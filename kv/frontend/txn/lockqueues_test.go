@@ -39,14 +39,17 @@ func TestLockQueues(t *testing.T) {
 			b := running[at]
 			running = slices.Delete(running, at, at+1)
 			done := rapid.IntRange(0, len(b.jobs)).Draw(t, "done")
+			ended := slices.Clone(b.jobs[:done])
+			var again []*job
 			for _, j := range b.jobs[done:] {
 				if j.tries++; j.tries > 3 {
-					done++
+					ended = append(ended, j)
 					continue
 				}
 				j.addKeys(draw())
+				again = append(again, j)
 			}
-			for _, j := range b.jobs[:done] {
+			for _, j := range ended {
 				for _, key := range j.keys {
 					if j.tries == 0 && last[key] > j.seq {
 						t.Fatalf("job %d runs behind job %d, which came later", j.seq, last[key])
@@ -54,8 +57,8 @@ func TestLockQueues(t *testing.T) {
 					last[key] = max(last[key], j.seq)
 				}
 			}
-			a.requeue(b, b.jobs[done:])
-			left -= done
+			a.requeue(b, again)
+			left -= len(ended)
 			begin(a.release(b)...)
 		}
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
