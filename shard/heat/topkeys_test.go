@@ -91,7 +91,11 @@ func TestTopOfZipfTraffic(t *testing.T) {
 		for range 30 {
 			from := rng.IntN(len(ranks) - perSecond)
 			for _, rank := range ranks[from : from+perSecond] {
-				k.Observe(names[(rank+offset)%keys])
+				// Observe samples with the global generator, which has no seed and now and then misses a rate by a fifth.
+				if every := k.every.Load(); rng.Uint32N(every) == 0 {
+					k.samples++
+					k.count(names[(rank+offset)%keys], float64(every))
+				}
 			}
 			now = now.Add(time.Second)
 			k.Fold(now)
@@ -111,6 +115,19 @@ func TestTopOfZipfTraffic(t *testing.T) {
 	if every := k.every.Load(); every < 8 {
 		t.Errorf("one in %d is sampled at %d operations a second", every, perSecond)
 	}
+}
+
+func TestObserveWeighsItsSamples(t *testing.T) {
+	const every, samples = 16, 40_000
+	k, key := NewTopKeys(1, 0), []byte("a")
+	k.every.Store(every)
+	for range every * samples {
+		k.Observe(key)
+	}
+	if math.Abs(float64(k.samples-samples)) > samples/10 { // 20 standard deviations
+		t.Fatalf("%d samples, want about %d", k.samples, samples)
+	}
+	near(t, "count", k.byKey["a"].count, float64(every*k.samples))
 }
 
 func TestSamplingFollowsTheTraffic(t *testing.T) {
