@@ -328,7 +328,7 @@ func (h *head) wrap(e *event.Event) {
 func (f *File) readJSON(line []byte, e *event.Event, glance bool) bool {
 	if glance {
 		e.Time, e.HasTime, e.Level = 0, false, f.json.glance(line)
-		return true
+		return bytes.HasPrefix(line, []byte(`{"`)) // any other line has no level if it turns out to be torn
 	}
 	if f.json.Parse(line, e) {
 		if !Native(line) {

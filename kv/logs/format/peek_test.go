@@ -60,3 +60,15 @@ func TestPeek(t *testing.T) {
 	}
 	rapid.Check(t, property)
 }
+
+// The level filter drops lines by Peek alone, so Peek must not find a level where Parse finds none.
+func TestPeekAtTornObjects(t *testing.T) {
+	for _, line := range []string{`{"level":"info"`, `{ "level":"info"`, "{\t" + `"level":"info","msg":"a`} {
+		f := Detect([]byte(line+"\n"), Options{})
+		var e event.Event
+		f.Parse([]byte(line), &e)
+		if _, _, level := f.Peek([]byte(line)); level != event.NoLevel && level != e.Level {
+			t.Errorf("%q: Peek finds the level %v, and Parse %v", line, level, e.Level)
+		}
+	}
+}
