@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs what `make test-long` needs besides Go and make: a C compiler for the race
+# Installs what the long tests need besides Go and make: a C compiler for the race
 # detector, redis-server, to compare every reply with, redis-cli and redis-benchmark
 # as real clients, a browser for pages, strace to see flushes, bash and curl for the commands of the manual,
 # and what makes and breaks networks for tests/netns, where that can run. With the

@@ -56,7 +56,7 @@ func startRedis(t *testing.T, flags ...string) string {
 	t.Helper()
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
-		t.Fatal("redis-server is needed: apt-get install redis-server (make test does that)")
+		t.Fatal("redis-server is needed: apt-get install redis-server (make test-long does that)")
 	}
 	port := cluster.FreePorts(t, 2) // the second for the cluster bus: redis-server's default may be in use
 	cmd := exec.Command(path, append([]string{"--port", fmt.Sprint(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", t.TempDir(), "--cluster-port", fmt.Sprint(port + 1)}, flags...)...)
