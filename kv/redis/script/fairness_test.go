@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -16,16 +17,41 @@ func TestShortScriptsPass(t *testing.T) {
 		endless.Go(func() { Run(ctx, forever, nil, nil, newLocal()) })
 	}
 	start := time.Now()
-	for range 20 {
-		if result, err := runFor(t, "return 1", soon); err != nil || result.Reply.Int != 1 {
-			t.Error(result, err)
-		}
-	}
+	synctest.Test(t, runShortScripts)
 	took := time.Since(start)
 	cancel()
 	endless.Wait()
 	t.Log("20 short scripts next to 50 endless ones took", took)
 	if took > soon {
 		t.Error("short scripts took", took)
+	}
+}
+
+// A short script does not queue behind long ones.
+func TestShortScriptsNeedNoSlot(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), soon)
+	var holders sync.WaitGroup
+	defer holders.Wait()
+	defer cancel()
+	for range cap(longRunSlots) {
+		longRunSlots <- struct{}{}
+		holders.Go(func() {
+			<-ctx.Done()
+			<-longRunSlots
+		})
+	}
+	synctest.Test(t, runShortScripts)
+	if ctx.Err() != nil {
+		t.Error("short scripts waited for a slot")
+	}
+}
+
+// runShortScripts needs virtual time: in real time, a stall of the process uses up a time slice and makes any script a long one.
+func runShortScripts(t *testing.T) {
+	for range 20 {
+		result, err := runFor(t, "return 1", soon)
+		if err != nil || result.Reply.Int != 1 {
+			t.Error(result, err)
+		}
 	}
 }

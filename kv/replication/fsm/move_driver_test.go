@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv"
@@ -171,6 +172,10 @@ func TestTakingOverSendsWhatChanged(t *testing.T) {
 // A target that falls silent while the slots are frozen costs clients the limit
 // and no more: without a seal the source need not ask it.
 func TestSilentTargetDoesNotHoldTheFreeze(t *testing.T) {
+	synctest.Test(t, testSilentTargetDoesNotHoldTheFreeze)
+}
+
+func testSilentTargetDoesNotHoldTheFreeze(t *testing.T) {
 	w := quiet(t, 10)
 	silent, frozen := false, false
 	n := &network{w: w, before: func(ctx context.Context, name string) error {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv"
@@ -106,7 +107,9 @@ func TestForgottenBeforeItBegan(t *testing.T) {
 }
 
 // The last part of an attempt comes when the next attempt has begun.
-func TestPartOfAnEarlierAttempt(t *testing.T) {
+func TestPartOfAnEarlierAttempt(t *testing.T) { synctest.Test(t, testPartOfAnEarlierAttempt) }
+
+func testPartOfAnEarlierAttempt(t *testing.T) {
 	w := quiet(t, 10)
 	var held []byte
 	slow := false

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -303,22 +304,28 @@ func TestFirstFailureLatches(t *testing.T) {
 
 func TestHungWriteIsReported(t *testing.T) {
 	eachStore(t, func(t *testing.T, store string) {
-		f := &faults{}
-		hung := make(chan string, 1)
-		l := open(t, Options{Dir: t.TempDir(), Store: store, Faults: f, HangTimeout: 20 * time.Millisecond,
-			OnHang: func(operation string, _ time.Duration) { hung <- operation }}, 0)
-		fill(t, l, 1, 1)
-		release := make(chan struct{})
-		f.set(func(f *faults) { f.hang = release })
-		done := make(chan error)
-		go func() { done <- l.StoreLog(entry(2, 1)) }()
-		if op := <-hung; op != "append" {
-			t.Errorf("hung in %q", op)
-		}
-		f.set(func(f *faults) { f.hang = nil })
-		close(release)
-		<-done
+		// In virtual time, a slow write of the real disk cannot be reported first.
+		synctest.Test(t, func(t *testing.T) { testHungWriteIsReported(t, store) })
 	})
+}
+
+func testHungWriteIsReported(t *testing.T, store string) {
+	f := &faults{}
+	hung := make(chan string, 1)
+	l := open(t, Options{Dir: t.TempDir(), Store: store, Faults: f, HangTimeout: 20 * time.Millisecond,
+		OnHang: func(operation string, _ time.Duration) { hung <- operation }}, 0)
+	fill(t, l, 1, 1)
+	release := make(chan struct{})
+	f.set(func(f *faults) { f.hang = release })
+	done := make(chan error)
+	go func() { done <- l.StoreLog(entry(2, 1)) }()
+	op := <-hung
+	if op != "append" {
+		t.Errorf("hung in %q", op)
+	}
+	f.set(func(f *faults) { f.hang = nil })
+	close(release)
+	<-done
 }
 
 // The log tells of a nearly full disk and refuses no write for it: raft goes on as if a failed write had happened.
