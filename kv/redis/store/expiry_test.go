@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
-	"time"
 
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -172,15 +171,23 @@ func TestRandomAmongDueKeys(t *testing.T) {
 		s.Set(numbered(i), nil, 2000)
 	}
 	s.Advance(2000, 2)
-	start := time.Now()
 	s.Scan(0, keys, func(key []byte, _ Item) { t.Errorf("%s is there", key) })
-	all, rnd := time.Since(start), rand.New(rand.NewPCG(1, 2))
-	start = time.Now()
+	rnd := rand.New(rand.NewPCG(1, 2))
 	if key, found := s.Random(rnd); found {
 		t.Errorf("Random = %q", key)
 	}
-	if took := time.Since(start); took > all/2 {
-		t.Errorf("it took %v, and a look at all keys %v", took, all)
+	// The share of calls that find the only live key is the share of the keys that a call looks at.
+	s.Set([]byte("live"), nil, 0)
+	const calls = 40
+	hits := 0
+	for range calls {
+		_, found := s.Random(rnd)
+		if found {
+			hits++
+		}
+	}
+	if hits > calls/3 {
+		t.Errorf("%d of %d calls found one key among %d", hits, calls, keys)
 	}
 }
 
