@@ -23,7 +23,7 @@ import (
 // It runs in real time: its clients never pause, so virtual time would not advance.
 func TestClientsWaitForAHandover(t *testing.T) {
 	c := newNodes(t)
-	c.edit = func(config *Config) { config.Groups = 1 }
+	c.edit = func(config *Config) { config.Groups, config.Profile = 1, "wan" } // a stall must not start an election
 	for i := 1; i <= 3; i++ {
 		c.open(i, t.TempDir())
 	}
