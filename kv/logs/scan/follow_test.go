@@ -398,6 +398,9 @@ func TestFollowUTF16(t *testing.T) {
 	appendTo(t, path, wide("c\r\n"))
 	h.wait(t, "a b c")
 	rename(t, path, path+".1")
-	appendTo(t, path, "\xff\xfe"+wide("d\r\n"))
+	// The encoding is detected when a file is opened, so the new file must not be seen while it is empty.
+	next := filepath.Join(t.TempDir(), "next")
+	appendTo(t, next, "\xff\xfe"+wide("d\r\n"))
+	rename(t, next, path)
 	h.wait(t, "a b c d")
 }
