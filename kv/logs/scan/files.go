@@ -43,17 +43,32 @@ func (t *tail) open() bool {
 	if err != nil { // between two files, or not made yet
 		return false
 	}
-	if info, err := f.Stat(); err == nil {
-		if packed, err := source.Open(t.stream.Path, nil); err == nil {
-			if !packed.Seekable() {
-				_ = f.Close() // only read
-				t.packed, t.read, t.lines, t.decoded = packed, packed, nil, info
-				return true
-			}
-			packed.Close()
-		}
+	decoding := t.switchToDecoder(f)
+	if !decoding {
+		t.begin(f)
 	}
-	t.begin(f)
+	return true
+}
+
+// switchToDecoder closes f and reads its content through a decoder, if f is the current file and needs one, as UTF-16 does.
+func (t *tail) switchToDecoder(f *os.File) bool {
+	info, err := f.Stat()
+	if err != nil {
+		return false
+	}
+	if current, err := os.Stat(t.stream.Path); err != nil || !os.SameFile(info, current) {
+		return false
+	}
+	packed, err := source.Open(t.stream.Path, nil)
+	if err != nil {
+		return false
+	}
+	if packed.Seekable() {
+		packed.Close()
+		return false
+	}
+	_ = f.Close() // only read
+	t.now, t.packed, t.read, t.lines, t.decoded = nil, packed, packed, nil, info
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv/logs/event"
@@ -398,9 +399,21 @@ func TestFollowUTF16(t *testing.T) {
 	appendTo(t, path, wide("c\r\n"))
 	h.wait(t, "a b c")
 	rename(t, path, path+".1")
-	// The encoding is detected when a file is opened, so the new file must not be seen while it is empty.
-	next := filepath.Join(t.TempDir(), "next")
-	appendTo(t, next, "\xff\xfe"+wide("d\r\n"))
-	rename(t, next, path)
+	appendTo(t, path, "\xff\xfe"+wide("d\r\n"))
 	h.wait(t, "a b c d")
+}
+
+// A shell creates a file before the program writes to it, so its encoding shows only later.
+func TestFollowUTF16FromEmptyFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		path := filepath.Join(dir, "n1.log")
+		appendTo(t, path, "")
+		h := follow(t, dir)
+		time.Sleep(time.Second)
+		appendTo(t, path, "\xff\xfea\x00\r\x00\n\x00")
+		h.wait(t, "a")
+		appendTo(t, path, "b\x00\r\x00\n\x00")
+		h.wait(t, "a b")
+	})
 }

@@ -127,6 +127,12 @@ func (t *tail) fill() bool {
 	}
 	n := copy(buf, t.rest)
 	m, err := t.read.Read(buf[n:])
+	if t.now != nil && t.offset == 0 && m > 0 { // a file that was opened empty shows its encoding only now
+		decoding := t.switchToDecoder(t.now)
+		if decoding {
+			return true
+		}
+	}
 	t.offset += int64(m)
 	buf = buf[:n+m]
 	source.EndLines(buf)
