@@ -95,7 +95,7 @@ func soon(t *testing.T, texts []string, args ...string) {
 func newFolder(t *testing.T, nodes int) (data string, ports []string) {
 	t.Helper()
 	data = filepath.Join(t.TempDir(), "data")
-	base := cluster.FreePorts(t, 3*nodes)
+	base := cluster.FreePorts(t, 4*nodes)
 	t.Cleanup(func() {
 		for _, n := range nodesOf(t, data) {
 			if err := openData(t, data).Kill(n.ID); err != nil {
@@ -103,7 +103,10 @@ func newFolder(t *testing.T, nodes int) (data string, ports []string) {
 			}
 		}
 	})
-	return data, []string{"--nodes=" + itoa(nodes), "--redis-port=" + itoa(base), "--http-port=" + itoa(base+nodes), "--peer-port=" + itoa(base+2*nodes), "--min-free=1mb"}
+	return data, []string{
+		"--nodes=" + itoa(nodes), "--redis-port=" + itoa(base), "--http-port=" + itoa(base+nodes), "--peer-port=" + itoa(base+2*nodes),
+		"--min-free=1mb", "--standalone-port=" + itoa(base+3*nodes),
+	}
 }
 
 func openData(t *testing.T, data string) *localcluster.Cluster {

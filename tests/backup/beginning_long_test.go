@@ -34,9 +34,9 @@ func TestKilledBeginning(t *testing.T) {
 	for _, moment := range []string{"", "cluster.json", "n1/node.json", "n3/groups", "key:100", fmt.Sprint("key:", rand.IntN(keys))} {
 		dir := filepath.Join(t.TempDir(), "cluster")
 		// Not --ports auto: others could take them while the nodes are dead.
-		port := cluster.FreePorts(t, 9)
+		port := cluster.FreePorts(t, 12)
 		begin := []string{"up", "--detach", "--data", dir, "--redis-port", fmt.Sprint(port), "--http-port", fmt.Sprint(port + 3), "--peer-port", fmt.Sprint(port + 6),
-			"--min-free", "1mb", "--restore", source}
+			"--standalone-port", fmt.Sprint(port + 9), "--min-free", "1mb", "--restore", source}
 		up := cluster.StartCommand(t, begin...)
 		up.PollUntil(t, time.Millisecond, func() bool {
 			if strings.HasPrefix(moment, "key:") {

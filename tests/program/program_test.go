@@ -45,9 +45,10 @@ func ok(t *testing.T, args ...string) string {
 // A local cluster is as `up` says. cmd/raftkv tests how its nodes are stopped and started.
 func TestLocalCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	base := cluster.FreePorts(t, 9)
+	base := cluster.FreePorts(t, 12)
 	flags := []string{"--data", dir}
 	up := append([]string{"up", "--detach", "--redis-port", fmt.Sprint(base), "--http-port", fmt.Sprint(base + 3), "--peer-port", fmt.Sprint(base + 6)}, flags...)
+	up = append(up, "--standalone-port", fmt.Sprint(base+9))
 	t.Cleanup(func() { run(t, append([]string{"down"}, flags...)...) })
 
 	if out := ok(t, up...); !strings.Contains(out, "3 nodes serve") || !strings.Contains(out, fmt.Sprintf("redis-cli -c -p %d", base)) {
