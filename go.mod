@@ -2,6 +2,9 @@ module raftkv
 
 go 1.26.0
 
+// The pattern ./... would otherwise walk the data of `make up`, whose folders come and go.
+ignore ./raftkv-data
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/anishathalye/porcupine v1.3.1
