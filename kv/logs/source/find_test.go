@@ -36,7 +36,11 @@ func TestFind(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			streams, err := Find(strings.Fields(strings.ReplaceAll(test.named, "$PWD", dir)))
+			named := strings.Fields(test.named)
+			for i := range named {
+				named[i] = strings.ReplaceAll(named[i], "$PWD", dir) // dir may have spaces
+			}
+			streams, err := Find(named)
 			if err != nil {
 				t.Fatal(err)
 			}
