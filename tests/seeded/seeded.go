@@ -6,6 +6,8 @@ import (
 	"os"
 	"strconv"
 	"testing"
+
+	"pgregory.net/rapid"
 )
 
 // Rand returns a generator with the seed RAPID_SEED, which `make test` sets. If that is unset or 0, the seed is random.
@@ -17,4 +19,14 @@ func Rand(t testing.TB) *rand.Rand {
 	}
 	t.Logf("RAPID_SEED=%d", seed)
 	return rand.New(rand.NewPCG(seed, 0))
+}
+
+// FixedExamples checks a property on examples that are the same for every seed. A test may demand that these reach certain cases.
+func FixedExamples(t *testing.T, examples int, property func(*rapid.T)) {
+	t.Helper()
+	source, draws := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
+	for range examples {
+		source.Read(draws)
+		t.Run("fixed", func(t *testing.T) { rapid.MakeFuzz(property)(t, draws) })
+	}
 }

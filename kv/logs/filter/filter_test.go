@@ -3,7 +3,6 @@ package filter
 import (
 	"bytes"
 	"math"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -11,6 +10,7 @@ import (
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/format"
+	"raftkv/tests/seeded"
 )
 
 // drawLine makes lines that look alike, with all that JSON permits: spaces,
@@ -106,12 +106,7 @@ func TestHintsRefuseNothing(t *testing.T) {
 			start += len(line) + 1
 		}
 	}
-	// Coverage is counted on fixed draws, so that it does not depend on the seed.
-	source, draws := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
-	for range 20 {
-		source.Read(draws)
-		t.Run("fixed", func(t *testing.T) { rapid.MakeFuzz(property)(t, draws) })
-	}
+	seeded.FixedExamples(t, 20, property)
 	if kept == 0 || refused == 0 {
 		t.Fatalf("%d lines were kept, %d refused: this tests nothing", kept, refused)
 	}

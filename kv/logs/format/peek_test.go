@@ -1,12 +1,12 @@
 package format
 
 import (
-	"math/rand/v2"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"raftkv/kv/logs/event"
+	"raftkv/tests/seeded"
 )
 
 // Peek must agree with Parse.
@@ -49,12 +49,7 @@ func TestPeek(t *testing.T) {
 			}
 		}
 	}
-	// Coverage is counted on fixed draws, so that it does not depend on the seed.
-	source, draws := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
-	for range 20 {
-		source.Read(draws)
-		t.Run("fixed", func(t *testing.T) { rapid.MakeFuzz(property)(t, draws) })
-	}
+	seeded.FixedExamples(t, 20, property)
 	if glanced == 0 {
 		t.Fatal("no line was read at a glance: this tests nothing")
 	}

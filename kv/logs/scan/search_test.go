@@ -2,7 +2,6 @@ package scan
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -11,6 +10,7 @@ import (
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/filter"
 	"raftkv/kv/logs/format"
+	"raftkv/tests/seeded"
 )
 
 // TestRecords: a line is kept or not whether its log is searched at a glance or read in
@@ -95,12 +95,7 @@ func TestRecords(t *testing.T) {
 		}
 		shown += len(want)
 	}
-	// Coverage is counted on fixed draws, so that it does not depend on the seed.
-	source, draws := rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
-	for range 20 {
-		source.Read(draws)
-		t.Run("fixed", func(t *testing.T) { rapid.MakeFuzz(property)(t, draws) })
-	}
+	seeded.FixedExamples(t, 20, property)
 	if shown == 0 {
 		t.Fatal("nothing was shown: this tests nothing")
 	}
