@@ -128,8 +128,8 @@ func (r *runner) runBatch(b batch) error {
 // checkNames fails the run if a test that the batch names has not run: `go test -run` passes if it matches nothing.
 func (r *runner) checkNames(b batch, ended []event) {
 	for name := range strings.FieldsSeq(b.tests) {
-		if !slices.ContainsFunc(ended, func(e event) bool { return e.Test == name }) {
-			fmt.Fprintf(r.out, "FAIL\tthere is no %s in %s; correct tests/runner/tiers.go\n", name, b.packages)
+		if !slices.ContainsFunc(ended, func(e event) bool { return e.Test == name && e.Action == "pass" }) {
+			fmt.Fprintf(r.out, "FAIL\t%s was skipped or is not in %s; see tests/runner/tiers.go\n", name, b.packages)
 			r.failed = true
 		}
 	}

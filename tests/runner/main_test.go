@@ -16,6 +16,7 @@ import ("os"; "testing")
 var broken = os.Getenv("SAMPLE_BROKEN") != ""
 
 func TestSample(t *testing.T) { if broken { t.Fail() } }
+func TestSkips(t *testing.T) { t.Skip() }
 `
 
 func TestVerdicts(t *testing.T) {
@@ -31,7 +32,8 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{name: "a good test", pattern: "a/", passes: true, want: "ok  \tm/a\t"},
 		{name: "no cached result", broken: "1", want: "failed: m/a  TestSample"},
-		{name: "a renamed test", tests: "TestSample TestGone", want: "there is no TestGone"},
+		{name: "a renamed test", tests: "TestSample TestGone", want: "TestGone was skipped or is not in"},
+		{name: "a skipped test", tests: "TestSkips", want: "TestSkips was skipped"},
 		{name: "a mistyped package", pattern: "./b/...", want: `no package with tests matches "./b/..."`},
 	} {
 		t.Setenv("SAMPLE_BROKEN", c.broken)

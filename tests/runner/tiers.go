@@ -32,10 +32,12 @@ const (
 		./kv/verify/loadgen ./kv/verify/sim/...`
 
 	// These run clusters in real time.
-	realTime = `./tests/netns ./tests/page ./tests/upgrade ./cmd/raftkv ./tests/... ./kv/admin/localcluster ./kv/admin/operate
-		./kv/ui/console`
+	realTime = productClusters + " ./tests/netns ./tests/..."
+	// In these, concurrent code of the product also runs in the test's own process, where the race detector sees it.
+	productClusters = `./kv/node ./cmd/raftkv ./tests/locks ./tests/watches ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console
+		./kv/verify/livecheck ./kv/verify/loadgen`
 	// These take all processors, or need a free one to meet the product's time limits.
-	exclusive = "./tests/simulator ./tests/packages ./tests/containers ./tests/native ./tests/limits"
+	exclusive = "./tests/simulator ./tests/upgrade ./tests/packages ./tests/containers ./tests/native ./tests/limits"
 	// The benchmarks are a module of their own.
 	benchModule = "./tests/bench"
 
@@ -48,7 +50,7 @@ var concurrentTests = batch{
 	packages: "./kv/replication/fsm ./kv/redis/script ./kv/redis/store ./shard/controller", race: true, parallel: 2,
 	tests: `TestDigestAtAnIndex TestImagesArePacedApart TestImagesBesideEntries TestReplayIsApply TestSnapshotBesideApply
 		TestStateIsNeverAheadOfItsIndex TestRestoreWakesWatches TestCacheCountsTextsOnce TestShortScriptsPass
-		TestLoaderRebuildsALargeStore TestViewNeverChanges TestCloneGoesItsOwnWay`,
+		TestShortScriptsNeedNoSlot TestLoaderRebuildsALargeStore TestViewNeverChanges TestCloneGoesItsOwnWay`,
 }
 
 var tiers = map[string]tier{
@@ -76,7 +78,7 @@ var tiers = map[string]tier{
 			tests:    "TestScenariosInTheSimulator TestReplicationRegressions TestPromotionWithoutGroupZero TestDefaultSearch",
 		}}},
 		{"comparison with redis-server", []batch{
-			{packages: "./kv/redis/execute ./kv/redis/script ./kv/redis/command ./tests/semantics"},
+			{packages: "./kv/redis/execute ./kv/redis/script ./kv/redis/command ./kv/admin/compare ./tests/semantics"},
 		}},
 		{"clusters", []batch{
 			{packages: "./cmd/raftkv"},
@@ -88,15 +90,14 @@ var tiers = map[string]tier{
 	}},
 	"long": {long: true, stages: []stage{
 		{"unit tests", []batch{
-			{packages: "./kv/node ./...", except: realTime, parallel: 2},
+			{packages: "./...", except: realTime, parallel: 2},
 			{packages: benchModule + "/..."},
 		}},
 		{"race detector", []batch{
-			// tests/locks and tests/watches run kv/client in the test's own process.
-			{packages: "./kv/node ./cmd/... ./tests/locks ./tests/watches ./kv/... ./shard/... ./snapshot/...",
-				except: computing, race: true, parallel: 2},
+			{packages: "./...", except: computing + " " + realTime, race: true, parallel: 2},
 			concurrentTests,
 		}},
+		{"clusters with the race detector", []batch{{packages: productClusters, race: true, parallel: 2}}},
 		{"clusters", []batch{{packages: realTime, except: exclusive + " " + benchModule + "/...", parallel: 2}}},
 		{"one package at a time", []batch{{packages: exclusive}}},
 	}},

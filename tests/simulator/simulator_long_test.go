@@ -45,10 +45,10 @@ func run(t *testing.T, program string, args ...string) (int, string, string) {
 	return cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()
 }
 
-// searchHashes runs `raftkv sim` for the first seeds, which must all be correct, and returns the hashes of their histories.
-func searchHashes(t *testing.T, seeds int, flags ...string) []string {
+// searchHashes runs `raftkv sim` for consecutive seeds, which must all be correct, and returns the hashes of their histories.
+func searchHashes(t *testing.T, first, seeds uint64, flags ...string) []string {
 	t.Helper()
-	args := append([]string{"sim", fmt.Sprint("--seeds=", seeds)}, flags...)
+	args := append([]string{"sim", fmt.Sprint("--seed=", first), fmt.Sprint("--seeds=", seeds)}, flags...)
 	code, stdout, stderr := run(t, cluster.Binary(t), append(args, "--json", "--shrink=0", "--out", t.ArtifactDir())...)
 	hashes := make([]string, seeds)
 	for line := range strings.Lines(stdout) {
@@ -59,7 +59,7 @@ func searchHashes(t *testing.T, seeds int, flags ...string) []string {
 		if r.Verdict != history.Correct || r.Operations == 0 {
 			t.Errorf("seed %d is %s after %d operations: %v %v", r.Trial.Seed, r.Verdict, r.Operations, r.Problems, r.Undecided)
 		}
-		hashes[r.Trial.Seed-1] = r.Hash
+		hashes[r.Trial.Seed-first] = r.Hash
 	}
 	if code != 0 || slices.Contains(hashes, "") {
 		t.Fatalf("raftkv %s: exit code %d, histories %q\n%s", strings.Join(args, " "), code, hashes, stderr)
@@ -70,9 +70,10 @@ func searchHashes(t *testing.T, seeds int, flags ...string) []string {
 // Only the default search has operators, the liveness check and disrupted writes: a focus or a short run leaves them out.
 func TestDefaultSearch(t *testing.T) {
 	modulePath(t)
-	together, alone := searchHashes(t, 10, "--jobs=2"), searchHashes(t, 1)
-	if alone[0] != together[0] || together[0] == together[1] {
-		t.Errorf("the histories are %v in parallel, and the first one alone is %v", together, alone)
+	const seeds = 10
+	together, alone := searchHashes(t, 1, seeds, "--jobs=2"), searchHashes(t, seeds, 1)
+	if alone[0] != together[seeds-1] || together[0] == together[1] {
+		t.Errorf("the histories are %v in parallel, and the last one alone is %v", together, alone)
 	}
 }
 
