@@ -81,7 +81,7 @@ var tiers = map[string]tier{
 			{packages: "./kv/redis/execute ./kv/redis/script ./kv/redis/command ./kv/admin/compare ./tests/semantics"},
 		}},
 		{"clusters", []batch{
-			{packages: "./cmd/raftkv"},
+			{packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate"},
 			{packages: "./tests/simulator", tests: "TestScenariosOnProcesses"},
 			{packages: "./tests/manual", tests: "TestReadme"},
 			{packages: "./tests/page", tests: "TestPage"},
