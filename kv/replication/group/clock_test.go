@@ -11,7 +11,6 @@ import (
 func TestClockGoesByTheMajority(t *testing.T) {
 	five := []raft.ServerID{"a", "b", "c", "d", "e"}
 	const never, silent = 1000 * time.Hour, 2000 * time.Hour
-	start := time.Now()
 	for name, c := range map[string]struct {
 		voters int
 		own    time.Duration   // how far this replica's clock is ahead
@@ -34,7 +33,8 @@ func TestClockGoesByTheMajority(t *testing.T) {
 		"the log is ahead":                    {3, 0, []time.Duration{0, 0}, time.Hour, time.Hour},
 		"somebody who has no vote is ignored": {1, 0, []time.Duration{time.Hour, time.Hour}, -time.Hour, 0},
 	} {
-		t.Run(name, func(t *testing.T) {
+		check := func(t *testing.T) {
+			start := time.Now()
 			clock := newClock("a", func() time.Time { return time.Now().Add(c.own) })
 			for i, ahead := range c.peers {
 				switch ahead {
@@ -46,10 +46,11 @@ func TestClockGoesByTheMajority(t *testing.T) {
 				}
 			}
 			got := clock.next(five[:c.voters], start.Add(c.log))
-			if off := got.Sub(start.Add(c.want)); off < 0 || off > time.Since(start) {
+			if off := got.Sub(start.Add(c.want)); off != 0 {
 				t.Errorf("it is off by %v", off)
 			}
-		})
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, check) })
 	}
 }
 
