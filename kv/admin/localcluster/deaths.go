@@ -113,6 +113,7 @@ func (f *file) recordDeath(n *Node) {
 // Markers in a node's folder are about its last process.
 const (
 	endedMarker   = "process-ended"
+	pausedMarker  = "process-paused"
 	resumedMarker = "process-resumed"
 )
 
@@ -127,7 +128,7 @@ func (n *Node) mark(sig syscall.Signal) {
 }
 
 func (n *Node) removeMarkers() {
-	for _, name := range []string{endedMarker, resumedMarker} {
+	for _, name := range []string{endedMarker, pausedMarker, resumedMarker} {
 		_ = os.Remove(filepath.Join(n.Dir, name)) // it may be missing
 	}
 }

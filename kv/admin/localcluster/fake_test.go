@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/tests/cluster"
 )
@@ -30,6 +31,13 @@ func TestMain(m *testing.M) {
 	if name, value, _ := strings.Cut(asNode, "="); os.Getenv(name) == value {
 		if err := fakeNode(os.Args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, "fake node:", err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
+	if dir := os.Getenv(asParent); dir != "" {
+		if err := startAndExit(dir); err != nil {
+			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
 		os.Exit(0)
@@ -61,6 +69,8 @@ func fakeNode(args []string) error {
 	switch *behave {
 	case "refuse":
 		return errors.New("it does not want to")
+	case "hang":
+		time.Sleep(cluster.Patience)
 	case "crash":
 		crash(20)
 	case "port-held", "folder-held":
@@ -75,6 +85,12 @@ func fakeNode(args []string) error {
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGTERM)
 	}
 	defer stop()
+
+	lock, err := datadir.Lock(*data)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
 
 	path := filepath.Join(*data, "node.json")
 	var id identity
@@ -105,7 +121,9 @@ func fakeNode(args []string) error {
 	if err != nil {
 		return err
 	}
-	server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		json.NewEncoder(w).Encode(invocation{args, os.Environ()})
+	})}
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(l) }()
 	<-ctx.Done()
@@ -180,11 +198,7 @@ func newCluster(t *testing.T, nodes int, flags ...string) *localcluster.Cluster 
 
 func openCluster(t *testing.T, dir string, environ ...string) *localcluster.Cluster {
 	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := localcluster.Open(dir, self, append(environ, asNode)...)
+	c, err := localcluster.Open(dir, os.Args[0], append(environ, asNode)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,19 +244,21 @@ func wantState(t *testing.T, c *localcluster.Cluster, id string, want localclust
 	}
 }
 
-// arguments returns the command line of a node's process.
-func arguments(t *testing.T, c *localcluster.Cluster, id string) []string {
+// invocation is the answer of a fake node to every request.
+type invocation struct{ Args, Env []string }
+
+func invocationOf(t *testing.T, c *localcluster.Cluster, id string) (i invocation) {
 	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", at(t, c, id).PID))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.Split(strings.TrimSuffix(string(b), "\x00"), "\x00")[1:]
+	response, err := http.Get("http://" + at(t, c, id).HTTP)
+	must(t, err)
+	defer response.Body.Close()
+	must(t, json.NewDecoder(response.Body).Decode(&i))
+	return i
 }
 
 func wantArgument(t *testing.T, c *localcluster.Cluster, id, flag string) {
 	t.Helper()
-	if args := arguments(t, c, id); !slices.Contains(args, flag) {
+	if args := invocationOf(t, c, id).Args; !slices.Contains(args, flag) {
 		t.Errorf("%s runs with %q, want %s", id, args, flag)
 	}
 }

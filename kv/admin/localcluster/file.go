@@ -9,6 +9,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
+	"time"
+
+	"raftkv/kv/platform/diskfile"
 )
 
 const (
@@ -81,7 +85,7 @@ func (c *Cluster) parse(b []byte) (f file, err error) {
 		n := &f.Nodes[i]
 		n.Dir = filepath.Join(c.dir, n.ID)
 		if n.State() == Dead {
-			n.PID = cmp.Or(n.lockHolder(), n.PID)
+			n.PID = cmp.Or(n.unrecordedPID(), n.PID)
 		}
 	}
 	return f, nil
@@ -110,6 +114,16 @@ func (c *Cluster) update(change func(*file) error) error {
 	return f.write(filepath.Join(c.dir, fileName))
 }
 
+// awaitLock locks a file until it is closed. The wait is bounded, because the holder may be paused.
+func awaitLock(f *os.File) error {
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		if err := diskfile.TryLock(f); !errors.Is(err, syscall.EAGAIN) {
+			return err
+		}
+	}
+	return fmt.Errorf("another process has locked %s for %v: resume or end it, and try again", f.Name(), patience)
+}
+
 // write replaces the file by one that lies ready with its space: nodes must be stopped and started
 // on a full disk, too.
 func (f *file) write(path string) error {
@@ -123,6 +137,9 @@ func (f *file) write(path string) error {
 		return err
 	}
 	if err := os.Rename(next, path); err != nil {
+		return err
+	}
+	if err := diskfile.SyncDir(filepath.Dir(path)); err != nil {
 		return err
 	}
 	// What the old file had is free now. Without that, the next change needs other space.

@@ -47,7 +47,8 @@ func TestClusterOnAFullDisk(t *testing.T) {
 		if err := c.Kill("n1"); err != nil {
 			t.Fatal(err)
 		}
-		start(t, c, "n1")
+		startDetached(t, c)
+		must(t, c.WaitReady(deadline(t), nil))
 	}
 	if n, err := c.Stop(grace); n != 2 || err != nil {
 		t.Errorf("stopped %d: %v", n, err)

@@ -104,6 +104,7 @@ func (c *Cluster) Forget(id string) error {
 			return fmt.Errorf("%s is the only node", id)
 		}
 		f.recordDeath(n)
+		n.removeProcessLock()
 		f.Nodes = slices.DeleteFunc(f.Nodes, func(o Node) bool { return o.ID == id })
 		return nil
 	})

@@ -24,7 +24,7 @@ func (l listener) String() string {
 	return fmt.Sprintf("%s (pid %d)", l.name, l.pid)
 }
 
-// listenerOn finds the process that listens on an address. Other users' processes are invisible.
+// listenerOn finds the process that listens on an address. Other users' processes are invisible, and without /proc all are.
 func listenerOn(addr string) (listener, bool) {
 	_, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -77,11 +77,10 @@ func listeningSockets(port string) (sockets []string) {
 // describeProcess returns the name of a process and the local cluster that it belongs to.
 func describeProcess(pid int) listener {
 	l := listener{pid: pid, name: "another program"}
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	if err != nil || len(b) == 0 {
+	args := commandLine(pid)
+	if args == nil {
 		return l
 	}
-	args := strings.Split(string(b), "\x00")
 	l.name = filepath.Base(args[0])
 	for _, arg := range args {
 		if dir, ok := strings.CutPrefix(arg, "--data="); ok {
@@ -91,4 +90,13 @@ func describeProcess(pid int) listener {
 		}
 	}
 	return l
+}
+
+// commandLine returns the arguments of a process. It returns nil without /proc, and while the process begins or exits.
+func commandLine(pid int) []string {
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	if err != nil || len(b) == 0 {
+		return nil
+	}
+	return strings.Split(string(b), "\x00")
 }

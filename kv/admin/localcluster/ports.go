@@ -83,6 +83,9 @@ func runs(ports []int) string {
 // advice says what to do about ports that others have.
 func advice(by []listener, begun bool) string {
 	text := "stop what uses them"
+	if len(by) == 0 {
+		text += " (`lsof -i :PORT` names it)"
+	}
 	for _, who := range by {
 		if who.cluster != "" {
 			text = "stop it with `raftkv down --data " + ShellQuote(who.cluster) + "`"

@@ -3,7 +3,6 @@ package localcluster_test
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -40,7 +39,7 @@ func TestStartStopAndResume(t *testing.T) {
 	// Another process resumes the folder.
 	c = openCluster(t, c.Dir())
 	start(t, c, "n1", "n2", "n3")
-	for _, a := range arguments(t, c, "n1") {
+	for _, a := range invocationOf(t, c, "n1").Args {
 		if a == "--bootstrap" || strings.HasPrefix(a, "--redis=") {
 			t.Errorf("a folder with data was started with %s", a)
 		}
@@ -118,9 +117,6 @@ func TestPidsOfOthersAreNotBelieved(t *testing.T) {
 			t.Errorf("%s: taken for n1", name)
 		}
 	}
-	if n.PID = sleeper(t, "--data="+n.Dir); n.State() != localcluster.Running {
-		t.Error("a process on n1's folder is not recognized")
-	}
 
 	// After a reboot, the pid that is written down is somebody else's.
 	start(t, c, "n1")
@@ -162,11 +158,7 @@ func TestEnvironmentOfNodes(t *testing.T) {
 	wantState(t, c, "n1", localcluster.Dead)
 	c = openCluster(t, c.Dir(), "RAFTKV_PASSWORD=secret")
 	start(t, c, "n1")
-	b, err := os.ReadFile(filepath.Join("/proc", itoa(at(t, c, "n1").PID), "environ"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	env := strings.Split(string(b), "\x00")
+	env := invocationOf(t, c, "n1").Env
 	if !slices.Contains(env, "RAFTKV_PASSWORD=secret") || slices.Contains(env, "RAFTKV_BOOTSTRAP=true") {
 		t.Errorf("environment of a node: %q", env)
 	}
@@ -184,22 +176,15 @@ func TestNodesShareTheProcessors(t *testing.T) {
 	os.Unsetenv("GOMAXPROCS")
 	c := newCluster(t, 3)
 	start(t, c, "n1")
-	b, err := os.ReadFile(filepath.Join("/proc", itoa(at(t, c, "n1").PID), "environ"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	want := "GOMAXPROCS=" + itoa((runtime.NumCPU()+2)/3)
-	if env := strings.Split(string(b), "\x00"); !slices.Contains(env, want) || !slices.Contains(env, "RAFTKV_SCHEDULING=batch") {
+	if env := invocationOf(t, c, "n1").Env; !slices.Contains(env, want) || !slices.Contains(env, "RAFTKV_SCHEDULING=batch") {
 		t.Errorf("environment of one of three nodes: %q, want %s and to be scheduled as batch", env, want)
 	} else if hurry := "RAFTKV_HURRY_PROCESSORS=" + itoa(runtime.NumCPU()); !slices.Contains(env, hurry) {
 		t.Errorf("environment of one of three nodes: %q, want %s", env, hurry)
 	}
 	c = openCluster(t, c.Dir(), "RAFTKV_SCHEDULING=normal")
 	start(t, c, "n2")
-	if b, err = os.ReadFile(filepath.Join("/proc", itoa(at(t, c, "n2").PID), "environ")); err != nil {
-		t.Fatal(err)
-	}
-	if env := strings.Split(string(b), "\x00"); slices.Contains(env, "RAFTKV_SCHEDULING=batch") || !slices.Contains(env, "RAFTKV_SCHEDULING=normal") {
+	if env := invocationOf(t, c, "n2").Env; slices.Contains(env, "RAFTKV_SCHEDULING=batch") || !slices.Contains(env, "RAFTKV_SCHEDULING=normal") {
 		t.Errorf("environment of a node whose user says how it is scheduled: %q", env)
 	}
 }

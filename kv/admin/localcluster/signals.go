@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -88,10 +87,7 @@ func (c *Cluster) StopUntil(ctx context.Context, grace time.Duration) (int, erro
 // Own tells whether this process has started all nodes that run.
 func (c *Cluster) Own() (bool, error) {
 	nodes, err := c.Nodes()
-	return !slices.ContainsFunc(nodes, func(n Node) bool {
-		stat, ok := readStat(n.PID)
-		return ok && n.State() != Dead && stat.parent != os.Getpid()
-	}), err
+	return !slices.ContainsFunc(nodes, func(n Node) bool { return !machine.isChild(&n) && n.State() != Dead }), err
 }
 
 // StopNode ends a node's process in order, as Stop does with all.
@@ -139,7 +135,9 @@ func stop(ctx context.Context, nodes []Node, grace time.Duration) (int, error) {
 		}
 		_ = n.send(syscall.SIGKILL) // the state below tells
 		for forced := time.Now().Add(patience); n.State() != Dead && time.Now().Before(forced); {
-			time.Sleep(poll)
+			if err := sleep(ctx, poll); err != nil {
+				return len(running), err
+			}
 		}
 		if s := n.State(); s != Dead {
 			errs = append(errs, fmt.Errorf("%s (pid %d) is %s still, %v after SIGKILL", n.ID, n.PID, s, patience))

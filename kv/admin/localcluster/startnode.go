@@ -34,6 +34,9 @@ func (b *startup) ensureNode(ctx context.Context, id string) error {
 		case n.State() == Dead:
 			ready = false
 			if own != nil {
+				if err := own.await(ctx); err != nil {
+					return err
+				}
 				if attempt++; attempt == maxStartAttempts || !own.retryable() {
 					return fmt.Errorf("%s did not start (%s):\n%s", id, own.reason(), own.Node.Complaint())
 				}

@@ -1,14 +1,20 @@
 package localcluster
 
 import (
-	"bytes"
-	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
+
+// This file decides whether a node runs. A pid alone proves nothing, because systems reuse pids. It is confirmed, and may be
+// signalled, only if one of these holds:
+//
+//   - It is a child of this process that was not reaped yet. That holds even after the cluster's folder was deleted.
+//   - Its process lock is held (processlock.go).
+//   - It has no process lock, because an earlier release has started it, and passes runsWithoutLock.
 
 // State is what a node's process does.
 type State string
@@ -23,94 +29,92 @@ const (
 // poll is how often the state of processes is looked at.
 const poll = 20 * time.Millisecond
 
-// dataFlag is how a node's process can be recognized.
+// processInfo has the details that only the system knows. Nothing requires them.
+type processInfo struct {
+	stopped bool          // by a signal
+	exiting bool          // it was killed, or has begun to exit
+	cpuTime time.Duration // 0: unknown
+}
+
 func (n *Node) dataFlag() string { return "--data=" + n.Dir }
 
-// State looks at the node's process. A process id alone is not believed: the
-// system uses them again. A process that is ending counts as running until it
-// has let go of its files.
+// State returns the state of the process n.PID. An exiting process counts as running until it has closed its files.
 func (n *Node) State() State { return system.State(n) }
 
-func (operatingSystem) State(n *Node) State {
-	for range 50 {
-		if state, known := n.inspect(); known {
-			return state
-		}
-		time.Sleep(time.Millisecond)
-	}
-	return Dead // no command line at all: a thread of the kernel
-}
-
-// inspect is one look at the process. It knows nothing of a process that is just
-// being executed: that has no command line yet.
-func (n *Node) inspect() (state State, known bool) {
-	if n.PID <= 0 {
-		return Dead, true
-	}
-	cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", n.PID))
-	if err != nil {
-		return Dead, true
-	}
-	stat, ok := readStat(n.PID)
+func (s *operatingSystem) State(n *Node) State {
 	switch {
-	case !ok:
-		return Dead, true
-	case len(cmdline) > 0 && !slices.Contains(strings.Split(string(cmdline), "\x00"), n.dataFlag()):
-		return Dead, true
-	case len(cmdline) > 0 && (stat.state == "T" || stat.state == "t"):
-		return Paused, true
-	case len(cmdline) > 0:
-		return Running, true
-	case !stat.ending:
-		return Dead, false
-	case stat.threads <= 1 && (stat.state == "Z" || stat.state == "X"):
-		return Dead, true
+	case !s.runs(n):
+		return Dead
+	case n.stopped():
+		return Paused
 	}
-	// Whose it was cannot be seen any more; it will be gone soon. The first thread
-	// can be gone while others still hold the files.
-	return Running, true
+	return Running
 }
 
-// processStat is what matters here of /proc/PID/stat. The kernel makes it in one
-// go; a list of /proc/PID/task may miss threads while others end.
-type processStat struct {
-	state   string
-	parent  int
-	ending  bool
-	threads int
-	worked  time.Duration
+func (s *operatingSystem) runs(n *Node) bool {
+	if n.PID <= 0 {
+		return false
+	}
+	if s.isChild(n) {
+		return true
+	}
+	if held, found := lockState(n.processLockPath()); found {
+		return held
+	}
+	return n.runsWithoutLock()
 }
 
-// exiting is the kernel's PF_EXITING.
-const exiting = 0x4
+// runsWithoutLock confirms a pid by its command line. If the system does not show that, the process must lead a session, as
+// nodes do, and have written its pid into the folder's lock file, which must be locked.
+func (n *Node) runsWithoutLock() bool {
+	if args := commandLine(n.PID); args != nil {
+		return slices.Contains(args, n.dataFlag())
+	}
+	// A node writes its pid after it has the lock, so the test of the lock cannot get in its way.
+	if n.folderPID() != n.PID || !leadsSession(n.PID) {
+		return false
+	}
+	held, _ := lockState(n.lockPath())
+	return held
+}
 
-// tick is the unit of times in /proc, on all machines.
-const tick = time.Second / 100
+// folderPID returns the last process that has locked the node's folder, or 0.
+func (n *Node) folderPID() int {
+	b, _ := os.ReadFile(n.lockPath())
+	pid, _ := strconv.Atoi(strings.TrimSpace(string(b)))
+	return pid
+}
 
-// Worked returns how much processor time the node's process has taken.
+// unrecordedPID returns a running process of the node whose parent died before it recorded the pid, or 0. The folder's lock
+// is no proof here, since `raftkv recover` takes it too.
+func (n *Node) unrecordedPID() int {
+	other := *n
+	other.PID = n.folderPID()
+	if held, _ := lockState(other.processLockPath()); held || slices.Contains(commandLine(other.PID), n.dataFlag()) {
+		return other.PID
+	}
+	return 0
+}
+
+// stopped reports whether a living process is paused. Without the system's answer, only the signals of this package are known.
+func (n *Node) stopped() bool {
+	if info, known := inspectProcess(n.PID); known {
+		return info.stopped
+	}
+	_, err := os.Stat(filepath.Join(n.Dir, pausedMarker))
+	return err == nil
+}
+
+// Exiting reports whether the node's process is known to be killed, but has not gone yet. For a moment it still appears to run.
+func (n *Node) Exiting() bool { return n.State() != Dead && system.Exiting(n) }
+
+func (s *operatingSystem) Exiting(n *Node) bool {
+	info, known := inspectProcess(n.PID)
+	return info.exiting || !known && !pidExists(n.PID)
+}
+
+// Worked returns how much processor time the node's process has taken, or 0 if the system does not tell.
 func (n *Node) Worked() time.Duration {
-	stat, _ := readStat(n.PID)
-	return stat.worked
-}
-
-// readStat fails if there is no such process.
-func readStat(pid int) (processStat, bool) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return processStat{}, false
-	}
-	// pid (name) state ...; the name may hold anything. See proc_pid_stat(5).
-	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-	if len(fields) < 18 {
-		return processStat{}, false
-	}
-	parent, parentErr := strconv.Atoi(fields[1])
-	flags, flagsErr := strconv.ParseUint(fields[6], 10, 64)
-	threads, threadsErr := strconv.Atoi(fields[17])
-	user, userErr := strconv.ParseInt(fields[11], 10, 64)
-	system, systemErr := strconv.ParseInt(fields[12], 10, 64)
-	if parentErr != nil || flagsErr != nil || threadsErr != nil || userErr != nil || systemErr != nil {
-		return processStat{}, false
-	}
-	return processStat{state: fields[0], parent: parent, ending: flags&exiting != 0, threads: threads, worked: time.Duration(user+system) * tick}, true
+	info, _ := inspectProcess(n.PID)
+	return info.cpuTime
 }

@@ -1,7 +1,10 @@
 package localcluster
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
+	"sync"
 	"syscall"
 )
 
@@ -18,19 +21,46 @@ type System interface {
 	Signal(n *Node, sig syscall.Signal) error
 }
 
-var system System = operatingSystem{}
+var (
+	machine        = new(operatingSystem)
+	system  System = machine
+)
 
 // UseSystem replaces the operating system. It must be called before any other function of this package.
 func UseSystem(s System) { system = s }
 
-type operatingSystem struct{}
-
-func (operatingSystem) Start(_ *Node, serve *exec.Cmd) (int, func() error, error) {
-	Detach(serve)
-	if err := serve.Start(); err != nil {
-		return 0, nil, err
-	}
-	return serve.Process.Pid, serve.Wait, nil
+type operatingSystem struct {
+	children sync.Map // the folders of the nodes that this process has started and not reaped, by pid
 }
 
-func (operatingSystem) Signal(n *Node, sig syscall.Signal) error { return syscall.Kill(n.PID, sig) }
+func (s *operatingSystem) Start(n *Node, serve *exec.Cmd) (int, func() error, error) {
+	Detach(serve)
+	if err := n.startLocked(serve); err != nil {
+		return 0, nil, err
+	}
+	pid := serve.Process.Pid
+	s.children.Store(pid, n.Dir)
+	return pid, func() error {
+		defer s.children.Delete(pid)
+		return serve.Wait()
+	}, nil
+}
+
+func (s *operatingSystem) isChild(n *Node) bool {
+	dir, _ := s.children.Load(n.PID)
+	return dir == n.Dir
+}
+
+func (*operatingSystem) Signal(n *Node, sig syscall.Signal) error {
+	if err := syscall.Kill(n.PID, sig); err != nil {
+		return err
+	}
+	// The marker is only a fallback (Node.stopped), so its errors do not count.
+	marker := filepath.Join(n.Dir, pausedMarker)
+	if sig == syscall.SIGSTOP {
+		_ = os.WriteFile(marker, nil, 0o600)
+	} else if sig != syscall.SIGTERM {
+		_ = os.Remove(marker)
+	}
+	return nil
+}

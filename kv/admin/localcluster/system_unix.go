@@ -3,6 +3,7 @@
 package localcluster
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"syscall"
@@ -13,5 +14,14 @@ import (
 // Detach gives a command a session of its own: a Ctrl-C at the terminal does not reach it, and it may outlive this process.
 func Detach(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
 
-// awaitLock takes an exclusive lock on a file until it is closed.
-func awaitLock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX) }
+// isLocked reports whether a file is locked exclusively. The test takes a shared lock, so that tests do not see each other.
+func isLocked(f *os.File) bool {
+	return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EAGAIN)
+}
+
+func leadsSession(pid int) bool {
+	session, err := unix.Getsid(pid)
+	return err == nil && session == pid
+}
+
+func pidExists(pid int) bool { return !errors.Is(unix.Kill(pid, 0), unix.ESRCH) }

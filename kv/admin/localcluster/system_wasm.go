@@ -8,5 +8,7 @@ import (
 // Detach does nothing: the simulator has no sessions.
 func Detach(*exec.Cmd) {}
 
-// awaitLock succeeds: one process manages a simulated cluster.
-func awaitLock(*os.File) error { return nil }
+// The simulator has neither locks nor processes of the system.
+func isLocked(*os.File) bool { return false }
+func leadsSession(int) bool  { return false }
+func pidExists(int) bool     { return false }

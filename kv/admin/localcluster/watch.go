@@ -94,7 +94,7 @@ func (c *Cluster) Watch(ctx context.Context, processes []*Process, report func(E
 			for _, e := range now.since(was, n) {
 				if e.Change == Ended {
 					e.Reason = reasons[n.ExitReason()]
-					if p := own[e.Node.PID]; p != nil {
+					if p := own[e.Node.PID]; p != nil && p.await(ctx) == nil {
 						e.Reason = p.reason()
 					}
 				}

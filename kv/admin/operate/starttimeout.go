@@ -21,7 +21,9 @@ var startTimeout = time.Minute
 type startProgress struct {
 	at       time.Time     // of the last check
 	cpuTime  time.Duration // used by the process until then
-	activity string        // describes the loading of data, if the node makes progress
+	checks   int
+	loading  string // as last seen
+	activity string // describes the loading of data, if the node makes progress
 }
 
 // withProgressTimeout wraps probe, and returns a context that ends once no node has made progress for startTimeout. A
@@ -56,15 +58,25 @@ func (c *Target) withProgressTimeout(ctx context.Context, probe localcluster.Pro
 }
 
 // checkProgress checks whether a node makes progress. A loading process uses more than a tenth of a core; one that
-// waits for other nodes does not.
+// waits for other nodes does not. Without processor times, a node that answers must have gained keys.
 func (c *Target) checkProgress(ctx context.Context, n *localcluster.Node, h *startProgress) {
 	loads := c.loadingText(ctx, n)
 	now, worked := time.Now(), n.Worked()
-	if worked-h.cpuTime < now.Sub(h.at)/10 {
-		loads = ""
+	busy := worked-h.cpuTime >= now.Sub(h.at)/10
+	if worked == 0 {
+		busy = loads != h.loading || loads == loadsSilently && h.checks < maxSilentChecks
 	}
-	*h = startProgress{now, worked, loads}
+	*h = startProgress{at: now, cpuTime: worked, loading: loads, checks: h.checks + 1}
+	if busy {
+		h.activity = loads
+	}
 }
+
+// maxSilentChecks is four times startTimeout: without processor times, a node that hangs looks like one that loads.
+const maxSilentChecks = 40
+
+// loadsSilently describes a node that does not answer yet.
+const loadsSilently = "it loads its data"
 
 // loadingText describes a node that has not applied its whole log yet, or that does not answer. It returns "" for other
 // nodes.
@@ -74,7 +86,7 @@ func (c *Target) loadingText(ctx context.Context, n *localcluster.Node) string {
 	var status wire.Status
 	answer, err := nodeclient.Question{Addr: n.HTTP, Path: "/v1/status", Password: c.Password, Web: c.Web}.Raw(ctx)
 	if err != nil || json.Unmarshal(answer, &status) != nil {
-		return "it loads its data"
+		return loadsSilently
 	}
 	keys, lacks := 0, false
 	for _, g := range status.Groups {

@@ -1,0 +1,5 @@
+//go:build !linux && !darwin
+
+package localcluster
+
+func inspectProcess(int) (info processInfo, known bool) { return info, false }
