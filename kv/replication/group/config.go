@@ -22,7 +22,7 @@ type Timing struct {
 	// Heartbeat is how long a follower waits for its leader before it asks for
 	// votes. Too short for the machine, and busy leaders lose elections.
 	Heartbeat time.Duration
-	// Election is how long a candidate waits for votes.
+	// Election is how long a candidate waits for votes, unless elections have failed (backoff.go).
 	Election time.Duration
 	// Lease is how long a leader goes on without hearing a quorum. Not above
 	// Heartbeat.

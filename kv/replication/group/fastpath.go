@@ -3,6 +3,7 @@ package group
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -20,6 +21,8 @@ type heartbeatFastPath struct {
 	raft.StableStore
 	running *atomic.Pointer[raft.Raft] // nil until raft has started
 	silent  <-chan struct{}            // closed once raft's messages no longer leave the node
+
+	termBegins func(term uint64, write time.Duration)
 
 	mu   sync.RWMutex  // held while a heartbeat is answered, and to write term
 	term atomic.Uint64 // the last one that raft stored, or is storing
@@ -41,8 +44,12 @@ func (s *heartbeatFastPath) SetUint64(key []byte, n uint64) error {
 	s.mu.Lock()
 	s.term.Store(n)
 	s.mu.Unlock()
+	began := time.Now()
 	err := s.StableStore.SetUint64(key, n)
 	if err == nil {
+		if s.running.Load() != nil { // at its start raft stores the term that it has read
+			s.termBegins(n, time.Since(began))
+		}
 		return nil
 	}
 	if stored, readErr := s.StableStore.GetUint64(key); readErr == nil && stored == n {

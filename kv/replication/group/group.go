@@ -73,6 +73,8 @@ type Group struct {
 	lastQuestion atomic.Pointer[askedQuestion] // see PredecessorTrouble
 	refusedAt    atomic.Pointer[time.Time]     // see awaitsRetry
 	jitter       heartbeatJitter
+	backoff      electionBackoff
+	patient      atomic.Bool // see timeouts.go
 	opened       atomic.Bool
 	failed       atomic.Pointer[error] // the first reason to stop
 	diverged     atomic.Pointer[error]

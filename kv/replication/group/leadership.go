@@ -117,6 +117,7 @@ func (g *Group) proposeBarrier() *Proposal {
 func (g *Group) serve(term uint64) {
 	if term != 0 {
 		g.turns.begin(time.Now(), term)
+		g.backoff.leaderSeen(term, time.Now())
 	}
 	old := g.serving.Swap(term)
 	if old == term {

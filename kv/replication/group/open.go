@@ -162,9 +162,11 @@ func (g *Group) startRaft() error {
 	if err := g.planReplay(); err != nil {
 		return err
 	}
-	short := &heartbeatFastPath{StableStore: g.log, running: &g.running, silent: g.silent}
+	short := &heartbeatFastPath{StableStore: g.log, running: &g.running, silent: g.silent, termBegins: g.termBegins}
 	g.config.Transport.OnHeartbeat(func(term uint64, answer func()) bool {
-		g.jitter.record(term, time.Now())
+		now := time.Now()
+		g.jitter.record(term, now)
+		g.backoff.leaderSeen(term, now)
 		g.withheld.leaderHeard()
 		return short.try(term, answer)
 	})

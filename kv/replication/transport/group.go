@@ -237,7 +237,7 @@ func (g *Group) roundTrip(id raft.ServerID, target raft.ServerAddress, timeout t
 
 // RequestVote asks for a vote.
 func (g *Group) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	payload, err := g.roundTrip(id, target, urgentTimeout, methodVote, args, func(dst []byte) []byte { return encodeVote(dst, id, args) })
+	payload, err := g.roundTrip(id, target, VoteTimeout, methodVote, args, func(dst []byte) []byte { return encodeVote(dst, id, args) })
 	if err != nil {
 		return err
 	}

@@ -28,8 +28,7 @@ const (
 // contact. Raft's own looks come at times that have nothing to do with that, and one
 // that comes a moment too early costs it up to two timeouts more.
 //
-// Whoever leads, asks for votes, or has not heard a leader yet goes by Timing: the first
-// two need its times, and raft must not wait long for the end of an election.
+// Leaders, candidates and followers without a leader use the timeouts of backoff.go.
 
 // electionSpread is by how much the times differ at which followers ask for votes, so that
 // they seldom ask at once.
@@ -39,25 +38,33 @@ func (t Timing) electionSpread() time.Duration { return t.Heartbeat * 4 / 5 }
 // their way.
 func (t Timing) missed() time.Duration { return t.Heartbeat / 2 }
 
-// watchLeader makes raft patient and impatient until ctx ends.
+// watchLeader keeps raft's timeouts up to date until ctx ends.
 func (g *Group) watchLeader(ctx context.Context) {
-	patient := false
 	every(ctx, g.pulse, func() time.Duration { return watchInterval }, func() {
+		term := g.raft.CurrentTerm() // first: raft forgets its leader before it changes the term
 		heard, known := g.raft.LastContact(), g.Leader() != ""
 		if known {
 			g.forwarder.follower.AbortIfStale(g.raft.CurrentTerm())
 			g.led.Store(time.Now().UnixNano())
+			g.backoff.leaderSeen(term, time.Now())
 		}
 		calm := g.raft.State() == raft.Follower && known
 		switch {
 		case calm && time.Since(heard) < g.config.Timing.missed():
-			if !patient {
-				patient = g.setPatience(patience) == nil
-			}
-		case patient && (!calm || g.awaitElection(ctx, heard)):
-			patient = g.setPatience(1) != nil
+			g.patient.Store(true)
+		case g.patient.Load() && (!calm || g.awaitElection(ctx, heard)):
+			g.patient.Store(false)
 		}
+		g.updateTimeouts()
 	})
+}
+
+// termBegins is called by raft's main loop after it has stored a new term.
+func (g *Group) termBegins(term uint64, write time.Duration) {
+	if !g.scripted() { // no timeout is long enough for messages that a scenario holds
+		g.backoff.termBegins(g.config.Timing, term, write)
+		g.updateTimeouts()
+	}
 }
 
 // awaitElection waits until the time to ask for votes has come, and tells whether the
@@ -71,20 +78,29 @@ func (g *Group) awaitElection(ctx context.Context, heard time.Time) bool {
 	return g.raft.LastContact().Equal(heard)
 }
 
-// setPatience makes raft wait for times as long as Timing says. It looks for its leader
-// at once when that is shorter than before.
-func (g *Group) setPatience(times time.Duration) error {
-	return g.reload(func(c *raft.ReloadableConfig) {
-		c.HeartbeatTimeout = times * g.config.Timing.Heartbeat
-		c.ElectionTimeout = times * g.config.Timing.Election
+// updateTimeouts gives raft the timeouts that apply now. A follower checks its leader at once if the heartbeat timeout shrinks.
+func (g *Group) updateTimeouts() {
+	t := g.config.Timing
+	err := g.reload(func(c *raft.ReloadableConfig) {
+		c.HeartbeatTimeout, c.ElectionTimeout = g.backoff.timeouts(t)
+		if g.patient.Load() {
+			c.HeartbeatTimeout, c.ElectionTimeout = patience*t.Heartbeat, patience*t.Election
+		}
 	})
+	if err != nil {
+		g.config.Logger.Error("raft refuses its timeouts", "topic", "leadership", "group", g.config.ID, "error", err)
+	}
 }
 
 // reload changes what raft lets be changed while it runs.
 func (g *Group) reload(change func(*raft.ReloadableConfig)) error {
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
-	c := g.raft.ReloadableConfig()
+	old := g.raft.ReloadableConfig()
+	c := old
 	change(&c)
+	if c == old {
+		return nil
+	}
 	return g.raft.ReloadConfig(c)
 }

@@ -1,0 +1,123 @@
+package group
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func (s *replicaSet) slowDisks(delay time.Duration) {
+	for _, disk := range s.disks {
+		disk.delay.Store(int64(delay))
+	}
+}
+
+// awaitServing returns the leader that has committed an entry within a limit.
+func (s *replicaSet) awaitServing(limit time.Duration) *Group {
+	s.t.Helper()
+	for began := time.Now(); time.Since(began) < limit; time.Sleep(10 * time.Millisecond) {
+		for _, g := range s.running {
+			if g.Serving() {
+				s.t.Logf("a leader serves after %v", time.Since(began))
+				return g
+			}
+		}
+	}
+	s.t.Fatalf("no leader serves within %v", limit)
+	return nil
+}
+
+func wantUsualTimeouts(t *testing.T, g *Group) {
+	t.Helper()
+	usual := g.config.Timing
+	if c := g.raft.ReloadableConfig(); c.HeartbeatTimeout != usual.Heartbeat || c.ElectionTimeout != usual.Election {
+		t.Errorf("%s has the timeouts %v and %v", g.config.Replica, c.HeartbeatTimeout, c.ElectionTimeout)
+	}
+}
+
+func TestElectionsEndOnSlowDisks(t *testing.T) {
+	for _, voters := range []int{3, 5} {
+		for _, delay := range []time.Duration{200 * time.Millisecond, time.Second} {
+			t.Run(fmt.Sprint(voters, " voters at ", delay), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := startReplicaSet(t, voters)
+					defer s.slowDisks(0)
+					old, _ := s.elect()
+					s.stop(old.config.Replica)
+					s.slowDisks(delay)
+					s.awaitServing(2 * time.Minute) // raft draws its own random timeouts, so votes may split several times
+				})
+			})
+		}
+	}
+}
+
+func TestTimeoutsReturnAfterALongFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		old, survivors := s.elect()
+		s.stop(old.config.Replica)
+		s.slowDisks(6 * time.Second) // no election can end
+		time.Sleep(3 * time.Minute)
+		for _, g := range s.running {
+			if got := g.raft.ReloadableConfig().ElectionTimeout; got != maxElectionTimeout {
+				t.Errorf("%s has the election timeout %v", g.config.Replica, got)
+			}
+		}
+		s.slowDisks(0)
+		leader := s.awaitServing(15 * time.Second)
+		time.Sleep(maxElectionTimeout + time.Second)
+		wantUsualTimeouts(t, leader)
+
+		// The last replica fails one pre-vote after the other.
+		s.stop(leader.config.Replica)
+		time.Sleep(time.Minute)
+		for _, id := range survivors {
+			if g := s.running[id]; g != nil {
+				wantUsualTimeouts(t, g)
+			}
+		}
+	})
+}
+
+func TestShortTermsWithLeadersAreNoFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, send := openFollower(t, Timings["local"])
+		for term := range uint64(10) {
+			if _, err := send(&raft.AppendEntriesRequest{Term: 100 + term}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Second)
+		wantUsualTimeouts(t, g)
+	})
+}
+
+func TestBackoffGrowsAndResets(t *testing.T) {
+	var b electionBackoff
+	timing, now := Timings["local"], time.Now()
+	want := func(heartbeats, elections time.Duration) {
+		t.Helper()
+		if h, e := b.timeouts(timing); h != heartbeats*timing.Heartbeat || e != elections*timing.Election {
+			t.Fatalf("the timeouts are %v and %v, want %d and %d times the usual ones", h, e, heartbeats, elections)
+		}
+	}
+	for term := range uint64(3) {
+		b.termBegins(timing, 1+term, 0)
+	}
+	want(4, 8)
+	b.leaderSeen(3, now)
+	b.leaderSeen(3, now.Add(3*timing.Election))
+	want(1, 4)
+	b.termBegins(timing, 4, 0)
+	b.leaderSeen(3, now.Add(time.Minute)) // a late heartbeat
+	want(4, 8)
+	b.leaderSeen(4, now)
+	b.leaderSeen(4, now.Add(4*timing.Election))
+	want(1, 1)
+	b.termBegins(timing, 5, 3*timing.Election)
+	want(1, 12)
+}
