@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"raftkv/kv/platform/diskfile"
+	"raftkv/kv/platform/memory"
 
 	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/frontend/clusterinfo"
@@ -26,7 +26,7 @@ import (
 
 // Info returns the node's part of INFO, at an address where it covers these slots.
 func (sr *StatusReporter) Info(covered []routing.Part) clusterinfo.Info {
-	info := clusterinfo.Info{Memory: residentMemory(), StateMemory: sr.StateMemory(), MaxMemory: sr.o.MaxMemory()}
+	info := clusterinfo.Info{Memory: memory.Resident(), StateMemory: sr.StateMemory(), MaxMemory: sr.o.MaxMemory()}
 	info.MemoryPolicy, info.Evicted = string(sr.o.Evictor.Policy()), sr.o.Evictor.Evicted()
 	if sr.o.Unsafe != "" {
 		info.Fields = append(info.Fields, clusterinfo.Field{Name: "unsafe", Value: sr.o.Unsafe},
@@ -67,21 +67,6 @@ func (sr *StatusReporter) Info(covered []routing.Part) clusterinfo.Info {
 		}
 	}
 	return info
-}
-
-// residentMemory returns the process's resident memory in bytes, 0 if the
-// system does not tell.
-func residentMemory() int64 {
-	b, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return 0
-	}
-	fields := strings.Fields(string(b))
-	if len(fields) < 2 {
-		return 0
-	}
-	pages, _ := strconv.ParseInt(fields[1], 10, 64)
-	return pages * int64(os.Getpagesize())
 }
 
 // diskUsage adds up the blocks of the files in a folder, in bytes.

@@ -3,8 +3,6 @@ package memory
 import (
 	"os"
 	"runtime"
-	"strconv"
-	"strings"
 	"testing"
 )
 
@@ -30,21 +28,7 @@ func TestBallastTakesNoMemory(t *testing.T) {
 	if got := InUse(); got == 0 || got > ballastBytes/2 {
 		t.Errorf("%d bytes are in use", got)
 	}
-	if got := resident(t); got > ballastBytes/2 {
+	if got := Resident(); got == 0 || got > ballastBytes/2 {
 		t.Errorf("the process takes %d bytes", got)
 	}
-}
-
-// resident returns how much memory the process takes.
-func resident(t *testing.T) int {
-	t.Helper()
-	b, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		t.Fatal(err)
-	}
-	pages, err := strconv.Atoi(strings.Fields(string(b))[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pages * os.Getpagesize()
 }

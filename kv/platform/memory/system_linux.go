@@ -1,6 +1,8 @@
 package memory
 
 import (
+	"fmt"
+	"os"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -22,4 +24,12 @@ func releasePages(piece []byte) {
 	page := unix.Getpagesize()
 	from := -int(uintptr(unsafe.Pointer(unsafe.SliceData(piece)))) & (page - 1)
 	_ = unix.Madvise(piece[from:from+(len(piece)-from)/page*page], unix.MADV_DONTNEED) // if not, it takes some memory
+}
+
+// Resident returns the process's resident memory in bytes, or 0 if it is unknown.
+func Resident() int64 {
+	var mapped, resident int64
+	statm, _ := os.ReadFile("/proc/self/statm")
+	_, _ = fmt.Sscan(string(statm), &mapped, &resident)
+	return resident * int64(os.Getpagesize())
 }
