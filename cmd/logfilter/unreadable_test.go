@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,22 +80,19 @@ func TestDamaged(t *testing.T) {
 	}
 }
 
-// dropPrivileges takes the rights of root from the test, which may read all files. The goroutines that it
-// starts keep them.
+// dropPrivileges takes the rights of root from the test, which may read all files.
 func dropPrivileges(t *testing.T) {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		return
 	}
-	runtime.LockOSThread()
-	if err := syscall.Setfsuid(65534); err != nil {
+	if err := syscall.Seteuid(65534); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := syscall.Setfsuid(0); err != nil {
-			t.Fatal(err) // the thread ends with its goroutine
+		if err := syscall.Seteuid(0); err != nil {
+			t.Fatal(err)
 		}
-		runtime.UnlockOSThread()
 	})
 }
 

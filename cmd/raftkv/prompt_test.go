@@ -5,13 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/creack/pty"
-	"golang.org/x/sys/unix"
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/tests/cluster"
@@ -123,11 +123,14 @@ func (p *fakeTerminal) seesBehind(before, text string) {
 // usable reports whether the terminal shows what is typed, by lines, as shells need it.
 func (p *fakeTerminal) usable() bool {
 	p.t.Helper()
-	state, err := unix.IoctlGetTermios(int(p.own.Fd()), unix.TCGETS)
+	stty := exec.Command("stty", "-a")
+	stty.Stdin = p.own
+	out, err := stty.Output()
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	return state.Lflag&(unix.ECHO|unix.ICANON|unix.ISIG) == unix.ECHO|unix.ICANON|unix.ISIG
+	modes := strings.Fields(string(out))
+	return slices.Contains(modes, "echo") && slices.Contains(modes, "icanon") && slices.Contains(modes, "isig")
 }
 
 const (
