@@ -13,8 +13,8 @@ import (
 // Invariants:
 //
 //   - An election has failed if its term ends without a known leader. Pre-votes begin no term, so isolation changes nothing.
-//   - The loss of a leader is noticed after the usual time, whatever has failed before.
-//   - A leader resets the timeouts only after it has lasted for one of them. An earlier candidate may still depose it.
+//   - Long timeouts need evidence of slow writes or slow votes. They would not help against lost messages, and delay the recovery.
+//   - A term with a leader has the usual timeouts, and so has the first election after it.
 //   - Only raft's two timeouts grow. All other times derive from Timing, and safety depends on none.
 
 // maxElectionTimeout caps the growth. Raft waits up to twice as long, which bounds the delay after a long fault has healed.
@@ -24,45 +24,52 @@ const writesPerElection = 4
 
 // electionBackoff follows the elections that a replica sees, as a candidate or as a voter.
 type electionBackoff struct {
-	mu       sync.Mutex
-	term     uint64 // the last that has begun since the replica was opened
-	ledTerm  uint64 // the last with a known leader
-	ledSince time.Time
+	mu      sync.Mutex
+	term    uint64 // the last that has begun since the replica was opened
+	ledTerm uint64 // the last with a known leader
 
-	current time.Duration // the grown timeout; 0: no election has failed
-	next    time.Duration // applies if the election of term fails
+	// These are 0 while a leader is known.
+	current     time.Duration // the grown timeout of the election of term
+	next        time.Duration // applies if that election fails
+	slowestVote time.Duration // from a request to its answer
 }
 
-// termBegins notes a new term, and how long it took to store it.
-func (b *electionBackoff) termBegins(t Timing, term uint64, write time.Duration) {
+// termBegins notes a new term, and how long it took to store it. If a scenario holds messages, only the disk counts.
+func (b *electionBackoff) termBegins(t Timing, term uint64, write time.Duration, scripted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.term > b.ledTerm {
-		b.current = b.next
+	b.term = term
+	if term <= b.ledTerm {
+		return
 	}
-	b.term, b.next = term, min(max(2*t.Election, 2*b.current, writesPerElection*write), maxElectionTimeout)
+	b.current, b.next = b.next, writesPerElection*write
+	if !scripted {
+		useful := 2 * max(t.Election, writesPerElection*write, 2*b.slowestVote) // twice the need, so that votes seldom split
+		b.next = max(b.next, min(2*max(t.Election, b.current), useful))
+	}
+	b.next = min(b.next, maxElectionTimeout)
 }
 
-// leaderSeen notes that a term has a leader now.
-func (b *electionBackoff) leaderSeen(term uint64, now time.Time) {
+func (b *electionBackoff) voteAnswered(took time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case term > b.ledTerm:
-		b.ledTerm, b.ledSince = term, now
-	case term == b.ledTerm && term >= b.term && now.Sub(b.ledSince) >= b.current:
-		b.current = 0
+	b.slowestVote = max(b.slowestVote, took)
+}
+
+func (b *electionBackoff) leaderSeen(term uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.ledTerm = max(b.ledTerm, term)
+	if term >= b.term {
+		b.current, b.next, b.slowestVote = 0, 0, 0
 	}
 }
 
-// timeouts returns the values for raft's configuration.
+// timeouts returns the values for raft's configuration. A voter waits for the winner of this election, half of whose writes are
+// done by then. Raft reads the election timeout before a pre-vote, so that one is for the next election.
 func (b *electionBackoff) timeouts(t Timing) (heartbeat, election time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.term <= b.ledTerm {
-		return t.Heartbeat, max(t.Election, b.current)
-	}
-	// A voter waits for the winner of this election. Raft reads the election timeout before a pre-vote, so it is for the next
-	// election, which takes place only if this one fails.
-	return max(t.Heartbeat, b.current), max(t.Election, b.next)
+	election = max(t.Election, b.next)
+	return min(max(t.Heartbeat, b.current/2), election), election // raft refuses a longer heartbeat timeout
 }

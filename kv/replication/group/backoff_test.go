@@ -69,7 +69,6 @@ func TestTimeoutsReturnAfterALongFault(t *testing.T) {
 		}
 		s.slowDisks(0)
 		leader := s.awaitServing(15 * time.Second)
-		time.Sleep(maxElectionTimeout + time.Second)
 		wantUsualTimeouts(t, leader)
 
 		// The last replica fails one pre-vote after the other.
@@ -98,26 +97,52 @@ func TestShortTermsWithLeadersAreNoFailures(t *testing.T) {
 
 func TestBackoffGrowsAndResets(t *testing.T) {
 	var b electionBackoff
-	timing, now := Timings["local"], time.Now()
+	timing := Timings["local"]
 	want := func(heartbeats, elections time.Duration) {
 		t.Helper()
 		if h, e := b.timeouts(timing); h != heartbeats*timing.Heartbeat || e != elections*timing.Election {
 			t.Fatalf("the timeouts are %v and %v, want %d and %d times the usual ones", h, e, heartbeats, elections)
 		}
 	}
-	for term := range uint64(3) {
-		b.termBegins(timing, 1+term, 0)
+	term := uint64(0)
+	fail := func(times int, write time.Duration, scripted bool) {
+		for range times {
+			term++
+			b.termBegins(timing, term, write, scripted)
+		}
 	}
-	want(4, 8)
-	b.leaderSeen(3, now)
-	b.leaderSeen(3, now.Add(3*timing.Election))
-	want(1, 4)
-	b.termBegins(timing, 4, 0)
-	b.leaderSeen(3, now.Add(time.Minute)) // a late heartbeat
-	want(4, 8)
-	b.leaderSeen(4, now)
-	b.leaderSeen(4, now.Add(4*timing.Election))
+	fail(10, 0, true)
 	want(1, 1)
-	b.termBegins(timing, 5, 3*timing.Election)
+	fail(10, 0, false) // votes get lost
+	want(1, 2)
+	b.voteAnswered(2 * timing.Election)
+	fail(1, 0, false)
+	want(1, 4)
+	fail(10, 0, false)
+	b.leaderSeen(term - 1) // a late heartbeat
+	want(4, 8)
+	b.leaderSeen(term)
+	want(1, 1)
+	fail(1, 3*timing.Election, true)
 	want(1, 12)
+	fail(1, 0, false) // the disk has recovered
+	want(2, 2)
+}
+
+// Only the replica with the fast disk has the newest entry, so it must wait for the slow voter.
+func TestFastCandidateWaitsForASlowVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		defer s.slowDisks(0)
+		old, followers := s.elect()
+		heal := s.loseEntries(followers[0])
+		old.barrier()
+		s.stop(old.config.Replica)
+		synctest.Wait()
+		heal()
+		s.disks[followers[0]].delay.Store(int64(time.Second))
+		if leader := s.awaitServing(time.Minute); leader.config.Replica != followers[1] {
+			t.Errorf("%s leads", leader.config.Replica)
+		}
+	})
 }

@@ -49,6 +49,7 @@ func (g *Group) watchLeadership(ctx context.Context) {
 	for {
 		select {
 		case leading = <-g.notify:
+			g.updateTimeouts() // raft derives the interval of heartbeats from them
 			if !leading {
 				probe.Stall(probe.SteppingDown)
 			}
@@ -117,7 +118,6 @@ func (g *Group) proposeBarrier() *Proposal {
 func (g *Group) serve(term uint64) {
 	if term != 0 {
 		g.turns.begin(time.Now(), term)
-		g.backoff.leaderSeen(term, time.Now())
 	}
 	old := g.serving.Swap(term)
 	if old == term {

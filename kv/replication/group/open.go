@@ -157,6 +157,7 @@ func (g *Group) startRaft() error {
 		return err
 	}
 	g.config.Transport.OnAck(g.acks.record)
+	g.config.Transport.OnVote(g.backoff.voteAnswered)
 	g.config.Transport.OnClock(g.clock)
 	g.config.Transport.OnDisk(disk{g.log, g})
 	if err := g.planReplay(); err != nil {
@@ -164,9 +165,8 @@ func (g *Group) startRaft() error {
 	}
 	short := &heartbeatFastPath{StableStore: g.log, running: &g.running, silent: g.silent, termBegins: g.termBegins}
 	g.config.Transport.OnHeartbeat(func(term uint64, answer func()) bool {
-		now := time.Now()
-		g.jitter.record(term, now)
-		g.backoff.leaderSeen(term, now)
+		g.jitter.record(term, time.Now())
+		g.backoff.leaderSeen(term)
 		g.withheld.leaderHeard()
 		return short.try(term, answer)
 	})

@@ -41,12 +41,10 @@ func (t Timing) missed() time.Duration { return t.Heartbeat / 2 }
 // watchLeader keeps raft's timeouts up to date until ctx ends.
 func (g *Group) watchLeader(ctx context.Context) {
 	every(ctx, g.pulse, func() time.Duration { return watchInterval }, func() {
-		term := g.raft.CurrentTerm() // first: raft forgets its leader before it changes the term
 		heard, known := g.raft.LastContact(), g.Leader() != ""
 		if known {
 			g.forwarder.follower.AbortIfStale(g.raft.CurrentTerm())
 			g.led.Store(time.Now().UnixNano())
-			g.backoff.leaderSeen(term, time.Now())
 		}
 		calm := g.raft.State() == raft.Follower && known
 		switch {
@@ -61,10 +59,8 @@ func (g *Group) watchLeader(ctx context.Context) {
 
 // termBegins is called by raft's main loop after it has stored a new term.
 func (g *Group) termBegins(term uint64, write time.Duration) {
-	if !g.scripted() { // no timeout is long enough for messages that a scenario holds
-		g.backoff.termBegins(g.config.Timing, term, write)
-		g.updateTimeouts()
-	}
+	g.backoff.termBegins(g.config.Timing, term, write, g.scripted())
+	g.updateTimeouts()
 }
 
 // awaitElection waits until the time to ask for votes has come, and tells whether the
@@ -80,7 +76,10 @@ func (g *Group) awaitElection(ctx context.Context, heard time.Time) bool {
 
 // updateTimeouts gives raft the timeouts that apply now. A follower checks its leader at once if the heartbeat timeout shrinks.
 func (g *Group) updateTimeouts() {
-	t := g.config.Timing
+	t, term := g.config.Timing, g.raft.CurrentTerm()
+	if g.Leader() != "" { // of that term or a later one: raft forgets its leader before it changes the term
+		g.backoff.leaderSeen(term)
+	}
 	err := g.reload(func(c *raft.ReloadableConfig) {
 		c.HeartbeatTimeout, c.ElectionTimeout = g.backoff.timeouts(t)
 		if g.patient.Load() {

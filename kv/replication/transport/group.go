@@ -37,6 +37,7 @@ type Group struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	onAck   atomic.Pointer[AckFunc]
+	onVote  atomic.Pointer[func(time.Duration)]
 	onBeat  atomic.Pointer[func()]
 	leads   atomic.Pointer[func(term uint64) bool]
 	receive atomic.Pointer[ReceiveFunc]
@@ -237,9 +238,13 @@ func (g *Group) roundTrip(id raft.ServerID, target raft.ServerAddress, timeout t
 
 // RequestVote asks for a vote.
 func (g *Group) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	sent := time.Now()
 	payload, err := g.roundTrip(id, target, VoteTimeout, methodVote, args, func(dst []byte) []byte { return encodeVote(dst, id, args) })
 	if err != nil {
 		return err
+	}
+	if answered := g.onVote.Load(); answered != nil {
+		(*answered)(time.Since(sent))
 	}
 	return decodeVoteAnswer(payload, resp)
 }
@@ -250,7 +255,7 @@ func (g *Group) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 		*resp = raft.RequestPreVoteResponse{Term: args.Term}
 		return nil
 	}
-	payload, err := g.roundTrip(id, target, urgentTimeout, methodPreVote, args, func(dst []byte) []byte { return encodePreVote(dst, id, args) })
+	payload, err := g.roundTrip(id, target, VoteTimeout, methodPreVote, args, func(dst []byte) []byte { return encodePreVote(dst, id, args) })
 	if err != nil {
 		return err
 	}

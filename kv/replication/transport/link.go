@@ -18,9 +18,9 @@ const (
 	dialTimeout = time.Second
 	// writeTimeout bounds a write that makes no progress (progress.go).
 	writeTimeout = 10 * time.Second
-	// urgentTimeout bounds heartbeats and pre-votes.
+	// urgentTimeout bounds heartbeats.
 	urgentTimeout = 2 * time.Second
-	// VoteTimeout bounds a request for a vote, which waits for the disk of the voter. No election lasts longer.
+	// VoteTimeout bounds a request for a vote or pre-vote, which waits for the disk of the voter. No election lasts longer.
 	VoteTimeout = 10 * time.Second
 	// transferTimeout bounds the message that hands leadership over. The group stands
 	// still meanwhile, so it is little more than a busy follower takes.

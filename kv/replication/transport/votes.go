@@ -3,6 +3,7 @@ package transport
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,6 +15,9 @@ const idSeparator = "\x00"
 
 // SetVoters sets the function that lists the voters in the replica's latest configuration. It must not block.
 func (g *Group) SetVoters(fn func() []raft.ServerID) { g.voters.Store(&fn) }
+
+// OnVote sets the function that gets the round-trip time of each request for a vote that is answered. It must not block.
+func (g *Group) OnVote(fn func(time.Duration)) { g.onVote.Store(&fn) }
 
 // adaptVote changes a request for a vote or pre-vote before raft gets it.
 func (g *Group) adaptVote(command any) {
