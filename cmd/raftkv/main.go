@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -34,6 +35,10 @@ func main() {
 		stopOn = append(stopOn, syscall.SIGHUP) // the terminal was closed
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), stopOn...)
+	if len(os.Args) > 1 && slices.Contains([]string{"up", "down", "node"}, os.Args[1]) {
+		// After Ctrl-C these may still wait for a node that hangs. Another one ends them, unless it is a duplicate from a wrapper.
+		context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, func() { signal.Reset(os.Interrupt) }) })
+	}
 	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)

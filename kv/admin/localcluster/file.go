@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"time"
 
 	"raftkv/kv/platform/diskfile"
 )
@@ -116,12 +115,11 @@ func (c *Cluster) update(change func(*file) error) error {
 
 // awaitLock locks a file until it is closed. The wait is bounded, because the holder may be paused.
 func awaitLock(f *os.File) error {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		if err := diskfile.TryLock(f); !errors.Is(err, syscall.EAGAIN) {
-			return err
-		}
+	err := diskfile.Lock(f, patience)
+	if errors.Is(err, syscall.EAGAIN) {
+		return fmt.Errorf("another process has locked %s for %v: resume or end it, and try again", f.Name(), patience)
 	}
-	return fmt.Errorf("another process has locked %s for %v: resume or end it, and try again", f.Name(), patience)
+	return err
 }
 
 // write replaces the file by one that lies ready with its space: nodes must be stopped and started

@@ -59,6 +59,7 @@ var errAlready = errors.New("already")
 // purpose and nothing was started since.
 func (c *Cluster) start(id string, unlessDown bool) (*Process, error) {
 	var started *Process
+	var previous Node
 	err := c.update(func(f *file) error {
 		n, err := f.node(id)
 		if err != nil {
@@ -70,6 +71,7 @@ func (c *Cluster) start(id string, unlessDown bool) (*Process, error) {
 		if s := n.State(); s != Dead {
 			return fmt.Errorf("%s is %s %w (pid %d)", id, s, errAlready, n.PID)
 		}
+		previous = *n
 		started, err = c.spawn(f, n)
 		return err
 	})
@@ -78,6 +80,9 @@ func (c *Cluster) start(id string, unlessDown bool) (*Process, error) {
 		_ = started.Node.send(syscall.SIGKILL) // it is a child
 		<-started.Done()
 		return nil, err
+	}
+	if err == nil && previous.PID != started.Node.PID {
+		previous.removeProcessLock() // only now: it has shown that the recorded pid is dead
 	}
 	return started, err
 }

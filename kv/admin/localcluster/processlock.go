@@ -29,9 +29,8 @@ func (n *Node) processLockOf(pid int) string {
 // removeProcessLock removes the file of a dead process, if there is one.
 func (n *Node) removeProcessLock() { _ = os.Remove(n.processLockPath()) }
 
-// startLocked starts the successor of the dead process n.PID with a process lock.
+// startLocked starts a process of the node with a process lock.
 func (n *Node) startLocked(serve *exec.Cmd) error {
-	n.removeProcessLock() // first, since the disk may be full
 	lock, err := os.CreateTemp(filepath.Dir(n.Dir), ".starting-*")
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 // signalled, only if one of these holds:
 //
 //   - It is a child of this process that was not reaped yet. That holds even after the cluster's folder was deleted.
-//   - Its process lock is held (processlock.go).
+//   - Its process lock is held (processlock.go), and it is not foreign.
 //   - It has no process lock, because an earlier release has started it, and passes runsWithoutLock.
 
 // State is what a node's process does.
@@ -59,7 +59,7 @@ func (s *operatingSystem) runs(n *Node) bool {
 		return true
 	}
 	if held, found := lockState(n.processLockPath()); found {
-		return held
+		return held || slices.Contains(commandLine(n.PID), n.dataFlag()) // a copy may have replaced the file
 	}
 	return n.runsWithoutLock()
 }
@@ -70,13 +70,24 @@ func (n *Node) runsWithoutLock() bool {
 	if args := commandLine(n.PID); args != nil {
 		return slices.Contains(args, n.dataFlag())
 	}
-	// A node writes its pid after it has the lock, so the test of the lock cannot get in its way.
-	if n.folderPID() != n.PID || !leadsSession(n.PID) {
+	if n.folderPID() != n.PID || sessionOf(n.PID) != n.PID {
 		return false
 	}
-	held, _ := lockState(n.lockPath())
+	held, _ := lockState(n.lockPath()) // datadir.Lock waits for such a test
 	return held
 }
+
+// foreign reports whether the pid is visibly that of another program. A lock is also seen from another container, whose pids differ.
+func (n *Node) foreign() bool {
+	if args := commandLine(n.PID); args != nil {
+		return !slices.Contains(args, "--id="+n.ID) && !slices.Contains(args, n.dataFlag())
+	}
+	session := sessionOf(n.PID)
+	return session != noProcess && session != n.PID
+}
+
+// noProcess is the session of a pid that does not exist.
+const noProcess = -1
 
 // folderPID returns the last process that has locked the node's folder, or 0.
 func (n *Node) folderPID() int {
@@ -110,7 +121,7 @@ func (n *Node) Exiting() bool { return n.State() != Dead && system.Exiting(n) }
 
 func (s *operatingSystem) Exiting(n *Node) bool {
 	info, known := inspectProcess(n.PID)
-	return info.exiting || !known && !pidExists(n.PID)
+	return info.exiting || !known && sessionOf(n.PID) == noProcess
 }
 
 // Worked returns how much processor time the node's process has taken, or 0 if the system does not tell.

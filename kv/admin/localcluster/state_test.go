@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -57,10 +58,14 @@ func wantStopped(t *testing.T, c *localcluster.Cluster, count int) {
 	}
 }
 
+func processLock(c *localcluster.Cluster, pid int) string {
+	return filepath.Join(c.Dir(), ".n1."+itoa(pid)+".lock")
+}
+
 // removeProcessLocks leaves the folder as earlier releases do.
 func removeProcessLocks(t *testing.T, c *localcluster.Cluster) {
 	t.Helper()
-	must(t, os.Remove(filepath.Join(c.Dir(), ".n1."+itoa(at(t, c, "n1").PID)+".lock")))
+	must(t, os.Remove(processLock(c, at(t, c, "n1").PID)))
 }
 
 func TestNodeRunsBeforeItHasLockedItsFolder(t *testing.T) {
@@ -148,6 +153,19 @@ func TestOtherHolderOfTheFolderIsNotSignalled(t *testing.T) {
 	wantStopped(t, c, 0)
 	rewritePID(t, c, n.PID, holder)
 	wantStopped(t, c, 0)
+}
+
+// The node seems to run in another container.
+func TestLockWithAForeignPidIsNotSignalled(t *testing.T) {
+	c := newCluster(t, 1)
+	start(t, c, "n1")
+	own, stranger := at(t, c, "n1").PID, sleeper(t)
+	must(t, os.Rename(processLock(c, own), processLock(c, stranger)))
+	rewritePID(t, c, own, stranger)
+	defer rewritePID(t, c, stranger, own)
+	if err := c.Kill("n1"); err == nil || !strings.Contains(err.Error(), "another program") {
+		t.Errorf("Kill ends with %v", err)
+	}
 }
 
 // The node looks dead while its process runs on.

@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,7 +52,10 @@ func (s *operatingSystem) isChild(n *Node) bool {
 	return dir == n.Dir
 }
 
-func (*operatingSystem) Signal(n *Node, sig syscall.Signal) error {
+func (s *operatingSystem) Signal(n *Node, sig syscall.Signal) error {
+	if !s.isChild(n) && n.foreign() {
+		return errors.New("here that pid belongs to another program: run this command in the node's container")
+	}
 	if err := syscall.Kill(n.PID, sig); err != nil {
 		return err
 	}

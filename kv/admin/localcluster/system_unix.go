@@ -19,9 +19,10 @@ func isLocked(f *os.File) bool {
 	return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EAGAIN)
 }
 
-func leadsSession(pid int) bool {
+func sessionOf(pid int) int {
 	session, err := unix.Getsid(pid)
-	return err == nil && session == pid
+	if err != nil {
+		return noProcess
+	}
+	return session
 }
-
-func pidExists(pid int) bool { return !errors.Is(unix.Kill(pid, 0), unix.ESRCH) }

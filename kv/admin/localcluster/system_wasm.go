@@ -10,5 +10,4 @@ func Detach(*exec.Cmd) {}
 
 // The simulator has neither locks nor processes of the system.
 func isLocked(*os.File) bool { return false }
-func leadsSession(int) bool  { return false }
-func pidExists(int) bool     { return false }
+func sessionOf(int) int      { return noProcess }

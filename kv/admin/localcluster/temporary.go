@@ -44,7 +44,7 @@ func (s *Spec) ReservePorts() (standalone int, release func(), err error) {
 
 // Destroy kills all nodes and deletes the cluster's folder. Idempotent.
 func (c *Cluster) Destroy() error {
-	var nodes []Node
+	nodes, _ := c.Nodes() // in case the update fails: a paused node may have its lock
 	// Nodes start under the same lock, and only if the file lists them. So none starts after this.
 	err := c.update(func(f *file) error {
 		nodes, f.Nodes, f.Down = f.Nodes, nil, true

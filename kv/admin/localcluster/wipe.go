@@ -45,7 +45,7 @@ func (n *Node) lock() (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := diskfile.TryLock(lock); err != nil {
+	if err := diskfile.Lock(lock, heldRetryDelay); err != nil { // an exiting process closes its files one by one
 		lock.Close()
 		if errors.Is(err, syscall.EAGAIN) {
 			err = ErrInUse

@@ -7,9 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"raftkv/kv/platform/diskfile"
 )
+
+// lockTimeout outlasts a process that only tests the lock.
+const lockTimeout = 200 * time.Millisecond
 
 // Lock takes an exclusive lock on the folder. The kernel releases it when the process ends, even by a crash.
 func Lock(dir string) (*os.File, error) {
@@ -18,7 +22,7 @@ func Lock(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := diskfile.TryLock(f); err != nil {
+	if err := diskfile.Lock(f, lockTimeout); err != nil {
 		pid, _ := os.ReadFile(path)
 		f.Close()
 		if errors.Is(err, syscall.EAGAIN) {
@@ -27,7 +31,7 @@ func Lock(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
 	if err := f.Truncate(0); err == nil {
-		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid()) // it serves only the message above, and the disk may be full
+		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid()) // the disk may be full
 	}
 	return f, nil
 }
