@@ -254,19 +254,34 @@ func (a *activeFault) commitEverywhere(nodes []string) error {
 	if m == nil {
 		return errNoMap
 	}
-	commands, across := [][]string{{"SCRIPT", "LOAD", fmt.Sprint("return ", time.Now().UnixNano())}}, []string{"MSET"}
-	for _, g := range m.DataGroups() {
-		if slots := m.SlotsOf(g.ID); len(slots) > 0 {
-			key := fmt.Sprintf("group-%d{%s}", g.ID, shard.KeyOf(slots[0].From()))
-			commands, across = append(commands, []string{"SET", key, "1"}), append(across, key, "2")
-		}
+	commands, across := groupWrites(m), []string{"MSET"}
+	for _, set := range commands[1:] {
+		across = append(across, set[1], "2")
 	}
 	for _, name := range nodes {
 		for _, words := range append(commands, across) {
-			if reply, ok := a.sendWithin(2*time.Second, name, words); !ok {
-				return fmt.Errorf("%s at %s fails: %q", strings.Join(words, " "), name, reply.Str)
+			if err := a.commitAt(name, 2*time.Second, words); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+// groupWrites returns a write to group 0, and then a SET for each group with slots.
+func groupWrites(m *shard.Map) [][]string {
+	commands := [][]string{{"SCRIPT", "LOAD", fmt.Sprint("return ", time.Now().UnixNano())}}
+	for _, g := range m.DataGroups() {
+		if slots := m.SlotsOf(g.ID); len(slots) > 0 {
+			commands = append(commands, []string{"SET", fmt.Sprintf("group-%d{%s}", g.ID, shard.KeyOf(slots[0].From())), "1"})
+		}
+	}
+	return commands
+}
+
+func (a *activeFault) commitAt(node string, timeout time.Duration, words []string) error {
+	if reply, ok := a.sendWithin(timeout, node, words); !ok {
+		return fmt.Errorf("%s at %s fails: %q", strings.Join(words, " "), node, reply.Str)
 	}
 	return nil
 }

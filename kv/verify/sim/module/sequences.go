@@ -29,6 +29,7 @@ var sequences = map[string]func(*activeFault) error{
 	"liveness-partial": liveness(partialFailures), "liveness-narrow": livenessOnNarrowLinks, "awkward-install": awkwardInstall,
 	"slow-winner": asOperator(slowWinner), "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
 	"blocked-clients": blockedClients, "stalled-move": stalledMove, "rare-commands": rareCommands, "add-group": addGroup,
+	"liveness-slow": livenessOnSlowDisks,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.

@@ -78,7 +78,7 @@ var Sequences = append([]string{
 	"early-read", "racing-transactions", lateRequests, lostAnswers, fullDisks, "narrow-links", awkwardInstall, smallLimits, burst, quiet,
 	"drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder",
 	liveness, "liveness-narrow", "liveness-partial", slowWinner, fullAtConflict, disruptedWrites, sampleData, blockedClients,
-	rareCommands,
+	rareCommands, livenessSlow,
 }, severalGroups...)
 
 // severalGroups are the sequences that need more than one group.
