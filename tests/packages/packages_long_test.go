@@ -56,15 +56,6 @@ func sharedFiles() (files []string) {
 	return files
 }
 
-// Packages have only the programs, but users of macOS also import the libraries and run the tests.
-func TestEverythingCompilesForMacOS(t *testing.T) {
-	cmd := exec.Command("go", "build", "-trimpath", "raftkv/...")
-	cmd.Env = append(os.Environ(), "GOOS=darwin", "GOARCH=arm64", "CGO_ENABLED=0", "GOGC=400")
-	if said, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, said)
-	}
-}
-
 // Whoever builds a commit gets the same bytes. The .deb installs where no raftkv ever was, runs
 // there as its service would, and leaves only data when it goes.
 func TestPackages(t *testing.T) {

@@ -37,7 +37,7 @@ const (
 	productClusters = `./kv/node ./cmd/raftkv ./tests/locks ./tests/watches ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console
 		./kv/verify/livecheck ./kv/verify/loadgen`
 	// These take all processors, or need a free one to meet the product's time limits.
-	exclusive = "./tests/simulator ./tests/upgrade ./tests/packages ./tests/containers ./tests/native ./tests/limits"
+	exclusive = "./tests/simulator ./tests/upgrade ./tests/packages ./tests/containers ./tests/native ./tests/limits ./tests/portable"
 	// The benchmarks are a module of their own.
 	benchModule = "./tests/bench"
 
@@ -87,6 +87,7 @@ var tiers = map[string]tier{
 			{packages: "./tests/page", tests: "TestPage"},
 			{packages: "./tests/upgrade", tests: "TestUpgradeFromLastRelease"},
 		}},
+		{"the code for macOS", []batch{{packages: "./tests/portable", tests: "TestVetForMacOS TestLocalCluster"}}},
 	}},
 	"long": {long: true, stages: []stage{
 		{"unit tests", []batch{

@@ -1,0 +1,54 @@
+//go:build long
+
+// Package portable checks on Linux the code that macOS uses.
+package portable
+
+import (
+	"os"
+	"os/exec"
+	"runtime"
+	"testing"
+)
+
+func mustRun(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// asOnMacOS runs shell commands at the root of the source tree, with the portable files and without /proc.
+func asOnMacOS(t *testing.T, commands string) {
+	t.Helper()
+	cmd := exec.Command("sh", "-ec", commands)
+	if runtime.GOOS == "linux" {
+		cmd = exec.Command("sh", "tests/portable/run.sh", "sh", "-ec", "test ! -e /proc/1\n"+commands)
+	}
+	cmd.Dir = "../.."
+	mustRun(t, cmd)
+}
+
+func TestVetForMacOS(t *testing.T) {
+	for _, tags := range []string{"", "long"} {
+		cmd := exec.Command("go", "vet", "-trimpath", "-tags="+tags, "raftkv/...")
+		cmd.Env = append(os.Environ(), "GOOS=darwin", "GOARCH=arm64", "CGO_ENABLED=0", "GOGC=400")
+		mustRun(t, cmd)
+	}
+}
+
+func TestLocalCluster(t *testing.T) {
+	asOnMacOS(t, `
+		make build
+		sh tests/portable/quickstart.sh --ports auto
+		go test -count=1 -vet=off ./kv/admin/localcluster`)
+}
+
+func TestMakeTest(t *testing.T) { asOnMacOS(t, "make test") }
+
+func TestReadmeDemoAndScenarios(t *testing.T) {
+	asOnMacOS(t, `
+		make build
+		export RAFTKV_TEST_PROGRAMS="$PWD/.build"
+		go test -count=1 -vet=off -tags=long -p=1 -run='^(TestReadme|TestDemo|TestScenariosOnProcesses)$' \
+			./tests/manual ./tests/stage ./tests/simulator`)
+}
