@@ -39,7 +39,7 @@ const (
 	idleShare = 10
 	idleWorth = 4
 	// smallLog is below what a log never outgrows the state.
-	smallLog = 64 << 20
+	smallLog = 32 << 20
 )
 
 // ReplayTime estimates how long replaying p would take.

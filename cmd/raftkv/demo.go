@@ -98,7 +98,7 @@ func (o *demoOptions) run(cmd *cobra.Command) (err error) {
 	if o.pace == "enter" {
 		options.Next = cmd.InOrStdin()
 	}
-	p, err := openPage(cluster, cmp.Or(o.port, pagePort))
+	p, err := openPage(cluster, loopback, cmp.Or(o.port, pagePort))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -42,6 +43,7 @@ type settings struct {
 	idle       time.Duration
 	replay     time.Duration
 	history    past
+	logSize    size
 	hang       time.Duration
 	replace    time.Duration
 	logLevel   choice
@@ -64,7 +66,7 @@ type settings struct {
 
 func (s *settings) add(f *pflag.FlagSet) {
 	s.maxValue, s.minFree = limits.DefaultMaxValue, node.DefaultMinFree
-	s.history = past(node.DefaultHistory)
+	s.history, s.logSize = cmp.Or(s.history, past(node.DefaultHistory)), cmp.Or(s.logSize, eventlog.DefaultMaxBytes)
 	s.logStore = choice{"wal", []string{"wal", "boltdb"}}
 	s.profile = choice{"local", []string{"local", "wan"}}
 	s.policy = choice{string(eviction.NoEviction), eviction.Names()}
@@ -87,6 +89,7 @@ func (s *settings) add(f *pflag.FlagSet) {
 	f.DurationVar(&s.hang, "hang-timeout", node.DefaultHangTimeout, "stop the node if its disk does not answer for this time, so that another node can lead")
 	f.DurationVar(&s.replace, "replace-after", node.DefaultReplaceAfter, "replace the replicas of a node after this time of silence, 1s or more, if other nodes have room")
 	f.Var(&s.logLevel, "log-level", "lowest level in the node's log: debug, info, warn or error")
+	f.Var(&s.logSize, "log-file-size", "size at which the files in a node's log/ are rotated, 1mb or more; it keeps ten of them")
 	f.Var(&s.trace, "trace", "messages and entries to write into the node's log/trace.jsonl: all, off, or some of "+strings.Join(eventlog.TraceTopics(), ", "))
 	f.Uint64Var(&s.sample, "trace-sample", eventlog.DefaultTraceSample, "under load, trace one entry in N (slow and failed ones always); 1: all")
 	s.passwords.add(f, "the password that clients must send with AUTH")
@@ -117,6 +120,9 @@ func (s *settings) check() error {
 	if s.replace < leastReplaceAfter {
 		return misuse{fmt.Errorf("--replace-after %v: take %v or more; to replace no node ever, take one as long as 1000h", s.replace, leastReplaceAfter)}
 	}
+	if s.logSize < 1<<20 {
+		return misuse{fmt.Errorf("--log-file-size %s: take 1mb or more", s.logSize.String())}
+	}
 	if s.idle < 0 || s.idle > 0 && s.idle < leastIdle {
 		return misuse{fmt.Errorf("--idle-timeout %v: take %v or more, or 0 for never", s.idle, leastIdle)}
 	}
@@ -130,7 +136,7 @@ func (s *settings) args(f *pflag.FlagSet) []string {
 	for _, name := range []string{"log-store", "profile", "max-value", "max-command", "max-memory", "max-memory-policy", "min-free",
 		"max-clients", "idle-timeout", "replay-budget", "history", "hang-timeout", "replace-after", "log-level", "trace", "trace-sample",
 		"http-names", "advertise-replicas", "password-file", "protect-status", "pprof", faultsFlag, "unsafe", "scheduling",
-		"hurry-processors", "disk-faults", "failpoint"} {
+		"log-file-size", "hurry-processors", "disk-faults", "failpoint"} {
 		if flag := f.Lookup(name); flag.Changed {
 			out = append(out, "--"+name+"="+flag.Value.String())
 		}
@@ -147,7 +153,7 @@ func (s *settings) apply(c *node.Config) {
 	c.MaxClients, c.ReplayBudget, c.HangTimeout, c.ReplaceAfter = s.maxClients, s.replay, s.hang, s.replace
 	c.LogLevel, c.Password, c.Pprof = s.logLevel.value, s.password, s.pprof
 	c.Failpoint, c.Faults, c.Unsafe, c.AdvertiseReplicas = s.failpoint, s.breakable, s.unsafe, s.advertise
-	c.HTTPNames = s.names
+	c.HTTPNames, c.LogFileSize = s.names, int64(s.logSize)
 	c.NewProtection, c.ProtectStatus = s.newProtection, s.protect
 	c.HurryProcessors = max(s.hurry, 0)
 	if s.faults != "" {

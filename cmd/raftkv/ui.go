@@ -40,6 +40,8 @@ const (
 	pagePorts, pagePortStep = 50, 100
 )
 
+var loopback = net.IPv4(127, 0, 0, 1)
+
 func addPagePort(f *pflag.FlagSet, port *int) {
 	*port = pagePort
 	f.Var((*portNumber)(port), "ui-port", "port of the page that shows the cluster; if it is taken, the next free one in steps of 100; 0: no page")
@@ -86,7 +88,7 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 			if _, err := c.Fetch(cmd.Context(), "/v1/map", new(map[string]any)); err != nil {
 				return err
 			}
-			p, err := openPage(c, port)
+			p, err := openPage(c, loopback, port)
 			if err != nil {
 				return err
 			}
@@ -104,14 +106,14 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 
 // servePage serves the page of the cluster that up runs.
 func (o *upOptions) servePage(c *localcluster.Cluster, out io.Writer) (*pageServer, error) {
-	p, err := openPage(&operate.Target{Addrs: o.addrs, Web: o.web(), Local: c, Password: o.password, Command: o.command}, o.page)
+	p, err := openPage(&operate.Target{Addrs: o.addrs, Web: o.web(), Local: c, Password: o.password, Command: o.command}, o.pageIP, o.page)
 	if err == nil {
 		fmt.Fprintf(out, "Watch it, and break it, at %s\n", p.url())
 	}
 	return p, err
 }
 
-// pageServer serves the page beside a cluster, to this machine alone.
+// pageServer serves the page beside a cluster.
 type pageServer struct {
 	panel    *controls.Panel
 	console  *console.Console
@@ -123,8 +125,8 @@ type pageServer struct {
 }
 
 // openPage serves the page at port, or at the next one that is free. It must be closed.
-func openPage(c *operate.Target, port int) (*pageServer, error) {
-	listener, err := listenFrom(port)
+func openPage(c *operate.Target, ip net.IP, port int) (*pageServer, error) {
+	listener, err := listenFrom(ip, port)
 	if err != nil {
 		return nil, err
 	}
@@ -154,10 +156,10 @@ func addrsOf(c *operate.Target) []string {
 	return addrs
 }
 
-func listenFrom(port int) (listener net.Listener, err error) {
+func listenFrom(ip net.IP, port int) (listener net.Listener, err error) {
 	err = fmt.Errorf("there is no port %d", port) // as an earlier start may have remembered it
 	for next := port; next < port+pagePorts*pagePortStep && next <= 65535; next += pagePortStep {
-		listener, err = net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(next)))
+		listener, err = net.Listen("tcp", net.JoinHostPort(ip.String(), strconv.Itoa(next)))
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			break
 		}
@@ -168,7 +170,12 @@ func listenFrom(port int) (listener net.Listener, err error) {
 	return listener, nil
 }
 
-func (p *pageServer) url() string { return "http://" + p.listener.Addr().String() }
+func (p *pageServer) url() string {
+	if addr, ok := p.listener.Addr().(*net.TCPAddr); ok && addr.IP.IsUnspecified() {
+		return fmt.Sprintf("http://%v:%d", loopback, addr.Port)
+	}
+	return "http://" + p.listener.Addr().String()
+}
 
 // close ends the page and what its buttons have broken for a while.
 func (p *pageServer) close() error {

@@ -18,7 +18,7 @@ import (
 
 // An earlier start may have remembered a port that there is not.
 func TestPageAtNoPort(t *testing.T) {
-	if l, err := listenFrom(70000); err == nil {
+	if l, err := listenFrom(loopback, 70000); err == nil {
 		t.Errorf("the page listens at %v", l)
 	}
 }

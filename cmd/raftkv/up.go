@@ -27,6 +27,12 @@ import (
 	"raftkv/shard/agreed"
 )
 
+// The nodes of a local cluster share one disk, so they keep less than those of `raftkv serve`.
+const (
+	localHistory     = 128 << 20
+	localLogFileSize = 8 << 20
+)
+
 // upOptions are the flags of up.
 type upOptions struct {
 	localCluster
@@ -37,7 +43,8 @@ type upOptions struct {
 	detach bool
 	served time.Time // when the cluster did for the first time
 	page   int       // port
-	plain  int       // port for clients that know nothing of clusters; 0: a free one
+	pageIP net.IP
+	plain  int // port for clients that know nothing of clusters; 0: a free one
 	first  bootstrapRestore
 	valid  *password.Source
 
@@ -124,10 +131,11 @@ same folder, it uses the same data and settings, except for the flags that you g
 	f.IntVar(&o.spec.PeerPort, "peer-port", 9001, "peer port of the first node")
 	f.IntVar(&o.plain, "standalone-port", 0, "port of the first node for Redis clients without cluster support; the others count up. 0: free ones, from 6001 on")
 	addPagePort(f, &o.page)
+	f.IPVar(&o.pageIP, "ui-ip", loopback, "address of the page, such as 0.0.0.0 in a container; other machines can act only with --password")
 	f.StringVar(&o.first.path, "restore", "", "begin a new cluster with the keys of this backup, or another file that 'raftkv restore' takes")
 	f.BoolVar(&o.detach, "detach", false, "return once the cluster serves, and leave it running")
 	f.BoolVar(&o.json, "json", false, "print the addresses as one line of JSON once the cluster serves, and all text to standard error")
-	o.breakable = true
+	o.breakable, o.history, o.logSize = true, past{Age: time.Hour, Bytes: localHistory}, localLogFileSize
 	o.settings.add(f)
 	showFirst(cmd, "nodes", "groups", "data", "detach")
 	return cmd
@@ -151,9 +159,7 @@ func (o *upOptions) prepare(cmd *cobra.Command, c *localcluster.Cluster) error {
 		if err := o.findPorts(cmd.Context()); err != nil {
 			return err
 		}
-		spec := o.spec
-		spec.Flags = append(slices.Clone(spec.Flags), o.fixed...)
-		if err := c.Create(spec); err != nil {
+		if err := o.create(c); err != nil {
 			return err
 		}
 	} else if err := o.fits(cmd, c); err != nil {
@@ -176,6 +182,19 @@ func (o *upOptions) prepare(cmd *cobra.Command, c *localcluster.Cluster) error {
 		return c.Require()
 	}
 	return nil
+}
+
+// create records a new cluster.
+func (o *upOptions) create(c *localcluster.Cluster) error {
+	spec := o.spec
+	spec.Flags = append(slices.Clone(spec.Flags), o.fixed...)
+	if err := c.Create(spec); err != nil {
+		return err
+	}
+	if begun, err := c.Begun(); begun || err != nil {
+		return err // only cluster.json was lost, and the nodes keep their history
+	}
+	return c.AddFlags([]string{"--history=" + o.history.String(), "--log-file-size=" + o.logSize.String()})
 }
 
 // keepFile tells whether the nodes go by the password file of an earlier start, and then takes the

@@ -77,6 +77,8 @@ type Config struct {
 	ReplayBudget time.Duration
 	// History bounds what all replicas of the node keep of their past. The zero value keeps nothing.
 	History archive.Limits
+	// LogFileSize is the size at which the log and the trace are rotated; 0: the default.
+	LogFileSize int64
 	// HangTimeout is how long the disk may not answer before the node stops.
 	HangTimeout time.Duration
 

@@ -64,7 +64,8 @@ func (n *Node) openLog() error {
 	if err != nil {
 		return err
 	}
-	n.events, err = eventlog.Open(eventlog.Options{Path: filepath.Join(n.config.Dir, "log", "node.jsonl"), Node: n.config.ID, Level: level})
+	path := filepath.Join(n.config.Dir, "log", "node.jsonl")
+	n.events, err = eventlog.Open(eventlog.Options{Path: path, Node: n.config.ID, Level: level, MaxBytes: n.config.LogFileSize})
 	if err == nil {
 		n.log = n.events.Logger()
 	}
@@ -77,7 +78,9 @@ const traceFiles = 3
 
 func (n *Node) openTrace() (err error) {
 	path := filepath.Join(n.config.Dir, "log", "trace.jsonl")
-	n.trace, err = eventlog.OpenTracer(eventlog.Options{Path: path, Node: n.config.ID, Keep: traceFiles, Pulse: n.pulse})
+	n.trace, err = eventlog.OpenTracer(eventlog.Options{
+		Path: path, Node: n.config.ID, MaxBytes: n.config.LogFileSize, Keep: traceFiles, Pulse: n.pulse,
+	})
 	if err == nil {
 		n.trace.Follow(n.config.Trace)
 		n.trace.SetSample(n.config.TraceSample)

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	defaultMaxBytes = 64 << 20
+	// DefaultMaxBytes is the size at which a file is rotated.
+	DefaultMaxBytes = 64 << 20
 	defaultKeep     = 5
 	defaultQueue    = 4096
 )
@@ -68,7 +69,7 @@ func (o *Options) fill() error {
 			o.Path, o.MaxBytes, o.Keep, o.Queue)
 	}
 	if o.MaxBytes == 0 {
-		o.MaxBytes = defaultMaxBytes
+		o.MaxBytes = DefaultMaxBytes
 	}
 	if o.Keep == 0 {
 		o.Keep = defaultKeep
