@@ -20,7 +20,7 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 mkdir "$work/proc" "$work/raftkv"
 tar -C "$(dirname "$0")/../.." -c --exclude=./.git --exclude=./.build --exclude=./raftkv-data . | tar -C "$work/raftkv" -x
-find "$work/raftkv" \( -name '*_linux.go' -o -name '*_linux_test.go' \) -delete
+find "$work/raftkv" \( -name '*_linux.go' -o -name '*_linux_test.go' \) -exec sed -i -e '1i //go:build ignore\n' -e '/^..go:build/d' {} +
 find "$work/raftkv" \( -name '*_other.go' -o -name '*_other_test.go' \) -exec sed -i '1s/!linux/!windows/' {} +
 unset RAFTKV_TEST_PROGRAMS MAKEFLAGS
 as_root=--map-root-user
