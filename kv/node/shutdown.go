@@ -185,7 +185,8 @@ func (n *Node) transferLeaderships() (went bool) {
 		if !g.Serving() || len(g.Servers()) < 2 {
 			continue
 		}
-		if err := g.TransferLeadership(""); err != nil {
+		to := g.SuccessorExcept(n.cluster.Bulletin().SickNodes()) // "": a sick one is better than an election
+		if err := g.TransferLeadership(to); err != nil {
 			n.log.Info("leadership stays where it is", "topic", "leadership", "group", g.ID(), "error", err)
 			continue
 		}

@@ -289,7 +289,7 @@ func degradedNodeIssues(s *Scene) (out []issue) {
 
 func refusalText(leads []uint32) string {
 	if len(leads) == 0 {
-		return "it takes no new entries; the others go on"
+		return "its groups take writes only while a majority of their copies has room"
 	}
 	return "it refuses writes for " + groupList(leads)
 }

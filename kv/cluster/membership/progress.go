@@ -15,10 +15,9 @@ import (
 const (
 	// silentLearnerTimeout is how long a learner may not answer its leader before it counts as stalled.
 	silentLearnerTimeout = 10 * time.Second
-	// A learner that answers is stalled if its log has not grown for idleLearnerTimeout, plus the time that a snapshot
-	// takes at slowestSnapshot bytes a second: the leader sees no progress during a snapshot.
+	// A learner that answers is stalled if its log has not grown for idleLearnerTimeout. The leader sees no progress during a
+	// snapshot, so the controller also hears the learner's node (reports.Board.Stalled).
 	idleLearnerTimeout = time.Minute
-	slowestSnapshot    = 1 << 20
 )
 
 // learner is the progress of a replica that is in the map and has no vote in Raft, as seen in one term.
@@ -50,8 +49,7 @@ func (te *Tender) watchLearners(m *shard.Map) {
 			}
 			l := te.learners[key].update(g, key.id, now)
 			learners[key] = l
-			idleTimeout := idleLearnerTimeout + time.Duration(g.State().Memory()/slowestSnapshot)*time.Second
-			if now.Sub(l.heard) > silentLearnerTimeout || now.Sub(l.advanced) > idleTimeout {
+			if now.Sub(l.heard) > silentLearnerTimeout || now.Sub(l.advanced) > idleLearnerTimeout {
 				stalled[g.ID()] = append(stalled[g.ID()], r.ID)
 			}
 		}

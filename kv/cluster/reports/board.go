@@ -60,6 +60,8 @@ type Report struct {
 	Health
 	// Stalled has the ids of the learners that make no progress, for the groups that it leads.
 	Stalled map[uint32][]string `json:"stalled,omitempty"`
+	// Installing has the groups whose replica receives or loads a snapshot, of which their leaders see nothing.
+	Installing []uint32 `json:"installing,omitempty"`
 	// Resigned has the former leaders that have just asked it to take their place, for the groups that it leads.
 	Resigned map[uint32]Resignation `json:"resigned,omitempty"`
 	// Tells says that it will tell before it ends; older programs do not.
@@ -128,6 +130,7 @@ type Board struct {
 	heard    map[string]time.Time       // when any node that reports had word of each last
 	lives    map[string]*restartHistory // by node
 	last     map[string]lastReport      // by node
+	returned map[string]time.Time       // when a node has ceased to be dead
 	impaired map[string]time.Time       // since when a node has been so, in this term
 }
 
@@ -136,6 +139,7 @@ type lastReport struct {
 	at            time.Time
 	seen          uint64 // see Report.Seen
 	stalled       map[uint32][]string
+	installing    []uint32
 	followsMaster bool
 }
 
@@ -149,7 +153,10 @@ type told struct {
 // New returns a board without a leader, which answers at p's full intervals if it
 // has no news. What becomes known by the reports is given to tell.
 func New(p *timing.Pulse, tell func(term uint64, e wire.Event)) *Board {
-	return &Board{pulse: p, now: new(Bulletin), changed: make(chan struct{}), tell: tell, last: make(map[string]lastReport)}
+	return &Board{
+		pulse: p, now: new(Bulletin), changed: make(chan struct{}), tell: tell,
+		last: make(map[string]lastReport), returned: make(map[string]time.Time),
+	}
 }
 
 // Begin clears the board if another term has come. It begins with what the node
@@ -243,17 +250,6 @@ func (b *Board) ReportedWithin(node string, d time.Duration) bool {
 	return time.Since(b.last[node].at) < d
 }
 
-// Stalled returns the learners of each group that make no progress, according to its leader.
-func (b *Board) Stalled() map[uint32][]string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	out := make(map[uint32][]string)
-	for group, leader := range b.now.Leaders {
-		out[group] = b.last[leader.Node].stalled[group]
-	}
-	return out
-}
-
 // post must be called with mu held.
 func (b *Board) post(next *Bulletin) {
 	b.now = next
@@ -281,7 +277,10 @@ func (b *Board) edit(change func(*Bulletin) bool) {
 func (b *Board) Enter(r Report) {
 	b.edit(func(next *Bulletin) (changed bool) {
 		b.recordRestart(r)
-		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster}
+		if slices.Contains(next.Dead, r.Node) || time.Since(b.returned[r.Node]) < AliveFor {
+			r.Unreachable = nil // these probes have failed while it was away
+		}
+		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.Installing, r.FollowsMaster}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
 		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)
@@ -391,6 +390,7 @@ func (b *Board) SetDead(dead []string, m *shard.Map) {
 			}
 		}
 		for _, node := range next.Dead {
+			b.returned[node] = time.Now() // at the earliest
 			if !slices.Contains(dead, node) && m.Node(node) != nil {
 				b.tell(b.term, wire.Event{Kind: wire.EventAnswers, Node: node, Text: fmt.Sprintf("node %s answers again", node)})
 			}

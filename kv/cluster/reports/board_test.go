@@ -201,3 +201,28 @@ func TestNewControllerTellsOfResignation(t *testing.T) {
 		t.Errorf("the reasons are %q, want %q", reasons, want)
 	}
 }
+
+// Both ends still report the probes that failed during the isolation.
+func TestReturnOfANodeIsNoCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, m := New(timing.Portable(), func(uint64, wire.Event) {}), new(shard.Map)
+		defer b.pulse.Close()
+		b.Begin(1, new(Bulletin))
+		cuts := func() []string {
+			b.Enter(Report{Node: "n1", Health: Health{Unreachable: []string{"n3"}}})
+			b.Enter(Report{Node: "n3", Health: Health{Unreachable: []string{"n1"}}})
+			now, _ := b.Read()
+			return now.Cuts("n1")
+		}
+		b.SetDead([]string{"n3"}, m)
+		cuts()
+		b.SetDead(nil, m)
+		if now, _ := b.Read(); now.Cuts("n1") != nil || cuts() != nil {
+			t.Error("a cut is reported at the return")
+		}
+		time.Sleep(5 * time.Second)
+		if cuts() == nil {
+			t.Error("a cut that lasts is not reported")
+		}
+	})
+}

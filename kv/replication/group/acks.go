@@ -26,8 +26,9 @@ type acks struct {
 type ack struct {
 	term  uint64
 	sent  time.Time
-	match uint64    // last index known to be in the peer's log
-	heard time.Time // when the answer came
+	match uint64        // last index known to be in the peer's log
+	heard time.Time     // when the answer came
+	took  time.Duration // from sending the entry match to its answer
 }
 
 func newAcks(self raft.ServerID) *acks {
@@ -49,8 +50,10 @@ func (a *acks) record(peer raft.ServerID, term uint64, sent time.Time, match uin
 	if sent.After(p.sent) {
 		p.sent = sent
 	}
-	p.match = max(p.match, match)
 	p.heard = time.Now()
+	if match > p.match {
+		p.match, p.took = match, p.heard.Sub(sent)
+	}
 	a.peers[peer] = p
 	a.tell()
 }
@@ -131,6 +134,13 @@ func (a *acks) match(peer raft.ServerID, term uint64) (index uint64, heard time.
 		return p.match, p.heard
 	}
 	return 0, time.Time{}
+}
+
+// lastAppendTook returns how long a peer has needed for its newest entries.
+func (a *acks) lastAppendTook(peer raft.ServerID) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.peers[peer].took
 }
 
 // await waits until peer's log is known to reach index in term, for patience at most, and tells

@@ -108,6 +108,7 @@ func (g *Group) EntriesLost() bool { return g.fitness.onProbation.Load() }
 func (g *Group) fitnessLoop(ctx context.Context) {
 	f := &g.fitness
 	every(ctx, g.pulse, func() time.Duration { return fitnessInterval }, func() {
+		g.measureSpace()
 		if g.log.NeedsProbe() {
 			g.background.Go(func() { g.log.Probe() })
 		}
@@ -203,9 +204,9 @@ func (g *Group) retestDisk(ctx context.Context) {
 // log, and otherwise by withholding heartbeats.
 func (g *Group) resign(ctx context.Context, term uint64, t trouble) {
 	f := &g.fitness
-	candidates, independent := g.findSuccessors(ctx, term, t)
+	candidates := g.findSuccessors(ctx, term, t)
 	f.next = time.Now().Add(fitnessRetry)
-	to, mayWithhold := g.successor(candidates), independent && !g.scripted()
+	to, mayWithhold := g.successor(candidates), len(candidates) > 0 && !g.scripted()
 	if to == "" && !mayWithhold {
 		return
 	}

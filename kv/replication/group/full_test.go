@@ -2,6 +2,7 @@ package group
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -115,17 +116,55 @@ func run(g *Group, args ...string) error {
 	return p.Replies[0].Err()
 }
 
+func wantAccepted(t *testing.T, accepted bool, g *Group, args ...string) {
+	t.Helper()
+	if err := run(g, args...); accepted && err != nil || !accepted && !errors.Is(err, kv.ErrDiskFull) {
+		t.Errorf("%s: %v", args[0], err)
+	}
+}
+
+// The quorum needs the full follower: with two copies, or beside dead followers.
+func TestFullFollowerInTheQuorum(t *testing.T) {
+	for _, voters := range []int{2, 3, 5} {
+		t.Run(fmt.Sprint(voters, " voters"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startReplicaSet(t, voters)
+				leader, followers := s.elect()
+				_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+				s.must(err)
+				dead := followers[voters/2:]
+				for _, id := range dead {
+					s.disks[id].free.Store(1 << 19)
+				}
+				time.Sleep(time.Second)
+				s.stop(dead...)
+				for _, free := range []uint64{1 << 30, 1 << 19, 1 << 30} { // the last reports of the dead refuse nothing
+					s.disks[followers[0]].free.Store(free)
+					time.Sleep(2 * time.Second)
+					wantAccepted(t, free == 1<<30, leader, "SET", "k", "v")
+					wantAccepted(t, true, leader, "DEL", "k")
+				}
+			})
+		})
+	}
+}
+
 func TestLeaderWithFullDisk(t *testing.T) {
-	const room, low, full = 1 << 30, 1 << 19, 1000 // low is enough to follow
+	const room, low, full = 1 << 30, 1 << 19, 1000 // low is enough to follow and to delete
 	for name, c := range map[string]struct {
-		free  [3]uint64 // of the leader and its followers
-		leads int
+		free            [3]uint64 // of the leader and its followers
+		leads           int
+		writes, deletes bool
 	}{
-		"one voter has room":        {[3]uint64{full, low, room}, 2},
-		"the old leader can follow": {[3]uint64{low, room, full}, 1},
-		"no voter has room":         {[3]uint64{low, low, low}, 0},
-		"no quorum can store":       {[3]uint64{full, room, full}, 0},
-		"all disks are full":        {[3]uint64{full, full, full}, 0},
+		"one follower is full":        {[3]uint64{room, full, room}, 0, true, true},
+		"only the leader has room":    {[3]uint64{room, low, low}, 0, false, true},
+		"only a follower has room":    {[3]uint64{low, low, room}, 0, false, true},
+		"the leader cannot delete":    {[3]uint64{full, low, room}, 2, false, true},
+		"the quorum needs the leader": {[3]uint64{low, room, full}, 0, false, true},
+		"no voter has room":           {[3]uint64{low, low, low}, 0, false, true},
+		"no quorum can store":         {[3]uint64{full, room, full}, 0, false, false},
+		"no follower can store":       {[3]uint64{room, full, full}, 0, false, false},
+		"all disks are full":          {[3]uint64{full, full, full}, 0, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -145,10 +184,9 @@ func TestLeaderWithFullDisk(t *testing.T) {
 					t.Fatalf("%s serves in term %d, want %d", leader.Replica(), leader.Term(), want)
 				}
 				s.must(leader.ReadIndex(t.Context(), Linearizable))
-				if err := run(leader, "SET", "k", "w"); c.leads > 0 && err != nil || c.leads == 0 && !errors.Is(err, kv.ErrDiskFull) {
-					t.Errorf("a write: %v", err)
-				}
-				if c.leads == 0 { // its successor serves reads, too
+				wantAccepted(t, c.writes, leader, "SET", "k", "w")
+				wantAccepted(t, c.deletes, leader, "DEL", "k")
+				if !c.deletes { // its successor serves reads, too
 					s.stop(leader.Replica())
 					leader, _ = s.elect()
 					s.must(leader.ReadIndex(t.Context(), Linearizable))

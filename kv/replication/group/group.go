@@ -73,6 +73,7 @@ type Group struct {
 	lastQuestion atomic.Pointer[askedQuestion] // see PredecessorTrouble
 	refusedAt    atomic.Pointer[time.Time]     // see awaitsRetry
 	jitter       heartbeatJitter
+	space        spaceReports
 	backoff      electionBackoff
 	patient      atomic.Bool // see timeouts.go
 	opened       atomic.Bool

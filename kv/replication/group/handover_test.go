@@ -71,3 +71,23 @@ func TestStuckLeaderEndsItsNode(t *testing.T) {
 		t.Error("it goes on without being able to")
 	}
 }
+
+// An idle group must not pay with an election for each offer to a replica that is too slow to win one.
+func TestSlowReplicaIsNotHandedTheLead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		slow := followers[0]
+		s.disks[slow].delay.Store(int64(700 * time.Millisecond))
+		term := leader.barrier()
+		for range 3 {
+			time.Sleep(10 * time.Second)
+			if err := leader.TransferLeadership(slow); err == nil || leader.Term() != term {
+				t.Fatalf("the transfer has begun: %v", err)
+			}
+		}
+		time.Sleep(time.Second)
+		s.slowDisks(0)
+		s.must(leader.TransferLeadership(slow))
+	})
+}

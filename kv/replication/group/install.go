@@ -41,6 +41,9 @@ func (g *Group) install(ctx context.Context, args *raft.InstallSnapshotRequest, 
 	return err
 }
 
+// Installing reports whether the replica makes progress with a leader's snapshot.
+func (g *Group) Installing() bool { return g.config.Transport.Installing() }
+
 // checkInstall reports whether this replica already has all entries that a leader's snapshot covers.
 func (g *Group) checkInstall(args *raft.InstallSnapshotRequest) (has bool, err error) {
 	term := g.raft.CurrentTerm()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,6 +13,7 @@ import (
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
 )
 
 // This file decides when a Raft leader may serve clients.
@@ -118,6 +120,7 @@ func (g *Group) proposeBarrier() *Proposal {
 func (g *Group) serve(term uint64) {
 	if term != 0 {
 		g.turns.begin(time.Now(), term)
+		g.space.ledSince.Store(new(time.Now()))
 	}
 	old := g.serving.Swap(term)
 	if old == term {
@@ -218,6 +221,9 @@ func (g *Group) TransferLeadership(to raft.ServerID) error {
 		return fmt.Errorf("group %d has no replica %s", g.config.ID, to)
 	}
 	err := g.mayLead(to)
+	if err == nil && g.acks.lastAppendTook(to) > g.config.Timing.Heartbeat {
+		g.barrier() // in an idle group it has the whole log, however slow it is: test it again
+	}
 	if err == nil {
 		err = g.awaitWhole(to) // one that stores slowly costs writers nothing
 	}
@@ -245,6 +251,11 @@ func (g *Group) awaitWhole(id raft.ServerID) error {
 		return fmt.Errorf("%s has not stored the newest entries within %v: writes would wait for it; try again", id, g.config.Timing.Heartbeat)
 	}
 	return nil
+}
+
+// SuccessorExcept returns the best target for TransferLeadership that is on none of some nodes, or "".
+func (g *Group) SuccessorExcept(nodes []string) raft.ServerID {
+	return g.successor(slices.DeleteFunc(g.voters(), func(id raft.ServerID) bool { return slices.Contains(nodes, shard.NodeOf(id)) }))
 }
 
 // successor returns the candidate that has most of the log, of those that could lead now, or "".

@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
+	"raftkv/kv/replication/transport"
 	"raftkv/shard/heat"
 )
 
@@ -37,6 +38,7 @@ func Open(config Config) (_ *Group, err error) {
 		heat:     heat.New(heatHalfLife),
 		pulse:    config.Transport.Pulse(),
 		replay:   newReplay(),
+		space:    spaceReports{peers: make(map[raft.ServerID]transport.Space)},
 		withheld: withheldCommit{changed: make(chan struct{}, 1)},
 		lease:    keyLease{slot: make(chan struct{}, 1), ttl: config.Timing.Heartbeat},
 	}

@@ -10,6 +10,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/transport"
 )
 
 // This file has the planted bugs of a replica (`--unsafe`, and the simulator's), so that the other files show only the
@@ -114,7 +115,7 @@ func (d *durableFSM) missingEntry() error {
 
 // admit fails the proposals for which the disk has no room, and returns the others. Without Commit it also answers plain SETs.
 func (g *Group) admit(proposals []*Proposal) []*Proposal {
-	if g.log.Writable() == nil && !g.config.Broken.any(Commit) {
+	if g.log.Writable() == nil && g.quorumSpace() == transport.HasRoom && !g.config.Broken.any(Commit) {
 		return proposals
 	}
 	return slices.DeleteFunc(slices.Clone(proposals), func(p *Proposal) bool {

@@ -10,6 +10,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
+	"raftkv/kv/replication/transport"
 )
 
 // Invariant: free space is checked before raft gets an entry, on the leader (spaceRefusal) and on followers (checkSpace).
@@ -19,15 +20,15 @@ import (
 // Entries without data (no-ops, barriers, ticks, configurations) pass. So a group whose disks are all nearly full still
 // elects leaders and serves reads, unless a quorum would first have to store an earlier write, or truncate its log.
 
-// spaceRefusal returns why the leader's disk takes no such proposal now, or "".
+// spaceRefusal returns why the leader's disk, or those of a quorum, take no such proposal now, or "".
 func (g *Group) spaceRefusal(p *Proposal) kv.ReplyError {
 	if len(p.Ends) == 0 {
 		return ""
 	}
-	switch err := g.log.Writable(); {
-	case err == nil, p.mayGoOn() && g.log.Deletable():
+	switch err, quorum := g.log.Writable(), g.quorumSpace(); {
+	case err == nil && quorum == transport.HasRoom, quorum < transport.NoSpace && p.mayGoOn() && g.log.Deletable():
 		return ""
-	case errors.Is(err, raftlog.ErrFull):
+	case err == nil, errors.Is(err, raftlog.ErrFull):
 		return kv.ErrDiskFull
 	}
 	return kv.ErrClosing
@@ -38,6 +39,7 @@ func (g *Group) checkSpace(entries []*raft.Log, last uint64) error {
 	if len(entries) == 0 {
 		return nil
 	}
+	g.measureSpace()
 	err := g.log.Storable()
 	if err == nil || !slices.ContainsFunc(entries, func(e *raft.Log) bool { return g.needsSpace(e, last) }) {
 		if g.refusedAt.Load() != nil {

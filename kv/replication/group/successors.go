@@ -40,11 +40,12 @@ type fitnessAnswer struct {
 	unheard bool // it was not asked, because the leader does not hear it
 }
 
-// findSuccessors returns the voters that could commit in this leader's place. independent says that one of them does not
-// need this replica for its quorum.
-func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (found []raft.ServerID, independent bool) {
+// findSuccessors returns the voters that could commit in this leader's place, with a quorum that does not need it.
+func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (found []raft.ServerID) {
 	voters := g.otherVoters()
 	answers := askEach(voters, func(s raft.Server) fitnessAnswer { return g.askFitness(ctx, s, fitnessQuestion{term, t}) })
+	// A successor would refuse writes too, unless its whole quorum has room. It is better all the same if this leader refuses deletes.
+	needsRoom := t == diskFull && g.log.Deletable()
 	var lastChoice []raft.ServerID
 	for i, candidate := range answers {
 		if !candidate.Leads {
@@ -53,13 +54,10 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 		storing := 1
 		for j, follower := range answers {
 			// Only the candidate can speak for a voter that is cut from this leader.
-			if (follower.Follows || follower.unheard) && slices.Contains(candidate.Reaches, voters[j].ID) {
+			fit := follower.Leads || follower.Follows && !needsRoom || follower.unheard
+			if fit && slices.Contains(candidate.Reaches, voters[j].ID) {
 				storing++
 			}
-		}
-		independent = independent || storing >= g.Quorum()
-		if t == diskFull && g.log.Storable() == nil && slices.Contains(candidate.Reaches, g.config.Replica) {
-			storing++
 		}
 		switch {
 		case storing < g.Quorum():
@@ -72,7 +70,7 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 	if found == nil {
 		found = lastChoice
 	}
-	return found, independent
+	return found
 }
 
 // askEach calls ask for all servers at once.

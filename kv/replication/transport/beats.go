@@ -33,6 +33,9 @@ const (
 	// late, or an instant that this node has missed, is not to end a leadership.
 	hurriedInterval = beatInterval / 4
 	lateAnswer      = 20 * time.Millisecond
+	// congestedInterval applies while maxUnanswered messages with beats are under way. It is still below the shortest timeout.
+	congestedInterval = 2 * beatInterval
+	maxUnanswered     = 4
 	// mostLate is for how long a follower's last answer may stand for the next one.
 	mostLate = time.Second
 )
@@ -175,7 +178,8 @@ func (b *beats) run(ctx context.Context) {
 			for c, all := range due {
 				// Beside each other: a node that takes nothing must not keep them from the others.
 				// Where the last ones have not left yet, more are of no use.
-				if c.beating.CompareAndSwap(false, true) {
+				if !c.congested() && c.beating.CompareAndSwap(false, true) {
+					c.lastBeats = time.Now()
 					c.t.wait.Go(func() {
 						defer c.beating.Store(false)
 						sendBeats(c, all)
@@ -184,6 +188,12 @@ func (b *beats) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// congested reports whether the connection skips a beat. On a link that is late because it is full, beats would fill it for good:
+// their ever later answers keep the lease, and nothing else gets through in time.
+func (c *clientConn) congested() bool {
+	return c.unansweredBeats.Load() >= maxUnanswered && time.Since(c.lastBeats) < congestedInterval-hurriedInterval/2
 }
 
 // next returns at which intervals beats leave now; 0: none do.
@@ -255,6 +265,7 @@ func sendBeats(c *clientConn, all []*beat) {
 			c.t.traceBeats("sent", number, peer, groupsOf(all))
 		}
 	}
+	c.unansweredBeats.Add(1)
 	x.answered = func(payload []byte, err error) {
 		if err == nil && c.t.tracesBeats(x.id) {
 			c.t.traceBeats("returned", x.id, peer, "")
@@ -275,6 +286,7 @@ func sendBeats(c *clientConn, all []*beat) {
 
 // settleBeats gives every beat its part of the answer.
 func settleBeats(c *clientConn, all []*beat, payload []byte, err error) {
+	c.unansweredBeats.Add(-1)
 	answers := &coder{b: payload}
 	for _, b := range all {
 		part, err := []byte(nil), err
@@ -403,5 +415,6 @@ func (s *serverConn) executeHeartbeat(group uint32, payload []byte) ([]byte, err
 	if short := g.short.Load(); short == nil || !(*short)(args.Term, answer) {
 		return nil, errLoop
 	}
+	g.snapshots.heartbeat()
 	return g.response(s.ctx, responses)
 }

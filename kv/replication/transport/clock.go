@@ -19,12 +19,16 @@ type Clock interface {
 // OnClock sets the Clock. It must be called before raft starts.
 func (g *Group) OnClock(c Clock) { g.clock = c }
 
-// appendClock adds this replica's clock to its response to an append.
+// appendClock adds this replica's clock to its response to an append, and its Space unless it has room.
 func (g *Group) appendClock(response any, payload []byte) []byte {
 	if _, ok := response.(*raft.AppendEntriesResponse); !ok || g.clock == nil {
 		return payload
 	}
-	return putNumber(payload, uint64(max(g.clock.Now().UnixMilli(), 0)))
+	payload = putNumber(payload, uint64(max(g.clock.Now().UnixMilli(), 0)))
+	if g.disk != nil && g.disk.Space() != HasRoom {
+		payload = putNumber(payload, uint64(g.disk.Space()))
+	}
+	return payload
 }
 
 // appendAnswer decodes a peer's answer to an append that was sent at a time.
@@ -35,8 +39,15 @@ func (g *Group) appendAnswer(peer raft.ServerID, sent time.Time, payload []byte,
 	if len(c.b) > 0 {
 		clock = time.UnixMilli(int64(c.number()))
 	}
+	space := HasRoom
+	if len(c.b) > 0 {
+		space = Space(c.number())
+	}
 	if c.bad || g.clock == nil {
 		return c.err()
+	}
+	if g.disk != nil {
+		g.disk.PeerSpace(peer, space)
 	}
 	g.clock.Heard(peer, clock, time.Since(sent))
 	return nil

@@ -19,7 +19,20 @@ type Disk interface {
 	// AppendedAt returns when the leader that made an entry appended it; the zero time
 	// if the log has no entry of that term there, as after a later leader has replaced it.
 	AppendedAt(index, term uint64) time.Time
+	// Space returns the state of this disk, and PeerSpace gets that of a follower with each of its answers. Neither may block.
+	Space() Space
+	PeerSpace(raft.ServerID, Space)
 }
+
+// Space says how full a disk is. The numbers are part of the protocol.
+type Space uint64
+
+// The states of a disk.
+const (
+	HasRoom  Space = iota
+	LowSpace       // below --min-free
+	NoSpace        // the follower refuses entries with data
+)
 
 // OnDisk sets whose disk this replica's messages speak of. Without it, all that
 // raft knows of is taken to be durable. It must be called before raft starts.

@@ -14,7 +14,9 @@ type slowDisk struct {
 	whole   chan struct{}
 }
 
-func (d *slowDisk) Committed() uint64 { return d.durable }
+func (d *slowDisk) Committed() uint64              { return d.durable }
+func (d *slowDisk) Space() Space                   { return HasRoom }
+func (d *slowDisk) PeerSpace(raft.ServerID, Space) {}
 func (d *slowDisk) WaitAllDurable() error {
 	<-d.whole
 	return nil

@@ -1,11 +1,8 @@
 package transport
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,13 +17,6 @@ import (
 // If it failed at once, raft would wait longer after each failure, up to 10 s,
 // and a node that comes back would hear nothing for as long.
 const reconnectWait = time.Minute
-
-// snapshotStall is how long a snapshot's transfer may make no progress.
-const snapshotStall = 30 * time.Second
-
-// installTimeout bounds how long a follower may take to restore a snapshot that
-// it has received.
-const installTimeout = 10 * time.Minute
 
 // Group is the transport of one replica, as raft wants it.
 type Group struct {
@@ -49,7 +39,8 @@ type Group struct {
 	disk    Disk
 	clock   Clock // nil: clocks are not told
 
-	logLock chan struct{} // see lockLog
+	snapshots incomingSnapshots
+	logLock   chan struct{} // see lockLog
 
 	admitted  chan struct{} // closed by Admit
 	admitOnce sync.Once
@@ -270,58 +261,4 @@ func (g *Group) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *ra
 		return err
 	}
 	return decodeTimeoutNowAnswer(payload, resp)
-}
-
-// InstallSnapshot streams a snapshot over a connection of its own.
-func (g *Group) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	number, sent := g.t.numbers.Add(1), time.Now()
-	g.traceSent(number, id, time.Time{}, args)
-	payload, err := g.sendSnapshot(number, id, target, args, data)
-	g.traceReturned(number, id, sent, args, payload, err)
-	if err != nil {
-		return err
-	}
-	if err := decodeSnapshotAnswer(payload, resp); err != nil || !resp.Success {
-		return err
-	}
-	probe.Observe(probe.Event{Kind: probe.SentSnapshot, Group: g.id, Index: args.LastLogIndex, Term: args.Term, Text: string(id)})
-	return nil
-}
-
-func (g *Group) sendSnapshot(number uint64, id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, data io.Reader) ([]byte, error) {
-	// A slow disk may keep the other side from taking more for a while.
-	addr, _ := g.t.locate(id, target)
-	nc, _, err := g.t.dial(addr, false, writeTimeout)
-	if err != nil {
-		return nil, err
-	}
-	stop := context.AfterFunc(g.ctx, func() { nc.Close() })
-	defer stop()
-	defer nc.Close()
-	head := appendFrame(nil, frame{kind: request, method: methodSnapshot, group: g.id, id: number}, func(dst []byte) []byte {
-		return encodeSnapshot(dst, id, args)
-	})
-	nc.SetDeadline(time.Now().Add(snapshotStall))
-	g.t.peer(addr).traffic.sent.Add(1)
-	if _, err := nc.Write(head); err != nil {
-		return nil, err
-	}
-	buf, chunk := make([]byte, chunkSize), make([]byte, 0, chunkHeader+chunkSize)
-	for left := args.Size; left > 0; {
-		n, err := io.ReadFull(data, buf[:min(int64(len(buf)), left)])
-		if err != nil {
-			return nil, fmt.Errorf("read the snapshot: %w", err)
-		}
-		nc.SetDeadline(time.Now().Add(snapshotStall))
-		if _, err := nc.Write(appendChunk(chunk, buf[:n])); err != nil {
-			return nil, fmt.Errorf("send the snapshot to %s: %w", id, err)
-		}
-		left -= int64(n)
-	}
-	nc.SetDeadline(time.Now().Add(installTimeout))
-	f, err := readFrame(bufio.NewReader(nc))
-	if err != nil {
-		return nil, fmt.Errorf("%s has not confirmed the snapshot: %w", id, err)
-	}
-	return f.result()
 }

@@ -51,6 +51,9 @@ func (s *serverConn) enqueue(q *requestQueue, f frame) {
 			probe.Assert(time.Since(began) < 10*time.Millisecond, f.group, "the reader of a connection waits for no group")
 		}()
 	}
+	if f.method == methodVote || f.method == methodPreVote {
+		s.candidateAsks(f.group)
+	}
 	if q.bytes.Load() < queuedBytes {
 		select {
 		case q.frames <- f:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -166,35 +165,6 @@ func (s *serverConn) raft(f frame) {
 		return
 	}
 	s.respond(f)(g.execute(s.ctx, s.peer, f, nil))
-}
-
-// snapshot executes an InstallSnapshot, whose data follows its frame. It tells
-// whether the connection can be used further.
-func (s *serverConn) snapshot(f frame) bool {
-	g := s.t.group(f.group)
-	if g == nil {
-		s.respond(f)(nil, s.noReplica(f.group))
-		return false
-	}
-	if !s.admit(Snapshots, f) {
-		return false
-	}
-	data := &chunkReader{r: &progressReader{nc: s.nc, r: s.r}, failed: func(err error) { s.t.complain(s.nc, err) }}
-	payload, err := g.execute(s.ctx, s.peer, f, data)
-	s.nc.SetReadDeadline(time.Time{})
-	s.respond(f)(payload, err)
-	return false // what raft has not read would be taken for a frame
-}
-
-// progressReader fails if nothing comes for a while.
-type progressReader struct {
-	nc net.Conn
-	r  io.Reader
-}
-
-func (p *progressReader) Read(b []byte) (int, error) {
-	p.nc.SetReadDeadline(time.Now().Add(snapshotStall))
-	return p.r.Read(b)
 }
 
 // respond returns a function that answers f.

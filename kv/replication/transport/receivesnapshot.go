@@ -1,0 +1,126 @@
+package transport
+
+import (
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Raft copies a snapshot from the network inside its main loop, and answers no candidate meanwhile.
+//
+// Invariants:
+//
+//   - A transfer ends when a candidate asks for a vote and no leader has been heard for leaderSilence. Bytes that still arrive
+//     prove nothing, because buffers hold megabytes.
+//   - Without a candidate, a transfer may be as slow as snapshotStall allows.
+
+// leaderSilence is far above an election timeout, because heartbeats may share a slow link with the snapshot.
+const leaderSilence = 3 * time.Second
+
+const (
+	// maxTransfers is how many transfers count as progress. A replica that needs more will not catch up.
+	maxTransfers = 5
+	// afterTransfer is how long one still counts, until the leader sees the log grow or tries again.
+	afterTransfer = 30 * time.Second
+)
+
+// incomingSnapshots has the transfers to a replica. All but one wait for lockLog.
+type incomingSnapshots struct {
+	mu          sync.Mutex
+	active      []*snapshotReader
+	begun       int
+	ended       time.Time
+	leaderHeard time.Time // by a heartbeat, or by the start of a transfer
+}
+
+// snapshotReader reads a transfer, and fails if nothing comes for snapshotStall.
+type snapshotReader struct {
+	nc       net.Conn
+	r        io.Reader
+	lastRead atomic.Pointer[time.Time]
+}
+
+func (in *snapshotReader) Read(b []byte) (int, error) {
+	now := time.Now()
+	in.lastRead.Store(&now)
+	_ = in.nc.SetReadDeadline(now.Add(snapshotStall)) // if it is closed, the read fails
+	return in.r.Read(b)
+}
+
+func (s *incomingSnapshots) begin(nc net.Conn, r io.Reader) *snapshotReader {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	in := &snapshotReader{nc: nc, r: r}
+	s.active, s.leaderHeard = append(s.active, in), time.Now()
+	s.begun++
+	return in
+}
+
+func (s *incomingSnapshots) end(in *snapshotReader) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.active, s.ended = slices.DeleteFunc(s.active, func(other *snapshotReader) bool { return other == in }), time.Now()
+}
+
+func (s *incomingSnapshots) heartbeat() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.active) > 0 {
+		s.leaderHeard = time.Now()
+	}
+}
+
+// orphaned returns the transfers if their leader is silent.
+func (s *incomingSnapshots) orphaned() []*snapshotReader {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.leaderHeard) < leaderSilence {
+		return nil
+	}
+	return slices.Clone(s.active)
+}
+
+// candidateAsks is called when a request for a vote or pre-vote arrives, before it waits in the group's queue.
+func (s *serverConn) candidateAsks(group uint32) {
+	if g := s.t.group(group); g != nil {
+		for _, in := range g.snapshots.orphaned() {
+			s.wait.Go(func() { in.nc.Close() }) // TLS writes while it closes
+		}
+	}
+}
+
+// Installing reports whether the replica receives or loads a snapshot, or has just done so. One that hangs ceases to count
+// after installTimeout.
+func (g *Group) Installing() bool {
+	s := &g.snapshots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	moving := slices.ContainsFunc(s.active, func(in *snapshotReader) bool {
+		at := in.lastRead.Load()
+		return at != nil && time.Since(*at) < installTimeout
+	})
+	return s.begun <= maxTransfers && (moving || time.Since(s.ended) < afterTransfer)
+}
+
+// snapshot executes an InstallSnapshot, whose data follows its frame. It tells
+// whether the connection can be used further.
+func (s *serverConn) snapshot(f frame) bool {
+	g := s.t.group(f.group)
+	if g == nil {
+		s.respond(f)(nil, s.noReplica(f.group))
+		return false
+	}
+	if !s.admit(Snapshots, f) {
+		return false
+	}
+	in := g.snapshots.begin(s.nc, s.r)
+	data := &chunkReader{r: in, failed: func(err error) { s.t.complain(s.nc, err) }}
+	payload, err := g.execute(s.ctx, s.peer, f, data)
+	g.snapshots.end(in)
+	s.nc.SetReadDeadline(time.Time{})
+	s.respond(f)(payload, err)
+	return false // what raft has not read would be taken for a frame
+}

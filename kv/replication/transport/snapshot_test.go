@@ -1,0 +1,116 @@
+package transport
+
+import (
+	"io"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// chunkEachSecond is a snapshot on a slow link.
+type chunkEachSecond struct{}
+
+func (chunkEachSecond) Read(b []byte) (int, error) {
+	time.Sleep(time.Second)
+	return len(b), nil
+}
+
+// snapshotPair is a leader and a follower whose main loop copies snapshots, as raft's does.
+type snapshotPair struct {
+	leader, follower *Group
+	loading          atomic.Int64 // a time.Duration
+}
+
+func newSnapshotPair(t *testing.T) *snapshotPair {
+	p := &snapshotPair{leader: listen(t, "c", nil).Group(1, "a.1"), follower: listen(t, "c", nil).Group(1, "b.1")}
+	p.follower.SetHeartbeatHandler(func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Term: 3, Success: true}, nil) })
+	p.follower.OnHeartbeat(func(_ uint64, answer func()) bool {
+		answer()
+		return true
+	})
+	serve(p.follower, func(rpc raft.RPC) {
+		if rpc.Reader == nil {
+			rpc.Respond(&raft.RequestPreVoteResponse{}, nil)
+			return
+		}
+		_, err := io.Copy(io.Discard, rpc.Reader)
+		time.Sleep(time.Duration(p.loading.Load()))
+		rpc.Respond(&raft.InstallSnapshotResponse{Term: 3, Success: true}, err)
+	})
+	return p
+}
+
+func (p *snapshotPair) send(seconds int64) error {
+	args := &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: 3, Size: seconds * chunkSize}
+	return p.leader.InstallSnapshot("b.1", p.follower.LocalAddr(), args, new(raft.InstallSnapshotResponse), chunkEachSecond{})
+}
+
+func TestWhenATransferEnds(t *testing.T) {
+	for name, c := range map[string]struct{ heartbeats, candidate, deposed, learner, completes bool }{
+		"slow":                         {completes: true},
+		"a candidate beside a leader":  {heartbeats: true, candidate: true, completes: true},
+		"a candidate without a leader": {candidate: true},
+		"from a deposed leader":        {deposed: true},
+		"to a learner":                 {deposed: true, learner: true, completes: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, began := newSnapshotPair(t), time.Now()
+				p.leader.SetLeads(func(uint64) bool { return !c.deposed || time.Since(began) < 2*time.Second })
+				voters := []raft.ServerID{"b.1"}
+				if c.learner {
+					voters = nil
+				}
+				p.leader.SetVoters(func() []raft.ServerID { return voters })
+				var others sync.WaitGroup
+				defer others.Wait()
+				for second := range 40 {
+					others.Go(func() {
+						time.Sleep(time.Duration(second) * time.Second)
+						to := p.follower.LocalAddr()
+						if c.heartbeats {
+							p.leader.AppendEntries("b.1", to, &raft.AppendEntriesRequest{RPCHeader: header, Term: 3}, new(raft.AppendEntriesResponse))
+						}
+						if c.candidate {
+							p.leader.RequestPreVote("b.1", to, &raft.RequestPreVoteRequest{RPCHeader: header}, new(raft.RequestPreVoteResponse))
+						}
+					})
+				}
+				if err := p.send(40); (err == nil) != c.completes || err != nil && time.Since(began) > 6*time.Second {
+					t.Errorf("it ends after %v with %v", time.Since(began), err)
+				}
+			})
+		})
+	}
+}
+
+func TestInstallingIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newSnapshotPair(t)
+		want := func(after time.Duration, installing bool, when string) {
+			t.Helper()
+			time.Sleep(after)
+			if p.follower.Installing() != installing {
+				t.Errorf("%s: want %v", when, installing)
+			}
+		}
+		want(0, false, "at first")
+		p.loading.Store(int64(2 * installTimeout))
+		var sending sync.WaitGroup
+		sending.Go(func() { p.send(100) })
+		want(90*time.Second, true, "receiving")
+		want(installTimeout/2, true, "loading")
+		want(installTimeout, false, "hanging")
+		want(installTimeout, false, "long after")
+		sending.Wait()
+		p.loading.Store(0)
+		for transfer := 2; transfer <= maxTransfers+1; transfer++ {
+			p.send(1)
+			want(time.Second, transfer <= maxTransfers, "in a loop")
+		}
+	})
+}
