@@ -94,6 +94,22 @@ func (a *activeFault) runAlone() (end func(), err error) {
 	return func() { a.locked(func() { a.alone = false }) }, err
 }
 
+// alone makes a sequence begin in a healthy cluster, and run without other faults.
+func alone(sequence func(*activeFault) error) func(*activeFault) error {
+	return func(a *activeFault) error {
+		end, err := a.runAlone()
+		if err != nil {
+			return err
+		}
+		defer end()
+		a.endOtherFaults()
+		if a.allProgress(progressTimeout) != nil {
+			return nil
+		}
+		return sequence(a)
+	}
+}
+
 // endOtherFaults returns when they are undone.
 func (a *activeFault) endOtherFaults() {
 	for others := 1; others > 0; a.wait(10 * ms) {
@@ -231,7 +247,7 @@ func (a *activeFault) hasQuorums(core []string) bool {
 				placed = append(placed, r.ID)
 			}
 		}
-		if len(placed) <= 2 {
+		if len(placed) <= 2 && m.WantedCopies() == 1 {
 			configurations = append(configurations, placed)
 		}
 		for _, name := range core {

@@ -14,15 +14,6 @@ import (
 
 // livenessOnNarrowLinks demands progress with values that need longer than the timeouts to cross a link.
 func livenessOnNarrowLinks(a *activeFault) error {
-	end, err := a.runAlone()
-	if err != nil {
-		return err
-	}
-	defer end()
-	a.endOtherFaults()
-	if a.allProgress(progressTimeout) != nil {
-		return nil
-	}
 	// Each migration of a large value needs minutes. So the balancer is to begin none, and those under way end first.
 	if m := a.shardMap(a.ctx); m != nil && m.Balance {
 		balance := func(on bool) error { return a.insist(http.MethodPut, "/v1/balance", map[string]bool{"on": on}) }

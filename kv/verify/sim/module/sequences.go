@@ -26,10 +26,11 @@ var sequences = map[string]func(*activeFault) error{
 	"small-limits": smallLimits, "burst": burst, "quiet": quiet, "drain": asOperator(drain), "remove-node": asOperator(removeNode),
 	"change-copies": asOperator(changeCopies), "failed-join": asOperator(failedJoin), "empty-folder": emptyFolders(1),
 	"empty-folders": emptyFolders(2), "old-folder": oldFolder, "liveness": liveness(completeFailures),
-	"liveness-partial": liveness(partialFailures), "liveness-narrow": livenessOnNarrowLinks, "awkward-install": awkwardInstall,
+	"liveness-partial": liveness(partialFailures), "liveness-narrow": alone(livenessOnNarrowLinks), "awkward-install": awkwardInstall,
 	"slow-winner": asOperator(slowWinner), "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
 	"blocked-clients": blockedClients, "stalled-move": stalledMove, "rare-commands": rareCommands, "add-group": addGroup,
-	"liveness-slow": livenessOnSlowDisks,
+	"liveness-slow": alone(livenessOnSlowDisks), "liveness-full": alone(fullMajority), "liveness-snapshot": alone(senderHangs),
+	"slow-learner": asOperator(slowLearner), "thin-leader": thinLeader,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.

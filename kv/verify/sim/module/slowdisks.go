@@ -16,15 +16,6 @@ const slowDiskTimeout = 90 * time.Second
 // livenessOnSlowDisks slows all disks for good, cuts off a leader, and demands a write in every group. A migration gives up
 // after a short freeze, so migrations must end only after the disks have recovered.
 func livenessOnSlowDisks(a *activeFault) error {
-	end, err := a.runAlone()
-	if err != nil {
-		return err
-	}
-	defer end()
-	a.endOtherFaults()
-	if a.allProgress(progressTimeout) != nil {
-		return nil
-	}
 	var lines []string
 	slowest := min(a.between(200*ms, 1200*ms), time.Second)
 	for _, name := range a.members() {

@@ -20,14 +20,21 @@ const shapedLength = 10 * time.Second
 // opening is the time at the start of a run in which only one sequence begins. Other faults often spoil those with many steps.
 const opening = 3 * time.Second
 
-const livenessSlow = "liveness-slow"
+const (
+	livenessSlow     = "liveness-slow"
+	livenessFull     = "liveness-full"
+	livenessSnapshot = "liveness-snapshot"
+	slowLearner      = "slow-learner"
+)
 
 var (
-	operatorKinds = []string{"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder"}
+	operatorKinds = []string{
+		"add-node", "drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder", slowLearner,
+	}
 	livenessKinds = []string{liveness, "liveness-partial"}
 	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{
 		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner, rareCommands, addGroup,
-		livenessSlow,
+		livenessSlow, livenessFull, livenessSnapshot,
 	})
 )
 
@@ -76,8 +83,8 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 	}
 	if at := t.Length*2/3 + upTo(rnd, t.Length/3); oneIn(8) {
 		add(at, "liveness-narrow")
-	} else if oneIn(5) {
-		add(at, livenessSlow)
+	} else if oneIn(3) {
+		add(at, livenessSlow, livenessFull, livenessSnapshot)
 	} else {
 		add(at, livenessKinds...)
 	}

@@ -60,7 +60,7 @@ func (f *Fault) Longest() time.Duration {
 	switch {
 	case f.Sequence == "":
 		return f.For
-	case strings.HasPrefix(f.Sequence, liveness):
+	case strings.HasPrefix(f.Sequence, liveness), f.Sequence == slowLearner:
 		return time.Minute
 	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove, addGroup}, f.Sequence):
 		return RolesTimeout + 9*time.Second
@@ -78,7 +78,7 @@ var Sequences = append([]string{
 	"early-read", "racing-transactions", lateRequests, lostAnswers, fullDisks, "narrow-links", awkwardInstall, smallLimits, burst, quiet,
 	"drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder",
 	liveness, "liveness-narrow", "liveness-partial", slowWinner, fullAtConflict, disruptedWrites, sampleData, blockedClients,
-	rareCommands, livenessSlow,
+	rareCommands, livenessSlow, livenessFull, livenessSnapshot, slowLearner, "thin-leader",
 }, severalGroups...)
 
 // severalGroups are the sequences that need more than one group.
