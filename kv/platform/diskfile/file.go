@@ -3,6 +3,7 @@ package diskfile
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 )
@@ -24,8 +25,12 @@ type File struct {
 }
 
 // Create starts a file that only its owner may read, and overwrites the remains of a crashed attempt. It fails while
-// another process writes the same file.
+// another process writes the same file. If path is a symbolic link, the link stays and its target is replaced.
 func Create(path string) (*File, error) {
+	path, err := followLinks(path)
+	if err != nil {
+		return nil, err
+	}
 	f, err := os.OpenFile(path+partialSuffix, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
@@ -38,6 +43,40 @@ func Create(path string) (*File, error) {
 		return nil, errors.Join(fmt.Errorf("%s is being written by another process: wait for it, or take another name", path), f.Close())
 	}
 	return &File{f, path}, f.Truncate(0)
+}
+
+// ErrNotRegular means that a name belongs to a pipe, a device or the like, which a rename would replace instead of writing to it.
+var ErrNotRegular = errors.New("is no regular file")
+
+// followLinks returns the name of the file that opening path would write. That file need not exist.
+func followLinks(path string) (string, error) {
+	for {
+		// Stat also fails for a cycle of links, and for a link that the kernel forbids this user to follow.
+		switch info, err := os.Stat(path); {
+		case err == nil && info.Mode().IsRegular():
+			return filepath.EvalSymlinks(path)
+		case err == nil:
+			return "", fmt.Errorf("%s %w", path, ErrNotRegular)
+		case !errors.Is(err, fs.ErrNotExist):
+			return "", err
+		}
+		dir, name := filepath.Split(path)
+		dir, err := filepath.EvalSymlinks(dir)
+		if err != nil {
+			return "", err
+		}
+		target, err := os.Readlink(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return filepath.Join(dir, name), nil
+		}
+		if err != nil {
+			return "", err
+		}
+		path = target
+		if !filepath.IsAbs(target) {
+			path = dir + string(filepath.Separator) + target // Join would remove a link before ".."
+		}
+	}
 }
 
 // Commit makes the file durable under its name, and closes it.
