@@ -153,7 +153,7 @@ func (s *Space) Random(db int) kv.Reply {
 
 // Flush answers FLUSHALL and FLUSHDB: it empties the groups that this node leads.
 func (s *Space) Flush(args [][]byte) kv.Reply {
-	switch _, replies, failed := s.sweep(func(p routing.Part) kv.Reply { return s.onPart(p, args) }); {
+	switch _, replies, failed := s.sweepMarked(0, func(p routing.Part) kv.Reply { return s.onPart(p, args) }); {
 	case failed != nil:
 		return *failed
 	case len(replies) == 0:
@@ -165,7 +165,7 @@ func (s *Space) Flush(args [][]byte) kv.Reply {
 // FlushDatabase answers FLUSHDB in a cluster that has databases. Each group is asked again and again, for a part of the
 // keys each time: others go on meanwhile.
 func (s *Space) FlushDatabase(db int) kv.Reply {
-	_, replies, failed := s.sweep(func(p routing.Part) (r kv.Reply) {
+	_, replies, failed := s.sweepMarked(db, func(p routing.Part) (r kv.Reply) {
 		for more := hasDatabase(p, db); more; more = r.Kind == kv.Int && r.Int > 0 {
 			r = s.onPart(p, execute.ClearCommand(db, r.Int))
 		}
