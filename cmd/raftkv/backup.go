@@ -69,6 +69,9 @@ FILE stays until the new one is complete.
 				return err
 			}
 			contents, err := where.backUp(cmd, args[0], &what)
+			if ambiguous := (*backup.AmbiguousFlushError)(nil); errors.As(err, &ambiguous) {
+				err = where.listFlushes(cmd, args[0], ambiguous)
+			}
 			if err != nil && cmd.Context().Err() != nil {
 				err = errors.New("it was interrupted")
 			}
@@ -149,10 +152,13 @@ func (a *admin) backUp(cmd *cobra.Command, path string, what *backupOptions) (c 
 		return c, misuse{fmt.Errorf("%s is a folder: name a file in it", path)}
 	}
 	f, err := diskfile.Create(path)
+	if errors.Is(err, diskfile.ErrNotRegular) {
+		return c, fmt.Errorf("%w: for a pipe or a device, name - and redirect standard output", err)
+	}
 	if err != nil {
 		return c, err
 	}
-	if c, err = a.copyKeys(cmd, f, filepath.Dir(path), what); err != nil {
+	if c, err = a.copyKeys(cmd, f, filepath.Dir(f.Name()), what); err != nil {
 		return c, errors.Join(err, f.Discard())
 	}
 	return c, f.Commit()

@@ -13,9 +13,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftkv/kv/admin/backup"
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/platform/humanize"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/replication/dump"
+	"raftkv/shard"
 )
 
 func newHistory() *cobra.Command {
@@ -33,26 +36,40 @@ column BEFORE to 'raftkv backup --before', which copies the state before that ch
 			if most < 1 {
 				return misuse{fmt.Errorf("--count %d: take 1 or more", most)}
 			}
+			if where.database < 0 || where.database >= database.Count {
+				return misuse{fmt.Errorf("--database %d: take 0 to %d", where.database, database.Count-1)}
+			}
 			from, err := where.cluster(cmd)
 			if err != nil {
 				return err
 			}
-			list, err := backup.Versions(cmd.Context(), from, args[0], most)
+			list, searched, err := backup.Versions(cmd.Context(), from, database.Prefix(where.database)+args[0], most)
 			if err != nil {
 				return err
 			}
-			return where.print(cmd, list, func(out io.Writer) error { return printVersions(out, args[0], list) })
+			if len(list) == 0 {
+				where.progress(cmd, "%s: there was no such key in database %d (see --database), as far back as these histories go:",
+					dump.Word(args[0]), where.database)
+			}
+			for _, c := range searched {
+				if len(list) == 0 {
+					where.progress(cmd, "  %s", c)
+				} else if c.Node == "" {
+					fmt.Fprintln(cmd.ErrOrStderr(), "warning:", c)
+				}
+			}
+			return where.print(cmd, list, func(out io.Writer) error { return printVersions(out, list) })
 		},
 	}
 	where.add(cmd.Flags())
+	where.addDatabase(cmd.Flags())
 	cmd.Flags().IntVar(&most, "count", 10, "how many versions at most")
 	return cmd
 }
 
-func printVersions(out io.Writer, key string, list []backup.Version) error {
+func printVersions(out io.Writer, list []backup.Version) error {
 	if len(list) == 0 {
-		_, err := fmt.Fprintf(out, "%s: there was no such key, as far back as the history goes\n", dump.Word(key))
-		return err
+		return nil
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "SINCE\tBEFORE\tVALUE\tBY")
@@ -161,5 +178,29 @@ func (p *pointInTimeOptions) take(cmd *cobra.Command, from *operate.Target, to *
 		keys, _ := to.Progress()
 		fmt.Fprintf(cmd.ErrOrStderr(), "%d entries replayed, %s copied\n", past.Progress(), humanize.Count(keys, "key"))
 	})()
-	return past.Take(cmd.Context(), from, to, p.moment)
+	end, err := past.Take(cmd.Context(), from, to, p.moment)
+	for _, text := range past.Warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", text)
+	}
+	return end, err
+}
+
+// listFlushes completes a refusal with the command that copies the state before each flush.
+func (a *admin) listFlushes(cmd *cobra.Command, file string, refusal *backup.AmbiguousFlushError) error {
+	words := []string{"backup", localcluster.ShellQuote(file)}
+	for _, name := range []string{"keys", "no-sessions", "format", "user", "insecure"} {
+		if f := cmd.Flags().Lookup(name); f.Changed {
+			words = append(words, "--"+name+"="+localcluster.ShellQuote(f.Value.String()))
+		}
+	}
+	var list strings.Builder
+	for _, f := range refusal.Flushes {
+		keys, at := "its keys", f.Before.Format(momentLayout)
+		if f.Keys >= 0 {
+			keys = humanize.Count(f.Keys, "key")
+		}
+		fmt.Fprintf(&list, "\ngroup %d (slots %s) had %s until %s:\n  %s", f.Group, shard.BriefRanges(f.Slots), keys, at,
+			a.command(append(words, "--at", localcluster.ShellQuote(at))...))
+	}
+	return fmt.Errorf("%w. Each of these commands also undoes the flushes above it.%s", refusal, &list)
 }

@@ -118,6 +118,7 @@ it stops.`,
 	}
 	where.add(cmd.Flags())
 	where.addDatabase(cmd.Flags())
+	cmd.Flags().Lookup("database").Hidden = true // it has no effect, but earlier releases accept it
 	cmd.Flags().BoolVar(&follow, "follow", false, "keep showing new events, until Ctrl-C")
 	cmd.Flags().StringVar(&since, "since", "", "show events after the one with this id, or after now; default: all that the node keeps")
 	return cmd

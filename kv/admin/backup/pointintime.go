@@ -24,24 +24,25 @@ import (
 type RecoveryTarget struct {
 	At time.Time
 	// Before, unless 0, replaces At by the index of an entry of Group: that group is recovered to just before the
-	// entry, and the others to the entry's time.
+	// entry, and the others to the entry's time. A step of a flush stands for the whole command: see flush.go.
 	Before uint64
 	Group  uint32
 }
 
-// flushWindow is the time within which the FLUSHALLs of several groups count as one: a user flushes each node, and a
-// node removes only the keys that it leads.
-const flushWindow = 10 * time.Second
-
 // PointInTime takes a backup of a past state. It replays one group at a time, so it needs the memory of the largest.
 type PointInTime struct {
+	// Warnings is set by Take, and names keys that the backup may lack.
+	Warnings []string
+
 	from   Source
 	to     *Writer
 	status wire.Status
 	until  archive.Moment // for the remaining groups
-	flush  bool           // the target entry is a flush that other groups may have too: see isFlush
 	// lastCommit is the latest commit timestamp of the transactions to include, in µs; see archive.CommitTime.
 	lastCommit int64
+
+	flushed     []int             // the databases that the target entry flushes
+	flushStarts map[uint32]uint64 // the first entry of that flush, by group; nil until findFlushStart
 
 	missing []shard.Range // slots that no group has served
 	end     End
@@ -55,23 +56,17 @@ func (p *PointInTime) Progress() uint64 { return p.entries.Load() }
 // Take writes the state at the target into w.
 func (p *PointInTime) Take(ctx context.Context, from Source, w *Writer, moment RecoveryTarget) (End, error) {
 	p.from, p.to, p.missing = from, w, []shard.Range{shard.All}
-	p.until = archive.Moment{AtMS: moment.At.UnixMilli(), Before: moment.Before}
-	p.lastCommit = p.until.AtMS*1000 + 999
 	if _, err := from.Fetch(ctx, "/v1/status", &p.status); err != nil {
 		return p.end, err
 	}
-	groups := slices.DeleteFunc(slices.Clone(p.status.Groups), func(g wire.GroupStatus) bool { return g.ID == shard.Controller })
-	if moment.Before > 0 {
-		at := slices.IndexFunc(groups, func(g wire.GroupStatus) bool { return g.ID == moment.Group })
-		if at < 0 {
-			return p.end, fmt.Errorf("there is no group %d with keys", moment.Group)
+	err := p.copyGroups(ctx, moment)
+	if errors.Is(err, errFlushTarget) {
+		if moment, err = p.findFlushStart(ctx, moment); err == nil {
+			err = p.copyGroups(ctx, moment)
 		}
-		groups[0], groups[at] = groups[at], groups[0]
 	}
-	for i := range groups {
-		if err := p.copyGroup(ctx, &groups[i]); err != nil {
-			return p.end, err
-		}
+	if err != nil {
+		return p.end, err
 	}
 	for _, part := range p.frozen {
 		if len(shard.Without(part.Slots, p.missing)) == 0 {
@@ -95,20 +90,47 @@ func (p *PointInTime) add(part Part) {
 	p.missing = shard.Without(p.missing, part.Slots)
 }
 
-// copyGroup copies a group's part from the first replica that has the history.
-func (p *PointInTime) copyGroup(ctx context.Context, g *wire.GroupStatus) error {
-	var state *archive.Replayer
-	err := tryReplicas(ctx, p.from, &p.status, g.ID, unavailableTimeout, func(addr string) (permanent bool, err error) {
-		state, permanent, err = p.replay(ctx, addr, g.ID)
+func (p *PointInTime) dataGroups() []wire.GroupStatus {
+	return slices.DeleteFunc(slices.Clone(p.status.Groups), func(g wire.GroupStatus) bool { return g.ID == shard.Controller })
+}
+
+// copyGroups writes the part of each group. If it fails with errFlushTarget, it has written nothing.
+func (p *PointInTime) copyGroups(ctx context.Context, moment RecoveryTarget) error {
+	p.until = archive.Moment{AtMS: moment.At.UnixMilli(), Before: moment.Before}
+	p.lastCommit = p.until.AtMS*1000 + 999
+	groups := p.dataGroups()
+	if moment.Before > 0 {
+		at := slices.IndexFunc(groups, func(g wire.GroupStatus) bool { return g.ID == moment.Group })
+		if at < 0 {
+			return fmt.Errorf("there is no group %d with keys", moment.Group)
+		}
+		groups[0], groups[at] = groups[at], groups[0]
+	}
+	for _, g := range groups {
+		state, err := p.replayGroup(ctx, g.ID)
+		if err != nil {
+			return err
+		}
+		if len(p.flushed) > 0 && p.flushStarts == nil {
+			return errFlushTarget
+		}
+		if err := p.write(state); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replayGroup rebuilds a group's state from the first replica that has the history.
+func (p *PointInTime) replayGroup(ctx context.Context, group uint32) (state *archive.Replayer, err error) {
+	err = tryReplicas(ctx, p.from, &p.status, group, unavailableTimeout, func(addr string) (permanent bool, err error) {
+		state, permanent, err = p.replay(ctx, addr, group)
 		return permanent, err
 	})
-	if err == nil {
-		return p.write(state)
+	if oldest := p.oldest(); err != nil && strings.Contains(err.Error(), archive.ErrTooOld.Error()) && !oldest.IsZero() {
+		return nil, fmt.Errorf("group %d: %w", group, tooOld(oldest))
 	}
-	if oldest := p.oldest(); strings.Contains(err.Error(), archive.ErrTooOld.Error()) && !oldest.IsZero() {
-		return fmt.Errorf("group %d: %w", g.ID, tooOld(oldest))
-	}
-	return err
+	return state, err
 }
 
 func tooOld(oldest time.Time) error {
@@ -161,8 +183,8 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 	}
 	defer answer.Close()
 	past, err := archive.NewReplayer(answer, group, p.to.head.Cluster, false)
-	if err == nil && r.before == 0 { // a rewind may begin later, but the first replay has covered the window
-		err = p.checkFlushWindow(past)
+	if first := p.flushStarts[group]; err == nil && first > 0 && past.Index >= first {
+		err = archive.ErrTooOld
 	}
 	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {
 		err = errors.New("its history begins with a later transaction, because the clocks of the groups differed; choose another moment")
@@ -170,12 +192,12 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 	if err == nil {
 		err = p.applyEntries(past, r)
 	}
-	until, lastCommit, flush := p.until, p.lastCommit, p.flush
+	until, lastCommit := p.until, p.lastCommit
 	if err == nil && until.Before > 0 {
 		if past.Next == nil {
 			return nil, true, fmt.Errorf("group %d has no entry %d yet: its last one is %d", group, until.Before, past.Index)
 		}
-		flush = isFlush(past.Next)
+		p.flushed = flushedBy(past.Next)
 		until, lastCommit = momentBefore(past)
 	}
 	if err == nil {
@@ -187,30 +209,24 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 	if p.until.Before == 0 {
 		past.Advance(p.until.AtMS)
 	}
-	p.until, p.lastCommit, p.flush = until, lastCommit, flush
+	p.until, p.lastCommit = until, lastCommit
 	return past, false, nil
 }
 
 // applyEntries applies the entries up to the target, or to r.before. It fails with errRewind if those were too many.
 func (p *PointInTime) applyEntries(past *archive.Replayer, r *rewind) error {
-	var undone databaseSet
-	if p.until.Before > 0 {
-		undone = allDatabases
-	} else if p.flush {
-		undone = firstDatabase
-	}
 	base := past.Index
 	err := past.Replay(func(log *raft.Log) bool {
-		if p.isPastTarget(log) || log.Index == r.before {
+		if p.isPastTarget(log) || log.Index == r.before || log.Index == p.flushStarts[past.Group] {
 			return true
 		}
-		r.note(log, undone != 0)
+		r.note(log)
 		return false
 	})
 	if err != nil {
 		return err
 	}
-	return r.check(past, base, p.until, undone)
+	return r.check(past, base, p.until)
 }
 
 // momentBefore returns the target for the other groups, given a group that was replayed to just before past.Next. They
@@ -228,31 +244,10 @@ func momentBefore(past *archive.Replayer) (_ archive.Moment, lastCommit int64) {
 	return archive.Moment{AtMS: max(clock, lastCommit/1000)}, lastCommit
 }
 
-// checkFlushWindow fails if a FLUSHALL is to be undone, and the group's own FLUSHALL may already be part of the
-// snapshot with which its history begins.
-func (p *PointInTime) checkFlushWindow(past *archive.Replayer) error {
-	begins := past.State.Clock()
-	if !p.flush || past.Index == 0 || begins <= p.until.AtMS-flushWindow.Milliseconds() {
-		return nil
-	}
-	return fmt.Errorf("its history begins %s, less than %v before the FLUSHALL, so keys removed by another FLUSHALL may be missing; "+
-		"--at copies all groups as they were at a moment",
-		time.UnixMilli(begins).Format(time.DateTime), flushWindow)
-}
-
 // isPastTarget reports whether an entry lies beyond the target.
 func (p *PointInTime) isPastTarget(log *raft.Log) bool {
 	p.entries.Add(1)
-	if p.until.Excludes(log) || p.until.Before == 0 && archive.CommitTime(log) > p.lastCommit {
-		return true
-	}
-	return p.flush && archive.Clock(log) >= p.until.AtMS-flushWindow.Milliseconds() && isFlush(log)
-}
-
-// isFlush reports whether an entry flushes database 0, the only one that spans groups.
-func isFlush(log *raft.Log) bool {
-	begun, continued := flushesOf(log)
-	return (begun | continued).has(0)
+	return p.until.Excludes(log) || p.until.Before == 0 && archive.CommitTime(log) > p.lastCommit
 }
 
 // write writes those missing slots that the group served at the target.

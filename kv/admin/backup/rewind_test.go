@@ -72,6 +72,13 @@ func (h *history) flushStep(ms int64, db int, cursor int64) uint64 {
 	return h.add(fsm.Commands, ms, resp.AppendCommand(nil, execute.ClearCommand(db, cursor)...))
 }
 
+// sink holds a snapshot in memory.
+type sink struct{ bytes.Buffer }
+
+func (*sink) ID() string    { return "" }
+func (*sink) Cancel() error { return nil }
+func (*sink) Close() error  { return nil }
+
 func (h *history) snapshot(t *testing.T, group uint32) {
 	t.Helper()
 	state := fsm.New(fsm.Options{Group: group})
@@ -176,15 +183,6 @@ func TestBackupBeforeLaterStepOfFlush(t *testing.T) {
 	}
 }
 
-func TestBackupBeforeLongFlushOfOtherGroup(t *testing.T) {
-	all := newHistories(shard.Slot([]byte("b")))
-	other := all[1].set(1, "b")
-	all[1].flushStep(2, 0, 0) // before flushWindow
-	all[1].flushStep(15_000, 0, 7)
-	kept := all[0].set(1, "a")
-	all.want(t, RecoveryTarget{Group: 1, Before: all[0].flushStep(20_000, 0, 0)}, [2]uint64{kept, other})
-}
-
 func TestBackupBeforeFlushKeepsFlushOfOtherDatabase(t *testing.T) {
 	for _, db := range []int{0, 3} {
 		all := newHistories(database.Slot(5))
@@ -218,7 +216,7 @@ func TestBackupAtMomentOfMoveBetweenSkewedClocks(t *testing.T) {
 	}
 }
 
-// The second replay of the move's target begins with a snapshot that is younger than flushWindow.
+// The second replay of the move's target begins with a snapshot from just before the flush.
 func TestBackupBeforeFlushDuringMove(t *testing.T) {
 	all := newHistories(7)
 	move := shard.Migration{Epoch: 2, From: 2, To: 1, Slots: []shard.Range{{7, 7}}}

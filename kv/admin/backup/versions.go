@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/archive"
@@ -51,11 +50,11 @@ func (v *Version) same(w *Version) bool {
 	return v.Exists == w.Exists && v.Value == w.Value && v.ExpireAtMS == w.ExpireAtMS
 }
 
-// Versions lists the last versions of a key, count at most, the newest first.
-func Versions(ctx context.Context, from Source, key string, count int) ([]Version, error) {
+// Versions lists the last versions of a key, count at most, the newest first, and says which histories it has searched.
+func Versions(ctx context.Context, from Source, key string, count int) (_ []Version, searched []Coverage, _ error) {
 	var is wire.Status
 	if _, err := from.Fetch(ctx, "/v1/status", &is); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	slot := shard.Slot([]byte(key))
 	out := []Version{}
@@ -63,20 +62,19 @@ func Versions(ctx context.Context, from Source, key string, count int) ([]Versio
 		if g.ID == shard.Controller {
 			continue
 		}
-		v := &versionTracker{key: []byte(key), slot: slot, limit: count + 1}
 		serves, wait := slices.ContainsFunc(g.Slots, func(r shard.Range) bool { return r.Contains(slot) }), unavailableTimeout
 		if !serves {
 			wait = otherGroupTimeout
 		}
-		err := tryReplicas(ctx, from, &is, g.ID, wait, func(addr string) (permanent bool, err error) { return v.replay(ctx, from, addr, g.ID) })
-		switch {
-		case err == nil:
-			out = append(out, v.list...)
-		case serves || ctx.Err() != nil:
-			return nil, err // another group may have had the slot, or not
+		list, coverage, err := readLongest(ctx, historyQuery{from, &is, g.ID, slot, wait}, func(past *archive.Replayer) ([]Version, error) {
+			return (&versionTracker{key: []byte(key), slot: slot, limit: count + 1}).replay(past)
+		})
+		if err != nil && (serves || ctx.Err() != nil) {
+			return nil, nil, err
 		}
+		out, searched = append(out, list...), append(searched, coverage)
 	}
-	return newest(out, count), nil
+	return newest(out, count), searched, nil
 }
 
 // newest merges the versions from all groups, newest first, and omits migrations that did not change the key.
@@ -107,25 +105,15 @@ type versionTracker struct {
 	flush  string // the command of the prepared transaction, if that is FLUSHALL
 }
 
-func (v *versionTracker) replay(ctx context.Context, from Source, addr string, group uint32) (permanent bool, err error) {
-	answer, permanent, err := openResponse(ctx, from, addr, fmt.Sprintf("/v1/history/%d?slot=%d", group, v.slot))
-	if err != nil {
-		return permanent, err
-	}
-	defer answer.Close()
-	past, err := archive.NewReplayer(answer, group, "", true)
-	v.list, v.served, v.exists, v.last = nil, false, false, store.Item{}
-	var log *raft.Log
-	for err == nil {
-		v.observe(past, log)
-		if log, err = past.Step(); log == nil {
-			break
+func (v *versionTracker) replay(past *archive.Replayer) ([]Version, error) {
+	v.observe(past, nil)
+	for {
+		log, err := past.Step()
+		if log == nil || err != nil {
+			return v.list, err
 		}
+		v.observe(past, log)
 	}
-	if err != nil {
-		return !errors.Is(err, archive.ErrBroken), fmt.Errorf("group %d from %s: %w", group, addr, answer.cause(err))
-	}
-	return false, nil
 }
 
 // observe records a version if the entry changed the key. A nil entry stands for the initial state.
@@ -191,6 +179,9 @@ func (v *versionTracker) changedBy(log *raft.Log, exists bool, before store.Item
 			}
 			return
 		}
+		if _, isMark := database.ParseFlushMark(args); isMark {
+			return
+		}
 		if fsm.CommitsRestore(args) {
 			by = "a restore"
 			return
@@ -212,7 +203,7 @@ func abbreviate(words []string) string {
 	const most = 5
 	var out []string
 	for _, w := range words[:min(most, len(words))] {
-		out = append(out, dump.Word(w))
+		out = append(out, dump.Word(database.DisplayName(w)))
 	}
 	if len(words) > most {
 		out = append(out, "...")

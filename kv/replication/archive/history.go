@@ -5,9 +5,8 @@
 // only if the log since the last archived one is larger than the snapshot, or old. Every 2 s a node trims all its
 // histories, oldest files first. It also trims them when the free disk space falls below four times --min-free.
 //
-// A past state is rebuilt from the newest snapshot that is at least 10 s older, and the log after it. Those 10 s of log
-// also show whether other groups had a FLUSHALL at that time. The node only streams the files (GET /v1/history/{group})
-// and the client replays them, because a serving node has no memory for a second state.
+// A past state is rebuilt from the newest snapshot that is at least 10 s older, and the log after it. The node only streams
+// the files (GET /v1/history/{group}) and the client replays them, because a serving node has no memory for a second state.
 //
 // A replica that installs a snapshot from its leader has a gap in its log, so its history starts again.
 package archive

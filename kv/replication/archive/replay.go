@@ -134,6 +134,15 @@ func (p *Replayer) Step() (*raft.Log, error) {
 	return log, p.State.Err()
 }
 
+// Skip is Step without applying the entry. State is of no further use.
+func (p *Replayer) Skip() (*raft.Log, error) {
+	log, err := p.next()
+	if log != nil {
+		p.Index = log.Index
+	}
+	return log, err
+}
+
 // Advance moves the state's clock forward to ms, so that keys expire which were due by then.
 func (p *Replayer) Advance(ms int64) {
 	if ms > p.State.Clock() {

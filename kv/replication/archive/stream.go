@@ -57,8 +57,8 @@ type Stream struct {
 	mixed   bool     // the slot depends on other slots, so nothing is filtered
 }
 
-// lookback is how long before its moment a stream starts at least, if the history allows. Undoing a FLUSHALL searches
-// that window for the FLUSHALLs of other groups: see package backup.
+// lookback is how long before its moment a stream starts at least, if the history allows. The `raftkv backup` of earlier
+// releases searches that window for the FLUSHALLs of other groups.
 const lookback = 10 * time.Second
 
 // Open returns the stream for a moment. through is the index of the last applied entry.
