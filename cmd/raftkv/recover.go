@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -16,6 +19,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/recovery"
+	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/platform/humanize"
 	"raftkv/shard"
 )
@@ -26,7 +30,7 @@ type recoverFlags struct {
 	also       []string
 	skipEntry  string
 	yes        bool
-	beginEmpty bool
+	acceptLoss bool
 	force      bool
 	json       bool
 }
@@ -39,6 +43,8 @@ type recoverStatus struct {
 	Groups  []recovery.RemainingGroup `json:"groups"`
 	Gone    []shard.Range             `json:"gone"`
 	Older   []shard.Range             `json:"older"`
+	// Losses need --accept-loss.
+	Losses []string `json:"losses"`
 	// Answering are other nodes that may live.
 	Answering []string `json:"answering"`
 	// OldFiles is where they lie after a recovery; empty: nothing was changed.
@@ -59,7 +65,8 @@ the old nodes' folders.
 
 If a majority of the nodes can still be started, start them instead: the cluster then
 continues by itself and loses nothing. A recovery loses all writes that the other nodes
-confirmed and this one had not received.
+confirmed and this one had not received. If the folders show that more is lost, the
+command describes that, and also needs --accept-loss. Run it as the node's user.
 
 With --skip-entry the command does something else: it leaves one entry out of a group's log.
 That is for an entry that kills every node which applies it; a node that has died twice in
@@ -75,6 +82,11 @@ cluster stays the same, and the original files are kept.`,
 			if o.data == "" {
 				return misuse{errors.New("the data folder of a node is needed: --data DIR")}
 			}
+			// A crash at any moment leaves the old or the new files, so signals may end the process at once.
+			signal.Reset(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+			if cmd.Context().Err() != nil {
+				return errInterrupted
+			}
 			if o.skipEntry != "" {
 				return o.skip(cmd.OutOrStdout())
 			}
@@ -86,13 +98,17 @@ cluster stays the same, and the original files are kept.`,
 	f.StringSliceVar(&o.also, "also", nil, "data folders of other nodes of the old cluster, or copies of them: the newest copy of each group counts")
 	f.StringVar(&o.skipEntry, "skip-entry", "", "make no new cluster, but leave this entry out of the logs in --data and --also: GROUP:INDEX:CHECKSUM, as the node prints it")
 	f.BoolVar(&o.yes, "yes", false, "do it")
-	f.BoolVar(&o.beginEmpty, "begin-empty", false, "with --yes: begin with empty slots where the data is gone")
+	f.BoolVar(&o.acceptLoss, "accept-loss", false, "with --yes: go on without the data that the command lists as lost")
+	f.BoolVar(&o.acceptLoss, "begin-empty", false, "the same as --accept-loss")
 	f.BoolVar(&o.force, "force", false, "with --yes: even if most of the other nodes' addresses answer; with --skip-entry: even if any do")
 	f.BoolVar(&o.json, "json", false, "print JSON")
 	return cmd
 }
 
 func (o *recoverFlags) run(out io.Writer) error {
+	if err := o.checkOwner(o.data); err != nil {
+		return err
+	}
 	r, err := recovery.OpenLostCluster(o.data, o.also...)
 	if err != nil {
 		return err
@@ -101,7 +117,7 @@ func (o *recoverFlags) run(out io.Writer) error {
 	is := recoverStatus{
 		Node: r.Node(), Cluster: r.Cluster(), Nodes: r.Nodes(), Groups: r.Groups(),
 		Gone: append([]shard.Range{}, r.LostSlots()...), Older: append([]shard.Range{}, r.StaleSlots()...),
-		Answering: append([]string{}, r.ReachableNodes()...),
+		Answering: append([]string{}, r.ReachableNodes()...), Losses: r.Losses(),
 	}
 	if !o.json {
 		if err := is.print(out, time.Now()); err != nil {
@@ -111,11 +127,16 @@ func (o *recoverFlags) run(out io.Writer) error {
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
 		return fmt.Errorf("nothing was changed, since most nodes are not lost: %s. Start this one as before, and it joins them. If others use their addresses now, say --force", is.reachableText())
 	}
-	if o.yes && len(is.Gone) > 0 && !o.beginEmpty {
-		return fmt.Errorf("nothing was changed, since %s %s would be empty: add folders that have them with --also DIR, or say --begin-empty", shard.Noun(is.Gone), shard.BriefRanges(is.Gone))
+	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
+		listed := ""
+		if o.json {
+			listed = " (" + strings.Join(is.Losses, "; ") + ")"
+		}
+		return fmt.Errorf("nothing was changed, since data would be lost%s. Add more folders with --also DIR, or accept that:\n  %s",
+			listed, o.command(true, true))
 	}
 	if o.yes {
-		if is.OldFiles, err = r.ForceNewCluster(o.beginEmpty); err != nil {
+		if is.OldFiles, err = r.ForceNewCluster(); err != nil {
 			return err
 		}
 	}
@@ -128,15 +149,11 @@ func (o *recoverFlags) run(out io.Writer) error {
 // printNextSteps says what was done, and what a person does now.
 func (o *recoverFlags) printNextSteps(out io.Writer, is *recoverStatus) error {
 	if !o.yes {
-		more := ""
-		if len(is.Gone) > 0 {
-			more = " --begin-empty"
-		}
 		_, err := fmt.Fprintf(out, `
 Nothing was changed. Start the other nodes if any of them can be started: a majority goes on
 by itself and loses nothing. If they are lost for good, this makes a new cluster:
-  %s recover --data %s%s --yes%s
-`, program(), localcluster.ShellQuote(o.data), o.alsoText(), more)
+  %s
+`, o.command(true, len(is.Losses) > 0))
 		return err
 	}
 	fmt.Fprintf(out, "\nNode %s is now a cluster of its own.\n", is.Node)
@@ -176,11 +193,38 @@ func (o *recoverFlags) siblingFolders() (dir string, others []string) {
 	return dir, others
 }
 
-func (o *recoverFlags) alsoText() string {
-	if len(o.also) == 0 {
-		return ""
+// command returns the command line with the same folders.
+func (o *recoverFlags) command(yes, acceptLoss bool) string {
+	text := program() + " recover --data " + localcluster.ShellQuote(o.data)
+	add := func(wanted bool, words string) {
+		if wanted {
+			text += " " + words
+		}
 	}
-	return " --also " + localcluster.ShellQuote(strings.Join(o.also, ","))
+	add(len(o.also) > 0, "--also "+localcluster.ShellQuote(strings.Join(o.also, ",")))
+	add(o.skipEntry != "", "--skip-entry "+localcluster.ShellQuote(o.skipEntry))
+	add(yes, "--yes")
+	add(o.force, "--force")
+	add(acceptLoss, "--accept-loss")
+	return text
+}
+
+// checkOwner refuses the folders of another user, whose node could not open the new files. Even a dry run may repair files.
+func (o *recoverFlags) checkOwner(dirs ...string) error {
+	for _, dir := range dirs {
+		var file syscall.Stat_t
+		err := syscall.Stat(datadir.IdentityPath(dir), &file)             // opening the folder explains an error
+		if err != nil || int(file.Uid) == os.Geteuid() || file.Uid == 0 { // root opens all files
+			continue
+		}
+		owner := fmt.Sprint("#", file.Uid)
+		if u, err := user.LookupId(owner[1:]); err == nil {
+			owner = u.Username
+		}
+		return fmt.Errorf("nothing was changed, since %s belongs to the user %s, who could not open your files. If the node runs as you, "+
+			"chown the folder. Otherwise:\n  sudo -u %s %s", dir, owner, localcluster.ShellQuote(owner), o.command(o.yes, o.acceptLoss))
+	}
+	return nil
 }
 
 // reachableText says which other nodes may live.
@@ -228,14 +272,11 @@ func (is *recoverStatus) print(out io.Writer, now time.Time) error {
 		fmt.Fprintf(out, "\nNOT LOST? %s.\n", is.reachableText())
 	}
 	fmt.Fprintln(out, "\nThis copy lacks the writes that the other nodes confirmed after these times.")
-	if slices.ContainsFunc(is.Groups, func(g recovery.RemainingGroup) bool { return g.Missing != "" }) {
-		fmt.Fprintln(out, "Other nodes' folders may have what is damaged here, even if they are damaged, too: add them with --also DIR.")
+	for _, loss := range is.Losses {
+		fmt.Fprintln(out, "LOST:", loss)
 	}
-	if len(is.Older) > 0 {
-		fmt.Fprintf(out, "An older copy is left of %s %s, from before they moved to another group.\n", shard.Noun(is.Older), shard.BriefRanges(is.Older))
-	}
-	if len(is.Gone) > 0 {
-		fmt.Fprintf(out, "GONE: %s %s. If another node's folder has them, add it with --also DIR.\n", shard.Noun(is.Gone), shard.BriefRanges(is.Gone))
+	if len(is.Losses) > 0 {
+		fmt.Fprintln(out, "Other nodes' folders may have this data, even if they are damaged, too: add them with --also DIR.")
 	}
 	return nil
 }

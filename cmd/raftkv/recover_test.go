@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,4 +42,17 @@ func TestRecoverNamesTheFoldersOfTheCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRecoverRefusesTheFolderOfAnotherUser(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	dir := t.TempDir()
+	file := filepath.Join(dir, "node.json")
+	if err := errors.Join(os.WriteFile(file, []byte("{}"), 0o600), os.Chown(file, 54321, 54321)); err != nil {
+		t.Fatal(err)
+	}
+	want(t, exitFailure, []string{"sudo -u '#54321' ", " --yes"}, "recover", "--data", dir, "--yes")
+	want(t, exitFailure, []string{"sudo -u '#54321' "}, "recover", "--data", dir, "--skip-entry", "1:7:0a1b2c3d")
 }

@@ -54,8 +54,11 @@ func (o *recoverFlags) skip(out io.Writer) error {
 	if err != nil {
 		return misuse{fmt.Errorf("--skip-entry: %w", err)}
 	}
-	if o.beginEmpty {
-		return misuse{errors.New("--begin-empty is for a new cluster, and --skip-entry makes none")}
+	if o.acceptLoss {
+		return misuse{errors.New("--accept-loss and --begin-empty are for a new cluster, and --skip-entry makes none")}
+	}
+	if err := o.checkOwner(o.skipFolders()...); err != nil {
+		return err
 	}
 	s, err := recovery.PlanSkip(id, o.skipFolders()...)
 	if err != nil {
@@ -178,8 +181,7 @@ func (o *recoverFlags) afterSkip(out io.Writer, is *skipStatus) error {
 	case is.Dropped == nil:
 		fmt.Fprintln(out, "Nothing was changed: no folder here has the entry to skip.")
 	case !o.yes:
-		fmt.Fprintf(out, "Nothing was changed. This skips the entry:\n  %s recover --data %s%s --skip-entry %s --yes\n",
-			program(), localcluster.ShellQuote(o.data), o.alsoText(), is.Entry)
+		fmt.Fprintf(out, "Nothing was changed. This skips the entry:\n  %s\n", o.command(true, false))
 	default:
 		fmt.Fprintln(out, "The entry is skipped. The group's original files and its history are kept in:")
 		for _, f := range is.Folders {

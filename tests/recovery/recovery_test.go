@@ -147,7 +147,8 @@ func TestAllCopiesAreDamaged(t *testing.T) {
 	for _, node := range nodes {
 		damage(node, 15)
 	}
-	if out := cluster.Must(t, "recover", "--data", nodes[0], others, "--yes", "--force"); !strings.Contains(out, "what came then is missing") || strings.Contains(out, "GONE") {
+	out := cluster.Must(t, "recover", "--data", nodes[0], others, "--yes", "--force", "--begin-empty")
+	if !strings.Contains(out, "what came then is missing") || strings.Contains(out, "GONE") {
 		t.Errorf("an entry is damaged in all copies, and it says:\n%s", out)
 	}
 	redis, _ := serve(t, nodes[0])

@@ -13,6 +13,8 @@ type SlotAssignment struct {
 	Owner [shard.Slots]uint32 // 0: none does
 	// Lost are slots whose data is in none of the copies.
 	Lost []shard.Range
+	// Partial are slots that had left one copy, and only begun to arrive in another.
+	Partial []shard.Range
 	// Stale are slots that had moved on to a group which is gone, or whose copy had not caught
 	// up with that: what is left of them is from before.
 	Stale []shard.Range
@@ -42,11 +44,13 @@ func assignSlots(m *shard.Map, copies map[uint32]claims) (out SlotAssignment) {
 		case best == shard.Controller && owner != shard.Controller:
 			out.Lost = append(out.Lost, shard.Range{slot, slot})
 		case best == shard.Controller: // the cluster had not begun
-		case !whole, best != owner && owner != shard.Controller && !cameLater(m, slot, best, since):
+		case !whole:
+			out.Partial = append(out.Partial, shard.Range{slot, slot})
+		case best != owner && owner != shard.Controller && !cameLater(m, slot, best, since):
 			out.Stale = append(out.Stale, shard.Range{slot, slot})
 		}
 	}
-	out.Lost, out.Stale = shard.Normalize(out.Lost), shard.Normalize(out.Stale)
+	out.Lost, out.Partial, out.Stale = shard.Normalize(out.Lost), shard.Normalize(out.Partial), shard.Normalize(out.Stale)
 	return out
 }
 

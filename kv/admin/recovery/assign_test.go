@@ -24,7 +24,7 @@ func TestShareOfOneSlot(t *testing.T) {
 		"activated, and the map does not know":     {1, has{1: {State: fsm.Frozen, Epoch: 5}, 2: {State: fsm.Owned, Epoch: 9}}, 2, false, false},
 		"the source's copy has missed the freeze":  {2, has{1: {State: fsm.Exporting, Epoch: 5}, 2: {State: fsm.Owned, Epoch: 9}}, 2, false, false},
 		"it came back, and a copy has missed that": {1, has{1: {State: fsm.Owned, Epoch: 12}, 2: {State: fsm.Owned, Epoch: 9}}, 1, false, false},
-		"the target's copy lacks the end":          {2, has{1: {}, 2: {State: fsm.Installing, Epoch: 9}}, 2, false, true},
+		"the target's copy lacks the end":          {2, has{1: {}, 2: {State: fsm.Installing, Epoch: 9}}, 2, true, false},
 		"the target's copy has missed it":          {2, has{1: {State: fsm.Frozen, Epoch: 5}, 2: {State: fsm.Installing, Epoch: 9}}, 1, false, true},
 		"the target's copy is from long before":    {2, has{1: {State: fsm.Owned, Epoch: 5}, 2: {}}, 1, false, true},
 		"the map is from before the migration":     {1, has{1: {}, 2: {State: fsm.Owned, Epoch: 13}}, 2, false, false},
@@ -41,7 +41,7 @@ func TestShareOfOneSlot(t *testing.T) {
 			m.Migrations = []shard.Migration{{Epoch: 9, Slots: []shard.Range{{7, 7}}, From: 1, To: 2}}
 		}
 		got := assignSlots(m, copies)
-		if got.Owner[7] != c.want || (len(got.Lost) > 0) != c.gone || (len(got.Stale) > 0) != c.older {
+		if got.Owner[7] != c.want || (len(got.Lost)+len(got.Partial) > 0) != c.gone || (len(got.Stale) > 0) != c.older {
 			t.Errorf("%s: group %d, gone %v, older %v", name, got.Owner[7], got.Lost, got.Stale)
 		}
 	}

@@ -40,6 +40,7 @@ type Copy struct {
 	// Missing describes the data lost to damaged files; empty: none.
 	Missing string
 
+	lost        lostEntries
 	store       string // the log store that write uses
 	currentTerm uint64 // the replica's current term
 }

@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"time"
@@ -120,13 +119,10 @@ func (r *LostCluster) Groups() []RemainingGroup {
 	return out
 }
 
-// ForceNewCluster turns the first folder into the only node of a new cluster with the surviving data. Lost slots start
-// empty if beginEmpty permits it. Other nodes join as usual, but not with folders of the old cluster. A crash leaves
+// ForceNewCluster turns the first folder into the only node of a new cluster with the surviving data. The caller must have
+// accepted the Losses. Other nodes join as usual, but not with folders of the old cluster. A crash leaves
 // either the old folder or the complete new cluster. It returns the new location of the old files.
-func (r *LostCluster) ForceNewCluster(beginEmpty bool) (aside string, err error) {
-	if gone := r.LostSlots(); len(gone) > 0 && !beginEmpty {
-		return "", fmt.Errorf("the data of %s %s is gone", shard.Noun(gone), shard.BriefRanges(gone))
-	}
+func (r *LostCluster) ForceNewCluster() (aside string, err error) {
 	old, err := clustersecret.Read(r.dir)
 	if err != nil {
 		old = nil // a new one is made anyway

@@ -16,15 +16,19 @@ import (
 	"raftkv/snapshot"
 )
 
+// historyFolder is the part of a group's folder that package archive keeps.
+const historyFolder = "history"
+
 // position is that of an entry. No two entries of a group have the same one, and two logs with the same
 // entry are the same up to there (Raft, "log matching").
 type position struct{ index, term uint64 }
 
 // salvage reconstructs a group from all folders that have a copy of it, damaged or not. It starts at the newest intact
-// snapshot and applies the entries with valid checksums from any folder.
+// snapshot and applies the entries with valid checksums from any folder. The files of the history count too.
 func salvage(dirs []string, group uint32, cluster string) (*Copy, error) {
 	c := &Copy{Group: group, Dir: dirs[0]}
-	if err := c.restoreSnapshot(dirs, cluster); err != nil {
+	newest, err := c.restoreSnapshot(dirs, cluster)
+	if err != nil {
 		return nil, err
 	}
 	here := position{c.Index, c.Term}
@@ -33,7 +37,7 @@ func salvage(dirs []string, group uint32, cluster string) (*Copy, error) {
 	for _, dir := range dirs {
 		t := new(logCursor)
 		var stop func()
-		t.pull, stop = iter.Pull(raftlog.IntactEntries(dir))
+		t.pull, stop = iter.Pull(raftlog.IntactEntries(dir, filepath.Join(dir, historyFolder, "wal")))
 		defer stop()
 		tracks = append(tracks, t)
 	}
@@ -59,42 +63,55 @@ func salvage(dirs []string, group uint32, cluster string) (*Copy, error) {
 		return nil, errEmpty
 	}
 	c.currentTerm = here.term
-	last := uint64(0)
+	if newest.Index > here.index {
+		c.lost = lostEntries{last: position{newest.Index, newest.Term}, until: newest.At}
+	}
 	for _, t := range tracks {
 		for ; t.entry != nil; t.next() {
-			last = max(last, t.entry.Index)
+			if t.entry.Term >= here.term { // a later leader has replaced the others
+				c.lost.add(t.entry)
+			}
 		}
 	}
+	c.lost.wholeLog = !slices.ContainsFunc(dirs, hasLogFiles)
 	c.Missing = fmt.Sprintf("it goes on with what can be proved, up to entry %d", here.index)
-	if last > here.index {
-		c.Missing += fmt.Sprintf("; what came then is missing, up to entry %d at least", last)
+	if c.lost.last.index > 0 {
+		c.Missing += fmt.Sprintf("; what came then is missing, up to entry %d at least", c.lost.last.index)
 	}
 	return c, c.State.Err()
 }
 
-// restoreSnapshot restores the newest intact snapshot, or starts with an empty state.
-func (c *Copy) restoreSnapshot(dirs []string, cluster string) error {
+func hasLogFiles(dir string) bool {
+	segments, _ := raftlog.Segments(filepath.Join(dir, "wal")) // the pattern is valid
+	_, err := os.Stat(filepath.Join(dir, "log.db"))
+	return len(segments) > 0 || err == nil
+}
+
+// restoreSnapshot restores the newest intact snapshot, or starts with an empty state. It returns the newest of all.
+func (c *Copy) restoreSnapshot(dirs []string, cluster string) (newest snapshot.Info, _ error) {
 	var all []snapshot.Info
 	for _, dir := range dirs {
 		infos, err := snapshot.Infos(filepath.Join(dir, "snapshots"))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
+			return newest, err
 		}
-		all = append(all, infos...)
+		archived, _ := snapshot.Infos(filepath.Join(dir, historyFolder, "snapshots")) // there may be no history
+		all = slices.Concat(all, infos, archived)
 	}
 	slices.SortFunc(all, func(a, b snapshot.Info) int {
 		return -cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Term, b.Term))
 	})
 	for _, info := range all {
+		newest = all[0]
 		c.State = fsm.New(fsm.Options{Group: c.Group, Cluster: cluster})
 		file, err := os.Open(info.Path)
 		if err == nil && c.State.Restore(file) == nil {
 			c.Index, c.Term = info.Index, info.Term
-			return nil
+			return newest, nil
 		}
 	}
 	c.State = fsm.New(fsm.Options{Group: c.Group, Cluster: cluster})
-	return nil
+	return newest, nil
 }
 
 // logCursor iterates over the entries of one folder.

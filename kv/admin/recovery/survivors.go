@@ -63,8 +63,12 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 		}
 	}
 	for group := range r.Unreadable {
-		if c, err := salvage(folders[group], group, cluster); err == nil && c.newerThan(r.Copies[group]) {
+		switch c, err := salvage(folders[group], group, cluster); {
+		case err != nil:
+		case c.newerThan(r.Copies[group]):
 			r.Copies[group] = c
+		case c.lost.last.index > r.Copies[group].Index && c.lost.last.term >= r.Copies[group].Term: // the intact copy had lagged
+			r.Copies[group].lost = c.lost
 		}
 	}
 	root := r.Copies[shard.Controller]

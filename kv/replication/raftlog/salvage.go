@@ -15,8 +15,9 @@ import (
 )
 
 // IntactEntries salvages a possibly damaged log: it yields the entries with valid checksums in order, and skips
-// everything else. The log must not be open. An entry is valid until the next one is yielded.
-func IntactEntries(dir string) iter.Seq[*raft.Log] {
+// everything else. The log must not be open. An entry is valid until the next one is yielded. archives are folders with
+// segments that the log has compacted.
+func IntactEntries(dir string, archives ...string) iter.Seq[*raft.Log] {
 	return func(yield func(*raft.Log) bool) {
 		if file := filepath.Join(dir, "log.db"); exists(file) {
 			intactInBolt(file, yield)
@@ -24,6 +25,10 @@ func IntactEntries(dir string) iter.Seq[*raft.Log] {
 		}
 		// The metadata may be damaged, so go by the names of the files.
 		files, _ := Segments(filepath.Join(dir, "wal")) // the pattern is valid
+		for _, archive := range archives {
+			compacted, _ := Segments(archive)
+			files = append(files, compacted...)
+		}
 		for _, s := range Spans(files) {
 			b, err := os.ReadFile(s.Path)
 			if err == nil && !intactInSegment(b, s, yield) {

@@ -1,0 +1,111 @@
+package recovery
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/redis/database"
+	"raftkv/kv/replication/dump"
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
+)
+
+// maxLostKeys bounds the memory for counting the keys of lost entries.
+const maxLostKeys = 1 << 20
+
+// lostEntries describes the entries that cannot be applied, because an earlier one is damaged.
+type lostEntries struct {
+	last     position // zero: none is known
+	until    time.Time
+	keys     map[string]struct{} // that the intact ones name
+	example  string
+	wholeLog bool // no folder has the log's files, so its end is unknown
+}
+
+func (l *lostEntries) add(log *raft.Log) {
+	if log.Index > l.last.index {
+		l.last = position{log.Index, log.Term}
+	}
+	e, err := fsm.DecodeEntry(log.Data)
+	if log.Type != raft.LogCommand || err != nil {
+		return
+	}
+	if at := time.UnixMilli(e.Clock); at.After(l.until) {
+		l.until = at
+	}
+	if e.Kind != fsm.Commands || len(l.keys) >= maxLostKeys {
+		return
+	}
+	_ = fsm.EachCommand(e.Payload, func(args [][]byte) { // a malformed rest has changed no key
+		words := make([]string, len(args))
+		for i, arg := range args {
+			words[i] = string(arg)
+		}
+		for _, key := range dump.Keys(words) {
+			if l.keys == nil {
+				l.keys, l.example = make(map[string]struct{}), key
+			}
+			l.keys[key] = struct{}{}
+		}
+	})
+}
+
+// Losses describes each loss that the folders show. They cannot show the last writes, which only other nodes had received.
+func (r *LostCluster) Losses() []string {
+	losses := []string{}
+	add := func(slots []shard.Range, text string) {
+		if len(slots) > 0 {
+			losses = append(losses, fmt.Sprintf("%s %s: %s", shard.Noun(slots), shard.BriefRanges(slots), text))
+		}
+	}
+	add(r.copies.Lost, "all keys are GONE")
+	for _, g := range r.Groups() {
+		c := r.copies.Copies[g.ID]
+		if c == nil {
+			continue
+		}
+		partial, stale := shard.Common(g.Slots, r.copies.Partial), shard.Common(g.Slots, r.copies.Stale)
+		add(partial, fmt.Sprintf("they were moving, and only %s had arrived in this copy by %s", c.keysIn(partial), c.endText()))
+		add(stale, fmt.Sprintf("an older copy with %s is left, from before they moved to another group", c.keysIn(stale)))
+		if g.Behind {
+			add(g.Slots, fmt.Sprintf("this copy was still being filled, and has %s as of %s", c.keysIn(g.Slots), c.endText()))
+		}
+		switch {
+		case c.lost.last.index == 0 && !c.lost.wholeLog:
+		case g.ID == shard.Controller:
+			losses = append(losses, "users, scripts and settings: "+c.damageText())
+		default:
+			add(g.Slots, c.damageText())
+		}
+	}
+	return losses
+}
+
+func (c *Copy) keysIn(slots []shard.Range) string {
+	keys, sum := c.State.SlotKeys(), int64(0)
+	for slot := range shard.Each(slots) {
+		sum += int64(keys[slot])
+	}
+	return humanize.Count(sum, "key")
+}
+
+func (c *Copy) endText() string {
+	if c.At().IsZero() {
+		return "the group's beginning"
+	}
+	return c.At().Format(time.DateTime)
+}
+
+func (c *Copy) damageText() string {
+	text := "damaged files have lost the writes after " + c.endText()
+	if !c.lost.until.IsZero() {
+		text += ", until " + c.lost.until.Format(time.DateTime) + " or later"
+	}
+	if n := len(c.lost.keys); n > 0 {
+		text += fmt.Sprintf(", to at least %s such as %s", humanize.Count(n, "key"), dump.Word(database.DisplayName(c.lost.example)))
+	}
+	return text
+}
