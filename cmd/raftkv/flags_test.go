@@ -2,6 +2,8 @@ package main
 
 import (
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -62,4 +64,15 @@ func TestVisiblePasswordsAreWarnedOf(t *testing.T) {
 	}
 	token := "--join-token=" + strings.Repeat("x", 10)
 	want(t, exitFailure, []string{path + " holds a password, and other users can read it", "can see --join-token"}, "serve", "--id=n1", "--data", t.TempDir(), token, "--password-file", path)
+}
+
+func TestTypedFlagChoosesTheCluster(t *testing.T) {
+	other := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("the cluster of RAFTKV_ADDR got %s %s", r.Method, r.URL)
+	}))
+	defer other.Close()
+	t.Setenv("RAFTKV_ADDR", other.Listener.Addr().String())
+	for _, line := range []string{"del order", "status", "fault isolate n1", "bench"} {
+		want(t, exitFailure, []string{"no cluster"}, append(strings.Fields(line), "--data", t.TempDir())...)
+	}
 }

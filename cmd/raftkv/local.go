@@ -54,7 +54,7 @@ func (l *localCluster) begun() bool {
 // any folder unless the cluster's is the default one.
 func (l *localCluster) command(words ...string) string {
 	text := program() + " " + strings.Join(words, " ")
-	if l.data == defaultData {
+	if l.data == defaultData && os.Getenv("RAFTKV_ADDR") == "" && os.Getenv("RAFTKV_DATA") == "" {
 		return text
 	}
 	if abs, err := filepath.Abs(l.data); err == nil {
