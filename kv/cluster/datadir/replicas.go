@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/replication/raftlog"
 )
 
@@ -93,6 +94,9 @@ func (f *Folder) Delete(group uint32) error {
 		return err
 	}
 	if err := os.Rename(dir, gone); err != nil {
+		return err
+	}
+	if err := diskfile.SyncDir(filepath.Dir(dir)); err != nil {
 		return err
 	}
 	return os.RemoveAll(gone)
