@@ -3,6 +3,7 @@
 package raftlog
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -66,6 +67,7 @@ func (w *tailWriter) recover(last uint64) error {
 	defer unmap()
 	count := int(last - w.info.BaseIndex + 1)
 	var offsets []uint32
+	var lastAppend uint32 // its file offset
 	eachFrame(b, func(at int, kind byte, _ []byte, next int) bool {
 		switch kind {
 		case frameEntry:
@@ -73,7 +75,7 @@ func (w *tailWriter) recover(last uint64) error {
 		case frameIndex:
 			w.index = uint64(at + frameHeader)
 		case frameCommit:
-			w.at = uint32(next)
+			lastAppend, w.at = w.at, uint32(next)
 			return len(offsets) < count
 		}
 		return true
@@ -82,7 +84,11 @@ func (w *tailWriter) recover(last uint64) error {
 		return fmt.Errorf("%s: %w: up to entry %d it has %d, not %d", w.file.path, ErrDamaged, last, len(offsets), count)
 	}
 	// A process that was killed between write and flush has left its last append in the page
-	// cache only, and this replica is about to acknowledge it.
+	// cache only, and this replica is about to acknowledge it. After a failed flush Linux marks
+	// those pages clean, so they are written again.
+	if _, err := w.file.WriteAt(bytes.Clone(b[lastAppend:w.at]), int64(lastAppend)); err != nil {
+		return err
+	}
 	if err := w.file.Sync(); err != nil {
 		return err
 	}
