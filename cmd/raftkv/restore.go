@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/restore"
@@ -214,7 +215,8 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	}
 	switch {
 	case !begun && r.path == "" && noted.File != "":
-		return os.Remove(r.markerPath) // the cluster that it belonged to never was
+		return fmt.Errorf("an earlier start was to restore a backup, and ended before that: add --restore %s, or remove %s to begin empty",
+			localcluster.ShellQuote(noted.File), r.markerPath)
 	case begun && noted.File == "" && r.path != "":
 		return fmt.Errorf("%s %w: leave it out, and use `%s restore %s` once the cluster runs", dir, errAlreadyBootstrapped, program(), r.path)
 	case begun && r.path == "":
