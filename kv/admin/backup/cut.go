@@ -34,6 +34,13 @@ const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 var errVersionChanged = errors.New("transactions or slot moves have changed it during each attempt; " +
 	"only an admin's backup pauses transactions")
 
+var errRestoring = errors.New("a restore has made only a part of its keys visible; try again when it has ended")
+
+// invalidatesParts reports whether the backup must start over after a part has failed with err.
+func invalidatesParts(err error) bool {
+	return errors.Is(err, errVersionChanged) || errors.Is(err, errRestoring)
+}
+
 // needsCut reports whether transactions may span the parts of a backup.
 func needsCut(is *wire.Status) bool {
 	dataGroups := slices.DeleteFunc(slices.Clone(is.Groups), func(g wire.GroupStatus) bool { return g.ID == shard.Controller })
@@ -61,6 +68,10 @@ func (t *backupRun) findCut(ctx context.Context) error {
 		all.Go(func() { metas[i], errs[i] = t.readVersion(ctx, g, 0) })
 	}
 	all.Wait()
+	if slices.ContainsFunc(metas, func(m fsm.BackupMeta) bool { return m.Restoring }) {
+		t.unserved, t.lastErr = nil, errRestoring
+		return nil
+	}
 	cut := make(map[uint32]fsm.BackupMeta)
 	var served []shard.Range
 	for i, g := range groups {
@@ -105,6 +116,9 @@ type versionCheck struct {
 func (v versionCheck) Begin(header snapshot.Header, meta []byte) error {
 	if err := v.partReader.Begin(header, meta); err != nil {
 		return err
+	}
+	if v.meta.Restoring {
+		return errRestoring
 	}
 	if v.want != "" && v.meta.Version != v.want {
 		return errVersionChanged

@@ -129,7 +129,7 @@ func (t *backupRun) round(ctx context.Context) ([]shard.Range, error) {
 				part, permanent, err := t.copyPart(attempt, addr, g.ID, wanted)
 				if err == nil {
 					t.add(part)
-				} else if errors.Is(err, errVersionChanged) {
+				} else if invalidatesParts(err) {
 					cancel(err)
 				}
 				return permanent, err
@@ -141,7 +141,7 @@ func (t *backupRun) round(ctx context.Context) ([]shard.Range, error) {
 	}
 	all.Wait()
 	removed := slices.ContainsFunc(slices.Collect(maps.Keys(t.cut)), func(id uint32) bool { return t.status.Group(id) == nil })
-	if cause := context.Cause(attempt); errors.Is(cause, errVersionChanged) || removed && t.missingSlots() != nil {
+	if cause := context.Cause(attempt); invalidatesParts(cause) || removed && t.missingSlots() != nil {
 		t.restart()
 		t.changes, t.lastErr = t.changes+1, cmp.Or(cause, errVersionChanged)
 	}
@@ -163,7 +163,7 @@ func (t *backupRun) askReplica(g *wire.GroupStatus, ask func(addr string) (perma
 	for i := range addrs {
 		permanent, err := ask(addrs[(first+i)%len(addrs)])
 		switch {
-		case err == nil, errors.Is(err, errVersionChanged):
+		case err == nil, invalidatesParts(err):
 			return nil
 		case !permanent:
 			t.noteFailure(g.ID, err)
@@ -238,7 +238,7 @@ func (t *backupRun) copyPart(ctx context.Context, addr string, group uint32, wan
 		if full := t.to.Err(); full != nil {
 			return Part{}, true, full
 		}
-		if err = answer.cause(err); !errors.Is(err, errVersionChanged) {
+		if err = answer.cause(err); !invalidatesParts(err) {
 			t.noteInterruption(group)
 		}
 		return Part{}, false, fmt.Errorf("group %d from %s: %w", group, addr, err)

@@ -24,6 +24,8 @@ type Backup struct {
 	slots   []shard.Range
 	pattern []byte
 	image   *image
+
+	restoring bool
 }
 
 // BackupMeta is the meta section of a Backup, in JSON.
@@ -33,6 +35,8 @@ type BackupMeta struct {
 	// transaction across groups commits here.
 	Served  []shard.Range `json:"served,omitempty"`
 	Version string        `json:"version,omitempty"`
+	// Restoring is set by the group of DecisionSlot while only some slots may have the keys of a restore.
+	Restoring bool `json:"restoring,omitempty"`
 }
 
 // Backup returns a backup of the given slots, which must be sorted: all keys and sessions or, with a pattern, only the
@@ -61,6 +65,7 @@ func (f *FSM) backup(slots []shard.Range, pattern []byte, states ...SlotState) (
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
+	restoring := slices.ContainsFunc(f.Decisions(), func(d Decision) bool { return !d.Drops() })
 	i := f.image()
 	var in []shard.Range
 	for _, r := range i.meta.Slots {
@@ -68,14 +73,14 @@ func (f *FSM) backup(slots []shard.Range, pattern []byte, states ...SlotState) (
 			in = append(in, r.Range)
 		}
 	}
-	return &Backup{slots: shard.Common(shard.Normalize(in), slots), pattern: pattern, image: i}, nil
+	return &Backup{slots: shard.Common(shard.Normalize(in), slots), pattern: pattern, image: i, restoring: restoring}, nil
 }
 
 // Slots returns the slots that the backup covers.
 func (b *Backup) Slots() []shard.Range { return b.slots }
 
 func (b *Backup) meta() BackupMeta {
-	meta := BackupMeta{Slots: b.slots}
+	meta := BackupMeta{Slots: b.slots, Restoring: b.restoring}
 	if b.image.header.Level < agreed.TransactionsLevel {
 		return meta
 	}
