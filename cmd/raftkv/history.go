@@ -196,10 +196,10 @@ func (a *admin) listFlushes(cmd *cobra.Command, file string, refusal *backup.Amb
 	var list strings.Builder
 	for _, f := range refusal.Flushes {
 		keys, at := "its keys", f.Before.Format(momentLayout)
-		if f.Keys >= 0 {
-			keys = humanize.Count(f.Keys, "key")
+		if len(f.Slots) > 0 {
+			keys = humanize.Count(f.Keys, "key") + " in " + shard.Noun(f.Slots) + " " + shard.BriefRanges(f.Slots)
 		}
-		fmt.Fprintf(&list, "\ngroup %d (slots %s) had %s until %s:\n  %s", f.Group, shard.BriefRanges(f.Slots), keys, at,
+		fmt.Fprintf(&list, "\ngroup %d had %s until %s:\n  %s", f.Group, keys, at,
 			a.command(append(words, "--at", localcluster.ShellQuote(at))...))
 	}
 	return fmt.Errorf("%w. Each of these commands also undoes the flushes above it.%s", refusal, &list)

@@ -66,7 +66,7 @@ func TestUndoFlushesOfSeveralGroups(t *testing.T) {
 		between(t)
 	}
 	out, err := cluster.Run(t, "backup", file, "--before", lastChange(t, c, "a"), "--data", c.Dir())
-	if err == nil || !strings.Contains(out, "had 1 key until") {
+	if err == nil || !strings.Contains(out, "had 1 key in slots 0-5460 until") {
 		t.Fatalf("after a FLUSHALL at each node: %v, %s", err, out)
 	}
 	suggested := out[strings.LastIndex(out, "\n  "):]

@@ -35,8 +35,8 @@ func (*AmbiguousFlushError) Error() string {
 // Flush describes the flush of one group.
 type Flush struct {
 	Group  uint32
-	Slots  []shard.Range // that the group has now
-	Keys   int64         // that it had before; -1: unknown
+	Slots  []shard.Range // that the group had; nil if its history no longer shows that
+	Keys   int64         // in these slots
 	Before time.Time     // the last moment before the client's command
 }
 
@@ -123,16 +123,15 @@ func (p *PointInTime) competingFlushes(all flushLog, start *groupFlush) (others 
 func (p *PointInTime) describeFlushes(ctx context.Context, all, chosen flushLog) *AmbiguousFlushError {
 	out := new(AmbiguousFlushError)
 	for _, f := range chosen {
-		flush := Flush{Group: f.group, Keys: -1, Before: time.UnixMilli(all.command(f)[0].atMS - 1)}
-		if g := p.status.Group(f.group); g != nil {
-			flush.Slots = g.Slots
-		}
+		flush := Flush{Group: f.group, Before: time.UnixMilli(all.command(f)[0].atMS - 1)}
 		p.until = archive.Moment{Before: f.first}
 		if past, err := p.replayGroup(ctx, f.group); err == nil {
-			flush.Keys = 0
-			for _, keys := range past.State.SlotKeys() {
-				flush.Keys += int64(keys)
+			for slot, keys := range past.State.SlotKeys() {
+				if past.State.Serves(uint16(slot)) {
+					flush.Keys, flush.Slots = flush.Keys+int64(keys), append(flush.Slots, shard.Range{uint16(slot), uint16(slot)})
+				}
 			}
+			flush.Slots = shard.Normalize(flush.Slots)
 		}
 		out.Flushes = append(out.Flushes, flush)
 	}
