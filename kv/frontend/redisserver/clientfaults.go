@@ -71,6 +71,7 @@ func (c *conn) dispatchWithFaults(cmd command.Parsed, raw []byte) bool {
 			discard(c, nil)
 			c.publishState()
 		}
+		c.replyFault = hit.Next
 		c.reply(errInjected.Reply())
 	}
 	return true
@@ -86,9 +87,8 @@ func (c *conn) selectReplyFault(cmd command.Parsed, r *kv.Reply) {
 		after = 0
 	}
 	hit := c.server.opts.ClientFaults.SelectOnReply(&faultinject.Request{Client: c.Name(), Command: cmd}, after)
-	if hit != nil && hit.OneShot && blocking && (r.Kind == kv.NilArray || r.Kind == kv.Nil) {
-		hit.Pass("timed out") // a worker's idle polls must not spend the fault that is meant for its job
-		return
+	if blocking && (r.Kind == kv.NilArray || r.Kind == kv.Nil) {
+		hit = hit.PassOneShots("timed out") // a worker's idle polls must not spend the fault that is meant for its job
 	}
 	c.replyFault = hit
 }
@@ -97,9 +97,9 @@ func (c *conn) selectReplyFault(cmd command.Parsed, r *kv.Reply) {
 // and leaves the fault for the client's next attempt.
 func (c *conn) replyWithFault(r kv.Reply) {
 	hit := c.replyFault
-	c.replyFault = nil
+	c.replyFault = hit.Next // reply applies it
 	switch {
-	case r.Kind == kv.Error:
+	case r.Kind == kv.Error && kv.ReplyError(r.Str) != errInjected:
 		hit.Pass("got an error")
 	case c.gone || !hit.Claim():
 	case hit.Kind == faultinject.LoseReply:

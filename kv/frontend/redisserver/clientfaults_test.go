@@ -145,3 +145,22 @@ func TestDelayHoldsBackOnlyReplies(t *testing.T) {
 		}
 	})
 }
+
+func TestDelaysCombineWithOtherFaults(t *testing.T) {
+	withFaults(t, func(t *testing.T, w *world, _ *faultinject.Set, inject func(string)) {
+		p := w.dial(t)
+		inject("delay-reply 1ms")
+		inject("delay-reply 30ms")
+		for _, line := range []string{"uncertain once", "uncertain-lost once"} {
+			inject(line)
+			began := time.Now()
+			p.sees("INCR k", string(kv.ErrUncertain)+" (injected fault)")
+			if took := time.Since(began); took < 30*time.Millisecond {
+				t.Errorf("%s: the reply came after %v", line, took)
+			}
+		}
+		inject("lose-reply once")
+		p.send("INCR", "k")
+		p.wantEnd()
+	})
+}

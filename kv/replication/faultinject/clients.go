@@ -149,7 +149,7 @@ func (s *Set) HoldClients() (release func()) {
 	}
 }
 
-// SelectOnArrival returns the oldest fault that selects a request, or nil. Faults of replies are left to SelectOnReply if
+// SelectOnArrival returns the faults that hit a request (see Hit), or nil. Faults of replies are left to SelectOnReply if
 // the command can block. newest is the number of the last fault that was considered. It waits while clients are held,
 // or until ctx ends.
 func (s *Set) SelectOnArrival(ctx context.Context, r *Request) (hit *Hit, newest uint64) {
@@ -163,7 +163,7 @@ func (s *Set) SelectOnArrival(ctx context.Context, r *Request) (hit *Hit, newest
 	return s.selectAmong(r, func(a *active) bool { return !blocking || !a.fault.Kind.OfReplies() })
 }
 
-// SelectOnReply returns the oldest fault of replies that selects a request, or nil. It considers only the faults after the
+// SelectOnReply returns the faults of replies that hit a request, or nil. It considers only the faults after the
 // one with the given number, so that a percentage is drawn once.
 func (s *Set) SelectOnReply(r *Request, after uint64) *Hit {
 	hit, _ := s.selectAmong(r, func(a *active) bool { return a.number > after && a.fault.Kind.OfReplies() })
@@ -175,20 +175,30 @@ func (s *Set) selectAmong(r *Request, eligible func(*active) bool) (hit *Hit, ne
 	if faults == nil {
 		return nil, 0
 	}
+	var delays *Hit
 	for _, a := range *faults {
 		newest = a.number
 		switch {
 		case !eligible(a):
 		case !a.fault.selects(r):
 			s.recordUnselected(a, r)
-		case hit != nil:
+		case hit != nil && a.fault.Kind != DelayReply:
 			s.recordMiss(a, r.Command.Spec.Name, func() string { return " (an older fault took it)" })
 		case a.draws():
-			hit = &Hit{Kind: a.fault.Kind, OneShot: a.fault.OneShot, set: s, fault: a, command: r.Command.Spec.Name}
+			drawn := &Hit{Kind: a.fault.Kind, OneShot: a.fault.OneShot, set: s, fault: a, command: r.Command.Spec.Name}
+			if drawn.Kind == DelayReply {
+				drawn.Next, delays = delays, drawn
+			} else {
+				hit = drawn
+			}
 		default:
 			s.recordMiss(a, r.Command.Spec.Name, func() string { return " (spared by chance)" })
 		}
 	}
+	if hit == nil {
+		return delays, newest
+	}
+	hit.Next = delays
 	return hit, newest
 }
 
@@ -199,10 +209,12 @@ func (a *active) draws() bool {
 	return a.fault.Chance == 0 || a.chance.Float64() < a.fault.Chance
 }
 
-// Hit is a fault that has selected a command.
+// Hit is a fault that has selected a command. A command has one outcome, so only the oldest fault that changes it hits. All delays
+// hit too, and follow it in a list.
 type Hit struct {
 	Kind    Kind
 	OneShot bool
+	Next    *Hit // a DelayReply, or nil
 
 	set        *Set
 	fault      *active
@@ -229,6 +241,19 @@ func (h *Hit) Claim() bool {
 // Pass leaves the fault for another command, for a reason such as "timed out".
 func (h *Hit) Pass(reason string) {
 	h.set.recordMiss(h.fault, h.command, func() string { return " (" + reason + ")" })
+}
+
+// PassOneShots calls Pass for the one-shot faults of a list, which may be nil, and returns the others.
+func (h *Hit) PassOneShots(reason string) *Hit {
+	if h == nil {
+		return nil
+	}
+	h.Next = h.Next.PassOneShots(reason)
+	if !h.OneShot {
+		return h
+	}
+	h.Pass(reason)
+	return h.Next
 }
 
 // Spend ends a one-shot fault on this node, and reports whether it was active.
