@@ -89,6 +89,8 @@ func (n *fakeNode) serve(nc net.Conn) {
 			n.conns[nc] = true
 			n.mu.Unlock()
 			reply = kv.OK
+		case name == "SENTINEL":
+			reply = kv.ErrorReply("ERR this node answers as a Sentinel only at --sentinel-addr")
 		case name == "CLUSTER":
 			reply = n.cluster(strings.ToUpper(string(args[1])))
 		default:

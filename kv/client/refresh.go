@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -78,6 +79,9 @@ func nextToAsk(list []*node, asked map[*node]bool) (next *node) {
 // ask learns from one node who serves which slot, and which nodes there are.
 func (c *Client) ask(n *node) error {
 	reply, err := c.question(n, "CLUSTER", "SLOTS")
+	if errors.Is(err, errStandalonePort) {
+		return c.askStandalone(n)
+	}
 	if err != nil {
 		return err
 	}
