@@ -33,7 +33,7 @@ active shows in 'raftkv status' and in the nodes' logs (topic fault).
 The same lines can be sent as the Redis command RAFTKV.FAULT, "RAFTKV.FAULT CUT n1
 n2 FOR 10s", and over HTTP: curl -d '{"fault":"cut n1 n2","for":"10s"}'
 http://127.0.0.1:8001/v1/faults; DELETE heals, GET lists.`,
-		Example: `  raftkv fault isolate-leader --for 10s
+		Example: `  raftkv fault isolate leader --for 10s
   raftkv fault kill leader 2    # the node that leads group 2; without a number, group 1
   raftkv fault cut n1 n2 one-way
   raftkv fault slow-fsync n2 200ms --for 1m
@@ -66,21 +66,19 @@ func newFaultKind(k faultinject.Help) *cobra.Command {
 		Example: fmt.Sprintf("  raftkv fault %s\n  raftkv fault %s --for 10s", k.Example, k.Example),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := append([]string{string(k.Kind)}, args...)
-			if slices.ContainsFunc(args, func(w string) bool { return strings.EqualFold(w, "leader") }) {
-				c, err := o.cluster(cmd)
-				if err == nil {
-					words, err = c.ResolveLeader(cmd.Context(), words)
-				}
-				if err != nil {
-					return err
-				}
-			}
-			f, err := faultinject.ParseWords(words)
-			if err != nil {
+			if _, err := (faultinject.Names{}).Parse(words); err != nil {
 				return misuse{err}
 			}
 			if o.duration < 0 {
 				return misuse{fmt.Errorf("--for %v: want a time such as 10s", o.duration)}
+			}
+			c, err := o.cluster(cmd)
+			if err != nil {
+				return err
+			}
+			f, err := c.ParseFault(cmd.Context(), words)
+			if err != nil {
+				return err
 			}
 			if cmd.Flags().Changed("for") {
 				f.For = o.duration
@@ -88,8 +86,7 @@ func newFaultKind(k faultinject.Help) *cobra.Command {
 			if cmd.Flags().Changed("seed") {
 				f.Seed = o.seed
 			}
-			c, err := o.cluster(cmd)
-			if err == nil && f.OfProcess() && o.addr == "" && c.Local == nil {
+			if f.OfProcess() && o.addr == "" && c.Local == nil {
 				c.Local, err = o.local.open(c.Password) // it says what is missing if there is none
 			}
 			if err != nil {
@@ -138,18 +135,21 @@ func newFaultList() *cobra.Command {
 func newFaultHeal() *cobra.Command {
 	var where admin
 	cmd := &cobra.Command{
-		Use:   "heal [ID]",
+		Use:   "heal [ID | KIND ...]",
 		Short: "End a fault, or all of them",
-		Long: `End a fault, or all of them. Nodes that hang go on, those that a fault has killed or
-stopped are started, and the command waits until they serve.`,
-		Example: "  raftkv fault heal\n  raftkv fault heal 3f9a01",
-		Args:    cobra.MaximumNArgs(1),
+		Long: `End the fault with an ID, those whose lines begin with some words, or all. Nodes that hang go on,
+those that a fault has killed or stopped are started, and the command waits until they serve.`,
+		Example: "  raftkv fault heal\n  raftkv fault heal 3f9a01\n  raftkv fault heal lose-reply",
+		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if slices.Contains(args, "") {
+				return misuse{errors.New("the ID is empty: leave it out to heal all faults")}
+			}
 			c, err := where.cluster(cmd)
 			if err != nil {
 				return err
 			}
-			out, err := c.Heal(cmd.Context(), strings.Join(args, ""))
+			out, err := c.Heal(cmd.Context(), strings.Join(args, " "))
 			if err != nil {
 				return err
 			}

@@ -16,8 +16,9 @@ import (
 func (c *Target) stoppedByDisks(id string) ([]string, error) {
 	nodes, err := c.Local.Nodes()
 	var stopped []string
+	selected := func(l faultLine) bool { return faultinject.Heals(id, l.ID, l.Fault) }
 	for _, n := range nodes {
-		if n.State() == localcluster.Dead && slices.ContainsFunc(lastFaults(n), func(l faultLine) bool { return id == "" || l.ID == id }) {
+		if n.State() == localcluster.Dead && slices.ContainsFunc(lastFaults(n), selected) {
 			stopped = append(stopped, n.ID)
 		}
 	}

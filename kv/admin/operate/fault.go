@@ -76,11 +76,10 @@ func WriteFaults(out io.Writer, list []wire.FaultStatus, now time.Time) error {
 	return t.Flush()
 }
 
-// ResolveLeader is faultinject.NameLeader with the leaders that a node reports.
-func (c *Target) ResolveLeader(ctx context.Context, words []string) ([]string, error) {
-	return faultinject.NameLeader(words, func(group uint32) (string, error) {
-		var status wire.Status
-		_, err := c.Fetch(ctx, "/v1/status", &status)
-		return status.Leader(group), err
+// ParseFault reads a line in which names such as "leader" may stand for nodes.
+func (c *Target) ParseFault(ctx context.Context, words []string) (faultinject.Fault, error) {
+	return faultinject.ParseNamed(ctx, words, func(ctx context.Context) (status wire.Status, err error) {
+		_, err = c.Fetch(ctx, "/v1/status", &status)
+		return status, err
 	})
 }

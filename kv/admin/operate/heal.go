@@ -3,6 +3,7 @@ package operate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -35,7 +36,7 @@ func (h Healed) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// Heal ends a fault, or all faults if id is empty. It resumes paused nodes, starts nodes that a fault has killed or
+// Heal ends the faults that id selects (see faultinject.Heals). It resumes paused nodes, starts nodes that a fault has killed or
 // stopped, and waits until they serve.
 func (c *Target) Heal(ctx context.Context, id string) (Healed, error) {
 	out, err := c.heal(ctx, id, false)
@@ -77,12 +78,37 @@ func (c *Target) heal(ctx context.Context, id string, again bool) (Healed, error
 	}
 	// What stopped a node ended with it, and nobody else may know of it.
 	err := c.Update(ctx, http.MethodDelete, path, c.healBody(), &out)
-	if err != nil && len(stopped) == 0 || c.Local == nil || errors.Is(err, errUnanswered) {
+	if errors.Is(err, ErrNoAnswer) && c.Local != nil && (id == "" || id == string(faultinject.KillAll)) {
+		died, _ := c.crashedNodes() // the faults' records have died with the last node
+		stopped = append(stopped, died...)
+	}
+	if err == nil && c.Local == nil {
+		return out, c.checkRevived(ctx, out.Healed)
+	}
+	refused := id == "" && kindOf(err) == permanent
+	if err != nil && len(stopped) == 0 || refused || errors.Is(err, errUnanswered) {
 		return out, err
 	}
 	nodes, err := c.revive(ctx, out.Healed, stopped)
 	out.Nodes = append(out.Nodes, nodes...)
 	return out, err
+}
+
+// checkRevived fails if a node of a healed fault is still down. It is for a cluster whose processes are out of reach.
+func (c *Target) checkRevived(ctx context.Context, lines []string) error {
+	var status wire.Status
+	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
+		return fmt.Errorf("the faults have ended, but it is unknown whether all nodes run: %w", err)
+	}
+	for _, n := range status.Nodes {
+		for _, line := range lines {
+			if f, err := faultinject.Parse(line); err == nil && n.State != wire.NodeUp && slices.Contains(f.Nodes, n.ID) && !f.OfLinks() {
+				return fmt.Errorf("the other nodes have ended %q, but %s does not answer: start or resume it on its machine, "+
+					"and heal again", line, n.ID)
+			}
+		}
+	}
+	return nil
 }
 
 // healBody keeps the node that is asked from starting and resuming nodes, if this process can do that.
@@ -119,9 +145,11 @@ func (c *Target) pauses(ctx context.Context, id, node string, nodes []localclust
 			continue
 		}
 		past, _ := c.NodeState(ctx, n.HTTP) // without an answer, the next node is asked
-		if at := slices.IndexFunc(past.Faults, func(f wire.FaultStatus) bool { return f.ID == id }); at >= 0 {
-			f, err := faultinject.Parse(past.Faults[at].Fault)
-			return err == nil && f.Kind == faultinject.Pause && slices.Contains(f.Nodes, node)
+		for _, st := range past.Faults {
+			f, err := faultinject.Parse(st.Fault)
+			if err == nil && faultinject.Heals(id, st.ID, st.Fault) && f.Kind == faultinject.Pause && slices.Contains(f.Nodes, node) {
+				return true
+			}
 		}
 	}
 	return false

@@ -18,9 +18,12 @@ func (inj *Injector) MayLose(ctx context.Context, line string) error {
 	if inj.set == nil {
 		return nil
 	}
-	f, err := inj.parse(line)
+	f, err := faultinject.Names{}.Parse(strings.Fields(line))
 	if err != nil || !f.Destroys() {
 		return nil
+	}
+	if f, err = inj.parse(ctx, line); err != nil {
+		return kv.Refused("%v", err)
 	}
 	s := inj.Status(ctx)
 	loss := describeDataLoss(inj.Cluster.Map(), s, append(f.Nodes, wipedNodes(s.Faults)...), f.Group)

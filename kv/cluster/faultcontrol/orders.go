@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -56,7 +57,7 @@ func (inj *Injector) inject(ctx context.Context, line string, noted, scripted bo
 	if inj.set == nil {
 		return out, errNoFaults
 	}
-	f, err := inj.parse(line)
+	f, err := inj.parse(ctx, line)
 	if err != nil {
 		return out, kv.Refused("%v", err)
 	}
@@ -102,6 +103,9 @@ func (inj *Injector) inject(ctx context.Context, line string, noted, scripted bo
 		case a.err == nil:
 			out.Nodes = append(out.Nodes, a.node)
 			out.Result = cmp.Or(out.Result, string(a.answer))
+		case f.Once() && f.Concerns(a.node) && !f.EndsProcess() && timedOut(a.err): // healing cannot take it back
+			return out, kv.ErrUncertain + kv.ReplyError(fmt.Sprintf(" (%s has not confirmed %s within %v; `raftkv events` shows its end)",
+				a.node, f.Kind, calls.Timeout))
 		case refusal(a.err) || mustHave(&f, a.node):
 			failed = append(failed, fmt.Errorf("%s: %w", a.node, a.err))
 		}
@@ -113,16 +117,9 @@ func (inj *Injector) inject(ctx context.Context, line string, noted, scripted bo
 	return out, nil
 }
 
-// parse reads a line in which "leader" may stand for a node, unless a node has that name.
-func (inj *Injector) parse(line string) (f faultinject.Fault, err error) {
-	words := strings.Fields(line)
-	if inj.Cluster.Map().Node("leader") == nil {
-		words, err = faultinject.NameLeader(words, func(group uint32) (string, error) { return inj.Cluster.LeaderOf(group), nil })
-	}
-	if err != nil {
-		return f, err
-	}
-	return faultinject.ParseWords(words)
+// parse reads a line in which names such as "leader" may stand for nodes.
+func (inj *Injector) parse(ctx context.Context, line string) (faultinject.Fault, error) {
+	return faultinject.ParseNamed(ctx, strings.Fields(line), func(ctx context.Context) (wire.Status, error) { return inj.Status(ctx), nil })
 }
 
 // diedOf tells whether a node has taken a fault that ends it in its next write, and come to that
@@ -131,6 +128,10 @@ func diedOf(f *faultinject.Fault, a *said) bool {
 	dies := f.Kind == faultinject.TornWrite || f.Kind == faultinject.LostWrite
 	ended := errors.Is(a.err, io.EOF) || errors.Is(a.err, io.ErrUnexpectedEOF) || errors.Is(a.err, syscall.ECONNRESET)
 	return dies && ended && f.Concerns(a.node)
+}
+
+func timedOut(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // mustHave tells whether a fault is nothing without this node.
@@ -145,7 +146,7 @@ func refusal(err error) bool {
 	return errors.As(err, &reply) || errors.As(err, &remote)
 }
 
-// Heal ends a fault by its id, or all if it is empty, on all nodes that answer. It
+// Heal ends the faults that id selects (see faultinject.Heals), on all nodes that answer. It
 // returns their lines.
 func (inj *Injector) Heal(ctx context.Context, id string) ([]string, error) {
 	if inj.set == nil {
@@ -155,13 +156,18 @@ func (inj *Injector) Heal(ctx context.Context, id string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	inj.set.Heal(id) // first of all: a node that starts meanwhile asks, or is told
-	inj.askAll(ctx, calls.Heal, []byte(id))
-	healed := []string{}
+	healed, ids := []string{}, []string{}
 	for _, st := range known {
-		if id == "" || st.ID == id {
-			healed = append(healed, st.Fault)
+		if faultinject.Heals(id, st.ID, st.Fault) {
+			healed, ids = append(healed, st.Fault), append(ids, st.ID)
 		}
+	}
+	if id == "" || len(ids) == 0 { // an order may still be on its way
+		ids = []string{id}
+	}
+	for _, id := range ids {
+		inj.set.Heal(id) // first of all: a node that starts meanwhile asks, or is told
+		inj.askAll(ctx, calls.Heal, []byte(id))
 	}
 	if id != "" && len(healed) == 0 {
 		return nil, kv.Refused("no fault %s is active; `raftkv fault list` shows those that are", id)
@@ -293,11 +299,7 @@ func (inj *Injector) Order(ctx context.Context, words []string) ([]string, error
 		}
 		return out, err
 	case "heal":
-		id := ""
-		if len(words) > 1 {
-			id = words[1]
-		}
-		return inj.HealAndRevive(ctx, id)
+		return inj.HealAndRevive(ctx, strings.Join(words[1:], " "))
 	}
 	line := strings.Join(words, " ")
 	if last := len(words) - 1; strings.EqualFold(words[last], "force") {

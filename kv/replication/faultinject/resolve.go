@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -13,26 +12,8 @@ import (
 type World struct {
 	Nodes  []string // all of them
 	Leader func(group uint32) string
-}
-
-// NameLeader replaces the word "leader" in a line, and an optional group number after it, with that group's leader.
-// The default is group 1. leaderOf returns "" if there is none.
-func NameLeader(words []string, leaderOf func(group uint32) (string, error)) ([]string, error) {
-	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "leader") })
-	if at < 1 || strings.EqualFold(words[at-1], "key") || strings.EqualFold(words[at-1], "client") {
-		return words, nil
-	}
-	group, end := uint64(1), at+1
-	if end < len(words) {
-		if n, err := strconv.ParseUint(words[end], 10, 32); err == nil {
-			group, end = n, end+1
-		}
-	}
-	leader, err := leaderOf(uint32(group))
-	if err == nil && leader == "" {
-		err = fmt.Errorf("nobody leads group %d now", group)
-	}
-	return slices.Concat(words[:at], []string{leader}, words[end:]), err
+	// HasGroup is nil if a fault may name a group that does not exist yet.
+	HasGroup func(group uint32) bool
 }
 
 // ByChance tells whether the seed matters to the fault.
@@ -49,10 +30,11 @@ func (f *Fault) ByChance() bool {
 // it is now. Chance is decided by the seed, which must be set.
 func (f Fault) Resolve(w World) (Fault, error) {
 	nodes := slices.Sorted(slices.Values(w.Nodes))
-	for _, name := range slices.Concat(f.Nodes, f.Sides[0], f.Sides[1]) {
-		if !slices.Contains(nodes, name) {
-			return f, fmt.Errorf("there is no node %q: there are %s", name, strings.Join(nodes, ", "))
-		}
+	if err := checkNodes(slices.Concat(f.Nodes, f.Sides[0], f.Sides[1]), nodes); err != nil {
+		return f, err
+	}
+	if f.Group != nil && w.HasGroup != nil && !w.HasGroup(*f.Group) {
+		return f, fmt.Errorf("there is no group %d", *f.Group)
 	}
 	chance := rand.New(rand.NewPCG(f.Seed, 0))
 	switch f.Kind {
@@ -95,6 +77,15 @@ func (f Fault) Resolve(w World) (Fault, error) {
 		}
 	}
 	return f, nil
+}
+
+func checkNodes(named, all []string) error {
+	for _, name := range named {
+		if !slices.Contains(all, name) {
+			return fmt.Errorf("there is no node %q: there are %s", name, strings.Join(all, ", "))
+		}
+	}
+	return nil
 }
 
 // leader returns who leads the group that the fault names, the controller's if none.

@@ -127,12 +127,8 @@ func usage(words []string) error {
 
 // injectFault executes a line that describes a fault.
 func (t *task) injectFault(ctx context.Context, words []string) (string, error) {
-	words, err := t.cluster().ResolveLeader(ctx, words)
-	if err != nil {
-		return "", err
-	}
 	careful := slices.DeleteFunc(words, func(w string) bool { return w == "--force" })
-	f, err := faultinject.ParseWords(careful)
+	f, err := t.cluster().ParseFault(ctx, careful)
 	if err != nil {
 		return "", err
 	}
@@ -211,13 +207,10 @@ func (t *task) start(ctx context.Context, words []string) (string, error) {
 }
 
 func (t *task) heal(ctx context.Context, words []string) (string, error) {
-	if len(words) > 2 {
-		return "", usage(words)
-	}
 	if t.opts.Local != nil && len(words) == 1 && t.noneRuns() { // nobody could be asked what to heal
 		return t.start(ctx, words)
 	}
-	healed, err := t.cluster().Heal(ctx, strings.Join(words[1:], ""))
+	healed, err := t.cluster().Heal(ctx, strings.Join(words[1:], " "))
 	if err != nil {
 		return "", err
 	}
