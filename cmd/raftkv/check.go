@@ -171,6 +171,7 @@ func (o *checkOptions) run(cmd *cobra.Command) (*check.Report, error) {
 	if c.Workloads, err = check.ParseWorkloads(o.works); err != nil {
 		return nil, misuse{err}
 	}
+	c.Named, c.StrictWorkloads, c.StrictMoves = check.NamedClasses(o.faults), !slices.Contains(o.works, "all"), c.Moves
 	if o.leaders {
 		c.Workloads = slices.DeleteFunc(c.Workloads, func(w check.Workload) bool { return w == check.Followers })
 		if len(c.Workloads) == 0 {
@@ -279,10 +280,8 @@ func (o *checkOptions) find(ctx context.Context) error {
 	if c.Breaker = check.NewBreaker(local, c.HTTP, c.Password, c.Web); len(c.Classes) == 0 {
 		return nil
 	}
-	if local == nil {
-		if c.Classes = check.WithoutProcesses(c.Classes); len(c.Classes) == 0 {
-			return errors.New("--faults names only faults of processes, for which `raftkv up` must have started the cluster on this machine; --faults none checks without any")
-		}
+	if err := c.KeepPossible(ctx); err != nil {
+		return err
 	}
 	if err := c.Breaker.Enabled(ctx); err != nil {
 		return fmt.Errorf("faults cannot be injected; use --faults none, or other nodes: %w", err)

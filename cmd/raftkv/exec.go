@@ -109,7 +109,8 @@ a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
 	f.Uint64Var(&o.schedule.Seed, "seed", 0, "seed for the faults; 0: a new one each time")
 	f.DurationVar(&o.schedule.Gap, "gap", 800*time.Millisecond, "mean time between two faults")
 	f.BoolVar(&o.keep, "keep", false, "keep the folder with the nodes' data and logs")
-	f.BoolVar(&o.failUnused, failUnusedFlag, false, "exit with 125 if a fault of clients or at a step never fired")
+	f.BoolVar(&o.failUnused, failUnusedFlag, false,
+		"exit with 125 if a fault of clients or at a step never fired, or one of --faults was never due")
 	return cmd
 }
 
@@ -131,10 +132,8 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 	}
 	if slices.Contains(o.lists, "all") {
 		s.Classes = append(s.Classes, clientFaults...)
-		if o.spec.Groups == 1 {
-			s.Classes = slices.DeleteFunc(s.Classes, func(c check.Class) bool { return c == check.Migrations })
-		}
 	}
+	s.Named = check.NamedClasses(o.lists)
 	switch {
 	case o.spec.Nodes < 1 || o.spec.Nodes > localcluster.MaxTemporaryNodes:
 		return misuse{fmt.Errorf("--nodes %d: take 1 to %d, best an odd number", o.spec.Nodes, localcluster.MaxTemporaryNodes)}
@@ -210,6 +209,9 @@ func (o *execOptions) runWithFaults(cmd *cobra.Command, c *operate.Target, a add
 		s.Redis, s.HTTP = append(s.Redis, n.Redis), append(s.HTTP, n.HTTP)
 	}
 	s.Breaker = check.NewBreaker(c.Local, s.HTTP, c.Password, c.Web)
+	if err := s.KeepPossible(cmd.Context()); err != nil {
+		return err
+	}
 	s.OnFault = func(line string) { fmt.Fprintf(out, "raftkv: %5.1fs  %s\n", time.Since(begun).Seconds(), line) }
 	fmt.Fprintf(out, "raftkv: injecting faults with seed %d\n", s.Seed)
 	var faults []check.Injected
@@ -227,13 +229,12 @@ func (o *execOptions) runWithFaults(cmd *cobra.Command, c *operate.Target, a add
 	}
 	fmt.Fprintf(out, "raftkv: %s in %.1f s; --seed %d repeats the schedule\n", humanize.Count(injected, "fault"),
 		time.Since(begun).Seconds(), s.Seed)
-	switch {
-	case err != nil:
-		return err
-	case injected == 0 && len(faults) > 0:
-		return errors.New("no fault could be injected")
+	untried := check.UntriedFaults(s.Named, faults)
+	if untried != nil && !o.failUnused {
+		fmt.Fprintf(out, "raftkv: warning: %v; --%s makes this a failure\n", untried, failUnusedFlag)
+		untried = nil
 	}
-	return invalid
+	return cmp.Or(err, invalid, check.FailedFaults(s.Named, faults), untried)
 }
 
 // runChild runs a command, passes signals on to it, and returns nil or a verdict with its exit code.

@@ -67,8 +67,8 @@ var errNotLocal = errors.New("only processes of a cluster on this machine can be
 
 // Break lets the cluster have faults for a while, begun one after the other (those of
 // nodes that follow each other at the same time), undoes them, and brings back the nodes that ended of them. Those of nodes last longer by
-// after. It returns as soon as ctx ends; then Heal must be called.
-func (b *Breaker) Break(ctx context.Context, faults []faultinject.Fault, last, after time.Duration) error {
+// after. It returns as soon as ctx ends; then Heal must be called. begun is called when all faults are in effect.
+func (b *Breaker) Break(ctx context.Context, faults []faultinject.Fault, last, after time.Duration, begun func()) error {
 	var noted []string
 	for len(faults) > 0 {
 		// A node that is asked waits for all others, and one may hang.
@@ -85,6 +85,7 @@ func (b *Breaker) Break(ctx context.Context, faults []faultinject.Fault, last, a
 		}
 		faults = faults[n:]
 	}
+	begun()
 	timing.Pause(ctx, last)
 	if ctx.Err() != nil {
 		return nil
@@ -218,13 +219,4 @@ func (b *Breaker) Leader(ctx context.Context, slot uint16) string {
 		}
 	}
 	return ""
-}
-
-// Nodes lists the nodes.
-func (b *Breaker) Nodes(ctx context.Context) (out []string, err error) {
-	s, err := b.cluster.status(ctx)
-	for _, n := range s.Nodes {
-		out = append(out, n.ID)
-	}
-	return out, err
 }

@@ -47,12 +47,16 @@ type Config struct {
 	// Workloads are what clients do; none: all. Without Followers they read from leaders
 	// alone, and followers do not learn at once what is committed.
 	Workloads []Workload
+	// StrictWorkloads withholds the verdict unless each of Workloads has run, and StrictMoves unless a slot has moved.
+	StrictWorkloads, StrictMoves bool
 
 	// StopEarly ends the work as soon as something wrong is found.
 	StopEarly bool
 
 	Classes []Class // of faults; none: nothing is broken
-	Moves   bool    // slots of keys in use move between groups all the time, beside the faults
+	// Named are those of Classes that the user has asked for by name. Each must work, or there is no verdict.
+	Named   []Class
+	Moves   bool // slots of keys in use move between groups all the time, beside the faults
 	Breaker *Breaker
 	// Nemesis, if set, injects faults of the caller's own until ctx ends, and heals them before it returns. They may set clocks
 	// as wrong as those of Clocks do. slot returns the slot of one of the keys in use, by any number.
@@ -71,7 +75,7 @@ type Config struct {
 
 	Out      string         // folder for the history and what is wrong; made if it is missing
 	Progress func(Progress) // called about once a second, from one goroutine; may be nil
-	OnFault  func(string)   // called with the lines of faults that are about to begin; may be nil
+	OnFault  func(string)   // called with the lines of faults that have begun; may be nil
 }
 
 // Progress tells how a run goes on.

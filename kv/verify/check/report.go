@@ -31,6 +31,8 @@ const (
 	ConnectionOrder = "connection order" // no write takes effect after a later acknowledged one of its connection
 	Disconnects     = "disconnects"      // blocked clients that have gone take no element
 
+	FaultsInjected = "faults injected" // listed only if it withholds the verdict
+
 	Serializable = "serializable" // transactions on lists are strictly serializable
 	Balances     = "balances"     // every read of all accounts shows their total, and each transfer counts once
 )
@@ -84,6 +86,7 @@ type Injected struct {
 	At    float64 `json:"at_s"` // since the run began
 	For   float64 `json:"for_s"`
 	Error string  `json:"error,omitempty"` // why it did not happen
+	Class Class   `json:"-"`               // from which the schedule has drawn it
 	// Planned is the fault as the schedule has drawn it, before its nodes were chosen.
 	Planned []Planned `json:"-"`
 }

@@ -120,8 +120,9 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 // chooseWorkloads leaves out the workloads that the cluster cannot run, and the checks that have nothing to judge.
 func (r *run) chooseWorkloads(level int) error {
 	possible := slices.DeleteFunc(slices.Clone(r.config.Workloads), func(w Workload) bool { return w.level() > level || w.standalone() && len(r.plain) == 0 })
-	switch first := r.config.Workloads[0]; {
-	case len(possible) > 0:
+	missing := slices.IndexFunc(r.config.Workloads, func(w Workload) bool { return !slices.Contains(possible, w) })
+	switch first := r.config.Workloads[max(missing, 0)]; {
+	case missing < 0, len(possible) > 0 && !r.config.StrictWorkloads:
 	case first.level() > level:
 		return fmt.Errorf("it has feature level %d, and %s needs %d", level, first, first.level())
 	default:
@@ -305,6 +306,7 @@ func (r *run) finish(ctx context.Context) {
 	if !r.config.SkipSearch {
 		r.report.requireTransactions(r.config.Workloads)
 	}
+	r.judgeCoverage()
 	Attribute(r.report.Problems, r.report.Faults)
 	r.report.conclude()
 }

@@ -99,15 +99,23 @@ func linesOf(class Class) []string {
 // line of package faultinject is a class of its own, such as "pause LEADER": in it, LEADER
 // stands for the node that leads keys in use, and NODE for another one. Since a
 // line may hold commas, as "split n1,n2 n3" does, lines are best separated by
-// semicolons: what stands between two of them is one line if it reads as one.
+// semicolons: what stands between two of them is one line if it reads as one, and not as a list.
 // Lines that are joined by " + " come together.
-func ParseClasses(lists []string) ([]Class, error) {
+func ParseClasses(lists []string) ([]Class, error) { return parseClasses(lists, true) }
+
+// NamedClasses returns the classes of valid lists, without those that only "all" adds.
+func NamedClasses(lists []string) []Class {
+	named, _ := parseClasses(lists, false)
+	return named
+}
+
+func parseClasses(lists []string, withAll bool) ([]Class, error) {
 	var out []Class
 	for _, list := range lists {
 		for part := range strings.SplitSeq(list, ";") {
-			words := []string{part}
-			if !isClass(part) {
-				words = strings.Split(part, ",")
+			words := strings.Split(part, ",")
+			if slices.ContainsFunc(words, func(word string) bool { return !isClass(word) }) && isClass(part) {
+				words = []string{part}
 			}
 			for _, word := range words {
 				classes, err := parseClass(word)
@@ -117,7 +125,9 @@ func ParseClasses(lists []string) ([]Class, error) {
 				if err != nil {
 					return nil, err
 				}
-				out = append(out, classes...)
+				if withAll || len(classes) == 1 {
+					out = append(out, classes...)
+				}
 			}
 		}
 	}
@@ -142,7 +152,7 @@ func parseClass(word string) ([]Class, error) {
 		return []Class{class}, nil
 	}
 	for line := range strings.SplitSeq(word, joint) {
-		if _, err := faultinject.Parse(strings.NewReplacer("LEADER", "n1", "NODE", "n2").Replace(line)); err != nil {
+		if _, err := (faultinject.Names{}).Parse(strings.Fields(line)); err != nil {
 			return nil, fmt.Errorf("%q is no class of faults: there are all, none and %s; and as a fault's line: %w", line, ClassNames(), err)
 		}
 	}
@@ -156,14 +166,6 @@ func isClass(word string) bool {
 
 // joint stands between the lines of faults that come together.
 const joint = " + "
-
-// WithoutProcesses leaves out the classes that kill or pause processes, which only a
-// cluster on this machine can have.
-func WithoutProcesses(classes []Class) []Class {
-	return slices.DeleteFunc(slices.Clone(classes), func(c Class) bool {
-		return c == Kills || c == Pauses || c == Elections || c == Failovers
-	})
-}
 
 // ClassNames lists the classes for a person.
 func ClassNames() string {
@@ -179,6 +181,7 @@ const clockError = 3 * time.Second
 
 // planned is a fault of the schedule. Chance has decided all of it but who leads.
 type planned struct {
+	class     Class
 	gap, last time.Duration // before it, and how long
 	after     time.Duration // by which what nodes do lasts longer than what processes do
 	lines     []string      // begun together; LEADER, NODE and OTHERS stand for nodes
@@ -208,6 +211,7 @@ func next(rnd *rand.Rand, classes []Class, gap time.Duration) planned {
 		victim = "LEADER"
 	}
 	class := classes[rnd.IntN(len(classes))]
+	p.class = class
 	wrong := ""
 	if class == Clocks {
 		wrong = fmt.Sprintf("%+dms", (time.Duration(rnd.Int64N(int64(2*clockError))) - clockError).Milliseconds())
@@ -304,8 +308,13 @@ func (r *run) inject(ctx context.Context, p planned) {
 	w := r.current.Load()
 	slot := w.tags[p.tag%len(w.tags)].slot
 	at := r.now()
+	begun := false
 	note := func(what string, err error) {
+		if err != nil && ctx.Err() != nil && !begun {
+			return // the end of the run came first
+		}
 		i := Injected{Fault: what, At: seconds(time.Duration(at)), For: seconds(time.Duration(r.now() - at)), Planned: p.parts()}
+		i.Class = p.class
 		if err != nil && ctx.Err() == nil {
 			i.Error = err.Error()
 		}
@@ -329,27 +338,36 @@ func (r *run) inject(ctx context.Context, p planned) {
 		text = append(text, f.String())
 	}
 	what := strings.Join(text, ", ")
-	r.mu.Lock()
-	r.fault = what
-	r.mu.Unlock()
-	if r.config.OnFault != nil {
-		r.config.OnFault(what)
-	}
-	note(what, r.config.Breaker.Break(ctx, faults, p.last, p.after))
+	note(what, r.config.Breaker.Break(ctx, faults, p.last, p.after, func() {
+		begun = true
+		r.mu.Lock()
+		r.fault = what
+		r.mu.Unlock()
+		if r.config.OnFault != nil {
+			r.config.OnFault(what)
+		}
+	}))
 }
 
 // resolve turns the lines of a planned fault into faults of nodes.
-func (r *run) resolve(ctx context.Context, p *planned, slot uint16) ([]faultinject.Fault, error) {
-	nodes, err := r.config.Breaker.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return Resolve(p.lines, nodes, r.config.Breaker.Leader(ctx, slot), p.node, uint64(p.tag)+1)
+func (r *run) resolve(ctx context.Context, p *planned, slot uint16) (faults []faultinject.Fault, err error) {
+	b := r.config.Breaker
+	err = faultinject.AwaitNames(ctx, b.cluster.status, func(names faultinject.Names) (err error) {
+		faults, err = ResolveNames(p.lines, names, b.Leader(ctx, slot), p.node, uint64(p.tag)+1)
+		return err
+	})
+	return faults, err
 }
 
-// Resolve parses lines in which LEADER, NODE and OTHERS stand for nodes. leader may be empty; choice selects NODE, and
-// seed is for faults that depend on chance.
+// Resolve is ResolveNames for lines that have no other names than LEADER, NODE and OTHERS.
 func Resolve(planned, nodes []string, leader string, choice int, seed uint64) ([]faultinject.Fault, error) {
+	return ResolveNames(planned, faultinject.Names{Nodes: nodes}, leader, choice, seed)
+}
+
+// ResolveNames parses the lines of a schedule. leader is LEADER, and may be empty; choice selects NODE; a line with OTHERS becomes one
+// fault for each of them. seed is for faults that depend on chance.
+func ResolveNames(planned []string, names faultinject.Names, leader string, choice int, seed uint64) ([]faultinject.Fault, error) {
+	nodes := names.Nodes
 	node := nodes[choice%len(nodes)]
 	if leader == "" {
 		leader = nodes[(choice+1)%len(nodes)]
@@ -359,18 +377,13 @@ func Resolve(planned, nodes []string, leader string, choice int, seed uint64) ([
 	}
 	var out []faultinject.Fault
 	for _, line := range planned {
-		line = strings.NewReplacer("LEADER", leader, "NODE", node).Replace(line)
-		lines := []string{line}
+		others := []string{""}
 		if strings.Contains(line, "OTHERS") {
-			lines = nil
-			for _, n := range nodes {
-				if n != leader {
-					lines = append(lines, strings.ReplaceAll(line, "OTHERS", n))
-				}
-			}
+			others = slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == leader })
 		}
-		for _, line := range lines {
-			f, err := faultinject.Parse(line)
+		for _, other := range others {
+			names.Chosen = map[string]string{"LEADER": leader, "NODE": node, "OTHERS": other}
+			f, err := names.Parse(strings.Fields(line))
 			if err != nil {
 				return nil, err
 			}

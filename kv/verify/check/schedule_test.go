@@ -57,6 +57,7 @@ func TestParseClasses(t *testing.T) {
 	}{
 		{[]string{"kill,pause,kill"}, []Class{Kills, Pauses}},
 		{[]string{"kill", "pause, disk"}, []Class{Disks, Kills, Pauses}},
+		{[]string{"kill leader,pause; kill n1,n2"}, []Class{"kill leader", "kill n1,n2", Pauses}},
 		{[]string{"none"}, nil},
 		{[]string{"slow-fsync LEADER 100ms,kill"}, []Class{Kills, "slow-fsync LEADER 100ms"}},
 		{[]string{"split n1,n2 n3"}, []Class{"split n1,n2 n3"}},
@@ -68,9 +69,6 @@ func TestParseClasses(t *testing.T) {
 		if got, err := ParseClasses(x.lists); err != nil || !slices.Equal(got, x.want) {
 			t.Errorf("%q: %v, %v", x.lists, got, err)
 		}
-	}
-	if got := WithoutProcesses([]Class{Kills, Disks, Failovers}); !slices.Equal(got, []Class{Disks}) {
-		t.Errorf("without processes: %v", got)
 	}
 	for _, lists := range [][]string{{"rain"}, {""}, {"kill;"}, {"kill,none"}, {"kill", "none"}, {"slow-fsync LEADER soon"}, {"kill LEADER + rain"}, {"kill LEADER +"}, {"kill,split n1,n2 n3"}} {
 		if got, err := ParseClasses(lists); err == nil {

@@ -57,7 +57,7 @@ func (p *parser) parseFault(words []word) (action, error) {
 		if atStep && functions[line[1].text] != nil { // such as commit
 			return nil, unknown("step", line[1].text, faultinject.Steps())
 		}
-		values, samples, err := p.parseValues(line)
+		values, samples, err := p.parseValues(joinGroups(line))
 		if err != nil {
 			return nil, err
 		}
@@ -73,6 +73,20 @@ func (p *parser) parseFault(words []word) (action, error) {
 		f.lines = append(f.lines, values)
 	}
 	return f, nil
+}
+
+// joinGroups turns "leader 2" into the call "leader(2)", unless the number can be the fault's own.
+func joinGroups(line []word) (out []word) {
+	for _, w := range line {
+		last := len(out) - 1
+		if last > 0 && functions[out[last].text] != nil && faultinject.NamesGroup(out[last].text, w.text) &&
+			!faultinject.Kind(line[0].text).TakesNumber() {
+			out[last].text += "(" + w.text + ")"
+		} else {
+			out = append(out, w)
+		}
+	}
+	return out
 }
 
 // faultLine joins words. Where a fault takes several nodes, they may come as one list.
@@ -171,7 +185,12 @@ func (f *fault) resolve(ctx context.Context, e *env, seed uint64) ([]faultinject
 			leader, _, _ = e.leadership(ctx, m.Owner[e.slotInUse(choice)]) // without one, any node will do
 		}
 	}
-	faults, err := check.Resolve(lines, nodeIDs(e.cluster.Nodes()), leader, choice, max(seed, 1))
+	names := faultinject.Names{Nodes: nodeIDs(e.cluster.Nodes()), InRole: func(role string, group uint32) ([]string, error) {
+		call := value{word: word{text: role}, function: functions[role], args: []value{{word: word{text: fmt.Sprint(group)}}}}
+		nodes, err := e.evaluate(ctx, call)
+		return strings.Split(strings.Join(nodes, ","), ","), err
+	}}
+	faults, err := check.ResolveNames(lines, names, leader, choice, max(seed, 1))
 	if err != nil {
 		return nil, mistake{err}
 	}
