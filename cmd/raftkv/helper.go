@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +21,7 @@ import (
 	"raftkv/kv/node"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
+	"raftkv/shard"
 )
 
 // A helper is a process that must outlive its parent. It runs in a session of its own, and acts when its standard input
@@ -27,7 +29,7 @@ import (
 //
 //	helper destroy DIR     deletes the cluster of `raftkv exec`
 //	helper stop DIR        stops it, and keeps its folder
-//	helper fault DIR LINE  carries out a fault of processes for a node, and undoes it after its time
+//	helper fault DIR LINE  carries out a fault for a node or for kvtest, and undoes one of processes after its time
 func newHelper() *cobra.Command {
 	return &cobra.Command{
 		Use:     "helper ACTION DIR [LINE]",
@@ -76,7 +78,7 @@ func helperCommand(password string, words ...string) (*exec.Cmd, io.Closer, erro
 }
 
 // faultReport is a line of the output of `helper fault`. The first comes when the nodes have noted the fault, the
-// second when it is in effect.
+// second when it is in effect. Faults that the nodes carry out have no lines, unless they fail.
 type faultReport struct {
 	Status wire.FaultStatus `json:"status"`
 	Error  string           `json:"error,omitempty"`
@@ -84,10 +86,17 @@ type faultReport struct {
 
 func helpWithFault(cmd *cobra.Command, local *localCluster, line string) error {
 	report := func(r faultReport) { _ = json.NewEncoder(cmd.OutOrStdout()).Encode(r) }
-	f, err := faultinject.Parse(line)
-	var c *operate.Target
+	var f faultinject.Fault
+	c, err := local.target(os.Getenv(passwordVariable))
+	if err == nil { // an earlier fault may keep all nodes down for a time
+		err = operate.Await(cmd.Context(), time.Minute, "a node that knows the cluster", func(ctx context.Context) (bool, error) {
+			m := new(shard.Map)
+			_, err := c.Fetch(ctx, "/v1/map", m)
+			return len(m.Nodes) > 0 || err != nil && !errors.Is(err, operate.ErrNoAnswer), err
+		})
+	}
 	if err == nil {
-		c, err = local.target(os.Getenv(passwordVariable))
+		f, err = c.ParseFault(cmd.Context(), strings.Fields(line))
 	}
 	if err == nil {
 		err = c.Local.SetRevival(localcluster.ReviveOnce)

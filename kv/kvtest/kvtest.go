@@ -13,7 +13,6 @@ package kvtest
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,20 +28,22 @@ import (
 )
 
 const (
-	timeout      = time.Minute // of Fault and Heal
+	timeout      = time.Minute // of Heal
 	probeTimeout = time.Second // a paused node accepts connections, and never answers
-	pollInterval = 20 * time.Millisecond
+	pollInterval = 100 * time.Millisecond
 )
 
 // Cluster is a running cluster. Its methods fail the test, so they must be called from the test's goroutine.
 type Cluster struct {
-	Addr  string `json:"-"`    // host:port of n1, for any Redis client
+	Addr  string `json:"-"`    // host:port of n1, for any Redis client; raftkv/kv/client finds the other nodes by it
 	URL   string `json:"-"`    // the same as a redis:// URL, with the password if there is one
 	Dir   string `json:"data"` // the folder with the nodes' data and logs
 	Nodes []Node `json:"nodes"`
 
 	t        testing.TB
 	password string
+	program  []string
+	helpers  []*exec.Cmd // they undo faults of processes after their time
 }
 
 // Node has the addresses of a node, each as host:port.
@@ -64,12 +65,8 @@ func Start(t testing.TB, flags ...string) *Cluster {
 	}
 	// The script ends, and the cluster with it, when this process closes the pipe or dies.
 	const script = `printf '%s "%s"\n' "$RAFTKV_CLUSTER" "$REDIS_URL"; exec cat`
-	args := slices.Concat(program[1:], []string{"exec"}, flags, []string{"--", "sh", "-c", script})
-	cmd := exec.Command(program[0], args...)
-	// Variables such as RAFTKV_NODES would configure the cluster behind the test's back.
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "RAFTKV_") || strings.HasPrefix(v, "REDIS_")
-	})
+	c := &Cluster{t: t, program: program}
+	cmd := c.command(slices.Concat([]string{"exec"}, flags, []string{"--", "sh", "-c", script})...)
 	cmd.Stderr = t.Output()
 	stdin, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()
@@ -77,12 +74,13 @@ func Start(t testing.TB, flags ...string) *Cluster {
 		t.Fatalf("kvtest: %v", err)
 	}
 	t.Cleanup(func() {
+		defer c.stopHelpers()
 		stdin.Close()
 		if err := cmd.Wait(); err != nil {
 			t.Errorf("kvtest: %s exec: %v", strings.Join(program, " "), err)
 		}
 	})
-	c, output := &Cluster{t: t}, json.NewDecoder(stdout)
+	output := json.NewDecoder(stdout)
 	if err := errors.Join(output.Decode(c), output.Decode(&c.URL)); err != nil {
 		t.Fatal("kvtest: the cluster did not start")
 	}
@@ -108,71 +106,98 @@ func findProgram() ([]string, error) {
 	return []string{"go", "run", "-C", string(dir), "./cmd/raftkv"}, nil
 }
 
-// Fault injects the fault of a line such as "lose-reply INCR once" or "kill n2 for 1s"; `raftkv fault --help` lists
+func (c *Cluster) command(args ...string) *exec.Cmd {
+	cmd := exec.Command(c.program[0], slices.Concat(c.program[1:], args)...)
+	// Variables such as RAFTKV_NODES would configure the cluster behind the test's back.
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "RAFTKV_") || strings.HasPrefix(v, "REDIS_")
+	})
+	if c.password != "" {
+		cmd.Env = append(cmd.Env, "RAFTKV_PASSWORD="+c.password)
+	}
+	return cmd
+}
+
+// Fault injects the fault of a line such as "lose-reply INCR once" or "kill leader for 1s"; `raftkv fault --help` lists
 // all. It returns when the fault is in effect, and does not wait for the fault's time to pass.
 func (c *Cluster) Fault(line string) {
 	c.t.Helper()
-	body, _ := json.Marshal(map[string]string{"fault": line}) // strings always encode
-	// A node that is asked to kill itself answers before it dies, so the nodes that the line names come last.
-	var others, named []Node
-	for _, n := range c.Nodes {
-		if slices.Contains(strings.Fields(line), n.ID) {
-			named = append(named, n)
-		} else {
-			others = append(others, n)
-		}
-	}
-	if err := c.order(append(others, named...), http.MethodPost, body); err != nil {
+	if err := c.inject(line); err != nil {
 		c.t.Fatalf("kvtest: %s: %v", line, err)
 	}
 }
 
-// Heal ends all faults, starts and resumes their nodes, and waits until all nodes serve. One node must be able to
-// answer: give a fault that hits all of them a time, as in "kill-all for 1s".
-func (c *Cluster) Heal() {
-	c.t.Helper()
-	err := c.order(c.Nodes, http.MethodDelete, nil)
-	for i := 0; i < len(c.Nodes) && err == nil; i++ {
-		_, err = c.await(c.Nodes[i:i+1], "/readyz")
+// inject uses a process outside the nodes, because a node cannot confirm its own death.
+func (c *Cluster) inject(line string) error {
+	helper := c.command("helper", "--", "fault", c.Dir, line)
+	stdout, err := helper.StdoutPipe()
+	if err == nil {
+		err = helper.Start()
 	}
-	if err != nil {
-		c.t.Fatalf("kvtest: heal: %v", err)
-	}
-}
-
-// order sends a request about faults to the first of the nodes that answers.
-func (c *Cluster) order(nodes []Node, method string, body []byte) error {
-	n, err := c.await(nodes, "/healthz")
 	if err != nil {
 		return err
 	}
-	return c.request(n, method, "/v1/faults", body, timeout)
+	// A fault of processes is reported before and after it strikes. For other faults the helper just exits.
+	reports := json.NewDecoder(stdout)
+	for range 2 {
+		var report struct{ Error string }
+		if reports.Decode(&report) != nil {
+			return helper.Wait()
+		}
+		if report.Error != "" {
+			_ = helper.Wait() // the report says more
+			return errors.New(report.Error)
+		}
+	}
+	c.helpers = append(c.helpers, helper)
+	return nil
 }
 
-// await polls the nodes until one of them answers path with 200.
-func (c *Cluster) await(nodes []Node, path string) (Node, error) {
-	for i, deadline := 0, time.Now().Add(timeout); ; i++ {
-		n := nodes[i%len(nodes)]
-		err := c.request(n, http.MethodGet, path, nil, probeTimeout)
-		if err == nil || time.Now().After(deadline) {
-			return n, err
+func (c *Cluster) stopHelpers() {
+	for _, helper := range c.helpers {
+		_ = helper.Process.Kill() // it may have ended
+		_ = helper.Wait()
+	}
+	c.helpers = nil
+}
+
+// Heal ends all faults, starts and resumes all nodes, and waits until they serve. It also works after "kill-all".
+func (c *Cluster) Heal() {
+	c.t.Helper()
+	deadline := time.Now().Add(timeout)
+	// An attempt can fail while a fault's own time ends, and its nodes start.
+	for err := c.heal(); err != nil; err = c.heal() {
+		if time.Now().After(deadline) {
+			c.t.Fatalf("kvtest: heal: %v", err)
 		}
 		time.Sleep(pollInterval)
 	}
+	c.stopHelpers() // they would undo a later fault of the same node
 }
 
-func (c *Cluster) request(n Node, method, path string, body []byte, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit) // not the test's: cleanup functions may heal
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.HTTP+path, bytes.NewReader(body))
-	if err != nil {
+func (c *Cluster) heal() error {
+	if err := c.run("fault", "heal"); err != nil {
 		return err
 	}
-	request.Close = true // the node may die before the next request
-	if c.password != "" {
-		request.Header.Set("Authorization", "Bearer "+c.password)
+	var errs []error
+	for _, n := range c.Nodes {
+		if err := n.ready(); err != nil { // all nodes that knew of its fault may have died too
+			errs = append(errs, err, c.run("node", "start", n.ID))
+		}
 	}
-	response, err := http.DefaultClient.Do(request)
+	return errors.Join(errs...)
+}
+
+func (c *Cluster) run(args ...string) error {
+	if out, err := c.command(append(args, "--data", c.Dir)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
+	}
+	return nil
+}
+
+func (n Node) ready() error {
+	client := http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Get("http://" + n.HTTP + "/readyz")
 	if err != nil {
 		return err
 	}
@@ -181,7 +206,5 @@ func (c *Cluster) request(n Node, method, path string, body []byte, limit time.D
 	if err != nil || response.StatusCode == http.StatusOK {
 		return err
 	}
-	failure := struct{ Error string }{response.Status}
-	_ = json.Unmarshal(text, &failure) // else the status remains
-	return fmt.Errorf("%s: %s", n.ID, failure.Error)
+	return fmt.Errorf("%s does not serve: %s", n.ID, bytes.TrimSpace(text))
 }

@@ -15,7 +15,7 @@ func TestReferenceFaults(t *testing.T) {
 	p.Paragraph("[Breaking a cluster on purpose](../faults.md) shows how to use them.")
 	p.Paragraph("A fault is a line such as `cut n1 n2 for 10s`. `raftkv fault`, `RAFTKV.FAULT`, `POST /v1/faults` and `raftkv check --faults` all take it; " +
 		"faults of processes (`kill` and what follows it) need a cluster of `raftkv up` or `raftkv exec`, and " +
-		"only `raftkv fault` takes `rolling-restart` and `wipe`.")
+		"only `raftkv fault` and `kvtest` take `rolling-restart` and `wipe`.")
 	p.Paragraph("Each line may end with `for TIME`, after which the fault is undone, `seed N`, which repeats what was decided by chance, and " +
 		"`breaking RULE`, which breaks [a rule](../faults.md#broken-rules) meanwhile. " +
 		"Times are such as `200ms` or `1m30s`, sizes such as `100kb`, and groups are numbers.")
