@@ -25,7 +25,7 @@ var errFlushTarget = errors.New("the entry is a part of a flush")
 
 // AmbiguousFlushError means that other flushes have emptied some groups before the one that is to be undone.
 type AmbiguousFlushError struct {
-	Flushes []Flush // that one first, then the others, the newest first
+	Flushes []Flush // that one and the others, the newest first
 }
 
 func (*AmbiguousFlushError) Error() string {
@@ -81,6 +81,11 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 	for _, f := range own {
 		p.flushStarts[f.group] = min(cmp.Or(p.flushStarts[f.group], f.first), f.first)
 	}
+	if all[at].ID == "" && start != all[at] { // it has the marks of several commands
+		choices := slices.DeleteFunc(own, func(f *groupFlush) bool { return f != all[at] && f != start && !f.First })
+		slices.Reverse(choices)
+		return target, p.describeFlushes(ctx, all, choices)
+	}
 	if others := p.competingFlushes(all, start); len(others) > 0 {
 		return target, p.describeFlushes(ctx, all, append(flushLog{start}, others...))
 	}
@@ -112,7 +117,7 @@ func (p *PointInTime) competingFlushes(all flushLog, start *groupFlush) (others 
 			continue
 		}
 		seen[f.group] = true
-		if p.spares(start, f.group) && !f.AllSlots || slices.ContainsFunc(all.command(f), undone) {
+		if p.spares(start, f.group) && (!f.AllSlots || start.ID == "") || slices.ContainsFunc(all.command(f), undone) {
 			others = append(others, f)
 		}
 	}
@@ -123,7 +128,10 @@ func (p *PointInTime) competingFlushes(all flushLog, start *groupFlush) (others 
 func (p *PointInTime) describeFlushes(ctx context.Context, all, chosen flushLog) *AmbiguousFlushError {
 	out := new(AmbiguousFlushError)
 	for _, f := range chosen {
-		flush := Flush{Group: f.group, Before: time.UnixMilli(all.command(f)[0].atMS - 1)}
+		flush := Flush{Group: f.group, Before: time.UnixMilli(f.atMS - 1)}
+		if f.ID != "" {
+			flush.Before = time.UnixMilli(all.command(f)[0].atMS - 1)
+		}
 		p.until = archive.Moment{Before: f.first}
 		if past, err := p.replayGroup(ctx, f.group); err == nil {
 			for slot, keys := range past.State.SlotKeys() {

@@ -60,6 +60,11 @@ func TestBackupAsksWhichFlushesToUndo(t *testing.T) {
 			all[0].flushStep(5, 0, 0)
 			return all[1].flushStep(6, 0, 0)
 		},
+		"one has failed after its mark": func(all histories) uint64 {
+			all[0].flush(5, "x", true, true)
+			all[1].add(fsm.Commands, 6, resp.AppendCommand(nil, database.FlushMark{ID: "x", AllSlots: true}.Command()...))
+			return all[1].flush(60_000, "y", true, false)
+		},
 		"one overtakes the other": func(all histories) uint64 {
 			all[0].flush(5, "x", true, true)
 			all[0].flush(6, "y", true, true)
