@@ -96,16 +96,22 @@ func (c *Target) heal(ctx context.Context, id string, again bool) (Healed, error
 
 // checkRevived fails if a node of a healed fault is still down. It is for a cluster whose processes are out of reach.
 func (c *Target) checkRevived(ctx context.Context, lines []string) error {
+	var victims []string
+	for _, line := range lines {
+		if f, err := faultinject.Parse(line); err == nil && (f.OfProcess() || f.EndsProcess()) {
+			victims = append(victims, f.Nodes...)
+		}
+	}
+	if len(victims) == 0 {
+		return nil
+	}
 	var status wire.Status
 	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
-		return fmt.Errorf("the faults have ended, but it is unknown whether all nodes run: %w", err)
+		return fmt.Errorf("the faults have ended, but it is unknown whether their nodes run: %w", err)
 	}
-	for _, n := range status.Nodes {
-		for _, line := range lines {
-			if f, err := faultinject.Parse(line); err == nil && n.State != wire.NodeUp && slices.Contains(f.Nodes, n.ID) && !f.OfLinks() {
-				return fmt.Errorf("the other nodes have ended %q, but %s does not answer: start or resume it on its machine, "+
-					"and heal again", line, n.ID)
-			}
+	for _, id := range victims {
+		if n := status.Node(id); n != nil && n.State != wire.NodeUp {
+			return fmt.Errorf("the faults have ended, but %s does not answer: start or resume it on its machine", id)
 		}
 	}
 	return nil

@@ -165,9 +165,6 @@ func (c *Target) Update(ctx context.Context, method, path string, body, out any)
 
 // Uncertain reports whether the operation may have taken effect despite the error.
 func Uncertain(err error) bool {
-	if answer := (nodeError{}); errors.As(err, &answer) && Uncertain(answer.error) {
-		return true
-	}
 	var e kv.ReplyError
 	return errors.Is(err, errUnanswered) || errors.Is(err, kv.ErrUncertain) || errors.As(err, &e) && e.Uncertain()
 }
