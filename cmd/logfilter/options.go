@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -77,7 +78,8 @@ func (o *options) add(cmd *cobra.Command) {
 	f.BoolVarP(&o.count, "count", "c", false, "only how many events there are")
 	o.view.Add(f)
 
-	f.StringVar(&o.data, "data", "raftkv-data", "the local cluster's folder, which logfilter reads without an argument")
+	f.StringVar(&o.data, "data", cmp.Or(os.Getenv("RAFTKV_DATA"), "raftkv-data"),
+		"the local cluster's folder, which logfilter reads without an argument")
 	f.BoolVar(&o.format.OneNode, "one-node", false, "each file is the log of one node, although its lines do not show that")
 	f.StringVar(&o.format.Format, "format", "", "take all files for "+strings.Join(format.Names(), ", "))
 	f.StringSliceVar(&o.fields, "field", nil, "the name of a field in the files: node=pod,time=when")

@@ -59,8 +59,12 @@ func TestScenariosTakeTheNamesOfOtherTools(t *testing.T) {
 func TestFaultCommandsReportSilentNodes(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Flags: []string{"--enable-faults"}})
 	wantExit(t, 0, "", "fault", "pause", "n3", "--data", c.Dir())
-	wantExit(t, 3, "n3 has not confirmed compact", "fault", "compact", "n3", "--data", c.Dir())
+	wantExit(t, 1, "n3 has not confirmed compact", "fault", "compact", "n3", "--data", c.Dir())
 	wantExit(t, 0, "n3 runs again", "fault", "heal", "pause", "n3", "--data", c.Dir())
 	wantExit(t, 0, "", "fault", "kill", "n3", "--data", c.Dir())
 	wantExit(t, 1, "n3 does not answer", "fault", "heal", "--addr", c.At("n1").HTTP)
+}
+
+func TestLogfilterFindsTheClusterOfExec(t *testing.T) {
+	wantExit(t, 0, "", "exec", "--nodes=1", "sh", "-ec", `"$0" --count; "$0" raft --count`, cluster.Logfilter(t))
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -83,7 +84,8 @@ received the rest, or have compacted it. It exits with 0 if they agree, 1 if the
 	f.BoolVar(&o.stat, "stats", false, "counts over time, by type and node")
 	f.BoolVarP(&o.count, "count", "c", false, "only how many entries there are")
 	o.view.Add(f)
-	f.StringVar(&o.data, "data", "raftkv-data", "the local cluster's folder, which logfilter reads without an argument")
+	f.StringVar(&o.data, "data", cmp.Or(os.Getenv("RAFTKV_DATA"), "raftkv-data"),
+		"the local cluster's folder, which logfilter reads without an argument")
 	if err := cmd.RegisterFlagCompletionFunc("type", cobra.FixedCompletions(entryTypes, cobra.ShellCompDirectiveNoFileComp)); err != nil {
 		panic(err) // there is no such flag: a slip in this program
 	}
