@@ -101,8 +101,12 @@ func (m *master) selectDB(db int) (bool, error) {
 
 // do sends one command. An error reply fails the comparison.
 func (m *master) do(db int, command ...string) (r kv.Reply, err error) {
-	if _, err := m.selectDB(db); err != nil {
+	switch selected, err := m.selectDB(db); {
+	case err != nil:
 		return r, err
+	case !selected:
+		return r, fmt.Errorf("%s has keys in database %d, but refuses SELECT: name a standalone port, and a user who may select it",
+			m.Addr, db)
 	}
 	if r, err = m.Do(requestTimeout, command); err == nil && r.Kind == kv.Error {
 		err = kv.ReplyError(r.Str)
