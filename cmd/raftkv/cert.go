@@ -49,9 +49,13 @@ those of nodes the organizational unit "raftkv node".`,
 				if program {
 					issue = authority.Program
 				}
-				f, err := issue(strings.Split(node, ","), renew || overwrite)
+				hosts := strings.Split(node, ",")
+				f, err := issue(hosts, renew || overwrite)
 				switch {
 				case errors.Is(err, fs.ErrExist):
+					if err := authority.Verify(f, hosts, !program); err != nil {
+						return fmt.Errorf("%s exists, but %w; --renew replaces it", f.Cert, err)
+					}
 					fmt.Fprintf(out, "%s has its certificate already, in %s; --renew makes another\n", node, f.Cert)
 					continue
 				case err != nil:

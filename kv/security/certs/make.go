@@ -15,6 +15,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,6 +123,35 @@ func (a *Authority) issue(hosts []string, overwrite bool, units ...string) (File
 		}
 	}
 	return f, makePair(f.Cert, f.Key, t, a)
+}
+
+// Verify returns an error unless existing files can stand for those that Node, or else Program, would make.
+func (a *Authority) Verify(f Files, hosts []string, node bool) error {
+	text, err := os.ReadFile(f.Cert) // the key may have moved to its host
+	if err != nil {
+		return err
+	}
+	block, _ := pem.Decode(text)
+	if block == nil {
+		return errors.New("is no certificate")
+	}
+	cert, err := x509.ParseCertificate(block.Bytes)
+	switch {
+	case err != nil:
+		return fmt.Errorf("is damaged: %w", err)
+	case cert.CheckSignatureFrom(a.cert) != nil:
+		return errors.New("another CA has signed it")
+	case time.Now().After(cert.NotAfter):
+		return errors.New("has expired")
+	case slices.Contains(cert.Subject.OrganizationalUnit, nodeUnit) != node:
+		return errors.New("was made with another setting of --program")
+	}
+	for _, host := range hosts {
+		if cert.VerifyHostname(host) != nil {
+			return fmt.Errorf("is not valid for %s", host)
+		}
+	}
+	return nil
 }
 
 // checkHost refuses what is no host: it would be part of a path.
