@@ -64,6 +64,9 @@ FILE stays until the new one is complete.
   raftkv backup verify monday.backup`,
 		Args: exactArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := refuseEmpty(cmd.Flags(), "at", "before"); err != nil {
+				return err
+			}
 			began := time.Now()
 			if err := what.past.parse(began); err != nil {
 				return err
@@ -77,6 +80,9 @@ FILE stays until the new one is complete.
 			}
 			if err != nil {
 				return fmt.Errorf("no backup was made: %w", err)
+			}
+			if what.pattern != "" && contents.Keys == 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning: no key matches --keys")
 			}
 			r := backupReport{args[0], contents, time.Since(began).Milliseconds()}
 			if args[0] == stdioName {

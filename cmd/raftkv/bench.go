@@ -80,8 +80,12 @@ counts from when it was due.`,
 			} else {
 				err = printBench(cmd.OutOrStdout(), result)
 			}
-			if err == nil && result.All.Count == 0 {
+			switch {
+			case err != nil:
+			case result.All.Count == 0:
 				err = errors.New("no request succeeded")
+			case result.Left > 0:
+				err = fmt.Errorf("keys that begin with %q could not be deleted", benchPrefix)
 			}
 			return err
 		},

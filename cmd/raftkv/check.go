@@ -55,8 +55,9 @@ type checkOptions struct {
 	leaders bool // are read alone
 	page    string
 
-	shape    trial.Cluster // of the cluster that is checked
-	scenario string        // the file with the schedule of a run that has failed
+	shape     trial.Cluster // of the cluster that is checked
+	scenario  string        // the file with the schedule of a run that has failed
+	unwritten error         // why --report or --out lacks a file
 }
 
 func newCheck() *cobra.Command {
@@ -106,6 +107,9 @@ The history is a file with one operation a line, as JSON; docs/checking.md descr
 				return verdict{exitFailure, "the cluster broke its promises"}
 			case history.Undecided:
 				return verdict{exitUndecided, "there is no verdict"}
+			}
+			if o.unwritten != nil {
+				return verdict{exitUndecided, "nothing was violated, but the results were not saved: " + o.unwritten.Error()}
 			}
 			return nil
 		},
@@ -157,6 +161,9 @@ func (o *checkOptions) tell(out io.Writer, report *check.Report, begun time.Time
 
 func (o *checkOptions) run(cmd *cobra.Command) (*check.Report, error) {
 	if o.history != "" {
+		if err := refuseIgnored(cmd.Flags(), "history", "report", "faults"); err != nil {
+			return nil, err
+		}
 		report, err := judgeFile(cmd.Context(), o.history, o.config.Patience)
 		if err != nil {
 			return nil, verdict{exitUndecided, err.Error()}
@@ -201,7 +208,9 @@ func (o *checkOptions) run(cmd *cobra.Command) (*check.Report, error) {
 	defer end()
 	c.Hurry = hurry
 	report, err := check.Run(cmd.Context(), *c)
-	if failed := finish(); failed != nil {
+	failed := finish()
+	o.unwritten = errors.Join(err, failed)
+	if failed != nil {
 		o.progress(cmd, "the run could not be written: %v", failed)
 	}
 	if report == nil {

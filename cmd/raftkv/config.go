@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/node"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/spelling"
@@ -81,6 +82,9 @@ The file is YAML with the flags of 'raftkv serve' by their names:
 			if err := errors.Join(node.Check(o.config), checkPorts(&o.config)); err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
+			if err := checkFolder(&o.config, cmd.ErrOrStderr()); err != nil {
+				return fmt.Errorf("%s: %w", args[0], err)
+			}
 			if o.config.TLS.Given() {
 				if _, err := certs.Load(o.config.TLS); err != nil {
 					return fmt.Errorf("%s: %w", args[0], err)
@@ -90,6 +94,21 @@ The file is YAML with the flags of 'raftkv serve' by their names:
 			return err
 		},
 	}
+}
+
+// checkFolder compares a configuration with its data folder. It only warns of settings that a start may add by flags or variables.
+func checkFolder(c *node.Config, warn io.Writer) error {
+	switch id, err := datadir.ReadIdentity(c.Dir); {
+	case err != nil:
+		return err
+	case id != nil && c.ID != "" && c.ID != id.ID:
+		return fmt.Errorf("the data folder %s belongs to node %s, not to %s", c.Dir, id.ID, c.ID)
+	case id == nil && datadir.HasGroups(c.Dir):
+		return fmt.Errorf("%s is missing, though the folder has data: put it back from a copy", datadir.IdentityPath(c.Dir))
+	case id == nil && (c.ID == "" || !c.Bootstrap && len(c.Join) == 0 && c.JoinToken == ""):
+		fmt.Fprintf(warn, "warning: the data folder %s is new, so the first start needs an id, and bootstrap or join\n", c.Dir)
+	}
+	return nil
 }
 
 // configFlag names the file with the other flags of serve.

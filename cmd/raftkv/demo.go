@@ -53,10 +53,13 @@ measures. Enter goes on, Ctrl-C ends it; nothing is left behind.
 				return misuse{fmt.Errorf("--chapter %d: there are 1 to %d", o.chapter, len(demo.Titles()))}
 			}
 			err := o.run(cmd)
-			if cmd.Context().Err() != nil {
-				return nil // Ctrl-C
+			switch {
+			case cmd.Context().Err() == nil, errors.Is(err, demo.ErrCheckFailed):
+				return err
+			case o.pace == "auto":
+				return errors.New("interrupted before all checks were made")
 			}
-			return err
+			return nil // Ctrl-C
 		},
 	}
 	f := cmd.Flags()

@@ -71,7 +71,9 @@ func runChecks(cmd *cobra.Command, where *askedNode) ([]doctor.Finding, error) {
 		return nil, errors.New("interrupted")
 	}
 	if where.addr == "" && !where.local.begun() && !datadir.Begun(dir) {
-		return found, nil
+		return append(found, doctor.Finding{
+			Check: "cluster", Result: doctor.Warning, Detail: "none was checked", Advice: "name one with --data or --addr",
+		}), nil
 	}
 	c, err := where.cluster(cmd)
 	if err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -46,6 +47,9 @@ func addDiff(cmd *cobra.Command) {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !diff {
 			return show(cmd, args)
+		}
+		if err := refuseIgnored(cmd.Flags(), "diff", "json", "key", "session"); err != nil {
+			return err
 		}
 		err := raftfile.Diff(cmd.Context(), cmd.OutOrStdout(), args)
 		if errors.Is(err, raftfile.ErrNothing) {
@@ -100,12 +104,19 @@ func (p printer) print(text string, object any) error {
 }
 
 func dumpLog(path string, out printer) error {
-	return dump.Log(path, func(e dump.Entry, _ []byte) error {
+	var last uint64
+	var gap error
+	err := dump.Log(path, func(e dump.Entry, _ []byte) error {
+		if last > 0 && e.Index > last+1 {
+			gap = fmt.Errorf("the entries %d to %d are missing: a segment is damaged, or was deleted meanwhile", last+1, e.Index-1)
+		}
+		last = e.Index
 		if e, some := out.choose.Entry(e); some {
 			return out.print(e.Text(), e)
 		}
 		return nil
 	})
+	return cmp.Or(err, gap)
 }
 
 func dumpSnapshot(path string, out printer) error {

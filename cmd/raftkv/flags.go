@@ -237,6 +237,26 @@ func fromEnvironment(flags *pflag.FlagSet) error {
 	return failed
 }
 
+// refuseEmpty refuses flags whose empty value, as from an unset shell variable, would select everything or the present.
+func refuseEmpty(flags *pflag.FlagSet, names ...string) error {
+	for _, name := range names {
+		if f := flags.Lookup(name); f.Changed && f.Value.String() == "" {
+			return misuse{fmt.Errorf("--%s is empty: give it a value, or leave it out", name)}
+		}
+	}
+	return nil
+}
+
+// refuseIgnored refuses flags that have no effect beside the flag mode. Their variables may be set for other commands.
+func refuseIgnored(flags *pflag.FlagSet, mode string, names ...string) error {
+	for _, name := range names {
+		if f := flags.Lookup(name); f.Changed && os.Getenv(variableOf(f)) == "" {
+			return misuse{fmt.Errorf("--%s has no effect with --%s: leave one of them out", name, mode)}
+		}
+	}
+	return nil
+}
+
 // expandHome does for --data=~/x what shells do for --data ~/x alone: nobody wants a folder named ~,
 // or to remove one.
 func expandHome(flags *pflag.FlagSet) error {

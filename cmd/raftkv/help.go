@@ -74,12 +74,16 @@ func addHelp(root *cobra.Command) {
 	help.Use, help.Example = "help [all | COMMAND]", "  raftkv help all\n  raftkv help node kill"
 	help.Long = "List all commands, or explain one."
 	explain := help.Run
-	help.Run = func(cmd *cobra.Command, args []string) {
+	help.RunE = func(cmd *cobra.Command, args []string) error {
 		if slices.Equal(args, []string{"all"}) {
 			listCommands(root)
-			return
+			return nil
+		}
+		if found, rest, _ := root.Find(args); found.HasSubCommands() && len(rest) > 0 {
+			return unknownCommand(found, rest[0])
 		}
 		explain(cmd, args)
+		return nil
 	}
 }
 

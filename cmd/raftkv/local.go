@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,9 +163,7 @@ func newDown() *cobra.Command {
 				return nil
 			}
 			if again, err := c.Running(); err != nil || again > 0 {
-				fmt.Fprintf(cmd.OutOrStdout(), "stopped %s, and somebody has started %d again meanwhile\n", humanize.Count(n, "node"),
-					again)
-				return err
+				return cmp.Or(err, fmt.Errorf("stopped %s, but another command has started %d again", humanize.Count(n, "node"), again))
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "stopped %s; `%s` resumes the data\n", humanize.Count(n, "node"), local.command("up"))
 			return nil

@@ -128,6 +128,9 @@ It repeats 'raftkv lock', and sets the same variables for the command.`,
 				return err
 			}
 			defer keys.Close()
+			if _, err := exec.LookPath(args[1]); err != nil { // this candidate would win elections, and never do the work
+				return err
+			}
 			ctx, errs, began, elected := cmd.Context(), cmd.ErrOrStderr(), time.Now(), false
 			for {
 				l, err := o.acquire(cmd, keys, args[0])

@@ -78,6 +78,10 @@ func (o *recoverFlags) skip(out io.Writer) error {
 	if err := is.checkNoLaterSnapshot(); err != nil && !o.force { // also in a dry run, and without the entry: other hosts may have it
 		return err
 	}
+	done := func(f recovery.SkipFolder) bool { return f.State == recovery.Skipped || f.State == recovery.Passed }
+	if s.Entry == nil && len(is.Elsewhere) == 0 && !slices.ContainsFunc(is.Folders, done) {
+		return fmt.Errorf("nothing was changed, since no node has the entry %s: copy it exactly as the node prints it", id)
+	}
 	if o.yes && s.Entry != nil {
 		if err := is.checkNoneRunning(); err != nil && !o.force {
 			return err

@@ -130,6 +130,9 @@ func (a *admin) fill(cmd *cobra.Command, w *report.Writer, folders []localcluste
 	if err := w.Cluster(cmd.Context(), c); err != nil {
 		return err
 	}
+	if len(folders) == 0 {
+		w.AddMissing("logs", errors.New("no data folder is here: name one with --data"))
+	}
 	for _, n := range folders {
 		if err := cmd.Context().Err(); err != nil {
 			return err

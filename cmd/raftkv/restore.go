@@ -54,6 +54,9 @@ interruption you run the same command again.`,
   raftkv restore monday.backup --keys 'user:*' --replace`,
 		Args: exactArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := refuseEmpty(cmd.Flags(), "keys"); err != nil {
+				return err
+			}
 			if replace && skip {
 				return misuse{errors.New("--replace overwrites keys that exist, and --skip leaves them: give one of them")}
 			}
@@ -79,6 +82,9 @@ interruption you run the same command again.`,
 			}
 			if err != nil {
 				return err
+			}
+			if pattern != "" && result.Restored+result.Skipped+result.Expired+result.Databases == 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning: no key of the file matches --keys")
 			}
 			explainKeyByKey(cmd.ErrOrStderr(), &result)
 			if err := where.print(cmd, restoreReport{result, file.Unsupported}, func(out io.Writer) error {

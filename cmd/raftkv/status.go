@@ -29,7 +29,7 @@ func newStatus() *cobra.Command {
 		Short: "Show whether all is well, all nodes, and what each one leads",
 		Long: `Show whether all is well, what to do if not, the nodes, and the groups that they lead. The exit code
 is 1 if no node answers, or if some keys are unavailable until somebody helps. --all also shows every
-replica, with its log, size and snapshots.`,
+replica, with its log, size and snapshots. With --all or --json, the exit code is 0 if any node answers.`,
 		Example: `  raftkv status
   raftkv status --watch
   raftkv status --all --addr 127.0.0.1:8002

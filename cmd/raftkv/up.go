@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/platform/humanize"
@@ -245,6 +247,21 @@ func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 			return fmt.Errorf("%s has a cluster whose first node is at %s: leave --%s out to resume it, or take another folder with --data", c.Dir(), p.addr, p.flag)
 		}
 	}
+	return o.fitsRunning(nodes)
+}
+
+// fitsRunning refuses a first password or another standalone port while all nodes run: users would rely on them at once.
+func (o *upOptions) fitsRunning(nodes []localcluster.Node) error {
+	if slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return n.State() == localcluster.Dead }) {
+		return nil
+	}
+	if o.plain != 0 && nodes[0].Standalone != fmt.Sprintf("127.0.0.1:%d", o.plain) {
+		return fmt.Errorf("the cluster runs with another --standalone-port: stop it first, with `%s`", o.command("down"))
+	}
+	id, _ := datadir.ReadIdentity(nodes[0].Dir) // a node that starts has none yet
+	if o.password != "" && id != nil && id.Protection != nil && len(id.Protection.Passwords) == 0 {
+		return fmt.Errorf("the cluster runs without a password: to set one, stop it first, with `%s`", o.command("down"))
+	}
 	return nil
 }
 
@@ -309,7 +326,7 @@ func (o *upOptions) up(ctx context.Context, c *localcluster.Cluster, out io.Writ
 	endTraffic()
 	if errors.Is(err, localcluster.ErrDown) {
 		fmt.Fprintf(out, "stopped from elsewhere; `%s` resumes the data\n", o.command("up"))
-		return nil
+		return o.first.incomplete
 	}
 	if err != nil {
 		// As when somebody removed the folder: what was started here must not stay.
@@ -317,7 +334,7 @@ func (o *upOptions) up(ctx context.Context, c *localcluster.Cluster, out io.Writ
 	}
 	n, err := c.Stop(operate.StopGrace)
 	fmt.Fprintf(out, "stopped %s\n", humanize.Count(n, "node"))
-	return err
+	return cmp.Or(err, o.first.incomplete)
 }
 
 // restoreFirst brings back what the cluster is to begin with.

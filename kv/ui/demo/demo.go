@@ -85,7 +85,7 @@ func Run(ctx context.Context, o Options) error {
 		}
 		if err := s.runChapter(ctx, i); err != nil {
 			if ctx.Err() != nil {
-				return ctx.Err()
+				return errors.Join(failed, ctx.Err())
 			}
 			failed = errors.Join(failed, fmt.Errorf("%w in chapter %d, %s: %w", ErrCheckFailed, i+1, chapters[i].title, err))
 		}
