@@ -53,7 +53,7 @@ func TestScenariosTakeTheNamesOfOtherTools(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantExit(t, 0, "ok", "run", file)
+	wantExit(t, 0, "ok", "run", "--out", t.TempDir(), file)
 }
 
 func TestFaultCommandsReportSilentNodes(t *testing.T) {
