@@ -37,7 +37,8 @@ const (
 	productClusters = `./kv/node ./cmd/raftkv ./tests/locks ./tests/watches ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console
 		./kv/verify/livecheck ./kv/verify/loadgen`
 	// These take all processors, or need a free one to meet the product's time limits.
-	exclusive = "./tests/simulator ./tests/upgrade ./tests/packages ./tests/containers ./tests/native ./tests/limits ./tests/portable"
+	exclusive = `./tests/simulator ./tests/upgrade ./tests/packages ./tests/containers ./tests/native ./tests/limits ./tests/portable
+		./tests/powercut`
 	// The benchmarks are a module of their own.
 	benchModule = "./tests/bench"
 

@@ -1,0 +1,164 @@
+//go:build long
+
+package powercut
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"raftkv/kv/platform/timing"
+	"raftkv/tests/cluster"
+)
+
+// setup is a cluster. The workload gets it in the variable asWorkload.
+type setup struct {
+	Program, Data, Marks string
+	Nodes, Port          int
+	Flags                []string
+}
+
+const asWorkload = "POWERCUT_WORKLOAD"
+
+func (s setup) raftkv(args ...string) error {
+	if out, err := exec.Command(s.Program, append(args, "--data", s.Data)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%v: %w\n%s", args, err, out)
+	}
+	return nil
+}
+
+// portsOfAKind leaves room for a node that is added.
+const portsOfAKind = 4
+
+func (s setup) addr(kind int) string { return fmt.Sprint("127.0.0.1:", s.Port+kind*portsOfAKind) }
+
+func (s setup) up() error {
+	args := append([]string{"up", "--detach"}, s.Flags...)
+	if s.Nodes != 3 { // otherwise the folder may have four by now
+		args = append(args, fmt.Sprint("--nodes=", s.Nodes))
+	}
+	for i, kind := range []string{"standalone", "http", "redis", "peer"} {
+		args = append(args, fmt.Sprintf("--%s-port=%d", kind, s.Port+i*portsOfAKind))
+	}
+	return s.raftkv(args...)
+}
+
+// keysOf returns the keys of a write. Some writes span all groups.
+func keysOf(write int) []string {
+	if write%7 == 0 {
+		return []string{fmt.Sprint(write, "{a}"), fmt.Sprint(write, "{b}"), fmt.Sprint(write, "{c}")}
+	}
+	return []string{fmt.Sprint(write)}
+}
+
+// largeWrites come first, and fill the first segments of the logs.
+const largeWrites = 30
+
+func valueOf(write int) string {
+	value := make([]byte, []int{16, 200, 1500, 6000}[write%4])
+	if write < largeWrites {
+		value = make([]byte, 150_000)
+	}
+	rand.NewChaCha8([32]byte{byte(write), byte(write >> 8)}).Read(value)
+	return string(value)
+}
+
+// workload runs under strace. Its marks are system calls too, so the trace orders them with those of the nodes.
+type workload struct {
+	setup
+	marks  *os.File
+	writes atomic.Int64
+	errs   []error
+}
+
+func (w *workload) mark(kind string, value any) { fmt.Fprint(w.marks, kind, " ", value) }
+
+func (w *workload) write(count int) {
+	for range count {
+		write, command := int(w.writes.Add(1)), []string{"MSET"}
+		for _, key := range keysOf(write) {
+			command = append(command, key, valueOf(write))
+		}
+		w.mark("sent", write)
+		if reply, err := cluster.DoAt(w.addr(0), command...); err == nil && reply.Err() == nil {
+			w.mark("acknowledged", write)
+		}
+	}
+}
+
+// do repeats a command that fails, because strace makes nodes miss their timeouts.
+func (w *workload) do(lines ...string) {
+	for _, line := range lines {
+		err := w.raftkv(strings.Fields(line)...)
+		for try := 0; err != nil && try < 10; try++ {
+			time.Sleep(time.Second)
+			err = w.raftkv(strings.Fields(line)...)
+		}
+		w.errs = append(w.errs, err)
+	}
+}
+
+func runWorkload(encoded string) (err error) {
+	w := new(workload)
+	if err := json.Unmarshal([]byte(encoded), &w.setup); err != nil {
+		return err
+	}
+	if w.marks, err = os.Create(w.Marks); err != nil {
+		return err
+	}
+	w.mark("phase", "start")
+	if err := w.up(); err != nil {
+		return err
+	}
+	stopWriting := timing.Background(context.Background(), func(ctx context.Context) {
+		for ctx.Err() == nil {
+			w.write(1)
+			timing.Pause(ctx, 300*time.Millisecond)
+		}
+	})
+	w.mark("phase", "rotation")
+	w.write(largeWrites)
+	if w.Nodes > 1 {
+		w.replicate()
+	}
+	stopWriting()
+	w.mark("phase", "stop")
+	w.do("down")
+	return errors.Join(w.errs...)
+}
+
+func (w *workload) replicate() {
+	w.mark("phase", "snapshot")
+	for range 3 {
+		w.write(40)
+		w.do("fault compact n1", "fault compact n2", "fault compact n3")
+	}
+	w.mark("phase", "install")
+	w.do("node stop n3")
+	w.write(250)
+	w.do("fault compact n1", "fault compact n2", "node start n3")
+
+	w.mark("phase", "truncation")
+	w.do("leader move --group 1 --to n2", "fault discard entries from n2 group 1")
+	var lost sync.WaitGroup
+	lost.Go(func() { cluster.DoAt(w.addr(0), "SET", "lost{b}", "1") })
+	time.Sleep(500 * time.Millisecond)
+	w.do("fault isolate n2")
+	w.write(20)
+	w.do("fault heal")
+	lost.Wait()
+	time.Sleep(2 * time.Second)
+
+	w.mark("phase", "move")
+	w.do("slots move --slots 3000-3600 --to 2")
+	w.mark("phase", "members")
+	w.do("node add", "node drain n2 --wait")
+}
