@@ -110,10 +110,6 @@ func (c *conn) runAlone(cmd command.Parsed, execute func() kv.Reply) {
 
 func (c *conn) pipelineScript(cmd command.Parsed) {
 	call, err := c.scriptCall(c.db, cmd)
-	if err == errNoScript && len(c.turn.queue.jobs) > 0 { // a pending transaction may load the script with EVAL
-		c.turn.settle()
-		call, err = c.scriptCall(c.db, cmd)
-	}
 	if err != "" {
 		c.answerInOrder(cmd, err.Reply())
 		return

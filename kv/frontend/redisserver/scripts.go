@@ -85,6 +85,17 @@ func (s *Server) scriptOf(sha string) (*script.Script, kv.ReplyError) {
 	return s.scripts.Compile(text)
 }
 
+// scriptTextOf returns the script that a command adds to the cache, or nil.
+func scriptTextOf(cmd command.Parsed) []byte {
+	switch name := cmd.Spec.Name; {
+	case name == "eval" || name == "eval_ro":
+		return cmd.Args[1]
+	case name == "script" && len(cmd.Args) == 3 && command.Is(cmd.Args[1], "load"):
+		return cmd.Args[2]
+	}
+	return nil
+}
+
 // eval serves EVAL, EVALSHA, EVAL_RO and EVALSHA_RO.
 func eval(c *conn, a [][]byte) kv.Reply {
 	cmd := command.Parse(a)

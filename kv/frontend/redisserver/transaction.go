@@ -82,6 +82,13 @@ func (t *transaction) holds(spec *command.Spec) *command.Spec {
 // refuse the whole. False: see inline.
 func (c *conn) enqueue(cmd command.Parsed) bool {
 	spec, args, slot := cmd.Spec, cmd.Args, cmd.Slot
+	if text := scriptTextOf(cmd); text != nil && c.server.sizes.Check(cmd) == "" {
+		if c.inline {
+			return false
+		}
+		// Clients send only the digest from now on, even if the transaction fails or runs on another node.
+		c.server.scripts.Compile(string(text)) //nolint:errcheck // EXEC reports it
+	}
 	if !c.mayShareEntries() || len(cmd.Keys) == 0 || !c.mayQueue(slot) || c.node.OverMemory() {
 		if c.inline {
 			return false
