@@ -279,6 +279,7 @@ type scriptCall struct {
 
 	workspace   *txn.Workspace // of the run
 	db          int
+	micros      int64 // the run's TIME, or 0 before its first use
 	role        scriptRole
 	usesReserve bool       // it has added data although memory is full
 	wrapped     bool       // see runStandalone
@@ -300,7 +301,7 @@ func (w undeclaredKeysError) Error() string { return fmt.Sprintf("the script nee
 // run executes the script in a workspace, which may be nil as long as it uses no key. A script that raises an error, as
 // opposed to returning one, has no effect.
 func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
-	x.workspace, x.role, x.usesReserve = on, undecided, false
+	x.workspace, x.role, x.usesReserve, x.micros = on, undecided, false, 0
 	if x.interrupted != "" {
 		on.MarkInterrupted()
 		return kv.Reply{}, x.interrupted
@@ -354,7 +355,7 @@ func withoutBigNumbers(r *kv.Reply) {
 }
 
 // keylessScriptCommands are the commands without a key that scripts may use.
-var keylessScriptCommands = map[string]bool{"ping": true, "echo": true, "time": true, "lastsave": true}
+var keylessScriptCommands = map[string]bool{"ping": true, "echo": true, "lastsave": true}
 
 // introspectionCommands see the state of the node and the group, without the script's uncommitted writes. For the
 // exception see inspectInWorkspace.
@@ -386,8 +387,8 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	}
 	cmd := spec.Parse(args)
 	switch {
-	case spec.Name == "time" && x.workspace != nil: // it stands still, as in Redis
-		return timeReply(x.workspace.Now()), nil
+	case spec.Name == "time":
+		return timeReply(x.now()), nil
 	case x.readOnly && (spec.Write() || pubsub.Commands[spec.Name].Publishes):
 		return kv.ErrorReply("ERR Write commands are not allowed from read-only scripts."), nil
 	case pubsub.Commands[spec.Name].Publishes:
@@ -454,6 +455,27 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	r, failure := x.workspace.Execute(cmd)
 	x.role = x.role.after(spec, &r)
 	return r, failure
+}
+
+// maxTimeLead bounds how far TIME may be ahead of its group's clock, so that one wrong clock does not affect other groups.
+const maxTimeLead = 100 * time.Millisecond
+
+// now returns the run's TIME. It is constant within a run, and grows from run to run, because programs use it as a unique name.
+func (x *scriptCall) now() time.Time {
+	for s := x.conn.server; x.micros == 0; {
+		clock := s.opts.Now
+		if x.workspace != nil {
+			clock = x.workspace.NextTime
+		}
+		next, last := clock().UnixMicro(), s.lastScriptTime.Load()
+		if last-next < maxTimeLead.Microseconds() {
+			next = max(next, last+1)
+		}
+		if s.lastScriptTime.CompareAndSwap(last, next) {
+			x.micros = next
+		}
+	}
+	return time.UnixMicro(x.micros)
 }
 
 // UsedKeys implements script.Host.

@@ -148,7 +148,8 @@ type Server struct {
 	wait   sync.WaitGroup
 	pool   *timing.Pool // runs the work that leaves the event loops
 
-	readyPops readyPops
+	readyPops      readyPops
+	lastScriptTime atomic.Int64 // Unix time in µs; see scriptCall.now
 }
 
 // New returns a server for node. Serve starts it.

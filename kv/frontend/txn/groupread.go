@@ -104,6 +104,7 @@ const (
 type readResponse struct {
 	Status     readStatus
 	Clock, Now int64 // of the state, and of the group's next entry, in ms
+	NowMicro   int64 // for TIME; earlier releases do not send it
 	Quiet      int64 // the latest time up to Now at which no further key has expired
 	Frequency  int64 `json:",omitempty"`
 	MaxValue   int
@@ -214,7 +215,8 @@ func (r *readRequest) serve(ctx context.Context, g *group.Group, local bool) *re
 	if r.ReadIndex && g.ReadIndex(ctx, group.Linearizable) != nil || g.Level() < agreed.TransactionsLevel {
 		return out
 	}
-	now := g.Now().UnixMilli()
+	out.NowMicro = g.Now().UnixMicro()
+	now := out.NowMicro / 1000
 	out.MaxValue = g.State().MaxValue()
 	readClocks := func(st *store.Store) {
 		out.Clock, out.Now, out.Quiet = st.Clock(), max(now, st.Clock()), st.LastTimeBeforeExpiry(now)

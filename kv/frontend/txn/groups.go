@@ -117,10 +117,10 @@ func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, t *t
 	responses, _ := p.readGroups(requests) // a job fails when it uses an unavailable group
 	var latest int64
 	for _, response := range responses {
-		latest = max(latest, response.Now)
+		latest = max(latest, 1000*response.Now, response.NowMicro)
 	}
 	if latest > 0 {
-		p.now = time.UnixMilli(latest)
+		p.now = time.UnixMicro(latest)
 	}
 	p.openStore(0, true)
 	return p

@@ -34,6 +34,7 @@ type Workspace struct {
 	// now is the group's time when the workspace was created. A writing workspace uses it as its clock. A read-only one
 	// uses the state's clock: a key that expired by any other clock could reappear in a later read.
 	now      time.Time
+	ticks    int // calls of NextTime
 	readOnly bool
 	// readIndex is nil if the workspace always begins behind one.
 	readIndex *readIndex
@@ -127,8 +128,11 @@ func (p *Workspace) Group() routing.Group { return p.group }
 // Limits returns the memory that the jobs may use.
 func (p *Workspace) Limits() execute.Usage { return p.limit }
 
-// Now returns the group's time when the workspace was created.
-func (p *Workspace) Now() time.Time { return p.now }
+// NextTime returns the group's time when the workspace was created, plus a microsecond for each earlier call.
+func (p *Workspace) NextTime() time.Time {
+	p.ticks++
+	return p.now.Add(time.Duration(p.ticks-1) * time.Microsecond)
+}
 
 // Peek returns the value of a string that has been fetched.
 func (p *Workspace) Peek(key []byte) (value []byte, found bool) {
