@@ -7,8 +7,6 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/command"
-	"raftkv/kv/redis/resp"
-	"raftkv/kv/redis/script"
 	"raftkv/shard"
 )
 
@@ -160,47 +158,4 @@ func (t *transaction) splitIntoParts() {
 		}
 	}
 	t.queue = slices.DeleteFunc(t.queue, begins)
-}
-
-// appendParts encodes a prefix of the parts for the coordinator. The text of a script, which is often far larger than its
-// arguments, goes only with the first call.
-func (s *Server) appendParts(dst []byte, parts []*transaction) []byte {
-	sent := make(map[string]bool)
-	for _, part := range parts {
-		if len(dst) > maxPartsBytes {
-			break
-		}
-		dst = resp.AppendCommand(dst, "MULTI") // a coordinator of an earlier release refuses this, but would ignore a new field
-		for _, q := range part.dataCommands() {
-			bySHA := q.Spec.Name == "evalsha"
-			if bySHA && sent[string(q.Args[1])] {
-				dst = resp.AppendCommand(dst, q.Args...)
-				continue
-			}
-			dst = s.appendProxied(dst, q.Args)
-			if bySHA {
-				sent[string(q.Args[1])] = true
-			}
-		}
-	}
-	return dst
-}
-
-// compileAll returns the scripts whose texts appendParts has sent, by SHA1. The node's cache may drop them at any time.
-func (s *Server) compileAll(parts []*transaction) map[string]*script.Script {
-	if parts == nil {
-		return nil
-	}
-	all := make(map[string]*script.Script)
-	for _, part := range parts {
-		for _, q := range part.queue {
-			if q.Spec.Name != "eval" {
-				continue
-			}
-			if compiled, err := s.scripts.Compile(string(q.Args[1])); err == "" { // the call reports an error
-				all[compiled.SHA] = compiled
-			}
-		}
-	}
-	return all
 }

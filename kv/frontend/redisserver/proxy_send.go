@@ -83,7 +83,7 @@ func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, comman
 
 // proxyCommand forwards a single command and returns its reply.
 func (c *conn) proxyCommand(to routing.RemoteGroup, args [][]byte) kv.Reply {
-	r := c.newProxiedRequest(c.db).send(c.server.ctx, to, c.server.appendProxied(nil, args), 1)[0]
+	r := c.newProxiedRequest(c.db).send(c.server.ctx, to, c.server.appendProxied(nil, args, map[string]bool{}), 1)[0]
 	return definiteIfReadOnly(command.Lookup(args[0]), r, routing.ErrUndelivered)
 }
 
@@ -112,11 +112,16 @@ func makeDefinite(r kv.Reply, instead kv.ReplyError) kv.Reply {
 	return instead.Reply()
 }
 
-// appendProxied encodes a command of a request. EVALSHA becomes EVAL, because the leader may not have the script.
-func (s *Server) appendProxied(dst []byte, args [][]byte) []byte {
-	if name := command.Lookup(args[0]).Name; strings.HasPrefix(name, "evalsha") {
-		if known, err := s.scriptOf(strings.ToLower(string(args[1]))); err == "" {
-			args = append([][]byte{[]byte(strings.Replace(name, "sha", "", 1)), []byte(known.Text)}, args[2:]...)
+// appendProxied encodes a command of a request. The receiver may not have a script, so its first EVALSHA becomes EVAL. sent
+// holds the digests of these scripts.
+func (s *Server) appendProxied(dst []byte, args [][]byte, sent map[string]bool) []byte {
+	if name := command.Lookup(args[0]).Name; strings.HasPrefix(name, "evalsha") && !sent[string(args[1])] {
+		_, _, invalid := command.ScriptKeys(args) // earlier releases would not cache the text of such a call
+		if known, err := s.scriptOf(strings.ToLower(string(args[1]))); err == "" && invalid == "" {
+			if !sent[known.SHA] {
+				args = append([][]byte{[]byte(strings.Replace(name, "sha", "", 1)), []byte(known.Text)}, args[2:]...)
+			}
+			sent[known.SHA] = true
 		}
 	}
 	return resp.AppendCommand(dst, args...)
@@ -206,11 +211,17 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	e := c.newProxiedRequest(t.db)
 	e.Exec, e.Watches, e.Missing, e.Pipelined = true, t.watches, t.missing, t.pipelined
 	var commands []byte
-	if t.parts != nil {
-		commands = c.server.appendParts(nil, t.parts)
-	} else {
-		for _, q := range t.dataCommands() {
-			if commands = c.server.appendProxied(commands, q.Args); !t.pipelined { // a pipeline has one database
+	parts, sent := t.parts, make(map[string]bool)
+	if parts == nil {
+		parts = []*transaction{t}
+	}
+	for i := 0; i < len(parts) && len(commands) <= maxPartsBytes; i++ {
+		if t.parts != nil {
+			commands = resp.AppendCommand(commands, "MULTI") // a release without parts refuses this, but would ignore a new field
+		}
+		for _, q := range parts[i].dataCommands() {
+			commands = c.server.appendProxied(commands, q.Args, sent)
+			if !t.pipelined { // a pipeline has one database
 				e.DBs = append(e.DBs, q.db)
 			}
 		}

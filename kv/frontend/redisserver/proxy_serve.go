@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
 	"raftkv/kv"
@@ -100,7 +102,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	if !s.levelAwaited.Load() {
 		c.awaitLevel()
 	}
-	p.scripts = s.compileAll(t.parts)
+	p.scripts = s.compileAll(t.queue)
 	c.turn.begin(time.Now())
 	if e.Exec {
 		r := c.execProxied(t)
@@ -132,6 +134,25 @@ func (e *proxiedRequest) parseCommands(commands []byte) (queue []*queued, bad er
 		queue = append(queue, q)
 	})
 	return queue, errors.Join(err, bad)
+}
+
+// compileAll returns the scripts that a request calls both by text and by digest. The cache may drop them at any time.
+func (s *Server) compileAll(queue []*queued) (bySHA map[string]*script.Script) {
+	for _, q := range slices.Backward(queue) {
+		if strings.HasPrefix(q.Spec.Name, "evalsha") {
+			if bySHA == nil {
+				bySHA = make(map[string]*script.Script)
+			}
+			bySHA[strings.ToLower(string(q.Args[1]))] = nil
+		} else if q.Spec.Scripts() && bySHA != nil {
+			text := string(q.Args[1])
+			sha := command.ScriptSHA(text)
+			if _, called := bySHA[sha]; called {
+				bySHA[sha], _ = s.scripts.Compile(text) // the call reports an error
+			}
+		}
+	}
+	return bySHA
 }
 
 // checkProxied refuses the commands that no node sends in a transaction, and that a workspace cannot execute.
