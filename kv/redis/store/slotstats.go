@@ -36,7 +36,7 @@ type partitionStats struct {
 	slots [slotsPerPartition]slotStats
 }
 
-// emptyPartitionStats is shared by all partitions that have no tree nodes yet. Its epoch matches no store, so the first
+// emptyPartitionStats is shared by all partitions that have had no write yet. Its epoch matches no store, so the first
 // write copies it.
 var emptyPartitionStats = &partitionStats{epoch: -1}
 

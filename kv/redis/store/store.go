@@ -113,10 +113,7 @@ func New() *Store {
 		slotStats:     new(slotStatsTable),
 	}
 	for i := range s.trees {
-		s.trees[i] = newTree()
-		if s.slotStats[i] = emptyPartitionStats; i < Partitions {
-			s.slotStats[i] = new(partitionStats)
-		}
+		s.trees[i], s.slotStats[i] = newTree(), emptyPartitionStats
 	}
 	return s
 }
