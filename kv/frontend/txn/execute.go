@@ -81,6 +81,7 @@ func (p *Workspace) executeFetched(cmd command.Parsed) (kv.Reply, error) {
 	}
 	if spec.Write() {
 		p.usage = p.usage.Add(p.ctx.Used)
+		p.noteFreed(keys)
 	}
 	p.logsCommands = p.logsCommands || p.ctx.Store.Collections() > 0 || spec.Level >= agreed.CollectionsLevel
 	switch {
@@ -163,10 +164,10 @@ func cloneArgs(args [][]byte) [][]byte {
 // Attempt runs a job, or a part of one, under a savepoint. If it fails with a job error (see AsJobError), its writes
 // are rolled back and the error becomes the reply. p is nil for a job without keys.
 func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
-	changes, commands, size, rewritten := 0, 0, 0, 0
+	changes, commands, size, rewritten, freed := 0, 0, 0, 0, 0
 	var usage execute.Usage
 	if p != nil {
-		usage, rewritten = p.usage, len(p.rewritten)
+		usage, rewritten, freed = p.usage, len(p.rewritten), len(p.freed)
 		if commands, size = len(p.commands), p.size; p.ctx.Store != nil {
 			changes = p.ctx.Store.Savepoint()
 		}
@@ -180,6 +181,7 @@ func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
 		p.ctx.Store.RollbackTo(changes)
 		p.commands, p.size, p.usage = p.commands[:commands], size, usage
 		p.undoRewrites(rewritten)
+		p.undoFreed(freed)
 		if errors.Is(p.fetchErr, own) {
 			p.fetchErr = nil
 		}

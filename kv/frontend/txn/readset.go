@@ -36,6 +36,7 @@ type readEntry struct {
 	shared     *store.SharedRecord // of original, or nil
 
 	locked, rewritten, validated bool // see underlocks.go
+	freed                        bool // see noteFreed
 }
 
 // smallReadSet is the number of keys up to which every fetch validates the whole read set.
@@ -103,9 +104,8 @@ func (p *Workspace) fetch(keys [][]byte, longest int) error {
 			}
 			p.logsCommands = p.logsCommands || c.original.Kind != store.String
 			p.ctx.Store.RaiseVersion(shard.Slot(c.key), c.original.Version) // see written
-			if p.install(c); c.omitted > 0 {
-				p.omitted = append(p.omitted, c)
-			}
+			p.install(c)
+			p.hasOmitted = p.hasOmitted || c.omitted > 0
 		}
 	}
 	p.readSet, p.keyBytes = append(p.readSet, wanted...), keyBytes

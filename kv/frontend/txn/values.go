@@ -35,7 +35,7 @@ func isTree(key []byte, it store.Item) bool {
 
 // fetchValues is Fetch for a command that needs the values of the keys.
 func (p *Workspace) fetchValues(keys [][]byte) error {
-	if err := p.fetch(keys, allValues); err != nil || len(p.omitted) == 0 {
+	if err := p.fetch(keys, allValues); err != nil || !p.hasOmitted {
 		return err
 	}
 	var again []*readEntry
@@ -64,14 +64,23 @@ func (p *Workspace) replaced(c *readEntry) bool {
 	return is.Version != c.original.Version
 }
 
-// freedByOmitted returns the size of the omitted values that the jobs have deleted or replaced.
-func (p *Workspace) freedByOmitted() (bytes int64) {
-	for _, c := range p.omitted {
-		if p.replaced(c) {
-			bytes += int64(c.omitted)
+// noteFreed counts the omitted values that a write of keys has deleted or replaced, for Growth.
+func (p *Workspace) noteFreed(keys [][]byte) {
+	for i := 0; p.hasOmitted && i < len(keys); i++ {
+		if c := p.byKey[string(keys[i])]; c.omitted > 0 && !c.freed && p.replaced(c) {
+			c.freed, p.freed = true, append(p.freed, c)
+			p.freedBytes += int64(c.omitted)
 		}
 	}
-	return bytes
+}
+
+// undoFreed is the part of a rollback that keeps the first n values of noteFreed.
+func (p *Workspace) undoFreed(n int) {
+	for _, c := range p.freed[n:] {
+		c.freed = false
+		p.freedBytes -= int64(c.omitted)
+	}
+	p.freed = p.freed[:n]
 }
 
 // chargeCopy accounts for bytes that were copied from a group.

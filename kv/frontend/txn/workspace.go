@@ -77,8 +77,12 @@ type Workspace struct {
 	deferred     map[int64]bool // deadlines that were left out of commands: see deadlines.go
 
 	blind     blindWrites
-	omitted   []*readEntry // see values.go
 	rewritten []*readEntry // see underlocks.go
+
+	// See values.go.
+	hasOmitted bool
+	freed      []*readEntry
+	freedBytes int64
 
 	// See snapshot.go.
 	snapshot      *store.View
@@ -163,7 +167,7 @@ func (p *Workspace) Growth() int64 {
 	if p.ctx.Store == nil {
 		return 0
 	}
-	return p.ctx.Store.Bytes() - p.copied - p.fetchedBytes + p.blind.bytes - p.freedByOmitted()
+	return p.ctx.Store.Bytes() - p.copied - p.fetchedBytes + p.blind.bytes - p.freedBytes
 }
 
 func (p *Workspace) clock(st *store.Store) int64 {
