@@ -39,7 +39,7 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 }
 
 func (p *Workspace) fetchFor(cmd command.Parsed) error {
-	if p.groups != nil && ignoresValues[cmd.Spec.Name] {
+	if ignoresValues[cmd.Spec.Name] {
 		return p.fetch(cmd.Keys, unneededValues)
 	}
 	return p.fetchValues(cmd.Keys)

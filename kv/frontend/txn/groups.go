@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -80,9 +79,6 @@ type groupSet struct {
 	clocks      map[uint32]groupClock // see groupclocks.go
 	commandKeys []*readEntry          // of the running command
 
-	copiedBytes   int64 // see values.go
-	copiedByReads *atomic.Int64
-
 	// On the coordinator:
 	tx       *transaction
 	locked   bool      // the transaction holds locks
@@ -96,12 +92,14 @@ func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, t *t
 	p.maxSize, p.limit, p.ctx.MaxValue = r.CommandLimit(), r.Limits(), r.MaxValue
 	p.readOnly, p.ctx.Tentative = t == nil, t != nil
 	s := &groupSet{
-		ctx: r.ctx, cluster: r.Cluster, shardMap: controller.State().Map(), copiedByReads: &r.copiedByReads, tx: t,
+		ctx: r.ctx, cluster: r.Cluster, shardMap: controller.State().Map(), tx: t,
 		synced: make(map[uint32]error), local: make(map[uint32]*group.Group), clocks: make(map[uint32]groupClock),
 	}
 	p.groups = s
 	requests := make(map[uint32]*readRequest)
-	if t != nil {
+	if t == nil {
+		p.copiedByReads = &r.copiedByReads
+	} else {
 		for id := range t.locks {
 			requests[id] = new(readRequest)
 		}
@@ -305,19 +303,6 @@ func (s *groupSet) copyLocally(c *readEntry, longest int) (k keyCopy, served boo
 		g.Heat().Read(slot, len(k.Value))
 	}
 	return k, served
-}
-
-// accept fills an entry of the read set with the copy of its key.
-func (p *Workspace) accept(c *readEntry, k keyCopy) error {
-	c.original, c.exists, c.modRevision, c.deleteMark = k.Item, k.Exists, k.ModRevision, k.DeleteMark
-	c.locked, c.omitted, c.shared = k.Locked, k.Omitted, k.shared
-	switch {
-	case p.groups.clocks[c.group].expiredEarly(c):
-		return errConflict
-	case k.shared != nil:
-		return nil
-	}
-	return p.chargeCopy(len(k.Value))
 }
 
 // readNodeFromGroups returns a B-tree node of a copied collection, which must be unchanged.

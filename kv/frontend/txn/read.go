@@ -27,7 +27,7 @@ func (r *Runner) Read(g routing.Group, slot uint16, run Job) kv.Reply {
 			return routing.ErrorOf(err).Reply()
 		}
 		on := newReadWorkspace(g, r.workspaceSlot(slot), r.MaxValue)
-		on.maxSize = r.CommandLimit()
+		on.maxSize, on.copiedByReads = r.CommandLimit(), &r.copiedByReads
 		if snapshot {
 			on.takeSnapshot()
 		}

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -22,21 +23,21 @@ import (
 type readEntry struct {
 	key         []byte
 	modRevision uint64
-	deleteMark  uint64     // of a missing key, in a workspace over several groups
+	deleteMark  uint64     // of a missing key
 	original    store.Item // zero if the key did not exist
 	exists      bool
 	watched     bool // the client has WATCHed it
 	pinned      bool // the copy stays valid when the state removes expired fields
 	job         int  // the last job that used it
 
-	// In a workspace over several groups:
-	group      uint32
-	validUntil int64               // see groupclocks.go
-	omitted    int                 // length of the value if original lacks it; see values.go
-	shared     *store.SharedRecord // of original, or nil
+	omitted int                 // length of the value if original lacks it; see values.go
+	shared  *store.SharedRecord // of original, or nil
+	freed   bool                // see noteFreed
 
+	// In a workspace over several groups:
 	locked, rewritten, validated bool // see underlocks.go
-	freed                        bool // see noteFreed
+	group                        uint32
+	validUntil                   int64 // see groupclocks.go
 }
 
 // smallReadSet is the number of keys up to which every fetch validates the whole read set.
@@ -86,10 +87,8 @@ func (p *Workspace) fetch(keys [][]byte, longest int) error {
 	case keyBytes > p.maxSize:
 		p.Isolate()
 		err = p.errSize(keyBytes)
-	case p.groups != nil:
-		err = p.readFromGroups(wanted, longest)
 	default:
-		err = p.view(wanted, nil)
+		err = p.copyKeys(wanted, longest)
 	}
 	if err != nil {
 		for _, c := range wanted { // later jobs must not mistake them for fetched keys
@@ -110,6 +109,36 @@ func (p *Workspace) fetch(keys [][]byte, longest int) error {
 	}
 	p.readSet, p.keyBytes = append(p.readSet, wanted...), keyBytes
 	return nil
+}
+
+// copyKeys fills entries with the copies of their keys. For longest see values.go.
+func (p *Workspace) copyKeys(wanted []*readEntry, longest int) (err error) {
+	if p.groups != nil {
+		return p.readFromGroups(wanted, longest)
+	}
+	invalid := p.view(wanted, func(st *store.Store) {
+		for i := 0; i < len(wanted) && err == nil; i++ {
+			c := wanted[i]
+			err = p.accept(c, copyOptions{Longest: longest}.copyOf(p.group, st, c.key, true))
+			if c.original.FirstFieldExpiry() != 0 {
+				p.pin(c)
+			}
+		}
+	})
+	return cmp.Or(invalid, err)
+}
+
+// accept fills an entry of the read set with the copy of its key.
+func (p *Workspace) accept(c *readEntry, k keyCopy) error {
+	c.original, c.exists, c.modRevision, c.deleteMark = k.Item, k.Exists, k.ModRevision, k.DeleteMark
+	c.locked, c.omitted, c.shared = k.Locked, k.Omitted, k.shared
+	switch {
+	case p.groups != nil && p.groups.clocks[c.group].expiredEarly(c):
+		return errConflict
+	case k.shared != nil:
+		return nil
+	}
+	return p.chargeCopy(len(k.Value))
 }
 
 // install puts the original of a key into the store.
@@ -145,14 +174,14 @@ func (p *Workspace) validate() (err error) {
 	return err
 }
 
-// view calls validateAndRead, and then fn unless that is nil, on a state in which none of the keys is locked.
+// view calls validateAgainst, and then fn unless that is nil, on a state in which none of the keys is locked.
 func (p *Workspace) view(wanted []*readEntry, fn func(*store.Store)) (err error) {
 	blocked := func(l *fsm.Locks) bool {
 		locked := func(c *readEntry) bool { return l.Has(shard.Slot(c.key)) }
 		return slices.ContainsFunc(wanted, locked) || l != p.passedLocks && slices.ContainsFunc(p.readSet, locked)
 	}
 	if timeout := routing.ViewUnlocked(context.Background(), p.group, blocked, func(st *store.Store) {
-		if err = p.validateAndRead(st, wanted); err == nil && fn != nil {
+		if err = p.validateAgainst(st, wanted); err == nil && fn != nil {
 			fn(st)
 		}
 		p.passedLocks = p.group.Locks()
@@ -162,9 +191,9 @@ func (p *Workspace) view(wanted []*readEntry, fn func(*store.Store)) (err error)
 	return err
 }
 
-// validateAndRead checks that the read set is still current, then reads the wanted keys from the same state. It is
+// validateAgainst checks that the read set is still current, and that the group serves the wanted keys. It is
 // called under the state's read lock.
-func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error {
+func (p *Workspace) validateAgainst(st *store.Store, wanted []*readEntry) error {
 	if !p.group.Serves(p.slot) {
 		return kv.ErrUnserved
 	}
@@ -189,13 +218,6 @@ func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry) error 
 	}
 	if p.sawExpiredField() {
 		return errConflict
-	}
-	for _, c := range wanted {
-		c.original, c.exists = st.Get(c.key)
-		c.modRevision = st.ModRevision(c.key)
-		if c.original.FirstFieldExpiry() != 0 {
-			p.pin(c)
-		}
 	}
 	if p.ctx.Store == nil {
 		p.openStore(p.clock(st), st.VersionsEnabled())

@@ -39,7 +39,7 @@ func (p *Workspace) pin(c *readEntry) {
 	// With the same version, the older record differs only by fields that have expired since.
 	if older, exists := p.snapshot.Get(c.key); exists && older.Version == c.original.Version {
 		id, _ := store.CollectionOf(c.key, older) // a migration may have relocated the nodes since
-		c.original, c.pinned, p.inSnapshot[id] = older, true, true
+		c.original, c.shared, c.pinned, p.inSnapshot[id] = older, nil, true, true
 	}
 }
 

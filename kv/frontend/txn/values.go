@@ -8,12 +8,12 @@ import (
 	"raftkv/kv/redis/store"
 )
 
-// This file bounds the memory of the values in a workspace over several groups:
+// This file bounds the memory of the values in a workspace:
 //
 //   - A long value of a local replica is shared with its state.
 //   - A value that no command has needed yet is omitted: the store has the key with an empty value.
 //   - All other values and B-tree nodes are copies. They count against the limit of the workspace. Reads that run side by
-//     side share that limit, and beyond it go to the coordinator, which runs one batch at a time.
+//     side share that limit, and beyond it take the path of writes, where they wait for their turn.
 
 // The longest values that a fetch copies, in bytes. Longer ones are omitted.
 const (
@@ -44,7 +44,10 @@ func (p *Workspace) fetchValues(keys [][]byte) error {
 			again = append(again, &readEntry{key: c.key})
 		}
 	}
-	if err := p.readFromGroups(again, allValues); err != nil {
+	if len(again) == 0 {
+		return nil
+	}
+	if err := p.copyKeys(again, allValues); err != nil {
 		return err
 	}
 	for _, whole := range again {
@@ -85,15 +88,14 @@ func (p *Workspace) undoFreed(n int) {
 
 // chargeCopy accounts for bytes that were copied from a group.
 func (p *Workspace) chargeCopy(bytes int) error {
-	s, most := p.groups, p.copyLimit()
-	s.copiedBytes += int64(bytes)
-	together := int64(0)
-	if p.readOnly {
-		together = s.copiedByReads.Add(int64(bytes))
+	p.copiedBytes += int64(bytes)
+	most, together := p.copyLimit(), int64(0)
+	if p.copiedByReads != nil {
+		together = p.copiedByReads.Add(int64(bytes))
 	}
 	switch {
 	case bytes == 0:
-	case s.copiedBytes+p.usage.Data > most:
+	case p.copiedBytes+p.usage.Data > most:
 		p.Isolate()
 		return errCopies(most)
 	case together > most:

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv/frontend/limits"
@@ -80,9 +81,11 @@ type Workspace struct {
 	rewritten []*readEntry // see underlocks.go
 
 	// See values.go.
-	hasOmitted bool
-	freed      []*readEntry
-	freedBytes int64
+	copiedBytes   int64
+	copiedByReads *atomic.Int64 // nil unless the workspace shares its limit
+	hasOmitted    bool
+	freed         []*readEntry
+	freedBytes    int64
 
 	// See snapshot.go.
 	snapshot      *store.View
@@ -152,8 +155,8 @@ func (p *Workspace) Close() {
 	if p.ctx.Store == nil {
 		return
 	}
-	if s := p.groups; s != nil && p.readOnly {
-		s.copiedByReads.Add(-s.copiedBytes)
+	if p.copiedByReads != nil {
+		p.copiedByReads.Add(-p.copiedBytes)
 	}
 	if len(p.readSet) <= smallReadSet {
 		p.ctx.Store.Reset()
