@@ -269,9 +269,6 @@ func (c *conn) coordinate(t *transaction, keys [][]byte) kv.Reply {
 	if err := t.interrupted(); err != "" { // the other node would start it anew
 		return err.Reply()
 	}
-	for _, q := range t.queue { // the coordinator publishes them
-		q.published = nil
-	}
 	to := c.server.opts.Cluster.Remote(shard.Controller)
 	r := c.execRemote(to, t)
 	if r.Kind != kv.Error || !kv.ReplyError(r.Str).Uncertain() {

@@ -159,9 +159,13 @@ func (t *transaction) interrupted() kv.ReplyError {
 	return ""
 }
 
-// dataCommands returns the queued commands that a group executes.
+// dataCommands returns the queued commands that a group executes. The caller must not modify the slice.
 func (t *transaction) dataCommands() []*queued {
-	return slices.DeleteFunc(slices.Clone(t.queue), func(q *queued) bool { return !q.isDataCommand() })
+	isLocal := func(q *queued) bool { return !q.isDataCommand() }
+	if !slices.ContainsFunc(t.queue, isLocal) {
+		return t.queue
+	}
+	return slices.DeleteFunc(slices.Clone(t.queue), isLocal)
 }
 
 // executeLocal runs the transaction through this node's replica, in the mode that txn.Runner.ChooseMode returns.

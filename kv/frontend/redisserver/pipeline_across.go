@@ -92,11 +92,6 @@ func (c *conn) runJobsAcross() []kv.Reply {
 		return slices.Repeat([]kv.Reply{all}, len(q.jobs))
 	}
 	results := executedPrefix(all.Elems[:min(len(all.Elems), len(t.parts))])
-	for _, part := range t.parts[len(results):] { // they may run again on another node
-		for _, undone := range part.queue {
-			undone.published = nil
-		}
-	}
 	q.window, q.failedAcross = 2*len(results), all.Kind == kv.Error
 	return results
 }

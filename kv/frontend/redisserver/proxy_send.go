@@ -50,6 +50,10 @@ type proxiedRequest struct {
 	Watches   []command.Watch `json:",omitempty"`
 	Missing   []missing       `json:",omitempty"`
 	Pipelined bool            `json:",omitempty"` // only to the coordinator. If it has parts, each begins with MULTI
+	// Messages asks for the messages of committed scripts, so that the client's node publishes them in the client's order. Each
+	// follows the reply as an array: the number of its command, and the arguments of PUBLISH. The receiver may instead publish
+	// them itself, as earlier releases do.
+	Messages bool `json:",omitempty"`
 }
 
 // newProxiedRequest returns a request with the client's current identity.
@@ -65,18 +69,19 @@ func (e proxiedRequest) forward(ctx context.Context, to routing.RemoteGroup, com
 
 var errUndecodable = kv.Uncertain(errors.New("the answer of another node does not decode"))
 
-// send forwards the request and returns n replies. If the request fails, each of them is the error.
+// send forwards the request and returns at least n replies. If the request fails, each of them is the error.
 func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, commands []byte, n int) []kv.Reply {
 	answer, err := e.forward(ctx, to, commands)
-	replies := make([]kv.Reply, n)
-	for i := 0; i < n && err == ""; i++ {
+	replies := make([]kv.Reply, 0, n)
+	for i := 0; err == "" && (i < n || e.Messages && len(answer) > 0); i++ {
+		replies = append(replies, kv.Reply{})
 		var ok bool
 		if answer, ok = forward.ReadReply(answer, &replies[i]); !ok {
 			err = errUndecodable
 		}
 	}
-	for i := 0; i < n && err != ""; i++ {
-		replies[i] = err.Reply()
+	if err != "" {
+		return slices.Repeat([]kv.Reply{err.Reply()}, n)
 	}
 	return replies
 }
@@ -221,14 +226,23 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 		}
 		for _, q := range parts[i].dataCommands() {
 			commands = c.server.appendProxied(commands, q.Args, sent)
+			q.published, e.Messages = nil, e.Messages || q.Spec.Scripts()
 			if !t.pipelined { // a pipeline has one database
 				e.DBs = append(e.DBs, q.db)
 			}
 		}
 	}
-	r := e.send(c.server.ctx, to, commands, 1)[0]
-	if t.mayWrite() {
-		return r
+	replies, queue := e.send(c.server.ctx, to, commands, 1), t.dataCommands()
+	for _, message := range replies[1:] {
+		if m := message.Elems; len(m) == 4 && m[0].Int >= 0 && m[0].Int < int64(len(queue)) && isPublish(m[1].Str) {
+			q := queue[m[0].Int]
+			q.published = append(q.published, [][]byte{m[1].Str, m[2].Str, m[3].Str})
+		}
 	}
-	return makeDefinite(r, routing.ErrUndelivered)
+	if t.mayWrite() {
+		return replies[0]
+	}
+	return makeDefinite(replies[0], routing.ErrUndelivered)
 }
+
+func isPublish(name []byte) bool { return command.Is(name, "publish") || command.Is(name, "spublish") }

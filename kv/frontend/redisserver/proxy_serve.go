@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/script"
 	"raftkv/kv/replication/forward"
@@ -107,6 +109,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	if e.Exec {
 		r := c.execProxied(t)
 		p.addReply(&r)
+		c.returnMessages(t, &r)
 		return p.replies, nil
 	}
 	for _, q := range queue {
@@ -258,24 +261,38 @@ func (c *conn) execProxied(t *transaction) kv.Reply {
 		execute = c.coordinateProxied
 	}
 	r := execute(t)
-	if t.parts == nil {
-		if err := t.interrupted(); err != "" && r.Kind == kv.Error && !kv.ReplyError(r.Str).Uncertain() {
-			return (execAborted + err).Reply() // after other errors the sender may start it anew
-		}
-		c.publishIfCommitted(t, r)
-		return r
-	}
-	for i, result := range r.Elems {
-		c.publishIfCommitted(t.parts[i], result)
+	if err := t.interrupted(); err != "" && t.parts == nil && r.Kind == kv.Error && !kv.ReplyError(r.Str).Uncertain() {
+		return (execAborted + err).Reply() // after other errors the sender may start it anew
 	}
 	return r
 }
 
-// publishIfCommitted publishes the messages of a transaction's scripts, unless r says that it has failed.
-func (c *conn) publishIfCommitted(t *transaction, r kv.Reply) {
-	if r.Kind == kv.Array {
-		for _, q := range t.queue {
-			c.publishAll(q.published)
+// returnMessages adds the messages of committed scripts to the response, whose reply is r. It publishes them instead if the
+// sender has not asked for them, or if they might not fit.
+func (c *conn) returnMessages(t *transaction, r *kv.Reply) {
+	if r.Kind != kv.Array {
+		return
+	}
+	for i, part := range t.parts {
+		for _, q := range part.queue {
+			if i >= len(r.Elems) || r.Elems[i].Kind != kv.Array {
+				q.published = nil
+			}
+		}
+	}
+	size := execute.ReplySize(r)
+	for _, q := range t.queue {
+		for _, m := range q.published {
+			size += limits.Size(m, 1)
+		}
+	}
+	for i, q := range t.queue {
+		for _, m := range q.published {
+			if c.proxy.request.Messages && size < forward.MaxReplyBytes/2 {
+				c.put(kv.ArrayReply(kv.IntReply(int64(i)), kv.BulkReply(m[0]), kv.BulkReply(m[1]), kv.BulkReply(m[2])))
+			} else {
+				publish(c, m)
+			}
 		}
 	}
 }
