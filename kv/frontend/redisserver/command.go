@@ -106,6 +106,9 @@ func (c *conn) dispatch(raw []byte) bool {
 		return false
 	}
 	spec, args, raw, bad := c.server.rewriteForDatabase(c, c.db, spec, args, raw)
+	if bad != "" && bad != errReservedPrefix && c.multi.active && (spec == moveKey || spec == copyKey) && c.anyKeys() {
+		return c.enqueue(spec.Parse(args), bad) // as in Redis, a wrong database does not abort the transaction
+	}
 	if bad != "" {
 		return c.refuse(spec, bad)
 	}
@@ -139,7 +142,7 @@ func (c *conn) route(cmd command.Parsed, raw []byte) bool {
 	spec, args := cmd.Spec, cmd.Args
 	switch {
 	case c.multi.active && !controlsTransaction(spec):
-		return c.enqueue(cmd)
+		return c.enqueue(cmd, "")
 	case !spec.IsData(args):
 		return c.local(cmd)
 	}

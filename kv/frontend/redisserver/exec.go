@@ -76,7 +76,9 @@ func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
 	for _, q := range t.queue {
 		if !q.isDataCommand() {
 			r := kv.ErrorReply("ERR the replies of the transaction take too much memory; this command was not executed")
-			if made.Bytes <= limits.MaxReplyMemory {
+			if q.failure != "" {
+				r = q.failure.Reply()
+			} else if made.Bytes <= limits.MaxReplyMemory {
 				r = c.answer(q.Spec, q.Args)
 				made.Add(&r)
 			}
@@ -93,7 +95,7 @@ func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
 
 // isDataCommand reports whether the slot's group executes the command, rather than the connection.
 func (q *queued) isDataCommand() bool {
-	return q.Spec.OnStore || q.Spec.Name == command.Once || q.Spec.Scripts()
+	return q.failure == "" && (q.Spec.OnStore || q.Spec.Name == command.Once || q.Spec.Scripts())
 }
 
 // allKeys returns all keys that the transaction names, including the watched ones.

@@ -53,6 +53,7 @@ type queued struct {
 	published [][][]byte // PUBLISH by the script that it has run
 	// interrupted is the error of a run that was killed or has reached a limit. It is final: a retry does not run it again.
 	interrupted kv.ReplyError
+	failure     kv.ReplyError // if set, it is the reply, and the command is not executed
 }
 
 // controlsTransaction tells which commands are executed inside of MULTI rather
@@ -79,8 +80,8 @@ func (t *transaction) holds(spec *command.Spec) *command.Spec {
 }
 
 // enqueue keeps a command for EXEC. All its checks happen now, so that EXEC can
-// refuse the whole. False: see inline.
-func (c *conn) enqueue(cmd command.Parsed) bool {
+// refuse the whole. For failure see queued. It returns false if it would block.
+func (c *conn) enqueue(cmd command.Parsed, failure kv.ReplyError) bool {
 	spec, args, slot := cmd.Spec, cmd.Args, cmd.Slot
 	if text := scriptTextOf(cmd); text != nil && c.server.sizes.Check(cmd) == "" {
 		if c.inline {
@@ -141,7 +142,7 @@ func (c *conn) enqueue(cmd command.Parsed) bool {
 		return c.refuse(spec, err)
 	}
 	c.multi.bytes += size
-	c.multi.queue = append(c.multi.queue, &queued{Parsed: spec.Parse(cloned(args)), db: c.db})
+	c.multi.queue = append(c.multi.queue, &queued{Parsed: spec.Parse(cloned(args)), db: c.db, failure: failure})
 	if spec.Name == "select" {
 		if db, err := c.selectable(args[1]); err == "" {
 			c.db = db
