@@ -156,6 +156,9 @@ func (c *conn) transactionOf(commands ...command.Parsed) *transaction {
 // replyOf returns the reply to the first command of a transaction from transactionOf.
 func (c *conn) replyOf(t *transaction, all kv.Reply) kv.Reply {
 	if all.Kind != kv.Array || len(all.Elems) == 0 {
+		if t.script != nil {
+			c.server.noteRefusal(t.script.script.SHA, &all)
+		}
 		return withoutExecAbort(all)
 	}
 	c.publishAll(t.queue[0].published)
@@ -243,7 +246,7 @@ func (c *conn) jobOf(t *transaction) txn.Job {
 		if err := on.FetchWatched(t.watches); err != nil {
 			return kv.Reply{}, err
 		}
-		return c.executeInWorkspace(on, t.watches, queue)
+		return c.executeInWorkspace(on, t)
 	}
 }
 
@@ -430,14 +433,6 @@ func (c *conn) marksAcross(args [][]byte) kv.Reply {
 		return r
 	}
 	return out
-}
-
-// runAcross runs a script outside MULTI on keys of any groups. keys are those that it is known to use.
-func (x *scriptCall) runAcross(cmd command.Parsed, keys [][]byte) kv.Reply {
-	c := x.conn
-	t := c.transactionOf(cmd)
-	t.readOnly, t.queue[0].interrupted = x.readOnly, x.interrupted
-	return c.replyOf(t, c.executeAcross(t, keys))
 }
 
 // Coordinator returns this node's coordinator of transactions across groups.

@@ -157,18 +157,10 @@ func (c *conn) writeAside(cmd command.Parsed) bool {
 	if c.inline {
 		return false
 	}
-	c.turn.settle()
-	if c.mustDrop() {
-		return true
-	}
-	start := time.Now()
-	r := c.server.txns.Write(cmd.Slot, cmd.Keys, c.fenceJob(cmd.Slot, func(on *txn.Workspace) (kv.Reply, error) { return on.Execute(cmd) }))
-	took := time.Since(start)
-	c.noteSlow(cmd.Spec, cmd.Args, took)
-	c.server.Stats.Count(cmd.Spec, stats.OutcomeOf(&r), took)
-	c.server.Stats.Writes.Observe(took, 1)
 	c.server.HotKeys.Observe(cmd.Key())
-	c.selectReplyFault(cmd, &r)
-	c.reply(r)
+	c.runAlone(cmd, func() kv.Reply {
+		defer func(start time.Time) { c.server.Stats.Writes.Observe(time.Since(start), 1) }(time.Now())
+		return c.executeAlone(cmd)
+	})
 	return true
 }

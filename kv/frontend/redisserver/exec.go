@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
@@ -100,6 +101,9 @@ func (q *queued) isDataCommand() bool {
 
 // allKeys returns all keys that the transaction names, including the watched ones.
 func (t *transaction) allKeys() (keys [][]byte) {
+	if len(t.watches) == 0 && len(t.queue) == 1 {
+		return slices.Clip(t.queue[0].Keys)
+	}
 	for _, w := range t.watches {
 		keys = append(keys, w.Key)
 	}
@@ -115,7 +119,7 @@ func (c *conn) executeTransaction(t *transaction) kv.Reply {
 	keys := t.allKeys()
 	slot, any := command.HomeOf(keys)
 	if !any {
-		r, wants := c.executeWithoutKeys(t.dataCommands())
+		r, wants := c.executeWithoutKeys(t)
 		if wants == nil {
 			return r
 		}
@@ -148,7 +152,10 @@ func (c *conn) executeInGroup(t *transaction, slot uint16, keys [][]byte) kv.Rep
 }
 
 func (t *transaction) mayWrite() bool {
-	return !t.readOnly && slices.ContainsFunc(t.queue, func(q *queued) bool { return mayWrite(q.Spec) })
+	if t.script != nil {
+		return !t.script.readOnly
+	}
+	return slices.ContainsFunc(t.queue, func(q *queued) bool { return mayWrite(q.Spec) })
 }
 
 // interrupted returns the error of a command that must not run again, or "".
@@ -170,7 +177,8 @@ func (t *transaction) dataCommands() []*queued {
 	return slices.DeleteFunc(slices.Clone(t.queue), isLocal)
 }
 
-// executeLocal runs the transaction through this node's replica, in the mode that txn.Runner.ChooseMode returns.
+// executeLocal runs the transaction through this node's replica. One that only reads needs no entry, unless it keeps
+// conflicting.
 func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply {
 	if len(t.missing) > 0 {
 		if r := c.stillMissing(slot, t.missing); r.Kind != kv.Simple {
@@ -178,31 +186,27 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 		}
 	}
 	queue, route := t.dataCommands(), c.node.Route(slot)
-	commands, args, readOnly := make([]command.Parsed, len(queue)), make([][][]byte, len(queue)), true
-	for i, q := range queue {
-		commands[i], args[i], readOnly = q.Parsed, q.Args, readOnly && q.Spec.Reads()
-	}
-	var replica routing.Group
-	if readOnly {
-		replica = c.replica(c.router.Resolve(slot), slot)
-	}
-	job := func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t.watches, queue) }
-	watches := t.watches
-	mode, cost := c.server.txns.ChooseMode(route, commands, replica != nil)
-	switch mode {
-	case txn.ReadOnReplica:
-		return c.server.txns.Read(replica, slot, job)
-	case txn.InWorkspace:
-		return c.writeInWorkspace(slot, keys, job)
-	case txn.ReadAsLeader:
+	job := func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t) }
+	if !t.mayWrite() {
+		if replica := c.replica(c.router.Resolve(slot), slot); replica != nil {
+			return c.server.txns.Read(replica, slot, job)
+		}
 		r := c.router.UntilServed(slot, func(g routing.Group) kv.Reply { return c.server.txns.Read(g, slot, job) })
 		if r.Kind != kv.Error || kv.ReplyError(r.Str) != txn.ErrTooManyConflicts {
 			return r
 		}
-	case txn.InLog: // the state machine refuses the whole transaction unless the entry has room for it
-		if need := cost.Estimate.Usage; need != (execute.Usage{}) && route.Group.Level() >= agreed.BoundsLevel {
-			watches = command.AppendNeeds(slices.Clip(watches), keys[0], need.Data, need.Reply)
-		}
+	}
+	cost, inLog := c.fitsLog(route, queue)
+	if !inLog {
+		return c.writeInWorkspace(slot, keys, job)
+	}
+	watches, args := t.watches, make([][][]byte, len(queue))
+	for i, q := range queue {
+		args[i] = q.Args
+	}
+	// The state machine refuses the whole transaction unless the entry has room for it.
+	if need := cost.Estimate.Usage; need != (execute.Usage{}) && route.Group.Level() >= agreed.BoundsLevel {
+		watches = command.AppendNeeds(slices.Clip(watches), keys[0], need.Data, need.Reply)
 	}
 	if route.Group != nil {
 		if err := limits.CheckLoggedArgs(route.Group.Level(), watches, args); err != "" {
@@ -210,6 +214,15 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 		}
 	}
 	return c.proposeTransaction(slot, keys, command.AppendExec(nil, watches, args), cost.Weight(), queue)
+}
+
+// fitsLog is txn.Runner.FitsLog for queued data commands.
+func (c *conn) fitsLog(route routing.Route, queue []*queued) (limits.Cost, bool) {
+	commands := slices.Grow(make([]command.Parsed, 0, 4), len(queue)) // few stay on the stack
+	for _, q := range queue {
+		commands = append(commands, q.Parsed)
+	}
+	return c.server.txns.FitsLog(route, commands)
 }
 
 // proposeTransaction proposes the encoded transaction and waits for its reply.
@@ -256,12 +269,10 @@ var errLongTransaction = kv.ReplyError(fmt.Sprintf("ERR the transaction ran for 
 
 // executeWithoutKeys runs a transaction that declares no keys. If it uses a key after all, it has had no effect, and
 // the caller must run it again on the returned slot.
-func (c *conn) executeWithoutKeys(commands []*queued) (kv.Reply, *undeclaredKeysError) {
-	r, err := c.executeInWorkspace(nil, nil, commands)
+func (c *conn) executeWithoutKeys(t *transaction) (r kv.Reply, _ *undeclaredKeysError) {
+	var err error
+	timing.RunLong(c.server.opts.Hurry, func() { r, err = c.executeInWorkspace(nil, t) })
 	if wants, ok := errors.AsType[undeclaredKeysError](err); ok {
-		for _, q := range commands {
-			q.published = nil
-		}
 		return r, &wants
 	}
 	if err != nil {
@@ -272,12 +283,13 @@ func (c *conn) executeWithoutKeys(commands []*queued) (kv.Reply, *undeclaredKeys
 
 // executeInWorkspace runs the commands of a transaction in a workspace. It returns a nil array if a watched key has
 // changed.
-func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, commands []*queued) (kv.Reply, error) {
+func (c *conn) executeInWorkspace(on *txn.Workspace, t *transaction) (kv.Reply, error) {
+	commands := t.dataCommands()
 	if slices.ContainsFunc(commands, func(q *queued) bool { return q.interrupted == errLongTransaction }) {
 		on.MarkInterrupted()
 		return kv.Reply{}, errLongTransaction
 	}
-	for _, w := range watches {
+	for _, w := range t.watches {
 		if same, err := on.Unchanged(w); err != nil || !same {
 			return kv.Reply{Kind: kv.NilArray}, err
 		}
@@ -298,11 +310,14 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 		if err := on.CheckDeadline(); err != nil {
 			return kv.Reply{}, err
 		}
-		r, err := c.executeQueued(on, q, len(commands) == 1)
+		r, err := c.executeQueued(on, q, t.script, len(commands) == 1)
 		if err != nil {
 			return kv.Reply{}, err
 		}
-		if replies.Add(&r); replies.Bytes > most {
+		if t.script == nil || on.SpansGroups() { // a script's own limit on memory bounds its reply
+			replies.Add(&r)
+		}
+		if replies.Bytes > most {
 			return kv.Reply{}, limits.ErrLargeReplies(most)
 		}
 		out.Elems = append(out.Elems, r)
@@ -311,8 +326,9 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, watches []command.Watch, co
 }
 
 // executeQueued runs one command of a transaction. The command's own error becomes its reply and does not roll back the
-// others. A returned error aborts the whole transaction. alone says that there is no other command.
-func (c *conn) executeQueued(on *txn.Workspace, q *queued, alone bool) (kv.Reply, error) {
+// others. A returned error aborts the whole transaction. alone says that there is no other command. call is nil
+// unless the command is a script that has been parsed.
+func (c *conn) executeQueued(on *txn.Workspace, q *queued, call *scriptCall, alone bool) (kv.Reply, error) {
 	switch {
 	case alone && on.SpansGroups() && q.Spec.Name == "flushall":
 		return on.FlushAll(q.Args), nil
@@ -322,19 +338,21 @@ func (c *conn) executeQueued(on *txn.Workspace, q *queued, alone bool) (kv.Reply
 		return onAllKeys(on, q.db, q.Spec, q.Args)
 	case !q.Spec.Scripts():
 		return on.Execute(q.Parsed)
-	}
-	call, bad := c.scriptCall(q.db, q.Parsed)
-	if bad != "" {
-		return bad.Reply(), nil
+	case call == nil:
+		var bad kv.ReplyError
+		call, bad = c.scriptCall(q.db, q.Parsed)
+		if bad != "" {
+			return bad.Reply(), nil
+		}
 	}
 	call.interrupted = q.interrupted
 	r, failed, err := on.Attempt(call.run)
 	q.interrupted = call.interrupted
-	if call.usesReserve && !failed && on != nil { // this node has admitted the other commands
+	if on != nil && !failed && (call.usesReserve || alone && err == nil && call.role == worker) { // this node has admitted other commands
 		on.MarkWorker()
 	}
-	if alone {
-		call.mark(on, !failed && err == nil)
+	if on != nil && alone && call.script.Flags.AllowOOM {
+		on.MarkEssential()
 	}
 	if q.published = call.published; failed {
 		q.published = nil

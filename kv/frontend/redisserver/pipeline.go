@@ -109,29 +109,19 @@ func (c *conn) runAlone(cmd command.Parsed, execute func() kv.Reply) {
 }
 
 func (c *conn) pipelineScript(cmd command.Parsed) {
-	call, err := c.scriptCall(c.db, cmd)
+	t, err := c.transactionOfScript(cmd)
 	if err != "" {
 		c.answerInOrder(cmd, err.Reply())
 		return
 	}
-	alone := func() kv.Reply { return call.runAlone(cmd) }
-	if call.readOnly {
+	finish := func(r kv.Reply) kv.Reply { return c.replyOf(t, r) }
+	alone := func() kv.Reply { return finish(c.executeTransaction(t)) }
+	if !t.mayWrite() {
 		c.runAlone(cmd, alone)
 		return
 	}
-	j := pipelinedJob{slot: cmd.Slot, keys: cmd.Keys, run: call.runStandalone, alone: alone, finish: func(r kv.Reply) kv.Reply {
-		c.server.HotKeys.Observe(cmd.Keys[0])
-		return call.finish(r)
-	}}
-	if c.sharesAcross() {
-		tx := c.transactionOf(cmd)
-		j.tx, j.run = tx, func(on *txn.Workspace) (kv.Reply, error) {
-			r, err := call.runStandalone(on)
-			tx.queue[0].interrupted = call.interrupted
-			return r, err
-		}
-	}
-	c.turn.addJob(cmd, j)
+	run := func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t) }
+	c.turn.addJob(cmd, pipelinedJob{slot: cmd.Slot, keys: cmd.Keys, run: run, tx: t, alone: alone, finish: finish})
 }
 
 // pipelineExec adds EXEC to the turn, or runs it alone. It returns false if it would block: the event loop can only add it
@@ -148,10 +138,9 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	}
 	keys := t.allKeys()
 	slot, hasKeys := command.HomeOf(keys)
-	commands := make([]command.Parsed, len(t.queue))
 	shares := hasKeys && len(t.watches) == 0 && t.mayWrite()
-	for i, q := range t.queue {
-		commands[i], shares = q.Parsed, shares && q.isDataCommand()
+	for _, q := range t.queue {
+		shares = shares && q.isDataCommand()
 		slot |= q.Slot & shard.Several // the patterns of SORT are not among the keys
 	}
 	var g routing.Group
@@ -160,8 +149,8 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	}
 	inLog := false
 	if g != nil {
-		mode, _ := c.server.txns.ChooseMode(routing.Route{Group: g, Leader: true}, commands, false)
-		if inLog = mode != txn.InWorkspace; inLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {
+		_, inLog = c.fitsLog(routing.Route{Group: g, Leader: true}, t.queue)
+		if inLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {
 			return true
 		}
 	}
@@ -176,7 +165,7 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 		j.tx = t
 	}
 	if g != nil {
-		j.run = func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, nil, t.queue) }
+		j.run = func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t) }
 	}
 	if inLog || j.run == nil && j.tx == nil || c.isAlone() {
 		c.runAlone(cmd, alone)

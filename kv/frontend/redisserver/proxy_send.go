@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/group"
+	"raftkv/shard"
 )
 
 // Request forwarding for groups without a local replica: the sender's side.
@@ -213,6 +214,14 @@ func (t *turn) callProxied(r *run, p *group.Proposal, steps []step) {
 
 // execRemote executes a transaction on the leader of a remote group. The reply is as for executeTransaction.
 func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
+	// In a transaction the leader would take a script with the flag no-writes for a write, and older releases ignore other flags.
+	if t.script != nil && to.ID() != shard.Controller && (t.script.readOnly || !c.spansGroups()) {
+		r := c.proxyCommand(to, t.queue[0].Args)
+		if r.Kind != kv.Error {
+			r = kv.ArrayReply(r)
+		}
+		return r
+	}
 	e := c.newProxiedRequest(t.db)
 	e.Exec, e.Watches, e.Missing, e.Pipelined = true, t.watches, t.missing, t.pipelined
 	var commands []byte

@@ -16,10 +16,8 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/frontend/txn"
-	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/script"
-	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
@@ -102,64 +100,25 @@ func eval(c *conn, a [][]byte) kv.Reply {
 	if c.server.monitors.Load() != nil {
 		c.server.feedMonitors(c.db, c.nc.RemoteAddr().String(), cmd.Spec, c.args) // without database prefixes
 	}
-	call, err := c.scriptCall(c.db, cmd)
+	t, err := c.transactionOfScript(cmd)
 	if err != "" {
 		return err.Reply()
 	}
-	return call.runAlone(cmd)
+	return c.replyOf(t, c.executeTransaction(t))
 }
 
-// runAlone runs the script of cmd outside MULTI, without the other scripts of its pipeline.
-func (x *scriptCall) runAlone(cmd command.Parsed) kv.Reply {
-	c, slot, keys := x.conn, cmd.Slot, cmd.Keys
-	switch {
-	case len(keys) == 0:
-		r, wants := x.withoutKeys()
-		if wants == nil {
-			return x.finish(r)
-		}
-		slot, keys = wants.slot, wants.keys
-	case c.checkSlots(slot) != "":
-		return c.checkSlots(slot).Reply()
-	default:
-		c.server.HotKeys.Observe(keys[0])
+// transactionOfScript returns a script outside MULTI as a transaction of one command.
+func (c *conn) transactionOfScript(cmd command.Parsed) (*transaction, kv.ReplyError) {
+	call, err := c.scriptCall(c.db, cmd)
+	if err != "" {
+		return nil, err
 	}
-	if c.divided(slot) {
-		if !c.spansGroups() || !c.inOneGroup(keys) {
-			return x.runAcross(cmd, keys)
-		}
-		slot = shard.First(slot)
+	if len(cmd.Keys) > 0 {
+		c.server.HotKeys.Observe(cmd.Keys[0])
 	}
-	r := x.runInGroup(cmd, slot, keys)
-	switch {
-	case c.needsCoordinator(&r):
-		return x.runAcross(cmd, keys)
-	case r.Kind == kv.Array && len(r.Elems) == 1:
-		return r.Elems[0]
-	}
-	return withoutExecAbort(r)
-}
-
-// runInGroup runs the script in the group of slot. It returns an error, or an array with the script's reply: that may
-// have the text of an error which asks for a retry, although the script's writes have committed.
-func (x *scriptCall) runInGroup(cmd command.Parsed, slot uint16, keys [][]byte) kv.Reply {
-	c := x.conn
-	return c.localOrRemote(slot, func() kv.Reply {
-		r := x.runOnSlot(slot, keys)
-		if r.Kind == kv.Error {
-			return x.finish(r)
-		}
-		return kv.ArrayReply(x.finish(r))
-	}, func(to routing.RemoteGroup) kv.Reply {
-		if !x.readOnly && c.spansGroups() {
-			return c.execRemote(to, c.transactionOf(cmd))
-		}
-		r := c.proxyCommand(to, cmd.Args)
-		if r.Kind != kv.Error {
-			r = kv.ArrayReply(r)
-		}
-		return r
-	})
+	t := c.transactionOf(cmd)
+	t.script = call
+	return t, ""
 }
 
 // scriptCall parses the arguments of EVAL or one of its variants, for a client in database db.
@@ -197,78 +156,6 @@ func (c *conn) scriptCall(db int, cmd command.Parsed) (*scriptCall, kv.ReplyErro
 	return &scriptCall{conn: c, script: s, keys: keys, args: args, readOnly: reads || s.Flags.NoWrites, selected: db}, ""
 }
 
-// runStandalone runs a script outside MULTI. An error reply that the script returns is wrapped in an array, because the
-// script's writes commit; an unwrapped error means that the run failed.
-func (x *scriptCall) runStandalone(on *txn.Workspace) (kv.Reply, error) {
-	x.published = nil
-	r, err := x.run(on)
-	x.mark(on, err == nil)
-	if x.wrapped = err == nil && r.Kind == kv.Error; x.wrapped {
-		r = kv.ArrayReply(r)
-	}
-	return r, err
-}
-
-// mark declares the limits that a job may exceed if it is only this script. on may be nil.
-func (x *scriptCall) mark(on *txn.Workspace, succeeded bool) {
-	if on != nil && x.script.Flags.AllowOOM {
-		on.MarkEssential()
-	}
-	if on != nil && succeeded && x.role == worker {
-		on.MarkWorker()
-	}
-}
-
-// finish unwraps the reply of runStandalone and publishes the script's messages, unless the run failed.
-func (x *scriptCall) finish(r kv.Reply) kv.Reply {
-	if r.Kind == kv.Error {
-		x.conn.server.noteRefusal(x.script.SHA, &r)
-		return r
-	}
-	x.conn.publishAll(x.published)
-	if x.wrapped {
-		return r.Elems[0]
-	}
-	return r
-}
-
-// runOnSlot runs the script on a slot. keys are the keys that it is known to use.
-func (x *scriptCall) runOnSlot(slot uint16, keys [][]byte) kv.Reply {
-	if x.readOnly {
-		if r, done := x.runReadOnly(slot); done {
-			return r
-		}
-	}
-	return x.conn.writeInWorkspace(slot, keys, x.runStandalone)
-}
-
-// runReadOnly runs a read-only script without locks, on the local replica if the connection allows that. done is false
-// after too many conflicts.
-func (x *scriptCall) runReadOnly(slot uint16) (reply kv.Reply, done bool) {
-	s := x.conn.server
-	look := func(g routing.Group) kv.Reply { return s.txns.Read(g, slot, x.runStandalone) }
-	if g := x.conn.replica(x.conn.router.Resolve(slot), slot); g != nil {
-		return look(g), true
-	}
-	r := x.conn.router.UntilServed(slot, look)
-	return r, r.Kind != kv.Error || kv.ReplyError(r.Str) != txn.ErrTooManyConflicts
-}
-
-// withoutKeys runs a script that declares no keys. If it uses a key after all, it has had no effect, and the caller
-// must run it again on the returned slot.
-func (x *scriptCall) withoutKeys() (kv.Reply, *undeclaredKeysError) {
-	var r kv.Reply
-	var err error
-	timing.RunLong(x.conn.server.opts.Hurry, func() { r, err = x.runStandalone(nil) })
-	if wants, ok := errors.AsType[undeclaredKeysError](err); ok {
-		return r, &wants
-	}
-	if err != nil {
-		r = routing.ErrorOf(err).Reply()
-	}
-	return r, nil
-}
-
 // scriptCall is one EVAL. It is the script's host: redis.call ends up in Call.
 type scriptCall struct {
 	conn       *conn // which waits for the reply
@@ -282,7 +169,6 @@ type scriptCall struct {
 	micros      int64 // the run's TIME, or 0 before its first use
 	role        scriptRole
 	usesReserve bool       // it has added data although memory is full
-	wrapped     bool       // see runStandalone
 	published   [][][]byte // buffered PUBLISH commands
 
 	interrupted kv.ReplyError // see queued
@@ -301,7 +187,7 @@ func (w undeclaredKeysError) Error() string { return fmt.Sprintf("the script nee
 // run executes the script in a workspace, which may be nil as long as it uses no key. A script that raises an error, as
 // opposed to returning one, has no effect.
 func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
-	x.workspace, x.role, x.usesReserve, x.micros = on, undecided, false, 0
+	x.workspace, x.role, x.usesReserve, x.micros, x.published = on, undecided, false, 0, nil
 	if x.interrupted != "" {
 		on.MarkInterrupted()
 		return kv.Reply{}, x.interrupted

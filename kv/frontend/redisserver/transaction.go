@@ -32,7 +32,7 @@ type transaction struct {
 	db      int             // that was selected before MULTI
 
 	// For a command that is executed as a transaction (across.go):
-	readOnly  bool           // it is a script that must not write
+	script    *scriptCall    // set if it is a script
 	pipelined bool           // only a prefix of its commands or parts need run, and it is tried once (order.go)
 	parts     []*transaction // the jobs of a pipeline, whose commands make up queue (pipeline_across.go)
 	abandoned func() bool    // if set and true, it must not commit; any goroutine may call it

@@ -9,26 +9,20 @@ import (
 	"raftkv/kv/redis/command"
 )
 
-func TestChooseMode(t *testing.T) {
-	for _, c := range []struct {
-		lines     string
-		onReplica bool
-		want      Mode
-	}{
-		{"GET a; SET a 1", false, InLog},
-		{"GET a; GET b", false, ReadAsLeader},
-		{"GET a; EVAL_RO script 0", true, ReadOnReplica},
-		{"GET a; EVAL_RO script 0", false, InWorkspace},
-		{"SET a 1; DBSIZE", false, InWorkspace},
-		{"SET a 1; LCS a b; LCS a b", false, InLog},
-		{"SET a 1; LCS a b; LCS a b; LCS a b", false, InWorkspace},
+func TestFitsLog(t *testing.T) {
+	for lines, want := range map[string]bool{
+		"GET a; SET a 1":                     true,
+		"GET a; EVAL_RO script 0":            false,
+		"SET a 1; DBSIZE":                    false,
+		"SET a 1; LCS a b; LCS a b":          true,
+		"SET a 1; LCS a b; LCS a b; LCS a b": false,
 	} {
 		var commands []command.Parsed
-		for line := range strings.SplitSeq(c.lines, ";") {
+		for line := range strings.SplitSeq(lines, ";") {
 			commands = append(commands, command.Parse(bytes.Fields([]byte(line))))
 		}
-		if got, _ := new(Runner).ChooseMode(routing.Route{}, commands, c.onReplica); got != c.want {
-			t.Errorf("%s: mode %d, want %d", c.lines, got, c.want)
+		if _, got := new(Runner).FitsLog(routing.Route{}, commands); got != want {
+			t.Errorf("%s: %v, want %v", lines, got, want)
 		}
 	}
 }
