@@ -109,7 +109,11 @@ func (c *conn) dispatchAcross(cmd command.Parsed) bool {
 		return false
 	}
 	c.server.HotKeys.Observe(cmd.Key())
-	if !c.pipelineCommand(cmd) {
+	// A read needs no coordinator, so it only follows other jobs.
+	if (c.turn.hasJobs || cmd.Spec.Write() && !c.isAlone()) && c.mayShareEntries() && c.sharesAcross() && mayCombine(&cmd) {
+		c.addJob(cmd, cmd.Slot, c.transactionOf(cmd), true)
+		c.inbox.Widen(maxTurnBytes)
+	} else {
 		c.runAlone(cmd, func() kv.Reply { return c.executeAlone(cmd) })
 	}
 	return true
@@ -216,7 +220,7 @@ func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 		if !routing.IsUndelivered(&r) {
 			return r
 		}
-		if c.turn.queue.givesUp(until) || c.server.ctx.Err() != nil {
+		if c.turn.givesUp(until) || c.server.ctx.Err() != nil {
 			return errGroupUnavailable.Reply()
 		}
 	}

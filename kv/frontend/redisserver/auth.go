@@ -70,7 +70,9 @@ func (c *conn) checkAuthenticated() kv.ReplyError {
 	if now == c.usersSeen && gate.UsersFresh() {
 		return ""
 	}
-	c.turn.settleJobs() // they run as c.user
+	if c.turn.hasJobs { // they run as c.user
+		c.turn.settle()
+	}
 	u, err := gate.Revalidate(c.user)
 	switch {
 	case errors.Is(err, access.ErrUsersStale):

@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/frontend/inbox"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/stats"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/group"
@@ -252,7 +253,8 @@ func (t *turn) write(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	}
 	most := t.conn.server.opts.MaxValue
 	cost := r.cost.With(g, cmd, most)
-	if len(r.reads) > 0 || (len(r.proposal.Commands)+len(raw) > maxTurnBytes || cost.ExceedsProposal()) && len(r.proposal.Ends) > 0 {
+	full := (len(r.proposal.Commands)+len(raw) > maxTurnBytes || cost.ExceedsProposal()) && len(r.proposal.Ends) > 0
+	if full || t.mustReadFirst(r) {
 		if !t.settled() {
 			return false
 		}
@@ -273,7 +275,7 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	if r == nil {
 		return false
 	}
-	if len(r.proposal.Ends) > 0 { // it follows the writes into the log, unless that costs too much
+	if t.followsWrites(r) { // it follows the writes into the log, unless that costs too much
 		cost := r.cost.With(g, cmd, t.conn.server.opts.MaxValue)
 		if !g.Serving() {
 			cost = cost.WithForwardedRead(g, cmd)
@@ -289,7 +291,7 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 		}
 	}
 	keep := t.conn.trackReads(cmd)
-	if len(r.proposal.Ends) > 0 {
+	if t.followsWrites(r) {
 		t.add(step{spec: cmd.Spec, slot: cmd.Slot, run: r, at: len(r.proposal.Ends), keep: keep})
 		r.proposal.Add(raw)
 		return true
@@ -297,6 +299,18 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	t.add(step{spec: cmd.Spec, slot: cmd.Slot, run: r, read: true, at: len(r.reads), keep: keep})
 	r.reads = append(r.reads, cmd)
 	return true
+}
+
+// mustReadFirst reports whether a write could overtake the run's reads. A turn with jobs keeps the order of all steps.
+func (t *turn) mustReadFirst(r *run) bool { return len(r.reads) > 0 && !t.hasJobs }
+
+// followsWrites reports whether the next read of the run would share an entry with writes.
+func (t *turn) followsWrites(r *run) bool {
+	if !t.hasJobs {
+		return len(r.proposal.Ends) > 0
+	}
+	last := &t.steps[len(t.steps)-1]
+	return last.run == r && !last.read
 }
 
 // settle executes what is pending and appends the replies in order.
@@ -308,7 +322,7 @@ func (t *turn) settle() {
 		t.clear()
 		return
 	}
-	if len(t.runs) > 1 && t.conn.proxy == nil && t.conn.spansGroups() {
+	if t.hasJobs || len(t.runs) > 1 && t.conn.proxy == nil && t.conn.spansGroups() {
 		t.beginSequence()
 		t.answer()
 		return
@@ -379,7 +393,7 @@ func (t *turn) answer() bool {
 			return false
 		}
 		switch {
-		case s.run.remote != nil, t.next < t.sequence.combined: // the other node or the transaction has counted it
+		case s.run.remote != nil, t.next < t.sequence.shared: // the other node or the transaction has counted it
 		case s.read:
 			routing.CountRead(s.run.group, s.slot, r)
 		default:
@@ -388,6 +402,9 @@ func (t *turn) answer() bool {
 		if t.finish(s, r); s.read {
 			t.releaseReply(r)
 		}
+	}
+	if t.hasJobs { // commands may have run with a job
+		took = time.Since(t.start)
 	}
 	t.countCommands(took)
 	if !c.inline { // replies have been sent meanwhile, or commands tried again
@@ -406,17 +423,19 @@ func (c *conn) mayBlock(r *kv.Reply) bool {
 // finish appends one reply. If the group no longer served the slot, the command had no effect, and is retried or
 // redirected.
 func (t *turn) finish(s *step, r *kv.Reply) {
-	c := t.conn
-	if s.run.remote == nil && routing.Retryable(r) || routing.IsUndelivered(r) { // a remote node has already retried
+	c, final := t.conn, t.next < t.sequence.shared                                           // later steps of its transaction may have been executed
+	if !final && (s.run.remote == nil && routing.Retryable(r) || routing.IsUndelivered(r)) { // a remote node has already retried
 		*r = t.again(s)
 	}
-	if r.Kind == kv.Error && c.needsCoordinator(r) && !s.overtaken() { // the cluster was divided meanwhile
+	if r.Kind == kv.Error && !final && c.needsCoordinator(r) && !s.overtaken() { // the cluster was divided meanwhile
 		*r = c.executeAlone(s.spec.Parse(s.args(nil)))
 	}
 	if r.Kind == kv.Error { // a read behind a write shares the outcome of its proposal
 		*r = definiteIfReadOnly(s.spec, c.asRetryable(*r), kv.ErrNoLeader)
 	}
-	noteAnswer(&s.run.answers, r, s.spec.Write())
+	if t.next >= t.sequence.recorded || r.Kind == kv.Error && stats.IsTrouble(r) {
+		noteAnswer(&s.run.answers, r, s.spec.Write())
+	}
 	if r.Kind == kv.Error {
 		c.server.noteClusterError(r)
 		t.traceError(s, r)

@@ -1,42 +1,64 @@
 package redisserver
 
 import (
+	"cmp"
 	"slices"
-	"strings"
+	"time"
 
 	"raftkv/kv"
-	"raftkv/kv/frontend/limits"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
-// At the standalone port the commands of a pipeline take effect in their order, even in different groups. So a turn
-// with several groups does not run them side by side. It executes its steps as their replies become due:
-//
-//	a segment      consecutive steps of one group: one proposal, one read index or one proxied request
-//	only reads     executed at once on the local replicas, and validated after a read index of each (reads_across.go)
-//	many segments  one transaction across groups (across.go), which costs about as much as maxSegments of them
-//
-// Invariants:
+// This file schedules a turn that has jobs (pipeline.go), or several groups at the standalone port. Its steps take effect in their
+// order, so it executes them as their replies become due. executeNext chooses the path, as in the table of
+// docs/internals/commands.md. Invariants:
 //
 //   - No step begins before all earlier ones have their final replies, unless it shares their segment or transaction.
-//   - The transaction is an optimization. After a definite failure, as without group 0, the turn goes on by segments.
+//   - Sharing a transaction is an optimization. A step whose shared attempt has definitely had no effect runs without it.
 
-// maxSegments is the most segments that are executed one after the other.
-const maxSegments = 3
+const (
+	// maxSegments is the most segments that are executed one after the other. A transaction across groups costs about as much.
+	// A segment is a sequence of plain commands on one group, or of jobs on one slot.
+	maxSegments = 3
+	// longSegment is the number of jobs on one slot that are worth an entry of their own.
+	longSegment = 16
+	// firstWindow is the most parts that the first transaction across groups of a turn is offered.
+	firstWindow = 128
+)
 
-// sequence is the state of a turn that keeps the order across groups.
+// sequence is the scheduler's state of a turn. Its positions are indexes of steps.
 type sequence struct {
-	commands []command.Parsed // of each step but those with own; nil: the turn's groups run side by side
+	commands []command.Parsed // of each step but those with own; nil: the turn's runs are not scheduled here
 	begun    int              // the steps before this one have been executed, or are the reads of the current segment
-	combined int              // the steps before this one need not be counted as load: a transaction has done that
-	copies   bool             // readInPlace has failed
-	segments bool             // a transaction has failed
+	shared   int              // the end of the last shared transaction, which has counted its steps as load
+	recorded int              // the same for a transaction that has also recorded their replies
+	window   int              // the most parts that the next transaction is offered; 0: not known
+	resume   int              // the steps before this one share no transaction
+	backoff  int              // the number of such steps after the last failure
+
+	copies                   bool // readInPlace has failed
+	plainFailed, partsFailed bool // such a transaction across groups has failed as a whole
+	gaveUp                   bool // see givesUp
+}
+
+// givesUp reports whether retries end that may last until a time. Only one job of a turn waits so long in vain, because a
+// pipeline may have thousands. The others get one try each.
+func (t *turn) givesUp(until time.Time) bool {
+	if time.Now().After(until) {
+		t.sequence.gaveUp = t.hasJobs
+		return true
+	}
+	return t.sequence.gaveUp
 }
 
 // beginSequence takes the commands out of the turn's runs, which get them back segment by segment.
 func (t *turn) beginSequence() {
+	if len(t.runs) == 0 {
+		return
+	}
 	t.sequence.commands = make([]command.Parsed, len(t.steps))
 	for i := range t.steps {
 		switch s := &t.steps[i]; {
@@ -54,46 +76,112 @@ func (t *turn) beginSequence() {
 
 // executeNext begins the step that is to be answered next, and as many later ones as may go with it.
 func (t *turn) executeNext() {
-	switch end, segments := t.combinable(); {
-	case segments > 1 && t.readInPlace(end):
-	case segments > maxSegments && t.combine(end):
+	c, q, s := t.conn, &t.sequence, &t.steps[t.next]
+	if t.next >= q.resume && c.author() == nil { // the effects of a transaction have no author
+		t.share()
+	}
+	switch {
+	case q.begun > t.next:
+	case s.isJob():
+		s.tx.result, q.begun = c.executeTransaction(s.tx), t.next+1
+		if s.tx.result.Kind == kv.Error { // while the group fails, a shared attempt would double each wait
+			q.resume = max(q.resume, t.skip(t.next, 2))
+		}
 	default:
 		t.executeSegment()
 	}
-	t.conn.takeInvalidations()
+	c.takeInvalidations()
 }
 
-// combinable returns the end of the next steps that a transaction could execute, and their number of segments.
-func (t *turn) combinable() (end, segments int) {
-	if t.sequence.segments || t.conn.author() != nil { // the effects of a transaction have no author
-		return t.next, 0
+// share executes some of the next steps together if that costs less than their segments do.
+func (t *turn) share() {
+	c, q := t.conn, &t.sequence
+	plain := t.prefix(len(t.steps), func(i int) bool { return t.steps[i].tx == nil && t.steps[i].slot < shard.Slots && t.mayCombine(i) })
+	if plain.segments > 1 && t.readInPlace(plain.end) {
+		return
 	}
-	var last *run
-	for end = t.next; end < len(t.steps); end++ {
-		s := &t.steps[end]
-		if s.run == nil {
+	slot := t.steps[t.next].slot
+	if c.node.Undivided() {
+		slot |= shard.Several
+	}
+	var inSlot, across prefix
+	if window := cmp.Or(q.window, firstWindow); plain.end < len(t.steps) && plain.steps < window && t.steps[t.next].mayWrite() {
+		inSlot = t.prefixInSlot(slot)
+		if c.sharesAcross() && !q.partsFailed && inSlot.steps < longSegment {
+			across = t.prefix(t.prefix(window, t.mayCombine).lastWrite, t.mayCombine)
+		}
+	}
+	switch {
+	case across.segments > maxSegments && across.end > max(plain.end, inSlot.end):
+		t.shareAcross(across.end)
+	case inSlot.steps > 1:
+		t.shareInGroup(slot, inSlot.end)
+	case plain.segments > maxSegments && !q.plainFailed && c.spansGroups():
+		t.sharePlain(plain.end)
+	}
+}
+
+// prefix describes some of the next steps. It counts only those that use data.
+type prefix struct {
+	end       int // index of the step behind them
+	steps     int
+	lastWrite int // number of the steps up to the last that may write
+	segments  int // exact up to maxSegments
+}
+
+// prefix returns the longest prefix of up to limit steps whose indexes are accepted.
+func (t *turn) prefix(limit int, accept func(i int) bool) (p prefix) {
+	var last *step
+	for i := t.next; i < len(t.steps) && p.steps < limit; i++ {
+		s := &t.steps[i]
+		if !s.usesData() {
 			continue
 		}
-		if s.own != nil || s.slot >= shard.Slots || !mayCombine(&t.sequence.commands[end]) {
+		if !accept(i) {
 			break
 		}
-		if s.run != last {
-			last, segments = s.run, segments+1
+		p.end, p.steps = i+1, p.steps+1
+		if s.mayWrite() {
+			p.lastWrite = p.steps
 		}
+		switch {
+		case p.segments > maxSegments:
+		case s.isJob() && t.conn.divided(s.slot):
+			p.segments++
+			if s.mayWrite() && t.conn.spansGroups() && !t.conn.inOneGroup(s.tx.allKeys()) {
+				p.segments += maxSegments - 1
+			}
+		case last == nil || s.run != last.run || s.read != last.read || s.isJob() && s.slot != last.slot && !t.conn.node.Undivided():
+			p.segments++
+		}
+		last = s
 	}
-	return end, segments
+	return p
 }
 
-// mayCombine reports whether a command is cheap, and has the same reply in a workspace, which knows neither sessions nor
-// the versions of its writes.
-func mayCombine(cmd *command.Parsed) bool {
-	namesVersion := func(arg []byte) bool {
-		return command.IsOption(arg, "withversion") || command.IsOption(arg, "ifversion")
+// prefixInSlot returns the steps that should share a workspace of one slot, or of an undivided cluster. Plain commands cost
+// less in the log, so they join only if they alternate with jobs.
+func (t *turn) prefixInSlot(slot uint16) prefix {
+	c, limit := t.conn, cmp.Or(t.sequence.window, len(t.steps))
+	if g := c.groupToShare(slot); g == nil || g.Level() < agreed.BoundsLevel || !t.hasJobs {
+		return prefix{}
 	}
-	if cmd.Spec.Name == "set" && slices.ContainsFunc(cmd.Args[3:], namesVersion) {
-		return false
+	inSlot := func(i int) bool { return slot >= shard.Slots || t.steps[i].slot == slot }
+	mixed := t.prefix(limit, func(i int) bool { return inSlot(i) && (t.steps[i].isJob() || t.mayCombine(i)) })
+	if mixed.segments > maxSegments && c.mayCommitEffects() {
+		return mixed
 	}
-	return !strings.HasPrefix(cmd.Spec.Name, "raftkv.") && !limits.Long(*cmd)
+	return t.prefix(limit, func(i int) bool { return inSlot(i) && t.steps[i].isJob() })
+}
+
+// skip returns the index behind n steps that use data, from index i on.
+func (t *turn) skip(i, n int) int {
+	for ; i < len(t.steps) && n > 0; i++ {
+		if t.steps[i].usesData() {
+			n--
+		}
+	}
+	return i
 }
 
 // readInPlace executes the next steps, up to end, if they all read local replicas. It returns false if that has failed.
@@ -118,56 +206,12 @@ func (t *turn) readInPlace(end int) bool {
 	return false
 }
 
-// commandsUpTo returns the data commands of the next steps.
-func (t *turn) commandsUpTo(end int) []command.Parsed {
-	commands := make([]command.Parsed, 0, end-t.next)
-	for i := t.next; i < end; i++ {
-		if t.steps[i].run != nil {
-			commands = append(commands, t.sequence.commands[i])
-		}
-	}
-	return commands
-}
-
-// setReplies gives the next data commands their replies.
-func (t *turn) setReplies(replies []kv.Reply) {
-	q := &t.sequence
-	for q.begun = t.next; q.begun < len(t.steps) && len(replies) > 0; q.begun++ {
-		switch s := &t.steps[q.begun]; {
-		case s.run == nil:
-			continue
-		case s.read:
-			s.run.reads, s.run.replies = append(s.run.reads, q.commands[q.begun]), append(s.run.replies, replies[0])
-		default:
-			s.run.proposal.Replies = append(s.run.proposal.Replies, replies[0])
-		}
-		replies = replies[1:]
-	}
-}
-
-// combine executes a prefix of the next steps, up to end, as a transaction. It returns false if that has had no effect.
-func (t *turn) combine(end int) bool {
-	tx := t.conn.transactionOf(t.commandsUpTo(end)...)
-	tx.pipelined = true
-	switch all := t.conn.executeAcross(tx, tx.allKeys()); {
-	case all.Kind == kv.Error && kv.ReplyError(all.Str).Uncertain(): // no later step may run: the transaction could follow it
-		t.setReplies(slices.Repeat([]kv.Reply{all}, len(t.steps)))
-	case len(all.Elems) > 0:
-		t.setReplies(all.Elems[:min(len(all.Elems), len(tx.queue))])
-	default:
-		t.sequence.segments = true
-		return false
-	}
-	t.sequence.combined = t.sequence.begun
-	return true
-}
-
 // executeSegment executes the next steps of one group. Its reads run when they are answered: see reads.go.
 func (t *turn) executeSegment() {
 	q, r, part := &t.sequence, t.steps[t.next].run, group.NewProposal()
 	for q.begun = t.next; q.begun < len(t.steps); q.begun++ {
 		s := &t.steps[q.begun]
-		if s.run != nil && s.run != r {
+		if s.usesData() && (s.run != r || s.read != t.steps[t.next].read) {
 			break
 		}
 		if s.read {

@@ -6,54 +6,19 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
-	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
-// This file lets the scripts and transactions of a pipeline share log entries. A transaction that goes into the log as
-// it is joins the turn's proposal, like a plain write. Scripts and the other transactions become the turn's jobs, and
-// consecutive jobs run in one workspace (txn.Runner.WritePipeline), or in one transaction across groups
-// (pipeline_across.go). Invariants:
+// This file adds scripts, transactions and commands on several groups to a turn. A transaction that goes into the log as it is
+// joins the turn's proposal, like a plain write. The others are jobs: they need a workspace, and order.go schedules them.
+// Invariants:
 //
-//   - A turn has pending jobs or pending proposals and reads, never both. So commands take effect in their order.
 //   - The connection's state does not change while commands are pending, except for c.multi.
-//   - Sharing is an optimization. A command that it does not suit, or whose shared attempt has definitely had no effect,
-//     runs alone, after all commands before it and before all commands behind it.
-
-// pipelinedJob is a script or transaction that waits in a turn.
-type pipelinedJob struct {
-	slot  uint16
-	keys  [][]byte
-	run   txn.Job         // in one group, or nil
-	tx    *transaction    // the same job for the coordinator, or nil
-	alone func() kv.Reply // executes the command without sharing, and returns the client's reply
-	// finish turns the result of run, or UNCERTAIN, into the client's reply.
-	finish func(kv.Reply) kv.Reply
-	isExec bool // the client gets the whole reply of tx, and not that of its only command
-}
-
-// jobQueue holds the jobs of a turn that have not been answered.
-type jobQueue struct {
-	jobs    []pipelinedJob
-	results []kv.Reply // of the first jobs, which have run
-	across  bool       // they have run at the coordinator
-	window  int        // the most jobs that the next entry is offered; 0: all
-
-	failedAcross bool // a transaction across groups has failed as a whole
-	gaveUp       bool // see givesUp
-}
-
-// givesUp reports whether retries end that may last until a time. Only one job of a turn waits so long in vain, because a
-// pipeline may have thousands. The others get one try each.
-func (q *jobQueue) givesUp(until time.Time) bool {
-	if time.Now().After(until) {
-		q.gaveUp = len(q.jobs) > 0
-		return true
-	}
-	return q.gaveUp
-}
+//   - A turn on the event loop has no jobs.
+//   - At the Redis port of a divided cluster a turn has either jobs or runs, so that its groups can work side by side.
 
 // mayShareEntries reports whether scripts and transactions may wait in the turn. Tracking and MONITOR order their
 // output by single commands.
@@ -79,7 +44,12 @@ func (c *conn) pipeline(cmd command.Parsed) bool {
 			return false
 		}
 		c.yieldToStreamReaders(cmd)
-		c.pipelineScript(cmd)
+		t, err := c.transactionOfScript(cmd)
+		if err != "" {
+			c.answerInOrder(cmd, err.Reply())
+			break
+		}
+		c.addJob(cmd, cmd.Slot, t, t.mayWrite())
 	default:
 		return false
 	}
@@ -98,30 +68,26 @@ func (c *conn) groupToShare(slot uint16) routing.Group {
 	return nil
 }
 
+// sharesAcross reports whether jobs may share a transaction across groups.
+func (c *conn) sharesAcross() bool { return !c.node.Undivided() && c.spansGroups() }
+
+// mayQueue reports whether a job with this slot, as named by command.HomeOf, may wait in the turn.
+func (c *conn) mayQueue(slot uint16) bool {
+	if !c.sharesAcross() {
+		return c.groupToShare(slot) != nil
+	}
+	route := c.node.Route(shard.First(slot))
+	return !route.Moving && (route.Leader || route.Remote != nil)
+}
+
 func (c *conn) answerInOrder(cmd command.Parsed, r kv.Reply) {
 	c.turn.inOrder(func() { c.replyLocal(cmd, r, 0) })
 }
 
 // runAlone executes a command after all pending ones.
-func (c *conn) runAlone(cmd command.Parsed, execute func() kv.Reply) {
+func (c *conn) runAlone(cmd command.Parsed, run func() kv.Reply) {
 	c.turn.settle()
-	c.runLocal(cmd, execute)
-}
-
-func (c *conn) pipelineScript(cmd command.Parsed) {
-	t, err := c.transactionOfScript(cmd)
-	if err != "" {
-		c.answerInOrder(cmd, err.Reply())
-		return
-	}
-	finish := func(r kv.Reply) kv.Reply { return c.replyOf(t, r) }
-	alone := func() kv.Reply { return finish(c.executeTransaction(t)) }
-	if !t.mayWrite() {
-		c.runAlone(cmd, alone)
-		return
-	}
-	run := func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t) }
-	c.turn.addJob(cmd, pipelinedJob{slot: cmd.Slot, keys: cmd.Keys, run: run, tx: t, alone: alone, finish: finish})
+	c.runLocal(cmd, run)
 }
 
 // pipelineExec adds EXEC to the turn, or runs it alone. It returns false if it would block: the event loop can only add it
@@ -150,6 +116,11 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	inLog := false
 	if g != nil {
 		_, inLog = c.fitsLog(routing.Route{Group: g, Leader: true}, t.queue)
+		// An estimate of its memory would miss the writes of pending jobs.
+		if inLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return execute.Amplifies(q.Spec) }) {
+			c.addJob(cmd, slot, t, c.mayCommitEffects() && t.mayCombine())
+			return true
+		}
 		if inLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {
 			return true
 		}
@@ -158,20 +129,7 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 		c.multi, c.db = *t, db
 		return false
 	}
-	finish := func(r kv.Reply) kv.Reply { return c.finishTransaction(t, r) }
-	alone := func() kv.Reply { return finish(c.executeTransaction(t)) }
-	j := pipelinedJob{slot: slot, keys: keys, alone: alone, finish: finish, isExec: true}
-	if shares && c.sharesAcross() && !slices.ContainsFunc(t.queue, func(q *queued) bool { return !mayCombine(&q.Parsed) }) {
-		j.tx = t
-	}
-	if g != nil {
-		j.run = func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t) }
-	}
-	if inLog || j.run == nil && j.tx == nil || c.isAlone() {
-		c.runAlone(cmd, alone)
-	} else {
-		c.turn.addJob(cmd, j)
-	}
+	c.addJob(cmd, slot, t, !inLog && !c.isAlone() && (g != nil || shares && c.sharesAcross() && t.mayCombine()))
 	return true
 }
 
@@ -182,7 +140,7 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 	if r == nil {
 		return false
 	}
-	cost, fits := r.cost, len(r.reads) == 0 && len(r.proposal.Commands)+tx.bytes <= maxTurnBytes
+	cost, fits := r.cost, !t.mustReadFirst(r) && len(r.proposal.Commands)+tx.bytes <= maxTurnBytes
 	args := make([][][]byte, len(tx.queue))
 	for i := 0; fits && i < len(args); i++ {
 		q := tx.queue[i]
@@ -204,12 +162,14 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 	r.cost, r.proposal.Weight = cost, cost.Weight()
 	at := len(r.proposal.Ends)
 	r.proposal.Add(command.AppendExec(nil, watches, args))
-	t.add(step{spec: exec.Spec, slot: slot, run: r, at: at, own: func() {
+	t.add(step{spec: exec.Spec, slot: slot, run: r, at: at, tx: tx, own: func() {
 		reply := r.proposal.Replies[at]
+		switch refused := routing.Retryable(&reply) || c.needsCoordinator(&reply); {
+		case t.next < t.sequence.shared: // the reply is final, and has been counted
 		// On several slots it may be refused while later commands on one of them are executed.
-		if (routing.Retryable(&reply) || c.needsCoordinator(&reply)) && (slot < shard.Slots || !t.steps[t.next].overtaken()) {
+		case refused && (slot < shard.Slots || !t.steps[t.next].overtaken()):
 			reply = t.retry(reply, func() kv.Reply { return c.executeTransaction(tx) })
-		} else {
+		default:
 			reply = c.asRetryable(reply)
 			c.countExec(g, slot, tx.queue, &reply)
 		}
@@ -218,73 +178,29 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 	return true
 }
 
-// addJob adds a job to the turn. It runs when its reply is due, together with the jobs behind it.
-func (t *turn) addJob(cmd command.Parsed, j pipelinedJob) {
-	if len(t.runs) > 0 {
+// addJob adds the transaction of a command to the turn, which runs it when its reply is due. Unless it shares, it runs now.
+func (c *conn) addJob(cmd command.Parsed, slot uint16, tx *transaction, shares bool) {
+	t := &c.turn
+	answer := func() kv.Reply {
+		if !shares {
+			tx.result = c.executeTransaction(tx)
+		} else if t.next >= t.sequence.begun {
+			t.executeNext()
+		}
+		result := tx.result
+		tx.result = kv.Reply{} // a turn may have many large replies
+		if cmd.Spec.Name == "exec" {
+			return c.finishTransaction(tx, result)
+		}
+		return c.replyOf(tx, result)
+	}
+	if !shares {
+		c.runAlone(cmd, answer)
+		return
+	}
+	if len(t.runs) > 0 && !c.anyKeys() {
 		t.settle()
 	}
-	t.queue.jobs = append(t.queue.jobs, j)
-	t.add(step{own: func() { t.conn.runLocal(cmd, t.conn.nextJobReply) }})
-}
-
-// settleJobs settles the turn if it has jobs. It never blocks the event loop, whose turns have none.
-func (t *turn) settleJobs() {
-	if len(t.queue.jobs) > 0 {
-		t.settle()
-	}
-}
-
-// nextJobReply removes the turn's first job and returns its reply.
-func (c *conn) nextJobReply() kv.Reply {
-	q := &c.turn.queue
-	if len(q.results) == 0 {
-		q.results, q.across = c.runSharedJobs(), false
-	}
-	if len(q.results) == 0 {
-		q.results, q.across = c.runJobsAcross(), true
-	}
-	j := q.jobs[0]
-	q.jobs = q.jobs[1:]
-	if len(q.results) == 0 {
-		r := j.alone()
-		if q.window = 2; r.Kind == kv.Error { // while the group fails, a shared attempt would double each wait
-			q.window = 1
-		}
-		return r
-	}
-	r := q.results[0]
-	q.results[0], q.results = kv.Reply{}, q.results[1:]
-	if q.across {
-		return c.finishAcross(j, r)
-	}
-	if c.needsCoordinator(&r) { // it has used a key of another group, and no later job has run
-		return j.alone()
-	}
-	return j.finish(r)
-}
-
-// runSharedJobs runs a prefix of the turn's jobs in one log entry, and returns their results. It may run none.
-func (c *conn) runSharedJobs() []kv.Reply {
-	q := &c.turn.queue
-	slot, undivided := q.jobs[0].slot, c.node.Undivided()
-	if undivided {
-		slot |= shard.Several
-	}
-	var runs []txn.Job
-	var keys [][]byte
-	for i, j := range q.jobs {
-		if i > 0 && i == q.window || j.run == nil || !undivided && j.slot != slot {
-			break
-		}
-		if i == 0 || !slices.EqualFunc(j.keys, q.jobs[i-1].keys, slices.Equal) {
-			keys = append(keys, j.keys...)
-		}
-		runs = append(runs, j.run)
-	}
-	if len(runs) < 2 || c.groupToShare(slot) == nil {
-		return nil
-	}
-	results := c.server.txns.WritePipeline(slot, keys, runs)
-	q.window = 2 * len(results) // locking the keys of jobs that will not run is wasted work
-	return results
+	t.hasJobs = true
+	t.add(step{slot: slot, tx: tx, own: func() { c.runLocal(cmd, answer) }})
 }

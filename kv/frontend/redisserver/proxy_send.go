@@ -157,7 +157,7 @@ func (c *conn) localOrRemote(slot uint16, here func() kv.Reply, there func(routi
 		if until.IsZero() {
 			until = time.Now().Add(routing.HandoverTimeout)
 		}
-		if c.turn.queue.givesUp(until) {
+		if c.turn.givesUp(until) {
 			return r
 		}
 	}
@@ -211,6 +211,9 @@ func (t *turn) callProxied(r *run, p *group.Proposal, steps []step) {
 		}
 	}
 }
+
+// maxPartsBytes is the size of a request to the coordinator at which it takes no further part.
+const maxPartsBytes = 2 << 20
 
 // execRemote executes a transaction on the leader of a remote group. The reply is as for executeTransaction.
 func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {

@@ -139,6 +139,23 @@ func (e *proxiedRequest) parseCommands(commands []byte) (queue []*queued, bad er
 	return queue, errors.Join(err, bad)
 }
 
+// splitIntoParts decodes the parts of a proxied transaction, each of which begins with MULTI.
+func (t *transaction) splitIntoParts() {
+	begins := func(q *queued) bool { return q.Spec.Name == "multi" }
+	if len(t.queue) == 0 || !begins(t.queue[0]) {
+		return
+	}
+	for _, q := range t.queue {
+		if begins(q) {
+			t.parts = append(t.parts, &transaction{db: t.db})
+		} else {
+			last := t.parts[len(t.parts)-1]
+			last.queue = append(last.queue, q)
+		}
+	}
+	t.queue = slices.DeleteFunc(t.queue, begins)
+}
+
 // compileAll returns the scripts that a request calls both by text and by digest. The cache may drop them at any time.
 func (s *Server) compileAll(queue []*queued) (bySHA map[string]*script.Script) {
 	for _, q := range slices.Backward(queue) {

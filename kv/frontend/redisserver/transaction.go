@@ -33,8 +33,9 @@ type transaction struct {
 
 	// For a command that is executed as a transaction (across.go):
 	script    *scriptCall    // set if it is a script
-	pipelined bool           // only a prefix of its commands or parts need run, and it is tried once (order.go)
-	parts     []*transaction // the jobs of a pipeline, whose commands make up queue (pipeline_across.go)
+	pipelined bool           // only a prefix of its commands or parts need run, and it is tried once (share.go)
+	parts     []*transaction // the jobs of a pipeline, whose commands make up queue (share.go)
+	result    kv.Reply       // of a job that has been executed
 	abandoned func() bool    // if set and true, it must not commit; any goroutine may call it
 }
 

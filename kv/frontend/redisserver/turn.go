@@ -31,7 +31,7 @@ type turn struct {
 	runs           []*run // the groups in use; few
 	free           []*run
 	steps          []step
-	queue          jobQueue        // see pipeline.go
+	hasJobs        bool            // see pipeline.go
 	sequence       sequence        // see order.go
 	next           int             // the step to be answered next
 	homes          map[uint16]*run // where the slots of steps are, if there are several runs
@@ -49,11 +49,25 @@ type turn struct {
 type step struct {
 	spec *command.Spec
 	slot uint16
-	run  *run
 	read bool
-	at   int      // index in the run's reads or proposal
-	keep [][]byte // keys of which the client keeps what it reads
-	own  func()   // if set, it answers the step; then only a transaction has a run
+	run  *run
+	at   int          // index in the run's reads or proposal
+	keep [][]byte     // keys of which the client keeps what it reads
+	own  func()       // if set, it answers the step; then only a transaction has a run
+	tx   *transaction // of EXEC or a job
+}
+
+// isJob reports whether the step cannot go into a log as it is: see pipeline.go.
+func (s *step) isJob() bool { return s.tx != nil && s.run == nil }
+
+// usesData reports whether a group takes part in the step.
+func (s *step) usesData() bool { return s.tx != nil || s.run != nil }
+
+func (s *step) mayWrite() bool {
+	if s.tx != nil {
+		return s.tx.mayWrite()
+	}
+	return s.spec.Write()
 }
 
 // raw returns the command of a write, as it entered the proposal.
@@ -135,7 +149,9 @@ func (t *turn) taken(args [][]byte) {
 func (t *turn) pending() bool { return len(t.steps) > 0 }
 
 func (t *turn) runOf(g routing.Group, remote routing.RemoteGroup) *run {
-	t.settleJobs()
+	if t.hasJobs && !t.conn.anyKeys() { // see pipeline.go
+		t.settle()
+	}
 	for _, r := range t.runs {
 		if r.group == g && r.remote == remote {
 			return r
@@ -290,7 +306,7 @@ func (t *turn) clear() {
 	t.runs = t.runs[:0]
 	clear(t.steps)
 	clear(t.homes)
-	t.found, t.missing, t.queue, t.sequence = 0, 0, jobQueue{}, sequence{}
+	t.found, t.missing, t.hasJobs, t.sequence = 0, 0, false, sequence{}
 	if t.pop != nil {
 		t.pop.Add(-1)
 	}
