@@ -190,7 +190,7 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 		deliver = func(try func() kv.Reply) kv.Reply { return try() }
 	}
 	if !writes {
-		r = deliver(func() kv.Reply { return c.server.txns.ReadAcross(keys, c.jobOf(t)) })
+		r = deliver(func() kv.Reply { return c.server.txns.ReadAcross(keys, c.jobOf(t, false)) })
 	}
 	if r.Kind == kv.Error && kv.ReplyError(r.Str) == txn.ErrTooManyConflicts {
 		if r = c.fenceEarlierWrites(keys); r.Kind != kv.Error {
@@ -226,8 +226,8 @@ func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 	}
 }
 
-// jobOf returns the job that runs a transaction's data commands in a workspace.
-func (c *conn) jobOf(t *transaction) txn.Job {
+// jobOf returns the job that runs a transaction's data commands in a workspace. For oneGroup see txn.Workspace.MarkOneGroup.
+func (c *conn) jobOf(t *transaction, oneGroup bool) txn.Job {
 	queue := t.dataCommands()
 	if t.pipelined {
 		commands := make([]command.Parsed, len(queue))
@@ -240,6 +240,9 @@ func (c *conn) jobOf(t *transaction) txn.Job {
 	return func(on *txn.Workspace) (kv.Reply, error) {
 		if len(queue) != 1 || !queue[0].Spec.Scripts() { // as in one group, watchers see only the outcome of a script
 			on.LogCommands()
+		}
+		if oneGroup && t.interrupted() == "" {
+			on.MarkOneGroup()
 		}
 		if !writes {
 			on.MarkReadOnly()
@@ -316,11 +319,11 @@ func (c *conn) coordinateProxied(t *transaction) kv.Reply {
 // coordinateHere runs a transaction at this node's coordinator. For parts the reply is an array of their replies.
 func (c *conn) coordinateHere(t *transaction, keys [][]byte, valid func() bool) kv.Reply {
 	if t.parts == nil {
-		return c.server.coordinator.Write(keys, c.jobOf(t), valid)
+		return c.server.coordinator.Write(keys, c.jobOf(t, false), valid)
 	}
 	runs := make([]txn.Job, len(t.parts))
 	for i, part := range t.parts {
-		runs[i] = c.jobOf(part)
+		runs[i] = c.jobOf(part, c.inOneGroup(part.allKeys()))
 	}
 	return t.withInterruptedParts(c.server.coordinator.WritePipeline(keys, runs, valid))
 }

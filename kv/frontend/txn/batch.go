@@ -21,7 +21,13 @@ import (
 const batchTime = 20 * time.Millisecond
 
 // marks are the properties that a job declares while it runs.
-type marks struct{ essential, worker, isolated, readOnly, interrupted, wrote bool }
+type marks struct {
+	essential, worker, isolated, readOnly, interrupted, wrote bool
+
+	// See onegroup.go.
+	oneGroup    bool
+	remoteNodes int
+}
 
 // MarkEssential marks the running job as one that is admitted even if memory or disk is nearly full. The batch is
 // admitted only if all of its jobs are marked.

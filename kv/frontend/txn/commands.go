@@ -42,9 +42,9 @@ func (p *Workspace) ExecutePipeline(commands []command.Parsed) (kv.Reply, error)
 			return kv.Reply{}, err
 		}
 		for _, cmd := range some {
-			r, err := p.Execute(cmd)
-			if err != nil {
-				return kv.Reply{}, err
+			r, left, err := p.executeOrLeave(cmd)
+			if err != nil || left {
+				return out, err
 			}
 			size := int64(execute.ReplySize(&r))
 			if size <= maxPipelineBytes || cmd.Spec.Write() {

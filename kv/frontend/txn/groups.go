@@ -81,8 +81,10 @@ type groupSet struct {
 
 	// On the coordinator:
 	tx       *transaction
-	locked   bool      // the transaction holds locks
-	deadline time.Time // of a run under locks, or zero
+	locked   bool            // the transaction holds locks
+	deadline time.Time       // of a run under locks, or zero
+	brief    context.Context // of the jobs that may leave, or nil: see onegroup.go
+	endBrief context.CancelFunc
 }
 
 // newGroupsWorkspace returns a workspace over all groups, after a read index of those that it is known to need. It is
@@ -312,6 +314,11 @@ func (p *Workspace) readNodeFromGroups(key []byte) ([]byte, error) {
 		return nil, nil
 	}
 	id := p.groups.groupOf(c.key)
+	if p.groups.isRemote(id) {
+		if err := p.chargeRemoteNode(); err != nil {
+			return nil, err
+		}
+	}
 	node := &nodeRequest{Key: key, Root: c.key, Version: c.original.Version, Changed: c.original.Changed}
 	responses, err := p.readGroups(map[uint32]*readRequest{id: {Node: node, copyOptions: p.groups.copyOptions(id, allValues)}})
 	if err != nil {

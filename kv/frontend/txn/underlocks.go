@@ -31,16 +31,23 @@ const (
 // HoldsLocks reports whether the jobs run under the locks of their own transaction. p may be nil.
 func (p *Workspace) HoldsLocks() bool { return p.SpansGroups() && p.groups.locked }
 
-// CheckDeadline returns an error if the jobs have run under locks for too long. p may be nil.
+// CheckDeadline returns an error if the jobs have run under locks for too long, or the running one must leave (onegroup.go).
+// p may be nil.
 func (p *Workspace) CheckDeadline() error {
 	if p.HoldsLocks() && time.Now().After(p.groups.deadline) {
 		return abortError{ErrTooManyConflicts}
 	}
+	if p != nil && p.marks.oneGroup && p.groups.brief.Err() != nil {
+		return errUnavailable
+	}
 	return nil
 }
 
-// Context returns the context for a script. It ends early if the script runs under locks. p may be nil.
+// Context returns the context for a script. It ends when CheckDeadline would fail. p may be nil.
 func (p *Workspace) Context(parent context.Context) (context.Context, context.CancelFunc) {
+	if p != nil && p.marks.oneGroup {
+		parent = p.groups.brief
+	}
 	if !p.SpansGroups() || p.groups.deadline.IsZero() {
 		return parent, func() {}
 	}

@@ -155,6 +155,9 @@ func (p *Workspace) Close() {
 	if p.ctx.Store == nil {
 		return
 	}
+	if p.groups != nil && p.groups.brief != nil {
+		p.groups.endBrief()
+	}
 	if p.copiedByReads != nil {
 		p.copiedByReads.Add(-p.copiedBytes)
 	}
