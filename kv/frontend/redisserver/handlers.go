@@ -166,10 +166,12 @@ func (c *conn) mayBePassed(spec *command.Spec) bool {
 	case "ping", "echo":
 		return true
 	case "publish", "spublish":
-		return c.node.Setting(pubsub.NotifySetting) == ""
+		return !c.notifiesKeyEvents()
 	}
 	return false
 }
+
+func (c *conn) notifiesKeyEvents() bool { return c.node.Setting(pubsub.NotifySetting) != "" }
 
 // runLocal answers a command with the result of execute.
 func (c *conn) runLocal(cmd command.Parsed, execute func() kv.Reply) {

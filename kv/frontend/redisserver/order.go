@@ -106,13 +106,15 @@ func (t *turn) share() {
 	}
 	var inSlot, across prefix
 	if window := cmp.Or(q.window, firstWindow); plain.end < len(t.steps) && plain.steps < window && t.steps[t.next].mayWrite() {
-		inSlot = t.prefixInSlot(slot)
+		mixes := !c.notifiesKeyEvents() // the effects of a command have other events than the command
+		joins := func(i int) bool { return (mixes || t.steps[i].isJob()) && t.mayCombine(i) }
+		inSlot = t.prefixInSlot(slot, joins)
 		if c.sharesAcross() && !q.partsFailed && inSlot.steps < longSegment {
-			across = t.prefix(t.prefix(window, t.mayCombine).lastWrite, t.mayCombine)
+			across = t.prefix(t.prefix(window, joins).lastWrite, joins)
 		}
 	}
 	switch {
-	case across.segments > maxSegments && across.end > max(plain.end, inSlot.end):
+	case across.segments > maxSegments && across.severalSlots && across.end > plain.end:
 		t.shareAcross(across.end)
 	case inSlot.steps > 1:
 		t.shareInGroup(slot, inSlot.end)
@@ -123,10 +125,11 @@ func (t *turn) share() {
 
 // prefix describes some of the next steps. It counts only those that use data.
 type prefix struct {
-	end       int // index of the step behind them
-	steps     int
-	lastWrite int // number of the steps up to the last that may write
-	segments  int // exact up to maxSegments
+	end          int // index of the step behind them
+	steps        int
+	lastWrite    int // number of the steps up to the last that may write
+	segments     int // exact up to maxSegments
+	severalSlots bool
 }
 
 // prefix returns the longest prefix of up to limit steps whose indexes are accepted.
@@ -141,6 +144,7 @@ func (t *turn) prefix(limit int, accept func(i int) bool) (p prefix) {
 			break
 		}
 		p.end, p.steps = i+1, p.steps+1
+		p.severalSlots = p.severalSlots || s.slot >= shard.Slots || s.slot != t.steps[t.next].slot
 		if s.mayWrite() {
 			p.lastWrite = p.steps
 		}
@@ -161,14 +165,14 @@ func (t *turn) prefix(limit int, accept func(i int) bool) (p prefix) {
 
 // prefixInSlot returns the steps that should share a workspace of one slot, or of an undivided cluster. Plain commands cost
 // less in the log, so they join only if they alternate with jobs.
-func (t *turn) prefixInSlot(slot uint16) prefix {
+func (t *turn) prefixInSlot(slot uint16, joins func(i int) bool) prefix {
 	c, limit := t.conn, cmp.Or(t.sequence.window, len(t.steps))
 	if g := c.groupToShare(slot); g == nil || g.Level() < agreed.BoundsLevel || !t.hasJobs {
 		return prefix{}
 	}
 	inSlot := func(i int) bool { return slot >= shard.Slots || t.steps[i].slot == slot }
-	mixed := t.prefix(limit, func(i int) bool { return inSlot(i) && (t.steps[i].isJob() || t.mayCombine(i)) })
-	if mixed.segments > maxSegments && c.mayCommitEffects() {
+	mixed := t.prefix(limit, func(i int) bool { return inSlot(i) && (t.steps[i].isJob() || joins(i)) })
+	if mixed.segments > maxSegments {
 		return mixed
 	}
 	return t.prefix(limit, func(i int) bool { return inSlot(i) && t.steps[i].isJob() })

@@ -118,7 +118,7 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 		_, inLog = c.fitsLog(routing.Route{Group: g, Leader: true}, t.queue)
 		// An estimate of its memory would miss the writes of pending jobs.
 		if inLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return execute.Amplifies(q.Spec) }) {
-			c.addJob(cmd, slot, t, c.mayCommitEffects() && t.mayCombine())
+			c.addJob(cmd, slot, t, !c.notifiesKeyEvents() && t.mayCombine())
 			return true
 		}
 		if inLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {

@@ -6,7 +6,6 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
-	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
@@ -40,9 +39,6 @@ func (t *turn) mayCombine(step int) bool {
 	}
 	return mayCombine(&t.sequence.commands[step])
 }
-
-// mayCommitEffects reports whether a group's workspace may take commands that fit the log. Their effects have other key events.
-func (c *conn) mayCommitEffects() bool { return c.node.Setting(pubsub.NotifySetting) == "" }
 
 // sharePlain runs plain commands across groups. They need no parts, so they can be written blindly and fetched together.
 func (t *turn) sharePlain(end int) {
