@@ -345,16 +345,15 @@ func (c *conn) executeQueued(on *txn.Workspace, q *queued, call *scriptCall, alo
 			return bad.Reply(), nil
 		}
 	}
-	call.interrupted = q.interrupted
+	call.queued = q
 	r, failed, err := on.Attempt(call.run)
-	q.interrupted = call.interrupted
 	if on != nil && !failed && (call.usesReserve || alone && err == nil && call.role == worker) { // this node has admitted other commands
 		on.MarkWorker()
 	}
 	if on != nil && alone && call.script.Flags.AllowOOM {
 		on.MarkEssential()
 	}
-	if q.published = call.published; failed {
+	if failed {
 		q.published = nil
 		c.server.noteRefusal(call.script.SHA, &r)
 	}

@@ -79,29 +79,16 @@ func flush(c *conn, args [][]byte) kv.Reply {
 // onKey answers OBJECT or MEMORY by fn, on the state that holds their key.
 func (c *conn) onKey(args [][]byte, fn func(x *execute.Ctx, it store.Item, found bool) kv.Reply) kv.Reply {
 	slot := shard.Slot(args[2])
-	return c.localOrProxied(slot, args, func() kv.Reply { return c.onKeyHere(slot, args[2], fn) })
-}
-
-// onKeyHere is onKey if this node may answer for the key.
-func (c *conn) onKeyHere(slot uint16, key []byte, fn func(x *execute.Ctx, it store.Item, found bool) kv.Reply) kv.Reply {
-	route := c.router.Resolve(slot)
-	replica := c.replica(route, slot)
-	if !route.Leader && replica == nil {
-		return c.router.Redirect(route, slot).Reply()
-	}
 	look := func(g routing.Group) (out kv.Reply) {
 		if err := routing.ViewSlot(c.server.ctx, g, slot, func(x *execute.Ctx) {
-			it, found := peek(x.Store, key)
+			it, found := peek(x.Store, args[2])
 			out = fn(x, it, found)
 		}); err != "" {
 			return err.Reply()
 		}
 		return out
 	}
-	if replica != nil {
-		return look(replica)
-	}
-	return c.router.UntilServed(slot, look)
+	return c.localOrProxied(slot, args, func() kv.Reply { return c.lookFrom(slot, look) })
 }
 
 // peek is Get that does not count as a use of the key.

@@ -168,10 +168,8 @@ type scriptCall struct {
 	db          int
 	micros      int64 // the run's TIME, or 0 before its first use
 	role        scriptRole
-	usesReserve bool       // it has added data although memory is full
-	published   [][][]byte // buffered PUBLISH commands
-
-	interrupted kv.ReplyError // see queued
+	usesReserve bool    // it has added data although memory is full
+	queued      *queued // gets the messages and the interruption of the run
 }
 
 var _ script.Host = (*scriptCall)(nil)
@@ -187,10 +185,10 @@ func (w undeclaredKeysError) Error() string { return fmt.Sprintf("the script nee
 // run executes the script in a workspace, which may be nil as long as it uses no key. A script that raises an error, as
 // opposed to returning one, has no effect.
 func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
-	x.workspace, x.role, x.usesReserve, x.micros, x.published = on, undecided, false, 0, nil
-	if x.interrupted != "" {
+	x.workspace, x.role, x.usesReserve, x.micros, x.queued.published = on, undecided, false, 0, nil
+	if x.queued.interrupted != "" {
 		on.MarkInterrupted()
-		return kv.Reply{}, x.interrupted
+		return kv.Reply{}, x.queued.interrupted
 	}
 	var before int64
 	if on != nil {
@@ -210,7 +208,7 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 	result, err := s.scripts.Run(ctx, x.script, keys, x.args, x)
 	switch {
 	case script.Interrupted(err):
-		x.interrupted = routing.ErrorOf(err)
+		x.queued.interrupted = routing.ErrorOf(err)
 		on.MarkInterrupted()
 		return kv.Reply{}, err
 	case errors.Is(err, context.Canceled):
@@ -392,7 +390,7 @@ func (x *scriptCall) publish(cmd command.Parsed) kv.Reply {
 	if !x.conn.mayBePassed(cmd.Spec) {
 		x.workspace.Isolate()
 	}
-	x.published = append(x.published, cloned(cmd.Args))
+	x.queued.published = append(x.queued.published, cloned(cmd.Args))
 	return kv.IntReply(int64(x.conn.server.hub.CountReceivers(pubsub.Commands[cmd.Spec.Name].Topic, cmd.Args[1])))
 }
 
