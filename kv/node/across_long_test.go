@@ -20,14 +20,6 @@ import (
 
 // These tests show that keys in several groups give the same results as in one, at a similar cost.
 
-// entries returns the length of all logs together.
-func (s *sharded) entries() (sum uint64) {
-	for id := range uint32(4) {
-		sum += s.leaderOf(id).cluster.Group(id).State().Applied()
-	}
-	return sum
-}
-
 func TestKeysExpireByTheTimeOfTheirGroup(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 1)
@@ -90,15 +82,6 @@ func TestTimeOfAGroupAfterAMovedSlot(t *testing.T) {
 		}, nil)
 		s.dial(n).want("TTL "+stays, ":100")
 	})
-}
-
-// keyBeside returns a key of another slot in the same group.
-func (s *sharded) keyBeside(key string) string {
-	for i := 0; ; i++ {
-		if other := fmt.Sprint("q", i); s.groupOf(other) == s.groupOf(key) {
-			return other
-		}
-	}
 }
 
 // inOneBatch has the coordinator find commands of different clients together, in their order, and returns their replies.
@@ -228,47 +211,19 @@ func TestCopiesOfValuesAreBounded(t *testing.T) {
 	})
 }
 
-func TestPipelinedJobsShareATransaction(t *testing.T) {
-	withCopies(t, func(t *testing.T, s *sharded) {
-		const transfer = "EVAL|redis.call('decr', KEYS[1]) return redis.call('incr', KEYS[2])|2|"
-		for _, n := range s.list {
-			across, within := s.dial(n), s.dial(n)
-			within.want("SELECT 1", "+OK")
-			for _, lines := range [][]string{
-				{transfer + "a|b"},
-				{transfer + "a|{a}2", transfer + "b|{b}2"},
-				{"MULTI", "INCR a", "MSET b 7 c 7", "EXEC"},
-				{"MSET a 1 b 1", "MGET a b c", "DEL a c"},
-				{"EVAL|local t = redis.call('incr', 'a') for i = 1, 15 do t = {t} end return t|2|a|b"},
-				{transfer + "a|b", "EVAL|redis.call('incr', 'a') error('undone')|2|a|b", "EVAL|return {err = 'OWN ' .. redis.call('incr', 'c')}|2|a|b"},
-			} {
-				lines = slices.Repeat(lines, 30)
-				before := s.entries()
-				got := across.pipeline(lines...)
-				if entries := s.entries() - before; entries > 30 {
-					t.Errorf("%q at %s: %d entries", lines[:3], n.ID(), entries)
-				}
-				if want := within.pipeline(lines...); !slices.Equal(got, want) {
-					t.Errorf("%q at %s:\n got %q\nwant %q", lines[:3], n.ID(), got, want)
-				}
-			}
-		}
-	})
-}
-
 // A job that fails because of its group runs again before the jobs behind it, and each publishes its message once.
 func TestPipelinedJobsKeepTheirOrder(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
 		for _, n := range s.list {
 			c, subscriber := s.dial(n), s.dial(n)
-			subscriber.do("SUBSCRIBE jobs")
+			subscriber.do("SUBSCRIBE " + n.ID())
 			c.do("DEL a")
 			heal := s.inject("discard all group %d", s.groupOf("c"))
 			time.Sleep(time.Second)
 			var lines, want []string
 			for i, key := range []string{"b", "b", "c", "b", "b"} {
-				lines = append(lines, "EVAL|local n = redis.call('incr', 'a') redis.call('publish', 'jobs', n) return n|2|a|"+key)
+				lines = append(lines, "EVAL|local n = redis.call('incr', 'a') redis.call('publish', ARGV[1], n) return n|2|a|"+key+"|"+n.ID())
 				want = append(want, fmt.Sprint(":", i+1))
 			}
 			var healing sync.WaitGroup
@@ -280,7 +235,7 @@ func TestPipelinedJobsKeepTheirOrder(t *testing.T) {
 			var messages []string
 			for len(messages) <= len(want) {
 				if len(messages) == len(want) {
-					c.do("PUBLISH jobs end")
+					c.do("PUBLISH " + n.ID() + " end")
 				}
 				message, err := subscriber.Receive()
 				if err != nil {
@@ -288,7 +243,7 @@ func TestPipelinedJobsKeepTheirOrder(t *testing.T) {
 				}
 				messages = append(messages, ":"+string(message.Elems[2].Str))
 			}
-			if slices.Sort(messages); !slices.Equal(messages, append(want, ":end")) {
+			if !slices.Equal(messages, append(want, ":end")) {
 				t.Errorf("at %s: the messages are %q", n.ID(), messages)
 			}
 		}

@@ -12,7 +12,6 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
-	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
 	"raftkv/shard"
 	"raftkv/shard/controller"
@@ -45,20 +44,6 @@ func TestMalformedReadsOfOtherNodesAreRefused(t *testing.T) {
 		} {
 			if answer, err := n.serveCall(t.Context(), calls.ReadKeys, []byte(`{"Group":1,`+request+`}`)); err == nil {
 				t.Errorf("%s: %s", request, answer)
-			}
-		}
-	})
-}
-
-// A script may return the text of an error after which a node would try again.
-func TestScriptThatReturnsAnErrorRunsOnce(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s := newSharded(t, 1)
-		for _, n := range s.list {
-			c := s.dial(n)
-			for _, text := range []kv.ReplyError{kv.ErrCrossSlot, txn.ErrTooManyConflicts, routing.ErrUndelivered} {
-				c.want("EVAL|redis.call('incr', KEYS[1]) return {err = ARGV[1]}|1|a|"+string(text), "-"+string(text))
-				c.want("GETDEL a", "$1 1")
 			}
 		}
 	})

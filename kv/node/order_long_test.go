@@ -16,27 +16,6 @@ import (
 	"raftkv/shard"
 )
 
-// pipeline sends commands at once, and returns their replies.
-func (c client) pipeline(lines ...string) (replies []string) {
-	var commands [][]string
-	for _, line := range lines {
-		commands = append(commands, words(line))
-	}
-	if err := c.SendAll(commands); err != nil {
-		c.t.Error(err)
-	}
-	for range lines {
-		r, err := c.Receive()
-		if err != nil {
-			c.t.Error(err)
-		}
-		replies = append(replies, showReply(r))
-	}
-	return replies
-}
-
-func (s *sharded) groupOf(key string) uint32 { return s.list[0].routes.Owner(shard.Slot([]byte(key))) }
-
 // The group of a pipeline's first write is slow. Nobody may see the second write without the first.
 func TestPipelineKeepsItsOrderAcrossGroups(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

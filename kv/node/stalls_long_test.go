@@ -21,10 +21,6 @@ import (
 
 // These tests show that one transaction across groups cannot hold up the others, or unrelated keys.
 
-func (s *sharded) coordinator() *txn.Coordinator {
-	return s.leaderOf(shard.Controller).answering.Load().Coordinator()
-}
-
 // beforePrepare calls fn before each prepare step, with its number from 1 on. The result ends that.
 func (s *sharded) beforePrepare(fn func(step int)) (end func()) {
 	steps := 0
@@ -336,5 +332,37 @@ func TestPipelineOnUnreachableGroupFailsQuickly(t *testing.T) {
 		if took := time.Since(start); took > 7*time.Second || !strings.HasPrefix(got[4], "-CLUSTERDOWN") {
 			t.Errorf("%q after %v", got, took)
 		}
+	})
+}
+
+func TestJobOfOneGroupLeavesASharedTransaction(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		n, local, remote := s.leaderOf(shard.Controller), "", ""
+		for _, key := range []string{"a", "b", "c"} {
+			if s.leaderOf(s.groupOf(key)) == n {
+				local = key
+			} else {
+				remote = key
+			}
+		}
+		c, filler := s.dial(n), strings.Repeat(" "+strings.Repeat("v", 100), 2000)
+		s.inject("delay 2ms") // each call to another node takes time
+		for _, test := range []struct{ line, beside, reply, length string }{
+			{"LPOS K x RANK 2", "TYPE", ":2001", ":2002"},
+			{"LREM K 0 x", "INCR", ":2", ":2000"},
+			{"EVAL|redis.call('lpush', KEYS[1], 'x') return redis.call('lrem', KEYS[1], 0, 'x')|1|K", "INCR", ":3", ":2000"},
+			{"EVAL|for i = 1, 500 do redis.call('get', '{' .. KEYS[1] .. '}' .. i) end return redis.call('lpop', KEYS[1])|1|K",
+				"INCR", "$1 x", ":2001"},
+		} {
+			c.pipeline("DEL "+remote, "RPUSH "+remote+" x"+filler+" x")
+			start, near, far := time.Now(), test.beside+" "+local, test.beside+" {"+remote+"}n"
+			line := strings.NewReplacer(" K ", " "+remote+" ", "|K", "|"+remote).Replace(test.line)
+			got := c.pipeline(near, line, near, far, near, "LLEN "+remote)
+			if took := time.Since(start); got[1] != test.reply || got[5] != test.length || took > 400*time.Millisecond {
+				t.Errorf("%s: %q after %v", line, got, took)
+			}
+		}
+		c.want("GET "+local, "$1 9")
 	})
 }

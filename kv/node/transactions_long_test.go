@@ -19,16 +19,6 @@ func TestCommandsAcrossRemoteGroups(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) { testCommandsAcrossGroups(t, newSharded(t, 1), 2, 300) })
 }
 
-func (s *sharded) leaderOf(group uint32) *Node {
-	for _, n := range s.list {
-		if g := n.cluster.Group(group); g != nil && g.Serving() {
-			return n
-		}
-	}
-	s.t.Fatalf("group %d has no leader", group)
-	return nil
-}
-
 // The coordinator, or the leader of a participant, is cut off in each phase. The transaction then takes effect wholly or
 // not at all, as its reply says, and its locks go while that node is still away.
 func TestTransactionSurvivesFailures(t *testing.T) { inVirtualTime(t, testTransactionSurvivesFailures) }

@@ -22,7 +22,7 @@ import (
 	"raftkv/tests/cluster"
 )
 
-// sharded is a cluster of three nodes and three groups, with standalone ports. The keys a, b and c are in different
+// sharded is a cluster of three groups, with standalone ports. The keys a, b and c are in different
 // groups.
 type sharded struct {
 	*nodes
@@ -31,11 +31,13 @@ type sharded struct {
 	busy    atomic.Bool // the nodes do not tend their groups
 }
 
-func newSharded(t *testing.T, copies int) *sharded {
+func newSharded(t *testing.T, copies int) *sharded { return newShardedOn(t, 3, copies) }
+
+func newShardedOn(t *testing.T, nodes, copies int) *sharded {
 	s := &sharded{nodes: newNodes(t)}
 	s.edit = func(config *Config) {
 		config.Standalone = fmt.Sprint("127.0.0.1:", nettest.Memory.FreePorts(1))
-		config.Groups, config.InitialNodes, config.Copies, config.Faults = 3, 3, copies, true
+		config.Groups, config.InitialNodes, config.Copies, config.Faults = 3, nodes, copies, true
 		config.History = archive.Limits{Age: time.Hour, Bytes: 1 << 30}
 		config.noTending = s.busy.Load
 		config.onPhase = func(p txn.Phase) {
@@ -44,13 +46,15 @@ func newSharded(t *testing.T, copies int) *sharded {
 			}
 		}
 	}
-	for i := range 3 {
+	for i := range nodes {
 		s.list = append(s.list, s.start(i+1, t.TempDir()))
 	}
 	for _, n := range s.list {
 		cluster.Eventually(t, n.ID()+" ready", func() error { return n.Ready(t.Context()) })
 	}
-	s.allVote(s.list[0])
+	if nodes%2 == 1 { // otherwise one has no vote
+		s.allVote(s.list[0])
+	}
 	s.change(s.list[0], controller.SetBalance(false))
 	s.settle()
 	return s

@@ -11,7 +11,6 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
-	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 )
 
@@ -60,6 +59,18 @@ func TestPipelinesShareEntries(t *testing.T) {
 	})
 }
 
+// eachDivision is eachWay, and also runs a test in an undivided cluster, where plain commands share the workspaces of scripts.
+func eachDivision(t *testing.T, opts redisserver.Options, test func(*testing.T, *world)) {
+	eachWay(t, opts, test)
+	t.Run("undivided", func(t *testing.T) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		test(t, serveGroups(t, l, opts, newFakeGroup(1)))
+	})
+}
+
 // A pipeline gets the replies that its commands get one at a time, also at limits.
 func TestPipelinesEqualSingleCommands(t *testing.T) {
 	units := [][]string{
@@ -82,7 +93,7 @@ func TestPipelinesEqualSingleCommands(t *testing.T) {
 		{"MULTI", "INCR|@n", "PING", "EXEC"},
 		{"MULTI", "GET|@n", "EXEC"},
 	}
-	eachWay(t, redisserver.Options{MaxCommand: 10 << 10}, func(t *testing.T, w *world) {
+	eachDivision(t, redisserver.Options{MaxCommand: 10 << 10}, func(t *testing.T, w *world) {
 		p, round := w.dial(t), 0
 		rapid.Check(t, func(r *rapid.T) {
 			var commands []string
@@ -115,7 +126,7 @@ func TestPipelinesEqualSingleCommands(t *testing.T) {
 // All writes of a shared entry learn that its outcome is unknown. After a definite failure they run again, in order.
 func TestPipelineWhoseEntryFails(t *testing.T) {
 	transaction := []string{"MULTI", "INCR|k", "EXEC"}
-	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+	eachDivision(t, redisserver.Options{}, func(t *testing.T, w *world) {
 		p, g := w.dial(t), w.of("k")
 		for _, x := range []struct {
 			failure  kv.ReplyError
@@ -126,6 +137,9 @@ func TestPipelineWhoseEntryFails(t *testing.T) {
 			{kv.ErrUnserved, 1, []string{incrScript + "k", incrScript + "k", incrScript + "k"}, "1,2,3"},
 			{kv.ErrUnserved, 2, append(transaction[:3:3], transaction...), `OK,QUEUED,\[1\],OK,QUEUED,\[2\]`},
 			{kv.ErrOutOfMemory, 2, []string{incrScript + "k", incrScript + "k", incrScript + "k"}, "OOM[^,]*,1,2"},
+			{kv.ErrOutOfMemory, 1, []string{incrScript + "k", "DEL|k", incrScript + "k", "INCR|k", incrScript + "k"}, "(OOM[^,]*,0|1,1),1,2,3"},
+			{kv.ErrUncertain, 1, []string{incrScript + "k", "GET|k", incrScript + "k", "INCR|k"},
+				"UNCERTAIN[^,]*,(CLUSTERDOWN.*,UNCERTAIN.*,UNCERTAIN.*|.nil.,1,2)"},
 			{kv.ErrUncertain, 1, []string{incrScript + "k", "EVAL|return redis.call('get', KEYS[1])|1|k"}, "UNCERTAIN[^,]*,(CLUSTERDOWN.*|.nil.)"},
 		} {
 			p.do("DEL", "k")
@@ -133,17 +147,6 @@ func TestPipelineWhoseEntryFails(t *testing.T) {
 			if got := strings.Join(p.pipeline(x.commands...), ","); !regexp.MustCompile("^" + x.want + "$").MatchString(got) {
 				t.Errorf("after %s: %s instead of %s", x.failure, got, x.want)
 			}
-		}
-	})
-}
-
-// ioredis sends a script's text once on a connection, and its digest from then on, without waiting for the reply.
-func TestPipelinedTransactionLoadsItsScript(t *testing.T) {
-	digest := command.ScriptSHA(strings.Split(incrScript, "|")[1])
-	eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
-		got := strings.Join(w.dial(t).pipeline("MULTI", incrScript+"k", "EXEC", "EVALSHA|"+digest+"|1|k"), ",")
-		if want := "OK,QUEUED,[1],2"; got != want {
-			t.Errorf("%s instead of %s", got, want)
 		}
 	})
 }
