@@ -8,8 +8,8 @@
 // group become one proposal, and all reads from one group share one read index. Replies come in command order, and each
 // command sees the effects of all earlier ones. Therefore a read after a write to the same group goes through the log
 // with that write, and a write after reads waits for them. PING, PUBLISH, redirects and errors need no group; they only
-// keep their place among the replies. Scripts and transactions of a turn share log entries too (pipeline.go). At
-// the standalone port that order also holds across groups (order.go).
+// keep their place among the replies. Scripts and transactions of a turn share log entries too (pipeline.go), and at
+// the standalone port the order also holds across groups. order.go schedules both.
 //
 // # Backpressure
 //
