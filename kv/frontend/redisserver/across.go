@@ -157,8 +157,11 @@ func (c *conn) transactionOf(commands ...command.Parsed) *transaction {
 	return t
 }
 
-// replyOf returns the reply to the first command of a transaction from transactionOf.
+// replyOf returns the reply to EXEC, or to the first command of a transaction from transactionOf.
 func (c *conn) replyOf(t *transaction, all kv.Reply) kv.Reply {
+	if t.active {
+		return c.finishTransaction(t, all)
+	}
 	if all.Kind != kv.Array || len(all.Elems) == 0 {
 		if t.script != nil {
 			c.server.noteRefusal(t.script.script.SHA, &all)

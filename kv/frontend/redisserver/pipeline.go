@@ -181,26 +181,23 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 // addJob adds the transaction of a command to the turn, which runs it when its reply is due. Unless it shares, it runs now.
 func (c *conn) addJob(cmd command.Parsed, slot uint16, tx *transaction, shares bool) {
 	t := &c.turn
-	answer := func() kv.Reply {
-		if !shares {
-			tx.result = c.executeTransaction(tx)
-		} else if t.next >= t.sequence.begun {
-			t.executeNext()
-		}
-		result := tx.result
-		tx.result = kv.Reply{} // a turn may have many large replies
-		if cmd.Spec.Name == "exec" {
-			return c.finishTransaction(tx, result)
-		}
-		return c.replyOf(tx, result)
-	}
 	if !shares {
-		c.runAlone(cmd, answer)
+		c.runAlone(cmd, func() kv.Reply { return c.replyOf(tx, c.executeTransaction(tx)) })
 		return
 	}
 	if len(t.runs) > 0 && !c.anyKeys() {
 		t.settle()
 	}
 	t.hasJobs = true
-	t.add(step{slot: slot, tx: tx, own: func() { c.runLocal(cmd, answer) }})
+	t.add(step{slot: slot, tx: tx, own: func() { c.runLocal(cmd, t.nextJobReply) }})
+}
+
+// nextJobReply returns the reply of the next step, which is a job.
+func (t *turn) nextJobReply() kv.Reply {
+	if t.next >= t.sequence.begun {
+		t.executeNext()
+	}
+	tx := t.steps[t.next].tx
+	defer func() { tx.result = kv.Reply{} }() // a turn may have many large replies
+	return t.conn.replyOf(tx, tx.result)
 }

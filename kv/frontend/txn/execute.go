@@ -192,5 +192,6 @@ func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
 // AsJobError reports whether err is the job's own failure, which becomes its reply. Any other error invalidates the
 // whole workspace.
 func AsJobError(err error) (own kv.ReplyError, ok bool) {
-	return own, errors.As(err, &own) && own != kv.ErrUnserved && own != kv.ErrLocked
+	own, ok = errors.AsType[kv.ReplyError](err)
+	return own, ok && own != kv.ErrUnserved && own != kv.ErrLocked
 }

@@ -66,7 +66,7 @@ func (p *Workspace) ExecuteOnKeyspace(db int, spec *command.Spec, args [][]byte)
 func (p *Workspace) dbSize(db int) (_ kv.Reply, err error) {
 	n := 0
 	if p.groups == nil {
-		err = p.view(nil, func(st *store.Store) { n, _ = st.Database(db) })
+		err = p.view(nil, allValues, func(st *store.Store) { n, _ = st.Database(db) })
 	} else {
 		var sizes []kv.Reply
 		sizes, err = p.queryGroups(keyspaceQuery{Database: db})

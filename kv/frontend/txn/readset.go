@@ -2,7 +2,6 @@ package txn
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -112,20 +111,11 @@ func (p *Workspace) fetch(keys [][]byte, longest int) error {
 }
 
 // copyKeys fills entries with the copies of their keys. For longest see values.go.
-func (p *Workspace) copyKeys(wanted []*readEntry, longest int) (err error) {
+func (p *Workspace) copyKeys(wanted []*readEntry, longest int) error {
 	if p.groups != nil {
 		return p.readFromGroups(wanted, longest)
 	}
-	invalid := p.view(wanted, func(st *store.Store) {
-		for i := 0; i < len(wanted) && err == nil; i++ {
-			c := wanted[i]
-			err = p.accept(c, copyOptions{Longest: longest}.copyOf(p.group, st, c.key, true))
-			if c.original.FirstFieldExpiry() != 0 {
-				p.pin(c)
-			}
-		}
-	})
-	return cmp.Or(invalid, err)
+	return p.view(wanted, longest, nil)
 }
 
 // accept fills an entry of the read set with the copy of its key.
@@ -169,19 +159,20 @@ func (p *Workspace) UsedKeys() int {
 func (p *Workspace) validate() (err error) {
 	if p.partial {
 		p.validated, p.index = 0, 0
-		err = p.view(nil, nil)
+		err = p.view(nil, allValues, nil)
 	}
 	return err
 }
 
-// view calls validateAgainst, and then fn unless that is nil, on a state in which none of the keys is locked.
-func (p *Workspace) view(wanted []*readEntry, fn func(*store.Store)) (err error) {
+// view calls validateAndRead, and then fn unless that is nil, on a state in which none of the keys is locked.
+func (p *Workspace) view(wanted []*readEntry, longest int, fn func(*store.Store)) (err error) {
 	blocked := func(l *fsm.Locks) bool {
 		locked := func(c *readEntry) bool { return l.Has(shard.Slot(c.key)) }
 		return slices.ContainsFunc(wanted, locked) || l != p.passedLocks && slices.ContainsFunc(p.readSet, locked)
 	}
 	if timeout := routing.ViewUnlocked(context.Background(), p.group, blocked, func(st *store.Store) {
-		if err = p.validateAgainst(st, wanted); err == nil && fn != nil {
+		err = p.validateAndRead(st, wanted, longest)
+		if err == nil && fn != nil {
 			fn(st)
 		}
 		p.passedLocks = p.group.Locks()
@@ -191,9 +182,9 @@ func (p *Workspace) view(wanted []*readEntry, fn func(*store.Store)) (err error)
 	return err
 }
 
-// validateAgainst checks that the read set is still current, and that the group serves the wanted keys. It is
+// validateAndRead checks that the read set is still current, then reads the wanted keys from the same state. It is
 // called under the state's read lock.
-func (p *Workspace) validateAgainst(st *store.Store, wanted []*readEntry) error {
+func (p *Workspace) validateAndRead(st *store.Store, wanted []*readEntry, longest int) error {
 	if !p.group.Serves(p.slot) {
 		return kv.ErrUnserved
 	}
@@ -222,6 +213,15 @@ func (p *Workspace) validateAgainst(st *store.Store, wanted []*readEntry) error 
 	if p.ctx.Store == nil {
 		p.openStore(p.clock(st), st.VersionsEnabled())
 	}
+	for _, c := range wanted {
+		err := p.accept(c, copyOptions{Longest: longest}.copyOf(p.group, st, c.key, true))
+		if err != nil {
+			return err
+		}
+		if c.original.FirstFieldExpiry() != 0 {
+			p.pin(c)
+		}
+	}
 	return nil
 }
 
@@ -235,7 +235,7 @@ func (p *Workspace) fetchNode(key []byte) (out []byte) {
 	case p.inSnapshot[store.CollectionOfTreeNode(key)]:
 		out = p.snapshot.TreeNodeAt(key)
 	default:
-		p.fetchErr = p.view(nil, func(st *store.Store) { out = st.TreeNodeAt(key) })
+		p.fetchErr = p.view(nil, allValues, func(st *store.Store) { out = st.TreeNodeAt(key) })
 	}
 	p.fetchedBytes += int64(len(out))
 	if most := p.copyLimit(); p.fetchErr == nil && p.fetchedBytes+p.usage.Data+p.ctx.Used.Data > most {
