@@ -364,5 +364,16 @@ func TestJobOfOneGroupLeavesASharedTransaction(t *testing.T) {
 			}
 		}
 		c.want("GET "+local, "$1 9")
+
+		// Jobs on small keys stay, and share their calls to the other node.
+		var lines []string
+		for i := range 50 {
+			lines = append(lines, fmt.Sprintf("MSET %s 1 {%s}%d 1", local, remote, i))
+		}
+		before := s.coordinator().Stats.Commits.Load()
+		c.pipeline(lines...)
+		if commits := s.coordinator().Stats.Commits.Load() - before; commits > 2 {
+			t.Errorf("50 commands have taken %d transactions", commits)
+		}
 	})
 }

@@ -423,7 +423,8 @@ func (c *conn) mayBlock(r *kv.Reply) bool {
 // finish appends one reply. If the group no longer served the slot, the command had no effect, and is retried or
 // redirected.
 func (t *turn) finish(s *step, r *kv.Reply) {
-	c, final := t.conn, t.next < t.sequence.shared                                           // later steps of its transaction may have been executed
+	// A step of a shared transaction must not run again: later steps may have been executed with it.
+	c, final := t.conn, t.next < t.sequence.shared
 	if !final && (s.run.remote == nil && routing.Retryable(r) || routing.IsUndelivered(r)) { // a remote node has already retried
 		*r = t.again(s)
 	}

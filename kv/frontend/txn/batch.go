@@ -91,6 +91,7 @@ func (p *Workspace) runPipeline(j *job, start time.Time) error {
 	if p.ctx.Level < agreed.BoundsLevel { // older replicas may not know the commands
 		j.runs = j.runs[:1]
 	}
+	ahead := j.declared
 	for i, run := range j.runs {
 		if p.completed > 0 && (p.marks.isolated || i >= j.interrupted && !p.hasRoom(start)) {
 			break
@@ -98,6 +99,9 @@ func (p *Workspace) runPipeline(j *job, start time.Time) error {
 		p.logsCommands = p.logsCommands || len(j.runs) > 1 || p.groups != nil && p.completed > 0
 		if p.groups != nil && len(j.runs) > 1 {
 			run = inPipelineAcross(run)
+			if i%pipelineFetch == 1 { // not for the first job, whose limits must not depend on the others
+				ahead = p.prefetchRemote(ahead)
+			}
 		}
 		reply, kept, err := p.runNext(run)
 		if !kept {
@@ -126,6 +130,19 @@ func inPipelineAcross(run Job) Job {
 		}
 		return reply, err
 	}
+}
+
+// prefetchRemote copies those of the next keys of a pipeline that would each take a call to another node. It returns the later keys.
+func (p *Workspace) prefetchRemote(keys [][]byte) [][]byte {
+	n := min(len(keys), 4*pipelineFetch)
+	var remote [][]byte
+	for _, key := range keys[:n] {
+		if p.groups.isRemote(p.groups.groupOf(key)) {
+			remote = append(remote, key)
+		}
+	}
+	p.Fetch(remote) //nolint:errcheck // the job that needs a key gets the error
+	return keys[n:]
 }
 
 // runNext runs one job. kept is false if the job was undone in order to run alone, and after an error.

@@ -93,8 +93,7 @@ type CoordinatorStats struct {
 
 type coordinatedJob struct {
 	job
-	declared [][]byte
-	valid    func() bool // may be nil
+	valid func() bool // may be nil
 }
 
 func (j *coordinatedJob) fenced() bool { return j.valid != nil && !j.valid() }
@@ -118,7 +117,7 @@ func (c *Coordinator) Write(keys [][]byte, run Job, valid func() bool) kv.Reply 
 // WritePipeline is Write for consecutive jobs of one client. It commits a prefix of them, and returns an array of its
 // replies, or an error for all. If a job's reply is routing.ErrUndelivered, no later job has run.
 func (c *Coordinator) WritePipeline(keys [][]byte, runs []Job, valid func() bool) kv.Reply {
-	j := &coordinatedJob{job: job{runs: runs, since: time.Now(), done: make(chan struct{})}, declared: keys, valid: valid}
+	j := &coordinatedJob{job: job{runs: runs, since: time.Now(), done: make(chan struct{}), declared: keys}, valid: valid}
 	if !c.submit(func() { c.queue = append(c.queue, j) }) {
 		return routing.ErrUndelivered.Reply()
 	}

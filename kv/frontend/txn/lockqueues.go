@@ -51,6 +51,7 @@ type job struct {
 	seq       uint64
 	slot      uint16
 	keys      []string // sorted and distinct
+	declared  [][]byte // at the coordinator: the keys that the runs name, in their order
 	used      [][]byte // keys used by the last run
 	runs      []Job
 	tries     int  // runs that ended in a conflict
