@@ -33,7 +33,7 @@ const maxRetrying = 30 * time.Minute
 type Options struct {
 	// Addrs are Redis addresses (host:port) of some nodes, at least one. The
 	// others are found through them; several help when one is down at the start.
-	// They may also be standalone ports, unless the nodes have --sentinel-addr: then name them all.
+	// They may also be standalone ports; the client then uses other such ports only when these fail.
 	Addrs []string
 	// Cluster is the id of the cluster that is meant, as the HTTP header Raftkv-Cluster and
 	// CLUSTER INFO tell it: nodes of any other are given no commands. Empty: any cluster.

@@ -89,6 +89,9 @@ func (c *Client) run(ctx context.Context, r *request) (kv.Reply, error) {
 		case reply.Kind == kv.Error:
 			final = c.afterError(r, &p, n, kv.ReplyError(reply.Str))
 		default:
+			if n.fallback {
+				c.routes.failedOver.Store(n)
+			}
 			return reply, nil
 		}
 		if final != nil {

@@ -89,8 +89,8 @@ func (n *fakeNode) serve(nc net.Conn) {
 			n.conns[nc] = true
 			n.mu.Unlock()
 			reply = kv.OK
-		case name == "SENTINEL":
-			reply = kv.ErrorReply("ERR this node answers as a Sentinel only at --sentinel-addr")
+		case name == "INFO" && len(args) == 2 && string(args[1]) == "raftkv":
+			reply = kv.BulkString("# Raftkv\r\n")
 		case name == "CLUSTER":
 			reply = n.cluster(strings.ToUpper(string(args[1])))
 		default:

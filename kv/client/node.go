@@ -16,10 +16,11 @@ const suspicion = time.Second
 
 // node is one server with its pool of connections.
 type node struct {
-	addr    string
-	opts    *Options
-	permits chan struct{} // one is held for each connection in use
-	failed  atomic.Int64  // when it last failed, Unix ns; 0: it works as far as is known
+	addr     string
+	opts     *Options
+	fallback bool          // see addFallback
+	permits  chan struct{} // one is held for each connection in use
+	failed   atomic.Int64  // when it last failed, Unix ns; 0: it works as far as is known
 
 	mu      sync.Mutex
 	idle    []*conn // the last one used at the end

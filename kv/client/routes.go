@@ -12,8 +12,9 @@ import (
 // routes says which node serves which slot, as far as is known. It may be wrong
 // at any time: nodes correct it with MOVED.
 type routes struct {
-	opts   *Options
-	owners [shard.Slots]atomic.Pointer[node] // nil: not known
+	opts       *Options
+	owners     [shard.Slots]atomic.Pointer[node] // nil: not known
+	failedOver atomic.Pointer[node]              // the fallback that has served last; it stays in use until it fails
 
 	mu     sync.Mutex
 	nodes  map[string]*node // by address
@@ -30,13 +31,15 @@ func newRoutes(opts *Options) *routes {
 }
 
 // node returns the node at addr, which becomes known by that.
-func (t *routes) node(addr string) *node {
+func (t *routes) node(addr string) *node { return t.add(addr, t.opts, false) }
+
+func (t *routes) add(addr string, opts *Options, fallback bool) *node {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := t.nodes[addr]
 	if n == nil {
-		n = newNode(addr, t.opts)
-		n.retired = t.closed
+		n = newNode(addr, opts)
+		n.retired, n.fallback = t.closed, fallback
 		t.nodes[addr] = n
 		t.list = append(slices.Clip(t.list), n)
 	}
@@ -75,8 +78,14 @@ func (t *routes) setOwner(slot uint16, n *node) { t.owners[slot].Store(n) }
 // unsetOwner forgets that n serves slot; what is newer stays.
 func (t *routes) unsetOwner(slot uint16, n *node) { t.owners[slot].CompareAndSwap(n, nil) }
 
-// any returns some node by chance, if possible one that works and is not avoid.
+// any returns some node by chance, if possible one that works, is not avoid, and is no fallback.
 func (t *routes) any(avoid *node) *node {
+	if n := t.failedOver.Load(); n != nil {
+		if n != avoid && !n.suspect() {
+			return n
+		}
+		t.failedOver.CompareAndSwap(n, nil)
+	}
 	list := t.known()
 	start := rand.IntN(len(list))
 	var second *node
@@ -84,9 +93,9 @@ func (t *routes) any(avoid *node) *node {
 		n := list[(start+i)%len(list)]
 		switch {
 		case n == avoid:
-		case !n.suspect():
+		case !n.suspect() && !n.fallback:
 			return n
-		case second == nil:
+		case second == nil, second.suspect() && !n.suspect():
 			second = n
 		}
 	}

@@ -1,43 +1,43 @@
 package client
 
 import (
+	"strings"
+
 	"raftkv/kv"
 	"raftkv/kv/redis/clusterreply"
-	"raftkv/shard"
 )
 
 // errStandalonePort is the answer of a standalone port to CLUSTER.
 const errStandalonePort kv.ReplyError = "ERR This instance has cluster support disabled"
 
-// askStandalone is ask for a standalone port, which serves all slots, and names the other such ports as a Sentinel.
+// askStandalone is ask for a standalone port, which serves all slots. The other such ports become fallbacks. It does not ask as a
+// Sentinel client, because that changes how nodes treat all their clients.
 func (c *Client) askStandalone(n *node) error {
-	masters, err := c.question(n, "SENTINEL", "MASTERS")
-	if err != nil || len(masters.Elems) == 0 {
-		return err
-	}
-	name := fieldOf(masters.Elems[0], "name")
-	others, err := c.question(n, "SENTINEL", "SENTINELS", name)
+	info, err := c.question(n, "INFO", "raftkv")
 	if err != nil {
 		return err
 	}
-	for _, other := range others.Elems {
-		c.routes.node(clusterreply.Addr(fieldOf(other, "ip"), fieldOf(other, "port"), n.addr))
-	}
-	// This fails at a node without a quorum. Otherwise the client stays: the other addresses may be out of its reach.
-	if _, err := c.question(n, "SENTINEL", "MASTER", name); err != nil {
-		return err
-	}
-	for slot := range uint16(shard.Slots) {
-		c.routes.setOwner(slot, n)
+	for addr := range strings.SplitSeq(infoField(info, "standalone_addrs"), ",") {
+		if host, port, ok := kv.SplitAddr(addr); ok {
+			c.routes.addFallback(clusterreply.Addr(host, port, n.addr), infoField(info, kv.ClusterField))
+		}
 	}
 	return nil
 }
 
-// fieldOf returns a value from a reply in which names and values alternate.
-func fieldOf(r kv.Reply, name string) string {
-	for i := 0; i+1 < len(r.Elems); i += 2 {
-		if string(r.Elems[i].Str) == name {
-			return string(r.Elems[i+1].Str)
+// addFallback adds a node for the time when the given ones fail. Behind a port mapping its address may be out of reach, or that
+// of another server, so its cluster is checked.
+func (t *routes) addFallback(addr, cluster string) {
+	opts := *t.opts
+	opts.Cluster = cluster
+	t.add(addr, &opts, true)
+}
+
+// infoField returns a value from the reply to INFO or CLUSTER INFO, or "".
+func infoField(info kv.Reply, name string) string {
+	for line := range strings.Lines(string(info.Str)) {
+		if value, ok := strings.CutPrefix(strings.TrimSpace(line), name+":"); ok {
+			return value
 		}
 	}
 	return ""

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/platform/memory"
 
@@ -39,6 +41,9 @@ func (sr *StatusReporter) Info(covered []routing.Part) clusterinfo.Info {
 		}
 	}
 	info.Fields = append(info.Fields, clusterinfo.Field{Name: "health", Value: cmp.Or(strings.Join(unhealthy, ","), "ok")})
+	standalone := strings.Join(slices.Sorted(maps.Values(sr.cluster.Bulletin().Standalone)), ",")
+	info.Fields = append(info.Fields, clusterinfo.Field{Name: kv.ClusterField, Value: sr.cluster.ID()},
+		clusterinfo.Field{Name: "standalone_addrs", Value: standalone})
 	for _, g := range sr.cluster.Groups() {
 		status := g.Status(sr.cluster.Self)
 		if slices.ContainsFunc(covered, func(p routing.Part) bool { return p.Group != nil && p.Group.ID() == g.ID() }) {
