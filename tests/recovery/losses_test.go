@@ -96,6 +96,19 @@ func TestDamagedEntryNeedsConsent(t *testing.T) {
 	wantKeys(t, dir, 100, func(i int) bool { return i < 50 })
 }
 
+func TestMissingLastSegmentNeedsConsent(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1})
+	fill(t, c, 0, 20, 200_000) // more than the first segment takes
+	c.KillAll()
+	dir := c.At("n1").Dir
+	segments, _ := filepath.Glob(dir + "/groups/1/wal/*.wal")
+	if err := os.Remove(segments[1]); err != nil {
+		t.Fatal(err)
+	}
+	acceptLoss(t, dir, "damaged files have lost the writes after")
+	wantKeys(t, dir, 3, func(int) bool { return true })
+}
+
 // n1 sees slots leave group 1, but only the beginning of their arrival in group 2.
 func TestHalfMovedSlotsNeedConsent(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Groups: 2, Flags: []string{"--enable-faults"}})

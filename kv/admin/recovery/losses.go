@@ -18,11 +18,11 @@ const maxLostKeys = 1 << 20
 
 // lostEntries describes the entries that cannot be applied, because an earlier one is damaged.
 type lostEntries struct {
-	last     position // zero: none is known
-	until    time.Time
-	keys     map[string]struct{} // that the intact ones name
-	example  string
-	wholeLog bool // no folder has the log's files, so its end is unknown
+	last    position // zero: none is known
+	until   time.Time
+	keys    map[string]struct{} // that the intact ones name
+	example string
+	endLost bool // no folder has the end of the log
 }
 
 func (l *lostEntries) add(log *raft.Log) {
@@ -74,7 +74,7 @@ func (r *LostCluster) Losses() []string {
 			add(g.Slots, fmt.Sprintf("this copy was still being filled, and has %s as of %s", c.keysIn(g.Slots), c.endText()))
 		}
 		switch {
-		case c.lost.last.index == 0 && !c.lost.wholeLog:
+		case c.lost.last.index == 0 && !c.lost.endLost:
 		case g.ID == shard.Controller:
 			losses = append(losses, "users, scripts and settings: "+c.damageText())
 		default:

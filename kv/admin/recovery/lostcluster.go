@@ -74,8 +74,10 @@ func (r *LostCluster) Nodes() (out []string) {
 // LostSlots lists the slots whose data is in no folder.
 func (r *LostCluster) LostSlots() []shard.Range { return r.copies.Lost }
 
-// StaleSlots lists the slots that have only a copy from before they moved to a lost group.
-func (r *LostCluster) StaleSlots() []shard.Range { return r.copies.Stale }
+// StaleSlots lists the slots that have only an incomplete copy, or one from before they moved to a lost group.
+func (r *LostCluster) StaleSlots() []shard.Range {
+	return shard.Normalize(slices.Concat(r.copies.Stale, r.copies.Partial))
+}
 
 // Groups describes all groups that the cluster had, the controller's first.
 func (r *LostCluster) Groups() []RemainingGroup {

@@ -73,7 +73,7 @@ func salvage(dirs []string, group uint32, cluster string) (*Copy, error) {
 			}
 		}
 	}
-	c.lost.wholeLog = !slices.ContainsFunc(dirs, hasLogFiles)
+	c.lost.endLost = !slices.ContainsFunc(dirs, hasLogFiles)
 	c.Missing = fmt.Sprintf("it goes on with what can be proved, up to entry %d", here.index)
 	if c.lost.last.index > 0 {
 		c.Missing += fmt.Sprintf("; what came then is missing, up to entry %d at least", c.lost.last.index)

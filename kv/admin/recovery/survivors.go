@@ -66,6 +66,8 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 		switch c, err := salvage(folders[group], group, cluster); {
 		case err != nil:
 		case c.newerThan(r.Copies[group]):
+			endKnown := slices.ContainsFunc(r.Unreadable[group], func(err error) bool { return !errors.Is(err, raftlog.ErrEndLost) })
+			c.lost.endLost = c.lost.endLost || !endKnown
 			r.Copies[group] = c
 		case c.lost.last.index > r.Copies[group].Index && c.lost.last.term >= r.Copies[group].Term: // the intact copy had lagged
 			r.Copies[group].lost = c.lost

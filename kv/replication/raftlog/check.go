@@ -25,6 +25,9 @@ func openError(path string, err error) error {
 	return fmt.Errorf("%s: %w: %w", path, ErrDamaged, err)
 }
 
+// ErrEndLost is an ErrDamaged, with the same text, that may have taken the log's last entries.
+var ErrEndLost = fmt.Errorf("%w", ErrDamaged)
+
 // Check reads the whole log and fails with ErrDamaged or ErrHole, naming the
 // file, unless all of it is intact and joins the newest snapshot, which ends at
 // index snapshot (0: there is none). It must be called before raft gets the log:
@@ -46,7 +49,7 @@ func (l *Log) Check(snapshot uint64) error {
 		return openError(path, err)
 	}
 	if last < end && last != 0 || last == 0 && end > snapshot {
-		return fmt.Errorf("%s: %w: the log ends at entry %d, and had %d when it was closed", path, ErrDamaged, last, end)
+		return fmt.Errorf("%s: %w: the log ends at entry %d, and had %d when it was closed", path, ErrEndLost, last, end)
 	}
 	if last != 0 && first > snapshot+1 {
 		return fmt.Errorf("%s: %w: the log begins at entry %d and the newest snapshot ends at %d", path, ErrHole, first, snapshot)

@@ -98,7 +98,8 @@ func extendTruncated(path string, size int64, base, remembered uint64) error {
 	end, last := scanFrames(b, base)
 	unused := end < len(had) && len(bytes.Trim(had[end:], "\x00")) == 0
 	if !unused && (remembered == 0 || last != remembered) {
-		return fmt.Errorf("%s: %w: it has %d bytes and was made with %d; it can be read up to entry %d, and nothing proves that this was the last one", path, ErrDamaged, len(had), size, last)
+		return fmt.Errorf("%s: %w: it has %d bytes and was made with %d; it can be read up to entry %d, "+
+			"and nothing proves that this was the last one", path, ErrEndLost, len(had), size, last)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
