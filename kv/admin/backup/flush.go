@@ -29,7 +29,7 @@ type AmbiguousFlushError struct {
 }
 
 func (*AmbiguousFlushError) Error() string {
-	return "other commands have flushed keys before this one, and only you know which of them to undo"
+	return "other commands may have flushed keys before this one, and only you know which of them to undo"
 }
 
 // Flush describes the flush of one group.
@@ -76,7 +76,7 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 			archive.ErrTooOld)
 	}
 	own := all.command(all[at])
-	start := own[0]
+	start := own[max(slices.IndexFunc(own, func(f *groupFlush) bool { return f.First }), 0)] // the groups' clocks may differ
 	p.flushStarts = make(map[uint32]uint64)
 	for _, f := range own {
 		p.flushStarts[f.group] = min(cmp.Or(p.flushStarts[f.group], f.first), f.first)
@@ -91,6 +91,9 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 	}
 	for _, c := range searched {
 		if p.spares(start, c.Group) && c.Index > 0 {
+			if start.ID == "" { // without a mark, the rest of this very command may lie before that history
+				return target, p.describeFlushes(ctx, all, flushLog{start})
+			}
 			p.Warnings = append(p.Warnings, "the flush did not cover all groups; one before this history is not undone: "+c.String())
 		}
 	}

@@ -94,3 +94,21 @@ func TestBackupRefusesFlushThatBeganBeforeHistory(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 }
+
+func TestFlushBeginsAtItsFirstMarkWhateverTheClocksSay(t *testing.T) {
+	all := filledHistories()
+	all[0].set(4000, "{a}1")
+	first := all[0].flush(5000, "x", true, true)
+	all[1].flush(2000, "x", false, true)
+	all.wantKeys(t, RecoveryTarget{Group: 1, Before: first}, 3)
+}
+
+func TestBackupRefusesUnmarkedFlushBesideAShortHistory(t *testing.T) {
+	all := filledHistories()
+	all[0].flushStep(5, 0, 0)
+	all[0].snapshot(t, 1)
+	all[0].bases = all[0].bases[1:]
+	if _, err := all.take(t, RecoveryTarget{Group: 2, Before: all[1].flushStep(9, 0, 0)}); !errors.As(err, new(*AmbiguousFlushError)) {
+		t.Errorf("the error is %v", err)
+	}
+}
