@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -26,4 +27,31 @@ func TestStoppingLeaderAvoidsAFullNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLearnerIsReplacedOnlyIfItsSnapshotHangs(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 4, 1, 3, withStandalone)
+		voters := c.raftVoters(1, "n1")
+		c.lead("n1", 1)
+		for range 80 {
+			c.do(c.all["n1"], "SET", "a", "1")
+		}
+		c.fault("compact n1 1")
+		c.fault("stop-at snapshot-received group 1")
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		c.order(http.MethodPost, "/v1/nodes/"+voters[len(voters)-1]+"/drain", "")
+		for _, step := range []struct {
+			wait    time.Duration
+			stalled int
+		}{{3 * time.Minute, 0}, {9 * time.Minute, 1}} {
+			stalled := 0
+			for began := time.Now(); time.Since(began) < step.wait && stalled == 0; time.Sleep(100 * time.Millisecond) {
+				stalled = len(c.all["n1"].tender.Stalled()[1])
+			}
+			if stalled != step.stalled {
+				t.Fatalf("%d learners are stalled within %v", stalled, step.wait)
+			}
+		}
+	})
 }

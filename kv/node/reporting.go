@@ -98,9 +98,6 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	n.redis.HotKeys.Fold(time.Now())
 	gauge.Begin()
 	for _, g := range n.cluster.Groups() {
-		if g.Installing() {
-			r.Installing = append(r.Installing, g.ID())
-		}
 		if term := g.Term(); term != 0 {
 			r.Leads[g.ID()] = term
 			if old, reason := g.PredecessorTrouble(); reason != "" {

@@ -15,8 +15,7 @@ import (
 const (
 	// silentLearnerTimeout is how long a learner may not answer its leader before it counts as stalled.
 	silentLearnerTimeout = 10 * time.Second
-	// A learner that answers is stalled if its log has not grown for idleLearnerTimeout. The leader sees no progress during a
-	// snapshot, so the controller also hears the learner's node (reports.Board.Stalled).
+	// A learner that answers is stalled if its log has not grown for idleLearnerTimeout.
 	idleLearnerTimeout = time.Minute
 )
 
@@ -48,6 +47,9 @@ func (te *Tender) watchLearners(m *shard.Map) {
 				continue
 			}
 			l := te.learners[key].update(g, key.id, now)
+			if told := te.Cluster.Bulletin(); slices.Contains(told.Health[r.Node].Installing, g.ID()) && !slices.Contains(told.Dead, r.Node) {
+				l.advanced, l.heard = now, now // meanwhile its log stands still, and it answers no new leader
+			}
 			learners[key] = l
 			if now.Sub(l.heard) > silentLearnerTimeout || now.Sub(l.advanced) > idleLearnerTimeout {
 				stalled[g.ID()] = append(stalled[g.ID()], r.ID)

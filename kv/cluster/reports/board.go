@@ -60,8 +60,6 @@ type Report struct {
 	Health
 	// Stalled has the ids of the learners that make no progress, for the groups that it leads.
 	Stalled map[uint32][]string `json:"stalled,omitempty"`
-	// Installing has the groups whose replica receives or loads a snapshot, of which their leaders see nothing.
-	Installing []uint32 `json:"installing,omitempty"`
 	// Resigned has the former leaders that have just asked it to take their place, for the groups that it leads.
 	Resigned map[uint32]Resignation `json:"resigned,omitempty"`
 	// Tells says that it will tell before it ends; older programs do not.
@@ -139,7 +137,6 @@ type lastReport struct {
 	at            time.Time
 	seen          uint64 // see Report.Seen
 	stalled       map[uint32][]string
-	installing    []uint32
 	followsMaster bool
 }
 
@@ -250,6 +247,17 @@ func (b *Board) ReportedWithin(node string, d time.Duration) bool {
 	return time.Since(b.last[node].at) < d
 }
 
+// Stalled returns the learners of each group that make no progress, according to its leader.
+func (b *Board) Stalled() map[uint32][]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	out := make(map[uint32][]string)
+	for group, leader := range b.now.Leaders {
+		out[group] = b.last[leader.Node].stalled[group]
+	}
+	return out
+}
+
 // post must be called with mu held.
 func (b *Board) post(next *Bulletin) {
 	b.now = next
@@ -280,7 +288,7 @@ func (b *Board) Enter(r Report) {
 		if slices.Contains(next.Dead, r.Node) || time.Since(b.returned[r.Node]) < AliveFor {
 			r.Unreachable = nil // these probes have failed while it was away
 		}
-		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.Installing, r.FollowsMaster}
+		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
 		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)

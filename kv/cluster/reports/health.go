@@ -18,6 +18,8 @@ type Health struct {
 	Uncommitted []uint32 `json:"uncommitted,omitempty"`
 	// Unserved has the data groups whose leader it does not reach, for longer than an election takes.
 	Unserved []uint32 `json:"unserved,omitempty"`
+	// Installing has the groups whose replica receives or loads a snapshot, of which their leaders see nothing.
+	Installing []uint32 `json:"installing,omitempty"`
 	// Unreachable has the nodes that do not answer it.
 	Unreachable []string `json:"unreachable,omitempty"`
 }

@@ -43,7 +43,7 @@ func (c *View) TransferLocalLeader(order TransferRequest) error {
 		case s.ID == g.Replica():
 			return nil
 		default:
-			return g.TransferLeadership(s.ID)
+			return g.OfferLeadership(s.ID)
 		}
 	}
 	return fmt.Errorf("group %d has no voter on node %s", order.Group, order.Node)

@@ -22,6 +22,9 @@ func (sr *StatusReporter) Health() reports.Health {
 		if g.EntriesLost() {
 			h.EntriesLost = append(h.EntriesLost, g.ID())
 		}
+		if g.Installing() {
+			h.Installing = append(h.Installing, g.ID())
+		}
 		if g.Stalled() {
 			h.Uncommitted = append(h.Uncommitted, g.ID())
 		}

@@ -24,11 +24,12 @@ type acks struct {
 }
 
 type ack struct {
-	term  uint64
-	sent  time.Time
-	match uint64        // last index known to be in the peer's log
-	heard time.Time     // when the answer came
-	took  time.Duration // from sending the entry match to its answer
+	term   uint64
+	sent   time.Time
+	match  uint64        // last index known to be in the peer's log
+	heard  time.Time     // when the answer came
+	stored time.Time     // when match has grown last
+	took   time.Duration // from sending the entry match to its answer
 }
 
 func newAcks(self raft.ServerID) *acks {
@@ -52,7 +53,7 @@ func (a *acks) record(peer raft.ServerID, term uint64, sent time.Time, match uin
 	}
 	p.heard = time.Now()
 	if match > p.match {
-		p.match, p.took = match, p.heard.Sub(sent)
+		p.match, p.stored, p.took = match, p.heard, p.heard.Sub(sent)
 	}
 	a.peers[peer] = p
 	a.tell()
@@ -136,11 +137,11 @@ func (a *acks) match(peer raft.ServerID, term uint64) (index uint64, heard time.
 	return 0, time.Time{}
 }
 
-// lastAppendTook returns how long a peer has needed for its newest entries.
-func (a *acks) lastAppendTook(peer raft.ServerID) time.Duration {
+// of returns the record of a peer, whatever its term.
+func (a *acks) of(peer raft.ServerID) ack {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.peers[peer].took
+	return a.peers[peer]
 }
 
 // await waits until peer's log is known to reach index in term, for patience at most, and tells

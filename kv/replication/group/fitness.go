@@ -204,9 +204,9 @@ func (g *Group) retestDisk(ctx context.Context) {
 // log, and otherwise by withholding heartbeats.
 func (g *Group) resign(ctx context.Context, term uint64, t trouble) {
 	f := &g.fitness
-	candidates := g.findSuccessors(ctx, term, t)
+	candidates, independent := g.findSuccessors(ctx, term, t)
 	f.next = time.Now().Add(fitnessRetry)
-	to, mayWithhold := g.successor(candidates), len(candidates) > 0 && !g.scripted()
+	to, mayWithhold := g.successor(candidates), independent && !g.scripted()
 	if to == "" && !mayWithhold {
 		return
 	}

@@ -149,6 +149,37 @@ func TestFullFollowerInTheQuorum(t *testing.T) {
 	}
 }
 
+func TestFollowerThatStoresNothingHasNoRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+		s.must(err)
+		s.disks[followers[0]].free.Store(1 << 19)
+		s.loseEntries(followers[1])
+		for range catchUpDistance + 1 {
+			leader.barrier()
+		}
+		time.Sleep(2 * proposeTimeout)
+		wantAccepted(t, false, leader, "SET", "k", "v")
+	})
+}
+
+// The write would never commit, and block the ticks that reads need.
+func TestNewLeaderAdmitsNothingThatNoQuorumCanStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		old, followers := s.elect()
+		s.disks[followers[0]].free.Store(1000)
+		s.running[followers[0]].config.Transport.Abstain(time.Minute)
+		time.Sleep(time.Second)
+		s.stop(old.Replica())
+		if err := run(s.awaitServing(time.Minute), "SET", "k", "v"); !errors.Is(err, kv.ErrNotReady) {
+			t.Errorf("SET: %v", err)
+		}
+	})
+}
+
 func TestLeaderWithFullDisk(t *testing.T) {
 	const room, low, full = 1 << 30, 1 << 19, 1000 // low is enough to follow and to delete
 	for name, c := range map[string]struct {
@@ -161,6 +192,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		"only a follower has room":    {[3]uint64{low, low, room}, 0, false, true},
 		"the leader cannot delete":    {[3]uint64{full, low, room}, 2, false, true},
 		"the quorum needs the leader": {[3]uint64{low, room, full}, 0, false, true},
+		"the leader can only follow":  {[3]uint64{low - 1, room, full}, 1, false, true},
 		"no voter has room":           {[3]uint64{low, low, low}, 0, false, true},
 		"no quorum can store":         {[3]uint64{full, room, full}, 0, false, false},
 		"no follower can store":       {[3]uint64{room, full, full}, 0, false, false},

@@ -82,12 +82,12 @@ func TestSlowReplicaIsNotHandedTheLead(t *testing.T) {
 		term := leader.barrier()
 		for range 3 {
 			time.Sleep(10 * time.Second)
-			if err := leader.TransferLeadership(slow); err == nil || leader.Term() != term {
+			if err := leader.OfferLeadership(slow); err == nil || leader.Term() != term {
 				t.Fatalf("the transfer has begun: %v", err)
 			}
 		}
 		time.Sleep(time.Second)
 		s.slowDisks(0)
-		s.must(leader.TransferLeadership(slow))
+		s.must(leader.OfferLeadership(slow))
 	})
 }

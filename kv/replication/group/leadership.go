@@ -221,9 +221,6 @@ func (g *Group) TransferLeadership(to raft.ServerID) error {
 		return fmt.Errorf("group %d has no replica %s", g.config.ID, to)
 	}
 	err := g.mayLead(to)
-	if err == nil && g.acks.lastAppendTook(to) > g.config.Timing.Heartbeat {
-		g.barrier() // in an idle group it has the whole log, however slow it is: test it again
-	}
 	if err == nil {
 		err = g.awaitWhole(to) // one that stores slowly costs writers nothing
 	}
@@ -242,6 +239,15 @@ func (g *Group) TransferLeadership(to raft.ServerID) error {
 		return fmt.Errorf("transfer leadership of group %d: %w", g.config.ID, err)
 	}
 	return nil
+}
+
+// OfferLeadership is TransferLeadership for a leader that need not go. In an idle group even a replica that is too slow to win an
+// election has the whole log, so one that was slow gets a new entry first.
+func (g *Group) OfferLeadership(to raft.ServerID) error {
+	if g.acks.of(to).took > g.config.Timing.Heartbeat {
+		g.barrier()
+	}
+	return g.TransferLeadership(to)
 }
 
 // awaitWhole waits until a replica has all that is in the log at this moment, for no longer

@@ -22,8 +22,8 @@ import (
 type spaceReports struct {
 	own atomic.Uint64 // a transport.Space; measured elsewhere, because a heartbeat must not wait for the file system
 
-	ledSince atomic.Pointer[time.Time] // set before the replica serves
-	any      atomic.Bool               // peers is not empty
+	ledSince atomic.Pointer[time.Time]
+	any      atomic.Bool // peers is not empty
 	mu       sync.Mutex
 	peers    map[raft.ServerID]transport.Space
 }
@@ -73,10 +73,10 @@ func (g *Group) quorumSpace() transport.Space {
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.peers, func(id raft.ServerID, _ transport.Space) bool { return silent(id) })
 	r.any.Store(len(r.peers) > 0)
-	spaces := []transport.Space{transport.HasRoom}                           // the leader checks its own disk
-	newLeader := time.Since(*r.ledSince.Load()) < g.config.Timing.settling() // first answers may be on their way
+	spaces := []transport.Space{transport.HasRoom} // the leader checks its own disk
 	for _, s := range voters {
-		if newLeader || !silent(s.ID) {
+		_, full := r.peers[s.ID]
+		if full || !silent(s.ID) && g.stores(s.ID) {
 			spaces = append(spaces, r.peers[s.ID])
 		}
 	}
@@ -84,5 +84,16 @@ func (g *Group) quorumSpace() transport.Space {
 	if quorum := g.Quorum(); quorum <= len(spaces) {
 		return spaces[quorum-1]
 	}
-	return transport.HasRoom // the leader is about to lose its lease
+	return transport.HasRoom // no quorum stores anything, and space is not the cause
+}
+
+// stores reports whether a follower takes entries. Otherwise its room is of no use.
+func (g *Group) stores(id raft.ServerID) bool {
+	return g.CaughtUp(id) || time.Since(g.acks.of(id).stored) < proposeTimeout
+}
+
+// awaitsFirstAnswers reports whether a follower with room may only not have answered this new leader yet.
+func (g *Group) awaitsFirstAnswers() bool {
+	since := g.space.ledSince.Load()
+	return since == nil || time.Since(*since) < g.config.Timing.settling()
 }

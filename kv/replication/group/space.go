@@ -28,6 +28,8 @@ func (g *Group) spaceRefusal(p *Proposal) kv.ReplyError {
 	switch err, quorum := g.log.Writable(), g.quorumSpace(); {
 	case err == nil && quorum == transport.HasRoom, quorum < transport.NoSpace && p.mayGoOn() && g.log.Deletable():
 		return ""
+	case err == nil && g.awaitsFirstAnswers():
+		return kv.ErrNotReady
 	case err == nil, errors.Is(err, raftlog.ErrFull):
 		return kv.ErrDiskFull
 	}

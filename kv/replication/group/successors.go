@@ -40,8 +40,9 @@ type fitnessAnswer struct {
 	unheard bool // it was not asked, because the leader does not hear it
 }
 
-// findSuccessors returns the voters that could commit in this leader's place, with a quorum that does not need it.
-func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (found []raft.ServerID) {
+// findSuccessors returns the voters that could commit in this leader's place. independent says that one of them does not
+// need this replica for its quorum.
+func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (found []raft.ServerID, independent bool) {
 	voters := g.otherVoters()
 	answers := askEach(voters, func(s raft.Server) fitnessAnswer { return g.askFitness(ctx, s, fitnessQuestion{term, t}) })
 	// A successor would refuse writes too, unless its whole quorum has room. It is better all the same if this leader refuses deletes.
@@ -59,6 +60,10 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 				storing++
 			}
 		}
+		independent = independent || storing >= g.Quorum()
+		if t == diskFull && !needsRoom && g.log.Storable() == nil && slices.Contains(candidate.Reaches, g.config.Replica) {
+			storing++
+		}
 		switch {
 		case storing < g.Quorum():
 		case candidate.OnProbation:
@@ -70,7 +75,7 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 	if found == nil {
 		found = lastChoice
 	}
-	return found
+	return found, independent
 }
 
 // askEach calls ask for all servers at once.

@@ -68,6 +68,7 @@ type beater struct {
 	group  *Group
 	target raft.ServerID
 	call   *beatCall // raft's, that is held; nil: none
+	sent   time.Time // when the last beat was due
 	// What was answered last, when and in which term, and how long answers take.
 	last     raft.AppendEntriesResponse
 	heard    time.Time
@@ -178,8 +179,7 @@ func (b *beats) run(ctx context.Context) {
 			for c, all := range due {
 				// Beside each other: a node that takes nothing must not keep them from the others.
 				// Where the last ones have not left yet, more are of no use.
-				if !c.congested() && c.beating.CompareAndSwap(false, true) {
-					c.lastBeats = time.Now()
+				if c.beating.CompareAndSwap(false, true) {
 					c.t.wait.Go(func() {
 						defer c.beating.Store(false)
 						sendBeats(c, all)
@@ -190,10 +190,10 @@ func (b *beats) run(ctx context.Context) {
 	}
 }
 
-// congested reports whether the connection skips a beat. On a link that is late because it is full, beats would fill it for good:
+// congested reports whether a follower goes without a beat. On a link that is late because it is full, beats would fill it for good:
 // their ever later answers keep the lease, and nothing else gets through in time.
-func (c *clientConn) congested() bool {
-	return c.unansweredBeats.Load() >= maxUnanswered && time.Since(c.lastBeats) < congestedInterval-hurriedInterval/2
+func (to *beater) congested(c *clientConn, now time.Time) bool {
+	return c.unansweredBeats.Load() >= maxUnanswered && now.Sub(to.sent) < congestedInterval-hurriedInterval/2
 }
 
 // next returns at which intervals beats leave now; 0: none do.
@@ -230,6 +230,10 @@ func (b *beats) due() (due map[*clientConn][]*beat, asked []func()) {
 			b.release(to, beatOutcome{err: fmt.Errorf("%s has not answered a heartbeat for %v", call.conn.nc.RemoteAddr(), urgentTimeout)})
 			continue
 		}
+		if to.congested(call.conn, now) {
+			continue
+		}
+		to.sent = now
 		due[call.conn] = append(due[call.conn], &beat{to: to, call: call, term: call.args.Term, sent: now, message: encodeAppend(nil, to.target, call.args)})
 		if g := to.group; !g.asked && now.After(g.askAfter) {
 			if ask := g.onBeat.Load(); ask != nil {

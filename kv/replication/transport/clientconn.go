@@ -24,7 +24,6 @@ type clientConn struct {
 	beating  atomic.Bool // heartbeats are being written
 
 	unansweredBeats atomic.Int32
-	lastBeats       time.Time // only beats.run uses it
 
 	writeLock chan struct{} // capacity 1; a channel, so that the wait for it can end
 	out       frameWriter

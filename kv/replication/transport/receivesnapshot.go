@@ -20,19 +20,14 @@ import (
 // leaderSilence is far above an election timeout, because heartbeats may share a slow link with the snapshot.
 const leaderSilence = 3 * time.Second
 
-const (
-	// maxTransfers is how many transfers count as progress. A replica that needs more will not catch up.
-	maxTransfers = 5
-	// afterTransfer is how long one still counts, until the leader sees the log grow or tries again.
-	afterTransfer = 30 * time.Second
-)
+// maxTransfers is how many transfers count as progress. A replica that needs more will not catch up.
+const maxTransfers = 5
 
 // incomingSnapshots has the transfers to a replica. All but one wait for lockLog.
 type incomingSnapshots struct {
 	mu          sync.Mutex
 	active      []*snapshotReader
 	begun       int
-	ended       time.Time
 	leaderHeard time.Time // by a heartbeat, or by the start of a transfer
 }
 
@@ -62,7 +57,7 @@ func (s *incomingSnapshots) begin(nc net.Conn, r io.Reader) *snapshotReader {
 func (s *incomingSnapshots) end(in *snapshotReader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.active, s.ended = slices.DeleteFunc(s.active, func(other *snapshotReader) bool { return other == in }), time.Now()
+	s.active = slices.DeleteFunc(s.active, func(other *snapshotReader) bool { return other == in })
 }
 
 func (s *incomingSnapshots) heartbeat() {
@@ -92,8 +87,7 @@ func (s *serverConn) candidateAsks(group uint32) {
 	}
 }
 
-// Installing reports whether the replica receives or loads a snapshot, or has just done so. One that hangs ceases to count
-// after installTimeout.
+// Installing reports whether the replica receives or loads a snapshot. One that hangs ceases to count after installTimeout.
 func (g *Group) Installing() bool {
 	s := &g.snapshots
 	s.mu.Lock()
@@ -102,7 +96,7 @@ func (g *Group) Installing() bool {
 		at := in.lastRead.Load()
 		return at != nil && time.Since(*at) < installTimeout
 	})
-	return s.begun <= maxTransfers && (moving || time.Since(s.ended) < afterTransfer)
+	return s.begun <= maxTransfers && moving
 }
 
 // snapshot executes an InstallSnapshot, whose data follows its frame. It tells

@@ -109,8 +109,9 @@ func TestInstallingIsBounded(t *testing.T) {
 		sending.Wait()
 		p.loading.Store(0)
 		for transfer := 2; transfer <= maxTransfers+1; transfer++ {
-			p.send(1)
+			sending.Go(func() { p.send(2) })
 			want(time.Second, transfer <= maxTransfers, "in a loop")
+			sending.Wait()
 		}
 	})
 }
