@@ -184,7 +184,8 @@ func TestNodesShareTheProcessors(t *testing.T) {
 	}
 	c = openCluster(t, c.Dir(), "RAFTKV_SCHEDULING=normal")
 	start(t, c, "n2")
-	if env := invocationOf(t, c, "n2").Env; slices.Contains(env, "RAFTKV_SCHEDULING=batch") || !slices.Contains(env, "RAFTKV_SCHEDULING=normal") {
+	env := invocationOf(t, c, "n2").Env
+	if slices.Contains(env, "RAFTKV_SCHEDULING=batch") || !slices.Contains(env, "RAFTKV_SCHEDULING=normal") {
 		t.Errorf("environment of a node whose user says how it is scheduled: %q", env)
 	}
 }

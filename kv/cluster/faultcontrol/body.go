@@ -184,6 +184,7 @@ func (b body) Die() {
 	}
 	fmt.Fprintln(os.Stderr, logline.ConsoleInjected) // the log may be late, and tests must tell this exit from a crash
 	err := syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	time.Sleep(time.Second)                                                   // macOS may give the signal to another thread, and let this one return
+	// macOS may give the signal to another thread, and let this one return
+	time.Sleep(time.Second)
 	b.inj.Fail(errors.Join(fmt.Errorf("process %d lives", os.Getpid()), err)) // it does not
 }

@@ -98,9 +98,10 @@ func TestShortTermsWithLeadersAreNoFailures(t *testing.T) {
 func TestBackoffGrowsAndResets(t *testing.T) {
 	var b electionBackoff
 	timing := Timings["local"]
-	want := func(heartbeats, elections time.Duration) {
+	want := func(heartbeats, elections int) {
 		t.Helper()
-		if h, e := b.timeouts(timing); h != heartbeats*timing.Heartbeat || e != elections*timing.Election {
+		h, e := b.timeouts(timing)
+		if h != time.Duration(heartbeats)*timing.Heartbeat || e != time.Duration(elections)*timing.Election {
 			t.Fatalf("the timeouts are %v and %v, want %d and %d times the usual ones", h, e, heartbeats, elections)
 		}
 	}

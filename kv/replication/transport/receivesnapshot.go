@@ -99,16 +99,16 @@ func (g *Group) Installing() bool {
 	return s.begun <= maxTransfers && moving
 }
 
-// snapshot executes an InstallSnapshot, whose data follows its frame. It tells
-// whether the connection can be used further.
-func (s *serverConn) snapshot(f frame) bool {
+// snapshot executes an InstallSnapshot, whose data follows its frame. The connection must end afterwards, because
+// data that raft has not read would be taken for a frame.
+func (s *serverConn) snapshot(f frame) {
 	g := s.t.group(f.group)
 	if g == nil {
 		s.respond(f)(nil, s.noReplica(f.group))
-		return false
+		return
 	}
 	if !s.admit(Snapshots, f) {
-		return false
+		return
 	}
 	in := g.snapshots.begin(s.nc, s.r)
 	data := &chunkReader{r: in, failed: func(err error) { s.t.complain(s.nc, err) }}
@@ -116,5 +116,4 @@ func (s *serverConn) snapshot(f frame) bool {
 	g.snapshots.end(in)
 	s.nc.SetReadDeadline(time.Time{})
 	s.respond(f)(payload, err)
-	return false // what raft has not read would be taken for a frame
 }

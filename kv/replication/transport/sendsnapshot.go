@@ -21,7 +21,9 @@ const snapshotStall = 30 * time.Second
 const installTimeout = 10 * time.Minute
 
 // InstallSnapshot streams a snapshot over a connection of its own.
-func (g *Group) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (g *Group) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	number, sent := g.t.numbers.Add(1), time.Now()
 	g.traceSent(number, id, time.Time{}, args)
 	payload, err := g.sendSnapshot(number, id, target, args, data)
@@ -36,7 +38,9 @@ func (g *Group) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 	return nil
 }
 
-func (g *Group) sendSnapshot(number uint64, id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, data io.Reader) ([]byte, error) {
+func (g *Group) sendSnapshot(number uint64, id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	data io.Reader,
+) ([]byte, error) {
 	// A slow disk may keep the other side from taking more for a while.
 	addr, _ := g.t.locate(id, target)
 	nc, _, err := g.t.dial(addr, false, writeTimeout)

@@ -81,9 +81,8 @@ func (t *Transport) serve(nc net.Conn) {
 		case methodCall:
 			s.call(f)
 		case methodSnapshot:
-			if !s.snapshot(f) {
-				return
-			}
+			s.snapshot(f)
+			return
 		case methodBeats:
 			s.beats(f)
 		case methodAppend:

@@ -75,7 +75,7 @@ func senderHangs(a *activeFault) error {
 		return nil
 	}
 	behind := a.pick(followers)
-	reconnect := line(fmt.Sprint("discard entries,snapshots to %s group ", a.group))(a, behind)
+	reconnect := line("discard entries,snapshots to %s group "+fmt.Sprint(a.group))(a, behind)
 	incompressible := make([]byte, 8*narrowRate)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(incompressible) // it never fails
 	a.sendWithin(2*time.Second, leader, []string{"SET", keys[0], string(incompressible)})
