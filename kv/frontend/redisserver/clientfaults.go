@@ -17,6 +17,9 @@ import (
 
 const errInjected = kv.ErrUncertain + " (injected fault)"
 
+// connectionLost is the reason why a fault of replies passes a command that gets no reply.
+const connectionLost = "lost its connection first"
+
 // faultsActive reports whether faults of clients concern the connection. It does not block.
 func (c *conn) faultsActive() bool {
 	faults := c.server.opts.ClientFaults
@@ -66,6 +69,9 @@ func (c *conn) dispatchWithFaults(cmd command.Parsed, raw []byte) bool {
 		return c.route(cmd, raw)
 	case hit.Kind == faultinject.LoseRequest:
 		c.closing = true
+		for delay := hit.Next; delay != nil; delay = delay.Next {
+			delay.Pass(connectionLost)
+		}
 	default:
 		if isExec {
 			discard(c, nil)
@@ -101,7 +107,9 @@ func (c *conn) replyWithFault(r kv.Reply) {
 	switch {
 	case r.Kind == kv.Error && kv.ReplyError(r.Str) != errInjected:
 		hit.Pass("got an error")
-	case c.gone || !hit.Claim():
+	case c.gone:
+		hit.Pass(connectionLost)
+	case !hit.Claim():
 	case hit.Kind == faultinject.LoseReply:
 		c.gone, c.closing = true, true
 	case hit.Kind == faultinject.DelayReply:

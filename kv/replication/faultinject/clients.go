@@ -183,7 +183,7 @@ func (s *Set) selectAmong(r *Request, eligible func(*active) bool) (hit *Hit, ne
 		case !a.fault.selects(r):
 			s.recordUnselected(a, r)
 		case hit != nil && a.fault.Kind != DelayReply:
-			s.recordMiss(a, r.Command.Spec.Name, func() string { return " (an older fault took it)" })
+			s.recordMiss(a, r.Command.Spec.Name, "an older fault took it", nil)
 		case a.draws():
 			drawn := &Hit{Kind: a.fault.Kind, OneShot: a.fault.OneShot, set: s, fault: a, command: r.Command.Spec.Name}
 			if drawn.Kind == DelayReply {
@@ -192,7 +192,7 @@ func (s *Set) selectAmong(r *Request, eligible func(*active) bool) (hit *Hit, ne
 				hit = drawn
 			}
 		default:
-			s.recordMiss(a, r.Command.Spec.Name, func() string { return " (spared by chance)" })
+			s.recordMiss(a, r.Command.Spec.Name, "spared by chance", nil)
 		}
 	}
 	if hit == nil {
@@ -240,7 +240,7 @@ func (h *Hit) Claim() bool {
 
 // Pass leaves the fault for another command, for a reason such as "timed out".
 func (h *Hit) Pass(reason string) {
-	h.set.recordMiss(h.fault, h.command, func() string { return " (" + reason + ")" })
+	h.set.recordMiss(h.fault, h.command, reason, nil)
 }
 
 // PassOneShots calls Pass for the one-shot faults of a list, which may be nil, and returns the others.

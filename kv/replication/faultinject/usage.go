@@ -29,9 +29,11 @@ const spent = "it has happened once"
 // usage is the part of an active fault that counts its hits. The fault's mutex guards it.
 type usage struct {
 	fired    bool
-	unlogged int             // hits that the next line will count
-	missed   map[string]bool // commands that have been logged
+	unlogged int           // hits that the next line will count
+	missed   map[miss]bool // commands that have been logged
 }
+
+type miss struct{ command, reason string }
 
 // recordHit notes that a fault has fired.
 func (s *Set) recordHit(a *active) {
@@ -57,18 +59,27 @@ func (s *Set) recordHit(a *active) {
 	}
 }
 
-// recordMiss notes a command that has passed a fault which has not fired yet. Each name is logged once.
-func (s *Set) recordMiss(a *active, name string, detail func() string) {
+// recordMiss notes a command that has passed a fault which has not fired yet. Each name is logged once for
+// each reason. detail may be nil.
+func (s *Set) recordMiss(a *active, name, reason string, detail func() string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.fired || a.missed[name] || len(a.missed) == maxMisses {
+	key := miss{name, reason}
+	if a.fired || a.missed[key] || len(a.missed) == maxMisses {
 		return
 	}
 	if a.missed == nil {
-		a.missed = make(map[string]bool)
+		a.missed = make(map[miss]bool)
 	}
-	a.missed[name] = true
-	s.opts.Log.Warn(logline.FaultMissed, "topic", "fault", "id", a.id, "command", strings.ToUpper(name)+detail())
+	a.missed[key] = true
+	text := strings.ToUpper(name)
+	if detail != nil {
+		text += detail()
+	}
+	if reason != "" {
+		text += " (" + reason + ")"
+	}
+	s.opts.Log.Warn(logline.FaultMissed, "topic", "fault", "id", a.id, "command", text)
 }
 
 // recordUnselected is recordMiss for a request that the fault's filter does not select. It adds the key and the client's
@@ -79,7 +90,7 @@ func (s *Set) recordUnselected(a *active, r *Request) {
 		if cmd.Spec.Group == "connection" || cmd.Spec.Name == "raftkv.fault" {
 			continue
 		}
-		s.recordMiss(a, cmd.Spec.Name, func() (detail string) {
+		s.recordMiss(a, cmd.Spec.Name, "", func() (detail string) {
 			if a.fault.Key != "" && len(cmd.Keys) > 0 {
 				detail = fmt.Sprintf(" %.60q", database.Name(cmd.Keys[0]))
 			}

@@ -50,3 +50,25 @@ func TestUsageIsReadFromTheLogs(t *testing.T) {
 		}
 	})
 }
+
+func TestUsageHasEachReasonForAMiss(t *testing.T) {
+	var log bytes.Buffer
+	s := New(Options{Node: "n1", Body: withoutRules{}, Log: slog.New(slog.NewJSONHandler(&log, nil))})
+	for id, line := range []string{"lose-reply once", "uncertain 1% seed 1"} {
+		if _, err := s.Start(Order{ID: fmt.Sprint(id), Fault: line}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 3 {
+		hit, _ := s.SelectOnArrival(t.Context(), &Request{Command: command.Parse(bytes.Fields([]byte("INCR a")))})
+		if hit != nil {
+			hit.Claim()
+		}
+	}
+	s.Close()
+	for _, want := range []string{"INCR (an older fault took it)", "INCR (spared by chance)"} {
+		if strings.Count(log.String(), want) != 1 {
+			t.Errorf("want %q once in\n%s", want, &log)
+		}
+	}
+}
