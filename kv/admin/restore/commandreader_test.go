@@ -163,11 +163,18 @@ func TestFolderOfAppendOnlyFiles(t *testing.T) {
 		"a b":              inRESP("APPEND k 2") + "*2\r\n$3",
 	}
 	for open, want := range map[string]string{
-		"": "db1:x=1 k=old12 warning", "a.aof.manifest": "db1:x=1 k=old12 warning", "a.aof.2.base.rdb": "k=old warning",
+		"": "db1:x=1 k=old12 warning", "a.aof.manifest": "db1:x=1 k=old12 warning",
 	} {
 		if got := outcome(t, files, open); got != want {
 			t.Errorf("%q holds %q, want %q", open, got, want)
 		}
+	}
+	if got := outcome(t, files, "a.aof.2.base.rdb"); !strings.Contains(got, "lacks the writes in") {
+		t.Errorf("the base file alone: %s", got)
+	}
+	files["a.aof.2.incr.aof"], files["a b"] = "", ""
+	if got := outcome(t, files, "a.aof.2.base.rdb"); got != "k=old warning" {
+		t.Errorf("the base file beside empty parts: %s", got)
 	}
 	for _, step := range []struct{ file, text, want string }{
 		{"a.aof.2.incr.aof", "*2\r\n$3", `"a.aof.2.incr.aof": line 1: the command is cut short`}, // only the last one may be

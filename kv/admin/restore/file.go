@@ -125,6 +125,9 @@ func (f *File) open(path string) error {
 		}
 	}
 	const tarMagicAt = 257
+	if err := checkNoOtherParts(path); err != nil {
+		return err
+	}
 	f.warnIfPartOfManifest(path)
 	switch {
 	case len(start) == 0:

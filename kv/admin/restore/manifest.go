@@ -99,6 +99,25 @@ func readManifest(path string) (names []string, err error) {
 	return names, nil
 }
 
+// checkNoOtherParts fails if a manifest beside a file lists it together with another part that is not empty.
+func checkNoOtherParts(path string) error {
+	dir, name := filepath.Dir(path), filepath.Base(path)
+	manifests, _ := manifestsIn(dir) // without a readable manifest, only warnIfPartOfManifest applies
+	for _, manifest := range manifests {
+		parts, _ := readManifest(manifest)
+		if !slices.Contains(parts, name) {
+			continue
+		}
+		for _, part := range parts {
+			info, err := os.Stat(filepath.Join(dir, part))
+			if err == nil && part != name && info.Size() > 0 {
+				return fmt.Errorf("it lacks the writes in %q: name %s, or copy it to another folder to restore it alone", part, manifest)
+			}
+		}
+	}
+	return nil
+}
+
 // warnIfPartOfManifest warns if a file is only one part of an append-only file.
 func (f *File) warnIfPartOfManifest(path string) {
 	name := filepath.Base(path)
