@@ -17,7 +17,7 @@ func TestReferenceCommands(t *testing.T) {
 	p.Table([]string{"code", "meaning"},
 		[]string{strconv.Itoa(exitFound), "something matched; for `logfilter raft --diff`: the logs agree"},
 		[]string{strconv.Itoa(exitNothing), "nothing matched; for `logfilter raft --diff`: the logs differ"},
-		[]string{strconv.Itoa(exitTrouble), "the command line is wrong, or a file is unreadable"})
+		[]string{strconv.Itoa(exitTrouble), "the command line is wrong, a file is unreadable, or `--diff` compared nothing"})
 	p.Section(2, "Environment")
 	p.Table([]string{"variable", "meaning"},
 		[]string{"`NO_COLOR`", "if it is set, no colours unless `--color always` asks for them"},

@@ -3,6 +3,7 @@ package raftfile
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -26,27 +27,31 @@ func Diff(ctx context.Context, w io.Writer, paths []string) error {
 }
 
 // diffLogs tells for each group whether the logs of its nodes agree, and if not,
-// the first index where they do not. It returns ErrNothing if some differ.
+// the first index where they do not. It returns ErrNothing if some differ, and another error if no entry was compared.
 func diffLogs(w io.Writer, logs []raftLog) error {
 	var differs error
+	total := 0
 	for len(logs) > 0 {
 		n := 1
 		for n < len(logs) && logs[n].group == logs[0].group {
 			n++
 		}
-		agree, err := diffGroup(w, logs[:n])
+		agree, compared, err := diffGroup(w, logs[:n])
 		if err != nil {
 			return err
 		}
 		if !agree {
 			differs = ErrNothing
 		}
-		logs = logs[n:]
+		logs, total = logs[n:], total+compared
+	}
+	if differs == nil && total == 0 {
+		return errors.New("nothing was compared: name at least two logs of one group that have an index in common")
 	}
 	return differs
 }
 
-func diffGroup(w io.Writer, logs []raftLog) (agree bool, err error) {
+func diffGroup(w io.Writer, logs []raftLog) (agree bool, compared int, err error) {
 	var text strings.Builder
 	name := "the logs"
 	if logs[0].group.Set {
@@ -63,6 +68,8 @@ func diffGroup(w io.Writer, logs []raftLog) (agree bool, err error) {
 				fmt.Fprintf(&text, "  %s: %s\n", logs[i].node, strings.ReplaceAll(e.Text(), "\n", "\n  "))
 			}
 		}
+	case compared == 0:
+		fmt.Fprintf(&text, "%s: no index is in more than one log\n", name)
 	default:
 		fmt.Fprintf(&text, "%s: the logs agree in all %d entries that more than one of them has\n", name, compared)
 	}
@@ -74,7 +81,7 @@ func diffGroup(w io.Writer, logs []raftLog) (agree bool, err error) {
 		}
 	}
 	_, err = io.WriteString(w, text.String())
-	return !differs, err
+	return !differs, compared, err
 }
 
 // firstDifference returns the lowest index at which two logs have entries that
