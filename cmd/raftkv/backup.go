@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,9 +81,6 @@ FILE stays until the new one is complete.
 			}
 			if err != nil {
 				return fmt.Errorf("no backup was made: %w", err)
-			}
-			if what.pattern != "" && contents.Keys == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning: no key matches --keys")
 			}
 			r := backupReport{args[0], contents, time.Since(began).Milliseconds()}
 			if args[0] == stdioName {
@@ -213,7 +211,7 @@ func (a *admin) takeBackup(cmd *cobra.Command, to io.Writer, what *backupOptions
 	}
 	if what.past.given() {
 		c.End, err = what.past.take(cmd, from, w)
-		return c, err
+		return c, cmp.Or(err, checkMatched(&c))
 	}
 	var keys int64
 	for _, g := range is.Groups {
@@ -226,7 +224,15 @@ func (a *admin) takeBackup(cmd *cobra.Command, to io.Writer, what *backupOptions
 	})
 	defer end()
 	c.End, err = backup.Take(cmd.Context(), from, w)
-	return c, err
+	return c, cmp.Or(err, checkMatched(&c))
+}
+
+// checkMatched keeps a mistyped pattern from replacing a good backup by an empty one.
+func checkMatched(c *backup.Contents) error {
+	if c.Pattern != "" && c.Keys == 0 {
+		return fmt.Errorf("no key matches --keys %q", c.Pattern)
+	}
+	return nil
 }
 
 // reportPeriodically calls tell after a second, and then at growing intervals of up to a minute, until the returned

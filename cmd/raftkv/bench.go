@@ -84,6 +84,8 @@ counts from when it was due.`,
 			case err != nil:
 			case result.All.Count == 0:
 				err = errors.New("no request succeeded")
+			case result.Failed() > result.All.Count:
+				err = fmt.Errorf("most requests failed: %d of %d", result.Failed(), result.Failed()+result.All.Count)
 			case result.Left > 0:
 				err = fmt.Errorf("keys that begin with %q could not be deleted", benchPrefix)
 			}

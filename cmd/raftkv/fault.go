@@ -149,7 +149,11 @@ those that a fault has killed or stopped are started, and the command waits unti
 			if err != nil {
 				return err
 			}
-			out, err := c.Heal(cmd.Context(), strings.Join(args, " "))
+			id := strings.Join(args, " ")
+			out, err := c.Heal(cmd.Context(), id)
+			if err == nil {
+				err = c.ConfirmHealed(cmd.Context(), id, out)
+			}
 			if err != nil {
 				return err
 			}

@@ -171,7 +171,10 @@ func rawWriter(out io.Writer) io.Writer {
 		}
 	}
 	if w, ok := out.(sanitize.Writer); ok {
-		return w.To
+		out = w.To
+	}
+	if w, ok := out.(*checkedWriter); ok {
+		out = w.to
 	}
 	return out
 }

@@ -64,7 +64,8 @@ type misuse struct{ error }
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := newRoot()
 	root.SetArgs(args)
-	root.SetOut(sanitize.Writer{To: stdout})                  // nodes repeat what anybody has told them
+	out := &checkedWriter{to: stdout}
+	root.SetOut(sanitize.Writer{To: out})                     // nodes repeat what anybody has told them
 	root.SetErr(&lineByLine{to: sanitize.Writer{To: stderr}}) // what a command waits for is told beside what it does
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		// cobra reads the flags of a misspelt command as those of the one above it.
@@ -74,6 +75,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return misuse{flagError(err)}
 	})
 	cmd, err := root.ExecuteContextC(ctx)
+	if err == nil && ctx.Err() == nil { // a server that a signal ends has done its work, even if its terminal is gone
+		err = out.failure()
+	}
 	if err == nil {
 		return 0
 	}

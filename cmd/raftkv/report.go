@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,8 @@ import (
 type reportJSON struct {
 	File string `json:"file"`
 	report.Contents
+
+	hasLogsOrStatus bool
 }
 
 func newReport() *cobra.Command {
@@ -53,7 +56,7 @@ It leaves out traces, because they contain keys.`,
 			if err != nil {
 				return fmt.Errorf("no report was made: %w", err)
 			}
-			return where.print(cmd, made, func(out io.Writer) error {
+			err = where.print(cmd, made, func(out io.Writer) error {
 				for _, lacks := range made.Missing {
 					fmt.Fprintf(out, "without %s\n", lacks)
 				}
@@ -61,6 +64,10 @@ It leaves out traces, because they contain keys.`,
 					humanize.Count(len(made.Files), "file"))
 				return err
 			})
+			if err == nil && !made.hasLogsOrStatus {
+				err = errors.New("the report has neither logs nor a status: name a data folder with --data, or a running node with --addr")
+			}
+			return err
 		},
 	}
 	where.add(cmd.Flags())
@@ -109,7 +116,8 @@ func (a *admin) report(cmd *cobra.Command, path, config string) (made reportJSON
 	if err != nil {
 		return made, errors.Join(err, f.Discard())
 	}
-	return reportJSON{path, w.Contents}, f.Commit()
+	hasStatus := slices.ContainsFunc(w.Files, func(file report.File) bool { return file.Name == "status.json" })
+	return reportJSON{path, w.Contents, len(folders) > 0 || hasStatus}, f.Commit()
 }
 
 // fill adds all but the configuration file.

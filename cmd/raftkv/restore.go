@@ -83,9 +83,6 @@ interruption you run the same command again.`,
 			if err != nil {
 				return err
 			}
-			if pattern != "" && result.Restored+result.Skipped+result.Expired+result.Databases == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning: no key of the file matches --keys")
-			}
 			explainKeyByKey(cmd.ErrOrStderr(), &result)
 			if err := where.print(cmd, restoreReport{result, file.Unsupported}, func(out io.Writer) error {
 				_, err := fmt.Fprintf(out, "%s restored in %s%s\n", humanize.Count(result.Restored, "key"), roundTime(time.Since(began)),
@@ -110,6 +107,9 @@ interruption you run the same command again.`,
 func checkComplete(file *restore.File, result *restore.Result, chosen bool) error {
 	if left := file.UnsupportedKeys() + result.Databases; left > 0 {
 		return fmt.Errorf("%s of the file left out; all others are restored", humanize.Count(left, "key"))
+	}
+	if chosen && result.Restored+result.Skipped+result.Expired == 0 {
+		return errors.New("no key of the file matches --keys")
 	}
 	if !chosen && slices.ContainsFunc(file.Unsupported, func(l restore.Unsupported) bool { return l.What == "functions" }) {
 		return errors.New("the file's functions were left out; all keys are restored. Load their code with SCRIPT LOAD")

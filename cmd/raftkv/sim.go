@@ -103,7 +103,20 @@ func (o *simOptions) trial(number uint64) trial.Trial {
 	return t
 }
 
+// plansNoFault reports whether all seeds would run without a fault. It returns false if it is interrupted.
+func (o *simOptions) plansNoFault(ctx context.Context) bool {
+	for number := range o.seeds {
+		if len(o.trial(number).Faults) > 0 || ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
 func (o *simOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
+	if len(o.focus.Faults) > 0 && o.plansNoFault(ctx) {
+		return verdict{exitUndecided, "no seed has a fault of --faults: raise --for or --seeds, or choose other --workloads"}
+	}
 	module, err := loadSimulator(ctx, stderr)
 	if err != nil {
 		return err

@@ -220,6 +220,9 @@ func terminalOf(out io.Writer) (*os.File, bool) {
 	if w, ok := out.(sanitize.Writer); ok {
 		out = w.To
 	}
+	if w, ok := out.(*checkedWriter); ok {
+		out = w.to
+	}
 	screen, ok := out.(*os.File)
 	return screen, ok && term.IsTerminal(int(screen.Fd()))
 }

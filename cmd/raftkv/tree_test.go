@@ -104,7 +104,7 @@ func TestWhyNobodyAnswers(t *testing.T) {
 			if says := r.stdout + r.stderr; !strings.Contains(says, test.says) || !test.unclear && strings.Contains(says, "may or may not have taken effect") {
 				t.Errorf("%s, for %s, does not say %q but\n%s", path, test.what, test.says, says)
 			}
-			if r.code == 0 && path != "report" { // which is for dead clusters, too
+			if r.code == 0 {
 				t.Errorf("%s, for %s, ends with 0", path, test.what)
 			}
 		}

@@ -72,7 +72,6 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	cluster.Must(t, "restore", file, "--addr", addr, "--replace", "--keys", "user:?")
 	cluster.Must(t, "restore", file, "--addr", addr) // all is as it was: nothing stands in the way
-	cluster.Must(t, "restore", file, "--addr", addr, "--keys", "nothing")
 	do("FLUSHALL")
 	cluster.Must(t, "restore", file, "--addr", addr)
 	for key, want := range map[string]string{"user:1": "v1", "bin\x00\xff\r\n": "\x00\r\n\xfe", "empty": "", "counter": "1"} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -115,6 +116,40 @@ func (c *Target) checkRevived(ctx context.Context, lines []string) error {
 		}
 	}
 	return nil
+}
+
+// ConfirmHealed fails if a node that hangs may still have a fault after Heal with this id. A dead node has no faults.
+func (c *Target) ConfirmHealed(ctx context.Context, id string, h Healed) error {
+	if c.Local != nil && id == "" { // Heal has resumed all nodes first
+		return nil
+	}
+	var status wire.Status
+	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
+		return fmt.Errorf("it is unknown whether the faults have ended on all nodes; run the command again: %w", err)
+	}
+	for _, n := range status.Nodes {
+		concerned := id == "" || slices.ContainsFunc(h.Healed, func(line string) bool {
+			f, err := faultinject.Parse(line)
+			return err == nil && f.Concerns(n.ID)
+		})
+		if concerned && n.State != wire.NodeUp && c.hangs(ctx, n.HTTP) {
+			return fmt.Errorf("%s does not answer, so the faults may have ended only on the other nodes: resume it, and heal again", n.ID)
+		}
+	}
+	return ctx.Err()
+}
+
+// hangs reports whether a node accepts connections but does not answer, as a paused process does.
+func (c *Target) hangs(ctx context.Context, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, reports.AliveFor)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_, err = c.NodeState(ctx, addr)
+	return err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded)
 }
 
 // healBody keeps the node that is asked from starting and resuming nodes, if this process can do that.
