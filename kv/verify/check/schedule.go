@@ -151,8 +151,9 @@ func parseClass(word string) ([]Class, error) {
 	case class == none || slices.Contains(Classes, class):
 		return []Class{class}, nil
 	}
+	names := faultinject.Names{Chosen: map[string]string{"LEADER": "the-leader"}} // as in the run, where a number after it is the fault's
 	for line := range strings.SplitSeq(word, joint) {
-		if _, err := (faultinject.Names{}).Parse(strings.Fields(line)); err != nil {
+		if _, err := names.Parse(strings.Fields(line)); err != nil {
 			return nil, fmt.Errorf("%q is no class of faults: there are all, none and %s; and as a fault's line: %w", line, ClassNames(), err)
 		}
 	}

@@ -79,3 +79,9 @@ func TestParseClasses(t *testing.T) {
 		t.Errorf("what to do instead is not said: %v", err)
 	}
 }
+
+func TestParseClassesLeavesANumberAfterLeaderToTheFault(t *testing.T) {
+	if _, err := ParseClasses([]string{"bandwidth LEADER 5000", "compact LEADER 2", "kill LEADER 2"}); err != nil {
+		t.Error(err)
+	}
+}
