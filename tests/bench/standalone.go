@@ -95,8 +95,9 @@ func (l *lab) contenders(ctx context.Context, o *standaloneOptions) (all []*cont
 		if all = append(all, own); i == 0 {
 			base = own
 		}
-		if groups == 1 && o.follower {
-			all = append(all, &contender{system: own.system, label: name + " follower", addr: own.follower, base: own})
+		follower, withFollower := own.atFollower(own), groups == 1 && o.follower
+		if withFollower {
+			all = append(all, follower)
 		}
 		for _, program := range o.others {
 			other, err := l.standaloneCluster(ctx, name+" "+filepath.Base(program), program, groups, own)
@@ -104,9 +105,16 @@ func (l *lab) contenders(ctx context.Context, o *standaloneOptions) (all []*cont
 				return nil, err
 			}
 			all = append(all, other)
+			if withFollower {
+				all = append(all, other.atFollower(follower))
+			}
 		}
 	}
 	return all, nil
+}
+
+func (c *contender) atFollower(base *contender) *contender {
+	return &contender{system: c.system, label: c.label + " follower", addr: c.follower, base: base}
 }
 
 // standaloneCluster starts a cluster. Its address is that of the leader if there is only one.
