@@ -113,15 +113,14 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	if shares {
 		g = c.groupToShare(slot)
 	}
-	inLog := false
 	if g != nil {
-		_, inLog = c.fitsLog(routing.Route{Group: g, Leader: true}, t.queue)
+		_, t.fitsLog = c.fitsLog(routing.Route{Group: g, Leader: true}, t.queue)
 		// An estimate of its memory would miss the writes of pending jobs.
-		if inLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return execute.Amplifies(q.Spec) }) {
+		if t.fitsLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return execute.Amplifies(q.Spec) }) {
 			c.addJob(cmd, slot, t, !c.notifiesKeyEvents() && t.mayCombine())
 			return true
 		}
-		if inLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {
+		if t.fitsLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {
 			return true
 		}
 	}
@@ -129,7 +128,7 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 		c.multi, c.db = *t, db
 		return false
 	}
-	c.addJob(cmd, slot, t, !inLog && !c.isAlone() && (g != nil || shares && c.sharesAcross() && t.mayCombine()))
+	c.addJob(cmd, slot, t, !t.fitsLog && !c.isAlone() && (g != nil || shares && c.sharesAcross() && t.mayCombine()))
 	return true
 }
 

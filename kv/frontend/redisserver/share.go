@@ -80,18 +80,21 @@ func (t *turn) tryAcross(tx *transaction, n int) (results []kv.Reply, failed boo
 	return all.Elems[:min(len(all.Elems), n)], all.Kind == kv.Error
 }
 
-// shareInGroup runs steps in one workspace and one log entry.
+// shareInGroup runs steps in one workspace and one log entry. A step that fits the log locks no keys, as it would not there: it must
+// neither wait for another client's script, nor hold up other writes after a conflict.
 func (t *turn) shareInGroup(slot uint16, end int) {
 	c, parts := t.conn, t.partsUpTo(end)
-	runs := make([]txn.Job, len(parts))
+	runs, retries := make([]txn.Job, len(parts)), true
 	var keys, last [][]byte
 	for i, part := range parts {
 		runs[i] = func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, part) }
-		if own := part.allKeys(); !slices.EqualFunc(own, last, slices.Equal) {
+		if part.fitsLog {
+			retries = false
+		} else if own := part.allKeys(); !slices.EqualFunc(own, last, slices.Equal) {
 			keys, last = append(keys, own...), own
 		}
 	}
-	t.setResults(c.server.txns.WritePipeline(slot, keys, runs))
+	t.setResults(c.server.txns.WritePipeline(slot, keys, runs, retries))
 }
 
 // partsUpTo returns a transaction for each of the next steps that uses data.
@@ -101,7 +104,8 @@ func (t *turn) partsUpTo(end int) []*transaction {
 		if s := &t.steps[i]; s.tx != nil {
 			parts = append(parts, s.tx)
 		} else if s.run != nil {
-			parts = append(parts, t.conn.transactionOf(t.sequence.commands[i]))
+			part := t.conn.transactionOf(t.sequence.commands[i])
+			part.fitsLog, parts = true, append(parts, part)
 		}
 	}
 	return parts

@@ -30,6 +30,7 @@ type transaction struct {
 	watched map[string]bool // their keys
 	missing []missing       // of the watched keys
 	db      int             // that was selected before MULTI
+	fitsLog bool            // it needed no workspace when it joined the turn
 
 	// For a command that is executed as a transaction (across.go):
 	script    *scriptCall    // set if it is a script

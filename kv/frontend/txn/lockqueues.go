@@ -54,6 +54,7 @@ type job struct {
 	declared  [][]byte // at the coordinator: the keys that the runs name, in their order
 	used      [][]byte // keys used by the last run
 	runs      []Job
+	retries   bool // it runs again after a conflict in its group
 	tries     int  // runs that ended in a conflict
 	snapshot  bool // the next run needs Workspace.takeSnapshot
 	running   bool

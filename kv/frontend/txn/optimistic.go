@@ -86,9 +86,9 @@ func (r *Runner) Wait() { r.wait.Wait() }
 // that it is known to use, and slot is their slot as returned by command.HomeOf.
 func (r *Runner) Write(slot uint16, keys [][]byte, run Job) kv.Reply {
 	whole := r.workspaceSlot(slot)
-	replies, err := r.write(whole, keys, run)
+	replies, err := r.write(whole, keys, true, run)
 	if slot != whole && (err == kv.ErrCrossSlot || err == "" && isError(&replies[0], kv.ErrCrossSlot)) {
-		replies, err = r.write(slot, keys, run) // the cluster was divided meanwhile
+		replies, err = r.write(slot, keys, true, run) // the cluster was divided meanwhile
 	}
 	if err != "" {
 		return err.Reply()
@@ -105,9 +105,9 @@ func isError(r *kv.Reply, err kv.ReplyError) bool {
 // slot has the flag shard.Several unless all jobs are on that slot.
 //
 // After a definite failure the prefix is empty, because another job than the first may be the cause. The caller must
-// then run the first with Write.
-func (r *Runner) WritePipeline(slot uint16, keys [][]byte, runs []Job) []kv.Reply {
-	replies, err := r.write(slot, keys, runs...)
+// then run the first with Write. Without retries a conflict is such a failure, so only the given keys are ever locked.
+func (r *Runner) WritePipeline(slot uint16, keys [][]byte, runs []Job, retries bool) []kv.Reply {
+	replies, err := r.write(slot, keys, retries, runs...)
 	if err != "" {
 		return nil
 	}
@@ -123,8 +123,8 @@ func (r *Runner) workspaceSlot(slot uint16) uint16 {
 }
 
 // write returns the replies of the last run of the jobs, and the definite error that invalidates them, if any.
-func (r *Runner) write(slot uint16, keys [][]byte, runs ...Job) ([]kv.Reply, kv.ReplyError) {
-	j := &job{slot: slot, runs: runs, since: time.Now(), done: make(chan struct{})}
+func (r *Runner) write(slot uint16, keys [][]byte, retries bool, runs ...Job) ([]kv.Reply, kv.ReplyError) {
+	j := &job{slot: slot, runs: runs, retries: retries, since: time.Now(), done: make(chan struct{})}
 	j.addKeys(keys)
 	if b := r.locks.add(j); b != nil {
 		r.startBatches(r.serveBatch(b)...)
@@ -229,7 +229,7 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 			return routing.ErrorOf(err).Reply()
 		default:
 			r.retryBatch(b)
-			return ErrTooManyConflicts.Reply() // for the jobs that have reached maxTries
+			return ErrTooManyConflicts.Reply() // for the jobs that get no further try
 		}
 	}
 }
@@ -242,13 +242,13 @@ func (r *Runner) keepFirst(b *batch, n int) {
 	}
 }
 
-// retryBatch requeues the jobs of a batch after a conflict. Jobs that have reached maxTries stay in b.jobs.
+// retryBatch requeues the jobs of a batch after a conflict. Jobs that get no further try stay in b.jobs.
 func (r *Runner) retryBatch(b *batch) {
 	probe.Reached(probe.TransactionConflict)
 	var again, failed []*job
 	for _, j := range b.jobs {
 		j.addKeys(j.used)
-		if j.tries++; j.tries < maxTries {
+		if j.tries++; j.retries && j.tries < maxTries {
 			again = append(again, j)
 		} else {
 			failed = append(failed, j)
