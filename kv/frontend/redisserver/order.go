@@ -7,6 +7,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -164,14 +165,18 @@ func (t *turn) prefix(limit int, accept func(i int) bool) (p prefix) {
 }
 
 // prefixInSlot returns the steps that should share a workspace of one slot, or of an undivided cluster. Plain commands cost
-// less in the log, so they join only if they alternate with jobs.
+// less in the log, so they join only if they alternate with jobs. Reads of collections need the backpressure of reads.go.
 func (t *turn) prefixInSlot(slot uint16, joins func(i int) bool) prefix {
 	c, limit := t.conn, cmp.Or(t.sequence.window, len(t.steps))
 	if g := c.groupToShare(slot); g == nil || g.Level() < agreed.BoundsLevel || !t.hasJobs {
 		return prefix{}
 	}
 	inSlot := func(i int) bool { return slot >= shard.Slots || t.steps[i].slot == slot }
-	mixed := t.prefix(limit, func(i int) bool { return inSlot(i) && (t.steps[i].isJob() || joins(i)) })
+	mixes := func(i int) bool {
+		s := &t.steps[i]
+		return inSlot(i) && (s.isJob() || joins(i) && (s.mayWrite() || !execute.Amplifies(s.spec)))
+	}
+	mixed := t.prefix(t.prefix(limit, mixes).lastWrite, mixes)
 	if mixed.segments > maxSegments {
 		return mixed
 	}

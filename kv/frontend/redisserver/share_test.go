@@ -1,6 +1,7 @@
 package redisserver_test
 
 import (
+	"bytes"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -35,4 +36,18 @@ func TestPlainCommandsAmongScriptsTakeNoLocks(t *testing.T) {
 			t.Errorf("conflicts %v: %q after %v", conflicts, got, took)
 		}
 	}
+}
+
+// A read of a collection needs the backpressure of reads.go, and a read behind the last write saves no entry.
+func TestReadsThatStayOutOfSharedWorkspaces(t *testing.T) {
+	g := &hookedGroup{refuse: func(p *group.Proposal) kv.ReplyError {
+		if bytes.Contains(p.Commands, []byte("large")) {
+			t.Errorf("the read is part of %q", p.Commands)
+		}
+		return ""
+	}}
+	w, _ := serveRouted(t, g, true)
+	p := w.dial(t)
+	p.pipeline(incrScript+"a", "SET|b|1", incrScript+"a", "LRANGE|large|0|-1", incrScript+"a")
+	p.pipeline(incrScript+"a", "SET|b|1", incrScript+"a", "GET|large")
 }
