@@ -346,20 +346,28 @@ const maxTimeLead = 100 * time.Millisecond
 
 // now returns the run's TIME. It is constant within a run, and grows from run to run, because programs use it as a unique name.
 func (x *scriptCall) now() time.Time {
-	for s := x.conn.server; x.micros == 0; {
-		clock := s.opts.Now
-		if x.workspace != nil {
-			clock = x.workspace.NextTime
-		}
-		next, last := clock().UnixMicro(), s.lastScriptTime.Load()
-		if last-next < maxTimeLead.Microseconds() {
+	switch s := x.conn.server; {
+	case x.micros != 0:
+	case x.workspace != nil:
+		x.micros = x.workspace.NextTime(s.nextScriptTime)
+	default:
+		now := s.opts.Now().UnixMicro()
+		x.micros = s.nextScriptTime(now, now)
+	}
+	return time.UnixMicro(x.micros)
+}
+
+// nextScriptTime returns a time from earliest on that follows the node's last TIME, unless a wrong clock has given that.
+func (s *Server) nextScriptTime(earliest, now int64) int64 {
+	for {
+		next, last := earliest, s.lastScriptTime.Load()
+		if last-max(earliest, now) < maxTimeLead.Microseconds() {
 			next = max(next, last+1)
 		}
 		if s.lastScriptTime.CompareAndSwap(last, next) {
-			x.micros = next
+			return next
 		}
 	}
-	return time.UnixMicro(x.micros)
 }
 
 // UsedKeys implements script.Host.

@@ -2,12 +2,15 @@ package redisserver_test
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
 )
 
@@ -50,4 +53,40 @@ func TestReadsThatStayOutOfSharedWorkspaces(t *testing.T) {
 	p := w.dial(t)
 	p.pipeline(incrScript+"a", "SET|b|1", incrScript+"a", "LRANGE|large|0|-1", incrScript+"a")
 	p.pipeline(incrScript+"a", "SET|b|1", incrScript+"a", "GET|large")
+}
+
+// interleavedGroup calls a function before each look at the state, except for the looks that the function causes.
+type interleavedGroup struct {
+	*hookedGroup
+	between func()
+	inside  atomic.Bool
+	clock   atomic.Int64 // Unix time in ms
+}
+
+func (g *interleavedGroup) Now() time.Time { return time.UnixMilli(g.clock.Load()) }
+
+func (g *interleavedGroup) View(f func(*store.Store)) {
+	if !g.inside.Swap(true) {
+		g.between()
+		g.inside.Store(false)
+	}
+	g.hookedGroup.View(f)
+}
+
+func TestTimeGrowsInLongTransaction(t *testing.T) {
+	const now = "EVAL|local t = redis.call('time') return t[1] * 1e6 + t[2]|1|"
+	g := &interleavedGroup{hookedGroup: new(hookedGroup)}
+	w, n := serveRouted(t, g.hookedGroup, true)
+	other := w.dial(t)
+	g.clock.Store(1e12)
+	g.between = func() {
+		g.clock.Add(60)
+		other.pipeline(now + "other")
+	}
+	n.set(routing.Route{Group: g, Leader: true})
+	times := strings.Fields(strings.Trim(w.dial(t).pipeline("MULTI", now+"a", now+"b", now+"c", "EXEC")[4], "[]"))
+	times = append(times, w.dial(t).pipeline(now+"d")...)
+	if !slices.IsSorted(times) || len(slices.Compact(times)) != 4 {
+		t.Errorf("the times are %q", times)
+	}
 }

@@ -35,7 +35,7 @@ type Workspace struct {
 	// now is the group's time when the workspace was created. A writing workspace uses it as its clock. A read-only one
 	// uses the state's clock: a key that expired by any other clock could reappear in a later read.
 	now      time.Time
-	ticks    int // calls of NextTime
+	lastTime int64 // result of NextTime
 	readOnly bool
 	// readIndex is nil if the workspace always begins behind one.
 	readIndex *readIndex
@@ -135,10 +135,11 @@ func (p *Workspace) Group() routing.Group { return p.group }
 // Limits returns the memory that the jobs may use.
 func (p *Workspace) Limits() execute.Usage { return p.limit }
 
-// NextTime returns the group's time when the workspace was created, plus a microsecond for each earlier call.
-func (p *Workspace) NextTime() time.Time {
-	p.ticks++
-	return p.now.Add(time.Duration(p.ticks-1) * time.Microsecond)
+// NextTime returns a Unix time in µs that is later than its earlier results, and not before the workspace's clock. choose gets the
+// earliest such time and the group's current time, and may return a later one than the former.
+func (p *Workspace) NextTime(choose func(earliest, now int64) int64) int64 {
+	p.lastTime = choose(max(p.now.UnixMicro(), p.lastTime+1), p.group.Now().UnixMicro())
+	return p.lastTime
 }
 
 // Peek returns the value of a string that has been fetched.
