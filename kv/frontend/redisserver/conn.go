@@ -38,23 +38,24 @@ type conn struct {
 	nc     net.Conn
 	proxy  *proxyConn // nc, if the client is another node's
 
-	inbox    inbox.Inbox
-	out      []byte    // replies not yet written
-	answered time.Time // when the last write got its reply; see group.Proposal.Answered
-	args     [][]byte
-	protocol int  // 2 or 3
-	closing  bool // after the replies
-	gone     bool // the client does not take replies any more
-	unfenced bool // see mustDrop
-	beside   backgroundReader
-	pushes   pushes
-	holding  bool // pushes, until the replies have gone
-	midReply bool // a part of a reply has gone, and not all of it
-	monitors bool
-	watched  changelog.Reader // of RAFTKV.WATCH, or nil
-	mayWatch func(key string) bool
-	hears    pubsub.Counts  // names that it listens to
-	tracked  *trackingState // nil: the client keeps nothing
+	inbox        inbox.Inbox
+	out          []byte    // replies not yet written
+	answered     time.Time // when the last write got its reply; see group.Proposal.Answered
+	args         [][]byte
+	protocol     int  // 2 or 3
+	closing      bool // after the replies
+	gone         bool // the client does not take replies any more
+	unfenced     bool // see mustDrop
+	hasPublished bool // this node has published a message of the client
+	beside       backgroundReader
+	pushes       pushes
+	holding      bool // pushes, until the replies have gone
+	midReply     bool // a part of a reply has gone, and not all of it
+	monitors     bool
+	watched      changelog.Reader // of RAFTKV.WATCH, or nil
+	mayWatch     func(key string) bool
+	hears        pubsub.Counts  // names that it listens to
+	tracked      *trackingState // nil: the client keeps nothing
 	// writeUntil is the deadline of writes to a client that does not read.
 	writeUntil time.Time
 	// inline says that the turn is run by who has others to serve: what would have to

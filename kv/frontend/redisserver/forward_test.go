@@ -107,12 +107,13 @@ func (g *fakeGroup) write(args ...string) {
 type scriptedLeader chan forwarded
 
 type forwarded struct {
-	Waiter  uint64
-	Timeout time.Duration
-	command string
-	answer  []kv.Reply
-	err     kv.ReplyError
-	reply   chan forwarded
+	Waiter   uint64
+	Timeout  time.Duration
+	Messages bool
+	command  string
+	answer   []kv.Reply
+	err      kv.ReplyError
+	reply    chan forwarded
 }
 
 func (scriptedLeader) ID() uint32   { return 1 }

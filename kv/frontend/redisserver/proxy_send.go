@@ -227,6 +227,8 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	}
 	e := c.newProxiedRequest(t.db)
 	e.Exec, e.Watches, e.Missing, e.Pipelined = true, t.watches, t.missing, t.pipelined
+	// Messages that return with the reply are lost with it. That is the price of their order among the client's other messages.
+	ordered := c.hasPublished || !c.isAlone() || len(t.dataCommands()) < len(t.queue)
 	var commands []byte
 	parts, sent := t.parts, make(map[string]bool)
 	if parts == nil {
@@ -238,7 +240,7 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 		}
 		for _, q := range parts[i].dataCommands() {
 			commands = c.server.appendProxied(commands, q.Args, sent)
-			q.published, e.Messages = nil, e.Messages || q.Spec.Scripts()
+			q.published, e.Messages = nil, e.Messages || ordered && q.Spec.Scripts()
 			if !t.pipelined { // a pipeline has one database
 				e.DBs = append(e.DBs, q.db)
 			}

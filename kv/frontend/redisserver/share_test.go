@@ -2,6 +2,7 @@ package redisserver_test
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -88,5 +89,25 @@ func TestTimeGrowsInLongTransaction(t *testing.T) {
 	times = append(times, w.dial(t).pipeline(now+"d")...)
 	if !slices.IsSorted(times) || len(slices.Compact(times)) != 4 {
 		t.Errorf("the times are %q", times)
+	}
+}
+
+// Messages that return with a reply are lost with it, so the leader publishes them unless that could change their order.
+func TestForwardedScriptsReturnMessagesOnlyForOrder(t *testing.T) {
+	leader := make(scriptedLeader, 1)
+	w, n := serveRouted(t, new(hookedGroup), true)
+	n.set(routing.Route{Remote: leader})
+	for lines, want := range map[string]bool{
+		"MULTI;EVAL return 1 k;EXEC;":             false,
+		"MULTI;EVAL return 1 k;PUBLISH c m;EXEC;": true,
+		"MULTI;EVAL return 1 k;EXEC;PUBLISH c m;": true,
+		"PUBLISH c m;MULTI;EVAL return 1 k;EXEC;": true,
+	} {
+		fmt.Fprint(w.dial(t), strings.ReplaceAll(lines, ";", "\r\n"))
+		f := leader.expect(t, "EVAL return 1 k")
+		if f.Messages != want {
+			t.Errorf("%s asks for messages: %v", lines, f.Messages)
+		}
+		f.losesAnswer()
 	}
 }

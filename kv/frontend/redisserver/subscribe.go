@@ -106,6 +106,7 @@ func publish(c *conn, a [][]byte) kv.Reply {
 		return err.Reply()
 	}
 	c.awaitSubscribers()
+	c.hasPublished = true
 	if c.hears.Any() {
 		c.holdPushes() // the client receives its own message after the reply
 	}
