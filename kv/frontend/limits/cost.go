@@ -43,6 +43,9 @@ func (e Cost) With(g routing.Group, cmd command.Parsed, maxValue int) Cost {
 	if amplifies && spec.CheckArity(len(args)) == nil && !e.Estimate.AddByArguments(spec, args) {
 		e.Estimate = estimate(e.Estimate, g, spec, args, maxValue)
 	}
+	if spec.Reads() && len(cmd.KeyRange) > 0 && !g.Serving() {
+		return e.withForwardedRead(g, cmd)
+	}
 	if !spec.Write() {
 		return e
 	}
@@ -97,11 +100,8 @@ func (e Cost) withRewrites(g routing.Group, cmd command.Parsed) Cost {
 	return e
 }
 
-// WithForwardedRead adds the reply size of a read that another node will execute. Other commands add nothing.
-func (e Cost) WithForwardedRead(g routing.Group, cmd command.Parsed) Cost {
-	if !cmd.Spec.Reads() || len(cmd.KeyRange) == 0 {
-		return e
-	}
+// withForwardedRead adds the reply size of a read that another node will execute.
+func (e Cost) withForwardedRead(g routing.Group, cmd command.Parsed) Cost {
 	if len(cmd.KeyRange) > maxInspectedKeys {
 		e.ForwardedReplyBytes = MaxForwardedReplyBytes + 1
 		return e

@@ -277,9 +277,6 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	}
 	if t.followsWrites(r) { // it follows the writes into the log, unless that costs too much
 		cost := r.cost.With(g, cmd, t.conn.server.opts.MaxValue)
-		if !g.Serving() {
-			cost = cost.WithForwardedRead(g, cmd)
-		}
 		small := len(r.proposal.Commands)+len(raw) <= maxTurnBytes // the leader may refuse a larger proposal for lack of memory
 		switch {
 		case small && !limits.Long(cmd) && cost.ForwardedReplyBytes <= limits.MaxForwardedReplyBytes && cost.Weight() <= group.MaxEntryWeight:

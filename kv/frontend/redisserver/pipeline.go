@@ -143,9 +143,7 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 	args := make([][][]byte, len(tx.queue))
 	for i := 0; fits && i < len(args); i++ {
 		q := tx.queue[i]
-		if args[i], cost = q.Args, cost.With(g, q.Parsed, c.server.opts.MaxValue); !g.Serving() {
-			cost = cost.WithForwardedRead(g, q.Parsed)
-		}
+		args[i], cost = q.Args, cost.With(g, q.Parsed, c.server.opts.MaxValue)
 		fits = !cost.ExceedsProposal() && tooEarly(g, q.Parsed, true) == "" && !c.server.txns.Locked(q.Parsed)
 	}
 	if !fits {

@@ -21,9 +21,6 @@ func (r *Runner) FitsLog(route routing.Route, commands []command.Parsed) (cost l
 		}
 		if route.Leader {
 			cost = cost.With(route.Group, cmd, r.MaxValue)
-			if !route.Group.Serving() {
-				cost = cost.WithForwardedRead(route.Group, cmd)
-			}
 		}
 		expensive := long > maxLongInLog || cost.RewriteBytes > limits.MaxRewriteBytes ||
 			cost.ForwardedReplyBytes > limits.MaxForwardedReplyBytes
