@@ -189,6 +189,9 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	if !write && c.inline && limits.Long(cmd) {
 		return false
 	}
+	if write && c.turn.hasJobs && limits.Long(cmd) { // its cost depends on their writes
+		c.turn.settle()
+	}
 	g, err, ok := c.groupFor(cmd)
 	switch {
 	case !ok:
@@ -301,14 +304,9 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 // mustReadFirst reports whether a write could overtake the run's reads. A turn with jobs keeps the order of all steps.
 func (t *turn) mustReadFirst(r *run) bool { return len(r.reads) > 0 && !t.hasJobs }
 
-// followsWrites reports whether the next read of the run would share an entry with writes.
-func (t *turn) followsWrites(r *run) bool {
-	if !t.hasJobs {
-		return len(r.proposal.Ends) > 0
-	}
-	last := &t.steps[len(t.steps)-1]
-	return last.run == r && !last.read
-}
+// followsWrites reports whether the next read of the run would share an entry with writes. Behind a job its cost is not known yet,
+// so executeSegment decides.
+func (t *turn) followsWrites(r *run) bool { return len(r.proposal.Ends) > 0 && !t.hasJobs }
 
 // settle executes what is pending and appends the replies in order.
 func (t *turn) settle() {

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -135,7 +137,7 @@ type prefix struct {
 
 // prefix returns the longest prefix of up to limit steps whose indexes are accepted.
 func (t *turn) prefix(limit int, accept func(i int) bool) (p prefix) {
-	var last *step
+	var first *step // of the last segment
 	for i := t.next; i < len(t.steps) && p.steps < limit; i++ {
 		s := &t.steps[i]
 		if !s.usesData() {
@@ -152,14 +154,13 @@ func (t *turn) prefix(limit int, accept func(i int) bool) (p prefix) {
 		switch {
 		case p.segments > maxSegments:
 		case s.isJob() && t.conn.divided(s.slot):
-			p.segments++
+			p.segments, first = p.segments+1, s
 			if s.mayWrite() && t.conn.spansGroups() && !t.conn.inOneGroup(s.tx.allKeys()) {
 				p.segments += maxSegments - 1
 			}
-		case last == nil || s.run != last.run || s.read != last.read || s.isJob() && s.slot != last.slot && !t.conn.node.Undivided():
-			p.segments++
+		case first == nil || s.run != first.run || first.read && !s.read || s.isJob() && s.slot != first.slot && !t.conn.node.Undivided():
+			p.segments, first = p.segments+1, s
 		}
-		last = s
 	}
 	return p
 }
@@ -199,11 +200,7 @@ func (t *turn) readInPlace(end int) bool {
 	if q.copies || slices.ContainsFunc(t.steps[t.next:end], func(s step) bool { return s.run != nil && !s.read }) {
 		return false
 	}
-	for i := t.next; i < end; i++ {
-		if r := t.steps[i].run; r != nil {
-			r.reads = append(r.reads, q.commands[i])
-		}
-	}
+	t.addReads(end)
 	if readAcross(t.conn.server.ctx, t); t.hasAllReads() {
 		q.begun = end
 		return true
@@ -215,28 +212,69 @@ func (t *turn) readInPlace(end int) bool {
 	return false
 }
 
-// executeSegment executes the next steps of one group. Its reads run when they are answered: see reads.go.
+// executeSegment executes the next steps of one group. Reads at its start run when they are answered: see reads.go.
 func (t *turn) executeSegment() {
-	q, r, part := &t.sequence, t.steps[t.next].run, group.NewProposal()
-	for q.begun = t.next; q.begun < len(t.steps); q.begun++ {
-		s := &t.steps[q.begun]
-		if s.usesData() && (s.run != r || s.read != t.steps[t.next].read) {
-			break
-		}
-		if s.read {
-			r.reads = append(r.reads, q.commands[q.begun])
-		} else if s.run != nil {
-			part.Add(s.raw())
-		}
+	q, r := &t.sequence, t.steps[t.next].run
+	if t.steps[t.next].read {
+		q.begun = t.prefix(len(t.steps), func(i int) bool { return t.steps[i].run == r && t.steps[i].read }).end
+		t.addReads(q.begun)
+		return
 	}
-	switch {
-	case len(part.Ends) == 0:
-	case r.remote != nil:
-		t.callProxied(r, part, t.steps[t.next:q.begun])
-	default:
-		part.Weight, part.Author = r.proposal.Weight, r.proposal.Author
+	part, end := t.nextProposal(r)
+	if r.remote != nil {
+		t.callProxied(r, part, t.steps[t.next:end])
+	} else {
 		r.group.Propose(part)
 		part.Wait()
 	}
-	r.proposal.Replies = append(r.proposal.Replies, part.Replies...)
+	t.storeReplies(part.Replies)
+}
+
+// nextProposal returns a proposal of the next steps of a run, and the index behind them. In a turn with jobs it estimates their cost
+// anew, because only now does the state have the writes of these jobs.
+func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
+	part = group.NewProposal()
+	part.Weight, part.Author = r.proposal.Weight, r.proposal.Author
+	var cost limits.Cost
+	severalSlots := false // such a command may run again across groups, and step.overtaken would not see a read beside it
+	return part, t.prefix(len(t.steps), func(i int) bool {
+		s, cmd := &t.steps[i], t.sequence.commands[i]
+		severalSlots = severalSlots || s.slot >= shard.Slots
+		if s.run != r || s.read && (severalSlots || limits.Long(cmd)) {
+			return false
+		}
+		if t.hasJobs && r.remote == nil {
+			if s.tx == nil {
+				cost = cost.With(r.group, cmd, t.conn.server.opts.MaxValue)
+			} else {
+				for _, q := range s.tx.queue {
+					cost = cost.With(r.group, q.Parsed, t.conn.server.opts.MaxValue)
+				}
+			}
+			if i > t.next && cost.ExceedsProposal() {
+				return false
+			}
+			part.Weight = cost.Weight()
+		}
+		var raw []byte
+		if s.read {
+			raw = resp.AppendCommand(nil, cmd.Args...)
+		} else {
+			raw = s.raw()
+		}
+		if i > t.next && r.remote == nil && len(part.Commands)+len(raw) > maxTurnBytes {
+			return false
+		}
+		part.Add(raw)
+		return true
+	}).end
+}
+
+// addReads gives the next steps, up to end, back to their runs. All of them that use data must be reads.
+func (t *turn) addReads(end int) {
+	for i := t.next; i < end; i++ {
+		if r := t.steps[i].run; r != nil {
+			r.reads = append(r.reads, t.sequence.commands[i])
+		}
+	}
 }

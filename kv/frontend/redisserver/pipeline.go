@@ -115,8 +115,11 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	}
 	if g != nil {
 		_, t.fitsLog = c.fitsLog(routing.Route{Group: g, Leader: true}, t.queue)
-		// An estimate of its memory would miss the writes of pending jobs.
-		if t.fitsLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return execute.Amplifies(q.Spec) }) {
+		// An estimate of its cost would miss the writes of pending jobs.
+		dependsOnState := func(q *queued) bool {
+			return execute.Amplifies(q.Spec) || q.Spec.Rewrites || q.Spec.Reads() && !g.Serving()
+		}
+		if t.fitsLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, dependsOnState) {
 			c.addJob(cmd, slot, t, !c.notifiesKeyEvents() && t.mayCombine())
 			return true
 		}

@@ -132,9 +132,8 @@ func (t *turn) setResults(results []kv.Reply) {
 	t.sequence.window = max(2*final, longSegment) // sending or locking parts that will not run is wasted work
 }
 
-// setReplies gives the next steps that use data their replies. If the step behind them was declined, sharing pauses for a
-// number of steps that doubles with each attempt in vain.
-func (t *turn) setReplies(replies []kv.Reply, declined bool) {
+// storeReplies gives the next steps that use data their replies.
+func (t *turn) storeReplies(replies []kv.Reply) {
 	q, end := &t.sequence, t.next
 	for _, r := range replies {
 		end = t.skip(end, 1)
@@ -147,13 +146,21 @@ func (t *turn) setReplies(replies []kv.Reply, declined bool) {
 			s.run.proposal.Replies = append(s.run.proposal.Replies, r)
 		}
 	}
-	q.begun, q.shared = end, end
+	q.begun = end
+}
+
+// setReplies is storeReplies for a shared transaction. If the step behind it was declined, sharing pauses for a number of steps
+// that doubles with each attempt in vain.
+func (t *turn) setReplies(replies []kv.Reply, declined bool) {
+	t.storeReplies(replies)
+	q := &t.sequence
+	q.shared = q.begun
 	if len(replies) > maxSegments {
 		q.backoff = 0
 	}
 	if declined {
 		q.backoff = max(2*q.backoff, 1)
-		q.resume = t.skip(end, q.backoff)
+		q.resume = t.skip(q.begun, q.backoff)
 	}
 }
 

@@ -111,3 +111,38 @@ func TestForwardedScriptsReturnMessagesOnlyForOrder(t *testing.T) {
 		f.losesAnswer()
 	}
 }
+
+// The cost of a proposal depends on the values that earlier scripts of the pipeline have written.
+func TestCostsBehindPendingScripts(t *testing.T) {
+	gets, rewrites := slices.Repeat([]string{"GET|k"}, 20), slices.Repeat([]string{"SETBIT|k|1|1"}, 20)
+	for _, test := range []struct {
+		commands []string
+		name     string
+		most     int // commands of that name in a proposal
+	}{
+		{gets, "GET", 0},
+		{rewrites, "SETBIT", 9},
+		{slices.Concat([]string{"MULTI", "SET|x|2"}, gets, []string{"EXEC"}), "GET", 0},
+		{slices.Concat([]string{"MULTI"}, rewrites, []string{"EXEC"}), "SETBIT", 0},
+		{[]string{"BITOP|OR|x" + strings.Repeat("|k", 20)}, "BITOP", 0},
+	} {
+		g := &hookedGroup{refuse: func(p *group.Proposal) kv.ReplyError {
+			if n := bytes.Count(p.Commands, []byte(test.name)); n > test.most {
+				t.Errorf("%s: a proposal has %d of %s", test.commands[0], n, test.name)
+			}
+			return ""
+		}}
+		w, _ := serveRouted(t, g, true)
+		g.away.Store(true)
+		w.dial(t).pipeline(append([]string{"EVAL|redis.call('setrange', KEYS[1], 999999, 'v')|1|k", "SET|x|1"}, test.commands...)...)
+	}
+}
+
+func TestCheapReadsBehindScriptShareTheEntryOfWrites(t *testing.T) {
+	g := new(hookedGroup)
+	w, _ := serveRouted(t, g, true)
+	got := w.dial(t).pipeline(incrScript+"a", "GET|a", "RPUSH|l|x", "LRANGE|l|0|-1", "PING", "INCR|a", "GET|a", "INCR|a")
+	if strings.Join(got, " ") != "1 1 1 [x] PONG 2 2 3" || g.proposed.Load() != 2 {
+		t.Errorf("%q in %d entries", got, g.proposed.Load())
+	}
+}
