@@ -10,7 +10,6 @@ import (
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
-	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/shard/agreed"
 )
@@ -139,16 +138,6 @@ func (c *conn) arityError(spec *command.Spec, err error) kv.ReplyError {
 	}
 	c.multi = transaction{}
 	return "EXECABORT Transaction discarded because of: " + kv.ReplyError(strings.TrimPrefix(string(text), "ERR "))
-}
-
-// writeInWorkspace runs a job that may write on copies of its keys, if the client need not go elsewhere for that.
-func (c *conn) writeInWorkspace(slot uint16, keys [][]byte, run txn.Job) kv.Reply {
-	if route := c.router.Resolve(slot); !route.Leader {
-		return c.router.Redirect(route, slot).Reply()
-	}
-	r := c.server.txns.Write(slot, keys, c.fenceJob(slot, run))
-	c.answered = time.Now()
-	return r
 }
 
 // writeAside executes a write that takes long beside the state, so that only what comes of it goes

@@ -185,7 +185,6 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 			return r
 		}
 	}
-	queue, route := t.dataCommands(), c.node.Route(slot)
 	job := func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, t) }
 	if !t.mayWrite() {
 		if replica := c.replica(c.router.Resolve(slot), slot); replica != nil {
@@ -196,9 +195,15 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 			return r
 		}
 	}
-	cost, inLog := c.fitsLog(route, queue)
+	queue, route := t.dataCommands(), c.router.Resolve(slot)
+	if !route.Leader {
+		return c.router.Redirect(route, slot).Reply()
+	}
+	cost, inLog := c.fitsLog(route.Group, queue)
 	if !inLog {
-		return c.writeInWorkspace(slot, keys, job)
+		r := c.server.txns.Write(slot, keys, c.fenceJob(slot, job))
+		c.answered = time.Now()
+		return r
 	}
 	watches, args := t.watches, make([][][]byte, len(queue))
 	for i, q := range queue {
@@ -208,21 +213,19 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 	if need := cost.Estimate.Usage; need != (execute.Usage{}) && route.Group.Level() >= agreed.BoundsLevel {
 		watches = command.AppendNeeds(slices.Clip(watches), keys[0], need.Data, need.Reply)
 	}
-	if route.Group != nil {
-		if err := limits.CheckLoggedArgs(route.Group.Level(), watches, args); err != "" {
-			return err.Reply()
-		}
+	if err := limits.CheckLoggedArgs(route.Group.Level(), watches, args); err != "" {
+		return err.Reply()
 	}
 	return c.proposeTransaction(slot, keys, command.AppendExec(nil, watches, args), cost.Weight(), queue)
 }
 
 // fitsLog is txn.Runner.FitsLog for queued data commands.
-func (c *conn) fitsLog(route routing.Route, queue []*queued) (limits.Cost, bool) {
+func (c *conn) fitsLog(g routing.Group, queue []*queued) (limits.Cost, bool) {
 	commands := slices.Grow(make([]command.Parsed, 0, 4), len(queue)) // few stay on the stack
 	for _, q := range queue {
 		commands = append(commands, q.Parsed)
 	}
-	return c.server.txns.FitsLog(route, commands)
+	return c.server.txns.FitsLog(g, commands)
 }
 
 // proposeTransaction proposes the encoded transaction and waits for its reply.

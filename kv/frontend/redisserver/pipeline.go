@@ -114,7 +114,7 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 		g = c.groupToShare(slot)
 	}
 	if g != nil {
-		_, t.fitsLog = c.fitsLog(routing.Route{Group: g, Leader: true}, t.queue)
+		_, t.fitsLog = c.fitsLog(g, t.queue)
 		// An estimate of its cost would miss the writes of pending jobs.
 		dependsOnState := func(q *queued) bool {
 			return execute.Amplifies(q.Spec) || q.Spec.Rewrites || q.Spec.Reads() && !g.Serving()

@@ -146,3 +146,20 @@ func TestCheapReadsBehindScriptShareTheEntryOfWrites(t *testing.T) {
 		t.Errorf("%q in %d entries", got, g.proposed.Load())
 	}
 }
+
+func TestLongWriteDuringHandover(t *testing.T) {
+	g := &hookedGroup{refuse: func(p *group.Proposal) kv.ReplyError {
+		if bytes.Contains(p.Commands, []byte("BITOP")) {
+			return "ERR the long write is in the log"
+		}
+		return ""
+	}}
+	w, n := serveRouted(t, g, true)
+	p := w.dial(t)
+	p.pipeline("SETRANGE|k|999999|v", "MULTI", "BITOP|OR|x"+strings.Repeat("|k", 20))
+	n.set(routing.Route{Group: g, LeaderAddr: func() string { // the node leads again when it looks for the leader
+		n.set(routing.Route{Group: g, Leader: true})
+		return ""
+	}})
+	p.sees("EXEC", "[1000000]")
+}

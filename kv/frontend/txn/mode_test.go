@@ -9,6 +9,10 @@ import (
 	"raftkv/kv/redis/command"
 )
 
+type leadingGroup struct{ routing.Group }
+
+func (leadingGroup) Serving() bool { return true }
+
 func TestFitsLog(t *testing.T) {
 	for lines, want := range map[string]bool{
 		"GET a; SET a 1":                     true,
@@ -21,7 +25,7 @@ func TestFitsLog(t *testing.T) {
 		for line := range strings.SplitSeq(lines, ";") {
 			commands = append(commands, command.Parse(bytes.Fields([]byte(line))))
 		}
-		if _, got := new(Runner).FitsLog(routing.Route{}, commands); got != want {
+		if _, got := new(Runner).FitsLog(leadingGroup{}, commands); got != want {
 			t.Errorf("%s: %v, want %v", lines, got, want)
 		}
 	}
