@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
 )
@@ -162,4 +163,25 @@ func TestLongWriteDuringHandover(t *testing.T) {
 		return ""
 	}})
 	p.sees("EXEC", "[1000000]")
+}
+
+// smallGroup has room for one copy of 200 bytes.
+type smallGroup struct{ *interleavedGroup }
+
+func (smallGroup) Limits() execute.Usage { return execute.Usage{Data: 300, Reply: 300} }
+
+func TestConcurrentScriptsOnReplicaBeyondTheLimitOfCopies(t *testing.T) {
+	const read = "EVAL_RO|return #redis.call('get', KEYS[1]) + redis.call('exists', 'none')|1|k"
+	g := smallGroup{&interleavedGroup{hookedGroup: new(hookedGroup)}}
+	w, n := serveRouted(t, g.hookedGroup, false)
+	g.write("SET", "k", strings.Repeat("v", 200))
+	check := func(p *peer) {
+		if got := p.pipeline("READONLY", read)[1]; got != "200" {
+			t.Error(got)
+		}
+	}
+	other := w.dial(t)
+	g.between = func() { check(other) }
+	n.set(routing.Route{Group: g})
+	check(w.dial(t))
 }

@@ -71,12 +71,13 @@ type Runner struct {
 	locks lockQueues
 	wait  sync.WaitGroup
 
-	copiedByReads atomic.Int64 // bytes; see values.go
+	copiedByReads atomic.Int64  // bytes; see values.go
+	extraRead     chan struct{} // semaphore of the one read that does not count there
 }
 
 // NewRunner returns a Runner. Cancelling ctx ends all waits.
 func NewRunner(ctx context.Context, o Options) *Runner {
-	return &Runner{Options: o, ctx: ctx, locks: lockQueues{byKey: make(map[string]*lockQueue)}}
+	return &Runner{Options: o, ctx: ctx, extraRead: make(chan struct{}, 1), locks: lockQueues{byKey: make(map[string]*lockQueue)}}
 }
 
 // Wait blocks until all jobs have ended. No job may be submitted after it is called.

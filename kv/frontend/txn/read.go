@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -21,13 +22,25 @@ const maxReadTries = 3
 // Read runs a read-only job on a consistent view of its keys. It takes no locks and writes no log entry. After
 // maxReadTries conflicts the reply is ErrTooManyConflicts.
 func (r *Runner) Read(g routing.Group, slot uint16, run Job) kv.Reply {
+	reply, overLimit := r.read(g, slot, run, &r.copiedByReads)
+	if !overLimit {
+		return reply
+	}
+	r.extraRead <- struct{}{} // the holder ends in bounded time
+	defer func() { <-r.extraRead }()
+	reply, _ = r.read(g, slot, run, nil)
+	return reply
+}
+
+// read is Read with a limit on copies that is shared unless copied is nil. There is no reply if other reads have used that up.
+func (r *Runner) read(g routing.Group, slot uint16, run Job, copied *atomic.Int64) (_ kv.Reply, overLimit bool) {
 	start, snapshot := time.Now(), false
 	for range maxReadTries {
 		if err := g.ReadIndex(r.ctx, group.Linearizable); err != nil {
-			return routing.ErrorOf(err).Reply()
+			return routing.ErrorOf(err).Reply(), false
 		}
 		on := newReadWorkspace(g, r.workspaceSlot(slot), r.MaxValue)
-		on.maxSize, on.copiedByReads = r.CommandLimit(), &r.copiedByReads
+		on.maxSize, on.copiedByReads = r.CommandLimit(), copied
 		if snapshot {
 			on.takeSnapshot()
 		}
@@ -40,13 +53,16 @@ func (r *Runner) Read(g routing.Group, slot uint16, run Job) kv.Reply {
 		if err == nil {
 			routing.CountRead(g, slot, &reply)
 			r.OnReply(g.ID(), false, &reply, start)
-			return reply
+			return reply, false
+		}
+		if on.overSharedLimit {
+			return kv.Reply{}, true
 		}
 		if !errors.Is(err, errConflict) {
-			return errorOf(err).Reply()
+			return errorOf(err).Reply(), false
 		}
 	}
-	return ErrTooManyConflicts.Reply()
+	return ErrTooManyConflicts.Reply(), false
 }
 
 // ReadOne executes one read-only command linearizably. A long command runs in a workspace.

@@ -13,7 +13,7 @@ import (
 //   - A long value of a local replica is shared with its state.
 //   - A value that no command has needed yet is omitted: the store has the key with an empty value.
 //   - All other values and B-tree nodes are copies. They count against the limit of the workspace. Reads that run side by
-//     side share that limit, and beyond it take the path of writes, where they wait for their turn.
+//     side share that limit, and beyond it run one at a time: in Runner.Read, or across groups at the coordinator.
 
 // The longest values that a fetch copies, in bytes. Longer ones are omitted.
 const (
@@ -99,6 +99,7 @@ func (p *Workspace) chargeCopy(bytes int) error {
 		p.Isolate()
 		return errCopies(most)
 	case together > most:
+		p.overSharedLimit = true
 		return errConflict
 	}
 	return nil

@@ -81,11 +81,12 @@ type Workspace struct {
 	rewritten []*readEntry // see underlocks.go
 
 	// See values.go.
-	copiedBytes   int64
-	copiedByReads *atomic.Int64 // nil unless the workspace shares its limit
-	hasOmitted    bool
-	freed         []*readEntry
-	freedBytes    int64
+	copiedBytes     int64
+	copiedByReads   *atomic.Int64 // nil unless the workspace shares its limit
+	overSharedLimit bool
+	hasOmitted      bool
+	freed           []*readEntry
+	freedBytes      int64
 
 	// See snapshot.go.
 	snapshot      *store.View
