@@ -2,10 +2,12 @@ package node
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,6 +77,13 @@ var pathCases = []struct {
 			{"EVAL|local t = 1 for i = 1, 15 do t = {t} end return t|2|@A|@B", strings.Repeat("*1 ", 15) + ":1"},
 		},
 		afterward: []exchange{{"SCRIPT EXISTS @SHA", "*1 :1"}, {"EVALSHA @SHA 1 @A", ":-3"}},
+	},
+	{
+		name: "long write",
+		commands: []exchange{
+			{"SET @A v", "+OK"}, {"EVAL|return redis.call('append', KEYS[1], 'w')|1|@A", ":2"}, {"BITOP OR @B" + strings.Repeat(" @A", 70), ":2"},
+		},
+		afterward: []exchange{{"GET @B", "$2 vw"}},
 	},
 	{
 		name:      "time",
@@ -200,6 +209,7 @@ func TestEveryPath(t *testing.T) {
 						s.settle()
 					}
 					testResultsOfPaths(s, s.list[at], 1000*i)
+					testChoiceOfPaths(s, s.list[at])
 					testEntriesOfMixtures(s, s.list[at])
 					testAllocationsOfPaths(s, s.list[at])
 				}
@@ -242,6 +252,50 @@ func testResultsOfPaths(s *sharded, n *Node, serial int) {
 			} else if (sender.name == "in one MULTI" || sender.name == "pipelined" && !coordinated) && entries >= entriesAlone {
 				s.t.Errorf("%s: %d entries, and %d for single commands", path, entries, entriesAlone)
 			}
+		}
+	}
+}
+
+// Each pipeline moves exactly the counters of its path.
+func testChoiceOfPaths(s *sharded, n *Node) {
+	c, paths, coordinator := s.dial(n), &n.redis.Stats.Paths, &s.coordinator().Stats
+	counters := map[string]*atomic.Uint64{
+		"addPop": &paths.AddPop, "readInPlace": &paths.ReadInPlace, "shareAcross": &paths.ShareAcross, "shareInGroup": &paths.ShareInGroup,
+		"sharePlain": &paths.SharePlain, "blind": &coordinator.BlindRuns, "coordinator": &coordinator.Jobs,
+	}
+	other := "b" // a key of another group with a replica on this node
+	divided := s.groupOf("a") != s.groupOf(other)
+	for divided && (s.groupOf(other) == s.groupOf("a") || n.cluster.Group(s.groupOf(other)) == nil) {
+		other += "b"
+	}
+	names := strings.NewReplacer("@A", "{a}path", "@B", "{"+other+"}path", "SCRIPT ", "EVAL|return redis.call('incr', KEYS[1])|1|")
+	for _, test := range []struct{ lines, replies, undivided, withCopy, withoutCopy string }{
+		{"RPUSH @A v", ":1", "", "", ""},
+		{"BLPOP @A 1", "*2 $7 @A $1 v", "addPop", "addPop", ""},
+		{"SET @A 0;SET @B 0", "+OK +OK", "", "", ""},
+		{"MSET @A 0 @B 0", "+OK", "", "coordinator", "coordinator"},
+		{"SET @A 0;SET @B 0;SET @A 1;SET @B 2", "+OK +OK +OK +OK", "", "blind coordinator sharePlain", "blind coordinator sharePlain"},
+		{"INCR @A;INCR @B;INCR @A;INCR @B", ":2 :3 :3 :4", "", "coordinator sharePlain", "coordinator sharePlain"},
+		{"GET @A;GET @B;GET @A;GET @B", "$1 3 $1 4 $1 3 $1 4", "", "readInPlace", "sharePlain"},
+		{"SCRIPT @A", ":4", "", "", ""},
+		{"SCRIPT @A;SCRIPT @A", ":5 :6", "shareInGroup", "shareInGroup", ""},
+		{"SCRIPT @A;INCR @B;SCRIPT @A;INCR @B", ":7 :5 :8 :6", "shareInGroup", "coordinator shareAcross", "coordinator shareAcross"},
+		{"DEL @A;DEL @B", ":1 :1", "", "", ""},
+	} {
+		want := test.withCopy
+		if !divided {
+			want = test.undivided
+		} else if s.roleOf(n) == "no copy" {
+			want = test.withoutCopy
+		}
+		time.Sleep(100 * time.Millisecond) // followers apply the earlier writes
+		for _, counter := range counters {
+			counter.Store(0)
+		}
+		replies := strings.Join(c.pipeline(strings.Split(names.Replace(test.lines), ";")...), " ")
+		taken := slices.DeleteFunc(slices.Sorted(maps.Keys(counters)), func(name string) bool { return counters[name].Load() == 0 })
+		if replies != names.Replace(test.replies) || strings.Join(taken, " ") != want {
+			s.t.Errorf("%s: %s: got %q by %q, want %q by %q", s.roleOf(n), test.lines, replies, taken, test.replies, want)
 		}
 	}
 }

@@ -50,6 +50,7 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	}
 	if mayPop && t.write(g, cmd, raw) {
 		t.pop, t.runs[0].proposal.Valid = ready, c.isConnected
+		s.Stats.Paths.AddPop.Add(1)
 		return true
 	}
 	if ready.Add(-1); err == nil {

@@ -118,10 +118,13 @@ func (t *turn) share() {
 	}
 	switch {
 	case across.segments > maxSegments && across.severalSlots && across.end > plain.end:
+		c.server.Stats.Paths.ShareAcross.Add(1)
 		t.shareAcross(across.end)
 	case inSlot.steps > 1:
+		c.server.Stats.Paths.ShareInGroup.Add(1)
 		t.shareInGroup(slot, inSlot.end)
 	case plain.segments > maxSegments && !q.plainFailed && c.spansGroups():
+		c.server.Stats.Paths.SharePlain.Add(1)
 		t.sharePlain(plain.end)
 	}
 }

@@ -54,6 +54,9 @@ func readAcross(ctx context.Context, turns ...*turn) {
 	validations.Wait()
 	for _, t := range turns {
 		failed := !t.readsValid()
+		if !failed {
+			t.conn.server.Stats.Paths.ReadInPlace.Add(1)
+		}
 		for _, r := range t.runs {
 			if failed {
 				r.replies = slices.Delete(r.replies, r.inPlace.first, len(r.replies))

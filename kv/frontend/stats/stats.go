@@ -81,6 +81,8 @@ type Stats struct {
 	counts             []Tally      // by the commands' numbers
 	Errors             errorCounts
 	Reads, Writes      Latency
+	// Paths counts the uses of the optional paths of docs/internals/commands.md, which no reply shows.
+	Paths struct{ AddPop, ReadInPlace, ShareAcross, ShareInGroup, SharePlain atomic.Uint64 }
 }
 
 // Tally counts one command.

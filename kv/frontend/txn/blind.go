@@ -37,6 +37,7 @@ func (p *Workspace) writeBlindly(commands []command.Parsed) (replies []kv.Reply,
 	if p.blind.keys == nil || slices.ContainsFunc(commands, func(cmd command.Parsed) bool { return !p.isBlind(cmd) }) {
 		return nil, nil
 	}
+	p.groups.tx.Stats.BlindRuns.Add(1)
 	replies = make([]kv.Reply, 0, len(commands))
 	for _, cmd := range commands {
 		if len(replies) > 0 && p.blind.bytes >= limits.SmallWrite {

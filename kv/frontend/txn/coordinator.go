@@ -89,6 +89,7 @@ type CoordinatorStats struct {
 	Conflicts  atomic.Uint64 // runs of a batch that had to be repeated
 	Aborts     atomic.Uint64 // batches that failed after they took locks
 	Recoveries atomic.Uint64 // resolve steps that participants asked for
+	BlindRuns  atomic.Uint64 // runs of a pipeline that copied no keys
 }
 
 type coordinatedJob struct {
