@@ -70,6 +70,12 @@ func (e Cost) With(g routing.Group, cmd command.Parsed, maxValue int) Cost {
 	return e.withRewrites(g, cmd)
 }
 
+// DependsOnState reports whether With may look at the group's state for a command.
+func DependsOnState(g routing.Group, cmd command.Parsed) bool {
+	spec := cmd.Unwrap().Spec
+	return execute.Amplifies(spec) || spec.Rewrites || spec.Reads() && !g.Serving()
+}
+
 // Weight returns the group.Proposal.Weight of the commands.
 func (e Cost) Weight() int64 { return e.Estimate.Data + e.Estimate.Reply }
 

@@ -191,6 +191,7 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	}
 	if write && c.turn.hasJobs && limits.Long(cmd) { // its cost depends on their writes
 		c.turn.settle()
+		c.catchUp(c.groupToShare(cmd.Slot))
 	}
 	g, err, ok := c.groupFor(cmd)
 	switch {

@@ -199,6 +199,9 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 	if !route.Leader {
 		return c.router.Redirect(route, slot).Reply()
 	}
+	if t.behindJobs {
+		c.catchUp(route.Group)
+	}
 	cost, inLog := c.fitsLog(route.Group, queue)
 	if !inLog {
 		r := c.server.txns.Write(slot, keys, c.fenceJob(slot, job))

@@ -238,7 +238,7 @@ func (t *turn) executeSegment() {
 func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 	part = group.NewProposal()
 	part.Weight, part.Author = r.proposal.Weight, r.proposal.Author
-	var cost limits.Cost
+	cost, caughtUp := limits.Cost{}, false
 	severalSlots := false // such a command may run again across groups, and step.overtaken would not see a read beside it
 	return part, t.prefix(len(t.steps), func(i int) bool {
 		s, cmd := &t.steps[i], t.sequence.commands[i]
@@ -248,6 +248,10 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 		}
 		if t.hasJobs && r.remote == nil {
 			if s.tx == nil {
+				if !caughtUp && limits.DependsOnState(r.group, cmd) {
+					t.conn.catchUp(r.group)
+					caughtUp = true
+				}
 				cost = cost.With(r.group, cmd, t.conn.server.opts.MaxValue)
 			} else {
 				for _, q := range s.tx.queue {

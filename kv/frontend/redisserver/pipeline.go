@@ -5,9 +5,10 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/command"
-	"raftkv/kv/redis/execute"
+	"raftkv/kv/replication/group"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
@@ -116,10 +117,8 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	if g != nil {
 		_, t.fitsLog = c.fitsLog(g, t.queue)
 		// An estimate of its cost would miss the writes of pending jobs.
-		dependsOnState := func(q *queued) bool {
-			return execute.Amplifies(q.Spec) || q.Spec.Rewrites || q.Spec.Reads() && !g.Serving()
-		}
-		if t.fitsLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, dependsOnState) {
+		if t.fitsLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return limits.DependsOnState(g, q.Parsed) }) {
+			t.behindJobs = true
 			c.addJob(cmd, slot, t, !c.notifiesKeyEvents() && t.mayCombine())
 			return true
 		}
@@ -190,6 +189,13 @@ func (c *conn) addJob(cmd command.Parsed, slot uint16, tx *transaction, shares b
 	}
 	t.hasJobs = true
 	t.add(step{slot: slot, tx: tx, own: func() { c.runLocal(cmd, t.nextJobReply) }})
+}
+
+// catchUp lets a follower apply the writes of the client's jobs before an estimate of costs. Their replies may arrive earlier.
+func (c *conn) catchUp(g routing.Group) {
+	if g != nil && !g.Serving() {
+		g.ReadIndex(c.server.ctx, group.Linearizable) //nolint:errcheck // the proposal reports a failure of the group
+	}
 }
 
 // nextJobReply returns the reply of the next step, which is a job.

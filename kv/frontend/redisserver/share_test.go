@@ -113,6 +113,20 @@ func TestForwardedScriptsReturnMessagesOnlyForOrder(t *testing.T) {
 	}
 }
 
+// laggingGroup shows an empty state between a proposal and the next read index.
+type laggingGroup struct {
+	*hookedGroup
+	lags atomic.Bool
+}
+
+func (g *laggingGroup) View(f func(*store.Store)) {
+	if g.lags.Load() {
+		f(store.New())
+	} else {
+		g.hookedGroup.View(f)
+	}
+}
+
 // The cost of a proposal depends on the values that earlier scripts of the pipeline have written.
 func TestCostsBehindPendingScripts(t *testing.T) {
 	gets, rewrites := slices.Repeat([]string{"GET|k"}, 20), slices.Repeat([]string{"SETBIT|k|1|1"}, 20)
@@ -127,13 +141,16 @@ func TestCostsBehindPendingScripts(t *testing.T) {
 		{slices.Concat([]string{"MULTI"}, rewrites, []string{"EXEC"}), "SETBIT", 0},
 		{[]string{"BITOP|OR|x" + strings.Repeat("|k", 20)}, "BITOP", 0},
 	} {
-		g := &hookedGroup{refuse: func(p *group.Proposal) kv.ReplyError {
+		g := new(laggingGroup)
+		g.hookedGroup = &hookedGroup{readIndex: func() { g.lags.Store(false) }, refuse: func(p *group.Proposal) kv.ReplyError {
+			g.lags.Store(true)
 			if n := bytes.Count(p.Commands, []byte(test.name)); n > test.most {
 				t.Errorf("%s: a proposal has %d of %s", test.commands[0], n, test.name)
 			}
 			return ""
 		}}
-		w, _ := serveRouted(t, g, true)
+		w, n := serveRouted(t, g.hookedGroup, true)
+		n.set(routing.Route{Group: g, Leader: true})
 		g.away.Store(true)
 		w.dial(t).pipeline(append([]string{"EVAL|redis.call('setrange', KEYS[1], 999999, 'v')|1|k", "SET|x|1"}, test.commands...)...)
 	}

@@ -21,16 +21,17 @@ import (
 // transaction is a connection's state between MULTI and EXEC, and the keys it
 // watches.
 type transaction struct {
-	active  bool
-	broken  bool // a command could not be queued: EXEC refuses
-	queue   []*queued
-	bytes   int // see limits.Size
-	growth  int // of the commands that may add data
-	watches []command.Watch
-	watched map[string]bool // their keys
-	missing []missing       // of the watched keys
-	db      int             // that was selected before MULTI
-	fitsLog bool            // it needed no workspace when it joined the turn
+	active     bool
+	broken     bool // a command could not be queued: EXEC refuses
+	queue      []*queued
+	bytes      int // see limits.Size
+	growth     int // of the commands that may add data
+	watches    []command.Watch
+	watched    map[string]bool // their keys
+	missing    []missing       // of the watched keys
+	db         int             // that was selected before MULTI
+	fitsLog    bool            // it needed no workspace when it joined the turn
+	behindJobs bool            // its cost depends on the writes of jobs that were pending then
 
 	// For a command that is executed as a transaction (across.go):
 	script    *scriptCall    // set if it is a script
