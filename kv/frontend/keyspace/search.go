@@ -116,7 +116,7 @@ func (s *Space) onPart(p routing.Part, args [][]byte) kv.Reply {
 // slots that the reply stands for.
 func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []shard.Range, args [][]byte) (out kv.Reply) {
 	if command.Is(args[0], "flushall") || command.Is(args[0], "flushdb") {
-		return routing.Propose(g, nil, resp.AppendCommand(nil, args...))
+		return routing.Propose(g, nil, 0, resp.AppendCommand(nil, args...))
 	}
 	if err := g.ReadIndex(ctx, group.Resolved); err != nil {
 		return routing.ErrorOf(err).Reply()

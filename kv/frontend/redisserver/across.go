@@ -354,7 +354,7 @@ func (c *conn) fenceEarlierWrites(keys [][]byte) kv.Reply {
 		}
 		r := c.localOrRemote(slot, func() kv.Reply {
 			empty := command.AppendExec(nil, nil, nil)
-			return c.router.UntilServed(slot, func(g routing.Group) kv.Reply { return routing.Propose(g, nil, empty) })
+			return c.router.UntilServed(slot, func(g routing.Group) kv.Reply { return routing.Propose(g, nil, 0, empty) })
 		}, func(to routing.RemoteGroup) kv.Reply { return c.execRemote(to, new(transaction)) })
 		if r.Kind == kv.Error {
 			return makeDefinite(r, kv.ErrNoLeader)

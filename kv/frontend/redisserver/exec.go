@@ -242,7 +242,7 @@ func (c *conn) proposeTransaction(slot uint16, keys [][]byte, raw []byte, weight
 				return (execAborted + err).Reply()
 			}
 		}
-		r := routing.ProposeWeighted(g, c.author(), weight, raw) // versions differ between groups: a watched slot that moved aborts
+		r := routing.Propose(g, c.author(), weight, raw) // versions differ between groups: a watched slot that moved aborts
 		if home, _ := command.HomeOf(keys); r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrUnserved && c.divided(home) {
 			return kv.ErrCrossSlot.Reply() // another slot than the first may have moved
 		}

@@ -86,11 +86,8 @@ func WriteAs(g Group, p *group.Proposal, slot uint16, raw []byte) kv.Reply {
 	return r
 }
 
-// Propose is Write without load accounting. For author see group.Proposal.
-func Propose(g Group, author any, raw []byte) kv.Reply { return ProposeWeighted(g, author, 0, raw) }
-
-// ProposeWeighted is Propose with a group.Proposal.Weight.
-func ProposeWeighted(g Group, author any, weight int64, raw []byte) kv.Reply {
+// Propose is Write without load accounting. For author and weight see group.Proposal.
+func Propose(g Group, author any, weight int64, raw []byte) kv.Reply {
 	p := group.NewProposal()
 	p.Author, p.Weight = author, weight
 	return proposeAndWait(g, p, raw)

@@ -97,7 +97,7 @@ func (p *Workspace) fetch(keys [][]byte, longest int) error {
 	}
 	for _, c := range wanted {
 		if c.exists {
-			if _, large := store.CollectionOf(c.key, c.original); large {
+			if isTree(c.key, c.original) {
 				p.trees = append(p.trees, c)
 			}
 			p.logsCommands = p.logsCommands || c.original.Kind != store.String
