@@ -89,7 +89,7 @@ func (c *Client) run(ctx context.Context, r *request) (kv.Reply, error) {
 		case reply.Kind == kv.Error:
 			final = c.afterError(r, &p, n, kv.ReplyError(reply.Str))
 		default:
-			if n.fallback {
+			if n.isFallback() {
 				c.routes.failedOver.Store(n)
 			}
 			return reply, nil
@@ -173,7 +173,7 @@ func (c *Client) choose(r *request, avoid *node, try int) *node {
 		return n
 	}
 	// Any node will say who leads.
-	return c.routes.any(avoid)
+	return c.routes.pick(avoid, try >= len(c.routes.opts.Addrs)) // the given nodes may all answer, and lack a quorum
 }
 
 // ended makes the error of a call that stops without an answer.

@@ -20,6 +20,8 @@ type fakeNode struct {
 	addr     string
 	listener net.Listener
 	running  sync.WaitGroup
+	// clusterID, guarded by fake.mu, is set for a standalone port that serves all keys.
+	clusterID string
 
 	mu    sync.Mutex
 	conns map[net.Conn]bool // true after READONLY
@@ -90,7 +92,7 @@ func (n *fakeNode) serve(nc net.Conn) {
 			n.mu.Unlock()
 			reply = kv.OK
 		case name == "INFO" && len(args) == 2 && string(args[1]) == "raftkv":
-			reply = kv.BulkString("# Raftkv\r\n")
+			reply = kv.BulkString("# Raftkv\r\n" + n.standaloneInfo())
 		case name == "CLUSTER":
 			reply = n.cluster(strings.ToUpper(string(args[1])))
 		default:
@@ -132,7 +134,7 @@ func (n *fakeNode) data(args [][]byte, readonly bool) (reply kv.Reply, keep bool
 
 	slot := shard.Slot(key)
 	write := spec.Write() || spec.Scripts()
-	if owner := f.owner(slot); owner != n && (write || !readonly) {
+	if owner := f.owner(slot); owner != n && n.clusterID == "" && (write || !readonly) {
 		return kv.Moved(slot, f.addr(owner)).Reply(), true
 	}
 	what := serve

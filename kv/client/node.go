@@ -16,11 +16,11 @@ const suspicion = time.Second
 
 // node is one server with its pool of connections.
 type node struct {
-	addr     string
-	opts     *Options
-	fallback bool          // see addFallback
-	permits  chan struct{} // one is held for each connection in use
-	failed   atomic.Int64  // when it last failed, Unix ns; 0: it works as far as is known
+	addr       string
+	opts       *Options
+	fallbackOf string        // the cluster id, if this standalone port was not given, and serves only when the given ones fail
+	permits    chan struct{} // one is held for each connection in use
+	failed     atomic.Int64  // when it last failed, Unix ns; 0: it works as far as is known
 
 	mu      sync.Mutex
 	idle    []*conn // the last one used at the end
@@ -92,7 +92,7 @@ func (n *node) get(ctx context.Context, fresh bool) (*conn, error) {
 		}
 		c.close()
 	}
-	c, err := dial(ctx, n.addr, n.opts)
+	c, err := n.dial(ctx)
 	if err != nil {
 		<-n.permits
 		return nil, err

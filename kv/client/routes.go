@@ -31,15 +31,15 @@ func newRoutes(opts *Options) *routes {
 }
 
 // node returns the node at addr, which becomes known by that.
-func (t *routes) node(addr string) *node { return t.add(addr, t.opts, false) }
+func (t *routes) node(addr string) *node { return t.add(addr, "") }
 
-func (t *routes) add(addr string, opts *Options, fallback bool) *node {
+func (t *routes) add(addr, fallbackOf string) *node {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := t.nodes[addr]
 	if n == nil {
-		n = newNode(addr, opts)
-		n.retired, n.fallback = t.closed, fallback
+		n = newNode(addr, t.opts)
+		n.retired, n.fallbackOf = t.closed, fallbackOf
 		t.nodes[addr] = n
 		t.list = append(slices.Clip(t.list), n)
 	}
@@ -79,7 +79,9 @@ func (t *routes) setOwner(slot uint16, n *node) { t.owners[slot].Store(n) }
 func (t *routes) unsetOwner(slot uint16, n *node) { t.owners[slot].CompareAndSwap(n, nil) }
 
 // any returns some node by chance, if possible one that works, is not avoid, and is no fallback.
-func (t *routes) any(avoid *node) *node {
+func (t *routes) any(avoid *node) *node { return t.pick(avoid, false) }
+
+func (t *routes) pick(avoid *node, orFallback bool) *node {
 	if n := t.failedOver.Load(); n != nil {
 		if n != avoid && !n.suspect() {
 			return n
@@ -93,7 +95,7 @@ func (t *routes) any(avoid *node) *node {
 		n := list[(start+i)%len(list)]
 		switch {
 		case n == avoid:
-		case !n.suspect() && !n.fallback:
+		case !n.suspect() && (orFallback || !n.isFallback()):
 			return n
 		case second == nil, second.suspect() && !n.suspect():
 			second = n

@@ -1,10 +1,14 @@
 package client
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"strings"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/clusterreply"
+	"raftkv/kv/redis/resp"
 )
 
 // errStandalonePort is the answer of a standalone port to CLUSTER.
@@ -19,21 +23,35 @@ func (c *Client) askStandalone(n *node) error {
 	}
 	for addr := range strings.SplitSeq(infoField(info, "standalone_addrs"), ",") {
 		if host, port, ok := kv.SplitAddr(addr); ok {
-			c.routes.addFallback(clusterreply.Addr(host, port, n.addr), infoField(info, kv.ClusterField))
+			c.routes.add(clusterreply.Addr(host, port, n.addr), infoField(info, kv.ClusterField))
 		}
 	}
 	return nil
 }
 
-// addFallback adds a node for the time when the given ones fail. Behind a port mapping its address may be out of reach, or that
-// of another server, so its cluster is checked.
-func (t *routes) addFallback(addr, cluster string) {
-	opts := *t.opts
-	opts.Cluster = cluster
-	t.add(addr, &opts, true)
+func (n *node) isFallback() bool { return n.fallbackOf != "" }
+
+// dial connects to the node. Behind a port mapping the address of a fallback may be that of another server. So it must name the
+// cluster, and its refusals end no call.
+func (n *node) dial(ctx context.Context) (*conn, error) {
+	c, err := dial(ctx, n.addr, n.opts)
+	if !n.isFallback() {
+		return c, err
+	}
+	if err != nil {
+		return nil, errors.New(err.Error())
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.opts.AttemptTimeout)
+	defer cancel()
+	info, _, err := c.roundTrip(ctx, resp.AppendCommand(nil, "INFO", "raftkv"))
+	if err != nil || infoField(info, kv.ClusterField) != n.fallbackOf {
+		c.close()
+		return nil, errors.Join(fmt.Errorf("%s does not answer as a node of cluster %s", n.addr, n.fallbackOf), err)
+	}
+	return c, nil
 }
 
-// infoField returns a value from the reply to INFO or CLUSTER INFO, or "".
+// infoField returns a value from the reply to INFO, or "".
 func infoField(info kv.Reply, name string) string {
 	for line := range strings.Lines(string(info.Str)) {
 		if value, ok := strings.CutPrefix(strings.TrimSpace(line), name+":"); ok {

@@ -30,7 +30,7 @@ func (c *Client) subscribe(ctx context.Context, channel, message string) <-chan 
 // listen subscribes at any node and calls wake until the connection ends. It reports whether it could subscribe.
 func (c *Client) listen(ctx context.Context, channel, message string, wake func()) (subscribed bool) {
 	n := c.routes.any(nil)
-	conn, err := dial(ctx, n.addr, n.opts)
+	conn, err := n.dial(ctx)
 	if err != nil {
 		n.fail()
 		return false

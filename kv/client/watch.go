@@ -61,7 +61,7 @@ func (c *Client) Watch(ctx context.Context, prefix string, o WatchOptions) iter.
 
 // watchAt yields the changes from one node until the connection ends, and keeps the resume position in o.
 func (c *Client) watchAt(ctx context.Context, n *node, prefix string, o *WatchOptions, yield func(kv.Change, error) bool) (heard, going bool, err error) {
-	conn, err := dial(ctx, n.addr, n.opts)
+	conn, err := n.dial(ctx)
 	if err != nil {
 		n.fail()
 		return false, true, err
