@@ -119,7 +119,8 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 		// An estimate of its cost would miss the writes of pending jobs.
 		if t.fitsLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return limits.DependsOnState(g, q.Parsed) }) {
 			t.behindJobs = true
-			c.addJob(cmd, slot, t, !c.notifiesKeyEvents() && t.mayCombine())
+			locked := slices.ContainsFunc(t.queue, func(q *queued) bool { return c.server.txns.Locked(q.Parsed) })
+			c.addJob(cmd, slot, t, !locked && !c.notifiesKeyEvents() && t.mayCombine())
 			return true
 		}
 		if t.fitsLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {

@@ -139,6 +139,9 @@ func (a *lockQueues) mayJoin(j *job, b *batch) bool {
 	if j.slot != b.slot && (j.slot < shard.Slots || b.slot < shard.Slots) {
 		return false
 	}
+	if b.unlocked != nil && !j.retries {
+		return false // it uses keys without locks, so it could make this retry conflict again
+	}
 	for range j.keys { // starting at the key that blocked it last: a job is tried once for each of its keys
 		j.blockedAt %= len(j.keys)
 		if l := a.byKey[j.keys[j.blockedAt]]; l.waiting[0] != j || l.holder != nil && l.holder != b {

@@ -90,3 +90,19 @@ func TestLockQueues(t *testing.T) {
 		}
 	})
 }
+
+func TestJobWithUnlockedKeysJoinsNoRetry(t *testing.T) {
+	a := lockQueues{byKey: make(map[string]*lockQueue)}
+	keys, runs := []string{"k"}, []Job{nil}
+	script, pipeline := &job{keys: keys, runs: runs, retries: true}, &job{keys: keys, runs: runs}
+	running := a.add(script)
+	a.add(pipeline)
+	script.tries++
+	a.requeue(running, running.jobs)
+	for _, want := range []*job{script, pipeline} {
+		running = a.release(running)[0]
+		if !slices.Equal(running.jobs, []*job{want}) {
+			t.Fatalf("the batch has %d jobs", len(running.jobs))
+		}
+	}
+}

@@ -19,6 +19,8 @@ import (
 // maxReadTries bounds the runs of a read-only job that keeps conflicting.
 const maxReadTries = 3
 
+const errReadsBusy kv.ReplyError = "BUSY other large reads use the memory for copies; nothing was done, try again"
+
 // Read runs a read-only job on a consistent view of its keys. It takes no locks and writes no log entry. After
 // maxReadTries conflicts the reply is ErrTooManyConflicts.
 func (r *Runner) Read(g routing.Group, slot uint16, run Job) kv.Reply {
@@ -26,7 +28,11 @@ func (r *Runner) Read(g routing.Group, slot uint16, run Job) kv.Reply {
 	if !overLimit {
 		return reply
 	}
-	r.extraRead <- struct{}{} // the holder ends in bounded time
+	select {
+	case r.extraRead <- struct{}{}:
+	case <-time.After(lockTimeout):
+		return errReadsBusy.Reply()
+	}
 	defer func() { <-r.extraRead }()
 	reply, _ = r.read(g, slot, run, nil)
 	return reply
