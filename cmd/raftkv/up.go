@@ -29,12 +29,6 @@ import (
 	"raftkv/shard/agreed"
 )
 
-// The nodes of a local cluster share one disk, so they keep less than those of `raftkv serve`.
-const (
-	localHistory     = 128 << 20
-	localLogFileSize = 8 << 20
-)
-
 // upOptions are the flags of up.
 type upOptions struct {
 	localCluster
@@ -184,19 +178,6 @@ func (o *upOptions) prepare(cmd *cobra.Command, c *localcluster.Cluster) error {
 		return c.Require()
 	}
 	return nil
-}
-
-// create records a new cluster.
-func (o *upOptions) create(c *localcluster.Cluster) error {
-	spec := o.spec
-	spec.Flags = append(slices.Clone(spec.Flags), o.fixed...)
-	if err := c.Create(spec); err != nil {
-		return err
-	}
-	if begun, err := c.Begun(); begun || err != nil {
-		return err // only cluster.json was lost, and the nodes keep their history
-	}
-	return c.AddFlags([]string{"--history=" + o.history.String(), "--log-file-size=" + o.logSize.String()})
 }
 
 // keepFile tells whether the nodes go by the password file of an earlier start, and then takes the

@@ -25,7 +25,7 @@
 //	no commit index during a replay  TestLeaderTellsNoCommitDuringItsReplay
 //	commit notices                   TestOneUnansweredNotice, scenario snapshot-blocks-other-group
 //	own pipeline                     TestFollowerCatchesUpWithoutWrites
-//	heartbeats and timeouts          transport/beats_test.go, group/patience_test.go
+//	heartbeats and timeouts          transport/beats_test.go, group/timeouts_test.go, group/backoff_test.go
 //	read index                       TestConfirmed, simulations stale-reads and left-votes, transfer in the matrix
 //	barrier                          simulation no-barrier
 //	transfer of leadership           TestTransferNeedsCompleteLog
