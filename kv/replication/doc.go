@@ -25,7 +25,7 @@
 //	no commit index during a replay  TestLeaderTellsNoCommitDuringItsReplay
 //	commit notices                   TestOneUnansweredNotice, scenario snapshot-blocks-other-group
 //	own pipeline                     TestFollowerCatchesUpWithoutWrites
-//	heartbeats and timeouts          transport/beats_test.go, group/timeouts_test.go, group/backoff_test.go
+//	heartbeats and timeouts          transport/beats_test.go, group/timeouts_test.go
 //	read index                       TestConfirmed, simulations stale-reads and left-votes, transfer in the matrix
 //	barrier                          simulation no-barrier
 //	transfer of leadership           TestTransferNeedsCompleteLog
@@ -47,6 +47,7 @@
 //   - It counts a term without a log as founded. group/founding.go hides the term. founding_test.go.
 //   - It refuses candidates that it does not know, and records a vote by the address. transport/votes.go changes the
 //     candidate's id and address. TestStaleFollowerVotesForNewMember.
+//   - Its election timeout is fixed. group/backoff.go lets it grow on slow disks. backoff_test.go, scenario slow-votes.
 //   - It refuses two members at one address. kv/cluster/membership/next.go sets the old one aside under its id.
 //   - It steps down when heartbeats are late on a busy machine. In transport/beats.go a recent answer stands for a late
 //     one, but never for reads. transport/beats_test.go.
@@ -71,6 +72,8 @@
 //   - A candidate keeps the sender of a snapshot as its leader. In group/install.go only a follower accepts a snapshot; if
 //     the timeout comes after that check, the request is repeated as a heartbeat. TestCandidateAndSnapshot, scenario
 //     candidate-keeps-leader.
+//   - It answers no candidate while it receives a snapshot. transport/receivesnapshot.go ends the transfer of a silent leader.
+//     TestWhenATransferEnds, scenario snapshot-sender-hangs.
 //   - It applies nothing while it asks for a snapshot. So an image takes microseconds. TestSnapshotBesideApply.
 //   - It may ask for a snapshot before it has handed over the entries that group/replay.go has applied. The state machine
 //     gives none until then. Scenario snapshot-loop-after-restart.
