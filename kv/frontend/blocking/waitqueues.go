@@ -91,7 +91,7 @@ type Waiter struct {
 	retry       bool          // it was woken again during the attempt, and must make another
 	deferred    []*Waiter     // waiters that joined during the attempt; they are woken when it ends
 	attemptDone chan struct{} // closed when the attempt ends; nil unless the waiter is in Queues.woken
-	proposed    chan struct{} // closed and set to nil once the pop is proposed or the attempt ends
+	proposed    chan struct{} // closed and set to nil once a pop with an element is proposed, or the attempt ends
 }
 
 // Join appends a waiter to the queues of keys and schedules its first attempt. others are further keys that the command
@@ -268,9 +268,12 @@ func (w *Waiter) KeepWaiting() {
 func (w *Waiter) WakeNext(key []byte, n int) {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
-	w.markProposed()
 	w.inFlight = !w.PopsSeveral
 	queue := w.queues.byKey[string(key)][w.WaitClass]
+	// Earlier waiters may take all elements. A push could then enter the log between this pop and the next, which would pass it.
+	if n == 0 || slices.Index(queue, w) < n {
+		w.markProposed()
+	}
 	for _, o := range queue[:min(n, len(queue))] {
 		if !o.awake {
 			o.wakeLocked()

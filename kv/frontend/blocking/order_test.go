@@ -1,0 +1,30 @@
+package blocking
+
+import (
+	"testing"
+
+	"raftkv/kv/redis/store"
+)
+
+// Three clients see one element. A push may enter the log behind the second pop, so the third must not follow it blindly.
+func TestNoPopPassesOneThatMayMiss(t *testing.T) {
+	q, key := New(), []byte("q")
+	var all []*Waiter
+	for range 4 {
+		all = append(all, q.Join(WaitClass{Kind: store.List}, [][]byte{key}))
+	}
+	all[0].Leave() // it wakes the others together
+	first, second, third := all[1], all[2], all[3]
+	first.WakeNext(key, 1)
+	if second.earlierUnproposed() != nil {
+		t.Error("the second waits for a pop that has its element")
+	}
+	second.WakeNext(key, 1)
+	if third.earlierUnproposed() == nil {
+		t.Error("the third may pass the second")
+	}
+	second.Leave()
+	if third.earlierUnproposed() != nil {
+		t.Error("the third still waits")
+	}
+}
