@@ -42,9 +42,9 @@ func flipBit(t *testing.T, pattern, text string) {
 }
 
 // acceptLoss checks that --yes alone refuses, and runs the suggested command.
-func acceptLoss(t *testing.T, dir, loss string) {
+func acceptLoss(t *testing.T, dir, loss string, flags ...string) {
 	t.Helper()
-	out, err := cluster.Run(t, "recover", "--data", dir, "--yes", "--force")
+	out, err := cluster.Run(t, append([]string{"recover", "--data", dir, "--yes", "--force"}, flags...)...)
 	if aside, _ := filepath.Glob(dir + "/before-recovery-*"); err == nil || len(aside) > 0 || !strings.Contains(out, loss) {
 		t.Fatalf("want a refusal with %q: %v, %s", loss, err, out)
 	}
@@ -101,12 +101,33 @@ func TestMissingLastSegmentNeedsConsent(t *testing.T) {
 	fill(t, c, 0, 20, 200_000) // more than the first segment takes
 	c.KillAll()
 	dir := c.At("n1").Dir
+	removeSecondSegment(t, dir)
+	acceptLoss(t, dir, "damaged files may have lost writes after")
+	wantKeys(t, dir, 3, func(int) bool { return true })
+}
+
+func removeSecondSegment(t *testing.T, dir string) {
+	t.Helper()
 	segments, _ := filepath.Glob(dir + "/groups/1/wal/*.wal")
 	if err := os.Remove(segments[1]); err != nil {
 		t.Fatal(err)
 	}
-	acceptLoss(t, dir, "damaged files have lost the writes after")
-	wantKeys(t, dir, 3, func(int) bool { return true })
+}
+
+// The last writes are only on n3 and in the segment that n1 loses. The intact copy on n2 is newer than the rest of n1.
+func TestLaggingCopyDoesNotHideAMissingSegment(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{})
+	cluster.RunWithRetries(t, "leader", "move", "--group", "1", "--to", "n2", "--data", c.Dir())
+	fill(t, c, 0, 20, 200_000)
+	cluster.Must(t, "node", "stop", "n2", "--data", c.Dir())
+	fill(t, c, 20, 30, 1)
+	c.KillAll()
+	n1, n2, n3 := c.At("n1").Dir, c.At("n2").Dir, c.At("n3").Dir
+	removeSecondSegment(t, n1)
+	if out := cluster.Must(t, "recover", "--data", n1, "--also", n2+","+n3); strings.Contains(out, "LOST") {
+		t.Errorf("two intact copies of three have every write: %s", out)
+	}
+	acceptLoss(t, n1, "damaged files may have lost writes after", "--also", n2)
 }
 
 // n1 sees slots leave group 1, but only the beginning of their arrival in group 2.

@@ -1,7 +1,10 @@
 package recovery
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -10,6 +13,7 @@ import (
 	"raftkv/kv/redis/database"
 	"raftkv/kv/replication/dump"
 	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/raftlog"
 	"raftkv/shard"
 )
 
@@ -22,7 +26,34 @@ type lostEntries struct {
 	until   time.Time
 	keys    map[string]struct{} // that the intact ones name
 	example string
-	endLost bool // no folder has the end of the log
+	endLost bool // see logEnds.mayLackWrites
+}
+
+// logEnds counts the copies of a group by whether they have the end of their log.
+type logEnds struct{ intact, lost int }
+
+// with adds the copy in a folder, for which Read has returned err.
+func (e logEnds) with(dir string, err error) logEnds {
+	switch {
+	case errors.Is(err, errEmpty):
+	case errors.Is(err, raftlog.ErrEndLost), err != nil && !hasLogFiles(dir):
+		e.lost++
+	default:
+		e.intact++
+	}
+	return e
+}
+
+// mayLackWrites reports whether a lost end may have had committed entries that the other copies lack. Half of the replicas
+// overlap with every quorum. g is nil if the map lacks the group.
+func (e logEnds) mayLackWrites(g *shard.Group) bool {
+	return e.lost > 0 && (g == nil || 2*e.intact < len(g.Replicas))
+}
+
+func hasLogFiles(dir string) bool {
+	segments, _ := raftlog.Segments(filepath.Join(dir, "wal")) // the pattern is valid
+	_, err := os.Stat(filepath.Join(dir, "log.db"))
+	return len(segments) > 0 || err == nil
 }
 
 func (l *lostEntries) add(log *raft.Log) {
@@ -100,6 +131,9 @@ func (c *Copy) endText() string {
 }
 
 func (c *Copy) damageText() string {
+	if c.lost.last.index == 0 {
+		return "damaged files may have lost writes after " + c.endText()
+	}
 	text := "damaged files have lost the writes after " + c.endText()
 	if !c.lost.until.IsZero() {
 		text += ", until " + c.lost.until.Format(time.DateTime) + " or later"

@@ -73,18 +73,11 @@ func salvage(dirs []string, group uint32, cluster string) (*Copy, error) {
 			}
 		}
 	}
-	c.lost.endLost = !slices.ContainsFunc(dirs, hasLogFiles)
 	c.Missing = fmt.Sprintf("it goes on with what can be proved, up to entry %d", here.index)
 	if c.lost.last.index > 0 {
 		c.Missing += fmt.Sprintf("; what came then is missing, up to entry %d at least", c.lost.last.index)
 	}
 	return c, c.State.Err()
-}
-
-func hasLogFiles(dir string) bool {
-	segments, _ := raftlog.Segments(filepath.Join(dir, "wal")) // the pattern is valid
-	_, err := os.Stat(filepath.Join(dir, "log.db"))
-	return len(segments) > 0 || err == nil
 }
 
 // restoreSnapshot restores the newest intact snapshot, or starts with an empty state. It returns the newest of all.

@@ -33,6 +33,7 @@ type Survivors struct {
 func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 	r := &Survivors{Copies: make(map[uint32]*Copy), Unreadable: make(map[uint32][]error)}
 	folders := make(map[uint32][]string)
+	ends := make(map[uint32]logEnds)
 	store := "" // a node has one log store for all groups, and the first folder's node will open them
 	for _, dir := range dirs {
 		if store == "" {
@@ -49,7 +50,9 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 			}
 			folder := filepath.Join(dir, "groups", e.Name())
 			folders[group] = append(folders[group], folder)
-			switch c, err := Read(folder, group, cluster); {
+			c, err := Read(folder, group, cluster)
+			ends[group] = ends[group].with(folder, err)
+			switch {
 			case errors.Is(err, errEmpty):
 			case errors.Is(err, raftlog.ErrNewer), errors.Is(err, snapshot.ErrNewer), errors.Is(err, fsm.ErrVersion):
 				return nil, fmt.Errorf("recover with the release that wrote %s: %w", folder, err)
@@ -66,8 +69,6 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 		switch c, err := salvage(folders[group], group, cluster); {
 		case err != nil:
 		case c.newerThan(r.Copies[group]):
-			endKnown := slices.ContainsFunc(r.Unreadable[group], func(err error) bool { return !errors.Is(err, raftlog.ErrEndLost) })
-			c.lost.endLost = c.lost.endLost || !endKnown
 			r.Copies[group] = c
 		case c.lost.last.index > r.Copies[group].Index && c.lost.last.term >= r.Copies[group].Term: // the intact copy had lagged
 			r.Copies[group].lost = c.lost
@@ -82,6 +83,7 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 	held := make(map[uint32]claims)
 	for id, c := range r.Copies {
 		c.store = store
+		c.lost.endLost = ends[id].mayLackWrites(r.Map.Group(id))
 		if id != shard.Controller {
 			held[id] = c.State.SlotOwnerships()
 		}
