@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/resp"
@@ -13,13 +12,14 @@ import (
 // Older nodes that report no cluster id are accepted.
 func (c *conn) checkClusterID(ctx context.Context, cluster string) error {
 	reply, _, err := c.roundTrip(ctx, resp.AppendCommand(nil, "CLUSTER", "INFO"))
-	if err != nil {
-		return fmt.Errorf("CLUSTER INFO: %w", err)
+	if err == nil && kv.ReplyError(reply.Str) == errStandalonePort {
+		reply, _, err = c.roundTrip(ctx, resp.AppendCommand(nil, "INFO", "raftkv"))
 	}
-	for line := range strings.Lines(string(reply.Str)) {
-		if id, ok := strings.CutPrefix(strings.TrimSpace(line), kv.ClusterField+":"); ok && id != cluster {
-			return fmt.Errorf("this is another cluster: %s, and %s is meant", id, cluster)
-		}
+	if err != nil {
+		return fmt.Errorf("asking for the cluster's id: %w", err)
+	}
+	if id := infoField(reply, kv.ClusterField); id != "" && id != cluster {
+		return fmt.Errorf("this is another cluster: %s, and %s is meant", id, cluster)
 	}
 	return nil
 }

@@ -38,3 +38,17 @@ func testNodesOfOtherClustersGetNoCommands(t *testing.T) {
 		t.Errorf("a node that does not tell its cluster: %v", err)
 	}
 }
+
+func TestStandalonePortsOfOtherClustersGetNoCommands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 1)
+		f.set(func() { f.hidden, f.nodes[0].clusterID = true, "right" })
+		_, err := f.client(Options{Cluster: "wrong"}).Do(ended(t, time.Second), "SET", "a", "1")
+		if !strings.Contains(fmt.Sprint(err), "this is another cluster: right") {
+			t.Errorf("a client of another cluster: %v", err)
+		}
+		if _, err := f.client(Options{Cluster: "right"}).Do(t.Context(), "SET", "a", "1"); err != nil {
+			t.Error(err)
+		}
+	})
+}
