@@ -35,7 +35,7 @@ func begin(t *testing.T, program string, nodes, groups int) *upgraded {
 	return beginWith(t, program, nodes, groups, false)
 }
 
-func beginWith(t *testing.T, program string, nodes, groups int, standalone bool) *upgraded {
+func beginWith(t *testing.T, program string, nodes, groups int, standalone bool, flags ...string) *upgraded {
 	u := &upgraded{t: t, dir: t.TempDir()}
 	open := func(program string) *localcluster.Cluster {
 		c, err := localcluster.Open(u.dir, program)
@@ -48,7 +48,7 @@ func beginWith(t *testing.T, program string, nodes, groups int, standalone bool)
 	base := cluster.FreePorts(t, 4*nodes)
 	spec := localcluster.Spec{
 		Nodes: nodes, Groups: groups, RedisPort: base, HTTPPort: base + nodes, PeerPort: base + 2*nodes,
-		Flags: []string{"--min-free=1mb", "--replay-budget=-1s"},
+		Flags: append(flags, "--min-free=1mb", "--replay-budget=-1s"),
 	}
 	if err := u.before.Create(spec); err != nil {
 		t.Fatal(err)

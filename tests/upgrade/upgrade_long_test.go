@@ -71,6 +71,7 @@ func testUpgrade(t *testing.T, from release) {
 	program := build(t, from.commit)
 	if from.level >= transactionsLevel {
 		t.Run("transactions", func(t *testing.T) { rollWithTransactions(t, beginWith(t, program, 3, groups, true)) })
+		t.Run("full disks", func(t *testing.T) { fillDisks(t, beginWith(t, program, 3, 1, true, "--enable-faults")) })
 	}
 	if from.level >= collectionsLevel {
 		t.Run("collections", func(t *testing.T) {
