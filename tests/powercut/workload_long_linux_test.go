@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -106,6 +107,19 @@ func (w *workload) do(lines ...string) {
 	}
 }
 
+// awaitText waits until a file below a folder of the cluster contains a text.
+func (w *workload) awaitText(dir, text string) {
+	ctx, cancel := context.WithTimeout(context.Background(), cluster.Patience)
+	defer cancel()
+	for exec.Command("grep", "-rqaF", text, filepath.Join(w.Data, dir)).Run() != nil {
+		if ctx.Err() != nil {
+			w.errs = append(w.errs, fmt.Errorf("no file in %s contains %q", dir, text))
+			return
+		}
+		timing.Pause(ctx, 100*time.Millisecond)
+	}
+}
+
 func runWorkload(encoded string) (err error) {
 	w := new(workload)
 	if err := json.Unmarshal([]byte(encoded), &w.setup); err != nil {
@@ -150,12 +164,12 @@ func (w *workload) replicate() {
 	w.do("leader move --group 1 --to n2", "fault discard entries from n2 group 1")
 	var lost sync.WaitGroup
 	lost.Go(func() { cluster.DoAt(w.addr(0), "SET", "lost{b}", "1") })
-	time.Sleep(500 * time.Millisecond)
+	w.awaitText("n2/groups/1", "lost{b}")
 	w.do("fault isolate n2")
 	w.write(20)
 	w.do("fault heal")
 	lost.Wait()
-	time.Sleep(2 * time.Second)
+	w.awaitText("n2/log", "clearing log suffix")
 
 	w.mark("phase", "move")
 	w.do("slots move --slots 3000-3600 --to 2")
