@@ -1,0 +1,136 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/cluster/datadir"
+	"raftkv/kv/platform/diskfile"
+	"raftkv/kv/replication/raftlog"
+	"raftkv/kv/security/password"
+)
+
+// prepare makes the cluster's file, or sees that it fits what is asked for.
+func (o *upOptions) prepare(cmd *cobra.Command, c *localcluster.Cluster) error {
+	begun, err := c.Begun()
+	if err != nil && !errors.Is(err, localcluster.ErrNoCluster) {
+		return err
+	}
+	if !begun {
+		if err := o.spec.Check(); err != nil {
+			return misuse{err}
+		}
+	}
+	if err := o.first.prepare(c.Dir(), begun); err != nil {
+		return err
+	}
+	if !begun {
+		if err := o.findPorts(cmd.Context()); err != nil {
+			return err
+		}
+		if err := o.create(c); err != nil {
+			return err
+		}
+	} else if err := o.fits(cmd, c); err != nil {
+		return err
+	}
+	if begun {
+		if err := c.AddFlags(append(slices.Clone(o.spec.Flags), o.fixed...)); err != nil {
+			return err
+		}
+	}
+	kept, err := o.keepFile(c, cmd.ErrOrStderr())
+	switch {
+	case err != nil:
+		return err
+	case o.passwordFile != "" || kept: // its name is among the nodes' flags
+		return c.Require()
+	case o.password != "":
+		return c.Require(passwordVariable)
+	case cmd.Flags().Changed("password"):
+		return c.Require()
+	}
+	return nil
+}
+
+// keepFile tells whether the nodes go by the password file of an earlier start, and then takes the
+// password from there. It warns if another one was given, which nobody would notice: the file wins.
+func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, error) {
+	nodes, err := c.Nodes()
+	path := flagOf(nodes, "password-file")
+	if err != nil || path == "" || o.passwordFile != "" {
+		return false, err
+	}
+	source, err := password.Open(path)
+	if err != nil {
+		return true, nil // which the nodes complain of
+	}
+	if o.password != "" && !slices.Contains(source.Valid(), o.password) {
+		fmt.Fprintf(warn, "raftkv: the password given now is not used: the nodes have theirs from %s, as at an earlier start. Write the new one into the first line of that file, or replace the file with --new-protection\n", path)
+	}
+	o.password = source.Newest()
+	return true, nil
+}
+
+// fits refuses to change what is fixed once a cluster has begun.
+func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
+	nodes, err := c.Nodes()
+	if err != nil {
+		return err
+	}
+	if cmd.Flags().Changed("nodes") && o.spec.Nodes != len(nodes) {
+		return fmt.Errorf("%s has a cluster of %d nodes: leave --nodes out to resume it, and `%s` adds one; or take another folder with --data", c.Dir(), len(nodes), o.command("node", "add"))
+	}
+	if groups, err := c.Groups(); err != nil || cmd.Flags().Changed("groups") && o.spec.Groups != groups {
+		return errors.Join(err, fmt.Errorf("%s has a cluster already, and --groups is for new ones: leave it out to resume, or take another folder with --data", c.Dir()))
+	}
+	if cmd.Flags().Changed("copies") {
+		return fmt.Errorf("%s has a cluster already, and --copies is for new ones: leave it out to resume, and `%s` changes it", c.Dir(), o.command("copies", fmt.Sprint(o.spec.Copies)))
+	}
+	for _, n := range nodes {
+		if is := logStoreOf(n.Dir); cmd.Flags().Changed("log-store") && is != "" && is != o.logStore.value {
+			return fmt.Errorf("%s has a cluster whose logs are in %s for good: leave --log-store out to resume it, or take another folder with --data", c.Dir(), is)
+		}
+	}
+	for _, p := range []struct {
+		flag string
+		port int
+		addr string
+	}{{"redis-port", o.spec.RedisPort, nodes[0].Redis}, {"http-port", o.spec.HTTPPort, nodes[0].HTTP}, {"peer-port", o.spec.PeerPort, nodes[0].Peer}} {
+		if cmd.Flags().Changed(p.flag) && p.addr != fmt.Sprintf("127.0.0.1:%d", p.port) {
+			return fmt.Errorf("%s has a cluster whose first node is at %s: leave --%s out to resume it, or take another folder with --data", c.Dir(), p.addr, p.flag)
+		}
+	}
+	return o.fitsRunning(nodes)
+}
+
+// fitsRunning refuses a first password or another standalone port while all nodes run: users would rely on them at once.
+func (o *upOptions) fitsRunning(nodes []localcluster.Node) error {
+	if slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return n.State() == localcluster.Dead }) {
+		return nil
+	}
+	if o.plain != 0 && nodes[0].Standalone != fmt.Sprintf("127.0.0.1:%d", o.plain) {
+		return fmt.Errorf("the cluster runs with another --standalone-port: stop it first, with `%s`", o.command("down"))
+	}
+	id, _ := datadir.ReadIdentity(nodes[0].Dir) // a node that starts has none yet
+	if o.password != "" && id != nil && id.Protection != nil && len(id.Protection.Passwords) == 0 {
+		return fmt.Errorf("the cluster runs without a password: to set one, stop it first, with `%s`", o.command("down"))
+	}
+	return nil
+}
+
+// logStoreOf returns where a node's log entries are, or "" if it has none yet.
+func logStoreOf(dir string) string {
+	for store, name := range map[string]string{raftlog.WAL: "wal", raftlog.BoltDB: "log.db"} {
+		if found, _ := diskfile.Glob(dir, filepath.Join("groups", "*", name)); len(found) > 0 {
+			return store
+		}
+	}
+	return ""
+}
