@@ -139,8 +139,9 @@ func (a *lockQueues) mayJoin(j *job, b *batch) bool {
 	if j.slot != b.slot && (j.slot < shard.Slots || b.slot < shard.Slots) {
 		return false
 	}
-	if b.unlocked != nil && !j.retries {
-		return false // it uses keys without locks, so it could make this retry conflict again
+	// A job without retries uses keys without locks, so it could make a retry in its batch conflict again.
+	if b.unlocked != nil && !j.retries || j.tries > 0 && slices.ContainsFunc(b.jobs, func(o *job) bool { return !o.retries }) {
+		return false
 	}
 	for range j.keys { // starting at the key that blocked it last: a job is tried once for each of its keys
 		j.blockedAt %= len(j.keys)

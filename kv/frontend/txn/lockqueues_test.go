@@ -106,3 +106,22 @@ func TestJobWithUnlockedKeysJoinsNoRetry(t *testing.T) {
 		}
 	}
 }
+
+// After a conflict a script also waits for its undeclared keys, possibly behind an older pipeline.
+func TestRetryJoinsNoJobWithUnlockedKeys(t *testing.T) {
+	a := lockQueues{byKey: make(map[string]*lockQueue)}
+	keys, runs := []string{"k"}, []Job{nil}
+	script, pipeline := &job{runs: runs, retries: true}, &job{keys: keys, runs: runs}
+	running := a.add(&job{keys: keys, runs: runs, retries: true})
+	a.add(pipeline)
+	conflicted := a.add(script)
+	script.keys, script.tries = keys, 1
+	a.requeue(conflicted, conflicted.jobs)
+	a.release(conflicted)
+	for _, want := range []*job{pipeline, script} {
+		running = a.release(running)[0]
+		if !slices.Equal(running.jobs, []*job{want}) {
+			t.Fatalf("the batch has %d jobs", len(running.jobs))
+		}
+	}
+}
