@@ -87,7 +87,7 @@ type Waiter struct {
 	// Guarded by queues.mu.
 	arrival     uint64        // sequence number, assigned at the first failed attempt; 0 before it
 	awake       bool          // it has been woken and has not ended its attempt
-	inFlight    bool          // the attempt has proposed its pop of one element, so later pops follow it in the log
+	inFlight    bool          // the attempt has proposed a pop of one element that it has seen, so later pops may follow
 	retry       bool          // it was woken again during the attempt, and must make another
 	deferred    []*Waiter     // waiters that joined during the attempt; they are woken when it ends
 	attemptDone chan struct{} // closed when the attempt ends; nil unless the waiter is in Queues.woken
@@ -268,10 +268,10 @@ func (w *Waiter) KeepWaiting() {
 func (w *Waiter) WakeNext(key []byte, n int) {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
-	w.inFlight = !w.PopsSeveral
 	queue := w.queues.byKey[string(key)][w.WaitClass]
 	// Earlier waiters may take all elements. A push could then enter the log between this pop and the next, which would pass it.
 	if n == 0 || slices.Index(queue, w) < n {
+		w.inFlight = !w.PopsSeveral
 		w.markProposed()
 	}
 	for _, o := range queue[:min(n, len(queue))] {

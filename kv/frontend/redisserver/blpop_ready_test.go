@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/replication/group"
 )
 
 // proposes sends a command, and returns when the group has got a proposal.
@@ -87,6 +88,37 @@ func TestReadyPopPassesNoWaiter(t *testing.T) {
 		waiter.want("[q a]")
 		other.do("RPUSH", "q", "b")
 		late.want("[q b]")
+	})
+}
+
+// A waiter's pop has missed, and elements arrive before its reply does. The first of them belongs to that waiter.
+func TestReadyPopPassesNoWaiterWhosePopHasMissed(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		first, second, late, other, g := w.dial(t), w.dial(t), w.dial(t), w.dial(t), w.of("q")
+		first.waits(w, other, "BLPOP q 0")
+		second.waits(w, other, "BLPOP q 0")
+		missed, reply := make(chan struct{}), make(chan struct{})
+		g.beforeReply.Store(new(func(p *group.Proposal) {
+			if p.Replies[0].Kind != kv.Array {
+				close(missed)
+				<-reply
+			}
+		}))
+		g.hold()
+		g.write("RPUSH", "q", "old")
+		g.write("LSET", "q", "0", "a") // two writes wake both waiters for one element
+		for g.proposed.Load() < 2 {
+			other.ping()
+		}
+		g.release()
+		first.want("[q a]")
+		<-missed
+		g.write("RPUSH", "q", "b", "c")
+		late.send("BLPOP", "q", "0")
+		other.awaitPops(3)
+		close(reply)
+		second.want("[q b]")
+		late.want("[q c]")
 	})
 }
 

@@ -128,6 +128,8 @@ type fakeGroup struct {
 
 	look atomic.Pointer[chan struct{}] // closed when somebody looks at the state, if it is set
 
+	beforeReply atomic.Pointer[func(*group.Proposal)] // if set, it is called with each applied proposal
+
 	worker   atomic.Bool                   // of the last proposal
 	proposed atomic.Int64                  // proposals that have come
 	last     atomic.Pointer[chan struct{}] // closes when the newest are executed: a log keeps their order
@@ -201,6 +203,9 @@ func (g *fakeGroup) Propose(proposals ...*group.Proposal) {
 		defer g.gate.RUnlock()
 		for _, p := range mine {
 			g.apply(p)
+			if hook := g.beforeReply.Load(); hook != nil {
+				(*hook)(p)
+			}
 			p.Finish()
 		}
 	})
