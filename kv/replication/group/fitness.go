@@ -20,7 +20,7 @@ import (
 //
 //   - A leader resigns only after other voters have shown that they would do better (successors.go). So it stays if all
 //     are equally slow or full.
-//   - Resigning only drops messages, so safety does not depend on any of this.
+//   - Resigning is an ordinary leadership transfer, or only drops messages. So safety does not depend on any of this.
 //   - Votes are never withheld, and campaigns only for Timing.abstention after the loss of a leader: this replica may be the only
 //     one that can win.
 
