@@ -32,7 +32,7 @@ func (s *replicaSet) awaitServing(limit time.Duration) *Group {
 
 func wantUsualTimeouts(t *testing.T, g *Group) {
 	t.Helper()
-	usual := g.config.Timing
+	usual := Timings["local"]
 	if c := g.raft.ReloadableConfig(); c.HeartbeatTimeout != usual.Heartbeat || c.ElectionTimeout != usual.Election {
 		t.Errorf("%s has the timeouts %v and %v", g.config.Replica, c.HeartbeatTimeout, c.ElectionTimeout)
 	}
@@ -128,6 +128,9 @@ func TestBackoffGrowsAndResets(t *testing.T) {
 	want(1, 12)
 	fail(1, 0, false) // the disk has recovered
 	want(2, 2)
+	b.leaderSeen(term + 1) // a heartbeat arrives before its term is stored
+	fail(1, 3*timing.Election, false)
+	want(1, 1)
 }
 
 // Only the replica with the fast disk has the newest entry, so it must wait for the slow voter.

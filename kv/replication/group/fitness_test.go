@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,4 +56,33 @@ func TestLeaderWithSlowDisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The replica on probation is the only candidate, and it needs the vote of one that abstains.
+func TestAbstentionOnlyDelaysAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		old, followers := s.elect()
+		voter, candidate := s.running[followers[0]], s.running[followers[1]]
+		for _, g := range []*Group{old, voter} {
+			g.config.Transport.OnAppend(func(args *raft.AppendEntriesRequest, previous time.Time) error {
+				if args.Term == 0 { // a test of the link, which would end the probation
+					return errors.New("lost")
+				}
+				return g.checkAppend(args, previous)
+			})
+		}
+		voter.config.Transport.Abstain(time.Hour)
+		candidate.fitness.onProbation.Store(true)
+		time.Sleep(2 * fitnessInterval)
+		s.stop(old.Replica())
+		abstention := candidate.config.Timing.abstention()
+		time.Sleep(abstention / 2)
+		if candidate.Serving() || voter.Serving() {
+			t.Error("a replica has campaigned during its abstention")
+		}
+		if leader := s.awaitServing(2 * abstention); leader != candidate {
+			t.Errorf("%s leads", leader.Replica())
+		}
+	})
 }

@@ -202,3 +202,43 @@ func testInvalidProposalIsDropped(t *testing.T) {
 		t.Errorf("SET: %v, GET: %v", dropped.Replies[0], read.Replies[0])
 	}
 }
+
+func TestForwardedProposalEndsWithItsTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := openAlone(t)
+		defer g.Close()
+		term, last, release := g.Term(), g.raft.LastIndex(), g.proposer.hold(cluster.Patience)
+		time.AfterFunc(time.Millisecond, func() {
+			g.serve(term + 2) // as if it was deposed and elected again while the proposal is queued
+			release()
+		})
+		request := forwardedRequest(term, 7, 1, setProposal("a", "late"))
+		response, err := ServeCall(t.Context(), func(uint32) *Group { return g }, forward.CallPropose, request)
+		if err != nil || !strings.Contains(string(response), string(kv.ErrNoLeader)) || g.raft.LastIndex() != last {
+			t.Errorf("%q, %v; the log has grown by %d", response, err, g.raft.LastIndex()-last)
+		}
+	})
+}
+
+// A second try would fail definitely, and hide that the leader may have proposed the first.
+func TestForwardingOverABrokenConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := listenTransport(t, "n2", func(context.Context, uint8, []byte) ([]byte, error) {
+			time.Sleep(time.Second)
+			return nil, kv.ErrNotReady
+		})
+		g, _ := openFollower(t, Timing{Heartbeat: time.Minute, Election: time.Minute, Lease: time.Minute, Commit: time.Minute})
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2.1"), Addr: []byte(leader.Addr())}
+		g.config.Transport.Repeat(&raft.AppendEntriesRequest{RPCHeader: header, Term: 100})
+		sent, unsent := setProposal("a", "1"), setProposal("a", "2")
+		g.Forwarder().Propose(sent)
+		synctest.Wait()
+		leader.Close()
+		sent.Wait()
+		g.Forwarder().Propose(unsent)
+		unsent.Wait()
+		if !sent.failure.Uncertain() || unsent.failure != kv.ErrNoLeader {
+			t.Errorf("the request that has arrived: %q; the one without a connection: %q", sent.failure, unsent.failure)
+		}
+	})
+}

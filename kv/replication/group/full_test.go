@@ -162,6 +162,12 @@ func TestFollowerThatStoresNothingHasNoRoom(t *testing.T) {
 		}
 		time.Sleep(2 * proposeTimeout)
 		wantAccepted(t, false, leader, "SET", "k", "v")
+
+		s.stop(followers[0])
+		time.Sleep(2 * leader.config.Timing.settling())
+		if err := run(leader, "SET", "k", "v"); errors.Is(err, kv.ErrDiskFull) {
+			t.Error("the last report of a silent follower refuses a write")
+		}
 	})
 }
 
@@ -248,4 +254,34 @@ func testLostEntriesAreNotCommitted(t *testing.T) {
 	if got := g.raft.CommitIndex(); got > 1 {
 		t.Errorf("entry %d is committed", got)
 	}
+}
+
+func TestDiskFillsWhileAProposalIsQueued(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 1)
+		g, _ := s.elect()
+		release := g.proposer.hold(time.Second)
+		time.AfterFunc(time.Millisecond, func() {
+			s.disks[g.Replica()].free.Store(1000)
+			release()
+		})
+		wantAccepted(t, false, g, "SET", "k", "v")
+	})
+}
+
+// On a nearly full disk proposals pass acknowledgeEarly, whose planted bug must stay off.
+func TestNeededWriteGetsTheReplyOfItsEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 1)
+		g, _ := s.elect()
+		s.disks[g.Replica()].free.Store(1 << 19)
+		p := NewProposal()
+		p.Needed = true
+		p.Add(resp.AppendCommand(nil, "SET", "k", "v"))
+		g.Propose(p)
+		p.Wait()
+		if err := p.Replies[0].Err(); !errors.Is(err, kv.ErrUnserved) {
+			t.Errorf("SET in a group without slots: %v", err)
+		}
+	})
 }

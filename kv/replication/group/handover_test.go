@@ -91,3 +91,42 @@ func TestSlowReplicaIsNotHandedTheLead(t *testing.T) {
 		s.must(leader.OfferLeadership(slow))
 	})
 }
+
+func TestLeaderServesFromItsBarrierUntilItStepsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		old, followers := s.elect()
+		heal := s.loseEntries(followers...)
+		s.stop(old.Replica())
+		leader := s.awaitElection()
+		time.Sleep(proposeTimeout + time.Second)
+		if leader.Serving() {
+			t.Error("the leader serves, although its barrier has timed out")
+		}
+		heal()
+		s.awaitServing(time.Minute)
+		leader, followers = s.elect()
+		s.stop(followers...)
+		time.Sleep(4 * leader.config.Timing.Lease)
+		if leader.Serving() {
+			t.Errorf("a replica without a quorum serves as %v", leader.raft.State())
+		}
+	})
+}
+
+func TestLeaderStopsServingBeforeATransfer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		s.must(leader.awaitWhole(followers[0]))
+		s.disks[followers[0]].delay.Store(int64(50 * time.Millisecond)) // delays the new term
+		transferred := make(chan error, 1)
+		go func() { transferred <- leader.TransferLeadership(followers[0]) }()
+		synctest.Wait()
+		if !leader.leading() || leader.Serving() {
+			t.Errorf("during the transfer the replica is %v, and serves in term %d", leader.raft.State(), leader.Term())
+		}
+		s.slowDisks(0)
+		s.must(<-transferred)
+	})
+}

@@ -204,3 +204,29 @@ func TestCandidateAndSnapshot(t *testing.T) {
 		}
 	})
 }
+
+func TestOneSnapshotAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, _, _ := follow(t, 5)
+		taken := make(chan error, 1)
+		go func() {
+			taken <- g.takeSnapshot(func() uint64 {
+				time.Sleep(100 * time.Millisecond)
+				return minTrailing
+			})
+		}()
+		synctest.Wait()
+		err := g.install(t.Context(), &raft.InstallSnapshotRequest{Term: 100, LastLogIndex: 20, LastLogTerm: 100}, func() error {
+			if g.Snapshotting() {
+				t.Error("the installation begins during the replica's own snapshot")
+			}
+			return g.Snapshot()
+		})
+		if !errors.Is(err, errSnapshotRuns) {
+			t.Errorf("a snapshot during the installation: %v", err)
+		}
+		if err := <-taken; err != nil {
+			t.Error(err)
+		}
+	})
+}

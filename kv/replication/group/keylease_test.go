@@ -55,3 +55,22 @@ func testKeyLease(t *testing.T) {
 	g.Propose(forgotten)
 	forgotten.Wait()
 }
+
+// A second lease waits for the first, even on other keys. The holder of an expired lease cannot end the next one.
+func TestOneKeyLeaseAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := openAlone(t)
+		defer g.Close()
+		began := time.Now()
+		releaseFirst := g.LeaseKeys(t.Context(), [][]byte{[]byte("a")})
+		releaseSecond := g.LeaseKeys(t.Context(), [][]byte{[]byte("b")})
+		defer releaseSecond()
+		if waited := time.Since(began); waited != g.lease.ttl {
+			t.Errorf("the second lease begins after %v, want %v", waited, g.lease.ttl)
+		}
+		releaseFirst()
+		if !g.lease.held.Load() {
+			t.Error("releasing the first lease has ended the second")
+		}
+	})
+}

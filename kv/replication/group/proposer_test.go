@@ -13,8 +13,10 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
+	"raftkv/shard/agreed"
 )
 
 // raftStub takes entries and answers when it is told to.
@@ -233,6 +235,9 @@ func proposerTimesOut(t *testing.T) {
 	if string(again.Replies[0].Str) != "again" {
 		t.Errorf("afterwards: %s", again.Replies[0].Str)
 	}
+	if strings.Contains(string(s.entries[1]), "behind") {
+		t.Error("a refused proposal is in the log")
+	}
 }
 
 func TestLargeProposalGetsMoreTime(t *testing.T) { synctest.Test(t, testLargeProposalGetsMoreTime) }
@@ -385,4 +390,53 @@ func TestWhatANearlyFullDiskTakes(t *testing.T) {
 			t.Errorf("%d: %t", i, got)
 		}
 	}
+}
+
+func TestClosingProposerRefusesItsQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, q := startBusy(t)
+		time.Sleep(q.timeout + time.Second)
+		p := proposal("queued")
+		q.propose(p)
+		q.close()
+		synctest.Wait()
+		if len(p.done) != 1 || p.failure != kv.ErrClosing {
+			t.Errorf("it is finished %d times, with %q", len(p.done), p.failure)
+		}
+	})
+}
+
+func TestCommittedEntryWithoutRepliesIsUncertain(t *testing.T) {
+	for _, response := range []any{errors.New("not applied"), &fsm.Result{Replies: []kv.Reply{kv.OK}}} {
+		p, finished := proposal("a", "b"), 0
+		p.Finished = func() { finished++ }
+		answer([]*Proposal{p}, response)
+		if finished != 1 || !kv.ReplyError(p.Replies[1].Str).Uncertain() {
+			t.Errorf("%v: it is finished %d times, with %v", response, finished, p.Replies)
+		}
+	}
+}
+
+func TestEntryCarriesTimeAndLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limits := execute.Usage{Data: 20 << 20, Reply: 30 << 20}
+		g := openAloneIn(t, t.TempDir(), func(c *Config) { c.Limits = func() execute.Usage { return limits } })
+		defer g.Close()
+		if err := g.Raise(agreed.BoundsLevel); err != nil {
+			t.Fatal(err)
+		}
+		for _, kind := range []fsm.EntryKind{fsm.Commands, fsm.TwoPhase} {
+			p := proposal("x")
+			p.kind = kind
+			g.Propose(p)
+			p.Wait()
+			var stored raft.Log
+			if err := g.log.GetLog(p.index, &stored); err != nil {
+				t.Fatal(err)
+			}
+			if e, err := fsm.DecodeEntry(stored.Data); err != nil || e.Limit != limits || e.Clock != time.Now().UnixMilli() {
+				t.Errorf("the entry is %+v, %v", e, err)
+			}
+		}
+	})
 }

@@ -2,8 +2,10 @@ package group
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,4 +57,66 @@ func testReadsFailDefinitely(t *testing.T) {
 	if reply := kv.ReplyError(""); !errors.As(err, &reply) || reply.Uncertain() {
 		t.Errorf("a read fails with %v", err)
 	}
+}
+
+func TestReadWaitsForTheNextRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var deposed atomic.Bool
+		r := newReader(readTimeout, func(context.Context) (err kv.ReplyError) {
+			if deposed.Load() {
+				err = kv.ErrNoLeader
+			}
+			time.Sleep(time.Second)
+			return err
+		})
+		defer r.close()
+		go r.join(t.Context())
+		synctest.Wait()
+		deposed.Store(true)
+		if err := r.join(t.Context()); err != kv.ErrNoLeader {
+			t.Errorf("the read has the result of a round that began before it: %q", err)
+		}
+	})
+}
+
+func TestReadNeedsNewAnswersOfAQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		readers := []*Group{leader, s.running[followers[0]]}
+		for _, g := range readers {
+			s.must(g.ReadIndex(t.Context(), Linearizable))
+		}
+		leader.config.Transport.OnAck(func(raft.ServerID, uint64, time.Time, uint64) {}) // raft still gets the answers, and leads on
+		time.Sleep(time.Millisecond)
+		for _, g := range readers {
+			if err := g.ReadIndex(t.Context(), Linearizable); err == nil {
+				t.Errorf("%s reads, although no answer has confirmed the leader %s", g.Replica(), leader.Replica())
+			}
+		}
+	})
+}
+
+func TestReadWaitsUntilItsIndexIsApplied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		s.loseEntries(followers[0])
+		_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+		s.must(err)
+		for _, mode := range []ReadMode{Prompt, Linearizable} {
+			if err := s.running[followers[0]].ReadIndex(t.Context(), mode); !errors.Is(err, kv.ErrNotReady) {
+				t.Errorf("mode %d on a follower that lacks a write: %v", mode, err)
+			}
+		}
+
+		s.disks[leader.Replica()].delay.Store(int64(100 * time.Millisecond)) // the leader applies only entries that it has stored
+		leader.Propose(setProposal("a", "1"))
+		time.Sleep(10 * time.Millisecond)
+		commit, before := leader.raft.CommitIndex(), leader.fsm.Applied()
+		s.must(leader.ReadIndex(t.Context(), Linearizable))
+		if after := leader.fsm.Applied(); before >= commit || after < commit {
+			t.Errorf("the leader has applied %d before the read and %d after it, want it to reach %d meanwhile", before, after, commit)
+		}
+	})
 }
