@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -112,6 +113,29 @@ func TestInstallingIsBounded(t *testing.T) {
 			sending.Go(func() { p.send(2) })
 			want(time.Second, transfer <= maxTransfers, "in a loop")
 			sending.Wait()
+		}
+	})
+}
+
+// Appends and snapshots arrive over different connections.
+func TestAppendIsNotCheckedDuringAnInstall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newSnapshotPair(t)
+		checked := make(chan time.Time, 1)
+		p.follower.OnAppend(func(*raft.AppendEntriesRequest, time.Time) error {
+			checked <- time.Now()
+			return errors.New("refused")
+		})
+		p.loading.Store(int64(2 * time.Second))
+		began := time.Now()
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		sending.Go(func() { p.send(1) })
+		time.Sleep(2 * time.Second)
+		args := &raft.AppendEntriesRequest{RPCHeader: header, Term: 3, Entries: []*raft.Log{{Index: 1, Term: 3}}}
+		p.leader.AppendEntries("b.1", p.follower.LocalAddr(), args, new(raft.AppendEntriesResponse))
+		if after := (<-checked).Sub(began); after < 3*time.Second {
+			t.Errorf("the append is checked after %v, and the installation takes 3s", after)
 		}
 	})
 }

@@ -263,3 +263,24 @@ func TestWrongNodeIsDialedAgain(t *testing.T) {
 		}
 	})
 }
+
+// A late answer must not confirm the leader for reads that began while it was on its way.
+func TestConfirmationHasTheTimeOfItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, follower := listen(t, "c", nil).Group(1, "a.1"), listen(t, "c", nil).Group(1, "b.1")
+		serve(follower, func(rpc raft.RPC) {
+			time.Sleep(10 * time.Millisecond)
+			rpc.Respond(&raft.AppendEntriesResponse{Term: 3, Success: true}, nil)
+		})
+		if _, err := leader.peer("b.1", follower.LocalAddr()).urgent.get(t.Context()); err != nil { // Confirm does not wait for a dial
+			t.Fatal(err)
+		}
+		acked := make(chan time.Time, 1)
+		leader.OnAck(func(_ raft.ServerID, _ uint64, sent time.Time, _ uint64) { acked <- sent })
+		began := time.Now()
+		leader.Confirm([]raft.Server{{ID: "b.1", Address: follower.LocalAddr()}}, 3)
+		if sent := <-acked; !sent.Equal(began) {
+			t.Errorf("the answer counts for %v after its request", sent.Sub(began))
+		}
+	})
+}
