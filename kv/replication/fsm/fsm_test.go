@@ -181,6 +181,9 @@ func TestExecIsAtomic(t *testing.T) {
 	if r := exec(nil, []string{"SET", "{x}a", "t"}, []string{"INCR", "{x}a"}, []string{"SET", "{x}b", "1"}); len(r.Elems) != 3 || r.Elems[1].Kind != kv.Error || r.Elems[2].Kind == kv.Error {
 		t.Error("an error in the middle:", text(r))
 	}
+	if r := exec(nil, []string{"DEL", "{x}a"}, []string{"NOSUCH"}); r.Kind != kv.Error || m.do(0, "EXISTS", "{x}a").Int != 1 {
+		t.Error("an unknown command does not reject the transaction:", text(r))
+	}
 }
 
 func TestUnservedSlots(t *testing.T) {

@@ -116,6 +116,18 @@ func TestLockedKeysDoNotExpire(t *testing.T) {
 	}
 }
 
+func TestPreparedTransactionHasNoTimeout(t *testing.T) {
+	const yearMS = 365 * 24 * 3600 * 1000
+	m, id := newParticipant(0), TxID{1, 1}
+	m.step(0, Step{ID: id, Prepare: true, Effects: effects("SET a 1")})
+	m.apply(Tick, yearMS)
+	before := m.do(yearMS, "GET", "a")
+	m.step(yearMS, Step{ID: TxID{1, 2}, Committed: Commit{ID: id}})
+	if after := m.do(yearMS, "GET", "a"); !isLocked(before) || string(after.Str) != "1" {
+		t.Errorf("a year later GET returns %v, and %v after the commit", before, after)
+	}
+}
+
 func TestLockedSlotsDoNotMove(t *testing.T) {
 	slot := shard.Slot([]byte("a"))
 	for _, broken := range []Rules{0, LockedMoves} {
