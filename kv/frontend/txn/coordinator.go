@@ -28,7 +28,7 @@ import (
 //
 // Invariants:
 //
-//   - Only one transaction holds locks, so there is no deadlock.
+//   - Only one transaction runs at a time, and its steps release any locks of earlier ones, so there is no deadlock.
 //   - The coordinator sends no step while the outcome of its last decision is unknown. Each step tells the participant
 //     what group 0 has committed, and so aborts everything else.
 //   - Every failure before the decision is definite. Only a decision of unknown outcome is UNCERTAIN.

@@ -26,7 +26,7 @@ import (
 //     reply is used.
 //   - Every key that a job has read or written is in the read set, and becomes a precondition of the log entry.
 //   - No key of the read set is locked in that state.
-//   - The group's state does not change before that entry is applied.
+//   - The jobs' writes reach the group's state only through that entry.
 type Workspace struct {
 	group  routing.Group // group 0 if groups is set
 	groups *groupSet
