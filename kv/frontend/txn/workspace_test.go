@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -163,8 +164,52 @@ func TestLargeReadSetIsValidated(t *testing.T) {
 	g.do(1000, "SET other 1")
 	mustExecute(t, p, "GET a")
 	g.do(1000, "SET k7 1")
-	mustExecute(t, p, "GET b")
-	if err := p.validate(); !errors.Is(err, errConflict) {
+	run := func(p *Workspace) (kv.Reply, error) { return mustExecute(t, p, "GET b"), nil }
+	if _, err := p.runAll([]*job{{runs: []Job{run}}}); !errors.Is(err, errConflict) {
 		t.Errorf("validation returns %v", err)
+	}
+}
+
+func TestEveryUsedKeyIsAPrecondition(t *testing.T) {
+	for _, changed := range []string{"written", "read", "missing", "unused"} {
+		g := newBareGroup()
+		g.do(1000, "SET read 1")
+		p := g.workspace()
+		mustExecute(t, p, "SET written 1")
+		mustExecute(t, p, "MGET read missing")
+		g.do(1000, "SET "+changed+" 2")
+		if committed := g.commit(t, p, 1000); committed != (changed == "unused") {
+			t.Errorf("after a change of the %s key: committed %v", changed, committed)
+		}
+	}
+}
+
+// A transaction that holds a lock may have committed already, so an earlier copy of its key may be stale too.
+func TestFetchWaitsForLocksOfTheReadSet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for locked, want := range map[string]error{"first": kv.ErrLocked, "second": kv.ErrLocked, "unused": nil} {
+			g := newBareGroup()
+			p := g.workspace()
+			mustExecute(t, p, "GET first")
+			step := fsm.Step{ID: fsm.TxID{Term: 1, Seq: 1}, Prepare: true, Effects: [][][]byte{words("SET " + locked + " 1")}}
+			g.apply(fsm.TwoPhase, 1000, step.Encode())
+			if _, err := executeLine(p, "GET second"); !errors.Is(err, want) {
+				t.Errorf("with a lock on the %s key: %v", locked, err)
+			}
+			p.Close()
+		}
+	})
+}
+
+// A later job of the batch would read the old copy.
+func TestCopiedKeyIsNotWrittenBlindly(t *testing.T) {
+	p := newBareGroup().workspace()
+	defer p.Close()
+	mustExecute(t, p, "GET copied")
+	p.groups = &groupSet{shardMap: new(shard.Map), synced: map[uint32]error{0: nil}}
+	for line, want := range map[string]bool{"SET copied 1": false, "SET other 1": true} {
+		if got := p.isBlind(command.Parse(words(line))); got != want {
+			t.Errorf("%s is blind: %v", line, got)
+		}
 	}
 }
