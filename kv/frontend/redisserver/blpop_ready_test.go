@@ -183,3 +183,55 @@ func TestReadyPopOnFollowerNeedsReadIndex(t *testing.T) {
 		p.sees("BLPOP q 0", "[q b]")
 	})
 }
+
+// The pop sees an element that an earlier command of its pipeline will take.
+func TestPopInAPipelineWaits(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		p, other := w.dial(t), w.dial(t)
+		other.sees("RPUSH q a", "1")
+		fmt.Fprint(p, "LPOP q\r\nBLPOP q 0\r\nLLEN q\r\n")
+		p.want("a")
+		other.sees("RPUSH q b c", "2")
+		p.want("[q b]")
+		p.want("1")
+	})
+}
+
+func TestPopJoinsTheQueueIfAWaiterTakesTheLastElement(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		other, g := w.dial(t), w.of("q")
+		w.dial(t).waits(w, other, "BLPOP q 0")
+		g.hold()
+		defer g.release()
+		g.write("RPUSH", "q", "a")
+		<-g.asked
+		other.ping()
+		w.dial(t).send("BLPOP", "q", "{q}own", "0") // its own key shows that it has joined the queues
+		other.awaitInfo("total_blocking_keys", 2)
+	})
+}
+
+// A proposal may wait long before it leaves the node. A pop with COUNT takes the path of waiting clients.
+func TestProposedPopIsInvalidAfterDisconnect(t *testing.T) {
+	for _, pop := range []string{"BLPOP q 0", "BLMPOP 0 1 q LEFT COUNT 2"} {
+		t.Run(pop, func(t *testing.T) {
+			checks := make(chan func() bool, 1)
+			g := &hookedGroup{refuse: func(p *group.Proposal) kv.ReplyError {
+				checks <- p.Valid
+				return ""
+			}}
+			w, _ := serveRouted(t, g, true)
+			g.write("RPUSH", "q", "a")
+			g.hold()
+			defer g.release()
+			p := w.dial(t)
+			p.sees(pop)
+			valid := <-checks
+			if valid == nil || !valid() {
+				t.Fatal("the proposal has no check, or is invalid at once")
+			}
+			p.CloseWrite()
+			eventually(t, "the proposal is invalid", func() bool { return !valid() })
+		})
+	}
+}

@@ -4,15 +4,18 @@ import (
 	"bufio"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"raftkv/kv/frontend/blocking"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
 )
 
@@ -290,5 +293,27 @@ func TestManyScores(t *testing.T) {
 			t.Errorf("a reply of %d bytes: %.100s", len(got), got)
 		}
 		p.ping()
+	})
+}
+
+// The command is proxied because that needs no socket, which would stop virtual time.
+func TestCommandYieldsToWokenWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, q := newFakeGroup(1), blocking.New()
+		node := &fakeNode{groups: []*fakeGroup{g}}
+		server := redisserver.New(node, redisserver.Options{MaxValue: 1 << 20, Logger: slog.New(slog.DiscardHandler), Blocked: q})
+		defer server.Close()
+		waiter := q.Join(blocking.WaitClass{Kind: store.List}, [][]byte{[]byte("q")})
+		waiter.KeepWaiting()
+		g.write("RPUSH", "q", "a", "b")
+		q.KeyWritten("q")
+		reply := make(chan string)
+		go func() { reply <- serveProxied(t, server, node, `"DB":0`, "LPOP q") }()
+		synctest.Wait()
+		g.write("LPOP", "q")
+		waiter.Leave()
+		if got := <-reply; got != "b" {
+			t.Errorf("LPOP gets %s", got)
+		}
 	})
 }

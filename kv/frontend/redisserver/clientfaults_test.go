@@ -164,3 +164,14 @@ func TestDelaysCombineWithOtherFaults(t *testing.T) {
 		p.wantEnd()
 	})
 }
+
+func TestDelayedRepliesAreSentBeforeClosing(t *testing.T) {
+	withFaults(t, func(t *testing.T, w *world, _ *faultinject.Set, inject func(string)) {
+		p := w.dial(t)
+		inject("delay-reply 5ms INCR")
+		if got := p.pipeline("INCR|k", "INCR|k", "QUIT"); strings.Join(got, " ") != "1 2 OK" {
+			t.Errorf("the replies are %q", got)
+		}
+		p.wantEnd()
+	})
+}

@@ -369,3 +369,40 @@ func TestMalformedProxiedTransactionsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// serveProxied returns the reply to a request of one command.
+func serveProxied(t *testing.T, s *redisserver.Server, node redisserver.Node, fields, line string) string {
+	request := resp.AppendCommand([]byte(`{"User":"default",`+fields+"}\n"), strings.Fields(line)...)
+	answer, err := s.ServeProxied(t.Context(), node, nil, request)
+	var r kv.Reply
+	if _, ok := forward.ReadReply(answer, &r); err != nil || !ok {
+		t.Errorf("%s: %q, %v", line, answer, err)
+	}
+	return shown(&r)
+}
+
+func TestProxiedRequestLeavesNoClient(t *testing.T) {
+	w, node := serveRouted(t, new(hookedGroup), true)
+	w.of("q").write("RPUSH", "q", "a")
+	if got := serveProxied(t, w.Server, node, `"Waiter":7`, "BLPOP q 0"); got != "[q a]" || w.Clients() != 0 {
+		t.Errorf("%d clients are left after the reply %s", w.Clients(), got)
+	}
+}
+
+type refusingLeader struct{ scriptedLeader }
+
+func (refusingLeader) Forward(context.Context, []byte) ([]byte, kv.ReplyError) {
+	return nil, "ERR the request was forwarded"
+}
+
+func TestProxiedRequestIsNotProxiedAgain(t *testing.T) {
+	w, node := serveRouted(t, new(hookedGroup), true)
+	node.set(routing.Route{Remote: refusingLeader{}})
+	for _, fields := range []string{`"Exec":false`, `"Exec":true`} {
+		for _, line := range []string{"GET k", "SET k v", "EVAL return 1 k", "BLPOP k 0"} {
+			if got := serveProxied(t, w.Server, node, fields, line); got != string(routing.ErrUndelivered) {
+				t.Errorf("%s with %s: %s", line, fields, got)
+			}
+		}
+	}
+}

@@ -183,3 +183,16 @@ func TestPipelinedTransactionsWhileTheClusterIsDivided(t *testing.T) {
 		t.Errorf("b is %s after %q", b, got)
 	}
 }
+
+// At the Redis port the groups of a pipeline work side by side, also next to a script.
+func TestScriptDoesNotSerializeTheGroupsOfAPipeline(t *testing.T) {
+	const script, writes = "EVAL return 1 k1\r\n", "SET k0 v\r\nSET k1 v\r\n"
+	for _, pipeline := range []string{script + writes, writes + script} {
+		eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+			w.of("k0").hold()
+			defer w.of("k0").release()
+			fmt.Fprint(w.dial(t), pipeline)
+			eventually(t, "the other group gets its write", func() bool { return w.of("k1").proposed.Load() > 0 })
+		})
+	}
+}

@@ -15,12 +15,13 @@ func TestScriptNeedsReadIndexUnlessItsEntryValidatesIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	g, refused := newFakeGroup(1), string(kv.ErrNoQuorum)
-	p := serveGroups(t, l, redisserver.Options{}, g).dial(t)
+	p := serveGroups(t, l, redisserver.Options{MaxCommand: 10 << 10}, g).dial(t)
 	g.alone.Store(true)
 	for _, x := range []struct{ script, want string }{
 		{"return redis.call('incr', KEYS[1])", "1"},
 		{"return redis.call('get', KEYS[1])", refused},
 		{"return redis.call('setnx', KEYS[1], 5)", refused},
+		{"return redis.call('append', KEYS[1], string.rep('v', 20000))", refused}, // too large for an entry
 		{"redis.call('incr', KEYS[1]) error('undone')", refused},
 		{"return redis.call('incrby', KEYS[1], redis.call('dbsize'))", refused},
 		{"return redis.call('incrby', KEYS[1], #redis.pcall('keys', '*'))", refused},

@@ -202,3 +202,16 @@ func TestConcurrentScriptsOnReplicaBeyondTheLimitOfCopies(t *testing.T) {
 	n.set(routing.Route{Group: g})
 	check(w.dial(t))
 }
+
+// The read fails definitely, but the writes behind it have taken effect.
+func TestStepsOfAnUncertainEntryDoNotRunAgain(t *testing.T) {
+	g := new(hookedGroup)
+	w, _ := serveRouted(t, g, true)
+	g.beforeReply.Store(new(func(p *group.Proposal) {
+		g.beforeReply.Store(nil)
+		p.Replies[0] = kv.ErrUncertain.Reply()
+	}))
+	p := w.dial(t)
+	p.pipeline(incrScript+"k", "GET|k", incrScript+"k", "INCR|k")
+	p.sees("GET k", "3")
+}
