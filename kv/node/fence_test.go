@@ -1,13 +1,25 @@
 package node
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"log/slog"
+	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/cluster/view"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/slottable"
+	"raftkv/kv/platform/nettest"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/replication/transport"
+	"raftkv/shard"
 	"raftkv/tests/cluster"
 )
 
@@ -64,6 +76,28 @@ func testLateForwardedWritesAreRefused(t *testing.T) {
 			t.Fatalf("after %q the value is %q", late.request, got)
 		}
 	}
+
+	// The sender gives a request up between its routing and its proposal.
+	slot := shard.Slot([]byte("k"))
+	_, err := n.routes.ServeFenced(t.Context(), header(term, 7, 1, calls.Proxy), func(f *slottable.Fence, _ uint8, _ []byte) ([]byte, error) {
+		g := f.Route(slot).Group
+		forward(header(term, 7, 2, calls.Proxy), plain+command("SET", "k", "newer"))
+		routing.Write(g, slot, []byte(command("SET", "k", "old")))
+		return nil, nil
+	})
+	if got := c.do(n, "GET", "k"); err != nil || got != "newer" {
+		t.Errorf("after a late proposal the value is %q: %v", got, err)
+	}
+
+	for i, value := range []string{"coordinated", "old"} {
+		h := header(n.cluster.Group(shard.Controller).Term(), 7, uint64(1-i), calls.Proxy)
+		binary.BigEndian.PutUint32(h, shard.Controller)
+		forward(h, transaction+command("SET", "k", value))
+	}
+	if got := c.do(n, "GET", "k"); got != "coordinated" {
+		t.Errorf("after a late request to the coordinator the value is %q", got)
+	}
+
 	forward(header(term, 8, 0, calls.Proxy), plain+command("SET", "k", "other"))
 	if got := c.do(n, "GET", "k"); got != "other" {
 		t.Errorf("after a write of another sender the value is %q", got)
@@ -74,4 +108,51 @@ func testLateForwardedWritesAreRefused(t *testing.T) {
 			t.Errorf("%d bytes pass for a header", size)
 		}
 	}
+}
+
+// redirectedNetwork dials one address instead of any other.
+type redirectedNetwork struct {
+	transport.Network
+	to string
+}
+
+func (n redirectedNetwork) Dial(ctx context.Context, _ string) (net.Conn, error) {
+	return n.Network.Dial(ctx, n.to)
+}
+
+// The sender has the map of a real node, but its requests reach a fake leader that is slow, and answers with the request's last byte.
+func TestSenderWaitsForItsLeaderAndFencesLostRequests(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n := newNodes(t).open(1, t.TempDir())
+		addr, generations := fmt.Sprint("127.0.0.1:", nettest.Memory.FreePorts(1)), make(chan uint64, 8)
+		network, err := transport.Listen(transport.Options{
+			Addr: addr, Node: "n1", Cluster: n.cluster.ID, Network: redirectedNetwork{nettest.Memory, addr}, Logger: slog.New(slog.DiscardHandler),
+			Handle: func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
+				if method == calls.Hello {
+					return []byte("{}"), nil
+				}
+				generations <- binary.BigEndian.Uint64(payload[20:])
+				timing.Pause(ctx, 20*time.Second)
+				return payload[len(payload)-1:], nil
+			},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer network.Close()
+		sender := slottable.Routes{Cluster: &view.View{Self: "n9", Transport: network}}
+		sender.Cluster.Add(n.cluster.Group(shard.Controller))
+		sender.Cluster.SetBulletin(n.cluster.Bulletin())
+		leader := sender.Remote(shard.Controller)
+		const served, undecodable = 0, 9
+		if _, err := leader.Forward(t.Context(), []byte{undecodable}); !err.Uncertain() {
+			t.Fatalf("the first request: %q", err)
+		}
+		if _, err := leader.Forward(t.Context(), []byte{served}); err != "" {
+			t.Fatalf("the second request: %q", err)
+		}
+		if first, second := <-generations, <-generations; second <= first || len(generations) > 0 {
+			t.Errorf("the generations are %d and %d, and %d more requests were sent", first, second, len(generations))
+		}
+	})
 }

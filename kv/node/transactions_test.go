@@ -366,3 +366,66 @@ func TestLevelSurvivesReplacedController(t *testing.T) {
 		c.want("SELECT 1", "+OK")
 	})
 }
+
+// A vote of unknown outcome aborts the transaction.
+func TestFailureBeforeTheDecisionIsDefinite(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		s.lead("n1", shard.Controller)
+		s.lead("n1", s.groupOf("b"))
+		s.onPhase.Store(new(func(string, txn.Phase) {
+			s.onPhase.Store(nil)
+			time.Sleep(2 * time.Second) // a slow batch waits for the step's own failure
+			s.fault(fmt.Sprint("discard all group ", s.groupOf("b")))
+		}))
+		if got := s.dial(s.list[0]).do("MSET a 1 b 1"); !strings.HasPrefix(got, "-CLUSTERDOWN") {
+			t.Error(got)
+		}
+	})
+}
+
+// The decision may still commit, so its participants must stay prepared, and no later command of the pipeline may run.
+func TestDecisionOfUnknownOutcome(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		s.lead("n1", shard.Controller)
+		s.onPhase.Store(new(func(_ string, p txn.Phase) {
+			if p == txn.BeforeDecision {
+				s.onPhase.Store(nil)
+				s.fault("discard all group 0")
+			}
+		}))
+		c := s.dial(s.list[0])
+		for i, got := range c.pipeline("INCR a", "INCR b", "INCR a", "INCR b", "SET c 1 WITHVERSION") { // the last shares no transaction
+			if !strings.HasPrefix(got, "-UNCERTAIN") {
+				t.Errorf("command %d: %s", i, got)
+			}
+		}
+		if id := s.groupOf("a"); s.leaderOf(id).cluster.Group(id).Locks() == nil {
+			t.Error("a participant has ended the transaction")
+		}
+		c.want("GET c", "$-1")
+	})
+}
+
+// Two of the nodes have no replica of the key's group.
+func TestProxiedRequestsCarryUserAndWatches(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		admin := s.dial(s.list[0])
+		admin.want("SET a 1", "+OK")
+		admin.want("ACL SETUSER app on >one ~a +@all", "+OK")
+		time.Sleep(time.Second) // all nodes learn of the user
+		for _, n := range s.list {
+			c := s.dial(n)
+			c.want("AUTH app one", "+OK")
+			if got := c.do("EVAL|return redis.call('get', '{a}private')|1|a"); !strings.Contains(got, "can't access") {
+				t.Errorf("a script at %s: %s", n.ID(), got)
+			}
+			c.want("WATCH a", "+OK")
+			admin.want("SET a 1", "+OK")
+			c.pipeline("MULTI", "INCR a")
+			c.want("EXEC", "*-1")
+		}
+	})
+}
