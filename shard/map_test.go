@@ -46,6 +46,7 @@ func TestCheckFindsEachBrokenInvariant(t *testing.T) {
 		"nodes are not in order at \"n1\"":                   func(m *Map) { slices.Reverse(m.Nodes) },
 		"nodes are not in order at \"n2\"":                   func(m *Map) { m.Nodes = append(m.Nodes, m.Nodes[1]) },
 		"nodes are not in order at \"\"":                     func(m *Map) { m.Nodes[0].ID = "" },
+		"groups cannot have -1 copies":                       func(m *Map) { m.Copies = -1 },
 		"groups are not in order at 0":                       func(m *Map) { m.Groups[0], m.Groups[1] = m.Groups[1], m.Groups[0] },
 		"groups are not in order at 4":                       func(m *Map) { m.Groups = append(m.Groups, m.Groups[2]) },
 		"replicas of group 0 are not in order":               func(m *Map) { slices.Reverse(m.Groups[0].Replicas) },

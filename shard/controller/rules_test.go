@@ -369,3 +369,16 @@ func TestAtAcceptsEpochZero(t *testing.T) {
 		{RemoveNode("n1"), `!last voter of group 0`},
 	})
 }
+
+func TestWrongRuleCannotBreakTheMap(t *testing.T) {
+	defer func() { rules["set-balance"] = setBalance }()
+	rules["set-balance"] = func(ch *change, _ command) error {
+		ch.Owner[7], ch.changed = 9, true
+		return nil
+	}
+	s := New()
+	run(t, s, []step{{SetBalance(true), `!would break the shard map`}})
+	if err := s.Map().Check(); err != nil {
+		t.Error(err)
+	}
+}
