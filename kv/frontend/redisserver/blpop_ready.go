@@ -15,7 +15,8 @@ import (
 // leader stay on the event loop. A pop that has missed its element after all starts over in blpop.go. Invariants:
 //
 //   - Such a pop is the only step of its turn, so no later command passes it, and Proposal.Valid concerns nothing else.
-//   - It passes no waiting client: each waiter of its keys has already proposed its own pop.
+//   - Each waiter of its keys has already proposed its own pop. So it passes no waiter, except one whose element another command
+//     has taken, and that has yet to learn of that.
 //   - It has no place in a wait queue, so it should not miss: the key has more elements than there are pops in flight, each
 //     of which takes one.
 
