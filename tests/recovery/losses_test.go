@@ -127,7 +127,26 @@ func TestLaggingCopyDoesNotHideAMissingSegment(t *testing.T) {
 	if out := cluster.Must(t, "recover", "--data", n1, "--also", n2+","+n3); strings.Contains(out, "LOST") {
 		t.Errorf("two intact copies of three have every write: %s", out)
 	}
-	acceptLoss(t, n1, "damaged files may have lost writes after", "--also", n2)
+	copyOfN2 := t.TempDir()
+	if err := os.CopyFS(copyOfN2, os.DirFS(n2)); err != nil {
+		t.Fatal(err)
+	}
+	acceptLoss(t, n1, "damaged files may have lost writes after", "--also", n2+","+copyOfN2)
+}
+
+func TestDamagedEndOfBoltNeedsConsent(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Flags: []string{"--log-store=boltdb"}})
+	fill(t, c, 0, 10, 1)
+	c.KillAll()
+	dir := c.At("n1").Dir
+	file := dir + "/groups/1/log.db"
+	b, err := os.ReadFile(file)
+	if err := errors.Join(err, os.WriteFile(file, bytes.ReplaceAll(b, []byte("key:9"), []byte("key:?")), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	acceptLoss(t, dir, "damaged files")
+	t.Setenv("RAFTKV_LOG_STORE", "boltdb")
+	wantKeys(t, dir, 10, func(i int) bool { return i < 9 })
 }
 
 // n1 sees slots leave group 1, but only the beginning of their arrival in group 2.

@@ -3,12 +3,13 @@ package recovery
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/replication/dump"
@@ -29,31 +30,39 @@ type lostEntries struct {
 	endLost bool // see logEnds.mayLackWrites
 }
 
-// logEnds counts the copies of a group by whether they have the end of their log.
-type logEnds struct{ intact, lost int }
+// logEnds says for the replicas of a group, by id, whether the end of their log is lost.
+type logEnds map[string]bool
 
-// with adds the copy in a folder, for which Read has returned err.
-func (e logEnds) with(dir string, err error) logEnds {
-	switch {
-	case errors.Is(err, errEmpty):
-	case errors.Is(err, raftlog.ErrEndLost), err != nil && !hasLogFiles(dir):
-		e.lost++
-	default:
-		e.intact++
+// add notes the copy in a folder, for which Read has returned err. Of two folders of one replica, the intact one may be older.
+func (e logEnds) add(dir string, err error) {
+	if errors.Is(err, errEmpty) {
+		return
 	}
-	return e
+	id := "" // counts for no voter
+	if file, err := datadir.ReadReplica(dir); err == nil && file != nil {
+		id = file.Replica
+	}
+	e[id] = e[id] || errors.Is(err, raftlog.ErrEndLost) || err != nil && raftlog.EndUnreadable(dir)
 }
 
-// mayLackWrites reports whether a lost end may have had committed entries that the other copies lack. Half of the replicas
+// mayLackWrites reports whether a lost end may have had committed entries that the other copies lack. Half of the voters
 // overlap with every quorum. g is nil if the map lacks the group.
 func (e logEnds) mayLackWrites(g *shard.Group) bool {
-	return e.lost > 0 && (g == nil || 2*e.intact < len(g.Replicas))
-}
-
-func hasLogFiles(dir string) bool {
-	segments, _ := raftlog.Segments(filepath.Join(dir, "wal")) // the pattern is valid
-	_, err := os.Stat(filepath.Join(dir, "log.db"))
-	return len(segments) > 0 || err == nil
+	anyLost := slices.Contains(slices.Collect(maps.Values(e)), true)
+	if !anyLost || g == nil {
+		return anyLost
+	}
+	voters, intact := 0, 0
+	for _, r := range g.Replicas {
+		if !r.Voter {
+			continue
+		}
+		voters++
+		if lost, given := e[r.ID]; given && !lost {
+			intact++
+		}
+	}
+	return 2*intact < voters
 }
 
 func (l *lostEntries) add(log *raft.Log) {

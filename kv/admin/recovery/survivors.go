@@ -51,7 +51,10 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 			folder := filepath.Join(dir, "groups", e.Name())
 			folders[group] = append(folders[group], folder)
 			c, err := Read(folder, group, cluster)
-			ends[group] = ends[group].with(folder, err)
+			if ends[group] == nil {
+				ends[group] = make(logEnds)
+			}
+			ends[group].add(folder, err)
 			switch {
 			case errors.Is(err, errEmpty):
 			case errors.Is(err, raftlog.ErrNewer), errors.Is(err, snapshot.ErrNewer), errors.Is(err, fsm.ErrVersion):

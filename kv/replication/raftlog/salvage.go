@@ -58,14 +58,25 @@ func intactInSegment(b []byte, s Span, yield func(*raft.Log) bool) bool {
 	return true
 }
 
-func intactInBolt(path string, yield func(*raft.Log) bool) {
+// EndUnreadable reports whether a damaged log has no files, or may have entries behind the last of IntactEntries. For a WAL
+// with files, Open and Check tell that by ErrEndLost.
+func EndUnreadable(dir string) bool {
+	if file := filepath.Join(dir, "log.db"); exists(file) {
+		return !intactInBolt(file, func(*raft.Log) bool { return true })
+	}
+	files, _ := Segments(filepath.Join(dir, "wal")) // the pattern is valid
+	return len(files) == 0
+}
+
+// intactInBolt reports whether it has yielded the last entry.
+func intactInBolt(path string, yield func(*raft.Log) bool) bool {
 	s := boltSalvage{path: path}
 	err := withoutPanic(path, func() (err error) {
 		s.file, err = openBoltFile(path)
 		return err
 	})
 	if err != nil {
-		return
+		return false
 	}
 	defer s.file.Close()
 	for _, e := range s.elements(s.file.root, nil) {
@@ -73,21 +84,27 @@ func intactInBolt(path string, yield func(*raft.Log) bool) {
 		var inline boltPage
 		// The only other bucket is empty, so the names, which may be damaged, do not matter.
 		if s.try(func() (err error) { root, inline, err = e.bucket(); return err }) && !s.walk(root, inline, 0, math.MaxUint64, yield) {
-			return
+			return false
 		}
 	}
+	return !s.failed
 }
 
 // boltSalvage visits the pages of log.db that can still be reached. It does not search the others: a free page may hold
 // entries that were overwritten.
 type boltSalvage struct {
-	path string
-	file *boltFile
-	last uint64 // the entry that was yielded last
+	path   string
+	file   *boltFile
+	last   uint64 // the entry that was yielded last
+	failed bool   // a read has failed since then
 }
 
 // try reports whether a read of the file succeeds.
-func (s *boltSalvage) try(read func() error) bool { return withoutPanic(s.path, read) == nil }
+func (s *boltSalvage) try(read func() error) bool {
+	err := withoutPanic(s.path, read)
+	s.failed = s.failed || err != nil
+	return err == nil
+}
 
 // elements returns the readable elements of the inline page p, or else of the page id.
 func (s *boltSalvage) elements(id uint64, p boltPage) (all []boltElement) {
@@ -123,7 +140,8 @@ func (s *boltSalvage) walk(id uint64, inline boltPage, from, limit uint64, yield
 		}
 		log := new(raft.Log)
 		if s.try(func() error { return unwrap(e.value, log) }) && log.Index > s.last && from <= log.Index && log.Index < limit {
-			if s.last = log.Index; !yield(log) {
+			s.last, s.failed = log.Index, false
+			if !yield(log) {
 				return false
 			}
 		}
