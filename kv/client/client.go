@@ -37,6 +37,7 @@ type Options struct {
 	Addrs []string
 	// Cluster is the id of the cluster that is meant, as the HTTP header Raftkv-Cluster and
 	// CLUSTER INFO tell it: nodes of any other are given no commands. Empty: any cluster.
+	// The check needs permission for CLUSTER INFO, and at a standalone port also for INFO.
 	Cluster string
 	// User is who logs in with Password; empty: the user default.
 	User string

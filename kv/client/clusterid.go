@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/clusterreply"
 	"raftkv/kv/redis/resp"
 )
 
@@ -14,6 +15,9 @@ func (c *conn) checkClusterID(ctx context.Context, cluster string) error {
 	reply, _, err := c.roundTrip(ctx, resp.AppendCommand(nil, "CLUSTER", "INFO"))
 	if err == nil && kv.ReplyError(reply.Str) == errStandalonePort {
 		reply, _, err = c.roundTrip(ctx, resp.AppendCommand(nil, "INFO", "raftkv"))
+	}
+	if err == nil && reply.Kind == kv.Error && clusterreply.Classify(kv.ReplyError(reply.Str)) == clusterreply.Loading {
+		err = reply.Err() // the connection would serve later, unchecked
 	}
 	if err != nil {
 		return fmt.Errorf("asking for the cluster's id: %w", err)

@@ -52,3 +52,16 @@ func TestStandalonePortsOfOtherClustersGetNoCommands(t *testing.T) {
 		}
 	})
 }
+
+func TestLoadingNodeIsCheckedLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 1)
+		for cluster, served := range map[string]bool{"right": true, "wrong": false} {
+			f.set(func() { f.loading, f.cluster = true, "right" })
+			time.AfterFunc(time.Second, func() { f.set(func() { f.loading = false }) })
+			if _, err := f.client(Options{Cluster: cluster}).Do(ended(t, 5*time.Second), "SET", "a", "1"); served != (err == nil) {
+				t.Errorf("a client of %q: %v", cluster, err)
+			}
+		}
+	})
+}

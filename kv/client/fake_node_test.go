@@ -172,6 +172,9 @@ func (n *fakeNode) cluster(sub string) kv.Reply {
 	f := n.fake
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.loading {
+		return kv.ErrorReply("LOADING Redis is loading the dataset in memory")
+	}
 	if f.hidden {
 		return kv.ErrorReply("ERR This instance has cluster support disabled")
 	}

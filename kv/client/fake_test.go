@@ -28,6 +28,7 @@ type fake struct {
 	store    *store.Store
 	sessions map[string]fakeSession // by slot and client id
 	owner    func(slot uint16) *fakeNode
+	loading  bool // CLUSTER answers LOADING
 	hidden   bool // CLUSTER SLOTS and NODES fail: clients learn from MOVED alone
 	noHost   bool // MOVED and CLUSTER SLOTS leave the host out
 	password string

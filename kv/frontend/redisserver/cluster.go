@@ -96,7 +96,8 @@ func (s *Server) noteSettled() {
 func info(c *conn, a [][]byte) kv.Reply {
 	s := c.server
 	var away keyspace.Counts
-	if c.standalone && !c.sentinelOnly {
+	onlyRaftkv := len(a) == 2 && strings.EqualFold(string(a[1]), "raftkv") // clients ask when they connect; it has no counts of keys
+	if c.standalone && !c.sentinelOnly && !onlyRaftkv {
 		away = c.keys.CatchUp()
 	}
 	source := clusterinfo.Source{
