@@ -271,7 +271,7 @@ func (w *Waiter) WakeNext(key []byte, n int) {
 	queue := w.queues.byKey[string(key)][w.WaitClass]
 	// Earlier waiters may take all elements. A push could then enter the log between this pop and the next, which would pass it.
 	if n == 0 || slices.Index(queue, w) < n {
-		w.inFlight = !w.PopsSeveral
+		w.inFlight = n > 0 && !w.PopsSeveral
 		w.markProposed()
 	}
 	for _, o := range queue[:min(n, len(queue))] {
