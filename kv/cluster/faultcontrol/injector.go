@@ -14,6 +14,7 @@ import (
 
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/raftlog"
@@ -86,6 +87,7 @@ func (inj *Injector) Close() {
 // onEvent reports and logs the start or end of a fault on this node.
 func (inj *Injector) onEvent(e faultinject.Event) {
 	inj.OnEvent(e)
+	probe.Injected(e.Fault, e.Start)
 	if e.Start {
 		inj.Log.Warn(logline.Fault, "topic", "fault", "id", e.ID, "fault", e.Fault)
 		return

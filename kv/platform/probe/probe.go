@@ -13,6 +13,7 @@ type Simulator interface {
 	Reached(State)
 	Claim(fact Fact, group uint32, number uint64, value string)
 	Stall(Point)
+	Injected(fault string, begins bool)
 	Audited() bool
 	Observe(Event)
 	Lowered(Limit) int64 // 0: it has its usual value
@@ -118,6 +119,13 @@ const (
 func Claim(fact Fact, group uint32, number uint64, value string) {
 	if Enabled {
 		simulator.Claim(fact, group, number, value)
+	}
+}
+
+// Injected reports that a fault begins or ends on this node.
+func Injected(fault string, begins bool) {
+	if Enabled {
+		simulator.Injected(fault, begins)
 	}
 }
 

@@ -15,6 +15,9 @@ import (
 	"raftkv/kv/verify/sim/trial"
 )
 
+// TruthFile is among the saved files of a run. It has the protocol.Change items as a JSON array.
+const TruthFile = "ground.truth"
+
 // ScenarioRun is the outcome of a scenario in the simulator.
 type ScenarioRun struct {
 	*scenario.Result
@@ -65,6 +68,7 @@ func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, len
 		return nil, err
 	}
 	files := logs(w)
+	files[TruthFile], _ = json.Marshal(w.Truth()) // plain data always encodes
 	run := &ScenarioRun{Result: record.Judge(ctx), virtual: w.Now(), reached: w.Reached(), Save: func(dir string) error {
 		if err := saveFiles(dir, files); err != nil {
 			return err

@@ -58,12 +58,16 @@ func step(size uint32) {
 		mu.Unlock()
 	}
 	_, _ = os.Stdin.Read(token[:]) // the host provides input exactly when the scheduler is idle
+	OnIdle()
 	select {
 	case ended <- struct{}{}:
 		_, _ = os.Stdin.Read(token[:])
 	default:
 	}
 }
+
+// OnIdle is a cheaper AfterEachStep for a function that never blocks.
+var OnIdle = func() {}
 
 // AfterEachStep calls f when all other goroutines have blocked, within the same step. f has a goroutine of its own, as long as
 // the process lasts, so it may wait for a lock.
@@ -123,7 +127,7 @@ func Do(ctx context.Context, order protocol.Order) (result protocol.Result, err 
 	}
 }
 
-// Report sends a message of the kind protocol.Reached, Claim, Output, Event or Violated.
+// Report sends a message of the kind protocol.Reached, Claim, Output, Event, Changed or Violated.
 func Report(kind protocol.Kind, text string) { send(kind, 0, []byte(text)) }
 
 // preempt stands for the operating system's scheduler: at a system call, a goroutine sometimes lets others overtake it.

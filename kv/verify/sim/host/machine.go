@@ -33,7 +33,8 @@ func (w *World) machine(name string) *machine {
 func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
 	switch o.Op {
 	case protocol.Impair:
-		reply(protocol.Result{ID: w.network.impair(o)})
+		o.ID = w.network.impair(o)
+		reply(protocol.Result{ID: o.ID})
 	case protocol.Repair:
 		w.network.repair(o.ID)
 		reply(protocol.Result{})
@@ -60,6 +61,10 @@ func (w *World) Do(o protocol.Order, reply func(protocol.Result)) {
 	default:
 		w.control(w.machine(o.Machine), o)
 		reply(protocol.Result{})
+	}
+	switch o.Op {
+	case protocol.Impair, protocol.Repair, protocol.Break, protocol.Pause, protocol.Resume, protocol.Stop:
+		w.record(protocol.Change{Kind: protocol.Ordered, Machine: o.Machine, Order: &o})
 	}
 }
 

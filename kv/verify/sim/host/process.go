@@ -59,6 +59,7 @@ func (w *World) newProcess(m *machine, args []string) *Process {
 		files: map[uint32]*openFile{rootFD: {inode: m.disk.root, path: "/"}}, lastFile: rootFD,
 		conns: make(map[uint32]*pipe), requests: make(map[uint32]func([]byte)),
 	}
+	w.record(protocol.Change{Kind: protocol.Started, Machine: m.name})
 	p.wake(w.now)
 	return p
 }
@@ -162,6 +163,7 @@ func (p *Process) end(code int) {
 	m.exits = append(m.exits, protocol.Exit{
 		At: p.world.now, Code: code, Output: string(p.stderr), ResumedAt: p.resumed, Restored: m.disk.restored,
 	})
+	p.world.record(protocol.Change{Kind: protocol.Exited, Machine: m.name, Code: code})
 	p.world.network.disconnect(p)
 	for _, id := range slices.Sorted(maps.Keys(p.requests)) {
 		p.requests[id](nil)
@@ -188,6 +190,8 @@ func (p *Process) handle(kind protocol.Kind, id uint32, data []byte) {
 		p.world.reached[string(data)]++
 	case protocol.Claim:
 		p.world.claim(p.machine.name, string(data))
+	case protocol.Changed:
+		p.world.recordReport(p.machine.name, data)
 	case protocol.Violated:
 		check, text, _ := strings.Cut(string(data), "\n")
 		p.world.Violate(check, text)

@@ -60,6 +60,7 @@ type World struct {
 	reached   map[string]int
 	claims    map[string]claim // by subject
 	violation *Violation
+	truth     []protocol.Change
 	err       error // of the runtime; it ends the world
 }
 

@@ -85,6 +85,8 @@ func runNode(spec nodeSpec) error {
 	}
 	if spec.Watched {
 		watchNode(n)
+	} else if spec.Audited {
+		reportLeadership(n)
 	}
 	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
 	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, &config.Reloadable, r) })

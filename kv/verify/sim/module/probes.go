@@ -50,6 +50,14 @@ func (p *prober) Claim(fact probe.Fact, group uint32, number uint64, value strin
 	claim(fmt.Sprintf("group %d, %s %d", group, fact, number), value)
 }
 
+func (*prober) Injected(fault string, begins bool) {
+	kind := protocol.FaultEnds
+	if begins {
+		kind = protocol.FaultBegins
+	}
+	reportChange(protocol.Change{Kind: kind, Fault: fault})
+}
+
 func (p *prober) Audited() bool { return p.audited }
 
 func (p *prober) Observe(e probe.Event) {

@@ -40,6 +40,9 @@ const (
 	Reply                  // to a Call or Request
 )
 
+// Changed is a message of a process with a Change, as JSON.
+const Changed Kind = 30
+
 const headerSize = 12
 
 // Append encodes a message for a process's inbox.

@@ -1,0 +1,46 @@
+//go:build wasip1
+
+package module
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/node"
+	"raftkv/kv/replication/transport"
+	"raftkv/kv/verify/sim/guest"
+	"raftkv/kv/verify/sim/protocol"
+)
+
+func reportChange(c protocol.Change) { guest.Report(protocol.Changed, string(encode(c))) }
+
+// reportLeadership reports the changes of Raft's own state after each step. It reads no clock, so it takes no virtual time.
+func reportLeadership(n *node.Node) {
+	transport.Watch = func(group uint32, _ string, request, response any) {
+		if _, is := request.(*raft.TimeoutNowRequest); is && response != nil {
+			reportChange(protocol.Change{Kind: protocol.HandsOver, Group: group})
+		}
+	}
+	reported, terms := make(map[uint32]uint64), make(map[uint32]uint64)
+	guest.OnIdle = func() {
+		for group := range terms {
+			terms[group] = 0
+		}
+		for _, g := range n.OpenReplicas() {
+			if g.Leader() == g.Replica() {
+				terms[g.ID()] = g.CurrentTerm()
+			}
+		}
+		if maps.Equal(terms, reported) {
+			return
+		}
+		for _, group := range slices.Sorted(maps.Keys(terms)) {
+			if terms[group] != reported[group] {
+				reportChange(protocol.Change{Kind: protocol.Leads, Group: group, Term: terms[group]})
+			}
+		}
+		maps.Copy(reported, terms)
+	}
+}
