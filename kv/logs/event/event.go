@@ -54,6 +54,9 @@ type Event struct {
 	// a level, such as a panic, does so only if the line before it is as severe.
 	Continues bool
 
+	// Wrapped is set on the rest of a message that was too long for its column.
+	Wrapped bool
+
 	// Shared is set on a line of a log that several servers write, as those of a course project do.
 	// Anonymous is set if such a line does not name its server: Node is then only the file's name.
 	Shared, Anonymous bool

@@ -69,6 +69,9 @@ type File struct {
 	array   bool // the file is one JSON array
 	// countsLater says that most lines have a number since 1970 behind other words.
 	countsLater bool
+	// ownTimes says that lines have times of their own behind the clock of goreman, which lacks the day and the fractions.
+	ownTimes    bool
+	columnWidth int // see detectColumns
 }
 
 var jsonArray = regexp.MustCompile(`^\x{feff}?\s*\[\s*\{\s*"`)
@@ -97,74 +100,23 @@ func Detect(sample []byte, o Options) *File {
 	}
 	lab := f.detectForms(lines)
 	f.detectEpochTimes(lines)
+	f.detectOwnTimes(lines)
 	f.inferYear(lines)
 	if !o.OneNode {
 		f.detectServers(lines, lab)
+		if len(f.patterns) == 0 {
+			f.columnWidth = detectColumns(lines)
+		}
 	}
 	return f
-}
-
-// detectForms decides which of the ambiguous forms a file uses, and reports whether one belongs to a course project.
-func (f *File) detectForms(lines [][]byte) (lab bool) {
-	has := uint(0)
-	for _, fm := range forms {
-		if fm.share == 0 || f.only != "" && f.only != "course" && fm.lab {
-			continue
-		}
-		if fm.lab && f.only == "course" {
-			has, lab = has|fm.bit, true
-			continue
-		}
-		f.forms = formsWith(has | fm.bit)
-		var h head
-		count, all := 0, 0
-		for _, line := range lines {
-			line = stripNoise(line)
-			if len(line) == 0 || isContinuation(line) {
-				continue
-			}
-			all++
-			if f.matchForm(line, &h); h.form == fm {
-				if count++; count == 1 && fm.parts[0].name == "ticks" && line[0] != '0' {
-					count = 0
-					break // numbers: a clock begins at 0
-				}
-			}
-		}
-		if float64(count) > fm.share*float64(all) && (!fm.lab || mentionsRaft(lines)) {
-			has, lab = has|fm.bit, lab || fm.lab
-		}
-	}
-	f.forms = formsWith(has)
-	return lab
-}
-
-// detectEpochTimes finds out whether a number behind other words is a time.
-func (f *File) detectEpochTimes(lines [][]byte) {
-	f.countsLater = true
-	count, all := 0, 0
-	for _, line := range lines {
-		var h head
-		line = stripNoise(line)
-		for range maxPrefixes {
-			if f.matchForm(line, &h); h.form == nil || !h.form.inner {
-				break
-			}
-			line = line[h.rest:]
-		}
-		if h.counted {
-			count++
-		}
-		if h.form != nil || !isContinuation(line) {
-			all++
-		}
-	}
-	f.countsLater = 2*count > all
 }
 
 // Parse makes an event of any line. Of one that fits nothing the message is all of it, and
 // it reports false.
 func (f *File) Parse(line []byte, e *event.Event) bool {
+	if f.columnWidth > 0 && f.parseCell(line, e) {
+		return true
+	}
 	file := e.Node
 	e.Node = ""
 	inner, fits := f.read(line, e, false)
@@ -187,7 +139,7 @@ func (f *File) Parse(line []byte, e *event.Event) bool {
 
 // Peek quickly returns the time and level that Parse would find. Either may be missing if it takes a full parse.
 func (f *File) Peek(line []byte) (ns int64, timed bool, level event.Level) {
-	if f.only != "" || len(f.patterns) > 0 {
+	if f.only != "" || len(f.patterns) > 0 || f.columnWidth > 0 {
 		return 0, false, event.NoLevel
 	}
 	var e event.Event
@@ -296,6 +248,7 @@ func (f *File) unwrap(line []byte, e *event.Event, glance bool) (inner []byte, c
 			}
 			return line, collected, true
 		}
+		h.timed = h.timed && !(h.clock && f.ownTimes)
 		h.wrap(e)
 		line, collected = line[h.rest:], e.Time
 	}

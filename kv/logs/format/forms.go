@@ -28,6 +28,7 @@ var forms = []*form{
 	{name: "syslog (RFC 5424)", pattern: "<{priority}>1 {structured}{line}", example: "<12>1 2024-05-06T12:00:01Z n1 raft 12 - - disk slow"},
 	{name: "syslog (RFC 3164)", pattern: "<{priority}>{line}", example: "<12>May  6 12:00:01 n1 raft[12]: disk slow"},
 	{name: "kubectl logs --prefix", pattern: "[pod/{node}/{_}]{line}", example: "[pod/n1/raft] 2024-05-06T12:00:01Z WARN disk slow"},
+	{name: "goreman, foreman", pattern: "{time} {procfile}{line}", example: "12:00:01 n1 | 2024-05-06 12:00:01 WARN disk slow", share: .5},
 	{name: "containerd", pattern: "{time} {stream}{line}", example: "2024-05-06T12:00:01.3Z stderr F 12:00:01.319 [main] WARN disk slow"},
 	{name: "syslog", pattern: "{time} {node} {topic}[{number}]:{line}", example: "May  6 12:00:01 n1 raft[12]: WARN disk slow"},
 	{name: "syslog without a process", pattern: "{month} {node} {topic}: {line}", example: "May  6 12:00:01 n1 raft: WARN disk slow"},

@@ -2,9 +2,10 @@ package format
 
 import (
 	"bytes"
-	"raftkv/kv/logs/event"
 	"regexp"
 	"unicode/utf8"
+
+	"raftkv/kv/logs/event"
 )
 
 // mentionsRaft reports whether lines are of a course project: a number in brackets is a server's there, and a
@@ -19,7 +20,7 @@ func mentionsRaft(lines [][]byte) bool {
 	return 5*speak >= len(lines)
 }
 
-var ofRaft = regexp.MustCompile(`(?i)\b(vot|candidate|leader|follower|elect|heartbeat|append|commit|term\b|raft)|\bT:?\d`)
+var ofRaft = regexp.MustCompile(`(?i)\b(vot|candidate|leader|follower|elect|heartbeat|append|commit|term\b|raft)|\bT:?\d|^\d{6} \w+ S\d`)
 
 // takeSubject fits a message that begins with a server or a term. That stays in the message.
 func takeSubject(_ *part, _ *File, b []byte, at int, _ *head) (int, bool) {

@@ -2,8 +2,9 @@ package format
 
 import (
 	"bytes"
-	"raftkv/kv/logs/event"
 	"strings"
+
+	"raftkv/kv/logs/event"
 )
 
 // part is one step through a line.
@@ -34,6 +35,7 @@ var kinds = map[string]struct {
 	"number": {takeDigits, numbers}, "pid": {takeDigits, numbers}, "term": {takeDigits, numbers}, "process": {takeProcess, numbers},
 	"tag": {takeTag, capitals}, "server": {takeServer, bytesFrom("SS", "[[")}, "server?": {takeServer, nil},
 	"TAG?": {takeUpperCaseTag, nil}, "subject": {takeSubject, nil},
+	"procfile":  {takeProcfileName, &keyBytes},
 	"container": {takeContainer, &keyBytes}, "service": {takeContainer, &keyBytes}, "stream": {takeStream, bytesFrom("ss")},
 	"structured": {takeStructured, nil}, "more": {takeMore, nil},
 
@@ -166,6 +168,15 @@ func takeContainer(p *part, _ *File, b []byte, at int, h *head) (int, bool) {
 	}
 	h.node = name
 	return end + 1, true
+}
+
+// takeProcfileName reads the name of a process between a clock in whole seconds and a bar.
+func takeProcfileName(p *part, f *File, b []byte, at int, h *head) (int, bool) {
+	_, level := event.ParseLevel(asString(b[at : at+wordLen(b[at:])]))
+	if level || !h.clock || len(bytes.TrimSpace(b[:at])) != len("15:04:05") {
+		return 0, false
+	}
+	return takeContainer(p, f, b, at, h)
 }
 
 func takeStream(_ *part, _ *File, b []byte, at int, _ *head) (int, bool) {

@@ -84,6 +84,7 @@ type subject struct {
 
 // readSubject reads the beginning of a message.
 func readSubject(b []byte) (s subject) {
+	b = b[skipBlanks(b, 0):]
 	depth := 0 // of brackets
 	for at := 0; at < len(b) && at < maxAsideBytes; {
 		rest := b[at:]
