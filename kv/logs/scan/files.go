@@ -2,7 +2,6 @@ package scan
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -15,7 +14,7 @@ import (
 // open opens the next older file, or that which is written to.
 func (t *tail) open() bool {
 	if len(t.chain) > 0 {
-		t.now, t.read, t.lines, t.offset = t.chain[0], t.chain[0], nil, 0
+		t.begin(t.chain[0], 0)
 		t.chain = t.chain[1:]
 		return true
 	}
@@ -36,39 +35,14 @@ func (t *tail) open() bool {
 			}
 			return t.open()
 		}
-		t.packed, t.read, t.lines = f, f, nil
+		t.packed = f
 		return true
 	}
 	f, err := os.Open(t.stream.Path)
 	if err != nil { // between two files, or not made yet
 		return false
 	}
-	decoding := t.switchToDecoder(f)
-	if !decoding {
-		t.begin(f)
-	}
-	return true
-}
-
-// switchToDecoder closes f and reads its content through a decoder, if f is the current file and needs one, as UTF-16 does.
-func (t *tail) switchToDecoder(f *os.File) bool {
-	info, err := f.Stat()
-	if err != nil {
-		return false
-	}
-	if current, err := os.Stat(t.stream.Path); err != nil || !os.SameFile(info, current) {
-		return false
-	}
-	packed, err := source.Open(t.stream.Path, nil)
-	if err != nil {
-		return false
-	}
-	if packed.Seekable() {
-		packed.Close()
-		return false
-	}
-	_ = f.Close() // only read
-	t.now, t.packed, t.read, t.lines, t.decoded = nil, packed, packed, nil, info
+	t.begin(f, t.skip(f.Name()))
 	return true
 }
 
@@ -87,43 +61,38 @@ func (t *tail) grows(path string) bool {
 	if err != nil {
 		return false
 	}
-	t.begin(now)
+	t.begin(now, t.skip(path))
 	return true
 }
 
 // begin reads a file to which more may be written.
-func (t *tail) begin(f *os.File) {
-	t.now, t.read, t.lines, t.offset = f, f, nil, 0
-	t.skip()
-}
+func (t *tail) begin(f *os.File, offset int64) { t.now, t.growing = f, source.NewGrowing(f, offset) }
 
-// skip leaves out what is too early to matter.
-func (t *tail) skip() {
+// skip returns the offset before which the lines of a file are too early to matter.
+func (t *tail) skip(path string) int64 {
 	since, _ := t.searcher.bounds()
 	if since == math.MinInt64 {
-		return
+		return 0
 	}
-	f, err := source.Open(t.now.Name(), nil)
+	f, err := source.Open(path, nil)
 	if err != nil {
-		return
+		return 0
 	}
 	defer f.Close()
 	if f.Size() < seekFrom {
-		return
+		return 0
 	}
 	sample, err := f.Sample()
 	if err != nil || len(sample) == 0 {
-		return
+		return 0
 	}
 	parser := format.Detect(sample, t.searcher.Format)
 	from, _, err := f.Span(since, math.MaxInt64, parser.Time)
 	if err != nil {
-		return
+		return 0
 	}
-	if at, err := t.now.Seek(from, io.SeekStart); err == nil {
-		t.offset = at
-		t.lines = t.searcher.Filter.For(parser, t.stream.Node, sample)
-	}
+	t.detector.sample = sample
+	return from
 }
 
 // dated takes files that have come since, of a program that writes into one of each day: there is none

@@ -137,6 +137,9 @@ func (f *follower) poll(now time.Time, to Listener) bool {
 	for _, t := range f.tails {
 		t.wait(now)
 	}
+	if slices.ContainsFunc(f.tails, func(t *tail) bool { return t.detector.holds() }) {
+		return true // the held lines may be the earliest
+	}
 	return f.report(now, to)
 }
 

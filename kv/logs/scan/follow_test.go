@@ -76,7 +76,7 @@ func follow(t *testing.T, dir string) *heard {
 	done := make(chan error, 1)
 	go func() {
 		_, err := Follow(ctx, Following{
-			Options: Options{Filter: &filter.Filter{Since: -1 << 63, Until: 1<<63 - 1}},
+			Options: Options{Filter: &filter.Filter{Since: -1 << 63, Until: 1<<63 - 1}, DetectionDelay: time.Millisecond},
 			Find:    func() ([]source.Stream, error) { return source.Find([]string{dir}) },
 			Poll:    time.Millisecond, Hold: 2 * time.Millisecond,
 		}, h)

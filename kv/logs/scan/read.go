@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -20,7 +22,8 @@ import (
 // searcher is what the searches of all logs share.
 type searcher struct {
 	Options
-	size     int // of a chunk
+	open     context.Context // ends with Scan.Close
+	size     int             // of a chunk
 	cores    *semaphore.Weighted
 	machines sync.Pool // *filter.Machine
 
@@ -139,49 +142,89 @@ func (s *searcher) readDays(ctx context.Context, g *errgroup.Group, log *Log, f 
 	return nil
 }
 
-// readChunks searches what comes from a file. lines is nil if its first chunk must tell how
-// it is read.
+// readChunks searches a file. lines is nil if the format is still to be detected.
 func (s *searcher) readChunks(ctx context.Context, g *errgroup.Group, log *Log, f *source.File, lines *filter.Lines, last *record) error {
 	chunks := source.NewChunks(f, !log.Stream.Piped)
-	for {
+	var err error
+	if lines == nil {
+		d := s.newDetector(log.Stream.Node)
+		d.options.Written = f.Written()
+		err = s.readSample(g, chunks, d, log.Stream.Piped && !s.Batch, func() error {
+			chunk, parser := d.release()
+			return s.submit(s.open, g, log, chunk, parser, last, func() {})
+		})
+		lines = d.lines
+	}
+	for err == nil {
 		buf := s.buffer()
-		chunk, err := chunks.Next(*buf)
+		var chunk []byte
+		chunk, err = chunks.Next(*buf)
 		if err != nil {
 			s.giveBack(buf)
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
-			return err
+			break
 		}
-		if lines == nil {
-			lines = s.Filter.For(Detect(f, chunk, s.Format), log.Stream.Node, chunk)
-		}
-		lines, parts := lines, s.parts(chunk)
-		left := new(atomic.Int64) // parts that are not searched yet
-		left.Store(int64(len(parts)))
-		for _, part := range parts {
-			before := *last
-			*last = s.behind(part, lines, &before)
-			result := make(chan found, 1)
-			select {
-			case log.queue <- result:
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-			g.Go(func() error {
-				if err := s.cores.Acquire(ctx, 1); err != nil {
-					result <- found{err: err}
-					return nil
-				}
-				defer s.cores.Release(1)
-				result <- s.search(part, lines, before, log.number)
-				if left.Add(-1) == 0 {
-					s.giveBack(buf)
-				}
-				return nil
-			})
-		}
+		err = s.submit(ctx, g, log, chunk, lines, last, func() { s.giveBack(buf) })
 	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// readSample reads until the detector is full, and calls release at the end. If the log is live, it also does so for due lines.
+func (s *searcher) readSample(g *errgroup.Group, chunks *source.Chunks, d *detector, live bool, release func() error) error {
+	var readErr, err error
+	for buf := make([]byte, minChunk); !d.full() && readErr == nil && err == nil; {
+		var chunk []byte
+		arrived := make(chan struct{})
+		g.Go(func() error {
+			defer close(arrived)
+			chunk, readErr = chunks.Next(buf)
+			return nil
+		})
+		if live && len(d.held) > 0 {
+			select {
+			case <-arrived:
+			case <-time.After(time.Until(d.deadline)):
+				err = release()
+			}
+		}
+		<-arrived
+		d.add(chunk)
+	}
+	return cmp.Or(err, release(), readErr)
+}
+
+// submit queues the search of a chunk, and calls done when its memory is free.
+func (s *searcher) submit(
+	ctx context.Context, g *errgroup.Group, log *Log, chunk []byte, lines *filter.Lines, last *record, done func(),
+) error {
+	parts := s.parts(chunk)
+	left := new(atomic.Int64) // parts that are not searched yet
+	left.Store(int64(len(parts)))
+	for _, part := range parts {
+		before := *last
+		*last = s.behind(part, lines, &before)
+		result := make(chan found, 1)
+		select {
+		case log.queue <- result:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		g.Go(func() error {
+			if err := s.cores.Acquire(ctx, 1); err != nil {
+				result <- found{err: err}
+				return nil
+			}
+			defer s.cores.Release(1)
+			result <- s.search(part, lines, before, log.number)
+			if left.Add(-1) == 0 {
+				done()
+			}
+			return nil
+		})
+	}
+	return nil
 }
 
 // shortLine is how long the lines of a chunk are that is searched at once, on average and at the least:

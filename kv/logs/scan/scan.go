@@ -8,6 +8,7 @@ import (
 	"io"
 	"runtime"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -24,8 +25,12 @@ type Options struct {
 	Format format.Options
 	// All lets every line in the filter's time through; Event.Context is set on
 	// those that it does not keep.
-	All   bool
-	Stdin io.Reader
+	All bool
+	// Batch says that nothing is shown before the end, so that the first lines of a pipe may wait for any time.
+	Batch bool
+	// DetectionDelay is how long they wait otherwise. 0 means a second, which covers the first election of a lab.
+	DetectionDelay time.Duration
+	Stdin          io.Reader
 	// Kept are read in place of the pipes with these paths.
 	Kept map[string]io.Reader
 }
@@ -62,12 +67,14 @@ type Scan struct {
 
 // Start begins to search. The caller must Close the scan.
 func Start(ctx context.Context, streams []source.Stream, o Options) *Scan {
+	// The end of ctx only ends the input of a pipe: the lines that are held for detection are still searched.
+	open, cancelOpen := context.WithCancel(context.WithoutCancel(ctx))
 	ctx, cancel := context.WithCancel(ctx)
-	g, ctx := errgroup.WithContext(ctx)
-	s := &Scan{group: g, cancel: cancel}
+	g := new(errgroup.Group)
+	s := &Scan{group: g, cancel: func() { cancel(); cancelOpen() }}
 	// One chunk more of each log is being filled.
 	size := max(minChunk, min(maxChunk, memory/(max(1, len(streams))*(ahead+1))))
-	work := &searcher{Options: o, size: size, cores: semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))}
+	work := &searcher{Options: o, open: open, size: size, cores: semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))}
 	for i, stream := range streams {
 		log := &Log{Stream: stream, queue: make(chan chan found, ahead-1), number: i}
 		s.logs = append(s.logs, log)

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"raftkv/kv/logs/event"
-	"raftkv/kv/logs/filter"
-	"raftkv/kv/logs/format"
 	"raftkv/kv/logs/source"
 )
 
@@ -34,18 +32,16 @@ type tail struct {
 	looks int           // at a rotation that is under way
 	seen  []os.FileInfo // at the last of them
 	// now is the open file: an older one, or that which is written to.
-	now    *os.File
-	read   io.Reader // now, or what it holds decompressed
-	packed *source.File
-	// decoded is set if packed is the file that is written to, in UTF-16 say.
-	decoded os.FileInfo
-	offset  int64 // in now, of what was read
+	now     *os.File
+	growing *source.Growing // reads now
+	packed  *source.File    // an older file, instead of now
 	rest    []byte
 	// still is when a file ended first with what is in rest; zero if it has grown since.
-	still time.Time
-	parts source.Parts
-	lines *filter.Lines
-	last  record
+	still    time.Time
+	parts    source.Parts
+	detector *detector // of the file at hand
+	live     bool      // the lines that were there at the start have been read
+	last     record
 
 	// input is the pipe, if the log is one; ended is set when that is.
 	input *input
@@ -66,7 +62,7 @@ type waiting struct {
 }
 
 func newTail(ctx context.Context, s source.Stream, work *searcher, number int) *tail {
-	t := &tail{ctx: ctx, stream: s, searcher: work, number: number}
+	t := &tail{ctx: ctx, stream: s, searcher: work, number: number, detector: work.newDetector(s.Node)}
 	if s.Console {
 		t.console = &source.Console{Path: s.Path}
 	}
@@ -87,7 +83,15 @@ func newTail(ctx context.Context, s source.Stream, work *searcher, number int) *
 // be far to the next one.
 func (t *tail) Next() *event.Event {
 	for len(t.events) == 0 {
-		if t.ctx.Err() != nil || !t.fill() {
+		if t.ctx.Err() != nil {
+			return nil
+		}
+		more := t.fill()
+		if t.detector.full() || !more && (!t.detector.holds() || t.ended || !t.live && t.input == nil) {
+			t.release()
+		}
+		if !more && len(t.events) == 0 {
+			t.live = true
 			return nil
 		}
 	}
@@ -119,38 +123,13 @@ func (t *tail) fill() bool {
 	if t.now == nil && t.packed == nil && !t.open() {
 		return false
 	}
-	free := t.searcher.buffer() // mostly there is nothing to read, many times a second
-	defer t.searcher.giveBack(free)
-	buf := *free
-	if len(t.rest) > len(buf)/2 {
-		buf = make([]byte, len(t.rest)+len(buf))
+	text, err := t.read()
+	t.err = cmp.Or(t.err, err)
+	if len(text) == 0 {
+		return t.atEnd(err != nil) || t.halts()
 	}
-	n := copy(buf, t.rest)
-	m, err := t.read.Read(buf[n:])
-	if t.now != nil && t.offset == 0 && m > 0 { // a file that was opened empty shows its encoding only now
-		decoding := t.switchToDecoder(t.now)
-		if decoding {
-			return true
-		}
-	}
-	t.offset += int64(m)
-	buf = buf[:n+m]
+	buf := append(t.rest, text...)
 	source.EndLines(buf)
-	if err != nil && err != io.EOF {
-		if (t.now != nil || t.decoded != nil) && len(t.chain) == 0 { // opened again it would be read from its beginning
-			t.err = cmp.Or(t.err, err)
-			if m > 0 {
-				t.flush(buf)
-			}
-			return m > 0
-		}
-		t.err = errors.Join(t.err, err)
-		t.next(buf)
-		return true
-	}
-	if m == 0 {
-		return t.atEnd() || t.halts()
-	}
 	t.still = time.Time{}
 	end := bytes.LastIndexByte(buf, '\n') + 1
 	if end == 0 && len(buf) >= maxPartial {
@@ -158,8 +137,21 @@ func (t *tail) fill() bool {
 	}
 	lines, left := t.parts.Join(buf[:end])
 	t.rest = append(bytes.Clone(left), buf[end:]...)
-	t.take(lines)
+	t.detector.add(lines)
 	return true
+}
+
+// read returns more of the open file, or nothing at its end.
+func (t *tail) read() ([]byte, error) {
+	if t.growing != nil {
+		return t.growing.Next()
+	}
+	buf := make([]byte, tailChunk)
+	n, err := t.packed.Read(buf)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return buf[:n], err
 }
 
 // listen takes what has come through the pipe.
@@ -173,7 +165,7 @@ func (t *tail) listen() bool {
 			t.ended = true
 			return false
 		}
-		t.take(chunk)
+		t.detector.add(chunk)
 		return true
 	default:
 		return false
@@ -187,24 +179,22 @@ func (t *tail) hear() bool {
 	}
 	text, err := t.console.Text()
 	t.err = cmp.Or(t.err, err) // it is tried again and again
-	t.take(text)
+	t.detector.add(text)
 	return len(text) > 0
 }
 
 // maxPartial bounds a line that does not end.
 const maxPartial = 4 << 20
 
-// take finds the events of whole lines.
-func (t *tail) take(chunk []byte) {
-	if len(chunk) == 0 {
+// release finds the events of the lines that the detector holds.
+func (t *tail) release() {
+	if len(t.detector.held) == 0 {
 		return
 	}
-	if t.lines == nil {
-		t.lines = t.searcher.Filter.For(format.Detect(chunk, t.searcher.Format), t.stream.Node, chunk)
-	}
+	chunk, lines := t.detector.release()
 	before := t.last
-	t.last = t.searcher.behind(chunk, t.lines, &before)
-	f := t.searcher.search(chunk, t.lines, before, t.number)
+	t.last = t.searcher.behind(chunk, lines, &before)
+	f := t.searcher.search(chunk, lines, before, t.number)
 	t.count += f.lines
 	if len(t.events) == 0 {
 		t.events = f.events
@@ -215,40 +205,31 @@ func (t *tail) take(chunk []byte) {
 
 // atEnd sees whether the file that was read to its end is the one that is still
 // written to. It reports whether there is more to read.
-func (t *tail) atEnd() bool {
-	if t.decoded != nil {
-		if current, err := os.Stat(t.stream.Path); err != nil || os.SameFile(t.decoded, current) {
-			return false
-		}
-	}
+func (t *tail) atEnd(failed bool) bool {
 	if t.packed != nil {
-		t.next(t.rest)
+		t.next()
 		return true
 	}
 	mine, err := t.now.Stat()
 	if err != nil {
-		t.next(t.rest)
+		t.next()
 		return true
 	}
-	if mine.Size() < t.offset { // truncated: what follows is new
-		t.flush(t.rest)
-		if _, err := t.now.Seek(0, io.SeekStart); err != nil {
-			t.err = errors.Join(t.err, err)
-			return false
-		}
-		t.offset = 0
+	if t.growing.Overwritten() || mine.Size() < t.growing.Offset() {
+		t.finishFile()
+		t.begin(t.now, 0)
 		return true
 	}
-	if mine.Size() > t.offset {
+	if mine.Size() > t.growing.Offset() && !failed {
 		return true
 	}
 	if len(t.chain) > 0 {
-		t.next(t.rest)
+		t.next()
 		return true
 	}
 	current, err := os.Stat(t.stream.Path)
 	if err != nil && len(t.older) > 0 { // the next day's
-		t.next(t.rest)
+		t.next()
 		return true
 	}
 	if err != nil || os.SameFile(mine, current) {
@@ -256,14 +237,14 @@ func (t *tail) atEnd() bool {
 	}
 	// Rotated, perhaps more than once. What was written between the last read and
 	// the rename is read by now only if nothing came after the size was looked at.
-	if again, err := t.now.Stat(); err == nil && again.Size() > t.offset {
+	if again, err := t.now.Stat(); err == nil && again.Size() > t.growing.Offset() && !failed {
 		return true
 	}
 	younger, ok := t.younger(mine)
 	if !ok {
 		return false // a rotation is under way: look again at the next poll
 	}
-	t.next(t.rest)
+	t.next()
 	t.chain = younger
 	return true
 }
@@ -280,7 +261,7 @@ func (t *tail) halts() bool {
 	case time.Since(t.still) < t.patience:
 		return false
 	}
-	t.flush(t.rest)
+	t.flush()
 	return true
 }
 
@@ -289,23 +270,35 @@ func (t *tail) end() {
 	atEnd := !t.still.IsZero()
 	if t.now != nil {
 		info, err := t.now.Stat()
-		atEnd = err == nil && info.Size() == t.offset
+		atEnd = err == nil && info.Size() == t.growing.Offset()
 	}
 	if atEnd {
-		t.flush(t.rest)
+		t.finishFile()
 	}
+	t.release()
 }
 
 // next ends the file at hand.
-func (t *tail) next(rest []byte) {
-	t.flush(rest)
+func (t *tail) next() {
+	t.finishFile()
 	t.closeFile()
 }
 
+// finishFile takes all that was read of a file. The next one may have another format.
+func (t *tail) finishFile() {
+	if t.growing != nil {
+		rest, err := t.growing.Finish()
+		t.rest, t.err = append(t.rest, rest...), cmp.Or(t.err, err)
+	}
+	t.flush()
+	t.detector = t.searcher.newDetector(t.stream.Node)
+}
+
 // flush takes a last line that has no end.
-func (t *tail) flush(rest []byte) {
+func (t *tail) flush() {
+	t.detector.add(t.rest)
 	t.rest, t.still = nil, time.Time{}
-	t.take(rest)
+	t.release()
 }
 
 // close lets go of all files.
@@ -322,8 +315,9 @@ func (t *tail) closeFile() {
 		t.packed.Close()
 	}
 	if t.now != nil {
+		t.growing.Close()
 		// Only read: an error of close could not matter.
 		_ = t.now.Close()
 	}
-	t.packed, t.decoded, t.now, t.read = nil, nil, nil, nil
+	t.packed, t.now, t.growing = nil, nil, nil
 }

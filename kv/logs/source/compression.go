@@ -1,7 +1,11 @@
 package source
 
 import (
+	"bufio"
+	"compress/gzip"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 )
 
@@ -43,14 +47,18 @@ func (e *UnsupportedFormatError) Error() string {
 	if e.path == Stdin {
 		return fmt.Sprintf("%s: put '%s |' before it", where, fmt.Sprintf(e.command, Stdin))
 	}
-	path := e.path
-	if strings.Trim(path, safeInShell) != "" {
-		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-	}
-	return fmt.Sprintf("%s: %s | logfilter -", where, fmt.Sprintf(e.command, path))
+	return fmt.Sprintf("%s: %s | logfilter -", where, fmt.Sprintf(e.command, ShellQuote(e.path)))
 }
 
-const safeInShell = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:+,@%"
+// ShellQuote makes one word of a text for a suggested command.
+func ShellQuote(text string) string {
+	if strings.Trim(text, safeInShell) == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+const safeInShell = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:+,@%="
 
 // nameOf is what users call a path.
 func nameOf(path string) string {
@@ -64,4 +72,27 @@ func nameOf(path string) string {
 func isArchive(b []byte) bool {
 	const at = 257
 	return len(b) >= at+5 && string(b[at:at+5]) == "ustar"
+}
+
+// gzipMembers reads concatenated gzip streams. gzip.Reader would hold back the end of one until the next one begins.
+type gzipMembers struct {
+	in     *bufio.Reader
+	member *gzip.Reader
+	ended  bool
+}
+
+func (g *gzipMembers) Read(b []byte) (n int, err error) {
+	for n == 0 && err == nil && len(b) > 0 {
+		if g.ended {
+			if err := g.member.Reset(g.in); err != nil {
+				return 0, err
+			}
+		}
+		g.member.Multistream(false)
+		n, err = g.member.Read(b)
+		if g.ended = errors.Is(err, io.EOF); g.ended {
+			err = nil
+		}
+	}
+	return n, err
 }

@@ -94,7 +94,7 @@ func (c *Console) Next() (all []ExitMessage, err error) {
 	if info.Size() < c.read { // it was emptied
 		*c = Console{Path: c.Path}
 	}
-	r := bufio.NewReaderSize(io.NewSectionReader(f, c.read, info.Size()-c.read), sampleBytes)
+	r := bufio.NewReaderSize(io.NewSectionReader(f, c.read, info.Size()-c.read), SampleBytes)
 	end := func(at time.Time, last bool) {
 		if c.last != nil && !c.returned {
 			c.last.At, c.last.Last = at, last

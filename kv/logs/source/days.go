@@ -27,7 +27,7 @@ func (f *File) Days(last int64, at timeOf) ([]Day, error) {
 	days := []Day{{}}
 	now, latest := int64(-1), int64(0)
 	chunks, start := NewChunks(io.NewSectionReader(f.f, 0, f.size), true), int64(0)
-	for buf := make([]byte, sampleBytes); ; {
+	for buf := make([]byte, SampleBytes); ; {
 		chunk, err := chunks.Next(buf)
 		if errors.Is(err, io.EOF) {
 			break

@@ -14,8 +14,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// sampleBytes is how much of a file is looked at before it is read.
-const sampleBytes = 64 << 10
+// SampleBytes is how much of a file is looked at before it is read.
+const SampleBytes = 64 << 10
 
 // maxWindow bounds what a zstd stream may ask for, in bytes.
 const maxWindow = 32 << 20
@@ -79,7 +79,7 @@ const dateLine = "\n#Date: "
 // time when it was written to.
 func (f *File) named() int64 {
 	last := f.written
-	in := bufio.NewReaderSize(io.NewSectionReader(f.f, 0, f.size), sampleBytes)
+	in := bufio.NewReaderSize(io.NewSectionReader(f.f, 0, f.size), SampleBytes)
 	for {
 		line, err := in.ReadSlice('\n')
 		if text, found := bytes.CutPrefix(line, []byte(dateLine[1:])); found && len(text) >= len(time.DateOnly) {
@@ -101,7 +101,7 @@ func OpenPipe(path string, in io.Reader) (*File, error) {
 
 // unpacked returns the file with what in has, or closes it.
 func (f *File) unpacked(in io.Reader) (*File, error) {
-	if err := f.decompress(bufio.NewReaderSize(in, sampleBytes)); err != nil {
+	if err := f.decompress(bufio.NewReaderSize(in, SampleBytes)); err != nil {
 		f.done()
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (f *File) decompress(in *bufio.Reader) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", nameOf(f.Path), err)
 		}
-		f.r = z
+		f.r = &gzipMembers{in: in, member: z}
 	case "zstd":
 		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {
@@ -140,7 +140,7 @@ func (f *File) decompress(in *bufio.Reader) error {
 func (f *File) decode() error {
 	in, ok := f.r.(*bufio.Reader)
 	if !ok {
-		in = bufio.NewReaderSize(f.r, sampleBytes)
+		in = bufio.NewReaderSize(f.r, SampleBytes)
 		f.r = in
 	}
 	if f.f != nil {
@@ -179,7 +179,7 @@ func (f *File) Written() int64 { return f.written }
 func (f *File) Seekable() bool { return f.size >= 0 }
 
 // Sample returns the beginning of a file that can be sought in.
-func (f *File) Sample() ([]byte, error) { return f.linesAt(0, sampleBytes) }
+func (f *File) Sample() ([]byte, error) { return f.linesAt(0, SampleBytes) }
 
 // SeekTo makes Read begin at from and end at to.
 func (f *File) SeekTo(from, to int64) {

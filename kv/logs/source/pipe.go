@@ -45,7 +45,7 @@ func (p *Pipe) Read(b []byte) (int, error) {
 func (p *Pipe) read() {
 	defer close(p.ready)
 	for {
-		buf := make([]byte, sampleBytes)
+		buf := make([]byte, SampleBytes)
 		n, err := p.in.Read(buf)
 		if n > 0 {
 			select {
