@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/filter"
 	"raftkv/kv/logs/format"
+	"raftkv/kv/logs/reign"
 	"raftkv/kv/logs/show"
 	"raftkv/kv/platform/eventlog"
 )
@@ -39,6 +41,10 @@ type options struct {
 	columns, json, stat bool
 	timeline, why       bool
 	trace, diagram      string
+	leader              string
+
+	wording *reign.Wording // of leader
+	command []string       // the arguments without --leader
 
 	traces   int   // of nodes, that were found and are not read
 	unlisted error // of folders that may hold more logs
@@ -80,6 +86,8 @@ func (o *options) add(cmd *cobra.Command) {
 
 	f.StringVar(&o.data, "data", cmp.Or(os.Getenv("RAFTKV_DATA"), "raftkv-data"),
 		"the local cluster's folder, which logfilter reads without an argument")
+	f.StringVar(&o.leader, "leader", "",
+		"your program's words for \"became leader\": a regular expression, perhaps with {node}, {term} and {group}")
 	f.BoolVar(&o.format.OneNode, "one-node", false, "each file is the log of one node, although its lines do not show that")
 	f.StringVar(&o.format.Format, "format", "", "take all files for "+strings.Join(format.Names(), ", "))
 	f.StringSliceVar(&o.fields, "field", nil, "the name of a field in the files: node=pod,time=when")
@@ -118,6 +126,14 @@ func (o *options) check() error {
 		o.format.Names[field] = key
 	}
 	var err error
+	if o.leader != "" {
+		if !o.timeline && !o.why && o.diagram == "" {
+			return misuse{errors.New("--leader needs --timeline, --why or --diagram; --grep shows the matching lines")}
+		}
+		if o.wording, err = reign.NewWording(o.leader); err != nil {
+			return misuse{fmt.Errorf("--leader: %w", err)}
+		}
+	}
 	if o.format.Patterns, err = readPatterns(o.patterns); err != nil {
 		return misuse{err}
 	}

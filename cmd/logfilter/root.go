@@ -65,10 +65,10 @@ level or time it cannot tell are shown, and marked ?. A folder means every node'
 log in it, rotated and compressed (.gz, .zst, .bz2) ones too; "-" is standard input.
 Without an argument it reads the local cluster's (--data).
 
-Where the lines do not tell their group, node or time, it says so, and --timeline only
+Where the lines do not tell their group or node, it says so, and --timeline only
 lists the leaders. --field names such a field in JSON and key=value pairs; --pattern
 shows its place in text: '{time} [{term}] {node} {msg}'. --timeline tells each test
-of a course project apart.
+of a course project apart. If it finds no leader, it suggests a --leader.
 
 Conditions are joined by "and". --since and --until take a time ("12:01:07.5",
 "2024-05-06T12:01:07Z"), a time before the end ("10s") or after the beginning of
@@ -106,7 +106,7 @@ func newRoot(std streams) *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			for _, name := range []string{"trace", "diagram"} {
+			for _, name := range []string{"trace", "diagram", "leader"} {
 				if f := cmd.Flags().Lookup(name); f.Changed && f.Value.String() == "" {
 					return misuse{fmt.Errorf("--%s has no value: an empty variable?", name)}
 				}
@@ -122,6 +122,7 @@ func newRoot(std streams) *cobra.Command {
 				})
 				o.follow = len(o.equal) == 0
 			}
+			o.command = commandOf(cmd.Flags(), args)
 			return o.run(cmd.Context(), args, std)
 		},
 	}

@@ -54,11 +54,11 @@ func (o *options) answer(ctx context.Context, args []string, std streams) error 
 	}
 	out, done := o.view.Output(std.out, std.err, o.follow || o.count || o.stat)
 	if o.trace != "" {
-		err := o.followWay(ctx, out, logs, scan.Options{Filter: f, Format: o.format, Stdin: std.in}, std.err)
+		err := o.followWay(ctx, out, logs, scan.Options{Filter: f, Format: o.format, Batch: true, Stdin: std.in}, std.err)
 		return errors.Join(err, done())
 	}
 	if o.diagram != "" {
-		err := o.draw(ctx, out, logs, scan.Options{Filter: f, Format: o.format, Stdin: std.in}, std.err)
+		err := o.draw(ctx, out, logs, scan.Options{Filter: f, Format: o.format, Batch: true, Stdin: std.in}, std.err)
 		return errors.Join(err, done())
 	}
 	view := o.chooseView(out, known)
@@ -77,6 +77,7 @@ func (o *options) answer(ctx context.Context, args []string, std streams) error 
 		story.context = merge.NewContext(o.context)
 	}
 	scanning := scan.Options{Filter: f, Format: o.format, All: o.context > 0, Stdin: std.in}
+	scanning.Batch = o.timeline || o.why || o.count || o.stat || o.last > 0
 	if o.follow {
 		story.lines, err = scan.Follow(ctx, scan.Following{Options: scanning, Find: func() ([]source.Stream, error) { return o.logs(args) }}, story)
 		err = errors.Join(err, known.denied)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/spf13/pflag"
+
 	"raftkv/kv/logs/filter"
 	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/source"
@@ -19,7 +21,7 @@ func (o *options) wholeView(w io.Writer, f *filter.Filter, logs []source.Stream)
 	if !o.timeline && !o.why {
 		return nil
 	}
-	window := show.Window{Since: f.Since, Until: f.Until, Group: o.groups()}
+	window := show.Window{Since: f.Since, Until: f.Until, Group: o.groups(), Leader: o.wording, Command: o.commandWith}
 	*f = filter.Filter{Since: math.MinInt64, Until: math.MaxInt64, Skew: f.Skew}
 	if o.why {
 		return why.NewView(w, why.Options{Style: o.view.Style(w), Streams: logs, Window: window, JSON: o.json})
@@ -51,4 +53,34 @@ func withoutTrace(logs []source.Stream, args []string) []source.Stream {
 	return slices.DeleteFunc(logs, func(s source.Stream) bool {
 		return filepath.Base(s.Path) == source.Trace && !slices.ContainsFunc(args, func(arg string) bool { return filepath.Clean(arg) == filepath.Clean(s.Path) })
 	})
+}
+
+// commandOf returns the arguments that repeat a command, without its --leader.
+func commandOf(flags *pflag.FlagSet, args []string) (words []string) {
+	flags.Visit(func(f *pflag.Flag) {
+		values := []string{f.Value.String()}
+		if list, is := f.Value.(pflag.SliceValue); is {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			if f.NoOptDefVal != "" && value == f.NoOptDefVal {
+				words = append(words, "--"+f.Name)
+			} else if f.Name != "leader" {
+				words = append(words, "--"+f.Name+"="+value)
+			}
+		}
+	})
+	return append(words, args...)
+}
+
+// commandWith returns the user's command with more flags, for a shell.
+func (o *options) commandWith(flags []string) string {
+	line := "logfilter"
+	if o.leader != "" && flags[0] != "--leader" {
+		flags = append(flags, "--leader", o.leader)
+	}
+	for _, word := range slices.Concat(o.command, flags) {
+		line += " " + source.ShellQuote(word)
+	}
+	return line
 }

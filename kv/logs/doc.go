@@ -6,6 +6,7 @@
 // scan does all that on all cores, and follows growing files; merge orders the events of several
 // logs by time; show prints them. The views reign (--timeline), why (--why), way (--trace) and
 // diagram (--diagram) explain events. message parses the trace of RPCs, and skew finds wrong clocks.
+// gotest recognises the lines of `go test`.
 //
 // # Rules
 //
@@ -15,8 +16,8 @@
 //   - If you filter by level or time and a line has none, logfilter shows the line and marks it.
 //   - A log keeps its order. merge compares only the first waiting line of each log.
 //   - The prefilter on raw bytes (filter/bytes.go) may have false positives, never false negatives.
-//   - A view claims only what lines prove, and shows these lines. An injected fault stands next to
-//     a cause, never in its place.
+//   - A view claims only what lines prove, and shows these lines. Nearness in time proves
+//     nothing, so an injected fault is never given as a cause.
 //   - Conditions choose the lines to show, not the lines to read: --timeline, --trace and --diagram
 //     need others, too.
 //

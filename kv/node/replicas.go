@@ -201,7 +201,7 @@ func (n *Node) closeGone(ctx context.Context, m *shard.Map, g *group.Group) erro
 		}
 	}
 	probe.Reached(probe.ReplicaMoved)
-	n.log.Info("the replica has moved away: it is closed and its data deleted", "topic", "membership", "group", g.ID(), "replica", id, "epoch", m.Epoch)
+	n.log.Info(logline.MovedAway, "topic", "membership", "group", g.ID(), "replica", id, "epoch", m.Epoch)
 	return n.removeGroup(g)
 }
 

@@ -108,7 +108,7 @@ func (s *stage) kill() {
 	}
 	now := s.Leader(old)
 	s.StartAll()
-	s.expect(old, now, "OLD's process ended without a word")
+	s.expect(old, now, "OLD crashed")
 }
 
 func (s *stage) pause() {
@@ -138,7 +138,7 @@ func (s *stage) isolate() {
 	s.Eventually("a fault", func() error { return s.order("POST", "/v1/faults", `{"fault":"isolate `+old+`"}`) })
 	now := s.Leader(old)
 	s.Eventually("the fault's end", func() error { return s.order("DELETE", "/v1/faults", "") })
-	s.expect(old, now, ".*: fault isolate OLD")
+	s.expect(old, now, `(?:OLD lost contact with a majority|n\d got no heartbeat from OLD)`)
 }
 
 // Each of these ends a leader in its own way, and the timeline must say which.
@@ -164,7 +164,7 @@ func TestTheTimelineTellsTheTruth(t *testing.T) {
 		}
 		rest = rest[at[1]:]
 	}
-	if strings.Contains(story, "nobody leads for -") {
+	if strings.Contains(story, " for -") {
 		t.Errorf("a gap of negative length:\n%s", story)
 	}
 

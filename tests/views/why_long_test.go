@@ -265,7 +265,7 @@ func TestCheckTellsHowToAskWhy(t *testing.T) {
 	if len(words) < 2 || words[0] != cluster.Logfilter(t) {
 		t.Fatalf("it ends with no command:\n%s", out)
 	}
-	if says := look(t, words[1:]...); !strings.Contains(says, " died: its log ends without a word") {
+	if says := look(t, words[1:]...); !strings.Contains(says, " crashed") {
 		t.Errorf("%s says\n%s", hint, says)
 	}
 }

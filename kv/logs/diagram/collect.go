@@ -25,6 +25,7 @@ const (
 type Options struct {
 	Since, Until int64
 	Group        func(uint64) bool // nil: all
+	Leader       *reign.Wording    // may be nil
 	// Line tells whether a line of a log is shown beside the diagram.
 	Line func(*event.Event) bool
 	// Text is a line as it is shown there.
@@ -72,7 +73,7 @@ type line struct {
 // NewCollector returns an empty collector.
 func NewCollector(o Options) *Collector {
 	return &Collector{
-		traced: make(map[string]map[int64]bool), opts: o, reader: reign.NewReader(), known: make(map[string]int),
+		traced: make(map[string]map[int64]bool), opts: o, reader: reign.NewReader(o.Leader), known: make(map[string]int),
 		messages: make(map[string]*thinned[message.Key, *sketch]), marks: make(map[string]*thinned[int, mark]),
 	}
 }
@@ -319,7 +320,7 @@ func (c *Collector) Data() *Data {
 			if x.Node == reign.NoNode {
 				unknown[at(x.From)] = true
 			}
-			if g.Doubt.Reason == "" && x.To >= c.first && x.From <= c.last {
+			if g.Doubt.Reason == "" && !g.ByLine && x.To >= c.first && x.From <= c.last {
 				d.Reigns = append(d.Reigns, Reign{c.node(x.Node), g.ID, x.Term, at(max(first, x.From)), at(min(c.last, x.To)), x.Cause})
 			}
 		}

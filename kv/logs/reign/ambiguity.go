@@ -13,7 +13,10 @@ import (
 
 // Ambiguity says why the lines support no consistent timeline, and what the user can do. The zero value means that they
 // do.
-type Ambiguity struct{ Reason, Advice string }
+type Ambiguity struct {
+	Reason, Advice string
+	At             int64 // the first election that does not fit, or 0
+}
 
 // GroupFlags are the flags that tell groups apart.
 const GroupFlags = "--field group=NAME, or --pattern with {group}"
@@ -23,17 +26,18 @@ const NoNode = "?"
 
 var (
 	unknownNode = Ambiguity{
-		"it cannot tell which node a line is of",
-		"Say where the node stands: --field node=NAME, or --pattern with {node} and perhaps {group}, as in '{time} [{node}] {msg}'",
+		Reason: "it cannot tell which node a line is of",
+		Advice: "Say where the node stands: --field node=NAME, or --pattern with {node} and perhaps {group}, as in '{time} [{node}] {msg}'",
 	}
 	unknownSource = Ambiguity{
-		"its lines name no node in a way that it knows, and nothing shows that the file is of one node",
-		"If each file is of one node: --one-node. Else say where the node stands: --field node=NAME, or --pattern with {node}, " +
+		Reason: "its lines name no node in a way that it knows, and nothing shows that the file is of one node",
+		Advice: "If each file is of one node: --one-node. Else say where the node stands: --field node=NAME, or --pattern with {node}, " +
 			"as in '{time} {_} id:{node} {msg}'",
 	}
 	unknownTime = Ambiguity{
-		"lines have no time that it knows",
-		"If they have one: --pattern '{time} {msg}' with --time-layout, or --format course. Go's log.Printf adds one",
+		Reason: "lines of several files have no time that it knows",
+		Advice: "One file at a time gets a timeline by line number. " +
+			"If the lines have a time: --pattern '{time} {msg}' with --time-layout",
 	}
 )
 
@@ -71,36 +75,45 @@ func (r *Reader) noteAddress(key replicaKey, e *event.Event) {
 	a.seen[address], a.last = true, address
 }
 
-// findAmbiguity looks for reigns that cannot be one timeline: Raft has at most one leader in a term, and terms only grow.
-// exact says that the lines are hashicorp/raft's, whose order between nodes package skew checks.
-func findAmbiguity(reigns []Reign, exact bool) Ambiguity {
-	for _, x := range reigns {
+// checkRules looks for reigns that cannot be one timeline: Raft has at most one leader in a term, and terms only grow. Within
+// one test that is a finding. Elsewhere the lines may as well be of several groups or runs, which times can tell apart.
+func (g *Group) checkRules() {
+	for _, x := range g.Reigns {
 		if x.doubt.Reason != "" {
-			return x.doubt
+			g.Doubt = x.doubt
+			return
 		}
 	}
 	const advice = "These are several groups or runs, or clocks differ, or Raft's rules were broken. To tell groups apart: " + GroupFlags
-	leaders := make(map[uint64]string)
-	highest := make(map[string]uint64) // by node if exact
-	for _, x := range reigns {
+	leaders := make(map[uint64]Reign)
+	previous := make(map[string]Reign)
+	for _, x := range g.Reigns {
 		if x.Term == 0 {
 			continue
 		}
-		of := ""
-		if exact {
+		of, broken := "", ""
+		if !g.Claimed { // package skew checks the order of hashicorp/raft's lines between nodes
 			of = x.Node
 		}
-		switch other, again := leaders[x.Term]; {
-		case again && other != x.Node:
-			return Ambiguity{fmt.Sprintf("%s and %s both lead in term %d", other, x.Node, x.Term), advice}
+		other, again := leaders[x.Term]
+		switch {
+		case again && other.Node != x.Node:
+			broken = fmt.Sprintf("%s and %s both lead in term %d", other.Node, x.Node, x.Term)
 		case again:
-			return Ambiguity{fmt.Sprintf("%s is elected twice in term %d", x.Node, x.Term), advice}
-		case x.Term < highest[of]:
-			return Ambiguity{fmt.Sprintf("term %d comes after term %d", x.Term, highest[of]), advice}
+			broken = fmt.Sprintf("%s is elected twice in term %d", x.Node, x.Term)
+		case x.Term < previous[of].Term:
+			other = previous[of]
+			broken = fmt.Sprintf("term %d comes after term %d", x.Term, other.Term)
 		}
-		leaders[x.Term], highest[of] = x.Node, x.Term
+		if broken != "" && !g.Test && !g.ByLine {
+			g.Doubt = Ambiguity{broken, advice, x.From}
+			return
+		}
+		if broken != "" {
+			g.Violations = append(g.Violations, fmt.Sprintf("%s (lines %d and %d)", broken, other.Number, x.Number))
+		}
+		leaders[x.Term], previous[of] = x, x
 	}
-	return Ambiguity{}
 }
 
 // Omitted describes the groups that Groups leaves out, for a view to report. It returns "" if there are none.

@@ -1,213 +1,174 @@
 package reign
 
 import (
-	"cmp"
-	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
-
-	"raftkv/kv/logs/event"
-	"raftkv/kv/platform/logline"
 )
 
-// before is how long before the end of a reign a fault or an order may lie that has
-// ended it: a leader goes on until its lease and its followers' patience are over.
-const before = int64(3 * time.Second)
+// shortestSilence is how long a heartbeat is overdue at an election timeout, at the least: the timeout of raftkv's fastest
+// profile, less the longest interval between two heartbeats.
+const shortestSilence = int64((250 - 100) * time.Millisecond)
 
-// settle ends each reign where the next begins at the latest, and says why.
+// promptly is how soon after its reason the end of a reign counts as exact.
+const promptly = int64(50 * time.Millisecond)
+
+// settle gives each reign its end and its cause, and finds the outages between them.
 func (r *Reader) settle(g *Group) {
-	for i := range g.Reigns {
-		x := &g.Reigns[i]
-		if s := r.stallIn(x.Node, x.From, x.To); s != nil && i+1 < len(g.Reigns) && g.Reigns[i+1].From < s.to {
-			// It learned of its end only when it ran again.
-			x.Late, x.To, x.Ended = x.To, s.from, true
-		}
-		if i+1 == len(g.Reigns) {
-			break
-		}
-		if at := r.missed(x, g.Reigns[i+1].From); at != 0 {
-			if !x.Ended {
-				x.To, x.Ended = at, true
-			}
-			x.To = max(x.To, at)
-		}
-		if next := &g.Reigns[i+1]; next.From < x.To || !x.Ended {
-			if x.Ended && x.Late == 0 {
-				x.Late = x.To
-			}
-			x.To, x.Ended = next.From, true
-		}
-	}
+	old := &g.Reigns[0]
 	for i := 1; i < len(g.Reigns); i++ {
-		old, x := &g.Reigns[i-1], &g.Reigns[i]
-		g.Without += time.Duration(max(0, x.From-old.To))
-		x.Cause, x.Proof = r.why(g.ID, old, x)
+		next := &g.Reigns[i]
+		if old.raft != nil && next.Term != 0 && next.Term < old.Term && r.ledAt(old, next.From) {
+			next.To, next.Ended, next.Cause = next.From, true, "its votes arrived after a later election"
+			continue
+		}
+		r.endReign(g, old, next)
+		old = next
 	}
+	r.endReign(g, old, nil)
 }
 
-// missed returns when a leader was there at the least, whose process has ended: its
-// log may end long before it did. 0 if nothing tells.
-func (r *Reader) missed(x *Reign, next int64) int64 {
-	dead, _, at := r.deathOf(x, next)
-	if !dead || x.said {
-		return 0
+// ledAt reports whether the leader had neither stepped down nor restarted at a time.
+func (r *Reader) ledAt(x *Reign, at int64) bool {
+	if x.Ended {
+		return x.To > at
 	}
-	if f := r.faultOf(x.Node, at, next); f != nil {
-		return f.from
-	}
-	return r.Heard(x.Node, at, next)
+	a, ended := r.exit(x.raft.process)
+	return !ended || a.Sure > at
 }
 
-// leastPatience is how long followers wait for their leader at the least before they elect another.
-const leastPatience = int64(250 * time.Millisecond)
-
-// Heard returns when others heard a node last between the last line of its process and another time.
-// An idle node writes nothing for hours, so that its log does not tell when it died. 0 if nothing does.
-func (r *Reader) Heard(node string, from, to int64) (last int64) {
-	for _, at := range r.heard[node] {
-		if at > from && at < to {
-			last = max(last, at)
+// endReign completes x, whose successor is next or nil.
+func (r *Reader) endReign(g *Group, x, next *Reign) {
+	o := Outage{Interval: Interval{To: g.To}, Leader: x.Node}
+	if next != nil {
+		o.To, o.Next = next.From, next.Node
+	}
+	if x.Ended && x.To > o.To+precision && x.raft != nil && x.raft.native {
+		g.Evidence = append(g.Evidence, Evidence{Time: x.To, Node: x.Node, Text: "steps down only now"})
+	}
+	silent := x.raft != nil && !x.Ended && x.raft.process.Last.Time <= o.To
+	if !x.Ended || x.To > o.To {
+		x.To, x.Ended = o.To, next != nil
+	}
+	o.From, o.Sure = x.To, x.To
+	if silent {
+		r.endSilent(x, &o)
+	}
+	// A term has one leader at most, so no other fits between consecutive terms.
+	adjacent := next != nil && x.Term != 0 && next.Term == x.Term+1
+	known := func(since int64) bool { return adjacent || x.raft != nil && x.raft.native && r.complete(since) }
+	add := func(o Outage) {
+		if !known(o.From) {
+			o.Sure, o.Earlier = o.To, false
+		}
+		if o.From < o.To && !g.ByLine {
+			g.Outages = append(g.Outages, o)
 		}
 	}
-	if last != 0 {
-		return last
-	}
-	for _, signs := range r.signs {
-		for _, s := range signs {
-			if s.what == logline.RaftTimeout && s.of == node && s.Time > from && s.Time < to && (last == 0 || s.Time < last) {
-				last = s.Time
+	if x.raft != nil {
+		for _, s := range x.raft.process.stalls {
+			if s.From < x.From || s.From >= x.To {
+				continue
 			}
+			g.Evidence = append(g.Evidence, s.Proof)
+			if s.To+precision < x.To || !x.Ended { // it led on afterwards
+				add(Outage{Interval: s.Interval, Leader: x.Node, Next: x.Node, Reason: s.Ending})
+				continue
+			}
+			x.To, x.Bound, x.End = s.From, "at least ", s.Ending
+			o.From, o.Sure, o.Earlier = s.From, min(s.Sure, o.To), false
+		}
+		explain(g, x, next, adjacent)
+		// A leader that sees a higher term flushes it before it logs that it has stepped down.
+		prompt := x.raft.reasons[LostQuorum].Kind != "" || x.To-x.End.Proof.Time < promptly && x.End.Kind != ""
+		if x.Ended && !silent && x.Bound == "" && !prompt {
+			x.Bound, o.Earlier = "at most ", true
+		}
+		if next != nil {
+			next.Cause = "the logs do not tell why"
+		}
+		if next != nil && x.End.Text != "" && known(x.To) {
+			next.Cause = x.End.Text
+		}
+		if next == nil && len(x.raft.doubted) == 0 && x.End.Kind == "" {
+			o.Sure = o.To // the group may have been removed
 		}
 	}
-	if last == 0 {
-		return 0
-	}
-	return max(from, last-leastPatience)
+	o.Reason = x.End
+	add(o)
 }
 
-func (r *Reader) stallIn(node string, from, to int64) *stall {
-	for i := range r.stalls {
-		if s := &r.stalls[i]; s.node == node && s.from < to && s.to > from {
-			return s
+// endSilent ends a reign whose process has written its last line as the leader. That process may still be running.
+func (r *Reader) endSilent(x *Reign, o *Outage) {
+	last := x.raft.process.Last.Time
+	gone := o.To
+	exit, exited := r.exit(x.raft.process)
+	if exited && exit.Sure <= o.To {
+		gone, x.End = exit.Sure, exit.Ending
+	}
+	unheard := gone // since when a follower has got no heartbeat
+	missed := false
+	for _, t := range x.raft.timeouts {
+		// A running leader logs each follower that it cannot reach.
+		if t.Time > last && t.Time <= o.To && x.raft.native && !x.raft.unreached[t.Node] {
+			gone, unheard, missed = min(gone, t.Time), min(unheard, max(last, t.Time-shortestSilence)), true
 		}
 	}
-	return nil
-}
-
-// why says what the logs prove of why x follows old.
-func (r *Reader) why(group uint64, old, x *Reign) (cause string, proof []Evidence) {
-	from, to := old.To-before, x.From
-	from = max(from, old.From)
-	add := func(at int64, node, text string) { proof = append(proof, Evidence{at, node, text}) }
-	broken := r.faultOf(old.Node, from, to)
-	if broken != nil {
-		text := "fault: " + broken.text
-		if broken.to != 0 {
-			text += fmt.Sprintf(" (it ended after %s)", event.Short(time.Duration(broken.to-broken.from)))
-		}
-		add(broken.from, strings.Join(slices.Sorted(slices.Values(broken.told)), ","), text)
+	doubted := slices.ContainsFunc(slices.Collect(maps.Values(x.raft.doubted)), func(at int64) bool { return at > last })
+	if !exited && !doubted && o.Next == "" && x.raft.reasons[Failed].Kind == "" {
+		return
 	}
-	if s := r.stallIn(old.Node, from, to); s != nil {
-		cause = fmt.Sprintf("%s did not run for %s", old.Node, event.Short(time.Duration(s.to-s.from)))
-		add(s.said, old.Node, fmt.Sprintf("the process did not run for the last %s", event.Short(time.Duration(s.to-s.from))))
+	if failed, is := x.raft.reasons[Failed]; is { // the process may outlive its replica, which logs no further state
+		last, missed = failed.Proof.Time, false
 	}
-	if ended, text, at := r.deathOf(old, to); ended {
-		cause = text
-		add(at, old.Node, "the last line of its process"+r.lifeAfter(old.Node, at))
-	}
-	for _, s := range r.signs[group] {
-		if s.Time < from || s.Time > to {
-			continue
-		}
-		switch {
-		case s.what == logline.Resigns && s.Node == old.Node:
-			cause = cmp.Or(cause, old.Node+" resigned"+strings.TrimPrefix(s.Text, logline.Resigns))
-		case s.what == logline.HandsOver && s.Node == old.Node, s.what == logline.RaftTransfer && s.Node == old.Node:
-			cause = cmp.Or(cause, old.Node+" handed over")
-		case s.what == logline.RaftStepsDown && s.Node == old.Node:
-			cause = cmp.Or(cause, old.Node+" had lost its followers")
-		case s.what == logline.Fails && s.Node == old.Node:
-			cause = cmp.Or(cause, old.Node+"'s disk failed")
-		case s.what == logline.RaftTimeout && s.Node == x.Node && s.of == old.Node:
-		case strings.HasPrefix(s.what, "let "+x.Node+" "):
-			cause = cmp.Or(cause, "the controller wanted it")
-		default:
-			continue
-		}
-		if n := len(proof); n > 0 && proof[n-1].Node == s.Node && proof[n-1].Text == s.Text {
-			continue
-		}
-		proof = append(proof, s.Evidence)
-	}
-	if gap := x.From - old.To; gap > 0 {
-		add(old.To, "", "nobody leads for "+event.Short(time.Duration(gap)).String())
-	}
-	slices.SortStableFunc(proof, func(a, b Evidence) int { return cmp.Compare(a.Time, b.Time) })
-	if cause == "" && slices.ContainsFunc(proof, func(e Evidence) bool { return strings.HasPrefix(e.Text, logline.RaftTimeout) }) {
-		cause = x.Node + " heard nothing of " + old.Node + " any more"
-	}
+	o.From, o.Sure, x.To, x.Ended = last, gone, last, true
 	switch {
-	case broken != nil && cause != "":
-		cause += ": " + kindOf(broken.text)
-	case cause == "" && old.Node == x.Node:
-		cause = "it was elected again; the logs do not tell why"
-	case cause == "":
-		cause = "the logs do not tell why"
+	case gone-last <= precision:
+	case missed:
+		o.From, o.Sure, o.Earlier, o.Unreachable = unheard, unheard, true, unheard < gone
+		x.To, x.Bound = gone, "at most "
+	default:
+		x.Bound = "at least "
 	}
-	return cause, proof
 }
 
-// kindOf are the words of a fault before its times.
-func kindOf(text string) string {
-	for _, word := range []string{" for ", " seed "} {
-		text, _, _ = strings.Cut(text, word)
+// explain chooses the reason for the end of x, unless its process is one, and adds the lines about it to the group.
+func explain(g *Group, x, next *Reign, adjacent bool) {
+	lines := x.raft
+	g.Evidence, g.Rejoined = append(g.Evidence, lines.orders...), append(g.Rejoined, lines.rejoined...)
+	if x.End.Kind == Crashed || x.End.Kind == Stopped {
+		g.Evidence = append(g.Evidence, x.End.Proof)
 	}
-	return "fault " + text
-}
-
-// faultOf returns the newest fault that was there between the times and that is
-// about the node, or about nodes that it does not name.
-func (r *Reader) faultOf(node string, from, to int64) *fault {
-	for _, f := range slices.Backward(r.faults) {
-		if f.from > to || f.to != 0 && f.to < from {
+	own := Ending{Proof: lines.stepDown}
+	for _, kind := range []Kind{Failed, Resigned, LostQuorum, HandedOver} {
+		reason, logged := lines.reasons[kind]
+		if !logged {
 			continue
 		}
-		words := strings.FieldsFunc(f.text, func(c rune) bool { return c == ' ' || c == ',' })
-		named := slices.ContainsFunc(words, func(w string) bool { return r.lives[w] != nil })
-		if !named || slices.Contains(words, node) {
-			return f
+		g.Evidence = append(g.Evidence, reason.Proof)
+		timedOut := slices.ContainsFunc(lines.timeouts, func(t Evidence) bool { return t.Node == lines.successor })
+		failed := kind == HandedOver && (!adjacent || next.Node != lines.successor || timedOut)
+		if own.Kind == "" && x.Ended && reason.Proof.Time <= x.To && !failed {
+			own = reason
 		}
 	}
-	return nil
-}
-
-// deathOf tells whether the old leader's process has ended before the new one led.
-func (r *Reader) deathOf(old *Reign, to int64) (ended bool, text string, at int64) {
-	lives := r.lives[old.Node]
-	for i, p := range lives {
-		if p.Last < old.From || p.From > to {
+	if x.End.Kind == "" || own.Kind == Failed || own.Kind == HandedOver {
+		x.End = own
+	}
+	for _, t := range lines.timeouts {
+		if next != nil && t.Node != next.Node {
 			continue
 		}
-		again := i+1 < len(lives)
-		switch {
-		case p.Stopped && p.Last <= to+int64(time.Second):
-			return true, old.Node + " stopped in order", p.Last
-		case again && p.Last <= to:
-			return true, old.Node + "'s process ended without a word", p.Last
-		case !again && !old.said && !old.shared && p.Last <= to && (r.last-p.Last > before || r.Heard(old.Node, p.Last, to) != 0):
-			return true, old.Node + "'s log ends", p.Last
+		g.Evidence = append(g.Evidence, t)
+		// After a leader has stepped down, the timeout is only a consequence.
+		if x.End.Kind == "" && x.Ended && (t.Time <= x.To || t.Time > lines.process.Last.Time) {
+			x.End = Ending{TimedOut, t.Node + " got no heartbeat from " + x.Node, t}
 		}
 	}
-	return false, "", 0
-}
-
-// lifeAfter says when a node came back whose process has ended at a time.
-func (r *Reader) lifeAfter(node string, at int64) string {
-	for _, p := range r.lives[node] {
-		if p.From > at {
-			return fmt.Sprintf("; the next, %s later, is a start", event.Short(time.Duration(p.From-at)))
-		}
+	if x.End.Kind != "" || !adjacent || next.Node == x.Node {
+		return
 	}
-	return "; its log does not go on"
+	if c, logged := lines.candidacies[next.Node]; logged && c.Time <= x.To {
+		x.End, g.Evidence = Ending{Deposed, next.Node + " started an election while " + x.Node + " led", c}, append(g.Evidence, c)
+	}
 }

@@ -1,6 +1,8 @@
 package reign
 
 import (
+	"path"
+	"strconv"
 	"strings"
 
 	"raftkv/kv/logs/event"
@@ -11,12 +13,14 @@ import (
 // only after all are read, because one line does not show whether its log belongs to one node or to several.
 type claim struct {
 	statement
-	subject subject
-	story   timelineKey
-	node    string
-	line    string
-	time    int64
-	term    event.Number
+	subject        subject
+	story          timelineKey
+	node           string
+	line           Evidence
+	time           int64
+	stream, number int
+	given          bool // the node is that of the user's wording
+	term           event.Number
 	// mentioned is the highest term in the lines of its server since that server's last claim.
 	mentioned                uint64
 	timed, shared, anonymous bool
@@ -25,8 +29,20 @@ type claim struct {
 
 // noteClaim keeps a line if it is a claim.
 func (r *Reader) noteClaim(e *event.Event) {
+	e = r.joinWrapped(e)
 	key := replicaKey{e.Node, e.Group.Value}
 	s := statementOf(e)
+	if s.state == "" || s.state == Leads {
+		r.likely.note(e, s.state == Leads, e.Shared || r.logs[e.Stream].tester.Marked())
+	}
+	var fields map[string]string
+	if r.wording != nil {
+		var own statement
+		own, fields = r.wording.match(e)
+		if own.state == Leads || s.state == Leads {
+			s = own
+		}
+	}
 	if s.state == "" {
 		if e.Shared && !e.Anonymous && e.Term.Value > r.mentioned[key] {
 			r.mentioned[replicaKey{strings.Clone(e.Node), key.group}] = e.Term.Value
@@ -37,7 +53,7 @@ func (r *Reader) noteClaim(e *event.Event) {
 		statement: statement{state: strings.Clone(s.state), status: s.status}, story: r.timelineOf(e), node: strings.Clone(e.Node), time: e.Time,
 		term: e.Term, mentioned: r.mentioned[key], timed: e.HasTime, shared: e.Shared, anonymous: e.Anonymous,
 	}
-	c.source = sourceOf(e)
+	c.source, c.stream, c.number = sourceOf(e), e.Stream, r.logs[e.Stream].cellNumber
 	delete(r.mentioned, key)
 	if _, named := serverOf(e.Node); !named && (!e.Shared || e.Anonymous) {
 		c.subject = subjectOf(strings.Clone(s.before))
@@ -49,9 +65,43 @@ func (r *Reader) noteClaim(e *event.Event) {
 		}
 	}
 	if s.state == Leads {
-		c.line = strings.Clone(e.Msg)
+		c.line = evidenceOf(e, e.Msg)
 	}
+	c.takeFields(fields)
 	r.claims = append(r.claims, c)
+}
+
+// joinWrapped returns the whole message so far of a line that was wrapped, and withdraws the claim of its beginning.
+func (r *Reader) joinWrapped(e *event.Event) *event.Event {
+	log := r.logs[e.Stream]
+	if !e.Wrapped || log.cell.Node != e.Node || len(log.cell.Msg) > maxClaimBytes {
+		log.cell, log.cellNumber = *e, log.number
+		return e
+	}
+	if n := len(r.claims) - 1; n >= 0 && r.claims[n].stream == e.Stream && r.claims[n].number == log.cellNumber {
+		r.claims = r.claims[:n]
+	}
+	log.cell.Msg += " " + e.Msg
+	log.cell.Term = format.TermIn(log.cell.Msg)
+	return &log.cell
+}
+
+// takeFields applies the fields of the user's wording.
+func (c *claim) takeFields(fields map[string]string) {
+	if term, err := strconv.ParseUint(fields["term"], 10, 64); err == nil {
+		c.term = event.Number{Value: term, Set: true}
+	}
+	if id, err := strconv.ParseUint(fields["group"], 10, 64); err == nil {
+		c.story.group, c.story.name = event.Number{Value: id, Set: true}, ""
+	} else if fields["group"] != "" {
+		c.story.group, c.story.name = event.Number{}, "group "+fields["group"]
+	}
+	if node := fields["node"]; node != "" {
+		if _, numbered := serverOf("S" + node); numbered && node != c.node {
+			node = "S" + node
+		}
+		c.node, c.given = path.Join(c.story.run, node), true
+	}
 }
 
 // member is a node in one timeline.
@@ -94,6 +144,8 @@ func (n *nodeResolver) node(c claim) string {
 	s := c.subject
 	several := len(n.subjects[member{c.story, c.node}]) > 1
 	switch {
+	case c.given:
+		return c.node
 	case s.server && n.owners[s.name] != "":
 		return n.owners[s.name]
 	case s.server, c.anonymous && s.node && len(s.name) <= 2:
@@ -123,6 +175,9 @@ func (r *Reader) claimed() []Reign {
 	}
 	for key := range r.terms {
 		exact[key.node] = true
+	}
+	for i := range r.claims {
+		r.claims[i].story = r.resolve(r.claims[i].story)
 	}
 	names := newNodeResolver(r.claims)
 	p := replay{open: make(map[member]int), newest: make(map[timelineKey]int), asked: make(map[member]uint64)}
@@ -154,15 +209,16 @@ func (p *replay) apply(c claim, m member) {
 	case m.node == "":
 	case c.state == Campaigns:
 		p.asked[m] = c.term.Value
+		p.end(m, c)
 	default:
 		delete(p.asked, m)
-		p.end(m, c, true)
+		p.end(m, c)
 	}
 }
 
-func (p *replay) end(m member, c claim, said bool) {
+func (p *replay) end(m member, c claim) {
 	if i, leads := p.open[m]; leads {
-		p.reigns[i].To, p.reigns[i].Ended, p.reigns[i].said = c.time, true, said
+		p.reigns[i].To, p.reigns[i].Ended, p.reigns[i].endNumber = c.time, true, c.number
 		delete(p.open, m)
 	}
 }
@@ -181,15 +237,15 @@ func (p *replay) lead(c claim, m member) {
 			return
 		}
 	}
-	p.end(m, c, false)
-	x := Reign{Group: m.story.group.Value, Node: m.node, Term: term, From: c.time, Line: c.line, Untimed: !c.timed, story: m.story, shared: c.shared}
+	x := Reign{
+		Group: m.story.group.Value, Node: m.node, Term: term, From: c.time, Proof: c.line, Untimed: !c.timed,
+		story: m.story, shared: c.shared, Number: c.number,
+	}
 	switch {
 	case m.node == "" && c.source.unattributed && !c.anonymous:
 		x.Node, x.doubt = NoNode, unknownSource
 	case m.node == "":
 		x.Node, x.doubt = NoNode, unknownNode
-	case !c.timed:
-		x.doubt = unknownTime
 	}
 	if m.node != "" {
 		p.open[m] = len(p.reigns)

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/format"
+	"raftkv/kv/logs/gotest"
 )
 
 // timelineKey identifies a sequence of reigns: those of one group in one run of one test.
@@ -20,37 +21,80 @@ type timelineKey struct {
 	test  *test  // nil outside of tests
 }
 
-// test is a part of the output of go test. Each test of a course project starts new servers, whose terms begin again.
+// test is a part of a log with servers of its own, whose terms begin again: a test of go test, or a run whose clock starts at 0.
 type test struct {
-	title    string
-	number   int
-	from, to int64
-	timed    bool
+	*gotest.Test
+	stream      int
+	first, last int // numbers of lines
+	from, to    int64
+	timed       bool
 }
 
-// title is a line with which a test of a course project begins.
-var title = regexp.MustCompile(`^(?:=== RUN +(\S+)|(Test(?: \(\w+\))?: .*?)[ .]*)$`)
+// logState is the position in one stream.
+type logState struct {
+	number  int // of the last line
+	tester  gotest.Reader
+	test    *test
+	several bool // it has more than one test
+	// cell is the last message with its wrapped lines so far, which began at line cellNumber.
+	cell       event.Event
+	cellNumber int
+}
 
-// noteTest follows the tests of a log.
-func (r *Reader) noteTest(e *event.Event) {
-	if !e.HasTime {
-		if found := title.FindStringSubmatch(plain(e.Msg)); found != nil && !e.Continues {
-			r.testCount++
-			r.tests[e.Stream] = &test{title: strings.Clone(found[1] + found[2]), number: r.testCount}
-		}
-		return
+// noteLine follows the tests of a log, and reports whether the tester has written the line.
+func (r *Reader) noteLine(e *event.Event, native bool) (tester bool) {
+	log := r.logs[e.Stream]
+	if log == nil {
+		log = new(logState)
+		r.logs[e.Stream] = log
 	}
-	if t := r.tests[e.Stream]; t != nil {
+	if log.number++; native {
+		return false
+	}
+	text := e.Msg
+	if !e.HasTime {
+		text = string(e.Raw)
+	}
+	now, tester := log.tester.Read(log.number, withoutColours(text), e.Raw)
+	t := log.test
+	// Goroutines log slightly out of order, but no line is late by half of a run.
+	restarted := t != nil && e.HasTime && event.Relative(e.Time) && e.Shared && e.Time < t.to/2 && t.to-e.Time > int64(time.Second)
+	if t == nil || t.Test != now || restarted {
+		log.several = t != nil
+		t = &test{Test: now, stream: e.Stream, first: log.number}
+		log.test = t
+	}
+	if t.last = log.number; e.HasTime {
 		if !t.timed {
 			t.from, t.timed = e.Time, true
 		}
 		t.from, t.to = min(t.from, e.Time), max(t.to, e.Time)
 	}
+	return tester
+}
+
+// Tests returns the tests of a stream.
+func (r *Reader) Tests(stream int) []*gotest.Test {
+	if log := r.logs[stream]; log != nil {
+		return log.tester.Tests
+	}
+	return nil
+}
+
+// resolve removes the test from a key if the log has turned out to have none. Its lines may then join those of other logs.
+func (r *Reader) resolve(s timelineKey) timelineKey {
+	if s.test != nil && !r.logs[s.test.stream].several && !r.logs[s.test.stream].tester.Marked() {
+		s.test = nil
+	}
+	return s
 }
 
 func (r *Reader) timelineOf(e *event.Event) timelineKey {
-	s := timelineKey{group: e.Group, test: r.tests[e.Stream]}
-	if !s.group.Set && !format.Native(e.Raw) {
+	s := timelineKey{group: e.Group, test: r.logs[e.Stream].test}
+	if format.Native(e.Raw) {
+		return timelineKey{group: e.Group}
+	}
+	if !s.group.Set {
 		s.group, s.name = groupOf(e)
 	}
 	if run, _, ok := strings.Cut(e.Node, "/"); ok && event.Relative(e.Time) {
@@ -60,13 +104,8 @@ func (r *Reader) timelineOf(e *event.Event) timelineKey {
 }
 
 func (s timelineKey) compare(other timelineKey) int {
-	number := func(t *test) int {
-		if t == nil {
-			return 0
-		}
-		return t.number
-	}
-	return cmp.Or(strings.Compare(s.run, other.run), cmp.Compare(number(s.test), number(other.test)),
+	a, b := cmp.Or(s.test, new(test)), cmp.Or(other.test, new(test))
+	return cmp.Or(strings.Compare(s.run, other.run), a.stream-b.stream, a.first-b.first,
 		cmp.Compare(s.group.Value, other.group.Value), strings.Compare(s.String(), other.String()))
 }
 
@@ -76,7 +115,7 @@ func (s timelineKey) String() string {
 		parts = append(parts, "run "+s.run)
 	}
 	if s.test != nil {
-		parts = append(parts, s.test.title)
+		parts = append(parts, cmp.Or(s.test.Title, fmt.Sprintf("lines %d to %d", s.test.first, s.test.last)))
 	}
 	if s.group.Set {
 		parts = append(parts, fmt.Sprintf("group %d", s.group.Value))
@@ -98,6 +137,7 @@ func (r *Reader) AllGroups() []Group {
 		if a := r.addresses[replicaKey{x.Node, x.Group}]; a != nil && a.mixed {
 			x.doubt, x.Node = unknownNode, NoNode
 		}
+		x.story = r.resolve(x.story)
 		stories[x.story] = append(stories[x.story], x)
 	}
 	claimed := make(map[timelineKey]bool)
@@ -112,14 +152,15 @@ func (r *Reader) AllGroups() []Group {
 		if s.test != nil && s.test.timed {
 			g.From, g.To = s.test.from, s.test.to
 		}
-		if !slices.ContainsFunc(g.Reigns, func(x Reign) bool { return x.Untimed }) {
-			slices.SortStableFunc(g.Reigns, func(a, b Reign) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Term, b.Term)) })
+		g.Claimed = claimed[s]
+		r.order(&g, s.test)
+		if s.test != nil {
+			g.Failure = s.test.Failure
 		}
 		if claimed[s] || !s.group.Set { // raftkv's terms may begin again, after a recovery
-			g.Doubt = findAmbiguity(g.Reigns, !claimed[s])
+			g.checkRules()
 		}
 		if g.Doubt.Reason == "" {
-			r.endAll(&g)
 			r.settle(&g)
 		}
 		out = append(out, g)
@@ -127,18 +168,46 @@ func (r *Reader) AllGroups() []Group {
 	return out
 }
 
-// endAll gives the reigns that no line has ended the end of the logs.
-func (r *Reader) endAll(g *Group) {
-	for i := range g.Reigns {
-		x := &g.Reigns[i]
-		if x.Ended {
-			continue
+// Between returns the part of a doubtful group whose elections lie between two times, if that part is consistent.
+func (r *Reader) Between(g Group, from, to int64) Group {
+	part := g
+	part.Reigns = slices.DeleteFunc(slices.Clone(g.Reigns), func(x Reign) bool { return x.From < from || x.From > to })
+	if len(part.Reigns) == 0 || slices.ContainsFunc(g.Reigns, func(x Reign) bool { return x.Untimed }) {
+		return g
+	}
+	part.Doubt, part.To, part.Cut = Ambiguity{}, min(g.To, to), to < g.To
+	part.checkRules()
+	if part.Doubt.Reason == "" {
+		r.settle(&part)
+	}
+	return part
+}
+
+// order sorts the reigns of a group by time. Without times, the lines of one log still have an order.
+func (r *Reader) order(g *Group, t *test) {
+	stream := g.Reigns[0].Proof.Stream
+	switch {
+	case !slices.ContainsFunc(g.Reigns, func(x Reign) bool { return x.Untimed }):
+		slices.SortStableFunc(g.Reigns, func(a, b Reign) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Term, b.Term)) })
+	case slices.ContainsFunc(g.Reigns, func(x Reign) bool { return x.Proof.Stream != stream || x.raft != nil }):
+		slices.SortStableFunc(g.Reigns, func(a, b Reign) int { return cmp.Compare(a.Term, b.Term) })
+		if g.Reigns[0].Term == 0 {
+			g.Doubt = unknownTime
+			return
 		}
-		x.To = g.To
-		// Of a node whose log ends long before the others' it is not known whether
-		// it leads on; that another one does, is.
-		if lives := r.lives[x.Node]; len(lives) > 0 && r.last-lives[len(lives)-1].Last > before && lives[len(lives)-1].Stopped {
-			x.To, x.Ended = lives[len(lives)-1].Last, true
+		g.ByLine, g.ByTerm, g.From, g.To = true, true, 0, int64(len(g.Reigns)-1)
+		for i := range g.Reigns {
+			x := &g.Reigns[i]
+			x.From, x.Ended, x.raft = int64(i), false, nil
+		}
+	default:
+		g.ByLine, g.From, g.To = true, 1, int64(r.logs[stream].number)
+		if t != nil {
+			g.From, g.To = int64(t.first), int64(t.last)
+		}
+		for i := range g.Reigns {
+			x := &g.Reigns[i]
+			x.From, x.To = int64(x.Number), int64(x.endNumber)
 		}
 	}
 }

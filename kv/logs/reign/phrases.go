@@ -83,7 +83,7 @@ func statementOf(e *event.Event) statement {
 	case logline.RaftTimeout: // the next line has the new state and term
 		return statement{}
 	}
-	if format.Native(e.Raw) || e.Continues {
+	if format.Native(e.Raw) || e.Continues && !e.Shared {
 		return statement{}
 	}
 	s := readStatement(plain(e.Msg))
@@ -99,7 +99,10 @@ var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
 // plain returns the beginning of a message without colours and no-break spaces, which copied logs have.
 func plain(msg string) string {
-	msg = strings.ReplaceAll(msg[:min(len(msg), maxClaimBytes)], "\u00a0", " ")
+	return withoutColours(strings.ReplaceAll(msg[:min(len(msg), maxClaimBytes)], "\u00a0", " "))
+}
+
+func withoutColours(msg string) string {
 	if strings.Contains(msg, "\x1b") {
 		return colours.ReplaceAllString(msg, "")
 	}

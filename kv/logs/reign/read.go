@@ -1,185 +1,171 @@
 package reign
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/format"
 	"raftkv/kv/platform/logline"
 	"raftkv/shard"
 )
 
-// hole is how long a process must have written nothing to be worth a note, in ns.
-const hole = int64(300 * time.Millisecond)
+// raftEvidence are the lines of hashicorp/raft and raftkv about one reign.
+type raftEvidence struct {
+	process *Process
+	native  bool
+	// reasons are the leader's own announcements. successor is the target of its handover.
+	reasons     map[Kind]Ending
+	successor   string
+	stepDown    Evidence
+	orders      []Evidence          // of the controller
+	unreached   map[string]bool     // followers that the leader has failed to contact
+	timeouts    []Evidence          // of followers that name this leader, and have not returned to it
+	rejoined    []Evidence          // of those that have
+	candidacies map[string]Evidence // the last one of each node
+	doubted     map[string]int64    // when a replica last lacked a leader, unless it has returned to this one
+}
 
 // Event takes the next line.
 func (r *Reader) Event(e *event.Event) {
-	r.noteTest(e)
-	if !e.HasTime {
-		r.noteClaim(e)
+	native := format.Native(e.Raw)
+	if native && e.Level == event.Trace { // only some views read traces, and all must give the same figures
 		return
 	}
-	if !r.begun {
-		r.first, r.begun = e.Time, true
-	}
-	r.last = max(r.last, e.Time)
-	r.live(e)
-	switch {
-	case e.Topic == "fault":
-		r.fault(e)
-	case e.Msg == logline.Stalled:
-		r.stalled(e)
-	case e.Msg == logline.Silent:
-		r.silent(e)
-	default: // a program with one group does not number it
-		r.lead(e)
-	}
-}
-
-// live notes that e's process is alive.
-func (r *Reader) live(e *event.Event) {
-	lives := r.lives[e.Node]
-	starts := e.Topic == "node" && e.Msg == logline.Starting
-	if len(lives) == 0 || starts {
-		r.end(e.Node, lives)
-		r.lives[strings.Clone(e.Node)] = append(lives, &Process{From: e.Time, Last: e.Time, Begins: starts})
-		return
-	}
-	p := lives[len(lives)-1]
-	if e.Time-p.Last > hole {
-		p.holeFrom, p.holeTo = p.Last, e.Time
-	}
-	p.Last = max(p.Last, e.Time)
-	if e.Topic == "node" && e.Msg == logline.Stopped {
-		p.Stopped = true
-	}
-}
-
-// end ends the reigns of a process that is no more.
-func (r *Reader) end(node string, lives []*Process) {
-	if len(lives) == 0 {
-		return
-	}
-	for key := range r.open {
-		if key.node == node {
-			r.close(key, lives[len(lives)-1].Last)
+	tester := r.noteLine(e, native)
+	if e.HasTime {
+		if !r.begun {
+			r.first, r.begun = e.Time, true
 		}
+		r.first, r.last = min(r.first, e.Time), max(r.last, e.Time)
+		r.noteAlive(e)
 	}
-}
-
-func (r *Reader) close(key replicaKey, at int64) {
-	if i, ok := r.open[key]; ok {
-		r.reigns[i].To, r.reigns[i].Ended = at, true
-		delete(r.open, key)
-	}
-}
-
-// lead follows the states that hashicorp/raft logs. Other wordings are collected as claims.
-func (r *Reader) lead(e *event.Event) {
-	key := replicaKey{e.Node, e.Group.Value}
-	msg := e.Msg
-	r.noteAddress(key, e)
-	switch msg {
-	default:
+	switch {
+	case tester:
+	case !e.HasTime, r.wording != nil && !native:
 		r.noteClaim(e)
+	case e.Topic == "fault":
+		r.noteFault(e)
+	case native && isSummary(e):
+	case e.Msg == logline.Stalled:
+		r.noteStall(e)
+	default:
+		if native {
+			r.notePeers(e)
+		}
+		r.noteRole(e, native)
+		r.noteReason(e)
+		r.noteFollower(e)
+	}
+}
+
+// isSummary reports whether a line stands for earlier ones that the rate limit has suppressed. Its time is not theirs.
+func isSummary(e *event.Event) bool {
+	_, err := time.Parse(time.RFC3339Nano, e.Text("last"))
+	return err == nil
+}
+
+// noteRole follows the states that hashicorp/raft logs. Other wordings are collected as claims.
+func (r *Reader) noteRole(e *event.Event, native bool) {
+	key := replicaKey{e.Node, e.Group.Value}
+	r.noteAddress(key, e)
+	i, leads := r.open[key]
+	switch e.Msg {
 	case logline.RaftCandidate, logline.RaftWon:
 		if e.Term.Set {
 			r.terms[key] = e.Term.Value
 		}
-	case logline.RaftLeads:
-		term := r.terms[key]
-		if e.Term.Set {
-			term = e.Term.Value
+		r.close(key, e)
+	case logline.RaftLeads, logline.Serves:
+		term := cmp.Or(e.Term.Value, r.terms[key])
+		if leads && (e.Msg == logline.Serves || term != 0 && r.reigns[i].Term == term) {
+			r.reigns[i].Term = term
+			delete(r.reigns[i].raft.reasons, HandedOver) // it has failed
+			return
 		}
-		if i, leads := r.open[key]; leads && term != 0 && r.reigns[i].Term == term {
-			return // it says so again
+		if last := r.newest[key.group]; e.Msg == logline.Serves && last > 0 && r.reigns[last-1].Term >= term {
+			return // the line is late; otherwise the log's beginning is missing
 		}
-		r.close(key, e.Time)
-		r.open[key] = len(r.reigns)
-		r.reigns = append(r.reigns, Reign{Group: key.group, Node: e.Node, Term: term, From: e.Time, Line: msg, story: r.timelineOf(e)})
-	case logline.Serves:
-		i, ok := r.open[key]
-		if !ok { // the log's beginning is missing
-			i = len(r.reigns)
-			r.open[key] = i
-			r.reigns = append(r.reigns, Reign{Group: key.group, Node: e.Node, From: e.Time, Line: msg, story: r.timelineOf(e)})
+		r.close(key, e)
+		r.open[key], r.newest[key.group] = len(r.reigns), len(r.reigns)+1
+		r.reigns = append(r.reigns, Reign{
+			Group: key.group, Node: e.Node, Term: term, From: e.Time, story: r.timelineOf(e), Number: r.logs[e.Stream].number,
+			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
+				process: r.current(e.Node), native: native, candidacies: make(map[string]Evidence),
+				reasons: make(map[Kind]Ending), unreached: make(map[string]bool), doubted: make(map[string]int64),
+			},
+		})
+	case logline.RaftFollows, logline.RaftRemoved, logline.MovedAway:
+		r.close(key, e)
+	default:
+		if !native {
+			r.noteClaim(e)
 		}
-		if e.Term.Set {
-			r.reigns[i].Term = e.Term.Value
+	}
+}
+
+func (r *Reader) close(key replicaKey, e *event.Event) {
+	if i, ok := r.open[key]; ok {
+		r.reigns[i].To, r.reigns[i].Ended, r.reigns[i].raft.stepDown = e.Time, true, evidenceOf(e, e.Msg)
+		delete(r.open, key)
+	}
+}
+
+// noteReason keeps the lines in which a leader announces the end of its reign.
+func (r *Reader) noteReason(e *event.Event) {
+	i, leads := r.open[replicaKey{e.Node, e.Group.Value}]
+	if !leads {
+		return
+	}
+	x := r.reigns[i].raft
+	note := func(kind Kind, text, detail string) {
+		x.reasons[kind] = Ending{kind, e.Node + text + detail, evidenceOf(e, e.Msg+detail)}
+	}
+	switch e.Msg {
+	case logline.HandsOver:
+		x.successor = shard.NodeOf(e.Text("to"))
+		x.reasons[HandedOver] = Ending{HandedOver, e.Node + " handed over", evidenceOf(e, e.Msg+" to "+x.successor)}
+	case logline.Resigns:
+		note(Resigned, " resigned", ": "+e.Text("reason"))
+	case logline.Fails:
+		note(Failed, "'s replica failed", ": "+e.Text("error"))
+	case logline.RaftStepsDown:
+		note(LostQuorum, " lost contact with a majority", "")
+	case logline.RaftNoContact:
+		x.unreached[shard.NodeOf(e.Text("server-id"))] = true
+	}
+}
+
+// noteFollower keeps the lines of other nodes about the newest reign of a group.
+func (r *Reader) noteFollower(e *event.Event) {
+	newest := r.newest[e.Group.Value]
+	if newest == 0 {
+		return
+	}
+	leader, x := r.reigns[newest-1].Node, r.reigns[newest-1].raft
+	switch e.Msg {
+	case logline.RaftTimeout, logline.RaftCandidate, logline.NoLeader, logline.LeaderLost:
+		x.doubted[strings.Clone(e.Node)] = e.Time
+		if e.Msg == logline.RaftCandidate {
+			x.candidacies[strings.Clone(e.Node)] = evidenceOf(e, e.Msg)
+		}
+		if shard.NodeOf(e.Text("last-leader-id")) == leader {
+			x.timeouts = append(x.timeouts, evidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
 		}
 	case logline.RaftFollows:
-		if i, leads := r.open[key]; leads {
-			r.reigns[i].said = true
-		}
-		r.close(key, e.Time)
-	}
-	of := ""
-	switch msg {
-	case logline.RaftTimeout:
-		leader := e.Text("last-leader-id")
-		if leader == "" { // it had none: its election does not end another's reign
+		if shard.NodeOf(e.Text("leader-id")) != leader {
 			return
 		}
-		of = shard.NodeOf(leader)
-		msg += " (it has heard nothing of " + of + ")"
-	case logline.HandsOver:
-		if to := e.Text("to"); to != "" {
-			msg += " to " + to
+		delete(x.doubted, e.Node)
+		if i := slices.IndexFunc(x.timeouts, func(t Evidence) bool { return t.Node == e.Node }); i >= 0 {
+			x.rejoined = append(x.rejoined, x.timeouts[i])
+			x.timeouts = slices.Delete(x.timeouts, i, i+1)
 		}
-	case logline.Resigns:
-		msg += ": " + e.Text("reason")
-	case logline.Fails:
-		msg += ": " + e.Text("error")
-	case logline.RaftStepsDown, logline.RaftTransfer:
 	default:
-		if !strings.HasPrefix(msg, "let ") || e.Topic != "leadership" {
-			return
+		if e.Topic == "leadership" && (strings.HasPrefix(e.Msg, "let ") || e.Text("kind") == "let-lead") {
+			x.orders = append(x.orders, evidenceOf(e, strings.TrimSuffix(e.Msg+": "+e.Text("reason"), ": ")))
 		}
-	}
-	r.signs[key.group] = append(r.signs[key.group], sign{Evidence{e.Time, e.Node, msg}, e.Msg, of})
-}
-
-// fault notes that a fault begins or ends. Each node tells of it.
-func (r *Reader) fault(e *event.Event) {
-	if e.Msg != logline.Fault && e.Msg != logline.FaultEnds {
-		return
-	}
-	id := e.Text("id")
-	at := slices.IndexFunc(r.faults, func(f *fault) bool { return f.id == id })
-	switch {
-	case e.Msg == logline.FaultEnds && at >= 0:
-		r.faults[at].to = e.Time
-	case e.Msg == logline.Fault && at >= 0:
-		if f := r.faults[at]; !slices.Contains(f.told, e.Node) {
-			f.told = append(f.told, e.Node)
-		}
-	case e.Msg == logline.Fault:
-		r.faults = append(r.faults, &fault{id: id, text: e.Text("fault"), from: e.Time, told: []string{e.Node}})
-	}
-}
-
-// stalled notes that a process did not run.
-func (r *Reader) stalled(e *event.Event) {
-	d := e.Length("for")
-	if d == 0 {
-		return
-	}
-	// It looks a few times a second whether it runs: what it wrote since, it did. And
-	// others of its goroutines may have written before this one.
-	from, to := e.Time-d, e.Time
-	if lives := r.lives[e.Node]; len(lives) > 0 {
-		if p := lives[len(lives)-1]; p.holeTo > from {
-			from, to = max(from, p.holeFrom), p.holeTo
-		}
-	}
-	r.stalls = append(r.stalls, stall{node: e.Node, from: from, to: to, said: e.Time})
-}
-
-// silent notes when a node was heard last that does not answer another one.
-func (r *Reader) silent(e *event.Event) {
-	if d := e.Length("for"); d != 0 {
-		peer := e.Text("peer")
-		r.heard[peer] = append(r.heard[peer], e.Time-d)
 	}
 }

@@ -1,51 +1,130 @@
-// Package reign reads out of logs who led which group when, and what they prove of
-// why that changed. It understands raftkv's lines and those of any program that logs
-// what hashicorp/raft says (read.go), and the usual wordings of other programs and of students
-// (phrases.go, claims.go). If the lines allow more than one story, it says so (ambiguity.go).
+// Package reign reads from logs which node led which group when, and why that changed. It understands raftkv's lines and
+// those of hashicorp/raft (read.go), and the usual wordings of other programs and of students (phrases.go, claims.go).
+//
+// Invariants, which tests/simulator checks against the simulator's ground truth:
+//   - A cause rests on lines that name the old leader or are its own. Nearness in time proves nothing.
+//   - A time that the lines only bound is reported as a bound.
+//   - A group has no leader only if no missing log could show one. Otherwise its leader is not known.
 package reign
 
 import (
+	"bytes"
+	"fmt"
+	"strings"
 	"time"
+
+	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/gotest"
 )
 
-// Reign is the time in which a node led a group.
+// Reign is the time in which a node led a group. It ends with the next election at the latest.
 type Reign struct {
 	Group uint64
 	Node  string
 	Term  uint64 // 0: no line tells it
-	From  int64  // ns since 1970
-	// To is when it ended: when the node said so, or its log ended, or it did not run
-	// any more, or another one led in its place. Ended is false for one that lasts to
-	// the end of the logs.
-	To    int64
-	Ended bool
-	// Late is when a node that did not know of its end has learned of it; 0 if it did.
-	Late int64
-	said bool // the node itself said that it leads no more
-
-	// Cause is why the one before it ended, in a few words; Proof are the lines that
-	// say so.
+	// From and To are in ns since 1970, or numbers of lines in a Group with ByLine.
+	From, To int64
+	Bound    string // of To: "", "at least " or "at most "
+	Ended    bool   // false: it lasts to the end of the logs
+	End      Ending
+	// Cause is the text of the previous reign's End, if that is known to be its predecessor.
 	Cause string
-	Proof []Evidence
 
-	// Line is the message that told of its beginning. Untimed says that this line has no time.
-	Line    string
+	// Proof is the line that told of its beginning. Untimed says that this line has no time.
 	Untimed bool
+	Number  int // of that line
+	Proof   Evidence
 
-	story  timelineKey
-	shared bool      // its node has no log of its own
-	doubt  Ambiguity // of its line
+	endNumber int // of the line that ends it
+	story     timelineKey
+	shared    bool          // its node has no log of its own
+	doubt     Ambiguity     // of its line
+	raft      *raftEvidence // nil if it is made of claims
 }
 
-// Evidence is what a line of a log proves; without a node it is what follows from
-// several.
+// Ending is the reason for the end of a reign. Without a Kind, the logs do not tell.
+type Ending struct {
+	Kind  Kind
+	Text  string
+	Proof Evidence
+}
+
+// Kind classifies an Ending or an Absence.
+type Kind string
+
+// The kinds. An Absence has one of the first three.
+const (
+	Crashed    Kind = "crashed"
+	Stopped    Kind = "stopped"
+	Stalled    Kind = "stalled"
+	Resigned   Kind = "resigned"
+	Failed     Kind = "failed"
+	HandedOver Kind = "handed over"
+	LostQuorum Kind = "lost quorum"
+	Deposed    Kind = "deposed"
+	TimedOut   Kind = "timed out"
+)
+
+// Evidence is a line of a log.
 type Evidence struct {
-	Time int64
-	Node string
-	Text string
+	Time   int64
+	Node   string
+	Text   string
+	Stream int
+	Raw    []byte
 }
 
-// Group is the story of one group.
+func evidenceOf(e *event.Event, text string) Evidence {
+	return Evidence{e.Time, strings.Clone(e.Node), strings.Clone(text), e.Stream, bytes.Clone(e.Raw)}
+}
+
+// Interval is a time whose beginning may be uncertain: it lies between From and Sure, or, with Earlier, before them.
+type Interval struct {
+	From, Sure, To int64
+	Earlier        bool
+}
+
+// precision is the uncertainty that is not worth reporting.
+const precision = int64(10 * time.Millisecond)
+
+// Certain reports whether a part of the interval is proven.
+func (i Interval) Certain() bool { return i.Sure < i.To }
+
+// Length describes the duration with its bounds.
+func (i Interval) Length() string {
+	least, most := event.Short(time.Duration(i.To-i.Sure)), event.Short(time.Duration(i.To-i.From))
+	switch {
+	case i.Earlier:
+		return fmt.Sprint("at least ", least)
+	case i.Sure-i.From <= precision || least == most:
+		return most.String()
+	case !i.Certain():
+		return fmt.Sprint("at most ", most)
+	}
+	return fmt.Sprint(least, " to ", most)
+}
+
+// Outage is a time in which a group had no running leader or, unless it is Certain, no known one.
+type Outage struct {
+	Interval
+	Leader string // before it
+	Next   string // "" if it lasts to the end of the logs
+	Reason Ending
+	// Unreachable says that it counts from the first missing heartbeat. The leader may have run a little longer.
+	Unreachable bool
+}
+
+func (o Outage) String() string {
+	if !o.Certain() {
+		return fmt.Sprint("no known leader for ", event.Short(time.Duration(o.To-o.From)))
+	}
+	if o.Unreachable {
+		return "no reachable leader for " + o.Length()
+	}
+	return "no leader for " + o.Length()
+}
+
+// Group is the timeline of one group.
 type Group struct {
 	ID uint64
 	// Name is what to call the group, with its run and test. Unnamed says that the lines do not tell
@@ -53,13 +132,22 @@ type Group struct {
 	Name    string
 	Unnamed bool
 	Test    bool // it is of one test among others
-	// From and To are the times of the first and the last line of its test, or else of the logs.
+	Cut     bool // it ends before the logs do
+	Claimed bool // its lines are not those of hashicorp/raft, so they show no crashes and no causes
+	ByLine  bool // its lines have no times
+	ByTerm  bool // and are of several files, so that From and To are only indexes of Reigns
+	// From and To are the first and the last line of its test, or else of the logs.
 	From, To int64
 	// Doubt is why the reigns are only a list of lines: they have no end and no cause then.
-	Doubt  Ambiguity
-	Reigns []Reign
-	// Without is how long nobody led between the first and the last reign.
-	Without time.Duration
+	Doubt    Ambiguity
+	Reigns   []Reign
+	Outages  []Outage
+	Evidence []Evidence
+	// Rejoined are the election timeouts of followers that later heard from the same leader again.
+	Rejoined []Evidence
+	// Violations are the broken rules of Raft in a test, and Failure is the tester's message.
+	Violations []string
+	Failure    []gotest.Line
 }
 
 // replicaKey names a replica: raft's state is one of each.
@@ -68,65 +156,35 @@ type replicaKey struct {
 	group uint64
 }
 
-// Process is one life of a node's process, as its log shows it.
-type Process struct {
-	From, Last int64 // of its first and its last line, in ns since 1970
-	Begins     bool  // its first line is there
-	Stopped    bool  // in order
-	// hole is the last time in which it wrote nothing for a while.
-	holeFrom, holeTo int64
-}
-
-// fault is one that was injected on purpose.
-type fault struct {
-	id, text string
-	from, to int64 // to is 0 while it lasts
-	told     []string
-}
-
-// stall is a time in which a process did not run.
-type stall struct {
-	node     string
-	from, to int64
-	said     int64 // when its line was written
-}
-
-// Reader collects what lines tell. Feed it in the order of time, then call Groups.
+// Reader collects what lines tell. Feed it all lines in the order of time, then call Groups.
 type Reader struct {
+	wording     *Wording
 	first, last int64
 	begun       bool
+	logs        map[int]*logState     // by stream
 	terms       map[replicaKey]uint64 // of the last election
-	open        map[replicaKey]int    // index in reigns of what has not ended
+	open        map[replicaKey]int    // index in reigns of a reign that has not ended
 	reigns      []Reign
 	lives       map[string][]*Process
+	peers       map[string]string // nodes by their address
+	named       map[string]int64  // when a line first named a node
+	newest      map[uint64]int    // 1 + the index in reigns of the last one, by group
 	faults      []*fault
-	stalls      []stall
-	signs       map[uint64][]sign  // by group
-	heard       map[string][]int64 // when nodes were heard last that did not answer then
 	claims      []claim
+	likely      likelyLines
 	mentioned   map[replicaKey]uint64 // the highest term in a server's lines since its last claim
-	tests       map[int]*test         // the current one, by stream
-	testCount   int
 	addresses   map[replicaKey]*addresses
 }
 
-// sign is a line that may prove why leadership has changed.
-type sign struct {
-	Evidence
-	what string
-	of   string // the leader that it is about, if it is another node's line
-}
-
-// NewReader returns a reader that has read nothing.
-func NewReader() *Reader {
+// NewReader returns a reader that has read nothing. A wording, unless it is nil, replaces the known ones of a new leader.
+func NewReader(wording *Wording) *Reader {
 	return &Reader{
-		terms: make(map[replicaKey]uint64), open: make(map[replicaKey]int), lives: make(map[string][]*Process), signs: make(map[uint64][]sign), heard: make(map[string][]int64),
-		mentioned: make(map[replicaKey]uint64), tests: make(map[int]*test), addresses: make(map[replicaKey]*addresses),
+		wording: wording, logs: make(map[int]*logState), terms: make(map[replicaKey]uint64), open: make(map[replicaKey]int),
+		lives: make(map[string][]*Process), peers: make(map[string]string), named: make(map[string]int64),
+		newest: make(map[uint64]int), likely: make(likelyLines),
+		mentioned: make(map[replicaKey]uint64), addresses: make(map[replicaKey]*addresses),
 	}
 }
 
 // Span returns the times of the first and the last line.
 func (r *Reader) Span() (first, last int64) { return r.first, r.last }
-
-// Lives are the processes of a node, the last one last.
-func (r *Reader) Lives(node string) []*Process { return r.lives[node] }

@@ -95,7 +95,7 @@ func findSingleNodeLogs(claims []claim) singleNodeLogs {
 		allBare, seen := bare[c.node]
 		bare[c.node] = (allBare || !seen) && !shared && (c.source.bare || c.state != Leads)
 	}
-	// If these are runs instead of nodes, each begins with the first terms, and findAmbiguity sees that.
+	// If these are runs instead of nodes, each begins with the first terms, and checkRules sees that.
 	for log, allBare := range bare {
 		logs[log] = logs[log] || allBare && len(bare) > 1
 	}

@@ -3,6 +3,10 @@ package reign
 import (
 	"cmp"
 	"slices"
+	"strings"
+
+	"raftkv/kv/logs/event"
+	"raftkv/kv/platform/logline"
 )
 
 // Kinds of what lasted for a while on a node, or on all.
@@ -23,17 +27,12 @@ type Span struct {
 // Spans returns what lasted for a while, in the order in which it began.
 func (r *Reader) Spans() []Span {
 	var out []Span
-	for node, lives := range r.lives {
-		for i := 1; i < len(lives); i++ {
-			text := "its process ended without a word"
-			if lives[i-1].Stopped {
-				text = "it was stopped in order"
-			}
-			out = append(out, Span{Down, node, lives[i-1].Last, lives[i].From, text})
+	for _, a := range r.Absences() {
+		kind := Down
+		if a.Kind == Stalled {
+			kind = Stall
 		}
-	}
-	for _, s := range r.stalls {
-		out = append(out, Span{Stall, s.node, s.from, s.to, "its process did not run"})
+		out = append(out, Span{kind, a.Node, a.From, a.To, a.Text})
 	}
 	for _, f := range r.faults {
 		to := f.to
@@ -46,4 +45,27 @@ func (r *Reader) Spans() []Span {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
 	})
 	return out
+}
+
+// fault is one that was injected on purpose.
+type fault struct {
+	id, text string
+	from, to int64 // to is 0 while it lasts
+}
+
+// noteFault notes that a fault begins or ends. Each node logs that.
+func (r *Reader) noteFault(e *event.Event) {
+	id, text := e.Text("id"), e.Text("fault")
+	at := slices.IndexFunc(r.faults, func(f *fault) bool { return f.id == id })
+	switch {
+	case e.Msg == logline.FaultEnds && at >= 0:
+		r.faults[at].to = e.Time
+	case e.Msg == logline.Fault && at < 0:
+		at, r.faults = len(r.faults), append(r.faults, &fault{id: id, text: text, from: e.Time})
+	}
+	words, p := strings.Split(text, " "), r.current(e.Node)
+	kills := words[0] == "kill-all" || words[0] == "kill" && slices.Contains(words, e.Node)
+	if e.Msg == logline.Fault && kills && r.faults[at].from >= p.From { // the next process logs it again
+		p.killed = e.Time
+	}
 }

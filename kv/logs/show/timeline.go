@@ -1,9 +1,11 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -31,6 +33,9 @@ type Timeline struct {
 type Window struct {
 	Since, Until int64
 	Group        func(uint64) bool // nil: all
+	Leader       *reign.Wording    // nil: the known wordings
+	// Command returns the user's command with more flags. It may be nil.
+	Command func(flags []string) string
 }
 
 // clip limits the window to what the logs have.
@@ -42,7 +47,7 @@ func (w Window) has(group uint64) bool { return w.Group == nil || w.Group(group)
 
 // NewTimeline returns a view that writes to w when it is closed.
 func NewTimeline(w io.Writer, s Style, window Window) *Timeline {
-	return &Timeline{printer: newPrinter(w), style: s, colour: newPalette(s.Colour), window: window, reader: reign.NewReader()}
+	return &Timeline{printer: newPrinter(w), style: s, colour: newPalette(s.Colour), window: window, reader: reign.NewReader(window.Leader)}
 }
 
 // Event implements View.
@@ -66,7 +71,7 @@ func (t *Timeline) Close() error {
 			t.left = append(t.left, fmt.Sprintf("%d of %s by --group", others, humanize.Count(len(groups), "group")))
 		}
 	}()
-	for _, g := range groups {
+	for i, g := range groups {
 		if !t.window.has(g.ID) {
 			others++
 			continue
@@ -76,48 +81,179 @@ func (t *Timeline) Close() error {
 		}
 		first = false
 		if g.Doubt.Reason != "" {
+			g = t.reader.Between(g, from, to)
+			groups[i] = g
+		}
+		if g.Doubt.Reason != "" {
 			t.list(g)
+			continue
+		}
+		if g.ByLine {
+			t.group(g, g.From, g.To)
 			continue
 		}
 		t.group(g, max(from, g.From), min(to, g.To))
 	}
-	if len(groups) == 0 {
-		fmt.Fprintln(t.out, "No line tells that a node has begun to lead a group: are these logs of all nodes, from level info on?")
-		fmt.Fprintln(t.out, `It knows such words as "became leader", "won the election" and "Candidate -> Leader".`)
-	} else if first {
+	if len(groups) > 0 && first {
 		fmt.Fprintln(t.out, "No line tells that a node has begun to lead one of these groups.")
 	}
+	t.footer(groups)
 	return t.out.Flush()
+}
+
+// footer states the limits of the timelines, and the way out if leaders are missing.
+func (t *Timeline) footer(groups []reign.Group) {
+	unnamed, claimed := false, false
+	for _, g := range groups {
+		unnamed = unnamed || slices.ContainsFunc(g.Reigns, func(x reign.Reign) bool { return x.Node == reign.NoNode })
+		claimed = claimed || g.Claimed && !g.ByTerm && g.Doubt.Reason == ""
+	}
+	if claimed {
+		const limit = "A leader is shown until it logs another role or the next one is elected. It may have failed before."
+		fmt.Fprintln(t.out, t.colour.text(dim, limit))
+	}
+	if missing := slices.DeleteFunc(t.reader.Nodes(), func(n string) bool { return t.reader.Lives(n) != nil }); len(missing) > 0 {
+		fmt.Fprintf(t.out, "There is no log of %s, so leaders may be missing.\n", safe(humanize.List(missing)))
+	}
+	if len(groups) > 0 && !unnamed {
+		return
+	}
+	likely := t.reader.Suggestions()
+	switch {
+	case unnamed:
+	case t.window.Leader != nil:
+		fmt.Fprintln(t.out, "No line matches --leader.")
+	case len(likely) > 0:
+		fmt.Fprintln(t.out, `No line announces a leader in known words, such as "became leader".`)
+	default:
+		fmt.Fprintln(t.out, "No line announces a leader: are these the logs of all nodes, from level info on?")
+		fmt.Fprintln(t.out, "If one does, give its words, as in --leader '{node} is in charge of term {term}'.")
+	}
+	for _, s := range likely {
+		condition := ""
+		if slices.Contains(s.Flags, "--one-node") {
+			condition = ", and each file is of one node"
+		} else if s.Node != "" {
+			condition = ", and " + safe(s.Node) + " is that leader"
+		}
+		if t.window.Command != nil {
+			fmt.Fprintf(t.out, "\nIf this announces a leader (%s like it)%s:\n  %s\ntry:\n  %s\n",
+				humanize.Count(s.Count, "line"), condition, safe(s.Line), safe(t.window.Command(s.Flags)))
+		}
+	}
 }
 
 // LeftOut tells which groups and how much time are not shown.
 func (t *Timeline) LeftOut() string { return strings.Join(t.left, ", and ") }
 
 func (t *Timeline) group(g reign.Group, from, to int64) {
-	shown, without := 0, time.Duration(0)
-	for i, x := range g.Reigns {
-		if x.To < from || x.From > to {
-			continue
-		}
-		shown++
-		if i > 0 {
-			without += time.Duration(max(0, x.From-max(from, g.Reigns[i-1].To)))
+	fmt.Fprintf(t.out, "%s  %s\n", t.colour.text(bold, safe(g.Name)), summary(g, from, to))
+	if !g.ByTerm {
+		t.bar(g, from, to)
+	}
+	for _, r := range t.rows(g) {
+		if r.at >= from && r.at <= to {
+			fmt.Fprintf(t.out, "  %s %s\n", t.colour.text(dim, t.position(g, r.at)), r.text)
 		}
 	}
-	span := time.Duration(max(1, to-from))
-	fmt.Fprint(t.out, t.colour.text(bold, safe(g.Name)))
-	fmt.Fprintf(t.out, "  %s in %s, without a leader for %s (%.2f%%)\n", humanize.Count(shown, "leader"), event.Short(span),
-		event.Short(without), 100*float64(without)/float64(span))
-	t.bar(g, from, to)
-	for _, x := range g.Reigns {
-		if x.From < from || x.From > to {
-			continue
-		}
-		t.change(x, g.Test)
+	for _, text := range g.Violations {
+		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, "! "+safe(text)))
 	}
-	if g.Unnamed {
+	for _, line := range g.Failure {
+		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, safe(line.Text)))
+	}
+	if g.Unnamed || len(g.Violations) > 0 && g.ID == 0 {
 		fmt.Fprintf(t.out, "  %s\n", t.colour.text(dim, "These lines name no group. If they are of several: "+reign.GroupFlags+"."))
 	}
+}
+
+// summary counts the leaders between two times, and adds up the outages.
+func summary(g reign.Group, from, to int64) string {
+	shown := 0
+	for _, x := range g.Reigns {
+		if x.To >= from && x.From <= to {
+			shown++
+		}
+	}
+	if g.ByTerm {
+		return humanize.Count(shown, "leader") + " in the order of terms, because the files have no times"
+	}
+	if g.ByLine {
+		return fmt.Sprintf("%s in %s", humanize.Count(shown, "leader"), humanize.Count(int(to-from+1), "line"))
+	}
+	var total reign.Interval
+	unknown, count := int64(0), 0
+	for _, o := range g.Outages {
+		whole := min(to, o.To) - max(from, o.From)
+		switch {
+		case whole <= 0:
+		case o.Certain():
+			count++
+			total.From -= whole
+			total.Sure -= max(0, min(to, o.To)-max(from, o.Sure))
+			total.Earlier = total.Earlier || o.Earlier
+		default:
+			unknown += whole
+		}
+	}
+	text := fmt.Sprintf("%s in %s", humanize.Count(shown, "leader"), event.Short(time.Duration(max(0, to-from))))
+	if count > 0 && !g.Claimed {
+		text += fmt.Sprintf(", %s of %s in total", humanize.Count(count, "gap"), total.Length())
+	}
+	if unknown > 0 && !g.Claimed {
+		text += fmt.Sprint(", leader not known for ", event.Short(time.Duration(unknown)))
+	}
+	return text
+}
+
+// timelineRow is a line below the bar.
+type timelineRow struct {
+	at   int64
+	text string
+}
+
+// rows lists the reigns and outages of a group in the order of time, between the injected faults and the evidence.
+func (t *Timeline) rows(g reign.Group) (rows []timelineRow) {
+	for _, s := range t.reader.Spans() {
+		if s.Kind == reign.Fault {
+			rows = append(rows, timelineRow{s.From, "  injected fault: " + safe(s.Text)})
+		}
+	}
+	for _, x := range g.Reigns {
+		text := t.colour.text(bold, "▶ ") + t.colour.name(x.Node, x.Node) + " leads" + inTerm(x.Term) + during(g, x)
+		if g.Claimed {
+			text += `: "` + safe(strings.TrimSpace(x.Proof.Text)) + `"`
+		} else if x.Cause != "" {
+			text += ": " + t.colour.text(yellow, safe(x.Cause))
+		}
+		rows = append(rows, timelineRow{x.From, text})
+	}
+	for _, e := range g.Evidence {
+		rows = append(rows, timelineRow{e.Time, "  " + t.colour.name(e.Node, e.Node) + ": " + safe(e.Text)})
+	}
+	for _, o := range g.Outages {
+		text := o.String()
+		if o.Next == "" {
+			text += toTheEnd(g)
+		}
+		told := slices.ContainsFunc(g.Reigns, func(x reign.Reign) bool { return x.From == o.To && x.Cause == o.Reason.Text })
+		if o.Reason.Text != "" && !told {
+			text += ": " + safe(o.Reason.Text)
+		}
+		rows = append(rows, timelineRow{o.From, "  " + t.colour.text(red, text)})
+	}
+	slices.SortStableFunc(rows, func(a, b timelineRow) int { return cmp.Compare(a.at, b.at) })
+	return rows
+}
+
+func (t *Timeline) position(g reign.Group, at int64) string {
+	if g.ByTerm {
+		return fmt.Sprintf("line %5d", g.Reigns[at].Number)
+	}
+	if g.ByLine {
+		return fmt.Sprintf("line %*d", len(fmt.Sprint(g.To)), at)
+	}
+	return t.clock(at)
 }
 
 // list prints the lines that tell of new leaders, for a group whose story they leave open.
@@ -125,47 +261,48 @@ func (t *Timeline) list(g reign.Group) {
 	fmt.Fprintf(t.out, "%s  no timeline: %s\n", t.colour.text(bold, safe(g.Name)), t.colour.text(yellow, safe(g.Doubt.Reason)))
 	for _, x := range g.Reigns {
 		at := "?"
-		if !x.Untimed {
+		if g.ByLine {
+			at = t.position(g, x.From)
+		} else if !x.Untimed {
 			if x.From < t.window.Since || x.From > t.window.Until {
 				continue
 			}
 			at = t.clock(x.From)
 		}
-		fmt.Fprintf(t.out, "  %s ▶ %s leads%s: %s\n", t.colour.text(dim, fmt.Sprintf("%15s", at)), t.colour.name(x.Node, x.Node), inTerm(x.Term), safe(x.Line))
+		fmt.Fprintf(t.out, "  %s ▶ %s leads%s: %s\n", t.colour.text(dim, fmt.Sprintf("%15s", at)), t.colour.name(x.Node, x.Node), inTerm(x.Term), safe(x.Proof.Text))
 	}
 	fmt.Fprintf(t.out, "  %s.\n", g.Doubt.Advice)
+	if at := g.Doubt.At; at != 0 && t.window.Command != nil {
+		stamp := func(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339Nano) }
+		fmt.Fprintf(t.out, "  If they are runs, try:\n  %s\n  %s\n",
+			safe(t.window.Command([]string{"--until", stamp(at - int64(time.Microsecond))})),
+			safe(t.window.Command([]string{"--since", stamp(at)})))
+	}
 }
 
-// change prints a reign, and before it why the one before has ended.
-func (t *Timeline) change(x reign.Reign, test bool) {
-	for _, p := range x.Proof {
-		fmt.Fprintf(t.out, "  %s   ", t.colour.text(dim, t.clock(p.Time)))
-		if p.Node == "" {
-			fmt.Fprintln(t.out, t.colour.text(red, p.Text))
-		} else {
-			fmt.Fprintf(t.out, "%s %s\n", t.colour.name(p.Node, p.Node), safe(p.Text))
-		}
+// during describes the length of a reign.
+func during(g reign.Group, x reign.Reign) string {
+	if g.ByTerm {
+		return ""
 	}
-	fmt.Fprintf(t.out, "  %s ", t.colour.text(dim, t.clock(x.From)))
-	fmt.Fprint(t.out, t.colour.text(bold, "▶ "))
-	fmt.Fprintf(t.out, "%s leads%s for %s%s", t.colour.name(x.Node, x.Node), inTerm(x.Term), event.Short(time.Duration(x.To-x.From)), during(x, test))
-	if x.Cause != "" {
-		fmt.Fprintf(t.out, ": %s", t.colour.text(yellow, safe(x.Cause)))
+	text := fmt.Sprint(" for ", x.Bound, event.Short(time.Duration(x.To-x.From)))
+	if g.ByLine {
+		text = fmt.Sprint(" until line ", x.To)
 	}
-	fmt.Fprintln(t.out)
+	if !x.Ended {
+		text += toTheEnd(g)
+	}
+	return text
 }
 
-// during says how a reign ended where that is not plain.
-func during(x reign.Reign, test bool) string {
-	switch {
-	case !x.Ended && test:
+func toTheEnd(g reign.Group) string {
+	if g.Cut {
+		return ", to --until"
+	}
+	if g.Test {
 		return ", to the end of the test"
-	case !x.Ended:
-		return ", to the end of the logs"
-	case x.Late > x.To+int64(10*time.Millisecond):
-		return fmt.Sprintf(" (and believes that it leads for another %s)", event.Short(time.Duration(x.Late-x.To)))
 	}
-	return ""
+	return ", to the end of the logs"
 }
 
 // bar draws the reigns over the width, each as long as it lasted but at least one
@@ -184,11 +321,10 @@ func (t *Timeline) bar(g reign.Group, from, to int64) {
 		for c := place(x.From); c <= place(x.To); c++ {
 			cells[c] = i + 1
 		}
-		// A gap is seen however short it is.
-		if i > 0 && x.From > g.Reigns[i-1].To && g.Reigns[i-1].To > from {
-			for c := place(g.Reigns[i-1].To); c <= max(place(g.Reigns[i-1].To), place(x.From)-1); c++ {
-				cells[c] = 0
-			}
+	}
+	for _, o := range g.Outages { // each is seen however short it is
+		for c := place(o.From); o.To > from && o.From < to && c <= max(place(o.From), place(o.To)-1); c++ {
+			cells[c] = 0
 		}
 	}
 	fmt.Fprint(t.out, "  ")
@@ -201,7 +337,7 @@ func (t *Timeline) bar(g reign.Group, from, to int64) {
 		c = end
 	}
 	fmt.Fprintln(t.out)
-	left, right := t.clock(from), t.clock(to)
+	left, right := t.position(g, from), t.position(g, to)
 	fmt.Fprintf(t.out, "  %s%*s\n", t.colour.text(dim, left), max(1, width-utf8.RuneCountInString(left))+len(t.colour.text(dim, right))-len(right), t.colour.text(dim, right))
 }
 

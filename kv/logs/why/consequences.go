@@ -1,12 +1,13 @@
 package why
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/logline"
 )
@@ -17,54 +18,31 @@ const (
 	flapWithin    = int64(20 * time.Second)
 )
 
-// flapping are groups whose leaders changed again and again though nothing else explains it.
+// flapping are groups whose leaders changed again and again outside of other incidents.
 func (f *Finder) flapping(known []*Incident) (all []*Incident) {
-	for _, g := range f.reigns.Groups() {
-		for i := 0; i+flapThreshold < len(g.Reigns); i++ {
-			first := g.Reigns[i]
-			last := i + 1
-			for last+1 < len(g.Reigns) && g.Reigns[last+1].From-g.Reigns[last].From < flapWithin/flapThreshold {
-				last++
+	for _, g := range f.groups {
+		for rest := g.Reigns; len(rest) > 0 && !g.ByLine && !g.Test; { // tests force elections
+			n := 1
+			for n < len(rest) && rest[n].From-rest[n-1].From < flapWithin/flapThreshold {
+				n++
 			}
-			end := g.Reigns[last].From
-			if last-i < flapThreshold {
-				continue
-			}
-			from := i
-			i = last
-			if slices.ContainsFunc(known, func(t *Incident) bool { return t.weight >= certainWeight/2 && near(t.From, t.To, first.From, end) }) {
-				continue
-			}
-			t := &Incident{Kind: Flapping, From: first.From, To: end, weight: time.Duration(end-first.From) / 2}
-			t.Text = fmt.Sprintf("%s changed its leader %d times", groupName(g.ID), last-from)
-			if !f.native && g.ID == 0 {
-				t.Text = fmt.Sprintf("the leader changed %d times", last-from)
-			}
-			for _, l := range f.leads {
-				if l.Time <= end {
-					t.Proof = l
+			t := &Incident{Kind: Flapping, From: rest[0].From, To: rest[n-1].From, Proof: proofOf(rest[n-1].Proof)}
+			t.Text, t.weight = fmt.Sprintf("%s elected %d leaders", f.groupName(g), n), t.length()/2
+			handovers := 0
+			for i, x := range rest[:n] {
+				if t.Nodes = append(t.Nodes, x.Node); i < n-1 && x.End.Kind == reign.HandedOver {
+					handovers++
 				}
 			}
-			ordered := 0
-			for _, m := range f.moves[g.ID] {
-				if m.Time >= first.From && m.Time <= end {
-					ordered++
-					t.Proof = m
-				}
-			}
-			switch {
-			case 2*ordered >= last-from && ordered >= flapThreshold/2:
-				t.Text += ": each handed over, as somebody ordered"
+			t.Nodes, rest = slices.Compact(slices.Sorted(slices.Values(t.Nodes))), rest[n:]
+			if 2*handovers >= n {
+				t.Text += fmt.Sprintf(", %d of them by handover", handovers)
 				t.weight += certainWeight / 2
-			default:
-				t.Text += ", and the logs do not tell why"
 			}
-			for _, x := range g.Reigns {
-				if x.From >= first.From && x.From <= end && !slices.Contains(t.Nodes, x.Node) {
-					t.Nodes = append(t.Nodes, x.Node)
-				}
+			covered := slices.ContainsFunc(known, func(x *Incident) bool { return x.weight >= certainWeight/2 && x.overlaps(t.From, t.To) })
+			if n > flapThreshold && !covered {
+				all = joinFlapping(all, t)
 			}
-			all = joinFlapping(all, t)
 		}
 	}
 	return all
@@ -73,7 +51,7 @@ func (f *Finder) flapping(known []*Incident) (all []*Incident) {
 // joinFlapping makes one incident of groups that flap at the same time.
 func joinFlapping(all []*Incident, t *Incident) []*Incident {
 	for _, x := range all {
-		if near(x.From, x.To, t.From, t.To) {
+		if x.overlaps(t.From, t.To) {
 			x.Consequences = append(x.Consequences, t.Text)
 			x.From, x.To, x.weight = min(x.From, t.From), max(x.To, t.To), max(x.weight, t.weight)
 			return all
@@ -82,158 +60,128 @@ func joinFlapping(all []*Incident, t *Incident) []*Incident {
 	return append(all, t)
 }
 
-// mergeQuorumLosses puts incidents together that took a majority from a group at the same time.
-func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
-	away := func(t *Incident, least time.Duration) bool {
-		switch t.Kind {
-		case Died, Hung, Gone, Stopped, FailedDisk, Configuration:
-			return len(t.Nodes) == 1 && t.length() > least
-		}
-		return false
+// downSince returns from when on an incident proves that its node did not run, or its end if it does not.
+func (t *Incident) downSince() int64 {
+	switch {
+	case len(t.Nodes) != 1, t.Kind == NoQuorum:
+	case len(t.absences) > 0:
+		return t.absences[len(t.absences)-1].Sure
+	case t.Kind == Died, t.Kind == Hung:
+		return t.Proof.Time
 	}
-	for i, t := range all {
-		if !away(t, 2*time.Second) {
-			continue
-		}
-		group := []*Incident{t}
-		for _, x := range all[i+1:] {
-			if away(x, 2*time.Second) && x.Nodes[0] != t.Nodes[0] && x.From < t.To && x.To > t.From {
-				group = append(group, x)
-			}
-		}
-		if nodes := len(f.lives); 2*len(group) < nodes || nodes < 2 || len(group) < 2 {
-			continue
-		}
-		from, to := t.From, t.To
-		for _, x := range group {
-			from, to = max(from, x.From), min(to, x.To)
-		}
-		// Who was away for most of that time was, too, even if it was not long.
+	return t.To
+}
+
+// mergeQuorumLosses makes one incident of those that kept at least half of the nodes down at the same time.
+func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
+	latestFirst := func(a, b *Incident) int { return cmp.Compare(b.downSince(), a.downSince()) }
+	for _, t := range slices.SortedStableFunc(slices.Values(all), latestFirst) {
+		one := &Incident{Kind: NoQuorum, From: t.downSince(), To: t.To, Ongoing: true, Proof: t.Proof}
+		var parts []*Incident
 		for _, x := range all {
-			if away(x, time.Second) && 2*(min(to, x.To)-max(from, x.From)) > to-from && !slices.ContainsFunc(group, func(y *Incident) bool { return x.Nodes[0] == y.Nodes[0] }) {
-				group = append(group, x)
+			if x.downSince() > one.From || x.To < one.From+int64(time.Second)/2 || slices.Contains(one.Nodes, x.Nodes[0]) {
+				continue
 			}
-		}
-		one := &Incident{Kind: NoQuorum, From: group[0].From, To: group[0].To, Proof: t.Proof}
-		for _, x := range group {
-			// Nobody has a majority while all of them are away.
-			one.From, one.To = max(one.From, x.From), min(one.To, x.To)
-			one.Nodes = append(one.Nodes, x.Nodes...)
+			parts, one.Nodes, one.absences = append(parts, x), append(one.Nodes, x.Nodes...), append(one.absences, x.absences...)
+			one.To, one.Ongoing, one.weight = min(one.To, x.To), one.Ongoing && x.Ongoing, max(one.weight, x.weight)+certainWeight
 			one.Consequences = append(one.Consequences, x.Text)
-			one.weight = max(one.weight, x.weight) + certainWeight
-			one.Ongoing = one.Ongoing || x.Ongoing
+		}
+		if len(parts) < 2 || 2*len(parts) < len(f.nodes) || !slices.Contains(parts, t) {
+			continue
 		}
 		slices.Sort(one.Nodes)
-		one.Text = fmt.Sprintf("%d of %d nodes were away at the same time, so groups had no majority: %s", len(one.Nodes), len(f.lives),
-			humanize.List(one.Nodes))
-		return append([]*Incident{one}, slices.DeleteFunc(all, func(x *Incident) bool { return slices.Contains(group, x) })...)
+		one.Text = fmt.Sprintf("%d of %d nodes were down at the same time: %s", len(parts), len(f.nodes), humanize.List(one.Nodes))
+		one.lasted = fmt.Sprint("at least ", event.Short(one.length()))
+		all = append(slices.DeleteFunc(all, func(x *Incident) bool { return slices.Contains(parts, x) }), one)
 	}
 	return all
 }
 
-// consequences finds what clients felt of an incident, and what the cluster did about it.
-func (f *Finder) consequences(t *Incident) {
-	from, to := t.From-int64(time.Second), t.To+slack
-	leaderless, most := make(map[uint64]bool), time.Duration(0)
-	for _, g := range f.reigns.Groups() {
-		var without time.Duration
-		for i := 1; i < len(g.Reigns); i++ {
-			old, next := &g.Reigns[i-1], &g.Reigns[i]
-			if next.From < from || next.From > to || old.To < from {
+// ended reports whether the line that has ended a reign is a part of the incident.
+func (t *Incident) ended(o reign.Outage) bool {
+	line := o.Reason.Proof
+	own := slices.Contains(t.Nodes, o.Leader) && t.overlaps(line.Time, line.Time)
+	switch o.Reason.Kind {
+	case reign.Crashed, reign.Stopped, reign.Stalled:
+		return slices.ContainsFunc(t.absences, func(a reign.Absence) bool { return a.Node == o.Leader && a.Proof.Time == line.Time })
+	case reign.Resigned:
+		return t.Kind == SickLeader && own || slices.Contains(t.resignations, line.Time)
+	case reign.Failed:
+		return t.Kind == FailedDisk && own
+	case reign.LostQuorum, reign.TimedOut:
+		silent := slices.ContainsFunc(t.absences, func(a reign.Absence) bool { // its process wrote no further line
+			return a.Node == o.Leader && a.Kind == reign.Crashed && a.Proof.Time < line.Time && a.To > line.Time
+		})
+		return silent || own && (t.Kind == CutOff || t.Kind == Gone || t.Kind == Hung) || t.Kind == NoQuorum && o.From <= t.To && o.To >= t.To
+	}
+	return false
+}
+
+// minOutage is the shortest outage that clients may notice. Handovers take less.
+const minOutage = int64(100 * time.Millisecond)
+
+// addOutages gives each outage to the incident that has ended its leader, or else makes an incident of it. The figures are those
+// of the timeline.
+func (f *Finder) addOutages(all []*Incident) []*Incident {
+	for _, g := range f.groups {
+		for _, o := range g.Outages {
+			impact := fmt.Sprint(f.groupName(g), " had ", o)
+			if i := slices.IndexFunc(all, func(t *Incident) bool { return t.ended(o) }); i >= 0 {
+				t := all[i]
+				t.ClientImpact = append(t.ClientImpact, impact)
+				if o.To-o.From > int64(time.Second) {
+					t.weight = max(t.weight, minWeight)
+				}
+				if o.Next != "" && o.Next != o.Leader && o.Certain() {
+					t.Consequences = append(t.Consequences, o.Next+" took over "+f.groupName(g))
+				}
 				continue
 			}
-			if next.From < t.From && (t.Kind == Died || t.Kind == Hung) {
-				continue // that was before: the node had handed over, say
+			shutdown := o.Next == "" && o.To-o.From < alertDelay && slices.ContainsFunc(f.absences, func(a reign.Absence) bool {
+				return a.Node == o.Leader && a.Kind == reign.Stopped && a.Ongoing
+			})
+			if !f.native || shutdown || o.To-o.From < minOutage && o.Reason.Kind != reign.LostQuorum || !o.Certain() && o.Reason.Kind == "" {
+				continue
 			}
-			without += time.Duration(max(0, next.From-old.To))
-			if len(t.Consequences) < maxConsequences && old.Node != next.Node && slices.Contains(t.Nodes, old.Node) && t.Kind != Flapping {
-				t.Consequences = append(t.Consequences, fmt.Sprintf("%s led %s in its place from %s on", next.Node, f.groupName(g.ID), event.Short(max(0, time.Duration(next.From-t.From)))))
+			t := &Incident{
+				Kind: NoLeader, Nodes: []string{o.Leader}, From: o.From, To: o.To, Ongoing: o.Next == "", Proof: proofOf(o.Reason.Proof),
+				Text: cmp.Or(o.Reason.Text, o.Leader+" stepped down; the logs do not tell why"), ClientImpact: []string{impact},
+				lasted: o.Length(), begins: o.Reason.Kind == reign.LostQuorum || o.Reason.Kind == reign.TimedOut,
 			}
-		}
-		if without >= 100*time.Millisecond {
-			leaderless[g.ID], most = true, max(most, without)
+			if t.length() > time.Second-time.Duration(minOutage) {
+				t.weight = max(minWeight, t.length()/2)
+			}
+			all = append(all, t)
 		}
 	}
-	var errors *condition // of the node that had them for longest
-	for _, s := range f.states {
-		if s.from > to || s.to < from {
-			continue
-		}
-		switch s.what {
-		case logline.NoLeader:
-			if t.Kind == NoQuorum || !f.mayHaveHadLeader(s) {
-				leaderless[s.group.Value], most = true, max(most, time.Duration(s.to-s.from))
+	return all
+}
+
+// addClientErrors quotes the alerts that nodes logged during an incident. They may have another cause.
+func (f *Finder) addClientErrors(t *Incident) {
+	for _, message := range []string{logline.NoLeader, logline.ClientErrors} {
+		i := slices.IndexFunc(f.states, func(s *condition) bool { return s.what == message && t.overlaps(s.from, s.to) })
+		switch {
+		case i < 0:
+		case message == logline.ClientErrors:
+			text := "meanwhile " + f.states[i].node + " answered with errors"
+			if last := f.states[i].attrs["last"]; last != "" {
+				text += fmt.Sprintf(", such as %q", last)
 			}
-		case logline.ClientErrors:
-			if errors == nil || s.to-s.from > errors.to-errors.from {
-				errors = s
-			}
+			t.ClientImpact = append(t.ClientImpact, text)
+		case len(t.ClientImpact) == 0:
+			name := f.groupName(reign.Group{ID: f.states[i].group.Value})
+			t.ClientImpact = append(t.ClientImpact, "meanwhile "+f.states[i].node+" knew no leader of "+name)
 		}
-	}
-	if len(leaderless) > 0 {
-		names := make([]string, 0, len(leaderless))
-		for _, id := range slices.Sorted(maps.Keys(leaderless)) {
-			names = append(names, f.groupName(id))
-		}
-		upTo := ""
-		if len(names) > 1 {
-			upTo = "up to "
-		}
-		t.ClientImpact = append(t.ClientImpact, fmt.Sprintf("%s had no leader for %s%s", humanize.List(names), upTo, event.Short(most)))
-	}
-	if errors != nil {
-		felt := fmt.Sprintf("%s answered with errors for %s", errors.node, event.Short(max(time.Second, time.Duration(errors.to-errors.from))))
-		if last := errors.attrs["last"]; last != "" {
-			felt += fmt.Sprintf(", such as %q", last)
-		}
-		t.ClientImpact = append(t.ClientImpact, felt)
-	}
-	switch t.Kind {
-	case SlowDisk:
-		t.ClientImpact = append(t.ClientImpact, "writes took longer")
-	case FullDisk:
-		t.ClientImpact = append(t.ClientImpact, "writes were refused where "+t.Nodes[0]+" led")
 	}
 }
 
-// mayHaveHadLeader reports whether somebody may have led a group though a node did not hear of it: most nodes do not
-// miss a leader, or one says that it led.
-func (f *Finder) mayHaveHadLeader(s *condition) bool {
-	miss := make(map[string]bool)
-	for _, x := range f.states {
-		if x.what == s.what && x.group == s.group && x.from <= s.to && x.to >= s.from {
-			miss[x.node] = true
-		}
-	}
-	if 2*len(miss) <= len(f.lives) {
-		return true
-	}
-	var led int64
-	for _, g := range f.reigns.Groups() {
-		if g.ID != s.group.Value {
-			continue
-		}
-		for _, x := range g.Reigns {
-			led += max(0, min(x.To, s.to)-max(x.From, s.from))
-		}
-	}
-	return 2*led > s.to-s.from
-}
-
-// How much is told of an incident: it is to be read at a glance.
-const maxConsequences = 3
-
-// groupName names a group: programs with one do not number it.
-func (f *Finder) groupName(id uint64) string {
-	if id == 0 && !f.native {
-		return "the cluster"
-	}
-	return groupName(id)
-}
-
-func groupName(id uint64) string {
-	if id == 0 {
+func (f *Finder) groupName(g reign.Group) string {
+	switch {
+	case g.ID != 0:
+		return fmt.Sprintf("group %d", g.ID)
+	case f.native:
 		return "the shard map"
 	}
-	return fmt.Sprintf("group %d", id)
+	return "the cluster"
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"raftkv/kv/logs/source"
-	"raftkv/kv/wire"
 )
 
 // exitMessages are what a node's processes wrote to its console as they ended.
@@ -38,7 +37,7 @@ func (f *Finder) applyExitMessages(troubles []*Incident, consoles []exitMessages
 			proof := Line{Node: c.node, Text: w.Text, file: fmt.Sprintf("%s:%d", c.path, w.Line)}
 			if end := endOf(troubles, c.node, &w); end != nil {
 				if end.Kind == Died || end.Kind == Gone {
-					end.Kind, end.Text, end.Proof = Died, wire.Crashed.Describe(c.node)+": "+w.Text, proof
+					end.Kind, end.Text, end.Proof = Died, c.node+" crashed: "+w.Text, proof
 				}
 				continue
 			}
@@ -66,7 +65,7 @@ func endOf(troubles []*Incident, node string, w *source.ExitMessage) (end *Incid
 		at := w.At.UnixNano()
 		then := t.Ongoing
 		if !w.Last {
-			then = !w.At.IsZero() && at >= t.From && at <= t.To
+			then = !w.At.IsZero() && at >= min(t.From, t.Proof.Time) && at <= t.To
 		}
 		if then && slices.Contains(t.Nodes, node) && (end == nil || t.From > end.From) {
 			end = t

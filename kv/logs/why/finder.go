@@ -50,50 +50,36 @@ type condition struct {
 	attrs    map[string]string
 }
 
-// processLifetime is that of a node's process, with its first and its last line.
-type processLifetime struct {
-	*reign.Process
-	first, end Line
-}
-
 // Finder reads logs in the order of time and finds what was wrong. Use it from one goroutine.
 type Finder struct {
 	reigns      *reign.Reader
 	first, last int64
-	lives       map[string][]processLifetime
-	states      []*condition
-	points      []*condition // what has no end: a clock that was set, a damaged file
-	open        map[string]*condition
-	moves       map[uint64][]Line // leaderships that were handed over, by group
-	leads       []Line            // with which others than raftkv say that they lead
-	native      bool              // raftkv wrote lines
+	// These are set at the end.
+	groups   []reign.Group
+	absences []reign.Absence
+	nodes    []string
+
+	states []*condition
+	points []*condition // what has no end: a clock that was set, a damaged file
+	open   map[string]*condition
+	native bool // raftkv wrote lines
 }
 
 // NewFinder returns one that has read nothing.
-func NewFinder() *Finder {
-	return &Finder{reigns: reign.NewReader(), lives: make(map[string][]processLifetime), open: make(map[string]*condition), moves: make(map[uint64][]Line)}
+func NewFinder(leader *reign.Wording) *Finder {
+	return &Finder{reigns: reign.NewReader(leader), open: make(map[string]*condition)}
 }
 
 // Event takes the next line.
 func (f *Finder) Event(e *event.Event) {
-	if e.Topic == eventlog.TopicFault {
-		return
+	if e.Msg == logline.Starting {
+		f.endConditions(e.Node)
 	}
-	if !e.HasTime { // it may begin a test, or tell of a leader
-		f.reigns.Event(e)
-		return
-	}
-	if f.first == 0 {
-		f.first = e.Time
-	}
-	f.last = max(f.last, e.Time)
 	f.reigns.Event(e)
-	f.trackProcesses(e)
-	if format.Native(e.Raw) {
-		f.native = true
-	} else if reign.State(e) == reign.Leads {
-		f.leads = append(f.leads, lineOf(e))
+	if e.Topic == eventlog.TopicFault || !e.HasTime {
+		return
 	}
+	f.native = f.native || format.Native(e.Raw)
 	if over, is := endLines[e.Msg]; is {
 		f.begin(e, over)
 		return
@@ -104,10 +90,7 @@ func (f *Finder) Event(e *event.Event) {
 		delete(f.open, e.Msg+keyOf(e))
 		return
 	}
-	switch {
-	case e.Msg == logline.HandsOver:
-		f.moves[e.Group.Value] = append(f.moves[e.Group.Value], lineOf(e))
-	case isPoint(e):
+	if isPoint(e) {
 		f.points = append(f.points, conditionOf(e))
 	}
 }
@@ -115,7 +98,7 @@ func (f *Finder) Event(e *event.Event) {
 // isPoint reports whether a line alone names an incident.
 func isPoint(e *event.Event) bool {
 	switch e.Msg {
-	case logline.Stalled, logline.ClockSet, logline.Fails, logline.CannotStart, logline.DamagedAside, logline.DamagedClosed, logline.Corrupt,
+	case logline.ClockSet, logline.Fails, logline.CannotStart, logline.DamagedAside, logline.DamagedClosed, logline.Corrupt,
 		logline.Resigns:
 		return true
 	}
@@ -159,35 +142,26 @@ func lineOf(e *event.Event) Line {
 	return Line{Time: e.Time, Node: strings.Clone(e.Node), Text: strings.Clone(e.Msg), stream: e.Stream, raw: bytes.Clone(e.Raw)}
 }
 
-// trackProcesses follows the processes, which f.reigns has seen already.
-func (f *Finder) trackProcesses(e *event.Event) {
-	lives, now := f.lives[e.Node], f.reigns.Lives(e.Node)
-	if p := now[len(now)-1]; len(lives) < len(now) {
-		if n := len(lives); n > 0 {
-			f.endConditions(e.Node, lives[n-1].Last)
-		}
-		lives = append(lives, processLifetime{Process: p, first: lineOf(e)})
-		f.lives[strings.Clone(e.Node)] = lives
-	}
-	l := &lives[len(lives)-1]
-	l.end.Time, l.end.Node, l.end.stream = e.Time, l.first.Node, e.Stream
-	l.end.raw = append(l.end.raw[:0], e.Raw...) // each line may be the last
+func proofOf(e reign.Evidence) Line {
+	return Line{Time: e.Time, Node: e.Node, Text: e.Text, stream: e.Stream, raw: e.Raw}
 }
 
-// endConditions ends the conditions that were open when a node's process ended.
-func (f *Finder) endConditions(node string, at int64) {
+// endConditions ends the open conditions of a node with the last line of its process.
+func (f *Finder) endConditions(node string) {
 	for key, s := range f.open {
-		if s.node == node {
-			s.to = max(s.from, at)
+		if lives := f.reigns.Lives(node); s.node == node && len(lives) > 0 {
+			s.to = max(s.from, lives[len(lives)-1].Last.Time)
 			delete(f.open, key)
 		}
 	}
 }
 
-// closeOpenConditions ends what lasts to the end of the logs.
-func (f *Finder) closeOpenConditions() {
-	for node, lives := range f.lives {
-		f.endConditions(node, lives[len(lives)-1].Last)
+// finish is called after the last line.
+func (f *Finder) finish() {
+	f.first, f.last = f.reigns.Span()
+	f.groups, f.absences, f.nodes = f.reigns.Groups(), f.reigns.Absences(), f.reigns.Nodes()
+	for _, node := range f.nodes {
+		f.endConditions(node)
 	}
 	slices.SortStableFunc(f.states, func(a, b *condition) int { return cmp.Compare(a.from, b.from) })
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/logline"
-	"raftkv/kv/wire"
 )
 
 // Kind names a sort of incident.
@@ -35,6 +35,9 @@ const (
 	Certificate   Kind = "certificate"
 	Configuration Kind = "configuration"
 	Stopped       Kind = "stopped"
+	NoLeader      Kind = "no leader" // an outage that no other incident accounts for
+	FailedTest    Kind = "failed test"
+	BrokenRule    Kind = "broken rule"
 )
 
 // Incident is one cause and its consequences.
@@ -48,9 +51,11 @@ type Incident struct {
 	Consequences []string
 	Proof        Line
 
-	weight time.Duration
-	stall  time.Duration // of an overload: for how long processes did not run at once
-	begins bool          // the logs end before it is known how long it takes
+	weight       time.Duration
+	lasted       string          // its length, if that has bounds
+	resignations []int64         // the times of those that name this disk
+	absences     []reign.Absence // that it consists of
+	begins       bool            // it is named despite its weight if nothing else is
 }
 
 // certainWeight is the weight of an incident that a merely busy machine cannot cause.
@@ -61,20 +66,15 @@ const verySlow = 100 * time.Millisecond
 
 func (t *Incident) length() time.Duration { return time.Duration(t.To - t.From) }
 
-// explains reports whether the incident explains what happened to a node at a time.
-func (t *Incident) explains(node string, from, to int64) bool {
-	return slices.Contains(t.Nodes, node) && t.From <= to+slack && t.To >= from-slack
-}
+// overlaps reports whether the incident lasted during a part of a time.
+func (t *Incident) overlaps(from, to int64) bool { return t.From <= to && t.To >= from }
 
-// slack is by how much nodes may learn earlier or later of what happens to others.
-const slack = int64(4 * time.Second)
-
-// near reports whether two spans touch.
-func near(aFrom, aTo, bFrom, bTo int64) bool { return aFrom <= bTo+slack && aTo >= bFrom-slack }
+// alertDelay is how late a node's health monitor may log the beginning or the end of a condition.
+const alertDelay = int64(4 * time.Second)
 
 // Incidents returns what was wrong, the worst first. Call it once, at the end.
 func (f *Finder) Incidents() []*Incident {
-	f.closeOpenConditions()
+	f.finish()
 	var all []*Incident
 	hung := f.stalls()
 	all = append(all, slices.DeleteFunc(f.selfReported(), func(t *Incident) bool {
@@ -85,16 +85,18 @@ func (f *Finder) Incidents() []*Incident {
 	})...)
 	all = append(all, hung...)
 	all = append(all, f.deaths(all)...)
-	all = append(all, f.silences(all)...)
+	all = append(all, f.silences()...)
 	all = f.addResignations(all)
 	all = append(all, f.flapping(all)...)
 	all = f.mergeQuorumLosses(all)
+	all = f.addOutages(all)
+	all = f.addRejoins(all)
 	named := slices.ContainsFunc(all, func(t *Incident) bool { return t.weight >= minWeight })
 	for _, t := range all {
 		if t.begins && !named {
 			t.weight = minWeight
 		}
-		f.consequences(t)
+		f.addClientErrors(t)
 	}
 	slices.SortStableFunc(all, func(a, b *Incident) int {
 		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.From, b.From))
@@ -105,7 +107,7 @@ func (f *Finder) Incidents() []*Incident {
 // selfReported are the incidents that nodes name themselves.
 func (f *Finder) selfReported() (all []*Incident) {
 	for _, s := range f.states {
-		t := &Incident{Nodes: []string{s.node}, From: s.from, To: s.to, Ongoing: s.to >= f.last-slack && !s.over, Proof: s.line}
+		t := &Incident{Nodes: []string{s.node}, From: s.from, To: s.to, Ongoing: s.to >= f.last-alertDelay && !s.over, Proof: s.line}
 		t.weight = t.length()
 		switch s.what {
 		case logline.SlowDisk:
@@ -164,11 +166,12 @@ func (f *Finder) selfReported() (all []*Incident) {
 	return all
 }
 
-// join adds an incident, to one of its kind on the same node if it goes on.
+// join adds an incident, to one of its kind on the same node if it repeats that.
 func join(all []*Incident, t *Incident) []*Incident {
 	for _, x := range all {
-		if x.Kind == t.Kind && slices.Equal(x.Nodes, t.Nodes) && near(x.From, x.To, t.From, t.To) {
+		if x.Kind == t.Kind && slices.Equal(x.Nodes, t.Nodes) && x.overlaps(t.From-alertDelay, t.To) {
 			x.From, x.To = min(x.From, t.From), max(x.To, t.To)
+			x.Ongoing = t.Ongoing
 			x.weight = max(x.weight, t.weight, x.length())
 			return all
 		}
@@ -178,7 +181,7 @@ func join(all []*Incident, t *Incident) []*Incident {
 
 // nextStart returns when a node's next process began after a time, or the end of the logs.
 func (f *Finder) nextStart(node string, at int64) int64 {
-	for _, l := range f.lives[node] {
+	for _, l := range f.reigns.Lives(node) {
 		if l.From > at {
 			return l.From
 		}
@@ -186,69 +189,50 @@ func (f *Finder) nextStart(node string, at int64) int64 {
 	return f.last
 }
 
-// refused is in the errors of those that ask a machine where no node's process is.
-const refused = "refused"
-
-// deaths are processes that ended, but for those that say why.
+// deaths are the processes that have ended. One that has logged its reason belongs to the incident of that line.
 func (f *Finder) deaths(known []*Incident) (all []*Incident) {
-	for node, lives := range f.lives {
-		for i, l := range lives {
-			again := i+1 < len(lives)
-			if !again && !f.missed(node, l, refused) && !l.Stopped {
-				continue // its log ends, maybe with all others'
-			}
-			if slices.ContainsFunc(known, func(t *Incident) bool {
-				return (t.Kind == FailedDisk || t.Kind == Configuration) && t.explains(node, l.Last, l.Last)
-			}) {
-				continue
-			}
-			if again {
-				if d := damageAt(known, node, lives[i+1].From); d != nil {
-					d.Text = strings.Replace(d.Text, " had ", " died, and came back with ", 1)
-					d.From, d.weight = l.Last, d.weight+time.Duration(d.To-l.Last)
-					continue
-				}
-			}
-			t := &Incident{Kind: Died, Nodes: []string{node}, From: l.Last, To: f.last, Ongoing: !again, Proof: l.end}
-			if again {
-				t.To = lives[i+1].From
-			}
-			if !l.Stopped {
-				t.From = max(t.From, f.reigns.Heard(node, l.Last, t.To))
-			}
-			t.Text = wire.Crashed.Describe(node) + ": its log ends without a word"
-			t.weight = certainWeight + t.length()
-			if l.Stopped {
-				if !again && !f.missed(node, l, "") { // all were stopped
-					continue
-				}
-				t.Kind, t.Text, t.weight = Stopped, wire.CleanExit.Describe(node)+" in order", t.length()/2
-				t.begins = !again
-			}
-			all = append(all, t)
+	for _, a := range f.absences {
+		if a.Kind == reign.Stalled {
+			continue
 		}
+		reason := slices.IndexFunc(known, func(t *Incident) bool {
+			last := a.Process.Last.Time
+			return (t.Kind == FailedDisk || t.Kind == Configuration) && t.Nodes[0] == a.Node && t.overlaps(last, last)
+		})
+		damage := slices.IndexFunc(known, func(t *Incident) bool {
+			p := f.reigns.ProcessAt(a.Node, t.Proof.Time)
+			return t.Kind == Damaged && t.Nodes[0] == a.Node && !a.Ongoing && p != nil && p.From == a.To
+		})
+		t := incidentOf(Died, a)
+		switch {
+		case reason >= 0:
+			known[reason].absences = append(known[reason].absences, a)
+			continue
+		case a.Kind == reign.Crashed:
+			t.weight += certainWeight
+		case a.Ongoing && !f.missed(a): // all were stopped
+			continue
+		default:
+			t.Kind, t.weight, t.begins = Stopped, t.length()/2, a.Ongoing
+		}
+		if damage >= 0 { // the next process has found it, and it is the greater harm
+			known[damage].weight += t.weight
+		}
+		all = append(all, t)
 	}
-	slices.SortFunc(all, func(a, b *Incident) int {
-		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Nodes[0], b.Nodes[0]))
-	})
 	return all
 }
 
-// damageAt returns the damage that a node found when it started at a time, or nil.
-func damageAt(known []*Incident, node string, start int64) *Incident {
-	for _, t := range known {
-		if t.Kind == Damaged && t.Nodes[0] == node && t.From >= start && t.From <= start+slack {
-			return t
-		}
+func incidentOf(kind Kind, a reign.Absence) *Incident {
+	return &Incident{
+		Kind: kind, Nodes: []string{a.Node}, From: a.From, To: a.To, Ongoing: a.Ongoing, Text: a.Text, Proof: proofOf(a.Proof),
+		weight: time.Duration(a.To - a.Sure), lasted: a.Length(), absences: []reign.Absence{a},
 	}
-	return nil
 }
 
-// missed reports whether others asked a node in vain after a life of it, with these words in the
-// error. A silence that began before that life is the end of another one: who noted it may not be
-// there any more to note its end.
-func (f *Finder) missed(node string, l processLifetime, words string) bool {
+// missed reports whether another node has raised an alert about an absent one.
+func (f *Finder) missed(a reign.Absence) bool {
 	return slices.ContainsFunc(f.states, func(s *condition) bool {
-		return s.what == logline.Silent && s.about == node && s.from >= l.From && s.to >= l.Last && strings.Contains(s.attrs["error"], words)
+		return s.what == logline.Silent && s.about == a.Node && s.line.Time >= a.From
 	})
 }

@@ -15,9 +15,11 @@ func (f *Finder) addResignations(all []*Incident) []*Incident {
 		}
 		reason := p.attrs["reason"]
 		disk := slices.IndexFunc(all, func(t *Incident) bool {
-			return (t.Kind == SlowDisk || t.Kind == FullDisk) && reason != logline.EntriesLost && t.explains(p.node, p.from, p.to)
+			return (t.Kind == SlowDisk || t.Kind == FullDisk) && reason != logline.EntriesLost &&
+				t.Nodes[0] == p.node && t.overlaps(p.from-alertDelay, p.to+alertDelay)
 		})
 		if disk >= 0 {
+			all[disk].resignations = append(all[disk].resignations, p.from)
 			all[disk].weight = max(all[disk].weight, certainWeight)
 			continue
 		}

@@ -8,115 +8,80 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/logline"
 )
 
-// silences are nodes that do not hear each other though their processes run.
-func (f *Finder) silences(known []*Incident) (all []*Incident) {
-	var left []*condition
+// probeTimeout is how long a node waits for an answer before it logs that there is none.
+const probeTimeout = int64(time.Second)
+
+// silences are the failed probes between nodes, except those during which one of the two did not run.
+func (f *Finder) silences() (all []*Incident) {
+	var links [][]*condition // that overlap
+	var end int64
 	for _, s := range f.states {
-		explained := func(t *Incident) bool {
-			switch t.Kind {
-			case Overload: // nobody is silent for longer than processes did not run
-				if s.to-s.from > int64(t.stall)+slack {
-					return false
-				}
-				fallthrough
-			case Died, Hung, Stopped, FailedDisk, Configuration:
-				return t.explains(s.about, s.from, s.from) || t.explains(s.node, s.from, s.from)
-			}
-			return false
-		}
-		if s.what == logline.Silent && !slices.ContainsFunc(known, explained) {
-			left = append(left, s)
-		}
-	}
-	for len(left) > 0 {
-		first := left[0]
-		from, to := first.from, first.to
-		var together, others []*condition
-		for _, s := range left {
-			if near(from, to, s.from, s.to) {
-				together = append(together, s)
-				from, to = min(from, s.from), max(to, s.to)
-			} else {
-				others = append(others, s)
-			}
-		}
-		left = others
-		whole := []*Incident{f.ended(together)}
-		if whole[0] == nil {
-			whole = f.unresponsiveNodes(together)
-		}
-		if len(whole) == 0 {
-			whole = append(whole, f.cut(together))
-		}
-		for _, t := range whole {
-			t.From, t.To, t.Proof = from, to, first.line
-			t.Ongoing = slices.ContainsFunc(together, func(s *condition) bool { return !s.over }) && to >= f.last-slack
-			t.weight = t.length() + certainWeight/2
-		}
-		all = append(all, whole...)
-	}
-	return all
-}
-
-const (
-	// maxRaftSilence is within what time raft writes that others do not answer, if the process runs, and
-	// settled is when its silence proves that it does not.
-	maxRaftSilence = int64(1500 * time.Millisecond)
-	settled        = 2 * maxRaftSilence
-	// silenceReportDelay is how long after the beginning of a silence the logs tell who misses whom.
-	silenceReportDelay = int64(5 * time.Second)
-)
-
-// unresponsiveNodes are the nodes that others miss and that miss nobody: their processes do not run, or their logs
-// are not here.
-func (f *Finder) unresponsiveNodes(silences []*condition) (all []*Incident) {
-	for _, s := range silences {
-		if slices.ContainsFunc(silences, func(x *condition) bool { return x.node == s.about }) ||
-			slices.ContainsFunc(all, func(t *Incident) bool { return t.Nodes[0] == s.about }) {
+		if s.what != logline.Silent || slices.ContainsFunc(f.absences, func(a reign.Absence) bool {
+			return (a.Node == s.about || a.Node == s.node) && min(a.From, a.Proof.Time) < s.line.Time && a.To >= s.line.Time-probeTimeout
+		}) {
 			continue
 		}
-		t := &Incident{Kind: Gone, Nodes: []string{s.about}}
-		lives := f.lives[s.about]
-		switch {
-		case len(lives) == 0:
-			t.Text = fmt.Sprintf("%s did not answer: it hung, or was cut off; its log is not here", s.about)
-		case lives[len(lives)-1].Last > s.from+maxRaftSilence && f.last < s.from+silenceReportDelay:
-			t.Text = fmt.Sprintf("%s did not answer %s: it hung, or was cut off; the logs end too early to tell", s.about, s.node)
-		case lives[len(lives)-1].Last > s.from+maxRaftSilence:
-			continue // it runs, and would say so
-		case f.last < s.from+settled:
-			t.Text = fmt.Sprintf("%s did not answer any more: it hung, or was cut off; its log ends", s.about)
-		default:
-			t.Kind, t.Text = Hung, fmt.Sprintf("%s hung, or its machine did: it answered nobody, and its log ends", s.about)
+		if t := f.unresponsive(s); t != nil {
+			all = join(all, f.during(t, s))
+			continue
 		}
-		all = append(all, t)
+		if len(links) == 0 || s.from > end {
+			links = append(links, nil)
+		}
+		links[len(links)-1], end = append(links[len(links)-1], s), max(end, s.to, s.line.Time)
+	}
+	for _, together := range links {
+		all = append(all, f.during(f.cut(together), together...))
 	}
 	return all
 }
 
-// ended says who died if others found no process of theirs: the logs begin later, or are not there.
-func (f *Finder) ended(silences []*condition) *Incident {
-	var nodes []string
-	for _, s := range silences {
-		if strings.Contains(s.attrs["error"], refused) && !slices.Contains(nodes, s.about) {
-			nodes = append(nodes, s.about)
-		}
+// during gives an incident the time of its alerts.
+func (f *Finder) during(t *Incident, alerts ...*condition) *Incident {
+	t.From, t.Proof = alerts[0].from, alerts[0].line
+	for _, s := range alerts {
+		t.To, t.Ongoing = max(t.To, s.to), t.Ongoing || !s.over && s.to >= f.last-alertDelay
 	}
-	if len(nodes) == 0 {
+	t.weight = t.length() + certainWeight/2
+	return t
+}
+
+// unresponsive returns the incident of a silent node, or nil if its log shows that it ran.
+func (f *Finder) unresponsive(s *condition) *Incident {
+	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.line.Time+probeTimeout/10)
+	switch {
+	case p != nil && p.Last.Time >= s.line.Time-probeTimeout/2:
 		return nil
-	}
-	slices.Sort(nodes)
-	t := &Incident{Kind: Died, Nodes: nodes, Text: humanize.List(nodes) + " died: no process listened there any more"}
-	if 2*len(nodes) >= len(f.lives) && len(nodes) > 1 {
-		t.Kind = NoQuorum
-		t.Text = fmt.Sprintf("%d of %d nodes were away at the same time, so groups had no majority: %s had died", len(nodes), len(f.lives),
-			humanize.List(nodes))
+	case reign.Refused(s.attrs["error"]):
+		t.Kind, t.Text = Died, s.about+" was down: it refused connections"
+	case p == nil:
+		t.Text = s.about + " did not answer; its log of that time is missing"
+	case f.last-max(s.from, p.Last.Time) < alertDelay:
+		t.Text = s.about + " did not answer; the logs end too early to tell why"
+	default: // a node that is only cut off logs that
+		t.Kind, t.Text = Hung, s.about+" hung, or its machine failed: it did not answer, and its log ends"
 	}
 	return t
+}
+
+// addRejoins adds the followers that lost their leader for a moment, if there is nothing else to report.
+func (f *Finder) addRejoins(all []*Incident) []*Incident {
+	if len(all) > 0 {
+		return all
+	}
+	for _, g := range f.groups {
+		for _, e := range g.Rejoined {
+			all = join(all, &Incident{
+				Kind: Gone, Nodes: []string{e.Node}, From: e.Time, To: e.Time, Text: e.Node + " " + e.Text, Proof: proofOf(e), begins: true,
+			})
+		}
+	}
+	return all
 }
 
 // cut says what is cut if these nodes do not hear each other.
@@ -138,12 +103,12 @@ func (f *Finder) cut(silences []*condition) *Incident {
 	worst := nodes[0]
 	others := slices.Sorted(slices.Values(partners[worst]))
 	switch {
-	case len(pairs) == 1 && len(f.lives) > 2:
+	case len(pairs) == 1 && len(f.nodes) > 2:
 		return &Incident{Kind: Link, Nodes: nodes,
-			Text: fmt.Sprintf("the link between %s is cut: they run and do not hear each other", humanize.List(nodes))}
+			Text: fmt.Sprintf("the link between %s failed: both ran, but requests got no answer", humanize.List(nodes))}
 	case len(pairs) == len(others):
 		return &Incident{Kind: CutOff, Nodes: []string{worst},
-			Text: fmt.Sprintf("%s was cut off from %s: it ran, and they did not hear each other", worst, humanize.List(others))}
+			Text: fmt.Sprintf("%s was cut off from %s: it ran, but requests got no answer", worst, humanize.List(others))}
 	}
 	slices.Sort(nodes)
 	side := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
@@ -155,5 +120,5 @@ func (f *Finder) cut(silences []*condition) *Incident {
 		return &Incident{Kind: CutOff, Nodes: nodes,
 			Text: fmt.Sprintf("the network was split: %s on one side, %s on the other", humanize.List(side), humanize.List(others))}
 	}
-	return &Incident{Kind: CutOff, Nodes: nodes, Text: fmt.Sprintf("the network between %s was cut", humanize.List(nodes))}
+	return &Incident{Kind: CutOff, Nodes: nodes, Text: fmt.Sprintf("several links between %s failed", humanize.List(nodes))}
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/humanize"
-	"raftkv/kv/platform/logline"
 )
 
 // longStall is how long a process does not run on a machine that is only busy, at most.
@@ -17,16 +17,12 @@ const longStall = 2 * time.Second
 // stalls are processes that did not run. If none did at the same time, their machine had too much to
 // do, or slept.
 func (f *Finder) stalls() (all []*Incident) {
-	for _, p := range f.points {
-		if p.what != logline.Stalled {
+	for _, a := range f.absences {
+		if a.Kind != reign.Stalled {
 			continue
 		}
-		d, err := time.ParseDuration(p.attrs["for"])
-		if err != nil {
-			continue
-		}
-		t := &Incident{Kind: Hung, Nodes: []string{p.node}, From: p.from - int64(d), To: p.from, Proof: p.line, weight: d}
-		if d > longStall {
+		t := incidentOf(Hung, a)
+		if t.length() > longStall {
 			t.weight += certainWeight / 2
 		}
 		all = append(all, t)
@@ -39,19 +35,18 @@ func (f *Finder) stalls() (all []*Incident) {
 				with = append(with, x)
 			}
 		}
-		if len(with) < 2 || len(with) < len(f.lives) {
-			t.Text = fmt.Sprintf("%s hung: its process did not run for %s", t.Nodes[0], event.Short(t.length()))
+		if len(with) < 2 || len(with) < len(f.nodes) {
+			t.Text = fmt.Sprintf("%s hung: its process did not run for %s", t.Nodes[0], t.lasted)
 			continue
 		}
-		t.Kind = Overload
+		t.Kind, t.lasted = Overload, ""
 		for _, x := range with[1:] {
-			t.Nodes = append(t.Nodes, x.Nodes...)
+			t.Nodes, t.absences = append(t.Nodes, x.Nodes...), append(t.absences, x.absences...)
 			t.From, t.To, t.weight = min(t.From, x.From), max(t.To, x.To), max(t.weight, x.weight)
 		}
-		t.stall = t.length()
 		slices.Sort(t.Nodes)
-		t.Text = fmt.Sprintf("%s did not run for up to %s, all at once: their machine was overloaded, or slept", humanize.List(t.Nodes),
-			event.Short(t.length()))
+		t.Text = fmt.Sprintf("%s did not run for up to %s, all at once, as on a machine that slept or was overloaded",
+			humanize.List(t.Nodes), event.Short(t.length()))
 		all = slices.DeleteFunc(all, func(x *Incident) bool { return slices.Contains(with[1:], x) })
 	}
 	return overloads(all)
@@ -66,12 +61,12 @@ func overloads(stalls []*Incident) (all []*Incident) {
 	slices.SortStableFunc(stalls, func(a, b *Incident) int { return cmp.Compare(a.From, b.From) })
 	for len(stalls) > 0 {
 		t, times := *stalls[0], 0
-		t.Nodes = nil
+		t.Nodes, t.absences = nil, nil
 		n := 0
-		for ; n < len(stalls) && stalls[n].length() <= longStall && stalls[n].From <= t.To+slack; n++ {
+		for ; n < len(stalls) && stalls[n].length() <= longStall && stalls[n].From <= t.To+2*int64(longStall); n++ {
 			x := stalls[n]
 			times += len(x.Nodes)
-			t.Nodes = append(t.Nodes, x.Nodes...)
+			t.Nodes, t.absences = append(t.Nodes, x.Nodes...), append(t.absences, x.absences...)
 			t.To = max(t.To, x.To)
 		}
 		slices.Sort(t.Nodes)
@@ -80,8 +75,8 @@ func overloads(stalls []*Incident) (all []*Incident) {
 			n = max(n, 1)
 			all = append(all, stalls[:n]...)
 		} else {
-			t.Kind, t.weight, t.stall = Overload, certainWeight/2, longStall
-			t.Text = fmt.Sprintf("%s did not run %d times for a while: their machine was overloaded", humanize.List(t.Nodes), times)
+			t.Kind, t.weight, t.lasted = Overload, certainWeight/2, ""
+			t.Text = fmt.Sprintf("%s stalled %d times, as on an overloaded machine", humanize.List(t.Nodes), times)
 			all = append(all, &t)
 		}
 		stalls = stalls[n:]

@@ -1,6 +1,7 @@
 package why
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -16,11 +17,6 @@ import (
 type symptom struct {
 	what  string
 	words *regexp.Regexp
-}
-
-// verdicts are how a test says that it has failed; the reason first.
-var verdicts = []symptom{
-	{"the test failed", regexp.MustCompile(`expected (?:one|no) leader|--- FAIL: |WARNING: DATA RACE|panic: test timed out|one\(.*\) failed to reach agreement`)},
 }
 
 // causes are in the words of etcd, Consul, NATS, TiKV and CockroachDB.
@@ -44,19 +40,17 @@ func (v *View) noteSymptom(e *event.Event) {
 		return
 	}
 	v.plain = v.plain || e.Level == event.NoLevel
-	for _, all := range [][]symptom{verdicts, causes} {
-		for _, s := range all {
-			if len(v.symptoms[s.what]) < maxSymptomLines && s.words.Match(e.Raw) {
-				v.symptoms[s.what] = append(v.symptoms[s.what], withError(lineOf(e), e))
-			}
+	for _, s := range causes {
+		if len(v.symptoms[s.what]) < maxSymptomLines && s.words.Match(e.Raw) {
+			v.symptoms[s.what] = append(v.symptoms[s.what], withError(lineOf(e), e))
 		}
 	}
 }
 
 // printSymptoms prints what lines say, and reports whether there is any.
-func (v *View) printSymptoms(out *strings.Builder, all []symptom) bool {
+func (v *View) printSymptoms(out *strings.Builder) bool {
 	some := false
-	for _, s := range all {
+	for _, s := range causes {
 		lines := v.symptoms[s.what]
 		if len(lines) == 0 {
 			continue
@@ -87,4 +81,25 @@ func withError(l Line, e *event.Event) Line {
 		return true
 	})
 	return l
+}
+
+// failedTests returns the whole message of each failed test, and the broken rules of Raft in any test.
+func (v *View) failedTests() (all []jsonIncident) {
+	for i, s := range v.Streams {
+		for _, test := range v.finder.reigns.Tests(i) {
+			t := jsonIncident{Kind: FailedTest, Text: cmp.Or(test.Title, "the test") + " failed"}
+			for _, l := range test.Failure {
+				t.Lines = append(t.Lines, fmt.Sprintf("%s:%d: %s", s.Path, l.Number, l.Text))
+			}
+			if len(t.Lines) > 0 {
+				all = append(all, t)
+			}
+		}
+	}
+	for _, g := range v.finder.groups {
+		if len(g.Violations) > 0 {
+			all = append(all, jsonIncident{Kind: BrokenRule, Text: g.Name + " broke a rule of Raft, if it has one group", Lines: g.Violations})
+		}
+	}
+	return all
 }

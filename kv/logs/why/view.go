@@ -52,7 +52,7 @@ var _ show.View = (*View)(nil)
 
 // NewView returns a view that writes to w.
 func NewView(w io.Writer, o Options) *View {
-	return &View{Options: o, out: w, finder: NewFinder(), unusual: make(unusualLines), symptoms: make(map[string][]Line)}
+	return &View{Options: o, out: w, finder: NewFinder(o.Window.Leader), unusual: make(unusualLines), symptoms: make(map[string][]Line)}
 }
 
 // Event implements show.View.
@@ -73,13 +73,13 @@ func (v *View) Flush() error { return nil }
 
 // Close implements show.View.
 func (v *View) Close() error {
-	v.Style.Clock.Span(v.finder.first, v.finder.last)
+	v.Style.Clock.Span(v.finder.reigns.Span())
 	troubles := v.finder.Incidents()
 	troubles = v.finder.applyExitMessages(troubles, consoles(v.Streams))
 	all := len(troubles)
 	troubles = slices.DeleteFunc(troubles, func(t *Incident) bool { return t.To < v.Window.Since || t.From > v.Window.Until })
 	if others := all - len(troubles); others > 0 {
-		v.left = append(v.left, fmt.Sprintf("%d of %d troubles by time", others, all))
+		v.left = append(v.left, fmt.Sprintf("%d of %d incidents by time", others, all))
 	}
 	if doubtful := reign.Omitted(v.finder.reigns.AllGroups()); doubtful != "" {
 		v.left = append(v.left, doubtful)
@@ -90,12 +90,18 @@ func (v *View) Close() error {
 	}
 	if v.JSON {
 		if small := len(troubles) - named; small > 0 {
-			v.left = append(v.left, fmt.Sprintf("smaller troubles: %d", small))
+			v.left = append(v.left, fmt.Sprintf("minor incidents: %d", small))
 		}
 		return v.json(troubles[:named])
 	}
 	var out strings.Builder
-	if v.printSymptoms(&out, verdicts) && named > 0 {
+	for _, t := range v.failedTests() {
+		fmt.Fprintf(&out, "%s:\n", sanitize.Line(t.Text))
+		for _, line := range t.Lines {
+			fmt.Fprintf(&out, "  %s\n", sanitize.Line(strings.ReplaceAll(line, "\t", "    ")))
+		}
+	}
+	if out.Len() > 0 && named > 0 {
 		out.WriteString("\n")
 	}
 	for i, t := range troubles[:min(named, maxIncidents)] {
@@ -104,7 +110,7 @@ func (v *View) Close() error {
 		}
 		v.printIncident(&out, t)
 	}
-	if named == 0 && !v.printSymptoms(&out, causes) && out.Len() == 0 {
+	if named == 0 && !v.printSymptoms(&out) && out.Len() == 0 {
 		v.unknown(&out)
 	}
 	if more := troubles[min(named, maxIncidents):]; len(more) > 0 {
@@ -115,7 +121,7 @@ func (v *View) Close() error {
 		if rest := len(more) - len(texts); rest > 0 {
 			texts = append(texts, fmt.Sprintf("and %d more", rest))
 		}
-		fmt.Fprintf(&out, "\nsmaller troubles: %d\n  %s\n", len(more), strings.Join(texts, "\n  "))
+		fmt.Fprintf(&out, "\nother incidents: %d\n  %s\n", len(more), strings.Join(texts, "\n  "))
 	}
 	_, err := io.WriteString(v.out, out.String())
 	return err
@@ -131,17 +137,20 @@ func (v *View) printIncident(out *strings.Builder, t *Incident) {
 		headline = "\x1b[1m" + headline + "\x1b[0m"
 	}
 	fmt.Fprintln(out, headline)
-	span := fmt.Sprintf("%s to %s, %s", v.clock(t.From), v.clock(t.To), event.Short(t.length()))
+	lasted := cmp.Or(t.lasted, event.Short(t.length()).String())
+	span := fmt.Sprintf("%s to %s, %s", v.clock(t.From), v.clock(t.To), lasted)
 	switch {
 	case t.Ongoing:
-		span = fmt.Sprintf("%s to the end of the logs, %s", v.clock(t.From), event.Short(t.length()))
+		span = fmt.Sprintf("%s to the end of the logs, %s", v.clock(t.From), lasted)
 	case t.length() < time.Millisecond:
 		span = v.clock(t.From)
 	}
 	v.part(out, "when", span)
-	v.part(out, "clients", cmp.Or(strings.Join(t.ClientImpact, "; "), "noticed nothing, according to the logs"))
+	v.part(out, "clients", cmp.Or(strings.Join(t.ClientImpact, "; "), "no line shows an effect"))
 	v.part(out, "proof", v.line(t.Proof))
-	v.part(out, "then", cmp.Or(strings.Join(t.Consequences, "; "), "nothing followed from it"))
+	if len(t.Consequences) > 0 {
+		v.part(out, "then", strings.Join(t.Consequences, "; "))
+	}
 }
 
 func (v *View) part(out *strings.Builder, name, text string) {
@@ -150,15 +159,11 @@ func (v *View) part(out *strings.Builder, name, text string) {
 
 // line shows a line of a log and where it is.
 func (v *View) line(l Line) string {
-	text := l.Text
-	if text == "" { // the last line of a process
-		text = "the last line of its process"
-	}
 	where := l.file
 	if where == "" {
 		where = place(v.Streams, l)
 	}
-	return fmt.Sprintf("%s: %s", where, text)
+	return fmt.Sprintf("%s: %s", where, l.Text)
 }
 
 func (v *View) unknown(out *strings.Builder) {
@@ -222,7 +227,13 @@ func (v *View) json(troubles []*Incident) error {
 			return err
 		}
 	}
-	if len(troubles) > 0 {
+	tests := v.failedTests()
+	for _, t := range tests {
+		if err := out.Encode(t); err != nil {
+			return err
+		}
+	}
+	if len(troubles)+len(tests) > 0 {
 		return nil
 	}
 	none := jsonIncident{Kind: "unknown", Text: "no cause found"}

@@ -64,6 +64,7 @@ const (
 	// Resigns has "reason", such as EntriesLost.
 	Resigns     = "the leader cannot do its work, and resigns"
 	EntriesLost = "its entries do not reach a majority"
+	MovedAway   = "the replica has moved away: it is closed and its data deleted"
 	MoveBegins  = "migration begins"
 )
 
@@ -84,7 +85,8 @@ const (
 	RaftWon       = "election won"
 	RaftStepsDown = "failed to contact quorum of nodes, stepping down"
 	RaftTimeout   = "heartbeat timeout reached, starting election"
-	RaftTransfer  = "starting leadership transfer"
+	RaftNoContact = "failed to contact"
+	RaftRemoved   = "removed ourself, shutting down"
 	// RaftSnapshotLater is in the error of a snapshot that is tried again after a change of members.
 	RaftSnapshotLater = "wait until the configuration entry"
 )

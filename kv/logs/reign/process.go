@@ -1,0 +1,195 @@
+package reign
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/kv/logs/event"
+	"raftkv/kv/platform/logline"
+)
+
+// stallTick is how often a node checks that it runs. A stall begins within that time after the last check.
+const stallTick = int64(200 * time.Millisecond)
+
+// Process is one run of a node's program, as its log shows it. An idle process may write nothing for hours, so its last line
+// alone does not tell when it ended, or that it did.
+type Process struct {
+	From int64
+	Last Evidence
+
+	begins  bool  // its first line is there
+	stopped bool  // with a shutdown message
+	killed  int64 // when it logged the order to kill it
+	next    *Process
+	refused int64 // the first refused connection to it after its last line, or 0
+	stalls  []Absence
+	// quietFrom and quietTo are the last time in which it wrote nothing for longer than a tick.
+	quietFrom, quietTo int64
+}
+
+// Absence is a time in which a node did not run.
+type Absence struct {
+	Interval
+	Ending
+	Node    string
+	Ongoing bool
+	Process *Process
+}
+
+// Lives are the processes of a node, the last one last.
+func (r *Reader) Lives(node string) []*Process { return r.lives[node] }
+
+// ProcessAt returns the last process that a node had started at a time, or nil.
+func (r *Reader) ProcessAt(node string, at int64) *Process {
+	for _, p := range slices.Backward(r.lives[node]) {
+		if p.From <= at {
+			return p
+		}
+	}
+	return nil
+}
+
+func (r *Reader) current(node string) *Process { return r.ProcessAt(node, math.MaxInt64) }
+
+// noteAlive notes that the process of a line runs.
+func (r *Reader) noteAlive(e *event.Event) {
+	p, starts := r.current(e.Node), e.Topic == "node" && e.Msg == logline.Starting
+	if p == nil || starts {
+		next := &Process{From: e.Time, Last: evidenceOf(e, ""), begins: starts}
+		if p != nil {
+			p.next = next
+			maps.DeleteFunc(r.open, func(key replicaKey, _ int) bool { return key.node == e.Node })
+		}
+		p = next
+		r.lives[p.Last.Node] = append(r.lives[e.Node], p)
+	}
+	if starts {
+		r.peers[e.Text("peer")] = p.Last.Node
+	}
+	if e.Time < p.Last.Time {
+		return
+	}
+	if e.Time-p.Last.Time > stallTick {
+		p.quietFrom, p.quietTo = p.Last.Time, e.Time
+	}
+	p.Last.Time, p.Last.Stream, p.Last.Raw = e.Time, e.Stream, append(p.Last.Raw[:0], e.Raw...)
+	p.refused = 0
+	p.stopped = p.stopped || e.Topic == "node" && e.Msg == logline.Stopped
+}
+
+func (r *Reader) noteStall(e *event.Event) {
+	p, checked := r.current(e.Node), e.Time-e.Length("for")
+	if checked >= e.Time {
+		return
+	}
+	i := Interval{From: checked, To: e.Time}
+	if p.quietTo > checked { // it ran whenever it wrote a line
+		i.From, i.To = max(checked, p.quietFrom), p.quietTo
+	}
+	i.Sure = min(max(i.From, checked+stallTick), i.To)
+	text := fmt.Sprintf("%s did not run for %s", e.Node, i.Length())
+	p.stalls = append(p.stalls, Absence{Interval: i, Ending: Ending{Stalled, text, evidenceOf(e, e.Msg)}, Node: p.Last.Node, Process: p})
+}
+
+var (
+	replicaID    = regexp.MustCompile(`(?:ID:|"(?:peer|to|replica|[a-z-]+-id)":")([A-Za-z][\w-]*)\.\d+[ "]`)
+	refusingAddr = regexp.MustCompile(`([^\s>]+): (?:connect: )?[Cc]onnection refused`)
+)
+
+// Refused reports whether an error shows that no process listened.
+func Refused(text string) bool { return strings.Contains(strings.ToLower(text), "connection refused") }
+
+// notePeers notes the other nodes that a line of raftkv names.
+func (r *Reader) notePeers(e *event.Event) {
+	name := func(node string) { r.named[node] = cmp.Or(r.named[node], e.Time) }
+	for _, found := range replicaID.FindAllSubmatch(e.Raw, -1) {
+		name(string(found[1]))
+	}
+	peer := ""
+	if e.Msg == logline.Silent {
+		peer = e.Text("peer")
+		name(peer)
+	}
+	failure := e.Text("error")
+	if !Refused(failure) || peer == "" && !strings.HasPrefix(e.Msg, "failed to ") { // other lines may pass on old errors
+		return
+	}
+	if found := refusingAddr.FindStringSubmatch(failure); found != nil {
+		peer = cmp.Or(peer, r.peers[found[1]])
+	}
+	// A process that has just begun does not listen yet, and a failed dial is logged a little later.
+	if p := r.current(peer); p != nil && p.refused == 0 && (!p.begins || p.listened(e.Time)) {
+		p.refused = e.Time
+	}
+}
+
+// listened reports whether the process has had the time to open its port, and peers have forgotten their failed dials.
+func (p *Process) listened(at int64) bool {
+	return p.killed != 0 || at-p.From > int64(time.Second)
+}
+
+// Nodes lists the nodes that have a log or are named in one.
+func (r *Reader) Nodes() []string {
+	all := slices.AppendSeq(slices.Collect(maps.Keys(r.lives)), maps.Keys(r.named))
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// complete reports whether the logs of all known nodes reach back to a time.
+func (r *Reader) complete(since int64) bool {
+	return !slices.ContainsFunc(r.Nodes(), func(node string) bool {
+		if len(r.lives[node]) == 0 {
+			return true
+		}
+		first := r.lives[node][0]
+		joined := first.begins && cmp.Or(r.named[node], first.From) >= first.From
+		return first.From > since && !joined
+	})
+}
+
+// exit returns the absence after a process, if lines prove that it has ended.
+func (r *Reader) exit(p *Process) (a Absence, ended bool) {
+	node, last := p.Last.Node, p.Last.Time
+	a = Absence{Interval: Interval{From: last, To: r.last}, Node: node, Ongoing: p.next == nil, Process: p}
+	a.Ending = Ending{Crashed, node + " crashed", p.Last}
+	a.Proof.Text = "its log ends here, without a shutdown message"
+	if !a.Ongoing {
+		a.To = p.next.From
+	}
+	switch {
+	case p.stopped:
+		a.Kind, a.Text, a.Proof.Text, a.Sure = Stopped, node+" was stopped", logline.Stopped, last
+	case a.Ongoing && p.refused == 0:
+		return a, false
+	case last-p.killed <= precision:
+		a.Sure = last
+	case p.refused == 0:
+		a.Sure = a.To
+	default:
+		a.From, a.Sure, a.Earlier = p.refused, p.refused, p.refused-last > precision
+	}
+	if !a.Ongoing {
+		a.Text += ", and restarted after " + a.Length()
+	}
+	return a, true
+}
+
+// Absences lists the times in which nodes did not run, by their beginning.
+func (r *Reader) Absences() (all []Absence) {
+	for _, node := range r.Nodes() {
+		for _, p := range r.lives[node] {
+			all = append(all, p.stalls...)
+			if a, ended := r.exit(p); ended {
+				all = append(all, a)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Absence) int { return cmp.Compare(a.From, b.From) })
+	return all
+}
