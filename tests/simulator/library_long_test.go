@@ -37,9 +37,10 @@ func runScenarios(t *testing.T, args ...string) (results []scenario.Result) {
 	return results
 }
 
-// testLibrary runs each built-in scenario as it is, and with its rule broken.
-func testLibrary(t *testing.T, flags ...string) {
-	results := runScenarios(t, append(flags, "--all", filepath.Join("testdata", "language.scenario"))...)
+// testLibrary runs each built-in scenario as it is, and with its rule broken. It returns the folder with the first runs.
+func testLibrary(t *testing.T, flags ...string) (dir string) {
+	dir = t.ArtifactDir()
+	results := runScenarios(t, append(flags, "--keep", "--out", dir, "--all", filepath.Join("testdata", "language.scenario"))...)
 	if want := len(scenario.BuiltinNames()) + 1; len(results) != want {
 		t.Errorf("%d scenarios have run, want %d", len(results), want)
 	}
@@ -64,9 +65,10 @@ func testLibrary(t *testing.T, flags ...string) {
 			}
 		})
 	}
+	return dir
 }
 
 func TestScenariosInTheSimulator(t *testing.T) {
 	modulePath(t)
-	testLibrary(t, "--sim")
+	judgeRuns(t, testLibrary(t, "--sim"))
 }

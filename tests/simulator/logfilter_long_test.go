@@ -1,0 +1,140 @@
+//go:build long
+
+package simulator
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"raftkv/kv/verify/sim"
+	"raftkv/kv/verify/sim/host"
+	"raftkv/tests/cluster"
+)
+
+// TestLogfilterOnSeeds judges logfilter on the logs of the default search. TestScenariosInTheSimulator does so for the scenarios.
+// RUNS names a folder with saved runs to judge instead.
+func TestLogfilterOnSeeds(t *testing.T) {
+	if dir := os.Getenv("RUNS"); dir != "" {
+		judgeRuns(t, dir)
+		return
+	}
+	m, dir := load(t), t.ArtifactDir()
+	t.Run("search", func(t *testing.T) {
+		for seed := uint64(1); seed <= 30; seed++ {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				t.Parallel()
+				result := must(m.Run(t.Context(), plan(t, seed, "--for=30s")))(t)
+				if err := result.Save(filepath.Join(dir, fmt.Sprint("seed-", seed))); err != nil {
+					t.Fatal(err)
+				}
+			})
+		}
+	})
+	judgeRuns(t, dir)
+}
+
+// singleFaults has the first cause that --why must name in the scenarios with one fault. Its node is judged like any statement.
+var singleFaults = map[string]string{
+	"failover": "crashed", "script-failover": "crashed", "blocked-pop": "crashed", "snapshot-install": "crashed",
+	"no-quorum": "2 of 3 nodes were down", "sick-leader": "resigned", "pre-vote": "got no heartbeat|cut off|link",
+	"stale-leader": "lost contact with a majority|got no heartbeat|cut off",
+}
+
+// excerpt selects lines of a run's logs.
+type excerpt struct {
+	period
+	missing  string // a node
+	noFaults bool   // as in production, no line announces a fault
+}
+
+func (e excerpt) complete() bool { return e.period == period{0, forever} && e.missing == "" }
+
+// judgeRuns compares the statements of --timeline and --why with the ground truth of each run in a folder.
+func judgeRuns(t *testing.T, folder string) {
+	files := must(filepath.Glob(filepath.Join(folder, "*", sim.TruthFile)))(t)
+	counts := make(map[string]int)
+	for _, file := range files {
+		dir := filepath.Dir(file)
+		t.Run(filepath.Base(dir), func(t *testing.T) {
+			facts, logs := readTruth(t, dir), readLogs(t, dir)
+			name, _, _ := strings.Cut(filepath.Base(dir), "-seed-")
+			for _, e := range excerpts(logs) {
+				j := &judge{t: t, truth: facts, excerpt: e, counts: counts, figures: make(map[string]bool)}
+				copied := j.write(logs)
+				if j.end == 0 {
+					continue
+				}
+				j.timeline(logfilter(t, "--timeline", copied))
+				first := j.why(logfilter(t, "--why", "--json", copied))
+				if e.complete() && !regexp.MustCompile(singleFaults[name]).MatchString(first) {
+					j.wrong(first, "want the cause %q", singleFaults[name])
+				}
+			}
+		})
+	}
+	if t.Logf("%d runs: %v", len(files), counts); counts["leaders"] == 0 || counts["incidents"] == 0 {
+		t.Error("no statement was judged")
+	}
+}
+
+func logfilter(t *testing.T, args ...string) string {
+	code, stdout, stderr := run(t, cluster.Logfilter(t), append(args, "--utc")...)
+	if code != 0 {
+		t.Fatalf("logfilter %v: exit code %d: %s", args, code, stderr)
+	}
+	return stdout
+}
+
+type logLine struct {
+	T           time.Time
+	Node, Topic string
+	text        string
+}
+
+func readLogs(t *testing.T, dir string) (all []logLine) {
+	for _, file := range must(filepath.Glob(filepath.Join(dir, "n*", "log", "node.jsonl")))(t) {
+		for text := range strings.Lines(string(must(os.ReadFile(file))(t))) {
+			line := logLine{text: text}
+			if json.Unmarshal([]byte(text), &line) == nil { // a crash may tear a line
+				all = append(all, line)
+			}
+		}
+	}
+	return all
+}
+
+// excerpts cuts at the times of random lines, because most lines are written around faults.
+func excerpts(logs []logLine) []excerpt {
+	random := rand.New(rand.NewPCG(uint64(len(logs)), 0))
+	moment := func() time.Duration { return logs[random.IntN(len(logs))].T.Sub(host.Epoch) }
+	whole := period{0, forever}
+	all := []excerpt{{period: whole}, {period: whole, noFaults: true}, {period: period{moment(), forever}}}
+	for _, node := range []string{"n1", "n2", "n3"} {
+		all = append(all, excerpt{period: whole, missing: node}, excerpt{period: period{0, moment()}, missing: node},
+			excerpt{period: period{0, moment()}}, excerpt{period: period{0, moment()}, noFaults: true})
+	}
+	return all
+}
+
+// write returns a folder with the excerpt, and sets j.end.
+func (j *judge) write(logs []logLine) string {
+	dir, files := j.t.TempDir(), make(map[string][]byte)
+	for _, l := range logs {
+		if at := l.T.Sub(host.Epoch); j.touches(period{at, at}) && l.Node != j.missing && (!j.noFaults || l.Topic != "fault") {
+			files[l.Node], j.end = append(files[l.Node], l.text...), max(j.end, at)
+		}
+	}
+	for node, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, node+".jsonl"), text, 0o600); err != nil {
+			j.t.Fatal(err)
+		}
+	}
+	return dir
+}

@@ -1,0 +1,346 @@
+//go:build long
+
+package simulator
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"raftkv/kv/verify/sim/host"
+)
+
+const (
+	// tolerance covers the time between a change and its line, and the interval of heartbeats.
+	tolerance = 60 * time.Millisecond
+	// detection is how long a failure may go without any line, and alerting how long without an alert or its resolution.
+	detection, alerting = time.Second, 4 * time.Second
+	// absent are the kinds of facts in which a node does not run, and disturbed those in which it may not answer.
+	absent, disturbed = "crash stop pause", absent + " network slow failing"
+)
+
+// judge compares logfilter's output for one excerpt with the truth. A statement that it does not understand is wrong.
+type judge struct {
+	excerpt
+	t       *testing.T
+	truth   truth
+	end     time.Duration // of the last line
+	counts  map[string]int
+	figures map[string]bool // the outages of the timeline, in the words of --why; true if it must repeat one
+}
+
+func (j *judge) wrong(statement, format string, args ...any) {
+	j.t.Errorf("logs of %v, without %q, no faults %v: %s: %s", j.period, j.missing, j.noFaults, statement, fmt.Sprintf(format, args...))
+}
+
+const lengthPattern = `((?:at least |at most )?\d[\w.µ]*(?: to \d[\w.µ]*)?)`
+
+var (
+	headerRow = regexp.MustCompile(`^group (\d+)  \d+ leaders? in [^,]+(?:, \d+ gaps? of ` + lengthPattern + ` in total)?`)
+	timedRow  = regexp.MustCompile(`^  00:(\d\d):([\d.]+) +([^ 0].*)`)
+	leaderRow = regexp.MustCompile(`^▶ (\w+) leads(?: in term (\d+))? for ` + lengthPattern + `(, to the end of the logs)?(?:: (.*))?$`)
+	outageRow = regexp.MustCompile(`^(no (?:(known )|reachable )?leader for ` + lengthPattern + `)(?:, to the end of the logs)?(?:: (.*))?$`)
+	quotedRow = regexp.MustCompile(`^(?:n\d+|injected fault): `)
+)
+
+// bounds returns the durations that a text allows, before rounding, and the one that it draws.
+func (j *judge) bounds(text string) (allowed period, drawn time.Duration) {
+	words := strings.Fields(text)
+	drawn = must(time.ParseDuration(words[len(words)-1]))(j.t)
+	allowed = period{drawn, drawn}
+	switch {
+	case len(words) == 1:
+	case words[1] == "least":
+		allowed.to = forever
+	case words[1] == "most":
+		allowed.from = 0
+	default:
+		allowed.from = must(time.ParseDuration(words[0]))(j.t)
+	}
+	return allowed.widened(tolerance + drawn/200), drawn
+}
+
+// lasts reports whether one of the periods has a length that the text allows.
+func (j *judge) lasts(text string, periods []period) bool {
+	allowed, _ := j.bounds(text)
+	return slices.ContainsFunc(periods, func(p period) bool {
+		d := p.within(period{0, j.end}).length()
+		return allowed.touches(period{d, d})
+	})
+}
+
+// bridged joins periods that less than the tolerance separates.
+func bridged(periods []period) []period {
+	whole := period{-forever, 2 * forever}
+	return whole.without(slices.DeleteFunc(whole.without(periods), func(p period) bool { return p.length() < tolerance }))
+}
+
+func (j *judge) timeline(out string) {
+	var group uint32
+	var previous *fact
+	shown, gaps := make(map[*fact]bool), make(map[uint32][]period)
+	for line := range strings.SplitSeq(out, "\n") {
+		if header := headerRow.FindStringSubmatch(line); header != nil {
+			group, previous = uint32(must(strconv.Atoi(header[1]))(j.t)), nil
+			j.total(line, group, header[2])
+		}
+		row := timedRow.FindStringSubmatch(line)
+		if row == nil || quotedRow.MatchString(row[3]) {
+			continue
+		}
+		at, statement := must(time.ParseDuration(row[1]+"m"+row[2]+"s"))(j.t), fmt.Sprint("group ", group, line)
+		if m := leaderRow.FindStringSubmatch(row[3]); m != nil {
+			previous = j.leader(statement, group, at, m)
+			shown[previous] = true
+		} else if m := outageRow.FindStringSubmatch(row[3]); m != nil {
+			gaps[group] = append(gaps[group], j.outage(statement, group, at, m))
+			if m[4] != "" && previous != nil {
+				j.cause(statement, m[4], previous, period{at, gaps[group][len(gaps[group])-1].to})
+			}
+		} else {
+			j.wrong(statement, "not understood")
+		}
+	}
+	for _, x := range j.truth {
+		// The last lines of a run, or before a crash, may not have been written.
+		if x.kind != "leads" || !j.complete() || x.from > j.end-tolerance {
+			continue
+		}
+		if !shown[x] && x.length() > tolerance {
+			j.wrong("timeline", "lacks %s in term %d of group %d at %v", x.node, x.term, x.group, x.period)
+		}
+		if x != j.truth.reigns(x.group)[0] {
+			continue
+		}
+		for _, o := range j.truth.outages(x.group) {
+			for _, hidden := range o.within(period{0, j.end}).without(gaps[x.group]) {
+				if hidden.length() > detection {
+					j.wrong("timeline", "lacks %v of the outage %v of group %d", hidden, o, x.group)
+				}
+			}
+		}
+	}
+}
+
+// total checks that the sum of the gaps is not too high. Each gap has a check of its own.
+func (j *judge) total(statement string, group uint32, text string) {
+	var sum time.Duration
+	for _, o := range j.truth.unreachable(group) {
+		sum += max(0, o.within(period{0, j.end}).length())
+	}
+	if allowed, _ := j.bounds(cmp.Or(text, "0s")); allowed.from > sum+tolerance {
+		j.wrong(statement, "the outages took %v", sum)
+	}
+}
+
+func (j *judge) leader(statement string, group uint32, at time.Duration, m []string) *fact {
+	j.counts["leaders"]++
+	reigns := j.truth.reigns(group)
+	i := slices.IndexFunc(reigns, func(x *fact) bool {
+		began := (x.from-at).Abs() < tolerance || x.from < j.from && x.to > at
+		return x.node == m[1] && (m[2] == "" || m[2] == fmt.Sprint(x.term)) && began
+	})
+	if i < 0 {
+		j.wrong(statement, "there was no such election")
+		return nil
+	}
+	x := reigns[i]
+	// A reign ends with the leader's state or the next election, and before that if the process is paused by then.
+	ends := period{min(j.truth.undisputed(x).to, j.end), min(x.to, j.end)}
+	if j.missing == "" {
+		ends.to = ends.from
+	}
+	for _, pause := range j.truth.find("pause", period{ends.from - tolerance, ends.from}, x.node) {
+		ends.from = min(ends.from, pause.from)
+		if m[4] != "" && pause.to > j.end {
+			ends.to = ends.from
+		}
+	}
+	if m[4] != "" {
+		ends.to += detection
+	}
+	if allowed, _ := j.bounds(m[3]); !allowed.touches(period{ends.from - at, ends.to - at}) {
+		j.wrong(statement, "it led %v", j.truth.undisputed(x))
+	}
+	older := slices.DeleteFunc(slices.Clone(reigns[:i]), func(x *fact) bool { return j.truth.undisputed(x).length() == 0 })
+	switch {
+	case m[5] == "":
+	case m[5] == "its votes arrived after a later election" && j.truth.undisputed(x).length() == 0:
+	case len(older) == 0:
+		j.wrong(statement, "it was the first leader")
+	case strings.HasSuffix(m[5], " handed over") && j.truth.find("handover", period{older[len(older)-1].from, at}, x.node) == nil:
+		j.wrong(statement, "it got no order to campaign")
+	default:
+		old := older[len(older)-1]
+		end := j.truth.undisputed(old).to
+		j.cause(statement, m[5], old, period{end, end})
+	}
+	return x
+}
+
+func (j *judge) outage(statement string, group uint32, at time.Duration, m []string) period {
+	allowed, drawn := j.bounds(m[3])
+	p, name := period{at, at + drawn}, fmt.Sprint("group ", group)
+	if group == 0 {
+		name = "the shard map"
+	}
+	j.figures[name+" had "+m[1]] = m[2] == "" && drawn > detection
+	if m[2] != "" {
+		j.counts[fmt.Sprint("gaps not known, complete=", j.complete())]++
+		return p
+	}
+	j.counts["outages"]++
+	outages := j.truth.outages(group)
+	if strings.Contains(m[1], "reachable") {
+		outages = j.truth.unreachable(group)
+	}
+	outages = slices.DeleteFunc(append(bridged(outages), outages...), func(o period) bool {
+		return (min(o.to, j.end) - p.to).Abs() > tolerance+drawn/200
+	})
+	if !j.lasts(m[3], outages) && (allowed.from > 0 || len(outages) > 0) {
+		j.wrong(statement, "the outage was %v", outages)
+	}
+	return p
+}
+
+// causes are the statements about a node, with the facts of which one must have lasted until at most lag before them.
+var causes = []struct {
+	text  *regexp.Regexp // the node, and perhaps the length of the fact
+	facts string
+	own   bool // the fact is of that node
+	lag   time.Duration
+}{
+	{regexp.MustCompile(`^(n\d+) crashed(?:, and restarted after ` + lengthPattern + `)?$`), "crash", true, 0},
+	{regexp.MustCompile(`^(n\d+) was stopped(?:, and restarted after ` + lengthPattern + `)?$`), "stop", true, 0},
+	{regexp.MustCompile(`^(n\d+) (?:hung: its process )?did not run for ` + lengthPattern + `$`), "pause", true, 0},
+	{regexp.MustCompile(`^(n\d+) handed over$`), "handover", false, alerting},
+	{regexp.MustCompile(`^n\d+ started an election while (n\d+) led$`), "campaign handover " + disturbed, false, alerting},
+	{regexp.MustCompile(`^(n\d+) lost contact with a majority$`), disturbed, false, detection},
+	{regexp.MustCompile(`^n\d+ got no heartbeat from (n\d+)(?: within its election timeout)?$`), disturbed, false, detection},
+	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its entries do not reach a majority$`), disturbed + " full", false, alerting},
+	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its disk [\w ']+$`), "slow full", true, alerting},
+	{regexp.MustCompile(`^(n\d+)'s (?:replica|disk) failed: `), "failing slow", true, detection},
+	{regexp.MustCompile(`^(n\d+)'s disk (?:was slow|hung): `), "slow", true, alerting},
+	{regexp.MustCompile(`^(n\d+)'s disk was nearly full: `), "full", true, alerting},
+	{regexp.MustCompile(`^(n\d+)'s clock jumped by `), "clock", true, 11 * time.Second}, // the line is rate-limited
+	{regexp.MustCompile(`^(n\d+) could not start: `), "stop", true, 0},
+	{regexp.MustCompile(`^(n\d+) was down: `), "crash stop", true, 0},
+	{regexp.MustCompile(`^(n\d+) hung, or its machine failed: `), absent, true, 0},
+	{regexp.MustCompile(`^(n\d+) did not answer; `), disturbed, false, 0},
+	{regexp.MustCompile(`^(n\d+) stepped down; the logs do not tell why$`), "leads", true, detection},
+}
+
+// cause judges a statement about the time p. old is the reign that it is said to have ended, or nil.
+func (j *judge) cause(statement, text string, old *fact, p period) {
+	if text == "the logs do not tell why" {
+		j.counts[fmt.Sprint("causes not known, complete=", j.complete())]++
+		return
+	}
+	j.counts["causes"]++
+	for _, c := range causes {
+		m := c.text.FindStringSubmatch(text)
+		if m == nil {
+			continue
+		}
+		var nodes []string
+		if c.own {
+			nodes = m[1:2]
+		}
+		found := j.truth.find(c.facts, period{p.from - c.lag, p.to}.widened(tolerance), nodes...)
+		switch {
+		case old != nil && old.node != m[1]:
+			j.wrong(statement, "the old leader was %s", old.node)
+		case found == nil:
+			j.wrong(statement, "there was no %q at %v", c.facts, p)
+		case len(m) > 2 && m[2] != "" && !j.lasts(m[2], append(found, bridged(j.truth.find(c.facts, period{0, forever}, nodes...))...)):
+			j.wrong(statement, "it lasted %v", found)
+		}
+		return
+	}
+	j.wrong(statement, "not understood")
+}
+
+type incident struct {
+	Kind, Text, Proof    string
+	Nodes, Clients, Then []string
+	From, To             time.Time
+}
+
+// why judges the incidents, and returns the text of the first one.
+func (j *judge) why(out string) (first string) {
+	for line := range strings.Lines(out) {
+		var in incident
+		if err := json.Unmarshal([]byte(line), &in); err != nil {
+			j.t.Fatal(err)
+		}
+		if first = cmp.Or(first, in.Text); in.Kind != "unknown" {
+			j.incident(in)
+		}
+	}
+	for figure, required := range j.figures {
+		if required {
+			j.wrong("--why", "lacks %q", figure)
+		}
+	}
+	return first
+}
+
+var (
+	tookOver = regexp.MustCompile(`^(n\d+) took over (?:group (\d+)|the shard map)$`)
+	elected  = regexp.MustCompile(`^(?:group (\d+)|the shard map) elected (\d+) leaders`)
+)
+
+func (j *judge) incident(in incident) {
+	j.counts["incidents"]++
+	p := period{in.From.Sub(host.Epoch), in.To.Sub(host.Epoch)}
+	statement := fmt.Sprint(p, " ", in.Text)
+	require := func(holds bool, text string) {
+		if !holds {
+			j.wrong(statement, "%s", text)
+		}
+	}
+	reigns := func(group string) truth { return j.truth.reigns(uint32(must(strconv.Atoi(cmp.Or(group, "0")))(j.t))) }
+	covered := func(kinds string, but time.Duration, nodes ...string) bool {
+		found := j.truth.find(kinds, p, nodes...)
+		return found != nil && !slices.ContainsFunc(p.without(found), func(rest period) bool { return rest.length() > but })
+	}
+	require(regexp.MustCompile(`\.jsonl:\d+: .`).MatchString(in.Proof), "no line proves it")
+	texts := in.Then
+	switch in.Kind {
+	case "lost quorum":
+		for _, node := range in.Nodes {
+			require(covered(absent, tolerance, node), node+" ran")
+		}
+	case "overload":
+		for _, node := range in.Nodes {
+			require(j.truth.find("pause", p, node) != nil, node+" ran")
+		}
+	case "cut off", "link":
+		require(j.truth.find("network", p, nodeName.FindAllString(in.Text, -1)...) != nil, "the network was intact")
+		require(covered(disturbed, alerting), "it was shorter")
+	case "hot slot", "snapshot loop": // these only repeat an alert, and the truth has neither load nor snapshots
+		j.counts["incidents not judged"]++
+	default:
+		texts = append(texts, in.Text)
+	}
+	for _, text := range texts {
+		if m := tookOver.FindStringSubmatch(text); m != nil {
+			require(slices.ContainsFunc(reigns(m[2]), func(x *fact) bool { return x.node == m[1] && x.from > p.from-alerting }), text)
+		} else if m := elected.FindStringSubmatch(text); m != nil {
+			require(len(reigns(m[1]).find("leads", p.widened(tolerance))) >= must(strconv.Atoi(m[2]))(j.t), text)
+		} else {
+			j.cause(fmt.Sprint(p, " ", text), text, nil, p)
+		}
+	}
+	for _, text := range in.Clients {
+		_, same := j.figures[text]
+		require(same || strings.HasPrefix(text, "meanwhile "), "the timeline lacks the figure: "+text)
+		j.figures[text] = false
+	}
+}
