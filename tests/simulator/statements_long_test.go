@@ -243,6 +243,10 @@ func (j *judge) cause(statement, text string, old *fact, p period) {
 		return
 	}
 	j.counts["causes"]++
+	text, exit, both := strings.Cut(text, "; then or later, ")
+	if both {
+		j.cause(statement, exit, old, period{p.from, j.end})
+	}
 	for _, c := range causes {
 		m := c.text.FindStringSubmatch(text)
 		if m == nil {

@@ -108,7 +108,7 @@ func (s *stage) kill() {
 	}
 	now := s.Leader(old)
 	s.StartAll()
-	s.expect(old, now, "OLD crashed")
+	s.expect(old, now, ".*OLD crashed")
 }
 
 func (s *stage) pause() {

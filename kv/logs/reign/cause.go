@@ -89,6 +89,10 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 		}
 		if next != nil && x.End.Text != "" && known(x.To) {
 			next.Cause = x.End.Text
+			// The exit is proven only after the election, and the process may have hung until then.
+			if exit, exited := r.exit(x.raft.process); silent && exited && x.End.Kind == TimedOut {
+				next.Cause += "; then or later, " + exit.Text
+			}
 		}
 		if next == nil && len(x.raft.doubted) == 0 && x.End.Kind == "" {
 			o.Sure = o.To // the group may have been removed

@@ -63,8 +63,10 @@ var (
 	// variable is a number, an address or a hexadecimal id.
 	variable   = regexp.MustCompile(`\b[0-9a-f]{8,}(?:-[0-9a-f]{4,})*\b|\d+(?:[.:/]\d+)*`)
 	leaderWord = wording(`leader\w*|elected|\bw[oi]ns?\b|majority|master|primary|领导|当选|选举成功`)
-	victory    = wording(`bec[ao]m|elected|\bw[oi]ns?\b|to_? ?leader|(?:new|is|as|am|'m|now)(?: the| a)? leader|acquir|promot|new.?role|成为|当选|选举成功|leader!`)
-	routine    = wording(`\b(?:not?|nil)\b|n't|fail|append|commit|heartbeat|send|sent|reject|lost|follower|snapshot|command|wrong|pre.?vote|不|未`)
+	victory    = wording(`bec[ao]m|elected|\bw[oi]ns?\b|to_? ?leader|(?:new|is|as|am|'m|now)(?: the| a)? leader|` +
+		`acquir|promot|new.?role|成为|当选|选举成功|leader!`)
+	routine = wording(`\b(?:not?|nil)\b|n't|fail|append|commit|heartbeat|send|sent|reject|lost|follower|` +
+		`snapshot|command|wrong|pre.?vote|不|未`)
 	termLabel  = wording(`(?:term|epoch|\bt|任期)(?: is)?\W{0,3}$`)
 	otherLabel = wording(`(?:votes?|tally|count|index|idx|len|with|got|received|\.\w{1,4}|gid|group|state)\W{0,3}$`)
 	nodeLabel  = wording(`(?:\b[sn]|node|server|peer|id|me|self|who|raft|leader|节点)(?: is)?\W{0,3}$`)

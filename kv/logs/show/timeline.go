@@ -269,7 +269,8 @@ func (t *Timeline) list(g reign.Group) {
 			}
 			at = t.clock(x.From)
 		}
-		fmt.Fprintf(t.out, "  %s ▶ %s leads%s: %s\n", t.colour.text(dim, fmt.Sprintf("%15s", at)), t.colour.name(x.Node, x.Node), inTerm(x.Term), safe(x.Proof.Text))
+		fmt.Fprintf(t.out, "  %s ▶ %s leads%s: %s\n", t.colour.text(dim, fmt.Sprintf("%15s", at)),
+			t.colour.name(x.Node, x.Node), inTerm(x.Term), safe(x.Proof.Text))
 	}
 	fmt.Fprintf(t.out, "  %s.\n", g.Doubt.Advice)
 	if at := g.Doubt.At; at != 0 && t.window.Command != nil {
