@@ -1,11 +1,16 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"raftkv/kv/cluster/datadir"
+	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
 
@@ -48,4 +53,39 @@ func TestReplacedReplicaFoundsNoSecondController(t *testing.T) {
 	if got := n.controllerFounders("n1.7"); got != nil {
 		t.Errorf("its successor founds the group again, with %v", got)
 	}
+}
+
+// Raft takes entries of equal index and term for equal, so it would not notice founders with different members.
+func TestLateFounderHasTheSameMembers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 5, 1, 3)
+		n1, dir3, dir4 := c.all["n1"], c.all["n3"].config.Dir, c.all["n4"].config.Dir
+		members := func(n *Node) (servers []raft.Server) {
+			cluster.Eventually(t, "the replica of "+n.config.ID, func() error {
+				g := n.cluster.Group(2)
+				if g == nil {
+					return errors.New("it is not open")
+				}
+				servers = g.Servers()
+				return nil
+			})
+			return servers
+		}
+		c.change(n1, controller.SetBalance(false))
+		c.stop(c.all["n3"])
+		c.stop(c.all["n4"])
+		c.change(n1, controller.AddGroup([]string{"n2", "n3", "n4"}))
+		want := members(c.all["n2"])
+		c.change(n1, controller.ReplaceReplica(2, string(want[1].ID)))
+		if got := members(c.start(3, dir3)); len(got) > 0 {
+			t.Errorf("a replica that replaces a founder begins with %v", got)
+		}
+		dir2 := c.all["n2"].config.Dir
+		c.stop(c.all["n2"]) // no leader changes the members yet
+		if got := members(c.start(4, dir4)); !slices.Equal(got, want) {
+			t.Errorf("n4 begins with %v, and n2 with %v", got, want)
+		}
+		c.start(2, dir2)
+		c.waitForMembers(2, "n2")
+	})
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -290,9 +291,20 @@ func (n *Node) founders(ctx context.Context, g *shard.Group, replica string, has
 	if g.Founded {
 		return nil, nil
 	}
+	// Invariant: all founders write the same members as entry 1, because Raft would not notice a difference. The current map may
+	// have dropped a replica since the first of them did, so the members are those of the map that added the group.
+	first, err := n.cluster.MapAt(shard.CreationEpoch(replica))
+	if err != nil {
+		return nil, fmt.Errorf("read the map that added replica %s: %w", replica, err)
+	}
+	g = first.Group(g.ID)
+	if g == nil || !slices.Contains(g.Replicas, shard.Replica{Node: n.config.ID, ID: replica, Voter: true}) {
+		return nil, nil // it was added later, as a learner
+	}
 	var out []raft.Server
 	for _, r := range g.Replicas {
-		out = append(out, raft.Server{ID: raft.ServerID(r.ID), Address: raft.ServerAddress(m.Node(r.Node).Peer)})
+		node := cmp.Or(m.Node(r.Node), first.Node(r.Node))
+		out = append(out, raft.Server{ID: raft.ServerID(r.ID), Address: raft.ServerAddress(node.Peer)})
 	}
 	return out, nil
 }

@@ -46,8 +46,8 @@ func settle(m *shard.Map, leaders map[uint32]string, gone []string) *Action {
 		case g.Founded:
 		case begins && len(g.Replicas) < whole(m, g, gone):
 			// A first group lost a replica before it was founded, as when a node was
-			// wiped. Some replicas may have begun it with that one and others without
-			// it: raft would not notice that they differ. It has had no slots.
+			// wiped. It may lack a quorum, and nodes of earlier releases may have begun it
+			// with different members. It has had no slots.
 			return &Action{Kind: RemoveGroup, Group: g.ID, Reason: fmt.Sprintf("a new cluster: group %d has %d replicas of %d before it is founded, and begins anew", g.ID, len(g.Replicas), whole(m, g, gone))}
 		case lead != "":
 			return &Action{Kind: FoundGroup, Group: g.ID, Reason: fmt.Sprintf("%s leads it", lead)}
