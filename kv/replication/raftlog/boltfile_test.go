@@ -146,6 +146,10 @@ func TestSalvageOfDamagedBoltPages(t *testing.T) {
 		"last leaf":            func(m *boltImage) []uint64 { return erase(m.leaf(-1)) },
 		"high bit in last key": func(m *boltImage) []uint64 { keyOf(m.leaf(-1), countOf(m.leaf(-1))-1)[0] ^= 1; return nil },
 		"overflow":             func(m *boltImage) []uint64 { setOverflow(m.leaf(0), 1); return nil },
+		"size of last value": func(m *boltImage) []uint64 {
+			m.leaf(-1)[boltPageHeader+countOf(m.leaf(-1))*boltElementSize-1] = 0x7f
+			return []uint64{boltEntries}
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var lost, want []uint64
@@ -167,6 +171,9 @@ func TestSalvageOfDamagedBoltPages(t *testing.T) {
 			case got := <-done:
 				if !slices.Equal(got, want) {
 					t.Errorf("it yields %v, want %v", got, want)
+				}
+				if got := EndUnreadable(dir); got != slices.Contains(lost, boltEntries) {
+					t.Errorf("EndUnreadable is %v without the entries %v", got, lost)
 				}
 			case <-time.After(10 * time.Second):
 				t.Error("it does not end")

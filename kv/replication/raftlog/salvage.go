@@ -79,7 +79,8 @@ func intactInBolt(path string, yield func(*raft.Log) bool) bool {
 		return false
 	}
 	defer s.file.Close()
-	for _, e := range s.elements(s.file.root, nil) {
+	buckets, hasLast := s.elements(s.file.root, nil)
+	for _, e := range buckets {
 		var root uint64
 		var inline boltPage
 		// The only other bucket is empty, so the names, which may be damaged, do not matter.
@@ -87,7 +88,7 @@ func intactInBolt(path string, yield func(*raft.Log) bool) bool {
 			return false
 		}
 	}
-	return !s.failed
+	return hasLast && !s.failed
 }
 
 // boltSalvage visits the pages of log.db that can still be reached. It does not search the others: a free page may hold
@@ -106,9 +107,10 @@ func (s *boltSalvage) try(read func() error) bool {
 	return err == nil
 }
 
-// elements returns the readable elements of the inline page p, or else of the page id.
-func (s *boltSalvage) elements(id uint64, p boltPage) (all []boltElement) {
-	s.try(func() (err error) {
+// elements returns the readable elements of the inline page p, or else of the page id, and whether the last is among them.
+func (s *boltSalvage) elements(id uint64, p boltPage) (all []boltElement, hasLast bool) {
+	hasLast = p != nil // only an inline page may be empty
+	read := s.try(func() (err error) {
 		if p == nil {
 			if p, err = s.file.page(id); err != nil {
 				return err
@@ -118,19 +120,21 @@ func (s *boltSalvage) elements(id uint64, p boltPage) (all []boltElement) {
 			if len(all) > 0 && boltPageHeader+i*boltElementSize >= all[0].from {
 				break // the count is too high: here the data begins
 			}
-			if e, err := p.element(i); err == nil {
+			e, err := p.element(i)
+			hasLast = err == nil
+			if err == nil {
 				all = append(all, e)
 			}
 		}
 		return nil
 	})
-	return all
+	return all, read && hasLast
 }
 
 // walk yields the intact entries under a page that have an index in from..limit-1. Others show that a damaged reference
 // has led to the page. It returns false if yield does.
 func (s *boltSalvage) walk(id uint64, inline boltPage, from, limit uint64, yield func(*raft.Log) bool) bool {
-	all := s.elements(id, inline)
+	all, hasLast := s.elements(id, inline)
 	for i, e := range all {
 		if e.child != 0 {
 			if !s.walk(e.child, nil, s.indexOf(all[i:], from), s.indexOf(all[i+1:], limit), yield) {
@@ -139,6 +143,7 @@ func (s *boltSalvage) walk(id uint64, inline boltPage, from, limit uint64, yield
 			continue
 		}
 		log := new(raft.Log)
+		s.failed = true // unless the entry is yielded
 		if s.try(func() error { return unwrap(e.value, log) }) && log.Index > s.last && from <= log.Index && log.Index < limit {
 			s.last, s.failed = log.Index, false
 			if !yield(log) {
@@ -146,6 +151,7 @@ func (s *boltSalvage) walk(id uint64, inline boltPage, from, limit uint64, yield
 			}
 		}
 	}
+	s.failed = s.failed || !hasLast
 	return true
 }
 
