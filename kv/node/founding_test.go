@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -87,5 +88,27 @@ func TestLateFounderHasTheSameMembers(t *testing.T) {
 		}
 		c.start(2, dir2)
 		c.waitForMembers(2, "n2")
+	})
+}
+
+// Its remaining founder would otherwise never be ready.
+func TestGroupWithoutAQuorumOfFoundersIsRemoved(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 4, 1, 3)
+		n1 := c.all["n1"]
+		c.change(n1, controller.SetBalance(false))
+		c.stop(c.all["n4"])
+		c.change(n1, controller.AddGroup([]string{"n3", "n4"}))
+		time.Sleep(3 * time.Second)
+		if n1.cluster.Map().Group(2) == nil {
+			t.Fatal("the group is removed although n4 may return")
+		}
+		c.start(4, t.TempDir())
+		cluster.Eventually(t, "the removal of group 2", func() error {
+			if n1.cluster.Map().Group(2) != nil || c.all["n3"].cluster.Group(2) != nil {
+				return errors.New("it exists")
+			}
+			return nil
+		})
 	})
 }

@@ -89,7 +89,11 @@ func (co *Controller) Step(ctx context.Context) {
 			}
 			continue
 		}
-		a := plan.Begin(m, leaders, co.gone(g, m), plan.Beginning{Groups: initial.Groups, Nodes: initial.Nodes})
+		gone := co.gone(g, m)
+		a := plan.Begin(m, leaders, gone, plan.Beginning{Groups: initial.Groups, Nodes: initial.Nodes})
+		if a == nil {
+			a = plan.Abandon(m, gone, g.State().MapAt)
+		}
 		if a == nil {
 			co.followPlan(ctx, g)
 			return

@@ -58,6 +58,28 @@ func settle(m *shard.Map, leaders map[uint32]string, gone []string) *Action {
 	return nil
 }
 
+// Abandon returns the removal of a group that has lost founders before its first election and has no quorum of them left, or nil.
+// Raft counts the replicas of the map that added the group; mapAt returns earlier maps.
+func Abandon(m *shard.Map, gone []string, mapAt func(epoch uint64) (*shard.Map, error)) *Action {
+	for _, g := range m.DataGroups() {
+		if g.Founded {
+			continue
+		}
+		g.Replicas = slices.DeleteFunc(slices.Clone(g.Replicas), func(r shard.Replica) bool { return !r.Voter })
+		if len(g.Replicas) > 0 {
+			first, err := mapAt(shard.CreationEpoch(g.Replicas[0].ID))
+			if err != nil || first.Group(g.ID) == nil {
+				continue
+			}
+			if founders := len(first.Group(g.ID).Replicas); len(g.Replicas) == founders || without(&g, gone) > founders/2 {
+				continue
+			}
+		}
+		return &Action{Kind: RemoveGroup, Group: g.ID, Reason: "it lost too many replicas before its first election"}
+	}
+	return nil
+}
+
 // whole returns how many replicas a first group has that has lost none. A node that was gone when the
 // group was made was left out; but one that has joined since may have been in it, and wiped.
 func whole(m *shard.Map, g *shard.Group, gone []string) (count int) {
