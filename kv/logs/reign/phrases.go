@@ -95,7 +95,8 @@ func statementOf(e *event.Event) statement {
 	return s
 }
 
-var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
+// colours also matches the other control sequences of a terminal, such as those that `clear` writes before a test's title.
+var colours = regexp.MustCompile("\x1b\\[[0-9;?]*[A-Za-z]")
 
 // plain returns the beginning of a message without colours and no-break spaces, which copied logs have.
 func plain(msg string) string {
