@@ -115,6 +115,12 @@ func takeWord(p *part, _ *File, b []byte, at int, h *head) (int, bool) {
 	if p.stop == '[' && labelOf(b[at:end]) == termField { // term[3] is no program with its process
 		return 0, false
 	}
+	if p.stop == '[' && capitals[b[at]] { // nor is Server[1]; raft[1] may be the first process of a container
+		f, number, _ := labelled(b[at:])
+		if f == nodeField && len(number) <= maxServerDigits {
+			return 0, false
+		}
+	}
 	h.note(p, b[at:end])
 	return end, true
 }
