@@ -92,7 +92,8 @@ func (g *Group) checkRules() {
 			continue
 		}
 		of, broken := "", ""
-		if !g.Claimed { // package skew checks the order of hashicorp/raft's lines between nodes
+		// Package skew checks the order of hashicorp/raft's lines between nodes. Within one run, votes may arrive after a later election.
+		if !g.Claimed || g.OneRun {
 			of = x.Node
 		}
 		other, again := leaders[x.Term]

@@ -18,8 +18,9 @@ func (r *Reader) settle(g *Group) {
 	old := &g.Reigns[0]
 	for i := 1; i < len(g.Reigns); i++ {
 		next := &g.Reigns[i]
-		if old.raft != nil && next.Term != 0 && next.Term < old.Term && r.ledAt(old, next.From) {
+		if (old.raft != nil || g.OneRun && next.Node != old.Node) && next.Term != 0 && next.Term < old.Term && r.ledAt(old, next.From) {
 			next.To, next.Ended, next.Cause = next.From, true, "its votes arrived after a later election"
+			next.Late = true
 			continue
 		}
 		r.endReign(g, old, next)
@@ -32,6 +33,9 @@ func (r *Reader) settle(g *Group) {
 func (r *Reader) ledAt(x *Reign, at int64) bool {
 	if x.Ended {
 		return x.To > at
+	}
+	if x.raft == nil {
+		return true
 	}
 	a, ended := r.exit(x.raft.process)
 	return !ended || a.Sure > at

@@ -155,7 +155,7 @@ func (r *Reader) AllGroups() []Group {
 		g.Claimed = claimed[s]
 		r.order(&g, s.test)
 		if s.test != nil {
-			g.Failure = s.test.Failure
+			g.Failure, g.OneRun = s.test.Failure, s.test.Title != ""
 		}
 		if claimed[s] || !s.group.Set { // raftkv's terms may begin again, after a recovery
 			g.checkRules()

@@ -26,6 +26,7 @@ type Reign struct {
 	From, To int64
 	Bound    string // of To: "", "at least " or "at most "
 	Ended    bool   // false: it lasts to the end of the logs
+	Late     bool   // it began while a leader of a higher term led, and does not end that reign
 	End      Ending
 	// Cause is the text of the previous reign's End, if that is known to be its predecessor.
 	Cause string
@@ -132,6 +133,7 @@ type Group struct {
 	Name    string
 	Unnamed bool
 	Test    bool // it is of one test among others
+	OneRun  bool // its test has a title, so its terms cannot have begun again
 	Cut     bool // it ends before the logs do
 	Claimed bool // its lines are not those of hashicorp/raft, so they show no crashes and no causes
 	ByLine  bool // its lines have no times

@@ -159,6 +159,9 @@ func (t *Timeline) group(g reign.Group, from, to int64) {
 	for _, text := range g.Violations {
 		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, "! "+safe(text)))
 	}
+	if len(g.Violations) > 0 && !g.OneRun {
+		fmt.Fprintln(t.out, "  No title of a test marks these lines. If they are of several runs, terms begin again and no rule is broken.")
+	}
 	for _, line := range g.Failure {
 		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, safe(line.Text)))
 	}
@@ -285,6 +288,9 @@ func (t *Timeline) list(g reign.Group) {
 func during(g reign.Group, x reign.Reign) string {
 	if g.ByTerm {
 		return ""
+	}
+	if x.Late && g.Claimed {
+		return ", after the election of a higher term"
 	}
 	text := fmt.Sprint(" for ", x.Bound, event.Short(time.Duration(x.To-x.From)))
 	if g.ByLine {

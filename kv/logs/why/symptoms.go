@@ -98,7 +98,11 @@ func (v *View) failedTests() (all []jsonIncident) {
 	}
 	for _, g := range v.finder.groups {
 		if len(g.Violations) > 0 {
-			all = append(all, jsonIncident{Kind: BrokenRule, Text: g.Name + " broke a rule of Raft, if it has one group", Lines: g.Violations})
+			text := g.Name + " broke a rule of Raft, if it has one group"
+			if !g.OneRun {
+				text += " and is one run"
+			}
+			all = append(all, jsonIncident{Kind: BrokenRule, Text: text, Lines: g.Violations})
 		}
 	}
 	return all
