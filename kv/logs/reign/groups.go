@@ -81,6 +81,24 @@ func (r *Reader) Tests(stream int) []*gotest.Test {
 	return nil
 }
 
+// FailedWithoutLeader returns the failed tests that none of the groups belongs to.
+func (r *Reader) FailedWithoutLeader(groups []Group) (all []*gotest.Test) {
+	led := make(map[*gotest.Test]bool)
+	for _, g := range groups {
+		if g.Test {
+			led[g.Reigns[0].story.test.Test] = true
+		}
+	}
+	for _, stream := range slices.Sorted(maps.Keys(r.logs)) {
+		for _, t := range r.Tests(stream) {
+			if len(t.Failure) > 0 && !led[t] && r.logs[stream].tester.Marked() {
+				all = append(all, t)
+			}
+		}
+	}
+	return all
+}
+
 // resolve removes the test from a key if the log has turned out to have none. Its lines may then join those of other logs.
 func (r *Reader) resolve(s timelineKey) timelineKey {
 	if s.test != nil && !r.logs[s.test.stream].several && !r.logs[s.test.stream].tester.Marked() {

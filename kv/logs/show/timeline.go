@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/gotest"
 	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/sanitize"
@@ -97,6 +98,13 @@ func (t *Timeline) Close() error {
 	if len(groups) > 0 && first {
 		fmt.Fprintln(t.out, "No line tells that a node has begun to lead one of these groups.")
 	}
+	if len(groups) > 0 { // without any leader, the wording is the likelier reason
+		for _, test := range t.reader.FailedWithoutLeader(groups) {
+			name := cmp.Or(test.Title, fmt.Sprintf("lines %d to %d", test.First, test.Last))
+			fmt.Fprintf(t.out, "\n%s  no line announces a leader\n", t.colour.text(bold, safe(name)))
+			t.failure(test.Failure)
+		}
+	}
 	t.footer(groups)
 	return t.out.Flush()
 }
@@ -162,11 +170,15 @@ func (t *Timeline) group(g reign.Group, from, to int64) {
 	if len(g.Violations) > 0 && !g.OneRun {
 		fmt.Fprintln(t.out, "  No title of a test marks these lines. If they are of several runs, terms begin again and no rule is broken.")
 	}
-	for _, line := range g.Failure {
-		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, safe(line.Text)))
-	}
+	t.failure(g.Failure)
 	if g.Unnamed || len(g.Violations) > 0 && g.ID == 0 {
 		fmt.Fprintf(t.out, "  %s\n", t.colour.text(dim, "These lines name no group. If they are of several: "+reign.GroupFlags+"."))
+	}
+}
+
+func (t *Timeline) failure(lines []gotest.Line) {
+	for _, line := range lines {
+		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, safe(line.Text)))
 	}
 }
 
