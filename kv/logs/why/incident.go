@@ -53,6 +53,7 @@ type Incident struct {
 
 	weight       time.Duration
 	lasted       string          // its length, if that has bounds
+	probed       bool            // To is the last failed probe; the fault may have lasted until the next one
 	resignations []int64         // the times of those that name this disk
 	absences     []reign.Absence // that it consists of
 	begins       bool            // it is named despite its weight if nothing else is

@@ -43,7 +43,7 @@ func (f *Finder) silences() (all []*Incident) {
 
 // during gives an incident the time of its alerts.
 func (f *Finder) during(t *Incident, alerts ...*condition) *Incident {
-	t.From, t.Proof = alerts[0].from, alerts[0].line
+	t.From, t.Proof, t.probed = alerts[0].from, alerts[0].line, true
 	for _, s := range alerts {
 		t.To, t.Ongoing = max(t.To, s.to), t.Ongoing || !s.over && s.to >= f.last-alertDelay
 	}

@@ -144,6 +144,8 @@ func (v *View) printIncident(out *strings.Builder, t *Incident) {
 		span = fmt.Sprintf("%s to the end of the logs, %s", v.clock(t.From), lasted)
 	case t.length() < time.Millisecond:
 		span = v.clock(t.From)
+	case t.probed:
+		span += " until the last failed probe"
 	}
 	v.part(out, "when", span)
 	v.part(out, "clients", cmp.Or(strings.Join(t.ClientImpact, "; "), "no line shows an effect"))
