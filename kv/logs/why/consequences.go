@@ -97,10 +97,11 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 	return all
 }
 
-// ended reports whether the line that has ended a reign is a part of the incident.
+// ended reports whether the line that has ended a reign is a part of the incident, or the incident has prevented the next election.
 func (t *Incident) ended(o reign.Outage) bool {
 	line := o.Reason.Proof
 	own := slices.Contains(t.Nodes, o.Leader) && t.overlaps(line.Time, line.Time)
+	noMajority := t.Kind == NoQuorum && o.From <= t.To && o.To >= t.To
 	switch o.Reason.Kind {
 	case reign.Crashed, reign.Stopped, reign.Stalled:
 		return slices.ContainsFunc(t.absences, func(a reign.Absence) bool { return a.Node == o.Leader && a.Proof.Time == line.Time })
@@ -112,9 +113,9 @@ func (t *Incident) ended(o reign.Outage) bool {
 		silent := slices.ContainsFunc(t.absences, func(a reign.Absence) bool { // its process wrote no further line
 			return a.Node == o.Leader && a.Kind == reign.Crashed && a.Proof.Time < line.Time && a.To > line.Time
 		})
-		return silent || own && (t.Kind == CutOff || t.Kind == Gone || t.Kind == Hung) || t.Kind == NoQuorum && o.From <= t.To && o.To >= t.To
+		return silent || own && (t.Kind == CutOff || t.Kind == Gone || t.Kind == Hung) || noMajority
 	}
-	return false
+	return noMajority && o.Certain()
 }
 
 // minOutage is the shortest outage that clients may notice. Handovers take less.
