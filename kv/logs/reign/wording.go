@@ -65,8 +65,10 @@ var (
 	leaderWord = wording(`leader\w*|elected|\bw[oi]ns?\b|majority|master|primary|领导|当选|选举成功`)
 	victory    = wording(`bec[ao]m|elected|\bw[oi]ns?\b|to_? ?leader|(?:new|is|as|am|'m|now)(?: the| a)? leader|` +
 		`acquir|promot|new.?role|成为|当选|选举成功|leader!`)
-	routine = wording(`\b(?:not?|nil)\b|n't|fail|append|commit|heartbeat|send|sent|reject|lost|follower|` +
+	routine = wording(`\b(?:not?|nil)\b|n't|fail|append|commit|heartbeat|send|sent|reject|lost|follow|` +
 		`snapshot|command|wrong|pre.?vote|不|未`)
+	// acting begins a line that a leader writes about itself.
+	acting     = wording(`^\W*leader\W{0,3}\d+\W{1,3}term\W{0,3}\d+`)
 	termLabel  = wording(`(?:term|epoch|\bt|任期)(?: is)?\W{0,3}$`)
 	otherLabel = wording(`(?:votes?|tally|count|index|idx|len|with|got|received|\.\w{1,4}|gid|group|state)\W{0,3}$`)
 	nodeLabel  = wording(`(?:\b[sn]|node|server|peer|id|me|self|who|raft|leader|节点)(?: is)?\W{0,3}$`)
@@ -81,6 +83,10 @@ func (all likelyLines) note(e *event.Event, known, shared bool) {
 	at := leaderWord.FindStringIndex(msg)
 	if at == nil {
 		return
+	}
+	// Such lines repeat, but their term tells the reigns apart. So they can stand in for a missing announcement.
+	if head := acting.FindString(msg); head != "" && !known && !victory.MatchString(msg) {
+		msg = head
 	}
 	words := strings.Fields(variable.ReplaceAllString(msg[at[1]:], "0"))
 	key := variable.ReplaceAllString(msg[:at[1]], "0") + strings.Join(words[:min(2, len(words))], " ")
@@ -119,7 +125,7 @@ func (r *Reader) Suggestions() (all []Suggestion) {
 		if len(all) == maxSuggestions || l.score < 0 || l.score == 0 && lines[0].score > 0 {
 			break
 		}
-		expr := expressionOf(l.examples, !l.named)
+		expr := expressionOf(l.examples, !l.named || acting.MatchString(l.examples[0]))
 		if whole := expressionOf([]string{l.raw}, true); !l.named && !strings.Contains(expr, "{node}") && strings.Contains(whole, "{node}") {
 			expr = whole
 		}
@@ -172,6 +178,9 @@ func expressionOf(examples []string, needsNode bool) string {
 		}
 	}
 	expr.WriteString(regexp.QuoteMeta(strings.TrimRight(text[from:end], " -")))
+	if acting.FindString(text) == text { // later in a line, the same words name another server
+		return "^" + blanks.ReplaceAllString(expr.String(), `\s+`)
+	}
 	return blanks.ReplaceAllString(expr.String(), `\s+`)
 }
 
