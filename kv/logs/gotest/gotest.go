@@ -11,7 +11,7 @@ var (
 	verdict = regexp.MustCompile(`^(?:\s*--- (?:PASS|FAIL|SKIP): |\s*\.\.\. Passed|(?:PASS|FAIL)$|(?:ok|FAIL)\s+\S+\s+[\d.]+s|exit status \d)`)
 	// message is the first line of t.Fatalf or t.Logf.
 	message = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
-	failure = regexp.MustCompile(`^\s*--- FAIL: |^Fatal: |^WARNING: DATA RACE|^panic: test timed out|^apply error: |^FAIL\s.*failed\]`)
+	failure = regexp.MustCompile(`^(?:\s*--- FAIL: |Fatal: |WARNING: DATA RACE|panic: test timed out|apply error: |FAIL\s.*failed\])`)
 )
 
 // IsTesterLine reports whether a line is a title or a verdict. Those say nothing about the format of the servers' lines.

@@ -1,6 +1,7 @@
 package reign
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -97,10 +98,29 @@ func (r *Reader) noteStall(e *event.Event) {
 	p.stalls = append(p.stalls, Absence{Interval: i, Ending: Ending{Stalled, text, evidenceOf(e, e.Msg)}, Node: p.Last.Node, Process: p})
 }
 
-var (
-	replicaID    = regexp.MustCompile(`(?:ID:|"(?:peer|to|replica|[a-z-]+-id)":")([A-Za-z][\w-]*)\.\d+[ "]`)
-	refusingAddr = regexp.MustCompile(`([^\s>]+): (?:connect: )?[Cc]onnection refused`)
-)
+var replicaID = regexp.MustCompile(`(?:ID:|"(?:peer|to|replica|[a-z-]+-id)":")([A-Za-z][\w-]*)\.\d+[ "]`)
+
+// mayNameNewNode reports whether replicaID can find a node that no line has named yet. It is far quicker than that expression.
+func (r *Reader) mayNameNewNode(line []byte) bool {
+	for {
+		before, after, _ := bytes.Cut(line, []byte("."))
+		if len(after) == 0 {
+			return false
+		}
+		word := before[bytes.LastIndexAny(before, `:" `)+1:]
+		if len(word) > 0 && word[0] >= 'A' && after[0] >= '0' && after[0] <= '9' && r.named[string(word)] == 0 {
+			return true
+		}
+		line = after
+	}
+}
+
+// refusingAddr returns the address in an error that is Refused.
+func refusingAddr(text string) string {
+	text, _, _ = strings.Cut(strings.Replace(text, "Connection", "connection", 1), ": connection refused")
+	text = strings.TrimSuffix(text, ": connect")
+	return text[strings.LastIndexAny(text, " >")+1:]
+}
 
 // Refused reports whether an error shows that no process listened.
 func Refused(text string) bool { return strings.Contains(strings.ToLower(text), "connection refused") }
@@ -108,8 +128,10 @@ func Refused(text string) bool { return strings.Contains(strings.ToLower(text), 
 // notePeers notes the other nodes that a line of raftkv names.
 func (r *Reader) notePeers(e *event.Event) {
 	name := func(node string) { r.named[node] = cmp.Or(r.named[node], e.Time) }
-	for _, found := range replicaID.FindAllSubmatch(e.Raw, -1) {
-		name(string(found[1]))
+	if r.mayNameNewNode(e.Raw) {
+		for _, found := range replicaID.FindAllSubmatch(e.Raw, -1) {
+			name(string(found[1]))
+		}
 	}
 	peer := ""
 	if e.Msg == logline.Silent {
@@ -120,9 +142,7 @@ func (r *Reader) notePeers(e *event.Event) {
 	if !Refused(failure) || peer == "" && !strings.HasPrefix(e.Msg, "failed to ") { // other lines may pass on old errors
 		return
 	}
-	if found := refusingAddr.FindStringSubmatch(failure); found != nil {
-		peer = cmp.Or(peer, r.peers[found[1]])
-	}
+	peer = cmp.Or(peer, r.peers[refusingAddr(failure)])
 	// A process that has just begun does not listen yet, and a failed dial is logged a little later.
 	if p := r.current(peer); p != nil && p.refused == 0 && (!p.begins || p.listened(e.Time)) {
 		p.refused = e.Time

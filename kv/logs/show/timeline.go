@@ -234,7 +234,9 @@ func (t *Timeline) rows(g reign.Group) (rows []timelineRow) {
 			rows = append(rows, timelineRow{s.From, "  injected fault: " + safe(s.Text)})
 		}
 	}
+	told := make(map[timelineRow]bool) // the causes in the rows of leaders
 	for _, x := range g.Reigns {
+		told[timelineRow{x.From, x.Cause}] = true
 		text := t.colour.text(bold, "▶ ") + t.colour.name(x.Node, x.Node) + " leads" + inTerm(x.Term) + during(g, x)
 		if g.Claimed {
 			text += `: "` + safe(strings.TrimSpace(x.Proof.Text)) + `"`
@@ -251,8 +253,7 @@ func (t *Timeline) rows(g reign.Group) (rows []timelineRow) {
 		if o.Next == "" {
 			text += toTheEnd(g)
 		}
-		told := slices.ContainsFunc(g.Reigns, func(x reign.Reign) bool { return x.From == o.To && x.Cause == o.Reason.Text })
-		if o.Reason.Text != "" && !told {
+		if o.Reason.Text != "" && !told[timelineRow{o.To, o.Reason.Text}] {
 			text += ": " + safe(o.Reason.Text)
 		}
 		rows = append(rows, timelineRow{o.From, "  " + t.colour.text(red, text)})
