@@ -140,7 +140,7 @@ func TestFirstLinesWaitBriefly(t *testing.T) {
 		s := Start(t.Context(), []source.Stream{{Path: source.Stdin, Files: []string{source.Stdin}, Piped: true}},
 			Options{Stdin: in, Filter: &filter.Filter{Since: math.MinInt64, Until: math.MaxInt64}})
 		defer s.Close()
-		io.WriteString(out, "Test (3A): initial election ...\n")
+		io.WriteString(out, "Test (3B): basic agreement ...\n")
 		s.Logs()[0].Next()
 		time.Sleep(time.Minute)
 		began := time.Now()
