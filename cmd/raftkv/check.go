@@ -364,7 +364,7 @@ func faultsText(classes []check.Class) string {
 }
 
 func printCheckProgress(out io.Writer, p check.Progress) {
-	now := "no fault"
+	now := "none active"
 	if p.Fault != "" {
 		now = p.Fault
 	}
@@ -377,7 +377,8 @@ func printCheckProgress(out io.Writer, p check.Progress) {
 			humanize.Count(p.Windows, "window"), problem)
 		return
 	}
-	fmt.Fprintf(out, "%4.0fs  %7d answers  %4d unknown  %5d refused  %3d faults%s  %s\n", p.Elapsed.Seconds(), p.Known, p.Unknown, p.Refused, p.Faults, problem, now)
+	fmt.Fprintf(out, "%4.0fs  %7d answers  %4d unknown  %5d refused  %10s%s  %s\n", p.Elapsed.Seconds(), p.Known, p.Unknown, p.Refused,
+		humanize.Count(p.Faults, "fault"), problem, now)
 }
 
 // words for results, as the table has them.

@@ -57,13 +57,16 @@ type faultOptions struct {
 	seed     uint64
 }
 
+var faultSynonyms = map[faultinject.Kind][]string{faultinject.Isolate: {"partition"}, faultinject.Split: {"partition"}}
+
 // newFaultKind makes the command of one kind of fault.
 func newFaultKind(k faultinject.Help) *cobra.Command {
 	var o faultOptions
 	cmd := &cobra.Command{
-		Use:     string(k.Kind) + strings.Repeat(" ...", min(1, strings.Count(k.Example, " "))),
-		Short:   strings.ToUpper(k.Meaning[:1]) + k.Meaning[1:],
-		Example: fmt.Sprintf("  raftkv fault %s\n  raftkv fault %s --for 10s", k.Example, k.Example),
+		Use:        string(k.Kind) + strings.Repeat(" ...", min(1, strings.Count(k.Example, " "))),
+		SuggestFor: faultSynonyms[k.Kind],
+		Short:      strings.ToUpper(k.Meaning[:1]) + k.Meaning[1:],
+		Example:    fmt.Sprintf("  raftkv fault %s\n  raftkv fault %s --for 10s", k.Example, k.Example),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := append([]string{string(k.Kind)}, args...)
 			if _, err := (faultinject.Names{}).Parse(words); err != nil {

@@ -123,6 +123,9 @@ func showFirst(cmd *cobra.Command, names ...string) {
 func unknownCommand(cmd *cobra.Command, word string) error {
 	text := fmt.Sprintf("unknown command %q for %q", word, cmd.CommandPath())
 	near := commandsNamed(cmd, word)
+	if !cmd.HasParent() && (word == "logs" || word == "logfilter") {
+		near = []string{"the program 'logfilter'"}
+	}
 	if len(near) == 0 {
 		near = cmd.SuggestionsFor(word)
 	}

@@ -60,6 +60,9 @@ func TestSubcommandsAreSuggested(t *testing.T) {
 	for line, says := range map[string]string{
 		"kill n1":          "did you mean 'raftkv node kill' or 'raftkv fault kill'?",
 		"kill n1 --data=a": "did you mean 'raftkv node kill' or 'raftkv fault kill'?",
+		"tour":             "did you mean 'raftkv ui'?",
+		"logs":             "did you mean the program 'logfilter'?",
+		"fault partition":  "'raftkv fault isolate'",
 		"heal":             "did you mean 'raftkv fault heal'?",
 		"start":            "did you mean 'raftkv up' or 'raftkv node start'?",
 		"stop":             "'raftkv down'",

@@ -68,8 +68,9 @@ func newUI() *cobra.Command {
 	var where askedNode
 	var port int
 	cmd := &cobra.Command{
-		Use:   "ui",
-		Short: "Serve the page on which a cluster is watched and broken",
+		Use:        "ui",
+		SuggestFor: []string{"tour"},
+		Short:      "Serve the page on which a cluster is watched and broken",
 		Long: `Serve a page that shows what a cluster does: who leads, what clients notice, what is
 broken and why, in one sentence and on one time axis. Its buttons break nodes, links,
 disks and clocks, and undo that. 'raftkv up' serves it, too, and so does each node at

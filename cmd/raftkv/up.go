@@ -156,7 +156,7 @@ func (o *upOptions) up(ctx context.Context, c *localcluster.Cluster, out io.Writ
 		if o.detach {
 			return o.restoredWhole()
 		}
-		return errors.New("it was not started here, and so is not stopped here")
+		return errors.New("no node was started")
 	}
 	if err := o.greet(ctx, out, c); err != nil {
 		return err
@@ -262,6 +262,7 @@ func (o *upOptions) greet(ctx context.Context, out io.Writer, c *localcluster.Cl
 	if o.detach {
 		fmt.Fprintf(out, "Stop it with:  %s\n", o.command("down"))
 		fmt.Fprintf(out, "Watch it, and break it, at http://%s\n", o.pageNode(ctx, nodes).HTTP)
+		fmt.Fprintf(out, "The same page with a tour of Raft:  %s\n", o.command("ui"))
 	} else {
 		fmt.Fprintln(out, "Ctrl-C stops it and keeps the data.")
 	}

@@ -177,7 +177,7 @@ func describeJobs(j *history.Jobs) (queued, unanswered string) {
 	}
 	unanswered = fmt.Sprintf("jobs kept after LMOVE: %d (none lost); jobs lost after RPOP and BRPOP: %d", j.Kept, j.Unanswered)
 	if len(names) > 0 {
-		unanswered += " (" + strings.Join(names, ", ") + ")"
+		unanswered += " (" + strings.Join(names, ", ") + "), which is allowed: a pop removes its job even if the reply is lost"
 	}
 	return queued, unanswered
 }
