@@ -80,6 +80,12 @@ func (c *Client) run(ctx context.Context, r *request) (kv.Reply, error) {
 		}
 		p.next, p.avoid = nil, nil
 
+		if p.doubt && !p.retried {
+			p.retried = true
+			if hook, ok := ctx.Value(retryHookKey{}).(func()); ok {
+				hook()
+			}
+		}
 		r.asked = time.Now()
 		reply, sent, err := n.do(ctx, r)
 		var final error
@@ -109,6 +115,15 @@ type progress struct {
 	last  error // why the last one was not the end
 	next  *node // where it was sent on to
 	avoid *node // has just said that it knows no leader
+
+	retried bool // an attempt has followed one in doubt
+}
+
+type retryHookKey struct{}
+
+// WithRetryHook returns a context with which Do calls hook, once, before it repeats a write whose outcome is unknown.
+func WithRetryHook(ctx context.Context, hook func()) context.Context {
+	return context.WithValue(ctx, retryHookKey{}, hook)
 }
 
 // afterFailure notes that an attempt got no reply. It returns the error that ends

@@ -30,6 +30,12 @@ func (c *Target) InjectFault(ctx context.Context, f faultinject.Fault, force boo
 
 // postFault asks the nodes to apply a fault, or only to record it if noted is set.
 func (c *Target) postFault(ctx context.Context, f faultinject.Fault, noted, force bool) (st wire.FaultStatus, err error) {
+	if c.DeliverFault != nil {
+		st, delivered := c.DeliverFault(f)
+		if delivered {
+			return st, nil
+		}
+	}
 	body := map[string]any{"fault": f.String(), "noted": noted}
 	if force {
 		body["force"] = true // nodes of earlier versions do not know it

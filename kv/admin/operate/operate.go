@@ -10,6 +10,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 )
 
@@ -41,6 +42,8 @@ type Target struct {
 	// in effect.
 	BeforeStrike func(wire.FaultStatus)
 	AfterStrike  func()
+	// DeliverFault, if set, hands a fault to the nodes without the network's delay. If it reports false, HTTP is used.
+	DeliverFault func(faultinject.Fault) (wire.FaultStatus, bool)
 }
 
 func (c *Target) progressf(format string, args ...any) { c.Progress(fmt.Sprintf(format, args...)) }

@@ -72,6 +72,9 @@ func findBuiltin(name string) (builtin, bool) {
 
 // run executes a line that has words.
 func (t *task) run(ctx context.Context, words []string) (string, error) {
+	if len(words) > 2 && words[0] == "at" { // "at n1: GET x", as in scenarios
+		words = append([]string{strings.TrimSuffix(words[1], ":")}, words[2:]...)
+	}
 	name := strings.ToLower(words[0])
 	if name == "?" || name == "quit" || name == "q" {
 		name = synonyms[name]
@@ -144,6 +147,9 @@ func (t *task) injectFault(ctx context.Context, words []string) (string, error) 
 	st, err := c.InjectFault(ctx, f, len(careful) < len(words))
 	if err != nil {
 		return "", err
+	}
+	if f.Kind == faultinject.Isolate && f.String() == "isolate "+f.Nodes[0] {
+		return f.Nodes[0] + " is cut off; undo it with `heal`", nil
 	}
 	return operate.DescribeInjected(f, st), nil
 }

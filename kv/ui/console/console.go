@@ -15,6 +15,8 @@ import (
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/client"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/wire"
 )
 
 // Options say which cluster the console is for.
@@ -29,6 +31,8 @@ type Options struct {
 	// Progress receives a command's progress messages, one line at a time. It may be called from any goroutine, but not
 	// after Run has returned. If it is nil, Run includes these lines in its result.
 	Progress func(line string)
+	// DeliverFault is that of operate.Target.
+	DeliverFault func(faultinject.Fault) (wire.FaultStatus, bool)
 }
 
 // ErrExit is returned by Run for "exit". The caller decides what to end.
@@ -132,7 +136,7 @@ func (t *task) cluster() *operate.Target {
 	}
 	return &operate.Target{
 		Addrs: t.addrs, Web: web, Password: t.opts.Password, Local: t.opts.Local,
-		Command: FromShell, Progress: t.report,
+		Command: FromShell, Progress: t.report, DeliverFault: t.opts.DeliverFault,
 	}
 }
 

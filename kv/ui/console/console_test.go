@@ -80,6 +80,8 @@ func TestLocalCluster(t *testing.T) {
 		step{"pause leader 9", "nobody leads group 9"}, step{"pause leader", "pause: n"}, step{"heal", "healed: pause n"},
 		step{"cut n1 n2 for 1h", "cut n1 n2 for 1h"},
 		step{"heal", "healed: cut n1 n2 for 1h"}, step{"heal", "no fault was active"},
+		step{"isolate n1", "n1 is cut off"}, step{"at n1: ECHO here", "here"}, step{"heal", "healed: isolate n1"},
+		step{"lose-reply INCR once", "lose-reply"}, step{"incr visits", "outcome unknown; retrying ... (integer) 1"}, step{"heal", ""},
 		step{"move 0-99 2", "100 slots"}, step{"move 0-99 2", "nothing to do: group 2 owns these slots"},
 		step{"events 1000", "slots 0-99"}, step{"hot nodes", "NODE"},
 		step{"kill-all", "undo it with `start`"},
@@ -147,7 +149,7 @@ func TestNothingWaitsSilently(t *testing.T) {
 		if err := <-done; !errors.Is(err, context.Canceled) {
 			t.Errorf("ended by the user: %v", err)
 		}
-		if !strings.Contains(line, "waits for an answer. Nothing can be written or read: n1 and n2 do not answer, and 1 of 3 is no majority") {
+		if !strings.Contains(line, "waits for an answer. Nothing can be written or read: n1 and n2 do not answer, and 1 of 3 is not a majority") {
 			return fmt.Errorf("it says %q", line)
 		}
 		return nil

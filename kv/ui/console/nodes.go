@@ -12,6 +12,13 @@ import (
 
 // chooseNodes returns the node that names contains, or all nodes that are up if it is empty.
 func (t *task) chooseNodes(ctx context.Context, names []string) ([]wire.NodeStatus, error) {
+	if t.opts.Local != nil && len(names) > 0 { // the status would wait for nodes that are cut off
+		if n, err := t.opts.Local.Node(names[0]); err == nil {
+			var known wire.NodeStatus
+			known.ID, known.Redis, known.HTTP = n.ID, n.Redis, n.HTTP
+			return []wire.NodeStatus{known}, nil
+		}
+	}
 	var status wire.Status
 	if _, err := t.cluster().Fetch(ctx, "/v1/status", &status); err != nil {
 		return nil, err

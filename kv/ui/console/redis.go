@@ -41,7 +41,7 @@ func (t *task) redis(ctx context.Context, spec *command.Spec, words []string) (s
 		case spec.FirstKey == 0:
 			reply, err = doOnAnyNode(timeout, c, addrs, words)
 		default:
-			reply, err = c.Do(timeout, words...)
+			reply, err = c.Do(client.WithRetryHook(timeout, t.reportRetry), words...)
 		}
 		if refused, ok := asReplyError(err); ok {
 			if needsOwnConnection(refused) {
@@ -58,6 +58,10 @@ func (t *task) redis(ctx context.Context, spec *command.Spec, words []string) (s
 		text += fmt.Sprintf("\n(%.2fs)", took.Seconds())
 	}
 	return text, err
+}
+
+func (t *task) reportRetry() {
+	t.report("outcome unknown; retrying with the same request number")
 }
 
 // asReplyError returns err as the command's error reply. An error that only describes the outcome of an attempt is not

@@ -11,11 +11,13 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/ui/console"
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/ui/page"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/module"
+	"raftkv/kv/wire"
 )
 
 // A reactor's main never runs.
@@ -24,9 +26,10 @@ func init() { module.Start(module.Page{Parse: controls.ParseScenario, Open: open
 func main() {}
 
 func openPage(local *localcluster.Cluster, played *scenario.Scenario) http.Handler {
-	options := controls.Options{Simulated: true, Scenario: played, Console: console.New(console.Options{Local: local})}
+	deliver := func(f faultinject.Fault) (wire.FaultStatus, bool) { return module.DeliverFault(local, f) }
+	options := controls.Options{Simulated: true, Scenario: played, Console: console.New(console.Options{Local: local, DeliverFault: deliver})}
 	options.Cluster = &operate.Target{
-		Addrs: func() ([]string, error) { return operate.LocalAddrs(local) }, Local: local, Progress: func(string) {},
+		Addrs: func() ([]string, error) { return operate.LocalAddrs(local) }, Local: local, Progress: func(string) {}, DeliverFault: deliver,
 		Command: func(words ...string) string { return strings.Join(append([]string{"raftkv"}, words...), " ") },
 	}
 	// The browser begins a new run for a scenario, once this one has accepted its text.

@@ -1,7 +1,7 @@
 //go:build wasip1
 
 // Command browser is the simulator's host as a WebAssembly module of its own. The playground's worker
-// (kv/ui/page/web/worker.js) calls its exports, and instantiates the simulator's module for it.
+// (kv/ui/page/web/sources/worker.js) calls its exports, and instantiates the simulator's module for it.
 //
 // A text goes in through buffer, and out through emit, as a name, a newline and the text. Times are virtual milliseconds.
 package main
@@ -96,9 +96,9 @@ func begin(r recording.Recording) {
 	})
 }
 
-func now() float64 { return float64(session.World.Now().Milliseconds()) }
+func now() float64 { return float64(session.World.Now()) / float64(time.Millisecond) }
 
-func milliseconds(ms float64) time.Duration { return time.Duration(ms) * time.Millisecond }
+func milliseconds(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }
 
 //go:wasmexport run
 func run(until float64) float64 {

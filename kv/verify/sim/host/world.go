@@ -93,6 +93,13 @@ func (w *World) Run(deadline time.Duration, done func() bool) (bool, error) {
 	return false, w.err
 }
 
+// Step lets a machine's process read its inbox now, before any other process runs. It must not be called during Run.
+func (w *World) Step(machine string) {
+	if p := w.machine(machine).process; p != nil && !p.paused {
+		p.step()
+	}
+}
+
 // Close frees the memory of all processes. Disks and logs can still be read.
 func (w *World) Close() {
 	for _, m := range w.machines {

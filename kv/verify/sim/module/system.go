@@ -97,10 +97,12 @@ func (s *simulatedSystem) Signal(n *localcluster.Node, sig syscall.Signal) error
 	ops := map[syscall.Signal]protocol.Op{
 		syscall.SIGKILL: protocol.Kill, syscall.SIGTERM: protocol.Stop, syscall.SIGSTOP: protocol.Pause, syscall.SIGCONT: protocol.Resume,
 	}
-	order(protocol.Order{Op: ops[sig], Machine: n.ID})
+	orderWithoutWaiting(protocol.Order{Op: ops[sig], Machine: n.ID})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch state := s.states[n.PID]; {
+	case sig == syscall.SIGKILL: // the exit is reported too, but after steps of other nodes
+		nodeNews{Node: n.ID, Process: "down"}.show()
 	case sig == syscall.SIGSTOP && state == localcluster.Running:
 		s.states[n.PID] = localcluster.Paused
 		nodeNews{Node: n.ID, Process: "paused"}.show()

@@ -72,6 +72,7 @@ func (s *Session) Run(deadline time.Duration, done func() bool) (bool, error) {
 		in := s.Inputs[s.sent]
 		request, _ := json.Marshal(Request{s.sent + 1, in.Path, in.Body}) // likewise
 		s.World.Do(protocol.Order{Op: protocol.Ask, Machine: protocol.Driver, Payload: request}, func(protocol.Result) {})
+		s.World.Step(protocol.Driver)
 	}
 }
 
@@ -80,10 +81,10 @@ func (s *Session) next() time.Duration {
 	return min(s.World.Now().Truncate(time.Millisecond)+time.Millisecond, MaxLength)
 }
 
-// Add sends an input in the next millisecond, and returns its number. It replaces all later inputs.
+// Add sends an input at once, and returns its number. It replaces all later inputs.
 func (s *Session) Add(path, body string) (number int, err error) {
-	at := s.next()
-	if at == MaxLength {
+	at := s.World.Now()
+	if s.next() == MaxLength {
 		return 0, fmt.Errorf("a run ends after %v: rewind it, or begin a new one", MaxLength)
 	}
 	s.Inputs = s.Inputs[:s.sent]
