@@ -43,7 +43,7 @@ func TestPage(t *testing.T) {
 		t.Error("Enter plays the film, and presses its first button")
 	}
 	p.wait(`document.querySelector('.film').open`)
-	p.sees("hears of n1 for the last time")
+	p.sees("hears from n1 for the last time")
 	p.keys(kb.Escape)
 	p.wait(`!document.querySelector('.film').open`)
 

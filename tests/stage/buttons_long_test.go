@@ -20,7 +20,7 @@ func TestButtons(t *testing.T) {
 	w.await("all is well", allWell)
 	w.press("freeze", "has not answered for", func() { w.awaitHeadline("since then") })
 	w.awaitHeadline("stepped down") // the balancer may already have made it a leader again
-	w.press("majority", "is no majority", func() {
+	w.press("majority", "is not a majority", func() {
 		cluster.Eventually(t, "the film of a refused write", func() error {
 			text, film, err := w.stage.Write(t.Context(), "SET a 1")
 			if err == nil && (!strings.Contains(text, "(error)") || !strings.Contains(fmt.Sprint(film.Annotations), "goes into no log")) {

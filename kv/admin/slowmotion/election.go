@@ -61,7 +61,7 @@ func (f *Film) annotateElection(lines []*event.Event, rpcs []*rpc, lost int64) (
 		switch e.Msg {
 		case logline.RaftTimeout:
 			silence := short((at - cmp.Or(heard[e.Node], lost)) / 1000)
-			f.annotate(at, e.Node, Timeout, fmt.Sprintf("%s has heard nothing of %s for %s: its timer runs out", e.Node, f.Leader, silence))
+			f.annotate(at, e.Node, Timeout, fmt.Sprintf("%s has had no heartbeat from %s for %s: its election timeout expires", e.Node, f.Leader, silence))
 		case logline.RaftWon:
 			leader = e.Node
 			f.annotate(at, e.Node, Leads, fmt.Sprintf("%s has the votes of a majority: it leads term %d", e.Node, e.Term.Value))
@@ -98,7 +98,7 @@ func (f *Film) lastContacts(rpcs []*rpc, lost int64) map[string]int64 {
 		}
 	}
 	if last > 0 {
-		f.annotate(last, f.Leader, Silent, fmt.Sprintf("%s hears of %s for the last time", to, f.Leader))
+		f.annotate(last, f.Leader, Silent, fmt.Sprintf("%s hears from %s for the last time", to, f.Leader))
 	} else {
 		f.annotate(lost, f.Leader, Silent, fmt.Sprintf("%s is heard of for the last time", f.Leader))
 	}
@@ -132,7 +132,7 @@ func (f *Film) annotateVotes(rpcs []*rpc) {
 		case x.kind == PreVote && x.yes:
 			f.annotate(x.Answered, x.to, Grants, fmt.Sprintf("%s says yes", x.to))
 		case x.kind == PreVote:
-			f.annotate(x.Answered, x.to, Refuses, fmt.Sprintf("%s says no: for it, a leader still lives", x.to))
+			f.annotate(x.Answered, x.to, Refuses, fmt.Sprintf("%s refuses the pre-vote", x.to))
 		case x.yes:
 			f.annotate(x.Answered, x.to, Grants, fmt.Sprintf("%s votes for %s", x.to, x.from))
 		default:

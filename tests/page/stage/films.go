@@ -39,8 +39,8 @@ func election(group uint32, lost, next string, fromMS int64) slowmotion.Film {
 		say(slowmotion.Append, lost, next, at)
 		say(slowmotion.Append, lost, other, at)
 	}
-	tell(60_000, lost, slowmotion.Silent, next+" hears of "+lost+" for the last time")
-	tell(370_000, next, slowmotion.Timeout, next+" has heard nothing of "+lost+" for 0.31 s: its timer runs out")
+	tell(60_000, lost, slowmotion.Silent, next+" hears from "+lost+" for the last time")
+	tell(370_000, next, slowmotion.Timeout, next+" has had no heartbeat from "+lost+" for 0.31 s: its election timeout expires")
 	say(slowmotion.Vote, next, other, 371_000)
 	tell(371_000, next, slowmotion.Asks, next+" votes for itself in term 3, and asks for more votes")
 	say(slowmotion.Yes, other, next, 392_000)

@@ -105,11 +105,11 @@ func higherTerm(own, other uint64) string {
 func voteRefusal(candidate string, term, lastTerm, last uint64, voter wire.RaftState) string {
 	switch {
 	case voter.Leader != "" && voter.Leader != candidate:
-		return fmt.Sprintf("I still take %s for the leader", voter.Leader)
+		return fmt.Sprintf("%s is still my leader", voter.Leader)
 	case term < voter.Term:
 		return higherTerm(voter.Term, term)
 	case voter.Role == wire.RoleLearner:
-		return "I am no voter"
+		return "I am not a voter"
 	case voter.Vote != "" && voter.Vote != candidate:
 		return fmt.Sprintf("I have voted for %s in this term", voter.Vote)
 	case voter.LastTerm > lastTerm:

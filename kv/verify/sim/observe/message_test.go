@@ -22,7 +22,7 @@ func TestRefusalsHaveRaftsReasons(t *testing.T) {
 		{vote, noVote, wire.RaftState{Term: 6, Last: 10, LastTerm: 4}, No, "my log is longer (10 > 9)"},
 		{vote, noVote, wire.RaftState{Term: 6, Vote: "n2", LastTerm: 5}, No, "I have voted for n2 in this term"},
 		{vote, noVote, wire.RaftState{Term: 7, Vote: "n2"}, No, "my term is higher (7 > 6)"},
-		{preVote, noPreVote, wire.RaftState{Term: 5, Leader: "n1", LastTerm: 5}, No, "I still take n1 for the leader"},
+		{preVote, noPreVote, wire.RaftState{Term: 5, Leader: "n1", LastTerm: 5}, No, "n1 is still my leader"},
 		{preVote, noPreVote, wire.RaftState{Term: 5, Vote: "n1", LastTerm: 5}, No, "my last term is higher (5 > 4)"},
 		{entries, noEntries, wire.RaftState{Term: 6}, No, "I have no entry 9 of term 4"},
 		{entries, noEntries, wire.RaftState{Term: 7}, No, "my term is higher (7 > 6)"},
