@@ -118,7 +118,7 @@ func (o *upOptions) servePage(c *localcluster.Cluster, out io.Writer) (*pageServ
 type pageServer struct {
 	panel    *controls.Panel
 	console  *console.Console
-	scenario *scenarioPage
+	scenario *scenarioTabs
 	server   *http.Server
 	listener net.Listener
 	served   chan error
@@ -140,14 +140,14 @@ func openPage(c *operate.Target, ip net.IP, port int) (*pageServer, error) {
 	if c.Password != "" {
 		options.Password = adminsOf(c)
 	}
-	p.scenario = newScenarioPage(options.Password)
+	p.scenario = &scenarioTabs{password: options.Password}
 	options.Scenarios = controls.Scenarios(p.scenario.open)
 	mux, own := http.NewServeMux(), page.New(p.panel, options)
 	mux.Handle("/", own)
 	mux.Handle(scenarioPath+"/", p.scenario)
 	// The page of a scenario that has ended can still open another one, or leave.
 	mux.Handle(scenarioPath+"/page/scenario", http.StripPrefix(scenarioPath, own))
-	p.server = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	p.server = &http.Server{Handler: withTab(mux), ReadHeaderTimeout: 10 * time.Second}
 	go func() { p.served <- p.server.Serve(listener) }()
 	return p, nil
 }
