@@ -49,7 +49,7 @@ var faultButtons = []faultButton{
 		kinds: []faultinject.Kind{faultinject.Isolate}, line: ofLeader("isolate %s"),
 	},
 	{
-		id: "majority", text: "Lose the majority", hint: "what can the rest not do?",
+		id: "majority", text: "Lose the majority", hint: "kill most of the nodes",
 		doing: "Killing %s …", undo: "Bring %s back", undoing: "%s are starting …",
 		kinds: []faultinject.Kind{faultinject.Kill}, line: killMajority,
 	},
@@ -259,6 +259,10 @@ func groupOf(s *summary.Scene, nodes []string) string {
 func (s *Panel) Press(ctx context.Context, id string) error {
 	if s.opts.Scenario != nil {
 		return s.pressScenario(id)
+	}
+	if id == suspendButton || id == resumeButton {
+		s.suspendTraffic(id == suspendButton)
+		return nil
 	}
 	if at := slices.IndexFunc(experiments, func(e experiment) bool { return e.id == id }); at >= 0 {
 		return s.pressExperiment(&experiments[at])

@@ -106,3 +106,14 @@ func (s *Panel) inBackground(do func()) {
 		s.background.Go(do)
 	}
 }
+
+// The Raft view suspends the test clients, whose entries would push the user's own out of sight.
+const suspendButton, resumeButton = "suspend-traffic", "resume-traffic"
+
+func (s *Panel) suspendTraffic(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.traffic != nil && s.lesson == nil { // the demo measures with them
+		s.traffic.Suspend(on)
+	}
+}

@@ -54,6 +54,7 @@ func (q *queue) work() {
 			q.take()
 		}
 		timing.Pause(q.ctx, jobInterval)
+		q.waitWhileSuspended()
 	}
 }
 

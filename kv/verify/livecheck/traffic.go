@@ -33,8 +33,9 @@ type Options struct {
 // Traffic is a load that can be started and stopped again and again. Its methods may be
 // called from any goroutine.
 type Traffic struct {
-	options Options
-	answers atomic.Int64
+	options   Options
+	answers   atomic.Int64
+	suspended atomic.Bool
 
 	jobs, lostJobs atomic.Int64
 
@@ -61,6 +62,7 @@ func New(o Options) *Traffic {
 func (t *Traffic) Start() {
 	t.starting.Lock()
 	defer t.starting.Unlock()
+	t.Suspend(false)
 	if t.closed || t.load.Load() != nil {
 		return
 	}
@@ -73,6 +75,9 @@ func (t *Traffic) Start() {
 	t.load.Store(l)
 	l.start()
 }
+
+// Suspend holds the clients between two operations, or releases them. Unlike Stop, it keeps their keys and counts.
+func (t *Traffic) Suspend(on bool) { t.suspended.Store(on) }
 
 // cleanupTimeout is how long Stop tries to delete the keys. Those of a cluster that does not
 // serve stay: a few short ones.
@@ -115,7 +120,7 @@ func (t *Traffic) State() summary.Traffic {
 			k.resolveSuspect(l.now())
 		}
 	}
-	out := summary.Traffic{On: l != nil, Answers: t.answers.Load(), LastViolation: t.wrong.Load(), Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load()}
+	out := summary.Traffic{On: l != nil && !t.suspended.Load(), Answers: t.answers.Load(), LastViolation: t.wrong.Load(), Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load()}
 	if out.LastViolation != nil {
 		out.Violations, out.CorrectSince = t.wrongs.Load(), out.Answers-t.before.Load()
 	}

@@ -25,6 +25,13 @@ func (p *worker) pace(begin int64, persons, tenths int) {
 	if left := begin + each/2 + p.rnd.Int64N(each) - p.load.now(); left > 0 {
 		timing.Pause(p.ctx, time.Duration(left))
 	}
+	p.waitWhileSuspended()
+}
+
+func (p *worker) waitWhileSuspended() {
+	for p.load.traffic.suspended.Load() && p.ctx.Err() == nil {
+		timing.Pause(p.ctx, 100*time.Millisecond)
+	}
 }
 
 // shutdownGrace is how long a stopping worker waits for a reply. An abandoned write could recreate a deleted key.

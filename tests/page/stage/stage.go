@@ -103,6 +103,10 @@ func (s *Stage) Scene(now, shown time.Time) *summary.Scene {
 func (s *Stage) Press(_ context.Context, button string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if strings.HasSuffix(button, "-traffic") {
+		s.commands = append(s.commands, "press "+button)
+		return nil
+	}
 	f, known := faults[button]
 	if !known {
 		return kv.ReplyError("ERR there is no button " + button)
