@@ -21,3 +21,6 @@ func (r *Runner) Caption(st *Statement) string {
 func (s *Scenario) BeginsStep(st *Statement) bool {
 	return st.Comment != "" || !slices.ContainsFunc(s.Statements, func(st Statement) bool { return st.Comment != "" })
 }
+
+// Hold says whether a viewer waits between two steps. Meanwhile no condition of a background statement times out.
+func (r *Runner) Hold(on bool) { r.held.Store(on) }

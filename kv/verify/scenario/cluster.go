@@ -155,6 +155,8 @@ func (r *Runner) await(ctx context.Context, limit time.Duration, expected string
 			return err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case r.held.Load():
+			deadline = time.Now().Add(limit)
 		case time.Now().After(deadline):
 			if m, ok := errors.AsType[mismatch](err); ok {
 				return mismatch{m.expected, fmt.Sprintf("%s, still after %v", m.actual, limit)}

@@ -52,6 +52,7 @@ type Runner struct {
 	pending sync.WaitGroup // background statements, which must end by themselves
 	running atomic.Int64   // how many run, with scheduled faults
 	joining atomic.Bool
+	held    atomic.Bool  // see Hold
 	added   atomic.Int64 // nodes
 
 	timersCtx  context.Context // of timed faults and traffic, which end with the last statement
