@@ -18,6 +18,7 @@ import (
 // drawnReplica is a row of the Raft view's logs, with its node on the ring.
 type drawnReplica struct {
 	Node, Role, Head, Ring string
+	Folded                 uint64 // the last start-up entry
 	Cells                  []struct {
 		Index                uint64
 		Text                 string
@@ -29,6 +30,7 @@ const drawnReplicas = `[...document.querySelectorAll('[data-replica]')].map(row 
 	Node: row.dataset.replica, Role: row.querySelector('.role').textContent,
 	Head: row.querySelector('.who').innerText.replace(/\s+/g, ' ') + ' ',
 	Ring: [...document.querySelectorAll('[data-node=' + row.dataset.replica + '] text')].map(t => t.textContent).join(' '),
+	Folded: Number(row.querySelector('[data-folded]')?.dataset.folded ?? 0),
 	Cells: [...row.querySelectorAll('[data-index]')].map(c => ({
 		Index: Number(c.dataset.index), Text: [...c.children].filter(e => e.tagName !== 'DEL').map(e => e.textContent).join('|'),
 		Committed: c.matches('.committed'), Compacted: c.matches('.compacted'),
@@ -39,14 +41,14 @@ const drawnReplicas = `[...document.querySelectorAll('[data-replica]')].map(row 
 func (p *tab) ownReplicas() (own []wire.Entries) {
 	p.t.Helper()
 	if p.simulated() { // its view is drawn from the nodes' reports to the simulator; this takes their HTTP ports
-		tell[bool](p, `window.own = null, !import('orders.js').then(m => m.ask('raft?group=1')).then(a => { window.own = a; })`)
+		tell[bool](p, `window.own = null, !import('state/orders.js').then(m => m.ask('raft?group=1')).then(a => { window.own = a; })`)
 		p.wait("window.own")
 		if err := json.Unmarshal([]byte(tell[string](p, "JSON.stringify(window.own)")), &own); err != nil {
 			p.t.Fatal(err)
 		}
 		return own
 	}
-	tell[bool](p, `window.addrs = null, !import('./page/store.js').then(m => { window.addrs = m.known.scene.nodes.map(n => n.http); })`)
+	tell[bool](p, `window.addrs = null, !import('./page/base/store.js').then(m => { window.addrs = m.known.scene.nodes.map(n => n.http); })`)
 	p.wait("window.addrs")
 	for _, addr := range tell[[]string](p, "window.addrs") {
 		var past wire.Past
@@ -80,7 +82,7 @@ func (p *tab) simulated() bool { return tell[bool](p, `!!document.querySelector(
 
 func (p *tab) callStepping(call string) {
 	p.t.Helper()
-	tell[bool](p, fmt.Sprintf(`window.called = false, !import('stepping.js').then(m => { m.%s; window.called = true; })`, call))
+	tell[bool](p, fmt.Sprintf(`window.called = false, !import('state/stepping.js').then(m => { m.%s; window.called = true; })`, call))
 	p.wait("window.called")
 }
 
@@ -113,11 +115,14 @@ func (d *drawnReplica) compare(own wire.Entries) error {
 	if vote == "" {
 		vote = "none"
 	}
+	if s.Role == wire.RoleCandidate && d.Role == "pre-candidate" { // the library has one role for both
+		s.Role = d.Role
+	}
 	head := fmt.Sprintf("%s %s term %d vote: %s commit: %d ", d.Node, s.Role, s.Term, vote, s.Commit)
 	if !strings.HasPrefix(d.Head, head) || d.Ring != fmt.Sprintf("%s term %d %s", d.Node, s.Term, s.Role) {
 		return fmt.Errorf("%q and %q are drawn for %q", d.Head, d.Ring, head)
 	}
-	if len(d.Cells) == 0 || d.Cells[len(d.Cells)-1].Index != s.Last {
+	if len(d.Cells) == 0 && d.Folded != s.Last || len(d.Cells) > 0 && d.Cells[len(d.Cells)-1].Index != s.Last {
 		return fmt.Errorf("the log of %s ends at %d, but is drawn as %+v", d.Node, s.Last, d.Cells)
 	}
 	for _, cell := range d.Cells {
@@ -137,6 +142,7 @@ func (d *drawnReplica) compare(own wire.Entries) error {
 
 const (
 	nextButton = "[data-button=next]:enabled"
+	stepEnded  = `document.querySelector('.guide[aria-busy=false]')`
 	stepTitle  = `document.querySelector('.guide h3')?.textContent`
 )
 
@@ -144,15 +150,17 @@ const (
 func (p *tab) stepThrough(name string) (seen []string) {
 	p.t.Helper()
 	for step := 1; ; step++ {
-		p.wait(fmt.Sprintf(`/Step %d of|lesson|end/.test(%s) && !document.querySelector('.next:disabled')`, step, stepTitle))
+		p.wait(fmt.Sprintf(`/Step %d of|lesson|end/.test(%s) && %s`, step, stepTitle, stepEnded))
 		p.fits()
 		if !strings.Contains(tell[string](p, stepTitle), "Step ") {
 			p.pictureWithPhone(name + "-lesson")
 			return seen
 		}
-		if name != "hot-spot" { // it shows the load instead
+		if p.has(".raftlog") {
 			p.compareReplicas()
 		}
+		p.wait(`!document.querySelector('.logfilter > .note:only-child')`)
+		p.checkPicture()
 		p.pictureWithPhone(fmt.Sprint(name, "-", step))
 		if caption := tell[string](p, `document.querySelector('h1').textContent`); strings.Contains(caption, "$") {
 			p.t.Errorf("a caption has a variable: %s", caption)
@@ -162,48 +170,6 @@ func (p *tab) stepThrough(name string) (seen []string) {
 	}
 }
 
-// takeTour begins at the first stop's question, and ends on the ordinary cluster.
-func (p *tab) takeTour() {
-	p.t.Helper()
-	for i, stop := range []struct {
-		scenario, lesson string
-		shows            map[int]string // by step
-	}{
-		{"failover", "the new leader has it", map[int]string{2: " down term "}},
-		{"snapshot-install", "replaces missing entries", map[int]string{2: "dropped up to", 3: "snapshot: "}},
-		{"hot-spot", "Slots move while clients go on", map[int]string{1: "100%", 2: "group 1 → "}},
-		{"figure-8", "never confirmed", map[int]string{1: "SET x 2", 5: "GET x 1"}},
-		{"lost-reply", "counted twice", map[int]string{1: "INCR visits no reply", 2: "INCR visits 2", 4: "GET orders 1"}},
-	} {
-		// A real cluster's page loads again when the stop's cluster runs.
-		p.wait(fmt.Sprintf(`/Stop %d of/.test(%s) && !document.querySelector('[aria-busy=true]')`, i+1, stepTitle))
-		p.click("[data-guess='1']")
-		seen := p.stepThrough(stop.scenario)
-		for step, text := range stop.shows {
-			if len(seen) < step || !strings.Contains(seen[step-1], text) {
-				p.t.Errorf("step %d of %s does not show %q: %q", step, stop.scenario, text, seen)
-			}
-		}
-		if stop.scenario == "figure-8" {
-			if n := tell[int](p, `[...document.querySelectorAll('.cell del')].filter(d => d.textContent === 'SET x 2').length`); n != 2 {
-				p.t.Errorf("SET x 2 is drawn as overwritten on %d nodes", n)
-			}
-			if p.simulated() && !strings.Contains(seen[3], "no: my last term is higher") {
-				p.t.Errorf("the refused vote is missing: %s", seen[3])
-			}
-		}
-		p.sees(stop.lesson)
-		p.sees("You were right.")
-		p.click(nextButton)
-	}
-	p.sees("Stop 6 of 6")
-	p.click("[data-guess='0']")
-	p.wait(`/n\d (crashed|died).*leads in term/s.test(document.querySelector('.terminal').innerText)`)
-	p.pictureWithPhone("logs")
-	p.click(nextButton)
-	p.sees("Kill the leader")
-}
-
 // playScenario opens a built-in scenario from its tab, and steps through it.
 func (p *tab) playScenario(name string) {
 	p.t.Helper()
@@ -211,6 +177,7 @@ func (p *tab) playScenario(name string) {
 	p.wait(`document.querySelector('.scenarios select')`)
 	p.choose(".scenarios select", strconv.Quote(name))
 	p.click(".scenarios button")
+	p.wait(stepEnded)
 	p.click(nextButton)
 	p.stepThrough(name)
 	p.sees("Every statement held")

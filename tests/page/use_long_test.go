@@ -72,7 +72,7 @@ func TestFaultMenus(t *testing.T) {
 	p.click("[data-control=raft]")
 	p.sees("n1 leads group 1 in term")
 	p.fits()
-	var want []string
+	want := []string{"press suspend-traffic"}
 	for _, x := range [][2]string{
 		{"[data-node=n1] circle", "kill n1"}, {"[data-node=n1] circle", "pause n1"}, {"[data-node=n2] circle", "isolate n2"},
 		{"[data-node=n3] circle", "campaign n3 1"}, {"[data-link='n2 n3']", "cut n2 n3"},

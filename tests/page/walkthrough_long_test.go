@@ -15,27 +15,7 @@ import (
 // compares the Raft view with the replicas.
 func TestWalkThrough(t *testing.T) {
 	t.Run("real", func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults=true"}})
-		port := cluster.FreePorts(t, 1)
-		ui := cluster.StartCommand(t, "ui", "--data", c.Dir(), "--ui-port", fmt.Sprint(port))
-		defer func() {
-			ui.Signal(os.Interrupt)
-			if out, err := ui.Wait(); err != nil {
-				t.Errorf("raftkv ui: %v: %s", err, out)
-			}
-		}()
-		address := fmt.Sprint("http://127.0.0.1:", port)
-		cluster.Eventually(t, "the page is served", func() error {
-			response, err := http.Get(address)
-			if err == nil {
-				response.Body.Close()
-			}
-			return err
-		})
-		p := open(t, browser(t), address, "1280x720", "light")
-		p.mu.Lock()
-		p.offline, p.refused = true, true // a scenario's page ends before the browser has left it
-		p.mu.Unlock()
+		p := openReal(t, realPage(t))
 		p.sees("Raft keeps copies")
 		p.walkThrough()
 		p.press("tour")
@@ -92,4 +72,34 @@ func (p *tab) walkThrough() {
 	p.wait(`/rebuilt its keys|no clear gain/.test(document.body.innerText)`) // a busy machine distorts the times, and the page says so
 	p.pictureWithPhone("race")
 	p.sees("every one of them was right")
+}
+
+// realPage returns the address of the page of a new cluster.
+func realPage(t *testing.T) string {
+	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults=true"}})
+	port := cluster.FreePorts(t, 1)
+	ui := cluster.StartCommand(t, "ui", "--data", c.Dir(), "--ui-port", fmt.Sprint(port))
+	t.Cleanup(func() {
+		ui.Signal(os.Interrupt)
+		if out, err := ui.Wait(); err != nil {
+			t.Errorf("raftkv ui: %v: %s", err, out)
+		}
+	})
+	address := fmt.Sprint("http://127.0.0.1:", port)
+	cluster.Eventually(t, "the page is served", func() error {
+		response, err := http.Get(address)
+		if err == nil {
+			response.Body.Close()
+		}
+		return err
+	})
+	return address
+}
+
+func openReal(t *testing.T, address string) *tab {
+	p := open(t, browser(t), address, "1280x720", "light")
+	p.mu.Lock()
+	p.offline, p.refused = true, true // a scenario's page ends before the browser has left it
+	p.mu.Unlock()
+	return p
 }

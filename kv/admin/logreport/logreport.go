@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/filter"
 	"raftkv/kv/logs/format"
 	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/source"
@@ -21,17 +23,66 @@ import (
 // width fits the page.
 const width = 76
 
-// Report is the output of two commands.
+// Query has the values of logfilter's flags of these names. An empty one keeps all lines.
+type Query struct{ Node, Topic, Level string }
+
+// Report is the nodes' logs, filtered and explained.
 type Report struct {
-	Lines    int    `json:"lines"`    // of all logs
-	Why      string `json:"why"`      // logfilter --why
-	Timeline string `json:"timeline"` // logfilter --timeline --group 1
+	Lines int    `json:"lines"` // of all logs
+	Rows  []Row  `json:"rows"`  // the first maxRows of them, in order of time
+	Why   string `json:"why"`   // logfilter --why
 }
 
-// Of explains the nodes' logs, which it gets by node. It skips lines that do not parse.
-func Of(logs map[string][]byte) (Report, error) {
-	var events []*event.Event
-	var streams []source.Stream
+// Row is a line of a log.
+type Row struct {
+	Raw   string `json:"raw"`
+	Text  string `json:"text"` // as logfilter prints it
+	Node  string `json:"node"`
+	Topic string `json:"topic"`
+	Level string `json:"level"`
+	// RemovedBy names the first flag that rejects the line.
+	RemovedBy string `json:"removed_by,omitempty"`
+	// Evidence marks the proof of the first incident of Why, and the line of that node with which the incident ends.
+	Evidence bool `json:"evidence,omitempty"`
+}
+
+// maxRows bounds a report. A scenario writes a few hundred lines.
+const maxRows = 2000
+
+// Of filters and explains the nodes' logs, which it gets by node. It skips lines that do not parse.
+func Of(logs map[string][]byte, q Query) (Report, error) {
+	level, known := event.ParseLevel(q.Level)
+	if q.Level != "" && !known {
+		return Report{}, fmt.Errorf("there is no level %.40q: use debug, info, warn or error", q.Level)
+	}
+	events, streams := merge(logs)
+	style := show.Style{Width: width, Clock: show.Clock{Mode: "clock", Location: time.Local}}
+	causes, incidents, err := explain(events, streams, style)
+	report := Report{Lines: len(events), Rows: []Row{}, Why: causes}
+	var text strings.Builder
+	printer := show.NewLines(&text, style)
+	for _, e := range events[:min(len(events), maxRows)] {
+		text.Reset()
+		err = errors.Join(err, printer.Event(e, false), printer.Flush())
+		row := Row{Raw: string(e.Raw), Text: strings.TrimSpace(text.String()), Node: e.Node, Topic: e.Topic, Level: e.Level.String()}
+		switch {
+		case q.Topic != "" && !filter.Topics([]string{q.Topic}).Keep(e):
+			row.RemovedBy = "topic"
+		case q.Level != "" && !filter.AtLeast(level).Keep(e):
+			row.RemovedBy = "level"
+		case q.Node != "" && !filter.Nodes([]string{q.Node}).Keep(e):
+			row.RemovedBy = "node"
+		}
+		if len(incidents) > 0 {
+			first := incidents[0]
+			row.Evidence = e.Node == first.Proof.Node && (e.Time == first.Proof.Time || e.Time == first.To)
+		}
+		report.Rows = append(report.Rows, row)
+	}
+	return report, err
+}
+
+func merge(logs map[string][]byte) (events []*event.Event, streams []source.Stream) {
 	parser := format.Detect(nil, format.Options{Format: "json"})
 	for i, node := range slices.Sorted(maps.Keys(logs)) {
 		streams = append(streams, source.Stream{Path: node + "/log/node.jsonl", Node: node, Piped: true}) // so no file is opened
@@ -44,17 +95,17 @@ func Of(logs map[string][]byte) (Report, error) {
 		}
 	}
 	slices.SortStableFunc(events, func(a, b *event.Event) int { return cmp.Compare(a.Time, b.Time) })
-	var causes, timeline strings.Builder
-	var err error
-	style := show.Style{Width: width, Clock: show.Clock{Mode: "clock", Location: time.Local}}
-	window := show.Window{Since: math.MinInt64, Until: math.MaxInt64, Group: func(id uint64) bool { return id == 1 }}
-	for _, view := range []show.View{
-		why.NewView(&causes, why.Options{Style: style, Streams: streams, Window: window}), show.NewTimeline(&timeline, style, window),
-	} {
-		for _, e := range events {
-			err = errors.Join(err, view.Event(e, false))
-		}
-		err = errors.Join(err, view.Close())
+	return events, streams
+}
+
+func explain(events []*event.Event, streams []source.Stream, style show.Style) (text string, incidents []*why.Incident, err error) {
+	var out strings.Builder
+	window := show.Window{Since: math.MinInt64, Until: math.MaxInt64}
+	view, finder := why.NewView(&out, why.Options{Style: style, Streams: streams, Window: window}), why.NewFinder(nil)
+	for _, e := range events {
+		finder.Event(e)
+		err = errors.Join(err, view.Event(e, false))
 	}
-	return Report{len(events), causes.String(), timeline.String()}, err
+	err = errors.Join(err, view.Close())
+	return out.String(), finder.Incidents(), err
 }

@@ -1,5 +1,10 @@
 package summary
 
+import (
+	"raftkv/kv/admin/slowmotion"
+	"raftkv/kv/wire"
+)
+
 // ScenarioRun is the progress of a scenario that plays on the page. A step is a statement with a comment, and those after it
 // that have none.
 type ScenarioRun struct {
@@ -15,9 +20,27 @@ type ScenarioRun struct {
 	Outcomes  map[int]string `json:"outcomes"`
 	Exchanges []Exchange     `json:"exchanges"` // the newest ones, oldest first
 
+	Abandoned bool      `json:"abandoned,omitempty"` // the user has taken the cluster over, and no further statement runs
+	Failover  *Failover `json:"failover,omitempty"`  // the newest one, if the cluster has --trace
+	Sharding  *Sharding `json:"sharding,omitempty"`  // if the cluster has several groups
+
 	Verdict     string `json:"verdict,omitempty"` // a history.Result; empty until the end
 	Explanation string `json:"explanation,omitempty"`
 	Operations  int    `json:"operations"` // that the checker has judged
+}
+
+// Failover is the election in group 1 after a statement has killed its leader.
+type Failover struct {
+	slowmotion.Film
+	KilledUS  int64    `json:"killed"`  // in the film's time
+	HeardUS   int64    `json:"heard"`   // likewise: the new leader's last contact with the old one; 0: unknown
+	TimeoutUS [2]int64 `json:"timeout"` // the range of a follower's election timeout
+}
+
+// Sharding is the shard map, with the load of the busiest slots.
+type Sharding struct {
+	Owners []Owner        `json:"owners"`
+	Slots  []wire.HotSlot `json:"slots"`
 }
 
 // Exchange is a client's command and its reply. Long texts are cut.

@@ -16,7 +16,7 @@ import (
 
 const (
 	// shownEntries is the length of the logs in the Raft view.
-	shownEntries = 16
+	shownEntries = 32
 	// replicaTimeout bounds the wait for a node that has just been paused.
 	replicaTimeout = time.Second
 )
@@ -42,8 +42,8 @@ func (s *Panel) Replicas(ctx context.Context, group uint32) []wire.Entries {
 	return slices.DeleteFunc(out, func(e wire.Entries) bool { return e.Node == "" })
 }
 
-// LogReport explains the logs of a scenario's cluster.
-func (s *Panel) LogReport() (logreport.Report, error) {
+// LogReport filters and explains the logs of a scenario's cluster.
+func (s *Panel) LogReport(q logreport.Query) (logreport.Report, error) {
 	if s.opts.Scenario == nil {
 		return logreport.Report{}, errors.New("only a scenario's logs are explained here: use logfilter")
 	}
@@ -51,5 +51,5 @@ func (s *Panel) LogReport() (logreport.Report, error) {
 	for _, n := range cluster.Nodes() {
 		logs[n.ID] = cluster.Log(n.ID)
 	}
-	return logreport.Of(logs)
+	return logreport.Of(logs, q)
 }

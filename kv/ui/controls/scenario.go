@@ -18,8 +18,9 @@ import (
 
 // The buttons of a scenario.
 const (
-	stepButton = "scenario-step"
-	playButton = "scenario-play" // a second press stops after the current step
+	stepButton    = "scenario-step" // with a suffix such as "-3" it begins only that step, so a press can be repeated
+	abandonButton = "scenario-abandon"
+	playButton    = "scenario-play" // a second press stops after the current step
 )
 
 const (
@@ -91,20 +92,41 @@ func (s *Panel) playScenario(ctx context.Context) {
 			x.Outcomes[e.Line] = e.Outcome
 		})
 	}
-	r := scenario.Start(ctx, file, scenario.Local{Target: s.opts.Cluster}, options)
+	cluster := scenario.Local{Target: s.opts.Cluster}
+	r := scenario.Start(ctx, file, cluster, options)
+	if file.Groups > 1 {
+		defer timing.Background(ctx, func(ctx context.Context) { timing.Every(ctx, shardingInterval, s.recordSharding) })()
+	}
 	captioned := new(scenario.Statement)
+	var killed leaderKill
+	endStep := func(nextLine int) {
+		timing.Pause(ctx, settleTime)
+		s.recordFailover(ctx, killed)
+		killed = leaderKill{}
+		s.recordSharding(ctx)
+		r.Hold(true)
+		defer r.Hold(false)
+		s.awaitTurn(ctx, nextLine)
+	}
 	for st := r.Next(); st != nil; st = r.Next() {
 		if file.BeginsStep(st) {
-			s.awaitTurn(ctx, st.Line)
+			endStep(st.Line)
 			captioned = st
 			s.updateScenario(func(x *summary.ScenarioRun) { x.Step++ })
 		}
 		s.showStatement(st.Line, r.Caption(captioned))
+		before, began := s.currentScene(), time.Now()
 		r.Step()
+		if leader := before.Leader(1); file.Trace && leader != "" && killed.node == "" && !cluster.Running(leader) {
+			killed = leaderKill{leader, began, time.Now()}
+		}
+		if s.currentRun().Abandoned {
+			<-ctx.Done() // the final check would heal the user's faults
+		}
 		s.showStatement(st.Line, r.Caption(captioned)) // the statement may have set a variable
 	}
 	if !r.Failed() {
-		s.awaitTurn(ctx, 0)
+		endStep(0)
 		s.showStatement(0, r.Caption(captioned))
 	}
 	result := r.Finish().Judge(ctx)
@@ -124,12 +146,9 @@ func (s *Panel) showStatement(line int, caption string) {
 
 // awaitTurn ends a step, and waits until stepButton has made the run busy, or for a delay while the scenario plays.
 func (s *Panel) awaitTurn(ctx context.Context, line int) {
-	timing.Pause(ctx, settleTime)
 	s.updateScenario(func(x *summary.ScenarioRun) { x.Line, x.Busy = line, false })
 	for delay := stepDelay; ; {
-		s.mu.Lock()
-		x := s.scenarioRun
-		s.mu.Unlock()
+		x := s.currentRun()
 		if x.Busy {
 			return
 		}
@@ -168,6 +187,12 @@ func (s *Panel) recordCommand(client, node, command string) func(reply string, l
 	}
 }
 
+func (s *Panel) currentRun() *summary.ScenarioRun {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.scenarioRun
+}
+
 func (s *Panel) updateScenario(change func(*summary.ScenarioRun)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -178,12 +203,21 @@ func (s *Panel) updateScenario(change func(*summary.ScenarioRun)) {
 
 // pressScenario handles all presses while a scenario has the cluster. A step during another one is ignored.
 func (s *Panel) pressScenario(id string) error {
-	if id != stepButton && id != playButton {
+	if id == RaceButton {
+		return s.startRaceOnce()
+	}
+	if !strings.HasPrefix(id, stepButton) && id != playButton && id != abandonButton {
 		return errors.New("not now: a scenario controls this cluster")
 	}
 	s.updateScenario(func(x *summary.ScenarioRun) {
-		if x.Verdict == "" {
-			x.Playing, x.Busy = id == playButton && !x.Playing, x.Busy || id == stepButton
+		switch {
+		case x.Verdict != "" || x.Abandoned:
+		case id == abandonButton:
+			x.Abandoned, x.Playing = true, false
+		case id == playButton:
+			x.Playing = !x.Playing
+		case id == stepButton || id == fmt.Sprint(stepButton, "-", x.Step+1):
+			x.Playing, x.Busy = false, true
 		}
 	})
 	select {

@@ -130,7 +130,11 @@ func (t *snapshotTrial) race(ctx context.Context) error {
 	if err := cluster.PauseSnapshots(ctx, t.node.HTTP, writeTime+stepTimeout); err != nil {
 		return err // the pause ends with the restart, or by itself
 	}
-	written, err := t.write(ctx, raceWrites)
+	writes := raceWrites
+	if t.run.Untimed { // counts need no long log to differ clearly
+		writes /= 4
+	}
+	written, err := t.write(ctx, writes)
 	if err != nil {
 		return err
 	}

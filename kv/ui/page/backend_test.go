@@ -76,7 +76,7 @@ func (s *fakeBackend) Replicas(_ context.Context, group uint32) []wire.Entries {
 	return []wire.Entries{{Node: "n1", Group: group}}
 }
 
-func (s *fakeBackend) LogReport() (logreport.Report, error) {
+func (s *fakeBackend) LogReport(logreport.Query) (logreport.Report, error) {
 	return logreport.Report{Why: "n1 died"}, nil
 }
 

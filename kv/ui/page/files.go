@@ -2,18 +2,12 @@ package page
 
 import (
 	"crypto/sha256"
-	"embed"
 	"encoding/hex"
 	"io/fs"
 	"net/http"
 	"path"
 	"strings"
 )
-
-// web holds the page as browsers take it: there is nothing to build.
-//
-//go:embed web
-var web embed.FS
 
 // mediaTypes are the media types of the files that are served; others are not.
 var mediaTypes = map[string]string{

@@ -25,7 +25,7 @@ type Options struct {
 	Stopping <-chan struct{}
 }
 
-// Scenarios starts the cluster of a scenario. Its page is at /scenario/, unless this is the playground.
+// Scenarios starts the cluster of a scenario. Its routes are below /scenario/, unless this is the playground.
 type Scenarios interface {
 	// Library returns the scenarios that the page offers.
 	Library() []ScenarioFile

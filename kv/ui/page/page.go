@@ -34,8 +34,8 @@ type Backend interface {
 	Entries(ctx context.Context, node string, group uint32, from uint64, count int) (wire.Entries, error)
 	// Replicas returns the state and the newest entries of a group's replicas, as far as their nodes answer.
 	Replicas(ctx context.Context, group uint32) []wire.Entries
-	// LogReport returns logfilter's explanation of the nodes' logs.
-	LogReport() (logreport.Report, error)
+	// LogReport returns logfilter's output for the nodes' logs.
+	LogReport(logreport.Query) (logreport.Report, error)
 	// Load returns the slots' heat over time, and the hot keys.
 	Load(ctx context.Context) (summary.Load, error)
 }

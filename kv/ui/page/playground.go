@@ -1,21 +1,30 @@
 package page
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"unicode/utf8"
+
+	"raftkv/kv/ui/tour"
 )
 
 // WritePlayground writes the page as one HTML file whose cluster is simulated in a worker. host is compressed with gzip,
 // and module by package pack; build names the module.
 func WritePlayground(w io.Writer, build string, host, module []byte) error {
 	const element = `<script type="application/octet-stream" id=%q data-build=%q>%s</script>`
-	data := fmt.Sprintf(element+"\n"+element, "host", build, sevenBits(host), "module", build, sevenBits(module))
+	stops, err := json.Marshal(tour.Stops) // a link to a stop must find its scenario before any cluster runs
+	if err != nil {
+		return err
+	}
+	data := fmt.Sprintf(`<p id="loading">Loading the playground … <progress></progress></p>
+<script type="application/json" id="stops">%s</script>`, stops)
+	data += fmt.Sprintf(element+"\n"+element, "host", build, sevenBits(host), "module", build, sevenBits(module))
 	return writeFile(w, "raftkv playground", ` 'wasm-unsafe-eval'; worker-src blob:`, data)
 }
 
 // sevenBits encodes data with seven bits in each character, which is an eighth shorter than base64. The three characters
-// that HTML would change or take for markup are moved up by 128. web/worker.js decodes it.
+// that HTML would change or take for markup are moved up by 128. web/sources/worker.js decodes it.
 func sevenBits(data []byte) (text []byte) {
 	var pending, bits rune
 	put := func(c rune) {

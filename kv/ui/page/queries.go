@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"raftkv/kv/admin/logreport"
 )
 
 const (
@@ -39,8 +41,11 @@ func (h *handler) raft(r *http.Request) (any, error) {
 	return h.backend.Replicas(r.Context(), uint32(group)), nil
 }
 
-// logs answers logfilter's explanation of the nodes' logs.
-func (h *handler) logs(*http.Request) (any, error) { return h.backend.LogReport() }
+// logs answers logfilter's output for the nodes' logs.
+func (h *handler) logs(r *http.Request) (any, error) {
+	q := r.URL.Query()
+	return h.backend.LogReport(logreport.Query{Node: q.Get("node"), Topic: q.Get("topic"), Level: q.Get("level")})
+}
 
 // film answers how a group got another leader.
 func (h *handler) film(r *http.Request) (any, error) {

@@ -58,7 +58,7 @@ func writeFile(w io.Writer, title, policy, data string) error {
 }
 
 // pack returns scenes as the gzip of a JSON list, in base64. Each has only what differs from the
-// one before; page and reader agree on that in web/replay.js.
+// one before; page and reader agree on that in web/sources/replay.js.
 func pack(scenes [][]byte) (string, error) {
 	var packed bytes.Buffer
 	zip, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
@@ -128,6 +128,8 @@ func inlineStyles() (string, error) {
 	return all.String(), err
 }
 
+var relativeImport = regexp.MustCompile(` from '(\.[^']+)'`)
+
 // inlineModules returns an import map with all scripts inside. Modules with such addresses cannot
 // name others relative to themselves, so they name them as the map does.
 func inlineModules() ([]byte, error) {
@@ -137,8 +139,11 @@ func inlineModules() ([]byte, error) {
 			return err
 		}
 		text, err := fs.ReadFile(web, file)
-		text = bytes.ReplaceAll(text, []byte(" from './"), []byte(" from '"))
-		imports[strings.TrimPrefix(file, "web/")] = dataURL(file, text)
+		name := strings.TrimPrefix(file, "web/")
+		text = relativeImport.ReplaceAllFunc(text, func(from []byte) []byte {
+			return []byte(" from '" + path.Join(path.Dir(name), string(relativeImport.FindSubmatch(from)[1])) + "'")
+		})
+		imports[name] = dataURL(file, text)
 		return err
 	})
 	if err != nil {

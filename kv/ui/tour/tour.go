@@ -3,45 +3,54 @@ package tour
 
 // Stop asks for a prediction, shows an experiment, and ends with its lesson.
 type Stop struct {
+	Name     string   `json:"name"` // of its link; web/state/slides.js lists its pictures under this name
 	Title    string   `json:"title"`
 	Intro    string   `json:"intro"`
 	Question string   `json:"ask"`
 	Choices  []string `json:"among"`
 	Correct  int      `json:"right"` // index into Choices
 	Lesson   string   `json:"why"`
-	// Scenario names the built-in scenario that is the experiment. Without one, the stop explains the logs of the first stop.
-	Scenario string `json:"scenario,omitempty"`
+	// Scenario names the built-in scenario that is the experiment.
+	Scenario string `json:"scenario"`
 }
 
 // Stops lists the stops in their order.
-var Stops = []Stop{Failover, snapshots, HotSpot, figure8, exactlyOnce, Logs}
+var Stops = []Stop{Failover, snapshots, HotSpot, slotMove, Logs, figure8, exactlyOnce}
 
 // The stops.
 var (
 	Failover = Stop{
-		Title: "A leader dies", Scenario: "failover",
-		Intro:    "Three nodes keep copies of one log, and one of them leads. We pull the leader's plug.",
+		Name: "Election", Title: "A leader dies", Scenario: "failover",
+		Intro:    "Three nodes keep copies of one log, and one of them leads. We kill the leader.",
 		Question: "What will the clients notice?",
 		Choices:  []string{"nothing", "a pause", "lost writes"}, Correct: 1,
-		Lesson: "The others wait a moment before they believe that a leader is dead, then vote. " +
+		Lesson: "A follower starts an election when its election timeout passes without a heartbeat. " +
 			"Every confirmed write is on a majority, so the new leader has it.",
 	}
 	snapshots = Stop{
-		Title: "Snapshots", Scenario: "snapshot-install",
+		Name: "Snapshots", Title: "Snapshots", Scenario: "snapshot-install",
 		Intro:    "A log cannot grow for ever, so nodes replace old entries by a snapshot of the keys. One node is down meanwhile.",
 		Question: "It needs entries that no log has any more. How does it catch up?",
-		Choices:  []string{"a person copies the data", "the leader sends its snapshot", "it cannot"}, Correct: 1,
+		Choices:  []string{"a person copies the data", "it cannot", "the leader sends its snapshot"}, Correct: 2,
 		Lesson: "A log grows with every write; a snapshot is only as large as the keys. It shortens restarts, and replaces missing entries.",
 	}
 	HotSpot = Stop{
-		Title: "A hot spot", Scenario: "hot-spot",
+		Name: "Sharding", Title: "A hot spot", Scenario: "hot-spot",
 		Intro:    "Suddenly the clients want the same few dozen keys. They all belong to one group, so one leader has all the work.",
 		Question: "What does the cluster do?",
-		Choices:  []string{"nothing: somebody has to be called", "it moves slots to other groups", "it refuses some clients"}, Correct: 1,
-		Lesson: "Keys are spread over 16384 slots. Slots move while clients go on, and nobody gets an error.",
+		Choices:  []string{"it moves keys to other groups", "it waits for an operator", "it refuses some clients"}, Correct: 0,
+		Lesson: "A key always hashes to the same slot, but a slot can change its group. Slots move while clients go on.",
+	}
+	slotMove = Stop{
+		Name: "Slot move", Title: "One slot moves", Scenario: "crash-during-migration",
+		Intro:    "The slot of key b moves from group 1 to group 2. Each group has its own Raft log. Halfway, the leader of group 1 dies.",
+		Question: "Can both groups serve the slot at the same time?",
+		Choices:  []string{"no, never", "yes, during the copy", "yes, after the crash"}, Correct: 0,
+		Lesson: "The target starts serving only after the source has committed that it has stopped. " +
+			"Both facts are in Raft logs, so a crash cannot undo them.",
 	}
 	figure8 = Stop{
-		Title: "Figure 8", Scenario: "figure-8",
+		Name: "Figure 8", Title: "Figure 8", Scenario: "figure-8",
 		Intro:    "The hardest case in the Raft paper. A write reaches two of three nodes, but only in a later term than its own.",
 		Question: "Is a write safe once a majority has it?",
 		Choices:  []string{"yes, always", "no, it can still be overwritten"}, Correct: 1,
@@ -49,15 +58,15 @@ var (
 			"term by counting copies, and older ones with it. The overwritten write was never confirmed.",
 	}
 	exactlyOnce = Stop{
-		Title: "Exactly once", Scenario: "lost-reply",
+		Name: "Exactly once", Title: "Exactly once", Scenario: "lost-reply",
 		Intro:    "A client counts one visit with INCR. The reply is lost, so the client sends the command again.",
 		Question: "What does the counter say then?",
-		Choices:  []string{"1: Raft removes duplicates", "2", "0"}, Correct: 1,
+		Choices:  []string{"0", "1: Raft removes duplicates", "2"}, Correct: 2,
 		Lesson: "Only the reply was lost, not the command. To Raft the retry is a new command, so the visit counted twice. " +
 			"A client id and a sequence number let the group recognize a retry.",
 	}
 	Logs = Stop{
-		Title:    "What happened? Ask the logs",
+		Name: "Log filter", Title: "What happened? Ask the logs", Scenario: "failover",
 		Intro:    "Besides the Raft log, all nodes write log files. logfilter merges them and says who led when, and why that changed.",
 		Question: "How many lines does it take to see the cause?",
 		Choices:  []string{"a few", "all of them"}, Correct: 0,

@@ -72,7 +72,7 @@ func (s *Stage) Replicas(ctx context.Context, group uint32) []wire.Entries {
 }
 
 // LogReport implements page.Backend.
-func (s *Stage) LogReport() (logreport.Report, error) {
+func (s *Stage) LogReport(logreport.Query) (logreport.Report, error) {
 	return logreport.Report{}, kv.ReplyError("ERR a stage has no logs")
 }
 

@@ -1,0 +1,62 @@
+// The server's data, as far as typed modules use it. The Go types are in kv/admin/summary and kv/ui/tour.
+
+/**
+ * @typedef {{name: string, title: string, intro: string, ask: string, among: string[], right: number, why: string, scenario: string}} Stop
+ * @typedef {{from: number, to: number, group: number}} Owner
+ * @typedef {{slot: number, reads: number, writes: number}} HotSlot
+ * @typedef {{owners: Owner[], slots: HotSlot[]|null}} Sharding
+ * @typedef {{kind: string, from: string, to: string, term?: number, sent: number, came: number}} FilmMessage
+ * @typedef {{command: string, reply: string, sent_us: number, replied_us: number}} Exchange
+ *
+ * @typedef {object} Failover Its times are µs since from_ms.
+ * @property {number} from_ms
+ * @property {string} leader
+ * @property {string[]} nodes
+ * @property {FilmMessage[]} messages
+ * @property {{at: number, node: string, kind: string}[]} beats
+ * @property {number} killed
+ * @property {number} heard
+ * @property {[number, number]} timeout
+ *
+ * @typedef {object} ScenarioRun
+ * @property {number} step
+ * @property {number} steps
+ * @property {boolean} busy
+ * @property {string} caption
+ * @property {Exchange[]|null} exchanges
+ * @property {string} [verdict]
+ * @property {string} [explanation]
+ * @property {boolean} [playing]
+ * @property {Failover} [failover]
+ * @property {Sharding} [sharding]
+ *
+ * @typedef {object} Scene
+ * @property {number} at_ms
+ * @property {{id: number, leader: string}[]} groups
+ * @property {{on: boolean}} traffic
+ * @property {ScenarioRun} [scenario]
+ * @property {{running: boolean, failed?: boolean, text: string, more: string}} [snapshot_run]
+ *
+ * @typedef {object} Simulation Its times are virtual ms.
+ * @property {number} at
+ * @property {number} goal
+ * @property {number|null} cursor
+ * @property {boolean} plays
+ * @property {boolean} starts
+ * @property {object} [recorded] set once the module has been compiled
+ *
+ * @typedef {object} Known
+ * @property {Scene|null} scene
+ * @property {Scene|null} live
+ * @property {{scene: Scene, polled: object}|null} frozen
+ * @property {object[]} steps
+ * @property {object[]} events
+ * @property {object[]} films
+ * @property {{node: string, orders: boolean, report: boolean, tour?: Stop[]}} about
+ * @property {string} trouble
+ * @property {object|null} replay
+ * @property {Simulation|null} simulated
+ * @property {number} version
+ */
+
+export {};

@@ -1,0 +1,87 @@
+// The lines of the console and their answers. In the playground they are part of the run, so they follow rewinds and links.
+import { known, changed } from '../base/store.js';
+import { now } from '../base/clock.js';
+import { ownerOf, slotOf } from '../base/slot.js';
+import { look } from '../base/hash.js';
+import { withoutCode } from '../sources/requests.js';
+import { ask, order } from './orders.js';
+import { recordEvent } from './timeline.js';
+
+/** @typedef {{line: string, text: string, bad?: boolean, number?: number, sent_us: number, replied_us: number}} Line */
+
+const KEEP = 200;
+// Such a line has no key, and its effect is an event.
+const FAULT = /^(kill|pause|resume|start|isolate|cut|split|discard|campaign|heal|snapshot|compact|lose-reply|move)\b/;
+
+/** @type {Line[]} */
+const lines = [];
+
+export const forgetLines = () => { lines.length = 0; };
+
+function add(line) {
+  if (lines.push(line) > KEEP) lines.shift();
+  return line;
+}
+
+/**
+ * asOfNow hides the commands and replies that are later than the moment that the playground looks back at.
+ * @type {<T extends {sent_us: number, replied_us: number}>(all: T[]) => T[]}
+ */
+export function asOfNow(all) {
+  if (known.simulated?.cursor == null) return all;
+  const us = now() * 1000 + 1;
+  return all.filter(l => l.sent_us <= us).map(l => (l.replied_us > us ? { ...l, replied_us: 0 } : l));
+}
+
+/** @type {() => Line[]} */
+export const shownLines = () => asOfNow(lines);
+
+/** addressed splits "at n1: GET x" or "n1 GET x" into the node, if any, and the command. @type {(line: string) => string[]} */
+export const addressed = line => /^(?:at )?(n\d+):? +(.+)/.exec(line)?.slice(1) ?? ['', line];
+
+/** replyOf drops the messages of progress, which are for a terminal. @type {(text: string) => string} */
+export const replyOf = text => text.replace(/^waits .*Ctrl-C.*\n/gm, '').replace(/\n(\([\d.]+s\))$/, ' $1');
+
+/** showGroupOf turns to the group of a command's key. @type {(line: string) => Promise<void>} */
+async function showGroupOf(line) {
+  const [, key] = addressed(line)[1].split(/\s+/);
+  if (!key || FAULT.test(line)) return;
+  const { owners } = known.scene?.scenario?.sharding ?? await ask('load').catch(() => ({}));
+  const group = ownerOf(owners ?? [], slotOf(key.replace(/^(["'])(.*)\1$/, '$2')));
+  if (group) look({ group });
+}
+
+/** @type {(line: string) => Promise<void>} */
+export async function runLine(line) {
+  const shown = showGroupOf(line);
+  if (known.simulated) {
+    await shown; // a paused run steps in that group
+    await order('command', { line });
+    return;
+  }
+  const entry = add({ line, text: '', sent_us: now() * 1000, replied_us: 0 });
+  changed();
+  Object.assign(entry, await ask('command', { line }).catch(why => ({ text: why.message, bad: true })), { replied_us: now() * 1000 });
+  changed();
+}
+
+// decode tolerates what an edited recording may have instead of a request.
+function decode(text) {
+  try {
+    return Object(JSON.parse(text));
+  } catch {
+    return {};
+  }
+}
+
+/** recordLine takes the playground's report of a line, or of its answer. @type {(report: object) => Line} */
+export function recordLine({ number, at_us: us, request, answer }) {
+  const line = String(decode(request).line ?? '');
+  const entry = lines.find(l => l.number === number) ?? add({ number, line, text: '', sent_us: us, replied_us: 0 });
+  const { text, error } = decode(answer);
+  if (answer) Object.assign(entry, { text: error ? withoutCode(error) : text ?? '', bad: !!error, replied_us: us });
+  if (FAULT.test(line)) return entry;
+  const reply = replyOf(entry.text).replace(/^outcome unknown.*\n(.*)/, '$1, after a retry').split('\n')[0];
+  recordEvent(us, answer ? `The client gets its reply: ${reply.slice(0, 90)}` : `A client sends ${line.slice(0, 60)}`);
+  return entry;
+}

@@ -1,0 +1,88 @@
+// The logs of a group's replicas in aligned cells, as in the figures of the Raft paper.
+import { narrow } from '../base/hash.js';
+import { number } from '../base/words.js';
+import { entryAt, label, leads, roleText, termStyle, moveStep } from '../state/replica.js';
+import { html, Component } from './html.js';
+import { color } from './colors.js';
+import { Entry } from './entry.js';
+
+/** @typedef {import('../state/replica.js').Replica} Replica */
+/** @typedef {{from: number, to: number, gap?: boolean, startup?: boolean}} Column */
+
+/** startupEnd returns the last index of the entries that set the group up before its first command, or 0 if it is unknown. */
+function startupEnd(replicas) {
+  if (replicas.some(r => r.first > 1)) return 0;
+  const entries = replicas.find(r => r.entries[0]?.index === 1)?.entries ?? [];
+  const used = entries.findIndex((e, i) => e.index !== i + 1 || e.kind === 'commands' || moveStep(e));
+  const setup = entries.slice(0, used < 0 ? undefined : used);
+  const term = setup.findLast(e => e.kind !== 'noop' && e.kind !== 'barrier')?.term; // a later election is no part of it
+  return Math.min(setup.filter(e => e.term <= term).length, ...replicas.map(r => r.last), Math.max(...replicas.map(r => r.commit)));
+}
+
+/** columnsOf chooses the newest indexes, and the end of the shortest log if that is before them. @returns {Column[]} */
+function columnsOf(replicas, count) {
+  const newest = Math.max(count, ...replicas.map(r => r.last));
+  const cells = (from, length) => Array.from({ length }, (_, i) => ({ from: from + i, to: from + i }));
+  const folded = startupEnd(replicas);
+  if (folded > 1 && newest < folded + count) return [{ from: 1, to: folded, startup: true }, ...cells(folded + 1, count - 1)];
+  const shortest = Math.min(...replicas.map(r => r.last || Infinity));
+  if (shortest > newest - count) return cells(newest - count + 1, count);
+  return [...cells(shortest, 1), { from: shortest + 1, to: newest - count + 2, gap: true }, ...cells(newest - count + 3, count - 2)];
+}
+
+/** @param {{r: Replica}} props */
+function Head({ r }) {
+  return html`<div class="who" style=${{ '--node': color(r.node) }}>
+    <p><b class=${leads(r) ? 'name leads' : 'name'}>${r.node}</b><b class="role">${roleText(r)}</b>
+      ${r.term > 0 && html`<span class="term" style=${termStyle(r.term)}>term ${r.term}</span>`}</p>
+    <p class="note">${r.term > 0 && html`<span class="vote">vote: ${r.vote || 'none'}</span>`}<span>commit: ${number(r.commit)}</span>
+      ${r.snapshot > 0 && html`<span class="snapshot">snapshot: ${number(r.snapshot)}</span>`}</p></div>`;
+}
+
+/** @param {{r: Replica, column: Column}} props */
+function Gap({ r, column: { from, to } }) {
+  if (r.last < from && from <= r.unknownUpTo) return html`<div class="cell unknown">not known</div>`;
+  if (r.last < from) return html`<div class="cell none">lacks these</div>`;
+  if (r.first <= from) return html`<div class="cell gap">…</div>`;
+  return html`<div class="cell compacted">${r.first > to ? 'in snapshot' : `dropped up to ${number(r.first - 1)}`}</div>`;
+}
+
+/** @param {{r: Replica, index: number, newest: number, open: () => void}} props */
+function Cell({ r, index, newest, open }) {
+  const old = r.overwritten.find(e => e.index === index);
+  const was = old && html`<del data-tip=${`Overwritten: ${label(old)[0]} of term ${old.term}`}><bdi>${label(old)[0]}</bdi></del>`;
+  if (index > r.last && index <= Math.min(newest, r.unknownUpTo)) return html`<div class="cell unknown">not known</div>`;
+  if (index > r.last) return html`<div class="cell none">${was}</div>`;
+  if (index < r.first) return html`<div class="cell compacted" data-index=${index}>in snapshot</div>`;
+  const e = entryAt(r, index);
+  const [command, more] = label(e);
+  return html`<button class=${`cell ${index <= r.commit ? 'committed' : 'open'} ${e.kind === 'commands' ? '' : 'internal'}`} onClick=${open}
+    style=${termStyle(e.term)} data-index=${index} data-term=${e.term}>
+    <small>term ${e.term || '?'}</small><bdi>${command}</bdi>${more && html`<small><bdi>${more}</bdi></small>`}${was}</button>`;
+}
+
+/** RaftLog takes {replicas: Replica[], group: number}. */
+export class RaftLog extends Component {
+  state = { open: null }; // {replica, index}
+
+  render({ replicas, group }, { open }) {
+    if (!replicas.length) return html`<p class="note">No node has a replica yet.</p>`;
+    const columns = columnsOf(replicas, narrow.matches ? 5 : 7);
+    const newest = Math.max(...replicas.map(r => r.last));
+    const opener = (r, c) => () => this.setState({ open: { replica: r, index: c.from } });
+    // Cells have no key: a click would be lost if its element were replaced while the log grows.
+    const cell = (r, c) => (c.gap ? html`<${Gap} r=${r} column=${c} />`
+      : c.startup ? html`<button class="cell startup" data-folded=${c.to} onClick=${opener(r, c)}>start-up entries</button>`
+        : html`<${Cell} r=${r} index=${c.from} newest=${newest} open=${opener(r, c)} />`);
+    return html`<div class="raftlog" style=${{ '--columns': columns.length }}>
+      <div class="row indexes"><span class="who">index</span>
+        ${columns.map(c => html`<span>${c.from === c.to ? number(c.from) : `${number(c.from)}–${number(c.to)}`}</span>`)}</div>
+      ${replicas.map(r => html`<div class=${`row ${r.process}`} key=${r.node} data-replica=${r.node}>
+        <${Head} r=${r} />${columns.map(c => cell(r, c))}</div>`)}
+      <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>stored, not known to be committed</span>
+        <span><del>overwritten</del></span><span><i class="compacted"></i>compacted</span>
+        <span>grey text: internal entries</span></p></div>
+    ${open && html`<${Entry} key=${`${open.replica.node} ${open.index}`} ...${open} group=${group}
+      close=${() => this.setState({ open: null })} />`}`;
+  }
+}

@@ -1,0 +1,39 @@
+// The experiments with snapshots: two restarts as bars, or the logs while a node is away.
+import { lasting, number } from '../base/words.js';
+import { html } from './html.js';
+import { Experiment } from './buttons.js';
+import { Logs } from './logs.js';
+import { color } from './colors.js';
+
+const NAMES = ['Without a fresh snapshot', 'With a fresh snapshot'];
+const INTRO = { text: 'A snapshot holds the keys as of one entry, so a restart replays only the entries after it.', more: '' };
+
+export function Snapshots({ scene }) {
+  const run = scene.snapshot_run;
+  return html`<${Experiment} scene=${scene} tab="snapshots" says=${run ?? INTRO}>
+    ${run?.button === 'race' ? html`<${Race} run=${run} />` : html`<div class="fill"><${Logs} /></div>`}<//>`;
+}
+
+// RaceCard is the race at the end of the tour's stop.
+export function RaceCard({ run }) {
+  return html`<section class="card wide"><h2>${run.node} restarts twice with the same keys, which clients have overwritten many times</h2>
+    <${Race} run=${run} /><p class=${`outcome ${run.failed ? 'bad' : ''}`}><bdi>${run.text} ${run.failed && run.more}</bdi></p></section>`;
+}
+
+const took = r => (r.restore_us + r.apply_us) / 1000;
+
+function Race({ run }) {
+  const restarts = run.restarts ?? [];
+  const most = Math.max(0.001, ...restarts.map(r => (run.untimed ? r.entries / 1000 : took(r))));
+  const width = us => `${us / 1000 / most * 100}%`;
+  return html`<div class="race" style=${{ '--node': color(run.node) }}>
+    ${NAMES.map((name, i) => {
+      const r = restarts[i];
+      return html`<div><p><b>${name}</b>${r ? html`<span>${i > 0 && 'snapshot loaded, '}${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span>${!run.untimed && html`<b>${lasting(took(r))}</b>`}` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
+        <div class="track">${r && i > 0 && run.untimed && html`<b class="restore">snapshot</b>`}${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i><i style=${{ width: width(run.untimed ? r.entries : r.apply_us) }}></i>`}</div></div>`;
+    })}
+    ${run.untimed ? html`<p class="legend">Computing takes no simulated time, so the bars show entries, each with many writes.</p>`
+    : html`<p class="legend"><span><i class="restore"></i>loading the snapshot, or an older one</span>
+      <span><i></i>replaying entries, each with many writes</span>
+      <span>timed by ${run.node} for its slowest group, without the wait for a leader</span></p>`}</div>`;
+}

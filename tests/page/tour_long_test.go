@@ -1,0 +1,87 @@
+//go:build long
+
+package page_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"raftkv/kv/ui/tour"
+)
+
+// shownAt has a regular expression for the page's text, by stop and step.
+var shownAt = map[string]map[int]string{
+	"Election": {
+		1: `start-up entries term \d+ SET x 1`, 2: `killed.*\d+ ms without a heartbeat.*timeout expires`,
+		3: `SET y 2 waits \d+ ms OK.*PreVote.*RequestVote.*yes.*2 of 3 votes`, 4: " down term ",
+	},
+	"Snapshots": {2: "dropped up to", 3: "snapshot: ", 5: `Without a fresh snapshot [\d,]{3,} entries.*snapshot loaded, \d\d? entr`},
+	"Sharding":  {1: `slot \d shard map group 1.*group 1 on n1 100%`, 2: `Before.*100%.*Now.*group [23] on n\d \d\d%`},
+	"Slot move": {
+		2: "CHUNK.*the logs decide group 1 Group", 3: "FREEZE stops serving Who.* nobody Group", 5: "SEAL.*ACTIVATE.*nobody group 2",
+		6: "ACTIVATE.*new leader", 7: "routes clients group 1 group 2.*DELETE.*GET b 3",
+	},
+	"Figure 8":     {1: "SET x 2", 5: "GET x 1"},
+	"Exactly once": {1: "INCR visits no reply", 2: "INCR visits 2", 4: "GET orders 1"},
+}
+
+// takeTour begins at the first stop's question, and ends on the ordinary cluster.
+func (p *tab) takeTour() {
+	p.t.Helper()
+	for _, stop := range tour.Stops {
+		p.sees(stop.Question)
+		p.wait(stepEnded)
+		p.click(fmt.Sprintf("[data-guess='%d']", stop.Correct))
+		seen := p.stepThrough(strings.ReplaceAll(strings.ToLower(stop.Name), " ", "-"))
+		for step, pattern := range shownAt[stop.Name] {
+			if len(seen) < step || !regexp.MustCompile(pattern).MatchString(seen[step-1]) {
+				p.t.Errorf("step %d of %s does not show %q: %q", step, stop.Name, pattern, seen[min(step-1, len(seen)):])
+			}
+		}
+		p.sees(stop.Lesson)
+		p.sees("You were right.")
+		switch stop.Name {
+		case "Election":
+			p.checkTimeouts()
+		case "Log filter":
+			p.filterLogs()
+		case "Figure 8":
+			p.wait(`[...document.querySelectorAll('.cell del')].filter(d => d.textContent === 'SET x 2').length === 2`)
+			if p.simulated() && !strings.Contains(seen[3], "no: my last term is higher") {
+				p.t.Errorf("the refused vote is missing: %s", seen[3])
+			}
+		}
+		p.click(nextButton)
+	}
+	p.sees("Kill the leader")
+}
+
+// checkTimeouts ties the drawn heartbeats and range to the nodes' real timers. Real processes may be late.
+func (p *tab) checkTimeouts() {
+	p.t.Helper()
+	const inRange = `[...document.querySelectorAll('.lane .expired')].every(mark => {
+		const at = mark.getBoundingClientRect(), range = mark.parentNode.querySelector('.range').getBoundingClientRect();
+		return at.right >= range.left && at.left <= range.right + 3;
+	})`
+	if p.simulated() && !tell[bool](p, inRange) {
+		p.t.Error("a timeout expires outside its range")
+	}
+}
+
+// filterLogs goes back from the lesson, narrows the lines by a click, and returns.
+func (p *tab) filterLogs() {
+	p.t.Helper()
+	p.wait(`document.querySelector('.why + .lines .evidence')`)
+	for range 3 {
+		p.press("previous")
+	}
+	p.sees("logfilter --topic election */log")
+	p.click("[data-filter='node n2']")
+	p.sees("logfilter --topic election --node n2 ")
+	p.wait(`(kept => kept.length > 0 && kept.every(line => /^\S+ n2 .*election: /.test(line.textContent)))(
+		[...document.querySelectorAll('.lines bdi')])`)
+	for range 3 {
+		p.click(nextButton)
+	}
+}
