@@ -88,7 +88,7 @@ test-long: test-tools build playground ## run every test, in about an hour, or t
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own
 	@sh .ci/vuln.sh
 
-lint: ## check what is new since the first release with golangci-lint
+lint: ## check what is new since the first release with golangci-lint, ESLint and tsc
 	@sh .ci/lint.sh
 
 docs: ## write docs/reference from the code

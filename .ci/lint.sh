@@ -24,4 +24,5 @@ for module in . tests/bench; do
 done
 # The linter sees only this machine's platform.
 GOOS=wasip1 GOARCH=wasm go vet ./kv/verify/sim/guest ./kv/verify/sim/module ./kv/ui/playground/module ./kv/verify/sim/browser || status=1
+sh .ci/lint/js/run.sh || status=1
 exit $status
