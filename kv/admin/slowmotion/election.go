@@ -61,7 +61,8 @@ func (f *Film) annotateElection(lines []*event.Event, rpcs []*rpc, lost int64) (
 		switch e.Msg {
 		case logline.RaftTimeout:
 			silence := short((at - cmp.Or(heard[e.Node], lost)) / 1000)
-			f.annotate(at, e.Node, Timeout, fmt.Sprintf("%s has had no heartbeat from %s for %s: its election timeout expires", e.Node, f.Leader, silence))
+			f.annotate(at, e.Node, Timeout, fmt.Sprintf("%s has had no heartbeat from %s for %s: its election timeout expires",
+				e.Node, f.Leader, silence))
 		case logline.RaftWon:
 			leader = e.Node
 			f.annotate(at, e.Node, Leads, fmt.Sprintf("%s has the votes of a majority: it leads term %d", e.Node, e.Term.Value))

@@ -197,7 +197,8 @@ func leaderlessIssues(s *Scene) (out []issue) {
 	if len(cut) > 0 {
 		why, most = append(why, humanize.List(cut)+" "+isOrAre(cut)+" cut off"), max(most, 1)
 	}
-	say := Headline{Severity: Critical, Text: fmt.Sprintf("%s: %s, and %d of %d is not a majority.", what, strings.Join(why, ", "), most, copies)}
+	say := Headline{Severity: Critical, Text: fmt.Sprintf("%s: %s, and %d of %d is not a majority.",
+		what, strings.Join(why, ", "), most, copies)}
 	back := "one of them is"
 	if lacks := copies/2 + 1 - (copies - missing); lacks > 1 {
 		back = fmt.Sprintf("%d of them are", lacks)

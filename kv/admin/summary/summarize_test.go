@@ -235,14 +235,16 @@ func TestSummarize(t *testing.T) {
 			a.gone["n2"], a.gone["n3"] = true, true
 			a.leaders = map[uint32]string{}
 			return a.pass(5000)
-		}, Critical, "Nothing can be written or read: n2 and n3 do not answer, and 1 of 3 is not a majority.", "Nothing is lost: it goes on when one of them is back.", "raftkv node start n2"},
+		}, Critical, "Nothing can be written or read: n2 and n3 do not answer, and 1 of 3 is not a majority.",
+			"Nothing is lost: it goes on when one of them is back.", "raftkv node start n2"},
 		"one is dead, and the others do not hear each other": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
 			a.leaders = map[uint32]string{}
 			return a.pass(6000)
-		}, Critical, "Nothing can be written or read: n2 does not answer, n1 and n3 are cut off, and 1 of 3 is not a majority.", "Links are cut, too. Nothing is lost: it goes on when enough of them hear each other.", "raftkv fault heal"},
+		}, Critical, "Nothing can be written or read: n2 does not answer, n1 and n3 are cut off, and 1 of 3 is not a majority.",
+			"Links are cut, too. Nothing is lost: it goes on when enough of them hear each other.", "raftkv fault heal"},
 		"leaders without a majority go on, because a rule is off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
@@ -354,7 +356,8 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.gone["n2"], a.gone["n3"] = true, true
 			return a.pass(250)
-		}, Critical, "Nothing can be written or read: n2 and n3 do not answer, and 1 of 3 is not a majority.", "Nothing is lost: it goes on when one of them is back.", "raftkv node start n2"},
+		}, Critical, "Nothing can be written or read: n2 and n3 do not answer, and 1 of 3 is not a majority.",
+			"Nothing is lost: it goes on when one of them is back.", "raftkv node start n2"},
 		"nodes tell of a fault before the status does": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.slow, a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
@@ -377,7 +380,8 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.gone["n1"], a.gone["n2"], a.gone["n3"] = true, true, true
 			return a.pass(5000)
-		}, Critical, "Nothing can be written or read: n1, n2 and n3 do not answer, and 0 of 3 is not a majority.", "Nothing is lost: it goes on when 2 of them are back.", "raftkv node start n1"},
+		}, Critical, "Nothing can be written or read: n1, n2 and n3 do not answer, and 0 of 3 is not a majority.",
+			"Nothing is lost: it goes on when 2 of them are back.", "raftkv node start n1"},
 		"slots move": {func(a *fakeCluster) Headline {
 			a.RecordMigrations([]wire.Migration{{Migration: shard.Migration{From: 1, To: 2, Slots: []shard.Range{{0, 1999}}, Reason: "group 1 is hot"}, Progress: &wire.MoveProgress{Keys: 100, Records: 45}}})
 			return a.pass(1000)

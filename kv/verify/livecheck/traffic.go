@@ -120,7 +120,8 @@ func (t *Traffic) State() summary.Traffic {
 			k.resolveSuspect(l.now())
 		}
 	}
-	out := summary.Traffic{On: l != nil && !t.suspended.Load(), Answers: t.answers.Load(), LastViolation: t.wrong.Load(), Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load()}
+	out := summary.Traffic{On: l != nil && !t.suspended.Load(), Answers: t.answers.Load(), LastViolation: t.wrong.Load(),
+		Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load()}
 	if out.LastViolation != nil {
 		out.Violations, out.CorrectSince = t.wrongs.Load(), out.Answers-t.before.Load()
 	}

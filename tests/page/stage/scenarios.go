@@ -132,7 +132,8 @@ var faults = map[string]fault{
 	}},
 	"majority": {"Lose the majority", "Bring both back", "what can one of three not do?", "raftkv node kill n1 n2", func(w *world, at time.Time) {
 		w.failNodes(at, summary.Dead, "n1 and n2 killed", "n1", "n2")
-		w.say = since(at, summary.Critical, "Nothing can be written for %s: n1 and n2 are dead.", "One of three is not a majority. Nothing is lost; start one of them, and it goes on.", "raftkv node start n1")
+		w.say = since(at, summary.Critical, "Nothing can be written for %s: n1 and n2 are dead.",
+			"One of three is not a majority. Nothing is lost; start one of them, and it goes on.", "raftkv node start n1")
 	}},
 	"disk": {"Slow a disk", "Let the disk be fast", "every write waits 200 ms", "raftkv fault slow-disk n3 200ms", func(w *world, at time.Time) {
 		w.broken = append(w.broken, summary.FaultRecord{ID: "disk", Text: "disk of n3 slow", Node: "n3", FromMS: at.UnixMilli()})
