@@ -5,7 +5,7 @@ import { ownerOf, slotOf } from '../base/slot.js';
 import { look } from '../base/hash.js';
 import { withoutCode } from '../sources/requests.js';
 import { ask, order } from './orders.js';
-import { recordEvent } from './timeline.js';
+import { recordEvent, campaigning } from './timeline.js';
 
 /** @typedef {{line: string, text: string, bad?: boolean, number?: number, sent_us: number, replied_us: number}} Line */
 
@@ -80,6 +80,7 @@ export function recordLine({ number, at_us: us, request, answer }) {
   const entry = lines.find(l => l.number === number) ?? add({ number, line, text: '', sent_us: us, replied_us: 0 });
   const { text, error } = decode(answer);
   if (answer) Object.assign(entry, { text: error ? withoutCode(error) : text ?? '', bad: !!error, replied_us: us });
+  if (line.startsWith('campaign ')) campaigning[answer ? 'delete' : 'add'](line.split(' ')[1]);
   if (FAULT.test(line)) return entry;
   const reply = replyOf(entry.text).replace(/^outcome unknown.*\n(.*)/, '$1, after a retry').split('\n')[0];
   recordEvent(us, answer ? `The client gets its reply: ${reply.slice(0, 90)}` : `A client sends ${line.slice(0, 60)}`);

@@ -13,7 +13,7 @@ function ofMessage(m) {
   const vote = m.name === 'RequestVote';
   if (m.answer === 'lost') return `does not get ${m.from}'s ${m.name}`;
   if (m.answer === 'no') return `answers ${m.from} "${answerText(m)}"`;
-  if (vote || m.name === 'PreVote') return `${vote ? 'votes' : 'would vote'} for ${m.from}`;
+  if (vote || m.name === 'PreVote') return vote ? `votes for ${m.from}` : `would vote for ${m.from} (pre-vote)`;
   if (m.name === 'InstallSnapshot') return `installs ${m.from}'s snapshot`;
   return undefined;
 }
@@ -23,7 +23,8 @@ function ofRole(old, now) {
   const newTerm = now.term > old.term;
   if (now.role === 'leader') return old.role !== 'leader' || newTerm ? `has a majority of votes, leads term ${now.term}` : undefined;
   if (now.role === 'candidate' && newTerm) return `starts term ${now.term}, votes for itself, asks for more votes`;
-  if (now.role === 'candidate') return old.role === 'candidate' ? undefined : 'reaches its election timeout, asks for pre-votes';
+  if (now.role === 'candidate' && old.role === 'candidate') return undefined;
+  if (now.role === 'candidate') return now.preVote ? 'reaches its election timeout' : 'is told to start an election';
   if (old.role === 'leader') return newTerm ? `sees term ${now.term}, steps down` : 'steps down';
   if (now.leader && now.leader !== old.leader) return `follows ${now.leader}`;
   return newTerm ? `sees term ${now.term}` : undefined;

@@ -22,12 +22,16 @@ const timelines = new Map();
 const faultsOf = new Map();
 let faults = [];
 
+/** The nodes whose typed "campaign" has no answer yet. Such an election has no pre-vote. @type {Set<string>} */
+export const campaigning = new Set();
+
 /** sinceStart converts a Unix time in µs to ms since the run began. @type {(us: number) => number} */
 export const sinceStart = us => (us - EPOCH * 1000) / 1000;
 
 export function forgetTimelines() {
   timelines.clear();
   faultsOf.clear();
+  campaigning.clear();
   faults = [];
 }
 
@@ -67,6 +71,7 @@ export function recordChange(group, { at_us: us, node, change }) {
       return `${node} closes its replica.`;
     }
     replicas[node] = advance(old, node, change);
+    if (change.message?.name === 'TimeoutNow' || campaigning.has(node)) replicas[node].preVote = false;
     const [text, sender] = [describeChange(old, replicas[node], messages), replicas[change.message?.from]];
     return text && sender && sender.process !== 'running' ? `${text} ${sender.node} had sent this before it stopped.` : text;
   }, messages);
