@@ -1,6 +1,6 @@
 // The phases of one slot's move, from the committed entries of the source and the target; see docs/internals/migration.md.
 // The two logs share no clock. They are merged by the entries' own references: a CHUNK names the source's index that it is complete
-// up to, and INSTALL and ACTIVATE name their attempt.
+// up to, and an ACTIVATE the attempt that was sealed.
 import { slotOf, ownerOf } from '../base/slot.js';
 import { known } from '../base/store.js';
 import { groupState } from './groupstate.js';
@@ -37,7 +37,7 @@ function mergeLogs(source, target) {
   let rank = began;
   for (const entry of target.filter(e => moveStep(e) || writesKey(e))) {
     const [name] = label(entry);
-    if (name === 'INSTALL') rank = source.findLast(e => moveStep(e) === 'THAW' && argument(e, 2) < argument(entry, 4))?.index ?? rank;
+    if (name === 'INSTALL' && steps.some(step => step.name === name)) continue; // a repetition has no known place, and changes no owner
     if (name === 'CHUNK') { // it precedes the source's next step
       const covered = Math.max(rank, argument(entry, 4));
       rank = (source.find(e => moveStep(e) && e.index > covered)?.index ?? source.length + 1) - 1;
