@@ -72,7 +72,8 @@ func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, err
 		return true, nil // which the nodes complain of
 	}
 	if o.password != "" && !slices.Contains(source.Valid(), o.password) {
-		fmt.Fprintf(warn, "raftkv: the password given now is not used: the nodes have theirs from %s, as at an earlier start. Write the new one into the first line of that file, or replace the file with --new-protection\n", path)
+		fmt.Fprintf(warn, "raftkv: the password given now is not used: the nodes have theirs from %s, as at an earlier start. "+
+			"Write the new one into the first line of that file, or replace the file with --new-protection\n", path)
 	}
 	o.password = source.Newest()
 	return true, nil
@@ -85,26 +86,35 @@ func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 		return err
 	}
 	if cmd.Flags().Changed("nodes") && o.spec.Nodes != len(nodes) {
-		return fmt.Errorf("%s has a cluster of %d nodes: leave --nodes out to resume it, and `%s` adds one; or take another folder with --data", c.Dir(), len(nodes), o.command("node", "add"))
+		return fmt.Errorf("%s has a cluster of %d nodes: leave --nodes out to resume it, and `%s` adds one; "+
+			"or take another folder with --data", c.Dir(), len(nodes), o.command("node", "add"))
 	}
 	if groups, err := c.Groups(); err != nil || cmd.Flags().Changed("groups") && o.spec.Groups != groups {
-		return errors.Join(err, fmt.Errorf("%s has a cluster already, and --groups is for new ones: leave it out to resume, or take another folder with --data", c.Dir()))
+		return errors.Join(err, fmt.Errorf("%s has a cluster already, and --groups is for new ones: "+
+			"leave it out to resume, or take another folder with --data", c.Dir()))
 	}
 	if cmd.Flags().Changed("copies") {
-		return fmt.Errorf("%s has a cluster already, and --copies is for new ones: leave it out to resume, and `%s` changes it", c.Dir(), o.command("copies", fmt.Sprint(o.spec.Copies)))
+		return fmt.Errorf("%s has a cluster already, and --copies is for new ones: leave it out to resume, and `%s` changes it",
+			c.Dir(), o.command("copies", fmt.Sprint(o.spec.Copies)))
 	}
 	for _, n := range nodes {
 		if is := logStoreOf(n.Dir); cmd.Flags().Changed("log-store") && is != "" && is != o.logStore.value {
-			return fmt.Errorf("%s has a cluster whose logs are in %s for good: leave --log-store out to resume it, or take another folder with --data", c.Dir(), is)
+			return fmt.Errorf("%s has a cluster whose logs are in %s for good: "+
+				"leave --log-store out to resume it, or take another folder with --data", c.Dir(), is)
 		}
 	}
 	for _, p := range []struct {
 		flag string
 		port int
 		addr string
-	}{{"redis-port", o.spec.RedisPort, nodes[0].Redis}, {"http-port", o.spec.HTTPPort, nodes[0].HTTP}, {"peer-port", o.spec.PeerPort, nodes[0].Peer}} {
+	}{
+		{"redis-port", o.spec.RedisPort, nodes[0].Redis},
+		{"http-port", o.spec.HTTPPort, nodes[0].HTTP},
+		{"peer-port", o.spec.PeerPort, nodes[0].Peer},
+	} {
 		if cmd.Flags().Changed(p.flag) && p.addr != fmt.Sprintf("127.0.0.1:%d", p.port) {
-			return fmt.Errorf("%s has a cluster whose first node is at %s: leave --%s out to resume it, or take another folder with --data", c.Dir(), p.addr, p.flag)
+			return fmt.Errorf("%s has a cluster whose first node is at %s: "+
+				"leave --%s out to resume it, or take another folder with --data", c.Dir(), p.addr, p.flag)
 		}
 	}
 	return o.fitsRunning(nodes)
