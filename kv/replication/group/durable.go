@@ -23,7 +23,7 @@ import (
 //   - nothing else acts on the commit, and no follower learns of it (commitIndex);
 //   - a leader that becomes a follower vouches for no entry before it is on disk
 //     (there as well);
-//   - changes of membership are on disk before raft counts them (raftlog).
+//   - changes of membership, and the first entry of a term, are on disk before raft counts them (raftlog).
 //
 // If the leader crashes meanwhile it has promised nothing: the entry is one that
 // some followers have and that may or may not survive, as any other in flight.

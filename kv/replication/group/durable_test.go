@@ -126,3 +126,30 @@ func testNoSnapshotWithoutAnEntryThatWasRefused(t *testing.T) {
 		t.Errorf("after entry 2: %v, applied up to %d", err, machine.Applied())
 	}
 }
+
+// An entry of an earlier term can be overwritten until a quorum has synced an entry of the leader's term (Raft paper, figure 8).
+func TestOldEntryCommitsOnlyWithASyncedNoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		s.stop(followers...)
+		leader.Propose(setProposal("a", "1"))
+		time.Sleep(2 * time.Second) // it steps down, and only it can win the next election
+		old := leader.raft.LastIndex()
+		if leader.commitIndex() >= old {
+			t.Fatal("the log has no uncommitted entry")
+		}
+		s.disks[leader.Replica()].delay.Store(int64(100 * time.Millisecond))
+		s.start(followers[0])
+		for began := time.Now(); max(leader.commitIndex(), leader.fsm.Applied()) < old; time.Sleep(time.Millisecond) {
+			if time.Since(began) > time.Minute {
+				t.Fatal("the entry is not committed")
+			}
+		}
+		if synced := leader.log.Durable(); synced <= old {
+			t.Errorf("the leader has committed %d and applied %d, but synced only %d: its no-op is on one disk of three",
+				leader.commitIndex(), leader.fsm.Applied(), synced)
+		}
+		s.slowDisks(0)
+	})
+}

@@ -248,15 +248,19 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// early tells whether logs may be written while they are being replicated. A
-// change of membership may not: raft allows the next one as soon as it counts
-// this one as committed.
+// early tells whether logs may be written while they are being replicated. Two kinds may not:
+//
+//   - a change of membership, because Raft allows the next one as soon as it counts this one as committed;
+//   - the no-op that begins a term, because it also commits the entries of earlier terms. Those are on disk already, so no gate
+//     would hold them back, and a crash that loses the no-op would let another leader overwrite them (Raft paper, figure 8).
 func (l *Log) early(logs []*raft.Log, size int) bool {
 	leads := l.opts.Early != nil && l.opts.Early() || l.opts.Broken&Fsync != 0
 	if !leads || !l.writer.room(size) {
 		return false
 	}
-	return !slices.ContainsFunc(logs, func(log *raft.Log) bool { return log.Type == raft.LogConfiguration })
+	return !slices.ContainsFunc(logs, func(log *raft.Log) bool {
+		return log.Type == raft.LogConfiguration || log.Type == raft.LogNoop && l.opts.Broken&Fsync == 0
+	})
 }
 
 // write puts entries on disk.
