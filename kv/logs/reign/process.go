@@ -8,6 +8,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -48,10 +49,9 @@ func (r *Reader) Lives(node string) []*Process { return r.lives[node] }
 
 // ProcessAt returns the last process that a node had started at a time, or nil.
 func (r *Reader) ProcessAt(node string, at int64) *Process {
-	for _, p := range slices.Backward(r.lives[node]) {
-		if p.From <= at {
-			return p
-		}
+	lives := r.lives[node]
+	if i := sort.Search(len(lives), func(i int) bool { return lives[i].From > at }); i > 0 {
+		return lives[i-1]
 	}
 	return nil
 }

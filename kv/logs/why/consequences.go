@@ -74,12 +74,13 @@ func (t *Incident) downSince() int64 {
 
 // mergeQuorumLosses makes one incident of those that kept at least half of the nodes down at the same time.
 func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
+	index, merged := newTimeIndex(all, (*Incident).extent), make(map[*Incident]bool)
 	latestFirst := func(a, b *Incident) int { return cmp.Compare(b.downSince(), a.downSince()) }
 	for _, t := range slices.SortedStableFunc(slices.Values(all), latestFirst) {
 		one := &Incident{Kind: NoQuorum, From: t.downSince(), To: t.To, Ongoing: true, Proof: t.Proof}
 		var parts []*Incident
-		for _, x := range all {
-			if x.downSince() > one.From || x.To < one.From+int64(time.Second)/2 || slices.Contains(one.Nodes, x.Nodes[0]) {
+		for _, x := range index.overlapping(one.From, one.From) {
+			if merged[x] || x.downSince() > one.From || x.To < one.From+int64(time.Second)/2 || slices.Contains(one.Nodes, x.Nodes[0]) {
 				continue
 			}
 			parts, one.Nodes, one.absences = append(parts, x), append(one.Nodes, x.Nodes...), append(one.absences, x.absences...)
@@ -92,9 +93,12 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 		slices.Sort(one.Nodes)
 		one.Text = fmt.Sprintf("%d of %d nodes were down at the same time: %s", len(parts), len(f.nodes), humanize.List(one.Nodes))
 		one.lasted = fmt.Sprint("at least ", event.Short(one.length()))
-		all = append(slices.DeleteFunc(all, func(x *Incident) bool { return slices.Contains(parts, x) }), one)
+		for _, x := range parts {
+			merged[x] = true
+		}
+		all = append(all, one)
 	}
-	return all
+	return slices.DeleteFunc(all, func(x *Incident) bool { return merged[x] })
 }
 
 // ended reports whether the line that has ended a reign is a part of the incident, or the incident has prevented the next election.
@@ -124,11 +128,14 @@ const minOutage = int64(100 * time.Millisecond)
 // addOutages gives each outage to the incident that has ended its leader, or else makes an incident of it. The figures are those
 // of the timeline.
 func (f *Finder) addOutages(all []*Incident) []*Incident {
+	index := newTimeIndex(all, (*Incident).extent)
 	for _, g := range f.groups {
 		for _, o := range g.Outages {
 			impact := fmt.Sprint(f.groupName(g), " had ", o)
-			if i := slices.IndexFunc(all, func(t *Incident) bool { return t.ended(o) }); i >= 0 {
-				t := all[i]
+			proven := cmp.Or(o.Reason.Proof.Time, o.From)
+			candidates := index.overlapping(min(o.From, proven), max(o.To, proven))
+			if i := slices.IndexFunc(candidates, func(t *Incident) bool { return t.ended(o) }); i >= 0 {
+				t := candidates[i]
 				t.ClientImpact = append(t.ClientImpact, impact)
 				if o.To-o.From > int64(time.Second) {
 					t.weight = max(t.weight, minWeight)
@@ -159,20 +166,20 @@ func (f *Finder) addOutages(all []*Incident) []*Incident {
 }
 
 // addClientErrors quotes the alerts that nodes logged during an incident. They may have another cause.
-func (f *Finder) addClientErrors(t *Incident) {
+func (f *Finder) addClientErrors(t *Incident, alerts []*condition) {
 	for _, message := range []string{logline.NoLeader, logline.ClientErrors} {
-		i := slices.IndexFunc(f.states, func(s *condition) bool { return s.what == message && t.overlaps(s.from, s.to) })
+		i := slices.IndexFunc(alerts, func(s *condition) bool { return s.what == message })
 		switch {
 		case i < 0:
 		case message == logline.ClientErrors:
-			text := "meanwhile " + f.states[i].node + " answered with errors"
-			if last := f.states[i].attrs["last"]; last != "" {
+			text := "meanwhile " + alerts[i].node + " answered with errors"
+			if last := alerts[i].attrs["last"]; last != "" {
 				text += fmt.Sprintf(", such as %q", last)
 			}
 			t.ClientImpact = append(t.ClientImpact, text)
 		case len(t.ClientImpact) == 0:
-			name := f.groupName(reign.Group{ID: f.states[i].group.Value})
-			t.ClientImpact = append(t.ClientImpact, "meanwhile "+f.states[i].node+" knew no leader of "+name)
+			name := f.groupName(reign.Group{ID: alerts[i].group.Value})
+			t.ClientImpact = append(t.ClientImpact, "meanwhile "+alerts[i].node+" knew no leader of "+name)
 		}
 	}
 }

@@ -24,7 +24,7 @@ type Line struct {
 	Text   string
 	stream int
 	raw    []byte
-	file   string // where it stands, if it is of no stream
+	file   string // its place; see locate
 }
 
 // endLines maps each line that begins a condition to the line that ends it.

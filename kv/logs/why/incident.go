@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -92,12 +93,13 @@ func (f *Finder) Incidents() []*Incident {
 	all = f.mergeQuorumLosses(all)
 	all = f.addOutages(all)
 	all = f.addRejoins(all)
+	alerts := newTimeIndex(f.states, func(s *condition) (from, to int64) { return s.from, s.to })
 	named := slices.ContainsFunc(all, func(t *Incident) bool { return t.weight >= minWeight })
 	for _, t := range all {
 		if t.begins && !named {
 			t.weight = minWeight
 		}
-		f.addClientErrors(t)
+		f.addClientErrors(t, alerts.overlapping(t.From, t.To))
 	}
 	slices.SortStableFunc(all, func(a, b *Incident) int {
 		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.From, b.From))
@@ -182,20 +184,21 @@ func join(all []*Incident, t *Incident) []*Incident {
 
 // nextStart returns when a node's next process began after a time, or the end of the logs.
 func (f *Finder) nextStart(node string, at int64) int64 {
-	for _, l := range f.reigns.Lives(node) {
-		if l.From > at {
-			return l.From
-		}
+	lives := f.reigns.Lives(node)
+	if i := sort.Search(len(lives), func(i int) bool { return lives[i].From > at }); i < len(lives) {
+		return lives[i].From
 	}
 	return f.last
 }
 
 // deaths are the processes that have ended. One that has logged its reason belongs to the incident of that line.
-func (f *Finder) deaths(known []*Incident) (all []*Incident) {
+func (f *Finder) deaths(incidents []*Incident) (all []*Incident) {
+	index := newTimeIndex(incidents, (*Incident).extent)
 	for _, a := range f.absences {
 		if a.Kind == reign.Stalled {
 			continue
 		}
+		known := index.overlapping(a.Process.Last.Time, f.nextStart(a.Node, a.To))
 		reason := slices.IndexFunc(known, func(t *Incident) bool {
 			last := a.Process.Last.Time
 			return (t.Kind == FailedDisk || t.Kind == Configuration) && t.Nodes[0] == a.Node && t.overlaps(last, last)

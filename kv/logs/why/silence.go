@@ -20,9 +20,10 @@ const probeTimeout = int64(time.Second)
 func (f *Finder) silences() (all []*Incident) {
 	var links [][]*condition // that overlap
 	var end int64
+	absences := newTimeIndex(f.absences, func(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To })
 	for _, s := range f.states {
-		if s.what != logline.Silent || slices.ContainsFunc(f.absences, func(a reign.Absence) bool {
-			return (a.Node == s.about || a.Node == s.node) && min(a.From, a.Proof.Time) < s.line.Time && a.To >= s.line.Time-probeTimeout
+		if s.what != logline.Silent || slices.ContainsFunc(absences.overlapping(s.line.Time-probeTimeout, s.line.Time), func(a reign.Absence) bool {
+			return (a.Node == s.about || a.Node == s.node) && min(a.From, a.Proof.Time) < s.line.Time
 		}) {
 			continue
 		}

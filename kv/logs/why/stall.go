@@ -31,7 +31,10 @@ func (f *Finder) stalls() (all []*Incident) {
 		t := all[i]
 		with := []*Incident{t}
 		for _, x := range all[i+1:] {
-			if x.From < t.To && x.To > t.From && !slices.ContainsFunc(with, func(w *Incident) bool { return w.Nodes[0] == x.Nodes[0] }) {
+			if x.From >= t.To { // absences are sorted
+				break
+			}
+			if x.To > t.From && !slices.ContainsFunc(with, func(w *Incident) bool { return w.Nodes[0] == x.Nodes[0] }) {
 				with = append(with, x)
 			}
 		}

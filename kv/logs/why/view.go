@@ -161,11 +161,8 @@ func (v *View) part(out *strings.Builder, name, text string) {
 
 // line shows a line of a log and where it is.
 func (v *View) line(l Line) string {
-	where := l.file
-	if where == "" {
-		where = place(v.Streams, l)
-	}
-	return fmt.Sprintf("%s: %s", where, l.Text)
+	locate(v.Streams, &l)
+	return fmt.Sprintf("%s: %s", l.file, l.Text)
 }
 
 func (v *View) unknown(out *strings.Builder) {
@@ -221,6 +218,11 @@ type jsonIncident struct {
 func (v *View) json(troubles []*Incident) error {
 	out := json.NewEncoder(sanitize.Writer{To: v.out})
 	out.SetEscapeHTML(false)
+	proofs := make([]*Line, len(troubles))
+	for i, t := range troubles {
+		proofs[i] = &t.Proof
+	}
+	locate(v.Streams, proofs...)
 	stamp := func(t int64) string { return time.Unix(0, t).UTC().Format(time.RFC3339Nano) }
 	for _, t := range troubles {
 		if err := out.Encode(jsonIncident{
