@@ -10,7 +10,8 @@ import (
 // profile, less the longest interval between two heartbeats.
 const shortestSilence = int64((250 - 100) * time.Millisecond)
 
-// promptly is how soon after its reason the end of a reign counts as exact.
+// promptly decides no cause, only rounding. A reign ends between the line of its reason and the line of the new role. If these
+// are closer than this, its length is given without "at most".
 const promptly = int64(50 * time.Millisecond)
 
 // settle gives each reign its end and its cause, and finds the outages between them.

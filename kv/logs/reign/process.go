@@ -28,6 +28,7 @@ type Process struct {
 	begins  bool  // its first line is there
 	stopped bool  // with a shutdown message
 	killed  int64 // when it logged the order to kill it
+	listens int64 // its first line about a replica, or 0: the peer port opens before any replica
 	next    *Process
 	refused int64 // the first refused connection to it after its last line, or 0
 	stalls  []Absence
@@ -81,6 +82,9 @@ func (r *Reader) noteAlive(e *event.Event) {
 	}
 	p.Last.Time, p.Last.Stream, p.Last.Raw = e.Time, e.Stream, append(p.Last.Raw[:0], e.Raw...)
 	p.refused = 0
+	if p.listens == 0 && e.Group.Set {
+		p.listens = e.Time
+	}
 	p.stopped = p.stopped || e.Topic == "node" && e.Msg == logline.Stopped
 }
 
@@ -149,9 +153,12 @@ func (r *Reader) notePeers(e *event.Event) {
 	}
 }
 
-// listened reports whether the process has had the time to open its port, and peers have forgotten their failed dials.
+// redial is how long package transport repeats the error of a failed dial.
+const redial = int64(50 * time.Millisecond)
+
+// listened reports whether a line proves that the process had opened its port, and peers have forgotten their failed dials.
 func (p *Process) listened(at int64) bool {
-	return p.killed != 0 || at-p.From > int64(time.Second)
+	return p.killed != 0 || p.listens != 0 && at-p.listens > redial+precision
 }
 
 // Nodes lists the nodes that have a log or are named in one.

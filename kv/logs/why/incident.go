@@ -71,7 +71,8 @@ func (t *Incident) length() time.Duration { return time.Duration(t.To - t.From) 
 // overlaps reports whether the incident lasted during a part of a time.
 func (t *Incident) overlaps(from, to int64) bool { return t.From <= to && t.To >= from }
 
-// alertDelay is how late a node's health monitor may log the beginning or the end of a condition.
+// alertDelay is how late a node's health monitor may log the beginning or the end of a condition: the sum of
+// checkInterval and alertResolveAfter in package diagnostics.
 const alertDelay = int64(4 * time.Second)
 
 // Incidents returns what was wrong, the worst first. Call it once, at the end.
@@ -169,15 +170,19 @@ func (f *Finder) selfReported() (all []*Incident) {
 	return all
 }
 
-// join adds an incident, to one of its kind on the same node if it repeats that.
+// join adds an incident, or extends the last one of its kind and node. It decides no cause: across a gap, it only groups equal texts.
 func join(all []*Incident, t *Incident) []*Incident {
-	for _, x := range all {
-		if x.Kind == t.Kind && slices.Equal(x.Nodes, t.Nodes) && x.overlaps(t.From-alertDelay, t.To) {
+	for _, x := range slices.Backward(all) {
+		if x.Kind != t.Kind || !slices.Equal(x.Nodes, t.Nodes) {
+			continue
+		}
+		if x.overlaps(t.From, t.To) || x.Text == t.Text && x.overlaps(t.From-alertDelay, t.To) {
 			x.From, x.To = min(x.From, t.From), max(x.To, t.To)
 			x.Ongoing = t.Ongoing
 			x.weight = max(x.weight, t.weight, x.length())
 			return all
 		}
+		break
 	}
 	return append(all, t)
 }

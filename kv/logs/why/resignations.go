@@ -3,6 +3,7 @@ package why
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"raftkv/kv/platform/logline"
 )
@@ -14,8 +15,13 @@ func (f *Finder) addResignations(all []*Incident) []*Incident {
 			continue
 		}
 		reason := p.attrs["reason"]
+		// The reason names the cause. The time only selects the alert that reports the same condition.
+		kind := SlowDisk
+		if strings.HasSuffix(reason, " full") {
+			kind = FullDisk
+		}
 		disk := slices.IndexFunc(all, func(t *Incident) bool {
-			return (t.Kind == SlowDisk || t.Kind == FullDisk) && reason != logline.EntriesLost &&
+			return t.Kind == kind && reason != logline.EntriesLost &&
 				t.Nodes[0] == p.node && t.overlaps(p.from-alertDelay, p.to+alertDelay)
 		})
 		if disk >= 0 {
