@@ -305,9 +305,12 @@ func during(g reign.Group, x reign.Reign) string {
 	if x.Late && g.Claimed {
 		return ", after the election of a higher term"
 	}
+	if g.Claimed { // such lines show no downtime
+		x.Bound = "at most "
+	}
 	text := fmt.Sprint(" for ", x.Bound, event.Short(time.Duration(x.To-x.From)))
 	if g.ByLine {
-		text = fmt.Sprint(" until line ", x.To)
+		text = fmt.Sprint(" at most until line ", x.To)
 	}
 	if !x.Ended {
 		text += toTheEnd(g)
