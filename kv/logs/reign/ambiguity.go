@@ -15,7 +15,7 @@ import (
 // do.
 type Ambiguity struct {
 	Reason, Advice string
-	At             int64 // the first election that does not fit, or 0
+	conflict       int // the index of the first reign that does not fit, or 0
 }
 
 // GroupFlags are the flags that tell groups apart.
@@ -87,7 +87,7 @@ func (g *Group) checkRules() {
 	const advice = "These are several groups or runs, or clocks differ, or Raft's rules were broken. To tell groups apart: " + GroupFlags
 	leaders := make(map[uint64]Reign)
 	previous := make(map[string]Reign)
-	for _, x := range g.Reigns {
+	for i, x := range g.Reigns {
 		if x.Term == 0 {
 			continue
 		}
@@ -107,7 +107,7 @@ func (g *Group) checkRules() {
 			broken = fmt.Sprintf("term %d comes after term %d", x.Term, other.Term)
 		}
 		if broken != "" && !g.Test && !g.ByLine {
-			g.Doubt = Ambiguity{broken, advice, x.From}
+			g.Doubt = Ambiguity{broken, advice, i}
 			return
 		}
 		if broken != "" {

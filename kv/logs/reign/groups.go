@@ -193,12 +193,35 @@ func (r *Reader) Between(g Group, from, to int64) Group {
 	if len(part.Reigns) == 0 || slices.ContainsFunc(g.Reigns, func(x Reign) bool { return x.Untimed }) {
 		return g
 	}
-	part.Doubt, part.To, part.Cut = Ambiguity{}, min(g.To, to), to < g.To
+	part.Doubt = Ambiguity{}
+	if to < g.To {
+		part.To, part.Cut = to, "--until"
+	}
 	part.checkRules()
 	if part.Doubt.Reason == "" {
 		r.settle(&part)
 	}
 	return part
+}
+
+// Runs splits a group before each election whose term does not fit. It returns nil for any other Ambiguity.
+func (r *Reader) Runs(g Group) (runs []Group) {
+	if g.Doubt.conflict == 0 {
+		return nil
+	}
+	for len(g.Reigns) > 0 {
+		g.Doubt = Ambiguity{}
+		g.checkRules()
+		run, n := g, cmp.Or(g.Doubt.conflict, len(g.Reigns))
+		run.Name, run.Doubt, run.Unnamed = fmt.Sprint("run ", len(runs)+1), Ambiguity{}, false
+		run.From, run.Reigns, g.Reigns = g.Reigns[0].From, slices.Clone(g.Reigns[:n]), g.Reigns[n:]
+		if len(g.Reigns) > 0 {
+			run.To, run.Cut = g.Reigns[0].From, "the next run"
+		}
+		r.settle(&run)
+		runs = append(runs, run)
+	}
+	return runs
 }
 
 // order sorts the reigns of a group by time. Without times, the lines of one log still have an order.

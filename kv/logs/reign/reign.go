@@ -132,12 +132,12 @@ type Group struct {
 	// groups apart though the program may have several.
 	Name    string
 	Unnamed bool
-	Test    bool // it is of one test among others
-	OneRun  bool // its test has a title, so its terms cannot have begun again
-	Cut     bool // it ends before the logs do
-	Claimed bool // its lines are not those of hashicorp/raft, so they show no crashes and no causes
-	ByLine  bool // its lines have no times
-	ByTerm  bool // and are of several files, so that From and To are only indexes of Reigns
+	Test    bool   // it is of one test among others
+	OneRun  bool   // its test has a title, so its terms cannot have begun again
+	Cut     string // its end, if that is before the end of the logs
+	Claimed bool   // its lines are not those of hashicorp/raft, so they show no crashes and no causes
+	ByLine  bool   // its lines have no times
+	ByTerm  bool   // and are of several files, so that From and To are only indexes of Reigns
 	// From and To are the first and the last line of its test, or else of the logs.
 	From, To int64
 	// Doubt is why the reigns are only a list of lines: they have no end and no cause then.

@@ -53,6 +53,7 @@ type likelyLine struct {
 	raw      string // the first one
 	count    int
 	score    int
+	status   bool // it reports the role again and again
 	named    bool // its node is known
 	shared   bool // its log is of several
 }
@@ -68,7 +69,9 @@ var (
 	routine = wording(`\b(?:not?|nil)\b|n't|fail|append|commit|heartbeat|send|sent|reject|lost|follow|` +
 		`snapshot|command|wrong|pre.?vote|不|未`)
 	// acting begins a line that a leader writes about itself.
-	acting     = wording(`^\W*leader\W{0,3}\d+\W{1,3}term\W{0,3}\d+`)
+	acting = wording(`^\W*leader\W{0,3}\d+\W{1,3}term\W{0,3}\d+`)
+	// roleStatus is the role in a line that lists the state of its server.
+	roleStatus = wording(`(?:state|role|status)[ :=>"'\[(-]{1,6}leader\b|\bis_?leader\W{1,3}true|\[leader\]`)
 	termLabel  = wording(`(?:term|epoch|\bt|任期)(?: is)?\W{0,3}$`)
 	otherLabel = wording(`(?:votes?|tally|count|index|idx|len|with|got|received|\.\w{1,4}|gid|group|state)\W{0,3}$`)
 	nodeLabel  = wording(`(?:\b[sn]|node|server|peer|id|me|self|who|raft|leader|节点)(?: is)?\W{0,3}$`)
@@ -88,13 +91,24 @@ func (all likelyLines) note(e *event.Event, known, shared bool) {
 	if head := acting.FindString(msg); head != "" && !known && !victory.MatchString(msg) {
 		msg = head
 	}
+	status := false
+	if role := roleStatus.FindStringIndex(msg); role != nil && !known && !victory.MatchString(msg) {
+		status = true
+		if !e.Unattributed && !e.Anonymous { // the role alone fits all such lines
+			msg = msg[role[0]:role[1]]
+			at = leaderWord.FindStringIndex(msg)
+		}
+	}
 	words := strings.Fields(variable.ReplaceAllString(msg[at[1]:], "0"))
 	key := variable.ReplaceAllString(msg[:at[1]], "0") + strings.Join(words[:min(2, len(words))], " ")
 	l := all[key]
 	if l == nil && len(all) < maxLikelyLines {
 		l = &likelyLine{raw: strings.TrimSpace(plain(string(e.Raw))), named: !e.Unattributed && !e.Anonymous || knownServers.Match(e.Raw)}
 		l.score = 2*min(2, len(victory.FindAllString(msg, -1))) - len(routine.FindAllString(msg, 3))
-		l.shared = shared
+		l.shared, l.status = shared, status
+		if status {
+			l.score = 1 // below any announcement
+		}
 		if known {
 			l.score += 10
 		}
@@ -108,6 +122,14 @@ func (all likelyLines) note(e *event.Event, known, shared bool) {
 	}
 }
 
+// rank orders lines of equal score. An announcement is rare, but the most frequent status line shows the most leaders.
+func (l *likelyLine) rank() int {
+	if l.status {
+		return -l.count
+	}
+	return l.count
+}
+
 // Suggestion is a line that may announce a leader, with the flags that read it so.
 type Suggestion struct {
 	Line  string
@@ -119,10 +141,10 @@ type Suggestion struct {
 // Suggestions returns the most likely lines first.
 func (r *Reader) Suggestions() (all []Suggestion) {
 	lines := slices.SortedFunc(maps.Values(r.likely), func(a, b *likelyLine) int {
-		return cmp.Or(b.score-a.score, a.count-b.count, strings.Compare(a.raw, b.raw))
+		return cmp.Or(b.score-a.score, a.rank()-b.rank(), strings.Compare(a.raw, b.raw))
 	})
 	for _, l := range lines {
-		if len(all) == maxSuggestions || l.score < 0 || l.score == 0 && lines[0].score > 0 {
+		if len(all) == maxSuggestions || l.score < 0 || l.score == 0 && lines[0].score > 0 || l.status && len(all) > 0 {
 			break
 		}
 		expr := expressionOf(l.examples, !l.named || acting.MatchString(l.examples[0]))

@@ -111,14 +111,18 @@ func (t *Timeline) Close() error {
 
 // footer states the limits of the timelines, and the way out if leaders are missing.
 func (t *Timeline) footer(groups []reign.Group) {
-	unnamed, claimed := false, false
+	unnamed, claimed, termless := false, false, false
 	for _, g := range groups {
 		unnamed = unnamed || slices.ContainsFunc(g.Reigns, func(x reign.Reign) bool { return x.Node == reign.NoNode })
+		termless = termless || len(g.Reigns) > 2 && g.Reigns[0].Term == 0
 		claimed = claimed || g.Claimed && !g.ByTerm && g.Doubt.Reason == ""
 	}
 	if claimed {
 		const limit = "A leader is shown until it logs another role or the next one is elected. It may have failed before."
 		fmt.Fprintln(t.out, t.colour.text(dim, limit))
+	}
+	if termless && t.window.Leader != nil {
+		fmt.Fprintln(t.out, "These lines have no terms. If a deposed leader repeats its line, that looks like a new election.")
 	}
 	if missing := slices.DeleteFunc(t.reader.Nodes(), func(n string) bool { return t.reader.Lives(n) != nil }); len(missing) > 0 {
 		fmt.Fprintf(t.out, "There is no log of %s, so leaders may be missing.\n", safe(humanize.List(missing)))
@@ -289,11 +293,13 @@ func (t *Timeline) list(g reign.Group) {
 			t.colour.name(x.Node, x.Node), inTerm(x.Term), safe(x.Proof.Text))
 	}
 	fmt.Fprintf(t.out, "  %s.\n", g.Doubt.Advice)
-	if at := g.Doubt.At; at != 0 && t.window.Command != nil {
-		stamp := func(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339Nano) }
-		fmt.Fprintf(t.out, "  If they are runs, try:\n  %s\n  %s\n",
-			safe(t.window.Command([]string{"--until", stamp(at - int64(time.Microsecond))})),
-			safe(t.window.Command([]string{"--since", stamp(at)})))
+	for i, run := range t.reader.Runs(g) {
+		if i == 0 {
+			fmt.Fprintln(t.out, "\nIf they are runs of one group, and only then:")
+		}
+		if from, to := t.window.clip(run.From, run.To); from <= to {
+			t.group(run, from, to)
+		}
 	}
 }
 
@@ -319,8 +325,8 @@ func during(g reign.Group, x reign.Reign) string {
 }
 
 func toTheEnd(g reign.Group) string {
-	if g.Cut {
-		return ", to --until"
+	if g.Cut != "" {
+		return ", to " + g.Cut
 	}
 	if g.Test {
 		return ", to the end of the test"
