@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/sim"
 	"raftkv/kv/verify/sim/host"
 	"raftkv/tests/cluster"
@@ -31,6 +32,9 @@ func TestLogfilterOnSeeds(t *testing.T) {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 				result := must(m.Run(t.Context(), plan(t, seed, "--for=30s")))(t)
+				if result.Verdict != history.Correct {
+					t.Errorf("the verdict is %v: %v %v", result.Verdict, result.Problems, result.Undecided)
+				}
 				if err := result.Save(filepath.Join(dir, fmt.Sprint("seed-", seed))); err != nil {
 					t.Fatal(err)
 				}

@@ -213,7 +213,7 @@ func (j *judge) outage(statement string, group uint32, at time.Duration, m []str
 var causes = []struct {
 	text  *regexp.Regexp // the node, and perhaps the length of the fact
 	facts string
-	own   bool // the fact is of that node
+	own   bool // the fact is of the nodes that suspects returns
 	lag   time.Duration
 }{
 	{regexp.MustCompile(`^(n\d+) crashed(?:, and restarted after ` + lengthPattern + `)?$`), "crash", true, 0},
@@ -221,8 +221,8 @@ var causes = []struct {
 	{regexp.MustCompile(`^(n\d+) (?:hung: its process )?did not run for ` + lengthPattern + `$`), "pause", true, 0},
 	{regexp.MustCompile(`^(n\d+) handed over$`), "handover", false, alerting},
 	{regexp.MustCompile(`^n\d+ started an election while (n\d+) led$`), "campaign handover " + disturbed, false, alerting},
-	{regexp.MustCompile(`^(n\d+) lost contact with a majority$`), disturbed, false, detection},
-	{regexp.MustCompile(`^n\d+ got no heartbeat from (n\d+)(?: within its election timeout)?$`), disturbed, false, detection},
+	{regexp.MustCompile(`^(n\d+) lost contact with a majority$`), disturbed, true, detection},
+	{regexp.MustCompile(`^n\d+ got no heartbeat from (n\d+)(?: within its election timeout)?$`), disturbed, true, detection},
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its entries do not reach a majority$`), disturbed + " full", false, alerting},
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its disk [\w ']+$`), "slow full", true, alerting},
 	{regexp.MustCompile(`^(n\d+)'s (?:replica|disk) failed: `), "failing slow", true, detection},
@@ -253,10 +253,11 @@ func (j *judge) cause(statement, text string, old *fact, p period) {
 			continue
 		}
 		var nodes []string
+		during := period{p.from - c.lag, p.to}.widened(tolerance)
 		if c.own {
-			nodes = m[1:2]
+			nodes = j.suspects(text, m[1], during)
 		}
-		found := j.truth.find(c.facts, period{p.from - c.lag, p.to}.widened(tolerance), nodes...)
+		found := j.truth.find(c.facts, during, nodes...)
 		switch {
 		case old != nil && old.node != m[1]:
 			j.wrong(statement, "the old leader was %s", old.node)
@@ -268,6 +269,35 @@ func (j *judge) cause(statement, text string, old *fact, p period) {
 		return
 	}
 	j.wrong(statement, "not understood")
+}
+
+// suspects returns the nodes whose faults can make a statement about a node true.
+func (j *judge) suspects(text, node string, p period) []string {
+	switch {
+	case strings.Contains(text, "got no heartbeat"):
+		return nodeName.FindAllString(text, 2)
+	case strings.Contains(text, "lost contact"):
+		nodes := []string{node}
+		for _, f := range j.truth {
+			if !slices.Contains(nodes, f.node) && (truth{f}).find(disturbed, p) != nil {
+				nodes = append(nodes, f.node)
+			}
+		}
+		if len(nodes) > 2 { // with three voters or more, the leader can spare one follower
+			return nodes
+		}
+	}
+	return []string{node}
+}
+
+// spansFault reports whether a network incident covers one of its faults, as far as its nodes ran and the excerpt reaches.
+func (j *judge) spansFault(p period, nodes []string) bool {
+	excused := append(j.truth.find(absent, j.period, nodes...), p)
+	return slices.ContainsFunc(j.truth.find("network", p, nodes...), func(fault period) bool {
+		return !slices.ContainsFunc(fault.within(period{j.from, j.end}).without(excused), func(rest period) bool {
+			return rest.length() > alerting
+		})
+	})
 }
 
 type incident struct {
@@ -328,6 +358,7 @@ func (j *judge) incident(in incident) {
 	case "cut off", "link":
 		require(j.truth.find("network", p, nodeName.FindAllString(in.Text, -1)...) != nil, "the network was intact")
 		require(covered(disturbed, alerting), "it was shorter")
+		require(j.spansFault(p, nodeName.FindAllString(in.Text, -1)), fmt.Sprint("it was longer: ", j.truth.find("network", p)))
 	case "hot slot", "snapshot loop": // these only repeat an alert, and the truth has neither load nor snapshots
 		j.counts["incidents not judged"]++
 	default:
