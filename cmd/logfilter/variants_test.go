@@ -29,7 +29,7 @@ func TestVariantsOfLogs(t *testing.T) {
 			"--term 3 --level error": "10:00:02.000000 n2 ERROR t3 boom\n",
 			"--node n1":              "10:00:01.000000 n1 INFO  t3 became leader\n",
 			"--since 500ms":          "10:00:02.000000 n2 ERROR t3 boom\n",
-			"--timeline":             "▶ n1 leads in term 3 for 1s",
+			"--timeline":             "▶ n1 leads in term 3 for at most 1s",
 		} {
 			for name, change := range variants {
 				got := executeOn(t, change(log.text), log.flags+" "+flags)

@@ -103,6 +103,9 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 			o.Sure = o.To // the group may have been removed
 		}
 	}
+	if x.raft == nil || !x.raft.native && !x.Ended { // these lines show no downtime
+		x.Bound, o.Earlier = "at most ", true
+	}
 	o.Reason = x.End
 	add(o)
 }

@@ -209,6 +209,11 @@ func (r *Reader) Runs(g Group) (runs []Group) {
 	if g.Doubt.conflict == 0 {
 		return nil
 	}
+	if !slices.ContainsFunc(g.Reigns, func(x Reign) bool { return x.Proof.Stream != g.Reigns[0].Proof.Stream }) {
+		// Terms do not order the elections of different runs within one tick of the clock, but lines do.
+		byLine := func(a, b Reign) int { return cmp.Or(cmp.Compare(a.From, b.From), a.Number-b.Number) }
+		g.Reigns = slices.SortedFunc(slices.Values(g.Reigns), byLine)
+	}
 	for len(g.Reigns) > 0 {
 		g.Doubt = Ambiguity{}
 		g.checkRules()

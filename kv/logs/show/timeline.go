@@ -311,10 +311,11 @@ func during(g reign.Group, x reign.Reign) string {
 	if x.Late && g.Claimed {
 		return ", after the election of a higher term"
 	}
-	if g.Claimed { // such lines show no downtime
-		x.Bound = "at most "
+	length := time.Duration(x.To - x.From)
+	if length == 0 && x.Bound == "at most " && x.From%int64(time.Second) == 0 && !event.Relative(x.From) {
+		length = time.Second // the resolution of these times
 	}
-	text := fmt.Sprint(" for ", x.Bound, event.Short(time.Duration(x.To-x.From)))
+	text := fmt.Sprint(" for ", x.Bound, event.Short(length))
 	if g.ByLine {
 		text = fmt.Sprint(" at most until line ", x.To)
 	}
