@@ -76,7 +76,9 @@ const groupWords = `(?:raft[_-]?)?(queue|group|gid|partition|shard|region|range|
 
 var (
 	groupInText = wording(`\b` + groupWords + `[ :=#_\[-]*('[^']*'(?: in \w+ '[^']*')?|"[^"]*"|[\w./-]*\d\w*)`)
-	groupKey    = wording(`^` + groupWords + `$`)
+	// groupAndPeer is a replica of SOFAJRaft, as in "Node <orders/10.0.0.1:7848>".
+	groupAndPeer = regexp.MustCompile(`\bNode <([^/<> ]+)/[^<> ]+:\d+>`)
+	groupKey     = wording(`^` + groupWords + `$`)
 )
 
 // groupOf returns the group that a line without the field mentions: its number, or else its name.
@@ -84,6 +86,9 @@ func groupOf(e *event.Event) (id event.Number, name string) {
 	kind, value := "", ""
 	if found := groupInText.FindStringSubmatch(plain(e.Msg)); found != nil {
 		kind, value = found[1], found[2]
+	}
+	if found := groupAndPeer.FindStringSubmatch(plain(e.Msg)); found != nil {
+		kind, value = "group", found[1]
 	}
 	e.Attrs(func(key string, v event.Value) bool {
 		if found := groupKey.FindStringSubmatch(key); found != nil && v.Text != "" {
