@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"math"
@@ -29,6 +30,10 @@ type survey struct {
 	// runs is how many logs count from 0 and name several servers, or one that the file's name does not: each is a
 	// run of a test.
 	runs int
+	// Of the logs whose times lack a zone, shifted names one elsewhere, which moves its times by shift. The local ones name none.
+	shifted string
+	shift   time.Duration
+	local   []source.Stream
 }
 
 // look glances at the logs. It fails only if it can read none of them: whoever reads them says what
@@ -56,6 +61,12 @@ func look(logs []source.Stream, o format.Options) (*survey, error) {
 	}
 	if readable == 0 && len(failed) > 0 {
 		return nil, errors.Join(failed...)
+	}
+	for _, log := range s.local {
+		if s.shift != 0 {
+			const text = "%s: its times are read in the local zone, but those of %s in the zone that it names. If both have that zone: --skew %s=%s"
+			s.unclear = append(s.unclear, fmt.Sprintf(text, log.Path, s.shifted, log.Node, s.shift))
+		}
 	}
 	slices.SortFunc(s.nodes, source.CompareNatural)
 	slices.Sort(s.topics)
@@ -88,6 +99,14 @@ func (s *survey) file(log source.Stream, path string, newest bool, o format.Opti
 		latest = f.Written() + int64(24*time.Hour)
 	}
 	s.lines(log, sample, parser, latest)
+	if newest && s.timed && format.LacksZone(sample) {
+		shift, known := parser.ZoneShift(s.last)
+		if !known {
+			s.local = append(s.local, log)
+		} else if shift != 0 {
+			s.shifted, s.shift = path, shift
+		}
+	}
 	if newest && f.Seekable() {
 		if last, ok, err := f.Last(parser.Time); err == nil && ok && last <= latest {
 			s.time(last)

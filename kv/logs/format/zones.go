@@ -35,6 +35,23 @@ func writersZone(sample []byte) (east int64, ok bool) {
 	return east, ok
 }
 
+var timeOfDayText = regexp.MustCompile(`\d\d:\d\d:\d\d(?:[.,]\d+)?`)
+
+// LacksZone reports whether the first time of a sample has no zone.
+func LacksZone(sample []byte) bool {
+	at := timeOfDayText.FindIndex(sample)
+	if at == nil {
+		return false
+	}
+	_, _, zoned := leadingZone(sample[at[1]:], 0)
+	return !zoned
+}
+
+// ZoneShift returns how much later the file's times without a zone are than in the local zone, if other lines name the zone.
+func (f *File) ZoneShift(at int64) (shift time.Duration, known bool) {
+	return time.Duration(localOffset(at) - f.zoneOffset), f.zoneKnown
+}
+
 // leadingZone reads Z, +02:00, +0200, +02 or PDT, each perhaps behind a space, and returns
 // by how much it is ahead of UTC. clock is what clocks show there.
 func leadingZone(b []byte, clock int64) (ns int64, n int, ok bool) {
