@@ -146,19 +146,26 @@ func (r *Reader) notePeers(e *event.Event) {
 	if !Refused(failure) || peer == "" && !strings.HasPrefix(e.Msg, "failed to ") { // other lines may pass on old errors
 		return
 	}
+	dialed := e.Time - redial - precision // at the earliest
+	if peer != "" {
+		dialed -= ProbeTimeout // an alert waits for the probes of all peers
+	}
 	peer = cmp.Or(peer, r.peers[refusingAddr(failure)])
 	// A process that has just begun does not listen yet, and a failed dial is logged a little later.
-	if p := r.current(peer); p != nil && p.refused == 0 && (!p.begins || p.listened(e.Time)) {
+	if p := r.current(peer); p != nil && p.refused == 0 && (!p.begins || p.listened(dialed)) {
 		p.refused = e.Time
 	}
 }
 
+// ProbeTimeout is how long a node waits for an answer before it logs that there is none.
+const ProbeTimeout = int64(time.Second)
+
 // redial is how long package transport repeats the error of a failed dial.
 const redial = int64(50 * time.Millisecond)
 
-// listened reports whether a line proves that the process had opened its port, and peers have forgotten their failed dials.
+// listened reports whether a line proves that the process had opened its port at a time.
 func (p *Process) listened(at int64) bool {
-	return p.killed != 0 || p.listens != 0 && at-p.listens > redial+precision
+	return p.killed != 0 || p.listens != 0 && p.listens < at
 }
 
 // Nodes lists the nodes that have a log or are named in one.

@@ -6,15 +6,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/logline"
 )
-
-// probeTimeout is how long a node waits for an answer before it logs that there is none.
-const probeTimeout = int64(time.Second)
 
 // silences are the failed probes between nodes, except those during which one of the two did not run.
 func (f *Finder) silences() (all []*Incident) {
@@ -22,7 +18,7 @@ func (f *Finder) silences() (all []*Incident) {
 	var end int64
 	absences := newTimeIndex(f.absences, func(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To })
 	for _, s := range f.states {
-		if s.what != logline.Silent || slices.ContainsFunc(absences.overlapping(s.line.Time-probeTimeout, s.line.Time), func(a reign.Absence) bool {
+		if s.what != logline.Silent || slices.ContainsFunc(absences.overlapping(s.line.Time-reign.ProbeTimeout, s.line.Time), func(a reign.Absence) bool {
 			return (a.Node == s.about || a.Node == s.node) && min(a.From, a.Proof.Time) < s.line.Time
 		}) {
 			continue
@@ -54,9 +50,9 @@ func (f *Finder) during(t *Incident, alerts ...*condition) *Incident {
 
 // unresponsive returns the incident of a silent node, or nil if its log shows that it ran.
 func (f *Finder) unresponsive(s *condition) *Incident {
-	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.line.Time+probeTimeout/10)
+	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.line.Time+reign.ProbeTimeout/10)
 	switch {
-	case p != nil && p.Last.Time >= s.line.Time-probeTimeout/2:
+	case p != nil && p.Last.Time >= s.line.Time-reign.ProbeTimeout/2:
 		return nil
 	case reign.Refused(s.attrs["error"]):
 		t.Kind, t.Text = Died, s.about+" was down: it refused connections"
