@@ -72,6 +72,7 @@ var (
 	acting = wording(`^\W*leader\W{0,3}\d+\W{1,3}term\W{0,3}\d+`)
 	// roleStatus is the role in a line that lists the state of its server.
 	roleStatus = wording(`(?:state|role|status)[ :=>"'\[(-]{1,6}leader\b|\bis_?leader\W{1,3}true|\[leader\]`)
+	bareLabel  = regexp.MustCompile(`^\[\d\]:? *$`)
 	termLabel  = wording(`(?:term|epoch|\bt|任期)(?: is)?\W{0,3}$`)
 	otherLabel = wording(`(?:votes?|tally|count|index|idx|len|with|got|received|\.\w{1,4}|gid|group|state)\W{0,3}$`)
 	nodeLabel  = wording(`(?:\b[sn]|node|server|peer|id|me|self|who|raft|leader|节点)(?: is)?\W{0,3}$`)
@@ -91,10 +92,15 @@ func (all likelyLines) note(e *event.Event, known, shared bool) {
 	if head := acting.FindString(msg); head != "" && !known && !victory.MatchString(msg) {
 		msg = head
 	}
-	status := false
+	status, named := false, !e.Unattributed && !e.Anonymous
 	if role := roleStatus.FindStringIndex(msg); role != nil && !known && !victory.MatchString(msg) {
 		status = true
-		if !e.Unattributed && !e.Anonymous { // the role alone fits all such lines
+		if named { // the role alone fits all such lines
+			// With the server's label before it, the expression also reads lines that concurrent writers have torn.
+			label := strings.LastIndexByte(strings.TrimRight(msg[:role[0]], " "), ' ') + 1
+			if bareLabel.MatchString(msg[label:role[0]]) && "S"+variable.FindString(msg[label:]) == e.Node {
+				role[0], named = label, false
+			}
 			msg = msg[role[0]:role[1]]
 			at = leaderWord.FindStringIndex(msg)
 		}
@@ -103,7 +109,7 @@ func (all likelyLines) note(e *event.Event, known, shared bool) {
 	key := variable.ReplaceAllString(msg[:at[1]], "0") + strings.Join(words[:min(2, len(words))], " ")
 	l := all[key]
 	if l == nil && len(all) < maxLikelyLines {
-		l = &likelyLine{raw: strings.TrimSpace(plain(string(e.Raw))), named: !e.Unattributed && !e.Anonymous || knownServers.Match(e.Raw)}
+		l = &likelyLine{raw: strings.TrimSpace(plain(string(e.Raw))), named: named || knownServers.Match(e.Raw)}
 		l.score = 2*min(2, len(victory.FindAllString(msg, -1))) - len(routine.FindAllString(msg, 3))
 		l.shared, l.status = shared, status
 		if status {
