@@ -18,7 +18,8 @@ func (f *Finder) silences() (all []*Incident) {
 	var end int64
 	absences := newTimeIndex(f.absences, func(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To })
 	for _, s := range f.states {
-		if s.what != logline.Silent || slices.ContainsFunc(absences.overlapping(s.line.Time-reign.ProbeTimeout, s.line.Time), func(a reign.Absence) bool {
+		duringProbe := absences.overlapping(s.line.Time-reign.ProbeTimeout, s.line.Time)
+		if s.what != logline.Silent || slices.ContainsFunc(duringProbe, func(a reign.Absence) bool {
 			return (a.Node == s.about || a.Node == s.node) && min(a.From, a.Proof.Time) < s.line.Time
 		}) {
 			continue
