@@ -130,3 +130,18 @@ func TestLeaderStopsServingBeforeATransfer(t *testing.T) {
 		s.must(<-transferred)
 	})
 }
+
+// Raft sends a leader's first heartbeat after a tenth of the heartbeat timeout. With a follower's long timeout the lease ends first.
+func TestSuccessorLeadsWithTheUsualTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		time.Sleep(time.Second + time.Millisecond) // between two checks of watchLeader
+		next := s.running[followers[0]]
+		s.must(leader.TransferLeadership(followers[0]))
+		synctest.Wait()
+		if got := next.raft.ReloadableConfig().HeartbeatTimeout; !next.leading() || got != next.config.Timing.Heartbeat {
+			t.Errorf("the successor is %v, with a heartbeat timeout of %v", next.raft.State(), got)
+		}
+	})
+}

@@ -60,6 +60,9 @@ func (g *Group) watchLeader(ctx context.Context) {
 // termBegins is called by raft's main loop after it has stored a new term.
 func (g *Group) termBegins(term uint64, write time.Duration) {
 	g.backoff.termBegins(g.config.Timing, term, write, g.scripted())
+	if g.raft.State() == raft.Candidate {
+		g.patient.Store(false) // after a handover; the long timeout would delay the first heartbeat beyond the lease
+	}
 	g.updateTimeouts()
 }
 
