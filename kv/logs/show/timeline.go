@@ -390,7 +390,7 @@ func (t *Timeline) segment(g reign.Group, cell, n int) {
 	text += strings.Repeat("━", n-len(text))
 	b := t.colour.node(nil, x.Node)
 	b = sanitize.Append(b, text)
-	t.out.Write(t.colour.with(b, reset))
+	_, _ = t.out.Write(t.colour.with(b, reset)) // Flush reports the error
 }
 
 func (t *Timeline) clock(at int64) string { return string(t.style.Clock.append(nil, at)) }
