@@ -10,8 +10,10 @@ import { recordEvent, campaigning } from './timeline.js';
 /** @typedef {{line: string, text: string, bad?: boolean, number?: number, sent_us: number, replied_us: number}} Line */
 
 const KEEP = 200;
-// Such a line has no key, and its effect is an event.
-const FAULT = /^(kill|pause|resume|start|isolate|cut|split|discard|campaign|heal|snapshot|compact|lose-reply|move)\b/;
+// Faults and the console's own commands have no key, and no client sends them. No Redis command has a hyphen.
+const CONSOLE_WORDS = `[a-z]+-[a-z]+ bandwidth bridge campaign clock compact cut delay discard drop flapping flip full halves hold isolate
+  kill majority minority pause restart ring rule split uncertain wipe start resume heal faults status events hot move add snapshot help`;
+const FAULT = new RegExp(`^(${CONSOLE_WORDS.replace(/\s+/g, '|')})\\b`);
 
 /** @type {Line[]} */
 const lines = [];

@@ -14,7 +14,7 @@ function ofMessage(m) {
   if (m.answer === 'lost') return `does not get ${m.from}'s ${m.name}`;
   if (m.answer === 'no') return `answers ${m.from} "${answerText(m)}"`;
   if (vote || m.name === 'PreVote') return vote ? `votes for ${m.from}` : `would vote for ${m.from} (pre-vote)`;
-  if (m.name === 'InstallSnapshot') return `installs ${m.from}'s snapshot`;
+  if (m.name === 'InstallSnapshot') return `confirms that it has installed ${m.from}'s snapshot`;
   return undefined;
 }
 
@@ -25,7 +25,7 @@ function ofRole(old, now) {
   if (now.role === 'candidate' && newTerm) return `starts term ${now.term}, votes for itself, asks for more votes`;
   if (now.role === 'candidate' && old.role === 'candidate') return undefined;
   if (now.role === 'candidate') return now.preVote ? 'reaches its election timeout' : 'is told to start an election';
-  if (old.role === 'leader') return newTerm ? `sees term ${now.term}, steps down` : 'steps down';
+  if (old.role === 'leader') return newTerm ? `sees term ${now.term}, steps down` : undefined;
   if (now.leader && now.leader !== old.leader) return `follows ${now.leader}`;
   return newTerm ? `sees term ${now.term}` : undefined;
 }
@@ -40,10 +40,12 @@ function ofLog(old, now) {
     const [command] = from === now.last ? label(entryAt(now, from)) : [];
     parts.push(`${now.role === 'leader' ? 'appends' : 'stores'} ${range(from, now.last)}${command ? ` (${command.slice(0, 30)})` : ''}`);
   }
-  if (now.snapshot > old.snapshot) parts.push(`has a snapshot up to entry ${now.snapshot}`);
+  const received = now.snapshot > old.last; // its own snapshot cannot reach beyond its log
+  if (now.snapshot > old.snapshot) parts.push(`${received ? "installs the leader's" : 'has a'} snapshot up to entry ${now.snapshot}`);
   if (now.first > old.first && old.first <= old.last) parts.push(`drops the entries before ${now.first}`);
   if (now.commit > old.commit) {
-    parts.push(now.role === 'leader' ? `commits entry ${now.commit}` : `learns that entry ${now.commit} is committed`);
+    const committed = range(Math.min(Math.max(old.commit + 1, now.first), now.commit), now.commit);
+    parts.push(now.role === 'leader' ? `commits ${committed}` : `learns that entry ${now.commit} is committed`);
   }
   return parts;
 }
@@ -52,5 +54,9 @@ function ofLog(old, now) {
 export function describeChange(old, now, messages) {
   if (!old || old.process === 'down') return `${now.node} starts${now.term ? ` in term ${now.term}` : ''}.`;
   const parts = [...new Set([ofRole(old, now), ...messages.map(ofMessage), ...ofLog(old, now)])].filter(Boolean);
-  return parts.length ? `${now.node} ${parts.join(', ').replace(/, (?!.*, )/, ' and ')}.` : '';
+  const actions = parts.join(', ').replace(/, (?!.*, )/, ' and ');
+  if (old.role === 'leader' && now.role === 'follower' && now.term === old.term) { // only a higher term lets a message depose it
+    return `${now.node} steps down by itself, as a leader does when it hears no majority.${actions && ` Afterwards it ${actions}.`}`;
+  }
+  return actions && `${now.node} ${actions}.`;
 }

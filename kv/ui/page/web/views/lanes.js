@@ -40,6 +40,9 @@ export function drawNobody(g, p) {
 
 const MAX_ROWS = 2; // more could not be read
 
+/** joinNames makes "n1, n2 down" of "n1 down" and "n2 down". @type {(a: string, b: string) => string} */
+const joinNames = (a, b) => `${b.endsWith(' down') ? a.replace(/ down$/, '') : a}, ${b}`;
+
 // laidOut gives each fault that is seen a bar, those that overlap below each other, and room for
 // its name where that is free: the newest ones first.
 function laidOut(g, p, size) {
@@ -54,7 +57,8 @@ function laidOut(g, p, size) {
     let row = ends.findIndex(end => end <= from);
     if (row < 0) row = ends.length < MAX_ROWS ? ends.length : ends.indexOf(Math.min(...ends));
     ends[row] = Math.max(ends[row] ?? 0, to);
-    out.push({ b, row, begin, from, to });
+    const covered = out.find(o => o.row === row && from - o.from < 2 * pad && o.to > from); // its name would be lost
+    out.push({ b: covered ? { ...b, text: joinNames(covered.b.text, b.text) } : b, row, begin, from, to });
   }
   g.font = `600 ${size}px Inter, system-ui, sans-serif`;
   const taken = [];
