@@ -73,6 +73,15 @@ func (p *tab) checkTimeouts() {
 func (p *tab) filterLogs() {
 	p.t.Helper()
 	p.wait(`document.querySelector('.why + .lines .evidence')`)
+	causes := tell[string](p, `document.querySelector('.why').textContent`)
+	crash := regexp.MustCompile(`(n\d) crashed, and restarted after`).FindStringSubmatch(causes)
+	if crash == nil {
+		p.t.Fatalf("--why names no crash: %s", causes)
+	}
+	marked := tell[string](p, `[...document.querySelectorAll('.lines .evidence bdi')].map(line => line.textContent).join('\n')`)
+	if !regexp.MustCompile(fmt.Sprintf(`^\S+ %[1]s .*\n\S+ %[1]s .*node: starting.*$`, crash[1])).MatchString(marked) {
+		p.t.Errorf("the evidence is not a line of %s and its next start: %s", crash[1], marked)
+	}
 	for range 3 {
 		p.press("previous")
 	}

@@ -18,6 +18,7 @@ import (
 	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/source"
 	"raftkv/kv/logs/why"
+	"raftkv/kv/platform/logline"
 )
 
 // width fits the page.
@@ -42,7 +43,7 @@ type Row struct {
 	Level string `json:"level"`
 	// RemovedBy names the first flag that rejects the line.
 	RemovedBy string `json:"removed_by,omitempty"`
-	// Evidence marks the proof of the first incident of Why, and the line of that node with which the incident ends.
+	// Evidence marks the proof of the first crash in Why, and the next start of that node.
 	Evidence bool `json:"evidence,omitempty"`
 }
 
@@ -59,6 +60,7 @@ func Of(logs map[string][]byte, q Query) (Report, error) {
 	style := show.Style{Width: width, Clock: show.Clock{Mode: "clock", Location: time.Local}}
 	causes, incidents, err := explain(events, streams, style)
 	report := Report{Lines: len(events), Rows: []Row{}, Why: causes}
+	evidence := crashEvidence(events, incidents)
 	var text strings.Builder
 	printer := show.NewLines(&text, style)
 	for _, e := range events[:min(len(events), maxRows)] {
@@ -73,13 +75,28 @@ func Of(logs map[string][]byte, q Query) (Report, error) {
 		case q.Node != "" && !filter.Nodes([]string{q.Node}).Keep(e):
 			row.RemovedBy = "node"
 		}
-		if len(incidents) > 0 {
-			first := incidents[0]
-			row.Evidence = e.Node == first.Proof.Node && (e.Time == first.Proof.Time || e.Time == first.To)
-		}
+		row.Evidence = slices.Contains(evidence, e)
 		report.Rows = append(report.Rows, row)
 	}
 	return report, err
+}
+
+// crashEvidence returns the lines for Row.Evidence. Another incident, such as a slow disk, may rank above the crash.
+func crashEvidence(events []*event.Event, incidents []*why.Incident) (evidence []*event.Event) {
+	at := slices.IndexFunc(incidents, func(t *why.Incident) bool { return t.Kind == why.Died })
+	if at < 0 {
+		return nil
+	}
+	crash := incidents[at]
+	for _, e := range events {
+		switch {
+		case e.Node == crash.Proof.Node && e.Time == crash.Proof.Time:
+			evidence = []*event.Event{e} // of several lines with that time, the last one
+		case e.Time > crash.Proof.Time && e.Msg == logline.Starting && slices.Contains(crash.Nodes, e.Node):
+			return append(evidence, e)
+		}
+	}
+	return evidence
 }
 
 func merge(logs map[string][]byte) (events []*event.Event, streams []source.Stream) {

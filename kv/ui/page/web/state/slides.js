@@ -72,8 +72,8 @@ export const SLIDES = {
     },
     {
       after: 3, part: 'why',
-      caption: '--why reads all lines and names the cause. The marked lines are its evidence: the dead node wrote nothing '
-        + 'between them.',
+      caption: '--why reads all lines and names the cause: a crash. The evidence is a missing line. Between the two marked lines, '
+        + 'the node logged no shutdown message before its next start.',
     },
     { after: 3, part: 'why' },
   ]),

@@ -27,8 +27,15 @@ function RawFiles() {
   })}</div>`;
 }
 
-/** Lines folds each run of lines that are not shown. @param {{shown: (row: LogRow, i: number) => boolean, verb: string}} props */
-function Lines({ shown, verb }) {
+/** @param {LogRow[]} rows */
+const removalText = rows => `removed by ${FLAGS.filter(flag => rows.some(row => row.removed_by === flag))
+  .map(flag => `--${flag} ${logReport.query[flag]}`).join(' or ')}`;
+
+/**
+ * Lines folds each run of lines that are not shown.
+ * @param {{shown: (row: LogRow, i: number) => boolean, foldText: (rows: LogRow[]) => string}} props
+ */
+function Lines({ shown, foldText }) {
   /** @type {(LogRow|LogRow[])[]} */
   const parts = [];
   logReport.rows.forEach((row, i) => {
@@ -38,7 +45,7 @@ function Lines({ shown, verb }) {
     else parts.push([row]);
   });
   return html`<ol class="lines mono" tabindex="0" aria-label="log lines">${parts.map(part => (Array.isArray(part)
-    ? html`<li class="folded">${plural(part.length, 'line')} ${verb}: ${[...new Set(part.map(row => row.topic))].join(', ')}</li>`
+    ? html`<li class="folded">${plural(part.length, 'line')} ${foldText(part)}</li>`
     : html`<li class=${part.evidence ? 'evidence' : ''} style=${{ '--node': color(part.node) }} title=${part.text}>
       <bdi>${part.text}</bdi></li>`))}</ol>`;
 }
@@ -57,7 +64,7 @@ function Filtered() {
         ${active.length > 0 && ` kept. Removed: ${active.map(flag => `${removedBy(flag)} ${reasons[flag]}`).join(', ')}.`}</span></p>
     <div class="overview" aria-hidden="true">
       ${rows.map(row => html`<i style=${{ background: row.removed_by ? 'var(--line)' : color(row.node) }}></i>`)}</div>
-    <${Lines} key=${JSON.stringify(query)} shown=${(/** @type {LogRow} */ row) => !row.removed_by} verb="removed" />
+    <${Lines} key=${JSON.stringify(query)} shown=${(/** @type {LogRow} */ row) => !row.removed_by} foldText=${removalText} />
     <p class="note">The strip has a tick for each line: grey if removed, and otherwise in its node's colour.
       ${' '}g1 is group 1; g0 is the group that keeps the shard map.</p>`;
 }
@@ -66,7 +73,9 @@ function Explained() {
   /** @type {(row: LogRow, i: number) => boolean} */
   const nearEvidence = (_, i) => logReport.rows.slice(Math.max(0, i - CONTEXT), i + CONTEXT + 1).some(row => row.evidence);
   return html`<p class="command"><code>$ logfilter --why ${FILES}</code></p><pre class="mono why" tabindex="0">${logReport.why}</pre>
-    <${Lines} shown=${nearEvidence} verb="not shown" />`;
+    <${Lines} shown=${nearEvidence} foldText=${() => 'not shown'} />
+    <p class="note">The first marked line only shows that the node still ran: its text is not the cause. The second is the next start.
+      ${' '}Lines of the topic "fault" record our own kill, and a real crash has none.</p>`;
 }
 
 /** @param {{part?: string}} props */
