@@ -43,7 +43,7 @@ var (
 	}
 	slotMove = Stop{
 		Name: "Slot move", Title: "One slot moves", Scenario: "crash-during-migration",
-		Intro:    "The slot of key b moves from group 1 to group 2. Each group has its own Raft log. Halfway, the leader of group 1 dies.",
+		Intro:    "The slot of key b moves from group 1 to group 2. Each has its own Raft log. Near the end, the leader of group 1 dies.",
 		Question: "Can both groups serve the slot at the same time?",
 		Choices:  []string{"no, never", "yes, during the copy", "yes, after the crash"}, Correct: 0,
 		Lesson: "The target starts serving only after the source has committed that it has stopped. " +

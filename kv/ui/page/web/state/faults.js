@@ -24,11 +24,14 @@ function stops(fault, group, from, to) {
  */
 export const blocks = (faults, group, from, to) => faults.find(f => stops(f, group, from, to));
 
+/** pausesMove reports whether a fault is a breakpoint in a migration. @param {string} fault */
+export const pausesMove = fault => fault.startsWith('stop-at migration-');
+
 /** explain puts a fault of messages into words. @type {(fault: string) => string} */
 export function explain(fault) {
   if (/^isolate \S+$/.test(fault)) return `${fault.split(' ')[1]} is cut off`;
   if (/^cut \S+ \S+$/.test(fault)) return `the link ${fault.split(' ').slice(1).join(' – ')} is cut`;
-  if (fault.startsWith('stop-at migration-')) return `a move waits before its step "${fault.split(/[ -]/)[3]}"`;
+  if (pausesMove(fault)) return `breakpoint: moves pause before the ${fault.split(/[ -]/)[3]} step`;
   const m = /^discard (entries|new-entries) from (\S+)(?: to (\S+))?/.exec(fault);
   return m ? `${m[2]}'s ${m[1] === 'entries' ? 'entries' : 'entries of its own term'} do not reach ${m[3] ?? 'anyone'}` : fault;
 }

@@ -52,7 +52,8 @@ export function SlotMove({ phases, upTo }) {
   const last = upTo === 'CHUNK' ? names.indexOf(upTo) : names.lastIndexOf(upTo ?? ''); // an earlier FREEZE may have been thawed
   const shown = phases.slice(0, last + 1 || undefined);
   return html`<section class="card slotmove"><div class="head"><h2>Slot ${slotOf(MOVE.key)}, which has the key ${MOVE.key}</h2>
-      <span class="note">its committed entries${upTo && `, recorded up to ${upTo}`}</span></div>
+      <span class="note">${upTo ? `The committed entries as they were right after ${upTo}.`
+    : 'Committed entries. Any node takes a command, and forwards it to the group that serves the slot.'}</span></div>
     <div class="phases" key=${shown.length} ref=${scrollToEnd} tabindex="0" style=${{ '--columns': Math.max(COLUMNS, shown.length) }}>
       <p style=${place(1, -1)}><b>Shard map</b><span class="note">only routes clients</span></p>
       <${Bands} lane=${1} name="mapped" owners=${shown.map(phase => phase.mapped)} />
