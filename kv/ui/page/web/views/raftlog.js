@@ -9,6 +9,11 @@ import { Entry } from './entry.js';
 /** @typedef {import('../state/replica.js').Replica} Replica */
 /** @typedef {{from: number, to: number, gap?: boolean, startup?: boolean}} Column */
 
+const PURPOSES = {
+  noop: 'no-op: an empty entry of a new leader. Committing it also commits all earlier entries.',
+  barrier: 'barrier: an empty entry. Once it is applied, the leader knows that all earlier entries are applied too.',
+};
+
 /** startupEnd returns the last index of the entries that set the group up before its first command, or 0 if it is unknown. */
 function startupEnd(replicas) {
   if (replicas.some(r => r.first > 1)) return 0;
@@ -27,7 +32,10 @@ function columnsOf(replicas, count) {
   if (folded > 1 && newest < folded + count) return [{ from: 1, to: folded, startup: true }, ...cells(folded + 1, count - 1)];
   const shortest = Math.min(...replicas.map(r => r.last || Infinity));
   if (shortest > newest - count) return cells(newest - count + 1, count);
-  return [...cells(shortest, 1), { from: shortest + 1, to: newest - count + 2, gap: true }, ...cells(newest - count + 3, count - 2)];
+  const [from, to] = [shortest + 1, newest - count + 2];
+  const kept = Math.min(...replicas.map(r => r.first).filter(first => first > from)); // dropped and kept entries get a column each
+  const gaps = kept <= to ? [{ from, to: kept - 1, gap: true }, { from: kept, to: to + 1, gap: true }] : [{ from, to, gap: true }];
+  return [...cells(shortest, 1), ...gaps, ...cells(to + gaps.length, count - 1 - gaps.length)];
 }
 
 /** @param {{r: Replica}} props */
@@ -43,8 +51,9 @@ function Head({ r }) {
 function Gap({ r, column: { from, to } }) {
   if (r.last < from && from <= r.unknownUpTo) return html`<div class="cell unknown">not known</div>`;
   if (r.last < from) return html`<div class="cell none">lacks these</div>`;
-  if (r.first <= from) return html`<div class="cell gap">…</div>`;
-  return html`<div class="cell compacted">${r.first > to ? 'in snapshot' : `dropped up to ${number(r.first - 1)}`}</div>`;
+  if (r.first <= from) return html`<div class="cell gap">${r.last < to ? `has up to ${number(r.last)}` : 'in the log'}</div>`;
+  if (r.first <= to) return html`<div class="cell gap">kept from ${number(r.first)}</div>`;
+  return html`<div class="cell compacted">${r.first > to + 1 ? 'in snapshot' : `dropped up to ${number(r.first - 1)}`}</div>`;
 }
 
 /** @param {{r: Replica, index: number, newest: number, open: () => void}} props */
@@ -57,7 +66,7 @@ function Cell({ r, index, newest, open }) {
   const e = entryAt(r, index);
   const [command, more] = label(e);
   return html`<button class=${`cell ${index <= r.commit ? 'committed' : 'open'} ${e.kind === 'commands' ? '' : 'internal'}`} onClick=${open}
-    style=${termStyle(e.term)} data-index=${index} data-term=${e.term}>
+    style=${termStyle(e.term)} data-index=${index} data-term=${e.term} title=${PURPOSES[e.kind]}>
     <small>term ${e.term || '?'}</small><bdi>${command}</bdi>${more && html`<small><bdi>${more}</bdi></small>`}${was}</button>`;
 }
 
@@ -81,7 +90,7 @@ export class RaftLog extends Component {
         <${Head} r=${r} />${columns.map(c => cell(r, c))}</div>`)}
       <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>stored, not known to be committed</span>
         <span><del>overwritten</del></span><span><i class="compacted"></i>compacted</span>
-        <span>grey text: internal entries</span></p></div>
+        <span title=${Object.values(PURPOSES).join('\n')}>no-op, barrier: empty entries</span></p></div>
     ${open && html`<${Entry} key=${`${open.replica.node} ${open.index}`} ...${open} group=${group}
       close=${() => this.setState({ open: null })} />`}`;
   }

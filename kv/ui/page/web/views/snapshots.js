@@ -16,7 +16,8 @@ export function Snapshots({ scene }) {
 
 // RaceCard is the race at the end of the tour's stop.
 export function RaceCard({ run }) {
-  return html`<section class="card wide"><h2>${run.node} restarts twice with the same keys, which clients have overwritten many times</h2>
+  return html`<section class="card wide">
+    <h2>First, test clients add new entries to the log by overwriting the same keys many times. Then ${run.node} restarts twice.</h2>
     <${Race} run=${run} /><p class=${`outcome ${run.failed ? 'bad' : ''}`}><bdi>${run.text} ${run.failed && run.more}</bdi></p></section>`;
 }
 
@@ -30,9 +31,10 @@ function Race({ run }) {
     ${NAMES.map((name, i) => {
       const r = restarts[i];
       return html`<div><p><b>${name}</b>${r ? html`<span>${i > 0 && 'snapshot loaded, '}${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span>${!run.untimed && html`<b>${lasting(took(r))}</b>`}` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
-        <div class="track">${r && i > 0 && run.untimed && html`<b class="restore">snapshot</b>`}${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i><i style=${{ width: width(run.untimed ? r.entries : r.apply_us) }}></i>`}</div></div>`;
+        <div class="track">${r && i > 0 && run.untimed && html`<b class="restore">snapshot</b>`}${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i>
+          <i style=${{ width: width(run.untimed ? r.entries : r.apply_us), display: r.entries ? '' : 'none' }}></i>`}</div></div>`;
     })}
-    ${run.untimed ? html`<p class="legend">Computing takes no simulated time, so the bars show entries, each with many writes.</p>`
+    ${run.untimed ? html`<p class="legend">The simulator cannot time a restart, so the bars count entries. Each has many writes.</p>`
     : html`<p class="legend"><span><i class="restore"></i>loading the snapshot, or an older one</span>
       <span><i></i>replaying entries, each with many writes</span>
       <span>timed by ${run.node} for its slowest group, without the wait for a leader</span></p>`}</div>`;
