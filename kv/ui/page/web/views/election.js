@@ -42,7 +42,7 @@ function FollowerLane({ f, node, scale: { x, between, end }, complete }) {
   const silentUntil = expired ?? won?.at ?? end;
   return html`<${Lane} name=${node} node=${node}>
     ${last !== undefined && html`<i class="range" style=${between(last + f.timeout[0], last + f.timeout[1])}></i>
-      <span class="bar silence" style=${between(last, silentUntil)}>${ms(silentUntil - last)} without a heartbeat</span>`}
+      <span class="bar silence" style=${between(last, silentUntil)}>about ${ms(silentUntil - last)} without a heartbeat</span>`}
     ${heard.map(at => html`<i class="beat" style=${{ left: x(at), background: color(f.leader) }}></i>`)}
     ${complete && won && html`<span class=${won.node === node ? 'bar leader' : 'bar'} style=${between(won.at, end)}>
       ${won.node === node ? 'leader' : 'follower'}</span>`}
@@ -64,17 +64,17 @@ function Lanes({ f, scale, waits, complete }) {
       ${complete && html`<span class="moment" style=${{ left: x(waits.to) }}><em>${waits.reply}</em></span>`}<//>`}
     <div class="lane scale"><b></b><div>${ticks.map(at => html`<span style=${{ left: x(at) }}>${ms(at - killed)}</span>`)}</div></div>
     <p class="legend">
-      <span><i class="beat" style=${{ background: color(f.leader) }}></i>heartbeat: due every ${ms(BEAT)}, resets the timer</span>
+      <span><i class="beat" style=${{ background: color(f.leader) }}></i>heartbeat: resets the timer; drawn from its schedule,
+        ${' '}every ${ms(BEAT)}</span>
       <span><i class="range"></i>election timeout: random, ${f.timeout[0] / 1000} to ${ms(f.timeout[1])} after the last heartbeat</span></p>
   </div>`;
 }
 
-/** voteText words a message of an election, or returns ''. @type {(f: Failover, m: Failover['messages'][0]) => string} */
-function voteText(f, m) {
+/** voteText words a message of an election, or returns ''. @type {(m: Failover['messages'][0]) => string} */
+function voteText(m) {
   if (m.kind === 'pre-vote') return 'PreVote: could I win?';
   if (m.kind === 'vote') return `RequestVote for term ${m.term}`;
-  if (m.kind === 'no') return (timeoutOf(f, m.from) ?? Infinity) > m.sent ? `no: ${f.leader} is still my leader` : 'no';
-  return m.kind === 'yes' ? 'yes' : '';
+  return m.kind === 'yes' || m.kind === 'no' ? m.kind : '';
 }
 
 /** @param {{f: Failover, killed: number}} props */
@@ -84,7 +84,7 @@ function Votes({ f, killed }) {
   const texts = { timeout: 'timeout expires', leads: 'leader, with 2 of 3 votes' };
   const rows = [
     ...f.beats.map(b => ({ at: b.at, node: b.node, kind: `state ${b.kind}`, text: texts[b.kind] })),
-    ...f.messages.filter(m => m.to !== f.leader).map(m => ({ at: m.sent, node: m.from, kind: `sends ${m.kind}`, text: voteText(f, m) })),
+    ...f.messages.filter(m => m.to !== f.leader).map(m => ({ at: m.sent, node: m.from, kind: `sends ${m.kind}`, text: voteText(m) })),
   ].filter(row => row.text && row.at <= (victory(f)?.at ?? Infinity)).sort((a, b) => a.at - b.at);
   return html`<ol class="votes" tabindex="0" aria-label="the votes">
     <li><time></time><p>${[left, right].map(node => html`<b style=${{ color: color(node) }}>${node}</b>`)}</p></li>
@@ -108,5 +108,5 @@ export function Election({ failover: f, exchanges, part }) {
   return html`<section class="card wide election">
     <div><h2>Heartbeats and election timeouts in this run</h2>
       <${Lanes} f=${f} scale=${scale} waits=${waits} complete=${complete} /></div>
-    ${complete && html`<div><h2>The votes</h2><${Votes} f=${f} killed=${killed} /></div>`}</section>`;
+    ${complete && html`<div><h2>The votes, in ms after the kill</h2><${Votes} f=${f} killed=${killed} /></div>`}</section>`;
 }

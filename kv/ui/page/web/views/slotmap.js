@@ -48,7 +48,7 @@ function SlotLoads({ scene, title, slots, marked }) {
         <div><i style=${{ height: `${loadOf(scene, slot) / most * 100}%` }}></i></div>${slot}</li>`)}</ol></div>
     <div class="shares"><h2>Share of all requests</h2>${scene.groups.map(g => html`<p style=${groupStyle(g.id)}>
       <span><span class="owner">group ${g.id}</span> on <b style=${{ color: color(g.leader) }}>${g.leader || '?'}</b></span>
-      <span><i style=${{ width: share(g.id) }}></i></span><b>${share(g.id)}</b></p>`)}</div></div>`;
+      <span><i style=${{ width: share(g.id) }}></i></span><b>${total() ? share(g.id) : 'not known'}</b></p>`)}</div></div>`;
 }
 
 /** @param {{scene: Scene, before?: Scene}} props */
