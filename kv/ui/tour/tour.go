@@ -54,8 +54,8 @@ var (
 		Intro:    "The hardest case in the Raft paper. A write reaches two of three nodes, but only in a later term than its own.",
 		Question: "Is a write safe once a majority has it?",
 		Choices:  []string{"yes, always", "no, it can still be overwritten"}, Correct: 1,
-		Lesson: "A vote compares the terms of the last entries, not the number of copies. So a leader commits only an entry of its own " +
-			"term by counting copies, and older ones with it. The overwritten write was never confirmed.",
+		Lesson: "A vote compares the terms of the last entries, not the number of copies. So an old entry is safe only once a majority " +
+			"also has an entry of the leader's current term. The overwritten write was never confirmed.",
 	}
 	exactlyOnce = Stop{
 		Name: "Exactly once", Title: "Exactly once", Scenario: "lost-reply",

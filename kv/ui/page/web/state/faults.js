@@ -24,6 +24,9 @@ function stops(fault, group, from, to) {
  */
 export const blocks = (faults, group, from, to) => faults.find(f => stops(f, group, from, to));
 
+/** isSelective reports whether a fault stops only some kinds of messages. @param {string} fault */
+export const isSelective = fault => /^(discard|hold) /.test(fault);
+
 /** pausesMove reports whether a fault is a breakpoint in a migration. @param {string} fault */
 export const pausesMove = fault => fault.startsWith('stop-at migration-');
 

@@ -57,6 +57,6 @@ export class Clients extends Component {
       <ol tabindex="0" aria-label="commands" ref=${c => { this.list = c; }}>${all.map(e => html`<${Row} e=${e} />`)}
         ${!all.length && html`<li class="note empty">No command yet.${!known.scene?.scenario && ' Test clients rest in this view.'}</li>`}</ol>
       ${typing && html`<form onSubmit=${submit}><input name="line" class="mono" aria-label="command"
-        placeholder="SET x 1, or to one node: at n1: GET x" autocomplete="off" autocapitalize="off" spellcheck=${false} /></form>`}</section>`;
+        placeholder="Try “SET x 1” or “at n1: GET x”" autocomplete="off" autocapitalize="off" spellcheck=${false} /></form>`}</section>`;
   }
 }

@@ -1,6 +1,6 @@
 // The replicas of one group on a ring, with their links, messages and a client. The Raft view and slow motion share it.
 import { leads, roleText } from '../state/replica.js';
-import { blocks } from '../state/faults.js';
+import { blocks, isSelective } from '../state/faults.js';
 import { shownGroup } from '../state/groupstate.js';
 import { html } from './html.js';
 import { color } from './colors.js';
@@ -20,12 +20,15 @@ const pressable = (name, press) => (press ? {
 
 function Link({ a, b, place, faults, pick }) {
   const [[x1, y1], [x2, y2]] = [place.get(a), place.get(b)];
-  const [there, back] = [blocks(faults, shownGroup(), a, b), blocks(faults, shownGroup(), b, a)];
+  const stopped = among => [blocks(among, shownGroup(), a, b), blocks(among, shownGroup(), b, a)];
+  const [there, back] = stopped(faults.filter(f => !isSelective(f)));
+  const selective = !there && !back && stopped(faults).some(Boolean);
   const cross = t => `M${x1 + (x2 - x1) * t - 5} ${y1 + (y2 - y1) * t - 5}l10 10m-10 0l10 -10`; // near the receiver
-  return html`<g class=${there || back ? 'wire cut' : 'wire'} data-link=${`${a} ${b}`}
+  return html`<g class=${there || back ? 'wire cut' : selective ? 'wire selective' : 'wire'} data-link=${`${a} ${b}`}
     ...${pressable(`the link of ${a} and ${b}`, pick && (() => pick({ node: a, peer: b })))}>
     <line class="target" x1=${x1} y1=${y1} x2=${x2} y2=${y2} /><line x1=${x1} y1=${y1} x2=${x2} y2=${y2} />
-    <path d=${there && back ? cross(0.5) : there ? cross(0.68) : back ? cross(0.32) : ''} /></g>`;
+    <path d=${there && back ? cross(0.5) : there ? cross(0.68) : back ? cross(0.32) : ''} />
+    ${selective && html`<text x=${(x1 + x2) / 2} y=${(y1 + y2) / 2 + 4} font-size="12">stops some</text>`}</g>`;
 }
 
 function Node({ r, at: [x, y], radius, above, pick }) {
