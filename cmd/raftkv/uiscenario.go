@@ -108,6 +108,13 @@ func (p *scenarioPage) setHandler(handler http.Handler) {
 	p.handler, p.lastUse = handler, time.Now()
 }
 
+// inUse reports whether the page has a viewer, or its first cluster has yet to start.
+func (p *scenarioPage) inUse() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.requests > 0 || p.lastUse.IsZero()
+}
+
 // count changes the number of requests, and returns the current handler.
 func (p *scenarioPage) count(change int) http.Handler {
 	p.mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"raftkv/kv/verify/scenario"
 )
 
-// maxScenarioTabs bounds the temporary clusters. One more ends that of the tab which opened its scenario first.
+// maxScenarioTabs bounds the temporary clusters. One more ends the oldest without a viewer, or else the oldest.
 const maxScenarioTabs = 3
 
 // scenarioTabs gives each browser tab its own scenarioPage. A tab names itself in the parameter "tab" of its requests.
@@ -42,13 +42,18 @@ func (t *scenarioTabs) index(ctx context.Context) int {
 	return slices.IndexFunc(t.tabs, func(tab scenarioTab) bool { return tab.name == ctx.Value(tabKey{}) })
 }
 
+// nextToEvict must be called with mu held.
+func (t *scenarioTabs) nextToEvict() int {
+	return max(0, slices.IndexFunc(t.tabs, func(tab scenarioTab) bool { return !tab.page.inUse() }))
+}
+
 // open ends the scenario of the request's tab, and starts another one unless s is nil.
 func (t *scenarioTabs) open(ctx context.Context, s *scenario.Scenario) error {
 	var old, next *scenarioPage
 	t.mu.Lock()
 	at := t.index(ctx)
 	if at < 0 && s != nil && len(t.tabs) == maxScenarioTabs {
-		at = 0
+		at = t.nextToEvict()
 	}
 	if at >= 0 {
 		old = t.tabs[at].page
