@@ -220,6 +220,9 @@ func (s *Panel) pressScenario(id string) error {
 			x.Playing, x.Busy = false, true
 		}
 	})
+	if id == abandonButton {
+		s.cancelRace()
+	}
 	select {
 	case s.scenarioPressed <- struct{}{}:
 	default:

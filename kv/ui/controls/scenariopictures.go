@@ -88,10 +88,19 @@ func (s *Panel) recordSharding(ctx context.Context) {
 // startRaceOnce starts the race of two restarts on a scenario's cluster. A repeated press does not stop it.
 func (s *Panel) startRaceOnce() error {
 	s.mu.Lock()
-	started := s.experiment != nil
+	tooLate := s.experiment != nil || s.scenarioRun.Abandoned
 	s.mu.Unlock()
-	if started {
+	if tooLate {
 		return nil
 	}
 	return s.pressExperiment(&experiments[slices.IndexFunc(experiments, func(e experiment) bool { return e.id == RaceButton })])
+}
+
+// cancelRace does not wait for the race's end, because time may be paused in the playground. A restart under way completes.
+func (s *Panel) cancelRace() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.experiment != nil {
+		s.experiment.stop()
+	}
 }
