@@ -27,6 +27,11 @@ func (s *Panel) Follow(ctx context.Context, show func(*summary.Scene) error) err
 	s.addViewer()
 	defer s.removeViewer()
 	seen := 0
+	defer func() {
+		if seen >= 2 { // a closed tab cannot resume the test clients; a Raft view that is still open suspends them again
+			s.suspendTraffic(false)
+		}
+	}()
 	return s.watcher.Follow(ctx, func(now *summary.Scene) error {
 		if seen++; seen == 2 { // a caller that takes only one scene is no viewer
 			s.autoStartTraffic()

@@ -15,7 +15,7 @@ export function syncTraffic() {
   if (!live || live.scenario || !known.about.orders) return;
   if (simulated && (simulated.at < simulated.goal || inPast())) return; // looking back is no input
   const wanted = view.raft !== 0;
-  const started = live.traffic.on && !running;
+  const started = live.traffic.on && !running; // also after another tab has left: the server resumes them then
   running = live.traffic.on;
   if (wanted === suspended && !(wanted && started)) return;
   suspended = wanted;
