@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/retryhook"
 	"raftkv/kv/redis/clusterreply"
 )
 
@@ -82,9 +83,7 @@ func (c *Client) run(ctx context.Context, r *request) (kv.Reply, error) {
 
 		if p.doubt && !p.retried {
 			p.retried = true
-			if hook, ok := ctx.Value(retryHookKey{}).(func()); ok {
-				hook()
-			}
+			retryhook.Call(ctx)
 		}
 		r.asked = time.Now()
 		reply, sent, err := n.do(ctx, r)
@@ -117,13 +116,6 @@ type progress struct {
 	avoid *node // has just said that it knows no leader
 
 	retried bool // an attempt has followed one in doubt
-}
-
-type retryHookKey struct{}
-
-// WithRetryHook returns a context with which Do calls hook, once, before it repeats a write whose outcome is unknown.
-func WithRetryHook(ctx context.Context, hook func()) context.Context {
-	return context.WithValue(ctx, retryHookKey{}, hook)
 }
 
 // afterFailure notes that an attempt got no reply. It returns the error that ends

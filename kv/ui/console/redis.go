@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/client"
+	"raftkv/kv/platform/retryhook"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/wire"
 	"raftkv/shard"
@@ -41,7 +42,7 @@ func (t *task) redis(ctx context.Context, spec *command.Spec, words []string) (s
 		case spec.FirstKey == 0:
 			reply, err = doOnAnyNode(timeout, c, addrs, words)
 		default:
-			reply, err = c.Do(client.WithRetryHook(timeout, t.reportRetry), words...)
+			reply, err = c.Do(retryhook.With(timeout, t.reportRetry), words...)
 		}
 		if refused, ok := asReplyError(err); ok {
 			if needsOwnConnection(refused) {
