@@ -34,7 +34,7 @@ export const pausesMove = fault => fault.startsWith('stop-at migration-');
 export function explain(fault) {
   if (/^isolate \S+$/.test(fault)) return `${fault.split(' ')[1]} is cut off`;
   if (/^cut \S+ \S+$/.test(fault)) return `the link ${fault.split(' ').slice(1).join(' – ')} is cut`;
-  if (pausesMove(fault)) return `breakpoint: moves pause before the ${fault.split(/[ -]/)[3]} step`;
+  if (pausesMove(fault)) return `moves pause before the ${fault.split(/[ -]/)[3]} step`;
   const m = /^discard (entries|new-entries) from (\S+)(?: to (\S+))?/.exec(fault);
   return m ? `${m[2]}'s ${m[1] === 'entries' ? 'entries' : 'entries of its own term'} do not reach ${m[3] ?? 'anyone'}` : fault;
 }

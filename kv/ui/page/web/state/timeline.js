@@ -3,7 +3,7 @@ import { after } from '../base/store.js';
 import { EPOCH } from '../base/clock.js';
 import { advance } from './replica.js';
 import { describeChange } from './eventtext.js';
-import { explain } from './faults.js';
+import { explain, pausesMove } from './faults.js';
 
 /**
  * @typedef {{from: string, name: string, fields: {name: string, value: string}[], answer: 'yes'|'no'|'lost', reason?: string}} Message
@@ -90,8 +90,9 @@ export function recordNode({ at_us: us, node, process, faults: own }) {
   else if (process !== 'running') faultsOf.delete(node);
   const before = faults;
   faults = [...new Set([...faultsOf.values()].flat())].filter(f => !/^(kill|pause|campaign|compact)\b/.test(f));
-  for (const fault of faults.filter(f => !before.includes(f))) recordEvent(us, `A fault begins: ${explain(fault)}.`);
-  for (const fault of before.filter(f => !faults.includes(f))) recordEvent(us, `A fault ends (${explain(fault)}).`);
+  const kind = fault => (pausesMove(fault) ? 'A planned pause' : 'A fault');
+  for (const fault of faults.filter(f => !before.includes(f))) recordEvent(us, `${kind(fault)} begins: ${explain(fault)}.`);
+  for (const fault of before.filter(f => !faults.includes(f))) recordEvent(us, `${kind(fault)} ends (${explain(fault)}).`);
   for (const group of process ? timelines.keys() : []) {
     add(group, us, node, replicas => {
       if (!replicas[node] || replicas[node].process === process) return '';

@@ -108,5 +108,6 @@ export function Election({ failover: f, exchanges, part }) {
   return html`<section class="card wide election">
     <div><h2>Heartbeats and election timeouts in this run</h2>
       <${Lanes} f=${f} scale=${scale} waits=${waits} complete=${complete} /></div>
-    ${complete && html`<div><h2>The votes, in ms after the kill</h2><${Votes} f=${f} killed=${killed} /></div>`}</section>`;
+    ${complete && html`<div><h2>The votes, in ms after the kill</h2><${Votes} f=${f} killed=${killed} />
+      <p class="note">A node says no while it still has a leader, or if its log is newer.</p></div>`}</section>`;
 }

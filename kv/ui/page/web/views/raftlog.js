@@ -90,7 +90,7 @@ export class RaftLog extends Component {
         <${Head} r=${r} />${columns.map(c => cell(r, c))}</div>`)}
       <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>stored, not known to be committed</span>
         <span><del>overwritten</del></span><span><i class="compacted"></i>compacted</span>
-        <span title=${Object.values(PURPOSES).join('\n')}>no-op, barrier: empty entries</span></p></div>
+        <span title=${Object.values(PURPOSES).join('\n')}>grey text: internal entries</span></p></div>
     ${open && html`<${Entry} key=${`${open.replica.node} ${open.index}`} ...${open} group=${group}
       close=${() => this.setState({ open: null })} />`}`;
   }

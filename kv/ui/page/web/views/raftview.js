@@ -48,7 +48,8 @@ export function RaftHeader() {
 function Notes({ state: { faults, replicas }, may }) {
   return html`<ul class="faults">${faults.filter(f => !/^(kill|pause)/.test(f)).map(f => html`<li class=${pausesMove(f) ? 'note' : ''}>
       <bdi>${explain(f)}</bdi>
-      ${may && html` <button class="link" data-heal onClick=${() => act(`heal ${f}`)}>${pausesMove(f) ? 'resume' : 'undo'}</button>`}</li>`)}
+      ${may && html` <button class="link" data-heal onClick=${() => act(`heal ${f}`)}>
+        ${pausesMove(f) ? 'resume' : 'undo'}</button>`}</li>`)}
     ${replicas.some(r => r.preVote && r.process === 'running')
       && html`<li class="note">Pre-vote: a pre-candidate raises its term only if a majority would vote for it.</li>`}</ul>`;
 }

@@ -31,7 +31,8 @@ function Race({ run }) {
     ${NAMES.map((name, i) => {
       const r = restarts[i];
       return html`<div><p><b>${name}</b>${r ? html`<span>${i > 0 && 'snapshot loaded, '}${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span>${!run.untimed && html`<b>${lasting(took(r))}</b>`}` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
-        <div class="track">${r && i > 0 && run.untimed && html`<b class="restore">snapshot</b>`}${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i>
+        <div class="track">${r && i > 0 && run.untimed && html`<b class="restore">snapshot</b>`}
+          ${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i>
           <i style=${{ width: width(run.untimed ? r.entries : r.apply_us), display: r.entries ? '' : 'none' }}></i>`}</div></div>`;
     })}
     ${run.untimed ? html`<p class="legend">The simulator cannot time a restart, so the bars count entries. Each has many writes.</p>`
