@@ -232,3 +232,25 @@ func TestTourInTwoTabs(t *testing.T) {
 	first.wait(`/Step 5 /.test(` + stepTitle + `) && ` + stepEnded)
 	first.compareReplicas()
 }
+
+func TestClosedRaftViewResumesTheClients(t *testing.T) {
+	address := realPage(t)
+	p := openReal(t, address)
+	tell[bool](p, `!import('./page/base/store.js').then(m => { window.known = m.known; })`)
+	p.wait(`window.known?.live?.traffic.on`)
+	t.Run("second", func(t *testing.T) {
+		second := openReal(t, address)
+		second.click("[data-control=raft]")
+		tell[bool](second, `!import('./page/base/store.js').then(m => { window.known = m.known; })`)
+		second.wait(`window.known?.live?.traffic.on === false`)
+	})
+	p.wait(fmt.Sprint("known.live.traffic.on && known.live.at_ms > ", tell[int64](p, "Date.now()")))
+}
+
+func TestTakingOverStopsTheRace(t *testing.T) {
+	p := openReal(t, realPage(t)+"/#stop=2&step=5")
+	tell[bool](p, `!import('./page/base/store.js').then(m => { window.known = m.known; })`)
+	p.wait(`window.known?.live?.snapshot_run?.running`)
+	p.press("try")
+	p.wait(`known.live.snapshot_run.text.includes('was stopped')`)
+}
