@@ -20,7 +20,8 @@
 // "Guard rails" in docs/internals/replication.md has the rules, and explains these deviations. A scenario is a file in
 // tests/simulator/testdata/replication, a simulation is a bug planted in the simulator, and the matrix is `make faults`.
 //
-//	early write                      TestNothingIsAppliedBeforeItIsOnDisk, scenario learner-ahead-of-disk
+//	early write                      TestNothingIsAppliedBeforeItIsOnDisk, TestOldEntryCommitsOnlyWithASyncedNoop,
+//	                                 scenario learner-ahead-of-disk
 //	replay during the election       TestRaftPassesTheReplay
 //	no commit index during a replay  TestLeaderTellsNoCommitDuringItsReplay
 //	commit notices                   TestOneUnansweredNotice, scenario snapshot-blocks-other-group
