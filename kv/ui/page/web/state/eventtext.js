@@ -55,8 +55,8 @@ export function describeChange(old, now, messages) {
   if (!old || old.process === 'down') return `${now.node} starts${now.term ? ` in term ${now.term}` : ''}.`;
   const parts = [...new Set([ofRole(old, now), ...messages.map(ofMessage), ...ofLog(old, now)])].filter(Boolean);
   const actions = parts.join(', ').replace(/, (?!.*, )/, ' and ');
-  if (old.role === 'leader' && now.role === 'follower' && now.term === old.term) { // only a higher term lets a message depose it
-    return `${now.node} steps down by itself, as a leader does when it hears no majority.${actions && ` Afterwards it ${actions}.`}`;
+  if (old.role === 'leader' && now.role === 'follower' && now.term === old.term) { // the cause is not known: a new term may follow
+    return `${now.node} steps down.${actions && ` Afterwards it ${actions}.`}`;
   }
   return actions && `${now.node} ${actions}.`;
 }
