@@ -17,6 +17,7 @@ const FAULT = new RegExp(`^(${CONSOLE_WORDS.replace(/\s+/g, '|')})\\b`);
 
 /** @type {Line[]} */
 const lines = [];
+let typed = ''; // the line that the playground has yet to report
 
 export const forgetLines = () => { lines.length = 0; };
 
@@ -58,6 +59,7 @@ export async function runLine(line) {
   const shown = showGroupOf(line);
   if (known.simulated) {
     await shown; // a paused run steps in that group
+    typed = line;
     await order('command', { line });
     return;
   }
@@ -83,6 +85,10 @@ export function recordLine({ number, at_us: us, request, answer }) {
   const { text, error } = decode(answer);
   if (answer) Object.assign(entry, { text: error ? withoutCode(error) : text ?? '', bad: !!error, replied_us: us });
   if (line.startsWith('campaign ')) campaigning[answer ? 'delete' : 'add'](line.split(' ')[1]);
+  if (line === typed && !answer) { // the playground has just renewed the owners of the slots, which may have moved
+    typed = '';
+    showGroupOf(line);
+  }
   if (FAULT.test(line)) return entry;
   const reply = replyOf(entry.text).replace(/^outcome unknown.*\n(.*)/, '$1, after a retry').split('\n')[0];
   recordEvent(us, answer ? `The client gets its reply: ${reply.slice(0, 90)}` : `A client sends ${line.slice(0, 60)}`);
