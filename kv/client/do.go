@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv"
-	"raftkv/kv/platform/retryhook"
+	"raftkv/kv/client/retryhook"
 	"raftkv/kv/redis/clusterreply"
 )
 

@@ -28,4 +28,4 @@
 package client
 
 // It imports only kv, shard, kv/security and kv/redis, and of the last no store: every program that uses
-// it compiles what it imports, too. Begin with do.go.
+// it compiles what it imports, too. Begin with do.go. Package retryhook serves the console, and is not public.

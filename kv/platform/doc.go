@@ -7,7 +7,6 @@
 //	humanize, sanitize  numbers for people; escaping of untrusted text
 //	spelling, manpage   suggestions for misspelt words; man pages
 //	sorted              sorted sets in memory
-//	retryhook           a callback for retries, passed in a context
 //	probe, nettest      the simulator's hooks; connections for tests
 //
 // Its packages import nothing else of raftkv. Begin with eventlog.

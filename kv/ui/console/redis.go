@@ -15,7 +15,7 @@ import (
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/client"
-	"raftkv/kv/platform/retryhook"
+	"raftkv/kv/client/retryhook"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/wire"
 	"raftkv/shard"
