@@ -28,6 +28,9 @@ func (f *Finder) silences() (all []*Incident) {
 			all = join(all, f.during(t, s))
 			continue
 		}
+		if strings.HasSuffix(s.attrs["error"], "EOF") {
+			continue // the peer has closed a connection, perhaps long before; that says nothing about the link
+		}
 		if len(links) == 0 || s.from > end {
 			links = append(links, nil)
 		}
