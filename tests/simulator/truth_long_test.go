@@ -96,7 +96,13 @@ func readTruth(t *testing.T, dir string) (all truth) {
 			end("")
 		case protocol.Exited:
 			end("")
-			begin("down", map[bool]string{true: "stop", false: "crash"}[c.Code <= 1], c.Machine)
+			// A node that has failed exits with 1, whether or not it completes its shutdown.
+			if c.Code <= 1 {
+				begin("down", "stop", c.Machine)
+			}
+			if c.Code != 0 {
+				begin("down", "crash", c.Machine)
+			}
 		case protocol.Leads:
 			if end(fmt.Sprint(c.Group)); c.Term != 0 {
 				begin(fmt.Sprint(c.Group), "leads", c.Machine)
