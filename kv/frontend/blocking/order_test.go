@@ -28,3 +28,19 @@ func TestNoPopPassesOneThatMayMiss(t *testing.T) {
 		t.Error("the third still waits")
 	}
 }
+
+// A change of leaders makes all clients call Wake, in any order.
+func TestWakePassesNoWaiterBeforeItsFirstAttempt(t *testing.T) {
+	q, keys, list := New(), [][]byte{[]byte("q")}, WaitClass{Kind: store.List}
+	head := q.Join(list, keys)
+	head.WakeNext(keys[0], 2)
+	second, third := q.Join(list, keys), q.Join(list, keys)
+	third.Wake()
+	if len(third.Woken()) > 0 && third.earlierUnproposed() == nil {
+		t.Error("the third may take the element of the second")
+	}
+	head.Leave()
+	if len(second.Woken()) == 0 || len(third.Woken()) == 0 {
+		t.Error("a waiter makes no first attempt")
+	}
+}

@@ -241,11 +241,14 @@ func remove[K comparable](queues map[K][]*Waiter, key K, w *Waiter) {
 	}
 }
 
-// Wake makes the client attempt its command although none of its keys was written.
+// Wake makes the client attempt its command although none of its keys was written. A deferred first attempt keeps its turn:
+// it would pass the deferred waiters before it.
 func (w *Waiter) Wake() {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
-	w.wakeLocked()
+	if w.awake || w.arrival > 0 {
+		w.wakeLocked()
+	}
 }
 
 // KeepWaiting ends an attempt that found nothing. The waiter keeps its position.
