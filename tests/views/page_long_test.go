@@ -160,7 +160,7 @@ func pickMessage(ctx context.Context, t *testing.T) {
 // findLine types words and sees the lines with them alone.
 func findLine(ctx context.Context, t *testing.T) {
 	t.Helper()
-	if err := chromedp.Do(ctx, chromedp.SendKeys("#find", "election won")); err != nil {
+	if err := chromedp.Do(ctx, chromedp.SendKeys("#find", "election won tally")); err != nil { // words match in any order
 		t.Fatal(err)
 	}
 	left, err := chromedp.Run(ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('#lines div')].filter(r => r.style.display !== 'none').map(r => r.textContent)`))
