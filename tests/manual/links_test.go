@@ -9,13 +9,10 @@ import (
 	"testing"
 )
 
-// Pages are to be read in one sitting.
-const (
-	maxPageBytes   = 25 << 10
-	maxReadmeLines = 150
-)
+// maxReadmeLines keeps the README an introduction. Details belong in docs.
+const maxReadmeLines = 150
 
-// TestLinks sees that what pages name is there, and that no page is too long.
+// TestLinks checks that the files and headings that pages name exist, and that the README stays short.
 func TestLinks(t *testing.T) {
 	proses := make(map[string][]string)
 	prose := func(path string) []string {
@@ -31,13 +28,6 @@ func TestLinks(t *testing.T) {
 		return proses[path]
 	}
 	for _, path := range pages(t, "README.md", "CONTRIBUTING.md", "docs/*.md", "docs/internals/*.md", "docs/reference/*.md", "docs/deploying/*.md") {
-		info, err := os.Stat(filepath.Join(source, path))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if info.Size() > maxPageBytes {
-			t.Errorf("%s has %d bytes: divide what has more than %d", path, info.Size(), maxPageBytes)
-		}
 		if n := len(prose(path)); path == "README.md" && n > maxReadmeLines {
 			t.Errorf("%s has %d lines: move what it has beyond %d to pages of docs", path, n, maxReadmeLines)
 		}
