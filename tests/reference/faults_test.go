@@ -7,6 +7,7 @@ import (
 
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
+	"raftkv/kv/verify/sim/trial"
 	"raftkv/tests/reference/page"
 )
 
@@ -77,5 +78,27 @@ func TestReferenceFaults(t *testing.T) {
 		rows = append(rows, []string{page.Code(string(c.Class)), page.Prose(c.Meaning), strings.Join(kinds, ", ")})
 	}
 	p.Table([]string{"class", "what happens", "faults"}, rows...)
+
+	p.Section(2, "Sequences")
+	p.Paragraph("A sequence is a scripted series of faults and commands in [the simulator](../internals/testing.md#the-simulator). " +
+		"`raftkv sim --faults half-resolved,kill` limits the search to the sequences and classes that you name. " +
+		"In a [scenario](../fault-tests.md#scenarios), write `sequence late-votes for 2s`.")
+	p.Table([]string{"sequence", "what happens"}, sequenceRows(t, false)...)
+	p.Paragraph("These sequences need more than one group:")
+	p.Table([]string{"sequence", "what happens"}, sequenceRows(t, true)...)
 	p.Check(t, "faults.md", *update)
+}
+
+func sequenceRows(t *testing.T, severalGroups bool) (rows [][]string) {
+	t.Helper()
+	for _, name := range slices.Sorted(slices.Values(trial.Sequences)) {
+		if trial.NeedsSeveralGroups(name) != severalGroups {
+			continue
+		}
+		if trial.Descriptions[name] == "" {
+			t.Errorf("the sequence %s has no line in trial.Descriptions", name)
+		}
+		rows = append(rows, []string{page.Code(name), page.Prose(trial.Descriptions[name])})
+	}
+	return rows
 }
