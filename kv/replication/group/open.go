@@ -84,6 +84,7 @@ func Open(config Config) (_ *Group, err error) {
 	config.Transport.OnSend(g.delayAppend)
 	config.Transport.SetBacklog(g.backlog)
 	config.Transport.SetVoters(g.voters)
+	config.Transport.SetTerm(g.CurrentTerm)
 	config.Transport.Admit()
 	// Restore while the election runs.
 	if err := g.restore(); err != nil {

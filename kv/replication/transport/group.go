@@ -30,6 +30,7 @@ type Group struct {
 	onVote  atomic.Pointer[func(time.Duration)]
 	onBeat  atomic.Pointer[func()]
 	leads   atomic.Pointer[func(term uint64) bool]
+	term    atomic.Pointer[func() uint64]
 	receive atomic.Pointer[ReceiveFunc]
 	install atomic.Pointer[InstallFunc]
 	send    atomic.Pointer[SendFunc]

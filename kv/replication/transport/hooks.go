@@ -25,6 +25,9 @@ func (g *Group) OnBeat(fn func()) { g.onBeat.Store(&fn) }
 // SetLeads sets the function that reports whether the replica still leads in a term. It must not block.
 func (g *Group) SetLeads(fn func(term uint64) bool) { g.leads.Store(&fn) }
 
+// SetTerm sets the function that returns the replica's current term. It must not block.
+func (g *Group) SetTerm(fn func() uint64) { g.term.Store(&fn) }
+
 // ReceiveFunc sees, and may change or refuse, an append before raft gets it. previous is when
 // the leader's entry before those was appended, 0 if it does not tell. It must not block.
 type ReceiveFunc func(args *raft.AppendEntriesRequest, previous time.Time) error

@@ -82,8 +82,9 @@ func (g *Group) sendSnapshot(number uint64, id raft.ServerID, target raft.Server
 }
 
 // obsolete reports whether a transfer of a term must end, because the next leader may need its receiver. A learner may finish,
-// or each change of leader would start its copy again.
+// or each change of leader would start its copy again. A lost lease alone ends nothing: the transfer may have delayed the
+// heartbeats itself, and the quorum may need its receiver.
 func (g *Group) obsolete(to raft.ServerID, term uint64) bool {
-	leads, voters := g.leads.Load(), g.voters.Load()
-	return leads != nil && voters != nil && !(*leads)(term) && slices.Contains((*voters)(), to)
+	current, voters := g.term.Load(), g.voters.Load()
+	return current != nil && voters != nil && (*current)() > term && slices.Contains((*voters)(), to)
 }

@@ -24,6 +24,7 @@ func (chunkEachSecond) Read(b []byte) (int, error) {
 type snapshotPair struct {
 	leader, follower *Group
 	loading          atomic.Int64 // a time.Duration
+	index            uint64       // of the next snapshot
 }
 
 func newSnapshotPair(t *testing.T) *snapshotPair {
@@ -46,22 +47,38 @@ func newSnapshotPair(t *testing.T) *snapshotPair {
 }
 
 func (p *snapshotPair) send(seconds int64) error {
-	args := &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: 3, Size: seconds * chunkSize}
+	args := &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: 3, LastLogIndex: p.index, Size: seconds * chunkSize}
 	return p.leader.InstallSnapshot("b.1", p.follower.LocalAddr(), args, new(raft.InstallSnapshotResponse), chunkEachSecond{})
 }
 
+func (p *snapshotPair) askForVote(candidate *Group) error {
+	args := &raft.RequestPreVoteRequest{RPCHeader: header}
+	return candidate.RequestPreVote("b.1", p.follower.LocalAddr(), args, new(raft.RequestPreVoteResponse))
+}
+
 func TestWhenATransferEnds(t *testing.T) {
-	for name, c := range map[string]struct{ heartbeats, candidate, deposed, learner, completes bool }{
+	for name, c := range map[string]struct{ heartbeats, candidate, senderAsks, deposed, learner, completes bool }{
 		"slow":                         {completes: true},
 		"a candidate beside a leader":  {heartbeats: true, candidate: true, completes: true},
 		"a candidate without a leader": {candidate: true},
+		"the sender as a candidate":    {candidate: true, senderAsks: true, completes: true},
 		"from a deposed leader":        {deposed: true},
 		"to a learner":                 {deposed: true, learner: true, completes: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p, began := newSnapshotPair(t), time.Now()
-				p.leader.SetLeads(func(uint64) bool { return !c.deposed || time.Since(began) < 2*time.Second })
+				p.leader.SetLeads(func(uint64) bool { return c.heartbeats })
+				p.leader.SetTerm(func() uint64 {
+					if c.deposed && time.Since(began) >= 2*time.Second {
+						return 4
+					}
+					return 3
+				})
+				candidate := listen(t, "c", nil).Group(1, "c.1")
+				if c.senderAsks {
+					candidate = p.leader
+				}
 				voters := []raft.ServerID{"b.1"}
 				if c.learner {
 					voters = nil
@@ -77,7 +94,7 @@ func TestWhenATransferEnds(t *testing.T) {
 							p.leader.AppendEntries("b.1", to, &raft.AppendEntriesRequest{RPCHeader: header, Term: 3}, new(raft.AppendEntriesResponse))
 						}
 						if c.candidate {
-							p.leader.RequestPreVote("b.1", to, &raft.RequestPreVoteRequest{RPCHeader: header}, new(raft.RequestPreVoteResponse))
+							p.askForVote(candidate)
 						}
 					})
 				}
@@ -87,6 +104,46 @@ func TestWhenATransferEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAllowedSilenceDoublesUntilANewerSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, candidate := newSnapshotPair(t), listen(t, "c", nil).Group(1, "c.1")
+		for i, c := range []struct {
+			index     uint64
+			completes bool
+		}{{10, false}, {9, false}, {10, true}, {11, false}} {
+			var asking sync.WaitGroup
+			asking.Go(func() {
+				time.Sleep(7500 * time.Millisecond)
+				p.askForVote(candidate)
+			})
+			p.index = c.index
+			if err := p.send(10); (err == nil) != c.completes {
+				t.Errorf("transfer %d ends with %v", i, err)
+			}
+			asking.Wait()
+		}
+	})
+}
+
+// After a power cut the sender's connection stays open at the receiver.
+func TestSenderEndsItsOwnStalledTransfer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newSnapshotPair(t)
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		stalled, w := io.Pipe()
+		defer w.Close()
+		args := &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: 3, Size: 1}
+		sending.Go(func() {
+			p.leader.InstallSnapshot("b.1", p.follower.LocalAddr(), args, new(raft.InstallSnapshotResponse), stalled)
+		})
+		time.Sleep(leaderSilence + time.Second)
+		if err := p.askForVote(p.leader); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestInstallingIsBounded(t *testing.T) {
