@@ -51,7 +51,7 @@ func (g *Group) watchLeadership(ctx context.Context) {
 	for {
 		select {
 		case leading = <-g.notify:
-			g.updateTimeouts() // raft derives the interval of heartbeats from them
+			g.updateTimeouts() // a won election ends the backoff
 			if !leading {
 				probe.Stall(probe.SteppingDown)
 			}

@@ -60,9 +60,6 @@ func (g *Group) watchLeader(ctx context.Context) {
 // termBegins is called by raft's main loop after it has stored a new term.
 func (g *Group) termBegins(term uint64, write time.Duration) {
 	g.backoff.termBegins(g.config.Timing, term, write, g.scripted())
-	if g.raft.State() == raft.Candidate {
-		g.patient.Store(false) // after a handover; the long timeout would delay the first heartbeat beyond the lease
-	}
 	g.updateTimeouts()
 }
 
@@ -78,6 +75,9 @@ func (g *Group) awaitElection(ctx context.Context, heard time.Time) bool {
 }
 
 // updateTimeouts gives raft the timeouts that apply now. A follower checks its leader at once if the heartbeat timeout shrinks.
+//
+// Only a follower gets a long heartbeat timeout: a new leader first beats after a tenth of it, which must be within its lease.
+// Each candidate calls termBegins before it can win. The state is read under reload's lock, so no concurrent call undoes that.
 func (g *Group) updateTimeouts() {
 	t, term := g.config.Timing, g.raft.CurrentTerm()
 	if g.Leader() != "" { // of that term or a later one: raft forgets its leader before it changes the term
@@ -85,7 +85,10 @@ func (g *Group) updateTimeouts() {
 	}
 	err := g.reload(func(c *raft.ReloadableConfig) {
 		c.HeartbeatTimeout, c.ElectionTimeout = g.backoff.timeouts(t)
-		if g.patient.Load() {
+		switch {
+		case g.raft.State() != raft.Follower:
+			c.HeartbeatTimeout = t.Heartbeat
+		case g.patient.Load():
 			c.HeartbeatTimeout, c.ElectionTimeout = patience*t.Heartbeat, patience*t.Election
 		}
 	})

@@ -50,3 +50,27 @@ func testFollowerIsPatientWhileItsLeaderIsHeard(t *testing.T) {
 		t.Errorf("as a candidate it waits for %v, want %v", got, short)
 	}
 }
+
+// The winner's heartbeat goroutines may read the timeout before the replica learns that it leads.
+func TestCandidateHasTheUsualHeartbeatTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, timing := new(smallDisk), Timings["local"]
+		disk.free.Store(1 << 30)
+		g, _ := openFollower(t, timing, func(c *Config) { c.Log.Faults = disk })
+		check := func(when string) {
+			c := g.raft.ReloadableConfig()
+			if g.raft.State() != raft.Candidate || c.HeartbeatTimeout != timing.Heartbeat || c.ElectionTimeout != maxElectionTimeout {
+				t.Errorf("%s, a %v has the timeouts %v and %v", when, g.raft.State(), c.HeartbeatTimeout, c.ElectionTimeout)
+			}
+		}
+		disk.delay.Store(int64(time.Second))
+		g.termBegins(1, time.Second) // an election that fails
+		g.config.Transport.Campaign()
+		time.Sleep(5 * time.Second)
+		disk.delay.Store(0)
+		check("after failed elections")
+		g.patient.Store(true) // watchLeader has seen a follower just before a handover
+		g.updateTimeouts()
+		check("after a late check of the leader")
+	})
+}
