@@ -18,6 +18,7 @@ type Progress struct {
 	ApplyTime  time.Duration // spent applying them
 	NewBytes   int64         // of these entries in the log
 	LogBytes   int64         // of the whole log, what it keeps behind the snapshot included
+	KeptBytes  int64         // of the log that a new snapshot would keep
 	StateBytes int64         // of the state in memory
 	WriteTime  time.Duration // that the newest snapshot took; 0: unknown
 	Idle       time.Duration // since anything was read or has changed
@@ -60,7 +61,8 @@ func (b Budget) Due(p Progress) (bool, string) {
 	case p.Idle >= idle && took > b.Replay/idleShare && p.WriteTime <= idleWorth*took:
 		return true, fmt.Sprintf("replaying %d entries would take about %v, and nothing else is to be done", p.Entries, took.Round(time.Millisecond))
 	}
-	if limit := max(p.StateBytes, smallLog); p.LogBytes > 2*limit {
+	// A snapshot must free more than it writes. Otherwise a large kept log would make one due after each entry.
+	if limit := max(p.StateBytes, smallLog); p.LogBytes > 2*limit && p.LogBytes-p.KeptBytes > limit {
 		return true, fmt.Sprintf("the log has %d MiB, the state %d MiB", p.LogBytes>>20, p.StateBytes>>20)
 	}
 	return false, ""

@@ -121,11 +121,13 @@ func (g *Group) snapshotDue(idle time.Duration) (bool, string) {
 	first, last := g.log.Bounds()
 	entries := g.fsm.Applied() - min(newest.Index, g.fsm.Applied())
 	size := g.log.SizeBytes()
+	bytesOf := func(n uint64) int64 { return int64(float64(size) * float64(n) / float64(max(last-first+1, n, 1))) }
 	return snapshot.Budget{Replay: g.config.ReplayBudget}.Due(snapshot.Progress{
 		Entries:    entries,
 		ApplyTime:  g.fsm.BusySinceSnapshot(),
-		NewBytes:   int64(float64(size) * float64(entries) / float64(max(last-first+1, entries, 1))),
+		NewBytes:   bytesOf(entries),
 		LogBytes:   size,
+		KeptBytes:  bytesOf(g.trailing()),
 		StateBytes: g.fsm.Memory(),
 		WriteTime:  newest.Took,
 		Idle:       idle,

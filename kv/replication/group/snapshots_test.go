@@ -3,13 +3,17 @@ package group
 import (
 	"errors"
 	"io"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
 	"raftkv/snapshot"
 	"raftkv/tests/cluster"
 )
@@ -52,4 +56,27 @@ func testFailedSnapshotsBackOff(t *testing.T) {
 	if again := store.tries[2].Sub(store.tries[1]); again < 4*snapshotInterval {
 		t.Errorf("the third try came %v after the second", again)
 	}
+}
+
+// The 64 entries that a snapshot keeps are above the limit of the log's size by themselves.
+func TestKeptEntriesMakeNoSnapshotDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var taken atomic.Int64
+		g := openAloneIn(t, t.TempDir(), func(c *Config) {
+			c.ReplayBudget = time.Hour
+			c.Observe.Snapshot = func(int64, time.Duration) { taken.Add(1) }
+		})
+		defer g.Close()
+		if _, err := g.Admin(fsm.OwnSlots(1, shard.All)); err != nil {
+			t.Fatal(err)
+		}
+		value := strings.Repeat("x", 1200<<10)
+		for range 105 {
+			wantAccepted(t, true, g, "SET", "k", value)
+			time.Sleep(snapshotInterval / 5)
+		}
+		if taken.Load() != 1 {
+			t.Errorf("%d snapshots were taken, want 1", taken.Load())
+		}
+	})
 }
