@@ -13,12 +13,14 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/transport"
 	"raftkv/shard"
 )
 
 // smallDisk has as many free bytes as it is told, and is as slow.
 type smallDisk struct {
 	free    atomic.Uint64
+	broken  atomic.Bool
 	delay   atomic.Int64          // of each write, in ns
 	replica atomic.Pointer[Group] // that has opened it last
 }
@@ -26,6 +28,9 @@ type smallDisk struct {
 func (d *smallDisk) Before(string) error {
 	for began := time.Now(); time.Since(began) < time.Duration(d.delay.Load()); { // a disk that recovers ends its pending writes
 		time.Sleep(50 * time.Millisecond)
+	}
+	if d.broken.Load() {
+		return errors.New("input/output error")
 	}
 	return nil
 }
@@ -282,6 +287,21 @@ func TestNeededWriteGetsTheReplyOfItsEntry(t *testing.T) {
 		p.Wait()
 		if err := p.Replies[0].Err(); !errors.Is(err, kv.ErrUnserved) {
 			t.Errorf("SET in a group without slots: %v", err)
+		}
+	})
+}
+
+func TestFailedDiskIsNotReportedAsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := new(smallDisk)
+		d.free.Store(1 << 30)
+		g := openAloneIn(t, t.TempDir(), func(c *Config) { c.Log.Faults = d })
+		defer g.Close()
+		d.broken.Store(true)
+		g.barrier()
+		time.Sleep(2 * fitnessInterval)
+		if err, space := g.log.Writable(), (disk{g.log, g}).Space(); err == nil || space != transport.HasRoom {
+			t.Errorf("a disk with the error %v reports the space %v", err, space)
 		}
 	})
 }

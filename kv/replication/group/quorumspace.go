@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/replication/transport"
 )
 
@@ -30,7 +32,7 @@ type spaceReports struct {
 
 func (g *Group) measureSpace() {
 	space := transport.HasRoom
-	if g.log.Writable() != nil {
+	if errors.Is(g.log.Writable(), raftlog.ErrFull) {
 		space = transport.LowSpace
 		if g.log.Storable() != nil {
 			space = transport.NoSpace
