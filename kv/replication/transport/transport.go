@@ -224,6 +224,9 @@ func call(ctx context.Context, link *link, method uint8, payload []byte) ([]byte
 	return c.call(ctx, method, payload)
 }
 
+// errAnswerLost wraps and ends with EOF, so that callers and kv/logs/why treat it as a closed connection, and not as a failed link.
+var errAnswerLost = fmt.Errorf("injected fault: the answer was lost: %w", io.ErrUnexpectedEOF)
+
 func (c *clientConn) call(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
 	request, err := c.send(ctx, methodCall, uint32(method), func(dst []byte) []byte { return append(dst, payload...) })
 	if err != nil {
@@ -231,7 +234,7 @@ func (c *clientConn) call(ctx context.Context, method uint8, payload []byte) ([]
 	}
 	answer, err := request.wait(ctx)
 	if probe.AnswerLost() { // a refusal can be lost too
-		return nil, io.ErrUnexpectedEOF
+		return nil, errAnswerLost
 	}
 	return answer, err
 }
