@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -52,6 +53,27 @@ func TestLearnerIsReplacedOnlyIfItsSnapshotHangs(t *testing.T) {
 			if stalled != step.stalled {
 				t.Fatalf("%d learners are stalled within %v", stalled, step.wait)
 			}
+		}
+	})
+}
+
+// A node reports no transfer if it runs an earlier release, or after several transfers have broken.
+func TestLearnerHasTimeForAnUnreportedSnapshot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 4, 1, 3)
+		voters := c.raftVoters(1, "n1")
+		c.lead("n1", 1)
+		for i := range 80 {
+			c.do(c.all["n1"], "SETRANGE", fmt.Sprint("k", i), "200000", "x")
+		}
+		c.fault("compact n1 1")
+		c.fault("hold snapshots group 1")
+		defer c.all["n1"].faults.Heal(t.Context(), "")
+		c.order(http.MethodPost, "/v1/nodes/"+voters[len(voters)-1]+"/drain", "")
+		began := time.Now()
+		c.within(2*time.Minute, "the learner is stalled", func() bool { return len(c.all["n1"].tender.Stalled()[1]) > 0 })
+		if took := time.Since(began); took < 75*time.Second {
+			t.Errorf("a learner that needs 15 MiB is stalled after %v", took)
 		}
 	})
 }

@@ -15,8 +15,10 @@ import (
 const (
 	// silentLearnerTimeout is how long a learner may not answer its leader before it counts as stalled.
 	silentLearnerTimeout = 10 * time.Second
-	// A learner that answers is stalled if its log has not grown for idleLearnerTimeout.
+	// A learner that answers is stalled if its log has not grown for idleLearnerTimeout, plus the time that a snapshot takes at
+	// slowestSnapshot bytes a second. Its node reports only the first few transfers, and none if it runs an earlier release.
 	idleLearnerTimeout = time.Minute
+	slowestSnapshot    = 1 << 20
 )
 
 // learner is the progress of a replica that is in the map and has no vote in Raft, as seen in one term.
@@ -51,7 +53,8 @@ func (te *Tender) watchLearners(m *shard.Map) {
 				l.advanced, l.heard = now, now // meanwhile its log stands still, and it answers no new leader
 			}
 			learners[key] = l
-			if now.Sub(l.heard) > silentLearnerTimeout || now.Sub(l.advanced) > idleLearnerTimeout {
+			idleTimeout := idleLearnerTimeout + time.Duration(g.State().Memory()/slowestSnapshot)*time.Second
+			if now.Sub(l.heard) > silentLearnerTimeout || now.Sub(l.advanced) > idleTimeout {
 				stalled[g.ID()] = append(stalled[g.ID()], r.ID)
 			}
 		}
