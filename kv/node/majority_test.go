@@ -77,3 +77,19 @@ func TestLearnerHasTimeForAnUnreportedSnapshot(t *testing.T) {
 		}
 	})
 }
+
+func TestStoppingLeaderFallsBackToASickNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, 3, 1, 3)
+		c.lead("n1", shard.Controller)
+		c.lead("n2", 1)
+		c.fault("full n3 900kb")
+		time.Sleep(3 * time.Second)
+		c.fault("discard entries to n1 group 1")
+		c.do(c.all["n2"], "DEL", "a")
+		c.all["n2"].transferLeaderships()
+		if g := c.all["n3"].cluster.Group(1); g.CurrentTerm() == c.all["n2"].cluster.Group(1).Term() {
+			t.Error("n2 has not handed over")
+		}
+	})
+}

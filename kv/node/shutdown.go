@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"raftkv/kv/cluster/calls"
@@ -11,6 +12,7 @@ import (
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/group"
+	"raftkv/shard"
 )
 
 // Shutdown order:
@@ -185,14 +187,26 @@ func (n *Node) transferLeaderships() (went bool) {
 		if !g.Serving() || len(g.Servers()) < 2 {
 			continue
 		}
-		to := g.SuccessorExcept(n.cluster.Bulletin().SickNodes()) // "": a sick one is better than an election
-		if err := g.TransferLeadership(to); err != nil {
+		if err := handOver(g, n.cluster.Bulletin().SickNodes()); err != nil {
 			n.log.Info("leadership stays where it is", "topic", "leadership", "group", g.ID(), "error", err)
 			continue
 		}
 		went = true
 	}
 	return went
+}
+
+// handOver transfers a leadership to a healthy node, or else to a sick one, which is better than an election.
+func handOver(g *group.Group, sick []string) error {
+	healthy := g.SuccessorExcept(sick)
+	err := g.TransferLeadership(healthy) // "" stands for any voter
+	if err == nil || healthy == "" || !g.Serving() {
+		return err
+	}
+	if best := g.SuccessorExcept(nil); slices.Contains(sick, shard.NodeOf(best)) {
+		return g.TransferLeadership(best)
+	}
+	return err
 }
 
 // closeHTTP stops accepting requests and waits up to httpGrace for those in flight.
