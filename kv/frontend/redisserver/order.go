@@ -224,6 +224,10 @@ func (t *turn) executeSegment() {
 		return
 	}
 	part, end := t.nextProposal(r)
+	if len(part.Ends) == 0 {
+		t.setReplies([]kv.Reply{t.conn.executeTransaction(t.steps[t.next].tx)}, false)
+		return
+	}
 	if r.remote != nil {
 		t.callProxied(r, part, t.steps[t.next:end])
 	} else {
@@ -234,7 +238,8 @@ func (t *turn) executeSegment() {
 }
 
 // nextProposal returns a proposal of the next steps of a run, and the index behind them. In a turn with jobs it estimates their cost
-// anew, because only now does the state have the writes of these jobs.
+// anew, because only now does the state have the writes of these jobs. The proposal is empty if the first step is an EXEC that no
+// longer fits the log.
 func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 	part = group.NewProposal()
 	part.Weight, part.Author = r.proposal.Weight, r.proposal.Author
@@ -246,12 +251,18 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 		if s.run != r || s.read && (severalSlots || limits.Long(cmd)) {
 			return false
 		}
+		before, behindJobs := cost, s.tx != nil && s.tx.behindJobs
 		if t.hasJobs && r.remote == nil {
-			if s.tx == nil {
-				if !caughtUp && limits.DependsOnState(r.group, cmd) {
-					t.conn.catchUp(r.group)
-					caughtUp = true
+			if !caughtUp && (behindJobs || s.tx == nil && limits.DependsOnState(r.group, cmd)) {
+				t.conn.catchUp(r.group)
+				caughtUp = true
+			}
+			if behindJobs {
+				if _, fits := t.conn.fitsLog(r.group, s.tx.queue); !fits {
+					return false
 				}
+			}
+			if s.tx == nil {
 				cost = cost.With(r.group, cmd, t.conn.server.opts.MaxValue)
 			} else {
 				for _, q := range s.tx.queue {
@@ -264,9 +275,12 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 			part.Weight = cost.Weight()
 		}
 		var raw []byte
-		if s.read {
+		switch {
+		case s.read:
 			raw = resp.AppendCommand(nil, cmd.Args...)
-		} else {
+		case behindJobs:
+			raw = s.tx.encode(r.group, s.tx.allKeys()[0], before, cost)
+		default:
 			raw = s.raw()
 		}
 		if i > t.next && r.remote == nil && len(part.Commands)+len(raw) > maxTurnBytes {

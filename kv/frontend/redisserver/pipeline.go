@@ -116,13 +116,8 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	}
 	if g != nil {
 		_, t.fitsLog = c.fitsLog(g, t.queue)
-		// An estimate of its cost would miss the writes of pending jobs.
-		if t.fitsLog && c.turn.hasJobs && slices.ContainsFunc(t.queue, func(q *queued) bool { return limits.DependsOnState(g, q.Parsed) }) {
-			t.behindJobs = true
-			locked := slices.ContainsFunc(t.queue, func(q *queued) bool { return c.server.txns.Locked(q.Parsed) })
-			c.addJob(cmd, slot, t, !locked && !c.notifiesKeyEvents() && t.mayCombine())
-			return true
-		}
+		t.behindJobs = t.fitsLog && c.turn.hasJobs &&
+			slices.ContainsFunc(t.queue, func(q *queued) bool { return limits.DependsOnState(g, q.Parsed) })
 		if t.fitsLog && c.turn.addTransaction(cmd, g, slot, keys[0], t) {
 			return true
 		}
@@ -143,10 +138,12 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 		return false
 	}
 	cost, fits := r.cost, !t.mustReadFirst(r) && len(r.proposal.Commands)+tx.bytes <= maxTurnBytes
-	args := make([][][]byte, len(tx.queue))
-	for i := 0; fits && i < len(args); i++ {
+	if tx.behindJobs && !t.hasJobs { // runFor has executed them, so nextProposal would not correct the estimate
+		fits = false
+	}
+	for i := 0; fits && i < len(tx.queue); i++ {
 		q := tx.queue[i]
-		args[i], cost = q.Args, cost.With(g, q.Parsed, c.server.opts.MaxValue)
+		cost = cost.With(g, q.Parsed, c.server.opts.MaxValue)
 		fits = !cost.ExceedsProposal() && tooEarly(g, q.Parsed, true) == "" && !c.server.txns.Locked(q.Parsed)
 	}
 	if !fits {
@@ -155,13 +152,9 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 		}
 		return false
 	}
-	var watches []command.Watch
-	if before, after := r.cost.Estimate.Usage, cost.Estimate.Usage; after != before && g.Level() >= agreed.BoundsLevel {
-		watches = command.AppendNeeds(nil, key, after.Data-before.Data, after.Reply-before.Reply)
-	}
-	r.cost, r.proposal.Weight = cost, cost.Weight()
 	at := len(r.proposal.Ends)
-	r.proposal.Add(command.AppendExec(nil, watches, args))
+	r.proposal.Add(tx.encode(g, key, r.cost, cost))
+	r.cost, r.proposal.Weight = cost, cost.Weight()
 	t.add(step{spec: exec.Spec, slot: slot, run: r, at: at, tx: tx, own: func() {
 		reply := r.proposal.Replies[at]
 		switch refused := routing.Retryable(&reply) || c.needsCoordinator(&reply); {
@@ -176,6 +169,20 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 		c.replyLocal(exec, c.finishTransaction(tx, reply), time.Since(t.start))
 	}})
 	return true
+}
+
+// encode returns the log's command for a transaction without watches. before and after are the costs of its proposal without and with
+// it. The state machine refuses the whole transaction unless the entry has room for the difference.
+func (t *transaction) encode(g routing.Group, key []byte, before, after limits.Cost) []byte {
+	args := make([][][]byte, len(t.queue))
+	for i, q := range t.queue {
+		args[i] = q.Args
+	}
+	var watches []command.Watch
+	if from, to := before.Estimate.Usage, after.Estimate.Usage; to != from && g.Level() >= agreed.BoundsLevel {
+		watches = command.AppendNeeds(nil, key, to.Data-from.Data, to.Reply-from.Reply)
+	}
+	return command.AppendExec(nil, watches, args)
 }
 
 // addJob adds the transaction of a command to the turn, which runs it when its reply is due. Unless it shares, it runs now.

@@ -196,3 +196,24 @@ func TestScriptDoesNotSerializeTheGroupsOfAPipeline(t *testing.T) {
 		})
 	}
 }
+
+// The cost of EXPIRE depends on the script's writes, and in none of these cases can the transactions share its workspace.
+func TestTransactionsBehindScriptShareProposals(t *testing.T) {
+	old, contended := newFakeGroup(1), newFakeGroup(1)
+	old.old = true
+	contended.hot.Store(true)
+	for name, groups := range map[string][]*fakeGroup{"divided": {newFakeGroup(1), newFakeGroup(2)}, "old": {old}, "contended": {contended}} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		commands := []string{incrScript + "a"}
+		for i := range 40 {
+			commands = append(commands, "MULTI", fmt.Sprint("INCR|", i), fmt.Sprintf("EXPIRE|%d|60", i), "EXEC")
+		}
+		replies := strings.Join(serveGroups(t, l, redisserver.Options{}, groups...).dial(t).pipeline(commands...), " ")
+		if entries := groups[0].proposed.Load(); entries > 8 || replies != "1"+strings.Repeat(" OK QUEUED QUEUED [1 1]", 40) {
+			t.Errorf("%s: %d entries for %.100s", name, entries, replies)
+		}
+	}
+}
