@@ -110,7 +110,7 @@ func (t *turn) share() {
 	var inSlot, across prefix
 	if window := cmp.Or(q.window, firstWindow); plain.end < len(t.steps) && plain.steps < window && t.steps[t.next].mayWrite() {
 		mixes := !c.notifiesKeyEvents() // the effects of a command have other events than the command
-		joins := func(i int) bool { return (mixes || t.steps[i].isJob()) && t.mayCombine(i) }
+		joins := func(i int) bool { return (mixes || t.steps[i].isJob()) && t.mayCombine(i) && t.lockedKeys(i) == nil }
 		inSlot = t.prefixInSlot(slot, joins)
 		if c.sharesAcross() && !q.partsFailed && inSlot.steps < longSegment {
 			across = t.prefix(t.prefix(window, joins).lastWrite, joins)
@@ -223,6 +223,11 @@ func (t *turn) executeSegment() {
 		t.addReads(q.begun)
 		return
 	}
+	err := t.conn.server.txns.WaitForLocks(t.lockedKeys(t.next))
+	if err != "" {
+		t.storeReplies([]kv.Reply{err.Reply()})
+		return
+	}
 	part, end := t.nextProposal(r)
 	if len(part.Ends) == 0 {
 		t.setReplies([]kv.Reply{t.conn.executeTransaction(t.steps[t.next].tx)}, false)
@@ -237,6 +242,21 @@ func (t *turn) executeSegment() {
 	t.storeReplies(part.Replies)
 }
 
+// lockedKeys returns the keys of a plain write or cheap EXEC if a retrying script holds one of them, and nil otherwise. The check at
+// parsing is not enough, because a turn may take more entries than the script has tries.
+func (t *turn) lockedKeys(i int) [][]byte {
+	switch s, txns := &t.steps[i], t.conn.server.txns; {
+	case s.isJob():
+	case s.tx != nil:
+		if slices.ContainsFunc(s.tx.queue, func(q *queued) bool { return txns.Locked(q.Parsed) }) {
+			return s.tx.allKeys()
+		}
+	case s.spec.Write() && txns.Locked(t.sequence.commands[i]):
+		return t.sequence.commands[i].TouchedKeys()
+	}
+	return nil
+}
+
 // nextProposal returns a proposal of the next steps of a run, and the index behind them. In a turn with jobs it estimates their cost
 // anew, because only now does the state have the writes of these jobs. The proposal is empty if the first step is an EXEC that no
 // longer fits the log.
@@ -248,7 +268,7 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 	return part, t.prefix(len(t.steps), func(i int) bool {
 		s, cmd := &t.steps[i], t.sequence.commands[i]
 		severalSlots = severalSlots || s.slot >= shard.Slots
-		if s.run != r || s.read && (severalSlots || limits.Long(cmd)) {
+		if s.run != r || s.read && (severalSlots || limits.Long(cmd)) || i > t.next && t.lockedKeys(i) != nil {
 			return false
 		}
 		before, behindJobs := cost, s.tx != nil && s.tx.behindJobs
