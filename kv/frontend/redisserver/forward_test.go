@@ -406,3 +406,21 @@ func TestProxiedRequestIsNotProxiedAgain(t *testing.T) {
 		}
 	}
 }
+
+// The replica leaves before the local run commits. The leader runs the script again, and publishes its messages.
+func TestProxiedScriptDropsMessagesOfItsLocalRun(t *testing.T) {
+	const text = "redis.call('publish', 'news', 'aborted') return redis.call('incr', KEYS[1])"
+	var n *routedNode
+	leader := make(scriptedLeader, 1)
+	w, n := serveRouted(t, &hookedGroup{refuse: func(*group.Proposal) kv.ReplyError {
+		n.set(routing.Route{Remote: leader})
+		return kv.ErrUnserved
+	}}, true)
+	p, subscriber := w.dial(t), w.dial(t)
+	subscriber.do("SUBSCRIBE", "news")
+	p.send("EVAL", text, "1", "k")
+	leader.expect(t, "EVAL "+text+" 1 k").answers(kv.IntReply(1))
+	p.want("1")
+	p.do("PUBLISH", "news", "end")
+	subscriber.want("[message news end]")
+}

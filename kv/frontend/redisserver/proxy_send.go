@@ -219,6 +219,7 @@ const maxPartsBytes = 2 << 20
 func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	// In a transaction the leader would take a script with the flag no-writes for a write, and older releases ignore other flags.
 	if t.script != nil && to.ID() != shard.Controller && (t.script.readOnly || !c.spansGroups()) {
+		t.queue[0].published = nil // of a local run that did not commit
 		r := c.proxyCommand(to, t.queue[0].Args)
 		if r.Kind != kv.Error {
 			r = kv.ArrayReply(r)
