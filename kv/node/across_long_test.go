@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
+	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
@@ -187,6 +188,14 @@ func TestCopiesOfValuesAreBounded(t *testing.T) {
 			if got := read(line, 0); !strings.HasPrefix(got, want) {
 				t.Errorf("%s: got %.50q, want %q", line, got, want)
 			}
+		}
+
+		left := runner.ReadAcross(nil, func(on *txn.Workspace) (kv.Reply, error) {
+			on.MarkOneGroup()
+			return jobOf("MGET"+remote, 0)(on)
+		})
+		if !routing.IsUndelivered(&left) {
+			t.Errorf("a job of one group does not leave the transaction: %.50q", showReply(left))
 		}
 
 		// Concurrent reads share the limit. The one that is refused would go to the coordinator.

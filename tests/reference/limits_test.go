@@ -95,7 +95,7 @@ func TestReferenceLimits(t *testing.T) {
 			"", "the script is undone; writes to its keys may wait 5 s",
 		},
 		[]string{scripts, "memory", size(script.MaxGrowth), "", "the script is undone"},
-		[]string{scripts, "copies of the collections and strings that it uses",
+		[]string{scripts, "copies of the collections that it uses; across groups also of strings",
 			"the larger of the limits on data and on a reply", "`--max-memory`", "the script is undone"},
 		[]string{scripts, "the text", size(script.MaxText), "", refused},
 		[]string{scripts, "a string, or the reply", size(script.MaxString), "", "an error in the script"},

@@ -203,6 +203,18 @@ func TestConcurrentScriptsOnReplicaBeyondTheLimitOfCopies(t *testing.T) {
 	check(w.dial(t))
 }
 
+func TestStringsOfOneGroupMayExceedTheLimitOfCopies(t *testing.T) {
+	const lengths = "|return redis.call('strlen', 'a') + redis.call('strlen', 'b')|2|a|b"
+	g := smallGroup{&interleavedGroup{hookedGroup: new(hookedGroup), between: func() {}}}
+	w, n := serveRouted(t, g.hookedGroup, true)
+	g.write("MSET", "a", strings.Repeat("v", 200), "b", strings.Repeat("v", 200))
+	n.set(routing.Route{Group: g, Leader: true})
+	got := w.dial(t).pipeline("EVAL"+lengths, "EVAL"+lengths, "EVAL_RO"+lengths, "MULTI", "TTL|a", "TTL|b", "EXEC")
+	if strings.Join(got, " ") != "400 400 400 OK QUEUED QUEUED [-1 -1]" {
+		t.Errorf("%q", got)
+	}
+}
+
 // The read fails definitely, but the writes behind it have taken effect.
 func TestStepsOfAnUncertainEntryDoNotRunAgain(t *testing.T) {
 	g := new(hookedGroup)

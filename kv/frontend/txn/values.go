@@ -14,6 +14,8 @@ import (
 //   - A value that no command has needed yet is omitted: the store has the key with an empty value.
 //   - All other values and B-tree nodes are copies. They count against the limit of the workspace. Reads that run side by
 //     side share that limit, and beyond it run one at a time: in Runner.Read, or across groups at the coordinator.
+//   - In one group only B-tree nodes make a job fail. A job whose values exceed the limit runs in a workspace of its own, and
+//     leaves a transaction across groups for that (onegroup.go).
 
 // The longest values that a fetch copies, in bytes. Longer ones are omitted.
 const (
@@ -93,10 +95,17 @@ func (p *Workspace) chargeCopy(bytes int) error {
 	if p.copiedByReads != nil {
 		together = p.copiedByReads.Add(int64(bytes))
 	}
-	switch {
-	case bytes == 0:
-	case p.copiedBytes+p.usage.Data > most:
+	if bytes == 0 {
+		return nil
+	}
+	over := p.copiedBytes+p.usage.Data > most
+	if over {
 		p.Isolate()
+	}
+	switch {
+	case over && p.marks.oneGroup:
+		return errUnavailable
+	case over && p.groups != nil:
 		return errCopies(most)
 	case together > most:
 		p.overSharedLimit = true
