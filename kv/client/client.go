@@ -34,6 +34,8 @@ type Options struct {
 	// Addrs are Redis addresses (host:port) of some nodes, at least one. The
 	// others are found through them; several help when one is down at the start.
 	// They may also be standalone ports; the client then uses other such ports only when these fail.
+	// Every address that the cluster announces may get Password, because a node names its cluster only
+	// after the login. Use TLS, or restrict Dial, if another server may have such an address.
 	Addrs []string
 	// Cluster is the id of the cluster that is meant, as the HTTP header Raftkv-Cluster and
 	// CLUSTER INFO tell it: nodes of any other are given no commands. Empty: any cluster.
