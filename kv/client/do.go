@@ -77,7 +77,7 @@ func (c *Client) run(ctx context.Context, r *request) (kv.Reply, error) {
 		}
 		n := p.next
 		if n == nil {
-			n = c.choose(r, p.avoid, try)
+			n = c.choose(r, &p, try)
 		}
 		p.next, p.avoid = nil, nil
 
@@ -102,6 +102,9 @@ func (c *Client) run(ctx context.Context, r *request) (kv.Reply, error) {
 		if final != nil {
 			return kv.Reply{}, final
 		}
+		if n == p.avoid || n.suspect() {
+			p.failures++
+		}
 		if p.doubt && r.effect == writes {
 			return kv.Reply{}, c.ended(ctx, r, &p)
 		}
@@ -115,7 +118,8 @@ type progress struct {
 	next  *node // where it was sent on to
 	avoid *node // has just said that it knows no leader
 
-	retried bool // an attempt has followed one in doubt
+	retried  bool // an attempt has followed one in doubt
+	failures int  // attempts whose node was unreachable or unavailable
 }
 
 // afterFailure notes that an attempt got no reply. It returns the error that ends
@@ -172,15 +176,15 @@ func (c *Client) afterError(r *request, p *progress, n *node, e kv.ReplyError) e
 }
 
 // choose says which node gets the next attempt.
-func (c *Client) choose(r *request, avoid *node, try int) *node {
+func (c *Client) choose(r *request, p *progress, try int) *node {
 	if c.followerReads && r.effect == reads && r.keyed && try == 0 {
 		return c.routes.any(nil)
 	}
-	if n := c.routes.owner(r.slot); n != nil && n != avoid && !n.suspect() {
+	if n := c.routes.owner(r.slot); n != nil && n != p.avoid && !n.suspect() {
 		return n
 	}
 	// Any node will say who leads.
-	return c.routes.pick(avoid, try >= len(c.routes.opts.Addrs)) // the given nodes may all answer, and lack a quorum
+	return c.routes.pick(p.avoid, p.failures >= len(c.routes.opts.Addrs)) // the given nodes may all answer, and lack a quorum
 }
 
 // ended makes the error of a call that stops without an answer.

@@ -269,7 +269,7 @@ func TestChoice(t *testing.T) {
 	r := &request{slot: 7, keyed: true}
 	choices := func(avoid *node) (picked [3]bool) {
 		for range 200 {
-			picked[slices.Index(list, c.choose(r, avoid, 0))] = true
+			picked[slices.Index(list, c.choose(r, &progress{avoid: avoid}, 0))] = true
 		}
 		return picked
 	}

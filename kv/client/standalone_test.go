@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -53,4 +54,38 @@ func TestFallbacksServeOnlyAfterTheGivenPorts(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyFailuresLeadToFallbacks(t *testing.T) {
+	for _, test := range []struct {
+		trouble action // of the first 40 attempts at the given nodes
+		leaves  bool
+	}{{busy, false}, {doubtBefore, false}, {hang, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			f, attempts := newFake(t, 6), 0
+			var left atomic.Bool
+			f.mu.Lock()
+			f.hidden = true
+			for _, n := range f.nodes {
+				n.clusterID = "c"
+			}
+			f.onCommand = func(n *fakeNode, _ []string) action {
+				attempts++
+				if n != f.nodes[0] && n != f.nodes[1] {
+					left.Store(true)
+				} else if attempts <= 40 {
+					return test.trouble
+				}
+				return serve
+			}
+			f.mu.Unlock()
+			c := f.client(Options{AttemptTimeout: 2 * suspicion}, 0, 1)
+			time.Sleep(time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			if _, err := c.Do(ctx, "SET", "k", "v"); err != nil || left.Load() != test.leaves {
+				t.Errorf("%+v: a fallback was used: %v, error: %v", test, left.Load(), err)
+			}
+		})
+	}
 }
