@@ -102,6 +102,15 @@ func TestMissingLastSegmentNeedsConsent(t *testing.T) {
 	c.KillAll()
 	dir := c.At("n1").Dir
 	removeSecondSegment(t, dir)
+	for _, file := range []string{"wal/wal-meta.db", "raft.db"} {
+		copied := t.TempDir()
+		if err := errors.Join(os.CopyFS(copied, os.DirFS(dir)), os.Remove(copied+"/groups/1/"+file)); err != nil {
+			t.Fatal(err)
+		}
+		if out := cluster.Must(t, "recover", "--data", copied); !strings.Contains(out, "may have lost writes") {
+			t.Errorf("without %s: %s", file, out)
+		}
+	}
 	acceptLoss(t, dir, "damaged files may have lost writes after")
 	wantKeys(t, dir, 3, func(int) bool { return true })
 }

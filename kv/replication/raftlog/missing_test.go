@@ -132,3 +132,32 @@ func TestSegmentThatWasNeverCreatedIsNoDamage(t *testing.T) {
 		t.Errorf("the log has entries %d to %d", first, last)
 	}
 }
+
+// Open stops at the first damage, so it cannot always report that the end is lost too.
+func TestLostEndIsFoundWithoutMetadata(t *testing.T) {
+	cut := func(size int64) func(string) error { return func(path string) error { return os.Truncate(path, size) } }
+	intact := func(string) error { return nil }
+	for _, c := range []struct {
+		name    string
+		entries uint64
+		change  func(lastSegment string) error
+		lost    bool
+	}{
+		{"intact first segment", 1, intact, false},
+		{"intact second segment", 3, intact, false},
+		{"deleted", 3, os.Remove, true},
+		{"cut", 1, cut(4096), true},
+		{"cut to the size of a first segment", 5, cut(firstSegmentSize), true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := copyOfOpenLog(t, WAL, c.entries).Dir
+			err := errors.Join(c.change(newestSegment(t, dir)), os.Remove(dir+"/raft.db"), os.Remove(dir+"/wal/wal-meta.db"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := EndUnreadable(dir); got != c.lost {
+				t.Errorf("EndUnreadable is %v", got)
+			}
+		})
+	}
+}

@@ -58,14 +58,22 @@ func intactInSegment(b []byte, s Span, yield func(*raft.Log) bool) bool {
 	return true
 }
 
-// EndUnreadable reports whether a damaged log has no files, or may have entries behind the last of IntactEntries. For a WAL
-// with files, Open and Check tell that by ErrEndLost.
+// EndUnreadable reports whether a damaged log has no files, or may have entries behind the last of IntactEntries. It needs
+// no metadata. Open and Check know more cases (ErrEndLost), but stop at the first damage.
 func EndUnreadable(dir string) bool {
 	if file := filepath.Join(dir, "log.db"); exists(file) {
 		return !intactInBolt(file, func(*raft.Log) bool { return true })
 	}
 	files, _ := Segments(filepath.Join(dir, "wal")) // the pattern is valid
-	return len(files) == 0
+	spans := Spans(files)
+	if len(spans) == 0 {
+		return true
+	}
+	// The segment that takes appends has its preallocated size and no index. Any other was truncated, or had a successor.
+	last := spans[len(spans)-1]
+	b, err := os.ReadFile(last.Path)
+	preallocated := len(b) == segmentSize || len(b) == firstSegmentSize && last.ID == 0
+	return err != nil || !preallocated || hasIndex(b)
 }
 
 // intactInBolt reports whether it has yielded the last entry.
