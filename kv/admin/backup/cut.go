@@ -24,6 +24,8 @@ import (
 //   - A transaction across groups that was decided by then is in all its parts, because a node takes a part only after
 //     it has resolved its prepared transaction. A later one is in none, because it changes the versions.
 //   - No slot has moved between that moment and its part, so a transaction within a group lies in one part.
+//   - No restore was being applied at that moment, because the group of its decision would have reported Restoring or
+//     changed its version. A later one is in no part, because it changes the versions.
 //
 // If a version changes, the backup starts over, and has the coordinator pause until all parts have begun. The pause
 // only makes success likely; correctness does not depend on it.
@@ -31,7 +33,7 @@ import (
 // The first pause, which doubles with each attempt. The coordinator bounds it.
 const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 
-var errVersionChanged = errors.New("transactions or slot moves have changed it during each attempt; " +
+var errVersionChanged = errors.New("transactions, restores or slot moves have changed it during each attempt; " +
 	"only an admin's backup pauses transactions")
 
 var errRestoring = errors.New("a restore has made only a part of its keys visible; try again when it has ended")

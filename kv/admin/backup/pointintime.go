@@ -31,7 +31,7 @@ type RecoveryTarget struct {
 
 // PointInTime takes a backup of a past state. It replays one group at a time, so it needs the memory of the largest.
 type PointInTime struct {
-	// Warnings is set by Take, and names keys that the backup may lack.
+	// Warnings is set by Take, and names keys that the backup may lack, or have with unwanted values.
 	Warnings []string
 
 	from   Source
@@ -259,6 +259,10 @@ func (p *PointInTime) write(past *archive.Replayer) error {
 	served, err := past.State.Backup(p.missing, pattern)
 	if err != nil {
 		return err
+	}
+	if served.Restoring() {
+		p.Warnings = append(p.Warnings, "a restore was under way at that moment, so the backup may have some of its keys: "+
+			"to undo all of it, use --at with a time before the restore")
 	}
 	frozen, err := past.State.BackupFrozen(p.missing, pattern)
 	if err != nil {

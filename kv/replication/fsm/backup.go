@@ -24,15 +24,13 @@ type Backup struct {
 	slots   []shard.Range
 	pattern []byte
 	image   *image
-
-	restoring bool
 }
 
 // BackupMeta is the meta section of a Backup, in JSON.
 type BackupMeta struct {
 	Slots []shard.Range `json:"slots"` // the requested slots that the group served
-	// From feature level 8 on: all slots that the group served, and a text that changes whenever these change hands or a
-	// transaction across groups commits here.
+	// From feature level 8 on: all slots that the group served, and a text that changes whenever these change hands, a
+	// transaction across groups commits here, or a restore is applied or ends here.
 	Served  []shard.Range `json:"served,omitempty"`
 	Version string        `json:"version,omitempty"`
 	// Restoring is set by the group of DecisionSlot while only some slots may have the keys of a restore.
@@ -65,7 +63,6 @@ func (f *FSM) backup(slots []shard.Range, pattern []byte, states ...SlotState) (
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
-	restoring := slices.ContainsFunc(f.Decisions(), func(d Decision) bool { return !d.Drops() })
 	i := f.image()
 	var in []shard.Range
 	for _, r := range i.meta.Slots {
@@ -73,14 +70,47 @@ func (f *FSM) backup(slots []shard.Range, pattern []byte, states ...SlotState) (
 			in = append(in, r.Range)
 		}
 	}
-	return &Backup{slots: shard.Common(shard.Normalize(in), slots), pattern: pattern, image: i, restoring: restoring}, nil
+	return &Backup{slots: shard.Common(shard.Normalize(in), slots), pattern: pattern, image: i}, nil
 }
 
 // Slots returns the slots that the backup covers.
 func (b *Backup) Slots() []shard.Range { return b.slots }
 
+// Restoring returns BackupMeta.Restoring.
+func (b *Backup) Restoring() (found bool) {
+	b.image.sessions.ascend(DecisionSlot, func(x *session) bool {
+		found = !x.isClient() && decodePending(x).state == restoreCommitting
+		return !found
+	})
+	return found
+}
+
+// restoreVersion returns a text that changes whenever a restore is applied or ends in the slots. It describes only the newest
+// records, so that the expiry of older ones does not restart a backup.
+func (b *Backup) restoreVersion(slots []shard.Range) string {
+	var newest, count int64
+	for slot := range shard.Each(slots) {
+		b.image.sessions.ascend(slot, func(x *session) bool {
+			if x.isClient() || x.active < newest {
+				return true
+			}
+			if state := decodePending(x).state; state == partApplied || state == restoreCommitted {
+				if x.active > newest {
+					newest, count = x.active, 0
+				}
+				count++
+			}
+			return true
+		})
+	}
+	if count == 0 {
+		return "" // as on replicas of earlier releases
+	}
+	return fmt.Sprintf("/%d/%d", newest, count)
+}
+
 func (b *Backup) meta() BackupMeta {
-	meta := BackupMeta{Slots: b.slots, Restoring: b.restoring}
+	meta := BackupMeta{Slots: b.slots, Restoring: b.Restoring()}
 	if b.image.header.Level < agreed.TransactionsLevel {
 		return meta
 	}
@@ -92,7 +122,7 @@ func (b *Backup) meta() BackupMeta {
 	}
 	meta.Served = shard.Normalize(meta.Served)
 	slots := xxhash.Sum64String(shard.FormatRanges(meta.Served))
-	meta.Version = fmt.Sprintf("%v/%x/%d", b.image.meta.TwoPhase.Committed.ID, slots, epoch)
+	meta.Version = fmt.Sprintf("%v/%x/%d", b.image.meta.TwoPhase.Committed.ID, slots, epoch) + b.restoreVersion(meta.Served)
 	return meta
 }
 
