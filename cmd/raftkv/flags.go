@@ -196,7 +196,7 @@ func (h *holding) do(ctx context.Context, keys *keyspace, words ...string) (kv.R
 // environmentHelp ends the help of every command that has flags.
 const environmentHelp = `
 Every flag can be given as environment variable too: --log-level is RAFTKV_LOG_LEVEL.
-The flag wins, and --addr or --data wins over both RAFTKV_ADDR and RAFTKV_DATA.
+The flag wins, and --data also wins over RAFTKV_ADDR.
 `
 
 // passwordVariable is how nodes get their password: on a command line it would
@@ -219,10 +219,11 @@ func variableOf(f *pflag.Flag) string {
 // empty variable counts as not set.
 func fromEnvironment(flags *pflag.FlagSet) error {
 	var failed error
-	// --addr and --data both choose the cluster, so a typed one overrides the variables of both.
-	clusterTyped := flags.Changed("addr") || flags.Changed("data")
+	// An address takes precedence over a folder, so RAFTKV_ADDR would override a typed --data. RAFTKV_DATA still applies beside
+	// a typed --addr: report and doctor use both.
+	dataTyped := flags.Changed("data")
 	flags.VisitAll(func(f *pflag.Flag) {
-		if clusterTyped && (f.Name == "addr" || f.Name == "data") {
+		if dataTyped && f.Name == "addr" {
 			return
 		}
 		name := variableOf(f)

@@ -76,3 +76,12 @@ func TestTypedFlagChoosesTheCluster(t *testing.T) {
 		want(t, exitFailure, []string{"no cluster"}, append(strings.Fields(line), "--data", t.TempDir())...)
 	}
 }
+
+func TestTypedAddrKeepsTheDataVariable(t *testing.T) {
+	t.Chdir(t.TempDir())
+	node := httptest.NewServer(http.NotFoundHandler())
+	defer node.Close()
+	data := t.TempDir()
+	t.Setenv("RAFTKV_DATA", data)
+	want(t, exitFailure, []string{data}, "report", "--addr", node.Listener.Addr().String())
+}
