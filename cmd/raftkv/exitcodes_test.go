@@ -66,7 +66,7 @@ func TestCommandsFailIfTheirWorkIsNotDone(t *testing.T) {
 		want(t, exitFailure, []string{"no key of the file matches"}, "restore", file, "--keys=users:*")
 		want(t, 0, nil, "restore", file, "--keys=user:*") // the key has this value already
 	})
-	t.Run("hot", func(t *testing.T) { want(t, 0, []string{`"nodes":[]`, `"slots":[]`}, "hot", "keys", "--json") })
+	t.Run("hot", func(t *testing.T) { want(t, 0, []string{`"nodes":[{`}, "hot", "keys", "--json") })
 	t.Run("delay of a lost reply", func(t *testing.T) {
 		want(t, 0, nil, "fault", "delay-reply", "1s")
 		defer want(t, 0, nil, "fault", "heal")

@@ -170,14 +170,6 @@ half-life of 5 s. X MEAN is a node's load divided by the mean of all nodes.`,
 			if err != nil {
 				return err
 			}
-			switch optionalArg(args, "") {
-			case "nodes":
-				h.Slots, h.Keys = h.Slots[:0], h.Keys[:0]
-			case "slots":
-				h.Nodes, h.Keys = h.Nodes[:0], h.Keys[:0]
-			case "keys":
-				h.Nodes, h.Slots = h.Nodes[:0], h.Slots[:0]
-			}
 			return where.print(cmd, h, func(out io.Writer) error { return operate.WriteHot(out, h, optionalArg(args, "")) })
 		},
 	}
