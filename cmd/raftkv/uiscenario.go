@@ -58,6 +58,7 @@ func (p *scenarioPage) open(ctx context.Context, s *scenario.Scenario) error {
 	}
 	t, err := startForScenario(ctx, s, os.Stderr)
 	if err != nil {
+		p.setHandler(nil) // no cluster is starting any more; see inUse
 		return err
 	}
 	prompt, stopping := console.New(console.Options{Local: t.Local}), make(chan struct{})

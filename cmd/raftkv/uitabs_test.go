@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"raftkv/kv/verify/scenario"
+)
 
 func TestTabWithoutViewerIsEvictedFirst(t *testing.T) {
 	for viewers, want := range map[[maxScenarioTabs]int]int{{1, 0, 0}: 1, {1, 1, 0}: 2, {0, 1, 0}: 0, {1, 1, 1}: 0} {
@@ -13,5 +17,14 @@ func TestTabWithoutViewerIsEvictedFirst(t *testing.T) {
 		if got := tabs.nextToEvict(); got != want {
 			t.Errorf("with the viewers %v, tab %d is evicted; want %d", viewers, got, want)
 		}
+	}
+}
+
+func TestScenarioThatFailsToStartIsNotInUse(t *testing.T) {
+	page := newScenarioPage(nil)
+	defer page.close()
+	err := page.open(t.Context(), new(scenario.Scenario)) // it has no nodes
+	if err == nil || page.inUse() {
+		t.Errorf("the error is %v, and inUse is %v", err, page.inUse())
 	}
 }
