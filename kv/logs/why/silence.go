@@ -28,8 +28,10 @@ func (f *Finder) silences() (all []*Incident) {
 			all = join(all, f.during(t, s))
 			continue
 		}
-		if strings.HasSuffix(s.attrs["error"], "EOF") {
-			continue // the peer has closed a connection, perhaps long before; that says nothing about the link
+		// The error is that of the first probe. A connection that the peer has closed, perhaps long before, says nothing
+		// about the link, unless the next probes fail too.
+		if strings.HasSuffix(s.attrs["error"], "EOF") && s.to-s.line.Time < alertDelay {
+			continue
 		}
 		if len(links) == 0 || s.from > end {
 			links = append(links, nil)
