@@ -14,6 +14,9 @@ var (
 	failure = regexp.MustCompile(`^(?:\s*--- FAIL: |Fatal: |WARNING: DATA RACE|panic: test timed out|apply error: |FAIL\s.*failed\])`)
 )
 
+// firstBytes has each byte with which a match of title, verdict or failure can begin. Most lines need no expression.
+const firstBytes = " \t\n\f\r=T-.PFoeWpa"
+
 // IsTesterLine reports whether a line is a title or a verdict. Those say nothing about the format of the servers' lines.
 func IsTesterLine(line []byte) bool { return title.Match(line) || verdict.Match(line) }
 
@@ -48,8 +51,11 @@ func (r *Reader) Marked() bool { return r.marked }
 func (r *Reader) Read(number int, text string, raw []byte) (t *Test, tester bool) {
 	line := Line{number, strings.TrimRight(text, " \t")}
 	indented := strings.HasPrefix(text, " ") || strings.HasPrefix(text, "\t")
-	name := title.FindStringSubmatch(line.Text)
-	ends, fails := verdict.MatchString(line.Text), failure.MatchString(text)
+	var name []string
+	var ends, fails bool
+	if text != "" && strings.Contains(firstBytes, text[:1]) {
+		name, ends, fails = title.FindStringSubmatch(line.Text), verdict.MatchString(line.Text), failure.MatchString(text)
+	}
 	// Servers go on logging after a verdict. So in a log with titles only a title begins a test.
 	if len(r.Tests) == 0 || name != nil || r.ended && r.last().Title == "" && !ends && !indented && line.Text != "" {
 		r.Tests, r.ended = append(r.Tests, &Test{First: number}), false
@@ -68,7 +74,7 @@ func (r *Reader) Read(number int, text string, raw []byte) (t *Test, tester bool
 			r.messages = nil
 		}
 	case indented && r.block != nil:
-	case message.MatchString(text):
+	case indented && message.MatchString(text):
 		r.block = &r.messages
 	default:
 		r.block, tester = nil, false

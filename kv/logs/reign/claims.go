@@ -32,7 +32,7 @@ func (r *Reader) noteClaim(e *event.Event) {
 	e = r.joinWrapped(e)
 	key := replicaKey{e.Node, e.Group.Value}
 	s := statementOf(e)
-	if s.state == "" || s.state == Leads {
+	if s.state == "" && !r.wordingKnown || s.state == Leads {
 		r.likely.note(e, s.state == Leads, e.Shared || r.logs[e.Stream].tester.Marked())
 	}
 	var fields map[string]string
@@ -66,6 +66,8 @@ func (r *Reader) noteClaim(e *event.Event) {
 	}
 	if s.state == Leads {
 		c.line = evidenceOf(e, e.Msg)
+		_, named := serverOf(e.Node)
+		r.wordingKnown = r.wordingKnown || named && !e.Anonymous && r.wording == nil
 	}
 	c.takeFields(fields)
 	r.claims = append(r.claims, c)

@@ -142,8 +142,11 @@ func (r *Reader) notePeers(e *event.Event) {
 		peer = e.Text("peer")
 		name(peer)
 	}
+	if peer == "" && !strings.HasPrefix(e.Msg, "failed to ") { // other lines may pass on old errors
+		return
+	}
 	failure := e.Text("error")
-	if !Refused(failure) || peer == "" && !strings.HasPrefix(e.Msg, "failed to ") { // other lines may pass on old errors
+	if !Refused(failure) {
 		return
 	}
 	dialed := e.Time - redial - precision // at the earliest

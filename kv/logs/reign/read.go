@@ -1,6 +1,7 @@
 package reign
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ func (r *Reader) Event(e *event.Event) {
 
 // isSummary reports whether a line stands for earlier ones that the rate limit has suppressed. Its time is not theirs.
 func isSummary(e *event.Event) bool {
+	if !bytes.Contains(e.Raw, []byte(`last":`)) { // Text parses the line again
+		return false
+	}
 	_, err := time.Parse(time.RFC3339Nano, e.Text("last"))
 	return err == nil
 }

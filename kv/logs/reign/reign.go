@@ -176,6 +176,9 @@ type Reader struct {
 	likely      likelyLines
 	mentioned   map[replicaKey]uint64 // the highest term in a server's lines since its last claim
 	addresses   map[replicaKey]*addresses
+
+	// wordingKnown says that a built-in wording has found a named leader, which ends the costly search for other wordings.
+	wordingKnown bool
 }
 
 // NewReader returns a reader that has read nothing. A wording, unless it is nil, replaces the known ones of a new leader.

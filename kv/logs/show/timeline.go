@@ -28,6 +28,7 @@ type Timeline struct {
 	window Window
 	reader *reign.Reader
 	left   []string
+	faults []timelineRow // set by Close; the same for all groups
 }
 
 // Window is the part of what was read that a view shows.
@@ -66,6 +67,11 @@ func (t *Timeline) Close() error {
 		t.left = append(t.left, fmt.Sprintf("%s of %s by time", event.Short(time.Duration(min(cut, end-begin))), event.Short(time.Duration(end-begin))))
 	}
 	groups := t.reader.AllGroups()
+	for _, s := range t.reader.Spans() {
+		if s.Kind == reign.Fault {
+			t.faults = append(t.faults, timelineRow{s.From, "  injected fault: " + safe(s.Text)})
+		}
+	}
 	first, others := true, 0
 	defer func() {
 		if others > 0 {
@@ -233,11 +239,7 @@ type timelineRow struct {
 
 // rows lists the reigns and outages of a group in the order of time, between the injected faults and the evidence.
 func (t *Timeline) rows(g reign.Group) (rows []timelineRow) {
-	for _, s := range t.reader.Spans() {
-		if s.Kind == reign.Fault {
-			rows = append(rows, timelineRow{s.From, "  injected fault: " + safe(s.Text)})
-		}
-	}
+	rows = slices.Clone(t.faults)
 	told := make(map[timelineRow]bool) // the causes in the rows of leaders
 	for _, x := range g.Reigns {
 		told[timelineRow{x.From, x.Cause}] = true

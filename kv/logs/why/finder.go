@@ -84,11 +84,13 @@ func (f *Finder) Event(e *event.Event) {
 		f.begin(e, over)
 		return
 	}
-	if s := f.open[e.Msg+keyOf(e)]; s != nil {
-		s.over = true
-		s.to = max(s.from, s.from+e.Length("for"))
-		delete(f.open, e.Msg+keyOf(e))
-		return
+	if len(f.open) > 0 { // keyOf parses the line again
+		if s := f.open[e.Msg+keyOf(e)]; s != nil {
+			s.over = true
+			s.to = max(s.from, s.from+e.Length("for"))
+			delete(f.open, e.Msg+keyOf(e))
+			return
+		}
 	}
 	if isPoint(e) {
 		f.points = append(f.points, conditionOf(e))
