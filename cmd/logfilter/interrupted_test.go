@@ -2,11 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestInterrupted: after Ctrl-C nobody may take a part of the logs for all of them.
@@ -22,6 +26,9 @@ func TestInterrupted(t *testing.T) {
 		var said strings.Builder
 		if code := run(ctx, []string{view, path}, streams{strings.NewReader(""), &said, &said}); code != exitTrouble || !strings.Contains(said.String(), "interrupted") {
 			t.Errorf("%s: exit code %d, %s", view, code, &said)
+		}
+		if (view == "--timeline" || view == "--why") && strings.Count(said.String(), "\n") > 1 {
+			t.Errorf("%s analyses a part of the logs: %s", view, &said)
 		}
 	}
 }
@@ -63,5 +70,34 @@ func TestInterruptedPipe(t *testing.T) {
 	interrupt()
 	if code := <-ended; code != exitFound || !strings.Contains(said.String(), "n2     writes it to its disk") {
 		t.Errorf("exit code %d, %s", code, &said)
+	}
+}
+
+// The analysis cannot end by itself here, because its output is larger than the pipe's buffer.
+func TestInterruptedAnalysis(t *testing.T) {
+	var log strings.Builder
+	for term := 1; term <= 3000; term++ {
+		fmt.Fprintf(&log, "%06d LEAD S%d became leader in term %d\n", term*100, term%3, term)
+	}
+	path := filepath.Join(t.TempDir(), "lab.log")
+	if err := os.WriteFile(path, []byte(log.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+	defer cancel()
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, os.Args[0], "--timeline", path)
+	cmd.Env, cmd.Stderr = append(os.Environ(), runMainVariable+"=1"), &stderr
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = out.Read(make([]byte, 1))
+	err = errors.Join(err, cmd.Process.Signal(os.Interrupt), cmd.Wait())
+	if cmd.ProcessState.ExitCode() != exitTrouble || !strings.Contains(stderr.String(), "interrupted") {
+		t.Errorf("%v: %s", err, &stderr)
 	}
 }

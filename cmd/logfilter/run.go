@@ -101,7 +101,8 @@ func (o *options) answer(ctx context.Context, args []string, std streams) error 
 	}
 	story.lines -= story.echoes
 	err = errors.Join(err, story.err)
-	if closeErr := view.Close(); err == nil {
+	closeErr := o.closeView(ctx, view, logs, done, std.err)
+	if err == nil {
 		err = closeErr
 	}
 	if doneErr := done(); err == nil {

@@ -14,7 +14,13 @@ import (
 
 var update = flag.Bool("update", false, "write what the program prints into the transcripts")
 
+// runMainVariable makes the test binary run as logfilter.
+const runMainVariable = "LOGFILTER_TEST_MAIN"
+
 func TestMain(m *testing.M) {
+	if os.Getenv(runMainVariable) != "" {
+		main()
+	}
 	time.Local = time.UTC
 	os.Unsetenv("NO_COLOR")
 	os.Exit(m.Run())
