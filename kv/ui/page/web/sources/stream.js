@@ -53,6 +53,7 @@ async function read(stop, heard) {
   word();
   try {
     const response = await fetch(urlOf('scene'), { signal: stop.signal });
+    if (response.status === 404) sessionStorage.removeItem('scenario'); // its cluster has ended, so a reload must start another
     if (!response.ok) throw refusal((await response.json()).error);
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     let first = true;
