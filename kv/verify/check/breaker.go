@@ -115,7 +115,8 @@ func (b *Breaker) beginAll(ctx context.Context, faults []faultinject.Fault, last
 func (b *Breaker) begin(ctx context.Context, f faultinject.Fault, last time.Duration) (id string, err error) {
 	f.For = last
 	if f.OfProcess() {
-		f.For = f.For.Round(100*time.Millisecond) + 10*time.Second // it is undone before, or whoever would has died
+		// Break deletes the nodes' record of the fault earlier. The expiry removes it if the checker has died.
+		f.For = f.For.Round(100*time.Millisecond) + 10*time.Second
 		if b.local == nil {
 			return "", errNotLocal
 		}
