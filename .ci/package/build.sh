@@ -6,14 +6,9 @@ cd "$(dirname "$0")/../.."
 umask 022
 out=${OUT:-$PWD/.build/packages}
 tar=$(command -v gtar || echo tar) # GNU's
-SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
-version=${VERSION:-$(git describe --tags --always --dirty)}
-# Versions of packages begin with a digit, and have no "-".
-case $version in
-v[0-9]*) PACKAGE_VERSION=${version#v} ;;
-*) PACKAGE_VERSION=0.0.0+$(git log -1 --format=%cd --date=format:%Y%m%d%H%M%S).$version ;;
-esac
-PACKAGE_VERSION=$(echo "$PACKAGE_VERSION" | tr - .)
+SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date -r go.mod +%s) # a source archive has no history
+versions=$(sh .ci/package/version.sh)
+version=${versions% *} PACKAGE_VERSION=${versions##* }
 export SOURCE_DATE_EPOCH PACKAGE_VERSION
 nfpm=$(go tool -modfile=.ci/package/go.mod -n nfpm)
 
@@ -29,7 +24,7 @@ for platform in ${*:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}; do
   STAGE=$out/raftkv-$version-$GOOS-$GOARCH
   export GOOS GOARCH STAGE
   rm -rf "$STAGE"
-  make --no-print-directory --old-file=playground install WORK="$work" VERSION="$version" DESTDIR="$STAGE" PREFIX=/usr
+  make --no-print-directory --old-file=playground install WORK="$work" DESTDIR="$STAGE" PREFIX=/usr
   find "$STAGE" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
   for format in ${FORMATS:-tar deb rpm}; do
     if [ "$format" = tar ]; then

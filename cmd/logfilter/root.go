@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/logs/raftfile"
 	"raftkv/kv/logs/show"
 	"raftkv/kv/platform/manpage"
+	"raftkv/kv/platform/release"
 )
 
 // Exit codes, those of grep.
@@ -95,6 +96,9 @@ const rootExamples = `  logfilter                                    # the local
 
 var keyValue = regexp.MustCompile(`^[A-Za-z_]\w*=`)
 
+// The Makefile sets them; see release.Describe.
+var version, commit string
+
 func newRoot(std streams) *cobra.Command {
 	o := newOptions()
 	cmd := &cobra.Command{
@@ -102,6 +106,7 @@ func newRoot(std streams) *cobra.Command {
 		Short:         "See what a cluster did",
 		Long:          longHelp,
 		Example:       rootExamples,
+		Version:       release.Describe(version, commit),
 		Args:          cobra.ArbitraryArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -127,6 +132,8 @@ func newRoot(std streams) *cobra.Command {
 		},
 	}
 	o.add(cmd)
+	cmd.Flags().Bool("version", false, "print the version") // cobra's own flag would take -v, which means something else in grep
+	cmd.SetVersionTemplate("logfilter {{.Version}}\n")
 	cmd.AddCommand(raftfile.NewLog(), raftfile.NewSnapshot(), manpage.NewCommand(cobra.ExactArgs(1)))
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return misuse{err} })
 	return cmd

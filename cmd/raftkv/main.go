@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +24,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/platform/manpage"
+	"raftkv/kv/platform/release"
 	"raftkv/kv/platform/sanitize"
 	"raftkv/kv/security/password"
 )
@@ -236,26 +236,13 @@ func flagError(err error) error {
 
 // The Makefile sets them. A program that was built without it knows its commit from Go, if at all.
 var (
-	version = "dev"
-	commit  = "" // 12 digits of its name
+	version = "" // replaces release.Version
+	commit  = "" // 12 digits of its name, and "-dirty" if files were changed
 	date    = "" // the day of the commit, such as 2026-01-31
 )
 
 // versionText is the version with the commit that the program was built from.
-func versionText() string {
-	of := commit
-	if info, ok := debug.ReadBuildInfo(); ok && of == "" {
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-				of = s.Value[:12]
-			}
-		}
-	}
-	if of == "" {
-		return version
-	}
-	return version + " " + of
-}
+func versionText() string { return release.Describe(version, commit) }
 
 // versionOf tells what this program is.
 func versionOf() map[string]string {

@@ -18,6 +18,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/platform/release"
 	"raftkv/tests/cluster"
 )
 
@@ -250,8 +251,8 @@ func TestSettingsReachTheNodes(t *testing.T) {
 }
 
 func TestVersion(t *testing.T) {
-	want(t, 0, []string{"raftkv", "go1."}, "version")
-	want(t, 0, []string{`"version":`}, "version", "--json")
+	want(t, 0, []string{"raftkv " + release.Version, "go1."}, "version")
+	want(t, 0, []string{`"version":"` + release.Version}, "version", "--json")
 	want(t, 0, []string{"raftkv " + versionText()}, "--version")
 }
 

@@ -1,12 +1,14 @@
 # An image with the program alone. In the folder of the source:
 #
-#   docker build -f docs/deploying/Dockerfile --build-arg VERSION=$(git describe --tags --always) -t raftkv .
+#   docker build -f docs/deploying/Dockerfile --build-arg COMMIT=$(git rev-parse --short=12 HEAD) -t raftkv .
 
 FROM golang:1.26 AS build
-ARG VERSION=dev
+ARG VERSION=
+ARG COMMIT=
 WORKDIR /src
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$VERSION" -o /out/ ./cmd/raftkv ./cmd/logfilter \
+RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$VERSION -X main.commit=$COMMIT" \
+    -o /out/ ./cmd/raftkv ./cmd/logfilter \
  && mkdir /out/data
 
 FROM scratch

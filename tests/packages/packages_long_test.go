@@ -18,16 +18,18 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/platform/release"
 	"raftkv/tests/cluster"
 )
 
-const version = "v9.8.7"
+// tests/netns builds packages with another VERSION.
+const version = release.Version
 
 // build makes packages, and returns the checksum of each by its name.
 func build(t *testing.T, out string, platforms ...string) map[string][sha256.Size]byte {
 	t.Helper()
 	cmd := exec.Command("sh", append([]string{"../../.ci/package/build.sh"}, platforms...)...)
-	cmd.Env = append(os.Environ(), "VERSION="+version, "OUT="+out)
+	cmd.Env = append(os.Environ(), "VERSION=", "OUT="+out)
 	if said, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, said)
 	}
@@ -70,11 +72,12 @@ func TestPackages(t *testing.T) {
 			t.Errorf("%s has other bytes when it is built again", name)
 		}
 	}
-	debs, err := filepath.Glob(filepath.Join(out, "raftkv_9.8.7_*.deb"))
+	debs, err := filepath.Glob(filepath.Join(out, "*.deb"))
 	if err != nil || len(debs) != 1 || len(first) != 4 {
 		t.Fatalf("packages are %v, %v", first, err)
 	}
 	runUnpacked(t, out)
+	checkUpgrades(t, out)
 	t.Run("install", func(t *testing.T) { install(t, debs[0]) })
 }
 
