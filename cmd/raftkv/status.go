@@ -109,15 +109,18 @@ func overviewText(o operate.Overview, paint colours) (string, error) {
 func printStatus(out io.Writer, s wire.Status, now time.Time) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NODE\tSTATE\t"+placeHeader+"\tPID\tUP\tMEMORY\tDISK")
+	versions := operate.Versions{}
 	for _, n := range s.Nodes {
 		if n.State != wire.NodeUp {
 			fmt.Fprintf(t, "%s\t%s\t%s\t-\t-\t-\t-\n", n.ID, n.State, placeText(n.Redis, n.HTTP, n.Peer))
 			continue
 		}
+		versions.Add(n.ID, n.Version)
 		up := ageText(time.Duration(n.UptimeMS) * time.Millisecond)
 		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", n.ID, n.State, placeText(n.Redis, n.HTTP, n.Peer), n.PID, up,
 			humanize.Bytes(n.Memory), humanize.Bytes(n.Disk))
 	}
+	versions.Print(t, "")
 	for _, g := range s.Groups {
 		leader := g.Leader
 		if leader == "" {

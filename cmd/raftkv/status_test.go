@@ -27,6 +27,7 @@ func TestStatusTable(t *testing.T) {
 			},
 		}},
 	}
+	s.Nodes[0].Version = "1.0.0 0123456789ab"
 	var out strings.Builder
 	if err := printStatus(&out, s, now); err != nil {
 		t.Fatal(err)
@@ -34,6 +35,7 @@ func TestStatusTable(t *testing.T) {
 	const want = `NODE  STATE        REDIS,HTTP,PEER           PID   UP    MEMORY  DISK
 n1    up           127.0.0.1:7001,8001,9001  4711  1m1s  30 MiB  900 B
 n2    unreachable  127.0.0.1:7002,8002,9002  -     -     -       -
+version 1.0.0 0123456789ab
 
 group 1: leader n1, term 7, slots 0-16383, 12 keys
 REPLICA  ROLE     APPLIED  COMMIT  LAST  MATCH

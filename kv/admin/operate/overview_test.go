@@ -63,6 +63,21 @@ func TestOverview(t *testing.T) {
 	}
 }
 
+func TestOverviewShowsVersions(t *testing.T) {
+	for second, want := range map[string]string{
+		"1.0.0 aaa": "  version 1.0.0 aaa\n",
+		"":          "  version 1.0.0 aaa\n",
+		"1.0.0 bbb": "  version 1.0.0 aaa on n1, n3\n  version 1.0.0 bbb on n2\n",
+	} {
+		o := overviewOf()
+		o.Nodes[0].Version, o.Nodes[1].Version, o.Nodes[2].Version = "1.0.0 aaa", second, "1.0.0 aaa"
+		var out strings.Builder
+		if err := o.Write(&out); err != nil || !strings.HasSuffix(out.String(), ":7003\n"+want) {
+			t.Errorf("n2 runs %q: %v\n%s", second, err, out.String())
+		}
+	}
+}
+
 // Advice can be typed as it stands, or is not given.
 func TestAdvice(t *testing.T) {
 	for _, test := range []struct{ says, want string }{{"raftkv node start n1", ""}, {"raftkv events", "now: events"}, {"", ""}} {

@@ -45,9 +45,12 @@ func (o *Overview) Write(out io.Writer) error {
 		keys.add(o.keysOf(n))
 		memory.add(memoryOf(n))
 	}
+	versions := Versions{}
 	for i, n := range o.Nodes {
+		versions.Add(n.ID, n.Version)
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", n.ID, o.roleText(n), keys.cell(i), memory.cell(i), n.Redis)
 	}
+	versions.Print(w, "  ")
 	return w.Flush()
 }
 

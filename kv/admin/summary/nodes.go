@@ -190,7 +190,7 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		switch {
 		case n.is(Up, Starting, CutOff):
 			is.Problem, is.Unsafe, is.Damaged = n.past.Problem, n.past.Unsafe, n.past.Damaged
-			is.Degraded = n.past.Degraded
+			is.Degraded, is.Version = n.past.Degraded, n.status.Version
 		case n.state == Dead:
 			is.ExitReason = n.howEnded()
 		}

@@ -125,6 +125,7 @@ type Node struct {
 	ID            string        `json:"id"`
 	Redis         string        `json:"redis"`
 	HTTP          string        `json:"http"`
+	Version       string        `json:"version,omitempty"`
 	State         State         `json:"state"`
 	SinceMS       int64         `json:"since_ms"`        // when that began
 	PreviousState State         `json:"was,omitempty"`   // before; empty: it was not known before
