@@ -31,7 +31,9 @@ sim-module: ## build the module that `raftkv sim` needs into .build/
 playground: sim-module ## build .build/playground.html, a simulated cluster that needs only a browser
 	GOOS=wasip1 GOARCH=wasm $(GO) build -trimpath -buildvcs=false -buildmode=c-shared -ldflags '-s -w' \
 	  -o '$(WORK)/browser.wasm' ./kv/verify/sim/browser
-	GOOS= GOARCH= CGO_ENABLED=0 $(GO) run -trimpath ./kv/ui/playground '$(WORK)/browser.wasm' '$(WORK)/unoptimized.wasm' '$(WORK)/playground.html'
+	@GO='$(GO)' sh .ci/package/notices.sh playground >'$(WORK)/playground.notices'
+	GOOS= GOARCH= CGO_ENABLED=0 $(GO) run -trimpath ./kv/ui/playground '$(WORK)/browser.wasm' '$(WORK)/unoptimized.wasm' \
+	  '$(WORK)/playground.notices' '$(WORK)/playground.html'
 
 # Man pages and completion come from programs for this machine, whatever the others are for.
 PREFIX ?= /usr/local
@@ -44,6 +46,7 @@ install: playground ## install the programs, the simulator, the playground, man 
 	@GOOS= GOARCH= $(STATIC) -o '$(WORK)/host/' ./cmd/...
 	@install -m 644 '$(WORK)/raftkv-sim.wasm' '$(TO)/lib/raftkv/'
 	@cp -R LICENSE docs/* '$(WORK)/playground.html' '$(TO)/share/doc/raftkv/'
+	@GO='$(GO)' sh .ci/package/notices.sh programs playground >'$(TO)/share/doc/raftkv/NOTICES'
 	@sed 's|](docs/|](|g' README.md >'$(TO)/share/doc/raftkv/README.md'
 	@sh .ci/package/manual.sh '$(WORK)/host' '$(TO)/share'
 	@if [ "$$($(GO) env GOOS)" = linux ]; then mkdir -p '$(TO)/lib/systemd/system' && \

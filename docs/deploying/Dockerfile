@@ -9,10 +9,11 @@ WORKDIR /src
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$VERSION -X main.commit=$COMMIT" \
     -o /out/ ./cmd/raftkv ./cmd/logfilter \
+ && sh .ci/package/notices.sh programs >/out/NOTICES \
  && mkdir /out/data
 
 FROM scratch
-COPY --from=build /out/raftkv /out/logfilter /
+COPY --from=build /out/raftkv /out/logfilter /out/NOTICES /
 # A volume that is new gets this owner.
 COPY --from=build --chown=10001:10001 --chmod=0700 /out/data /data
 USER 10001:10001

@@ -96,9 +96,7 @@ func runUnpacked(t *testing.T, out string) {
 	if err != nil || len(programs) != 1 {
 		t.Fatalf("programs in %s: %v, %v", tars[0], programs, err)
 	}
-	if _, err := os.Stat(filepath.Join(filepath.Dir(programs[0]), "..", "share", "doc", "raftkv", "playground.html")); err != nil {
-		t.Error(err)
-	}
+	checkNotices(t, filepath.Dir(filepath.Dir(programs[0])))
 	if said, err := exec.Command(programs[0], "version").CombinedOutput(); err != nil || !strings.Contains(string(said), version) {
 		t.Errorf("the unpacked program says %q, %v", said, err)
 	}

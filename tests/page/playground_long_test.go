@@ -51,6 +51,7 @@ func (p *tab) share() (text, link string) {
 	p.wait(`document.querySelector('.share[open] pre')`)
 	text = tell[string](p, `document.querySelector('.share pre').textContent`)
 	link = tell[string](p, `document.querySelector('.share input').value`)
+	p.wait(`decodeURIComponent(document.querySelector('.share [download="NOTICES.txt"]').href).includes('Mozilla Public License')`)
 	p.pictureWithPhone("share")
 	p.click(".share .close")
 	return text, link

@@ -3,6 +3,7 @@ package page
 import (
 	"encoding/json"
 	"fmt"
+	"html"
 	"io"
 	"unicode/utf8"
 
@@ -10,8 +11,8 @@ import (
 )
 
 // WritePlayground writes the page as one HTML file whose cluster is simulated in a worker. host is compressed with gzip,
-// and module by package pack; build names the module.
-func WritePlayground(w io.Writer, build string, host, module []byte) error {
+// and module by package pack; build names the module. notices are the licence notices, as plain text.
+func WritePlayground(w io.Writer, build, notices string, host, module []byte) error {
 	const element = `<script type="application/octet-stream" id=%q data-build=%q>%s</script>`
 	stops, err := json.Marshal(tour.Stops) // a link to a stop must find its scenario before any cluster runs
 	if err != nil {
@@ -20,6 +21,7 @@ func WritePlayground(w io.Writer, build string, host, module []byte) error {
 	data := fmt.Sprintf(`<p id="loading">Loading the playground … <progress></progress></p>
 <script type="application/json" id="stops">%s</script>`, stops)
 	data += fmt.Sprintf(element+"\n"+element, "host", build, sevenBits(host), "module", build, sevenBits(module))
+	data += `<template id="notices">` + html.EscapeString(notices) + `</template>`
 	return writeFile(w, "raftkv playground", ` 'wasm-unsafe-eval'; worker-src blob:`, data)
 }
 

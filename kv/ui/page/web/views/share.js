@@ -61,6 +61,8 @@ export async function showShare() {
   if (!dialog.open) dialog.showModal();
 }
 
+const notices = () => /** @type {HTMLTemplateElement} */ (document.getElementById('notices')).content.textContent;
+
 class Share extends Component {
   async attempt(action) {
     try {
@@ -91,6 +93,7 @@ class Share extends Component {
       <form onSubmit=${this.begin}><label>Nodes <select name="nodes"><option>3</option><option>5</option></select></label>
         <label>Seed <input name="seed" type="number" min="0" required defaultValue="2" /></label><button class="watch">Begin</button></form>
       <p><label>Open a file <input type="file" onChange=${this.openFile} /></label></p>
-      <p class="bad" role="alert"><bdi>${error}</bdi></p></div>`;
+      <p class="bad" role="alert"><bdi>${error}</bdi></p>
+      <p class="note"><a download="NOTICES.txt" href=${`data:text/plain,${encodeURIComponent(notices())}`}>Licence notices</a></p></div>`;
   }
 }
