@@ -68,7 +68,7 @@ var tiers = map[string]tier{
 	"gate": {long: true, stages: []stage{
 		{"whole nodes and tools", []batch{
 			{packages: "./kv/node"},
-			{packages: "./kv/ui/... ./kv/verify/sim/... ./tests/runner", except: "./kv/ui/console", parallel: 2},
+			{packages: "./kv/ui/... ./kv/verify/sim/... ./tests/runner ./tests/ifheads", except: "./kv/ui/console", parallel: 2},
 		}},
 		{"race detector", []batch{
 			{packages: "./kv/frontend/... ./kv/replication/... ./kv/client", except: computing, race: true, parallel: 2},
