@@ -26,6 +26,7 @@ type replacement struct {
 	node      node
 	count     int
 	separator []byte
+	recounted bool // it is a branch that is searched by key, and its children have kept their offsets and separators
 }
 
 // updateBranch replaces the child that s selects with the nodes in below, and returns the replacements of the branch
@@ -34,8 +35,13 @@ type replacement struct {
 func (t *Tree) updateBranch(s step, more int, below []replacement, buf []byte) []replacement {
 	k, next := s.node.child(s.at)
 	if len(below) == 1 && (len(below[0].node) > mergeBytes/2 || t.keepsShape(s.node, s.at, below[0].node)) { // common case
-		t.nodes.SetNode(k.number, below[0].node)
-		below[0] = replacement{node: s.node.recount(buf, s.at, below[0].count), count: s.count + more}
+		if below[0].recounted {
+			t.nodes.SetCounts(k.number, below[0].node)
+		} else {
+			t.nodes.SetNode(k.number, below[0].node)
+		}
+		branch := s.node.recount(buf, s.at, below[0].count)
+		below[0] = replacement{node: branch, count: s.count + more, recounted: len(branch) == len(s.node) && t.order != Listed}
 		return below
 	}
 	children := t.replaceChild(make([]byte, 0, stackEntryBytes), k, below)
@@ -252,9 +258,13 @@ func (t *Tree) sorted() node {
 func (t *Tree) setRoot(parts []replacement) {
 	switch len(parts) {
 	case 0:
-		t.root = emptyLeaf
+		t.replaceRoot(emptyLeaf)
 	case 1:
-		t.root = parts[0].node
+		if parts[0].recounted {
+			t.root = parts[0].node
+		} else {
+			t.replaceRoot(parts[0].node)
+		}
 		t.shrink()
 	default:
 		t.grow(parts)
@@ -266,7 +276,7 @@ func (t *Tree) grow(parts []replacement) {
 	for len(parts) > 1 {
 		parts = t.rebuild(t.addChildren(node{parts[0].node[0] + 1}, parts), t.count)
 	}
-	t.root = parts[0].node
+	t.replaceRoot(parts[0].node)
 }
 
 // shrink removes root branches that have only one child.
@@ -276,7 +286,7 @@ func (t *Tree) shrink() {
 		if next < len(t.root) {
 			return
 		}
-		t.root = slices.Clone(t.nodes.node(k.number))
+		t.replaceRoot(slices.Clone(t.nodes.node(k.number)))
 		t.nodes.SetNode(k.number, emptyLeaf)
 		t.nodes.DropNode(k.number)
 	}

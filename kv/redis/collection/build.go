@@ -38,7 +38,7 @@ func (t *Tree) Build(entries func(add func(key, value []byte))) {
 	})
 	t.Clear()
 	if t.count = count; root != nil {
-		t.root = root
+		t.replaceRoot(root)
 		return
 	}
 	unsorted.each(out.add)

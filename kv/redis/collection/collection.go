@@ -58,6 +58,10 @@ type Collection struct {
 type Storage interface {
 	NodeStore
 	ID() uint64
+	// IndexedNode is Node that also returns the SkipIndex of a branch, if the storage keeps one.
+	IndexedNode(number uint64) ([]byte, *SkipIndex)
+	// SetCounts is SetNode for a branch whose SkipIndex stays valid.
+	SetCounts(number uint64, branch []byte)
 }
 
 // Open decodes the record of a key; a nil record is an empty collection. at returns the Storage for a collection ID,
@@ -224,6 +228,9 @@ func (emptyStorage) ID() uint64             { return 0 }
 func (emptyStorage) Node(uint64) []byte     { return nil }
 func (emptyStorage) SetNode(uint64, []byte) {}
 func (emptyStorage) DropNode(uint64)        {}
+
+func (emptyStorage) IndexedNode(uint64) ([]byte, *SkipIndex) { return nil, nil }
+func (emptyStorage) SetCounts(uint64, []byte)                {}
 
 // IsBranch reports whether a node has children.
 func IsBranch(n []byte) bool { return len(n) > 0 && n[0] > 0 }

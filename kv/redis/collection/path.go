@@ -32,10 +32,13 @@ func (t *Tree) down(s step) step {
 
 // pathTo appends the path to the leaf in which p belongs.
 func (t *Tree) pathTo(w treePath, p *probe) treePath {
-	s := t.rootStep()
-	for ; s.node.height() > 0; s = t.down(s) {
-		s.at = s.node.childFor(t.order, p)
+	s, skips := t.rootStep(), t.rootIndex()
+	for s.node.height() > 0 {
+		s.at = s.node.childFor(t.order, p, skips.start(p.head))
 		w = append(w, s)
+		k, _ := s.node.child(s.at)
+		s = step{number: k.number, count: k.count}
+		s.node, skips = t.nodes.indexed(k.number)
 	}
 	return append(w, s)
 }
@@ -64,10 +67,10 @@ func (w treePath) rank() (rank int) {
 	return rank
 }
 
-// childFor returns the offset of the child in whose subtree p belongs.
-func (n node) childFor(o Order, p *probe) int {
-	_, next := n.child(1)
-	for at := 1; ; {
+// childFor returns the offset of the child in whose subtree p belongs. The search begins with the child at an offset.
+func (n node) childFor(o Order, p *probe, at int) int {
+	_, next := n.child(at)
+	for {
 		if at, next = n.skipChildren(at, next, p.head); next >= len(n) {
 			return at
 		}

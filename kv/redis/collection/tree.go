@@ -22,6 +22,10 @@ type Tree struct {
 	count int
 	root  node
 	nodes *allocator
+
+	// See skipindex.go. They make even reads unsafe for concurrent use.
+	rootSkips    *SkipIndex
+	rootSearches int
 }
 
 // allocator is the Storage that the trees of one collection share. It numbers their new nodes.
@@ -37,10 +41,16 @@ func (h *allocator) add(n node) uint64 {
 }
 
 func (h *allocator) node(number uint64) node {
-	if n := h.Node(number); len(n) > 0 {
-		return n
+	n, _ := h.indexed(number)
+	return n
+}
+
+func (h *allocator) indexed(number uint64) (node, *SkipIndex) {
+	n, skips := h.IndexedNode(number)
+	if len(n) == 0 {
+		return emptyLeaf, nil // reporting a missing node is up to the Storage
 	}
-	return emptyLeaf // reporting a missing node is up to the Storage
+	return n, skips
 }
 
 // Len returns the number of entries.

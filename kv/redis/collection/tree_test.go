@@ -27,6 +27,9 @@ func (s *memoryStorage) Node(number uint64) []byte {
 
 func (s *memoryStorage) SetNode(number uint64, b []byte) { s.nodes[number] = bytes.Clone(b) }
 
+func (s *memoryStorage) IndexedNode(number uint64) ([]byte, *SkipIndex) { return s.Node(number), nil }
+func (s *memoryStorage) SetCounts(number uint64, b []byte)              { s.SetNode(number, b) }
+
 func (s *memoryStorage) DropNode(number uint64) {
 	below := s.Node(number)
 	delete(s.nodes, number)

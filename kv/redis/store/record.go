@@ -28,7 +28,7 @@ type record string
 
 // digestKept is the length of values from which on it costs more to reckon the digest again,
 // when the record goes, than to keep it.
-const digestKept = 4 << 10
+const digestKept = 512
 
 func recordLen(key, value []byte) int { return sizeOf(len(key), len(value)) }
 

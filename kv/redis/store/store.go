@@ -77,7 +77,8 @@ type Store struct {
 	loadMissing func(key []byte) []byte // see Missing
 	undo        undoLog                 // see Savepoint
 
-	dirty map[treeNodeID]*dirtyNode // nil: no write-back cache
+	dirty        map[treeNodeID]*dirtyNode // nil: no write-back cache
+	recentLeaves recentLeaves
 
 	observer     Observer
 	tracksAccess *atomic.Bool // see TrackAccess; nil: never

@@ -74,6 +74,7 @@ func (t *tree) tidy() {
 // empty moves all that is in use in a block elsewhere, a window of records at a time: see Prefetch.
 func (t *tree) empty(number uint32) {
 	content := t.bytes.content(number)
+	prefetchBytes(content)
 	var lookups [PrefetchBatch]lookup
 	var offsets [PrefetchBatch]int
 	for at := 0; at < len(content); {

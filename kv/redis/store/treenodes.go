@@ -128,9 +128,19 @@ func (p *TreeNodes) record(trees *[allTrees]*tree, number uint64) record {
 
 // Node implements collection.NodeStore.
 func (p *TreeNodes) Node(number uint64) []byte {
+	node, _ := p.IndexedNode(number)
+	return node
+}
+
+// IndexedNode implements collection.Storage. Only branches in the write-back cache have an index.
+func (p *TreeNodes) IndexedNode(number uint64) ([]byte, *collection.SkipIndex) {
 	if g := p.store.dirty[p.nodeID(number)]; g != nil {
-		return g.node
+		return g.node, g.skips
 	}
+	return p.storedNode(number), nil
+}
+
+func (p *TreeNodes) storedNode(number uint64) []byte {
 	if r := p.record(&p.store.trees, number); r != "" {
 		return bytesOf(r.value())
 	}
@@ -155,8 +165,15 @@ func (s *Store) TreeNodeAt(key []byte) []byte {
 
 // SetNode implements collection.NodeStore.
 func (p *TreeNodes) SetNode(number uint64, node []byte) {
-	if !p.cacheWrite(number, node) {
+	if !p.cacheWrite(number, node, false) {
 		p.put(number, node, 0)
+	}
+}
+
+// SetCounts implements collection.Storage.
+func (p *TreeNodes) SetCounts(number uint64, branch []byte) {
+	if !p.cacheWrite(number, branch, true) {
+		p.put(number, branch, 0)
 	}
 }
 
@@ -218,6 +235,10 @@ func (v *View) Open(key []byte, it Item) *collection.Collection {
 type viewNodes struct {
 	*TreeNodes
 	view *View
+}
+
+func (p viewNodes) IndexedNode(number uint64) ([]byte, *collection.SkipIndex) {
+	return p.Node(number), nil
 }
 
 func (p viewNodes) Node(number uint64) []byte {

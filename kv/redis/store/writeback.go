@@ -32,6 +32,25 @@ type dirtyNode struct {
 	node      []byte
 	changed   uint64 // log index of the last write
 	storedLen int    // length of the node in the record
+
+	skips    *collection.SkipIndex // of a branch, or nil
+	recounts int                   // consecutive writes that have changed only its counts
+}
+
+// indexAfter is the number of such writes from which a branch has an index. Most branches of a very large tree leave the cache sooner.
+const indexAfter = 3
+
+// recentLeaves has hashes of about the last 64 leaves that were written through. It is small, so that random writes to a large
+// collection rarely hit it, and do not displace the branches from the cache.
+type recentLeaves [64]uint16
+
+// add notes a leaf, and reports whether it was probably noted already.
+func (r *recentLeaves) add(leaf treeNodeID) (found bool) {
+	const golden = 0x9e3779b97f4a7c15 // Fibonacci hashing: the upper bits are mixed best
+	hash := ((leaf.slot*golden+leaf.id)*golden + leaf.number) * golden
+	place, tag := &r[hash>>58], uint16(hash>>42) //nolint:gosec // any 16 bits
+	found, *place = *place == tag, tag
+	return found
 }
 
 // HasDirtyNodes reports whether the cache is in use.
@@ -55,17 +74,19 @@ func (s *Store) flushDirty() {
 }
 
 // cacheWrite keeps a node in the cache. It returns false if the caller must write it through: a migration has to see
-// every write, and a leaf is cached only on its second write in one entry, since most leaves are not written again
-// soon.
-func (p *TreeNodes) cacheWrite(number uint64, node []byte) bool {
+// every write, and a leaf is cached only if it was written lately, since most leaves are not written again soon.
+func (p *TreeNodes) cacheWrite(number uint64, node []byte, onlyCounts bool) bool {
 	s := p.store
 	if s.dirty == nil || len(node) > maxDirtyNodeBytes || s.trails[p.slot+TreeNodeSlots] != nil {
 		return false
 	}
 	g := s.dirty[p.nodeID(number)]
 	if g == nil {
+		if !collection.IsBranch(node) && !s.recentLeaves.add(p.nodeID(number)) {
+			return false
+		}
 		r := p.record(&s.trees, number)
-		if r == "" || r.expireAt() != 0 || !collection.IsBranch(node) && r.changed() != s.index {
+		if r == "" || r.expireAt() != 0 {
 			return false
 		}
 		if len(s.dirty) >= maxDirtyNodes {
@@ -80,6 +101,12 @@ func (p *TreeNodes) cacheWrite(number uint64, node []byte) bool {
 		copy(g.node, node)
 	} else {
 		g.node = bytes.Clone(node)
+	}
+	g.recounts++
+	if !onlyCounts {
+		g.skips, g.recounts = nil, 0
+	} else if g.recounts == indexAfter {
+		g.skips = collection.NewSkipIndex(node)
 	}
 	return true
 }

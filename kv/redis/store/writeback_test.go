@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -77,4 +78,42 @@ func TestWriteBackCacheIsInvisible(t *testing.T) {
 			}
 		}
 	})
+}
+
+// One tree stays open in a store with the cache, so that its root and its branches get indexes. The other is opened for each change.
+func TestIndexedTreesHaveTheSameBytes(t *testing.T) {
+	for _, order := range []collection.Order{collection.Hashed, collection.Sorted} {
+		plain, cached := New(), New()
+		cached.EnableWriteBack()
+		open := func(s *Store, record []byte) *collection.Collection {
+			return collection.Open(record, order, func(uint64) collection.Storage { return s.TreeNodes(0, 1) })
+		}
+		kept, random := open(cached, nil), rand.New(rand.NewPCG(3, 4))
+		var record []byte
+		const changes = 40_000
+		for i := range changes {
+			reopened := open(plain, record)
+			key, value, chance := fmt.Append(nil, random.IntN(3000)), make([]byte, random.IntN(500)), random.IntN(1000)
+			for _, tree := range []*collection.Tree{&kept.Main, &reopened.Main} {
+				switch {
+				case chance == 0:
+					tree.DeleteRange(len(value), len(value)+40)
+				case chance < 900*i/changes:
+					tree.Delete(key)
+				default:
+					tree.Put(key, value)
+				}
+			}
+			record = reopened.Record()
+			if !bytes.Equal(kept.Record(), record) || cached.Bytes() != plain.Bytes() {
+				t.Fatalf("order %d: the trees differ after change %d", order, i)
+			}
+		}
+		collection.EachNode(record, plain.TreeNodes(0, 1), func(number uint64, node []byte) bool {
+			if !bytes.Equal(cached.TreeNodes(0, 1).Node(number), node) {
+				t.Errorf("order %d: node %d differs", order, number)
+			}
+			return true
+		})
+	}
 }
