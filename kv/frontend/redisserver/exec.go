@@ -307,7 +307,9 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, t *transaction) (kv.Reply, 
 		most, yield = min(most, int(on.Limits().Reply)), on.Yield
 	}
 	for _, q := range commands {
-		yield()
+		if t.script == nil || on.SpansGroups() { // the watchdog makes long scripts yield, and a batch of short ones holds its keys
+			yield()
+		}
 		if time.Since(start) > script.MaxTime+time.Duration(on.UsedKeys())*script.TimePerKey {
 			q.interrupted = errLongTransaction
 			on.MarkInterrupted()
