@@ -11,8 +11,8 @@ import (
 	"raftkv/kv/replication/group"
 )
 
-// While a queue has a backlog, its blocking pops need not wait. They go into the turn's proposal like any write, and at the
-// leader stay on the event loop. A pop that has missed its element after all starts over in blpop.go. Invariants:
+// While a queue has a backlog, its blocking pops need not wait. They go into the turn's proposal like any write, and stay on the
+// event loop unless they need a read index. A pop that has missed its element after all starts over in blpop.go. Invariants:
 //
 //   - Such a pop is the only step of its turn, so no later command passes it, and Proposal.Valid concerns nothing else.
 //   - Each waiter of its keys has already proposed its own pop. So it passes no waiter, except one whose element another command
@@ -36,8 +36,9 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	if _, err := command.BlockTimeout(cmd.Spec, cmd.Args); err != "" || g == nil {
 		return false
 	}
-	follower := !g.Serving()
-	if follower && c.inline || s.admit(cmd) != "" || tooEarly(g, cmd, true) != "" || s.txns.Locked(cmd) {
+	// A pop that reaches the leader after a partition has healed loses its element. A move does not, so a hint is enough for it.
+	needsIndex := !g.Serving() && (!cmd.Spec.Moves() || !g.InSync())
+	if needsIndex && c.inline || s.admit(cmd) != "" || tooEarly(g, cmd, true) != "" || s.txns.Locked(cmd) {
 		return false
 	}
 	ready := s.readyPops.of(cmd.Slot)
@@ -45,7 +46,7 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	waiters, allProposed := s.opts.Blocked.Waiters(waitClassOf(cmd), cmd.Sources())
 	mayPop := allProposed && elementsFor(g, cmd) >= waiters+rank
 	var err error
-	if mayPop && follower { // as in tryPop. Clients that have begun to wait meanwhile come later.
+	if mayPop && needsIndex { // as in tryPop. Clients that have begun to wait meanwhile come later.
 		err = g.ReadIndex(s.ctx, group.Linearizable)
 		mayPop = err == nil && elementsFor(g, cmd) >= min(rank, int(ready.Load()))
 	}

@@ -184,6 +184,20 @@ func TestReadyPopOnFollowerNeedsReadIndex(t *testing.T) {
 	})
 }
 
+// A late move loses no element.
+func TestOnlyMovesSkipTheReadIndexOnAFollowerInSync(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		p, g := w.dial(t), w.of("q")
+		p.sees("RPUSH q a b", "2")
+		g.away.Store(true)
+		g.alone.Store(true)
+		p.sees("BLMOVE q {q}active LEFT RIGHT 0", string(kv.ErrNoQuorum))
+		g.inSync.Store(true)
+		p.sees("BLPOP q 0", string(kv.ErrNoQuorum))
+		p.sees("BLMOVE q {q}active LEFT RIGHT 0", "a")
+	})
+}
+
 // The pop sees an element that an earlier command of its pipeline will take.
 func TestPopInAPipelineWaits(t *testing.T) {
 	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {

@@ -119,6 +119,8 @@ type fakeGroup struct {
 	alone atomic.Bool // no quorum confirms that it leads
 	hot   atomic.Bool // somebody writes all keys all the time that are not reserved
 	ours  atomic.Bool // keys are reserved
+
+	inSync atomic.Bool // while it is away
 	// refuses is how many proposed commands it answers with refusal.
 	refuses int
 	refusal kv.ReplyError
@@ -152,6 +154,7 @@ func newFakeGroup(id uint32) *fakeGroup {
 
 func (g *fakeGroup) ID() uint32    { return g.id }
 func (g *fakeGroup) Serving() bool { return !g.away.Load() }
+func (g *fakeGroup) InSync() bool  { return g.Serving() || g.inSync.Load() }
 func (g *fakeGroup) LeaseKeys(context.Context, [][]byte) func() {
 	g.ours.Store(true)
 	return func() { g.ours.Store(false) }

@@ -31,6 +31,7 @@ func TestScriptNeedsReadIndexUnlessItsEntryValidatesIt(t *testing.T) {
 		}
 	}
 	g.away.Store(true)
+	g.inSync.Store(true) // only a read index gives the script a time after its request
 	if got := p.do("EVAL", "return redis.call('incr', KEYS[1])", "1", "k"); got != refused {
 		t.Errorf("on a follower: %q instead of %q", got, refused)
 	}

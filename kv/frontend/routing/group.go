@@ -20,6 +20,8 @@ type Group interface {
 	ID() uint32
 	// Serving reports whether this node leads the group. If not, Propose may forward to the leader.
 	Serving() bool
+	// InSync reports whether the local state is probably current; see group.Group.InSync.
+	InSync() bool
 	// Propose queues writes; see group.Proposal.
 	Propose(...*group.Proposal)
 	// LeaseKeys briefly defers writes to keys from other nodes; see group.Group.LeaseKeys.

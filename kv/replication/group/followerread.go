@@ -17,6 +17,7 @@ import (
 // confirmFollower is a follower's round: the leader tells which index to wait
 // for, and what time it is.
 func (g *Group) confirmFollower(ctx context.Context) kv.ReplyError {
+	start := time.Now()
 	index, err := g.askLeader(ctx)
 	if err != nil {
 		if reply, ok := errors.AsType[kv.ReplyError](err); ok {
@@ -27,6 +28,7 @@ func (g *Group) confirmFollower(ctx context.Context) kv.ReplyError {
 	if err := g.fsm.WaitApplied(ctx, index); err != nil {
 		return kv.ErrNotReady
 	}
+	g.sync.confirmed.Store(&start)
 	return ""
 }
 

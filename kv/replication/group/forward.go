@@ -65,7 +65,7 @@ func (f *Forwarder) send(batch []*Proposal) inflightBatch {
 			Worker: p.Worker}
 	}
 	send := f.follower.Prepare(proposals)
-	return inflightBatch{outcome: func() (any, error) { return send() }, ended: func(any, error) {}}
+	return inflightBatch{outcome: func() (any, error) { return send() }, ended: f.sync.forwarded}
 }
 
 // AwaitApplied implements forward.Replica.

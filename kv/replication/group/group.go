@@ -86,7 +86,8 @@ type Group struct {
 	asked        atomic.Int64              // when another replica last asked for a read index, Unix time in ns
 	time         atomic.Pointer[groupTime] // while another replica leads; nil: it has told none
 	missed       atomic.Uint64             // the last read index that a Prompt read has given up on
-	timeless     atomic.Uint64             // the last term whose leader tells none
+	sync         followerSync
+	timeless     atomic.Uint64 // the last term whose leader tells none
 	replay       *replay
 	withheld     withheldCommit
 	snapshotting snapshotLock
