@@ -43,9 +43,14 @@ func (g *Group) serveReadIndex(ctx context.Context, applied []byte) ([]byte, err
 	if err := g.ReadIndex(ctx, Linearizable); err != nil {
 		return nil, err
 	}
+	notified := g.wasAskedLately()
 	g.asked.Store(time.Now().UnixNano())
 	index := g.fsm.LastEffect()
-	if index > binary.BigEndian.Uint64(applied) {
+	switch {
+	case index <= binary.BigEndian.Uint64(applied):
+	case notified:
+		g.publishIfIdle()
+	default:
 		g.Publish()
 	}
 	return binary.BigEndian.AppendUint64(nil, index), nil

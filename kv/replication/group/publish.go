@@ -17,6 +17,20 @@ func (g *Group) Publish() {
 	}
 }
 
+// publishDelay is above the usual gap between the entries of a busy group.
+const publishDelay = 15 * time.Millisecond
+
+// publishIfIdle is Publish for a commit that TellCommit has announced. Only a follower that lacked the entry then needs more, and any
+// later entry tells it too. In a busy group the empty entries would delay the writes behind them by an fsync each.
+func (g *Group) publishIfIdle() {
+	last := g.raft.LastIndex()
+	time.AfterFunc(publishDelay, func() {
+		if g.raft.LastIndex() == last {
+			g.Publish()
+		}
+	})
+}
+
 func (g *Group) publishLoop(ctx context.Context) {
 	for {
 		select {
@@ -47,9 +61,13 @@ func (g *Group) TellCommit() {
 // clients read there, or wait for changes.
 const askedLately = 2 * time.Second
 
+func (g *Group) wasAskedLately() bool {
+	return time.Now().UnixNano()-g.asked.Load() < int64(askedLately)
+}
+
 // tellCommitIfAsked is TellCommit if a follower has asked for a read index lately.
 func (g *Group) tellCommitIfAsked() {
-	if time.Now().UnixNano()-g.asked.Load() < int64(askedLately) {
+	if g.wasAskedLately() {
 		g.TellCommit()
 	}
 }

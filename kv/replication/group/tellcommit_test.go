@@ -85,3 +85,37 @@ func testTellCommit(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowersReadsAddAnEntryOnlyIfNoOtherFollows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+		s.must(err)
+		g := s.running[followers[0]]
+		ask := func() { // as a follower that has not yet applied the last write
+			_, err := AskReadIndex(t.Context(), g.config.Transport.Node(), string(g.LeaderPeer()), 1, 0)
+			s.must(err)
+			synctest.Wait()
+		}
+		first := leader.raft.LastIndex()
+		want := func(entries uint64, when string) {
+			t.Helper()
+			if got := leader.raft.LastIndex() - first; got != entries {
+				t.Fatalf("%d new entries %s, want %d", got, when, entries)
+			}
+		}
+		ask()
+		want(1, "after the first read, before which the leader has sent no notices")
+		for range 50 {
+			p := setProposal("k", "v")
+			leader.Propose(p)
+			p.Wait()
+			ask()
+			time.Sleep(time.Millisecond)
+		}
+		want(51, "while writes follow each other")
+		time.Sleep(50 * time.Millisecond)
+		want(52, "after the last write, whose notice may have missed the follower")
+	})
+}
