@@ -44,7 +44,7 @@ func (a *askedNode) add(f *pflag.FlagSet) {
 	f.StringVar(&a.addr, "addr", "", "HTTP addresses of one or more nodes, separated by commas; default: those of the local cluster")
 	f.StringVar(&a.user, "user", "", userHelp)
 	f.StringVar(&a.authority, "tls-ca", "", "connect with TLS, and trust the CA certificate in this file")
-	f.BoolVar(&a.insecure, "insecure", false, "send the password to other machines even without TLS")
+	f.BoolVar(&a.insecure, "insecure", false, "allow sending the password to other machines without TLS")
 }
 
 // web tells how nodes are spoken to. The cluster that has answered first stays the one that

@@ -40,7 +40,7 @@ func newCopies() *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
 		Use:   "copies [NUMBER]",
-		Short: "Show how many nodes have a copy of each key and how many may die, or change it",
+		Short: "Show or change the replication factor",
 		Long: `Show how many copies each group has, and how many more nodes may die at once while all keys stay
 available: one with 3 copies, two with 5, three with 7. With a NUMBER, change that while clients
 work. Each group gets or loses one copy after the other, and the command shows the progress.

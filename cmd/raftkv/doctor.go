@@ -26,7 +26,7 @@ func newDoctor() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find problems of this machine and of the cluster",
+		Short: "Diagnose host and cluster problems",
 		Long: `Check this machine: speed and free space of the disk with the data folder, open files, memory,
 clock and kernel. If a cluster runs here, or --addr names one, also check its nodes, leaders,
 replicas, versions and certificates, whether this machine reaches all ports, and whether the

@@ -16,20 +16,20 @@ const programHelp = `raftkv is a sharded, linearizable key/value store on Raft f
 Usage: raftkv COMMAND [flags]
 
   up      Start a cluster on this machine
-  set     Write a key; any Redis client can too, at port 6001
+  set     Set a key (or use any Redis client on port 6001)
   get     Read a key
   status  Show the nodes, and the groups that each one leads
   node    Kill, start, pause or add a node
-  fault   Cut links, or break disks and clocks; 'fault heal' ends that
-  check   Inject random faults, and check every answer
-  down    Stop the cluster; its data stays
+  fault   Inject network, disk or clock faults; undo with 'fault heal'
+  check   Inject random faults and verify every reply
+  down    Stop the cluster and keep its data
   demo    Eight guided experiments, on a temporary cluster
   run     Run a fault-injection scenario, on a temporary cluster
 
 Examples:
   raftkv up --detach
   raftkv node kill n1
-  logfilter --timeline    # a second program: who led when, and why, from logs
+  logfilter --timeline    # companion tool: leader history from the logs
 
 'raftkv help all' lists all commands, and 'raftkv COMMAND --help' explains one.
 Each flag has an environment variable, such as RAFTKV_LOG_LEVEL for --log-level.
@@ -37,10 +37,10 @@ Each flag has an environment variable, such as RAFTKV_LOG_LEVEL for --log-level.
 
 // purposes group the commands for `raftkv help all` and the reference.
 var purposes = []struct{ title, commands string }{
-	{"Try it:", "up down demo ui set get del keys"},
-	{"Look at it:", "status events hot map migrations history watch doctor report dump version"},
-	{"Break it, and prove that it stays right:", "fault run exec check sim bench"},
-	{"Operate it:", "serve node group slots leader balance upgrade backup restore compare recover cert config lock elect copies " +
+	{"Getting started:", "up down demo ui set get del keys"},
+	{"Monitoring and diagnosis:", "status events hot map migrations history watch doctor report dump version"},
+	{"Fault injection and testing:", "fault run exec check sim bench"},
+	{"Operations:", "serve node group slots leader balance upgrade backup restore compare recover cert config lock elect copies " +
 		"completion help"},
 }
 

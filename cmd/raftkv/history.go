@@ -26,7 +26,7 @@ func newHistory() *cobra.Command {
 	var most int
 	cmd := &cobra.Command{
 		Use:   "history KEY",
-		Short: "List the last versions of a key, and what made them",
+		Short: "List a key's recent versions and the commands that wrote them",
 		Long: `List the earlier values of a key, the newest first, as far back as the nodes' --history goes. Give the
 column BEFORE to 'raftkv backup --before', which copies the state before that change.`,
 		Example: `  raftkv history user:1

@@ -26,7 +26,7 @@ const defaultData = "raftkv-data"
 type localCluster struct{ data string }
 
 func (l *localCluster) add(f *pflag.FlagSet) {
-	f.StringVar(&l.data, "data", defaultData, "the cluster's folder")
+	f.StringVar(&l.data, "data", defaultData, "data directory of the local cluster")
 }
 
 // open returns the cluster; its nodes run this very program, with these variables, too.
@@ -117,7 +117,7 @@ const autoPorts = "auto"
 
 func (p *portsFlag) add(f *pflag.FlagSet) {
 	p.ports = choice{"fixed", []string{"fixed", autoPorts}}
-	f.Var(&p.ports, "ports", "ports of a new cluster: fixed (those of the other flags) or auto (the first free ones from there on)")
+	f.Var(&p.ports, "ports", "ports of a new cluster: fixed (use the port flags) or auto (use the next free ports)")
 }
 
 // findPorts makes the ports of a new cluster free ones, if that is asked for.
@@ -144,8 +144,8 @@ func newDown() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "down",
 		SuggestFor: []string{"stop"},
-		Short:      "Stop a local cluster; its data stays",
-		Long: `Stop a local cluster; its data stays. Nodes that do not shut down within
+		Short:      "Stop a local cluster and keep its data",
+		Long: `Stop a local cluster and keep its data. Nodes that do not shut down within
 15 seconds are killed.`,
 		Example: "  raftkv down\n  raftkv down --data demo",
 		Args:    noArgs,

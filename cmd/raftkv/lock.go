@@ -32,7 +32,7 @@ func newLock() *cobra.Command {
 	var o lockOptions
 	cmd := &cobra.Command{
 		Use:   "lock NAME -- COMMAND [ARGUMENT...]",
-		Short: "Run a command while holding a lock of the cluster",
+		Short: "Run a command while holding a distributed lock",
 		Long: `Take the lock NAME, and hold it while a command runs. If another process holds the lock, wait
 for it; waiting processes get it in order. The lock is released when the command exits. If this
 machine dies or is cut off, the lock expires after --ttl. raftkv kills the command and its child

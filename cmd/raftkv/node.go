@@ -19,13 +19,13 @@ import (
 func newNode() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "node",
-		Short: "List, invite, drain and remove nodes; add, stop, start, restart, kill, pause and resume those of a local cluster",
+		Short: "Manage nodes and their processes",
 		Example: `  raftkv node list
-  raftkv node drain n4     # move what it has elsewhere
-  raftkv node kill n1      # as kill -9
+  raftkv node drain n4     # move its replicas to other nodes
+  raftkv node kill n1      # like kill -9
   raftkv node start n1
   raftkv node add          # one more, on this machine
-  raftkv node pause n2     # as a machine that hangs
+  raftkv node pause n2     # like a hung machine
   raftkv node resume n2`,
 	}
 	members := []*cobra.Command{newNodeList(), newNodeHealth(), newNodeDrain(), newNodeUndrain(), newNodeRemove(), newNodeInvite(), newNodeAdd(), newNodeRestart()}
@@ -86,11 +86,11 @@ func newNodeList() *cobra.Command {
 		Use:   "list",
 		Short: "Show all nodes: state, addresses, replicas, and what they lead",
 		Long: `Show all nodes of the cluster. A node is active, draining (its replicas and leaderships move to other
-nodes) or dead (it does not answer the node that you ask).
+nodes) or dead (unreachable from the node that you query).
 
-Every node has a replica of group 0, which keeps the shard map. GROUP0 says whether the node leads
-that group, votes in it, or has a copy without a vote. Another node may get a dead node's vote until
-that is back. REPLICAS, LEADS and SLOTS count the other groups.`,
+Every node has a replica of group 0, the metadata group, which stores the shard map. METADATA shows
+the node's role in it: leader, voter or non-voter. A dead node's vote may be reassigned until it
+returns. REPLICAS, LEADERS and SLOTS count only the data groups.`,
 		Example: `  raftkv node list
   raftkv node list --addr 127.0.0.1:8002
   raftkv node list --json | jq '.[] | select(.state != "active")'`,
@@ -174,9 +174,9 @@ func newNodeHealth() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health",
 		Short: "Check whether nodes are healthy, for container supervisors",
-		Long: `Ask each node of --addr, or of the local cluster, whether it is healthy. This needs no password. The exit
-code is 1 if a node does not answer or should be restarted. With --ready it is also 1 if a node cannot
-answer clients now, for example because it is starting.`,
+		Long: `Check the health of each node in --addr, or in the local cluster. No password is needed. The exit
+code is 1 if a node does not respond or should be restarted. With --ready it is also 1 if a node
+cannot serve clients, for example while it is starting or has no quorum.`,
 		Example: `  raftkv node health --addr 127.0.0.1:8001
   until raftkv node health --ready --addr 10.0.0.2:8001 --tls-ca ca.crt; do sleep 1; done`,
 		Args: noArgs,
@@ -203,7 +203,7 @@ answer clients now, for example because it is starting.`,
 		},
 	}
 	where.add(cmd.Flags())
-	cmd.Flags().BoolVar(&ready, "ready", false, "also ask whether it can answer clients")
+	cmd.Flags().BoolVar(&ready, "ready", false, "also check that the node can serve clients")
 	return cmd
 }
 
@@ -211,10 +211,10 @@ func newNodeAdd() *cobra.Command {
 	var where admin
 	cmd := &cobra.Command{
 		Use:   "add",
-		Short: "Add a node to a cluster of 'raftkv up'",
-		Long: `Add a node to a cluster of 'raftkv up', with free ports and the settings of the first node, and wait
-until it answers clients. The balancer then gives it a share of the replicas and the load. On other
-machines use 'raftkv serve --join'.
+		Short: "Add a node to a cluster started with 'raftkv up'",
+		Long: `Add a node to a cluster started with 'raftkv up', and wait until it is ready. It gets free ports and
+the settings of the first node. The balancer then gives it a share of the replicas and the load, and
+may create a new group for it. On other machines use 'raftkv serve --join'.
 
 To undo it, drain the node, stop it, and remove it.`,
 		Example: `  raftkv node add
@@ -247,18 +247,18 @@ func newNodeInvite() *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "invite",
-		Short: "Print a token with which a new node can join the cluster",
-		Long: `Print a token with which new nodes can join. It contains the cluster's secret and the addresses of its
-nodes, and does not expire. Its holder can be a node and read everything, so protect it like the
-password. If you write it into a file, only you can read that file.
+		Short: "Print a join token for new nodes",
+		Long: `Print a join token for new nodes. It contains the cluster's secret and node addresses, and does not
+expire. Anyone with the token can join and read all data, so protect it like the password. If you
+redirect the output to a file, the file is made readable only by you.
 
---renew first gives the cluster another secret, while clients work. That makes earlier tokens and
-copies of data folders invalid. All nodes must run.`,
+--renew first rotates the secret, without downtime. This invalidates earlier tokens and copies of
+data directories. All nodes must be running.`,
 		Example: `  raftkv node invite > join-token        # copy it to the new node's machine
   raftkv serve --id n4 --data n4 --join-token-file join-token \
       --redis 127.0.0.1:7004 --http 127.0.0.1:8004 --peer 127.0.0.1:9004
   raftkv node invite --json | jq -r .token
-  raftkv node invite --renew > join-token     # somebody else may have the old one`,
+  raftkv node invite --renew > join-token     # if the old token has leaked`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := keepPrivate(rawWriter(cmd.OutOrStdout())); err != nil {
@@ -272,7 +272,7 @@ copies of data folders invalid. All nodes must run.`,
 		},
 	}
 	where.add(cmd.Flags())
-	cmd.Flags().BoolVar(&order.Renew, "renew", false, "make earlier tokens invalid")
+	cmd.Flags().BoolVar(&order.Renew, "renew", false, "rotate the secret and invalidate earlier tokens")
 	return cmd
 }
 

@@ -23,16 +23,15 @@ func newNodeDrain() *cobra.Command {
 	var wait, force bool
 	cmd := &cobra.Command{
 		Use:   "drain ID",
-		Short: "Move a node's replicas and leaderships elsewhere, and give it no new ones",
-		Long: `Move a node's replicas and leaderships to other nodes, and give it no new ones.
-'raftkv node list' shows the progress. --wait shows it too, and returns when the node is
-empty: then it has no replicas of groups that own slots, and no vote in group 0. If too few
-other nodes answer, it keeps that vote, and the command fails. You can stop and remove an
-empty node.
+		Short: "Move all replicas and leader roles off a node",
+		Long: `Move all replicas and leader roles off a node, and assign it no new ones. A node is drained once it
+has no data replicas and no vote in group 0, the metadata group. You can then stop and remove it.
+'raftkv node list' shows the progress. --wait shows it too, and returns when the node is drained;
+it fails if too few other nodes are up to take over the vote.
 
-The cluster refuses if too few other nodes would remain for the copies that groups have now
-('raftkv copies' shows them): add a node first. With --force groups continue with fewer
-copies: an odd number, or two. The last usable node cannot be drained.`,
+The drain is refused if too few nodes would remain for the current number of replicas (see
+'raftkv copies'). Add a node first, or pass --force to continue with fewer replicas: an odd number,
+or two. The last usable node cannot be drained.`,
 		Example: `  raftkv node drain n4
   raftkv node drain n4 --wait
   raftkv node drain n3 --force     # of three nodes: two copies remain
@@ -65,7 +64,7 @@ copies: an odd number, or two. The last usable node cannot be drained.`,
 		},
 	}
 	where.add(cmd.Flags())
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the node is empty, and show the progress")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the node is drained, and show the progress")
 	cmd.Flags().BoolVar(&force, "force", false, "drain it even if groups keep fewer replicas")
 	return cmd
 }
@@ -164,15 +163,14 @@ func newNodeRemove() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "remove ID",
-		Short: "Remove a stopped, empty node from the cluster",
-		Long: `Remove a node from the cluster. The cluster refuses while the node has replicas, and
-while it runs, since it would join again: drain it, wait until it is empty, stop
-it, and remove it. A cluster of 'raftkv up' does not start it again.
+		Short: "Remove a drained, stopped node from the cluster",
+		Long: `Remove a node from the cluster. Drain it and stop it first: a node cannot be removed while it holds
+replicas, or while it is running, because it would rejoin. 'raftkv up' does not restart a removed node.
 
---force confirms that the node's data folder is lost for good, and gives up its replicas. The
-cluster never accepts that folder again. A group that needs it for a quorum stays down. If
-the node waits with an empty folder, it then joins as a new one. Make sure that its old process
-has ended: behind a broken network it could go on serving a group with one copy.`,
+--force declares the node's data permanently lost and abandons its replicas. The cluster never
+accepts that data directory again, and a group that needs it for a quorum stays down. If the node is
+waiting with an empty directory, it then joins as a new node. Make sure that the old process has
+stopped: if it is only partitioned, it may keep serving a group that has a single replica.`,
 		Example: `  raftkv node drain n4 --wait
   raftkv node stop n4
   raftkv node remove n4`,
@@ -196,7 +194,7 @@ has ended: behind a broken network it could go on serving a group with one copy.
 		},
 	}
 	where.add(cmd.Flags())
-	cmd.Flags().BoolVar(&force, "force", false, "its data folder is lost for good: give up its replicas")
+	cmd.Flags().BoolVar(&force, "force", false, "abandon the node's replicas because its data is permanently lost")
 	return cmd
 }
 
@@ -205,12 +203,12 @@ func newNodeRestart() *cobra.Command {
 	var rolling bool
 	cmd := &cobra.Command{
 		Use:   "restart (ID | --rolling)",
-		Short: "Restart a node gracefully, or all nodes one by one, while clients work",
-		Long: `Restart a node of a cluster of 'raftkv up', or all with --rolling, one after the other. Each node first
-makes other nodes leaders of its groups and redirects its clients. The next one follows when it has
-caught up. The command refuses while a node is missing.
+		Short: "Gracefully restart one node, or all nodes in turn",
+		Long: `Restart one node of a cluster started with 'raftkv up', or all nodes in turn with --rolling. Each node
+first transfers leadership and redirects its clients, and catches up before the next one restarts.
+All nodes must be up.
 
-The nodes then run the program that you call, so this also upgrades them.`,
+Nodes restart with this binary, so the command also upgrades them.`,
 		Example: `  raftkv node restart n1
   raftkv node restart --rolling`,
 		ValidArgsFunction: where.nodeNames,

@@ -36,7 +36,7 @@ func newReport() *cobra.Command {
 	var config string
 	cmd := &cobra.Command{
 		Use:   "report [FILE]",
-		Short: "Pack what a bug report needs, without keys, values or secrets",
+		Short: "Collect diagnostics for a bug report, without keys, values or secrets",
 		Long: `Pack logs, status, shard map, events, metrics, versions, configuration and the findings of
 'raftkv doctor' into FILE, a .tar.gz, for a bug report. It also works if the cluster is down.
 

@@ -76,32 +76,41 @@ func (s *settings) add(f *pflag.FlagSet) {
 	f.Var(&s.logStore, "log-store", "store of the Raft log: wal (raft-wal) or boltdb (raft-boltdb); only for a new folder")
 	f.Var(&s.profile, "profile", "timing: local (elections in about 300 ms) or wan")
 	f.Var(&s.maxValue, "max-value", fmt.Sprintf("largest value, up to %dmb", group.MaxValue>>20))
-	f.Var(&s.maxCommand, "max-command", fmt.Sprintf("largest command or transaction, and most keys and writes of a script, "+
+	f.Var(&s.maxCommand, "max-command", fmt.Sprintf("maximum size of a command, a transaction, or a script's keys and writes, "+
 		"from %dmb to %dmb; 0: %dmb, or room for two values", node.MinCommandLimit>>20, group.MaxProposal>>20, limits.DefaultMaxCommand>>20))
-	f.Var(&s.maxMemory, "max-memory", "size of keys and values in a node's memory beyond which writes get -OOM, or keys go: see --max-memory-policy; 0: no limit")
-	f.Var(&s.policy, "max-memory-policy", "which keys go when --max-memory is reached, by Redis's names: "+strings.Join(s.policy.allowed, ", ")+"; the same on all nodes; CONFIG SET maxmemory-policy changes it for all of them, and then wins")
+	f.Var(&s.maxMemory, "max-memory", "per-node limit for keys and values; above it, writes fail with -OOM or keys are evicted "+
+		"(see --max-memory-policy); 0: no limit")
+	f.Var(&s.policy, "max-memory-policy", "eviction policy at --max-memory, as in Redis: "+strings.Join(s.policy.allowed, ", ")+
+		"; use the same on all nodes; CONFIG SET maxmemory-policy overrides it cluster-wide")
 	f.Var(&s.minFree, "min-free", "free disk below which writes are refused")
 	f.IntVar(&s.maxClients, "max-clients", node.DefaultMaxClients, "maximum number of Redis connections of a node")
-	f.DurationVar(&s.idle, "idle-timeout", 0, "close Redis connections after this time without a command; 0: never")
-	f.DurationVar(&s.replay, "replay-budget", node.DefaultReplayBudget, "take a snapshot when replaying the log after a restart would take longer; negative: never")
-	f.Var(&s.history, "history", "how much of the past a node keeps for 'raftkv backup --at': a time, and a size on disk; 0: none (environment: RAFTKV_KEEP_HISTORY)")
+	f.DurationVar(&s.idle, "idle-timeout", 0, "close Redis connections that are idle for this long; 0: never")
+	f.DurationVar(&s.replay, "replay-budget", node.DefaultReplayBudget,
+		"take a snapshot when log replay after a restart would take longer than this; negative: never")
+	f.Var(&s.history, "history",
+		"history retention for 'raftkv backup --at': a duration and a size on disk; 0: none (environment: RAFTKV_KEEP_HISTORY)")
 	f.Lookup("history").Annotations = map[string][]string{otherVariable: {"RAFTKV_KEEP_HISTORY"}} // RAFTKV_HISTORY is a file of 'raftkv check'
-	f.DurationVar(&s.hang, "hang-timeout", node.DefaultHangTimeout, "stop the node if its disk does not answer for this time, so that another node can lead")
-	f.DurationVar(&s.replace, "replace-after", node.DefaultReplaceAfter, "replace the replicas of a node after this time of silence, 1s or more, if other nodes have room")
-	f.Var(&s.logLevel, "log-level", "lowest level in the node's log: debug, info, warn or error")
-	f.Var(&s.logSize, "log-file-size", "size at which the files in a node's log/ are rotated, 1mb or more; it keeps ten of them")
+	f.DurationVar(&s.hang, "hang-timeout", node.DefaultHangTimeout,
+		"stop the node if its disk is unresponsive for this long, so that another node can lead")
+	f.DurationVar(&s.replace, "replace-after", node.DefaultReplaceAfter,
+		"replace a node's replicas once it has been unreachable for this long (at least 1s), if other nodes have room")
+	f.Var(&s.logLevel, "log-level", "minimum log level: debug, info, warn or error")
+	f.Var(&s.logSize, "log-file-size", "rotate the files in a node's log/ at this size (at least 1mb); ten files are kept")
 	f.Var(&s.trace, "trace", "messages and entries to write into the node's log/trace.jsonl: all, off, or some of "+strings.Join(eventlog.TraceTopics(), ", "))
 	f.Uint64Var(&s.sample, "trace-sample", eventlog.DefaultTraceSample, "under load, trace one entry in N (slow and failed ones always); 1: all")
 	s.passwords.add(f, "the password that clients must send with AUTH")
 	f.BoolVar(&s.protect, "protect-status", false, "require the password for all HTTP routes except /healthz and /readyz")
-	f.Var(&s.names, "http-names", "more host names of the HTTP port, such as a load balancer's; without a password a node refuses keys and changes under unknown names")
-	f.BoolVar(&s.newProtection, "new-protection", false, "accept a missing or another password, or missing or other TLS files, than at the last start")
-	f.BoolVar(&s.advertise, "advertise-replicas", false, "show clients the replicas of each group at a second address of each node, so that they can spread reads (READONLY)")
-	f.Var(&s.scheduling, "scheduling", "CPU scheduling: normal, or batch (SCHED_BATCH), which gives more throughput when nodes share processors; 'up' starts several nodes with batch")
-	f.IntVar(&s.hurry, "hurry-processors", 0, "processors for replaying the log, for long commands and for a large state; 0: those of GOMAXPROCS; 'up' sets it")
+	f.Var(&s.names, "http-names", "extra host names accepted on the HTTP port, e.g. a load balancer's; "+
+		"without a password, key access and changes are refused under other names")
+	f.BoolVar(&s.newProtection, "new-protection", false, "allow the password or TLS files to be changed or removed since the last start")
+	f.BoolVar(&s.advertise, "advertise-replicas", false, "advertise replicas on a second address of each node, for READONLY reads")
+	f.Var(&s.scheduling, "scheduling", "CPU scheduling: normal, or batch (SCHED_BATCH), for more throughput when nodes share CPUs; "+
+		"'up' defaults to batch with several nodes")
+	f.IntVar(&s.hurry, "hurry-processors", 0, "CPUs for log replay, long commands and large data sets; 0: GOMAXPROCS; set by 'up'")
 	f.BoolVar(&s.pprof, "pprof", false, "serve Go's profiles on the HTTP port under /debug/pprof/")
-	f.BoolVar(&s.breakable, faultsFlag, s.breakable, "permit 'raftkv fault' from this machine, or with the password")
-	f.StringVar(&s.unsafe, "unsafe", "", "break a rule on purpose, so that 'raftkv check' has something to find: "+faultcontrol.UnsafeNames()+"; needs --"+faultsFlag)
+	f.BoolVar(&s.breakable, faultsFlag, s.breakable, "allow 'raftkv fault' from this machine or from authenticated clients")
+	f.StringVar(&s.unsafe, "unsafe", "",
+		"enable a deliberate bug for 'raftkv check' to find: "+faultcontrol.UnsafeNames()+"; needs --"+faultsFlag)
 	f.StringVar(&s.faults, "disk-faults", "", "for tests: a file that says how the disk shall fail")
 	f.MarkHidden("disk-faults")
 	f.StringVar(&s.failpoint, "failpoint", "", "for tests: the steps before which migrations stop")

@@ -26,10 +26,12 @@ func newStatus() *cobra.Command {
 	var asJSON, all, watch bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show whether all is well, all nodes, and what each one leads",
-		Long: `Show whether all is well, what to do if not, the nodes, and the groups that they lead. The exit code
-is 1 if no node answers, or if some keys are unavailable until somebody helps. --all also shows every
-replica, with its log, size and snapshots. With --all or --json, the exit code is 0 if any node answers.`,
+		Short: "Show cluster health, the nodes, and the groups that they lead",
+		Long: `Show cluster health, a suggested fix for any problem, the nodes, and the groups that they lead.
+--all adds every replica, with its log, size and snapshots.
+
+The exit code is 1 if no node responds, or if keys will stay unavailable without manual intervention.
+With --all or --json, it is 0 if any node responds.`,
 		Example: `  raftkv status
   raftkv status --watch
   raftkv status --all --addr 127.0.0.1:8002
@@ -64,7 +66,7 @@ replica, with its log, size and snapshots. With --all or --json, the exit code i
 	where.add(f)
 	f.BoolVar(&asJSON, "json", false, "print JSON")
 	f.BoolVar(&all, "all", false, "also show replicas, logs and snapshots")
-	f.BoolVar(&watch, "watch", false, "keep showing it; press keys to inject and heal faults")
+	f.BoolVar(&watch, "watch", false, "refresh every second; press keys to inject and heal faults")
 	return cmd
 }
 

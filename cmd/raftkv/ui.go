@@ -44,7 +44,7 @@ var loopback = net.IPv4(127, 0, 0, 1)
 
 func addPagePort(f *pflag.FlagSet, port *int) {
 	*port = pagePort
-	f.Var((*portNumber)(port), "ui-port", "port of the page that shows the cluster; if it is taken, the next free one in steps of 100; 0: no page")
+	f.Var((*portNumber)(port), "ui-port", "web UI port; if it is in use, the next free one in steps of 100; 0: no web UI")
 }
 
 // portNumber is a flag's port; 0: none.
@@ -70,7 +70,7 @@ func newUI() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "ui",
 		SuggestFor: []string{"tour"},
-		Short:      "Serve the page on which a cluster is watched and broken",
+		Short:      "Serve the web UI, to watch a cluster and inject faults",
 		Long: `Serve a page that shows what a cluster does: who leads, what clients notice, what is
 broken and why, in one sentence and on one time axis. Its buttons break nodes, links,
 disks and clocks, and undo that. 'raftkv up' serves it, too, and so does each node at

@@ -51,17 +51,17 @@ func newUp() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "up",
 		SuggestFor: []string{"start"},
-		Short:      "Start a local cluster, one process a node",
+		Short:      "Start a local cluster, one process per node",
 		Long: `Start a local cluster with a process for each node. Ctrl-C, or 'raftkv down' in another terminal,
 stops it. The command reports nodes that die, hang or come back, and the cluster's decisions with
 their reasons; 'raftkv events' shows the same.
 
-With --detach the command returns once the cluster answers clients. If you start it again with the
-same folder, it uses the same data and settings, except for the flags that you give.`,
+With --detach the cluster runs in the background, and the command returns once it is ready.
+An existing cluster restarts with its data and settings; flags override the saved settings.`,
 		Example: `  raftkv up
-  raftkv up --groups 1                    # undivided: for queues and caches
+  raftkv up --groups 1                    # unsharded: for queues and caches
   raftkv up --nodes 5 --groups 8 --data demo --detach
-  raftkv up --data second --ports auto    # next to another cluster
+  raftkv up --data second --ports auto    # alongside another cluster
   raftkv up --detach --json | jq -r .redis_url
   raftkv up --log-store boltdb --replay-budget 500ms`,
 		Args: noArgs,
@@ -113,20 +113,21 @@ same folder, it uses the same data and settings, except for the flags that you g
 	}
 	f := cmd.Flags()
 	o.localCluster.add(f)
-	f.IntVar(&o.spec.Nodes, "nodes", 3, "how many nodes")
+	f.IntVar(&o.spec.Nodes, "nodes", 3, "number of nodes")
 	f.IntVar(&o.spec.Groups, "groups", 0,
-		"number of groups that share the slots; 0: one for each node; 1: undivided, so that every port takes any keys together")
-	f.IntVar(&o.spec.Copies, "copies", 0, "how many nodes have a copy of each group: 1, 3, 5 or 7; 0: 3, or 5 with five or six nodes, or 7 with more")
+		"number of Raft groups (shards); 0: one per node; 1: unsharded, so no CROSSSLOT errors")
+	f.IntVar(&o.spec.Copies, "copies", 0, "replicas per group: 1, 3, 5 or 7; 0: automatic (3; 5 for 5-6 nodes; 7 for more)")
 	o.portsFlag.add(f)
-	f.IntVar(&o.spec.RedisPort, "redis-port", 7001, "Redis port of the first node; the others count up")
+	f.IntVar(&o.spec.RedisPort, "redis-port", 7001, "Redis port of the first node; the others use consecutive ports")
 	f.IntVar(&o.spec.HTTPPort, "http-port", 8001, "HTTP port of the first node")
 	f.IntVar(&o.spec.PeerPort, "peer-port", 9001, "peer port of the first node")
-	f.IntVar(&o.plain, "standalone-port", 0, "port of the first node for Redis clients without cluster support; the others count up. 0: free ones, from 6001 on")
+	f.IntVar(&o.plain, "standalone-port", 0,
+		"first node's port for non-cluster Redis clients; the others use consecutive ports; 0: free ports starting at 6001")
 	addPagePort(f, &o.page)
-	f.IPVar(&o.pageIP, "ui-ip", loopback, "address of the page, such as 0.0.0.0 in a container; other machines can act only with --password")
-	f.StringVar(&o.first.path, "restore", "", "begin a new cluster with the keys of this backup, or another file that 'raftkv restore' takes")
-	f.BoolVar(&o.detach, "detach", false, "return once the cluster serves, and leave it running")
-	f.BoolVar(&o.json, "json", false, "print the addresses as one line of JSON once the cluster serves, and all text to standard error")
+	f.IPVar(&o.pageIP, "ui-ip", loopback, "web UI bind address, e.g. 0.0.0.0 in a container; remote control requires --password")
+	f.StringVar(&o.first.path, "restore", "", "initialize a new cluster from this backup, or any file that 'raftkv restore' accepts")
+	f.BoolVar(&o.detach, "detach", false, "run in the background; return once the cluster is ready")
+	f.BoolVar(&o.json, "json", false, "print the addresses as one line of JSON when ready; other output goes to standard error")
 	o.breakable, o.history, o.logSize = true, past{Age: time.Hour, Bytes: localHistory}, localLogFileSize
 	o.settings.add(f)
 	showFirst(cmd, "nodes", "groups", "data", "detach")

@@ -30,7 +30,7 @@ func newUpgrade() *cobra.Command {
 	var finish bool
 	cmd := &cobra.Command{
 		Use:   "upgrade",
-		Short: "Show which nodes are upgraded, and end an upgrade",
+		Short: "Show the progress of an upgrade, or finish it",
 		Long: `Show which program each node runs, and the cluster's feature level.
 
 To upgrade a running cluster, stop one node after the other and start it with the new program.

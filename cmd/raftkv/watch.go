@@ -88,16 +88,17 @@ func newEvents() *cobra.Command {
 	var since string
 	cmd := &cobra.Command{
 		Use:   "events",
-		Short: "Show what the cluster decided and why, and what happened to it",
-		Long: `Show what the cluster decided, each with its reason, and what happened to it: slots
-and replicas that move, groups and nodes that come and go, who leads, who is silent.
-Any node answers; with --follow another one takes over if that node dies. A node keeps the
-last 1000 changes of the shard map, also over a restart, and the last 1000 other events until
-it stops.`,
+		Short: "Show cluster events: elections, migrations, membership changes and failures",
+		Long: `Show cluster events and their reasons: elections, migrations, membership changes and failures.
+With --follow, the command switches to another node if its node fails.
+
+Events are recorded by the leader of group 0, the metadata group, so an outage of that group leaves
+a gap; 'logfilter --timeline' covers it. Each node keeps the last 1000 shard map changes, which
+survive a restart, and the last 1000 other events, which do not.`,
 		Example: `  raftkv events
   raftkv events --follow
   raftkv events --json | jq -r 'select(.kind == "start-migration") | .reason'
-  raftkv events --follow --since 41.12884901893`,
+  raftkv events --follow --since now`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if since != "" && since != "now" {
@@ -120,6 +121,6 @@ it stops.`,
 	where.addDatabase(cmd.Flags())
 	cmd.Flags().Lookup("database").Hidden = true // it has no effect, but earlier releases accept it
 	cmd.Flags().BoolVar(&follow, "follow", false, "keep showing new events, until Ctrl-C")
-	cmd.Flags().StringVar(&since, "since", "", "show events after the one with this id, or after now; default: all that the node keeps")
+	cmd.Flags().StringVar(&since, "since", "", "show only events after this event ID (see --json), or 'now' for new events only")
 	return cmd
 }
