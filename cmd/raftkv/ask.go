@@ -115,7 +115,7 @@ func (a *askedNode) addrs() ([]string, error) {
 		}
 	}
 	if len(addrs) == 0 {
-		return nil, misuse{fmt.Errorf("--addr %q names no address such as 127.0.0.1:8001", a.addr)}
+		return nil, misuse{fmt.Errorf("--addr %q is empty: expected an address such as 127.0.0.1:8001", a.addr)}
 	}
 	return addrs, nil
 }

@@ -42,7 +42,7 @@ func TestBenchFindsItsClusterAndLeavesNoKeys(t *testing.T) {
 	// RAFTKV_ADDR names HTTP ports, for all other commands.
 	want(t, 0, []string{"loading " + nodesOf(t, data)[0].Redis + " with 5 keys"}, "bench", "--addr", nodesOf(t, data)[0].HTTP, "--requests=10", "--warmup=0s", "--clients=1", "--keys=5")
 	want(t, 0, nil, "down", "--data", data)
-	want(t, exitFailure, []string{"no node answers"}, bench...)
+	want(t, exitFailure, []string{"cluster unavailable"}, bench...)
 }
 
 // Bench tells from each other why it could measure nothing, and fails.

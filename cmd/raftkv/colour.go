@@ -38,7 +38,7 @@ var nodeColours = []int{69, 176, 43, 146, 114, 179, 117, 134, 246}
 var (
 	nodeName       = regexp.MustCompile(`\bn[1-9][0-9]*\b`)
 	clockTime      = regexp.MustCompile(`(?m)^[0-9]{2}:[0-9]{2}:[0-9]{2}\b`)
-	problemPattern = regexp.MustCompile(`does not answer|does not run|is cut off|exited: [^(;]*|\bfrozen\b|\bkilled\b`)
+	problemPattern = regexp.MustCompile(`does not answer|is not (responding|running)|is (cut off|paused)|exited: [^(;]*|\bfrozen\b|\bkilled\b`)
 )
 
 // text paints times, names of nodes, and what is wrong.

@@ -83,8 +83,8 @@ func TestCommandsFailIfTheirWorkIsNotDone(t *testing.T) {
 			}
 		}
 	})
-	fails("runs without a password", "up", "--detach", "--password=secret")
-	fails("another --standalone-port", "up", "--detach", fmt.Sprint("--standalone-port=", cluster.FreePorts(t, 1)))
+	fails("running without a password", "up", "--detach", "--password=secret")
+	fails("a different --standalone-port", "up", "--detach", fmt.Sprint("--standalone-port=", cluster.FreePorts(t, 1)))
 	fails("no such file", "elect", "x", "--", "./typo")
 	want(t, exitUndecided, []string{"not saved"}, "check", "--for=300ms", "--faults=none", "--workloads=counter", "--out", t.TempDir(),
 		"--report", filepath.Join(file, "run.html"))

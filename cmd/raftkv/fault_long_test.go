@@ -38,7 +38,7 @@ func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
 	want(t, 0, []string{"runs again"}, "fault", "heal", "--data", data)
 	// A majority may be killed: that can be undone.
 	want(t, 0, nil, "fault", "kill", "n1", "n2", "--data", data)
-	want(t, exitFailure, []string{"these do not answer: n1, n2", "up --detach"}, "balance", "off", "--data", data)
+	want(t, exitFailure, []string{"Not responding: n1, n2", "up --detach"}, "balance", "off", "--data", data)
 	want(t, 0, []string{"n1 runs again", "n2 runs again"}, "fault", "heal", "--data", data)
 	want(t, 0, nil, "fault", "kill-all", "--data", data)
 	want(t, exitFailure, []string{"it is unknown whether others have the data", "up --detach", "--force"}, "fault", "wipe", "n1", "--data", data)

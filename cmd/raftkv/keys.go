@@ -79,7 +79,7 @@ func (a *admin) onKeys(cmd *cobra.Command, do func(context.Context, *keyspace) e
 }
 
 // errMissing is said of keys that do not exist, as a command's result.
-func errMissing(key string) error { return fmt.Errorf("there is no key %q", key) }
+func errMissing(key string) error { return fmt.Errorf("key %q not found", key) }
 
 // keyJSON is a key as JSON. Bytes that are no text stand in base64.
 type keyJSON struct {
@@ -197,7 +197,7 @@ once, even if a node fails meanwhile.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := append([]string{"SET"}, args...)
 			if ttl != 0 && ttl < time.Millisecond {
-				return misuse{fmt.Errorf("--ttl %v: take 1ms or more", ttl)}
+				return misuse{fmt.Errorf("--ttl must be at least 1ms, got %v", ttl)}
 			}
 			if len(args) == 1 {
 				value, err := readValue(cmd)
@@ -219,9 +219,9 @@ once, even if a node fails meanwhile.`,
 					return err
 				}
 				if conditional && reply.Kind == kv.Nil {
-					return fmt.Errorf("%q is not in version %d: nothing was done (get --json tells its version)", args[0], version)
+					return fmt.Errorf("%q is not at version %d, so it was not changed (get --json shows its version)", args[0], version)
 				}
-				return where.say(cmd, map[string]any{"key": args[0], "set": true}, "%s is set", args[0])
+				return where.say(cmd, map[string]any{"key": args[0], "set": true}, "OK")
 			})
 		},
 	}
@@ -328,7 +328,7 @@ like in names appear as \n; --null prints names unchanged. With
 					return nil
 				})
 				if err == nil && len(found) == 0 {
-					err = errors.New("there is no such key")
+					err = errors.New("no keys found")
 				}
 				return err
 			})

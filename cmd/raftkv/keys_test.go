@@ -19,7 +19,7 @@ func TestKeys(t *testing.T) {
 		return append([]string{command, "--data=" + data}, args...)
 	}
 
-	want(t, 0, []string{"a is set"}, on("set", "a", "1")...)
+	want(t, 0, []string{"OK\n"}, on("set", "a", "1")...)
 	want(t, 0, nil, on("set", "b", "2", "--ttl=1h")...)
 	want(t, 0, nil, on("set", "--", "c", "-3")...)
 	binary := filepath.Join(t.TempDir(), "binary")
@@ -58,7 +58,7 @@ func TestKeys(t *testing.T) {
 	}
 
 	want(t, 0, []string{"2 keys deleted"}, on("del", "a", "b", "nothing")...)
-	if r := want(t, exitFailure, []string{`there is no key "a"`}, on("get", "a")...); r.stdout != "" {
+	if r := want(t, exitFailure, []string{`key "a" not found`}, on("get", "a")...); r.stdout != "" {
 		t.Errorf("of a key that is not there it prints %q", r.stdout)
 	}
 	want(t, exitFailure, nil, on("del", "a")...)
@@ -77,7 +77,7 @@ func TestSeveralAddresses(t *testing.T) {
 	if len(f.orders) != 1 {
 		t.Errorf("the node was told %q", f.orders)
 	}
-	want(t, exitMisuse, []string{"names no address"}, "status", "--addr= ,")
+	want(t, exitMisuse, []string{"expected an address"}, "status", "--addr= ,")
 }
 
 // Ctrl-C ends the judging of a history that nobody could judge.

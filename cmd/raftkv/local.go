@@ -90,7 +90,7 @@ func program() string {
 }
 
 // errInterrupted: Ctrl-C came first.
-var errInterrupted = errors.New("interrupted before the cluster served: what was started is stopped again")
+var errInterrupted = errors.New("interrupted before the cluster was ready; the nodes that had started were stopped")
 
 // startAll brings up the whole cluster, or stops what it has started.
 func (o *upOptions) startAll(ctx context.Context, c *localcluster.Cluster, out io.Writer) ([]*localcluster.Process, error) {
@@ -159,13 +159,13 @@ func newDown() *cobra.Command {
 				return err
 			}
 			if n == 0 {
-				fmt.Fprintf(cmd.OutOrStdout(), "nothing of %s runs\n", c.Dir())
+				fmt.Fprintf(cmd.OutOrStdout(), "no cluster is running in %s\n", c.Dir())
 				return nil
 			}
 			if again, err := c.Running(); err != nil || again > 0 {
 				return cmp.Or(err, fmt.Errorf("stopped %s, but another command has started %d again", humanize.Count(n, "node"), again))
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "stopped %s; `%s` resumes the data\n", humanize.Count(n, "node"), local.command("up"))
+			fmt.Fprintf(cmd.OutOrStdout(), "stopped %s; the data is kept, restart with `%s`\n", humanize.Count(n, "node"), local.command("up"))
 			return nil
 		},
 	}

@@ -23,6 +23,7 @@ import (
 
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/manpage"
 	"raftkv/kv/platform/release"
 	"raftkv/kv/platform/sanitize"
@@ -90,7 +91,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	if path := os.Getenv(passwordFileVariable); path != "" && os.Getenv(passwordVariable) == "" && (asks || strings.Contains(err.Error(), passwordVariable)) {
 		if _, err := password.Open(path); err != nil {
-			fmt.Fprintf(stderr, "%s gives none: %s\n", passwordFileVariable, sanitize.Lines(err.Error()))
+			fmt.Fprintf(stderr, "cannot read a password from %s: %s\n", passwordFileVariable, sanitize.Lines(err.Error()))
 		}
 	}
 	if v := (verdict{}); errors.As(err, &v) {
@@ -170,9 +171,9 @@ func wordBehind(cmd *cobra.Command, args []string) string {
 }
 
 // noArgs refuses positional arguments, as misuse.
-func noArgs(cmd *cobra.Command, args []string) error {
+func noArgs(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return misuse{fmt.Errorf("%s takes no argument %q", cmd.CommandPath(), args[0])}
+		return misuse{fmt.Errorf("unexpected argument %q", args[0])}
 	}
 	return nil
 }
@@ -186,7 +187,7 @@ func exactArgs(names ...string) cobra.PositionalArgs {
 func rangeArgs(least, most int, takes string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
-			return misuse{fmt.Errorf("%s takes %s", cmd.CommandPath(), takes)}
+			return misuse{fmt.Errorf("got %s, but '%s' takes %s", humanize.Count(len(args), "argument"), cmd.CommandPath(), takes)}
 		}
 		return nil
 	}
@@ -223,7 +224,7 @@ func flagError(err error) error {
 	wanted := map[string]string{
 		"int": "a number", "int64": "a number", "float64": "a number",
 		"uint": "a number, 0 or more", "uint64": "a number, 0 or more",
-		"bool": "true or false", "duration": "a time such as 10s, 500ms or 5m",
+		"bool": "true or false", "duration": "a duration such as 10s, 500ms or 5m",
 	}[invalid.GetFlag().Value.Type()]
 	if wanted == "" {
 		return err
@@ -231,7 +232,7 @@ func flagError(err error) error {
 	if errors.Is(err, strconv.ErrRange) {
 		return fmt.Errorf("invalid argument %q for \"--%s\" flag: the number is out of range", invalid.GetValue(), invalid.GetFlag().Name)
 	}
-	return fmt.Errorf("invalid argument %q for \"--%s\" flag: want %s", invalid.GetValue(), invalid.GetFlag().Name, wanted)
+	return fmt.Errorf("invalid argument %q for \"--%s\" flag: expected %s", invalid.GetValue(), invalid.GetFlag().Name, wanted)
 }
 
 // The Makefile sets them. A program that was built without it knows its commit from Go, if at all.

@@ -176,16 +176,16 @@ func TestMisuse(t *testing.T) {
 		{"up --max-memory=lots", "512mb"},
 		{"up --nodes=0", "1 to 100"},
 		{"up --redis-port=7001 --http-port=7002", "port 7002 would be both"},
-		{"up --nodes=x", `invalid argument "x" for "--nodes" flag: want a number`},
+		{"up --nodes=x", `invalid argument "x" for "--nodes" flag: expected a number`},
 		{"up --nodes=99999999999999999999", "the number is out of range"},
 		{"up --nodes=0 --ui-port=70000", "the number is out of range"},
-		{"up --trace-sample=-1", "want a number, 0 or more"},
+		{"up --trace-sample=-1", "expected a number, 0 or more"},
 		{"up --pprof=x", "want true or false"},
-		{"up --hang-timeout=5", "want a time such as 10s"},
+		{"up --hang-timeout=5", "expected a duration such as 10s"},
 		{"up --replace-after=-1s", "--replace-after -1s: take 1s or more"},
 		{"up --replace-after=0s", "--replace-after 0s: take 1s or more"},
 		{"serve --data=x --bootstrap --replace-after=0", "--replace-after 0s: take 1s or more"},
-		{"status --watch --json", "without --all and --json"},
+		{"status --watch --json", "cannot be combined with --all or --json"},
 		{"serve", "--data DIR"},
 		{"serve --data=x --bootstrap --join=a:1", "give one of them"},
 	} {
@@ -216,7 +216,7 @@ func TestEnvironment(t *testing.T) {
 	want(t, exitMisuse, []string{"RAFTKV_PROFILE=moon"}, "up")
 	t.Setenv("RAFTKV_PROFILE", "")
 	t.Setenv("RAFTKV_NODES", "x")
-	want(t, exitMisuse, []string{`RAFTKV_NODES=x: invalid argument "x" for "--nodes" flag: want a number`}, "up")
+	want(t, exitMisuse, []string{`RAFTKV_NODES=x: invalid argument "x" for "--nodes" flag: expected a number`}, "up")
 }
 
 func TestSizes(t *testing.T) {
@@ -260,7 +260,7 @@ func TestVersion(t *testing.T) {
 func TestHomeInData(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
-	want(t, exitFailure, []string{filepath.Join(home, "x") + ": there is no cluster here"}, "status", "--data=~/x")
+	want(t, exitFailure, []string{"no cluster found in " + filepath.Join(home, "x")}, "status", "--data=~/x")
 }
 
 // What a node waits for is said in its own words.

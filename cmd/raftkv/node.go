@@ -157,13 +157,15 @@ func (v view) votesInRaft(group uint32, node string) bool {
 
 func printNodes(out io.Writer, nodes []listedNode) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NODE\tSTATE\t"+placeHeader+"\tGROUP0\tREPLICAS\tLEADS\tSLOTS")
+	fmt.Fprintln(t, "NODE\tSTATE\t"+placeHeader+"\tMETADATA\tREPLICAS\tLEADERS\tSLOTS")
+	roles := map[string]string{"leads": "leader", "votes": "voter", "copy": "non-voter", "none": "none"}
 	for _, n := range nodes {
 		state := n.State
 		if state == stateDead && n.Draining {
 			state = "dead, draining"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\n", n.ID, state, placeText(n.Redis, n.HTTP, n.Peer), n.Group0, n.Replicas, n.Leads, n.Slots)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\n", n.ID, state, placeText(n.Redis, n.HTTP, n.Peer),
+			roles[n.Group0], n.Replicas, n.Leads, n.Slots)
 	}
 	return t.Flush()
 }
@@ -194,7 +196,7 @@ cannot serve clients, for example while it is starting or has no quorum.`,
 				if err := c.Healthy(cmd.Context(), addr, ready); err != nil {
 					ill = append(ill, err)
 				} else if ready {
-					fmt.Fprintf(cmd.OutOrStdout(), "%s serves\n", addr)
+					fmt.Fprintf(cmd.OutOrStdout(), "%s is ready\n", addr)
 				} else {
 					fmt.Fprintf(cmd.OutOrStdout(), "%s is well\n", addr)
 				}
@@ -232,7 +234,7 @@ To undo it, drain the node, stop it, and remove it.`,
 			if err != nil {
 				return err
 			}
-			return where.say(cmd, n, "%s serves: redis %s, http %s, peer %s (pid %d)", n.ID, n.Redis, n.HTTP, n.Peer, n.PID)
+			return where.say(cmd, n, "%s is ready: redis %s, http %s, peer %s (pid %d)", n.ID, n.Redis, n.HTTP, n.Peer, n.PID)
 		},
 	}
 	where.local.add(cmd.Flags())

@@ -18,7 +18,7 @@ func TestRollingRestart(t *testing.T) {
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	want(t, 0, nil, "set", "a", "1", "--data", data)
 	before := nodesOf(t, data)
-	want(t, 0, []string{"n1 was restarted\n", "n2 was restarted\n", "n3 was restarted\n"}, "node", "restart", "--rolling", "--data", data)
+	want(t, 0, []string{"n1 restarted\n", "n2 restarted\n", "n3 restarted\n"}, "node", "restart", "--rolling", "--data", data)
 	for i, n := range nodesOf(t, data) {
 		if n.PID == before[i].PID {
 			t.Errorf("%s has process %d still", n.ID, n.PID)
@@ -27,7 +27,7 @@ func TestRollingRestart(t *testing.T) {
 	if r := want(t, 0, nil, "get", "a", "--data", data); r.stdout != "1" {
 		t.Errorf("a is %q", r.stdout)
 	}
-	want(t, exitMisuse, []string{"or --rolling for all"}, "node", "restart", "--data", data)
+	want(t, exitMisuse, []string{"one node ID or --rolling"}, "node", "restart", "--data", data)
 }
 
 // A node that is stopped sends its clients to the new leader before it leaves them. On a busy

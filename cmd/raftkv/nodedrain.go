@@ -55,12 +55,12 @@ or two. The last usable node cannot be drained.`,
 				if err := where.awaitEmpty(cmd, id); err != nil {
 					return err
 				}
-				return where.say(cmd, reply, "%s is empty", id)
+				return where.say(cmd, reply, "%s is drained; you can now stop and remove it", id)
 			}
 			if !reply.Changed {
-				return where.say(cmd, reply, "%s is draining already", id)
+				return where.say(cmd, reply, "%s is already draining", id)
 			}
-			return where.say(cmd, reply, "%s is draining; `%s` shows what it still has%s", id, where.command("node", "list"), fewer)
+			return where.say(cmd, reply, "%s is draining; check progress with `%s`%s", id, where.command("node", "list"), fewer)
 		},
 	}
 	where.add(cmd.Flags())
@@ -108,7 +108,7 @@ func (a *admin) awaitEmpty(cmd *cobra.Command, id string) error {
 		return err
 	}
 	told, needed, lastSpared := "", false, time.Now()
-	err = operate.Await(cmd.Context(), math.MaxInt64, id+" to be empty", func(ctx context.Context) (bool, error) {
+	err = operate.Await(cmd.Context(), math.MaxInt64, id+" to drain", func(ctx context.Context) (bool, error) {
 		v, err := a.look(ctx)
 		if err != nil {
 			return false, nil // the next node may answer
@@ -133,11 +133,11 @@ func (a *admin) awaitEmpty(cmd *cobra.Command, id string) error {
 		return false, nil
 	})
 	if errors.Is(err, context.Canceled) {
-		return fmt.Errorf("the wait was ended, and %s goes on draining: `%s` shows what it waits for, `%s` takes it back",
+		return fmt.Errorf("stopped waiting, but %s is still draining: check progress with `%s`, or cancel with `%s`",
 			id, a.command("balance", "plan"), a.command("node", "undrain", id))
 	}
 	if needed {
-		return fmt.Errorf("%s has no data any more, but group 0 still needs its vote, because too few other nodes answer: "+
+		return fmt.Errorf("%s no longer holds data, but group 0 still needs its vote, because too few other nodes are up: "+
 			"add a node, or start those that are down, before you stop it", id)
 	}
 	return err
@@ -153,7 +153,7 @@ func (v view) holds(id string) (leaving string, needed bool) {
 	}
 	votes, goes := v.m.ControllerVote(id, func(n *shard.Node) bool { return v.answers(n.ID) })
 	if goes {
-		return "has no replica of a group with slots any more, and votes in group 0 until others do without its vote", false
+		return "no longer holds data, and is handing off its vote in group 0 (metadata)", false
 	}
 	return "", votes
 }
@@ -188,9 +188,9 @@ stopped: if it is only partitioned, it may keep serving a group that has a singl
 				return err
 			}
 			if !reply.Changed {
-				return where.say(cmd, reply, "there is no node %s to remove; `%s` shows all", id, where.command("node", "list"))
+				return where.say(cmd, reply, "there is no node %s to remove; see `%s`", id, where.command("node", "list"))
 			}
-			return where.say(cmd, reply, "%s is removed", id)
+			return where.say(cmd, reply, "%s removed", id)
 		},
 	}
 	where.add(cmd.Flags())
@@ -212,9 +212,9 @@ Nodes restart with this binary, so the command also upgrades them.`,
 		Example: `  raftkv node restart n1
   raftkv node restart --rolling`,
 		ValidArgsFunction: where.nodeNames,
-		Args: func(cmd *cobra.Command, args []string) error {
+		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 || rolling == (len(args) == 1) {
-				return misuse{fmt.Errorf("%s takes the ID of a node, or --rolling for all", cmd.CommandPath())}
+				return misuse{errors.New("expected either one node ID or --rolling")}
 			}
 			return nil
 		},

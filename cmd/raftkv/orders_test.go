@@ -99,9 +99,9 @@ func (f *fakeNode) addr() string { return "--addr=" + strings.TrimPrefix(f.URL, 
 func TestNodeAndGroupTables(t *testing.T) {
 	f := newFakeNode(t)
 	f.m.Groups[0].Replicas = append(f.m.Groups[0].Replicas, shard.Replica{Node: "n2", ID: "n2.1", Voter: true})
-	const nodes = `NODE  STATE           REDIS,HTTP,PEER           GROUP0  REPLICAS  LEADS  SLOTS
-n1    active          127.0.0.1:7001,8001,9001  leads   2         1      16383
-n2    dead, draining  127.0.0.1:7002,8002,9002  votes   1         0      0
+	const nodes = `NODE  STATE           REDIS,HTTP,PEER           METADATA  REPLICAS  LEADERS  SLOTS
+n1    active          127.0.0.1:7001,8001,9001  leader    2         1        16383
+n2    dead, draining  127.0.0.1:7002,8002,9002  voter     1         0        0
 `
 	if got := call(t, "node", "list", f.addr()); got.stdout != nodes {
 		t.Errorf("got\n%s\nwant\n%s", got.stdout, nodes)
@@ -120,13 +120,13 @@ func TestOrders(t *testing.T) {
 	const did, nothing = `{"epoch":8,"changed":true}`, `{"epoch":8,"changed":false}`
 	for _, test := range []struct{ args, answer, order, says string }{
 		{"node drain n1", did, "POST /v1/nodes/n1/drain", "n1 is draining;"},
-		{"node drain n1", nothing, "POST /v1/nodes/n1/drain", "n1 is draining already"},
+		{"node drain n1", nothing, "POST /v1/nodes/n1/drain", "n1 is already draining"},
 		{"node drain n1 --force", `{"epoch":8,"changed":true,"copies":2}`, `POST /v1/nodes/n1/drain {"force":true}`, "still has; groups keep at most 2 replicas\n"},
 		{"node undrain n1", did, "POST /v1/nodes/n1/undrain", "n1 is active"},
 		{"node undrain n1", nothing, "POST /v1/nodes/n1/undrain", "n1 is not draining"},
 		{"node undrain n1 --json", did, "POST /v1/nodes/n1/undrain", did},
-		{"node remove n2", did, "DELETE /v1/nodes/n2", "n2 is removed"},
-		{"node remove n2 --force", did, `DELETE /v1/nodes/n2 {"force":true}`, "n2 is removed"},
+		{"node remove n2", did, "DELETE /v1/nodes/n2", "n2 removed"},
+		{"node remove n2 --force", did, `DELETE /v1/nodes/n2 {"force":true}`, "n2 removed"},
 		{"node remove n/9", nothing, "DELETE /v1/nodes/n/9", "no node n/9 to remove"},
 		{"group remove 2", did, "DELETE /v1/groups/2", "group 2 is removed"},
 		{"group remove 2", nothing, "DELETE /v1/groups/2", "group 2 has been removed before"},
@@ -139,7 +139,7 @@ func TestOrders(t *testing.T) {
 		{"balance status --json", "", "", `{"on":true,"epoch":7,"migrations":[]}`},
 		{"copies 5 --wait=false", did, `PUT /v1/copies {"copies":5}`,
 			"the groups have 2 copies together, and are to have 2; waiting for n2 (no answer: start or drain each); " +
-				"one more failure stops a group"},
+				"another failure could make keys unavailable"},
 		{"copies --json", "", "", `{"copies":3,"nodes":1,"settled":false,"may_die":0,"groups":[{"group":1,"copies":1},{"group":2,"copies":1}],"silent":["n2"]}`},
 		{"migrations", "", "", "no migrations are under way"},
 		{"migrations list --json", "", "", "[]"},
@@ -191,7 +191,7 @@ func TestOrderRefused(t *testing.T) {
 		t.Errorf("the node was told %q", f.orders)
 	}
 	f.code, f.answer = http.StatusServiceUnavailable, `{"error":"CLUSTERDOWN no leader"}`
-	got := want(t, exitFailure, []string{"no node answers this now: CLUSTERDOWN no leader"}, "balance", "off", f.addr())
+	got := want(t, exitFailure, []string{"cluster unavailable: CLUSTERDOWN no leader"}, "balance", "off", f.addr())
 	if strings.Contains(got.stderr, "raftkv up") {
 		t.Errorf("it tells how to start a cluster that is there: %s", got.stderr)
 	}
@@ -213,7 +213,7 @@ func TestDrainWaits(t *testing.T) {
 		}
 	}
 	want(t, 0, []string{"n2 is draining; groups keep at most 1 replica\n", "n2 has 1 replica and leads 0 groups\n",
-		"n2 still votes in group 1\nn2 is empty"}, "node", "drain", "n2", "--wait", f.addr())
+		"n2 still votes in group 1\nn2 is drained"}, "node", "drain", "n2", "--wait", f.addr())
 }
 
 // A node that still votes in group 0 is empty only when that vote is gone, or when
@@ -225,7 +225,7 @@ func TestDrainWaitsForTheVote(t *testing.T) {
 		f.m.Groups[0].Replicas = append(f.m.Groups[0].Replicas, shard.Replica{Node: "n2", ID: "n2.1", Voter: true})
 		return want(t, code, []string{says}, append([]string{"node", "drain", "n2", "--wait", f.addr()}, flags...)...)
 	}
-	const waits = "votes in group 0 until others do without its vote"
+	const waits = "is handing off its vote in group 0 (metadata)"
 	t.Run("goes", func(t *testing.T) {
 		f := newFakeNode(t)
 		f.m.Nodes = append(f.m.Nodes, shard.Node{ID: "n3", State: shard.Active})
@@ -236,7 +236,8 @@ func TestDrainWaitsForTheVote(t *testing.T) {
 				f.m.Groups[0].Replicas[1].Voter = false
 			}
 		}
-		if r := drain(t, f, 0, "n2 is empty"); !strings.HasSuffix(r.stdout, waits+"\nn2 is empty\n") || looks != 3 {
+		r := drain(t, f, 0, "n2 is drained")
+		if !strings.HasSuffix(r.stdout, waits+"\nn2 is drained; you can now stop and remove it\n") || looks != 3 {
 			t.Errorf("%d looks, and it says\n%s", looks, r.stdout)
 		}
 	})

@@ -147,7 +147,7 @@ func TestPrompt(t *testing.T) {
 	p.types("SET a 1\r", "OK\r\n"+prompting)
 	p.types("get a\r", "\"1\"\r\n"+prompting)
 	p.types("statsu\r", "did you mean status?")
-	p.asks("stat\t\r", "3 of 3 nodes answer")
+	p.asks("stat\t\r", "3 of 3 nodes are up")
 
 	// What happens meanwhile stands above the line, which stays.
 	p.types("get gree", "get gree")

@@ -44,7 +44,7 @@ With --all or --json, it is 0 if any node responds.`,
 			}
 			switch {
 			case watch && (all || asJSON):
-				return misuse{errors.New("--watch shows one screen, without --all and --json")}
+				return misuse{errors.New("--watch cannot be combined with --all or --json")}
 			case watch:
 				return watchStatus(cmd, c)
 			case !all && !asJSON:
@@ -71,7 +71,7 @@ With --all or --json, it is 0 if any node responds.`,
 }
 
 // errUnserved lets scripts see what the first line says.
-var errUnserved = errors.New("not all keys are served")
+var errUnserved = errors.New("some or all keys are unavailable")
 
 // overview shows one screen.
 func overview(cmd *cobra.Command, c *operate.Target) error {
@@ -131,7 +131,7 @@ func printStatus(out io.Writer, s wire.Status, now time.Time) error {
 		slots := "no slots"
 		switch {
 		case g.ID == shard.Controller:
-			slots = fmt.Sprintf("holds the shard map of epoch %d", s.Epoch)
+			slots = fmt.Sprintf("metadata (shard map epoch %d)", s.Epoch)
 		case len(g.Slots) > 0:
 			slots = "slots " + shard.BriefRanges(g.Slots)
 		}
@@ -210,7 +210,7 @@ func historyText(h wire.HistoryStatus, now time.Time) string {
 	if h.SinceMS == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("%s, %s", ageText(now.Sub(time.UnixMilli(h.SinceMS))), humanize.Bytes(h.Bytes))
+	return fmt.Sprintf("last %s (%s)", ageText(now.Sub(time.UnixMilli(h.SinceMS))), humanize.Bytes(h.Bytes))
 }
 
 func snapshotText(s wire.SnapshotStatus, now time.Time) string {

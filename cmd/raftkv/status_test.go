@@ -52,6 +52,6 @@ n2: connection refused
 }
 
 func TestStatusOfNothing(t *testing.T) {
-	want(t, exitFailure, []string{"there is no cluster here", "raftkv up"}, "status", "--data", t.TempDir())
-	want(t, exitFailure, []string{"no node answers", "--addr"}, "status", "--addr", "http://127.0.0.1:1/")
+	want(t, exitFailure, []string{"no cluster found", "raftkv up"}, "status", "--data", t.TempDir())
+	want(t, exitFailure, []string{"cluster unavailable", "--addr"}, "status", "--addr", "http://127.0.0.1:1/")
 }

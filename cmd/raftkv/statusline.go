@@ -64,11 +64,11 @@ func statusLine(s *summary.Scene, answers int, paint colours) (line string, widt
 	}
 	const mostNamed = 9
 	if len(words) > mostNamed {
-		words = []string{fmt.Sprintf("%d of %d nodes answer", up, len(s.Nodes))}
+		words = []string{fmt.Sprintf("%d of %d nodes up", up, len(s.Nodes))}
 	}
 	words = append(words, humanize.Comma(answers)+"/s")
 	if s.Headline.Severity == summary.Critical {
-		words = append(words, "keys are not served")
+		words = append(words, "keys unavailable")
 	}
 	plain := strings.Join(words, "  ")
 	return paint.text(plain), len([]rune(plain))

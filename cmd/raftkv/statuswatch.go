@@ -80,7 +80,7 @@ const (
 )
 
 // keysHelp is the last line.
-const keysHelp = "k kill the leader   f freeze it   h heal all   q end"
+const keysHelp = "k kill the leader   f freeze it   h heal all   q quit"
 
 // keyCommands maps keys to console lines.
 var keyCommands = map[byte]string{'k': "kill leader", 'f': "pause leader", 'h': "heal"}
@@ -129,7 +129,7 @@ func (w *statusScreen) show(o operate.Overview) error {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n%s\n", time.UnixMilli(o.AtMS).Format("15:04:05"), text)
-	fmt.Fprintf(&b, "  %s  %s answers a second, in the last minute\n\n", sparkline(w.answers), humanize.Comma(w.answers[len(w.answers)-1]))
+	fmt.Fprintf(&b, "  %s  %s replies/s (chart: last minute)\n\n", sparkline(w.answers), humanize.Comma(w.answers[len(w.answers)-1]))
 	for _, e := range w.events {
 		fmt.Fprintln(&b, " ", w.paint.text(operate.EventLine(e)))
 	}

@@ -93,10 +93,10 @@ func TestWhyNobodyAnswers(t *testing.T) {
 		what, addr, says string
 		unclear          bool // an order may have been done
 	}{
-		{"a closed port", "127.0.0.1:" + itoa(closed), "nothing listens at 127.0.0.1:" + itoa(closed), false},
-		{"a Redis port", redis, redis + " is no HTTP port of a node", false},
-		{"a port that hangs up", silent, "it is no HTTP port of a node", true},
-		{"TLS", strings.TrimPrefix(secure.URL, "https://"), "speaks TLS: give --tls-ca FILE", false},
+		{"a closed port", "127.0.0.1:" + itoa(closed), "connection refused at 127.0.0.1:" + itoa(closed), false},
+		{"a Redis port", redis, redis + " is not an HTTP port", false},
+		{"a port that hangs up", silent, "it is not a node's HTTP port", true},
+		{"TLS", strings.TrimPrefix(secure.URL, "https://"), "requires TLS: pass --tls-ca FILE", false},
 		{"a password", strings.TrimPrefix(locked.URL, "http://"), "set RAFTKV_PASSWORD", false},
 	} {
 		for path := range asked {

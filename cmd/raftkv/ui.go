@@ -109,7 +109,7 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 func (o *upOptions) servePage(c *localcluster.Cluster, out io.Writer) (*pageServer, error) {
 	p, err := openPage(&operate.Target{Addrs: o.addrs, Web: o.web(), Local: c, Password: o.password, Command: o.command}, o.pageIP, o.page)
 	if err == nil {
-		fmt.Fprintf(out, "Watch it, and break it, at %s\n", p.url())
+		fmt.Fprintf(out, "Web UI:  %s\n", p.url())
 	}
 	return p, err
 }

@@ -91,7 +91,7 @@ An existing cluster restarts with its data and settings; flags override the save
 				o.fixed = []string{fmt.Sprintf("--%s=%v", faultsFlag, o.breakable)}
 			}
 			if o.unsafe != "" && faultcontrol.UnsafeWarning(o.unsafe) == "" {
-				return misuse{fmt.Errorf("--unsafe %s: there are %s", o.unsafe, faultcontrol.UnsafeNames())}
+				return misuse{fmt.Errorf("unknown --unsafe mode %q (modes: %s)", o.unsafe, faultcontrol.UnsafeNames())}
 			}
 			if o.unsafe != "" && !o.breakable {
 				return misuse{fmt.Errorf("--unsafe needs --%s", faultsFlag)}
@@ -150,9 +150,10 @@ func (o *upOptions) up(ctx context.Context, c *localcluster.Cluster, out io.Writ
 		return errors.Join(err, c.StopThose(processes, operate.StopGrace))
 	}
 	if len(processes) == 0 {
-		fmt.Fprintf(out, "The cluster in %s runs already; `%s` shows it, `%s` stops it.\n", c.Dir(), o.command("status"), o.command("down"))
+		fmt.Fprintf(out, "The cluster in %s is already running. Check it with `%s`, or stop it with `%s`.\n",
+			c.Dir(), o.command("status"), o.command("down"))
 		if len(o.spec.Flags) > 0 {
-			fmt.Fprintln(out, "What was set now takes effect when its nodes start again.")
+			fmt.Fprintln(out, "The new settings take effect when the nodes restart.")
 		}
 		if o.detach {
 			return o.restoredWhole()
@@ -184,7 +185,7 @@ func (o *upOptions) up(ctx context.Context, c *localcluster.Cluster, out io.Writ
 	err = o.watchWithPrompt(ctx, c, processes, out)
 	endTraffic()
 	if errors.Is(err, localcluster.ErrDown) {
-		fmt.Fprintf(out, "stopped from elsewhere; `%s` resumes the data\n", o.command("up"))
+		fmt.Fprintf(out, "stopped by another command; the data is kept, restart with `%s`\n", o.command("up"))
 		return o.first.incomplete
 	}
 	if err != nil {
@@ -201,7 +202,7 @@ func (o *upOptions) restoreFirst(ctx context.Context, c *localcluster.Cluster, o
 	to := &operate.Target{Addrs: o.addrs, Web: o.web(), Local: c, Password: o.password, Command: o.command}
 	err := o.first.run(ctx, redisPorts{to}, out, out)
 	if err != nil {
-		return fmt.Errorf("%w; `%s` goes on", err, o.command("up"))
+		return fmt.Errorf("%w; run `%s` to continue", err, o.command("up"))
 	}
 	return nil
 }
@@ -209,7 +210,7 @@ func (o *upOptions) restoreFirst(ctx context.Context, c *localcluster.Cluster, o
 // restoredWhole fails if restoreFirst has left something out: a script sees only the exit code.
 func (o *upOptions) restoredWhole() error {
 	if o.first.incomplete != nil {
-		return fmt.Errorf("the cluster runs, but: %w", o.first.incomplete)
+		return fmt.Errorf("the cluster is running, but the restore is incomplete: %w", o.first.incomplete)
 	}
 	return nil
 }
@@ -237,11 +238,7 @@ func (o *upOptions) greet(ctx context.Context, out io.Writer, c *localcluster.Cl
 	if groups == 0 {
 		groups = len(nodes)
 	}
-	serve := "serve"
-	if len(nodes) == 1 {
-		serve = "serves"
-	}
-	fmt.Fprintf(out, "raftkv: %s %s %s; data in %s\n", humanize.Count(len(nodes), "node"), serve, humanize.Count(groups, "group"), o.data)
+	fmt.Fprintf(out, "Cluster ready: %s, %s; data in %s\n", humanize.Count(len(nodes), "node"), humanize.Count(groups, "group"), o.data)
 	for _, n := range nodes {
 		fmt.Fprintf(out, "  %s  redis %s  http %s  peer %s  pid %d\n", n.ID, n.Redis, n.HTTP, n.Peer, n.PID)
 	}
@@ -255,15 +252,15 @@ func (o *upOptions) greet(ctx context.Context, out io.Writer, c *localcluster.Cl
 	fmt.Fprintf(out, "      %s\n", o.command("status"))
 	fmt.Fprintf(out, "      %s    # who leads now?\n", o.command("node", "kill", "n1"))
 	if first.Standalone != "" {
-		fmt.Fprintf(out, "Any Redis program:  redis://%s\n", first.Standalone)
+		fmt.Fprintf(out, "Non-cluster Redis clients:  redis://%s\n", first.Standalone)
 		if groups > 1 && o.upgrading(ctx) {
-			fmt.Fprintf(out, "      with keys of several groups only after `%s`\n", o.command("upgrade", "--finish"))
+			fmt.Fprintf(out, "      commands that span groups work only after `%s`\n", o.command("upgrade", "--finish"))
 		}
 	}
 	if o.detach {
 		fmt.Fprintf(out, "Stop it with:  %s\n", o.command("down"))
-		fmt.Fprintf(out, "Watch it, and break it, at http://%s\n", o.pageNode(ctx, nodes).HTTP)
-		fmt.Fprintf(out, "The same page with a tour of Raft:  %s\n", o.command("ui"))
+		fmt.Fprintf(out, "Web UI:  http://%s\n", o.pageNode(ctx, nodes).HTTP)
+		fmt.Fprintf(out, "Web UI with a guided tour of Raft:  %s\n", o.command("ui"))
 	} else {
 		fmt.Fprintln(out, "Ctrl-C stops it and keeps the data.")
 	}
@@ -336,7 +333,7 @@ func (o *upOptions) report(out io.Writer, e localcluster.Event) {
 	case localcluster.Ended:
 		text = fmt.Sprintf("%s exited: %s (pid %d); restart it with `%s`", n.ID, e.Reason, n.PID, o.advice("node", "start", n.ID))
 	case localcluster.Stopped:
-		text += fmt.Sprintf("; let it go on with `%s`", o.advice("node", "resume", n.ID))
+		text += fmt.Sprintf("; resume it with `%s`", o.advice("node", "resume", n.ID))
 	}
 	fmt.Fprintln(out, time.Now().Format("15:04:05"), text)
 }

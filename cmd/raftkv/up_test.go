@@ -23,10 +23,10 @@ import (
 func TestUpAndDown(t *testing.T) {
 	data, ports := newFolder(t, 3)
 	up := append([]string{"up", "--data", data, "--detach"}, ports...)
-	nodesAt := want(t, 0, []string{"3 nodes serve", "redis-cli -c -p", "/v1/kv/a", "status --data " + data}, up...)
+	nodesAt := want(t, 0, []string{"Cluster ready: 3 nodes", "redis-cli -c -p", "/v1/kv/a", "status --data " + data}, up...)
 	wantAll(t, data, localcluster.Running)
-	want(t, 0, []string{"runs already"}, up...)
-	if r := call(t, "up", "--data", data); r.code != exitFailure || !strings.Contains(r.stdout, "runs already") {
+	want(t, 0, []string{"is already running"}, up...)
+	if r := call(t, "up", "--data", data); r.code != exitFailure || !strings.Contains(r.stdout, "is already running") {
 		t.Errorf("in the foreground, too: %+v", r)
 	}
 	nodes := nodesOf(t, data)
@@ -43,7 +43,7 @@ func TestUpAndDown(t *testing.T) {
 		t.Errorf("status --json: %v\n%s", err, r.stdout)
 	}
 	soon(t, []string{"group 1: leader n"}, "status", "--all", "--data", data)
-	soon(t, []string{"3 of 3 nodes answer", "n3  leads group"}, "status", "--data", data)
+	soon(t, []string{"3 of 3 nodes are up", "n3  leads group"}, "status", "--data", data)
 	interruptAfter(t, "every second until Ctrl-C", 2, 0, "status", "--watch", "--data", data)
 
 	// If group 0 loses its leader just then, nobody knows at first; the next start counts the groups.
@@ -51,24 +51,24 @@ func TestUpAndDown(t *testing.T) {
 		t.Errorf("group add: %+v", r)
 	}
 	want(t, 0, []string{"n1 killed"}, "node", "kill", "n1", "--data", data)
-	want(t, 0, []string{"n1 does not run"}, "node", "kill", "n1", "--data", data)
-	want(t, exitFailure, []string{"n1 does not run", "node start n1 --data " + data}, "node", "resume", "n1", "--data", data)
-	want(t, 0, []string{"n2 is paused"}, "node", "pause", "n2", "--data", data)
+	want(t, 0, []string{"n1 is not running"}, "node", "kill", "n1", "--data", data)
+	want(t, exitFailure, []string{"n1 is not running", "node start n1 --data " + data}, "node", "resume", "n1", "--data", data)
+	want(t, 0, []string{"n2 paused"}, "node", "pause", "n2", "--data", data)
 	want(t, exitFailure, []string{"n2 is paused", "node resume n2"}, "node", "start", "n2", "--data", data)
 	want(t, exitFailure, []string{"n2 is paused", "node resume n2"}, "up", "--detach", "--data", data)
-	want(t, 0, []string{"n2 goes on"}, "node", "resume", "n2", "--data", data)
-	want(t, 0, []string{"n1 serves"}, "node", "start", "n1", "--data", data)
+	want(t, 0, []string{"n2 resumed"}, "node", "resume", "n2", "--data", data)
+	want(t, 0, []string{"n1 is ready"}, "node", "start", "n1", "--data", data)
 	want(t, exitFailure, []string{"n9", "n1, n2, n3"}, "node", "kill", "n9", "--data", data)
 
 	want(t, 0, []string{"stopped 3 nodes"}, "down", "--data", data)
 	wantAll(t, data, localcluster.Dead)
-	want(t, 0, []string{"nothing of"}, "down", "--data", data)
+	want(t, 0, []string{"no cluster is running"}, "down", "--data", data)
 	want(t, 0, []string{"n1\nn2\nn3\n"}, "__complete", "node", "start", "--data", data, "")
 
 	// One of three cannot serve: node start says so instead of waiting.
-	want(t, 0, []string{"n1 runs (pid", "once 2 of 3 nodes run, now 1"}, "node", "start", "n1", "--data", data)
+	want(t, 0, []string{"n1 started (pid", "1 of 3 nodes running, 2 needed"}, "node", "start", "n1", "--data", data)
 	cluster.Eventually(t, "n1 to know that it is alone", func() error {
-		if r := call(t, "status", "--data", data); r.code != exitFailure || !strings.Contains(r.stderr, "not all keys are served") {
+		if r := call(t, "status", "--data", data); r.code != exitFailure || !strings.Contains(r.stderr, "keys are unavailable") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil
@@ -78,7 +78,7 @@ func TestUpAndDown(t *testing.T) {
 	want(t, exitFailure, []string{"3 nodes", "--data"}, "up", "--detach", "--data", data, "--nodes=5")
 	want(t, exitFailure, []string{"--groups", "--data"}, "up", "--detach", "--data", data, "--groups=5")
 	want(t, exitFailure, []string{"--redis-port", "--data"}, "up", "--detach", "--data", data, "--redis-port=7")
-	want(t, 0, []string{"3 nodes serve 4 groups"}, "up", "--detach", "--data", data)
+	want(t, 0, []string{"Cluster ready: 3 nodes, 4 groups"}, "up", "--detach", "--data", data)
 	if got := read(t, nodesOf(t, data)[2].HTTP, "a"); got != "1" {
 		t.Errorf("a is %q after a restart; first start: %s", got, nodesAt.stdout)
 	}
@@ -133,7 +133,7 @@ func TestInterruptedUpFails(t *testing.T) {
 	interrupt()
 	var said strings.Builder
 	code := run(ctx, append([]string{"up", "--detach", "--data", data}, ports...), &said, &said)
-	if code != exitFailure || !strings.Contains(said.String(), "interrupted before the cluster served") {
+	if code != exitFailure || !strings.Contains(said.String(), "interrupted before the cluster was ready") {
 		t.Errorf("exit code %d; it says %s", code, &said)
 	}
 	wantAll(t, data, localcluster.Dead)
@@ -151,7 +151,7 @@ func TestEndOfUpLeavesWhatOthersHaveStarted(t *testing.T) {
 	}()
 	lines := bufio.NewScanner(out)
 	for lines.Scan() {
-		if _, page, is := strings.Cut(lines.Text(), "break it, at http://"); is {
+		if _, page, is := strings.Cut(lines.Text(), "Web UI:  http://"); is {
 			browser, err := net.Dial("tcp", page) // which asks for nothing yet
 			if err != nil {
 				t.Fatal(err)
@@ -235,8 +235,8 @@ func TestUpKeepsSettingsAndShowsWhyANodeDoesNotStart(t *testing.T) {
 	up(0, "1 node serve", append(ports, "--log-store=boltdb")...)
 	want(t, 0, nil, "down", "--data", data)
 	up(0, "1 node serve", "--max-memory=1gb") // the log store is as before
-	up(0, "takes effect when its nodes start again", "--max-memory=2gb")
-	const fixed = "logs are in boltdb for good: leave --log-store out"
+	up(0, "take effect when the nodes restart", "--max-memory=2gb")
+	const fixed = "is boltdb, which cannot be changed: omit --log-store"
 	up(exitFailure, fixed, "--log-store=wal")
 	want(t, 0, nil, "down", "--data", data)
 	up(exitFailure, fixed, "--log-store=wal")
@@ -283,7 +283,7 @@ func TestNewPasswordReplacesAPasswordFile(t *testing.T) {
 		valid, refused string
 		says           string
 	}{
-		{"new", "--detach", "old", "new", "the password given now is not used: the nodes have theirs from " + path},
+		{"new", "--detach", "old", "new", "the given password is not used: the nodes still read theirs from " + path},
 		{"", "--detach", "old", "new", ""},
 		{"new", "--new-protection", "new", "old", ""},
 		{"new", "--password=", "", "new", ""},

@@ -72,7 +72,7 @@ func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, err
 		return true, nil // which the nodes complain of
 	}
 	if o.password != "" && !slices.Contains(source.Valid(), o.password) {
-		fmt.Fprintf(warn, "raftkv: the password given now is not used: the nodes have theirs from %s, as at an earlier start. "+
+		fmt.Fprintf(warn, "raftkv: the given password is not used: the nodes still read theirs from %s. "+
 			"Write the new one into the first line of that file, or replace the file with --new-protection\n", path)
 	}
 	o.password = source.Newest()
@@ -86,21 +86,21 @@ func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 		return err
 	}
 	if cmd.Flags().Changed("nodes") && o.spec.Nodes != len(nodes) {
-		return fmt.Errorf("%s has a cluster of %d nodes: leave --nodes out to resume it, and `%s` adds one; "+
-			"or take another folder with --data", c.Dir(), len(nodes), o.command("node", "add"))
+		return fmt.Errorf("%s already has a cluster of %d nodes: omit --nodes to restart it, grow it with `%s`, "+
+			"or use another --data directory", c.Dir(), len(nodes), o.command("node", "add"))
 	}
 	if groups, err := c.Groups(); err != nil || cmd.Flags().Changed("groups") && o.spec.Groups != groups {
-		return errors.Join(err, fmt.Errorf("%s has a cluster already, and --groups is for new ones: "+
-			"leave it out to resume, or take another folder with --data", c.Dir()))
+		return errors.Join(err, fmt.Errorf("%s already has a cluster, and --groups only applies to a new one: "+
+			"omit the flag, or use another --data directory", c.Dir()))
 	}
 	if cmd.Flags().Changed("copies") {
-		return fmt.Errorf("%s has a cluster already, and --copies is for new ones: leave it out to resume, and `%s` changes it",
+		return fmt.Errorf("%s already has a cluster, and --copies only applies to a new one: omit the flag, then run `%s`",
 			c.Dir(), o.command("copies", fmt.Sprint(o.spec.Copies)))
 	}
 	for _, n := range nodes {
 		if is := logStoreOf(n.Dir); cmd.Flags().Changed("log-store") && is != "" && is != o.logStore.value {
-			return fmt.Errorf("%s has a cluster whose logs are in %s for good: "+
-				"leave --log-store out to resume it, or take another folder with --data", c.Dir(), is)
+			return fmt.Errorf("%s has a cluster whose log store is %s, which cannot be changed: "+
+				"omit --log-store to restart it, or use another --data directory", c.Dir(), is)
 		}
 	}
 	for _, p := range []struct {
@@ -114,7 +114,7 @@ func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 	} {
 		if cmd.Flags().Changed(p.flag) && p.addr != fmt.Sprintf("127.0.0.1:%d", p.port) {
 			return fmt.Errorf("%s has a cluster whose first node is at %s: "+
-				"leave --%s out to resume it, or take another folder with --data", c.Dir(), p.addr, p.flag)
+				"omit --%s to restart it, or use another --data directory", c.Dir(), p.addr, p.flag)
 		}
 	}
 	return o.fitsRunning(nodes)
@@ -126,11 +126,11 @@ func (o *upOptions) fitsRunning(nodes []localcluster.Node) error {
 		return nil
 	}
 	if o.plain != 0 && nodes[0].Standalone != fmt.Sprintf("127.0.0.1:%d", o.plain) {
-		return fmt.Errorf("the cluster runs with another --standalone-port: stop it first, with `%s`", o.command("down"))
+		return fmt.Errorf("the cluster is running with a different --standalone-port: stop it first with `%s`", o.command("down"))
 	}
 	id, _ := datadir.ReadIdentity(nodes[0].Dir) // a node that starts has none yet
 	if o.password != "" && id != nil && id.Protection != nil && len(id.Protection.Passwords) == 0 {
-		return fmt.Errorf("the cluster runs without a password: to set one, stop it first, with `%s`", o.command("down"))
+		return fmt.Errorf("the cluster is running without a password: to set one, stop it first with `%s`", o.command("down"))
 	}
 	return nil
 }

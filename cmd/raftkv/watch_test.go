@@ -24,8 +24,8 @@ func TestEvents(t *testing.T) {
 	addr := streamOf(t, &asked, "id: 0.0\n\nid: 5.0\nevent: x\ndata: {\"id\":\"5.0\",\"epoch\":5,\"text\":\"moved\",\"reason\":\"a < b\"}\n\n")
 	want(t, 0, []string{" moved: a < b\n"}, "events", "--addr", addr)
 	want(t, 0, []string{`{"id":"5.0",`, `"reason":"a < b"}`}, "events", "--addr", addr, "--json", "--since", "4.0")
-	want(t, exitMisuse, []string{"no position"}, "events", "--addr", addr, "--since", "yesterday")
-	want(t, exitFailure, []string{"no node answers"}, "events", "--addr", "127.0.0.1:1")
+	want(t, exitMisuse, []string{"invalid event ID"}, "events", "--addr", addr, "--since", "yesterday")
+	want(t, exitFailure, []string{"cluster unavailable"}, "events", "--addr", "127.0.0.1:1")
 	if !slices.Equal(asked, []string{"", "4.0"}) {
 		t.Errorf("asked since %q", asked)
 	}

@@ -94,7 +94,7 @@ func ParseEventPosition(text string) (p EventPosition, err error) {
 		p.Seq, err = strconv.ParseUint(seq, 10, 64)
 	}
 	if !ok || err != nil {
-		return EventPosition{}, fmt.Errorf("%q is no position in the stream of events: take the id of an event", text)
+		return EventPosition{}, fmt.Errorf("invalid event ID %q: use now, or an ID from 'raftkv events --json'", text)
 	}
 	return p, nil
 }

@@ -213,7 +213,7 @@ func TestKeysThatStayOut(t *testing.T) {
 	if err := os.WriteFile(path, []byte("SET a 1\nFUNCTION LOAD \"#!lua name=lib\"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, "the cluster runs, but: ", "up", "--detach", "--data", begun, "--nodes", "1", "--groups", "2", "--ports", "auto",
+	refused(t, "but the restore is incomplete: ", "up", "--detach", "--data", begun, "--nodes", "1", "--groups", "2", "--ports", "auto",
 		"--min-free", "1mb", "--restore", path)
 
 	// A large collection that has expired since the backup stays away.

@@ -187,7 +187,7 @@ func (c *Cluster) KillAll() {
 }
 
 func (c *Cluster) must(err error) {
-	if err != nil && !strings.Contains(err.Error(), "does not run") {
+	if err != nil && !strings.Contains(err.Error(), "is not running") {
 		c.t.Error(err)
 	}
 }

@@ -138,7 +138,7 @@ func (r *pageRunner) do(c command) error {
 }
 
 // serves is what a node or cluster says when a reader can go on.
-var serves = regexp.MustCompile(`\bnodes? (\S+ )?serves?\b`)
+var serves = regexp.MustCompile(`\bCluster ready: |\bnodes? (\S+ )?serves?\b`)
 
 // runForeground starts a command that stays in the foreground, and waits until it has printed
 // what the page shows; if that is nothing, until it serves.

@@ -235,15 +235,15 @@ func TestMigrationsListAndCancel(t *testing.T) {
 func TestNodeLeaves(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Nodes: 4, Groups: 2})
 	p := person{t, c.At("n1").HTTP}
-	p.ok("node drain n4 --wait", "n4 is empty")
+	p.ok("node drain n4 --wait", "n4 is drained")
 	if n := p.nodes()["n4"]; n.Replicas > 0 || n.Leads > 0 || n.Group0 == "votes" || n.Group0 == "leads" {
 		t.Errorf("the empty node has %+v", n)
 	}
-	p.refused("node remove n4", "still runs")
+	p.refused("node remove n4", "still running")
 	if err := c.Kill("n4"); err != nil {
 		t.Fatal(err)
 	}
-	p.ok("node remove n4", "n4 is removed")
+	p.ok("node remove n4", "n4 removed")
 	p.ok("node remove n4", "no node n4 to remove")
 	c.Eventually("n4 gone from raft too", func() error {
 		status, err := c.Status()

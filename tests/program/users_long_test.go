@@ -77,7 +77,7 @@ func TestRightsEndEverywhere(t *testing.T) {
 	if took := time.Since(began); took < settings.UsersLease/2 {
 		t.Errorf("a node that is cut off heeded the change after %v", took)
 	}
-	if out, err := cluster.Run(t, "status", "--addr", c.At(here).HTTP); !strings.Contains(out, away+" has not heard that users have changed") {
+	if out, err := cluster.Run(t, "status", "--addr", c.At(here).HTTP); !strings.Contains(out, away+" has missed a change to the ACL users") {
 		t.Errorf("the status is %s, %v", out, err)
 	}
 	if r, err := user.Do("PING"); err != nil || r.Err() == nil {

@@ -18,7 +18,7 @@ import (
 func TestButtons(t *testing.T) {
 	w := watch(t)
 	w.await("all is well", allWell)
-	w.press("freeze", "has not answered for", func() { w.awaitHeadline("since then") })
+	w.press("freeze", "has not responded for", func() { w.awaitHeadline("now leads") })
 	w.awaitHeadline("stepped down") // the balancer may already have made it a leader again
 	w.press("majority", "is not a majority", func() {
 		cluster.Eventually(t, "the film of a refused write", func() error {

@@ -63,7 +63,7 @@ func TestCluster(t *testing.T) {
 		says   string
 		change func(*wire.Status)
 	}{
-		{"nodes", Problem, "n2 does not answer", func(s *wire.Status) { s.Nodes[1].State = wire.NodeUnreachable }},
+		{"nodes", Problem, "n2 is not responding", func(s *wire.Status) { s.Nodes[1].State = wire.NodeUnreachable }},
 		{"nodes", Problem, "n2: the disk hangs", func(s *wire.Status) { s.Nodes[1].Problem = "the disk hangs" }},
 		{"leaders", Problem, "group 2 has none", func(s *wire.Status) { s.Groups[1].Leader = "" }},
 		{"leaders", Problem, "group 2 has none, and its files on n1 and n3 are damaged", func(s *wire.Status) {
@@ -73,7 +73,7 @@ func TestCluster(t *testing.T) {
 		{"replicas", Warning, "group 3 on n2 is behind", func(s *wire.Status) {
 			s.Groups[2].Replicas = append(s.Groups[2].Replicas, wire.ReplicaStatus{Node: "n2", Role: wire.RoleFollower, Applied: 7})
 		}},
-		{"copies", Warning, "one more failure stops a group", func(s *wire.Status) { s.MayDie = 0 }},
+		{"copies", Warning, "another failure could make keys unavailable", func(s *wire.Status) { s.MayDie = 0 }},
 		{"versions", Warning, "v1, v2", func(s *wire.Status) { s.Nodes[2].Version = "v2" }},
 		{"versions", Warning, "v1", func(s *wire.Status) { s.FeatureLevel = 2 }},
 		{"certificates", Warning, "n3's is valid for 9 days", func(s *wire.Status) { s.Nodes[2].Certificate.DaysLeft = 9 }},

@@ -22,9 +22,9 @@ import (
 // Errors that callers may want to explain.
 var (
 	// ErrNoCluster: the folder has no cluster that was made by `raftkv up`.
-	ErrNoCluster = errors.New("there is no cluster here")
+	ErrNoCluster = errors.New("no cluster found")
 	// ErrNotRunning: the node's process has ended.
-	ErrNotRunning = errors.New("does not run")
+	ErrNotRunning = errors.New("is not running")
 )
 
 // Node is one server process of a local cluster.
@@ -149,7 +149,7 @@ func (s *Spec) InitialCopies() int {
 // Check refuses ports that do not exist or that two listeners would share.
 func (s *Spec) Check() error {
 	if s.Nodes < 1 || s.Nodes > 100 {
-		return fmt.Errorf("%d nodes: take 1 to 100, best an odd number", s.Nodes)
+		return fmt.Errorf("cannot start %d nodes: use 1 to 100, preferably an odd number", s.Nodes)
 	}
 	if s.Groups < 0 || s.Groups > 1024 {
 		return fmt.Errorf("%d groups: take up to 1024, or 0 for as many as nodes", s.Groups)

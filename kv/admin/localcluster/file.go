@@ -41,7 +41,7 @@ func (f *file) node(id string) (*Node, error) {
 		}
 		ids = append(ids, f.Nodes[i].ID)
 	}
-	return nil, fmt.Errorf("there is no node %q: there are %s", id, strings.Join(ids, ", "))
+	return nil, fmt.Errorf("unknown node %q (nodes: %s)", id, strings.Join(ids, ", "))
 }
 
 func (f *file) begun() bool {
@@ -56,10 +56,11 @@ func (f *file) begun() bool {
 func (c *Cluster) read() (file, error) {
 	b, err := os.ReadFile(filepath.Join(c.dir, fileName))
 	if errors.Is(err, fs.ErrNotExist) && c.ofOneNode() {
-		return file{}, fmt.Errorf("%s is the folder of one node: %w that `raftkv up` has started; stop and start this node where its `raftkv serve` runs", c.dir, ErrNoCluster)
+		return file{}, fmt.Errorf("%w in %s, only the data of a single node; stop and start its `raftkv serve` process yourself",
+			ErrNoCluster, c.dir)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return file{}, fmt.Errorf("%s: %w: start one with `raftkv up --data %s`", c.dir, ErrNoCluster, ShellQuote(c.dir))
+		return file{}, fmt.Errorf("%w in %s; start one with `raftkv up --data %s`", ErrNoCluster, c.dir, ShellQuote(c.dir))
 	}
 	if err != nil {
 		return file{}, err

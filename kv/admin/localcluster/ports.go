@@ -32,7 +32,7 @@ func (c *Cluster) CheckPorts(ids ...string) error {
 			case err == nil:
 				l.Close()
 			case errors.Is(err, syscall.EADDRINUSE):
-				name := "somebody else"
+				name := "another process"
 				if who, ok := listenerOn(a.addr); ok {
 					by = append(by, who)
 					name = who.String()
@@ -82,7 +82,7 @@ func runs(ports []int) string {
 
 // advice says what to do about ports that others have.
 func advice(by []listener, begun bool) string {
-	text := "stop what uses them"
+	text := "stop the process that uses them"
 	if len(by) == 0 {
 		text += " (`lsof -i :PORT` names it)"
 	}
@@ -95,5 +95,5 @@ func advice(by []listener, begun bool) string {
 	if begun {
 		return text // a cluster keeps its addresses
 	}
-	return "take free ones with --ports auto, or others with --redis-port, --http-port and --peer-port, or " + text
+	return "use --ports auto, choose other ports with --redis-port, --http-port and --peer-port, or " + text
 }

@@ -78,7 +78,7 @@ func TestKillPauseResume(t *testing.T) {
 	}
 	start(t, c, "n1")
 	wantState(t, c, "n1", localcluster.Running)
-	if err := c.Kill("n9"); err == nil || !strings.Contains(err.Error(), "there are n1") {
+	if err := c.Kill("n9"); err == nil || !strings.Contains(err.Error(), "nodes: n1") {
 		t.Errorf("killing an unknown node: %v", err)
 	}
 }

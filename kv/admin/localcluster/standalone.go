@@ -29,7 +29,7 @@ func (c *Cluster) Standalone(port int) error {
 			case port != 0:
 				addr := local(port + i)
 				if n.State() == Dead && !isFree(addr) {
-					return fmt.Errorf("in use already: %s, for --standalone-port; nothing was started: take another port, or leave it out for a free one", addr)
+					return fmt.Errorf("%s (--standalone-port) is already in use; nothing was started: choose another port, or omit the flag", addr)
 				}
 				n.Standalone = addr
 			}

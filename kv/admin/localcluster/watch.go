@@ -18,9 +18,9 @@ type Change string
 const (
 	Ended   Change = "ended"
 	Stopped Change = "paused"
-	Resumed Change = "goes on"
-	Started Change = "runs again" // under a new pid
-	Began   Change = "runs"       // for the first time: it was added
+	Resumed Change = "resumed"
+	Started Change = "restarted" // under a new pid
+	Began   Change = "started"   // for the first time: it was added
 )
 
 // Event is one change of a node's process, by whomever.

@@ -24,7 +24,7 @@ func WithWaitReporter(ctx context.Context, tell func(what string)) context.Conte
 	return context.WithValue(ctx, waitReporterKey{}, &waitReporter{report: tell, reported: make(map[string]bool)})
 }
 
-// ReportWait marks the start of a wait, for example for "an answer of 127.0.0.1:8001". Call end when it is over.
+// ReportWait marks the start of a wait, for example for "a response from 127.0.0.1:8001". Call end when it is over.
 func ReportWait(ctx context.Context, what string) (end func()) {
 	w, _ := ctx.Value(waitReporterKey{}).(*waitReporter)
 	if w == nil {

@@ -123,7 +123,7 @@ func (r *eventReader) read(ctx context.Context, addr string, follow bool, tell f
 		}
 		return r.explainError(addr, path, err)
 	}
-	answered := nodeclient.ReportWait(ctx, "an answer of "+addr)
+	answered := nodeclient.ReportWait(ctx, "a response from "+addr)
 	answer, err := nodeclient.Question{Addr: addr, Path: path, Password: r.Password, Web: r.Web}.Open(ctx)
 	answered()
 	if err != nil {

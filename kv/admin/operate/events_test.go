@@ -135,7 +135,7 @@ func TestEventsOfANodeThatHangs(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer node.Close()
 	c := Target{Addrs: func() ([]string, error) { return []string{strings.TrimPrefix(node.URL, "http://")}, nil }, Command: func(...string) string { return "" }}
-	if err := c.Events(t.Context(), "", nil); err == nil || !strings.Contains(err.Error(), "its node hangs") {
+	if err := c.Events(t.Context(), "", nil); err == nil || !strings.Contains(err.Error(), "the node is hung") {
 		t.Errorf("%v", err)
 	}
 }

@@ -19,7 +19,7 @@ func (c *Target) Healthy(ctx context.Context, addr string, serves bool) error {
 	if serves {
 		path = "/readyz"
 	}
-	defer nodeclient.ReportWait(ctx, "an answer of "+addr)()
+	defer nodeclient.ReportWait(ctx, "a response from "+addr)()
 	_, err := nodeclient.Question{Addr: addr, Path: path, Web: c.Web}.Raw(ctx)
 	return c.explainError(addr, path, err)
 }

@@ -14,7 +14,7 @@ const now = 1_700_000_060_000
 func overviewOf() *Overview {
 	var o Overview
 	o.AtMS = now
-	o.Headline = summary.Headline{Text: "All is well: 3 of 3 nodes answer, every key is served."}
+	o.Headline = summary.Headline{Text: "All is well: 3 of 3 nodes are up and all keys are available."}
 	for i, id := range []string{"n1", "n2", "n3"} {
 		group := uint32(i + 1)
 		o.Nodes = append(o.Nodes, summary.Node{ID: id, Redis: "127.0.0.1:700" + string(id[1]), State: summary.Up, Leads: []uint32{group}, Memory: 28e6})
@@ -31,27 +31,27 @@ func TestOverview(t *testing.T) {
 		"all is well": {func(o *Overview) {
 			o.Nodes[1].Leads, o.Groups[2].Leader = []uint32{2, 3}, "n2"
 			o.Nodes[2].Leads = nil
-		}, `All is well: 3 of 3 nodes answer, every key is served.
-  n1  leads group 1      16,204 keys  28 MB  127.0.0.1:7001
-  n2  leads groups 2, 3  32,408 keys  28 MB  127.0.0.1:7002
-  n3  follows                         28 MB  127.0.0.1:7003
+		}, `All is well: 3 of 3 nodes are up and all keys are available.
+  n1  leads group 1      16,204 keys  26 MiB RAM  127.0.0.1:7001
+  n2  leads groups 2, 3  32,408 keys  26 MiB RAM  127.0.0.1:7002
+  n3  follower                        26 MiB RAM  127.0.0.1:7003
 `},
 		"trouble comes first": {func(o *Overview) {
-			o.Headline = summary.Headline{Severity: summary.Degraded, Text: "n1 died 3 s ago.", Detail: "n3 leads group 1 since then.", Advice: "raftkv node start n1"}
+			o.Headline = summary.Headline{Severity: summary.Degraded, Text: "n1 died 3 s ago.", Detail: "n3 now leads group 1.", Advice: "raftkv node start n1"}
 			o.Nodes[0].State, o.Nodes[0].Leads, o.Groups[0].Leader, o.Groups[0].Keys = summary.Dead, nil, "", 0
 			o.Nodes[1].Problem, o.Nodes[2].Unsafe = "the disk is slow", "no-fsync"
 			o.Faults = []summary.FaultRecord{{Spec: "kill n1"}, {Spec: "drop 1% for 10s", UntilMS: now + 7000}, {Spec: "over", ToMS: now}, {Text: "n1 dead"}}
 			o.Groups[1].Keys, o.Nodes[2].Leads = 1, []uint32{3, 4, 5, 6, 7, 8}
 		}, `n1 died 3 s ago.
-  n3 leads group 1 since then.
-  This helps:  raftkv node start n1
+  n3 now leads group 1.
+  To fix:  raftkv node start n1
   n2: the disk is slow
-  n3 breaks the rule no-fsync: its answers are wrong on purpose
-  broken on purpose: kill n1
-  broken on purpose: drop 1% for 10s, 7s left
-  n1  does not run                        127.0.0.1:7001
-  n2  leads group 2        1 key   28 MB  127.0.0.1:7002
-  n3  leads 6 groups  16,204 keys  28 MB  127.0.0.1:7003
+  n3: --unsafe no-fsync is on, so its replies may be wrong
+  active fault: kill n1
+  active fault: drop 1% for 10s, 7s left
+  n1  is not running                           127.0.0.1:7001
+  n2  leads group 2        1 key   26 MiB RAM  127.0.0.1:7002
+  n3  leads 6 groups  16,204 keys  26 MiB RAM  127.0.0.1:7003
 `},
 	} {
 		o := overviewOf()

@@ -18,7 +18,7 @@ func (o *Overview) Write(out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i, text := range []string{sanitize.Line(o.Headline.Text), sanitize.Line(o.Headline.Detail), sanitize.Line(o.Headline.Advice)} {
 		if text != "" {
-			fmt.Fprintln(w, []string{"", "  ", "  This helps:  "}[i]+text)
+			fmt.Fprintln(w, []string{"", "  ", "  To fix:  "}[i]+text)
 		}
 	}
 	for _, n := range o.Nodes {
@@ -29,15 +29,15 @@ func (o *Overview) Write(out io.Writer) error {
 			fmt.Fprintf(w, "  %s: %s\n", n.ID, sanitize.Line(n.Degraded))
 		}
 		if n.LacksUsers {
-			fmt.Fprintf(w, "  %s has not heard that users have changed, and admits only the user default until it has\n", n.ID)
+			fmt.Fprintf(w, "  %s has missed a change to the ACL users, and accepts only the default user until it catches up\n", n.ID)
 		}
 		if n.Unsafe != "" {
-			fmt.Fprintf(w, "  %s breaks the rule %s: its answers are wrong on purpose\n", n.ID, n.Unsafe)
+			fmt.Fprintf(w, "  %s: --unsafe %s is on, so its replies may be wrong\n", n.ID, n.Unsafe)
 		}
 	}
 	for _, b := range o.Faults {
 		if b.Spec != "" && b.ToMS == 0 {
-			fmt.Fprintf(w, "  broken on purpose: %s%s\n", b.Spec, timeLeft(b, o.AtMS))
+			fmt.Fprintf(w, "  active fault: %s%s\n", b.Spec, timeLeft(b, o.AtMS))
 		}
 	}
 	keys, memory := column{}, column{}
@@ -83,7 +83,7 @@ func (o *Overview) roleText(n summary.Node) string {
 		return why
 	}
 	if n.State == summary.Starting {
-		return "starts"
+		return "is starting"
 	}
 	var leads []string
 	for _, g := range n.Leads {
@@ -98,7 +98,7 @@ func (o *Overview) roleText(n summary.Node) string {
 		return "leads group " + leads[0]
 	}
 	if o.HasData(n.ID) {
-		return "follows"
+		return "follower"
 	}
 	return "has no data"
 }
@@ -124,5 +124,5 @@ func memoryOf(n summary.Node) string {
 	if n.State == summary.Dead || n.State == summary.Unresponsive || n.Memory == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s MB", humanize.Comma(int(n.Memory/1e6)))
+	return fmt.Sprintf("%s MiB RAM", humanize.Comma(int(n.Memory>>20)))
 }

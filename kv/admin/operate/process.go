@@ -26,11 +26,14 @@ type ProcessAction struct {
 // ProcessActions lists all actions.
 func ProcessActions() []ProcessAction {
 	return []ProcessAction{
-		{"kill", "Kill a node's process (SIGKILL)", signalAction((*localcluster.Cluster).Kill, "killed"), localcluster.Dead, "does not run", false},
-		{"stop", "Stop a node, after it has made other nodes leaders of its groups", stopNode, localcluster.Dead, "does not run", false},
-		{"pause", "Pause a node's process (SIGSTOP)", signalAction((*localcluster.Cluster).Pause, "is paused"), localcluster.Paused, "is paused already", false},
-		{"resume", "Resume a paused process (SIGCONT)", signalAction((*localcluster.Cluster).Resume, "goes on"), localcluster.Running, "is not paused", true},
-		{"start", "Start a node that has ended, and wait until it serves", startNode, localcluster.Running, "runs already", true},
+		{"kill", "Kill a node's process (SIGKILL)", signalAction((*localcluster.Cluster).Kill, "killed"),
+			localcluster.Dead, "is not running", false},
+		{"stop", "Transfer leadership, then stop a node", stopNode, localcluster.Dead, "is not running", false},
+		{"pause", "Pause a node's process (SIGSTOP)", signalAction((*localcluster.Cluster).Pause, "paused"),
+			localcluster.Paused, "is already paused", false},
+		{"resume", "Resume a paused process (SIGCONT)", signalAction((*localcluster.Cluster).Resume, "resumed"),
+			localcluster.Running, "is not paused", true},
+		{"start", "Start a stopped node and wait until it is ready", startNode, localcluster.Running, "is already running", true},
 	}
 }
 
@@ -96,7 +99,7 @@ func stopNode(ctx context.Context, c *Target, id string) (done, note string, err
 	nodes, err := c.Local.Nodes()
 	running, err2 := c.Local.Running()
 	if needed := c.nodesNeeded(ctx, len(nodes)); running < needed && !c.hasNoVotes(ctx, id) {
-		note = fmt.Sprintf("; %d of %s run now, and %d are needed to serve all keys", running, humanize.Count(len(nodes), "node"), needed)
+		note = fmt.Sprintf("; %d of %s running, %d needed to serve all keys", running, humanize.Count(len(nodes), "node"), needed)
 	}
 	return "stopped", note, errors.Join(err, err2)
 }
@@ -117,11 +120,11 @@ func (c *Target) hasNoVotes(ctx context.Context, id string) bool {
 func startNode(ctx context.Context, c *Target, id string) (done, note string, err error) {
 	running, err := c.startSubset(ctx, []string{id}, (*localcluster.Cluster).BringUp)
 	if err != nil || running == 0 {
-		return "serves", "", err
+		return "is ready", "", err
 	}
 	nodes, err := c.Local.Nodes()
-	return "runs", fmt.Sprintf("; it serves once %d of %s run, now %d", c.nodesNeeded(ctx, len(nodes)), humanize.Count(len(nodes), "node"),
-		running), err
+	return "started", fmt.Sprintf("; waiting for a quorum (%d of %s running, %d needed)", running, humanize.Count(len(nodes), "node"),
+		c.nodesNeeded(ctx, len(nodes))), err
 }
 
 // StartAll starts the dead nodes, resumes the paused ones, waits until they serve, and returns a description.
@@ -140,7 +143,7 @@ func (c *Target) StartAll(ctx context.Context) (string, error) {
 		}
 	}
 	if len(ids) == 0 {
-		return "all nodes run already", nil
+		return "all nodes are already running", nil
 	}
 	running, err := c.mend(ctx, ids, (*localcluster.Cluster).BringUp)
 	if err != nil {

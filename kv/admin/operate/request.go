@@ -46,7 +46,7 @@ func LocalWeb(c *localcluster.Cluster) nodeclient.Web {
 }
 
 // ErrNoAnswer: no node could be asked.
-var ErrNoAnswer = errors.New("no node answers")
+var ErrNoAnswer = errors.New("cluster unavailable")
 
 // nodeError is a classified error from one node. A plain missing answer is not wrapped in it.
 type nodeError struct {
@@ -105,7 +105,7 @@ func (c *Target) tryEach(ctx context.Context, read func(addr string) error) erro
 func (c *Target) get(ctx context.Context, addr, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	defer nodeclient.ReportWait(ctx, "an answer of "+addr)()
+	defer nodeclient.ReportWait(ctx, "a response from "+addr)()
 	contact := newConnTracker(ctx)
 	defer contact.end(nil)
 	answer, err := nodeclient.Question{Addr: addr, Path: path, Password: c.Password, Web: c.Web}.Raw(contact.ctx)
@@ -132,7 +132,7 @@ func (c *Target) Open(ctx context.Context, addr, path string) (answer io.ReadClo
 	answer, err = nodeclient.Question{Addr: addr, Path: path, Password: c.Password, Web: c.Web}.Open(ctx)
 	if no := (*nodeclient.Refusal)(nil); errors.As(err, &no) {
 		if no.Code == http.StatusNotFound {
-			return nil, true, fmt.Errorf("the node at %s runs a version of raftkv that does not know this yet: upgrade it", addr)
+			return nil, true, fmt.Errorf("the node at %s runs a version of raftkv that does not support this request: upgrade it", addr)
 		}
 		return nil, no.Code < http.StatusInternalServerError, c.explainError(addr, path, err)
 	}
@@ -182,7 +182,7 @@ func (c *Target) updateAt(ctx context.Context, method, addr, path string, body, 
 	defer cancel()
 	contact := newConnTracker(ctx)
 	defer contact.end(nil)
-	defer nodeclient.ReportWait(ctx, "an answer of "+addr)()
+	defer nodeclient.ReportWait(ctx, "a response from "+addr)()
 	answer, err := nodeclient.Question{Addr: addr, Method: method, Path: path, Password: c.Password, Body: body, Web: c.Web, Fresh: true}.Raw(contact.ctx)
 	if err == nil {
 		return false, json.Unmarshal(answer, out)
@@ -217,7 +217,8 @@ func refusalError(url string, no *nodeclient.Refusal) error {
 	case json.Unmarshal([]byte(no.Text), &said) != nil || said.Error == "":
 		return nodeError{fmt.Errorf("%s: %s: %s", url, no.Status, no.Text), kind}
 	case no.Code == http.StatusUnauthorized:
-		return nodeError{fmt.Errorf("the cluster has a password, and this is not it: set %s, and RAFTKV_USER if it belongs to a named user", PasswordVariable), kind}
+		return nodeError{fmt.Errorf("the cluster has a password, and yours is missing or wrong: set %s, and RAFTKV_USER for a named user",
+			PasswordVariable), kind}
 	case no.Code == http.StatusMisdirectedRequest:
 		kind = wrongCluster
 	}
@@ -240,9 +241,15 @@ func (c *Target) combineErrors(errs []error) error {
 	case said[permanent] != nil:
 		return nodeError{errors.New(said[permanent][0]), permanent} // others may lag behind, and say the same of that
 	case said[transient] != nil: // the nodes run, so advice on starting them would not help
-		return fmt.Errorf("%w this now: %s", ErrNoAnswer, strings.Join(said[transient], "; "))
+		return fmt.Errorf("%w: %s", ErrNoAnswer, strings.Join(said[transient], "; "))
 	case said[wrongCluster] != nil:
-		return fmt.Errorf("%w for the cluster that is meant: it has stopped, and another one uses its addresses (%s)", ErrNoAnswer, said[wrongCluster][0])
+		return fmt.Errorf("%w: it has stopped, and another cluster now uses its addresses (%s)", ErrNoAnswer, said[wrongCluster][0])
+	}
+	if c.Local != nil {
+		running, err := c.Local.Running()
+		if err == nil && running == 0 {
+			return fmt.Errorf("%w: no node is running; %s", ErrNoAnswer, c.howToStart())
+		}
 	}
 	why := errors.Join(errs...)
 	if said[badAddress] != nil {

@@ -40,7 +40,8 @@ func (c *Target) Restart(ctx context.Context, ids ...string) error {
 	}
 	for _, n := range nodes {
 		if n.State() == localcluster.Dead {
-			return fmt.Errorf("nothing was restarted: %s does not run, and no other may end meanwhile: start it with `%s`", n.ID, c.Command("node", "start", n.ID))
+			return fmt.Errorf("nothing was restarted: all nodes must be up, but %s is not running; start it with `%s`",
+				n.ID, c.Command("node", "start", n.ID))
 		}
 	}
 	if err := c.awaitCaughtUp(ctx); err != nil {
@@ -58,7 +59,7 @@ func (c *Target) restartEach(ctx context.Context, ids []string) error {
 		if err != nil {
 			return err
 		}
-		c.progressf("%s was restarted", id)
+		c.progressf("%s restarted", id)
 	}
 	return nil
 }
@@ -92,7 +93,7 @@ func (c *Target) restartOne(ctx context.Context, id string) error {
 
 // awaitCaughtUp waits until all nodes answer and have what was committed.
 func (c *Target) awaitCaughtUp(ctx context.Context) error {
-	return Await(ctx, catchUpTimeout, "all replicas to have caught up", func(ctx context.Context) (bool, error) {
+	return Await(ctx, catchUpTimeout, "all replicas to catch up", func(ctx context.Context) (bool, error) {
 		var status wire.Status
 		if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
 			return false, err
@@ -106,7 +107,7 @@ func (c *Target) awaitCaughtUp(ctx context.Context) error {
 func checkCaughtUp(s wire.Status) error {
 	for _, n := range s.Nodes {
 		if n.State != wire.NodeUp {
-			return fmt.Errorf("%s does not answer", n.ID)
+			return fmt.Errorf("%s is not responding", n.ID)
 		}
 	}
 	for _, g := range s.Groups {
@@ -119,7 +120,7 @@ func checkCaughtUp(s wire.Status) error {
 		}
 		for _, r := range g.Replicas {
 			if r.Role == wire.RoleUnknown || r.Applied+maxReplicaLag < committed {
-				return fmt.Errorf("%s lacks entries of group %d", r.Node, g.ID)
+				return fmt.Errorf("%s is behind in group %d", r.Node, g.ID)
 			}
 		}
 	}

@@ -25,10 +25,10 @@ func (c *Target) withMissingNodes(ctx context.Context, err error) error {
 	if len(silent) == 0 {
 		return err
 	}
-	advice := "start what is missing"
+	advice := "start the missing nodes"
 	if c.Local != nil {
-		advice = "`" + c.Command("up", "--detach") + "` starts what is missing"
+		advice += " with `" + c.Command("up", "--detach") + "`"
 	}
-	return fmt.Errorf("%w; of %s these do not answer: %s, and each group needs most of its replicas: %s", err,
-		humanize.Count(len(status.Nodes), "node"), strings.Join(silent, ", "), advice)
+	return fmt.Errorf("%w\nNot responding: %s (%d of %s). Each group needs a majority of its replicas; %s", err,
+		strings.Join(silent, ", "), len(silent), humanize.Count(len(status.Nodes), "node"), advice)
 }

@@ -24,7 +24,7 @@ func (c *Target) startNodes(ctx context.Context, ids []string, probe localcluste
 	defer end()
 	processes, err := start(c.Local, ctx, ids, probe, c.Progress)
 	if paused := (localcluster.PausedError{}); errors.As(err, &paused) {
-		err = fmt.Errorf("%w: `%s`", err, c.Command("node", "resume", paused.Node))
+		err = fmt.Errorf("%w; run `%s`", err, c.Command("node", "resume", paused.Node))
 	}
 	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		err = fmt.Errorf("%w\nIf most nodes have lost their data for good, `raftkv recover --help` explains how to recover", err)

@@ -17,7 +17,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 )
 
-var errNoHTTP = errors.New("it is no HTTP port of a node, or one that speaks TLS")
+var errNoHTTP = errors.New("it is not a node's HTTP port, or it requires TLS")
 
 // errInterrupted: the person has ended the command before an answer came.
 var errInterrupted = errors.New("interrupted")
@@ -26,7 +26,7 @@ var errInterrupted = errors.New("interrupted")
 const httpToHTTPSMessage = "Client sent an HTTP request to an HTTPS server"
 
 func needsTLS(addr string) error {
-	return nodeError{fmt.Errorf("%s speaks TLS: give --tls-ca FILE, the CA certificate that signed the node's certificate", addr), badAddress}
+	return nodeError{fmt.Errorf("%s requires TLS: pass --tls-ca FILE, the CA certificate that signed the node's certificate", addr), badAddress}
 }
 
 // explainUnreachable explains to the user why an address did not answer.
@@ -36,21 +36,22 @@ func explainUnreachable(addr string, err error) error {
 	var certificate *tls.CertificateVerificationError
 	switch text := err.Error(); {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("nothing listens at %s", addr)
+		return fmt.Errorf("connection refused at %s", addr)
 	case errors.Is(err, io.EOF):
-		return fmt.Errorf("%s ends connections without an answer: %w", addr, errNoHTTP)
+		return fmt.Errorf("%s closed the connection without responding: %w", addr, errNoHTTP)
 	case errors.As(err, &host):
-		return fmt.Errorf("there is no host %q", host.Name)
+		return fmt.Errorf("unknown host %q", host.Name)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s takes connections, but did not answer in time: its node hangs or is paused, or it is no HTTP port", addr)
+		return fmt.Errorf("%s accepted the connection but did not respond in time: the node is hung or paused, or this is not an HTTP port",
+			addr)
 	case errors.Is(err, errConnectTimeout):
 		return fmt.Errorf("%s neither accepts nor refuses connections: its host is down, or a firewall drops the packets", addr)
 	case errors.As(err, &strange), strings.Contains(text, "server gave HTTP response to HTTPS client"):
-		return nodeError{fmt.Errorf("%s speaks no TLS: leave out --tls-ca, and RAFTKV_TLS_CA", addr), badAddress}
+		return nodeError{fmt.Errorf("%s does not use TLS: omit --tls-ca and unset RAFTKV_TLS_CA", addr), badAddress}
 	case errors.As(err, &certificate):
 		return nodeError{fmt.Errorf("%s has a certificate that --tls-ca does not verify: %w", addr, trimCertError(certificate.Err)), badAddress}
 	case strings.Contains(text, "malformed HTTP"):
-		return nodeError{fmt.Errorf("%s is no HTTP port of a node, but perhaps the one for Redis clients: HTTP ports are such as 8001", addr), badAddress}
+		return nodeError{fmt.Errorf("%s is not an HTTP port (perhaps a Redis port); use a node's HTTP port, e.g. 8001", addr), badAddress}
 	}
 	return err
 }
@@ -116,5 +117,5 @@ func (c *Target) howToStart() string {
 	if c.Local != nil {
 		return "start the cluster with `" + c.Command("up") + "`"
 	}
-	return "name the HTTP address of a node that runs with --addr, or start a cluster with `raftkv up`"
+	return "point --addr at a running node's HTTP port, or start a cluster with `raftkv up`"
 }

@@ -88,7 +88,7 @@ func catchUpIssues(s *Scene) (out []issue) {
 	for _, n := range s.Nodes {
 		if lacks := missingEntries(s, n.ID); lacks > 0 && n.State == Up && !s.isCutFromLeader(n.ID) {
 			out = append(out, issue{40, Headline{Severity: Degraded,
-				Text: fmt.Sprintf("%s fetches what it missed: %s entries to go.", n.ID, humanize.Comma(int(lacks)))}})
+				Text: fmt.Sprintf("%s is catching up: %s entries to go.", n.ID, humanize.Comma(int(lacks)))}})
 		}
 	}
 	return out
@@ -139,17 +139,17 @@ func recoveryIssues(s *Scene) []issue {
 	case len(back) == 0:
 		return nil
 	case len(back) > 1:
-		text = humanize.List(back) + " are back, and have all that they missed."
+		text = humanize.List(back) + " are back and have caught up."
 	case lostLeadershipWhilePaused(s, back[0]):
-		text = back[0] + " woke up and thought that it still led. The others had gone on, so it stepped down."
+		text = back[0] + " woke up and thought that it still led. The others had moved on, so it stepped down."
 		if leads := s.Node(back[0]).Leads; len(leads) > 0 {
-			text = fmt.Sprintf("%s woke up, saw that the others had gone on, stepped down, and has since been given %s to lead.",
+			text = fmt.Sprintf("%s woke up, saw that the others had moved on, stepped down, and has since been given %s to lead.",
 				back[0], groupList(leads))
 		}
 	case receivedSnapshot(s, back[0]):
-		text = back[0] + " is back. The log no longer had all that it missed, so it received a snapshot."
+		text = back[0] + " is back. The entries that it missed had been compacted, so it received a snapshot."
 	default:
-		text = back[0] + " is back, and has all that it missed."
+		text = back[0] + " is back and has caught up."
 	}
 	return []issue{{31, Headline{Severity: Healthy, Text: text}}}
 }
@@ -172,7 +172,7 @@ func membershipIssues(s *Scene) (out []issue) {
 		case n.DrainedMS > 0 && s.HasData(n.ID):
 			text = n.ID + " is being drained: its replicas move to other nodes."
 		case n.DrainedMS > 0:
-			text = n.ID + " is drained: it holds no keys any more."
+			text = n.ID + " is drained: it no longer holds any keys."
 		case len(n.Leads) > 0:
 			text = fmt.Sprintf("%s has joined the cluster, and leads %s.", n.ID, groupList(n.Leads))
 		default:

@@ -165,11 +165,11 @@ func leaderlessIssues(s *Scene) (out []issue) {
 			continue
 		}
 		if at := slices.IndexFunc(s.Gaps, func(x Gap) bool { return x.Group == g.ID && x.ToMS == 0 }); at >= 0 {
-			text := fmt.Sprintf("Nobody has led group %d for %s: the others are choosing a new leader.", g.ID, span(s.AtMS-s.Gaps[at].FromMS))
-			out = append(out, issue{80, Headline{Severity: Degraded, Text: text, Detail: "Commands for its keys wait."}})
+			text := fmt.Sprintf("Group %d has had no leader for %s: an election is in progress.", g.ID, span(s.AtMS-s.Gaps[at].FromMS))
+			out = append(out, issue{80, Headline{Severity: Degraded, Text: text, Detail: "Requests for its keys are waiting."}})
 		} else if len(gone) > 0 { // since when is not known: nobody looked
-			text := fmt.Sprintf("Nobody leads group %d: the others are choosing a new leader.", g.ID)
-			out = append(out, issue{79, Headline{Severity: Degraded, Text: text, Detail: "Commands for its keys wait."}})
+			text := fmt.Sprintf("Group %d has no leader: an election is in progress.", g.ID)
+			out = append(out, issue{79, Headline{Severity: Degraded, Text: text, Detail: "Requests for its keys are waiting."}})
 		} else {
 			out = append(out, issue{79, Headline{Severity: Degraded, Text: fmt.Sprintf("Group %d has no leader yet.", g.ID)}})
 		}
@@ -187,18 +187,17 @@ func leaderlessIssues(s *Scene) (out []issue) {
 		}
 	}
 	if len(silent) > 0 {
-		not := doOrDoes(silent) + " not answer"
+		not := isOrAre(silent) + " not responding"
 		if slices.ContainsFunc(stuck, func(id uint32) bool { return len(s.DamagedOf(id)) > 0 }) {
 			not += " or have damaged files"
 		}
 		why = append(why, humanize.List(silent)+" "+not)
 	}
-	most := copies - missing // that are in contact with each other
+	result := fmt.Sprintf("and %d of %d is not a majority", copies-missing, copies)
 	if len(cut) > 0 {
-		why, most = append(why, humanize.List(cut)+" "+isOrAre(cut)+" cut off"), max(most, 1)
+		why, result = append(why, humanize.List(cut)+" "+isOrAre(cut)+" cut off"), "so no majority is connected"
 	}
-	say := Headline{Severity: Critical, Text: fmt.Sprintf("%s: %s, and %d of %d is not a majority.",
-		what, strings.Join(why, ", "), most, copies)}
+	say := Headline{Severity: Critical, Text: fmt.Sprintf("%s: %s, %s.", what, strings.Join(why, ", "), result)}
 	back := "one of them is"
 	if lacks := copies/2 + 1 - (copies - missing); lacks > 1 {
 		back = fmt.Sprintf("%d of them are", lacks)
@@ -207,10 +206,10 @@ func leaderlessIssues(s *Scene) (out []issue) {
 		away = neededNodes(s, stuck)
 		back = humanize.List(away) + " " + isOrAre(away)
 	}
-	say.Detail = "Nothing is lost: it goes on when " + back + " back."
+	say.Detail = "No data is lost. Service resumes when " + back + " back."
 	for _, b := range s.Faults {
 		if f, err := faultinject.Parse(b.Spec); b.ToMS == 0 && err == nil && f.OfLinks() {
-			say.Detail, say.Advice = "Links are cut, too. Nothing is lost: it goes on when enough of them hear each other.", "raftkv fault heal"
+			say.Detail, say.Advice = "A network fault is active. No data is lost. Service resumes when a majority reconnects.", "raftkv fault heal"
 			return append(out, issue{90, say})
 		}
 	}
@@ -267,11 +266,11 @@ func nodeReportedIssues(s *Scene) (out []issue) {
 		say := Headline{Severity: Degraded, Text: fmt.Sprintf("%s has a problem: %s.", n.ID, strings.TrimSuffix(n.Problem, "."))}
 		if strings.Contains(n.Problem, "disk is nearly full") {
 			say.Text = fmt.Sprintf("The disk of %s is nearly full, so %s.", n.ID, refusalText(n.Leads))
-			say.Detail = "Free some space there; it goes on by itself."
+			say.Detail = "Free some disk space; writes resume automatically."
 		}
 		if strings.HasPrefix(n.Problem, "its memory is full") && len(n.Leads) > 0 {
 			say.Text = fmt.Sprintf("The memory of %s is full, so %s.", n.ID, refusalText(n.Leads))
-			say.Detail = "Delete keys, or give nodes more by --max-memory."
+			say.Detail = "Delete keys, or raise --max-memory."
 		}
 		out = append(out, issue{70, say})
 	}
@@ -282,7 +281,7 @@ func nodeReportedIssues(s *Scene) (out []issue) {
 func degradedNodeIssues(s *Scene) (out []issue) {
 	for _, n := range s.Nodes {
 		if n.Degraded != "" {
-			out = append(out, issue{34, Headline{Severity: Degraded, Text: fmt.Sprintf("%s is not well: %s.", n.ID, n.Degraded)}})
+			out = append(out, issue{34, Headline{Severity: Degraded, Text: fmt.Sprintf("%s is degraded: %s.", n.ID, n.Degraded)}})
 		}
 	}
 	return out
@@ -304,10 +303,10 @@ func lostNodeIssues(s *Scene) (out []issue) {
 		case Dead:
 			say.Text, say.Advice = n.ExitReason.Describe(n.ID)+" "+ago+" ago", "raftkv node start "+n.ID
 			if n.ExitReason == "" {
-				say.Text = fmt.Sprintf("%s, last heard %s ago", n.ExitReason.Describe(n.ID), ago)
+				say.Text = fmt.Sprintf("%s, last seen %s ago", n.ExitReason.Describe(n.ID), ago)
 			}
 		case Unresponsive:
-			say.Text = fmt.Sprintf("%s has not answered for %s", n.ID, ago)
+			say.Text = fmt.Sprintf("%s has not responded for %s", n.ID, ago)
 		case CutOff:
 			say.Text = fmt.Sprintf("%s has been cut off from the others for %s", n.ID, ago)
 		default:
@@ -317,10 +316,10 @@ func lostNodeIssues(s *Scene) (out []issue) {
 		say.Text += ". " + effect + " Nothing was lost."
 		say.Detail = successors
 		if n.State == CutOff {
-			say.Detail = strings.TrimSpace(successors + " Clients that ask " + n.ID + " get errors until it is back.")
+			say.Detail = strings.TrimSpace(successors + " Requests to " + n.ID + " fail until it is back.")
 		}
 		if n.State == Unresponsive {
-			say.Detail = strings.TrimSpace(successors + " Commands that were sent to " + n.ID + " wait until it is back.")
+			say.Detail = strings.TrimSpace(successors + " Requests to " + n.ID + " hang until it is back.")
 		}
 		if s.FaultTolerance >= 0 {
 			say.Detail = strings.TrimSpace(say.Detail + " " + capitalize(FaultToleranceText(s.FaultTolerance)) + ".")
@@ -355,7 +354,7 @@ func effectOf(s *Scene, n *Node) (effect, successors string) {
 	}
 	for _, other := range s.Nodes {
 		if led := heirs[other.ID]; len(led) > 0 {
-			successors = strings.TrimSpace(fmt.Sprintf("%s %s leads %s since then.", successors, other.ID, groupList(led)))
+			successors = strings.TrimSpace(fmt.Sprintf("%s %s now leads %s.", successors, other.ID, groupList(led)))
 		}
 	}
 	switch {
@@ -370,5 +369,5 @@ func effectOf(s *Scene, n *Node) (effect, successors string) {
 	case open:
 		return "Not all its groups have a new leader yet.", successors
 	}
-	return "Its successor took over after " + lasted(longest) + ".", successors
+	return "Failover took " + lasted(longest) + ".", successors
 }

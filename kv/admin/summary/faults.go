@@ -150,7 +150,7 @@ func describeFault(f wire.FaultStatus) (text, node string) {
 	case faultinject.Clock:
 		return "clock of " + who + " " + describeClockOffset(what.Time), node
 	case faultinject.Delay:
-		return fmt.Sprintf("messages late by %v", what.Time), ""
+		return fmt.Sprintf("messages delayed by %v", what.Time), ""
 	}
 	what.For, what.Seed = 0, 0
 	return what.String(), node

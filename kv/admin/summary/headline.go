@@ -50,27 +50,28 @@ func Summarize(s *Scene) Headline {
 
 func healthyHeadline(s *Scene) Headline {
 	if len(s.Nodes) == 0 {
-		return Headline{Severity: Degraded, Text: "No node has answered yet."}
+		return Headline{Severity: Degraded, Text: "No node has responded yet."}
 	}
 	if len(s.Groups) == 0 {
-		return Headline{Severity: Degraded, Text: "The cluster is starting: nobody serves keys yet."}
+		return Headline{Severity: Degraded, Text: "The cluster is starting: no keys are available yet."}
 	}
-	say := Headline{Severity: Healthy, Text: fmt.Sprintf("All is well: %d of %d nodes answer, every key is served.", len(s.Nodes), len(s.Nodes))}
+	say := Headline{Severity: Healthy,
+		Text: fmt.Sprintf("All is well: %d of %d nodes are up and all keys are available.", len(s.Nodes), len(s.Nodes))}
 	if len(s.Nodes) == 1 {
-		say.Text = "All is well: the node answers, every key is served."
+		say.Text = "All is well: the node is up and all keys are available."
 	}
 	if s.FaultTolerance >= 0 && len(s.Nodes) > 1 {
 		say.Detail = capitalize(FaultToleranceText(s.FaultTolerance)) + ". "
 	}
 	if s.Rates.Reads+s.Rates.Writes > 0 {
-		say.Detail += fmt.Sprintf("%s and %s a second.", requests(s.Rates.Writes, "write"), requests(s.Rates.Reads, "read"))
+		say.Detail += fmt.Sprintf("%s and %s per second.", requests(s.Rates.Writes, "write"), requests(s.Rates.Reads, "read"))
 	} else {
 		say.Detail += "No requests right now."
 	}
 	say.Detail += jobsOf(&s.Traffic)
 	if len(s.RecentMoves) > 0 {
 		m := s.RecentMoves[len(s.RecentMoves)-1]
-		say.Detail += fmt.Sprintf(" %s ago %s.", span(s.AtMS-m.AtMS), strings.Replace(m.Text, " from ", " moved from ", 1))
+		say.Detail += fmt.Sprintf(" %s (%s ago).", capitalize(strings.Replace(m.Text, " from ", " moved from ", 1)), span(s.AtMS-m.AtMS))
 	}
 	return say
 }

@@ -111,9 +111,9 @@ const (
 func (s State) UnavailableReason() string {
 	switch s {
 	case Dead:
-		return "does not run"
+		return "is not running"
 	case Unresponsive:
-		return "does not answer"
+		return "is not responding"
 	case CutOff:
 		return "is cut off"
 	}

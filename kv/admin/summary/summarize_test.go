@@ -153,16 +153,16 @@ func TestSummarize(t *testing.T) {
 		do         string
 	}{
 		"well": {func(a *fakeCluster) Headline { return a.pass(5000) },
-			Healthy, "All is well: 3 of 3 nodes answer, every key is served.", "1,200 writes and 2,400 reads a second.", ""},
+			Healthy, "All is well: 3 of 3 nodes are up and all keys are available.", "1,200 writes and 2,400 reads per second.", ""},
 		"nobody asks": {func(a *fakeCluster) Headline { a.quiet = true; return a.pass(5000) },
-			Healthy, "All is well: 3 of 3 nodes answer, every key is served.", "No requests right now.", ""},
+			Healthy, "All is well: 3 of 3 nodes are up and all keys are available.", "No requests right now.", ""},
 		"a leader dies": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 leads group 1 since then.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a leader dies between two questions": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -170,7 +170,7 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n2", 410)
 			a.reigns["n1"][0].ToMS = 0
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 leads group 1 since then.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a leader dies unnoticed": {func(a *fakeCluster) Headline {
 			a.quiet = true
 			a.pass(5000)
@@ -178,7 +178,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Its successor took over after 0.41 s. Nothing was lost.", "n2 leads group 1 since then.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. Failover took 0.41 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a node is stopped": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.lead(1, "n2", 0)
@@ -190,20 +190,20 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n2", 0)
 			a.gone["n1"], a.ended = true, ""
 			return a.pass(3000)
-		}, Degraded, "n1 is down, last heard 3 s ago. Clients did not notice. Nothing was lost.", "", "raftkv node start n1"},
+		}, Degraded, "n1 is down, last seen 3 s ago. Clients did not notice. Nothing was lost.", "", "raftkv node start n1"},
 		"a follower of all hangs": {func(a *fakeCluster) Headline {
 			a.lead(1, "n2", 0)
 			a.pass(5000)
 			a.silent["n1"] = true
 			return a.pass(4000)
-		}, Degraded, "n1 has not answered for 4 s. No group lost its leader. Nothing was lost.",
-			"Commands that were sent to n1 wait until it is back.", ""},
+		}, Degraded, "n1 has not responded for 4 s. No group lost its leader. Nothing was lost.",
+			"Requests to n1 hang until it is back.", ""},
 		"an election": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
 			a.leaders[1] = ""
 			return a.pass(1000)
-		}, Degraded, "Nobody has led group 1 for 1 s: the others are choosing a new leader.", "Commands for its keys wait. n1 died 1 s ago. Clients waited 1.0 s. Nothing was lost.", ""},
+		}, Degraded, "Group 1 has had no leader for 1 s: an election is in progress.", "Requests for its keys are waiting. n1 died 1 s ago. Clients waited 1.0 s. Nothing was lost.", ""},
 		"an event tells of the new leader first": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -211,7 +211,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(500)
 			a.RecordEvent(wire.Event{Kind: wire.EventLeader, Group: 1, Node: "n2", Term: 2, Time: time.UnixMilli(a.now)})
 			return a.pass(250)
-		}, Degraded, "n1 died 0.75 s ago. Clients waited 0.50 s. Nothing was lost.", "n2 leads group 1 since then.", "raftkv node start n1"},
+		}, Degraded, "n1 died 0.75 s ago. Clients waited 0.50 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
 		"one of two successors is missing": {func(a *fakeCluster) Headline {
 			a.quiet = true
 			a.lead(2, "n1", 0)
@@ -221,7 +221,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(1000)
-		}, Degraded, "Nobody has led group 2 for 1 s: the others are choosing a new leader.", "Commands for its keys wait. n1 died 1 s ago. Not all its groups have a new leader yet. Nothing was lost.", ""},
+		}, Degraded, "Group 2 has had no leader for 1 s: an election is in progress.", "Requests for its keys are waiting. n1 died 1 s ago. Not all its groups have a new leader yet. Nothing was lost.", ""},
 		"a node is cut off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"] = true
@@ -229,54 +229,54 @@ func TestSummarize(t *testing.T) {
 			a.now += 500
 			a.lead(1, "n3", 500)
 			return a.pass(6000)
-		}, Degraded, "n1 has been cut off from the others for 6 s. Clients waited 0.50 s. Nothing was lost.", "n3 leads group 1 since then. Clients that ask n1 get errors until it is back.", ""},
+		}, Degraded, "n1 has been cut off from the others for 6 s. Clients waited 0.50 s. Nothing was lost.", "n3 now leads group 1. Requests to n1 fail until it is back.", ""},
 		"no majority": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.gone["n3"] = true, true
 			a.leaders = map[uint32]string{}
 			return a.pass(5000)
-		}, Critical, "Nothing can be written or read: n2 and n3 do not answer, and 1 of 3 is not a majority.",
-			"Nothing is lost: it goes on when one of them is back.", "raftkv node start n2"},
+		}, Critical, "Nothing can be written or read: n2 and n3 are not responding, and 1 of 3 is not a majority.",
+			"No data is lost. Service resumes when one of them is back.", "raftkv node start n2"},
 		"one is dead, and the others do not hear each other": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
 			a.leaders = map[uint32]string{}
 			return a.pass(6000)
-		}, Critical, "Nothing can be written or read: n2 does not answer, n1 and n3 are cut off, and 1 of 3 is not a majority.",
-			"Links are cut, too. Nothing is lost: it goes on when enough of them hear each other.", "raftkv fault heal"},
+		}, Critical, "Nothing can be written or read: n2 is not responding, n1 and n3 are cut off, so no majority is connected.",
+			"A network fault is active. No data is lost. Service resumes when a majority reconnects.", "raftkv fault heal"},
 		"leaders without a majority go on, because a rule is off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
 			a.leaders = map[uint32]string{1: "n1", 2: "n1", 3: "n3"}
 			return a.pass(6000)
-		}, Critical, "No key can be written, and reads may be stale: n2 does not answer, n1 and n3 are cut off, and 1 of 3 is not a majority.",
-			"Links are cut, too. Nothing is lost: it goes on when enough of them hear each other.", "raftkv fault heal"},
+		}, Critical, "No key can be written, and reads may be stale: n2 is not responding, n1 and n3 are cut off, so no majority is connected.",
+			"A network fault is active. No data is lost. Service resumes when a majority reconnects.", "raftkv fault heal"},
 		"back again": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n3"] = true
 			a.lead(3, "n2", 0)
 			a.pass(40_000)
 			a.gone["n3"], a.since["n3"], a.behind["n3"] = false, a.now, 900
-			if say := a.pass(1000); !strings.HasPrefix(say.Text, "n3 fetches what it missed: 2,700 entries to go.") {
+			if say := a.pass(1000); !strings.HasPrefix(say.Text, "n3 is catching up: 2,700 entries to go.") {
 				return say
 			}
 			a.behind["n3"] = 0
 			return a.pass(1000)
-		}, Healthy, "n3 is back, and has all that it missed.", "", ""},
+		}, Healthy, "n3 is back and has caught up.", "", ""},
 		"a full disk": {func(a *fakeCluster) Headline {
 			a.problem["n2"] = "the disk is nearly full: 12 MB are free"
 			return a.pass(5000)
-		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.", "Free some space there; it goes on by itself.", ""},
+		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.", "Free some disk space; writes resume automatically.", ""},
 		"a link is cut without a fault": {func(a *fakeCluster) Headline {
 			a.degraded = map[string]string{"n2": "it cannot reach n1"}
 			return a.pass(5000)
-		}, Degraded, "n2 is not well: it cannot reach n1.", "", ""},
+		}, Degraded, "n2 is degraded: it cannot reach n1.", "", ""},
 		"full memory": {func(a *fakeCluster) Headline {
 			a.problem["n2"] = "its memory is full"
 			return a.pass(5000)
-		}, Degraded, "The memory of n2 is full, so it refuses writes for group 2.", "Delete keys, or give nodes more by --max-memory.", ""},
+		}, Degraded, "The memory of n2 is full, so it refuses writes for group 2.", "Delete keys, or raise --max-memory.", ""},
 		"a slow disk": {func(a *fakeCluster) Headline {
 			a.pass(1000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "slow-fsync n2 200ms", StartedMS: a.now}}
@@ -334,7 +334,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(3000)
 			a.silent["n2"] = false
 			return a.pass(1000)
-		}, Healthy, "n2 and n3 are back, and have all that they missed.", "Group 3 got a new leader 7 s ago. Clients waited 1.4 s. Nothing was lost.", ""},
+		}, Healthy, "n2 and n3 are back and have caught up.", "Group 3 got a new leader 7 s ago. Clients waited 1.4 s. Nothing was lost.", ""},
 		"a frozen leader wakes up": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
@@ -343,7 +343,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(30_000)
 			a.silent["n1"], a.faults = false, nil
 			return a.pass(1000)
-		}, Healthy, "n1 woke up and thought that it still led. The others had gone on, so it stepped down.", "", ""},
+		}, Healthy, "n1 woke up and thought that it still led. The others had moved on, so it stepped down.", "", ""},
 		"a dead node opens its replicas": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.lead(3, "n2", 0)
@@ -356,8 +356,8 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.gone["n2"], a.gone["n3"] = true, true
 			return a.pass(250)
-		}, Critical, "Nothing can be written or read: n2 and n3 do not answer, and 1 of 3 is not a majority.",
-			"Nothing is lost: it goes on when one of them is back.", "raftkv node start n2"},
+		}, Critical, "Nothing can be written or read: n2 and n3 are not responding, and 1 of 3 is not a majority.",
+			"No data is lost. Service resumes when one of them is back.", "raftkv node start n2"},
 		"nodes tell of a fault before the status does": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.slow, a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
@@ -367,7 +367,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
 			return a.pass(500)
-		}, Degraded, "Nobody has led group 1 for 0.50 s: the others are choosing a new leader.", "Commands for its keys wait. n1 has not answered for 0.50 s. Clients waited 0.50 s. Nothing was lost.", ""},
+		}, Degraded, "Group 1 has had no leader for 0.50 s: an election is in progress.", "Requests for its keys are waiting. n1 has not responded for 0.50 s. Clients waited 0.50 s. Nothing was lost.", ""},
 		"a leader that is cut off steps down before the next one is elected": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
@@ -375,13 +375,13 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n3", 500)
 			a.reigns["n1"][0].ToMS = a.now - 100
 			return a.pass(1000)
-		}, Degraded, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s. Nothing was lost.", "n3 leads group 1 since then. Clients that ask n1 get errors until it is back.", ""},
+		}, Degraded, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s. Nothing was lost.", "n3 now leads group 1. Requests to n1 fail until it is back.", ""},
 		"none is left": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"], a.gone["n2"], a.gone["n3"] = true, true, true
 			return a.pass(5000)
-		}, Critical, "Nothing can be written or read: n1, n2 and n3 do not answer, and 0 of 3 is not a majority.",
-			"Nothing is lost: it goes on when 2 of them are back.", "raftkv node start n1"},
+		}, Critical, "Nothing can be written or read: n1, n2 and n3 are not responding, and 0 of 3 is not a majority.",
+			"No data is lost. Service resumes when 2 of them are back.", "raftkv node start n1"},
 		"slots move": {func(a *fakeCluster) Headline {
 			a.RecordMigrations([]wire.Migration{{Migration: shard.Migration{From: 1, To: 2, Slots: []shard.Range{{0, 1999}}, Reason: "group 1 is hot"}, Progress: &wire.MoveProgress{Keys: 100, Records: 45}}})
 			return a.pass(1000)
@@ -397,7 +397,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.RecordTraffic(a.now+100, Traffic{On: true, Violations: 1, LastViolation: &Violation{AtMS: a.now + 100, Text: "A read returned a value that a newer write had replaced."}})
 			return a.pass(250)
-		}, Healthy, "All is well: 3 of 3 nodes answer, every key is served.", "1,200 writes and 2,400 reads a second.", ""},
+		}, Healthy, "All is well: 3 of 3 nodes are up and all keys are available.", "1,200 writes and 2,400 reads per second.", ""},
 		"most copies are damaged": {func(a *fakeCluster) Headline {
 			a.pass(1000)
 			a.leaders[1] = ""
@@ -557,13 +557,13 @@ func TestFaultTolerance(t *testing.T) {
 		m.Groups[0].Replicas = append(m.Groups[0].Replicas, shard.Replica{Node: id, ID: id + ".1", Voter: true})
 	}
 	a.RecordMap(m)
-	if say := a.pass(3000); !strings.HasPrefix(say.Detail, "Any one node may die now. ") {
+	if say := a.pass(3000); !strings.HasPrefix(say.Detail, "The cluster can tolerate 1 node failure. ") {
 		t.Errorf("all is well: %+v", say)
 	}
 	a.gone["n3"] = true
 	a.pass(1000)
 	a.lead(3, "n1", 400)
-	if say := a.pass(3000); !strings.Contains(say.Detail, "One more failure stops a group.") {
+	if say := a.pass(3000); !strings.Contains(say.Detail, "Another failure could make keys unavailable.") {
 		t.Errorf("n3 is dead: %+v", say)
 	}
 }

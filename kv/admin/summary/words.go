@@ -41,13 +41,6 @@ func groupList(ids []uint32) string {
 	return "groups " + humanize.List(names)
 }
 
-func doOrDoes(names []string) string {
-	if len(names) == 1 {
-		return "does"
-	}
-	return "do"
-}
-
 func isOrAre(names []string) string {
 	if len(names) == 1 {
 		return "is"
@@ -59,11 +52,11 @@ func isOrAre(names []string) string {
 func FaultToleranceText(nodes int) string {
 	switch nodes {
 	case 0:
-		return "one more failure stops a group"
+		return "another failure could make keys unavailable"
 	case 1:
-		return "any one node may die now"
+		return "the cluster can tolerate 1 node failure"
 	}
-	return fmt.Sprintf("any %d nodes may die now, even at once", nodes)
+	return fmt.Sprintf("the cluster can tolerate %d simultaneous node failures", nodes)
 }
 
 // capitalize begins a sentence. Names of nodes stay as they are.

@@ -184,9 +184,9 @@ func TestRunningNodeIsNotRemoved(t *testing.T) {
 		voters int
 		dead   []string
 	}{
-		"node n1 is empty but still runs":                   {0, nil},
-		"node n1 runs and still votes in group 0; drain it": {3, nil},
-		"because too few other nodes answer":                {3, []string{"n2", "n4"}},
+		"node n1 is drained but still running":                                     {0, nil},
+		"node n1 is running and still votes in group 0; run `raftkv node drain n1": {3, nil},
+		"because too few other nodes are up":                                       {3, []string{"n2", "n4"}},
 	} {
 		m := orderedMap()
 		for i, n := range m.Nodes {

@@ -89,11 +89,11 @@ func (or *Orders) RemoveNode(ctx context.Context, id string, force bool) (reply 
 			return controller.Reply{Epoch: m.Epoch, Changed: unsure || gaveUp}, nil
 		}
 		if g := firstReplica(m, id); g != nil && !force {
-			return reply, kv.Refused("node %s still has replica %s of group %d; drain the node and wait until it is empty", id, g.On(id).ID, g.ID)
+			return reply, kv.Refused("node %s still holds a replica of group %d; run `raftkv node drain %s --wait` first", id, g.ID, id)
 		}
 		switch runs := or.runs(ctx, info); {
 		case runs && firstReplica(m, id) != nil:
-			return reply, kv.Refused("node %s runs with its data; drain the node and wait until it is empty", id)
+			return reply, kv.Refused("node %s is running and has its data; run `raftkv node drain %s --wait` first", id, id)
 		case runs:
 			return reply, mustStop(m, or.cluster.Bulletin().Dead, id)
 		}
@@ -129,7 +129,7 @@ func (or *Orders) RemoveNode(ctx context.Context, id string, force bool) (reply 
 func (or *Orders) stillNeeded(ctx context.Context, m *shard.Map, info *shard.Node, force bool) error {
 	if !force {
 		if waits := or.membership(ctx, m.DataGroups(), info.ID); waits != "" {
-			return kv.Refused("node %s %s: start the nodes that are down, or say --force if its folder is lost for good", info.ID, waits)
+			return kv.Refused("node %s %s: start the nodes that are down, or pass --force if its data is permanently lost", info.ID, waits)
 		}
 		return nil
 	}
@@ -140,7 +140,7 @@ func (or *Orders) stillNeeded(ctx context.Context, m *shard.Map, info *shard.Nod
 	if there, err := or.cluster.Hello(ctx, info.Peer); err == nil && there.Node == info.ID && there.Incarnation != info.Incarnation {
 		return nil
 	}
-	return kv.Refused("other nodes still hear node %s, which may run with its data; stop its process first", info.ID)
+	return kv.Refused("other nodes can still reach node %s, so it may be running with its data; stop its process first", info.ID)
 }
 
 // mustStop returns why a node without replicas of groups with slots cannot be removed
@@ -150,13 +150,12 @@ func mustStop(m *shard.Map, dead []string, id string) error {
 	votes, goes := m.ControllerVote(id, func(n *shard.Node) bool { return !slices.Contains(dead, n.ID) })
 	switch {
 	case goes:
-		return kv.Refused("node %s runs and still votes in group 0; drain it and wait until others do "+
-			"without its vote (raftkv node drain %s --wait), then stop its process", id, id)
+		return kv.Refused("node %s is running and still votes in group 0; run `raftkv node drain %s --wait`, then stop its process", id, id)
 	case votes:
-		return kv.Refused("group 0 still needs the vote of node %s, because too few other nodes answer: "+
+		return kv.Refused("group 0 still needs the vote of node %s, because too few other nodes are up: "+
 			"add a node, or start those that are down, before you stop it", id)
 	}
-	return kv.Refused("node %s is empty but still runs, and would join again; stop its process first", id)
+	return kv.Refused("node %s is drained but still running, and would rejoin; stop its process first", id)
 }
 
 // runs tells whether a node answers with its recorded folder. Another process may have its address by now.

@@ -76,7 +76,7 @@ func CheckUnsafe(name string, enabled bool) error {
 	case name == "":
 		return nil
 	case unsafeNamed(name) == nil:
-		return fmt.Errorf("--unsafe %s: there are %s", name, UnsafeNames())
+		return fmt.Errorf("unknown --unsafe mode %q (modes: %s)", name, UnsafeNames())
 	case !enabled:
 		return fmt.Errorf("--unsafe=%s breaks the node's promises: it is for nodes that run with --enable-faults, and for data that nobody needs", name)
 	}

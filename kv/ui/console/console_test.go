@@ -68,15 +68,15 @@ func TestLocalCluster(t *testing.T) {
 		step{"SET a 1", "OK"}, step{`set greeting "hello\tworld"`, "OK"}, step{"get greeting", `"hello\tworld"`},
 		step{"keys *", "1) \"a\"\n2) \"greeting\""}, step{"dbsize", "(integer) 2"},
 		step{"incr greeting", "(error) ERR value is not an integer"},
-		step{"status", "All is well: 3 of 3 nodes answer, every key is served. ... n3 "},
-		step{"start n1", "n1 runs already"},
+		step{"status", "All is well: 3 of 3 nodes are up and all keys are available. ... n3 "},
+		step{"start n1", "n1 is already running"},
 		step{"kill n1", "kill: n1; undo it with `heal`"},
 		step{"kill n1", "n1 does not run: `start n1`"},
 		step{"get a", `"1"`}, // the others elect a leader
 		step{"faults", "kill n1 ... when healed"},
-		step{"start n1", "n1 serves (pid "},
+		step{"start n1", "n1 is ready (pid "},
 		step{"faults", "no fault is active"},
-		step{"pause n2", "pause: n2"}, step{"resume n2", "n2 goes on"},
+		step{"pause n2", "pause: n2"}, step{"resume n2", "n2 resumed"},
 		step{"pause leader 9", "nobody leads group 9"}, step{"pause leader", "pause: n"}, step{"heal", "healed: pause n"},
 		step{"cut n1 n2 for 1h", "cut n1 n2 for 1h"},
 		step{"heal", "healed: cut n1 n2 for 1h"}, step{"heal", "no fault was active"},
@@ -100,7 +100,7 @@ func TestClusterByAddress(t *testing.T) {
 	c := open(t, console.Options{Addrs: []string{real.At("n1").HTTP}})
 	run(t, c,
 		step{"set a 1", "OK"}, step{"get a", `"1"`},
-		step{"status", "the node answers"},
+		step{"status", "the node is up"},
 		step{"n1 get a", `"1"`}, step{"n9 get a", "there is no command"},
 		step{"snapshot", "n1 has a new snapshot"}, step{"snapshot n9", "there is no node"},
 		step{"node add", "cannot be controlled through its address"},
@@ -149,7 +149,7 @@ func TestNothingWaitsSilently(t *testing.T) {
 		if err := <-done; !errors.Is(err, context.Canceled) {
 			t.Errorf("ended by the user: %v", err)
 		}
-		if !strings.Contains(line, "waits for an answer. Nothing can be written or read: n1 and n2 do not answer, and 1 of 3 is not a majority") {
+		if !strings.Contains(line, "waits for an answer. Nothing can be written or read: n1 and n2 are not responding, and 1 of 3 is not a majority") {
 			return fmt.Errorf("it says %q", line)
 		}
 		return nil

@@ -141,7 +141,7 @@ func (t *task) noReplyError(ctx context.Context, name string, err error) error {
 	}
 	text := fmt.Sprintf("%s was not done. %s", strings.ToUpper(name), o.Headline.Text)
 	if o.Headline.Advice != "" {
-		text += " This helps: " + o.Headline.Advice
+		text += " To fix: " + o.Headline.Advice
 	}
 	return errors.New(text)
 }
