@@ -58,7 +58,11 @@ func (n *Node) countEvent(e wire.Event) {
 
 // tell takes an event from the board, on the controller's leader.
 func (n *Node) tell(term uint64, e wire.Event) {
-	e.Time = eventTime(n.config.Now().UnixMilli())
+	at := n.config.Now()
+	if !e.Time.IsZero() { // the board dates a late report by the system clock, which may differ from the node's
+		at = at.Add(-time.Since(e.Time))
+	}
+	e.Time = eventTime(at.UnixMilli())
 	if n.feed.Tell(term, e) {
 		n.countEvent(e)
 		n.logEvent(e)

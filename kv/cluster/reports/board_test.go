@@ -226,3 +226,21 @@ func TestReturnOfANodeIsNoCut(t *testing.T) {
 		}
 	})
 }
+
+func TestFaultReportedLateKeepsItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got wire.Event
+		b := New(timing.Portable(), func(_ uint64, e wire.Event) { got = e })
+		b.Begin(1, new(Bulletin))
+		var news FaultNews
+		began := time.Now()
+		news.Add(faultinject.Event{Start: true, ID: "f1", Fault: "isolate n1"})
+		time.Sleep(time.Minute)
+		r := Report{Node: "n1", Faults: news.All()}
+		b.HearFaults(r)
+		news.Heard(r.Faults)
+		if !got.Time.Equal(began) || len(news.All()) > 0 {
+			t.Errorf("event at %v, want %v; still pending: %v", got.Time, began, news.All())
+		}
+	})
+}

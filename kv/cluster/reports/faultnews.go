@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
@@ -14,7 +15,12 @@ import (
 // The zero value is ready.
 type FaultNews struct {
 	mu   sync.Mutex
-	list []faultinject.Event
+	list []pendingFault
+}
+
+type pendingFault struct {
+	event faultinject.Event
+	at    time.Time
 }
 
 // mostFaultNews bounds what is kept for a controller that does not answer.
@@ -27,21 +33,31 @@ func (f *FaultNews) Add(e faultinject.Event) {
 	if len(f.list) == mostFaultNews {
 		f.list = f.list[1:]
 	}
-	f.list = append(f.list, e)
+	f.list = append(f.list, pendingFault{e, time.Now()})
 }
 
 // All returns what was not heard yet.
 func (f *FaultNews) All() []faultinject.Event {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Clone(f.list)
+	var events []faultinject.Event
+	for _, p := range f.list {
+		if age := time.Since(p.at); age > ReportInterval {
+			p.event.Age = age
+		}
+		events = append(events, p.event)
+	}
+	return events
 }
 
 // Heard drops what has been told.
 func (f *FaultNews) Heard(told []faultinject.Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.list = slices.DeleteFunc(f.list, func(e faultinject.Event) bool { return slices.Contains(told, e) })
+	for _, e := range told {
+		e.Age = 0
+		f.list = slices.DeleteFunc(f.list, func(p pendingFault) bool { return p.event == e })
+	}
 }
 
 // faultsTold remembers which faults' begin and end the board has told: a fault on
@@ -75,6 +91,9 @@ func (b *Board) HearFaults(r Report) {
 		out := wire.Event{Kind: wire.EventFault, Node: r.Node, Text: fmt.Sprintf("fault %s begins: %s", e.ID, e.Fault)}
 		if !e.Start {
 			out.Text, out.Reason = fmt.Sprintf("fault %s ends: %s", e.ID, e.Fault), e.Reason
+		}
+		if e.Age > 0 {
+			out.Time = time.Now().Add(-e.Age)
 		}
 		b.tell(b.term, out)
 	}

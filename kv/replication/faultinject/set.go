@@ -74,6 +74,8 @@ type Event struct {
 	ID     string
 	Fault  string
 	Reason string // of an end: why now
+	// Age is set in a late report to the controller. It is no timestamp because the nodes' clocks may differ.
+	Age time.Duration `json:",omitempty"`
 }
 
 // Set is the faults of one node. Its methods may be called from any goroutine.
