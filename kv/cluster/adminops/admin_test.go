@@ -147,14 +147,15 @@ func TestMayDrain(t *testing.T) {
 		copies   int    // if it is forced
 		says     string // if it is not
 	}{
-		"enough remain":         {4, "", nil, 3, "n4", 0, ""},
-		"as many as copies":     {3, "", nil, 2, "n3", 0, ""},
-		"two remain":            {3, "", nil, 3, "n3", 2, "2 usable nodes would remain (alive and not draining), and groups have 3 replicas: add a node first (raftkv serve --join ...), or say --force"},
+		"enough remain":     {4, "", nil, 3, "n4", 0, ""},
+		"as many as copies": {3, "", nil, 2, "n3", 0, ""},
+		"two remain": {3, "", nil, 3, "n3", 2, "2 usable nodes would remain for 3 replicas: add a node first " +
+			"(`raftkv node add` locally, `raftkv serve --join` elsewhere), or pass --force"},
 		"another drains":        {4, "n4", nil, 3, "n3", 2, "2 usable nodes would remain"},
-		"another is dead":       {4, "", []string{"n4"}, 3, "n3", 2, "2 usable nodes would remain"},
+		"another is dead":       {4, "", []string{"n4"}, 3, "n3", 2, "2 usable nodes would remain for 3 replicas (n4 is not responding)"},
 		"the dead one of four":  {4, "", []string{"n4"}, 3, "n4", 0, ""},
 		"the dead one of three": {3, "", []string{"n3"}, 3, "n3", 2, "2 usable nodes would remain"},
-		"one remains":           {3, "n3", nil, 2, "n2", 1, "1 usable node would remain (alive and not draining), and groups have 2 replicas"},
+		"one remains":           {3, "n3", nil, 2, "n2", 1, "1 usable node would remain for 2 replicas (n3 is draining)"},
 		"none remains":          {2, "n2", nil, 1, "n1", -1, "without n1 no usable node would remain"},
 		"no group yet":          {3, "", nil, 0, "n3", 0, ""},
 		"no such node":          {3, "", nil, 3, "n9", -1, "there is no node n9"},

@@ -3,6 +3,7 @@ package adminops
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/balancer/plan"
@@ -62,12 +63,32 @@ func mayDrain(m *shard.Map, dead []string, id string, force bool) (copies int, e
 	}
 	switch {
 	case left == 0:
-		return 0, kv.Refused("without %s no usable node would remain (alive and not draining) to take over: add a node first (raftkv serve --join ...)", id)
+		return 0, kv.Refused("without %s no usable node would remain%s: %s", id, unusableNodes(m, dead, id), addNodeAdvice)
 	case left >= have:
 		return 0, nil
 	case !force:
-		return 0, kv.Refused("%s would remain (alive and not draining), and groups have %s: add a node first (raftkv serve --join ...), "+
-			"or say --force to go on with fewer copies", humanize.Count(left, "usable node"), humanize.Count(have, "replica"))
+		return 0, kv.Refused("%s would remain for %s%s: %s, or pass --force to continue with fewer replicas",
+			humanize.Count(left, "usable node"), humanize.Count(have, "replica"), unusableNodes(m, dead, id), addNodeAdvice)
 	}
 	return shard.CopiesOn(m.WantedCopies(), left), nil
+}
+
+const addNodeAdvice = "add a node first (`raftkv node add` locally, `raftkv serve --join` elsewhere)"
+
+// unusableNodes explains in parentheses which nodes besides id cannot take replicas, or returns "".
+func unusableNodes(m *shard.Map, dead []string, id string) string {
+	var reasons []string
+	for _, n := range m.Nodes {
+		switch {
+		case n.ID == id:
+		case n.State == shard.Draining:
+			reasons = append(reasons, n.ID+" is draining")
+		case slices.Contains(dead, n.ID):
+			reasons = append(reasons, n.ID+" is not responding")
+		}
+	}
+	if len(reasons) == 0 {
+		return ""
+	}
+	return " (" + humanize.List(reasons) + ")"
 }
