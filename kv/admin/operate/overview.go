@@ -9,13 +9,33 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
 
 // Overview is the cluster at one moment: the scene that the page shows, too.
-type Overview struct{ summary.Scene }
+type Overview struct {
+	summary.Scene
+	paused []string // local nodes whose process is paused
+}
+
+// newOverview adds the process states of a local cluster. Over the network, a paused node looks like a hung one.
+func (c *Target) newOverview(s summary.Scene) Overview {
+	o := Overview{Scene: s}
+	for _, n := range s.Nodes {
+		if c.Local == nil || n.State != summary.Unresponsive {
+			continue
+		}
+		local, err := c.Local.Node(n.ID)
+		if err == nil && local.State() == localcluster.Paused {
+			o.paused = append(o.paused, n.ID)
+			o.Headline.Advice = cmp.Or(o.Headline.Advice, c.Command("node", "resume", n.ID))
+		}
+	}
+	return o
+}
 
 // Overview returns the current state of the cluster. It fails if no node answers.
 func (c *Target) Overview(ctx context.Context) (Overview, error) {
@@ -23,7 +43,7 @@ func (c *Target) Overview(ctx context.Context) (Overview, error) {
 		return Overview{}, err
 	}
 	s, err := c.watcher().FirstScene(ctx)
-	return Overview{s}, err
+	return c.newOverview(s), err
 }
 
 // watchInterval is how often Watch shows the cluster.
@@ -44,7 +64,7 @@ func (c *Target) Watch(ctx context.Context, show func(Overview) error) error {
 		}
 		last = time.Now()
 		s.Events, events = events, nil
-		return show(Overview{*s})
+		return show(c.newOverview(*s))
 	})
 }
 

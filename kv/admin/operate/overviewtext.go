@@ -3,6 +3,7 @@ package operate
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -48,7 +49,11 @@ func (o *Overview) Write(out io.Writer) error {
 	versions := Versions{}
 	for i, n := range o.Nodes {
 		versions.Add(n.ID, n.Version)
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", n.ID, o.roleText(n), keys.cell(i), memory.cell(i), n.Redis)
+		role := o.roleText(n)
+		if n.Draining {
+			role += ", draining"
+		}
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", n.ID, role, keys.cell(i), memory.cell(i), n.Redis)
 	}
 	versions.Print(w, "  ")
 	return w.Flush()
@@ -79,6 +84,9 @@ const maxNamedGroups = 5
 
 // roleText describes a node's role.
 func (o *Overview) roleText(n summary.Node) string {
+	if slices.Contains(o.paused, n.ID) {
+		return "is paused"
+	}
 	if why := n.State.UnavailableReason(); why != "" {
 		return why
 	}

@@ -53,6 +53,8 @@ func effectSince(s *Scene, b *FaultRecord) string {
 		return fmt.Sprintf(" Clients got %s lately.", humanize.Count(b.Errors, "error"))
 	case waited > 0:
 		return fmt.Sprintf(" Clients waited up to %s for a new leader.", lasted(waited))
+	case slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State == CutOff || n.State == Unresponsive }):
+		return "" // requests to that node fail or hang
 	}
 	return " Clients do not notice it."
 }

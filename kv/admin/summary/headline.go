@@ -60,6 +60,9 @@ func healthyHeadline(s *Scene) Headline {
 	if len(s.Nodes) == 1 {
 		say.Text = "All is well: the node is up and all keys are available."
 	}
+	if slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Unsafe != "" }) {
+		say.Text = "UNSAFE mode: all nodes are up, but replies may be wrong."
+	}
 	if s.FaultTolerance >= 0 && len(s.Nodes) > 1 {
 		say.Detail = capitalize(FaultToleranceText(s.FaultTolerance)) + ". "
 	}

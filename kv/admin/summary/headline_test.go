@@ -15,3 +15,20 @@ func TestSentenceCountsLostJobs(t *testing.T) {
 		t.Errorf("a node is dead: %+v", say)
 	}
 }
+
+func TestUnsafeClusterIsNotCalledWell(t *testing.T) {
+	s := &Scene{AtMS: began, Nodes: []Node{{ID: "n1", State: Up, Unsafe: "stale-reads"}}, Groups: []Group{{ID: 1, Leader: "n1"}}}
+	if say := Summarize(s); !strings.HasPrefix(say.Text, "UNSAFE") {
+		t.Errorf("headline: %+v", say)
+	}
+}
+
+func TestFaultIsNotCalledUnnoticedWhileRequestsFail(t *testing.T) {
+	s := &Scene{
+		AtMS: 10_000, Nodes: []Node{{ID: "n1", State: CutOff}, {ID: "n2", State: Up}}, Groups: []Group{{ID: 1, Leader: "n2"}},
+		Faults: []FaultRecord{{Spec: "delay n1 100ms", Text: "messages delayed by 100ms"}},
+	}
+	if say := Summarize(s); !strings.Contains(say.Detail, "Requests to n1 fail") || strings.Contains(say.Detail, "do not notice") {
+		t.Errorf("headline: %+v", say)
+	}
+}

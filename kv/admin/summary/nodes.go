@@ -9,6 +9,7 @@ import (
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
+	"raftkv/shard"
 )
 
 const (
@@ -186,6 +187,9 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		is := Node{
 			ID: id, Redis: n.status.Redis, HTTP: n.status.HTTP, State: n.state, SinceMS: n.since, PreviousState: n.previousState, Leads: []uint32{},
 			Memory: n.status.Memory, Disk: n.status.Disk, LacksUsers: c.lacksUsers(id), JoinedMS: n.joinedAt, DrainedMS: n.drainedAt,
+		}
+		if mapped := c.shardMap.Node(id); mapped != nil {
+			is.Draining = mapped.State == shard.Draining
 		}
 		switch {
 		case n.is(Up, Starting, CutOff):

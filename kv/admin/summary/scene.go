@@ -142,6 +142,8 @@ type Node struct {
 	// JoinedMS and DrainedMS are when the observer saw the node join, and its drain begin; 0: it did not.
 	JoinedMS  int64 `json:"joined_ms,omitempty"`
 	DrainedMS int64 `json:"drained_ms,omitempty"`
+	// Draining is the node's state in the shard map, even if the drain began before the observer did.
+	Draining bool `json:"draining,omitempty"`
 }
 
 // Link is the connection of two nodes.
