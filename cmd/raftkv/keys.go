@@ -62,20 +62,33 @@ func (a *admin) onKeys(cmd *cobra.Command, do func(context.Context, *keyspace) e
 	}
 	defer keys.Close()
 	c := keys.cluster
+	reported := ""
 	end := reportPeriodically(ctx, func() {
-		if o, err := c.Overview(ctx); err == nil {
-			fmt.Fprintf(cmd.ErrOrStderr(), "waiting for an answer. %s\n", o.Headline.Text)
+		o, err := c.Overview(ctx)
+		if err == nil && o.Headline.Text != reported {
+			reported = o.Headline.Text
+			fmt.Fprintf(cmd.ErrOrStderr(), "Waiting for a reply. %s\n", reported)
 		}
 	})
 	err = do(ctx, keys)
 	end()
-	if said := kv.ReplyError(""); err == nil || errors.As(err, &said) && !errors.Is(err, client.ErrUncertain) || ctx.Err() != nil {
+	// A timeout wraps the last attempt's reply, such as MOVED, which does not explain it.
+	timedOut, uncertain := errors.Is(err, context.DeadlineExceeded), errors.Is(err, client.ErrUncertain)
+	if said := kv.ReplyError(""); err == nil || errors.As(err, &said) && !uncertain && !timedOut || ctx.Err() != nil {
 		return err
 	}
-	if o, looked := c.Overview(ctx); looked == nil && o.Headline.Severity != summary.Healthy {
-		return fmt.Errorf("%w. %s", err, o.Headline.Text)
+	o, failed := c.Overview(ctx)
+	if failed != nil || o.Headline.Severity == summary.Healthy {
+		return err
 	}
-	return err
+	// del may have deleted some of its keys, and its error names the others.
+	if timedOut && !uncertain && o.Headline.Severity == summary.Critical && cmd.Name() != "del" {
+		err = fmt.Errorf("%s timed out and had no effect", cmd.Name())
+	}
+	if o.Headline.Advice != "" {
+		return fmt.Errorf("%w. %s\nTo fix: %s", err, o.Headline.Text, o.Headline.Advice)
+	}
+	return fmt.Errorf("%w. %s", err, o.Headline.Text)
 }
 
 // errMissing is said of keys that do not exist, as a command's result.

@@ -16,6 +16,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/platform/humanize"
 )
 
@@ -155,6 +156,9 @@ func newDown() *cobra.Command {
 				return err
 			}
 			n, err := c.StopUntil(cmd.Context(), operate.StopGrace)
+			if _, addr := datadir.Whose(local.data); errors.Is(err, localcluster.ErrNoCluster) && addr == "" {
+				return fmt.Errorf("%w in %s; pass the cluster's directory with --data", localcluster.ErrNoCluster, c.Dir())
+			}
 			if err != nil {
 				return err
 			}

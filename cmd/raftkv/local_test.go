@@ -2,6 +2,7 @@ package main
 
 import (
 	"net"
+	"strings"
 	"testing"
 
 	"raftkv/kv/admin/localcluster"
@@ -18,4 +19,21 @@ func TestNodeStartSaysThatItsPortIsTaken(t *testing.T) {
 	defer l.Close()
 	want(t, exitFailure, []string{"uses port", "nothing was started", "stop the process that uses them"}, "node", "start", "n1", "--data", data)
 	wantAll(t, data, localcluster.Dead)
+}
+
+func TestDownWithoutCluster(t *testing.T) {
+	r := want(t, exitFailure, []string{"no cluster found", "--data"}, "down", "--data", t.TempDir())
+	if strings.Contains(r.stderr, "raftkv up") {
+		t.Errorf("down advises starting a cluster: %s", r.stderr)
+	}
+}
+
+func TestUpAdvisesRestartOnlyAfterFailure(t *testing.T) {
+	for reason, advised := range map[string]bool{"exit code 0": false, "signal: killed": true} {
+		var out strings.Builder
+		new(upOptions).report(&out, localcluster.Event{Node: localcluster.Node{ID: "n1"}, Change: localcluster.Ended, Reason: reason})
+		if strings.Contains(out.String(), "restart it") != advised {
+			t.Errorf("after %q: %s", reason, &out)
+		}
+	}
 }

@@ -198,7 +198,7 @@ cannot serve clients, for example while it is starting or has no quorum.`,
 				} else if ready {
 					fmt.Fprintf(cmd.OutOrStdout(), "%s is ready\n", addr)
 				} else {
-					fmt.Fprintf(cmd.OutOrStdout(), "%s is well\n", addr)
+					fmt.Fprintf(cmd.OutOrStdout(), "%s is alive (use --ready to check that it can serve clients)\n", addr)
 				}
 			}
 			return errors.Join(ill...)
@@ -234,7 +234,8 @@ To undo it, drain the node, stop it, and remove it.`,
 			if err != nil {
 				return err
 			}
-			return where.say(cmd, n, "%s is ready: redis %s, http %s, peer %s (pid %d)", n.ID, n.Redis, n.HTTP, n.Peer, n.PID)
+			return where.say(cmd, n, "%s is ready: redis %s, http %s, peer %s (pid %d)\n"+
+				"The balancer may now move data to it and create a new group.", n.ID, n.Redis, n.HTTP, n.Peer, n.PID)
 		},
 	}
 	where.local.add(cmd.Flags())

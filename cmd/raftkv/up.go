@@ -108,7 +108,11 @@ An existing cluster restarts with its data and settings; flags override the save
 			if nodes, err := c.Nodes(); err == nil {
 				warnUnsafe(cmd.ErrOrStderr(), unsafeOf(nodes)) // now, or at an earlier start
 			}
-			return o.up(cmd.Context(), c, o.textOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()))
+			out := o.textOutput(cmd.OutOrStdout(), cmd.ErrOrStderr())
+			if o.detach && o.page != 0 && cmd.Flags().Changed("ui-port") {
+				fmt.Fprintln(out, "--ui-port has no effect with --detach: each node serves the web UI on its HTTP port.")
+			}
+			return o.up(cmd.Context(), c, out)
 		},
 	}
 	f := cmd.Flags()
@@ -332,6 +336,9 @@ func (o *upOptions) report(out io.Writer, e localcluster.Event) {
 	switch e.Change {
 	case localcluster.Ended:
 		text = fmt.Sprintf("%s exited: %s (pid %d); restart it with `%s`", n.ID, e.Reason, n.PID, o.advice("node", "start", n.ID))
+		if e.Reason == localcluster.CleanExitReason {
+			text = fmt.Sprintf("%s stopped (pid %d)", n.ID, n.PID)
+		}
 	case localcluster.Stopped:
 		text += fmt.Sprintf("; resume it with `%s`", o.advice("node", "resume", n.ID))
 	}

@@ -30,9 +30,12 @@ type Event struct {
 	Reason string // of Ended: "signal: killed", "exit code 0", or what its log tells
 }
 
+// CleanExitReason is the Event.Reason of a node that was asked to stop, for example during a restart.
+const CleanExitReason = "exit code 0"
+
 // reasons says how a process has ended whose exit code only its parent gets.
 var reasons = map[wire.ExitKind]string{
-	wire.CleanExit: "it was stopped",
+	wire.CleanExit: CleanExitReason,
 	wire.Crashed:   "killed, or crashed",
 	"":             "cause unknown: another process started it",
 }
@@ -156,5 +159,5 @@ func (p *Process) reason() string {
 	if err := p.Err(); err != nil {
 		return err.Error()
 	}
-	return "exit code 0"
+	return CleanExitReason
 }
