@@ -17,7 +17,8 @@ func TestNodeStartSaysThatItsPortIsTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	want(t, exitFailure, []string{"uses port", "nothing was started", "stop the process that uses them"}, "node", "start", "n1", "--data", data)
+	want(t, exitFailure, []string{"uses port", "nothing was started", "stop the process that uses them"},
+		"node", "start", "n1", "--data", data)
 	wantAll(t, data, localcluster.Dead)
 }
 

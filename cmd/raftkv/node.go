@@ -88,9 +88,9 @@ func newNodeList() *cobra.Command {
 		Long: `Show all nodes of the cluster. A node is active, draining (its replicas and leaderships move to other
 nodes) or dead (unreachable from the node that you query).
 
-Every node has a replica of group 0, the metadata group, which stores the shard map. METADATA shows
-the node's role in it: leader, voter or non-voter. A dead node's vote may be reassigned until it
-returns. REPLICAS, LEADERS and SLOTS count only the data groups.`,
+Every node has a replica of group 0, the metadata group, which stores the shard map. META shows
+the node's role in it: leader, voter or learner (no vote). A dead node's vote may be reassigned until
+it returns. REPLICAS, LEADERS and SLOTS count only the data groups.`,
 		Example: `  raftkv node list
   raftkv node list --addr 127.0.0.1:8002
   raftkv node list --json | jq '.[] | select(.state != "active")'`,
@@ -157,8 +157,8 @@ func (v view) votesInRaft(group uint32, node string) bool {
 
 func printNodes(out io.Writer, nodes []listedNode) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NODE\tSTATE\t"+placeHeader+"\tMETADATA\tREPLICAS\tLEADERS\tSLOTS")
-	roles := map[string]string{"leads": "leader", "votes": "voter", "copy": "non-voter", "none": "none"}
+	fmt.Fprintln(t, "NODE\tSTATE\t"+placeHeader+"\tMETA\tREPLICAS\tLEADERS\tSLOTS")
+	roles := map[string]string{"leads": "leader", "votes": "voter", "copy": "learner", "none": "none"}
 	for _, n := range nodes {
 		state := n.State
 		if state == stateDead && n.Draining {

@@ -99,9 +99,9 @@ func (f *fakeNode) addr() string { return "--addr=" + strings.TrimPrefix(f.URL, 
 func TestNodeAndGroupTables(t *testing.T) {
 	f := newFakeNode(t)
 	f.m.Groups[0].Replicas = append(f.m.Groups[0].Replicas, shard.Replica{Node: "n2", ID: "n2.1", Voter: true})
-	const nodes = `NODE  STATE           REDIS,HTTP,PEER           METADATA  REPLICAS  LEADERS  SLOTS
-n1    active          127.0.0.1:7001,8001,9001  leader    2         1        16383
-n2    dead, draining  127.0.0.1:7002,8002,9002  voter     1         0        0
+	const nodes = `NODE  STATE           REDIS,HTTP,PEER           META    REPLICAS  LEADERS  SLOTS
+n1    active          127.0.0.1:7001,8001,9001  leader  2         1        16383
+n2    dead, draining  127.0.0.1:7002,8002,9002  voter   1         0        0
 `
 	if got := call(t, "node", "list", f.addr()); got.stdout != nodes {
 		t.Errorf("got\n%s\nwant\n%s", got.stdout, nodes)
@@ -121,7 +121,8 @@ func TestOrders(t *testing.T) {
 	for _, test := range []struct{ args, answer, order, says string }{
 		{"node drain n1", did, "POST /v1/nodes/n1/drain", "n1 is draining;"},
 		{"node drain n1", nothing, "POST /v1/nodes/n1/drain", "n1 is already draining"},
-		{"node drain n1 --force", `{"epoch":8,"changed":true,"copies":2}`, `POST /v1/nodes/n1/drain {"force":true}`, "still has; groups keep at most 2 replicas\n"},
+		{"node drain n1 --force", `{"epoch":8,"changed":true,"copies":2}`, `POST /v1/nodes/n1/drain {"force":true}`,
+			"`; groups keep at most 2 replicas\n"},
 		{"node undrain n1", did, "POST /v1/nodes/n1/undrain", "n1 is active"},
 		{"node undrain n1", nothing, "POST /v1/nodes/n1/undrain", "n1 is not draining"},
 		{"node undrain n1 --json", did, "POST /v1/nodes/n1/undrain", did},
@@ -183,7 +184,7 @@ func TestOrderRefused(t *testing.T) {
 	want(t, exitFailure, []string{"raftkv: group 1 still owns slots"}, "group", "remove", "1", f.addr())
 	f.code, f.answer = http.StatusUnauthorized, `{"code":"NOAUTH","error":"NOAUTH give the node's password"}`
 	t.Setenv(passwordFileVariable, filepath.Join(t.TempDir(), "none"))
-	want(t, exitFailure, []string{"set RAFTKV_PASSWORD", "RAFTKV_PASSWORD_FILE gives none: "}, "balance", "off", f.addr())
+	want(t, exitFailure, []string{"set RAFTKV_PASSWORD", "cannot read a password from RAFTKV_PASSWORD_FILE: "}, "balance", "off", f.addr())
 	t.Setenv(passwordVariable, "secret")
 	f.orders, f.code, f.answer = nil, http.StatusOK, `{"epoch":8}`
 	want(t, 0, nil, "balance", "off", f.addr())

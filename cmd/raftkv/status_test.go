@@ -41,8 +41,8 @@ group 1: leader n1, term 7, slots 0-16383, 12 keys
 REPLICA  ROLE     APPLIED  COMMIT  LAST  MATCH
 n1       leader   100      101     102   -
 n2       unknown  -        -       -     95
-REPLICA  DATA    LOG  HISTORY       SNAPSHOT
-n1       20 KiB  5 B  2m0s, 20 KiB  at 90, 77 B, 1m0s ago
+REPLICA  DATA    LOG  HISTORY             SNAPSHOT
+n1       20 KiB  5 B  last 2m0s (20 KiB)  at 90, 77 B, 1m0s ago
 
 n2: connection refused
 `

@@ -37,7 +37,8 @@ func TestOverview(t *testing.T) {
   n3  follower                        26 MiB RAM  127.0.0.1:7003
 `},
 		"trouble comes first": {func(o *Overview) {
-			o.Headline = summary.Headline{Severity: summary.Degraded, Text: "n1 died 3 s ago.", Detail: "n3 now leads group 1.", Advice: "raftkv node start n1"}
+			o.Headline = summary.Headline{Severity: summary.Degraded, Text: "n1 died 3 s ago.", Detail: "n3 now leads group 1.",
+				Advice: "raftkv node start n1"}
 			o.Nodes[0].State, o.Nodes[0].Leads, o.Groups[0].Leader, o.Groups[0].Keys = summary.Dead, nil, "", 0
 			o.Nodes[1].Problem, o.Nodes[2].Unsafe = "the disk is slow", "no-fsync"
 			o.Faults = []summary.FaultRecord{{Spec: "kill n1"}, {Spec: "drop 1% for 10s", UntilMS: now + 7000}, {Spec: "over", ToMS: now}, {Text: "n1 dead"}}

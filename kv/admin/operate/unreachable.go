@@ -26,7 +26,7 @@ var errInterrupted = errors.New("interrupted")
 const httpToHTTPSMessage = "Client sent an HTTP request to an HTTPS server"
 
 func needsTLS(addr string) error {
-	return nodeError{fmt.Errorf("%s requires TLS: pass --tls-ca FILE, the CA certificate that signed the node's certificate", addr), badAddress}
+	return nodeError{fmt.Errorf("%s requires TLS: pass --tls-ca FILE, the certificate of the node's CA", addr), badAddress}
 }
 
 // explainUnreachable explains to the user why an address did not answer.

@@ -13,7 +13,8 @@ func TestAllNodesThatMustReturnAreNamed(t *testing.T) {
 		s.Groups = append(s.Groups, Group{ID: uint32(i + 1), Slots: 4096, Replicas: replicas})
 	}
 	say := leaderlessIssues(s)[0].headline
-	if !strings.Contains(say.Text, "n2, n3 and n4 are not responding") || say.Detail != "No data is lost. Service resumes when n2 and n3 are back." {
+	if !strings.Contains(say.Text, "n2, n3 and n4 are not responding") ||
+		say.Detail != "No data is lost. Service resumes when n2 and n3 are back." {
 		t.Errorf("%+v", say)
 	}
 }

@@ -203,7 +203,8 @@ func TestSummarize(t *testing.T) {
 			a.gone["n1"] = true
 			a.leaders[1] = ""
 			return a.pass(1000)
-		}, Degraded, "Group 1 has had no leader for 1 s: an election is in progress.", "Requests for its keys are waiting. n1 died 1 s ago. Clients waited 1.0 s. Nothing was lost.", ""},
+		}, Degraded, "Group 1 has had no leader for 1 s: an election is in progress.",
+			"Requests for its keys are waiting. n1 died 1 s ago. Clients waited 1.0 s. Nothing was lost.", ""},
 		"an event tells of the new leader first": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -221,7 +222,8 @@ func TestSummarize(t *testing.T) {
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(1000)
-		}, Degraded, "Group 2 has had no leader for 1 s: an election is in progress.", "Requests for its keys are waiting. n1 died 1 s ago. Not all its groups have a new leader yet. Nothing was lost.", ""},
+		}, Degraded, "Group 2 has had no leader for 1 s: an election is in progress.",
+			"Requests for its keys are waiting. n1 died 1 s ago. Not all its groups have a new leader yet. Nothing was lost.", ""},
 		"a node is cut off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"] = true
@@ -229,7 +231,8 @@ func TestSummarize(t *testing.T) {
 			a.now += 500
 			a.lead(1, "n3", 500)
 			return a.pass(6000)
-		}, Degraded, "n1 has been cut off from the others for 6 s. Clients waited 0.50 s. Nothing was lost.", "n3 now leads group 1. Requests to n1 fail until it is back.", ""},
+		}, Degraded, "n1 has been cut off from the others for 6 s. Clients waited 0.50 s. Nothing was lost.",
+			"n3 now leads group 1. Requests to n1 fail until it is back.", ""},
 		"no majority": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.gone["n3"] = true, true
@@ -268,7 +271,8 @@ func TestSummarize(t *testing.T) {
 		"a full disk": {func(a *fakeCluster) Headline {
 			a.problem["n2"] = "the disk is nearly full: 12 MB are free"
 			return a.pass(5000)
-		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.", "Free some disk space; writes resume automatically.", ""},
+		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.",
+			"Free some disk space; writes resume automatically.", ""},
 		"a link is cut without a fault": {func(a *fakeCluster) Headline {
 			a.degraded = map[string]string{"n2": "it cannot reach n1"}
 			return a.pass(5000)
@@ -367,7 +371,8 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
 			return a.pass(500)
-		}, Degraded, "Group 1 has had no leader for 0.50 s: an election is in progress.", "Requests for its keys are waiting. n1 has not responded for 0.50 s. Clients waited 0.50 s. Nothing was lost.", ""},
+		}, Degraded, "Group 1 has had no leader for 0.50 s: an election is in progress.",
+			"Requests for its keys are waiting. n1 has not responded for 0.50 s. Clients waited 0.50 s. Nothing was lost.", ""},
 		"a leader that is cut off steps down before the next one is elected": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
@@ -375,7 +380,8 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n3", 500)
 			a.reigns["n1"][0].ToMS = a.now - 100
 			return a.pass(1000)
-		}, Degraded, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s. Nothing was lost.", "n3 now leads group 1. Requests to n1 fail until it is back.", ""},
+		}, Degraded, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s. Nothing was lost.",
+			"n3 now leads group 1. Requests to n1 fail until it is back.", ""},
 		"none is left": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"], a.gone["n2"], a.gone["n3"] = true, true, true

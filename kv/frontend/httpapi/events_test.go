@@ -90,8 +90,10 @@ func TestEventForms(t *testing.T) {
 		{"&since=2.0", "Accept", "application/x-ndjson", 200, "application/x-ndjson", data + "\n"},
 		{"&since=now&format=json", "Last-Event-ID", "2.0", 200, "application/x-ndjson", data + "\n"},
 		{"&since=now", "Accept", "text/event-stream", 200, "text/event-stream", "id: 3.0\n\n"},
-		{"&since=yesterday", "Accept", "*/*", 400, "application/json", `{"code":"ERR","error":"ERR since: invalid event ID \"yesterday\": use now, or an ID from 'raftkv events --json'"}` + "\n"},
-		{"&since=1.-1", "Accept", "*/*", 400, "application/json", `{"code":"ERR","error":"ERR since: invalid event ID \"1.-1\": use now, or an ID from 'raftkv events --json'"}` + "\n"},
+		{"&since=yesterday", "Accept", "*/*", 400, "application/json",
+			`{"code":"ERR","error":"ERR since: invalid event ID \"yesterday\": use now, or an ID from 'raftkv events --json'"}` + "\n"},
+		{"&since=1.-1", "Accept", "*/*", 400, "application/json",
+			`{"code":"ERR","error":"ERR since: invalid event ID \"1.-1\": use now, or an ID from 'raftkv events --json'"}` + "\n"},
 	} {
 		response := open(t, url+test.query, test.header, test.value)
 		body, err := io.ReadAll(response.Body)

@@ -149,7 +149,8 @@ func TestNothingWaitsSilently(t *testing.T) {
 		if err := <-done; !errors.Is(err, context.Canceled) {
 			t.Errorf("ended by the user: %v", err)
 		}
-		if !strings.Contains(line, "waits for an answer. Nothing can be written or read: n1 and n2 are not responding, and 1 of 3 is not a majority") {
+		if !strings.Contains(line,
+			"waits for an answer. Nothing can be written or read: n1 and n2 are not responding, and 1 of 3 is not a majority") {
 			return fmt.Errorf("it says %q", line)
 		}
 		return nil
