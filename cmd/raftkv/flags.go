@@ -195,8 +195,8 @@ func (h *holding) do(ctx context.Context, keys *keyspace, words ...string) (kv.R
 
 // environmentHelp ends the help of every command that has flags.
 const environmentHelp = `
-Every flag can be given as environment variable too: --log-level is RAFTKV_LOG_LEVEL.
-The flag wins, and --data also wins over RAFTKV_ADDR.
+Every flag can also be set as an environment variable: --log-level is RAFTKV_LOG_LEVEL.
+Flags override environment variables, and --data also overrides RAFTKV_ADDR.
 `
 
 // passwordVariable is how nodes get their password: on a command line it would
@@ -275,7 +275,7 @@ func expandHome(flags *pflag.FlagSet) error {
 // passwordFileVariable names a file with the cluster's password, for every command.
 const passwordFileVariable = passwordVariable + "_FILE"
 
-const userHelp = "user name for RAFTKV_PASSWORD (ACL SETUSER makes users); empty: default"
+const userHelp = "ACL user name for RAFTKV_PASSWORD; empty: the default user"
 
 // passwords are the flags by which a command is given a password, or several valid ones.
 type passwords struct {
@@ -286,7 +286,8 @@ type passwords struct {
 
 func (p *passwords) add(f *pflag.FlagSet, what string) {
 	f.StringVar(&p.password, "password", "", what+"; every user of this machine can see it, so prefer RAFTKV_PASSWORD or --password-file")
-	f.StringVar(&p.passwordFile, "password-file", "", "file with the password in its first line; clients may also use the passwords in further lines; nodes notice changes")
+	f.StringVar(&p.passwordFile, "password-file", "",
+		"password file, reloaded on change; the first line is the primary password, and further lines are also accepted")
 }
 
 // settle reads the file, if one is given, and warns of a password that others can see.
