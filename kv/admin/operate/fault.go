@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,11 +22,29 @@ func (c *Target) InjectFault(ctx context.Context, f faultinject.Fault, force boo
 	if f.OfProcess() {
 		return c.breakProcesses(ctx, f, force)
 	}
+	if f.Kind == faultinject.IsolateLeader || f.Kind == faultinject.Minority || f.Kind == faultinject.Majority {
+		return c.postLeaderFault(ctx, f)
+	}
 	st, err := c.postFault(ctx, f, false, force)
 	if dies := f.Kind == faultinject.TornWrite || f.Kind == faultinject.LostWrite; dies && errors.Is(err, errUnanswered) {
 		return wire.FaultStatus{Fault: f.String(), Nodes: f.Nodes, Result: faultinject.DiedFirst}, nil
 	}
 	return st, err
+}
+
+// postLeaderFault posts a fault for which the receiving node looks up a leader. It prefers a node that is in contact with that
+// leader, because a partitioned node knows none, or a former one.
+func (c *Target) postLeaderFault(ctx context.Context, f faultinject.Fault) (wire.FaultStatus, error) {
+	var group uint32
+	if f.Group != nil {
+		group = *f.Group
+	}
+	_, addr, err := c.statusResolving(ctx, []string{string(faultinject.Isolate), wire.RoleLeader, fmt.Sprint(group)})
+	target := *c
+	if err == nil {
+		target.Addrs = func() ([]string, error) { return []string{addr}, nil }
+	}
+	return target.postFault(ctx, f, false, false)
 }
 
 // postFault asks the nodes to apply a fault, or only to record it if noted is set.
@@ -84,8 +103,30 @@ func WriteFaults(out io.Writer, list []wire.FaultStatus, now time.Time) error {
 
 // ParseFault reads a line in which names such as "leader" may stand for nodes.
 func (c *Target) ParseFault(ctx context.Context, words []string) (faultinject.Fault, error) {
-	return faultinject.ParseNamed(ctx, words, func(ctx context.Context) (status wire.Status, err error) {
-		_, err = c.Fetch(ctx, "/v1/status", &status)
+	return faultinject.ParseNamed(ctx, words, func(ctx context.Context) (wire.Status, error) {
+		status, _, err := c.statusResolving(ctx, words)
 		return status, err
 	})
+}
+
+// statusResolving returns the status and address of the first node that can resolve the names in a fault, or else of the last
+// node that responds. A partitioned node responds, but its status has no leader.
+func (c *Target) statusResolving(ctx context.Context, words []string) (last wire.Status, from string, err error) {
+	err = c.tryEach(ctx, func(addr string) error {
+		var status wire.Status
+		raw, err := c.get(ctx, addr, "/v1/status")
+		if err == nil {
+			err = json.Unmarshal(raw, &status)
+		}
+		if err != nil {
+			return err
+		}
+		last, from = status, addr
+		_, err = faultinject.NamesOf(&status).Parse(words)
+		return err
+	})
+	if from == "" {
+		return last, "", err
+	}
+	return last, from, nil
 }
