@@ -167,8 +167,10 @@ func (f *Finder) addOutages(all []*Incident) []*Incident {
 
 // addClientErrors quotes the alerts that nodes logged during an incident. They may have another cause.
 func (f *Finder) addClientErrors(t *Incident, alerts []*condition) {
+	// An alert that was open when its node went down touches the outage, but is about an earlier time.
+	down := func(node string) bool { return t.Kind == NoQuorum && slices.Contains(t.Nodes, node) }
 	for _, message := range []string{logline.NoLeader, logline.ClientErrors} {
-		i := slices.IndexFunc(alerts, func(s *condition) bool { return s.what == message })
+		i := slices.IndexFunc(alerts, func(s *condition) bool { return s.what == message && !down(s.node) })
 		switch {
 		case i < 0:
 		case message == logline.ClientErrors:
