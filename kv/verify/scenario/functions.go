@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/wire"
@@ -264,16 +266,23 @@ func (r *Runner) logLines(nodes []string) (lines []logLine) {
 	return lines
 }
 
+// internalFields matches the parts of a log line that a report omits. Of a replica's id, it captures the node.
+var internalFields = regexp.MustCompile(` (?:epoch|kind)=\S+| reason=$|( to=n\d+)\.\d+`)
+
 // lastEvents returns the lines of the nodes' logs that best explain a failure.
 func (r *Runner) lastEvents() (shown []string) {
 	const most, clock = 8, len("15:04:05.000")
 	messages := []string{logline.Serves, logline.RaftStepsDown, logline.HandsOver, logline.Fails, logline.CannotStart, logline.Stalled}
 	for _, line := range r.logLines(nodeIDs(r.cluster.Nodes())) {
+		logged, err := time.Parse(time.RFC3339Nano, line.time)
+		if err == nil && logged.Before(r.record.Began) { // Began is zero if the startup itself fails
+			continue
+		}
 		decision := strings.Contains(line.text, " kind=") && line.topic == "membership" // of the controller
 		effect := line.topic == "fault" && strings.Contains(line.text, " group=")       // such as a crash at a step
 		if slices.Contains(messages, line.message) || line.topic == "migration" || line.topic == "snapshot" || decision || effect {
 			_, at, _ := strings.Cut(line.time, "T")
-			shown = append(shown, fmt.Sprintf("%.*s %s %.160s", clock, at, line.node, line.text))
+			shown = append(shown, fmt.Sprintf("%.*s %s %.160s", clock, at, line.node, internalFields.ReplaceAllString(line.text, "$1")))
 		}
 	}
 	return shown[max(len(shown)-most, 0):]

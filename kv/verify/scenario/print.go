@@ -38,6 +38,9 @@ func (r *Result) Title() string {
 // Summary is the one line that every run prints.
 func (r *Result) Summary() string {
 	verdict := map[history.Result]string{history.Correct: "ok", history.Violated: "FAIL", history.Undecided: "undecided"}[r.Verdict]
+	if r.Verdict == history.Undecided && r.Failure != nil {
+		verdict = "ERROR"
+	}
 	line := fmt.Sprintf("%-4s  %s  (%.1f s, %s judged", verdict, r.Title(), r.Took, humanize.Count(r.Operations, "operation"))
 	switch keys := r.Unjudged; {
 	case len(keys) == 1 && keys[0] == "*":
