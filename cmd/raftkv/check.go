@@ -152,10 +152,13 @@ func (o *checkOptions) tell(out io.Writer, report *check.Report, begun time.Time
 		fmt.Fprintf(out, "the schedule, as a scenario: repeat and reduce it with `%s run --shrink %s`; --sim repeats exactly\n",
 			program(), localcluster.ShellQuote(o.scenario))
 	}
-	if o.history != "" || o.addr != "" || len(report.Faults) == 0 && report.Result == history.Correct || !o.local.begun() {
-		return nil
+	if o.history == "" && o.addr == "" && (len(report.Faults) > 0 || report.Result != history.Correct) && o.local.begun() {
+		fmt.Fprintf(out, "to see what the faults did: `%s`\n", o.local.why(begun))
 	}
-	_, err := fmt.Fprintf(out, "what the faults did, by the nodes' logs: `%s`\n", o.local.why(begun))
+	if report.Result != history.Correct {
+		return nil // the command's error is the verdict
+	}
+	_, err := fmt.Fprintln(out, "PASS: no violations found")
 	return err
 }
 
@@ -388,7 +391,11 @@ func printReport(out io.Writer, r *check.Report) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "CHECK\tRESULT\tDETAIL")
 	for _, c := range r.Checks {
-		fmt.Fprintf(t, "%s\t%s\t%s\n", c.Name, resultWords[c.Result], c.Detail)
+		result, detail := resultWords[c.Result], c.Detail
+		if c.Untested {
+			result, detail = "skipped", "no operations of this kind"
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\n", c.Name, result, detail)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -419,7 +426,12 @@ func printInjected(out io.Writer, r *check.Report) {
 	counts := make(map[string]int)
 	failed := ""
 	for _, f := range r.Faults {
-		kind, _, _ := strings.Cut(f.Fault, " ")
+		var kinds []string
+		for part := range strings.SplitSeq(f.Fault, ", ") {
+			kind, _, _ := strings.Cut(part, " ")
+			kinds = append(kinds, kind)
+		}
+		kind := strings.Join(slices.Compact(kinds), "+")
 		if f.Error != "" {
 			kind += " (failed)"
 			failed = cmp.Or(failed, fmt.Sprintf("%s: %s", f.Fault, f.Error))

@@ -1,7 +1,9 @@
 package check
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -55,17 +57,32 @@ func (c *cluster) shardMap(ctx context.Context) (*shard.Map, error) {
 	return m, c.any(ctx, http.MethodGet, "/v1/map", nil, m)
 }
 
+// withoutJSON reduces a node's error response to its message.
+func withoutJSON(err error) error {
+	var body struct{ Error string }
+	refusal, ok := errors.AsType[*nodeclient.Refusal](err)
+	if !ok {
+		return err
+	}
+	_ = json.Unmarshal([]byte(refusal.Text), &body) // any other body is shown as it is
+	return errors.New(cmp.Or(body.Error, refusal.Text))
+}
+
 // awaitReady waits until every node serves linearizable reads.
 func (c *cluster) awaitReady(ctx context.Context) error {
 	for _, addr := range c.http {
+		var reason error
 		for {
 			err := c.ask(ctx, addr, http.MethodGet, "/readyz", nil, nil)
 			if err == nil {
 				break
 			}
+			if reason == nil || ctx.Err() == nil {
+				reason = err
+			}
 			timing.Pause(ctx, 50*time.Millisecond)
 			if ctx.Err() != nil {
-				return fmt.Errorf("%s is not ready: %w", addr, err)
+				return fmt.Errorf("%s is not ready: %w", addr, withoutJSON(reason))
 			}
 		}
 	}

@@ -42,6 +42,8 @@ type Check struct {
 	Name   string         `json:"name"`
 	Result history.Result `json:"result"`
 	Detail string         `json:"detail"` // how much was looked at, or what is wrong first
+	// Untested marks a correct result for which the history had nothing to check.
+	Untested bool `json:"-"`
 }
 
 // Report is what a run has found.
@@ -199,9 +201,13 @@ func (r *Report) conclude() {
 	} else if !r.counts.queues {
 		r.drop(Jobs, LostAnswers)
 	}
+	untested := map[string]bool{
+		Linearizable: n.sets == 0, ExactlyOnce: n.tokens == 0, Acknowledged: n.tokens+n.kept == 0,
+		Counters: n.counters == 0, LockOrder: n.diaries == 0,
+	}
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Result == history.Correct && counted[c.Name] != "" {
-			c.Detail = counted[c.Name]
+			c.Detail, c.Untested = counted[c.Name], untested[c.Name]
 		}
 	}
 	r.Result = history.Correct

@@ -83,8 +83,11 @@ func (r *run) now() int64 { return int64(time.Since(r.began)) }
 func (r *run) await(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if err := r.cluster.awaitReady(ctx); err != nil {
-		return err
+	end := nodeclient.ReportWait(ctx, fmt.Sprintf("all nodes to become ready (up to %v)", limit))
+	err := r.cluster.awaitReady(ctx)
+	end()
+	if err != nil {
+		return fmt.Errorf("%w (see `raftkv status`)", err)
 	}
 	status, err := r.cluster.status(ctx)
 	if err != nil {
@@ -426,6 +429,9 @@ func (r *run) tell(working, judging context.Context) {
 		r.mu.Lock()
 		p.Fault, p.Faults, p.Windows, p.Problem = r.fault, len(r.report.Faults), r.report.Windows, len(r.report.Problems)
 		r.mu.Unlock()
+		if p.Fault != "" { // the report lists a fault only after its end
+			p.Faults++
+		}
 		if !over.IsZero() {
 			p.Judging = time.Since(over) + 1
 		}

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"raftkv/kv/verify/history"
+)
+
+func TestCheckPrintsItsVerdictAndMarksUntestedChecks(t *testing.T) {
+	var b bytes.Buffer
+	ops := []history.Operation{{Call: 1, Return: 2, Steps: []history.Step{{Kind: history.Set, Key: "k", Value: "v"}}}}
+	if err := history.Write(&b, ops); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "history.jsonl")
+	if err := os.WriteFile(path, b.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	want(t, 0, []string{"linearizable         ok", "counters             skipped", "\nPASS: "}, "check", "--history", path)
+	want(t, 0, []string{`"name":"counters","result":"correct"`}, "check", "--history", path, "--json")
+}
