@@ -34,23 +34,23 @@ func newDemo() *cobra.Command {
 		Use:   "demo",
 		Short: "Break a cluster chapter by chapter, and see what consensus does",
 		Long: `Start a cluster in a temporary folder and demonstrate consensus, in the terminal and
-on the page whose address is shown. Each chapter asks what will happen, does it, and
-measures. Enter goes on, Ctrl-C ends it; nothing is left behind.
+in the browser. Each chapter asks you to predict the outcome, then runs the experiment.
+Press Enter to continue or Ctrl-C to quit. The cluster is deleted afterwards.
 
 ` + chapterList(),
 		Example: `  raftkv demo
   raftkv demo --chapter 2
-  raftkv demo --pace 8s                        # by itself, for an audience
-  raftkv demo --pace auto --report run.html    # all of it, as a test and a file to show`,
+  raftkv demo --pace 8s                        # advance automatically
+  raftkv demo --pace auto --report run.html    # run without pauses and save a recording`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if every, err := time.ParseDuration(o.pace); err == nil && every > 0 {
 				o.every = every
 			} else if o.pace != "enter" && o.pace != "auto" {
-				return misuse{fmt.Errorf("--pace %s: there are enter, auto, and a time such as 8s", o.pace)}
+				return misuse{fmt.Errorf("--pace %s: expected enter, auto, or a duration such as 8s", o.pace)}
 			}
 			if o.chapter < 0 || o.chapter > len(demo.Titles()) {
-				return misuse{fmt.Errorf("--chapter %d: there are 1 to %d", o.chapter, len(demo.Titles()))}
+				return misuse{fmt.Errorf("--chapter %d: must be between 1 and %d", o.chapter, len(demo.Titles()))}
 			}
 			err := o.run(cmd)
 			switch {
@@ -64,7 +64,8 @@ measures. Enter goes on, Ctrl-C ends it; nothing is left behind.
 	}
 	f := cmd.Flags()
 	f.IntVar(&o.chapter, "chapter", 0, "show only this chapter; 0: all")
-	f.StringVar(&o.pace, "pace", "enter", "when the next step begins: enter (you press Enter), a time such as 8s, or auto (at once; exit code 0 only if every check held)")
+	f.StringVar(&o.pace, "pace", "enter",
+		"how to advance: enter (wait for Enter), a delay such as 8s, or auto (no pauses; exits 0 only if every check passes)")
 	f.StringVar(&o.report, "report", "", "write a recording of the run to this HTML file")
 	addPagePort(f, &o.port)
 	return cmd
@@ -118,7 +119,7 @@ func (o *demoOptions) run(cmd *cobra.Command) (err error) {
 	if failed := write(); failed != nil {
 		return errors.Join(err, failed)
 	}
-	fmt.Fprintf(out, "\nThe run is in %s; open it in any browser.\n", o.report)
+	fmt.Fprintf(out, "\nRecording saved to %s; open it in any browser.\n", o.report)
 	return err
 }
 

@@ -176,7 +176,7 @@ func (x *BalanceRun) describe(s *Scene, loads []NodeLoad) {
 		x.Text = fmt.Sprintf("%s has joined, and serves %d%% of all requests.", x.Node, share)
 		x.Detail = fmt.Sprintf("It has %s slots after %s.", humanize.Comma(own.Slots), moves)
 	case x.LevelMS > 0:
-		x.Text = fmt.Sprintf("The hot spot was cured: the busiest node's share fell from %d%% to %d%%.", peak, most)
+		x.Text = fmt.Sprintf("The hot spot was resolved: the busiest node's share fell from %d%% to %d%%.", peak, most)
 		x.Detail = fmt.Sprintf("That took %s and %s of slots, while clients went on.", span(s.AtMS-x.FromMS), moves)
 	case len(x.Moves) == 0:
 		x.Text = fmt.Sprintf("A hot spot: %s serves %d%% of all requests.", node, most)

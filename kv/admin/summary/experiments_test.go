@@ -52,7 +52,7 @@ func TestBalanceRun(t *testing.T) {
 			{3000, []int{900, 50, 50}, false, "A hot spot: n1 serves 90%"},
 			{3000, []int{600, 350, 50}, true, "the busiest node, n1, serves 60%"},
 			{1000, []int{340, 330, 330}, true, "The balancer moves"},
-			{2000, []int{340, 330, 330}, false, "cured: the busiest node's share fell from 90% to 34%"},
+			{2000, []int{340, 330, 330}, false, "resolved: the busiest node's share fell from 90% to 34%"},
 			{2000, []int{0, 500, 500}, false, "from 90% to 34%"},
 		}, "from 90% to 34%"},
 		"level without a move": {HotSpot, []phase{

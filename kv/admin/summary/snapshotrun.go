@@ -52,13 +52,13 @@ func MeasureRestart(past *wire.Past) (r Restart, complete bool) {
 // Took returns the time for the snapshot and the entries together.
 func (r Restart) Took() time.Duration { return time.Duration(r.RestoreUS+r.ApplyUS) * time.Microsecond }
 
-// String returns, for example, "4,012 entries replayed, 0.31 s in all".
+// String returns, for example, "4,012 entries replayed, 0.31 s in total".
 func (r Restart) String() string {
 	entries := humanize.Comma(int(r.Entries)) + " entries"
 	if r.Entries == 1 {
 		entries = "1 entry"
 	}
-	return fmt.Sprintf("%s replayed, %s in all", entries, exactly(r.Took()))
+	return fmt.Sprintf("%s replayed, %s in total", entries, exactly(r.Took()))
 }
 
 func exactly(d time.Duration) string {

@@ -36,7 +36,7 @@ type Options struct {
 }
 
 // ErrCheckFailed means that a guarantee did not hold.
-var ErrCheckFailed = errors.New("a check did not hold")
+var ErrCheckFailed = errors.New("a check failed")
 
 // Chapter is a part of the demo.
 type chapter struct {
@@ -63,7 +63,7 @@ func Titles() (out []string) {
 // did not hold.
 func Run(ctx context.Context, o Options) error {
 	if o.Chapter < 0 || o.Chapter > len(chapters) {
-		return fmt.Errorf("there are chapters 1 to %d", len(chapters))
+		return fmt.Errorf("the chapter must be between 1 and %d", len(chapters))
 	}
 	s := newRunner(o)
 	// Progress messages would interrupt the narration.
@@ -200,9 +200,9 @@ func (c *chapter) compare(answer string) string {
 	case answer == right:
 		return fmt.Sprintf("You said %s, which is right. %s", right, c.explanation)
 	case len(answer) == 1 && answer[0] >= 'a' && int(answer[0]-'a') < len(c.choices):
-		return fmt.Sprintf("You said %s; it is %s. %s", answer, right, c.explanation)
+		return fmt.Sprintf("You said %s, but the answer is %s. %s", answer, right, c.explanation)
 	}
-	return fmt.Sprintf("So: %s. %s", right, c.explanation)
+	return fmt.Sprintf("Answer: %s. %s", right, c.explanation)
 }
 
 // runChapter shows one.
@@ -224,7 +224,7 @@ func (s *runner) runChapter(ctx context.Context, i int) error {
 	result, err := c.run(ctx, s)
 	if err != nil {
 		if ctx.Err() == nil {
-			s.reportResult("THIS SHOULD NOT BE: %v", err)
+			s.reportResult("CHECK FAILED: %v", err)
 			err = errors.Join(err, s.restoreCluster(ctx))
 		}
 		return err

@@ -10,8 +10,8 @@ func TestCompare(t *testing.T) {
 	c := &chapter{choices: []string{"nothing", "a pause", "lost writes"}, correct: 1, explanation: "They vote."}
 	for answer, want := range map[string]string{
 		"b": "You said b, which is right. They vote.", "B)": "You said b, which is right. They vote.",
-		"a": "You said a; it is b. They vote.", "c": "You said c; it is b. They vote.",
-		"": "So: b. They vote.", "d": "So: b. They vote.", "a pause, I think": "So: b. They vote.", "é": "So: b. They vote.",
+		"a": "You said a, but the answer is b. They vote.", "c": "You said c, but the answer is b. They vote.",
+		"": "Answer: b. They vote.", "d": "Answer: b. They vote.", "a pause, I think": "Answer: b. They vote.", "é": "Answer: b. They vote.",
 	} {
 		if got := c.compare(answer); got != want {
 			t.Errorf("%q: %q, want %q", answer, got, want)

@@ -21,7 +21,7 @@ func (s *runner) leader(group uint32) (string, error) {
 	if leader := now.Leader(group); leader != "" {
 		return leader, nil
 	}
-	return "", fmt.Errorf("nobody leads group %d", group)
+	return "", fmt.Errorf("group %d has no leader", group)
 }
 
 // injectFault begins a fault that stays until it is healed.
@@ -45,7 +45,7 @@ func (s *runner) checkerResult() (string, error) {
 	if w := now.Traffic.LastViolation; w != nil {
 		return "", fmt.Errorf("%s %s", w.Text, w.Detail)
 	}
-	return fmt.Sprintf("%s answers were checked, and none is wrong.", humanize.Comma(int(now.Traffic.Answers))), nil
+	return fmt.Sprintf("%s replies checked so far, all correct.", humanize.Comma(int(now.Traffic.Answers))), nil
 }
 
 func leaderDies(ctx context.Context, s *runner) (string, error) {
@@ -102,7 +102,7 @@ func (s *runner) set(ctx context.Context, value string) (leader string, err erro
 				return true, nil
 			}
 		}
-		return false, errors.New("no node takes it")
+		return false, errors.New("no node accepts it")
 	})
 	return leader, err
 }
@@ -121,7 +121,7 @@ func leaderCutOff(ctx context.Context, s *runner) (string, error) {
 	}
 	reply, err := s.doOnNode(old, "GET", demoKey)
 	told := string(reply.Str)
-	s.reportResult("%s is cut off. A client sets the colour from blue to green; %s takes it.", old, heir)
+	s.reportResult("%s is cut off. A client sets the colour from blue to green; %s accepts the write.", old, heir)
 	switch {
 	case err != nil:
 		told = err.Error()
@@ -151,7 +151,7 @@ func (s *runner) refusal(ctx context.Context, node string, words []string) (told
 func noMajority(ctx context.Context, s *runner) (string, error) {
 	now, _ := s.scene()
 	if len(now.Nodes) < 3 {
-		return "", errors.New("that takes three nodes")
+		return "", errors.New("this chapter needs three nodes")
 	}
 	// Its leader is left: another node would go on naming the dead one.
 	left, err := s.set(ctx, "red")
@@ -188,7 +188,7 @@ func noMajority(ctx context.Context, s *runner) (string, error) {
 	if err := s.await(ctx, settleTime, "a leader of each group", allGroupsHaveLeaders); err != nil {
 		return "", err
 	}
-	s.reportResult("We start the other two. After %.1f s all is served again, and nothing is lost.", time.Since(begun).Seconds())
+	s.reportResult("We start the other two. After %.1f s all keys are available again, and nothing was lost.", time.Since(begun).Seconds())
 	return s.checkerResult()
 }
 
@@ -202,7 +202,7 @@ func nodeReturns(ctx context.Context, s *runner) (string, error) {
 		n := now.Node(away)
 		return allGroupsHaveLeaders(now) && n != nil && n.State == summary.Dead
 	}
-	err := s.await(ctx, settleTime, "the others to go on", gone)
+	err := s.await(ctx, settleTime, "the other nodes to take over", gone)
 	if err == nil {
 		err = s.write(ctx, 2*time.Second)
 	}
@@ -210,7 +210,7 @@ func nodeReturns(ctx context.Context, s *runner) (string, error) {
 		return "", err
 	}
 	var lacks uint64
-	err = s.await(ctx, settleTime, "the others to go on", func(now *summary.Scene) bool {
+	err = s.await(ctx, settleTime, "the other nodes to take over", func(now *summary.Scene) bool {
 		lacks = 0
 		for _, g := range now.Groups {
 			for _, r := range g.Replicas {
@@ -228,7 +228,7 @@ func nodeReturns(ctx context.Context, s *runner) (string, error) {
 	if err := s.heal(ctx); err != nil {
 		return "", err
 	}
-	err = s.await(ctx, settleTime, away+" to have all", func(now *summary.Scene) bool {
+	err = s.await(ctx, settleTime, away+" to catch up", func(now *summary.Scene) bool {
 		for _, g := range now.Groups {
 			for _, r := range g.Replicas {
 				if r.Node == away && (r.Behind > 50 || r.Role == wire.RoleUnknown) {
@@ -241,7 +241,7 @@ func nodeReturns(ctx context.Context, s *runner) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s.reportResult("%s lacked %s entries, and had them %.1f s after it was started.", away, humanize.Comma(int(lacks)),
+	s.reportResult("%s was %s entries behind and caught up in %.1f s.", away, humanize.Comma(int(lacks)),
 		time.Since(begun).Seconds())
 	return s.checkerResult()
 }

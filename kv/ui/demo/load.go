@@ -101,7 +101,7 @@ func hotSpot(ctx context.Context, s *runner) (string, error) {
 // askLogs runs logfilter to show the leaders of group 1, and why they changed.
 func askLogs(ctx context.Context, s *runner) (string, error) {
 	if s.Logfilter == "" {
-		return "logfilter is not installed beside this program: `go install raftkv/cmd/logfilter`, or `make build`, brings it.", nil
+		return "logfilter was not found. Build it with `make build` or `go install raftkv/cmd/logfilter`.", nil
 	}
 	if s.Chapter != 0 { // no chapter before this one has given the logs anything to explain
 		if _, err := leaderDies(ctx, s); err != nil {
@@ -128,7 +128,7 @@ func askLogs(ctx context.Context, s *runner) (string, error) {
 	worst, _, _ := strings.Cut(strings.TrimRight(string(why), "\n"), "\n\n")
 	io.WriteString(s.Out, "  $ logfilter --why\n  "+strings.ReplaceAll(worst, "\n", "\n  ")+"\n")
 	if !strings.Contains(string(text), "leads in term") {
-		return "", errors.New("the logs do not tell who led")
+		return "", errors.New("the logs show no leader")
 	}
-	return "Each new leader is listed with its time and its cause.", nil
+	return "The timeline shows when and why each leader took over. Dots mean no leader, and t6 means term 6.", nil
 }

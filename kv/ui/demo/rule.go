@@ -27,9 +27,9 @@ func brokenRule(ctx context.Context, s *runner) (string, error) {
 	s.reportResult("%.1f s later: %s", time.Since(begun).Seconds(), wrong.Text)
 	s.reportResult("%s", wrong.Detail)
 	for _, o := range wrong.Proof {
-		s.say("  %6.1f ms  client %d  %s  %s → %s", float64(o.FromUS)/1000, o.Client, o.Node, o.Text, o.Answer)
+		s.say("  sent at %6.1f ms  client %-2d  %s  %s → %s", float64(o.FromUS)/1000, o.Client, o.Node, o.Text, o.Answer)
 	}
-	return "We switch the rule on again before we go on.", nil
+	return "We re-enable the rule before continuing.", nil
 }
 
 // breakRule presses the button once and returns what the checker finds within some seconds.

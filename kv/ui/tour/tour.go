@@ -32,14 +32,14 @@ var (
 		Intro:    "A log cannot grow for ever, so nodes replace old entries by a snapshot of the keys. One node is down meanwhile.",
 		Question: "It needs entries that no log has any more. How does it catch up?",
 		Choices:  []string{"a person copies the data", "it cannot", "the leader sends its snapshot"}, Correct: 2,
-		Lesson: "A log grows with every write; a snapshot is only as large as the keys. It shortens restarts, and replaces missing entries.",
+		Lesson: "A log grows with every write; a snapshot is only as large as the data. It shortens restarts, and replaces missing entries.",
 	}
 	HotSpot = Stop{
 		Name: "Sharding", Title: "A hot spot", Scenario: "hot-spot",
-		Intro:    "Suddenly the clients want the same few dozen keys. They all belong to one group, so one leader has all the work.",
+		Intro:    "Suddenly the clients want the same few dozen keys. They all belong to one group, so one leader does all the work.",
 		Question: "What does the cluster do?",
 		Choices:  []string{"it moves keys to other groups", "it waits for an operator", "it refuses some clients"}, Correct: 0,
-		Lesson: "A key always hashes to the same slot, but a slot can change its group. Slots move while clients go on.",
+		Lesson: "A key always hashes to the same slot, but a slot can move to another group while clients keep working.",
 	}
 	slotMove = Stop{
 		Name: "Slot move", Title: "One slot moves", Scenario: "crash-during-migration",

@@ -28,7 +28,7 @@ func (w *world) addExperiments(at time.Time) {
 	w.moveSlots(at.Add(2 * time.Second))
 	w.balanceRun = &summary.BalanceRun{
 		Kind: summary.HotSpot, Node: "n2", FromMS: at.UnixMilli(),
-		Text:   "The hot spot was cured: the busiest node's share fell from 92% to 36%.",
+		Text:   "The hot spot was resolved: the busiest node's share fell from 92% to 36%.",
 		Before: []summary.NodeLoad{{Node: "n1", Ops: 40}, {Node: "n2", Ops: 920}, {Node: "n3", Ops: 40}},
 		After:  []summary.NodeLoad{{Node: "n1", Ops: 310}, {Node: "n2", Ops: 360}, {Node: "n3", Ops: 330}},
 	}
