@@ -29,7 +29,7 @@ func TestOrdersForAStoppedClusterReachNoOther(t *testing.T) {
 		}
 	}
 	want(t, 0, []string{"the balancer is on"}, "balance", "status", "--data", other)
-	want(t, 0, []string{"no fault is active"}, "fault", "list", "--data", other)
+	want(t, 0, []string{"no active faults"}, "fault", "list", "--data", other)
 	want(t, 0, []string{"the balancer is off"}, "balance", "off", "--data", other)
 	want(t, 0, []string{"already"}, "balance", "off", "--addr", nodesOf(t, other)[0].HTTP)
 

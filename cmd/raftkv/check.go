@@ -64,33 +64,34 @@ func newCheck() *cobra.Command {
 	var o checkOptions
 	cmd := &cobra.Command{
 		Use:   "check",
-		Short: "Break a running cluster and prove that it stays correct",
-		Long: `Start clients that use a few keys of a running cluster, inject faults, heal them, and judge
-every answer: whether one order of all operations explains it (linearizability, by Porcupine),
-whether transactions are strictly serializable, whether a command ran twice or a write got lost,
-whether replicas are equal, whether the cluster answers again soon, and whether a node of
-'raftkv up' has died without a fault.
+		Short: "Inject random faults into a running cluster and verify every reply",
+		Long: `Run clients against a cluster while injecting faults, then heal the faults and verify that:
 
-Faults need a cluster of 'raftkv up'. Those of links, disks and clocks also work with --addr, if
-the nodes run with --enable-faults.
+  - all operations are linearizable (checked with Porcupine)
+  - transactions are strictly serializable
+  - no command ran twice, and no acknowledged write was lost
+  - replicas match, and the cluster recovers promptly
+  - no node started with 'raftkv up' crashed unexpectedly
 
-Ctrl-C stops the clients, heals the faults and judges the answers until then; a second Ctrl-C
-stops the judging. The exit code is the verdict: 0 if nothing is wrong, 1 if something is, 2 if
-the command could not judge.
+Process faults need a cluster started with 'raftkv up'. Network, disk and clock faults also work
+with --addr, if the nodes run with --enable-faults. To see a check fail, start the cluster with
+'raftkv up --unsafe stale-reads'.
 
-The history is a file with one operation a line, as JSON; docs/checking.md describes it.
---history judges such a file again.`,
+Ctrl-C stops early, heals the faults and checks the history so far; a second Ctrl-C aborts.
+The history is saved with one JSON operation per line (see docs/checking.md); --history rechecks it.
+
+Exit codes: 0 passed, 1 violation found, 2 undecided.`,
 		Example: `  raftkv check                                    # 30 s of all faults
   raftkv check --faults kill,pause --for 5m --seed 7
-  raftkv check --faults 'pause LEADER'            # that alone, again and again
-  raftkv check --faults 'split n1,n2 n3; kill'    # a line with commas, and a class
+  raftkv check --faults 'pause LEADER'            # repeat one fault
+  raftkv check --faults 'split n1,n2 n3; kill'    # use ; if a fault contains commas
   raftkv check --faults 'snapshot-storm every 200ms + kill LEADER'
   raftkv check --workloads counter,session --faults kill --migrations
   raftkv check --workload jobs                    # producers and workers
   raftkv check --workloads optimistic,order,disconnect
   raftkv check --workloads list-append,bank,rename  # transactions across groups
   raftkv check --faults none --addr 127.0.0.1:8001
-  raftkv check --report run.html                  # and watch it afterwards
+  raftkv check --report run.html                  # save a recording
   raftkv check --history raftkv-check/history.jsonl`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -104,42 +105,44 @@ The history is a file with one operation a line, as JSON; docs/checking.md descr
 			}
 			switch report.Result {
 			case history.Violated:
-				return verdict{exitFailure, "the cluster broke its promises"}
+				return verdict{exitFailure, "FAIL: violations found"}
 			case history.Undecided:
-				return verdict{exitUndecided, "there is no verdict"}
+				return verdict{exitUndecided, "undecided: the check could not reach a verdict"}
 			}
 			if o.unwritten != nil {
-				return verdict{exitUndecided, "nothing was violated, but the results were not saved: " + o.unwritten.Error()}
+				return verdict{exitUndecided, "no violations were found, but the results were not saved: " + o.unwritten.Error()}
 			}
 			return nil
 		},
 	}
 	o.add(cmd.Flags())
 	f := cmd.Flags()
-	f.DurationVar(&o.config.For, "for", 30*time.Second, "how long clients work and faults come")
-	f.StringArrayVar(&o.faults, "faults", []string{"all"}, "classes of faults: "+check.ClassNames()+"; all or none; or lines of 'raftkv fault', in which LEADER and NODE stand for nodes. Several are separated by commas, or by semicolons if a line holds commas; the flag may be repeated. Lines joined by ' + ' come together")
-	f.StringSliceVar(&o.works, "workloads", []string{"all"}, "what clients do: "+check.WorkloadNames()+"; or all")
+	f.DurationVar(&o.config.For, "for", 30*time.Second, "test duration")
+	f.StringArrayVar(&o.faults, "faults", []string{"all"}, "fault classes ("+check.ClassNames()+"), all, none, "+
+		"or faults as for 'raftkv fault', with LEADER and NODE as placeholders. Separate them with commas, or with semicolons "+
+		"if a fault contains commas, or repeat the flag. Join faults with ' + ' to inject them together")
+	f.StringSliceVar(&o.works, "workloads", []string{"all"}, "client workloads: "+check.WorkloadNames()+"; or all")
 	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == "workload" { // as people write it for one
 			name = "workloads"
 		}
 		return pflag.NormalizedName(name)
 	})
-	f.BoolVar(&o.config.Moves, "migrations", false, "also move the slots of the keys in use between groups all the time")
+	f.BoolVar(&o.config.Moves, "migrations", false, "also migrate the test keys' slots between groups continuously")
 	f.Uint64Var(&o.config.Seed, "seed", 0, "seed for the faults and the clients' operations; 0: a new one each time")
-	f.IntVar(&o.config.Clients, "clients", 10, "how many clients work at the same time")
-	f.IntVar(&o.config.Keys, "keys", 3, "how many sets of keys the clients share")
-	f.DurationVar(&o.config.Window, "window", 10*time.Second, "how long clients use the same keys before these are judged")
-	f.DurationVar(&o.config.Within, "within", 30*time.Second, "how soon the cluster must answer again after all faults are healed")
-	f.DurationVar(&o.config.Patience, "patience", time.Minute, "how long to search for an order of the operations on a set of keys")
+	f.IntVar(&o.config.Clients, "clients", 10, "number of concurrent clients")
+	f.IntVar(&o.config.Keys, "keys", 3, "number of key sets shared by the clients")
+	f.DurationVar(&o.config.Window, "window", 10*time.Second, "interval at which clients switch to new keys and the old ones are checked")
+	f.DurationVar(&o.config.Within, "within", 30*time.Second, "time limit for the cluster to become ready, at the start and after healing")
+	f.DurationVar(&o.config.Patience, "patience", time.Minute, "timeout for each linearizability search")
 	f.StringVar(&o.config.Out, "out", "raftkv-check", "folder for the history, the report and violations")
 	f.StringVar(&o.page, "report", "", "write a recording of the run to this HTML file")
-	f.StringVar(&o.history, "history", "", "judge the history in this file, without a cluster")
+	f.StringVar(&o.history, "history", "", "check the history in this file, without a cluster")
 	f.DurationVar(&o.config.Gap, "gap", 800*time.Millisecond, "mean time between two faults")
 	f.DurationVar(&o.config.Think, "think", 2*time.Millisecond, "mean pause of a client between two operations")
 	f.BoolVar(&o.leaders, "leader-reads", false, "read only from leaders; same as --workloads without follower")
 	f.BoolVar(&o.config.StopEarly, "stop-early", false, "stop at the first violation")
-	f.BoolVar(&o.quiet, "quiet", false, "no progress")
+	f.BoolVar(&o.quiet, "quiet", false, "hide progress output")
 	return cmd
 }
 
@@ -149,7 +152,7 @@ func (o *checkOptions) tell(out io.Writer, report *check.Report, begun time.Time
 		return err
 	}
 	if o.scenario != "" {
-		fmt.Fprintf(out, "the schedule, as a scenario: repeat and reduce it with `%s run --shrink %s`; --sim repeats exactly\n",
+		fmt.Fprintf(out, "to reproduce and minimize: `%s run --shrink %s` (add --sim for a deterministic run)\n",
 			program(), localcluster.ShellQuote(o.scenario))
 	}
 	if o.history == "" && o.addr == "" && (len(report.Faults) > 0 || report.Result != history.Correct) && o.local.begun() {
@@ -214,7 +217,7 @@ func (o *checkOptions) run(cmd *cobra.Command) (*check.Report, error) {
 	failed := finish()
 	o.unwritten = errors.Join(err, failed)
 	if failed != nil {
-		o.progress(cmd, "the run could not be written: %v", failed)
+		o.progress(cmd, "the recording could not be written: %v", failed)
 	}
 	if report == nil {
 		return nil, verdict{exitUndecided, err.Error()}
@@ -256,7 +259,7 @@ func (o *checkOptions) record(cmd *cobra.Command) (finish func() error, err erro
 		defer on.Close()
 		err := write()
 		if err == nil {
-			o.progress(cmd, "the run is in %s; open it in any browser", o.page)
+			o.progress(cmd, "recording saved to %s; open it in any browser", o.page)
 		}
 		return err
 	}, nil
@@ -325,7 +328,7 @@ func secondInterrupt(ctx context.Context) (again <-chan struct{}, end func()) {
 func judgeFile(ctx context.Context, path string, patience time.Duration) (*check.Report, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot read the history: %w", err)
 	}
 	defer f.Close()
 	ops, err := history.Read(f)
@@ -369,19 +372,18 @@ func faultsText(classes []check.Class) string {
 func printCheckProgress(out io.Writer, p check.Progress) {
 	now := "none active"
 	if p.Fault != "" {
-		now = p.Fault
+		now = "active: " + p.Fault
 	}
 	problem := ""
 	if p.Problem > 0 {
-		problem = fmt.Sprintf("  WRONG %d", p.Problem)
+		problem = "  " + strings.ToUpper(humanize.Count(p.Problem, "violation"))
 	}
 	if p.Judging > 0 {
-		fmt.Fprintf(out, "%4.0fs  judging for %.0f s, %s done%s; Ctrl-C ends it\n", p.Elapsed.Seconds(), p.Judging.Seconds(),
-			humanize.Count(p.Windows, "window"), problem)
+		fmt.Fprintf(out, "%4.0fs  checking the history (Ctrl-C aborts)%s\n", p.Elapsed.Seconds(), problem)
 		return
 	}
-	fmt.Fprintf(out, "%4.0fs  %7d answers  %4d unknown  %5d refused  %10s%s  %s\n", p.Elapsed.Seconds(), p.Known, p.Unknown, p.Refused,
-		humanize.Count(p.Faults, "fault"), problem, now)
+	fmt.Fprintf(out, "%4.0fs  %7d replies  %4d unanswered  %5d refused  %10s so far%s  %s\n",
+		p.Elapsed.Seconds(), p.Known, p.Unknown, p.Refused, humanize.Count(p.Faults, "fault"), problem, now)
 }
 
 // words for results, as the table has them.
@@ -413,7 +415,7 @@ func printReport(out io.Writer, r *check.Report) error {
 		}
 	}
 	if r.History != "" {
-		fmt.Fprintf(out, "\nhistory: %s; judge it again with `%s check --history %s`\n", r.History, program(), r.History)
+		fmt.Fprintf(out, "\nhistory: %s; recheck it with `%s check --history %s`\n", r.History, program(), r.History)
 	}
 	return nil
 }
@@ -446,12 +448,14 @@ func printInjected(out io.Writer, r *check.Report) {
 	if len(words) > 0 {
 		text = strings.Join(words, ", ")
 	}
-	fmt.Fprintf(out, "\nseed %d, %.1f s, %s; faults: %s\n", r.Seed, r.Took, humanize.Count(r.Windows, "window"), text)
+	fmt.Fprintf(out, "\nseed %d, %.1f s; faults: %s\n", r.Seed, r.Took, text)
 	if failed != "" {
-		fmt.Fprintf(out, "a fault that could not be injected: %s\n", failed)
+		fmt.Fprintf(out, "could not inject %s\n", failed)
 	}
-	fmt.Fprintf(out, "%d operations, %d of unknown outcome, %d refused; longest time without any answer %.2f s, and on one set of keys %.2f s\n", r.Operations, r.Unknown, r.Refused, r.Silence, r.Unavailable)
+	fmt.Fprintf(out, "%d operations completed, %d refused, %s with unknown outcome\n",
+		r.Operations, r.Refused, humanize.Count(r.Unknown, "write"))
+	fmt.Fprintf(out, "longest outage: %.1f s for the whole cluster, %.1f s for one key set\n", r.Silence, r.Unavailable)
 	if r.Moves > 0 {
-		fmt.Fprintf(out, "%d slots were moved meanwhile\n", r.Moves)
+		fmt.Fprintf(out, "%s started during the run\n", humanize.Count(r.Moves, "slot migration"))
 	}
 }

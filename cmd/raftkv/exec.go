@@ -65,9 +65,9 @@ if raftkv is killed. The command finds the cluster in its environment:
   RAFTKV_DATA            the folder, so that 'raftkv fault' and others find the cluster
 
 The command can inject faults itself, as with RAFTKV.FAULT lose-reply INCR once. With --faults,
-random faults come while it runs. The flags of 'raftkv up' that configure nodes, such as
---max-memory, work here too. At the end exec prints how often each fault of clients or at a
-step has fired, and warns about those that never did.
+random faults are injected while it runs. The node flags of 'raftkv up', such as --max-memory,
+work here too. At the end, exec prints how often each client, crash-at and stop-at fault fired,
+and warns about those that never did.
 
 The exit code is the command's; 125 if the cluster or its faults failed, or a node died without
 a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
@@ -75,9 +75,9 @@ a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
   raftkv exec --nodes 5 --groups 3 -- npm test
   raftkv exec --faults all -- go test -count=1 ./...
   raftkv exec --faults 'kill,lose-reply 5%' --seed 7 --keep -- ./soak.sh`,
-		Args: func(cmd *cobra.Command, args []string) error {
+		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return misuse{fmt.Errorf("%s takes a command, such as: raftkv exec -- pytest", cmd.CommandPath())}
+				return misuse{errors.New("missing command, e.g. `raftkv exec -- pytest`")}
 			}
 			return nil
 		},
@@ -102,15 +102,15 @@ a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
 	o.breakable = true
 	o.settings.add(f)
 	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true }) // the help of up explains them
-	f.IntVar(&o.spec.Nodes, "nodes", 3, "how many nodes")
-	f.IntVar(&o.spec.Groups, "groups", 1, "number of groups that share the slots; with 1, every port takes any keys together")
-	f.IntVar(&o.spec.Copies, "copies", 0, "how many nodes have a copy of each group; 0: as for 'raftkv up'")
-	f.StringArrayVar(&o.lists, "faults", nil, "inject random faults: all, or classes and lines as for 'raftkv check --faults'")
+	f.IntVar(&o.spec.Nodes, "nodes", 3, "number of nodes")
+	f.IntVar(&o.spec.Groups, "groups", 1, "number of Raft groups (shards); 1: unsharded, with no CROSSSLOT errors")
+	f.IntVar(&o.spec.Copies, "copies", 0, "replicas per group; 0: as for 'raftkv up'")
+	f.StringArrayVar(&o.lists, "faults", nil, "inject random faults: all, or classes and faults as for 'raftkv check --faults'")
 	f.Uint64Var(&o.schedule.Seed, "seed", 0, "seed for the faults; 0: a new one each time")
 	f.DurationVar(&o.schedule.Gap, "gap", 800*time.Millisecond, "mean time between two faults")
 	f.BoolVar(&o.keep, "keep", false, "keep the folder with the nodes' data and logs")
 	f.BoolVar(&o.failUnused, failUnusedFlag, false,
-		"exit with 125 if a fault of clients or at a step never fired, or one of --faults was never due")
+		"exit with 125 if a client, crash-at or stop-at fault never fired, or one of --faults was never scheduled")
 	return cmd
 }
 
@@ -136,9 +136,9 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 	s.Named = check.NamedClasses(o.lists)
 	switch {
 	case o.spec.Nodes < 1 || o.spec.Nodes > localcluster.MaxTemporaryNodes:
-		return misuse{fmt.Errorf("--nodes %d: take 1 to %d, best an odd number", o.spec.Nodes, localcluster.MaxTemporaryNodes)}
+		return misuse{fmt.Errorf("--nodes %d: must be 1 to %d, preferably odd", o.spec.Nodes, localcluster.MaxTemporaryNodes)}
 	case s.Gap < time.Millisecond:
-		return misuse{fmt.Errorf("--gap %v: take 1ms or more", s.Gap)}
+		return misuse{fmt.Errorf("--gap %v: must be at least 1ms", s.Gap)}
 	case len(s.Classes) > 0 && !o.breakable:
 		return misuse{fmt.Errorf("--faults needs --%s", faultsFlag)}
 	case o.failUnused && strings.EqualFold(o.logLevel.String(), "error"):

@@ -19,7 +19,7 @@ func judgeDeaths(c *localcluster.Cluster, outcome error, stderr io.Writer) error
 	case outcome != nil:
 		return outcome
 	case len(deaths) > 0:
-		return errors.New("the command has passed, but a node has died; --keep keeps its logs, and 'raftkv fault kill' kills one on purpose")
+		return errors.New("the command passed, but a node died; use --keep to keep its logs, or 'raftkv fault kill' to kill one on purpose")
 	}
 	return err
 }

@@ -117,7 +117,7 @@ func TestReportWithoutLogsAndStatusFails(t *testing.T) {
 
 func TestSimWithoutANamedFaultHasNoVerdict(t *testing.T) {
 	t.Chdir(t.TempDir())
-	want(t, exitUndecided, []string{"no seed has a fault"}, "sim", "--faults=eviction", "--workloads=expiry")
+	want(t, exitUndecided, []string{"no seed schedules any"}, "sim", "--faults=eviction", "--workloads=expiry")
 }
 
 func TestBenchFailsIfMostRequestsDo(t *testing.T) {
@@ -158,7 +158,7 @@ func TestHealFailsOnlyForANodeThatHangsWithTheFault(t *testing.T) {
 	}))
 	defer n1.Close()
 	addr := "--addr=" + n1.Listener.Addr().String()
-	want(t, exitFailure, []string{"n3 does not answer"}, "fault", "heal", addr)
+	want(t, exitFailure, []string{"n3 is not responding"}, "fault", "heal", addr)
 	want(t, 0, nil, "fault", "heal", "slow-fsync", "n2", addr)
 	n3.Close()
 	want(t, 0, nil, "fault", "heal", addr)

@@ -22,19 +22,20 @@ import (
 func newFault() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fault",
-		Short: "Break a running cluster on purpose: links, disks, clocks, clients, processes",
-		Long: `Break a running cluster on purpose, for a while (--for) or until 'raftkv fault heal'.
+		Short: "Inject network, disk, clock, client or process faults",
+		Long: `Inject a fault into a running cluster, for a duration (--for) or until 'raftkv fault heal'.
 
-The cluster must have been started by 'raftkv up', or its nodes by 'raftkv serve
---enable-faults'; faults are accepted from this machine, or with the password. Faults
-of links act between nodes; lose-reply and its relatives act on Redis clients. What is
-active shows in 'raftkv status' and in the nodes' logs (topic fault).
+The cluster must have been started with 'raftkv up' or 'raftkv serve --enable-faults'. Remote
+clients need the password. Network faults affect traffic between nodes; client faults, such as
+lose-reply, affect Redis connections. Active faults appear in 'raftkv status' and in the nodes'
+logs (topic fault).
 
-The same lines can be sent as the Redis command RAFTKV.FAULT, "RAFTKV.FAULT CUT n1
-n2 FOR 10s", and over HTTP: curl -d '{"fault":"cut n1 n2","for":"10s"}'
-http://127.0.0.1:8001/v1/faults; DELETE heals, GET lists.`,
+You can also inject faults with the Redis command "RAFTKV.FAULT CUT n1 n2 FOR 10s", or over HTTP
+(GET lists them, DELETE heals them):
+
+  curl -d '{"fault":"cut n1 n2","for":"10s"}' http://127.0.0.1:8001/v1/faults`,
 		Example: `  raftkv fault isolate leader --for 10s
-  raftkv fault kill leader 2    # the node that leads group 2; without a number, group 1
+  raftkv fault kill leader 2    # the leader of group 2 (default: group 1)
   raftkv fault cut n1 n2 one-way
   raftkv fault slow-fsync n2 200ms --for 1m
   raftkv fault lose-reply INCR once
@@ -63,17 +64,17 @@ var faultSynonyms = map[faultinject.Kind][]string{faultinject.Isolate: {"partiti
 func newFaultKind(k faultinject.Help) *cobra.Command {
 	var o faultOptions
 	cmd := &cobra.Command{
-		Use:        string(k.Kind) + strings.Repeat(" ...", min(1, strings.Count(k.Example, " "))),
+		Use:        k.Syntax,
 		SuggestFor: faultSynonyms[k.Kind],
 		Short:      strings.ToUpper(k.Meaning[:1]) + k.Meaning[1:],
-		Example:    fmt.Sprintf("  raftkv fault %s\n  raftkv fault %s --for 10s", k.Example, k.Example),
+		Example:    "  raftkv fault " + strings.ReplaceAll(k.Example, "cart:*", "'cart:*'"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := append([]string{string(k.Kind)}, args...)
 			if _, err := (faultinject.Names{}).Parse(words); err != nil {
 				return misuse{err}
 			}
 			if o.duration < 0 {
-				return misuse{fmt.Errorf("--for %v: want a time such as 10s", o.duration)}
+				return misuse{fmt.Errorf("--for %v: expected a positive duration, e.g. 10s", o.duration)}
 			}
 			c, err := o.cluster(cmd)
 			if err != nil {
@@ -99,15 +100,29 @@ func newFaultKind(k faultinject.Help) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.say(cmd, st, "%s", operate.DescribeInjected(f, st))
+			text := operate.DescribeInjected(f, st)
+			if st.Result == "" && f.For == 0 && !f.OneShot {
+				text += fmt.Sprintf("; undo it with `%s`", c.Command("fault", "heal"))
+			}
+			return o.say(cmd, st, "%s", text)
 		},
 	}
-	if k.Kind == faultinject.Clock {
+	kind := faultinject.Fault{Kind: k.Kind}
+	if !kind.Once() && k.Kind != faultinject.Restart && k.Kind != faultinject.RollingRestart {
+		cmd.Example += "\n" + cmd.Example + " --for 10s"
+	}
+	switch {
+	case k.Kind == faultinject.CrashAt || k.Kind == faultinject.StopAt:
+		cmd.Long = cmd.Short + ".\n\nSteps:\n  " + strings.Join(faultinject.Steps(), "\n  ")
+	case kind.OfClients():
+		cmd.Long = cmd.Short + ".\n\n'key' matches a command's keys, and 'client' the name set with CLIENT SETNAME."
+	case k.Kind == faultinject.Clock:
 		cmd.Example += "\n  raftkv fault clock n3 --for 10s -- -1h"
 	}
 	o.add(cmd.Flags())
-	cmd.Flags().DurationVar(&o.duration, "for", 0, "undo the fault after this time; 0: only 'raftkv fault heal' does")
-	cmd.Flags().BoolVar(&o.force, "force", false, "wipe a node or damage its files even if that loses data for good, or takes the files of a running process")
+	cmd.Flags().DurationVar(&o.duration, "for", 0, "heal the fault after this long; 0: keep it until 'raftkv fault heal'")
+	cmd.Flags().BoolVar(&o.force, "force", false,
+		"for wipe, flip-log and flip-snapshot: proceed even if data is lost permanently or the files are in use")
 	cmd.Flags().Uint64Var(&o.seed, "seed", 0, "random seed; 0: a new one each time")
 	return cmd
 }
@@ -116,7 +131,7 @@ func newFaultList() *cobra.Command {
 	var where admin
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the faults that are active",
+		Short:   "List active faults",
 		Example: "  raftkv fault list\n  raftkv fault list --json | jq -r '.[].id'",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -139,14 +154,14 @@ func newFaultHeal() *cobra.Command {
 	var where admin
 	cmd := &cobra.Command{
 		Use:   "heal [ID | KIND ...]",
-		Short: "End a fault, or all of them",
-		Long: `End the fault with an ID, those whose lines begin with some words, or all. Nodes that hang go on,
-those that a fault has killed or stopped are started, and the command waits until they serve.`,
+		Short: "Heal one fault, or all of them",
+		Long: `Heal all faults, or those selected by ID or by their first words, such as 'cut n1'. This resumes
+paused nodes, restarts nodes that a fault killed or stopped, and waits until they are ready.`,
 		Example: "  raftkv fault heal\n  raftkv fault heal 3f9a01\n  raftkv fault heal lose-reply",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Contains(args, "") {
-				return misuse{errors.New("the ID is empty: leave it out to heal all faults")}
+				return misuse{errors.New("the ID is empty: omit it to heal all faults")}
 			}
 			c, err := where.cluster(cmd)
 			if err != nil {

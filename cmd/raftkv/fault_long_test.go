@@ -23,23 +23,23 @@ func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
 	if n := nodesOf(t, data)[1]; n.State() != localcluster.Running {
 		t.Errorf("n2 is %s after a wipe that was refused", n.State())
 	}
-	want(t, 0, []string{"n1 runs again"}, "fault", "heal", "--data", data)
+	want(t, 0, []string{"n1 is running again"}, "fault", "heal", "--data", data)
 	cluster.Eventually(t, "n1 to have its data again", func() error {
 		if r := call(t, "fault", "wipe", "n2", "--data", data); r.code != 0 {
 			return errors.New(r.stderr)
 		}
 		return nil
 	})
-	want(t, 0, []string{"n2 runs again"}, "fault", "heal", "--data", data)
+	want(t, 0, []string{"n2 is running again"}, "fault", "heal", "--data", data)
 	if got := read(t, nodesOf(t, data)[1].HTTP, "a"); got != "1" {
 		t.Errorf("a is %q", got)
 	}
 	soon(t, []string{"pause: n"}, "fault", "pause", "leader", "2", "--data", data)
-	want(t, 0, []string{"runs again"}, "fault", "heal", "--data", data)
+	want(t, 0, []string{"is running again"}, "fault", "heal", "--data", data)
 	// A majority may be killed: that can be undone.
 	want(t, 0, nil, "fault", "kill", "n1", "n2", "--data", data)
 	want(t, exitFailure, []string{"Not responding: n1, n2", "up --detach"}, "balance", "off", "--data", data)
-	want(t, 0, []string{"n1 runs again", "n2 runs again"}, "fault", "heal", "--data", data)
+	want(t, 0, []string{"n1 is running again", "n2 is running again"}, "fault", "heal", "--data", data)
 	want(t, 0, nil, "fault", "kill-all", "--data", data)
 	want(t, exitFailure, []string{"it is unknown whether others have the data", "up --detach", "--force"}, "fault", "wipe", "n1", "--data", data)
 }
@@ -66,7 +66,7 @@ func TestHealStartsWhatADiskHasStopped(t *testing.T) {
 			}
 			return nil
 		})
-		want(t, 0, []string{"n2 runs again"}, "fault", "heal", "--data", data)
+		want(t, 0, []string{"n2 is running again"}, "fault", "heal", "--data", data)
 	}
 }
 

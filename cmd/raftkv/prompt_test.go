@@ -161,8 +161,8 @@ func TestPrompt(t *testing.T) {
 	p.types("\r\x1b[A\r", "get a")                     // the last line again
 	p.sees("Ctrl-C ends the wait")
 	p.types(interrupt, "interrupted; the command may")
-	p.types("heal\r", "n2 runs again\r\n")
-	p.seesBehind("n2 runs again\r\n", prompting) // there may be news in between
+	p.types("heal\r", "n2 is running again\r\n")
+	p.seesBehind("n2 is running again\r\n", prompting) // there may be news in between
 
 	p.types(interrupt, "stopped 3 nodes")
 	if err := up.Wait(); err != nil {

@@ -50,7 +50,7 @@ func newRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run [FILE | NAME]...",
 		Short: "Run fault-injection scenarios: your own files, or built-in ones",
-		Long: `Run each scenario on a temporary cluster of its own. A scenario is a text file:
+		Long: `Run each scenario on its own temporary cluster. A scenario is a text file:
 
   # A deposed leader must not answer reads.
   SET x 1
@@ -60,17 +60,17 @@ func newRun() *cobra.Command {
   at leader: SET x 2  -> OK
   at $old:   GET x    -> error CLUSTERDOWN
 
-At its end all faults are healed, and the checker of 'raftkv check' judges all replies.
---list shows the built-in scenarios, --print shows one as a template, and the page
-fault-tests.md of the manual describes the language. The file - is the standard input.
+Afterwards, all faults are healed and all replies are verified as in 'raftkv check'.
+--list shows the built-in scenarios, and --print shows one to use as a template. See
+docs/fault-tests.md for the language. Use - as the file name to read standard input.
 
-With --sim the same file runs in the simulator, where a seed repeats exactly. The logs of a run
-that fails are kept in --out.
+With --sim, the same file runs in the simulator, which is deterministic for a given seed.
+Logs of failed runs are kept in --out.
 
-Exit codes: 0 all is correct, 1 a scenario failed, 2 there is no verdict, or a file is wrong.`,
+Exit codes: 0 passed, 1 a scenario failed, 2 undecided or invalid scenario.`,
 		Example: `  raftkv run --list
   raftkv run -v stale-leader                      # show each statement
-  raftkv run stale-leader --unsafe stale-reads    # break its rule, and see it fail
+  raftkv run stale-leader --unsafe stale-reads    # enable a bug and watch it fail
   raftkv run --print figure-8 > my.scenario
   raftkv run --sim --seeds 100 my.scenario        # explore other timings
   raftkv run --shrink raftkv-check/schedule.scenario
@@ -98,15 +98,15 @@ Exit codes: 0 all is correct, 1 a scenario failed, 2 there is no verdict, or a f
 	f.BoolVar(&o.print, "print", false, "print the scenarios instead of running them")
 	f.BoolVar(&o.all, "all", false, "run all built-in scenarios")
 	f.BoolVar(&o.simulated, "sim", false, "run in the simulator")
-	f.Uint64Var(&o.seed, "seed", 0, "the first seed; without it the scenario's own, or 1")
-	f.Uint64Var(&o.seeds, "seeds", 1, "how often to run each scenario, with the next seed each time; the first failure ends that")
-	f.StringVar(&o.unsafe, "unsafe", "", "break a rule, as 'raftkv up --unsafe' does")
-	f.DurationVar(&o.timeout, "timeout", scenario.DefaultTimeout, "how long a statement waits")
-	f.IntVar(&o.jobs, "jobs", 0, "how many runs at a time; 0: one, or with --sim one for each processor")
-	f.IntVar(&o.shrink, "shrink", 0, "reduce a scenario that fails, in up to this many runs")
+	f.Uint64Var(&o.seed, "seed", 0, "first seed (default: the scenario's seed, or 1)")
+	f.Uint64Var(&o.seeds, "seeds", 1, "number of seeds to try per scenario; stops at the first failure")
+	f.StringVar(&o.unsafe, "unsafe", "", "enable a deliberate bug, as with 'raftkv up --unsafe'")
+	f.DurationVar(&o.timeout, "timeout", scenario.DefaultTimeout, "timeout for each statement")
+	f.IntVar(&o.jobs, "jobs", 0, "number of parallel runs; 0: one, or one per CPU with --sim")
+	f.IntVar(&o.shrink, "shrink", 0, "minimize a failing scenario in at most this many runs")
 	f.Lookup("shrink").NoOptDefVal = "60"
-	f.StringVar(&o.out, "out", "raftkv-run", "folder for the logs and histories of runs that fail")
-	f.BoolVar(&o.keep, "keep", false, "also keep those of runs that pass")
+	f.StringVar(&o.out, "out", "raftkv-run", "folder for the logs and histories of failed runs")
+	f.BoolVar(&o.keep, "keep", false, "keep the logs and histories of passing runs too")
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "show each statement and its outcome")
 	f.BoolVar(&o.json, "json", false, "print one JSON object for each run")
 	f.StringVar(&o.junit, "junit", "", "write the results to this file, as JUnit XML")
@@ -121,9 +121,9 @@ func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scena
 	}
 	switch {
 	case len(args) == 0:
-		err = fmt.Errorf("%s takes a file or a built-in scenario, such as stale-leader; --list shows them", cmd.CommandPath())
+		err = errors.New("missing scenario: give a file or a built-in name, such as stale-leader (see --list)")
 	case o.seeds < 1 || o.seeds > mostSeeds || o.jobs < 0 || o.shrink < 0 || o.timeout <= 0:
-		err = fmt.Errorf("take 1 to %d seeds, a timeout above 0, and no negative numbers", mostSeeds)
+		err = fmt.Errorf("--seeds must be 1 to %d, --timeout must be positive, and --jobs and --shrink must not be negative", mostSeeds)
 	case o.unsafe != "":
 		err = scenario.CheckRule(o.unsafe)
 	}
@@ -140,7 +140,7 @@ func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scena
 				err = s.CheckReal()
 			}
 			if s.Recording != nil && (o.unsafe != "" || o.shrink > 0) {
-				err = fmt.Errorf("%s: a run of the playground takes neither --unsafe nor --shrink", s.Name)
+				err = fmt.Errorf("%s: --unsafe and --shrink cannot be used with a playground recording", s.Name)
 			}
 		}
 		if err != nil {
@@ -160,7 +160,7 @@ func readScenario(name string, in io.Reader) (*scenario.Scenario, error) {
 		}
 		f, err := os.Open(name)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("cannot read the scenario: %w", err)
 		}
 		defer f.Close()
 		in = f
@@ -212,11 +212,11 @@ func (o *runOptions) run(ctx context.Context, scenarios []*scenario.Scenario) er
 		if err != nil {
 			fmt.Fprintln(o.stderr, "raftkv:", err)
 		}
-		return verdict{exitFailure, fmt.Sprintf("failed: %d of %s", counts[history.Violated], all)}
+		return verdict{exitFailure, fmt.Sprintf("%d of %s failed", counts[history.Violated], all)}
 	case err != nil:
 		return verdict{exitUndecided, err.Error()}
 	case counts[history.Undecided] > 0:
-		return verdict{exitUndecided, fmt.Sprintf("there is no verdict on %d of %s", counts[history.Undecided], all)}
+		return verdict{exitUndecided, fmt.Sprintf("%d of %s ended without a verdict", counts[history.Undecided], all)}
 	case len(o.results) > 1 && !o.json:
 		fmt.Fprintln(o.stdout, "all", all, "passed")
 	}
@@ -238,7 +238,7 @@ func (o *runOptions) runAll(ctx context.Context, scenarios []*scenario.Scenario)
 	for _, first := range scenarios {
 		if r := first.Recording; r != nil && r.Build != o.module.Build() {
 			o.mu.Lock()
-			fmt.Fprintf(o.stderr, "raftkv: %s is of build %s, and this is %s: the run may differ\n",
+			fmt.Fprintf(o.stderr, "raftkv: %s was recorded with build %s, but this is %s: the run may differ\n",
 				sanitize.Line(first.Name), r.Build, o.module.Build())
 			o.mu.Unlock()
 		}
@@ -326,10 +326,10 @@ func (o *runOptions) report(s *scenario.Scenario, r *finishedRun, suffix string)
 		for line := range strings.Lines(r.Explanation()) {
 			fmt.Fprint(o.stdout, "  ", line)
 		}
-		fmt.Fprintln(o.stdout, "  repeat it:", sanitize.Line(o.repeatCommand(r.Result)))
+		fmt.Fprintln(o.stdout, "  reproduce:", sanitize.Line(o.repeatCommand(r.Result)))
 	}
 	if r.Dir != "" {
-		fmt.Fprintln(o.stdout, "  the logs: ", sanitize.Line(logfilterProgram()+" --why "+localcluster.ShellQuote(r.Dir)))
+		fmt.Fprintln(o.stdout, "  logs:     ", sanitize.Line(logfilterProgram()+" --why "+localcluster.ShellQuote(r.Dir)))
 	}
 	if r.Verdict == history.Correct {
 		r.Steps, r.Faults = nil, nil // a million seeds must fit into memory
@@ -389,7 +389,7 @@ func (o *runOptions) reduce(ctx context.Context, s *scenario.Scenario, failed *s
 	})
 	last.close()
 	if best == nothing {
-		say("no smaller scenario has failed in the same way")
+		say("no smaller scenario failed in the same way")
 		return trouble
 	}
 	err := o.report(smallest, best, "-reduced")

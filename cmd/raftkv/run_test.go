@@ -11,7 +11,7 @@ func TestRunRefusesBeforeStarting(t *testing.T) {
 	if err := os.WriteFile(file, []byte("GET x\nsequence resets for 1s\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	want(t, exitMisuse, []string{"--list shows them"}, "run")
+	want(t, exitMisuse, []string{"see --list"}, "run")
 	want(t, exitUndecided, []string{"did you mean figure-8"}, "run", "stale-leader", "figure8")
 	want(t, exitUndecided, []string{"no such file"}, "run", "missing.scenario")
 	want(t, exitUndecided, []string{"my.scenario:2", "add --sim"}, "run", file)

@@ -43,7 +43,7 @@ func newSim() *cobra.Command {
 	o := &simOptions{reached: make(map[string]int)}
 	cmd := &cobra.Command{
 		Use:   "sim",
-		Short: "Check simulated clusters under faults; a seed repeats exactly",
+		Short: "Check clusters under faults in a deterministic simulator",
 		Long: `Run whole nodes on a simulated clock, network and disks, with the workloads and the checker of
 'raftkv check'. A seed decides the cluster's size, the workloads, the faults and all timing. With
 the same build it gives the same history and logs, whose hash is printed as 'history'.
@@ -52,8 +52,8 @@ The search stops at the first seed that fails, and reduces it to the faults and 
 needed. Logs, history and schedule.scenario of that run, or of a single seed, are kept in --out.
 'raftkv run --sim' repeats such a scenario exactly.
 
-Exit codes: 0 all is correct, 1 a promise was broken, 2 there is no verdict, or a search of 100
-seeds or more with all faults and workloads has missed one of the rare states that it counts.`,
+Exit codes: 0 passed, 1 violation found, 2 undecided. A search of 100 or more seeds with all faults
+and workloads is also undecided if it misses one of the rare states that it counts.`,
 		Example: `  raftkv sim --seeds 100                  # search
   raftkv sim --seed 7 --trace             # one seed, with every message in its logs
   raftkv sim --seeds 20 --unsafe no-fsync # see a planted bug found and reduced
@@ -69,14 +69,14 @@ seeds or more with all faults and workloads has missed one of the rare states th
 	}
 	f := cmd.Flags()
 	f.Uint64Var(&o.seed, "seed", 1, "the first seed")
-	f.Uint64Var(&o.seeds, "seeds", 1, "how many seeds to run")
-	f.DurationVar(&o.length, "for", defaultSimLength, "virtual time for which clients work and faults come")
+	f.Uint64Var(&o.seeds, "seeds", 1, "number of seeds to run")
+	f.DurationVar(&o.length, "for", defaultSimLength, "test duration, in virtual time")
 	f.StringVar(&o.unsafe, "unsafe", "", "plant a bug: "+strings.Join(trial.Bugs(), ", "))
 	f.StringSliceVar(&o.workloads, "workloads", nil, "choose only among these workloads of 'raftkv check'")
 	f.StringSliceVar(&o.focus.Faults, "faults", nil, "choose only among these kinds of faults: "+strings.Join(trial.Kinds(), ", "))
 	f.BoolVar(&o.trace, "trace", false, "have the nodes trace all messages and entries; this changes the run")
-	f.IntVar(&o.jobs, "jobs", 0, "how many seeds run at a time; 0: one for each processor")
-	f.IntVar(&o.shrink, "shrink", 60, "how many runs may be spent on reducing a failure; 0: none")
+	f.IntVar(&o.jobs, "jobs", 0, "number of parallel runs; 0: one per CPU")
+	f.IntVar(&o.shrink, "shrink", 60, "minimize a failure in at most this many runs; 0: do not minimize")
 	f.StringVar(&o.out, "out", "raftkv-sim", "folder for logs and histories")
 	f.BoolVar(&o.json, "json", false, "print one JSON object for each run")
 	return cmd
@@ -91,7 +91,7 @@ func (o *simOptions) complete() (err error) {
 		return err
 	}
 	if o.seeds == 0 || o.jobs < 0 || o.shrink < 0 || o.length <= 0 || o.length > trial.MaxLength {
-		return fmt.Errorf("take at least one seed, up to %v for --for, and no negative numbers", trial.MaxLength)
+		return fmt.Errorf("--seeds must be at least 1, --for positive and at most %v, and --jobs and --shrink not negative", trial.MaxLength)
 	}
 	first := o.trial(0)
 	return first.Check()
@@ -115,7 +115,7 @@ func (o *simOptions) plansNoFault(ctx context.Context) bool {
 
 func (o *simOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if len(o.focus.Faults) > 0 && o.plansNoFault(ctx) {
-		return verdict{exitUndecided, "no seed has a fault of --faults: raise --for or --seeds, or choose other --workloads"}
+		return verdict{exitUndecided, "no seed schedules any of --faults: raise --for or --seeds, or choose other --workloads"}
 	}
 	module, err := loadSimulator(ctx, stderr)
 	if err != nil {
@@ -126,7 +126,7 @@ func (o *simOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	missed := o.printReached(stdout, failed == nil && o.seeds > 1 && !o.json)
 	switch {
 	case failed != nil:
-		return errors.Join(o.explain(ctx, module, failed, stdout, stderr), verdict{exitFailure, "the cluster broke its promises"})
+		return errors.Join(o.explain(ctx, module, failed, stdout, stderr), verdict{exitFailure, "FAIL: violations found"})
 	case ctx.Err() != nil:
 		return verdict{exitUndecided, "interrupted; the seeds that are not shown have no verdict"}
 	case err == nil && undecided:
@@ -169,7 +169,7 @@ func loadSimulator(ctx context.Context, stderr io.Writer) (*sim.Module, error) {
 	if err != nil {
 		return nil, err
 	}
-	slow := time.AfterFunc(3*time.Second, func() { fmt.Fprintln(stderr, "loading the simulator; a new build compiles for half a minute") })
+	slow := time.AfterFunc(3*time.Second, func() { fmt.Fprintln(stderr, "loading the simulator (about 30 s on first use)") })
 	defer slow.Stop()
 	module, err := sim.Load(ctx, path)
 	if err != nil && ctx.Err() != nil {
@@ -239,7 +239,7 @@ func (o *simOptions) explain(ctx context.Context, module *sim.Module, failed *si
 		fmt.Fprintln(stdout, "  VIOLATED", strings.Join(p.Describe(), "\n  "))
 	}
 	dir := o.folder(smallest, reduced)
-	_, err := fmt.Fprintf(stdout, "Repeat it:     %s run --sim %s\nRead the logs: logfilter %s\n",
+	_, err := fmt.Fprintf(stdout, "Reproduce: %s run --sim %s\nLogs:      logfilter %s\n",
 		program(), localcluster.ShellQuote(filepath.Join(dir, scenario.ScheduleFile)), localcluster.ShellQuote(dir))
 	return err
 }

@@ -56,8 +56,8 @@ func testFaultOrders(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for line, says := range map[string]string{
-		"explode":                   "there is no fault",
-		"cut n1 n2":                 "there is no node \"n2\"",
+		"explode":                   "unknown fault",
+		"cut n1 n2":                 "unknown node \"n2\"",
 		"kill n1":                   "raftkv fault kill n1",
 		"flip-log n1 9":             "no replica of that group",
 		"flip-snapshot n1":          "no snapshot yet",

@@ -26,9 +26,9 @@ func TestCheckPassesOnlyWithItsFaults(t *testing.T) {
 		args := strings.Fields("check --for=2s --gap=50ms --seed=1 --clients=2 --workloads=counter --quiet")
 		wantExit(t, code, text, slices.Concat(args, []string{"--data", c.Dir(), "--out", t.TempDir(), "--faults", faults}, flags)...)
 	}
-	check(2, `there is no node "n4"`, "isolate n4")
+	check(2, `unknown node "n4"`, "isolate n4")
 	check(2, "group 7 has no leader", "kill leader 7")
-	check(2, "four are needed", "ring,kill")
+	check(2, "needs at least 4 nodes", "ring,kill")
 	check(2, "has no restart", "restart n1")
 	check(2, "no other group", "migrate")
 	check(2, "on this machine", "kill n1", "--addr", c.At("n1").HTTP)
@@ -60,9 +60,9 @@ func TestFaultCommandsReportSilentNodes(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Flags: []string{"--enable-faults"}})
 	wantExit(t, 0, "", "fault", "pause", "n3", "--data", c.Dir())
 	wantExit(t, 1, "n3 has not confirmed compact", "fault", "compact", "n3", "--data", c.Dir())
-	wantExit(t, 0, "n3 runs again", "fault", "heal", "pause", "n3", "--data", c.Dir())
+	wantExit(t, 0, "n3 is running again", "fault", "heal", "pause", "n3", "--data", c.Dir())
 	wantExit(t, 0, "", "fault", "kill", "n3", "--data", c.Dir())
-	wantExit(t, 1, "n3 does not answer", "fault", "heal", "--addr", c.At("n1").HTTP)
+	wantExit(t, 1, "n3 is not responding", "fault", "heal", "--addr", c.At("n1").HTTP)
 }
 
 func TestLogfilterFindsTheClusterOfExec(t *testing.T) {

@@ -65,7 +65,7 @@ func TestFaultsOfDisks(t *testing.T) {
 			l := startLoad(b.Cluster, 2)
 			b.logged(victim, `"msg":"the replica stops"`, fault.complaint)
 			l.more(b.t, 50) // another one leads
-			if said := b.fault("heal"); !strings.Contains(said, victim+" runs again") {
+			if said := b.fault("heal"); !strings.Contains(said, victim+" is running again") {
 				b.t.Errorf("healing a disk that has stopped its node says %q", said)
 			}
 			console, err := os.ReadFile(filepath.Join(b.At(victim).Dir, "console.log"))

@@ -61,7 +61,7 @@ func TestFaultsOfProcesses(t *testing.T) {
 	})
 	b.part("rolling restart", func(b broken) {
 		said := b.fault("rolling-restart")
-		if !strings.Contains(said, "n1, n2, n3 serve again") {
+		if !strings.Contains(said, "n1, n2, n3 are ready again") {
 			b.t.Errorf("it says %q", said)
 		}
 		serve(b)

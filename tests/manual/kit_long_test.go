@@ -117,7 +117,7 @@ func TestFaultsThroughNodes(t *testing.T) {
 	c.Heal()
 	want(0, "PING", "PONG")
 
-	want(0, "RAFTKV.FAULT cut leader n9", `ERR there is no node "n9": there are n1, n2, n3`) // so it has found the leader
+	want(0, "RAFTKV.FAULT cut leader n9", `ERR unknown node "n9" (nodes: n1, n2, n3)`) // so it has found the leader
 
 	begun := time.Now()
 	want(2, "RAFTKV.FAULT pause n3 for 500ms", "")

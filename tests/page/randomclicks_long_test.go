@@ -91,7 +91,7 @@ func TestRandomClicks(t *testing.T) {
 	}
 	for text, count := range refused {
 		t.Logf("%d times after a click it said %q", count, text)
-		if strings.Contains(text, "no fault") {
+		if strings.Contains(text, "no active fault matches") {
 			t.Errorf("undoing what is over already is refused: %s", text)
 		}
 	}
@@ -121,7 +121,7 @@ func TestRandomClicks(t *testing.T) {
 		}
 		return nil
 	})
-	if left := cluster.Must(t, "fault", "list", "--data", dir); !strings.Contains(left, "no fault is active") {
+	if left := cluster.Must(t, "fault", "list", "--data", dir); !strings.Contains(left, "no active faults") {
 		t.Errorf("there are faults left: %s", left)
 	}
 	if out, err := cluster.Run(t, "check", "--data", dir, "--for", "5s"); err != nil {

@@ -58,7 +58,7 @@ func testLibrary(t *testing.T, flags ...string) (dir string) {
 			t.Parallel()
 			for _, r := range runScenarios(t, append(append(names, "--unsafe", rule), flags...)...) {
 				// A wait that times out, or a node that dies, would not be the rule's doing.
-				wrongReply := r.Failure != nil && r.Failure.Line > 0 && !strings.Contains(r.Failure.Actual, "still after")
+				wrongReply := r.Failure != nil && r.Failure.Line > 0 && !strings.Contains(r.Failure.Actual, "timed out after")
 				if r.Verdict != history.Violated || !wrongReply && len(r.Problems) == 0 {
 					t.Errorf("the broken rule was not found: %s\n%s", r.Summary(), r.Explanation())
 				}

@@ -83,7 +83,7 @@ func TestReplicationRegressions(t *testing.T) {
 func TestScenariosThatFail(t *testing.T) {
 	modulePath(t)
 	for text, want := range map[string]string{
-		"when role(n1) == down: GET x":           "still after 1s",
+		"when role(n1) == down: GET x":           "timed out after 1s",
 		"after 100ms: GET x -> 1":                "actual:   nil",
 		"SET x 1\nassert GET x -> 2 for 1s":      "actual:   1",
 		"lose-reply INCRBY once\nINCR n":         "never fired; commands seen instead: INCR",

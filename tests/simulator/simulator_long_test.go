@@ -134,8 +134,8 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		want string
 	}{
 		{[]string{"sim"}, 1, "make sim-module"},
-		{[]string{"sim", "--unsafe=typo"}, 2, "there are stale-reads"},
-		{[]string{"sim", "--for=2h"}, 2, "up to 1h"},
+		{[]string{"sim", "--unsafe=typo"}, 2, "choose from stale-reads"},
+		{[]string{"sim", "--for=2h"}, 2, "at most 1h"},
 		{[]string{"run", "--sim", "pre-vote"}, 2, "make sim-module"},
 		{[]string{"run", "--sim", alone}, 2, "a scenario is text"},
 	} {

@@ -259,7 +259,7 @@ func TestCheckTellsHowToAskWhy(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Flags: []string{"--enable-faults=true"}})
 	// What the verdict is matters to other tests.
 	out, _ := cluster.Run(t, "check", "--data", c.Dir(), "--faults", "kill LEADER", "--for", "10s", "--quiet", "--within", "1m", "--out", t.TempDir())
-	_, hint, _ := strings.Cut(out, "by the nodes' logs: `")
+	_, hint, _ := strings.Cut(out, "to see what the faults did: `")
 	hint, _, _ = strings.Cut(hint, "`")
 	words := strings.Fields(hint)
 	if len(words) < 2 || words[0] != cluster.Logfilter(t) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -71,7 +72,7 @@ func DescribeInjected(f faultinject.Fault, st wire.FaultStatus) string {
 	case st.Result != "":
 		return fmt.Sprintf("%s: %s", st.Fault, st.Result)
 	}
-	return fmt.Sprintf("%s  %s  (on %s)", st.ID, st.Fault, strings.Join(st.Nodes, ", "))
+	return fmt.Sprintf("injected: %s (id %s)", st.Fault, st.ID)
 }
 
 // Faults lists the faults that are active.
@@ -85,18 +86,18 @@ func (c *Target) Faults(ctx context.Context) ([]wire.FaultStatus, error) {
 // WriteFaults shows faults as a table.
 func WriteFaults(out io.Writer, list []wire.FaultStatus, now time.Time) error {
 	if len(list) == 0 {
-		_, err := fmt.Fprintln(out, "no fault is active")
+		_, err := fmt.Fprintln(out, "no active faults")
 		return err
 	}
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "FAULT\tWHAT\tSINCE\tENDS\tKNOWN BY")
+	fmt.Fprintln(t, "ID\tFAULT\tAGE\tENDS\tREPORTED BY")
 	for _, st := range list {
 		since := now.Sub(time.UnixMilli(st.StartedMS)).Truncate(time.Second)
 		ends := "when healed"
 		if st.UntilMS > 0 {
 			ends = fmt.Sprintf("in %v", time.UnixMilli(st.UntilMS).Sub(now).Round(time.Second))
 		}
-		fmt.Fprintf(t, "%s\t%s\t%v\t%s\t%s\n", st.ID, st.Fault, max(since, 0), ends, strings.Join(st.Nodes, ","))
+		fmt.Fprintf(t, "%s\t%s\t%v\t%s\t%s\n", st.ID, st.Fault, max(since, 0), ends, strings.Join(slices.Sorted(slices.Values(st.Nodes)), ","))
 	}
 	return t.Flush()
 }

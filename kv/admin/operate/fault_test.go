@@ -64,7 +64,7 @@ func TestFaultTellsThatTooFewNodesRun(t *testing.T) {
 		}
 	}
 	st, err := operator.InjectFault(t.Context(), faultinject.Fault{Kind: faultinject.Restart, Nodes: []string{"n1"}}, false)
-	if err != nil || !strings.Contains(st.Result, "n1 runs again; all keys are served once 2 of 2 nodes run, now 1") {
+	if err != nil || !strings.Contains(st.Result, "n1 is running again; waiting for a majority (1 of 2 nodes running, 2 needed)") {
 		t.Errorf("it says %q, %v", st.Result, err)
 	}
 }
@@ -78,7 +78,7 @@ func TestFaultThatWasUndoneIsOver(t *testing.T) {
 		}
 		operator.Addrs = func() ([]string, error) { return nil, ErrNoAnswer } // nobody takes note of it
 		operator.Progress = func(text string) {
-			if !strings.Contains(text, "undone in") {
+			if !strings.Contains(text, "healing in") {
 				return
 			}
 			if _, err := operator.mend(t.Context(), []string{"n1"}, (*localcluster.Cluster).BringUp); err != nil {
@@ -88,7 +88,7 @@ func TestFaultThatWasUndoneIsOver(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
 		defer cancel()
 		st, err := operator.InjectFault(ctx, faultinject.Fault{Kind: kind, Nodes: []string{"n1"}, For: time.Hour}, false)
-		if err != nil || ctx.Err() != nil || !strings.Contains(st.Result, "was undone meanwhile") {
+		if err != nil || ctx.Err() != nil || !strings.Contains(st.Result, "was already healed") {
 			t.Errorf("%s says %q, %v", kind, st.Result, err)
 		}
 	}

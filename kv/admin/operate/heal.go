@@ -29,10 +29,10 @@ func (h Healed) String() string {
 		lines = append(lines, "healed: "+line)
 	}
 	for _, id := range h.Nodes {
-		lines = append(lines, id+" runs again")
+		lines = append(lines, id+" is running again")
 	}
 	if len(lines) == 0 {
-		return "no fault was active"
+		return "no faults to heal"
 	}
 	return strings.Join(lines, "\n")
 }
@@ -108,11 +108,11 @@ func (c *Target) checkRevived(ctx context.Context, lines []string) error {
 	}
 	var status wire.Status
 	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
-		return fmt.Errorf("the faults have ended, but it is unknown whether their nodes run: %w", err)
+		return fmt.Errorf("the faults have ended, but it is unknown whether their nodes are running: %w", err)
 	}
 	for _, id := range victims {
 		if n := status.Node(id); n != nil && n.State != wire.NodeUp {
-			return fmt.Errorf("the faults have ended, but %s does not answer: start or resume it on its machine", id)
+			return fmt.Errorf("the faults have ended, but %s is not responding: start or resume it on its machine", id)
 		}
 	}
 	return nil
@@ -133,7 +133,7 @@ func (c *Target) ConfirmHealed(ctx context.Context, id string, h Healed) error {
 			return err == nil && f.Concerns(n.ID)
 		})
 		if concerned && n.State != wire.NodeUp && c.hangs(ctx, n.HTTP) {
-			return fmt.Errorf("%s does not answer, so the faults may have ended only on the other nodes: resume it, and heal again", n.ID)
+			return fmt.Errorf("%s is not responding and may still have the faults: resume it, then heal again", n.ID)
 		}
 	}
 	return ctx.Err()

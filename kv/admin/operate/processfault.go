@@ -58,7 +58,7 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	}
 	lasts, running, err := c.strike(ctx, f, ids, force)
 	if errors.Is(err, localcluster.ErrInUse) { // nothing was done
-		return st, errors.Join(fmt.Errorf("%w, or say --force", err), c.forget(ctx, st))
+		return st, errors.Join(fmt.Errorf("%w, or pass --force", err), c.forget(ctx, st))
 	}
 	if errors.Is(err, localcluster.ErrDown) {
 		return st, fmt.Errorf("%w: start it first, with `%s`", err, c.Command("up", "--detach"))
@@ -78,19 +78,19 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 		st.Result = fmt.Sprintf("%s: %s", f.Kind, c.back(ctx, ids, running))
 		return st, c.forget(ctx, st)
 	case f.For == 0 && f.Kind == faultinject.Wipe && force:
-		st.Result = fmt.Sprintf("%s: %s; `%s` starts it again, with the data that others have", f.Kind, strings.Join(ids, ", "), undo)
+		st.Result = fmt.Sprintf("%s: %s; `%s` restarts it with data from the other nodes", f.Kind, strings.Join(ids, ", "), undo)
 		return st, nil
 	case f.For == 0:
 		st.Result = fmt.Sprintf("%s: %s; undo it with `%s`", f.Kind, strings.Join(ids, ", "), undo)
 		return st, nil
 	}
-	c.progressf("%s: %s; undone in %v, or at once by Ctrl-C", f.Kind, strings.Join(ids, ", "), f.For)
+	c.progressf("%s: %s; healing in %v (Ctrl-C heals now)", f.Kind, strings.Join(ids, ", "), f.For)
 	ids = c.whileBroken(ctx, f.For, ids)
 	if ctx.Err() != nil {
 		ctx = context.WithoutCancel(ctx) // Ctrl-C undoes it at once
 	}
 	if len(ids) == 0 {
-		st.Result = fmt.Sprintf("%s is over: it was undone meanwhile", f.Kind)
+		st.Result = fmt.Sprintf("%s is over: it was already healed", f.Kind)
 		return st, nil
 	}
 	running, err = c.mend(ctx, ids, (*localcluster.Cluster).BringBack)
@@ -139,16 +139,16 @@ func (c *Target) running(ids []string) error {
 
 // back says that nodes serve again. If only so many run that they cannot, it says that; 0: enough do.
 func (c *Target) back(ctx context.Context, ids []string, running int) string {
-	names, s := strings.Join(ids, ", "), ""
+	names, verb := strings.Join(ids, ", "), "are"
 	if len(ids) == 1 {
-		s = "s"
+		verb = "is"
 	}
 	nodes, err := c.Local.Nodes()
 	if running == 0 || err != nil {
-		return fmt.Sprintf("%s serve%s again", names, s)
+		return fmt.Sprintf("%s %s ready again", names, verb)
 	}
-	return fmt.Sprintf("%s run%s again; all keys are served once %d of %s run, now %d", names, s, c.nodesNeeded(ctx, len(nodes)),
-		humanize.Count(len(nodes), "node"), running)
+	return fmt.Sprintf("%s %s running again; waiting for a majority (%d of %s running, %d needed)", names, verb, running,
+		humanize.Count(len(nodes), "node"), c.nodesNeeded(ctx, len(nodes)))
 }
 
 // note tells the nodes of a fault that is carried out here. None may be there to

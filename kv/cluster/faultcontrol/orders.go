@@ -170,7 +170,7 @@ func (inj *Injector) Heal(ctx context.Context, id string) ([]string, error) {
 		inj.askAll(ctx, calls.Heal, []byte(id))
 	}
 	if id != "" && len(healed) == 0 {
-		return nil, kv.Refused("no fault %s is active; `raftkv fault list` shows those that are", id)
+		return nil, kv.Refused("no active fault matches %q; see `raftkv fault list`", id)
 	}
 	return healed, nil
 }

@@ -2,6 +2,7 @@
 package spelling
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -30,6 +31,18 @@ func Nearest(word string, known []string) []string {
 		words = append(words, f.word)
 	}
 	return words
+}
+
+// Unknown returns the error for a word that is not among the known ones. It suggests similar words, or lists all if they are few.
+func Unknown(noun, word string, known []string) error {
+	near := Nearest(fmt.Sprintf("%.40s", word), known)
+	switch {
+	case len(near) > 0:
+		return fmt.Errorf("unknown %s %.40q; did you mean %s?", noun, word, strings.Join(near, " or "))
+	case len(known) == 0 || len(known) > 30:
+		return fmt.Errorf("unknown %s %.40q", noun, word)
+	}
+	return fmt.Errorf("unknown %s %.40q (choose from %s)", noun, word, strings.Join(known, ", "))
 }
 
 // distance counts the letters to insert, delete, replace or swap with their

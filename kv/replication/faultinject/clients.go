@@ -42,7 +42,7 @@ func mayWrite(spec *command.Spec) bool {
 func (f *Fault) parseFilter(form *form, words []string) (err error) {
 	if form.value == aDelayAndFilter {
 		if len(words) == 0 {
-			return errors.New("its time is missing")
+			return errors.New("missing duration")
 		}
 		if f.Time, err = parseTime(words[0]); err != nil {
 			return err
@@ -54,7 +54,7 @@ func (f *Fault) parseFilter(form *form, words []string) (err error) {
 		case strings.HasSuffix(word, "%"):
 			f.Chance, err = parsePercent(word)
 		case f.Commands != nil:
-			err = fmt.Errorf("%q is one word too many: join commands with commas, and write a key as \"key %s\"", word, word)
+			err = fmt.Errorf("unexpected %q: join commands with commas, and write a key as \"key %s\"", word, word)
 		default:
 			err = f.parseCommands(word)
 		}
@@ -69,11 +69,11 @@ func (f *Fault) parseCommands(list string) error {
 	for name := range strings.SplitSeq(list, ",") {
 		switch spec := command.Lookup([]byte(name)); {
 		case spec == nil:
-			return fmt.Errorf("%q is no Redis command", name)
+			return fmt.Errorf("unknown Redis command %q", name)
 		case spec.Name == "raftkv.fault" || spec.Name == "client" || strings.HasSuffix(spec.Name, "subscribe"):
 			return fmt.Errorf("%s is exempt from faults", name)
 		case f.onlyWrites() && !mayWrite(spec):
-			return fmt.Errorf("only writes can be uncertain, and %s is none", name)
+			return fmt.Errorf("only writes can be uncertain, and %s is not a write", name)
 		default:
 			f.Commands = append(f.Commands, spec.Name)
 		}
@@ -83,7 +83,7 @@ func (f *Fault) parseCommands(list string) error {
 
 func parsePattern(word string) (string, error) {
 	if fields := strings.Fields(word); len(fields) != 1 || fields[0] != word {
-		return "", errors.New("want a pattern without spaces; ? matches one")
+		return "", errors.New("a pattern cannot contain spaces; use ? to match one")
 	}
 	return word, nil
 }

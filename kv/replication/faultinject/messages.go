@@ -25,18 +25,18 @@ func (f *Fault) ofMessages() bool { return f.Kind == Hold || f.Kind == Discard }
 // parseMessages reads "KIND[,KIND...] [from NODES] [to NODES]". Senders and receivers are the fault's Sides.
 func (f *Fault) parseMessages(words []string) error {
 	if len(words) == 0 {
-		return errors.New("it takes kinds of messages: " + joinKinds(messageKinds, ", "))
+		return errors.New("expected message kinds: " + joinKinds(messageKinds, ", "))
 	}
 	for name := range strings.SplitSeq(strings.ToLower(words[0]), ",") {
 		if !slices.Contains(messageKinds, transport.Message(name)) {
-			return fmt.Errorf("%q is no kind of message: there are %s", name, joinKinds(messageKinds, ", "))
+			return fmt.Errorf("unknown message kind %q (choose from %s)", name, joinKinds(messageKinds, ", "))
 		}
 		f.Messages = append(f.Messages, transport.Message(name))
 	}
 	for words = words[1:]; len(words) > 0; words = words[2:] {
 		side := slices.Index([]string{"from", "to"}, strings.ToLower(words[0]))
 		if side < 0 || len(words) == 1 {
-			return fmt.Errorf("want \"from NODE\" or \"to NODE\" instead of %q", words[0])
+			return fmt.Errorf("expected \"from NODE\" or \"to NODE\" instead of %q", words[0])
 		}
 		var err error
 		if f.Sides[side], err = parseNodes(strings.Split(words[1], ",")); err != nil {

@@ -30,7 +30,7 @@ type Names struct {
 }
 
 // errVacant means that no node has a role at the moment, as during an election.
-var errVacant = errors.New("nobody")
+var errVacant = errors.New("try again, or name a node")
 
 // NamesOf resolves names by a cluster's status.
 func NamesOf(status *wire.Status) (n Names) {
@@ -40,7 +40,7 @@ func NamesOf(status *wire.Status) (n Names) {
 	n.InRole = func(role string, group uint32) (nodes []string, _ error) {
 		g := status.Group(group)
 		if g == nil {
-			return nil, fmt.Errorf("nobody leads group %d: there is no such group", group)
+			return nil, fmt.Errorf("group %d does not exist", group)
 		}
 		led := slices.ContainsFunc(g.Replicas, func(r wire.ReplicaStatus) bool { return r.Node == g.Leader && r.Role == wire.RoleLeader })
 		for _, r := range g.Replicas {
@@ -55,9 +55,9 @@ func NamesOf(status *wire.Status) (n Names) {
 		case len(nodes) > 0:
 			return nodes, nil
 		case led:
-			return nil, fmt.Errorf("%w follows the leader of group %d now", errVacant, group)
+			return nil, fmt.Errorf("no follower of group %d is known; %w", group, errVacant)
 		}
-		return nil, fmt.Errorf("%w leads group %d now", errVacant, group)
+		return nil, fmt.Errorf("no leader of group %d is known; %w", group, errVacant)
 	}
 	return n
 }
@@ -164,7 +164,7 @@ func (n Names) expandList(list string) (all []string, _ error) {
 		}
 	}
 	if start <= len(list) {
-		return nil, fmt.Errorf("%.60q is no name of a node", list)
+		return nil, fmt.Errorf("invalid node name %.60q", list)
 	}
 	return all, nil
 }

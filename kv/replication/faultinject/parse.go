@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"raftkv/kv/platform/spelling"
 )
 
 // A line is the kind, then nodes, then the kind's value; behind them, in any order,
@@ -25,11 +27,11 @@ func Parse(line string) (Fault, error) { return ParseWords(strings.Fields(line))
 // ParseWords is Parse for a line in words.
 func ParseWords(words []string) (Fault, error) {
 	if len(words) == 0 {
-		return Fault{}, errors.New("no fault is named: such as cut n1 n2")
+		return Fault{}, errors.New("missing fault, e.g. cut n1 n2")
 	}
 	form := formOf(Kind(strings.ToLower(words[0])))
 	if form == nil {
-		return Fault{}, fmt.Errorf("there is no fault %q: there are %s", words[0], strings.Join(kindNames(), ", "))
+		return Fault{}, fmt.Errorf("%w (see `raftkv fault --help`)", spelling.Unknown("fault", words[0], kindNames()))
 	}
 	f := Fault{Kind: form.kind}
 	rest, err := f.parseOptions(form, words[1:])
@@ -37,7 +39,7 @@ func ParseWords(words []string) (Fault, error) {
 		err = f.parseRest(form, rest)
 	}
 	if err != nil {
-		return Fault{}, fmt.Errorf("%s: %w; such as %q", form.kind, err, form.example)
+		return Fault{}, fmt.Errorf("%s: %w; example: %q", form.kind, err, form.example)
 	}
 	return f, nil
 }
@@ -114,7 +116,7 @@ func (f *Fault) parseRest(form *form, words []string) (err error) {
 		return f.parseSides(words)
 	case aRule:
 		if len(words) == 0 {
-			return errors.New("it takes the name of a rule")
+			return errors.New("missing rule name")
 		}
 		if f.Rule, err = parseRule(words[0]); err == nil {
 			f.Nodes, err = parseNodes(words[1:])
@@ -122,8 +124,8 @@ func (f *Fault) parseRest(form *form, words []string) (err error) {
 		return err
 	}
 	if hasValue {
-		if len(words) == 0 {
-			return errors.New("its value is missing")
+		if len(words) <= form.least {
+			return errors.New("too few arguments: expected" + strings.TrimPrefix(form.syntax(), string(form.kind)))
 		}
 		if err := f.parseValue(form, words[len(words)-1]); err != nil {
 			return err
@@ -131,7 +133,7 @@ func (f *Fault) parseRest(form *form, words []string) (err error) {
 		words = words[:len(words)-1]
 	}
 	if len(words) < form.least || len(words) > form.most {
-		return fmt.Errorf("it takes %s", countText(form))
+		return fmt.Errorf("expected %s", countText(form))
 	}
 	f.Nodes, err = parseNodes(words)
 	return err
@@ -140,7 +142,7 @@ func (f *Fault) parseRest(form *form, words []string) (err error) {
 // parseRule reads a rule's name. Which ones there are, nodes know.
 func parseRule(word string) (string, error) {
 	if !validNode.MatchString(word) {
-		return "", fmt.Errorf("%q is no name of a rule", word)
+		return "", fmt.Errorf("invalid rule name %q", word)
 	}
 	return strings.ToLower(word), nil
 }
@@ -148,9 +150,9 @@ func parseRule(word string) (string, error) {
 func countText(form *form) string {
 	switch {
 	case form.most == 0:
-		return "no node"
+		return "no nodes"
 	case form.most == many:
-		return "nodes"
+		return "one or more nodes"
 	case form.least == form.most:
 		return "one node"
 	}
@@ -160,10 +162,10 @@ func countText(form *form) string {
 func parseNodes(words []string) ([]string, error) {
 	for i, word := range words {
 		if !validNode.MatchString(word) {
-			return nil, fmt.Errorf("%q is no name of a node", word)
+			return nil, fmt.Errorf("invalid node name %q", word)
 		}
 		if slices.Contains(words[:i], word) {
-			return nil, fmt.Errorf("%s is named twice", word)
+			return nil, fmt.Errorf("%s is listed twice", word)
 		}
 	}
 	return words, nil
@@ -171,7 +173,7 @@ func parseNodes(words []string) ([]string, error) {
 
 func (f *Fault) parseSides(words []string) error {
 	if len(words) != 2 {
-		return errors.New("it takes two lists of nodes")
+		return errors.New("expected two lists of nodes")
 	}
 	a, b := strings.Split(words[0], ","), strings.Split(words[1], ",")
 	if _, err := parseNodes(append(slices.Clone(a), b...)); err != nil {
@@ -189,13 +191,13 @@ func (f *Fault) parseValue(form *form, word string) (err error) {
 			f.Jitter, err = parseTime(jitter)
 		}
 		if err == nil && f.Jitter > f.Time {
-			err = errors.New("it may not vary by more than itself")
+			err = errors.New("the jitter must not exceed the delay")
 		}
 	case aDuration:
 		f.Time, err = parseTime(word)
 	case anOffset:
 		if f.Time, err = time.ParseDuration(word); err == nil && (f.Time == 0 || f.Time.Abs() > longest) {
-			err = errors.New("want a time other than 0 and below ten years")
+			err = errors.New("the offset must be nonzero and at most ten years")
 		}
 	case aRate:
 		f.Bytes, err = parseSize(strings.TrimSuffix(strings.ToLower(word), "/s"))
@@ -212,7 +214,7 @@ func (f *Fault) parseValue(form *form, word string) (err error) {
 func parseGroup(word string) (*uint32, error) {
 	n, err := strconv.ParseUint(word, 10, 32)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no number of a group", word)
+		return nil, fmt.Errorf("invalid group number %q", word)
 	}
 	group := uint32(n)
 	return &group, nil
@@ -222,7 +224,7 @@ func parsePercent(word string) (float64, error) {
 	number, ok := strings.CutSuffix(word, "%")
 	percent, err := strconv.ParseFloat(number, 64)
 	if !ok || err != nil || math.IsNaN(percent) || percent < 1e-6 || percent > 100 {
-		return 0, fmt.Errorf("%q is no share such as 1%%", word)
+		return 0, fmt.Errorf("invalid percentage %q", word)
 	}
 	return percent / 100, nil
 }
@@ -230,7 +232,7 @@ func parsePercent(word string) (float64, error) {
 func parseTime(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 || d > longest {
-		return 0, fmt.Errorf("%q is no time such as 200ms", text)
+		return 0, fmt.Errorf("invalid duration %q (expected a positive number with a unit)", text)
 	}
 	return d, nil
 }
@@ -250,5 +252,5 @@ func parseSize(text string) (int64, error) {
 			return n * s.factor, nil
 		}
 	}
-	return 0, fmt.Errorf("%q is no size such as 100kb", text)
+	return 0, fmt.Errorf("invalid size %q (expected a positive number of b, kb, mb or gb)", text)
 }

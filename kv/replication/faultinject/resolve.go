@@ -73,7 +73,7 @@ func (f Fault) Resolve(w World) (Fault, error) {
 			f.Nodes = nodes
 		}
 		if len(f.Nodes) < 4 {
-			return f, fmt.Errorf("ring: of %d nodes all are neighbours; four are needed", len(f.Nodes))
+			return f, fmt.Errorf("ring needs at least 4 nodes, got %d", len(f.Nodes))
 		}
 	}
 	return f, nil
@@ -82,7 +82,7 @@ func (f Fault) Resolve(w World) (Fault, error) {
 func checkNodes(named, all []string) error {
 	for _, name := range named {
 		if !slices.Contains(all, name) {
-			return fmt.Errorf("there is no node %q: there are %s", name, strings.Join(all, ", "))
+			return fmt.Errorf("unknown node %q (nodes: %s)", name, strings.Join(all, ", "))
 		}
 	}
 	return nil
@@ -96,7 +96,7 @@ func (f *Fault) leader(w World) (string, error) {
 	}
 	leader := w.Leader(group)
 	if leader == "" {
-		return "", fmt.Errorf("%s: nobody is known to lead group %d now; see raftkv status", f.Kind, group)
+		return "", fmt.Errorf("%s: no leader of group %d is known; see `raftkv status`", f.Kind, group)
 	}
 	return leader, nil
 }

@@ -109,11 +109,11 @@ func TestShapes(t *testing.T) {
 func TestResolveRefuses(t *testing.T) {
 	world := World{Nodes: nodes(3), Leader: func(uint32) string { return "" }}
 	for line, says := range map[string]string{
-		"cut n1 n9":        "there is no node \"n9\"",
-		"split n1 n2,n7":   "there is no node \"n7\"",
-		"ring":             "four are needed",
-		"isolate-leader 2": "nobody is known to lead group 2",
-		"minority":         "nobody is known to lead group 0",
+		"cut n1 n9":        "unknown node \"n9\"",
+		"split n1 n2,n7":   "unknown node \"n7\"",
+		"ring":             "needs at least 4 nodes",
+		"isolate-leader 2": "no leader of group 2",
+		"minority":         "no leader of group 0",
 	} {
 		if f, err := mustParse(t, line).Resolve(world); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %s, %v", line, f, err)

@@ -42,8 +42,11 @@ const Crashed = "the process ends at this step"
 func (f *Fault) ofSteps() bool { return f.Kind == CrashAt || f.Kind == StopAt }
 
 func (f *Fault) parseStep(words []string) (err error) {
-	if len(words) == 0 || !slices.Contains(Steps(), strings.ToLower(words[0])) {
-		return fmt.Errorf("it takes one of the steps %s", strings.Join(Steps(), ", "))
+	if len(words) == 0 {
+		return fmt.Errorf("missing step (choose from %s)", strings.Join(Steps(), ", "))
+	}
+	if !slices.Contains(Steps(), strings.ToLower(words[0])) {
+		return fmt.Errorf("unknown step %.40q (choose from %s)", words[0], strings.Join(Steps(), ", "))
 	}
 	f.Step = strings.ToLower(words[0])
 	f.Nodes, err = parseNodes(words[1:])

@@ -75,17 +75,17 @@ func TestLocalCluster(t *testing.T) {
 		step{"get a", `"1"`}, // the others elect a leader
 		step{"faults", "kill n1 ... when healed"},
 		step{"start n1", "n1 is ready (pid "},
-		step{"faults", "no fault is active"},
+		step{"faults", "no active faults"},
 		step{"pause n2", "pause: n2"}, step{"resume n2", "n2 resumed"},
-		step{"pause leader 9", "nobody leads group 9"}, step{"pause leader", "pause: n"}, step{"heal", "healed: pause n"},
+		step{"pause leader 9", "group 9 does not exist"}, step{"pause leader", "pause: n"}, step{"heal", "healed: pause n"},
 		step{"cut n1 n2 for 1h", "cut n1 n2 for 1h"},
-		step{"heal", "healed: cut n1 n2 for 1h"}, step{"heal", "no fault was active"},
+		step{"heal", "healed: cut n1 n2 for 1h"}, step{"heal", "no faults to heal"},
 		step{"isolate n1", "n1 is cut off"}, step{"at n1: ECHO here", "here"}, step{"heal", "healed: isolate n1"},
 		step{"lose-reply INCR once", "lose-reply"}, step{"incr visits", "outcome unknown; retrying ... (integer) 1"}, step{"heal", ""},
 		step{"move 0-99 2", "100 slots"}, step{"move 0-99 2", "nothing to do: group 2 owns these slots"},
 		step{"events 1000", "slots 0-99"}, step{"hot nodes", "NODE"},
 		step{"kill-all", "undo it with `start`"},
-		step{"heal", "n1, n2, n3 serve again"},
+		step{"heal", "n1, n2, n3 are ready again"},
 		step{"flushall", "OK"}, step{"keys *", "(empty array)"},
 	)
 	if n := real.At("n1"); n.State() != localcluster.Running {
@@ -155,5 +155,5 @@ func TestNothingWaitsSilently(t *testing.T) {
 		}
 		return nil
 	})
-	run(t, c, step{"get a", "GET was not done."}, step{"start", "n1, n2 serve again"}, step{"get a", `"1"`})
+	run(t, c, step{"get a", "GET was not done."}, step{"start", "n1, n2 are ready again"}, step{"get a", `"1"`})
 }

@@ -63,7 +63,7 @@ func NewRemoteBreaker(addrs []string, password string, web nodeclient.Web) *Brea
 }
 
 // errNotLocal is why processes of other machines' clusters are not broken.
-var errNotLocal = errors.New("only processes of a cluster on this machine can be broken")
+var errNotLocal = errors.New("process faults need a cluster on this machine")
 
 // Break lets the cluster have faults for a while, begun one after the other (those of
 // nodes that follow each other at the same time), undoes them, and brings back the nodes that ended of them. Those of nodes last longer by

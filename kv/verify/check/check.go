@@ -106,7 +106,7 @@ func (c *Config) fill() error {
 	case len(c.Redis) == 0 || len(c.HTTP) == 0:
 		return errors.New("no node address was given")
 	case c.For < 0 || c.Clients < 1 || c.Keys < 1 || c.Window < 0 || c.Think < 0 || c.Gap < 0 || c.Within < 0:
-		return errors.New("times must not be negative, and there must be a client and a key")
+		return errors.New("durations must not be negative, and at least one client and one key are needed")
 	case (len(c.Classes) > 0 || c.Moves) && c.Breaker == nil:
 		return errors.New("faults and migrations need a breaker")
 	}
@@ -140,7 +140,7 @@ func Run(ctx context.Context, config Config) (*Report, error) {
 	}
 	defer r.close()
 	if err := r.await(ctx, config.Within); err != nil {
-		return nil, fmt.Errorf("the cluster does not serve, so there is nothing to check: %w", err)
+		return nil, fmt.Errorf("cannot start the check: %w", err)
 	}
 	r.began = time.Now()
 	working, cancel := context.WithTimeout(ctx, config.For)

@@ -24,7 +24,7 @@ func (p *Problem) Describe() []string {
 	const most = 12 // the end is what matters
 	from := max(len(p.Part)-most, 0)
 	if from > 0 {
-		lines = append(lines, fmt.Sprintf("  ... %d operations before", from))
+		lines = append(lines, fmt.Sprintf("  ... %d earlier operations omitted", from))
 	}
 	for i := range p.Part[from:] {
 		lines = append(lines, "  "+operationText(&p.Part[from+i]))

@@ -152,7 +152,7 @@ func (r *Report) compare(groups map[uint32][]replica) {
 		}
 	}
 	if c := r.check(Replicas); c.Detail == "" {
-		c.Detail = fmt.Sprintf("%d replicas of %d groups, by content at the same index", count, len(groups))
+		c.Detail = fmt.Sprintf("all %d replicas match (%d groups, including group 0)", count, len(groups))
 	}
 }
 
@@ -180,6 +180,6 @@ func (r *Report) owners(groups map[uint32][]replica) error {
 	if served < shard.Slots {
 		return fmt.Errorf("%d of %d slots are served by no group", shard.Slots-served, shard.Slots)
 	}
-	r.check(Ownership).Detail = fmt.Sprintf("%d slots", served)
+	r.check(Ownership).Detail = fmt.Sprintf("all %d slots have exactly one owner", served)
 	return nil
 }

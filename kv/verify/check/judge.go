@@ -60,9 +60,9 @@ func examine(ctx context.Context, window int, ops []history.Operation, patience 
 		case history.Violated:
 			found.problems = append(found.problems, explain(ctx, window, &v, patience, dir))
 		case history.Undecided:
-			why := fmt.Sprintf("%v was too short to judge", patience)
+			why := fmt.Sprintf("timed out after %v while checking", patience)
 			if ctx.Err() != nil {
-				why = "interrupted while judging"
+				why = "interrupted while checking"
 			}
 			found.undecided = append(found.undecided, fmt.Sprintf("%s %d operations, %d of them unknown, on %v", why, v.Operations, v.Unknown, v.Keys))
 		}
@@ -147,7 +147,7 @@ func unexplained(part []history.Operation) string {
 		return "all of them"
 	}
 	last := slices.MaxFunc(known, func(a, b history.Operation) int { return int(a.Return - b.Return) })
-	return fmt.Sprintf("%s, which %s answered client %d", &last, last.Node, last.Client)
+	return fmt.Sprintf("%s, returned by %s to client %d", &last, last.Node, last.Client)
 }
 
 func writeFile(path string, ops []history.Operation) error {
@@ -224,9 +224,9 @@ func (l *ledger) judge(window int, r *Report) {
 		r.counts.counters++
 		n := 0
 		if _, err := fmt.Sscan(l.final.Got, &n); err != nil && l.final.Found {
-			wrong(Counters, "holds %q, which is no number", l.final.Got)
+			wrong(Counters, "holds %q, which is not a number", l.final.Got)
 		} else if n < l.acked || n > l.tried {
-			wrong(Counters, "is %d in the end: %d increments were acknowledged and %d tried", n, l.acked, l.tried)
+			wrong(Counters, "ended at %d, but %d increments were acknowledged and %d attempted", n, l.acked, l.tried)
 		}
 		return
 	}

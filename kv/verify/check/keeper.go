@@ -114,7 +114,7 @@ func (k *keeper) verify(ctx context.Context, report *Report) {
 		reply, node, err := k.until(ctx, "GET", key)
 		switch {
 		case err != nil:
-			report.undecided(Acknowledged, fmt.Sprintf("%s could not be read in the end", key))
+			report.undecided(Acknowledged, fmt.Sprintf("%s could not be read at the end", key))
 			return
 		case string(reply.Str) != value:
 			text := fmt.Sprintf("%s was written when its window was checked, but %s now returns %q", key, node, reply.Str)

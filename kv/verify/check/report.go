@@ -172,16 +172,17 @@ func (r *Report) undecided(name, why string) {
 func (r *Report) conclude() {
 	n := &r.counts
 	counted := map[string]string{
-		Linearizable: fmt.Sprintf("%d operations on %d sets of keys, %d more with unknown outcome", r.Operations, n.sets, r.Unknown),
-		ExactlyOnce:  fmt.Sprintf("%d tokens appended, each at most once", n.tokens),
-		Acknowledged: fmt.Sprintf("all appended tokens, and %s read again at the end", humanize.Count(n.kept, "key")),
-		Counters:     fmt.Sprintf("%d between acknowledged and attempted", n.counters),
-		LockOrder:    fmt.Sprintf("%d keys written under locks, in the order of the fencing tokens", n.diaries),
-		Answers:      "every reply had a valid form",
-		NodesSurvive: "no node exited without a fault",
+		Linearizable: fmt.Sprintf("%s, plus %s with unknown outcome", humanize.Count(r.Operations, "operation"),
+			humanize.Count(r.Unknown, "write")),
+		ExactlyOnce:  humanize.Count(n.tokens, "append") + ", no duplicates",
+		Acknowledged: "none lost",
+		Counters:     humanize.Count(n.counters, "counter") + " within bounds (acknowledged <= value <= attempted)",
+		LockOrder:    humanize.Count(n.diaries, "locked key") + " written in fencing-token order",
+		Answers:      "all replies were well-formed",
+		NodesSurvive: "no unexpected crashes",
 
-		ConnectionOrder: fmt.Sprintf("%d writes in the order of their connections, %d of them directly after an UNCERTAIN", n.ordered, n.afterUncertain),
-		Disconnects:     fmt.Sprintf("%d blocked clients disconnected; all %d elements pushed after that are there", n.disconnects, n.pushes),
+		ConnectionOrder: fmt.Sprintf("%d writes applied in the order sent, %d right after an UNCERTAIN", n.ordered, n.afterUncertain),
+		Disconnects:     fmt.Sprintf("%d blocked clients disconnected; none of %d later pushes was lost", n.disconnects, n.pushes),
 	}
 	if n.ordered == 0 {
 		r.drop(ConnectionOrder)
@@ -190,7 +191,7 @@ func (r *Report) conclude() {
 		r.drop(Disconnects)
 	}
 	for name, t := range map[string]history.Transactions{Serializable: n.lists, Balances: n.balances} {
-		counted[name] = fmt.Sprintf("%d transactions that write and %d that only read; %d across slots", t.Writes, t.Reads, t.AcrossSlots)
+		counted[name] = fmt.Sprintf("%d write and %d read-only transactions, %d cross-slot", t.Writes, t.Reads, t.AcrossSlots)
 		if t.Writes == 0 && r.check(name).Result == history.Correct {
 			r.drop(name)
 		}

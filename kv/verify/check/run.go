@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/verify/history"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -127,7 +128,7 @@ func (r *run) chooseWorkloads(level int) error {
 	switch first := r.config.Workloads[max(missing, 0)]; {
 	case missing < 0, len(possible) > 0 && !r.config.StrictWorkloads:
 	case first.level() > level:
-		return fmt.Errorf("it has feature level %d, and %s needs %d", level, first, first.level())
+		return fmt.Errorf("the cluster has feature level %d, and %s needs %d", level, first, first.level())
 	default:
 		return fmt.Errorf("the workload %s needs nodes with --standalone-addr", first)
 	}
@@ -275,7 +276,7 @@ func (r *run) settle(ctx, judging context.Context, w *window) {
 	before := len(r.report.Problems)
 	r.report.enter(w.number, w.ops, found)
 	if !complete {
-		r.report.undecided(Acknowledged, fmt.Sprintf("the keys of window %d could not be read in the end", w.number))
+		r.report.undecided(Acknowledged, fmt.Sprintf("the keys of window %d could not be read at the end", w.number))
 	}
 	wrong := len(r.report.Problems) > before
 	r.mu.Unlock()
@@ -357,14 +358,14 @@ func (r *run) heal(ctx, judging context.Context) bool {
 	defer r.mu.Unlock()
 	r.report.Healed = seconds(time.Since(start))
 	if err != nil && judging.Err() != nil {
-		r.report.undecided(Serving, "interrupted before the cluster served again")
+		r.report.undecided(Serving, "interrupted before the cluster recovered")
 		return false
 	}
 	if err != nil {
-		r.report.wrong(Problem{Check: Serving, Text: fmt.Sprintf("the cluster does not serve %v after all faults were healed: %v", r.config.Within, err)})
+		r.report.wrong(Problem{Check: Serving, Text: fmt.Sprintf("still unavailable %v after healing: %v", r.config.Within, err)})
 		return false
 	}
-	r.report.check(Serving).Detail = fmt.Sprintf("%v after the end; %v are allowed", time.Since(start).Round(time.Millisecond), r.config.Within)
+	r.report.check(Serving).Detail = fmt.Sprintf("recovered in %s (limit %v)", humanize.Duration(time.Since(start)), r.config.Within)
 	return true
 }
 

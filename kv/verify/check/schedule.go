@@ -120,7 +120,7 @@ func parseClasses(lists []string, withAll bool) ([]Class, error) {
 			for _, word := range words {
 				classes, err := parseClass(word)
 				if err != nil && len(words) > 1 {
-					err = fmt.Errorf("%w; faults whose lines hold commas are separated by semicolons", err)
+					err = fmt.Errorf("%w; if a fault contains commas, separate faults with semicolons", err)
 				}
 				if err != nil {
 					return nil, err
@@ -154,7 +154,7 @@ func parseClass(word string) ([]Class, error) {
 	names := faultinject.Names{Chosen: map[string]string{"LEADER": "the-leader"}} // as in the run, where a number after it is the fault's
 	for line := range strings.SplitSeq(word, joint) {
 		if _, err := names.Parse(strings.Fields(line)); err != nil {
-			return nil, fmt.Errorf("%q is no class of faults: there are all, none and %s; and as a fault's line: %w", line, ClassNames(), err)
+			return nil, fmt.Errorf("%w; the fault classes are all, none, %s", err, ClassNames())
 		}
 	}
 	return []Class{Class(word)}, nil

@@ -1,12 +1,12 @@
 package check
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"path"
 	"slices"
 	"strings"
 
+	"raftkv/kv/platform/spelling"
 	"raftkv/kv/verify/history"
 	"raftkv/shard/agreed"
 )
@@ -80,7 +80,7 @@ func ParseWorkloads(words []string) ([]Workload, error) {
 		case slices.Contains(Workloads, Workload(word)):
 			out = append(out, Workload(word))
 		default:
-			return nil, fmt.Errorf("%q is no workload: there are all, %s", word, WorkloadNames())
+			return nil, spelling.Unknown("workload", word, strings.Split("all, "+WorkloadNames(), ", "))
 		}
 	}
 	slices.Sort(out)

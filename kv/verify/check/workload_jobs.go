@@ -166,7 +166,7 @@ func (k *keeper) readQueue(ctx context.Context, w *window, queue string) (comple
 
 // describeJobs summarizes the jobs of a run that lost none.
 func describeJobs(j *history.Jobs) (queued, unanswered string) {
-	queued = fmt.Sprintf("%d acknowledged: %d taken, each once and in order, %d still there, %d lost with the reply to a pop",
+	queued = fmt.Sprintf("%d enqueued: %d consumed once and in order, %d still queued, %d lost with a pop's reply",
 		j.Acknowledged, j.Taken, j.Left+j.Kept, j.Unanswered)
 	var names []string
 	for _, p := range j.Pops[:min(len(j.Pops), 3)] {
@@ -175,7 +175,7 @@ func describeJobs(j *history.Jobs) (queued, unanswered string) {
 	if j.Unanswered > int64(len(names)) {
 		names = append(names, "more in report.json")
 	}
-	unanswered = fmt.Sprintf("jobs kept after LMOVE: %d (none lost); jobs lost after RPOP and BRPOP: %d", j.Kept, j.Unanswered)
+	unanswered = fmt.Sprintf("after lost replies, LMOVE kept %d jobs and lost none; RPOP and BRPOP lost %d", j.Kept, j.Unanswered)
 	if len(names) > 0 {
 		unanswered += " (" + strings.Join(names, ", ") + "), which is allowed: a pop removes its job even if the reply is lost"
 	}

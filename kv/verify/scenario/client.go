@@ -36,7 +36,7 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 			c.client, head = head[0].text, head[1:]
 		}
 		if len(rest) == 0 || len(head) > 2 || len(head) == 2 && !head[0].is("at") || c.client != "" && !namePattern.MatchString(c.client) {
-			return nil, errors.New("write: [CLIENT] [at NODE]: COMMAND, such as: alice at n1: GET x")
+			return nil, errors.New("usage: [CLIENT] [at NODE]: COMMAND, such as: alice at n1: GET x")
 		}
 		if words = rest; len(head) == 2 {
 			node, err := p.parseValue(head[1], 0)
@@ -62,13 +62,13 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 	case spec == nil:
 		return nil, unknownCommand(c.words[0].text)
 	case spec.Name == "raftkv.fault":
-		return nil, errors.New("write the fault without RAFTKV.FAULT, in small letters")
+		return nil, errors.New("write the fault without RAFTKV.FAULT, in lower case")
 	case strings.HasSuffix(spec.Name, "subscribe") || spec.Name == "monitor":
 		return nil, fmt.Errorf("%s has many replies, and a scenario expects one for each command", c.words[0].text)
 	case spec.Name == "client" && len(c.words) > 1 && slices.Contains([]string{"tracking", "reply"}, strings.ToLower(c.words[1].text)):
 		return nil, fmt.Errorf("CLIENT %s adds or omits replies, and a scenario expects one for each command", c.words[1].text)
 	case c.expect == nil && spec.CheckArity(len(c.words)) != nil:
-		return nil, errors.New("write: " + spec.Syntax() + " [-> EXPECTED REPLY]")
+		return nil, errors.New("usage: " + spec.Syntax() + " [-> EXPECTED REPLY]")
 	}
 	p.flushes = p.flushes || mayFlush(spec, c.words)
 	for _, w := range c.words {

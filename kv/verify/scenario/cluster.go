@@ -65,7 +65,7 @@ func (r *Runner) node(id string) (Node, error) {
 	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == id }); i >= 0 {
 		return nodes[i], nil
 	}
-	return Node{}, mistake{fmt.Errorf("there is no node %q: there are %s", id, list(nodeIDs(nodes)))}
+	return Node{}, mistake{fmt.Errorf("unknown node %q (nodes: %s)", id, list(nodeIDs(nodes)))}
 }
 
 func nodeIDs(nodes []Node) (ids []string) {
@@ -91,7 +91,7 @@ func (r *Runner) ask(ctx context.Context, n Node, method, path string, body, out
 	return nodeclient.Question{Addr: n.HTTP, Method: method, Path: path, Body: body, Web: r.opts.Web}.Into(ctx, out)
 }
 
-var errNoNode = errors.New("no node runs")
+var errNoNode = errors.New("no node is running")
 
 // askAny asks one node after the other until one answers or finally refuses. Nodes in last are asked last.
 func (r *Runner) askAny(ctx context.Context, method, path string, body, out any, last ...string) error {
@@ -159,9 +159,9 @@ func (r *Runner) await(ctx context.Context, limit time.Duration, expected string
 			deadline = time.Now().Add(limit)
 		case time.Now().After(deadline):
 			if m, ok := errors.AsType[mismatch](err); ok {
-				return mismatch{m.expected, fmt.Sprintf("%s, still after %v", m.actual, limit)}
+				return mismatch{m.expected, fmt.Sprintf("%s (timed out after %v)", m.actual, limit)}
 			}
-			return mismatch{expected, fmt.Sprintf("%v, still after %v", err, limit)}
+			return mismatch{expected, fmt.Sprintf("%v (timed out after %v)", err, limit)}
 		}
 		timing.Pause(ctx, pause)
 	}

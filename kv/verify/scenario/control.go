@@ -210,7 +210,7 @@ func (b *background) execute(ctx context.Context, e *env) (string, error) {
 
 func (p *parser) parseJoin(args []word) (action, error) {
 	if len(args) > 0 || p.depth > 1 {
-		return nil, errors.New("join stands alone on its line")
+		return nil, errors.New("join must be on a line of its own")
 	}
 	return actionFunc(func(ctx context.Context, e *env) (string, error) {
 		defer context.AfterFunc(ctx, func() { e.cancel(context.Cause(ctx)) })()

@@ -103,7 +103,7 @@ func (p *parser) parseExpectation(words []word) (expectation, error) {
 // check returns nil, or a mismatch.
 func (x expectation) check(e *env, a *answer) error {
 	if len(x) == 0 && (a.err != nil || a.reply.Kind == kv.Error) {
-		return mismatch{"a reply that is no error", tail(a.String())}
+		return mismatch{"any reply except an error", tail(a.String())}
 	}
 	var shown []string
 	for _, words := range x {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv/platform/spelling"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
@@ -55,7 +56,7 @@ func (p *parser) parseFault(words []word) (action, error) {
 	for _, line := range splitAt(words, "+") {
 		atStep := len(line) > 1 && (line[0].is(string(faultinject.CrashAt)) || line[0].is(string(faultinject.StopAt)))
 		if atStep && functions[line[1].text] != nil { // such as commit
-			return nil, unknown("step", line[1].text, faultinject.Steps())
+			return nil, spelling.Unknown("step", line[1].text, faultinject.Steps())
 		}
 		values, samples, err := p.parseValues(joinGroups(line))
 		if err != nil {
@@ -112,7 +113,7 @@ func (p *parser) parseSequence(args []word) (action, error) {
 	case len(args) != 1 || !f.timed:
 		return nil, errSyntax
 	case !slices.Contains(trial.Sequences, args[0].text):
-		return nil, unknown("sequence", args[0].text, trial.Sequences)
+		return nil, spelling.Unknown("sequence", args[0].text, trial.Sequences)
 	}
 	if f.sequence = args[0].text; f.sequence != moveSlot && p.needsSimulator == 0 {
 		p.needsSimulator = p.line
@@ -353,7 +354,7 @@ func (r *Runner) healAll(ctx context.Context) error {
 
 func (p *parser) parseHeal(args []word) (action, error) {
 	if len(args) > 0 && !slices.Contains(faultKinds(), args[0].text) {
-		return nil, unknown("fault", args[0].text, faultKinds())
+		return nil, spelling.Unknown("fault", args[0].text, faultKinds())
 	}
 	values, _, err := p.parseValues(args)
 	return actionFunc(func(ctx context.Context, e *env) (string, error) {
@@ -367,7 +368,7 @@ func (p *parser) parseHeal(args []word) (action, error) {
 		prefix := faultLine(words) + " "
 		begins := func(a *activeFault) bool { return strings.HasPrefix(a.line+" ", prefix) }
 		if active := e.faults.lines(nil); len(e.faults.lines(begins)) == 0 {
-			return "", mistake{fmt.Errorf("no active fault begins with %q; active are: %s", prefix, strings.Join(active, "; "))}
+			return "", mistake{fmt.Errorf("no active fault begins with %q; active faults: %s", prefix, strings.Join(active, "; "))}
 		}
 		return "", e.end(ctx, begins)
 	}), err

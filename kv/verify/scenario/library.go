@@ -4,6 +4,8 @@ import (
 	"embed"
 	"io/fs"
 	"strings"
+
+	"raftkv/kv/platform/spelling"
 )
 
 // Extension ends the names of scenario files.
@@ -25,7 +27,7 @@ func BuiltinNames() (names []string) {
 func Builtin(name string) (*Scenario, error) {
 	text, err := library.ReadFile("library/" + name + Extension)
 	if err != nil {
-		return nil, unknown("file or built-in scenario", name, BuiltinNames())
+		return nil, spelling.Unknown("file or built-in scenario", name, BuiltinNames())
 	}
 	return Parse(name, string(text))
 }

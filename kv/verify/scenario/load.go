@@ -15,6 +15,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/spelling"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/verify/check"
@@ -49,7 +50,7 @@ func (p *parser) parseWorkload(args []word) (action, error) {
 	for name := range strings.SplitSeq(args[0].text, ",") { // their order is part of a seed
 		names, err := check.ParseWorkloads([]string{name})
 		if err != nil {
-			return nil, unknown("workload", name, strings.Split("all, "+check.WorkloadNames(), ", "))
+			return nil, spelling.Unknown("workload", name, strings.Split("all, "+check.WorkloadNames(), ", "))
 		}
 		w.names = append(w.names, slices.DeleteFunc(names, func(n check.Workload) bool { return slices.Contains(w.names, n) })...)
 	}
@@ -181,7 +182,7 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 	parse := func(args []string) (slots []shard.Range, rate int, err error) {
 		number, ok := strings.CutSuffix(args[1], "/s")
 		if slots, err = shard.ParseRanges(args[0]); err != nil || !ok || len(slots) == 0 {
-			return nil, 0, errors.Join(errors.New("write such as: traffic 0-99 1000/s"), err)
+			return nil, 0, errors.Join(errors.New("expected slots and a rate, e.g. traffic 0-99 1000/s"), err)
 		}
 		rate, err = parseNumber(number, int(time.Second/trafficInterval), maxRate)
 		return slots, rate, err

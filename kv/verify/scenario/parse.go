@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"raftkv/kv/cluster/faultcontrol"
+	"raftkv/kv/platform/spelling"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim/recording"
@@ -143,7 +144,7 @@ func (p *parser) parseLine(words []word, st Statement) (err error) {
 		st.action, err = p.parse(words)
 		p.Statements = append(p.Statements, st)
 		if err == nil && p.workload && p.flushes {
-			return errors.New("FLUSHALL and FLUSHDB would delete the keys of the workload, and its checker would take them for lost")
+			return errors.New("FLUSHALL and FLUSHDB would delete the keys of the workload, and its checker would report them as lost")
 		}
 		return err
 	}
@@ -171,14 +172,14 @@ func (p *parser) parseCluster(words []word) error {
 func CheckRule(rule string) error {
 	if known := append(strings.Split(faultcontrol.UnsafeNames(), ", "), trial.Bugs()...); !slices.Contains(known, rule) {
 		slices.Sort(known)
-		return unknown("rule", rule, slices.Compact(known))
+		return spelling.Unknown("rule", rule, slices.Compact(known))
 	}
 	return nil
 }
 
 func (p *parser) parseSeeds(words []word) (err error) {
 	if len(words) != 1 && (len(words) != 3 || !words[1].is("timing")) {
-		return errors.New("write: seed NUMBER [timing NUMBER]")
+		return errors.New("usage: seed NUMBER [timing NUMBER]")
 	}
 	p.seeded = true
 	if p.Seed, err = parseSeed(words[0].text); err == nil && len(words) == 3 {
@@ -189,7 +190,7 @@ func (p *parser) parseSeeds(words []word) (err error) {
 
 func (p *parser) parseFails(words []word) error {
 	if len(words) != 2 || !words[0].is("with") {
-		return errors.New("write: fails with RULE")
+		return errors.New("usage: fails with RULE")
 	}
 	p.FailsWith = words[1].text
 	return CheckRule(p.FailsWith)
@@ -198,7 +199,7 @@ func (p *parser) parseFails(words []word) error {
 // CheckReal returns an error if the scenario cannot run on real processes.
 func (s *Scenario) CheckReal() error {
 	if s.Recording != nil {
-		return fmt.Errorf("%s: a run of the playground needs the simulator: add --sim", s.Name)
+		return fmt.Errorf("%s: a playground recording needs the simulator: add --sim", s.Name)
 	}
 	if s.needsSimulator > 0 {
 		return fmt.Errorf("%s:%d: this sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
@@ -268,7 +269,7 @@ func (p *parser) parse(words []word) (action, error) {
 	if k, ok := keywords[first]; ok {
 		a, err := k.parse(p, words[1:])
 		if errors.Is(err, errSyntax) {
-			err = errors.New("write: " + k.syntax)
+			err = errors.New("usage: " + k.syntax)
 		}
 		return a, err
 	}
@@ -283,8 +284,8 @@ func (p *parser) parse(words []word) (action, error) {
 	case first == strings.ToUpper(first):
 		return nil, unknownCommand(first)
 	}
-	err := unknown("statement", first, statementNames())
-	return nil, fmt.Errorf("%w (`raftkv fault --help` lists the faults, such as split and isolate)", err)
+	err := spelling.Unknown("statement", first, statementNames())
+	return nil, fmt.Errorf("%w (`raftkv fault --help` lists the faults)", err)
 }
 
 func unknownCommand(name string) error {
@@ -292,7 +293,7 @@ func unknownCommand(name string) error {
 	for _, spec := range command.All() {
 		names = append(names, strings.ToUpper(spec.Name))
 	}
-	return unknown("Redis command", strings.ToUpper(name), names)
+	return spelling.Unknown("Redis command", strings.ToUpper(name), names)
 }
 
 // cutHead splits "HEAD: STATEMENT".
@@ -312,7 +313,7 @@ func (p *parser) sample(name string) (string, error) {
 	if value, ok := p.samples[name]; ok {
 		return p.expanded.add(value)
 	}
-	return "", fmt.Errorf("%w (single quotes keep a $ as it is)", unknown("variable", name, slices.Sorted(maps.Keys(p.samples))))
+	return "", fmt.Errorf("%w (single quotes keep a $ as it is)", spelling.Unknown("variable", name, slices.Sorted(maps.Keys(p.samples))))
 }
 
 // sampleNode makes up the name of a node that differs from all others.

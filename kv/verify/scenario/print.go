@@ -41,14 +41,14 @@ func (r *Result) Summary() string {
 	if r.Verdict == history.Undecided && r.Failure != nil {
 		verdict = "ERROR"
 	}
-	line := fmt.Sprintf("%-4s  %s  (%.1f s, %s judged", verdict, r.Title(), r.Took, humanize.Count(r.Operations, "operation"))
+	line := fmt.Sprintf("%-4s  %s  (%.1f s, %s checked", verdict, r.Title(), r.Took, humanize.Count(r.Operations, "operation"))
 	switch keys := r.Unjudged; {
 	case len(keys) == 1 && keys[0] == "*":
-		line += ", but no command of the file"
+		line += ", excluding the file's commands"
 	case len(keys) > 3:
-		line += fmt.Sprintf(", but not %d keys", len(keys))
+		line += fmt.Sprintf(", excluding %d keys", len(keys))
 	case len(keys) > 0:
-		line += ", but not " + sanitize.Line(tail(list(keys)))
+		line += ", excluding " + sanitize.Line(tail(list(keys)))
 	}
 	if r.Hash != "" {
 		line += ", history " + r.Hash

@@ -45,7 +45,7 @@ func TestTyposNameTheLineAndTheFix(t *testing.T) {
 		"RPUSH l a=> 7":                  "follows ->",
 		"RPUSH l a -&gt; 7":              "follows ->",
 		"RPUSH l a 🡒 7":                  "follows ->",
-		"assert log(leader) lacks $X":    "no variable",
+		"assert log(leader) lacks $X":    "not a variable",
 		"assert $Odl != $old":            "did you mean $old",
 		"assert leader != 1":             "names of nodes",
 		"RPUSH l a - > 7":                "follows ->",
@@ -66,7 +66,7 @@ func TestTyposNameTheLineAndTheFix(t *testing.T) {
 		"Sleep 1s":                       "write sleep",
 		"WAIT until GET x -> 1":          "write wait",
 		"CLUSTER --nodes 5":              "write cluster",
-		"New = leader":                   "small letters",
+		"New = leader":                   "lower-case letters",
 		"new=leader":                     "new = leader",
 	} {
 		_, err := Parse("f", "old = leader\nn = INCR n\n"+line)

@@ -61,11 +61,11 @@ func checkBeginning(words []word) error {
 	switch {
 	case !statement:
 	case lower != first && slices.Contains(statementNames(), lower):
-		return fmt.Errorf("write %s: statements and faults are in small letters", lower)
+		return fmt.Errorf("write %s: statements and faults are in lower case", lower)
 	case strings.HasSuffix(first, ">") || first == "$" || first == "redis-cli":
 		return fmt.Errorf("write the command without the prompt or program %.40q", first)
 	case second == "=":
-		return fmt.Errorf("%.40q is no name of a variable, which has small letters, digits and _", first)
+		return fmt.Errorf("%.40q is not a valid variable name: use lower-case letters, digits and _", first)
 	case joined && namePattern.MatchString(name):
 		return fmt.Errorf("an assignment has spaces: %.40s = %.40s", name, value)
 	}
@@ -92,7 +92,7 @@ func (p *parser) checkSides(left, right value) error {
 		return fmt.Errorf("this compares two constants: one side must be a $variable or a function such as leader%s",
 			p.suggestValue(left.word.text))
 	case left.constant() && left.word.quote == 0 && functions[strings.ToLower(left.word.text)] != nil:
-		return unknown("function", left.word.text, []string{strings.ToLower(left.word.text)})
+		return spelling.Unknown("function", left.word.text, []string{strings.ToLower(left.word.text)})
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func (p *parser) checkConstant(v value, other kind) error {
 	case variable:
 		return fmt.Errorf("%.40s is text here: write $%s for the variable, or put quotes around the text", text, name)
 	case dollarNamePattern.MatchString(text):
-		return fmt.Errorf("%.40s is no variable: put quotes around it if it is text%s", text, p.suggestValue(name))
+		return fmt.Errorf("%.40s is not a variable: put quotes around it if it is text%s", text, p.suggestValue(name))
 	case other == nodesKind && !nodesPattern.MatchString(text):
 		return fmt.Errorf("%.40q is compared with names of nodes, such as n1%s", text, p.suggestValue(text))
 	case other == numberKind && !numberPattern.MatchString(text):

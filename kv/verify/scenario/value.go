@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"raftkv/kv/platform/spelling"
 )
 
 // value is a word with variables, or the call of one of the functions. All values are text, and lists have commas.
@@ -29,7 +31,7 @@ func (p *parser) parseValue(w word, depth int) (v value, err error) {
 	v = value{word: w, function: functions[name]}
 	if w.quote != 0 || v.function == nil {
 		if w.quote == 0 && call && (namePattern.MatchString(name) || functions[strings.ToLower(name)] != nil) {
-			return v, unknown("function", name, slices.Sorted(maps.Keys(functions)))
+			return v, spelling.Unknown("function", name, slices.Sorted(maps.Keys(functions)))
 		}
 		if v.function = nil; !v.constant() && variablePattern.FindString(w.text) == w.text {
 			v.kind = p.kinds[strings.Trim(w.text, "${}")]
@@ -154,7 +156,7 @@ func (p *parser) parseComparison(words []word) (condition, error) {
 	}
 	operator := words[1].text
 	if !slices.Contains(operators, operator) {
-		return nil, fmt.Errorf("%.40q is no operator: there are %s", operator, list(operators))
+		return nil, fmt.Errorf("unknown operator %.40q (choose from %s)", operator, list(operators))
 	}
 	sides, _, err := p.parseValues([]word{words[0], words[2]})
 	if err != nil {
@@ -167,7 +169,7 @@ func (p *parser) parseComparison(words []word) (condition, error) {
 			continue
 		}
 		if !slices.Contains(roles, v.word.text) {
-			return nil, unknown("role", v.word.text, roles)
+			return nil, spelling.Unknown("role", v.word.text, roles)
 		}
 		sides[i] = value{word: word{v.word.text, '\''}} // here leader and follower are no functions
 	}

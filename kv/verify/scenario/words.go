@@ -67,17 +67,6 @@ func (w word) expand(lookup func(name string) (string, error)) (text string, err
 	return text, err
 }
 
-// unknown is the error for a word that is not among the known ones.
-func unknown(what, given string, known []string) error {
-	if near := spelling.Nearest(fmt.Sprintf("%.40s", given), known); len(near) > 0 {
-		return fmt.Errorf("there is no %s %.40q; did you mean %s?", what, given, strings.Join(near, " or "))
-	}
-	if len(known) == 0 || len(known) > 30 {
-		return fmt.Errorf("there is no %s %.40q", what, given)
-	}
-	return fmt.Errorf("there is no %s %.40q: there are %s", what, given, list(known))
-}
-
 func list(names []string) string { return strings.Join(names, ", ") }
 
 // maxDuration bounds each time in a scenario.
@@ -86,7 +75,7 @@ const maxDuration = time.Hour
 func parseDuration(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 || d > maxDuration {
-		return 0, fmt.Errorf("%.40q is no time from 0s to 1h, such as 200ms", text)
+		return 0, fmt.Errorf("invalid duration %.40q: expected 0s to 1h with a unit, e.g. 200ms", text)
 	}
 	return d, nil
 }
@@ -94,7 +83,7 @@ func parseDuration(text string) (time.Duration, error) {
 func parseNumber(text string, least, most int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < least || n > most {
-		return 0, fmt.Errorf("%.40q is no number from %d to %d", text, least, most)
+		return 0, fmt.Errorf("%.40q is not a number from %d to %d", text, least, most)
 	}
 	return n, nil
 }
@@ -102,7 +91,7 @@ func parseNumber(text string, least, most int) (int, error) {
 func parseSeed(text string) (uint64, error) {
 	seed, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%.40q is no seed, such as 7", text)
+		return 0, fmt.Errorf("invalid seed %.40q: expected a number", text)
 	}
 	return seed, nil
 }
@@ -124,7 +113,7 @@ func numberOption(name string, to *int, most int) option {
 func durationOption(name string, to *time.Duration) option {
 	return option{name: name, set: func(value string) (err error) {
 		if *to, err = parseDuration(value); err == nil && *to == 0 {
-			err = errors.New("take more than 0s")
+			err = errors.New("must be more than 0s")
 		}
 		return err
 	}}
@@ -133,7 +122,7 @@ func durationOption(name string, to *time.Duration) option {
 func choiceOption(name string, to *string, choices ...string) option {
 	return option{name: name, set: func(value string) error {
 		if *to = value; !slices.Contains(choices, value) {
-			return unknown("value", value, choices)
+			return spelling.Unknown("value", value, choices)
 		}
 		return nil
 	}}
@@ -150,7 +139,7 @@ func parseOptions(words []word, options ...option) error {
 		at := slices.Index(names, name)
 		switch {
 		case at < 0:
-			return unknown("flag", name, names)
+			return spelling.Unknown("flag", name, names)
 		case options[at].on != nil && joined:
 			return fmt.Errorf("%s takes no value", name)
 		case options[at].on != nil:

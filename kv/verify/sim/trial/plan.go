@@ -31,7 +31,7 @@ func Kinds() (kinds []string) {
 func (f Focus) Check() error {
 	for _, kind := range f.Faults {
 		if !slices.Contains(Kinds(), kind) {
-			return fmt.Errorf("there is no kind of faults %q: there are %s", kind, strings.Join(Kinds(), ", "))
+			return fmt.Errorf("unknown fault kind %q (choose from %s)", kind, strings.Join(Kinds(), ", "))
 		}
 	}
 	return nil

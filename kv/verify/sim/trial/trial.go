@@ -138,7 +138,7 @@ func (c *Cluster) Check() error {
 	case c.Nodes < 1 || c.Nodes > MaxNodes || c.Groups < 1 || c.Groups > maxCount/100:
 		return fmt.Errorf("%d nodes and %d groups: take 1 to %d nodes and 1 to %d groups", c.Nodes, c.Groups, MaxNodes, maxCount/100)
 	case c.Unsafe != "" && !slices.Contains(Bugs(), c.Unsafe):
-		return fmt.Errorf("there is no planted bug %q: there are %s", c.Unsafe, strings.Join(Bugs(), ", "))
+		return fmt.Errorf("unknown bug %q (choose from %s)", c.Unsafe, strings.Join(Bugs(), ", "))
 	}
 	return nil
 }
