@@ -289,7 +289,10 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 	reply := kv.OK
 	if raw != nil {
 		p := group.NewProposal()
-		p.Needed, p.Worker, p.Answered = x.common.essential, exempt && !x.common.essential, x.answered
+		p.Needed, p.Worker = x.common.essential, exempt && !x.common.essential
+		if !x.answered.IsZero() { // group commit must not mistake a follower's read index for a slow client
+			p.Answered = x.answered.Add(x.readIndex.took)
+		}
 		reply = routing.WriteAs(x.group, p, x.slot, raw)
 	}
 	if reply.Kind == kv.NilArray {

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"time"
 
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/replication/group"
@@ -21,14 +22,16 @@ type readIndex struct {
 	ctx   context.Context
 	group routing.Group
 	taken bool
+	took  time.Duration
 }
 
 func (r *readIndex) await() error {
 	if r.taken {
 		return nil
 	}
+	start := time.Now()
 	err := r.group.ReadIndex(r.ctx, group.Linearizable)
-	r.taken = err == nil
+	r.taken, r.took = err == nil, time.Since(start)
 	return err
 }
 
