@@ -28,7 +28,7 @@ func TestBeginsWithoutKeysThatAreTooLong(t *testing.T) {
 	want(t, 0, nil, "del", "a", "--data", data)
 	want(t, 0, nil, "down", "--data", data)
 	want(t, 0, nil, "up", "--detach", "--data", data)
-	want(t, exitFailure, []string{"no key"}, "get", "a", "--data", data)
+	want(t, exitFailure, []string{"not found"}, "get", "a", "--data", data)
 }
 
 // Who names a folder is told so before all keys are copied.

@@ -158,7 +158,7 @@ func (o *checkOptions) tell(out io.Writer, report *check.Report, begun time.Time
 	if o.history == "" && o.addr == "" && (len(report.Faults) > 0 || report.Result != history.Correct) && o.local.begun() {
 		fmt.Fprintf(out, "to see what the faults did: `%s`\n", o.local.why(begun))
 	}
-	if report.Result != history.Correct {
+	if report.Result != history.Correct || o.unwritten != nil {
 		return nil // the command's error is the verdict
 	}
 	_, err := fmt.Fprintln(out, "PASS: no violations found")

@@ -11,7 +11,7 @@ func TestFaultOrders(t *testing.T) {
 	const active = `[{"id":"3f9a01","fault":"cut n1 n2","started_ms":1,"nodes":["n1","n2"]}]`
 	for _, test := range []struct{ args, answer, order, says string }{
 		{"fault cut n1 n2 --for 10s", did, `POST /v1/faults {"fault":"cut n1 n2 for 10s","noted":false}`,
-			"injected: cut n1 n2 for 10s (id 3f9a01)"},
+			"3f9a01  cut n1 n2 for 10s  (injected)"},
 		{"fault cut n1 n2 one-way for 10s", did, `POST /v1/faults {"fault":"cut n1 n2 one-way for 10s","noted":false}`, "3f9a01"},
 		{"fault drop 1% --seed 7 --json", did, `POST /v1/faults {"fault":"drop 1% seed 7","noted":false}`, did},
 		{"fault clock n1 -- -1h", did, `POST /v1/faults {"fault":"clock n1 -1h","noted":false}`, "3f9a01"},

@@ -188,7 +188,7 @@ func waitAndInterrupt(ctx context.Context, args []string) error {
 type progressSignal chan struct{}
 
 func (s progressSignal) Write(p []byte) (int, error) {
-	if strings.Contains(string(p), "wait") || strings.Contains(string(p), "still") {
+	if strings.Contains(strings.ToLower(string(p)), "wait") || strings.Contains(string(p), "still") {
 		s <- struct{}{}
 	}
 	return len(p), nil

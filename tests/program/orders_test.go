@@ -135,7 +135,7 @@ func TestOrders(t *testing.T) {
 	other.ok("leader move --group 0 --to n2", "n2 leads group 0")
 
 	// A node without another to take over drains only if it is forced.
-	p.refused("node drain n3", "2 usable nodes would remain (alive and not draining), and groups have 3 replicas")
+	p.refused("node drain n3", "2 usable nodes would remain for 3 replicas")
 	p.ok("node drain n3 --force", "groups keep at most 2 replicas")
 	p.ok("node drain n3", "already")
 	if got := other.nodes()["n3"]; got.State != "draining" {

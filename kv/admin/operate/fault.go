@@ -43,7 +43,11 @@ func (c *Target) postLeaderFault(ctx context.Context, f faultinject.Fault) (wire
 	_, addr, err := c.statusResolving(ctx, []string{string(faultinject.Isolate), wire.RoleLeader, fmt.Sprint(group)})
 	target := *c
 	if err == nil {
-		target.Addrs = func() ([]string, error) { return []string{addr}, nil }
+		target.Addrs = func() ([]string, error) {
+			all, err := c.Addrs()
+			others := slices.DeleteFunc(slices.Clone(all), func(a string) bool { return a == addr })
+			return append([]string{addr}, others...), err
+		}
 	}
 	return target.postFault(ctx, f, false, false)
 }
@@ -72,7 +76,7 @@ func DescribeInjected(f faultinject.Fault, st wire.FaultStatus) string {
 	case st.Result != "":
 		return fmt.Sprintf("%s: %s", st.Fault, st.Result)
 	}
-	return fmt.Sprintf("injected: %s (id %s)", st.Fault, st.ID)
+	return fmt.Sprintf("%s  %s  (injected)", st.ID, st.Fault) // scripts pass the first word to `fault heal`
 }
 
 // Faults lists the faults that are active.
