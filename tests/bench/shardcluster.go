@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -94,6 +95,26 @@ func (r *raftkvCluster) uneven(ctx context.Context, groups int) error {
 		return fmt.Errorf("%d migrations are under way", len(m.Migrations))
 	}
 	return nil
+}
+
+// orderLeaders lets n1 lead the groups 0 and 1, n2 group 2, and so on, as in most new clusters. The rate at a node depends on the groups
+// that it leads, so clusters are comparable only if these are the same.
+func (r *raftkvCluster) orderLeaders(ctx context.Context) error {
+	status, err := r.status(ctx)
+	if err = errors.Join(err, r.balance(ctx, false)); err != nil {
+		return err
+	}
+	for _, g := range status.Groups {
+		node := fmt.Sprint("n", max(int(g.ID)-1, 0)%nodes+1)
+		if g.Leader == node {
+			continue
+		}
+		err := r.call(ctx, http.MethodPost, fmt.Sprintf("/v1/groups/%d/leader", g.ID), map[string]string{"node": node}, nil)
+		if err != nil {
+			return err
+		}
+	}
+	return errors.Join(r.spread(ctx, len(status.Groups)-1), r.balance(ctx, true))
 }
 
 func (r *raftkvCluster) status(ctx context.Context) (out wire.Status, err error) {

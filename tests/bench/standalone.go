@@ -117,7 +117,7 @@ func (c *contender) atFollower(base *contender) *contender {
 	return &contender{system: c.system, label: c.label + " follower", addr: c.follower, base: base}
 }
 
-// standaloneCluster starts a cluster. Its address is that of the leader if there is only one.
+// standaloneCluster starts a cluster. Its address is that of n1, which leads the groups 0 and 1.
 func (l *lab) standaloneCluster(ctx context.Context, name, program string, groups int, base *contender) (*contender, error) {
 	program, err := filepath.Abs(program)
 	if err != nil {
@@ -135,8 +135,7 @@ func (l *lab) standaloneCluster(ctx context.Context, name, program string, group
 	if err := errors.Join(r.cluster.Standalone(port), r.start(ctx), r.spread(ctx, groups)); err != nil {
 		return nil, err
 	}
-	leader, err := r.leader(ctx)
-	return &contender{system: r, label: name, addr: localAddr(port + leader), follower: localAddr(port + (leader+1)%nodes), base: base}, err
+	return &contender{system: r, label: name, addr: localAddr(port), follower: localAddr(port + 1), base: base}, r.orderLeaders(ctx)
 }
 
 // measure lets the contenders take turns. A first run of each warms it up, and sizes the others.
