@@ -12,12 +12,30 @@ import (
 	"raftkv/kv/platform/timing"
 )
 
+// pagedOutput is the input of a pager. Only the goroutine that runs the view uses it.
+type pagedOutput struct {
+	io.Writer
+	beforeNextWrite func()
+}
+
+func (p *pagedOutput) Write(b []byte) (int, error) {
+	if p.beforeNextWrite != nil {
+		p.beforeNextWrite()
+		p.beforeNextWrite = nil
+	}
+	return p.Writer.Write(b)
+}
+
 // closeView closes a view. Those of --timeline and --why then run their analysis, which cannot be cancelled and writes no file.
-// So Ctrl-C ends the process, once the pager has released the terminal.
-func (o *options) closeView(ctx context.Context, view show.View, logs []source.Stream, closePager func() error, stderr io.Writer) error {
+// So Ctrl-C ends the process, once the pager has released the terminal. After the first write to a pager, Ctrl-C belongs to the
+// pager: in less it cancels a search.
+func (o *options) closeView(ctx context.Context, view show.View, logs []source.Stream, closePager func() error,
+	out, stderr io.Writer,
+) error {
 	if !o.timeline && !o.why {
 		return view.Close()
 	}
+	inputInterrupted := ctx.Err() != nil
 	if err := checkInterrupted(ctx, logs); err != nil {
 		return err
 	}
@@ -26,7 +44,7 @@ func (o *options) closeView(ctx context.Context, view show.View, logs []source.S
 		case <-ctx.Done():
 		case <-analysis.Done():
 		}
-		if readsPipes(logs) { // the first Ctrl-C only ends the input
+		if inputInterrupted { // the first Ctrl-C has only ended a pipe
 			second, release := signal.NotifyContext(analysis, os.Interrupt)
 			<-second.Done()
 			release()
@@ -38,5 +56,8 @@ func (o *options) closeView(ctx context.Context, view show.View, logs []source.S
 		}
 	})
 	defer stop()
+	if pager, ok := out.(*pagedOutput); ok {
+		pager.beforeNextWrite = stop
+	}
 	return view.Close()
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/creack/pty"
 )
 
 // TestInterrupted: after Ctrl-C nobody may take a part of the logs for all of them.
@@ -73,31 +75,61 @@ func TestInterruptedPipe(t *testing.T) {
 	}
 }
 
-// The analysis cannot end by itself here, because its output is larger than the pipe's buffer.
-func TestInterruptedAnalysis(t *testing.T) {
+// longTimeline returns a command whose output is larger than a pipe's buffer, so that it cannot end without a reader.
+func longTimeline(t *testing.T, piped bool) *exec.Cmd {
 	var log strings.Builder
 	for term := 1; term <= 3000; term++ {
 		fmt.Fprintf(&log, "%06d LEAD S%d became leader in term %d\n", term*100, term%3, term)
 	}
-	path := filepath.Join(t.TempDir(), "lab.log")
-	if err := os.WriteFile(path, []byte(log.String()), 0o600); err != nil {
-		t.Fatal(err)
+	path := "-"
+	if !piped {
+		path = filepath.Join(t.TempDir(), "lab.log")
+		if err := os.WriteFile(path, []byte(log.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-	defer cancel()
-	var stderr strings.Builder
+	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, os.Args[0], "--timeline", path)
-	cmd.Env, cmd.Stderr = append(os.Environ(), runMainVariable+"=1"), &stderr
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
+	cmd.Env, cmd.Stdin = append(os.Environ(), runMainVariable+"=1"), strings.NewReader(log.String())
+	return cmd
+}
+
+func TestInterruptedAnalysis(t *testing.T) {
+	for name, piped := range map[string]bool{"of a file": false, "of a pipe that has ended": true} {
+		t.Run(name, func(t *testing.T) {
+			var stderr strings.Builder
+			cmd := longTimeline(t, piped)
+			cmd.Stderr = &stderr
+			out, err := cmd.StdoutPipe()
+			if err == nil {
+				err = cmd.Start()
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = out.Read(make([]byte, 1))
+			err = errors.Join(err, cmd.Process.Signal(os.Interrupt), cmd.Wait())
+			if cmd.ProcessState.ExitCode() != exitTrouble || !strings.Contains(stderr.String(), "interrupted") {
+				t.Errorf("%v: %s", err, &stderr)
+			}
+		})
 	}
+}
+
+// In less, Ctrl-C cancels a search.
+func TestInterruptInThePagerKeepsTheResult(t *testing.T) {
+	master, terminal, err := pty.Open()
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = out.Read(make([]byte, 1))
-	err = errors.Join(err, cmd.Process.Signal(os.Interrupt), cmd.Wait())
-	if cmd.ProcessState.ExitCode() != exitTrouble || !strings.Contains(stderr.String(), "interrupted") {
-		t.Errorf("%v: %s", err, &stderr)
+	defer master.Close()
+	defer terminal.Close()
+	var shown strings.Builder
+	cmd := longTimeline(t, false)
+	cmd.Env = append(cmd.Env, `PAGER=sh -c 'read -r line; kill -INT $PPID; while read -r line; do echo "$line"; done >&2'`)
+	cmd.Stdout, cmd.Stderr = terminal, &shown
+	if err := cmd.Run(); err != nil || !strings.Contains(shown.String(), "3000") {
+		t.Errorf("%v: the output ends with %q", err, shown.String()[max(0, shown.Len()-200):])
 	}
 }

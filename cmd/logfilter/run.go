@@ -61,6 +61,9 @@ func (o *options) answer(ctx context.Context, args []string, std streams) error 
 		err := o.draw(ctx, out, logs, scan.Options{Filter: f, Format: o.format, Batch: true, Stdin: std.in}, std.err)
 		return errors.Join(err, done())
 	}
+	if pager, ok := out.(*show.Pager); ok {
+		out = &pagedOutput{Writer: pager}
+	}
 	view := o.chooseView(out, known)
 	asked := *f
 	if whole := o.wholeView(out, f, logs); whole != nil {
@@ -101,7 +104,7 @@ func (o *options) answer(ctx context.Context, args []string, std streams) error 
 	}
 	story.lines -= story.echoes
 	err = errors.Join(err, story.err)
-	closeErr := o.closeView(ctx, view, logs, done, std.err)
+	closeErr := o.closeView(ctx, view, logs, done, out, std.err)
 	if err == nil {
 		err = closeErr
 	}
