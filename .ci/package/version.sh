@@ -3,7 +3,10 @@
 set -eu
 release=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' kv/platform/release/release.go)
 case ${VERSION:-} in
-v[0-9]* | [0-9]*.[0-9]*.[0-9]*) package=${VERSION#v} ;;
+v[0-9]* | [0-9]*.[0-9]*.[0-9]*)
+  # Only "~" sorts a pre-release, such as 1.0.0-rc1, below its release.
+  package=$(echo "${VERSION#v}" | sed 's/^\([0-9.]*\)-/\1~/')
+  ;;
 *)
   # With the commit's time, the package of a later commit upgrades that of an earlier one.
   if committed=$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d%H%M%S 2>/dev/null); then

@@ -65,6 +65,9 @@ func TestPackageVersions(t *testing.T) {
 		"VERSION=my-build":         `my-build RELEASE\+\d{14}\.my\.build`,
 		"VERSION=v9.8.7":           `v9\.8\.7 9\.8\.7`,
 		"VERSION=9.8.7":            `9\.8\.7 9\.8\.7`,
+		"VERSION=9.8.7-rc1":        `9\.8\.7-rc1 9\.8\.7~rc1`,
+		"VERSION=v9.8.7-rc-1":      `v9\.8\.7-rc-1 9\.8\.7~rc\.1`,
+		"VERSION=9.8.7+my-build":   `9\.8\.7\+my-build 9\.8\.7\+my\.build`,
 		"VERSION= " + noGit:        `RELEASE RELEASE`,
 		"VERSION=nightly " + noGit: `nightly RELEASE\+nightly`,
 	} {
