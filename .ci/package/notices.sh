@@ -1,6 +1,7 @@
 #!/bin/sh
 # Prints the licence notices of the code in some products: notices.sh [programs] [playground]. The programs are those for GOOS
-# and GOARCH; the playground includes the simulator. It needs only the module cache, and fails if a module has no licence file.
+# and GOARCH; the playground includes the simulator. It needs only the module cache or vendor/, and fails if a module has no
+# licence file.
 set -eu
 cd "$(dirname "$0")/../.."
 export LC_ALL=C CGO_ENABLED=0
@@ -33,12 +34,13 @@ files_of() {
 }
 
 while IFS='|' read -r module root package; do
-  files_of "$module" "$root" "$package"
+  files_of "$module" "${root:-$PWD/vendor/${module%@*}}" "$package" # Go reports no folder for a vendored module
 done <"$work/packages" >"$work/modules"
 
 # Some distributions move Go's licence out of GOROOT. golang.org/x/sys has the same text.
 goroot=$($go env GOROOT)
 [ -f "$goroot/LICENSE" ] || goroot=$($go list -m -f '{{.Dir}}' golang.org/x/sys)
+goroot=${goroot:-$PWD/vendor/golang.org/x/sys}
 {
   files_of raftkv . .
   files_of "The Go runtime and standard library" "$goroot" "$goroot"

@@ -44,3 +44,18 @@ func checkNotices(t *testing.T, prefix string) {
 		}
 	}
 }
+
+func TestNoticesOfVendoredModules(t *testing.T) {
+	source := t.TempDir()
+	t.Chdir("../..")
+	output(t, "cp", "-R", "go.mod", "go.sum", "LICENSE", ".ci", "cmd", "kv", "shard", "snapshot", "tests", source)
+	t.Chdir(source)
+	output(t, "go", "mod", "vendor")
+	notices := func(mode string) string {
+		t.Setenv("GOFLAGS", "-buildvcs=false -mod="+mode)
+		return output(t, "timeout", "20", "sh", ".ci/package/notices.sh", "programs", "playground")
+	}
+	if got, want := notices("vendor"), notices("readonly"); got != want {
+		t.Errorf("the notices from vendor (%d bytes) differ from those from the module cache (%d bytes)", len(got), len(want))
+	}
+}
