@@ -5,7 +5,7 @@ release=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' kv/platform/release/release
 case ${VERSION:-} in
 v[0-9]* | [0-9]*.[0-9]*.[0-9]*)
   # Only "~" sorts a pre-release, such as 1.0.0-rc1, below its release.
-  package=$(echo "${VERSION#v}" | sed 's/^\([0-9.]*\)-/\1~/')
+  package=$(echo "${VERSION#v}" | sed 's/^\([0-9.]*\)-\([A-Za-z]\)/\1~\2/')
   ;;
 *)
   # With the commit's time, the package of a later commit upgrades that of an earlier one.

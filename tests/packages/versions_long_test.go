@@ -65,6 +65,7 @@ func TestPackageVersions(t *testing.T) {
 		"VERSION=my-build":         `my-build RELEASE\+\d{14}\.my\.build`,
 		"VERSION=v9.8.7":           `v9\.8\.7 9\.8\.7`,
 		"VERSION=9.8.7":            `9\.8\.7 9\.8\.7`,
+		"VERSION=v9.8.7-5-gabc":    `v9\.8\.7-5-gabc 9\.8\.7\.5\.gabc`,
 		"VERSION=9.8.7-rc1":        `9\.8\.7-rc1 9\.8\.7~rc1`,
 		"VERSION=v9.8.7-rc-1":      `v9\.8\.7-rc-1 9\.8\.7~rc\.1`,
 		"VERSION=9.8.7+my-build":   `9\.8\.7\+my-build 9\.8\.7\+my\.build`,
