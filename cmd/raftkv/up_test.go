@@ -232,22 +232,22 @@ func TestUpKeepsSettingsAndShowsWhyANodeDoesNotStart(t *testing.T) {
 		t.Helper()
 		want(t, code, []string{says}, append([]string{"up", "--detach", "--data", data}, flags...)...)
 	}
-	up(0, "1 node serve", append(ports, "--log-store=boltdb")...)
+	up(0, "Cluster ready: 1 node", append(ports, "--log-store=boltdb")...)
 	want(t, 0, nil, "down", "--data", data)
-	up(0, "1 node serve", "--max-memory=1gb") // the log store is as before
+	up(0, "Cluster ready: 1 node", "--max-memory=1gb") // the log store is as before
 	up(0, "take effect when the nodes restart", "--max-memory=2gb")
 	const fixed = "is boltdb, which cannot be changed: omit --log-store"
 	up(exitFailure, fixed, "--log-store=wal")
 	want(t, 0, nil, "down", "--data", data)
 	up(exitFailure, fixed, "--log-store=wal")
-	up(0, "1 node serve") // that is not remembered
+	up(0, "Cluster ready: 1 node") // that is not remembered
 	want(t, 0, nil, "down", "--data", data)
 	if err := openData(t, data).AddFlags([]string{"--log-store=wal"}); err != nil {
 		t.Fatal(err)
 	}
 	up(exitFailure, "was made with --log-store=boltdb")
 	wantAll(t, data, localcluster.Dead)
-	up(0, "1 node serve", "--log-store=boltdb")
+	up(0, "Cluster ready: 1 node", "--log-store=boltdb")
 }
 
 func TestPasswordIsNotForgotten(t *testing.T) {
