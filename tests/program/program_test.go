@@ -51,7 +51,8 @@ func TestLocalCluster(t *testing.T) {
 	up = append(up, "--standalone-port", fmt.Sprint(base+9))
 	t.Cleanup(func() { run(t, append([]string{"down"}, flags...)...) })
 
-	if out := ok(t, up...); !strings.Contains(out, "Cluster ready: 3 nodes") || !strings.Contains(out, fmt.Sprintf("redis-cli -c -p %d", base)) {
+	out := ok(t, up...)
+	if !strings.Contains(out, "Cluster ready: 3 nodes") || !strings.Contains(out, fmt.Sprintf("redis-cli -c -p %d", base)) {
 		t.Errorf("up says:\n%s", out)
 	}
 	client := cluster.ClientOf(fmt.Sprintf("127.0.0.1:%d", base))
