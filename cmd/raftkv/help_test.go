@@ -56,6 +56,13 @@ func TestUpHelpBeginsWithCommonFlags(t *testing.T) {
 	}
 }
 
+// `ui` refuses port 0, with which `up` serves no page.
+func TestUIHelpOffersNoPortZero(t *testing.T) {
+	if help := want(t, 0, nil, "ui", "--help").stdout; regexp.MustCompile(`;\s+0:`).MatchString(help) {
+		t.Errorf("the help offers port 0:\n%s", help)
+	}
+}
+
 func TestSubcommandsAreSuggested(t *testing.T) {
 	for line, says := range map[string]string{
 		"kill n1":          "did you mean 'raftkv node kill' or 'raftkv fault kill'?",

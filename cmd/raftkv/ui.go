@@ -42,9 +42,12 @@ const (
 
 var loopback = net.IPv4(127, 0, 0, 1)
 
+// noPageUsage ends the help of --ui-port in commands that can run without the page.
+const noPageUsage = "; 0: no web UI"
+
 func addPagePort(f *pflag.FlagSet, port *int) {
 	*port = pagePort
-	f.Var((*portNumber)(port), "ui-port", "web UI port; if it is in use, the next free one in steps of 100; 0: no web UI")
+	f.Var((*portNumber)(port), "ui-port", "web UI port; if it is in use, the next free one in steps of 100"+noPageUsage)
 }
 
 // portNumber is a flag's port; 0: none.
@@ -101,7 +104,7 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 	where.add(cmd.Flags())
 	addPagePort(cmd.Flags(), &port)
 	page := cmd.Flags().Lookup("ui-port")
-	page.Usage = strings.TrimSuffix(page.Usage, "; 0: no page")
+	page.Usage = strings.TrimSuffix(page.Usage, noPageUsage)
 	return cmd
 }
 
