@@ -150,9 +150,9 @@ func TestBriefEvent(t *testing.T) {
 			"slot 3701 moves from group 1 to group 2: n1 has more load than n2"},
 		{wire.Event{Kind: "start-migration", Text: "migration 4 begins: slots 0-9 from group 1 to group 2", Reason: "ordered by a person"},
 			"slots 0-9 move from group 1 to group 2: ordered by a person"},
-		{wire.Event{Kind: "let-lead", Text: "n1 should lead group 1",
+		{wire.Event{Kind: "let-lead", Text: "n1 is to lead group 1",
 			Reason: "n3 has more load than n1: 3.0 times a node's share, and group 1 is 39% of that"},
-			"n1 should lead group 1: n3 has more load than n1"},
+			"n1 is to lead group 1: n3 has more load than n1"},
 		{wire.Event{Kind: "finish-migration", Text: "migration 4 is done: slot 3701 from group 1 to group 2"}, ""},
 		{wire.Event{Kind: wire.EventLeader, Text: "n1 leads group 1 in term 2"}, "n1 leads group 1 in term 2"},
 	} {

@@ -329,7 +329,7 @@ func (b *Board) tellLeader(group uint32, now *Bulletin, resigned Resignation) {
 	case b.desired[group] == is.Node && was.Node != is.Node:
 		e.Reason = fmt.Sprintf("moved by the balancer; %s led it in term %d", was.Node, was.Term)
 	case was.Node == is.Node:
-		e.Reason = fmt.Sprintf("it won the election, and led in term %d, too", was.Term)
+		e.Reason = fmt.Sprintf("elected again; it led in term %d, too", was.Term)
 	case slices.Contains(now.Dead, was.Node):
 		e.Reason = fmt.Sprintf("elected; %s, which led it in term %d, does not answer", was.Node, was.Term)
 	case resigned.Term >= was.Term:
@@ -351,7 +351,7 @@ func (b *Board) LetLead(group uint32, node, reason string) {
 		}
 		b.tell(b.term, wire.Event{
 			Kind: wire.EventLetLead, Node: node, Group: group, Reason: reason,
-			Text: fmt.Sprintf("%s should lead group %d", node, group),
+			Text: fmt.Sprintf("%s is to lead group %d", node, group),
 		})
 		return true
 	})
