@@ -3,7 +3,6 @@ package page
 import (
 	"encoding/json"
 	"fmt"
-	"html"
 	"io"
 	"unicode/utf8"
 
@@ -21,7 +20,7 @@ func WritePlayground(w io.Writer, build, notices string, host, module []byte) er
 	data := fmt.Sprintf(`<p id="loading">Loading the playground … <progress></progress></p>
 <script type="application/json" id="stops">%s</script>`, stops)
 	data += fmt.Sprintf(element+"\n"+element, "host", build, sevenBits(host), "module", build, sevenBits(module))
-	data += `<template id="notices">` + html.EscapeString(notices) + `</template>`
+	data += noticesElement(notices)
 	return writeFile(w, "raftkv playground", ` 'wasm-unsafe-eval'; worker-src blob:`, data)
 }
 

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"html"
 	"io"
 	"io/fs"
 	"path"
@@ -24,7 +25,26 @@ func WriteReport(w io.Writer, scenes [][]byte) error {
 	if err != nil {
 		return err
 	}
-	return writeFile(w, "raftkv: a run", "", `<script type="application/json" id="run">`+run+`</script>`)
+	notices, err := vendorNotices()
+	if err != nil {
+		return err
+	}
+	return writeFile(w, "raftkv: a run", "", `<script type="application/json" id="run">`+run+`</script>`+noticesElement(notices))
+}
+
+// vendorNotices returns the licences of the libraries and the font that the page contains.
+func vendorNotices() (string, error) {
+	var all strings.Builder
+	names, err := fs.Glob(web, "web/vendor/*.LICENSE")
+	for _, name := range names {
+		text, _ := fs.ReadFile(web, name) // it was listed
+		fmt.Fprintf(&all, "\n%s\n\n%s", path.Base(name), text)
+	}
+	return all.String(), err
+}
+
+func noticesElement(notices string) string {
+	return `<template id="notices">` + html.EscapeString(notices) + `</template>`
 }
 
 // writeFile writes the page as one file. policy continues the sources of scripts, and data are elements for them to read.

@@ -25,6 +25,11 @@ func TestReport(t *testing.T) {
 	if away := regexp.MustCompile(`(?i)(src|href)=|url\((?:[^d]|d[^a])|@import`).FindString(file.String()); away != "" {
 		t.Errorf("the file refers to something outside: %s", away)
 	}
+	for _, licence := range []string{"The MIT License", "Apache License", "SIL OPEN FONT LICENSE"} {
+		if !strings.Contains(file.String(), licence) {
+			t.Errorf("the file lacks the notice %q", licence)
+		}
+	}
 	run := regexp.MustCompile(`id="run">([^<]*)</script>`).FindStringSubmatch(file.String())
 	if run == nil {
 		t.Fatal("there is no run")
