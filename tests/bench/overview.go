@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,22 +71,21 @@ func (o *overviewOptions) add(f *flag.FlagSet) {
 	f.BoolVar(&o.update, "update", false, "write the table and the picture into -docs, and the headline figures into the README")
 	f.StringVar(&o.docs, "docs", "../../docs", "folder with performance.md")
 	f.IntVar(&o.runs, "runs", 0, "how often everything is measured (default: 5; 2 with -quick)")
+	f.DurationVar(&o.Duration, "duration", 0, "how long each measurement takes (default: 3s; 1s with -quick)")
 }
 
 // sizes sets how much is measured.
 func (o *overviewOptions) sizes() {
-	o.Value, o.Keys, o.Duration, o.Warmup, o.restarts, o.idle = 100, 1_000_000, 3*time.Second, 500*time.Millisecond, 5, 30*time.Second
-	runs := 5
+	o.Value, o.Keys, o.Warmup, o.restarts, o.idle = 100, 1_000_000, 500*time.Millisecond, 5, 30*time.Second
+	runs, duration := 5, 3*time.Second
 	if o.quick {
-		o.Keys, o.Duration, o.Warmup, o.restarts, o.idle = 500_000, time.Second, 250*time.Millisecond, 2, 5*time.Second
-		runs = 2
+		o.Keys, o.Warmup, o.restarts, o.idle = 500_000, 250*time.Millisecond, 2, 5*time.Second
+		runs, duration = 2, time.Second
 		if o.runs == 0 {
 			o.until = time.Now().Add(quickTime)
 		}
 	}
-	if o.runs == 0 {
-		o.runs = runs
-	}
+	o.runs, o.Duration = cmp.Or(o.runs, runs), cmp.Or(o.Duration, duration)
 }
 
 // table measures all systems at all points and prints one table.

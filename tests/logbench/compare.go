@@ -63,7 +63,7 @@ func (o *options) compare(ctx context.Context, big, part string) error {
 	fmt.Printf("\n| question | logfilter | its memory | grep -c | jq | lnav -n | x jq | x lnav | grep / logfilter |\n|---|---|---|---|---|---|---|---|---|\n")
 	for _, q := range questions {
 		note("%s", q.text)
-		mine, err := measure(ctx, nil, size, o.logfilter, append(q.logfilter, big)...)
+		mine, err := measureRepeatedly(ctx, size, o.logfilter, append(q.logfilter, big)...)
 		if err != nil {
 			return err
 		}
@@ -120,12 +120,27 @@ func optional(ctx context.Context, asked bool, megabytes float64, program string
 	if _, err := exec.LookPath(program); err != nil || !asked {
 		return nil
 	}
-	m, err := measure(ctx, nil, megabytes, program, args...)
+	m, err := measureRepeatedly(ctx, megabytes, program, args...)
 	if err != nil {
 		note("%s: %v", program, err)
 		return nil
 	}
 	return &m
+}
+
+// minSeconds is the shortest time from which a rate is computed.
+const minSeconds = 3
+
+// measureRepeatedly runs a program until it has run for minSeconds, and returns the totals.
+func measureRepeatedly(ctx context.Context, megabytes float64, program string, args ...string) (sum measured, _ error) {
+	for sum.seconds < minSeconds {
+		m, err := measure(ctx, nil, megabytes, program, args...)
+		if err != nil {
+			return sum, err
+		}
+		sum = measured{sum.seconds + m.seconds, sum.cpu + m.cpu, sum.megabytes + m.megabytes, max(sum.resident, m.resident)}
+	}
+	return sum, nil
 }
 
 // measure runs a program; exit code 1 says of all of these that nothing was
