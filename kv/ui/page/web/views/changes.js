@@ -23,7 +23,7 @@ export function changes(from) {
 export const near = (p, x) => changes(p.from).filter(c => Math.abs(p.x(c.at) - x) < 8);
 
 export function describe(list) {
-  const lines = list.slice(-4).map(c => `${c.text}${c.reason ? `\nbecause: ${c.reason}` : ''}`);
+  const lines = list.slice(-4).map(c => `${c.text}${c.reason ? `:\n${c.reason}` : ''}`);
   return (list.length > 4 ? [`${list.length - 4} earlier ones, then:`, ...lines] : lines).join('\n');
 }
 
