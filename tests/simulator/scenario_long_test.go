@@ -79,6 +79,14 @@ func TestReplicationRegressions(t *testing.T) {
 	}
 }
 
+func TestLearnerWithASlowSnapshotStays(t *testing.T) {
+	modulePath(t)
+	t.Parallel()
+	if r := runScenarios(t, "--sim", "--timeout=3m", filepath.Join("testdata", "slow-learner.scenario"))[0]; r.Verdict != history.Correct {
+		t.Errorf("%s\n%s", r.Summary(), r.Explanation())
+	}
+}
+
 // A scenario that proves nothing must not pass.
 func TestScenariosThatFail(t *testing.T) {
 	modulePath(t)
