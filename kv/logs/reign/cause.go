@@ -134,12 +134,12 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 		last, missed = failed.Proof.Time, false
 	}
 	o.From, o.Sure, x.To, x.Ended = last, gone, last, true
+	dated := exited && exit.Sure-last <= precision // a timeout soon after the last line does not prove an exit
 	switch {
-	case gone-last <= precision:
-	case missed:
+	case missed && !dated:
 		o.From, o.Sure, o.Earlier, o.Unreachable = unheard, unheard, true, unheard < gone
 		x.To, x.Bound = gone, "at most "
-	default:
+	case gone-last > precision:
 		x.Bound = "at least "
 	}
 }
