@@ -174,6 +174,11 @@ func (all truth) outages(group uint32) []period {
 func (all truth) unreachable(group uint32) []period {
 	const lease = 250 * time.Millisecond
 	outages := all.outages(group)
+	for _, x := range all.reigns(group) {
+		if led := all.undisputed(x); led.to < x.to && all.find("pause", period{led.to, led.to}, x.node) == nil {
+			outages = append(outages, period{led.to, led.to}) // its successor won before its lease had ended
+		}
+	}
 	for i, o := range outages {
 		for _, x := range all.reigns(group) {
 			last := x.within(period{o.from - lease, o.from})
