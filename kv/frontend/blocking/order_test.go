@@ -15,11 +15,13 @@ func TestNoPopPassesOneThatMayMiss(t *testing.T) {
 	}
 	all[0].Leave() // it wakes the others together
 	first, second, third := all[1], all[2], all[3]
-	first.WakeNext(key, 1)
+	first.WakeNext(key, 1, first.Position(key))
 	if second.earlierUnproposed() != nil {
 		t.Error("the second waits for a pop that has its element")
 	}
-	second.WakeNext(key, 1)
+	position := second.Position(key)
+	first.Leave() // with the element that the second has counted
+	second.WakeNext(key, 1, position)
 	if third.earlierUnproposed() == nil {
 		t.Error("the third may pass the second")
 	}
@@ -33,7 +35,7 @@ func TestNoPopPassesOneThatMayMiss(t *testing.T) {
 func TestWakePassesNoWaiterBeforeItsFirstAttempt(t *testing.T) {
 	q, keys, list := New(), [][]byte{[]byte("q")}, WaitClass{Kind: store.List}
 	head := q.Join(list, keys)
-	head.WakeNext(keys[0], 2)
+	head.WakeNext(keys[0], 2, 0)
 	second, third := q.Join(list, keys), q.Join(list, keys)
 	third.Wake()
 	if len(third.Woken()) > 0 && third.earlierUnproposed() == nil {

@@ -267,13 +267,14 @@ func (w *Waiter) KeepWaiting() {
 }
 
 // WakeNext reports that the waiter has proposed its pop, and that key had enough elements for n waiters, this one
-// included. It wakes the first sleeping waiter among the first n of the queue.
-func (w *Waiter) WakeNext(key []byte, n int) {
+// included. It wakes the first sleeping waiter among the first n of the queue. position is the waiter's Position when the
+// elements were counted: earlier waiters may since have taken theirs and left.
+func (w *Waiter) WakeNext(key []byte, n, position int) {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
 	queue := w.queues.byKey[string(key)][w.WaitClass]
 	// Earlier waiters may take all elements. A push could then enter the log between this pop and the next, which would pass it.
-	if n == 0 || slices.Index(queue, w) < n {
+	if n == 0 || position < n {
 		w.inFlight = n > 0 && !w.PopsSeveral
 		w.markProposed()
 	}
@@ -283,6 +284,13 @@ func (w *Waiter) WakeNext(key []byte, n int) {
 			return
 		}
 	}
+}
+
+// Position returns the number of waiters before this one in the key's queue. It may be called under the group's state lock.
+func (w *Waiter) Position(key []byte) int {
+	w.queues.mu.Lock()
+	defer w.queues.mu.Unlock()
+	return slices.Index(w.queues.byKey[string(key)][w.WaitClass], w)
 }
 
 // PopFailed reports that the proposed pop has had no effect. Later pops must wait for the waiter again.

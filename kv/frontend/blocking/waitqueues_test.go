@@ -42,7 +42,7 @@ func (c *client) step(l lists) (moved, served bool) {
 		if c.next = take; at < 0 {
 			c.next = wait
 		} else {
-			c.WakeNext([]byte(c.keys[at]), l[c.keys[at]])
+			c.WakeNext([]byte(c.keys[at]), l[c.keys[at]], c.Position([]byte(c.keys[at])))
 		}
 	case c.next == wait:
 		c.next = look
@@ -187,7 +187,7 @@ func TestWaitForEarlier(t *testing.T) {
 		if synctest.Wait(); follows.Load() {
 			t.Error("the second client overtakes the first")
 		}
-		both[0].WakeNext([]byte("a"), 1)
+		both[0].WakeNext([]byte("a"), 1, 0)
 		if synctest.Wait(); !follows.Load() {
 			t.Error("the second client waits for the reply to the first")
 		}

@@ -396,7 +396,12 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 			return err.Reply()
 		}
 		var o availability
-		look := func(st *store.Store) { o = checkAvailability(st, w.Kind, cmd, first) }
+		var position int
+		look := func(st *store.Store) {
+			if o = checkAvailability(st, w.Kind, cmd, first); o.count > 0 {
+				position = w.Position(o.key)
+			}
+		}
 		// Two cases need a read index. On the first attempt, the local state may lack an element that was pushed before
 		// the command. And a partitioned follower may show an element that is gone: its proposal would arrive late and
 		// pop a newer one.
@@ -424,7 +429,7 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 		p.Author, p.Valid, p.Answered = c.author(), c.isConnected, c.answered
 		p.Add(raw)
 		g.Propose(p)
-		w.WakeNext(o.key, o.count) // later waiters propose after this one
+		w.WakeNext(o.key, o.count, position) // later waiters propose after this one
 		p.Wait()
 		r := p.Replies[0]
 		if c.answered = p.Answered; r.Kind == kv.Error {

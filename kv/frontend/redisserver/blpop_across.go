@@ -53,7 +53,7 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 	t.abandoned = c.left
 	r := c.replyOf(t, c.executeTransaction(t))
 	if count > 0 {
-		w.WakeNext(key, count)
+		w.WakeNext(key, count, w.Position(key))
 	}
 	if r.Kind == kv.Error && b.waited && w.Kind != store.Stream && count == 0 && kv.ReplyError(r.Str) == execute.ErrWrongType {
 		return kv.Reply{Kind: kv.NilArray} // a key of another type does not end the wait

@@ -48,7 +48,8 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	var err error
 	if mayPop && needsIndex { // as in tryPop. Clients that have begun to wait meanwhile come later.
 		err = g.ReadIndex(s.ctx, group.Linearizable)
-		mayPop = err == nil && elementsFor(g, cmd) >= min(rank, int(ready.Load()))
+		rank = min(rank, int(ready.Load())) // before the elements are counted: a pop that ends in between has taken one of them
+		mayPop = err == nil && elementsFor(g, cmd) >= rank
 	}
 	if mayPop && t.write(g, cmd, raw) {
 		t.pop, t.runs[0].proposal.Valid = ready, c.isConnected

@@ -104,6 +104,12 @@ func TestReadyPopPassesNoWaiterWhosePopHasMissed(t *testing.T) {
 				<-reply
 			}
 		}))
+		firstLeft := make(chan struct{})
+		g.afterPropose.Store(new(func(proposed int64) {
+			if proposed == 2 { // the second waiter becomes the head of the queue, but the element that it saw is gone
+				<-firstLeft
+			}
+		}))
 		g.hold()
 		g.write("RPUSH", "q", "old")
 		g.write("LSET", "q", "0", "a") // two writes wake both waiters for one element
@@ -112,6 +118,7 @@ func TestReadyPopPassesNoWaiterWhosePopHasMissed(t *testing.T) {
 		}
 		g.release()
 		first.want("[q a]")
+		close(firstLeft)
 		<-missed
 		g.write("RPUSH", "q", "b", "c")
 		late.send("BLPOP", "q", "0")
