@@ -131,8 +131,9 @@ func (j *judge) timeline(out string) {
 // total checks that the sum of the gaps is not too high. Each gap has a check of its own.
 func (j *judge) total(statement string, group uint32, text string) {
 	var sum time.Duration
-	for _, o := range j.truth.unreachable(group) {
-		sum += max(0, o.within(period{0, j.end}).length())
+	whole := period{0, j.end}
+	for _, o := range whole.without(whole.without(j.truth.unreachable(group))) { // the union
+		sum += o.length()
 	}
 	if allowed, _ := j.bounds(cmp.Or(text, "0s")); allowed.from > sum+tolerance {
 		j.wrong(statement, "the outages took %v", sum)

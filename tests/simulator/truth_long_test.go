@@ -175,7 +175,7 @@ func (all truth) unreachable(group uint32) []period {
 	const lease = 250 * time.Millisecond
 	outages := all.outages(group)
 	for _, x := range all.reigns(group) {
-		if led := all.undisputed(x); led.to < x.to && all.find("pause", period{led.to, led.to}, x.node) == nil {
+		if led := all.undisputed(x); led.length() > 0 && led.to < x.to && all.find("pause", period{led.to, led.to}, x.node) == nil {
 			outages = append(outages, period{led.to, led.to}) // its successor won before its lease had ended
 		}
 	}

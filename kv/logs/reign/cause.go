@@ -81,7 +81,7 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 				continue
 			}
 			x.To, x.Bound, x.End = s.From, "at least ", s.Ending
-			o.From, o.Sure, o.Earlier = s.From, min(s.Sure, o.To), false
+			o.From, o.Sure, o.Earlier, o.Unreachable = s.From, min(s.Sure, o.To), false, false
 		}
 		explain(g, x, next, adjacent)
 		// A leader that sees a higher term flushes it before it logs that it has stepped down.
@@ -118,6 +118,7 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 	if exited && exit.Sure <= o.To {
 		gone, x.End = exit.Sure, exit.Ending
 	}
+	latest := gone  // the proven exit, or the next election
 	unheard := gone // since when a follower has got no heartbeat
 	missed := false
 	for _, t := range x.raft.timeouts {
@@ -139,6 +140,9 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 	case missed && !dated:
 		o.From, o.Sure, o.Earlier, o.Unreachable = unheard, unheard, true, unheard < gone
 		x.To, x.Bound = gone, "at most "
+		if unheard == last { // it was still running when the follower no longer heard it, so the timeout shows no exit
+			x.To = latest
+		}
 	case gone-last > precision:
 		x.Bound = "at least "
 	}
