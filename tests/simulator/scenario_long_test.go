@@ -95,7 +95,7 @@ func TestScenariosThatFail(t *testing.T) {
 		"after 100ms: GET x -> 1":                "actual:   nil",
 		"SET x 1\nassert GET x -> 2 for 1s":      "actual:   1",
 		"lose-reply INCRBY once\nINCR n":         "never fired; commands seen instead: INCR",
-		"kill-all\nGET x":                        "does not run",
+		"kill-all\nGET x":                        "is not running",
 		"SET x 1\nwait until log(n1) lacks SET ": "SET x 1",
 	} {
 		file := scenarioFile(t, text)

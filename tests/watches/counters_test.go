@@ -212,7 +212,7 @@ func TestStateAndPosition(t *testing.T) {
 		}
 	}
 	for _, err := range own.Watch(t.Context(), "a:", client.WatchOptions{Since: "yesterday"}) {
-		if err == nil || !strings.Contains(err.Error(), "no position") {
+		if err == nil || !strings.Contains(err.Error(), "not a valid watch position") {
 			t.Errorf("since yesterday: %v", err)
 		}
 	}

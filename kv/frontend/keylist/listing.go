@@ -49,7 +49,7 @@ type Cluster interface {
 }
 
 // ErrPosition is wrapped by errors about a Position that none is.
-var ErrPosition = errors.New("no position of a list")
+var ErrPosition = errors.New("not a valid list position")
 
 // Refusal converts an error of Next to a reply.
 func Refusal(err error) kv.ReplyError {
@@ -83,7 +83,7 @@ func parsePosition(text string) (p position, err error) {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil || len(p.Held) == 0 {
-		return p, fmt.Errorf("%.100q is %w: take the one that came with a page", text, ErrPosition)
+		return p, fmt.Errorf("%.100q is %w: use the position returned with a page", text, ErrPosition)
 	}
 	return p, nil
 }

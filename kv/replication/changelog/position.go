@@ -79,13 +79,13 @@ func (p position) String() string {
 }
 
 // ErrPosition means that Options.Since is malformed.
-var ErrPosition = errors.New("no position of a watch")
+var ErrPosition = errors.New("not a valid watch position")
 
 // maxGroups bounds the number of groups in a position.
 const maxGroups = 4096
 
 func parsePosition(text string) (p position, err error) {
-	wrong := fmt.Errorf("%.100q is %w: take the one that came with a change", text, ErrPosition)
+	wrong := fmt.Errorf("%.100q is %w: use the position returned with a change", text, ErrPosition)
 	words := strings.Split(text, ",")
 	if len(words) < 2 || len(words) > maxGroups {
 		return p, wrong

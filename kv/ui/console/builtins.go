@@ -164,7 +164,7 @@ func (t *task) noopReason(f faultinject.Fault) string {
 		}
 		switch state := n.State(); {
 		case state == localcluster.Dead:
-			said = append(said, fmt.Sprintf("%s does not run: `start %s` starts it", id, id))
+			said = append(said, fmt.Sprintf("%s is not running: `start %s` starts it", id, id))
 		case state == localcluster.Paused && f.Kind == faultinject.Pause:
 			said = append(said, fmt.Sprintf("%s is paused already: `resume %s` lets it go on", id, id))
 		default:

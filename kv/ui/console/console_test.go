@@ -71,7 +71,7 @@ func TestLocalCluster(t *testing.T) {
 		step{"status", "All is well: 3 of 3 nodes are up and all keys are available. ... n3 "},
 		step{"start n1", "n1 is already running"},
 		step{"kill n1", "kill: n1; undo it with `heal`"},
-		step{"kill n1", "n1 does not run: `start n1`"},
+		step{"kill n1", "n1 is not running: `start n1`"},
 		step{"get a", `"1"`}, // the others elect a leader
 		step{"faults", "kill n1 ... when healed"},
 		step{"start n1", "n1 is ready (pid "},

@@ -25,7 +25,7 @@ var reserved = []string{"nil", "error", "lost", "unknown", "refused", "any", "or
 func (a *answer) String() string {
 	switch {
 	case a.err != nil && a.outcome == nodeclient.Refused:
-		return "refused: " + a.node + " does not run"
+		return "refused: " + a.node + " is not running"
 	case a.err != nil:
 		return "lost"
 	}
