@@ -9,7 +9,7 @@
 //   - No lost wake-ups. Every waiter makes one attempt after it joins. A write during an attempt causes another
 //     attempt. A waiter that leaves during an attempt wakes the next one. So an element never stays in a key while all
 //     of its waiters sleep.
-//   - FIFO order. Waiters of one key and class propose their pops in order of arrival (WaitForEarlier). A waiter that
+//   - FIFO order. Awake waiters of one key and class propose their pops in order of arrival (WaitForEarlier). A waiter that
 //     finds nothing keeps its position.
 //   - Waiters go before later commands. Redis serves blocked clients right after the push, so commands that read or
 //     remove elements wait, for a bounded time, until the woken waiters have popped (YieldToWoken).
@@ -76,8 +76,6 @@ func (q *Queues) Keys() (all, ofGroups int) {
 // Waiter is one blocked command in the queues of its keys.
 type Waiter struct {
 	WaitClass
-	// PopsSeveral says that its pop may take more than one element, so no later pop can count on any. Only its client sets it.
-	PopsSeveral bool
 
 	queues  *Queues
 	keys    []string // the command's distinct keys; those that it waits on come first
@@ -85,6 +83,7 @@ type Waiter struct {
 	wake    chan struct{}
 
 	// Guarded by queues.mu.
+	count       int           // the most elements that its pop takes
 	arrival     uint64        // sequence number, assigned at the first failed attempt; 0 before it
 	awake       bool          // it has been woken and has not ended its attempt
 	inFlight    bool          // the attempt has proposed a pop of one element that it has seen, so later pops may follow
@@ -97,7 +96,7 @@ type Waiter struct {
 // Join appends a waiter to the queues of keys and schedules its first attempt. others are further keys that the command
 // writes, such as the destination of BLMOVE. The caller must call Leave.
 func (q *Queues) Join(want WaitClass, keys [][]byte, others ...[]byte) *Waiter {
-	w := &Waiter{queues: q, WaitClass: want, wake: make(chan struct{}, 1)}
+	w := &Waiter{queues: q, WaitClass: want, count: 1, wake: make(chan struct{}, 1)}
 	seen := make(map[string]bool, len(keys))
 	w.addKeys(keys, seen)
 	w.sources = len(w.keys)
@@ -147,6 +146,13 @@ func (w *Waiter) addKeys(keys [][]byte, seen map[string]bool) {
 			w.keys = append(w.keys, key)
 		}
 	}
+}
+
+// SetCount declares, before the first attempt, that the waiter's pop takes up to n elements instead of one.
+func (w *Waiter) SetCount(n int) {
+	w.queues.mu.Lock()
+	defer w.queues.mu.Unlock()
+	w.count = n
 }
 
 // Woken signals that the client should make an attempt. The client then calls KeepWaiting or Leave.
@@ -199,25 +205,50 @@ func (w *Waiter) markProposed() {
 	}
 }
 
+// Position describes the waiters before one that counts a key's elements.
+type Position struct {
+	claimed  int64 // the most elements that they take
+	mustWait bool  // WaitForEarlier would have blocked
+}
+
+// Position must be called under the same state lock as the count: afterwards, earlier waiters may take elements and leave.
+func (w *Waiter) Position(key []byte) Position {
+	w.queues.mu.Lock()
+	defer w.queues.mu.Unlock()
+	at := Position{mustWait: w.earlierUnproposedLocked() != nil}
+	for _, o := range w.queues.byKey[string(key)][w.WaitClass] {
+		if o == w {
+			break
+		}
+		at.claimed += int64(o.count)
+	}
+	return at
+}
+
 // WaitForEarlier blocks until all awake waiters before this one in its queues have proposed their pops or
-// ended their attempts. This keeps waiters that are woken together in FIFO order. It returns true if it waited and ctx
-// is still live; the caller must then check the key again, because the earlier waiters may take its elements.
-func (w *Waiter) WaitForEarlier(ctx context.Context) (waited bool) {
+// ended their attempts. This keeps waiters that are woken together in FIFO order. It returns true if there was such a waiter,
+// now or at the given position, and ctx is still live; the caller must then check the key again, because the elements may be gone.
+func (w *Waiter) WaitForEarlier(ctx context.Context, at Position) (again bool) {
+	again = at.mustWait && ctx.Err() == nil
 	for placed := w.earlierUnproposed(); placed != nil; placed = w.earlierUnproposed() {
 		select {
 		case <-placed:
-			waited = true
+			again = true
 		case <-ctx.Done():
 			return false
 		}
 	}
-	return waited
+	return again
 }
 
 // earlierUnproposed returns the channel of the nearest such waiter, so that each proposal wakes only one goroutine.
 func (w *Waiter) earlierUnproposed() <-chan struct{} {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
+	return w.earlierUnproposedLocked()
+}
+
+func (w *Waiter) earlierUnproposedLocked() <-chan struct{} {
 	for _, key := range w.keys[:w.sources] {
 		queue := w.queues.byKey[key][w.WaitClass]
 		for _, o := range slices.Backward(queue[:slices.Index(queue, w)]) {
@@ -267,30 +298,25 @@ func (w *Waiter) KeepWaiting() {
 }
 
 // WakeNext reports that the waiter has proposed its pop, and that key had enough elements for n waiters, this one
-// included. It wakes the first sleeping waiter among the first n of the queue. position is the waiter's Position when the
-// elements were counted: earlier waiters may since have taken theirs and left.
-func (w *Waiter) WakeNext(key []byte, n, position int) {
+// included. It wakes the first sleeping waiter among the first n of the queue.
+func (w *Waiter) WakeNext(key []byte, n int, at Position) {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
 	queue := w.queues.byKey[string(key)][w.WaitClass]
 	// Earlier waiters may take all elements. A push could then enter the log between this pop and the next, which would pass it.
-	if n == 0 || position < n {
-		w.inFlight = n > 0 && !w.PopsSeveral
+	if n == 0 || at.claimed < int64(n) {
+		w.inFlight = n > 0 && w.count == 1
 		w.markProposed()
 	}
+	later := false
 	for _, o := range queue[:min(n, len(queue))] {
 		if !o.awake {
 			o.wakeLocked()
 			return
 		}
+		o.retry = o.retry || later // its attempt may have checked the key before the elements arrived
+		later = later || o == w
 	}
-}
-
-// Position returns the number of waiters before this one in the key's queue. It may be called under the group's state lock.
-func (w *Waiter) Position(key []byte) int {
-	w.queues.mu.Lock()
-	defer w.queues.mu.Unlock()
-	return slices.Index(w.queues.byKey[string(key)][w.WaitClass], w)
 }
 
 // PopFailed reports that the proposed pop has had no effect. Later pops must wait for the waiter again.

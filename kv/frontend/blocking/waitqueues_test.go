@@ -180,14 +180,14 @@ func TestWaitForEarlier(t *testing.T) {
 		q.KeyWritten("b")
 		var follows atomic.Bool
 		go func() {
-			both[1].WaitForEarlier(t.Context())
+			both[1].WaitForEarlier(t.Context(), Position{})
 			follows.Store(true)
 		}()
-		both[0].WaitForEarlier(t.Context())
+		both[0].WaitForEarlier(t.Context(), Position{})
 		if synctest.Wait(); follows.Load() {
 			t.Error("the second client overtakes the first")
 		}
-		both[0].WakeNext([]byte("a"), 1, 0)
+		both[0].WakeNext([]byte("a"), 1, Position{})
 		if synctest.Wait(); !follows.Load() {
 			t.Error("the second client waits for the reply to the first")
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"raftkv/kv"
@@ -199,7 +200,10 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 	changed := c.node.Changed() // after a leader change, cluster-aware clients are redirected
 	sources := b.Sources()
 	w := c.server.opts.Blocked.Join(waitClassOf(b.Parsed), sources, b.Keys[len(sources):]...)
-	w.PopsSeveral = hasCount(b.Parsed)
+	if hasCount(b.Parsed) {
+		n, _ := strconv.ParseInt(string(b.Args[len(b.Args)-1]), 10, 32) // it saturates; the first attempt refuses an invalid count
+		w.SetCount(max(1, int(n)))
+	}
 	defer w.Leave()
 	var over <-chan time.Time
 	if !b.deadline.IsZero() {
@@ -396,9 +400,9 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 			return err.Reply()
 		}
 		var o availability
-		var position int
+		var position blocking.Position
 		look := func(st *store.Store) {
-			if o = checkAvailability(st, w.Kind, cmd, first); o.count > 0 {
+			if o = checkAvailability(st, w.Kind, cmd, first); o.execute {
 				position = w.Position(o.key)
 			}
 		}
@@ -419,7 +423,7 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 		if p := c.proxy; o.execute && p != nil && p.fence != nil && !p.fence.Confirm(p.ctx, p.request.Waiter) {
 			return routing.ErrUndelivered.Reply()
 		}
-		for o.execute && w.WaitForEarlier(ctx) { // after the check: the write that it saw has already woken the earlier waiters
+		for o.execute && w.WaitForEarlier(ctx, position) { // the write that the check saw has already woken the earlier waiters
 			g.View(look)
 		}
 		if !o.execute {

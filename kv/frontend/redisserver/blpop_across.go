@@ -32,11 +32,11 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 	if w.ReadOnly {
 		return c.tryStreamReadAcross(b)
 	}
-	key, count := c.firstAvailable(w.Kind, b)
+	key, count, position := c.firstAvailable(w, b)
 	ctx, cancel := context.WithTimeout(c.server.ctx, yieldTimeout)
 	defer cancel()
-	for count > 0 && b.waited && w.WaitForEarlier(ctx) { // new clients share a transaction, instead of taking turns
-		key, count = c.firstAvailable(w.Kind, b)
+	for count > 0 && b.waited && w.WaitForEarlier(ctx, position) { // new clients share a transaction, instead of taking turns
+		key, count, position = c.firstAvailable(w, b)
 	}
 	if count == 0 && b.waited && !c.needsPolling(b) {
 		return kv.Reply{Kind: kv.NilArray}
@@ -53,7 +53,7 @@ func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 	t.abandoned = c.left
 	r := c.replyOf(t, c.executeTransaction(t))
 	if count > 0 {
-		w.WakeNext(key, count, w.Position(key))
+		w.WakeNext(key, count, position)
 	}
 	if r.Kind == kv.Error && b.waited && w.Kind != store.Stream && count == 0 && kv.ReplyError(r.Str) == execute.ErrWrongType {
 		return kv.Reply{Kind: kv.NilArray} // a key of another type does not end the wait
@@ -96,24 +96,27 @@ func lastEntryOf(key []byte) command.Parsed {
 }
 
 // firstAvailable returns the first key for which a local replica has elements, and how many commands they could serve.
-func (c *conn) firstAvailable(kind store.Kind, b *blockedCommand) (key []byte, count int) {
+func (c *conn) firstAvailable(w *blocking.Waiter, b *blockedCommand) (key []byte, count int, position blocking.Position) {
 	for i, key := range b.Sources() {
 		g := c.node.Route(shard.Slot(key)).Group
 		if g == nil {
 			continue
 		}
 		g.View(func(st *store.Store) {
-			if x := (&execute.Ctx{Store: st}); kind == store.Stream {
+			if x := (&execute.Ctx{Store: st}); w.Kind == store.Stream {
 				_, count = x.Undelivered(command.OneStream(b.Parsed, i))
 			} else {
-				count = x.Len(key, kind)
+				count = x.Len(key, w.Kind)
+			}
+			if count > 0 {
+				position = w.Position(key)
 			}
 		})
 		if count > 0 {
-			return key, count
+			return key, count, position
 		}
 	}
-	return nil, 0
+	return nil, 0, position
 }
 
 // tryStreamReadAcross makes one attempt of XREAD. The first one also reads the last entry of each stream, whose ID

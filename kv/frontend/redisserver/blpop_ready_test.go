@@ -1,6 +1,7 @@
 package redisserver_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -97,17 +98,20 @@ func TestReadyPopPassesNoWaiterWhosePopHasMissed(t *testing.T) {
 		first, second, late, other, g := w.dial(t), w.dial(t), w.dial(t), w.dial(t), w.of("q")
 		first.waits(w, other, "BLPOP q 0")
 		second.waits(w, other, "BLPOP q 0")
-		missed, reply := make(chan struct{}), make(chan struct{})
+		missed := make(chan struct{})
+		reply, sendReply := context.WithCancel(t.Context())
+		defer sendReply()
 		g.beforeReply.Store(new(func(p *group.Proposal) {
 			if p.Replies[0].Kind != kv.Array {
 				close(missed)
-				<-reply
+				<-reply.Done()
 			}
 		}))
-		firstLeft := make(chan struct{})
+		paused, resume := context.WithCancel(t.Context())
+		defer resume()
 		g.afterPropose.Store(new(func(proposed int64) {
 			if proposed == 2 { // the second waiter becomes the head of the queue, but the element that it saw is gone
-				<-firstLeft
+				<-paused.Done()
 			}
 		}))
 		g.hold()
@@ -118,12 +122,12 @@ func TestReadyPopPassesNoWaiterWhosePopHasMissed(t *testing.T) {
 		}
 		g.release()
 		first.want("[q a]")
-		close(firstLeft)
+		resume()
 		<-missed
 		g.write("RPUSH", "q", "b", "c")
 		late.send("BLPOP", "q", "0")
 		other.awaitPops(3)
-		close(reply)
+		sendReply()
 		second.want("[q b]")
 		late.want("[q c]")
 	})
