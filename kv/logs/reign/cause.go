@@ -118,7 +118,6 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 	if exited && exit.Sure <= o.To {
 		gone, x.End = exit.Sure, exit.Ending
 	}
-	latest := gone  // the proven exit, or the next election
 	unheard := gone // since when a follower has got no heartbeat
 	missed := false
 	for _, t := range x.raft.timeouts {
@@ -141,7 +140,7 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 		o.From, o.Sure, o.Earlier, o.Unreachable = unheard, unheard, true, unheard < gone
 		x.To, x.Bound = gone, "at most "
 		if unheard == last { // it was still running when the follower no longer heard it, so the timeout shows no exit
-			x.To = latest
+			x.To, x.Bound = last, "at least "
 		}
 	case gone-last > precision:
 		x.Bound = "at least "
