@@ -402,7 +402,8 @@ func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
 		var o availability
 		var position blocking.Position
 		look := func(st *store.Store) {
-			if o = checkAvailability(st, w.Kind, cmd, first); o.execute {
+			o = checkAvailability(st, w.Kind, cmd, first)
+			if o.execute {
 				position = w.Position(o.key)
 			}
 		}
