@@ -86,7 +86,7 @@ test-tools: # what the long tests need besides Go
 	@sh tests/setup.sh libraries
 
 PACKAGES =
-test-long: test-tools build playground ## run every test, in about 90 minutes, or those of PACKAGES; as root it installs missing programs
+test-long: test-tools build playground ## run every test, in about 75 minutes, or those of PACKAGES; as root it installs missing programs
 	@$(GO) run ./tests/runner long $(PACKAGES)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
