@@ -9,6 +9,8 @@
 //     been, and the response is lost, it fails with UNCERTAIN.
 //   - A request carries a term and a sequence number. The leader rejects any other term than its own, and any number
 //     that is not above the highest that it has accepted from the sender.
+//   - The leader checks both again just before a proposal enters the log. So a request that still waits there when the
+//     next one arrives has no further effect.
 //
 // For example, SET k 1 times out with UNCERTAIN while its request is still in a socket buffer, and the client then
 // sends SET k 2. Without fencing, the first request could arrive last and overwrite the second.

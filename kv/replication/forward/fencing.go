@@ -2,6 +2,7 @@ package forward
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -15,8 +16,8 @@ type Fence struct {
 }
 
 type sender struct {
-	seq      uint64    // the highest accepted sequence number
-	answered time.Time // when its last request was answered
+	seq      atomic.Uint64 // the highest accepted sequence number
+	answered time.Time     // when its last request was answered
 }
 
 // Admit rejects a request of an earlier term, or one that a later request has overtaken, with a definite error. The
@@ -24,7 +25,9 @@ type sender struct {
 //
 // Otherwise Admit calls propose under a lock, so that requests are queued in the order of their sequence numbers.
 // propose must not block. It gets the time of the sender's previous call of done, as input to the batching delay.
-func (f *Fence) Admit(r Request, propose func(answered time.Time)) (done func(), err error) {
+// It also gets valid, which returns false once a later request of the sender has been admitted. A proposal may wait and
+// be overtaken after Admit, so it must enter the log only while valid returns true.
+func (f *Fence) Admit(r Request, propose func(answered time.Time, valid func() bool)) (done func(), err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if r.Term < f.term {
@@ -38,11 +41,11 @@ func (f *Fence) Admit(r Request, propose func(answered time.Time)) (done func(),
 		s = new(sender)
 		f.senders[r.Sender] = s
 	}
-	if r.Seq <= s.seq {
+	if r.Seq <= s.seq.Load() {
 		return nil, kv.ErrNoLeader // the sender has given up on it
 	}
-	s.seq = r.Seq
-	propose(s.answered)
+	s.seq.Store(r.Seq)
+	propose(s.answered, func() bool { return s.seq.Load() == r.Seq })
 	return func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()

@@ -90,12 +90,13 @@ func (g *Group) serveForwarded(ctx context.Context, payload []byte) ([]byte, err
 	batch := make([]Proposal, len(request.Proposals))
 	var wait sync.WaitGroup
 	wait.Add(len(batch))
-	done, err := g.fence.Admit(request, func(answered time.Time) {
+	done, err := g.fence.Admit(request, func(answered time.Time, valid func() bool) {
 		var admitted []*Proposal
 		for i, in := range request.Proposals {
 			p := &batch[i]
 			p.Commands, p.Ends, p.Needed, p.Worker, p.Weight = in.Commands, in.Ends, in.Needed, in.Worker, in.Weight
-			p.within, p.forwardedBy, p.Answered, p.Finished = request.Term, request.Sender, answered, wait.Done
+			p.within, p.Valid = request.Term, valid
+			p.forwardedBy, p.Answered, p.Finished = request.Sender, answered, wait.Done
 			if full && !p.mayGoOn() && !p.drains() {
 				p.fail(kv.ErrOutOfMemory)
 				continue
@@ -109,7 +110,12 @@ func (g *Group) serveForwarded(ctx context.Context, payload []byte) ([]byte, err
 	}
 	wait.Wait()
 	done()
-	last := &batch[len(batch)-1]
+	last := &batch[0] // in the log, where a deferred proposal follows the others
+	for i := range batch {
+		if batch[i].index > last.index {
+			last = &batch[i]
+		}
+	}
 	response := forward.NewResponse(last.term, last.index)
 	for i := range batch {
 		p := &batch[i]

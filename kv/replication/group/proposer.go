@@ -26,7 +26,8 @@ import (
 // Invariants:
 //
 //   - One entry is in flight, even after its clients have timed out. So proposals enter the log in the order of the queue,
-//     except those that wait for a transaction's locks (twophase.go).
+//     except those that wait for a transaction's locks (twophase.go) or for a key lease (keylease.go).
+//   - A proposal never enters the log after a later one of its connection, wherever it has waited (dropRefused).
 //   - A proposal is never split: its commands are adjacent in one entry.
 //   - Every proposal is finished exactly once, in bounded time, and with success only after its entry is applied.
 //   - An error is definite if the entry cannot be in any log, and UNCERTAIN otherwise (outcomeOf).
@@ -207,6 +208,11 @@ func (q *proposer) take(batch []*Proposal) []*Proposal {
 
 // dropRefused makes the checks that must hold at the last moment before a batch is sent. It removes the proposals that are
 // bound to another term, whose Valid returns false, or for which the disk has no room, and fails them with a definite error.
+//
+// This check alone keeps the order of a connection's writes. A connection sends its next proposal to a group only after the
+// reply to the previous one. So both can be waiting here only if another node has forwarded the first, and answered it with
+// UNCERTAIN. That node's next request raises its fence, which makes Valid of the first return false. No proposal can overtake
+// another after this check, so the queues before it need no rule of their own.
 func (q *proposer) dropRefused(batch []*Proposal) []*Proposal {
 	return slices.DeleteFunc(batch, func(p *Proposal) bool {
 		var refusal kv.ReplyError

@@ -141,8 +141,7 @@ type lockWaiters struct {
 	timer     *time.Timer // wakes the proposer at maxLockWait
 }
 
-// deferLocked removes the proposals that meet locks from a batch. Later proposals of the same follower wait too: they
-// must not overtake one whose client has been answered with UNCERTAIN.
+// deferLocked removes the proposals that meet locks from a batch. Later proposals may overtake them: see dropRefused.
 func (q *proposer) deferLocked(batch []*Proposal) []*Proposal {
 	if q.locks == nil {
 		return batch
@@ -157,9 +156,8 @@ func (q *proposer) deferLocked(batch []*Proposal) []*Proposal {
 		if kind == 0 {
 			kind = fsm.Commands
 		}
-		follows := p.forwardedBy != 0 && slices.ContainsFunc(w.proposals, func(o *Proposal) bool { return o.forwardedBy == p.forwardedBy })
 		switch {
-		case kind == fsm.TwoPhase || !follows && !locks.Blocks(kind, p.Commands):
+		case kind == fsm.TwoPhase || !locks.Blocks(kind, p.Commands):
 			kept = append(kept, p)
 		case left <= 0:
 			p.fail(kv.ErrLocked)
