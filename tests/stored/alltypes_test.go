@@ -15,6 +15,7 @@ var allTypesIn = map[string]string{
 	"6cb232b8-wal.tar.gz": "0", "6cb232b8-boltdb.tar.gz": "3", levelEightSample: "3",
 	"cfd38775-wal.tar.gz": "0", "cfd38775-boltdb.tar.gz": "3",
 	"c680caf9-wal.tar.gz": "0", "c680caf9-boltdb.tar.gz": "3",
+	"67b85b9e-wal.tar.gz": "0", "67b85b9e-boltdb.tar.gz": "3",
 }
 
 // wantAllTypes checks every element of those collections.

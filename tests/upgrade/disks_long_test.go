@@ -10,15 +10,8 @@ import (
 	"raftkv/tests/cluster"
 )
 
-// fillDisks puts disks below --min-free while nodes of two releases share a group. Only the new release reports its space.
-func fillDisks(t *testing.T, u *upgraded) {
-	arrange := func(leader string, full ...string) {
-		u.do("fault", "heal")
-		u.do("leader", "move", "--group", "1", "--to", leader)
-		for _, id := range full {
-			u.do("fault", "full", id, "800kb")
-		}
-	}
+// fillDisks puts disks below --min-free while nodes of two releases share a group.
+func fillDisks(t *testing.T, u *upgraded, from release) {
 	await := func(want string, command ...string) {
 		t.Helper()
 		cluster.Eventually(t, fmt.Sprint(command, " answers ", want), func() error {
@@ -27,6 +20,14 @@ func fillDisks(t *testing.T, u *upgraded) {
 			}
 			return nil
 		})
+	}
+	arrange := func(leader string, full ...string) {
+		u.do("fault", "heal")
+		await("OK", "SET", "kept", "1")
+		u.do("leader", "move", "--group", "1", "--to", leader)
+		for _, id := range full {
+			u.do("fault", "full", id, "800kb")
+		}
 	}
 	wantWrites := func() {
 		t.Helper()
@@ -42,16 +43,20 @@ func fillDisks(t *testing.T, u *upgraded) {
 		await("", "GET", "kept")
 		await(string(kv.ErrDiskFull), "SET", "other", "1")
 	}
+	wantWithFullFollowers := wantWrites // a missing report refuses nothing, and an old leader ignores reports
+	if from.reportsSpace {
+		wantWithFullFollowers = wantOnlyReadsAndDeletes
+	}
 
 	replace(t, u.now, "n1")
-	arrange("n1", "n2", "n3") // a missing report refuses nothing
-	wantWrites()
+	arrange("n1", "n2", "n3")
+	wantWithFullFollowers()
 	arrange("n1", "n2", "n1") // n3 has room, but no quorum with room
 	wantOnlyReadsAndDeletes()
 
 	replace(t, u.now, "n2")
-	arrange("n3", "n1", "n2") // an old leader accepts answers with reports
-	wantWrites()
+	arrange("n3", "n1", "n2")
+	wantWithFullFollowers()
 	arrange("n1", "n2") // an old follower completes the quorum, until it dies
 	wantWrites()
 	if err := u.now.Kill("n3"); err != nil {

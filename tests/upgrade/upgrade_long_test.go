@@ -24,12 +24,16 @@ func TestMain(m *testing.M) { cluster.Main(m) }
 
 // release is a commit whose clusters can be upgraded while they run.
 type release struct {
-	commit string
-	level  int // its feature level
+	commit       string
+	level        int  // its feature level
+	reportsSpace bool // its followers report a full disk to the leader
 }
 
 // releases are in the order of their publication.
-var releases = []release{{"a1cf2dd", 0}, {"0e222fc", 4}, {"6cb232b8", 7}, {"cfd38775", 8}, {"c680caf9", 8}}
+var releases = []release{
+	{"a1cf2dd", 0, false}, {"0e222fc", 4, false}, {"6cb232b8", 7, false}, {"cfd38775", 8, false}, {"c680caf9", 8, false},
+	{"67b85b9e", 8, true},
+}
 
 // Feature levels that decide which tests a release can run.
 const (
@@ -71,7 +75,7 @@ func testUpgrade(t *testing.T, from release) {
 	program := build(t, from.commit)
 	if from.level >= transactionsLevel {
 		t.Run("transactions", func(t *testing.T) { rollWithTransactions(t, beginWith(t, program, 3, groups, true)) })
-		t.Run("full disks", func(t *testing.T) { fillDisks(t, beginWith(t, program, 3, 1, true, "--enable-faults")) })
+		t.Run("full disks", func(t *testing.T) { fillDisks(t, beginWith(t, program, 3, 1, true, "--enable-faults"), from) })
 	}
 	if from.level >= collectionsLevel {
 		t.Run("collections", func(t *testing.T) {
