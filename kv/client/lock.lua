@@ -42,7 +42,7 @@ elseif action ~= 'renew' then
   local turn = place == 1 and 0 or lock.free + (place - 1) * patience
   if not lock.holder and now >= turn then
     table.remove(queue, place)
-    lock.token = lock.token + 1
+    lock.token = math.max(lock.token + 1, now) -- a restore or a flush sets the key back, but not the time
     lock.holder, lock.ends, token = id, now + ttl, lock.token
   elseif action == 'wait' then
     queue[place] = queue[place] or {id = id, ends = now + ttl}

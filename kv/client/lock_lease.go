@@ -22,6 +22,8 @@ import (
 //     is paused or a clock is wrong.
 //   - Each grant has a greater fencing token than all earlier ones. A write that checks the token (DoFenced, in
 //     lock_fencing.go) is safe even if the holder was paused beyond its lease.
+//   - A token is at least the group's time in ms, so tokens also grow after the key was restored or deleted.
+//     docs/coordination.md lists the exceptions.
 //   - Every request is idempotent, so it is retried after an uncertain outcome without a session.
 
 // ErrLocked is wrapped by the error of TryLock if another client holds the lock.

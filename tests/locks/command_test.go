@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"raftkv/tests/cluster"
 )
@@ -29,7 +30,10 @@ func TestCommandUnderALock(t *testing.T) {
 	lock := func(args ...string) []string { // a lock of few seconds is lost when the machine is busy
 		return append([]string{"lock", "--addr=" + c.At("n1").HTTP, "--ttl=10s"}, args...)
 	}
-	if out := cluster.Must(t, lock("job", "--", "sh", "-c", "echo $RAFTKV_LOCK $RAFTKV_TOKEN")...); out != "job 1\n" {
+	var token int64
+	began := time.Now().UnixMilli()
+	out := cluster.Must(t, lock("job", "--", "sh", "-c", "echo $RAFTKV_LOCK $RAFTKV_TOKEN")...)
+	if _, err := fmt.Sscanf(out, "job %d\n", &token); err != nil || token < began || token > time.Now().UnixMilli() {
 		t.Errorf("it prints %q", out)
 	}
 	wantCode(t, 3, lock("job", "--", "sh", "-c", "exit 3")...)

@@ -37,7 +37,7 @@ func certain(do func() (kv.Reply, error)) error {
 func TestOneAtATime(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{})
 	const callers, rounds = 6, 5
-	var inside atomic.Int32
+	var inside, grants atomic.Int32
 	var last atomic.Int64
 	var all sync.WaitGroup
 	for range callers {
@@ -55,14 +55,15 @@ func TestOneAtATime(t *testing.T) {
 				if before := last.Swap(l.Token()); l.Token() <= before {
 					t.Errorf("the token is %d after %d", l.Token(), before)
 				}
+				grants.Add(1)
 				inside.Add(-1)
 				unlock(t, l)
 			}
 		})
 	}
 	all.Wait()
-	if got := last.Load(); got != callers*rounds {
-		t.Errorf("the last token is %d, want %d", got, callers*rounds)
+	if got := grants.Load(); got != callers*rounds {
+		t.Errorf("%d grants, want %d", got, callers*rounds)
 	}
 }
 
