@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/kv/admin/backup"
+	"raftkv/kv/admin/restore"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/timing"
@@ -112,12 +113,10 @@ func newBackupVerify() *cobra.Command {
   raftkv backup verify monday.backup --json | jq .keys`,
 		Args: exactArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f, err := os.Open(args[0])
-			if err != nil {
+			c, err := restore.VerifyBackup(args[0])
+			if errors.As(err, new(*os.PathError)) { // it names the file
 				return err
 			}
-			defer f.Close()
-			c, err := backup.Verify(f)
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}

@@ -201,12 +201,18 @@ func peek(in *bufio.Reader, n int) ([]byte, error) {
 	return b, err
 }
 
-func (f *File) openBackup(path string) error {
-	var contents backup.Contents
-	if err := withReader(path, func(in *bufio.Reader) (err error) {
+// VerifyBackup is backup.Verify for a file, which may be compressed with gzip.
+func VerifyBackup(path string) (contents backup.Contents, err error) {
+	err = withReader(path, func(in *bufio.Reader) (err error) {
 		contents, err = backup.Verify(in)
 		return err
-	}); err != nil {
+	})
+	return contents, err
+}
+
+func (f *File) openBackup(path string) error {
+	contents, err := VerifyBackup(path)
+	if err != nil {
 		return err
 	}
 	each := func(fn func(Record) error) backupRecords { return fn }
