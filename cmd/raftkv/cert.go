@@ -37,6 +37,9 @@ those of nodes the organizational unit "raftkv node".`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			out := cmd.OutOrStdout()
+			if renew && !overwrite && certs.LacksAuthority(dir) {
+				return fmt.Errorf("%s has no CA to renew with: give --dir the folder with the cluster's ca.crt and ca.key", dir)
+			}
 			authority, made, err := certs.OpenAuthority(dir, overwrite)
 			if err != nil {
 				return halfAsk(err)

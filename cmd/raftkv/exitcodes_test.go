@@ -32,7 +32,8 @@ func TestEmptyAndIgnoredArgumentsAreMisuse(t *testing.T) {
 
 func TestCertKeepsOnlyACertificateThatFits(t *testing.T) {
 	t.Chdir(t.TempDir())
-	want(t, 0, nil, "cert", "127.0.0.1,*.example.com")
+	want(t, exitFailure, []string{"has no CA"}, "cert", "--renew", "127.0.0.1")
+	want(t, 0, []string{"made the authority"}, "cert", "127.0.0.1,*.example.com")
 	want(t, 0, []string{"already"}, "cert", "127.0.0.1,*.example.com")
 	want(t, exitFailure, []string{"not valid for localhost"}, "cert", "127.0.0.1,localhost")
 	want(t, exitFailure, []string{"--program"}, "cert", "--program", "127.0.0.1")

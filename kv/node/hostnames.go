@@ -17,13 +17,19 @@ func (c *Config) hostNames() []string {
 	if own, err := os.Hostname(); err == nil {
 		names = append(names, own)
 	}
-	for _, addr := range []string{c.Redis, c.HTTP, c.Peer} {
-		if host, _, err := net.SplitHostPort(addr); err == nil && host != "" {
-			names = append(names, host)
-		}
-	}
+	names = append(names, c.announcedHosts()...)
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// announcedHosts returns the hosts that clients and peers dial.
+func (c *Config) announcedHosts() (hosts []string) {
+	for _, addr := range []string{c.Redis, c.HTTP, c.Peer} {
+		if host, _, err := net.SplitHostPort(addr); err == nil && host != "" {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }
 
 // originGuard protects the HTTP API from cross-origin requests and DNS rebinding. With a password any host name is

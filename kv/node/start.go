@@ -104,7 +104,7 @@ func (n *Node) logStart(id *datadir.Identity) {
 // loadCredentials loads the TLS certificate, if any, and the cluster secret.
 func (n *Node) loadCredentials() (err error) {
 	if n.config.TLS.Given() {
-		n.credentials, err = certs.Load(n.config.TLS)
+		n.credentials, err = certs.Load(n.config.TLS, n.config.announcedHosts()...)
 		if err != nil {
 			return err
 		}

@@ -154,3 +154,39 @@ func TestTLS(t *testing.T) {
 		return err
 	})
 }
+
+// A running node keeps its certificate. After a restart it has only the wrong one, and status names the TLS error.
+func TestCertificateOfAnotherHost(t *testing.T) {
+	dir := t.TempDir()
+	ok(t, "cert", "--dir", dir, "127.0.0.1", "third,127.0.0.1")
+	files := func(name string) certs.Files {
+		return certs.Files{Cert: filepath.Join(dir, name+".crt"), Key: filepath.Join(dir, name+".key"), CA: filepath.Join(dir, "ca.crt")}
+	}
+	s := &secured{t: t, dir: dir, base: cluster.FreePorts(t, 9), files: files("127.0.0.1")}
+	awaitStatus := func(want string) {
+		t.Helper()
+		cluster.Eventually(t, "status to say "+want, func() error {
+			out, err := s.raftkv("status", "--addr", s.http(1))
+			if err == nil && !strings.Contains(out, want) {
+				err = fmt.Errorf("it says %s", out)
+			}
+			return err
+		})
+	}
+	s.serve(1, s.files, "--bootstrap", "--initial-nodes", "3")
+	s.serve(2, s.files, "--join", s.peer(1))
+	third, _ := s.serve(3, files("third"), "--join", s.peer(1))
+	awaitStatus("3 of 3 nodes")
+
+	before := s.serial(s.redis(3))
+	ok(t, "cert", "--dir", dir, "--renew", "third")
+	if s.serial(s.redis(3)) != before {
+		t.Error("the node has replaced its certificate")
+	}
+	awaitStatus("not valid for 127.0.0.1")
+
+	third.Process.Kill()
+	third.Wait()
+	s.serve(3, files("third"))
+	awaitStatus("its TLS certificate is refused: x509: cannot validate certificate for 127.0.0.1")
+}

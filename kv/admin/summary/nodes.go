@@ -35,6 +35,7 @@ type node struct {
 	pendingSince        int64         // time of the oldest unanswered request; 0: none
 	gone                bool          // nothing listens there
 	exitReason          wire.ExitKind // as known to the process that started it
+	tlsProblem          string        // why the last request failed, if TLS was the cause
 	state               State
 	since               int64
 	previousState       State          // before
@@ -63,7 +64,7 @@ func (n *node) recordAnswer(asked, now int64, past wire.Past) {
 	}
 	n.lastStep = n.reportedUntil()
 	n.past, n.answeredAt, n.pendingSince, n.gone, n.exitReason = past, now, 0, false, ""
-	n.answerRequestedAt, n.loading = asked, false
+	n.answerRequestedAt, n.loading, n.tlsProblem = asked, false, ""
 }
 
 // reportedUntil returns the start of the newest step that the node has reported, on its own clock.
@@ -195,6 +196,8 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		case n.is(Up, Starting, CutOff):
 			is.Problem, is.Unsafe, is.Damaged = n.past.Problem, n.past.Unsafe, n.past.Damaged
 			is.Degraded, is.Version = n.past.Degraded, n.status.Version
+		case n.state == Unresponsive:
+			is.Problem = n.tlsProblem
 		case n.state == Dead:
 			is.ExitReason = n.howEnded()
 		}

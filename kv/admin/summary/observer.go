@@ -136,6 +136,13 @@ func (c *Observer) RecordNoAnswer(id string, gone bool, ended wire.ExitKind) {
 	}
 }
 
+// recordTLSProblem records the TLS error of the last request to a node, or "".
+func (c *Observer) recordTLSProblem(id, problem string) {
+	if n := c.nodes[id]; n != nil {
+		n.tlsProblem = problem
+	}
+}
+
 // RecordLoading notes that a node runs and opens its replicas, which may take minutes.
 func (c *Observer) RecordLoading(id string) {
 	if n := c.nodes[id]; n != nil {

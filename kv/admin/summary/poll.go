@@ -2,8 +2,11 @@ package summary
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"syscall"
@@ -170,7 +173,23 @@ func (w *Watcher) pollNode(ctx context.Context, id, addr string, since int64) {
 	w.recordNoAnswer(ctx, id, errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET))
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.observer.recordTLSProblem(id, describeTLSError(err))
 	w.pending[id] = false
+}
+
+// describeTLSError describes a failed handshake with a node. It returns "" for other errors.
+func describeTLSError(err error) string {
+	var certificate *tls.CertificateVerificationError
+	var op *net.OpError
+	switch {
+	case errors.As(err, &certificate):
+		return "its TLS certificate is refused: " + certificate.Err.Error()
+	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
+		return "its HTTP port does not use TLS"
+	case errors.As(err, &op) && op.Op == "remote error": // crypto/tls does not export the type of a received alert
+		return "it refuses the TLS handshake: " + op.Err.Error()
+	}
+	return ""
 }
 
 func (w *Watcher) recordNoAnswer(ctx context.Context, id string, gone bool) {

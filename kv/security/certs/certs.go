@@ -28,15 +28,17 @@ type Credentials struct {
 	files       Files
 	roots       *x509.CertPool
 	authorities []*x509.Certificate // in roots
+	hosts       []string            // by which the node is reached
 
 	mu      sync.Mutex
 	pair    *tls.Certificate
-	written [2]writing // the certificate and the key that pair is made of
-	failed  error      // why newer files are not read
+	written [2]writing  // the certificate and the key that pair is made of
+	failed  error       // why newer files are not read
+	strict  func() bool // see Peers; nil before that call
 }
 
-// Load reads a node's files. All three are needed.
-func Load(f Files) (*Credentials, error) {
+// Load reads a node's files. All three are needed. A later certificate must stay valid for the hosts.
+func Load(f Files, hosts ...string) (*Credentials, error) {
 	if f.Cert == "" || f.Key == "" || f.CA == "" {
 		return nil, errors.New("TLS takes --tls-cert, --tls-key and --tls-ca, all three; `raftkv cert` makes them")
 	}
@@ -44,7 +46,7 @@ func Load(f Files) (*Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Credentials{files: f, roots: roots, authorities: authorities}
+	c := &Credentials{files: f, roots: roots, authorities: authorities, hosts: hosts}
 	if c.written, err = f.writings(); err != nil {
 		return nil, err
 	}
@@ -92,20 +94,30 @@ func (f Files) writings() (out [2]writing, err error) {
 	return out, nil
 }
 
-// certificate returns the newest one that can be read: while files are being replaced,
-// the one before.
+// certificate returns the newest usable certificate.
 func (c *Credentials) certificate() *tls.Certificate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	written, err := c.files.writings()
-	if err == nil && written != c.written {
-		var pair *tls.Certificate
-		if pair, err = c.files.read(); err == nil {
-			c.pair, c.written = pair, written
-		}
-	}
-	c.failed = err
+	c.failed = c.reload()
 	return c.pair
+}
+
+// reload takes the certificate from the files if they have changed. Each call tries refused files again: they may be half
+// replaced, or not valid yet. c.mu must be held.
+func (c *Credentials) reload() error {
+	written, err := c.files.writings()
+	if err != nil || written == c.written {
+		return err
+	}
+	pair, err := c.files.read()
+	if err != nil {
+		return err
+	}
+	if err := c.checkReplacement(pair); err != nil {
+		return fmt.Errorf("certificate %s: %w", c.files.Cert, err)
+	}
+	c.pair, c.written = pair, written
+	return nil
 }
 
 // Server is for listeners that clients connect to: Redis and HTTP. Clients need no
@@ -120,6 +132,9 @@ func (c *Credentials) Server() *tls.Config {
 // Peers are for connections between nodes, at both ends: each must show a certificate of
 // the authority, and while strict says so one that was made for a node.
 func (c *Credentials) Peers(strict func() bool) (server, client *tls.Config) {
+	c.mu.Lock()
+	c.strict = strict
+	c.mu.Unlock()
 	verify := func(is tls.ConnectionState) error {
 		if strict() && !forNode(is.PeerCertificates[0]) {
 			return ErrNotForNode

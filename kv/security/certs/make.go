@@ -41,12 +41,17 @@ type Authority struct {
 	key  any
 }
 
+// LacksAuthority reports whether dir has no CA certificate.
+func LacksAuthority(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, authorityCert))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 // OpenAuthority reads the authority in dir, or makes one, with the folder. It tells
 // whether it did. Unless overwrite is set it fails with ErrHalf if only the key is there.
 func OpenAuthority(dir string, overwrite bool) (a *Authority, made bool, err error) {
 	certPath, keyPath := filepath.Join(dir, authorityCert), filepath.Join(dir, authorityKey)
-	_, err = os.Stat(certPath)
-	if errors.Is(err, fs.ErrNotExist) {
+	if LacksAuthority(dir) {
 		if err := spare(keyPath, certPath, overwrite); err != nil {
 			return nil, false, err
 		}
