@@ -180,6 +180,7 @@ func trackClient(c *conn, a [][]byte) kv.Reply {
 		c.untrack()
 		return kv.OK
 	}
+	request.Standalone = c.standalone
 	t := &trackingState{conn: c, request: request}
 	if c.tracked == nil {
 		t.reader = c.server.opts.Tracking.Begin(t, request.Options)

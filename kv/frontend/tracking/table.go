@@ -72,6 +72,8 @@ type Options struct {
 	Broadcast bool
 	Prefixes  []string
 	NoLoop    bool // not of what it changes itself
+	// Standalone is set if the client is not cluster-aware, and so listens at this node only.
+	Standalone bool
 }
 
 // Reader is a client that caches values.
@@ -348,6 +350,18 @@ func (t *Table) TracksAny(slots []shard.Range) bool {
 		}
 	}
 	return len(t.broadcasters) > 0
+}
+
+// HasStandaloneBroadcaster reports whether a client expects this node to report the changes of all groups.
+func (t *Table) HasStandaloneBroadcaster() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for r := range t.broadcasters {
+		if r.Standalone {
+			return true
+		}
+	}
+	return false
 }
 
 // stallThreshold is the age of the last heartbeat at which the process counts as having been stalled.
