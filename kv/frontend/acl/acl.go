@@ -36,12 +36,12 @@ func New(gate *access.Authenticator, now func() time.Time) *List { return &List{
 
 // WrongPassword notes that a client gave a wrong password, or the name of nobody.
 func (l *List) WrongPassword(name, client string) {
-	l.denials.add(denial{reason: "auth", object: "AUTH", user: l.gate.NameOf(name), client: client}, l.now())
+	l.denials.add(denial{origin: TopLevel, reason: "auth", object: "AUTH", user: l.gate.NameOf(name), client: client}, l.now())
 }
 
 // Denied notes what Denies has returned for a client, and words it as Redis does.
-func (l *List) Denied(u *access.User, reason, object, client string) kv.ReplyError {
-	l.denials.add(denial{reason: reason, object: access.ShownName(object), user: u.Name, client: client}, l.now())
+func (l *List) Denied(u *access.User, origin Origin, reason, object, client string) kv.ReplyError {
+	l.denials.add(denial{origin: origin, reason: reason, object: access.ShownName(object), user: u.Name, client: client}, l.now())
 	return kv.ReplyError("NOPERM " + denialMessage(u, reason, object))
 }
 

@@ -10,8 +10,18 @@ import (
 	"raftkv/kv/redis/command"
 )
 
+// Origin is the source of a denied command, which ACL LOG shows as its context.
+type Origin string
+
+// The origins.
+const (
+	TopLevel Origin = "toplevel"
+	Script   Origin = "lua"
+)
+
 // denial is something that a client was not let do.
 type denial struct {
+	origin Origin
 	reason string // auth, command, key or channel
 	object string // the command's name, the key or the channel
 	user   string
@@ -44,7 +54,8 @@ func (d *denials) add(what denial, now time.Time) {
 	defer d.mu.Unlock()
 	for i := range d.list {
 		e := &d.list[i]
-		if now.Sub(e.latest) < sameDenial && e.reason == what.reason && e.object == what.object && e.user == what.user && host(e.client) == host(what.client) {
+		if now.Sub(e.latest) < sameDenial && e.reason == what.reason && e.object == what.object &&
+			e.origin == what.origin && e.user == what.user && host(e.client) == host(what.client) {
 			e.count, e.latest, e.client = e.count+1, now, what.client
 			return
 		}
@@ -87,7 +98,7 @@ func (e *denialEntry) reply(now time.Time) kv.Reply {
 	return kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
 		kv.BulkString("count"), kv.IntReply(e.count),
 		kv.BulkString("reason"), kv.BulkString(e.reason),
-		kv.BulkString("context"), kv.BulkString("toplevel"),
+		kv.BulkString("context"), kv.BulkString(string(e.origin)),
 		kv.BulkString("object"), kv.BulkString(e.object),
 		kv.BulkString("username"), kv.BulkString(e.user),
 		kv.BulkString("age-seconds"), age,

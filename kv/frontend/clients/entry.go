@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/pubsub"
+	"raftkv/kv/frontend/tracking"
 	"raftkv/kv/security/access"
 )
 
@@ -46,9 +47,9 @@ type State struct {
 	Subscriptions pubsub.Counts
 	Blocked       bool // the client waits for an element
 
-	Tracked   bool // the client keeps what it reads
-	Broadcast bool
-	Redirect  int64 // ID of the client that gets the invalidations; 0: no redirect, -1: tracking is off
+	Tracked   bool              // the client keeps what it reads
+	Broadcast *tracking.Request // immutable; nil without BCAST
+	Redirect  int64             // ID of the client that gets the invalidations; 0: no redirect, -1: tracking is off
 }
 
 // initialState is the state of a connection that nothing was said of.
@@ -166,7 +167,10 @@ func (s *State) flags() (flags string) {
 	for _, f := range []struct {
 		flag string
 		is   bool
-	}{{"x", s.Queued >= 0}, {"b", s.Blocked}, {"r", s.Readonly}, {"P", s.Subscriptions.Any()}, {"t", s.Tracked}, {"B", s.Broadcast}} {
+	}{
+		{"x", s.Queued >= 0}, {"b", s.Blocked}, {"r", s.Readonly}, {"P", s.Subscriptions.Any()},
+		{"t", s.Tracked}, {"B", s.Broadcast != nil},
+	} {
 		if f.is {
 			flags += f.flag
 		}

@@ -99,6 +99,7 @@ func TestUserPermissions(t *testing.T) {
 		again.r.ReadString('\n')
 		boss.says("ACL DELUSER app nobody", ":1")
 		again.says("GET app:1", "-NOAUTH")
+		again.wantEnd()
 		boss.says("ACL SETUSER late on "+two, "+OK")
 		late := w.dial(t)
 		late.says("AUTH late two", "+OK")
@@ -204,10 +205,57 @@ func TestOldPasswordEndsItsConnections(t *testing.T) {
 		before, after := w.dial(t), w.dial(t)
 		before.says("AUTH old", "+OK")
 		after.says("AUTH new", "+OK")
+		subscriber := w.dial(t)
+		subscriber.send("HELLO", "3", "AUTH", "default", "old")
+		subscriber.get()
+		subscriber.sees("SUBSCRIBE a", "[subscribe a 1]")
+		subscriber.send("BLPOP", "empty", "0")
+		after.awaitInfo("blocked_clients", 1)
 		write("new\n")
 		gate.Review()
 		before.wantEnd()
+		subscriber.wantEnd()
 		after.says("PING", "+PONG")
+	})
+}
+
+func TestUnchangedRulesLogNobodyOut(t *testing.T) {
+	gate := withAuthenticator("boss")
+	eachWay(t, redisserver.Options{Access: gate, LoginTimeout: patience}, func(t *testing.T, w *world) {
+		const rules = "ACL SETUSER app reset on >secret ~app:* +@read"
+		boss, app, returning, cache := w.dial(t), w.dial(t), w.dial(t), w.dial(t)
+		boss.says("AUTH boss", "+OK")
+		boss.says(rules, "+OK")
+		for _, p := range []*peer{app, returning, cache} {
+			p.says("AUTH app secret", "+OK")
+		}
+		cache.says("CLIENT TRACKING ON BCAST PREFIX app:", "+OK")
+		boss.says(rules, "+OK")
+		gate.Review()
+		app.says("GET app:1", "$-1")
+		cache.says("GET app:1", "$-1")
+
+		boss.says("ACL SETUSER app resetpass "+hashedPassword("next"), "+OK")
+		app.says("GET app:1", "-NOAUTH")
+		app.wantEnd()
+		returning.says("AUTH app next", "+OK")
+		returning.says("GET app:1", "$-1")
+	})
+}
+
+func TestDenialsInScriptsAreLogged(t *testing.T) {
+	eachWay(t, redisserver.Options{Access: withAuthenticator("boss")}, func(t *testing.T, w *world) {
+		boss, app := w.dial(t), w.dial(t)
+		boss.says("AUTH boss", "+OK")
+		boss.says("ACL SETUSER app on "+hashedPassword("one")+" ~app:* +@write", "+OK")
+		app.says("AUTH app one", "+OK")
+		for name, reason := range map[string]string{"SET": "key", "PUBLISH": "channel"} {
+			app.says(`EVAL "return redis.call(ARGV[1],'other','x')" 0 `+name, "-ERR The user executing the script")
+			boss.send("ACL", "LOG")
+			if got := boss.get(); !strings.HasPrefix(got, "[[count 1 reason "+reason+" context lua object other username app ") {
+				t.Errorf("%s: %s", name, got)
+			}
+		}
 	})
 }
 

@@ -39,6 +39,9 @@ func (c *conn) login(name, password []byte) kv.ReplyError {
 	from := c.nc.RemoteAddr().String()
 	u, err := c.server.opts.Access.Login(from, string(name), string(password))
 	if err == nil {
+		if c.user == nil { // checkAuthenticated may just have ended an earlier login
+			c.expired.Store(false)
+		}
 		c.wrong = 0
 		c.setAuthenticatedUser(u)
 		return ""
@@ -79,6 +82,7 @@ func (c *conn) checkAuthenticated() kv.ReplyError {
 		return kv.Down(err)
 	case err != nil:
 		c.setAuthenticatedUser(nil)
+		c.expired.Store(true) // pools log in only on new connections
 		return errNoUser
 	}
 	c.user, c.usersSeen = u, now
@@ -98,7 +102,7 @@ func (s *Server) recheckSubscribers() {
 		case u.IsDefault():
 			if err != nil {
 				c.expired.Store(true)
-				if !c.served() { // otherwise the turn's owner closes it after the replies
+				if !c.served() || c.isSubscriberOrMonitor() { // otherwise the turn's owner closes it after the replies
 					c.Expel()
 				}
 			}
@@ -129,19 +133,23 @@ func (s *Server) mayKeepReceiving(c *conn, u *access.User) bool {
 	if all := s.monitors.Load(); all != nil && slices.Contains(*all, c) && !u.May(access.Admin) {
 		return false
 	}
-	// A client with broadcast tracking must reconnect, so that its prefixes are checked again.
-	return !c.PublishedState().Broadcast && s.hub.MayKeepSubscriptions(c, u)
+	if request := c.PublishedState().Broadcast; request != nil && !request.AllowedFor(u) {
+		return false
+	}
+	return s.hub.MayKeepSubscriptions(c, u)
 }
 
 const errNoUser = kv.ReplyError("NOAUTH Authentication required.")
 
 // denied returns an error if the ACL forbids the command, and records that in the ACL log.
-func (c *conn) denied(cmd command.Parsed) kv.ReplyError {
+func (c *conn) denied(cmd command.Parsed) kv.ReplyError { return c.deniedIn(acl.TopLevel, cmd) }
+
+func (c *conn) deniedIn(origin acl.Origin, cmd command.Parsed) kv.ReplyError {
 	reason, object := acl.Denies(c.user, cmd)
 	if reason == "" {
 		return ""
 	}
-	return c.server.acl.Denied(c.user, reason, object, c.nc.RemoteAddr().String())
+	return c.server.acl.Denied(c.user, origin, reason, object, c.nc.RemoteAddr().String())
 }
 
 // withSessionOwner returns a write as it goes into the log of g. RAFTKV.ONCE gets the connection's user name, so that

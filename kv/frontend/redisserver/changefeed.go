@@ -75,6 +75,9 @@ func changes(c *conn, a [][]byte) kv.Reply {
 		c.unwatchKeys()
 		return kv.Down(err).Reply()
 	}
+	if c.expired.Load() {
+		return errNoUser.Reply()
+	}
 	user := c.user
 	if err := c.checkAuthenticated(); err != "" {
 		c.unwatchKeys()

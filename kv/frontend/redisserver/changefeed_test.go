@@ -4,12 +4,15 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/replication/changelog"
+	"raftkv/kv/security/password"
 )
 
 // watchedNode gives a watcher what a test sends once it waits for changes.
@@ -40,7 +43,14 @@ func TestChangeFeedRechecksPermissions(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := &watchedNode{&fakeNode{}, make(chan struct{}), make(chan changelog.Batch)}
-	s := redisserver.New(n, redisserver.Options{Access: withAuthenticator("boss"), Logger: slog.New(slog.DiscardHandler)})
+	gate, file := withAuthenticator(""), filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(file, []byte("boss"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if gate.Passwords, err = password.Open(file); err != nil {
+		t.Fatal(err)
+	}
+	s := redisserver.New(n, redisserver.Options{Access: gate, Logger: slog.New(slog.DiscardHandler)})
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
 	defer func() {
@@ -72,4 +82,15 @@ func TestChangeFeedRechecksPermissions(t *testing.T) {
 			t.Errorf("%s: %q, want %q", test[0], got, test[1])
 		}
 	}
+
+	boss.says(`RAFTKV.WATCH ""`, "+OK")
+	boss.send("RAFTKV.CHANGES", "BLOCK", "10000")
+	<-n.waits
+	if err := os.WriteFile(file, []byte("next"), 0o600); err != nil {
+		t.Error(err)
+	}
+	gate.Passwords.Refresh()
+	gate.Review()
+	n.batches <- changelog.Batch{Position: "p3", Changes: []kv.Change{{Kind: kv.ChangeSet, Key: "a", Value: "3", Position: "p3"}}}
+	boss.want("NOAUTH Authentication required.")
 }

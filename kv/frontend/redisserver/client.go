@@ -120,7 +120,10 @@ func (c *conn) publishState() {
 		Protocol: c.protocol, Database: c.db, Readonly: c.readonly, Queued: -1, Subscriptions: c.hears, Redirect: c.redirects(), Blocked: c.blocked.Load() != nil,
 	}
 	if t := c.tracked; t != nil {
-		now.Tracked, now.Broadcast = true, t.reader.Broadcast
+		now.Tracked = true
+		if t.request.Broadcast {
+			now.Broadcast = &t.request
+		}
 	}
 	if c.multi.active {
 		now.Queued, now.Bytes = len(c.multi.queue), c.multi.bytes

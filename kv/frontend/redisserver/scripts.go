@@ -295,7 +295,7 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	case !introspectionCommands[spec.Name] && (!spec.OnStore || spec.FirstKey == 0):
 		return kv.ErrorReply("ERR '" + spec.Name + "' cannot be used in a script"), nil
 	}
-	if reason, _ := acl.Denies(x.conn.user, cmd); reason != "" {
+	if x.conn.deniedIn(acl.Script, cmd) != "" {
 		return kv.ErrorReply("ERR The user executing the script can't run this command, or can't access one of its keys"), nil
 	}
 	if x.workspace.SpansGroups() && inspectsKey(cmd) {
@@ -389,7 +389,7 @@ func (x *scriptCall) Allows(args [][]byte) (allowed, known bool) {
 // publish buffers a message until the script commits, so a failed or retried run publishes nothing. It returns the
 // current number of local receivers.
 func (x *scriptCall) publish(cmd command.Parsed) kv.Reply {
-	if reason, _ := acl.Denies(x.conn.user, cmd); reason != "" {
+	if x.conn.deniedIn(acl.Script, cmd) != "" {
 		return kv.ErrorReply("ERR The user executing the script can't run this command, or can't access one of its channels")
 	}
 	if err := x.conn.checkMessage(cmd.Args); err != "" {

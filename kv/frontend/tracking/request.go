@@ -78,10 +78,10 @@ func (o *Request) Check(u *access.User, before *Request) kv.ReplyError {
 	case len(o.Prefixes) == 0:
 		o.Prefixes = []string{""}
 	}
+	if !o.AllowedFor(u) {
+		return "NOPERM No permissions to access a key"
+	}
 	for i, p := range o.Prefixes {
-		if !u.MayTouchAll([]byte(plainPattern(p) + "*")) {
-			return "NOPERM No permissions to access a key"
-		}
 		for _, q := range o.Prefixes[i+1:] {
 			if overlap(p, q) {
 				return kv.ReplyError(fmt.Sprintf("ERR Prefix '%s' overlaps with another provided prefix '%s'. Prefixes for a single client must not overlap.", p, q))
@@ -107,6 +107,12 @@ func (o *Request) Check(u *access.User, before *Request) kv.ReplyError {
 	}
 	slices.Sort(o.Prefixes)
 	return ""
+}
+
+// AllowedFor reports whether a user may read all keys with the request's prefixes.
+func (o *Request) AllowedFor(u *access.User) bool {
+	forbidden := func(prefix string) bool { return !u.MayTouchAll([]byte(plainPattern(prefix) + "*")) }
+	return u.May(access.Read) && !slices.ContainsFunc(o.Prefixes, forbidden)
 }
 
 func overlap(p, q string) bool { return strings.HasPrefix(p, q) || strings.HasPrefix(q, p) }

@@ -81,6 +81,18 @@ func TestPasswordsChange(t *testing.T) {
 	}
 }
 
+func TestRulesAreIdempotent(t *testing.T) {
+	for _, rules := range []string{"reset on >a", "resetpass >a >b", ">a <a >a", "#" + string(password.NewHash("a"))} {
+		once, err := User{Name: "u"}.Change(strings.Fields(rules))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if twice, err := once.Change(strings.Fields(rules)); err != nil || twice.Line() != once.Line() {
+			t.Errorf("%s: first %s, then %s, %v", rules, once.Line(), twice.Line(), err)
+		}
+	}
+}
+
 // What is streamed to a user ends with the right to it.
 func TestStreamsEndWithTheRight(t *testing.T) {
 	u, err := User{Name: "u"}.Change([]string{"on", ">one", "allkeys", "+@read"})

@@ -29,10 +29,11 @@ var ignoredRules = []string{"sanitize-payload", "skip-sanitize-payload", "clears
 // Change carries out the rules of ACL SETUSER on a user, in their order. An error says what to
 // give instead. It makes hashes, which takes time.
 func (u User) Change(rules []string) (User, error) {
+	before := u
 	u.Keys, u.Passwords = slices.Clone(u.Keys), slices.Clone(u.Passwords)
 	noReads := false // an earlier rule has taken reading away
 	for _, rule := range rules {
-		err := u.apply(rule)
+		err := u.apply(rule, before.Passwords)
 		switch word := strings.ToLower(rule); {
 		case word == "-@read":
 			noReads = true
@@ -45,8 +46,14 @@ func (u User) Change(rules []string) (User, error) {
 			return u, fmt.Errorf("Error in ACL SETUSER modifier '%s': %w", shown(rule), err) //nolint:staticcheck // as Redis words it
 		}
 	}
+	// An admin with some keys is a writer, and one without keys is a full admin (see May). Removing keys must not promote it.
+	if u.Role == Admin && len(u.Keys) == 0 && !before.May(Admin) && !slices.ContainsFunc(rules, grantsAdmin) {
+		u.Role = Write
+	}
 	return u, nil
 }
+
+func grantsAdmin(rule string) bool { return roleRules[strings.ToLower(rule)] == Admin }
 
 // shown keeps passwords out of errors.
 func shown(rule string) string {
@@ -56,7 +63,8 @@ func shown(rule string) string {
 	return rule
 }
 
-func (u *User) apply(rule string) error {
+// apply carries out one rule. former has the user's passwords before the first rule.
+func (u *User) apply(rule string, former []password.Hash) error {
 	word := strings.ToLower(rule)
 	if role, known := roleRules[word]; known {
 		return u.grant(role, word)
@@ -84,9 +92,7 @@ func (u *User) apply(rule string) error {
 	case strings.HasPrefix(rule, "~"):
 		return u.addKeys(rule[1:])
 	case strings.HasPrefix(rule, ">") && len(rule) > 1:
-		if !slices.ContainsFunc(u.Passwords, func(h password.Hash) bool { return h.Matches(rule[1:]) }) {
-			u.Passwords = append(u.Passwords, password.NewHash(rule[1:]))
-		}
+		u.addPassword(rule[1:], former)
 	case strings.HasPrefix(rule, "<"):
 		return u.drop(func(h password.Hash) bool { return h.Matches(rule[1:]) })
 	case strings.HasPrefix(rule, "#"):
@@ -94,7 +100,9 @@ func (u *User) apply(rule string) error {
 		if err := h.Check(); err != nil {
 			return err
 		}
-		u.Passwords = append(u.Passwords, h)
+		if !slices.Contains(u.Passwords, h) {
+			u.Passwords = append(u.Passwords, h)
+		}
 	case strings.HasPrefix(rule, "!"):
 		return u.drop(func(h password.Hash) bool { return string(h) == rule[1:] })
 	default:
@@ -135,6 +143,20 @@ func (u *User) addKeys(pattern string) error {
 		u.Keys = append(u.Keys, pattern)
 	}
 	return nil
+}
+
+// addPassword reuses a former hash of the same password: Revalidate compares hashes, so a new salt would end the user's logins.
+func (u *User) addPassword(text string, former []password.Hash) {
+	if password.AnyMatches(u.Passwords, []string{text}) {
+		return
+	}
+	for _, h := range former {
+		if !slices.Contains(u.Passwords, h) && h.Matches(text) {
+			u.Passwords = append(u.Passwords, h)
+			return
+		}
+	}
+	u.Passwords = append(u.Passwords, password.NewHash(text))
 }
 
 func (u *User) drop(which func(password.Hash) bool) error {
