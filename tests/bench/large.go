@@ -116,8 +116,8 @@ func waiters(ctx context.Context, args []string, out io.Writer) error {
 	fmt.Fprintln(out, "| clients that wait | % of a core at rest | memory of the largest node | processor time of a SET, us | of a job, us |\n|---|---|---|---|---|")
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	addr, err := leaderAddr(ctx, s)
 	if err != nil {
 		return err
@@ -127,16 +127,19 @@ func waiters(ctx context.Context, args []string, out io.Writer) error {
 		for ; have < want; have++ {
 			c, err := callAt(ctx, addr)
 			if err != nil {
-				return err
+				return cmp.Or(context.Cause(ctx), err)
 			}
 			context.AfterFunc(ctx, func() { c.Close() })
 			workers.Go(func() {
-				for pop := resp.AppendCommand(nil, "BLPOP", "jobs", "0"); c.ask(pop, 1) == nil; {
+				for pop := resp.AppendCommand(nil, "BLPOP", "jobs", "0"); ctx.Err() == nil; {
+					if err := c.ask(pop, 1); err != nil {
+						stop(fmt.Errorf("a waiting client: %w", err))
+					}
 				}
 			})
 		}
 		line, err := whileTheyWait(ctx, s, duration)
-		if err != nil {
+		if err := cmp.Or(context.Cause(ctx), err); err != nil {
 			return err
 		}
 		fmt.Fprintf(out, "| %d | %s |\n", want, line)

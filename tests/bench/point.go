@@ -139,6 +139,9 @@ func measure(ctx context.Context, s system, l load, p point) (measurement, error
 	if r.Interrupted {
 		return measurement{}, ctx.Err()
 	}
+	if _, own := s.(*raftkvCluster); own && r.Failed() > 0 { // the tables show the errors of other systems
+		return measurement{}, failedRequests(r)
+	}
 	n := time.Duration(max(r.All.Count, 1))
 	return measurement{
 		point: p, System: s.name(), Rate: r.All.Rate,
@@ -146,6 +149,14 @@ func measure(ctx context.Context, s system, l load, p point) (measurement, error
 		ServerCPU: (cpuTime(s.pids()...) - server) / n, ClientCPU: (cpuTime(os.Getpid()) - client) / n,
 		Errors: r.Errors, Misses: r.Misses, Unsent: r.Unsent,
 	}, nil
+}
+
+// failedRequests returns an error if any request of a run has failed: its figures would then describe other work.
+func failedRequests(r *loadgen.Result) error {
+	if r.Failed() == 0 {
+		return nil
+	}
+	return fmt.Errorf("%d of %d requests failed: %v", r.Failed(), r.Failed()+r.All.Count, r.Errors)
 }
 
 // fill writes every key once.
@@ -168,7 +179,7 @@ func write(ctx context.Context, s system, c loadgen.Config) error {
 	case r.Interrupted:
 		return ctx.Err()
 	case r.Failed() > 0:
-		return fmt.Errorf("%s: %d of %d writes failed: %v", s.name(), r.Failed(), r.Failed()+r.All.Count, r.Errors)
+		return fmt.Errorf("%s: %w", s.name(), failedRequests(r))
 	}
 	return nil
 }

@@ -112,7 +112,13 @@ func (t *profileTable) measure(ctx context.Context, r *raftkvCluster, l load, p 
 	taken := make([]*profile.Profile, len(roles))
 	errs := make([]error, len(roles)+1)
 	var all sync.WaitGroup
-	all.Go(func() { _, errs[len(roles)] = loadgen.Run(ctx, config) })
+	all.Go(func() {
+		result, err := loadgen.Run(ctx, config)
+		if err == nil {
+			err = failedRequests(result)
+		}
+		errs[len(roles)] = err
+	})
 	for i, role := range roles {
 		all.Go(func() {
 			<-begun

@@ -169,6 +169,9 @@ func measureShares(ctx context.Context, r *raftkvCluster, o *shardingOptions, p 
 	if err == nil && result.Interrupted {
 		err = ctx.Err()
 	}
+	if err == nil {
+		err = failedRequests(result)
+	}
 	if err != nil {
 		return sharesRun{}, err
 	}
