@@ -2,17 +2,26 @@ package transport
 
 import "context"
 
-// maxIdleConns bounds the pool of idle dedicated connections to one peer.
-const maxIdleConns = 128
+const (
+	// maxIdleConns bounds the pool of idle dedicated connections to one peer.
+	maxIdleConns = 128
+	// maxDials bounds the dedicated connections to one peer that are being set up. Thousands of handshakes at once would delay
+	// the heartbeats of both nodes, and most calls can soon take the connection of an earlier one.
+	maxDials = 16
+)
 
 // CallDedicated is like Propose, but uses a connection that no other call shares. The call may therefore block
 // indefinitely without head-of-line blocking, as a forwarded BLPOP does. Canceling ctx closes the connection, which
 // cancels the context of the remote handler. begun is false only if the request was certainly not sent.
 func (t *Transport) CallDedicated(ctx context.Context, addr string, method uint8, payload []byte) (answer []byte, begun bool, err error) {
 	p := t.peer(addr)
-	l := p.takeIdle()
+	l, connected, err := p.awaitLink(ctx)
+	if err != nil {
+		return nil, false, err
+	}
 	defer context.AfterFunc(t.ctx, l.close)()
 	c, err := l.get(ctx)
+	connected()
 	if begun = err == nil; begun {
 		answer, err = c.call(ctx, method, payload)
 	}
@@ -22,20 +31,40 @@ func (t *Transport) CallDedicated(ctx context.Context, addr string, method uint8
 	return answer, begun, err
 }
 
-// takeIdle returns a pooled link, or a new one that is not connected yet.
+// awaitLink returns a link that no call uses. The caller must call connected after its attempt to connect.
+func (p *peer) awaitLink(ctx context.Context) (l *link, connected func(), err error) {
+	if l := p.takeIdle(); l != nil {
+		return l, func() {}, nil
+	}
+	select {
+	case l = <-p.freed:
+		return l, func() {}, nil
+	case p.dials <- struct{}{}:
+		return &link{t: p.urgent.t, addr: p.urgent.addr, traffic: p.traffic}, func() { <-p.dials }, nil
+	case <-ctx.Done():
+		return nil, nil, ctx.Err()
+	}
+}
+
+// takeIdle returns a pooled link, or nil.
 func (p *peer) takeIdle() *link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.spare) == 0 {
-		return &link{t: p.urgent.t, addr: p.urgent.addr, traffic: p.traffic}
+		return nil
 	}
 	l := p.spare[len(p.spare)-1]
 	p.spare = p.spare[:len(p.spare)-1]
 	return l
 }
 
-// putIdle returns l to the pool. It returns false if the caller must close l instead.
+// putIdle gives l to a waiting call, or returns it to the pool. It returns false if the caller must close l instead.
 func (p *peer) putIdle(l *link) bool {
+	select {
+	case p.freed <- l:
+		return true
+	default:
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || len(p.spare) >= maxIdleConns {

@@ -44,6 +44,9 @@ type peer struct {
 	proposals *link
 	traffic   *traffic
 
+	dials chan struct{} // semaphore of maxDials
+	freed chan *link    // unbuffered: passes a dedicated link to a call that waits for one
+
 	mu     sync.Mutex
 	spare  []*link // of CallDedicated
 	closed bool
@@ -67,6 +70,8 @@ type link struct {
 func newPeer(t *Transport, addr string) *peer {
 	f := new(traffic)
 	return &peer{
+		dials:     make(chan struct{}, maxDials),
+		freed:     make(chan *link),
 		urgent:    &link{t: t, addr: addr, traffic: f},
 		bulk:      &link{t: t, addr: addr, traffic: f},
 		control:   &link{t: t, addr: addr, traffic: new(traffic), control: true},
