@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/frontend/listener"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/slottable"
+	"raftkv/kv/platform/timing"
 )
 
 // clientListener is one of the node's ports for clients.
@@ -114,7 +115,12 @@ func (n *Node) listen(addr string, l listener.SpareFiles) (_ net.Listener, err e
 		return &l, nil
 	}
 	l.Refusal = ""
-	return tls.NewListener(&l, n.credentials.Server()), nil
+	config, handshakes := n.credentials.Server(), timing.NewThrottle()
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { // it precedes the key exchange and the signature
+		handshakes.Wait()
+		return nil, nil
+	}
+	return tls.NewListener(&l, config), nil
 }
 
 // replicaPortOffset is the distance from the Redis port to the default port for reads from replicas.

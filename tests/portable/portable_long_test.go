@@ -45,6 +45,12 @@ func TestLocalCluster(t *testing.T) {
 
 func TestMakeTest(t *testing.T) { asOnMacOS(t, "make test") }
 
+func TestCrowds(t *testing.T) {
+	asOnMacOS(t, `
+		make build
+		RAFTKV_TEST_PROGRAMS="$PWD/.build" go test -count=1 -vet=off -tags=long -run=TestCrowds/plain ./tests/crowds`)
+}
+
 func TestReadmeDemoAndScenarios(t *testing.T) {
 	asOnMacOS(t, `
 		make build

@@ -46,6 +46,8 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{redis, "connections", fmt.Sprint(node.DefaultMaxClients), "`--max-clients`", "new ones get an error"},
 		[]string{redis, "time without a command", "unlimited; TCP notices clients that have gone", "`--idle-timeout`", ended},
 		[]string{redis, "unread replies, besides the contents of sockets", size(redisserver.BatchReplies) + " and one reply, besides those of writes", "", "the node reads no more commands"},
+		[]string{redis, "a command's wait for a processor, behind other clients", duration(redisserver.AdmissionTimeout), "",
+			"`-BUSY`, except for blocking commands"},
 		[]string{redis, "unread large replies to plain reads, of all clients", "twice the largest reply", "", "a read waits as long as in the next row, then gets `-BUSY`"},
 		[]string{redis, "time without reading or sending while replies wait", duration(redisserver.DefaultWriteTimeout), "", ended},
 		[]string{redis, "commands sent before replies are read", size(redisserver.DefaultMaxAhead) + "; " + size(inbox.TotalReadAheadFactor*redisserver.DefaultMaxAhead) + " of all clients", "", "the node reads no more"},

@@ -38,7 +38,7 @@ const (
 		./kv/verify/livecheck ./kv/verify/loadgen`
 	// These take all processors, or need a free one to meet the product's time limits.
 	exclusive = `./tests/simulator ./tests/upgrade ./tests/packages ./tests/containers ./tests/native ./tests/limits ./tests/portable
-		./tests/powercut`
+		./tests/powercut ./tests/crowds`
 	// The benchmarks are a module of their own.
 	benchModule = "./tests/bench"
 

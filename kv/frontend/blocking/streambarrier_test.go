@@ -34,12 +34,13 @@ func TestStreamBarriers(t *testing.T) {
 // With a cost that is quadratic in the keys, this takes minutes.
 func TestWaiterWithManyKeys(t *testing.T) {
 	const distinct = 200_000
-	var keys [][]byte
+	w := &blocking.Waiter{WaitClass: blocking.WaitClass{Kind: store.List}}
 	for i := range 2 * distinct {
-		keys = append(keys, strconv.AppendInt(nil, int64(i%distinct), 10))
+		w.From = append(w.From, strconv.Itoa(i%distinct))
 	}
 	q := blocking.New()
-	w := q.Join(blocking.WaitClass{Kind: store.List}, keys)
+	q.Join(w)
+	w.Block()
 	joined, _ := q.Keys()
 	w.Leave()
 	if left, _ := q.Keys(); joined != distinct || left != 0 {

@@ -1,29 +1,25 @@
-// Package blocking has the per-key FIFO wait queues of clients that are blocked on a list, a sorted set or a stream. It
-// only decides which client to wake. BLPOP and the other blocking commands wait, and pop, in redisserver/blpop.go.
+// Package blocking has the per-key FIFO wait queues of clients that are blocked on a list, a sorted set or a stream. The queues
+// are local to a node and are not replicated. redisserver/blpop.go has the clients' side, and blpop_batch.go sends the pops.
 //
-// The queues are local to a node and are not replicated. A wake-up is a hint: the woken client makes an attempt, which
-// is an ordinary command, and may find nothing. It ends each attempt with KeepWaiting or Leave.
+// A waiter is a record. A write to a key only marks its queue. A marked queue has one owner, a goroutine, which works in rounds
+// (round.go): it counts the elements, claims as many waiters from the head, and sends their pops in order as one batch. An
+// element ends a wait. After nil the waiter keeps its position, so a wrong count only wastes a pop. Invariants:
 //
-// Invariants:
-//
-//   - No lost wake-ups. Every waiter makes one attempt after it joins. A write during an attempt causes another
-//     attempt. A waiter that leaves during an attempt wakes the next one. So an element never stays in a key while all
-//     of its waiters sleep.
-//   - FIFO order. Awake waiters of one key and class propose their pops in order of arrival (WaitForEarlier). A waiter that
-//     finds nothing keeps its position.
-//   - Waiters go before later commands. Redis serves blocked clients right after the push, so commands that read or
-//     remove elements wait, for a bounded time, until the woken waiters have popped (YieldToWoken).
-//
-// For example, A and B block on the list q, and RPUSH q x y is applied. KeyWritten wakes A. A sees two elements,
-// proposes its pop and calls WakeNext, which wakes B without waiting for A's entry to commit.
+//   - Every queue is sorted by arrival, and has at most one batch in flight.
+//   - A waiter is in at most one batch, and cannot leave before it has the result.
+//   - No lost wake-ups. A round begins after each mark. A queue that may have elements (pending) without an owner has a head that
+//     waits for another queue; it is marked when that wait ends, and when the head leaves.
 package blocking
 
 import (
+	"container/list"
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"raftkv/kv"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/store"
 )
 
@@ -31,31 +27,87 @@ import (
 type Queues struct {
 	StreamBarriers StreamBarriers
 
-	blockedCount atomic.Int64 // waiters that have made an attempt and found nothing
-	waiterCount  atomic.Int64 // all waiters
-	wokenKeys    atomic.Int64 // len(woken)
+	arrivals                                atomic.Uint64
+	waiterCount, blockedCount, pendingCount atomic.Int64
+	owners                                  sync.WaitGroup
 
-	mu       sync.Mutex
-	byKey    map[string]map[WaitClass][]*Waiter
-	woken    map[string][]*Waiter // waiters that were blocked and are about to pop, by each key of their command
-	arrivals uint64
+	mu    sync.Mutex // taken under the state's lock, so it is never held while elements are counted
+	byKey map[string]map[WaitClass]*queue
+	// writers has, for each key, the queues whose blocked waiters will write it, with the number of these waiters.
+	writers map[string]map[*queue]int
 }
 
 // WaitClass is the kind of element that a client waits for. Each key has one queue per class.
 type WaitClass struct {
 	Kind     store.Kind
 	Group    string // the consumer group, if Kind is store.Stream
-	ReadOnly bool   // the command consumes nothing (XREAD), so the whole queue is woken at once
+	ReadOnly bool   // the command consumes nothing (XREAD), so the owner only wakes all waiters
 }
 
 func (w WaitClass) isConsumerGroup() bool { return w.Kind == store.Stream && !w.ReadOnly }
 
-// New returns empty queues.
-func New() *Queues {
-	return &Queues{byKey: make(map[string]map[WaitClass][]*Waiter), woken: make(map[string][]*Waiter)}
+// queue is guarded by Queues.mu.
+type queue struct {
+	key           string
+	waiters       list.List // of *Waiter
+	marked        bool      // another round is due
+	owned         bool      // the owner runs
+	pending       bool      // no round has found the key empty since the last mark
+	wakeWhenEmpty map[*Waiter]struct{}
+	roundEnded    timing.Bell
+	poll          *time.Timer // see Round.PollAfter
 }
 
-// Len returns the number of blocked clients: those that have made an attempt and found nothing.
+func (l *queue) head() *Waiter { return waiterAt(l.waiters.Front()) }
+
+func waiterAt(e *list.Element) *Waiter {
+	if e == nil {
+		return nil
+	}
+	return e.Value.(*Waiter)
+}
+
+// Command is a blocking command.
+type Command interface {
+	// ServeQueue makes one round of a queue whose head the command is. It runs on the owner's goroutine.
+	ServeQueue(*Round)
+}
+
+// Waiter is one blocked command in the queues of its keys. The exported fields must not change after Join.
+type Waiter struct {
+	WaitClass
+	Command Command
+	Arrival uint64   // from NextArrival
+	From    []string // the keys that it waits on, in the order in which its pop tries them
+	To      []string // further keys that the pop writes
+	Takes   int64    // the most elements that the pop takes from a key
+	Bytes   int      // of the command
+
+	queues     *Queues
+	wake, done chan struct{}
+
+	// Guarded by queues.mu.
+	positions []position // one for each distinct source; nil after the waiter has left
+	claimedBy *Round
+	blocked   bool
+	leaving   bool
+	reply     *kv.Reply
+}
+
+type position struct {
+	queue   *queue
+	element *list.Element
+}
+
+// New returns empty queues.
+func New() *Queues {
+	return &Queues{byKey: make(map[string]map[WaitClass]*queue), writers: make(map[string]map[*queue]int)}
+}
+
+// Wait blocks until all owners have ended. All waiters must have left.
+func (q *Queues) Wait() { q.owners.Wait() }
+
+// Len returns the number of blocked clients.
 func (q *Queues) Len() int64 { return q.blockedCount.Load() }
 
 // Keys returns the number of keys with waiters, and how many of them have a waiter in a consumer group.
@@ -63,8 +115,8 @@ func (q *Queues) Keys() (all, ofGroups int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, queues := range q.byKey {
-		for want := range queues {
-			if want.isConsumerGroup() {
+		for class := range queues {
+			if class.isConsumerGroup() {
 				ofGroups++
 				break
 			}
@@ -73,355 +125,221 @@ func (q *Queues) Keys() (all, ofGroups int) {
 	return len(q.byKey), ofGroups
 }
 
-// Waiter is one blocked command in the queues of its keys.
-type Waiter struct {
-	WaitClass
-
-	queues  *Queues
-	keys    []string // the command's distinct keys; those that it waits on come first
-	sources int      // the number of keys that it waits on
-	wake    chan struct{}
-
-	// Guarded by queues.mu.
-	count       int           // the most elements that its pop takes
-	arrival     uint64        // sequence number, assigned at the first failed attempt; 0 before it
-	awake       bool          // it has been woken and has not ended its attempt
-	inFlight    bool          // the attempt has proposed a pop of one element that it has seen, so later pops may follow
-	retry       bool          // it was woken again during the attempt, and must make another
-	deferred    []*Waiter     // waiters that joined during the attempt; they are woken when it ends
-	attemptDone chan struct{} // closed when the attempt ends; nil unless the waiter is in Queues.woken
-	proposed    chan struct{} // closed and set to nil once a pop with an element is proposed, or the attempt ends
+// HasWaiters reports whether one of the keys has a waiter of the class.
+func (q *Queues) HasWaiters(class WaitClass, keys [][]byte) bool {
+	if q.waiterCount.Load() == 0 {
+		return false
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, key := range keys {
+		if q.byKey[string(key)][class] != nil {
+			return true
+		}
+	}
+	return false
 }
 
-// Join appends a waiter to the queues of keys and schedules its first attempt. others are further keys that the command
-// writes, such as the destination of BLMOVE. The caller must call Leave.
-func (q *Queues) Join(want WaitClass, keys [][]byte, others ...[]byte) *Waiter {
-	w := &Waiter{queues: q, WaitClass: want, count: 1, wake: make(chan struct{}, 1)}
-	seen := make(map[string]bool, len(keys))
-	w.addKeys(keys, seen)
-	w.sources = len(w.keys)
-	w.addKeys(others, seen)
+// NextArrival returns the sequence number for a command that has just been read. It is never 0.
+func (q *Queues) NextArrival() uint64 { return q.arrivals.Add(1) }
+
+// Join inserts a waiter into its queues. Later writes mark them. For earlier ones the caller must read the keys, and call Block or
+// WakeWhenEmpty. Finally it must call Leave.
+func (q *Queues) Join(w *Waiter) {
+	w.queues, w.wake, w.done = q, make(chan struct{}, 1), make(chan struct{})
 	q.waiterCount.Add(1)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var first *Waiter // an awake head of a queue: the new waiter must not take its element
-	for _, key := range w.keys[:w.sources] {
+	for _, key := range w.From {
 		if q.byKey[key] == nil {
-			q.byKey[key] = make(map[WaitClass][]*Waiter)
+			q.byKey[key] = make(map[WaitClass]*queue)
 		}
-		queue := q.byKey[key][want]
-		if len(queue) > 0 && queue[0].awake && !want.ReadOnly {
-			first = queue[0]
+		l := q.byKey[key][w.WaitClass]
+		if l == nil {
+			l = &queue{key: key, wakeWhenEmpty: make(map[*Waiter]struct{})}
+			q.byKey[key][w.WaitClass] = l
 		}
-		q.byKey[key][want] = append(queue, w)
-	}
-	if first != nil {
-		first.deferred = append(first.deferred, w)
-	} else {
-		w.wakeLocked()
-	}
-	return w
-}
-
-// Waiters returns the number of waiters of the keys, if all have proposed their pops. Otherwise a new pop would pass one.
-func (q *Queues) Waiters(want WaitClass, keys [][]byte) (n int, allProposed bool) {
-	if q.waiterCount.Load() == 0 {
-		return 0, true
-	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, key := range keys {
-		queue := q.byKey[string(key)][want]
-		if n += len(queue); slices.ContainsFunc(queue, func(w *Waiter) bool { return !w.inFlight }) {
-			return 0, false
+		before := l.waiters.Back()
+		for before != nil && waiterAt(before).Arrival > w.Arrival {
+			before = before.Prev()
 		}
-	}
-	return n, true
-}
-
-func (w *Waiter) addKeys(keys [][]byte, seen map[string]bool) {
-	for _, key := range keys {
-		if key := string(key); !seen[key] {
-			seen[key] = true
-			w.keys = append(w.keys, key)
+		switch {
+		case before == nil:
+			w.positions = append(w.positions, position{l, l.waiters.PushFront(w)})
+		case waiterAt(before) != w: // otherwise the command repeats the key
+			w.positions = append(w.positions, position{l, l.waiters.InsertAfter(w, before)})
 		}
 	}
 }
 
-// SetCount declares, before the first attempt, that the waiter's pop takes up to n elements instead of one.
-func (w *Waiter) SetCount(n int) {
+// Block records that the waiter's keys have been found empty. From then on it counts as a blocked client.
+func (w *Waiter) Block() {
 	w.queues.mu.Lock()
 	defer w.queues.mu.Unlock()
-	w.count = n
+	if !w.blocked && w.positions != nil {
+		w.blocked = true
+		w.countBlocked(1)
+	}
 }
 
-// Woken signals that the client should make an attempt. The client then calls KeepWaiting or Leave.
-func (w *Waiter) Woken() <-chan struct{} { return w.wake }
+// Blocked reports whether Block has been called.
+func (w *Waiter) Blocked() bool {
+	w.queues.mu.Lock()
+	defer w.queues.mu.Unlock()
+	return w.blocked
+}
 
-// wakeLocked starts an attempt, or schedules a retry if one is in progress. queues.mu must be held.
-func (w *Waiter) wakeLocked() {
-	if w.retry = w.awake; w.awake {
-		return
-	}
-	w.awake = true
-	select {
-	case w.wake <- struct{}{}:
-	default: // a client that polls has made its last attempt without the previous signal
-	}
+func (w *Waiter) countBlocked(delta int) {
+	q := w.queues
+	q.blockedCount.Add(int64(delta))
 	if w.ReadOnly {
 		return
 	}
-	w.proposed = make(chan struct{})
-	if q := w.queues; w.arrival > 0 {
-		w.attemptDone = make(chan struct{})
-		for _, key := range w.keys {
-			q.woken[key] = append(q.woken[key], w)
-		}
-		q.wokenKeys.Store(int64(len(q.woken)))
-	}
-}
-
-// endAttempt wakes the waiters that joined during the attempt, and releases commands that have yielded to it.
-func (w *Waiter) endAttempt() {
-	for _, o := range w.deferred {
-		o.wakeLocked()
-	}
-	w.awake, w.inFlight, w.deferred = false, false, nil
-	w.markProposed()
-	if q := w.queues; w.attemptDone != nil {
-		for _, key := range w.keys {
-			remove(q.woken, key, w)
-		}
-		q.wokenKeys.Store(int64(len(q.woken)))
-		close(w.attemptDone)
-		w.attemptDone = nil
-	}
-}
-
-func (w *Waiter) markProposed() {
-	if w.proposed != nil {
-		close(w.proposed)
-		w.proposed = nil
-	}
-}
-
-// Position describes the waiters before one that counts a key's elements.
-type Position struct {
-	claimed  int64 // the most elements that they take
-	mustWait bool  // WaitForEarlier would have blocked
-}
-
-// Position must be called under the same state lock as the count: afterwards, earlier waiters may take elements and leave.
-func (w *Waiter) Position(key []byte) Position {
-	w.queues.mu.Lock()
-	defer w.queues.mu.Unlock()
-	at := Position{mustWait: w.earlierUnproposedLocked() != nil}
-	for _, o := range w.queues.byKey[string(key)][w.WaitClass] {
-		if o == w {
-			break
-		}
-		at.claimed += int64(o.count)
-	}
-	return at
-}
-
-// WaitForEarlier blocks until all awake waiters before this one in its queues have proposed their pops or
-// ended their attempts. This keeps waiters that are woken together in FIFO order. It returns true if there was such a waiter,
-// now or at the given position, and ctx is still live; the caller must then check the key again, because the elements may be gone.
-func (w *Waiter) WaitForEarlier(ctx context.Context, at Position) (again bool) {
-	again = at.mustWait && ctx.Err() == nil
-	for placed := w.earlierUnproposed(); placed != nil; placed = w.earlierUnproposed() {
-		select {
-		case <-placed:
-			again = true
-		case <-ctx.Done():
-			return false
-		}
-	}
-	return again
-}
-
-// earlierUnproposed returns the channel of the nearest such waiter, so that each proposal wakes only one goroutine.
-func (w *Waiter) earlierUnproposed() <-chan struct{} {
-	w.queues.mu.Lock()
-	defer w.queues.mu.Unlock()
-	return w.earlierUnproposedLocked()
-}
-
-func (w *Waiter) earlierUnproposedLocked() <-chan struct{} {
-	for _, key := range w.keys[:w.sources] {
-		queue := w.queues.byKey[key][w.WaitClass]
-		for _, o := range slices.Backward(queue[:slices.Index(queue, w)]) {
-			if o.proposed != nil {
-				return o.proposed
+	for _, at := range w.positions {
+		for _, key := range append([]string{at.queue.key}, w.To...) {
+			if q.writers[key] == nil {
+				q.writers[key] = make(map[*queue]int)
+			}
+			q.writers[key][at.queue] += delta
+			if q.writers[key][at.queue] == 0 {
+				delete(q.writers[key], at.queue)
+			}
+			if len(q.writers[key]) == 0 {
+				delete(q.writers, key)
 			}
 		}
 	}
-	return nil
 }
 
-func remove[K comparable](queues map[K][]*Waiter, key K, w *Waiter) {
-	queue := queues[key]
-	switch at := slices.Index(queue, w); {
-	case len(queue) == 1:
-		delete(queues, key)
-	case at == 0: // the common case
-		queue[0], queues[key] = nil, queue[1:]
+// WakeWhenEmpty reports that one of the waiter's keys has elements. It marks that queue. If the elements run out before the
+// waiter's turn, Woken is signalled and its other queues are marked.
+func (w *Waiter) WakeWhenEmpty(key string) {
+	q := w.queues
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if w.positions != nil {
+		l := q.byKey[key][w.WaitClass]
+		l.wakeWhenEmpty[w] = struct{}{}
+		q.mark(l)
+	}
+}
+
+// Woken signals that the client should read its keys again.
+func (w *Waiter) Woken() <-chan struct{} { return w.wake }
+
+func (w *Waiter) signal() {
+	select {
+	case w.wake <- struct{}{}:
 	default:
-		queues[key] = slices.Delete(queue, at, at+1)
 	}
 }
 
-// Wake makes the client attempt its command although none of its keys was written. A deferred first attempt keeps its turn:
-// it would pass the deferred waiters before it.
-func (w *Waiter) Wake() {
+// Done is closed when Leave has a reply.
+func (w *Waiter) Done() <-chan struct{} { return w.done }
+
+// Leave removes the waiter from its queues, after the end of its batch if it is in one. It returns the reply that an owner has
+// given it, or nil. It is idempotent.
+func (w *Waiter) Leave() *kv.Reply {
 	w.queues.mu.Lock()
-	defer w.queues.mu.Unlock()
-	if w.awake || w.arrival > 0 {
-		w.wakeLocked()
+	w.leaving = true
+	if w.claimedBy == nil && w.positions != nil {
+		w.remove()
 	}
+	w.queues.mu.Unlock()
+	<-w.done
+	return w.reply
 }
 
-// KeepWaiting ends an attempt that found nothing. The waiter keeps its position.
-func (w *Waiter) KeepWaiting() {
+func (w *Waiter) remove() {
 	q := w.queues
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if w.arrival == 0 {
-		q.arrivals++
-		w.arrival = q.arrivals
-		q.blockedCount.Add(1)
+	if w.blocked {
+		w.countBlocked(-1)
 	}
-	if w.endAttempt(); w.retry {
-		w.wakeLocked()
-	}
-}
-
-// WakeNext reports that the waiter has proposed its pop, and that key had enough elements for n waiters, this one
-// included. It wakes the first sleeping waiter among the first n of the queue.
-func (w *Waiter) WakeNext(key []byte, n int, at Position) {
-	w.queues.mu.Lock()
-	defer w.queues.mu.Unlock()
-	queue := w.queues.byKey[string(key)][w.WaitClass]
-	// Earlier waiters may take all elements. A push could then enter the log between this pop and the next, which would pass it.
-	if n == 0 || at.claimed < int64(n) {
-		w.inFlight = n > 0 && w.count == 1
-		w.markProposed()
-	}
-	later := false
-	for _, o := range queue[:min(n, len(queue))] {
-		if !o.awake {
-			o.wakeLocked()
-			return
-		}
-		o.retry = o.retry || later // its attempt may have checked the key before the elements arrived
-		later = later || o == w
-	}
-}
-
-// PopFailed reports that the proposed pop has had no effect. Later pops must wait for the waiter again.
-func (w *Waiter) PopFailed() {
-	w.queues.mu.Lock()
-	defer w.queues.mu.Unlock()
-	w.inFlight = false
-}
-
-// Leave removes the waiter from its queues. If it was awake, the next waiter is woken, because elements may remain.
-func (w *Waiter) Leave() {
-	q := w.queues
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, key := range w.keys[:w.sources] {
-		queues := q.byKey[key]
-		if remove(queues, w.WaitClass, w); len(queues) == 0 {
-			delete(q.byKey, key)
-		}
-		if w.awake && !w.ReadOnly {
-			wakeFirstIdle(w.WaitClass, queues[w.WaitClass])
+	for _, at := range w.positions {
+		l := at.queue
+		l.waiters.Remove(at.element)
+		delete(l.wakeWhenEmpty, w)
+		if l.waiters.Len() == 0 {
+			q.drop(l, w.WaitClass)
+		} else if l.pending { // it may have held up the others
+			q.mark(l)
 		}
 	}
-	if w.endAttempt(); w.arrival > 0 {
-		q.blockedCount.Add(-1)
-	}
-	w.awake = true // it may still be in a deferred list, and must never be signalled again
+	w.positions = nil
 	q.waiterCount.Add(-1)
+	close(w.done)
 }
 
-// KeyWritten wakes waiters of a key that has changed. It is called under the group's state lock and does not block.
-func (q *Queues) KeyWritten(key string) { q.signalKey(key, false) }
+// drop forgets a queue without waiters. Its owner has no claims, so it cannot disturb a new queue of the key.
+func (q *Queues) drop(l *queue, class WaitClass) {
+	delete(q.byKey[l.key], class)
+	if len(q.byKey[l.key]) == 0 {
+		delete(q.byKey, l.key)
+	}
+	q.setPending(l, false)
+	l.roundEnded.Ring()
+}
 
-// KeyRemoved is KeyWritten for a deleted key. It wakes only consumer groups, which were deleted with the stream.
-func (q *Queues) KeyRemoved(key string) { q.signalKey(key, true) }
+// KeyWritten marks the queues of a key that has changed. It is called under the group's state lock and does not block.
+func (q *Queues) KeyWritten(key string) { q.markKey(key, false) }
 
-func (q *Queues) signalKey(key string, onlyGroups bool) {
+// KeyRemoved is KeyWritten for a deleted key. It marks only consumer groups, which were deleted with the stream.
+func (q *Queues) KeyRemoved(key string) { q.markKey(key, true) }
+
+func (q *Queues) markKey(key string, onlyGroups bool) {
 	if q.waiterCount.Load() == 0 {
 		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for want, queue := range q.byKey[key] {
-		if !onlyGroups || want.isConsumerGroup() {
-			wakeFirstIdle(want, queue)
+	for class, l := range q.byKey[key] {
+		if !onlyGroups || class.isConsumerGroup() {
+			q.mark(l)
 		}
 	}
 }
 
-// wakeFirstIdle wakes the first sleeping waiter of a queue, or all waiters of a read-only queue. The awake waiters
-// before it retry: they may have just missed the element, and must not lose their position because of that.
-func wakeFirstIdle(want WaitClass, queue []*Waiter) {
-	for _, w := range queue {
-		idle := !w.awake
-		if w.wakeLocked(); idle && !want.ReadOnly {
-			return
-		}
-	}
-}
-
-// WakeAllQueues wakes the head of every queue. It is for keys that may have changed without a notification, for example
-// when a snapshot is installed.
+// WakeAllQueues marks every queue. It is for keys that may have changed without a notification, for example when a snapshot is
+// installed.
 func (q *Queues) WakeAllQueues() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, queues := range q.byKey {
-		for want, queue := range queues {
-			wakeFirstIdle(want, queue)
+		for _, l := range queues {
+			q.mark(l)
 		}
 	}
 }
 
-// HasWokenWaiters reports whether any blocked client is about to pop. It takes no lock: every command calls it.
-func (q *Queues) HasWokenWaiters() bool { return q.wokenKeys.Load() > 0 }
+// AnyPending reports whether any queue may have elements for its waiters. It takes no lock: every command calls it.
+func (q *Queues) AnyPending() bool { return q.pendingCount.Load() > 0 }
 
-// HasWokenWaitersOn reports whether such a client is about to change one of the keys.
-func (q *Queues) HasWokenWaitersOn(keys [][]byte) bool {
-	back, _ := q.firstWoken(keys, 0)
-	return back != nil
-}
+// PendingOn reports whether a blocked client may be about to change one of the keys.
+func (q *Queues) PendingOn(keys [][]byte) bool { return q.nextRound(keys, q.arrivals.Load()) != nil }
 
-// YieldToWoken blocks until the woken waiters of the keys have ended their attempts, or ctx ends. Redis serves blocked
-// clients right after the push, so no other command may see or take their elements. Clients that block after the call
-// began are not waited for.
-func (q *Queues) YieldToWoken(ctx context.Context, keys [][]byte) {
-	for back, upTo := q.firstWoken(keys, 0); back != nil; back, _ = q.firstWoken(keys, upTo) {
+// Yield blocks until such clients have popped, or ctx ends. Redis serves blocked clients right after the push, so no other command
+// may see or take their elements. Clients that arrive after the call began are not waited for.
+func (q *Queues) Yield(ctx context.Context, keys [][]byte) {
+	upTo := q.arrivals.Load()
+	for ended := q.nextRound(keys, upTo); ended != nil; ended = q.nextRound(keys, upTo) {
 		select {
-		case <-back:
+		case <-ended:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// firstWoken returns the attemptDone channel of a woken waiter of the keys, or nil, and the latest arrival number. If
-// upTo is not 0, waiters that arrived after it are ignored.
-func (q *Queues) firstWoken(keys [][]byte, upTo uint64) (back <-chan struct{}, last uint64) {
+// nextRound returns a channel that closes after the next round of a queue that Yield must wait for, or nil.
+func (q *Queues) nextRound(keys [][]byte, upTo uint64) <-chan struct{} {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, key := range keys {
-		for _, w := range q.woken[string(key)] {
-			if upTo == 0 || w.arrival <= upTo {
-				return w.attemptDone, q.arrivals
+		for l := range q.writers[string(key)] {
+			if l.pending && l.head().Arrival <= upTo {
+				return l.roundEnded.Next()
 			}
 		}
 	}
-	return nil, q.arrivals
+	return nil
 }

@@ -1,230 +1,226 @@
-package blocking
+package blocking_test
 
 import (
+	"fmt"
 	"slices"
-	"sync/atomic"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"pgregory.net/rapid"
 
+	"raftkv/kv"
+	"raftkv/kv/frontend/blocking"
 	"raftkv/kv/redis/store"
 )
 
-// client waits for an element of some keys, one step at a time.
-type client struct {
-	*Waiter
-	keys []string
-	next state
+const commitTime = 10 * time.Millisecond
+
+// lists stands in for the server. A batch takes effect after commitTime.
+type lists struct {
+	*blocking.Queues
+	bytesEach int64
+
+	mu      sync.Mutex
+	lengths map[string]int64
+	batches []int
+	served  []*blocking.Waiter
 }
 
-// state is what a client does next.
-type state int
+func newLists() *lists { return &lists{Queues: blocking.New(), lengths: make(map[string]int64)} }
 
-const (
-	look state = iota // if it is called
-	take              // what it has seen
-	wait              // on, since there was nothing
-)
+func (l *lists) count(key string) blocking.Supply {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return blocking.Supply{Elements: l.lengths[key], BytesEach: l.bytesEach}
+}
 
-// lists are how many elements there are.
-type lists map[string]int
-
-// step has the client do what comes next. It returns whether that was anything, and whether the client has got
-// something and left.
-func (c *client) step(l lists) (moved, served bool) {
-	at := slices.IndexFunc(c.keys, func(key string) bool { return l[key] > 0 })
-	switch {
-	case c.next == look && len(c.Woken()) == 0:
-		return false, false
-	case c.next == look:
-		<-c.Woken()
-		if c.next = take; at < 0 {
-			c.next = wait
-		} else {
-			c.WakeNext([]byte(c.keys[at]), l[c.keys[at]], c.Position([]byte(c.keys[at])))
+// add changes the lengths of keys in one step. A negative n is the pop of another node's client.
+func (l *lists) add(n int64, keys ...string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, key := range keys {
+		l.lengths[key] = max(l.lengths[key]+n, 0)
+		if l.lengths[key] > 0 {
+			l.KeyWritten(key)
 		}
-	case c.next == wait:
-		c.next = look
-		c.KeepWaiting()
-	case at < 0: // others were quicker
-		c.next = wait
-	default:
-		l[c.keys[at]]--
-		c.Leave()
-		return true, true
 	}
-	return true, false
 }
 
-// However clients come, look, take and leave, in the end nobody waits for what is there.
-func TestNoLostWakeups(t *testing.T) {
-	names := []string{"a", "b", "c"}
-	rapid.Check(t, func(t *rapid.T) {
-		q, l := New(), make(lists)
-		var clients []*client
-		step := func(i int) bool {
-			moved, served := clients[i].step(l)
-			if served {
-				clients = slices.Delete(clients, i, i+1)
-			}
-			return moved
+func (l *lists) ServeQueue(r *blocking.Round) {
+	batch := r.Claim(l.count(r.Key), l.count)
+	if len(batch) == 0 {
+		return
+	}
+	time.Sleep(commitTime)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.batches = append(l.batches, len(batch))
+	for _, w := range batch {
+		if at := slices.IndexFunc(w.From, func(key string) bool { return l.lengths[key] > 0 }); at >= 0 {
+			l.lengths[w.From[at]] -= min(w.Takes, l.lengths[w.From[at]])
+			l.served = append(l.served, w)
+			r.Finish(w, kv.BulkString(w.From[at]))
 		}
-		for range rapid.IntRange(1, 60).Draw(t, "steps") {
-			what := rapid.IntRange(0, 9).Draw(t, "what")
-			switch {
-			case what < 2:
-				key := rapid.SampledFrom(names).Draw(t, "key")
-				l[key] += rapid.IntRange(1, 3).Draw(t, "elements")
-				q.KeyWritten(key)
-			case what < 4:
-				keys := rapid.SliceOfN(rapid.SampledFrom(names), 1, 3).Draw(t, "keys")
-				var raw [][]byte
-				for _, key := range keys {
-					raw = append(raw, []byte(key))
+	}
+}
+
+// waiter returns a waiter on the keys that are the letters of from.
+func (l *lists) waiter(from string, takes int64) *blocking.Waiter {
+	class := blocking.WaitClass{Kind: store.List}
+	return &blocking.Waiter{WaitClass: class, Command: l, Arrival: l.NextArrival(), From: strings.Split(from, ""), Takes: takes}
+}
+
+func (l *lists) join(w *blocking.Waiter) *blocking.Waiter {
+	l.Join(w)
+	if at := slices.IndexFunc(w.From, func(key string) bool { return l.count(key).Elements > 0 }); at >= 0 {
+		w.WakeWhenEmpty(w.From[at])
+	} else {
+		w.Block()
+	}
+	return w
+}
+
+func settle() {
+	time.Sleep(time.Minute)
+	synctest.Wait()
+}
+
+func TestBatchesAreBoundedAndInOrder(t *testing.T) {
+	for bytesEach, want := range map[int64]string{1: "[256 44]", blocking.MaxBatchBytes / 100: "[100 100 100]"} {
+		synctest.Test(t, func(t *testing.T) {
+			l, all := newLists(), make([]*blocking.Waiter, 310)
+			l.bytesEach = bytesEach
+			for i := range all {
+				all[i] = l.waiter("a", 1)
+			}
+			for _, w := range slices.Backward(all) {
+				l.join(w)
+			}
+			l.add(300, "a")
+			settle()
+			if fmt.Sprint(l.batches) != want || !slices.Equal(l.served, all[:300]) || l.Len() != 10 {
+				t.Errorf("batches %v instead of %s, %d clients left, or a wrong order", l.batches, want, l.Len())
+			}
+		})
+	}
+}
+
+func TestLeaveWaitsForTheBatch(t *testing.T) {
+	for _, stolen := range []int64{0, 1} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLists()
+			w := l.join(l.waiter("a", 1))
+			l.add(1, "a")
+			synctest.Wait()
+			l.add(-stolen, "a")
+			if r := w.Leave(); (r == nil) != (stolen == 1) {
+				t.Errorf("%d stolen, and the reply is %v", stolen, r)
+			}
+		})
+	}
+}
+
+func TestYieldWaitsForTheDestinationOfAMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLists()
+		w := l.waiter("a", 1)
+		w.To = []string{"b"}
+		l.join(w)
+		l.add(1, "a")
+		if l.PendingOn([][]byte{[]byte("c")}) {
+			t.Error("a command on another key would wait")
+		}
+		l.Yield(t.Context(), [][]byte{[]byte("b")})
+		if l.count("a").Elements != 0 {
+			t.Error("the command passes the move")
+		}
+	})
+}
+
+var someKeys = rapid.StringMatching("[abc]{1,3}")
+
+// After one write to several keys, the waiters get the same elements as if they popped one after the other.
+func TestWaitersOfSeveralKeysAreServedByArrival(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		froms, pushes := rapid.SliceOfN(someKeys, 1, 12).Draw(rt, "waiters"), rapid.StringMatching("[abc]{1,10}").Draw(rt, "pushes")
+		var got, want []string
+		synctest.Test(t, func(*testing.T) {
+			l := newLists()
+			var all []*blocking.Waiter
+			for _, from := range froms {
+				all = append(all, l.join(l.waiter(from, 1)))
+			}
+			l.add(1, strings.Split(pushes, "")...)
+			settle()
+			for i, w := range all {
+				if r := w.Leave(); r != nil {
+					got = append(got, fmt.Sprint(i, string(r.Str)))
 				}
-				clients = append(clients, &client{Waiter: q.Join(WaitClass{Kind: store.List}, raw), keys: keys})
-			case len(clients) == 0:
-			case what == 4: // its time is over
-				i := rapid.IntRange(0, len(clients)-1).Draw(t, "client")
-				clients[i].Leave()
-				clients = slices.Delete(clients, i, i+1)
-			default:
-				step(rapid.IntRange(0, len(clients)-1).Draw(t, "client"))
-			}
-		}
-		for moved := true; moved; {
-			moved = false
-			for i := len(clients) - 1; i >= 0; i-- {
-				moved = step(i) || moved
-			}
-		}
-		for _, c := range clients {
-			for _, key := range c.keys {
-				if l[key] > 0 {
-					t.Errorf("a client waits for %s, which has %d elements", key, l[key])
+				if at := strings.IndexAny(froms[i], pushes); at >= 0 {
+					want, pushes = append(want, fmt.Sprint(i, w.From[at])), strings.Replace(pushes, w.From[at], "", 1)
 				}
 			}
-			c.Leave()
-		}
-		if len(q.byKey) > 0 || q.Len() > 0 || q.HasWokenWaiters() {
-			t.Errorf("%d clients are left in %d queues", q.Len(), len(q.byKey))
-		}
-	})
-}
-
-// Who comes while an element is on its way to another does not overtake.
-func TestOrderOfArrival(t *testing.T) {
-	called := func(w *Waiter) bool { return len(w.Woken()) > 0 }
-	q, l := New(), lists{}
-	first := &client{Waiter: q.Join(WaitClass{Kind: store.List}, [][]byte{[]byte("a")}), keys: []string{"a"}}
-	for moved := true; moved; {
-		moved, _ = first.step(l)
-	}
-	l["a"]++
-	q.KeyWritten("a")
-	second := q.Join(WaitClass{Kind: store.List}, [][]byte{[]byte("a")})
-	if !called(first.Waiter) || called(second) {
-		t.Error("it is not the turn of the first client alone")
-	}
-	first.step(l)
-	if _, served := first.step(l); !served || !called(second) {
-		t.Error("the second client is not called behind the first one")
-	}
-}
-
-// Commands yield to a client that has waited and is called, also on the key that it moves to; to later ones they do not.
-func TestYield(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		q, from, to := New(), [][]byte{[]byte("from")}, [][]byte{[]byte("to")}
-		waiting := func(keys [][]byte) *Waiter {
-			w := q.Join(WaitClass{Kind: store.List}, keys, to...)
-			<-w.Woken()
-			w.KeepWaiting()
-			return w
-		}
-		first := waiting(from)
-		if q.HasWokenWaitersOn(from) {
-			t.Error("something is owed before it has come")
-		}
-		q.KeyWritten("from")
-		var yielded atomic.Bool
-		go func() {
-			q.YieldToWoken(t.Context(), to)
-			yielded.Store(true)
-		}()
-		if synctest.Wait(); yielded.Load() {
-			t.Error("a command overtakes the client")
-		}
-		later := waiting([][]byte{[]byte("other")})
-		q.KeyWritten("other")
-		first.Leave()
-		if synctest.Wait(); !yielded.Load() {
-			t.Error("a command waits for a client that came after it")
-		}
-		later.Leave()
-	})
-}
-
-// Of two clients that are called at once, the one that came first takes first.
-func TestWaitForEarlier(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		q := New()
-		var both [2]*Waiter
-		for i := range both {
-			both[i] = q.Join(WaitClass{Kind: store.List}, [][]byte{[]byte("a"), []byte("b")})
-			<-both[i].Woken()
-			both[i].KeepWaiting()
-		}
-		q.KeyWritten("a")
-		q.KeyWritten("b")
-		var follows atomic.Bool
-		go func() {
-			both[1].WaitForEarlier(t.Context(), Position{})
-			follows.Store(true)
-		}()
-		both[0].WaitForEarlier(t.Context(), Position{})
-		if synctest.Wait(); follows.Load() {
-			t.Error("the second client overtakes the first")
-		}
-		both[0].WakeNext([]byte("a"), 1, Position{})
-		if synctest.Wait(); !follows.Load() {
-			t.Error("the second client waits for the reply to the first")
+		})
+		if !slices.Equal(got, want) {
+			rt.Errorf("served %v instead of %v", got, want)
 		}
 	})
 }
 
-// A client that has looked in vain just when an element comes keeps its place before the next one.
-func TestFailedAttemptKeepsPosition(t *testing.T) {
-	q, keys := New(), [][]byte{[]byte("k")}
-	var queue [2]*Waiter
-	for i := range queue {
-		queue[i] = q.Join(WaitClass{Kind: store.List}, keys)
-		<-queue[i].Woken()
-		queue[i].KeepWaiting()
+func TestNoWakeUpIsLost(t *testing.T) {
+	type step struct {
+		action, keys string
+		n            int64
 	}
-	queue[0].Wake()
-	<-queue[0].Woken()
-	q.KeyWritten("k")
-	queue[0].KeepWaiting()
-	if len(queue[0].Woken()) == 0 || queue[1].earlierUnproposed() == nil {
-		t.Error("the second client may take the element before the first")
-	}
-}
-
-// A client that polls makes attempts without a signal, so one may still be pending when the attempt ends.
-func TestWritesDuringPollDoNotDeadlock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		q := New()
-		w := q.Join(WaitClass{Kind: store.List}, [][]byte{[]byte("a")})
-		<-w.Woken()
-		w.KeepWaiting()
-		q.KeyWritten("a")
-		q.KeyWritten("a")
-		w.KeepWaiting()
-		<-w.Woken()
-		if w.Leave(); q.HasWokenWaiters() {
-			t.Error("commands still yield to the client")
-		}
+	steps := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
+		actions := rapid.SampledFrom([]string{"join", "join", "push", "steal", "leave", "sleep"})
+		return step{actions.Draw(t, "action"), someKeys.Draw(t, "keys"), rapid.Int64Range(1, 3).Draw(t, "n")}
+	}), 10, 60)
+	rapid.Check(t, func(rt *rapid.T) {
+		steps := steps.Draw(rt, "steps")
+		synctest.Test(t, func(*testing.T) {
+			l := newLists()
+			all := []*blocking.Waiter{l.join(l.waiter("a", 1))}
+			for i, s := range steps {
+				switch s.action {
+				case "join":
+					all = append(all, l.join(l.waiter(s.keys, s.n)))
+				case "push":
+					l.add(s.n, strings.Split(s.keys, "")...)
+				case "steal":
+					l.add(-s.n, s.keys[:1])
+				case "leave":
+					go all[i%len(all)].Leave()
+				default:
+					time.Sleep(time.Duration(s.n) * commitTime / 2)
+				}
+			}
+			settle()
+			for key, n := range l.lengths {
+				if n > 0 && l.HasWaiters(all[0].WaitClass, [][]byte{[]byte(key)}) || l.AnyPending() {
+					rt.Errorf("%s has %d elements and waiters, or a queue is pending", key, n)
+				}
+			}
+			replies := 0
+			for _, w := range all {
+				select {
+				case <-w.Done():
+				case <-w.Woken():
+				default:
+					if !w.Blocked() {
+						rt.Errorf("waiter %d would never time out", w.Arrival)
+					}
+				}
+				if w.Leave() != nil {
+					replies++
+				}
+			}
+			if keys, _ := l.Keys(); replies != len(l.served) || keys != 0 || l.Len() != 0 {
+				rt.Errorf("%d replies for %d pops; %d keys and %d clients are left", replies, len(l.served), keys, l.Len())
+			}
+		})
 	})
 }

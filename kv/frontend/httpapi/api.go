@@ -109,14 +109,14 @@ const (
 )
 
 type handler struct {
-	node    Node
-	opts    Options
-	streams chan struct{}    // holds one for each stream of events
-	guests  chan struct{}    // and one for those that were asked for without the password
-	watches chan struct{}    // holds one for each watch of keys
-	turns   timing.Semaphore // of watches that have something to tell
-	scrape  http.Handler     // answers Prometheus
-	spec    func() object    // see describe
+	node     Node
+	opts     Options
+	streams  chan struct{}    // holds one for each stream of events
+	guests   chan struct{}    // and one for those that were asked for without the password
+	watches  chan struct{}    // holds one for each watch of keys
+	throttle *timing.Throttle // of watches
+	scrape   http.Handler     // answers Prometheus
+	spec     func() object    // see describe
 }
 
 // New returns the handler of a node's HTTP port.
@@ -126,7 +126,7 @@ func New(node Node, opts Options) http.Handler {
 	}
 	h := &handler{
 		node: node, opts: opts, streams: make(chan struct{}, MaxStreams), guests: make(chan struct{}, GuestStreams),
-		watches: make(chan struct{}, MaxWatches), turns: timing.NewCPUSemaphore(),
+		watches: make(chan struct{}, MaxWatches), throttle: timing.NewThrottle(),
 		scrape: promhttp.HandlerFor(opts.Metrics, promhttp.HandlerOpts{}), spec: sync.OnceValue(describe),
 	}
 	mux := http.NewServeMux()

@@ -54,6 +54,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	changes, err := h.node.Watch(r.Context(), o)
+	h.throttle.Wait()
 	if errors.Is(err, changelog.ErrPosition) {
 		writeError(w, http.StatusBadRequest, "ERR "+err.Error())
 		return
@@ -66,6 +67,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 	s := newStream(w, r)
 	for position := ""; ; {
 		batch, err := changes.Next(r.Context(), watchKeepAlive)
+		h.throttle.Wait()
 		if err != nil {
 			return // the client goes on elsewhere
 		}
@@ -83,10 +85,9 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 		position = batch.Position
 		if len(batch.Changes) == 0 {
 			err = s.beat()
-		} else if err = h.turns.Acquire(r.Context()); err == nil {
+		} else {
 			var b []byte
 			b, err = s.encode(batch.Changes)
-			h.turns.Release()
 			err = errors.Join(err, s.flush(b))
 		}
 		if err != nil {

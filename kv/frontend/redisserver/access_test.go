@@ -200,7 +200,7 @@ func TestOldPasswordEndsItsConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	gate := &access.Authenticator{Passwords: source}
-	eachWay(t, redisserver.Options{Access: gate, LoginTimeout: patience}, func(t *testing.T, w *world) {
+	blocks(t, redisserver.Options{Access: gate, LoginTimeout: patience}, func(t *testing.T, w *world) {
 		write("new\nold\n")
 		before, after := w.dial(t), w.dial(t)
 		before.says("AUTH old", "+OK")
@@ -211,9 +211,16 @@ func TestOldPasswordEndsItsConnections(t *testing.T) {
 		subscriber.sees("SUBSCRIBE a", "[subscribe a 1]")
 		subscriber.send("BLPOP", "empty", "0")
 		after.awaitInfo("blocked_clients", 1)
+		worker := w.dial(t)
+		worker.says("AUTH old", "+OK")
+		worker.waits(w, after, "BLPOP jobs 0")
 		write("new\n")
 		gate.Review()
 		before.wantEnd()
+		after.sees("RPUSH jobs a", "1")
+		worker.want("NOAUTH Authentication required.")
+		worker.wantEnd()
+		after.sees("LPOP jobs", "a")
 		subscriber.wantEnd()
 		after.says("PING", "+PONG")
 	})

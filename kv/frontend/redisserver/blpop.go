@@ -3,7 +3,7 @@ package redisserver
 import (
 	"bytes"
 	"cmp"
-	"context"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -14,10 +14,8 @@ import (
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
-	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
@@ -27,8 +25,8 @@ import (
 //	serveBlocking  treats a pop that will find an element as a plain write (blpop_ready.go)
 //	block          checks the command and computes its deadline
 //	waitForReply   follows the slot's leader through failovers and migrations
-//	waitLocal      sleeps in the wait queues of package blocking until a key is written
-//	tryPop         proposes the command once the local state has an element; tryStreamRead serves XREAD
+//	waitLocal      joins the wait queues of package blocking, reads the keys (blpop_check.go) and sleeps
+//	ServeQueue     sends the pops of a queue's first waiters once its key has elements (blpop_batch.go)
 //
 // Invariants:
 //
@@ -36,6 +34,7 @@ import (
 //     local to a node, so after a failover the command simply waits again at the new leader.
 //   - An element is popped only through the log, so at most one client gets it.
 //   - A pop is not proposed for a client that is known to have disconnected, because the element would be lost.
+//   - A command times out only after a linearizable read has found its keys empty.
 //   - XREAD resolves "$" and "+" once. Later attempts, on any node, use the resolved IDs and so miss no entry.
 
 // blockedCheckInterval is how often a blocked client is checked for a closed connection, revoked permissions and an
@@ -44,7 +43,7 @@ const blockedCheckInterval = 3 * time.Second
 
 // blockedCommand is a command that waits for an element. Other goroutines use only its channels.
 type blockedCommand struct {
-	unblocked chan kv.Reply // from CLIENT UNBLOCK; not received if the client already has an element
+	unblocked chan unblockRequest
 	done      chan struct{} // closed when the command stops waiting
 	notified  chan struct{} // signalled when the connection has input, or pushes to send
 
@@ -54,7 +53,30 @@ type blockedCommand struct {
 	deadline time.Time // zero: none
 	waited   bool      // the current attempt has reached the group and found nothing
 	barrier  *blocking.StreamBarrier
-	streams  []byte // what the streams were like before the last attempt: see mayFindElements
+	arrival  uint64 // its position in wait queues, also when it joins them again
+}
+
+// unblockRequest is a CLIENT UNBLOCK.
+type unblockRequest struct {
+	reply kv.Reply
+	ended chan bool // capacity 1; false if the client gets an element instead
+}
+
+// waiter is a blocked command in this node's wait queues.
+type waiter struct {
+	blocking.Waiter
+	command.Parsed
+
+	conn   *conn
+	raw    []byte
+	author any
+	across bool // see blpop_across.go
+
+	// The owner that has claimed the waiter writes these. The client reads them after Leave.
+	answered    time.Time     // see conn.answered
+	failingFor  time.Duration // the time of the rounds whose errors it has outwaited
+	unconfirmed bool
+	unfenced    bool // see conn.mustDrop
 }
 
 // remaining returns the time until the deadline, at least 1 ms to allow a last attempt, or 0 if there is no deadline.
@@ -95,7 +117,11 @@ func (b *blockedCommand) notify() {
 
 // serveBlocking serves BLPOP, XREADGROUP and the other blocking commands. It returns false if it would block.
 func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
-	return c.turn.addPop(cmd, raw) || c.block(cmd, raw)
+	if !c.redispatch { // goroutines start in any order, so the number is taken on the event loop
+		c.arrival = c.server.opts.Blocked.NextArrival()
+	}
+	c.redispatch = !c.turn.addPop(cmd, raw) && !c.block(cmd, raw)
+	return !c.redispatch
 }
 
 // block is serveBlocking for a command that may have to wait. On the event loop it returns false.
@@ -122,8 +148,8 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 		return c.refuse(cmd.Spec, err)
 	}
 	b := &blockedCommand{
-		unblocked: make(chan kv.Reply), done: make(chan struct{}), notified: make(chan struct{}, 1),
-		Parsed: cmd, barrier: c.streamStart,
+		unblocked: make(chan unblockRequest), done: make(chan struct{}), notified: make(chan struct{}, 1),
+		Parsed: cmd, barrier: c.streamStart, arrival: c.arrival,
 		raw: bytes.Clone(raw), // the input buffer may be reallocated while the command waits
 	}
 	if c.flush() != nil {
@@ -166,7 +192,7 @@ func (c *conn) waitForReply(b *blockedCommand) kv.Reply {
 		switch {
 		case !routing.IsUndelivered(&r) || c.proxy != nil:
 			return r
-		case c.closing:
+		case c.closing || !c.flushAndCheckAlive():
 			return kv.Reply{Kind: kv.NilArray}
 		case c.server.ctx.Err() != nil:
 			return kv.ErrClosing.Reply()
@@ -194,72 +220,82 @@ func (c *conn) flushAndCheckAlive() bool {
 	return true
 }
 
-// waitLocal blocks on this node's replica, and attempts the command at every wake-up. It returns the command's reply,
-// an error, or a nil array on timeout.
+// waitLocal waits in this node's queues. It returns the command's reply, an error, or a nil array on timeout.
 func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
-	changed := c.node.Changed() // after a leader change, cluster-aware clients are redirected
-	sources := b.Sources()
-	w := c.server.opts.Blocked.Join(waitClassOf(b.Parsed), sources, b.Keys[len(sources):]...)
-	if hasCount(b.Parsed) {
-		n, _ := strconv.ParseInt(string(b.Args[len(b.Args)-1]), 10, 32) // it saturates; the first attempt refuses an invalid count
-		w.SetCount(max(1, int(n)))
+	w := c.newWaiter(b)
+	if r := c.checkBeforeWaiting(w); r != nil {
+		return *r
 	}
-	defer w.Leave()
-	var over <-chan time.Time
+	c.server.opts.Blocked.Join(&w.Waiter)
+	r := c.sleep(w, b)
+	if popped := w.Leave(); popped != nil {
+		r = *popped
+	}
+	c.answered = w.answered
+	if w.unfenced {
+		c.unfenced, c.closing = true, true
+	}
+	if r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrCrossSlot && !w.across && c.spansGroups() { // the cluster was divided meanwhile
+		return routing.ErrUndelivered.Reply()
+	}
+	return r
+}
+
+func (c *conn) newWaiter(b *blockedCommand) *waiter {
+	w := &waiter{Parsed: b.Parsed, conn: c, raw: b.raw, author: c.author(), answered: c.answered}
+	w.across = c.divided(b.Slot) && c.spansGroups() && c.proxy == nil
+	keys, sources := make([]string, len(b.Keys)), len(b.Sources())
+	for i, key := range b.Keys {
+		keys[i] = string(key)
+	}
+	w.Waiter = blocking.Waiter{
+		WaitClass: waitClassOf(b.Parsed), Command: w, Arrival: b.arrival, From: keys[:sources], To: keys[sources:],
+		Takes: mostElementsOf(b.Parsed), Bytes: len(b.raw),
+	}
+	return w
+}
+
+// sleep returns when the wait should end. A reply from the queue's owner takes precedence over its result.
+func (c *conn) sleep(w *waiter, b *blockedCommand) kv.Reply {
+	nothing, changed := kv.Reply{Kind: kv.NilArray}, c.node.Changed()
+	var deadline <-chan time.Time
 	if !b.deadline.IsZero() {
-		timer := time.NewTimer(b.remaining())
-		defer timer.Stop()
-		over = timer.C
+		deadline = time.After(b.remaining())
 	}
 	look := time.NewTicker(blockedCheckInterval)
 	defer look.Stop()
-	for due, last, cutOff := false, false, false; c.flushAndCheckAlive(); {
-		if err := c.recheckAccess(b.Parsed); err != "" {
+	for due, expired, cutOff := true, false, false; c.flushAndCheckAlive(); c.server.resumption.Wait() {
+		if err := cmp.Or(c.checkAuthenticated(), c.recheckAccess(b.Parsed)); err != "" {
 			return err.Reply()
 		}
 		held := c.server.pause.Held(b.Spec)
 		if due && held == nil {
-			var r kv.Reply
-			switch {
-			case c.divided(b.Slot) && c.spansGroups():
-				r = c.tryAcross(w, b)
-			case w.ReadOnly:
-				r = c.tryStreamRead(b)
-			default:
-				r = c.tryPop(w, b)
-			}
-			if b.Slot >= shard.Slots && c.needsCoordinator(&r) { // the cluster was divided meanwhile
-				r = c.tryAcross(w, b)
-			}
-			if r.Kind != kv.NilArray && r.Kind != kv.Nil || c.closing {
+			if r := c.checkKeys(w, b); r.Kind != kv.NilArray {
 				return r
 			}
-			if c.proxy != nil && c.proxy.request.Resolve {
-				return routing.ErrUndelivered.Reply()
-			}
-			if b.waited, due = true, false; !last {
-				w.KeepWaiting()
-			}
+			due = false
 		}
-		if last {
+		if expired && b.waited {
 			break
 		}
 		var poll <-chan time.Time
-		if c.needsPolling(b) {
+		if w.ReadOnly && slices.ContainsFunc(w.From, w.isRemote) {
 			poll = time.After(remotePollInterval)
 		}
 		select {
+		case <-w.Done():
+			return nothing
 		case <-w.Woken():
 			due = true
 		case <-poll:
 			due = true
-		case <-over: // make a last attempt: the waiter may never have been woken
-			due, last = true, true
-		case <-changed:
-			changed = c.node.Changed()
-			w.Wake()
-		case r := <-b.unblocked:
-			return r
+		case <-deadline:
+			due, expired = true, true
+		case <-changed: // after a leader change, cluster-aware clients are redirected
+			due, changed = true, c.node.Changed()
+		case request := <-b.unblocked:
+			request.ended <- w.Leave() == nil
+			return request.reply
 		case <-held:
 		case <-b.notified:
 		case <-look.C:
@@ -275,7 +311,7 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 	if c.server.ctx.Err() != nil { // shutting down: a proxied client continues to wait on another node
 		return kv.ErrClosing.Reply()
 	}
-	return kv.Reply{Kind: kv.NilArray}
+	return nothing
 }
 
 // unreachable returns an error if this node would not learn of a new element, and "" otherwise.
@@ -314,135 +350,17 @@ func waitClassOf(cmd command.Parsed) blocking.WaitClass {
 	return blocking.WaitClass{Kind: store.List}
 }
 
-// recheckAccess returns an error if the user has lost the right to run the command while it waited.
-func (c *conn) recheckAccess(cmd command.Parsed) kv.ReplyError {
-	if err := c.checkAuthenticated(); err != "" {
-		return err
+// mostElementsOf returns the most elements that a blocking pop takes from one key.
+func mostElementsOf(cmd command.Parsed) int64 {
+	n := int64(1)
+	switch {
+	case cmd.Spec.ReadsStreams():
+		read, _ := command.ParseStreamRead(cmd.Args)
+		n = cmp.Or(read.Count, math.MaxInt32)
+	case cmd.Spec.CountAt > 0 && len(cmd.Args) > len(cmd.Keys)+4: // more than the name, timeout, number of keys, keys and direction
+		n, _ = strconv.ParseInt(string(cmd.Args[len(cmd.Args)-1]), 10, 64)
 	}
-	return c.denied(cmd)
-}
-
-// tryStreamRead makes one attempt of XREAD. Only the first attempt needs a read index: entries that appear later were
-// added while the client waited, so returning them is linearizable.
-func (c *conn) tryStreamRead(b *blockedCommand) kv.Reply {
-	spec, slot, first := b.Spec, b.Slot, !b.waited
-	return c.lookFrom(slot, func(g routing.Group) kv.Reply {
-		if first {
-			if err := g.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
-				return routing.ErrorOf(err).Reply()
-			}
-		}
-		r, next := kv.ErrUnserved.Reply(), b.Args
-		if err := routing.ViewUnlocked(c.server.ctx, g, locksSlot(slot), func(st *store.Store) {
-			if x := (&execute.Ctx{Store: st, Limit: g.Limits()}); g.Serves(slot) {
-				r, next = execute.Run(x, spec, b.Args), x.ResolveStreamIDs(b.Args)
-			}
-		}); err != "" {
-			return err.Reply()
-		}
-		if !first && r.Kind == kv.Error && kv.ReplyError(r.Str) == execute.ErrWrongType { // it may become a stream again
-			r = kv.Reply{Kind: kv.NilArray}
-		}
-		if r.Kind == kv.NilArray {
-			b.foundNothing(next)
-		} else {
-			routing.CountRead(g, slot, &r)
-		}
-		return r
-	})
-}
-
-func locksSlot(slot uint16) func(*fsm.Locks) bool {
-	return func(l *fsm.Locks) bool { return l.Has(slot) }
-}
-
-// availability describes the elements that the local state has for a blocking pop.
-type availability struct {
-	key     []byte   // the key to pop from
-	count   int      // how many such commands could be served
-	execute bool     // the command must be proposed, even if only to get its error
-	reply   kv.Reply // the reply if execute is false
-}
-
-// checkAvailability inspects the local state. On the first attempt any existing key causes execution, so that a wrong
-// type is reported; without such a key the command runs locally, so that bad arguments are reported.
-func checkAvailability(st *store.Store, kind store.Kind, cmd command.Parsed, first bool) availability {
-	x, o := &execute.Ctx{Store: st}, availability{reply: kv.Reply{Kind: kv.NilArray}}
-	if kind == store.Stream {
-		o.key, o.count = x.Undelivered(cmd.Args)
-		o.execute = o.count > 0 || first // the first attempt registers the consumer in its group
-		return o
-	}
-	for _, o.key = range cmd.Sources() {
-		o.count = x.Len(o.key, kind)
-		_, there := st.Get(o.key)
-		if o.execute = o.execute || o.count > 0 || there && first; o.count > 0 {
-			return o
-		}
-	}
-	if first && !o.execute { // no source key exists, so this writes nothing
-		o.reply = execute.Run(x, cmd.Spec, cmd.Args)
-	}
-	return o
-}
-
-// tryPop makes one attempt of a blocking pop: it proposes the command if the local state has an element. Every step may
-// block, so the connection is checked once more when the proposal leaves this node (Proposal.Valid).
-func (c *conn) tryPop(w *blocking.Waiter, b *blockedCommand) kv.Reply {
-	cmd, slot, raw, first := b.Parsed, b.Slot, b.raw, !b.waited
-	if err := c.server.txns.WaitForLocks(cmd.Keys); err != "" {
-		return err.Reply()
-	}
-	ctx, cancel := context.WithTimeout(c.server.ctx, yieldTimeout)
-	defer cancel()
-	return c.router.UntilServed(slot, func(g routing.Group) kv.Reply {
-		if err := tooEarly(g, cmd, true); err != "" {
-			return err.Reply()
-		}
-		var o availability
-		var position blocking.Position
-		look := func(st *store.Store) {
-			o = checkAvailability(st, w.Kind, cmd, first)
-			if o.execute {
-				position = w.Position(o.key)
-			}
-		}
-		// Two cases need a read index. On the first attempt, the local state may lack an element that was pushed before
-		// the command. And a partitioned follower may show an element that is gone: its proposal would arrive late and
-		// pop a newer one.
-		if g.View(look); first && !o.execute || o.execute && !g.Serving() {
-			if err := g.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
-				return routing.ErrorOf(err).Reply()
-			}
-			if err := routing.ViewUnlocked(c.server.ctx, g, locksSlot(slot), look); err != "" {
-				return err.Reply()
-			}
-		}
-		if c.closing = c.closing || c.left(); c.closing {
-			return kv.Reply{Kind: kv.NilArray}
-		}
-		if p := c.proxy; o.execute && p != nil && p.fence != nil && !p.fence.Confirm(p.ctx, p.request.Waiter) {
-			return routing.ErrUndelivered.Reply()
-		}
-		for o.execute && w.WaitForEarlier(ctx, position) { // the write that the check saw has already woken the earlier waiters
-			g.View(look)
-		}
-		if !o.execute {
-			return o.reply
-		}
-		p := group.NewProposal()
-		p.Author, p.Valid, p.Answered = c.author(), c.isConnected, c.answered
-		p.Add(raw)
-		g.Propose(p)
-		w.WakeNext(o.key, o.count, position) // later waiters propose after this one
-		p.Wait()
-		r := p.Replies[0]
-		if c.answered = p.Answered; r.Kind == kv.Error {
-			w.PopFailed()
-		}
-		routing.CountWrite(g, slot, len(raw), &r)
-		return r
-	})
+	return min(max(n, 1), math.MaxInt32)
 }
 
 // unblock serves CLIENT UNBLOCK for the client with the given ID.
@@ -453,9 +371,12 @@ func (s *Server) unblock(a [][]byte, id int64) kv.Reply {
 	}
 	if c := s.client(uint64(id)); c != nil {
 		if b := c.blocked.Load(); b != nil {
+			request := unblockRequest{r, make(chan bool, 1)}
 			select {
-			case b.unblocked <- r:
-				return kv.IntReply(1)
+			case b.unblocked <- request:
+				if <-request.ended {
+					return kv.IntReply(1)
+				}
 			case <-b.done:
 			}
 		}

@@ -2,121 +2,153 @@ package redisserver
 
 import (
 	"bytes"
-	"context"
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/blocking"
+	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
-	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/redis/stream"
+	"raftkv/kv/security/access"
 	"raftkv/shard"
 )
 
-// A blocking command on keys of several slots of a divided cluster waits at the client's node, like any other, and each
-// attempt is a transaction. No lock is held while it waits. A read precedes an attempt that is likely to find nothing, so an
-// idle client causes no log entry and no work of the coordinator.
+// A blocking command on keys of several slots of a divided cluster waits at the client's node, like any other, and a batch of such
+// pops is a transaction. No lock is held while it waits, and an idle client causes no log entry and no work of the coordinator.
 
-// remotePollInterval is how often such a command reads its keys if a group has no replica here that could wake it.
+// remotePollInterval is how often a key is read if its group has no replica here that could mark its queue.
 const remotePollInterval = 100 * time.Millisecond
 
-// needsPolling reports whether this node would not notice an element for one of the command's keys.
-func (c *conn) needsPolling(b *blockedCommand) bool {
-	return c.divided(b.Slot) && slices.ContainsFunc(b.Sources(), func(key []byte) bool { return c.remoteGroup(shard.Slot(key)) != nil })
+// isRemote reports whether this node would not notice an element of the key.
+func (w *waiter) isRemote(key string) bool {
+	return w.across && w.conn.remoteGroup(shard.Slot([]byte(key))) != nil
 }
 
-// tryAcross makes one attempt of a blocking command.
-func (c *conn) tryAcross(w *blocking.Waiter, b *blockedCommand) kv.Reply {
-	if w.ReadOnly {
-		return c.tryStreamReadAcross(b)
+// batchConn returns a connection for the transactions of a queue's owner. It has all rights, because the owner checks those of
+// each waiter, and it never uses its socket.
+func (w *waiter) batchConn() *conn {
+	c := newConn(w.conn.server, w.conn.endpoint, &proxyConn{client: clientAddr(w.conn.Remote.String())}, 0)
+	c.setAuthenticatedUser(access.Default())
+	c.turn.begin(time.Now())
+	return c
+}
+
+// sendAcross commits a prefix of the batch as one transaction. If that definitely fails, any pop may be the cause, so the first
+// runs alone.
+func (b *popBatch) sendAcross() {
+	c, first := b.waiters[0].batchConn(), b.waiters[0]
+	sent, all := b.waiters, c.popTogether(b.waiters)
+	uncertain := func() bool { return all.Kind == kv.Error && kv.ReplyError(all.Str).Uncertain() }
+	if len(sent) > 1 && len(all.Elems) == 0 && !uncertain() {
+		sent, all = sent[:1], c.popTogether(sent[:1])
 	}
-	key, count, position := c.firstAvailable(w, b)
-	ctx, cancel := context.WithTimeout(c.server.ctx, yieldTimeout)
-	defer cancel()
-	for count > 0 && b.waited && w.WaitForEarlier(ctx, position) { // new clients share a transaction, instead of taking turns
-		key, count, position = c.firstAvailable(w, b)
-	}
-	if count == 0 && b.waited && !c.needsPolling(b) {
-		return kv.Reply{Kind: kv.NilArray}
-	}
-	if count == 0 {
-		if may, r := c.mayFindElements(w.Kind, b); !may {
-			return r
+	for i, w := range b.waiters {
+		switch {
+		case i < len(all.Elems):
+			b.setResult(w, all.Elems[i])
+		case i < len(sent) && all.Kind == kv.Error:
+			w.unfenced = c.unfenced
+			b.setResult(w, withoutExecAbort(all))
+		case kv.ReplyError(all.Str) == errGroupUnavailable && slices.EqualFunc(w.Keys, first.Keys, bytes.Equal):
+			b.setResult(w, all) // it would take as long to fail again
 		}
 	}
-	if c.closing = c.closing || c.left(); c.closing {
-		return kv.Reply{Kind: kv.NilArray}
-	}
-	t := c.transactionOf(b.Parsed)
-	t.abandoned = c.left
-	r := c.replyOf(t, c.executeTransaction(t))
-	if count > 0 {
-		w.WakeNext(key, count, position)
-	}
-	if r.Kind == kv.Error && b.waited && w.Kind != store.Stream && count == 0 && kv.ReplyError(r.Str) == execute.ErrWrongType {
-		return kv.Reply{Kind: kv.NilArray} // a key of another type does not end the wait
-	}
-	return r
 }
 
-// mayFindElements reads the keys of a pop, and reports whether an attempt may have an effect or find a wrong type. If not,
-// it also returns the attempt's reply.
-func (c *conn) mayFindElements(kind store.Kind, b *blockedCommand) (bool, kv.Reply) {
+// popTogether returns an array with the replies of a prefix of the pops, or the result of a transaction that has failed.
+func (c *conn) popTogether(waiters []*waiter) kv.Reply {
+	t := &transaction{abandoned: func() bool { return slices.ContainsFunc(waiters, func(w *waiter) bool { return w.conn.left() }) }}
+	for _, w := range waiters {
+		t.queue = append(t.queue, &queued{Parsed: w.Parsed})
+	}
+	keys := t.allKeys()
+	if len(waiters) == 1 || c.inOneGroup(keys) && c.remoteGroup(shard.Slot(keys[0])) == nil {
+		return c.executeTransaction(t)
+	}
+	t.pipelined = true // the coordinator then ends the transaction before its replies grow too large
+	for i := range t.queue {
+		t.parts = append(t.parts, &transaction{queue: t.queue[i : i+1]})
+	}
+	all := c.executeAcross(t, keys)
+	for i, part := range all.Elems {
+		if len(part.Elems) > 0 {
+			all.Elems[i] = part.Elems[0]
+		} else if routing.IsUndelivered(&part) { // no later part has run
+			all.Elems = all.Elems[:i]
+			break
+		}
+	}
+	return all
+}
+
+// wrongType is the count of a key that is neither missing nor of the waiter's type.
+const wrongType = -1
+
+// countAcross is a linearizable countElements for keys of any groups.
+func (c *conn) countAcross(class blocking.WaitClass, keys [][]byte) ([]int64, kv.ReplyError) {
 	var reads []command.Parsed
-	for _, key := range b.Sources() {
-		if kind == store.Stream {
+	for _, key := range keys {
+		switch class.Kind {
+		case store.Stream:
 			reads = append(reads, command.Parse([][]byte{[]byte("XINFO"), []byte("GROUPS"), key}), lastEntryOf(key))
-		} else {
-			reads = append(reads, command.Parse([][]byte{[]byte("TYPE"), key}))
+		case store.SortedSet:
+			reads = append(reads, command.Parse([][]byte{[]byte("ZCARD"), key}))
+		default:
+			reads = append(reads, command.Parse([][]byte{[]byte("LLEN"), key}))
 		}
 	}
 	all := c.executeTransaction(c.transactionOf(reads...))
-	if all.Kind != kv.Array {
-		return false, withoutExecAbort(all)
+	if len(all.Elems) != len(reads) {
+		return nil, cmp.Or(kv.ReplyError(withoutExecAbort(all).Str), errGroupUnavailable)
 	}
-	if kind == store.Stream { // the first attempt registers the consumer in its group
-		before := b.streams
-		b.streams = resp.AppendReply(nil, &all, 2)
-		return !b.waited || !bytes.Equal(before, b.streams), kv.Reply{Kind: kv.NilArray}
+	counts := make([]int64, len(keys))
+	for i := range counts {
+		switch {
+		case class.Kind == store.Stream:
+			counts[i] = undeliveredOf(class.Group, &all.Elems[2*i], &all.Elems[2*i+1])
+		case all.Elems[i].Kind == kv.Error:
+			counts[i] = wrongType
+		default:
+			counts[i] = all.Elems[i].Int
+		}
 	}
-	wanted := map[store.Kind]string{store.List: "list", store.SortedSet: "zset"}[kind]
-	if slices.ContainsFunc(all.Elems, func(r kv.Reply) bool { return string(r.Str) == wanted || !b.waited && string(r.Str) != "none" }) {
-		return true, kv.Reply{}
+	return counts, ""
+}
+
+// undeliveredOf is countElements for the replies to XINFO GROUPS and lastEntryOf. Only a count of 0 is exact.
+func undeliveredOf(name string, groups, last *kv.Reply) int64 {
+	for _, g := range groups.Elems {
+		fields := make(map[string]kv.Reply)
+		for i := 0; i+1 < len(g.Elems); i += 2 {
+			fields[string(g.Elems[i].Str)] = g.Elems[i+1]
+		}
+		if string(fields["name"].Str) != name {
+			continue
+		}
+		delivered, _ := stream.ParseID(fields["last-delivered-id"].Str, 0)
+		if newest, _ := stream.ParseID(idOfLastEntry(last), 0); !delivered.Before(newest) {
+			return 0
+		}
+		return max(fields["lag"].Int, 1)
 	}
-	if b.waited {
-		return false, kv.Reply{Kind: kv.NilArray}
-	}
-	return false, execute.WithoutKeys(b.Spec, b.Args) // it reports bad arguments
+	return math.MaxInt64
 }
 
 func lastEntryOf(key []byte) command.Parsed {
 	return command.Parse([][]byte{[]byte("XREVRANGE"), key, []byte("+"), []byte("-"), []byte("COUNT"), []byte("1")})
 }
 
-// firstAvailable returns the first key for which a local replica has elements, and how many commands they could serve.
-func (c *conn) firstAvailable(w *blocking.Waiter, b *blockedCommand) (key []byte, count int, position blocking.Position) {
-	for i, key := range b.Sources() {
-		g := c.node.Route(shard.Slot(key)).Group
-		if g == nil {
-			continue
-		}
-		g.View(func(st *store.Store) {
-			if x := (&execute.Ctx{Store: st}); w.Kind == store.Stream {
-				_, count = x.Undelivered(command.OneStream(b.Parsed, i))
-			} else {
-				count = x.Len(key, w.Kind)
-			}
-			if count > 0 {
-				position = w.Position(key)
-			}
-		})
-		if count > 0 {
-			return key, count, position
-		}
+// idOfLastEntry returns the ID in the reply to lastEntryOf.
+func idOfLastEntry(r *kv.Reply) []byte {
+	if len(r.Elems) == 0 || len(r.Elems[0].Elems) == 0 {
+		return []byte("0-0")
 	}
-	return nil, 0, position
+	return r.Elems[0].Elems[0].Str
 }
 
 // tryStreamReadAcross makes one attempt of XREAD. The first one also reads the last entry of each stream, whose ID
@@ -138,11 +170,8 @@ func (c *conn) tryStreamReadAcross(b *blockedCommand) kv.Reply {
 	next := slices.Clone(b.Args)
 	ids := next[len(next)-len(b.Keys):]
 	for i, last := range all.Elems[1:] {
-		if id := string(ids[i]); id != "$" && id != "+" {
-			continue
-		}
-		if ids[i] = []byte("0-0"); len(last.Elems) > 0 && len(last.Elems[0].Elems) > 0 {
-			ids[i] = last.Elems[0].Elems[0].Str
+		if id := string(ids[i]); id == "$" || id == "+" {
+			ids[i] = idOfLastEntry(&last)
 		}
 	}
 	b.foundNothing(next)

@@ -7,6 +7,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
 )
@@ -15,8 +16,7 @@ import (
 // event loop unless they need a read index. A pop that has missed its element after all starts over in blpop.go. Invariants:
 //
 //   - Such a pop is the only step of its turn, so no later command passes it, and Proposal.Valid concerns nothing else.
-//   - Each waiter of its keys has already proposed its own pop. So it passes no waiter, except one whose element another command
-//     has taken, and that has yet to learn of that.
+//   - Its keys have no waiters, so it passes none.
 //   - It has no place in a wait queue, so it should not miss: the key has more elements than there are pops in flight, each
 //     of which takes one.
 
@@ -29,7 +29,7 @@ func (p *readyPops) of(slot uint16) *atomic.Int32 { return &p[int(slot)%len(p)] 
 // take the way of blpop.go, or would block.
 func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	c, s := t.conn, t.conn.server
-	if !c.isAlone() || c.proxy != nil || cmd.Spec.ReadsStreams() || hasCount(cmd) {
+	if !c.isAlone() || c.proxy != nil || cmd.Spec.ReadsStreams() || mostElementsOf(cmd) > 1 {
 		return false
 	}
 	g := c.groupToShare(cmd.Slot)
@@ -43,16 +43,15 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	}
 	ready := s.readyPops.of(cmd.Slot)
 	rank := int(ready.Add(1))
-	waiters, allProposed := s.opts.Blocked.Waiters(waitClassOf(cmd), cmd.Sources())
-	mayPop := allProposed && elementsFor(g, cmd) >= waiters+rank
+	mayPop := !s.opts.Blocked.HasWaiters(waitClassOf(cmd), cmd.Sources()) && elementsFor(g, cmd) >= rank
 	var err error
-	if mayPop && needsIndex { // as in tryPop. Clients that have begun to wait meanwhile come later.
+	if mayPop && needsIndex { // clients that have begun to wait meanwhile come later
 		err = g.ReadIndex(s.ctx, group.Linearizable)
 		rank = min(rank, int(ready.Load())) // before the elements are counted: a pop that ends in between has taken one of them
 		mayPop = err == nil && elementsFor(g, cmd) >= rank
 	}
 	if mayPop && t.write(g, cmd, raw) {
-		t.pop, t.runs[0].proposal.Valid = ready, c.isConnected
+		t.pop, t.runs[0].proposal.Valid = ready, c.mayStillPop
 		s.Stats.Paths.AddPop.Add(1)
 		return true
 	}
@@ -63,18 +62,16 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	return !routing.Retryable(new(failure.Reply())) && c.refuse(cmd.Spec, failure)
 }
 
-// hasCount reports whether BLMPOP or BZMPOP has more than its name, timeout, number of keys, keys and direction.
-func hasCount(cmd command.Parsed) bool {
-	return cmd.Spec.CountAt > 0 && len(cmd.Args) > len(cmd.Keys)+4
-}
-
 // elementsFor returns how many such pops the local state could serve.
 func elementsFor(g routing.Group, cmd command.Parsed) (n int) {
-	g.View(func(st *store.Store) { n = checkAvailability(st, waitClassOf(cmd).Kind, cmd, false).count })
+	g.View(func(st *store.Store) {
+		x, kind := &execute.Ctx{Store: st}, waitClassOf(cmd).Kind
+		for keys := cmd.Sources(); n == 0 && len(keys) > 0; keys = keys[1:] {
+			n = x.Len(keys[0], kind)
+		}
+	})
 	return n
 }
-
-func (c *conn) isConnected() bool { return !c.left() }
 
 // missedPop reports whether the turn is a pop that has had no effect, and must wait or go elsewhere.
 func (t *turn) missedPop() bool {

@@ -107,27 +107,17 @@ func TestReadyPopPassesNoWaiterWhosePopHasMissed(t *testing.T) {
 				<-reply.Done()
 			}
 		}))
-		paused, resume := context.WithCancel(t.Context())
-		defer resume()
-		g.afterPropose.Store(new(func(proposed int64) {
-			if proposed == 2 { // the second waiter becomes the head of the queue, but the element that it saw is gone
-				<-paused.Done()
-			}
-		}))
 		g.hold()
-		g.write("RPUSH", "q", "old")
-		g.write("LSET", "q", "0", "a") // two writes wake both waiters for one element
-		for g.proposed.Load() < 2 {
-			other.ping()
-		}
+		g.write("RPUSH", "q", "stolen", "a")
+		eventually(t, "both pops are proposed", func() bool { return g.proposed.Load() == 2 })
+		g.write("LPOP", "q")
 		g.release()
-		first.want("[q a]")
-		resume()
 		<-missed
 		g.write("RPUSH", "q", "b", "c")
 		late.send("BLPOP", "q", "0")
 		other.awaitPops(3)
 		sendReply()
+		first.want("[q a]")
 		second.want("[q b]")
 		late.want("[q c]")
 	})

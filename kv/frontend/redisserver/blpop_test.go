@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/frontend/blocking"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/redis/resp"
-	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
 )
 
@@ -303,17 +303,41 @@ func TestCommandYieldsToWokenWaiter(t *testing.T) {
 		node := &fakeNode{groups: []*fakeGroup{g}}
 		server := redisserver.New(node, redisserver.Options{MaxValue: 1 << 20, Logger: slog.New(slog.DiscardHandler), Blocked: q})
 		defer server.Close()
-		waiter := q.Join(blocking.WaitClass{Kind: store.List}, [][]byte{[]byte("q")})
-		waiter.KeepWaiting()
-		g.write("RPUSH", "q", "a", "b")
-		q.KeyWritten("q")
-		reply := make(chan string)
-		go func() { reply <- serveProxied(t, server, node, `"DB":0`, "LPOP q") }()
+		popped, later := make(chan string), make(chan string)
+		go func() { popped <- serveProxied(t, server, node, `"DB":0`, "BLPOP q 0") }()
 		synctest.Wait()
-		g.write("LPOP", "q")
-		waiter.Leave()
-		if got := <-reply; got != "b" {
-			t.Errorf("LPOP gets %s", got)
+		g.write("RPUSH", "q", "a", "b")
+		g.refuse(1) // the owner pauses before its second round
+		q.KeyWritten("q")
+		synctest.Wait()
+		go func() { later <- serveProxied(t, server, node, `"DB":0`, "LPOP q") }()
+		if got := <-popped + <-later; got != "[q a]b" {
+			t.Errorf("BLPOP and LPOP get %s", got)
 		}
 	})
+}
+
+// A batch whose outcome is unknown is not sent again. After a definite refusal it is, and its waiters keep their order.
+func TestFailedBatch(t *testing.T) {
+	for refusal, want := range map[kv.ReplyError][3]string{
+		kv.ErrUncertain: {string(kv.ErrUncertain), string(kv.ErrUncertain), "[q a]"},
+		kv.ErrNoLeader:  {"[q a]", "[q b]", "[q c]"},
+		kv.ErrBusy:      {"[q a]", "[q b]", "[q c]"},
+	} {
+		blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+			other, g, all := w.dial(t), w.of("q"), []*peer{w.dial(t), w.dial(t), w.dial(t)}
+			for _, p := range all {
+				p.waits(w, other, "BLPOP q 0")
+			}
+			g.hold()
+			g.write("RPUSH", "q", "a", "b")
+			<-g.asked
+			g.write("RPUSH", "q", "c")
+			g.refuseWith(refusal, 2)
+			g.release()
+			for i, p := range all {
+				p.want(want[i])
+			}
+		})
+	}
 }

@@ -9,10 +9,10 @@ import (
 
 // Redis serves blocked clients before any later command. This file delays other commands to keep that order.
 
-// yieldTimeout bounds how long a command waits for woken clients, which may be paused or slow to read replies.
+// yieldTimeout bounds how long a command waits for the pops of blocked clients, which may be paused.
 const yieldTimeout = 250 * time.Millisecond
 
-// yieldToWaiters lets woken clients pop before a command reads their keys or removes elements. Commands that add data
+// yieldToWaiters lets blocked clients pop before a command reads their keys or removes elements. Commands that add data
 // need not wait, nor do stream commands, whose entries are assigned by consumer groups. It returns false if it would
 // block the event loop.
 func (c *conn) yieldToWaiters(cmd command.Parsed) bool {
@@ -20,10 +20,10 @@ func (c *conn) yieldToWaiters(cmd command.Parsed) bool {
 		return false
 	}
 	waiting := c.server.opts.Blocked
-	if !waiting.HasWokenWaiters() || cmd.Spec.DenyOOM() || cmd.Spec.Group == "stream" {
+	if !waiting.AnyPending() || cmd.Spec.DenyOOM() || cmd.Spec.Group == "stream" {
 		return true
 	}
-	if !waiting.HasWokenWaitersOn(cmd.Keys) {
+	if !waiting.PendingOn(cmd.Keys) {
 		return true
 	}
 	if c.inline {
@@ -32,7 +32,7 @@ func (c *conn) yieldToWaiters(cmd command.Parsed) bool {
 	c.turn.settle()
 	ctx, cancel := context.WithTimeout(c.server.ctx, yieldTimeout)
 	defer cancel()
-	waiting.YieldToWoken(ctx, cmd.Keys)
+	waiting.Yield(ctx, cmd.Keys)
 	return true
 }
 

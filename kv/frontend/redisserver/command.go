@@ -101,6 +101,9 @@ func (c *conn) dispatch(raw []byte) bool {
 	if err := spec.Check(args); err != nil {
 		return c.turn.settled() && c.refuse(spec, c.arityError(spec, err))
 	}
+	if err := c.awaitAdmission(spec, args); err != "" {
+		return c.refuse(spec, err)
+	}
 	if !c.server.levelAwaited.Load() && !c.awaitLevel() {
 		return false
 	}

@@ -83,6 +83,9 @@ type conn struct {
 	endOrder    func() // set while the reply to RAFTKV.FAULT waits to be flushed
 
 	blocked atomic.Pointer[blockedCommand] // nil: it does not wait for an element
+	// arrival numbers the last blocking command. redispatch says that it has left the event loop, and will be dispatched again.
+	arrival    uint64
+	redispatch bool
 	// streamStart is that of the last XREAD BLOCK with $, or nil.
 	streamStart *blocking.StreamBarrier
 

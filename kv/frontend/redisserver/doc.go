@@ -17,7 +17,7 @@
 // down a client that sends too fast. Many clients write a whole pipeline before they read the first reply. So if the
 // socket has no room for replies, the connection keeps reading and buffers up to 64 MiB of commands (package inbox),
 // which are usually smaller than their replies. Large replies are streamed (output.go), and reads run only as fast as
-// the client takes their replies (reads.go).
+// the client takes their replies (reads.go). throttle.go keeps thousands of clients from delaying Raft.
 //
 // # Event loops
 //

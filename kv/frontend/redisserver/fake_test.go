@@ -130,8 +130,7 @@ type fakeGroup struct {
 
 	look atomic.Pointer[chan struct{}] // closed when somebody looks at the state, if it is set
 
-	afterPropose atomic.Pointer[func(proposed int64)]  // if set, it is called before Propose returns
-	beforeReply  atomic.Pointer[func(*group.Proposal)] // if set, it is called with each applied proposal
+	beforeReply atomic.Pointer[func(*group.Proposal)] // if set, it is called with each applied proposal
 
 	worker   atomic.Bool                   // of the last proposal
 	proposed atomic.Int64                  // proposals that have come
@@ -191,7 +190,7 @@ func (g *fakeGroup) ReadIndex(context.Context, group.ReadMode) error {
 
 func (g *fakeGroup) Propose(proposals ...*group.Proposal) {
 	mine := append([]*group.Proposal(nil), proposals...)
-	proposed := g.proposed.Add(int64(len(mine)))
+	g.proposed.Add(int64(len(mine)))
 	select {
 	case g.asked <- struct{}{}:
 	default:
@@ -213,9 +212,6 @@ func (g *fakeGroup) Propose(proposals ...*group.Proposal) {
 			p.Finish()
 		}
 	})
-	if hook := g.afterPropose.Load(); hook != nil {
-		(*hook)(proposed)
-	}
 }
 
 func (g *fakeGroup) apply(p *group.Proposal) {

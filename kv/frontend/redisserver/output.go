@@ -43,6 +43,9 @@ func (c *conn) writeOutput() error {
 	if len(c.out) == 0 {
 		return nil
 	}
+	if !c.inline {
+		c.server.resumption.Wait()
+	}
 	// Setting a deadline costs as much as a small command, so it is renewed only when half of it has passed.
 	timeout := c.server.opts.WriteTimeout
 	if now := time.Now(); c.writeUntil.Sub(now) < timeout/2 {

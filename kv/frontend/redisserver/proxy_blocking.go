@@ -154,8 +154,9 @@ func (c *conn) awaitAnswer(to routing.RemoteGroup, e proxiedRequest, b *blockedC
 		select {
 		case <-done:
 			return answer, unblocked, err
-		case r := <-b.unblocked:
-			unblocked = &r
+		case request := <-b.unblocked:
+			unblocked = &request.reply
+			request.ended <- true
 		case <-b.notified:
 		case <-look.C:
 		}

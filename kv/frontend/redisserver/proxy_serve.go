@@ -70,6 +70,8 @@ func (p *proxyConn) addReply(r *kv.Reply) { p.replies = forward.AppendReply(p.re
 // ServeProxied executes a request that another node has forwarded. node must be the standalone view of this node, and
 // fence may be nil. An error means that nothing was done.
 func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fence, request []byte) ([]byte, error) {
+	s.resumption.Wait() // the other node has admitted it
+	defer s.resumption.Wait()
 	head, rest, _ := bytes.Cut(request, []byte("\n"))
 	var e proxiedRequest
 	if err := json.Unmarshal(head, &e); err != nil {

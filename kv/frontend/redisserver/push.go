@@ -76,7 +76,8 @@ func (c *conn) putPushes() {
 
 // sendPushes writes pushes concurrently with the connection's goroutine. Both write only complete messages.
 func (c *conn) sendPushes() {
-	for c.sendPendingPushes() {
+	for more := true; more; more = c.sendPendingPushes() {
+		c.server.resumption.Wait()
 	}
 }
 

@@ -148,6 +148,8 @@ type Server struct {
 	wait   sync.WaitGroup
 	pool   *timing.Pool // runs the work that leaves the event loops
 
+	admission, resumption *timing.Throttle // see throttle.go
+
 	readyPops      readyPops
 	lastScriptTime atomic.Int64 // Unix time in µs; see scriptCall.now
 }
@@ -194,9 +196,10 @@ func New(node Node, opts Options) *Server {
 	s.inboxes.MaxValue, s.inboxes.MaxAhead = opts.MaxValue, opts.MaxAhead
 	s.largeReplies = semaphore.NewWeighted(largeShares)
 	s.pool = timing.NewPool(ctx, &s.wait)
+	s.admission, s.resumption = timing.NewThrottle(), timing.NewThrottle()
 	s.txns = txn.NewRunner(ctx, txn.Options{
 		Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply,
-		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase,
+		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase, Throttle: s.resumption,
 	})
 	s.coordinator = txn.NewCoordinator(s.txns)
 	s.SetMaxClients(opts.MaxClients)
@@ -295,6 +298,7 @@ func (s *Server) accept(nc net.Conn, f *endpoint) {
 	s.wait.Go(func() {
 		defer s.forget(c)
 		c.serve()
+		s.resumption.Wait()
 	})
 }
 
@@ -341,6 +345,7 @@ func (s *Server) Close() {
 		}
 	}
 	s.wait.Wait()
+	s.opts.Blocked.Wait()
 	s.coordinator.Wait()
 	s.hub.Close()
 }

@@ -54,7 +54,9 @@ type Manager struct {
 
 // New returns a Manager that runs until ctx ends.
 func New(ctx context.Context, o Options) *Manager {
-	return &Manager{Options: o, Tracking: tracking.New(), Blocked: blocking.New(), ctx: ctx, watches: watchState{turns: timing.NewCPUSemaphore()}}
+	return &Manager{
+		Options: o, Tracking: tracking.New(), Blocked: blocking.New(), ctx: ctx, watches: watchState{throttle: timing.NewThrottle()},
+	}
 }
 
 // SetClients sets the receiver of messages and key events.

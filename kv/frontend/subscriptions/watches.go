@@ -26,7 +26,7 @@ const (
 type watchState struct {
 	changed      timing.Bell      // signalled when there are new changes
 	localWatches atomic.Int64     // number of local watches
-	turns        timing.Semaphore // shared by the local watches
+	throttle     *timing.Throttle // shared by the local watches
 	until        atomic.Int64     // changes are recorded until this time, in Unix ms
 	mu           sync.Mutex       // guards the fields below, and switching the change logs on and off
 
@@ -50,7 +50,7 @@ func (mgr *Manager) Watch(ctx context.Context, o changelog.Options) (changelog.R
 		mgr.watches.localWatches.Add(-1)
 		return nil, err
 	}
-	w.OnClose, w.Limiter = func() { mgr.watches.localWatches.Add(-1) }, mgr.watches.turns
+	w.OnClose, w.Throttle = func() { mgr.watches.localWatches.Add(-1) }, mgr.watches.throttle
 	return w, nil
 }
 

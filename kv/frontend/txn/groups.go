@@ -66,11 +66,12 @@ func errorOf(err error) kv.ReplyError {
 
 // groupSet is the state of a workspace over several groups.
 type groupSet struct {
-	ctx     context.Context
-	cluster Cluster
-	synced  map[uint32]error        // groups of which a read index was requested, with its failure
-	local   map[uint32]*group.Group // the replica that has answered last; nil if that was another node
-	trees   map[store.CollectionID]*readEntry
+	ctx      context.Context
+	cluster  Cluster
+	throttle *timing.Throttle        // nil on the coordinator
+	synced   map[uint32]error        // groups of which a read index was requested, with its failure
+	local    map[uint32]*group.Group // the replica that has answered last; nil if that was another node
+	trees    map[store.CollectionID]*readEntry
 
 	// shardMap places all keys of the workspace, even if a newer map arrives. used are the slots that it was asked for.
 	shardMap *shard.Map
@@ -100,7 +101,7 @@ func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, t *t
 	p.groups = s
 	requests := make(map[uint32]*readRequest)
 	if t == nil {
-		p.copiedByReads = &r.copiedByReads
+		p.copiedByReads, s.throttle = &r.copiedByReads, r.Throttle
 	} else {
 		for id := range t.locks {
 			requests[id] = new(readRequest)
@@ -217,6 +218,7 @@ func (s *groupSet) readAll(requests map[uint32]*readRequest) map[uint32]*readRes
 	}
 	switch {
 	case searches || mayWait && s.tx == nil: // the time of a search depends on the size of the group
+		defer s.throttle.Wait()
 		return inParallel(requests, s.read)
 	case mayWait:
 		return callGroups(s.tx, requests, keys*limits.KeyOverhead, func(id uint32, r *readRequest) (*readResponse, bool) {

@@ -54,6 +54,8 @@ type Job func(*Workspace) (kv.Reply, error)
 type Options struct {
 	Router *routing.Router
 	Hurry  timing.Hurry
+	// Throttle is passed by the jobs that a read index wakes together; it may be nil.
+	Throttle *timing.Throttle
 	limits.Sizes
 	// OnReply is called for statistics with the reply of each completed job, and the time at which it arrived.
 	OnReply func(group uint32, write bool, r *kv.Reply, start time.Time)
@@ -206,6 +208,7 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 				return routing.ErrorOf(err).Reply()
 			}
 		}
+		r.Throttle.Wait()
 		x, n, err := r.runInWorkspace(index, b.slot, b.jobs)
 		if n > 0 {
 			r.keepFirst(b, n)

@@ -45,6 +45,7 @@ func (r *Runner) read(g routing.Group, slot uint16, run Job, copied *atomic.Int6
 		if err := g.ReadIndex(r.ctx, group.Linearizable); err != nil {
 			return routing.ErrorOf(err).Reply(), false
 		}
+		r.Throttle.Wait()
 		on := newReadWorkspace(g, r.workspaceSlot(slot), r.MaxValue)
 		on.maxSize, on.copiedByReads = r.CommandLimit(), copied
 		if snapshot {

@@ -207,19 +207,12 @@ func (c *Ctx) ResolveStreamIDs(a [][]byte) [][]byte {
 	return a
 }
 
-// Undelivered returns a key at which XREADGROUP would find entries, and the number of such commands that they suffice
-// for. A command that would fail counts as one.
-func (c *Ctx) Undelivered(a [][]byte) (key []byte, commands int) {
-	o, all, err := c.parseStreamReads(a)
+// Undelivered returns the number of entries that a consumer group has yet to get, if the group exists.
+func (c *Ctx) Undelivered(key, group []byte) (entries int, found bool) {
+	s, err := c.stream(key)
 	if err != "" {
-		return nil, 1
+		return 0, false
 	}
-	for _, r := range all {
-		if n := int64(r.Len() - r.CountUpTo(r.after)); n > 0 && o.Count > 0 {
-			return r.key, int((n-1)/o.Count + 1)
-		} else if n > 0 {
-			return r.key, 1
-		}
-	}
-	return nil, 0
+	g, found := s.Group(group)
+	return s.Len() - s.CountUpTo(g.Last), found
 }

@@ -100,8 +100,8 @@ type Watch struct {
 	begun   bool         // the first position has been delivered
 	// OnClose, if set, is called by Close.
 	OnClose func()
-	// Limiter is shared by all watches of a node, because one change wakes them all.
-	Limiter timing.Semaphore
+	// Throttle is shared by all watches of a node, because one change wakes them all.
+	Throttle *timing.Throttle
 }
 
 // Bounds of a watch.
@@ -351,10 +351,7 @@ func (w *Watch) Next(ctx context.Context, timeout time.Duration) (Batch, error) 
 
 // read returns the new changes in all Logs, and advances the position past them.
 func (w *Watch) read(ctx context.Context) (out []kv.Change, err error) {
-	if err := w.Limiter.Acquire(ctx); err != nil {
-		return nil, err
-	}
-	defer w.Limiter.Release()
+	w.Throttle.Wait()
 	w.blocked = false
 	for _, id := range w.host.Groups() {
 		if _, known := w.at[id]; !known {
@@ -428,14 +425,12 @@ func (w *Watch) readGroup(ctx context.Context, b *batch, id uint32, until Offset
 	return false, nil
 }
 
-// backfill extends a group's Log back to the watch's offset. It releases the Limiter during the RPCs.
+// backfill extends a group's Log back to the watch's offset.
 func (w *Watch) backfill(ctx context.Context, id uint32, g Group) error {
-	w.Limiter.Release()
 	err := enableLog(ctx, g)
 	if err == nil {
 		err = w.host.Backfill(ctx, id, w.at[id])
 	}
-	_ = w.Limiter.Acquire(context.WithoutCancel(ctx)) // read releases it
 	return err
 }
 

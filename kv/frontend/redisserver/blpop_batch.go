@@ -1,0 +1,255 @@
+package redisserver
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/acl"
+	"raftkv/kv/frontend/blocking"
+	"raftkv/kv/frontend/limits"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/timing"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/execute"
+	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/group"
+	"raftkv/kv/security/access"
+	"raftkv/shard"
+)
+
+// This file runs on the owner of a wait queue (package blocking), and sends the pops of its first waiters. Invariants:
+//
+//   - The pops of a batch enter the log in the order of the queue, each under the rights and the fence of its connection.
+//   - A pop is sent again only after nil or a definite error. UNCERTAIN ends its wait.
+//   - The clients' goroutines run meanwhile. So the owner uses only the constant and atomic fields of a conn, and its socket and
+//     the command's arguments only while the waiter is claimed.
+
+// ServeQueue implements blocking.Command.
+func (w *waiter) ServeQueue(round *blocking.Round) {
+	s := w.conn.server
+	if s.pause.Holds(w.Spec) {
+		round.PollAfter(remotePollInterval)
+		return
+	}
+	if w.isRemote(round.Key) {
+		defer round.PollAfter(remotePollInterval)
+	}
+	b := popBatch{server: s, round: round, began: time.Now()}
+	own, err := w.confirmedSupply(round.Key)
+	if err != "" {
+		own = blocking.Supply{Elements: math.MaxInt64} // the error concerns all waiters
+	}
+	count := func(key string) blocking.Supply { return supplyIn(s.replicaOf(key), w.WaitClass, key) }
+	for _, claimed := range round.Claim(own, count) {
+		b.waiters = append(b.waiters, claimed.Command.(*waiter))
+	}
+	b.refuse(func(*waiter) kv.ReplyError { return err })
+	b.send()
+	if b.retries {
+		timing.Pause(s.ctx, routing.PollInterval)
+	}
+}
+
+// replicaOf returns this node's replica of a key's group, or nil.
+func (f *endpoint) replicaOf(key string) routing.Group {
+	return f.node.Route(shard.Slot([]byte(key))).Group
+}
+
+// supplyIn counts the elements that a replica, which may be nil, has for a class of waiters.
+func supplyIn(g routing.Group, class blocking.WaitClass, key string) (supply blocking.Supply) {
+	if g != nil {
+		g.View(func(st *store.Store) {
+			x, key := &execute.Ctx{Store: st}, []byte(key)
+			supply.Elements = countElements(x, class, key)
+			if it, found := st.Get(key); found && supply.Elements > 1 {
+				supply.BytesEach = x.MemoryUsage(key, it) / int64(max(x.Len(key, class.Kind), 1))
+			}
+		})
+	}
+	return supply
+}
+
+// countElements returns the number of elements that pops of a class would find. A consumer group that does not exist has
+// unlimited ones, so that all its waiters get their error.
+func countElements(x *execute.Ctx, class blocking.WaitClass, key []byte) int64 {
+	if class.Kind != store.Stream {
+		return int64(x.Len(key, class.Kind))
+	}
+	if n, found := x.Undelivered(key, []byte(class.Group)); found {
+		return int64(n)
+	}
+	return math.MaxInt64
+}
+
+// confirmedSupply counts the elements of the queue's own key, after a read index if pops need one.
+func (w *waiter) confirmedSupply(key string) (blocking.Supply, kv.ReplyError) {
+	if w.isRemote(key) {
+		counts, err := w.batchConn().countAcross(w.WaitClass, [][]byte{[]byte(key)})
+		if err != "" {
+			return blocking.Supply{}, err
+		}
+		return blocking.Supply{Elements: max(counts[0], 0)}, ""
+	}
+	g := w.conn.replicaOf(key)
+	if g == nil { // the head gets its redirect, or tries again
+		return blocking.Supply{Elements: 1}, ""
+	}
+	supply := supplyIn(g, w.WaitClass, key)
+	if supply.Elements == 0 || g.Serving() {
+		return supply, ""
+	}
+	// A follower that is cut off may show an element that is gone. Its pop would arrive late, and lose a newer one.
+	if err := routing.WithoutFence(g).ReadIndex(w.conn.server.ctx, group.Linearizable); err != nil {
+		return supply, routing.ErrorOf(err)
+	}
+	return supplyIn(g, w.WaitClass, key), ""
+}
+
+// popBatch has the claimed waiters of a round whose pops are yet to be sent.
+type popBatch struct {
+	server  *Server
+	round   *blocking.Round
+	began   time.Time
+	waiters []*waiter
+	retries bool // a waiter keeps its position after an error
+}
+
+// refuse removes the waiters for which check returns an error. If such a waiter keeps its position, the later ones must not pass it.
+func (b *popBatch) refuse(check func(*waiter) kv.ReplyError) {
+	held := false
+	b.waiters = slices.DeleteFunc(b.waiters, func(w *waiter) bool {
+		err := check(w)
+		if err != "" && !b.setResult(w, err.Reply()) {
+			held = true
+		}
+		return err != "" || held
+	})
+}
+
+// setResult reports whether the result of a pop ends the wait. Errors of a handover do so only after routing.HandoverTimeout, and
+// BUSY never does for a blocked client, which has a timeout of its own.
+func (b *popBatch) setResult(w *waiter, r kv.Reply) (final bool) {
+	if r.Kind == kv.Nil || r.Kind == kv.NilArray {
+		w.failingFor = 0
+		return false
+	}
+	busy := r.Kind == kv.Error && kv.ReplyError(r.Str).Code() == kv.ErrBusy.Code()
+	if busy || routing.Retryable(&r) {
+		if !busy || !w.Blocked() {
+			w.failingFor += time.Since(b.began) + routing.PollInterval
+		}
+		if w.failingFor < routing.HandoverTimeout && b.server.ctx.Err() == nil {
+			b.retries = true
+			return false
+		}
+	}
+	b.round.Finish(&w.Waiter, r)
+	return true
+}
+
+// send sends the pops of the first waiters that take the same path. The others stay for the next round.
+func (b *popBatch) send() {
+	if end := slices.IndexFunc(b.waiters, func(w *waiter) bool { return w.across != b.waiters[0].across }); end > 0 {
+		b.waiters = b.waiters[:end]
+	}
+	var keys [][]byte
+	for _, w := range b.waiters {
+		keys = append(keys, w.Keys...)
+	}
+	locked := b.server.txns.WaitForLocks(keys)
+	b.refuse(func(*waiter) kv.ReplyError { return locked })
+	var confirmations sync.WaitGroup
+	for _, w := range b.waiters {
+		if w.conn.proxy != nil {
+			confirmations.Go(func() { w.unconfirmed = !w.conn.confirmProxied() })
+		}
+	}
+	confirmations.Wait()
+	b.refuse((*waiter).checkClient)
+	switch {
+	case len(b.waiters) == 0:
+	case b.waiters[0].across:
+		b.sendAcross()
+	default:
+		b.propose()
+	}
+}
+
+// confirmProxied asks the node of a proxied client whether it is still connected. Other clients need no confirmation.
+func (c *conn) confirmProxied() bool {
+	p := c.proxy
+	return p == nil || p.fence == nil || p.fence.Confirm(p.ctx, p.request.Waiter)
+}
+
+// checkClient returns an error if the client has disconnected, or has lost the right to its command.
+func (w *waiter) checkClient() kv.ReplyError {
+	if w.unconfirmed || w.conn.left() {
+		return routing.ErrUndelivered
+	}
+	return w.conn.recheckAccess(w.Parsed)
+}
+
+// recheckAccess returns an error if the user has lost the right to run a command while it waited. It is safe for concurrent use.
+func (c *conn) recheckAccess(cmd command.Parsed) kv.ReplyError {
+	user := c.User()
+	if user == nil {
+		return errNoUser
+	}
+	user, err := c.server.opts.Access.Revalidate(user)
+	switch {
+	case errors.Is(err, access.ErrUsersStale):
+		return kv.Down(err)
+	case err != nil:
+		c.expired.Store(true)
+		return errNoUser
+	}
+	if reason, object := acl.Denies(user, cmd); reason != "" {
+		return c.server.acl.Denied(user, acl.TopLevel, reason, object, c.Remote.String())
+	}
+	return ""
+}
+
+// propose sends pops on one group. Each has a proposal of its own, whose connection and fence are checked once more when it leaves
+// this node. The proposals are queued together, so no push comes between them.
+func (b *popBatch) propose() {
+	var g routing.Group
+	b.refuse(func(w *waiter) kv.ReplyError {
+		route := w.conn.node.Route(w.Slot)
+		switch {
+		case route.Moving || route.Leader && g != nil && g.ID() != route.Group.ID():
+			return kv.ErrUnserved
+		case !route.Leader || w.conn.divided(w.Slot):
+			return w.conn.router.Redirect(route, w.Slot)
+		}
+		g = routing.WithoutFence(route.Group)
+		return tooEarly(g, w.Parsed, true)
+	})
+	if len(b.waiters) == 0 {
+		return
+	}
+	proposals := make([]*group.Proposal, len(b.waiters))
+	for i, w := range b.waiters {
+		p := group.NewProposal()
+		p.Author, p.Valid, p.Answered = w.author, w.conn.mayStillPop, w.answered
+		p.Weight = limits.Cost{}.With(g, w.Parsed, b.server.opts.MaxValue).Weight()
+		p.Add(w.raw)
+		proposals[i] = p
+	}
+	g.Propose(proposals...)
+	for i, w := range b.waiters {
+		p := proposals[i]
+		p.Wait()
+		w.answered = p.Answered
+		routing.CountWrite(g, w.Slot, len(w.raw), &p.Replies[0])
+		b.setResult(w, p.Replies[0])
+	}
+}
+
+// mayStillPop is the group.Proposal.Valid of a blocking pop.
+func (c *conn) mayStillPop() bool {
+	return !c.left() && (c.proxy == nil || c.proxy.fence == nil || c.proxy.fence.Valid())
+}

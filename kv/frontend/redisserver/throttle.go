@@ -1,0 +1,32 @@
+package redisserver
+
+import (
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/redis/command"
+)
+
+// Clients' goroutines pass a timing.Throttle wherever thousands may become runnable together, so that Raft never waits behind them:
+//
+//	Server.admission   before each command
+//	Server.resumption  after a wait for a read index or an element, and before a write to the socket
+//
+// The queues are separate so that a crowd of new commands does not delay those that hold locks or have their replies. An event loop
+// is a single goroutine, and needs neither. Nor do the coordinator and the owners of wait queues, which work for many clients.
+
+// AdmissionTimeout is the wait after which a command on data is refused. Refusing is cheap, so the queue then shrinks quickly.
+const AdmissionTimeout = 5 * time.Second
+
+const errOverloaded kv.ReplyError = "BUSY the command has waited for a processor for 5 seconds; nothing was done, try again"
+
+// awaitAdmission waits until a command may run, and returns an error if that has taken too long.
+func (c *conn) awaitAdmission(spec *command.Spec, args [][]byte) kv.ReplyError {
+	if c.inline || spec.Name == "script" && len(args) > 1 && command.Is(args[1], "kill") {
+		return ""
+	}
+	if c.server.admission.Wait() > AdmissionTimeout && (spec.OnStore || spec.Scripts()) && !spec.Blocks() {
+		return errOverloaded
+	}
+	return ""
+}
