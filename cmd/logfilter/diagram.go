@@ -51,7 +51,7 @@ func (o *options) draw(ctx context.Context, w io.Writer, logs []source.Stream, o
 		}
 		return is
 	}}
-	drawn.Leader = o.wording
+	drawn.Leader, opts.OldestFirst = o.wording, true
 	opts.Filter = &filter.Filter{Since: math.MinInt64, Until: math.MaxInt64, Skew: chosen.Skew}
 	read := func() error {
 		c, clocks, all, beside = diagram.NewCollector(drawn), skew.New(), 0, 0

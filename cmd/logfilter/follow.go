@@ -183,7 +183,14 @@ func each(ctx context.Context, logs []source.Stream, opts scan.Options, fn func(
 func merged(ctx context.Context, logs []source.Stream, opts scan.Options, fn func(*scan.Scan, *event.Event) bool) (*scan.Scan, error) {
 	search := scan.Start(ctx, logs, opts)
 	defer search.Close()
-	merge.Merge(search.Logs(), func(e *event.Event) bool { return fn(search, e) })
+	ordered := make([]merge.Log, len(logs))
+	for i, log := range search.Logs() {
+		ordered[i] = log
+		if opts.OldestFirst {
+			ordered[i] = merge.OldestFirst(log)
+		}
+	}
+	merge.Merge(ordered, func(e *event.Event) bool { return fn(search, e) })
 	errs := []error{checkInterrupted(ctx, logs)}
 	for _, log := range search.Logs() {
 		if ctx.Err() == nil {

@@ -79,7 +79,7 @@ func (o *options) answer(ctx context.Context, args []string, std streams) error 
 	if o.context > 0 {
 		story.context = merge.NewContext(o.context)
 	}
-	scanning := scan.Options{Filter: f, Format: o.format, All: o.context > 0, Stdin: std.in}
+	scanning := scan.Options{Filter: f, Format: o.format, All: o.context > 0, Stdin: std.in, OldestFirst: o.timeline || o.why}
 	scanning.Batch = o.timeline || o.why || o.count || o.stat || o.last > 0
 	if o.follow {
 		story.lines, err = scan.Follow(ctx, scan.Following{Options: scanning, Find: func() ([]source.Stream, error) { return o.logs(args) }}, story)

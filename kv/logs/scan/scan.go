@@ -26,6 +26,8 @@ type Options struct {
 	// All lets every line in the filter's time through; Event.Context is set on
 	// those that it does not keep.
 	All bool
+	// OldestFirst asks the caller that merges the logs to apply merge.OldestFirst to each.
+	OldestFirst bool
 	// Batch says that nothing is shown before the end, so that the first lines of a pipe may wait for any time.
 	Batch bool
 	// DetectionDelay is how long they wait otherwise. 0 means a second, which covers the first election of a lab.
