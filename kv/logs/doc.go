@@ -6,7 +6,7 @@
 // scan does all that on all cores, and follows growing files; merge orders the events of several
 // logs by time; show prints them. The views reign (--timeline), why (--why), way (--trace) and
 // diagram (--diagram) explain events. message parses the trace of RPCs, and skew finds wrong clocks.
-// gotest recognises the lines of `go test`.
+// gotest recognises the lines of `go test`, and suggest proposes a --leader.
 //
 // # Rules
 //
@@ -14,7 +14,8 @@
 //     it may be an error. Indented lines and stacks belong to the line before them. A line above
 //     4 MiB is cut.
 //   - If you filter by level or time and a line has none, logfilter shows the line and marks it.
-//   - A log keeps its order. merge compares only the first waiting line of each log.
+//   - A log keeps its order. merge compares only the first waiting line of each log. Only --timeline,
+//     --why and --diagram reverse a log whose newest line comes first.
 //   - The prefilter on raw bytes (filter/bytes.go) may have false positives, never false negatives.
 //   - A view claims only what lines prove, and shows these lines. Nearness in time proves
 //     nothing, so an injected fault is never given as a cause.

@@ -12,6 +12,10 @@ var (
 	// message is the first line of t.Fatalf or t.Logf.
 	message = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
 	failure = regexp.MustCompile(`^(?:\s*--- FAIL: |Fatal: |WARNING: DATA RACE|panic: test timed out|apply error: |FAIL\s.*failed\])`)
+	// These match the further lines of a race report, and those of a panic before and in its first stack.
+	raceLine  = regexp.MustCompile(`^(?:$|\s|(?:Previous|Read|Write|Atomic|Goroutine|Location|Mutex) .*:$)`)
+	panicLine = regexp.MustCompile(`^(?:$|\s|\[signal |running tests:|goroutine \d)`)
+	stackLine = regexp.MustCompile(`^(?:\s|created by |\S+\(.*\)$)`)
 )
 
 // firstBytes has each byte with which a match of title, verdict or failure can begin. Most lines need no expression.
@@ -41,14 +45,23 @@ type Reader struct {
 	ended    bool    // the last test has its verdict
 	messages []Line  // with -v they precede the verdict, which decides whether they are failures
 	block    *[]Line // that indented lines continue
-	previous []byte
+	previous string
+	report   *regexp.Regexp // the further lines of the race report or panic that is being read, or nil
+	wrapper  wrapper
 }
 
 // Marked reports whether the log is known to be the output of tests.
 func (r *Reader) Marked() bool { return r.marked }
 
-// Read takes the next line, whose text is raw without a time. It returns the test of that line, and whether the tester has written it.
-func (r *Reader) Read(number int, text string, raw []byte) (t *Test, tester bool) {
+// Read takes the next line, and its message without the head. It returns the test of that line, and whether the tester has written it.
+func (r *Reader) Read(number int, raw, msg string) (t *Test, tester bool) {
+	text, whole := r.wrapper.unwrap(raw)
+	if !whole && len(r.Tests) > 0 {
+		return r.last(), false
+	}
+	if msg != "" && strings.Contains(firstBytes, msg[:1]) && !isMarker(text) && strings.HasSuffix(raw, msg) && isMarker(msg) {
+		text = msg // behind a logger's time
+	}
 	line := Line{number, strings.TrimRight(text, " \t")}
 	indented := strings.HasPrefix(text, " ") || strings.HasPrefix(text, "\t")
 	var name []string
@@ -62,13 +75,26 @@ func (r *Reader) Read(number int, text string, raw []byte) (t *Test, tester bool
 	}
 	t, tester = r.last(), true
 	t.Last = number
+	if name != nil || ends || strings.HasPrefix(text, "==========") || r.report == stackLine && line.Text == "" {
+		r.report = nil
+	}
 	switch {
+	case r.report != nil && r.report.MatchString(line.Text): // lines of servers may come in between
+		r.block = &t.Failure
+		if strings.HasPrefix(text, "goroutine ") {
+			r.report = stackLine
+		}
 	case name != nil:
 		t.Title, r.block = strings.Clone(name[1]+name[2]), nil
-	case fails, r.marked && (strings.HasPrefix(text, "panic: ") || strings.HasPrefix(text, "fatal error: ")):
+	case fails, r.marked && isPanic(text):
 		t.Failure, r.messages, r.block = append(t.Failure, r.messages...), nil, &t.Failure
+		if strings.HasPrefix(text, raceTitle) {
+			r.report = raceLine
+		} else if isPanic(text) {
+			r.report = panicLine
+		}
 	case strings.HasPrefix(text, "exit status ") && r.marked && !r.ended && len(t.Failure) == 0: // log.Fatal
-		t.Failure, r.block = append(t.Failure, Line{number - 1, string(r.previous)}), &t.Failure
+		t.Failure, r.block = append(t.Failure, Line{number - 1, r.previous}), &t.Failure
 	case ends:
 		if r.block = nil; strings.Contains(text, "--- ") {
 			r.messages = nil
@@ -79,12 +105,22 @@ func (r *Reader) Read(number int, text string, raw []byte) (t *Test, tester bool
 	default:
 		r.block, tester = nil, false
 	}
-	if r.block != nil {
+	if r.block != nil && line.Text != "" {
 		*r.block = append(*r.block, Line{number, strings.Clone(line.Text)})
 	}
 	ends = ends && !strings.HasPrefix(text, "exit status ") // go run prints that, too
-	r.marked, r.ended, r.previous = r.marked || ends || name != nil, r.ended || ends, raw
+	r.marked, r.ended, r.previous = r.marked || ends || name != nil, r.ended || ends, text
 	return t, tester
+}
+
+const raceTitle = "WARNING: DATA RACE"
+
+func isPanic(text string) bool {
+	return strings.HasPrefix(text, "panic: ") || strings.HasPrefix(text, "fatal error: ")
+}
+
+func isMarker(text string) bool {
+	return title.MatchString(text) || verdict.MatchString(text) || failure.MatchString(text) || isPanic(text)
 }
 
 func (r *Reader) last() *Test { return r.Tests[len(r.Tests)-1] }

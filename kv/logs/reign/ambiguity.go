@@ -18,6 +18,12 @@ type Ambiguity struct {
 	conflict       int // the index of the first reign that does not fit, or 0
 }
 
+// Conflict is a pair of victories that cannot both be true of one group in one run.
+type Conflict struct {
+	Text   string
+	Reigns [2]Reign
+}
+
 // GroupFlags are the flags that tell groups apart.
 const GroupFlags = "--field group=NAME, or --pattern with {group}"
 
@@ -84,7 +90,7 @@ func (g *Group) checkRules() {
 			return
 		}
 	}
-	const advice = "These are several groups or runs, or clocks differ, or Raft's rules were broken. To tell groups apart: " + GroupFlags
+	const advice = "These are several groups or runs, or clocks differ, or the lines conflict. To tell groups apart: " + GroupFlags
 	leaders := make(map[uint64]Reign)
 	previous := make(map[string]Reign)
 	for i, x := range g.Reigns {
@@ -111,7 +117,10 @@ func (g *Group) checkRules() {
 			return
 		}
 		if broken != "" {
-			g.Violations = append(g.Violations, fmt.Sprintf("%s (lines %d and %d)", broken, other.Number, x.Number))
+			if x.inferred || other.inferred {
+				broken += " (with terms from earlier lines)"
+			}
+			g.Conflicts = append(g.Conflicts, Conflict{"two lines say that " + broken, [2]Reign{other, x}})
 		}
 		leaders[x.Term], previous[of] = x, x
 	}

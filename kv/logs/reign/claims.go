@@ -19,6 +19,7 @@ type claim struct {
 	line           Evidence
 	time           int64
 	stream, number int
+	custom         bool // it matches the user's wording
 	given          bool // the node is that of the user's wording
 	term           event.Number
 	// mentioned is the highest term in the lines of its server since that server's last claim.
@@ -32,19 +33,19 @@ func (r *Reader) noteClaim(e *event.Event) {
 	e = r.joinWrapped(e)
 	key := replicaKey{e.Node, e.Group.Value}
 	s := statementOf(e)
-	if s.state == "" && !r.wordingKnown || s.state == Leads {
-		r.likely.note(e, s.state == Leads, e.Shared || r.logs[e.Stream].tester.Marked())
+	if r.OnMention != nil && (s.loose || !r.wordingKnown || s.state == Leads) {
+		r.noteMention(e, s)
 	}
 	var fields map[string]string
 	if r.wording != nil {
 		var own statement
-		own, fields = r.wording.match(e)
+		own, fields = r.wording.match(plain(e.Msg), plain(string(e.Raw)))
 		if own.state == Leads || s.state == Leads {
 			s = own
 		}
 	}
 	if s.state == "" {
-		if e.Shared && !e.Anonymous && e.Term.Value > r.mentioned[key] {
+		if !e.Anonymous && e.Term.Value > r.mentioned[key] {
 			r.mentioned[replicaKey{strings.Clone(e.Node), key.group}] = e.Term.Value
 		}
 		return
@@ -90,6 +91,7 @@ func (r *Reader) joinWrapped(e *event.Event) *event.Event {
 
 // takeFields applies the fields of the user's wording.
 func (c *claim) takeFields(fields map[string]string) {
+	c.custom = fields != nil
 	if term, err := strconv.ParseUint(fields["term"], 10, 64); err == nil {
 		c.term = event.Number{Value: term, Set: true}
 	}
@@ -169,15 +171,23 @@ func (n *nodeResolver) owns(log string) bool {
 	return n.owners[log[len(strings.TrimRight(log, "0123456789")):]] == log
 }
 
-// claimed returns the reigns that claims tell of. If a node logs what hashicorp/raft says, only that counts.
-func (r *Reader) claimed() []Reign {
-	exact := make(map[string]bool)
+// Victories returns the lines of other programs that count as victories.
+func (r *Reader) Victories() (all []Evidence) {
 	for _, x := range r.reigns {
-		exact[x.Node] = true
+		if !x.raft.native {
+			all = append(all, x.Proof)
+		}
 	}
-	for key := range r.terms {
-		exact[key.node] = true
+	for _, c := range r.claims {
+		if c.state == Leads && !r.exact[c.node] {
+			all = append(all, c.line)
+		}
 	}
+	return all
+}
+
+// claimed returns the reigns that claims tell of.
+func (r *Reader) claimed() []Reign {
 	for i := range r.claims {
 		r.claims[i].story = r.resolve(r.claims[i].story)
 	}
@@ -188,7 +198,7 @@ func (r *Reader) claimed() []Reign {
 		p.early = p.early || c.state == Campaigns && c.term.Set && c.term.Value == 0
 	}
 	for _, c := range r.claims {
-		if !exact[c.node] {
+		if !r.exact[c.node] {
 			p.apply(c, member{c.story, names.node(c)})
 		}
 	}
@@ -219,29 +229,40 @@ func (p *replay) apply(c claim, m member) {
 }
 
 func (p *replay) end(m member, c claim) {
-	if i, leads := p.open[m]; leads {
+	if i, leads := p.open[m]; leads && c.time >= p.reigns[i].From {
 		p.reigns[i].To, p.reigns[i].Ended, p.reigns[i].endNumber = c.time, true, c.number
 		delete(p.open, m)
 	}
+}
+
+// reelectedBy reports whether a further victory of the leader is a new election, though the lines have no terms to compare. The same
+// announcement is one, unless the server logs its terms or its candidacies, and has logged no new one.
+func (x *Reign) reelectedBy(c claim) bool {
+	again := c.stream == x.Proof.Stream && Shape(c.line.Text) == Shape(x.Proof.Text)
+	return again && (x.mentioned > 0 && c.mentioned > x.mentioned || x.mentioned == 0 && !x.campaigned && !c.status)
 }
 
 func (p *replay) lead(c claim, m member) {
 	asked, candidate := p.asked[m]
 	delete(p.asked, m)
 	term := c.term.Value
-	if term == 0 && candidate && (!p.early || c.mentioned > asked) {
-		term = max(asked, c.mentioned)
+	if term == 0 && candidate && !p.early {
+		term = asked
+	}
+	if c.term.Value == 0 && candidate && c.shared && c.mentioned > asked {
+		term = c.mentioned
 	}
 	if i, leads := p.open[m]; leads && !candidate {
 		x := &p.reigns[i]
-		if term != 0 && term == x.Term || (term == 0 || x.Term == 0) && (c.status || p.newest[m.story] == i) {
-			x.Term = max(x.Term, term) // it says so again
+		if term != 0 && term == x.Term || (term == 0 || x.Term == 0) && (c.status && !c.custom || p.newest[m.story] == i) && !x.reelectedBy(c) {
+			x.Term, x.mentioned = max(x.Term, term), max(x.mentioned, term, c.mentioned) // it says so again
 			return
 		}
 	}
 	x := Reign{
 		Group: m.story.group.Value, Node: m.node, Term: term, From: c.time, Proof: c.line, Untimed: !c.timed,
 		story: m.story, shared: c.shared, Number: c.number,
+		mentioned: max(term, c.mentioned), campaigned: candidate, inferred: term != c.term.Value,
 	}
 	switch {
 	case m.node == "" && c.source.unattributed && !c.anonymous:

@@ -51,11 +51,7 @@ func (r *Reader) noteLine(e *event.Event, native bool) (tester bool) {
 	if log.number++; native {
 		return false
 	}
-	text := e.Msg
-	if !e.HasTime {
-		text = string(e.Raw)
-	}
-	now, tester := log.tester.Read(log.number, withoutColours(text), e.Raw)
+	now, tester := log.tester.Read(log.number, withoutColours(string(e.Raw)), e.Msg)
 	t := log.test
 	// Goroutines log slightly out of order, but no line is late by half of a run.
 	restarted := t != nil && e.HasTime && event.Relative(e.Time) && e.Shared && e.Time < t.to/2 && t.to-e.Time > int64(time.Second)

@@ -1,7 +1,9 @@
 package reign
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"raftkv/kv/logs/event"
@@ -52,12 +54,30 @@ func wording(expr string) *regexp.Regexp { return regexp.MustCompile(`(?i)` + ex
 var (
 	// name is a node behind a role, as in etcd's "2 elected leader 1 at term 3".
 	name = wording(`^[ :=]+(?:[a-z]*\d|[0-9a-f]{8}|(?:from|to|is) +[a-z]*\d)`)
+	// otherLeader is a server behind the role, as in "elected leader [2]" and "became leader: S2".
+	otherLeader = wording(`^(?:[ :=\[({>-]+(?:s|n|node|server|peer)?[ -]?\d+[\])}]?(?:$|[,.]| (?:at|in|for|term))| for (?:s|server |node )\d)`)
 	// target is what follows the direction of a message, as in "Leader -> Follower 2".
 	target = wording(`^\W*(?:s?\d|append|heartbeat|request|reply|snapshot|install)`)
 	// notYet are the words before a change that has not come about: "failed to become leader", "S0 may become leader".
 	notYet = wording(`(?:\b(?:to|not|cannot|never|may|might|can|could|would|should|will|must|if|before|until|unless|whether|try|no)|n't|未|没有?|不能|无法)\s*$`)
 	// failed are the words behind such a change.
 	failed = wording(`^\s*(?:\?|[:=]\s*false|fail)`)
+	// hedged are words that make a victory anywhere in their line uncertain, past, or that of another server.
+	hedged = wording(`\b(?:not|cannot|never|no longer|nobody|if|when|once|unless|until|whether|but|may|might|would|could|should|` +
+		`already|almost|still|ago|another|someone|down|stale|(?:fail|abort|ignor|reject|refus|den[iy]|cancel|skip|resign|expect)(?:s|e|es|ed|ing)?|` +
+		`pre.?(?:vote|election|candidate)|(?:to|before|will|can|must) (?:be|win)(?:com\w+)?)\b|n't|\?|leader\W{1,3}(?:false|no)\b|` +
+		`[未没不想]|无法|失败|如果|尝试|等待|可能|其他`)
+	// notWinning are the verbs that lead to the other roles, or whose object may be another server: "switch to the new leader".
+	notWinning = wording(`^(?:revert|demot|step|fall|go|went|fell|(?:state|role) is|bec[ao]m[a-z]*_?leader|(?:chang|switch)\w* leader|` +
+		`elect(?:s|ing)? leader|(?:elect\w*|(?:turn|chang|switch)\w*(?: to)?) (?:a |the |new )+leader)`)
+	// phraseEnd may follow a victory. Other words continue the role, as in "entering leader election", or name another server.
+	phraseEnd = wording(`^(?: (?:state|role|mode|now|again|success\w*))*['"]?(?:\s*$|\s*[^\w\s'’:=-]|\s*[:=-]+(?:\s|$|[=>-])|\W+\w+ ?[:=]|` +
+		`\W+(?:(?:at|in|for|of|on|with|after|and|because|since|due|by \w+ing|from \W?(?:candidate|follower))\b|(?:cur\w* ?|new )?term|t\d))`)
+	// clauseStart ends the text that does not belong to the clause of the verb.
+	clauseStart = wording(`^.*(?:[,;!|，]|[:.] |[-=]>|[ -]- |\b(?:and|so|then)\b)`)
+	// labels are tags in brackets, pairs, names of functions and servers, and numbers.
+	labels = regexp.MustCompile(`\[[^\]]*\]|\([^)]*\)|\{[^}]*\}|^[^\[({]*[\])}]|(?i:node|server) (?:at|\w)\b|\w*[^sd\W] #?\d+ *$|` +
+		`\S*(?:[\d=:_.]|\w[A-Z])\S*`)
 	// sent are the words before "from leader to follower" if that is the direction of a message.
 	sent = wording(`\b(?:sen[dt]\w*|forward\w*|replicat\w*|heartbeats?|entries|rpc|reply|snapshot)\b[^,;:]*$`)
 )
@@ -70,6 +90,7 @@ type statement struct {
 	state  string // "" if it says nothing
 	before string // the text before the verb
 	status bool
+	loose  bool // it has the words of a victory, but does not clearly state one
 }
 
 // State returns the state that a node says it is in now: Leads, Campaigns or StepsDown. It
@@ -87,9 +108,15 @@ func statementOf(e *event.Event) statement {
 		return statement{}
 	}
 	s := readStatement(plain(e.Msg))
-	if own, named := serverOf(e.Node); named {
-		if who := subjectOf(s.before); who.server && who.name != own {
+	if own, named := serverOf(e.Node); named && s.state != "" {
+		who := subjectOf(s.before)
+		if who.server && who.name != own {
 			return statement{} // it tells of another one
+		}
+		_, number := serverOf("S" + who.name)
+		other := number && strings.HasSuffix(" "+s.before, " "+who.name+" ") || cmp.Or(format.Server(s.before), own) != own
+		if s.state == Leads && who.name != own && other {
+			return statement{loose: true}
 		}
 	}
 	return s
@@ -110,7 +137,7 @@ func withoutColours(msg string) string {
 	return msg
 }
 
-func readStatement(msg string) statement {
+func readStatement(msg string) (s statement) {
 	lower := strings.ToLower(msg)
 	if !hasAny(lower, "leader|candidate|follower|election| down") {
 		return statement{}
@@ -138,9 +165,35 @@ func readStatement(msg string) statement {
 		if old != "" && (sent.MatchString(before) || now == "leader" && old != "candidate" && !mentionsState(before)) {
 			continue
 		}
-		return statement{w.state + map[string]string{"leader": Leads, "candidate": Campaigns, "follower": StepsDown}[now], before, w.status}
+		state := w.state + map[string]string{"leader": Leads, "candidate": Campaigns, "follower": StepsDown}[now]
+		if state != Leads || old != "leader" && clearVictory(msg, at[0], at[1]) && (!w.status || !hasAny(lower, "higher|request|reply|append")) {
+			return statement{state: state, before: before, status: w.status}
+		}
+		s.loose = old != "leader"
 	}
-	return statement{}
+	return s
+}
+
+// clearVictory reports whether msg[from:to] is a whole clause but for its subject. Any unknown word may change its meaning.
+func clearVictory(msg string, from, to int) bool {
+	clause := labels.ReplaceAllString(noise.ReplaceAllString(clauseStart.ReplaceAllString(msg[:from], ""), " "), " ")
+	unknown := func(word string) bool { return !filler.MatchString(word) && !format.NamesServer(word) }
+	return !slices.ContainsFunc(words.FindAllString(clause, -1), unknown) && !hedged.MatchString(msg) &&
+		!notWinning.MatchString(msg[from:to]) && phraseEnd.MatchString(msg[to:]) && !otherLeader.MatchString(msg[to:])
+}
+
+// Hedged reports whether a text has a word that makes a victory uncertain.
+func Hedged(text string) bool { return hedged.MatchString(text) }
+
+var (
+	upToLeader = wording(`^.*(?:leader\w*|elected|\bw[oi]ns?\b)`)
+	plainWord  = regexp.MustCompile(`\b[A-Za-z]{2,}\b|\p{Han}+`)
+)
+
+// Shape returns a key that the messages of one wording share: their words, up to the second one behind that for a leader.
+func Shape(msg string) string {
+	end := cmp.Or(len(upToLeader.FindString(msg)), len(msg))
+	return strings.Join(append(plainWord.FindAllString(msg[:end], -1), plainWord.FindAllString(msg[end:], 2)...), " ")
 }
 
 var mentionsState = wording(`state|role|` + verbs).MatchString

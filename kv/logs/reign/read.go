@@ -79,7 +79,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 	switch e.Msg {
 	case logline.RaftCandidate, logline.RaftWon:
 		if e.Term.Set {
-			r.terms[key] = e.Term.Value
+			r.terms[key], r.exact[e.Node] = e.Term.Value, true
 		}
 		r.close(key, e)
 	case logline.RaftLeads, logline.Serves:
@@ -93,7 +93,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 			return // the line is late; otherwise the log's beginning is missing
 		}
 		r.close(key, e)
-		r.open[key], r.newest[key.group] = len(r.reigns), len(r.reigns)+1
+		r.open[key], r.newest[key.group], r.exact[e.Node] = len(r.reigns), len(r.reigns)+1, true
 		r.reigns = append(r.reigns, Reign{
 			Group: key.group, Node: e.Node, Term: term, From: e.Time, story: r.timelineOf(e), Number: r.logs[e.Stream].number,
 			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
@@ -111,7 +111,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 }
 
 func (r *Reader) close(key replicaKey, e *event.Event) {
-	if i, ok := r.open[key]; ok {
+	if i, ok := r.open[key]; ok && (r.reigns[i].raft.native || e.Time >= r.reigns[i].From) {
 		r.reigns[i].To, r.reigns[i].Ended, r.reigns[i].raft.stepDown = e.Time, true, evidenceOf(e, e.Msg)
 		delete(r.open, key)
 	}

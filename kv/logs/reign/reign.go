@@ -41,6 +41,9 @@ type Reign struct {
 	shared    bool          // its node has no log of its own
 	doubt     Ambiguity     // of its line
 	raft      *raftEvidence // nil if it is made of claims
+
+	mentioned            uint64 // the highest term that its server had logged at its last victory
+	campaigned, inferred bool   // its server has logged the candidacy; Term is not in the line of the victory
 }
 
 // Ending is the reason for the end of a reign. Without a Kind, the logs do not tell.
@@ -73,6 +76,15 @@ type Evidence struct {
 	Text   string
 	Stream int
 	Raw    []byte
+}
+
+// Quote returns the line without colours and indentation, or the whole message if that was wrapped.
+func (e Evidence) Quote() string {
+	raw := strings.TrimSpace(plain(string(e.Raw)))
+	if strings.HasPrefix(e.Text, raw) {
+		return e.Text
+	}
+	return raw
 }
 
 func evidenceOf(e *event.Event, text string) Evidence {
@@ -147,9 +159,9 @@ type Group struct {
 	Evidence []Evidence
 	// Rejoined are the election timeouts of followers that later heard from the same leader again.
 	Rejoined []Evidence
-	// Violations are the broken rules of Raft in a test, and Failure is the tester's message.
-	Violations []string
-	Failure    []gotest.Line
+	// Conflicts are the pairs of victories in a test that contradict each other, and Failure is the tester's message.
+	Conflicts []Conflict
+	Failure   []gotest.Line
 }
 
 // replicaKey names a replica: raft's state is one of each.
@@ -160,6 +172,9 @@ type replicaKey struct {
 
 // Reader collects what lines tell. Feed it all lines in the order of time, then call Groups.
 type Reader struct {
+	// OnMention, unless it is nil, gets the lines that may need a Wording.
+	OnMention func(Mention)
+
 	wording     *Wording
 	first, last int64
 	begun       bool
@@ -173,7 +188,7 @@ type Reader struct {
 	newest      map[uint64]int    // 1 + the index in reigns of the last one, by group
 	faults      []*fault
 	claims      []claim
-	likely      likelyLines
+	exact       map[string]bool       // the nodes that log the lines of hashicorp/raft; their claims do not count
 	mentioned   map[replicaKey]uint64 // the highest term in a server's lines since its last claim
 	addresses   map[replicaKey]*addresses
 
@@ -186,7 +201,7 @@ func NewReader(wording *Wording) *Reader {
 	return &Reader{
 		wording: wording, logs: make(map[int]*logState), terms: make(map[replicaKey]uint64), open: make(map[replicaKey]int),
 		lives: make(map[string][]*Process), peers: make(map[string]string), named: make(map[string]int64),
-		newest: make(map[uint64]int), likely: make(likelyLines),
+		newest: make(map[uint64]int), exact: make(map[string]bool),
 		mentioned: make(map[replicaKey]uint64), addresses: make(map[replicaKey]*addresses),
 	}
 }

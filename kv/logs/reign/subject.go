@@ -26,7 +26,8 @@ var (
 	pair = regexp.MustCompile(`^([A-Za-z_]+?)([:=_-]?)(\d+)$`)
 	hex  = regexp.MustCompile(`^[0-9a-f]+$`)
 	// filler may stand between a subject and its verb.
-	filler      = wording(`^(?:ha[sd]|have|is|was|been|just|now|then|successfully|finally|s|state|role|changes?|changed|transitions?|leader|candidate|follower)$`)
+	filler = wording(`^(?:ha[sd]|have|is|was|been|just|now|then|successfully|finally|s|state|role|changes?|changed|transitions?|leader|` +
+		`candidate|follower|i|m|am|we|are|this|status|completed|(?:chang|convert|switch|transition|turn)(?:e?s|ed|ing)?)$`)
 	preposition = wording(`^(?:from|to|for|of|by|with|than|on)$`)
 )
 
@@ -46,7 +47,7 @@ func subjectOf(before string) subject {
 		switch number := strings.Trim(name, "0123456789") == ""; {
 		case filler.MatchString(name):
 			continue
-		case parts != nil && format.NamesServer(parts[1]):
+		case parts != nil && (format.NamesServer(parts[1]) || parts[1]+parts[2] == "n"):
 			s = subject{name: parts[3], server: true}
 		case parts != nil && strings.ContainsAny(parts[2], ":="):
 			continue

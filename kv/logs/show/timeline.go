@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/gotest"
 	"raftkv/kv/logs/reign"
+	"raftkv/kv/logs/suggest"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/sanitize"
 )
@@ -27,6 +28,7 @@ type Timeline struct {
 	colour *palette
 	window Window
 	reader *reign.Reader
+	likely suggest.Finder
 	left   []string
 	faults []timelineRow // set by Close; the same for all groups
 }
@@ -49,7 +51,9 @@ func (w Window) has(group uint64) bool { return w.Group == nil || w.Group(group)
 
 // NewTimeline returns a view that writes to w when it is closed.
 func NewTimeline(w io.Writer, s Style, window Window) *Timeline {
-	return &Timeline{printer: newPrinter(w), style: s, colour: newPalette(s.Colour), window: window, reader: reign.NewReader(window.Leader)}
+	t := &Timeline{printer: newPrinter(w), style: s, colour: newPalette(s.Colour), window: window, reader: reign.NewReader(window.Leader)}
+	t.reader.OnMention = t.likely.Note
+	return t
 }
 
 // Event implements View.
@@ -72,6 +76,7 @@ func (t *Timeline) Close() error {
 			t.faults = append(t.faults, timelineRow{s.From, "  injected fault: " + safe(s.Text)})
 		}
 	}
+	t.wordings()
 	first, others := true, 0
 	defer func() {
 		if others > 0 {
@@ -136,7 +141,7 @@ func (t *Timeline) footer(groups []reign.Group) {
 	if len(groups) > 0 && !unnamed {
 		return
 	}
-	likely := t.reader.Suggestions()
+	likely := t.likely.Suggestions()
 	switch {
 	case unnamed:
 	case t.window.Leader != nil:
@@ -145,20 +150,9 @@ func (t *Timeline) footer(groups []reign.Group) {
 		fmt.Fprintln(t.out, `No line announces a leader in known words, such as "became leader".`)
 	default:
 		fmt.Fprintln(t.out, "No line announces a leader: are these the logs of all nodes, from level info on?")
-		fmt.Fprintln(t.out, "If one does, give its words, as in --leader '{node} is in charge of term {term}'.")
+		fmt.Fprintln(t.out, leaderAdvice)
 	}
-	for _, s := range likely {
-		condition := ""
-		if slices.Contains(s.Flags, "--one-node") {
-			condition = ", and each file is of one node"
-		} else if s.Node != "" {
-			condition = ", and " + safe(s.Node) + " is that leader"
-		}
-		if t.window.Command != nil {
-			fmt.Fprintf(t.out, "\nIf this announces a leader (%s like it)%s:\n  %s\ntry:\n  %s\n",
-				humanize.Count(s.Count, "line"), condition, safe(s.Line), safe(t.window.Command(s.Flags)))
-		}
-	}
+	t.suggest(likely)
 }
 
 // LeftOut tells which groups and how much time are not shown.
@@ -174,14 +168,17 @@ func (t *Timeline) group(g reign.Group, from, to int64) {
 			fmt.Fprintf(t.out, "  %s %s\n", t.colour.text(dim, t.position(g, r.at)), r.text)
 		}
 	}
-	for _, text := range g.Violations {
-		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, "! "+safe(text)))
+	for _, c := range g.Conflicts {
+		fmt.Fprintf(t.out, "  %s\n", t.colour.text(red, "! "+safe(c.Text)+":"))
+		for _, x := range c.Reigns {
+			fmt.Fprintf(t.out, "      line %d: %s\n", x.Number, safe(x.Proof.Quote()))
+		}
 	}
-	if len(g.Violations) > 0 && !g.OneRun {
-		fmt.Fprintln(t.out, "  No title of a test marks these lines. If they are of several runs, terms begin again and no rule is broken.")
+	if len(g.Conflicts) > 0 && !g.OneRun {
+		fmt.Fprintln(t.out, "  No title of a test marks these lines. If they are of several runs, terms begin again.")
 	}
 	t.failure(g.Failure)
-	if g.Unnamed || len(g.Violations) > 0 && g.ID == 0 {
+	if g.Unnamed || len(g.Conflicts) > 0 && g.ID == 0 {
 		fmt.Fprintf(t.out, "  %s\n", t.colour.text(dim, "These lines name no group. If they are of several: "+reign.GroupFlags+"."))
 	}
 }

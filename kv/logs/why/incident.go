@@ -39,6 +39,7 @@ const (
 	NoLeader      Kind = "no leader" // an outage that no other incident accounts for
 	FailedTest    Kind = "failed test"
 	BrokenRule    Kind = "broken rule"
+	Symptom       Kind = "symptom"
 )
 
 // Incident is one cause and its consequences.

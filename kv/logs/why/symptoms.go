@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/format"
+	"raftkv/kv/logs/gotest"
 	"raftkv/kv/platform/sanitize"
 )
 
@@ -47,26 +48,22 @@ func (v *View) noteSymptom(e *event.Event) {
 	}
 }
 
-// printSymptoms prints what lines say, and reports whether there is any.
-func (v *View) printSymptoms(out *strings.Builder) bool {
-	some := false
+// reportedSymptoms returns the failures that lines name, with those lines.
+func (v *View) reportedSymptoms() (all []jsonIncident) {
 	for _, s := range causes {
-		lines := v.symptoms[s.what]
-		if len(lines) == 0 {
-			continue
-		}
-		some = true
-		fmt.Fprintf(out, "%s, as the log says:\n", s.what)
-		for _, l := range lines {
-			v.printUnusual(out, l)
+		if lines := v.symptoms[s.what]; len(lines) > 0 {
+			all = append(all, jsonIncident{Kind: Symptom, Text: s.what + ", as the log says", Lines: v.quote(lines)})
 		}
 	}
-	return some
+	return all
 }
 
-// printUnusual prints a line that may matter.
-func (v *View) printUnusual(out *strings.Builder, l Line) {
-	fmt.Fprintf(out, "  %s %s %s\n", v.clock(l.Time), l.Node, sanitize.Line(v.line(l)))
+// quote gives each line its time, node and place.
+func (v *View) quote(lines []Line) (all []string) {
+	for _, l := range lines {
+		all = append(all, fmt.Sprintf("%s %s %s", v.clock(l.Time), l.Node, sanitize.Line(v.line(l))))
+	}
+	return all
 }
 
 // failed finds lines that speak of a failure where no level tells.
@@ -74,6 +71,9 @@ var failed = regexp.MustCompile(`(?i)\b(?:fail|error|cannot|could not|panic|lost
 
 // withError adds the reason of a line, which many loggers write beside the message.
 func withError(l Line, e *event.Event) Line {
+	if l.Text == "" || gotest.IsTesterLine(e.Raw) { // FAIL is also a level
+		l.Text = string(e.Raw)
+	}
 	e.Attrs(func(name string, value event.Value) bool {
 		if slices.Contains([]string{"error", "err"}, name) && value.Text != "" && !strings.Contains(l.Text, value.Text) {
 			l.Text += ": " + strings.Clone(value.Text)
@@ -83,7 +83,7 @@ func withError(l Line, e *event.Event) Line {
 	return l
 }
 
-// failedTests returns the whole message of each failed test, and the broken rules of Raft in any test.
+// failedTests returns the whole message of each failed test, and the conflicting victories in any test.
 func (v *View) failedTests() (all []jsonIncident) {
 	for i, s := range v.Streams {
 		for _, test := range v.finder.reigns.Tests(i) {
@@ -97,12 +97,12 @@ func (v *View) failedTests() (all []jsonIncident) {
 		}
 	}
 	for _, g := range v.finder.groups {
-		if len(g.Violations) > 0 {
-			text := g.Name + " broke a rule of Raft, if it has one group"
-			if !g.OneRun {
-				text += " and is one run"
+		for _, c := range g.Conflicts {
+			t := jsonIncident{Kind: BrokenRule, Text: g.Name + ": " + c.Text + ", if they are of one group and one run"}
+			for _, x := range c.Reigns {
+				t.Lines = append(t.Lines, fmt.Sprintf("%s:%d: %s", v.Streams[x.Proof.Stream].Path, x.Number, x.Proof.Quote()))
 			}
-			all = append(all, jsonIncident{Kind: BrokenRule, Text: text, Lines: g.Violations})
+			all = append(all, t)
 		}
 	}
 	return all

@@ -88,29 +88,30 @@ func (v *View) Close() error {
 	if named < 0 {
 		named = len(troubles)
 	}
+	quoted := v.failedTests()
+	if !v.finder.native || named == 0 && !v.JSON {
+		quoted = append(quoted, v.reportedSymptoms()...)
+	}
 	if v.JSON {
 		if small := len(troubles) - named; small > 0 {
 			v.left = append(v.left, fmt.Sprintf("minor incidents: %d", small))
 		}
-		return v.json(troubles[:named])
+		return v.json(troubles[:named], quoted)
 	}
 	var out strings.Builder
-	for _, t := range v.failedTests() {
+	for _, t := range quoted {
 		fmt.Fprintf(&out, "%s:\n", sanitize.Line(t.Text))
 		for _, line := range t.Lines {
 			fmt.Fprintf(&out, "  %s\n", sanitize.Line(strings.ReplaceAll(line, "\t", "    ")))
 		}
 	}
-	if out.Len() > 0 && named > 0 {
-		out.WriteString("\n")
-	}
-	for i, t := range troubles[:min(named, maxIncidents)] {
-		if i > 0 {
+	for _, t := range troubles[:min(named, maxIncidents)] {
+		if out.Len() > 0 {
 			out.WriteString("\n")
 		}
 		v.printIncident(&out, t)
 	}
-	if named == 0 && !v.printSymptoms(&out) && out.Len() == 0 {
+	if out.Len() == 0 {
 		v.unknown(&out)
 	}
 	if more := troubles[min(named, maxIncidents):]; len(more) > 0 {
@@ -179,10 +180,7 @@ func (v *View) unknown(out *strings.Builder) {
 		fmt.Fprintf(out, "no cause found: %s%s\n", what, then)
 		return
 	}
-	out.WriteString("no cause found; most unusual lines:\n")
-	for _, l := range lines {
-		v.printUnusual(out, l)
-	}
+	fmt.Fprintf(out, "no cause found; most unusual lines:\n  %s\n", strings.Join(v.quote(lines), "\n  "))
 }
 
 // clock shows a time to the millisecond, with its date if the logs are of several days.
@@ -215,7 +213,7 @@ type jsonIncident struct {
 	Lines   []string `json:"lines,omitempty"`
 }
 
-func (v *View) json(troubles []*Incident) error {
+func (v *View) json(troubles []*Incident, quoted []jsonIncident) error {
 	out := json.NewEncoder(sanitize.Writer{To: v.out})
 	out.SetEscapeHTML(false)
 	proofs := make([]*Line, len(troubles))
@@ -231,13 +229,12 @@ func (v *View) json(troubles []*Incident) error {
 			return err
 		}
 	}
-	tests := v.failedTests()
-	for _, t := range tests {
+	for _, t := range quoted {
 		if err := out.Encode(t); err != nil {
 			return err
 		}
 	}
-	if len(troubles)+len(tests) > 0 {
+	if len(troubles)+len(quoted) > 0 {
 		return nil
 	}
 	none := jsonIncident{Kind: "unknown", Text: "no cause found"}
