@@ -102,6 +102,9 @@ func (g *Group) checkRules() {
 		if !g.Claimed || g.OneRun {
 			of = x.Node
 		}
+		if !g.OneRun && (g.Test || g.ByLine) && x.Term < previous[of].Term {
+			clear(leaders) // probably another run, whose terms are no conflict with those of the last one
+		}
 		other, again := leaders[x.Term]
 		switch {
 		case again && other.Node != x.Node:

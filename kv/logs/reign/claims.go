@@ -254,7 +254,11 @@ func (p *replay) lead(c claim, m member) {
 	}
 	if i, leads := p.open[m]; leads && !candidate {
 		x := &p.reigns[i]
-		if term != 0 && term == x.Term || (term == 0 || x.Term == 0) && (c.status && !c.custom || p.newest[m.story] == i) && !x.reelectedBy(c) {
+		newest := &p.reigns[p.newest[m.story]]
+		// No title separates the runs of this log, and its terms have begun again.
+		rerun := m.story.test == nil && newest != x && (c.mentioned > term || newest.Term < term && newest.Term != 0)
+		termless := (term == 0 || x.Term == 0) && (c.status && !c.custom || newest == x)
+		if term != 0 && term == x.Term && !rerun || termless && !x.reelectedBy(c) {
 			x.Term, x.mentioned = max(x.Term, term), max(x.mentioned, term, c.mentioned) // it says so again
 			return
 		}

@@ -37,7 +37,8 @@ var wordings = []struct {
 	status bool // it may be logged again and again
 }{
 	{hints: ">|→| to ", Regexp: wording(`\b(?:from )?\W?(?:state_?)?(?P<old>leader|candidate|follower)\W? ?(?:-+>|=+>|→| to ) ?\W?` + role), object: target},
-	{hints: "becam|becom", Regexp: wording(`\b(?:bec[ao]m(?:es?|ing)_?(?:` + gap + `)?)` + role)},
+	{hints: "becam|becom", Regexp: wording(`\bbec[ao]m(?:es?|ing)` + gap + role)},
+	{hints: "becam|becom", Regexp: wording(`\bbec[ao]m(?:es?|ing)_?` + role)},
 	{hints: "elect", Regexp: wording(`\b(?:(?:is|was|got|gets?|been) elected|elect(?:s|ed)? (?:self|itself)|elected as)(?: as| to)?` + gap + role)},
 	{hints: "turn|convert|promot|transition|switch|chang|revert|demot|elect|back|down|enter|win|won|state to|role to", Regexp: wording(`\b(?:(?:` + verbs + `|elect)(?:e|s|es|ed|ing)?(?:` + into + `)?|(?:step|fall|go|went|fell)\w* (?:back|down) (?:to|as)|enter(?:s|ed|ing)?|` +
 		`w[io]ns? for|(?:set |change )?(?:state|role) to)` + gap + role), object: name},
@@ -64,7 +65,8 @@ var (
 	failed = wording(`^\s*(?:\?|[:=]\s*false|fail)`)
 	// hedged are words that make a victory anywhere in their line uncertain, past, or that of another server.
 	hedged = wording(`\b(?:not|cannot|never|no longer|nobody|if|when|once|unless|until|whether|but|may|might|would|could|should|` +
-		`already|almost|still|ago|another|someone|down|stale|(?:fail|abort|ignor|reject|refus|den[iy]|cancel|skip|resign|expect)(?:s|e|es|ed|ing)?|` +
+		`already|almost|still|ago|another|someone|down|stale|` +
+		`(?:fail|abort|ignor|reject|refus|den[iy]|cancel|skip|resign|expect)(?:s|e|es|ed|ing)?|` +
 		`pre.?(?:vote|election|candidate)|(?:to|before|will|can|must) (?:be|win)(?:com\w+)?)\b|n't|\?|leader\W{1,3}(?:false|no)\b|` +
 		`[未没不想]|无法|失败|如果|尝试|等待|可能|其他`)
 	// notWinning are the verbs that lead to the other roles, or whose object may be another server: "switch to the new leader".
@@ -107,7 +109,7 @@ func statementOf(e *event.Event) statement {
 	if format.Native(e.Raw) || e.Continues && !e.Shared {
 		return statement{}
 	}
-	s := readStatement(plain(e.Msg))
+	s := readStatement(plain(e.Msg), e.Node)
 	if own, named := serverOf(e.Node); named && s.state != "" {
 		who := subjectOf(s.before)
 		if who.server && who.name != own {
@@ -137,7 +139,7 @@ func withoutColours(msg string) string {
 	return msg
 }
 
-func readStatement(msg string) (s statement) {
+func readStatement(msg, node string) (s statement) {
 	lower := strings.ToLower(msg)
 	if !hasAny(lower, "leader|candidate|follower|election| down") {
 		return statement{}
@@ -166,7 +168,9 @@ func readStatement(msg string) (s statement) {
 			continue
 		}
 		state := w.state + map[string]string{"leader": Leads, "candidate": Campaigns, "follower": StepsDown}[now]
-		if state != Leads || old != "leader" && clearVictory(msg, at[0], at[1]) && (!w.status || !hasAny(lower, "higher|request|reply|append")) {
+		// A status beside a message of another server may have that server's term.
+		aside := w.status && hasAny(lower, "higher|request|reply|append")
+		if state != Leads || old != "leader" && !aside && clearVictory(msg, node, at[0], at[1]) {
 			return statement{state: state, before: before, status: w.status}
 		}
 		s.loose = old != "leader"
@@ -175,10 +179,11 @@ func readStatement(msg string) (s statement) {
 }
 
 // clearVictory reports whether msg[from:to] is a whole clause but for its subject. Any unknown word may change its meaning.
-func clearVictory(msg string, from, to int) bool {
+func clearVictory(msg, node string, from, to int) bool {
 	clause := labels.ReplaceAllString(noise.ReplaceAllString(clauseStart.ReplaceAllString(msg[:from], ""), " "), " ")
-	unknown := func(word string) bool { return !filler.MatchString(word) && !format.NamesServer(word) }
-	return !slices.ContainsFunc(words.FindAllString(clause, -1), unknown) && !hedged.MatchString(msg) &&
+	unknown := func(word string) bool { return word != node && !filler.MatchString(word) && !format.NamesServer(word) }
+	rest, _, _ := strings.Cut(msg[to:], "=") // a list of fields may have any words
+	return !slices.ContainsFunc(words.FindAllString(clause, -1), unknown) && !hedged.MatchString(msg[:to]+rest) &&
 		!notWinning.MatchString(msg[from:to]) && phraseEnd.MatchString(msg[to:]) && !otherLeader.MatchString(msg[to:])
 }
 

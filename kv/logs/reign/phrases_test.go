@@ -23,7 +23,7 @@ func TestStateInOtherWords(t *testing.T) {
 		"step back to follower": StepsDown, "stepping down": StepsDown, "no longer the leader": StepsDown, "timeout, starting a new election": Campaigns,
 		"Server 2 elected as Leader for term 4": "", "raft.node: 2 elected leader 1 at term 2": "", "raft.node: 91d2 changed leader from 8e9e to 91d2": "",
 		"Leader -> Follower 2: 3 entries": "", "Follower -> Leader: ok": "", "forwarded from client to leader": "", "sends entries from leader to follower": "",
-		"state Leader -> Leader": "", "steps down as leader": StepsDown,
+		"Completed transition to Leader(epoch=3, votes={2=REJECTED})": Leads, "state Leader -> Leader": "", "steps down as leader": StepsDown,
 		"become leader failed": "", "before becoming leader": "", "没有成为Leader": "", "became pre-candidate": "", "transfer leader to 3": "", "transferring to leader": "",
 	} {
 		if got := State(&event.Event{Msg: msg, Node: "S1"}); got != want {

@@ -37,7 +37,8 @@ func (w *Wording) match(msg, raw string) (s statement, fields map[string]string)
 				fields[name] = strings.Clone(text[at[2*i]:at[2*i+1]])
 			}
 		}
-		return statement{state: Leads, before: text[:at[0]], status: true}, fields
+		changes := hasAny(strings.ToLower(text[at[0]:at[1]]), "becom|becam|elected|won|wins|to leader|toleader|成为|当选")
+		return statement{state: Leads, before: text[:at[0]], status: !changes}, fields
 	}
 	return s, nil
 }
@@ -65,11 +66,12 @@ func (r *Reader) noteMention(e *event.Event, s statement) {
 	if !hasAny(strings.ToLower(raw+msg), "leader|elected|won|win|majority|master|primary|领导|当选|选举成功") {
 		return
 	}
+	story := r.resolve(timelineKey{group: e.Group, test: r.logs[e.Stream].test})
 	m := Mention{
-		Msg: strings.Clone(msg), Raw: raw, Term: e.Term, Timeline: r.resolve(r.timelineOf(e)), State: s.state, Before: s.before, Loose: s.loose,
+		Msg: strings.Clone(msg), Raw: raw, Term: e.Term, Timeline: story, State: s.state, Before: s.before, Loose: s.loose,
 		Shared: e.Shared || r.logs[e.Stream].tester.Marked(), Continues: e.Continues && (!e.Shared || e.Anonymous),
 	}
-	if !e.Unattributed && !e.Anonymous || knownServers.Match(e.Raw) {
+	if !e.Unattributed && !e.Anonymous || !m.Shared && knownServers.Match(e.Raw) {
 		m.Node = strings.Clone(e.Node)
 	}
 	r.OnMention(m)

@@ -14,9 +14,10 @@ var (
 	nodeLabel  = wording(`(?:\b[sn]|node|server|peer|replica|candidate|\b(?:node|server|raft)?_?id|\bme|self|who|raft|\brf|^\W*leader|节点)` +
 		`(?: is)?[^\w,]{0,3}$`)
 	// leaderLabel precedes the leader in the line of another node.
-	leaderLabel = wording(`(?:new leader(?: is| elected)?|leader (?:is now|elected|changed to)|(?:^|[^a-z] |the )leader is|elected leader)` +
+	leaderLabel = wording(`(?:new leader(?: is| elected)?|leader (?:is now|elected|changed to)|^leader is|elected leader)` +
 		`[ :=]+(?:node |server |[a-z]+-?)?$`)
 	anyLabel   = regexp.MustCompile(`[a-z][ #]{0,2}[\[(=:-]?$`)
+	afterWord  = regexp.MustCompile(`[a-z] $`)
 	dateOrTime = regexp.MustCompile(`^\d+(?:/|:\d\d:|-\d\d-|\.\d+$)|^\d{6}$`)
 	blanks     = regexp.MustCompile(`\s\s+|\t`)
 	plainWord  = regexp.MustCompile(`\b[A-Za-z]{2,}\b`)
@@ -73,7 +74,8 @@ func (k *lineKind) nodeSpan(text string, spans [][]int, word []int) (node int, s
 		case termLabel.MatchString(before), otherLabel.MatchString(before), dateOrTime.MatchString(value):
 		case leaderLabel.MatchString(before) && k.rank != recognized:
 			return i, true
-		case nodeLabel.MatchString(before), k.first.Node != "" && (beside || k.rank == repeated && before == "["):
+		case k.first.Shared && beside && s[1]+1 == word[0] && text[s[1]] == ' ' && afterWord.MatchString(before), // the subject of the verb
+			nodeLabel.MatchString(before), k.first.Node != "" && (beside || k.rank == repeated && before == "["):
 			node, names[value] = i, true
 		case s[0] <= word[0] && !anyLabel.MatchString(before):
 			bare, unknown = i, unknown+1

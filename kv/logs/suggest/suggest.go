@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"raftkv/kv/logs/reign"
 )
@@ -40,6 +41,7 @@ type mention struct {
 type Finder struct {
 	kinds    map[string]*lineKind
 	mentions []mention
+	cache    map[string]*lineKind // by a line without its digits, because classify is slow
 }
 
 func wording(expr string) *regexp.Regexp { return regexp.MustCompile(`(?i)` + expr) }
@@ -51,6 +53,7 @@ var (
 	victory    = wording(`(?:bec[ao]m\w*|(?:\bturn|convert|promot|transi|switch|chang|state|role)\w*[ _]?(?:in)?to|candidate.{1,20}(?:to|>)|` +
 		`\b(?:is|am|now|elected|(?:start|serv|select|chos)\w* as)|'m|new.?role)[\W_]*(?:(?:the|a|as|to|new|now) )*(?:leader|master|primary)|` +
 		`(?:^|\d\W* |(?:was|is|am|got|been) )elected(?: leader)?|\bw[oi]ns?\b|(?:acquir|gain|assum)\w+ leadership|leadership (?:acquir|gain)|` +
+		`\b(?:self is|i am) (?:\w+ ){1,4}leader|(?:^|- )leading\W+leader|` +
 		`(?:got|gets?|receive[ds]?|achieved|has) (?:a |the )?majority (?:of )?vote|(?:成为|变成|变为|转为).{0,4}(?:leader|领导)|当选|选举成功|^\W*leader!`)
 	routine = wording(`\b(?:no|nil)\b|append|heartbeat|sen[dt]|lost|higher|snapshot|command|wrong|client|clerk|forward|redirect`)
 	// reported precedes a victory that is not a fact about the writer of the line.
@@ -91,27 +94,38 @@ func classify(m reign.Mention, text string) (key string, rank int) {
 
 // Note takes the next line.
 func (f *Finder) Note(m reign.Mention) {
+	if f.kinds == nil {
+		f.kinds, f.cache = make(map[string]*lineKind), make(map[string]*lineKind)
+	}
+	key := m.State + strings.Join(strings.FieldsFunc(m.Raw+m.Msg, unicode.IsDigit), "0")
+	k := f.cache[key]
+	if k == nil {
+		k = f.kindOf(m)
+	}
+	if k == nil {
+		return
+	}
+	if len(f.cache) < maxKinds {
+		f.cache[key] = k
+	}
+	k.Count++
+	if k.Count == 1 || len(f.mentions) < maxMentions {
+		f.mentions = append(f.mentions, mention{m, k})
+	}
+}
+
+// kindOf returns the kind of a line, or nil if there are too many.
+func (f *Finder) kindOf(m reign.Mention) *lineKind {
 	text := strings.TrimSpace(m.Msg)
 	if !leaderWord.MatchString(text) {
 		text = m.Raw
 	}
 	key, rank := classify(m, text)
 	key += strconv.Itoa(rank)
-	if f.kinds == nil {
-		f.kinds = make(map[string]*lineKind)
+	if f.kinds[key] == nil && len(f.kinds) < maxKinds {
+		f.kinds[key] = &lineKind{Suggestion{Line: strings.TrimSpace(m.Raw)}, m, text, rank}
 	}
-	k := f.kinds[key]
-	if k == nil && len(f.kinds) == maxKinds {
-		return
-	}
-	if k == nil {
-		k = &lineKind{Suggestion{Line: strings.TrimSpace(m.Raw)}, m, text, rank}
-		f.kinds[key] = k
-	}
-	k.Count++
-	if k.Count == 1 || len(f.mentions) < maxMentions {
-		f.mentions = append(f.mentions, mention{m, k})
-	}
+	return f.kinds[key]
 }
 
 // Suggestion is a line that may announce a leader.
@@ -149,7 +163,7 @@ func (f *Finder) Suggestions() (all []Suggestion) {
 	best, most := Suggestion{}, 0
 	for _, k := range kinds[:min(len(kinds), 3*maxSuggestions)] {
 		all = append(all, k.Suggestion)
-		if k.rank == unrelated {
+		if k.rank == unrelated || k.rank < announcing && kinds[0].rank >= announcing { // such lines show only some of the announced leaders
 			continue
 		}
 		if s, leaders := f.suggest(k); leaders > most && (most == 0 || k.rank == kinds[0].rank) {
@@ -219,7 +233,8 @@ func (f *Finder) try(k *lineKind, w *reign.Wording) (leaders int) {
 			leaders++
 		}
 	}
-	if returns && (k.rank < announcing || k.rank == announcing && k.Count > 2*leaders) { // without terms, a deposed leader looks like a new one
+	// Without terms, a deposed leader that repeats its line looks like a new one.
+	if returns && (k.rank < announcing || k.rank == announcing && k.Count > 2*leaders) {
 		return 0
 	}
 	return leaders
