@@ -26,6 +26,7 @@ var searches = map[string]string{
 	"any-version":        "--workloads=version --faults=slow-links",
 	"blind-scripts":      "--workloads=bank --faults=slow-links",
 	"double-owner":       "--workloads=counter,append --faults=interrupted-move",
+	"early-noop":         "--workloads=counter --faults=unsynced-leader,failover --for=15s",
 	"foreign-terms":      "--workloads=counter --faults=late-votes",
 	"forgetful-watch":    "--workloads=watch --faults=slow-links",
 	"forgotten-votes":    "--workloads=counter --faults=winner-cut-off",

@@ -79,6 +79,15 @@ func TestReplicationRegressions(t *testing.T) {
 	}
 }
 
+func TestAuditorSeesFigure8(t *testing.T) {
+	modulePath(t)
+	t.Parallel()
+	r := runScenarios(t, "--sim", "--unsafe=early-noop", filepath.Join("testdata", "replication", "early-noop.scenario"))[0]
+	if r.Verdict != history.Violated || !strings.Contains(r.Explanation(), "figure 8") {
+		t.Errorf("%s\n%s", r.Summary(), r.Explanation())
+	}
+}
+
 func TestLearnerWithASlowSnapshotStays(t *testing.T) {
 	modulePath(t)
 	t.Parallel()

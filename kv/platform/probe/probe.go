@@ -39,6 +39,7 @@ const (
 
 // Bugs that releases have had.
 const (
+	EarlyNoop      Bug = "early-noop"      // a new leader counts its no-op before its own disk has it
 	WatchByRecord  Bug = "watch-by-record" // within a batch, WATCH misses changes that leave a collection's record as it is
 	LateForward    Bug = "late-forward"    // a forwarded write is executed after its sender has given up on it
 	UnconfirmedPop Bug = "unconfirmed-pop" // a leader pops for another node's client without asking whether it is connected
@@ -62,7 +63,7 @@ const (
 var Bugs = []Bug{
 	NoApplyGate, NoCommitGate, ForeignTerms, LeftVotes, HollowSnapshots, WatchByRecord, LateForward, UnconfirmedPop,
 	BlindPrepare, WritePastLock, ReadPastLock, MoveLockedSlot, ExpireLockedKey, LateStep, OldCoordinator, UncertainIsAbort, OneLook,
-	MissingIsUnchanged,
+	MissingIsUnchanged, EarlyNoop,
 }
 
 // Planted reports whether this node has the bug.

@@ -259,7 +259,7 @@ func (l *Log) early(logs []*raft.Log, size int) bool {
 		return false
 	}
 	return !slices.ContainsFunc(logs, func(log *raft.Log) bool {
-		return log.Type == raft.LogConfiguration || log.Type == raft.LogNoop && l.opts.Broken&Fsync == 0
+		return log.Type == raft.LogConfiguration || log.Type == raft.LogNoop && l.opts.Broken&NoopGate == 0
 	})
 }
 

@@ -25,6 +25,8 @@ const (
 	Fsync
 	// OneVote: a replica votes once in a term.
 	OneVote
+	// NoopGate: the no-op that begins a term is on disk before Raft counts it.
+	NoopGate
 )
 
 // writeBack is how much later entries are written without fsync.
@@ -40,6 +42,9 @@ func (r Rules) complete() Rules {
 	}
 	if probe.Planted(probe.NoCommitGate) {
 		r |= CommitGate
+	}
+	if r&Fsync != 0 || probe.Planted(probe.EarlyNoop) {
+		r |= NoopGate
 	}
 	return r
 }

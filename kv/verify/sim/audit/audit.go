@@ -3,6 +3,8 @@
 //
 //   - An entry is applied only from the replica's own disk. It is applied or announced as committed only when a quorum has
 //     synced it.
+//   - Copies that were made in a later term do not commit an entry: a quorum must have accepted it, or an entry after it, in that
+//     entry's own term (Raft paper, figure 8).
 //   - A replica deletes no committed entry that its durable snapshot lacks, and a snapshot has its name only when it is synced.
 //   - A vote is synced before it counts, and a replica has one in each term.
 //   - The voters in use are those of a synced configuration, and a configuration changes one voter at most.
@@ -81,8 +83,10 @@ type position struct{ index, term uint64 }
 type entry struct {
 	position
 	previous  *entry
+	next      []*entry // in any log
 	voters    []string // from this entry on, sorted
 	holders   []string // the replicas that have synced it
+	acceptors []string // the holders whose votes in later terms all take it into account
 	committed bool
 }
 
@@ -180,8 +184,7 @@ func (a *Auditor) checkDisks(r *replica, e probe.Event) {
 	}
 }
 
-// checkCommit checks the first use of a commit. Raft counts by the leader's newest configuration, which may be later than the
-// entry, and for a configuration itself also by the one before it.
+// checkCommit checks the first use of a commit.
 func (a *Auditor) checkCommit(r *replica, index uint64) {
 	g := r.group
 	if index <= g.committed {
@@ -192,11 +195,12 @@ func (a *Auditor) checkCommit(r *replica, index uint64) {
 		a.violate(Durability, r, "takes entry %d for committed, which it has not synced", index)
 		return
 	}
-	enough := e.heldByQuorum(e.voters) || e.previous != nil && e.heldByQuorum(e.previous.voters) ||
-		slices.ContainsFunc(g.changes, func(c *entry) bool { return c.index > index && e.heldByQuorum(c.voters) })
-	if !enough {
+	if !g.isQuorum(e, e.holders) {
 		a.violate(Durability, r, "takes entry %d of term %d for committed, but of the voters %v only %v have synced it",
 			index, e.term, e.voters, e.holders)
+	} else if !g.survivesElections(e) {
+		a.violate(Durability, r, "takes entry %d of term %d for committed, but only %v have synced it in that term, "+
+			"and no later entry commits it (figure 8)", index, e.term, e.acceptors)
 	}
 	g.committed, g.voters = index, e.voters
 	for ; e != nil && !e.committed; e = e.previous {
@@ -204,8 +208,18 @@ func (a *Auditor) checkCommit(r *replica, index uint64) {
 	}
 }
 
-func (e *entry) heldByQuorum(voters []string) bool {
-	return len(voters)-len(without(voters, e.holders)) > len(voters)/2
+// survivesElections reports whether every later leader must have an entry. It searches all logs, because a follower may learn of a
+// commit before it has the later entry that caused it.
+func (g *group) survivesElections(e *entry) bool {
+	return g.isQuorum(e, e.acceptors) || slices.ContainsFunc(e.next, g.survivesElections)
+}
+
+// isQuorum reports whether some replicas suffice to commit an entry. Raft counts by the leader's newest configuration, which may
+// be later than the entry, and for a configuration itself also by the one before it.
+func (g *group) isQuorum(e *entry, replicas []string) bool {
+	majorityOf := func(voters []string) bool { return len(voters)-len(without(voters, replicas)) > len(voters)/2 }
+	return majorityOf(e.voters) || e.previous != nil && majorityOf(e.previous.voters) ||
+		slices.ContainsFunc(g.changes, func(c *entry) bool { return c.index > e.index && majorityOf(c.voters) })
 }
 
 func without(list, unwanted []string) []string {

@@ -66,9 +66,14 @@ func (d *disks) commit(machines, journal string, record []byte) {
 
 // store appends an entry of term 1. With voters it is a configuration.
 func (d *disks) store(machines string, index uint64, voters ...string) {
+	d.storeOfTerm(machines, index, 1, voters...)
+}
+
+func (d *disks) storeOfTerm(machines string, index, term uint64, voters ...string) {
 	e := make([]byte, 40)
 	binary.LittleEndian.PutUint64(e[8:], index)
-	if e[16] = 1; voters != nil {
+	binary.LittleEndian.PutUint64(e[16:], term)
+	if voters != nil {
 		var c raft.Configuration
 		for _, id := range voters {
 			c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id)})
@@ -109,6 +114,34 @@ func TestRules(t *testing.T) {
 		"commit without a quorum": {
 			func(d *disks) { d.store("a", 3); d.event("a", probe.Committed, 2, "") },
 			func(d *disks) { d.event("a", probe.Committed, 3, "") }, Durability},
+		"copied in a later term": {
+			func(d *disks) {
+				d.store("ab", 3)
+				d.store("a", 4)
+				d.vote("b", 2, "host\x00c")
+				d.store("b", 4)
+				d.event("a", probe.Committed, 3, "")
+			},
+			func(d *disks) { d.storeOfTerm("b", 5, 3); d.event("a", probe.Committed, 4, "") }, Durability},
+		"committed by an entry that the follower lacks": {
+			func(d *disks) {
+				d.store("a", 3)
+				d.vote("bc", 2, "host\x00a")
+				d.store("bc", 3)
+				d.storeOfTerm("ab", 4, 2)
+				d.event("c", probe.Applied, 3, "")
+			},
+			func(d *disks) { d.store("c", 4); d.event("c", probe.Applied, 4, "") }, Durability},
+		"a leader syncs after its next vote": {
+			func(d *disks) {
+				d.vote("a", 1, "host")
+				d.vote("bc", 1, "host\x00a")
+				d.store("b", 3)
+				d.vote("ac", 2, "host\x00b")
+				d.store("ac", 3)
+				d.event("a", probe.Applied, 3, "")
+			},
+			func(d *disks) { d.store("bc", 4); d.event("b", probe.Applied, 4, "") }, Durability},
 		"a non-voter counts": {
 			func(d *disks) { d.store("x", 1, "a", "b", "c"); d.store("x", 2); d.store("ax", 3) },
 			func(d *disks) { d.event("a", probe.Applied, 3, "") }, Durability},

@@ -25,8 +25,9 @@ type replica struct {
 
 	log            map[uint64]*entry // by index
 	votes          map[uint64]string // the candidate, by term
-	configurations map[string]bool   // as probe.UsesVoters has them
-	snapshots      map[string]bool   // by name
+	lastVoteTerm   uint64
+	configurations map[string]bool // as probe.UsesVoters has them
+	snapshots      map[string]bool // by name
 	snapshotIndex  uint64
 
 	logRead, votesRead int // bytes
@@ -55,17 +56,18 @@ func (a *Auditor) read(machine string, id uint32) *replica {
 		}
 	}
 	// A journal shrinks only if an old folder is restored. Then it is read again.
-	if data, ok := a.world.ReadDurable(machine, dir+"votes.journal"); ok {
-		if len(data) < r.votesRead {
-			r.votesRead, r.votes = 0, make(map[uint64]string)
-		}
-		r.votesRead += eachRecord(data[r.votesRead:], 8, func(record []byte) { a.readVote(r, record) })
-	}
 	if data, ok := a.world.ReadDurable(machine, dir+"log.journal"); ok {
 		if len(data) < r.logRead {
 			r.logRead = 0
 		}
 		r.logRead += eachRecord(data[r.logRead:], 8, func(record []byte) { a.readLogRecord(r, record) })
+	}
+	// Votes come last: an entry must not seem later than a vote that became durable with it.
+	if data, ok := a.world.ReadDurable(machine, dir+"votes.journal"); ok {
+		if len(data) < r.votesRead {
+			r.votesRead, r.lastVoteTerm, r.votes = 0, 0, make(map[uint64]string)
+		}
+		r.votesRead += eachRecord(data[r.votesRead:], 8, func(record []byte) { a.readVote(r, record) })
 	}
 	return r
 }
@@ -137,7 +139,15 @@ func (a *Auditor) readVote(r *replica, record []byte) {
 	if first := r.votes[term]; first != "" && first != candidate {
 		a.violate(OneVote, r, "has voted for %q and for %q in term %d", first, candidate, term)
 	}
-	r.votes[term] = candidate
+	r.votes[term], r.lastVoteTerm = candidate, term
+}
+
+// acceptsTerm reports whether an entry of a term, if it is synced now, was in the replica's log at all its votes in later terms.
+// A leader's own entries are in its log before they are synced. The disks do not show which candidate has won, so each counts.
+func (r *replica) acceptsTerm(term uint64) bool {
+	vote := r.votes[term]
+	wasCandidate := vote != "" && !strings.Contains(vote, "\x00") // only a vote for another replica has an id after the address
+	return r.lastVoteTerm <= term || wasCandidate
 }
 
 func (a *Auditor) readLogRecord(r *replica, record []byte) {
@@ -167,6 +177,7 @@ func (a *Auditor) readEntry(r *replica, encoded []byte) {
 		e = &entry{position: at, previous: g.before(r, at.index)}
 		if g.entries[at] = e; e.previous != nil {
 			e.voters = e.previous.voters
+			e.previous.next = append(e.previous.next, e)
 		}
 		if raft.LogType(encoded[5]) == raft.LogConfiguration {
 			a.readConfiguration(r, e, encoded[min(header+int(le.Uint16(encoded[6:])), len(encoded)):])
@@ -174,6 +185,9 @@ func (a *Auditor) readEntry(r *replica, encoded []byte) {
 	}
 	if r.log[at.index] = e; !slices.Contains(e.holders, r.id) {
 		e.holders = append(e.holders, r.id)
+	}
+	if r.acceptsTerm(at.term) && !slices.Contains(e.acceptors, r.id) {
+		e.acceptors = append(e.acceptors, r.id)
 	}
 	if raft.LogType(encoded[5]) == raft.LogConfiguration {
 		r.configurations[strings.Join(e.voters, " ")] = true
