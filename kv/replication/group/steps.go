@@ -13,6 +13,10 @@ func (g *Group) Campaign() error {
 		return errors.New("it leads already")
 	case wire.RoleLearner:
 		return errors.New("it has no vote")
+	case wire.RoleCandidate: // Raft ignores the order in this state, so only an election that has already begun counts
+		if g.config.Transport.PreVoteTerm() > g.raft.CurrentTerm() {
+			return errors.New("it is a pre-candidate, and cannot skip a pre-vote that has begun")
+		}
 	}
 	g.config.Transport.Campaign()
 	return nil

@@ -68,6 +68,9 @@ func (g *Group) Campaign() {
 	g.submit(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}})
 }
 
+// PreVoteTerm returns the term for which the replica has last requested pre-votes, or 0.
+func (g *Group) PreVoteTerm() uint64 { return g.preVoteTerm.Load() }
+
 // parts is split. While faults look at messages, the entries of earlier terms also travel apart from the leader's own.
 func (g *Group) parts(args *raft.AppendEntriesRequest) []*raft.AppendEntriesRequest {
 	if !g.t.affectsMessages() {

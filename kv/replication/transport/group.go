@@ -47,6 +47,7 @@ type Group struct {
 	admitOnce sync.Once
 
 	announced     atomic.Uint64             // the last term in which this replica has passed StepElected
+	preVoteTerm   atomic.Uint64             // see PreVoteTerm
 	abstainsUntil atomic.Pointer[time.Time] // see Abstain
 
 	// Guarded by t.beats.mu.
@@ -243,6 +244,7 @@ func (g *Group) RequestVote(id raft.ServerID, target raft.ServerAddress, args *r
 
 // RequestPreVote asks whether a vote would be given.
 func (g *Group) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	g.preVoteTerm.Store(args.Term)
 	if g.abstains() {
 		*resp = raft.RequestPreVoteResponse{Term: args.Term}
 		return nil

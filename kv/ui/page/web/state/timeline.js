@@ -71,7 +71,8 @@ export function recordChange(group, { at_us: us, node, change }) {
       return `${node} closes its replica.`;
     }
     replicas[node] = advance(old, node, change);
-    if (change.message?.name === 'TimeoutNow' || campaigning.has(node)) replicas[node].preVote = false;
+    const ordered = change.message?.name === 'TimeoutNow' || campaigning.has(node);
+    if (ordered && old?.role !== 'candidate') replicas[node].preVote = false;
     const [text, sender] = [describeChange(old, replicas[node], messages), replicas[change.message?.from]];
     return text && sender && sender.process !== 'running' ? `${text} ${sender.node} had sent this before it stopped.` : text;
   }, messages);

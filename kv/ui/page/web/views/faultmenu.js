@@ -21,7 +21,7 @@ function offers({ node, peer }, { replicas, faults }) {
     ...node === known.about.node ? [] : [['Kill', `kill ${node}`], ['Pause', `pause ${node}`]], // that node serves this page
     isolated ? ['Connect again', heal(isolated)] : ['Cut off', `isolate ${node}`],
     ['Take a snapshot', `snapshot ${node}`],
-    ...r?.role === 'leader' ? [] : [['Start an election', `campaign ${node} ${shownGroup()}`]],
+    ...r?.role === 'leader' || r?.role === 'candidate' ? [] : [['Start an election', `campaign ${node} ${shownGroup()}`]],
   ];
 }
 
