@@ -322,6 +322,9 @@ func (o *runOptions) report(s *scenario.Scenario, r *finishedRun, suffix string)
 		fmt.Fprintln(o.stdout, r.Steps[i])
 	}
 	fmt.Fprintln(o.stdout, r.Summary())
+	for _, text := range r.Warnings {
+		fmt.Fprintln(o.stdout, "  warning:", sanitize.Line(text))
+	}
 	if r.Verdict != history.Correct {
 		for line := range strings.Lines(r.Explanation()) {
 			fmt.Fprint(o.stdout, "  ", line)

@@ -112,6 +112,33 @@ type Usage struct {
 	began time.Time
 }
 
+// Line returns the fault's line without duration and seed, so that repetitions of a fault have the same one.
+func (u *Usage) Line() string {
+	f := u.Fault
+	f.For, f.Seed = 0, 0
+	return f.String()
+}
+
+// LogsUsage reports whether nodes log when the fault fires.
+func (f *Fault) LogsUsage() bool { return f.OfClients() || f.ofSteps() }
+
+// NeverFired describes each fault that has fired in none of its repetitions.
+func NeverFired(all []Usage) (texts []string) {
+	seen := make(map[string]bool)
+	for _, u := range all {
+		if u.Fired > 0 {
+			seen[u.Line()] = true
+		}
+	}
+	for _, u := range all {
+		if line := u.Line(); !seen[line] {
+			seen[line] = true
+			texts = append(texts, fmt.Sprintf("%q never fired; %s", line, u.Instead()))
+		}
+	}
+	return texts
+}
+
 // Instead describes the commands that have passed the fault.
 func (u *Usage) Instead() string {
 	switch {
@@ -156,7 +183,8 @@ func ReadUsage(logs ...[]byte) (list []Usage) {
 				least = 1
 			}
 		}
-		if u.Fired = max(u.Fired, least); u.Fault.OfClients() || u.Fault.ofSteps() {
+		u.Fired = max(u.Fired, least)
+		if u.Fault.LogsUsage() {
 			list = append(list, u)
 		}
 	}

@@ -23,6 +23,7 @@ type Result struct {
 	Failure   *Failure        `json:"failure,omitempty"` // the statement that ended the run
 	Problems  []check.Problem `json:"problems"`          // that the checker has found
 	Undecided []string        `json:"undecided,omitempty"`
+	Warnings  []string        `json:"warnings,omitempty"` // they do not change the verdict
 
 	Operations int              `json:"operations"`              // that the checker has judged
 	Unjudged   []string         `json:"unjudged_keys,omitempty"` // changed by commands outside its model; * means all

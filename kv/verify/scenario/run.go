@@ -63,7 +63,7 @@ type Runner struct {
 
 	history   recorder
 	faults    faultTable
-	oneShots  oneShots
+	expected  expectedFaults
 	expanded  expansion
 	exchanged atomic.Int64 // see maxExchanged
 	traffic   atomic.Int64 // reads a second of all traffic statements
@@ -234,7 +234,7 @@ func (r *Runner) Finish() *Record {
 	}
 	r.record.History, r.record.Unjudged = r.history.operations()
 	r.endWorkload()
-	r.failUnusedFault()
+	r.reportUnusedFaults()
 	if r.stopSupervisor != nil {
 		r.stopSupervisor()
 	}

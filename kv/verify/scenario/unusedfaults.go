@@ -8,8 +8,8 @@ import (
 	"raftkv/kv/replication/faultinject"
 )
 
-// oneShots are the faults with "once" that must fire, or the scenario has not tested what it says.
-type oneShots struct {
+// expectedFaults are the faults of clients and steps that should fire, or the scenario has not tested what it says.
+type expectedFaults struct {
 	mu   sync.Mutex
 	byID map[string]*Statement
 }
@@ -17,39 +17,42 @@ type oneShots struct {
 // expectFiring notes a fault that the statement has injected. A percentage, or a place in a random schedule, makes firing
 // a matter of chance.
 func (e *env) expectFiring(f *faultinject.Fault, id string) {
-	if b, ok := e.statement.action.(*background); !f.OneShot || f.Chance > 0 || ok && b.scheduled() != nil {
+	if b, ok := e.statement.action.(*background); !f.LogsUsage() || f.Chance > 0 || ok && b.scheduled() != nil {
 		return
 	}
-	e.oneShots.mu.Lock()
-	defer e.oneShots.mu.Unlock()
-	if e.oneShots.byID == nil {
-		e.oneShots.byID = make(map[string]*Statement)
+	e.expected.mu.Lock()
+	defer e.expected.mu.Unlock()
+	if e.expected.byID == nil {
+		e.expected.byID = make(map[string]*Statement)
 	}
-	e.oneShots.byID[id] = e.statement
+	e.expected.byID[id] = e.statement
 }
 
-// failUnusedFault fails the run at the first one-shot fault that never fired. All statements have ended.
-func (r *Runner) failUnusedFault() {
-	if len(r.oneShots.byID) == 0 || r.ctx.Err() != nil {
+// reportUnusedFaults fails the run at the first one-shot fault that never fired, or else warns of the other faults that never did.
+// All statements have ended.
+func (r *Runner) reportUnusedFaults() {
+	if len(r.expected.byID) == 0 || r.ctx.Err() != nil {
 		return
 	}
-	var unused faultinject.Usage
+	var all []faultinject.Usage
 	const logDelay = time.Second // nodes write their logs in the background
-	err := r.await(r.ctx, logDelay, "", func() error {
+	_ = r.await(r.ctx, logDelay, "", func() error {
 		var logs [][]byte
 		for _, n := range r.cluster.Nodes() {
 			logs = append(logs, r.cluster.Log(n.ID))
 		}
-		all := faultinject.ReadUsage(logs...)
-		at := slices.IndexFunc(all, func(u faultinject.Usage) bool { return u.Fired == 0 && r.oneShots.byID[u.ID] != nil })
-		if at < 0 {
-			return nil
+		all = slices.DeleteFunc(faultinject.ReadUsage(logs...), func(u faultinject.Usage) bool { return r.expected.byID[u.ID] == nil })
+		if slices.ContainsFunc(all, func(u faultinject.Usage) bool { return u.Fired == 0 }) {
+			return errFailed
 		}
-		unused = all[at]
-		return errFailed
+		return nil
 	})
-	if err != nil {
-		e := &env{Runner: r, statement: r.oneShots.byID[unused.ID]}
-		e.fail(mismatch{"the fault fires", "it never fired; " + unused.Instead()})
+	for _, u := range all {
+		if u.Fired == 0 && u.Fault.OneShot {
+			e := &env{Runner: r, statement: r.expected.byID[u.ID]}
+			e.fail(mismatch{"the fault fires", "it never fired; " + u.Instead()})
+			return
+		}
 	}
+	r.record.Warnings = faultinject.NeverFired(all)
 }
