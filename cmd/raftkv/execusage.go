@@ -3,8 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -35,17 +33,7 @@ func (o *execOptions) reportUsage(out io.Writer, c *localcluster.Cluster) error 
 }
 
 func readUsage(c *localcluster.Cluster) ([]faultinject.Usage, error) {
-	nodes, err := c.Nodes()
-	var logs [][]byte
-	for _, n := range nodes {
-		files, _ := os.ReadDir(filepath.Join(n.Dir, "log")) // a wiped node has none
-		for _, file := range files {
-			if own, _ := filepath.Match("node*", file.Name()); own {
-				log, _ := os.ReadFile(filepath.Join(n.Dir, "log", file.Name())) // it may have been rotated away
-				logs = append(logs, log)
-			}
-		}
-	}
+	logs, err := c.Logs()
 	return faultinject.ReadUsage(logs...), err
 }
 
@@ -55,9 +43,7 @@ func writeUsage(out io.Writer, all []faultinject.Usage, random bool) (unused int
 	var lines []string
 	repetitions := make(map[string][]faultinject.Usage)
 	for _, u := range all {
-		f := u.Fault
-		f.For, f.Seed = 0, 0
-		line := f.String()
+		line := u.Line()
 		if repetitions[line] == nil {
 			lines = append(lines, line)
 		}

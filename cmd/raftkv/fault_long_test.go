@@ -90,3 +90,17 @@ func TestNodesReviveOnlyAfterTheyHaveKilled(t *testing.T) {
 		ask(http.MethodDelete, nil, localcluster.Running)
 	}
 }
+
+func TestHealStartsOnlyTheNodesOfFaults(t *testing.T) {
+	instrumentNodes(t)
+	data, ports := newFolder(t, 3)
+	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
+	for _, step := range [][2]string{
+		{"fault kill n3", ""}, {"fault kill n3 --for 1ms", "n3 is kept down by another fault"}, {"fault list", "kill n3"},
+		{"up --detach", ""}, {"fault list", "no active faults"},
+		{"fault crash-at migration-freeze", ""}, {"node kill n3", ""}, {"fault heal", "healed: crash-at"},
+		{"fault kill-all", ""}, {"fault heal", "n2 is running again"}, {"node kill n3", "n3 is not running"},
+	} {
+		want(t, 0, step[1:], append(strings.Fields(step[0]), "--data", data)...)
+	}
+}

@@ -97,6 +97,7 @@ var errInterrupted = errors.New("interrupted before the cluster was ready; the n
 func (o *upOptions) startAll(ctx context.Context, c *localcluster.Cluster, out io.Writer) ([]*localcluster.Process, error) {
 	defer o.listens()
 	nodes := operate.Target{Local: c, Password: o.password, Command: o.command, Progress: func(line string) { fmt.Fprintln(out, line) }}
+	nodes.Addrs, nodes.Web = o.addrs, o.web()
 	processes, err := nodes.BringUp(ctx, nil, (*localcluster.Node).Ready)
 	o.served = time.Now()
 	if err == nil {

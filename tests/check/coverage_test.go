@@ -35,6 +35,8 @@ func TestCheckPassesOnlyWithItsFaults(t *testing.T) {
 	check(2, "on this machine", "kill,partition", "--addr", c.At("n1").HTTP)
 	check(2, "--standalone-addr", "none", "--workloads=order")
 	check(2, "could never be injected", "rule no-such-rule")
+	check(0, `"crash-at migration-freeze" never fired`, "crash-at migration-freeze", "--for=1s")
+	check(0, `unknown whether "lose-reply key none" fired`, "lose-reply key none", "--for=1s", "--addr", c.At("n1").HTTP)
 	check(0, " kill\n", "kill leader", "--gap=500ms")
 }
 
@@ -54,6 +56,14 @@ func TestScenariosTakeTheNamesOfOtherTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantExit(t, 0, "ok", "run", "--out", t.TempDir(), file)
+}
+
+func TestScenarioNamesAFaultThatNeverFired(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "unfired.scenario")
+	if err := os.WriteFile(file, []byte("cluster --nodes 1\ncrash-at migration-freeze\nSET x 1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantExit(t, 0, `warning: "crash-at migration-freeze" never fired`, "run", "--out", t.TempDir(), file)
 }
 
 func TestFaultCommandsReportSilentNodes(t *testing.T) {

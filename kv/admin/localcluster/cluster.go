@@ -40,6 +40,8 @@ type Node struct {
 	PID        int      `json:"pid,omitempty"`   // of the last process; see State
 	// ConsoleFrom is where in console.log the last process's output begins.
 	ConsoleFrom int64 `json:"console_from,omitempty"`
+	// Faults have killed or paused the last process.
+	Faults []Fault `json:"faults,omitempty"`
 }
 
 // Cluster is a local cluster. Several processes may use one at the same time.

@@ -65,6 +65,15 @@ func (e *Exit) Unexplained() string {
 	return ""
 }
 
+// ExitedByFault reports whether the node has ended its own process because of a fault, such as one of its disk.
+func (n *Node) ExitedByFault() bool {
+	if n.State() != Dead {
+		return false
+	}
+	exit, known := n.lastExit()
+	return known && !exit.Requested && exit.Unexplained() == ""
+}
+
 // Death is an exit that no fault explains.
 type Death struct {
 	Node  string `json:"node"`

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"os"
+	"path/filepath"
 
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/wire"
@@ -51,4 +52,20 @@ func ReadTail(path string, limit int64) ([]byte, error) {
 		_, text, _ = bytes.Cut(text, []byte("\n"))
 	}
 	return text, err
+}
+
+// Logs returns the contents of all nodes' event logs, including rotated files.
+func (c *Cluster) Logs() (logs [][]byte, err error) {
+	nodes, err := c.Nodes()
+	for _, n := range nodes {
+		dir := filepath.Dir(n.logPath())
+		files, _ := os.ReadDir(dir) // a wiped node has none
+		for _, file := range files {
+			if own, _ := filepath.Match("node*", file.Name()); own {
+				log, _ := os.ReadFile(filepath.Join(dir, file.Name())) // it may have been rotated away
+				logs = append(logs, log)
+			}
+		}
+	}
+	return logs, err
 }

@@ -87,6 +87,9 @@ func (c *Cluster) parse(b []byte) (f file, err error) {
 		if n.State() == Dead {
 			n.PID = cmp.Or(n.unrecordedPID(), n.PID)
 		}
+		if n.Faults != nil && n.State() == Running {
+			n.Faults = nil
+		}
 	}
 	return f, nil
 }

@@ -114,7 +114,7 @@ func (c *Cluster) spawn(f *file, n *Node) (*Process, error) {
 	}
 	n.removeMarkers()
 	f.Down = false
-	n.PID, n.ConsoleFrom = pid, from
+	n.PID, n.ConsoleFrom, n.Faults = pid, from, nil
 	p := &Process{Node: *n, done: make(chan struct{})}
 	go func() {
 		if p.err = wait(); cmd.ProcessState != nil {

@@ -21,7 +21,16 @@ func (c *Cluster) Pause(id string) error { return c.signal(id, syscall.SIGSTOP, 
 
 // Resume lets a paused process go on. Idempotent; fails with ErrNotRunning if
 // there is none.
-func (c *Cluster) Resume(id string) error { return c.signal(id, syscall.SIGCONT, Running) }
+func (c *Cluster) Resume(id string) error {
+	n, err := c.Node(id)
+	if err == nil {
+		err = c.signal(id, syscall.SIGCONT, Running)
+	}
+	if err != nil || n.Faults == nil {
+		return err
+	}
+	return c.update(func(*file) error { return nil }) // drops the faults of running nodes
+}
 
 // signal sends sig to a node's process and waits until that is in the state.
 func (c *Cluster) signal(id string, sig syscall.Signal, until State) error {

@@ -31,6 +31,8 @@ func (b *startup) ensureNode(ctx context.Context, id string) error {
 			return err
 		}
 		switch {
+		case b.unlessHeld && n.Held():
+			return fmt.Errorf("%s %w", id, ErrHeld)
 		case n.State() == Dead:
 			ready = false
 			if own != nil {

@@ -26,10 +26,11 @@ type Probe func(*Node, context.Context) error
 
 // startup is the state of one call of BringUp or BringBack.
 type startup struct {
-	cluster *Cluster
-	ids     []string
-	probe   Probe
-	waits   waitTracker
+	cluster    *Cluster
+	ids        []string
+	probe      Probe
+	waits      waitTracker
+	unlessHeld bool // see BringBack
 
 	// begun is the time of this call, or the time at which an earlier stop request completed. The process that
 	// requested the stop checks once more that all nodes are down.
@@ -66,8 +67,12 @@ func (c *Cluster) BringUp(ctx context.Context, ids []string, probe Probe, tell f
 
 // BringBack is BringUp for nodes that should run only if the cluster does, for example nodes that the caller has
 // stopped briefly. It does not cancel a stop request for the cluster: it then starts nothing and fails with ErrDown.
+// Nor does it undo an active fault: it then fails with ErrHeld.
 func (c *Cluster) BringBack(ctx context.Context, ids []string, probe Probe, tell func(string)) ([]*Process, error) {
-	return c.runStartup(ids, probe, tell, func(b *startup) error { return b.startAll(ctx) })
+	return c.runStartup(ids, probe, tell, func(b *startup) error {
+		b.unlessHeld = true
+		return b.startAll(ctx)
+	})
 }
 
 // runStartup calls do to start nodes, and reports long waits meanwhile.

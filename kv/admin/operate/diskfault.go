@@ -11,18 +11,11 @@ import (
 	"raftkv/kv/replication/faultinject"
 )
 
-// stoppedByDisks lists the nodes that exited because of a disk fault, or because of the fault with this id. Other nodes
-// need not remember such a fault, so it reads the nodes' own logs.
-func (c *Target) stoppedByDisks(id string) ([]string, error) {
-	nodes, err := c.Local.Nodes()
-	var stopped []string
+// stoppedItself reports whether a node has exited because of a disk fault or crash-at that id selects. Other nodes need not
+// remember such a fault, so it reads the node's own log.
+func stoppedItself(n localcluster.Node, id string) bool {
 	selected := func(l faultLine) bool { return faultinject.Heals(id, l.ID, l.Fault) }
-	for _, n := range nodes {
-		if n.State() == localcluster.Dead && slices.ContainsFunc(lastFaults(n), selected) {
-			stopped = append(stopped, n.ID)
-		}
-	}
-	return stopped, err
+	return n.ExitedByFault() && (id == "" || slices.ContainsFunc(lastFaults(n), selected))
 }
 
 // faultLine is what matters here of a line in a node's log.

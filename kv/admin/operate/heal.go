@@ -38,61 +38,61 @@ func (h Healed) String() string {
 }
 
 // Heal ends the faults that id selects (see faultinject.Heals). It resumes paused nodes, starts nodes that a fault has killed or
-// stopped, and waits until they serve.
+// stopped, and waits until they serve. A node stays down if another fault keeps it so, or if it has exited for another reason.
 func (c *Target) Heal(ctx context.Context, id string) (Healed, error) {
-	out, err := c.heal(ctx, id, false)
-	// The node that was asked may be one that its fault stops at this moment.
-	for range 2 {
-		if !errors.Is(err, errUnanswered) || ctx.Err() != nil {
-			break
+	out := Healed{Healed: []string{}, Nodes: []string{}}
+	if c.Local == nil {
+		if err := c.deleteFaults(ctx, id, &out); err != nil {
+			return out, err
 		}
-		resumed := out.Nodes
-		out, err = c.heal(ctx, id, true)
-		out.Nodes = append(resumed, out.Nodes...)
+		return out, c.checkRevived(ctx, out.Healed)
+	}
+	nodes, err := c.Local.Nodes()
+	if err != nil {
+		return out, err
+	}
+	var recorded []localcluster.Fault // those that id selects
+	for _, n := range nodes {
+		recorded = append(recorded, selectFaults(n, id)...)
+	}
+	out.Nodes, err = c.resumePaused(nodes, id)
+	if err != nil {
+		return out, err
+	}
+	err = c.deleteFaults(ctx, id, &out)
+	// The nodes may have forgotten a fault, or may all be dead.
+	knownHere := len(recorded) > 0 || slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return stoppedItself(n, id) })
+	refused := id == "" && kindOf(err) == permanent
+	if err != nil && !knownHere || refused || errors.Is(err, errUnanswered) {
+		return out, err
+	}
+	revived, err := c.revive(ctx, id, recorded, out.Healed)
+	out.Nodes = append(out.Nodes, revived...)
+	for _, f := range recorded {
+		if !f.Ended && !slices.Contains(out.Healed, f.Line) {
+			out.Healed = append(out.Healed, f.Line)
+		}
 	}
 	return out, err
 }
 
-// heal makes one attempt. After an unanswered attempt (again), no node lists the faults that it ended, so every node
-// that did not shut down gracefully is assumed to be their victim.
-func (c *Target) heal(ctx context.Context, id string, again bool) (Healed, error) {
-	out := Healed{Healed: []string{}, Nodes: []string{}}
-	var stopped []string
-	if c.Local != nil {
-		var err error
-		out.Nodes, err = c.resumePaused(ctx, id)
-		if err == nil {
-			stopped, err = c.stoppedByDisks(id)
-		}
-		if err == nil && again && id == "" {
-			var died []string
-			died, err = c.crashedNodes()
-			stopped = append(stopped, died...)
-		}
-		if err != nil {
-			return out, err
-		}
-	}
+func selectFaults(n localcluster.Node, id string) []localcluster.Fault {
+	return slices.DeleteFunc(slices.Clone(n.Faults), func(f localcluster.Fault) bool { return !faultinject.Heals(id, f.ID, f.Line) })
+}
+
+// deleteFaults asks the nodes to end faults. It repeats an unanswered request, because a fault may stop the node that is asked.
+func (c *Target) deleteFaults(ctx context.Context, id string, out *Healed) (err error) {
 	path := "/v1/faults"
 	if id != "" {
 		path += "/" + url.PathEscape(id)
 	}
-	// What stopped a node ended with it, and nobody else may know of it.
-	err := c.Update(ctx, http.MethodDelete, path, c.healBody(), &out)
-	if errors.Is(err, ErrNoAnswer) && c.Local != nil && (id == "" || id == string(faultinject.KillAll)) {
-		died, _ := c.crashedNodes() // the faults' records have died with the last node
-		stopped = append(stopped, died...)
+	for range 3 {
+		err = c.Update(ctx, http.MethodDelete, path, c.healBody(), out)
+		if !errors.Is(err, errUnanswered) || ctx.Err() != nil {
+			break
+		}
 	}
-	if err == nil && c.Local == nil {
-		return out, c.checkRevived(ctx, out.Healed)
-	}
-	refused := id == "" && kindOf(err) == permanent
-	if err != nil && len(stopped) == 0 || refused || errors.Is(err, errUnanswered) {
-		return out, err
-	}
-	nodes, err := c.revive(ctx, out.Healed, stopped)
-	out.Nodes = append(out.Nodes, nodes...)
-	return out, err
+	return err
 }
 
 // checkRevived fails if a node of a healed fault is still down. It is for a cluster whose processes are out of reach.
@@ -160,13 +160,14 @@ func (c *Target) healBody() any {
 	return map[string]any{"noted": true}
 }
 
-// resumePaused resumes the nodes that a fault has paused, or all if id is empty. This comes first, because the request
-// that ends the fault would wait for them.
-func (c *Target) resumePaused(ctx context.Context, id string) ([]string, error) {
+// resumePaused resumes the nodes that only the selected faults keep paused, or all if id is empty. This comes first, because the
+// request that ends the faults would wait for them.
+func (c *Target) resumePaused(nodes []localcluster.Node, id string) ([]string, error) {
 	resumed := []string{}
-	nodes, err := c.Local.Nodes()
+	remains := func(f localcluster.Fault) bool { return f.Active() && !faultinject.Heals(id, f.ID, f.Line) }
 	for _, n := range nodes {
-		if n.State() != localcluster.Paused || id != "" && !c.pauses(ctx, id, n.ID, nodes) {
+		selected := id == "" || len(selectFaults(n, id)) > 0
+		if !selected || n.State() != localcluster.Paused || slices.ContainsFunc(n.Faults, remains) {
 			continue
 		}
 		if err := c.Local.Resume(n.ID); err != nil {
@@ -174,65 +175,41 @@ func (c *Target) resumePaused(ctx context.Context, id string) ([]string, error) 
 		}
 		resumed = append(resumed, n.ID)
 	}
-	return resumed, err
+	return resumed, nil
 }
 
-// pauses reports whether the fault with an id pauses a node, according to a running node that knows the fault.
-func (c *Target) pauses(ctx context.Context, id, node string, nodes []localcluster.Node) bool {
-	ctx, cancel := context.WithTimeout(ctx, reports.AliveFor)
-	defer cancel()
+// revive ends the recorded faults. It starts and resumes their nodes, and those of the lines that the nodes have healed.
+func (c *Target) revive(ctx context.Context, id string, recorded []localcluster.Fault, lines []string) (revived []string, err error) {
+	ends := func(f localcluster.Fault) bool { return slices.ContainsFunc(recorded, hasID(f.ID)) }
+	nodes, err := c.Local.EndFaults(ends)
+	if err != nil {
+		return nil, err
+	}
+	unrecorded := slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
+		return slices.ContainsFunc(recorded, func(f localcluster.Fault) bool { return f.Line == line })
+	})
 	for _, n := range nodes {
-		if n.State() != localcluster.Running {
-			continue
-		}
-		past, _ := c.NodeState(ctx, n.HTTP) // without an answer, the next node is asked
-		for _, st := range past.Faults {
-			f, err := faultinject.Parse(st.Fault)
-			if err == nil && faultinject.Heals(id, st.ID, st.Fault) && f.Kind == faultinject.Pause && slices.Contains(f.Nodes, node) {
-				return true
-			}
+		down := n.DownByFault() && len(selectFaults(n, id)) > 0 || stoppedItself(n, id) ||
+			slices.ContainsFunc(unrecorded, func(line string) bool { return stoppedBy(ctx, n, line) })
+		if down && !n.Held() {
+			revived = append(revived, n.ID)
 		}
 	}
-	return false
-}
-
-// crashedNodes lists the nodes that exited without being asked to.
-func (c *Target) crashedNodes() (ids []string, err error) {
-	nodes, err := c.Local.Nodes()
-	for _, n := range nodes {
-		if n.State() == localcluster.Dead && n.ExitReason() != wire.CleanExit {
-			ids = append(ids, n.ID)
-		}
-	}
-	return ids, err
-}
-
-// revive starts and resumes the nodes that the healed faults had ended or paused, and those
-// that are known to be down.
-func (c *Target) revive(ctx context.Context, lines, down []string) ([]string, error) {
-	for _, line := range lines {
-		f, err := faultinject.Parse(line)
-		if err != nil || !f.OfProcess() && !f.EndsProcess() {
-			continue
-		}
-		nodes, err := c.targetsOf(f)
-		if err != nil {
-			return nil, err
-		}
-		down = append(down, nodes...)
-	}
-	slices.Sort(down)
-	var revived []string
-	for _, id := range slices.Compact(down) {
-		n, err := c.Local.Node(id)
-		if err != nil {
-			return revived, err
-		}
-		if n.State() == localcluster.Running && n.Healthy(ctx) == nil {
-			continue
-		}
-		revived = append(revived, id)
-	}
-	_, err := c.mend(ctx, revived, (*localcluster.Cluster).BringUp)
+	_, err = c.mend(ctx, revived, (*localcluster.Cluster).BringUp)
 	return revived, err
+}
+
+// stoppedBy reports whether a node is down, or about to be, because of a fault that only the nodes have recorded. That is one of
+// their own, or a fault of processes by another program.
+func stoppedBy(ctx context.Context, n localcluster.Node, line string) bool {
+	f, err := faultinject.Parse(line)
+	switch {
+	case err != nil || !f.Concerns(n.ID) || !f.OfProcess() && !f.EndsProcess():
+		return false
+	case f.Kind == faultinject.Pause:
+		return n.State() == localcluster.Paused
+	case n.State() == localcluster.Running:
+		return n.Healthy(ctx) != nil
+	}
+	return f.OfProcess() || n.ExitedByFault()
 }

@@ -12,10 +12,9 @@ import (
 )
 
 // The node that is asked to heal may end when it has told all others to, and before it answers.
-// Nobody knows then which faults those were that had ended nodes.
 func TestHealStartsNodesThoughAnAnswerIsLost(t *testing.T) {
 	operator, n := oneNode(t)
-	if err := operator.Local.Kill("n1"); err != nil {
+	if err := operator.Local.InjectFault(localcluster.Fault{Line: "kill-all"}, nil, 0); err != nil {
 		t.Fatal(err)
 	}
 	var asked atomic.Int32

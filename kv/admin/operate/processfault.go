@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/platform/humanize"
@@ -45,10 +47,8 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	if err != nil {
 		return st, err
 	}
-	if f.Kind == faultinject.Pause { // if one does not run, the others would hang for good
-		if err := c.running(ids); err != nil {
-			return st, err
-		}
+	if err := c.checkTargets(f.Kind, ids); err != nil {
+		return st, err
 	}
 	if st, err = c.note(ctx, f, force); err != nil {
 		return st, err
@@ -56,15 +56,17 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	if c.BeforeStrike != nil {
 		c.BeforeStrike(st)
 	}
-	lasts, running, err := c.strike(ctx, f, ids, force)
-	if errors.Is(err, localcluster.ErrInUse) { // nothing was done
-		return st, errors.Join(fmt.Errorf("%w, or pass --force", err), c.forget(ctx, st))
-	}
-	if errors.Is(err, localcluster.ErrDown) {
-		return st, fmt.Errorf("%w: start it first, with `%s`", err, c.Command("up", "--detach"))
+	record := localcluster.Fault{ID: cmp.Or(st.ID, kv.RandomHex(3)), Line: st.Fault, Pauses: f.Kind == faultinject.Pause}
+	result, err := c.strike(ctx, f, record, ids, force)
+	switch {
+	case errors.Is(err, localcluster.ErrInUse):
+		err = fmt.Errorf("%w, or pass --force", err)
+	case errors.Is(err, localcluster.ErrDown):
+		err = fmt.Errorf("%w: start it first, with `%s`", err, c.Command("up", "--detach"))
 	}
 	if err != nil {
-		return st, err
+		_, failed := c.Local.EndFaults(hasID(record.ID))
+		return st, errors.Join(err, failed, c.forget(context.WithoutCancel(ctx), st))
 	}
 	if c.AfterStrike != nil {
 		c.AfterStrike()
@@ -74,8 +76,8 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 		undo = c.Command("up", "--detach")
 	}
 	switch {
-	case !lasts:
-		st.Result = fmt.Sprintf("%s: %s", f.Kind, c.back(ctx, ids, running))
+	case result != "":
+		st.Result = fmt.Sprintf("%s: %s", f.Kind, result)
 		return st, c.forget(ctx, st)
 	case f.For == 0 && f.Kind == faultinject.Wipe && force:
 		st.Result = fmt.Sprintf("%s: %s; `%s` restarts it with data from the other nodes", f.Kind, strings.Join(ids, ", "), undo)
@@ -85,15 +87,15 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 		return st, nil
 	}
 	c.progressf("%s: %s; healing in %v (Ctrl-C heals now)", f.Kind, strings.Join(ids, ", "), f.For)
-	ids = c.whileBroken(ctx, f.For, ids)
+	healed := c.awaitHealed(ctx, f.For, record.ID)
 	if ctx.Err() != nil {
 		ctx = context.WithoutCancel(ctx) // Ctrl-C undoes it at once
 	}
-	if len(ids) == 0 {
+	if healed {
 		st.Result = fmt.Sprintf("%s is over: it was already healed", f.Kind)
 		return st, nil
 	}
-	running, err = c.mend(ctx, ids, (*localcluster.Cluster).BringBack)
+	result, err = c.endFault(ctx, record.ID)
 	if errors.Is(err, localcluster.ErrDown) {
 		st.Result = fmt.Sprintf("%s is over: %v meanwhile", f.Kind, localcluster.ErrDown)
 		return st, nil
@@ -101,37 +103,74 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	if err == nil {
 		err = c.forget(ctx, st)
 	}
-	st.Result = fmt.Sprintf("%s is over: %s", f.Kind, c.back(ctx, ids, running))
+	st.Result = fmt.Sprintf("%s is over: %s", f.Kind, result)
 	return st, err
 }
 
 // undonePoll is how often a fault of processes looks whether somebody else has undone it.
 const undonePoll = 100 * time.Millisecond
 
-// whileBroken waits for a time, and returns those of some nodes that have not run since. What is
-// wrong with the others by then is the work of another fault, which has a time of its own.
-func (c *Target) whileBroken(ctx context.Context, lasts time.Duration, ids []string) []string {
-	ctx, cancel := context.WithTimeout(ctx, lasts)
-	defer cancel()
-	for ids = slices.Clone(ids); len(ids) > 0 && ctx.Err() == nil; {
-		timing.Pause(ctx, undonePoll)
-		ids = slices.DeleteFunc(ids, func(id string) bool {
-			n, err := c.Local.Node(id)
-			return err == nil && n.State() == localcluster.Running || errors.Is(err, localcluster.ErrNoCluster)
-		})
-	}
-	return ids
+func hasID(id string) func(localcluster.Fault) bool {
+	return func(f localcluster.Fault) bool { return f.ID == id }
 }
 
-// running refuses to pause nodes of which some do not run.
-func (c *Target) running(ids []string) error {
+// awaitHealed waits for up to a duration, and reports whether another command has ended a fault meanwhile.
+func (c *Target) awaitHealed(ctx context.Context, duration time.Duration, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, duration)
+	defer cancel()
+	affected := func(n localcluster.Node) bool {
+		return slices.ContainsFunc(n.Faults, func(f localcluster.Fault) bool { return f.ID == id && !f.Ended })
+	}
+	for ctx.Err() == nil {
+		timing.Pause(ctx, undonePoll)
+		nodes, err := c.Local.Nodes()
+		if err == nil && !slices.ContainsFunc(nodes, affected) || errors.Is(err, localcluster.ErrNoCluster) {
+			return true
+		}
+	}
+	return false
+}
+
+// endFault ends a fault of processes, brings back the nodes that no other fault keeps down, and describes the result.
+func (c *Target) endFault(ctx context.Context, id string) (string, error) {
+	nodes, err := c.Local.EndFaults(hasID(id))
+	if err != nil {
+		return "", err
+	}
+	var free, results []string
+	for _, n := range nodes {
+		switch {
+		case !slices.ContainsFunc(n.Faults, hasID(id)):
+		case n.Held():
+			results = append(results, fmt.Sprintf("%s %v", n.ID, localcluster.ErrHeld))
+		case n.DownByFault():
+			free = append(free, n.ID)
+		default:
+			results = append(results, n.ID+" has exited for another reason")
+		}
+	}
+	running, err := c.mend(ctx, free, (*localcluster.Cluster).BringBack)
+	if errors.Is(err, localcluster.ErrHeld) { // a fault has begun during the start, which may have left other nodes down
+		_, failed := c.endFault(ctx, id)
+		return err.Error(), failed
+	}
+	if len(free) > 0 {
+		results = append(results, c.back(ctx, free, running))
+	}
+	return cmp.Or(strings.Join(results, "; "), "it was already healed"), err
+}
+
+// checkTargets refuses a fault that cannot act on all of its nodes.
+func (c *Target) checkTargets(kind faultinject.Kind, ids []string) error {
 	for _, id := range ids {
 		n, err := c.Local.Node(id)
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
-		}
-		if n.State() == localcluster.Dead {
+		case kind == faultinject.Pause && n.State() == localcluster.Dead:
 			return fmt.Errorf("%s %w, so nothing was paused", id, localcluster.ErrNotRunning)
+		case kind == faultinject.RollingRestart && n.Held():
+			return fmt.Errorf("%s %w, so nothing was restarted", id, localcluster.ErrHeld)
 		}
 	}
 	return nil
@@ -171,7 +210,8 @@ func (c *Target) forget(ctx context.Context, st wire.FaultStatus) error {
 		return nil
 	}
 	var known []wire.FaultStatus
-	if _, err := c.Fetch(ctx, "/v1/faults", &known); err != nil {
+	_, err := c.Fetch(ctx, "/v1/faults", &known)
+	if err != nil && !errors.Is(err, ErrNoAnswer) { // other faults may keep all nodes down
 		return err
 	}
 	for _, k := range known {
@@ -207,24 +247,21 @@ func (c *Target) allRun(f faultinject.Fault) bool {
 	})
 }
 
-// strike breaks processes. It tells whether they stay broken, and as running what mend does.
-func (c *Target) strike(ctx context.Context, f faultinject.Fault, ids []string, force bool) (lasts bool, running int, err error) {
-	switch f.Kind {
-	case faultinject.Pause:
-		return true, 0, each(ids, c.Local.Pause)
-	case faultinject.Kill, faultinject.KillAll:
-		return true, 0, each(ids, c.Local.Kill)
-	case faultinject.Wipe:
-		return true, 0, each(ids, func(id string) error { return c.Local.Wipe(id, force) })
-	case faultinject.Restart:
-		if err = each(ids, c.Local.Kill); err == nil {
-			running, err = c.mend(ctx, ids, (*localcluster.Cluster).BringBack)
-		}
-		return false, running, err
-	case faultinject.RollingRestart:
-		return false, 0, c.restartEach(ctx, ids)
+// strike breaks processes. For a fault that is over at once, it describes the result.
+func (c *Target) strike(ctx context.Context, f faultinject.Fault, record localcluster.Fault, ids []string, force bool) (string, error) {
+	if f.Kind == faultinject.RollingRestart {
+		return c.back(ctx, ids, 0), c.restartEach(ctx, ids)
 	}
-	return false, 0, fmt.Errorf("%s is not known to this program", f.Kind)
+	if err := c.Local.InjectFault(record, f.Nodes, f.For); err != nil {
+		return "", err
+	}
+	switch f.Kind {
+	case faultinject.Wipe:
+		return "", each(ids, func(id string) error { return c.Local.Wipe(id, force) })
+	case faultinject.Restart:
+		return c.endFault(ctx, record.ID)
+	}
+	return "", nil
 }
 
 // each does something to nodes at the same time, as far as signals go.

@@ -12,7 +12,12 @@ import (
 
 // BringUp starts the named nodes, or all, unless they run, and waits until probe succeeds. It reports long waits.
 func (c *Target) BringUp(ctx context.Context, ids []string, probe localcluster.Probe) ([]*localcluster.Process, error) {
-	return c.startNodes(ctx, ids, probe, (*localcluster.Cluster).BringUp)
+	before, _ := c.Local.Nodes() // startNodes reports the error
+	started, err := c.startNodes(ctx, ids, probe, (*localcluster.Cluster).BringUp)
+	if err == nil && slices.ContainsFunc(before, func(n localcluster.Node) bool { return n.Held() }) {
+		c.forgetEnded(ctx)
+	}
+	return started, err
 }
 
 // startFunc starts nodes. It is (*localcluster.Cluster).BringUp if the user wants them to run even in a stopped

@@ -22,23 +22,34 @@ import (
 type Breaker struct {
 	local   processes // nil: processes cannot be broken
 	cluster cluster
+	begun   map[string]faultinject.Fault // by id
 }
 
 // processes controls the processes of a cluster.
 type processes interface {
 	// strike begins a fault of processes.
-	strike(faultinject.Fault) error
-	// revive resumes paused nodes, starts those that have ended, and waits until they answer. They need not serve yet.
-	revive(context.Context) error
+	strike(id string, f faultinject.Fault) error
+	// revive ends the selected faults of processes. It resumes or starts all nodes that no other fault keeps down, and waits until
+	// they answer. They need not serve yet.
+	revive(ctx context.Context, ends func(id string) bool) error
+	// Logs returns the nodes' event logs.
+	Logs() ([][]byte, error)
 	// deaths describes the exits that no fault explains, since the Breaker was made.
 	deaths() ([]string, error)
 }
 
-func (b *Breaker) revive(ctx context.Context) error {
+func anyFault(string) bool { return true }
+
+func (b *Breaker) hasBegun(id string) bool {
+	_, ok := b.begun[id]
+	return ok
+}
+
+func (b *Breaker) revive(ctx context.Context, ends func(id string) bool) error {
 	if b.local == nil {
 		return nil
 	}
-	return b.local.revive(ctx)
+	return b.local.revive(ctx, ends)
 }
 
 // judgeDeaths makes the check NodesSurvive, which needs a local cluster. b may be nil.
@@ -59,7 +70,7 @@ func (b *Breaker) judgeDeaths(r *Report) {
 // NewRemoteBreaker is NewBreaker for a cluster whose processes cannot be broken.
 func NewRemoteBreaker(addrs []string, password string, web nodeclient.Web) *Breaker {
 	web.Cluster = nodeclient.NewClusterID("") // the first cluster that answers is meant
-	return &Breaker{cluster: cluster{addrs, password, web}}
+	return &Breaker{cluster: cluster{addrs, password, web}, begun: make(map[string]faultinject.Fault)}
 }
 
 // errNotLocal is why processes of other machines' clusters are not broken.
@@ -90,7 +101,7 @@ func (b *Breaker) Break(ctx context.Context, faults []faultinject.Fault, last, a
 	if ctx.Err() != nil {
 		return nil
 	}
-	err := b.revive(ctx)
+	err := b.revive(ctx, b.hasBegun)
 	for _, id := range noted {
 		// After kill-all nobody remembers it.
 		b.cluster.any(ctx, http.MethodDelete, "/v1/faults/"+id, nil, nil)
@@ -107,6 +118,11 @@ func (b *Breaker) beginAll(ctx context.Context, faults []faultinject.Fault, last
 		all.Go(func() { ids[i], errs[i] = b.begin(ctx, f, last) })
 	}
 	all.Wait()
+	for i, id := range ids {
+		if id != "" {
+			b.begun[id] = faults[i]
+		}
+	}
 	return ids, errors.Join(errs...)
 }
 
@@ -124,7 +140,7 @@ func (b *Breaker) begin(ctx context.Context, f faultinject.Fault, last time.Dura
 	var st wire.FaultStatus
 	err = b.cluster.any(ctx, http.MethodPost, "/v1/faults", map[string]any{"fault": f.String(), "noted": f.OfProcess()}, &st)
 	if err == nil && f.OfProcess() {
-		err = b.local.strike(f)
+		err = b.local.strike(st.ID, f)
 	}
 	return st.ID, err
 }
@@ -132,7 +148,7 @@ func (b *Breaker) begin(ctx context.Context, f faultinject.Fault, last time.Dura
 // Heal ends all faults and brings back all nodes. It waits until they answer.
 func (b *Breaker) Heal(ctx context.Context) error {
 	for {
-		err := b.revive(ctx)
+		err := b.revive(ctx, anyFault)
 		if err == nil {
 			err = b.cluster.any(ctx, http.MethodDelete, "/v1/faults", nil, nil)
 		}
@@ -158,7 +174,7 @@ func (b *Breaker) AwaitReady(ctx context.Context) error {
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if err := b.revive(ctx); err != nil {
+		if err := b.revive(ctx, anyFault); err != nil {
 			return err
 		}
 	}

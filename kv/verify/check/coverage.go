@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/history"
@@ -14,7 +15,7 @@ import (
 )
 
 // A run must not pass without the faults that it was asked for. Those that can never work are refused before it (KeepPossible), and
-// those that were tried in vain withhold the verdict (FailedFaults).
+// those that were tried in vain withhold the verdict (FailedFaults). Those that no command or step has triggered get a warning.
 
 // KeepPossible removes the Classes that the cluster can never have. It fails if one of them is Named.
 func (c *Config) KeepPossible(ctx context.Context) error {
@@ -116,6 +117,33 @@ func UntriedFaults(named []Class, faults []Injected) error {
 	return nil
 }
 
+// unfiredFaults describes the injected faults of clients and steps that are not known to have fired.
+func (b *Breaker) unfiredFaults() (texts []string) {
+	var lines []string
+	for _, f := range b.begun {
+		if f.LogsUsage() {
+			lines = append(lines, (&faultinject.Usage{Fault: f}).Line())
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	var logs [][]byte
+	if b.local != nil {
+		time.Sleep(faultinject.UsageInterval) // nodes write their logs in the background
+		logs, _ = b.local.Logs()              // without them all usage is unknown
+	}
+	usage := slices.DeleteFunc(faultinject.ReadUsage(logs...), func(u faultinject.Usage) bool { return !b.hasBegun(u.ID) })
+	if len(usage) > 0 {
+		return faultinject.NeverFired(usage)
+	}
+	slices.Sort(lines)
+	for _, line := range slices.Compact(lines) {
+		texts = append(texts, fmt.Sprintf("it is unknown whether %q fired: the nodes' logs cannot be read from here", line))
+	}
+	return texts
+}
+
 // judgeCoverage withholds the verdict if the run has not done what it was asked for.
 func (r *run) judgeCoverage() {
 	c, report := &r.config, &r.report
@@ -124,6 +152,9 @@ func (r *run) judgeCoverage() {
 		failed = FailedFaults(c.Named, report.Faults)
 		if err := UntriedFaults(c.Named, report.Faults); err != nil {
 			report.Notes = append(report.Notes, "warning: "+err.Error())
+		}
+		for _, text := range c.Breaker.unfiredFaults() {
+			report.Notes = append(report.Notes, "warning: "+text)
 		}
 	}
 	if failed == nil && c.StrictMoves && report.Moves == 0 {

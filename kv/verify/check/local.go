@@ -4,7 +4,6 @@ package check
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -40,45 +39,23 @@ func (l localProcesses) deaths() (texts []string, err error) {
 	return texts, err
 }
 
-func (l localProcesses) strike(f faultinject.Fault) error {
-	names := f.Nodes
-	if f.Kind == faultinject.KillAll {
-		nodes, err := l.Nodes()
-		if err != nil {
-			return err
-		}
-		for _, n := range nodes {
-			names = append(names, n.ID)
-		}
-	}
-	do := l.Kill
-	switch f.Kind {
-	case faultinject.Kill, faultinject.KillAll:
-	case faultinject.Pause:
-		do = l.Pause
-	default:
+func (l localProcesses) strike(id string, f faultinject.Fault) error {
+	if f.Kind != faultinject.Kill && f.Kind != faultinject.KillAll && f.Kind != faultinject.Pause {
 		return fmt.Errorf("%s cannot be used in a check", f.Kind)
 	}
-	errs := make(chan error, len(names))
-	for _, name := range names {
-		go func() { errs <- do(name) }()
-	}
-	var all []error
-	for range names {
-		if err := <-errs; !errors.Is(err, localcluster.ErrNotRunning) {
-			all = append(all, err)
-		}
-	}
-	return errors.Join(all...)
+	return l.InjectFault(localcluster.Fault{ID: id, Line: f.String(), Pauses: f.Kind == faultinject.Pause}, f.Nodes, f.For)
 }
 
-func (l localProcesses) revive(ctx context.Context) error {
-	nodes, err := l.Nodes()
+func (l localProcesses) revive(ctx context.Context, ends func(id string) bool) error {
+	nodes, err := l.EndFaults(func(f localcluster.Fault) bool { return ends(f.ID) })
 	if err != nil {
 		return err
 	}
 	var started []*localcluster.Process
 	for _, n := range nodes {
+		if n.Held() {
+			continue
+		}
 		switch n.State() {
 		case localcluster.Paused:
 			if err := l.Resume(n.ID); err != nil {

@@ -40,7 +40,11 @@ func (l Local) Start(node string) error {
 	return err
 }
 
-func (l Local) Kill(node string) error   { return l.Target.Local.Kill(node) }
+// Kill records a fault that has ended: `fault heal` then starts the node, and the Runner's own table decides about overlaps.
+func (l Local) Kill(node string) error {
+	return l.Target.Local.InjectFault(localcluster.Fault{Line: "kill " + node, Ended: true}, []string{node}, 0)
+}
+
 func (l Local) Pause(node string) error  { return unlessDead(l.Target.Local.Pause(node)) }
 func (l Local) Resume(node string) error { return unlessDead(l.Target.Local.Resume(node)) }
 func (l Local) Wipe(node string) error   { return l.Target.Local.Wipe(node, false) }

@@ -1,0 +1,90 @@
+package localcluster
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"raftkv/kv/cluster/calls"
+)
+
+// cluster.json records the faults that have killed or paused each node, because the command that injects a fault may die, and so
+// may all nodes that know of it.
+//
+//   - A fault is written before its signal is sent, and the file stays locked until the signal has taken effect.
+//   - A node keeps its faults, also those that have ended, until it runs again. A running node has none.
+
+// Fault is a fault that has killed or paused a node.
+type Fault struct {
+	ID     string    `json:"id,omitempty"`
+	Line   string    `json:"fault"`
+	Pauses bool      `json:"pauses,omitempty"` // otherwise it kills
+	Until  time.Time `json:"until,omitzero"`   // zero: until it is ended
+	Ended  bool      `json:"ended,omitempty"`
+}
+
+// Active reports whether the fault keeps its node down.
+func (f Fault) Active() bool { return !f.Ended && (f.Until.IsZero() || time.Now().Before(f.Until)) }
+
+// ErrHeld means that a node was not started because of an active fault.
+var ErrHeld = errors.New("is kept down by another fault")
+
+// Held reports whether an active fault keeps the node down.
+func (n *Node) Held() bool { return slices.ContainsFunc(n.Faults, Fault.Active) }
+
+// DownByFault reports whether the node is paused, or a Fault has killed it.
+func (n *Node) DownByFault() bool {
+	return n.State() == Paused || slices.ContainsFunc(n.Faults, func(f Fault) bool { return !f.Pauses })
+}
+
+// InjectFault records a fault, and kills or pauses nodes at the same time. Without ids it affects all nodes but those that have
+// exited for another reason. A duration of 0 is unlimited. It is no error to pause a dead node.
+func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration) error {
+	signal := c.Kill
+	if fault.Pauses {
+		signal = c.Pause
+	}
+	return c.update(func(f *file) error {
+		if duration > 0 {
+			fault.Until = time.Now().Add(duration)
+		}
+		if len(ids) == 0 {
+			for _, n := range f.Nodes {
+				if n.State() != Dead || n.DownByFault() {
+					ids = append(ids, n.ID)
+				}
+			}
+		}
+		for _, id := range ids {
+			n, err := f.node(id)
+			if err != nil {
+				return err
+			}
+			n.Faults = append(n.Faults, fault)
+		}
+		if err := f.write(filepath.Join(c.dir, fileName)); err != nil {
+			return err
+		}
+		errs := calls.FanOut(ids, signal)
+		return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrNotRunning) })...)
+	})
+}
+
+// EndFaults marks the selected faults as ended, and returns all nodes. The caller starts or resumes those that are not Held.
+func (c *Cluster) EndFaults(selected func(Fault) bool) ([]Node, error) {
+	nodes, err := c.Nodes()
+	if !slices.ContainsFunc(nodes, func(n Node) bool { return slices.ContainsFunc(n.Faults, selected) }) {
+		return nodes, err
+	}
+	err = c.update(func(f *file) error {
+		nodes = f.Nodes
+		for _, n := range nodes {
+			for i, fault := range n.Faults {
+				n.Faults[i].Ended = fault.Ended || selected(fault)
+			}
+		}
+		return nil
+	})
+	return nodes, err
+}

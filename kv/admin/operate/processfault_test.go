@@ -1,0 +1,87 @@
+package operate
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/tests/cluster"
+)
+
+// Each step is a command, and the state of n1 after it. The nodes remember no fault.
+func TestProcessesFollowTheirFaults(t *testing.T) {
+	for _, steps := range []string{
+		"pause n1: paused; pause n1 for 1ms: paused; heal: running",
+		"kill n1: dead; kill-all for 1ms: dead; restart n1: dead; heal kill n1: running",
+		"pause n1: paused; kill n1 for 1ms: dead; heal pause: running",
+		"pause n1: paused; kill n1: dead; heal pause: dead; heal kill: running",
+		"pause n1: paused; abandon pause n1 for 1h: paused; heal pause n1 for: paused; heal pause: running",
+		"abandon kill n1 for 1ms: dead; heal: running",
+		"abandon pause n1 for 1ms: paused; pause n1 for 1ms: running",
+		"pause n1: paused; node resume: running; node kill: dead; restart n1: running",
+		"kill n1: dead; node start: running; node kill: dead; heal: dead",
+		"pause n1: paused; node kill: dead; heal: dead",
+		"crash: dead; heal: dead; kill-all: dead; heal: dead",
+	} {
+		t.Run(steps, func(t *testing.T) {
+			t.Parallel()
+			c, _ := oneNode(t)
+			other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body) // it has the field "fault", like the answer
+				w.Write(body)
+			}))
+			defer other.Close()
+			c.Addrs = func() ([]string, error) { return []string{other.Listener.Addr().String()}, nil }
+			for step := range strings.SplitSeq(steps, "; ") {
+				command, want, _ := strings.Cut(step, ": ")
+				if err := runStep(t, *c, command); err != nil {
+					t.Fatalf("%s: %v", command, err)
+				}
+				if n, err := c.Local.Node("n1"); err != nil || string(n.State()) != want {
+					t.Fatalf("after %q n1 is %s, want %s: %v", command, n.State(), want, err)
+				}
+			}
+		})
+	}
+}
+
+func runStep(t *testing.T, c Target, command string) (err error) {
+	switch verb, rest, _ := strings.Cut(command, " "); verb {
+	case "heal":
+		_, err = c.Heal(t.Context(), rest)
+	case "node":
+		actions := ProcessActions()
+		_, err = actions[slices.IndexFunc(actions, func(a ProcessAction) bool { return a.Name == rest })].Do(t.Context(), &c, "n1")
+	case "abandon": // the command dies once its fault is in effect
+		c.AfterStrike = runtime.Goexit
+		var command sync.WaitGroup
+		command.Go(func() { err = runStep(t, c, rest) })
+		command.Wait()
+	case "crash":
+		n, err := c.Local.Node("n1")
+		if err != nil {
+			return err
+		}
+		syscall.Kill(n.PID, syscall.SIGKILL)
+		cluster.Eventually(t, "the exit of n1", func() error {
+			if n.State() != localcluster.Dead {
+				return syscall.EAGAIN
+			}
+			return nil
+		})
+	default:
+		var f faultinject.Fault
+		if f, err = faultinject.Parse(command); err == nil {
+			_, err = c.InjectFault(t.Context(), f, false)
+		}
+	}
+	return err
+}
