@@ -58,10 +58,8 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 		t.Groups = max(t.Groups, 2)
 	}
 	if slices.Contains(kinds, lateRequests) {
-		t.Nodes = max(t.Nodes, 4) // one has no replica
-		if focus.Workloads == nil && !slices.Contains(t.Workloads, check.Disconnecting) {
-			t.Workloads = append(t.Workloads, check.Disconnecting) // chance alone would combine them once in 30 seeds
-		}
+		t.Nodes = max(t.Nodes, 4)                 // one has no replica
+		t.addWorkload(focus, check.Disconnecting) // chance alone would combine them once in 30 seeds
 	}
 	if t.Groups > 1 && focus.Faults == nil {
 		kinds = append(kinds, moveSlot)
@@ -84,6 +82,13 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 		t.drawShape(rnd, focus)
 	}
 	return t
+}
+
+// addWorkload adds a workload that suits one of the faults, unless the focus lists the workloads.
+func (t *Trial) addWorkload(focus Focus, w check.Workload) {
+	if focus.Workloads == nil && !slices.Contains(t.Workloads, w) {
+		t.Workloads = append(t.Workloads, w)
+	}
 }
 
 func upTo(rnd *rand.Rand, limit time.Duration) time.Duration {

@@ -34,7 +34,7 @@ var (
 	livenessKinds = []string{liveness, "liveness-partial"}
 	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{
 		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner, rareCommands, addGroup,
-		livenessSlow, livenessFull, livenessSnapshot,
+		livenessSlow, livenessFull, livenessSnapshot, contendedKeys,
 	})
 )
 
@@ -110,6 +110,10 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 		add(opening+upTo(rnd, t.Length/2), rareCommands)
 		if t.Groups > 1 && oneIn(2) {
 			add(opening+upTo(rnd, t.Length/2), addGroup)
+		}
+		if oneIn(3) {
+			add(opening+upTo(rnd, t.Length/2), contendedKeys)
+			t.addWorkload(focus, check.Ordering)
 		}
 	}
 	slices.SortStableFunc(t.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })

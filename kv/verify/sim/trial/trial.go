@@ -62,7 +62,7 @@ func (f *Fault) Longest() time.Duration {
 		return f.For
 	case strings.HasPrefix(f.Sequence, liveness), f.Sequence == slowLearner:
 		return time.Minute
-	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove, addGroup}, f.Sequence):
+	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove, addGroup, contendedKeys}, f.Sequence):
 		return RolesTimeout + 9*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
 		return RolesTimeout + 2*f.For + 4*time.Second
@@ -78,7 +78,7 @@ var Sequences = append([]string{
 	"early-read", "racing-transactions", lateRequests, lostAnswers, fullDisks, "narrow-links", awkwardInstall, smallLimits, burst, quiet,
 	"drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder",
 	liveness, "liveness-narrow", "liveness-partial", slowWinner, fullAtConflict, disruptedWrites, sampleData, blockedClients,
-	rareCommands, livenessSlow, livenessFull, livenessSnapshot, slowLearner, "thin-leader",
+	rareCommands, livenessSlow, livenessFull, livenessSnapshot, slowLearner, "thin-leader", contendedKeys,
 }, severalGroups...)
 
 // severalGroups are the sequences that need more than one group.
@@ -109,6 +109,7 @@ const (
 	blockedClients  = "blocked-clients"
 	rareCommands    = "rare-commands"
 	addGroup        = "add-group"
+	contendedKeys   = "contended-keys"
 )
 
 // LyingDisks are planted bugs of the machines, not of the nodes, each with the file whose fsync does nothing.
