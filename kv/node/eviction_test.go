@@ -131,3 +131,35 @@ func testLaggingReplicaEvictsNothing(t *testing.T) {
 		t.Errorf("group 2 has %d of %d keys, and n1 uses %d bytes", left, keys, n1.StateMemory())
 	}
 }
+
+// Hot keys are read only at a follower, which misses one request for its access data while evictions go on.
+func TestLRUAsksASlowNodeAgain(t *testing.T) { inVirtualTime(t, testLRUAsksASlowNodeAgain) }
+
+func testLRUAsksASlowNodeAgain(t *testing.T) {
+	c := startCluster(t, 3, 1, 3, withStandalone, func(config *Config) { config.MemoryPolicy, config.MaxMemory = "allkeys-lru", 1<<20 })
+	c.lead("n1", 1)
+	reader, _ := c.pipeline("n2", []string{"PING"})
+	value, written := strings.Repeat("v", 4000), 0
+	misses := func(rounds int) (missed int) {
+		for range rounds {
+			write := []string{"MSET"}
+			for i := range 16 {
+				hot := fmt.Sprint("{t}hot", i)
+				if reply, err := reader.Do("GET", hot); err != nil || string(reply.Str) != value {
+					write, missed = append(write, hot, value), missed+1
+				}
+				write, written = append(write, fmt.Sprint("{t}cold", written), value), written+1
+			}
+			c.do(c.all["n1"], write...)
+			time.Sleep(500 * time.Millisecond)
+		}
+		return missed
+	}
+	misses(16)
+	c.fault("delay n1 n2 120ms for 1s")
+	c.fill(c.all["n1"], 1, 16, len(value))
+	misses(14)
+	if missed := misses(30); missed > 4 {
+		t.Errorf("%d hot keys were evicted after the backoff", missed)
+	}
+}

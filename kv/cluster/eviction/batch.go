@@ -144,11 +144,10 @@ func (r *batch) mergePeerUsage(ctx context.Context, spots []store.Candidate, clo
 	for _, s := range spots {
 		question = binary.BigEndian.AppendUint64(question, s.Position)
 	}
-	peers := r.Cluster.ReplicaPeers(r.group.ID())
-	answers := calls.FanOut(peers, func(peer string) (answer []byte) {
-		if !r.failedWithin(peer, peerBackoff) {
-			answer, _ = r.Cluster.Transport.Spread(ctx, peer, calls.KeyUsage, question)
-		}
+	// A peer that is skipped must not count as failed again, or its backoff would never end.
+	peers := slices.DeleteFunc(r.Cluster.ReplicaPeers(r.group.ID()), func(peer string) bool { return r.failedWithin(peer, peerBackoff) })
+	answers := calls.FanOut(peers, func(peer string) []byte {
+		answer, _ := r.Cluster.Transport.Spread(ctx, peer, calls.KeyUsage, question)
 		return answer
 	})
 	for i, answer := range answers {
