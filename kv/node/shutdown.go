@@ -18,7 +18,7 @@ import (
 // Shutdown order:
 //
 //   - Transfer the leaderships and redirect clients, then announce the shutdown to the controller. A node that has
-//     failed skips this step.
+//     failed disconnects its replicas instead: their heartbeats would prevent elections during the next steps.
 //   - Stop the background loops and migrations.
 //   - Close the client listeners, then the replicas, then the transport, so that commands in flight can still commit.
 //   - Close the logs, and release the folder's lock last.
@@ -121,7 +121,11 @@ func (n *Node) close() error {
 		n.pulse.Close()
 		return n.lock.Close()
 	}
-	if n.Failure() == nil && n.redis != nil {
+	if n.Failure() != nil {
+		for _, g := range n.cluster.Groups() {
+			g.Disconnect()
+		}
+	} else if n.redis != nil {
 		n.drain()
 		n.announceShutdown()
 	}

@@ -64,6 +64,39 @@ func testShutdownWithoutQuorum(t *testing.T) {
 	c.stop(first)
 }
 
+// A command that cannot end delays the shutdown of a failed node. The others must take over all its groups meanwhile.
+func TestFailedNodeStopsLeading(t *testing.T) { inVirtualTime(t, testFailedNodeStopsLeading) }
+
+func testFailedNodeStopsLeading(t *testing.T) {
+	c := startCluster(t, 3, 2, 3, withStandalone)
+	c.lead("n2", 1)
+	c.lead("n2", 2)
+	c.writesResume("n2")
+	c.fault("discard entries from n2 group 2")
+	var running sync.WaitGroup
+	running.Go(func() { _ = c.try("n2", "SET", "a", "1") }) // of group 2
+	time.Sleep(10 * time.Millisecond)
+	c.fault("fail-fsync n2")
+	running.Go(func() { _ = c.try("n2", "SET", "b", "1") })
+	failed := c.all["n2"]
+	cluster.Eventually(t, "n2 fails", func() error {
+		if failed.Failure() == nil {
+			return errors.New("it works")
+		}
+		return nil
+	})
+	running.Go(func() { _ = failed.Close() }) // it reports the failure
+	time.Sleep(commandGrace * 3 / 4)
+	for _, id := range []uint32{1, 2} {
+		if !c.all["n1"].cluster.Group(id).Serving() && !c.all["n3"].cluster.Group(id).Serving() {
+			t.Errorf("group %d has no new leader", id)
+		}
+	}
+	running.Wait()
+	delete(c.all, "n2")
+	time.Sleep(closeTimeout) // Close may have given up before the node has stopped
+}
+
 // endedOf waits until a node misses another one, and returns what it says of it.
 func endedOf(t *testing.T, n *Node, id string) (how wire.ExitKind) {
 	t.Helper()

@@ -183,12 +183,18 @@ func (g *Group) Snapshotting() bool { return g.snapshotting.own.Load() }
 // Waiting returns how much waits for the proposer.
 func (g *Group) Waiting() (proposals, bytes int) { return g.proposer.waiting() }
 
+// Disconnect takes the replica off the network for good, so that it neither keeps nor wins a leadership. It does not
+// wait for the disk. The caller must still call Close.
+func (g *Group) Disconnect() {
+	g.serve(0)
+	g.config.Transport.Close()
+}
+
 // hung is called when the disk does not answer. Raft's heartbeats would go on
 // and nobody would elect another leader (hashicorp/raft issue 503), so the
 // replica leaves the network at once and its node stops.
 func (g *Group) hung(operation string, waited time.Duration) {
-	g.serve(0)
-	g.config.Transport.Close()
+	g.Disconnect()
 	err := fmt.Errorf("the disk has not answered for %v (%s): stopping, so that another node can lead", waited.Round(time.Millisecond), operation)
 	g.failed.CompareAndSwap(nil, &err)
 	g.stop(err) // while it opens, too: Open waits for that very disk
