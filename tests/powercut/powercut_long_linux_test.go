@@ -168,6 +168,26 @@ func (s setup) wantHealthy(t *testing.T) {
 	}
 }
 
+// wantDurableFolders checks that the folders of a replica are durable before any flush in them. Other files may refer to
+// flushed ones, and random cuts seldom hit this moment.
+func (r *recording) wantDurableFolders(t *testing.T) {
+	checked := 0
+	for _, ch := range r.disk.renames {
+		for _, n := range ch.names {
+			if n.target == nil || !slices.Contains([]string{"wal", "snapshots", "history"}, n.base) {
+				continue
+			}
+			checked++
+			if i := slices.IndexFunc(r.disk.flushes, func(f flush) bool { return f.node == n.target && f.ended < ch.durable }); i >= 0 {
+				t.Errorf("%s is flushed before its parent", r.disk.flushes[i].path)
+			}
+		}
+	}
+	if checked == 0 {
+		t.Error("no replica has made a folder")
+	}
+}
+
 func TestPowerCutsLoseNothing(t *testing.T) {
 	rnd := seeded.Rand(t)
 	for _, store := range []string{"wal", "boltdb"} {
@@ -176,6 +196,7 @@ func TestPowerCutsLoseNothing(t *testing.T) {
 			if n := len(r.marked("acknowledged", never)); n < 300 {
 				t.Fatalf("only %d writes were acknowledged", n)
 			}
+			r.wantDurableFolders(t)
 			phases := r.marked("phase", never)
 			for i := range *cutCount {
 				t.Run(phases[i%len(phases)], func(t *testing.T) {

@@ -42,7 +42,7 @@ func copyReplicaFile(dir, aside string) error {
 		return nil
 	}
 	if err == nil {
-		err = os.MkdirAll(aside, 0o700)
+		err = diskfile.MkdirAll(aside)
 	}
 	if err == nil {
 		err = os.WriteFile(replicaPath(aside), b, 0o600)
@@ -60,7 +60,7 @@ func moveFiles(dir, aside string) error {
 		if isReplicaFile(f.Name()) {
 			continue
 		}
-		err := os.MkdirAll(aside, 0o700)
+		err := diskfile.MkdirAll(aside)
 		if err == nil {
 			err = os.Rename(filepath.Join(dir, f.Name()), filepath.Join(aside, f.Name()))
 		}

@@ -135,7 +135,7 @@ func (h *History) ArchiveSegment(s raftlog.Segment) bool {
 // move moves a file or folder into a part of the history.
 func (h *History) move(path, part string) (string, error) {
 	dir := filepath.Join(h.dir, part)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := diskfile.MkdirAll(dir); err != nil {
 		return "", err
 	}
 	to := filepath.Join(dir, filepath.Base(path))
@@ -151,7 +151,7 @@ func (h *History) MarkGap(id uint64) {
 	if !h.enabled {
 		return
 	}
-	err := os.MkdirAll(h.dir, 0o700)
+	err := diskfile.MkdirAll(h.dir)
 	if err == nil {
 		err = diskfile.WriteJSON(filepath.Join(h.dir, gapFileName), gapFile{id + 1})
 	}

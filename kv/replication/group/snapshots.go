@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
@@ -56,6 +57,9 @@ func (g *Group) openSnapshots() (SnapshotStore, error) {
 		options.Taken = func(dir string, info snapshot.Info) bool {
 			return g.history.ArchiveSnapshot(dir, info, g.config.History)
 		}
+	}
+	if err := diskfile.MkdirAll(g.snapshotDir()); err != nil { // OpenStore would not flush the parent
+		return nil, err
 	}
 	s, err := snapshot.OpenStore(g.snapshotDir(), options)
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
+
+	"raftkv/kv/platform/diskfile"
 )
 
 // Sizes of raft-wal's files, in bytes. Each is preallocated, so they must suit a laptop. A log begins with a small one:
@@ -34,7 +36,7 @@ type walStore struct {
 
 // openWAL opens the log in a folder, or makes one.
 func openWAL(dir string, segmentSize int, f files) (*walStore, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := diskfile.MkdirAll(dir); err != nil {
 		return nil, err
 	}
 	s := &walStore{dir: dir, meta: &walMeta{dir: dir}, segments: openSegments(dir, f.opts.Flushed, f.opts.Logger)}
