@@ -87,6 +87,9 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 		at[peer.Peer]++
 	}
 	for _, peer := range nodes {
+		if peer.ID != n.config.ID && !n.cluster.Transport.KeepConnected(peer.Peer) {
+			r.Unconnected = append(r.Unconnected, peer.ID)
+		}
 		addr := peer.Peer
 		if at[addr] > 1 { // a replacement node may be answering at this address
 			addr = ""

@@ -3,13 +3,16 @@ package node
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"raftkv/kv/platform/nettest"
+	"raftkv/kv/replication/group"
 	"raftkv/kv/wire"
+	"raftkv/shard/controller"
 	"raftkv/tests/cluster"
 )
 
@@ -58,4 +61,33 @@ func TestNamesLeadToWrongNodes(t *testing.T) {
 			cluster.Eventually(t, n.ID()+" ready", func() error { return n.Ready(t.Context()) })
 		}
 	})
+}
+
+// n3 restarts at a new address, and n2 alone still dials the old one. n3 reaches both others.
+func TestBalancerWaitsForStaleName(t *testing.T) { inVirtualTime(t, testBalancerWaitsForStaleName) }
+
+func testBalancerWaitsForStaleName(t *testing.T) {
+	names := &staleNames{Network: nettest.Memory}
+	c := startCluster(t, 3, 3, 3, func(config *Config) {
+		if config.ID == "n2" {
+			config.Network = names
+		}
+	})
+	dir := c.all["n3"].config.Dir
+	c.stop(c.all["n3"])
+	for id, node := range []string{"n1", "n1", "n1", "n2"} {
+		c.lead(node, uint32(id))
+	}
+	names.leadsTo.Store(c.addr(2, 3), c.addr(2, 4))
+	n3 := c.start(3, dir)
+	c.change(c.all["n1"], controller.SetBalance(true))
+	leads := func() bool { return slices.ContainsFunc(n3.cluster.Groups(), (*group.Group).Serving) }
+	for range 25 {
+		time.Sleep(time.Second)
+		if leads() {
+			t.Fatal("n3 leads a group, although n2 cannot dial it")
+		}
+	}
+	names.leadsTo.Clear()
+	c.within(10*time.Second, "n3 leads a group", leads)
 }

@@ -125,7 +125,7 @@ func (co *Controller) planNodes(g *group.Group, m *shard.Map) plan.Input {
 		crashes, back := co.Board.Crashes(info.ID)
 		in.Nodes[info.ID] = plan.Node{
 			Silent: silent, Crashes: crashes, Back: back, DiskFull: told.Health[info.ID].DiskFull,
-			Sick: told.Health[info.ID].Sick(), Cuts: told.Cuts(info.ID),
+			Sick: told.Health[info.ID].Sick(), Cuts: told.Cuts(info.ID), UnreachableFrom: told.NotReaching(m, info.ID),
 			Relayed: silent > reports.AliveFor && co.Board.ReportedWithin(info.ID, 2*reports.ReportInterval),
 		}
 	}

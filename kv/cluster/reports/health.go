@@ -4,6 +4,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+
+	"raftkv/shard"
 )
 
 // Health is a node's own view of its condition. The zero value is a healthy node, or one of an older release.
@@ -22,6 +24,9 @@ type Health struct {
 	Installing []uint32 `json:"installing,omitempty"`
 	// Unreachable has the nodes that do not answer it.
 	Unreachable []string `json:"unreachable,omitempty"`
+	// Unconnected has the nodes to which it has no outbound connection. Unreachable misses those that can still dial it, as
+	// with a stale name, and lists others only after some seconds.
+	Unconnected []string `json:"unconnected,omitempty"`
 }
 
 // Sick reports whether the node should get no leadership, replica or slot.
@@ -50,6 +55,17 @@ func (b *Bulletin) Cuts(node string) (peers []string) {
 	for _, peer := range b.Health[node].Unreachable {
 		if slices.Contains(b.Health[peer].Unreachable, node) && !slices.Contains(b.Dead, peer) && !slices.Contains(b.Dead, node) {
 			peers = append(peers, peer)
+		}
+	}
+	return peers
+}
+
+// NotReaching returns the live nodes of the map that cannot send requests to a node. Unlike Cuts, it needs only their reports.
+func (b *Bulletin) NotReaching(m *shard.Map, node string) (peers []string) {
+	for _, peer := range m.Nodes {
+		h := b.Health[peer.ID]
+		if (slices.Contains(h.Unreachable, node) || slices.Contains(h.Unconnected, node)) && !slices.Contains(b.Dead, peer.ID) {
+			peers = append(peers, peer.ID)
 		}
 	}
 	return peers

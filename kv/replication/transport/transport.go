@@ -194,6 +194,9 @@ func (t *Transport) Call(ctx context.Context, addr string, method uint8, payload
 	return call(ctx, t.peer(addr).urgent, method, payload)
 }
 
+// KeepConnected reports whether the connection that Call uses is open, and begins to dial if it is not. It does not block.
+func (t *Transport) KeepConnected(addr string) bool { return t.peer(addr).urgent.live() != nil }
+
 // Control is Call on a connection on which no fault is injected. It is for
 // injecting and healing faults: an order to mend a link must not need that link.
 func (t *Transport) Control(ctx context.Context, addr string, method uint8, payload []byte) ([]byte, error) {

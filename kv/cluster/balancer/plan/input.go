@@ -45,6 +45,8 @@ type Node struct {
 	Sick bool
 	// Cuts are the live nodes to which its link is cut.
 	Cuts []string
+	// UnreachableFrom are the live nodes that cannot send it requests, even if it reaches them.
+	UnreachableFrom []string
 	// Relayed says that the node reports although it is silent: its link to the leader of group 0 is broken. It counts as
 	// live in its data groups, and gets a new replica only if no other node can take it.
 	Relayed bool

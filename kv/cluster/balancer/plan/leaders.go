@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"strings"
 
 	"raftkv/shard"
 )
@@ -38,6 +39,9 @@ func (p *planner) leaders() {
 		if n := &p.nodes[i]; n.ready() && !n.steady {
 			soft := p.in.Nodes[n.ID]
 			p.note("%s has crashed %d times lately: it gets no group to lead until it has run for %v", n.ID, soft.Crashes, trial(soft.Crashes))
+		}
+		if n := &p.nodes[i]; n.mayLead() && !p.mayBalanceTo(n) {
+			p.note("%s cannot be reached from %s: it gets no group to lead", n.ID, strings.Join(p.in.Nodes[n.ID].UnreachableFrom, ", "))
 		}
 		if n := &p.nodes[i]; n.ready() && n.diskFull {
 			p.note("the disk of %s is nearly full: nothing is moved to it", n.ID)
@@ -84,7 +88,7 @@ func (p *planner) leadersByLoad() {
 			}
 			for j, at := range g.on {
 				n := &p.nodes[at]
-				if at == from || !g.Replicas[j].Voter || !n.mayLead() {
+				if at == from || !g.Replicas[j].Voter || !p.mayBalanceTo(n) {
 					continue
 				}
 				if after := max((source.load-g.load)/source.weight, (n.load+g.load)/n.weight); after < lowest {
@@ -105,6 +109,11 @@ func (p *planner) leadersByLoad() {
 // its members change or slots move, which its leader drives.
 func (p *planner) mayTransfer(g *group) bool {
 	return g.Founded && !g.changing && !g.shaky && g.migrations == 0 && !p.rests(g)
+}
+
+// mayBalanceTo reports whether a node may get a leadership for balance. Clients of a node that cannot reach it would lose that group.
+func (p *planner) mayBalanceTo(n *node) bool {
+	return n.mayLead() && len(p.in.Nodes[n.ID].UnreachableFrom) == 0
 }
 
 // most returns the node not tried, that is live, of which by is greatest, or -1.
