@@ -315,6 +315,19 @@ func TestSlotsMoveWaits(t *testing.T) {
 			t.Errorf("%s: %v", r.stdout, err)
 		}
 	})
+	t.Run("near the memory limit", func(t *testing.T) {
+		for room, warns := range map[*int64]bool{nil: false, new(int64(6e6)): false, new(int64(5e6)): true, new(int64): true} {
+			f := start(t)
+			f.status.Nodes[0].MemoryRoom, f.status.Nodes[1].MemoryRoom = room, new(int64)
+			f.status.Groups[1].Slots, f.status.Groups[2].Slots = []shard.Range{{0, 4}, {6, 10}}, []shard.Range{{5, 5}}
+			f.status.Groups[1].Replicas = []wire.ReplicaStatus{{Node: "n1", Bytes: 10e6}, {Node: "n2"}}
+			f.status.Groups[2].Replicas = []wire.ReplicaStatus{{Node: "n1", Bytes: 10e6}}
+			r := want(t, 0, []string{"on the way"}, append(args, "--wait=false", f.addr())...)
+			if strings.Contains(r.stderr, "--max-memory") != warns {
+				t.Errorf("want a warning: %v, got %q", warns, r.stderr)
+			}
+		}
+	})
 	t.Run("nothing to do", func(t *testing.T) {
 		f := start(t)
 		f.answer = `{"epoch":8,"migrations":[],"there":[[5,5]]}`

@@ -54,6 +54,9 @@ slots again, so turn it off first.`,
 			if err != nil {
 				return err
 			}
+			if warning := c.MoveWarning(cmd.Context(), ranges, uint32(to)); warning != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
+			}
 			result, err := c.Move(cmd.Context(), ranges, uint32(to), reason, wait)
 			if err != nil {
 				return err

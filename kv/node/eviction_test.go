@@ -163,3 +163,20 @@ func testLRUAsksASlowNodeAgain(t *testing.T) {
 		t.Errorf("%d hot keys were evicted after the backoff", missed)
 	}
 }
+
+func TestBalancerAndStatusKnowTheFreeMemory(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const limit, size = 1 << 20, 16 << 10
+		c := startCluster(t, 1, 1, 1, func(config *Config) { config.MaxMemory = limit })
+		n := c.all["n1"]
+		c.fill(n, 1, 48, size)
+		time.Sleep(3 * time.Second)
+		in, free := n.control.PlanInput(n.cluster.Group(shard.Controller)), limit-n.StateMemory()
+		if in.MoveBudgets["n1"] != free/2 || in.KeyBytes[1] < size || in.KeyBytes[1] > size*5/4 {
+			t.Errorf("%d bytes are free, and the planner has the budgets %v and the key sizes %v", free, in.MoveBudgets, in.KeyBytes)
+		}
+		if room := n.Status(t.Context()).Nodes[0].MemoryRoom; room == nil || *room != free {
+			t.Errorf("the status does not show the %d free bytes", free)
+		}
+	})
+}

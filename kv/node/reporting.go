@@ -81,6 +81,7 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r.Standalone, r.Sentinel, r.SentinelInUse = n.routes.StandaloneAddr, n.config.announcedSentinel(), n.routes.SentinelInUse()
 	r.Stalled, r.Resigned = n.tender.Stalled(), make(map[uint32]reports.Resignation)
 	r.Health, r.FollowsMaster = n.Health(), true
+	r.KeyBytes, r.MoveBudget = make(map[uint32]int64), n.evictor.MoveBudget()
 	r.Heard = make(map[string]int64)
 	nodes, at := n.cluster.Map().Nodes, make(map[string]int)
 	for _, peer := range nodes {
@@ -111,6 +112,7 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 			}
 			if load, known := gauge.Group(g); known {
 				r.Load[g.ID()] = load
+				r.KeyBytes[g.ID()] = g.State().Footprint() / max(g.State().Keys(), 1)
 			}
 		}
 	}

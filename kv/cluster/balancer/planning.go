@@ -89,6 +89,7 @@ func (co *Controller) PlanInput(g *group.Group) plan.Input {
 		return in.Leaders[to.Group] == to.Node || time.Since(at) > offerMemory
 	})
 	in.Heat, in.Keys = co.Board.Load(m)
+	in.KeyBytes, in.MoveBudgets = co.Board.Memory()
 	p.follow(m, in.Heat)
 	in.Heat = p.steady(in.Heat)
 	in.Recent = plan.Recent{

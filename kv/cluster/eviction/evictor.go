@@ -76,6 +76,31 @@ func (e *Evictor) FreeMemory() int64 {
 	}
 }
 
+// Room returns how many bytes the node can take before it evicts keys or refuses writes, or nil if it has no limit.
+func (e *Evictor) Room() *int64 {
+	limit := e.Limit()
+	if limit <= 0 {
+		return nil
+	}
+	if e.CanEvict() {
+		limit -= lowWaterMargin(limit)
+	}
+	return new(max(limit-Memory(e.Cluster), 0))
+}
+
+// MoveBudget returns how many bytes the balancer may be moving to this node at a time, or nil if it has no limit. Half of the
+// room is left for clients and for errors of the estimate. A cache is always full, so it may evict a fiftieth of its limit.
+func (e *Evictor) MoveBudget() *int64 {
+	room := e.Room()
+	if room == nil {
+		return nil
+	}
+	if e.CanEvict() {
+		return new(max(*room/2, e.Limit()/50))
+	}
+	return new(*room / 2)
+}
+
 // excess returns the number of bytes to evict.
 func (e *Evictor) excess() int64 {
 	limit := e.Limit()

@@ -41,6 +41,10 @@ type Report struct {
 	Seen  uint64            `json:"seen"`           // version of the bulletin that it has
 	Load  map[uint32][]byte `json:"load,omitempty"` // of the groups that it leads and knows it of, see Gauge
 	Told  uint64            `json:"told"`           // number of the last event that it has
+	// KeyBytes is the mean memory of a key in each group of Load.
+	KeyBytes map[uint32]int64 `json:"key_bytes,omitempty"`
+	// MoveBudget is eviction.Evictor.MoveBudget. Older releases send none.
+	MoveBudget *int64 `json:"move_budget,omitempty"`
 	// Moves are the migrations that it carries out, by epoch.
 	Moves map[uint64]Move `json:"moves,omitempty"`
 	// Faults began or ended on the node, and it does not know that it was heard.
@@ -138,13 +142,15 @@ type lastReport struct {
 	seen          uint64 // see Report.Seen
 	stalled       map[uint32][]string
 	followsMaster bool
+	moveBudget    *int64
 }
 
 // told is what a group's last leader has told of its slots. It stands until
 // another leader tells more.
 type told struct {
-	term  uint64
-	slots []slotLoad
+	term     uint64
+	slots    []slotLoad
+	keyBytes int64
 }
 
 // New returns a board without a leader, which answers at p's full intervals if it
@@ -214,7 +220,7 @@ func (b *Board) Measure(r Report) {
 	defer b.mu.Unlock()
 	for group, packed := range r.Load {
 		if term := r.Leads[group]; b.loads != nil && term >= b.loads[group].term {
-			b.loads[group] = told{term: term, slots: unpackLoad(b.loads[group].slots, packed)}
+			b.loads[group] = told{term: term, slots: unpackLoad(b.loads[group].slots, packed), keyBytes: r.KeyBytes[group]}
 		}
 	}
 }
@@ -288,7 +294,7 @@ func (b *Board) Enter(r Report) {
 		if slices.Contains(next.Dead, r.Node) || time.Since(b.returned[r.Node]) < AliveFor {
 			r.Unreachable = nil // these probes have failed while it was away
 		}
-		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster}
+		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster, r.MoveBudget}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
 		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)

@@ -33,6 +33,22 @@ func (b *Board) Load(m *shard.Map) ([]heat.SlotHeat, []uint64) {
 	return out, keys
 }
 
+// Memory returns the last Report.KeyBytes of each group, and the last Report.MoveBudget of each node that has one.
+func (b *Board) Memory() (keyBytes map[uint32]int64, moveBudgets map[string]int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	keyBytes, moveBudgets = make(map[uint32]int64), make(map[string]int64)
+	for group, told := range b.loads {
+		keyBytes[group] = told.keyBytes
+	}
+	for node, last := range b.last {
+		if last.moveBudget != nil {
+			moveBudgets[node] = *last.moveBudget
+		}
+	}
+	return keyBytes, moveBudgets
+}
+
 // Idle reports whether all groups have reported, and serve almost no traffic.
 func (b *Board) Idle(m *shard.Map) bool {
 	ops, known := b.Ops(m)

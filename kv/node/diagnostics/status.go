@@ -53,7 +53,7 @@ func (sr *StatusReporter) localStatus() localStatus {
 		ID: sr.cluster.Self, Redis: sr.o.Node.Redis, HTTP: sr.o.Node.HTTP, Peer: sr.o.Node.Peer, Standalone: sr.o.Standalone,
 		PID: os.Getpid(), State: wire.NodeUp, Version: sr.o.Version, Level: agreed.NewestLevel,
 		UptimeMS: time.Since(sr.o.Started).Milliseconds(),
-		Memory:   memory.Resident(), Disk: diskUsage(sr.o.Dir), DiskFree: sr.diskFree(),
+		Memory:   memory.Resident(), Disk: diskUsage(sr.o.Dir), DiskFree: sr.diskFree(), MemoryRoom: sr.o.Evictor.Room(),
 	}}
 	s.Node.Problem, s.Node.Unsafe, s.Node.Certificate = sr.Problem(), sr.o.Unsafe, sr.o.Certificate.Status()
 	s.Node.Damaged, s.Node.Degraded = sr.o.ClosedGroups(), sr.degraded()

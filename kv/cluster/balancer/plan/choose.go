@@ -10,6 +10,7 @@ type choice struct {
 	slots []uint16 // sorted
 	load  float64
 	cost  float64 // in operations, see price
+	bytes int64
 }
 
 // A move of few hot slots beats one of a long run, but it cuts ranges into
@@ -42,16 +43,17 @@ func (b *balance) pays(c choice) bool {
 
 // choose returns slots of a group that take as much of want as can be, without
 // exceeding it: the few hottest for their price if that is enough, else a run.
-func (b *balance) choose(group int, want float64) choice {
+// They have at most budget bytes.
+func (b *balance) choose(group int, want float64, budget int64) choice {
 	if want <= 0 {
 		return choice{}
 	}
 	slots := b.movable(group)
-	run := b.run(slots, want)
+	run := b.run(slots, want, budget)
 	if !b.byHeat {
 		return run
 	}
-	hot := b.hottest(slots, want)
+	hot := b.hottest(slots, want, budget)
 	switch {
 	case hot.load >= enough*want && hot.cost <= run.cost:
 		return hot
@@ -70,7 +72,7 @@ func (b *balance) choose(group int, want float64) choice {
 const cheaper = 2
 
 // hottest takes slots by load for their price, those that fit, until it is enough.
-func (b *balance) hottest(slots []uint16, want float64) (c choice) {
+func (b *balance) hottest(slots []uint16, want float64, budget int64) (c choice) {
 	order := slices.Clone(slots)
 	slices.SortFunc(order, func(x, y uint16) int {
 		return cmp.Or(cmp.Compare(b.unit(y)*b.price(x), b.unit(x)*b.price(y)), cmp.Compare(x, y))
@@ -79,9 +81,10 @@ func (b *balance) hottest(slots []uint16, want float64) (c choice) {
 		if len(c.slots) == rangesPerMove || c.load >= enough*want {
 			break
 		}
-		if load := b.unit(s); load > 0 && c.load+load <= want {
+		if load := b.unit(s); load > 0 && c.load+load <= want && c.bytes+b.bytes(s) <= budget {
 			c.slots = append(c.slots, s)
 			c.load += load
+			c.bytes += b.bytes(s)
 			c.cost += b.price(s)
 		}
 	}
@@ -91,7 +94,7 @@ func (b *balance) hottest(slots []uint16, want float64) (c choice) {
 
 // run finds a window in sorted slots: the cheapest that is enough, or the one
 // with most load that fits. Gaps are allowed, but few.
-func (b *balance) run(slots []uint16, want float64) choice {
+func (b *balance) run(slots []uint16, want float64, budget int64) choice {
 	var best, c choice
 	gaps, from, bestFrom, bestTo := 0, 0, 0, 0
 	for to, s := range slots {
@@ -100,12 +103,14 @@ func (b *balance) run(slots []uint16, want float64) choice {
 		}
 		c.load += b.unit(s)
 		c.cost += b.price(s)
-		for from <= to && (c.load > want || to-from >= b.opt.SlotsPerMove || gaps >= rangesPerMove) {
+		c.bytes += b.bytes(s)
+		for from <= to && (c.load > want || c.bytes > budget || to-from >= b.opt.SlotsPerMove || gaps >= rangesPerMove) {
 			if from < to && slots[from+1] != slots[from]+1 {
 				gaps--
 			}
 			c.load -= b.unit(slots[from])
 			c.cost -= b.price(slots[from])
+			c.bytes -= b.bytes(slots[from])
 			from++
 		}
 		if from > to {
@@ -130,7 +135,7 @@ const singleGain = 0.05
 
 // single finds the one slot whose move lowers the busier of two bins most: two
 // giants need not live on one node. It returns the group too, or -1.
-func (b *balance) single(source, target *bin) (best choice, group int) {
+func (b *balance) single(source, target *bin, budget int64) (best choice, group int) {
 	group = -1
 	lowest := source.load/source.weight - singleGain*b.fair
 	if !b.byHeat {
@@ -142,9 +147,9 @@ func (b *balance) single(source, target *bin) (best choice, group int) {
 		}
 		for _, s := range b.movable(i) {
 			load := b.unit(s)
-			if after := max((source.load-load)/source.weight, (target.load+load)/target.weight); after < lowest {
+			if after := max((source.load-load)/source.weight, (target.load+load)/target.weight); after < lowest && b.bytes(s) <= budget {
 				lowest, group = after, i
-				best = choice{slots: []uint16{s}, load: load, cost: b.price(s)}
+				best = choice{slots: []uint16{s}, load: load, cost: b.price(s), bytes: b.bytes(s)}
 			}
 		}
 	}

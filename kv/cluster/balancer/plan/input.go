@@ -25,7 +25,12 @@ type Input struct {
 	Heat []heat.SlotHeat
 	// Keys is the number of keys by slot, for the price of a move. It may be nil or
 	// short: what is missing counts as 0.
-	Keys    []uint64
+	Keys []uint64
+	// KeyBytes is the mean memory of a key, by group.
+	KeyBytes map[uint32]int64
+	// MoveBudgets bounds the bytes of the moves for load to each node. A node that is missing has no bound.
+	MoveBudgets map[string]int64
+
 	Recent  Recent
 	Options Options
 	Now     time.Time

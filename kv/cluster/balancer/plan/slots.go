@@ -229,16 +229,17 @@ func (b *balance) relieve(from int, excess float64) bool {
 		if t < 0 {
 			continue
 		}
+		budget := b.budget(&b.groups[t])
 		for _, i := range source.groups {
 			if !b.mayGive(i) {
 				continue
 			}
-			if c := b.choose(i, min(excess, room)); c.load > best.load {
+			if c := b.choose(i, min(excess, room), budget); c.load > best.load {
 				best, g = c, i
 			}
 		}
 		if best.load < b.minGain {
-			best, g = b.single(source, target)
+			best, g = b.single(source, target, budget)
 		}
 		if g < 0 || !b.pays(best) {
 			continue
@@ -334,6 +335,9 @@ func (b *balance) explain() {
 	state := fmt.Sprintf("at most %.2f is let be", b.high)
 	if most.load/most.weight > b.high*b.fair {
 		state = "no slots that may be moved now would better it for the price"
+		if len(b.in.MoveBudgets) > 0 {
+			state += " and fit below --max-memory"
+		}
 	}
 	b.note("slots: the busiest node, %s, serves %.2f x a node's share of %.0f ops/s, the coolest, %s, %.2f x: %s",
 		most.name, most.load/most.weight/b.fair, b.fair, least.name, least.load/least.weight/b.fair, state)
