@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,6 +12,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/client"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/dump"
 	"raftkv/kv/wire"
 )
@@ -112,9 +115,15 @@ survive a restart, and the last 1000 other events, which do not.`,
 			}
 			show := func(e wire.Event) error { return where.say(cmd, e, "%s", operate.EventLine(e)) }
 			if follow {
-				return c.Follow(cmd.Context(), since, show)
+				return followEvents(cmd, c, since, show)
 			}
-			return c.Events(cmd.Context(), since, show)
+			if err := c.Events(cmd.Context(), since, show); err != nil {
+				return err
+			}
+			if warning := c.EventsWarning(cmd.Context()); warning != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
+			}
+			return nil
 		},
 	}
 	where.add(cmd.Flags())
@@ -123,4 +132,25 @@ survive a restart, and the last 1000 other events, which do not.`,
 	cmd.Flags().BoolVar(&follow, "follow", false, "keep showing new events, until Ctrl-C")
 	cmd.Flags().StringVar(&since, "since", "", "show only events after this event ID (see --json), or 'now' for new events only")
 	return cmd
+}
+
+// outageCheckInterval is how often `events --follow` asks whether group 0 has a leader.
+const outageCheckInterval = 3 * time.Second
+
+// followEvents is Target.Follow with one warning for each outage of group 0.
+func followEvents(cmd *cobra.Command, c *operate.Target, since string, show func(wire.Event) error) error {
+	var checking sync.WaitGroup
+	defer checking.Wait()
+	ctx, cancel := context.WithCancel(cmd.Context())
+	defer cancel()
+	checking.Go(func() {
+		for last := ""; ctx.Err() == nil; timing.Pause(ctx, outageCheckInterval) {
+			warning := c.EventsWarning(ctx)
+			if warning != "" && last == "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
+			}
+			last = warning
+		}
+	})
+	return c.Follow(ctx, since, show)
 }

@@ -12,6 +12,10 @@ import (
 // streamOf serves a stream of events that ends, and notes since when it was asked.
 func streamOf(t *testing.T, asked *[]string, body string) string {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/status" {
+			http.NotFound(w, r)
+			return
+		}
 		*asked = append(*asked, r.URL.Query().Get("since"))
 		fmt.Fprint(w, body)
 	}))
@@ -28,5 +32,15 @@ func TestEvents(t *testing.T) {
 	want(t, exitFailure, []string{"cluster unavailable"}, "events", "--addr", "127.0.0.1:1")
 	if !slices.Equal(asked, []string{"", "4.0"}) {
 		t.Errorf("asked since %q", asked)
+	}
+}
+
+func TestEventsWarnOfAnOutage(t *testing.T) {
+	for leader, warns := range map[string]bool{"n1": false, "": true} {
+		f := newFakeNode(t)
+		f.answer, f.status.Groups[0].Leader = "id: 0.0\n\n", leader
+		if r := want(t, 0, nil, "events", f.addr()); strings.Contains(r.stderr, "no leader of group 0") != warns || r.stdout != "" {
+			t.Errorf("with the leader %q: %+v", leader, r)
+		}
 	}
 }

@@ -52,3 +52,12 @@ func bytesOfSlots(g wire.GroupStatus, slots []shard.Range) int64 {
 	}
 	return bytes * moving / int64(max(shard.SlotCount(g.Slots), 1))
 }
+
+// EventsWarning returns a warning if the cluster records no events now, or "".
+func (c *Target) EventsWarning(ctx context.Context) string {
+	var status wire.Status
+	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil || status.Leader(shard.Controller) != "" {
+		return ""
+	}
+	return fmt.Sprintf("no leader of group 0 is known, so recent events may be missing; see `%s`", c.Command("status"))
+}
