@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -15,7 +16,8 @@ func fillDisks(t *testing.T, u *upgraded, from release) {
 	await := func(want string, command ...string) {
 		t.Helper()
 		cluster.Eventually(t, fmt.Sprint(command, " answers ", want), func() error {
-			if reply, err := cluster.DoAt(u.nodes[0].Standalone, command...); err != nil || string(reply.Str) != want {
+			reply, err := cluster.DoAt(u.nodes[0].Standalone, command...)
+			if err != nil || string(reply.Str) != want && !errors.Is(reply.Err(), kv.ReplyError(want)) {
 				return fmt.Errorf("%q, %v", reply.Str, err)
 			}
 			return nil

@@ -50,7 +50,7 @@ func Classify(e kv.ReplyError) Class {
 		return Uncertain
 	}
 	switch e {
-	case kv.ErrDiskFull:
+	case kv.ErrDiskFull, kv.ErrQuorumDiskFull:
 		return NoSpace
 	case tooManyClients:
 		return TryAgain

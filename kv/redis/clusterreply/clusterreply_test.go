@@ -17,6 +17,7 @@ func TestClassify(t *testing.T) {
 		kv.ErrBusy:                   Unavailable,
 		tooManyClients:               TryAgain,
 		kv.ErrOutOfMemory:            NoSpace,
+		kv.ErrQuorumDiskFull:         NoSpace,
 		kv.ErrDiskFull:               NoSpace,
 		kv.Uncertain(errors.New("")): Uncertain,
 		kv.ErrCrossSlot:              CommandError,
