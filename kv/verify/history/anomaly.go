@@ -57,6 +57,7 @@ type Anomaly struct {
 	Name  string   // Adya's and Elle's, where they have one, such as "G1a" and "G-single-realtime"
 	Text  string   // one line
 	Proof []string // the transactions as T1, T2 and so on, and for a cycle why each precedes the next
+	Keys  []string // of the transactions
 }
 
 // maxAnomalies bounds the anomalies of one check: a broken rule causes thousands.
@@ -71,6 +72,11 @@ func (a *anomalies) add(name, text string, transactions ...*Operation) {
 	}
 	found := Anomaly{Name: name, Text: text}
 	for i, o := range transactions {
+		for _, s := range o.Steps {
+			if !slices.Contains(found.Keys, s.Key) {
+				found.Keys = append(found.Keys, s.Key)
+			}
+		}
 		end := "outcome unknown"
 		if !o.Unknown {
 			end = "returned at " + moment(o.Return)

@@ -9,6 +9,8 @@ func TestBalances(t *testing.T) {
 		steps := []Step{{Kind: Add, Key: a, Number: -4}, {Kind: Add, Key: b, Number: 4}}
 		return Operation{Call: 3, Return: end, Unknown: end == Never, Steps: steps}
 	}
+	later := transfer(8)
+	later.Call = 7
 	refused := transfer(4)
 	refused.Aborted = true
 	for _, c := range []struct {
@@ -26,13 +28,14 @@ func TestBalances(t *testing.T) {
 		{"a lost transfer", "wrong-balance", transfer(4), "10", ""},
 		{"a repeated transfer", "wrong-balance", transfer(Never), "2", "8"},
 		{"a refused transfer that happened", "wrong-balance", refused, "6", "4"},
+		{"a part of an unknown amount", "wrong-balance", transfer(Never), "9", "1"},
 		{"an overdraft", "invalid-balance", transfer(9), "-1", "11"},
 		{"no number", "invalid-balance", transfer(9), "10", "x"},
 	} {
 		read := Operation{Call: 5, Return: 6, Steps: []Step{
 			{Kind: Get, Key: a, Found: c.a != "", Got: c.a}, {Kind: Get, Key: b, Found: c.b != "", Got: c.b},
 		}}
-		if counts, found := CheckBalances([]Operation{opening, c.transfer, read}); anomalyNames(found) != c.want || counts.Reads != 1 {
+		if counts, found := CheckBalances([]Operation{opening, c.transfer, read, later}); anomalyNames(found) != c.want || counts.Reads != 1 {
 			t.Errorf("%s: want %q, got %q, %+v", c.name, c.want, found, counts)
 		}
 	}

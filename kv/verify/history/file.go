@@ -2,10 +2,15 @@ package history
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"path"
+	"slices"
+	"strings"
 )
 
 // Write writes a history, an operation a line as JSON.
@@ -20,20 +25,110 @@ func Write(w io.Writer, ops []Operation) error {
 	return out.Flush()
 }
 
-// Read is the reverse of Write. It fails with the number of the first line that
-// is no operation.
+// Read is the reverse of Write. It fails with the number of the first line that is no valid operation: a field that is misnamed
+// or missing would count as zero, and could cause or hide a violation.
 func Read(r io.Reader) (ops []Operation, err error) {
-	dec := json.NewDecoder(bufio.NewReader(r))
+	text, err := io.ReadAll(r)
+	if err != nil {
+		return nil, err
+	}
+	dec := json.NewDecoder(bytes.NewReader(text))
+	dec.DisallowUnknownFields()
 	for {
-		var o Operation
-		if err := dec.Decode(&o); errors.Is(err, io.EOF) {
+		rest := bytes.TrimLeft(text[dec.InputOffset():], " \t\r\n")
+		if len(rest) == 0 {
 			return ops, nil
-		} else if err != nil {
-			return ops, fmt.Errorf("operation %d of the history: %w", len(ops)+1, err)
 		}
-		if len(o.Steps) == 0 {
-			return ops, fmt.Errorf("operation %d of the history has no steps", len(ops)+1)
+		o, err := decodeOperation(dec)
+		if err != nil {
+			return ops, fmt.Errorf("line %d: %w", 1+bytes.Count(text[:len(text)-len(rest)], []byte("\n")), err)
 		}
 		ops = append(ops, o)
 	}
+}
+
+func decodeOperation(dec *json.Decoder) (Operation, error) {
+	var line struct { // with pointers for the fields that must be present
+		Operation
+		Call   *int64 `json:"call"`
+		Return *int64 `json:"return"`
+		Steps  []struct {
+			Step
+			Key *string `json:"key"`
+		} `json:"steps"`
+	}
+	err := dec.Decode(&line)
+	o := line.Operation
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		name := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:]
+		return o, fmt.Errorf("%q cannot be a JSON %s", cmp.Or(name, "operation"), wrong.Value)
+	}
+	switch {
+	case err != nil:
+		return o, err
+	case line.Call == nil || line.Return == nil || len(line.Steps) == 0:
+		return o, errors.New(`an operation needs "steps", "call" and "return"`)
+	case o.Unknown != (*line.Return == Never):
+		return o, fmt.Errorf(`"unknown":true and "return":%d must be used together`, int64(Never))
+	case *line.Return < *line.Call && !o.Aborted:
+		return o, errors.New(`"return" is before "call"`)
+	case o.Unknown && o.Aborted:
+		return o, errors.New(`an operation cannot be both "unknown" and "aborted"`)
+	}
+	o.Call, o.Return = *line.Call, *line.Return
+	for _, s := range line.Steps {
+		if s.Key == nil {
+			return o, errors.New(`a step needs a "key"`)
+		}
+		s.Step.Key = *s.Key
+		o.Steps = append(o.Steps, s.Step)
+		if err := s.validate(&o); err != nil {
+			return o, err
+		}
+	}
+	return o, nil
+}
+
+// kinds returns the kinds of steps that the type of the key allows, and a name for the check that judges them.
+func (s *Step) kinds() (kinds []Kind, check string) {
+	switch suffix := path.Ext(s.Key); suffix {
+	case Popped, Moved:
+		return []Kind{Push, Promote, Take, Finish, Left}, suffix
+	case Ordered, TxnList:
+		return []Kind{Get, Append}, suffix
+	case Abandoned:
+		return []Kind{Get, Append, Abandon}, suffix
+	case Account:
+		return []Kind{Get, Set, Add}, suffix
+	case InStream:
+		return []Kind{Get, Append, Pop, Group, Ack, Trim}, ""
+	}
+	return []Kind{Get, Set, Swap, Append, Incr, Pop, Delete, Expire}, ""
+}
+
+// validate checks the form of a step. A wrong answer of a server is valid here.
+func (s *Step) validate(o *Operation) error {
+	is := func(kinds ...Kind) bool { return slices.Contains(kinds, s.Kind) }
+	kinds, check := s.kinds()
+	_, firstCheck := o.Steps[0].kinds()
+	switch {
+	case !is(kinds...):
+		return fmt.Errorf(`"op" is %q, but the key %q takes only %v`, s.Kind, s.Key, kinds)
+	case check != firstCheck:
+		return fmt.Errorf("the types of the keys %q and %q cannot share an operation", o.Steps[0].Key, s.Key)
+	case s.Value != "" && !is(Set, Swap, Append, Expire, Push, Finish, Left):
+		return fmt.Errorf(`%s has no "value"`, s.Kind)
+	case s.Old != "" && !is(Swap, Ack):
+		return fmt.Errorf(`%s has no "old"`, s.Kind)
+	case s.Got != "" && !is(Get, Pop, Take, Left):
+		return fmt.Errorf(`%s has no "got"`, s.Kind)
+	case o.Unknown || o.Aborted || s.onStream():
+	case s.Number != 0 && is(Get, Set, Swap, Pop, Delete, Expire):
+		return fmt.Errorf(`%s has no "number"`, s.Kind)
+	case s.Got != "" && !s.Found && is(Get, Pop):
+		return errors.New(`"got" needs "found":true`)
+	case s.Kind == Append && s.Value != "" && s.Number == 0 && s.collection() != InSet && check == "":
+		return errors.New(`append needs the new length in "number"`)
+	}
+	return nil
 }

@@ -67,6 +67,7 @@ func TestVerdicts(t *testing.T) {
 		"expired":                  {Correct, []Operation{set(1, 2, "x", "a"), expire(10, 12, "a"), get(3, 4, "x", "a"), get(11, 12, "x", ""), get(13, 14, "x", "")}},
 		"expired too early":        {Violated, []Operation{set(1, 2, "x", "a"), expire(10, 12, "a"), get(3, 4, "x", "")}},
 		"expired too late":         {Violated, []Operation{set(1, 2, "x", "a"), expire(10, 12, "a"), get(13, 14, "x", "a")}},
+		"outlived a wide deadline": {Violated, []Operation{set(1, 2, "x", "a"), expire(1, 12, "a"), get(13, 14, "x", "a")}},
 		"came back":                {Violated, []Operation{set(1, 2, "x", "a"), expire(3, Never, "a"), get(3, 4, "x", ""), get(5, 6, "x", "a")}},
 		"outlived by another":      {Correct, []Operation{set(1, 2, "x", "a"), set(3, 4, "x", "b"), expire(10, 12, "a"), get(13, 14, "x", "b")}},
 		"a kind that is not known": {Violated, []Operation{op(1, 2, Step{Kind: "fly", Key: "x"})}},
@@ -120,9 +121,19 @@ func TestFile(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, ops) {
 		t.Errorf("%v, %v", got, err)
 	}
-	for _, bad := range []string{"{}", "x", `{"steps":[{"op":"get","key":"a"}],"call":1,"return":2}{`} {
-		if _, err := Read(strings.NewReader(bad)); err == nil {
-			t.Errorf("%q is taken for a history", bad)
+}
+
+func TestInvalidLinesAreNamed(t *testing.T) {
+	const good = `{"steps":[{"op":"get","key":"a"}],"call":1,"return":2}`
+	for _, edit := range [][2]string{
+		{good, "{}"}, {good, "x"}, {good, "[]"}, {good, "null"}, {"2}", "2}{"}, {`"call"`, `"start"`}, {`"call":1,`, ""}, {`,"return":2`, ""},
+		{"1", "3"}, {"1", "1.5"}, {"2", `2,"unknown":true`}, {"2", "9223372036854775807"}, {"get", "GET"}, {"get", "add"}, {`,"key":"a"`, ""},
+		{`"a"`, `"a","got":"1"`}, {`"a"`, `"a","value":"1"`}, {`"a"`, `"a","result":"1"`}, {`"a"`, `"a","number":1`},
+		{`"get"`, `"append","value":"1"`}, {`"get"`, `"incr","got":"1"`}, {"}]", `},{"op":"get","key":"b.txn"}]`},
+	} {
+		bad := strings.Replace(good, edit[0], edit[1], 1)
+		if _, err := Read(strings.NewReader(good + "\n\n" + bad + "\n")); err == nil || !strings.HasPrefix(err.Error(), "line 3: ") {
+			t.Errorf("%s: %v", bad, err)
 		}
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sort"
 	"time"
-
-	"github.com/anishathalye/porcupine"
 )
 
 // Result is a verdict in a word.
@@ -18,15 +16,17 @@ type Result string
 const (
 	Correct   Result = "correct"   // there is an order that explains every answer
 	Violated  Result = "violated"  // there is none
-	Undecided Result = "undecided" // the time was too short to tell
+	Undecided Result = "undecided" // time or memory did not suffice
 )
 
 // Verdict is the judgement of some keys' operations.
 type Verdict struct {
-	Keys       []string // that operations touch together
-	Result     Result
-	Operations int
-	Unknown    int // of them with unknown outcome
+	Keys        []string // that operations touch together
+	Result      Result
+	Operations  int
+	Unknown     int  // of them with unknown outcome
+	Observed    bool // some reply depends on the state, so the search could have failed
+	OutOfMemory bool // is the reason for Undecided
 	// Smallest is, after a violation, the beginning of the history up to the first
 	// answer that nothing explains, in the order of calls. What had not returned
 	// by then stands in it as unknown.
@@ -116,41 +116,16 @@ func (p *part) judge(ctx context.Context, before map[string]string, patience tim
 			start[k] = value
 		}
 	}
-	if v.Unknown > 0 {
-		if v.Result, _ = check(ctx, pruneUnknown(p.ops, start), start, patience/4, false); v.Result == Correct {
-			return v
-		}
-	}
-	if v.Result, _ = check(ctx, p.ops, start, patience, false); v.Result == Violated {
+	v.Observed = slices.ContainsFunc(p.ops, func(o Operation) bool {
+		return !o.Unknown && slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Kind != Set && s.Kind != Expire })
+	})
+	s := newSearch(p.ops, start)
+	v.Result = s.decide(ctx, patience)
+	v.OutOfMemory = s.free < 0
+	if v.Result == Violated {
 		v.Smallest = smallest(ctx, p.ops, start, patience)
 	}
 	return v
-}
-
-func check(ctx context.Context, ops []Operation, start contents, patience time.Duration, explain bool) (Result, porcupine.LinearizationInfo) {
-	m := modelFrom(start)
-	step := m.Step
-	m.Step = func(state, in, out any) (bool, any) {
-		if ctx.Err() != nil { // then nothing is possible, and the search ends by itself
-			return false, state
-		}
-		return step(state, in, out)
-	}
-	list := inputs(ops, start)
-	var info porcupine.LinearizationInfo
-	var result porcupine.CheckResult
-	if explain {
-		result, info = porcupine.CheckOperationsVerbose(m, list, patience)
-	} else {
-		result = porcupine.CheckOperationsTimeout(m, list, patience)
-	}
-	switch {
-	case result == porcupine.Ok:
-		return Correct, info
-	case result == porcupine.Illegal && ctx.Err() == nil:
-		return Violated, info
-	}
-	return Undecided, info
 }
 
 // smallest finds the first answer behind which no order explains the history,
@@ -165,8 +140,7 @@ func smallest(ctx context.Context, ops []Operation, start contents, patience tim
 	}
 	slices.Sort(ends)
 	n := sort.Search(len(ends), func(i int) bool {
-		result, _ := check(ctx, until(ops, ends[i]), start, patience, false)
-		return result == Violated
+		return newSearch(until(ops, ends[i]), start).decide(ctx, patience) == Violated
 	})
 	if n == len(ends) {
 		return until(ops, Never)
@@ -188,11 +162,4 @@ func until(ops []Operation, end int64) []Operation {
 	}
 	slices.SortFunc(out, func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) })
 	return out
-}
-
-// Draw writes Porcupine's picture of some operations, usually Verdict.Smallest,
-// to an HTML file.
-func Draw(ctx context.Context, path string, ops []Operation, before map[string]string, patience time.Duration) error {
-	_, info := check(ctx, ops, before, patience, true)
-	return porcupine.VisualizePath(modelFrom(before), info, path)
 }

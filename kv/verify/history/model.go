@@ -8,33 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/anishathalye/porcupine"
 	"github.com/cespare/xxhash/v2"
 )
 
 // contents is what some keys hold; those that are not in it hold nothing. It is
 // replaced, never changed.
 type contents map[string]string
-
-// model is a few keys as one sequential object. Its inputs are of type input.
-var model = porcupine.Model{
-	Init: func() any { return contents(nil) },
-	Step: func(s, in, _ any) (bool, any) {
-		ok, next := in.(input).step(s.(contents))
-		return ok, next
-	},
-	Equal:             func(a, b any) bool { return maps.Equal(a.(contents), b.(contents)) },
-	Hash:              func(s any) uint64 { return s.(contents).hash() },
-	DescribeOperation: func(in, _ any) string { return in.(input).String() },
-	DescribeState:     func(s any) string { return s.(contents).String() },
-}
-
-// modelFrom returns the model of keys that hold something at first.
-func modelFrom(start contents) porcupine.Model {
-	m := model
-	m.Init = func() any { return start }
-	return m
-}
 
 func (c contents) hash() (sum uint64) {
 	for k, v := range c {
@@ -46,10 +25,7 @@ func (c contents) hash() (sum uint64) {
 func (c contents) String() string {
 	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(c)) {
-		if strings.HasPrefix(k, "\x00") { // no key
-			continue
-		}
-		parts = append(parts, k+"="+c[k])
+		parts = append(parts, k+"="+strings.ReplaceAll(c[k], filler, "?"))
 	}
 	return "{" + strings.Join(parts, " ") + "}"
 }
@@ -175,9 +151,9 @@ func (s *Step) text(unknown bool) string {
 		return text + " -> ?"
 	case s.onStream():
 		return text + " -> " + s.streamAnswer()
-	case s.Kind == Get && !s.Found:
+	case (s.Kind == Get || s.Kind == Pop) && !s.Found:
 		return text + " -> nil"
-	case s.Kind == Get:
+	case s.Kind == Get, s.Kind == Pop:
 		return text + " -> " + s.Got
 	case s.Kind == Append, s.Kind == Incr:
 		return text + fmt.Sprintf(" -> %d", s.Number)

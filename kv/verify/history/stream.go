@@ -197,38 +197,6 @@ func (s *Step) stepOnStream(c contents, put func(key, value string), unknown boo
 	}
 }
 
-// An operation with an unknown outcome may take effect at any time, which makes the search large. On streams two
-// reductions apply that lose no linearization: an operation that would change nothing waits for the end, and equal
-// operations take effect in the order of their calls.
-
-// equivalenceKey is equal for operations on a stream that have the same effect.
-func (o *Operation) equivalenceKey() string {
-	return "\x00" + strings.Join(o.Steps[len(o.Steps)-1].streamCommand(), " ")
-}
-
-// rankAmongEqual counts the operations without an answer that are equal to ops[at], and were called before it.
-func rankAmongEqual(ops []Operation, at int) (n int) {
-	for i := range ops {
-		if o := &ops[i]; o.Unknown && (o.Call < ops[at].Call || o.Call == ops[at].Call && i < at) && o.equivalenceKey() == ops[at].equivalenceKey() {
-			n++
-		}
-	}
-	return n
-}
-
-func (in input) unansweredOnStream(c contents) (bool, contents) {
-	key, sort := in.Steps[0].Key, in.equivalenceKey()
-	if len(c[sort]) != in.turn {
-		return false, c
-	}
-	_, next := in.Operation.step(c)
-	if next[key] == c[key] {
-		return false, c
-	}
-	next[sort] += "+" // it has changed, so it is a copy
-	return true, next
-}
-
 // streamAnswer shows what a step on a stream was answered.
 func (s *Step) streamAnswer() string {
 	switch {

@@ -7,7 +7,7 @@ import (
 )
 
 // Witness returns two or three operations that prove a violation, in order of time, or nil if it has no such simple proof.
-// smallest is Verdict.Smallest. The last operation of the result saw a state that an earlier one had left behind for good.
+// smallest is Verdict.Smallest. The last operation of the result saw a state that cannot follow the earlier ones.
 func Witness(smallest []Operation) []Operation {
 	var wrong *Operation
 	for i := range smallest {
@@ -66,7 +66,10 @@ func witnessOn(wrong use, uses []use) []Operation {
 		if wrong.Kind == Incr {
 			before--
 		}
-		return first(ever, func(u use) bool { return u.count() > before })
+		if higher := first(ever, func(u use) bool { return u.count() > before }); higher != nil {
+			return higher
+		}
+		return repeatedOrSkipped(wrong, before, uses)
 	case wrong.Kind == Append && wrong.collection() != InSet && only(Get, Append): // nor does a length
 		return first(ever, func(u use) bool { return u.Kind == Append && u.Number >= wrong.Number })
 	case wrong.Kind != Get:
@@ -96,6 +99,29 @@ func witnessOn(wrong use, uses []use) []Operation {
 		}
 	}
 	return nil
+}
+
+// repeatedOrSkipped returns the increment that returned the same number as the wrong one. Otherwise it returns the operation
+// with the next lower number, if the unknown increments cannot fill the gap up to before, the value that the wrong step met.
+func repeatedOrSkipped(wrong use, before int64, uses []use) []Operation {
+	var lower use
+	var unknown int64
+	for _, u := range uses {
+		switch {
+		case u.op.Unknown:
+			if u.Kind == Incr {
+				unknown++
+			}
+		case u.Kind == Incr && wrong.Kind == Incr && u.Number == wrong.Number:
+			return []Operation{*u.op}
+		case u.count() <= before && (lower.op == nil || u.count() > lower.count()):
+			lower = u
+		}
+	}
+	if lower.op == nil || lower.count()+unknown >= before {
+		return nil
+	}
+	return []Operation{*lower.op}
 }
 
 // count returns a counter's value after a step.

@@ -20,7 +20,8 @@ func TestWitness(t *testing.T) {
 		"lost append":          {[]Step{add("[1]"), add("[2]"), add("[3]"), get("[1][3]")}, []int{1, 3}},
 		"shorter than before":  {[]Step{{Kind: Append, Number: 3}, {Kind: Append, Number: 6}, {Kind: Append, Number: 5}}, []int{1, 2}},
 		"value written twice":  {[]Step{set("a"), set("b"), set("a"), set("c"), get("a")}, nil},
-		"increment done twice": {[]Step{incr(1), get("2")}, nil},
+		"increment done twice": {[]Step{incr(1), get("2")}, []int{0, 1}},
+		"skipped number":       {[]Step{incr(1), incr(2), incr(4)}, []int{1, 2}},
 	} {
 		var ops []Operation
 		for i, s := range test.steps {
@@ -34,5 +35,12 @@ func TestWitness(t *testing.T) {
 		if !slices.Equal(got, test.want) {
 			t.Errorf("%s: the proof is the operations %v, want %v", name, got, test.want)
 		}
+	}
+}
+
+func TestWitnessOfConcurrentIncrements(t *testing.T) {
+	incr := Step{Kind: Incr, Key: "n", Number: 1}
+	if proof := Witness([]Operation{op(1, 3, incr), op(2, 4, incr)}); len(proof) != 2 {
+		t.Errorf("the proof of a number that was returned twice is %v", proof)
 	}
 }
