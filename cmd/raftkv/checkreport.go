@@ -40,11 +40,11 @@ func printReport(out io.Writer, r *check.Report) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "CHECK\tRESULT\tDETAIL")
 	for _, c := range r.Checks {
-		result, detail := resultWords[c.Result], c.Detail
-		if c.Untested {
-			result, detail = "skipped", "no operations of this kind"
+		result := resultWords[c.Result]
+		if c.Result == history.Correct && !c.Checked {
+			result = "not checked"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\n", c.Name, result, detail)
+		fmt.Fprintf(t, "%s\t%s\t%s\n", c.Name, result, c.Detail)
 	}
 	if err := t.Flush(); err != nil {
 		return err

@@ -105,6 +105,18 @@ func (c *cell) String() string {
 	return fmt.Sprintf("%s under %s, %s", c.work.name, c.fault.name, groups)
 }
 
+// unexercised reports whether a run lacks a workload, a fault or a move, and has no other defect.
+func (c *cell) unexercised(report *check.Report) bool {
+	for _, ch := range report.Checks {
+		if ch.Result != history.Correct && ch.Name != check.WorkloadsRun && ch.Name != check.FaultsInjected {
+			return false
+		}
+	}
+	var r result
+	r.conclude(c, report, 0)
+	return r.Verdict == history.Undecided
+}
+
 // result is what came of a cell.
 type result struct {
 	Workload string         `json:"workload"`

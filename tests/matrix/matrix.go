@@ -34,6 +34,8 @@ type matrix struct {
 const (
 	// leastTime is how long the clients of a cell work at least.
 	leastTime = 3 * time.Second
+	// maxExtensions bounds the further runs of an unexercised cell.
+	maxExtensions = 4
 	// gap between two faults, on average.
 	gap = 300 * time.Millisecond
 	// within this the cluster must serve after each cell.
@@ -109,18 +111,9 @@ func (m *matrix) one(ctx context.Context, c *cell, work time.Duration) (result, 
 	config := check.Config{
 		Redis: m.cluster.redis, HTTP: m.cluster.http, Breaker: check.NewBreaker(m.cluster.Cluster, m.cluster.http, "", nodeclient.Web{}),
 		For: work, Seed: c.seed, Workloads: c.workloads, Classes: c.classes, Moves: c.groups > 1,
-		Gap: gap, Window: window, Within: within, StopEarly: true, Out: out,
+		Gap: gap, Window: window, Within: within, StopEarly: true, StrictWorkloads: true, Out: out,
 	}
-	next := tellEach
-	config.Progress = func(p check.Progress) {
-		if p.Elapsed >= next {
-			next += tellEach
-			m.note("         %3.0fs  %d answers, %d faults  %s", p.Elapsed.Seconds(), p.Known, p.Faults, p.Fault)
-		}
-	}
-	busy := newBusyMeter()
-	report, err := check.Run(ctx, config)
-	waited := busy.stop()
+	report, waited, err := m.exercise(ctx, c, config)
 	if err != nil {
 		r.Verdict, r.Why = history.Undecided, err.Error()
 		if deaths, _ := m.cluster.Deaths(); len(deaths) > 0 { // since the last cell
@@ -138,6 +131,28 @@ func (m *matrix) one(ctx context.Context, c *cell, work time.Duration) (result, 
 	// The next cell must not start from what this one has left behind.
 	r.Kept, r.Data, r.Command = out, m.cluster.Dir(), c.again(m.seed, m.unsafe)
 	return r, m.stop(false)
+}
+
+// exercise runs the check of a cell. While a run finds nothing wrong but misses a workload, a fault or a move, another follows
+// with twice the time and twice the gap between faults. waited is the result of the last run's busyMeter.
+func (m *matrix) exercise(ctx context.Context, c *cell, config check.Config) (report *check.Report, waited time.Duration, err error) {
+	for extensions := 0; ; extensions++ {
+		next := tellEach
+		config.Progress = func(p check.Progress) {
+			if p.Elapsed >= next {
+				next += tellEach
+				m.note("         %3.0fs  %d answers, %d faults  %s", p.Elapsed.Seconds(), p.Known, p.Faults, p.Fault)
+			}
+		}
+		busy := newBusyMeter()
+		report, err = check.Run(ctx, config)
+		waited = busy.stop()
+		if err != nil || ctx.Err() != nil || extensions == maxExtensions || !c.unexercised(report) {
+			return report, waited, err
+		}
+		config.For, config.Gap = 2*config.For, 2*config.Gap
+		m.note("         a workload, fault or move is missing; running for %v more", config.For)
+	}
 }
 
 // verdict is the exit code.

@@ -76,3 +76,13 @@ func TestConclude(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyUnexercisedCellsRunLonger(t *testing.T) {
+	missing := check.Check{Name: check.WorkloadsRun, Result: history.Undecided}
+	for result, want := range map[history.Result]bool{history.Correct: true, history.Undecided: false, history.Violated: false} {
+		report := &check.Report{Result: history.Undecided, Checks: []check.Check{{Name: check.Linearizable, Result: result}, missing}}
+		if got := new(cell).unexercised(report); got != want {
+			t.Errorf("with a search that is %s: %v", result, got)
+		}
+	}
+}

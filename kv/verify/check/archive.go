@@ -23,10 +23,17 @@ const maxArchive = 512 << 20
 
 func newArchive(dir string) (*archive, error) {
 	a := &archive{path: filepath.Join(dir, "history.jsonl")}
-	if err := os.Remove(a.older()); err != nil && !errors.Is(err, os.ErrNotExist) {
+	earlier, err := os.ReadDir(dir)
+	if err != nil {
 		return nil, err
 	}
-	var err error
+	for _, f := range earlier { // they would seem to belong to this run
+		if path := filepath.Join(dir, f.Name()); path == a.older() || violationFile.MatchString(f.Name()) {
+			if err := os.Remove(path); err != nil {
+				return nil, err
+			}
+		}
+	}
 	a.file, err = create(a.path)
 	return a, err
 }

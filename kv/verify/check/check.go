@@ -13,7 +13,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -41,9 +40,11 @@ type Config struct {
 	InStep bool
 	// Pause, if set, makes these pauses. It may change their length.
 	Pause func(context.Context, time.Duration)
-	// Skew, if set, returns how wrong the cluster's time may be between two moments of the work. Otherwise one tolerance
-	// holds for the whole run.
-	Skew func(from, to time.Duration) time.Duration
+	// OtherFaults, if set, returns the faults that the caller has injected so far. The tolerance of deadlines depends on them.
+	OtherFaults func(workBegan time.Time) []FaultSpan
+	// OutvotesFastClock demands exact deadlines although one clock is ahead. That needs several voters in each group and
+	// bounded latencies, as in the simulator.
+	OutvotesFastClock bool
 	// Workloads are what clients do; none: all. Without Followers they read from leaders
 	// alone, and followers do not learn at once what is committed.
 	Workloads []Workload
@@ -58,8 +59,8 @@ type Config struct {
 	Named   []Class
 	Moves   bool // slots of keys in use move between groups all the time, beside the faults
 	Breaker *Breaker
-	// Nemesis, if set, injects faults of the caller's own until ctx ends, and heals them before it returns. They may set clocks
-	// as wrong as those of Clocks do. slot returns the slot of one of the keys in use, by any number.
+	// Nemesis, if set, injects faults of the caller's own until ctx ends, and heals them before it returns. See OtherFaults.
+	// slot returns the slot of one of the keys in use, by any number.
 	Nemesis func(ctx context.Context, slot func(choice int) uint16) []Injected
 	// SkipSearch leaves out the search for an order of the operations. The caller runs Rejudge on the history instead.
 	SkipSearch bool
@@ -111,20 +112,6 @@ func (c *Config) fill() error {
 		return errors.New("faults and migrations need a breaker")
 	}
 	return nil
-}
-
-// MaxSkew is how wrong the cluster's time may be under the class Clocks.
-const MaxSkew = 2 * clockError
-
-// skew is how wrong clocks may be between two moments, by the faults that are injected, and a little.
-func (c *Config) skew(from, to time.Duration) time.Duration {
-	if c.Skew != nil {
-		return c.Skew(from, to)
-	}
-	if c.Nemesis != nil || slices.Contains(c.Classes, Clocks) {
-		return MaxSkew
-	}
-	return 5 * time.Millisecond // of rounding
 }
 
 // Run checks a cluster until the time is over or ctx ends, and then judges what there

@@ -194,29 +194,6 @@ func (c *client) do(ctx context.Context, w *window, r request) {
 		return
 	}
 	w.record(*r.op)
-	if o, leased := c.expiry(r.op); leased {
-		w.record(o)
-	}
-}
-
-// expiry makes the operation by which a deadline ends what o has set: no sooner than
-// the time after its call, and no later than the time after its return.
-func (c *client) expiry(o *history.Operation) (history.Operation, bool) {
-	s := &o.Steps[0]
-	if s.TTL == 0 {
-		return history.Operation{}, false
-	}
-	ttl := time.Duration(s.TTL) * time.Millisecond
-	e := history.Operation{Client: c.run.config.Clients + c.id, Note: "by the clock", Steps: []history.Step{{Kind: history.Expire, Key: s.Key, Value: s.Value}}}
-	skew := c.run.config.skew(time.Duration(o.Call), time.Duration(c.run.now())+ttl)
-	e.Call = max(o.Call, o.Call+int64(ttl-skew))
-	e.At = e.Call
-	if o.Unknown {
-		e.Forget()
-	} else {
-		e.Return = o.Return + int64(ttl+skew)
-	}
-	return e, true
 }
 
 // send sends an operation once, and follows redirects. where is who answered.

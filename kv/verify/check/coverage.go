@@ -163,7 +163,4 @@ func (r *run) judgeCoverage() {
 	if failed != nil {
 		report.Checks = append(report.Checks, Check{Name: FaultsInjected, Result: history.Undecided, Detail: failed.Error()})
 	}
-	if c.StrictWorkloads {
-		report.requireTransactions(slices.DeleteFunc(slices.Clone(c.Workloads), func(w Workload) bool { return !w.transactional() }))
-	}
 }

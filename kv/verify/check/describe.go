@@ -15,21 +15,50 @@ func (p *Problem) Describe() []string {
 	if p.Faults != "" {
 		lines = append(lines, "  "+p.Faults)
 	}
-	for _, line := range p.Proof {
-		lines = append(lines, "  "+line)
+	short := keyShortener(p.Keys)
+	for _, key := range p.Keys {
+		if name := short.Replace(key); name != key && (len(p.Keys) > 1 && !strings.HasSuffix(key, name) || !strings.Contains(p.Text, key)) {
+			lines = append(lines, fmt.Sprintf("  %s is %s", name, key))
+		}
 	}
-	if len(p.Proof) > 0 {
-		return lines
-	}
-	const most = 12 // the end is what matters
-	from := max(len(p.Part)-most, 0)
-	if from > 0 {
-		lines = append(lines, fmt.Sprintf("  ... %d earlier operations omitted", from))
-	}
-	for i := range p.Part[from:] {
-		lines = append(lines, "  "+operationText(&p.Part[from+i]))
+	for _, line := range p.evidence() {
+		lines = append(lines, "  "+short.Replace(line))
 	}
 	return lines
+}
+
+// evidence returns the proof, or else the last operations.
+func (p *Problem) evidence() (lines []string) {
+	if len(p.Proof) > 0 {
+		return p.Proof
+	}
+	const most = 12
+	from := max(len(p.Part)-most, 0)
+	if from > 0 {
+		lines = append(lines, fmt.Sprintf("... %d earlier operations omitted", p.Omitted+from))
+	}
+	for i := range p.Part[from:] {
+		lines = append(lines, operationText(&p.Part[from+i]))
+	}
+	return lines
+}
+
+// keyShortener replaces each long key by its part after the last colon, or by a number if that part is long or ambiguous.
+func keyShortener(keys []string) *strings.Replacer {
+	const maxLength = 20
+	var pairs []string
+	for i, key := range slices.Backward(slices.Sorted(slices.Values(keys))) { // a key must precede its prefixes
+		if len(key) <= maxLength {
+			continue
+		}
+		name := key[strings.LastIndexByte(key, ':')+1:]
+		ambiguous := slices.ContainsFunc(keys, func(other string) bool { return other != key && strings.HasSuffix(other, name) })
+		if name == "" || len(name) > maxLength || ambiguous {
+			name = fmt.Sprint("key#", i+1)
+		}
+		pairs = append(pairs, key, name)
+	}
+	return strings.NewReplacer(pairs...)
 }
 
 // operationText is an operation on a line of its own.

@@ -151,6 +151,7 @@ func (r *Report) compare(groups map[uint32][]replica) {
 			}
 		}
 	}
+	r.counts.comparisons = count - len(groups)
 	if c := r.check(Replicas); c.Detail == "" {
 		c.Detail = fmt.Sprintf("all %d replicas match (%d groups, including group 0)", count, len(groups))
 	}

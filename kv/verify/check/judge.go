@@ -24,7 +24,7 @@ func (r *Report) judge(ctx context.Context, window int, ops []history.Operation,
 
 // examined is what the search for an order of some operations found.
 type examined struct {
-	sets      int // of keys that operations touch together
+	sets      int // of keys that operations touch together, with a reply that could have been wrong
 	problems  []Problem
 	undecided []string // why
 	jobs      history.Jobs
@@ -37,7 +37,7 @@ type examined struct {
 // for each set of keys, and touches no report: whoever reports goes on meanwhile.
 func examine(ctx context.Context, window int, ops []history.Operation, patience time.Duration, dir string) examined {
 	verdicts := history.Judge(ctx, ops, nil, patience)
-	found := examined{sets: len(verdicts)}
+	var found examined
 	var wrong []string
 	found.jobs, wrong = history.CheckJobs(ops)
 	for _, text := range wrong {
@@ -56,6 +56,9 @@ func examine(ctx context.Context, window int, ops []history.Operation, patience 
 	found.balances, anomalies = history.CheckBalances(ops)
 	found.addAnomalies(Balances, window, anomalies)
 	for _, v := range verdicts {
+		if v.Observed {
+			found.sets++
+		}
 		switch v.Result {
 		case history.Violated:
 			found.problems = append(found.problems, explain(ctx, window, &v, patience, dir))
@@ -63,6 +66,8 @@ func examine(ctx context.Context, window int, ops []history.Operation, patience 
 			why := fmt.Sprintf("timed out after %v while checking", patience)
 			if ctx.Err() != nil {
 				why = "interrupted while checking"
+			} else if v.OutOfMemory {
+				why = "reached the memory limit while checking"
 			}
 			found.undecided = append(found.undecided, fmt.Sprintf("%s %d operations, %d of them unknown, on %v", why, v.Operations, v.Unknown, v.Keys))
 		}
@@ -75,7 +80,7 @@ func examine(ctx context.Context, window int, ops []history.Operation, patience 
 
 func (e *examined) addAnomalies(check string, window int, anomalies []history.Anomaly) {
 	for _, a := range anomalies {
-		e.problems = append(e.problems, Problem{Check: check, Window: window, Text: a.Name + ": " + a.Text, Proof: a.Proof})
+		e.problems = append(e.problems, Problem{Check: check, Window: window, Text: a.Name + ": " + a.Text, Proof: a.Proof, Keys: a.Keys})
 	}
 }
 
@@ -85,7 +90,9 @@ func (r *Report) enter(window int, ops []history.Operation, found examined) {
 	r.Jobs.Add(found.jobs)
 	for i := range ops {
 		r.counts.queues = r.counts.queues || ops[i].OnQueue()
+		r.markExercised(definingWorkload(&ops[i]))
 		if ops[i].Unknown {
+			r.counts.lostTakes = r.counts.lostTakes || ops[i].Steps[0].Kind == history.Take
 			r.Unknown++
 		} else if !ops[i].Aborted {
 			r.Operations++
@@ -113,16 +120,17 @@ func (r *Report) enter(window int, ops []history.Operation, found examined) {
 func explain(ctx context.Context, window int, v *history.Verdict, patience time.Duration, dir string) Problem {
 	last := "all of them"
 	if n := len(v.Smallest); n > 0 {
-		last = unexplained(v.Smallest)
+		last = keyShortener(v.Keys).Replace(unexplained(v.Smallest))
 	}
-	p := Problem{Check: Linearizable, Window: window, Part: v.Smallest,
+	p := Problem{Check: Linearizable, Window: window, Part: v.Smallest, Keys: v.Keys,
 		Text: fmt.Sprintf("no order of the operations on %s explains %s", v.Keys[0], last)}
 	for _, o := range history.Witness(v.Smallest) {
 		p.Proof = append(p.Proof, operationText(&o))
 	}
 	const most = 60 // operations that a person may want to read
 	if len(p.Part) > most {
-		p.Part = p.Part[len(p.Part)-most:]
+		p.Omitted = len(p.Part) - most
+		p.Part = p.Part[p.Omitted:]
 	}
 	if dir == "" {
 		return p
@@ -138,7 +146,10 @@ func explain(ctx context.Context, window int, v *history.Verdict, patience time.
 	return p
 }
 
-var harmless = regexp.MustCompile(`[^A-Za-z0-9]+`)
+var (
+	harmless      = regexp.MustCompile(`[^A-Za-z0-9]+`)
+	violationFile = regexp.MustCompile(`^violation-[A-Za-z0-9-]+\.(jsonl|html)$`)
+)
 
 // unexplained returns the last answer of a smallest part, as text.
 func unexplained(part []history.Operation) string {
@@ -221,7 +232,9 @@ func (l *ledger) judge(window int, r *Report) {
 		r.wrong(Problem{Check: check, Window: window, Text: fmt.Sprintf("%s %s", l.key, fmt.Sprintf(format, args...))})
 	}
 	if l.tried > 0 {
-		r.counts.counters++
+		if l.acked > 0 || l.final.Found {
+			r.counts.counters++
+		}
 		n := 0
 		if _, err := fmt.Sscan(l.final.Got, &n); err != nil && l.final.Found {
 			wrong(Counters, "holds %q, which is not a number", l.final.Got)
@@ -230,8 +243,11 @@ func (l *ledger) judge(window int, r *Report) {
 		}
 		return
 	}
-	r.counts.tokens += len(l.tokens)
-	if fencingTokenPattern.MatchString(l.final.Got) {
+	if l.final.Found {
+		r.counts.tokens += len(l.tokens)
+	}
+	holders := fencingTokenPattern.FindAllString(l.final.Got, -1)
+	if len(slices.Compact(holders)) > 1 {
 		r.counts.diaries++
 		if late, after, found := findStaleToken(l.final.Got); found {
 			wrong(LockOrder, "was written by holder %d of its lock after holder %d", late, after)
@@ -248,6 +264,7 @@ func (l *ledger) judge(window int, r *Report) {
 		}
 	}
 	for t, state := range l.tokens {
+		r.counts.ackedAppend = r.counts.ackedAppend || state == 2
 		if state == 2 && seen[t] == 0 {
 			wrong(Acknowledged, "lacks %s, whose append was acknowledged", t)
 		}

@@ -93,25 +93,29 @@ func TestViolation(t *testing.T) {
 	}
 }
 
-// A deadline ends a key no sooner than the time after its call, and no later than
-// the time after its return.
-func TestExpiry(t *testing.T) {
-	c := &client{run: new(run)}
-	set := op(int64(time.Second), int64(2*time.Second), history.Step{Kind: history.Set, Key: "x", Value: "a", TTL: 100})
-	e, leased := c.expiry(&set)
-	if !leased || e.Call != int64(1095*time.Millisecond) || e.Return != int64(2105*time.Millisecond) || e.Unknown {
-		t.Errorf("%+v, %v", e, leased)
+func TestChecksWithoutEvidenceAreNotChecked(t *testing.T) {
+	r := Rejudge(t.Context(), []history.Operation{
+		op(1, history.Never, history.Step{Kind: history.Incr, Key: "n"}), final("n", ""),
+		op(1, history.Never, history.Step{Kind: history.Append, Key: "l", Value: "[1.h1]"}), final("l", ""),
+		op(1, 2, history.Step{Kind: history.Take, Key: "q" + history.Popped, Number: 1}),
+		op(1, 2, history.Step{Kind: history.Add, Key: "a" + history.Account}),
+	}, 0)
+	for _, c := range r.Checks {
+		if c.Result != history.Correct || c.Checked != (c.Name == Linearizable) {
+			t.Errorf("%+v", c)
+		}
 	}
-	set.Forget()
-	if e, _ = c.expiry(&set); !e.Unknown || e.Call != int64(1095*time.Millisecond) {
-		t.Errorf("of a set whose outcome is unknown: %+v", e)
+}
+
+func TestExplanationCountsOmittedOperationsAndNamesItsKeyOnce(t *testing.T) {
+	const key = "check:{12345678-1-0}:queue.list"
+	var ops []history.Operation
+	for i := range int64(100) {
+		ops = append(ops, op(2*i, 2*i+1, history.Step{Kind: history.Pop, Key: key}))
 	}
-	c.run.config.Skew = func(_, _ time.Duration) time.Duration { return time.Second }
-	if e, _ = c.expiry(&set); e.Call != set.Call {
-		t.Errorf("it happens before its set was called: %+v", e)
-	}
-	plain := op(1, 2, history.Step{Kind: history.Set, Key: "x", Value: "a"})
-	if _, leased = c.expiry(&plain); leased {
-		t.Error("a key without a deadline expires")
+	ops = append(ops, op(200, 201, history.Step{Kind: history.Pop, Key: key, Found: true, Got: "[wrong]"}))
+	text := strings.Join(Rejudge(t.Context(), ops, 0).Problems[0].Describe(), "\n")
+	if strings.Count(text, key) != 1 || !strings.Contains(text, " 89 earlier") || !strings.Contains(text, "pop(queue.list) -> [wrong]") {
+		t.Error(text)
 	}
 }

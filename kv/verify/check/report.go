@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -32,6 +33,7 @@ const (
 	Disconnects     = "disconnects"      // blocked clients that have gone take no element
 
 	FaultsInjected = "faults injected" // listed only if it withholds the verdict
+	WorkloadsRun   = "workloads run"   // likewise
 
 	Serializable = "serializable" // transactions on lists are strictly serializable
 	Balances     = "balances"     // every read of all accounts shows their total, and each transfer counts once
@@ -42,8 +44,8 @@ type Check struct {
 	Name   string         `json:"name"`
 	Result history.Result `json:"result"`
 	Detail string         `json:"detail"` // how much was looked at, or what is wrong first
-	// Untested marks a correct result for which the history had nothing to check.
-	Untested bool `json:"-"`
+	// Checked is false if the result is undecided, or if it is correct only because the run had nothing to check.
+	Checked bool `json:"checked"`
 }
 
 // Report is what a run has found.
@@ -79,6 +81,10 @@ type Report struct {
 		ordered, afterUncertain, disconnects, pushes int  // as in history.Connections
 		queues                                       bool // were used
 		lists, balances                              history.Transactions
+
+		ackedAppend, lostTakes bool
+		comparisons            int // of two replicas
+		exercised              []Workload
 	}
 }
 
@@ -105,13 +111,16 @@ type Problem struct {
 	Check  string `json:"check"`
 	Text   string `json:"text"`
 	Window int    `json:"window,omitempty"`
-	// Of a history that cannot be explained: the smallest part of it, and
+	// Of a history that cannot be explained: the end of its shortest such prefix, and
 	// Porcupine's picture of that.
 	Part    []history.Operation `json:"part,omitempty"`
+	Omitted int                 `json:"omitted,omitempty"` // operations before Part
 	File    string              `json:"file,omitempty"`
 	Picture string              `json:"picture,omitempty"`
 	// Proof has the few lines that show the problem, if there are such.
 	Proof []string `json:"proof,omitempty"`
+	// Keys are those of Part and Proof.
+	Keys []string `json:"keys,omitempty"`
 	// Faults names the faults at the time of the wrong answer: see Attribute.
 	Faults string `json:"faults,omitempty"`
 }
@@ -202,13 +211,24 @@ func (r *Report) conclude() {
 	} else if !r.counts.queues {
 		r.drop(Jobs, LostAnswers)
 	}
-	untested := map[string]bool{
-		Linearizable: n.sets == 0, ExactlyOnce: n.tokens == 0, Acknowledged: n.tokens+n.kept == 0,
-		Counters: n.counters == 0, LockOrder: n.diaries == 0,
+	unchecked := map[string]bool{
+		Linearizable: n.sets == 0, ExactlyOnce: n.tokens == 0, Acknowledged: !n.ackedAppend && (n.kept == 0 || !r.wrote()),
+		Counters: n.counters == 0, LockOrder: n.diaries == 0, Watches: !slices.Contains(n.exercised, Watched),
+		Jobs: r.Jobs.Taken+r.Jobs.Left+r.Jobs.Kept == 0, LostAnswers: !n.lostTakes, ConnectionOrder: n.ordered < 2,
+		Disconnects: n.disconnects == 0, Serializable: n.lists.Reads+n.lists.Writes < 2, Balances: n.balances.Reads == 0,
+		Answers: r.Operations == 0, Replicas: n.comparisons == 0,
+	}
+	reasons := map[string]string{
+		LockOrder: "no key was written by two holders", LostAnswers: "no worker lost a reply", Replicas: "each group has one replica",
 	}
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Result == history.Correct && counted[c.Name] != "" {
-			c.Detail, c.Untested = counted[c.Name], untested[c.Name]
+		switch c := &r.Checks[i]; {
+		case c.Result != history.Correct:
+			c.Checked = c.Result == history.Violated
+		case unchecked[c.Name]:
+			c.Detail = cmp.Or(reasons[c.Name], "no operation could have violated it")
+		default:
+			c.Checked, c.Detail = true, cmp.Or(counted[c.Name], c.Detail)
 		}
 	}
 	r.Result = history.Correct

@@ -38,6 +38,8 @@ type run struct {
 	keeper  *keeper
 	watcher *watcher
 
+	deadlines deadlineCounts // only settle writes it
+
 	known, unknowns, refusals atomic.Int64
 	lastAnswer, silence       atomic.Int64 // ns since the run began, and ns
 	outage, moves             atomic.Int64 // ns; begun
@@ -46,6 +48,7 @@ type run struct {
 	mu     sync.Mutex // guards what follows
 	report Report
 	fault  string // that is active
+	spans  []FaultSpan
 }
 
 func newRun(config Config) (*run, error) {
@@ -98,6 +101,9 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 	if err != nil {
 		return err
 	}
+	if r.config.OtherFaults == nil {
+		r.noteEarlierFaults(status.Faults)
+	}
 	r.apart = m.Undivided() && status.FeatureLevel >= agreed.UndividedLevel
 	if r.config.Moves {
 		if err := r.config.Breaker.manyGroups(ctx); err != nil {
@@ -132,7 +138,7 @@ func (r *run) chooseWorkloads(level int) error {
 	default:
 		return fmt.Errorf("the workload %s needs nodes with --standalone-addr", first)
 	}
-	r.mix = newMix(possible)
+	r.config.Workloads, r.mix = possible, newMix(possible)
 	if len(r.mix.writes) == 0 && !slices.Contains(possible, Optimistic) {
 		r.report.drop(Linearizable, Counters)
 	}
@@ -267,6 +273,7 @@ func (r *run) rotate(ctx context.Context) {
 func (r *run) settle(ctx, judging context.Context, w *window) {
 	w.close()
 	complete := r.keeper.readAll(ctx, w)
+	r.addDeadlines(w)
 	r.archive.add(w.ops)
 	var found examined
 	if !r.config.SkipSearch {
@@ -308,28 +315,14 @@ func (r *run) finish(ctx context.Context) {
 		r.report.undecided(Acknowledged, "the history could not be written: "+err.Error())
 	}
 	if !r.config.SkipSearch {
-		r.report.requireTransactions(r.config.Workloads)
+		r.report.requireWorkloads(r.config.Workloads, r.config.StrictWorkloads)
+	}
+	if r.deadlines.all > 0 {
+		r.report.Notes = append(r.report.Notes, r.deadlines.String())
 	}
 	r.judgeCoverage()
 	Attribute(r.report.Problems, r.report.Faults)
 	r.report.conclude()
-}
-
-// requireTransactions withholds the verdict if a run was meant for transactions and none committed. Among other workloads
-// their checks are only left out then.
-func (r *Report) requireTransactions(workloads []Workload) {
-	if slices.ContainsFunc(workloads, func(w Workload) bool { return !w.transactional() }) {
-		return
-	}
-	for _, w := range workloads {
-		name, counts := Balances, r.counts.balances
-		if w == ListAppend {
-			name, counts = Serializable, r.counts.lists
-		}
-		if counts.Writes == 0 {
-			r.undecided(name, "no write was acknowledged")
-		}
-	}
 }
 
 // heal ends all faults and measures how long the cluster takes to serve again, unless

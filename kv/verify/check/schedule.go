@@ -339,7 +339,8 @@ func (r *run) inject(ctx context.Context, p planned) {
 		text = append(text, f.String())
 	}
 	what := strings.Join(text, ", ")
-	note(what, r.config.Breaker.Break(ctx, faults, p.last, p.after, func() {
+	endSpans := r.beginSpans(faults)
+	err = r.config.Breaker.Break(ctx, faults, p.last, p.after, func() {
 		begun = true
 		r.mu.Lock()
 		r.fault = what
@@ -347,7 +348,13 @@ func (r *run) inject(ctx context.Context, p planned) {
 		if r.config.OnFault != nil {
 			r.config.OnFault(what)
 		}
-	}))
+	})
+	if err != nil || ctx.Err() != nil { // Break has not waited for their end
+		endSpans(p.last + p.after)
+	} else {
+		endSpans(0)
+	}
+	note(what, err)
 }
 
 // resolve turns the lines of a planned fault into faults of nodes.

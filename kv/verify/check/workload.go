@@ -111,6 +111,7 @@ var writes = []write{
 	{Registers, 4, false, false, func(_ *client, t *tag, _ string) []history.Step {
 		return []history.Step{{Kind: history.Delete, Key: t.register()}}
 	}},
+	{Swaps, 2, false, false, set}, // a swap needs an existing key
 	{Swaps, 16, false, false, func(c *client, t *tag, value string) []history.Step {
 		return []history.Step{{Kind: history.Swap, Key: t.register(), Old: c.last[t.register()], Value: value}}
 	}},
@@ -230,6 +231,9 @@ func newMix(workloads []Workload) mix {
 		if m.roam {
 			workloads = []Workload{Registers}
 		}
+	}
+	if m.watch && !slices.ContainsFunc([]Workload{Increments, Appends, Transactions, Sessions, Locks}, has) {
+		workloads = append(slices.Clone(workloads), Increments) // the watch judges only keys that grow
 	}
 	for _, w := range writes {
 		if slices.Contains(workloads, w.workload) {

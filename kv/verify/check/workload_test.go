@@ -31,7 +31,7 @@ func TestMixes(t *testing.T) {
 	const get, once, web, any = "get", "once", "http", "any node"
 	for workload, want := range map[Workload][]string{
 		Registers:    {"set", "delete", get},
-		Swaps:        {"swap", get},
+		Swaps:        {"set", "swap", get},
 		Increments:   {"incr", get},
 		Appends:      {"append", get},
 		Transactions: {"exec", get},

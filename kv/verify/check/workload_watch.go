@@ -220,6 +220,7 @@ func (w *watcher) reportViolation(format string, args ...any) {
 // summarize writes the number of changes into the report.
 func (w *watcher) summarize() {
 	w.mu.Lock()
+	changes := w.changes
 	text := fmt.Sprintf("%d changes received, each once and in order", w.changes)
 	if w.resets > 1 {
 		text += fmt.Sprintf("; reset %d× after falling behind", w.resets-1)
@@ -227,6 +228,9 @@ func (w *watcher) summarize() {
 	w.mu.Unlock()
 	w.run.mu.Lock()
 	defer w.run.mu.Unlock()
+	if changes > 0 {
+		w.run.report.markExercised(Watched)
+	}
 	for i := range w.run.report.Checks {
 		if c := &w.run.report.Checks[i]; c.Name == Watches && c.Result == history.Correct {
 			c.Detail = text

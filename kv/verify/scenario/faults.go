@@ -216,7 +216,10 @@ func (f *fault) simulate(ctx context.Context, e *env, simulator Simulator, seed 
 		return "", err
 	}
 	a := &activeFault{began: e.now()}
-	story, err := simulator.Inject(ctx, trial.Fault{For: f.length, Lines: lines, Sequence: f.sequence, Seed: seed}, e.slotInUse)
+	planned := trial.Fault{For: f.length, Lines: lines, Sequence: f.sequence, Seed: seed}
+	end := e.beginSimulated(&planned)
+	defer end()
+	story, err := simulator.Inject(ctx, planned, e.slotInUse)
 	if a.line = cmp.Or(story, "(nothing: the cluster was not in the state for "+f.sequence+")"); err != nil {
 		a.line, a.failure = f.sequence+strings.Join(lines, " + "), err.Error()
 	}

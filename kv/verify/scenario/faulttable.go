@@ -27,6 +27,7 @@ func (a *activeFault) ofProcess() bool { return (&faultinject.Fault{Kind: a.kind
 type faultTable struct {
 	mu           sync.Mutex
 	active, past []*activeFault
+	simulated    []*check.FaultSpan
 	starts       map[string]int // by node
 	changes      int            // of active
 	missed       int            // faults that could not be injected

@@ -90,11 +90,12 @@ func (w *workload) run(ctx context.Context, e *env) (string, error) {
 			close(begun)
 			return nil
 		},
+		OtherFaults: func(began time.Time) []check.FaultSpan { return e.faults.spans(max(e.now()-time.Since(began), 0)) },
 	}
 	if simulator, ok := e.cluster.(Simulator); ok {
 		config.Pause = simulator.Think
-		if t, ok := e.scenario.Trial(); ok && e.scenario.Schedule { // only then are the times of all faults known
-			config.Skew = t.Skew
+		if t, ok := e.scenario.Trial(); ok && e.scenario.Schedule { // other statements may change the voters
+			config.OutvotesFastClock = t.OutvotesFastClock()
 		}
 	}
 	for _, n := range e.members() {

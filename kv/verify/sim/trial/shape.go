@@ -124,7 +124,7 @@ func (t *Trial) aimAtDeadlines(rnd *rand.Rand) {
 	if !slices.Contains(t.Workloads, check.Deadlines) {
 		t.Workloads = append(t.Workloads, check.Deadlines)
 	}
-	t.Faults = slices.DeleteFunc(t.Faults, func(f Fault) bool { return !f.keepsTime() && !strings.HasPrefix(f.Sequence, liveness) })
+	t.Faults = slices.DeleteFunc(t.Faults, func(f Fault) bool { return !f.KeepsTime() && !strings.HasPrefix(f.Sequence, liveness) })
 	line := fmt.Sprintf("clock n%d +%v", 1+rnd.IntN(t.Nodes), time.Second+upTo(rnd, 2*time.Second))
 	t.Faults = append(t.Faults, Fault{At: upTo(rnd, t.Length/4), For: t.Length / 2, Lines: []string{line}, Seed: rnd.Uint64() >> 32})
 }

@@ -1,0 +1,170 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/verify/history"
+	"raftkv/kv/wire"
+)
+
+// Keys expire by their group's time: the lower median of the voters' clocks, as their responses report them
+// (kv/replication/group/clock.go). It is exact unless clocks are wrong or responses are late. Deadlines are added to a window
+// after its last read, when every fault that can have affected a reply has begun.
+
+const (
+	// baseTolerance covers rounding and the usual latencies.
+	baseTolerance = 25 * time.Millisecond
+	// maxLatency is the delay of responses for which a leader compensates, but only while its own clock is right.
+	maxLatency = 300 * time.Millisecond
+	// delayRecovery is the time after a fault in which late responses may still arrive.
+	delayRecovery = 3 * time.Second
+	// clockRecovery adds the time for which a node that misses the healing keeps a fault.
+	clockRecovery = delayRecovery + 5*time.Second
+	// A node follows a jump of its clock by more than largeJump only after jumpDelay.
+	largeJump, jumpDelay = time.Minute, 5 * time.Minute
+)
+
+// FaultSpan is an injected fault with the time in which it may have been in effect, since the work began.
+type FaultSpan struct {
+	faultinject.Fault
+	From, To time.Duration
+}
+
+// Active is FaultSpan.To of a fault that has not ended.
+const Active = time.Duration(math.MaxInt64)
+
+// KeepsTime reports whether a kind of fault neither changes a clock nor delays a message between nodes.
+func KeepsTime(kind faultinject.Kind) bool {
+	return (&faultinject.Fault{Kind: kind}).OfClients() || slices.Contains([]faultinject.Kind{
+		faultinject.Kill, faultinject.KillAll, faultinject.Restart, faultinject.Wipe, faultinject.CrashAt, faultinject.Full,
+		faultinject.TornWrite, faultinject.LostWrite, faultinject.FailFsync, faultinject.SlowFsync, faultinject.TransferStorm,
+		faultinject.SnapshotStorm, faultinject.MigrationStorm,
+	}, kind)
+}
+
+// tolerance bounds the error of a group's time over a key's lifetime. The spans of active faults must end at the present time.
+// outvotes is Config.OutvotesFastClock.
+func tolerance(faults []FaultSpan, from, to time.Duration, outvotes bool) time.Duration {
+	var clocks []FaultSpan
+	var lag, skew time.Duration
+	for _, f := range faults {
+		switch {
+		case f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps:
+			clocks = append(clocks, f)
+		case !KeepsTime(f.Kind) && f.From-maxLatency <= to && from <= f.To+f.Time+f.Jitter+delayRecovery:
+			lag += f.To - f.From + f.Time + f.Jitter + delayRecovery // a response may be as old as the fault
+		}
+	}
+	if outvotes && len(clocks) == 1 && clocks[0].Kind == faultinject.Clock && clocks[0].Time > 0 {
+		clocks = nil
+	}
+	slices.SortStableFunc(clocks, func(a, b FaultSpan) int { return cmp.Compare(a.From, b.From) })
+	var active []FaultSpan
+	for _, f := range clocks {
+		active = append(slices.DeleteFunc(active, func(other FaultSpan) bool { return other.To < f.From }), f)
+		var offset time.Duration
+		for _, other := range active { // the faults of one clock add up
+			if slices.Equal(other.Nodes, f.Nodes) {
+				offset += other.Time.Abs()
+			}
+		}
+		// The time may be behind at the SET and ahead at the deadline. It recovers at half speed.
+		spread, recovery := 2*offset+maxLatency, 2*offset+clockRecovery
+		if spread > largeJump {
+			recovery += jumpDelay
+		}
+		// A clock that is set back after the deadline matters if the group has had no leader since.
+		if f.From-offset-maxLatency <= to && from <= f.To+recovery {
+			skew = max(skew, spread)
+		}
+	}
+	return baseTolerance + lag + skew
+}
+
+// noteEarlierFaults records the faults that were active before the run.
+func (r *run) noteEarlierFaults(active []wire.FaultStatus) {
+	for _, st := range active {
+		r.report.Notes = append(r.report.Notes, "warning: this fault was active before the run: "+st.Fault)
+		f, _ := faultinject.Parse(st.Fault) // an unknown kind counts as a delay
+		r.spans = append(r.spans, FaultSpan{Fault: f, To: Active})
+	}
+}
+
+// beginSpans records faults that are about to be injected. end sets the time that they have left.
+func (r *run) beginSpans(faults []faultinject.Fault) (end func(left time.Duration)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	first := len(r.spans)
+	for _, f := range faults {
+		r.spans = append(r.spans, FaultSpan{f, time.Duration(r.now()), Active})
+	}
+	return func(left time.Duration) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		for i := range faults {
+			r.spans[first+i].To = time.Duration(r.now()) + left
+		}
+	}
+}
+
+// addDeadlines adds an Expire for each SET with a time to live.
+func (r *run) addDeadlines(w *window) {
+	var faults []FaultSpan
+	if r.config.OtherFaults != nil {
+		faults = r.config.OtherFaults(r.began)
+	}
+	r.mu.Lock()
+	faults = append(faults, r.spans...)
+	r.mu.Unlock()
+	now := r.now()
+	for i := range faults {
+		faults[i].To = min(faults[i].To, time.Duration(now))
+	}
+	for _, o := range w.ops {
+		s := &o.Steps[0]
+		if s.TTL == 0 {
+			continue
+		}
+		ttl := time.Duration(s.TTL) * time.Millisecond
+		slack := tolerance(faults, time.Duration(o.Call), time.Duration(min(o.Return, now))+ttl, r.config.OutvotesFastClock)
+		e := history.Operation{
+			Client: r.config.Clients + o.Client, Note: "by the clock", Call: o.Call + int64(max(ttl-slack, 0)),
+			Steps: []history.Step{{Kind: history.Expire, Key: s.Key, Value: s.Value}},
+		}
+		e.At = e.Call
+		if o.Unknown {
+			e.Forget()
+		} else {
+			e.Return = o.Return + int64(ttl+slack)
+			r.deadlines.add(slack)
+		}
+		w.record(e)
+	}
+}
+
+// deadlineCounts summarizes the tolerances of acknowledged deadlines.
+type deadlineCounts struct {
+	all, exact int
+	widest     time.Duration
+}
+
+func (d *deadlineCounts) add(tolerance time.Duration) {
+	d.all, d.widest = d.all+1, max(d.widest, tolerance)
+	if tolerance == baseTolerance {
+		d.exact++
+	}
+}
+
+func (d *deadlineCounts) String() string {
+	text := fmt.Sprintf("%d of %s had a tolerance of %s", d.exact, humanize.Count(d.all, "deadline"), humanize.Duration(baseTolerance))
+	if d.exact < d.all {
+		text += "; faults widened the others, to at most " + humanize.Duration(d.widest)
+	}
+	return text
+}
