@@ -53,12 +53,14 @@ func KeepsTime(kind faultinject.Kind) bool {
 func tolerance(faults []FaultSpan, from, to time.Duration, outvotes bool) time.Duration {
 	var clocks []FaultSpan
 	var lag, skew time.Duration
+	first, last := Active, -Active // of the delays
 	for _, f := range faults {
 		switch {
 		case f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps:
 			clocks = append(clocks, f)
 		case !KeepsTime(f.Kind) && f.From-maxLatency <= to && from <= f.To+f.Time+f.Jitter+delayRecovery:
-			lag += f.To - f.From + f.Time + f.Jitter + delayRecovery // a response may be as old as the fault
+			first, last = min(first, f.From), max(last, f.To+f.Time+f.Jitter)
+			lag = last - first + delayRecovery // a response may be as old as the first fault
 		}
 	}
 	if outvotes && len(clocks) == 1 && clocks[0].Kind == faultinject.Clock && clocks[0].Time > 0 {

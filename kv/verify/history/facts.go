@@ -217,7 +217,7 @@ func (f facts) anonymize(steps []Step) (out []Step) {
 		case k.register:
 			s.Value = filler
 		case s.onTokens():
-			if k.tokens {
+			if k.tokens && (s.collection() != InSet || !k.pops) { // the text of a member decides when it is popped
 				s.Value = "[" + filler + "]"
 			}
 		case !k.pops:
