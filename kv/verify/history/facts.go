@@ -18,10 +18,12 @@ type keyFacts struct {
 	counter  bool // it is only incremented
 	pops     bool
 	compared bool // a write other than Delete depends on its value
+	counted  bool // a trim without a read, or a pop in a transaction, may depend on entries that are never shown
 
 	writes   map[string]int    // by element
 	visible  map[string]bool   // the values in replies and conditions
 	lastSeen map[string]int64  // by element: the latest call whose reply shows it
+	lastTail map[string]int64  // likewise, for reads that end with it
 	returned map[string]bool   // the replies to increments and pops
 	previous map[string]string // by token: its neighbours in a read
 	next     map[string]string
@@ -71,6 +73,7 @@ func newKeyFacts(uses []use) *keyFacts {
 	k := &keyFacts{
 		register: true, tokens: true, counter: true, writes: map[string]int{}, visible: map[string]bool{}, lastSeen: map[string]int64{},
 		returned: map[string]bool{}, previous: map[string]string{}, next: map[string]string{}, due: map[string]int64{},
+		lastTail: map[string]int64{},
 	}
 	for _, u := range uses {
 		k.register = k.register && !u.onStream() && u.Kind != Append && u.Kind != Pop && u.Kind != Incr
@@ -78,6 +81,9 @@ func newKeyFacts(uses []use) *keyFacts {
 		k.counter = k.counter && (u.Kind == Get || u.Kind == Incr)
 		k.pops = k.pops || u.Kind == Pop
 		k.compared = k.compared || k.pops || u.Kind == Swap || u.Kind == Expire
+		steps := u.op.Steps
+		afterRead := len(steps) == 2 && steps[0].Kind == Get && steps[0].Key == u.Key
+		k.counted = k.counted || u.Kind == Trim && !afterRead || u.Kind == Pop && len(steps) > 1
 	}
 	return k
 }
@@ -167,6 +173,9 @@ func (k *keyFacts) addReply(u use) {
 		}
 		previous = element
 	}
+	if u.Kind == Get {
+		k.lastTail[previous] = u.op.Call
+	}
 }
 
 // addDeadlines fills due. An Expire that does not belong to exactly one acknowledged write stays an ordinary operation.
@@ -248,7 +257,7 @@ func (f facts) exclude(o *Operation, before, after contents, latest int64) bool 
 		case !s.Writes():
 		case k.losesElement(before[s.Key], after[s.Key], latest),
 			s.Kind == Append && s.collection() != InSet && !s.onStream() && k.contradictsNextRead(after[s.Key], latest),
-			i == 0 && o.Unknown && k.excludesOptional(s, before[s.Key], len(o.Steps) == 1):
+			i == 0 && o.Unknown && k.excludesOptional(s, before[s.Key], len(o.Steps) == 1, latest):
 			return true
 		}
 	}
@@ -280,7 +289,7 @@ func (k *keyFacts) contradictsNextRead(value string, latest int64) bool {
 }
 
 // excludesOptional judges the first step of an optional write to a key that holds a value.
-func (k *keyFacts) excludesOptional(s *Step, held string, onlyStep bool) bool {
+func (k *keyFacts) excludesOptional(s *Step, held string, onlyStep bool, latest int64) bool {
 	switch {
 	case s.Kind == Incr: // another increment has returned the number
 		n, _ := strconv.ParseInt(held, 10, 64) // a missing counter is 0
@@ -299,8 +308,13 @@ func (k *keyFacts) excludesOptional(s *Step, held string, onlyStep bool) bool {
 		return false
 	case s.collection() == InSet: // a member that is never shown matters only if it creates the key
 		return onlyStep && !k.compared && held != "" && k.writes[s.Value] == 0
+	case s.onStream() && held == cursorMark: // such an entry matters only if a trim keeps it instead of an older one
+		return onlyStep && !k.counted && k.writes[s.Value] == 0
 	}
 	last := strings.TrimSuffix(held[max(strings.LastIndexByte(held, '['), 0):], cursorMark)
+	if read, ok := k.lastTail[last]; ok && read > latest && k.writes[last] == 1 {
+		return true
+	}
 	differs := func(neighbours map[string]string, token, neighbour string) bool {
 		return k.writes[token] == 1 && neighbours[token] != "" && neighbours[token] != neighbour
 	}

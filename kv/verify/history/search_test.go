@@ -46,6 +46,7 @@ var workloadShapes = []shape{
 }
 
 var mixedShapes = []shape{
+	{"k.stream", "[%d]", []Kind{Append, Append, Pop, Group, Trim}},
 	{"lease", "%d", []Kind{Get, Expire, Expire, Swap, Delete, Set}},
 	{"number", "%d", []Kind{Get, Incr, Incr, Set, Delete, Append}},
 	{"text", "%d", []Kind{Get, Append, Append, Set, Swap, Delete}},
@@ -113,8 +114,10 @@ func (g *generator) steps(number int, recent string) []Step {
 		last, _, _ := strings.Cut(recent[strings.LastIndex(recent, pending)+1:], "]")
 		s.Old = "[" + strings.TrimLeft(last, "|[") + "]"
 	case s.Kind == Trim:
-		s.Version = g.Int64N(2) * 2
-		return []Step{{Kind: Get, Key: g.key}, s}
+		s.Version = g.Int64N(3)
+		if !g.chance(2 * g.transactions) {
+			return []Step{{Kind: Get, Key: g.key}, s}
+		}
 	case g.key != "stamped" || g.chance(50):
 	case s.Kind == Get:
 		s.Key = "stamp"
