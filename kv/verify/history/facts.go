@@ -24,6 +24,7 @@ type keyFacts struct {
 	visible  map[string]bool   // the values in replies and conditions
 	lastSeen map[string]int64  // by element: the latest call whose reply shows it
 	lastTail map[string]int64  // likewise, for reads that end with it
+	lastHead map[string]int64  // likewise, for reads that show it as the next one to be popped
 	returned map[string]bool   // the replies to increments and pops
 	previous map[string]string // by token: its neighbours in a read
 	next     map[string]string
@@ -73,7 +74,7 @@ func newKeyFacts(uses []use) *keyFacts {
 	k := &keyFacts{
 		register: true, tokens: true, counter: true, writes: map[string]int{}, visible: map[string]bool{}, lastSeen: map[string]int64{},
 		returned: map[string]bool{}, previous: map[string]string{}, next: map[string]string{}, due: map[string]int64{},
-		lastTail: map[string]int64{},
+		lastTail: map[string]int64{}, lastHead: map[string]int64{},
 	}
 	for _, u := range uses {
 		k.register = k.register && !u.onStream() && u.Kind != Append && u.Kind != Pop && u.Kind != Incr
@@ -174,7 +175,7 @@ func (k *keyFacts) addReply(u use) {
 		previous = element
 	}
 	if u.Kind == Get {
-		k.lastTail[previous] = u.op.Call
+		k.lastTail[previous], k.lastHead[u.nextPopped(u.Got)] = u.op.Call, u.op.Call
 	}
 }
 
@@ -270,7 +271,7 @@ func (k *keyFacts) losesElement(before, after string, latest int64) bool {
 		if element == after || !k.register && strings.Contains(after, element) {
 			break // writes remove elements from the front
 		}
-		if seen, ok := k.lastSeen[element]; ok && seen > latest && k.writes[element] == 1 {
+		if k.shownLater(k.lastSeen, element, latest) {
 			return true
 		}
 	}
@@ -298,12 +299,9 @@ func (k *keyFacts) excludesOptional(s *Step, held string, onlyStep bool, latest 
 		return true // no reply can follow
 	case !k.tokens:
 		return false
-	case s.Kind == Pop: // another pop has returned the token
-		if s.onStream() {
-			_, held, _ = strings.Cut(held, cursorMark)
-		}
-		token := held[:strings.IndexByte(held, ']')+1]
-		return k.writes[token] == 1 && k.returned[token]
+	case s.Kind == Pop: // another pop has returned the token, or a later read shows it in its place
+		token := s.nextPopped(held)
+		return k.writes[token] == 1 && k.returned[token] || k.shownLater(k.lastHead, token, latest)
 	case s.Kind != Append:
 		return false
 	case s.collection() == InSet: // a member that is never shown matters only if it creates the key
@@ -312,11 +310,22 @@ func (k *keyFacts) excludesOptional(s *Step, held string, onlyStep bool, latest 
 		return onlyStep && !k.counted && k.writes[s.Value] == 0
 	}
 	last := strings.TrimSuffix(held[max(strings.LastIndexByte(held, '['), 0):], cursorMark)
-	if read, ok := k.lastTail[last]; ok && read > latest && k.writes[last] == 1 {
-		return true
-	}
 	differs := func(neighbours map[string]string, token, neighbour string) bool {
 		return k.writes[token] == 1 && neighbours[token] != "" && neighbours[token] != neighbour
 	}
-	return differs(k.previous, s.Value, last) || differs(k.next, last, s.Value)
+	return differs(k.previous, s.Value, last) || differs(k.next, last, s.Value) || k.shownLater(k.lastTail, last, latest)
+}
+
+// shownLater reports whether an element is written only once, and has a call after latest.
+func (k *keyFacts) shownLater(calls map[string]int64, element string, latest int64) bool {
+	call, ok := calls[element]
+	return ok && call > latest && k.writes[element] == 1
+}
+
+// nextPopped returns the token that a pop takes from a value of the step's key, or "".
+func (s *Step) nextPopped(value string) string {
+	if s.onStream() {
+		_, value, _ = strings.Cut(value, cursorMark)
+	}
+	return value[:strings.IndexByte(value, ']')+1]
 }

@@ -34,7 +34,9 @@ type input struct {
 
 // searchState is the state after some operations. It is never changed.
 type searchState struct {
-	now     contents
+	now contents
+
+	// States that differ only here are equal: rule 2 skips a step only if the search also tries it before the optional writes.
 	chained bool     // the order ends with optional writes
 	without contents // before these
 
@@ -42,10 +44,6 @@ type searchState struct {
 	ended  bool
 	latest int64   // the latest call
 	used   []int32 // optional writes, by class
-}
-
-func (s *searchState) equal(other *searchState) bool {
-	return s.chained == other.chained && maps.Equal(s.now, other.now) && maps.Equal(s.without, other.without)
 }
 
 // search is one search for a linearization.
@@ -146,7 +144,7 @@ func (s *search) model() porcupine.Model {
 			next := s.step(state.(*searchState), in.(*input))
 			return next != nil, next
 		},
-		Equal:         func(a, b any) bool { return a.(*searchState).equal(b.(*searchState)) },
+		Equal:         func(a, b any) bool { return maps.Equal(a.(*searchState).now, b.(*searchState).now) },
 		Hash:          func(state any) uint64 { return state.(*searchState).now.hash() },
 		DescribeState: func(state any) string { return state.(*searchState).now.String() },
 		DescribeOperation: func(in, _ any) string {
