@@ -84,7 +84,7 @@ type Supply struct {
 }
 
 // Claim returns the batch: the first waiters, as many as the elements suffice for. own is the supply of the round's key, and count
-// returns that of another key of a waiter. The claims end with the round.
+// returns that of another key of a waiter. The claims end with the round, and another call extends the batch.
 //
 // A pop takes from the first of its keys that has elements, which may not be the round's. The batch ends before a waiter that would
 // pass an earlier one there. The earliest waiter with an element passes none, so some queue always makes progress.
@@ -182,6 +182,24 @@ func (r *Round) PollAfter(d time.Duration) {
 	})
 }
 
+// recount has the client and the owners of its queues count again, because elements that one of them saw are gone. While a slot
+// moves they may read different replicas, and disagree each time, so repetitions are delayed. queues.mu must be held.
+func (w *Waiter) recount() {
+	const immediate, delay = 3, 5 * time.Millisecond
+	w.recounts++
+	if w.recounts <= immediate {
+		w.signal()
+		w.markAll()
+		return
+	}
+	time.AfterFunc(delay, func() {
+		w.queues.mu.Lock()
+		defer w.queues.mu.Unlock()
+		w.recounts = 0
+		w.recount()
+	})
+}
+
 // end releases the claims. queues.mu must be held.
 func (r *Round) end() {
 	l := r.queue
@@ -196,8 +214,7 @@ func (r *Round) end() {
 	if r.empty {
 		r.queues.setPending(l, l.marked && l.waiters.Len() > 0)
 		for w := range l.wakeWhenEmpty {
-			w.signal()
-			w.markAll()
+			w.recount()
 		}
 		clear(l.wakeWhenEmpty)
 	}

@@ -92,6 +92,7 @@ type Waiter struct {
 	blocked   bool
 	leaving   bool
 	reply     *kv.Reply
+	recounts  int // see recount
 }
 
 type position struct {

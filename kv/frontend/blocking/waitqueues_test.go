@@ -224,3 +224,18 @@ func TestNoWakeUpIsLost(t *testing.T) {
 		})
 	})
 }
+
+// While a slot moves, a client may see elements in another replica than the owner's. Virtual time would stop if they looped.
+func TestClientAndOwnerThatDisagreeDoNotSpin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, start := newLists(), time.Now()
+		w := l.join(l.waiter("a", 1))
+		for range 100 {
+			w.WakeWhenEmpty("a")
+			<-w.Woken()
+		}
+		if time.Since(start) == 0 {
+			t.Error("100 rounds without a pause")
+		}
+	})
+}

@@ -1,7 +1,6 @@
 package redisserver
 
 import (
-	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/blocking"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/tracking"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
@@ -39,25 +39,64 @@ func (w *waiter) batchConn() *conn {
 }
 
 // sendAcross commits a prefix of the batch as one transaction. If that definitely fails, any pop may be the cause, so the first
-// runs alone.
-func (b *popBatch) sendAcross() {
-	c, first := b.waiters[0].batchConn(), b.waiters[0]
+// runs alone. It returns the result of failGroups, or nil.
+func (b *popBatch) sendAcross(later []*waiter) (unaffected []*waiter) {
+	c := b.waiters[0].batchConn()
 	sent, all := b.waiters, c.popTogether(b.waiters)
-	uncertain := func() bool { return all.Kind == kv.Error && kv.ReplyError(all.Str).Uncertain() }
-	if len(sent) > 1 && len(all.Elems) == 0 && !uncertain() {
+	if len(sent) > 1 && len(all.Elems) == 0 && !kv.ReplyError(all.Str).Uncertain() {
 		sent, all = sent[:1], c.popTogether(sent[:1])
 	}
-	for i, w := range b.waiters {
-		switch {
-		case i < len(all.Elems):
+	if routing.IsUndelivered(&all) {
+		all = errGroupUnavailable.Reply()
+	}
+	if isUnavailable(&all) {
+		return b.failGroups(c, slices.Concat(b.waiters, later), all)
+	}
+	for i, w := range sent {
+		if i < len(all.Elems) {
 			b.setResult(w, all.Elems[i])
-		case i < len(sent) && all.Kind == kv.Error:
+		} else if all.Kind == kv.Error {
 			w.unfenced = c.unfenced
 			b.setResult(w, withoutExecAbort(all))
-		case kv.ReplyError(all.Str) == errGroupUnavailable && slices.EqualFunc(w.Keys, first.Keys, bytes.Equal):
-			b.setResult(w, all) // it would take as long to fail again
 		}
 	}
+	return nil
+}
+
+// failGroups gives the error of the first waiter, one of whose groups is unavailable, to all that need the same groups. Each would
+// otherwise hold up the queue for as long. It returns the waiters whose pops may still be sent in this round.
+func (b *popBatch) failGroups(c *conn, waiters []*waiter, err kv.Reply) (unaffected []*waiter) {
+	needed := c.groupsOf(waiters[0].Keys)
+	affected := func(w *waiter) bool {
+		groups := c.groupsOf(w.Keys)
+		return !slices.ContainsFunc(needed, func(id uint32) bool { return !slices.Contains(groups, id) })
+	}
+	final := b.setResult(waiters[0], err)
+	if final { // the outage has lasted, so it also ends the waits for which there was no element
+		none := func(string) blocking.Supply { return blocking.Supply{} }
+		for _, w := range b.round.Claim(blocking.Supply{Elements: math.MaxInt64}, none) {
+			if affected(w.Command.(*waiter)) {
+				b.round.Finish(w, err)
+			}
+		}
+		return nil
+	}
+	for _, w := range waiters[1:] {
+		if affected(w) {
+			b.setResult(w, err)
+		} else {
+			unaffected = append(unaffected, w)
+		}
+	}
+	return unaffected
+}
+
+func (c *conn) groupsOf(keys [][]byte) (ids []uint32) {
+	for _, key := range keys {
+		ids = append(ids, c.groupOf(key))
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // popTogether returns an array with the replies of a prefix of the pops, or the result of a transaction that has failed.
@@ -67,20 +106,26 @@ func (c *conn) popTogether(waiters []*waiter) kv.Reply {
 		t.queue = append(t.queue, &queued{Parsed: w.Parsed})
 	}
 	keys := t.allKeys()
-	if len(waiters) == 1 || c.inOneGroup(keys) && c.remoteGroup(shard.Slot(keys[0])) == nil {
+	if c.inOneGroup(keys) && (len(waiters) == 1 || c.remoteGroup(shard.Slot(keys[0])) == nil) {
+		if reader, ok := waiters[0].author.(*tracking.Reader); ok && len(waiters) == 1 { // a transaction has one author
+			c.tracked = &trackingState{reader: reader}
+		}
 		return c.executeTransaction(t)
 	}
-	t.pipelined = true // the coordinator then ends the transaction before its replies grow too large
+	t.pipelined = true // it gets one attempt, and the coordinator ends it before its replies grow too large
 	for i := range t.queue {
 		t.parts = append(t.parts, &transaction{queue: t.queue[i : i+1]})
 	}
 	all := c.executeAcross(t, keys)
 	for i, part := range all.Elems {
-		if len(part.Elems) > 0 {
+		switch {
+		case len(part.Elems) > 0:
 			all.Elems[i] = part.Elems[0]
-		} else if routing.IsUndelivered(&part) { // no later part has run
-			all.Elems = all.Elems[:i]
-			break
+			c.server.RecordReply(c.groupOf(keys[0]), true, &part, c.turn.start)
+		case routing.IsUndelivered(&part) && i == 0:
+			return part
+		case routing.IsUndelivered(&part): // no later part has run
+			return kv.ArrayReply(all.Elems[:i]...)
 		}
 	}
 	return all

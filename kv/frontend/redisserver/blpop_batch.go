@@ -24,6 +24,7 @@ import (
 // This file runs on the owner of a wait queue (package blocking), and sends the pops of its first waiters. Invariants:
 //
 //   - The pops of a batch enter the log in the order of the queue, each under the rights and the fence of its connection.
+//   - Only a pop that needs an unavailable group is passed. Its claim still reserves an element.
 //   - A pop is sent again only after nil or a definite error. UNCERTAIN ends its wait.
 //   - The clients' goroutines run meanwhile. So the owner uses only the constant and atomic fields of a conn, and its socket and
 //     the command's arguments only while the waiter is claimed.
@@ -45,12 +46,21 @@ func (w *waiter) ServeQueue(round *blocking.Round) {
 	}
 	count := func(key string) blocking.Supply { return supplyIn(s.replicaOf(key), w.WaitClass, key) }
 	for _, claimed := range round.Claim(own, count) {
-		b.waiters = append(b.waiters, claimed.Command.(*waiter))
+		next := claimed.Command.(*waiter)
+		if w.acceptsHint() && !next.Spec.Moves() { // the head may have skipped the read index
+			break
+		}
+		b.waiters = append(b.waiters, next)
 	}
 	b.refuse(func(*waiter) kv.ReplyError { return err })
-	b.send()
+	for len(b.waiters) > 0 {
+		b.waiters = b.send()
+	}
 	if b.retries {
 		timing.Pause(s.ctx, routing.PollInterval)
+	}
+	for _, failed := range b.failing {
+		failed.failingFor += time.Since(b.began)
 	}
 }
 
@@ -85,6 +95,9 @@ func countElements(x *execute.Ctx, class blocking.WaitClass, key []byte) int64 {
 	return math.MaxInt64
 }
 
+// acceptsHint reports whether Group.InSync may replace the read index. A move that arrives late loses no element.
+func (w *waiter) acceptsHint() bool { return w.Spec.Moves() && !w.across }
+
 // confirmedSupply counts the elements of the queue's own key, after a read index if pops need one.
 func (w *waiter) confirmedSupply(key string) (blocking.Supply, kv.ReplyError) {
 	if w.isRemote(key) {
@@ -99,7 +112,7 @@ func (w *waiter) confirmedSupply(key string) (blocking.Supply, kv.ReplyError) {
 		return blocking.Supply{Elements: 1}, ""
 	}
 	supply := supplyIn(g, w.WaitClass, key)
-	if supply.Elements == 0 || g.Serving() {
+	if supply.Elements == 0 || g.Serving() || w.acceptsHint() && g.InSync() {
 		return supply, ""
 	}
 	// A follower that is cut off may show an element that is gone. Its pop would arrive late, and lose a newer one.
@@ -115,7 +128,8 @@ type popBatch struct {
 	round   *blocking.Round
 	began   time.Time
 	waiters []*waiter
-	retries bool // a waiter keeps its position after an error
+	retries bool      // a waiter keeps its position after an error
+	failing []*waiter // those of them for which the round counts toward routing.HandoverTimeout
 }
 
 // refuse removes the waiters for which check returns an error. If such a waiter keeps its position, the later ones must not pass it.
@@ -138,23 +152,29 @@ func (b *popBatch) setResult(w *waiter, r kv.Reply) (final bool) {
 		return false
 	}
 	busy := r.Kind == kv.Error && kv.ReplyError(r.Str).Code() == kv.ErrBusy.Code()
-	if busy || routing.Retryable(&r) {
-		if !busy || !w.Blocked() {
-			w.failingFor += time.Since(b.began) + routing.PollInterval
-		}
-		if w.failingFor < routing.HandoverTimeout && b.server.ctx.Err() == nil {
-			b.retries = true
-			return false
-		}
+	switch {
+	case b.server.ctx.Err() != nil:
+	case busy && w.Blocked():
+		b.retries = true
+		return false
+	case (busy || isUnavailable(&r)) && w.failingFor+time.Since(b.began) < routing.HandoverTimeout:
+		b.retries, b.failing = true, append(b.failing, w)
+		return false
 	}
 	b.round.Finish(&w.Waiter, r)
 	return true
 }
 
-// send sends the pops of the first waiters that take the same path. The others stay for the next round.
-func (b *popBatch) send() {
+// isUnavailable reports whether r is a definite error that an election or the end of a handover may cure.
+func isUnavailable(r *kv.Reply) bool {
+	return routing.Retryable(r) || r.Kind == kv.Error && kv.ReplyError(r.Str) == errGroupUnavailable
+}
+
+// send sends the pops of the first waiters that take the same path. The others stay for the next round, unless it returns them.
+func (b *popBatch) send() []*waiter {
+	var later []*waiter
 	if end := slices.IndexFunc(b.waiters, func(w *waiter) bool { return w.across != b.waiters[0].across }); end > 0 {
-		b.waiters = b.waiters[:end]
+		b.waiters, later = b.waiters[:end], b.waiters[end:]
 	}
 	var keys [][]byte
 	for _, w := range b.waiters {
@@ -173,10 +193,11 @@ func (b *popBatch) send() {
 	switch {
 	case len(b.waiters) == 0:
 	case b.waiters[0].across:
-		b.sendAcross()
+		return b.sendAcross(later)
 	default:
 		b.propose()
 	}
+	return nil
 }
 
 // confirmProxied asks the node of a proxied client whether it is still connected. Other clients need no confirmation.

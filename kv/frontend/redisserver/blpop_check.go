@@ -2,6 +2,7 @@ package redisserver
 
 import (
 	"slices"
+	"sync"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
@@ -16,13 +17,19 @@ import (
 
 // This file has the reads of a waiting client. They find errors and decide whether it is blocked, but take no element.
 
+// emptyStores serve to check the arguments of pops, which leave them empty. A new store costs more than the pop itself.
+var emptyStores = sync.Pool{New: func() any { return store.New() }}
+
 // checkBeforeWaiting returns the reply of a command that needs no queue, or nil.
 func (c *conn) checkBeforeWaiting(w *waiter) *kv.Reply {
 	switch {
 	case w.ReadOnly:
 		return nil
 	case w.Kind != store.Stream:
-		if r := execute.WithoutKeys(w.Spec, w.Args); r.Kind == kv.Error {
+		empty := emptyStores.Get().(*store.Store)
+		r := execute.Run(&execute.Ctx{Store: empty}, w.Spec, w.Args)
+		emptyStores.Put(empty)
+		if r.Kind == kv.Error {
 			return &r
 		}
 	case slices.ContainsFunc(w.Args[len(w.Args)-len(w.Keys):], readsHistory):

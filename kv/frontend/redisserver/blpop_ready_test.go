@@ -250,3 +250,17 @@ func TestProposedPopIsInvalidAfterDisconnect(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyWaitingMovesSkipTheReadIndexOnAFollowerInSync(t *testing.T) {
+	blocks(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		move, pop, other, g := w.dial(t), w.dial(t), w.dial(t), w.of("q")
+		move.waits(w, other, "BLMOVE q {q}active LEFT RIGHT 0")
+		pop.waits(w, other, "BLPOP q 0")
+		g.away.Store(true)
+		g.alone.Store(true)
+		g.inSync.Store(true)
+		g.write("RPUSH", "q", "a", "b")
+		move.want("a")
+		pop.want(string(kv.ErrNoQuorum))
+	})
+}

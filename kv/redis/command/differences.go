@@ -19,8 +19,9 @@ const (
 var differences = map[string]string{
 	"asking": "Has no effect: there are no ASK redirects. A slot that has moved is answered with MOVED.",
 
-	"acl|setuser":     "Accepts roles and prefixes of keys, and no rules for single commands.",
-	"client|tracking": "With NOLOOP, a key that the client itself has changed stays tracked. After a script that writes, the client also gets notice of its own changes.",
+	"acl|setuser": "Accepts roles and prefixes of keys, and no rules for single commands.",
+	"client|tracking": "With NOLOOP, a key that the client itself has changed stays tracked. " +
+		"After a script that writes, the client also gets notice of its own changes. That may also happen after a write to several slots.",
 	"config|get":      "Shows the settings that have the same meaning here.",
 	"object|encoding": "Depends only on the value, so it is never raw for a short value that APPEND has made.",
 
