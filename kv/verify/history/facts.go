@@ -179,7 +179,7 @@ func (k *keyFacts) addReply(u use) {
 	}
 }
 
-// addDeadlines fills due. An Expire that does not belong to exactly one acknowledged write stays an ordinary operation.
+// addDeadlines fills due. An Expire stays an ordinary operation unless exactly one Set, or no step, writes its value.
 func (k *keyFacts) addDeadlines(uses []use) {
 	written, deadlines := make(map[string]int64), make(map[string]int)
 	for _, u := range uses {
@@ -192,8 +192,9 @@ func (k *keyFacts) addDeadlines(uses []use) {
 	}
 	for _, u := range uses {
 		at, found := written[u.Value]
-		unique := found && k.register && k.writes[u.Value] == 1 && deadlines[u.Value] == 1
-		if u.Kind == Expire && unique && len(u.op.Steps) == 1 && at <= u.op.Return {
+		unique := found && k.writes[u.Value] == 1 && at <= u.op.Return
+		unwritten := u.Value != "" && k.writes[u.Value] == 0
+		if u.Kind == Expire && k.register && (unique || unwritten) && deadlines[u.Value] == 1 && len(u.op.Steps) == 1 {
 			k.due[u.Value] = u.op.Return
 		}
 	}

@@ -212,6 +212,17 @@ func TestManyUnknownWritesAreDecided(t *testing.T) {
 	}
 }
 
+// An excerpt of a history may have deadlines without their writes.
+func TestDeadlinesOfUnwrittenValuesAreDecided(t *testing.T) {
+	ops := []Operation{get(3, 4, "x", "never written")}
+	for i := range 40 {
+		ops = append(ops, op(1, 2, Step{Kind: Expire, Key: "x", Value: strconv.Itoa(i)}))
+	}
+	if got := newSearch(ops, nil).run(t.Context(), 1<<20); got != Violated {
+		t.Errorf("judged %s", got)
+	}
+}
+
 func TestSearchEndsAtItsMemoryLimit(t *testing.T) {
 	var ops []Operation
 	for i := range int64(80) {
