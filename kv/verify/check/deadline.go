@@ -48,23 +48,36 @@ func KeepsTime(kind faultinject.Kind) bool {
 	}, kind)
 }
 
-// tolerance bounds the error of a group's time over a key's lifetime. The spans of active faults must end at the present time.
-// outvotes is Config.OutvotesFastClock.
-func tolerance(faults []FaultSpan, from, to time.Duration, outvotes bool) time.Duration {
-	var clocks []FaultSpan
-	var lag, skew time.Duration
-	first, last := Active, -Active // of the delays
+// tolerance bounds how early and how late a key may expire whose SET took effect between from and to. The spans of active faults
+// must end at the present time. outvotes is Config.OutvotesFastClock.
+func tolerance(faults []FaultSpan, from, to, ttl time.Duration, outvotes bool) (early, late time.Duration) {
+	both := baseTolerance + clockSkew(faults, from, to+ttl, outvotes)
+	// Late responses only hold the time back, so they shorten a key's life only if the time is behind at its SET.
+	return both + responseLag(faults, from, to), both + responseLag(faults, from, to+ttl)
+}
+
+func (f *FaultSpan) setsClock() bool {
+	return f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps
+}
+
+// responseLag bounds how far late responses may hold a group's time back during an interval.
+func responseLag(faults []FaultSpan, from, to time.Duration) (lag time.Duration) {
+	first, last := Active, -Active
 	for _, f := range faults {
-		switch {
-		case f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps:
-			clocks = append(clocks, f)
-		case !KeepsTime(f.Kind) && f.From-maxLatency <= to && from <= f.To+f.Time+f.Jitter+delayRecovery:
-			first, last = min(first, f.From), max(last, f.To+f.Time+f.Jitter)
-			lag = last - first + delayRecovery // a response may be as old as the first fault
+		end := f.To + f.Time + f.Jitter + delayRecovery
+		if !f.setsClock() && !KeepsTime(f.Kind) && f.From-maxLatency <= to && from <= end {
+			first, last = min(first, f.From), max(last, end)
+			lag = last - first // a response may be as old as the first fault
 		}
 	}
+	return lag
+}
+
+// clockSkew bounds how far wrong clocks may move a group's time during an interval.
+func clockSkew(faults []FaultSpan, from, to time.Duration, outvotes bool) (skew time.Duration) {
+	clocks := slices.DeleteFunc(slices.Clone(faults), func(f FaultSpan) bool { return !f.setsClock() })
 	if outvotes && len(clocks) == 1 && clocks[0].Kind == faultinject.Clock && clocks[0].Time > 0 {
-		clocks = nil
+		return 0
 	}
 	slices.SortStableFunc(clocks, func(a, b FaultSpan) int { return cmp.Compare(a.From, b.From) })
 	var active []FaultSpan
@@ -86,7 +99,7 @@ func tolerance(faults []FaultSpan, from, to time.Duration, outvotes bool) time.D
 			skew = max(skew, spread)
 		}
 	}
-	return baseTolerance + lag + skew
+	return skew
 }
 
 // noteEarlierFaults records the faults that were active before the run.
@@ -134,17 +147,17 @@ func (r *run) addDeadlines(w *window) {
 			continue
 		}
 		ttl := time.Duration(s.TTL) * time.Millisecond
-		slack := tolerance(faults, time.Duration(o.Call), time.Duration(min(o.Return, now))+ttl, r.config.OutvotesFastClock)
+		early, late := tolerance(faults, time.Duration(o.Call), time.Duration(min(o.Return, now)), ttl, r.config.OutvotesFastClock)
 		e := history.Operation{
-			Client: r.config.Clients + o.Client, Note: "by the clock", Call: o.Call + int64(max(ttl-slack, 0)),
+			Client: r.config.Clients + o.Client, Note: "by the clock", Call: o.Call + int64(max(ttl-early, 0)),
 			Steps: []history.Step{{Kind: history.Expire, Key: s.Key, Value: s.Value}},
 		}
 		e.At = e.Call
 		if o.Unknown {
 			e.Forget()
 		} else {
-			e.Return = o.Return + int64(ttl+slack)
-			r.deadlines.add(slack)
+			e.Return = o.Return + int64(ttl+late)
+			r.deadlines.add(early, late)
 		}
 		w.record(e)
 	}
@@ -152,21 +165,26 @@ func (r *run) addDeadlines(w *window) {
 
 // deadlineCounts summarizes the tolerances of acknowledged deadlines.
 type deadlineCounts struct {
-	all, exact int
-	widest     time.Duration
+	all                   int
+	exactEarly, exactLate int // with baseTolerance
+	widest                time.Duration
 }
 
-func (d *deadlineCounts) add(tolerance time.Duration) {
-	d.all, d.widest = d.all+1, max(d.widest, tolerance)
-	if tolerance == baseTolerance {
-		d.exact++
+func (d *deadlineCounts) add(early, late time.Duration) {
+	d.all, d.widest = d.all+1, max(d.widest, early, late)
+	if early == baseTolerance {
+		d.exactEarly++
+	}
+	if late == baseTolerance {
+		d.exactLate++
 	}
 }
 
 func (d *deadlineCounts) String() string {
-	text := fmt.Sprintf("%d of %s had a tolerance of %s", d.exact, humanize.Count(d.all, "deadline"), humanize.Duration(baseTolerance))
-	if d.exact < d.all {
-		text += "; faults widened the others, to at most " + humanize.Duration(d.widest)
+	all, base := humanize.Count(d.all, "deadline"), humanize.Duration(baseTolerance)
+	if d.widest == baseTolerance {
+		return fmt.Sprintf("%s had a tolerance of %s", all, base)
 	}
-	return text
+	return fmt.Sprintf("of %s, %d had a tolerance of %s for early expiry and %d for late expiry; faults widened the others up to %s",
+		all, d.exactEarly, base, d.exactLate, humanize.Duration(d.widest))
 }

@@ -35,7 +35,8 @@ func TestToleranceFollowsTheFaults(t *testing.T) {
 			}
 			faults = append(faults, FaultSpan{f, 10 * s, 12 * s})
 		}
-		if got := tolerance(faults, c.at, c.at+s, c.outvotes) - baseTolerance; got != c.want {
+		_, late := tolerance(faults, c.at, c.at, s, c.outvotes)
+		if got := late - baseTolerance; got != c.want {
 			t.Errorf("%q at %v widen the tolerance by %v, want %v", c.lines, c.at, got, c.want)
 		}
 	}
@@ -44,6 +45,9 @@ func TestToleranceFollowsTheFaults(t *testing.T) {
 func TestDeadlinesBindReads(t *testing.T) {
 	const ms = int64(time.Millisecond)
 	slow := []FaultSpan{{Fault: faultinject.Fault{Kind: faultinject.Clock, Time: -time.Second}, To: Active}}
+	pause := func(from time.Duration) []FaultSpan {
+		return []FaultSpan{{faultinject.Fault{Kind: faultinject.Pause}, from, time.Second}}
+	}
 	for _, c := range []struct {
 		faults  []FaultSpan
 		end, at int64 // the return of a SET with PX 500, and the time of a read
@@ -55,6 +59,9 @@ func TestDeadlinesBindReads(t *testing.T) {
 		{nil, 100 * ms, 620 * ms, "a", history.Correct},
 		{nil, 100 * ms, 630 * ms, "a", history.Violated},
 		{nil, history.Never, 9000 * ms, "a", history.Correct},
+		{pause(0), 100 * ms, 200 * ms, "", history.Correct},
+		{pause(450 * time.Millisecond), 100 * ms, 470 * ms, "", history.Violated},
+		{pause(450 * time.Millisecond), 100 * ms, 1500 * ms, "a", history.Correct},
 		{slow, 100 * ms, 200 * ms, "", history.Correct},
 		{slow, 100 * ms, 2500 * ms, "a", history.Correct},
 		{slow, 100 * ms, 3000 * ms, "a", history.Violated},
