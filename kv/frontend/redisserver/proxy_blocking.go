@@ -26,7 +26,7 @@ import (
 // error. Only a crash between the confirmation and the response results in UNCERTAIN.
 
 const (
-	// forwardedPollInterval is how often a forwarded command checks its connection, and repeats CLIENT UNBLOCK.
+	// forwardedPollInterval is how often a forwarded command repeats CLIENT UNBLOCK, and without fencing checks its connection.
 	forwardedPollInterval = 100 * time.Millisecond
 	// minRemoteWait is how long a request must have been pending to count as having blocked at the leader.
 	minRemoteWait = 250 * time.Millisecond
@@ -143,7 +143,10 @@ func (c *conn) awaitAnswer(to routing.RemoteGroup, e proxiedRequest, b *blockedC
 	}()
 	look := time.NewTicker(forwardedPollInterval)
 	defer look.Stop()
-	for c.flushAndCheckAlive() {
+	if to.Fenced() { // the leader asks before it pops
+		look.Reset(blockedCheckInterval)
+	}
+	for ; c.flushAndCheckAlive(); c.server.resumption.Wait() {
 		if unblocked != nil { // it is repeated, because it may arrive before the command
 			reason := "timeout"
 			if unblocked.Kind == kv.Error {
@@ -157,6 +160,7 @@ func (c *conn) awaitAnswer(to routing.RemoteGroup, e proxiedRequest, b *blockedC
 		case request := <-b.unblocked:
 			unblocked = &request.reply
 			request.ended <- true
+			look.Reset(forwardedPollInterval)
 		case <-b.notified:
 		case <-look.C:
 		}

@@ -44,6 +44,13 @@ type senderState struct {
 	generation atomic.Uint64
 	// hint is the leader that the last redirect named. The controller may report it late, or be down.
 	hint atomic.Pointer[reports.Leading]
+	// lastPing is the last ping that a leader has answered.
+	lastPing atomic.Pointer[ping]
+}
+
+type ping struct {
+	peer string
+	sent time.Time
 }
 
 // Remote returns the client that forwards requests to a group's leader. The group may also have a replica here.
@@ -159,7 +166,7 @@ func (c remoteClient) monitor(ctx context.Context, node, peer string) error {
 		if leads && missed == 0 && checks%checksPerPing != 0 {
 			continue
 		}
-		if _, err := c.routes.Cluster.Hello(ctx, peer); err == nil {
+		if c.responds(ctx, peer) {
 			missed = 0
 			continue
 		}
@@ -170,4 +177,17 @@ func (c remoteClient) monitor(ctx context.Context, node, peer string) error {
 			return routing.ErrLeaderUnresponsive
 		}
 	}
+}
+
+// responds reports whether a node has answered a ping since the last check. Thousands of blocked requests share one answer.
+func (c remoteClient) responds(ctx context.Context, peer string) bool {
+	last, now := &c.state().lastPing, time.Now()
+	if p := last.Load(); p != nil && p.peer == peer && now.Sub(p.sent) < leaderCheckInterval {
+		return true
+	}
+	_, err := c.routes.Cluster.Hello(ctx, peer)
+	if err == nil {
+		last.Store(&ping{peer, now})
+	}
+	return err == nil
 }

@@ -26,6 +26,7 @@ func (t *Transport) CallDedicated(ctx context.Context, addr string, method uint8
 		answer, err = c.call(ctx, method, payload)
 	}
 	if err != nil || !p.putIdle(l) {
+		p.closings.Wait()
 		l.close()
 	}
 	return answer, begun, err

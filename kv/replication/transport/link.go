@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/rawio"
+	"raftkv/kv/platform/timing"
 )
 
 // Timeouts. None of them is part of raft's: they only end what is lost.
@@ -44,8 +45,9 @@ type peer struct {
 	proposals *link
 	traffic   *traffic
 
-	dials chan struct{} // semaphore of maxDials
-	freed chan *link    // unbuffered: passes a dedicated link to a call that waits for one
+	dials    chan struct{}    // semaphore of maxDials
+	closings *timing.Throttle // one write can end thousands of dedicated calls
+	freed    chan *link       // unbuffered: passes a dedicated link to a call that waits for one
 
 	mu     sync.Mutex
 	spare  []*link // of CallDedicated
@@ -70,6 +72,7 @@ type link struct {
 func newPeer(t *Transport, addr string) *peer {
 	f := new(traffic)
 	return &peer{
+		closings:  timing.NewThrottle(),
 		dials:     make(chan struct{}, maxDials),
 		freed:     make(chan *link),
 		urgent:    &link{t: t, addr: addr, traffic: f},
