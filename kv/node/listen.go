@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/frontend/listener"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/slottable"
+	"raftkv/kv/platform/rawio"
 	"raftkv/kv/platform/timing"
 )
 
@@ -120,7 +121,7 @@ func (n *Node) listen(addr string, l listener.SpareFiles) (_ net.Listener, err e
 		handshakes.Wait()
 		return nil, nil
 	}
-	return tls.NewListener(&l, config), nil
+	return rawio.TLSListener(&l, config), nil
 }
 
 // replicaPortOffset is the distance from the Redis port to the default port for reads from replicas.

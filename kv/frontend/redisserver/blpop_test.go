@@ -15,6 +15,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/blocking"
 	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/platform/rawio"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/group"
 )
@@ -223,7 +224,7 @@ func TestGoneWhileWaiting(t *testing.T) {
 				t.Fatal(err)
 			}
 			if secure {
-				l = tls.NewListener(l, &tls.Config{Certificates: web.TLS.Certificates})
+				l = rawio.TLSListener(l, &tls.Config{Certificates: web.TLS.Certificates})
 			}
 			q := blocking.New()
 			w := serve(t, l, redisserver.Options{Blocked: q})

@@ -111,7 +111,7 @@ func newConn(s *Server, f *endpoint, nc net.Conn, id uint64) *conn {
 
 // serve runs turns until the client leaves or misbehaves.
 func (c *conn) serve() {
-	if c.handshakeTLS() != nil {
+	if client, ok := c.nc.(handshaker); ok && c.server.handshakeTLS(client) != nil {
 		return
 	}
 	for c.fill() == nil && c.runTurn() {

@@ -35,7 +35,7 @@
 // that does not read its replies. The goroutine or loop that runs a turn owns the connection; the state idle, busy or again records
 // the owner.
 //
-// Systems without epoll, and TLS connections, have a goroutine for each connection, which runs the same turns. The
+// Systems without epoll have a goroutine for each connection, which runs the same turns. The
 // tests run both (eachWay).
 //
 // # Nodes without a replica

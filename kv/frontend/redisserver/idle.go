@@ -95,13 +95,13 @@ func (s *Server) evictUnauthenticated() bool {
 	return true
 }
 
-// handshakeTLS completes the TLS handshake, if there is one, within the login timeout.
-func (c *conn) handshakeTLS() error {
-	client, ok := c.nc.(interface{ HandshakeContext(context.Context) error })
-	if !ok {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(c.server.ctx, c.server.opts.LoginTimeout)
+type handshaker interface {
+	HandshakeContext(context.Context) error
+}
+
+// handshakeTLS completes a TLS handshake within the login timeout.
+func (s *Server) handshakeTLS(client handshaker) error {
+	ctx, cancel := context.WithTimeout(s.ctx, s.opts.LoginTimeout)
 	defer cancel()
 	return client.HandshakeContext(ctx)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/platform/rawio"
 	"raftkv/kv/redis/resp"
 )
 
@@ -114,7 +115,7 @@ func TestTLSTimeout(t *testing.T) {
 	}
 	s := redisserver.New(&fakeNode{}, redisserver.Options{LoginTimeout: 300 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)})
 	done := make(chan error, 1)
-	go func() { done <- s.Serve(tls.NewListener(l, &tls.Config{Certificates: web.TLS.Certificates})) }()
+	go func() { done <- s.Serve(rawio.TLSListener(l, &tls.Config{Certificates: web.TLS.Certificates})) }()
 	defer func() {
 		s.Close()
 		if err := <-done; err != nil {

@@ -61,7 +61,11 @@ func (b *LoadingResponder) acceptLoop() {
 			s.accept(nc, b.endpoint)
 			return
 		case err == nil:
-			b.wait.Go(func() { b.serveConn(nc) })
+			b.wait.Go(func() {
+				if b.serveConn(nc) {
+					b.server.Load().accept(nc, b.endpoint)
+				}
+			})
 		case errors.Is(err, net.ErrClosed) || b.served.Err() != nil:
 			return
 		default: // out of file descriptors, say
@@ -70,8 +74,8 @@ func (b *LoadingResponder) acceptLoop() {
 	}
 }
 
-// serveConn serves a connection until it closes, or is handed over between two commands.
-func (b *LoadingResponder) serveConn(nc net.Conn) {
+// serveConn serves a connection until it closes, or can be handed over between two commands.
+func (b *LoadingResponder) serveConn(nc net.Conn) (handOver bool) {
 	interrupted := make(chan struct{})
 	defer context.AfterFunc(b.served, func() {
 		nc.SetReadDeadline(time.Unix(1, 0))
@@ -114,10 +118,10 @@ func (b *LoadingResponder) serveConn(nc net.Conn) {
 		if t, ok := nc.(*tls.Conn); ok && !t.ConnectionState().HandshakeComplete {
 			break // it cannot go on after the deadline
 		}
-		s.accept(nc, b.endpoint)
-		return
+		return true
 	}
 	nc.Close()
+	return false
 }
 
 var loading = kv.BulkString("# Persistence\r\nloading:1\r\n")

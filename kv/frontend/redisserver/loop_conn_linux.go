@@ -25,6 +25,8 @@ type looped struct {
 	more      bool        // the socket may hold more than was read
 	came      time.Time   // when it last joined readers
 	answered  time.Time   // when readers last answered it
+
+	handshaking atomic.Bool
 }
 
 // States of a connection. Whoever makes an idle one busy runs its turn, and nobody else
@@ -93,6 +95,9 @@ func (c *conn) end() {
 	c.loop.loop.forget(c)
 	c.loop.over.Store(true)
 	c.server.subscribing.remove(c, math.MaxUint64)
+	if secure := c.loop.socket.TLS; secure != nil {
+		secure.CloseNotify()
+	}
 	c.server.forget(c)
 	c.loop.socket.Release()
 	c.server.wait.Done()
@@ -138,14 +143,24 @@ func (c *conn) advance(p *pass) {
 
 // receive reads what is in the socket, as far as the buffer has room.
 func (c *conn) receive() error {
-	return c.received(rawio.Receive(c.loop.socket.FD, c.inbox.ReadBuffer()))
+	return c.received(c.readSocket(c.inbox.ReadBuffer()))
+}
+
+// readSocket reads plaintext without blocking. more says that input may be left although room was not filled.
+func (c *conn) readSocket(room []byte) (n int, more bool, errno unix.Errno) {
+	if secure := c.loop.socket.TLS; secure != nil {
+		return secure.Receive(room)
+	}
+	n, errno = rawio.Receive(c.loop.socket.FD, room)
+	return n, false, errno
 }
 
 // received takes what was read from the socket into the inbox.
-func (c *conn) received(n int, errno unix.Errno) error {
-	c.loop.more = c.inbox.CommitRead(n)
+func (c *conn) received(n int, more bool, errno unix.Errno) error {
+	c.loop.more = c.inbox.CommitRead(n) || more
 	c.server.Stats.BytesIn.Add(uint64(n))
 	switch {
+	case errno == unix.EAGAIN && more:
 	case errno == unix.EAGAIN:
 		c.loop.ended.Store(false) // an event that was no end, or the end tells again
 		return nil
@@ -181,6 +196,9 @@ func (c *conn) write() (int, error) {
 	if c.loop.socket == nil {
 		return c.writeWithReadAhead()
 	}
+	if secure := c.loop.socket.TLS; secure != nil {
+		return secure.WriteWhile(c.out, c.receiveAhead)
+	}
 	return c.loop.socket.WriteWhile(c.out, c.receiveAhead)
 }
 
@@ -201,9 +219,10 @@ func (c *conn) receiveAhead() {
 			c.loop.more = true
 			return
 		}
-		n, errno := rawio.Receive(c.loop.socket.FD, room)
+		n, more, errno := c.readSocket(room)
 		c.noteReadAhead(n)
 		if errno == unix.EAGAIN {
+			c.loop.more = c.loop.more || more
 			return
 		}
 		if errno != 0 || n == 0 {
@@ -214,10 +233,21 @@ func (c *conn) receiveAhead() {
 }
 
 // deliver sends the replies. False: c is somebody else's now, or has ended.
-func (c *conn) deliver() bool { return c.delivered(rawio.Send(c.loop.socket.FD, c.out)) }
+func (c *conn) deliver() bool { return c.delivered(rawio.Send(c.loop.socket.FD, c.encodedOutput())) }
+
+// encodedOutput returns the replies as they go to the socket.
+func (c *conn) encodedOutput() []byte {
+	if secure := c.loop.socket.TLS; secure != nil {
+		return secure.Encrypt(c.out)
+	}
+	return c.out
+}
 
 // delivered is deliver after so much has been sent.
 func (c *conn) delivered(n int, errno unix.Errno) bool {
+	if secure := c.loop.socket.TLS; secure != nil {
+		n = secure.Sent(n)
+	}
 	if errno == unix.EAGAIN {
 		c.server.Stats.BytesOut.Add(uint64(n))
 		c.out = c.out[:copy(c.out, c.out[n:])]

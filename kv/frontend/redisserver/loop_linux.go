@@ -78,6 +78,10 @@ func (s *Server) adopt(c *conn) bool {
 	c.nc, c.inline = sock, true
 	c.loop.loop, c.loop.socket = l, sock
 	c.loop.written = func() { l.wroteBack(c) }
+	if sock.TLS != nil {
+		c.loop.state.Store(busy)
+		c.loop.handshaking.Store(true)
+	}
 	s.wait.Add(1)
 	l.mu.Lock()
 	l.conns[c.ID] = c
@@ -86,6 +90,12 @@ func (s *Server) adopt(c *conn) bool {
 		s.opts.Logger.Warn("a client could not be accepted", "topic", "server", "error", err)
 		c.loop.state.Store(busy)
 		s.wait.Go(c.end)
+	} else if sock.TLS != nil {
+		c.goOn(func() bool {
+			defer c.loop.handshaking.Store(false)
+			c.loop.more = true // the handshake may have read the first commands
+			return s.handshakeTLS(sock.TLS) == nil
+		})
 	}
 	return true
 }

@@ -28,7 +28,7 @@ type subscribing struct {
 func (c *conn) maySubscribe() bool {
 	last := c.LastCommand.Load()
 	if last == nil {
-		return true
+		return !c.loop.handshaking.Load() // a handshake waits for the client
 	}
 	switch *last {
 	case "auth", "client", "hello", "info", "ping", "select":

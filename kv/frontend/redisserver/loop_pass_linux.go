@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"slices"
 	"time"
 
 	"raftkv/kv/platform/rawio"
@@ -25,17 +26,31 @@ func (p *pass) begin() { p.now = time.Now() }
 // receive reads what is in the sockets of conns, whose turns the caller runs, and
 // advances them.
 func (p *pass) receive() {
+	p.conns = slices.DeleteFunc(p.conns, p.advanceIfEncrypted)
 	for _, c := range p.conns {
 		p.transfers = append(p.transfers, rawio.ToReceive(c.loop.socket.FD, c.inbox.ReadBuffer()))
 	}
 	p.readAll()
 	p.handOn(func(c *conn, x *rawio.Transfer) {
-		if c.received(x.N, x.Errno) != nil {
+		if c.received(x.N, false, x.Errno) != nil {
 			c.end()
 			return
 		}
 		c.advance(p)
 	})
+}
+
+// advanceIfEncrypted serves a TLS connection, whose reads cannot be batched: crypto/tls reads into its own buffer.
+func (p *pass) advanceIfEncrypted(c *conn) bool {
+	switch {
+	case c.loop.socket.TLS == nil:
+		return false
+	case c.receive() != nil:
+		c.end()
+	default:
+		c.advance(p)
+	}
+	return true
 }
 
 // conclude answers turns that have been executed, and goes on with their connections.
@@ -46,7 +61,7 @@ func (p *pass) conclude(all []*conn) {
 			continue
 		}
 		p.conns = append(p.conns, c)
-		p.transfers = append(p.transfers, rawio.ToSend(c.loop.socket.FD, c.out))
+		p.transfers = append(p.transfers, rawio.ToSend(c.loop.socket.FD, c.encodedOutput()))
 	}
 	p.writeAll()
 	p.handOn(func(c *conn, x *rawio.Transfer) {

@@ -3,6 +3,7 @@ package redisserver_test
 import (
 	"bufio"
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -31,10 +32,12 @@ type world struct {
 	node   *fakeNode
 	groups []*fakeGroup
 	done   chan error
+	secure *tls.Config // of clients; nil: no TLS
 }
 
-// eachWay runs a test for connections that loops serve, and for those with a goroutine.
+// eachWay runs a test for connections that loops serve, with and without TLS, and for those with a goroutine.
 func eachWay(t *testing.T, opts redisserver.Options, fn func(t *testing.T, w *world)) {
+	t.Run("TLS", func(t *testing.T) { fn(t, serveTLS(t, opts)) })
 	for _, way := range []string{"loops", "goroutines"} {
 		t.Run(way, func(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -74,8 +77,14 @@ func serveGroups(t *testing.T, l net.Listener, opts redisserver.Options, groups 
 
 type peer struct {
 	t *testing.T
-	*net.TCPConn
-	r *bufio.Reader
+	halfCloser
+	tcp *net.TCPConn
+	r   *bufio.Reader
+}
+
+type halfCloser interface {
+	net.Conn
+	CloseWrite() error
 }
 
 func (w *world) dial(t *testing.T) *peer {
@@ -86,7 +95,12 @@ func (w *world) dial(t *testing.T) *peer {
 	}
 	t.Cleanup(func() { nc.Close() })
 	nc.SetDeadline(time.Now().Add(patience))
-	return &peer{t, nc.(*net.TCPConn), bufio.NewReader(steady{nc})}
+	tcp := nc.(*net.TCPConn)
+	if w.secure == nil {
+		return &peer{t, tcp, tcp, bufio.NewReader(steady{nc})}
+	}
+	secure := tls.Client(nc, w.secure)
+	return &peer{t, secure, tcp, bufio.NewReader(steady{secure})}
 }
 
 // steady has patience anew while much comes: a busy machine may need long for all of it. Single

@@ -148,7 +148,7 @@ func TestMonitorThatNeverReads(t *testing.T) {
 	const most = 1 << 20
 	eachWay(t, redisserver.Options{MaxPushes: most}, func(t *testing.T, w *world) {
 		m, p := w.dial(t), w.dial(t)
-		m.SetReadBuffer(4 << 10) // so that the sockets hold little
+		m.tcp.SetReadBuffer(4 << 10) // so that the sockets hold little
 		m.send("MONITOR")
 		m.want("OK")
 		value, sent := strings.Repeat("v", 64<<10), 0

@@ -259,7 +259,7 @@ func TestLimitsOfMessages(t *testing.T) {
 		}
 		p.send("SUBSCRIBE", "a")
 		p.want("[subscribe a 1]")
-		p.SetReadBuffer(4 << 10) // so that the sockets hold little
+		p.tcp.SetReadBuffer(4 << 10) // so that the sockets hold little
 		message := strings.Repeat("x", 256<<10)
 		for heard := "1"; heard == "1"; { // until p is cut off
 			q.send("PUBLISH", "a", message)

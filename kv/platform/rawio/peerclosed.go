@@ -12,7 +12,7 @@ func PeerClosed(nc net.Conn) bool {
 		return knows.Left()
 	}
 	if inner, ok := nc.(interface{ NetConn() net.Conn }); ok { // of TLS
-		nc = inner.NetConn()
+		return PeerClosed(inner.NetConn())
 	}
 	sc, ok := nc.(syscall.Conn)
 	if !ok {

@@ -1,6 +1,7 @@
 package rawio
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"os"
@@ -15,7 +16,8 @@ import (
 // from any.
 type Socket struct {
 	local, remote net.Addr
-	FD            int // until Release
+	FD            int  // until Release
+	TLS           *TLS // nil: the connection is not encrypted
 	// stirred has a value when the kernel may have room again, or something has come.
 	stirred chan struct{}
 
@@ -28,10 +30,19 @@ type Socket struct {
 var _ net.Conn = (*Socket)(nil)
 
 // TakeOver makes a socket of nc, which is closed. It fails if nc has no file
-// descriptor, and leaves nc as it was.
+// descriptor, and leaves nc as it was. A connection of a TLSListener goes on as Socket.TLS.
 func TakeOver(nc net.Conn) (*Socket, error) {
 	s := &Socket{local: nc.LocalAddr(), remote: nc.RemoteAddr(), stirred: make(chan struct{}, 1)}
 	var err error
+	if secure, ok := nc.(*tls.Conn); ok {
+		if below, ok := secure.NetConn().(*replaceableConn); ok {
+			if s.FD, err = Detach(below.Conn); err == nil {
+				s.TLS = &TLS{conn: secure, records: recordConn{Socket: s}}
+				below.Conn = &s.TLS.records
+			}
+			return s, err
+		}
+	}
 	s.FD, err = Detach(nc)
 	return s, err
 }
