@@ -43,14 +43,8 @@ type senderState struct {
 	id         uint64 // random: generations of different processes are not comparable
 	generation atomic.Uint64
 	// hint is the leader that the last redirect named. The controller may report it late, or be down.
-	hint atomic.Pointer[reports.Leading]
-	// lastPing is the last ping that a leader has answered.
-	lastPing atomic.Pointer[ping]
-}
-
-type ping struct {
-	peer string
-	sent time.Time
+	hint  atomic.Pointer[reports.Leading]
+	pings sharedPings
 }
 
 // Remote returns the client that forwards requests to a group's leader. The group may also have a replica here.
@@ -166,7 +160,7 @@ func (c remoteClient) monitor(ctx context.Context, node, peer string) error {
 		if leads && missed == 0 && checks%checksPerPing != 0 {
 			continue
 		}
-		if c.responds(ctx, peer) {
+		if c.state().pings.answered(ctx, peer, c.ping) {
 			missed = 0
 			continue
 		}
@@ -179,15 +173,7 @@ func (c remoteClient) monitor(ctx context.Context, node, peer string) error {
 	}
 }
 
-// responds reports whether a node has answered a ping since the last check. Thousands of blocked requests share one answer.
-func (c remoteClient) responds(ctx context.Context, peer string) bool {
-	last, now := &c.state().lastPing, time.Now()
-	if p := last.Load(); p != nil && p.peer == peer && now.Sub(p.sent) < leaderCheckInterval {
-		return true
-	}
+func (c remoteClient) ping(ctx context.Context, peer string) bool {
 	_, err := c.routes.Cluster.Hello(ctx, peer)
-	if err == nil {
-		last.Store(&ping{peer, now})
-	}
 	return err == nil
 }

@@ -26,7 +26,9 @@ func (t *Transport) CallDedicated(ctx context.Context, addr string, method uint8
 		answer, err = c.call(ctx, method, payload)
 	}
 	if err != nil || !p.putIdle(l) {
-		p.closings.Wait()
+		if ctx.Err() == nil { // a cancellation must reach the handler at once
+			p.closings.Wait()
+		}
 		l.close()
 	}
 	return answer, begun, err
