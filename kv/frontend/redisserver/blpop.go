@@ -115,11 +115,16 @@ func (b *blockedCommand) notify() {
 	}
 }
 
-// serveBlocking serves BLPOP, XREADGROUP and the other blocking commands. It returns false if it would block.
-func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
-	if !c.redispatch { // goroutines start in any order, so the number is taken on the event loop
+// noteArrival numbers a blocking command when it is first read: goroutines start, and pass the throttle, in any order.
+func (c *conn) noteArrival(spec *command.Spec) {
+	if !c.redispatch && spec.Blocks() {
 		c.arrival = c.server.opts.Blocked.NextArrival()
 	}
+	c.redispatch = false
+}
+
+// serveBlocking serves BLPOP, XREADGROUP and the other blocking commands. It returns false if it would block.
+func (c *conn) serveBlocking(cmd command.Parsed, raw []byte) bool {
 	c.redispatch = !c.turn.addPop(cmd, raw) && !c.block(cmd, raw)
 	return !c.redispatch
 }
@@ -213,6 +218,7 @@ func (c *conn) flushAndCheckAlive() bool {
 	if c.loop.pushed() {
 		c.out = append(c.out, c.takePushes()...)
 	}
+	c.readCloseNotify()
 	if c.flush() != nil || c.left() {
 		c.closing = true
 		return false

@@ -101,6 +101,7 @@ func (c *conn) dispatch(raw []byte) bool {
 	if err := spec.Check(args); err != nil {
 		return c.turn.settled() && c.refuse(spec, c.arityError(spec, err))
 	}
+	c.noteArrival(spec)
 	if err := c.awaitAdmission(spec, args); err != "" {
 		return c.refuse(spec, err)
 	}

@@ -160,9 +160,10 @@ func (c *conn) received(n int, more bool, errno unix.Errno) error {
 	c.loop.more = c.inbox.CommitRead(n) || more
 	c.server.Stats.BytesIn.Add(uint64(n))
 	switch {
-	case errno == unix.EAGAIN && more:
 	case errno == unix.EAGAIN:
-		c.loop.ended.Store(false) // an event that was no end, or the end tells again
+		if c.loop.ended.Swap(false) && c.left() { // the end is behind unread input, and causes no second event
+			c.loop.ended.Store(true)
+		}
 		return nil
 	case errno != 0:
 		return os.NewSyscallError("read", errno)
@@ -235,7 +236,7 @@ func (c *conn) receiveAhead() {
 // deliver sends the replies. False: c is somebody else's now, or has ended.
 func (c *conn) deliver() bool { return c.delivered(rawio.Send(c.loop.socket.FD, c.encodedOutput())) }
 
-// encodedOutput returns the replies as they go to the socket.
+// encodedOutput returns the replies, or their first part, as they go to the socket.
 func (c *conn) encodedOutput() []byte {
 	if secure := c.loop.socket.TLS; secure != nil {
 		return secure.Encrypt(c.out)
@@ -248,7 +249,7 @@ func (c *conn) delivered(n int, errno unix.Errno) bool {
 	if secure := c.loop.socket.TLS; secure != nil {
 		n = secure.Sent(n)
 	}
-	if errno == unix.EAGAIN {
+	if errno == unix.EAGAIN || errno == 0 && n < len(c.out) {
 		c.server.Stats.BytesOut.Add(uint64(n))
 		c.out = c.out[:copy(c.out, c.out[n:])]
 		c.goOn(func() bool { return c.flush() == nil && !c.ending() })
@@ -278,6 +279,13 @@ func (c *conn) goOn(work func() bool) {
 		c.advance(p)
 		p.end()
 	})
+}
+
+// readCloseNotify lets left see a TLS client that has closed during this turn. Python's asyncio closes its socket only later.
+func (c *conn) readCloseNotify() {
+	if c.inLoop() && c.loop.socket.TLS != nil && (c.loop.more || c.loop.state.Load() == again) {
+		c.receiveAhead()
+	}
 }
 
 // left tells whether the client has closed its side of the connection.

@@ -20,6 +20,7 @@ func (c *conn) wakeToPush() bool   { return false }
 func (l *looped) pushed() bool     { return false }
 func (c *conn) served() bool       { return !c.reading.Load() }
 
+func (c *conn) readCloseNotify()    {}
 func (c *conn) readAvailable()      { c.readBriefly() }
 func (c *conn) write() (int, error) { return c.writeWithReadAhead() }
 

@@ -238,6 +238,7 @@ func (c *conn) runProxied(q *queued) {
 	c.LastCommand.Store(&q.Spec.Name)
 	switch spec, raw := q.Spec, resp.AppendCommand(nil, q.Args...); {
 	case spec.Waits(q.Args):
+		c.noteArrival(spec)
 		c.serveBlocking(q.Parsed, raw)
 	case spec.IsData(q.Args):
 		c.yieldToWaiters(q.Parsed)

@@ -148,7 +148,8 @@ type Server struct {
 	wait   sync.WaitGroup
 	pool   *timing.Pool // runs the work that leaves the event loops
 
-	admission, resumption *timing.Throttle // see throttle.go
+	admission  interface{ Wait() time.Duration } // see throttle.go
+	resumption *timing.Throttle
 
 	readyPops      readyPops
 	lastScriptTime atomic.Int64 // Unix time in µs; see scriptCall.now

@@ -35,9 +35,14 @@ type world struct {
 	secure *tls.Config // of clients; nil: no TLS
 }
 
+// allWithTLS is set by the tag "long".
+var allWithTLS bool
+
 // eachWay runs a test for connections that loops serve, with and without TLS, and for those with a goroutine.
 func eachWay(t *testing.T, opts redisserver.Options, fn func(t *testing.T, w *world)) {
-	t.Run("TLS", func(t *testing.T) { fn(t, serveTLS(t, opts)) })
+	if allWithTLS {
+		t.Run("TLS", func(t *testing.T) { fn(t, serveTLS(t, opts)) })
+	}
 	for _, way := range []string{"loops", "goroutines"} {
 		t.Run(way, func(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")

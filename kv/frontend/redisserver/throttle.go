@@ -13,7 +13,7 @@ import (
 //	Server.resumption  after a wait for a read index or an element, and before a write to the socket
 //
 // The queues are separate so that a crowd of new commands does not delay those that hold locks or have their replies. An event loop
-// is a single goroutine, and needs neither. Nor do the coordinator and the owners of wait queues, which work for many clients.
+// is a single goroutine, and needs neither. The coordinator, owners of wait queues, PING and SCRIPT KILL need no admission.
 
 // AdmissionTimeout is the wait after which a command on data is refused. Refusing is cheap, so the queue then shrinks quickly.
 const AdmissionTimeout = 5 * time.Second
@@ -22,7 +22,7 @@ const errOverloaded kv.ReplyError = "BUSY the command has waited for a processor
 
 // awaitAdmission waits until a command may run, and returns an error if that has taken too long.
 func (c *conn) awaitAdmission(spec *command.Spec, args [][]byte) kv.ReplyError {
-	if c.inline || spec.Name == "script" && len(args) > 1 && command.Is(args[1], "kill") {
+	if c.inline || spec.Name == "ping" || spec.Name == "script" && len(args) > 1 && command.Is(args[1], "kill") {
 		return ""
 	}
 	if c.server.admission.Wait() > AdmissionTimeout && (spec.OnStore || spec.Scripts()) && !spec.Blocks() {

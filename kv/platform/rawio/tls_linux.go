@@ -1,6 +1,7 @@
 package rawio
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -16,8 +17,8 @@ const (
 	maxRecord = 5 + 16<<10 + 2<<10
 	// maxControlBytes bounds the unsent responses to key updates, which a client could request without ever reading.
 	maxControlBytes = 64 << 10
-	// maxPooledOutput is the largest output buffer that is used again.
-	maxPooledOutput = 1 << 20
+	// maxEncrypted bounds the plaintext that is encrypted ahead of the socket.
+	maxEncrypted = 64 << 10
 )
 
 // errWouldBlock is a timeout, the only kind of error after which crypto/tls goes on reading. It keeps a partial record meanwhile.
@@ -99,6 +100,9 @@ func (t *TLS) HandshakeContext(ctx context.Context) error {
 // Receive is the function Receive for plaintext. A failure counts as the end of the input. If more is set, the caller must call
 // again without waiting for an event.
 func (t *TLS) Receive(b []byte) (n int, more bool, errno unix.Errno) {
+	if t.readErr != nil {
+		return 0, true, 0
+	}
 	r, before := &t.records, len(t.records.unsent())
 	r.budget, r.drained = len(b)+2*maxRecord, false
 	for n < len(b) && t.readErr == nil {
@@ -120,7 +124,9 @@ func (t *TLS) Receive(b []byte) (n int, more bool, errno unix.Errno) {
 		}
 		return n, n == len(b) || r.budget <= 0, errno
 	}
-	if !errors.Is(t.readErr, io.EOF) && !errors.Is(t.readErr, io.ErrUnexpectedEOF) {
+	if errors.Is(t.readErr, io.EOF) || errors.Is(t.readErr, io.ErrUnexpectedEOF) {
+		_ = unix.Shutdown(r.FD, unix.SHUT_RD) // so that HungUp reports a close_notify like a FIN
+	} else {
 		t.abort()
 	}
 	return n, true, 0
@@ -140,11 +146,10 @@ func (t *TLS) sendAlert() {
 	t.Sent(n)
 }
 
-// Encrypt returns the bytes to send for b, which must begin with the plaintext that Sent has not yet reported.
+// Encrypt returns the bytes to send for a prefix of b. b must begin with the plaintext that Sent has not yet reported.
 func (t *TLS) Encrypt(b []byte) []byte {
-	if len(b) > t.encrypted && t.writeErr == nil {
-		_, t.writeErr = t.conn.Write(b[t.encrypted:])
-		t.encrypted = len(b)
+	if len(b) > 0 && t.encrypted == 0 && t.writeErr == nil {
+		t.encrypted, t.writeErr = t.conn.Write(b[:min(len(b), maxEncrypted)])
 	}
 	return t.records.unsent()
 }
@@ -157,21 +162,18 @@ func (t *TLS) Sent(n int) (plain int) {
 			return 0
 		}
 		t.records.out = nil
-		if cap(*out) <= maxPooledOutput {
-			outputBuffers.Put(out)
-		}
+		outputBuffers.Put(out)
 	}
 	plain, t.encrypted, t.controlBytes = t.encrypted, 0, 0
 	return plain
 }
 
-// WriteWhile is Socket.WriteWhile for plaintext, which is not empty. meanwhile may call Receive.
+// WriteWhile is Socket.WriteWhile for plaintext. meanwhile may call Receive.
 func (t *TLS) WriteWhile(b []byte, meanwhile func()) (sent int, err error) {
-	t.Encrypt(b)
-	for t.writeErr == nil && t.records.out != nil {
-		var n int
-		n, t.writeErr = t.records.WriteWhile(t.records.unsent(), meanwhile)
-		sent += t.Sent(n)
+	for sent < len(b) && t.writeErr == nil {
+		t.records.extend(sent > 0)
+		n, err := t.records.WriteWhile(t.Encrypt(b[sent:]), meanwhile)
+		sent, t.writeErr = sent+t.Sent(n), cmp.Or(t.writeErr, err)
 	}
 	return sent, t.writeErr
 }

@@ -1,0 +1,5 @@
+//go:build long
+
+package redisserver_test
+
+func init() { allWithTLS = true }
