@@ -42,7 +42,8 @@ const (
 )
 
 // ErrQuorumDiskFull is the ErrDiskFull of a leader that has room itself. errors.Is matches it with ErrDiskFull.
-const ErrQuorumDiskFull ReplyError = "ERR a follower's disk is nearly full, and this group needs it; writes are refused until space returns"
+// Its code is OOM because earlier releases take an unknown ERR for the result of an executed command, not for a refusal.
+const ErrQuorumDiskFull ReplyError = "OOM a follower's disk is nearly full, and this group needs it; writes are refused until space returns"
 
 // Is implements errors.Is.
 func (e ReplyError) Is(target error) bool { return e == ErrQuorumDiskFull && target == ErrDiskFull }

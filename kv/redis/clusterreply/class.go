@@ -50,7 +50,7 @@ func Classify(e kv.ReplyError) Class {
 		return Uncertain
 	}
 	switch e {
-	case kv.ErrDiskFull, kv.ErrQuorumDiskFull:
+	case kv.ErrDiskFull:
 		return NoSpace
 	case tooManyClients:
 		return TryAgain

@@ -29,6 +29,15 @@ func TestClassify(t *testing.T) {
 	}
 }
 
+// Clients of 1.0.0 do not know this text. Unless its code shows a refusal, they take it for the result of a write that they have
+// repeated, and report a definite failure although the first attempt was executed.
+func TestFullFollowerIsRecognizedByItsCode(t *testing.T) {
+	code := kv.ErrQuorumDiskFull.Code()
+	if Classify(kv.ReplyError(code+" unknown text")) != NoSpace {
+		t.Errorf("the code %s does not show a lack of space", code)
+	}
+}
+
 func TestParseSlots(t *testing.T) {
 	entry := func(from, to int64, host string) kv.Reply {
 		return kv.ArrayReply(kv.IntReply(from), kv.IntReply(to), kv.ArrayReply(kv.BulkString(host), kv.IntReply(7001)))
