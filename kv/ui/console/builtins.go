@@ -301,7 +301,11 @@ func (t *task) move(ctx context.Context, words []string) (string, error) {
 	if err != nil || group == 0 || group > math.MaxUint32 {
 		return "", fmt.Errorf("%q is no group: `status` shows them", words[2])
 	}
-	result, err := t.cluster().Move(ctx, slots, uint32(group), "ordered by a person", true)
+	target := t.cluster()
+	if warning := target.MoveWarning(ctx, slots, uint32(group)); warning != "" {
+		t.report("warning: " + warning)
+	}
+	result, err := target.Move(ctx, slots, uint32(group), "ordered by a person", true)
 	if err != nil {
 		return "", err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -90,6 +91,25 @@ func TestLocalCluster(t *testing.T) {
 	)
 	if n := real.At("n1"); n.State() != localcluster.Running {
 		t.Errorf("n1 is %s", n.State())
+	}
+}
+
+func TestMoveWarnsNearTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	nodes := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 2, Flags: []string{"--max-memory", "1mb"}})
+	var warnings atomic.Int32
+	c := open(t, console.Options{Local: nodes.Cluster, Progress: func(line string) {
+		if strings.Contains(line, "--max-memory") {
+			warnings.Add(1)
+		}
+	}})
+	run(t, c, step{"setrange b 600000 x", "600001"}, step{"move 0-9 2", "10 slots"})
+	if warnings.Load() != 0 {
+		t.Error("a warning for a move that fits")
+	}
+	run(t, c, step{"move 10-8191 2", "slots"})
+	if warnings.Load() != 1 {
+		t.Errorf("%d warnings for a move that does not fit, want 1", warnings.Load())
 	}
 }
 
