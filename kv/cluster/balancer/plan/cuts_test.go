@@ -47,3 +47,34 @@ func TestLeaderReachesItsReplicas(t *testing.T) {
 		t.Errorf("the plan is %v, want a transfer to %s", got, c)
 	}
 }
+
+// The last step of spreading replicas removes the leader's. The new node leads least, but its name may not resolve everywhere yet.
+func TestSuccessorIsReachable(t *testing.T) {
+	s := rested(t, 3, Options{Groups: 3}, nil)
+	maps.Copy(s.leaders, map[uint32]string{1: "n1", 2: "n2", 3: "n3"})
+	added, spare := s.join(), s.join()
+	unreachable := Node{UnreachableFrom: []string{"n2"}}
+	successor := func() string {
+		in := s.input()
+		g := in.Map.Group(1)
+		g.Replicas = append(g.Replicas, shard.Replica{Node: added, ID: added + ".99", Voter: true})
+		in.Map.Group(2).On("n3").Node, in.Map.Group(3).On("n2").Node = spare, spare // n1 now has the most replicas
+		for _, a := range Plan(in) {
+			if a.Kind == TransferLeader && a.Group == 1 {
+				return a.Node
+			}
+		}
+		return ""
+	}
+	if got := successor(); got != added {
+		t.Fatalf("with working links the successor is %q, want %s", got, added)
+	}
+	s.nodes[added] = unreachable
+	if got := successor(); got != "n2" && got != "n3" {
+		t.Errorf("n2 cannot dial %s, and the successor is %q", added, got)
+	}
+	s.nodes["n2"], s.nodes["n3"] = Node{UnreachableFrom: []string{"n3"}}, unreachable
+	if successor() == "" {
+		t.Error("the group keeps its extra replica, because no voter is reachable from all nodes")
+	}
+}

@@ -233,6 +233,9 @@ func (p *planner) fitter(one, other int) bool {
 	if a.mayLead() != b.mayLead() {
 		return a.mayLead()
 	}
+	if p.mayBalanceTo(a) != p.mayBalanceTo(b) {
+		return p.mayBalanceTo(a)
+	}
 	return float64(len(a.leads))/a.weight < float64(len(b.leads))/b.weight
 }
 
