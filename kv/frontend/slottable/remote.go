@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,8 +42,8 @@ type senderState struct {
 	id         uint64 // random: generations of different processes are not comparable
 	generation atomic.Uint64
 	// hint is the leader that the last redirect named. The controller may report it late, or be down.
-	hint  atomic.Pointer[reports.Leading]
-	pings sharedPings
+	hint     atomic.Pointer[reports.Leading]
+	monitors sharedMonitors
 }
 
 // Remote returns the client that forwards requests to a group's leader. The group may also have a replica here.
@@ -122,11 +121,10 @@ func (c remoteClient) send(ctx context.Context, node string, method uint8, reque
 	if peer == "" || peer == cluster.Peer {
 		return nil, routing.ErrUndelivered
 	}
-	var watching sync.WaitGroup
-	defer watching.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watching.Go(func() { cancel(c.monitor(ctx, node, peer)) })
+	detect := func(ctx context.Context, onMiss func()) error { return c.monitor(ctx, node, peer, onMiss) }
+	defer c.state().monitors.join(peer, cancel, detect)()
 	answer, begun, err := cluster.Transport.CallDedicated(ctx, peer, method, request)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -145,9 +143,9 @@ func (c remoteClient) send(ctx context.Context, node string, method uint8, reque
 	return nil, kv.Uncertain(err)
 }
 
-// monitor is the failure detector of a pending request. It returns an error when the node hangs or is partitioned away,
+// monitor is the failure detector of pending requests. It returns an error when the node hangs or is partitioned away,
 // and nil when ctx ends.
-func (c remoteClient) monitor(ctx context.Context, node, peer string) error {
+func (c remoteClient) monitor(ctx context.Context, node, peer string, onMiss func()) error {
 	ticker := time.NewTicker(leaderCheckInterval)
 	defer ticker.Stop()
 	for checks, missed := 1, 0; ; checks++ {
@@ -160,10 +158,11 @@ func (c remoteClient) monitor(ctx context.Context, node, peer string) error {
 		if leads && missed == 0 && checks%checksPerPing != 0 {
 			continue
 		}
-		if c.state().pings.answered(ctx, peer, c.ping) {
+		if _, err := c.routes.Cluster.Hello(ctx, peer); err == nil {
 			missed = 0
 			continue
 		}
+		onMiss()
 		switch missed++; {
 		case missed > 1 && !leads:
 			return errNoResponse
@@ -171,9 +170,4 @@ func (c remoteClient) monitor(ctx context.Context, node, peer string) error {
 			return routing.ErrLeaderUnresponsive
 		}
 	}
-}
-
-func (c remoteClient) ping(ctx context.Context, peer string) bool {
-	_, err := c.routes.Cluster.Hello(ctx, peer)
-	return err == nil
 }
