@@ -16,12 +16,13 @@ import (
 // The RPCs that a group serves itself, besides those of package forward; kv/cluster/calls has all others. The numbers
 // are part of the protocol. Each payload begins with the group's ID, 4 bytes.
 const (
-	CallReadIndex uint8 = 3  // applied 8 bytes -> index 8 bytes
-	CallSnapshot  uint8 = 6  // take a snapshot
-	CallMembers   uint8 = 9  // -> JSON list of its members' replica ids
-	CallReadNow   uint8 = 26 // applied 8 bytes -> index, the group's time in ms, 8 bytes each
-	CallTurn      uint8 = 16 // Turn 1 byte, replica id -> id of the replica whose turn it is to write a snapshot
-	CallFitness   uint8 = 74 // JSON fitnessQuestion -> JSON fitnessAnswer
+	CallReadIndex  uint8 = 3  // applied 8 bytes -> index 8 bytes
+	CallSnapshot   uint8 = 6  // take a snapshot
+	CallMembers    uint8 = 9  // -> JSON list of its members' replica ids
+	CallReadNow    uint8 = 26 // applied 8 bytes -> index, the group's time in ms, 8 bytes each
+	CallTurn       uint8 = 16 // Turn 1 byte, replica id -> id of the replica whose turn it is to write a snapshot
+	CallFitness    uint8 = 74 // JSON fitnessQuestion -> JSON fitnessAnswer
+	CallReadInTerm uint8 = 75 // applied, the sender's term, 8 bytes each, its replica id -> as CallReadNow
 )
 
 // ServeCall handles one of these RPCs. replica returns this node's replica of a group, or nil.
@@ -34,14 +35,8 @@ func ServeCall(ctx context.Context, replica func(group uint32) *Group, method ui
 		return nil, kv.ErrNoLeader
 	}
 	switch method {
-	case CallReadIndex:
-		return g.serveReadIndex(ctx, payload)
-	case CallReadNow:
-		index, err := g.serveReadIndex(ctx, payload)
-		if err != nil {
-			return nil, err
-		}
-		return binary.BigEndian.AppendUint64(index, uint64(g.now().UnixMilli())), nil
+	case CallReadIndex, CallReadNow, CallReadInTerm:
+		return g.serveReadIndex(ctx, method, payload)
 	case CallSnapshot:
 		return nil, g.Snapshot()
 	case CallFitness:

@@ -39,6 +39,7 @@ func testServeCall(t *testing.T) {
 	}{
 		{3, "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00", index, nil},
 		{3, "\x00\x00\x00\x01\x00", "refused", nil},
+		{75, "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00", "refused", nil},
 		{6, "\x00\x00\x00\x01", "", nil},
 		{9, "\x00\x00\x00\x01", `["n1.1"]`, nil},
 		{16, "\x00\x00\x00\x01\x01writer", "writer", nil},
@@ -54,7 +55,7 @@ func testServeCall(t *testing.T) {
 	}
 }
 
-// A follower calls the current leader, in the wire format of earlier releases.
+// A follower calls the current leader. The wire format must not change.
 func TestFollowerAsks(t *testing.T) { synctest.Test(t, testFollowerAsks) }
 
 func testFollowerAsks(t *testing.T) {
@@ -79,7 +80,7 @@ func testFollowerAsks(t *testing.T) {
 	if err := g.ReadIndex(t.Context(), Linearizable); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := <-asked, `26 "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00"`; got != want {
+	if got, want := <-asked, `75 "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00dn1.1"`; got != want {
 		t.Errorf("for a read it asks %s, want %s", got, want)
 	}
 	if turn, err := g.askTurn(t.Context(), TurnTaken); turn != "another" || err != nil {

@@ -12,7 +12,7 @@ import (
 
 // Raft's commit index counts the leader's copy before it is on disk.
 func TestOneCommitIndex(t *testing.T) {
-	if callers := callersOf(t, "CommitIndex"); !slices.Equal(callers, []string{"commitIndex", "confirmLeader"}) {
+	if callers := callersOf(t, "CommitIndex"); !slices.Equal(callers, []string{"commitIndex"}) {
 		t.Errorf("raft's CommitIndex is used by %v: call commitIndex instead", callers)
 	}
 }

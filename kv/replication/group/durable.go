@@ -28,8 +28,8 @@ import (
 // If the leader crashes meanwhile it has promised nothing: the entry is one that
 // some followers have and that may or may not survive, as any other in flight.
 
-// commitIndex returns up to which index the log is on a quorum of disks. Everything that acts on a commit calls it. Only
-// confirmLeader uses raft's own index, as a bound to wait for (TestOneCommitIndex).
+// commitIndex returns up to which index the log is on a quorum of disks. Everything that acts on a commit calls it
+// (TestOneCommitIndex).
 func (g *Group) commitIndex() uint64 {
 	r := g.running.Load()
 	if r == nil {

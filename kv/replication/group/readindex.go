@@ -20,7 +20,8 @@ import (
 //   - A read uses a round that began after the read did (readrounds.go).
 //   - A round succeeds only if a quorum has answered, in the leader's term, messages that were sent after the round began
 //     (acks.go). So no later leader existed when it began.
-//   - The state is read only after the commit index of that moment is applied.
+//   - The state is read only after the commit index of that moment is applied. No replica applies an entry above
+//     the leader's commitIndex, so a read need not wait for an entry that the leader is still syncing (durable.go).
 
 // ReadMode says what a read may rely on.
 type ReadMode uint8
@@ -87,7 +88,7 @@ func (g *Group) confirmLeader(ctx context.Context) kv.ReplyError {
 		return g.whyNotServing()
 	}
 	// If this replica is still the leader, every acknowledged write is at or below this index.
-	commit := g.raft.CommitIndex()
+	commit := g.commitIndex()
 	if err := g.expireForRead(ctx); err != "" {
 		return err
 	}

@@ -79,16 +79,21 @@ func TestReadWaitsForTheNextRound(t *testing.T) {
 	})
 }
 
+// failRounds hides the followers' answers from a leader's rounds. Raft still gets them, and leads on.
+func failRounds(leader *Group) {
+	leader.config.Transport.OnAck(func(raft.ServerID, uint64, time.Time, uint64) {})
+	time.Sleep(time.Millisecond)
+}
+
 func TestReadNeedsNewAnswersOfAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startReplicaSet(t, 3)
+		s := startReplicaSet(t, 5)
 		leader, followers := s.elect()
 		readers := []*Group{leader, s.running[followers[0]]}
 		for _, g := range readers {
 			s.must(g.ReadIndex(t.Context(), Linearizable))
 		}
-		leader.config.Transport.OnAck(func(raft.ServerID, uint64, time.Time, uint64) {}) // raft still gets the answers, and leads on
-		time.Sleep(time.Millisecond)
+		failRounds(leader)
 		for _, g := range readers {
 			if err := g.ReadIndex(t.Context(), Linearizable); err == nil {
 				t.Errorf("%s reads, although no answer has confirmed the leader %s", g.Replica(), leader.Replica())
@@ -109,14 +114,49 @@ func TestReadWaitsUntilItsIndexIsApplied(t *testing.T) {
 				t.Errorf("mode %d on a follower that lacks a write: %v", mode, err)
 			}
 		}
+	})
+}
 
-		s.disks[leader.Replica()].delay.Store(int64(100 * time.Millisecond)) // the leader applies only entries that it has stored
+// One follower has applied a write, and may have shown it, before the leader and the other follower have.
+func TestReadWaitsForTheLeadersStateMachine(t *testing.T) {
+	withThreeVoters(t, func(s *replicaSet, leader, behind, ahead *Group) {
+		s.loseEntries(behind.Replica())
+		resume := make(chan struct{})
+		defer close(resume)
+		leader.state.advanced = func() { <-resume }
+		leader.raft.Apply(fsm.AppendHeader(nil, fsm.Barrier, 0), 0) // the state machine stops after it
+		time.Sleep(10 * time.Millisecond)
 		leader.Propose(setProposal("a", "1"))
 		time.Sleep(10 * time.Millisecond)
-		commit, before := leader.raft.CommitIndex(), leader.fsm.Applied()
-		s.must(leader.ReadIndex(t.Context(), Linearizable))
-		if after := leader.fsm.Applied(); before >= commit || after < commit {
-			t.Errorf("the leader has applied %d before the read and %d after it, want it to reach %d meanwhile", before, after, commit)
+		leader.TellCommit()
+		time.Sleep(10 * time.Millisecond)
+		if ahead.fsm.LastEffect() <= leader.fsm.Applied() {
+			s.t.Fatal("the follower is not ahead of the leader")
 		}
+		for _, g := range []*Group{behind, leader} {
+			if g.ReadIndex(s.t.Context(), Linearizable) == nil {
+				s.t.Errorf("%s reads without a write that %s has applied", g.Replica(), ahead.Replica())
+			}
+		}
+	})
+}
+
+func TestReadDoesNotWaitForTheLeadersDisk(t *testing.T) {
+	withThreeVoters(t, func(s *replicaSet, leader, follower, other *Group) {
+		s.disks[leader.Replica()].delay.Store(int64(200 * time.Millisecond))
+		write := setProposal("a", "1")
+		leader.Propose(write)
+		time.Sleep(10 * time.Millisecond)
+		leader.TellCommit()
+		time.Sleep(10 * time.Millisecond)
+		unsynced := leader.raft.CommitIndex()
+		for _, g := range []*Group{leader, follower, other} {
+			s.must(g.ReadIndex(s.t.Context(), Linearizable))
+			if synced := leader.log.Durable(); max(synced, g.fsm.Applied()) >= unsynced {
+				s.t.Errorf("%s reads entry %d after the leader has synced %d, want both below %d", g.Replica(), g.fsm.Applied(), synced, unsynced)
+			}
+		}
+		write.Wait()
+		s.slowDisks(0)
 	})
 }

@@ -113,10 +113,13 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 }
 
 // activity is what clients do with a group, as far as a replica sees it.
-type activity struct{ effect, reads uint64 }
+type activity struct {
+	effect, reads uint64
+	asked         int64 // a follower's read may need no round of the leader
+}
 
 func (g *Group) activity() activity {
-	return activity{g.fsm.LastEffect(), g.leaderReads.count() + g.followerReads.count()}
+	return activity{g.fsm.LastEffect(), g.leaderReads.count() + g.followerReads.count(), g.asked.Load()}
 }
 
 // snapshotDue tells whether a snapshot should be taken, the replica having been idle for so long.

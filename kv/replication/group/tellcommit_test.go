@@ -94,7 +94,7 @@ func TestFollowersReadsAddAnEntryOnlyIfNoOtherFollows(t *testing.T) {
 		s.must(err)
 		g := s.running[followers[0]]
 		ask := func() { // as a follower that has not yet applied the last write
-			_, err := AskReadIndex(t.Context(), g.config.Transport.Node(), string(g.LeaderPeer()), 1, 0)
+			_, err := g.askIndex(t.Context(), CallReadIndex, readRequest{})
 			s.must(err)
 			synctest.Wait()
 		}

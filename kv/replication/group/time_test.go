@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,10 +23,11 @@ func TestFollowerGoesByTheGroupsTime(t *testing.T) {
 func testFollowerGoesByTheGroupsTime(t *testing.T) {
 	alone := openAlone(t)
 	defer alone.Close()
-	older := false
+	var unknown, asked []uint8
 	leader := listenTransport(t, "n2", func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
-		if older && method == CallReadNow {
-			return nil, errors.New("call 26 is not known by this version")
+		asked = append(asked, method)
+		if slices.Contains(unknown, method) {
+			return nil, errors.New("the call is not known by this version")
 		}
 		answer, err := ServeCall(ctx, func(uint32) *Group { return alone }, method, payload)
 		if err == nil {
@@ -45,9 +47,18 @@ func testFollowerGoesByTheGroupsTime(t *testing.T) {
 		}
 		return g
 	}
-	if ahead := time.Until(open().Now()); ahead.Abs() > cluster.Patience {
-		t.Errorf("a clock that is an hour ahead makes the group's time be ahead by %v", ahead)
+	for _, release := range []struct{ unknown, want []uint8 }{
+		{nil, []uint8{75, 75}},
+		{[]uint8{75}, []uint8{75, 26, 26}},
+		{[]uint8{75, 26}, []uint8{75, 26, 3, 3}},
+	} {
+		unknown, asked = release.unknown, nil
+		g := open()
+		if ahead := time.Until(g.Now()); ahead.Abs() > cluster.Patience && !slices.Contains(unknown, CallReadNow) {
+			t.Errorf("a clock that is an hour ahead makes the group's time be ahead by %v", ahead)
+		}
+		if err := g.ReadIndex(t.Context(), Linearizable); err != nil || !slices.Equal(asked, release.want) {
+			t.Errorf("two reads make the calls %v, want %v; error: %v", asked, release.want, err)
+		}
 	}
-	older = true
-	open()
 }
