@@ -193,7 +193,11 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 		deliver = func(try func() kv.Reply) kv.Reply { return try() }
 	}
 	if !writes {
-		r = deliver(func() kv.Reply { return c.server.txns.ReadAcross(keys, c.jobOf(t, false)) })
+		read := c.server.txns.ReadAcross
+		if t.readsOnlyValues() {
+			read = c.server.txns.ReadValuesAcross
+		}
+		r = deliver(func() kv.Reply { return read(keys, c.jobOf(t, false)) })
 	}
 	if r.Kind == kv.Error && kv.ReplyError(r.Str) == txn.ErrTooManyConflicts {
 		if r = c.fenceEarlierWrites(keys); r.Kind != kv.Error {
@@ -207,6 +211,11 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 		c.server.RecordReply(c.groupOf(keys[0]), writes, &r, start)
 	}
 	return r
+}
+
+// readsOnlyValues reports whether the transaction qualifies for txn.Runner.ReadValuesAcross.
+func (t *transaction) readsOnlyValues() bool {
+	return len(t.watches) == 0 && len(t.queue) == 1 && (t.queue[0].Spec.Name == "mget" || t.queue[0].Spec.Name == "exists")
 }
 
 // errGroupUnavailable is the client's error after untilDelivered has given up.

@@ -339,7 +339,7 @@ func (t *transaction) runJobs(jobs []*coordinatedJob) (x *Workspace, n int, err 
 	for i, j := range jobs {
 		keys, batch[i] = append(keys, j.declared...), &j.job
 	}
-	x = t.newGroupsWorkspace(t.controller, keys, t)
+	x = t.newGroupsWorkspace(t.controller, keys, t, false)
 	if !t.lockedAt.IsZero() {
 		left := maxLockTime - time.Since(t.lockedAt)
 		if t.locksAll {

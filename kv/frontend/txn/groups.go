@@ -72,6 +72,7 @@ type groupSet struct {
 	synced   map[uint32]error        // groups of which a read index was requested, with its failure
 	local    map[uint32]*group.Group // the replica that has answered last; nil if that was another node
 	trees    map[store.CollectionID]*readEntry
+	stale    bool // local replicas are copied without a read index: see ReadValuesAcross
 
 	// shardMap places all keys of the workspace, even if a newer map arrives. used are the slots that it was asked for.
 	shardMap *shard.Map
@@ -89,13 +90,13 @@ type groupSet struct {
 }
 
 // newGroupsWorkspace returns a workspace over all groups, after a read index of those that it is known to need. It is
-// read-only if t is nil. The caller must close it.
-func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, t *transaction) *Workspace {
+// read-only if t is nil. For stale see groupSet. The caller must close it.
+func (r *Runner) newGroupsWorkspace(controller *group.Group, keys [][]byte, t *transaction, stale bool) *Workspace {
 	p := newWorkspace(controller, shard.Several, r.MaxValue)
 	p.maxSize, p.limit, p.ctx.MaxValue = r.CommandLimit(), r.Limits(), r.MaxValue
 	p.readOnly, p.ctx.Tentative = t == nil, t != nil
 	s := &groupSet{
-		ctx: r.ctx, cluster: r.Cluster, shardMap: controller.State().Map(), tx: t,
+		ctx: r.ctx, cluster: r.Cluster, shardMap: controller.State().Map(), tx: t, stale: stale,
 		synced: make(map[uint32]error), local: make(map[uint32]*group.Group), clocks: make(map[uint32]groupClock),
 	}
 	p.groups = s
@@ -183,7 +184,8 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 		if failure != nil {
 			return nil, failure
 		}
-		request.ReadIndex, request.remote = request.ReadIndex || !asked, s.isRemote(id)
+		skip := asked || s.stale && s.cluster.LocalReplica(id) != nil
+		request.ReadIndex, request.remote = request.ReadIndex || !skip, s.isRemote(id)
 	}
 	responses = s.readAll(requests)
 	for _, id := range slices.Sorted(maps.Keys(requests)) {
@@ -291,7 +293,7 @@ func (p *Workspace) requestCopies(left map[uint32][]*readEntry, longest int) err
 }
 
 // copyLocally copies a key without a request, which would cost more than the copy. It reports whether a local replica
-// that has had its read index serves the key.
+// that has answered before serves the key.
 func (s *groupSet) copyLocally(c *readEntry, longest int) (k keyCopy, served bool) {
 	g, slot := s.local[c.group], shard.Slot(c.key)
 	if _, hasClock := s.clocks[c.group]; g == nil || !hasClock {
@@ -393,7 +395,18 @@ const maxReadAcrossTries = 2
 // ReadAcross runs a read-only job on keys of any groups. It takes no locks, writes no log entry and does not need the
 // coordinator. keys are those that it is known to use. If they keep changing the reply is ErrTooManyConflicts, and
 // routing.ErrUndelivered if a retry may help.
-func (r *Runner) ReadAcross(keys [][]byte, run Job) kv.Reply {
+func (r *Runner) ReadAcross(keys [][]byte, run Job) kv.Reply { return r.readAcross(keys, run, false) }
+
+// ReadValuesAcross is ReadAcross with one read index instead of two, for a job whose reply depends only on the values of its
+// keys: not on the time, and on no keyspace query. confirm alone proves such a reply, however old the copies were.
+func (r *Runner) ReadValuesAcross(keys [][]byte, run Job) kv.Reply {
+	return r.readAcross(keys, run, true)
+}
+
+// hasError reports whether a job or one of its commands has failed.
+func hasError(r kv.Reply) bool { return r.Kind == kv.Error || slices.ContainsFunc(r.Elems, hasError) }
+
+func (r *Runner) readAcross(keys [][]byte, run Job, stale bool) kv.Reply {
 	controller := r.Cluster.LocalReplica(shard.Controller)
 	if controller == nil {
 		return routing.ErrUndelivered.Reply()
@@ -401,11 +414,18 @@ func (r *Runner) ReadAcross(keys [][]byte, run Job) kv.Reply {
 	if controller.State().Map().Epoch < shard.CreationEpoch(string(controller.Replica())) { // it is new, unlike the coordinator's
 		return ErrTooManyConflicts.Reply()
 	}
-	for range maxReadAcrossTries {
-		x := r.newGroupsWorkspace(controller, keys, nil)
+	tries := maxReadAcrossTries
+	if stale {
+		tries++ // the first may only bring the replicas up to date
+	}
+	for range tries {
+		x := r.newGroupsWorkspace(controller, keys, nil, stale)
 		j := &job{runs: []Job{run}}
 		var err error
 		timing.RunLong(r.Hurry, func() { _, err = x.runAll([]*job{j}) })
+		if stale && (err != nil || hasError(j.replies[0])) { // the cause may be an old value that has not entered the read set
+			stale, err = false, errConflict
+		}
 		if err == nil {
 			err = x.confirm()
 		}
