@@ -27,6 +27,7 @@ func TestRoundTrips(t *testing.T) {
 				s.spreadLeaders()
 				s.fault(fmt.Sprint("delay ", roundTrip/2))
 				c := s.dial(s.list[0])
+				c.want("DEL b", ":0") // opens the connection for forwarded writes
 				for _, x := range []struct {
 					command, reply string
 					trips          map[int]int // by copies
@@ -74,5 +75,20 @@ func TestReadsAcrossGroupsAtALaggingNode(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		reader.want("EXISTS a c", ":0")
+		testNoHalfTransactions(writer, reader)
 	})
+}
+
+// The reader's node leads the group of c, and so applies each transaction there at another time than in the group of a.
+func testNoHalfTransactions(writer, reader client) {
+	writer.want("MSET a 0 c 0", "+OK")
+	for i := 1; i <= 30; i++ {
+		written := make(chan string, 1)
+		go func() { written <- writer.do(fmt.Sprintf("MSET a %d c %[1]d", i%10)) }()
+		time.Sleep(time.Duration(i) * 7 * time.Millisecond)
+		values, reply := words(reader.do("MGET a c")), <-written
+		if reply != "+OK" || len(values) != 5 || values[2] != values[4] {
+			reader.t.Fatalf("MGET returns %v during an MSET that returns %s", values, reply)
+		}
+	}
 }

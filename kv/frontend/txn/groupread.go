@@ -163,10 +163,13 @@ func (s *groupSet) read(id uint32, request *readRequest) *readResponse {
 	return response
 }
 
+// isReadable reports whether a replica can expect to reach a read index soon.
+func isReadable(g *group.Group) bool { return g.Leader() != "" && g.Replayed() }
+
 // readsLocally reports whether the local replica is to serve a request. The coordinator does not wait for one that lags,
 // because all transactions would wait with it. It takes the read index here, and otherwise turns to the leader.
 func (s *groupSet) readsLocally(g *group.Group, request *readRequest) bool {
-	if request.remote || g.Leader() == "" || !g.Replayed() {
+	if request.remote || !isReadable(g) {
 		return false
 	}
 	if s.tx != nil && request.ReadIndex {

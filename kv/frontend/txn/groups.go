@@ -72,7 +72,7 @@ type groupSet struct {
 	synced   map[uint32]error        // groups of which a read index was requested, with its failure
 	local    map[uint32]*group.Group // the replica that has answered last; nil if that was another node
 	trees    map[store.CollectionID]*readEntry
-	stale    bool // local replicas are copied without a read index: see ReadValuesAcross
+	stale    bool // keys are copied without a read index: see ReadValuesAcross
 
 	// shardMap places all keys of the workspace, even if a newer map arrives. used are the slots that it was asked for.
 	shardMap *shard.Map
@@ -184,8 +184,7 @@ func (p *Workspace) readGroups(requests map[uint32]*readRequest) (responses map[
 		if failure != nil {
 			return nil, failure
 		}
-		skip := asked || s.stale && s.cluster.LocalReplica(id) != nil
-		request.ReadIndex, request.remote = request.ReadIndex || !skip, s.isRemote(id)
+		request.ReadIndex, request.remote = request.ReadIndex || !asked && !s.stale, s.isRemote(id)
 	}
 	responses = s.readAll(requests)
 	for _, id := range slices.Sorted(maps.Keys(requests)) {
@@ -400,7 +399,12 @@ func (r *Runner) ReadAcross(keys [][]byte, run Job) kv.Reply { return r.readAcro
 // ReadValuesAcross is ReadAcross with one read index instead of two, for a job whose reply depends only on the values of its
 // keys: not on the time, and on no keyspace query. confirm alone proves such a reply, however old the copies were.
 func (r *Runner) ReadValuesAcross(keys [][]byte, run Job) kv.Reply {
-	return r.readAcross(keys, run, true)
+	// With a remote group, the additional try would repeat its calls and their timeouts.
+	remote := slices.ContainsFunc(keys, func(key []byte) bool {
+		g := r.Cluster.LocalReplica(r.Cluster.Owner(shard.Slot(key)))
+		return g == nil || !isReadable(g)
+	})
+	return r.readAcross(keys, run, !remote)
 }
 
 // hasError reports whether a job or one of its commands has failed.
