@@ -18,7 +18,8 @@ import (
 // etcd is three members, each a process of this program (see member.go).
 type etcd struct {
 	members
-	client []string // URLs by member
+	client    []string // URLs by member
+	announced []string // addresses at which the members reach each other; may change before the first start
 }
 
 func newEtcd(dir string, p *ports) (*etcd, error) {
@@ -27,14 +28,19 @@ func newEtcd(dir string, p *ports) (*etcd, error) {
 		return nil, err
 	}
 	e := &etcd{members: members{dir: dir, command: memberCommand}}
-	var all []string
 	for i := range nodes {
 		e.client = append(e.client, "http://"+localAddr(base+i))
-		all = append(all, memberName(i)+"=http://"+localAddr(base+nodes+i))
+		e.announced = append(e.announced, localAddr(base+nodes+i))
 	}
 	e.args = func(node int) []string {
-		_, peer, _ := strings.Cut(all[node], "=")
-		return []string{"-client", e.client[node], "-peer", peer, "-cluster", strings.Join(all, ",")}
+		var all []string
+		for i, addr := range e.announced {
+			all = append(all, memberName(i)+"=http://"+addr)
+		}
+		return []string{
+			"-client", e.client[node], "-peer", "http://" + localAddr(base+nodes+node),
+			"-announce", "http://" + e.announced[node], "-cluster", strings.Join(all, ","),
+		}
 	}
 	return e, nil
 }

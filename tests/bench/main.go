@@ -24,6 +24,7 @@ var modes = map[string]func(ctx context.Context, args []string, out io.Writer) e
 	"table":       table,
 	"pairs":       pairs,
 	"standalone":  standalone,
+	"latency":     latency,
 	"memory":      memory,
 	"growth":      growth,
 	"collections": collections,
@@ -66,7 +67,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	mode, ok := modes[args[0]]
 	if !ok {
-		return fmt.Errorf("there is no mode %q: there are table, pairs, standalone, memory, growth, collections, large, "+
+		return fmt.Errorf("there is no mode %q: there are table, pairs, standalone, latency, memory, growth, collections, large, "+
 			"waiters, restart, snapshot, failover, jobs, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
 	}
 	if !strings.HasSuffix(args[0], "-member") && args[0] != "greedy" {

@@ -22,6 +22,7 @@ func runMember(ctx context.Context, args []string) error {
 	flags.StringVar(&c.Dir, "data", "", "its data folder")
 	client := flags.String("client", "", "URL for clients")
 	peer := flags.String("peer", "", "URL for members")
+	announce := flags.String("announce", "", "URL at which members reach -peer")
 	flags.StringVar(&c.InitialCluster, "cluster", "", "NAME=URL of all members")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -34,8 +35,12 @@ func runMember(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	announcedURL, err := url.Parse(*announce)
+	if err != nil {
+		return err
+	}
 	c.ListenClientUrls, c.AdvertiseClientUrls = []url.URL{*clientURL}, []url.URL{*clientURL}
-	c.ListenPeerUrls, c.AdvertisePeerUrls = []url.URL{*peerURL}, []url.URL{*peerURL}
+	c.ListenPeerUrls, c.AdvertisePeerUrls = []url.URL{*peerURL}, []url.URL{*announcedURL}
 	c.QuotaBackendBytes = 32 << 30
 	c.LogLevel = "error"
 	server, err := embed.StartEtcd(c)

@@ -85,6 +85,21 @@ func TestOverviewUpdatesThePage(t *testing.T) {
 	}
 }
 
+func TestOverviewShowsRanges(t *testing.T) {
+	v := measured()
+	for _, m := range measured().Measurements {
+		m.Run, m.Rate, m.P99 = 1, 3*m.Rate, 3*m.P99
+		v.Measurements = append(v.Measurements, m)
+	}
+	var table strings.Builder
+	v.writeTable(&table)
+	for _, want := range []string{"| SET/s, 64 clients | 100k (50k..150k) |", "| 1.00, 4.00 (2.00..6.00), 3.00 |"} {
+		if !strings.Contains(table.String(), want) {
+			t.Errorf("the table lacks %q:\n%s", want, &table)
+		}
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	for _, c := range []struct {
 		ahead, pairs int

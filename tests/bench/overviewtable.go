@@ -69,13 +69,14 @@ func (v *overview) writeTable(out io.Writer) {
 				return "-"
 			}
 			if p.Due == 0 {
-				return count(v.rate(system, p))
+				return v.runs(system, p).spread(func(m measurement) float64 { return m.Rate }).text(count)
 			}
 			l, ok := v.late(system, p)
 			if !ok {
 				return "too slow"
 			}
-			return fmt.Sprintf("%s, %s, %s", ms(l.p50), ms(l.p99), ms(l.p999))
+			p99 := v.runs(system, p).latency(func(m measurement) time.Duration { return m.P99 })
+			return fmt.Sprintf("%s, %s, %s", ms(l.p50), p99, ms(l.p999))
 		})
 	}
 	for _, p := range []point{
@@ -88,7 +89,7 @@ func (v *overview) writeTable(out io.Writer) {
 			if len(c) == 0 {
 				return "-"
 			}
-			return count(c.spread(func(m measurement) float64 { return float64(m.ServerCPU) / 1e3 }).median)
+			return c.spread(func(m measurement) float64 { return float64(m.ServerCPU) / 1e3 }).text(count)
 		})
 	}
 	row("restart with "+count(float64(v.Load.Keys))+" keys, s", func(system string) string {
@@ -103,7 +104,7 @@ func (v *overview) writeTable(out io.Writer) {
 		if len(times) == 0 {
 			return "-"
 		}
-		return fmt.Sprintf("%.2f", spreadOf(times).median)
+		return spreadOf(times).text(func(s float64) string { return fmt.Sprintf("%.2f", s) })
 	})
 	row(fmt.Sprintf("memory a key with a value of %d bytes, bytes", v.Load.Value), func(system string) string {
 		for _, f := range v.Footprints {

@@ -40,8 +40,10 @@ func (c cell) spread(of func(measurement) float64) spread {
 }
 
 func (c cell) latency(of func(measurement) time.Duration) string {
-	return c.spread(func(m measurement) float64 { return float64(of(m)) }).text(func(f float64) string { return ms(time.Duration(f)) })
+	return c.spread(func(m measurement) float64 { return float64(of(m)) }).text(msOf)
 }
+
+func msOf(ns float64) string { return ms(time.Duration(ns)) }
 
 // ratios divides each run by the other cell's measurement of the same run.
 func (c cell) ratios(other cell) []float64 {

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	goredis "github.com/redis/go-redis/v9"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"raftkv/kv/verify/loadgen"
+	"raftkv/shard"
+)
+
+// This file has the clusters and the requests of latency.go.
+
+// timedRequest makes one request. It is safe for concurrent use.
+type timedRequest func(context.Context) error
+
+// since makes the request, and returns the ns from start to its reply.
+func (do timedRequest) since(ctx context.Context, start time.Time) (float64, error) {
+	ctx, cancel := context.WithTimeout(ctx, loadgen.Timeout)
+	defer cancel()
+	err := do(ctx)
+	return float64(time.Since(start)), err
+}
+
+type latencyRow struct {
+	title        string
+	raftkv, etcd timedRequest // nil: the system has no such request
+}
+
+// latencyClients has a client for each node. The first is that of etcd's leader, or of the leader of raftkv's groups 0 and 1.
+type latencyClients struct {
+	cluster *raftkvCluster
+	raftkv  []*goredis.Client
+	etcd    []*clientv3.Client
+	tags    [nodes]string // of the groups 1 to 3
+}
+
+func (c *latencyClients) close() {
+	for _, client := range c.raftkv {
+		client.Close()
+	}
+	for _, client := range c.etcd {
+		client.Close()
+	}
+}
+
+func (c *latencyClients) startRaftkv(ctx context.Context, l *lab, d *distance) error {
+	r, err := newRaftkv(raftkvWAL, filepath.Join(l.dir, raftkvWAL), l.binary, &l.ports, nodes, nodes, nil)
+	if err != nil {
+		return err
+	}
+	l.made, c.cluster = append(l.made, r), r
+	all, err := r.cluster.Nodes()
+	if err != nil {
+		return err
+	}
+	port, err := l.ports.take(nodes)
+	if err != nil {
+		return err
+	}
+	for i, n := range all {
+		proxy, err := d.proxy(ctx, &l.ports, n.Peer)
+		if err = errors.Join(err, r.cluster.SetFlagsOf(n.ID, []string{"--announce-peer=" + proxy})); err != nil {
+			return err
+		}
+		options := &goredis.Options{Addr: localAddr(port + i), PoolSize: 1000, MaxRetries: -1, ReadTimeout: loadgen.Timeout}
+		c.raftkv = append(c.raftkv, goredis.NewClient(options))
+	}
+	if err := errors.Join(r.cluster.Standalone(port), r.start(ctx), r.spread(ctx, nodes)); err != nil {
+		return err
+	}
+	m, err := r.shardMap(ctx)
+	if err != nil {
+		return err
+	}
+	for i := 0; slices.Contains(c.tags[:], ""); i++ {
+		tag := fmt.Sprintf("{%d}", i)
+		c.tags[m.Owner[shard.Slot([]byte(tag))]-1] = tag
+	}
+	return errors.Join(r.orderLeaders(ctx), r.balance(ctx, false))
+}
+
+func (c *latencyClients) startEtcd(ctx context.Context, l *lab, d *distance) error {
+	e, err := newEtcd(filepath.Join(l.dir, etcdName), &l.ports)
+	if err != nil {
+		return err
+	}
+	for i, peer := range e.announced {
+		e.announced[i], err = d.proxy(ctx, &l.ports, peer)
+		if err != nil {
+			return err
+		}
+	}
+	l.made = append(l.made, e)
+	if err := errors.Join(os.MkdirAll(e.dir, 0o755), e.start(ctx)); err != nil {
+		return err
+	}
+	if err := serving(ctx, e); err != nil {
+		return err
+	}
+	leader, err := e.leader(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range nodes {
+		client, err := etcdClient(e.client[(leader+i)%nodes])
+		if err != nil {
+			return err
+		}
+		c.etcd = append(c.etcd, client)
+	}
+	return nil
+}
+
+// checkLeaders fails if the first clients are no longer those of the leaders.
+func (c *latencyClients) checkLeaders(ctx context.Context) error {
+	status, err := c.cluster.status(ctx)
+	if err != nil {
+		return err
+	}
+	same := leads(ctx, c.etcd[0].Endpoints()[0])
+	for _, g := range status.Groups {
+		same = same && g.Leader == c.cluster.ids[max(g.ID, 1)-1]
+	}
+	if !same {
+		return errors.New("a leader has changed, so the table is wrong: measure again on an idle machine")
+	}
+	return nil
+}
+
+const rateLimiter = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], 3600) end return n"
+
+var latencyValue = strings.Repeat("v", 100)
+
+func (c *latencyClients) rows() []latencyRow {
+	const leader, follower = 0, 1
+	script := func(ctx context.Context, node int, key string) error {
+		return c.raftkv[node].Eval(ctx, rateLimiter, []string{c.tags[0] + key}).Err()
+	}
+	return []latencyRow{ // the writes create the keys of the reads
+		c.writeRow("`SET` at the leader", leader, 1),
+		c.writeRow("`SET` at a follower", follower, 1),
+		c.writeRow("ten pipelined `SET`s across groups", leader, 10),
+		c.readRow("`GET` at the leader", leader, 1),
+		c.readRow("`GET` at a follower", follower, 1),
+		c.readRow("`MGET` across three groups", leader, 3),
+		{"a script at a follower", func(ctx context.Context) error { return script(ctx, follower, fmt.Sprint("n", rand.Int())) }, nil},
+		{"a script on one key from all nodes", func(ctx context.Context) error { return script(ctx, rand.N(nodes), "hot") }, nil},
+		{"the same at the leader only", func(ctx context.Context) error { return script(ctx, leader, "hot") }, nil},
+	}
+}
+
+// keys returns n keys that take turns among the groups, beginning with group 1.
+func (c *latencyClients) keys(n int) (keys []string) {
+	for i := range n {
+		keys = append(keys, fmt.Sprint(c.tags[i%nodes], i))
+	}
+	return keys
+}
+
+func (c *latencyClients) writeRow(title string, node, n int) latencyRow {
+	keys := c.keys(n)
+	return latencyRow{title, func(ctx context.Context) error {
+		pipeline := c.raftkv[node].Pipeline()
+		for _, key := range keys {
+			pipeline.Set(ctx, key, latencyValue, 0)
+		}
+		_, err := pipeline.Exec(ctx)
+		return err
+	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpPut(key, latencyValue) })}
+}
+
+func (c *latencyClients) readRow(title string, node, n int) latencyRow {
+	keys := c.keys(n)
+	return latencyRow{title, func(ctx context.Context) error {
+		if n == 1 {
+			return c.raftkv[node].Get(ctx, keys[0]).Err()
+		}
+		return c.raftkv[node].MGet(ctx, keys...).Err()
+	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpGet(key) })}
+}
+
+// etcdRequest has an operation for each key. Several are one transaction.
+func (c *latencyClients) etcdRequest(node int, keys []string, opOf func(key string) clientv3.Op) timedRequest {
+	var ops []clientv3.Op
+	for _, key := range keys {
+		ops = append(ops, opOf(key))
+	}
+	op := ops[0]
+	if len(ops) > 1 {
+		op = clientv3.OpTxn(nil, ops, nil)
+	}
+	return func(ctx context.Context) error {
+		_, err := c.etcd[node].Do(ctx, op)
+		return err
+	}
+}
