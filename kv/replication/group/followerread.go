@@ -97,6 +97,7 @@ func (g *Group) serveReadIndex(ctx context.Context, call uint8, payload []byte) 
 
 // confirmRequest returns nil when the leader's state has every write that the reads of a request must see.
 func (g *Group) confirmRequest(ctx context.Context, r readRequest) error {
+	start := time.Now()
 	term := g.serving.Load()
 	if term == 0 {
 		return g.whyNotServing()
@@ -113,6 +114,9 @@ func (g *Group) confirmRequest(ctx context.Context, r readRequest) error {
 	}
 	if g.fsm.WaitApplied(ctx, commit) != nil { // another follower may have applied more than the leader
 		return kv.ErrNoQuorum
+	}
+	if observe := g.config.Observe.ReadRound; observe != nil {
+		observe(time.Since(start))
 	}
 	return nil
 }

@@ -153,7 +153,7 @@ func TestReadDoesNotWaitForTheLeadersDisk(t *testing.T) {
 		for _, g := range []*Group{leader, follower, other} {
 			s.must(g.ReadIndex(s.t.Context(), Linearizable))
 			if synced := leader.log.Durable(); max(synced, g.fsm.Applied()) >= unsynced {
-				s.t.Errorf("%s reads entry %d after the leader has synced %d, want both below %d", g.Replica(), g.fsm.Applied(), synced, unsynced)
+				s.t.Errorf("%s reads at %d, the leader has synced %d; want both below %d", g.Replica(), g.fsm.Applied(), synced, unsynced)
 			}
 		}
 		write.Wait()
