@@ -41,13 +41,6 @@ const (
 	ErrCrossSlot   ReplyError = "CROSSSLOT Keys in request don't hash to the same slot"
 )
 
-// ErrQuorumDiskFull is the ErrDiskFull of a leader that has room itself. errors.Is matches it with ErrDiskFull.
-// Its code is OOM because earlier releases take an unknown ERR for the result of an executed command, not for a refusal.
-const ErrQuorumDiskFull ReplyError = "OOM a follower's disk is nearly full, and this group needs it; writes are refused until space returns"
-
-// Is implements errors.Is.
-func (e ReplyError) Is(target error) bool { return e == ErrQuorumDiskFull && target == ErrDiskFull }
-
 // ErrUncertain: the entry was handed to raft and its fate is not known.
 const ErrUncertain ReplyError = "UNCERTAIN the outcome is unknown: the write may or may not take effect"
 

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -58,7 +57,7 @@ func TestDiskFull(t *testing.T) {
 			d.set("free 40000000") // below the mark, and enough for what raft must write
 			c.Eventually("a refusal", func() error {
 				reply, err := client.Must("SET", "x", "2")
-				if err != nil || !errors.Is(reply.Err(), kv.ErrDiskFull) {
+				if err != nil || string(reply.Str) != string(kv.ErrDiskFull) {
 					return fmt.Errorf("%s %v", reply.Str, err)
 				}
 				return nil

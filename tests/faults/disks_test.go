@@ -39,7 +39,7 @@ func TestFaultsOfDisks(t *testing.T) {
 		b.onEach("full", "")
 		b.Eventually("a refusal", func() error {
 			// Another key: x stays as it was.
-			if reply, err := client.Must("SET", "{x}full", "2"); err != nil || !errors.Is(reply.Err(), kv.ErrDiskFull) {
+			if reply, err := client.Must("SET", "{x}full", "2"); err != nil || string(reply.Str) != string(kv.ErrDiskFull) {
 				return fmt.Errorf("%s %v", reply.Str, err)
 			}
 			return nil

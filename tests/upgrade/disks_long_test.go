@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 
@@ -16,8 +15,7 @@ func fillDisks(t *testing.T, u *upgraded, from release) {
 	await := func(want string, command ...string) {
 		t.Helper()
 		cluster.Eventually(t, fmt.Sprint(command, " answers ", want), func() error {
-			reply, err := cluster.DoAt(u.nodes[0].Standalone, command...)
-			if err != nil || string(reply.Str) != want && !errors.Is(reply.Err(), kv.ReplyError(want)) {
+			if reply, err := cluster.DoAt(u.nodes[0].Standalone, command...); err != nil || string(reply.Str) != want {
 				return fmt.Errorf("%q, %v", reply.Str, err)
 			}
 			return nil

@@ -219,7 +219,7 @@ func (r *Runner) runBatch(g routing.Group, b *batch) kv.Reply {
 		}
 		x.Close()
 		large, isLarge := errors.AsType[tooLargeError](err)
-		noRoom := errors.Is(reply.Err(), kv.ErrDiskFull) || isError(&reply, kv.ErrOutOfMemory) || isError(&reply, limits.ErrNoRoom)
+		noRoom := isError(&reply, kv.ErrDiskFull) || isError(&reply, kv.ErrOutOfMemory) || isError(&reply, limits.ErrNoRoom)
 		switch {
 		case errors.Is(err, errNeedsReadIndex), isLarge && !index.taken:
 			indexFirst = true

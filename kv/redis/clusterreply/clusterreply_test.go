@@ -17,7 +17,6 @@ func TestClassify(t *testing.T) {
 		kv.ErrBusy:                   Unavailable,
 		tooManyClients:               TryAgain,
 		kv.ErrOutOfMemory:            NoSpace,
-		kv.ErrQuorumDiskFull:         NoSpace,
 		kv.ErrDiskFull:               NoSpace,
 		kv.Uncertain(errors.New("")): Uncertain,
 		kv.ErrCrossSlot:              CommandError,
@@ -26,15 +25,6 @@ func TestClassify(t *testing.T) {
 		if got := Classify(e); got != want || got.Retryable() != (want == Unavailable || want == TryAgain) {
 			t.Errorf("%q is %d, want %d", e, got, want)
 		}
-	}
-}
-
-// Clients of 1.0.0 do not know this text. Unless its code shows a refusal, they take it for the result of a write that they have
-// repeated, and report a definite failure although the first attempt was executed.
-func TestFullFollowerIsRecognizedByItsCode(t *testing.T) {
-	code := kv.ErrQuorumDiskFull.Code()
-	if Classify(kv.ReplyError(code+" unknown text")) != NoSpace {
-		t.Errorf("the code %s does not show a lack of space", code)
 	}
 }
 

@@ -147,9 +147,6 @@ func TestFullFollowerInTheQuorum(t *testing.T) {
 					s.disks[followers[0]].free.Store(free)
 					time.Sleep(2 * time.Second)
 					wantAccepted(t, free == 1<<30, leader, "SET", "k", "v")
-					if err := run(leader, "SET", "k", "v"); err != nil && !errors.Is(err, kv.ErrQuorumDiskFull) {
-						t.Errorf("a leader with room says: %v", err)
-					}
 					wantAccepted(t, true, leader, "DEL", "k")
 				}
 			})

@@ -30,9 +30,7 @@ func (g *Group) spaceRefusal(p *Proposal) kv.ReplyError {
 		return ""
 	case err == nil && g.awaitsFirstAnswers():
 		return kv.ErrNotReady
-	case err == nil:
-		return kv.ErrQuorumDiskFull
-	case errors.Is(err, raftlog.ErrFull):
+	case err == nil, errors.Is(err, raftlog.ErrFull):
 		return kv.ErrDiskFull
 	}
 	return kv.ErrClosing

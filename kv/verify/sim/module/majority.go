@@ -45,7 +45,7 @@ func fullMajority(a *activeFault) error {
 	}
 	refuses := func() error {
 		reply, _ := a.sendWithin(2*time.Second, roomy, []string{"SET", keys[0], "1"})
-		if !errors.Is(reply.Err(), kv.ErrDiskFull) {
+		if kv.ReplyError(reply.Str) != kv.ErrDiskFull {
 			return fmt.Errorf("SET at %s answers %q", roomy, reply.Str)
 		}
 		return nil
