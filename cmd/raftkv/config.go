@@ -205,6 +205,10 @@ func (c *configFile) fill(flags *pflag.FlagSet) error {
 	if err != nil {
 		return misuse{err}
 	}
+	// If the file has only one of bootstrap and join, a flag or variable for the other replaces it.
+	if (said["bootstrap"].value == "" || said["join"].value == "") && (c.overridden["bootstrap"] || c.overridden["join"]) {
+		c.overridden["bootstrap"], c.overridden["join"] = true, true
+	}
 	for _, name := range slices.Sorted(maps.Keys(said)) {
 		if err := c.set(flags, name, said[name]); err != nil {
 			return misuse{err}
@@ -230,8 +234,7 @@ func (c *configFile) set(flags *pflag.FlagSet, name string, s fileSetting) error
 		}
 		return fmt.Errorf("%s:%d: there is no setting %q; %s", c.path, s.line, name, hint)
 	}
-	// A node begins a cluster or joins one: what wins over the file decides that alone.
-	if c.overridden[name] || name == "join" && c.overridden["bootstrap"] || name == "bootstrap" && c.overridden["join"] {
+	if c.overridden[name] {
 		return nil
 	}
 	if err := flags.Set(name, s.value); err != nil {

@@ -187,7 +187,8 @@ func TestMisuse(t *testing.T) {
 		{"serve --data=x --bootstrap --replace-after=0", "--replace-after 0s: take 1s or more"},
 		{"status --watch --json", "cannot be combined with --all or --json"},
 		{"serve", "--data DIR"},
-		{"serve --data=x --bootstrap --join=a:1", "give one of them"},
+		{"serve --data=x --bootstrap --join-token=a", "give one of them"},
+		{"serve --data=x --bootstrap --join=a:1 --restore=b", "start without --restore"},
 	} {
 		want(t, exitMisuse, []string{test.says, "--help' for usage"}, strings.Fields(test.args)...)
 	}

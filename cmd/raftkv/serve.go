@@ -28,7 +28,7 @@ import (
 func newServe() *cobra.Command {
 	o := new(serveOptions)
 	cmd := &cobra.Command{
-		Use:   "serve --id ID --data DIR (--bootstrap | --join-token-file FILE | --join ADDR[,ADDR])",
+		Use:   "serve --id ID --data DIR [--bootstrap] [--join ADDR[,ADDR] | --join-token-file FILE]",
 		Short: "Run one node",
 		Long: `Run one node until it is told to stop (Ctrl-C, SIGTERM).
 
@@ -40,6 +40,10 @@ With a new data folder, a node needs one of these:
 The folder remembers the node's name, addresses and cluster. A restart needs --data, and the
 TLS files and the password if the cluster has them.
 
+With both --bootstrap and --join, all nodes can keep the same settings. The first node of the
+list begins a cluster only when all the others have answered that they have none. In every
+other case a new node joins or waits. List the peer addresses as the nodes announce them.
+
 A new cluster makes its groups once it has --initial-nodes nodes.
 
 --config names a YAML file with any of these flags, such as 'log-level: debug'. Variables and
@@ -48,7 +52,8 @@ the command line win. The node reads the file again when it changes, or at SIGHU
   raftkv serve --id n2 --data /srv/n2 --join 127.0.0.1:9001 \
       --redis 127.0.0.1:7002 --http 127.0.0.1:8002 --peer 127.0.0.1:9002
   raftkv serve --data /var/lib/raftkv     # again
-  RAFTKV_PASSWORD=... raftkv serve --id n1 --data /var/lib/raftkv --bootstrap --initial-nodes 3 \
+  RAFTKV_PASSWORD=... raftkv serve --id n1 --data /var/lib/raftkv \
+      --bootstrap --join 10.0.0.1:9001,10.0.0.2:9001,10.0.0.3:9001 \
       --redis 10.0.0.1:7001 --http 10.0.0.1:8001 --peer 10.0.0.1:9001 \
       --tls-cert certs/10.0.0.1.crt --tls-key certs/10.0.0.1.key --tls-ca certs/ca.crt`,
 		Args: noArgs,
@@ -202,12 +207,14 @@ func (o *serveOptions) add(f *pflag.FlagSet) {
 	f.StringVar(&c.AnnounceStandalone, "announce-standalone", "", "the same for --standalone-addr and Sentinel clients")
 	f.StringVar(&c.AnnounceSentinel, "announce-sentinel", "", "the same for --sentinel-addr")
 	f.StringVar(&c.AnnouncePeer, "announce-peer", "", "the same for --peer and other nodes")
-	f.BoolVar(&c.Bootstrap, "bootstrap", false, "begin a new cluster with this node")
+	f.BoolVar(&c.Bootstrap, "bootstrap", false,
+		"begin a new cluster with this node; with --join: only if it is the first of that list, and all others say that they have none")
 	f.StringVar(&o.first.path, "restore", "", "with --bootstrap: begin with the keys of this backup, or another file that 'raftkv restore' takes")
 	f.IntVar(&c.Groups, "groups", 0,
 		"with --bootstrap: how many groups the cluster begins with; 0: as many as --initial-nodes; "+
 			"1: undivided, so that every port takes any keys together")
-	f.IntVar(&c.InitialNodes, "initial-nodes", 1, "with --bootstrap: the cluster makes its groups once it has this many nodes")
+	f.IntVar(&c.InitialNodes, "initial-nodes", 1,
+		"with --bootstrap: the cluster makes its groups once it has this many nodes; with --join the default is the length of that list")
 	f.IntVar(&c.Copies, "copies", shard.DefaultCopies, "with --bootstrap: how many nodes have a copy of each group, if there are that many: 1, 3, 5 or 7; 'raftkv copies' changes it")
 	f.StringSliceVar(&c.Join, "join", nil, "join the cluster of the nodes at these peer addresses")
 	f.StringVar(&c.JoinToken, "join-token", "", "join the cluster with this token, which 'raftkv node invite' prints; prefer a file or RAFTKV_JOIN_TOKEN")
@@ -241,8 +248,19 @@ func (o *serveOptions) complete(f *pflag.FlagSet, warn io.Writer) error {
 	if err := readToken(&c.JoinToken, o.tokenFile); err != nil {
 		return err
 	}
-	if c.Bootstrap && (len(c.Join) > 0 || c.JoinToken != "") {
-		return misuse{errors.New("--bootstrap begins a new cluster; --join and a join token enter one that exists: give one of them")}
+	if c.Bootstrap && c.JoinToken != "" {
+		return misuse{errors.New("--bootstrap begins a new cluster, and a join token enters one that exists: give one of them")}
+	}
+	if _, filed := o.file.settings["join"]; filed && c.Bootstrap && len(c.Join) == 0 {
+		fmt.Fprintf(warn, "raftkv: --bootstrap overrides join in %s, so an empty folder begins a cluster without asking: "+
+			"write 'bootstrap: true' into that file instead\n", o.file.path)
+	}
+	if !f.Changed("initial-nodes") {
+		c.InitialNodes = 0 // the default depends on --join
+	}
+	if o.first.path != "" && c.Bootstrap && len(c.Join) > 0 {
+		return misuse{errors.New("--restore is for new clusters, and with --join the node may enter one that exists: " +
+			"start without --restore, then run 'raftkv restore'")}
 	}
 	if o.first.path != "" && !c.Bootstrap {
 		return misuse{errors.New("--restore is for new clusters, and needs --bootstrap; 'raftkv restore' brings keys into one that runs")}

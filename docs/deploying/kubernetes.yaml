@@ -1,28 +1,6 @@
-# Three nodes on three machines. Make the secret first, with names of this namespace, `default`:
-#
-#   raftkv cert raftkv-0.raftkv.default.svc,raftkv-1.raftkv.default.svc,raftkv-2.raftkv.default.svc,raftkv.default.svc,raftkv-ready.default.svc
-#   kubectl create secret generic raftkv --from-literal=password=change-me --from-file=ca.crt=certs/ca.crt \
-#     --from-file=node.crt=certs/raftkv-0.raftkv.default.svc.crt --from-file=node.key=certs/raftkv-0.raftkv.default.svc.key
-#   kubectl apply -f kubernetes.yaml
-#
-# Applications connect to raftkv-ready.default.svc, with TLS and the password: at port 6001 as to one Redis
-# server, or at port 7001 as to a cluster.
+# Three nodes with TLS and a password. They need the image and the secret `raftkv`: kubernetes.md has the commands
+# for those, and for scaling, upgrades and backups.
 
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: raftkv
-data:
-  # One file a node. When the cluster runs, replace the settings of raftkv-0 by a `join` of the other
-  # two: if its volume is lost it then gets its data from them, and begins no second cluster.
-  raftkv-0.yaml: |
-    bootstrap: true
-    initial-nodes: 3
-  raftkv-1.yaml: |
-    join: [raftkv-0.raftkv.default.svc:9001, raftkv-2.raftkv.default.svc:9001]
-  raftkv-2.yaml: |
-    join: [raftkv-0.raftkv.default.svc:9001, raftkv-1.raftkv.default.svc:9001]
----
 apiVersion: v1
 kind: Service
 metadata:
@@ -61,7 +39,7 @@ metadata:
   name: raftkv
 spec:
   serviceName: raftkv
-  replicas: 3
+  replicas: 3 # drain nodes before you lower it
   podManagementPolicy: Parallel # the first node serves when the others are there
   selector: {matchLabels: {app: raftkv}}
   template:
@@ -71,11 +49,14 @@ spec:
       # SIGTERM does what a preStop would have to: the node hands over what it leads, and sends its
       # clients there. That takes up to 10 seconds.
       terminationGracePeriodSeconds: 30
+      enableServiceLinks: false # their variables would begin with RAFTKV_, as those of flags do
       affinity:
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector: {matchLabels: {app: raftkv}}
+          preferredDuringSchedulingIgnoredDuringExecution: # a laptop has only one machine
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: {matchLabels: {app: raftkv}}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -90,15 +71,24 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: raftkv
-          image: raftkv
+          image: raftkv:local
+          imagePullPolicy: IfNotPresent
           env:
             - name: NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: HOST
-              value: $(NAME).raftkv.default.svc
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: DOMAIN, value: raftkv.$(NAMESPACE).svc}
+            - {name: HOST, value: $(NAME).$(DOMAIN)}
+            # For the node, and for the commands of kubectl exec:
+            - {name: RAFTKV_ADDR, value: "$(HOST):8001"}
+            - {name: RAFTKV_TLS_CA, value: /run/raftkv/ca.crt}
+            - {name: RAFTKV_PASSWORD_FILE, value: /run/raftkv/password}
           args:
             - serve
-            - --config=/etc/raftkv/$(NAME).yaml
+            # raftkv-0 begins a cluster only if the other two answer that they have none. Further pods join.
+            - --bootstrap
+            - --join=raftkv-0.$(DOMAIN):9001,raftkv-1.$(DOMAIN):9001,raftkv-2.$(DOMAIN):9001
             - --id=$(NAME)
             - --data=/data/node
             - --listen=0.0.0.0
@@ -107,10 +97,8 @@ spec:
             - --standalone-addr=$(HOST):6001
             - --http=$(HOST):8001
             - --peer=$(HOST):9001
-            - --password-file=/run/raftkv/password
             - --tls-cert=/run/raftkv/node.crt
             - --tls-key=/run/raftkv/node.key
-            - --tls-ca=/run/raftkv/ca.crt
           ports:
             - {name: redis, containerPort: 7001}
             - {name: standalone, containerPort: 6001}
@@ -129,7 +117,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 3
           resources:
-            requests: {cpu: "1", memory: 2Gi}
+            requests: {cpu: 250m, memory: 512Mi} # fits a laptop; in production request a processor and the whole limit
             limits: {memory: 2Gi}
           securityContext:
             allowPrivilegeEscalation: false
@@ -137,11 +125,8 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
-            - {name: settings, mountPath: /etc/raftkv, readOnly: true}
             - {name: secret, mountPath: /run/raftkv, readOnly: true}
       volumes:
-        - name: settings
-          configMap: {name: raftkv}
         - name: secret
           secret: {secretName: raftkv, defaultMode: 0440}
   volumeClaimTemplates:

@@ -18,7 +18,8 @@ import (
 
 func (n *Node) hello() calls.HelloReply {
 	return calls.HelloReply{Cluster: n.folder.Cluster(), Node: n.config.ID, Incarnation: n.folder.Identity().Incarnation,
-		Level: agreed.NewestLevel, Certified: n.hasNodeCert()}
+		Level: agreed.NewestLevel, Certified: n.hasNodeCert(),
+		Peer: n.config.Peer, KnownCluster: n.member.KnownCluster(), Founder: n.config.founder()}
 }
 
 // serveCall answers another node.

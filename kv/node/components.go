@@ -106,7 +106,8 @@ func (n *Node) assembleSecured(id *datadir.Identity) {
 	n.member = join.New(join.Options{
 		Cluster: n.cluster, Folder: n.folder, RetryLog: n.retryLog, Log: n.log, Info: n.info(id), Bound: n.config.bound,
 		Join: n.config.Join, TokenCluster: n.config.invited, TLS: n.credentials != nil, SecurityFlags: n.config.protection,
-		Now: n.config.Now, Started: n.started, Settle: n.keys.PersistRequired, Changed: n.nudge, Fail: n.fail,
+		Now: n.config.Now, Started: n.started, Keys: n.keys, Changed: n.nudge, Fail: n.fail,
+		Founder: n.config.founder(), Begin: n.beginCluster,
 	})
 }
 

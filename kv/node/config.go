@@ -45,7 +45,8 @@ type Config struct {
 
 	// Bootstrap makes a new cluster with this node as its only member; Join
 	// makes it a member of the cluster that has a node with one of these peer
-	// addresses. Both are ignored once the folder belongs to a cluster.
+	// addresses. With both, the first node of Join makes a cluster if all others
+	// say that they have none. Both are ignored once the folder belongs to a cluster.
 	Bootstrap bool
 	Join      []string
 	// JoinToken is a clustersecret.Token in words: where to join, and the right to.
@@ -179,7 +180,6 @@ func (c *Config) fill() error {
 	c.MinFree = cmp.Or(c.MinFree, DefaultMinFree)
 	c.ReplayBudget = cmp.Or(c.ReplayBudget, DefaultReplayBudget)
 	c.HangTimeout = cmp.Or(c.HangTimeout, DefaultHangTimeout)
-	c.InitialNodes = cmp.Or(c.InitialNodes, 1)
 	c.Version = cmp.Or(c.Version, "dev "+runtime.Version())
 	if c.Passwords == nil {
 		c.Passwords = password.Fixed(c.Password)
@@ -206,14 +206,14 @@ func (c *Config) fill() error {
 	if _, ok := group.Timings[c.Profile]; !ok {
 		return fmt.Errorf("profile %q: there are local and wan", c.Profile)
 	}
+	if err := c.fillInitialNodes(); err != nil {
+		return err
+	}
 	if c.Groups < 0 || c.Groups > maxGroups || c.InitialNodes < 1 {
 		return fmt.Errorf("%d groups and %d nodes to begin with: take up to %d groups, 0 for as many as nodes, and at least 1 node", c.Groups, c.InitialNodes, maxGroups)
 	}
 	if err := controller.CheckCopies(c.Copies); c.Copies != 0 && err != nil {
 		return err
-	}
-	if c.Bootstrap && len(c.Join) > 0 {
-		return errors.New("--bootstrap makes a new cluster and --join enters an existing one: give one of them")
 	}
 	if err := c.resolveAnnounced(); err != nil {
 		return err

@@ -35,7 +35,6 @@ import (
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/certs"
 	"raftkv/kv/security/clustersecret"
-	"raftkv/shard/agreed"
 )
 
 // Node is a running server process. Several may run in one process, each with
@@ -194,15 +193,12 @@ func settle(c Config) (Config, *datadir.Identity, error) {
 	id = &datadir.Identity{
 		Format: datadir.IdentityFormat, ID: c.ID, Incarnation: kv.RandomHex(8),
 		Redis: c.Redis, HTTP: c.HTTP, Peer: c.Peer, Bound: c.bound, Peers: c.Join,
-		Bootstrap: c.Bootstrap, Protection: (*datadir.Protection)(nil).With(c.protection()),
+		Protection: (*datadir.Protection)(nil).With(c.protection()),
 	}
-	if c.Bootstrap {
-		id.Cluster = kv.RandomHex(8)
-		id.Initial = datadir.Initial{Groups: c.Groups, Nodes: c.InitialNodes, Level: agreed.NewestLevel, Copies: c.Copies}
-		// Before node.json: a cluster that has begun never lacks it.
-		err = createSecret(&c, id.Cluster)
+	if c.Bootstrap && len(c.Join) == 0 {
+		c.newCluster(id)
 	}
-	if err = errors.Join(err, saveTokenSecret(id, c.Dir, token)); err != nil {
+	if err := saveTokenSecret(id, c.Dir, token); err != nil {
 		return c, nil, err
 	}
 	return c, id, id.Write(c.Dir)

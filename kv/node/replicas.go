@@ -34,6 +34,9 @@ func (n *Node) openAll() error {
 		return n.explain(err)
 	}
 	if file == nil && n.folder.Identity().Bootstrap && n.hurt == nil {
+		if err := n.keys.Create(n.hasNodeCert()); err != nil {
+			return err
+		}
 		file = &datadir.ReplicaFile{Replica: n.beginner()}
 		if err := datadir.WriteReplica(n.folder.Group(shard.Controller), *file); err != nil {
 			return err

@@ -35,19 +35,6 @@ func saveTokenSecret(id *datadir.Identity, dir string, token *clustersecret.Toke
 	return clustersecret.Write(dir, token.Held())
 }
 
-// createSecret generates the secret of a new cluster and stores it in the first node's folder.
-func createSecret(c *Config, cluster string) error {
-	h := clustersecret.Held{Cluster: cluster, Secret: clustersecret.New(), Required: true}
-	if c.TLS.Given() {
-		credentials, err := certs.Load(c.TLS)
-		if err != nil {
-			return err
-		}
-		h.Certified = credentials.ForNode()
-	}
-	return clustersecret.Write(c.Dir, h)
-}
-
 func (n *Node) openKeys() (*clustersecret.Keys, error) {
 	keys, err := clustersecret.Open(clustersecret.Options{Dir: n.config.Dir, Passwords: n.config.Passwords.Valid, Cluster: n.folder.Cluster, Raised: func() bool {
 		return n.cluster.FeatureLevel() >= agreed.SecretLevel

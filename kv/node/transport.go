@@ -11,7 +11,7 @@ import (
 func (n *Node) transportOptions() transport.Options {
 	o := transport.Options{
 		Addr: n.config.Peer, Listen: n.config.listenAt(n.config.Peer), Node: n.config.ID, Cluster: func() string { return cmp.Or(n.folder.Cluster(), n.config.invited) }, Handle: n.serveCall, Guard: n.keys, Pulse: n.pulse, Logger: n.log, Trace: n.trace,
-		Network: n.config.Network,
+		Network: n.config.Network, OnHello: n.member.NoteCluster,
 	}
 	if n.credentials != nil {
 		server, client := n.credentials.Peers(n.keys.Certified)

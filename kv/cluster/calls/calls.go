@@ -106,4 +106,10 @@ type HelloReply struct {
 	Level       int    `json:"level"` // the highest feature level that its program knows
 	// Certified is set if the node has a node certificate, as opposed to a client's.
 	Certified bool `json:"certified,omitempty"`
+	// Peer is the address that the node announces. Releases up to 1.0.0 send neither it nor the following fields.
+	Peer string `json:"peer,omitempty"`
+	// KnownCluster is Cluster, or else a cluster that the node has had contact with.
+	KnownCluster string `json:"known_cluster,omitempty"`
+	// Founder is the first address of --join, if the node also has --bootstrap.
+	Founder string `json:"founder,omitempty"`
 }

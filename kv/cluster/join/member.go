@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/security/clustersecret"
 	"raftkv/shard"
 )
 
@@ -25,13 +26,15 @@ type Options struct {
 	Info          shard.Node    // this node's record for the shard map
 	Bound         datadir.Bound // listen addresses that differ from the announced ones
 	Join          []string      // seed peer addresses
-	TokenCluster  string        // the cluster id in the join token
-	TLS           bool          // it speaks TLS
+	Founder       string        // with --bootstrap and --join: the peer address of the node that may begin the cluster
+	Keys          *clustersecret.Keys
+	TokenCluster  string // the cluster id in the join token
+	TLS           bool   // it speaks TLS
 	SecurityFlags func() datadir.SecurityFlags
 	Now           func() time.Time
 	Started       time.Time
-	// Settle persists that the cluster secret is required, once it is.
-	Settle func() error
+	// Begin begins a new cluster on this node.
+	Begin func() error
 	// Changed is called when the node's Place has changed.
 	Changed func()
 	// Fail stops the node for good.
@@ -46,6 +49,7 @@ type Member struct {
 	leaderlessSince       time.Time             // used by DiscoverPeers only; zero while there is a leader
 	addresses             addressBook
 	waiting               atomic.Pointer[string] // see Problem
+	seenCluster           atomic.Value           // a string: see NoteCluster
 }
 
 // New returns a Member that has not joined yet.

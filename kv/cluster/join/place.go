@@ -82,7 +82,12 @@ func (me *Member) Keep(ctx context.Context) {
 		me.rememberPlace()
 		return
 	}
-	got, err := me.AskPlace(ctx)
+	var got Place
+	err := me.findCluster(ctx)
+	if err == nil {
+		got, err = me.AskPlace(ctx)
+		err = me.explainLostCluster(err)
+	}
 	if ctx.Err() != nil {
 		return
 	}
@@ -336,7 +341,7 @@ func (me *Member) rememberPlace() {
 		}
 	}
 	id := me.Folder.Identity()
-	if err := me.Settle(); err != nil {
+	if err := me.Keys.PersistRequired(); err != nil {
 		me.Log.Warn("secret.json could not be updated to require the secret", "topic", "node", "error", err)
 	}
 	if !id.Bootstrap && slices.Equal(peers, id.Peers) && id.Redis == me.Info.Redis && id.HTTP == me.Info.HTTP && id.Peer == me.Cluster.Peer && id.Bound == me.Bound {

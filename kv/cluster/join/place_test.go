@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/view"
+	"raftkv/kv/security/clustersecret"
 	"raftkv/tests/cluster"
 )
 
@@ -23,7 +24,7 @@ func TestPlaceCountsThoughItCannotBeWritten(t *testing.T) {
 	me := New(Options{
 		Cluster: &view.View{Self: "n1", Peer: "127.0.0.1:1"}, Log: log,
 		Folder: datadir.New(gone, &datadir.Identity{Format: datadir.IdentityFormat, ID: "n1", Incarnation: "i", Bootstrap: true}, log),
-		Settle: func() error { return nil },
+		Keys:   new(clustersecret.Keys),
 	})
 	for range 3 {
 		me.rememberPlace()

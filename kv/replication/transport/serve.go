@@ -122,6 +122,9 @@ func (s *serverConn) welcome() error {
 		return err
 	}
 	s.peer = h.node
+	if s.t.opts.OnHello != nil {
+		s.t.opts.OnHello(h.cluster)
+	}
 	if s.t.opts.Wrap != nil && !h.control {
 		s.nc = s.t.opts.Wrap(s.nc, func() string { return h.node })
 		s.nc.SetDeadline(time.Now().Add(dialTimeout))

@@ -44,6 +44,8 @@ type Options struct {
 	// Cluster returns the id of this node's cluster, or "" if it has none yet.
 	// Nodes of different clusters refuse each other.
 	Cluster func() string
+	// OnHello, if set, gets the cluster that each dialer names, or "", before the Guard has verified it. It must not block.
+	OnHello func(cluster string)
 	Handle  Handler
 	// Guard, if set, keeps out nodes that do not know the cluster's secret.
 	Guard Guard

@@ -96,6 +96,16 @@ func (k *Keys) Fingerprint() string {
 	return ""
 }
 
+// Create creates the secret of a new cluster, unless the node has it already. It is required at once.
+func (k *Keys) Create(certified bool) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.held != nil && k.held.Cluster == k.cluster() {
+		return nil
+	}
+	return k.keep(Held{Cluster: k.cluster(), Secret: New(), Required: true, Certified: certified})
+}
+
 // Generate creates the secret of a cluster that has none. It becomes required once the feature level has risen.
 func (k *Keys) Generate(certified bool) error {
 	k.mu.Lock()

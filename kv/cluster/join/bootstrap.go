@@ -1,0 +1,91 @@
+package join
+
+// With --bootstrap and --join together, all nodes have the same settings, and a node without a cluster asks the listed
+// nodes whether there is one. Invariants:
+//
+//   - Only the first node of the list begins a cluster, and only if all others have answered in one round that they know none.
+//   - An answer counts only for the address that its node announces: a stale name may lead to another, empty node.
+//   - A node that has seen any sign of a cluster only joins, and does not answer "none".
+//
+// Nodes outside the list are not asked. If all listed nodes lose their folders, such a node prevents a second cluster only
+// if it dials one of them in time.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"raftkv/kv/cluster/calls"
+)
+
+// KnownCluster returns the id of a cluster that this node belongs to or has had contact with, or "".
+func (me *Member) KnownCluster() string {
+	seen, _ := me.seenCluster.Load().(string)
+	if held := me.Keys.Held(); held != nil { // the handshake stores the secret before the node is admitted
+		seen = held.Cluster
+	}
+	return cmp.Or(me.Folder.Cluster(), seen)
+}
+
+// NoteCluster records that another node has named a cluster. It ignores "".
+func (me *Member) NoteCluster(id string) {
+	if id != "" {
+		me.seenCluster.Store(id)
+	}
+}
+
+// findCluster returns nil once there is a cluster to ask for a place, which this node may have begun just now.
+// Otherwise the error names the nodes that it waits for.
+func (me *Member) findCluster(ctx context.Context) error {
+	if me.Founder == "" || me.KnownCluster() != "" {
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(me.Join), func(peer string) bool { return peer == me.Cluster.Peer })
+	err := errors.Join(calls.FanOut(others, func(peer string) error { return me.askForCluster(ctx, peer) })...)
+	switch {
+	case me.KnownCluster() != "":
+		return nil
+	case err != nil:
+		return fmt.Errorf("no cluster was found, and a new one begins only when all nodes of --join say that they have none; waiting for %w", err)
+	case me.Founder != me.Cluster.Peer:
+		return fmt.Errorf("waiting for %s, the first node of --join, to begin the cluster", me.Founder)
+	}
+	me.Log.Info("no node of --join has a cluster, so this node begins one", "topic", "membership")
+	if err := me.Begin(); err != nil {
+		me.Fail(fmt.Errorf("begin a cluster: %w", err))
+		return err
+	}
+	return nil
+}
+
+// askForCluster notes the cluster that peer knows. It returns an error unless the answer would be valid as "none".
+func (me *Member) askForCluster(ctx context.Context, peer string) error {
+	reply, err := me.Cluster.Hello(ctx, peer)
+	if me.permanentRefusal(err) != nil {
+		return err
+	}
+	if err != nil {
+		return me.joinError(peer, err)
+	}
+	me.NoteCluster(cmp.Or(reply.Cluster, reply.KnownCluster))
+	switch {
+	case reply.Peer == "":
+		return fmt.Errorf("%s: node %s runs an older release: upgrade it", peer, reply.Node)
+	case reply.Peer != peer:
+		return fmt.Errorf("%s: node %s answers there, whose peer address is %s: unless the name is stale, write that address into --join",
+			peer, reply.Node, reply.Peer)
+	case reply.Founder != "" && reply.Founder != me.Founder:
+		return fmt.Errorf("%s: its --join begins with %s, and this node's with %s: give all nodes the same list", peer, reply.Founder, me.Founder)
+	}
+	return nil
+}
+
+// explainLostCluster adds advice to a failed request for a place, if the node would begin a cluster but knows of one.
+func (me *Member) explainLostCluster(err error) error {
+	if err == nil || me.Founder != me.Cluster.Peer || me.Folder.Cluster() != "" {
+		return err
+	}
+	return fmt.Errorf("cluster %s exists, so this node begins no other, and waits to be admitted: %w", me.KnownCluster(), err)
+}
