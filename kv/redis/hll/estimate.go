@@ -40,7 +40,11 @@ func estimate(histogram *[64]int) int64 {
 		z = (z + float64(histogram[i])) / 2
 	}
 	z += float64(m * sigma(float64(histogram[0])/m))
-	return int64(math.Round(m * m / (2 * math.Ln2) / z))
+	count := math.Round(m * m / (2 * math.Ln2) / z)
+	if count < 1<<63 {
+		return int64(count)
+	}
+	return math.MinInt64 // the result of that conversion on amd64; other processors differ
 }
 
 // sigma corrects for registers that are zero.

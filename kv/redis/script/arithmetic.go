@@ -43,12 +43,21 @@ func optInt(l *lua.LState, i, otherwise int) int {
 
 // readNumbers wraps functions of gopher-lua so that they accept numeric strings in the arguments from..to.
 func (m *machine) readNumbers(lib *lua.LTable, from, to int, names ...string) {
+	m.convertArguments(lib, from, to, names, func(n lua.LNumber) lua.LNumber { return n })
+}
+
+// readIntegers is readNumbers for integers. gopher-lua's conversion of a number that is out of range depends on the processor.
+func (m *machine) readIntegers(lib *lua.LTable, from, to int, names ...string) {
+	m.convertArguments(lib, from, to, names, func(n lua.LNumber) lua.LNumber { return lua.LNumber(integer(float64(n))) })
+}
+
+func (m *machine) convertArguments(lib *lua.LTable, from, to int, names []string, convert func(lua.LNumber) lua.LNumber) {
 	for _, name := range names {
 		function := lib.RawGetString(name).(*lua.LFunction).GFunction
 		lib.RawSetString(name, m.state.NewFunction(func(l *lua.LState) int {
 			for i := from; i <= min(to, l.GetTop()); i++ {
 				if n, ok := numberOf(l.Get(i)); ok {
-					l.Replace(i, n)
+					l.Replace(i, convert(n))
 				}
 			}
 			return function(l)

@@ -35,7 +35,7 @@ func (m *machine) replaceBase() {
 	})
 	m.globals.RawSetString("pairs", m.state.NewFunction(m.pairs))
 	m.globals.RawSetString("ipairs", m.state.NewClosure(ipairs, m.state.NewFunction(nextElement)))
-	m.readNumbers(m.globals, 1, 1, "select")
+	m.readIntegers(m.globals, 1, 1, "select")
 }
 
 func assert(l *lua.LState) int {

@@ -34,6 +34,7 @@ func (m *machine) replaceMath() {
 			m.readNumbers(lib, 1, math.MaxInt, name.String())
 		}
 	})
+	m.readIntegers(lib, 2, 2, "ldexp")
 	lib.RawSetString("mod", lib.RawGetString("fmod"))
 	lib.RawSetString("huge", lua.LNumber(math.Inf(1)))
 	m.state.SetFuncs(lib, map[string]lua.LGFunction{

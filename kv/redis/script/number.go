@@ -39,11 +39,22 @@ func shortest(f float64) string {
 	return fmt.Sprintf("%se%+d", mantissa, e)
 }
 
+// defaultNaN is the processor's result of an invalid operation such as 0/0. It is negative on amd64 and positive on arm64.
+var defaultNaN = math.Float64bits(arithmetic["__div"](0, 0))
+
+// negativeNaN reports whether a NaN would have its sign set on amd64.
+func negativeNaN(f float64) bool {
+	if bits := math.Float64bits(f); bits<<1 == defaultNaN<<1 {
+		return bits == defaultNaN
+	}
+	return math.Signbit(f)
+}
+
 // formatG is C's %.{precision}g.
 func formatG(f float64, precision int) string {
 	switch {
 	case math.IsNaN(f):
-		if math.Signbit(f) {
+		if negativeNaN(f) {
 			return "-nan"
 		}
 		return "nan"

@@ -21,3 +21,21 @@ func TestNumbersAsArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestResultsAreThoseOfAMD64(t *testing.T) {
+	for expression, want := range map[string]string{
+		`('abc'):sub(1, math.huge)`:           "",
+		`('abc'):sub(0/0)`:                    "",
+		`('abc'):sub(1.9, '2.9')`:             "ab",
+		`select('#', ('abc'):byte(1, 1e19))`:  "0",
+		`(pcall(select, math.huge, 1))`:       "false",
+		`math.ldexp(1, 1e19)`:                 "0",
+		`0/0`:                                 "-nan",
+		`-(0/0)`:                              "nan",
+		`string.format('%+f', math.huge * 0)`: "-nan",
+	} {
+		if got := newLocal().eval("return tostring("+expression+")", "0"); string(got.Str) != want {
+			t.Errorf("%s is %q, want %q", expression, got.Str, want)
+		}
+	}
+}

@@ -31,7 +31,7 @@ func (m *machine) replaceStrings() {
 		"upper":  func(l *lua.LState) int { return mapBytes(l, 'a', 'z', 'a'-'A') },
 		"rep":    repeat,
 	})
-	m.readNumbers(lib, 2, 3, "byte", "sub")
+	m.readIntegers(lib, 2, 3, "byte", "sub")
 	lib.RawSetString("dump", lua.LNil)
 	lib.RawSetString("__index", lua.LNil)
 }
