@@ -40,15 +40,20 @@ func main() {
 		// After Ctrl-C these may still wait for a node that hangs. Another one ends them, unless it is a duplicate from a wrapper.
 		context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, func() { signal.Reset(os.Interrupt) }) })
 	}
+	if isServe(os.Args[1:]) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a node outlives the reader of its output
+	}
 	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)
 }
 
+func isServe(args []string) bool { return len(args) > 0 && args[0] == "serve" }
+
 // reloads tells whether SIGHUP asks the program to read its configuration again, as service
 // managers mean it. In a terminal it says that this was closed.
 func reloads(args []string) bool {
-	return len(args) > 0 && args[0] == "serve" && !term.IsTerminal(int(os.Stderr.Fd()))
+	return isServe(args) && !term.IsTerminal(int(os.Stderr.Fd()))
 }
 
 // Exit codes.
@@ -63,6 +68,9 @@ type misuse struct{ error }
 
 // run executes the program and returns its exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	if isServe(args) {
+		stdout, stderr = &droppingWriter{to: stdout}, &droppingWriter{to: stderr}
+	}
 	root := newRoot()
 	root.SetArgs(args)
 	out := &checkedWriter{to: stdout}

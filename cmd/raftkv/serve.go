@@ -46,6 +46,9 @@ other case a new node joins or waits. List the peer addresses as the nodes annou
 
 A new cluster makes its groups once it has --initial-nodes nodes.
 
+The log is log/node.jsonl in the data folder. Its warnings, errors and changes of leader also go
+to standard error, as JSON lines that 'logfilter -' reads.
+
 --config names a YAML file with any of these flags, such as 'log-level: debug'. Variables and
 the command line win. The node reads the file again when it changes, or at SIGHUP.`,
 		Example: `  raftkv serve --id n1 --data /var/lib/raftkv --bootstrap
@@ -92,6 +95,9 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 		c.Processes = &siblings{localCluster{data: local.Dir()}, c}
 	}
 	c.Poisoned = func(p node.Poison) { reportPoison(cmd.ErrOrStderr(), c.Dir, p) }
+	if !stderrIsConsoleLog(c.Dir) {
+		c.Console = cmd.ErrOrStderr()
+	}
 
 	opened := askForTime()
 	n, err := node.Open(*c)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"regexp"
@@ -80,6 +81,8 @@ type Config struct {
 	History archive.Limits
 	// LogFileSize is the size at which the log and the trace are rotated; 0: the default.
 	LogFileSize int64
+	// Console, if set, gets a copy of the log's warnings, errors and changes of leader.
+	Console io.Writer
 	// HangTimeout is how long the disk may not answer before the node stops.
 	HangTimeout time.Duration
 

@@ -65,7 +65,9 @@ func (n *Node) openLog() error {
 		return err
 	}
 	path := filepath.Join(n.config.Dir, "log", "node.jsonl")
-	n.events, err = eventlog.Open(eventlog.Options{Path: path, Node: n.config.ID, Level: level, MaxBytes: n.config.LogFileSize})
+	n.events, err = eventlog.Open(eventlog.Options{
+		Path: path, Node: n.config.ID, Level: level, MaxBytes: n.config.LogFileSize, Also: n.config.Console,
+	})
 	if err == nil {
 		n.log = n.events.Logger()
 	}

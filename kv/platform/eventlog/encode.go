@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
@@ -25,12 +24,10 @@ type fields struct {
 	topic              string
 	group, term, index number
 	json               []byte // the other attributes: ,"key":value for each
-	text               []byte // the same for people: key=value after a space
 }
 
 func (f fields) clone() fields {
 	f.json = slices.Clone(f.json)
-	f.text = slices.Clone(f.text)
 	return f
 }
 
@@ -38,22 +35,20 @@ func (f fields) clone() fields {
 // topic and its kin come before attributes that may have been given earlier.
 type encoder struct {
 	fields
-	withText bool
 }
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
 // newEncoder returns an encoder that starts from base, which it copies.
-func newEncoder(base fields, withText bool) *encoder {
+func newEncoder(base fields) *encoder {
 	e := encoders.Get().(*encoder)
-	json, text := append(e.json[:0], base.json...), append(e.text[:0], base.text...)
-	e.fields, e.withText = base, withText
-	e.json, e.text = json, text
+	base.json = append(e.json[:0], base.json...)
+	e.fields = base
 	return e
 }
 
 func (e *encoder) free() {
-	if cap(e.json)+cap(e.text) <= maxPooled {
+	if cap(e.json) <= maxPooled {
 		encoders.Put(e)
 	}
 }
@@ -90,12 +85,6 @@ func (e *encoder) add(prefix string, a slog.Attr) {
 	}
 	e.json = append(e.json, ':')
 	e.json = appendJSONScalar(e.json, v)
-	if e.withText {
-		e.text = append(e.text, ' ')
-		e.text = appendTextString(e.text, prefix+a.Key)
-		e.text = append(e.text, '=')
-		e.text = appendTextScalar(e.text, v)
-	}
 }
 
 // takeField stores v if it is a field of the line. It reports whether it did.
@@ -171,31 +160,6 @@ func (e *encoder) appendJSON(b []byte, at time.Time, level slog.Level, node, msg
 	b = appendJSONString(b, msg)
 	b = append(b, e.json...)
 	return append(b, '}', '\n')
-}
-
-// appendText appends the short form for people, in local time:
-//
-//	15:04:05.000 WARN  n1 election: heartbeat timeout reached group=1 term=7 leader=n2
-func (e *encoder) appendText(b []byte, at time.Time, level slog.Level, node, msg string) []byte {
-	b = at.Local().AppendFormat(b, "15:04:05.000 ")
-	name := levelName(level)
-	b = append(b, strings.ToUpper(name)...)
-	b = append(b, "     "[:6-len(name)]...)
-	b = append(b, node...)
-	b = append(b, ' ')
-	b = appendTextString(b, e.topicName())
-	b = append(b, ':', ' ')
-	b = appendTextMessage(b, msg)
-	for _, f := range e.numbers() {
-		if f.set {
-			b = append(b, ' ')
-			b = append(b, f.name...)
-			b = append(b, '=')
-			b = strconv.AppendUint(b, f.value, 10)
-		}
-	}
-	b = append(b, e.text...)
-	return append(b, '\n')
 }
 
 func (e *encoder) topicName() string {

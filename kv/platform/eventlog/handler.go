@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"raftkv/kv/platform/logline"
 )
 
 var _ slog.Handler = (*handler)(nil)
@@ -25,7 +27,7 @@ func (h *handler) Enabled(_ context.Context, level slog.Level) bool {
 
 // WithAttrs implements slog.Handler. The attributes are formatted once, here.
 func (h *handler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	e := newEncoder(h.base, h.log.also != nil)
+	e := newEncoder(h.base)
 	defer e.free()
 	for _, a := range attrs {
 		e.add(h.prefix, a)
@@ -52,8 +54,7 @@ func (h *handler) Handle(_ context.Context, r slog.Record) error {
 	if at.IsZero() {
 		at = time.Now()
 	}
-	also := h.log.also
-	e := newEncoder(h.base, also != nil)
+	e := newEncoder(h.base)
 	defer e.free()
 	r.Attrs(func(a slog.Attr) bool {
 		e.add(h.prefix, a)
@@ -62,11 +63,12 @@ func (h *handler) Handle(_ context.Context, r slog.Record) error {
 
 	l := newLine()
 	l.b = e.appendJSON(l.b, at, r.Level, h.node, r.Message)
-	h.log.file.put(l)
-	if also != nil {
-		l := newLine()
-		l.b = e.appendText(l.b, at, r.Level, h.node, r.Message)
-		also.put(l)
+	// The caller of a start that fails gets the error, and prints it.
+	if h.log.also != nil && (r.Level >= slog.LevelWarn || e.topic == TopicLeadership) && r.Message != logline.CannotStart {
+		copied := newLine()
+		copied.b = append(copied.b, l.b...)
+		h.log.also.put(copied)
 	}
+	h.log.file.put(l)
 	return nil
 }

@@ -52,8 +52,8 @@ type Options struct {
 	// small, bursts lose lines; when too large, a hung disk costs memory.
 	Queue int
 
-	// Also, if not nil, gets a copy of every line in a short text form for
-	// people, such as on stderr. It has a queue of its own, so that a terminal
+	// Also, if not nil, gets a copy of warnings, errors and lines of the topic
+	// leadership, such as on stderr. It has a queue of its own, so that a terminal
 	// nobody reads costs no lines of the file. Close does not close it.
 	Also io.Writer
 }
@@ -108,13 +108,10 @@ func Open(opts Options) (*Log, error) {
 // Tests pass an out that blocks or fails.
 func start(opts Options, out io.Writer, finish func() error) *Log {
 	l := &Log{}
-	l.file = startLineWriter(out, opts.Queue, func(loss loss) []byte {
-		return lossLine(opts.Node, loss, false)
-	}, finish)
+	report := func(loss loss) []byte { return lossLine(opts.Node, loss) }
+	l.file = startLineWriter(out, opts.Queue, report, finish)
 	if opts.Also != nil {
-		l.also = startLineWriter(opts.Also, opts.Queue, func(loss loss) []byte {
-			return lossLine(opts.Node, loss, true)
-		}, nil)
+		l.also = startLineWriter(opts.Also, opts.Queue, report, nil)
 	}
 	l.level.Set(opts.Level)
 	l.logger = slog.New(&handler{log: l, node: opts.Node, level: &l.level})
@@ -136,8 +133,8 @@ func (l *Log) Dropped() uint64 { return l.file.dropped.Load() }
 // WriteErrors returns how many writes to the file failed.
 func (l *Log) WriteErrors() uint64 { return l.file.failures.Load() }
 
-// Close writes what is queued, fsyncs and closes the file. If the file or the
-// copy's writer hangs for more than 5 seconds Close gives up and returns an
+// Close writes what is queued, fsyncs and closes the file. If the
+// file hangs for more than 5 seconds Close gives up and returns an
 // error. The goroutine that hangs is then left behind: a write that the kernel
 // does not return from cannot be stopped, and should it return the rest is still
 // written. Close may be called again and returns the same error.
@@ -161,16 +158,16 @@ func (l *Log) close() error {
 	} else if err := l.file.finishErr; err != nil {
 		errs = append(errs, fmt.Errorf("close event log: its last lines may be lost: %w", err))
 	}
-	if l.also != nil && !l.also.ended(hung) {
-		errs = append(errs, errors.New("close event log: nobody reads its copy for people (stderr?)"))
+	if l.also != nil {
+		l.also.ended(hung) // the file has these lines, so their loss is no error
 	}
 	return errors.Join(errs...)
 }
 
 // lossLine is the line that tells of lost lines. The writer makes it itself,
 // because it must not wait for a place in its own queue.
-func lossLine(node string, loss loss, text bool) []byte {
-	e := newEncoder(fields{}, text)
+func lossLine(node string, loss loss) []byte {
+	e := newEncoder(fields{})
 	defer e.free()
 	e.add("", slog.String(KeyTopic, TopicLog))
 	e.add("", slog.Uint64("dropped", loss.lines))
@@ -178,12 +175,5 @@ func lossLine(node string, loss loss, text bool) []byte {
 		e.add("", slog.Uint64("write_errors", loss.failures))
 		e.add("", slog.Any("error", loss.err))
 	}
-	l := newLine()
-	const msg = "log lines were dropped"
-	if text {
-		l.b = e.appendText(l.b, time.Now(), slog.LevelWarn, node, msg)
-	} else {
-		l.b = e.appendJSON(l.b, time.Now(), slog.LevelWarn, node, msg)
-	}
-	return l.b
+	return e.appendJSON(nil, time.Now(), slog.LevelWarn, node, "log lines were dropped")
 }

@@ -190,20 +190,17 @@ func TestLevels(t *testing.T) {
 	}
 }
 
-func TestCopyForPeople(t *testing.T) {
-	var file, people bytes.Buffer
-	l := start(Options{Node: "n1", Queue: 8, Also: &people}, &file, nil)
-	l.Logger().With("who", "a b").Error("vote\nrefused", KeyTopic, TopicElection, KeyTerm, 7, KeyGroup, 1, "from", "n2", "esc", "\x1b")
+func TestCopyHasWarningsAndLeadership(t *testing.T) {
+	var file, copied bytes.Buffer
+	l := start(Options{Node: "n1", Queue: 8, Also: &copied}, &file, nil)
+	l.Logger().Info("only in the file")
+	l.Logger().Warn("vote refused", KeyTopic, TopicElection)
+	l.Logger().With(KeyTopic, TopicLeadership).Info("serving as leader")
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_, got, _ := strings.Cut(people.String(), " ")
-	want := `ERROR n1 election: "vote\nrefused" group=1 term=7 who="a b" from=n2 esc="\x1b"` + "\n"
-	if got != want {
-		t.Errorf("got  %swant %s", got, want)
-	}
-	if mustParse(t, file.String()).Msg != "vote\nrefused" {
-		t.Errorf("the file lacks the line: %s", file.String())
+	if _, want, _ := strings.Cut(file.String(), "\n"); copied.String() != want || strings.Count(want, "\n") != 2 {
+		t.Errorf("the file:\n%sthe copy:\n%s", &file, &copied)
 	}
 }
 

@@ -87,10 +87,10 @@ func TestStuckCopyCostsNoLineOfTheFile(t *testing.T) {
 		var file bytes.Buffer
 		people := &stuckWriter{release: make(chan struct{})}
 		l := start(Options{Node: "n1", Level: slog.LevelInfo, Queue: 8, Also: people}, &file, nil)
-		l.Logger().Info("line")
+		l.Logger().Warn("line")
 		for range 29 {
 			synctest.Wait() // the file's queue is empty again
-			l.Logger().Info("line")
+			l.Logger().Warn("line")
 		}
 		synctest.Wait()
 		if got := strings.Count(file.String(), "\n"); got != 30 || l.Dropped() != 0 {
@@ -98,12 +98,12 @@ func TestStuckCopyCostsNoLineOfTheFile(t *testing.T) {
 		}
 		began := time.Now()
 		err := l.Close()
-		if err == nil || time.Since(began) != closeTimeout {
+		if err != nil || time.Since(began) != closeTimeout {
 			t.Errorf("Close with a stuck copy: %v after %v", err, time.Since(began))
 		}
 		close(people.release)
 		synctest.Wait()
-		if got := people.String(); !strings.Contains(got, "log lines were dropped dropped=21") {
+		if got := people.String(); !strings.Contains(got, `"log lines were dropped","dropped":21`) {
 			t.Errorf("the copy does not tell of its loss:\n%s", got)
 		}
 	})

@@ -6,7 +6,6 @@ import (
 	"math"
 	"reflect"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 )
@@ -105,23 +104,9 @@ func bounded(s string) string {
 }
 
 func appendJSONScalar(b []byte, v slog.Value) []byte {
-	if v.Kind() == slog.KindString {
-		return appendJSONString(b, v.String())
-	}
-	return appendPlain(b, v)
-}
-
-func appendTextScalar(b []byte, v slog.Value) []byte {
-	if v.Kind() == slog.KindString {
-		return appendTextString(b, v.String())
-	}
-	return appendPlain(b, v)
-}
-
-// appendPlain appends a scalar that is not a string; it reads the same in both
-// forms.
-func appendPlain(b []byte, v slog.Value) []byte {
 	switch v.Kind() {
+	case slog.KindString:
+		return appendJSONString(b, v.String())
 	case slog.KindBool:
 		return strconv.AppendBool(b, v.Bool())
 	case slog.KindInt64:
@@ -176,32 +161,4 @@ func appendJSONString(b []byte, s string) []byte {
 	}
 	b = append(b, s[start:]...)
 	return append(b, '"')
-}
-
-// appendTextString appends s as one word of the text form, quoted where needed.
-func appendTextString(b []byte, s string) []byte {
-	s = bounded(s)
-	if s == "" || strings.ContainsAny(s, ` ="`) || !printable(s) {
-		return strconv.AppendQuote(b, s)
-	}
-	return append(b, s...)
-}
-
-// appendTextMessage appends a message, which may have spaces, but no characters
-// that could fake a line or steer a terminal.
-func appendTextMessage(b []byte, s string) []byte {
-	s = bounded(s)
-	if printable(s) {
-		return append(b, s...)
-	}
-	return strconv.AppendQuote(b, s)
-}
-
-func printable(s string) bool {
-	for _, r := range s {
-		if !strconv.IsPrint(r) || r == utf8.RuneError {
-			return false
-		}
-	}
-	return true
 }
