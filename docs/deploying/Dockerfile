@@ -1,6 +1,6 @@
 # An image with the program alone. In the folder of the source:
 #
-#   docker build -f docs/deploying/Dockerfile --build-arg COMMIT=$(git rev-parse --short=12 HEAD) -t raftkv .
+#   docker build -f docs/deploying/Dockerfile --build-arg COMMIT=$(git rev-parse --short=12 HEAD) -t raftkv:local .
 
 FROM golang:1.26 AS build
 ARG VERSION=
@@ -18,8 +18,8 @@ COPY --from=build /out/raftkv /out/logfilter /out/NOTICES /
 COPY --from=build --chown=10001:10001 --chmod=0700 /out/data /data
 USER 10001:10001
 VOLUME /data
-EXPOSE 7001 8001 9001
+EXPOSE 6001 7001 8001 9001
 # RAFTKV_ADDR names the node, and RAFTKV_TLS_CA the certificate of its authority.
-HEALTHCHECK --interval=5s --timeout=4s --start-period=10m CMD ["/raftkv", "node", "health"]
+HEALTHCHECK --interval=5s --timeout=4s --start-period=10m CMD ["/raftkv", "node", "health", "--ready"]
 ENTRYPOINT ["/raftkv"]
 CMD ["serve", "--data=/data", "--listen=0.0.0.0"]

@@ -17,5 +17,7 @@ data: /var/lib/raftkv
 # tls-ca: /etc/raftkv/ca.crt
 # password-file: /etc/raftkv/password
 
-# Where a new node finds its cluster. The first start of all takes --bootstrap instead.
+# The same on all hosts. Set both: the first node of the list then begins a cluster only if the
+# others answer that they have none.
+# bootstrap: true
 # join: [10.0.0.1:9001, 10.0.0.2:9001, 10.0.0.3:9001]

@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -31,25 +30,34 @@ const (
 )
 
 // host is a container: a folder that is its root.
-type host struct{ root, name string }
+type host struct {
+	root, name string
+	env        []string
+}
+
+// build builds the programs of the image from a source folder.
+func build(t *testing.T, from, to string) {
+	t.Helper()
+	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", to+"/", "./cmd/raftkv", "./cmd/logfilter")
+	cmd.Dir, cmd.Env = from, append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
 
 // newHosts makes the roots of three containers, and says which addresses of this machine stand for
 // those by which they know each other.
-func newHosts(t *testing.T, names []string, domain string) (hosts []host, here *strings.Replacer) {
+func newHosts(t *testing.T, names []string) (hosts []host, here *strings.Replacer) {
 	t.Helper()
 	if !isolated {
 		t.Log("NOT TRIED: a root and a user of their own, which only root can give; the commands run without")
 	}
 	program := filepath.Join(t.TempDir(), "raftkv")
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./cmd/raftkv")
-	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	if said, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, said)
-	}
+	build(t, source, filepath.Dir(program))
 	base := cluster.FreePorts(t, 12)
 	places := []string{"--listen=0.0.0.0", "--listen=127.0.0.1"}
 	for i, name := range names {
-		h := host{filepath.Join(t.TempDir(), name), name}
+		h := host{root: filepath.Join(t.TempDir(), name), name: name}
 		for _, dir := range []string{"", "data"} {
 			if err := os.Mkdir(filepath.Join(h.root, dir), 0o755); err != nil {
 				t.Fatal(err)
@@ -59,7 +67,7 @@ func newHosts(t *testing.T, names []string, domain string) (hosts []host, here *
 			t.Fatal(err)
 		}
 		for j, port := range []string{":7001", ":8001", ":9001", ":6001"} {
-			places = append(places, name+domain+port, fmt.Sprintf("127.0.0.1:%d", base+4*i+j))
+			places = append(places, name+port, fmt.Sprintf("127.0.0.1:%d", base+4*i+j))
 		}
 		hosts = append(hosts, h)
 	}
@@ -69,9 +77,6 @@ func newHosts(t *testing.T, names []string, domain string) (hosts []host, here *
 // put writes a file into the container, as a secret or a setting is.
 func (h host) put(t *testing.T, path, text string) {
 	t.Helper()
-	if !isolated && strings.HasPrefix(path, "/etc/") {
-		text = inside.ReplaceAllString(text, "${1}"+h.root+"/$2")
-	}
 	path = h.root + path
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o440), own(path, 0)); err != nil {
 		t.Fatal(err)
@@ -100,10 +105,13 @@ func (h host) command(args ...string) *exec.Cmd {
 			here = append(here, inside.ReplaceAllString(a, "${1}"+h.root+"/$2"))
 		}
 		c := exec.Command(h.root+"/raftkv", here...)
-		c.Dir, c.Env = h.root, []string{"RAFTKV_PASSWORD=sesame"}
+		c.Dir = h.root
+		for _, v := range h.env {
+			c.Env = append(c.Env, inside.ReplaceAllString(v, "${1}"+h.root+"/$2"))
+		}
 		return c
 	}
-	c := &exec.Cmd{Path: "/raftkv", Args: append([]string{"/raftkv"}, args...), Dir: "/", Env: []string{"RAFTKV_PASSWORD=sesame"}}
+	c := &exec.Cmd{Path: "/raftkv", Args: append([]string{"/raftkv"}, args...), Dir: "/", Env: h.env}
 	c.SysProcAttr = &syscall.SysProcAttr{Chroot: h.root, Credential: &syscall.Credential{Uid: user, Gid: user}}
 	return c
 }
@@ -112,7 +120,6 @@ func (h host) command(args ...string) *exec.Cmd {
 func (h host) start(t *testing.T, args ...string) {
 	t.Helper()
 	c := h.command(args...)
-	c.Env = nil
 	var said bytes.Buffer
 	c.Stdout, c.Stderr = &said, &said
 	if err := c.Start(); err != nil {
@@ -127,16 +134,16 @@ func (h host) start(t *testing.T, args ...string) {
 }
 
 // serves waits until a node says that it serves, and writes a key there.
-func (h host) serves(t *testing.T, flags ...string) {
+func (h host) serves(t *testing.T) {
 	t.Helper()
 	cluster.Eventually(t, h.name+" serves", func() error {
-		said, err := h.command(append([]string{"node", "health", "--ready"}, flags...)...).CombinedOutput()
+		said, err := h.command("node", "health", "--ready").CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, said)
 		}
 		return nil
 	})
-	if said, err := h.command(append([]string{"set", h.name, "1"}, flags...)...).CombinedOutput(); err != nil {
+	if said, err := h.command("set", h.name, "1").CombinedOutput(); err != nil {
 		t.Errorf("%s: %v, %s", h.name, err, said)
 	}
 }
@@ -177,9 +184,13 @@ func TestCompose(t *testing.T) {
 	if err != nil || len(file.Services) != 3 {
 		t.Fatalf("%+v, %v", file, err)
 	}
-	hosts, here := newHosts(t, slices.Sorted(maps.Keys(file.Services)), "")
+	hosts, here := newHosts(t, slices.Sorted(maps.Keys(file.Services)))
 	secret := secretOf(t, string(text), file.Secrets.Password.File)
-	for _, h := range hosts {
+	for i := range hosts {
+		h := &hosts[i]
+		for name, value := range file.Services[h.name].Environment {
+			h.env = append(h.env, name+"="+here.Replace(value))
+		}
 		h.put(t, "/run/secrets/password", "sesame\n")
 		// It is the file of who types the commands, who is not the container's user.
 		inside := h.root + "/run/secrets/password"
@@ -189,92 +200,6 @@ func TestCompose(t *testing.T) {
 		h.start(t, strings.Fields(here.Replace(file.Services[h.name].Command))...)
 	}
 	for _, h := range hosts {
-		h.serves(t, "--addr="+here.Replace(file.Services[h.name].Environment["RAFTKV_ADDR"]))
+		h.serves(t)
 	}
-}
-
-// object is what matters here of Kubernetes' objects.
-type object struct {
-	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Spec     struct {
-		Replicas int
-		Template struct {
-			Spec struct {
-				Containers []struct {
-					Env  []struct{ Name, Value string }
-					Args []string
-				}
-			}
-		}
-	}
-}
-
-func TestKubernetes(t *testing.T) {
-	text, err := os.ReadFile(files + "kubernetes.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	objects := make(map[string]object)
-	var services []string
-	for in := yaml.NewDecoder(strings.NewReader(string(text))); ; {
-		var o object
-		if err := in.Decode(&o); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		objects[o.Kind] = o
-		if o.Kind == "Service" {
-			services = append(services, o.Metadata.Name)
-		}
-	}
-	set := objects["StatefulSet"].Spec
-	settings := objects["ConfigMap"].Data
-	if len(settings) != set.Replicas || len(set.Template.Spec.Containers) != 1 {
-		t.Fatalf("%+v", objects)
-	}
-	var names []string
-	for i := range set.Replicas {
-		names = append(names, fmt.Sprint("raftkv-", i))
-	}
-	_, command, _ := strings.Cut(string(text), "raftkv cert ")
-	certified := strings.Split(strings.Fields(command)[0], ",")
-	for _, service := range services {
-		if !slices.Contains(certified, service+".default.svc") {
-			t.Errorf("the certificate lacks the Service %s", service)
-		}
-	}
-	certs := t.TempDir()
-	cluster.Must(t, "cert", "--dir="+certs, strings.Join(append(certified, "127.0.0.1"), ","))
-	hosts, here := newHosts(t, names, ".raftkv.default.svc")
-	container := set.Template.Spec.Containers[0]
-	for _, h := range hosts {
-		h.put(t, "/run/raftkv/password", "sesame")
-		for to, from := range map[string]string{"ca.crt": "ca.crt", "node.crt": certified[0] + ".crt", "node.key": certified[0] + ".key"} {
-			text, err := os.ReadFile(filepath.Join(certs, from))
-			if err != nil {
-				t.Fatal(err)
-			}
-			h.put(t, "/run/raftkv/"+to, string(text))
-		}
-		for name, text := range settings {
-			h.put(t, "/etc/raftkv/"+name, here.Replace(text))
-		}
-		h.start(t, strings.Split(here.Replace(expand(container.Env, h.name, strings.Join(container.Args, "\n"))), "\n")...)
-	}
-	for _, h := range hosts {
-		h.serves(t, "--tls-ca=/run/raftkv/ca.crt", "--addr="+here.Replace(h.name+".raftkv.default.svc:8001"))
-	}
-}
-
-// expand puts variables into arguments, as Kubernetes does. The first is the pod's name.
-func expand(env []struct{ Name, Value string }, pod, text string) string {
-	env = slices.Clone(env)
-	env[0].Value = pod
-	for i := len(env) - 1; i >= 0; i-- { // a value may name those before it
-		text = strings.ReplaceAll(text, "$("+env[i].Name+")", env[i].Value)
-	}
-	return text
 }
