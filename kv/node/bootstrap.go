@@ -6,6 +6,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -32,6 +33,9 @@ func (c *Config) fillInitialNodes() error {
 	c.InitialNodes = cmp.Or(c.InitialNodes, listed)
 	if listed < c.InitialNodes {
 		return fmt.Errorf("with --bootstrap, --join must list all %d initial nodes, and it lists %d", c.InitialNodes, listed)
+	}
+	if listed == 1 {
+		return errors.New("with --bootstrap, --join must list all initial nodes; a single node takes --bootstrap alone")
 	}
 	return nil
 }

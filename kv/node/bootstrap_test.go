@@ -108,6 +108,7 @@ func TestEqualSettingsAfterLostFolders(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.startEmpty(1)
 		c.waits("n1", "cluster "+c.all["n4"].folder.Cluster()+" exists")
+		c.waits("n1", "has named it")
 	})
 }
 

@@ -98,6 +98,9 @@ func (n *Node) logStart(id *datadir.Identity) {
 		n.log.Warn("the node announces a wildcard address, which clients and other nodes cannot connect to: "+
 			"give this machine's real address, and add --listen 0.0.0.0", "topic", "node", "addr", addr)
 	}
+	if n.config.Bootstrap && len(n.config.Join) == 0 && id.Cluster == "" {
+		n.log.Warn("--bootstrap is ignored, because this folder was first started with --join: empty it to begin a cluster", "topic", "node")
+	}
 	if warning := n.OpenWarning(); warning != "" {
 		n.log.Warn(warning, "topic", "node")
 	}

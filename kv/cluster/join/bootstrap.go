@@ -7,8 +7,8 @@ package join
 //   - An answer counts only for the address that its node announces: a stale name may lead to another, empty node.
 //   - A node that has seen any sign of a cluster only joins, and does not answer "none".
 //
-// Nodes outside the list are not asked. If all listed nodes lose their folders, such a node prevents a second cluster only
-// if it dials one of them in time.
+// Nodes outside the list are not asked. If no listed node has a folder of the cluster, they prevent a second one only if
+// they dial a listed node in time.
 
 import (
 	"cmp"
@@ -20,19 +20,23 @@ import (
 	"raftkv/kv/cluster/calls"
 )
 
-// KnownCluster returns the id of a cluster that this node belongs to or has had contact with, or "".
-func (me *Member) KnownCluster() string {
-	seen, _ := me.seenCluster.Load().(string)
+// clusterSign is evidence that a cluster exists.
+type clusterSign struct{ cluster, source string }
+
+func (me *Member) sign() clusterSign {
 	if held := me.Keys.Held(); held != nil { // the handshake stores the secret before the node is admitted
-		seen = held.Cluster
+		return clusterSign{held.Cluster, "its secret is in the data folder"}
 	}
-	return cmp.Or(me.Folder.Cluster(), seen)
+	return *cmp.Or(me.firstSign.Load(), new(clusterSign))
 }
 
-// NoteCluster records that another node has named a cluster. It ignores "".
-func (me *Member) NoteCluster(id string) {
-	if id != "" {
-		me.seenCluster.Store(id)
+// KnownCluster returns the id of a cluster that this node belongs to or has had contact with, or "".
+func (me *Member) KnownCluster() string { return cmp.Or(me.Folder.Cluster(), me.sign().cluster) }
+
+// NoteCluster records that the node at addr has named a cluster. It ignores "".
+func (me *Member) NoteCluster(cluster, node, addr string) {
+	if cluster != "" {
+		me.firstSign.CompareAndSwap(nil, &clusterSign{cluster, fmt.Sprintf("node %q at %s has named it", node, addr)})
 	}
 }
 
@@ -69,7 +73,7 @@ func (me *Member) askForCluster(ctx context.Context, peer string) error {
 	if err != nil {
 		return me.joinError(peer, err)
 	}
-	me.NoteCluster(cmp.Or(reply.Cluster, reply.KnownCluster))
+	me.NoteCluster(cmp.Or(reply.Cluster, reply.KnownCluster), reply.Node, peer)
 	switch {
 	case reply.Peer == "":
 		return fmt.Errorf("%s: node %s runs an older release: upgrade it", peer, reply.Node)
@@ -82,10 +86,12 @@ func (me *Member) askForCluster(ctx context.Context, peer string) error {
 	return nil
 }
 
-// explainLostCluster adds advice to a failed request for a place, if the node would begin a cluster but knows of one.
+// explainLostCluster adds to a failed request for a place why no new cluster begins.
 func (me *Member) explainLostCluster(err error) error {
-	if err == nil || me.Founder != me.Cluster.Peer || me.Folder.Cluster() != "" {
+	if err == nil || me.Founder == "" || me.Folder.Cluster() != "" {
 		return err
 	}
-	return fmt.Errorf("cluster %s exists, so this node begins no other, and waits to be admitted: %w", me.KnownCluster(), err)
+	sign := me.sign()
+	return fmt.Errorf("cluster %s exists (%s), so this node waits to be admitted: %w\n"+
+		"To give up that cluster and its data instead, stop all nodes, then empty all their folders", sign.cluster, sign.source, err)
 }

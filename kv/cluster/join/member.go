@@ -48,8 +48,8 @@ type Member struct {
 	lastControllerContact time.Time             // used by Keep only
 	leaderlessSince       time.Time             // used by DiscoverPeers only; zero while there is a leader
 	addresses             addressBook
-	waiting               atomic.Pointer[string] // see Problem
-	seenCluster           atomic.Value           // a string: see NoteCluster
+	waiting               atomic.Pointer[string]      // see Problem
+	firstSign             atomic.Pointer[clusterSign] // see NoteCluster
 }
 
 // New returns a Member that has not joined yet.

@@ -123,7 +123,7 @@ func (s *serverConn) welcome() error {
 	}
 	s.peer = h.node
 	if s.t.opts.OnHello != nil {
-		s.t.opts.OnHello(h.cluster)
+		s.t.opts.OnHello(h.cluster, h.node, s.nc.RemoteAddr().String())
 	}
 	if s.t.opts.Wrap != nil && !h.control {
 		s.nc = s.t.opts.Wrap(s.nc, func() string { return h.node })

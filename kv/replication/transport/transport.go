@@ -45,7 +45,7 @@ type Options struct {
 	// Nodes of different clusters refuse each other.
 	Cluster func() string
 	// OnHello, if set, gets the cluster that each dialer names, or "", before the Guard has verified it. It must not block.
-	OnHello func(cluster string)
+	OnHello func(cluster, node, addr string)
 	Handle  Handler
 	// Guard, if set, keeps out nodes that do not know the cluster's secret.
 	Guard Guard
