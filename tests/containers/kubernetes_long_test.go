@@ -59,10 +59,10 @@ func TestKubernetesUpgrade(t *testing.T) {
 		g.shell(`old=$` + builtVariable + `/old
 			mkdir -p "$KUBELET/registry/raftkv" && cp "$old/raftkv" "$KUBELET/registry/raftkv"
 			cp "$old/docs/deploying/kubernetes.yaml" .
-			sed -n 's/^#   //p' kubernetes.yaml | PATH=$old:$PATH sh -e
-			# Its pods need three machines.
+			# Its pods fit one machine only if that is larger and has no host name.
 			kubectl patch node laptop --subresource=status -p '{"status": {"allocatable": {"cpu": "4", "memory": "8Gi"}}}'
 			kubectl label node laptop kubernetes.io/hostname-
+			sed -n 's/^#   //p' kubernetes.yaml | PATH=$old:$PATH sh -e
 			kubectl rollout status statefulset/raftkv`)
 		w := startWriter(t, g.kubelet, g.dir+"/certs/ca.crt")
 		w.verify(t, 3)
