@@ -72,6 +72,7 @@ type exchange struct {
 
 // finish hands over the answer.
 func (x *exchange) finish(payload []byte, err error) {
+	x.watchEnded()
 	if x.answered != nil {
 		x.answered(payload, err)
 		return
@@ -127,6 +128,7 @@ func (c *clientConn) startWhen(ctx context.Context, patient bool, x *exchange, m
 		x.sending(x.id)
 	}
 	c.out.frame(frame{kind: request, method: m, group: group, id: x.id}, func(dst []byte) []byte { return build(dst, &c.out) })
+	x.watchSent(m, c.out.parts)
 	c.deadline.extend(c.nc)
 	c.traffic.sent.Add(1)
 	err := c.out.send(c.nc)
@@ -170,6 +172,7 @@ func (c *clientConn) register(ctx context.Context, x *exchange, group uint32) er
 
 // forget drops what will be answered to x.
 func (c *clientConn) forget(x *exchange) {
+	x.watchEnded()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.pending, x.id)

@@ -114,12 +114,13 @@ func (g *Group) handOver(in incoming) ([]byte, error) {
 	if followed {
 		g.traceReceived(in.id, in.from, time.Time{}, command)
 	}
+	watchRPC(RPCProgress{Phase: RPCReceived, Group: g.id, Number: in.id, Peer: in.from, Request: command})
 	payload, err := g.response(g.ctx, g.submit(in.rpc))
 	if err == nil {
 		err = g.vouch(command)
 	}
 	g.traceAnswered(in.id, in.from, followed, began, command, payload, err)
-	g.watchAnswered(in.from, command, payload, err)
+	g.watchAnswered(in.id, in.from, command, payload, err)
 	return payload, err
 }
 

@@ -26,7 +26,9 @@ func (g *Group) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 ) error {
 	number, sent := g.t.numbers.Add(1), time.Now()
 	g.traceSent(number, id, time.Time{}, args)
+	watchRPC(RPCProgress{Phase: RPCSent, Group: g.id, Number: number, Peer: string(id), Request: args})
 	payload, err := g.sendSnapshot(number, id, target, args, data)
+	watchRPC(RPCProgress{Phase: RPCEnded, Group: g.id, Number: number})
 	g.traceReturned(number, id, sent, args, payload, err)
 	if err != nil {
 		return err

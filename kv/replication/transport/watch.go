@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"bytes"
+
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv/platform/probe"
@@ -10,7 +12,48 @@ import (
 // discarded the request. Only the simulator sets and calls it.
 var Watch func(group uint32, from string, request, response any)
 
-func (g *Group) watchAnswered(from string, request any, payload []byte, err error) {
+// WatchRPC gets the progress of requests, so that the playground can draw those in flight. Only the simulator sets and calls it.
+var WatchRPC func(RPCProgress)
+
+// RPCProgress says how far a request has got. Its sender and Number identify the request.
+type RPCProgress struct {
+	Phase             RPCPhase
+	Group             uint32
+	Number            uint64
+	Peer              string // the other node or replica; empty at RPCEnded
+	Request, Response any    // as far as they are known; none at RPCEnded
+}
+
+// RPCPhase is a point on the way of a request and its response.
+type RPCPhase string
+
+// The phases, in their order. The sender reports the first and the last one, and the receiver the others.
+const (
+	RPCSent     RPCPhase = "sent"
+	RPCReceived RPCPhase = "received"
+	RPCAnswered RPCPhase = "answered"
+	RPCEnded    RPCPhase = "ended" // by the response, or by a failure
+)
+
+func watchRPC(p RPCProgress) {
+	if probe.Enabled && WatchRPC != nil {
+		WatchRPC(p)
+	}
+}
+
+// watchSent takes the parts of an encoded frame.
+func (x *exchange) watchSent(m method, parts [][]byte) {
+	if !probe.Enabled || WatchRPC == nil || m >= methodCall {
+		return
+	}
+	if target, request, _, err := decodeRequest(m, bytes.Join(parts, nil)[frameHeader:]); err == nil {
+		WatchRPC(RPCProgress{Phase: RPCSent, Group: x.group, Number: x.id, Peer: string(target), Request: request})
+	}
+}
+
+func (x *exchange) watchEnded() { watchRPC(RPCProgress{Phase: RPCEnded, Group: x.group, Number: x.id}) }
+
+func (g *Group) watchAnswered(number uint64, from string, request any, payload []byte, err error) {
 	if !probe.Enabled || Watch == nil || err != nil {
 		return
 	}
@@ -32,6 +75,7 @@ func (g *Group) watchAnswered(from string, request any, payload []byte, err erro
 		response = new(raft.TimeoutNowResponse)
 	}
 	if err == nil {
+		watchRPC(RPCProgress{Phase: RPCAnswered, Group: g.id, Number: number, Peer: from, Request: request, Response: response})
 		Watch(g.id, from, request, response)
 	}
 }

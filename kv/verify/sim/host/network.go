@@ -193,6 +193,7 @@ func (n *network) disconnect(p *Process) {
 	for _, id := range slices.Sorted(maps.Keys(p.conns)) {
 		out := p.conns[id]
 		out.back.receiver = nil
+		out.lastAt = max(out.lastAt, n.world.now+n.world.ResetDelay)
 		n.send(out, protocol.Reset, nil)
 	}
 }

@@ -48,6 +48,8 @@ type World struct {
 	// call Violate.
 	OnSync  func(machine, path string)
 	OnEvent func(machine string, data []byte)
+	// ResetDelay is the least time from the end of a process until its peers see their connections reset.
+	ResetDelay time.Duration
 
 	runtime   Runtime
 	chance    *rand.Rand

@@ -14,11 +14,12 @@ import (
 	"raftkv/kv/verify/sim/recording"
 )
 
-// nodeNews is the text of recording.OutputRaft. It has one of Change, Process and Faults.
+// nodeNews is the text of recording.OutputRaft and OutputRPC. It has one of Change, RPC, Process and Faults.
 type nodeNews struct {
 	AtUS    int64           `json:"at_us"` // Unix time
 	Node    string          `json:"node"`
 	Change  *observe.Change `json:"change,omitempty"`
+	RPC     *observe.RPC    `json:"rpc,omitempty"`
 	Process string          `json:"process,omitempty"` // "down", "paused" or "running"
 	Faults  []string        `json:"faults,omitzero"`   // the active ones that the node knows of
 }
@@ -28,6 +29,9 @@ func (n nodeNews) show() {
 	if n.Change != nil {
 		name += fmt.Sprint(" ", n.Change.Group)
 	}
+	if n.RPC != nil {
+		name = recording.OutputRPC
+	}
 	n.AtUS = time.Now().UnixMicro()
 	show(name, encode(n))
 }
@@ -36,6 +40,7 @@ func (n nodeNews) show() {
 func watchNode(n *node.Node) {
 	observer := observe.New(n.ID(), func(c observe.Change) { nodeNews{Node: n.ID(), Change: &c}.show() })
 	transport.Watch = observer.Record // the simulator has one thread
+	transport.WatchRPC = observe.RPCs(n.ID(), func(rpc observe.RPC) { nodeNews{Node: n.ID(), RPC: &rpc}.show() })
 	var reported []string
 	guest.AfterEachStep(func() {
 		faults := []string{}

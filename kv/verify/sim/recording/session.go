@@ -30,7 +30,12 @@ const (
 	// OutputRaft is a change of a node's process or faults. A change of a replica has its group after the name, as in "raft 1".
 	OutputRaft    = "raft"
 	OutputCommand = "command" // a line of the console
+	OutputRPC     = "rpc"     // the progress of a request between two replicas
 )
+
+// resetDelay lets a node execute the last requests of a killed peer before it sees the connection end. It may otherwise drop
+// them, and the messages that the page draws in flight would not tell whether a write survives. state/flights.js has it too.
+const resetDelay = 20 * time.Millisecond
 
 // Session executes a recording, and adds inputs to it. Where a caller interrupts Run has no effect on the run: an input
 // takes effect after all events up to its time, and before all later ones.
@@ -46,6 +51,7 @@ type Session struct {
 func Start(runtime host.Runtime, r Recording, show func(output []byte)) *Session {
 	r.Inputs = slices.Clone(r.Inputs)
 	s := &Session{Recording: &r, World: host.New(runtime, r.Seed), outputs: sha256.New()}
+	s.World.ResetDelay = resetDelay
 	s.World.OnOutput = func(output []byte) {
 		s.outputs.Write(output)
 		show(output)
