@@ -137,7 +137,9 @@ func openPage(c *operate.Target, ip net.IP, port int) (*pageServer, error) {
 	on := *c // what it waits for is nobody's to read here
 	on.Progress = func(string) {}
 	p := &pageServer{listener: listener, served: make(chan error, 1), stopping: make(chan struct{})}
-	p.console = console.New(console.Options{Local: c.Local, Addrs: addrsOf(c), Web: c.Web, Password: c.Password})
+	p.console = console.New(console.Options{
+		Local: c.Local, Addrs: addrsOf(c), Web: c.Web, Password: c.Password, Forward: console.ForwardAddressed,
+	})
 	p.panel = controls.New(controls.Options{Cluster: &on, Console: p.console})
 	options := page.Options{Report: p.panel.WriteReport, Stopping: p.stopping}
 	if c.Password != "" {
@@ -252,7 +254,9 @@ func (p *nodePage) make(id, addr string, names []string, stopping <-chan struct{
 	if local := p.local(id); local != nil {
 		c.Local, c.Command = local, (&localCluster{data: local.Dir()}).command
 	}
-	p.console = console.New(console.Options{Local: c.Local, Addrs: []string{addr}, Web: c.Web, Password: c.Password})
+	p.console = console.New(console.Options{
+		Local: c.Local, Addrs: []string{addr}, Web: c.Web, Password: c.Password, Forward: console.ForwardAddressed,
+	})
 	on := controls.Options{Cluster: c, Node: id, Console: p.console}
 	if c.Local != nil {
 		on.DetachedCommand = func(words ...string) *exec.Cmd { return command(c.Password, append(words, "--data", c.Local.Dir())...) }

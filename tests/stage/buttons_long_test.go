@@ -32,6 +32,8 @@ func TestButtons(t *testing.T) {
 	for _, x := range []struct{ id, says string }{
 		{"cut", "cut off from the others"},
 		{"disk", "'s disk is slow"},
+		{"follower", "1 slow follower: writes to group 1 take"},
+		{"distance", "20 ms apart: writes"},
 		{"clock", "'s clock is one hour ahead"},
 	} {
 		w.press(x.id, x.says)

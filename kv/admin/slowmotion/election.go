@@ -130,6 +130,8 @@ func (f *Film) annotateVotes(rpcs []*rpc) {
 		}
 		switch {
 		case x.Answered == 0:
+		case x.refusal != "":
+			f.annotate(x.Answered, x.to, Refuses, fmt.Sprintf("%s says no: %s", x.to, x.refusal))
 		case x.kind == PreVote && x.yes:
 			f.annotate(x.Answered, x.to, Grants, fmt.Sprintf("%s says yes", x.to))
 		case x.kind == PreVote:

@@ -34,7 +34,8 @@ type Message struct {
 	To       string `json:"to"`
 	Term     uint64 `json:"term,omitempty"`
 	Sent     int64  `json:"sent"`
-	Received int64  `json:"came"` // the same as Sent if that is all that is known
+	Received int64  `json:"came"`             // the same as Sent if that is all that is known
+	Reason   string `json:"reason,omitempty"` // of a No, if its sender has logged one
 }
 
 // Kind is what a message or a beat is about.
@@ -80,6 +81,7 @@ type rpc struct {
 	from, to             string
 	term, index, entries uint64
 	yes                  bool
+	refusal              string
 }
 
 // events parses the nodes' lines and sorts them by time. It skips lines that do not parse.
@@ -120,7 +122,21 @@ func collectRPCs(lines []*event.Event) (out []*rpc) {
 		x.Set(m.Phase, e.Time)
 		x.yes = x.yes || e.Text("granted") == "true"
 	}
+	explainRefusals(lines, out)
 	return out
+}
+
+// Messages lists the newest traced messages between two Unix times in ms, without heartbeats.
+func Messages(fromMS, toMS int64, all []wire.Lines) []Message {
+	const newest = 40
+	f := Film{FromMS: fromMS, Length: (toMS - fromMS) * 1000}
+	for _, x := range collectRPCs(events(all)) {
+		if x.kind != Heartbeat && x.Received > 0 {
+			f.addRPC(x)
+		}
+	}
+	f.sort()
+	return f.Messages[max(0, len(f.Messages)-newest):]
 }
 
 // addRPC adds the parts of an RPC that lie within the film's period.
@@ -132,6 +148,9 @@ func (f *Film) addRPC(x *rpc) {
 			return
 		}
 		f.Messages = append(f.Messages, Message{Kind: kind, From: from, To: to, Term: x.term, Sent: sent - begin, Received: came - begin})
+		if kind == No {
+			f.Messages[len(f.Messages)-1].Reason = x.refusal
+		}
 	}
 	one(x.kind, x.from, x.to, x.Sent, x.Received)
 	if answer := No; x.Answered > 0 {

@@ -56,7 +56,7 @@ func TestElection(t *testing.T) {
 59.4 n3 silent: n2 hears from n3 for the last time
 332.1 n1 timeout: n1 has had no heartbeat from n3 for 0.27 s: its election timeout expires
 332.3 n1 asks: n1 asks whether it could win term 16 (pre-vote)
-332.5 n2 refuses: n2 refuses the pre-vote
+332.5 n2 refuses: n2 says no: n3 is still my leader
 420.8 n2 timeout: n2 has had no heartbeat from n3 for 0.36 s: its election timeout expires
 421.1 n2 asks: n2 asks whether it could win term 16 (pre-vote)
 421.2 n1 grants: n1 says yes

@@ -11,6 +11,9 @@ import (
 
 // slowdownIssues reports faults that delay answers, and faults that clients do not notice.
 func slowdownIssues(s *Scene) (out []issue) {
+	if say, ok := explainLatency(s); ok {
+		return []issue{{50, say}}
+	}
 	for _, b := range s.Faults {
 		if b.ToMS > 0 {
 			continue

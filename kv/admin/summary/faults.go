@@ -104,6 +104,12 @@ func (c *Observer) isCut(from, to string) bool {
 	})
 }
 
+// FaultText describes a fault in plain words, such as "n1 killed".
+func FaultText(f wire.FaultStatus) string {
+	text, _ := describeFault(f)
+	return text
+}
+
 // describeFault describes a fault in plain words, and names its node if it has exactly one.
 func describeFault(f wire.FaultStatus) (text, node string) {
 	what, err := faultinject.Parse(f.Fault)

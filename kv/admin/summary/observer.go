@@ -238,6 +238,7 @@ func (c *Observer) Scene(now int64) Scene {
 	out.RecentMoves = append([]RecentMove{}, c.recentMoves...)
 	out.Rates = c.steps.rates(now)
 	out.Traffic.LastViolation = explainedViolation(&out)
+	measureLatency(&out, c.Load().Owners)
 	out.Headline = Summarize(&out)
 	return out
 }

@@ -23,6 +23,8 @@ type ScenarioRun struct {
 	Abandoned bool      `json:"abandoned,omitempty"` // the user has taken the cluster over, and no further statement runs
 	Failover  *Failover `json:"failover,omitempty"`  // the newest one, if the cluster has --trace
 	Sharding  *Sharding `json:"sharding,omitempty"`  // if the cluster has several groups
+	// Messages are those of the last step that has ended, from the traces of group 1 of a real cluster with --trace.
+	Messages []slowmotion.Message `json:"messages,omitempty"`
 
 	Verdict     string `json:"verdict,omitempty"` // a history.Result; empty until the end
 	Explanation string `json:"explanation,omitempty"`

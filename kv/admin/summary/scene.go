@@ -163,6 +163,7 @@ type Group struct {
 	Slots    int       `json:"slots"` // how many
 	Ops      int       `json:"ops"`   // answers a second, lately
 	Replicas []Replica `json:"replicas"`
+	Latency  Latency   `json:"latency,omitzero"`
 }
 
 // Replica is a node's copy of a group's log.
@@ -287,6 +288,8 @@ type Traffic struct {
 
 	Jobs     int64 `json:"jobs,omitempty"`      // of its queue that are done
 	LostJobs int64 `json:"lost_jobs,omitempty"` // that were confirmed, and never came
+
+	Latencies []LatencySample `json:"-"` // of the last LatencyWindow
 }
 
 // Violation is an answer that violates a guarantee, with the proof.

@@ -16,6 +16,7 @@ type SnapshotRun struct {
 	Running bool   `json:"running"`
 	Failed  bool   `json:"failed,omitempty"`
 	Untimed bool   `json:"untimed,omitempty"` // computing takes no time in the simulator, so only entries are compared
+	Writes  int64  `json:"writes,omitempty"`  // that its clients have made; an entry has many
 	// Text and Detail describe the current step, or the result.
 	Text   string `json:"text"`
 	Detail string `json:"more"`

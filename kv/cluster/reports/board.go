@@ -357,7 +357,7 @@ func (b *Board) LetLead(group uint32, node, reason string) {
 		}
 		b.tell(b.term, wire.Event{
 			Kind: wire.EventLetLead, Node: node, Group: group, Reason: reason,
-			Text: fmt.Sprintf("%s is to lead group %d", node, group),
+			Text: fmt.Sprintf("%s is chosen to lead group %d", node, group),
 		})
 		return true
 	})

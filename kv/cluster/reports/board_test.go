@@ -134,14 +134,14 @@ func TestBoardTells(t *testing.T) {
 	want := []string{
 		"n1 leads group 1 in term 3",
 		"n2 leads group 1 in term 4: elected; n1 led it in term 3",
-		"n1 is to lead group 1: n2 leads too many",
+		"n1 is chosen to lead group 1: n2 leads too many",
 		"n1 leads group 1 in term 5: moved by the balancer; n2 led it in term 4",
 		"n1 leads group 1 in term 6: elected again; it led in term 5, too",
 		"node n1 does not answer: no other node has heard it for 3s",
 		"node n3 does not answer: no other node has heard it for 3s",
 		"n2 leads group 1 in term 7: elected; n1, which led it in term 6, does not answer",
 		"node n1 answers again",
-		"n1 is to lead group 1: n2 leads too many",
+		"n1 is chosen to lead group 1: n2 leads too many",
 		"n1 has not taken over group 1: it lags",
 		"n1 leads group 1 in term 9: elected; n2 led it in term 7",
 	}

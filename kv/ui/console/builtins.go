@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/spelling"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/faultinject"
@@ -150,6 +151,12 @@ func (t *task) injectFault(ctx context.Context, words []string) (string, error) 
 	}
 	if f.Kind == faultinject.Isolate && f.String() == "isolate "+f.Nodes[0] {
 		return f.Nodes[0] + " is cut off; undo it with `heal`", nil
+	}
+	if f.For == 0 && (f.Kind == faultinject.Kill || f.Kind == faultinject.Pause || st.Result == "" && !f.Once()) {
+		return summary.FaultText(st) + "; undo it with `heal`", nil
+	}
+	if st.Result == "" {
+		return "injected: " + st.Fault, nil
 	}
 	return operate.DescribeInjected(f, st), nil
 }

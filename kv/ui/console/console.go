@@ -33,6 +33,26 @@ type Options struct {
 	Progress func(line string)
 	// DeliverFault is that of operate.Target.
 	DeliverFault func(faultinject.Fault) (wire.FaultStatus, bool)
+	Forward      Forwarding
+}
+
+// Forwarding says which commands go to standalone ports, where a node forwards them to the leader instead of redirecting the
+// client. A scenario's commands take that way. Nodes without such a port get all commands at their Redis port.
+type Forwarding int
+
+// The kinds of forwarding.
+const (
+	ForwardNone      Forwarding = iota
+	ForwardAddressed            // commands that name a node
+	ForwardAll                  // also all others, if the cluster is Local
+)
+
+// portOf returns the standalone address if the console forwards that much, and otherwise the Redis address.
+func (c *Console) portOf(needs Forwarding, redis, standalone string) string {
+	if c.opts.Forward >= needs && standalone != "" {
+		return standalone
+	}
+	return redis
 }
 
 // ErrExit is returned by Run for "exit". The caller decides what to end.

@@ -71,14 +71,14 @@ func TestLocalCluster(t *testing.T) {
 		step{"incr greeting", "(error) ERR value is not an integer"},
 		step{"status", "All is well: 3 of 3 nodes are up and all keys are available. ... n3 "},
 		step{"start n1", "n1 is already running"},
-		step{"kill n1", "kill: n1; undo it with `heal`"},
+		step{"kill n1", "n1 killed; undo it with `heal`"},
 		step{"kill n1", "n1 is not running: `start n1`"},
 		step{"get a", `"1"`}, // the others elect a leader
 		step{"faults", "kill n1 ... when healed"},
 		step{"start n1", "n1 is ready (pid "},
 		step{"faults", "no active faults"},
-		step{"pause n2", "pause: n2"}, step{"resume n2", "n2 resumed"},
-		step{"pause leader 9", "group 9 does not exist"}, step{"pause leader", "pause: n"}, step{"heal", "healed: pause n"},
+		step{"pause n2", "n2 frozen"}, step{"resume n2", "n2 resumed"},
+		step{"pause leader 9", "group 9 does not exist"}, step{"pause leader", " frozen"}, step{"heal", "healed: pause n"},
 		step{"cut n1 n2 for 1h", "cut n1 n2 for 1h"},
 		step{"heal", "healed: cut n1 n2 for 1h"}, step{"heal", "no faults to heal"},
 		step{"isolate n1", "n1 is cut off"}, step{"at n1: ECHO here", "here"}, step{"heal", "healed: isolate n1"},
@@ -110,6 +110,16 @@ func TestMoveWarnsNearTheMemoryLimit(t *testing.T) {
 	run(t, c, step{"move 10-8191 2", "slots"})
 	if warnings.Load() != 1 {
 		t.Errorf("%d warnings for a move that does not fit, want 1", warnings.Load())
+	}
+}
+
+// On the page, any node takes any command, as in a scenario.
+func TestForwarding(t *testing.T) {
+	t.Parallel()
+	local := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true}).Cluster
+	for _, forward := range []console.Forwarding{console.ForwardAddressed, console.ForwardAll} {
+		run(t, open(t, console.Options{Local: local, Forward: forward}), step{"SET a 1", "OK"}, step{"SET b 2", "OK"},
+			step{"at n1: GET a", `"1"`}, step{"at n2: GET a", `"1"`}, step{"at n3: GET a", `"1"`}, step{"dbsize", "(integer) 2"})
 	}
 }
 
@@ -150,7 +160,7 @@ func TestNothingWaitsSilently(t *testing.T) {
 		}
 		return err
 	})
-	run(t, c, step{"kill n1 n2", "kill: n1, n2"})
+	run(t, c, step{"kill n1 n2", "n1 and n2 killed"})
 	// The node that is left has to find out first.
 	cluster.Eventually(t, "the reason", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)

@@ -2,7 +2,11 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net"
+	"os"
 	"slices"
 	"strings"
 
@@ -15,7 +19,7 @@ func (t *task) chooseNodes(ctx context.Context, names []string) ([]wire.NodeStat
 	if t.opts.Local != nil && len(names) > 0 { // the status would wait for nodes that are cut off
 		if n, err := t.opts.Local.Node(names[0]); err == nil {
 			var known wire.NodeStatus
-			known.ID, known.Redis, known.HTTP = n.ID, n.Redis, n.HTTP
+			known.ID, known.Redis, known.HTTP, known.Standalone = n.ID, n.Redis, n.HTTP, n.Standalone
 			return []wire.NodeStatus{known}, nil
 		}
 	}
@@ -34,19 +38,33 @@ func (t *task) chooseNodes(ctx context.Context, names []string) ([]wire.NodeStat
 
 // askNode sends a Redis command to one node, once, and prints a redirect like any other reply.
 func (t *task) askNode(ctx context.Context, n wire.NodeStatus, words []string) (string, error) {
-	conn, err := t.opts.Web.Redis(t.opts.Password).Dial(n.Redis)
+	conn, err := t.opts.Web.Redis(t.opts.Password).Dial(t.portOf(ForwardAddressed, n.Redis, n.Standalone))
 	if err != nil {
-		return "", fmt.Errorf("%s was not done: %s cannot be reached: %w", strings.ToUpper(words[0]), n.ID, err)
+		return "", fmt.Errorf("%s was not done: %s cannot be reached: %w", strings.ToUpper(words[0]), n.ID, withoutAddresses(err))
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, conn.Close)()
 	return t.withProgress(ctx, func(context.Context) string { return "for " + n.ID }, func(context.Context) (string, error) {
 		reply, err := conn.Do(client.DefaultTimeout, words)
 		if err != nil {
-			return "", fmt.Errorf("%s has not answered, and may still execute the command: %w", n.ID, err)
+			return "", fmt.Errorf("%s has not answered, and may still execute the command: %w", n.ID, withoutAddresses(err))
 		}
 		return Format(reply, raw(words)), nil
 	})
+}
+
+// withoutAddresses reduces a network error to its cause, such as "connection refused".
+func withoutAddresses(err error) error {
+	if errors.Is(err, io.EOF) {
+		return errors.New("the connection was closed")
+	}
+	if call, ok := errors.AsType[*os.SyscallError](err); ok {
+		return call.Err
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Err
+	}
+	return err
 }
 
 func (t *task) addNode(ctx context.Context, words []string) (string, error) {

@@ -108,7 +108,7 @@ func (t *task) redisAddrs(ctx context.Context) (addrs []string, err error) {
 	if t.opts.Local != nil {
 		nodes, err := t.opts.Local.Nodes()
 		for _, n := range nodes {
-			addrs = append(addrs, n.Redis)
+			addrs = append(addrs, t.portOf(ForwardAll, n.Redis, n.Standalone))
 		}
 		return addrs, err
 	}

@@ -22,7 +22,9 @@ type faultButton struct {
 	doing          string // on the button from the click on; %s: the fault's nodes
 	undo, undoing  string // while it is broken, and from the click that undoes it on
 	kinds          []faultinject.Kind
-	rule           bool // it is for faults that break a rule, and the others are for those that do not
+	rule           bool          // it is for faults that break a rule, and the others are for those that do not
+	time           time.Duration // if set, it is only for faults with this Time
+	second         bool          // the first matching fault belongs to another button
 	// line returns the fault to inject now, or the reason why there is none. It avoids the node spare if it can.
 	line func(s *summary.Scene, spare string) (line, why string)
 }
@@ -36,7 +38,22 @@ var faultButtons = []faultButton{
 	{
 		id: secondKill, text: "Kill a second leader", hint: "five copies survive two",
 		doing: "Killing %s …", undo: "Bring %s back", undoing: "%s is starting …",
-		kinds: []faultinject.Kind{faultinject.Kill}, line: killSecond,
+		kinds: []faultinject.Kind{faultinject.Kill}, line: killSecond, second: true,
+	},
+	{
+		id: "follower", text: "Slow a follower", hint: "its disk takes 100 ms for each write",
+		doing: "Slowing %s …", undo: "Make %s fast", undoing: "Making %s fast …",
+		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: followerDelay, line: slowFollower(0),
+	},
+	{
+		id: "follower-second", text: "Slow another", hint: "another follower's disk takes 100 ms too",
+		doing: "Slowing %s …", undo: "Make %s fast", undoing: "Making %s fast …",
+		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: followerDelay, line: slowFollower(1), second: true,
+	},
+	{
+		id: "distance", text: "Add distance", hint: "20 ms from node to node, as across a continent",
+		doing: "Adding distance …", undo: "Remove distance", undoing: "Removing it …",
+		kinds: []faultinject.Kind{faultinject.Delay}, line: func(*summary.Scene, string) (string, string) { return "delay 20ms", "" },
 	},
 	{
 		id: "freeze", text: "Freeze a node", hint: "it wakes up and believes it leads",
@@ -54,9 +71,9 @@ var faultButtons = []faultButton{
 		kinds: []faultinject.Kind{faultinject.Kill}, line: killMajority,
 	},
 	{
-		id: "disk", text: "Slow a disk", hint: "200 ms for each write",
-		doing: "Slowing the disk of %s …", undo: "Make the disk fast again", undoing: "Making the disk fast …",
-		kinds: []faultinject.Kind{faultinject.SlowFsync}, line: ofLeader("slow-fsync %s 200ms"),
+		id: "disk", text: "Slow the leader", hint: "its disk takes 200 ms for each write",
+		doing: "Slowing %s …", undo: "Make %s fast", undoing: "Making %s fast …",
+		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: 200 * time.Millisecond, line: ofLeader("slow-fsync %s 200ms"),
 	},
 	{
 		id: "clock", text: "Set a clock wrong", hint: "one hour ahead",
@@ -86,6 +103,32 @@ func ofLeader(line string) func(*summary.Scene, string) (string, string) {
 			return "", "nobody leads a group now"
 		}
 		return fmt.Sprintf(line, chosen), ""
+	}
+}
+
+const followerDelay = 100 * time.Millisecond
+
+// slowFollower slows the disk of a follower of the first group, once so many others are slow.
+func slowFollower(others int) func(*summary.Scene, string) (string, string) {
+	return func(s *summary.Scene, _ string) (string, string) {
+		if len(s.Groups) == 0 || s.Groups[0].Leader == "" {
+			return "", "the first group has no leader now"
+		}
+		var slow []string
+		for _, b := range s.Faults {
+			if f, err := faultinject.Parse(b.Spec); err == nil && b.ToMS == 0 && f.Kind == faultinject.SlowFsync && f.Time == followerDelay {
+				slow = append(slow, b.Node)
+			}
+		}
+		if len(slow) < others {
+			return "", "slow one follower first"
+		}
+		for _, id := range s.Groups[0].Followers() {
+			if n := s.Node(id); n != nil && n.State == summary.Up && !slices.Contains(slow, id) {
+				return fmt.Sprintf("slow-fsync %s %v", id, followerDelay), ""
+			}
+		}
+		return "", "the first group has no further follower"
 	}
 }
 
@@ -153,7 +196,7 @@ func leaderlessWithout(s *summary.Scene, nodes []string) (weight int) {
 
 // active returns the fault that this button injected, as far as it can be distinguished from others.
 func (b *faultButton) active(s *summary.Scene) *summary.FaultRecord {
-	skip := b.id == secondKill // the first kill belongs to the first button
+	skip := b.second
 	for i := range s.Faults {
 		if broken := &s.Faults[i]; broken.ToMS == 0 && b.matches(s, broken) {
 			if !skip {
@@ -170,7 +213,7 @@ func (b *faultButton) matches(s *summary.Scene, broken *summary.FaultRecord) boo
 		return (b.id == "kill" || b.id == secondKill) && isDead(s, broken.Node)
 	}
 	f, err := faultinject.Parse(broken.Spec)
-	if err != nil || b.rule != (f.Rule != "") || !b.rule && !slices.Contains(b.kinds, f.Kind) {
+	if err != nil || b.rule != (f.Rule != "") || !b.rule && !slices.Contains(b.kinds, f.Kind) || b.time != 0 && b.time != f.Time {
 		return false
 	}
 	return f.Kind != faultinject.Kill || (len(f.Nodes) > 1) == (b.id == "majority")
@@ -235,7 +278,9 @@ func (s *Panel) button(b *faultButton, now *summary.Scene) summary.Button {
 			out.Hint = s.opts.Node + " also serves this page"
 		}
 	}
-	out.Command = s.commandLine("fault " + line + " for " + faultDuration)
+	if line != "" {
+		out.Command = s.commandLine("fault " + line + " for " + faultDuration)
+	}
 	return out
 }
 

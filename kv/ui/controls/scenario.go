@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/page"
+	"raftkv/kv/ui/tour"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/recording"
 )
@@ -86,6 +87,7 @@ func newScenarioRun(file *scenario.Scenario) *summary.ScenarioRun {
 // the first step run at once. The final check waits for a press too, because it heals all faults.
 func (s *Panel) playScenario(ctx context.Context) {
 	file, options := s.opts.Scenario, scenario.Options{Web: s.opts.Cluster.Web, Dir: s.opts.Cluster.Local.Dir(), OnCommand: s.recordCommand}
+	options.Unannounced = file.Name == tour.Logs.Scenario // logfilter has to find that crash by itself
 	options.OnEvent = func(e scenario.Event) {
 		s.updateScenario(func(x *summary.ScenarioRun) {
 			x.Outcomes = maps.Clone(x.Outcomes)
@@ -99,20 +101,23 @@ func (s *Panel) playScenario(ctx context.Context) {
 	}
 	captioned := new(scenario.Statement)
 	var killed leaderKill
+	var stepBegan time.Time
 	endStep := func(nextLine int) {
 		timing.Pause(ctx, settleTime)
 		s.recordFailover(ctx, killed)
 		killed = leaderKill{}
+		s.recordMessages(ctx, stepBegan)
 		s.recordSharding(ctx)
 		r.Hold(true)
 		defer r.Hold(false)
 		s.awaitTurn(ctx, nextLine)
+		stepBegan = time.Now()
 	}
 	for st := r.Next(); st != nil; st = r.Next() {
 		if file.BeginsStep(st) {
 			endStep(st.Line)
 			captioned = st
-			s.updateScenario(func(x *summary.ScenarioRun) { x.Step++ })
+			s.updateScenario(func(x *summary.ScenarioRun) { x.Step, x.Messages = x.Step+1, nil })
 		}
 		s.showStatement(st.Line, r.Caption(captioned))
 		before, began := s.currentScene(), time.Now()

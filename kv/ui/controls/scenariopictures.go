@@ -46,6 +46,16 @@ func (s *Panel) recordFailover(ctx context.Context, killed leaderKill) {
 	s.updateScenario(func(x *summary.ScenarioRun) { x.Failover = failover })
 }
 
+// recordMessages reads the messages of a step from the traces. The simulator reports all messages itself.
+func (s *Panel) recordMessages(ctx context.Context, from time.Time) {
+	if from.IsZero() || !s.opts.Scenario.Trace || s.opts.Simulated {
+		return
+	}
+	now, to := s.currentScene(), time.Now()
+	messages := slowmotion.Messages(from.UnixMilli(), to.UnixMilli(), s.fetchTraceLines(ctx, &now, 1, from, to))
+	s.updateScenario(func(x *summary.ScenarioRun) { x.Messages = messages })
+}
+
 // lastContact returns when the leader of group 1 last heard from its predecessor, in Unix ms, or 0.
 func (s *Panel) lastContact(ctx context.Context, now *summary.Scene) (heard int64) {
 	ctx, cancel := context.WithTimeout(ctx, filmTimeout)

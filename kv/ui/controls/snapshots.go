@@ -285,6 +285,7 @@ func (t *snapshotTrial) write(ctx context.Context, writes int) (string, error) {
 		})
 	}
 	writers.Wait()
+	t.run.Writes = done.Load()
 	return fmt.Sprintf("%s writes to %s keys", humanize.Comma(int(done.Load())), humanize.Comma(len(t.tags)*t.keys)), cmp.Or(failures...)
 }
 

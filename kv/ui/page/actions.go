@@ -62,15 +62,17 @@ func (h *handler) scenario(r *http.Request, o actionRequest) (any, error) {
 
 // commandResponse is what a command printed.
 type commandResponse struct {
-	Text string `json:"text"`
+	Text   string `json:"text"`
+	TookUS int64  `json:"took_us"`
 }
 
 func (h *handler) command(r *http.Request, o actionRequest) (any, error) {
 	if strings.TrimSpace(o.Line) == "" {
 		return nil, badRequestError(`ERR say what to execute: {"line":"SET a 1"}`)
 	}
+	began := time.Now()
 	text, err := h.backend.Command(r.Context(), o.Line)
-	return commandResponse{text}, err
+	return commandResponse{text, time.Since(began).Microseconds()}, err
 }
 
 // completionResponse is a line as far as it is clear, and what could follow.

@@ -81,7 +81,7 @@ func (c *client) set(k *key) bool {
 		c.seq++
 		words = append([]string{"RAFTKV.ONCE", k.redisKey, c.session, strconv.Itoa(c.seq)}, words...)
 	}
-	reply, end, where := c.send(k, words...)
+	reply, end, where := c.sendTimed(k, true, words...)
 	switch {
 	case end == nodeclient.Refused:
 		k.withChecker(func(j *history.Register) { j.Refused(&o) })
@@ -100,13 +100,23 @@ func (c *client) set(k *key) bool {
 
 func (c *client) get(k *key) {
 	o := k.read(c.id)
-	reply, end, where := c.send(k, "GET", k.redisKey)
+	reply, end, where := c.sendTimed(k, false, "GET", k.redisKey)
 	if end != nodeclient.Done || reply.Kind == kv.Error {
 		return
 	}
 	o.Answered(&reply)
 	o.Unknown, o.Return, o.Node = false, c.load.now(), c.load.nameOf(where)
 	k.check(o, true)
+}
+
+// sendTimed is send, and records the duration. A timeout counts too: without it the slowest commands would be missing.
+func (c *client) sendTimed(k *key, write bool, words ...string) (reply kv.Reply, end nodeclient.Outcome, where string) {
+	began := time.Now()
+	reply, end, where = c.send(k, words...)
+	if took := time.Since(began); end == nodeclient.Done && reply.Kind != kv.Error || took >= requestTimeout {
+		c.load.traffic.latencies.add(k.slot, write, took)
+	}
+	return reply, end, where
 }
 
 // send sends a command to the presumed leader, and follows redirects. Only definite failures are retried. where is the

@@ -36,6 +36,7 @@ type Traffic struct {
 	options   Options
 	answers   atomic.Int64
 	suspended atomic.Bool
+	latencies latencies
 
 	jobs, lostJobs atomic.Int64
 
@@ -121,7 +122,7 @@ func (t *Traffic) State() summary.Traffic {
 		}
 	}
 	out := summary.Traffic{On: l != nil && !t.suspended.Load(), Answers: t.answers.Load(), LastViolation: t.wrong.Load(),
-		Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load()}
+		Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load(), Latencies: t.latencies.recent()}
 	if out.LastViolation != nil {
 		out.Violations, out.CorrectSince = t.wrongs.Load(), out.Answers-t.before.Load()
 	}
