@@ -99,6 +99,10 @@ lint: ## check what is new since the first release with golangci-lint, ESLint an
 docs: ## write docs/reference from the code
 	$(GO) test -count=1 -run '^TestReference' ./cmd/raftkv ./cmd/logfilter ./tests/reference -update
 
+.PHONY: pictures
+pictures: build ## record the manual's pictures of the page again; it needs Chromium
+	$(GO) run ./tests/page/pictures
+
 FUZZTIME ?= 30s
 fuzz: ## fuzz the parsers, FUZZTIME each
 	@$(GO) list ./... | while read p; do \

@@ -41,6 +41,8 @@ if [ "${1:-}" = libraries ] && have apt-get; then
   php -r 'exit(class_exists("RedisCluster") ? 0 : 1);' 2>/dev/null || lack "php-cli php-redis"
   ruby -e "require 'redis'" 2>/dev/null || lack "ruby ruby-redis"
   ruby -e "require 'sidekiq'" 2>/dev/null || lack ruby-sidekiq
+  have firefox || lack firefox-esr # tests/page also opens the page in these two engines
+  { have WebKitWebDriver && have xvfb-run && have xauth; } || lack "webkit2gtk-driver xvfb xauth"
   have rpm || lack rpm # tests/packages compares versions with it
   if linux_root; then # for the hosts of the manual
     have systemd-nspawn || lack systemd-container

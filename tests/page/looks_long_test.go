@@ -70,7 +70,9 @@ func TestLooksOfTabs(t *testing.T) {
 		p.show(x.size, "light")
 		p.wait(drawn)
 		tab, part, _ := strings.Cut(x.tab, " ")
-		p.click("#tab-" + tab)
+		if !p.has("#tab-" + tab + "[aria-selected=true]") { // a second click closes it
+			p.click("#tab-" + tab)
+		}
 		p.wait(`document.querySelector('#tab-` + tab + `[aria-selected=true]')`)
 		if part != "" {
 			p.click("[data-part=" + part + "]")

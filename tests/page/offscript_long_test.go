@@ -215,7 +215,7 @@ func TestRaftViewOfARealCluster(t *testing.T) {
 	p.wait(fmt.Sprint("known.scene.traffic.answers > ", tell[int](p, "known.scene.traffic.answers")+600))
 	p.press("majority")
 	p.sees("is not a majority")
-	p.click("#tab-logs")
+	p.click("[data-control=raft]")
 	p.wait(`document.querySelectorAll('.row.down:has(.unknown)').length === 2`)
 	p.checkPicture()
 }

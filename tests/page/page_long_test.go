@@ -33,6 +33,7 @@ func TestPage(t *testing.T) {
 	p := open(t, b, serve(t, h, page.Options{}).URL, "1280x720", "light")
 	p.sees("n1 died")
 	p.sees("answers checked")
+	p.sees("Writes median 4.2 ms p99 12 ms")
 	p.fits()
 
 	p.wait(`document.querySelector('.axis .fill')`)

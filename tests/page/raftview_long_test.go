@@ -151,6 +151,7 @@ func (p *tab) stepThrough(name string) (seen []string) {
 	p.t.Helper()
 	for step := 1; ; step++ {
 		p.wait(fmt.Sprintf(`/Step %d of|lesson|end/.test(%s) && %s`, step, stepTitle, stepEnded))
+		p.wait(`!document.querySelector('.packet.passes')`) // the logs wait for the messages
 		p.fits()
 		if !strings.Contains(tell[string](p, stepTitle), "Step ") {
 			p.pictureWithPhone(name + "-lesson")

@@ -20,7 +20,8 @@ var shownAt = map[string]map[int]string{
 	"Sharding":  {1: `slot \d shard map group 1.*group 1 on n1 100%`, 2: `Before.*100%.*Now.*group [23] on n\d \d\d%`},
 	"Slot move": {
 		2: "CHUNK.*the logs decide group 1 Group", 3: "FREEZE stops serving Who.* nobody Group", 5: "SEAL.*ACTIVATE.*nobody group 2",
-		6: "ACTIVATE.*new leader", 7: "routes clients group 1 group 2.*DELETE.*GET b 3",
+		6: "ACTIVATE.*new leader", 7: "routes clients group 1 Log.*ACTIVATE.*SET b 3 a client writes",
+		8: "routes clients group 1 group 2.*SET b 3 a client writes.*DELETE.*GET b 3",
 	},
 	"Figure 8":     {1: "SET x 2", 5: "GET x 1"},
 	"Exactly once": {1: "INCR visits no reply", 2: "INCR visits 2", 4: "GET orders 1"},
@@ -81,6 +82,9 @@ func (p *tab) filterLogs() {
 	marked := tell[string](p, `[...document.querySelectorAll('.lines .evidence bdi')].map(line => line.textContent).join('\n')`)
 	if !regexp.MustCompile(fmt.Sprintf(`^\S+ %[1]s .*\n\S+ %[1]s .*node: starting.*$`, crash[1])).MatchString(marked) {
 		p.t.Errorf("the evidence is not a line of %s and its next start: %s", crash[1], marked)
+	}
+	if strings.Contains(marked, "a fault begins") {
+		p.t.Errorf("the evidence announces the kill: %s", marked)
 	}
 	for range 3 {
 		p.press("previous")

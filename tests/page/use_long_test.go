@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"raftkv/kv/ui/page"
+	"raftkv/tests/cluster"
 )
 
 func TestEveryButton(t *testing.T) {
@@ -47,6 +48,7 @@ func (p *tab) hover(selector string) {
 // A cell of the logs opens its entry, and the keys go from there to others.
 func TestEntry(t *testing.T) {
 	p := open(t, browser(t), serve(t, play(t, "well"), page.Options{}).URL, "1280x720", "light")
+	p.click("[data-control=raft]")
 	p.wait(`document.querySelector('.cell.committed bdi')?.textContent`)
 	// The log grows while the button is down.
 	const index = `document.querySelector('.cell.committed').dataset.index`
@@ -79,11 +81,13 @@ func TestFaultMenus(t *testing.T) {
 	} {
 		p.click(x[0])
 		p.click("[data-fault=" + strings.Fields(x[1])[0] + "]")
-		p.sees("you said " + x[1])
 		want = append(want, x[1])
-	}
-	if got := s.Commands(); !slices.Equal(got, want) {
-		t.Errorf("the commands were %q", got)
+		cluster.Eventually(t, x[1], func() error {
+			if got := s.Commands(); !slices.Equal(got, want) {
+				return fmt.Errorf("the commands were %q", got)
+			}
+			return nil
+		})
 	}
 }
 
@@ -130,8 +134,8 @@ func TestView(t *testing.T) {
 	b := browser(t)
 	url := serve(t, play(t, "well"), page.Options{}).URL
 	p := open(t, b, url, "1280x720", "light")
-	p.click("#tab-logs")
-	p.keys(kb.ArrowRight)
+	p.click("#tab-load")
+	p.keys(kb.ArrowLeft)
 	p.wait(`document.activeElement.id === 'tab-snapshots' && location.hash.includes('tab=snapshots')`)
 	p.click(".choice button:last-child")
 	p.sees("The last 10 minutes")

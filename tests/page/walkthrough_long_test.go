@@ -16,7 +16,7 @@ import (
 func TestWalkThrough(t *testing.T) {
 	t.Run("real", func(t *testing.T) {
 		p := openReal(t, realPage(t))
-		p.sees("Raft keeps copies")
+		p.sees("key/value store on Raft")
 		p.walkThrough()
 		p.press("tour")
 		p.takeTour()
@@ -26,11 +26,11 @@ func TestWalkThrough(t *testing.T) {
 	})
 	t.Run("playground", func(t *testing.T) {
 		p := open(t, browser(t), playground(t), "1280x720", "light")
-		p.wait(`document.querySelector('.replica.leads')`)
+		p.sees("Kill the leader")
 		t.Logf("a leader is shown after %.0f ms", tell[float64](p, "performance.now()"))
-		p.sees("Raft keeps copies")
 		p.click(".transport .choice button:last-child")
-		p.click(nextButton)
+		p.press("kill")
+		p.click(".offer")
 		p.takeTour()
 		p.playScenario("stale-leader")
 	})
@@ -62,7 +62,7 @@ func (p *tab) pictureWithPhone(name string) {
 func (p *tab) walkThrough() {
 	p.sees("every one of them was right")
 	p.press("kill")
-	p.sees("in slow motion")
+	p.sees("See the election")
 	p.sees("or by itself in")
 	p.press("kill")
 	p.sees("Kill the leader")

@@ -81,6 +81,8 @@ func (w *world) group(g group, now time.Time) summary.Group {
 	}
 	out := summary.Group{ID: g.id, Leader: g.leader, Term: g.term, Keys: int64(16204 - 137*int(g.id)), Slots: 16384 / len(w.groups)}
 	out.Ops = 1200
+	out.Latency.Writes = summary.Percentiles{Count: 800, MedianUS: 4200, P99US: 12_000}
+	out.Latency.Reads = summary.Percentiles{Count: 1600, MedianUS: 400, P99US: 2100}
 	for _, id := range g.nodes {
 		r := summary.Replica{Node: id, Role: "follower", Last: last, Commit: last - min(last, 1), First: last - min(last, 9000), Terms: g.terms}
 		r.Snapshot = (last - min(last, 500)) / 2000 * 2000

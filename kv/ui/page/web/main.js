@@ -14,6 +14,7 @@ import { Top } from './views/top.js';
 import { Header } from './views/header.js';
 import { Ring } from './views/ring.js';
 import { Axis } from './views/axis.js';
+import { Latency } from './views/latency.js';
 import { Buttons } from './views/buttons.js';
 import { Happened } from './views/happened.js';
 import { Tabs } from './views/tabs.js';
@@ -35,18 +36,18 @@ function Page() {
   const stop = currentStop();
   const scenario = known.replay && !view.raft ? undefined : scene?.scenario;
   const raft = stop || scenario || view.raft && scene;
-  const starts = !scene && !known.trouble && (known.simulated || cluster.opens);
+  const starts = (!scene || !raft && known.simulated?.starts) && !known.trouble && (known.simulated || cluster.opens);
   root.className = raft ? 'raft' : '';
   return html`<${Top} scene=${scene} />
     ${stop ? html`<${TourHeader} stop=${stop} />` : scenario && !scenario.abandoned ? html`<${ScenarioHeader} scenario=${scenario} />`
     : raft ? html`<${RaftHeader} />` : !starts && html`<${Header} scene=${scene} />`}
     ${stop ? html`<${TourPicture} />` : starts ? html`<${Starting} />` : scene && html`<${raft ? RaftView : Overview} scene=${scene} />`}
-    ${(scene || known.simulated) && html`<${Foot} scene=${scene} />`}`;
+    ${(scene || known.simulated && !known.trouble) && html`<${Foot} scene=${scene} />`}`;
 }
 
 function Overview({ scene }) {
-  return html`<${Ring} scene=${scene} /><${Axis} />${known.replay ? html`<${Happened} />` : html`<${Buttons} scene=${scene} />`}
-    <${Tabs} scene=${scene} />`;
+  return html`<div class="column"><${Ring} scene=${scene} /><${known.replay ? Happened : Buttons} scene=${scene} /></div>
+    <div class="column"><${Latency} scene=${scene} /><${Axis} /><${Tabs} scene=${scene} /></div>`;
 }
 
 let due = false;

@@ -1,12 +1,12 @@
 // What the user looks at stands in the address, so that it survives a reload and can be sent.
 import { changed } from './store.js';
 
-export const TABS = ['demo', 'logs', 'snapshots', 'load', 'events', 'console', 'scenarios'];
+export const TABS = ['demo', 'snapshots', 'load', 'events', 'console', 'scenarios'];
 export const SPANS = [60, 180, 600]; // s
 
 export const WELCOME = -1; // the stop before the first one
 
-// No tab: the first one. raft: 1 for the Raft view. stop: of the tour, from 1; 0: no tour. guess: the prediction at that stop.
+// No tab: all are closed. raft: 1 for the Raft view. stop: of the tour, from 1; 0: no tour. guess: the prediction at that stop.
 // step: of that stop; 0: its question. scenario: the name of one that plays outside the tour.
 export const view = { tab: '', span: 60, raft: 0, group: 0, stop: 0, step: 0, guess: '', scenario: '' };
 
@@ -16,11 +16,12 @@ narrow.addEventListener('change', changed);
 function read() {
   const q = new URLSearchParams(location.hash.slice(1));
   const tab = ['slots', 'keys'].includes(q.get('tab')) ? 'load' : q.get('tab'); // links of earlier releases
-  if (TABS.includes(tab)) view.tab = tab;
+  view.tab = TABS.includes(tab) ? tab : '';
   const span = Number(q.get('span'));
   if (span >= 10 && span <= 600) view.span = span;
   for (const name of ['raft', 'group', 'stop', 'step']) view[name] = Math.trunc(Number(q.get(name))) || 0;
   for (const name of ['guess', 'scenario']) view[name] = q.get(name) ?? '';
+  if (tab === 'logs' && !view.stop) view.raft = 1; // a tab of earlier releases
 }
 
 // look changes the view. Another stop or scenario is a new entry of the browser's history.

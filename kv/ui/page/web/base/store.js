@@ -11,6 +11,7 @@ export const known = {
   frozen: null, // an earlier state of a real cluster that is shown instead of the newest
   steps: [], // by time
   events: [], // by time
+  latencies: [], // by time; the server keeps none
   films: [], // of a recorded run
   about: { node: '', orders: false, report: false },
   trouble: '', // why there are no news; empty: there are
@@ -33,9 +34,13 @@ export function take(scene, first) {
   known.live = complete(scene);
   known.scene = known.frozen?.scene ?? known.live;
   known.steps = merge(known.steps, scene.steps, scene.at_ms - KEEP);
+  const kept = known.latencies.slice(after(known.latencies, scene.at_ms - KEEP), after(known.latencies, scene.at_ms));
+  known.latencies = [...kept, latencyOf(scene)];
   known.events = [...known.events, ...scene.events.filter(e => !known.events.some(k => k.id === e.id))].slice(-500);
   changed();
 }
+
+export const latencyOf = scene => ({ at_ms: scene.at_ms, groups: Object.fromEntries(scene.groups.map(g => [g.id, g.latency])) });
 
 // merge adds steps to a list by time. One that comes again replaces the one of its time.
 export function merge(steps, news, since) {

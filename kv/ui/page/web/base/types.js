@@ -5,7 +5,9 @@
  * @typedef {{from: number, to: number, group: number}} Owner
  * @typedef {{slot: number, reads: number, writes: number}} HotSlot
  * @typedef {{owners: Owner[], slots: HotSlot[]|null}} Sharding
- * @typedef {{kind: string, from: string, to: string, term?: number, sent: number, came: number}} FilmMessage
+ * @typedef {{kind: string, from: string, to: string, term?: number, sent: number, came: number, reason?: string}} FilmMessage
+ * @typedef {{median_us: number, p99_us: number}} Percentiles
+ * @typedef {{reads?: Percentiles, writes?: Percentiles}} Latency
  * @typedef {{command: string, reply: string, sent_us: number, replied_us: number}} Exchange
  *
  * @typedef {object} Failover Its times are µs since from_ms.
@@ -16,7 +18,7 @@
  * @property {{at: number, node: string, kind: string}[]} beats
  * @property {number} killed
  * @property {number} heard
- * @property {[number, number]} timeout
+ * @property {[number, number]} [timeout] known only in a scenario, which has killed the leader
  *
  * @typedef {object} ScenarioRun
  * @property {number} step
@@ -28,11 +30,14 @@
  * @property {string} [explanation]
  * @property {boolean} [playing]
  * @property {Failover} [failover]
+ * @property {FilmMessage[]} [messages]
  * @property {Sharding} [sharding]
  *
  * @typedef {object} Scene
  * @property {number} at_ms
- * @property {{id: number, leader: string}[]} groups
+ * @property {{id: number, leader: string, ops: number, latency?: Latency}[]} groups
+ * @property {{text: string, from_ms: number, to_ms?: number}[]} broken
+ * @property {{group: number, felt: boolean, from_ms: number, to_ms?: number}[]} gaps
  * @property {{on: boolean}} traffic
  * @property {ScenarioRun} [scenario]
  * @property {{running: boolean, failed?: boolean, text: string, more: string}} [snapshot_run]
@@ -43,6 +48,7 @@
  * @property {number|null} cursor
  * @property {boolean} plays
  * @property {boolean} starts
+ * @property {string} [broken] why it cannot go on
  * @property {object} [recorded] set once the module has been compiled
  *
  * @typedef {object} Known
@@ -51,6 +57,7 @@
  * @property {{scene: Scene, polled: object}|null} frozen
  * @property {object[]} steps
  * @property {object[]} events
+ * @property {{at_ms: number, groups: Record<number, Latency|undefined>}[]} latencies
  * @property {object[]} films
  * @property {{node: string, orders: boolean, report: boolean, tour?: Stop[]}} about
  * @property {string} trouble

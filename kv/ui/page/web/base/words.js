@@ -16,6 +16,12 @@ export function lasting(ms) {
   return whileFor(ms);
 }
 
+// latency words a duration in µs like humanize.Duration, so that it agrees with the headline.
+export function latency(us) {
+  if (us < 10_000) return `${Math.max(0.1, us / 1000).toFixed(1)} ms`;
+  return us < 1e6 ? `${Math.floor(us / 1000)} ms` : `${(us / 1e6).toFixed(1)} s`;
+}
+
 // whileFor says for how long something has been so; it counts whole seconds.
 export function whileFor(ms) {
   const s = Math.max(0, Math.floor(ms / 1000));

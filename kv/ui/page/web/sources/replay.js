@@ -1,6 +1,6 @@
 // A recorded run: the same page, with a slider for the time.
 import { complete } from '../base/scene.js';
-import { known, merge, changed } from '../base/store.js';
+import { known, latencyOf, merge, changed } from '../base/store.js';
 import { onFrame } from '../base/frames.js';
 
 // recording returns the element that holds a run, if this document is one.
@@ -11,6 +11,7 @@ export async function replay(element) {
   if (!scenes.length) throw new Error('the recording is empty');
   const [from, to] = [scenes[0].at_ms, scenes.at(-1).at_ms];
   known.steps = merge([], scenes.flatMap(s => s.steps), 0);
+  known.latencies = scenes.map(latencyOf);
   known.films = scenes.flatMap(s => s.films ?? []);
   known.events = [...new Map(scenes.flatMap(s => s.events).map(e => [e.id, e])).values()];
   // It begins shortly before the first trouble: that is why one saves a run.

@@ -24,12 +24,26 @@ export function simulate(outputListeners) {
   // The worker reports the first fields; stepping.js owns the others.
   known.simulated = {
     build, at: 0, goal: 0, speed: 1, plays: true, starts: true, notice: '', cursor: null, reviews: false, seeking: null, stalled: false,
+    holds: 0,
   };
-  worker = new Worker(URL.createObjectURL(new Blob([`(${work})()`], { type: 'text/javascript' })));
-  worker.onmessage = receive;
-  worker.postMessage({ action: 'load', host: document.getElementById('host').textContent, module: packed().textContent });
+  try {
+    worker = new Worker(URL.createObjectURL(new Blob([`(${work})()`], { type: 'text/javascript' })));
+    worker.onmessage = receive;
+    worker.onerror = failToLoad;
+    worker.postMessage({ action: 'load', host: document.getElementById('host').textContent, module: packed().textContent });
+  } catch (error) {
+    failToLoad(error);
+  }
   // A hidden tab would use up the length of the run.
-  addEventListener('visibilitychange', () => document.hidden && pace({ plays: false }));
+  let resumes = false;
+  addEventListener('visibilitychange', () => {
+    if (document.hidden) resumes = known.simulated.plays;
+    if (resumes) pace({ plays: !document.hidden });
+  });
+}
+
+function failToLoad({ message = 'the browser does not start its worker' }) {
+  receive({ data: { run: { broken: `it could not be loaded (${message})` }, outputs: [] } });
 }
 
 function call(action, message) {
@@ -59,7 +73,7 @@ export const save = async () => (await result(call('save', { build: known.simula
 
 export function pace(change) {
   Object.assign(known.simulated, change);
-  worker.postMessage({ action: 'pace', ...change });
+  worker?.postMessage({ action: 'pace', holds: known.simulated.holds, ...change });
 }
 
 /** runToChange simulates until a group or a node changes, but only briefly. @type {(group: number) => Promise<Response>} */
@@ -114,7 +128,7 @@ const handlers = {
 
 function receive({ data: { run, outputs } }) {
   const s = known.simulated;
-  const before = JSON.stringify([s.plays, s.speed, s.broken, s.at < s.goal]);
+  const before = JSON.stringify([s.plays, s.holds, s.speed, s.broken, s.at < s.goal]);
   Object.assign(s, run);
   known.trouble = s.broken ? `The simulation has stopped: ${s.broken}` : '';
   for (const [title, value] of outputs) {
@@ -124,7 +138,7 @@ function receive({ data: { run, outputs } }) {
   }
   const advances = s.plays || s.starts || s.at < s.goal;
   const due = outputs.length && performance.now() - drawn > REDRAW;
-  if (!due && advances && before === JSON.stringify([s.plays, s.speed, s.broken, s.at < s.goal])) return;
+  if (!due && advances && before === JSON.stringify([s.plays, s.holds, s.speed, s.broken, s.at < s.goal])) return;
   drawn = performance.now();
   changed();
 }

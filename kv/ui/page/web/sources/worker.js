@@ -3,6 +3,7 @@
 export function work() {
   const SLICE = 40; // ms of computing between two reports
   const STRIDE = 10; // virtual ms in one call
+  const WARM_UP = 4000; // virtual ms before a new overview appears, so that its charts are not empty
   const ENDED = Symbol('the process has ended');
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
   const instances = new Map();
@@ -111,10 +112,12 @@ export function work() {
   };
 
   async function load(packed) {
-    const unzipped = new Blob([decode(packed.host)]).stream().pipeThrough(new DecompressionStream('gzip'));
+    // Not a Blob: in WebKit, the worker of a file: page cannot read one.
+    const unzipped = new Response(decode(packed.host)).body.pipeThrough(new DecompressionStream('gzip'));
     const code = await WebAssembly.compile(await new Response(unzipped).arrayBuffer());
     startHost(code);
     pass('unpack', decode(packed.module));
+    if (failure) throw new Error(failure);
     startHost(code); // frees the memory that unpacking took
     parameters = host.parameters() / 8;
     imports = {};
@@ -122,17 +125,31 @@ export function work() {
   }
 
   // The run. Times are virtual ms. It hurries to goal, and until the cluster is ready, and while an answer that waits is missing.
-  const run = { at: 0, goal: 0, speed: 1, plays: false, hurries: false, starts: false, broken: '' };
+  const run = { at: 0, goal: 0, speed: 1, plays: false, hurries: false, starts: false, broken: '', holds: 0 };
   const awaited = new Map(); // by the number of an input: {id, waits}
   let opened = null; // the host's description of the recording
   let anchor = null; // {real, at}: the pace is measured from here
   let timer = 0;
   let sought = 0; // the id of a seek that is answered at the goal
+  let unusable = ''; // why the modules have not loaded
+
+  // The run pauses after each step of a scenario, at the next multiple of STRIDE. So no timeout passes while the user reads, and
+  // the next step begins at a time that depends only on the seed.
+  let heldFor = '';
+  let holdAt = Infinity;
+
+  function noteScene({ scenario, snapshot_run: race }) {
+    run.starts &&= scenario ? scenario.busy && !scenario.step : !run.goal && run.at < WARM_UP;
+    if (!scenario || scenario.busy || scenario.playing || scenario.abandoned || race?.running) return;
+    const position = `${scenario.step} ${scenario.verdict} ${!!race}`;
+    if (position !== heldFor && run.at > run.goal) holdAt = Math.ceil(run.at / STRIDE) * STRIDE;
+    heldFor = position;
+  }
 
   function begin(goal) {
     for (const { id } of awaited.values()) outputs.push(['answer', { id, status: 409, text: '{"error":"ERR the run began again"}' }]);
     if (sought) outputs.push(['answer', { id: sought, status: 409, text: '{"error":"the run began again"}' }]);
-    sought = 0;
+    [sought, heldFor, holdAt] = [0, '', Infinity];
     awaited.clear();
     Object.assign(run, { at: 0, goal, starts: true, hurries: false, broken: '' });
     outputs.push(['reset']);
@@ -153,7 +170,10 @@ export function work() {
       begin(at);
       [opened.history, run.plays, sought] = ['', false, id];
     },
-    pace({ plays = run.plays, speed = run.speed, hurries = run.hurries }) { Object.assign(run, { plays, speed, hurries }); },
+    pace({ plays = run.plays, speed = run.speed, hurries = run.hurries, holds }) {
+      run.speed = speed;
+      if (holds === run.holds || !plays) Object.assign(run, { plays, hurries }); // an order from before a hold does not end it
+    },
     drain({ id }) { outputs.push(['answer', { id, status: 200, text: '{}' }]); },
     step({ id, group }) {
       Object.assign(run, { plays: false, at: host.step(run.at + 100, group), broken: failure });
@@ -176,6 +196,7 @@ export function work() {
   // target returns how far the run should be by now.
   function target() {
     if (run.at < run.goal) return run.goal;
+    if (holdAt < Infinity) return holdAt;
     if (run.starts || !run.plays && [...awaited.values()].some(a => a.waits)) return run.at + (run.starts ? STRIDE : 1);
     if (!run.plays) return run.at;
     if (run.hurries) return run.at + STRIDE;
@@ -188,10 +209,8 @@ export function work() {
   function collect(from) {
     for (const output of outputs.slice(from)) {
       const [number, status] = output[0].split(' ').map(Number);
-      if (run.starts && output[0] === 'stream' && output[1].startsWith('data: ')) {
-        const { scenario } = JSON.parse(output[1].slice('data: '.length));
-        run.starts = !!scenario?.busy && !scenario.step;
-      }
+      const isScene = output[0] === 'stream' && output[1].startsWith('data: ');
+      if (isScene && (run.starts || heldFor)) noteScene(JSON.parse(output[1].slice('data: '.length)));
       if (!awaited.has(number)) continue;
       output.splice(0, 2, 'answer', { id: awaited.get(number).id, status, text: output[1] });
       awaited.delete(number);
@@ -202,8 +221,9 @@ export function work() {
     const began = performance.now();
     let behind = false;
     collect(0);
-    while (opened && !run.broken && (behind = run.at < Math.min(target(), opened.limit)) && performance.now() - began < SLICE) {
-      const [from, until] = [outputs.length, Math.min(run.at + STRIDE, target())];
+    const hasTime = () => holdAt < Infinity || performance.now() - began < SLICE; // the page learns of a step's end at the hold
+    while (opened && !run.broken && (behind = run.at < Math.min(target(), opened.limit)) && hasTime()) {
+      const [from, until] = [outputs.length, Math.min((Math.floor(run.at / STRIDE) + 1) * STRIDE, target())];
       host.run(until); // a step may take the world a little beyond; that must not count as having reached the goal
       Object.assign(run, { at: until, broken: failure });
       collect(from);
@@ -211,6 +231,10 @@ export function work() {
         host.history();
         opened.history = '';
       }
+    }
+    if (run.at >= holdAt) {
+      Object.assign(run, { plays: false, hurries: false, holds: run.holds + 1 });
+      [holdAt, behind] = [Infinity, true]; // an answer may still be missing
     }
     if (opened && run.at >= opened.limit) run.plays = false;
     if (!run.plays || run.starts || run.at < run.goal) anchor = null;
@@ -224,11 +248,15 @@ export function work() {
     if (!run.broken && (behind || run.plays)) timer = setTimeout(guarded, behind ? 0 : SLICE, tick);
   }
 
-  async function guarded(action) {
+  // guarded reports a failure, also as the answer to the message that has caused it.
+  async function guarded(action, message = {}) {
     try {
+      if (unusable) throw new Error(unusable);
       await action();
     } catch (e) {
-      postMessage({ run: Object.assign(run, { broken: String(e.message) }), outputs: [] });
+      run.broken = e.message || String(e);
+      if (message.action === 'load') run.broken = unusable = `it could not be loaded (${e})`;
+      postMessage({ run, outputs: [['answer', { id: message.id, status: 503, text: JSON.stringify({ error: run.broken }) }]] });
     }
   }
 
@@ -239,6 +267,6 @@ export function work() {
       failure = '';
       anchor = null;
       tick();
-    }));
+    }, data));
   };
 }

@@ -1,19 +1,28 @@
 // The lines of the console and their answers. In the playground they are part of the run, so they follow rewinds and links.
 import { known, changed } from '../base/store.js';
-import { now } from '../base/clock.js';
+import { now, EPOCH } from '../base/clock.js';
 import { ownerOf, slotOf } from '../base/slot.js';
 import { look } from '../base/hash.js';
 import { withoutCode } from '../sources/requests.js';
 import { ask, order } from './orders.js';
 import { recordEvent, campaigning } from './timeline.js';
 
-/** @typedef {{line: string, text: string, bad?: boolean, number?: number, sent_us: number, replied_us: number}} Line */
+/** @typedef {{line: string, text: string, bad?: boolean, number?: number, sent_us: number, replied_us: number, took_us?: number}} Line */
 
 const KEEP = 200;
 // Faults and the console's own commands have no key, and no client sends them. No Redis command has a hyphen.
 const CONSOLE_WORDS = `[a-z]+-[a-z]+ bandwidth bridge campaign clock compact cut delay discard drop flapping flip full halves hold isolate
   kill majority minority pause restart ring rule split uncertain wipe start resume heal faults status events hot move add snapshot help`;
 const FAULT = new RegExp(`^(${CONSOLE_WORDS.replace(/\s+/g, '|')})\\b`);
+
+/** isRedis reports whether a client sends a line. @type {(line: string) => boolean} */
+export const isRedis = line => !FAULT.test(line);
+
+/** isFault reports whether a line breaks or repairs the cluster. @type {(line: string) => boolean} */
+export const isFault = line => FAULT.test(line) && !/^(faults|status|events|hot|move|add|help)\b/.test(line);
+
+/** durationOf prefers the server's measurement, which excludes the way to the browser. @type {(line: Line) => number} */
+export const durationOf = line => line.took_us ?? line.replied_us - line.sent_us;
 
 /** @type {Line[]} */
 const lines = [];
@@ -27,12 +36,11 @@ function add(line) {
 }
 
 /**
- * asOfNow hides the commands and replies that are later than the moment that the playground looks back at.
- * @type {<T extends {sent_us: number, replied_us: number}>(all: T[]) => T[]}
+ * asOfNow hides the commands and replies that are later than the moment that the playground looks back at, or than until.
+ * @type {<T extends {sent_us: number, replied_us: number}>(all: T[], until?: number) => T[]}
  */
-export function asOfNow(all) {
-  if (known.simulated?.cursor == null) return all;
-  const us = now() * 1000 + 1;
+export function asOfNow(all, until = Infinity) {
+  const us = (EPOCH + (known.simulated?.cursor ?? until)) * 1000 + 1;
   return all.filter(l => l.sent_us <= us).map(l => (l.replied_us > us ? { ...l, replied_us: 0 } : l));
 }
 
@@ -42,8 +50,8 @@ export const shownLines = () => asOfNow(lines);
 /** addressed splits "at n1: GET x" or "n1 GET x" into the node, if any, and the command. @type {(line: string) => string[]} */
 export const addressed = line => /^(?:at )?(n\d+):? +(.+)/.exec(line)?.slice(1) ?? ['', line];
 
-/** replyOf drops the messages of progress, which are for a terminal. @type {(text: string) => string} */
-export const replyOf = text => text.replace(/^waits .*Ctrl-C.*\n/gm, '').replace(/\n(\([\d.]+s\))$/, ' $1');
+/** replyOf drops the messages of progress and the duration, which are for a terminal. @type {(text: string) => string} */
+export const replyOf = text => text.replace(/^waits .*Ctrl-C.*\n/gm, '').replace(/\n\([\d.]+s\)$/, '');
 
 /** showGroupOf turns to the group of a command's key. @type {(line: string) => Promise<void>} */
 async function showGroupOf(line) {

@@ -19,10 +19,10 @@ export const shownGroup = () => (groups().includes(view.group) ? view.group : gr
 
 const byName = (a, b) => a.node.localeCompare(b.node, 'en', { numeric: true });
 
-/** @type {(id?: number) => GroupState} */
-export function groupState(id = shownGroup()) {
+/** The playground also has the state at an earlier moment. @type {(id?: number, at?: number) => GroupState} */
+export function groupState(id = shownGroup(), at = Infinity) {
   if (known.simulated) {
-    const frame = frameAt(id, known.simulated.cursor ?? Infinity);
+    const frame = frameAt(id, known.simulated.cursor ?? at);
     return { replicas: Object.values(frame?.replicas ?? {}).sort(byName), faults: frame?.faults ?? [] };
   }
   const group = known.scene?.groups.find(g => g.id === id);
@@ -40,7 +40,8 @@ function replicaOf(group, summary) {
   const { node, role, commit, first, last, terms, snapshot = 0 } = summary;
   const term = node === group.leader ? group.term : 0;
   const bounds = first ? { first, last } : { first: snapshot + 1, last: snapshot };
-  return { ...advance(undefined, node, { state: { role, term, commit, snapshot, ...bounds }, terms }), process: process ?? 'running' };
+  const replica = advance(undefined, node, { state: { role, term, commit, snapshot, ...bounds }, terms });
+  return { ...replica, process: process ?? 'running', voteUnknown: true };
 }
 
 /** markUnknown notes how far each log may reach beyond its last poll. @type {(replicas: object[]) => object[]} */

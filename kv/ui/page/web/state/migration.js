@@ -1,8 +1,10 @@
 // The phases of one slot's move, from the committed entries of the source and the target; see docs/internals/migration.md.
 // The two logs share no clock. They are merged by the entries' own references: a CHUNK names the source's index that it is complete
-// up to, and an ACTIVATE the attempt that was sealed.
+// up to, and an ACTIVATE the attempt that was sealed. A client's write to the target names nothing, so it keeps the place at which
+// it was first seen.
 import { slotOf, ownerOf } from '../base/slot.js';
 import { known } from '../base/store.js';
+import { cluster } from './cluster.js';
 import { groupState } from './groupstate.js';
 import { label, moveStep } from './replica.js';
 import { eventsOf } from './timeline.js';
@@ -29,6 +31,17 @@ const argument = (e, position) => Number(e.commands[0].split(' ')[position]);
 /** @param {Entry} e */
 const writesKey = e => e.kind === 'commands' && label(e)[0].split(' ')[1] === MOVE.key;
 
+/** The length of the source's log when a write to the target was first seen. @type {Map<string, number>} */
+const firstSeen = new Map();
+
+/** @type {(write: Entry, sourceLength: number) => number} */
+function rankOfWrite(write, sourceLength) {
+  const key = `${cluster.starts} ${write.index} ${write.term} ${write.commands[0]}`;
+  const rank = Math.min(sourceLength, firstSeen.get(key) ?? Infinity);
+  firstSeen.set(key, rank);
+  return rank;
+}
+
 /** @type {(source: Entry[], target: Entry[]) => Step[]} */
 function mergeLogs(source, target) {
   const began = source.find(e => moveStep(e) === 'EXPORT')?.index ?? Infinity;
@@ -44,7 +57,7 @@ function mergeLogs(source, target) {
     }
     if (name === 'ACTIVATE') rank = source.find(e => moveStep(e) === 'SEAL' && argument(e, 2) === argument(entry, 2))?.index ?? Infinity;
     if (rank > source.length) break; // the source's answer is older than the target's
-    steps.push({ group: MOVE.target, name, entry, rank: writesKey(entry) ? source.length : rank });
+    steps.push({ group: MOVE.target, name, entry, rank: writesKey(entry) ? Math.max(rank, rankOfWrite(entry, source.length)) : rank });
   }
   return steps.sort((a, b) => a.rank - b.rank).filter((step, i) => step.name !== 'DELETE' || steps[i - 1]?.name !== 'DELETE');
 }

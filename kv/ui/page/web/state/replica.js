@@ -5,8 +5,8 @@
  * @typedef {{from: number, term: number}} TermStart
  * @typedef {{role: string, term: number, vote?: string, commit: number, first: number, last: number, snapshot: number}} State
  * @typedef {State & {node: string, leader?: string, process: 'running'|'paused'|'down'|'silent', terms: TermStart[],
- *   entries: Entry[], overwritten: Entry[], preVote: boolean, unknownUpTo?: number}} Replica A replica that does not run has its last
- *   known state. It may have further entries up to unknownUpTo.
+ *   entries: Entry[], overwritten: Entry[], preVote: boolean, led: number[], unknownUpTo?: number}} Replica A replica that does not run
+ *   has its last known state. It may have further entries up to unknownUpTo. led lists the terms in which it was seen as the leader.
  */
 
 const KEPT = 48; // entries
@@ -29,8 +29,10 @@ export function advance(old, node, { state, terms = [], entries = [] }) {
   const earlier = (old?.overwritten ?? []).filter(e => e.index >= state.first && !lost.some(l => l.index === e.index));
   // A real candidate has raised its term, and voted for itself.
   const preVote = state.role === 'candidate' && (old?.term === state.term ? old.role !== 'candidate' || old.preVote : state.vote !== node);
+  const led = old?.led ?? [];
   return {
     ...state, node, preVote, process: 'running', terms,
+    led: state.role === 'leader' && !led.includes(state.term) ? [...led, state.term] : led,
     entries: [...kept, ...entries].sort((a, b) => a.index - b.index).slice(-KEPT), overwritten: [...earlier, ...lost].slice(-KEPT),
   };
 }
@@ -66,6 +68,3 @@ export function roleText({ role, process, preVote }) {
 
 /** leads reports whether a replica takes itself for the leader. @type {(r: Replica) => boolean} */
 export const leads = r => r.role === 'leader' && (r.process === 'running' || r.process === 'paused');
-
-/** termStyle gives an element the colour of a term. Successive terms differ widely. @type {(term: number) => object} */
-export const termStyle = term => ({ '--hue': [320, 45, 200, 92, 262, 145][term % 6], '--chroma': term ? 1 : 0 });

@@ -60,7 +60,7 @@ export const SLIDES = {
       after: 2, part: 'SEAL',
       caption: 'Seal. The last changes reach group 2. Group 1 commits SEAL: from now on it cannot take the slot back on its own.',
     },
-    { after: 2 }, { after: 3 }, { after: 4 }, { after: 4 },
+    { after: 2 }, { after: 3 }, { after: 4 }, { after: 5 }, { after: 5 },
   ]),
   'Log filter': drawnAs('logs', [
     { after: 3, part: 'raw' },

@@ -69,8 +69,9 @@ async function beginNextStep(scene) {
   own.pressed = { step, at: Infinity };
   own.records[step - 1] ??= { scene, polled: known.simulated ? {} : await pollGroups() };
   if (own !== run || offScript()) return;
-  await fetchJSON(step > (scene.scenario?.steps ?? 0) ? 'press/race' : `press/scenario-step-${step}`, {}).catch(() => {});
-  own.pressed.at = performance.now();
+  const button = step > (scene.scenario?.steps ?? 0) ? 'race' : `scenario-step-${step}`;
+  const taken = await fetchJSON(`press/${button}`, {}).then(() => true, () => false);
+  if (!taken || !known.simulated) own.pressed.at = performance.now(); // in the playground a duplicate would change the run
 }
 
 /**
@@ -81,7 +82,7 @@ function paceSimulator(scene) {
   const slide = currentSlide();
   const arrived = !!sceneAfter(slide.after);
   const hurries = progress(scene) + (busy(scene) ? 0 : 1) < slide.after || slide.picture === 'race' || slideNumber() === 0;
-  const situation = `${position()} ${arrived || hurries && 'hurries'}`;
+  const situation = `${position()} ${run.pressed.step} ${arrived || hurries && 'hurries'}`;
   if (run.paced === situation) return;
   run.paced = situation;
   lookAt(arrived ? slideMoment() : null);
@@ -95,9 +96,10 @@ export function syncTour() {
   if (!currentStop() || !clusterReady()) return;
   if (offScript() && run.abandonedAt !== position()) restartCluster();
   if (offScript() || !live?.scenario || live.scenario.verdict) return;
+  // The press comes first, so that it reaches the playground at the time of its hold.
+  if (!busy(live) && progress(live) < currentSlide().after) beginNextStep(live);
   if (known.simulated) paceSimulator(live);
   else freeze(run.records[currentSlide().after] ?? null);
-  if (!busy(live) && progress(live) < currentSlide().after) beginNextStep(live);
 }
 
 /** @param {import('../base/types.js').Known['frozen']} record */

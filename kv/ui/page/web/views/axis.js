@@ -2,7 +2,7 @@
 import { known } from '../base/store.js';
 import { now, LATE } from '../base/clock.js';
 import { view, look, SPANS } from '../base/hash.js';
-import { clock, number, plural } from '../base/words.js';
+import { number, plural } from '../base/words.js';
 import { html, Component } from './html.js';
 import { Canvas, write } from './canvas.js';
 import { paint } from './colors.js';
@@ -18,7 +18,7 @@ const MAX_GROUPS = 9;
 // names is how wide the column of names is, here and in the axis of the slots.
 export const names = (w, rem) => (w < 30 * rem ? 5.2 : 7.6) * rem;
 
-const MIN_SPAN = 10; // s
+const MIN_SPAN = 2; // s
 
 // span is the time that is shown, in seconds: the chosen one, or less while less has been recorded.
 export function span() {
@@ -40,7 +40,7 @@ export function plan({ w, h, rem }) {
   const marks = changes(from);
   const changed = marks.length ? 1.1 * rem : 0;
   const broken = (groups.length > 5 || changed ? 1.7 : 2.1) * rem;
-  const each = Math.min(1.55 * rem, ((room - changed) * (changed ? 0.42 : 0.48) - (more ? rem : 0)) / Math.max(groups.length, 1));
+  const each = Math.min(1.55 * rem, ((room - changed) * (changed ? 0.36 : 0.4) - (more ? rem : 0)) / Math.max(groups.length, 1));
   const lanes = each * groups.length + (more > 0 ? rem : 0);
   const above = room - broken - changed - lanes - rem;
   const p = { w, h, rem, from, to, left, right, groups, more, each, bottom: room };
@@ -75,13 +75,13 @@ function draw(g, size) {
 // drawTimes draws the grid of a time axis, and its labels below p.bottom.
 export function drawTimes(g, p) {
   const most = Math.min(7, (p.right - p.left) / (4.2 * p.rem));
-  const each = ([2, 5, 10, 20, 30, 60, 120].find(s => (p.to - p.from) / 1000 / s <= most) ?? 300) * 1000;
+  const each = ([1, 2, 5, 10, 20, 30, 60, 120].find(s => (p.to - p.from) / 1000 / s <= most) ?? 300) * 1000;
   const first = Math.ceil((p.from - p.to) / each) * each;
   for (let ago = first; ago <= 0; ago += each) {
     const x = Math.round(p.x(p.to + ago)) + 0.5;
     g.fillStyle = paint('--line');
     g.fillRect(x - 0.5, 0, 1, p.bottom);
-    const text = ago === 0 ? 'now' : each < 60000 ? `${-ago / 1000} s ago` : `${-ago / 60000} min ago`;
+    const text = ago === 0 ? 'now' : each < 60000 ? `−${-ago / 1000} s` : `−${-ago / 60000} min`;
     write(g, text, Math.min(x, p.right), p.bottom + 0.75 * p.rem, { size: 0.7 * p.rem, color: paint('--dim'), align: ago === 0 ? 'right' : 'center' });
   }
 }
@@ -92,7 +92,7 @@ function drawUnknown(g, p) {
   const until = known.trouble && known.scene ? known.scene.at_ms : p.to;
   // Who led is known longer than what clients felt.
   const curves = p.answers.y + p.answers.h;
-  for (const [from, to, high, why] of [[p.from, since, curves, `nothing recorded before ${clock(since).slice(0, 5)}`], [until, p.to, p.bottom, 'unknown']]) {
+  for (const [from, to, high, why] of [[p.from, since, curves, ''], [until, p.to, p.bottom, 'unknown']]) {
     const [a, b] = [Math.max(p.left, p.x(from)), Math.min(p.right, p.x(to))];
     if (b - a < 2) continue;
     g.fillStyle = paint('--unknown');
@@ -114,7 +114,8 @@ function drawNames(g, p) {
   });
   if (p.more > 0) write(g, `and ${plural(p.more, 'more group')}`, 0, p.reigns.y + p.reigns.h - 0.5 * p.rem, { size: 0.72 * p.rem, color: paint('--dim') });
   if (p.changes.h) name('Changes', p.changes.y + p.changes.h / 2);
-  name('Broken', p.broken.y + p.broken.h / 2);
+  // An empty lane gets no name: faults that ended before the page was opened are not known.
+  if (known.scene.broken.some(b => (b.to_ms || Infinity) >= p.from)) name('Faults', p.broken.y + p.broken.h / 2);
 }
 
 let told = { at: 0, answers: '', errors: '' };
@@ -178,9 +179,9 @@ export class Axis extends Component {
 
   render() {
     return html`<section class="card axis">
-      <div class="head"><h2>The last ${spanName(span())}: what clients felt, who led, what was broken</h2>
+      <div class="head"><h2>The last ${spanName(span())}</h2>
         <div class="choice">${SPANS.map(s => html`<button aria-pressed=${view.span === s} onClick=${() => look({ span: s })}>${s / 60} min</button>`)}</div></div>
-      <div class="fill" ref=${c => { this.box = c; }} tabindex="0" aria-label="The arrow keys go from one trouble to the next, Enter plays a time without answers in slow motion" onKeyDown=${this.key} onBlur=${hideTip} onPointerMove=${this.hover} onPointerLeave=${hideTip} onClick=${this.film} onWheel=${this.zoom}>
+      <div class="fill" ref=${c => { this.box = c; }} tabindex="0" aria-label="The arrow keys go from one trouble to the next, Enter shows an election" onKeyDown=${this.key} onBlur=${hideTip} onPointerMove=${this.hover} onPointerLeave=${hideTip} onClick=${this.film} onWheel=${this.zoom}>
         <${Canvas} draw=${draw} stamp=${this.stamp} role="img" aria-label="Answers a second, leaders and faults over time" />
       </div></section>`;
   }

@@ -11,8 +11,8 @@ const clicked = new Map(); // by id: what the button said, and what it says unti
 
 export function Buttons({ scene }) {
   const buttons = scene.buttons.filter(b => !b.tab);
-  return html`<section class="card break"><h2>Break it</h2>
-    ${buttons.length ? html`<div class=${`buttons ${buttons.length > 8 ? 'many' : ''}`}>${buttons.map(b => html`<${Button} key=${b.id} button=${b} />`)}</div>` : html`<p class="note">Nothing can be broken from here. Where it can: <code>raftkv up</code></p>`}
+  return html`<section class="card break" aria-label="Break the cluster">
+    ${buttons.length ? html`<div class="buttons">${buttons.map(b => html`<${Button} key=${b.id} button=${b} />`)}</div>` : html`<p class="note">Nothing can be broken from here. Where it can: <code>raftkv up</code></p>`}
     ${refusal.text && html`<div class="said" role="alert">${refusal.text}</div>`}</section>`;
 }
 
@@ -48,9 +48,9 @@ function Button({ button: b }) {
   const left = Math.ceil((b.until_ms - now()) / 1000);
   const waits = says(b);
   const text = waits || b.text;
-  const first = b.first && !known.about.tour && !waits && !why;
+  const first = b.id === 'kill' && !b.on && !waits && !why;
   const hint = waits ? 'a second click undoes it' : b.on && b.until_ms ? (left > 0 ? `or by itself in ${left} s` : 'any moment now') : b.hint;
   return html`<button class=${`${b.on || waits ? 'on' : ''} ${first ? 'first' : ''}`} aria-pressed=${String(!!b.on)} aria-disabled=${String(!!why)} data-button=${b.id}
     data-tip=${why || `${b.hint}${b.command ? '\nThe same in a terminal:' : ''}`} data-command=${b.command || undefined} onClick=${e => why || click(b, e)}>
-    <b>${text}</b><span class=${text.length > 18 ? 'short' : ''}>${first ? html`<strong>Start here</strong>` : hint}</span></button>`;
+    <b>${text}</b><span>${first && b.first ? `${hint}. Start here.` : hint}</span></button>`;
 }

@@ -41,12 +41,12 @@ export class Canvas extends Component {
 }
 
 // write draws text; its place is the left end of its middle line unless align says otherwise.
-export function write(g, text, x, y, { size, weight = 400, color, align = 'left', most, halo }) {
+export function write(g, text, x, y, { size, weight = 400, color, align = 'left', most = Infinity, halo = '' }) {
   g.font = `${weight} ${size}px Inter, system-ui, sans-serif`;
   g.fillStyle = color;
   g.textAlign = align;
   g.textBaseline = 'middle';
-  const shown = isolate(most === undefined ? text : cut(g, text, most));
+  const shown = isolate(most === Infinity ? text : cut(g, text, most));
   if (halo) { // what is behind it does not disturb
     [g.strokeStyle, g.lineWidth, g.lineJoin] = [halo, size / 3, 'round'];
     g.strokeText(shown, x, y);

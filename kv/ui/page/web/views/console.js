@@ -1,10 +1,14 @@
 // Let me type: Redis commands, and those of raftkv.
 import { known } from '../base/store.js';
+import { latency } from '../base/words.js';
 import { ask } from '../state/orders.js';
-import { runLine, shownLines } from '../state/commands.js';
+import { runLine, shownLines, durationOf, isRedis, replyOf } from '../state/commands.js';
 import { html, Component } from './html.js';
 
 const EXAMPLES = ['SET a 1', 'GET a', 'status', 'hot'];
+
+const took = l => l.replied_us > 0 && isRedis(l.line)
+  && html`<time class="note">  ${latency(durationOf(l))}${known.simulated && ', simulated'}</time>`;
 
 let place = 0; // in the history; its end is the empty line
 
@@ -57,7 +61,7 @@ export class Console extends Component {
     const may = known.about.orders && !known.replay;
     return html`<div class="console"><div class="out" ref=${c => { this.out = c; }} role="log">
       ${lines.length === 0 && html`<p class="note">Redis commands and those of raftkv, for example ${EXAMPLES.map(line => html`<button disabled=${!may} onClick=${() => this.run(line)}><code>${line}</code></button>`)}</p>`}
-      ${lines.map(l => html`<pre><b>${`> ${l.line}`}</b>${`\n${l.replied_us ? l.text : '…'}`}</pre>`)}</div>
+      ${lines.map(l => html`<pre><b>${`> ${l.line}`}</b>${`\n${l.replied_us ? replyOf(l.text) : '…'}`}${took(l)}</pre>`)}</div>
       ${choices?.length > 1 && html`<p class="note mono">${choices.slice(0, 30).join('  ')}</p>`}
       <label><span class="mono">></span><input class="mono" aria-label="command" autocomplete="off" autocapitalize="off" spellcheck=${false} disabled=${!may} onKeyDown=${this.key}
         placeholder=${may ? 'type a command; the arrow keys bring back earlier ones' : known.replay ? 'a recording takes no commands' : 'commands work only on the machine of the cluster, unless it has a password'} /></label></div>`;

@@ -1,11 +1,11 @@
 // Messages as moving dots, in proportion to the real ones.
 import { known } from '../base/store.js';
-import { onFrame } from '../base/frames.js';
 import { html, Component } from './html.js';
 import { paint } from './colors.js';
 import { places, WIDE, HIGH } from './places.js';
 
 const TRAVEL = 1100; // ms from node to node
+const FRAME = 40; // ms; the page's common clock is too slow for smooth motion
 const MOST = 26; // dots that set out in a second, of all links
 const still = matchMedia('(prefers-reduced-motion: reduce)');
 
@@ -30,13 +30,13 @@ export class Dots extends Component {
   shouldComponentUpdate() { return false; }
 
   componentDidMount() {
-    this.stop = onFrame(t => this.frame(t));
+    this.timer = setInterval(() => document.hidden || this.frame(performance.now()), FRAME);
     this.sized = new ResizeObserver(() => { this.g = null; });
     this.sized.observe(this.canvas);
   }
 
   componentWillUnmount() {
-    this.stop();
+    clearInterval(this.timer);
     this.sized.disconnect();
   }
 
@@ -79,7 +79,7 @@ export class Dots extends Component {
       const long = Math.hypot(b[0] - a[0], b[1] - a[1]) || 1;
       const part = (r + (long - 2 * r) * (t - d.at) / TRAVEL) / long;
       // The two directions keep to their sides.
-      const [sx, sy] = [-(b[1] - a[1]) / long * 3.5, (b[0] - a[0]) / long * 3.5];
+      const [sx, sy] = [-(b[1] - a[1]) / long * 5, (b[0] - a[0]) / long * 5];
       this.g.fillStyle = paint(d.from);
       this.g.beginPath();
       this.g.arc(a[0] + (b[0] - a[0]) * part + sx, a[1] + (b[1] - a[1]) * part + sy, r > 20 ? 3.4 : 2.6, 0, 7);

@@ -20,6 +20,7 @@ const BEAT = 100_000; // µs: beatInterval of kv/replication/transport
  */
 function contacts(f, node) {
   if (!f.heard) return [];
+  if (!f.timeout) return [f.heard];
   const times = f.messages.filter(m => m.from === f.leader && m.to === node && m.term).map(m => m.came);
   for (let at = f.heard - (f.from_ms * 1000 + f.heard) % BEAT; at > 0; at -= BEAT) times.push(at);
   return times.sort((a, b) => a - b);
@@ -37,12 +38,13 @@ const Lane = ({ name, node, children }) => html`<div class="lane" style=${{ '--n
 
 /** @param {{f: Failover, node: string, scale: Scale, complete: boolean}} props */
 function FollowerLane({ f, node, scale: { x, between, end }, complete }) {
-  const heard = contacts(f, node);
+  const heard = f.timeout || timeoutOf(f, node) ? contacts(f, node) : []; // a leader that lives may still reach this node
   const [last, expired, won] = [heard.at(-1), timeoutOf(f, node), victory(f)];
   const silentUntil = expired ?? won?.at ?? end;
   return html`<${Lane} name=${node} node=${node}>
-    ${last !== undefined && html`<i class="range" style=${between(last + f.timeout[0], last + f.timeout[1])}></i>
-      <span class="bar silence" style=${between(last, silentUntil)}>about ${ms(silentUntil - last)} without a heartbeat</span>`}
+    ${last !== undefined && f.timeout && html`<i class="range" style=${between(last + f.timeout[0], last + f.timeout[1])}></i>`}
+    ${last !== undefined && html`<span class="bar silence" style=${between(last, silentUntil)}>
+      about ${ms(silentUntil - last)} without a heartbeat</span>`}
     ${heard.map(at => html`<i class="beat" style=${{ left: x(at), background: color(f.leader) }}></i>`)}
     ${complete && won && html`<span class=${won.node === node ? 'bar leader' : 'bar'} style=${between(won.at, end)}>
       ${won.node === node ? 'leader' : 'follower'}</span>`}
@@ -56,17 +58,19 @@ function Lanes({ f, scale, waits, complete }) {
   const each = Math.ceil(end / 1.2e6) * 2e5;
   const ticks = Array.from({ length: 7 }, (_, i) => killed + (i - 1) * each).filter(at => at > 0 && at < end * 0.95);
   return html`<div class="lanes">
-    <${Lane} name=${f.leader} node=${f.leader}><span class="bar leader" style=${between(0, killed)}>leader, sends heartbeats</span>
-      <span class="moment killed" style=${{ left: x(killed) }}><em>killed</em></span><//>
+    <${Lane} name=${f.leader} node=${f.leader}><span class="bar leader" style=${between(0, killed)}>
+      leader${f.timeout && ', sends heartbeats'}</span>
+      <span class="moment killed" style=${{ left: x(killed) }}><em>${f.timeout ? 'killed' : 'last heard'}</em></span><//>
     ${followers.map(node => html`<${FollowerLane} f=${f} node=${node} scale=${scale} complete=${complete} />`)}
     ${waits && html`<${Lane} name="client"><span class="bar pause" style=${between(waits.from, waits.to)}>
       ${waits.command} waits ${complete && ms(waits.to - waits.from)}</span>
       ${complete && html`<span class="moment" style=${{ left: x(waits.to) }}><em>${waits.reply}</em></span>`}<//>`}
     <div class="lane scale"><b></b><div>${ticks.map(at => html`<span style=${{ left: x(at) }}>${ms(at - killed)}</span>`)}</div></div>
-    <p class="legend">
+    ${f.timeout && html`<p class="legend">
       <span><i class="beat" style=${{ background: color(f.leader) }}></i>heartbeat: resets the timer; drawn from its schedule,
         ${' '}every ${ms(BEAT)}</span>
-      <span><i class="range"></i>election timeout: random, ${f.timeout[0] / 1000} to ${ms(f.timeout[1])} after the last heartbeat</span></p>
+      <span><i class="range"></i>election timeout: random, ${f.timeout[0] / 1000} to ${ms(f.timeout[1])} after the last heartbeat</span>
+    </p>`}
   </div>`;
 }
 
@@ -74,6 +78,7 @@ function Lanes({ f, scale, waits, complete }) {
 function voteText(m) {
   if (m.kind === 'pre-vote') return 'PreVote: could I win?';
   if (m.kind === 'vote') return `RequestVote for term ${m.term}`;
+  if (m.reason) return `no: ${m.reason}`;
   return m.kind === 'yes' || m.kind === 'no' ? m.kind : '';
 }
 
@@ -92,6 +97,19 @@ function Votes({ f, killed }) {
       <span class="${row.kind} ${row.node === left ? 'left' : 'right'}">${row.text}</span></div></li>`)}</ol>`;
 }
 
+/** @type {(killed: number, end: number) => Scale} */
+function scaleOf(killed, end) {
+  /** @param {number} us */
+  const x = us => `${us / end * 100}%`;
+  return { x, killed, end, between: (from, to) => ({ left: x(from), width: x(to - from) }) };
+}
+
+/** GapLanes draws any change of the leader. heard is the last contact with the old one. @param {{film: Failover, heard: number}} props */
+export function GapLanes({ film, heard }) {
+  const scale = scaleOf(heard, Math.max(heard, film.beats.at(-1)?.at ?? 0) * 1.2);
+  return html`<${Lanes} f=${{ ...film, heard }} scale=${scale} complete />`;
+}
+
 /** @param {{failover: Failover, exchanges: Exchange[], part?: string}} props */
 export function Election({ failover: f, exchanges, part }) {
   const killed = Math.max(f.killed, f.heard, ...f.messages.filter(m => m.from === f.leader).map(m => m.sent));
@@ -99,15 +117,11 @@ export function Election({ failover: f, exchanges, part }) {
   const first = exchanges.find(e => e.sent_us - origin >= f.killed);
   const last = exchanges.findLast(e => e.command === first?.command); // the client may have retried
   const waits = first && last && { ...last, from: first.sent_us - origin, to: last.replied_us - origin };
-  const end = Math.max(killed + f.timeout[1], Math.max(victory(f)?.at ?? 0, waits?.to ?? 0) * 1.22);
-  /** @param {number} us */
-  const x = us => `${us / end * 100}%`;
-  /** @type {Scale} */
-  const scale = { x, killed, end, between: (from, to) => ({ left: x(from), width: x(to - from) }) };
+  const scale = scaleOf(killed, Math.max(killed + (f.timeout?.[1] ?? 0), Math.max(victory(f)?.at ?? 0, waits?.to ?? 0) * 1.22));
   const complete = part !== 'silence';
   return html`<section class="card wide election">
     <div><h2>Heartbeats and election timeouts in this run</h2>
       <${Lanes} f=${f} scale=${scale} waits=${waits} complete=${complete} /></div>
     ${complete && html`<div><h2>The votes, in ms after the kill</h2><${Votes} f=${f} killed=${killed} />
-      <p class="note">A node says no while it still has a leader, or if its log is newer.</p></div>`}</section>`;
+      <p class="note">A follower refuses until its own timeout expires, so the first to ask often loses.</p></div>`}</section>`;
 }

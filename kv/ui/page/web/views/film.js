@@ -8,6 +8,7 @@ import { lookAt } from '../state/stepping.js';
 import { html, render, Component } from './html.js';
 import { color } from './colors.js';
 import { RaftRing } from './raftring.js';
+import { GapLanes } from './election.js';
 
 const BEAT = 1400; // ms for which each event is shown
 const SAYS = { 'pre-vote': 'PreVote', vote: 'RequestVote', yes: 'yes', no: 'no', ack: 'stored', append: 'AppendEntries' };
@@ -52,17 +53,10 @@ function open(what) {
   if (!dialog.open) dialog.showModal();
 }
 
-/** replicasAt derives the roles after some events of a film. Traces do not tell the rest of the state. */
-function replicasAt(film, beats) {
-  const change = beats.findLast(b => b.kind === 'leads' || b.kind === 'silent');
-  const leader = change ? change.kind === 'leads' && change.node : film.leader;
-  return film.nodes.map(node => {
-    const last = beats.findLast(b => b.kind === 'leads' || b.node === node && ['timeout', 'asks', 'grants'].includes(b.kind));
-    const role = node === leader ? 'leader' : film.gap && ['timeout', 'asks'].includes(last?.kind) ? 'candidate' : 'follower';
-    const silent = film.gap ? change && node === film.leader && node !== leader : !film.beats.some(b => b.node === node);
-    return { node, role, term: 0, process: silent ? 'silent' : 'running' };
-  });
-}
+/** replicasOf derives the roles during a write. Traces do not tell the rest of the state. */
+const replicasOf = film => film.nodes.map(node => ({
+  node, role: node === film.leader ? 'leader' : 'follower', term: 0, process: film.beats.some(b => b.node === node) ? 'running' : 'silent',
+}));
 
 /** arrowsAt returns the messages that an event's node sends until its next event. @returns {import('./raftring.js').Arrow[]} */
 function arrowsAt(film, beat) {
@@ -88,7 +82,7 @@ class Film extends Component {
   componentWillUnmount() { clearInterval(this.timer); }
 
   componentDidUpdate(_, before) {
-    if (!before.film && this.state.film) dialog.querySelector('.play').focus();
+    if (!before.film && this.state.film) dialog.querySelector(this.state.gap ? '.close' : '.play').focus();
     if (before.at !== this.state.at) dialog.querySelector('.now')?.scrollIntoView({ block: 'nearest' });
   }
 
@@ -97,7 +91,7 @@ class Film extends Component {
     try {
       const film = await this.props.load(gap);
       for (const list of ['messages', 'beats', 'nodes']) film[list] ??= [];
-      this.setState({ film, at: 0, plays: true });
+      this.setState({ film, at: gap ? Infinity : 0, plays: !gap });
     } catch (e) {
       this.setState({ why: e.message });
     }
@@ -112,7 +106,7 @@ class Film extends Component {
         <p class="note">${why || (gap ? 'Fetching the traces of the nodes.' : 'The command is on its way.')}</p></div>`;
     }
     // The clock of a write starts when the command arrives.
-    const zero = film.gap ? 0 : film.beats.find(b => b.kind === 'arrives')?.at ?? 0;
+    const zero = film.gap ? (gap.from_ms - film.from_ms) * 1000 : film.beats.find(b => b.kind === 'arrives')?.at ?? 0;
     const arrows = film.beats[at] ? arrowsAt(film, film.beats[at]) : [];
     return html`<div>${close}
       <h2><bdi>${film.title}</bdi></h2>
@@ -120,14 +114,15 @@ class Film extends Component {
         ${' '}${clock(film.from_ms)}.</p>
       ${gaps.length > 1 && html`<div class="choice">${gaps.slice(0, 6).map(g => html`<button aria-pressed=${g === gap}
         onClick=${() => this.load(g)}>Group ${g.group}</button>`)}</div>`}
-      <div class="scene"><div class="ring"><${RaftRing} replicas=${replicasAt(film, film.beats.slice(0, at + 1))} arrows=${arrows} /></div>
+      <div class="scene">${film.gap ? html`<div class="ring election"><${GapLanes} film=${film} heard=${zero} /></div>`
+        : html`<div class="ring"><${RaftRing} replicas=${replicasOf(film)} arrows=${arrows} /></div>`}
         <ol>${film.beats.map((b, i) => html`<li key=${i} class=${i === at ? 'now' : i < at ? '' : 'later'}
-          onClick=${() => this.setState({ at: i, plays: false })}>
+          onClick=${() => film.gap || this.setState({ at: i, plays: false })}>
           <time>${(Math.max(0, b.at - zero) / 1000).toFixed(film.length > 50000 ? 0 : 1)} ms</time>
           <i style=${{ background: color(b.node) }}></i><span>${b.text}</span></li>`)}</ol></div>
-      <div class="player">
+      ${!film.gap && html`<div class="player">
         <button class="play" onClick=${this.toggle}>${plays ? 'Pause' : at + 1 < film.beats.length ? 'Play' : 'Again'}</button>
         <div><input type="range" aria-label="event" min="0" max=${film.beats.length - 1} value=${at}
-          onInput=${e => this.setState({ at: Number(e.target.value), plays: false })} /></div></div></div>`;
+          onInput=${e => this.setState({ at: Number(e.target.value), plays: false })} /></div></div>`}</div>`;
   }
 }

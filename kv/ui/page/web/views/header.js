@@ -2,6 +2,7 @@
 import { known } from '../base/store.js';
 import { number } from '../base/words.js';
 import { order } from '../state/orders.js';
+import { goTo } from '../state/tour.js';
 import { html } from './html.js';
 import { showProof } from './proof.js';
 
@@ -12,16 +13,24 @@ const shapes = {
   wrong: html`<path d="M13 2h14l11 11v14L27 38H13L2 27V13z" fill="var(--bad)"/><path d="m13 13 14 14m0-14L13 27" stroke="var(--on-bad)" stroke-width="4.5" stroke-linecap="round"/>`,
 };
 
+const advice = () => (known.simulated ? 'Reload it in a current browser with WebAssembly enabled, or get the file again.' : '');
+
+// offersTour reports whether the result of "Kill the leader" is on the screen.
+const offersTour = scene => known.about.tour && known.about.orders && !known.about.node && !known.trouble
+  && scene.buttons.some(b => b.id === 'kill' && b.on) && scene.nodes.some(n => n.state === 'dead') && scene.groups.every(g => g.leader);
+
 export function Header({ scene }) {
-  let say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? 'What you see is how it was then.' : '' }
+  let say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? 'What you see is how it was then.' : advice() }
     : scene?.say ?? { mood: 'trouble', text: 'Connecting …', more: '' };
   // Between two steps the summary may be a poll behind the nodes.
   if (scene && known.simulated?.cursor != null) say = { ...say, more: 'This is the nearest poll. The Raft view is exact.', do: '' };
+  if (known.simulated) say = { ...say, do: '' }; // it has no terminal
   const long = say.text.length > 105 ? 'longer' : say.text.length > 66 ? 'long' : '';
   return html`<header class=${say.mood}>
     <div class="sentence"><svg class="mood" viewBox="0 0 40 40" role="img" aria-label=${say.mood}>${shapes[say.mood] ?? shapes.trouble}</svg>
     <div class="say" aria-live="polite"><h1 class=${long} title=${say.text}><bdi>${say.text}</bdi></h1>
       ${(say.more || say.do) && html`<p title=${say.more} class=${say.more.length + (say.do?.length ?? 0) * 1.2 > 105 ? 'long' : ''}><bdi>${say.more}</bdi>${say.do && html`<code>${say.do}</code>`}</p>`}</div></div>
+    ${scene && offersTour(scene) && html`<button class="offer" data-button="tour" onClick=${() => goTo(1)}>How? Take the tour →</button>`}
     ${scene && !scene.scenario && html`<${Check} traffic=${scene.traffic} />`}
   </header>`;
 }

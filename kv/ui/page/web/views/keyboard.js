@@ -18,10 +18,10 @@ const click = selector => () => /** @type {HTMLElement|null} */ (document.queryS
 /** @returns {Record<string, () => void>} */
 function bindings() {
   const next = click('.next');
-  const byEvent = { ArrowLeft: click('[data-control=back]'), ArrowRight: click('[data-control=step]'), Enter: next };
-  if (offScript()) return known.simulated ? byEvent : { ArrowLeft: goBack, ArrowRight: next, Enter: next };
+  const byEvent = { ArrowLeft: click('[data-control=back]'), ArrowRight: click('[data-control=step]') };
+  if (offScript()) return known.simulated ? byEvent : {}; // resuming discards the user's experiment, so it takes a click
   if (currentStop()) return { ArrowLeft: goBack, ArrowRight: next, Enter: next };
-  if (known.scene?.scenario) return { ...byEvent, ArrowRight: next };
+  if (known.scene?.scenario) return { ...byEvent, ArrowRight: next, Enter: next };
   return view.raft ? byEvent : {};
 }
 

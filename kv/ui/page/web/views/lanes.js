@@ -80,9 +80,6 @@ function laidOut(g, p, size) {
 export function drawBroken(g, p) {
   const size = Math.min(0.8 * p.rem, p.broken.h / MAX_ROWS * 0.8);
   const { all, rows } = laidOut(g, p, size);
-  // Nodes remember gaps, but not faults that have ended.
-  const none = pauses().some(pause => pause.to >= p.from) ? 'no fault on record' : 'nothing';
-  if (!all.length) write(g, none, p.left + 0.45 * p.rem, p.broken.y + p.broken.h / 2, { size: 0.8 * p.rem, color: paint('--dim') });
   const h = Math.min(1.3 * p.rem, p.broken.h / rows);
   const top = p.broken.y + (p.broken.h - h * rows) / 2;
   for (const { row, begin, from, to } of all) {

@@ -74,8 +74,7 @@ function Explained() {
   const nearEvidence = (_, i) => logReport.rows.slice(Math.max(0, i - CONTEXT), i + CONTEXT + 1).some(row => row.evidence);
   return html`<p class="command"><code>$ logfilter --why ${FILES}</code></p><pre class="mono why" tabindex="0">${logReport.why}</pre>
     <${Lines} shown=${nearEvidence} foldText=${() => 'not shown'} />
-    <p class="note">Marked: the last line of the crashed process, whatever it says, and the start of the next process.
-      ${' '}Lines of the topic "fault" record our own kill, and a real crash has none.</p>`;
+    <p class="note">Marked: the last line of the crashed process, whatever it says, and the start of the next process.</p>`;
 }
 
 /** @param {{part?: string}} props */

@@ -1,4 +1,4 @@
-// The tab with the logs of one group, and the choice of that group.
+// The logs of one group, and the choice of that group.
 import { look } from '../base/hash.js';
 import { onFrame } from '../base/frames.js';
 import { known } from '../base/store.js';
@@ -14,9 +14,8 @@ export function GroupChoice() {
 
 export function Logs() {
   return html`<div class="logs"><${Polling} />
-    <div class="head"><${GroupChoice} />
-      <button class="watch" data-control="raft" onClick=${() => look({ raft: 1 })}>Raft view</button></div>
-    <${RaftLog} replicas=${groupState().replicas} group=${shownGroup()} /></div>`;
+    <div class="head"><${GroupChoice} /></div>
+    <${RaftLog} replicas=${groupState().replicas} group=${shownGroup()} small /></div>`;
 }
 
 const INTERVAL = 300; // ms between two polls

@@ -35,6 +35,6 @@ function story(pause, end) {
     for (const beat of gap.story) lines.push(`${when(beat.at_ms - from)}: ${beat.text}`);
   }
   if (gaps.length > 2) lines.push(`and ${plural(gaps.length - 2, 'more group')}`);
-  if (canFilm(pause)) lines.push('Click to see it in slow motion.');
+  if (canFilm(pause)) lines.push('Click to see the election.');
   return lines.join('\n');
 }

@@ -1,13 +1,14 @@
 // The logs of a group's replicas in aligned cells, as in the figures of the Raft paper.
 import { narrow } from '../base/hash.js';
+import { known } from '../base/store.js';
 import { number } from '../base/words.js';
-import { entryAt, label, leads, roleText, termStyle, moveStep } from '../state/replica.js';
+import { entryAt, label, leads, roleText, moveStep } from '../state/replica.js';
 import { html, Component } from './html.js';
 import { color } from './colors.js';
 import { Entry } from './entry.js';
 
 /** @typedef {import('../state/replica.js').Replica} Replica */
-/** @typedef {{from: number, to: number, gap?: boolean, startup?: boolean}} Column */
+/** @typedef {{from: number, to: number, gap?: boolean, startup?: boolean, thin?: boolean}} Column */
 
 const PURPOSES = {
   noop: 'no-op: an empty entry of a new leader. Committing it also commits all earlier entries.',
@@ -38,12 +39,36 @@ function columnsOf(replicas, count) {
   return [...cells(shortest, 1), ...gaps, ...cells(to + gaps.length, count - 1 - gaps.length)];
 }
 
-/** @param {{r: Replica}} props */
-function Head({ r }) {
+/** foldedColumns is columnsOf with thin columns for barriers, which do not count. @returns {Column[]} */
+function foldedColumns(replicas, count) {
+  const isBarrier = ({ from, gap, startup }) => {
+    const holders = replicas.filter(r => r.first <= from && from <= r.last);
+    return !gap && !startup && holders.length > 0 && holders.every(r => entryAt(r, from).kind === 'barrier')
+      && !replicas.some(r => r.overwritten.some(e => e.index === from && e.kind === 'commands'));
+  };
+  for (let all = count; ; all++) {
+    const columns = columnsOf(replicas, all).map(c => ({ ...c, thin: isBarrier(c) }));
+    if (columns.filter(c => !c.thin).length >= count || all === 2 * count) return columns;
+  }
+}
+
+/** termTints returns the style of each term: its leader's colour, or grey. A node's successive terms differ in strength. */
+function termTints(replicas, group) {
+  const reigns = (known.scene?.reigns ?? []).filter(r => r.group === group).map(r => [r.term, r.node]);
+  const leaders = new Map([...reigns, ...replicas.flatMap(r => r.led.map(term => [term, r.node]))]);
+  return term => {
+    const earlier = [...leaders].filter(([other, node]) => other < term && node === leaders.get(term)).length;
+    return { '--leader': color(leaders.get(term)), '--strength': earlier % 2 ? '32%' : '15%' };
+  };
+}
+
+/** @param {{r: Replica, termStyle: (term: number) => object}} props */
+function Head({ r, termStyle }) {
   return html`<div class="who" style=${{ '--node': color(r.node) }}>
     <p><b class=${leads(r) ? 'name leads' : 'name'}>${r.node}</b><b class="role">${roleText(r)}</b>
       ${r.term > 0 && html`<span class="term" style=${termStyle(r.term)}>term ${r.term}</span>`}</p>
-    <p class="note">${r.term > 0 && html`<span class="vote">vote: ${r.vote || 'none'}</span>`}<span>commit: ${number(r.commit)}</span>
+    <p class="note">${r.term > 0 && !r.voteUnknown && html`<span class="vote">vote: ${r.vote || 'none'}</span>`}
+      <span>commit: ${number(r.commit)}</span>
       ${r.snapshot > 0 && html`<span class="snapshot">snapshot: ${number(r.snapshot)}</span>`}</p></div>`;
 }
 
@@ -56,8 +81,8 @@ function Gap({ r, column: { from, to } }) {
   return html`<div class="cell compacted">${r.first > to + 1 ? 'in snapshot' : `dropped up to ${number(r.first - 1)}`}</div>`;
 }
 
-/** @param {{r: Replica, index: number, newest: number, open: () => void}} props */
-function Cell({ r, index, newest, open }) {
+/** @param {{r: Replica, index: number, newest: number, open: () => void, termStyle: (term: number) => object}} props */
+function Cell({ r, index, newest, open, termStyle }) {
   const old = r.overwritten.find(e => e.index === index);
   const was = old && html`<del data-tip=${`Overwritten: ${label(old)[0]} of term ${old.term}`}><bdi>${label(old)[0]}</bdi></del>`;
   if (index > r.last && index <= Math.min(newest, r.unknownUpTo)) return html`<div class="cell unknown">not known</div>`;
@@ -70,27 +95,30 @@ function Cell({ r, index, newest, open }) {
     <small>term ${e.term || '?'}</small><bdi>${command}</bdi>${more && html`<small><bdi>${more}</bdi></small>`}${was}</button>`;
 }
 
-/** RaftLog takes {replicas: Replica[], group: number}. */
+/** RaftLog takes {replicas: Replica[], group: number, small?: boolean}. */
 export class RaftLog extends Component {
   state = { open: null }; // {replica, index}
 
-  render({ replicas, group }, { open }) {
+  render({ replicas, group, small }, { open }) {
     if (!replicas.length) return html`<p class="note">No node has a replica yet.</p>`;
-    const columns = columnsOf(replicas, narrow.matches ? 5 : 7);
+    const columns = foldedColumns(replicas, narrow.matches || small ? 5 : 7);
+    const termStyle = termTints(replicas, group);
     const newest = Math.max(...replicas.map(r => r.last));
     const opener = (r, c) => () => this.setState({ open: { replica: r, index: c.from } });
     // Cells have no key: a click would be lost if its element were replaced while the log grows.
     const cell = (r, c) => (c.gap ? html`<${Gap} r=${r} column=${c} />`
       : c.startup ? html`<button class="cell startup" data-folded=${c.to} onClick=${opener(r, c)}>start-up entries</button>`
-        : html`<${Cell} r=${r} index=${c.from} newest=${newest} open=${opener(r, c)} />`);
-    return html`<div class="raftlog" style=${{ '--columns': columns.length }}>
+        : html`<${Cell} r=${r} index=${c.from} newest=${newest} open=${opener(r, c)} termStyle=${termStyle} />`);
+    return html`<div class="raftlog" style=${{ '--columns': columns.map(c => (c.thin ? '.45rem' : 'minmax(0, 1fr)')).join(' ') }}>
       <div class="row indexes"><span class="who">index</span>
-        ${columns.map(c => html`<span>${c.from === c.to ? number(c.from) : `${number(c.from)}–${number(c.to)}`}</span>`)}</div>
+        ${columns.map(c => html`<span class=${c.thin ? 'thin' : ''}>
+          ${c.from === c.to ? number(c.from) : `${number(c.from)}–${number(c.to)}`}</span>`)}</div>
       ${replicas.map(r => html`<div class=${`row ${r.process}`} key=${r.node} data-replica=${r.node}>
-        <${Head} r=${r} />${columns.map(c => cell(r, c))}</div>`)}
-      <p class="legend"><span><i class="committed"></i>committed</span><span><i class="open"></i>stored, not known to be committed</span>
-        <span><del>overwritten</del></span><span><i class="compacted"></i>compacted</span>
-        <span title=${Object.values(PURPOSES).join('\n')}>grey text: internal entries</span></p></div>
+        <${Head} r=${r} termStyle=${termStyle} />
+        ${columns.map(c => (c.thin ? html`<div class="thin">${cell(r, c)}</div>` : cell(r, c)))}</div>`)}
+      <p class="legend"><span data-for="committed"><i class="committed"></i>committed</span>
+        <span data-for="open"><i class="open"></i>stored, not known to be committed</span><span data-for="del"><del>overwritten</del></span>
+        <span data-for="thin" title=${PURPOSES.barrier}><i class="committed"></i>an empty internal entry</span></p></div>
     ${open && html`<${Entry} key=${`${open.replica.node} ${open.index}`} ...${open} group=${group}
       close=${() => this.setState({ open: null })} />`}`;
   }

@@ -5,6 +5,7 @@ import { shownGroup } from '../state/groupstate.js';
 import { html } from './html.js';
 import { color } from './colors.js';
 import { places, isUpper, WIDE, HIGH } from './places.js';
+import { Packets } from './packets.js';
 
 /**
  * @typedef {{from: string, to: string, text: string, bad?: boolean, open?: () => void}} Arrow An end may be 'client'.
@@ -28,7 +29,7 @@ function Link({ a, b, place, faults, pick }) {
     ...${pressable(`the link of ${a} and ${b}`, pick && (() => pick({ node: a, peer: b })))}>
     <line class="target" x1=${x1} y1=${y1} x2=${x2} y2=${y2} /><line x1=${x1} y1=${y1} x2=${x2} y2=${y2} />
     <path d=${there && back ? cross(0.5) : there ? cross(0.68) : back ? cross(0.32) : ''} />
-    ${selective && html`<text x=${(x1 + x2) / 2} y=${(y1 + y2) / 2 + 4} font-size="12">stops some</text>`}</g>`;
+    ${selective && html`<text x=${(x1 + x2) / 2} y=${(y1 + y2) / 2 + 4} font-size="12">filtered</text>`}</g>`;
 }
 
 function Node({ r, at: [x, y], radius, above, pick }) {
@@ -50,13 +51,16 @@ function Message({ arrow, place, radius }) {
   const client = arrow.from === 'client' || arrow.to === 'client';
   const [x, y] = client ? [place.get('client')[0], place.get('client')[1] + 28] : [from[0] + dx * 0.5, from[1] + dy * 0.5 - 9];
   return html`<g class=${arrow.bad ? 'arrow failed' : 'arrow'} ...${pressable(arrow.text, arrow.open)}>
-    <path transform="translate(${from[0]} ${from[1]}) rotate(${Math.atan2(dy, dx) * 180 / Math.PI})"
+    <path pathLength="1" transform="translate(${from[0]} ${from[1]}) rotate(${Math.atan2(dy, dx) * 180 / Math.PI})"
       d="M${margin(arrow.from)} 0H${tip}m-8 -5l8 5l-8 5" />
     <text class="does" x=${x} y=${y} font-size="11.5">${arrow.text.length > 22 ? `${arrow.text.slice(0, 21)}…` : arrow.text}</text></g>`;
 }
 
-/** @param {{replicas: import('../state/replica.js').Replica[], faults?: string[], arrows: Arrow[], pick?: (p: Pick) => void}} props */
-export function RaftRing({ replicas, faults = [], arrows, pick }) {
+/**
+ * @param {{replicas: import('../state/replica.js').Replica[], faults?: string[], arrows: Arrow[], pick?: (p: Pick) => void,
+ *   trips?: import('./packets.js').Trip[]}} props
+ */
+export function RaftRing({ replicas, faults = [], arrows, pick, trips = [] }) {
   const { r: radius, at } = places(replicas.length);
   const place = new Map(replicas.map((r, i) => [r.node, at[i]]));
   const client = replicas.length > 2 ? [WIDE / 2, at.reduce((sum, p) => sum + p[1], 0) / at.length - 4] : [40, HIGH / 2];
@@ -68,5 +72,6 @@ export function RaftRing({ replicas, faults = [], arrows, pick }) {
       <text x=${client[0]} y=${client[1] + 4} font-size="11">client</text></g>`}
     ${replicas.map((r, i) => html`<${Node} key=${r.node} r=${r} at=${at[i]} radius=${radius} above=${isUpper(at[i], at.length)}
       pick=${pick} />`)}
-    ${arrows.map(arrow => html`<${Message} arrow=${arrow} place=${place} radius=${radius} />`)}</svg>`;
+    ${arrows.map(arrow => html`<${Message} key="${arrow.from} ${arrow.to} ${arrow.text}" ...${{ arrow, place, radius }} />`)}
+    <${Packets} ...${{ trips, place, radius }} /></svg>`;
 }

@@ -5,6 +5,7 @@ import { list } from '../base/words.js';
 import { refusal } from '../state/orders.js';
 import { groupState, shownGroup } from '../state/groupstate.js';
 import { explain, pausesMove } from '../state/faults.js';
+import { cluster } from '../state/cluster.js';
 import { leads } from '../state/replica.js';
 import { sinceStart } from '../state/timeline.js';
 import { act, leaveScript, offScript, looksElsewhere, mayAct } from '../state/tour.js';
@@ -12,6 +13,7 @@ import { html, Component } from './html.js';
 import { Polling, GroupChoice } from './logs.js';
 import { RaftLog } from './raftlog.js';
 import { RaftRing } from './raftring.js';
+import { replayedMoment, tripsUntilNow } from './packets.js';
 import { FaultMenu } from './faultmenu.js';
 import { Clients, clientArrows } from './clients.js';
 import { MessageDetails, RaftEvents, shownEvent } from './raftevents.js';
@@ -54,7 +56,10 @@ function Notes({ state: { faults, replicas }, may }) {
       && html`<li class="note">Pre-vote: a pre-candidate raises its term only if a majority would vote for it.</li>`}</ul>`;
 }
 
+let opened = 0; // Raft views so far
+
 export class RaftView extends Component {
+  number = ++opened;
   state = { picked: null, message: null };
 
   open = message => this.setState({ message, picked: null });
@@ -64,6 +69,7 @@ export class RaftView extends Component {
   };
   close = () => this.pick(null);
 
+  // A message that is not drawn in flight, such as a notice of a commit, gets an arrow.
   arrows(event) {
     const messages = (event?.messages ?? []).map(m => ({
       from: m.from, to: event.node, text: `${m.name}: ${m.answer}`, bad: m.answer !== 'yes',
@@ -72,16 +78,30 @@ export class RaftView extends Component {
     return messages.length ? messages.slice(-1) : clientArrows(stepBegan() * 1000);
   }
 
+  // The messages of a scenario's step also travel if the view appears only after them.
+  trips(scenario, group) {
+    const scope = `${this.number} ${cluster.starts} ${group} ${offScript()} ${known.simulated ? view.step : scenario?.step}`;
+    const appears = !this.base && known.simulated?.cursor === null;
+    if (!scenario?.step || offScript()) return tripsUntilNow(group, scope);
+    return tripsUntilNow(group, scope, !known.simulated ? 0 : appears ? sinceStart(stepBegan() * 1000) : undefined);
+  }
+
   // A drawing replaces the logs, and takes the whole width.
   render({ scene, drawing }, { picked, message }) {
     const scenario = scene?.scenario;
     if (!view.stop && scenario?.sharding && /^traffic /m.test(scenario.text)) return html`<${SlotMap} scene=${scene} />`;
-    const [state, group] = [groupState(), shownGroup()];
+    const group = shownGroup();
+    const trips = this.trips(scenario, group);
+    const replays = replayedMoment(trips) < Infinity && known.simulated?.cursor == null;
+    // In the playground's tour, logs and replies wait for the messages that cause them.
+    const until = replays && known.simulated && view.stop && !offScript() && !picked ? replayedMoment(trips) : Infinity;
+    const state = groupState(group, until);
     const event = !view.stop || offScript() || looksElsewhere() ? shownEvent(group) : undefined;
     const may = mayAct();
     const ring = html`<section class="card group">
-      <div class="head"><${GroupChoice} />${may && html`<span class="note">click a node or link</span>`}</div>
-      <div class="ring"><${RaftRing} ...${state} arrows=${this.arrows(event)} pick=${may ? this.pick : undefined} /></div>
+      <div class="head"><${GroupChoice} /><span class="note">${replays ? 'slow replay' : may && 'click a node or link'}</span></div>
+      <div class="ring"><${RaftRing} ...${state} trips=${trips} arrows=${trips.length ? [] : this.arrows(event)}
+        pick=${may ? this.pick : undefined} /></div>
       <${Notes} state=${state} may=${may} />
       ${picked && html`<${FaultMenu} picked=${picked} state=${state} close=${this.close} />`}
       ${message && event?.messages.some(m => m.fields === message.fields)
@@ -90,8 +110,8 @@ export class RaftView extends Component {
     return html`<${Polling} />${drawing || ring}
       ${!drawing && html`<section class="card copies"><h2>Each node's log</h2>
         <${RaftLog} replicas=${state.replicas} group=${group} /></section>`}
-      <div class="below">${drawing && ring}<${Clients} typing=${known.about.orders && !known.replay} />
+      <div class="below">${drawing && ring}<${Clients} until=${until} typing=${known.about.orders && !known.replay} />
         ${known.simulated && html`<${RaftEvents} group=${group} since=${sinceStart(stepBegan() * 1000)} open=${this.open} />`}
-        ${scenario && !offScript() && !(view.stop && known.simulated) && html`<${Script} scenario=${scenario} />`}</div>`;
+        ${scenario && !view.stop && html`<${Script} scenario=${scenario} />`}</div>`;
   }
 }

@@ -1,7 +1,6 @@
 // The cluster: who is there, who leads, who hears whom.
 import { known } from '../base/store.js';
-import { now } from '../base/clock.js';
-import { bytes, lasting, list, plural, whileFor } from '../base/words.js';
+import { bytes, list, plural, whileFor } from '../base/words.js';
 import { html } from './html.js';
 import { color } from './colors.js';
 import { places, isUpper, WIDE, HIGH } from './places.js';
@@ -16,22 +15,25 @@ export function Ring({ scene }) {
   const nodes = scene.nodes;
   const { r, at } = places(nodes.length);
   const place = new Map(nodes.map((n, i) => [n.id, at[i]]));
-  return html`<section class="card"><div class="head"><h2>The cluster</h2><${Legend} scene=${scene} /></div>
+  const delay = scene.broken.map(b => !b.to_ms && b.fault?.match(/^delay (\d+)ms/)).find(Boolean);
+  return html`<section class="card cluster"><div class="head"><h2>The cluster</h2><${Legend} scene=${scene} /></div>
     <div class="ring">
       <${Dots} />
       <svg viewBox="0 0 ${WIDE} ${HIGH}">
         ${pairs(scene).map(p => html`<${Line} key=${p.key} pair=${p} place=${place} nodes=${nodes} r=${r} />`)}
-        ${nodes.map((n, i) => html`<${Node} key=${n.id} node=${n} at=${at[i]} r=${r} many=${nodes.length > 5} up=${isUpper(at[i], nodes.length)} idle=${idle(scene, n.id)} />`)}
+        ${nodes.map((n, i) => html`<${Node} key=${n.id} node=${n} at=${at[i]} r=${r} many=${nodes.length > 5} up=${isUpper(at[i], nodes.length)} idle=${idle(scene, n.id)}
+          slow=${scene.broken.some(b => !b.to_ms && b.fault?.startsWith(`slow-fsync ${n.id} `))} />`)}
+        ${delay && nodes.length > 2 && html`<text class="does bad" x=${WIDE / 2} y=${HIGH * 0.62} font-size="12">${delay[1]} ms apart</text>`}
       </svg></div></section>`;
 }
 
 const NEWS = 30000; // ms
 
-// Legend offers the newest pause in slow motion while it is news.
+// Legend offers the newest election while it is news.
 function Legend({ scene }) {
   const last = pauses().findLast(p => p.gaps.some(g => g.felt) && canFilm(p));
   if (!last || scene.at_ms - last.to > NEWS) return html`<span class="note">${legend(scene)}</span>`;
-  return html`<button class="watch" onClick=${() => showPause(last)}>▶ ${lasting(last.to - last.from)} in slow motion</button>`;
+  return html`<button class="link" data-control="election" onClick=${() => showPause(last)}>See the election</button>`;
 }
 
 function legend(scene) {
@@ -78,7 +80,7 @@ function idle(scene, id) {
   return own.some(g => g.leader && !scene.links.some(l => l.cut && l.from === g.leader && l.to === id)) ? 'follows' : 'has no leader';
 }
 
-function Node({ node, at: [x, y], r, many, up: above, idle }) {
+function Node({ node, at: [x, y], r, many, up: above, idle, slow }) {
   const lost = known.trouble !== '';
   const up = node.state === 'up' && !lost;
   const trouble = !up && node.state !== 'starts' && !lost;
@@ -86,17 +88,19 @@ function Node({ node, at: [x, y], r, many, up: above, idle }) {
   const ring = gone ? 'var(--faint)' : color(node.id);
   const leads = node.leads;
   const state = lost ? '?' : say(node);
-  const does = lost ? 'unknown' : trouble ? (many ? state : `for ${whileFor(now() - node.since_ms)}`) : node.state !== 'up' ? `for ${whileFor(now() - node.since_ms)}` : leads.length === 0 ? idle : many ? (list(leads).length > 9 ? `leads ${leads.length}` : `leads ${list(leads)}`) : list(leads).length > 12 ? `leads ${leads.length} groups` : `leads ${leads.length > 1 ? '' : 'group '}${list(leads)}`;
+  const does = lost ? 'unknown' : trouble ? (many ? state : `for ${whileFor(known.scene.at_ms - node.since_ms)}`) : node.state !== 'up' ? `for ${whileFor(known.scene.at_ms - node.since_ms)}` : leads.length === 0 ? idle : many ? (list(leads).length > 9 ? `leads ${leads.length}` : `leads ${list(leads)}`) : list(leads).length > 12 ? `leads ${leads.length} groups` : `leads ${leads.length > 1 ? '' : 'group '}${list(leads)}`;
   return html`<g tabindex="0" data-tip=${tip(node)}>
     <circle cx=${x} cy=${y} r=${r} fill=${leads.length && up ? color(node.id) : 'var(--card)'} stroke=${trouble ? 'var(--bad)' : ring} stroke-width=${r > 20 ? 4 : 3} stroke-dasharray=${gone ? '4 5' : 'none'} class=${node.state === 'starts' ? 'starts' : ''} />
-    <text x=${x} y=${many ? y + 5 : y + 2} font-size=${many ? 14 : 18} font-weight="700" style=${{ fill: leads.length && up ? 'var(--on-node)' : gone ? 'var(--dim)' : color(node.id) }}>${node.id}</text>
-    ${!many && html`<text x=${x} y=${y + 15} font-size="11" class=${trouble ? 'bad' : 'sub'} style=${leads.length && up ? { fill: 'var(--on-node)' } : {}} font-weight=${trouble ? 700 : 400}>${state}</text>`}
+    <text x=${x} y=${many || up && !slow ? y + 6 : y + 2} font-size=${many ? 14 : 18} font-weight="700" style=${{ fill: leads.length && up ? 'var(--on-node)' : gone ? 'var(--dim)' : color(node.id) }}>${node.id}</text>
+    ${up && slow && html`<g class="tag" transform="translate(${x} ${y + r * 0.6})"><rect x="-35" y="-9" width="70" height="18" rx="9" />
+      <text y="4">slow disk</text></g>`}
+    ${!many && !up && html`<text x=${x} y=${y + 15} font-size="11" class=${trouble ? 'bad' : 'sub'} font-weight=${trouble ? 700 : 400}>${state}</text>`}
     <text x=${x} y=${above ? y - r - (many ? 6 : 8) : y + r + (many ? 13 : 17)} font-size=${many ? 10.5 : 12.5} font-weight=${leads.length || trouble ? 600 : 400} class=${`does ${trouble ? 'bad' : leads.length ? '' : 'sub'}`}>${does}</text>
   </g>`;
 }
 
 function tip(n) {
-  const lines = [`${n.id}: ${say(n)} for ${whileFor(now() - n.since_ms)}`];
+  const lines = [`${n.id}: ${say(n)} for ${whileFor(known.scene.at_ms - n.since_ms)}`];
   if (n.problem) lines.push(n.problem);
   if (n.leads.length) lines.push(`leads ${n.leads.length > 1 ? 'groups' : 'group'} ${n.leads.join(', ')}: it answers for ${n.leads.length > 1 ? 'their' : 'its'} keys`);
   if (n.memory_bytes) lines.push(`${bytes(n.memory_bytes)} of memory${n.disk_bytes ? `, ${bytes(n.disk_bytes)} on disk` : ''}`);

@@ -66,11 +66,10 @@ export function stepBegan() {
 
 // press acts in the present of the playground, which it resumes.
 function press(button) {
-  if (known.simulated) {
-    lookAt(null);
-    play();
-  }
-  return order(`press/scenario-${button}`);
+  if (known.simulated) lookAt(null);
+  const taken = order(`press/scenario-${button}`); // before time passes, so that a run repeats
+  if (known.simulated) play();
+  return taken;
 }
 
 /** nextStep runs the next step. While the playground looks back, it only returns to the present. */

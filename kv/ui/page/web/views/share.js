@@ -1,6 +1,6 @@
 // A run of the playground as a link or a file, and the start of another run.
 import { known, changed } from '../base/store.js';
-import { view, look, WELCOME } from '../base/hash.js';
+import { view, look } from '../base/hash.js';
 import { begin, open, save, MAX_TEXT } from '../sources/simulator.js';
 import { lookAt } from '../state/stepping.js';
 import { restartCluster, adoptCluster } from '../state/cluster.js';
@@ -31,12 +31,8 @@ async function fromLink(base64) {
 
 const linked = () => new URLSearchParams(location.hash.slice(1)).get('run');
 
-// openLink replays the run in the address, or begins a new one if that is wrong. An empty address shows the tour's welcome.
+// openLink replays the run in the address, or begins a new one if that is wrong.
 export async function openLink() {
-  if (location.hash.length < 2) {
-    view.stop = WELCOME;
-    look({});
-  }
   if (!linked()) {
     restartCluster();
     return;
@@ -45,6 +41,7 @@ export async function openLink() {
   try {
     await open(await fromLink(linked()));
   } catch (e) {
+    if (known.simulated.broken) return; // the header has the cause
     await begin({});
     known.simulated.notice = `The link is no run of the playground: ${e.message}`;
     changed();

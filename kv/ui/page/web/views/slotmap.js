@@ -34,18 +34,18 @@ function KeyPath({ scene, name }) {
 const loadOf = (scene, slot) => (scene.scenario?.sharding?.slots ?? []).filter(s => s.slot === slot)
   .reduce((sum, s) => sum + s.reads + s.writes, 0);
 
-/** @param {{scene: Scene, title: string, slots: number[], marked: number}} props */
-function SlotLoads({ scene, title, slots, marked }) {
-  const { owners = [], slots: busy } = scene.scenario?.sharding ?? {};
-  const most = Math.max(1, ...slots.map(slot => loadOf(scene, slot)));
+/** @param {{scene: Scene, measured: Scene, title: string, slots: number[], marked: number}} props */
+function SlotLoads({ scene, measured, title, slots, marked }) {
+  const { owners = [] } = scene.scenario?.sharding ?? {};
+  const most = Math.max(1, ...slots.map(slot => loadOf(measured, slot)));
   /** @param {number} [group] */
-  const total = group => (busy ?? []).filter(s => !group || ownerOf(owners, s.slot) === group).reduce((n, s) => n + s.reads + s.writes, 0);
+  const total = group => scene.groups.filter(g => !group || g.id === group).reduce((sum, g) => sum + g.ops, 0);
   /** @param {number} group */
   const share = group => `${Math.round(100 * total(group) / (total() || 1))}%`;
   return html`<div class="slotloads"><div><h2>${title}</h2>
       <ol>${slots.map(slot => html`<li class=${slot === marked ? 'marked' : ''} data-group=${ownerOf(owners, slot)}
         style=${groupStyle(ownerOf(owners, slot))}>
-        <div><i style=${{ height: `${loadOf(scene, slot) / most * 100}%` }}></i></div>${slot}</li>`)}</ol></div>
+        <div><i style=${{ height: `${loadOf(measured, slot) / most * 100}%` }}></i></div>${slot}</li>`)}</ol></div>
     <div class="shares"><h2>Share of all requests</h2>${scene.groups.map(g => html`<p style=${groupStyle(g.id)}>
       <span><span class="owner">group ${g.id}</span> on <b style=${{ color: color(g.leader) }}>${g.leader || '?'}</b></span>
       <span><i style=${{ width: share(g.id) }}></i></span><b>${total() ? share(g.id) : 'not known'}</b></p>`)}</div></div>`;
@@ -56,12 +56,13 @@ export function SlotMap({ scene, before }) {
   const { owners = [], slots: busy } = scene.scenario?.sharding ?? {};
   const hottest = [...before?.scenario?.sharding?.slots ?? [], ...busy ?? []].map(s => s.slot);
   const slots = [...new Set(hottest)].slice(0, SHOWN).sort((a, b) => a - b);
-  const rest = { slots, marked: slotOf(example) };
+  // The measured load of a slot restarts from zero when it moves, and would look cold for many seconds.
+  const rest = { slots, measured: before ?? scene, marked: slotOf(example) };
   return html`<section class="card wide slotmap"><${KeyPath} scene=${scene} name=${example} />
     <div><h2>The shard map: all ${SLOT_COUNT} slots</h2><div class="strip">${owners.map(o => html`<span class="owner"
       style=${{ ...groupStyle(o.group), flexGrow: o.to - o.from + 1 }}>
       ${o.to - o.from > 2000 && html`<b>group ${o.group}</b> slots ${o.from}–${o.to}`}</span>`)}</div></div>
     ${before && html`<${SlotLoads} scene=${before} title="Before: the load of each busy slot" ...${rest} />`}
-    <${SlotLoads} scene=${scene} title="Now: the load of each busy slot, in its group's colour" ...${rest} />
-    <p class="note">One bar for each slot. The key's slot is outlined. The load of a slot that has moved is measured anew.</p></section>`;
+    <${SlotLoads} scene=${scene} title="Now: the busy slots, in their groups' colours" ...${rest} />
+    <p class="note">A bar is a slot's load${before && ', as measured before the moves'}. The key's slot is outlined.</p></section>`;
 }

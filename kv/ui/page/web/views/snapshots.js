@@ -30,7 +30,7 @@ function Race({ run }) {
   return html`<div class="race" style=${{ '--node': color(run.node) }}>
     ${NAMES.map((name, i) => {
       const r = restarts[i];
-      return html`<div><p><b>${name}</b>${r ? html`<span>${i > 0 && 'snapshot loaded, '}${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed</span>${!run.untimed && html`<b>${lasting(took(r))}</b>`}` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
+      return html`<div><p><b>${name}</b>${r ? html`<span>${i > 0 && 'snapshot loaded, '}${number(r.entries)} ${r.entries === 1 ? 'entry' : 'entries'} replayed${i === 0 && run.writes > 0 && `, with ${number(run.writes)} writes`}</span>${!run.untimed && html`<b>${lasting(took(r))}</b>`}` : html`<span>${run.running ? 'to be measured' : 'not measured'}</span>`}</p>
         <div class="track">${r && i > 0 && run.untimed && html`<b class="restore">snapshot</b>`}
           ${r && html`<i class="restore" style=${{ width: width(r.restore_us) }}></i>
           <i style=${{ width: width(run.untimed ? r.entries : r.apply_us), display: r.entries ? '' : 'none' }}></i>`}</div></div>`;

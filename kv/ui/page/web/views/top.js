@@ -15,14 +15,13 @@ function Way({ scene }) {
   if ((scene?.scenario || view.scenario && !scene) && !known.replay) return link('leave', 'Leave the scenario', () => openScenario(''));
   if (view.raft) return link('overview', 'Back to the overview', () => look({ raft: 0 }));
   if (known.about.node) return html`<span>For a tour of Raft: <code>raftkv ui</code></span>`;
-  return known.about.tour && known.about.orders
-    && html`<button class="watch" data-button="tour" onClick=${() => goTo(1)}>Next: a tour of Raft →</button>`;
+  return known.about.tour && known.about.orders && link('tour', 'Tour', () => goTo(1));
 }
 
 function what(scene) {
   if (known.replay) return `This is a recorded run. ${WHAT}`;
   if (currentStop() || scene?.scenario) return known.simulated ? 'The real code, in a simulator.' : 'This cluster is temporary.';
-  return WHAT.replace('raftkv ', '');
+  return `A key/value store on Raft, sharded into groups.${known.simulated ? ' The real code, in a simulator.' : ''}`;
 }
 
 export function Top({ scene }) {

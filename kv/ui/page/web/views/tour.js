@@ -46,6 +46,7 @@ export function StopLinks() {
 /** failure returns why the stop cannot go on, or ''. */
 function failure() {
   const run = known.live?.scenario;
+  if (known.simulated?.broken) return known.trouble;
   return clusterReady() && (cluster.error || known.trouble || run?.verdict && run.explanation) || '';
 }
 
@@ -116,11 +117,13 @@ export function TourHeader({ stop }) {
   const runs = !failure() && !offScript() && !sceneAfter(currentSlide().after);
   const paused = known.simulated && !known.simulated.plays && !known.simulated.starts;
   const status = runs ? (paused ? 'paused' : 'running …') : known.frozen && 'recorded';
+  // The main button's key drops the focus when the user leaves the script, so that Enter does not resume it.
   return html`<header class="guide tour" aria-busy=${String(runs)}>
     <div aria-live="polite"><h3>${view.stop > 0 && `${stop.title} · `}${title}${status && html`<span class="status">${status}</span>`}</h3>
       ${before && html`<p class="before">${before}</p>`}<h1><bdi>${text}</bdi></h1>${more}</div>
     <div class="controls"><button class="previous" data-button="previous" aria-label="previous step" onClick=${goBack}>←</button>
-      <button class="next" data-button="next" onClick=${next}>${name}</button><${SideButton} /></div></header>`;
+      <button key=${offScript()} class="next" data-button="next" onClick=${next}>${name}</button>
+      <${SideButton} /></div></header>`;
 }
 
 export function TourPicture() {

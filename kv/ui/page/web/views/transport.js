@@ -1,5 +1,6 @@
 // The playground's controls of time: pause, speed, steps and looking back.
 import { known } from '../base/store.js';
+import { view } from '../base/hash.js';
 import { onFrame } from '../base/frames.js';
 import { pace } from '../sources/simulator.js';
 import { inPast, lookAt, nextEvent, play, previousEvent } from '../state/stepping.js';
@@ -21,6 +22,7 @@ export class Transport extends Component {
     const s = known.simulated;
     const replays = s.at < s.goal;
     const plays = s.plays || s.reviews || !!s.seeking;
+    const steps = !plays || !!(view.raft || view.stop || view.scenario);
     const drag = e => lookAt(Number(e.target.value) < s.at ? Number(e.target.value) : null);
     return html`<div class="player transport">
       <button data-control="play" disabled=${replays}
@@ -29,9 +31,9 @@ export class Transport extends Component {
         : html`<input type="range" aria-label="time; move it to look back" max=${s.at} value=${s.cursor ?? s.at} onInput=${drag}
           data-tip="Move it to look back. Acting in the past computes the run again. A run lasts up to 10 minutes." />`}</div>
       <time>${timeText(s)}</time>
-      <button data-control="back" disabled=${replays || s.starts} onClick=${previousEvent}>Back</button>
+      ${steps && html`<button data-control="back" disabled=${replays || s.starts} onClick=${previousEvent}>Back</button>
       <button data-control="step" disabled=${replays || s.starts || !!s.seeking} onClick=${nextEvent}
-        data-tip="Goes to the next event that changes the shown group">Next event</button>
+        data-tip="Goes to the next event that changes the shown group">Next event</button>`}
       <div class="choice">${SPEEDS.map(speed => html`<button aria-pressed=${s.speed === speed} onClick=${() => pace({ speed })}
         data-tip=${speed > 1 ? 'As far as this machine keeps up' : undefined}>${speed}×</button>`)}</div></div>`;
   }
