@@ -30,7 +30,7 @@ func writeGIF(path string, frames []frame) error {
 		}
 		pictures = append(pictures, picture)
 	}
-	colors, bounds := paletteOf(pictures[len(pictures)-1]), pictures[0].Bounds()
+	colors, bounds := paletteOf(pictures[0], pictures[len(pictures)-1]), pictures[0].Bounds()
 	nearest, screen := make(map[color.Color]uint8), image.NewPaletted(bounds, colors)
 	var animation gif.GIF
 	for n, picture := range pictures {
@@ -57,14 +57,15 @@ func writeGIF(path string, frames []frame) error {
 	if file.Len() >= maxGIFBytes {
 		return fmt.Errorf("%s would have %d bytes: record fewer frames", path, file.Len())
 	}
-	return os.WriteFile(path, file.Bytes(), 0o600)
+	return os.WriteFile(path, file.Bytes(), 0o644) //nolint:gosec // packages install it for all users
 }
 
 // paletteOf returns transparency, followed by the most frequent colours.
-func paletteOf(picture image.Image) color.Palette {
-	counts, size := make(map[color.Color]int), picture.Bounds().Size()
+func paletteOf(first, last image.Image) color.Palette {
+	counts, size := make(map[color.Color]int), first.Bounds().Size()
 	for i := range size.X * size.Y {
-		counts[picture.At(i%size.X, i/size.X)]++
+		counts[first.At(i%size.X, i/size.X)]++
+		counts[last.At(i%size.X, i/size.X)]++
 	}
 	colors := slices.SortedFunc(maps.Keys(counts), func(a, b color.Color) int { return counts[b] - counts[a] })
 	return append(color.Palette{color.Transparent}, colors[:min(len(colors), 255)]...)

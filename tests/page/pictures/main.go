@@ -45,7 +45,9 @@ func run(port int) error {
 		return err
 	}
 	up := exec.CommandContext(ctx, root+"/.build/raftkv", args...)
-	up.Dir, up.Stderr = dir, os.Stderr // with the default data folder, the page's commands name none
+	// With the default data folder and the program on the PATH, the page's commands name no folder.
+	up.Dir, up.Stderr, up.Args[0] = dir, os.Stderr, "raftkv"
+	up.Env = append(os.Environ(), "PATH="+root+"/.build:"+os.Getenv("PATH"))
 	up.Cancel = func() error { return up.Process.Signal(os.Interrupt) }
 	if err := up.Start(); err != nil {
 		return err
@@ -84,7 +86,7 @@ func record(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile("docs/page.png", picture, 0o600)
+	return os.WriteFile("docs/page.png", picture, 0o644) //nolint:gosec // packages install it for all users
 }
 
 // await waits until an expression of JavaScript is true.
@@ -97,14 +99,15 @@ func await(ctx context.Context, expression string) error {
 
 // recordFailover films in real time, after the test clients have filled the time axis.
 func recordFailover(ctx context.Context, path string) error {
-	const interval, killAt, count = 250 * time.Millisecond, 10, 36
+	const interval, killAt, length = 250 * time.Millisecond, 2500 * time.Millisecond, 9 * time.Second
 	if err := await(ctx, `performance.now() > 18000 && document.querySelector('h1')?.textContent.startsWith('All is well')`); err != nil {
 		return err
 	}
 	var frames []frame
-	for i := range count {
+	for start, killed := time.Now(), false; time.Since(start) < length; {
 		began := time.Now()
-		if i == killAt {
+		if !killed && time.Since(start) >= killAt {
+			killed = true
 			if err := await(ctx, `!document.querySelector('[data-button=kill]').click()`); err != nil {
 				return err
 			}
@@ -119,6 +122,6 @@ func recordFailover(ctx context.Context, path string) error {
 	if err := await(ctx, `document.querySelector('h1').textContent.includes('Nothing was lost')`); err != nil {
 		return err
 	}
-	frames[count-1].shown = 3 * time.Second
+	frames[len(frames)-1].shown = 3 * time.Second
 	return writeGIF(path, frames)
 }
