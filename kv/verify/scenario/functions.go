@@ -55,6 +55,10 @@ var functions = map[string]*function{
 	"log":     {"log(NODE) or log(NODE, GROUP)", 1, 2, textKind, raftLog},
 	"events":  {"events or events(NODE)", 0, 1, textKind, events},
 
+	"snapshot-index": ofReplica("snapshot-index", func(g *wire.PastGroup) uint64 { return g.Snapshot.Index }),
+	"snapshot-bytes": ofReplica("snapshot-bytes", func(g *wire.PastGroup) uint64 { return uint64(g.Snapshot.Bytes) }),
+	"agreeing":       {"agreeing or agreeing(GROUP)", 0, 1, numberKind, agreeing},
+
 	"slot":       {"slot(KEY)", 1, 1, numberKind, slot},
 	"owner":      {"owner(KEY)", 1, 1, numberKind, owner},
 	"migrations": {"migrations", 0, 0, numberKind, migrations},
@@ -201,6 +205,39 @@ func role(ctx context.Context, r *Runner, args []string) (string, error) {
 	default:
 		return "", err
 	}
+}
+
+// agreeing counts the replicas that have the leader's applied index and the hash of its state, the leader included.
+func agreeing(ctx context.Context, r *Runner, args []string) (string, error) {
+	group, err := groupOf(args, 0)
+	if err != nil {
+		return "", err
+	}
+	type state struct {
+		index uint64
+		sum   string
+	}
+	var leader wire.GroupDigest
+	counts := make(map[state]int)
+	for _, n := range r.awake() {
+		var digest wire.Digest
+		if err := r.ask(ctx, n, "", "/v1/digest", nil, &digest); err != nil {
+			return "", fmt.Errorf("%s does not answer: %w", n.ID, err)
+		}
+		for _, g := range digest.Groups {
+			if g.Group != group {
+				continue
+			}
+			counts[state{g.Index, g.Sum}]++
+			if g.Serving && g.Term >= leader.Term {
+				leader = g
+			}
+		}
+	}
+	if !leader.Serving {
+		return "", fmt.Errorf("group %d has no leader", group)
+	}
+	return strconv.Itoa(counts[state{leader.Index, leader.Sum}]), nil
 }
 
 // raftLog returns the commands in the last 1000 entries of a replica's log, committed or not.

@@ -28,6 +28,8 @@ const (
 	maxClients    = 100 // of a workload, and its sets of keys
 )
 
+var errTooLong = fmt.Errorf("a scenario has up to %d statements of up to %d bytes", maxStatements, maxLine)
+
 // Scenario is a parsed file. It is not changed by running it.
 type Scenario struct {
 	Name   string // of the file, or of a built-in scenario
@@ -80,6 +82,9 @@ type parser struct {
 	expanded expansion
 	sampled  int // names of nodes that were made up
 
+	loop     *loop // whose body is being read
+	unrolled int   // bytes of all loops
+
 	workload, flushes, seeded bool // were seen
 }
 
@@ -102,10 +107,11 @@ func Parse(name, text string) (*Scenario, error) {
 		}
 		switch {
 		case err != nil:
-		case len(text)-len(rest) > maxLine || len(l.words) > 0 && len(s.Statements) == maxStatements:
-			err = fmt.Errorf("a scenario has up to %d statements of up to %d bytes", maxStatements, maxLine)
+		case len(text)-len(rest) > maxLine:
+			err = errTooLong
 		case len(l.words) > 0:
-			err = p.parseLine(l.words, Statement{Line: p.line, Text: l.text, Comment: strings.Join(comments, " "), code: l.code})
+			st := Statement{Line: p.line, Text: l.text, Comment: strings.Join(comments, " "), code: l.code}
+			err = p.addLine(l.words, st, len(text)-len(strings.TrimLeftFunc(text, isBlank)))
 		case p.line == 1:
 			s.Lesson = l.comment
 		}
@@ -116,6 +122,9 @@ func Parse(name, text string) (*Scenario, error) {
 			comments = nil
 		}
 		text = rest
+	}
+	if err := p.endLoop(); err != nil {
+		return nil, fmt.Errorf("%s:%d: %w", name, p.line, err)
 	}
 	if len(s.Statements) == 0 {
 		return nil, fmt.Errorf("%s: there is no statement to run; `raftkv run --print stale-leader` shows an example", name)
@@ -134,6 +143,9 @@ func (s *Scenario) Code() string {
 }
 
 func (p *parser) parseLine(words []word, st Statement) (err error) {
+	if len(p.Statements) == maxStatements {
+		return errTooLong
+	}
 	if err := checkWords(words); err != nil {
 		return err
 	}
