@@ -40,7 +40,7 @@ type runOptions struct {
 	module *sim.Module // with --sim
 
 	stdout, stderr io.Writer
-	mu             sync.Mutex // guards both, and the rest
+	mu             sync.Mutex // guards stderr, and the rest
 	results        []*scenario.Result
 	folders        map[string]bool // that this command has written
 }
@@ -235,6 +235,7 @@ func (o *runOptions) runAll(ctx context.Context, scenarios []*scenario.Scenario)
 	o.jobs = cmp.Or(o.jobs, jobs)
 	runs, ctx := errgroup.WithContext(ctx)
 	runs.SetLimit(o.jobs)
+	output := &orderedOutput{out: o.stdout}
 	for _, first := range scenarios {
 		if r := first.Recording; r != nil && r.Build != o.module.Build() {
 			o.mu.Lock()
@@ -248,7 +249,9 @@ func (o *runOptions) runAll(ctx context.Context, scenarios []*scenario.Scenario)
 		for n := uint64(0); n < o.seeds && ended.Err() == nil; n++ {
 			s := *first
 			s.Seed += n
-			runs.Go(func() error {
+			out := output.open()
+			runs.Go(func() (err error) {
+				defer func() { err = cmp.Or(err, out.Close()) }()
 				if ended.Err() != nil {
 					return nil
 				}
@@ -259,9 +262,9 @@ func (o *runOptions) runAll(ctx context.Context, scenarios []*scenario.Scenario)
 				if r.Verdict != history.Correct {
 					end()
 				}
-				err = o.report(&s, r, "")
+				err = o.report(out, &s, r, "")
 				if err == nil && r.Verdict == history.Violated && o.shrink > 0 {
-					once.Do(func() { err = o.reduce(ctx, &s, r.Result) })
+					once.Do(func() { err = o.reduce(ctx, out, &s, r.Result) })
 				}
 				return err
 			})
@@ -298,7 +301,7 @@ func (o *runOptions) runOnce(ctx context.Context, s *scenario.Scenario, show boo
 }
 
 // report prints a run, and keeps its files if they are needed. A suffix marks a reduced scenario.
-func (o *runOptions) report(s *scenario.Scenario, r *finishedRun, suffix string) (err error) {
+func (o *runOptions) report(out io.Writer, s *scenario.Scenario, r *finishedRun, suffix string) (err error) {
 	defer r.close()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -316,23 +319,23 @@ func (o *runOptions) report(s *scenario.Scenario, r *finishedRun, suffix string)
 		err = os.WriteFile(r.Name, []byte(s.Text), 0o600)
 	}
 	if o.json {
-		return errors.Join(err, json.NewEncoder(o.stdout).Encode(r.Result))
+		return errors.Join(err, json.NewEncoder(out).Encode(r.Result))
 	}
 	for i := 0; i < len(r.Steps) && o.verbose && !r.shown; i++ {
-		fmt.Fprintln(o.stdout, r.Steps[i])
+		fmt.Fprintln(out, r.Steps[i])
 	}
-	fmt.Fprintln(o.stdout, r.Summary())
+	fmt.Fprintln(out, r.Summary())
 	for _, text := range r.Warnings {
-		fmt.Fprintln(o.stdout, "  warning:", sanitize.Line(text))
+		fmt.Fprintln(out, "  warning:", sanitize.Line(text))
 	}
 	if r.Verdict != history.Correct {
 		for line := range strings.Lines(r.Explanation()) {
-			fmt.Fprint(o.stdout, "  ", line)
+			fmt.Fprint(out, "  ", line)
 		}
-		fmt.Fprintln(o.stdout, "  reproduce:", sanitize.Line(o.repeatCommand(r.Result)))
+		fmt.Fprintln(out, "  reproduce:", sanitize.Line(o.repeatCommand(r.Result)))
 	}
 	if r.Dir != "" {
-		fmt.Fprintln(o.stdout, "  logs:     ", sanitize.Line(logfilterProgram()+" --why "+localcluster.ShellQuote(r.Dir)))
+		fmt.Fprintln(out, "  logs:     ", sanitize.Line(logfilterProgram()+" --why "+localcluster.ShellQuote(r.Dir)))
 	}
 	if r.Verdict == history.Correct {
 		r.Steps, r.Faults = nil, nil // a million seeds must fit into memory
@@ -369,7 +372,7 @@ func (o *runOptions) repeatCommand(r *scenario.Result) string {
 }
 
 // reduce shrinks a scenario that has failed, and reports the smallest one.
-func (o *runOptions) reduce(ctx context.Context, s *scenario.Scenario, failed *scenario.Result) error {
+func (o *runOptions) reduce(ctx context.Context, out io.Writer, s *scenario.Scenario, failed *scenario.Result) error {
 	say := func(format string, args ...any) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -395,11 +398,9 @@ func (o *runOptions) reduce(ctx context.Context, s *scenario.Scenario, failed *s
 		say("no smaller scenario failed in the same way")
 		return trouble
 	}
-	err := o.report(smallest, best, "-reduced")
+	err := o.report(out, smallest, best, "-reduced")
 	if !o.json {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		fmt.Fprint(o.stdout, "\n", sanitize.Lines(smallest.Text))
+		fmt.Fprint(out, "\n", sanitize.Lines(smallest.Text))
 	}
 	return errors.Join(trouble, err)
 }
