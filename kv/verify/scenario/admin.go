@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim/trial"
@@ -65,7 +66,11 @@ func (p *parser) parseMove(args []word) (action, error) {
 			if there {
 				return nil
 			}
-			err = r.askAny(ctx, http.MethodPost, "/v1/migrations", map[string]any{"slots": slots, "to": to, "reason": "scenario"}, nil)
+			// The controller's leader is asked first, because a node that is cut off takes seconds to fail.
+			first, _, _ := r.leadership(ctx, shard.Controller) // without one, any node will do
+			rest := slices.DeleteFunc(nodeIDs(r.cluster.Nodes()), func(id string) bool { return id == first })
+			body := map[string]any{"slots": slots, "to": to, "reason": "scenario"}
+			err = r.askAny(ctx, http.MethodPost, "/v1/migrations", body, nil, rest...)
 			return errors.Join(errors.New("the slots have not moved"), err)
 		})
 	})
