@@ -8,7 +8,7 @@ DATE    ?= $(shell git log -1 --format=%cs 2>/dev/null)
 LDFLAGS  = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BIN      = .build/raftkv
 
-.PHONY: help build install package up down test-tools test test-gate test-all test-long vuln lint docs fuzz sim sim-module mutants playground faults bench bench-sharding bench-logfilter bench-trace clean
+.PHONY: help build install package up down test-tools test test-gate test-all test-long vuln lint docs fuzz course sim sim-module mutants playground faults bench bench-sharding bench-logfilter bench-trace clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -117,6 +117,14 @@ LENGTH ?= 30s
 UNSAFE ?=
 sim: build sim-module ## check SEEDS simulated clusters from SEED on, for LENGTH of virtual time each; UNSAFE plants a bug
 	@$(BIN) sim --seed $(SEED) --seeds $(SEEDS) --for $(LENGTH) --unsafe '$(UNSAFE)' --out $(ARTIFACTS)/sim
+
+# The scenarios mostly wait for timeouts, so more of them run at a time than two cores would suggest.
+LAB    ?=
+JOBS   ?= 4
+COURSE  = $(sort $(wildcard tests/course/$(shell echo '$(LAB)' | tr a-d A-D)*.scenario))
+course: build ## run the counterparts of the 6.5840 lab tests, JOBS at a time; LAB=3 or LAB=3B selects, UNSAFE plants a bug
+	$(if $(COURSE),,$(error there is no lab $(LAB): choose 3, 4, 5, or one of the parts 3A-3D, 4A-4C and 5A-5C))
+	@$(BIN) run --jobs $(JOBS) --unsafe '$(UNSAFE)' --out $(ARTIFACTS)/course $(COURSE)
 
 MUTANTS ?= tests/mutants/patches
 SECONDS_EACH ?= 600

@@ -60,7 +60,7 @@ var tiers = map[string]tier{
 		stages: []stage{
 			{"unit tests", []batch{
 				{packages: "./kv/frontend/redisserver ./kv/replication/... ./...", except: notShort, parallel: 4},
-				{packages: "./tests/reference ./tests/manual", parallel: 2},
+				{packages: "./tests/reference ./tests/manual ./tests/course", parallel: 2},
 			}},
 			{"clusters", []batch{{packages: "./tests/moves ./tests/views ./tests/stored", parallel: 3}}},
 		},
@@ -83,7 +83,7 @@ var tiers = map[string]tier{
 		}},
 		{"clusters", []batch{
 			{packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate"},
-			{packages: "./tests/simulator", tests: "TestScenariosOnProcesses"},
+			{packages: "./tests/simulator", tests: "TestScenariosOnProcesses TestCourseSample"},
 			{packages: "./tests/manual", tests: "TestReadme"},
 			{packages: "./tests/page", tests: "TestPage"},
 			{packages: "./tests/upgrade", tests: "TestUpgradeFromLastRelease"},

@@ -53,6 +53,12 @@ func testLibrary(t *testing.T, flags ...string) (dir string) {
 			byRule[s.FailsWith] = append(byRule[s.FailsWith], s.Name)
 		}
 	}
+	testBrokenRules(t, byRule, flags...)
+	return dir
+}
+
+// testBrokenRules checks that the scenarios of each rule fail without it.
+func testBrokenRules(t *testing.T, byRule map[string][]string, flags ...string) {
 	for rule, names := range byRule {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
@@ -65,7 +71,6 @@ func testLibrary(t *testing.T, flags ...string) (dir string) {
 			}
 		})
 	}
-	return dir
 }
 
 func TestScenariosInTheSimulator(t *testing.T) {
