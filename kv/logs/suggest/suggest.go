@@ -189,7 +189,8 @@ func (f *Finder) suggest(k *lineKind) (s Suggestion, leaders int) {
 				if err != nil { // the line is no valid UTF-8
 					continue
 				}
-				if leaders = f.try(k, w); leaders > 0 {
+				leaders = f.try(k, w)
+				if leaders > 0 {
 					s = Suggestion{k.Line, k.Count, w.Fields(k.first)["node"], []string{"--leader", expr}}
 					if oneNode {
 						s.Flags = append(s.Flags, "--one-node")
