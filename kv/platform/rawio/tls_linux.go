@@ -17,8 +17,8 @@ const (
 	maxRecord = 5 + 16<<10 + 2<<10
 	// maxControlBytes bounds the unsent responses to key updates, which a client could request without ever reading.
 	maxControlBytes = 64 << 10
-	// maxEncrypted bounds the plaintext that is encrypted ahead of the socket.
-	maxEncrypted = 64 << 10
+	// maxEncrypted bounds the plaintext that is encrypted ahead of the socket. It is one record, so a new buffer need not grow.
+	maxEncrypted = 16 << 10
 )
 
 // errWouldBlock is a timeout, the only kind of error after which crypto/tls goes on reading. It keeps a partial record meanwhile.
@@ -161,8 +161,10 @@ func (t *TLS) Sent(n int) (plain int) {
 		if len(*out) > 0 {
 			return 0
 		}
-		t.records.out = nil
-		outputBuffers.Put(out)
+		if t.encrypted < maxEncrypted { // otherwise the next record is likely to follow
+			t.records.out = nil
+			outputBuffers.Put(out)
+		}
 	}
 	plain, t.encrypted, t.controlBytes = t.encrypted, 0, 0
 	return plain
