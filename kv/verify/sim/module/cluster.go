@@ -260,10 +260,10 @@ func (c *cluster) leader(group uint32) string {
 	return leader
 }
 
-// shardMap returns the map of the first node that answers, or nil.
+// shardMap returns the map of the first node that has one, or nil. A node that has lost its disk answers with an empty map.
 func (c *cluster) shardMap(ctx context.Context) *shard.Map {
 	for _, name := range c.members() {
-		if m := c.mapOf(ctx, name); m != nil {
+		if m := c.mapOf(ctx, name); m != nil && len(m.Groups) > 0 {
 			return m
 		}
 	}
