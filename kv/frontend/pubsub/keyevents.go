@@ -63,13 +63,15 @@ type KeyChange struct {
 	Elsewhere bool
 }
 
-// eventNames are those of commands whose events are not called set.
+// eventNames has the events of writes to strings and to keys of any type. A write that removes its key causes del instead.
 var eventNames = map[string]string{
 	"append": "append", "bitfield": "setbit", "copy": "copy_to", "decr": "incrby", "decrby": "incrby",
 	"expire": "expire", "expireat": "expire", "incr": "incrby", "incrby": "incrby", "incrbyfloat": "incrbyfloat",
 	"persist": "persist", "pexpire": "expire", "pexpireat": "expire", "pfadd": "pfadd", "pfmerge": "pfadd", "raftkv.move": "move_to",
 	"rename": "rename_to", "renamenx": "rename_to", "raftkv.put": "restore", "restore": "restore", "restore-asking": "restore",
-	"setbit": "setbit", "setrange": "setrange",
+	"setbit": "setbit", "setrange": "setrange", "bitop": "set",
+	"getset": "set", "mset": "set", "msetex": "set", "msetnx": "set", "psetex": "set", "set": "set", "setex": "set", "setnx": "set",
+	"del": "del", "delifeq": "del", "getdel": "del", "raftkv.delifversion": "del", "unlink": "del",
 }
 
 // keyEvent is a name with its kind.
@@ -120,7 +122,7 @@ func (c *KeyChange) events() []keyEvent {
 		return []keyEvent{{"g", "persist", c.Key}}
 	}
 	switch event := eventNames[name]; event {
-	case "":
+	case "", "set":
 		out := []keyEvent{{"$", "set", c.Key}}
 		if c.Expires && c.setsDeadline(name) {
 			out = append(out, keyEvent{"g", "expire", c.Key})

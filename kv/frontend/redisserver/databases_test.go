@@ -118,6 +118,21 @@ var samples = map[string]string{
 	"geosearchstore":       "geosearchstore c a frommember 1 byradius 99 km",
 }
 
+// sampleOf returns a valid call of a command.
+func sampleOf(spec *command.Spec) []string {
+	words := strings.Fields(samples[spec.Name])
+	if len(words) == 0 {
+		words = []string{spec.Name}
+		for range spec.KeyCount(max(spec.Arity, -spec.Arity)) {
+			words = append(words, "a")
+		}
+		for len(words) < max(spec.Arity, -spec.Arity) {
+			words = append(words, "1")
+		}
+	}
+	return words
+}
+
 // untried are commands on keys that cannot be tried like this: there is no node that lists or watches, and what
 // is restored must first be dumped. EVALSHA goes the way of EVAL.
 var untried = []string{"evalsha", "evalsha_ro", "fcall", "fcall_ro", "raftkv.list", "raftkv.put", "raftkv.watch", "restore", "restore-asking", "raftkv.version", "raftkv.delifversion"}
@@ -166,16 +181,7 @@ func TestDatabasesAreApart(t *testing.T) {
 		if !spec.OnKeys() && !named || slices.Contains(untried, spec.Name) {
 			continue
 		}
-		words := strings.Fields(samples[spec.Name])
-		if len(words) == 0 {
-			words = []string{spec.Name}
-			for range spec.KeyCount(max(spec.Arity, -spec.Arity)) {
-				words = append(words, "a")
-			}
-			for len(words) < max(spec.Arity, -spec.Arity) {
-				words = append(words, "1")
-			}
-		}
+		words := sampleOf(spec)
 		for ours := range 2 {
 			var replies []string
 			for _, others := range []bool{false, true} {

@@ -14,7 +14,7 @@ func TestEveryCommandHasAnAnswer(t *testing.T) {
 	for _, spec := range command.All() {
 		onData := spec.FirstKey > 0 && (spec.OnStore || spec.Name == command.Once)
 		if !onData && handlers[spec.Name] == nil && command.Refusal(spec, nil) == "" {
-			t.Errorf("nobody answers %s", spec.Name)
+			t.Errorf("%s has no handler: add it to handlers (kv/frontend/redisserver/handlers.go)", spec.Name)
 		}
 	}
 }

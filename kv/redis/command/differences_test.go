@@ -6,21 +6,6 @@ import (
 	"raftkv/kv"
 )
 
-// A difference of a command that does not exist is shown to nobody.
-func TestDifferencesAreOfCommands(t *testing.T) {
-	for name := range differences {
-		if byFullName[name] == nil {
-			t.Errorf("%s differs from Redis and is no command", name)
-		}
-	}
-	// What Redis does not have at all is a difference, too.
-	for _, name := range extensions {
-		if Find([]byte(name)).Differs == "" {
-			t.Errorf("%s is not in Redis, which nobody is told", name)
-		}
-	}
-}
-
 // Each answer takes kilobytes, so that names may not come again and again.
 func TestNamesOfCommandsAreBounded(t *testing.T) {
 	for _, word := range []string{"info", "docs"} {
@@ -36,8 +21,3 @@ func TestNamesOfCommandsAreBounded(t *testing.T) {
 		}
 	}
 }
-
-// extensions are commands that redis-server 7.0 does not have.
-var extensions = []string{"delifeq", "raftkv.bring", "raftkv.changes", "raftkv.delifversion", "raftkv.fault", "raftkv.list",
-	"raftkv.move", "raftkv.once", "raftkv.put", "raftkv.show", "raftkv.spop", "raftkv.version", "raftkv.watch",
-	"sentinel", "waitaof", "hgetdel", "hgetex", "hsetex", "msetex"}

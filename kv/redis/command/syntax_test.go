@@ -26,9 +26,4 @@ func TestSyntax(t *testing.T) {
 			t.Errorf("%q is taken for %q", line, plainSyntax(got))
 		}
 	}
-	for name := range syntaxOf {
-		if byFullName[name] == nil {
-			t.Errorf("%s has arguments and is no command", name)
-		}
-	}
 }

@@ -3,8 +3,6 @@ package command
 import (
 	"slices"
 	"strings"
-
-	"raftkv/shard/agreed"
 )
 
 // row is a command as the table below writes it: flags as words, keys as first, last,
@@ -469,32 +467,6 @@ var tipsOf = map[string]string{
 	"zscan":                         "nondeterministic_output",
 }
 
-// levelOf are the feature levels of the commands on data that came after the first release.
-// Reads have one, too: in a transaction they are in the log, and who does not know one of its
-// commands executes none.
-var levelOf = map[string]int{
-	"bitcount":            agreed.BinaryValuesLevel,
-	"bitfield":            agreed.BinaryValuesLevel,
-	"bitfield_ro":         agreed.BinaryValuesLevel,
-	"bitop":               agreed.BinaryValuesLevel,
-	"bitpos":              agreed.BinaryValuesLevel,
-	"dump":                agreed.BinaryValuesLevel,
-	"getbit":              agreed.BinaryValuesLevel,
-	"pfadd":               agreed.BinaryValuesLevel,
-	"pfcount":             agreed.BinaryValuesLevel,
-	"pfmerge":             agreed.BinaryValuesLevel,
-	"raftkv.bring":        agreed.PendingLevel,
-	"raftkv.delifversion": agreed.VersionsLevel,
-	"raftkv.move":         agreed.DatabasesLevel,
-	"raftkv.put":          agreed.StreamsLevel,
-	"raftkv.spop":         agreed.StreamsLevel,
-	"raftkv.show":         agreed.PendingLevel,
-	"raftkv.version":      agreed.VersionsLevel,
-	"restore":             agreed.BinaryValuesLevel,
-	"restore-asking":      agreed.BinaryValuesLevel,
-	"setbit":              agreed.BinaryValuesLevel,
-}
-
 // long are the commands that look at whole values, and do more with them than copy them.
 var long = map[string]bool{"bitcount": true, "bitop": true, "bitpos": true, "dump": true, "lcs": true, "pfcount": true, "pfmerge": true, "raftkv.put": true, "restore": true, "restore-asking": true}
 
@@ -544,28 +516,16 @@ func newSpec(r row) *Spec {
 		Arguments: mustParseSyntax(syntaxOf[r.name]),
 		Tips:      strings.Fields(tipsOf[r.name]),
 		Differs:   differences[r.name],
-		Level:     levelOf[r.name],
+		Level:     r.level(),
 		Long:      long[r.name],
 		Rewrites:  rewrites[r.name],
 		OnStore:   r.onStore,
-	}
-	if r.group == "geo" || r.group == "stream" {
-		s.Level = agreed.StreamsLevel
 	}
 	if s.readsStreams = r.group == "stream" && slices.Contains(s.Flags, "movablekeys"); s.readsStreams { // where they may be
 		s.FirstKey, s.LastKey, s.Step = -s.Arity-2, -1, 1
 	}
 	if s.CountAt = countAt[r.name]; s.CountAt > 0 && s.OnStore && s.FirstKey == 0 { // COMMAND says that it has none
 		s.FirstKey, s.LastKey, s.Step = s.CountAt+1, -1, 1
-	}
-	if categories := categoriesOf[r.group]; r.onStore && (strings.Contains("@hash @list @set @sortedset", categories) && categories != "" || strings.HasPrefix(r.name, "sort")) {
-		s.Level = max(s.Level, agreed.CollectionsLevel)
-	}
-	if r.group == "hash" && r.since == "7.4.0" {
-		s.Level = agreed.StreamsLevel
-	}
-	if strings.HasPrefix(r.since, "8.") {
-		s.Level = agreed.Redis8Level
 	}
 	s.write = slices.Contains(s.Flags, "write")
 	s.denyOOM = slices.Contains(s.Flags, "denyoom")

@@ -38,7 +38,7 @@ func TestTableLikeRedis(t *testing.T) {
 	redis := realredis.Dial(t, realredis.Start(t))
 	redis.DoWords("HELLO", "3") // which tells sets from arrays
 	for _, spec := range All() {
-		if slices.Contains(extensions, spec.Name) || spec.Since == "7.4.0" {
+		if !inRedis70(spec) {
 			continue
 		}
 		reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(redis.Do([]byte("COMMAND"), []byte("INFO"), []byte(spec.Name)))))
@@ -46,7 +46,7 @@ func TestTableLikeRedis(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(reply.Elems) != 1 || len(reply.Elems[0].Elems) < 10 {
-			t.Errorf("%s: redis-server does not have it: %v", spec.Name, reply)
+			t.Errorf("%s: redis-server 7.0 does not have it, so its row in table.go needs a later version: %v", spec.Name, reply)
 			continue
 		}
 		theirs, ours := reply.Elems[0].Elems, InfoReply(spec).Elems
@@ -123,7 +123,7 @@ func TestDocsLikeRedis(t *testing.T) {
 	redis := realredis.Dial(t, realredis.Start(t))
 	for _, spec := range byFullName {
 		container, _, _ := strings.Cut(spec.Name, "|")
-		if slices.Contains(extensions, container) || slices.Contains(newSubcommands, spec.Name) || spec.Since == "7.4.0" {
+		if !inRedis70(byName[container]) || slices.Contains(newSubcommands, spec.Name) {
 			continue
 		}
 		reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(redis.Do([]byte("COMMAND"), []byte("DOCS"), []byte(spec.Name)))))
@@ -131,7 +131,7 @@ func TestDocsLikeRedis(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(reply.Elems) != 2 {
-			t.Errorf("%s: redis-server does not have it: %v", spec.Name, reply)
+			t.Errorf("%s: redis-server 7.0 does not have it, so its row in table.go needs a later version: %v", spec.Name, reply)
 			continue
 		}
 		ours, theirs := DocsReply([][]byte{[]byte(spec.Name)}).Elems[1], reply.Elems[1]

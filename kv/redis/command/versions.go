@@ -23,5 +23,8 @@ func (s *Spec) LevelFor(args [][]byte) int {
 			}
 		}
 	}
+	if s.OnStore {
+		return s.Meant(args).Level // a subcommand may be newer than its container
+	}
 	return s.Level
 }

@@ -224,18 +224,20 @@ var byNumber = func() (out []function) {
 }()
 
 // firstStringKey holds, by Spec.Number, the number of a command's first key that must be a string, counted from 1; 0
-// for none.
-var firstStringKey = func() []int {
-	from := map[string]int{"bitop": 2}
-	for _, name := range []string{
-		"append", "bitcount", "bitfield", "bitfield_ro", "bitpos", "decr", "decrby", "delifeq", "getbit", "getdel", "getex", "getrange", "getset",
-		"incr", "incrby", "incrbyfloat", "lcs", "pfadd", "pfcount", "pfmerge", "setbit", "setrange", "strlen", "substr",
-	} {
-		from[name] = 1
+// for none. By default, all keys of a command on strings must be strings.
+var firstStringKey = func() (out []int) {
+	exceptions := map[string]int{
+		"bitop": 2,
+		// These take keys of any type, or check the type themselves.
+		"get": 0, "mget": 0, "mset": 0, "msetex": 0, "msetnx": 0, "psetex": 0, "set": 0, "setex": 0, "setnx": 0,
+		"raftkv.delifversion": 0, "raftkv.version": 0,
 	}
-	out := make([]int, 0, len(command.All()))
 	for _, spec := range command.All() {
-		out = append(out, from[spec.Name])
+		first, listed := exceptions[spec.Name]
+		if !listed && (spec.Group == "string" || spec.Group == "bitmap" || spec.Group == "hyperloglog") {
+			first = 1
+		}
+		out = append(out, first)
 	}
 	return out
 }()
