@@ -23,11 +23,11 @@ func (c *Target) InjectFault(ctx context.Context, f faultinject.Fault, force boo
 	if f.OfProcess() {
 		return c.breakProcesses(ctx, f, force)
 	}
-	if f.Kind == faultinject.IsolateLeader || f.Kind == faultinject.Minority || f.Kind == faultinject.Majority {
+	if f.NeedsLeader() {
 		return c.postLeaderFault(ctx, f)
 	}
 	st, err := c.postFault(ctx, f, false, force)
-	if dies := f.Kind == faultinject.TornWrite || f.Kind == faultinject.LostWrite; dies && errors.Is(err, errUnanswered) {
+	if f.DiesInWrite() && errors.Is(err, errUnanswered) {
 		return wire.FaultStatus{Fault: f.String(), Nodes: f.Nodes, Result: faultinject.DiedFirst}, nil
 	}
 	return st, err

@@ -249,19 +249,23 @@ func (c *Target) allRun(f faultinject.Fault) bool {
 
 // strike breaks processes. For a fault that is over at once, it describes the result.
 func (c *Target) strike(ctx context.Context, f faultinject.Fault, record localcluster.Fault, ids []string, force bool) (string, error) {
-	if f.Kind == faultinject.RollingRestart {
-		return c.back(ctx, ids, 0), c.restartEach(ctx, ids)
-	}
-	if err := c.Local.InjectFault(record, f.Nodes, f.For); err != nil {
-		return "", err
-	}
 	switch f.Kind {
+	case faultinject.Kill, faultinject.KillAll, faultinject.Pause:
+		return "", c.Local.InjectFault(record, f.Nodes, f.For)
 	case faultinject.Wipe:
+		if err := c.Local.InjectFault(record, f.Nodes, f.For); err != nil {
+			return "", err
+		}
 		return "", each(ids, func(id string) error { return c.Local.Wipe(id, force) })
 	case faultinject.Restart:
+		if err := c.Local.InjectFault(record, f.Nodes, f.For); err != nil {
+			return "", err
+		}
 		return c.endFault(ctx, record.ID)
+	case faultinject.RollingRestart:
+		return c.back(ctx, ids, 0), c.restartEach(ctx, ids)
 	}
-	return "", nil
+	return "", fmt.Errorf("%s: %w", f.Kind, errors.ErrUnsupported)
 }
 
 // each does something to nodes at the same time, as far as signals go.

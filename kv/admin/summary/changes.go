@@ -27,7 +27,7 @@ func slowdownIssues(s *Scene) (out []issue) {
 		}
 		effect, weight := "", 35
 		switch {
-		case f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps:
+		case f.OfClock():
 			effect = " All answers are still right."
 		case f.OfClients(): // the rates do not show its effect
 		case s.Rates.Slowest > slowAnswer:

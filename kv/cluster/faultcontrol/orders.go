@@ -125,7 +125,7 @@ func (inj *Injector) parse(ctx context.Context, line string) (faultinject.Fault,
 // diedOf tells whether a node has taken a fault that ends it in its next write, and come to that
 // before it answered.
 func diedOf(f *faultinject.Fault, a *said) bool {
-	dies := f.Kind == faultinject.TornWrite || f.Kind == faultinject.LostWrite
+	dies := f.DiesInWrite()
 	ended := errors.Is(a.err, io.EOF) || errors.Is(a.err, io.ErrUnexpectedEOF) || errors.Is(a.err, syscall.ECONNRESET)
 	return dies && ended && f.Concerns(a.node)
 }

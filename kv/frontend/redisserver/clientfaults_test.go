@@ -19,23 +19,37 @@ type noRules struct{ faultinject.Body }
 
 func (noRules) Break([]string) {}
 
-func TestClientFaults(t *testing.T) {
+var clientFaultCases = []struct{ fault, pipeline, replies, value string }{
+	{"lose-reply INCR once", "GET k; INCR k; INCR k", "0 end", "1"},
+	{"lose-request INCR once", "GET k; INCR k; INCR k", "0 end", "0"},
+	{"uncertain once", "GET k; INCR k; INCR k", "0 UNCERTAIN 2", "2"},
+	{"uncertain-lost once", "GET k; INCR k; INCR k", "0 UNCERTAIN 1", "1"},
+	{"uncertain", "PING; INCR k; INCR k", "PONG UNCERTAIN UNCERTAIN", "2"},
+	{"delay-reply 1ms INCR once", "INCR k; GET k", "1 1", "1"},
+	{"lose-reply key k*", "SET other 1; INCR k", "OK end", "1"},
+	{"lose-reply client w*", "INCR k; CLIENT SETNAME worker; INCR k", "1 OK end", "2"},
+	{"lose-reply INCRBY once", "INCRBY k x; INCRBY k 5", "ERR end", "5"},
+	{"lose-reply INCR once", "MULTI; INCR k; EXEC", "OK QUEUED end", "1"},
+	{"uncertain-lost INCR once", "MULTI; INCR k; EXEC; INCR k", "OK QUEUED UNCERTAIN 1", "1"},
+}
+
+func TestEveryFaultOfClientsHasACase(t *testing.T) {
+	tested := make(map[string]bool)
+	for _, test := range clientFaultCases {
+		tested[strings.Fields(test.fault)[0]] = true
+	}
+	for _, k := range faultinject.Kinds() {
+		if (&faultinject.Fault{Kind: k.Kind}).OfClients() && !tested[string(k.Kind)] {
+			t.Errorf("%s: add its effect to kv/frontend/redisserver/clientfaults.go, and a row to clientFaultCases", k.Kind)
+		}
+	}
+}
+
+func TestEveryFaultOfClientsHasItsEffect(t *testing.T) {
 	faults := faultinject.New(faultinject.Options{Node: "n1", Body: noRules{}})
 	defer faults.Close()
 	eachWay(t, redisserver.Options{ClientFaults: faults}, func(t *testing.T, w *world) {
-		for _, test := range []struct{ fault, pipeline, replies, value string }{
-			{"lose-reply INCR once", "GET k; INCR k; INCR k", "0 end", "1"},
-			{"lose-request INCR once", "GET k; INCR k; INCR k", "0 end", "0"},
-			{"uncertain once", "GET k; INCR k; INCR k", "0 UNCERTAIN 2", "2"},
-			{"uncertain-lost once", "GET k; INCR k; INCR k", "0 UNCERTAIN 1", "1"},
-			{"uncertain", "PING; INCR k; INCR k", "PONG UNCERTAIN UNCERTAIN", "2"},
-			{"delay-reply 1ms INCR once", "INCR k; GET k", "1 1", "1"},
-			{"lose-reply key k*", "SET other 1; INCR k", "OK end", "1"},
-			{"lose-reply client w*", "INCR k; CLIENT SETNAME worker; INCR k", "1 OK end", "2"},
-			{"lose-reply INCRBY once", "INCRBY k x; INCRBY k 5", "ERR end", "5"},
-			{"lose-reply INCR once", "MULTI; INCR k; EXEC", "OK QUEUED end", "1"},
-			{"uncertain-lost INCR once", "MULTI; INCR k; EXEC; INCR k", "OK QUEUED UNCERTAIN 1", "1"},
-		} {
+		for _, test := range clientFaultCases {
 			other, p, id := w.dial(t), w.dial(t), kv.RandomHex(8)
 			other.send("SET", "k", "0")
 			other.want("OK")

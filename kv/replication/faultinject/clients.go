@@ -20,13 +20,7 @@ type Filter struct {
 }
 
 // OfClients reports whether the fault acts on the connections of Redis clients.
-func (f *Fault) OfClients() bool {
-	switch f.Kind {
-	case LoseReply, DelayReply, Uncertain, LoseRequest, UncertainLost:
-		return true
-	}
-	return false
-}
+func (f *Fault) OfClients() bool { return f.form().family == clientFault }
 
 // OfReplies reports whether a fault of clients lets the command execute, and acts on its reply.
 func (k Kind) OfReplies() bool { return k == LoseReply || k == DelayReply || k == Uncertain }

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-func (f *Fault) ofClock() bool { return f.Kind == Clock || f.Kind == ClockJumps }
+// OfClock reports whether the fault changes a node's clock.
+func (f *Fault) OfClock() bool { return f.form().family == clockFault }
 
 // Now is the node's clock, with what is wrong about it.
 func (s *Set) Now() time.Time {
@@ -23,9 +24,12 @@ func (s *Set) Now() time.Time {
 // offset is how wrong the clock is.
 func (a *active) offset(now time.Time) time.Duration {
 	f := &a.fault
-	if f.Kind == Clock {
+	switch f.Kind {
+	case Clock:
 		return f.Time
+	case ClockJumps:
+		chance := rand.New(rand.NewPCG(f.Seed, uint64(a.periods(now))))
+		return time.Duration(chance.Int64N(2*int64(f.Time)+1)) - f.Time
 	}
-	chance := rand.New(rand.NewPCG(f.Seed, uint64(a.periods(now))))
-	return time.Duration(chance.Int64N(2*int64(f.Time)+1)) - f.Time
+	return 0
 }

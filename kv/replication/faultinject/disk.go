@@ -8,13 +8,7 @@ import (
 	"raftkv/kv/replication/raftlog"
 )
 
-func (f *Fault) ofDisk() bool {
-	switch f.Kind {
-	case SlowFsync, HangFsync, FailFsync, Full, TornWrite, LostWrite:
-		return true
-	}
-	return false
-}
+func (f *Fault) ofDisk() bool { return f.form().family == diskFault }
 
 // Disk returns the faults of the disk as a group's log meets them.
 func (s *Set) Disk(group uint32) raftlog.Faults { return disk{s, group} }

@@ -134,55 +134,39 @@ type Fault struct {
 	Seed uint64        // of what happens by chance; 0: one is chosen
 }
 
-// OfLinks tells whether the fault changes what nodes send to each other.
-func (f *Fault) OfLinks() bool {
-	switch f.Kind {
-	case Cut, Isolate, Split, Ring, Flapping, Delay, Bandwidth, Drop, Flip:
-		return true
+// form returns the row of the fault's kind, or an empty one for an unknown kind.
+func (f *Fault) form() form {
+	if row := formOf(f.Kind); row != nil {
+		return *row
 	}
-	return false
+	return form{}
 }
+
+// OfLinks tells whether the fault changes what nodes send to each other.
+func (f *Fault) OfLinks() bool { return f.form().family == linkFault }
 
 // OfProcess tells whether the fault must be carried out by whoever runs the nodes.
-func (f *Fault) OfProcess() bool {
-	switch f.Kind {
-	case Kill, KillAll, Pause, Restart, RollingRestart, Wipe:
-		return true
-	}
-	return false
-}
+func (f *Fault) OfProcess() bool { return f.form().family == processFault }
 
 // Once tells whether the fault happens once, and ends by itself.
-func (f *Fault) Once() bool {
-	switch f.Kind {
-	case TornWrite, LostWrite, FlipLog, FlipSnapshot, Campaign, Compact:
-		return true
-	}
-	return false
-}
+func (f *Fault) Once() bool { return f.form().family == instantFault || f.DiesInWrite() }
+
+// DiesInWrite reports whether the node dies in its next write, possibly before it has confirmed the fault.
+func (f *Fault) DiesInWrite() bool { return f.form().damage == diesInWrite }
 
 // EndsProcess reports whether the fault makes a node exit by itself.
-func (f *Fault) EndsProcess() bool {
-	switch f.Kind {
-	case HangFsync, FailFsync, TornWrite, LostWrite, CrashAt:
-		return true
-	}
-	return false
-}
+func (f *Fault) EndsProcess() bool { return f.form().damage == nodeExits || f.DiesInWrite() }
+
+// TakesNodeList reports whether the fault's line may name any number of nodes.
+func (f *Fault) TakesNodeList() bool { return f.form().most == many }
 
 // Persists reports whether a node that starts takes the fault over from the others. A new process begins with a new disk.
 func (f *Fault) Persists() bool {
-	return f.OfLinks() || f.ofMessages() || f.ofSteps() || f.ofClock() || f.OfClients() || f.OfProcess() || f.Rule != ""
+	return f.OfLinks() || f.OfMessages() || f.ofSteps() || f.OfClock() || f.OfClients() || f.OfProcess() || f.Rule != ""
 }
 
 // Destroys tells whether nodes lose data by the fault that others must have then.
-func (f *Fault) Destroys() bool {
-	switch f.Kind {
-	case Wipe, FlipLog, FlipSnapshot:
-		return true
-	}
-	return false
-}
+func (f *Fault) Destroys() bool { return f.form().damage == losesData }
 
 // Concerns tells whether a node has a part in the fault.
 func (f *Fault) Concerns(node string) bool {

@@ -20,7 +20,8 @@ var messageKinds = []transport.Message{
 
 const allMessages transport.Message = "all"
 
-func (f *Fault) ofMessages() bool { return f.Kind == Hold || f.Kind == Discard }
+// OfMessages reports whether the fault selects Raft's requests.
+func (f *Fault) OfMessages() bool { return f.form().family == messageFault }
 
 // parseMessages reads "KIND[,KIND...] [from NODES] [to NODES]". Senders and receivers are the fault's Sides.
 func (f *Fault) parseMessages(words []string) error {
@@ -87,10 +88,12 @@ func (s *Set) Intercept(m transport.Message, from string, group uint32) (discard
 		if !a.fault.selectsMessage(m, from, s.opts.Node, group) || a.ctx.Err() != nil {
 			continue
 		}
-		if a.fault.Kind == Discard {
+		switch a.fault.Kind {
+		case Discard:
 			return true, nil
+		case Hold:
+			released = a.ctx.Done()
 		}
-		released = a.ctx.Done()
 	}
 	return false, released
 }
@@ -102,6 +105,6 @@ const scriptedLingers = 15 * time.Second
 func (s *Set) Scripted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	lasts := slices.ContainsFunc(s.faults, func(a *active) bool { return a.fault.ofMessages() })
+	lasts := slices.ContainsFunc(s.faults, func(a *active) bool { return a.fault.OfMessages() })
 	return s.scripted.Load() && (lasts || time.Since(s.messagesEnded) < scriptedLingers)
 }

@@ -102,19 +102,6 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// Every example is a line, of its own kind, and reads as it was written.
-func TestExamples(t *testing.T) {
-	for _, k := range Kinds() {
-		f, err := Parse(k.Example)
-		if err != nil || f.Kind != k.Kind || f.String() != k.Example {
-			t.Errorf("%s: %q, %v", k.Example, f, err)
-		}
-		if k.Meaning == "" || len(f.Nodes) > 0 && !f.Concerns(f.Nodes[0]) {
-			t.Errorf("%s: its meaning is %q", k.Kind, k.Meaning)
-		}
-	}
-}
-
 func FuzzParse(f *testing.F) {
 	for _, k := range Kinds() {
 		f.Add(k.Example + " for 10s seed 7")

@@ -17,13 +17,10 @@ type World struct {
 }
 
 // ByChance tells whether the seed matters to the fault.
-func (f *Fault) ByChance() bool {
-	switch f.Kind {
-	case Halves, Bridge, Minority, Majority, Flapping, Drop, Flip, ClockJumps, TornWrite, FlipLog, FlipSnapshot, MigrationStorm:
-		return true
-	}
-	return f.Jitter > 0 || f.Chance > 0
-}
+func (f *Fault) ByChance() bool { return f.form().random || f.Jitter > 0 || f.Chance > 0 }
+
+// NeedsLeader reports whether Resolve must know the leader of the fault's group.
+func (f *Fault) NeedsLeader() bool { return f.form().family == shapeFault && f.form().value == aGroup }
 
 // Resolve checks that the nodes that are named exist, and returns the fault that all
 // nodes carry out alike, whatever each of them knows: a shape becomes the cut that

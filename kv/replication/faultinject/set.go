@@ -3,6 +3,7 @@ package faultinject
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -153,7 +154,7 @@ func (s *Set) Start(o Order) (result string, err error) {
 		return "", nil
 	case f.Once() && !f.Concerns(s.opts.Node):
 		return "", nil
-	case f.Kind == FlipLog || f.Kind == FlipSnapshot || f.Kind == Campaign || f.Kind == Compact:
+	case f.form().family == instantFault:
 		return s.act(o.ID, &f)
 	}
 	a := &active{id: o.ID, fault: f, started: time.Now().Add(-o.Age), free: make(map[string]time.Time)}
@@ -163,15 +164,14 @@ func (s *Set) Start(o Order) (result string, err error) {
 		a.cancel()
 		return "", err
 	}
-	if f.ofMessages() {
+	if f.OfMessages() {
 		s.scripted.Store(o.Scripted)
 	}
 	s.report(Event{Start: true, ID: a.id, Fault: f.String()})
 	if f.Reset {
 		s.resetCut()
 	}
-	switch f.Kind {
-	case TransferStorm, SnapshotStorm, MigrationStorm:
+	if f.form().family == stormFault {
 		s.begin(func() { s.storm(a) })
 	}
 	return "", nil
@@ -218,8 +218,10 @@ func (s *Set) act(id string, f *Fault) (where string, err error) {
 		where, err = s.opts.Body.FlipSnapshot(f.Group, chance)
 	case Campaign:
 		where, err = s.opts.Body.Campaign(f.Group)
-	default:
+	case Compact:
 		where, err = s.opts.Body.Compact(f.Group)
+	default:
+		err = fmt.Errorf("%s is not implemented", f.Kind)
 	}
 	if err != nil {
 		return "", err
@@ -300,7 +302,7 @@ func (s *Set) end(id, reason string) bool {
 	}
 	a := s.faults[at]
 	s.faults = slices.Delete(s.faults, at, at+1)
-	if a.fault.ofMessages() {
+	if a.fault.OfMessages() {
 		s.messagesEnded = time.Now()
 	}
 	s.publish()
@@ -328,10 +330,10 @@ func (s *Set) publish() {
 		return &out
 	}
 	s.links.Store(of((*Fault).OfLinks))
-	s.messages.Store(of((*Fault).ofMessages))
+	s.messages.Store(of((*Fault).OfMessages))
 	s.steps.Store(of((*Fault).ofSteps))
 	s.disk.Store(of((*Fault).ofDisk))
-	s.clock.Store(of((*Fault).ofClock))
+	s.clock.Store(of((*Fault).OfClock))
 	s.clients.Store(of((*Fault).OfClients))
 	var rules []string
 	for _, a := range s.faults {

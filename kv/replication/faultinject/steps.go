@@ -39,7 +39,7 @@ func Steps() []string {
 // Crashed is the reason of a CrashAt's end on the node that crashes.
 const Crashed = "the process ends at this step"
 
-func (f *Fault) ofSteps() bool { return f.Kind == CrashAt || f.Kind == StopAt }
+func (f *Fault) ofSteps() bool { return f.form().family == stepFault }
 
 func (f *Fault) parseStep(words []string) (err error) {
 	if len(words) == 0 {
@@ -70,20 +70,21 @@ func (s *Set) Reach(step string, group uint32) {
 		if s.opts.Reached != nil {
 			s.opts.Reached(a.fault.Kind, step, group)
 		}
-		if a.fault.Kind == StopAt {
+		switch a.fault.Kind {
+		case StopAt:
 			s.recordHit(a)
 			s.block(a.ctx)
-			continue
-		}
-		if s.crashing.CompareAndSwap(false, true) {
-			s.recordHit(a)
-			s.end(a.id, Crashed)
-			if s.opts.Claim != nil {
-				s.opts.Claim(a.id) // or the next node to reach the step, and this one's next process, would crash too
+		case CrashAt:
+			if s.crashing.CompareAndSwap(false, true) {
+				s.recordHit(a)
+				s.end(a.id, Crashed)
+				if s.opts.Claim != nil {
+					s.opts.Claim(a.id) // or the next node to reach the step, and this one's next process, would crash too
+				}
+				s.opts.Body.Die()
 			}
-			s.opts.Body.Die()
+			s.block(s.ctx)
 		}
-		s.block(s.ctx)
 	}
 }
 

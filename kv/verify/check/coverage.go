@@ -55,6 +55,12 @@ func (b *Breaker) checkClass(class Class, status *wire.Status) error {
 	return err
 }
 
+// schedulable reports whether a random schedule can have a fault. Of the faults of processes, localProcesses.strike and the
+// simulator (cluster.inject in kv/verify/sim/module) both implement only these.
+func schedulable(f faultinject.Fault) bool {
+	return !f.OfProcess() || f.Kind == faultinject.Kill || f.Kind == faultinject.KillAll || f.Kind == faultinject.Pause
+}
+
 // checkLines tests lines with one distribution of the roles over the nodes.
 func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) error {
 	names := faultinject.NamesOf(status)
@@ -75,7 +81,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	}
 	for _, f := range faults {
 		switch {
-		case f.Kind == faultinject.Restart || f.Kind == faultinject.RollingRestart || f.Kind == faultinject.Wipe:
+		case !schedulable(f):
 			return fmt.Errorf("a random schedule has no %s: use kill, whose node starts again", f.Kind)
 		case f.OfProcess() && b.local == nil:
 			return errNotLocal

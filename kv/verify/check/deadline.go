@@ -56,16 +56,12 @@ func tolerance(faults []FaultSpan, from, to, ttl time.Duration, outvotes bool) (
 	return both + responseLag(faults, from, to), both + responseLag(faults, from, to+ttl)
 }
 
-func (f *FaultSpan) setsClock() bool {
-	return f.Kind == faultinject.Clock || f.Kind == faultinject.ClockJumps
-}
-
 // responseLag bounds how far late responses may hold a group's time back during an interval.
 func responseLag(faults []FaultSpan, from, to time.Duration) (lag time.Duration) {
 	first, last := Active, -Active
 	for _, f := range faults {
 		end := f.To + f.Time + f.Jitter + delayRecovery
-		if !f.setsClock() && !KeepsTime(f.Kind) && f.From-maxLatency <= to && from <= end {
+		if !f.OfClock() && !KeepsTime(f.Kind) && f.From-maxLatency <= to && from <= end {
 			first, last = min(first, f.From), max(last, end)
 			lag = last - first // a response may be as old as the first fault
 		}
@@ -75,7 +71,7 @@ func responseLag(faults []FaultSpan, from, to time.Duration) (lag time.Duration)
 
 // clockSkew bounds how far wrong clocks may move a group's time during an interval.
 func clockSkew(faults []FaultSpan, from, to time.Duration, outvotes bool) (skew time.Duration) {
-	clocks := slices.DeleteFunc(slices.Clone(faults), func(f FaultSpan) bool { return !f.setsClock() })
+	clocks := slices.DeleteFunc(slices.Clone(faults), func(f FaultSpan) bool { return !f.OfClock() })
 	if outvotes && len(clocks) == 1 && clocks[0].Kind == faultinject.Clock && clocks[0].Time > 0 {
 		return 0
 	}

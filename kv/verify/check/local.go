@@ -40,7 +40,7 @@ func (l localProcesses) deaths() (texts []string, err error) {
 }
 
 func (l localProcesses) strike(id string, f faultinject.Fault) error {
-	if f.Kind != faultinject.Kill && f.Kind != faultinject.KillAll && f.Kind != faultinject.Pause {
+	if !schedulable(f) {
 		return fmt.Errorf("%s cannot be used in a check", f.Kind)
 	}
 	return l.InjectFault(localcluster.Fault{ID: id, Line: f.String(), Pauses: f.Kind == faultinject.Pause}, f.Nodes, f.For)

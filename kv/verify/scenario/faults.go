@@ -93,9 +93,7 @@ func joinGroups(line []word) (out []word) {
 // faultLine joins words. Where a fault takes several nodes, they may come as one list.
 func faultLine(words []string) string {
 	line := strings.Join(words, " ")
-	takeLists := []faultinject.Kind{faultinject.Kill, faultinject.Pause, faultinject.Restart, faultinject.Ring, faultinject.CrashAt,
-		faultinject.StopAt, faultinject.BreakRule}
-	if len(words) > 0 && slices.Contains(takeLists, faultinject.Kind(words[0])) {
+	if len(words) > 0 && (&faultinject.Fault{Kind: faultinject.Kind(words[0])}).TakesNodeList() {
 		line = strings.ReplaceAll(line, ",", " ")
 	}
 	return line
@@ -249,7 +247,7 @@ func (r *Runner) inject(ctx context.Context, f faultinject.Fault) (begun []*acti
 	}
 	var st wire.FaultStatus
 	body := map[string]any{"fault": f.String(), "noted": f.OfProcess(), "force": true}
-	if f.Kind == faultinject.Hold || f.Kind == faultinject.Discard {
+	if f.OfMessages() {
 		body["scripted"] = true
 	}
 	a := activeFault{kind: f.Kind, nodes: f.Nodes, began: r.now()}

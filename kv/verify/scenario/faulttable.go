@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -94,19 +95,26 @@ func (t *faultTable) lines(which func(*activeFault) bool) (lines []string) {
 	return slices.Compact(lines)
 }
 
+// processActions has the effect of each fault of processes on one of its nodes.
+var processActions = map[faultinject.Kind]func(c Cluster, node string) error{
+	faultinject.Kill:    Cluster.Kill,
+	faultinject.KillAll: Cluster.Kill,
+	faultinject.Pause:   Cluster.Pause,
+	faultinject.Restart: Cluster.Kill, // Runner.inject ends the fault at once
+	faultinject.Wipe:    Cluster.Wipe,
+}
+
 // strike carries out faults of one process each, at the same moment.
 func (t *faultTable) strike(c Cluster, faults ...*activeFault) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.active, t.changes = append(t.active, faults...), t.changes+1
 	return errors.Join(calls.FanOut(faults, func(a *activeFault) error {
-		switch a.kind {
-		case faultinject.Pause:
-			return c.Pause(a.nodes[0])
-		case faultinject.Wipe:
-			return c.Wipe(a.nodes[0])
+		action := processActions[a.kind]
+		if action == nil {
+			return fmt.Errorf("a scenario cannot inject %s", a.kind)
 		}
-		return c.Kill(a.nodes[0])
+		return action(c, a.nodes[0])
 	})...)
 }
 
