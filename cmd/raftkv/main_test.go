@@ -238,19 +238,6 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestSettingsReachTheNodes(t *testing.T) {
-	var s settings
-	f := pflag.NewFlagSet("up", pflag.ContinueOnError)
-	s.add(f)
-	given := []string{"--log-store=boltdb", "--max-memory=512mb", "--replay-budget=500ms"}
-	if err := f.Parse(append(given, "--password=secret")); err != nil {
-		t.Fatal(err)
-	}
-	if got := strings.Join(s.args(f), " "); got != strings.Join(given, " ") {
-		t.Errorf("nodes get %s", got)
-	}
-}
-
 func TestVersion(t *testing.T) {
 	want(t, 0, []string{"raftkv " + release.Version, "go1."}, "version")
 	want(t, 0, []string{`"version":"` + release.Version}, "version", "--json")

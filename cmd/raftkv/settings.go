@@ -138,18 +138,17 @@ func (s *settings) check() error {
 	return nil
 }
 
-// args turns the settings that differ from the defaults back into flags, for
-// child processes. The password goes through the environment.
-func (s *settings) args(f *pflag.FlagSet) []string {
-	var out []string
-	for _, name := range []string{"log-store", "profile", "max-value", "max-command", "max-memory", "max-memory-policy", "min-free",
-		"max-clients", "idle-timeout", "replay-budget", "history", "hang-timeout", "replace-after", "log-level", "trace", "trace-sample",
-		"http-names", "advertise-replicas", "password-file", "protect-status", "pprof", faultsFlag, "unsafe", "scheduling",
-		"log-file-size", "hurry-processors", "disk-faults", "failpoint"} {
-		if flag := f.Lookup(name); flag.Changed {
-			out = append(out, "--"+name+"="+flag.Value.String())
+// args turns the node flags that were given back into arguments, for child processes.
+func (*settings) args(given *pflag.FlagSet) (out []string) {
+	all := pflag.NewFlagSet("", pflag.ContinueOnError)
+	all.SortFlags = false
+	new(settings).add(all)
+	all.VisitAll(func(f *pflag.Flag) {
+		// Arguments are visible in ps, and kept for later starts. So these two go through the environment.
+		if given.Changed(f.Name) && f.Name != "password" && f.Name != "new-protection" {
+			out = append(out, "--"+f.Name+"="+given.Lookup(f.Name).Value.String())
 		}
-	}
+	})
 	return out
 }
 
