@@ -99,6 +99,12 @@ lint: ## check what is new since the first release with golangci-lint, ESLint an
 docs: ## write docs/reference from the code
 	$(GO) test -count=1 -run '^TestReference' ./cmd/raftkv ./cmd/logfilter ./tests/reference -update
 
+.PHONY: test-recipes
+test-recipes: ## name the missing steps of a new Redis command, fault or node flag (see CONTRIBUTING.md)
+	@$(GO) test -run '^Test(Every(Command|Fault|NodeFlag)|Reference)' ./kv/redis/command ./kv/redis/execute ./kv/frontend/pubsub \
+	  ./kv/frontend/redisserver ./kv/replication/faultinject ./kv/admin/operate ./kv/verify/check ./kv/verify/scenario \
+	  ./tests/matrix ./tests/reference ./cmd/raftkv
+
 .PHONY: pictures
 pictures: build ## record the manual's pictures of the page again; it needs Chromium
 	$(GO) run ./tests/page/pictures
