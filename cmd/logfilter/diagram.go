@@ -25,7 +25,8 @@ import (
 // the lines beside it; group, since and until what is drawn, too.
 func (o *options) draw(ctx context.Context, w io.Writer, logs []source.Stream, opts scan.Options, warnings io.Writer) error {
 	if !replaceable(o.diagram) {
-		return misuse{fmt.Errorf("--diagram %s would replace a file that is no diagram: name the diagram first, then the logs", o.diagram)}
+		return misuse{fmt.Errorf("--diagram %s would replace a file that is not a diagram: name the diagram first, then the logs",
+			o.diagram)}
 	}
 	chosen := opts.Filter
 	groupsAlone := len(chosen.Conds) == 1 && len(o.group) > 0

@@ -15,7 +15,8 @@ func TestDiagramKeepsLogs(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := execute(t, "--diagram n1.log n2.log"); !strings.Contains(got, "no diagram") || !strings.HasSuffix(got, "[exit 2]\n") {
+		if got := execute(t, "--diagram n1.log n2.log"); !strings.Contains(got, "not a diagram") ||
+			!strings.HasSuffix(got, "[exit 2]\n") {
 			t.Errorf("it says %q", got)
 		}
 		if kept, err := os.ReadFile("n1.log"); string(kept) != text || err != nil {

@@ -174,7 +174,7 @@ func (o *options) filter() (*filter.Filter, error) {
 	if o.level != "" {
 		level, ok := event.ParseLevel(o.level)
 		if !ok {
-			return nil, misuse{fmt.Errorf("--level %s: there are %s", o.level, strings.Join(event.LevelNames(), ", "))}
+			return nil, misuse{fmt.Errorf("--level %s: expected one of %s", o.level, strings.Join(event.LevelNames(), ", "))}
 		}
 		f.Conds = append(f.Conds, filter.AtLeast(level))
 	}

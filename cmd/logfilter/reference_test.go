@@ -22,7 +22,7 @@ func TestReferenceCommands(t *testing.T) {
 	p.Table([]string{"variable", "meaning"},
 		[]string{"`NO_COLOR`", "if it is set, no colours unless `--color always` asks for them"},
 		[]string{"`PAGER`", "the program that shows long output on a terminal; without it `less`, and `cat` shows it directly"},
-		[]string{"`COLUMNS`", "the width in characters where the output is no terminal; without it 120"})
+		[]string{"`COLUMNS`", "the width in characters where the output is not a terminal; without it 120"})
 	p.Section(2, "Commands and flags")
 	root := newRoot(streams{})
 	p.Commands([]*cobra.Command{root})

@@ -52,7 +52,8 @@ func (s *survey) when(text string, zone *time.Location, following bool) (int64, 
 			return at.UnixNano(), nil
 		}
 	}
-	return 0, fmt.Errorf("%q is no time such as 12:01:07.5, 2024-05-06T12:01:07Z, 10s (before the end), +10s (after the beginning), today, yesterday", text)
+	return 0, fmt.Errorf("%q is not a time such as 12:01:07.5, 2024-05-06T12:01:07Z, "+
+		"10s (before the end), +10s (after the beginning), today, yesterday", text)
 }
 
 // onDay returns the last time before the end of the logs at which clocks showed

@@ -148,7 +148,7 @@ func (b *benchFlags) config() (loadgen.Config, error) {
 	case "zipf":
 		c.Zipf = b.zipf
 	default:
-		return c, fmt.Errorf("--dist %s: there are uniform and zipf", b.dist)
+		return c, fmt.Errorf("--dist %s: expected uniform or zipf", b.dist)
 	}
 	if b.clients < 1 || b.pipeline < 1 || b.keys < 1 {
 		return c, errors.New("--clients, --pipeline and --keys must be at least 1")

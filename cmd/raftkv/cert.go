@@ -65,7 +65,7 @@ those of nodes the organizational unit "raftkv node".`,
 					return halfAsk(err)
 				}
 				if program {
-					fmt.Fprintf(out, "%s: %s, %s and %s, for a program that is no node\n", node, f.Cert, f.Key, f.CA)
+					fmt.Fprintf(out, "%s: %s, %s and %s, for a program that is not a node\n", node, f.Cert, f.Key, f.CA)
 					continue
 				}
 				fmt.Fprintf(out, "%s: --tls-cert %s --tls-key %s --tls-ca %s\n", node, f.Cert, f.Key, f.CA)

@@ -76,7 +76,7 @@ join. Each copy costs disk, memory and network, because a write goes to all of t
 func (a *admin) setCopies(cmd *cobra.Command, text string, wait bool) error {
 	copies, err := strconv.Atoi(text)
 	if err != nil {
-		return misuse{fmt.Errorf("%q is no number of copies: take 1, 3, 5 or 7", text)}
+		return misuse{fmt.Errorf("invalid number of copies %q: expected 1, 3, 5 or 7", text)}
 	}
 	if err := controller.CheckCopies(copies); err != nil {
 		return misuse{err}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/security/password"
 )
@@ -39,7 +41,7 @@ type choice struct {
 func (c *choice) Set(text string) error {
 	at := slices.IndexFunc(c.allowed, func(word string) bool { return strings.EqualFold(word, text) })
 	if at < 0 {
-		return fmt.Errorf("there are %s", strings.Join(c.allowed, ", "))
+		return fmt.Errorf("expected one of %s", strings.Join(c.allowed, ", "))
 	}
 	c.value = c.allowed[at]
 	return nil
@@ -49,31 +51,25 @@ func (c *choice) String() string { return c.value }
 
 func (*choice) Type() string { return "word" }
 
-// size is a number of bytes with a unit: 512mb, 1gb, 4096.
+// size is a number of bytes with a unit: 512mb, 1.5gb, 4096.
 type size int64
 
 var units = []struct {
 	suffix string
 	factor int64
-}{{"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10}, {"g", 1 << 30}, {"m", 1 << 20}, {"k", 1 << 10}, {"gib", 1 << 30}, {"mib", 1 << 20}, {"kib", 1 << 10}, {"b", 1}, {"", 1}}
+}{{"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10}}
 
 func (s *size) Set(text string) error {
-	lower := strings.ToLower(text)
-	for _, u := range units {
-		if number, ok := strings.CutSuffix(lower, u.suffix); ok {
-			n, err := strconv.ParseInt(number, 10, 64)
-			if err != nil || n < 0 || n > 1<<62/u.factor {
-				return fmt.Errorf("%q is no size such as 512mb", text)
-			}
-			*s = size(n * u.factor)
-			return nil
-		}
+	n, ok := humanize.ParseSize(text, 1<<62)
+	if !ok {
+		return errors.New("expected a size in b, kb, mb or gb, such as 512mb or 1.5gb")
 	}
+	*s = size(n)
 	return nil
 }
 
 func (s *size) String() string {
-	for _, u := range units[:3] {
+	for _, u := range units {
 		if n := int64(*s); n >= u.factor && n%u.factor == 0 {
 			return fmt.Sprintf("%d%s", n/u.factor, u.suffix)
 		}
@@ -109,7 +105,7 @@ type hosts []string
 func (h *hosts) Set(text string) error {
 	for name := range strings.SplitSeq(text, ",") {
 		if name = strings.TrimSpace(name); name == "" || strings.ContainsAny(name, ":/ ") {
-			return fmt.Errorf("%q is no host name: give names without port and scheme, such as db.example.com", name)
+			return fmt.Errorf("%q is not a host name: give names without port and scheme, such as db.example.com", name)
 		}
 		*h = append(*h, name)
 	}
@@ -134,7 +130,7 @@ func (h *past) Set(text string) error {
 		*h = past(limits)
 		return nil
 	}
-	return fmt.Errorf("%q is no time and size such as 1h,2gb; 0 keeps nothing", text)
+	return errors.New("expected a duration and a size such as 1h,2gb, or 0 to keep no history")
 }
 
 func (h *past) String() string {
@@ -168,7 +164,7 @@ func (h *holding) Set(text string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q is no lock and token such as deploy:17, which 'raftkv lock' gives its command", text)
+	return errors.New("expected a lock's name and token such as deploy:17; 'raftkv lock' passes them to its command")
 }
 
 func (h *holding) String() string {

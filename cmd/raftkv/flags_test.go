@@ -16,7 +16,7 @@ import (
 func TestHistoryIsReadAsItIsWritten(t *testing.T) {
 	for text, short := range map[string]string{
 		"0": "0", "10s,1gb": "10s,1gb", "90s,1gb": "1m30s,1gb", "20m,5mb": "20m,5mb", "1h0m30s,1gb": "1h0m30s,1gb",
-		"1h10m,1gb": "1h10m,1gb", "10h,1gb": "10h,1gb", "500ms,1kb": "500ms,1kb",
+		"1h10m,1gb": "1h10m,1gb", "10h,1gb": "10h,1gb", "500ms,1kb": "500ms,1kb", "1h,1.5gb": "1h,1536mb",
 	} {
 		var given, again past
 		if err := given.Set(text); err != nil {

@@ -185,7 +185,7 @@ slots to other groups first. The balancer would give it slots again, so turn it 
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(args[0], 10, 32)
 			if err != nil {
-				return misuse{fmt.Errorf("%q is no number of a group; `%s` shows them", args[0], where.command("group", "list"))}
+				return misuse{fmt.Errorf("%q is not a group number; `%s` shows them", args[0], where.command("group", "list"))}
 			}
 			return where.changeMap(cmd, http.MethodDelete, fmt.Sprint("/v1/groups/", id), nil, fmt.Sprintf("group %d is removed", id), fmt.Sprintf("group %d has been removed before", id))
 		},

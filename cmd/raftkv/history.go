@@ -34,10 +34,10 @@ column BEFORE to 'raftkv backup --before', which copies the state before that ch
 		Args: exactArgs("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if most < 1 {
-				return misuse{fmt.Errorf("--count %d: take 1 or more", most)}
+				return misuse{fmt.Errorf("--count %d: must be at least 1", most)}
 			}
 			if where.database < 0 || where.database >= database.Count {
-				return misuse{fmt.Errorf("--database %d: take 0 to %d", where.database, database.Count-1)}
+				return misuse{fmt.Errorf("--database %d: must be from 0 to %d", where.database, database.Count-1)}
 			}
 			from, err := where.cluster(cmd)
 			if err != nil {

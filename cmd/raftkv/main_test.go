@@ -182,9 +182,9 @@ func TestMisuse(t *testing.T) {
 		{"up --trace-sample=-1", "expected a number, 0 or more"},
 		{"up --pprof=x", "expected true or false"},
 		{"up --hang-timeout=5", "expected a duration such as 10s"},
-		{"up --replace-after=-1s", "--replace-after -1s: take 1s or more"},
-		{"up --replace-after=0s", "--replace-after 0s: take 1s or more"},
-		{"serve --data=x --bootstrap --replace-after=0", "--replace-after 0s: take 1s or more"},
+		{"up --replace-after=-1s", "--replace-after -1s: must be at least 1s"},
+		{"up --replace-after=0s", "--replace-after 0s: must be at least 1s"},
+		{"serve --data=x --bootstrap --replace-after=0", "--replace-after 0s: must be at least 1s"},
 		{"status --watch --json", "cannot be combined with --all or --json"},
 		{"serve", "--data DIR"},
 		{"serve --data=x --bootstrap --join-token=a", "give one of them"},
@@ -221,7 +221,10 @@ func TestEnvironment(t *testing.T) {
 }
 
 func TestSizes(t *testing.T) {
-	for text, bytes := range map[string]int64{"0": 0, "4096": 4096, "1b": 1, "3k": 3 << 10, "512mb": 512 << 20, "2GB": 2 << 30} {
+	for text, bytes := range map[string]int64{
+		"0": 0, "4096": 4096, "1b": 1, "3k": 3 << 10, "512mb": 512 << 20, "2GB": 2 << 30, "1GiB": 1 << 30,
+		"1.5gb": 1536 << 20, ".5m": 512 << 10, "0.1kb": 103, "0.0001kb": 1,
+	} {
 		var s size
 		if err := s.Set(text); err != nil || int64(s) != bytes {
 			t.Errorf("%s: %d, %v", text, s, err)
@@ -231,7 +234,7 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%s is shown as %s, which is %d, %v", text, &s, again, err)
 		}
 	}
-	for _, text := range []string{"", "mb", "-1", "1.5gb", "1tb", "99999999999gb"} {
+	for _, text := range []string{"", "mb", "-1", "1.5", "1.5b", "1,5gb", "1.2.3gb", ".gb", "1e3", "nan", "inf", "1tb", "99999999999gb"} {
 		if err := new(size).Set(text); err == nil {
 			t.Errorf("%q was accepted", text)
 		}

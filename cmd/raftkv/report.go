@@ -171,7 +171,7 @@ func (l *localCluster) folders() ([]localcluster.Node, error) {
 		id, _ := datadir.Whose(l.data)
 		return []localcluster.Node{{ID: cmp.Or(id, filepath.Base(c.Dir())), Dir: c.Dir()}}, nil
 	case l.data != defaultData:
-		return nil, fmt.Errorf("%s is no folder of a cluster or node: name one with --data", l.data)
+		return nil, fmt.Errorf("%s is not the folder of a cluster or node: name one with --data", l.data)
 	}
 	return nil, nil // the cluster may be elsewhere
 }

@@ -68,6 +68,7 @@ the command line win. The node reads the file again when it changes, or at SIGHU
 		},
 	}
 	o.add(cmd.Flags())
+	showFirst(cmd, "id", "data", "redis", "http", "peer", "bootstrap", "join", "join-token-file", configFlag)
 	return cmd
 }
 
@@ -205,14 +206,15 @@ func (o *serveOptions) add(f *pflag.FlagSet) {
 	f.StringVar(&c.HTTP, "http", "", "address for HTTP (default "+node.DefaultHTTP+", or as before)")
 	f.StringVar(&c.Peer, "peer", "", "address for other nodes (default "+node.DefaultPeer+", or as before)")
 	f.StringVar(&c.Standalone, "standalone-addr", "", "address for clients without cluster support: there the node acts as one server with all keys")
-	f.StringVar(&c.Sentinel, "sentinel-addr", "", "address that is only a Redis Sentinel; --standalone-addr then is none")
+	f.StringVar(&c.Sentinel, "sentinel-addr", "", "separate address for Redis Sentinel; by default --standalone-addr also acts as one")
 	f.StringVar(&c.Replica, "replica", "", "with --advertise-replicas: address for clients that read from replicas (default: the Redis port + 10000, or a free one)")
 	f.StringVar(&c.Listen, "listen", "", "host to listen on, such as 0.0.0.0 in a container or behind NAT; default: the hosts of the node's addresses")
 	f.StringVar(&c.AnnounceRedis, "announce-redis", "", "address that nodes give to clients instead of --redis, behind NAT or mapped ports")
-	f.StringVar(&c.AnnounceHTTP, "announce-http", "", "the same for --http")
-	f.StringVar(&c.AnnounceStandalone, "announce-standalone", "", "the same for --standalone-addr and Sentinel clients")
-	f.StringVar(&c.AnnounceSentinel, "announce-sentinel", "", "the same for --sentinel-addr")
-	f.StringVar(&c.AnnouncePeer, "announce-peer", "", "the same for --peer and other nodes")
+	f.StringVar(&c.AnnounceHTTP, "announce-http", "", "address that nodes give to clients instead of --http")
+	f.StringVar(&c.AnnounceStandalone, "announce-standalone", "",
+		"address that nodes give to Sentinel clients instead of --standalone-addr")
+	f.StringVar(&c.AnnounceSentinel, "announce-sentinel", "", "address that nodes give to Sentinel clients instead of --sentinel-addr")
+	f.StringVar(&c.AnnouncePeer, "announce-peer", "", "address that other nodes connect to instead of --peer")
 	f.BoolVar(&c.Bootstrap, "bootstrap", false,
 		"begin a new cluster with this node; with --join: only if it is the first of that list, and all others say that they have none")
 	f.StringVar(&o.first.path, "restore", "", "with --bootstrap: begin with the keys of this backup, or another file that 'raftkv restore' takes")
@@ -226,7 +228,7 @@ func (o *serveOptions) add(f *pflag.FlagSet) {
 	f.StringVar(&c.JoinToken, "join-token", "", "join the cluster with this token, which 'raftkv node invite' prints; prefer a file or RAFTKV_JOIN_TOKEN")
 	f.StringVar(&o.tokenFile, "join-token-file", "", "file with the join token")
 	f.StringVar(&c.TLS.Cert, "tls-cert", "", "file with the node's certificate, for TLS on all ports; read again when it changes")
-	f.StringVar(&c.TLS.Key, "tls-key", "", "file with its key")
+	f.StringVar(&c.TLS.Key, "tls-key", "", "file with the private key of --tls-cert")
 	f.StringVar(&c.TLS.CA, "tls-ca", "", "file with the CA certificate that signed all nodes' certificates")
 	f.BoolVar(&c.Insecure, "insecure", false, "permit other machines to connect without TLS and a password")
 	o.settings.add(f)

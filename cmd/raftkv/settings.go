@@ -127,13 +127,14 @@ const leastIdle = time.Second
 // check refuses values that no node could work with.
 func (s *settings) check() error {
 	if s.replace < leastReplaceAfter {
-		return misuse{fmt.Errorf("--replace-after %v: take %v or more; to replace no node ever, take one as long as 1000h", s.replace, leastReplaceAfter)}
+		return misuse{fmt.Errorf("--replace-after %v: must be at least %v; to avoid replacements, use a long time such as 1000h",
+			s.replace, leastReplaceAfter)}
 	}
 	if s.logSize < 1<<20 {
-		return misuse{fmt.Errorf("--log-file-size %s: take 1mb or more", s.logSize.String())}
+		return misuse{fmt.Errorf("--log-file-size %s: must be at least 1mb", s.logSize.String())}
 	}
 	if s.idle < 0 || s.idle > 0 && s.idle < leastIdle {
-		return misuse{fmt.Errorf("--idle-timeout %v: take %v or more, or 0 for never", s.idle, leastIdle)}
+		return misuse{fmt.Errorf("--idle-timeout %v: must be at least %v, or 0 for no timeout", s.idle, leastIdle)}
 	}
 	return nil
 }

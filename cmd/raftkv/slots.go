@@ -250,7 +250,7 @@ up all replicas of that group. But if the old group is lost, the new one keeps i
 		RunE: func(cmd *cobra.Command, args []string) error {
 			epoch, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil {
-				return misuse{fmt.Errorf("%q is no epoch of a migration; `%s` shows them", args[0], where.command("migrations"))}
+				return misuse{fmt.Errorf("%q is not the epoch of a migration; `%s` shows them", args[0], where.command("migrations"))}
 			}
 			return where.changeMap(cmd, http.MethodDelete, fmt.Sprint("/v1/migrations/", epoch), nil,
 				fmt.Sprintf("migration %d is being undone, unless the new owner serves already", epoch),

@@ -198,7 +198,7 @@ func (c *Config) fill() error {
 		return err
 	}
 	if c.MaxCommand != 0 && (c.MaxCommand < MinCommandLimit || c.MaxCommand > group.MaxProposal) {
-		return fmt.Errorf("--max-command of %d bytes: take %dmb to %dmb", c.MaxCommand, MinCommandLimit>>20, group.MaxProposal>>20)
+		return fmt.Errorf("--max-command of %d bytes: must be from %dmb to %dmb", c.MaxCommand, MinCommandLimit>>20, group.MaxProposal>>20)
 	}
 	if c.Dir == "" {
 		return errors.New("a data folder is needed: --data DIR")
@@ -207,13 +207,14 @@ func (c *Config) fill() error {
 		return fmt.Errorf("node id %q: use up to 64 letters, digits, - and _", c.ID)
 	}
 	if _, ok := group.Timings[c.Profile]; !ok {
-		return fmt.Errorf("profile %q: there are local and wan", c.Profile)
+		return fmt.Errorf("profile %q: expected local or wan", c.Profile)
 	}
 	if err := c.fillInitialNodes(); err != nil {
 		return err
 	}
 	if c.Groups < 0 || c.Groups > maxGroups || c.InitialNodes < 1 {
-		return fmt.Errorf("%d groups and %d nodes to begin with: take up to %d groups, 0 for as many as nodes, and at least 1 node", c.Groups, c.InitialNodes, maxGroups)
+		return fmt.Errorf("--groups %d, --initial-nodes %d: expected up to %d groups (0: one per node) and at least 1 node",
+			c.Groups, c.InitialNodes, maxGroups)
 	}
 	if err := controller.CheckCopies(c.Copies); c.Copies != 0 && err != nil {
 		return err

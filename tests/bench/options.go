@@ -72,7 +72,7 @@ func (n *numbers) Set(s string) error {
 	for word := range strings.SplitSeq(s, ",") {
 		i, err := strconv.Atoi(word)
 		if err != nil || i < 1 {
-			return fmt.Errorf("%q is no positive number", word)
+			return fmt.Errorf("%q is not a positive number", word)
 		}
 		*n = append(*n, i)
 	}

@@ -177,7 +177,7 @@ func (m *matrix) choose(works, faults, groups []string) error {
 	for _, word := range groups {
 		n, err := strconv.Atoi(word)
 		if err != nil || n < 1 {
-			return fmt.Errorf("%q is no number of groups", word)
+			return fmt.Errorf("%q is not a number of groups", word)
 		}
 		for _, fault := range m.faults {
 			for _, work := range m.works {

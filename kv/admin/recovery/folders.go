@@ -67,7 +67,7 @@ func notNodeFolderError(dir string) error {
 		nodes[i] = filepath.Dir(nodes[i])
 	}
 	if len(nodes) > 0 {
-		return fmt.Errorf("%s is no folder of a node: name one of those in it, %s", dir, strings.Join(nodes, " or "))
+		return fmt.Errorf("%s is not the folder of a node: name one of those in it, %s", dir, strings.Join(nodes, " or "))
 	}
 	return fmt.Errorf("%s is not the data folder of a node: it has no node.json", dir)
 }

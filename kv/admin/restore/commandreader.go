@@ -105,7 +105,7 @@ func (r *commandReader) parseLine(line []byte) ([][]byte, error) {
 		return nil, nil
 	}
 	if r.respOnly {
-		return nil, fmt.Errorf("%.20q is no command in RESP: check the file with redis-check-aof", line)
+		return nil, fmt.Errorf("%.20q is not a RESP command: check the file with redis-check-aof", line)
 	}
 	if bytes.IndexByte(line, 0) >= 0 {
 		return nil, errors.New("the line has a zero byte, so the file is not UTF-8 text; nor is it a raftkv backup or an RDB file")

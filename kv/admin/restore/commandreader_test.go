@@ -144,7 +144,7 @@ func TestFilesThatAreRefused(t *testing.T) {
 		"*1\n$4\nPING\n":                      "LF alone",
 		inRESP("SET a 1; SET b 2")[:40]:       "line 8: the command is cut short",
 		inRESP("SELECT 0") + "\x00\x00\x00":   "redis-check-aof",
-		preamble + "rubbish":                  "no commands",
+		preamble + "rubbish":                  "not commands",
 		preamble + inRESP("SET a 1; NEW a 1"): `line 8 after the RDB part: raftkv has no command "NEW"`,
 		zipped[:len(zipped)-12]:               "gzip file is damaged",
 	} {

@@ -84,7 +84,7 @@ func Open(path, pattern string) (*File, error) {
 	case info.IsDir():
 		err = f.openFolder(path)
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is no regular file: it is read several times, so save it first", path)
+		return nil, fmt.Errorf("%s is not a regular file: it is read several times, so save it first", path)
 	case strings.HasSuffix(path, manifestSuffix):
 		err = f.openManifest(path)
 	default:

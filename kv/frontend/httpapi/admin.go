@@ -193,7 +193,7 @@ func (h *handler) moveSlots(r *http.Request, o order) (any, error) {
 func (h *handler) cancelMigration(r *http.Request, _ order) (any, error) {
 	epoch, err := strconv.ParseUint(r.PathValue("epoch"), 10, 64)
 	if err != nil {
-		return nil, errOrder("ERR " + strconv.Quote(r.PathValue("epoch")) + " is no migration: they are named by the epoch at which they began")
+		return nil, errOrder("ERR " + strconv.Quote(r.PathValue("epoch")) + " is not the epoch at which a migration began")
 	}
 	return h.node.CancelMigration(r.Context(), epoch)
 }
@@ -261,7 +261,7 @@ func groupID(r *http.Request) (uint32, error) {
 func parseGroup(text string) (uint32, error) {
 	id, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, errOrder("ERR " + strconv.Quote(text) + " is no number of a group")
+		return 0, errOrder("ERR " + strconv.Quote(text) + " is not a group number")
 	}
 	return uint32(id), nil
 }

@@ -162,7 +162,7 @@ func (h *handler) shardMap(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("epoch"); text != "" {
 		var err error
 		if epoch, err = strconv.ParseUint(text, 10, 64); err != nil || epoch == 0 {
-			writeError(w, http.StatusBadRequest, "ERR epoch="+text+" is no number of a map: they count from 1")
+			writeError(w, http.StatusBadRequest, "ERR epoch="+text+" is not the epoch of a shard map: epochs count from 1")
 			return
 		}
 	}
@@ -183,7 +183,7 @@ func (h *handler) hot(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("top"); text != "" {
 		var err error
 		if top, err = strconv.Atoi(text); err != nil || top < 1 {
-			writeError(w, http.StatusBadRequest, "ERR top="+text+" is no positive number")
+			writeError(w, http.StatusBadRequest, "ERR top="+text+" is not a positive number")
 			return
 		}
 	}
@@ -241,7 +241,7 @@ func (h *handler) digestAt(w http.ResponseWriter, r *http.Request, groupText, in
 	}
 	index, err := strconv.ParseUint(indexText, 10, 64)
 	if err != nil {
-		writeError(w, http.StatusBadRequest, "ERR index="+indexText+" is no index of an entry")
+		writeError(w, http.StatusBadRequest, "ERR index="+indexText+" is not a log index")
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), nextEntryWait)

@@ -29,7 +29,7 @@ func (h *handler) backupKeys(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("pause"); text != "" {
 		ms, err := strconv.ParseUint(text, 10, 31)
 		if err != nil {
-			writeError(w, http.StatusBadRequest, "ERR pause="+text+" is no time in ms")
+			writeError(w, http.StatusBadRequest, "ERR pause="+text+" is not a time in ms")
 			return
 		}
 		// A pause delays the writes of all users. It may be left out or fail: the client checks the versions of its parts.

@@ -47,7 +47,7 @@ func (h *handler) getCollection(w http.ResponseWriter, r *http.Request, key []by
 	}
 	out, text := execute.JSON(string(is.Str), &reply)
 	if !text {
-		writeError(w, http.StatusBadRequest, "ERR the "+string(is.Str)+" holds bytes that are no text: read it at the Redis port")
+		writeError(w, http.StatusBadRequest, "ERR the "+string(is.Str)+" holds bytes that are not text: read it at the Redis port")
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -63,7 +63,7 @@ var bodyFormats = map[string]string{
 }
 
 var (
-	errNoJSON      = errors.New("it is no JSON")
+	errNoJSON      = errors.New("it is not valid JSON")
 	errWrongFormat = errors.New("it is something else")
 )
 

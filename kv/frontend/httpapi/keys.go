@@ -84,7 +84,7 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) {
 		text := q.Get("ttl")
 		ttl, err := time.ParseDuration(text)
 		if err != nil || ttl < time.Millisecond {
-			writeError(w, http.StatusBadRequest, "ERR ttl="+text+" is no duration such as 1500ms, 10s or 2h")
+			writeError(w, http.StatusBadRequest, "ERR ttl="+text+" is not a duration such as 1500ms, 10s or 2h")
 			return
 		}
 		args = append(args, []byte("PX"), strconv.AppendInt(nil, ttl.Milliseconds(), 10))

@@ -39,7 +39,8 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) {
 	if q.Has("limit") {
 		var err error
 		if o.Limit, err = strconv.Atoi(q.Get("limit")); err != nil || o.Limit < 1 || o.Limit > keylist.MaxLimit {
-			writeError(w, http.StatusBadRequest, fmt.Sprintf("ERR limit=%s is no number from 1 to %d", q.Get("limit"), keylist.MaxLimit))
+			writeError(w, http.StatusBadRequest,
+				fmt.Sprintf("ERR limit=%s is not a number from 1 to %d", q.Get("limit"), keylist.MaxLimit))
 			return
 		}
 	}

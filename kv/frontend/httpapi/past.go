@@ -15,7 +15,7 @@ func (h *handler) past(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("since"); text != "" {
 		var err error
 		if since, err = strconv.ParseInt(text, 10, 64); err != nil || since < 0 {
-			writeError(w, http.StatusBadRequest, "ERR since="+text+" is no time in ms since 1970")
+			writeError(w, http.StatusBadRequest, "ERR since="+text+" is not a time in ms since 1970")
 			return
 		}
 	}
@@ -64,14 +64,14 @@ func (h *handler) entries(w http.ResponseWriter, r *http.Request) {
 	var from uint64
 	if text := r.URL.Query().Get("from"); text != "" {
 		if from, err = strconv.ParseUint(text, 10, 64); err != nil {
-			writeError(w, http.StatusBadRequest, "ERR from="+text+" is no index of an entry")
+			writeError(w, http.StatusBadRequest, "ERR from="+text+" is not a log index")
 			return
 		}
 	}
 	count := defaultEntries
 	if text := r.URL.Query().Get("count"); text != "" {
 		if count, err = strconv.Atoi(text); err != nil || count < 1 || count > maxEntries {
-			writeError(w, http.StatusBadRequest, "ERR count="+text+" is no number from 1 to "+strconv.Itoa(maxEntries))
+			writeError(w, http.StatusBadRequest, "ERR count="+text+" is not a number from 1 to "+strconv.Itoa(maxEntries))
 			return
 		}
 	}

@@ -29,8 +29,8 @@ func TestPast(t *testing.T) {
 	}{
 		{"", 200, "past since 0", `"steps":[{"at_ms":250,"reads":2,"slowest_us":0,"groups":{"1":2}}]`},
 		{"?since=1000", 200, "past since 1000", `"at_ms":1250`},
-		{"?since=-1", 400, "", "no time"},
-		{"?since=now", 400, "", "no time"},
+		{"?since=-1", 400, "", "not a time"},
+		{"?since=now", 400, "", "not a time"},
 	} {
 		f := new(fakeNode)
 		w := f.give("", httptest.NewRequest("GET", "/v1/past"+test.query, nil))
@@ -98,8 +98,8 @@ func TestEntries(t *testing.T) {
 		{"0?from=12&count=1000", nil, 200, "entries of 0 from 12, 1000 at most", `"index":7`},
 		{"9", kv.ReplyError("NOTFOUND there is none"), 404, "entries of 9 from 0, 100 at most", "there is none"},
 		{"1", errors.New("the disk is broken"), 500, "entries of 1 from 0, 100 at most", "the disk is broken"},
-		{"one", nil, 400, "", "no number of a group"},
-		{"1?from=-1", nil, 400, "", "no index"},
+		{"one", nil, 400, "", "not a group number"},
+		{"1?from=-1", nil, 400, "", "not a log index"},
 		{"1?count=0", nil, 400, "", "from 1 to 1000"},
 		{"1?count=1001", nil, 400, "", "from 1 to 1000"},
 	} {

@@ -208,7 +208,7 @@ func (r *readRequest) check() error {
 	case q.Database < 0 || q.Database >= database.Count:
 		return fmt.Errorf("there is no database %d", q.Database)
 	case q.Search != nil && (len(q.Search) < 2 || !command.Is(q.Search[0], "keys") && !command.Is(q.Search[0], "scan")):
-		return errors.New("the search is no KEYS or SCAN")
+		return errors.New("the search is neither KEYS nor SCAN")
 	}
 	return nil
 }

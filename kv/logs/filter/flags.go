@@ -71,7 +71,7 @@ func ParseRange(text string) (Range, error) {
 		r.Hi = r.Lo
 	}
 	if err != nil || lo == "" && hi == "" || r.Lo > r.Hi {
-		return r, fmt.Errorf("%q is no number and no range such as 5, 5.., ..9, 5..9", text)
+		return r, fmt.Errorf("%q is not a number or a range such as 5, 5.., ..9, 5..9", text)
 	}
 	return r, nil
 }

@@ -46,7 +46,7 @@ func Create(path string) (*File, error) {
 }
 
 // ErrNotRegular means that a name belongs to a pipe, a device or the like, which a rename would replace instead of writing to it.
-var ErrNotRegular = errors.New("is no regular file")
+var ErrNotRegular = errors.New("is not a regular file")
 
 // followLinks returns the name of the file that opening path would write. That file need not exist.
 func followLinks(path string) (string, error) {

@@ -41,7 +41,7 @@ func ParseTraceTopics(text string) ([]string, error) {
 	accepted := append(TraceTopics(), TopicMigration, TopicSession) // configurations may name these two, which have no lines
 	for _, topic := range topics {
 		if !slices.Contains(accepted, topic) {
-			return nil, fmt.Errorf("there is no trace of %q: take all, off, or some of %s", topic, strings.Join(TraceTopics(), ","))
+			return nil, fmt.Errorf("unknown trace topic %q: expected all, off, or some of %s", topic, strings.Join(TraceTopics(), ","))
 		}
 	}
 	return topics, nil

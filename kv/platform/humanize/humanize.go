@@ -1,5 +1,5 @@
 // Package humanize formats counts, lists, sizes and durations for people. The results are rounded, and not meant to be
-// parsed.
+// parsed. It also reads the sizes that people type.
 package humanize
 
 import (

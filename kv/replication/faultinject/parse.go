@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/spelling"
 )
 
@@ -240,17 +241,11 @@ func parseTime(text string) (time.Duration, error) {
 var sizes = []struct {
 	suffix string
 	factor int64
-}{{"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10}, {"b", 1}, {"", 1}}
+}{{"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10}}
 
 func parseSize(text string) (int64, error) {
-	for _, s := range sizes {
-		if number, ok := strings.CutSuffix(strings.ToLower(text), s.suffix); ok {
-			n, err := strconv.ParseInt(number, 10, 64)
-			if err != nil || n < 1 || n > 1<<50/s.factor {
-				break
-			}
-			return n * s.factor, nil
-		}
+	if n, ok := humanize.ParseSize(text, 1<<50); ok && n > 0 {
+		return n, nil
 	}
 	return 0, fmt.Errorf("invalid size %q (expected a positive number of b, kb, mb or gb)", text)
 }

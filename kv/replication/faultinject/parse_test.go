@@ -26,6 +26,7 @@ func TestParse(t *testing.T) {
 		"slow-fsync n2 200ms":             {Kind: SlowFsync, Nodes: []string{"n2"}, Time: 200 * time.Millisecond},
 		"full n2":                         {Kind: Full, Nodes: []string{"n2"}},
 		"full n2 10mb":                    {Kind: Full, Nodes: []string{"n2"}, Bytes: 10 << 20},
+		"full n2 1.5gb":                   {Kind: Full, Nodes: []string{"n2"}, Bytes: 1536 << 20},
 		"flip-log n2 1":                   {Kind: FlipLog, Nodes: []string{"n2"}, Group: group(1)},
 		"clock n3 -1h":                    {Kind: Clock, Nodes: []string{"n3"}, Time: -time.Hour},
 		"clock-jumps n3 10s every 1s":     {Kind: ClockJumps, Nodes: []string{"n3"}, Time: 10 * time.Second, Every: time.Second},

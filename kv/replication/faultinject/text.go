@@ -101,7 +101,7 @@ func timeText(d time.Duration) string {
 }
 
 func sizeText(n int64) string {
-	for _, s := range sizes[:3] {
+	for _, s := range sizes {
 		if n%s.factor == 0 && n >= s.factor {
 			return fmt.Sprintf("%d%s", n/s.factor, s.suffix)
 		}

@@ -49,7 +49,7 @@ func (f *boltFile) checkBucket(e boltElement) error {
 	case err != nil:
 		return err
 	case e.flags != boltBucketFlag:
-		return fmt.Errorf("%w: %.40q is no bucket", ErrDamaged, e.key)
+		return fmt.Errorf("%w: %.40q is not a bucket", ErrDamaged, e.key)
 	case inline != nil:
 		return f.checkElements(inline, nil, nil, checkValue)
 	}

@@ -393,7 +393,7 @@ func (s *serverConn) beats(f frame) {
 
 // errNoHeartbeat is the error of a request that is none, or that the replica here
 // cannot take as one now.
-var errNoHeartbeat = errors.New("it is no heartbeat for the replica here")
+var errNoHeartbeat = errors.New("it is not a heartbeat for the replica here")
 
 // errLoop is the error of a heartbeat that is not for the short cut.
 var errLoop = errors.New("raft's main loop has to answer this heartbeat")

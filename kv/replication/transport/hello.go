@@ -53,7 +53,7 @@ func readHello(r *bufio.Reader) (h hello, err error) {
 		return h, err
 	}
 	if magic := seen[:len(helloMagic)]; string(magic) != helloMagic {
-		return h, fmt.Errorf("it is no raftkv node of this version: it said %q", magic)
+		return h, fmt.Errorf("it is not a raftkv node of this version: it said %q", magic)
 	}
 	h.control, h.proves = seen[len(helloMagic)]&helloControl != 0, seen[len(helloMagic)]&helloProves != 0
 	for _, word := range []*string{&h.cluster, &h.node} {

@@ -138,7 +138,7 @@ func (a *Authority) Verify(f Files, hosts []string, node bool) error {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return errors.New("is no certificate")
+		return errors.New("is not a certificate")
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
 	switch {
@@ -169,7 +169,7 @@ func checkHost(name string) error {
 		return r == '-' || r == '_' || r == '.' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
 	}
 	if strings.Trim(name, ".") == "" || name[0] == '.' || len(name) > 253 || strings.ContainsFunc(name, func(r rune) bool { return !plain(r) }) {
-		return fmt.Errorf("%q is no host: give a name such as db1.example.com, or an IP address, without a port", given)
+		return fmt.Errorf("%q is not a host: give a name such as db1.example.com, or an IP address, without a port", given)
 	}
 	return nil
 }

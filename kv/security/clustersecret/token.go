@@ -43,7 +43,7 @@ func (t Token) Held() Held {
 }
 
 // errToken does not show the token: it would end up in logs.
-var errToken = errors.New("this is no whole join token: copy all of what `raftkv node invite` prints")
+var errToken = errors.New("the join token is incomplete or invalid: copy the whole token that `raftkv node invite` prints")
 
 // ParseToken reads a token; white space around it does not matter.
 func ParseToken(text string) (t Token, err error) {

@@ -43,7 +43,7 @@ export async function openLink() {
   } catch (e) {
     if (known.simulated.broken) return; // the header has the cause
     await begin({});
-    known.simulated.notice = `The link is no run of the playground: ${e.message}`;
+    known.simulated.notice = `The link is not a run of the playground: ${e.message}`;
     changed();
   }
 }
