@@ -84,3 +84,21 @@ func TestFailedOpenRefusesWaitingRequests(t *testing.T) {
 		}
 	})
 }
+
+// A leader tells no time for an entry that it has compacted.
+func TestPreviousEntryIsComparedByItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, send := openFollower(t, Timings["wan"], func(c *Config) { c.Diverged = func() {} })
+		own := &raft.Log{Index: 2, Term: 100, Type: raft.LogNoop, AppendedAt: time.Unix(1000, 0)}
+		if _, err := send(&raft.AppendEntriesRequest{PrevLogEntry: 1, PrevLogTerm: 1, Entries: []*raft.Log{own}}); err != nil {
+			t.Fatal(err)
+		}
+		other := time.Unix(2000, 0)
+		for _, at := range []time.Time{{}, own.AppendedAt, other} {
+			err := g.checkAppend(&raft.AppendEntriesRequest{Term: 100, PrevLogEntry: 2, PrevLogTerm: 100}, at)
+			if want := at.Equal(other); (err != nil) != want || (g.Diverged() != nil) != want {
+				t.Errorf("with the time %v: %v; divergence %v", at, err, g.Diverged())
+			}
+		}
+	})
+}
