@@ -300,3 +300,20 @@ func TestVersionsOfEras(t *testing.T) {
 		t.Error("the version of an absent key outlives its slot's absence")
 	}
 }
+
+// The digest keeps a target from serving a wrong copy.
+func TestDigestTellsCopiesApart(t *testing.T) {
+	seen := map[uint64]bool{}
+	for _, c := range []struct {
+		key, value string
+		expireAt   int64
+	}{{"a", "1", 0}, {"{a}2", "1", 0}, {"a", "2", 0}, {"a", "1", 5}} {
+		s, slot := New(), shard.Slot([]byte("a"))
+		s.Track(migrationNumber, []shard.Range{{slot, slot}}, true)
+		s.Install([]byte(c.key), []byte(c.value), String, c.expireAt, 0)
+		if seen[s.Digest(migrationNumber)] {
+			t.Errorf("%+v has the digest of another copy", c)
+		}
+		seen[s.Digest(migrationNumber)] = true
+	}
+}

@@ -113,3 +113,62 @@ func TestMixedReleasesRepeatTheRemoval(t *testing.T) {
 		w.verify()
 	}
 }
+
+// A driver repeats a step whose outcome it does not know.
+func TestRepeatedStepsSucceed(t *testing.T) {
+	m := newMachine()
+	for _, step := range []string{"export", "freeze", "seal", "thaw fenced", "cancel"} {
+		m.apply(Admin, 0, moveSteps[step])
+		before := m.LiveHashes()
+		if err := m.apply(Admin, 0, moveSteps[step])[0].Err(); err != nil || m.LiveHashes() != before {
+			t.Errorf("%s again: %v, and the migration is %+v", step, err, m.Migration(7))
+		}
+	}
+}
+
+// The target still has the flushed keys, so the round must not count.
+func TestFailedWipeEndsTheHandover(t *testing.T) {
+	w := quiet(t, 3)
+	n := &network{w: w, before: func(_ context.Context, name string) error {
+		if name == adminWipe {
+			return migrate.ErrRefused
+		}
+		return nil
+	}}
+	err := w.drive(n.target(), migrate.Options{Before: func(s migrate.Step) {
+		switch s {
+		case migrate.StepFreeze:
+			w.groups[0].apply(Commands, cmd("FLUSHALL"))
+		case migrate.StepSeal:
+			t.Error("the slots are sealed")
+		}
+	}})
+	if !errors.Is(err, migrate.ErrRefused) || w.owner() != w.groups[0] {
+		t.Errorf("%v, and the source is %+v", err, w.groups[0].m.Migration(7))
+	}
+}
+
+// sealedSource loses the cancel that follows the target's abort.
+type sealedSource struct{ Source }
+
+func (s sealedSource) Cancel(ctx context.Context, number uint64, fenced bool) error {
+	if fenced {
+		return kv.ErrUncertain
+	}
+	return s.Source.Cancel(ctx, number, fenced)
+}
+
+// A sealed source without a record counts as moved: the next driver would delete the only copy of the keys.
+func TestRecordStaysUntilASealedSourceHasCanceled(t *testing.T) {
+	w := quiet(t, 3)
+	w.groups[0].apply(Admin, ExportSlots(w.m), FreezeSlots(7, 1), SealSlots(7, 1))
+	w.canceled = true
+	err := migrate.Run(t.Context(), w.m, sealedSource{Source{&plain{w.groups[0]}}}, w.target(), w, migrate.Options{})
+	if !errors.Is(err, kv.ErrUncertain) || w.aborted {
+		t.Fatalf("%v; the record has ended: %t", err, w.aborted)
+	}
+	if err := w.drive(w.target(), migrate.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	w.verify()
+}

@@ -149,3 +149,15 @@ func TestFollowerReadsNoExpiredKey(t *testing.T) {
 		}
 	})
 }
+
+func TestFollowerWithoutItsLeaderServesOnlyStaleReads(t *testing.T) {
+	withThreeVoters(t, func(s *replicaSet, leader, follower, other *Group) {
+		s.stop(leader.Replica(), other.Replica())
+		s.networks[leader.Replica()].Close()
+		for _, mode := range []ReadMode{Linearizable, Prompt, Resolved, Stale} {
+			if err := follower.ReadIndex(s.t.Context(), mode); (err == nil) != (mode == Stale) {
+				s.t.Errorf("mode %d: %v", mode, err)
+			}
+		}
+	})
+}

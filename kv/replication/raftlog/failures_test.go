@@ -3,10 +3,12 @@ package raftlog
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/iotest"
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
@@ -210,4 +212,30 @@ func TestStoreOfAnIncompleteFolder(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The embedded entry has an index that could follow, so only its position shows that it is a client's value.
+func TestTornValueWithTheNextEntryIsNoDamage(t *testing.T) {
+	dir := t.TempDir()
+	l := open(t, Options{Dir: dir}, 0)
+	fill(t, l, 1, 2)
+	must(t, l.Close())
+	l = open(t, Options{Dir: dir, Faults: &dying{share: 0.9}}, 0)
+	if l.StoreLog(&raft.Log{Index: 3, Term: 1, Data: append(framesOf(4), bytes.Repeat([]byte("v"), 4096)...)}) == nil {
+		t.Fatal("a torn append is confirmed")
+	}
+	l.Close()
+	expect(t, open(t, Options{Dir: dir}, 0), 1, 2)
+}
+
+func TestReadErrorIsNotTheEndOfASegment(t *testing.T) {
+	var segment writeVector
+	segment.fileHeader(types.SegmentInfo{})
+	segment.entry(entry(1, 1), 1)
+	for at := range segment.size {
+		file := io.MultiReader(bytes.NewReader(segment.small[:at]), iotest.ErrReader(syscall.EIO))
+		if err := eachSegmentEntry(file, func(*raft.Log) error { return nil }); !errors.Is(err, syscall.EIO) {
+			t.Fatalf("a read fails at byte %d: %v", at, err)
+		}
+	}
 }
