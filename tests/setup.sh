@@ -15,6 +15,7 @@ lack() { debian="$debian $1" fedora="$fedora ${2:-}" alpine="$alpine ${3:-}" hom
 linux_root() { [ "$(uname)" = Linux ] && [ "$(id -u)" = 0 ]; }
 
 if [ "$(uname)" = Linux ]; then
+  have pkill || lack procps procps-ng procps
   have strace || lack strace strace strace
   cc=$(go env CC 2>/dev/null)
   # A compiler without the C library's headers builds nothing.

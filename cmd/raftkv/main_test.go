@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 		program = filepath.Join(dir, "raftkv")
 	}
 	os.Setenv(asProgram, program)
-	os.Exit(m.Run())
+	cluster.Main(m)
 }
 
 // instrumentNodes makes the test's nodes run this program, so that the race detector sees them.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -75,7 +76,9 @@ func TestServeWithoutAPlace(t *testing.T) {
 
 // As long as a node opens its data, the service manager is asked not to end it.
 func TestAskForTime(t *testing.T) {
-	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(t.TempDir(), "manager"), Net: "unixgram"})
+	socket := filepath.Join(os.TempDir(), "raftkv-manager-"+itoa(os.Getpid())) // t.TempDir is too long for a socket's path
+	defer os.Remove(socket)
+	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
 	}

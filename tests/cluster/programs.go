@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,14 +30,19 @@ var programs = sync.OnceValues(func() (string, error) {
 // builtDir is the folder that this process has made, or empty.
 var builtDir string
 
-// Main runs a package's tests, calls the cleanup functions, and removes the programs and the shared cluster. Call it
-// from TestMain.
+// Main runs a package's tests under a guard (guard.go), calls the cleanup functions, and removes the programs and the shared cluster.
+// Call it from TestMain.
 func Main(m *testing.M, ends ...func()) {
+	stopGuard, err := startGuard()
+	if err != nil {
+		log.Fatal("start the guard of the nodes: ", err)
+	}
 	code := m.Run()
 	for _, end := range ends {
 		end()
 	}
 	stopShared()
+	stopGuard()
 	if builtDir != "" {
 		os.RemoveAll(builtDir)
 	}
@@ -51,6 +57,9 @@ func Logfilter(t testing.TB) string { return program(t, "logfilter") }
 
 func program(t testing.TB, name string) string {
 	t.Helper()
+	if guardedDir == "" {
+		t.Fatal("this package needs a TestMain that calls cluster.Main, or an interrupted test leaves its nodes running")
+	}
 	dir, err := programs()
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ func Shared(t testing.TB) *Cluster {
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.Cluster == nil {
-		dir, err := os.MkdirTemp("", "raftkv-test-cluster-") //nolint:usetesting // it outlives the test
+		dir, err := os.MkdirTemp(guardedDir, "shared-") //nolint:usetesting // it outlives the test
 		if err != nil {
 			t.Fatal(err)
 		}

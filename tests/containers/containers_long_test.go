@@ -23,6 +23,8 @@ import (
 	"raftkv/tests/cluster"
 )
 
+func TestMain(m *testing.M) { cluster.Main(m) }
+
 const (
 	source = "../.."
 	files  = source + "/docs/deploying/"

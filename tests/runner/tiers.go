@@ -82,7 +82,7 @@ var tiers = map[string]tier{
 			{packages: "./kv/redis/execute ./kv/redis/script ./kv/redis/command ./kv/admin/compare ./tests/semantics"},
 		}},
 		{"clusters", []batch{
-			{packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate"},
+			{packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./tests/cluster"},
 			{packages: "./tests/simulator", tests: "TestScenariosOnProcesses TestCourseSample"},
 			{packages: "./tests/manual", tests: "TestReadme"},
 			{packages: "./tests/page", tests: "TestPage"},

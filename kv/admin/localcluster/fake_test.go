@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	os.Exit(m.Run())
+	cluster.Main(m)
 }
 
 // identity is the part of a node's node.json that matters here.

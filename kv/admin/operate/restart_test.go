@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	os.Exit(m.Run())
+	cluster.Main(m)
 }
 
 // Files in a fake node's folder: that it was told to end, and that it may.
