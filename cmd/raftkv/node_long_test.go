@@ -4,11 +4,13 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"raftkv/kv/admin/localcluster"
+	"raftkv/tests/cluster"
 )
 
 // All nodes are restarted one after the other, and keys stay.
@@ -30,45 +32,41 @@ func TestRollingRestart(t *testing.T) {
 	want(t, exitMisuse, []string{"one node ID or --rolling"}, "node", "restart", "--data", data)
 }
 
-// A node that is stopped sends its clients to the new leader before it leaves them. On a busy
-// machine nobody may be fit to lead just then; so it is tried again.
+// A node that is stopped sends its clients to the new leader before it leaves them.
 func TestStoppedNodeSendsClientsOn(t *testing.T) {
 	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
-	const tries = 10
-	for try := 1; ; try++ {
-		n := nodesOf(t, data)[try%3]
+	cluster.RetryIfStalled(t, func() error {
+		n := leaderOfKey(t, data, "key")
 		client := redis.NewClient(&redis.Options{Addr: n.Redis, MaxRetries: -1, PoolSize: 1})
-		last := make(chan error, 1)
-		if key := keyAt(t, client); key != "" {
-			go func() { last <- askUntilGone(client, key) }()
-		} else {
-			last <- fmt.Errorf("%s leads nothing", n.ID)
+		defer client.Close()
+		if err := client.Set(t.Context(), "key", 1, 0).Err(); err != nil {
+			return err
 		}
+		last := make(chan error, 1)
+		go func() { last <- askUntilGone(client, "key") }()
 		want(t, 0, []string{n.ID + " stopped"}, "node", "stop", n.ID, "--data", data)
 		err := <-last
-		client.Close()
-		if err == nil {
-			return
-		}
-		t.Logf("try %d: %v", try, err)
-		if try == tries {
-			t.Fatal("no stopped node has sent its clients on")
-		}
 		want(t, 0, nil, "node", "start", n.ID, "--data", data)
-	}
+		return err
+	})
 }
 
-// keyAt returns a key that a node answers for, or "".
-func keyAt(t *testing.T, client *redis.Client) string {
-	for i := range 100 {
-		key := fmt.Sprint("key", i)
-		if client.Set(t.Context(), key, i, 0).Err() == nil {
-			return key
+// leaderOfKey returns the node that serves a key.
+func leaderOfKey(t *testing.T, data, key string) (leader localcluster.Node) {
+	cluster.Eventually(t, "a leader of "+key, func() (err error) {
+		for _, leader = range nodesOf(t, data) {
+			client := redis.NewClient(&redis.Options{Addr: leader.Redis, MaxRetries: -1})
+			err = client.Exists(t.Context(), key).Err()
+			client.Close()
+			if err == nil {
+				break
+			}
 		}
-	}
-	return ""
+		return err
+	})
+	return leader
 }
 
 // askUntilGone reads a key until the client is sent elsewhere. It fails if the node ends before.

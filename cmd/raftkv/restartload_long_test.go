@@ -15,6 +15,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"raftkv/kv/client"
+	"raftkv/tests/cluster"
 )
 
 // counters increment keys at a steady pace, each goroutine its own, and know what they must be.
@@ -47,18 +48,34 @@ func (c *counters) run(ctx context.Context, i int) {
 	}
 }
 
-func failures(all []*counters) (n int64) {
+// takeFailures returns the last failure of each client since the previous call.
+func takeFailures(all []*counters) (failures []string) {
 	for _, c := range all {
-		for i := range c.fails {
-			n += c.fails[i].Load()
+		last := c.last.Swap(nil)
+		if last != nil {
+			failures = append(failures, *last)
 		}
 	}
-	return n
+	return failures
+}
+
+// awaitReplies waits for one more increment of each key, so that all earlier commands have ended.
+func awaitReplies(t *testing.T, all []*counters) {
+	for _, c := range all {
+		for i := range c.done {
+			before := c.done[i].Load()
+			cluster.Eventually(t, "an increment", func() error {
+				if c.done[i].Load() == before {
+					return fmt.Errorf("%s stays at %d", c.key(i), before)
+				}
+				return nil
+			})
+		}
+	}
 }
 
 // A node can be restarted without any command of usual clients failing, and none is ever done
-// twice because its answer was lost. On a busy machine leaders are lost for other reasons, too;
-// so it is tried again.
+// twice because its answer was lost.
 func TestRestartLosesNoCommand(t *testing.T) {
 	instrumentNodes(t)
 	data, ports := newFolder(t, 3)
@@ -91,31 +108,28 @@ func TestRestartLosesNoCommand(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stop()
 	for _, c := range all {
 		for i := range c.done {
 			clients.Go(func() { c.run(ctx, i) })
 		}
 	}
-	const tries = 30
-	for try := 0; ; try++ {
-		before := failures(all)
-		want(t, 0, nil, "node", "restart", nodesOf(t, data)[try%3].ID, "--data", data)
-		failed := failures(all) - before
-		if failed == 0 {
-			break
+	cluster.RetryIfStalled(t, func() error {
+		leader := leaderOfKey(t, data, all[0].key(0))
+		awaitReplies(t, all)
+		takeFailures(all)
+		want(t, 0, nil, "node", "restart", leader.ID, "--data", data)
+		awaitReplies(t, all)
+		failed := takeFailures(all)
+		if len(failed) > 0 {
+			return fmt.Errorf("commands failed while %s restarted: %q", leader.ID, failed)
 		}
-		t.Logf("try %d: %d commands failed", try, failed)
-		if try == tries {
-			t.Error("commands fail in each restart")
-			break
-		}
-	}
+		return nil
+	})
 	stop()
 	clients.Wait()
 	for _, c := range all {
-		if last := c.last.Load(); last != nil {
-			t.Log("the last failure:", *last)
-		}
 		for i := range c.done {
 			text := want(t, 0, nil, "get", c.key(i), "--data", data).stdout
 			got, err := strconv.ParseInt(text, 10, 64)

@@ -20,14 +20,9 @@ func testNodesOfOtherClustersGetNoCommands(t *testing.T) {
 		if !served {
 			says = "this is another cluster: right"
 		}
-		for timeout := 300 * time.Millisecond; ; timeout *= 2 { // which a busy machine may need before the node is asked
-			_, err := c.Do(ended(t, timeout), "SET", "a", "1")
-			if served == (err == nil) && strings.Contains(fmt.Sprint(err), says) {
-				break
-			}
-			if timeout > 10*time.Second {
-				t.Fatalf("a client of %q: %v", cluster, err)
-			}
+		_, err := c.Do(ended(t, 300*time.Millisecond), "SET", "a", "1")
+		if served != (err == nil) || !strings.Contains(fmt.Sprint(err), says) {
+			t.Fatalf("a client of %q: %v", cluster, err)
 		}
 		if came := len(f.commands()) > 0; came != served {
 			t.Errorf("a client of %q has sent its command: %v", cluster, came)

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -36,11 +35,6 @@ func lines(t *testing.T, dir string) (out []eventlog.Event) {
 	return out
 }
 
-// byBusyMachine are warnings of what others on the machine do to nodes that are well.
-var byBusyMachine = []string{logline.Stalled, logline.SlowDisk, logline.LeaderLost, logline.RaftTimeout, logline.RaftStepsDown}
-
-// Nodes that are well warn of nothing. A machine that is too busy for elections brings about
-// warnings of all sorts, and rightly so: what follows its first sign counts as one of them.
 func TestHealthyNodesDoNotWarn(t *testing.T) { inVirtualTime(t, testHealthyNodesDoNotWarn) }
 
 func testHealthyNodesDoNotWarn(t *testing.T) {
@@ -50,20 +44,12 @@ func testHealthyNodesDoNotWarn(t *testing.T) {
 	c.start(2, dirs[1]) // it finds nobody yet
 	c.open(1, dirs[0])
 	c.open(3, dirs[2])
-	var all []eventlog.Event
 	for _, dir := range dirs {
-		all = append(all, lines(t, dir)...)
-	}
-	slices.SortFunc(all, func(a, b eventlog.Event) int { return a.Time.Compare(b.Time) })
-	for _, e := range all {
-		if e.Level < slog.LevelWarn {
-			continue
+		for _, e := range lines(t, dir) {
+			if e.Level >= slog.LevelWarn {
+				t.Errorf("%s %s %s %v", e.Node, e.Level, e.Msg, e.Attrs)
+			}
 		}
-		if e.Attrs["for"] != nil || slices.Contains(byBusyMachine, e.Msg) {
-			t.Logf("the machine is busy: %s %s %v", e.Node, e.Msg, e.Attrs)
-			return
-		}
-		t.Errorf("%s %s %s %v", e.Node, e.Level, e.Msg, e.Attrs)
 	}
 }
 

@@ -181,9 +181,9 @@ func testSilentFollowerIsHandedNothing(t *testing.T) {
 			err = leader.cluster.TransferLocalLeader(view.TransferRequest{Group: 1, Node: victim})
 			switch {
 			case g.Term() != term:
-				return fmt.Errorf("%s leads in term %d no more: %v", id, term, err) // a busy machine; or the very defect
+				t.Errorf("%s no longer leads in term %d: %v", id, term, err)
 			case err == nil || !strings.Contains(err.Error(), "has not answered for"):
-				return fmt.Errorf("%s is handed the group: %v", victim, err)
+				t.Errorf("%s is handed the group: %v", victim, err)
 			}
 			return nil
 		}

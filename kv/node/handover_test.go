@@ -41,7 +41,7 @@ func TestClientsWaitForAHandover(t *testing.T) {
 		case elections == 0 || attempt == 5:
 			t.Fatal(err)
 		}
-		t.Logf("a busy machine has taken the lead away by itself: once more (%v)", err)
+		t.Logf("RETRIED after %d elections that no handover explains: %v", elections, err)
 	}
 }
 

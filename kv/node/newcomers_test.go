@@ -54,13 +54,10 @@ func testNodeWithoutAVoteIsNotSilent(t *testing.T) {
 	n1 := c.open(1, t.TempDir())
 	c.open(2, t.TempDir())
 	c.allVote(n1)
-	var silent []string
-	for range 3 { // on a busy machine it may be silent indeed
-		if silent = silentWithoutItsVote(c, n1); len(silent) == 0 {
-			return
-		}
+	silent := silentWithoutItsVote(c, n1)
+	if len(silent) > 0 {
+		t.Errorf("reported as silent: %q", silent)
 	}
-	t.Errorf("each time: %q", silent)
 }
 
 // silentWithoutItsVote takes n2's vote, waits until it has another replica, and returns who was called

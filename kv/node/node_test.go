@@ -185,7 +185,7 @@ func (c *nodes) do(n *Node, args ...string) string {
 		ctx, cancel := context.WithTimeout(c.t.Context(), cluster.Patience)
 		defer cancel()
 		if reply = n.Do(ctx, words...); reply.Kind == kv.Error {
-			return errors.New(string(reply.Str)) // a busy machine loses leaders; all commands here may be repeated
+			return errors.New(string(reply.Str)) // the group may have no leader yet; all commands here may be repeated
 		}
 		return nil
 	})

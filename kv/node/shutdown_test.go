@@ -21,19 +21,14 @@ func TestCleanShutdownIsAnnounced(t *testing.T) { inVirtualTime(t, testCleanShut
 
 func testCleanShutdownIsAnnounced(t *testing.T) {
 	c := newNodes(t)
-	dir := t.TempDir()
-	first := c.open(1, dir)
+	first := c.open(1, t.TempDir())
 	c.open(2, t.TempDir())
 	witness := c.open(3, t.TempDir())
 	c.allVote(first)
-	cluster.Eventually(t, "n3 knows that n1 was stopped", func() error {
-		c.stop(first)
-		if how := endedOf(t, witness, "n1"); how == wire.CleanExit {
-			return nil
-		}
-		first = c.open(1, dir) // a busy machine may take longer than a node that ends waits to be heard
-		return errors.New("it was not heard")
-	})
+	c.stop(first)
+	if how := endedOf(t, witness, "n1"); how != wire.CleanExit {
+		t.Errorf("n3 says that n1 ended with %q", how)
+	}
 }
 
 // A write that cannot commit must not use up the time of a shutdown, of which the clients' redirection has taken half.

@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -24,18 +23,12 @@ func testFollowersReportSingleChanges(t *testing.T) {
 	c.open(3, t.TempDir())
 	c.allVote(first)
 	c.voters("n1", "n2", "n3")
-	const rounds, changes, soon = 10, 5, 500 * time.Millisecond
-	for round := range rounds { // a busy machine may need another one
-		heard := make([]time.Duration, changes)
-		for i := range heard {
-			heard[i] = receivesChange(t, c, fmt.Sprint(round, i))
+	for i := range 5 {
+		delay := receivesChange(t, c, fmt.Sprint(i))
+		if delay >= 500*time.Millisecond {
+			t.Errorf("change %d arrives after %v", i, delay)
 		}
-		if slices.Sort(heard); heard[changes/2] < soon {
-			return
-		}
-		t.Logf("heard after %v", heard)
 	}
-	t.Error("followers tell late")
 }
 
 // receivesChange returns the delay with which a watch on a follower receives a change.
@@ -48,11 +41,10 @@ func receivesChange(t *testing.T, c *nodes, value string) time.Duration {
 		}
 		return nil
 	})
-	var w changelog.Reader
-	cluster.Eventually(t, "a watch", func() (err error) { // a busy machine loses leaders
-		w, err = follower.subscriptions.Watch(t.Context(), changelog.Options{Prefix: "config"})
-		return err
-	})
+	w, err := follower.subscriptions.Watch(t.Context(), changelog.Options{Prefix: "config"})
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer w.Close()
 	if _, err := w.Next(t.Context(), 0); err != nil {
 		t.Fatal(err)

@@ -176,6 +176,7 @@ func runUntilProven(t *testing.T, c *cluster.Cluster, r tooth, lasts time.Durati
 		if code == 1 || code == 0 && proves(report) {
 			break
 		}
+		t.Logf("RETRIED for longer: exit code %d after %d operations", code, report.Operations)
 		lasts *= 3
 	}
 	return report, code

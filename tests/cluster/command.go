@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -80,8 +81,10 @@ func (c *Command) Wait() (string, error) {
 // RunWithRetries is Must for an idempotent command, which is retried if it fails, for example during an election.
 func RunWithRetries(t testing.TB, args ...string) (out string) {
 	t.Helper()
+	var first sync.Once
 	Eventually(t, "raftkv "+strings.Join(args, " "), func() (err error) {
 		if out, err = Run(t, args...); err != nil {
+			first.Do(func() { t.Logf("RETRIED raftkv %s: %s", args[0], out) })
 			return fmt.Errorf("%w\n%s", err, out)
 		}
 		return nil

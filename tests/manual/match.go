@@ -93,12 +93,15 @@ func like(word string) string {
 // bars are drawn to the length of times.
 var bars = regexp.MustCompile(`[\x{2580}-\x{259F}]`)
 
+// progress matches the line that a command prints only if a node takes long.
+var progress = regexp.MustCompile(`^waiting for n\d`)
+
 // cleaned returns the lines that say something, with one blank between words.
 func cleaned(lines []string) []string {
 	var out []string
 	for _, line := range lines {
 		line = strings.Join(strings.Fields(bars.ReplaceAllString(line, " ")), " ")
-		if line != "" {
+		if line != "" && !progress.MatchString(line) {
 			out = append(out, line)
 		}
 	}

@@ -12,6 +12,7 @@ func TestMatcher(t *testing.T) {
 	}{
 		{"OK", "OK\n", true},
 		{"OK", "ERR\n", false},
+		{"n3 is ready", "waiting for n3 to catch up\nn3 is ready\n", true},
 		{"", "", true},
 		{"", "something\n", false},
 		{"something", "", false},

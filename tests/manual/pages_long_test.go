@@ -3,6 +3,7 @@
 package manual
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,10 +48,6 @@ func newReader(t *testing.T) *pageRunner {
 	}
 }
 
-// tries is how often a page is read. On a busy machine a node may lose its lead by itself, and
-// what a page shows of others then does not happen.
-const tries = 3
-
 // try does what a page says.
 func try(t *testing.T, path string) {
 	t.Helper()
@@ -58,20 +55,15 @@ func try(t *testing.T, path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for n := 1; ; n++ {
+	cluster.RetryIfStalled(t, func() error {
 		r := newReader(t)
 		failures := r.runPage(string(page))
 		if len(failures) == 0 {
-			return
-		}
-		for _, failure := range failures {
-			t.Logf("%s, %v", path, failure)
+			return nil
 		}
 		t.Log(r.logTail())
-		if n == tries {
-			t.Fatalf("%s differs from what happens, %d times", path, n)
-		}
-	}
+		return fmt.Errorf("%s: %v", path, failures)
+	})
 }
 
 // TestReadme types what README.md says.

@@ -5,6 +5,7 @@ package netns
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -177,14 +178,10 @@ func (tr *tour) own(script string) string {
 	return string(said)
 }
 
-// upgrades is how often hosts are upgraded until clients notice nothing: on a busy machine leaders
-// may lose their lead by themselves meanwhile.
-const upgrades = 3
-
 // underLoad types a block while clients work, none of whose commands may fail.
 func (tr *tour) underLoad(b commandBlock) {
 	tr.t.Helper()
-	for n := 1; ; n++ {
+	cluster.RetryIfStalled(tr.t, func() error {
 		// Few clients, which always work: a node that stops ends connections that rest, and a command
 		// that is sent just then gets no answer.
 		clients := tr.ownCommand("exec raftkv bench --json --clients 4 --rate 200 --keys 1000 --duration 1h")
@@ -207,11 +204,9 @@ func (tr *tour) underLoad(b commandBlock) {
 			tr.t.Fatalf("%v, %v: %s\n%s", ended, err, said.Bytes(), progress.Bytes())
 		}
 		tr.t.Logf("%d commands during the upgrade, failures: %v", result.All.Requests, result.Errors)
-		if len(result.Errors) == 0 {
-			return
+		if len(result.Errors) > 0 {
+			return fmt.Errorf("clients notice the upgrade: %v\n%s", result.Errors, progress.Bytes())
 		}
-		if n == upgrades {
-			tr.t.Fatalf("clients notice each of %d upgrades\n%s", n, progress.Bytes())
-		}
-	}
+		return nil
+	})
 }

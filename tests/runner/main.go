@@ -1,5 +1,5 @@
 // Command runner runs a tier of tests for the Makefile, from the root of the source tree. It prints the usual output of `go test`,
-// the time of each stage, the slowest and the skipped tests, and a last line with the result. tiers.go defines the tiers.
+// the time of each stage, the slowest, skipped and retried tests, and a last line with the result. tiers.go defines the tiers.
 //
 //	runner short|gate|long [PACKAGE...]
 package main

@@ -28,6 +28,9 @@ func summarize(to io.Writer, tests []event, took time.Duration, passed bool, hin
 		case "fail":
 			fmt.Fprintf(to, "failed: %s  %s\n", t.Package, t.Test)
 		}
+		for _, note := range t.notes {
+			fmt.Fprintf(to, "note: %s  %s\n", t.Package, note)
+		}
 	}
 	if !passed {
 		fmt.Fprintf(to, "FAIL after %.0f s\n", took.Seconds())
@@ -40,6 +43,8 @@ func summarize(to io.Writer, tests []event, took time.Duration, passed bool, hin
 type event struct {
 	Action, Package, Test, Output string
 	Elapsed                       float64 // seconds
+
+	notes []string // at the end of a test: its retries and untried cases, with those of its subtests
 }
 
 // show writes what `go test` would write without -json, and returns the end of each test that has run.
@@ -73,9 +78,13 @@ func show(events io.Reader, to io.Writer) (tests []event) {
 				delete(running, e.Package)
 				tests = append(tests, o.ended...)
 			case !strings.Contains(e.Test, "/"):
+				e.notes = o.of(e.Test).notes
 				o.ended = append(o.ended, e)
-				fallthrough
+				o.of(e.Test).passed = e.Action != "fail"
 			default:
+				if e.Action == "skip" {
+					o.note(e.Test, "skipped")
+				}
 				o.of(e.Test).passed = e.Action != "fail"
 			}
 		}
@@ -93,6 +102,7 @@ type output struct {
 type testOutput struct {
 	failure string // "--- FAIL: TestX (0.01s)"
 	lines   []string
+	notes   []string
 	passed  bool
 }
 
@@ -107,9 +117,19 @@ func (o *output) of(test string) *testOutput {
 var (
 	frames = regexp.MustCompile(`^(=== (RUN|PAUSE|CONT|NAME) | *--- (PASS|SKIP): )`)
 	logged = regexp.MustCompile(`^    (    |[^ ]+\.go:\d+: )`)
+	noted  = regexp.MustCompile(`\.go:\d+: ((?:RETRIED|NOT TRIED).*)`)
 )
 
+// note keeps a line for the summary, so that a pass does not hide it.
+func (o *output) note(test, text string) {
+	top, _, _ := strings.Cut(test, "/")
+	o.of(top).notes = append(o.of(top).notes, test+": "+text)
+}
+
 func (o *output) add(test, line string) {
+	if match := noted.FindStringSubmatch(line); match != nil {
+		o.note(test, match[1])
+	}
 	switch {
 	case frames.MatchString(line):
 	case test == "":

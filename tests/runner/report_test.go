@@ -67,3 +67,23 @@ func TestSummaryEndsWithTheResult(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryNamesRetriesAndUntriedCases(t *testing.T) {
+	const events = `{"Package":"a","Test":"TestA","Action":"output","Output":"    a_test.go:1: RETRIED after a stall\n"}
+{"Package":"a","Test":"TestA/ring","Action":"output","Output":"    a_test.go:2: NOT TRIED on this kernel\n"}
+{"Package":"a","Test":"TestA/ring","Action":"pass"}
+{"Package":"a","Test":"TestA/root","Action":"skip"}
+{"Package":"a","Test":"TestA","Action":"pass"}
+{"Package":"a","Action":"pass"}
+`
+	const want = `note: a  TestA: RETRIED after a stall
+note: a  TestA/ring: NOT TRIED on this kernel
+note: a  TestA/root: skipped
+PASS in 1 s.
+`
+	var said strings.Builder
+	summarize(&said, show(strings.NewReader(events), &said), time.Second, true, "")
+	if !strings.HasSuffix(said.String(), want) {
+		t.Errorf("it shows\n%swant\n%s", &said, want)
+	}
+}

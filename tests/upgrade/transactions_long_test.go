@@ -76,7 +76,7 @@ func (u *upgraded) beginRestore(name string) (*cluster.Command, string) {
 		}
 		run.Signal(syscall.SIGCONT)
 		out, err := run.Wait()
-		t.Logf("the restore was faster than the test: %s, %v", out, err)
+		t.Logf("RETRIED because the restore was faster than the test: %s, %v", out, err)
 	}
 	t.Fatal("no restore could be paused")
 	return nil, ""

@@ -151,7 +151,6 @@ func TestHiddenFaultsAreNamed(t *testing.T) {
 	}
 	clusters, seed := number("CLUSTERS", len(hiddens)), uint64(number("SEED", 1))
 	order := rand.New(rand.NewPCG(seed, 0)).Perm(len(hiddens))
-	machine := watchMachine(t)
 	var named, unknown atomic.Int64
 	// Clusters wait for most of their time, so more run at once than t.Parallel would let.
 	var running errgroup.Group
@@ -160,27 +159,20 @@ func TestHiddenFaultsAreNamed(t *testing.T) {
 		h, chance := hiddens[order[i%len(order)]], rand.New(rand.NewPCG(seed, uint64(i+1)))
 		running.Go(func() error {
 			t.Run(fmt.Sprint(i+1, " ", h.kind), func(t *testing.T) {
-				for try := range 2 {
-					begun := time.Now()
+				cluster.RetryIfStalled(t, func() error {
 					says, nodes := diagnose(t, h, chance)
 					is := fmt.Sprintf("%s of %v: it says %+v", h.kind, nodes, says)
 					switch {
 					case says.Kind == h.kind && (nodes == nil || slices.Equal(says.Nodes, nodes)):
 						named.Add(1)
-						t.Log("named:", is)
-						return
-					case !machine.calm(begun):
-						t.Log("the machine had a trouble of its own:", is)
-						return
 					case says.Kind == "unknown" || says.Kind == "silent":
 						unknown.Add(1)
-						t.Log("unknown:", is)
-						return
-					case try > 0:
-						t.Error("wrong twice: ", is)
+					default:
+						return errors.New(is)
 					}
-					t.Log("wrong:", is)
-				}
+					t.Log(is)
+					return nil
+				})
 			})
 			return nil
 		})
@@ -190,43 +182,6 @@ func TestHiddenFaultsAreNamed(t *testing.T) {
 	if int(unknown.Load()) > 2+clusters/10 {
 		t.Errorf("of %d, %d are unknown", clusters, unknown.Load())
 	}
-}
-
-// machine knows when the machine of all clusters had troubles of its own: then these are a right answer.
-type machine struct{ last atomic.Int64 }
-
-// calm reports whether there was none since a time.
-func (m *machine) calm(since time.Time) bool { return m.last.Load() < since.UnixNano() }
-
-// watchMachine looks until the test ends whether processes run when they are due, and the disk writes.
-func watchMachine(t *testing.T) *machine {
-	const look, late = 50 * time.Millisecond, 150 * time.Millisecond
-	m, done := new(machine), make(chan struct{})
-	file, err := os.Create(filepath.Join(t.TempDir(), "written"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		defer file.Close()
-		for {
-			begun := time.Now()
-			select {
-			case <-done:
-				return
-			case <-time.After(look):
-			}
-			_, err := file.WriteAt([]byte("x"), 0)
-			if err = errors.Join(err, file.Sync()); err != nil || time.Since(begun) > look+late {
-				m.last.Store(time.Now().UnixNano())
-			}
-		}
-	})
-	t.Cleanup(func() {
-		close(done)
-		watching.Wait()
-	})
-	return m
 }
 
 // diagnose lets a cluster get a fault at some moment, and asks logfilter what it was.

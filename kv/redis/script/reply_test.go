@@ -21,7 +21,8 @@ func TestRepliesAreBounded(t *testing.T) {
 	} {
 		result, err := runFor(t, "local s, t = string.rep('x', 1048576), {} for i = 1, 100 do t[i] = "+element+" end return t", soon)
 		if errors.Is(err, ErrTime) {
-			continue // a busy machine
+			t.Logf("NOT TRIED, %s: the script ran out of time", element)
+			continue
 		}
 		if err != nil || !strings.Contains(string(result.Reply.Str), "reply is too long") {
 			t.Errorf("%s: %.100q, %v", element, result.Reply.Str, err)

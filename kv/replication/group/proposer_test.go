@@ -295,20 +295,6 @@ func TestProposerGathersTheAnswered(t *testing.T) {
 }
 
 func testProposerGathersTheAnswered(t *testing.T) {
-	for range 1000 {
-		if entries, commands, soon := gatherTheAnswered(t); entries == 3 && commands == 8 {
-			return
-		} else if soon {
-			t.Fatalf("%d entries, the third with %d commands; want 3 and 8", entries, commands)
-		}
-	}
-	t.Error("this machine is too busy for a client to come back in time")
-}
-
-// gatherTheAnswered has a client come back twice, the second time to seven others. It returns how many
-// entries there are, how many commands the third one has, and whether the client has come soon each time.
-func gatherTheAnswered(t *testing.T) (entries, commands int, soon bool) {
-	t.Helper()
 	s := newStub()
 	q := startProposer(t, s, time.Minute)
 	prompt := NewProposal()
@@ -317,14 +303,11 @@ func gatherTheAnswered(t *testing.T) (entries, commands int, soon bool) {
 		prompt.Add(proposal("x").Commands)
 		q.propose(prompt)
 	}
-	soon = true
 	comeBack := func() {
 		time.Sleep(10 * time.Millisecond) // no condition: it is what the round takes, so that the wait may take as long
-		answered := time.Now()
 		s.release <- nil
 		prompt.Wait()
 		ask()
-		soon = soon && time.Since(answered) < 8*time.Millisecond
 	}
 	ask()
 	<-s.arrived
@@ -348,8 +331,11 @@ func gatherTheAnswered(t *testing.T) (entries, commands int, soon bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	commands := 0
 	fsm.EachCommand(e.Payload, func([][]byte) { commands++ })
-	return len(s.entries), commands, soon
+	if len(s.entries) != 3 || commands != 8 {
+		t.Errorf("%d entries, the third with %d commands; want 3 and 8", len(s.entries), commands)
+	}
 }
 
 // A nearly full disk takes what makes room, and what the cluster needs to go on: a slot that neither

@@ -385,17 +385,14 @@ func testBusyRaftIsNotAsked(t *testing.T) {
 		after  time.Duration
 		paused bool
 	}{{0, false}, {askLimit / 3, false}, {time.Minute, true}} {
-		for sure := false; !sure; {
-			let := time.Now().Add(-test.after)
-			b.mu.Lock()
-			g.asked, g.askAfter = true, time.Time{}
-			g.beaters["b.1"] = &beater{group: g, target: "b.1", let: let}
-			b.mu.Unlock()
-			x := call()
-			b.add(g, "b.1", x)
-			sure = test.paused || time.Since(let) < askLimit // else it may have come late, on a busy machine
-			b.remove(g, "b.1", x)
-		}
+		let := time.Now().Add(-test.after)
+		b.mu.Lock()
+		g.asked, g.askAfter = true, time.Time{}
+		g.beaters["b.1"] = &beater{group: g, target: "b.1", let: let}
+		b.mu.Unlock()
+		x := call()
+		b.add(g, "b.1", x)
+		b.remove(g, "b.1", x)
 		b.mu.Lock()
 		if paused := g.askAfter.After(time.Now()); paused != test.paused || g.asked {
 			t.Errorf("raft came back after %v: paused %t, still asked %t", test.after, paused, g.asked)
