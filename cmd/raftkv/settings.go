@@ -309,7 +309,7 @@ func paceGarbage(ctx context.Context, serves <-chan struct{}, hurry func() (slow
 	var slower func() // nil: it does not hurry
 	for {
 		inUse, rate := memory.InUse(), meter.Rate()
-		percent := memory.GCPercent(inUse, memory.BallastSize(), rate)
+		percent := memory.GCPercent(inUse, memory.Scannable(), memory.BallastSize(), rate)
 		switch needs := needsProcessors(inUse, slower != nil); {
 		case needs && slower == nil:
 			slower = hurry()

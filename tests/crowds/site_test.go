@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -171,8 +172,12 @@ func (c client) do(line string) (kv.Reply, error) {
 // readUntil skips lines up to one that contains text.
 func (c client) readUntil(text string) error {
 	for {
-		if line, err := c.in.ReadString('\n'); err != nil || strings.Contains(line, text) {
+		line, err := c.in.ReadString('\n')
+		if err != nil || strings.Contains(line, text) {
 			return err
+		}
+		if strings.HasPrefix(line, "HTTP/") && !strings.Contains(line, " 200 ") {
+			return errors.New(line)
 		}
 	}
 }

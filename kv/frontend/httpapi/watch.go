@@ -53,6 +53,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 		later(w, r, fmt.Sprintf("BUSY %d clients watch keys on this node; ask another one", MaxWatches))
 		return
 	}
+	h.throttle.Wait()
 	changes, err := h.node.Watch(r.Context(), o)
 	h.throttle.Wait()
 	if errors.Is(err, changelog.ErrPosition) {

@@ -17,13 +17,25 @@ const (
 	maxGCPercent     = 800
 )
 
-// GCPercent returns the GOGC value for a live heap of inUse bytes, a ballast of reserved bytes, and an allocation rate
-// in bytes a second. GOGC is relative to the live heap including the ballast.
-func GCPercent(inUse, reserved, rate uint64) int {
+// Thousands of clients are the exception: their stacks and connections take hundreds of milliseconds to scan. With a small allowance
+// the collector would run all the time, and make each goroutine that allocates help it, also those of Raft. So the allowance grows
+// with the memory that a collection scans.
+const garbagePerScannedByte = 2
+
+// GCPercent returns the GOGC value for a live heap of inUse bytes, the bytes that a collection scans, a ballast of reserved bytes, and
+// an allocation rate in bytes a second. GOGC is relative to the live heap including the ballast.
+func GCPercent(inUse, scanned, reserved, rate uint64) int {
 	garbage := min(max(uint64(float64(rate)*targetGCInterval.Seconds()), minGarbage), maxGarbage)
-	garbage = min(max(garbage, inUse*minGCPercent/100), max(inUse, 1)*maxGCPercent/100)
+	garbage = min(max(garbage, inUse*minGCPercent/100, scanned*garbagePerScannedByte), max(inUse, 1)*maxGCPercent/100)
 	all := max(inUse+reserved, 1)
 	return int(max((garbage*100+all/2)/all, 1))
+}
+
+// Scannable returns the bytes of the stacks, and of the objects that have pointers.
+func Scannable() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/scan/total:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }
 
 // AllocMeter measures the process's allocation rate.

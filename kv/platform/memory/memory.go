@@ -29,6 +29,8 @@ func AllocateBallast() {
 		return
 	}
 	setSoftLimit(ballastBytes)
+	// Each doubling of the heap would start a collection, just when the clients of a restarted node connect.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	pieces := make([][]byte, ballastBytes/ballastChunkBytes)
 	for i := range pieces {
 		pieces[i] = make([]byte, ballastChunkBytes)
