@@ -68,6 +68,7 @@ var tiers = map[string]tier{
 	"gate": {long: true, stages: []stage{
 		{"whole nodes and tools", []batch{
 			{packages: "./kv/node"},
+			{packages: "./tests/matrix", tests: "TestEveryFaultOfAClassIsInTheMatrix"},
 			{packages: "./kv/ui/... ./kv/verify/sim/... ./tests/runner ./tests/ifheads", except: "./kv/ui/console", parallel: 2},
 		}},
 		{"race detector", []batch{
