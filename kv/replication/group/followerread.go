@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/replication/transport"
+	"raftkv/shard"
 )
 
 // This file has the read index of a follower, and the leader's side of that call.
@@ -172,6 +173,9 @@ type olderLeader struct {
 // askLeader returns the index to wait for.
 func (g *Group) askLeader(ctx context.Context) (index uint64, err error) {
 	request := readRequest{applied: g.fsm.Applied(), term: g.raft.CurrentTerm(), replica: g.config.Replica}
+	if g.config.Transport.Node().Intercepts(transport.Heartbeats, shard.NodeOf(g.Leader()), g.config.ID) {
+		request.term = 0 // the term replaces a heartbeat's reply, so it must not bypass an injected fault of heartbeats
+	}
 	calls := readCalls
 	if older := g.olderLeader.Load(); older != nil && older.term == request.term {
 		calls = older.calls

@@ -130,11 +130,14 @@ func messageOf(f frame) Message {
 }
 
 // hit reports whether a fault holds or discards such a request now.
-func (s *serverConn) hit(m Message, group uint32) bool {
-	if m == "" || !s.t.affectsMessages() {
+func (s *serverConn) hit(m Message, group uint32) bool { return s.t.Intercepts(m, s.peer, group) }
+
+// Intercepts reports whether a fault now holds or discards such a request from the given node to this one.
+func (t *Transport) Intercepts(m Message, from string, group uint32) bool {
+	if m == "" || !t.affectsMessages() {
 		return false
 	}
-	discard, released := s.t.opts.Faults.Intercept(m, s.peer, group)
+	discard, released := t.opts.Faults.Intercept(m, from, group)
 	return discard || released != nil
 }
 
