@@ -50,7 +50,7 @@ func (mgr *Manager) Watch(ctx context.Context, o changelog.Options) (changelog.R
 		mgr.watches.localWatches.Add(-1)
 		return nil, err
 	}
-	w.OnClose, w.Throttle = func() { mgr.watches.localWatches.Add(-1) }, mgr.watches.throttle
+	w.OnClose = func() { mgr.watches.localWatches.Add(-1) }
 	return w, nil
 }
 
@@ -61,6 +61,7 @@ func (mgr *Manager) beginWatch(ctx context.Context, o changelog.Options) (*chang
 	if _, err := mgr.Cluster.ReadMap(wait); err != nil {
 		return nil, err
 	}
+	o.Throttle = mgr.watches.throttle
 	return changelog.Begin(ctx, watchCluster{mgr}, o)
 }
 

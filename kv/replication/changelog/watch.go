@@ -64,6 +64,8 @@ type Options struct {
 	Since string
 	// State delivers the existing keys first, if Since is empty.
 	State bool
+	// Throttle is shared by all watches of a node, because one change or one read index wakes them all. It may be nil.
+	Throttle *timing.Throttle
 }
 
 // Batch is a sequence of changes.
@@ -100,8 +102,6 @@ type Watch struct {
 	begun   bool         // the first position has been delivered
 	// OnClose, if set, is called by Close.
 	OnClose func()
-	// Throttle is shared by all watches of a node, because one change wakes them all.
-	Throttle *timing.Throttle
 }
 
 // Bounds of a watch.
@@ -277,6 +277,7 @@ func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32, withKeys bo
 			return nil, err
 		}
 	}
+	w.opts.Throttle.Wait()
 	var served []shard.Range
 	for _, id := range groups {
 		g := w.host.Group(id)
@@ -351,7 +352,7 @@ func (w *Watch) Next(ctx context.Context, timeout time.Duration) (Batch, error) 
 
 // read returns the new changes in all Logs, and advances the position past them.
 func (w *Watch) read(ctx context.Context) (out []kv.Change, err error) {
-	w.Throttle.Wait()
+	w.opts.Throttle.Wait()
 	w.blocked = false
 	for _, id := range w.host.Groups() {
 		if _, known := w.at[id]; !known {

@@ -33,12 +33,14 @@ func (f *FSM) Watch(on bool) {
 func (f *FSM) Log() *changelog.Log { return &f.watched }
 
 // WatchSnapshot returns the current keys with a prefix, and the changelog position at which a new watcher continues.
-func (f *FSM) WatchSnapshot(_ context.Context, prefix string, _ bool) (changelog.Snapshot, error) {
+func (f *FSM) WatchSnapshot(_ context.Context, prefix string, withKeys bool) (changelog.Snapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	slots := f.state.slots.serving()
-	keys := changelog.Keys(f.state.store.Snapshot(), slots, prefix)
-	return changelog.Snapshot{At: changelog.EndOf(f.LastEffect()), Slots: slots, Epoch: f.state.epoch, Keys: keys}, nil
+	s := changelog.Snapshot{At: changelog.EndOf(f.LastEffect()), Slots: f.state.slots.serving(), Epoch: f.state.epoch}
+	if withKeys {
+		s.Keys = changelog.Keys(f.state.store.Snapshot(), s.Slots, prefix)
+	}
+	return s, nil
 }
 
 // WithView calls fn with a view of the store and the served slots. No entry is applied until fn returns.
