@@ -110,7 +110,7 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), "raftkv: "+warning)
 	}
 	serves := make(chan struct{})
-	defer timing.Background(context.Background(), func(ctx context.Context) { paceGarbage(ctx, serves, n.Hurry) })()
+	defer timing.Background(context.Background(), func(ctx context.Context) { paceGarbage(ctx, serves, n.Hurry, n.RedisClients) })()
 	fmt.Fprintf(cmd.OutOrStdout(), "node %s%s%s/log/node.jsonl\n", n.ID(), logline.ConsoleRuns, c.Dir)
 	ending, end := context.WithCancel(cmd.Context())
 	var background sync.WaitGroup

@@ -291,7 +291,7 @@ const largeState = 512 << 20
 // ctx ends. With hurry the process has more processors until what that returns is called. It
 // is for a process of its own: the settings are Go's, for all of it. GOGC and GOMEMLIMIT in
 // the environment win.
-func paceGarbage(ctx context.Context, serves <-chan struct{}, hurry func() (slower func())) {
+func paceGarbage(ctx context.Context, serves <-chan struct{}, hurry func() (slower func()), clients func() int) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
@@ -309,7 +309,7 @@ func paceGarbage(ctx context.Context, serves <-chan struct{}, hurry func() (slow
 	var slower func() // nil: it does not hurry
 	for {
 		inUse, rate := memory.InUse(), meter.Rate()
-		percent := memory.GCPercent(inUse, memory.Scannable(), memory.BallastSize(), rate)
+		percent := memory.GCPercent(inUse, memory.BallastSize(), rate, runtime.NumGoroutine()+clients())
 		switch needs := needsProcessors(inUse, slower != nil); {
 		case needs && slower == nil:
 			slower = hurry()

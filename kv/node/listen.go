@@ -72,6 +72,14 @@ func (n *Node) serveListeners(listeners []clientListener) {
 	}
 }
 
+// RedisClients returns the number of connections to the Redis ports.
+func (n *Node) RedisClients() int {
+	if redis := n.answering.Load(); redis != nil {
+		return redis.Clients()
+	}
+	return 0
+}
+
 func (n *Node) listenStandalone() (net.Listener, error) {
 	if n.config.Standalone == "" {
 		return nil, nil

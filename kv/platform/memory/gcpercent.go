@@ -19,23 +19,17 @@ const (
 
 // Thousands of clients are the exception: their stacks and connections take hundreds of milliseconds to scan. With a small allowance
 // the collector would run all the time, and make each goroutine that allocates help it, also those of Raft. So the allowance grows
-// with the memory that a collection scans.
-const garbagePerScannedByte = 2
+// with the goroutines and connections, by about twice their size. The scannable heap would be the wrong measure: it includes the
+// tables of a script, whose memory limit is checked only after a collection.
+const garbagePerTask = 12 << 10
 
-// GCPercent returns the GOGC value for a live heap of inUse bytes, the bytes that a collection scans, a ballast of reserved bytes, and
-// an allocation rate in bytes a second. GOGC is relative to the live heap including the ballast.
-func GCPercent(inUse, scanned, reserved, rate uint64) int {
+// GCPercent returns the GOGC value for a live heap of inUse bytes, a ballast of reserved bytes, an allocation rate in bytes a second,
+// and the number of goroutines and connections. GOGC is relative to the live heap including the ballast.
+func GCPercent(inUse, reserved, rate uint64, tasks int) int {
 	garbage := min(max(uint64(float64(rate)*targetGCInterval.Seconds()), minGarbage), maxGarbage)
-	garbage = min(max(garbage, inUse*minGCPercent/100, scanned*garbagePerScannedByte), max(inUse, 1)*maxGCPercent/100)
+	garbage = min(max(garbage, inUse*minGCPercent/100, uint64(tasks)*garbagePerTask), max(inUse, 1)*maxGCPercent/100)
 	all := max(inUse+reserved, 1)
 	return int(max((garbage*100+all/2)/all, 1))
-}
-
-// Scannable returns the bytes of the stacks, and of the objects that have pointers.
-func Scannable() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/scan/total:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
 }
 
 // AllocMeter measures the process's allocation rate.

@@ -4,13 +4,13 @@ import "testing"
 
 func TestGCPercent(t *testing.T) {
 	const mib = 1 << 20
-	for _, c := range []struct{ inUse, scanned, rate, want uint64 }{
-		{100, 5, 1, 16}, {100, 5, 30, 30}, {100, 5, 900, 64}, {2000, 5, 1, 200}, {2000, 5, 900, 200}, {4, 2, 900, 32},
-		{150, 120, 10, 240}, // 10,000 clients
+	for _, c := range []struct{ inUse, tasks, rate, want uint64 }{
+		{100, 300, 1, 16}, {100, 300, 30, 30}, {300, 300, 900, 64}, {2000, 300, 1, 200}, {2000, 300, 900, 200}, {4, 300, 900, 32},
+		{150, 20_000, 10, 234}, // 10,000 blocked clients
 	} {
 		for _, reserved := range []uint64{0, ballastBytes} {
 			all := c.inUse*mib + reserved
-			room := all * uint64(GCPercent(c.inUse*mib, c.scanned*mib, reserved, c.rate*mib)) / 100
+			room := all * uint64(GCPercent(c.inUse*mib, reserved, c.rate*mib, int(c.tasks))) / 100
 			if step := all / 100; room+step < c.want*mib || room > c.want*mib+step {
 				t.Errorf("%d MiB in use, %d reserved, %d a second: room for %d, want %d", c.inUse, reserved/mib, c.rate, room/mib, c.want)
 			}
