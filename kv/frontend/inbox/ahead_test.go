@@ -45,6 +45,17 @@ func TestClientsShareWhatIsReadAhead(t *testing.T) {
 	takes(late, most)
 }
 
+// Thousands of blocked TLS clients read ahead only to notice a close.
+func TestEmptyReadAheadTakesLittleMemory(t *testing.T) {
+	b := New(&Bounds{MaxAhead: 1 << 20})
+	for range 3 {
+		if size := cap(b.ReadAheadBuffer()); size > 1<<10 {
+			t.Fatalf("a buffer of %d bytes", size)
+		}
+		b.CommitReadAhead(0)
+	}
+}
+
 // What a client sends before it reads comes out as it came, however it is cut, and takes little more
 // memory than it has bytes.
 func TestCommandsSentAhead(t *testing.T) {

@@ -22,6 +22,8 @@ const (
 	// keeps after a large command.
 	minBuffer  = 4 << 10
 	keepBuffer = 64 << 10
+	// firstChunk is small, because a read ahead for a blocked client mostly finds no input.
+	firstChunk = 512
 	// maxQuery bounds one command with all its arguments.
 	maxQuery = 64 << 20
 	// preallocFactor bounds the buffer for an announced command to this multiple of the bytes received, so a client
@@ -238,8 +240,11 @@ func (b *Inbox) ReadAheadBuffer() []byte {
 	if left <= 0 {
 		return nil
 	}
-	if n := len(b.ahead); n == 0 || len(b.ahead[n-1]) == cap(b.ahead[n-1]) {
-		b.ahead = append(b.ahead, make([]byte, 0, keepBuffer<<min(n, 2))) // up to what a turn takes
+	switch n := len(b.ahead); {
+	case n == 0:
+		b.ahead = append(b.ahead, make([]byte, 0, firstChunk))
+	case len(b.ahead[n-1]) == cap(b.ahead[n-1]):
+		b.ahead = append(b.ahead, make([]byte, 0, keepBuffer<<min(n-1, 2))) // up to what a turn takes
 	}
 	last := b.ahead[len(b.ahead)-1]
 	room := last[len(last):cap(last)]
