@@ -145,10 +145,10 @@ func TestSenderWaitsForItsLeaderAndFencesLostRequests(t *testing.T) {
 		sender.Cluster.SetBulletin(n.cluster.Bulletin())
 		leader := sender.Remote(shard.Controller)
 		const served, undecodable = 0, 9
-		if _, err := leader.Forward(t.Context(), []byte{undecodable}); !err.Uncertain() {
+		if _, err := leader.Forward(t.Context(), []byte{undecodable}, false); !err.Uncertain() {
 			t.Fatalf("the first request: %q", err)
 		}
-		if _, err := leader.Forward(t.Context(), []byte{served}); err != "" {
+		if _, err := leader.Forward(t.Context(), []byte{served}, false); err != "" {
 			t.Fatalf("the second request: %q", err)
 		}
 		if first, second := <-generations, <-generations; second <= first || len(generations) > 0 {

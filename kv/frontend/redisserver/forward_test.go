@@ -119,7 +119,7 @@ type forwarded struct {
 func (scriptedLeader) ID() uint32   { return 1 }
 func (scriptedLeader) Fenced() bool { return true }
 
-func (l scriptedLeader) Forward(ctx context.Context, request []byte) (answer []byte, err kv.ReplyError) {
+func (l scriptedLeader) Forward(ctx context.Context, request []byte, _ bool) (answer []byte, err kv.ReplyError) {
 	head, commands, _ := bytes.Cut(request, []byte("\n"))
 	args, _, _ := resp.ParseCommand(commands, nil, len(commands))
 	f := forwarded{command: string(bytes.Join(args, []byte(" "))), reply: make(chan forwarded, 1)}
@@ -391,7 +391,7 @@ func TestProxiedRequestLeavesNoClient(t *testing.T) {
 
 type refusingLeader struct{ scriptedLeader }
 
-func (refusingLeader) Forward(context.Context, []byte) ([]byte, kv.ReplyError) {
+func (refusingLeader) Forward(context.Context, []byte, bool) ([]byte, kv.ReplyError) {
 	return nil, "ERR the request was forwarded"
 }
 

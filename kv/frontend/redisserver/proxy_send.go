@@ -65,7 +65,7 @@ func (c *conn) newProxiedRequest(db int) proxiedRequest {
 // forward sends the request and returns the encoded response.
 func (e proxiedRequest) forward(ctx context.Context, to routing.RemoteGroup, commands []byte) ([]byte, kv.ReplyError) {
 	head, _ := json.Marshal(e) // cannot fail for this type
-	return to.Forward(ctx, append(append(head, '\n'), commands...))
+	return to.Forward(ctx, append(append(head, '\n'), commands...), e.Waiter != 0)
 }
 
 var errUndecodable = kv.Uncertain(errors.New("the answer of another node does not decode"))

@@ -13,8 +13,8 @@ type RemoteGroup interface {
 	ID() uint32
 	// Forward sends a request to the group's leader, which executes it at most once. It waits as long as that node is
 	// alive, or until ctx ends, which also cancels the remote handler. The error is definite if nothing was done
-	// (ErrUndelivered if a retry may help), and otherwise UNCERTAIN.
-	Forward(ctx context.Context, request []byte) (answer []byte, err kv.ReplyError)
+	// (ErrUndelivered if a retry may help), and otherwise UNCERTAIN. blocks marks a command such as BLPOP.
+	Forward(ctx context.Context, request []byte, blocks bool) (answer []byte, err kv.ReplyError)
 	// Fenced reports whether the leader executes requests under a Fence. Once true, it stays true.
 	Fenced() bool
 }

@@ -137,7 +137,7 @@ func (ro *Routes) forwardPart(ctx context.Context, group uint32, slots []shard.R
 	}
 	request := binary.BigEndian.AppendUint32(nil, group)
 	request = resp.AppendCommand(request, append([][]byte{[]byte(shard.FormatRanges(slots))}, args...)...)
-	answer, err := remoteClient{ro, group}.call(ctx, calls.Part, request)
+	answer, err := remoteClient{routes: ro, group: group}.call(ctx, calls.Part, request)
 	if err == routing.ErrUndelivered || err != "" && !command.Lookup(args[0]).Write() {
 		return kv.ErrNoLeader.Reply()
 	}

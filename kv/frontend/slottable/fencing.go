@@ -187,7 +187,7 @@ func (f *Fence) Route(slot uint16) routing.Route {
 		return routing.Route{LeaderAddr: unknown, Moving: true}
 	}
 	f.revoked.Store(true)
-	return routing.Route{LeaderAddr: unknown, Remote: remoteClient{f.routes, f.header.group}}
+	return routing.Route{LeaderAddr: unknown, Remote: remoteClient{routes: f.routes, group: f.header.group}}
 }
 
 // Confirm implements routing.Fence. After one timeout it fails at once for all earlier requests of the same sender:

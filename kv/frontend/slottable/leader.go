@@ -8,6 +8,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/replication/group"
+	"raftkv/kv/replication/transport"
 	"raftkv/shard"
 )
 
@@ -53,6 +54,6 @@ func (ro *Routes) CallLeader(ctx context.Context, id uint32, method uint8, paylo
 		}
 		cancel()
 	})
-	answer, _, err := ro.Cluster.Transport.CallDedicated(ctx, peer, method, payload)
+	answer, _, err := ro.Cluster.Transport.CallDedicated(ctx, peer, transport.ShortCall, method, payload)
 	return answer, err
 }

@@ -35,6 +35,7 @@ const maxRedirects = 3
 type remoteClient struct {
 	routes *Routes
 	group  uint32
+	kind   transport.CallKind
 }
 
 // senderState is this node's fencing state for its requests to one group. See fencing.go.
@@ -47,7 +48,9 @@ type senderState struct {
 }
 
 // Remote returns the client that forwards requests to a group's leader. The group may also have a replica here.
-func (ro *Routes) Remote(group uint32) routing.RemoteGroup { return remoteClient{ro, group} }
+func (ro *Routes) Remote(group uint32) routing.RemoteGroup {
+	return remoteClient{routes: ro, group: group}
+}
 
 func (c remoteClient) state() *senderState {
 	r, ok := c.routes.remotes.Load(c.group)
@@ -80,7 +83,10 @@ func (c remoteClient) leader() reports.Leading {
 
 var errNoResponse = errors.New("the node to which the command was passed on does not answer")
 
-func (c remoteClient) Forward(ctx context.Context, request []byte) ([]byte, kv.ReplyError) {
+func (c remoteClient) Forward(ctx context.Context, request []byte, blocks bool) ([]byte, kv.ReplyError) {
+	if blocks {
+		c.kind = transport.BlockingCall
+	}
 	return c.call(ctx, calls.Proxy, request)
 }
 
@@ -125,7 +131,7 @@ func (c remoteClient) send(ctx context.Context, node string, method uint8, reque
 	defer cancel(nil)
 	detect := func(ctx context.Context, onMiss func()) error { return c.monitor(ctx, node, peer, onMiss) }
 	defer c.state().monitors.join(peer, cancel, detect)()
-	answer, begun, err := cluster.Transport.CallDedicated(ctx, peer, method, request)
+	answer, begun, err := cluster.Transport.CallDedicated(ctx, peer, c.kind, method, request)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}

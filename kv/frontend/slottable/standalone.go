@@ -31,7 +31,7 @@ func (s Standalone) Route(slot uint16) routing.Route {
 	}
 	r := routing.Route{LeaderAddr: func() string { return "" }}
 	if owner.replica == nil {
-		r.Remote = remoteClient{s.Routes, owner.id}
+		r.Remote = remoteClient{routes: s.Routes, group: owner.id}
 	} else {
 		// It has no leader yet, or has not applied yet that it was given the slot.
 		r.Moving = owner.replica.Settling() || !owner.replica.Serves(slot) || !owner.replica.Replayed()

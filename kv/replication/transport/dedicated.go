@@ -5,17 +5,37 @@ import "context"
 const (
 	// maxIdleConns bounds the pool of idle dedicated connections to one peer.
 	maxIdleConns = 128
-	// maxDials bounds the dedicated connections to one peer that are being set up. Thousands of handshakes at once would delay
-	// the heartbeats of both nodes, and most calls can soon take the connection of an earlier one.
+	// maxDials bounds the dedicated connections to one peer that are being set up, for each CallKind. Thousands of handshakes at
+	// once would delay the heartbeats of both nodes.
 	maxDials = 16
 )
+
+// CallKind selects the queue in which a dedicated call waits for a connection.
+type CallKind int
+
+const (
+	// ShortCall soon leaves its connection to the next call.
+	ShortCall CallKind = iota
+	// BlockingCall keeps its connection, so a queue of these advances only as fast as the peer can be dialed.
+	BlockingCall
+)
+
+// dialQueue orders the calls of one kind that wait for a connection.
+type dialQueue struct {
+	dials chan struct{} // semaphore of maxDials
+	freed chan *link    // unbuffered: passes the link of a call that has ended
+}
+
+func newDialQueue() dialQueue { return dialQueue{make(chan struct{}, maxDials), make(chan *link)} }
 
 // CallDedicated is like Propose, but uses a connection that no other call shares. The call may therefore block
 // indefinitely without head-of-line blocking, as a forwarded BLPOP does. Canceling ctx closes the connection, which
 // cancels the context of the remote handler. begun is false only if the request was certainly not sent.
-func (t *Transport) CallDedicated(ctx context.Context, addr string, method uint8, payload []byte) (answer []byte, begun bool, err error) {
+func (t *Transport) CallDedicated(
+	ctx context.Context, addr string, kind CallKind, method uint8, payload []byte,
+) (answer []byte, begun bool, err error) {
 	p := t.peer(addr)
-	l, connected, err := p.awaitLink(ctx)
+	l, connected, err := p.awaitLink(ctx, p.queues[kind])
 	if err != nil {
 		return nil, false, err
 	}
@@ -25,7 +45,7 @@ func (t *Transport) CallDedicated(ctx context.Context, addr string, method uint8
 	if begun = err == nil; begun {
 		answer, err = c.call(ctx, method, payload)
 	}
-	if err != nil || !p.putIdle(l) {
+	if err != nil || !p.putIdle(l, p.queues[kind]) {
 		if ctx.Err() == nil { // a cancellation must reach the handler at once
 			p.closings.Wait()
 		}
@@ -35,15 +55,15 @@ func (t *Transport) CallDedicated(ctx context.Context, addr string, method uint8
 }
 
 // awaitLink returns a link that no call uses. The caller must call connected after its attempt to connect.
-func (p *peer) awaitLink(ctx context.Context) (l *link, connected func(), err error) {
+func (p *peer) awaitLink(ctx context.Context, q dialQueue) (l *link, connected func(), err error) {
 	if l := p.takeIdle(); l != nil {
 		return l, func() {}, nil
 	}
 	select {
-	case l = <-p.freed:
+	case l = <-q.freed:
 		return l, func() {}, nil
-	case p.dials <- struct{}{}:
-		return &link{t: p.urgent.t, addr: p.urgent.addr, traffic: p.traffic}, func() { <-p.dials }, nil
+	case q.dials <- struct{}{}:
+		return &link{t: p.urgent.t, addr: p.urgent.addr, traffic: p.traffic}, func() { <-q.dials }, nil
 	case <-ctx.Done():
 		return nil, nil, ctx.Err()
 	}
@@ -62,9 +82,9 @@ func (p *peer) takeIdle() *link {
 }
 
 // putIdle gives l to a waiting call, or returns it to the pool. It returns false if the caller must close l instead.
-func (p *peer) putIdle(l *link) bool {
+func (p *peer) putIdle(l *link, q dialQueue) bool {
 	select {
-	case p.freed <- l:
+	case q.freed <- l:
 		return true
 	default:
 	}

@@ -45,9 +45,8 @@ type peer struct {
 	proposals *link
 	traffic   *traffic
 
-	dials    chan struct{}    // semaphore of maxDials
+	queues   [2]dialQueue     // by CallKind
 	closings *timing.Throttle // one write can end thousands of dedicated calls
-	freed    chan *link       // unbuffered: passes a dedicated link to a call that waits for one
 
 	mu     sync.Mutex
 	spare  []*link // of CallDedicated
@@ -73,8 +72,7 @@ func newPeer(t *Transport, addr string) *peer {
 	f := new(traffic)
 	return &peer{
 		closings:  timing.NewThrottle(),
-		dials:     make(chan struct{}, maxDials),
-		freed:     make(chan *link),
+		queues:    [2]dialQueue{newDialQueue(), newDialQueue()},
 		urgent:    &link{t: t, addr: addr, traffic: f},
 		bulk:      &link{t: t, addr: addr, traffic: f},
 		control:   &link{t: t, addr: addr, traffic: new(traffic), control: true},
