@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -206,7 +207,8 @@ func (c *configFile) fill(flags *pflag.FlagSet) error {
 		return misuse{err}
 	}
 	// If the file has only one of bootstrap and join, a flag or variable for the other replaces it.
-	if (said["bootstrap"].value == "" || said["join"].value == "") && (c.overridden["bootstrap"] || c.overridden["join"]) {
+	bootstraps, _ := strconv.ParseBool(said["bootstrap"].value)
+	if (!bootstraps || said["join"].value == "") && (c.overridden["bootstrap"] || c.overridden["join"]) {
 		c.overridden["bootstrap"], c.overridden["join"] = true, true
 	}
 	for _, name := range slices.Sorted(maps.Keys(said)) {

@@ -58,6 +58,8 @@ func TestConfigCheck(t *testing.T) {
 	t.Setenv("RAFTKV_BOOTSTRAP", "true")
 	writeConfig(t, path, data+"id: n1\njoin: 127.0.0.1:1\n")
 	want(t, 0, []string{"is good", "--bootstrap overrides join"}, "config", "check", path)
+	writeConfig(t, path, data+"id: n1\njoin: 127.0.0.1:1\nbootstrap: false\n")
+	want(t, 0, []string{"is good"}, "config", "check", path)
 	writeConfig(t, path, data+"id: n1\njoin: 127.0.0.1:1\nbootstrap: true\ninitial-nodes: 3\n")
 	want(t, exitFailure, []string{"must list all 3 initial nodes"}, "config", "check", path)
 	writeConfig(t, path, data+"id: n1\njoin: 127.0.0.1:1\nbootstrap: true\n")
