@@ -57,13 +57,16 @@ var functions = map[string]*function{
 
 	"snapshot-index": ofReplica("snapshot-index", func(g *wire.PastGroup) uint64 { return g.Snapshot.Index }),
 	"snapshot-bytes": ofReplica("snapshot-bytes", func(g *wire.PastGroup) uint64 { return uint64(g.Snapshot.Bytes) }),
-	"agreeing":       {"agreeing or agreeing(GROUP)", 0, 1, numberKind, agreeing},
+	"agreeing":       {"agreeing() or agreeing(GROUP)", 0, 1, numberKind, agreeing},
 
 	"slot":       {"slot(KEY)", 1, 1, numberKind, slot},
 	"owner":      {"owner(KEY)", 1, 1, numberKind, owner},
 	"migrations": {"migrations", 0, 0, numberKind, migrations},
 	"busiest":    {"busiest", 0, 0, numberKind, busiest},
 }
+
+// needParentheses lists the functions that were added after 1.0.0. Their bare names are text in earlier scenario files.
+var needParentheses = []string{"snapshot-index", "snapshot-bytes", "agreeing"}
 
 // roles are the results of role.
 var roles = []string{wire.RoleLeader, wire.RoleFollower, wire.RoleCandidate, wire.RoleLearner, "paused", "down", "none"}

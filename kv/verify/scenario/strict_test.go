@@ -76,6 +76,18 @@ func TestTyposNameTheLineAndTheFix(t *testing.T) {
 	}
 }
 
+func TestNewFunctionsTakeOverNoWord(t *testing.T) {
+	const reserved = " leader follower others voters role term first last commit applied keys log events slot owner migrations busiest "
+	for name := range functions {
+		if strings.Contains(reserved, " "+name+" ") {
+			continue
+		}
+		if v, err := new(parser).parseValue(word{text: name}, 0); err != nil || !v.constant() {
+			t.Errorf("%s is text in 1.0.0, so add it to needParentheses: %v", name, err)
+		}
+	}
+}
+
 func TestTextThatLooksLikeATypoStaysText(t *testing.T) {
 	for line, want := range map[string][]string{
 		"SORT l BY w_*->f":                 {"SORT", "l", "BY", "w_*->f"},

@@ -29,7 +29,7 @@ func (v *value) constant() bool {
 func (p *parser) parseValue(w word, depth int) (v value, err error) {
 	name, inner, call := strings.Cut(w.text, "(")
 	v = value{word: w, function: functions[name]}
-	if w.quote != 0 || v.function == nil {
+	if w.quote != 0 || v.function == nil || slices.Contains(needParentheses, w.text) {
 		if w.quote == 0 && call && (namePattern.MatchString(name) || functions[strings.ToLower(name)] != nil) {
 			return v, spelling.Unknown("function", name, slices.Sorted(maps.Keys(functions)))
 		}
