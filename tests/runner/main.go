@@ -82,7 +82,7 @@ func testFlags(t tier) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the version of %s: %w", wazero, err)
 	}
-	flags = append(flags, "-timeout=40m", "-artifacts", "-outputdir="+artifacts,
+	flags = append(flags, "-timeout=60m", "-artifacts", "-outputdir="+artifacts,
 		"-ldflags=-X="+wazero+"/internal/version.version="+strings.TrimSpace(string(version)))
 	return flags, os.MkdirAll(artifacts, 0o755)
 }
