@@ -284,12 +284,6 @@ func (c *conn) sleep(w *waiter, b *blockedCommand) kv.Reply {
 		if expired && b.waited {
 			break
 		}
-		if expired && !w.ReadOnly && !w.across {
-			// The key has elements for earlier waiters. If its slot is locked, their pops fail only one after the other.
-			if _, err := c.countSources(w, true); err != "" {
-				return err.Reply()
-			}
-		}
 		var poll <-chan time.Time
 		if w.ReadOnly && slices.ContainsFunc(w.From, w.isRemote) {
 			poll = time.After(remotePollInterval)

@@ -73,8 +73,7 @@ func (b *popBatch) failGroups(c *conn, waiters []*waiter, err kv.Reply) (unaffec
 	}
 	final := b.setResult(waiters[0], err)
 	if final { // the outage has lasted, so it also ends the waits for which there was no element
-		none := func(string) blocking.Supply { return blocking.Supply{} }
-		for _, w := range b.round.Claim(blocking.Supply{Elements: math.MaxInt64}, none) {
+		for _, w := range b.claimAll() {
 			if affected(w.Command.(*waiter)) {
 				b.round.Finish(w, err)
 			}

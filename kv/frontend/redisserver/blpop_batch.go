@@ -45,7 +45,8 @@ func (w *waiter) ServeQueue(round *blocking.Round) {
 		own = blocking.Supply{Elements: math.MaxInt64} // the error concerns all waiters
 	}
 	count := func(key string) blocking.Supply { return supplyIn(s.replicaOf(key), w.WaitClass, key) }
-	for _, claimed := range round.Claim(own, count) {
+	batch := round.Claim(own, count)
+	for _, claimed := range batch {
 		next := claimed.Command.(*waiter)
 		if w.acceptsHint() && !next.Spec.Moves() { // the head may have skipped the read index
 			break
@@ -55,6 +56,11 @@ func (w *waiter) ServeQueue(round *blocking.Round) {
 	b.refuse(func(*waiter) kv.ReplyError { return err })
 	for len(b.waiters) > 0 {
 		b.waiters = b.send()
+	}
+	if b.locked { // the later waiters would otherwise fail one after the other, long after their timeouts
+		for _, later := range b.claimAll()[len(batch):] {
+			round.Finish(later, kv.ErrLocked.Reply())
+		}
 	}
 	if b.retries {
 		timing.Pause(s.ctx, routing.PollInterval)
@@ -130,6 +136,12 @@ type popBatch struct {
 	waiters []*waiter
 	retries bool      // a waiter keeps its position after an error
 	failing []*waiter // those of them for which the round counts toward routing.HandoverTimeout
+	locked  bool      // a pop has given up on a transaction's lock of the queue's slot
+}
+
+// claimAll extends the round's batch by waiters for which there is no element, and returns the whole batch.
+func (b *popBatch) claimAll() []*blocking.Waiter {
+	return b.round.Claim(blocking.Supply{Elements: math.MaxInt64}, func(string) blocking.Supply { return blocking.Supply{} })
 }
 
 // refuse removes the waiters for which check returns an error. If such a waiter keeps its position, the later ones must not pass it.
@@ -266,7 +278,9 @@ func (b *popBatch) propose() {
 		p.Wait()
 		w.answered = p.Answered
 		routing.CountWrite(g, w.Slot, len(w.raw), &p.Replies[0])
-		b.setResult(w, p.Replies[0])
+		r := p.Replies[0]
+		final := b.setResult(w, r)
+		b.locked = b.locked || final && r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrLocked
 	}
 }
 
