@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"raftkv/kv/platform/timing"
@@ -114,6 +115,8 @@ type background struct {
 	delay time.Duration
 	when  condition // may be nil
 	inner action
+	// immediate says that the statement uses its variables once, at its start. Assignments after it must not race with that.
+	immediate bool
 }
 
 func newBackground(delay time.Duration, inner action) *background {
@@ -125,7 +128,9 @@ func newBackground(delay time.Duration, inner action) *background {
 
 func (p *parser) parseMeanwhile(args []word) (action, error) {
 	inner, err := p.parse(args)
-	return newBackground(0, inner), err
+	b := newBackground(0, inner)
+	b.immediate = len(args) > 0 && !slices.ContainsFunc([]string{"wait", "assert", "repeat"}, args[0].is)
+	return b, err
 }
 
 func (p *parser) parseAfter(args []word) (action, error) {
@@ -165,6 +170,9 @@ func (b *background) run(_ context.Context, e *env) (string, error) {
 		return "", mistake{fmt.Errorf("more than %d statements run in the background", maxBackground)}
 	}
 	own := &env{Runner: e.Runner, statement: e.statement, round: e.round, client: e.newClient("")}
+	if b.immediate {
+		own.captured = e.capture()
+	}
 	group, ctx := &e.pending, e.ctx
 	if b.scheduled() != nil {
 		group, ctx = &e.timers, e.timersCtx

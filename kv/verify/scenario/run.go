@@ -85,6 +85,8 @@ type env struct {
 	statement *Statement
 	round     int     // of repeat, from 1; 0: outside
 	client    *client // for commands that name none
+
+	captured map[string]string // overrides variables; see background.immediate
 }
 
 // mismatch is a statement's failure: the cluster did not do what the scenario expects.

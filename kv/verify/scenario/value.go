@@ -292,8 +292,25 @@ func (e *env) lookup(name string) (string, error) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if text, ok := e.captured[name]; ok {
+		return e.expanded.add(text)
+	}
 	if text, ok := e.variables[name]; ok {
 		return e.expanded.add(text)
 	}
 	return "", fmt.Errorf("$%s has no value yet", name)
+}
+
+// capture returns the current values of the statement's variables.
+func (e *env) capture() map[string]string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	values := make(map[string]string)
+	for _, reference := range variablePattern.FindAllString(e.statement.code, -1) {
+		name := strings.Trim(reference, "${}")
+		if text, ok := e.variables[name]; ok {
+			values[name] = text
+		}
+	}
+	return values
 }
