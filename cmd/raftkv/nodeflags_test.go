@@ -4,8 +4,11 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
+	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -93,8 +96,28 @@ func TestEveryNodeFlagIsUsed(t *testing.T) {
 	}
 }
 
-// selectorsIn returns the names that follow a dot in some functions of the product. It ignores types, so a field of the same name
-// in another struct counts too.
+func TestEveryNodeFlagIsReloaded(t *testing.T) {
+	read := selectorsIn(t, "../../kv/node/*.go", func(string) bool { return true })
+	passed := selectorsIn(t, "../../kv/node/reload.go", func(function string) bool { return function == "Reload" })
+	for field := range reflect.TypeFor[node.Reloadable]().Fields() {
+		if !read["n.reloadable()."+field.Name] && !passed[field.Name] {
+			t.Errorf("a new %s has no effect: read it through n.reloadable(), or pass it on in Reload (kv/node/reload.go)", field.Name)
+		}
+	}
+	manual, err := os.ReadFile("../../docs/deploying.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed := string(regexp.MustCompile(`It applies[^.]*at\s+once`).Find(manual))
+	for _, name := range adjustable {
+		if !strings.Contains(listed, "`"+name+"`") {
+			t.Errorf("--%s is in adjustable: add it to the settings that a node applies at once (docs/deploying.md)", name)
+		}
+	}
+}
+
+// selectorsIn returns the selectors in some functions of the product, outside of log calls: each one whole, and its last name. It ignores
+// types, so a field of the same name in another struct counts too.
 func selectorsIn(t *testing.T, pattern string, include func(function string) bool) map[string]bool {
 	names := make(map[string]bool)
 	paths, _ := filepath.Glob(pattern) // the patterns are valid
@@ -110,8 +133,10 @@ func selectorsIn(t *testing.T, pattern string, include func(function string) boo
 			switch n := n.(type) {
 			case *ast.FuncDecl:
 				return include(n.Name.Name)
+			case *ast.CallExpr:
+				return types.ExprString(n.Fun) != "n.log.Info"
 			case *ast.SelectorExpr:
-				names[n.Sel.Name] = true
+				names[n.Sel.Name], names[types.ExprString(n)] = true, true
 			}
 			return true
 		})

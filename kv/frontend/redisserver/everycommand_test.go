@@ -66,7 +66,7 @@ func TestEveryCommandRefusesOtherTypes(t *testing.T) {
 		}
 		before := s.contents()
 		if reply := s.do(sample); !bytes.HasPrefix(reply.Str, []byte("WRONGTYPE")) || s.contents() != before {
-			t.Errorf("%q on a %s must answer WRONGTYPE and change nothing, got %s: check the group in its row, "+
+			t.Errorf("%q on a %s must answer WRONGTYPE and change nothing, got %s: check its sample and the group in its row, "+
 				"and open a collection with onKey (kv/redis/execute/functions.go)", sample, other, reply)
 		}
 	})
@@ -105,10 +105,29 @@ func TestEveryCommandDeclaresItsWrites(t *testing.T) {
 	})
 }
 
+// eachLargeSample is eachSample on large values. It runs again with larger numbers, since an argument may decide the growth.
+func eachLargeSample(t *testing.T, test func(spec *command.Spec, sample string, s *sampleStore)) {
+	for _, number := range []string{" 1 ", " 5000 "} {
+		eachSample(t, func(spec *command.Spec, sample string, s *sampleStore) {
+			s.fillLarge(spec.Group, "a")
+			s.fillLarge(spec.Group, "b")
+			test(spec, strings.TrimSpace(strings.ReplaceAll(sample+" ", " 1 ", number)), s)
+		})
+	}
+}
+
+func TestEveryCommandLimitsItsStrings(t *testing.T) {
+	eachLargeSample(t, func(_ *command.Spec, sample string, s *sampleStore) {
+		s.MaxValue = max(len(s.do("get a").Str), largeCount)
+		s.do(sample)
+		if len(s.do("get a").Str) > s.MaxValue {
+			t.Errorf("%q lengthens a string beyond Ctx.MaxValue: return tooLong instead (kv/redis/execute)", sample)
+		}
+	})
+}
+
 func TestEveryCommandDeclaresItsCost(t *testing.T) {
-	eachSample(t, func(spec *command.Spec, sample string, s *sampleStore) {
-		s.fillLarge(spec.Group, "a")
-		s.fillLarge(spec.Group, "b")
+	eachLargeSample(t, func(spec *command.Spec, sample string, s *sampleStore) {
 		size := func() (n int64) {
 			for _, key := range bytes.Fields([]byte("a b c d e")) {
 				if it, found := s.Store.Get(key); found {
@@ -125,6 +144,10 @@ func TestEveryCommandDeclaresItsCost(t *testing.T) {
 		}
 		if size()-sizeBefore >= largeCount && used.Data == 0 {
 			t.Errorf("%q stores much more than its arguments: call charge first (kv/redis/execute/budget.go)", sample)
+		}
+		grows := size()-sizeBefore >= largeCount || before.Kind != kv.Error && len(s.do("get a").Str) > len(before.Str)
+		if grows && !spec.DenyOOM() && spec.Name != "xreadgroup" { // as in Redis, consumers may go on when memory is full
+			t.Errorf("%q adds data: give it the flag denyoom in its row (kv/redis/command/table.go)", sample)
 		}
 		if (used.Data > 0 || used.Reply >= largeCount*agreed.ElementSize) && !execute.Amplifies(spec) {
 			t.Errorf("%q calls charge or reserve: add it to outputs (kv/redis/execute/estimate.go)", sample)
