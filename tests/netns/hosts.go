@@ -96,7 +96,8 @@ func (h *hosted) others(id string) []string {
 func (h *hosted) raftkv(t *testing.T, asked string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command(cluster.Binary(t), append(args, "--addr="+h.http(asked))...)
-	out, err := cmd.CombinedOutput()
+	cmd.Stderr = t.Output()
+	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("raftkv %s: %v: %s", strings.Join(args, " "), err, out)
 	}
