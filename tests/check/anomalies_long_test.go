@@ -343,13 +343,12 @@ func miscounted(by int64) planter {
 // mayHide reports whether some of the concurrent and unknown transfers would explain a read of one account with an error.
 func (p *place) mayHide(amount int64) bool {
 	balance, _ := strconv.ParseInt(p.Got, 10, 64)
-	sums := []int64{0}
+	opening, sums := int64(0), []int64{0}
 	p.last(func(q *place) bool {
 		switch {
 		case q.op.Aborted || p.before(q):
 		case q.Kind == history.Set:
-			opening, _ := strconv.ParseInt(q.Value, 10, 64)
-			balance -= opening
+			opening, _ = strconv.ParseInt(q.Value, 10, 64) // of several attempts, only one opens the account
 		case q.before(p):
 			balance -= q.Number
 		default:
@@ -361,5 +360,5 @@ func (p *place) mayHide(amount int64) bool {
 		}
 		return false
 	})
-	return slices.Contains(sums, balance+amount)
+	return slices.Contains(sums, balance-opening+amount)
 }
