@@ -23,8 +23,25 @@ func (q *Queues) mark(l *queue) {
 	q.setPending(l, true)
 	if !l.owned {
 		l.owned = true
-		q.owners.Go(func() { q.own(l) })
+		q.starting = append(q.starting, l)
+		if len(q.starting) == 1 {
+			q.owners.Go(q.startOwner)
+		}
 	}
+}
+
+// startOwner becomes the owner of the first queue in q.starting, and starts the next owner. One entry may write the keys of thousands of
+// queues, and Raft would wait behind that many runnable goroutines.
+func (q *Queues) startOwner() {
+	q.throttle.Wait()
+	q.mu.Lock()
+	l := q.starting[0]
+	q.starting[0], q.starting = nil, q.starting[1:]
+	if len(q.starting) > 0 {
+		q.owners.Go(q.startOwner)
+	}
+	q.mu.Unlock()
+	q.own(l)
 }
 
 // markAll marks all queues of the waiter.

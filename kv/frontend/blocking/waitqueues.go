@@ -30,11 +30,14 @@ type Queues struct {
 	arrivals                                atomic.Uint64
 	waiterCount, blockedCount, pendingCount atomic.Int64
 	owners                                  sync.WaitGroup
+	throttle                                *timing.Throttle // see startOwner
 
 	mu    sync.Mutex // taken under the state's lock, so it is never held while elements are counted
 	byKey map[string]map[WaitClass]*queue
 	// writers has, for each key, the queues whose blocked waiters will write it, with the number of these waiters.
 	writers map[string]map[*queue]int
+	// starting has the queues whose owners are yet to run. Unless it is empty, exactly one startOwner is about to take the first.
+	starting []*queue
 }
 
 // WaitClass is the kind of element that a client waits for. Each key has one queue per class.
@@ -102,7 +105,9 @@ type position struct {
 
 // New returns empty queues.
 func New() *Queues {
-	return &Queues{byKey: make(map[string]map[WaitClass]*queue), writers: make(map[string]map[*queue]int)}
+	return &Queues{
+		throttle: timing.NewThrottle(), byKey: make(map[string]map[WaitClass]*queue), writers: make(map[string]map[*queue]int),
+	}
 }
 
 // Wait blocks until all owners have ended. All waiters must have left.
