@@ -169,7 +169,7 @@ func (a *lockQueues) release(b *batch) []*batch {
 	defer a.mu.Unlock()
 	if b.unlocked != nil {
 		close(b.unlocked)
-		a.exclusiveBatches.Add(-1)
+		defer a.exclusiveBatches.Add(-1) // writes read it without the mutex, and must not see 0 between two tries of a job
 	}
 	next := b.requeued
 	for _, key := range b.keys {

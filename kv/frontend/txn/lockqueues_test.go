@@ -3,6 +3,8 @@ package txn
 import (
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -122,6 +124,26 @@ func TestRetryJoinsNoJobWithUnlockedKeys(t *testing.T) {
 		running = a.release(running)[0]
 		if !slices.Equal(running.jobs, []*job{want}) {
 			t.Fatalf("the batch has %d jobs", len(running.jobs))
+		}
+	}
+}
+
+func TestKeyStaysLockedBetweenRetries(t *testing.T) {
+	a := lockQueues{byKey: make(map[string]*lockQueue)}
+	b := a.add(&job{keys: []string{"k"}, runs: []Job{nil}, retries: true, tries: 1})
+	var done atomic.Bool
+	var retrying sync.WaitGroup
+	defer retrying.Wait()
+	retrying.Go(func() {
+		defer done.Store(true)
+		for range 20_000 {
+			a.requeue(b, b.jobs)
+			b = a.release(b)[0]
+		}
+	})
+	for !done.Load() {
+		if len(a.exclusiveLocks([][]byte{[]byte("k")})) == 0 {
+			t.Fatal("a plain write has passed between two tries")
 		}
 	}
 }
