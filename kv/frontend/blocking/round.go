@@ -101,7 +101,7 @@ type Supply struct {
 }
 
 // Claim returns the batch: the first waiters, as many as the elements suffice for. own is the supply of the round's key, and count
-// returns that of another key of a waiter. The claims end with the round, and another call extends the batch.
+// returns that of another key of a waiter. The claims end with the round.
 //
 // A pop takes from the first of its keys that has elements, which may not be the round's. The batch ends before a waiter that would
 // pass an earlier one there. The earliest waiter with an element passes none, so some queue always makes progress.
@@ -133,6 +133,19 @@ func (r *Round) Claim(own Supply, count func(key string) Supply) []*Waiter {
 		bytes += int64(w.Bytes)
 		if bytes > MaxBatchBytes && len(r.batch) > 0 || !r.claim(w, takesFrom) {
 			break
+		}
+	}
+	return r.batch
+}
+
+// ClaimAll extends the batch by all waiters of the queue that no other round has claimed, and returns it. It ignores bounds and order,
+// so the caller may fail these waiters, but must not send their pops.
+func (r *Round) ClaimAll() []*Waiter {
+	r.queues.mu.Lock()
+	defer r.queues.mu.Unlock()
+	for e := r.behindBatch(); e != nil; e = e.Next() {
+		if w := waiterAt(e); w.claimedBy == nil {
+			w.claimedBy, r.batch, r.last = r, append(r.batch, w), e
 		}
 	}
 	return r.batch

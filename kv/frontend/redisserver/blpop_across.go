@@ -73,7 +73,7 @@ func (b *popBatch) failGroups(c *conn, waiters []*waiter, err kv.Reply) (unaffec
 	}
 	final := b.setResult(waiters[0], err)
 	if final { // the outage has lasted, so it also ends the waits for which there was no element
-		for _, w := range b.claimAll() {
+		for _, w := range b.round.ClaimAll() {
 			if affected(w.Command.(*waiter)) {
 				b.round.Finish(w, err)
 			}

@@ -58,7 +58,7 @@ func (w *waiter) ServeQueue(round *blocking.Round) {
 		b.waiters = b.send()
 	}
 	if b.locked { // the later waiters would otherwise fail one after the other, long after their timeouts
-		for _, later := range b.claimAll()[len(batch):] {
+		for _, later := range round.ClaimAll()[len(batch):] {
 			round.Finish(later, kv.ErrLocked.Reply())
 		}
 	}
@@ -136,12 +136,7 @@ type popBatch struct {
 	waiters []*waiter
 	retries bool      // a waiter keeps its position after an error
 	failing []*waiter // those of them for which the round counts toward routing.HandoverTimeout
-	locked  bool      // a pop has given up on a transaction's lock of the queue's slot
-}
-
-// claimAll extends the round's batch by waiters for which there is no element, and returns the whole batch.
-func (b *popBatch) claimAll() []*blocking.Waiter {
-	return b.round.Claim(blocking.Supply{Elements: math.MaxInt64}, func(string) blocking.Supply { return blocking.Supply{} })
+	locked  bool      // a pop has given up on a transaction's lock of the queue's slot, and no later one has passed
 }
 
 // refuse removes the waiters for which check returns an error. If such a waiter keeps its position, the later ones must not pass it.
@@ -280,7 +275,7 @@ func (b *popBatch) propose() {
 		routing.CountWrite(g, w.Slot, len(w.raw), &p.Replies[0])
 		r := p.Replies[0]
 		final := b.setResult(w, r)
-		b.locked = b.locked || final && r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrLocked
+		b.locked = (b.locked || final) && r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrLocked
 	}
 }
 
