@@ -122,6 +122,8 @@ func (s *Step) validate(o *Operation) error {
 		return fmt.Errorf(`%s has no "old"`, s.Kind)
 	case s.Got != "" && !is(Get, Pop, Take, Left):
 		return fmt.Errorf(`%s has no "got"`, s.Kind)
+	case s.Kind == Trim && s.Version < 0:
+		return errors.New(`the "version" of trim is a length, and cannot be negative`)
 	case o.Unknown || o.Aborted || s.onStream():
 	case s.Number != 0 && is(Get, Set, Swap, Pop, Delete, Expire):
 		return fmt.Errorf(`%s has no "number"`, s.Kind)

@@ -130,6 +130,7 @@ func TestInvalidLinesAreNamed(t *testing.T) {
 		{"1", "3"}, {"1", "1.5"}, {"2", `2,"unknown":true`}, {"2", "9223372036854775807"}, {"get", "GET"}, {"get", "add"}, {`,"key":"a"`, ""},
 		{`"a"`, `"a","got":"1"`}, {`"a"`, `"a","value":"1"`}, {`"a"`, `"a","result":"1"`}, {`"a"`, `"a","number":1`},
 		{`"get"`, `"append","value":"1"`}, {`"get"`, `"incr","got":"1"`}, {"}]", `},{"op":"get","key":"b.txn"}]`},
+		{`"get","key":"a"`, `"trim","key":"a.stream","version":-1`},
 	} {
 		bad := strings.Replace(good, edit[0], edit[1], 1)
 		if _, err := Read(strings.NewReader(good + "\n\n" + bad + "\n")); err == nil || !strings.HasPrefix(err.Error(), "line 3: ") {

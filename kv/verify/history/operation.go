@@ -19,7 +19,7 @@ const (
 	Incr   Kind = "incr"   // by one; answers Number
 	// Expire is what a deadline does, and nobody asks for: the key goes if it holds
 	// Value. Its operation is called when it may happen and returns when it must have.
-	// It follows the Set of Value, if only one step writes that value.
+	// It follows the Set of Value, if only one step writes that value and the key has no Append, Incr or Pop.
 	Expire Kind = "expire"
 )
 

@@ -34,7 +34,8 @@ type input struct {
 
 // searchState is the state after some operations. It is never changed.
 type searchState struct {
-	now contents
+	now     contents
+	written int // bytes of the values that it does not share with the previous state
 
 	// States that differ only here are equal: rule 2 skips a step only if the search also tries it before the optional writes.
 	chained bool     // the order ends with optional writes
@@ -88,12 +89,9 @@ func newSearch(ops []Operation, start contents) *search {
 // sizeOf estimates the bytes that Porcupine keeps for a state. They include one bit for each operation.
 func (s *search) sizeOf(state *searchState) int64 {
 	const overhead = 512
-	size := overhead + len(s.inputs)/8
+	size := overhead + len(s.inputs)/8 + state.written
 	if state.chained {
 		size += 4 * s.classes
-	}
-	for _, value := range state.now {
-		size += len(value)
 	}
 	return int64(size)
 }
@@ -129,6 +127,11 @@ func (s *search) step(from *searchState, in *input) *searchState {
 	}
 	s.farthest = max(s.farthest, latest)
 	next := &searchState{now: now, latest: latest, used: from.used}
+	for key, value := range now {
+		if value != from.now[key] {
+			next.written += len(value)
+		}
+	}
 	if in.optional {
 		next.chained, next.without, next.used = true, without, slices.Clone(from.used)
 		next.used[in.class]++

@@ -233,3 +233,13 @@ func TestSearchEndsAtItsMemoryLimit(t *testing.T) {
 		t.Errorf("judged %s with %d bytes left", got, s.free)
 	}
 }
+
+func TestStatesShareUnchangedValues(t *testing.T) {
+	ops := []Operation{op(0, 1, Step{Kind: Set, Key: "k", Value: strings.Repeat("v", 64<<10)})}
+	for i := range int64(100) {
+		ops = append(ops, op(2*i+2, 2*i+3, Step{Kind: Swap, Key: "k", Old: "x", Value: "y"}))
+	}
+	if got := newSearch(ops, nil).run(t.Context(), 1<<20); got != Correct {
+		t.Errorf("the result is %v", got)
+	}
+}
