@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
@@ -78,14 +77,12 @@ func (c *Command) Wait() (string, error) {
 	return c.out.String(), c.err
 }
 
-// RunWithRetries is Must for an idempotent command, which is retried if it fails, for example during an election.
+// RunWithRetries is Must for an idempotent command, which is repeated by the rule of RetryIfStalled.
 func RunWithRetries(t testing.TB, args ...string) (out string) {
 	t.Helper()
-	var first sync.Once
-	Eventually(t, "raftkv "+strings.Join(args, " "), func() (err error) {
+	RetryIfStalled(t, func() (err error) {
 		if out, err = Run(t, args...); err != nil {
-			first.Do(func() { t.Logf("RETRIED raftkv %s: %s", args[0], out) })
-			return fmt.Errorf("%w\n%s", err, out)
+			return fmt.Errorf("raftkv %s: %w\n%s", strings.Join(args, " "), err, out)
 		}
 		return nil
 	})

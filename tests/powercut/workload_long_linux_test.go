@@ -95,15 +95,9 @@ func (w *workload) write(count int) {
 	}
 }
 
-// do repeats a command that fails, because strace makes nodes miss their timeouts.
 func (w *workload) do(lines ...string) {
 	for _, line := range lines {
-		err := w.raftkv(strings.Fields(line)...)
-		for try := 0; err != nil && try < 10; try++ {
-			time.Sleep(time.Second)
-			err = w.raftkv(strings.Fields(line)...)
-		}
-		w.errs = append(w.errs, err)
+		w.errs = append(w.errs, w.raftkv(strings.Fields(line)...))
 	}
 }
 
