@@ -82,6 +82,14 @@ func startSite(t *testing.T, secure bool) *site {
 		})
 	}
 	s.run(t, "balance off")
+	// A new group hands its leadership over once, before it takes its slots.
+	c := s.connect(t, s.addr(3, standalonePort), 1, func(client) error { return nil })[0]
+	for _, line := range []string{"AUTH " + password, "MGET a b c"} {
+		cluster.Eventually(t, line, func() error {
+			_, err := c.do(line)
+			return err
+		})
+	}
 	for group := range 4 {
 		s.run(t, fmt.Sprint("leader move --to n1 --group ", group))
 	}
