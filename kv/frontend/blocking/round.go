@@ -33,7 +33,7 @@ func (q *Queues) mark(l *queue) {
 // startOwner becomes the owner of the first queue in q.starting, and starts the next owner. One entry may write the keys of thousands of
 // queues, and Raft would wait behind that many runnable goroutines.
 func (q *Queues) startOwner() {
-	q.throttle.Wait()
+	q.Throttle.Wait()
 	q.mu.Lock()
 	l := q.starting[0]
 	q.starting[0], q.starting = nil, q.starting[1:]

@@ -26,11 +26,12 @@ import (
 // Queues holds the wait queues of all keys with blocked clients. It is safe for concurrent use.
 type Queues struct {
 	StreamBarriers StreamBarriers
+	// Throttle is passed by an owner when it starts, and after it has waited for its group: one entry may wake thousands.
+	Throttle *timing.Throttle
 
 	arrivals                                atomic.Uint64
 	waiterCount, blockedCount, pendingCount atomic.Int64
 	owners                                  sync.WaitGroup
-	throttle                                *timing.Throttle // see startOwner
 
 	mu    sync.Mutex // taken under the state's lock, so it is never held while elements are counted
 	byKey map[string]map[WaitClass]*queue
@@ -106,7 +107,7 @@ type position struct {
 // New returns empty queues.
 func New() *Queues {
 	return &Queues{
-		throttle: timing.NewThrottle(), byKey: make(map[string]map[WaitClass]*queue), writers: make(map[string]map[*queue]int),
+		Throttle: timing.NewThrottle(), byKey: make(map[string]map[WaitClass]*queue), writers: make(map[string]map[*queue]int),
 	}
 }
 

@@ -290,6 +290,7 @@ func (c *conn) sleep(w *waiter, b *blockedCommand) kv.Reply {
 		}
 		select {
 		case <-w.Done():
+			c.server.resumption.Wait()
 			return nothing
 		case <-w.Woken():
 			due = true

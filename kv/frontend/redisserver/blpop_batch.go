@@ -54,12 +54,15 @@ func (w *waiter) ServeQueue(round *blocking.Round) {
 		b.waiters = append(b.waiters, next)
 	}
 	b.refuse(func(*waiter) kv.ReplyError { return err })
+	if b.gaveUp {
+		b.outage = err
+	}
 	for len(b.waiters) > 0 {
 		b.waiters = b.send()
 	}
-	if b.locked { // the later waiters would otherwise fail one after the other, long after their timeouts
+	if b.outage != "" { // the later waiters would otherwise fail one batch after the other, long after their timeouts
 		for _, later := range round.ClaimAll()[len(batch):] {
-			round.Finish(later, kv.ErrLocked.Reply())
+			round.Finish(later, b.outage.Reply())
 		}
 	}
 	if b.retries {
@@ -108,6 +111,9 @@ func (w *waiter) acceptsHint() bool { return w.Spec.Moves() && !w.across }
 func (w *waiter) confirmedSupply(key string) (blocking.Supply, kv.ReplyError) {
 	if w.isRemote(key) {
 		counts, err := w.batchConn().countAcross(w.WaitClass, [][]byte{[]byte(key)})
+		if err == routing.ErrUndelivered { // as a reply it would make each client start over
+			err = errGroupUnavailable
+		}
 		if err != "" {
 			return blocking.Supply{}, err
 		}
@@ -122,7 +128,9 @@ func (w *waiter) confirmedSupply(key string) (blocking.Supply, kv.ReplyError) {
 		return supply, ""
 	}
 	// A follower that is cut off may show an element that is gone. Its pop would arrive late, and lose a newer one.
-	if err := routing.WithoutFence(g).ReadIndex(w.conn.server.ctx, group.Linearizable); err != nil {
+	err := routing.WithoutFence(g).ReadIndex(w.conn.server.ctx, group.Linearizable)
+	w.conn.server.opts.Blocked.Throttle.Wait()
+	if err != nil {
 		return supply, routing.ErrorOf(err)
 	}
 	return supplyIn(g, w.WaitClass, key), ""
@@ -134,9 +142,10 @@ type popBatch struct {
 	round   *blocking.Round
 	began   time.Time
 	waiters []*waiter
-	retries bool      // a waiter keeps its position after an error
-	failing []*waiter // those of them for which the round counts toward routing.HandoverTimeout
-	locked  bool      // a pop has given up on a transaction's lock of the queue's slot, and no later one has passed
+	retries bool          // a waiter keeps its position after an error
+	failing []*waiter     // those of them for which the round counts toward routing.HandoverTimeout
+	gaveUp  bool          // a waiter has reached that timeout
+	outage  kv.ReplyError // its error, if that concerns the queue's own key and no later pop has passed
 }
 
 // refuse removes the waiters for which check returns an error. If such a waiter keeps its position, the later ones must not pass it.
@@ -168,6 +177,7 @@ func (b *popBatch) setResult(w *waiter, r kv.Reply) (final bool) {
 		b.retries, b.failing = true, append(b.failing, w)
 		return false
 	}
+	b.gaveUp = b.gaveUp || isUnavailable(&r)
 	b.round.Finish(&w.Waiter, r)
 	return true
 }
@@ -271,11 +281,16 @@ func (b *popBatch) propose() {
 	for i, w := range b.waiters {
 		p := proposals[i]
 		p.Wait()
+		b.server.opts.Blocked.Throttle.Wait()
 		w.answered = p.Answered
 		routing.CountWrite(g, w.Slot, len(w.raw), &p.Replies[0])
 		r := p.Replies[0]
 		final := b.setResult(w, r)
-		b.locked = (b.locked || final) && r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrLocked
+		if r.Kind != kv.Error {
+			b.outage = ""
+		} else if final && kv.ReplyError(r.Str) == kv.ErrLocked {
+			b.outage = kv.ErrLocked
+		}
 	}
 }
 

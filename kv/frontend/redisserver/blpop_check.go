@@ -139,6 +139,7 @@ func (c *conn) viewSlot(slot uint16, w *waiter, linearizable bool, fn func(*exec
 		err := tooEarly(g, w.Parsed, true)
 		if err == "" && linearizable {
 			err = routing.ViewSlot(c.server.ctx, g, slot, fn)
+			c.server.resumption.Wait()
 		} else if err == "" {
 			g.View(func(st *store.Store) { fn(&execute.Ctx{Store: st}) })
 		}
@@ -175,6 +176,7 @@ func (c *conn) readHistory(w *waiter, args [][]byte) kv.Reply {
 		}
 		p := group.NewProposal()
 		p.Author, p.Answered = w.author, c.answered
+		defer c.server.resumption.Wait()
 		return routing.WriteAs(g, p, w.Slot, resp.AppendCommand(nil, args...))
 	})
 }

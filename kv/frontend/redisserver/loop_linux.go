@@ -104,11 +104,10 @@ func (s *Server) adopt(c *conn) bool {
 func (l *loop) run() {
 	defer l.close()
 	defer context.AfterFunc(l.server.ctx, l.poller.Nudge)()
-	throttle := timing.NewThrottle()
 	for !l.over() {
 		l.poller.Wait(func() {
 			for l.serve() == maxEvents {
-				throttle.Wait() // the pass may have started a goroutine for each socket
+				timing.AwaitNetworkPoll() // the pass may have started a goroutine for each socket
 			}
 		})
 	}

@@ -200,7 +200,7 @@ func New(node Node, opts Options) *Server {
 	s.admission, s.resumption = timing.NewThrottle(), timing.NewThrottle()
 	s.txns = txn.NewRunner(ctx, txn.Options{
 		Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply,
-		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase, Throttle: s.resumption,
+		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase, Throttle: timing.NewThrottle(),
 	})
 	s.coordinator = txn.NewCoordinator(s.txns)
 	s.SetMaxClients(opts.MaxClients)
@@ -243,7 +243,9 @@ func (s *Server) serve(l net.Listener, f *endpoint) error {
 	}
 	stop := context.AfterFunc(s.ctx, func() { l.Close() })
 	defer stop()
+	throttle := timing.NewThrottle()
 	for {
+		throttle.Wait() // the backlog may have thousands of connections, and each starts a goroutine
 		nc, err := l.Accept()
 		if err != nil {
 			if s.ctx.Err() != nil {

@@ -10,10 +10,10 @@ import (
 // Clients' goroutines pass a timing.Throttle wherever thousands may become runnable together, so that Raft never waits behind them:
 //
 //	Server.admission   before each command
-//	Server.resumption  after a wait for a read index or an element, and before a write to the socket
+//	Server.resumption  after a wait for a read index, a commit or an element, and before a write to the socket
 //
-// The queues are separate so that a crowd of new commands does not delay those that hold locks or have their replies. Event loops
-// and the owners of wait queues have throttles of their own. They, the coordinator, PING and SCRIPT KILL need no admission.
+// The queues are separate so that a crowd of new commands does not delay those that hold locks or have their replies. Listeners, jobs
+// and the owners of wait queues have throttles of their own. Event loops, the coordinator, PING and SCRIPT KILL need no admission.
 
 // AdmissionTimeout is the wait after which a command on data is refused. Refusing is cheap, so the queue then shrinks quickly.
 const AdmissionTimeout = 5 * time.Second

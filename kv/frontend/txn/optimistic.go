@@ -54,7 +54,7 @@ type Job func(*Workspace) (kv.Reply, error)
 type Options struct {
 	Router *routing.Router
 	Hurry  timing.Hurry
-	// Throttle is passed by the jobs that a read index wakes together; it may be nil.
+	// Throttle is passed by the jobs that a read index or an entry wakes together; it may be nil.
 	Throttle *timing.Throttle
 	limits.Sizes
 	// OnReply is called for statistics with the reply of each completed job, and the time at which it arrived.
@@ -297,6 +297,7 @@ func (r *Runner) commit(x *Workspace, batch []*job) (kv.Reply, error) {
 			p.Answered = x.answered.Add(x.readIndex.took)
 		}
 		reply = routing.WriteAs(x.group, p, x.slot, raw)
+		r.Throttle.Wait()
 	}
 	if reply.Kind == kv.NilArray {
 		return reply, errConflict

@@ -12,7 +12,8 @@ const ThrottleSlice = 5 * time.Millisecond
 //
 // Go has no priorities: it runs goroutines in the order in which they became runnable, and polls the network after them. A
 // heartbeat passes through several goroutines, and each would wait behind all runnable clients. So a client's goroutine calls
-// Wait before it computes. Invariants:
+// Wait before it computes, and even before it allocates: during a garbage collection, a goroutine's first allocation costs about
+// 0.1 ms of marking. Invariants:
 //
 //   - Wait returns only within ThrottleSlice of a moment at which the scheduler had run the earlier runnable goroutines and
 //     polled the network. Other callers sleep in a FIFO queue, and leave it one at a time.
@@ -48,3 +49,7 @@ func (t *Throttle) Wait() time.Duration {
 	}
 	return time.Since(t.created) - start
 }
+
+// AwaitNetworkPoll blocks until the scheduler has run the runnable goroutines and polled the network. It is for a caller that wakes
+// hundreds of goroutines at a time, and would wake thousands within a Throttle's slice.
+func AwaitNetworkPoll() { networkPollBarrier()() }

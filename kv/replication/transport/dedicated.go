@@ -1,6 +1,10 @@
 package transport
 
-import "context"
+import (
+	"context"
+
+	"raftkv/kv/platform/timing"
+)
 
 const (
 	// maxIdleConns bounds the pool of idle dedicated connections to one peer.
@@ -22,11 +26,14 @@ const (
 
 // dialQueue orders the calls of one kind that wait for a connection.
 type dialQueue struct {
-	dials chan struct{} // semaphore of maxDials
-	freed chan *link    // unbuffered: passes the link of a call that has ended
+	dials    chan struct{}    // semaphore of maxDials
+	freed    chan *link       // unbuffered: passes the link of a call that has ended
+	throttle *timing.Throttle // of calls that have ended: one entry can end thousands
 }
 
-func newDialQueue() dialQueue { return dialQueue{make(chan struct{}, maxDials), make(chan *link)} }
+func newDialQueue() dialQueue {
+	return dialQueue{make(chan struct{}, maxDials), make(chan *link), timing.NewThrottle()}
+}
 
 // CallDedicated is like Propose, but uses a connection that no other call shares. The call may therefore block
 // indefinitely without head-of-line blocking, as a forwarded BLPOP does. Canceling ctx closes the connection, which
@@ -45,10 +52,10 @@ func (t *Transport) CallDedicated(
 	if begun = err == nil; begun {
 		answer, err = c.call(ctx, method, payload)
 	}
+	if ctx.Err() == nil { // a cancellation must reach the handler at once
+		p.queues[kind].throttle.Wait()
+	}
 	if err != nil || !p.putIdle(l, p.queues[kind]) {
-		if ctx.Err() == nil { // a cancellation must reach the handler at once
-			p.closings.Wait()
-		}
 		l.close()
 	}
 	return answer, begun, err

@@ -11,7 +11,6 @@ import (
 
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/rawio"
-	"raftkv/kv/platform/timing"
 )
 
 // Timeouts. None of them is part of raft's: they only end what is lost.
@@ -45,8 +44,7 @@ type peer struct {
 	proposals *link
 	traffic   *traffic
 
-	queues   [2]dialQueue     // by CallKind
-	closings *timing.Throttle // one write can end thousands of dedicated calls
+	queues [2]dialQueue // by CallKind
 
 	mu     sync.Mutex
 	spare  []*link // of CallDedicated
@@ -71,7 +69,6 @@ type link struct {
 func newPeer(t *Transport, addr string) *peer {
 	f := new(traffic)
 	return &peer{
-		closings:  timing.NewThrottle(),
 		queues:    [2]dialQueue{newDialQueue(), newDialQueue()},
 		urgent:    &link{t: t, addr: addr, traffic: f},
 		bulk:      &link{t: t, addr: addr, traffic: f},
