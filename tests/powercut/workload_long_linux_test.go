@@ -101,13 +101,31 @@ func (w *workload) do(lines ...string) {
 	}
 }
 
-// awaitText waits until a file below a folder of the cluster contains a text.
-func (w *workload) awaitText(dir, text string) {
+// compact awaits each compaction's log line, because under strace it takes longer than `raftkv fault` waits.
+func (w *workload) compact(nodes ...string) {
+	const done = "the log is compacted"
+	for _, node := range nodes {
+		before := w.countText(node+"/log", done)
+		if err := w.raftkv("fault", "compact", node); err != nil && !strings.Contains(err.Error(), "has not confirmed compact") {
+			w.errs = append(w.errs, err)
+			return
+		}
+		w.awaitText(node+"/log", done, before+1)
+	}
+}
+
+// countText counts a text in the files below a folder of the cluster.
+func (w *workload) countText(dir, text string) int {
+	matches, _ := exec.Command("grep", "-rhoaF", text, filepath.Join(w.Data, dir)).Output() // it fails without a match
+	return strings.Count(string(matches), text)
+}
+
+func (w *workload) awaitText(dir, text string, count int) {
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.Patience)
 	defer cancel()
-	for exec.Command("grep", "-rqaF", text, filepath.Join(w.Data, dir)).Run() != nil {
+	for w.countText(dir, text) < count {
 		if ctx.Err() != nil {
-			w.errs = append(w.errs, fmt.Errorf("no file in %s contains %q", dir, text))
+			w.errs = append(w.errs, fmt.Errorf("the files in %s do not contain %q %d times", dir, text, count))
 			return
 		}
 		timing.Pause(ctx, 100*time.Millisecond)
@@ -147,23 +165,24 @@ func (w *workload) replicate() {
 	w.mark("phase", "snapshot")
 	for range 3 {
 		w.write(40)
-		w.do("fault compact n1", "fault compact n2", "fault compact n3")
+		w.compact("n1", "n2", "n3")
 	}
 	w.mark("phase", "install")
 	w.do("node stop n3")
 	w.write(250)
-	w.do("fault compact n1", "fault compact n2", "node start n3")
+	w.compact("n1", "n2")
+	w.do("node start n3")
 
 	w.mark("phase", "truncation")
 	w.do("leader move --group 1 --to n2", "fault discard entries from n2 group 1")
 	var lost sync.WaitGroup
 	lost.Go(func() { cluster.DoAt(w.addr(0), "SET", "lost{b}", "1") })
-	w.awaitText("n2/groups/1", "lost{b}")
+	w.awaitText("n2/groups/1", "lost{b}", 1)
 	w.do("fault isolate n2")
 	w.write(20)
 	w.do("fault heal")
 	lost.Wait()
-	w.awaitText("n2/log", "clearing log suffix")
+	w.awaitText("n2/log", "clearing log suffix", 1)
 
 	w.mark("phase", "move")
 	w.do("slots move --slots 3000-3600 --to 2")
