@@ -27,7 +27,7 @@ func (s Standalone) Route(slot uint16) routing.Route {
 		}
 	}
 	if owner.leader == nil {
-		return routing.Route{} // unassigned
+		return t.unassigned()
 	}
 	r := routing.Route{LeaderAddr: func() string { return "" }}
 	if owner.replica == nil {

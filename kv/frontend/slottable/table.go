@@ -19,6 +19,7 @@ type table struct {
 	local    []*group.Group // those of data groups
 	targets  []target       // of the groups in the map; [0] stands for no owner
 	at       [shard.Slots]uint16
+	mapDue   time.Time // see unassigned
 }
 
 // target is a group as a destination of commands.
@@ -61,6 +62,10 @@ func (ro *Routes) Follow() {
 	}
 	if old := ro.table.Load(); old != nil {
 		ro.led.recordMoves(old, t, time.Now())
+		t.mapDue = old.mapDue
+	}
+	if t.mapDue.IsZero() && len(t.local) > 0 {
+		t.mapDue = time.Now().Add(routing.HandoverTimeout)
 	}
 	ro.table.Store(t)
 	ro.changed.Ring()
@@ -79,6 +84,10 @@ func (t *table) slotsOf(group uint32) []shard.Range {
 // owner returns the group that the map gives a slot, or shard.Controller.
 func (t *table) owner(slot uint16) uint32 { return t.targets[t.at[slot]].id }
 
+// unassigned returns the route of a slot without an owner. A restarted node opens its replicas before it has the map, and may already
+// be given a leadership. So commands wait for the map, but only briefly: the node may stay cut off.
+func (t *table) unassigned() routing.Route { return routing.Route{Moving: time.Now().Before(t.mapDue)} }
+
 // route tells who serves a slot. The map is the plan; what a group really serves
 // is told by its own log, so while the two differ a leader's gate wins.
 func (t *table) route(slot uint16) routing.Route {
@@ -93,7 +102,7 @@ func (t *table) route(slot uint16) routing.Route {
 		}
 	}
 	if owner.leader == nil {
-		return routing.Route{} // nobody's
+		return t.unassigned()
 	}
 	r := routing.Route{LeaderAddr: owner.leader}
 	if owner.replica != nil {
