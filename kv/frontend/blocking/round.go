@@ -192,12 +192,17 @@ func (r *Round) claim(w *Waiter, takesFrom []position) bool {
 	return true
 }
 
-// Finish ends the wait of a claimed waiter when the round ends.
+// Finish ends the wait of a claimed waiter when the round ends. The waiter gets the reply of the first call.
 func (r *Round) Finish(w *Waiter, reply kv.Reply) {
 	r.queues.mu.Lock()
 	defer r.queues.mu.Unlock()
-	w.reply, w.leaving = &reply, true
+	if w.reply == nil {
+		w.reply, w.leaving = &reply, true
+	}
 }
+
+// FoundEmptySince reports whether a round of this queue that ended at t or later found the key empty.
+func (r *Round) FoundEmptySince(t time.Time) bool { return !r.queue.emptyAt.Before(t) }
 
 // PollAfter schedules another round, for a key whose writes do not reach this node.
 func (r *Round) PollAfter(d time.Duration) {
@@ -242,6 +247,7 @@ func (r *Round) end() {
 		}
 	}
 	if r.empty {
+		l.emptyAt = time.Now()
 		r.queues.setPending(l, l.marked && l.waiters.Len() > 0)
 		for w := range l.wakeWhenEmpty {
 			w.recount()

@@ -60,6 +60,7 @@ type queue struct {
 	wakeWhenEmpty map[*Waiter]struct{}
 	roundEnded    timing.Bell
 	poll          *time.Timer // see Round.PollAfter
+	emptyAt       time.Time   // see Round.FoundEmptySince; only the owner uses it
 }
 
 func (l *queue) head() *Waiter { return waiterAt(l.waiters.Front()) }

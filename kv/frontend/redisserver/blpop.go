@@ -74,7 +74,9 @@ type waiter struct {
 
 	// The owner that has claimed the waiter writes these. The client reads them after Leave.
 	answered    time.Time     // see conn.answered
-	failingFor  time.Duration // the time of the rounds whose errors it has outwaited
+	failingFor  time.Duration // the total time of its failed rounds in the current outage
+	failedAt    time.Time     // the end of the last of them
+	txnFailed   bool          // in its last round, one of the groups of its transaction was unavailable
 	unconfirmed bool
 	unfenced    bool // see conn.mustDrop
 }

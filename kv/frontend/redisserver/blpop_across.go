@@ -71,8 +71,11 @@ func (b *popBatch) failGroups(c *conn, waiters []*waiter, err kv.Reply) (unaffec
 		groups := c.groupsOf(w.Keys)
 		return !slices.ContainsFunc(needed, func(id uint32) bool { return !slices.Contains(groups, id) })
 	}
-	final := b.setResult(waiters[0], err)
-	if final { // the outage has lasted, so it also ends the waits for which there was no element
+	fail := func(w *waiter) (final bool) {
+		w.txnFailed = true
+		return b.setResult(w, err)
+	}
+	if fail(waiters[0]) { // the outage has lasted, so it also ends the waits for which there was no element
 		for _, w := range b.round.ClaimAll() {
 			if affected(w.Command.(*waiter)) {
 				b.round.Finish(w, err)
@@ -82,7 +85,7 @@ func (b *popBatch) failGroups(c *conn, waiters []*waiter, err kv.Reply) (unaffec
 	}
 	for _, w := range waiters[1:] {
 		if affected(w) {
-			b.setResult(w, err)
+			fail(w)
 		} else {
 			unaffected = append(unaffected, w)
 		}

@@ -45,12 +45,12 @@ func (w *waiter) ServeQueue(round *blocking.Round) {
 		own = blocking.Supply{Elements: math.MaxInt64} // the error concerns all waiters
 	}
 	count := func(key string) blocking.Supply { return supplyIn(s.replicaOf(key), w.WaitClass, key) }
-	batch := round.Claim(own, count)
-	for _, claimed := range batch {
+	for _, claimed := range round.Claim(own, count) {
 		next := claimed.Command.(*waiter)
 		if w.acceptsHint() && !next.Spec.Moves() { // the head may have skipped the read index
 			break
 		}
+		next.forgetEndedOutage(round)
 		b.waiters = append(b.waiters, next)
 	}
 	b.refuse(func(*waiter) kv.ReplyError { return err })
@@ -61,16 +61,26 @@ func (w *waiter) ServeQueue(round *blocking.Round) {
 		b.waiters = b.send()
 	}
 	if b.outage != "" { // the later waiters would otherwise fail one batch after the other, long after their timeouts
-		for _, later := range round.ClaimAll()[len(batch):] {
-			round.Finish(later, b.outage.Reply())
+		for _, claimed := range round.ClaimAll() {
+			round.Finish(claimed, b.outage.Reply())
 		}
 	}
 	if b.retries {
 		timing.Pause(s.ctx, routing.PollInterval)
 	}
 	for _, failed := range b.failing {
-		failed.failingFor += time.Since(b.began)
+		failed.failedAt = time.Now()
+		failed.failingFor += failed.failedAt.Sub(b.began)
 	}
+}
+
+// forgetEndedOutage keeps separate outages from adding up. A round that has read the key as empty proves that the key's own outage has
+// ended. It proves nothing about the other groups of a transaction, whose waiter would then reserve each new element for ever.
+func (w *waiter) forgetEndedOutage(round *blocking.Round) {
+	if !w.txnFailed && round.FoundEmptySince(w.failedAt) {
+		w.failingFor = 0
+	}
+	w.txnFailed = false
 }
 
 // replicaOf returns this node's replica of a key's group, or nil.
@@ -288,7 +298,7 @@ func (b *popBatch) propose() {
 		final := b.setResult(w, r)
 		if r.Kind != kv.Error {
 			b.outage = ""
-		} else if final && kv.ReplyError(r.Str) == kv.ErrLocked {
+		} else if final && kv.ReplyError(r.Str) == kv.ErrLocked { // only a divided cluster has locks, so the pop has one slot
 			b.outage = kv.ErrLocked
 		}
 	}
