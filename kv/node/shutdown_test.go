@@ -26,6 +26,7 @@ func testCleanShutdownIsAnnounced(t *testing.T) {
 	witness := c.open(3, t.TempDir())
 	c.allVote(first)
 	c.stop(first)
+	time.Sleep(2 * retryInterval) // n1 has told only the new controller, whose bulletin must still reach n3
 	if how := endedOf(t, witness, "n1"); how != wire.CleanExit {
 		t.Errorf("n3 says that n1 ended with %q", how)
 	}
