@@ -121,11 +121,17 @@ func (w *workload) countText(dir, text string) int {
 }
 
 func (w *workload) awaitText(dir, text string, count int) {
+	w.await(fmt.Sprintf("occurrence %d of %q in %s", count, text, dir), func() bool { return w.countText(dir, text) >= count })
+}
+
+// await includes the cluster's events in its error, because the test deletes the logs.
+func (w *workload) await(condition string, holds func() bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.Patience)
 	defer cancel()
-	for w.countText(dir, text) < count {
+	for !holds() {
 		if ctx.Err() != nil {
-			w.errs = append(w.errs, fmt.Errorf("the files in %s do not contain %q %d times", dir, text, count))
+			events, err := exec.Command(w.Program, "events", "--data", w.Data).CombinedOutput()
+			w.errs = append(w.errs, fmt.Errorf("timeout while waiting for %s; events:\n%s", condition, events), err)
 			return
 		}
 		timing.Pause(ctx, 100*time.Millisecond)
@@ -174,18 +180,29 @@ func (w *workload) replicate() {
 	w.do("node start n3")
 
 	w.mark("phase", "truncation")
-	w.do("leader move --group 1 --to n2", "fault discard entries from n2 group 1")
-	var lost sync.WaitGroup
-	lost.Go(func() { cluster.DoAt(w.addr(0), "SET", "lost{b}", "1") })
-	w.awaitText("n2/groups/1", "lost{b}", 1)
-	w.do("fault isolate n2")
-	w.write(20)
-	w.do("fault heal")
-	lost.Wait()
-	w.awaitText("n2/log", "clearing log suffix", 1)
+	w.truncate()
 
 	w.mark("phase", "move")
 	w.do("slots move --slots 3000-3600 --to 2")
 	w.mark("phase", "members")
 	w.do("node add", "node drain n2 --wait")
+}
+
+// truncate makes n2 discard the end of its log of group 1. For that n2 must lead until it has appended an entry, and another leader must
+// commit before n2 returns: with the longest log it could win again.
+func (w *workload) truncate() {
+	w.do("balance off", "leader move --group 1 --to n2", "fault discard entries from n2 group 1")
+	var lost sync.WaitGroup
+	lost.Go(func() { cluster.DoAt(w.addr(0), "SET", "lost{b}", "1") })
+	w.awaitText("n2/groups/1", "lost{b}", 1)
+	w.do("fault isolate n2")
+	w.write(20)
+	w.await("a commit of group 1 without n2", func() bool {
+		reply, err := cluster.DoAt(w.addr(0), "DEL", "absent{b}")
+		return err == nil && reply.Err() == nil
+	})
+	w.do("fault heal")
+	lost.Wait()
+	w.awaitText("n2/log", "clearing log suffix", 1)
+	w.do("balance on")
 }
