@@ -382,6 +382,9 @@ func TestBalancerWaitsAfterSlowDisk(t *testing.T) {
 		c.fault("slow-fsync n2 3s")
 		c.all["n2"].cluster.Group(2).Publish()
 		c.resigns("n2", 2, promisedTime)
+		if !c.all["n2"].Health().RecentlySlow {
+			t.Error("n2 has stopped serving, but one fast write would make it healthy")
+		}
 		c.all["n1"].faults.Heal(t.Context(), "")
 		leads := func() bool { return slices.ContainsFunc(c.all["n2"].cluster.Groups(), (*group.Group).Serving) }
 		if time.Sleep(9 * time.Second); leads() {

@@ -73,6 +73,7 @@ type fitness struct {
 	stalled     atomic.Bool               // see Stalled
 	onProbation atomic.Bool               // see EntriesLost
 	slowUntil   atomic.Pointer[time.Time] // see RecentlySlow
+	resignsSlow atomic.Bool               // it is resigning for a slow disk, and slowUntil is not set yet
 
 	term, commit uint64                   // at the last check
 	matches      map[raft.ServerID]uint64 // likewise, while the commit index stands still
@@ -92,8 +93,11 @@ func (f *fitness) extendProbation() time.Time {
 // SlowDisk reports whether this replica's writes take seconds.
 func (g *Group) SlowDisk() bool { return g.log.Slow() }
 
-// RecentlySlow reports whether this replica is on probation after it has resigned for a slow disk.
+// RecentlySlow reports whether this replica is resigning for a slow disk, or is on probation after that.
 func (g *Group) RecentlySlow() bool {
+	if g.fitness.resignsSlow.Load() { // read first, because resign clears it last
+		return true
+	}
 	until := g.fitness.slowUntil.Load()
 	return until != nil && time.Now().Before(*until)
 }
@@ -222,6 +226,9 @@ func (g *Group) resign(ctx context.Context, term uint64, t trouble) {
 		f.next = f.extendProbation()
 		f.onProbation.Store(true)
 	}
+	// The handover ends only after a write. If that is fast, a report must not show a healthy node without leaderships.
+	f.resignsSlow.Store(t == diskSlow)
+	defer f.resignsSlow.Store(false)
 	handedOver := false
 	if to != "" {
 		err := g.TransferLeadership(to)
