@@ -144,7 +144,7 @@ func (j *judge) leader(statement string, group uint32, at time.Duration, m []str
 	j.counts["leaders"]++
 	reigns := j.truth.reigns(group)
 	i := slices.IndexFunc(reigns, func(x *fact) bool {
-		began := (x.from-at).Abs() < tolerance || x.from < j.from && x.to > at
+		began := (x.from-at).Abs() < tolerance || x.from < j.from+tolerance && x.to > at
 		return x.node == m[1] && (m[2] == "" || m[2] == fmt.Sprint(x.term)) && began
 	})
 	if i < 0 {
@@ -228,6 +228,7 @@ var causes = []struct {
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its disk [\w ']+$`), "slow full", true, alerting},
 	{regexp.MustCompile(`^(n\d+)'s (?:replica|disk) failed: `), "failing slow", true, detection},
 	{regexp.MustCompile(`^(n\d+)'s disk (?:was slow|hung): `), "slow", true, alerting},
+	{regexp.MustCompile(`^(n\d+) or its disk hung: `), "pause slow", true, alerting},
 	{regexp.MustCompile(`^(n\d+)'s disk was nearly full: `), "full", true, alerting},
 	{regexp.MustCompile(`^(n\d+)'s clock jumped by `), "clock", true, 11 * time.Second}, // the line is rate-limited
 	{regexp.MustCompile(`^(n\d+) could not start: `), "stop", true, 0},

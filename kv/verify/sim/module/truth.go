@@ -24,6 +24,17 @@ func reportLeadership(n *node.Node) {
 		}
 	}
 	reported, terms := make(map[uint32]uint64), make(map[uint32]uint64)
+	newest := make(map[uint32]uint64) // the highest reported term of each group
+	report := func(group uint32, term uint64) {
+		reportChange(protocol.Change{Kind: protocol.Leads, Group: group, Term: term})
+		reported[group], terms[group], newest[group] = term, term, max(newest[group], term)
+	}
+	// A replica that wins during its shutdown leads for less than a step. Only its requests show that.
+	transport.WatchRPC = func(p transport.RPCProgress) {
+		if r, is := p.Request.(*raft.AppendEntriesRequest); is && p.Phase == transport.RPCSent && r.Term > newest[p.Group] {
+			report(p.Group, r.Term)
+		}
+	}
 	guest.OnIdle = func() {
 		for group := range terms {
 			terms[group] = 0
@@ -38,9 +49,8 @@ func reportLeadership(n *node.Node) {
 		}
 		for _, group := range slices.Sorted(maps.Keys(terms)) {
 			if terms[group] != reported[group] {
-				reportChange(protocol.Change{Kind: protocol.Leads, Group: group, Term: terms[group]})
+				report(group, terms[group])
 			}
 		}
-		maps.Copy(reported, terms)
 	}
 }
