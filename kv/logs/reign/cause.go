@@ -10,6 +10,9 @@ import (
 // profile, less the longest interval between two heartbeats.
 const shortestSilence = int64((250 - 100) * time.Millisecond)
 
+// contactReport is how long after a follower's timeout a running leader may take to log that it cannot reach the follower.
+const contactReport = int64(time.Second)
+
 // promptly decides no cause, only rounding. A reign ends between the line of its reason and the line of the new role. If these
 // are closer than this, its length is given without "at most".
 const promptly = int64(50 * time.Millisecond)
@@ -136,6 +139,8 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 	o.From, o.Sure, x.To, x.Ended = last, gone, last, true
 	dated := exited && exit.Sure-last <= precision // a timeout soon after the last line does not prove an exit
 	switch {
+	case missed && !exited && o.Next == "" && o.To-gone < contactReport: // it may still lead
+		o.From, o.Sure, x.Bound = unheard, o.To, "at least "
 	case missed && !dated:
 		o.From, o.Sure, o.Earlier, o.Unreachable = unheard, unheard, true, unheard < gone
 		x.To, x.Bound = gone, "at most "
@@ -154,6 +159,10 @@ func explain(g *Group, x, next *Reign, adjacent bool) {
 	if x.End.Kind == Crashed || x.End.Kind == Stopped {
 		g.Evidence = append(g.Evidence, x.End.Proof)
 	}
+	// A node that has become a follower again, without a term in between, may have returned to this leader without a line.
+	timeouts := slices.DeleteFunc(slices.Clone(lines.timeouts), func(t Evidence) bool {
+		return adjacent && t.Time < lines.followed[t.Node]
+	})
 	own := Ending{Proof: lines.stepDown}
 	for _, kind := range []Kind{Failed, Resigned, LostQuorum, HandedOver} {
 		reason, logged := lines.reasons[kind]
@@ -161,7 +170,7 @@ func explain(g *Group, x, next *Reign, adjacent bool) {
 			continue
 		}
 		g.Evidence = append(g.Evidence, reason.Proof)
-		timedOut := slices.ContainsFunc(lines.timeouts, func(t Evidence) bool { return t.Node == lines.successor })
+		timedOut := slices.ContainsFunc(timeouts, func(t Evidence) bool { return t.Node == lines.successor })
 		failed := kind == HandedOver && (!adjacent || next.Node != lines.successor || timedOut)
 		if own.Kind == "" && x.Ended && reason.Proof.Time <= x.To && !failed {
 			own = reason
@@ -170,7 +179,7 @@ func explain(g *Group, x, next *Reign, adjacent bool) {
 	if x.End.Kind == "" || own.Kind == Failed || own.Kind == HandedOver {
 		x.End = own
 	}
-	for _, t := range lines.timeouts {
+	for _, t := range timeouts {
 		if next != nil && t.Node != next.Node {
 			continue
 		}

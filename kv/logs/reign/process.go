@@ -34,6 +34,7 @@ type Process struct {
 	stalls  []Absence
 	// quietFrom and quietTo are the last time in which it wrote nothing for longer than a tick.
 	quietFrom, quietTo int64
+	victories          map[uint64]int // by group
 }
 
 // Absence is a time in which a node did not run.
@@ -63,7 +64,7 @@ func (r *Reader) current(node string) *Process { return r.ProcessAt(node, math.M
 func (r *Reader) noteAlive(e *event.Event) {
 	p, starts := r.current(e.Node), e.Topic == "node" && e.Msg == logline.Starting
 	if p == nil || starts {
-		next := &Process{From: e.Time, Last: evidenceOf(e, ""), begins: starts}
+		next := &Process{From: e.Time, Last: evidenceOf(e, ""), begins: starts, victories: make(map[uint64]int)}
 		if p != nil {
 			p.next = next
 			maps.DeleteFunc(r.open, func(key replicaKey, _ int) bool { return key.node == e.Node })
@@ -101,6 +102,9 @@ func (r *Reader) noteStall(e *event.Event) {
 	text := fmt.Sprintf("%s did not run for %s", e.Node, i.Length())
 	p.stalls = append(p.stalls, Absence{Interval: i, Ending: Ending{Stalled, text, evidenceOf(e, e.Msg)}, Node: p.Last.Node, Process: p})
 }
+
+// MayYetLogStall reports whether the logs end too early to show a stall that lasted until a time.
+func (r *Reader) MayYetLogStall(until int64) bool { return r.last-until < stallTick }
 
 var replicaID = regexp.MustCompile(`(?:ID:|"(?:peer|to|replica|[a-z-]+-id)":")([A-Za-z][\w-]*)\.\d+[ "]`)
 

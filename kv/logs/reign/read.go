@@ -13,6 +13,11 @@ import (
 	"raftkv/shard"
 )
 
+const (
+	raftNoHeartbeat = "failed to heartbeat to"
+	raftNotLeader   = "node is not the leader"
+)
+
 // raftEvidence are the lines of hashicorp/raft and raftkv about one reign.
 type raftEvidence struct {
 	process *Process
@@ -21,11 +26,13 @@ type raftEvidence struct {
 	reasons     map[Kind]Ending
 	successor   string
 	stepDown    Evidence
+	refused     int64               // its first heartbeat that failed because it no longer led, or 0; stepDown waits for a flush
 	orders      []Evidence          // of the controller
 	unreached   map[string]bool     // followers that the leader has failed to contact
 	timeouts    []Evidence          // of followers that name this leader, and have not returned to it
 	rejoined    []Evidence          // of those that have
 	candidacies map[string]Evidence // the last one of each node
+	followed    map[string]int64    // when each node last became a follower, also by a restart
 	doubted     map[string]int64    // when a replica last lacked a leader, unless it has returned to this one
 }
 
@@ -94,10 +101,11 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 		}
 		r.close(key, e)
 		r.open[key], r.newest[key.group], r.exact[e.Node] = len(r.reigns), len(r.reigns)+1, true
+		r.current(e.Node).victories[key.group]++
 		r.reigns = append(r.reigns, Reign{
 			Group: key.group, Node: e.Node, Term: term, From: e.Time, story: r.timelineOf(e), Number: r.logs[e.Stream].number,
 			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
-				process: r.current(e.Node), native: native, candidacies: make(map[string]Evidence),
+				process: r.current(e.Node), native: native, candidacies: make(map[string]Evidence), followed: make(map[string]int64),
 				reasons: make(map[Kind]Ending), unreached: make(map[string]bool), doubted: make(map[string]int64),
 			},
 		})
@@ -112,7 +120,8 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 
 func (r *Reader) close(key replicaKey, e *event.Event) {
 	if i, ok := r.open[key]; ok && (r.reigns[i].raft.native || e.Time >= r.reigns[i].From) {
-		r.reigns[i].To, r.reigns[i].Ended, r.reigns[i].raft.stepDown = e.Time, true, evidenceOf(e, e.Msg)
+		x := &r.reigns[i]
+		x.To, x.Ended, x.raft.stepDown = cmp.Or(x.raft.refused, e.Time), true, evidenceOf(e, e.Msg)
 		delete(r.open, key)
 	}
 }
@@ -139,6 +148,13 @@ func (r *Reader) noteReason(e *event.Event) {
 		note(LostQuorum, " lost contact with a majority", "")
 	case logline.RaftNoContact:
 		x.unreached[shard.NodeOf(e.Text("server-id"))] = true
+	case raftNoHeartbeat:
+		_, withheld := x.reasons[Resigned]
+		// The line names no term, and raft may repeat the heartbeats of an earlier reign for minutes.
+		firstReign := x.process.begins && x.process.victories[e.Group.Value] == 1
+		if x.refused == 0 && !withheld && firstReign && e.Text("error") == raftNotLeader {
+			x.refused = e.Time
+		}
 	}
 }
 
@@ -159,6 +175,7 @@ func (r *Reader) noteFollower(e *event.Event) {
 			x.timeouts = append(x.timeouts, evidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
 		}
 	case logline.RaftFollows:
+		x.followed[strings.Clone(e.Node)] = e.Time
 		if shard.NodeOf(e.Text("leader-id")) != leader {
 			return
 		}

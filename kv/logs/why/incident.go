@@ -122,6 +122,9 @@ func (f *Finder) selfReported() (all []*Incident) {
 			t.Kind, t.Text = SlowDisk, fmt.Sprintf("%s's disk was slow: a write took %s, the slowest %s", s.node, s.attrs["average"], s.attrs["slowest"])
 			if slowest, err := time.ParseDuration(s.attrs["slowest"]); err == nil && slowest > 2*time.Second { // told when it ended
 				t.Text = fmt.Sprintf("%s's disk hung: a write took %s", s.node, s.attrs["slowest"])
+				if f.reigns.MayYetLogStall(s.line.Time) {
+					t.Text = fmt.Sprintf("%s or its disk hung: a write took %s", s.node, s.attrs["slowest"])
+				}
 				t.From = min(t.From, s.line.Time-int64(slowest))
 				t.weight = t.length() + certainWeight/2
 			}
