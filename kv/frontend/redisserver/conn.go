@@ -90,6 +90,7 @@ type conn struct {
 	streamStart *blocking.StreamBarrier
 
 	unauthenticatedSince atomic.Int64 // Unix ns; 0: the client has logged in, or need not
+	redirectedAt         atomic.Int64 // Unix ns of its last MOVED
 	reading              atomic.Bool  // a goroutine waits for the client
 }
 

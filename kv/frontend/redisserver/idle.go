@@ -126,7 +126,9 @@ func (s *Server) Drain(learn time.Duration, until time.Time) {
 				continue // it gets messages until the end
 			}
 			silent := c.idleFor(now)
-			if silent > drainIdleTime && c.Created.Before(began) {
+			// A redirected client may only be waiting for the other node. Until it has reloaded, its next command comes here.
+			reloading := now.Sub(time.Unix(0, c.redirectedAt.Load())) < learn
+			if silent > drainIdleTime && !reloading && c.Created.Before(began) {
 				c.closeIfIdle()
 				silent = 0
 			}

@@ -134,6 +134,9 @@ func (c *conn) put(r kv.Reply) {
 	}
 	if r.Kind == kv.Error {
 		c.server.Stats.Errors.Add(&r)
+		if stats.OutcomeOf(&r) == stats.Redirected {
+			c.redirectedAt.Store(time.Now().UnixNano())
+		}
 	}
 	if c.inline || !large(&r) {
 		c.out = resp.AppendReply(c.out, &r, c.protocol)
