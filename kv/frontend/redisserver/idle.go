@@ -125,10 +125,10 @@ func (s *Server) Drain(learn time.Duration, until time.Time) {
 			if c.isSubscriberOrMonitor() {
 				continue // it gets messages until the end
 			}
-			silent := c.idleFor(now)
 			// A redirected client may only be waiting for the other node. Until it has reloaded, its next command comes here.
-			reloading := now.Sub(time.Unix(0, c.redirectedAt.Load())) < learn
-			if silent > drainIdleTime && !reloading && c.Created.Before(began) {
+			sinceRedirect := now.Sub(time.Unix(0, c.redirectedAt.Load()))
+			silent := min(c.idleFor(now), sinceRedirect) // idleFor counts from the arrival of the command
+			if silent > drainIdleTime && sinceRedirect >= learn && c.Created.Before(began) {
 				c.closeIfIdle()
 				silent = 0
 			}
