@@ -3,9 +3,12 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"raftkv/kv/wire"
 	"raftkv/shard"
 )
 
@@ -30,6 +33,11 @@ func TestStoppingLeaderAvoidsAFullNode(t *testing.T) {
 	}
 }
 
+// actedOnStalledLearner stays true. A poll can miss Tender.Stalled, which is empty again as soon as the controller has acted.
+func (c *nodes) actedOnStalledLearner() bool {
+	return slices.ContainsFunc(c.all["n1"].feed.Told(0), func(e wire.Event) bool { return strings.Contains(e.Reason, "does not catch up") })
+}
+
 func TestLearnerIsReplacedOnlyIfItsSnapshotHangs(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, 4, 1, 3, withStandalone)
@@ -42,17 +50,10 @@ func TestLearnerIsReplacedOnlyIfItsSnapshotHangs(t *testing.T) {
 		c.fault("stop-at snapshot-received group 1")
 		defer c.all["n1"].faults.Heal(t.Context(), "")
 		c.order(http.MethodPost, "/v1/nodes/"+voters[len(voters)-1]+"/drain", "")
-		for _, step := range []struct {
-			wait    time.Duration
-			stalled int
-		}{{3 * time.Minute, 0}, {9 * time.Minute, 1}} {
-			stalled := 0
-			for began := time.Now(); time.Since(began) < step.wait && stalled == 0; time.Sleep(100 * time.Millisecond) {
-				stalled = len(c.all["n1"].tender.Stalled()[1])
-			}
-			if stalled != step.stalled {
-				t.Fatalf("%d learners are stalled within %v", stalled, step.wait)
-			}
+		began := time.Now()
+		c.within(12*time.Minute, "the controller acts on the stalled learner", c.actedOnStalledLearner)
+		if took := time.Since(began); took < 10*time.Minute {
+			t.Errorf("a learner that loads its snapshot is stalled after %v", took)
 		}
 	})
 }
@@ -71,7 +72,9 @@ func TestLearnerHasTimeForAnUnreportedSnapshot(t *testing.T) {
 		defer c.all["n1"].faults.Heal(t.Context(), "")
 		c.order(http.MethodPost, "/v1/nodes/"+voters[len(voters)-1]+"/drain", "")
 		began := time.Now()
-		c.within(2*time.Minute, "the learner is stalled", func() bool { return len(c.all["n1"].tender.Stalled()[1]) > 0 })
+		c.within(2*time.Minute, "the learner is stalled", func() bool {
+			return len(c.all["n1"].tender.Stalled()[1]) > 0 || c.actedOnStalledLearner()
+		})
 		if took := time.Since(began); took < 75*time.Second {
 			t.Errorf("a learner that needs 15 MiB is stalled after %v", took)
 		}
