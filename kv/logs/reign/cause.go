@@ -150,6 +150,12 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 	case gone-last > precision:
 		x.Bound = "at least "
 	}
+	if x.raft.refused && x.End.Kind == Crashed { // it may have stepped down before the crash
+		x.To, x.Bound, x.End = gone, "at most ", Ending{}
+		if o.Certain() {
+			o.From, o.Earlier = o.Sure, true
+		}
+	}
 }
 
 // explain chooses the reason for the end of x, unless its process is one, and adds the lines about it to the group.

@@ -153,10 +153,8 @@ func (r *Reader) notePeers(e *event.Event) {
 	if !Refused(failure) {
 		return
 	}
-	dialed := e.Time - redial - precision // at the earliest
-	if peer != "" {
-		dialed -= ProbeTimeout // an alert waits for the probes of all peers
-	}
+	// The refusal may have crossed a slow link, and an alert waits for the probes of all peers.
+	dialed := e.Time - ProbeTimeout - redial - precision
 	peer = cmp.Or(peer, r.peers[refusingAddr(failure)])
 	// A process that has just begun does not listen yet, and a failed dial is logged a little later.
 	if p := r.current(peer); p != nil && p.refused == 0 && (!p.begins || p.listened(dialed)) {

@@ -26,7 +26,7 @@ type raftEvidence struct {
 	reasons     map[Kind]Ending
 	successor   string
 	stepDown    Evidence
-	refused     int64               // its first heartbeat that failed because it no longer led, or 0; stepDown waits for a flush
+	refused     bool                // a heartbeat has failed because its reign had ended, which may be an earlier one
 	orders      []Evidence          // of the controller
 	unreached   map[string]bool     // followers that the leader has failed to contact
 	timeouts    []Evidence          // of followers that name this leader, and have not returned to it
@@ -92,7 +92,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 	case logline.RaftLeads, logline.Serves:
 		term := cmp.Or(e.Term.Value, r.terms[key])
 		if leads && (e.Msg == logline.Serves || term != 0 && r.reigns[i].Term == term) {
-			r.reigns[i].Term = term
+			r.reigns[i].Term, r.reigns[i].raft.refused = term, false
 			delete(r.reigns[i].raft.reasons, HandedOver) // it has failed
 			return
 		}
@@ -120,8 +120,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 
 func (r *Reader) close(key replicaKey, e *event.Event) {
 	if i, ok := r.open[key]; ok && (r.reigns[i].raft.native || e.Time >= r.reigns[i].From) {
-		x := &r.reigns[i]
-		x.To, x.Ended, x.raft.stepDown = cmp.Or(x.raft.refused, e.Time), true, evidenceOf(e, e.Msg)
+		r.reigns[i].To, r.reigns[i].Ended, r.reigns[i].raft.stepDown = e.Time, true, evidenceOf(e, e.Msg)
 		delete(r.open, key)
 	}
 }
@@ -149,11 +148,13 @@ func (r *Reader) noteReason(e *event.Event) {
 	case logline.RaftNoContact:
 		x.unreached[shard.NodeOf(e.Text("server-id"))] = true
 	case raftNoHeartbeat:
-		_, withheld := x.reasons[Resigned]
+		if _, withheld := x.reasons[Resigned]; withheld || e.Text("error") != raftNotLeader {
+			return
+		}
+		x.refused = true
 		// The line names no term, and raft may repeat the heartbeats of an earlier reign for minutes.
-		firstReign := x.process.begins && x.process.victories[e.Group.Value] == 1
-		if x.refused == 0 && !withheld && firstReign && e.Text("error") == raftNotLeader {
-			x.refused = e.Time
+		if x.process.begins && x.process.victories[e.Group.Value] == 1 {
+			r.close(replicaKey{e.Node, e.Group.Value}, e) // the line of its new role waits for a flush, and may never come
 		}
 	}
 }
