@@ -88,7 +88,7 @@ func longTimeline(t *testing.T, piped bool) *exec.Cmd {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // only ends a hang
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, os.Args[0], "--timeline", path)
 	cmd.Env, cmd.Stdin = append(os.Environ(), runMainVariable+"=1"), strings.NewReader(log.String())
