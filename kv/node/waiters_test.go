@@ -147,3 +147,46 @@ func TestPopOnTwoSlotsOfAGroupHonorsNoLoop(t *testing.T) {
 		c.want("PING", "+PONG") // an invalidation would precede it
 	})
 }
+
+func TestWaitersWithDifferentKeysShareEntries(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const waiters = 60
+		s := newSharded(t, 3)
+		admin := s.dial(s.list[0])
+		for _, n := range s.list {
+			all := make([]client, waiters)
+			for i := range all {
+				all[i] = s.dial(n)
+				if i%4 == 0 && n == s.leaderOf(s.groupOf("{b}")) {
+					all[i] = s.dialAddr(n.config.Redis)
+				}
+			}
+			serve := func() (entries uint64) {
+				for i, w := range all {
+					w.Send(words([]string{"BLPOP {b}q 0", "BLPOP {a}q {b}q 0"}[i%2])...)
+					time.Sleep(20 * time.Millisecond)
+				}
+				before := s.appliedOn("{b}q")
+				admin.want(fmt.Sprintf("EVAL|for i = 1, %d do redis.call('RPUSH', KEYS[1], 'job' .. i) end|1|{b}q", waiters), "$-1")
+				for i, w := range all {
+					if r, err := w.Receive(); err != nil || !strings.HasSuffix(showReply(r), fmt.Sprint("job", i+1)) {
+						t.Fatalf("at %s: waiter %d gets %s, %v", n.ID(), i+1, showReply(r), err)
+					}
+				}
+				return s.appliedOn("{b}q") - before
+			}
+			if entries := serve(); entries > waiters/6 {
+				t.Errorf("at %s: %d entries", n.ID(), entries)
+			}
+			admin.do("RAFTKV.FAULT uncertain SET")
+			for _, w := range all {
+				w.wantPrefix("SET {b}k 1", "-UNCERTAIN")
+			}
+			admin.do("RAFTKV.FAULT heal")
+			serve() // these pops take the path of the uncertain writes
+			if entries := serve(); entries > waiters/6 {
+				t.Errorf("at %s, after UNCERTAIN: %d entries", n.ID(), entries)
+			}
+		}
+	})
+}

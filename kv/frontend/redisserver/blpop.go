@@ -71,12 +71,14 @@ type waiter struct {
 	raw    []byte
 	author any
 	across bool // see blpop_across.go
+	fenced bool // no earlier write of its connection to its group is still UNCERTAIN
 
 	// The owner that has claimed the waiter writes these. The client reads them after Leave.
 	answered    time.Time     // see conn.answered
 	failingFor  time.Duration // the total time of its failed rounds in the current outage
 	failedAt    time.Time     // the end of the last of them
 	txnFailed   bool          // in its last round, one of the groups of its transaction was unavailable
+	poppedIn    uint32        // the group that has applied its own proposal, or 0
 	unconfirmed bool
 	unfenced    bool // see conn.mustDrop
 }
@@ -240,6 +242,9 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 		r = *popped
 	}
 	c.answered = w.answered
+	if c.fenced != nil && w.poppedIn != 0 { // the pop has taken the path of the earlier writes
+		c.fenced[w.poppedIn] = true
+	}
 	if w.unfenced {
 		c.unfenced, c.closing = true, true
 	}
@@ -252,6 +257,7 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 func (c *conn) newWaiter(b *blockedCommand) *waiter {
 	w := &waiter{Parsed: b.Parsed, conn: c, raw: b.raw, author: c.author(), answered: c.answered}
 	w.across = c.divided(b.Slot) && c.spansGroups() && c.proxy == nil
+	w.fenced = c.fenced == nil || c.server.hasTransactions() && c.fenced[c.groupOf(b.Key())]
 	keys, sources := make([]string, len(b.Keys)), len(b.Sources())
 	for i, key := range b.Keys {
 		keys[i] = string(key)

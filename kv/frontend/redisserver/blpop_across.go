@@ -29,6 +29,14 @@ func (w *waiter) isRemote(key string) bool {
 	return w.across && w.conn.remoteGroup(shard.Slot([]byte(key))) != nil
 }
 
+// mayJoinTransaction reports whether the pop may share the transaction of an earlier waiter. A pop on one slot does so too: in a queue
+// with both kinds of waiters, a batch would otherwise end at each change. But the transaction carries neither the fence of a
+// connection nor an author, and redirects no client.
+func (w *waiter) mayJoinTransaction() bool {
+	c := w.conn
+	return w.across || w.fenced && c.proxy == nil && w.author == nil && !c.divided(w.Slot) && c.node.Route(w.Slot).Leader
+}
+
 // batchConn returns a connection for the transactions of a queue's owner. It has all rights, because the owner checks those of
 // each waiter, and it never uses its socket.
 func (w *waiter) batchConn() *conn {

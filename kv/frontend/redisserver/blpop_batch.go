@@ -199,10 +199,7 @@ func isUnavailable(r *kv.Reply) bool {
 
 // send sends the pops of the first waiters that take the same path. The others stay for the next round, unless it returns them.
 func (b *popBatch) send() []*waiter {
-	var later []*waiter
-	if end := slices.IndexFunc(b.waiters, func(w *waiter) bool { return w.across != b.waiters[0].across }); end > 0 {
-		b.waiters, later = b.waiters[:end], b.waiters[end:]
-	}
+	later := b.keepSamePath()
 	var keys [][]byte
 	for _, w := range b.waiters {
 		keys = append(keys, w.Keys...)
@@ -217,6 +214,7 @@ func (b *popBatch) send() []*waiter {
 	}
 	confirmations.Wait()
 	b.refuse((*waiter).checkClient)
+	later = slices.Concat(b.keepSamePath(), later) // the first waiter may have changed
 	switch {
 	case len(b.waiters) == 0:
 	case b.waiters[0].across:
@@ -225,6 +223,20 @@ func (b *popBatch) send() []*waiter {
 		b.propose()
 	}
 	return nil
+}
+
+// keepSamePath ends the batch before the first pop that cannot take the path of the first one, and returns the rest.
+func (b *popBatch) keepSamePath() (later []*waiter) {
+	end := slices.IndexFunc(b.waiters, func(w *waiter) bool {
+		if b.waiters[0].across {
+			return !w.mayJoinTransaction()
+		}
+		return w.across
+	})
+	if end > 0 {
+		b.waiters, later = b.waiters[:end], b.waiters[end:]
+	}
+	return later
 }
 
 // confirmProxied asks the node of a proxied client whether it is still connected. Other clients need no confirmation.
@@ -297,7 +309,7 @@ func (b *popBatch) propose() {
 		r := p.Replies[0]
 		final := b.setResult(w, r)
 		if r.Kind != kv.Error {
-			b.outage = ""
+			b.outage, w.poppedIn = "", g.ID()
 		} else if final && kv.ReplyError(r.Str) == kv.ErrLocked { // only a divided cluster has locks, so the pop has one slot
 			b.outage = kv.ErrLocked
 		}
