@@ -136,6 +136,9 @@ func (c *conn) arityError(spec *command.Spec, err error) kv.ReplyError {
 	if spec.Name != "exec" {
 		return text
 	}
+	if c.multi.active {
+		c.db = c.multi.db // a queued SELECT is discarded too
+	}
 	c.multi = transaction{}
 	return "EXECABORT Transaction discarded because of: " + kv.ReplyError(strings.TrimPrefix(string(text), "ERR "))
 }

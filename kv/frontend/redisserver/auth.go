@@ -50,6 +50,7 @@ func (c *conn) login(name, password []byte) kv.ReplyError {
 		if c.standalone { // it may be a library that is about to ask for the master
 			c.hangUp()
 		}
+		c.closing = true // see connstate.go
 		return kv.Down(err)
 	}
 	c.server.opts.Access.Refused(from, string(name))
@@ -88,6 +89,21 @@ func (c *conn) checkAuthenticated() kv.ReplyError {
 	c.user, c.usersSeen = u, now
 	c.SetUser(u)
 	return ""
+}
+
+// refuseUnauthenticated answers the current command with the error of checkAuthenticated. It returns false if it would block.
+func (c *conn) refuseUnauthenticated(spec *command.Spec, err kv.ReplyError) bool {
+	usersStale := c.user != nil // the node does not know whether the user still exists
+	if usersStale && c.proxy == nil && (spec.Name == "sentinel" || changesState(c.args)) {
+		if !c.turn.settled() {
+			return false
+		}
+		c.closing = true
+		if spec.Name == "sentinel" {
+			c.hangUp()
+		}
+	}
+	return c.refuse(spec, err)
 }
 
 // recheckSubscribers closes connections that receive pushes which their user may no longer see, and connections of the
@@ -226,6 +242,7 @@ func hello(c *conn, a [][]byte) kv.Reply {
 	if topology.SelfIsReplica() {
 		role = "replica"
 	}
+	c.noteRole(topology)
 	return kv.Reply{Kind: kv.Map, Elems: []kv.Reply{
 		kv.BulkString("server"), kv.BulkString("redis"),
 		kv.BulkString("version"), kv.BulkString(clusterinfo.RedisVersion),

@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"bytes"
 	"strings"
 	"time"
 
@@ -110,5 +111,9 @@ func info(c *conn, a [][]byte) kv.Reply {
 		source.Node.Databases[db].Keys += n.Keys
 		source.Node.Databases[db].Expires += n.Expiring
 	}
-	return source.Answer(a)
+	r := source.Answer(a)
+	if bytes.Contains(r.Str, []byte("\nrole:")) {
+		c.noteRole(source.Topology)
+	}
+	return r
 }

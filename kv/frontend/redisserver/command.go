@@ -90,13 +90,7 @@ func (c *conn) dispatch(raw []byte) bool {
 		return c.refuse(nil, command.UnknownCommand(args))
 	}
 	if err := c.checkAuthenticated(); err != "" && !spec.Anybody() {
-		if spec.Name == "sentinel" && c.user != nil { // the node does not know whether the user still exists
-			if !c.turn.settled() {
-				return false
-			}
-			c.hangUp()
-		}
-		return c.refuse(spec, err)
+		return c.refuseUnauthenticated(spec, err)
 	}
 	if err := spec.Check(args); err != nil {
 		return c.turn.settled() && c.refuse(spec, c.arityError(spec, err))

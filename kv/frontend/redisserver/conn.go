@@ -67,7 +67,7 @@ type conn struct {
 	user      *access.User  // nil: nobody has logged in
 	usersSeen *access.Users // those of which user is; nil: none have been looked at
 	wrong     int           // passwords that were given
-	expired   atomic.Bool   // the password is none any more: closing
+	expired   atomic.Bool   // its login or its view of the role is outdated: closing
 	readonly  bool
 	db        int // the database of the commands that come next
 	scanned   scanned
@@ -91,6 +91,7 @@ type conn struct {
 
 	unauthenticatedSince atomic.Int64 // Unix ns; 0: the client has logged in, or need not
 	redirectedAt         atomic.Int64 // Unix ns of its last MOVED
+	toldReplica          atomic.Bool  // see noteRole
 	reading              atomic.Bool  // a goroutine waits for the client
 }
 

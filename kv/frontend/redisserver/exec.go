@@ -51,6 +51,9 @@ func (c *conn) takeTransaction() (*transaction, kv.ReplyError) {
 	if t.broken {
 		return nil, "EXECABORT Transaction discarded because of previous errors."
 	}
+	if err := t.checkGuarded(); err != "" {
+		return nil, err
+	}
 	for _, q := range t.queue { // the user may have lost rights since
 		if err := c.denied(q.Parsed); err != "" {
 			return nil, execAborted + err

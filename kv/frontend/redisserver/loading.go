@@ -18,7 +18,7 @@ import (
 
 // LoadingResponder answers clients while the node starts, so that they fail over to another node at once: every command
 // gets an error with the reason. When it is passed to Server.Serve, the server takes over the listener and the open
-// connections.
+// connections, except those that were refused a change of their state (connstate.go).
 type LoadingResponder struct {
 	net.Listener
 	reason   func() kv.ReplyError
@@ -83,11 +83,12 @@ func (b *LoadingResponder) serveConn(nc net.Conn) (handOver bool) {
 	})()
 	chunk := make([]byte, 4<<10)
 	var got []byte
+	lacksState := false
 	var until time.Time // when the rest of a command must have come, once there is a server
 	for {
 		n, err := nc.Read(chunk)
 		if n > 0 {
-			rest, answers, broken := b.refuse(append(got, chunk[:n]...))
+			rest, answers, broken := b.refuse(append(got, chunk[:n]...), &lacksState)
 			got = rest
 			nc.SetWriteDeadline(time.Now().Add(time.Second))
 			if _, err := nc.Write(answers); err != nil || broken {
@@ -99,7 +100,7 @@ func (b *LoadingResponder) serveConn(nc net.Conn) (handOver bool) {
 			continue
 		}
 		s := b.server.Load()
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) || s == nil {
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) || s == nil || lacksState {
 			break
 		}
 		<-interrupted
@@ -133,7 +134,8 @@ func isHandshake(args [][]byte) bool {
 }
 
 // refuse answers the complete commands in got and returns the remaining bytes. If broken is set, the connection must close.
-func (b *LoadingResponder) refuse(got []byte) (rest, answers []byte, broken bool) {
+// It sets lacksState if a command would have changed the connection's state.
+func (b *LoadingResponder) refuse(got []byte, lacksState *bool) (rest, answers []byte, broken bool) {
 	no := b.reason().Reply()
 	for len(got) > 0 {
 		var args [][]byte
@@ -150,6 +152,7 @@ func (b *LoadingResponder) refuse(got []byte) (rest, answers []byte, broken bool
 		if len(args) > 0 && (command.Is(args[0], "sentinel") || b.sentinel && isHandshake(args)) { // see conn.hangUp
 			return nil, answers, true
 		}
+		*lacksState = *lacksState || len(args) > 0 && changesState(args)
 		if len(args) > 0 && command.Is(args[0], "info") { // clients poll INFO to learn whether a server is ready
 			answers = resp.AppendReply(answers, &loading, 2)
 		} else if len(args) > 0 || err != nil {

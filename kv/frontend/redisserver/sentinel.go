@@ -15,7 +15,8 @@ import (
 
 // The standalone port also answers as a Redis Sentinel, unless the node has a port for that alone. Libraries ask for the
 // master when they open a connection, and some follow +switch-master. None asks again after an error reply, so a node
-// that cannot serve them closes its connections, and fails their check of ROLE.
+// that cannot serve them closes its connections, and fails their check of ROLE. When it serves again, it closes the connections
+// that have seen it as a replica.
 //
 // A cluster whose clients have never asked for the master publishes no events and closes no connections.
 
@@ -94,12 +95,39 @@ func (c *conn) topology() clusterinfo.Topology {
 	return t
 }
 
+// noteRole records the role that a reply has shown. Libraries cache it, and send no writes to a replica.
+func (c *conn) noteRole(shown clusterinfo.Topology) {
+	c.toldReplica.Store(shown.Demoted != nil)
+	if shown.Demoted != nil {
+		c.server.toldReplica.Store(true)
+	}
+}
+
+// closeToldReplica closes the connections that take this node for a replica, each after the replies to its current commands.
+func (s *Server) closeToldReplica() {
+	if !s.toldReplica.Swap(false) {
+		return
+	}
+	for _, c := range s.list() {
+		if !c.toldReplica.Load() {
+			continue
+		}
+		s.toldReplica.Store(true) // until it is gone: its turn may be past the check of c.expired
+		c.expired.Store(true)
+		if !c.served() {
+			c.closeIfIdle()
+		}
+	}
+}
+
 // role serves ROLE.
 func role(c *conn, _ [][]byte) kv.Reply {
 	if c.sentinelOnly {
 		return kv.ArrayReply(kv.BulkString("sentinel"), kv.ArrayReply(kv.BulkString(c.server.masterName())))
 	}
-	return c.topology().Role()
+	t := c.topology()
+	c.noteRole(t)
+	return t.Role()
 }
 
 // sentinelCommands are the commands of a port that is only a Sentinel.
@@ -127,6 +155,9 @@ func (s *Server) FollowMaster() {
 	view, was := s.opts.Sentinel.Sentinel(), s.sentinel
 	s.sentinel = sentinelState{master: cmp.Or(view.Master, was.master), unfit: view.CutOff() || view.Avoid}
 	old, now := was.master, s.sentinel.master
+	if !view.Unfit() {
+		s.closeToldReplica()
+	}
 	if !view.InUse || old.ID == "" {
 		return
 	}

@@ -4,7 +4,9 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"raftkv/kv/frontend/clusterinfo"
 	"raftkv/kv/frontend/redisserver"
@@ -93,6 +95,50 @@ func TestSentinel(t *testing.T) {
 		expect(p, "HELLO 3", "replica")
 		p.send("SENTINEL", sub, "jobs")
 		p.wantEnd()
+	}
+}
+
+// The node has never known a master, as in a cluster that restarts.
+func TestConnectionsThatWereToldReplicaCloseWhenTheNodeRecovers(t *testing.T) {
+	self := clusterinfo.SentinelNode{ID: "n1", Host: "one", Port: "1"}
+	node := &fakeSentinel{view: clusterinfo.Sentinel{Self: self, InUse: true}}
+	w := serveOneGroup(t, redisserver.Options{Sentinel: node})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { w.ServeAs(l, sentinelEndpoint{w.node}, "one:1") })
+	defer serving.Wait()
+	defer w.Close()
+	after := func(call ...string) *peer {
+		p := (&world{addr: l.Addr().String()}).dial(t)
+		p.send(call...)
+		p.get()
+		return p
+	}
+	told := []*peer{after("INFO"), after("INFO", "replication"), after("ROLE"), after("HELLO", "2")}
+	corrected := after("ROLE")
+	others := []*peer{after("PING"), after("INFO", "server"), corrected}
+	w.FollowMaster()
+	for _, p := range told {
+		p.ping()
+	}
+	node.setMaster(self)
+	corrected.send("ROLE")
+	corrected.get()
+	var ended atomic.Bool
+	defer ended.Store(true)
+	serving.Go(func() {
+		for ; !ended.Load(); time.Sleep(time.Millisecond) {
+			w.FollowMaster()
+		}
+	})
+	for _, p := range told {
+		p.wantEnd()
+	}
+	for _, p := range others {
+		p.ping()
 	}
 }
 

@@ -128,13 +128,14 @@ type Server struct {
 	scripts      *script.Cache
 	refusals     refusalLog
 
-	pause    clients.Pause
-	slow     *stats.Slowlog
-	acl      *acl.List
-	monitors atomic.Pointer[[]*conn] // who sees all commands; replaced, never changed
-	showing  sync.RWMutex            // read-locked while they are shown one
-	hub      *pubsub.Hub
-	sentinel sentinelState
+	pause       clients.Pause
+	slow        *stats.Slowlog
+	acl         *acl.List
+	monitors    atomic.Pointer[[]*conn] // who sees all commands; replaced, never changed
+	showing     sync.RWMutex            // read-locked while they are shown one
+	hub         *pubsub.Hub
+	sentinel    sentinelState
+	toldReplica atomic.Bool // set after conn.toldReplica, so that FollowMaster rarely has to list the connections
 
 	loops       loops // of connections that need no goroutine of their own; may be empty
 	subscribing subscribing

@@ -33,6 +33,8 @@ type transaction struct {
 	fitsLog    bool            // it needed no workspace when it joined the turn
 	behindJobs bool            // its cost depends on the writes of jobs that were pending then
 
+	unguarded map[string]kv.ReplyError // the keys whose WATCH has failed (failedwatch.go)
+
 	// For a command that is executed as a transaction (across.go):
 	script    *scriptCall    // set if it is a script
 	pipelined bool           // only a prefix of its commands or parts need run, and it is tried once (share.go)
@@ -192,7 +194,7 @@ func discard(c *conn, _ [][]byte) kv.Reply {
 }
 
 func unwatch(c *conn, _ [][]byte) kv.Reply {
-	c.multi.watches, c.multi.watched, c.multi.missing, c.multi.bytes = nil, nil, nil, 0
+	c.multi.watches, c.multi.watched, c.multi.missing, c.multi.unguarded, c.multi.bytes = nil, nil, nil, nil, 0
 	return kv.OK
 }
 
@@ -209,6 +211,7 @@ func watchForExec(c *conn, args [][]byte) kv.Reply {
 	}
 	marks := c.marks(args)
 	if marks.Kind != kv.Array || len(marks.Elems) != len(args)-1 {
+		c.multi.noteFailedWatch(args[1:], kv.ReplyError(marks.Str))
 		return marks
 	}
 	if c.multi.watched == nil {
@@ -219,8 +222,7 @@ func watchForExec(c *conn, args [][]byte) kv.Reply {
 		if c.multi.watched[string(key)] || len(mark) == 0 { // the first look counts
 			continue
 		}
-		c.multi.watched[string(key)] = true
-		c.multi.bytes += len(key) + limits.ArgOverhead + limits.KeyOverhead
+		c.multi.noteWatched(key)
 		key = bytes.Clone(key)
 		c.multi.watches = append(c.multi.watches, command.Watch{Key: key, Mark: uint64(mark[0].Int)})
 		if len(mark) == 3 {
