@@ -39,6 +39,7 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 		Diverged:     n.nudge,
 		Now:          n.time.Now,
 		Scripted:     n.faults.Scripted,
+		NodeLoading:  func() bool { return !n.loaded.Load() },
 		Hurry:        n.hurry.begin,
 		LeaderChanged: func(serving bool) {
 			if serving && id == shard.Controller {

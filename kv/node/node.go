@@ -83,6 +83,7 @@ type Node struct {
 	http        *http.Server
 	handler     swappableHandler // of http
 	opening     atomic.Int32     // how many replicas the folder has, when the node starts
+	loaded      atomic.Bool      // clients no longer get LOADING
 
 	board      *reports.Board // of use on the controller's leader
 	reporting  atomic.Pointer[context.CancelFunc]

@@ -200,9 +200,12 @@ func (n *Node) transferLeaderships() (went bool) {
 	return went
 }
 
-// handOver transfers a leadership to a healthy node, or else to a sick one, which is better than an election.
+// handOver transfers a leadership to a healthy node, or else to a sick or a loading one, which is better than an election.
 func handOver(g *group.Group, sick []string) error {
 	healthy := g.SuccessorExcept(sick)
+	if g.Loading(healthy) {
+		healthy = ""
+	}
 	err := g.TransferLeadership(healthy) // "" stands for any voter
 	if err == nil || healthy == "" || !g.Serving() {
 		return err

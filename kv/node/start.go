@@ -56,6 +56,7 @@ func (n *Node) start(id *datadir.Identity) error {
 		n.loops.Go(func() { loop(n.ctx) })
 	}
 	n.serveListeners(listeners)
+	n.loaded.Store(true)
 	return nil
 }
 

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"raftkv/kv"
 	"raftkv/kv/cluster/balancer/plan"
 	"raftkv/kv/cluster/reports"
@@ -120,7 +122,8 @@ func (co *Controller) planNodes(g *group.Group, m *shard.Map) plan.Input {
 		if !known && silent < in.Options.ReplaceAfter {
 			continue // it gets nothing yet, and loses nothing
 		}
-		if co.Board.Leaves(info.ID) { // it is alive, and no longer fit to lead
+		r := m.Group(shard.Controller).On(info.ID)
+		if co.Board.Leaves(info.ID) || r != nil && g.Loading(raft.ServerID(r.ID)) { // it is alive, but cannot serve clients
 			silent = max(silent, in.Options.LeadWithin+1)
 		}
 		crashes, back := co.Board.Crashes(info.ID)

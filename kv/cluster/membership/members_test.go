@@ -23,7 +23,7 @@ func parseView(text string, voters int) membersView {
 	}
 	dead, slow := make(map[raft.ServerID]bool), make(map[raft.ServerID]bool)
 	for _, text := range strings.Fields(have) {
-		name := strings.TrimRight(text, "'!~")
+		name := strings.TrimRight(text, "'!~*")
 		s := raft.Server{ID: raft.ServerID(name), Address: raft.ServerAddress(name)}
 		if strings.Contains(text, "'") {
 			s.Suffrage = raft.Nonvoter
@@ -35,6 +35,7 @@ func parseView(text string, voters int) membersView {
 	v.mayVote = func(raft.ServerID) bool { return true }
 	v.alive = func(id raft.ServerID) bool { return !dead[id] }
 	v.caughtUp = func(id raft.ServerID) bool { return !slow[id] } // by its last answer
+	v.loading = func(id raft.ServerID) bool { return strings.Contains(have, string(id)+"*") }
 	return v
 }
 
@@ -44,6 +45,7 @@ func TestNextStepOfMembers(t *testing.T) {
 		voters     int
 	}{
 		{"a.1 b.1 c.1 | a.1 b.1 c.1", "", 3},
+		{"b.1 c.1 d.1 | a.1 b.1* c.1 d.1", "hand over c.1", 3}, // b is loading
 		{"a.1 b.2' | a.1", "add b.2", 2},
 		{"a.1 b.2' | a.1 b.2'", "promote b.2", 2},
 		{"a.1 b.2' | a.1 b.2'~", "", 2},

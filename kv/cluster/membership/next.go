@@ -46,6 +46,7 @@ type membersView struct {
 	mayVote  func(raft.ServerID) bool
 	alive    func(raft.ServerID) bool
 	caughtUp func(raft.ServerID) bool
+	loading  func(raft.ServerID) bool
 	stalled  []string // ids of wanted members without a vote that make no progress
 	// earlyVotes is set for group 0, in which the map gives a joining node its vote before Raft does.
 	earlyVotes bool
@@ -174,7 +175,7 @@ func (v membersView) predecessor(id raft.ServerID) *raft.Server {
 func (v membersView) handingOver(any bool) step {
 	best := step{}
 	for _, s := range v.have {
-		if s.ID == v.self || s.Suffrage != raft.Voter || !v.alive(s.ID) || !v.caughtUp(s.ID) {
+		if s.ID == v.self || s.Suffrage != raft.Voter || !v.alive(s.ID) || !v.caughtUp(s.ID) || v.loading(s.ID) {
 			continue
 		}
 		if v.wants(s.ID) != nil {

@@ -100,6 +100,9 @@ type Config struct {
 	// Scripted reports whether a scenario holds messages on purpose. A leader then keeps its role without progress. Nil: never.
 	Scripted func() bool
 
+	// NodeLoading reports whether the node still answers clients with LOADING. It must not block. Nil: never.
+	NodeLoading func() bool
+
 	// GateChanged is called when the group begins or ends to serve slots. It must
 	// not block nor ask the group.
 	GateChanged func()

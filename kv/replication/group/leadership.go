@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -244,6 +245,9 @@ func (g *Group) TransferLeadership(to raft.ServerID) error {
 // OfferLeadership is TransferLeadership for a leader that need not go. In an idle group even a replica that is too slow to win an
 // election has the whole log, so one that was slow gets a new entry first.
 func (g *Group) OfferLeadership(to raft.ServerID) error {
+	if g.Loading(to) && g.mayLead(to) == nil {
+		return fmt.Errorf("transfer leadership of group %d: %s is still loading its data; try again when it serves", g.config.ID, shard.NodeOf(to))
+	}
 	if g.acks.of(to).took > g.config.Timing.Heartbeat {
 		g.barrier()
 	}
@@ -259,14 +263,26 @@ func (g *Group) awaitWhole(id raft.ServerID) error {
 	return nil
 }
 
+// loading reports whether clients could not use this replica as their leader yet.
+func (g *Group) loading() bool {
+	return !g.Replayed() || g.config.NodeLoading != nil && g.config.NodeLoading()
+}
+
+// Loading reports whether a follower has told this leader that it, or its node, is still loading. It votes and stores entries meanwhile.
+func (g *Group) Loading(id raft.ServerID) bool { return g.config.Transport.PeerLoading(id) }
+
 // SuccessorExcept returns the best target for TransferLeadership that is on none of some nodes, or "".
 func (g *Group) SuccessorExcept(nodes []string) raft.ServerID {
 	return g.successor(slices.DeleteFunc(g.voters(), func(id raft.ServerID) bool { return slices.Contains(nodes, shard.NodeOf(id)) }))
 }
 
 // successor returns the candidate that has most of the log, of those that could lead now, or "".
-// Of several it is the one that was heard of last.
-func (g *Group) successor(candidates []raft.ServerID) (best raft.ServerID) {
+// Of several it is the one that was heard of last. One that is loading is the last choice.
+func (g *Group) successor(candidates []raft.ServerID) raft.ServerID {
+	return cmp.Or(g.mostAdvanced(slices.DeleteFunc(slices.Clone(candidates), g.Loading)), g.mostAdvanced(candidates))
+}
+
+func (g *Group) mostAdvanced(candidates []raft.ServerID) (best raft.ServerID) {
 	var most uint64
 	var last time.Time
 	for _, id := range candidates {

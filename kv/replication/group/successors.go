@@ -66,7 +66,7 @@ func (g *Group) findSuccessors(ctx context.Context, term uint64, t trouble) (fou
 		}
 		switch {
 		case storing < g.Quorum():
-		case candidate.OnProbation:
+		case candidate.OnProbation, g.Loading(voters[i].ID):
 			lastChoice = append(lastChoice, voters[i].ID)
 		default:
 			found = append(found, voters[i].ID)

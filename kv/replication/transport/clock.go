@@ -19,14 +19,22 @@ type Clock interface {
 // OnClock sets the Clock. It must be called before raft starts.
 func (g *Group) OnClock(c Clock) { g.clock = c }
 
-// appendClock adds this replica's clock to its response to an append, and its Space unless it has room.
+// appendClock adds this replica's clock to its response to an append, then its Space and its loading flag. Zeros at the end
+// are omitted.
 func (g *Group) appendClock(response any, payload []byte) []byte {
 	if _, ok := response.(*raft.AppendEntriesResponse); !ok || g.clock == nil {
 		return payload
 	}
 	payload = putNumber(payload, uint64(max(g.clock.Now().UnixMilli(), 0)))
-	if g.disk != nil && g.disk.Space() != HasRoom {
-		payload = putNumber(payload, uint64(g.disk.Space()))
+	space, loading := HasRoom, g.loading.own != nil && g.loading.own()
+	if g.disk != nil {
+		space = g.disk.Space()
+	}
+	if space != HasRoom || loading {
+		payload = putNumber(payload, uint64(space))
+	}
+	if loading {
+		payload = putBool(payload, true)
 	}
 	return payload
 }
@@ -43,12 +51,14 @@ func (g *Group) appendAnswer(peer raft.ServerID, sent time.Time, payload []byte,
 	if len(c.b) > 0 {
 		space = Space(c.number())
 	}
+	loading := len(c.b) > 0 && c.bool()
 	if c.bad || g.clock == nil {
 		return c.err()
 	}
 	if g.disk != nil {
 		g.disk.PeerSpace(peer, space)
 	}
+	g.loading.record(peer, loading)
 	g.clock.Heard(peer, clock, time.Since(sent))
 	return nil
 }

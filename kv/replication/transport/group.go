@@ -39,6 +39,7 @@ type Group struct {
 	short   atomic.Pointer[ShortCut]
 	disk    Disk
 	clock   Clock // nil: clocks are not told
+	loading loadingState
 
 	snapshots incomingSnapshots
 	logLock   chan struct{} // see lockLog
