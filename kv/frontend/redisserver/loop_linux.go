@@ -21,6 +21,9 @@ type loop struct {
 	server  *Server
 	poller  *rawio.Poller
 	sockets *rawio.Exchanger // reads and writes many at once
+	// throttle is passed within a large batch of reads. Other throttles wait for a poll of the network, which would otherwise
+	// come only after the whole batch, at each step of a script.
+	throttle *timing.Throttle
 
 	passing sync.Mutex    // held during a pass
 	events  []rawio.Event // nil: the loop has ended
@@ -58,7 +61,7 @@ func newLoop(s *Server) (*loop, error) {
 		return nil, err
 	}
 	l := &loop{
-		server: s, poller: poller, sockets: rawio.NewExchanger(),
+		server: s, poller: poller, sockets: rawio.NewExchanger(), throttle: timing.NewThrottle(),
 		conns: make(map[uint64]*conn), reads: make(map[readTarget]*readers), company: make(map[uint32]*timing.Gather),
 	}
 	l.events, l.pass, l.answers = make([]rawio.Event, maxEvents), &pass{loop: l}, &pass{loop: l}
