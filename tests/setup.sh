@@ -14,6 +14,21 @@ lack() { debian="$debian $1" fedora="$fedora ${2:-}" alpine="$alpine ${3:-}" hom
 
 linux_root() { [ "$(uname)" = Linux ] && [ "$(id -u)" = 0 ]; }
 
+# The tests compare replies with those of one version of Redis.
+need_redis_7_0() {
+  found=$(redis-server --version 2>/dev/null) || found=none
+  case $found in *" v=7.0."*) return ;; esac
+  cat <<END
+The gate and the long tests need redis-server 7.0; found: $found
+Debian 12 and Ubuntu 24.04 have that version. Elsewhere, get it from conda-forge and put it first on PATH:
+  micromamba create -y -p ~/redis-7.0 -c conda-forge redis-server=7.0
+  export PATH=~/redis-7.0/bin:\$PATH
+'make test' needs no Redis.
+END
+  exit 1
+}
+if have redis-server || ! have apt-get; then need_redis_7_0; fi
+
 if [ "$(uname)" = Linux ]; then
   have pkill || lack procps procps-ng procps
   have strace || lack strace strace strace
@@ -29,7 +44,7 @@ if [ "$(uname)" = Linux ]; then
 fi
 have bash || lack bash bash bash bash
 have curl || lack curl curl curl curl
-{ have redis-server && have redis-cli && have redis-benchmark; } || lack "redis-server redis-tools" redis redis redis
+{ have redis-server && have redis-cli && have redis-benchmark; } || lack "redis-server redis-tools"
 have chromium || have chromium-browser || have google-chrome || lack chromium chromium chromium chromium
 if linux_root; then
   { have ip && have tc; } || lack iproute2 "iproute iproute-tc" iproute2 iproute2
@@ -78,6 +93,7 @@ if [ -n "$debian" ]; then
   fi
   exit 1
 fi
+need_redis_7_0
 
 # The same as tests/netns asks for.
 if ! linux_root; then

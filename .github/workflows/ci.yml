@@ -61,7 +61,7 @@ jobs:
             raftkv-data/*/console.log
 
   gate:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04 # it has redis-server 7.0, with which the tests compare replies
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5

@@ -5,6 +5,7 @@
 package realredis
 
 import (
+	"bytes"
 	"net"
 	"os"
 	"os/exec"
@@ -18,14 +19,25 @@ import (
 // Timeout bounds every wait for redis-server.
 const Timeout = 20 * time.Second
 
+// Program returns the path of redis-server. It ends the test unless that has version 7.0: other versions have other replies.
+func Program(t testing.TB) string {
+	t.Helper()
+	server := exec.Command("redis-server", "--version")
+	version, err := server.Output()
+	if err != nil {
+		t.Fatalf("this test needs redis-server 7.0: %v. `sh tests/setup.sh` says how to get it", err)
+	}
+	if !bytes.Contains(version, []byte(" v=7.0.")) {
+		t.Fatalf("this test needs redis-server 7.0, but %s is %q. `sh tests/setup.sh` says how to get it", server.Path, bytes.TrimSpace(version))
+	}
+	return server.Path
+}
+
 // Start starts a redis-server for the test and returns the path of its Unix socket: nobody
 // else can have taken it, as a port may be.
 func Start(t testing.TB, flags ...string) (socket string) {
 	t.Helper()
-	program, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Fatal("no redis-server to compare with: install redis-server (Debian: apt-get install redis-server)")
-	}
+	program := Program(t)
 	dir, err := os.MkdirTemp("", "redis") //nolint:usetesting // t.TempDir is too long for a socket's path
 	if err != nil {
 		t.Fatal(err)

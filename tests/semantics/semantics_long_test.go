@@ -24,6 +24,7 @@ import (
 
 	"raftkv/kv/redis/resp"
 	"raftkv/tests/cluster"
+	"raftkv/tests/realredis"
 )
 
 func TestMain(m *testing.M) { cluster.Main(m) }
@@ -54,10 +55,7 @@ func redisServer(t *testing.T) string {
 // startRedis starts a redis-server and returns its address.
 func startRedis(t *testing.T, flags ...string) string {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Fatal("redis-server is needed: apt-get install redis-server (make test-long does that)")
-	}
+	path := realredis.Program(t)
 	port := cluster.FreePorts(t, 2) // the second for the cluster bus: redis-server's default may be in use
 	cmd := exec.Command(path, append([]string{"--port", fmt.Sprint(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", t.TempDir(), "--cluster-port", fmt.Sprint(port + 1)}, flags...)...)
 	var said bytes.Buffer
