@@ -51,39 +51,32 @@ func slotStats(t *testing.T, reply any, protocol int) (out []slotStat) {
 
 // CLUSTER SLOT-STATS answers each node's own slots as Redis 8.2 does.
 func TestSlotStats(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Groups: 3})
+	// A new leader counts from zero, so the leaders must stay.
+	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{cluster.Steady}})
+	order(t, c, "balance off")
 	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
 	defer cancel()
 	all := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.RedisAddrs(), MaxRedirects: 20})
 	defer all.Close()
-	// An election between two questions moves slots from one answer to another, whoever leads anew
-	// counts from nothing, and a client that gets no answer asks twice: then all is tried again, with
-	// another slot.
-	try := 0
-	cluster.Eventually(t, "answers that belong together", func() error {
-		try++
-		tag := fmt.Sprintf("{busy%d}", try)
-		busy := all.ClusterKeySlot(ctx, tag).Val()
-		for i := range 10 {
-			if err := all.Set(ctx, fmt.Sprint(tag, i), strings.Repeat("x", 1000), 0).Err(); err != nil {
-				return err
-			}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
 		}
-		if err := all.Set(ctx, "{calm}", "x", 0).Err(); err != nil {
-			return err
+	}
+	busy := all.ClusterKeySlot(ctx, "{busy}").Val()
+	for i := range 10 {
+		must(all.Set(ctx, fmt.Sprint("{busy}", i), strings.Repeat("x", 1000), 0).Err())
+	}
+	must(all.Set(ctx, "{calm}", "x", 0).Err())
+	for range 3 {
+		must(all.Get(ctx, "{busy}1").Err())
+	}
+	for _, protocol := range []int{2, 3} {
+		if err := checkSlotStats(t, ctx, c.RedisAddrs(), protocol, busy); err != nil {
+			t.Fatalf("RESP%d: %v", protocol, err)
 		}
-		for range 3 {
-			if err := all.Get(ctx, tag+"1").Err(); err != nil {
-				return err
-			}
-		}
-		for _, protocol := range []int{2, 3} {
-			if err := checkSlotStats(t, ctx, c.RedisAddrs(), protocol, busy); err != nil {
-				return fmt.Errorf("RESP%d: %w", protocol, err)
-			}
-		}
-		return nil
-	})
+	}
 	one := redis.NewClient(&redis.Options{Addr: c.RedisAddrs()[0]})
 	defer one.Close()
 	for args, want := range map[string]string{
@@ -122,8 +115,7 @@ func checkSlotStats(t *testing.T, ctx context.Context, addrs []string, protocol 
 			t.Helper()
 			reply, err := one.Do(ctx, append([]any{"CLUSTER", "SLOT-STATS"}, args...)...).Result()
 			if err != nil {
-				t.Logf("%v: %v", args, err)
-				return nil // which is no answer that belongs to others
+				t.Fatalf("%v: %v", args, err)
 			}
 			return slotStats(t, reply, protocol)
 		}
