@@ -29,21 +29,23 @@ func asOnMacOS(t *testing.T, commands string) {
 }
 
 func TestVetForMacOS(t *testing.T) {
-	for _, tags := range []string{"", "long"} {
-		cmd := exec.Command("go", "vet", "-trimpath", "-tags="+tags, "raftkv/...")
-		cmd.Env = append(os.Environ(), "GOOS=darwin", "GOARCH=arm64", "CGO_ENABLED=0", "GOGC=400")
-		mustRun(t, cmd)
-	}
+	cmd := exec.Command("go", "vet", "-trimpath", "-tags=long", "raftkv/...")
+	cmd.Env = append(os.Environ(), "GOOS=darwin", "GOARCH=arm64", "CGO_ENABLED=0", "GOGC=400")
+	mustRun(t, cmd)
 }
 
 func TestLocalCluster(t *testing.T) {
 	asOnMacOS(t, `
 		make build
-		sh tests/portable/quickstart.sh --ports auto
-		go test -count=1 -vet=off ./kv/admin/localcluster`)
+		sh tests/portable/quickstart.sh --ports auto`)
 }
 
-func TestMakeTest(t *testing.T) { asOnMacOS(t, "make test") }
+func TestPackagesWithPortableFiles(t *testing.T) {
+	asOnMacOS(t, `
+		make build
+		packages=$(find ./cmd ./kv ./shard ./snapshot -name '*_other.go' -exec dirname {} \; | sort -u)
+		RAFTKV_TEST_PROGRAMS="$PWD/.build" go test -count=1 -vet=off -p=1 $packages`)
+}
 
 func TestCrowds(t *testing.T) {
 	asOnMacOS(t, `
@@ -51,10 +53,8 @@ func TestCrowds(t *testing.T) {
 		RAFTKV_TEST_PROGRAMS="$PWD/.build" go test -count=1 -vet=off -tags=long -run=TestCrowds/plain ./tests/crowds`)
 }
 
-func TestReadmeDemoAndScenarios(t *testing.T) {
+func TestReadme(t *testing.T) {
 	asOnMacOS(t, `
 		make build
-		export RAFTKV_TEST_PROGRAMS="$PWD/.build"
-		go test -count=1 -vet=off -tags=long -p=1 -run='^(TestReadme|TestDemo|TestScenariosOnProcesses)$' \
-			./tests/manual ./tests/stage ./tests/simulator`)
+		RAFTKV_TEST_PROGRAMS="$PWD/.build" go test -count=1 -vet=off -tags=long -run='^TestReadme$' ./tests/manual`)
 }

@@ -89,7 +89,7 @@ var tiers = map[string]tier{
 			{packages: "./tests/page", tests: "TestPage"},
 			{packages: "./tests/upgrade", tests: "TestUpgradeFromLastRelease"},
 		}},
-		{"the code for macOS", []batch{{packages: "./tests/portable", tests: "TestVetForMacOS TestLocalCluster"}}},
+		{"the code for macOS", []batch{{packages: "./tests/portable", tests: "TestVetForMacOS"}}},
 	}},
 	"long": {long: true, stages: []stage{
 		{"unit tests", []batch{

@@ -3,7 +3,9 @@
 package simulator
 
 import (
+	"archive/zip"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -19,16 +21,35 @@ import (
 	"raftkv/tests/cluster"
 )
 
-// TestLogfilterOnSeeds judges logfilter on the logs of the default search. TestScenariosInTheSimulator does so for the scenarios.
-// RUNS names a folder with saved runs to judge instead.
+var (
+	newSeeds  = flag.Uint64("seeds", 0, "TestLogfilterOnSeeds searches and judges so many new seeds instead of the committed runs")
+	firstSeed = flag.Uint64("first-seed", 1, "the first of -seeds")
+)
+
+// TestLogfilterOnSeeds judges logfilter on committed runs of the default search, so that a change of the server does not change its input.
+// TestScenariosInTheSimulator judges the scenarios. RUNS names a folder with saved runs to judge instead.
 func TestLogfilterOnSeeds(t *testing.T) {
 	if dir := os.Getenv("RUNS"); dir != "" {
 		judgeRuns(t, dir)
 		return
 	}
+	if *newSeeds > 0 {
+		judgeRuns(t, searchAndSave(t))
+		return
+	}
+	runs, dir := must(zip.OpenReader("testdata/runs.zip"))(t), t.TempDir()
+	defer runs.Close()
+	if err := os.CopyFS(dir, runs); err != nil {
+		t.Fatal(err)
+	}
+	judgeRuns(t, dir)
+}
+
+// searchAndSave runs the new seeds, and returns the folder with their logs.
+func searchAndSave(t *testing.T) string {
 	m, dir := load(t), t.ArtifactDir()
 	t.Run("search", func(t *testing.T) {
-		for seed := uint64(1); seed <= 30; seed++ {
+		for seed := *firstSeed; seed < *firstSeed+*newSeeds; seed++ {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 				result := must(m.Run(t.Context(), plan(t, seed, "--for=30s")))(t)
@@ -41,7 +62,7 @@ func TestLogfilterOnSeeds(t *testing.T) {
 			})
 		}
 	})
-	judgeRuns(t, dir)
+	return dir
 }
 
 // singleFaults has the first cause that --why must name in the scenarios with one fault. Its node is judged like any statement.

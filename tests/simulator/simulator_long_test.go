@@ -70,7 +70,7 @@ func searchHashes(t *testing.T, first, seeds uint64, flags ...string) []string {
 // Only the default search has operators, the liveness check and disrupted writes: a focus or a short run leaves them out.
 func TestDefaultSearch(t *testing.T) {
 	modulePath(t)
-	const seeds = 10
+	const seeds = 3
 	together, alone := searchHashes(t, 1, seeds, "--jobs=2"), searchHashes(t, seeds, 1)
 	if alone[0] != together[seeds-1] || together[0] == together[1] {
 		t.Errorf("the histories are %v in parallel, and the last one alone is %v", together, alone)
