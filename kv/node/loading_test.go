@@ -110,7 +110,7 @@ func (s *sharded) dialAddr(addr string) client {
 
 var stateChanges = []string{
 	"SELECT 2", "SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news", "MULTI", "WATCH a", "CLIENT TRACKING ON", "client reply off",
-	"CLIENT SETNAME me", "READONLY", "MONITOR", "RAFTKV.WATCH a", "AUTH app secret", "HELLO 3 AUTH app secret",
+	"CLIENT SETNAME me", "READONLY", "MONITOR", "RAFTKV.WATCH a", "AUTH app secret", "HELLO 3",
 }
 
 func TestLoadingClosesConnectionsThatLackTheirState(t *testing.T) {
@@ -120,7 +120,7 @@ func TestLoadingClosesConnectionsThatLackTheirState(t *testing.T) {
 		finish := s.restartLoading(n)
 		refused, polling := make(map[string]client), []client{}
 		for _, addr := range []string{n.config.Standalone, n.config.Redis} {
-			for _, line := range append([]string{"HELLO 3"}, stateChanges...) {
+			for _, line := range stateChanges {
 				c := s.dialAddr(addr)
 				c.do(line)
 				c.do("INCR a")
@@ -144,8 +144,8 @@ func TestLoadingClosesConnectionsThatLackTheirState(t *testing.T) {
 	})
 }
 
-// A node that cannot confirm its users refuses all their commands, as a loading node does.
-func TestStaleUsersCloseConnectionsThatLackTheirState(t *testing.T) {
+// A node that cannot confirm its users refuses their commands.
+func TestStaleUsersLeaveNoConnectionWithoutItsState(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := &sharded{nodes: newNodes(t)}
 		s.edit = func(config *Config) { config.Passwords = password.Fixed("admin") }
@@ -158,21 +158,28 @@ func TestStaleUsersCloseConnectionsThatLackTheirState(t *testing.T) {
 		}
 		login("AUTH admin").want("ACL SETUSER app on >secret ~* &* +@all", "+OK")
 		time.Sleep(settings.UsersLease / 2)
-		all, plain := make(map[string]client), login("AUTH app secret")
-		for _, line := range append([]string{"EXEC", "DISCARD"}, stateChanges...) {
-			all[line] = login("AUTH app secret")
+		closed, plain, inMulti := make(map[string]client), login("AUTH app secret"), login("AUTH app secret")
+		for _, line := range []string{"SUBSCRIBE news", "CLIENT TRACKING ON", "MONITOR", "AUTH app secret", "HELLO 3 AUTH app secret"} {
+			closed[line] = login("AUTH app secret")
 		}
-		all["EXEC"].want("MULTI", "+OK")
-		all["DISCARD"].want("MULTI", "+OK")
+		inMulti.want("MULTI", "+OK")
 		s.stop(n2)
 		s.stop(n3)
 		time.Sleep(2 * settings.UsersLease)
-		for line, c := range all {
+		for line, c := range closed {
 			c.wantPrefix(line, "-CLUSTERDOWN")
 			c.wantClosed(line)
 		}
+		inMulti.wantPrefix("EXEC", "-CLUSTERDOWN")
 		plain.wantPrefix("GET a", "-CLUSTERDOWN")
-		plain.wantPrefix("PING", "-CLUSTERDOWN")
+		plain.wantPrefix("WATCH a", "-CLUSTERDOWN this node has not heard")
+		plain.want("CLIENT SETNAME me", "+OK")
+		plain.want("MULTI", "+OK")
+		s.open(2, n2.config.Dir)
+		time.Sleep(settings.UsersLease)
+		inMulti.want("PING", "+PONG")
+		plain.wantPrefix("EXEC", "-EXECABORT Transaction discarded because of: WATCH failed")
+		plain.want("CLIENT GETNAME", "$2 me")
 	})
 }
 

@@ -122,14 +122,15 @@ func (co *Controller) planNodes(g *group.Group, m *shard.Map) plan.Input {
 		if !known && silent < in.Options.ReplaceAfter {
 			continue // it gets nothing yet, and loses nothing
 		}
-		r := m.Group(shard.Controller).On(info.ID)
-		if co.Board.Leaves(info.ID) || r != nil && g.Loading(raft.ServerID(r.ID)) { // it is alive, but cannot serve clients
+		if co.Board.Leaves(info.ID) { // it is alive, and no longer fit to lead
 			silent = max(silent, in.Options.LeadWithin+1)
 		}
 		crashes, back := co.Board.Crashes(info.ID)
+		replica := m.Group(shard.Controller).On(info.ID)
 		in.Nodes[info.ID] = plan.Node{
 			Silent: silent, Crashes: crashes, Back: back, DiskFull: told.Health[info.ID].DiskFull,
 			Sick: told.Health[info.ID].Sick(), Cuts: told.Cuts(info.ID), UnreachableFrom: told.NotReaching(m, info.ID),
+			Loading: replica != nil && g.Loading(raft.ServerID(replica.ID)),
 			Relayed: silent > reports.AliveFor && co.Board.ReportedWithin(info.ID, 2*reports.ReportInterval),
 		}
 	}

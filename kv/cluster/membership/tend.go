@@ -171,7 +171,7 @@ func (te *Tender) prefer(m *shard.Map, g *group.Group) (waits bool, err error) {
 	if time.Since(since) > preferFor {
 		return false, nil
 	}
-	if time.Since(g.Heard(first)) > reports.AliveFor || !g.CaughtUp(raft.ServerID(first)) {
+	if time.Since(g.Heard(first)) > reports.AliveFor || !g.CaughtUp(raft.ServerID(first)) || g.Loading(raft.ServerID(first)) {
 		return true, nil // it is starting
 	}
 	return true, g.TransferLeadership(raft.ServerID(first))

@@ -37,15 +37,6 @@ func (s *Server) hasTransactions() bool {
 	return level >= agreed.TransactionsLevel
 }
 
-// levelMayBeHigher reports whether a refusal for lack of agreed.TransactionsLevel may be due to a replica of group 0 that lags.
-func (s *Server) levelMayBeHigher() bool {
-	if s.opts.Cluster == nil {
-		return false
-	}
-	level, known := s.opts.Cluster.FeatureLevel()
-	return !known || level >= agreed.TransactionsLevel
-}
-
 // awaitLevel holds the first commands of a starting node until it knows the feature level, which decides the keys and
 // databases that they may use. Group 0 is small, so its replay is short. It returns false if it would block.
 func (c *conn) awaitLevel() bool {

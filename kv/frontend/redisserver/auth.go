@@ -93,8 +93,11 @@ func (c *conn) checkAuthenticated() kv.ReplyError {
 
 // refuseUnauthenticated answers the current command with the error of checkAuthenticated. It returns false if it would block.
 func (c *conn) refuseUnauthenticated(spec *command.Spec, err kv.ReplyError) bool {
-	usersStale := c.user != nil // the node does not know whether the user still exists
-	if usersStale && c.proxy == nil && (spec.Name == "sentinel" || changesState(c.args)) {
+	usersStale := c.user != nil            // the node does not know whether the user still exists
+	if usersStale && spec.Name == "exec" { // the client takes its transaction for ended
+		discard(c, nil)
+		c.publishState()
+	} else if usersStale && c.proxy == nil && (spec.Name == "sentinel" || changesState(c.args)) {
 		if !c.turn.settled() {
 			return false
 		}

@@ -89,7 +89,7 @@ func (c *conn) dispatch(raw []byte) bool {
 	if c.sentinelOnly && !slices.Contains(sentinelCommands, spec.Name) {
 		return c.refuse(nil, command.UnknownCommand(args))
 	}
-	if err := c.checkAuthenticated(); err != "" && !spec.Anybody() {
+	if err := c.checkAuthenticated(); err != "" && !spec.Anybody() && !c.runsWithStaleUsers(spec) {
 		return c.refuseUnauthenticated(spec, err)
 	}
 	if err := spec.Check(args); err != nil {

@@ -67,7 +67,7 @@ type conn struct {
 	user      *access.User  // nil: nobody has logged in
 	usersSeen *access.Users // those of which user is; nil: none have been looked at
 	wrong     int           // passwords that were given
-	expired   atomic.Bool   // its login or its view of the role is outdated: closing
+	expired   atomic.Bool   // the password is none any more: closing
 	readonly  bool
 	db        int // the database of the commands that come next
 	scanned   scanned
@@ -92,6 +92,7 @@ type conn struct {
 	unauthenticatedSince atomic.Int64 // Unix ns; 0: the client has logged in, or need not
 	redirectedAt         atomic.Int64 // Unix ns of its last MOVED
 	toldReplica          atomic.Bool  // see noteRole
+	roleOutdated         atomic.Bool  // it closes after its replies
 	reading              atomic.Bool  // a goroutine waits for the client
 }
 
@@ -162,7 +163,9 @@ func (c *conn) violated(err error) {
 }
 
 // ending tells whether the connection is to be closed after the replies.
-func (c *conn) ending() bool { return c.closing || c.expired.Load() || c.server.ctx.Err() != nil }
+func (c *conn) ending() bool {
+	return c.closing || c.expired.Load() || c.roleOutdated.Load() || c.server.ctx.Err() != nil
+}
 
 // errMustWait ends a turn before a command that has to wait; see conn.inline.
 var errMustWait = errors.New("a command has to wait")

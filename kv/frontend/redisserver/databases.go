@@ -174,7 +174,7 @@ func parseDatabase(arg []byte) (int, kv.ReplyError) {
 func (c *conn) selectable(arg []byte) (db int, err kv.ReplyError) {
 	if db, err = parseDatabase(arg); err == "" && db > 0 && !c.anyKeys() {
 		err = noDatabases(c.node, "SELECT")
-		c.closing = c.closing || c.standalone && c.server.levelMayBeHigher() // see connstate.go
+		c.closeIfLevelMayBeHigher()
 	}
 	return db, err
 }

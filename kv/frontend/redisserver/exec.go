@@ -222,7 +222,7 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 	if err := limits.CheckLoggedArgs(route.Group.Level(), watches, args); err != "" {
 		return err.Reply()
 	}
-	return c.proposeTransaction(slot, keys, command.AppendExec(nil, watches, args), cost.Weight(), queue)
+	return c.proposeTransaction(t, slot, keys, command.AppendExec(nil, watches, args), cost.Weight())
 }
 
 // fitsLog is txn.Runner.FitsLog for queued data commands.
@@ -235,11 +235,18 @@ func (c *conn) fitsLog(g routing.Group, queue []*queued) (limits.Cost, bool) {
 }
 
 // proposeTransaction proposes the encoded transaction and waits for its reply.
-func (c *conn) proposeTransaction(slot uint16, keys [][]byte, raw []byte, weight int64, onData []*queued) kv.Reply {
+func (c *conn) proposeTransaction(t *transaction, slot uint16, keys [][]byte, raw []byte, weight int64) kv.Reply {
+	onData := t.dataCommands()
 	if err := c.server.txns.WaitForLocks(keys); err != "" {
 		return err.Reply()
 	}
 	return c.router.UntilServed(slot, func(g routing.Group) kv.Reply {
+		if t.abandoned != nil {
+			if t.abandoned() {
+				return kv.Reply{Kind: kv.NilArray}
+			}
+			g = routing.WithFence(g, func() bool { return !t.abandoned() }) // the proposal may wait in a queue
+		}
 		for _, q := range onData { // some may have been queued as reads while another node led
 			if err := tooEarly(g, q.Parsed, true); err != "" {
 				return (execAborted + err).Reply()

@@ -17,7 +17,7 @@ func watchBytes(key []byte) int { return len(key) + limits.ArgOverhead + limits.
 // noteFailedWatch records the keys that a WATCH has left unguarded. Redirects and CROSSSLOT have no such effect in Redis: a cluster
 // client goes on at another node, and uses this connection for other transactions.
 func (t *transaction) noteFailedWatch(keys [][]byte, err kv.ReplyError) {
-	if code := err.Code(); code == "MOVED" || code == kv.ErrCrossSlot.Code() {
+	if err.Code() == "MOVED" || err == kv.ErrCrossSlot {
 		return
 	}
 	if t.unguarded == nil {

@@ -112,8 +112,8 @@ func (s *Server) closeToldReplica() {
 		if !c.toldReplica.Load() {
 			continue
 		}
-		s.toldReplica.Store(true) // until it is gone: its turn may be past the check of c.expired
-		c.expired.Store(true)
+		s.toldReplica.Store(true) // until it is gone: its turn may be past the check of the flag
+		c.roleOutdated.Store(true)
 		if !c.served() {
 			c.closeIfIdle()
 		}

@@ -37,6 +37,7 @@ func subscribe(c *conn, a [][]byte) kv.Reply {
 		return kv.ErrorReply(fmt.Sprintf("ERR a client may listen to %d names, and this would be more", pubsub.MaxSubscriptions))
 	}
 	if err := c.checkSlots(cmd.Slot); err != "" {
+		c.closeIfLevelMayBeHigher()
 		return err.Reply()
 	}
 	var last kv.Reply

@@ -209,6 +209,10 @@ func watchForExec(c *conn, args [][]byte) kv.Reply {
 	if err := cmp.Or(c.server.sizes.Check(cmd), c.server.sizes.CheckBytes(cmd.Spec.Name, size)); err != "" {
 		return err.Reply()
 	}
+	if err := c.checkAuthenticated(); err != "" { // see runsWithStaleUsers
+		c.multi.noteFailedWatch(args[1:], err)
+		return err.Reply()
+	}
 	marks := c.marks(args)
 	if marks.Kind != kv.Array || len(marks.Elems) != len(args)-1 {
 		c.multi.noteFailedWatch(args[1:], kv.ReplyError(marks.Str))

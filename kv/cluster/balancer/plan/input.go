@@ -48,6 +48,8 @@ type Node struct {
 	DiskFull bool
 	// Sick says that it is unfit in this or another way: see reports.Health.Sick.
 	Sick bool
+	// Loading says that it votes, but cannot serve clients yet.
+	Loading bool
 	// Cuts are the live nodes to which its link is cut.
 	Cuts []string
 	// UnreachableFrom are the live nodes that cannot send it requests, even if it reaches them.

@@ -78,7 +78,7 @@ type node struct {
 	*shard.Node
 	weight   float64
 	live     bool     // heard a short while ago
-	prompt   bool     // heard just now: it has hardly died since
+	prompt   bool     // heard just now, and not loading
 	steady   bool     // it has been there for long enough to lead, see trial
 	diskFull bool     // it refuses writes
 	sick     bool     // it gets no leadership, replica or slot
@@ -165,7 +165,7 @@ func (p *planner) look(n *shard.Node) node {
 	soft, known := p.in.Nodes[n.ID]
 	if known {
 		out.live = soft.Silent <= p.opt.LiveWithin
-		out.prompt = soft.Silent <= p.opt.LeadWithin
+		out.prompt = soft.Silent <= p.opt.LeadWithin && !soft.Loading
 		out.steady = soft.Back >= trial(soft.Crashes)
 		out.diskFull, out.sick, out.cuts = soft.DiskFull, soft.DiskFull || soft.Sick, soft.Cuts
 		out.relayed = soft.Relayed
