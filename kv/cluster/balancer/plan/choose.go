@@ -9,6 +9,7 @@ import (
 type choice struct {
 	slots []uint16 // sorted
 	load  float64
+	base  float64 // see worth.go
 	cost  float64 // in operations, see price
 	bytes int64
 }
@@ -41,47 +42,46 @@ func (b *balance) pays(c choice) bool {
 	return !b.byHeat || c.load*b.opt.Payback.Seconds() >= c.cost
 }
 
-// choose returns slots of a group that take as much of want as can be, without
-// exceeding it: the few hottest for their price if that is enough, else a run.
-// They have at most budget bytes.
-func (b *balance) choose(group int, want float64, budget int64) choice {
-	if want <= 0 {
+// choose returns slots of a group with as much load as the bounds allow: the few hottest for their price, or else a run.
+func (b *balance) choose(group int, limit bounds) choice {
+	if limit.load <= 0 {
 		return choice{}
 	}
 	slots := b.movable(group)
-	run := b.run(slots, want, budget)
+	run := b.run(slots, limit)
 	if !b.byHeat {
 		return run
 	}
-	hot := b.hottest(slots, want, budget)
+	hot := b.hottest(slots, limit)
 	switch {
-	case hot.load >= enough*want && hot.cost <= run.cost:
+	case hot.load >= enough*limit.load && hot.cost <= run.cost:
 		return hot
-	case hot.load >= b.minGain && hot.load*cheaper > run.load && hot.cost*cheaper*cheaper < run.cost:
-		return hot // another move takes the rest, and both copy less than the run
-	case run.load > hot.load || run.load >= enough*want:
+	case hot.load >= limit.gain && hot.load*run.cost > cheaper*run.load*hot.cost && (!limit.fills || 2*hot.load > run.load):
+		return hot // further moves take the rest, and together copy less than the run
+	case run.load > hot.load || run.load >= enough*limit.load:
 		return run
 	default:
 		return hot
 	}
 }
 
-// A choice that takes less than all is still better than one that takes all if
-// it takes at least one in so many of its load for less than one in so many,
-// squared, of its price.
-const cheaper = 2
+// A choice with less load is still better if it has so many times the load for its price.
+const cheaper = 4
 
 // hottest takes slots by load for their price, those that fit, until it is enough.
-func (b *balance) hottest(slots []uint16, want float64, budget int64) (c choice) {
+func (b *balance) hottest(slots []uint16, limit bounds) (c choice) {
 	order := slices.Clone(slots)
 	slices.SortFunc(order, func(x, y uint16) int {
 		return cmp.Or(cmp.Compare(b.unit(y)*b.price(x), b.unit(x)*b.price(y)), cmp.Compare(x, y))
 	})
 	for _, s := range order {
-		if len(c.slots) == rangesPerMove || c.load >= enough*want {
+		if len(c.slots) == rangesPerMove || c.load >= enough*limit.load {
 			break
 		}
-		if load := b.unit(s); load > 0 && c.load+load <= want && c.bytes+b.bytes(s) <= budget {
+		load := b.unit(s)
+		worthwhile := load > b.hotAbove || load > 0 && c.base+load <= limit.base
+		if worthwhile && c.load+load <= limit.load && c.bytes+b.bytes(s) <= limit.bytes {
+			c.base += b.base(s)
 			c.slots = append(c.slots, s)
 			c.load += load
 			c.bytes += b.bytes(s)
@@ -94,7 +94,7 @@ func (b *balance) hottest(slots []uint16, want float64, budget int64) (c choice)
 
 // run finds a window in sorted slots: the cheapest that is enough, or the one
 // with most load that fits. Gaps are allowed, but few.
-func (b *balance) run(slots []uint16, want float64, budget int64) choice {
+func (b *balance) run(slots []uint16, limit bounds) choice {
 	var best, c choice
 	gaps, from, bestFrom, bestTo := 0, 0, 0, 0
 	for to, s := range slots {
@@ -102,12 +102,15 @@ func (b *balance) run(slots []uint16, want float64, budget int64) choice {
 			gaps++
 		}
 		c.load += b.unit(s)
+		c.base += b.base(s)
 		c.cost += b.price(s)
 		c.bytes += b.bytes(s)
-		for from <= to && (c.load > want || c.bytes > budget || to-from >= b.opt.SlotsPerMove || gaps >= rangesPerMove) {
+		for from <= to && (c.load > limit.load || c.base > limit.base || c.bytes > limit.bytes || b.unit(slots[from]) == 0 ||
+			to-from >= b.opt.SlotsPerMove || gaps >= rangesPerMove) {
 			if from < to && slots[from+1] != slots[from]+1 {
 				gaps--
 			}
+			c.base -= b.base(slots[from])
 			c.load -= b.unit(slots[from])
 			c.cost -= b.price(slots[from])
 			c.bytes -= b.bytes(slots[from])
@@ -118,8 +121,8 @@ func (b *balance) run(slots []uint16, want float64, budget int64) choice {
 			continue
 		}
 		better := c.load > best.load
-		if best.load >= enough*want {
-			better = c.load >= enough*want && c.cost < best.cost
+		if best.load >= enough*limit.load {
+			better = c.load >= enough*limit.load && c.cost < best.cost
 		}
 		if better {
 			best, bestFrom, bestTo = c, from, to+1
@@ -135,9 +138,9 @@ const singleGain = 0.05
 
 // single finds the one slot whose move lowers the busier of two bins most: two
 // giants need not live on one node. It returns the group too, or -1.
-func (b *balance) single(source, target *bin, budget int64) (best choice, group int) {
+func (b *balance) single(source, target *bin, to *group) (best choice, group int) {
 	group = -1
-	lowest := source.load/source.weight - singleGain*b.fair
+	lowest := source.load/source.weight - singleGain*b.share(source)/source.weight
 	if !b.byHeat {
 		return best, group
 	}
@@ -145,6 +148,7 @@ func (b *balance) single(source, target *bin, budget int64) (best choice, group 
 		if !b.mayGive(i) {
 			continue
 		}
+		budget := b.budget(&b.groups[i], to)
 		for _, s := range b.movable(i) {
 			load := b.unit(s)
 			if after := max((source.load-load)/source.weight, (target.load+load)/target.weight); after < lowest && b.bytes(s) <= budget {

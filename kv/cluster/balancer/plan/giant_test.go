@@ -17,7 +17,7 @@ func TestGiantSlotIsToldAndNotShuffled(t *testing.T) {
 	byNode, _ := s.loads()
 	host := s.leaders[s.m.Owner[9000]]
 	for id, l := range byNode {
-		if id != host && l > 1.2*5000/3 || id == host && l > 10_000+0.2*5000/3 {
+		if id != host && l > 1.2*5000/3 || id == host && l > 10_000+5000/4 || s.moved >= 1000 { // its cold slots stay
 			t.Errorf("%s serves %.0f ops/s of %v, the slot is on %s", id, l, byNode, host)
 		}
 	}

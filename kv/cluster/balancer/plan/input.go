@@ -18,11 +18,14 @@ type Input struct {
 	Leaders map[uint32]string
 	// Stalled has the ids of the learners of each group that make no progress, according to its leader.
 	Stalled map[uint32][]string
-	// Heat is what each slot serves, in any order. Slots that are missing are idle.
+	// Heat is the load that would follow each slot to another leader, in any order. Slots that are missing are idle.
 	// Nil means that heat is not known yet, and keeps slots where they are; so a new
-	// leader of group 0 passes nil until all have reported. For a group whose new
-	// leader has not reported, pass what the last one did.
+	// leader of group 0 passes nil until all have reported.
 	Heat []heat.SlotHeat
+	// FixedLoad is further load of each group. It counts for the group's leader, but for none of its slots.
+	FixedLoad map[uint32]float64
+	// HeatIncomplete, if set, is the reason why some load is missing. The plan is then that of an idle cluster.
+	HeatIncomplete string
 	// Keys is the number of keys by slot, for the price of a move. It may be nil or
 	// short: what is missing counts as 0.
 	Keys []uint64
@@ -30,6 +33,8 @@ type Input struct {
 	KeyBytes map[uint32]int64
 	// MoveBudgets bounds the bytes of the moves for load to each node. A node that is missing has no bound.
 	MoveBudgets map[string]int64
+	// GrowthBudgets is a further bound, for moves of keys that the node has no copy of yet.
+	GrowthBudgets map[string]int64
 
 	Recent  Recent
 	Options Options

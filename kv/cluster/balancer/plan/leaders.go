@@ -9,6 +9,10 @@ import (
 
 // measure adds heat up by group, and by the node that leads it.
 func (p *planner) measure() {
+	if p.in.HeatIncomplete != "" {
+		p.note("nothing moves for load, because it is not fully known: %s", p.in.HeatIncomplete)
+		return
+	}
 	for _, h := range p.in.Heat {
 		if h.Slot < shard.Slots {
 			p.load[h.Slot] += h.Ops()
@@ -16,6 +20,7 @@ func (p *planner) measure() {
 	}
 	for i := range p.groups {
 		g := &p.groups[i]
+		g.load = p.in.FixedLoad[g.ID]
 		for _, s := range g.slots {
 			g.load += p.load[s]
 		}

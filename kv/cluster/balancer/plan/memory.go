@@ -19,14 +19,20 @@ func (b *balance) bytes(slot uint16) int64 {
 
 // budget returns how many bytes a further move to a group may have. Moves by number have no bound: they fill the groups of
 // new nodes, which is how a full cluster gets more memory.
-func (b *balance) budget(to *group) int64 {
+func (b *balance) budget(from, to *group) int64 {
 	least := int64(math.MaxInt64)
+	if !b.byHeat {
+		return least
+	}
 	for _, r := range to.Replicas {
-		if budget, bounded := b.in.MoveBudgets[r.Node]; bounded && b.byHeat {
-			least = min(least, max(budget-b.incoming(r.Node), 0))
+		if budget, bounded := b.in.MoveBudgets[r.Node]; bounded {
+			least = min(least, budget-b.incoming(r.Node))
+		}
+		if budget, bounded := b.in.GrowthBudgets[r.Node]; bounded && from.On(r.Node) == nil {
+			least = min(least, budget-b.incoming(r.Node))
 		}
 	}
-	return least
+	return max(least, 0)
 }
 
 // incoming returns the bytes of the running and planned migrations to the groups of a node.

@@ -24,6 +24,9 @@ type sim struct {
 	seen    [shard.Slots]float64 // what counters with a half-life of five seconds show
 	lag     bool                 // show the planner that, not the truth
 	noise   float64              // each slot's heat varies by up to this share from round to round
+	keys    []uint64             // by slot; each has one byte
+	limit   int64                // bytes up to which moves for load may fill a node; 0: any
+	trips   [shard.Slots]int     // how often each slot has moved
 	recent  Recent
 	opt     Options
 	now     time.Time
@@ -71,6 +74,15 @@ func (s *sim) input() Input {
 	in := Input{Map: s.m.Clone(), Nodes: s.nodes, Leaders: s.leaders, Heat: s.heat, Recent: s.recent, Options: s.opt, Now: s.now}
 	if s.heat == nil {
 		in.Heat = []heat.SlotHeat{} // known to be none
+	}
+	in.Keys, in.KeyBytes, in.GrowthBudgets = s.keys, map[uint32]int64{}, map[string]int64{}
+	for _, g := range s.m.Groups {
+		in.KeyBytes[g.ID] = 1
+	}
+	if s.limit > 0 {
+		for node, bytes := range s.memory() {
+			in.GrowthBudgets[node] = max(s.limit-bytes, 0)
+		}
 	}
 	if s.lag {
 		in.Heat = slotHeat(func(slot int) float64 { return s.seen[slot] })
@@ -125,6 +137,7 @@ func (s *sim) settle() {
 		for _, r := range x.Slots {
 			for slot := int(r.From()); slot <= int(r.To()); slot++ {
 				s.m.Owner[slot] = x.To
+				s.trips[slot]++
 				s.recent.Slots[uint16(slot)] = s.now
 			}
 		}
@@ -318,6 +331,17 @@ func (s *sim) pass(d time.Duration) {
 		}
 		s.nodes[id] = n
 	}
+}
+
+// memory returns the bytes of each node.
+func (s *sim) memory() map[string]int64 {
+	byNode := map[string]int64{}
+	for slot, keys := range s.keys {
+		for _, r := range s.m.Group(s.m.Owner[slot]).Replicas {
+			byNode[r.Node] += int64(keys)
+		}
+	}
+	return byNode
 }
 
 // factor is the busiest live node's load over the mean.

@@ -15,6 +15,7 @@ type bin struct {
 	groups []int
 	weight float64
 	load   float64 // operations a second, or slots
+	base   float64 // the load without the excess of hot slots: see worth.go
 	giant  float64 // load of the greatest slot in it that no move can better
 	stuck  bool    // nothing of it can be moved now
 }
@@ -31,6 +32,7 @@ type balance struct {
 	// been begun is brought well inside the bounds at which it would begin again.
 	high, low float64
 	minGain   float64 // load that a move must take off a bin
+	hotAbove  float64 // see worth.go
 }
 
 // A group takes part in so many migrations at a time. More would not copy
@@ -46,6 +48,9 @@ func (p *planner) slots() {
 		return
 	}
 	b := p.balance()
+	if b.byHeat && len(b.groups) < len(b.nodes) {
+		b.note("slots: there are %d groups on %d nodes, so some node leads none: more groups would spread more", len(b.groups), len(b.nodes))
+	}
 	if len(b.bins) < 2 || b.fair <= 0 {
 		p.note("slots: there is nothing to spread")
 		return
@@ -109,7 +114,7 @@ func (b *balance) byNode() {
 	total, weight := 0.0, 0.0
 	for i := range b.nodes {
 		n := &b.nodes[i]
-		if !n.ready() || n.sick {
+		if !n.ready() || n.sick || len(n.leads) == 0 { // slots can only move to a group
 			continue
 		}
 		b.bins = append(b.bins, bin{name: n.ID, groups: n.leads, weight: n.weight, load: n.load})
@@ -120,7 +125,8 @@ func (b *balance) byNode() {
 		return
 	}
 	b.giants(total, weight)
-	b.minGain = 0.02 * b.fair
+	b.minGain = minGainShare * b.fair
+	b.measureBase()
 }
 
 func (b *balance) byGroup() {
@@ -224,22 +230,22 @@ func (b *balance) relieve(from int, excess float64) bool {
 	source := &b.bins[from]
 	for _, to := range b.coolest(from) {
 		target := &b.bins[to]
-		room := b.share(target) - target.load
 		best, g, t := choice{}, -1, b.receiver(target)
 		if t < 0 {
 			continue
 		}
-		budget := b.budget(&b.groups[t])
+		limit := b.boundsOf(source, target, &b.groups[t], excess)
 		for _, i := range source.groups {
 			if !b.mayGive(i) {
 				continue
 			}
-			if c := b.choose(i, min(excess, room), budget); c.load > best.load {
+			limit.bytes = b.budget(&b.groups[i], &b.groups[t])
+			if c := b.choose(i, limit); c.load > best.load {
 				best, g = c, i
 			}
 		}
-		if best.load < b.minGain {
-			best, g = b.single(source, target, budget)
+		if best.load < limit.gain {
+			best, g = b.single(source, target, &b.groups[t])
 		}
 		if g < 0 || !b.pays(best) {
 			continue
@@ -300,6 +306,8 @@ func (b *balance) move(source, target *bin, g, t int, c choice) {
 	b.do(Action{Kind: MoveSlots, Slots: slots, From: from.ID, To: to.ID, Reason: reason})
 	for _, s := range c.slots {
 		b.pinned[s] = true
+		source.base -= b.base(s)
+		target.base += b.base(s)
 	}
 	from.slots = slices.DeleteFunc(from.slots, func(s uint16) bool {
 		_, moved := slices.BinarySearch(c.slots, s)
@@ -325,12 +333,13 @@ func (b *balance) explain() {
 			least = x
 		}
 	}
-	if !b.byHeat {
-		b.note("slots: less than %.0f ops/s on every node, too little to judge by; groups own %d to %d slots", b.opt.MinLoad, int(least.load), int(most.load))
+	if b.in.HeatIncomplete != "" {
 		return
 	}
-	if len(b.groups) < len(b.bins) {
-		b.note("slots: there are %d groups on %d nodes, so some node leads none: more groups would spread more", len(b.groups), len(b.bins))
+	if !b.byHeat {
+		b.note("slots: less than %.0f ops/s on every node would follow a move, too little to judge by; groups own %d to %d slots",
+			b.opt.MinLoad, int(least.load), int(most.load))
+		return
 	}
 	state := fmt.Sprintf("at most %.2f is let be", b.high)
 	if most.load/most.weight > b.high*b.fair {
