@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/shard"
+	"raftkv/shard/heat"
 )
 
 // Do executes one command on data for a client of HTTP: here if this node leads,
@@ -26,6 +27,7 @@ func (n *Node) Do(ctx context.Context, args ...[]byte) kv.Reply {
 	if spec := command.Lookup(args[0]); spec != nil {
 		slot, _ := spec.Home(args)
 		n.redis.RecordReply(n.routes.Owner(shard.First(slot)), spec.Write(), &reply, start)
+		n.redis.CountLoad(spec.Parse(args), heat.LeaderRead, &reply)
 	}
 	return reply
 }

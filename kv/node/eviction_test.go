@@ -169,11 +169,14 @@ func TestBalancerAndStatusKnowTheFreeMemory(t *testing.T) {
 		const limit, size = 1 << 20, 16 << 10
 		c := startCluster(t, 1, 1, 1, func(config *Config) { config.MaxMemory = limit })
 		n := c.all["n1"]
-		c.fill(n, 1, 48, size)
+		c.fill(n, 1, 40, size)
 		time.Sleep(3 * time.Second)
 		in, free := n.control.PlanInput(n.cluster.Group(shard.Controller)), limit-n.StateMemory()
 		if in.MoveBudgets["n1"] != free/2 || in.KeyBytes[1] < size || in.KeyBytes[1] > size*5/4 {
 			t.Errorf("%d bytes are free, and the planner has the budgets %v and the key sizes %v", free, in.MoveBudgets, in.KeyBytes)
+		}
+		if want := (free - limit/5) / 2; want <= 0 || in.GrowthBudgets["n1"] != want {
+			t.Errorf("the budgets for growth are %v, want %d", in.GrowthBudgets, want)
 		}
 		if room := n.Status(t.Context()).Nodes[0].MemoryRoom; room == nil || *room != free {
 			t.Errorf("the status does not show the %d free bytes", free)

@@ -26,10 +26,7 @@ func testNewLeaderIsNotIdle(t *testing.T) {
 	load := func(r reports.Report) (ops float64) {
 		b.Enter(r)
 		b.Measure(r)
-		loads, _ := b.Load(n.cluster.Map())
-		for _, l := range loads {
-			ops += l.Ops()
-		}
+		ops, _ = b.Ops(n.cluster.Map())
 		return ops
 	}
 	// It has led for ten seconds, in which it served two hundred writes.

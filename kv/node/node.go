@@ -42,17 +42,18 @@ import (
 type Node struct {
 	*diagnostics.StatusReporter // what is told of it
 
-	config   Config
-	reloaded atomic.Pointer[Reloadable] // what Reload was given last, if it was called
-	lock     *os.File
-	events   *eventlog.Log
-	trace    *eventlog.Tracer
-	log      *slog.Logger
-	metrics  *metrics.Metrics
-	pulse    *timing.Pulse
-	hurry    hurry
-	started  time.Time
-	time     *timing.WallClock // by which keys expire
+	config    Config
+	reloaded  atomic.Pointer[Reloadable] // what Reload was given last, if it was called
+	lock      *os.File
+	events    *eventlog.Log
+	trace     *eventlog.Tracer
+	log       *slog.Logger
+	metrics   *metrics.Metrics
+	pulse     *timing.Pulse
+	hurry     hurry
+	started   time.Time
+	restarted bool              // it had replicas of data groups at its start
+	time      *timing.WallClock // by which keys expire
 
 	// What the node and its cluster are: all parts ask these.
 	folder   *datadir.Folder

@@ -82,6 +82,7 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 	r.Stalled, r.Resigned = n.tender.Stalled(), make(map[uint32]reports.Resignation)
 	r.Health, r.FollowsMaster = n.Health(), true
 	r.KeyBytes, r.MoveBudget = make(map[uint32]int64), n.evictor.MoveBudget()
+	r.GrowthBudget = n.evictor.GrowthBudget()
 	r.Heard = make(map[string]int64)
 	nodes, at := n.cluster.Map().Nodes, make(map[string]int)
 	for _, peer := range nodes {
@@ -99,8 +100,8 @@ func (n *Node) buildReport(gauge *reports.Gauge) reports.Report {
 			r.Heard[peer.ID] = ms
 		}
 	}
-	n.redis.HotKeys.Fold(time.Now())
 	gauge.Begin()
+	r.Clients = gauge.Clients(n.redis.Load, n.restarted)
 	for _, g := range n.cluster.Groups() {
 		if term := g.Term(); term != 0 {
 			r.Leads[g.ID()] = term

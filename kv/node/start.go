@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/frontend/httpapi"
@@ -12,8 +13,10 @@ import (
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/transport"
 	"raftkv/kv/security/certs"
+	"raftkv/shard"
 )
 
 // start brings the node up. If it fails, Close releases whatever has been opened. The order matters:
@@ -50,6 +53,7 @@ func (n *Node) start(id *datadir.Identity) error {
 		closeListeners(listeners)
 		return err
 	}
+	n.restarted = slices.ContainsFunc(n.cluster.Groups(), func(g *group.Group) bool { return g.ID() != shard.Controller })
 	n.createServers()
 	n.routes.Follow()
 	for _, loop := range loops {
@@ -125,7 +129,7 @@ func (n *Node) loadCredentials() (err error) {
 func (n *Node) createServers() {
 	n.redis = redisserver.New(clusterEndpoint{n.routes, n.endpointBase()}, redisserver.Options{
 		Addr: n.config.Redis, Forwarding: slottable.Standalone{Routes: n.routes}, Sentinel: n.routes, SentinelPort: n.config.Sentinel != "",
-		MaxCommand: n.config.MaxCommand, FreeMemory: n.evictor.FreeMemory,
+		MaxCommand: n.config.MaxCommand, FreeMemory: n.evictor.FreeMemory, Stores: n.routes.Stores,
 		MaxClients: n.config.MaxClients, IdleTimeout: n.config.IdleTimeout, MaxValue: n.config.MaxValue,
 		ClientFaults: n.faults.ClientFaults(),
 		Access:       n.gate, Hurry: n.hurry.begin, Version: n.config.Version, Now: n.now, Faults: n.faults, Logger: n.log, Trace: n.trace,

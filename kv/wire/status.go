@@ -223,13 +223,31 @@ type HotStatus struct {
 	Keys  []HotKey  `json:"keys"`  // hottest first, estimated
 	// Parts are the operations of each 64th part of all slots, in their order.
 	Parts []float64 `json:"parts"`
+	// Advice names a node that its local reads make hot, and the remedy.
+	Advice string `json:"advice,omitempty"`
 }
 
-// HotNode is the load of the groups that a node leads.
+// FillServed completes the answer of a release up to 1.1, which knows only the load of leaders.
+func (h *HotStatus) FillServed() {
+	for _, n := range h.Nodes {
+		if n.Served > 0 {
+			return
+		}
+	}
+	for i := range h.Nodes {
+		h.Nodes[i].Served = h.Nodes[i].Ops
+	}
+}
+
+// HotNode is the load of a node.
 type HotNode struct {
 	Node   string  `json:"node"`
-	Ops    float64 `json:"ops"`
-	Factor float64 `json:"factor"` // load / mean load
+	Ops    float64 `json:"ops"`    // of the groups that it leads, at any node
+	Factor float64 `json:"factor"` // Ops / their mean
+	// Served is the load that it serves: as a leader, and LocalReads.
+	Served float64 `json:"served"`
+	// LocalReads are answered from its own copies whichever node leads: at its standalone port, or after READONLY.
+	LocalReads float64 `json:"local_reads"`
 }
 
 // HotSlot is the load of a slot.
@@ -242,7 +260,7 @@ type HotSlot struct {
 	Keys   uint64  `json:"keys"`
 }
 
-// HotKey is one of the keys that a node is asked for most.
+// HotKey is a key with much more load than others. Node is asked for it most, and Ops is the sum over the nodes.
 type HotKey struct {
 	Key  string  `json:"key"`
 	Slot uint16  `json:"slot"`

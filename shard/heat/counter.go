@@ -1,4 +1,4 @@
-// Package heat counts what a group's leader serves: decayed rates by slot, and
+// Package heat measures load: decayed rates by slot, and
 // the hottest keys. It is pure but for random numbers: it reads no clock, does
 // no I/O and starts no goroutine. The caller says what time it is.
 package heat

@@ -28,6 +28,9 @@ const (
 	manySamples = 4096
 )
 
+// minSampled is the time in seconds by which the sampling rate is chosen. In a shorter one a single pipeline looks like heavy load.
+const minSampled = 0.5
+
 // TopKeys finds the hottest keys of a node with k counters: the Space-Saving
 // algorithm (Metwally, Agrawal, El Abbadi, "Efficient computation of frequent
 // and top-k elements in data streams", 2005, section 3) on a sample of the
@@ -44,7 +47,8 @@ type TopKeys struct {
 	k        int
 	counters counters
 	byKey    map[string]*counter
-	samples  int       // since the last Fold
+	samples  int       // since the sampling rate was set
+	sampled  float64   // seconds since then
 	last     time.Time // of the last Fold; zero before the first
 	seconds  float64   // the time that counts stand for, decayed as they are
 	top      []KeyHeat // as of the last Fold, hottest first
@@ -61,17 +65,18 @@ func NewTopKeys(k int, halfLife time.Duration) *TopKeys {
 	return t
 }
 
-// Observe records one operation on key, which it copies if it keeps it. Most
-// calls cost one random number when operations are many.
-func (t *TopKeys) Observe(key []byte) {
-	every := t.every.Load()
-	if rand.Uint32()&(every-1) != 0 {
-		return
-	}
+// maxAddedKeys bounds the time of Add. Of more keys it takes a sample.
+const maxAddedKeys = 64
+
+// Add records an operation on keys, with its weight from Meter.Sample. It copies those that it keeps.
+func (t *TopKeys) Add(keys [][]byte, weight uint32) {
+	stride := 1 + len(keys)/maxAddedKeys
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.samples++
-	t.count(key, float64(every))
+	for i := rand.IntN(stride); i < len(keys); i += stride {
+		t.samples++
+		t.count(keys[i], float64(weight)*float64(stride))
+	}
 }
 
 // count adds weight to key's counter. A key without one takes over the smallest
@@ -124,8 +129,11 @@ func (t *TopKeys) Fold(now time.Time) {
 	slices.SortFunc(t.top, func(a, b KeyHeat) int {
 		return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(a.Key, b.Key))
 	})
-	t.adapt(float64(t.samples) / elapsed)
-	t.samples = 0
+	t.sampled += elapsed
+	if t.sampled >= minSampled {
+		t.adapt(float64(t.samples) / t.sampled)
+		t.samples, t.sampled = 0, 0
+	}
 }
 
 // decay lets time pass and returns what remains of each count. Counts do not
@@ -161,6 +169,31 @@ func (t *TopKeys) Top(n int) []KeyHeat {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clip(t.top[:max(0, min(n, len(t.top)))])
+}
+
+// A key is hot with hotShare of all load, or with hotFactor times the load of the median key. It needs minSamples in any case.
+const (
+	hotShare   = 0.02
+	hotFactor  = 3
+	minSamples = 5
+)
+
+// Hot returns the keys that stand out as of the last Fold, hottest first. Their rates exclude the possible error. total is the
+// rate of all operations in the cluster.
+func (t *TopKeys) Hot(total float64) []KeyHeat {
+	keys := slices.Clone(t.Top(t.k))
+	if len(keys) == 0 {
+		return nil
+	}
+	for i := range keys {
+		keys[i].Rate -= keys[i].Error
+	}
+	slices.SortStableFunc(keys, func(a, b KeyHeat) int { return cmp.Compare(b.Rate, a.Rate) })
+	t.mu.Lock()
+	noise := minSamples * float64(t.every.Load()) / t.seconds
+	t.mu.Unlock()
+	least := noise + min(hotShare*total, hotFactor*keys[len(keys)/2].Rate)
+	return slices.DeleteFunc(keys, func(k KeyHeat) bool { return k.Rate < max(least, k.Error) })
 }
 
 type counter struct {

@@ -174,3 +174,54 @@ func BenchmarkObserve(b *testing.B) {
 		k.Observe(keys[i%len(keys)])
 	}
 }
+
+func (t *TopKeys) Observe(key []byte) {
+	if _, weight := (&Meter{Keys: t}).Sample(); weight > 0 {
+		t.Add([][]byte{key}, weight)
+	}
+}
+
+func TestOnlyKeysThatStandOutAreHot(t *testing.T) {
+	for _, c := range []struct{ keys, rate, hotPercent, want int }{
+		{100_000, 3000, 0, 0}, {100_000, 20, 0, 0}, {500, 3000, 0, 0}, {100, 1000, 0, 0},
+		{100_000, 3000, 1, 1}, {100, 1000, 10, 1}, {1, 5, 0, 1}, {30, 1000, 0, 30},
+	} {
+		k, now, rng := NewTopKeys(meterKeys, HalfLife), time.Unix(1, 0), rand.New(rand.NewPCG(1, 1))
+		k.Fold(now)
+		for range 10 {
+			for range c.rate {
+				key := rng.IntN(c.keys)
+				if rng.IntN(100) < c.hotPercent {
+					key = 0
+				}
+				k.Observe(fmt.Append(nil, key))
+			}
+			now = now.Add(time.Second)
+			k.Fold(now)
+		}
+		if got := k.Hot(float64(c.rate)); len(got) != c.want {
+			t.Errorf("%+v: the hot keys are %v", c, got)
+		}
+	}
+}
+
+func TestSampledSlotsKeepTheirRate(t *testing.T) {
+	const rate = 300_000
+	m, now, keys, samples := NewMeter(), time.Unix(1, 0), [][]byte{[]byte("a")}, 0
+	m.Fold(now)
+	for range 3 {
+		for range rate {
+			slotWeight, keyWeight := m.Sample()
+			m.Count(7, Write, slotWeight)
+			samples += int(min(slotWeight, 1))
+			if keyWeight > 0 {
+				m.Keys.Add(keys, keyWeight)
+			}
+		}
+		now = now.Add(time.Second)
+		m.Fold(now)
+	}
+	if got := m.Leader.Total().Writes; got < 0.95*rate || got > 1.05*rate || samples > 2*rate {
+		t.Errorf("%.0f writes a second, by %d samples", got, samples)
+	}
+}

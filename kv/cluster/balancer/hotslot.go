@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"raftkv/kv/cluster/balancer/plan"
+	"raftkv/shard/heat"
 )
 
 // minHotSlotOps is the rate, in operations a second, below which no slot counts as hot: any node can serve that.
@@ -18,8 +19,8 @@ type HotSlot struct {
 }
 
 // HotSlot returns the hot slot that this node's last plan found.
-func findHotSlot(in plan.Input) (hot HotSlot) {
-	for _, h := range in.Heat {
+func findHotSlot(in plan.Input, all []heat.SlotHeat) (hot HotSlot) {
+	for _, h := range all {
 		hot.TotalOps += h.Ops()
 		if h.Ops() > hot.Ops {
 			hot.Slot, hot.Ops = h.Slot, h.Ops()

@@ -18,7 +18,6 @@ import (
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
-	"raftkv/shard/heat"
 )
 
 // planInterval is how often the controller plans: often enough to follow the load,
@@ -30,10 +29,6 @@ const planInterval = time.Second
 // of all that the node did.
 const restInterval = 5 * time.Second
 
-// settleTime is how long after a move a slot's load counts as it was before, at least:
-// its new leader begins to count at nothing.
-const settleTime = 15 * time.Second
-
 // planning is what the controller's leader remembers between two plans. All of it
 // is soft: the next leader begins without.
 type planning struct {
@@ -43,8 +38,6 @@ type planning struct {
 	seen   planBasis // by which it was made
 	acted  bool      // it had something to do
 	recent plan.Recent
-	// before is what slots served when they were last on their way, see steady.
-	before map[uint16]heat.SlotHeat
 	hot    HotSlot
 }
 
@@ -79,21 +72,21 @@ func (co *Controller) PlanInput(g *group.Group) plan.Input {
 	p := &co.planning
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.term != g.Term() || p.before == nil { // 0 if it has just lost the lead
+	if p.term != g.Term() || p.recent.Slots == nil { // 0 if it has just lost the lead
 		p.term = g.Term()
 		p.recent = plan.Recent{Slots: make(map[uint16]time.Time), Leaders: make(map[uint32]time.Time)}
 		p.recent.Stalled, p.recent.Offered = make(map[plan.Placement]time.Time), make(map[plan.Placement]time.Time)
-		p.before = make(map[uint16]heat.SlotHeat)
 	}
 	maps.DeleteFunc(p.recent.Stalled, func(_ plan.Placement, at time.Time) bool { return time.Since(at) > plan.StallRest })
 	in.Leaders, in.Stalled = co.leaders(), co.Board.Stalled()
 	maps.DeleteFunc(p.recent.Offered, func(to plan.Placement, at time.Time) bool {
 		return in.Leaders[to.Group] == to.Node || time.Since(at) > offerMemory
 	})
-	in.Heat, in.Keys = co.Board.Load(m)
-	in.KeyBytes, in.MoveBudgets = co.Board.Memory()
-	p.follow(m, in.Heat)
-	in.Heat = p.steady(in.Heat)
+	load := co.Board.Load(m)
+	in.Heat, in.FixedLoad, in.HeatIncomplete, in.Keys = load.Movable, load.Fixed, load.Incomplete, load.Keys
+	in.KeyBytes, in.MoveBudgets, in.GrowthBudgets = co.Board.Memory()
+	p.follow(m)
+	p.hot = findHotSlot(in, load.All)
 	in.Recent = plan.Recent{
 		Slots: maps.Clone(p.recent.Slots), Leaders: maps.Clone(p.recent.Leaders),
 		Stalled: maps.Clone(p.recent.Stalled), Offered: maps.Clone(p.recent.Offered),
@@ -174,34 +167,6 @@ func (co *Controller) gone(g *group.Group, m *shard.Map) (out []string) {
 	return out
 }
 
-// steady returns the loads of slots with those that moved a short while ago as they
-// were before. It must be called with mu held.
-func (p *planning) steady(now []heat.SlotHeat) []heat.SlotHeat {
-	if now == nil || len(p.before) == 0 {
-		return now
-	}
-	rest := make(map[uint16]heat.SlotHeat)
-	for slot, was := range p.before {
-		if time.Since(p.recent.Slots[slot]) < settleTime {
-			rest[slot] = was
-		} else {
-			delete(p.before, slot)
-		}
-	}
-	for i := range now {
-		if was, moved := rest[now[i].Slot]; moved {
-			delete(rest, now[i].Slot)
-			if was.Ops() > now[i].Ops() {
-				now[i] = was
-			}
-		}
-	}
-	for _, was := range rest {
-		now = append(now, was)
-	}
-	return now
-}
-
 // followPlan carries out what the planner wants next, if it is time to plan.
 func (co *Controller) followPlan(ctx context.Context, g *group.Group) {
 	m := co.Cluster.Map()
@@ -216,7 +181,6 @@ func (co *Controller) followPlan(ctx context.Context, g *group.Group) {
 	actions := plan.Plan(in)
 	co.planning.mu.Lock()
 	co.planning.acted = len(actions) > 0
-	co.planning.hot = findHotSlot(in)
 	co.planning.mu.Unlock()
 	if co.InLongTransaction() { // the next plan has them again
 		actions = slices.DeleteFunc(actions, func(a plan.Action) bool { return a.Kind == plan.MoveSlots })
@@ -235,7 +199,7 @@ func (co *Controller) CarryOutPlan(ctx context.Context, in plan.Input, actions [
 		if stale := kv.ReplyError(""); errors.As(err, &stale) && stale.Code() == fsm.ErrStale {
 			return
 		}
-		co.planning.remember(a, in.Heat)
+		co.planning.remember(a)
 		if err != nil {
 			co.RetryLog.Record("an action was not carried out", shard.Controller, fmt.Errorf("%s: %w", a, err))
 			continue
@@ -249,7 +213,7 @@ func (co *Controller) CarryOutPlan(ctx context.Context, in plan.Input, actions [
 const offerMemory = time.Minute
 
 // remember notes for the next plans what was done, or may have been.
-func (p *planning) remember(a plan.Action, loads []heat.SlotHeat) {
+func (p *planning) remember(a plan.Action) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if a.Stalled != "" {
@@ -257,29 +221,23 @@ func (p *planning) remember(a plan.Action, loads []heat.SlotHeat) {
 	}
 	switch a.Kind {
 	case plan.MoveSlots:
-		p.moving(a.Slots, loads)
+		p.moving(a.Slots)
 	case plan.TransferLeader:
 		p.recent.Leaders[a.Group], p.recent.Offered[plan.Placement{Group: a.Group, Node: a.Node}] = time.Now(), time.Now()
 	}
 }
 
-// moving notes that slots are on their way, and what they serve. It must be called
-// with mu held.
-func (p *planning) moving(slots []shard.Range, loads []heat.SlotHeat) {
+// moving notes that slots are on their way. It must be called with mu held.
+func (p *planning) moving(slots []shard.Range) {
 	for slot := range shard.Each(slots) {
 		p.recent.Slots[slot] = time.Now()
-	}
-	for _, l := range loads {
-		if slices.ContainsFunc(slots, func(r shard.Range) bool { return r.Contains(l.Slot) }) {
-			p.before[l.Slot] = l
-		}
 	}
 }
 
 // follow notes it again as long as slots are on their way: their rest begins when they
-// have come, and until then their old leader counts on. It must be called with mu held.
-func (p *planning) follow(m *shard.Map, loads []heat.SlotHeat) {
+// have come. It must be called with mu held.
+func (p *planning) follow(m *shard.Map) {
 	for _, x := range m.Migrations {
-		p.moving(x.Slots, loads)
+		p.moving(x.Slots)
 	}
 }

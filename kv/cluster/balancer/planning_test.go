@@ -8,7 +8,6 @@ import (
 	"raftkv/kv/cluster/balancer/plan"
 	"raftkv/kv/cluster/reports"
 	"raftkv/shard"
-	"raftkv/shard/heat"
 )
 
 // At rest, after a plan that found nothing to do, the controller plans seldom; and as
@@ -63,30 +62,19 @@ func TestNodeReachableByPeersIsNotReplaced(t *testing.T) {
 	}
 }
 
-// However long a migration takes, the slot's rest and its load of before count from
-// when it has come: then its new leader begins to count at nothing.
+// However long a migration takes, the slot's rest counts from its end.
 func TestLongMoveIsRecentWhenItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &planning{recent: plan.Recent{Slots: make(map[uint16]time.Time)}, before: make(map[uint16]heat.SlotHeat)}
+		p := &planning{recent: plan.Recent{Slots: make(map[uint16]time.Time)}}
 		slots := []shard.Range{{7, 7}}
-		p.remember(plan.Action{Kind: plan.MoveSlots, Slots: slots}, []heat.SlotHeat{{Slot: 7, Reads: 1000}})
+		p.remember(plan.Action{Kind: plan.MoveSlots, Slots: slots})
 		m := &shard.Map{Migrations: []shard.Migration{{Epoch: 9, Slots: slots, From: 1, To: 2}}}
 		for range 20 {
 			time.Sleep(planInterval)
-			p.follow(m, []heat.SlotHeat{{Slot: 7, Reads: 2000}, {Slot: 8, Reads: 1}})
+			p.follow(m)
 		}
 		if got := time.Since(p.recent.Slots[7]); got != 0 {
 			t.Errorf("it is on its way, and has been moved %v ago", got)
-		}
-		for range int(settleTime / planInterval) {
-			if got := p.steady([]heat.SlotHeat{{Slot: 7, Reads: 130}}); got[0].Reads != 2000 {
-				t.Fatalf("%v after its end: %v", time.Since(p.recent.Slots[7]), got)
-			}
-			p.follow(new(shard.Map), nil)
-			time.Sleep(planInterval)
-		}
-		if got := p.steady([]heat.SlotHeat{{Slot: 7, Reads: 1500}}); got[0].Reads != 1500 {
-			t.Errorf("what its leader has counted since is not believed: %v", got)
 		}
 	})
 }

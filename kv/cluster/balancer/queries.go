@@ -3,6 +3,7 @@ package balancer
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"raftkv/kv/cluster/balancer/plan"
@@ -56,17 +57,18 @@ func (co *Controller) ServeMigrations() ([]byte, error) {
 // heatMapBuckets is the number of slot ranges in the heat map.
 const heatMapBuckets = 64
 
-// ServeHotSlots returns the load of nodes and slots, as the groups' leaders have reported it.
+// ServeHotSlots returns the load of nodes and slots, as the nodes have reported it.
 func (co *Controller) ServeHotSlots() ([]byte, error) {
 	if _, err := co.requireLeader(); err != nil {
 		return nil, err
 	}
 	m := co.Cluster.Map()
 	now, _ := co.Board.Read()
-	slots, keys := co.Board.Load(m)
+	load := co.Board.Load(m)
+	keys := load.Keys
 	out := wire.HotStatus{Nodes: []wire.HotNode{}, Slots: []wire.HotSlot{}, Keys: []wire.HotKey{}, Parts: make([]float64, heatMapBuckets)}
 	byNode, total := make(map[string]float64), 0.0
-	for _, h := range slots {
+	for _, h := range load.All {
 		group := m.Owner[h.Slot]
 		node := now.Leaders[group].Node
 		byNode[node] += h.Ops()
@@ -77,12 +79,42 @@ func (co *Controller) ServeHotSlots() ([]byte, error) {
 		}
 	}
 	slices.SortFunc(out.Slots, func(a, b wire.HotSlot) int { return cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes) })
+	asLeader := make(map[string]float64)
+	for _, h := range load.Movable {
+		asLeader[now.Leaders[m.Owner[h.Slot]].Node] += h.Ops()
+	}
 	for _, info := range m.Nodes {
-		h := wire.HotNode{Node: info.ID, Ops: byNode[info.ID]}
+		local := load.LocalReads[info.ID]
+		h := wire.HotNode{Node: info.ID, Ops: byNode[info.ID], Served: asLeader[info.ID] + local, LocalReads: local}
 		if total > 0 {
 			h.Factor = h.Ops * float64(len(m.Nodes)) / total
 		}
 		out.Nodes = append(out.Nodes, h)
 	}
+	out.Advice = adviseOnLocalReads(out.Nodes)
 	return json.Marshal(out)
+}
+
+// Local reads make a node hot if they put it above the mean load by hotExcess of that, and by minHotExcess operations a second.
+const (
+	hotExcess    = 0.3
+	minHotExcess = 100
+)
+
+// adviseOnLocalReads returns wire.HotStatus.Advice.
+func adviseOnLocalReads(nodes []wire.HotNode) string {
+	var served, local float64
+	var hot wire.HotNode
+	for _, n := range nodes {
+		served, local = served+n.Served, local+n.LocalReads
+		if n.LocalReads > hot.LocalReads {
+			hot = n
+		}
+	}
+	count := float64(max(len(nodes), 1))
+	if min(hot.Served-served/count, hot.LocalReads-local/count) < max(hotExcess*served/count, minHotExcess) {
+		return ""
+	}
+	return fmt.Sprintf("%s is hot because it answers its clients' reads from its own copies. No move can help: "+
+		"spread the clients over the nodes, or use a cluster client.", hot.Node)
 }

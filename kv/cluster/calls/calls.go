@@ -23,7 +23,7 @@ const (
 	Move             uint8 = 11 // group 4 bytes, migration 8 bytes, its command -> JSON migrate.Status
 	Plan             uint8 = 12 // -> JSON wire.PlanStatus, by the controller's leader
 	HotSlots         uint8 = 13 // -> JSON wire.HotStatus without keys, by the controller's leader
-	HotKeys          uint8 = 14 // -> JSON list of wire.HotKey
+	HotKeys          uint8 = 14 // the cluster's operations a second (8 bytes, optional) -> JSON list of wire.HotKey
 	Moves            uint8 = 15 // -> JSON list of wire.Migration, by the controller's leader
 	RaiseLevel       uint8 = 17 // level 1 byte: raise the feature level to it -> the level, 1 byte
 	Part             uint8 = 18 // group 4 bytes, RESP array of its slots and a command of keyspace.OnPart -> its reply in RESP3

@@ -101,6 +101,20 @@ func (e *Evictor) MoveBudget() *int64 {
 	return new(*room / 2)
 }
 
+// GrowthBudget is MoveBudget for keys that the node has no copy of yet. All such moves together leave a fifth of the limit free.
+// Only half of the rest is offered, because the balancer may plan twice with one report. A cache is always full, so it may evict
+// a thousandth of its limit, which is enough for a few hot slots.
+func (e *Evictor) GrowthBudget() *int64 {
+	limit, least := e.Limit(), int64(0)
+	if limit <= 0 {
+		return nil
+	}
+	if e.CanEvict() {
+		least = limit / 1000
+	}
+	return new(max((limit-limit/5-Memory(e.Cluster))/2, least))
+}
+
 // excess returns the number of bytes to evict.
 func (e *Evictor) excess() int64 {
 	limit := e.Limit()

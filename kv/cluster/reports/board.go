@@ -45,6 +45,9 @@ type Report struct {
 	KeyBytes map[uint32]int64 `json:"key_bytes,omitempty"`
 	// MoveBudget is eviction.Evictor.MoveBudget. Older releases send none.
 	MoveBudget *int64 `json:"move_budget,omitempty"`
+	// GrowthBudget is eviction.Evictor.GrowthBudget. Releases up to 1.1 send neither it nor Clients.
+	GrowthBudget *int64      `json:"growth_budget,omitempty"`
+	Clients      *ClientLoad `json:"clients,omitempty"`
 	// Moves are the migrations that it carries out, by epoch.
 	Moves map[uint64]Move `json:"moves,omitempty"`
 	// Faults began or ended on the node, and it does not know that it was heard.
@@ -143,6 +146,8 @@ type lastReport struct {
 	stalled       map[uint32][]string
 	followsMaster bool
 	moveBudget    *int64
+	growthBudget  *int64
+	clients       *ClientLoad
 }
 
 // told is what a group's last leader has told of its slots. It stands until
@@ -294,7 +299,7 @@ func (b *Board) Enter(r Report) {
 		if slices.Contains(next.Dead, r.Node) || time.Since(b.returned[r.Node]) < AliveFor {
 			r.Unreachable = nil // these probes have failed while it was away
 		}
-		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster, r.MoveBudget}
+		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster, r.MoveBudget, r.GrowthBudget, r.Clients}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
 		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)

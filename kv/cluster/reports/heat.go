@@ -29,9 +29,9 @@ const slotLoadSize = 14
 // the next report: megabytes that are new each second cost more than what is in them.
 // It is for one goroutine.
 type Gauge struct {
-	packed        []byte // of all groups of a report
-	keys          [shard.Slots]int32
-	reads, writes [shard.Slots]float32
+	packed               []byte // of all groups of a report
+	keys                 [shard.Slots]int32
+	reads, writes, local [shard.Slots]float32
 }
 
 // Begin begins a report; those of before are not valid any more.

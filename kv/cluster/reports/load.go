@@ -1,6 +1,8 @@
 package reports
 
 import (
+	"time"
+
 	"raftkv/shard"
 	"raftkv/shard/heat"
 )
@@ -8,36 +10,122 @@ import (
 // idleOps is the cluster-wide rate, in operations a second, below which the cluster is idle.
 const idleOps = 1
 
-// Load returns the heat and the key count of each slot, or nil until the leaders of all groups have reported.
-func (b *Board) Load(m *shard.Map) ([]heat.SlotHeat, []uint64) {
+// recountTime is the time after a restart in which the node's lost counts would still matter.
+const recountTime = 3 * heat.HalfLife
+
+// Load is the sum of the nodes' reports, in operations a second.
+type Load struct {
+	// All has the slots with load. Movable is the part of it that leaders serve, and that would follow a slot.
+	All, Movable []heat.SlotHeat
+	// LocalReads is the other part, by the node that serves it.
+	LocalReads map[string]float64
+	// Fixed is the part of LocalReads that the planner must know, by group: see addLocal.
+	Fixed map[uint32]float64
+	Keys  []uint64 // by slot
+	// Incomplete is the reason why some load may be missing, or empty.
+	Incomplete string
+}
+
+// Load returns the load of the cluster. It is zero until the leaders of all groups have reported.
+func (b *Board) Load(m *shard.Map) Load {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	total := 0
-	for _, told := range b.loads {
-		total += len(told.slots)
+	used := 0 // an estimate of the slots with load
+	for _, last := range b.last {
+		if last.clients != nil {
+			used = min(used+len(last.clients.Slots)/clientRecordSize, shard.Slots)
+		}
 	}
-	out, keys := make([]heat.SlotHeat, 0, total), make([]uint64, shard.Slots)
+	out := Load{
+		All: make([]heat.SlotHeat, 0, used), Movable: make([]heat.SlotHeat, 0, used),
+		Keys: make([]uint64, shard.Slots), LocalReads: make(map[string]float64), Fixed: make(map[uint32]float64),
+	}
+	sums, mixed := b.sumClients(m, &out)
 	for _, g := range m.DataGroups() {
 		told, known := b.loads[g.ID]
 		if !known {
-			return nil, nil
+			return Load{}
 		}
 		for _, l := range told.slots {
 			if m.Owner[l.Slot] != g.ID {
 				continue // it has moved since
 			}
-			out = append(out, heat.SlotHeat{Slot: l.Slot, Reads: l.Reads, Writes: l.Writes})
-			keys[l.Slot] = l.Keys
+			out.Keys[l.Slot] = l.Keys
+			if sum := &sums[l.Slot]; mixed { // only the leader has counted the clients of older nodes
+				sum.writes, sum.leaderReads = max(sum.writes, l.Writes), max(sum.leaderReads, l.Reads-sum.localReads)
+			}
 		}
 	}
-	return out, keys
+	for slot, sum := range sums {
+		h := heat.SlotHeat{Slot: uint16(slot), Reads: sum.leaderReads, Writes: sum.writes}
+		if h.Ops() > 0 {
+			out.Movable = append(out.Movable, h)
+		}
+		h.Reads += sum.localReads
+		if h.Ops() > 0 {
+			out.All = append(out.All, h)
+		}
+	}
+	return out
 }
 
-// Memory returns the last Report.KeyBytes of each group, and the last Report.MoveBudget of each node that has one.
-func (b *Board) Memory() (keyBytes map[uint32]int64, moveBudgets map[string]int64) {
+// sumClients returns the rates of each slot, and whether some node reports none. It sets the fields of out that concern nodes.
+func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates, mixed bool) {
+	longest := ReportInterval
+	for _, last := range b.last {
+		if last.clients != nil {
+			longest = max(longest, last.clients.Span)
+		}
+	}
+	sums = make([]clientRates, shard.Slots)
+	for _, node := range m.Nodes {
+		last := b.last[node.ID]
+		age := time.Since(last.at)
+		switch {
+		case age > recountTime:
+			continue
+		case last.clients == nil:
+			out.Incomplete, mixed = node.ID+" runs an earlier release", true
+			continue
+		case last.clients.Restarted && last.clients.Span < recountTime:
+			out.Incomplete = node.ID + " has just restarted"
+		}
+		// Rates add up only over the same time. The clients of a new node were counted elsewhere before, and those of a silent one are now.
+		scale := heat.Weight(last.clients.Span) / heat.Weight(longest) * (1 - heat.Weight(max(age-2*ReportInterval, 0)))
+		leaderReads, localReads := make(map[uint32]float64), make(map[uint32]float64)
+		for slot, r := range last.clients.rates(scale) {
+			sum := sums[slot]
+			sums[slot] = clientRates{sum.writes + r.writes, sum.leaderReads + r.leaderReads, sum.localReads + r.localReads}
+			leaderReads[m.Owner[slot]] += r.leaderReads
+			localReads[m.Owner[slot]] += r.localReads
+		}
+		out.addLocal(m, node.ID, leaderReads, localReads)
+	}
+	return sums, mixed
+}
+
+// addLocal adds the local reads of a node, given its reads by group.
+//
+// A standalone port forwards the reads of the groups that its node lacks. Under even load the node's own groups would look idle
+// beside those, and attract all slots. So their local reads count as fixed load, up to the reads of the busiest forwarded group.
+func (l *Load) addLocal(m *shard.Map, node string, leaderReads, localReads map[uint32]float64) {
+	forwarded := 0.0
+	for _, g := range m.DataGroups() {
+		if g.On(node) == nil {
+			forwarded = max(forwarded, leaderReads[g.ID])
+		}
+	}
+	for _, g := range m.DataGroups() {
+		l.LocalReads[node] += localReads[g.ID]
+		l.Fixed[g.ID] += min(localReads[g.ID], forwarded)
+	}
+}
+
+// Memory returns the last Report.KeyBytes of each group, and the last budgets of each node that has them.
+func (b *Board) Memory() (keyBytes map[uint32]int64, moveBudgets, growthBudgets map[string]int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	keyBytes, moveBudgets = make(map[uint32]int64), make(map[string]int64)
+	keyBytes, moveBudgets, growthBudgets = make(map[uint32]int64), make(map[string]int64), make(map[string]int64)
 	for group, told := range b.loads {
 		keyBytes[group] = told.keyBytes
 	}
@@ -45,8 +133,11 @@ func (b *Board) Memory() (keyBytes map[uint32]int64, moveBudgets map[string]int6
 		if last.moveBudget != nil {
 			moveBudgets[node] = *last.moveBudget
 		}
+		if last.growthBudget != nil {
+			growthBudgets[node] = *last.growthBudget
+		}
 	}
-	return keyBytes, moveBudgets
+	return keyBytes, moveBudgets, growthBudgets
 }
 
 // Idle reports whether all groups have reported, and serve almost no traffic.

@@ -1,9 +1,13 @@
 package reports
 
 import (
+	"math"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"raftkv/shard"
+	"raftkv/shard/heat"
 )
 
 // The cluster is idle when all leaders have reported almost no load.
@@ -24,4 +28,47 @@ func TestBoardIdle(t *testing.T) {
 			t.Errorf("%s: at rest is %v", x.what, got)
 		}
 	}
+}
+
+// reportOf returns a report of constant rates: local reads of slot 1, and reads of slot 2 at its leader.
+func reportOf(local, leader uint32, span time.Duration, restarted bool) lastReport {
+	m := heat.NewMeter()
+	m.Fold(time.Now().Add(-span))
+	m.Count(1, heat.LocalRead, local*uint32(span.Seconds()))
+	m.Count(2, heat.LeaderRead, leader*uint32(span.Seconds()))
+	return lastReport{at: time.Now(), clients: new(Gauge).Clients(m, restarted)}
+}
+
+func TestLoadIsTheSumOfTheNodes(t *testing.T) {
+	m := &shard.Map{Nodes: []shard.Node{{ID: "n1"}, {ID: "n2"}}, Groups: []shard.Group{
+		{ID: shard.Controller}, {ID: 1, Replicas: []shard.Replica{{Node: "n1"}}}, {ID: 2, Replicas: []shard.Replica{{Node: "n2"}}},
+	}}
+	m.Owner[1], m.Owner[2] = 1, 2
+	synctest.Test(t, func(t *testing.T) {
+		silent, damaged := reportOf(0, 40, time.Minute, false), reportOf(0, 40, time.Minute, false)
+		silent.at = silent.at.Add(-2*ReportInterval - heat.HalfLife)
+		copy(damaged.clients.Slots[2:], "\xff\xff\xff\xff")
+		for name, c := range map[string]struct {
+			n2         lastReport
+			movable    float64
+			incomplete bool
+		}{
+			"running":         {reportOf(0, 40, time.Minute, true), 70, false},
+			"new":             {reportOf(0, 40, heat.HalfLife, false), 50, false},
+			"restarted":       {reportOf(0, 40, heat.HalfLife, true), 50, true},
+			"silent":          {silent, 50, false},
+			"damaged":         {damaged, 30, false},
+			"earlier release": {lastReport{at: time.Now()}, 75, true},
+		} {
+			b := &Board{
+				last:  map[string]lastReport{"n1": reportOf(100, 30, time.Minute, false), "n2": c.n2},
+				loads: map[uint32]told{1: {}, 2: {slots: []slotLoad{{Slot: 2, Reads: 75}}}},
+			}
+			got := b.Load(m)
+			if len(got.All) != 2 || len(got.Movable) != 1 || math.Round(got.Movable[0].Reads) != c.movable ||
+				(got.Incomplete != "") != c.incomplete || got.LocalReads["n1"] != 100 || got.Fixed[1] != 30 {
+				t.Errorf("n2 %s: movable %v, local %v, fixed %v, %q", name, got.Movable, got.LocalReads, got.Fixed, got.Incomplete)
+			}
+		}
+	})
 }

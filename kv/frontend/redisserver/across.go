@@ -108,7 +108,6 @@ func (c *conn) dispatchAcross(cmd command.Parsed) bool {
 	if c.inline {
 		return false
 	}
-	c.server.HotKeys.Observe(cmd.Key())
 	// A read needs no coordinator, so it only follows other jobs.
 	if (c.turn.hasJobs || cmd.Spec.Write() && !c.isAlone()) && c.mayShareEntries() && c.sharesAcross() && mayCombine(&cmd) {
 		c.addJob(cmd, cmd.Slot, c.transactionOf(cmd), true)
@@ -167,6 +166,9 @@ func (c *conn) replyOf(t *transaction, all kv.Reply) kv.Reply {
 			c.server.noteRefusal(t.script.script.SHA, &all)
 		}
 		return withoutExecAbort(all)
+	}
+	if t.script != nil { // the caller counts other commands
+		c.countTransaction(t, &all)
 	}
 	c.publishAll(t.queue[0].published)
 	return all.Elems[0]

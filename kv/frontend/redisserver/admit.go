@@ -3,6 +3,7 @@ package redisserver
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/redis/command"
+	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
@@ -32,13 +34,21 @@ func (s *Server) admit(cmd command.Parsed) kv.ReplyError {
 		return err
 	}
 	switch inner := cmd.Unwrap(); {
-	case !inner.Spec.Meant(inner.Args).DenyOOM():
+	case !inner.Spec.Meant(inner.Args).DenyOOM(), !s.storesAny(inner): // the nodes that store the keys check their own memory
 	case s.node.OverMemory():
 		return kv.ErrOutOfMemory
 	case !s.hasRoomFor(limits.Size(inner.Args, len(inner.Keys))):
 		return limits.ErrNoRoom
 	}
 	return ""
+}
+
+func (s *Server) stores(slot uint16) bool { return s.opts.Stores == nil || s.opts.Stores(slot) }
+
+// storesAny reports whether the command may change data on this node.
+func (s *Server) storesAny(cmd command.Parsed) bool {
+	return len(cmd.Keys) == 0 || s.stores(shard.First(cmd.Slot)) ||
+		cmd.Slot >= shard.Slots && slices.ContainsFunc(cmd.Keys, func(key []byte) bool { return s.stores(shard.Slot(key)) })
 }
 
 // hasRoomFor reports whether a write may add so many bytes, provided that memory is not full.
@@ -48,7 +58,7 @@ func (s *Server) hasRoomFor(bytes int) bool {
 
 // admitGrowth adds a command to the growth of a transaction, which must fit into memory as a whole.
 func (s *Server) admitGrowth(t *transaction, cmd command.Parsed) kv.ReplyError {
-	if cmd.Spec.Meant(cmd.Args).DenyOOM() {
+	if cmd.Spec.Meant(cmd.Args).DenyOOM() && s.storesAny(cmd) {
 		t.growth += limits.Size(cmd.Args, max(len(cmd.Keys), 1))
 	}
 	if !s.hasRoomFor(t.growth) {
@@ -149,7 +159,6 @@ func (c *conn) writeAside(cmd command.Parsed) bool {
 	if c.inline {
 		return false
 	}
-	c.server.HotKeys.Observe(cmd.Key())
 	c.runAlone(cmd, func() kv.Reply {
 		defer func(start time.Time) { c.server.Stats.Writes.Observe(time.Since(start), 1) }(time.Now())
 		return c.executeAlone(cmd)

@@ -171,6 +171,7 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 		b.deadline = time.Now().Add(timeout)
 	}
 	r := c.waitForReply(b)
+	c.countCommand(cmd, &r)
 	c.selectReplyFault(b.Parsed, &r)
 	c.reply(r)
 	if c.proxy != nil && b.waited && routing.IsUndelivered(&r) {

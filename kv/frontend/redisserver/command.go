@@ -206,9 +206,6 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	default:
 		ok = c.turn.write(g, cmd, c.withSessionOwner(g, cmd, raw))
 	}
-	if ok {
-		c.server.HotKeys.Observe(cmd.Key())
-	}
 	return ok
 }
 

@@ -74,6 +74,7 @@ func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
 	if len(all.Elems) != len(t.dataCommands()) {
 		return kv.Uncertain(errors.New("the transaction has other replies than commands")).Reply()
 	}
+	c.countTransaction(t, &all)
 	replies := all.Elems
 	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, 0, len(t.queue))}
 	made := limits.NewReplyMemory() // for the commands that the connection answers itself
@@ -85,6 +86,7 @@ func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
 			} else if made.Bytes <= limits.MaxReplyMemory {
 				r = c.answer(q.Spec, q.Args)
 				made.Add(&r)
+				c.countCommand(q.Parsed, &r)
 			}
 			out.Elems = append(out.Elems, r)
 			continue

@@ -201,6 +201,7 @@ func (c *conn) runLocal(cmd command.Parsed, execute func() kv.Reply) {
 func (c *conn) replyLocal(cmd command.Parsed, r kv.Reply, took time.Duration) {
 	c.publishState()
 	c.server.Stats.Count(cmd.Spec, stats.OutcomeOf(&r), took)
+	c.countCommand(cmd, &r)
 	c.server.recordClusterError(&r, c.turn.start)
 	c.takeInvalidations()
 	c.selectReplyFault(cmd, &r)

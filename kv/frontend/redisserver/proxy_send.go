@@ -217,6 +217,9 @@ const maxPartsBytes = 2 << 20
 
 // execRemote executes a transaction on the leader of a remote group. The reply is as for executeTransaction.
 func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
+	for _, q := range t.queue {
+		q.use = scriptUse{}
+	}
 	// In a transaction the leader would take a script with the flag no-writes for a write, and older releases ignore other flags.
 	if t.script != nil && to.ID() != shard.Controller && (t.script.readOnly || !c.spansGroups()) {
 		t.queue[0].published = nil // of a local run that did not commit

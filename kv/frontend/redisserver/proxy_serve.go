@@ -110,6 +110,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	c.turn.begin(time.Now())
 	if e.Exec {
 		r := c.execProxied(t)
+		c.countTransaction(t, &r)
 		p.addReply(&r)
 		c.returnMessages(t, &r)
 		return p.replies, nil

@@ -94,6 +94,7 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 	if r.Kind == kv.Error { // a read behind a write shares the outcome of its proposal
 		*r = definiteIfReadOnly(s.spec, c.asRetryable(*r), kv.ErrNoLeader)
 	}
+	t.countStep(s, r)
 	if t.next >= t.sequence.recorded || r.Kind == kv.Error && stats.IsTrouble(r) {
 		noteAnswer(&s.run.answers, r, s.spec.Write())
 	}

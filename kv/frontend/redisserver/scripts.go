@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,9 +114,6 @@ func (c *conn) transactionOfScript(cmd command.Parsed) (*transaction, kv.ReplyEr
 	if err != "" {
 		return nil, err
 	}
-	if len(cmd.Keys) > 0 {
-		c.server.HotKeys.Observe(cmd.Keys[0])
-	}
 	t := c.transactionOf(cmd)
 	t.script = call
 	return t, ""
@@ -169,6 +167,7 @@ type scriptCall struct {
 	micros      int64 // the run's TIME, or 0 before its first use
 	role        scriptRole
 	usesReserve bool    // it has added data although memory is full
+	addsHere    bool    // it has written keys that this node stores
 	queued      *queued // gets the messages and the interruption of the run
 }
 
@@ -186,6 +185,7 @@ func (w undeclaredKeysError) Error() string { return fmt.Sprintf("the script nee
 // opposed to returning one, has no effect.
 func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 	x.workspace, x.role, x.usesReserve, x.micros, x.queued.published = on, undecided, false, 0, nil
+	x.queued.use, x.addsHere = scriptUse{keys: slices.Clip(x.keys)}, false
 	if x.queued.interrupted != "" {
 		on.MarkInterrupted()
 		return kv.Reply{}, x.queued.interrupted
@@ -217,7 +217,7 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 		return kv.Reply{}, err
 	case result.Raised:
 		return kv.Reply{}, kv.ReplyError(result.Reply.Str)
-	case on != nil && !s.hasRoomFor(int(on.Growth()-before)) && !x.script.Flags.AllowOOM:
+	case x.addsHere && !s.hasRoomFor(int(on.Growth()-before)) && !x.script.Flags.AllowOOM:
 		return kv.Reply{}, limits.ErrNoRoom
 	case x.usesReserve && !s.reserveHolds(on.Growth()-before):
 		return kv.Reply{}, kv.ErrOutOfMemory
@@ -338,6 +338,8 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	}
 	r, failure := x.workspace.Execute(cmd)
 	x.role = x.role.after(spec, &r)
+	x.queued.use.add(cmd)
+	x.addsHere = x.addsHere || spec.Write() && x.conn.server.storesAny(cmd)
 	return r, failure
 }
 

@@ -61,11 +61,13 @@ type Options struct {
 	MaxPushes int
 	// FreeMemory returns the bytes that a write may add, which are negative beyond the limit; nil: there is no limit.
 	FreeMemory func() int64
-	Hurry      timing.Hurry // nil: the process always has the same processors
-	Version    string
-	Now        func() time.Time // the node's clock; nil: the machine's
-	Faults     Faults           // of RAFTKV.FAULT; nil: it is refused
-	Sentinel   Sentinel         // of SENTINEL; nil: it is refused
+	// Stores reports whether this node has a replica of a slot's group. It is on the hot path. Nil: it has all.
+	Stores   func(slot uint16) bool
+	Hurry    timing.Hurry // nil: the process always has the same processors
+	Version  string
+	Now      func() time.Time // the node's clock; nil: the machine's
+	Faults   Faults           // of RAFTKV.FAULT; nil: it is refused
+	Sentinel Sentinel         // of SENTINEL; nil: it is refused
 	// SentinelPort says that a port is only a Sentinel. The others then refuse SENTINEL.
 	SentinelPort bool
 	Logger       *slog.Logger
@@ -91,10 +93,6 @@ const (
 	DefaultWriteTimeout  = 30 * time.Second
 	DefaultMaxAhead      = 64 << 20
 	defaultSubscribeWait = 250 * time.Millisecond
-	// hotKeys is how many keys are counted at a time, and hotHalfLife after what
-	// time an operation counts half.
-	hotKeys     = 256
-	hotHalfLife = 5 * time.Second
 )
 
 // Server serves Redis clients on one listener.
@@ -102,8 +100,8 @@ type Server struct {
 	opts      Options
 	*endpoint // that of Serve
 	Stats     *stats.Stats
-	// HotKeys are the keys that clients of this node ask for most.
-	HotKeys    *heat.TopKeys
+	// Load measures the commands of this node's clients: see load.go.
+	Load       *heat.Meter
 	maxClients atomic.Int64
 	refused    atomic.Int64 // when a client was last refused since there are too many, Unix time in ns
 	// Recent is what clients of this node saw lately.
@@ -189,7 +187,11 @@ func New(node Node, opts Options) *Server {
 		opts.Now = time.Now
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &Server{ctx: ctx, cancel: cancel, opts: opts, endpoint: newEndpoint(ctx, node, opts.Addr, &opts), Stats: stats.New(), HotKeys: heat.NewTopKeys(hotKeys, hotHalfLife), Recent: stats.NewSteps(time.Now), start: time.Now(), id: rand.Int64(), slow: stats.NewSlowlog(), acl: acl.New(opts.Access, opts.Now), hub: pubsub.New(), conns: make(map[uint64]*conn), scripts: script.NewCache(node.ScriptEra)}
+	s := &Server{
+		ctx: ctx, cancel: cancel, opts: opts, endpoint: newEndpoint(ctx, node, opts.Addr, &opts), Stats: stats.New(), Load: heat.NewMeter(),
+		Recent: stats.NewSteps(time.Now), start: time.Now(), id: rand.Int64(), slow: stats.NewSlowlog(), acl: acl.New(opts.Access, opts.Now),
+		hub: pubsub.New(), conns: make(map[uint64]*conn), scripts: script.NewCache(node.ScriptEra),
+	}
 	scripts := s.router
 	if opts.Forwarding != nil {
 		scripts = routing.New(ctx, opts.Forwarding, opts.Addr)

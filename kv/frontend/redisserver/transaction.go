@@ -56,6 +56,7 @@ type queued struct {
 
 	db        int        // that is selected when it comes
 	published [][][]byte // PUBLISH by the script that it has run
+	use       scriptUse
 	// interrupted is the error of a run that was killed or has reached a limit. It is final: a retry does not run it again.
 	interrupted kv.ReplyError
 	failure     kv.ReplyError // if set, it is the reply, and the command is not executed

@@ -111,8 +111,8 @@ func ErrorOf(err error) kv.ReplyError {
 	return kv.ReplyError("ERR " + err.Error())
 }
 
-// The balancer relies on the load that leaders report, so every served command is counted for its slot, whether it came
-// in a pipeline, in a transaction or over HTTP.
+// A replica counts the operations and bytes that it executes, for metrics, CLUSTER SLOT-STATS and controllers up to release 1.1.
+// The balancer uses the commands of clients instead: see redisserver/load.go.
 
 // CountRead counts a read that a group has answered.
 func CountRead(g Group, slot uint16, r *kv.Reply) {

@@ -84,6 +84,12 @@ func (t *table) slotsOf(group uint32) []shard.Range {
 // owner returns the group that the map gives a slot, or shard.Controller.
 func (t *table) owner(slot uint16) uint32 { return t.targets[t.at[slot]].id }
 
+// Stores reports whether this node has a replica of the group that the map gives a slot. Without a map it may have one.
+func (ro *Routes) Stores(slot uint16) bool {
+	t := ro.table.Load()
+	return t == nil || t.at[slot] == 0 || t.targets[t.at[slot]].replica != nil
+}
+
 // unassigned returns the route of a slot without an owner. A restarted node opens its replicas before it has the map, and may already
 // be given a leadership. So commands wait for the map, but only briefly: the node may stay cut off.
 func (t *table) unassigned() routing.Route { return routing.Route{Moving: time.Now().Before(t.mapDue)} }

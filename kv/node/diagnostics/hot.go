@@ -3,6 +3,7 @@ package diagnostics
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"slices"
 	"time"
@@ -28,26 +29,40 @@ func (sr *StatusReporter) Hot(ctx context.Context, top int) (out wire.HotStatus,
 		return out, err
 	}
 	out.Slots = out.Slots[:min(top, len(out.Slots))]
-	out.Keys = sr.askHotKeys(ctx)
-	slices.SortFunc(out.Keys, func(a, b wire.HotKey) int { return cmp.Compare(b.Ops, a.Ops) })
-	seen := make(map[string]bool) // a key whose slot has moved cools down where it was
-	out.Keys = slices.DeleteFunc(out.Keys, func(k wire.HotKey) bool {
-		again := seen[k.Key]
-		seen[k.Key] = true
-		return again
-	})
+	out.FillServed()
+	total := 0.0
+	for _, n := range out.Nodes {
+		total += n.Ops
+	}
+	out.Keys = sumHotKeys(sr.askHotKeys(ctx, binary.BigEndian.AppendUint64(nil, uint64(total))))
 	out.Keys = out.Keys[:min(top, len(out.Keys))]
 	return out, nil
 }
 
+// sumHotKeys merges the lists of the nodes, hottest key first.
+func sumHotKeys(all []wire.HotKey) []wire.HotKey {
+	hotter := func(a, b wire.HotKey) int { return cmp.Compare(b.Ops, a.Ops) }
+	slices.SortFunc(all, hotter)
+	sums, index := []wire.HotKey{}, make(map[string]int)
+	for _, k := range all {
+		if i, seen := index[k.Key]; seen {
+			sums[i].Ops += k.Ops
+		} else {
+			index[k.Key], sums = len(sums), append(sums, k)
+		}
+	}
+	slices.SortFunc(sums, hotter)
+	return sums
+}
+
 // askHotKeys asks all nodes for their hottest keys. One that does not answer is left
 // out.
-func (sr *StatusReporter) askHotKeys(ctx context.Context) []wire.HotKey {
+func (sr *StatusReporter) askHotKeys(ctx context.Context, request []byte) []wire.HotKey {
 	ctx, cancel := context.WithTimeout(ctx, reports.AnswersWithin)
 	defer cancel()
-	own := sr.HotKeys()
+	own := sr.HotKeys(request)
 	others := calls.FanOut(sr.cluster.OtherNodes(sr.cluster.Map()), func(info shard.Node) (keys []wire.HotKey) {
-		answer, err := sr.cluster.Transport.Call(ctx, info.Peer, calls.HotKeys, nil)
+		answer, err := sr.cluster.Transport.Call(ctx, info.Peer, calls.HotKeys, request)
 		if err != nil || json.Unmarshal(answer, &keys) != nil {
 			return nil
 		}
@@ -56,14 +71,20 @@ func (sr *StatusReporter) askHotKeys(ctx context.Context) []wire.HotKey {
 	return append(own, slices.Concat(others...)...)
 }
 
-// HotKeys lists the keys that clients ask this node for most.
-func (sr *StatusReporter) HotKeys() []wire.HotKey {
+// HotKeys serves calls.HotKeys: it lists the hot keys of this node's clients.
+func (sr *StatusReporter) HotKeys(request []byte) []wire.HotKey {
 	out := []wire.HotKey{} // in JSON a list, though an empty one
 	if sr.clients.Load() == nil {
 		return out
 	}
-	sr.clients.Load().HotKeys.Fold(time.Now())
-	for _, k := range sr.clients.Load().HotKeys.Top(hotKeys) {
+	meter := sr.clients.Load().Load
+	total := meter.Leader.Total().Ops() + meter.Local.Total().Ops()
+	if len(request) == 8 { // releases up to 1.1 send nothing
+		total = max(total, float64(binary.BigEndian.Uint64(request)))
+	}
+	meter.Keys.Fold(time.Now())
+	keys := meter.Keys.Hot(total)
+	for _, k := range keys[:min(len(keys), hotKeys)] {
 		out = append(out, wire.HotKey{Key: database.DisplayName(k.Key), Slot: shard.Slot([]byte(k.Key)), Node: sr.cluster.Self, Ops: k.Rate})
 	}
 	return out
