@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 // Hot returns the load distribution, with the top hottest slots and keys.
 func (c *Target) Hot(ctx context.Context, top int) (h wire.HotStatus, err error) {
 	_, err = c.Fetch(ctx, fmt.Sprintf("/v1/hot?top=%d", top), &h)
+	h.FillServed()
 	return h, err
 }
 
@@ -21,12 +23,7 @@ func WriteHot(out io.Writer, h wire.HotStatus, what string) error {
 		name  string
 		print func(w io.Writer)
 	}{
-		{"nodes", func(w io.Writer) {
-			fmt.Fprintln(w, "NODE\tOPS/S\tX MEAN")
-			for _, n := range h.Nodes {
-				fmt.Fprintf(w, "%s\t%.0f\t%.2f\n", n.Node, n.Ops, n.Factor)
-			}
-		}},
+		{"nodes", func(w io.Writer) { writeHotNodes(w, h) }},
 		{"slots", func(w io.Writer) {
 			fmt.Fprintln(w, "SLOT\tGROUP\tNODE\tREADS/S\tWRITES/S\tKEYS")
 			for _, s := range h.Slots {
@@ -35,6 +32,9 @@ func WriteHot(out io.Writer, h wire.HotStatus, what string) error {
 		}},
 		{"keys", func(w io.Writer) {
 			fmt.Fprintln(w, "KEY\tSLOT\tNODE\tOPS/S")
+			if len(h.Keys) == 0 {
+				fmt.Fprintln(w, "No key has much more load than others.")
+			}
 			for _, k := range h.Keys {
 				fmt.Fprintf(w, "%.60q\t%d\t%s\t%.0f\n", k.Key, k.Slot, k.Node, k.Ops)
 			}
@@ -56,4 +56,18 @@ func WriteHot(out io.Writer, h wire.HotStatus, what string) error {
 		}
 	}
 	return nil
+}
+
+func writeHotNodes(w io.Writer, h wire.HotStatus) {
+	mean := 0.0
+	for _, n := range h.Nodes {
+		mean += n.Served / float64(len(h.Nodes))
+	}
+	fmt.Fprintln(w, "NODE\tOPS/S\tX MEAN\tLOCAL READS/S\tOPS/S OF ITS GROUPS")
+	for _, n := range h.Nodes {
+		fmt.Fprintf(w, "%s\t%.0f\t%.2f\t%.0f\t%.0f\n", n.Node, n.Served, n.Served/cmp.Or(mean, 1), n.LocalReads, n.Ops)
+	}
+	if h.Advice != "" {
+		fmt.Fprintln(w, h.Advice)
+	}
 }

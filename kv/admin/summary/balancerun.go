@@ -38,7 +38,7 @@ type BalanceRun struct {
 	levelSince, joinedMS int64
 }
 
-// NodeLoad is the load of the groups that a node leads.
+// NodeLoad is the load that a node serves, and the slots of the groups that it leads.
 type NodeLoad struct {
 	Node  string `json:"node"`
 	Ops   int    `json:"ops"` // a second
@@ -49,7 +49,7 @@ type NodeLoad struct {
 func (s *Scene) NodeLoads() []NodeLoad {
 	out := make([]NodeLoad, len(s.Nodes))
 	for i, n := range s.Nodes {
-		out[i].Node = n.ID
+		out[i].Node, out[i].Ops = n.ID, n.ExtraOps
 		for _, g := range s.Groups {
 			if g.Leader == n.ID {
 				out[i].Ops, out[i].Slots = out[i].Ops+g.Ops, out[i].Slots+g.Slots

@@ -35,6 +35,7 @@ type Observer struct {
 
 	traffic Traffic
 	load    Load
+	hot     wire.HotStatus // the last one
 }
 
 // reignID names a reign: a term has one leader.
@@ -224,6 +225,7 @@ func (c *Observer) Scene(now int64) Scene {
 		out.Groups[i].Ops = c.steps.groupRate(out.Groups[i].ID, now)
 	}
 	out.Nodes = c.listNodes(out.Groups)
+	c.attributeLocalReads(&out)
 	out.Links = c.links()
 	out.FaultTolerance = c.faultTolerance()
 	out.Reigns = c.listReigns()

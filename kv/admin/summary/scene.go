@@ -29,6 +29,8 @@ type Scene struct {
 	// A step that comes again replaces the one of its time.
 	Steps  []Step       `json:"steps"`
 	Events []wire.Event `json:"events"`
+	// LoadAdvice is wire.HotStatus.Advice.
+	LoadAdvice string `json:"load_advice,omitempty"`
 	// LastCommand is the command line equivalent to the last action.
 	LastCommand string `json:"order,omitempty"`
 	// SnapshotRun and BalanceRun are the newest experiments of their kinds; nil: there was none.
@@ -139,6 +141,8 @@ type Node struct {
 	LacksUsers bool  `json:"lacks_users,omitempty"`
 	Memory     int64 `json:"memory_bytes,omitempty"`
 	Disk       int64 `json:"disk_bytes,omitempty"`
+	// ExtraOps is the load that it serves, less that of the groups that it leads. They differ by local reads.
+	ExtraOps int `json:"extra_ops,omitempty"`
 	// JoinedMS and DrainedMS are when the observer saw the node join, and its drain begin; 0: it did not.
 	JoinedMS  int64 `json:"joined_ms,omitempty"`
 	DrainedMS int64 `json:"drained_ms,omitempty"`

@@ -14,7 +14,8 @@ const MAX_MOVES = 30;
 function loads(scene) {
   return scene.nodes.map(n => {
     const led = scene.groups.filter(g => g.leader === n.id);
-    return { node: n.id, ops: led.reduce((sum, g) => sum + (g.ops ?? 0), 0), slots: led.reduce((sum, g) => sum + g.slots, 0) };
+    const ops = led.reduce((sum, g) => sum + (g.ops ?? 0), n.extra_ops ?? 0);
+    return { node: n.id, ops, slots: led.reduce((sum, g) => sum + g.slots, 0) };
   });
 }
 
@@ -34,8 +35,9 @@ function choose(name) {
 
 export function Balance({ scene }) {
   const run = scene.balance_run;
+  const says = scene.load_advice && !run?.running ? { text: scene.load_advice, more: '' } : run ?? INTRO;
   const Part = { slots: Slots, keys: Keys }[part];
-  return html`<${Experiment} scene=${scene} tab="load" says=${run ?? INTRO}>
+  return html`<${Experiment} scene=${scene} tab="load" says=${says}>
     ${!known.replay && html`<div class="choice parts">${Object.entries(PARTS).map(([name, text]) => html`<button data-part=${name}
       aria-pressed=${part === name} onClick=${() => choose(name)}>${text}</button>`)}</div>`}
     ${Part ? html`<div class="fill"><${Part} scene=${scene} /></div>` : html`<${Shares} run=${run} now=${loads(scene)} />`}<//>`;
