@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"text/tabwriter"
@@ -116,6 +117,7 @@ Exit codes: 0 passed, 1 a scenario failed, 2 undecided or invalid scenario.`,
 // load checks the flags, and parses all scenarios before any runs.
 func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scenario.Scenario, err error) {
 	const mostSeeds = 1_000_000
+	named := args
 	if o.all || o.list && len(args) == 0 {
 		args = append(scenario.BuiltinNames(), args...)
 	}
@@ -138,6 +140,13 @@ func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scena
 			}
 			if !o.simulated && !o.list && !o.print {
 				err = s.CheckReal()
+			}
+			if o.simulated && !o.list && !o.print {
+				err = s.CheckSimulated()
+				if err != nil && !slices.Contains(named, name) {
+					fmt.Fprintf(cmd.ErrOrStderr(), "%s is not run: it needs real processes\n", name)
+					continue
+				}
 			}
 			if s.Recording != nil && (o.unsafe != "" || o.shrink > 0) {
 				err = fmt.Errorf("%s: --unsafe and --shrink cannot be used with a playground recording", s.Name)

@@ -31,6 +31,6 @@ raftkv node start n3
 prints 'Installed remote snapshot' logfilter --node n3 --topic snapshot
 logfilter --timeline --group 3
 
-raftkv run -v hot-spot
+raftkv run -v hot-writes
 raftkv check --for 5s
 raftkv down | grep 'stopped 3 nodes'

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,7 +42,13 @@ func runScenarios(t *testing.T, args ...string) (results []scenario.Result) {
 func testLibrary(t *testing.T, flags ...string) (dir string) {
 	dir = t.ArtifactDir()
 	results := runScenarios(t, append(flags, "--keep", "--out", dir, "--all", filepath.Join("testdata", "language.scenario"))...)
-	if want := len(scenario.BuiltinNames()) + 1; len(results) != want {
+	want := 1
+	for _, name := range scenario.BuiltinNames() {
+		if !slices.Contains(flags, "--sim") || must(scenario.Builtin(name))(t).CheckSimulated() == nil {
+			want++
+		}
+	}
+	if len(results) != want {
 		t.Errorf("%d scenarios have run, want %d", len(results), want)
 	}
 	byRule := make(map[string][]string)

@@ -35,13 +35,16 @@ const (
 
 // ParseScenario reads a scenario that the page can play, from its text or the name of a built-in one.
 func ParseScenario(text string) (*scenario.Scenario, error) {
-	if slices.Contains(scenario.BuiltinNames(), text) {
-		return scenario.Builtin(text)
-	}
 	if len(text) > recording.MaxScenario {
 		return nil, fmt.Errorf("the page plays scenarios of up to %d bytes; `raftkv run` takes larger ones", recording.MaxScenario)
 	}
 	s, err := scenario.Parse("scenario", text)
+	if slices.Contains(scenario.BuiltinNames(), text) {
+		s, err = scenario.Builtin(text)
+	}
+	if err == nil { // the page's cluster may be simulated, or in slow motion
+		err = s.CheckSimulated()
+	}
 	if err == nil && s.CheckReal() != nil {
 		err = errors.New("only `raftkv run --sim` executes this scenario")
 	}
@@ -51,10 +54,10 @@ func ParseScenario(text string) (*scenario.Scenario, error) {
 // Scenarios implements page.Scenarios with a function that starts a scenario's cluster. A nil scenario only ends the last one.
 type Scenarios func(context.Context, *scenario.Scenario) error
 
-// Library returns the built-in scenarios.
+// Library returns the built-in scenarios that the page can play.
 func (Scenarios) Library() (files []page.ScenarioFile) {
 	for _, name := range scenario.BuiltinNames() {
-		if s, err := scenario.Builtin(name); err == nil {
+		if s, err := ParseScenario(name); err == nil {
 			files = append(files, page.ScenarioFile{Name: name, Lesson: s.Lesson, Text: s.Text})
 		}
 	}

@@ -42,6 +42,7 @@ type Scenario struct {
 	Recording  *recording.Recording // instead of statements, in a file of the playground
 
 	needsSimulator int // the first line that does; 0: none
+	writersLine    int // 0: none
 }
 
 // Setup is the cluster of a scenario, and the seeds of a run.
@@ -255,6 +256,8 @@ func init() { // the parsers refer to the table
 		"remove-node": {"remove-node NODE", (*parser).parseRemoveNode},
 		"workload":    {"workload NAME[,NAME...] [--clients N] [--think TIME] [--keys N] [--in-step] [--migrations]", (*parser).parseWorkload},
 		"traffic":     {"traffic SLOTS RATE/s", (*parser).parseTraffic},
+		"writers":     {"writers SLOTS CLIENTS", (*parser).parseWriters},
+		"measure":     {"measure TIME", (*parser).parseMeasure},
 	}
 }
 

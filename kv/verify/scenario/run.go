@@ -69,6 +69,7 @@ type Runner struct {
 	expanded  expansion
 	exchanged atomic.Int64 // see maxExchanged
 	traffic   atomic.Int64 // reads a second of all traffic statements
+	writers   writerStats
 
 	mu        sync.Mutex // guards the rest; never held while waiting
 	record    Record
