@@ -387,6 +387,9 @@ func (l *Log) remove(from, to uint64) error {
 		l.terms.trim(l.first, l.last)
 	}
 	l.marks.trim(l.first, l.last)
+	// The share is far off if entries differ in size.
+	marked := int64(len(l.marks.indexes)) * mebibyte
+	l.bytes = min(max(l.bytes, marked-mebibyte), marked+mebibyte)
 	end := l.last
 	l.mu.Unlock()
 	if to >= oldLast {

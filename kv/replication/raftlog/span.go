@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"math"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -43,4 +44,24 @@ func (l *Log) Span(after, entries uint64, mebibytes int) uint64 {
 		end = min(end, l.marks.indexes[next+mebibytes])
 	}
 	return end
+}
+
+// BytesAfter returns the size of the entries after an index, with an error below one MiB. It reads no file.
+func (l *Log) BytesAfter(index uint64) int64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	next, _ := slices.BinarySearch(l.marks.indexes, index+1)
+	return int64(len(l.marks.indexes)-next) * mebibyte
+}
+
+// NewestEntries returns how many entries at the end of the log have about so many MiB, and at least one. If the whole log
+// is smaller, it returns the maximum.
+func (l *Log) NewestEntries(mebibytes int) uint64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	mark := len(l.marks.indexes) - 1 - mebibytes
+	if mark < 0 {
+		return math.MaxUint64
+	}
+	return max(l.last-l.marks.indexes[mark], 1)
 }

@@ -46,3 +46,24 @@ func TestSpan(t *testing.T) {
 	}
 	check(20, 100, 120)
 }
+
+func TestSizesOfUnevenEntries(t *testing.T) {
+	l := open(t, Options{Dir: t.TempDir()}, 0)
+	var logs []*raft.Log
+	for index := uint64(1); index <= 104; index++ {
+		log := entry(index, 1)
+		if index > 100 {
+			log.Data = make([]byte, 2<<20)
+		}
+		logs = append(logs, log)
+	}
+	if err := errors.Join(l.StoreLogs(logs), l.DeleteRange(1, 100)); err != nil {
+		t.Fatal(err)
+	}
+	if l.SizeBytes() < 7<<20 || l.BytesAfter(102) != 4<<20 {
+		t.Errorf("four entries of 2 MiB have %d bytes, and two have %d", l.SizeBytes(), l.BytesAfter(102))
+	}
+	if l.NewestEntries(1) != 1 || l.NewestEntries(4) != 2 || l.NewestEntries(9) < 4 {
+		t.Errorf("1, 4 and 9 MiB are %d, %d and %d entries", l.NewestEntries(1), l.NewestEntries(4), l.NewestEntries(9))
+	}
+}
