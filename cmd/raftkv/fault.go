@@ -58,7 +58,9 @@ type faultOptions struct {
 	seed     uint64
 }
 
-var faultSynonyms = map[faultinject.Kind][]string{faultinject.Isolate: {"partition"}, faultinject.Split: {"partition"}}
+var faultSynonyms = map[faultinject.Kind][]string{
+	faultinject.Isolate: {"partition"}, faultinject.Split: {"partition"}, faultinject.Compact: {"snapshot"},
+}
 
 // newFaultKind makes the command of one kind of fault.
 func newFaultKind(k faultinject.Help) *cobra.Command {

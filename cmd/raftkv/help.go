@@ -12,7 +12,6 @@ import (
 
 // programHelp fits a screen of 80 by 24 with the shell's prompt.
 const programHelp = `raftkv is a sharded, linearizable key/value store on Raft for Redis clients.
-
 Usage: raftkv COMMAND [flags]
 
   up      Start a cluster on this machine
@@ -29,7 +28,8 @@ Usage: raftkv COMMAND [flags]
 Examples:
   raftkv up --detach
   raftkv node kill n1
-  logfilter --timeline    # companion tool: leader history from the logs
+  raftkv fault compact n2  # take a snapshot, and compact the log
+  logfilter --timeline     # companion tool: leader history from the logs
 
 'raftkv help all' lists all commands, and 'raftkv COMMAND --help' explains one.
 Each flag has an environment variable, such as RAFTKV_LOG_LEVEL for --log-level.
@@ -135,7 +135,7 @@ func unknownCommand(cmd *cobra.Command, word string) error {
 	return misuse{errors.New(text)}
 }
 
-// commandsNamed returns the commands below cmd that have exactly this name, one level further down or as a synonym.
+// commandsNamed returns the commands below cmd that have this synonym, or one level further down this name or synonym.
 func commandsNamed(cmd *cobra.Command, word string) (paths []string) {
 	for _, child := range cmd.Commands() {
 		if child.Hidden {
@@ -145,7 +145,7 @@ func commandsNamed(cmd *cobra.Command, word string) (paths []string) {
 			paths = append(paths, "'"+child.CommandPath()+"'")
 		}
 		for _, c := range child.Commands() {
-			if c.Name() == word && !c.Hidden {
+			if (c.Name() == word || slices.Contains(c.SuggestFor, word)) && !c.Hidden {
 				paths = append(paths, "'"+c.CommandPath()+"'")
 			}
 		}

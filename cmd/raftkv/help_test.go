@@ -18,7 +18,7 @@ func submatches(re *regexp.Regexp, text string) (all []string) {
 
 func TestHelpFitsOneScreen(t *testing.T) {
 	for _, args := range [][]string{{}, {"--help"}, {"-h"}, {"help"}} {
-		out := want(t, 0, []string{"logfilter", "raftkv help all"}, args...).stdout
+		out := want(t, 0, []string{"logfilter", "raftkv help all", "take a snapshot"}, args...).stdout
 		lines := strings.Split(out, "\n") // the last one is the prompt's
 		if len(lines) > 24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > 80 }) {
 			t.Errorf("the help of %q does not fit 80 by 24:\n%s", args, out)
@@ -70,6 +70,7 @@ func TestSubcommandsAreSuggested(t *testing.T) {
 		"tour":             "did you mean 'raftkv ui'?",
 		"logs":             "did you mean the program 'logfilter'?",
 		"fault partition":  "'raftkv fault isolate'",
+		"snapshot":         "did you mean 'raftkv fault compact'",
 		"heal":             "did you mean 'raftkv fault heal'?",
 		"start":            "did you mean 'raftkv up' or 'raftkv node start'?",
 		"stop":             "'raftkv down'",

@@ -22,8 +22,10 @@ import (
 
 // replay is the work that comes before anything that raft asks of the state machine.
 type replay struct {
-	snapshot string // its id; empty: there is none
-	from, to uint64 // the entries behind from up to to are to be applied
+	snapshot      string // its id; empty: there is none
+	from, to      uint64 // the entries behind from up to to are to be applied
+	snapshotBytes int64
+	restart       bool // the replica has stored more than its founding entry
 
 	done  chan struct{}
 	err   error       // set before done is closed
@@ -68,9 +70,11 @@ func (g *Group) planReplay() error {
 		return err
 	}
 	if len(list) > 0 {
-		g.replay.snapshot, g.replay.from = list[0].ID, list[0].Index
+		g.replay.snapshot, g.replay.from, g.replay.snapshotBytes = list[0].ID, list[0].Index, list[0].Size
 	}
 	g.replay.to = max(g.replay.from, g.log.Committed())
+	_, last := g.log.Bounds()
+	g.replay.restart = len(list) > 0 || last > 1
 	return nil
 }
 
@@ -147,6 +151,11 @@ func (g *Group) replayLog(ctx context.Context) {
 func (g *Group) recordReplay(applying time.Duration) {
 	r, observe, restoring := g.replay, &g.config.Observe, g.fsm.RestoreTook()
 	r.cost = wire.Replay{RestoreUS: restoring.Microseconds(), Entries: r.to - r.from, ApplyUS: applying.Microseconds()}
+	if r.restart {
+		g.config.Logger.Info("restored the state", "topic", "snapshot", "group", g.config.ID,
+			"snapshot_index", r.from, "snapshot_bytes", r.snapshotBytes, "load_time", restoring.Round(time.Microsecond),
+			"replayed_entries", r.cost.Entries, "replay_time", applying.Round(time.Microsecond))
+	}
 	if restoring > 0 && observe.Restored != nil {
 		observe.Restored(restoring)
 	}
