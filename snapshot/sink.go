@@ -139,7 +139,7 @@ func (s *Store) admit(k *sink) (gone []string, err error) {
 	if k.meta.Raft.Index >= s.newest.Index {
 		s.newest = s.info(k.meta)
 	}
-	return s.reap(s.opts.Retain, s.taken)
+	return s.reap(s.opts.Retain, s.opts.Taken)
 }
 
 func writeSynced(path string, b []byte) error {

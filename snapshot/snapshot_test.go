@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
@@ -378,32 +377,5 @@ func TestDamagedStoreDoesNotOpen(t *testing.T) {
 				t.Errorf("it opens, or the error does not name %s: %v", path, err)
 			}
 		})
-	}
-}
-
-func TestBudget(t *testing.T) {
-	b := Budget{Replay: time.Second}
-	for _, c := range []struct {
-		name string
-		p    Progress
-		due  bool
-	}{
-		{"nothing new", Progress{ApplyTime: time.Hour, LogBytes: 1 << 40}, false},
-		{"little", Progress{Entries: 1000, ApplyTime: 100 * time.Millisecond, LogBytes: 1 << 20}, false},
-		{"cheap to write", Progress{Entries: 1000, ApplyTime: 400 * time.Millisecond, WriteTime: 100 * time.Millisecond}, true},
-		{"dear to write", Progress{Entries: 1000, ApplyTime: 400 * time.Millisecond, WriteTime: 300 * time.Millisecond}, false},
-		{"cheap, but there is nothing to gain", Progress{Entries: 1000, ApplyTime: 100 * time.Millisecond, WriteTime: time.Millisecond}, false},
-		{"little, and nothing else is to be done", Progress{Entries: 1000, ApplyTime: 110 * time.Millisecond, WriteTime: 400 * time.Millisecond, Idle: time.Second}, true},
-		{"idle, but dear to write", Progress{Entries: 1000, ApplyTime: 110 * time.Millisecond, WriteTime: time.Second, Idle: time.Hour}, false},
-		{"idle, but there is nothing to gain", Progress{Entries: 1000, ApplyTime: 50 * time.Millisecond, Idle: time.Hour}, false},
-		{"slow entries", Progress{Entries: 10, ApplyTime: 1100 * time.Millisecond}, true},
-		{"many small entries", Progress{Entries: 100_000, ApplyTime: 10 * time.Millisecond, LogBytes: 10 << 20}, true},
-		{"a log larger than a small state", Progress{Entries: 100, LogBytes: 129 << 20, StateBytes: 1 << 20}, true},
-		{"a large state", Progress{Entries: 100, LogBytes: 129 << 20, StateBytes: 1 << 30}, false},
-	} {
-		due, reason := b.Due(c.p)
-		if due != c.due || due != (reason != "") {
-			t.Errorf("%s: %v, %q", c.name, due, reason)
-		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 )
 
 // minFreeBytes is the disk space that a snapshot must leave free, because a failed write to the log on the same disk
@@ -27,12 +29,41 @@ func (k *sink) ensureSpace() error {
 	if s.opts.free(s.dir) >= k.leave {
 		return nil
 	}
-	s.mu.Lock()
-	gone, err := s.reap(1, func(string) bool { return false })
-	s.mu.Unlock()
-	err = s.removeAll(gone, err)
+	err := s.DropOlder(nil)
 	if free := s.opts.free(s.dir); free < k.leave {
 		return errors.Join(fmt.Errorf("the snapshot does not fit on the disk: %d MiB are free, and the log needs some", free>>20), err)
 	}
 	return nil
+}
+
+// OlderBytes returns the size of all snapshots except the newest. It reads no file.
+func (s *Store) OlderBytes() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.olderBytes
+}
+
+// measureOlder sets olderBytes from the names of the snapshots, newest first. It also counts a damaged one, which a power
+// cut during a removal can leave. mu must be held.
+func (s *Store) measureOlder(names []string) {
+	s.olderBytes = 0
+	for _, name := range names[min(1, len(names)):] {
+		if file, err := os.Stat(filepath.Join(s.dir, name, stateFile)); err == nil {
+			s.olderBytes += file.Size()
+		}
+	}
+}
+
+// DropOlder removes all snapshots except the newest. taken replaces StoreOptions.Taken. Open snapshots stay readable.
+// Afterwards OlderBytes is 0 even on failure, so that a caller tries again only after the next snapshot or start.
+func (s *Store) DropOlder(taken func(dir string, info Info) bool) error {
+	var gone []string
+	s.mu.Lock()
+	s.olderBytes = 0
+	err := syncDir(s.dir) // an earlier process may have died between renaming the newest snapshot and flushing its name
+	if err == nil {
+		gone, err = s.reap(1, taken)
+	}
+	s.mu.Unlock()
+	return s.removeAll(gone, err)
 }

@@ -29,6 +29,8 @@ type Store struct {
 	mu     sync.Mutex // not held while files are written or removed
 	newest Info
 	open   map[string]int // who reads a snapshot, by its id
+
+	olderBytes int64 // see OlderBytes
 }
 
 var _ raft.SnapshotStore = (*Store)(nil)
@@ -141,6 +143,7 @@ func OpenStore(dir string, opts StoreOptions) (*Store, error) {
 		return nil, err
 	}
 	s.newest = s.info(m)
+	s.measureOlder(names)
 	return s, nil
 }
 
@@ -272,13 +275,14 @@ func (r *reading) Close() error {
 // reap takes all but the newest snapshots off the list, and returns where those lie
 // now that are to be removed, unless they are taken: what a crash leaves of them, the next
 // start removes. It must be called with mu held.
-func (s *Store) reap(retain int, taken func(name string) bool) (gone []string, err error) {
+func (s *Store) reap(retain int, taken func(dir string, info Info) bool) (gone []string, err error) {
 	names, err := s.names()
 	if err != nil {
 		return nil, err
 	}
+	s.measureOlder(names[:min(retain, len(names))])
 	for _, n := range names[min(retain, len(names)):] {
-		if taken(n) {
+		if s.offer(n, taken) {
 			continue
 		}
 		to := filepath.Join(s.dir, n+tmpSuffix)
@@ -305,12 +309,12 @@ func (s *Store) removeAll(gone []string, err error) error {
 	return err
 }
 
-func (s *Store) taken(name string) bool {
-	if s.opts.Taken == nil {
+func (s *Store) offer(name string, taken func(dir string, info Info) bool) bool {
+	if taken == nil {
 		return false
 	}
 	m, err := s.load(name)
-	return err == nil && s.opts.Taken(filepath.Join(s.dir, name), s.info(m))
+	return err == nil && taken(filepath.Join(s.dir, name), s.info(m))
 }
 
 // Infos describes the snapshots in a folder of snapshots, oldest first. Damaged ones are left out.

@@ -85,8 +85,8 @@ func (s *settings) add(f *pflag.FlagSet) {
 	f.Var(&s.minFree, "min-free", "free disk below which writes are refused")
 	f.IntVar(&s.maxClients, "max-clients", node.DefaultMaxClients, "maximum number of Redis connections of a node")
 	f.DurationVar(&s.idle, "idle-timeout", 0, "close Redis connections that are idle for this long; 0: never")
-	f.DurationVar(&s.replay, "replay-budget", node.DefaultReplayBudget,
-		"take a snapshot when log replay after a restart would take longer than this; negative: never")
+	f.DurationVar(&s.replay, "replay-budget", 0, "take a snapshot when log replay after a restart would take longer than this; "+
+		fmt.Sprintf("0: %v, or longer if snapshots are expensive; negative: never", node.DefaultReplayBudget))
 	f.Var(&s.history, "history",
 		"history retention for 'raftkv backup --at': a duration and a size on disk; 0: none (environment: RAFTKV_KEEP_HISTORY)")
 	f.Lookup("history").Annotations = map[string][]string{otherVariable: {"RAFTKV_KEEP_HISTORY"}} // RAFTKV_HISTORY is a file of 'raftkv check'

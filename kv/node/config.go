@@ -76,6 +76,7 @@ type Config struct {
 
 	// ReplayBudget bounds how long replaying the log may take after a restart:
 	// a snapshot is taken when it would take longer. Negative: never.
+	// 0: DefaultReplayBudget, as a soft budget (snapshot.Policy).
 	ReplayBudget time.Duration
 	// History bounds what all replicas of the node keep of their past. The zero value keeps nothing.
 	History archive.Limits
@@ -181,7 +182,6 @@ func (c *Config) fill() error {
 	c.Reloadable.fill()
 	c.MaxValue = cmp.Or(c.MaxValue, limits.DefaultMaxValue)
 	c.MinFree = cmp.Or(c.MinFree, DefaultMinFree)
-	c.ReplayBudget = cmp.Or(c.ReplayBudget, DefaultReplayBudget)
 	c.HangTimeout = cmp.Or(c.HangTimeout, DefaultHangTimeout)
 	c.Version = cmp.Or(c.Version, "dev "+runtime.Version())
 	if c.Passwords == nil {

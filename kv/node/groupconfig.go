@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -33,7 +34,8 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 			Faults: n.diskFaults(id), Logger: eventlog.Hclog(logger, eventlog.TopicStore), Stored: stored, Flushed: m.LogSynced,
 		},
 		Founders:     founders,
-		ReplayBudget: max(n.config.ReplayBudget, 0),
+		ReplayBudget: max(cmp.Or(n.config.ReplayBudget, DefaultReplayBudget), 0),
+		SoftBudget:   n.config.ReplayBudget == 0,
 		Fatal:        n.fail,
 		Poisoned:     func(entry *raft.Log, deaths int) { n.reportPoison(id, entry, deaths) },
 		Diverged:     n.nudge,

@@ -13,9 +13,6 @@ const (
 	// space is checked.
 	trimInterval      = 2 * time.Second
 	diskCheckInterval = 250 * time.Millisecond
-	// Histories are trimmed when free disk space falls below historyMinFreeFactor times MinFree, long before writes are
-	// refused.
-	historyMinFreeFactor = 4
 )
 
 // trimHistories keeps the replicas' archives within their limits, until ctx ends.
@@ -49,5 +46,5 @@ func (n *Node) diskShortfall() int64 {
 	if err != nil {
 		return 0 // free space is unknown: keep the history
 	}
-	return int64(historyMinFreeFactor*n.config.MinFree) - free
+	return int64(archive.MinFreeFactor*n.config.MinFree) - free
 }

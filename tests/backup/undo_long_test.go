@@ -5,6 +5,7 @@ package backup
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -70,6 +71,49 @@ func TestKilledHistory(t *testing.T) {
 	}
 	if reply, err := client.Must("GET", "{n}"); err != nil || reply.Kind != kv.Bulk {
 		t.Error(reply, err)
+	}
+}
+
+// Neither the state nor the log fits the history, so a snapshot of the empty state would destroy the base of the undo.
+func TestUndoOfALargeFlush(t *testing.T) {
+	const keys = 160
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 1, Flags: []string{"--history=1h,1mb"}})
+	client := cluster.ClientOf(c.At("n1").Redis)
+	defer client.Close()
+	write := func(args ...string) {
+		t.Helper()
+		if reply, err := client.Must(args...); err != nil || reply.Kind == kv.Error {
+			t.Fatal(reply, err)
+		}
+	}
+	pause := func(d time.Duration) {
+		t.Helper()
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+c.At("n1").HTTP+"/v1/snapshots/pause",
+			strings.NewReader(fmt.Sprintf(`{"for":%q}`, d)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Header.Set("Content-Type", "application/json")
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Fatal(response.Status)
+		}
+	}
+	pause(time.Minute) // all data stays in the log
+	for i := range keys {
+		write("SET", fmt.Sprint(i), strings.Repeat("x", 500_000))
+	}
+	before := between(t)
+	write("FLUSHALL")
+	pause(time.Millisecond)
+	time.Sleep(5 * time.Second) // enough for a snapshot and a trim of the history
+	out := cluster.Must(t, "backup", filepath.Join(t.TempDir(), "undo"), "--at", before.Format("2006-01-02 15:04:05.000"), "--data", c.Dir())
+	if !strings.Contains(out, fmt.Sprint(keys, " keys")) {
+		t.Errorf("want %d keys: %s", keys, out)
 	}
 }
 

@@ -39,10 +39,13 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
-	busy := f.busy.Load()
+	busy, memory := f.busy.Load(), f.Memory()
 	image := f.image()
 	f.trackRetention(image)
-	image.written = func() { f.atSnapshot.Store(busy) }
+	image.written = func() {
+		f.atSnapshot.Store(busy)
+		f.peak.Store(max(memory, f.Memory()))
+	}
 	return image, nil
 }
 
@@ -171,6 +174,7 @@ func (f *FSM) Restore(source io.ReadCloser) error {
 	if fresh.live != nil {
 		fresh.live.InvalidateSlots([]shard.Range{shard.All})
 	}
+	f.peak.Store(0)
 	f.measure()
 	f.level.Store(int64(fresh.level))
 	f.publish()

@@ -69,6 +69,7 @@ type Config struct {
 	// ReplayBudget bounds how long replaying the log after a restart may take:
 	// a snapshot is taken when it would take longer. 0 turns snapshots off.
 	ReplayBudget time.Duration
+	SoftBudget   bool // see snapshot.Policy.Soft
 
 	// History bounds what is kept of the past, together with other groups': see archive.Trim, which the
 	// node calls. The zero value keeps nothing, and removes what there is.

@@ -23,8 +23,10 @@ import (
 // How much log stays behind a snapshot, so that a follower that is a little
 // behind gets entries and not the whole state.
 const (
-	minTrailing   = 64       // entries
-	trailingBytes = 16 << 20 // the aim
+	minTrailing = 64 // entries
+	trailingMiB = 16 // the aim
+	// fullDiskTrailingMiB replaces both while writes are refused: 64 large entries can fill a disk.
+	fullDiskTrailingMiB = 1
 	// holdBytes is how much log is held for a follower that is installing a
 	// snapshot: compacting past what it will need next sends it into a loop.
 	holdBytes = 512 << 20
@@ -43,6 +45,9 @@ type SnapshotStore interface {
 	raft.SnapshotStore
 	// Newest returns the newest snapshot; its Index is 0 if there is none.
 	Newest() snapshot.Info
+	// OlderBytes returns the size of the other snapshots, and DropOlder removes them: see snapshot.Store.
+	OlderBytes() int64
+	DropOlder(taken func(dir string, info snapshot.Info) bool) error
 }
 
 var _ SnapshotStore = (*snapshot.Store)(nil)
@@ -70,8 +75,7 @@ func (g *Group) openSnapshots() (SnapshotStore, error) {
 
 func (g *Group) snapshotDir() string { return filepath.Join(g.config.Dir, "snapshots") }
 
-// snapshotLoop takes a snapshot when replaying the log that it would replace
-// takes longer than the replay budget, and it is this replica's turn (snapshotTurns).
+// snapshotLoop takes a snapshot when the policy says so and it is this replica's turn (snapshotTurns).
 func (g *Group) snapshotLoop(ctx context.Context) {
 	if g.config.ReplayBudget <= 0 {
 		return
@@ -79,13 +83,27 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 	seen, since := g.activity(), time.Now()
 	var wait *turnWait // nil: no snapshot is due
 	rest, failed := snapshotInterval, time.Time{}
+	policy := g.snapshotPolicy()
+	var shrunk shrinkage
 	every(ctx, g.pulse, func() time.Duration { return snapshotInterval }, func() {
 		if now := g.activity(); now != seen {
 			seen, since = now, time.Now()
 		}
-		due, reason := g.snapshotDue(time.Since(since))
 		paused := g.snapshotsPaused.Load()
-		if !due || g.snapshotting.locked() || time.Since(failed) < rest || paused != nil && time.Now().Before(*paused) {
+		if !g.Replayed() || g.snapshotting.locked() || paused != nil && time.Now().Before(*paused) {
+			wait = nil
+			return
+		}
+		progress := g.snapshotProgress(time.Since(since))
+		justShrunk := shrunk.observe(&progress, time.Now())
+		if justShrunk {
+			rest = snapshotInterval // the smaller snapshot may fit
+		}
+		if policy.DropsOlder(progress) {
+			g.dropOlderSnapshot()
+		}
+		due, reason := policy.Due(progress)
+		if !due || time.Since(failed) < rest {
 			wait = nil
 			return
 		}
@@ -120,25 +138,6 @@ type activity struct {
 
 func (g *Group) activity() activity {
 	return activity{g.fsm.LastEffect(), g.leaderReads.count() + g.followerReads.count(), g.asked.Load()}
-}
-
-// snapshotDue tells whether a snapshot should be taken, the replica having been idle for so long.
-func (g *Group) snapshotDue(idle time.Duration) (bool, string) {
-	newest := g.snapshots.Newest()
-	first, last := g.log.Bounds()
-	entries := g.fsm.Applied() - min(newest.Index, g.fsm.Applied())
-	size := g.log.SizeBytes()
-	bytesOf := func(n uint64) int64 { return int64(float64(size) * float64(n) / float64(max(last-first+1, n, 1))) }
-	return snapshot.Budget{Replay: g.config.ReplayBudget}.Due(snapshot.Progress{
-		Entries:    entries,
-		ApplyTime:  g.fsm.BusySinceSnapshot(),
-		NewBytes:   bytesOf(entries),
-		LogBytes:   size,
-		KeptBytes:  bytesOf(g.trailing()),
-		StateBytes: g.fsm.Memory(),
-		WriteTime:  newest.Took,
-		Idle:       idle,
-	})
 }
 
 // RestoreTook returns how long it took to take a snapshot's state over the last time; 0: never.
@@ -203,21 +202,21 @@ func (g *Group) takeSnapshot(trailing func() uint64) error {
 	return nil
 }
 
-// trailing returns how many entries to keep: entries differ in size by a
-// factor of thousands, so the number follows from their average.
+// trailing returns how many entries the log keeps after a snapshot: at least one.
 func (g *Group) trailing() uint64 {
 	first, last := g.log.Bounds()
-	entries := last - first + 1
-	if last == 0 {
-		entries = 0
+	keep := max(minTrailing, g.log.NewestEntries(trailingMiB))
+	if g.diskLevel() == snapshot.DiskFull {
+		keep = g.log.NewestEntries(fullDiskTrailingMiB)
 	}
-	keep := uint64(minTrailing)
-	if entries > 0 {
-		average := max(uint64(g.log.SizeBytes())/entries, 1)
-		keep = probe.Vary(probe.TrailingEntries, max(keep, trailingBytes/average))
-		if held := g.heldFor(first, last); held > keep && held*average <= holdBytes {
-			keep = held
-		}
+	keep = probe.Vary(probe.TrailingEntries, keep)
+	if held := g.heldFor(first, last); held >= keep && g.log.BytesAfter(last-held) <= holdBytes {
+		keep = held + 1 // an append names the term of the entry before it
+	}
+	// Without entry 1, raft sends the snapshot to an empty replica. Other followers do not need that entry.
+	newest := g.snapshots.Newest()
+	if first == 1 && last > 1 && newest.CheaperThanLog(g.log.SizeBytes()-g.log.BytesAfter(newest.Index)) {
+		keep = min(keep, last-1)
 	}
 	return min(keep, 1<<20)
 }

@@ -20,6 +20,7 @@ import (
 
 // fullStore takes no snapshots.
 type fullStore struct {
+	snapshot.Store
 	mu    sync.Mutex
 	tries []time.Time
 }
@@ -33,7 +34,6 @@ func (s *fullStore) Create(raft.SnapshotVersion, uint64, uint64, raft.Configurat
 	return nil, errFull
 }
 func (s *fullStore) List() ([]*raft.SnapshotMeta, error) { return nil, nil }
-func (s *fullStore) Newest() snapshot.Info               { return snapshot.Info{} }
 func (s *fullStore) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return nil, nil, errFull
 }
