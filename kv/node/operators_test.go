@@ -51,8 +51,12 @@ func startCluster(t *testing.T, count, groups, copies int, edits ...func(*Config
 func (c *nodes) waitForMembers(group uint32, node string) {
 	c.t.Helper()
 	cluster.Eventually(c.t, fmt.Sprintf("the voters of group %d are those of the map", group), func() error {
+		m := c.all[node].cluster.Map()
+		if m == nil || m.Group(group) == nil {
+			return fmt.Errorf("the map of %s lacks the group", node)
+		}
 		var placed []string
-		for _, r := range c.all[node].cluster.Map().Group(group).Replicas {
+		for _, r := range m.Group(group).Replicas {
 			if r.Voter {
 				placed = append(placed, r.Node)
 			}
