@@ -21,9 +21,10 @@ type Disk int
 
 // From most to least free space.
 const (
-	DiskAmple Disk = iota
-	DiskShort      // the history is given up
-	DiskFull       // writes are refused
+	DiskAmple    Disk = iota
+	DiskShort         // the history is given up
+	DiskFull          // writes are refused
+	DiskCritical      // deletes are refused too
 )
 
 // Progress describes a replica's snapshots, and the changes since the newest one.
@@ -82,7 +83,7 @@ func (p Progress) ReplayTime() time.Duration {
 // Shrunk reports whether a size in bytes has fallen enough to free the difference: by half, or on a full disk by a tenth.
 func Shrunk(from, to int64, disk Disk) bool {
 	gain := from - to
-	return gain >= minGainBytes && (gain >= from/2 || disk == DiskFull && gain >= from/10)
+	return gain >= minGainBytes && (gain >= from/2 || disk >= DiskFull && gain >= from/10)
 }
 
 // Due reports whether a snapshot should be taken now, and gives the reason for the log.
@@ -97,7 +98,7 @@ func (c Policy) Due(p Progress) (bool, string) {
 	// A snapshot must free more than it writes. Otherwise a large kept log would make one due after each entry.
 	freed, limit := p.LogBytes-p.KeptBytes, max(state, smallLogBytes)
 	switch {
-	case p.Disk == DiskFull && freed > max(state, minGainBytes):
+	case p.Disk >= DiskFull && freed > max(state, minGainBytes):
 		return true, fmt.Sprintf("the disk is nearly full, and %d MiB of the log can be compacted", freed>>20)
 	case p.Entries == 0:
 		return false, ""
@@ -138,7 +139,13 @@ func (c Policy) undoable(age time.Duration, disk Disk) bool {
 
 // DropsOlder reports whether only the newest snapshot should be kept. The older one is the base for undoing any write
 // before the newest, so the age of the newest decides, not that of the deletion.
+//
+// While deletes are refused the state cannot shrink, so the older one goes in any case. Until then it reserves the space
+// for the next snapshot, which new data would otherwise take.
 func (c Policy) DropsOlder(p Progress) bool {
+	if p.Disk == DiskCritical {
+		return p.OlderBytes >= minGainBytes
+	}
 	return Shrunk(p.OlderBytes, p.NewestBytes, p.Disk) && !c.undoable(p.Age, p.Disk)
 }
 

@@ -44,6 +44,7 @@ func TestDue(t *testing.T) {
 		{"a quarter deleted", Progress{Entries: 1, PeakBytes: 200 * mib, StateBytes: 150 * mib, Disk: DiskShort}, false, false},
 		{"a quarter deleted on a full disk", Progress{Entries: 1, PeakBytes: 200 * mib, StateBytes: 150 * mib, Disk: DiskFull}, true, true},
 		{"a disk full of log", Progress{LogBytes: 40 * mib, StateBytes: mib, Disk: DiskFull}, true, true},
+		{"no room for deletes", Progress{LogBytes: 40 * mib, StateBytes: mib, Disk: DiskCritical}, true, true},
 		{"a disk full of data", Progress{Entries: 1, LogBytes: 40 * mib, StateBytes: 50 * mib, Disk: DiskFull}, false, false},
 	} {
 		if c.p.Age == 0 {
@@ -70,6 +71,8 @@ func TestDropsOlder(t *testing.T) {
 		"beyond the history": {time.Hour, Progress{Age: time.Hour}, true},
 		"a short disk":       {time.Hour, Progress{Disk: DiskShort}, true},
 		"a full disk":        {time.Hour, Progress{NewestBytes: 60 << 20, Disk: DiskFull}, true},
+		"writes are refused": {time.Hour, Progress{NewestBytes: 100 << 20, Disk: DiskFull}, false},
+		"deletes too":        {time.Hour, Progress{NewestBytes: 100 << 20, Disk: DiskCritical}, true},
 	} {
 		c.p.OlderBytes = 100 << 20
 		if got := (Policy{History: c.history}).DropsOlder(c.p); got != c.want {

@@ -44,6 +44,8 @@ func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 
 func (g *Group) diskLevel() snapshot.Disk {
 	switch free, minFree := uint64(g.log.Free()), g.config.Log.MinFree; {
+	case free < minFree/2: // see raftlog.Log.Deletable
+		return snapshot.DiskCritical
 	case free < minFree:
 		return snapshot.DiskFull
 	case free/archive.MinFreeFactor < minFree:
@@ -88,5 +90,5 @@ func (g *Group) dropOlderSnapshot() {
 		log.Warn("the older snapshot was not removed", "error", err)
 		return
 	}
-	log.Info("removed the older snapshot, because the state has shrunk")
+	log.Info("removed the older snapshot to free disk space")
 }

@@ -244,3 +244,46 @@ func TestRestartIsReported(t *testing.T) {
 		}
 	})
 }
+
+// A snapshot may use the disk down to a quarter of MinFree, but deletes need half of it.
+func TestOlderSnapshotMakesRoomForDeletes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const minFree = 1 << 20
+		disk := new(smallDisk)
+		disk.free.Store(1 << 30)
+		g := openFilled(t, 5, func(c *Config) { c.Log.Faults, c.Log.MinFree = disk, minFree })
+		mustSucceed(t, g.Snapshot(), run(g, "INCR", "n"), g.Snapshot())
+		disk.free.Store(minFree / 2)
+		time.Sleep(2 * time.Second)
+		wantSnapshotMiB(t, g, 10)
+		disk.free.Store(minFree/2 - 1)
+		time.Sleep(2 * time.Second)
+		wantSnapshotMiB(t, g, 5)
+	})
+}
+
+func TestBackupOutlivesItsDroppedSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limits := archive.Limits{Age: 2 * time.Second, Bytes: 1}
+		g := openFilled(t, 5, func(c *Config) { c.History = limits })
+		trim := func() { archive.Trim([]*archive.History{g.history}, limits, 0, time.Now()) }
+		mustSucceed(t, g.takeSnapshot(func() uint64 { return 1 }), run(g, "FLUSHALL"))
+		moment := archive.Moment{Before: g.fsm.Applied()}
+		time.Sleep(time.Second)
+		trim()
+		stream, err := g.Past(t.Context(), moment)
+		mustSucceed(t, err)
+		time.Sleep(3 * limits.Age)
+		trim()
+		wantSnapshotMiB(t, g, 0)
+		var sent bytes.Buffer
+		mustSucceed(t, stream.Write(&sent))
+		past, err := archive.NewReplayer(&sent, 1, "c", false)
+		mustSucceed(t, err)
+		mustSucceed(t, past.Replay(moment.Excludes))
+		trim()
+		if keys, kept := past.State.Keys(), g.history.Coverage().Bytes; keys != 5 || kept != 0 {
+			t.Errorf("the backup has %d of 5 keys, and the history keeps %d bytes", keys, kept)
+		}
+	})
+}

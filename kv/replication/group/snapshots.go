@@ -206,7 +206,7 @@ func (g *Group) takeSnapshot(trailing func() uint64) error {
 func (g *Group) trailing() uint64 {
 	first, last := g.log.Bounds()
 	keep := max(minTrailing, g.log.NewestEntries(trailingMiB))
-	if g.diskLevel() == snapshot.DiskFull {
+	if g.diskLevel() >= snapshot.DiskFull {
 		keep = g.log.NewestEntries(fullDiskTrailingMiB)
 	}
 	keep = probe.Vary(probe.TrailingEntries, keep)
