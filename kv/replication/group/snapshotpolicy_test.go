@@ -287,3 +287,19 @@ func TestBackupOutlivesItsDroppedSnapshot(t *testing.T) {
 		}
 	})
 }
+
+// A disk usually becomes full by the allocation of a segment, so the last writes straddle two segments.
+func TestFlushOnAFullDiskLeavesOneSegment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := new(smallDisk)
+		disk.free.Store(1 << 30)
+		g := openFilled(t, 17, func(c *Config) { c.Log.Faults, c.Log.MinFree = disk, 1<<20 })
+		mustSucceed(t, run(g, "FLUSHALL"))
+		disk.free.Store(1 << 19)
+		time.Sleep(3 * time.Second)
+		segments, err := filepath.Glob(filepath.Join(g.config.Dir, "wal", "*.wal"))
+		if err != nil || len(segments) != 1 {
+			t.Errorf("want one segment: %v, %v", segments, err)
+		}
+	})
+}

@@ -208,6 +208,9 @@ func (g *Group) trailing() uint64 {
 	keep := max(minTrailing, g.log.NewestEntries(trailingMiB))
 	if g.diskLevel() >= snapshot.DiskFull {
 		keep = g.log.NewestEntries(fullDiskTrailingMiB)
+		if g.fsm.Memory() < fullDiskTrailingMiB<<20 {
+			keep = 1 // the snapshot is as cheap to send, and a few entries can retain a whole segment
+		}
 	}
 	keep = probe.Vary(probe.TrailingEntries, keep)
 	if held := g.heldFor(first, last); held >= keep && g.log.BytesAfter(last-held) <= holdBytes {
