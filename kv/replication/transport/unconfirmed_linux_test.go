@@ -31,3 +31,20 @@ func TestUnconfirmedIsLimited(t *testing.T) {
 	a.Close()
 	b.Close()
 }
+
+func TestRetransmissionTimeoutIsLowered(t *testing.T) {
+	nc, _ := nettest.Pair(t)
+	limitUnconfirmed(nc, 2*time.Second)
+	file, err := nc.(*net.TCPConn).File()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	got, err := unix.GetsockoptInt(int(file.Fd()), unix.IPPROTO_TCP, unix.TCP_RTO_MIN_US)
+	if err != nil {
+		t.Skipf("NOT TRIED: this kernel lacks TCP_RTO_MIN_US: %v", err)
+	}
+	if got > 20_000 {
+		t.Errorf("the least retransmission timeout is %d us", got)
+	}
+}
