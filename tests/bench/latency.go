@@ -85,7 +85,15 @@ func latency(ctx context.Context, args []string, out io.Writer) error {
 
 // measureRow lets raftkv and etcd take turns.
 func (o *latencyOptions) measureRow(ctx context.Context, row latencyRow, roundTrip time.Duration) (cells [2]latencyCell, _ error) {
+	if err := sleep(ctx, time.Second); err != nil { // heartbeats measure the new distance
+		return cells, err
+	}
 	for range o.runs {
+		if row.prepare != nil {
+			if err := row.prepare(ctx, o.duration+4*loneRequests*roundTrip+time.Second); err != nil {
+				return cells, err
+			}
+		}
 		for i, do := range []timedRequest{row.raftkv, row.etcd} {
 			if do == nil {
 				continue

@@ -34,6 +34,8 @@ func (do timedRequest) since(ctx context.Context, start time.Time) (float64, err
 type latencyRow struct {
 	title        string
 	raftkv, etcd timedRequest // nil: the system has no such request
+	// prepare, if set, sets up raftkv for the given time.
+	prepare func(context.Context, time.Duration) error
 }
 
 // latencyClients has a client for each node. The first is that of etcd's leader, or of the leader of raftkv's groups 0 and 1.
@@ -69,7 +71,7 @@ func (c *latencyClients) startRaftkv(ctx context.Context, l *lab, d *distance) e
 	}
 	for i, n := range all {
 		proxy, err := d.proxy(ctx, &l.ports, n.Peer)
-		if err = errors.Join(err, r.cluster.SetFlagsOf(n.ID, []string{"--announce-peer=" + proxy})); err != nil {
+		if err = errors.Join(err, r.cluster.SetFlagsOf(n.ID, []string{"--announce-peer=" + proxy, "--enable-faults"})); err != nil {
 			return err
 		}
 		options := &goredis.Options{Addr: localAddr(port + i), PoolSize: 1000, MaxRetries: -1, ReadTimeout: loadgen.Timeout}
@@ -146,17 +148,40 @@ func (c *latencyClients) rows() []latencyRow {
 	script := func(ctx context.Context, node int, key string) error {
 		return c.raftkv[node].Eval(ctx, rateLimiter, []string{c.tags[0] + key}).Err()
 	}
+	inOneGroup := slices.DeleteFunc(c.keys(10*nodes), func(key string) bool { return !strings.HasPrefix(key, c.tags[0]) })
 	return []latencyRow{ // the writes create the keys of the reads
-		c.writeRow("`SET` at the leader", leader, 1),
-		c.writeRow("`SET` at a follower", follower, 1),
-		c.writeRow("ten pipelined `SET`s across groups", leader, 10),
+		c.writeRow("`SET` at the leader", leader, c.keys(1)),
+		c.writeRow("`SET` at a follower", follower, c.keys(1)),
+		c.writeRow("ten pipelined `SET`s in one group", leader, inOneGroup),
+		c.writeRow("ten pipelined `SET`s across groups", leader, c.keys(10)),
 		c.readRow("`GET` at the leader", leader, 1),
 		c.readRow("`GET` at a follower", follower, 1),
 		c.readRow("`MGET` across three groups", leader, 3),
-		{"a script at a follower", func(ctx context.Context) error { return script(ctx, follower, fmt.Sprint("n", rand.Int())) }, nil},
-		{"a script on one key from all nodes", func(ctx context.Context) error { return script(ctx, rand.N(nodes), "hot") }, nil},
-		{"the same at the leader only", func(ctx context.Context) error { return script(ctx, leader, "hot") }, nil},
+		{"a script at a follower", func(ctx context.Context) error { return script(ctx, follower, fmt.Sprint("n", rand.Int())) }, nil, nil},
+		{"a script on one key from all nodes", func(ctx context.Context) error { return script(ctx, rand.N(nodes), "hot") }, nil, nil},
+		{"the same at the leader only", func(ctx context.Context) error { return script(ctx, leader, "hot") }, nil, nil},
+		{"`GET` at a follower, while 100 other keys expire a second", c.readRow("", follower, 1).raftkv, nil, c.expireKeys},
+		{"`SET` at the leader, with 4 ms more for each fsync", c.writeRow("", leader, c.keys(1)).raftkv, nil, c.slowDisks},
 	}
+}
+
+func (c *latencyClients) expireKeys(ctx context.Context, during time.Duration) error {
+	const interval = 10 * time.Millisecond
+	pipeline := c.raftkv[0].Pipeline()
+	for ttl := interval; ttl < during; ttl += interval {
+		pipeline.Set(ctx, fmt.Sprint(c.tags[0], ttl), latencyValue, ttl)
+	}
+	_, err := pipeline.Exec(ctx)
+	return err
+}
+
+// slowDisks lasts until the cluster stops, so its row must be the last.
+func (c *latencyClients) slowDisks(ctx context.Context, _ time.Duration) error {
+	err := c.raftkv[0].Do(ctx, "RAFTKV.FAULT", "heal").Err()
+	for _, id := range c.cluster.ids {
+		err = errors.Join(err, c.raftkv[0].Do(ctx, "RAFTKV.FAULT", "slow-fsync", id, "4ms").Err())
+	}
+	return err
 }
 
 // keys returns n keys that take turns among the groups, beginning with group 1.
@@ -167,8 +192,7 @@ func (c *latencyClients) keys(n int) (keys []string) {
 	return keys
 }
 
-func (c *latencyClients) writeRow(title string, node, n int) latencyRow {
-	keys := c.keys(n)
+func (c *latencyClients) writeRow(title string, node int, keys []string) latencyRow {
 	return latencyRow{title, func(ctx context.Context) error {
 		pipeline := c.raftkv[node].Pipeline()
 		for _, key := range keys {
@@ -176,7 +200,7 @@ func (c *latencyClients) writeRow(title string, node, n int) latencyRow {
 		}
 		_, err := pipeline.Exec(ctx)
 		return err
-	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpPut(key, latencyValue) })}
+	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpPut(key, latencyValue) }), nil}
 }
 
 func (c *latencyClients) readRow(title string, node, n int) latencyRow {
@@ -186,7 +210,7 @@ func (c *latencyClients) readRow(title string, node, n int) latencyRow {
 			return c.raftkv[node].Get(ctx, keys[0]).Err()
 		}
 		return c.raftkv[node].MGet(ctx, keys...).Err()
-	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpGet(key) })}
+	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpGet(key) }), nil}
 }
 
 // etcdRequest has an operation for each key. Several are one transaction.
