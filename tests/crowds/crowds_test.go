@@ -209,6 +209,20 @@ func testCrowds(t *testing.T, s *site, node int) {
 			kind.run(crowd{t, all[0], all[1:]})
 		})
 	}
+	t.Run("distant nodes", func(t *testing.T) {
+		defer wantNoElection(t)
+		c := crowd{t, all[0], all[1:]}
+		c.must("RAFTKV.FAULT delay 5ms")
+		defer c.must("RAFTKV.FAULT heal")
+		for range 30 { // the windows open when the nodes have measured their distance
+			for _, key := range []string{"a", "b", "c"} {
+				c.must("SET " + key + " 1")
+				c.must("GET " + key)
+			}
+		}
+		c.do("SET k# 1", "OK")
+		c.do("GET k#", "1")
+	})
 	t.Run("HTTP watches", func(t *testing.T) {
 		defer wantNoElection(t)
 		request := "GET /v1/watch?format=json&prefix=watched HTTP/1.1\r\nHost: " + s.addr(node, httpPort) +

@@ -66,6 +66,7 @@ func startSite(t *testing.T, secure bool) *site {
 		id := fmt.Sprint("n", n)
 		args := append([]string{"serve", "--id", id, "--data", filepath.Join(dir, id), "--min-free=1mb", "--redis", s.addr(n, redisPort),
 			"--http", s.addr(n, httpPort), "--peer", s.addr(n, peerPort), "--standalone-addr", s.addr(n, standalonePort)}, tlsFlags...)
+		args = append(args, "--enable-faults")
 		if n == 1 {
 			args = append(args, "--bootstrap", "--initial-nodes=3", "--groups=3")
 		} else {

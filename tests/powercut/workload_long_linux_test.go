@@ -7,10 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -75,9 +78,10 @@ func valueOf(write int) string {
 // workload runs under strace. Its marks are system calls too, so the trace orders them with those of the nodes.
 type workload struct {
 	setup
-	marks  *os.File
-	writes atomic.Int64
-	errs   []error
+	marks      *os.File
+	writes     atomic.Int64
+	singleKeys atomic.Bool
+	errs       []error
 }
 
 func (w *workload) mark(kind string, value any) { fmt.Fprint(w.marks, kind, " ", value) }
@@ -85,6 +89,9 @@ func (w *workload) mark(kind string, value any) { fmt.Fprint(w.marks, kind, " ",
 func (w *workload) write(count int) {
 	for range count {
 		write, command := int(w.writes.Add(1)), []string{"MSET"}
+		if w.singleKeys.Load() && len(keysOf(write)) > 1 {
+			continue
+		}
 		for _, key := range keysOf(write) {
 			command = append(command, key, valueOf(write))
 		}
@@ -182,6 +189,8 @@ func (w *workload) replicate() {
 	w.mark("phase", "truncation")
 	w.truncate()
 
+	w.pipeline()
+
 	w.mark("phase", "move")
 	w.do("slots move --slots 3000-3600 --to 2")
 	w.mark("phase", "members")
@@ -205,4 +214,34 @@ func (w *workload) truncate() {
 	lost.Wait()
 	w.awaitText("n2/log", "clearing log suffix", 1)
 	w.do("balance on")
+}
+
+// pipeline writes between distant nodes, so that entries overlap. n1's disk is slower than the gap between them: several entries are
+// unsynced in the group that it leads, and it merges appends in the others.
+func (w *workload) pipeline() {
+	w.do("balance off", "leader move --group 1 --to n1", "leader move --group 2 --to n2", "fault delay 30ms", "fault slow-fsync n1 30ms")
+	w.mark("phase", "pipeline")
+	w.singleKeys.Store(true) // a transaction's steps are not pipelined
+	defer w.singleKeys.Store(false)
+	for _, kind := range []string{"entry", "merged_append", "unsynced"} {
+		w.await("a pipelined "+kind, func() bool {
+			var clients sync.WaitGroup
+			for range 16 {
+				clients.Go(func() { w.write(5) })
+			}
+			clients.Wait()
+			return w.hasMetric(`raftkv_pipelined_total\{.*kind="` + kind + `".*\} \d\d`)
+		})
+	}
+	w.do("fault heal", "balance on")
+}
+
+func (w *workload) hasMetric(pattern string) bool {
+	response, err := http.Get("http://" + w.addr(1) + "/metrics")
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	return err == nil && regexp.MustCompile(pattern).Match(text)
 }

@@ -41,6 +41,7 @@ var searches = map[string]string{
 	"no-commit-gate":     "--workloads=counter --faults=unsynced-leader",
 	"no-fsync":           "--workloads=counter --faults=winner-cut-off",
 	"no-sessions":        "--workloads=session --faults=resets,disk",
+	"no-since":           "--workloads=order --faults=contended-keys",
 	"stale-reads":        "--workloads=register,http --faults=late-answers,slow-step-down",
 	"unconfirmed-pop":    "--workloads=disconnect --faults=late-requests",
 	"vote-twice":         "--workloads=counter --faults=late-votes,election",

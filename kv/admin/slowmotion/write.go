@@ -66,7 +66,7 @@ func findEntry(lines []*event.Event, key string) (way.Entry, bool) {
 		finder.Event(e)
 	}
 	for _, entry := range slices.Backward(finder.Found) {
-		if entry.Index > 0 {
+		if entry.Index > 0 && entry.Failure == "" {
 			return entry, true
 		}
 	}

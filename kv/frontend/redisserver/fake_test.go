@@ -108,6 +108,9 @@ func (n *fakeNode) ForgetScripts(context.Context) error {
 
 // fakeGroup executes at once, unless it is held.
 type fakeGroup struct {
+	roundTime, ticks atomic.Int64 // ReadIndex advances the store to a roundTime above 0
+	pipelines        atomic.Bool
+
 	id   uint32
 	heat *heat.Counter
 
@@ -179,13 +182,13 @@ func (g *fakeGroup) View(f func(*store.Store)) {
 	}
 }
 
-func (g *fakeGroup) ReadIndex(context.Context, group.ReadMode) error {
+func (g *fakeGroup) ReadIndexForKeys(context.Context) (int64, error) {
 	g.gate.RLock()
 	defer g.gate.RUnlock()
 	if g.alone.Load() {
-		return kv.ErrNoQuorum
+		return 0, kv.ErrNoQuorum
 	}
-	return nil
+	return g.roundTime.Load(), nil
 }
 
 func (g *fakeGroup) Propose(proposals ...*group.Proposal) {
@@ -299,3 +302,17 @@ func (g *fakeGroup) nextLook() <-chan struct{} {
 	g.look.Store(&look)
 	return look
 }
+
+func (g *fakeGroup) ReadIndex(ctx context.Context, _ group.ReadMode) error {
+	now, err := g.ReadIndexForKeys(ctx)
+	if now != 0 {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.ticks.Add(1)
+		g.index++
+		g.store.Advance(now, g.index)
+	}
+	return err
+}
+
+func (g *fakeGroup) PipelinesReads() bool { return g.pipelines.Load() }

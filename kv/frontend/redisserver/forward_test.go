@@ -424,3 +424,7 @@ func TestProxiedScriptDropsMessagesOfItsLocalRun(t *testing.T) {
 	p.do("PUBLISH", "news", "end")
 	subscriber.want("[message news end]")
 }
+
+func (g *hookedGroup) ReadIndexForKeys(ctx context.Context) (int64, error) {
+	return 0, g.ReadIndex(ctx, group.Linearizable)
+}

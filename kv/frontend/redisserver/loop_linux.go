@@ -32,8 +32,7 @@ type loop struct {
 	mu         sync.Mutex
 	conns      map[uint64]*conn
 	reads      map[readTarget]*readers
-	company    map[uint32]*timing.Gather // of groups without readers
-	written    []*conn                   // whose proposals have come back
+	written    []*conn // whose proposals have come back
 	concluding bool
 	answers    *pass // of the one who concludes
 }
@@ -62,7 +61,7 @@ func newLoop(s *Server) (*loop, error) {
 	}
 	l := &loop{
 		server: s, poller: poller, sockets: rawio.NewExchanger(), throttle: timing.NewThrottle(),
-		conns: make(map[uint64]*conn), reads: make(map[readTarget]*readers), company: make(map[uint32]*timing.Gather),
+		conns: make(map[uint64]*conn), reads: make(map[readTarget]*readers),
 	}
 	l.events, l.pass, l.answers = make([]rawio.Event, maxEvents), &pass{loop: l}, &pass{loop: l}
 	return l, nil

@@ -239,3 +239,7 @@ func TestRedirectsInAPipeline(t *testing.T) {
 		}
 	}
 }
+
+func (g unledGroup) ReadIndexForKeys(ctx context.Context) (int64, error) {
+	return 0, g.ReadIndex(ctx, group.Linearizable)
+}

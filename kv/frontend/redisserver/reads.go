@@ -14,7 +14,6 @@ import (
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
-	"raftkv/kv/replication/group"
 )
 
 // The reads of a turn run in batches, each after one read index. Replies stay in memory until the client reads them, so
@@ -44,34 +43,36 @@ const errLargeReplies kv.ReplyError = "BUSY other clients have not yet read thei
 type readBatch struct {
 	replyBytes int64
 	largeNext  bool       // the next read has a large reply
+	tickNext   bool       // the next read has a key that is due (reads_expiry.go)
 	locks      *fsm.Locks // the next read must wait for them
 }
 
 func (b *readBatch) ended() bool {
-	return b.largeNext || b.locks != nil || b.replyBytes >= BatchReplies
+	return b.largeNext || b.tickNext || b.locks != nil || b.replyBytes >= BatchReplies
 }
 
 // execute runs the next batch of reads, or the next large one.
 func (r *run) execute(c *conn) {
-	large := r.batch.largeNext
+	large, tick := r.batch.largeNext, r.batch.tickNext
 	if r.batch = (readBatch{}); large {
 		r.readLarge(c)
 		return
 	}
 	// A group answers in bounded time; a deadline here would cost a timer a turn.
-	if err := r.group.ReadIndex(c.server.ctx, group.Linearizable); err != nil {
+	roundTime, err := r.awaitReadIndex(c.server.ctx, tick)
+	if err != nil {
 		r.failReads(routing.ErrorOf(err).Reply())
 		return
 	}
 	if slices.ContainsFunc(r.reads, limits.Long) {
-		timing.RunLong(c.server.opts.Hurry, func() { r.readAll(c) })
+		timing.RunLong(c.server.opts.Hurry, func() { r.readAll(c, roundTime) })
 		return
 	}
-	r.readAll(c)
+	r.readAll(c, roundTime)
 }
 
 // readAll is execute after the read index. It takes the state's lock once for all reads between two long ones.
-func (r *run) readAll(c *conn) {
+func (r *run) readAll(c *conn, roundTime int64) {
 	now := r.group.Now().UnixMilli()
 	var deadline time.Time // for locks
 	for len(r.replies) < len(r.reads) && !r.batch.ended() {
@@ -83,7 +84,7 @@ func (r *run) readAll(c *conn) {
 			continue
 		}
 		r.group.View(func(st *store.Store) {
-			w := newReadWindow(st, now)
+			w := newReadWindow(st, now, roundTime)
 			w.add(r)
 			w.execute()
 		})
@@ -139,14 +140,16 @@ func (r *run) failReads(reply kv.Reply) {
 
 // readWindow executes reads under the state's lock, in groups of store.PrefetchBatch whose keys are prefetched together.
 type readWindow struct {
-	ctx  *execute.Ctx
-	n    int
-	runs [store.PrefetchBatch]*run // of each read
-	keys [store.PrefetchBatch][]byte
+	ctx    *execute.Ctx
+	expiry expiryCheck
+	n      int
+	runs   [store.PrefetchBatch]*run // of each read
+	keys   [store.PrefetchBatch][]byte
 }
 
-func newReadWindow(st *store.Store, now int64) readWindow {
-	return readWindow{ctx: &execute.Ctx{Store: st, Now: now, Limit: execute.Usage{Reply: BatchReplies}}}
+func newReadWindow(st *store.Store, now, roundTime int64) readWindow {
+	ctx := &execute.Ctx{Store: st, Now: now, Limit: execute.Usage{Reply: BatchReplies}}
+	return readWindow{ctx: ctx, expiry: newExpiryCheck(st, roundTime)}
 }
 
 // add queues a run's reads up to the next long one. The caller must call execute for the last, partial window.
@@ -175,6 +178,10 @@ func (w *readWindow) execute() {
 		}
 		if locks := r.group.Locks(); locks.Has(read.Slot) {
 			r.batch.locks = locks
+			continue
+		}
+		if w.expiry.needsTick(read) {
+			r.batch.tickNext = true
 			continue
 		}
 		w.ctx.Hint = found[i]

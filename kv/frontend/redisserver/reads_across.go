@@ -10,7 +10,6 @@ import (
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
-	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
 
@@ -89,7 +88,7 @@ func inViews(runs []*run, fn func(st *store.Store, runs []*run)) {
 }
 
 func executeInPlace(st *store.Store, runs []*run, maxReply int64) {
-	w := newReadWindow(st, runs[0].group.Now().UnixMilli())
+	w := newReadWindow(st, runs[0].group.Now().UnixMilli(), 0) // the validation checks for expiry
 	w.ctx.Limit.Reply = maxReply
 	for _, r := range runs {
 		if !slices.ContainsFunc(r.reads[r.inPlace.first:], readsMoreThanItsKeys) {
@@ -114,10 +113,15 @@ func readsMoreThanItsKeys(cmd command.Parsed) bool {
 
 func validateInPlace(ctx context.Context, runs []*run) {
 	g := runs[0].group
-	err := g.ReadIndex(ctx, group.Linearizable)
+	roundTime, err := g.ReadIndexForKeys(ctx)
 	inViews(runs, func(st *store.Store, runs []*run) {
+		expiry := newExpiryCheck(st, roundTime)
 		for _, r := range runs {
-			r.inPlace.valid = r.inPlace.valid && err == nil && r.inPlace.marks.Unchanged(g, st)
+			p := &r.inPlace
+			p.valid = p.valid && err == nil && p.marks.Unchanged(g, st)
+			for i := p.first; p.valid && i < len(r.reads); i++ {
+				p.valid = !expiry.needsTick(&r.reads[i])
+			}
 		}
 	})
 }

@@ -47,6 +47,7 @@ func (t *turn) answer() bool {
 				return false
 			}
 			s.run.execute(c)
+			c.takeInvalidations() // the read has seen later writes
 		}
 		r := s.reply()
 		if c.inline && c.mayBlock(r) {

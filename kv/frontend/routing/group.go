@@ -28,6 +28,10 @@ type Group interface {
 	LeaseKeys(ctx context.Context, keys [][]byte) (release func())
 	// ReadIndex waits until the local state may be read, for a bounded time.
 	ReadIndex(ctx context.Context, mode group.ReadMode) error
+	// ReadIndexForKeys is ReadIndex for a caller that checks its own keys for expiry; see group.Group.ReadIndexForKeys.
+	ReadIndexForKeys(ctx context.Context) (now int64, err error)
+	// PipelinesReads reports whether concurrent calls of ReadIndexForKeys overlap their rounds.
+	PipelinesReads() bool
 	// Level returns the feature level that the group has reached (shard/agreed/levels.go).
 	Level() int
 	// Limits returns the memory that commands may use now, by this node's memory.

@@ -65,6 +65,13 @@ func (g *fencedGroup) ReadIndex(ctx context.Context, mode group.ReadMode) error 
 	return g.Group.ReadIndex(ctx, mode)
 }
 
+func (g *fencedGroup) ReadIndexForKeys(ctx context.Context) (int64, error) {
+	if !g.valid() {
+		return 0, kv.ErrNoLeader
+	}
+	return g.Group.ReadIndexForKeys(ctx)
+}
+
 // ErrLeaderUnresponsive ends a request whose leader does not respond although no other leader is known.
 const ErrLeaderUnresponsive = kv.ErrUncertain + " (the leader to which the command was forwarded does not answer)"
 

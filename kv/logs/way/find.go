@@ -22,14 +22,13 @@ type Finder struct {
 	Found   []Entry
 	Earlier int
 
-	// pending are entries whose answer is not known, by node and group: one is in
-	// flight at a time.
+	// pending are entries whose answer is not known.
 	pending map[place]Entry
 }
 
 type place struct {
-	node  string
-	group uint64
+	node            string
+	group, proposal uint64
 }
 
 // Event takes the next line.
@@ -37,20 +36,25 @@ func (f *Finder) Event(e *event.Event) {
 	if f.pending == nil {
 		f.pending = make(map[place]Entry)
 	}
-	at := place{e.Node, e.Group.Value}
+	at := place{e.Node, e.Group.Value, e.Uint("proposal")}
 	switch {
 	case isProposal(e):
-		f.unanswered(at)
+		f.unanswered(at) // of an earlier process
 		if f.Name == "" || names(e, "keys", f.Name) || names(e, "sessions", f.Name) || names(e, "transaction", f.Name) {
 			f.pending[at] = proposed(e)
 		}
+	case e.Msg == sayAppended:
+		if x, ok := f.pending[at]; ok {
+			x.Term, x.Index = e.Term.Value, e.Index.Value
+			f.pending[at] = x
+		}
 	case isAnswer(e):
 		x, ok := f.pending[at]
-		if !ok || x.Proposal != e.Uint("proposal") {
+		if !ok {
 			return
 		}
 		delete(f.pending, at)
-		x.Term, x.Index, x.Answered, x.Failure = e.Term.Value, e.Index.Value, e.Time, e.Text("error")
+		x.Term, x.Index, x.Answered, x.Failure = cmp.Or(e.Term.Value, x.Term), cmp.Or(e.Index.Value, x.Index), e.Time, e.Text("error")
 		if f.Name != "" || x.Index == f.Index {
 			f.add(x)
 		}
@@ -62,7 +66,6 @@ func (f *Finder) Close() {
 	for at := range f.pending {
 		f.unanswered(at)
 	}
-	slices.SortStableFunc(f.Found, func(a, b Entry) int { return cmp.Compare(a.Proposed, b.Proposed) })
 }
 
 // unanswered takes an entry whose answer never came: its node has died.
@@ -75,7 +78,8 @@ func (f *Finder) unanswered(at place) {
 }
 
 func (f *Finder) add(x Entry) {
-	f.Found = append(f.Found, x)
+	at, _ := slices.BinarySearchFunc(f.Found, x.Proposed+1, func(e Entry, t int64) int { return cmp.Compare(e.Proposed, t) })
+	f.Found = slices.Insert(f.Found, at, x)
 	if len(f.Found) > f.Most {
 		f.Found = slices.Delete(f.Found, 0, 1)
 		f.Earlier++

@@ -85,21 +85,23 @@ func sessionNote(e *event.Event) string {
 }
 
 // other tells whether a line is about another entry with the same index: the last of
-// its entries has this index and another term. So it is when a leader had the entry
+// its entries has this index and another term, or an earlier index and a later term.
+// So it is when a leader had the entry
 // alone and lost its place.
 func (f *Follower) other(e *event.Event) bool {
-	return f.Index != 0 && f.Term != 0 && e.Index.Value == f.Index && e.Term.Set && e.Term.Value != f.Term
+	return f.Index != 0 && f.Term != 0 && e.Term.Set &&
+		(e.Index.Value == f.Index && e.Term.Value != f.Term || e.Index.Value < f.Index && e.Term.Value > f.Term)
 }
 
 // covers tells whether the entry is among those of a line. The first that its node
-// stores or sends after the proposal is it, if no answer has told its index: one is
-// in flight at a time.
+// stores or sends after the proposal is it, if no answer has told its index, and it
+// was alone in flight.
 func (f *Follower) covers(e *event.Event) bool {
 	n := e.Uint("entries")
 	if n == 0 || !e.Index.Set {
 		return false
 	}
-	if f.Index == 0 && f.Proposed != 0 && e.Node == f.Node && e.Time >= f.Proposed && e.Msg != sayApplied {
+	if f.Index == 0 && !f.Pipelined && f.Proposed != 0 && e.Node == f.Node && e.Time >= f.Proposed && e.Msg != sayApplied {
 		f.Index, f.Term = e.Index.Value, e.Term.Value
 	}
 	return f.Index != 0 && e.Index.Value >= f.Index && e.Index.Value-n < f.Index

@@ -18,6 +18,8 @@ type Entry struct {
 
 	// Term and Index are 0 if nothing tells them.
 	Term, Index uint64
+	// Pipelined says that other entries may have been in flight beside it.
+	Pipelined bool
 
 	// Queued is when the oldest command in it came, Proposed when the entry went to
 	// raft, Answered when its clients were told; ns since 1970, 0 if not known.
@@ -41,7 +43,7 @@ type Leg struct {
 // proposed reads a line that tells of a proposal.
 func proposed(e *event.Event) Entry {
 	return Entry{
-		Group: e.Group.Value, Node: e.Node, Proposal: e.Uint("proposal"),
+		Group: e.Group.Value, Node: e.Node, Proposal: e.Uint("proposal"), Pipelined: e.Uint("pipelined") != 0,
 		Queued: e.Time - e.Length("waited"), Proposed: e.Time, Commands: e.Uint("commands"), Bytes: e.Uint("bytes"),
 		Keys: strings.Fields(e.Text("keys")), More: e.Uint("more"),
 		Transaction: strings.Clone(e.Text("transaction")), Step: strings.Clone(e.Text("step")),
@@ -51,6 +53,7 @@ func proposed(e *event.Event) Entry {
 const (
 	sayProposed = "proposed"
 	sayAnswered = "answered"
+	sayAppended = "appended"
 	sayStored   = "stored"
 	sayApplied  = "applied"
 )

@@ -165,6 +165,7 @@ func (sr *StatusReporter) groupStates() []metrics.GroupState {
 			state.Matches[shard.NodeOf(id)] = match
 		}
 		state.WaitingProposals, state.WaitingBytes = g.Waiting()
+		state.Pipelined = g.Pipelined()
 		out = append(out, state)
 	}
 	return out

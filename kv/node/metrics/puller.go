@@ -27,9 +27,11 @@ var (
 	descStateLen  = desc("state_bytes", "Estimated memory of keys, values and sessions.", "group")
 	descSessions  = desc("sessions", "Sessions that are remembered for exactly-once writes.", "group")
 	descLogLen    = desc("log_disk_bytes", "Size of the log on disk.", "group")
-	descWaiting   = desc("proposer_waiting", "Proposals that wait for the entry in flight.", "group")
-	descWaitLen   = desc("proposer_waiting_bytes", "Bytes of the proposals that wait for the entry in flight.", "group")
-	descLocked    = desc("transaction_locked_seconds", "Age of the locks of a transaction across groups; 0: none.", "group")
+	descWaiting   = desc("proposer_waiting", "Proposals that wait for their entry.", "group")
+	descWaitLen   = desc("proposer_waiting_bytes", "Bytes of the proposals that wait for their entry.", "group")
+	descPipelined = desc("pipelined_total", "Batches that left while an earlier one was in flight (entry, forward, read), "+
+		"and appends that shared an fsync (merged_append) or followed an unsynced entry (unsynced).", "group", "kind")
+	descLocked = desc("transaction_locked_seconds", "Age of the locks of a transaction across groups; 0: none.", "group")
 
 	descTransactions = desc("transactions_total", "Work as coordinator of transactions across groups, by event: job (a command, "+
 		"MULTI or script), commit (of a batch), conflict, abort, recovery.", "event")
@@ -68,7 +70,7 @@ var _ prometheus.Collector = (*puller)(nil)
 func (p *puller) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range append([]*prometheus.Desc{
 		descRole, descState, descTerm, descCommit, descApplied, descLast, descMatch,
-		descSnapIndex, descSnapTime, descKeys, descStateLen, descSessions, descLogLen, descWaiting, descWaitLen,
+		descSnapIndex, descSnapTime, descKeys, descStateLen, descSessions, descLogLen, descWaiting, descWaitLen, descPipelined,
 		descCommands, descLatency, descLocked, descTransactions, descLed, descLevel, descLevelLag, descUnhealthy,
 		descClients, descAccepted, descRejected, descIn, descOut, descProtocol, descSlow,
 		descMemory, descLimit, descDiskFree, descRefuses, descDropped, descCertDays,
@@ -160,6 +162,9 @@ func collectGroup(ch chan<- prometheus.Metric, g *GroupState) {
 	sendGauge(ch, descLogLen, float64(r.LogBytes), id)
 	sendGauge(ch, descWaiting, float64(g.WaitingProposals), id)
 	sendGauge(ch, descWaitLen, float64(g.WaitingBytes), id)
+	for kind, n := range g.Pipelined {
+		sendCounter(ch, descPipelined, float64(n), id, kind)
+	}
 	sendGauge(ch, descLocked, g.LockedFor.Seconds(), id)
 }
 

@@ -61,6 +61,8 @@ type GroupState struct {
 	Matches map[string]uint64
 	// WaitingProposals and WaitingBytes have not entered the log yet.
 	WaitingProposals, WaitingBytes int
+	// Pipelined is group.Group.Pipelined.
+	Pipelined map[string]uint64
 	// LockedFor is the age of the locks of a prepared transaction; 0: there are none.
 	LockedFor time.Duration
 }

@@ -9,6 +9,7 @@ const (
 	AppendBytes     Limit = "append bytes"     // in one message to a follower
 	FreezeTime      Limit = "freeze time"      // of a migration's slots, in ns
 	PartRecords     Limit = "part records"     // in one part of a migration
+	WindowDistance  Limit = "window distance"  // from which batches are pipelined, in ns
 )
 
 // Vary returns the usual value of a limit, unless a fault has lowered it.

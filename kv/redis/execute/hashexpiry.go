@@ -38,6 +38,21 @@ func (h *hash) deadline(name []byte) int64 {
 	return at
 }
 
+// FieldsOutdated is store.Store.KeyOutdated for the readers of some fields of a hash.
+func FieldsOutdated(st *store.Store, key []byte, names [][]byte, at int64) bool {
+	it, found := st.Get(key)
+	if !found || it.Kind != store.Hash || it.ExpiredAt(at) {
+		return found && it.ExpiredAt(at)
+	}
+	h, _ := (&Ctx{Store: st}).hash(key)
+	for _, name := range names {
+		if deadline := h.Deadline(name); deadline > st.Clock() && deadline <= at {
+			return true
+		}
+	}
+	return false
+}
+
 // get returns the value of a field and its deadline.
 func (h *hash) get(name []byte) (value []byte, at int64, found bool) {
 	if at = h.deadline(name); h.isExpired(at) {

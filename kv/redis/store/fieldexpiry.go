@@ -46,6 +46,17 @@ func (it Item) ExpiredAt(clock int64) bool {
 	return isDue(it.ExpireAt, clock) || isDue(end, clock)
 }
 
+// KeyOutdated is Outdated for the readers of one key.
+func (s *Store) KeyOutdated(key []byte, at int64) bool {
+	slot, pos := position(key)
+	r := s.trees[treeOf(slot)].get(pos).find(key) // Get would count as a use
+	if r == "" || s.expired(r) {
+		return false
+	}
+	firstField, _ := r.fieldTimes()
+	return isDue(r.expireAt(), at) || isDue(firstField, at)
+}
+
 // FirstFieldExpiry returns the earliest field deadline of a hash, which may have passed, or 0 if there is none.
 func (it Item) FirstFieldExpiry() int64 {
 	first, _ := it.fieldTimes()

@@ -106,28 +106,28 @@ func (d *durableFSM) ApplyBatch(logs []*raft.Log) []any {
 	return out
 }
 
-// applyAll waits for the disk, and then applies the entries. Their results in out reach the proposer through Raft's futures.
+// applyAll applies each entry as soon as the disk has it: a read waits for such an entry, and must not wait for the fsync of a later
+// one. The results in out reach the proposer through Raft's futures.
 func (d *durableFSM) applyAll(logs []*raft.Log, out []any) {
-	start := time.Now()
-	if d.refused == nil {
-		d.refused = d.ready(logs[len(logs)-1].Index)
-	}
-	if d.refused != nil {
-		probe.Reached(probe.EntryRefused)
-		for i := range out {
-			out[i] = d.refused
-		}
-		return
-	}
-	durable := time.Now()
+	start, waited := time.Now(), time.Duration(0)
 	for i, log := range logs {
+		if d.refused == nil {
+			began := time.Now()
+			d.refused = d.ready(log.Index)
+			waited += time.Since(began)
+		}
+		if d.refused != nil {
+			probe.Reached(probe.EntryRefused)
+			out[i] = d.refused
+			continue
+		}
 		d.stall()
 		previous := d.Applied()
 		out[i] = d.FSM.Apply(log)
 		d.probeApplied(log, previous)
 	}
-	if d.traced != nil {
-		d.traced(logs, durable.Sub(start), time.Since(durable))
+	if d.traced != nil && d.refused == nil {
+		d.traced(logs, waited, time.Since(start)-waited)
 	}
 }
 

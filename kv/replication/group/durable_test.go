@@ -153,3 +153,27 @@ func TestOldEntryCommitsOnlyWithASyncedNoop(t *testing.T) {
 		s.slowDisks(0)
 	})
 }
+
+// A read waits for the first entry, and must not wait for the fsync of the second.
+func TestDurableEntryIsAppliedBeforeTheRestOfItsBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, disk := stuckLog(t)
+		machine := &durableFSM{FSM: fsm.New(fsm.Options{Group: 1}), log: log}
+		var batch []*raft.Log
+		for i := range uint64(2) {
+			batch = append(batch, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogCommand, Data: fsm.AppendHeader(nil, fsm.Tick, 1)})
+			if err := log.StoreLog(batch[i]); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		go machine.ApplyBatch(batch)
+		for _, entry := range batch {
+			disk.release <- nil
+			synctest.Wait()
+			if machine.Applied() != entry.Index {
+				t.Errorf("entry %d is on disk, and entry %d is applied", entry.Index, machine.Applied())
+			}
+		}
+	})
+}

@@ -10,10 +10,18 @@ import (
 // This file proposes ticks, entries that carry only the time. Invariant: a key expires only when an entry's time passes its
 // deadline, so all replicas remove it at the same index.
 
+// tickPolicy says whether a read round expires the group's due keys first.
+type tickPolicy bool
+
+const (
+	withTick    tickPolicy = true
+	withoutTick tickPolicy = false // see ReadIndexForKeys
+)
+
 // expireForRead brings the log's clock forward if a key has become due by the group's time,
 // so that no read sees a key past its deadline, nor one come back later.
-func (g *Group) expireForRead(ctx context.Context) kv.ReplyError {
-	if g.skipsBarrier() { // a tick would act as one
+func (g *Group) expireForRead(ctx context.Context, policy tickPolicy) kv.ReplyError {
+	if policy == withoutTick || g.skipsBarrier() { // a tick would act as a barrier
 		return ""
 	}
 	if _, any := g.fsm.NextDeadline(); !any || !g.fsm.Outdated(g.now().UnixMilli()) {

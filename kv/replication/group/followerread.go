@@ -26,15 +26,23 @@ import (
 //   - That term confirms only its own request, and never enters acks: a delayed request says nothing about later reads.
 //   - The returned index covers every write that was acknowledged or read, on any replica, before those reads began.
 
-// readRequest is a follower's request for a read index. Only CallReadInTerm has the term and the replica.
+// readRequest is a follower's request for a read index. Older calls lack the term and the replica.
 type readRequest struct {
 	applied, term uint64
 	replica       raft.ServerID // not the node, which forgets its votes when it loses its disk
 }
 
+// readAnswer has the index to wait for, and roundResult.now.
+type readAnswer struct {
+	index uint64
+	now   int64
+}
+
+func hasTerm(call uint8) bool { return call == CallReadInTerm || call == CallReadWithoutTick }
+
 func (r readRequest) encode(call uint8, group uint32) []byte {
 	payload := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(nil, group), r.applied)
-	if call == CallReadInTerm {
+	if hasTerm(call) {
 		payload = append(binary.BigEndian.AppendUint64(payload, r.term), r.replica...)
 	}
 	return payload
@@ -43,9 +51,9 @@ func (r readRequest) encode(call uint8, group uint32) []byte {
 // decodeReadRequest decodes the payload after the group.
 func decodeReadRequest(call uint8, payload []byte) (r readRequest, err error) {
 	switch {
-	case call == CallReadInTerm && len(payload) > 16:
+	case hasTerm(call) && len(payload) > 16:
 		r.term, r.replica = binary.BigEndian.Uint64(payload[8:]), raft.ServerID(payload[16:])
-	case call == CallReadInTerm || len(payload) != 8:
+	case hasTerm(call) || len(payload) != 8:
 		return r, fmt.Errorf("read index: call %d cannot have %d bytes after the group", call, len(payload))
 	}
 	r.applied = binary.BigEndian.Uint64(payload)
@@ -54,20 +62,20 @@ func decodeReadRequest(call uint8, payload []byte) (r readRequest, err error) {
 
 // confirmFollower is a follower's round: the leader tells which index to wait
 // for, and what time it is.
-func (g *Group) confirmFollower(ctx context.Context) kv.ReplyError {
+func (g *Group) confirmFollower(ctx context.Context, policy tickPolicy) roundResult {
 	start := time.Now()
-	index, err := g.askLeader(ctx)
+	answer, err := g.askLeader(ctx, policy)
 	if err != nil {
 		if reply, ok := errors.AsType[kv.ReplyError](err); ok {
-			return reply
+			return roundResult{err: reply}
 		}
-		return kv.ErrNoLeader
+		return roundResult{err: kv.ErrNoLeader}
 	}
-	if err := g.fsm.WaitApplied(ctx, index); err != nil {
-		return kv.ErrNotReady
+	if err := g.fsm.WaitApplied(ctx, answer.index); err != nil {
+		return roundResult{err: kv.ErrNotReady}
 	}
 	g.sync.confirmed.Store(&start)
-	return ""
+	return roundResult{now: answer.now}
 }
 
 // serveReadIndex answers a follower's request. Entries after the index that it returns have changed nothing.
@@ -76,7 +84,7 @@ func (g *Group) serveReadIndex(ctx context.Context, call uint8, payload []byte) 
 	if err != nil {
 		return nil, err
 	}
-	if err := g.confirmRequest(ctx, request); err != nil {
+	if err := g.confirmRequest(ctx, request, call != CallReadWithoutTick); err != nil {
 		return nil, err
 	}
 	notified := g.wasAskedLately()
@@ -85,6 +93,9 @@ func (g *Group) serveReadIndex(ctx context.Context, call uint8, payload []byte) 
 	switch {
 	case index <= request.applied:
 	case notified:
+		if g.state.handled.Load() < index { // the entry's own notice waits until Raft's whole batch is on disk and applied
+			g.TellCommit()
+		}
 		g.publishIfIdle()
 	default:
 		g.Publish()
@@ -97,7 +108,7 @@ func (g *Group) serveReadIndex(ctx context.Context, call uint8, payload []byte) 
 }
 
 // confirmRequest returns nil when the leader's state has every write that the reads of a request must see.
-func (g *Group) confirmRequest(ctx context.Context, r readRequest) error {
+func (g *Group) confirmRequest(ctx context.Context, r readRequest, policy tickPolicy) error {
 	start := time.Now()
 	term := g.serving.Load()
 	if term == 0 {
@@ -106,11 +117,15 @@ func (g *Group) confirmRequest(ctx context.Context, r readRequest) error {
 	commit := g.commitIndex()
 	// The leader's own term is checked last, so that the commit index and the voters are those of that term.
 	if r.term != term || !g.isQuorumWith(r.replica) || g.hasLeftTerm(term) {
-		return g.ReadIndex(ctx, Linearizable)
+		if policy == withTick {
+			return g.ReadIndex(ctx, Linearizable)
+		}
+		_, err := g.ReadIndexForKeys(ctx)
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	if err := g.expireForRead(ctx); err != "" {
+	if err := g.expireForRead(ctx, policy); err != "" {
 		return err
 	}
 	if g.fsm.WaitApplied(ctx, commit) != nil { // another follower may have applied more than the leader
@@ -145,24 +160,34 @@ func (g *Group) confirmPromptly(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	start := time.Now()
-	index, err := g.askLeader(ctx)
+	answer, err := g.askLeader(ctx, withTick)
 	if err != nil {
 		return kv.ErrNoLeader
 	}
 	ctx, cancel = context.WithTimeout(ctx, promptLag+2*time.Since(start))
 	defer cancel()
-	if g.fsm.WaitApplied(ctx, index) != nil {
-		g.missed.Store(index)
+	if g.fsm.WaitApplied(ctx, answer.index) != nil {
+		g.missed.Store(answer.index)
 		return kv.ErrNotReady
 	}
 	return nil
 }
 
 // groupTime is a group's time as its leader has told it, and when that was.
-type groupTime struct{ told, at time.Time }
+type groupTime struct{ told, at, asked time.Time }
+
+// noteTime keeps the answer to the latest request: overlapping rounds end in any order.
+func (g *Group) noteTime(t *groupTime) {
+	for {
+		old := g.time.Load()
+		if old != nil && old.asked.After(t.asked) || g.time.CompareAndSwap(old, t) {
+			return
+		}
+	}
+}
 
 // readCalls are the calls for a read index, newest first. Leaders of earlier releases know only the later ones.
-var readCalls = []uint8{CallReadInTerm, CallReadNow, CallReadIndex}
+var readCalls = []uint8{CallReadWithoutTick, CallReadInTerm, CallReadNow, CallReadIndex}
 
 // olderLeader has those of readCalls that the leader of a term knows.
 type olderLeader struct {
@@ -171,17 +196,20 @@ type olderLeader struct {
 }
 
 // askLeader returns the index to wait for.
-func (g *Group) askLeader(ctx context.Context) (index uint64, err error) {
+func (g *Group) askLeader(ctx context.Context, policy tickPolicy) (answer readAnswer, err error) {
 	request := readRequest{applied: g.fsm.Applied(), term: g.raft.CurrentTerm(), replica: g.config.Replica}
 	if g.config.Transport.Node().Intercepts(transport.Heartbeats, shard.NodeOf(g.Leader()), g.config.ID) {
 		request.term = 0 // the term replaces a heartbeat's reply, so it must not bypass an injected fault of heartbeats
 	}
 	calls := readCalls
+	if policy == withTick {
+		calls = calls[1:]
+	}
 	if older := g.olderLeader.Load(); older != nil && older.term == request.term {
 		calls = older.calls
 	}
 	for i, call := range calls {
-		index, err = g.askIndex(ctx, call, request)
+		answer, err = g.askIndex(ctx, call, request)
 		if err == nil && i > 0 {
 			g.olderLeader.Store(&olderLeader{request.term, calls[i:]})
 		}
@@ -189,23 +217,29 @@ func (g *Group) askLeader(ctx context.Context) (index uint64, err error) {
 			break
 		}
 	}
-	return index, err
+	return answer, err
 }
 
 // askIndex makes one of readCalls, and notes the group's time if the answer has it.
-func (g *Group) askIndex(ctx context.Context, call uint8, request readRequest) (uint64, error) {
+func (g *Group) askIndex(ctx context.Context, call uint8, request readRequest) (a readAnswer, _ error) {
 	peer := string(g.LeaderPeer())
 	if peer == "" {
-		return 0, kv.ErrNoLeader
+		return a, kv.ErrNoLeader
 	}
+	asked := time.Now()
 	answer, err := g.config.Transport.Node().Call(ctx, peer, call, request.encode(call, g.config.ID))
 	switch {
 	case err != nil:
-		return 0, err
+		return a, err
 	case call != CallReadIndex && len(answer) == 16:
-		g.time.Store(&groupTime{time.UnixMilli(int64(binary.BigEndian.Uint64(answer[8:]))), time.Now()})
+		told := int64(binary.BigEndian.Uint64(answer[8:]))
+		g.noteTime(&groupTime{time.UnixMilli(told), time.Now(), asked})
+		if call == CallReadWithoutTick {
+			a.now = told
+		}
 	case call != CallReadIndex || len(answer) != 8:
-		return 0, fmt.Errorf("read index from %s: the answer to call %d cannot have %d bytes", peer, call, len(answer))
+		return a, fmt.Errorf("read index from %s: the answer to call %d cannot have %d bytes", peer, call, len(answer))
 	}
-	return binary.BigEndian.Uint64(answer), nil
+	a.index = binary.BigEndian.Uint64(answer)
+	return a, nil
 }

@@ -120,6 +120,9 @@ func testFollowerForwardsProposals(t *testing.T) {
 	asked := make(chan uint64, 10)
 	answers := make(chan func() ([]byte, error), 1)
 	leader := listenTransport(t, "n2", func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
+		if method == forward.CallProposePipelined {
+			return nil, errors.New("call 76 is not known by this version")
+		}
 		if method != forward.CallPropose {
 			return make([]byte, 8), nil
 		}

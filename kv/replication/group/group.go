@@ -63,8 +63,9 @@ type Group struct {
 	forwarder *Forwarder
 	heat      *heat.Counter
 
-	leaderReads   *reader
-	followerReads *reader
+	reads    readers // of ReadIndex
+	keyReads readers // of ReadIndexForKeys
+	entries  entryTrace
 
 	serving      atomic.Uint64 // the term in which this replica serves as leader, or 0
 	led          atomic.Int64  // when a leader was known last, Unix time in ns; see Settling

@@ -20,7 +20,7 @@ import (
 //   - A lease is only an optimization. It exists in the leader's memory alone, and may be refused or expire at any
 //     time. Correctness comes from validating the script's reads when its entry is applied.
 //   - A lease expires after ttl, because its holder may have crashed.
-//   - A group has at most one lease at a time. Two could deadlock: a node forwards one batch at a time, so each
+//   - A group has at most one lease at a time. Two could deadlock: a node forwards no batch behind an overdue one, so each
 //     holder's commit could be queued behind a write that waits for the other's lease.
 
 // keyLease is the leader's state of a group's lease.

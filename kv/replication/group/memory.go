@@ -26,10 +26,10 @@ const (
 // ErrNoRoom refuses a write that is larger than the free memory.
 const ErrNoRoom kv.ReplyError = "OOM the write is larger than the memory that is left (flag --max-memory); nothing was done"
 
-// dropOversized fails the large proposals of a batch that no longer fit into memory. All earlier entries have been
-// applied, so concurrent writes cannot each claim the same free bytes.
+// dropOversized fails the large proposals of a batch that no longer fit into memory. Earlier entries have been
+// applied, or are counted, so concurrent writes cannot each claim the same free bytes.
 func (q *proposer) dropOversized(batch []*Proposal) []*Proposal {
-	kept, admitted := batch[:0], int64(0)
+	kept, admitted := batch[:0], q.pipelinedBytes.Load()
 	for _, p := range batch {
 		if size := int64(len(p.Commands)); size > recheckedBytes && q.freeMemory != nil && p.kind == 0 && !p.Needed {
 			free := q.freeMemory() - admitted

@@ -63,14 +63,31 @@ func (g *Group) ReadIndex(ctx context.Context, mode ReadMode) error {
 	return err
 }
 
+// ReadIndexForKeys is a linearizable ReadIndex that needs no log entry although keys are due to expire. It returns the group's time of
+// its round, in Unix ms. Inside View, the caller must check that none of its keys is due by then (store.Store.KeyOutdated). If one is,
+// the caller must start again with ReadIndex. It must not treat the key as missing: a later leader's time may be earlier.
+func (g *Group) ReadIndexForKeys(ctx context.Context) (now int64, _ error) {
+	if g.fsm.Err() != nil {
+		return 0, kv.ErrNotReady
+	}
+	served := func() {}
+	if probe.Audited() {
+		served = g.probeRead()
+	}
+	round := g.keyReads.forRole(g.Serving()).join(ctx)
+	if round.err != "" {
+		return 0, round.err
+	}
+	served()
+	return round.now, nil
+}
+
 func (g *Group) confirmRead(ctx context.Context, mode ReadMode) error {
-	r := g.followerReads
-	if g.serving.Load() != 0 {
-		r = g.leaderReads
-	} else if mode == Prompt {
+	leads := g.Serving()
+	if !leads && mode == Prompt {
 		return g.confirmPromptly(ctx)
 	}
-	err := r.join(ctx)
+	err := g.reads.forRole(leads).join(ctx).err
 	if err == "" && mode == Resolved {
 		err = g.Locks().Wait(ctx, time.Now().Add(fsm.LockTimeout))
 	}
@@ -80,8 +97,17 @@ func (g *Group) confirmRead(ctx context.Context, mode ReadMode) error {
 	return nil
 }
 
+// timedLeaderRound takes the time at the start of the round. A key that expires during the round was alive when its reads began.
+func (g *Group) timedLeaderRound(ctx context.Context, policy tickPolicy) roundResult {
+	if !g.Serving() { // only a leader knows the group's time
+		return roundResult{err: g.whyNotServing()}
+	}
+	now := g.now().UnixMilli()
+	return roundResult{g.leaderRound(ctx, policy), now}
+}
+
 // confirmLeader is a leader's round. It returns "" when the state has every write that was acknowledged before the call.
-func (g *Group) confirmLeader(ctx context.Context) kv.ReplyError {
+func (g *Group) confirmLeader(ctx context.Context, policy tickPolicy) kv.ReplyError {
 	start := time.Now()
 	term := g.serving.Load()
 	if term == 0 {
@@ -89,7 +115,7 @@ func (g *Group) confirmLeader(ctx context.Context) kv.ReplyError {
 	}
 	// If this replica is still the leader, every acknowledged write is at or below this index.
 	commit := g.commitIndex()
-	if err := g.expireForRead(ctx); err != "" {
+	if err := g.expireForRead(ctx, policy); err != "" {
 		return err
 	}
 	// Send heartbeats to find out whether it is. Raft's VerifyLeader would also count one that was sent before start.

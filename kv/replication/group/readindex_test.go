@@ -24,12 +24,12 @@ type losingSink struct {
 	loses bool
 }
 
-func (s *losingSink) send(batch []*Proposal) inflightBatch {
+func (s *losingSink) send(batch []*Proposal, pipelined bool) inflightBatch {
 	if s.loses {
 		return inflightBatch{outcome: func() (any, error) { return nil, raft.ErrLeadershipLost }, ended: func(any, error) {}}
 	}
 	s.loses = slices.ContainsFunc(batch, func(p *Proposal) bool { return bytes.Contains(p.Commands, []byte("value")) })
-	return s.proposalSink.send(batch)
+	return s.proposalSink.send(batch, pipelined)
 }
 
 // A read that cannot wait for a key to expire was not done, and says so: nothing about it is
@@ -62,18 +62,18 @@ func testReadsFailDefinitely(t *testing.T) {
 func TestReadWaitsForTheNextRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var deposed atomic.Bool
-		r := newReader(readTimeout, func(context.Context) (err kv.ReplyError) {
+		r := newReader(readTimeout, func(context.Context) (round roundResult) {
 			if deposed.Load() {
-				err = kv.ErrNoLeader
+				round.err = kv.ErrNoLeader
 			}
 			time.Sleep(time.Second)
-			return err
+			return round
 		})
 		defer r.close()
 		go r.join(t.Context())
 		synctest.Wait()
 		deposed.Store(true)
-		if err := r.join(t.Context()); err != kv.ErrNoLeader {
+		if err := r.join(t.Context()).err; err != kv.ErrNoLeader {
 			t.Errorf("the read has the result of a round that began before it: %q", err)
 		}
 	})

@@ -46,9 +46,9 @@ const (
 )
 
 // leaderRound calls confirmLeader. Without Confirmation it never does, and without NoLease only once in a lease.
-func (g *Group) leaderRound(ctx context.Context) kv.ReplyError {
+func (g *Group) leaderRound(ctx context.Context, policy tickPolicy) kv.ReplyError {
 	if !g.config.Broken.any(Confirmation | NoLease) {
-		return g.confirmLeader(ctx)
+		return g.confirmLeader(ctx, policy)
 	}
 	term := g.Term()
 	if term == 0 {
@@ -58,7 +58,7 @@ func (g *Group) leaderRound(ctx context.Context) kv.ReplyError {
 		return ""
 	}
 	end := g.config.Now().Add(g.config.Timing.Lease)
-	if err := g.confirmLeader(ctx); err != "" {
+	if err := g.confirmLeader(ctx, policy); err != "" {
 		return err
 	}
 	g.readLease.end.Store(end.UnixNano())

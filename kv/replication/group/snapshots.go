@@ -137,7 +137,7 @@ type activity struct {
 }
 
 func (g *Group) activity() activity {
-	return activity{g.fsm.LastEffect(), g.leaderReads.count() + g.followerReads.count(), g.asked.Load()}
+	return activity{g.fsm.LastEffect(), g.readRounds(), g.asked.Load()}
 }
 
 // RestoreTook returns how long it took to take a snapshot's state over the last time; 0: never.

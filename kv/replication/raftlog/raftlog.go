@@ -23,6 +23,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 )
 
@@ -71,6 +72,8 @@ type Options struct {
 	// Cut, if set, is asked before the end of the log from an entry on is removed. An error
 	// keeps it.
 	Cut func(from uint64) error
+	// Appending, if set, gets the entries of each StoreLogs before they are written. It must not block.
+	Appending func(logs []*raft.Log)
 	// Stored, if set, is told of every durable append.
 	Stored func(entries, bytes int, took time.Duration)
 	// Wrote, if set, is told of the same, with the entries. It must not block.
@@ -114,6 +117,8 @@ type Log struct {
 
 	committed uint64      // the highest claim when it was checked
 	whole     atomic.Bool // Check found it so
+
+	behindUnsynced atomic.Uint64
 
 	pass      atomic.Pointer[pass] // while raft starts
 	space     space
@@ -232,7 +237,14 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	for _, log := range logs {
 		size += encodedSize(log)
 	}
+	if l.opts.Appending != nil {
+		l.opts.Appending(logs)
+	}
 	if l.early(logs, size) {
+		if logs[0].Index > l.Durable()+1 {
+			l.behindUnsynced.Add(1)
+			probe.Reached(probe.SeveralUnsynced)
+		}
 		// In the cache first: there it must be found by those who replicate it.
 		l.appended(logs, size)
 		return l.writer.add(logs, size)
@@ -247,6 +259,9 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	l.writer.reached(logs[len(logs)-1].Index)
 	return nil
 }
+
+// BehindUnsynced returns the number of appends that have followed an entry which was not on disk yet.
+func (l *Log) BehindUnsynced() uint64 { return l.behindUnsynced.Load() }
 
 // early tells whether logs may be written while they are being replicated. Two kinds may not:
 //

@@ -78,6 +78,7 @@ type frame struct {
 	group   uint32
 	id      uint64
 	payload []byte
+	merged  bool // an earlier append has taken its entries (merge.go)
 }
 
 // appendFrame encodes a frame whose payload build appends.

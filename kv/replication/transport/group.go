@@ -40,6 +40,7 @@ type Group struct {
 	disk    Disk
 	clock   Clock // nil: clocks are not told
 	loading loadingState
+	merged  atomic.Uint64 // see MergedAppends
 
 	snapshots incomingSnapshots
 	logLock   chan struct{} // see lockLog
@@ -106,6 +107,7 @@ func (g *Group) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	if isHeartbeat(args) {
 		return g.beat(id, target, args, resp)
 	}
+	g.extend(id, args)
 	if err := g.beforeSend(id, args); err != nil {
 		return err
 	}

@@ -41,8 +41,10 @@ type member struct {
 func (c *clientConn) beginNotice(to member, args *raft.AppendEntriesRequest) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, unanswered := c.notices[to]; unanswered {
-		c.notices[to] = args
+	if next, unanswered := c.notices[to]; unanswered {
+		if next == nil || next.LeaderCommitIndex <= args.LeaderCommitIndex { // pipelined entries end in any order
+			c.notices[to] = args
+		}
 		return false
 	}
 	c.notices[to] = nil

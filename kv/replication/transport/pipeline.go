@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/timing"
 )
 
 // inFlight and inFlightBytes bound the appends under way to one follower. One is always
 // allowed. A follower that is far away has to catch up with small entries, too.
 const (
-	inFlight      = 8
+	inFlight      = timing.MaxInFlight
 	inFlightBytes = 2 * maxAppendBytes
 )
 

@@ -41,3 +41,25 @@ func dataSize(entries []*raft.Log) (n int) {
 	}
 	return n
 }
+
+// Bounds of extend. A pipelining leader makes up to twelve times the entries for the same writes.
+const (
+	extendedEntries = 384
+	extendedBytes   = 128 << 10
+)
+
+// extend adds the follower's backlog to a full append of small entries. Until a returning follower has caught up, raft waits for the
+// answer to each append, and then continues after the entries that args has.
+func (g *Group) extend(peer raft.ServerID, args *raft.AppendEntriesRequest) {
+	backlog, size := g.backlog.Load(), dataSize(args.Entries)
+	if backlog == nil || size > extendedBytes/2 {
+		return
+	}
+	for next := range (*backlog)(peer, args) {
+		size += dataSize(next.Entries)
+		if size > extendedBytes || len(args.Entries)+len(next.Entries) > extendedEntries {
+			return
+		}
+		args.Entries = append(args.Entries, next.Entries...)
+	}
+}

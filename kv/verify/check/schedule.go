@@ -52,7 +52,9 @@ var makeup = []struct {
 	{Failovers, "the leader dies, and the disks of the others are slow meanwhile", []string{"kill LEADER", "slow-fsync OTHERS 80ms"}},
 	{Migrations, "the slots of the keys in use move to another group", nil},
 	{Clocks, "clocks are wrong, and jump", []string{"clock VICTIM ERROR", "clock-jumps VICTIM " + clockError.String() + " every 200ms"}},
-	{Storms, "leaders hand over and snapshots are taken, again and again", []string{"transfer-storm every 300ms", "snapshot-storm every 200ms"}},
+	{Storms, "leaders hand over and snapshots are taken, again and again; entries are pipelined", []string{
+		"transfer-storm every 300ms", "snapshot-storm every 200ms", "delay 15ms + slow-fsync VICTIM 15ms",
+	}},
 }
 
 // Classes lists them.
@@ -74,7 +76,7 @@ type Help struct {
 func Explain() (out []Help) {
 	for _, c := range makeup {
 		h := Help{Class: c.class, Meaning: c.meaning}
-		for _, line := range c.lines {
+		for line := range strings.SplitSeq(strings.Join(c.lines, joint), joint) {
 			kind, _, _ := strings.Cut(line, " ")
 			if !slices.Contains(h.Kinds, faultinject.Kind(kind)) {
 				h.Kinds = append(h.Kinds, faultinject.Kind(kind))
@@ -219,7 +221,7 @@ func next(rnd *rand.Rand, classes []Class, gap time.Duration) planned {
 	}
 	pick := func() {
 		lines := linesOf(class)
-		p.lines = []string{strings.NewReplacer("VICTIM", victim, "ERROR", wrong).Replace(lines[rnd.IntN(len(lines))])}
+		p.lines = strings.Split(strings.NewReplacer("VICTIM", victim, "ERROR", wrong).Replace(lines[rnd.IntN(len(lines))]), joint)
 	}
 	switch class {
 	case Pauses, Partitions, Disks, Clocks, Storms:

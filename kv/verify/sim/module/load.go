@@ -59,6 +59,9 @@ func smallLimits(a *activeFault) error {
 	if a.rnd.IntN(2) == 0 {
 		l.ReplaceAfter = a.between(3*time.Second, 6*time.Second)
 	}
+	if a.rnd.IntN(4) > 0 {
+		l.Probed[probe.WindowDistance] = 1
+	}
 	a.note("limits are %+v", l)
 	a.locked(func() { a.limits = l })
 	a.askAll(nodeRequest{Limits: &l})

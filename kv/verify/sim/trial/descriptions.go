@@ -34,7 +34,7 @@ var Descriptions = map[string]string{
 	"racing-transactions": "several transactions WATCH the same large hash and share a batch; at most one may succeed",
 	contendedKeys:         "scripts of several nodes contend for keys over slow links; a write that gets UNCERTAIN must keep its order",
 	Eviction:              "a client writes more keys with an expiry than fit into memory",
-	smallLimits:           "some limits shrink for the rest of the run, such as the log kept after a snapshot and the size of appends",
+	smallLimits:           "some limits shrink for the rest of the run, such as the log kept after a snapshot and the distance for pipelining",
 	burst:                 "the clients' pauses are 40 times shorter for a moment",
 	quiet:                 "the clients send nothing for a while",
 	disruptedWrites:       "writes of all kinds begin just before a fault; each must be atomic, happen at most once, and match its reply",

@@ -1,0 +1,140 @@
+package group
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/timing"
+)
+
+// This file is the batching policy: it decides when the next log entry, forwarded batch or read round leaves.
+//
+//   - Between distant nodes, batches are pipelined: the next one leaves while earlier ones are on the network (timing.Window).
+//   - Between near nodes one batch is in flight, and all requests that arrive meanwhile form the next one. A batch of writes then
+//     also has a short batching delay, for the clients that have just got their replies. Reads have none.
+//
+// Safety depends only on mayBeFollowed.
+
+// batchDelay is the wait for the clients of the last batch that was not followed at once.
+type batchDelay struct {
+	*timing.Gather
+	until time.Time
+}
+
+// begin is called when such a batch is answered. A client that never pauses is back within moments, however slow the disk is. A pool
+// reuses connections too, but at the pace of its application, and gains nothing. So the wait is at most a quarter of the batch's time,
+// or the time that local clients need.
+func (d *batchDelay) begin(prompt, waiting int, took time.Duration) {
+	const localClients = 1500 * time.Microsecond
+	d.Finished(prompt, waiting, took)
+	d.until = time.Now().Add(max(localClients, took/4))
+}
+
+// batchDelayRule waits for most of the expected clients, since an entry costs three nodes about as much as thirty of its commands.
+// It does not wait for all: a client's next key may be in another group.
+var batchDelayRule = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, Most: 256}
+
+// delayBatch waits for the clients of the last batch. Otherwise clients that never pause would form
+// two halves that take turns, at twice the entries and twice the latency.
+func (q *proposer) delayBatch(delay *batchDelay) {
+	waiting, bytes := q.waiting()
+	want, limit := delay.Next(waiting)
+	limit = min(limit, time.Until(delay.until))
+	if limit <= 0 || bytes >= maxEntryBytes {
+		return
+	}
+	delay.until = time.Time{}
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	q.expect(want)
+	defer q.expect(1)
+	for {
+		select {
+		case <-q.signal:
+			if waiting, bytes := q.waiting(); waiting >= want || bytes >= maxEntryBytes {
+				delay.Gathered(true)
+				return
+			}
+		case <-timer.C:
+			delay.Gathered(false)
+			return
+		case <-q.stop:
+			return
+		}
+	}
+}
+
+// mayBeFollowed reports whether the next batch may leave before this one is applied. The checks of locks, memory and disk space look
+// at the applied state, so only small batches of plain commands may be ahead of it: 4 MiB in a full window.
+func mayBeFollowed(batch []*Proposal) bool {
+	return batchBytes(batch) <= recheckedBytes && (batch[0].kind == 0 || batch[0].kind == barrierKind)
+}
+
+func batchBytes(batch []*Proposal) (size int64) {
+	for _, p := range batch {
+		size += int64(len(p.Commands)) + p.Weight
+	}
+	return size
+}
+
+// quorumRoundTrip is the network time of an entry or a leader's read round: the round trip to the farthest voter of the nearest quorum.
+func (g *Group) quorumRoundTrip() time.Duration {
+	trips, voters := make([]time.Duration, 1, 8), 1 // this replica comes first
+	for _, s := range g.Servers() {
+		if s.Suffrage != raft.Voter || s.ID == g.config.Replica {
+			continue
+		}
+		voters++
+		if time.Since(g.acks.of(s.ID).heard) < g.config.Timing.Heartbeat { // a dead voter is in no quorum
+			trips = append(trips, g.config.Transport.RoundTrip(s.ID, s.Address))
+		}
+	}
+	if len(trips) <= voters/2 {
+		return 0
+	}
+	slices.Sort(trips)
+	return trips[voters/2]
+}
+
+// followerRoundTime is the network time of a follower's read round, which may include a round of the leader.
+func (g *Group) followerRoundTime() time.Duration {
+	if g.isQuorumWith(g.Leader()) {
+		return g.leaderRoundTrip()
+	}
+	return 2 * g.leaderRoundTrip()
+}
+
+func (g *Group) leaderRoundTrip() time.Duration {
+	addr, id := g.raft.LeaderWithID()
+	if id == "" || id == g.config.Replica {
+		return 0
+	}
+	return g.config.Transport.RoundTrip(id, addr)
+}
+
+// networkTime is that of a forwarded batch. It takes the leader's quorum to be as far away as the leader.
+func (f *Forwarder) networkTime() time.Duration {
+	if !f.follower.MayPipeline() {
+		return 0
+	}
+	return 2 * f.leaderRoundTrip()
+}
+
+// PipelinesReads reports whether a round of ReadIndexForKeys may begin before the last one has ended. A caller then need not collect
+// reads itself.
+func (g *Group) PipelinesReads() bool { return g.keyReads.forRole(g.Serving()).window.Open() }
+
+// Pipelined counts the batches that have left while an earlier one was in flight, the appends that have shared the fsync of an
+// earlier one, and those of a leader that have followed an unsynced entry.
+func (g *Group) Pipelined() map[string]uint64 {
+	counts := map[string]uint64{
+		"entry": g.proposer.window.Overlapped(), "forward": g.forwarder.proposer.window.Overlapped(),
+		"merged_append": g.config.Transport.MergedAppends(), "unsynced": g.log.BehindUnsynced(),
+	}
+	for _, r := range g.allReaders() {
+		counts["read"] += r.window.Overlapped()
+	}
+	return counts
+}
