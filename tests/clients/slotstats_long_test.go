@@ -54,6 +54,12 @@ func TestSlotStats(t *testing.T) {
 	// A new leader counts from zero, so the leaders must stay.
 	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{cluster.Steady}})
 	order(t, c, "balance off")
+	for i, id := range c.IDs() {
+		order(t, c, fmt.Sprintf("leader move --group %d --to %s", i+1, id))
+	}
+	for _, key := range []string{"a", "b", "c"} { // one of each group
+		cluster.Must(t, "set", key, "x", "--data", c.Dir())
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
 	defer cancel()
 	all := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.RedisAddrs(), MaxRedirects: 20})
