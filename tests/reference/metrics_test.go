@@ -42,7 +42,10 @@ func gathered(t *testing.T) []*dto.MetricFamily {
 	m := metrics.New("n1", "v1")
 	sources := metrics.Sources{
 		Groups: func() []metrics.GroupState {
-			return []metrics.GroupState{{ID: 1, Serving: true, Status: wire.ReplicaStatus{Role: wire.RoleLeader}, Matches: map[string]uint64{"n2": 1}}}
+			return []metrics.GroupState{{
+				ID: 1, Serving: true, Status: wire.ReplicaStatus{Role: wire.RoleLeader}, Matches: map[string]uint64{"n2": 1},
+				Pipelined: map[string]uint64{"entry": 1},
+			}}
 		},
 		Cluster:         func() metrics.ShardMap { return metrics.ShardMap{} },
 		Conditions:      func(emit func(metrics.Condition)) { emit(metrics.Condition{Name: "slow_disk"}) },

@@ -114,7 +114,7 @@ func TestPulledMetrics(t *testing.T) {
 				},
 				Heat:     heat.SlotHeat{Reads: 20, Writes: 5, ReadBytes: 2000, WriteBytes: 500},
 				Sessions: 2, Matches: map[string]uint64{"n2": 8},
-				WaitingProposals: 4, WaitingBytes: 400,
+				WaitingProposals: 4, WaitingBytes: 400, Pipelined: map[string]uint64{"entry": 3},
 			}, {
 				ID: 8, Serving: true, Status: wire.ReplicaStatus{Role: wire.RoleLeader}, Heat: heat.SlotHeat{Reads: 1, WriteBytes: 1},
 			}, {
@@ -176,6 +176,7 @@ func TestPulledMetrics(t *testing.T) {
 		"raftkv_state_bytes{group=7,node=n1}":                          500,
 		"raftkv_sessions{group=7,node=n1}":                             2,
 		"raftkv_log_disk_bytes{group=7,node=n1}":                       4096,
+		"raftkv_pipelined_total{group=7,kind=entry,node=n1}":           3,
 		"raftkv_proposer_waiting{group=7,node=n1}":                     4,
 		"raftkv_proposer_waiting_bytes{group=7,node=n1}":               400,
 		"raftkv_commands_total{command=get,node=n1,outcome=ok}":        3,
