@@ -24,7 +24,7 @@ type Input struct {
 	Heat []heat.SlotHeat
 	// FixedLoad is further load of each group. It counts for the group's leader, but for none of its slots.
 	FixedLoad map[uint32]float64
-	// HeatIncomplete, if set, is the reason why some load is missing. The plan is then that of an idle cluster.
+	// HeatIncomplete, if set, is the reason why some load is missing. Nothing then moves for load, and slots only for a new group.
 	HeatIncomplete string
 	// Keys is the number of keys by slot, for the price of a move. It may be nil or
 	// short: what is missing counts as 0.

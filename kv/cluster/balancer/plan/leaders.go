@@ -9,10 +9,6 @@ import (
 
 // measure adds heat up by group, and by the node that leads it.
 func (p *planner) measure() {
-	if p.in.HeatIncomplete != "" {
-		p.note("nothing moves for load, because it is not fully known: %s", p.in.HeatIncomplete)
-		return
-	}
 	for _, h := range p.in.Heat {
 		if h.Slot < shard.Slots {
 			p.load[h.Slot] += h.Ops()
@@ -27,6 +23,10 @@ func (p *planner) measure() {
 		if g.leader >= 0 {
 			p.nodes[g.leader].load += g.load
 		}
+	}
+	if p.in.HeatIncomplete != "" {
+		p.note("nothing moves for load, because it is not fully known: %s", p.in.HeatIncomplete)
+		return
 	}
 	for i := range p.nodes {
 		p.busy = p.busy || p.nodes[i].load/p.nodes[i].weight >= p.opt.MinLoad

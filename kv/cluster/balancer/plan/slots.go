@@ -48,6 +48,9 @@ func (p *planner) slots() {
 		return
 	}
 	b := p.balance()
+	if p.in.HeatIncomplete != "" && !slices.ContainsFunc(b.bins, b.isNew) {
+		return // the numbers of slots may be uneven because of load
+	}
 	if b.byHeat && len(b.groups) < len(b.nodes) {
 		b.note("slots: there are %d groups on %d nodes, so some node leads none: more groups would spread more", len(b.groups), len(b.nodes))
 	}
@@ -100,6 +103,9 @@ func (p *planner) balance() *balance {
 	b.byGroup()
 	return b
 }
+
+// isNew reports whether the group of a bin of byGroup has no slots, apart from those that it was just given.
+func (b *balance) isNew(x bin) bool { return len(b.movable(x.groups[0])) == 0 }
 
 // settle brings the bounds closer.
 func (b *balance) settle() {

@@ -129,3 +129,31 @@ func TestLoadThatOnlySeemsUnevenMovesNothing(t *testing.T) {
 		t.Errorf("uneven load: %v; with fixed load: %v; incomplete: %v", Plan(uneven), Plan(fixed), Plan(incomplete))
 	}
 }
+
+// Balancing for load leaves uneven numbers of slots and leaders. A restart or an upgrade must not even them out.
+func TestIncompleteLoadUndoesNoBalancing(t *testing.T) {
+	for _, shape := range []struct{ nodes, groups int }{{3, 6}, {12, 12}} {
+		s := rested(t, shape.nodes, Options{Groups: shape.groups}, nil)
+		s.keys = slices.Repeat([]uint64{10}, shard.Slots)
+		s.heat = s.skewed(20_000, 1, s.someSlots(shard.Slots))
+		s.rest(400)
+		in := s.input()
+		in.HeatIncomplete = "n1 has restarted"
+		if actions := Plan(in); len(actions) > 0 {
+			t.Errorf("%+v: %v", shape, actions)
+		}
+	}
+}
+
+func TestIncompleteLoadStillFillsANewGroup(t *testing.T) {
+	s := rested(t, 3, Options{}, nil)
+	for slot := range s.m.Owner {
+		s.m.Owner[slot] = min(s.m.Owner[slot], 2)
+	}
+	s.heat = slotHeat(func(int) float64 { return 1 })
+	in := s.input()
+	in.HeatIncomplete = "n1 runs an earlier release"
+	if actions := Plan(in); len(actions) == 0 || actions[0].Kind != MoveSlots || actions[0].To != 3 {
+		t.Errorf("group 3 has no slots, and the plan is %v", actions)
+	}
+}
