@@ -151,10 +151,11 @@ func newHot() *cobra.Command {
 		Short:     "Show where the load is",
 		ValidArgs: []string{"nodes", "slots", "keys"},
 		Long: `Show the load of the nodes, the hottest slots and the hottest keys, in operations per second with a
-half-life of 5 s. X MEAN is a node's load divided by the mean of all nodes.`,
+half-life of 5 s. OPS/S is the load that a node serves ("served" in JSON), and X MEAN is that divided
+by the mean of all nodes. It includes local reads: those at the standalone port, or after READONLY.`,
 		Example: `  raftkv hot
   raftkv hot keys --top 5
-  raftkv hot nodes --json | jq '.nodes[].factor'`,
+  raftkv hot nodes --json | jq '.nodes[].served'`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs)(cmd, args); err != nil {
 				return misuse{err}
