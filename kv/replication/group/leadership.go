@@ -246,7 +246,7 @@ func (g *Group) TransferLeadership(to raft.ServerID) error {
 // election has the whole log, so one that was slow gets a new entry first.
 func (g *Group) OfferLeadership(to raft.ServerID) error {
 	if g.Loading(to) && g.mayLead(to) == nil {
-		return fmt.Errorf("transfer leadership of group %d: %s is still loading its data; try again when it serves", g.config.ID, shard.NodeOf(to))
+		return fmt.Errorf("transfer leadership of group %d: %s is still loading its data; try again later", g.config.ID, shard.NodeOf(to))
 	}
 	if g.acks.of(to).took > g.config.Timing.Heartbeat {
 		g.barrier()
