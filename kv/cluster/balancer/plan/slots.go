@@ -116,12 +116,21 @@ func (b *balance) settle() {
 // more than noise to reach Imbalance.
 func (p *planner) closer() float64 { return 1 + (p.opt.Imbalance-1)/2 }
 
+// byNode makes a bin for each node that leads a group, because slots can only move to a group. A node that can expect another
+// node's spare leadership has a bin, too: otherwise slots would move in the meantime, and back afterwards.
 func (b *balance) byNode() {
+	spare := 0
+	for i := range b.nodes {
+		spare += max(len(b.nodes[i].leads)-1, 0)
+	}
 	total, weight := 0.0, 0.0
 	for i := range b.nodes {
 		n := &b.nodes[i]
-		if !n.ready() || n.sick || len(n.leads) == 0 { // slots can only move to a group
+		if !n.ready() || n.sick || len(n.leads) == 0 && spare == 0 {
 			continue
+		}
+		if len(n.leads) == 0 {
+			spare--
 		}
 		b.bins = append(b.bins, bin{name: n.ID, groups: n.leads, weight: n.weight, load: n.load})
 		total += n.load

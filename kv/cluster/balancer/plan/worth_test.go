@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"raftkv/shard"
 	"raftkv/shard/heat"
@@ -155,5 +156,16 @@ func TestIncompleteLoadStillFillsANewGroup(t *testing.T) {
 	in.HeatIncomplete = "n1 runs an earlier release"
 	if actions := Plan(in); len(actions) == 0 || actions[0].Kind != MoveSlots || actions[0].To != 3 {
 		t.Errorf("group 3 has no slots, and the plan is %v", actions)
+	}
+}
+
+func TestNodeThatAwaitsALeadershipKeepsItsShare(t *testing.T) {
+	s := rested(t, 3, Options{}, nil)
+	s.heat = slotHeat(func(int) float64 { return 1 })
+	in := s.input()
+	in.Leaders[3] = in.Leaders[2] // after an outage
+	in.Recent.Leaders = map[uint32]time.Time{2: in.Now, 3: in.Now}
+	if actions := Plan(in); len(actions) > 0 {
+		t.Errorf("under even load: %v", actions)
 	}
 }
