@@ -148,6 +148,8 @@ type lastReport struct {
 	moveBudget    *int64
 	growthBudget  *int64
 	clients       *ClientLoad
+	started       int64      // see Report.Started
+	earlier       []pastLoad // of the node's earlier processes, oldest first
 }
 
 // told is what a group's last leader has told of its slots. It stands until
@@ -299,7 +301,9 @@ func (b *Board) Enter(r Report) {
 		if slices.Contains(next.Dead, r.Node) || time.Since(b.returned[r.Node]) < AliveFor {
 			r.Unreachable = nil // these probes have failed while it was away
 		}
-		b.last[r.Node] = lastReport{time.Now(), r.Seen, r.Stalled, r.FollowsMaster, r.MoveBudget, r.GrowthBudget, r.Clients}
+		b.last[r.Node] = lastReport{
+			time.Now(), r.Seen, r.Stalled, r.FollowsMaster, r.MoveBudget, r.GrowthBudget, r.Clients, r.Started, b.earlierLoads(r),
+		}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)
 		sentinel := noteAddr(&next.Sentinels, r.Node, r.Sentinel)

@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"slices"
 	"time"
 
 	"raftkv/shard"
@@ -69,12 +70,42 @@ func (b *Board) Load(m *shard.Map) Load {
 	return out
 }
 
+// pastLoad is the last report of a process. It stands in for the counts that the next process lacks.
+type pastLoad struct {
+	*ClientLoad
+	at time.Time
+}
+
+// earlierLoads returns lastReport.earlier for a new report. It must be called with mu held.
+func (b *Board) earlierLoads(r Report) []pastLoad {
+	last := b.last[r.Node]
+	if last.clients == nil || last.at.Before(b.since) { // another controller may have got later reports
+		return nil
+	}
+	if last.started != r.Started {
+		last.earlier = append(last.earlier, pastLoad{last.clients, last.at})
+	}
+	return slices.DeleteFunc(last.earlier, func(p pastLoad) bool { return time.Since(p.at) > 2*recountTime })
+}
+
+// lacksCounts reports whether a recent restart has lost counts of which the board has no report.
+func (l lastReport) lacksCounts() bool {
+	first := pastLoad{l.clients, l.at}
+	if len(l.earlier) > 0 {
+		first = l.earlier[0]
+	}
+	return first.Restarted && first.Span+time.Since(first.at) < recountTime
+}
+
 // sumClients returns the rates of each slot, and whether some node reports none. It sets the fields of out that concern nodes.
 func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates, mixed bool) {
 	longest := ReportInterval
 	for _, last := range b.last {
 		if last.clients != nil {
 			longest = max(longest, last.clients.Span)
+		}
+		for _, p := range last.earlier {
+			longest = max(longest, p.Span+time.Since(p.at))
 		}
 	}
 	sums = make([]clientRates, shard.Slots)
@@ -87,17 +118,23 @@ func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates, mixed b
 		case last.clients == nil:
 			out.Incomplete, mixed = node.ID+" runs an earlier release", true
 			continue
-		case last.clients.Restarted && last.clients.Span < recountTime:
+		case last.lacksCounts():
 			out.Incomplete = node.ID + " has just restarted"
 		}
 		// Rates add up only over the same time. The clients of a new node were counted elsewhere before, and those of a silent one are now.
-		scale := heat.Weight(last.clients.Span) / heat.Weight(longest) * (1 - heat.Weight(max(age-2*ReportInterval, 0)))
 		leaderReads, localReads := make(map[uint32]float64), make(map[uint32]float64)
-		for slot, r := range last.clients.rates(scale) {
-			sum := sums[slot]
-			sums[slot] = clientRates{sum.writes + r.writes, sum.leaderReads + r.leaderReads, sum.localReads + r.localReads}
-			leaderReads[m.Owner[slot]] += r.leaderReads
-			localReads[m.Owner[slot]] += r.localReads
+		add := func(c *ClientLoad, overdue time.Duration) {
+			scale := heat.Weight(c.Span) / heat.Weight(longest) * (1 - heat.Weight(max(overdue, 0)))
+			for slot, r := range c.rates(scale) {
+				sum := sums[slot]
+				sums[slot] = clientRates{sum.writes + r.writes, sum.leaderReads + r.leaderReads, sum.localReads + r.localReads}
+				leaderReads[m.Owner[slot]] += r.leaderReads
+				localReads[m.Owner[slot]] += r.localReads
+			}
+		}
+		add(last.clients, age-2*ReportInterval)
+		for _, p := range last.earlier {
+			add(p.ClientLoad, time.Since(p.at)-ReportInterval)
 		}
 		out.addLocal(m, node.ID, leaderReads, localReads)
 	}

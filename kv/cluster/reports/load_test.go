@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"raftkv/kv/wire"
 	"raftkv/shard"
 	"raftkv/shard/heat"
 )
@@ -68,6 +69,25 @@ func TestLoadIsTheSumOfTheNodes(t *testing.T) {
 			if len(got.All) != 2 || len(got.Movable) != 1 || math.Round(got.Movable[0].Reads) != c.movable ||
 				(got.Incomplete != "") != c.incomplete || got.LocalReads["n1"] != 100 || got.Fixed[1] != 30 {
 				t.Errorf("n2 %s: movable %v, local %v, fixed %v, %q", name, got.Movable, got.LocalReads, got.Fixed, got.Incomplete)
+			}
+		}
+	})
+}
+
+func TestRestartKeepsTheReportedLoad(t *testing.T) {
+	m := &shard.Map{Nodes: []shard.Node{{ID: "n1"}}, Groups: []shard.Group{{ID: shard.Controller}, {ID: 1}}}
+	synctest.Test(t, func(t *testing.T) {
+		for _, firstSpan := range []time.Duration{time.Minute, time.Second} { // the board has missed the restart before a short span
+			b := New(nil, func(uint64, wire.Event) {})
+			b.Begin(1, new(Bulletin))
+			b.loads[1] = told{}
+			for _, span := range []time.Duration{firstSpan, 3 * time.Second, 4 * time.Second} {
+				time.Sleep(ReportInterval + span)
+				b.Enter(Report{Node: "n1", Started: time.Now().Add(-span).UnixMilli(), Clients: reportOf(0, 100, span, true).clients})
+			}
+			got, missed := b.Load(m), firstSpan < recountTime
+			if (got.Incomplete != "") != missed || !missed && math.Abs(got.Movable[0].Reads-100) > 10 {
+				t.Errorf("first span %v: %v, %q", firstSpan, got.Movable, got.Incomplete)
 			}
 		}
 	})
