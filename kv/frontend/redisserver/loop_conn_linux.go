@@ -23,6 +23,8 @@ type looped struct {
 	ended     atomic.Bool // the other side sends no more, or all is broken
 	over      atomic.Bool // the connection has ended
 	more      bool        // the socket may hold more than was read
+	came      time.Time   // when it last joined readers
+	answered  time.Time   // when readers last answered it
 
 	handshaking atomic.Bool
 }

@@ -32,7 +32,8 @@ type loop struct {
 	mu         sync.Mutex
 	conns      map[uint64]*conn
 	reads      map[readTarget]*readers
-	written    []*conn // whose proposals have come back
+	company    map[uint32]*timing.Gather // of groups without readers
+	written    []*conn                   // whose proposals have come back
 	concluding bool
 	answers    *pass // of the one who concludes
 }
@@ -61,7 +62,7 @@ func newLoop(s *Server) (*loop, error) {
 	}
 	l := &loop{
 		server: s, poller: poller, sockets: rawio.NewExchanger(), throttle: timing.NewThrottle(),
-		conns: make(map[uint64]*conn), reads: make(map[readTarget]*readers),
+		conns: make(map[uint64]*conn), reads: make(map[readTarget]*readers), company: make(map[uint32]*timing.Gather),
 	}
 	l.events, l.pass, l.answers = make([]rawio.Event, maxEvents), &pass{loop: l}, &pass{loop: l}
 	return l, nil

@@ -113,7 +113,7 @@ func (p *pass) end() {
 		p.same = p.same[:0]
 	}
 	if len(p.reads) > 0 {
-		p.loop.read(p.reads)
+		p.loop.read(p.reads, p.now)
 	}
 	clear(p.writes)
 	clear(p.reads)

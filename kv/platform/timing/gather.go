@@ -21,6 +21,8 @@ type GatherRule struct {
 	// Most is how many share what a round costs well enough: a round with as many
 	// waits for nobody.
 	Most int
+	// Within, if set, returns how soon after a round of the given length the wait must end.
+	Within func(took time.Duration) time.Duration
 }
 
 const (
@@ -50,6 +52,7 @@ type Gather struct {
 	took     time.Duration // by rounds, the mean
 	skip     int           // rounds that do not wait
 	penalty  int           // rounds to skip after the next failure
+	until    time.Time     // see GatherRule.Within
 
 	want   int           // callers that Wait waits for; 0: it does not wait, or has been signalled
 	enough chan struct{} // capacity 1
@@ -75,7 +78,15 @@ func (g *Gather) Next(waiting int) (want int, limit time.Duration) {
 	if waiting >= want || waiting == 0 {
 		return 0, 0
 	}
-	return want, time.Duration(g.rule.Patience) * g.took
+	limit = time.Duration(g.rule.Patience) * g.took
+	if g.rule.Within != nil {
+		limit = min(limit, time.Until(g.until))
+		g.until = time.Time{}
+		if limit <= 0 {
+			return 0, 0
+		}
+	}
+	return want, limit
 }
 
 // Wait delays the next round as Next says, until Arrived reports enough callers. mu guards the callers' queue and must not
@@ -128,6 +139,9 @@ func (g *Gather) Gathered(all bool) {
 // many came meanwhile, and how long it took.
 func (g *Gather) Finished(prompt, waiting int, took time.Duration) {
 	g.expected = prompt + waiting
+	if g.rule.Within != nil {
+		g.until = time.Now().Add(g.rule.Within(took))
+	}
 	took = min(took, longestRound)
 	if g.took == 0 {
 		g.took = took

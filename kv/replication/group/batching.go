@@ -12,40 +12,34 @@ import (
 // This file is the batching policy: it decides when the next log entry, forwarded batch or read round leaves.
 //
 //   - Between distant nodes, batches are pipelined: the next one leaves while earlier ones are on the network (timing.Window).
-//   - Between near nodes one batch is in flight, and all requests that arrive meanwhile form the next one. A batch of writes then
-//     also has a short batching delay, for the clients that have just got their replies. Reads have none.
+//   - Between near nodes one batch is in flight, and all requests that arrive meanwhile form the next one. It also has a short
+//     batching delay, for the clients that have just got their replies.
 //
 // Safety depends only on mayBeFollowed.
 
-// batchDelay is the wait for the clients of the last batch that was not followed at once.
-type batchDelay struct {
-	*timing.Gather
-	until time.Time
-}
-
-// begin is called when such a batch is answered. A client that never pauses is back within moments, however slow the disk is. A pool
-// reuses connections too, but at the pace of its application, and gains nothing. So the wait is at most a quarter of the batch's time,
-// or the time that local clients need.
-func (d *batchDelay) begin(prompt, waiting int, took time.Duration) {
+// maxBatchDelay is how long after the replies of a batch the next one may wait for its clients. A client that never pauses is back
+// within moments, however slow the disk is. A pool reuses connections too, but at the pace of its application, and gains nothing.
+func maxBatchDelay(batchTook time.Duration) time.Duration {
 	const localClients = 1500 * time.Microsecond
-	d.Finished(prompt, waiting, took)
-	d.until = time.Now().Add(max(localClients, took/4))
+	return max(localClients, batchTook/4)
 }
 
-// batchDelayRule waits for most of the expected clients, since an entry costs three nodes about as much as thirty of its commands.
-// It does not wait for all: a client's next key may be in another group.
-var batchDelayRule = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, Most: 256}
+// The batching delay waits for most of the expected clients, not for all.
+var (
+	// An entry costs three nodes about as much as thirty of its commands. But a client's next key may be in another group.
+	writeDelay = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, Most: 256, Within: maxBatchDelay}
+	// ReadDelay is for an event loop, which collects its reads itself. With all clients in one round it would be idle meanwhile.
+	ReadDelay = timing.GatherRule{Prompt: 4, Patience: 4, Share: 0.75, Most: 128, Within: maxBatchDelay}
+)
 
-// delayBatch waits for the clients of the last batch. Otherwise clients that never pause would form
+// delayBatch waits for the clients of the last batch that was not followed. Otherwise clients that never pause would form
 // two halves that take turns, at twice the entries and twice the latency.
-func (q *proposer) delayBatch(delay *batchDelay) {
+func (q *proposer) delayBatch(delay *timing.Gather) {
 	waiting, bytes := q.waiting()
 	want, limit := delay.Next(waiting)
-	limit = min(limit, time.Until(delay.until))
-	if limit <= 0 || bytes >= maxEntryBytes {
+	if want == 0 || bytes >= maxEntryBytes {
 		return
 	}
-	delay.until = time.Time{}
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	q.expect(want)
