@@ -27,7 +27,7 @@ func TestEveryFaultHasAClass(t *testing.T) {
 		}
 	}
 	for _, c := range makeup {
-		for line := range strings.SplitSeq(strings.Join(c.lines, joint), joint) {
+		for _, line := range singleFaults(c.lines) {
 			if _, err := faultinject.Parse(strings.ReplaceAll(line, "ERROR", "+1s")); err != nil {
 				t.Errorf("makeup (kv/verify/check/schedule.go) has the invalid line %q: %v", line, err)
 			}

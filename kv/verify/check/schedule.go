@@ -76,13 +76,21 @@ type Help struct {
 func Explain() (out []Help) {
 	for _, c := range makeup {
 		h := Help{Class: c.class, Meaning: c.meaning}
-		for line := range strings.SplitSeq(strings.Join(c.lines, joint), joint) {
+		for _, line := range singleFaults(c.lines) {
 			kind, _, _ := strings.Cut(line, " ")
 			if !slices.Contains(h.Kinds, faultinject.Kind(kind)) {
 				h.Kinds = append(h.Kinds, faultinject.Kind(kind))
 			}
 		}
 		out = append(out, h)
+	}
+	return out
+}
+
+// singleFaults splits the lines that join several faults.
+func singleFaults(lines []string) (out []string) {
+	for _, line := range lines {
+		out = append(out, strings.Split(line, joint)...)
 	}
 	return out
 }
