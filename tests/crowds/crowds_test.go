@@ -104,6 +104,18 @@ var kinds = []struct {
 	{"logins", func(c crowd) { c.do("AUTH worker secret", "OK") }},
 	{"SET", func(c crowd) { c.do("SET k# 1", "OK") }},
 	{"GET", func(c crowd) { c.do("GET k#", "1") }},
+	{"distant nodes", func(c crowd) {
+		c.must("RAFTKV.FAULT delay 5ms")
+		defer c.must("RAFTKV.FAULT heal")
+		for range 30 { // the windows open when the nodes have measured their distance
+			for _, key := range []string{"{a}far", "{b}far", "{c}far"} {
+				c.must("SET " + key + " 1")
+				c.must("GET " + key)
+			}
+		}
+		c.do("SET k# 1", "OK")
+		c.do("GET k#", "1")
+	}},
 	{"scripts", func(c crowd) { c.do(`EVAL "return redis.call('INCR', KEYS[1])" 1 n#`, ":1\r") }},
 	{"scripts on one key", func(c crowd) {
 		c.send(`EVAL "return 'job' .. redis.call('INCR', KEYS[1])" 1 hot`)
@@ -209,20 +221,6 @@ func testCrowds(t *testing.T, s *site, node int) {
 			kind.run(crowd{t, all[0], all[1:]})
 		})
 	}
-	t.Run("distant nodes", func(t *testing.T) {
-		defer wantNoElection(t)
-		c := crowd{t, all[0], all[1:]}
-		c.must("RAFTKV.FAULT delay 5ms")
-		defer c.must("RAFTKV.FAULT heal")
-		for range 30 { // the windows open when the nodes have measured their distance
-			for _, key := range []string{"a", "b", "c"} {
-				c.must("SET " + key + " 1")
-				c.must("GET " + key)
-			}
-		}
-		c.do("SET k# 1", "OK")
-		c.do("GET k#", "1")
-	})
 	t.Run("HTTP watches", func(t *testing.T) {
 		defer wantNoElection(t)
 		request := "GET /v1/watch?format=json&prefix=watched HTTP/1.1\r\nHost: " + s.addr(node, httpPort) +
