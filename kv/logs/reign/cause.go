@@ -19,6 +19,9 @@ const promptly = int64(50 * time.Millisecond)
 
 // settle gives each reign its end and its cause, and finds the outages between them.
 func (r *Reader) settle(g *Group) {
+	for _, two := range g.TwoLeaders {
+		g.Evidence = append(g.Evidence, two.Proof...)
+	}
 	old := &g.Reigns[0]
 	for i := 1; i < len(g.Reigns); i++ {
 		next := &g.Reigns[i]
@@ -27,7 +30,11 @@ func (r *Reader) settle(g *Group) {
 			next.Late = true
 			continue
 		}
+		both := len(g.TwoLeaders) > 0 && next.Term == old.Term && r.ledAt(old, next.From)
 		r.endReign(g, old, next)
+		if both {
+			old.Bound, next.Cause = "at least ", old.Node+" has won the same term"
+		}
 		old = next
 	}
 	r.endReign(g, old, nil)

@@ -171,8 +171,10 @@ func (r *Reader) AllGroups() []Group {
 		if s.test != nil {
 			g.Failure, g.OneRun = s.test.Failure, s.test.Title != ""
 		}
-		if claimed[s] || !s.group.Set { // raftkv's terms may begin again, after a recovery
+		if claimed[s] || !s.group.Set {
 			g.checkRules()
+		} else {
+			g.TwoLeaders = r.twoLeaders(g.ID)
 		}
 		if g.Doubt.Reason == "" {
 			r.settle(&g)

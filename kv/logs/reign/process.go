@@ -25,10 +25,12 @@ type Process struct {
 	From int64
 	Last Evidence
 
-	begins  bool  // its first line is there
-	stopped bool  // with a shutdown message
-	killed  int64 // when it logged the order to kill it
-	listens int64 // its first line about a replica, or 0: the peer port opens before any replica
+	cluster string // "" if it had not joined one at its start
+	mixed   bool   // its lines are in several logs, so they may be of several clusters
+	begins  bool   // its first line is there
+	stopped bool   // with a shutdown message
+	killed  int64  // when it logged the order to kill it
+	listens int64  // its first line about a replica, or 0: the peer port opens before any replica
 	next    *Process
 	refused int64 // the first refused connection to it after its last line, or 0
 	stalls  []Absence
@@ -73,8 +75,9 @@ func (r *Reader) noteAlive(e *event.Event) {
 		r.lives[p.Last.Node] = append(r.lives[e.Node], p)
 	}
 	if starts {
-		r.peers[e.Text("peer")] = p.Last.Node
+		r.peers[e.Text("peer")], p.cluster = p.Last.Node, e.Text("cluster")
 	}
+	p.mixed = p.mixed || e.Stream != p.Last.Stream
 	if e.Time < p.Last.Time {
 		return
 	}

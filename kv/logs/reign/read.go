@@ -62,6 +62,7 @@ func (r *Reader) Event(e *event.Event) {
 	default:
 		if native {
 			r.notePeers(e)
+			r.noteElection(e)
 		}
 		r.noteRole(e, native)
 		r.noteReason(e)

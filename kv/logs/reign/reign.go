@@ -160,8 +160,9 @@ type Group struct {
 	// Rejoined are the election timeouts of followers that later heard from the same leader again.
 	Rejoined []Evidence
 	// Conflicts are the pairs of victories in a test that contradict each other, and Failure is the tester's message.
-	Conflicts []Conflict
-	Failure   []gotest.Line
+	Conflicts  []Conflict
+	Failure    []gotest.Line
+	TwoLeaders []TwoLeaders // in the lines of raftkv
 }
 
 // replicaKey names a replica: raft's state is one of each.
@@ -191,6 +192,8 @@ type Reader struct {
 	exact       map[string]bool       // the nodes that log the lines of hashicorp/raft; their claims do not count
 	mentioned   map[replicaKey]uint64 // the highest term in a server's lines since its last claim
 	addresses   map[replicaKey]*addresses
+	elections   map[replicaKey]*election // the last one
+	victories   map[uint64][]*election   // by group
 
 	// wordingKnown says that a built-in wording has found a named leader, which ends the costly search for other wordings.
 	wordingKnown bool
@@ -201,8 +204,8 @@ func NewReader(wording *Wording) *Reader {
 	return &Reader{
 		wording: wording, logs: make(map[int]*logState), terms: make(map[replicaKey]uint64), open: make(map[replicaKey]int),
 		lives: make(map[string][]*Process), peers: make(map[string]string), named: make(map[string]int64),
-		newest: make(map[uint64]int), exact: make(map[string]bool),
-		mentioned: make(map[replicaKey]uint64), addresses: make(map[replicaKey]*addresses),
+		newest: make(map[uint64]int), exact: make(map[string]bool), elections: make(map[replicaKey]*election),
+		mentioned: make(map[replicaKey]uint64), addresses: make(map[replicaKey]*addresses), victories: make(map[uint64][]*election),
 	}
 }
 

@@ -251,6 +251,9 @@ func (t *Timeline) rows(g reign.Group) (rows []timelineRow) {
 	for _, e := range g.Evidence {
 		rows = append(rows, timelineRow{e.Time, "  " + t.colour.name(e.Node, e.Node) + ": " + safe(e.Text)})
 	}
+	for _, two := range g.TwoLeaders {
+		rows = append(rows, timelineRow{two.Proof[len(two.Proof)-1].Time, t.colour.text(red, "! "+safe(two.Text))})
+	}
 	for _, o := range g.Outages {
 		text := o.String()
 		if o.Next == "" {

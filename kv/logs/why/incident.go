@@ -52,6 +52,7 @@ type Incident struct {
 	ClientImpact []string // by clients
 	Consequences []string
 	Proof        Line
+	Lines        []Line // the whole proof, if it has several lines
 
 	weight       time.Duration
 	lasted       string          // its length, if that has bounds
@@ -106,6 +107,21 @@ func (f *Finder) Incidents() []*Incident {
 	slices.SortStableFunc(all, func(a, b *Incident) int {
 		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.From, b.From))
 	})
+	return append(f.brokenRules(), all...)
+}
+
+// brokenRules are the terms with two leaders. They rank above all faults, which a correct cluster survives.
+func (f *Finder) brokenRules() (all []*Incident) {
+	for _, g := range f.groups {
+		for _, two := range g.TwoLeaders {
+			t := &Incident{Kind: BrokenRule, Nodes: two.Nodes, Text: two.Text, From: two.Proof[0].Time, weight: certainWeight}
+			for _, e := range two.Proof {
+				t.To, t.Proof, t.Lines = e.Time, proofOf(e), append(t.Lines, proofOf(e))
+			}
+			t.ClientImpact = []string{"writes may be lost: Raft allows only one leader in a term"}
+			all = append(all, t)
+		}
+	}
 	return all
 }
 

@@ -150,6 +150,9 @@ func (v *View) printIncident(out *strings.Builder, t *Incident) {
 	}
 	v.part(out, "when", span)
 	v.part(out, "clients", cmp.Or(strings.Join(t.ClientImpact, "; "), "no line shows an effect"))
+	for _, l := range t.Lines[:max(0, len(t.Lines)-1)] { // the last one is Proof
+		v.part(out, "proof", v.line(l))
+	}
 	v.part(out, "proof", v.line(t.Proof))
 	if len(t.Consequences) > 0 {
 		v.part(out, "then", strings.Join(t.Consequences, "; "))
@@ -225,6 +228,7 @@ func (v *View) json(troubles []*Incident, quoted []jsonIncident) error {
 	for _, t := range troubles {
 		if err := out.Encode(jsonIncident{
 			Kind: t.Kind, Nodes: t.Nodes, From: stamp(t.From), To: stamp(t.To), Text: t.Text, Clients: t.ClientImpact, Then: t.Consequences, Proof: v.line(t.Proof),
+			Lines: v.quote(t.Lines),
 		}); err != nil {
 			return err
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"raftkv/kv/platform/logline"
 )
 
 // levelTrace is hclog's trace on slog's scale; in a line it reads "debug".
@@ -56,6 +58,9 @@ func newHclog(logger *slog.Logger, topic string, now func() time.Time) *hclogLog
 
 // Log implements hclog.Logger.
 func (l *hclogLogger) Log(level hclog.Level, msg string, args ...any) {
+	if msg == logline.RaftVote { // only these lines can prove a double vote
+		level = max(level, hclog.Info)
+	}
 	if !l.enabled(level) {
 		return
 	}

@@ -82,7 +82,9 @@ const (
 	RaftLeads     = "entering leader state"
 	RaftFollows   = "entering follower state"
 	RaftCandidate = "entering candidate state"
+	RaftVote      = "vote granted" // to the node of the line; "from" is the voter
 	RaftWon       = "election won"
+	RaftAddedPeer = "added peer, starting replication"
 	RaftStepsDown = "failed to contact quorum of nodes, stepping down"
 	RaftTimeout   = "heartbeat timeout reached, starting election"
 	RaftNoContact = "failed to contact"

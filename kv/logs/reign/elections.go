@@ -1,0 +1,84 @@
+package reign
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"raftkv/kv/logs/event"
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/platform/logline"
+	"raftkv/shard"
+)
+
+// election is the candidacy of a raftkv replica in one term.
+type election struct {
+	group, term uint64
+	process     *Process
+	votes       map[string]Evidence // by voter
+	won         Evidence
+	peers       []string // the nodes to which the winner replicates
+}
+
+func (r *Reader) noteElection(e *event.Event) {
+	key := replicaKey{e.Node, e.Group.Value}
+	x := r.elections[key]
+	if e.Msg == logline.RaftAddedPeer && x != nil && x.process == r.current(e.Node) {
+		x.peers = append(x.peers, shard.NodeOf(e.Text("peer")))
+	}
+	if e.Msg != logline.RaftVote && e.Msg != logline.RaftWon || !e.Term.Set {
+		return
+	}
+	if p := r.current(e.Node); x == nil || x.term != e.Term.Value || x.process != p {
+		x = &election{group: key.group, term: e.Term.Value, process: p, votes: make(map[string]Evidence)}
+		r.elections[key] = x
+	}
+	if voter := shard.NodeOf(e.Text("from")); e.Msg == logline.RaftVote {
+		x.votes[voter] = evidenceOf(e, fmt.Sprintf("vote granted by %s to %s in term %d", voter, e.Node, x.term))
+		return
+	}
+	x.won = evidenceOf(e, fmt.Sprintf("election won by %s in term %d", e.Node, x.term))
+	r.victories[x.group] = append(r.victories[x.group], x)
+}
+
+// conflictsWith reports whether two winners ran in one cluster at the same time. Otherwise a term may repeat without a bug: in another
+// run, after a recovery, or with old copies of the data folders.
+func (x *election) conflictsWith(y *election) bool {
+	p, q := x.process, y.process
+	if x.won.Node == y.won.Node || p.mixed || q.mixed || p.From > q.Last.Time || q.From > p.Last.Time {
+		return false
+	}
+	if p.cluster != "" && q.cluster != "" {
+		return p.cluster == q.cluster
+	}
+	return slices.Contains(x.peers, y.won.Node) && slices.Contains(y.peers, x.won.Node)
+}
+
+// TwoLeaders proves that two nodes have won the same term, which Raft rules out.
+type TwoLeaders struct {
+	Text  string
+	Nodes []string
+	Proof []Evidence // both victories and the double votes, in the order of time
+}
+
+func (r *Reader) twoLeaders(group uint64) (all []TwoLeaders) {
+	winners := make(map[uint64]*election)
+	for _, y := range r.victories[group] {
+		x := winners[y.term]
+		winners[y.term] = y
+		if x == nil || !x.conflictsWith(y) {
+			continue
+		}
+		t := TwoLeaders{Nodes: []string{x.won.Node, y.won.Node}}
+		t.Text = fmt.Sprintf("two leaders in term %d of group %d: %s both won", y.term, group, humanize.List(t.Nodes))
+		for _, voter := range r.Nodes() {
+			if x.votes[voter].Raw != nil && y.votes[voter].Raw != nil {
+				t.Text, t.Proof = t.Text+"; "+voter+" voted twice", append(t.Proof, x.votes[voter], y.votes[voter])
+			}
+		}
+		t.Proof = append(t.Proof, x.won, y.won)
+		slices.SortStableFunc(t.Proof, func(a, b Evidence) int { return cmp.Compare(a.Time, b.Time) })
+		all = append(all, t)
+	}
+	return all
+}
