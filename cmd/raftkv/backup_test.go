@@ -23,7 +23,7 @@ func TestBeginsWithoutKeysThatAreTooLong(t *testing.T) {
 		t.Fatal(err)
 	}
 	data, ports := newFolder(t, 1)
-	want(t, exitFailure, []string{"did not take 1 key", "1 key restored", "the cluster is running"},
+	want(t, exitFailure, []string{"rejected 1 key", "1 key restored", "the cluster is running"},
 		append([]string{"up", "--detach", "--data", data, "--max-value=1mb", "--restore", file}, ports...)...)
 	want(t, 0, nil, "del", "a", "--data", data)
 	want(t, 0, nil, "down", "--data", data)

@@ -19,7 +19,8 @@ func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	put(t, nodesOf(t, data)[0].HTTP, "a", "1")
 	soon(t, []string{"wipe: n1; undo it with"}, "fault", "wipe", "n1", "--data", data) // the others have to answer
-	want(t, exitFailure, []string{"cannot be undone", "only n3 would have the data of group", "fault heal", "--force"}, "fault", "wipe", "n2", "--data", data)
+	want(t, exitFailure, []string{"risks permanent data loss", "only n3 would have the data of group", "fault heal", "--force"},
+		"fault", "wipe", "n2", "--data", data)
 	if n := nodesOf(t, data)[1]; n.State() != localcluster.Running {
 		t.Errorf("n2 is %s after a wipe that was refused", n.State())
 	}
@@ -41,7 +42,8 @@ func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
 	want(t, exitFailure, []string{"Not responding: n1, n2", "up --detach"}, "balance", "off", "--data", data)
 	want(t, 0, []string{"n1 is running again", "n2 is running again"}, "fault", "heal", "--data", data)
 	want(t, 0, nil, "fault", "kill-all", "--data", data)
-	want(t, exitFailure, []string{"it is unknown whether others have the data", "up --detach", "--force"}, "fault", "wipe", "n1", "--data", data)
+	want(t, exitFailure, []string{"it is unknown whether other nodes have the data", "up --detach", "--force"},
+		"fault", "wipe", "n1", "--data", data)
 }
 
 func TestHealStartsWhatADiskHasStopped(t *testing.T) {

@@ -63,7 +63,7 @@ func testFaultOrders(t *testing.T) {
 		"flip-snapshot n1":          "no snapshot yet",
 		"rule order":                "there are stale-reads, no-barrier, ack-before-commit",
 		"rule vote-twice":           "raftkv up --unsafe vote-twice",
-		"drop 1% breaking no-fsync": "cannot be broken for a while",
+		"drop 1% breaking no-fsync": "cannot be broken temporarily",
 	} {
 		if st, err := n.faults.Fault(ctx, line, false); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %+v, %v", line, st, err)

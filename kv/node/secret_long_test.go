@@ -147,7 +147,7 @@ func TestTokenOfAnotherCluster(t *testing.T) {
 	}
 	c.edit = func(config *Config) { config.Join, config.JoinToken = []string{c.addr(2, 2)}, invitation.Token }
 	dir := t.TempDir()
-	c.ends(c.start(3, dir), "the join token is of cluster "+first.folder.Cluster())
+	c.ends(c.start(3, dir), "the join token is for cluster "+first.folder.Cluster())
 	for _, n := range []*Node{first, other} {
 		if len(n.cluster.Map().Nodes) != 1 {
 			t.Errorf("%s has let it in", n.ID())

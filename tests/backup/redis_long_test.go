@@ -195,7 +195,7 @@ func TestKeysThatStayOut(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "commands")
 	many := strings.Repeat("RPUSH list "+strings.Repeat("x", 100)+"\n", 3000)
 	for text, says := range map[string]string{
-		many + "RPUSH list " + strings.Repeat("y", 110<<10) + "\n" + many: `did not take 1 key, such as "list"`,
+		many + "RPUSH list " + strings.Repeat("y", 110<<10) + "\n" + many: `rejected 1 key, such as "list"`,
 		"FUNCTION LOAD \"#!lua name=lib\"\n":                              "functions were left out",
 	} {
 		is("OK", "MSET", "list", "old")

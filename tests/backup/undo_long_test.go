@@ -157,8 +157,8 @@ func TestHistoryMakesRoom(t *testing.T) {
 func TestNoHistory(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 1, Flags: []string{"--log-store=boltdb"}})
 	file := filepath.Join(t.TempDir(), "backup")
-	refused(t, "with --log-store boltdb there is none", "backup", file, "--at", "-1ms", "--data", c.Dir())
-	refused(t, "with --log-store boltdb there is none", "history", "a", "--data", c.Dir())
+	refused(t, "--log-store boltdb keeps no history", "backup", file, "--at", "-1ms", "--data", c.Dir())
+	refused(t, "--log-store boltdb keeps no history", "history", "a", "--data", c.Dir())
 	cluster.Must(t, "backup", file, "--data", c.Dir())
 	cluster.Must(t, "restore", file, "--data", c.Dir())
 }

@@ -51,7 +51,7 @@ func (b broken) Eventually(what string, fn func() error) {
 func (b broken) fault(line string) string {
 	b.t.Helper()
 	said, err := b.tryFault(line)
-	for try := 0; try < 5 && err != nil && strings.Contains(err.Error(), "nothing was broken"); try++ { // its node was slow to answer
+	for try := 0; try < 5 && err != nil && strings.Contains(err.Error(), "no fault was injected"); try++ { // its node was slow to answer
 		b.t.Logf("RETRIED %q: %v", line, err)
 		said, err = b.tryFault(line)
 	}

@@ -137,7 +137,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		{[]string{"sim", "--unsafe=typo"}, 2, "choose from stale-reads"},
 		{[]string{"sim", "--for=2h"}, 2, "at most 1h"},
 		{[]string{"run", "--sim", "pre-vote"}, 2, "make sim-module"},
-		{[]string{"run", "--sim", alone}, 2, "a scenario is text"},
+		{[]string{"run", "--sim", alone}, 2, "a scenario must be text"},
 	} {
 		if code, _, stderr := run(t, alone, c.args...); code != c.code || !strings.Contains(stderr, c.want) {
 			t.Errorf("%v: exit code %d, %s; want %d and %q", c.args, code, stderr, c.code, c.want)

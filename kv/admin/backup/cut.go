@@ -33,8 +33,8 @@ import (
 // The first pause, which doubles with each attempt. The coordinator bounds it.
 const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 
-var errVersionChanged = errors.New("transactions, restores or slot moves have changed it during each attempt; " +
-	"only an admin's backup pauses transactions")
+var errVersionChanged = errors.New("transactions, restores or slot moves changed the group during each backup attempt; " +
+	"run the backup as an admin, which pauses transactions")
 
 var errRestoring = errors.New("a restore has made only a part of its keys visible; try again when it has ended")
 
@@ -82,7 +82,7 @@ func (t *backupRun) findCut(ctx context.Context) error {
 	if t.unserved = shard.Without([]shard.Range{shard.All}, shard.Normalize(slices.Clone(served))); shard.Whole(served) {
 		t.cut = cut
 	} else if t.lastErr == nil {
-		t.lastErr = errors.New("they are moving")
+		t.lastErr = errors.New("the slots are migrating")
 	}
 	return cmp.Or(errs...)
 }

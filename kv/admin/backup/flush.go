@@ -29,7 +29,7 @@ type AmbiguousFlushError struct {
 }
 
 func (*AmbiguousFlushError) Error() string {
-	return "other commands may have flushed keys before this one, and only you know which of them to undo"
+	return "there may have been earlier flushes, too: choose which flush to undo"
 }
 
 // Flush describes the flush of one group.
@@ -72,7 +72,8 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 		return f.group == target.Group && f.first <= target.Before && target.Before <= f.last && slices.Contains(p.flushed, f.Database)
 	})
 	if at < 0 || !all.command(all[at]).beginsInHistory() {
-		return target, fmt.Errorf("%w: the flush began earlier. --at copies a later moment, with the keys that were left then",
+		return target, fmt.Errorf("%w: the flush began before the oldest retained entry; "+
+			"use --at to back up the keys that remained at a later time",
 			archive.ErrTooOld)
 	}
 	own := all.command(all[at])

@@ -102,7 +102,7 @@ func (p *PointInTime) copyGroups(ctx context.Context, moment RecoveryTarget) err
 	if moment.Before > 0 {
 		at := slices.IndexFunc(groups, func(g wire.GroupStatus) bool { return g.ID == moment.Group })
 		if at < 0 {
-			return fmt.Errorf("there is no group %d with keys", moment.Group)
+			return fmt.Errorf("group %d does not exist or is not a data group", moment.Group)
 		}
 		groups[0], groups[at] = groups[at], groups[0]
 	}
@@ -187,7 +187,8 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		err = archive.ErrTooOld
 	}
 	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {
-		err = errors.New("its history begins with a later transaction, because the clocks of the groups differed; choose another moment")
+		err = errors.New("the group's history begins with a transaction after the requested time, because the groups' clocks differed; " +
+			"choose another moment")
 	}
 	if err == nil {
 		err = p.applyEntries(past, r)

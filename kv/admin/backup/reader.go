@@ -98,13 +98,14 @@ func (b *reader) read() (c Contents, err error) {
 		}
 		switch {
 		case first != (f.kind == kindHead):
-			return c, damaged("a frame of kind %d at byte %d", f.kind, before)
+			return c, damaged("unexpected frame of kind %d at byte %d", f.kind, before)
 		case f.kind == kindHead:
 			if err := json.Unmarshal(payload, &c.Head); err != nil {
-				return c, damaged("head: %v", err)
+				return c, damaged("invalid header: %v", err)
 			}
 			if c.Format > Format {
-				return c, fmt.Errorf("%w: it has format %d, this program knows %d; upgrade raftkv here", ErrNewer, c.Format, Format)
+				return c, fmt.Errorf("%w: it has format %d, but this program supports up to %d; upgrade raftkv here",
+					ErrNewer, c.Format, Format)
 			}
 		case f.kind == kindData:
 			if err := b.dispatchData(f.part, payload); err != nil {
@@ -112,17 +113,17 @@ func (b *reader) read() (c Contents, err error) {
 			}
 		case f.kind == kindEnd:
 			if err := json.Unmarshal(payload, &c.End); err != nil {
-				return c, damaged("end: %v", err)
+				return c, damaged("invalid trailer: %v", err)
 			}
 			if c.Bytes != before || c.Sum != fmt.Sprintf("%016x", sum) {
 				return c, damaged("the checksum of the file is wrong")
 			}
 			if _, err := b.in.ReadByte(); !errors.Is(err, io.EOF) {
-				return c, errors.Join(damaged("something follows its end"), err)
+				return c, errors.Join(damaged("unexpected data after the end of the backup"), err)
 			}
 			return c, nil
 		default:
-			return c, damaged("a frame of kind %d at byte %d", f.kind, before)
+			return c, damaged("unexpected frame of kind %d at byte %d", f.kind, before)
 		}
 	}
 }
@@ -140,7 +141,7 @@ func (b *reader) next(space []byte) (frame, []byte, error) {
 	}
 	f := parseFrame(header)
 	if f.length > maxFramePayload && f.kind != kindEnd || f.length > 64*maxFramePayload {
-		return f, nil, damaged("a frame of %d bytes at byte %d", f.length, b.bytes)
+		return f, nil, damaged("oversized frame (%d bytes) at byte %d", f.length, b.bytes)
 	}
 	if cap(space) < int(f.length) {
 		space = make([]byte, f.length)
@@ -159,7 +160,7 @@ func (b *reader) next(space []byte) (frame, []byte, error) {
 
 func (b *reader) truncated(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return damaged("it is cut short after byte %d", b.bytes)
+		return damaged("the file is cut short after byte %d", b.bytes)
 	}
 	return err
 }
@@ -172,7 +173,7 @@ func (b *reader) dispatchData(number uint32, payload []byte) error {
 	p := b.parts[number]
 	if p == nil {
 		if len(b.parts) == maxParts {
-			return damaged("it has more than %d parts", maxParts)
+			return damaged("the file has more than %d parts", maxParts)
 		}
 		out, in := io.Pipe()
 		p = &partReader{in: in, to: b.to}
@@ -186,7 +187,7 @@ func (b *reader) dispatchData(number uint32, payload []byte) error {
 	}
 	if _, err := p.in.Write(payload); err != nil {
 		if p.err == nil {
-			return damaged("something follows the end of part %d", number)
+			return damaged("unexpected data after the end of part %d", number)
 		}
 		if b.to != nil {
 			return p.failure()
@@ -196,7 +197,7 @@ func (b *reader) dispatchData(number uint32, payload []byte) error {
 }
 
 // errDecoded: a part wants no more bytes.
-var errDecoded = errors.New("the part has ended")
+var errDecoded = errors.New("the backup part is already fully decoded")
 
 // verifyParts checks that the valid parts are complete and match the end frame.
 func (b *reader) verifyParts(end End) error {
@@ -213,12 +214,12 @@ func (b *reader) verifyParts(end End) error {
 		}
 		for _, r := range want.Slots {
 			if r.From() > r.To() || r.To() >= shard.Slots {
-				return damaged("part %d has slots %v", want.Number, r)
+				return damaged("part %d has the invalid slot range %v", want.Number, r)
 			}
 		}
 		for slot := range shard.Each(want.Slots) {
 			if slots[slot] {
-				return damaged("slot %d is in it twice", slot)
+				return damaged("slot %d appears twice", slot)
 			}
 			slots[slot] = true
 		}
@@ -267,7 +268,7 @@ func (p *partReader) Slot(uint16, uint64, uint64) error { return nil }
 
 func (p *partReader) Key(slot uint16, key, value []byte, kind uint8, expireAt int64, _, _ uint64) error {
 	if shard.Slot(key) != slot {
-		return fmt.Errorf("%w: key %.40q is not of slot %d", snapshot.ErrDamaged, key, slot)
+		return fmt.Errorf("%w: key %.40q does not belong to slot %d", snapshot.ErrDamaged, key, slot)
 	}
 	if p.to == nil {
 		return nil

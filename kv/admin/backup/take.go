@@ -55,7 +55,8 @@ func Take(ctx context.Context, from Source, w *Writer) (End, error) {
 		case len(t.end.Parts) > before || t.progress.IsZero():
 			t.progress = time.Now()
 		case time.Since(t.progress) > unavailableTimeout:
-			return t.end, fmt.Errorf("%s: no node has served them for %v: %w", shard.Noun(left)+" "+shard.BriefRanges(left), unavailableTimeout, t.lastErr)
+			return t.end, fmt.Errorf("%s: no node has served these slots for %v: %w",
+				shard.Noun(left)+" "+shard.BriefRanges(left), unavailableTimeout, t.lastErr)
 		}
 		if timing.Pause(ctx, retryDelay); ctx.Err() != nil {
 			return t.end, ctx.Err()
@@ -195,7 +196,7 @@ func (t *backupRun) add(p Part) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(p.Slots) == 0 {
-		t.lastErr = fmt.Errorf("group %d does not serve them now", p.Group)
+		t.lastErr = fmt.Errorf("group %d does not currently serve these slots", p.Group)
 		return
 	}
 	t.end.Parts = append(t.end.Parts, p)

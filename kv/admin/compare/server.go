@@ -105,7 +105,8 @@ func (m *master) do(db int, command ...string) (r kv.Reply, err error) {
 	case err != nil:
 		return r, err
 	case !selected:
-		return r, fmt.Errorf("%s has keys in database %d, but refuses SELECT: name a standalone port, and a user who may select it",
+		return r, fmt.Errorf("%s has keys in database %d, but refuses SELECT: "+
+			"use a standalone port and a user with access to that database",
 			m.Addr, db)
 	}
 	if r, err = m.Do(requestTimeout, command); err == nil && r.Kind == kv.Error {

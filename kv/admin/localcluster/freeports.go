@@ -33,7 +33,8 @@ func (s *Spec) WithFreePorts(ctx context.Context) (found Spec, release func(), e
 		found.PeerPort += step
 	}
 	release()
-	return *s, nil, errors.Join(fmt.Errorf("no free ports for %d nodes were found from %d, %d and %d on", s.Nodes, s.RedisPort, s.HTTPPort, s.PeerPort), s.Check())
+	return *s, nil, errors.Join(fmt.Errorf("no free ports for %d nodes, starting at ports %d (Redis), %d (HTTP) and %d (peer)",
+		s.Nodes, s.RedisPort, s.HTTPPort, s.PeerPort), s.Check())
 }
 
 // portsFree reports whether nothing listens on the ports.

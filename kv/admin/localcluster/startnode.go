@@ -53,7 +53,7 @@ func (b *startup) ensureNode(ctx context.Context, id string) error {
 			continue
 		case n.Exiting():
 			ready = false
-			missing = fmt.Errorf("its process %d was killed and has not ended", n.PID)
+			missing = fmt.Errorf("the node's process %d was killed but has not exited", n.PID)
 			b.waits.set(id, fmt.Sprintf("%s to end (pid %d)", id, n.PID), exitNoticeDelay)
 		case n.State() == Paused:
 			return PausedError{id}

@@ -50,7 +50,7 @@ func (n *Node) lock() (*os.File, error) {
 		if errors.Is(err, syscall.EAGAIN) {
 			err = ErrInUse
 		}
-		return nil, fmt.Errorf("%s %w: end that one first", n.Dir, err)
+		return nil, fmt.Errorf("%s %w: stop that process first", n.Dir, err)
 	}
 	return lock, nil
 }

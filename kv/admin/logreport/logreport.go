@@ -54,7 +54,7 @@ const maxRows = 2000
 func Of(logs map[string][]byte, q Query) (Report, error) {
 	level, known := event.ParseLevel(q.Level)
 	if q.Level != "" && !known {
-		return Report{}, fmt.Errorf("there is no level %.40q: use debug, info, warn or error", q.Level)
+		return Report{}, fmt.Errorf("unknown log level %.40q: use debug, info, warn or error", q.Level)
 	}
 	events, streams := merge(logs)
 	style := show.Style{Width: width, Clock: show.Clock{Mode: "clock", Location: time.Local}}

@@ -89,7 +89,7 @@ func (c *Target) awaitMoves(ctx context.Context, result *MoveResult) error {
 		return left == 0, nil
 	})
 	if errors.Is(err, context.Canceled) {
-		return fmt.Errorf("the wait was ended, and the migrations go on: `%s` shows them, and cancels them", result.list)
+		return fmt.Errorf("stopped waiting, but the migrations continue: use `%s` to list or cancel them", result.list)
 	}
 	return err
 }
@@ -168,7 +168,7 @@ func (r MoveResult) String() string {
 func (r MoveResult) Err() error {
 	for _, x := range r.Migrations {
 		if x.State == moveUndone {
-			return errors.New("not all slots have moved: somebody canceled it, or the node's log says why it could not be done")
+			return errors.New("not all slots have moved: the migration was canceled or failed; see the node's log")
 		}
 	}
 	return nil

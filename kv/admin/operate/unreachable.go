@@ -17,7 +17,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 )
 
-var errNoHTTP = errors.New("it is not a node's HTTP port, or it requires TLS")
+var errNoHTTP = errors.New("the address is not a node's HTTP port, or it requires TLS")
 
 // errInterrupted: the person has ended the command before an answer came.
 var errInterrupted = errors.New("interrupted")
@@ -88,7 +88,7 @@ func (c *connTracker) cause(err error) error {
 // trimCertError removes details that do not help the user from a certificate error.
 func trimCertError(err error) error {
 	if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
-		return errors.New("another CA signed it")
+		return errors.New("signed by a different CA")
 	}
 	return err
 }

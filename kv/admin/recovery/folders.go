@@ -24,7 +24,8 @@ func lockFolders(dirs []string) (*folders, error) {
 		err := f.add(dir)
 		if err == nil {
 			if first, id := f.ids[0], f.ids[len(f.ids)-1]; id.Cluster != first.Cluster {
-				err = fmt.Errorf("%s is of cluster %s and %s of cluster %s: their data does not belong together", dirs[0], first.Cluster, dir, id.Cluster)
+				err = fmt.Errorf("%s belongs to cluster %s, but %s to cluster %s: pass data folders of a single cluster",
+					dirs[0], first.Cluster, dir, id.Cluster)
 			}
 		}
 		if err != nil {
@@ -67,7 +68,7 @@ func notNodeFolderError(dir string) error {
 		nodes[i] = filepath.Dir(nodes[i])
 	}
 	if len(nodes) > 0 {
-		return fmt.Errorf("%s is not the folder of a node: name one of those in it, %s", dir, strings.Join(nodes, " or "))
+		return fmt.Errorf("%s is not a node's data folder: use one of its subfolders, %s", dir, strings.Join(nodes, " or "))
 	}
 	return fmt.Errorf("%s is not the data folder of a node: it has no node.json", dir)
 }

@@ -87,7 +87,7 @@ func (h Redactor) appendLine(out, line []byte) ([]byte, error) {
 	in := json.NewDecoder(bytes.NewReader(line))
 	in.UseNumber()
 	if open, err := in.Token(); err != nil || open != json.Delim('{') {
-		return out, fmt.Errorf("no object: %w", err)
+		return out, fmt.Errorf("the log line is not a JSON object: %w", err)
 	}
 	start, topic := byte('{'), ""
 	for in.More() {
@@ -117,7 +117,7 @@ func (h Redactor) appendLine(out, line []byte) ([]byte, error) {
 		start = ','
 	}
 	if _, err := in.Token(); err != nil || start == '{' {
-		return out, errors.New("it is empty or torn")
+		return out, errors.New("the log line is empty or truncated")
 	}
 	return append(out, "}\n"...), nil
 }

@@ -161,7 +161,8 @@ func (p *atomicRestore) stage(ctx context.Context, from Source) (exist keySample
 		return exist, err
 	}
 	if time.Since(began) > stageTimeout {
-		return exist, fmt.Errorf("it took longer than %v, so nothing was changed: restore a part at a time, with --keys", stageTimeout)
+		return exist, fmt.Errorf("the restore took longer than %v, so nothing was changed: restore a part at a time, with --keys",
+			stageTimeout)
 	}
 	return exist, nil
 }
@@ -344,7 +345,8 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 		_ = recordsOf([]*Record{r})(func(x Record) error { // this process encoded the chunk
 			if _, split := b.split.Load(string(x.Key)); split && x.Session == nil {
 				// Below feature level 8 the cluster would install the rest of the collection.
-				b.failed = fmt.Errorf("the cluster did not take a part of %.40q (%s), so nothing was changed; after `raftkv upgrade` it leaves out just that key", database.DisplayName(string(x.Key)), replies[0].Str)
+				b.failed = fmt.Errorf("the cluster rejected a part of key %.40q (%s), so nothing was changed; after `raftkv upgrade`, "+
+					"a restore skips only that key", database.DisplayName(string(x.Key)), replies[0].Str)
 			}
 			run.refused.add(&x, replies[0])
 			return nil

@@ -79,7 +79,7 @@ func (r *commandReader) parse() (args [][]byte, n int, err error) {
 	}
 	if r.buf[0] == '*' {
 		if end := bytes.IndexAny(r.buf, "\r\n"); end >= 0 && r.buf[end] == '\n' {
-			return nil, 0, errors.New("lines of RESP end with CR LF, and this one with LF alone: was the file converted as text?")
+			return nil, 0, errors.New("the line ends with LF alone, but RESP requires CR LF: were the file's line endings converted?")
 		}
 		return resp.ParseCommand(r.buf, nil, maxArgument)
 	}

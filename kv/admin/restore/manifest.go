@@ -37,7 +37,7 @@ func (f *File) openFolder(dir string) error {
 	case err != nil:
 		return err
 	case len(paths) == 0:
-		return errors.New("the folder has no manifest of Redis: name an appendonlydir, or a file")
+		return errors.New("the folder has no Redis AOF manifest: pass an appendonlydir or a file")
 	case len(paths) > 1:
 		return fmt.Errorf("the folder has %d manifests: name one of them, such as %s", len(paths), paths[0])
 	default:
@@ -70,7 +70,7 @@ func readManifest(path string) (names []string, err error) {
 		return nil, err
 	}
 	if len(text) > maxManifest {
-		return nil, fmt.Errorf("a manifest has at most %d bytes", maxManifest)
+		return nil, fmt.Errorf("the manifest exceeds the limit of %d bytes", maxManifest)
 	}
 	hasBase := false
 	for i, line := range strings.Split(string(text), "\n") {
@@ -111,7 +111,8 @@ func checkNoOtherParts(path string) error {
 		for _, part := range parts {
 			info, err := os.Stat(filepath.Join(dir, part))
 			if err == nil && part != name && info.Size() > 0 {
-				return fmt.Errorf("it lacks the writes in %q: name %s, or copy it to another folder to restore it alone", part, manifest)
+				return fmt.Errorf("this file lacks the writes in %q: restore %s instead, "+
+					"or copy the file to another folder to restore it alone", part, manifest)
 			}
 		}
 	}

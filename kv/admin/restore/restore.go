@@ -100,13 +100,13 @@ func (e *RejectedError) Error() string {
 	if e.sessions.count > 0 {
 		parts = append(parts, fmt.Sprintf("%d of the sessions of exactly-once writes, such as that of client %s", e.sessions.count, strings.Join(e.sessions.names, ", ")))
 	}
-	return "the cluster did not take " + strings.Join(parts, " and ") + "; all others are restored"
+	return "the cluster rejected " + strings.Join(parts, " and ") + "; all others are restored"
 }
 
 // add notes a refused record with the cluster's reply.
 func (e *RejectedError) add(x *Record, reply kv.Reply) {
 	if strings.HasSuffix(string(reply.Str), "invalid bulk length") { // a node does not even read a far too large argument
-		reply = kv.ErrorReply("ERR it has a value that is larger than --max-value")
+		reply = kv.ErrorReply("ERR the key has a value that is larger than --max-value")
 	}
 	if x.Session != nil {
 		e.sessions.add(fmt.Sprintf("%.40q (its reply has %d bytes: %s)", x.Key, len(x.Value), reply.Str))

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrNoTrace means that the nodes' traces have no lines for the time or the key.
-const ErrNoTrace = kv.ReplyError("ERR the nodes' traces have no record of that: it is too long ago, or they run with --trace off")
+const ErrNoTrace = kv.ReplyError("ERR the nodes' traces have no record of that event: it is too old, or the nodes run with --trace off")
 
 // Election builds the film of a group's leader election. all holds the nodes' lines from MarginBefore before the gap to
 // MarginAfter after it. Times are Unix ms.

@@ -40,7 +40,7 @@ func (or *Orders) Raise(ctx context.Context) (level int, err error) {
 func (or *Orders) awaitLevel(ctx context.Context, level int) (int, error) {
 	for !allGroupsReached(or.status(ctx), level) {
 		if timing.Pause(ctx, calls.RetryInterval); ctx.Err() != nil {
-			return 0, kv.ReplyError("TRYAGAIN the level is raised, but not all groups have followed yet")
+			return 0, kv.ReplyError("TRYAGAIN the feature level is raised, but not all groups have applied it yet")
 		}
 	}
 	return level, nil

@@ -56,7 +56,7 @@ func ReadReplica(dir string) (*ReplicaFile, error) {
 		return nil, fmt.Errorf("%w: %s names no replica", raftlog.ErrDamaged, path)
 	}
 	if f.Format != replicaFormat {
-		return nil, fmt.Errorf("%s has format %d, this program knows %d", path, f.Format, replicaFormat)
+		return nil, fmt.Errorf("%s has format %d, but this program supports up to %d", path, f.Format, replicaFormat)
 	}
 	return f, nil
 }

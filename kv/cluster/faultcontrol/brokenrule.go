@@ -38,9 +38,10 @@ func checkBreakable(name string) error {
 	case name == "" || u != nil && u.lasting == "":
 		return nil
 	case u == nil:
-		return kv.Refused("there is no rule %q to break: there are %s", name, strings.Join(breakable(), ", "))
+		return kv.Refused("unknown rule %q to break (choose from %s)", name, strings.Join(breakable(), ", "))
 	}
-	return kv.Refused("%s cannot be broken for a while: %s. A cluster that breaks it from its start: `raftkv up --unsafe %s`", name, u.lasting, name)
+	return kv.Refused("rule %s cannot be broken temporarily: %s. Start a cluster with `raftkv up --unsafe %s` instead",
+		name, u.lasting, name)
 }
 
 // breakable lists the rules that a fault can break.

@@ -30,7 +30,9 @@ func (inj *Injector) MayLose(ctx context.Context, line string) error {
 	if loss == "" {
 		return nil
 	}
-	return kv.Refused("%s, and that cannot be undone: %s. Let all nodes serve first (`raftkv fault heal` starts those that faults have ended; one with damaged files mends them when it is restarted), or say --force", f.Kind, loss)
+	return kv.Refused("%s risks permanent data loss: %s. "+
+		"Bring all nodes back first (`raftkv fault heal` starts nodes that faults have stopped; a restart repairs damaged files), "+
+		"or pass --force", f.Kind, loss)
 }
 
 // wipedNodes lists the nodes of active wipe faults.

@@ -68,7 +68,7 @@ func (inj *Injector) inject(ctx context.Context, line string, noted, scripted bo
 	case f.OfProcess() && !noted:
 		return inj.breakProcesses(ctx, f)
 	case noted && !f.OfProcess():
-		return out, kv.Refused("%s is for the nodes to do, not to note", f.Kind)
+		return out, kv.Refused("%s is not a process fault, so it must be injected by the nodes and cannot just be recorded", f.Kind)
 	}
 	if f.Seed == 0 && f.ByChance() {
 		f.Seed = 1 + rand.Uint64N(1_000_000)
@@ -112,7 +112,7 @@ func (inj *Injector) inject(ctx context.Context, line string, noted, scripted bo
 	}
 	if len(failed) > 0 {
 		inj.askAll(ctx, calls.Heal, []byte(order.ID))
-		return out, kv.Refused("nothing was broken: %v", errors.Join(failed...))
+		return out, kv.Refused("no fault was injected: %v", errors.Join(failed...))
 	}
 	return out, nil
 }
@@ -245,7 +245,7 @@ func (inj *Injector) Serve(method uint8, payload []byte) ([]byte, error) {
 	}
 	var order faultinject.Order
 	if err := json.Unmarshal(payload, &order); err != nil {
-		return nil, fmt.Errorf("an order for a fault: %w", err)
+		return nil, fmt.Errorf("malformed fault request: %w", err)
 	}
 	result, err := inj.set.Start(order)
 	return []byte(result), err

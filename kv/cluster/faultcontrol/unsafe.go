@@ -29,7 +29,7 @@ var Unsafes = []Unsafe{
 	{Name: "no-sessions", Meaning: "a command that a client repeats is executed again", lasting: differ,
 		apply: func(c *group.Config) { c.BrokenState = fsm.Sessions }},
 	{Name: "no-fsync", Meaning: "entries are acknowledged before they are on disk, and a kill loses the last ones",
-		lasting: "a node decides when it opens its logs how it writes them",
+		lasting: "a node chooses its sync mode only when it opens its logs",
 		apply:   func(c *group.Config) { c.Log.Broken = raftlog.Fsync }},
 	{Name: "double-owner", Meaning: "slots that move are not frozen, so that for a moment two groups serve them", lasting: differ,
 		apply: func(c *group.Config) { c.BrokenState = fsm.Freeze }},
@@ -41,7 +41,7 @@ var Unsafes = []Unsafe{
 	{Name: "blind-scripts", Meaning: "scripts and transactions take place though others have changed what they read", lasting: differ,
 		apply: func(c *group.Config) { c.BrokenState = fsm.Marks }},
 	{Name: "forgetful-watch", Meaning: "some changes are not told to those who watch",
-		lasting: "whoever watches then would see that something is missing",
+		lasting: "active watchers would notice the missing changes",
 		apply:   func(c *group.Config) { c.BrokenState = fsm.Telling }},
 	{Name: "lossy-queue", Meaning: "one in ten thousand of the elements that are pushed to lists is lost", lasting: differ,
 		apply: func(c *group.Config) { c.BrokenState = fsm.Pushes }},
@@ -78,7 +78,8 @@ func CheckUnsafe(name string, enabled bool) error {
 	case unsafeNamed(name) == nil:
 		return fmt.Errorf("unknown --unsafe mode %q (modes: %s)", name, UnsafeNames())
 	case !enabled:
-		return fmt.Errorf("--unsafe=%s breaks the node's promises: it is for nodes that run with --enable-faults, and for data that nobody needs", name)
+		return fmt.Errorf("--unsafe=%s breaks the node's safety guarantees: it requires --enable-faults; use it only with disposable data",
+			name)
 	}
 	return nil
 }

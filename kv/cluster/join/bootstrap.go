@@ -52,13 +52,14 @@ func (me *Member) findCluster(ctx context.Context) error {
 	case me.KnownCluster() != "":
 		return nil
 	case err != nil:
-		return fmt.Errorf("no cluster was found, and a new one begins only when all nodes of --join say that they have none; waiting for %w", err)
+		return fmt.Errorf("no cluster was found, and a new one is created only when all nodes of --join confirm that they belong to "+
+			"none; waiting for %w", err)
 	case me.Founder != me.Cluster.Peer:
-		return fmt.Errorf("waiting for %s, the first node of --join, to begin the cluster", me.Founder)
+		return fmt.Errorf("waiting for %s, the first node of --join, to create the cluster", me.Founder)
 	}
 	me.Log.Info("no node of --join has a cluster, so this node begins one", "topic", "membership")
 	if err := me.Begin(); err != nil {
-		me.Fail(fmt.Errorf("begin a cluster: %w", err))
+		me.Fail(fmt.Errorf("create the cluster: %w", err))
 		return err
 	}
 	return nil
@@ -78,7 +79,8 @@ func (me *Member) askForCluster(ctx context.Context, peer string) error {
 	case reply.Peer == "":
 		return fmt.Errorf("%s: node %s runs an older release: upgrade it", peer, reply.Node)
 	case reply.Peer != peer:
-		return fmt.Errorf("%s: node %s answers there, whose peer address is %s: unless the name is stale, write that address into --join",
+		return fmt.Errorf("%s: this is node %s, whose peer address is %s: use that address in --join, "+
+			"unless the host name resolves to an outdated address",
 			peer, reply.Node, reply.Peer)
 	case reply.Founder != "" && reply.Founder != me.Founder:
 		return fmt.Errorf("%s: its --join begins with %s, and this node's with %s: give all nodes the same list", peer, reply.Founder, me.Founder)

@@ -93,7 +93,8 @@ func (me *Member) advice(err error) string {
 	)
 	switch {
 	case transport.OtherCluster(err):
-		return "that node is of another cluster than this data folder: correct the address, or start with an empty folder to join that cluster"
+		return "that node belongs to another cluster than this data folder: correct the address, " +
+			"or start with an empty folder to join that cluster"
 	case errors.As(err, &stranger):
 		return "the certificates of the two nodes are from different authorities: the --tls-ca of each must have signed the other's"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
@@ -103,7 +104,8 @@ func (me *Member) advice(err error) string {
 	case errors.As(err, &named):
 		return "that node's certificate does not name the address: make one that does with `raftkv cert`, or use the name that it has"
 	case errors.As(err, &alert), errors.As(err, &remote) && remote.Op == "remote error":
-		return "that node refuses this one's certificate: it must be of the same authority, made for a node (not with `raftkv cert --program`), and valid by the clocks of both"
+		return "that node refuses this node's certificate: it must be signed by the same CA, " +
+			"made for a node (not with `raftkv cert --program`), and valid by both nodes' clocks"
 	case errors.As(err, &noTLS), me.TLS && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
 		return "no node answers with TLS there: that cluster does not use TLS, or it is not the --peer address of a node"
 	case errors.Is(err, transport.ErrCorrupt), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
@@ -111,7 +113,7 @@ func (me *Member) advice(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "nothing listens there: correct the address, or start that node"
 	case errors.As(err, &remote) && remote.Op == "read" && remote.Timeout():
-		return "what listens there does not answer as a node: give the --peer address, not that for Redis or HTTP"
+		return "the server at that address does not answer as a node: give the --peer address, not that for Redis or HTTP"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
 		return "that address cannot be reached: correct it, or look at the network and its firewalls"
 	}

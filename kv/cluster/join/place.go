@@ -147,7 +147,8 @@ func (me *Member) AskPlace(ctx context.Context) (got Place, err error) {
 			return got, err
 		}
 		if me.invitedElsewhere(peer, err) {
-			me.Fail(fmt.Errorf("the join token is of cluster %s, and --join names a node of another one: leave --join out, or use the token that `raftkv node invite` prints there (%s: %w)", me.TokenCluster, peer, err))
+			me.Fail(fmt.Errorf("the join token is for cluster %s, but --join names a node of another cluster: leave --join out, "+
+				"or use the token that `raftkv node invite` prints there (%s: %w)", me.TokenCluster, peer, err))
 			return got, err
 		}
 		errs = append(errs, me.joinError(peer, err))
@@ -203,7 +204,7 @@ func (me *Member) enterCluster(by Place) error {
 			id.Cluster, id.Initial = by.Cluster, by.Initial
 		})
 	default:
-		return fmt.Errorf("it belongs to cluster %s and this data folder to cluster %s", by.Cluster, own)
+		return fmt.Errorf("that node belongs to cluster %s, but this data folder belongs to cluster %s", by.Cluster, own)
 	}
 }
 
@@ -211,7 +212,7 @@ func (me *Member) enterCluster(by Place) error {
 func (me *Member) ServePlace(ctx context.Context, payload []byte) ([]byte, error) {
 	var request Request
 	if err := json.Unmarshal(payload, &request); err != nil {
-		return nil, fmt.Errorf("a request for a place: %w", err)
+		return nil, fmt.Errorf("malformed join request: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
 	defer cancel()

@@ -72,7 +72,7 @@ func (sd *SecretDistributor) leadRotation(ctx context.Context) error {
 		return err
 	}
 	if !sd.rotating.TryLock() {
-		return kv.Refused("the secret is being renewed just now")
+		return kv.Refused("another renewal of the secret is in progress")
 	}
 	defer sd.rotating.Unlock()
 	m, err := sd.cluster.ReadMap(ctx)

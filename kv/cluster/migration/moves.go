@@ -334,7 +334,7 @@ func (mo *Mover) target(id uint32) fsm.Target {
 		}
 		var status migrate.Status
 		if err := json.Unmarshal(answer, &status); err != nil {
-			return status, fmt.Errorf("the answer of group %d to migration %d: %w", id, number, err)
+			return status, fmt.Errorf("invalid response from group %d to migration %d: %w", id, number, err)
 		}
 		return status, nil
 	}
@@ -373,7 +373,7 @@ func (mo *Mover) raiseTarget(ctx context.Context, g *group.Group, number uint64)
 // Serve executes a migration's command for a driver on another node.
 func (mo *Mover) Serve(ctx context.Context, payload []byte) ([]byte, error) {
 	if len(payload) < 12 {
-		return nil, errors.New("a migration's command: 12 bytes expected at least")
+		return nil, errors.New("malformed migration request: want at least 12 bytes")
 	}
 	g := mo.Cluster.Group(binary.BigEndian.Uint32(payload))
 	if g == nil || !g.Serving() {

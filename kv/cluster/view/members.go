@@ -25,7 +25,7 @@ type members struct {
 // ServeMembers returns the Raft configuration of a group that has a replica here.
 func (c *View) ServeMembers(request []byte) ([]byte, error) {
 	if len(request) != 4 {
-		return nil, errors.New("the members of a group: 4 bytes expected")
+		return nil, errors.New("malformed group members request: want 4 bytes")
 	}
 	g := c.Group(binary.BigEndian.Uint32(request))
 	switch {

@@ -79,7 +79,7 @@ func (c *View) fetchMapAt(epoch uint64) (*shard.Map, error) {
 // ServeMapAt answers fetchMapAt.
 func (c *View) ServeMapAt(request []byte) ([]byte, error) {
 	if len(request) != 8 {
-		return nil, errors.New("a read of an earlier map: 8 bytes expected")
+		return nil, errors.New("malformed request for an earlier shard map: want 8 bytes")
 	}
 	g, err := c.ControllerIfLeader()
 	if err != nil {
@@ -95,7 +95,7 @@ func (c *View) ServeMapAt(request []byte) ([]byte, error) {
 // ServeMap answers fetchMap on the leader of group 0. The reply is empty if the caller has the current map.
 func (c *View) ServeMap(ctx context.Context, request []byte) ([]byte, error) {
 	if len(request) != 8 {
-		return nil, errors.New("a read of the map: 8 bytes expected")
+		return nil, errors.New("malformed shard map request: want 8 bytes")
 	}
 	g, err := c.ControllerIfLeader()
 	if err == nil {

@@ -40,11 +40,11 @@ func Names() []string { return []string{"json", "logfmt", "plain", "course"} }
 func (o Options) Check() error {
 	for name := range o.Names {
 		if !slices.Contains(FieldNames(), name) {
-			return fmt.Errorf("--field %s: there is no such field: there are %s", name, strings.Join(FieldNames(), ", "))
+			return fmt.Errorf("invalid --field %q: use one of %s", name, strings.Join(FieldNames(), ", "))
 		}
 	}
 	if o.Format != "" && !slices.Contains(Names(), o.Format) {
-		return fmt.Errorf("--format %s: there are %s", o.Format, strings.Join(Names(), ", "))
+		return fmt.Errorf("invalid --format %q: use one of %s", o.Format, strings.Join(Names(), ", "))
 	}
 	for _, pattern := range o.Patterns {
 		if _, err := NewPattern(pattern, o.Layout); err != nil {

@@ -55,7 +55,8 @@ func NewPattern(text, layout string) (*Pattern, error) {
 		}
 	}
 	if !named {
-		return nil, fmt.Errorf("--pattern %q names nothing: write the line with names for what varies, as in '{time} {node}: {msg}'; fields are %s", text, strings.Join(FieldNames(), ", "))
+		return nil, fmt.Errorf("--pattern %q has no fields: use placeholders, as in '{time} {node}: {msg}'; fields are %s",
+			text, strings.Join(FieldNames(), ", "))
 	}
 	return p, nil
 }

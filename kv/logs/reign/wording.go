@@ -19,7 +19,7 @@ var placeholders = strings.NewReplacer(
 func NewWording(expr string) (*Wording, error) {
 	re, err := regexp.Compile(placeholders.Replace(expr))
 	if err != nil {
-		return nil, fmt.Errorf(`%w: put \ before brackets and other signs that stand for themselves`, err)
+		return nil, fmt.Errorf(`%w: put \ before brackets and other special characters to match them literally`, err)
 	}
 	return &Wording{re}, nil
 }

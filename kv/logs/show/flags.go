@@ -30,10 +30,10 @@ func (v *Flags) Add(f *pflag.FlagSet) {
 // Check looks for misuse.
 func (v *Flags) Check() error {
 	if !slices.Contains(ClockModes(), v.clock) {
-		return fmt.Errorf("--time %s: there are %s", v.clock, strings.Join(ClockModes(), ", "))
+		return fmt.Errorf("invalid --time %q: use one of %s", v.clock, strings.Join(ClockModes(), ", "))
 	}
 	if !slices.Contains([]string{"auto", "always", "never"}, v.colour) {
-		return fmt.Errorf("--color %s: there are auto, always, never", v.colour)
+		return fmt.Errorf("invalid --color %q: use auto, always or never", v.colour)
 	}
 	return nil
 }

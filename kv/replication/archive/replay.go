@@ -17,7 +17,7 @@ import (
 )
 
 // ErrBroken means that a stream is truncated or corrupt.
-var ErrBroken = errors.New("the history broke off on its way")
+var ErrBroken = errors.New("the history stream is incomplete")
 
 // Replayer reads a Stream and rebuilds the state from it.
 type Replayer struct {
@@ -48,9 +48,10 @@ func NewReplayer(r io.Reader, group uint32, cluster string, partial bool) (*Repl
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrBroken, err)
 	case first.Format != streamFormat:
-		return nil, fmt.Errorf("the node has a newer version of raftkv: its history has format %d, this program knows %d; upgrade it", first.Format, streamFormat)
+		return nil, fmt.Errorf("the node has a newer version of raftkv: its history has format %d, but this program supports up to %d; "+
+			"upgrade this program", first.Format, streamFormat)
 	case first.Group != group:
-		return nil, fmt.Errorf("the history is of group %d, not of group %d", first.Group, group)
+		return nil, fmt.Errorf("received the history of group %d instead of group %d", first.Group, group)
 	}
 	p.State, p.Index = fsm.New(fsm.Options{Group: group, Cluster: cluster, Partial: partial}), first.Index
 	if first.Bytes == 0 {
@@ -70,7 +71,7 @@ func (p *Replayer) next() (*raft.Log, error) {
 		return nil, p.broken(err)
 	}
 	if size > maxEntry {
-		return nil, fmt.Errorf("%w: an entry of %d bytes", ErrBroken, size)
+		return nil, fmt.Errorf("%w: invalid entry size of %d bytes", ErrBroken, size)
 	}
 	if uint64(cap(p.buf)) < size {
 		p.buf = make([]byte, size)
@@ -84,7 +85,7 @@ func (p *Replayer) next() (*raft.Log, error) {
 		return nil, p.broken(err)
 	}
 	if log.Index != p.Index+1 {
-		return nil, fmt.Errorf("%w: entry %d comes behind entry %d", ErrBroken, log.Index, p.Index)
+		return nil, fmt.Errorf("%w: unexpected entry %d after entry %d", ErrBroken, log.Index, p.Index)
 	}
 	return log, nil
 }

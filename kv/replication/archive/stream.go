@@ -66,7 +66,7 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.enabled {
-		return nil, fmt.Errorf("%w: it is switched off (--history)", ErrTooOld)
+		return nil, fmt.Errorf("%w: history is disabled (--history)", ErrTooOld)
 	}
 	s := &Stream{history: h, group: group, moment: moment, through: through}
 	bases := h.bases(h.spans())
@@ -101,7 +101,7 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	if len(bases) == 0 {
 		return nil, ErrTooOld
 	}
-	return nil, fmt.Errorf("%w: it begins %s, behind entry %d", ErrTooOld, baseTime(bases[0]).Format(time.DateTime), bases[0].Index)
+	return nil, fmt.Errorf("%w: it begins at %s, after entry %d", ErrTooOld, baseTime(bases[0]).Format(time.DateTime), bases[0].Index)
 }
 
 // pin protects the history's files from trimming. The history's mu must be held.

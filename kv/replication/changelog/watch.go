@@ -128,7 +128,7 @@ func NeedsReset(err error) bool {
 }
 
 const (
-	errTooOld  resetError = "the position is too old: changes behind it are not kept any more"
+	errTooOld  resetError = "the position is too old: the changes after it are no longer retained"
 	errCleared resetError = "all keys were deleted at once (FLUSHALL)"
 )
 
@@ -157,7 +157,7 @@ func Begin(ctx context.Context, world Host, o Options) (*Watch, error) {
 // resumable returns an error if the watch cannot resume from its position. Only a resetError is permanent.
 func (w *Watch) resumable(ctx context.Context) error {
 	if w.cluster != w.host.Cluster() {
-		return resetError("the position is of another cluster")
+		return resetError("the watch position belongs to another cluster")
 	}
 	for id, at := range w.at {
 		g := w.host.Group(id)
@@ -282,20 +282,20 @@ func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32, withKeys bo
 	for _, id := range groups {
 		g := w.host.Group(id)
 		if g == nil {
-			return nil, fmt.Errorf("group %d has just gone", id)
+			return nil, fmt.Errorf("group %d was just removed from this node", id)
 		}
 		m, err := g.WatchSnapshot(ctx, w.opts.Prefix, withKeys)
 		if err != nil {
 			return nil, err
 		}
 		if !g.Log().Enabled() {
-			return nil, fmt.Errorf("group %d is just coming", id)
+			return nil, fmt.Errorf("group %d is still starting on this node", id)
 		}
 		snapshots = append(snapshots, m)
 		served = append(served, m.Slots...)
 	}
 	if !shard.Whole(served) {
-		return nil, errors.New("some slots are served by no group now")
+		return nil, errors.New("some slots are currently not served by any group")
 	}
 	return snapshots, nil
 }
@@ -462,7 +462,7 @@ func (w *Watch) drainSource(ctx context.Context, b *batch, m Move) (bool, error)
 // missingGroupError returns the error for a group of which this node has no replica.
 func (w *Watch) missingGroupError(id uint32) error {
 	if slices.Contains(w.host.Groups(), id) {
-		return fmt.Errorf("this node has no copy of group %d; ask another one", id)
+		return fmt.Errorf("this node has no copy of group %d; ask another node", id)
 	}
 	return resetError(fmt.Sprintf("group %d has been removed", id))
 }

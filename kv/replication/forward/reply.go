@@ -18,7 +18,7 @@ const maxReplyDepth = 1024
 
 // ErrReplyTooLarge replaces a reply that would exceed MaxReplyBytes.
 var ErrReplyTooLarge = kv.ReplyError(fmt.Sprintf("UNCERTAIN the command was executed, but its reply is lost: "+
-	"replies to commands that another node passes on have up to %d MiB together", MaxReplyBytes>>20))
+	"replies to forwarded commands are limited to %d MiB in total", MaxReplyBytes>>20))
 
 // AppendReply encodes r. If dst would exceed MaxReplyBytes, it encodes ErrReplyTooLarge instead.
 func AppendReply(dst []byte, r *kv.Reply) []byte {

@@ -37,10 +37,11 @@ func (f *FSM) DigestAt(ctx context.Context, index uint64) (wire.GroupDigest, err
 				return i.digest()
 			}
 		case <-ctx.Done():
-			return wire.GroupDigest{}, fmt.Errorf("group %d: no entry came behind %d: %w", f.opts.Group, index, ctx.Err())
+			return wire.GroupDigest{}, fmt.Errorf("group %d: no entry was applied after index %d: %w", f.opts.Group, index, ctx.Err())
 		}
 	}
-	return wire.GroupDigest{}, fmt.Errorf("group %d: the state at %d is gone, entry %d is applied", f.opts.Group, index, now)
+	return wire.GroupDigest{}, fmt.Errorf("group %d: the state at index %d is no longer available: entry %d is already applied",
+		f.opts.Group, index, now)
 }
 
 func (i *image) digest() (wire.GroupDigest, error) {

@@ -160,7 +160,8 @@ func testFollowerForwardsProposals(t *testing.T) {
 			return forward.AppendReply(forward.AppendReply(forward.NewResponse(0, 0), new(kv.OK)), new(kv.BulkString("1"))), nil
 		}, "1"},
 		{func() ([]byte, error) { return nil, kv.ErrNotReady }, string(kv.ErrNotReady)},
-		{func() ([]byte, error) { return nil, errors.New("call 25 is not known by this version") }, "ERR the node that leads takes no commands from others"},
+		{func() ([]byte, error) { return nil, errors.New("call 25 is not known by this version") },
+			"ERR the leader does not accept forwarded commands"},
 		{func() ([]byte, error) { return []byte("no answer"), nil }, string(kv.ErrUncertain)},
 	} {
 		answers <- x.answer

@@ -13,9 +13,10 @@ import (
 // and entries from before the start of the local log are treated as already stored.
 
 // errTruncated stops the node, because raft has to reload its log.
-var errTruncated = errors.New("the end of the log was not the group's and is cut off: stopping, so that the replica begins anew; start this node again")
+var errTruncated = errors.New("the end of the log conflicted with the leader's and was truncated: stopping to reload the log; " +
+	"start this node again")
 
-var errNoFollower = errors.New("only a follower installs a snapshot")
+var errNoFollower = errors.New("cannot install the snapshot: this replica is not a follower")
 
 // install is the replica's transport.InstallFunc.
 func (g *Group) install(ctx context.Context, args *raft.InstallSnapshotRequest, install func() error) error {
@@ -53,7 +54,7 @@ func (g *Group) checkInstall(args *raft.InstallSnapshotRequest) (has bool, err e
 		return false, nil
 	}
 	if args.Term > term {
-		return false, errors.New("the leader has to tell of its term first")
+		return false, errors.New("cannot install the snapshot yet: this replica has not seen the leader's term")
 	}
 	var own raft.Log
 	switch err := g.log.GetLog(index, &own); {

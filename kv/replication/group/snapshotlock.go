@@ -75,7 +75,7 @@ type ownSink struct {
 	group *Group
 }
 
-var errSuperseded = errors.New("the leader sends a newer snapshot")
+var errSuperseded = errors.New("superseded by a newer snapshot from the leader")
 
 func (s ownSink) Write(b []byte) (int, error) {
 	if s.group.snapshotting.installWaits.Load() {

@@ -38,7 +38,7 @@ func checkBolt(path string, buckets ...string) error {
 		return err
 	}
 	if len(found) > 0 && !slices.Equal(found, buckets) {
-		return fmt.Errorf("%w: it has the buckets %.40q, not %q", ErrDamaged, found, buckets)
+		return fmt.Errorf("%w: the file has the buckets %.40q, not %q", ErrDamaged, found, buckets)
 	}
 	return f.checkFreeList()
 }
@@ -59,7 +59,7 @@ func (f *boltFile) checkBucket(e boltElement) error {
 // checkValue touches each page of a value, so that an unreadable one faults now.
 func checkValue(e boltElement) error {
 	if e.flags != 0 { // bbolt would not find the key
-		return fmt.Errorf("%w: key %.40q has flags", ErrDamaged, e.key)
+		return fmt.Errorf("%w: key %.40q has unexpected flags", ErrDamaged, e.key)
 	}
 	touched := byte(0)
 	for i := len(e.value) - 1; i >= 0; i -= 4096 {
@@ -76,7 +76,7 @@ func (f *boltFile) checkedPage(id uint64, kinds ...uint16) (boltPage, error) {
 		return nil, err
 	}
 	if p.id() != id || !slices.Contains(kinds, p.kind()) {
-		return nil, fmt.Errorf("%w: page %d has id %d and kind %#x", ErrDamaged, id, p.id(), p.kind())
+		return nil, fmt.Errorf("%w: page %d has an invalid header (id %d, kind %#x)", ErrDamaged, id, p.id(), p.kind())
 	}
 	for i := range p.overflow() {
 		if err := f.use(id + 1 + i); err != nil {

@@ -89,7 +89,7 @@ func (f *files) Entries() (EntryStore, error) {
 		s, err = f.openBolt(newest)
 		unflushed = append(unflushed, newest)
 	default:
-		err = fmt.Errorf("log store %q: there are %s and %s", f.opts.Store, WAL, BoltDB)
+		err = fmt.Errorf("unknown log store %q: use %s or %s", f.opts.Store, WAL, BoltDB)
 	}
 	if err != nil {
 		return nil, err

@@ -139,7 +139,7 @@ func (s *memoryEntries) applyDelete(from, to uint64) error {
 	case to >= last:
 		s.logs = s.logs[:from-first]
 	default:
-		return fmt.Errorf("entries %d to %d are in the middle of the log", from, to)
+		return fmt.Errorf("cannot delete entries %d to %d from the middle of the log", from, to)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ var (
 func checkFormat(s *raftboltdb.BoltStore, path string) error {
 	for _, key := range [][]byte{keyFormat, keyEnd, keyTerm} { // GetUint64 panics on a short value
 		if value, err := s.Get(key); err == nil && len(value) != 8 {
-			return fmt.Errorf("%s: %w: %s has %d bytes", path, ErrDamaged, key, len(value))
+			return fmt.Errorf("%s: %w: the value of %s has %d bytes, want 8", path, ErrDamaged, key, len(value))
 		}
 	}
 	format, err := s.GetUint64(keyFormat)
@@ -71,7 +71,8 @@ func checkFormat(s *raftboltdb.BoltStore, path string) error {
 		return err
 	}
 	if format > stableFormat {
-		return fmt.Errorf("%s: %w: it has format %d, this program knows %d; upgrade it on this node", path, ErrNewer, format, stableFormat)
+		return fmt.Errorf("%s: %w: it has format %d, but this program supports up to %d; upgrade raftkv on this node",
+			path, ErrNewer, format, stableFormat)
 	}
 	return nil
 }
@@ -97,7 +98,8 @@ func beginStable(path string) error {
 		for _, name := range []string{"wal/*", "log.db", "snapshots/*"} {
 			beside, err := diskfile.Glob(filepath.Dir(path), name)
 			if err != nil || len(beside) > 0 {
-				return errors.Join(err, fmt.Errorf("%s: %w: it is missing, and %v is there: the votes that it held are lost", path, ErrDamaged, beside))
+				return errors.Join(err, fmt.Errorf("%s: %w: the file is missing although %v exists: the replica's recorded votes are lost",
+					path, ErrDamaged, beside))
 			}
 		}
 	}

@@ -76,7 +76,8 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	defer unmap()
 	end, last := scanFrames(b, tail.BaseIndex)
 	if batch, index := laterBatch(b[min(max(end, fileHeader), len(b)):], last); batch != 0 {
-		return fmt.Errorf("%s: %w: it can be read up to entry %d, but entry %d lies behind", path, ErrDamaged, last, index)
+		return fmt.Errorf("%s: %w: the file can be read only up to entry %d, but entry %d follows the damage",
+			path, ErrDamaged, last, index)
 	}
 	s.full = tail.SealTime.IsZero() && hasIndex(b)
 	s.ahead.tail = tailOffsets{segment: tail.ID, base: tail.BaseIndex, frames: entryFrames(b)}
@@ -98,8 +99,8 @@ func extendTruncated(path string, size int64, base, remembered uint64) error {
 	end, last := scanFrames(b, base)
 	unused := end < len(had) && len(bytes.Trim(had[end:], "\x00")) == 0
 	if !unused && (remembered == 0 || last != remembered) {
-		return fmt.Errorf("%s: %w: it has %d bytes and was made with %d; it can be read up to entry %d, "+
-			"and nothing proves that this was the last one", path, ErrEndLost, len(had), size, last)
+		return fmt.Errorf("%s: %w: the file has %d bytes but was created with %d; it can be read up to entry %d, "+
+			"and later entries may be lost", path, ErrEndLost, len(had), size, last)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {

@@ -81,7 +81,7 @@ func (w *tailWriter) recover(last uint64) error {
 		return true
 	})
 	if len(offsets) != count {
-		return fmt.Errorf("%s: %w: up to entry %d it has %d, not %d", w.file.path, ErrDamaged, last, len(offsets), count)
+		return fmt.Errorf("%s: %w: up to entry %d the file has %d entries, want %d", w.file.path, ErrDamaged, last, len(offsets), count)
 	}
 	// A process that was killed between write and flush has left its last append in the page
 	// cache only, and this replica is about to acknowledge it. After a failed flush Linux marks
@@ -104,7 +104,7 @@ func (w *tailWriter) Append(given []types.LogEntry) error {
 	}
 	logs := w.filer.entries
 	if len(logs) != len(given) {
-		return fmt.Errorf("%d entries are to be appended, and raft-wal says %d", len(logs), len(given))
+		return fmt.Errorf("expected %d entries to append, but raft-wal passed %d", len(logs), len(given))
 	}
 	offsets := *w.offsets.Load()
 	out := &w.write
@@ -114,7 +114,7 @@ func (w *tailWriter) Append(given []types.LogEntry) error {
 	}
 	for _, log := range logs {
 		if next := w.info.BaseIndex + uint64(len(offsets)); log.Index != next {
-			return fmt.Errorf("entry %d is to be appended where entry %d belongs", log.Index, next)
+			return fmt.Errorf("cannot append entry %d: the next index is %d", log.Index, next)
 		}
 		offsets = append(offsets, w.at+uint32(out.size))
 		out.entry(log, logs[0].Index)
@@ -156,7 +156,7 @@ func (w *tailWriter) GetLog(index uint64) (*types.PooledBuffer, error) {
 	}
 	size := binary.LittleEndian.Uint32(header[4:])
 	if header[0] != frameEntry || size > maxFrame {
-		return nil, fmt.Errorf("%w: %d bytes of kind %d stand for entry %d", types.ErrCorrupt, size, header[0], index)
+		return nil, fmt.Errorf("%w: invalid frame (%d bytes, kind %d) for entry %d", types.ErrCorrupt, size, header[0], index)
 	}
 	b := make([]byte, size)
 	if _, err := w.file.ReadAt(b, at+frameHeader); err != nil && !errors.Is(err, io.EOF) {

@@ -27,7 +27,8 @@ type Guard interface {
 const maxProof = 4 << 10
 
 // errNoProof is sent to nodes whose release cannot authenticate, for their logs.
-var errNoProof = errors.New("nodes of this cluster have to prove its secret, which this program cannot: upgrade raftkv on this node")
+var errNoProof = errors.New("this cluster requires authentication with its secret, which this version does not support: " +
+	"upgrade raftkv on this node")
 
 // authRequired reports whether peers must prove the cluster's secret.
 func (t *Transport) authRequired() bool { return t.opts.Guard != nil && t.opts.Guard.Required() }
@@ -78,7 +79,8 @@ func (s *serverConn) authenticate(h hello) error {
 func (t *Transport) prove(nc net.Conn, r *bufio.Reader, said, question []byte) (proven bool, err error) {
 	if t.opts.Guard == nil || len(question) == 0 {
 		if t.authRequired() {
-			return false, errors.New("the node there does not prove that it is of this cluster: upgrade raftkv on it, or see who has its address now")
+			return false, errors.New("the peer did not authenticate as a member of this cluster: upgrade raftkv on it, " +
+				"or check which process uses its address")
 		}
 		return false, nil
 	}
@@ -112,7 +114,7 @@ func (t *Transport) Handshake(ctx context.Context, addr string) error {
 	}
 	nc.Close()
 	if !greeted.proven {
-		return errors.New(addr + " does not give the cluster's secret: is the password (RAFTKV_PASSWORD) the same on both nodes?")
+		return errors.New(addr + " did not send the cluster's secret: is the password (RAFTKV_PASSWORD) the same on both nodes?")
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (c *Config) fill() error {
 	case c.For < 0 || c.Clients < 1 || c.Keys < 1 || c.Window < 0 || c.Think < 0 || c.Gap < 0 || c.Within < 0:
 		return errors.New("durations must not be negative, and at least one client and one key are needed")
 	case (len(c.Classes) > 0 || c.Moves) && c.Breaker == nil:
-		return errors.New("faults and migrations need a breaker")
+		return errors.New("faults and migrations need a fault injector: set Config.Breaker")
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	for _, f := range faults {
 		switch {
 		case !schedulable(f):
-			return fmt.Errorf("a random schedule has no %s: use kill, whose node starts again", f.Kind)
+			return fmt.Errorf("%s cannot be used in a random schedule: use kill, which restarts the node afterwards", f.Kind)
 		case f.OfProcess() && b.local == nil:
 			return errNotLocal
 		case f.Kind == faultinject.MigrationStorm && len(status.Groups) <= 2:

@@ -142,7 +142,7 @@ func parseClasses(lists []string, withAll bool) ([]Class, error) {
 		}
 	}
 	if alone := !strings.ContainsAny(strings.Join(lists, ","), ",;"); slices.Contains(out, none) && !alone {
-		return nil, errors.New("none cannot be combined with other faults")
+		return nil, errors.New("the fault class \"none\" cannot be combined with other faults")
 	}
 	out = slices.DeleteFunc(out, func(c Class) bool { return c == none })
 	slices.Sort(out)

@@ -115,18 +115,18 @@ func (s *Step) validate(o *Operation) error {
 	case !is(kinds...):
 		return fmt.Errorf(`"op" is %q, but the key %q takes only %v`, s.Kind, s.Key, kinds)
 	case check != firstCheck:
-		return fmt.Errorf("the types of the keys %q and %q cannot share an operation", o.Steps[0].Key, s.Key)
+		return fmt.Errorf("the keys %q and %q have different types, so they cannot share an operation", o.Steps[0].Key, s.Key)
 	case s.Value != "" && !is(Set, Swap, Append, Expire, Push, Finish, Left):
-		return fmt.Errorf(`%s has no "value"`, s.Kind)
+		return fmt.Errorf(`the step %s must not have "value"`, s.Kind)
 	case s.Old != "" && !is(Swap, Ack):
-		return fmt.Errorf(`%s has no "old"`, s.Kind)
+		return fmt.Errorf(`the step %s must not have "old"`, s.Kind)
 	case s.Got != "" && !is(Get, Pop, Take, Left):
-		return fmt.Errorf(`%s has no "got"`, s.Kind)
+		return fmt.Errorf(`the step %s must not have "got"`, s.Kind)
 	case s.Kind == Trim && s.Version < 0:
 		return errors.New(`the "version" of trim is a length, and cannot be negative`)
 	case o.Unknown || o.Aborted || s.onStream():
 	case s.Number != 0 && is(Get, Set, Swap, Pop, Delete, Expire):
-		return fmt.Errorf(`%s has no "number"`, s.Kind)
+		return fmt.Errorf(`the step %s must not have "number"`, s.Kind)
 	case s.Got != "" && !s.Found && is(Get, Pop):
 		return errors.New(`"got" needs "found":true`)
 	case s.Kind == Append && s.Value != "" && s.Number == 0 && s.collection() != InSet && check == "":

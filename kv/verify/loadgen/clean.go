@@ -19,7 +19,7 @@ const (
 // Why a phase ends before its clients do.
 var (
 	errDrainTimeout = errors.New("the run is over, and the last requests were not answered")
-	errSilent       = errors.New("nothing was answered for 10 s")
+	errSilent       = errors.New("no request was answered for 10 s")
 )
 
 // clean deletes the keys that were written, even if ctx has ended, and returns how many are
@@ -40,7 +40,7 @@ func (p *phase) writesAll() bool { return p.name == "fill" || p.name == "clean" 
 
 // errPhaseDone cancels the context of a phase whose clients have all finished. Connections stay open for the next
 // phase.
-var errPhaseDone = errors.New("the phase is over")
+var errPhaseDone = errors.New("the benchmark phase has finished")
 
 // withDeadline returns a context that ends at most drainTimeout after the planned end of the phase.
 func (p *phase) withDeadline(ctx context.Context) (context.Context, func()) {

@@ -92,7 +92,7 @@ func (p *parser) parseLead(args []word) (action, error) {
 				return err
 			}
 			err = r.askAny(ctx, http.MethodPost, fmt.Sprintf("/v1/groups/%d/leader", group), map[string]string{"node": args[0]}, nil)
-			return errors.Join(fmt.Errorf("%s leads", leader), err)
+			return errors.Join(fmt.Errorf("the leader is still %s", leader), err)
 		})
 	})
 }
@@ -109,7 +109,7 @@ func (p *parser) parseBalance(args []word) (action, error) {
 func (p *parser) parseAddNode(args []word) (action, error) {
 	return p.withValues(args, 0, 0, nil, func(ctx context.Context, r *Runner, _ []string) (string, error) {
 		if r.added.Add(1)+int64(r.scenario.Nodes) > trial.MaxNodes {
-			return "", mistake{fmt.Errorf("a scenario has at most %d nodes, with those that it has removed", trial.MaxNodes)}
+			return "", mistake{fmt.Errorf("a scenario has at most %d nodes, including removed ones", trial.MaxNodes)}
 		}
 		id, err := r.cluster.Add(ctx)
 		if err != nil {

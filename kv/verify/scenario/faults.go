@@ -67,9 +67,9 @@ func (p *parser) parseFault(words []word) (action, error) {
 		case err != nil:
 			return nil, err
 		case parsed[0].Kind == faultinject.RollingRestart:
-			return nil, errors.New("a scenario has no rolling-restart: write restart NODE for each node")
+			return nil, errors.New("rolling-restart is not available in a scenario: write restart NODE for each node")
 		case parsed[0].For > 0:
-			return nil, errors.New("for TIME belongs at the end of the statement")
+			return nil, errors.New("`for TIME` belongs at the end of the statement")
 		}
 		f.lines = append(f.lines, values)
 	}

@@ -78,7 +78,7 @@ func groupOf(args []string, at int) (uint32, error) {
 	}
 	n, err := parseNumber(args[at], 0, math.MaxInt32)
 	if err != nil {
-		return 0, mistake{fmt.Errorf("a group: %w", err)}
+		return 0, mistake{fmt.Errorf("invalid group: %w", err)}
 	}
 	return uint32(n), nil
 }
@@ -162,7 +162,7 @@ func follower(ctx context.Context, r *Runner, args []string) (string, error) {
 	if _, followers, _ := r.leadership(ctx, group); len(followers) > 0 {
 		return followers[0], nil
 	}
-	return "", fmt.Errorf("no node follows a leader of group %d", group)
+	return "", fmt.Errorf("group %d has no follower with a known leader", group)
 }
 
 func others(_ context.Context, r *Runner, args []string) (string, error) {
@@ -359,7 +359,7 @@ func busiest(ctx context.Context, r *Runner, _ []string) (string, error) {
 		most, total = max(most, n.Ops), total+n.Ops
 	}
 	if total < 1 {
-		return "", errors.New("there is no load")
+		return "", errors.New("the nodes report no client load")
 	}
 	return fmt.Sprintf("%.0f", 100*most/total), nil
 }

@@ -73,7 +73,7 @@ func readWord(text string, expecting bool) (w word, size int, err error) {
 	case c == '"':
 		quoted, err := strconv.QuotedPrefix(text)
 		if err != nil {
-			return w, 0, errors.New(`a quote is not closed, or has an unknown escape; there are \n, \t, \", \\ and \xFF`)
+			return w, 0, errors.New(`a quote is not closed, or has an unknown escape; valid escapes are \n, \t, \", \\ and \xFF`)
 		}
 		text, _ := strconv.Unquote(quoted)
 		return word{text, c}, len(quoted), nil

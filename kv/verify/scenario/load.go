@@ -43,7 +43,8 @@ func (p *parser) parseWorkload(args []word) (action, error) {
 		return nil, errSyntax
 	}
 	if p.workload || p.depth > 1 {
-		return nil, errors.New("a scenario has one workload statement, on a line of its own; it takes several names")
+		return nil, errors.New("a scenario may have only one workload statement, on a line of its own; " +
+			"separate several workloads with commas")
 	}
 	p.workload = true
 	w := &workload{clients: defaultClients, keys: defaultKeys, think: defaultThink}
@@ -195,7 +196,7 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 	return p.withValues(args, 2, 2, check, func(_ context.Context, r *Runner, args []string) (string, error) {
 		slots, rate, _ := parse(args)
 		if r.traffic.Add(int64(max(rate, maxRate/maxTraffic))) > maxRate {
-			return "", mistake{fmt.Errorf("traffic may have %d reads a second in all, in up to %d statements", maxRate, maxTraffic)}
+			return "", mistake{fmt.Errorf("traffic is limited to %d reads a second in total, and to %d statements", maxRate, maxTraffic)}
 		}
 		r.timers.Go(func() {
 			r.sendTraffic(r.timersCtx, slices.Collect(shard.Each(slots)), rate/int(time.Second/trafficInterval))

@@ -25,7 +25,7 @@ func isLoop(words []word) bool {
 func (p *parser) addLine(words []word, st Statement, indent int) (err error) {
 	if p.loop != nil && indent > p.loop.indent {
 		if isLoop(words) {
-			return errors.New("for cannot be nested; use repeat inside it")
+			return errors.New("`for` cannot be nested; use `repeat` inside it")
 		}
 		p.loop.body = append(p.loop.body, st)
 		return nil
@@ -49,7 +49,7 @@ func (p *parser) addLine(words []word, st Statement, indent int) (err error) {
 func loopValues(words []word) (values []string, err error) {
 	for _, w := range words {
 		if w.quote != 0 {
-			return nil, errors.New("the values of for have no quotes; put the text into a variable")
+			return nil, errors.New("the values of `for` cannot be quoted; put the text into a variable")
 		}
 		from, to, isRange := strings.Cut(w.text, "..")
 		if !isRange {
@@ -82,7 +82,7 @@ func (p *parser) endLoop() error {
 	}
 	p.loop, p.line = nil, l.head.Line
 	if len(l.body) == 0 {
-		return errors.New("for needs indented lines after it")
+		return errors.New("`for` needs indented lines after it")
 	}
 	for _, value := range l.values {
 		l.head.Text = l.name + " = " + value

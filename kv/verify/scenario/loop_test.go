@@ -21,15 +21,15 @@ func TestLoopsAreUnrolled(t *testing.T) {
 func TestMistakesInLoops(t *testing.T) {
 	long := strings.Repeat("x", 60_000)
 	for text, want := range map[string]string{
-		"for n in 1..2:\nGET x":            "f:1: for needs indented lines",
+		"for n in 1..2:\nGET x":            "f:1: `for` needs indented lines",
 		"for n in 1..2: GET x":             "f:1: usage",
 		"for n in 2..1:\n GET x":           "from 2 to",
-		"for n in 'a b' c:\n GET x":        "no quotes",
-		"for n in 1:\n for m in 1:":        "f:2: for cannot be nested",
+		"for n in 'a b' c:\n GET x":        "cannot be quoted",
+		"for n in 1:\n for m in 1:":        "f:2: `for` cannot be nested",
 		"for n in 1:\n GTE x\nGET x":       "f:2: unknown Redis command",
 		"for n in 1:\n GET x\nGTE x":       "f:3: unknown Redis command",
 		"for s in voted vtd:\n stop-at $s": "unknown step",
-		"for n in 1..9999:\n GET x":        "up to 10000 statements",
+		"for n in 1..9999:\n GET x":        "limited to 10000 statements",
 		"for n in 1..99:\n GET " + long:    "expand to more",
 	} {
 		if _, err := Parse("f", text); err == nil || !strings.Contains(err.Error(), want) {

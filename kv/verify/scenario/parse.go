@@ -28,7 +28,7 @@ const (
 	maxClients    = 100 // of a workload, and its sets of keys
 )
 
-var errTooLong = fmt.Errorf("a scenario has up to %d statements of up to %d bytes", maxStatements, maxLine)
+var errTooLong = fmt.Errorf("a scenario is limited to %d statements of up to %d bytes each", maxStatements, maxLine)
 
 // Scenario is a parsed file. It is not changed by running it.
 type Scenario struct {
@@ -92,7 +92,7 @@ type parser struct {
 // Parse reads a scenario. Errors begin with its name and the line.
 func Parse(name, text string) (*Scenario, error) {
 	if len(text) > MaxSize || !utf8.ValidString(text) {
-		return nil, fmt.Errorf("%s: a scenario is text in UTF-8, of at most %d bytes", name, MaxSize)
+		return nil, fmt.Errorf("%s: a scenario must be text in UTF-8, of at most %d bytes", name, MaxSize)
 	}
 	s := &Scenario{Name: name, Text: text, Setup: Setup{Cluster: trial.Cluster{Nodes: 3, Groups: 1}, Seed: 1}}
 	if recording.Is(text) {
@@ -218,7 +218,7 @@ func (s *Scenario) CheckReal() error {
 		return fmt.Errorf("%s:%d: this sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
 	}
 	if faultcontrol.CheckUnsafe(s.Unsafe, true) != nil {
-		return fmt.Errorf("%s: %s is a bug of simulated machines: add --sim", s.Name, s.Unsafe)
+		return fmt.Errorf("%s: the injected bug %s exists only in the simulator: add --sim", s.Name, s.Unsafe)
 	}
 	return nil
 }

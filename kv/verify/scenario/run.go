@@ -145,7 +145,7 @@ func (r *Runner) prepare() error {
 				slices.ContainsFunc(g.Replicas, func(r shard.Replica) bool { return !r.Voter })
 		}
 		if len(m.Groups) <= r.scenario.Groups || len(m.Migrations) > 0 || slices.ContainsFunc(m.Groups, incomplete) {
-			return errors.New("the cluster is not complete")
+			return errors.New("the cluster is still setting up its groups and replicas")
 		}
 		return nil
 	})

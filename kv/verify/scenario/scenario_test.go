@@ -69,7 +69,7 @@ func TestMistakesNameTheLineAndTheRightWord(t *testing.T) {
 		"meanwhile:":                         "statement is missing",
 		"x = two words":                      "put quotes",
 		strings.Repeat("meanwhile: ", 9):     "nested",
-		strings.Repeat("join\n", 10_001):     "up to 10000 statements",
+		strings.Repeat("join\n", 10_001):     "limited to 10000 statements",
 		"GET " + strings.Repeat("x", 70_000): "65536 bytes",
 		"GET \xff":                           "UTF-8",
 	} {

@@ -67,7 +67,7 @@ func checkBeginning(words []word) error {
 	case second == "=":
 		return fmt.Errorf("%.40q is not a valid variable name: use lower-case letters, digits and _", first)
 	case joined && namePattern.MatchString(name):
-		return fmt.Errorf("an assignment has spaces: %.40s = %.40s", name, value)
+		return fmt.Errorf("an assignment needs spaces around =: write %.40s = %.40s", name, value)
 	}
 	return nil
 }
@@ -114,9 +114,9 @@ func (p *parser) checkConstant(v value, other kind) error {
 	case dollarNamePattern.MatchString(text):
 		return fmt.Errorf("%.40s is not a variable: put quotes around it if it is text%s", text, p.suggestValue(name))
 	case other == nodesKind && !nodesPattern.MatchString(text):
-		return fmt.Errorf("%.40q is compared with names of nodes, such as n1%s", text, p.suggestValue(text))
+		return fmt.Errorf("%.40q is not a node name such as n1, but is compared with one%s", text, p.suggestValue(text))
 	case other == numberKind && !numberPattern.MatchString(text):
-		return fmt.Errorf("%.40q is compared with a number%s", text, p.suggestValue(text))
+		return fmt.Errorf("%.40q is not a number, but is compared with one%s", text, p.suggestValue(text))
 	}
 	return nil
 }

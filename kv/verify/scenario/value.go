@@ -152,7 +152,7 @@ func (p *parser) parseCondition(words []word) (condition, error) {
 
 func (p *parser) parseComparison(words []word) (condition, error) {
 	if len(words) != 3 {
-		return nil, errors.New(`a condition has three words, such as: leader != $old, or: log(n1) has "SET x 1"`)
+		return nil, errors.New(`a condition must have three words, such as: leader != $old, or: log(n1) has "SET x 1"`)
 	}
 	operator := words[1].text
 	if !slices.Contains(operators, operator) {

@@ -67,7 +67,7 @@ func (p *parser) parseWriters(args []word) (action, error) {
 		return nil, errSyntax
 	}
 	if p.writersLine > 0 || p.depth > 1 {
-		return nil, errors.New("a scenario has one writers statement, on a line of its own")
+		return nil, errors.New("a scenario may have only one writers statement, on a line of its own")
 	}
 	p.writersLine = p.line
 	ranges, errSlots := shard.ParseRanges(args[0].text)

@@ -179,7 +179,7 @@ func (p *Process) handle(kind protocol.Kind, id uint32, data []byte) {
 	case protocol.Call:
 		var order protocol.Order
 		if err := json.Unmarshal(data, &order); err != nil {
-			p.world.err = fmt.Errorf("an order of %s: %w", p.machine.name, err)
+			p.world.err = fmt.Errorf("malformed request from %s: %w", p.machine.name, err)
 			return
 		}
 		p.world.Do(order, func(r protocol.Result) {

@@ -61,7 +61,7 @@ func startCluster(ctx context.Context, shape trial.Cluster) (*cluster, error) {
 				break
 			}
 			if timing.Pause(ctx, 100*time.Millisecond); ctx.Err() != nil {
-				return nil, fmt.Errorf("the new cluster does not serve: %w", err)
+				return nil, fmt.Errorf("the new cluster is not serving requests: %w", err)
 			}
 		}
 	}
@@ -316,7 +316,7 @@ func (c *cluster) inject(f faultinject.Fault) (line string, undo func(), err err
 		case f.Kind == faultinject.Wipe:
 			undos = append(undos, c.end(name, protocol.Wipe))
 		case f.Kind != faultinject.Kill && f.Kind != faultinject.KillAll:
-			return "", nil, fmt.Errorf("the simulator has no %s", f.Kind)
+			return "", nil, fmt.Errorf("the simulator does not support the fault %s", f.Kind)
 		case seed%4 == 0:
 			undos = append(undos, c.end(name, protocol.Kill))
 		default:

@@ -195,7 +195,7 @@ func liveness(failures []failure) func(*activeFault) error {
 	}
 }
 
-var errNoQuorum = errors.New("the core lacks a quorum")
+var errNoQuorum = errors.New("the nodes without faults lack a quorum")
 
 // demandProgress fails the run unless each group commits, the migrations under way end, and the core's replicas catch up.
 // See await for stalled.

@@ -100,7 +100,7 @@ func Is(text string) bool {
 // Parse reads a recording.
 func Parse(text string) (*Recording, error) {
 	if len(text) > maxSize || !utf8.ValidString(text) || !Is(text) {
-		return nil, fmt.Errorf("a run of the playground begins with `playground --build`, and has up to %d bytes of UTF-8", maxSize)
+		return nil, fmt.Errorf("a playground recording must begin with `playground --build` and have at most %d bytes of UTF-8", maxSize)
 	}
 	r, number := new(Recording), 0
 	for line := range strings.Lines(text) {
@@ -122,7 +122,7 @@ func (r *Recording) parseLine(line string) (err error) {
 		return r.parseSetup(words)
 	case keyword == "scenario":
 		if r.Scenario, err = strconv.Unquote(rest); err != nil || len(r.Scenario) > MaxScenario {
-			return fmt.Errorf(`write: scenario "TEXT", with up to %d bytes`, MaxScenario)
+			return fmt.Errorf(`expected scenario "TEXT", with up to %d bytes`, MaxScenario)
 		}
 		return nil
 	case keyword == "at" && len(words) >= 2:
@@ -138,7 +138,7 @@ func (r *Recording) parseLine(line string) (err error) {
 	case keyword == "end" && len(words) == 1:
 		return r.advance(words[0])
 	}
-	return errors.New("write `at TIME: PATH [BODY]` or `end TIME [history HASH]`")
+	return errors.New("expected `at TIME: PATH [BODY]` or `end TIME [history HASH]`")
 }
 
 func (r *Recording) parseSetup(words []string) error {
@@ -150,7 +150,7 @@ func (r *Recording) parseSetup(words []string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("write `playground --build HASH --nodes COUNT --seed NUMBER`, with 1 to %d nodes", MaxNodes)
+	return fmt.Errorf("expected `playground --build HASH --nodes COUNT --seed NUMBER`, with 1 to %d nodes", MaxNodes)
 }
 
 func isHash(word string) bool { return len(word) <= 64 && strings.Trim(word, "0123456789abcdef") == "" }
@@ -159,7 +159,7 @@ func isHash(word string) bool { return len(word) <= 64 && strings.Trim(word, "01
 func (r *Recording) advance(text string) error {
 	at, err := time.ParseDuration(text)
 	if err != nil || at < r.End || at > MaxLength {
-		return fmt.Errorf("%.40q: times ascend, up to %v", text, MaxLength)
+		return fmt.Errorf("invalid time %.40q: times must be in ascending order and at most %v", text, MaxLength)
 	}
 	r.End = at
 	return nil
@@ -174,9 +174,9 @@ func (r *Recording) add(in Input) error {
 	}
 	switch {
 	case in.Path == "" || len(in.Path) > maxPath || strings.ContainsFunc(in.Path, unprintable) || strings.ContainsAny(in.Body, "\r\n"):
-		return fmt.Errorf("an input is a path of up to %d characters, and a body on the same line", maxPath)
+		return fmt.Errorf("a recorded input must be a path of up to %d characters, with its body on the same line", maxPath)
 	case len(r.Inputs) == maxInputs || size > maxSize-1024: // the rest is for the first and last lines
-		return fmt.Errorf("a run has up to %d inputs and %d bytes", maxInputs, maxSize)
+		return fmt.Errorf("a recording is limited to %d inputs and %d bytes", maxInputs, maxSize)
 	}
 	r.Inputs = append(r.Inputs, in)
 	return nil

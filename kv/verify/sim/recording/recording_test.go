@@ -24,13 +24,13 @@ func TestTextRoundTrip(t *testing.T) {
 func TestLimits(t *testing.T) {
 	const first = "playground --build 00 --nodes 3 --seed 1\n"
 	for text, want := range map[string]string{
-		"SET x 1": "begins with",
+		"SET x 1": "must begin with",
 		"playground --build 00 --nodes 6 --seed 1":   "1 to 5 nodes",
 		"playground --build \x1b --nodes 3 --seed 1": "--build HASH",
-		first + first:                                      "line 2: write",
-		first + "end 11m":                                  "up to 10m",
+		first + first:                                      "line 2: expected",
+		first + "end 11m":                                  "at most 10m",
 		first + "at 2s: load\nat 1s: load":                 "line 3",
-		first + "at 1s: \x1b[2J":                           "an input is a path",
+		first + "at 1s: \x1b[2J":                           "input must be a path",
 		first + strings.Repeat("at 1s: load\n", 2001):      "2000 inputs",
 		first + "at 1s: x " + strings.Repeat("x", 256<<10): "262144 bytes",
 

@@ -91,7 +91,7 @@ func (s *Session) next() time.Duration {
 func (s *Session) Add(path, body string) (number int, err error) {
 	at := s.World.Now()
 	if s.next() == MaxLength {
-		return 0, fmt.Errorf("a run ends after %v: rewind it, or begin a new one", MaxLength)
+		return 0, fmt.Errorf("the run has reached its limit of %v: rewind it, or begin a new one", MaxLength)
 	}
 	s.Inputs = s.Inputs[:s.sent]
 	if err := s.add(Input{at, path, body}); err != nil {

@@ -137,7 +137,8 @@ const (
 func (c *Cluster) Check() error {
 	switch {
 	case c.Nodes < 1 || c.Nodes > MaxNodes || c.Groups < 1 || c.Groups > maxCount/100:
-		return fmt.Errorf("%d nodes and %d groups: take 1 to %d nodes and 1 to %d groups", c.Nodes, c.Groups, MaxNodes, maxCount/100)
+		return fmt.Errorf("invalid cluster size of %d nodes and %d groups: use 1 to %d nodes and 1 to %d groups",
+			c.Nodes, c.Groups, MaxNodes, maxCount/100)
 	case c.Unsafe != "" && !slices.Contains(Bugs(), c.Unsafe):
 		return fmt.Errorf("unknown bug %q (choose from %s)", c.Unsafe, strings.Join(Bugs(), ", "))
 	}
@@ -149,18 +150,19 @@ func (t *Trial) Check() error {
 	unknown := func(w check.Workload) bool { return !slices.Contains(check.Workloads, w) }
 	switch {
 	case t.Length <= 0 || t.Length > MaxLength:
-		return fmt.Errorf("a length of %v: take up to %v", t.Length, MaxLength)
+		return fmt.Errorf("invalid run length %v: must be positive and at most %v", t.Length, MaxLength)
 	case t.Clients < 1 || t.Clients > maxCount/100 || t.Think <= 0 || t.Think > t.Length || len(t.Faults) > maxCount:
-		return fmt.Errorf("take 1 to %d clients with a think time between 0 and the length, and up to %d faults", maxCount/100, maxCount)
+		return fmt.Errorf("a run needs 1 to %d clients, a positive think time no longer than the run, and at most %d faults",
+			maxCount/100, maxCount)
 	case len(t.Workloads) == 0 || slices.ContainsFunc(t.Workloads, unknown):
-		return errors.New("take some of the workloads " + check.WorkloadNames())
+		return errors.New("missing or unknown workload: choose from " + check.WorkloadNames())
 	}
 	for _, f := range t.Faults {
 		if _, err := check.Resolve(f.Lines, []string{"n1", "n2"}, "", 0, 1); err != nil {
 			return err
 		}
 		if len(f.Lines) == 0 && !slices.Contains(Sequences, f.Sequence) {
-			return fmt.Errorf("there is no sequence of faults %q", f.Sequence)
+			return fmt.Errorf("unknown fault sequence %q", f.Sequence)
 		}
 	}
 	return t.Cluster.Check()
