@@ -5,37 +5,38 @@ import (
 	"unicode/utf8"
 )
 
-// Change is what became of a key, for one who watches: what GET /v1/watch streams.
+// Change is an event of a watch, as yielded by the client's Watch and streamed by GET /v1/watch.
 type Change struct {
 	Kind  ChangeKind
 	Key   string
-	Value string // of ChangeSet
-	// ExpireAtMS is when the key expires, in Unix ms; 0: never.
+	Value string // the new value, for ChangeSet
+	// ExpireAtMS is the key's expiry time in Unix milliseconds, or 0 if it does not expire.
 	ExpireAtMS int64
-	// Position is where the watch stands behind this change: who begins there anew, at whichever
-	// node, misses nothing and gets nothing twice. It is empty while the current state is told.
+	// Position is a resume token. A watch that resumes from it, on any node, continues after this change without gaps or
+	// duplicates. It is empty while the current state is being sent.
 	Position string
-	// Reason says why a ChangeReset came.
+	// Reason is the cause of a ChangeReset.
 	Reason string
 }
 
-// ChangeKind says what a Change is.
+// ChangeKind is the type of a [Change].
 type ChangeKind string
 
 // The kinds of changes.
 const (
-	ChangeSet    ChangeKind = "set"    // the key has this value and expiry now
-	ChangeDelete ChangeKind = "delete" // it is gone
-	ChangeExpire ChangeKind = "expire" // it is gone, because its time was over
-	// ChangeReset says to forget all keys that were told: those that there are now follow as
-	// ChangeSet, up to a ChangeCurrent.
+	ChangeSet    ChangeKind = "set"    // the key has a new value or expiry time
+	ChangeDelete ChangeKind = "delete" // the key was deleted
+	ChangeExpire ChangeKind = "expire" // the key expired
+	// ChangeReset tells the receiver to discard all keys received so far. A ChangeSet follows for each existing key, and then
+	// a ChangeCurrent, which marks the end of the current state.
 	ChangeReset   ChangeKind = "reset"
 	ChangeCurrent ChangeKind = "current"
-	// ChangeNone brings a Position, and nothing else: what happened since concerns others.
+	// ChangeNone only advances the Position: no watched key has changed.
 	ChangeNone ChangeKind = "none"
 )
 
-// MarshalJSON writes what is no UTF-8 in base64, and says so.
+// MarshalJSON implements [json.Marshaler]. If the key or the value is not valid UTF-8, it encodes both in base64 and sets
+// "base64" to true.
 func (c Change) MarshalJSON() ([]byte, error) {
 	out := struct {
 		Kind       ChangeKind `json:"kind"`

@@ -1,9 +1,8 @@
 package kv
 
-// ClusterHeader is the HTTP header with the id of a cluster. In a request it names the one
-// that is meant, and nodes of any other refuse; without it any is. In an answer it names
-// the node's own, once the node is in one.
+// ClusterHeader is the HTTP header that carries a cluster id. It is optional in a request, and makes nodes of other
+// clusters reject the request. In a response it identifies the node's cluster, once the node has joined one.
 const ClusterHeader = "Raftkv-Cluster"
 
-// ClusterField is the line of CLUSTER INFO with the same id.
+// ClusterField is the field of CLUSTER INFO that holds the cluster id.
 const ClusterField = "raftkv_cluster"

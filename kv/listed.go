@@ -5,17 +5,18 @@ import (
 	"unicode/utf8"
 )
 
-// Listed is a key as GET /v1/keys and client.List tell it.
+// Listed is an entry of a key listing, as returned by the client's List and by GET /v1/keys.
 type Listed struct {
 	Key   string
-	Value string // if values are wanted
-	// Version grows with each change of the key; 0 while the cluster knows no versions.
+	Value string // set only if values were requested
+	// Version increases with each change of the key. It is 0 if the cluster does not support versions yet.
 	Version uint64
-	// ExpireAtMS is when the key expires, in Unix ms; 0: never.
+	// ExpireAtMS is the key's expiry time in Unix milliseconds, or 0 if it does not expire.
 	ExpireAtMS int64
 }
 
-// MarshalJSON writes what is no UTF-8 in base64, and says so.
+// MarshalJSON implements [json.Marshaler]. If the key or the value is not valid UTF-8, it encodes both in base64 and sets
+// "base64" to true.
 func (l Listed) MarshalJSON() ([]byte, error) {
 	out := struct {
 		Key        any    `json:"key"`
@@ -33,12 +34,14 @@ func (l Listed) MarshalJSON() ([]byte, error) {
 	return json.Marshal(out)
 }
 
-// ListPage is a part of a list of keys.
+// ListPage is one page of a key listing.
 type ListPage struct {
 	Keys []Listed `json:"keys"`
-	// Position is where the next page begins; empty: there is none.
+	// Position is the token that requests the next page. It is empty on the last page.
 	Position string `json:"position,omitempty"`
 }
 
-// ErrGone answers a position of which the moment is not kept any more.
+// ErrGone means that the snapshot of a key listing has been discarded, so its position is no longer valid. Start a new
+// listing, optionally after the last key received.
+// Clients compare its text, so the text must not change.
 const ErrGone ReplyError = "GONE the state that this position belongs to is not kept any more: begin anew, behind the last key if need be"

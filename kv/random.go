@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 )
 
-// RandomHex returns n random bytes in hex: a name that nothing else has.
+// RandomHex returns n cryptographically random bytes in hexadecimal, for use as a unique id.
 func RandomHex(n int) string {
 	b := make([]byte, n)
 	rand.Read(b) // never fails (crypto/rand)

@@ -1,6 +1,3 @@
-// Package kv holds the words that clients and every part of a node share: replies, errors and what
-// they say of the outcome, changes of keys, and listed keys. It does no I/O, and imports nothing else of
-// raftkv. The folders below it are neighbourhoods, each with a doc.go that says what it holds.
 package kv
 
 import (

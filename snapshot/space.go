@@ -31,7 +31,8 @@ func (k *sink) ensureSpace() error {
 	}
 	err := s.DropOlder(nil)
 	if free := s.opts.free(s.dir); free < k.leave {
-		return errors.Join(fmt.Errorf("the snapshot does not fit on the disk: %d MiB are free, and the log needs some", free>>20), err)
+		return errors.Join(fmt.Errorf("the snapshot does not fit on the disk: %d MiB are free, "+
+			"and some space is reserved for the Raft log", free>>20), err)
 	}
 	return nil
 }

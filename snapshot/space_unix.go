@@ -12,7 +12,7 @@ import (
 func DiskSpace(dir string) (free, size uint64, err error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, 0, fmt.Errorf("free disk of %s: %w", dir, err)
+		return 0, 0, fmt.Errorf("cannot read the free disk space of %s: %w", dir, err)
 	}
 	block := blockSize(&st)
 	return st.Bavail * block, st.Blocks * block, nil

@@ -26,9 +26,9 @@ func (p *pagedOutput) Write(b []byte) (int, error) {
 	return p.Writer.Write(b)
 }
 
-// closeView closes a view. Those of --timeline and --why then run their analysis, which cannot be cancelled and writes no file.
-// So Ctrl-C ends the process, once the pager has released the terminal. After the first write to a pager, Ctrl-C belongs to the
-// pager: in less it cancels a search.
+// closeView closes a view. The views of --timeline and --why then run their analysis, which cannot be cancelled and writes
+// no file. So Ctrl-C ends the process, once the pager has released the terminal. After the first write to a pager, the
+// pager handles Ctrl-C: in less it cancels a search.
 func (o *options) closeView(ctx context.Context, view show.View, logs []source.Stream, closePager func() error,
 	out, stderr io.Writer,
 ) error {

@@ -27,7 +27,7 @@ func (o *options) conditions() (set []string) {
 
 // omitter is a view that needs all lines but does not show everything that it finds.
 type omitter interface {
-	// LeftOut says what is not shown and why; "" if that is nothing.
+	// LeftOut describes the omitted output and the reason, or returns "" if nothing is omitted.
 	LeftOut() string
 }
 
@@ -83,7 +83,7 @@ func linesLeft(n, all int, flags []string) string {
 	return fmt.Sprintf("%d of %d lines by %s", n, all, strings.Join(flags, ", "))
 }
 
-// reportIgnoredConditions says which conditions do not hold for a view that needs all lines.
+// reportIgnoredConditions names the conditions that are ignored because the view needs all lines.
 func (o *options) reportIgnoredConditions(w io.Writer) {
 	view, knows := "", []string{"--since", "--until", "--group"}
 	switch {

@@ -14,7 +14,7 @@ import (
 	"raftkv/kv/logs/source"
 )
 
-// errInterrupted is what a search returns that Ctrl-C has ended.
+// errInterrupted is returned by a search that was interrupted with Ctrl-C.
 var errInterrupted = raftfile.ErrInterrupted
 
 // readsPipes reports whether there are pipes among the logs, such as standard input.
@@ -35,12 +35,11 @@ func checkInterrupted(ctx context.Context, logs []source.Stream) error {
 type spooledPipes map[string]*spooledPipe
 
 type spooledPipe struct {
-	file *os.File // without a name: it goes when it is closed
+	file *os.File // unlinked, so closing it frees its space
 	size int64
 }
 
-// spoolPipes reads the pipes among the logs to their ends, or until ctx ends. The caller must close
-// what it returns, also with an error.
+// spoolPipes reads the pipes among the logs until EOF, or until ctx ends. The caller must close the result, even after an error.
 func spoolPipes(ctx context.Context, logs []source.Stream, o *scan.Options) (spooledPipes, error) {
 	all := make(spooledPipes)
 	ctx, cancel := context.WithCancel(ctx)
@@ -82,6 +81,6 @@ func (all spooledPipes) readers() map[string]io.Reader {
 
 func (all spooledPipes) close() {
 	for _, k := range all {
-		_ = k.file.Close() // it is gone with that
+		_ = k.file.Close() // the contents are no longer needed
 	}
 }

@@ -29,7 +29,7 @@ const (
 	formatCommands = "resp"
 )
 
-// backupOptions say what is copied, and how it is written.
+// backupOptions select the keys and the format of a backup.
 type backupOptions struct {
 	pattern  string
 	keysOnly bool
@@ -78,7 +78,7 @@ FILE stays until the new one is complete.
 				err = where.listFlushes(cmd, args[0], ambiguous)
 			}
 			if err != nil && cmd.Context().Err() != nil {
-				err = errors.New("it was interrupted")
+				err = errors.New("interrupted")
 			}
 			if err != nil {
 				return fmt.Errorf("no backup was made: %w", err)
@@ -147,16 +147,16 @@ func (a *admin) backUp(cmd *cobra.Command, path string, what *backupOptions) (c 
 	if path == stdioName {
 		out := cmd.OutOrStdout()
 		if _, shown := terminalOf(out); shown {
-			return c, misuse{errors.New("a backup cannot be written to a terminal: name a file, or redirect standard output")}
+			return c, misuse{errors.New("cannot write a backup to a terminal: give a file name, or redirect standard output")}
 		}
-		return a.copyKeys(cmd, rawWriter(out), os.TempDir(), what) // it is no text
+		return a.copyKeys(cmd, rawWriter(out), os.TempDir(), what) // binary output must not be escaped
 	}
-	if is, err := os.Stat(path); err == nil && is.IsDir() { // else it would turn out when all is copied
+	if is, err := os.Stat(path); err == nil && is.IsDir() { // fail before copying anything
 		return c, misuse{fmt.Errorf("%s is a folder: name a file in it", path)}
 	}
 	f, err := diskfile.Create(path)
 	if errors.Is(err, diskfile.ErrNotRegular) {
-		return c, fmt.Errorf("%w: for a pipe or a device, name - and redirect standard output", err)
+		return c, fmt.Errorf("%w: to write to a pipe or device, use - as the file name and redirect standard output", err)
 	}
 	if err != nil {
 		return c, err
@@ -167,19 +167,19 @@ func (a *admin) backUp(cmd *cobra.Command, path string, what *backupOptions) (c 
 	return c, f.Commit()
 }
 
-// copyKeys writes a backup in one of the formats. A folder has room for what lies between.
+// copyKeys writes a backup in the chosen format. It uses the given folder for a temporary file.
 func (a *admin) copyKeys(cmd *cobra.Command, out io.Writer, dir string, what *backupOptions) (c backup.Contents, err error) {
 	if what.format.value == formatNative {
 		return a.takeBackup(cmd, out, what)
 	}
 	what.keysOnly = true // Redis has no sessions
-	// A node that fails leaves half a part, which nobody can take back from a stream of commands.
+	// A node failure leaves partial output, which cannot be removed from a stream of commands.
 	between, err := os.CreateTemp(dir, ".raftkv-backup")
 	if err != nil {
 		return c, err
 	}
 	defer between.Close()
-	if err := os.Remove(between.Name()); err != nil { // it goes with this process
+	if err := os.Remove(between.Name()); err != nil { // unlinked, so it cannot outlive this process
 		return c, err
 	}
 	if c, err = a.takeBackup(cmd, between, what); err != nil {
@@ -200,7 +200,7 @@ func (a *admin) takeBackup(cmd *cobra.Command, to io.Writer, what *backupOptions
 		return c, err
 	}
 	var is wire.Status
-	if _, err := from.Fetch(cmd.Context(), "/v1/status", &is); err != nil { // so that its id is known
+	if _, err := from.Fetch(cmd.Context(), "/v1/status", &is); err != nil { // learns the cluster's id
 		return c, err
 	}
 	c.Head = backup.Head{Format: backup.Format, Cluster: from.Web.Cluster.ID(), Version: versionText(), BeganMS: time.Now().UnixMilli(), Pattern: what.pattern, KeysOnly: what.keysOnly, Databases: true, AsOf: what.past.text()}
@@ -247,7 +247,7 @@ func reportPeriodically(ctx context.Context, tell func()) (end func()) {
 	})
 }
 
-// roundTime leaves out of a time what nobody reads.
+// roundTime rounds a duration for display.
 func roundTime(d time.Duration) time.Duration {
 	if d < time.Second {
 		return d.Round(time.Millisecond)

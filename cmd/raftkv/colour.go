@@ -10,11 +10,11 @@ import (
 	"raftkv/kv/platform/sanitize"
 )
 
-// colours paints lines for a terminal; false leaves them as they are.
+// colours adds terminal colours to text if it is true.
 type colours bool
 
-// coloursOf reports whether what a command prints may be coloured: on a terminal that can, unless its
-// user has set NO_COLOR (no-color.org).
+// coloursOf reports whether a command's output may be coloured: the terminal must support it, and NO_COLOR (no-color.org)
+// must not be set.
 func coloursOf(out io.Writer) colours {
 	_, ok := terminalOf(out)
 	return colours(ok && supportsANSI() && os.Getenv("NO_COLOR") == "")
@@ -32,7 +32,7 @@ const (
 	yellow = "\x1b[33m"
 )
 
-// nodeColours are those of nodes on the page, by the number in their names.
+// nodeColours are the web page's node colours, indexed by the number in a node's name.
 var nodeColours = []int{69, 176, 43, 146, 114, 179, 117, 134, 246}
 
 var (
@@ -41,14 +41,14 @@ var (
 	problemPattern = regexp.MustCompile(`does not answer|is not (responding|running)|is (cut off|paused)|exited: [^(;]*|\bfrozen\b|\bkilled\b`)
 )
 
-// text paints times, names of nodes, and what is wrong.
+// text colours times, node names and problems.
 func (c colours) text(s string) string {
 	if !c {
 		return s
 	}
 	s = problemPattern.ReplaceAllString(s, red+"$0"+plain)
 	s = nodeName.ReplaceAllStringFunc(s, func(name string) string {
-		n, _ := strconv.Atoi(name[1:]) // too large a number has a colour, too
+		n, _ := strconv.Atoi(name[1:]) // on overflow, any colour will do
 		return "\x1b[38;5;" + strconv.Itoa(nodeColours[max(n-1, 0)%len(nodeColours)]) + "m" + name + plain
 	})
 	return clockTime.ReplaceAllString(s, dim+"$0"+plain)
@@ -62,7 +62,7 @@ func (c colours) bySeverity(s string, mood summary.Severity) string {
 	return bold + map[summary.Severity]string{summary.Healthy: green, summary.Degraded: yellow, summary.Critical: red}[mood] + s + plain
 }
 
-// colourWriter paints what is written to it, whole lines at a time.
+// colourWriter colours each write separately, so callers write whole lines.
 type colourWriter struct {
 	to io.Writer
 	colours

@@ -67,14 +67,14 @@ SSL_CERT_FILE, for certificates of an authority of your own.`,
 	return cmd
 }
 
-// redisURL reads the address of a server. Its errors do not repeat it: it may have a password.
+// redisURL parses a server address. Errors omit the address, because it may contain a password.
 func redisURL(text string) (how nodeclient.Redis, addr string, err error) {
 	if !strings.Contains(text, "://") {
 		text = "redis://" + text
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || u.Path != "" && u.Path != "/" {
-		return how, "", errors.New("a server is HOST:PORT, redis://USER:PASSWORD@HOST:PORT or rediss://..., without a database")
+		return how, "", errors.New("invalid server address: use HOST:PORT, redis://USER:PASSWORD@HOST:PORT or rediss://..., without a database")
 	}
 	how.User = u.User.Username()
 	if how.Password, _ = u.User.Password(); len(how.Password) > 1 && how.Password[0] == '$' {
@@ -89,7 +89,7 @@ func redisURL(text string) (how nodeclient.Redis, addr string, err error) {
 type comparisonJSON struct {
 	Keys        int              `json:"keys"`
 	Differences []differenceJSON `json:"differences"`
-	Cut         bool             `json:"cut"` // there are more
+	Cut         bool             `json:"cut"` // the list is truncated
 }
 
 type differenceJSON struct {

@@ -40,13 +40,13 @@ func checkPorts(c *node.Config) error {
 	for _, at := range []struct{ flag, addr string }{{"redis", c.Redis}, {"http", c.HTTP}, {"peer", c.Peer}} {
 		_, port, err := net.SplitHostPort(at.addr)
 		if err != nil {
-			continue // it is not given, or refused already
+			continue // unset, or already rejected
 		}
 		if _, err := net.LookupPort("tcp", port); err != nil {
-			return fmt.Errorf("--%s %s: ports go from 1 to 65535", at.flag, at.addr)
+			return fmt.Errorf("invalid --%s %s: the port must be from 1 to 65535", at.flag, at.addr)
 		}
 		if other := used[at.addr]; other != "" && port != "0" {
-			return fmt.Errorf("--%s and --%s are both %s", other, at.flag, at.addr)
+			return fmt.Errorf("--%s and --%s are both %s: use different addresses", other, at.flag, at.addr)
 		}
 		used[at.addr] = at.flag
 	}
@@ -76,7 +76,7 @@ The file is YAML with the flags of 'raftkv serve' by their names:
 			if err := fromEnvironment(flags); err != nil {
 				return err
 			}
-			o.file.path = args[0] // whatever a variable says
+			o.file.path = args[0] // overrides the environment
 			if err := o.complete(flags, cmd.ErrOrStderr()); err != nil {
 				return err
 			}
@@ -115,16 +115,16 @@ func checkFolder(c *node.Config, warn io.Writer) error {
 // configFlag names the file with the other flags of serve.
 const configFlag = "config"
 
-// fileSetting is what a configuration file says of a flag.
+// fileSetting is a flag's value in a configuration file.
 type fileSetting struct {
 	value string
 	line  int
 }
 
-// configFile is the YAML file of a node: flags of serve by their names.
+// configFile is a node's YAML file. Its keys are the flag names of serve.
 type configFile struct {
 	path       string
-	settings   map[string]fileSetting // by flag, as it was read last
+	settings   map[string]fileSetting // by flag name, from the last read
 	overridden map[string]bool        // flags set by the command line or a variable, which take precedence
 }
 
@@ -137,8 +137,7 @@ func readSettings(path string) (map[string]fileSetting, error) {
 	return parseSettings(path, text)
 }
 
-// parseSettings is readSettings for the file's text. A list stands for its members with commas
-// between them.
+// parseSettings parses the text of a configuration file. It joins the elements of a list with commas.
 func parseSettings(path string, text []byte) (map[string]fileSetting, error) {
 	var document, another yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(text))
@@ -158,7 +157,7 @@ func parseSettings(path string, text []byte) (map[string]fileSetting, error) {
 	}
 	top := document.Content[0]
 	if top.Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("%s:%d: want lines such as `log-level: debug`", path, top.Line)
+		return nil, fmt.Errorf("%s:%d: expected settings such as `log-level: debug`", path, top.Line)
 	}
 	for i := 0; i+1 < len(top.Content); i += 2 {
 		name, node := top.Content[i], top.Content[i+1]
@@ -167,28 +166,28 @@ func parseSettings(path string, text []byte) (map[string]fileSetting, error) {
 			return nil, fmt.Errorf("%s:%d: %s: %w", path, name.Line, name.Value, err)
 		}
 		if before, twice := said[name.Value]; twice {
-			return nil, fmt.Errorf("%s:%d: %s stands in line %d already", path, name.Line, name.Value, before.line)
+			return nil, fmt.Errorf("%s:%d: %s is already set in line %d", path, name.Line, name.Value, before.line)
 		}
 		said[name.Value] = fileSetting{value, name.Line}
 	}
 	return said, nil
 }
 
-// scalar returns a value as it would stand on a command line.
+// scalar returns a YAML value in command-line form.
 func scalar(node *yaml.Node) (string, error) {
 	switch {
 	case node.Kind == yaml.ScalarNode && node.Tag == "!!null":
-		return "", errors.New(`it has no value; write "" for an empty one`)
+		return "", errors.New(`missing value; write "" for an empty one`)
 	case node.Kind == yaml.ScalarNode:
 		return node.Value, nil
 	case node.Kind != yaml.SequenceNode || len(node.Content) == 0:
-		return "", errors.New("want a value, or a list of them")
+		return "", errors.New("expected a value or a list of values")
 	}
 	var members []string
 	for _, member := range node.Content {
 		value, err := scalar(member)
 		if err != nil || member.Kind != yaml.ScalarNode {
-			return "", errors.Join(errors.New("want a list of plain values"), err)
+			return "", errors.Join(errors.New("expected a list of plain values"), err)
 		}
 		members = append(members, value)
 	}
@@ -220,7 +219,7 @@ func (c *configFile) fill(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// set gives a flag what the file says, unless something else wins.
+// set applies the file's value to a flag, unless the command line or a variable overrides it.
 func (c *configFile) set(flags *pflag.FlagSet, name string, s fileSetting) error {
 	f := flags.Lookup(name)
 	if f == nil || name == configFlag || name == "help" {

@@ -20,19 +20,19 @@ import (
 
 // copiesStatus is the JSON of `raftkv copies`.
 type copiesStatus struct {
-	Copies  int           `json:"copies"`  // that each group is to have
-	Nodes   int           `json:"nodes"`   // that can have one now
-	Settled bool          `json:"settled"` // no group gets or loses one
-	MayDie  int           `json:"may_die"` // more nodes at once, whichever they are
-	Groups  []groupCopies `json:"groups"`  // without the controller's
-	// Of the groups that are not settled: the nodes that have or get a copy and do not answer, and the others that get one.
+	Copies  int           `json:"copies"`  // the target for each group
+	Nodes   int           `json:"nodes"`   // nodes that can hold a copy now
+	Settled bool          `json:"settled"` // no copy is being added or removed
+	MayDie  int           `json:"may_die"` // further simultaneous node failures that every group tolerates
+	Groups  []groupCopies `json:"groups"`  // without the controller group
+	// For unsettled groups: the unreachable nodes that hold or receive a copy, and the reachable nodes that receive one.
 	Silent    []string `json:"silent,omitempty"`
 	Receiving []string `json:"receiving,omitempty"`
 }
 
 type groupCopies struct {
 	Group  uint32 `json:"group"`
-	Copies int    `json:"copies"` // that vote
+	Copies int    `json:"copies"` // voting replicas
 }
 
 func newCopies() *cobra.Command {
@@ -84,7 +84,8 @@ func (a *admin) setCopies(cmd *cobra.Command, text string, wait bool) error {
 	var reply controller.Reply
 	err = a.order(cmd.Context(), http.MethodPut, "/v1/copies", map[string]int{"copies": copies}, &reply)
 	if err != nil && strings.Contains(err.Error(), "no /v1/copies") { // releases without the route give no code for that
-		return fmt.Errorf("a node runs a program that cannot change the number of copies: when all nodes run the new program, end the upgrade (`%s`)", a.command("upgrade", "--finish"))
+		return fmt.Errorf("a node runs an older release that cannot change the number of copies: upgrade all nodes, then run `%s`",
+			a.command("upgrade", "--finish"))
 	}
 	if err != nil || !wait {
 		return err
@@ -93,7 +94,7 @@ func (a *admin) setCopies(cmd *cobra.Command, text string, wait bool) error {
 	err = operate.Await(cmd.Context(), math.MaxInt64, "the copies", func(ctx context.Context) (bool, error) {
 		v, err := a.look(ctx)
 		if err != nil || v.m.Epoch < reply.Epoch {
-			return false, nil // the next node may answer, or know it
+			return false, nil // poll again: another node may answer, or be up to date
 		}
 		s := v.copies()
 		if text := s.progress(); text != told && !s.Settled {
@@ -103,7 +104,7 @@ func (a *admin) setCopies(cmd *cobra.Command, text string, wait bool) error {
 		return s.Settled, nil
 	})
 	if errors.Is(err, context.Canceled) {
-		return fmt.Errorf("the wait was ended, and the cluster goes on by itself: `%s` shows how far it is", a.command("copies"))
+		return fmt.Errorf("stopped waiting; the change continues in the background, and `%s` shows its progress", a.command("copies"))
 	}
 	return err
 }
@@ -162,7 +163,7 @@ func (s *copiesStatus) progress() string {
 	return text
 }
 
-// String says it in words.
+// String formats the status for the terminal.
 func (s *copiesStatus) String() string {
 	text := s.progress()
 	if possible := shard.CopiesOn(s.Copies, s.Nodes); s.Settled {

@@ -25,5 +25,5 @@ func TestCopiesNamesTheNodesItWaitsFor(t *testing.T) {
 func TestCopiesDuringAnUpgrade(t *testing.T) {
 	f := newFakeNode(t)
 	f.code, f.answer = http.StatusNotFound, `{"error":"ERR there is no /v1/copies here; GET /v1/openapi.json lists all requests"}`
-	want(t, exitFailure, []string{"end the upgrade", "upgrade --finish"}, "copies", "5", f.addr())
+	want(t, exitFailure, []string{"upgrade all nodes", "upgrade --finish"}, "copies", "5", f.addr())
 }

@@ -23,7 +23,7 @@ import (
 type demoOptions struct {
 	chapter int
 	pace    string
-	every   time.Duration // by pace
+	every   time.Duration // parsed from pace
 	report  string
 	port    int
 }
@@ -123,7 +123,7 @@ func (o *demoOptions) run(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// recordRun keeps a run until what it returns is called, which writes it to a file.
+// recordRun records a run. The returned function stops the recording and writes it to a file.
 func recordRun(ctx context.Context, s *controls.Panel, path string) (write func() error) {
 	var recorder controls.Recorder
 	end := timing.Background(ctx, func(ctx context.Context) {
@@ -143,7 +143,7 @@ func recordRun(ctx context.Context, s *controls.Panel, path string) (write func(
 	}
 }
 
-// findLogfilter returns the path of logfilter: beside this program, or where the shell finds it.
+// findLogfilter looks for logfilter beside this program, then in PATH.
 func findLogfilter() string {
 	if self, err := os.Executable(); err == nil {
 		beside := filepath.Join(filepath.Dir(self), "logfilter")

@@ -19,7 +19,7 @@ import (
 )
 
 // errProblem lets scripts see that a check has failed.
-var errProblem = errors.New("there are problems")
+var errProblem = errors.New("some checks found problems")
 
 func newDoctor() *cobra.Command {
 	var where askedNode
@@ -64,7 +64,7 @@ The exit code is 1 if there is a problem, and 0 if there are only warnings.`,
 func runChecks(cmd *cobra.Command, where *askedNode) ([]doctor.Finding, error) {
 	dir := where.local.data
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && dir == defaultData {
-		dir = "." // where it would be made
+		dir = "." // the data folder would be created here
 	}
 	found := doctor.Machine(cmd.Context(), dir, node.DefaultMinFree)
 	if cmd.Context().Err() != nil {
@@ -97,17 +97,17 @@ func runChecks(cmd *cobra.Command, where *askedNode) ([]doctor.Finding, error) {
 // electionGrace is how long a group may have no leader when nothing is wrong.
 const electionGrace = 3 * time.Second
 
-// settledStatus returns what a cluster says of itself when no election is under way that will end.
+// settledStatus returns the cluster's status, after waiting up to electionGrace for elections to finish.
 func settledStatus(ctx context.Context, c *operate.Target) (status wire.Status, err error) {
 	_ = operate.Await(ctx, electionGrace, "all groups to have a leader", func(context.Context) (bool, error) {
 		status = wire.Status{}
 		_, err = c.Fetch(ctx, "/v1/status", &status)
 		return err != nil || doctor.AllGroupsHaveLeaders(status), nil
-	}) // what is still so then is a finding
+	}) // a group that still has no leader becomes a finding
 	return status, err
 }
 
-// printFindings shows a finding a line, and below it what to do.
+// printFindings prints one finding per line, with its advice below it.
 func printFindings(out io.Writer, found []doctor.Finding) error {
 	for _, f := range found {
 		text := fmt.Sprintf("%-8s %-13s %s\n", f.Result, f.Check, f.Detail)

@@ -30,14 +30,14 @@ import (
 	"raftkv/kv/verify/check"
 )
 
-// Exit codes of exec beside the command's own, as those of env(1).
+// The exit codes of exec itself follow env(1).
 const (
 	exitNoCluster     = 125
 	exitNotExecutable = 126
 	exitNotFound      = 127
 )
 
-// clientFaults are what `exec --faults all` injects beside the classes of check.
+// clientFaults are the faults that `exec --faults all` injects in addition to the fault classes of `raftkv check`.
 var clientFaults = []check.Class{"lose-reply 5%", "lose-request 5%", "uncertain 5% + uncertain-lost 5%"}
 
 // execOptions are the flags of exec.
@@ -98,7 +98,7 @@ a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
 		},
 	}
 	f := cmd.Flags()
-	f.SetInterspersed(false) // flags behind the command's name are the command's
+	f.SetInterspersed(false) // flags after the command's name belong to the command
 	o.breakable = true
 	o.settings.add(f)
 	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true }) // the help of up explains them
@@ -114,7 +114,7 @@ a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
 	return cmd
 }
 
-// complete validates the flags and fills in what follows from them.
+// complete validates the flags and sets the derived options.
 func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 	if err := o.check(); err != nil {
 		return err
@@ -183,7 +183,7 @@ func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
 
 // environmentOf returns the variables by which a command finds the cluster.
 func environmentOf(a addresses, password string) []string {
-	all, _ := json.Marshal(a) // strings and numbers
+	all, _ := json.Marshal(a) // cannot fail for strings and numbers
 	var nodes []string
 	for _, n := range a.Nodes {
 		nodes = append(nodes, n.Redis)
@@ -245,7 +245,7 @@ func runChild(child *exec.Cmd) error {
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	defer signal.Stop(signals)
-	runtime.LockOSThread() // the parent of endsWithParent is a thread
+	runtime.LockOSThread() // the parent-death signal fires when the starting thread exits
 	defer runtime.UnlockOSThread()
 	child.SysProcAttr, child.WaitDelay = endsWithParent(new(syscall.SysProcAttr)), time.Second
 	if err := child.Start(); err != nil {

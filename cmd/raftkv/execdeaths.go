@@ -8,8 +8,8 @@ import (
 	"raftkv/kv/admin/localcluster"
 )
 
-// judgeDeaths reports the nodes that have died without a fault. It returns the outcome of exec: that of its command,
-// unless that has passed in spite of them.
+// judgeDeaths reports the nodes that died without an injected fault. It returns the command's outcome, or an error if the
+// command passed although a node died.
 func judgeDeaths(c *localcluster.Cluster, outcome error, stderr io.Writer) error {
 	deaths, err := c.Deaths()
 	for _, d := range deaths {

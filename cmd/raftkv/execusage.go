@@ -37,8 +37,8 @@ func readUsage(c *localcluster.Cluster) ([]faultinject.Usage, error) {
 	return faultinject.ReadUsage(logs...), err
 }
 
-// writeUsage prints a line for each fault, whose repetitions it adds up, and returns how many faults were unused. With
-// random, a fault that has a duration may be one of many short ones of a schedule, of which only one must fire.
+// writeUsage prints one line per fault, with repetitions added up, and returns the number of unused faults. With random
+// set, a schedule may have injected a timed fault many times, and only one of those injections has to fire.
 func writeUsage(out io.Writer, all []faultinject.Usage, random bool) (unused int) {
 	var lines []string
 	repetitions := make(map[string][]faultinject.Usage)

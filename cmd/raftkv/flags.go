@@ -79,7 +79,7 @@ func (s *size) String() string {
 
 func (*size) Type() string { return "size" }
 
-// topics are those of a trace.
+// topics is a list of trace topics.
 type topics []string
 
 func (t *topics) Set(text string) (err error) {
@@ -99,7 +99,7 @@ func (t *topics) String() string {
 
 func (*topics) Type() string { return "topics" }
 
-// hosts are host names, with commas between them.
+// hosts is a comma-separated list of host names.
 type hosts []string
 
 func (h *hosts) Set(text string) error {
@@ -116,7 +116,7 @@ func (h *hosts) String() string { return strings.Join(*h, ",") }
 
 func (*hosts) Type() string { return "hosts" }
 
-// past is how much of the past is kept: a time and a size, or 0.
+// past is the history retention: a duration and a size, or 0.
 type past archive.Limits
 
 func (h *past) Set(text string) error {
@@ -139,7 +139,7 @@ func (h *past) String() string {
 	}
 	most := size(h.Bytes)
 	age := h.Age.String()
-	if strings.HasSuffix(age, "m0s") { // not that of 30s
+	if strings.HasSuffix(age, "m0s") { // the m keeps 30s from matching
 		age = strings.TrimSuffix(age, "0s")
 	}
 	if strings.HasSuffix(age, "h0m") {
@@ -150,7 +150,7 @@ func (h *past) String() string {
 
 func (*past) Type() string { return "time,size" }
 
-// holding is a lock and the token of who holds it: NAME:TOKEN.
+// holding is a lock's name and fencing token: NAME:TOKEN.
 type holding struct {
 	lock  string
 	token int64
@@ -181,7 +181,7 @@ func (h *holding) add(f *pflag.FlagSet) {
 	f.Var(h, "if-token", "write only if nobody has taken this lock since the holder with this token; the key must be in the lock's slot, such as {NAME}:state")
 }
 
-// do executes a command, if only while the lock is held.
+// do executes a command, fenced by the lock if one was given.
 func (h *holding) do(ctx context.Context, keys *keyspace, words ...string) (kv.Reply, error) {
 	if h.lock == "" {
 		return keys.Do(ctx, words...)
@@ -195,15 +195,14 @@ Every flag can also be set as an environment variable: --log-level is RAFTKV_LOG
 Flags override environment variables, and --data also overrides RAFTKV_ADDR.
 `
 
-// passwordVariable is how nodes get their password: on a command line it would
-// be seen by every user of the machine.
+// passwordVariable passes the password to nodes. A command line would be visible to every user of the machine.
 const passwordVariable = operate.PasswordVariable
 
-// otherVariable is a flag's annotation with the name of its variable, where another command has a
-// flag of the same name that means something else.
+// otherVariable is the annotation that overrides the name of a flag's environment variable. It is needed where two
+// commands have flags with the same name and different meanings.
 const otherVariable = "variable"
 
-// variableOf returns the environment variable that a flag may be given as.
+// variableOf returns the name of a flag's environment variable.
 func variableOf(f *pflag.Flag) string {
 	if other := f.Annotations[otherVariable]; len(other) > 0 {
 		return other[0]
@@ -254,8 +253,8 @@ func refuseIgnored(flags *pflag.FlagSet, mode string, names ...string) error {
 	return nil
 }
 
-// expandHome does for --data=~/x what shells do for --data ~/x alone: nobody wants a folder named ~,
-// or to remove one.
+// expandHome expands the ~ in --data=~/x, which shells do only for --data ~/x. Otherwise a folder named ~ would be
+// created, which is dangerous to remove.
 func expandHome(flags *pflag.FlagSet) error {
 	data := flags.Lookup("data")
 	if data == nil || !strings.HasPrefix(data.Value.String(), "~/") {
@@ -273,7 +272,7 @@ const passwordFileVariable = passwordVariable + "_FILE"
 
 const userHelp = "ACL user name for RAFTKV_PASSWORD; empty: the default user"
 
-// passwords are the flags by which a command is given a password, or several valid ones.
+// passwords holds the flags that give a command one or more valid passwords.
 type passwords struct {
 	password     string
 	passwordFile string
@@ -299,7 +298,7 @@ func (p *passwords) settle(f *pflag.FlagSet, warn io.Writer) (*password.Source, 
 		}
 		warnOfPermissions(warn, path, "a password", otherPermissions)
 		p.password = source.Newest()
-		return source, f.Set("password-file", path) // nodes that are started from elsewhere need it whole
+		return source, f.Set("password-file", path) // absolute, for nodes started from another directory
 	}
 	if p.password != "" && !p.filed && p.password != os.Getenv(passwordVariable) {
 		fmt.Fprintln(warn, "raftkv: every user of this machine can see --password, in ps: use RAFTKV_PASSWORD or --password-file")
@@ -307,16 +306,16 @@ func (p *passwords) settle(f *pflag.FlagSet, warn io.Writer) (*password.Source, 
 	return password.Fixed(p.password), nil
 }
 
-// settle is that of a node, for which an empty variable is no way to have no password.
+// settle resolves a node's password. It rejects an empty variable instead of running without a password.
 func (s *settings) settle(f *pflag.FlagSet, warn io.Writer) (*password.Source, error) {
 	if value, given := os.LookupEnv(passwordVariable); given && value == "" && s.passwordFile == "" && !f.Changed("password") {
-		return nil, misuse{fmt.Errorf("%s is empty: set it to the password, or unset it if there is to be none", passwordVariable)}
+		return nil, misuse{fmt.Errorf("%s is empty: set it to the password, or unset it to run without one", passwordVariable)}
 	}
 	return s.passwords.settle(f, warn)
 }
 
-// clusterPasswords tell what commands that ask nodes give them: the password of the environment, or
-// the first one of its file, or none: a node that wants one says so.
+// clusterPasswords returns the password source for requests to nodes: the environment variable, or else the first password
+// in the password file. With neither, no password is sent, and a node that requires one returns an error.
 func clusterPasswords() *password.Source {
 	if value := os.Getenv(passwordVariable); value != "" {
 		return password.Fixed(value)

@@ -44,7 +44,7 @@ func newHelper() *cobra.Command {
 			case args[0] == "fault" && len(args) == 3:
 				return helpWithFault(cmd, local, args[2])
 			case args[0] != "destroy" && args[0] != "stop":
-				return misuse{fmt.Errorf("there is no action %q", args[0])}
+				return misuse{fmt.Errorf("unknown helper action %q", args[0])}
 			case !local.begun(): // never delete another kind of folder
 				return fmt.Errorf("%s: %w", local.data, localcluster.ErrNoCluster)
 			}
@@ -145,7 +145,7 @@ func (s *siblings) Prepare(_ context.Context, f faultinject.Fault) (wire.FaultSt
 	reports := json.NewDecoder(output)
 	next := func() (r faultReport, err error) {
 		if err = reports.Decode(&r); err != nil {
-			err = fmt.Errorf("the process that carries out %q has ended: %w", f, err)
+			err = fmt.Errorf("the helper process for the fault %q has exited: %w", f, err)
 		} else if r.Error != "" {
 			err = errors.New(strings.TrimSpace(r.Error))
 		}

@@ -99,11 +99,11 @@ func (p *pointInTimeOptions) add(f *pflag.FlagSet) {
 
 func (p *pointInTimeOptions) given() bool { return p.at != "" || p.before != "" }
 
-// parse reads what was given.
+// parse validates and parses --at and --before.
 func (p *pointInTimeOptions) parse(now time.Time) (err error) {
 	switch {
 	case p.at != "" && p.before != "":
-		return misuse{errors.New("--at and --before name two moments: give one of them")}
+		return misuse{errors.New("--at and --before cannot be combined: give one of them")}
 	case p.at != "":
 		p.moment.At, err = parseTime(p.at, now)
 	case p.before != "":
@@ -111,7 +111,7 @@ func (p *pointInTimeOptions) parse(now time.Time) (err error) {
 		id, wrong := strconv.ParseUint(group, 10, 32)
 		p.moment.Group = uint32(id)
 		if p.moment.Before, err = strconv.ParseUint(index, 10, 64); err != nil || wrong != nil || p.moment.Before == 0 || id == 0 {
-			err = fmt.Errorf("--before %s: want GROUP:INDEX of an entry, such as 1:1200", p.before)
+			err = fmt.Errorf("invalid --before %s: use GROUP:INDEX of a log entry, such as 1:1200", p.before)
 		}
 	}
 	if err != nil {
@@ -120,12 +120,12 @@ func (p *pointInTimeOptions) parse(now time.Time) (err error) {
 	return nil
 }
 
-// parseTime reads a moment of the past. A time without a date is the last one.
+// parseTime parses a time in the past. A time without a date means its most recent occurrence.
 func parseTime(text string, now time.Time) (time.Time, error) {
 	if strings.HasPrefix(text, "-") {
 		ago, err := time.ParseDuration(text)
 		if err != nil {
-			return now, fmt.Errorf("--at %s: want a time ago such as -5m or -1h30m", text)
+			return now, fmt.Errorf("invalid --at %s: use a relative time such as -5m or -1h30m", text)
 		}
 		return now.Add(ago), nil
 	}
@@ -141,15 +141,15 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	for _, layout := range []string{"2006-01-02 15:04", time.DateTime, "2006-01-02T15:04:05", time.RFC3339} {
 		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
 			if at.After(now) {
-				return at, fmt.Errorf("--at %s lies in the future", text)
+				return at, fmt.Errorf("--at %s is in the future", text)
 			}
 			return at, nil
 		}
 	}
-	return now, fmt.Errorf("--at %s: want a time such as 14:03, 14:03:05, '2026-01-02 14:03' or -5m", text)
+	return now, fmt.Errorf("invalid --at %s: use a time such as 14:03, 14:03:05, '2026-01-02 14:03' or -5m", text)
 }
 
-// text names the moment for people; empty if it is now.
+// text formats the point in time for display. It returns "" for the present.
 func (p *pointInTimeOptions) text() string {
 	switch {
 	case p.at != "":
@@ -160,7 +160,7 @@ func (p *pointInTimeOptions) text() string {
 	return ""
 }
 
-// momentLayout shows a moment as --at takes it.
+// momentLayout is a time format that --at accepts.
 const momentLayout = "2006-01-02 15:04:05.000"
 
 // asOf names the point in time of a backup, if that is not when it was taken.

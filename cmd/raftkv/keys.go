@@ -26,13 +26,13 @@ import (
 	"raftkv/kv/wire"
 )
 
-// keyspace is a cluster as the commands about keys reach it.
+// keyspace is the cluster connection of the commands that read and write keys.
 type keyspace struct {
 	*client.Client
 	cluster *operate.Target
 }
 
-// keys connects to the cluster. What it returns must be closed.
+// keys connects to the cluster. The caller must close the result.
 func (a *admin) keys(cmd *cobra.Command) (*keyspace, error) {
 	c, err := a.cluster(cmd)
 	if err != nil {
@@ -91,10 +91,10 @@ func (a *admin) onKeys(cmd *cobra.Command, do func(context.Context, *keyspace) e
 	return fmt.Errorf("%w. %s", err, o.Headline.Text)
 }
 
-// errMissing is said of keys that do not exist, as a command's result.
+// errMissing returns the error for a key that does not exist.
 func errMissing(key string) error { return fmt.Errorf("key %q not found", key) }
 
-// keyJSON is a key as JSON. Bytes that are no text stand in base64.
+// keyJSON is a key and its value in JSON. A binary value is encoded in base64.
 type keyJSON struct {
 	Key     string `json:"key"`
 	Value   string `json:"value"`
@@ -102,7 +102,7 @@ type keyJSON struct {
 	Version int64  `json:"version,omitempty"`
 }
 
-// keyName is a key as JSON: a string, or, where its bytes are no text, an object as in GET /v1/keys.
+// keyName is a key's name in JSON: a string, or for a binary name an object as in GET /v1/keys.
 type keyName string
 
 // MarshalJSON implements json.Marshaler.
@@ -123,7 +123,7 @@ func newKeyJSON(key, value string, version int64) keyJSON {
 	return keyJSON{Key: key, Base64: []byte(value), Version: version}
 }
 
-// read returns what a key holds, and its version; 0 if the cluster knows no versions yet.
+// read returns a key's value and version. The version is 0 if the cluster does not support versions yet.
 func (k *keyspace) read(ctx context.Context, key string) (value string, version int64, err error) {
 	value, version, err = k.GetVersion(ctx, key)
 	found := version != 0
@@ -333,7 +333,7 @@ like in names appear as \n; --null prints names unchanged. With
 						_, err := io.WriteString(rawWriter(out), strings.Join(found, "\x00")+"\x00")
 						return err
 					}
-					for _, key := range found { // one that has line ends must not look like two
+					for _, key := range found { // a key with a newline must not look like two keys
 						if _, err := fmt.Fprintln(out, sanitize.Line(key)); err != nil {
 							return err
 						}
@@ -378,5 +378,5 @@ func (k *keyspace) scan(ctx context.Context, pattern string) ([]string, error) {
 		}
 	}
 	slices.Sort(found)
-	return slices.Compact(found), nil // slots that have moved meanwhile come twice
+	return slices.Compact(found), nil // a slot that moved during the scan may be listed twice
 }

@@ -18,7 +18,7 @@ import (
 	"raftkv/kv/platform/timing"
 )
 
-// exitLocked says that another holds the lock: sysexits.h calls it a temporary failure.
+// exitLocked means that another client holds the lock. It is EX_TEMPFAIL of sysexits.h.
 const exitLocked = 75
 
 // lockOptions are the flags of lock and elect.
@@ -138,20 +138,20 @@ It repeats 'raftkv lock', and sets the same variables for the command.`,
 				case ctx.Err() != nil:
 					return nil
 				case err != nil && !elected && time.Since(began) < o.ttl:
-					return err // it was wrong from the start; what goes wrong later may pass
+					return err // an error at the start is permanent; later ones may be transient
 				case err != nil:
 					fmt.Fprintf(errs, "not elected: %v; this machine runs for election again in a second\n", err)
 				default:
 					elected = true
 					fmt.Fprintf(errs, "elected as %s, with token %d\n", args[0], l.Token())
 					err = o.runWhile(cmd, l, args[0], args[1:])
-					l.Unlock() //nolint:errcheck // it ends by itself
+					l.Unlock() //nolint:errcheck // on failure, the lease expires
 					if ctx.Err() != nil {
 						return nil
 					}
 					fmt.Fprintf(errs, "the command exited (%s); this machine runs for election again in a second\n", outcome(err))
 				}
-				if timing.Pause(ctx, time.Second); ctx.Err() != nil { // others come first
+				if timing.Pause(ctx, time.Second); ctx.Err() != nil { // let other candidates go first
 					return nil
 				}
 			}
@@ -161,7 +161,7 @@ It repeats 'raftkv lock', and sets the same variables for the command.`,
 	return cmd
 }
 
-// groupPoll is how often a group of processes is looked at that is about to end.
+// groupPoll is the polling interval while a process group exits.
 const groupPoll = 5 * time.Millisecond
 
 // runWhile runs a command for as long as a lock is held, and returns how it ended: nil, or a
@@ -174,10 +174,10 @@ func (o *lockOptions) runWhile(cmd *cobra.Command, l *client.Lock, name string, 
 	// the foreground group, which Ctrl-C reaches as a whole.
 	group := !term.IsTerminal(int(os.Stdin.Fd()))
 	c.SysProcAttr = endsWithParent(&syscall.SysProcAttr{Setpgid: group})
-	c.WaitDelay = time.Second // for output of what it leaves running
+	c.WaitDelay = time.Second // bounds the wait for the output of its background processes
 	started, ended := make(chan error, 1), make(chan error, 1)
 	go func() {
-		runtime.LockOSThread() // the parent is a thread
+		runtime.LockOSThread() // the parent-death signal fires when the starting thread exits
 		defer runtime.UnlockOSThread()
 		err := c.Start()
 		if started <- err; err == nil {
@@ -209,7 +209,7 @@ func (o *lockOptions) runWhile(cmd *cobra.Command, l *client.Lock, name string, 
 			timer := time.AfterFunc(time.Until(force), func() { signal(syscall.SIGKILL) })
 			defer timer.Stop()
 			end := outcome(exitOf(<-ended))
-			if group && !waitForProcessGroup(force, c.Process.Pid) { // what it has begun ends, too
+			if group && !waitForProcessGroup(force, c.Process.Pid) { // its children must exit too
 				signal(syscall.SIGKILL)
 			}
 			return verdict{exitFailure, fmt.Sprintf("the lock %s was lost, and the command was ended (%s)", name, end)}
@@ -241,10 +241,10 @@ func outcome(err error) string {
 	return err.Error()
 }
 
-// exitOf makes the verdict of a command that has ended, as a shell would.
+// exitOf converts a command's exit status to a verdict, with a shell's exit codes.
 func exitOf(err error) error {
 	if errors.Is(err, exec.ErrWaitDelay) {
-		return nil // it succeeded, and has left something running that may write
+		return nil // it succeeded, but a background process keeps its output open
 	}
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {

@@ -24,13 +24,12 @@ import (
 	"raftkv/kv/ui/console"
 )
 
-// prompt takes commands in the terminal while `raftkv up` watches the cluster. What is
-// written to it appears above the line that is being typed.
+// prompt reads commands from the terminal while `raftkv up` watches the cluster. Output written to it appears above the input line.
 type prompt struct {
 	*term.Terminal
 	keys    *keyboard
 	console *console.Console
-	restore func() // gives the terminal back as it was; idempotent
+	restore func() // restores the terminal's mode; idempotent
 }
 
 const promptText = "raftkv> "
@@ -69,7 +68,7 @@ func (o *upOptions) watchWithPrompt(ctx context.Context, c *localcluster.Cluster
 	return err
 }
 
-// advice is command, or what is typed at the prompt if there is one.
+// advice formats a suggested command: for the prompt if there is one, otherwise for the shell.
 func (o *upOptions) advice(words ...string) string {
 	if o.prompted {
 		return console.FromShell(words...)
@@ -146,13 +145,13 @@ func (p *prompt) readLoop(ctx context.Context) {
 	}
 }
 
-// deletesAllKeys reports whether a line deletes all keys, so that a person should be asked.
+// deletesAllKeys reports whether a line deletes all keys, and so needs confirmation.
 func deletesAllKeys(line string) bool {
 	words := strings.Fields(strings.ToLower(line))
 	return len(words) > 0 && (words[0] == "flushall" || words[0] == "flushdb")
 }
 
-// confirmFlush asks whether all keys shall be deleted. The answer is not kept among the lines.
+// confirmFlush asks before all keys are deleted. The answer is not added to the history.
 func (p *prompt) confirmFlush() bool {
 	lines := p.History
 	p.History = new(lineHistory)
@@ -170,7 +169,7 @@ func (p *prompt) updateSize() {
 	}
 }
 
-// execute executes a line. Ctrl-C ends it alone.
+// execute executes a line. Ctrl-C cancels only that command.
 func (p *prompt) execute(ctx context.Context, line string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -185,7 +184,7 @@ func (p *prompt) execute(ctx context.Context, line string) error {
 	return err
 }
 
-// onKey is called for each key that is no letter of the line's, and for letters.
+// onKey is the line editor's key callback. It handles Ctrl-C and tab completion.
 func (p *prompt) onKey(line string, pos int, key rune) (string, int, bool) {
 	switch key {
 	case keyInterrupt:
@@ -205,14 +204,13 @@ func (p *prompt) onKey(line string, pos int, key rune) (string, int, bool) {
 }
 
 const (
-	// historyName is a file in the cluster's folder. Values stand in it, so its owner
-	// alone can read it.
+	// historyName is the history file in the cluster's folder. It contains values, so only its owner may read it.
 	historyName     = "prompt-history"
 	maxHistoryLines = 500
 )
 
-// lineHistory is what was typed at the prompt, in this run and before. One that cannot
-// be stored ends with the program: nobody's work depends on it.
+// lineHistory holds the lines typed at the prompt in this and earlier runs. Saving is best effort: after a failure, the
+// lines last only until the program exits.
 type lineHistory struct {
 	path  string
 	lines []string // oldest first
@@ -234,10 +232,10 @@ func openHistory(dir string) *lineHistory {
 	return h
 }
 
-// secrets are words of lines that may hold a password, as in ACL SETUSER.
+// secrets are the words that mark a line as possibly containing a password, as in ACL SETUSER.
 var secrets = []string{"auth", "setuser", "requirepass"}
 
-// Add notes a line, unless it says nothing new or may hold a password.
+// Add records a line, unless it is empty, repeats the last one, or may contain a password.
 func (h *lineHistory) Add(line string) {
 	line = strings.TrimSpace(line)
 	if h.path == "" || line == "" || len(h.lines) > 0 && h.lines[len(h.lines)-1] == line {
@@ -258,27 +256,27 @@ func (h *lineHistory) Add(line string) {
 // Len returns how many lines there are.
 func (h *lineHistory) Len() int { return len(h.lines) }
 
-// At returns a line, the last one at 0.
+// At returns a line. Index 0 is the newest.
 func (h *lineHistory) At(i int) string { return h.lines[len(h.lines)-1-i] }
 
 const (
 	ctrlC = 3
-	// keyInterrupt is what the line editor gets for Ctrl-C, by which it would end.
+	// keyInterrupt replaces Ctrl-C in the line editor's input, because the editor would exit on Ctrl-C.
 	keyInterrupt = 7
 )
 
-// keyboard reads a terminal in raw mode all the time, so that Ctrl-C is heard while a
-// command runs. It is the line editor's reader and writer.
+// keyboard continuously reads a terminal in raw mode, so that it detects Ctrl-C while a command runs. It is the line
+// editor's reader and writer.
 type keyboard struct {
 	in, out *os.File
-	ending  *os.File // closed by close: it wakes the reader, which hangs in the terminal
+	ending  *os.File // closing it wakes the reader, which is blocked on the terminal
 	reading sync.WaitGroup
 
 	mu      sync.Mutex
 	changed *sync.Cond
 	typed   []byte
 	ended   bool
-	cancel  func() // of the command that runs; nil: none does
+	cancel  func() // cancels the running command; nil if there is none
 }
 
 func openKeyboard(in, out *os.File) (*keyboard, error) {
@@ -301,7 +299,7 @@ func (k *keyboard) close() {
 	k.reading.Wait()
 }
 
-// read takes what is typed until wake is at its end, or the terminal is.
+// read consumes input until wake or the terminal reaches EOF.
 func (k *keyboard) read(wake *os.File) {
 	waits := []unix.PollFd{{Fd: int32(k.in.Fd()), Events: unix.POLLIN}, {Fd: int32(wake.Fd()), Events: unix.POLLIN}}
 	b := make([]byte, 4096)
@@ -322,8 +320,7 @@ func (k *keyboard) read(wake *os.File) {
 	}
 }
 
-// handleInput notes what was typed. Ctrl-C ends the command that runs, and forgets what was
-// typed ahead.
+// handleInput buffers input. Ctrl-C cancels the running command and discards the type-ahead.
 func (k *keyboard) handleInput(b []byte) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -346,7 +343,7 @@ func (k *keyboard) onInterrupt(cancel func()) (done func()) {
 	return func() { set(nil) }
 }
 
-// end lets Read end.
+// end makes Read return io.EOF.
 func (k *keyboard) end() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -354,7 +351,7 @@ func (k *keyboard) end() {
 	k.changed.Broadcast()
 }
 
-// Read returns what was typed, and io.EOF after end.
+// Read returns buffered input, and io.EOF after end.
 func (k *keyboard) Read(b []byte) (int, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -35,7 +35,7 @@ type recoverFlags struct {
 	json       bool
 }
 
-// recoverStatus is its JSON.
+// recoverStatus is the JSON of `raftkv recover`.
 type recoverStatus struct {
 	Node    string                    `json:"node"`
 	Cluster string                    `json:"cluster"`
@@ -45,9 +45,9 @@ type recoverStatus struct {
 	Older   []shard.Range             `json:"older"`
 	// Losses need --accept-loss.
 	Losses []string `json:"losses"`
-	// Answering are other nodes that may live.
+	// Answering lists the other nodes that may still be running.
 	Answering []string `json:"answering"`
-	// OldFiles is where they lie after a recovery; empty: nothing was changed.
+	// OldFiles is the folder to which recovery moved the old files. It is empty if nothing was changed.
 	OldFiles string `json:"old_files,omitempty"`
 }
 
@@ -80,7 +80,7 @@ cluster stays the same, and the original files are kept.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.data == "" {
-				return misuse{errors.New("the data folder of a node is needed: --data DIR")}
+				return misuse{errors.New("missing --data DIR: give the data folder of a node")}
 			}
 			// A crash at any moment leaves the old or the new files, so signals may end the process at once.
 			signal.Reset(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -125,7 +125,8 @@ func (o *recoverFlags) run(out io.Writer) error {
 		}
 	}
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
-		return fmt.Errorf("nothing was changed, since most nodes are not lost: %s. Start this one as before, and it joins them. If others use their addresses now, say --force", is.reachableText())
+		return fmt.Errorf("nothing was changed, since most nodes are still reachable: %s. Start this node normally, "+
+			"and it rejoins them. If other servers now use their addresses, add --force", is.reachableText())
 	}
 	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
 		listed := ""
@@ -146,7 +147,7 @@ func (o *recoverFlags) run(out io.Writer) error {
 	return o.printNextSteps(out, &is)
 }
 
-// printNextSteps says what was done, and what a person does now.
+// printNextSteps prints the result and the operator's next steps.
 func (o *recoverFlags) printNextSteps(out io.Writer, is *recoverStatus) error {
 	if !o.yes {
 		_, err := fmt.Fprintf(out, `
@@ -169,8 +170,8 @@ by itself and loses nothing. If they are lost for good, this makes a new cluster
 	return err
 }
 
-// siblingFolders returns the folder of the cluster that `raftkv up` has made, if the node is one of it,
-// and those of its other nodes that have data.
+// siblingFolders returns the cluster's folder and the folders of the other nodes that have data, if the node belongs to a
+// cluster created by `raftkv up`.
 func (o *recoverFlags) siblingFolders() (dir string, others []string) {
 	own, err := filepath.Abs(o.data)
 	if err != nil {
@@ -184,7 +185,7 @@ func (o *recoverFlags) siblingFolders() (dir string, others []string) {
 	if err != nil || !slices.ContainsFunc(nodes, func(n localcluster.Node) bool { return n.ID == filepath.Base(own) }) {
 		return "", nil
 	}
-	dir = filepath.Join(o.data, "..") // as short as it was given; Dir takes n1/ for a folder in n1
+	dir = filepath.Join(o.data, "..") // keeps the path relative; filepath.Dir would return n1 for n1/
 	for _, n := range nodes {
 		if _, err := os.Stat(filepath.Join(n.Dir, "node.json")); err == nil && n.ID != filepath.Base(own) {
 			others = append(others, filepath.Join(dir, n.ID))
@@ -221,13 +222,14 @@ func (o *recoverFlags) checkOwner(dirs ...string) error {
 		if u, err := user.LookupId(owner[1:]); err == nil {
 			owner = u.Username
 		}
-		return fmt.Errorf("nothing was changed, since %s belongs to the user %s, who could not open your files. If the node runs as you, "+
-			"chown the folder. Otherwise:\n  sudo -u %s %s", dir, owner, localcluster.ShellQuote(owner), o.command(o.yes, o.acceptLoss))
+		return fmt.Errorf("nothing was changed, since %s belongs to the user %s, who could not open the files that you would create. "+
+			"If the node runs as you, chown the folder. Otherwise:\n  sudo -u %s %s",
+			dir, owner, localcluster.ShellQuote(owner), o.command(o.yes, o.acceptLoss))
 	}
 	return nil
 }
 
-// reachableText says which other nodes may live.
+// reachableText names the other nodes that may still be running.
 func (is *recoverStatus) reachableText() string {
 	if len(is.Answering) == 1 {
 		return is.Answering[0] + " answers at its address"

@@ -55,7 +55,8 @@ func (o *recoverFlags) skip(out io.Writer) error {
 		return misuse{fmt.Errorf("--skip-entry: %w", err)}
 	}
 	if o.acceptLoss {
-		return misuse{errors.New("--accept-loss and --begin-empty are for a new cluster, and --skip-entry makes none")}
+		return misuse{errors.New("--skip-entry cannot be combined with --accept-loss or --begin-empty, " +
+			"which apply only when recovery creates a new cluster")}
 	}
 	if err := o.checkOwner(o.skipFolders()...); err != nil {
 		return err
@@ -112,22 +113,22 @@ func (o *recoverFlags) skipFolders() (dirs []string) {
 // Skipping may lose acknowledged writes if a node has applied the entry: a rewritten log wins every election against
 // one that is not.
 
-// checkNoneRunning objects to skipping while another node runs.
+// checkNoneRunning returns an error if another node is running.
 func (is *skipStatus) checkNoneRunning() error {
 	if len(is.Answering) == 0 {
 		return nil
 	}
 	return fmt.Errorf("nothing was changed, since a node runs at %s: stop all nodes first. If it has applied the entry, skipping loses later writes: "+
-		"give the other nodes more memory instead. If the entry was skipped there already, say --force", strings.Join(is.Answering, " and "))
+		"give the other nodes more memory instead. If the entry was skipped there already, add --force", strings.Join(is.Answering, " and "))
 }
 
-// checkNoLaterSnapshot objects to skipping if a folder has a snapshot from after the entry.
+// checkNoLaterSnapshot returns an error if a folder has a snapshot from after the entry.
 func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
 			return fmt.Errorf("nothing was changed, since %s has a snapshot from after the entry. Unless the entry was skipped there, do not skip it on any host: "+
 				"that loses later writes. Give the other nodes more memory instead. Where you have skipped it, replace groups/N by before-recovery-*/group-N "+
-				"before you start the node. To skip it anyway, say --force", f.Node)
+				"before you start the node. To skip it anyway, add --force", f.Node)
 		}
 	}
 	return nil
@@ -178,7 +179,7 @@ func (is *skipStatus) print(out io.Writer, s *recovery.Skip, id poison.ID) error
 	return err
 }
 
-// afterSkip says what was done, and what the operator does next.
+// afterSkip describes the result and the operator's next steps.
 func (o *recoverFlags) afterSkip(out io.Writer, is *skipStatus) error {
 	fmt.Fprintln(out)
 	switch {

@@ -51,7 +51,7 @@ It leaves out traces, because they contain keys.`,
 			path := optionalArg(args, "raftkv-report-"+time.Now().Format("20060102-150405")+".tar.gz")
 			made, err := where.report(cmd, path, config)
 			if err != nil && cmd.Context().Err() != nil {
-				err = errors.New("it was interrupted")
+				err = errors.New("interrupted")
 			}
 			if err != nil {
 				return fmt.Errorf("no report was made: %w", err)
@@ -75,7 +75,7 @@ It leaves out traces, because they contain keys.`,
 	return cmd
 }
 
-// report writes a report. The file appears when it is whole.
+// report writes a report. The file appears only when it is complete.
 func (a *admin) report(cmd *cobra.Command, path, config string) (made reportJSON, err error) {
 	folders, err := a.local.folders()
 	if err != nil {
@@ -91,7 +91,7 @@ func (a *admin) report(cmd *cobra.Command, path, config string) (made reportJSON
 		}
 		if settings, unread = readNodeSettings(config); unread == nil {
 			secrets = append(secrets, settings.secrets...)
-		} else { // which may be why the node does not run
+		} else { // the error may explain why the node is down
 			secrets = append(secrets, possibleSecrets(string(text))...)
 		}
 	}
@@ -120,7 +120,7 @@ func (a *admin) report(cmd *cobra.Command, path, config string) (made reportJSON
 	return reportJSON{path, w.Contents, len(folders) > 0 || hasStatus}, f.Commit()
 }
 
-// fill adds all but the configuration file.
+// fill adds everything except the configuration file to the report.
 func (a *admin) fill(cmd *cobra.Command, w *report.Writer, folders []localcluster.Node) error {
 	if err := w.AddJSON("version.json", versionOf()); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (a *admin) fill(cmd *cobra.Command, w *report.Writer, folders []localcluste
 		return err
 	}
 	if len(folders) == 0 {
-		w.AddMissing("logs", errors.New("no data folder is here: name one with --data"))
+		w.AddMissing("logs", errors.New("no data folder found: give one with --data"))
 	}
 	for _, n := range folders {
 		if err := cmd.Context().Err(); err != nil {
@@ -157,7 +157,7 @@ func (a *admin) fill(cmd *cobra.Command, w *report.Writer, folders []localcluste
 	return nil
 }
 
-// folders lists the nodes whose data folders are in --data: those of a local cluster, or one.
+// folders lists the nodes under --data: all nodes of a local cluster, or a single node.
 func (l *localCluster) folders() ([]localcluster.Node, error) {
 	c, err := l.open("")
 	if err != nil {
@@ -176,7 +176,7 @@ func (l *localCluster) folders() ([]localcluster.Node, error) {
 	return nil, nil // the cluster may be elsewhere
 }
 
-// nodeSettings are what a configuration file says, and the secrets in it and in files that it names.
+// nodeSettings holds a configuration file's settings, and the secrets in it and in the files that it names.
 type nodeSettings struct {
 	File     string            `json:"file"`
 	Settings map[string]string `json:"settings"`
@@ -194,7 +194,7 @@ func readNodeSettings(path string) (*nodeSettings, error) {
 	s := &nodeSettings{File: path, Settings: make(map[string]string)}
 	for name, setting := range maps.All(said) {
 		if flags.Lookup(name) == nil {
-			s.Settings["unknown"] = "a setting in line " + fmt.Sprint(setting.line) // it may be anything
+			s.Settings["unknown"] = "a setting in line " + fmt.Sprint(setting.line) // it may contain a secret
 			continue
 		}
 		s.Settings[name] = report.Setting(name, setting.value)
@@ -209,7 +209,7 @@ func readNodeSettings(path string) (*nodeSettings, error) {
 	return s, nil
 }
 
-// possibleSecrets returns the values in a configuration file that does not parse which may be secrets.
+// possibleSecrets returns the values that may be secrets in an unparsable configuration file.
 func possibleSecrets(text string) (out []string) {
 	for line := range strings.Lines(text) {
 		name, value, _ := strings.Cut(line, ":")

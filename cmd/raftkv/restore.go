@@ -29,7 +29,7 @@ import (
 // restoreReport is the JSON of `raftkv restore`.
 type restoreReport struct {
 	restore.Result
-	Left []restore.Unsupported `json:"left_out,omitempty"` // what the file has and raftkv cannot hold
+	Left []restore.Unsupported `json:"left_out,omitempty"` // contents of the file that raftkv does not support
 }
 
 func newRestore() *cobra.Command {
@@ -106,7 +106,7 @@ interruption you run the same command again.`,
 // user has asked for some keys only.
 func checkComplete(file *restore.File, result *restore.Result, chosen bool) error {
 	if left := file.UnsupportedKeys() + result.Databases; left > 0 {
-		return fmt.Errorf("%s of the file left out; all others are restored", humanize.Count(left, "key"))
+		return fmt.Errorf("%s of the file could not be restored; all others are restored", humanize.Count(left, "key"))
 	}
 	if chosen && result.Restored+result.Skipped+result.Expired == 0 {
 		return errors.New("no key of the file matches --keys")
@@ -117,7 +117,7 @@ func checkComplete(file *restore.File, result *restore.Result, chosen bool) erro
 	return nil
 }
 
-// warnOfSkipped prints the warnings about a file, and names what it has that cannot be restored.
+// warnOfSkipped prints the warnings about a file, and lists the contents that cannot be restored.
 func warnOfSkipped(warn io.Writer, file *restore.File) {
 	for _, text := range file.Warnings {
 		fmt.Fprintln(warn, "warning:", text)
@@ -131,14 +131,14 @@ func warnOfSkipped(warn io.Writer, file *restore.File) {
 	}
 }
 
-// explainKeyByKey says why a restore was not done at once.
+// explainKeyByKey explains why a restore ran key by key.
 func explainKeyByKey(warn io.Writer, r *restore.Result) {
 	if r.KeyByKey != "" {
 		fmt.Fprintf(warn, "restored key by key and without sessions: %s\n", r.KeyByKey)
 	}
 }
 
-// describeExceptions says what became of keys that are not as in the file.
+// describeExceptions describes the keys that were not restored as they are in the file.
 func describeExceptions(r *restore.Result) (text string) {
 	if r.Sessions > 0 {
 		text += fmt.Sprintf("; %s of exactly-once writes", humanize.Count(r.Sessions, "session"))
@@ -175,7 +175,7 @@ func restoreFile(ctx context.Context, to restore.Destination, file *restore.File
 	return run.Restore(ctx, to, mode, file.Source)
 }
 
-// redisPorts is a cluster as package restore reaches it.
+// redisPorts gives package restore access to a cluster through its Redis ports.
 type redisPorts struct{ *operate.Target }
 
 func (r redisPorts) Status(ctx context.Context) (is wire.Status, err error) {
@@ -188,7 +188,7 @@ func (r redisPorts) Dial(addr string) (restore.Conn, error) {
 }
 
 // errAlreadyBootstrapped refuses a bootstrapRestore.
-var errAlreadyBootstrapped = errors.New("has a cluster already, and --restore is for new ones")
+var errAlreadyBootstrapped = errors.New("already has a cluster, and --restore only applies to a new one")
 
 // bootstrapRestore restores a backup into a new cluster. A marker file in the data folder records it until it is
 // complete, so the next start resumes an interrupted restore.
@@ -200,8 +200,8 @@ type bootstrapRestore struct {
 	incomplete error
 }
 
-// prepare verifies the backup, before there is a cluster. begun tells that the folder has one
-// already: then only a restore may go on that was not finished.
+// prepare verifies the backup before the cluster is created. If begun is set, the folder already has a cluster, and only
+// an unfinished restore may continue.
 func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	r.markerPath = filepath.Join(dir, "restore.json")
 	var noted struct {
@@ -221,21 +221,21 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	}
 	switch {
 	case !begun && r.path == "" && noted.File != "":
-		return fmt.Errorf("an earlier start was to restore a backup, and ended before that: add --restore %s, or remove %s to begin empty",
+		return fmt.Errorf("an earlier start ended before it restored its backup: add --restore %s, or remove %s to start empty",
 			localcluster.ShellQuote(noted.File), r.markerPath)
 	case begun && noted.File == "" && r.path != "":
-		return fmt.Errorf("%s %w: leave it out, and use `%s restore %s` once the cluster runs", dir, errAlreadyBootstrapped, program(), r.path)
+		return fmt.Errorf("%s %w: omit the flag, and use `%s restore %s` once the cluster runs", dir, errAlreadyBootstrapped, program(), r.path)
 	case begun && r.path == "":
 		r.path = noted.File
 	case begun && r.path != noted.File:
-		return fmt.Errorf("%s has a cluster that began with %s, which is not restored yet: leave --restore out to go on with that", dir, noted.File)
+		return fmt.Errorf("%s has a cluster with an unfinished restore of %s: omit --restore to resume it", dir, noted.File)
 	}
 	if r.path == "" {
 		return nil
 	}
 	if r.file, err = restore.Open(r.path, ""); err != nil {
 		if begun {
-			return fmt.Errorf("the restore that this cluster began with is not finished, and cannot go on: %w; to skip the rest, remove %s",
+			return fmt.Errorf("cannot resume the cluster's unfinished initial restore: %w; to skip the rest, remove %s",
 				err, r.markerPath)
 		}
 		return fmt.Errorf("no cluster was created: %w", err)
@@ -247,8 +247,7 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	return diskfile.WriteJSON(r.markerPath, noted)
 }
 
-// run restores the backup into the cluster, which serves by now. What clients have written
-// there meanwhile stays.
+// run restores the backup into the running cluster. Keys that clients have written in the meantime are kept.
 func (r *bootstrapRestore) run(ctx context.Context, to restore.Destination, out, warn io.Writer) error {
 	if r.file == nil {
 		return nil
@@ -260,10 +259,10 @@ func (r *bootstrapRestore) run(ctx context.Context, to restore.Destination, out,
 	r.incomplete = checkComplete(r.file, &result, false)
 	if refused := (*restore.RejectedError)(nil); errors.As(err, &refused) {
 		r.incomplete = errors.New("the cluster rejected some keys of the file; all others are restored")
-		// It would be no better next time, and bring back what clients delete until then.
+		// A retry would fail the same way, and would bring back keys that clients have deleted.
 		fmt.Fprintf(warn, "%s: %v\n", r.path, err)
 	} else if err != nil {
-		return fmt.Errorf("%s is not restored: %w", r.path, err)
+		return fmt.Errorf("cannot restore %s: %w", r.path, err)
 	}
 	if err := os.Remove(r.markerPath); err != nil {
 		return err
@@ -274,7 +273,7 @@ func (r *bootstrapRestore) run(ctx context.Context, to restore.Destination, out,
 	return diskfile.SyncDir(filepath.Dir(r.markerPath))
 }
 
-// intoNode is run for a node that begins a cluster. If it fails, the node goes on.
+// intoNode calls run for a node that bootstraps a cluster. The node keeps running if the restore fails.
 func (r *bootstrapRestore) intoNode(ctx context.Context, cmd *cobra.Command, n *node.Node, c *node.Config) {
 	to := inProcessCluster{n, nodeclient.Redis{Password: c.Password, Insecure: c.Insecure}}
 	var err error

@@ -41,7 +41,7 @@ type runOptions struct {
 	module *sim.Module // with --sim
 
 	stdout, stderr io.Writer
-	mu             sync.Mutex // guards stderr, and the rest
+	mu             sync.Mutex // guards stderr and the fields below
 	results        []*scenario.Result
 	folders        map[string]bool // that this command has written
 }
@@ -252,7 +252,7 @@ func (o *runOptions) runAll(ctx context.Context, scenarios []*scenario.Scenario)
 				sanitize.Line(first.Name), r.Build, o.module.Build())
 			o.mu.Unlock()
 		}
-		ended, end := context.WithCancel(ctx) // by a run that does not pass
+		ended, end := context.WithCancel(ctx) // cancelled by a run that does not pass
 		defer end()
 		var once sync.Once
 		for n := uint64(0); n < o.seeds && ended.Err() == nil; n++ {

@@ -82,7 +82,7 @@ and workloads is also undecided if it misses one of the rare states that it coun
 	return cmd
 }
 
-// complete refuses input that cannot run.
+// complete validates the options.
 func (o *simOptions) complete() (err error) {
 	if o.focus.Workloads, err = check.ParseWorkloads(o.workloads); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (o *simOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 	return err
 }
 
-// A search of all faults and workloads reaches each rare state within so many seeds of the default length.
+// A search of all faults and workloads reaches each rare state within this many seeds of the default length.
 const (
 	defaultSimLength = 30 * time.Second
 	wholeSearch      = 100
@@ -213,7 +213,7 @@ func (o *simOptions) search(ctx context.Context, module *sim.Module, stdout io.W
 	return failed, undecided, err
 }
 
-// explain reduces a failure, and prints its story.
+// explain reduces a failure, and prints the events that led to it.
 func (o *simOptions) explain(ctx context.Context, module *sim.Module, failed *sim.Result, stdout, stderr io.Writer) error {
 	smallest := failed
 	if o.shrink > 0 {

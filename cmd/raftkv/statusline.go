@@ -31,7 +31,7 @@ func (p *prompt) showStatus(ctx context.Context, c *operate.Target) {
 		if err != nil || height < 10 {
 			return nil
 		}
-		if height != rows { // a line is made free below the cursor, wherever that is
+		if height != rows { // free a line below the cursor
 			fmt.Fprintf(p.keys, "\x1bD\x1b[A\x1b7\x1b[1;%dr\x1b8", height-1)
 			rows = height
 		}
@@ -50,7 +50,7 @@ func (p *prompt) showStatus(ctx context.Context, c *operate.Target) {
 	})
 }
 
-// statusLine is the cluster in a line, and how wide that is.
+// statusLine returns a one-line summary of the cluster, and its display width.
 func statusLine(s *summary.Scene, answers int, paint colours) (line string, width int) {
 	var words []string
 	up := 0

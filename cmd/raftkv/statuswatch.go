@@ -18,15 +18,15 @@ import (
 	"raftkv/kv/wire"
 )
 
-// What a terminal does at these bytes.
+// ANSI escape sequences.
 const (
 	cursorHome = "\x1b[H"
 	clearRight = "\x1b[K"
 	clearBelow = "\x1b[J"
 )
 
-// watchStatus shows one screen every second until Ctrl-C. On a terminal each takes the
-// place of the one before, line by line, so that nothing flickers, and keys break the cluster.
+// watchStatus shows the status every second until Ctrl-C. On a terminal it redraws line by line to avoid flicker, and key
+// presses inject faults.
 func watchStatus(cmd *cobra.Command, c *operate.Target) error {
 	screen, inPlace := terminalOf(cmd.OutOrStdout())
 	if !inPlace || !term.IsTerminal(int(os.Stdin.Fd())) || !supportsANSI() {
@@ -67,10 +67,10 @@ type statusScreen struct {
 	paint   colours
 	console *console.Console
 
-	answers []int // a second, oldest first
+	answers []int // per second, oldest first
 	events  []wire.Event
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	lastAction string     // the last command and its result
 }
 
@@ -117,7 +117,7 @@ func (w *statusScreen) setLastAction(text string) {
 	w.lastAction = text
 }
 
-// show draws the next second.
+// show redraws the screen.
 func (w *statusScreen) show(o operate.Overview) error {
 	w.answers = append(w.answers, o.Rates.Reads+o.Rates.Writes)
 	w.answers = w.answers[max(0, len(w.answers)-maxRateSamples):]
@@ -140,7 +140,7 @@ func (w *statusScreen) show(o operate.Overview) error {
 	return err
 }
 
-// sparkline draws numbers as columns, the greatest one full.
+// sparkline draws numbers as bars, scaled to the largest.
 func sparkline(list []int) string {
 	most := 1
 	for _, n := range list {

@@ -20,7 +20,7 @@ type temporary struct {
 	local      *localCluster
 	standalone int // the first port
 	keep       bool
-	release    func() // the ports
+	release    func() // releases the ports
 	guard      *exec.Cmd
 }
 

@@ -35,8 +35,8 @@ import (
 const (
 	// pagePort is the page's port, unless it is taken.
 	pagePort = 8000
-	// pagePorts is how many ports are tried. They lie far apart: those next to the first one
-	// are of nodes, which may be dead just now.
+	// pagePorts is the number of ports to try. They are far apart, because the ports next to the first one belong to nodes,
+	// which may be down at the moment.
 	pagePorts, pagePortStep = 50, 100
 )
 
@@ -87,7 +87,7 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 				return err
 			}
 			if port == 0 {
-				return misuse{errors.New("--ui-port 0 means no page; leave it out for the usual port")}
+				return misuse{errors.New("--ui-port 0 disables the web page; omit the flag to use the default port")}
 			}
 			if _, err := c.Fetch(cmd.Context(), "/v1/map", new(map[string]any)); err != nil {
 				return err
@@ -134,7 +134,7 @@ func openPage(c *operate.Target, ip net.IP, port int) (*pageServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	on := *c // what it waits for is nobody's to read here
+	on := *c // a copy that does not report its waits
 	on.Progress = func(string) {}
 	p := &pageServer{listener: listener, served: make(chan error, 1), stopping: make(chan struct{})}
 	p.console = console.New(console.Options{
@@ -163,7 +163,7 @@ func addrsOf(c *operate.Target) []string {
 }
 
 func listenFrom(ip net.IP, port int) (listener net.Listener, err error) {
-	err = fmt.Errorf("there is no port %d", port) // as an earlier start may have remembered it
+	err = fmt.Errorf("invalid port %d", port) // it may have been saved by an earlier start
 	for next := port; next < port+pagePorts*pagePortStep && next <= 65535; next += pagePortStep {
 		listener, err = net.Listen("tcp", net.JoinHostPort(ip.String(), strconv.Itoa(next)))
 		if !errors.Is(err, syscall.EADDRINUSE) {
@@ -171,7 +171,7 @@ func listenFrom(ip net.IP, port int) (listener net.Listener, err error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the page has no port: %w; choose another one with --ui-port", err)
+		return nil, fmt.Errorf("cannot open a port for the web page: %w; choose another one with --ui-port", err)
 	}
 	return listener, nil
 }
@@ -183,7 +183,7 @@ func (p *pageServer) url() string {
 	return "http://" + p.listener.Addr().String()
 }
 
-// close ends the page and what its buttons have broken for a while.
+// close stops the page, and ends the temporary faults that were injected from it.
 func (p *pageServer) close() error {
 	close(p.stopping)
 	p.scenario.close()
@@ -214,14 +214,14 @@ type nodePage struct {
 	trafficEnded bool                  // the node stops, so there are no test clients
 }
 
-// open returns the page. When the cluster's password changes it is made again.
+// open returns the page, which is recreated when the cluster's password changes.
 func (p *nodePage) open(id, addr string, names []string, gate *access.Authenticator, stopping <-chan struct{}) http.Handler {
 	p.gate = gate
 	p.renew = func() http.Handler { return p.make(id, addr, names, stopping) }
 	return p
 }
 
-// ServeHTTP answers with the page that knows the newest password.
+// ServeHTTP serves the page, using the current password.
 func (p *nodePage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	if newest := p.config.Passwords.Newest(); p.current == nil || newest != p.config.Password {
@@ -237,7 +237,7 @@ func (p *nodePage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	current.ServeHTTP(w, r)
 }
 
-// make makes the page. It asks the node over HTTP, as any page beside the cluster does.
+// make creates the page. Like a separately served page, it queries the node over HTTP.
 func (p *nodePage) make(id, addr string, names []string, stopping <-chan struct{}) http.Handler {
 	c := &operate.Target{
 		Addrs: func() ([]string, error) { return []string{addr}, nil }, Password: p.config.Password,
@@ -272,8 +272,7 @@ func (p *nodePage) make(id, addr string, names []string, stopping <-chan struct{
 	return page.New(p.panel, options)
 }
 
-// command runs this program for another purpose than this node's, whose flags may have come by
-// variables.
+// command prepares to run this program without the environment variables that configure this node.
 func command(secret string, words ...string) *exec.Cmd {
 	self, err := os.Executable()
 	if err != nil {
@@ -312,8 +311,7 @@ func (p *nodePage) closeOld() {
 	}
 }
 
-// local returns the local cluster that the node is of, so that its page can kill and start the
-// others, or nil if it is of none.
+// local returns the local cluster that the node belongs to, or nil. The page uses it to kill and start the other nodes.
 func (p *nodePage) local(id string) *localcluster.Cluster {
 	of := localCluster{data: filepath.Dir(p.config.Dir)}
 	c, err := of.open(p.config.Password)
@@ -331,5 +329,5 @@ func (p *nodePage) local(id string) *localcluster.Cluster {
 type errorHandler struct{ err error }
 
 func (b errorHandler) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	http.Error(w, fmt.Sprintf("there is no page: %v", b.err), http.StatusInternalServerError)
+	http.Error(w, fmt.Sprintf("the web page is unavailable: %v", b.err), http.StatusInternalServerError)
 }

@@ -23,8 +23,8 @@ const (
 	loginInterval = 2 * time.Second
 )
 
-// adminsOf admits the administrators of a cluster to a page beside it. The password of this process is checked here, so
-// that it works while all nodes are down. Only the nodes know the other users.
+// adminsOf restricts a separately served page to the cluster's administrators. This process checks its own password, so
+// that login works while all nodes are down. Other users are checked by the nodes.
 func adminsOf(c *operate.Target) func(http.Handler) http.Handler {
 	gate := &access.Authenticator{Passwords: cmp.Or(c.Web.Passwords, password.Fixed(c.Password))}
 	return func(next http.Handler) http.Handler {
@@ -46,9 +46,10 @@ func adminsOf(c *operate.Target) func(http.Handler) http.Handler {
 			case http.StatusUnauthorized:
 				own.ServeHTTP(w, r) // it asks for the password
 			case http.StatusForbidden:
-				http.Error(w, "NOPERM this takes the role admin", http.StatusForbidden)
+				http.Error(w, "NOPERM this request requires the admin role", http.StatusForbidden)
 			default:
-				http.Error(w, "no node can check this user now; the password of the user default needs none", http.StatusServiceUnavailable)
+				http.Error(w, "no node is available to authenticate this user: try again, or log in as the user 'default'",
+					http.StatusServiceUnavailable)
 			}
 		})
 	}

@@ -19,7 +19,8 @@ import (
 // scenarioPath is the address of a scenario's page, below that of the cluster's page.
 const scenarioPath = "/scenario"
 
-// scenarioIdleTime is how long a scenario's cluster outlasts its last viewer. It is long, because a hidden tab is no viewer.
+// scenarioIdleTime is how long a scenario's cluster outlasts its last viewer. It is long, because hidden tabs do not count
+// as viewers.
 const scenarioIdleTime = 10 * time.Minute
 
 // scenarioPage serves the page of one scenario at a time. A scenario gets a temporary cluster, as in `raftkv run`, so it
@@ -54,7 +55,7 @@ func (p *scenarioPage) open(ctx context.Context, s *scenario.Scenario) error {
 		return nil
 	}
 	if p.closed {
-		return errors.New("the page is closing")
+		return errors.New("the web server is shutting down")
 	}
 	t, err := startForScenario(ctx, s, os.Stderr)
 	if err != nil {

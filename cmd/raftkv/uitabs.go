@@ -10,13 +10,13 @@ import (
 	"raftkv/kv/verify/scenario"
 )
 
-// maxScenarioTabs bounds the temporary clusters. One more ends the oldest without a viewer, or else the oldest.
+// maxScenarioTabs limits the temporary clusters. At the limit, a new one evicts the oldest without a viewer, or else the oldest.
 const maxScenarioTabs = 3
 
 // scenarioTabs gives each browser tab its own scenarioPage. A tab names itself in the parameter "tab" of its requests.
 type scenarioTabs struct {
 	password func(http.Handler) http.Handler // see page.Options
-	ending   sync.WaitGroup                  // pages that have left tabs and are being closed
+	ending   sync.WaitGroup                  // pages that were removed from tabs and are being closed
 
 	mu     sync.Mutex    // guards the rest
 	tabs   []scenarioTab // in the order of their last open
@@ -74,7 +74,7 @@ func (t *scenarioTabs) open(ctx context.Context, s *scenario.Scenario) error {
 	case s == nil:
 		return nil
 	case next == nil:
-		return errors.New("the page is closing")
+		return errors.New("the web server is shutting down")
 	}
 	return next.open(ctx, s)
 }

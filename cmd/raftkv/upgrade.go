@@ -14,7 +14,7 @@ import (
 // upgradeStatus is the JSON of `raftkv upgrade`.
 type upgradeStatus struct {
 	Level int           `json:"feature_level"` // the cluster's
-	Next  int           `json:"next"`          // the level that all nodes know; the same if there is nothing to raise
+	Next  int           `json:"next"`          // the highest level that all nodes support; may equal Level
 	Nodes []upgradeNode `json:"nodes"`
 }
 
@@ -22,7 +22,7 @@ type upgradeNode struct {
 	ID      string `json:"id"`
 	State   string `json:"state"`
 	Version string `json:"version"`
-	Level   int    `json:"feature_level"` // the highest that it knows
+	Level   int    `json:"feature_level"` // the highest level that the node supports
 }
 
 func newUpgrade() *cobra.Command {
@@ -67,7 +67,7 @@ func upgradeOf(is *wire.Status) upgradeStatus {
 	for i, n := range is.Nodes {
 		u.Nodes = append(u.Nodes, upgradeNode{n.ID, n.State, n.Version, n.Level})
 		if i == 0 || n.Level < u.Next {
-			u.Next = n.Level // of a node that does not answer nothing is known
+			u.Next = n.Level // the level of an unreachable node is unknown
 		}
 	}
 	u.Next = max(u.Next, u.Level)

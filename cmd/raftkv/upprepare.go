@@ -16,7 +16,7 @@ import (
 	"raftkv/kv/security/password"
 )
 
-// prepare makes the cluster's file, or sees that it fits what is asked for.
+// prepare creates the cluster's file, or checks that the existing one matches the flags.
 func (o *upOptions) prepare(cmd *cobra.Command, c *localcluster.Cluster) error {
 	begun, err := c.Begun()
 	if err != nil && !errors.Is(err, localcluster.ErrNoCluster) {
@@ -59,8 +59,8 @@ func (o *upOptions) prepare(cmd *cobra.Command, c *localcluster.Cluster) error {
 	return nil
 }
 
-// keepFile tells whether the nodes go by the password file of an earlier start, and then takes the
-// password from there. It warns if another one was given, which nobody would notice: the file wins.
+// keepFile reports whether the nodes use the password file of an earlier start, and if so reads the password from it. The
+// file takes precedence, so keepFile warns if a different password was given.
 func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, error) {
 	nodes, err := c.Nodes()
 	path := flagOf(nodes, "password-file")
@@ -69,7 +69,7 @@ func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, err
 	}
 	source, err := password.Open(path)
 	if err != nil {
-		return true, nil // which the nodes complain of
+		return true, nil // the nodes report this error
 	}
 	if o.password != "" && !slices.Contains(source.Valid(), o.password) {
 		fmt.Fprintf(warn, "raftkv: the given password is not used: the nodes still read theirs from %s. "+
@@ -79,7 +79,7 @@ func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, err
 	return true, nil
 }
 
-// fits refuses to change what is fixed once a cluster has begun.
+// fits rejects changes to settings that are fixed when a cluster is created.
 func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 	nodes, err := c.Nodes()
 	if err != nil {
@@ -135,7 +135,7 @@ func (o *upOptions) fitsRunning(nodes []localcluster.Node) error {
 	return nil
 }
 
-// logStoreOf returns where a node's log entries are, or "" if it has none yet.
+// logStoreOf returns the kind of a node's log store, or "" if it has none yet.
 func logStoreOf(dir string) string {
 	for store, name := range map[string]string{raftlog.WAL: "wal", raftlog.BoltDB: "log.db"} {
 		if found, _ := diskfile.Glob(dir, filepath.Join("groups", "*", name)); len(found) > 0 {

@@ -40,7 +40,7 @@ are kept for a while after the last watch has ended; with an older position you 
 			defer keys.Close()
 			for change, err := range keys.Watch(cmd.Context(), optionalArg(args, ""), from) {
 				if cmd.Context().Err() != nil {
-					return nil // Ctrl-C is how it ends
+					return nil // Ctrl-C is the normal way to stop
 				}
 				if err == nil {
 					err = where.print(cmd, change, func(out io.Writer) error { return printChange(out, change) })

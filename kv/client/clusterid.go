@@ -23,7 +23,7 @@ func (c *conn) checkClusterID(ctx context.Context, cluster string) error {
 		return fmt.Errorf("asking for the cluster's id: %w", err)
 	}
 	if id := infoField(reply, kv.ClusterField); id != "" && id != cluster {
-		return fmt.Errorf("this is another cluster: %s, and %s is meant", id, cluster)
+		return fmt.Errorf("the node belongs to another cluster: %s, expected %s", id, cluster)
 	}
 	return nil
 }

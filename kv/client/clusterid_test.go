@@ -18,7 +18,7 @@ func testNodesOfOtherClustersGetNoCommands(t *testing.T) {
 		f.set(func() { f.cluster = "right" })
 		c, says := f.client(Options{Cluster: cluster}), ""
 		if !served {
-			says = "this is another cluster: right"
+			says = "node belongs to another cluster: right"
 		}
 		_, err := c.Do(ended(t, 300*time.Millisecond), "SET", "a", "1")
 		if served != (err == nil) || !strings.Contains(fmt.Sprint(err), says) {
@@ -39,7 +39,7 @@ func TestStandalonePortsOfOtherClustersGetNoCommands(t *testing.T) {
 		f := newFake(t, 1)
 		f.set(func() { f.hidden, f.nodes[0].clusterID = true, "right" })
 		_, err := f.client(Options{Cluster: "wrong"}).Do(ended(t, time.Second), "SET", "a", "1")
-		if !strings.Contains(fmt.Sprint(err), "this is another cluster: right") {
+		if !strings.Contains(fmt.Sprint(err), "node belongs to another cluster: right") {
 			t.Errorf("a client of another cluster: %v", err)
 		}
 		if _, err := f.client(Options{Cluster: "right"}).Do(t.Context(), "SET", "a", "1"); err != nil {

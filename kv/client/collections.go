@@ -80,7 +80,8 @@ func (c *Client) ZRem(ctx context.Context, key string, members ...string) (int64
 	return c.integer(ctx, append([]string{"ZREM", key}, members...)...)
 }
 
-// ZRange is LRange for the sorted set in key, whose first member has the lowest score.
+// ZRange returns the members of the sorted set in key from rank start to stop, both included, in ascending order of score.
+// Negative ranks count from the end.
 func (c *Client) ZRange(ctx context.Context, key string, start, stop int64) ([]string, error) {
 	return c.stringList(ctx, "ZRANGE", key, strconv.FormatInt(start, 10), strconv.FormatInt(stop, 10))
 }

@@ -13,8 +13,8 @@ type Result struct {
 	Err   error
 }
 
-// DoAll executes commands concurrently, waits for all, and returns their results in the same order. They may execute in
-// any order: a command that depends on another belongs after DoAll, or into one script with it.
+// DoAll executes commands concurrently, waits for all, and returns their results in the same order. The commands may
+// execute in any order. If one depends on another, use separate calls or a script.
 func (c *Client) DoAll(ctx context.Context, commands ...[]string) []Result {
 	ctx, cancel := c.bound(ctx, reads) // one deadline for all
 	defer cancel()

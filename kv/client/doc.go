@@ -1,31 +1,51 @@
-// Package client is the Go client of a raftkv cluster. Any Redis Cluster client
-// can talk to raftkv; this one adds that every write with a key takes effect
-// exactly once, so that INCR and APPEND survive lost connections, failovers and
-// timeouts without being counted twice.
+// Package client is the Go client for raftkv. Any Redis client can connect to raftkv; this one also retries writes safely,
+// so that INCR or APPEND takes effect exactly once despite lost connections, failovers and timeouts.
 //
-// A write is sent as RAFTKV.ONCE with the id and sequence number of a session
-// (Raft dissertation, section 6.3). When its outcome is unknown, since the
-// connection broke, the node hung or it answered UNCERTAIN, it is sent again with
-// the same number, and the cluster either executes it or repeats the reply that
-// it gave the first time. Reads are repeated freely.
+// Create a client with [New], and share it between goroutines:
+//
+//	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7001"}})
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	defer c.Close()
+//
+//	n, err := c.Incr(context.Background(), "visits")
+//	switch {
+//	case err == nil:
+//		fmt.Println("visit number", n)
+//	case errors.Is(err, client.ErrUncertain):
+//		fmt.Println("counted once or not at all:", err)
+//	default:
+//		fmt.Println("not counted:", err)
+//	}
+//
+// [Client.Do] sends commands that have no method of their own. [Client.Watch] streams changes, [Client.List] iterates over
+// keys, and [Client.Update] performs an atomic read-modify-write.
 //
 // # Outcomes
 //
-// A call ends in one of three ways:
+// A call returns one of:
 //
-//   - with a reply;
-//   - with an error that wraps [ErrUncertain]: the context ended while the
-//     outcome was not known. The write took effect once, will do so yet, or never;
-//   - with any other error: nothing was done. Errors of the server are
-//     [kv.ReplyError], found by errors.As.
+//   - A reply.
+//   - An error that wraps [ErrUncertain]: the outcome is unknown. The write takes effect at most once, possibly after the
+//     call has returned.
+//   - Any other error: the command had no effect. Use [errors.As] to get the server's [kv.ReplyError].
 //
-// A write is not sent again forever: sessions end when they have been idle for an
-// hour, so after 30 minutes a call gives up whatever its context says.
+// # Retries
+//
+// A write with a key is sent as RAFTKV.ONCE, with a session id and a sequence number (Raft dissertation, section 6.3). If the
+// connection breaks, or the node hangs or replies UNCERTAIN, the client resends the write with the same number. The cluster
+// then either executes it or returns the original reply. Reads are retried without a session. [Client.Eval] and
+// [Client.DoFenced] are not retried after a lost reply.
+//
+// Retries stop when the context ends, or after [DefaultTimeout] if it has no deadline. A write is retried for at most
+// 30 minutes, because the cluster discards a session that has been idle for an hour.
 //
 // # Locks
 //
-// [Client.Lock] keeps a lock until it is unlocked, or lost: its context ends then.
+// [Client.Lock] acquires a cluster-wide lock, and renews its lease in the background. [Lock.Context] is cancelled when the
+// lock is released or lost.
 package client
 
-// It imports only kv, shard, kv/security and kv/redis, and of the last no store: every program that uses
-// it compiles what it imports, too. Begin with do.go. Package retryhook serves the console, and is not public.
+// To keep applications' builds small, this package imports only kv, shard, kv/security and kv/redis (without its store).
+// Start reading at do.go. Package retryhook serves the console, and is not public.

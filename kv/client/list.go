@@ -8,8 +8,8 @@ import (
 	"raftkv/kv"
 )
 
-// ErrGone ends a List that was idle for so long that the state which it reads has been discarded. To continue with the
-// current state, set ListOptions.After to the last key.
+// ErrGone means that a [Client.List] was idle for so long that its snapshot was discarded. To continue with the current
+// state, call List again with ListOptions.After set to the last key.
 const ErrGone = kv.ErrGone
 
 // ListOptions configure List.
@@ -18,9 +18,10 @@ type ListOptions struct {
 	After  string // only keys greater than this one
 }
 
-// List yields the keys that begin with prefix, in order. Each group's keys are a snapshot of one moment after the call;
-// the moments of groups differ, and a key stays in its group. It fetches 1000 keys at a time. It ends early with the
-// error of ctx, an error reply, or ErrGone.
+// List yields the keys that begin with prefix, in order, fetching 1000 at a time. Each Raft group's keys come from one
+// snapshot, taken after the call; different groups take theirs at different times. A key that moves to another group
+// during the listing is still read from its original group. List stops early with the error of ctx, an error reply, or
+// [ErrGone].
 func (c *Client) List(ctx context.Context, prefix string, o ListOptions) iter.Seq2[kv.Listed, error] {
 	return func(yield func(kv.Listed, error) bool) {
 		command := []string{"RAFTKV.LIST", prefix}

@@ -22,8 +22,8 @@ return redis.call(unpack(ARGV, 2))`
 // and returns an error that wraps ErrLockLost. So a holder that was paused beyond its lease cannot overwrite the work
 // of its successor.
 //
-// Unless the cluster is undivided, the command's keys must be in the lock's slot: for example {orders}:state for the
-// lock orders. The command has no session: if its reply is lost, the error wraps ErrUncertain.
+// In a sharded cluster, the command's keys must be in the lock's slot: for example {orders}:state for the lock "orders".
+// If the reply is lost, the command is not retried, and the error wraps [ErrUncertain].
 func (c *Client) DoFenced(ctx context.Context, name string, token int64, args ...string) (kv.Reply, error) {
 	if _, err := parse(args); err != nil {
 		return kv.Reply{}, err
@@ -40,7 +40,7 @@ func (c *Client) DoFenced(ctx context.Context, name string, token int64, args ..
 	case said.Code() == "LOCKLOST":
 		err = fmt.Errorf("lock %q: %w: %w", name, ErrLockLost, said)
 	case said == kv.ErrCrossSlot:
-		err = fmt.Errorf("%w: the keys must be in the slot of the lock %q, as {%s}%s is", said, name, name, keys[len(keys)-1])
+		err = fmt.Errorf("%w: the keys must be in the slot of the lock %q, for example {%s}%s", said, name, name, keys[len(keys)-1])
 	}
 	return reply, err
 }

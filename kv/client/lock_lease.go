@@ -27,9 +27,10 @@ import (
 //   - Every request is idempotent, so it is retried after an uncertain outcome without a session.
 
 // ErrLocked is wrapped by the error of TryLock if another client holds the lock.
-var ErrLocked = errors.New("another holds the lock")
+var ErrLocked = errors.New("another client holds the lock")
 
-// ErrLockLost is the cause of a Lock's context that ended because the lease may have expired.
+// ErrLockLost means that a lock's lease may have expired. It is wrapped by the cause of [Lock.Context], and by the error
+// of [Client.DoFenced] for an outdated token.
 var ErrLockLost = errors.New("the lock is lost")
 
 // minLeaseTTL is the shortest lease: an election must fit into it.
@@ -79,7 +80,7 @@ func (c *Client) TryLock(ctx context.Context, name string, ttl time.Duration) (*
 
 func (c *Client) lock(ctx context.Context, action, name string, ttl time.Duration) (*Lock, error) {
 	if ttl < minLeaseTTL {
-		return nil, fmt.Errorf("client: a lock's time to live of %v is too short: give it %v or more", ttl, minLeaseTTL)
+		return nil, fmt.Errorf("client: lock TTL %v is too short: use %v or more", ttl, minLeaseTTL)
 	}
 	host, _ := os.Hostname()
 	l := &Lock{client: c, name: name, ttl: ttl, holder: fmt.Sprintf("%s:%d:%s", host, os.Getpid(), rand.Text()[:8])}
@@ -92,13 +93,13 @@ func (c *Client) lock(ctx context.Context, action, name string, ttl time.Duratio
 	return l, nil
 }
 
-// LockKey is the key that holds the lock of a name.
+// LockKey returns the key that stores the named lock.
 func LockKey(name string) string { return "lock:{" + name + "}" }
 
 // Token returns the fencing token: each holder has a greater one than all earlier holders.
 func (l *Lock) Token() int64 { return l.token }
 
-// Context ends when the lock may not be relied on any more; context.Cause says why.
+// Context returns a context that is cancelled when the lock can no longer be relied on. [context.Cause] returns the reason.
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Unlock releases the lock. If the cluster does not answer, the lease expires.
@@ -177,7 +178,7 @@ func (l *Lock) renewLease() {
 		g, err := l.runScript(ctx, "renew", end)
 		cancel()
 		if err == nil && g.token != l.token {
-			err = errors.New("its time had ended")
+			err = errors.New("the lease expired")
 		}
 		if err != nil {
 			l.cancel(fmt.Errorf("%w: %w", ErrLockLost, err))

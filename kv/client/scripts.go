@@ -7,14 +7,13 @@ import (
 	"raftkv/kv"
 )
 
-// Eval runs a Lua script with keys, which must all be in one slot, and arguments. No session
-// covers it: if its answer is lost, it ends with ErrUncertain and is not run again.
+// Eval runs a Lua script with the given keys and arguments. In a sharded cluster, all keys must be in one slot. If the
+// reply is lost, the script is not retried, and the error wraps [ErrUncertain].
 func (c *Client) Eval(ctx context.Context, script string, keys []string, args ...string) (kv.Reply, error) {
 	return c.eval(ctx, "EVAL", script, keys, args)
 }
 
-// EvalRO is Eval for a script that only reads; it is refused if it writes. It is run again until
-// there is an answer.
+// EvalRO is like [Client.Eval] for a read-only script, which fails if it tries to write. It is retried if the reply is lost.
 func (c *Client) EvalRO(ctx context.Context, script string, keys []string, args ...string) (kv.Reply, error) {
 	return c.eval(ctx, "EVAL_RO", script, keys, args)
 }

@@ -14,8 +14,8 @@ import (
 // errStandalonePort is the answer of a standalone port to CLUSTER.
 const errStandalonePort kv.ReplyError = "ERR This instance has cluster support disabled"
 
-// askStandalone is ask for a standalone port, which serves all slots. The other such ports become fallbacks. It does not ask as a
-// Sentinel client, because that changes how nodes treat all their clients.
+// askStandalone discovers nodes through a standalone port, which serves all slots. The other standalone ports become
+// fallbacks. It avoids Sentinel commands, because they change how nodes treat all their clients.
 func (c *Client) askStandalone(n *node) error {
 	info, err := c.question(n, "INFO", "raftkv")
 	if err != nil {
@@ -31,8 +31,8 @@ func (c *Client) askStandalone(n *node) error {
 
 func (n *node) isFallback() bool { return n.fallbackOf != "" }
 
-// dial connects to the node. Behind a port mapping the address of a fallback may be that of another server. So it must name the
-// cluster, and its refusals end no call.
+// dial connects to the node. Behind a port mapping, a fallback address may lead to an unrelated server. So a fallback must
+// report the expected cluster id, and its error replies count as connection failures, which are retried.
 func (n *node) dial(ctx context.Context) (*conn, error) {
 	c, err := dial(ctx, n.addr, n.opts)
 	if !n.isFallback() {
@@ -46,7 +46,7 @@ func (n *node) dial(ctx context.Context) (*conn, error) {
 	info, _, err := c.roundTrip(ctx, resp.AppendCommand(nil, "INFO", "raftkv"))
 	if err != nil || infoField(info, kv.ClusterField) != n.fallbackOf {
 		c.close()
-		return nil, errors.Join(fmt.Errorf("%s does not answer as a node of cluster %s", n.addr, n.fallbackOf), err)
+		return nil, errors.Join(fmt.Errorf("cannot verify that %s is a node of cluster %s", n.addr, n.fallbackOf), err)
 	}
 	return c, nil
 }

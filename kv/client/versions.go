@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNoVersions is wrapped by errors of calls that need key versions, during an upgrade from a release without them.
-var ErrNoVersions = errors.New("the cluster has no versions of keys until its upgrade has ended")
+var ErrNoVersions = errors.New("key versions are unavailable until the cluster's upgrade is finished")
 
 // doVersioned is Do for commands that need versions.
 func (c *Client) doVersioned(ctx context.Context, args ...string) (kv.Reply, error) {
@@ -22,8 +22,7 @@ func (c *Client) doVersioned(ctx context.Context, args ...string) (kv.Reply, err
 	return reply, err
 }
 
-// GetVersion returns the value of key and its version, which is 0 if it does not exist, and greater
-// after each change.
+// GetVersion returns the value and version of key. The version increases with each change, and is 0 if the key does not exist.
 func (c *Client) GetVersion(ctx context.Context, key string) (value string, version int64, err error) {
 	reply, err := c.doVersioned(ctx, "RAFTKV.VERSION", key, "WITHVALUE")
 	if err != nil {

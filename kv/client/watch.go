@@ -17,7 +17,7 @@ import (
 // hung node is noticed later.
 const longPollTimeout = 5 * time.Second
 
-// WatchOptions say where a watch begins.
+// WatchOptions select the starting point of [Client.Watch].
 type WatchOptions struct {
 	// State yields the current state first: a kv.ChangeReset, a kv.ChangeSet for each key, and a kv.ChangeCurrent.
 	State bool
@@ -29,7 +29,7 @@ type WatchOptions struct {
 // failovers and reconnects. If it falls so far behind that changes have been discarded, it yields a kv.ChangeReset and
 // the current state, as with WatchOptions.State.
 //
-// It ends with an error: that of ctx, or an error reply.
+// Unless the caller stops it, the sequence ends with the error of ctx, an error reply, or [ErrClosed].
 func (c *Client) Watch(ctx context.Context, prefix string, o WatchOptions) iter.Seq2[kv.Change, error] {
 	return func(yield func(kv.Change, error) bool) {
 		var broken *node

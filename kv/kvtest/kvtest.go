@@ -1,12 +1,28 @@
-// Package kvtest starts a raftkv cluster of real processes for a Go test, and injects faults into it:
+// Package kvtest starts a raftkv cluster of real processes for a Go test, and injects faults into it. Use it to test how
+// an application handles lost replies, failovers and crashes. It works with any Redis client; this test uses raftkv/kv/client:
 //
-//	c := kvtest.Start(t)
-//	client := redis.NewClient(&redis.Options{Addr: c.Addr})
-//	c.Fault("lose-reply INCR once")
+//	func TestLostReply(t *testing.T) {
+//		cluster := kvtest.Start(t, "--fail-unused-faults")
+//		c, err := client.New(client.Options{Addrs: []string{cluster.Addr}})
+//		if err != nil {
+//			t.Fatal(err)
+//		}
+//		defer c.Close()
 //
-// It runs `raftkv exec`, so no node survives the test binary, even if that is killed. The program is the raftkv in
-// PATH; without one it is built from the module's source. The package imports only the standard library. Another
-// module needs this line in its go.mod:
+//		cluster.Fault("lose-reply INCR once")
+//		n, err := c.Incr(t.Context(), "visits")
+//		if err != nil || n != 1 {
+//			t.Fatalf("Incr = %d, %v; want 1", n, err)
+//		}
+//	}
+//
+// With --fail-unused-faults, the test fails if a fault never fired, for example because the client sent INCRBY instead of INCR.
+//
+// # Setup
+//
+// The package runs `raftkv exec`, so no node outlives the test binary, even if the binary is killed. It uses the raftkv in
+// PATH, or else builds one from the module's source. It imports only the standard library. To use it from another
+// module, add the path of the source to go.mod:
 //
 //	replace raftkv => ../raftkv
 package kvtest
@@ -33,17 +49,17 @@ const (
 	pollInterval = 100 * time.Millisecond
 )
 
-// Cluster is a running cluster. Its methods fail the test, so they must be called from the test's goroutine.
+// Cluster is a running test cluster. Its methods call t.Fatal on errors, so they must be called from the test's goroutine.
 type Cluster struct {
-	Addr  string `json:"-"`    // host:port of n1, for any Redis client; raftkv/kv/client finds the other nodes by it
-	URL   string `json:"-"`    // the same as a redis:// URL, with the password if there is one
+	Addr  string `json:"-"`    // host:port of node n1, for any Redis client or raftkv/kv/client
+	URL   string `json:"-"`    // Addr as a redis:// URL, with the password if there is one
 	Dir   string `json:"data"` // the folder with the nodes' data and logs
 	Nodes []Node `json:"nodes"`
 
 	t        testing.TB
 	password string
 	program  []string
-	helpers  []*exec.Cmd // they undo faults of processes after their time
+	helpers  []*exec.Cmd // processes that undo a kill or pause when its duration ends
 }
 
 // Node has the addresses of a node, each as host:port.
@@ -54,9 +70,9 @@ type Node struct {
 	HTTP       string `json:"http"`
 }
 
-// Start starts three nodes with one group, waits until they serve, and deletes them when the test ends. flags are those
-// of `raftkv exec`, such as "--nodes=5" or "--faults=all". The test's log gets the output of that command, which
-// says how often each fault has fired. With "--fail-unused-faults", a fault that never fired fails the test.
+// Start starts a cluster, by default of three nodes and one Raft group, and waits until it is ready. The cluster is
+// stopped and deleted when the test ends. Start accepts the flags of `raftkv exec`, such as "--nodes=5" or "--faults=all".
+// The test's log shows how often each fault fired. With "--fail-unused-faults", a fault that never fired fails the test.
 func Start(t testing.TB, flags ...string) *Cluster {
 	t.Helper()
 	program, err := findProgram()
@@ -108,7 +124,7 @@ func findProgram() ([]string, error) {
 
 func (c *Cluster) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(c.program[0], slices.Concat(c.program[1:], args)...)
-	// Variables such as RAFTKV_NODES would configure the cluster behind the test's back.
+	// Inherited variables such as RAFTKV_NODES must not configure the test's cluster.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "RAFTKV_") || strings.HasPrefix(v, "REDIS_")
 	})
@@ -118,8 +134,8 @@ func (c *Cluster) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Fault injects the fault of a line such as "lose-reply INCR once" or "kill leader for 1s"; `raftkv fault --help` lists
-// all. It returns when the fault is in effect, and does not wait for the fault's time to pass.
+// Fault injects a fault, such as "lose-reply INCR once" or "kill leader for 1s"; `raftkv fault --help` lists all faults.
+// It returns as soon as the fault is in effect, without waiting for it to end.
 func (c *Cluster) Fault(line string) {
 	c.t.Helper()
 	if err := c.inject(line); err != nil {
@@ -137,7 +153,7 @@ func (c *Cluster) inject(line string) error {
 	if err != nil {
 		return err
 	}
-	// A fault of processes is reported before and after it strikes. For other faults the helper just exits.
+	// The helper reports a process fault before and after injecting it. For other faults it just exits.
 	reports := json.NewDecoder(stdout)
 	for range 2 {
 		var report struct{ Error string }
@@ -165,7 +181,7 @@ func (c *Cluster) stopHelpers() {
 func (c *Cluster) Heal() {
 	c.t.Helper()
 	deadline := time.Now().Add(timeout)
-	// An attempt can fail while a fault's own time ends, and its nodes start.
+	// An attempt can fail while an expiring fault restarts its nodes.
 	for err := c.heal(); err != nil; err = c.heal() {
 		if time.Now().After(deadline) {
 			c.t.Fatalf("kvtest: heal: %v", err)
@@ -206,5 +222,5 @@ func (n Node) ready() error {
 	if err != nil || response.StatusCode == http.StatusOK {
 		return err
 	}
-	return fmt.Errorf("%s does not serve: %s", n.ID, bytes.TrimSpace(text))
+	return fmt.Errorf("node %s is not ready: %s", n.ID, bytes.TrimSpace(text))
 }

@@ -17,7 +17,7 @@ func (c *Config) useToken() (*clustersecret.Token, error) {
 		return nil, nil
 	}
 	if c.Bootstrap {
-		return nil, errors.New("--bootstrap makes a new cluster and a join token enters an existing one: give one of them")
+		return nil, errors.New("--bootstrap creates a new cluster, and a join token joins an existing one: give one of them")
 	}
 	token, err := clustersecret.ParseToken(c.JoinToken)
 	if err != nil {

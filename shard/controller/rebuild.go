@@ -38,7 +38,7 @@ func (s *State) Rebuild(r Survivor, after uint64, at int64) error {
 		ch.last = max(ch.last, id)
 	}
 	if err := ch.Check(); err != nil {
-		return fmt.Errorf("the rebuilt shard map: %w", err)
+		return fmt.Errorf("the rebuilt shard map is invalid: %w", err)
 	}
 	s.history.add(s.current, ch.Map, &Note{
 		Epoch: ch.Epoch, At: at, Op: "recover", Node: r.Node.ID,

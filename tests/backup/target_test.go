@@ -24,6 +24,6 @@ func TestBackupFollowsLinksAndRefusesPipes(t *testing.T) {
 			t.Errorf("want %s: %s", keys, out)
 		}
 	}
-	refused(t, "name - and redirect", "backup", pipe, "--data", c.Dir())
+	refused(t, "use - as the file name and redirect", "backup", pipe, "--data", c.Dir())
 	refused(t, "symbolic links", "backup", cycle, "--data", c.Dir())
 }

@@ -30,7 +30,7 @@ func TestUsersByName(t *testing.T) {
 	ok(t, "balance", "off", "--addr", n.HTTP)
 	ok(t, "bench", "--addr", n.Redis, "--requests", "10", "--keys", "10", "--warmup", "0", "--quiet")
 	t.Setenv("RAFTKV_PASSWORD", "shut")
-	if _, errs, code := run(t, "balance", "on", "--addr", n.HTTP, "--user", "clerk"); code != 1 || !strings.Contains(errs, "role admin") {
+	if _, errs, code := run(t, "balance", "on", "--addr", n.HTTP, "--user", "clerk"); code != 1 || !strings.Contains(errs, "admin role") {
 		t.Errorf("an order of a writer: exit code %d, %s", code, errs)
 	}
 

@@ -17,7 +17,8 @@ func TestOthersAreNotLost(t *testing.T) {
 	if said := cluster.Must(t, "recover", "--data", left); !strings.Contains(said, "NOT LOST? n2 and n3 answer") {
 		t.Errorf("it says: %s", said)
 	}
-	if said, err := cluster.Run(t, "recover", "--data", left, "--yes"); err == nil || !strings.Contains(said, "nothing was changed, since most nodes are not lost") {
+	said, err := cluster.Run(t, "recover", "--data", left, "--yes")
+	if err == nil || !strings.Contains(said, "nothing was changed, since most nodes are still reachable") {
 		t.Errorf("with --yes it says: %s, %v", said, err)
 	}
 	cluster.Must(t, "node", "start", "n1", "--data", c.Dir())

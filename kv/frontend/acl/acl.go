@@ -137,7 +137,7 @@ func (l *List) describeUser(name string) kv.Reply {
 // setUser serves ACL SETUSER name [rule ...]. Nothing is changed unless all rules are right.
 func (l *List) setUser(ctx context.Context, name string, rules [][]byte) kv.Reply {
 	if name == access.DefaultName {
-		return kv.ErrorReply("ERR the password of the user default is that of the nodes: RAFTKV_PASSWORD, or the lines of --password-file")
+		return kv.ErrorReply("ERR ACL cannot change the user 'default': set its password with RAFTKV_PASSWORD or --password-file on the nodes")
 	}
 	words := make([]string, len(rules))
 	for i, rule := range rules {

@@ -33,7 +33,7 @@ func (h *handler) authorized(r *Route, next http.HandlerFunc) http.HandlerFunc {
 		switch key, keyed := request.PathValue("key"), strings.Contains(r.Path, "{key"); {
 		case u == nil:
 		case !u.May(role):
-			writeError(w, http.StatusForbidden, "NOPERM this takes the role "+string(role)+", and user "+u.Name+" has not got it")
+			writeError(w, http.StatusForbidden, "NOPERM this request requires the "+string(role)+" role, which user "+u.Name+" does not have")
 		case keyed && !u.MayTouch([]byte(key)), r.Names && !u.HasAllKeys():
 			writeError(w, http.StatusForbidden, "NOPERM No permissions to access a key")
 		default:
@@ -55,7 +55,7 @@ func Authorized(gate *access.Authenticator) func(http.Handler) http.Handler {
 			switch u := authenticate(gate, w, r); {
 			case u == nil:
 			case !u.May(access.Admin):
-				writeError(w, http.StatusForbidden, "NOPERM this takes the role admin, and user "+u.Name+" has not got it")
+				writeError(w, http.StatusForbidden, "NOPERM this request requires the admin role, which user "+u.Name+" does not have")
 			default:
 				ctx, end := gate.While(r.Context(), u, func(now *access.User) bool { return now.May(access.Admin) })
 				defer end()

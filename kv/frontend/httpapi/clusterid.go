@@ -21,7 +21,8 @@ func (h *handler) checkClusterID(next http.Handler) http.Handler {
 		}
 		w.Header().Set(kv.ClusterHeader, own)
 		if wanted := r.Header.Get(kv.ClusterHeader); wanted != "" && wanted != own {
-			writeError(w, http.StatusMisdirectedRequest, fmt.Sprintf("ERR this is another cluster: %s, and the request is for %s; nothing was done", own, wanted))
+			writeError(w, http.StatusMisdirectedRequest, fmt.Sprintf("ERR this node belongs to another cluster: %s, "+
+				"but the request is for %s; nothing was done", own, wanted))
 			return
 		}
 		next.ServeHTTP(w, r)

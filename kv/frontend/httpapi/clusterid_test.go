@@ -30,7 +30,7 @@ func TestRequestsForAnotherCluster(t *testing.T) {
 		if done := len(f.orders) > 0; done != (test.status == http.StatusOK) {
 			t.Errorf("%+v: orders %q", test, f.orders)
 		}
-		if test.status != http.StatusOK && !strings.Contains(w.Body.String(), "this is another cluster: a") {
+		if test.status != http.StatusOK && !strings.Contains(w.Body.String(), "node belongs to another cluster: a") {
 			t.Errorf("%+v: it says %s", test, w.Body)
 		}
 	}

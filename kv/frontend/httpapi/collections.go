@@ -47,7 +47,8 @@ func (h *handler) getCollection(w http.ResponseWriter, r *http.Request, key []by
 	}
 	out, text := execute.JSON(string(is.Str), &reply)
 	if !text {
-		writeError(w, http.StatusBadRequest, "ERR the "+string(is.Str)+" holds bytes that are not text: read it at the Redis port")
+		writeError(w, http.StatusBadRequest, "ERR the "+string(is.Str)+" contains binary data that JSON cannot represent: "+
+			"read it with a Redis client")
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -64,21 +65,21 @@ var bodyFormats = map[string]string{
 
 var (
 	errNoJSON      = errors.New("it is not valid JSON")
-	errWrongFormat = errors.New("it is something else")
+	errWrongFormat = errors.New("the JSON has a different structure")
 )
 
 // dumpFromJSON converts a JSON collection to the format of DUMP. Elements keep their order; of duplicates the last
 // wins.
 func dumpFromJSON(kind string, body []byte) ([]byte, error) {
 	if bodyFormats[kind] == "" {
-		return nil, fmt.Errorf("ERR type=%.40s is none of string, hash, list, set and zset", kind)
+		return nil, fmt.Errorf("ERR invalid type=%.40s: use string, hash, list, set or zset", kind)
 	}
 	elements, err := elementsOf(kind, body)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("ERR the body of a %s must be %s: %w", kind, bodyFormats[kind], err)
 	case len(elements) == 0:
-		return nil, fmt.Errorf("ERR there is no empty %s: delete the key", kind)
+		return nil, fmt.Errorf("ERR a %s cannot be empty: delete the key instead", kind)
 	}
 	return rdb.DumpElements(kind, elements), nil
 }
@@ -96,7 +97,7 @@ func elementsOf(kind string, body []byte) (out []rdb.Element, err error) {
 	for n := 1; in.More(); n++ {
 		e, ok := nextElement(kind, in)
 		if !ok {
-			return nil, fmt.Errorf("element %d is something else", n)
+			return nil, fmt.Errorf("element %d has the wrong type or format", n)
 		}
 		if at, twice := places[string(e.Name)]; twice {
 			out[at] = e

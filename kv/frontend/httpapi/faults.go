@@ -88,7 +88,7 @@ func (h *handler) visibleEvents(w http.ResponseWriter, r *http.Request, events [
 
 func (h *handler) beginFault(r *http.Request, o order) (any, error) {
 	if o.Fault == "" {
-		return nil, errOrder(`ERR say what shall break: {"fault":"cut n1 n2","for":"10s"}`)
+		return nil, errOrder(`ERR missing fault: send a body such as {"fault":"cut n1 n2","for":"10s"}`)
 	}
 	line := o.Fault
 	if o.For != "" {

@@ -59,7 +59,7 @@ func TestFaults(t *testing.T) {
 		{"POST /v1/faults", `{"fault":"wipe n3","noted":true}`, "[::1]:5", "", 409, `wipe n3 noted true; heal "a"`, "its data would be lost"},
 		{"POST /v1/faults", `{"fault":"flip-log n2"}`, "[::1]:5", "", 409, "", "its data would be lost"},
 		{"POST /v1/faults", `{"fault":"flip-log n2","force":true}`, "[::1]:5", "", 200, "flip-log n2 noted false", `"id":"a"`},
-		{"POST /v1/faults", "", "127.0.0.1:5", "", 400, "", "what shall break"},
+		{"POST /v1/faults", "", "127.0.0.1:5", "", 400, "", "missing fault"},
 		{"DELETE /v1/faults", "", "127.0.0.1:5", "", 200, `heal ""`, `{"healed":["cut n1 n2"]}`},
 		{"DELETE /v1/faults/a", "", "127.0.0.1:5", "", 200, `heal "a"`, "cut n1 n2"},
 		{"GET /v1/faults", "", "10.0.0.1:5", "", 200, "", "cut n1 n2"},

@@ -16,7 +16,7 @@ import (
 func rejectOtherDatabase(w http.ResponseWriter, name string) bool {
 	taken := database.IsReserved([]byte(name))
 	if taken {
-		writeError(w, http.StatusBadRequest, "ERR no key of database 0 begins so")
+		writeError(w, http.StatusBadRequest, "ERR this key prefix is reserved for databases 1 to 15")
 	}
 	return taken
 }
@@ -26,7 +26,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	o := keylist.Options{Prefix: q.Get("prefix"), After: q.Get("after"), Position: q.Get("position")}
 	if o.After != "" && o.Position != "" {
-		writeError(w, http.StatusBadRequest, "ERR a page begins behind a position or a key, not both")
+		writeError(w, http.StatusBadRequest, "ERR the parameters 'position' and 'after' cannot be combined: give one of them")
 		return
 	}
 	if rejectOtherDatabase(w, o.Prefix) || rejectOtherDatabase(w, o.After) {

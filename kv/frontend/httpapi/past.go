@@ -37,7 +37,8 @@ func (h *handler) lines(w http.ResponseWriter, r *http.Request) {
 	from, errFrom := strconv.ParseInt(r.URL.Query().Get("from"), 10, 64)
 	to, errTo := strconv.ParseInt(r.URL.Query().Get("to"), 10, 64)
 	if errFrom != nil || errTo != nil || to < from || to-from > maxTraceSpan.Milliseconds() {
-		writeError(w, http.StatusBadRequest, "ERR say from when to when, in ms since 1970 and a minute at most: from=1767225600000&to=1767225600500")
+		writeError(w, http.StatusBadRequest,
+			"ERR invalid time range: give from and to in ms since 1970, at most a minute apart, such as from=1767225600000&to=1767225600500")
 		return
 	}
 	lines, err := h.node.Lines(group, time.UnixMilli(from), time.UnixMilli(to))

@@ -14,8 +14,8 @@ import (
 // performs an atomic compare-and-swap.
 
 const (
-	errCondition       = "ERR no such condition: take If-Match with * or entity tags, such as a GET returns them, or for a PUT If-None-Match: *"
-	errVersionMismatch = "CHANGED the key is not in the version that the condition names: nothing was done"
+	errCondition       = "ERR unsupported condition: use If-Match with * or ETags returned by GET, or If-None-Match: * with PUT"
+	errVersionMismatch = "CHANGED the key's version does not match the request's condition: nothing was done"
 )
 
 func setETag(w http.ResponseWriter, version int64) {

@@ -23,7 +23,7 @@ const watchKeepAlive = 10 * time.Second
 // parseBool parses a boolean parameter. For an invalid value it writes an error, and ok is false.
 func parseBool(w http.ResponseWriter, name, text string) (is, ok bool) {
 	if text != "" && text != "true" && text != "false" {
-		writeError(w, http.StatusBadRequest, "ERR "+name+"="+text+": it is true or false")
+		writeError(w, http.StatusBadRequest, "ERR "+name+"="+text+" is invalid: use true or false")
 		return false, false
 	}
 	return text == "true", true

@@ -72,7 +72,7 @@ type Inbox struct {
 func New(b *Bounds) Inbox { return Inbox{bounds: b} }
 
 // ErrHTTP says that the client speaks HTTP.
-var ErrHTTP = errors.New("an HTTP request")
+var ErrHTTP = errors.New("received an HTTP request on the Redis port")
 
 // Len returns how many bytes are unread.
 func (b *Inbox) Len() int { return len(b.buf) - b.from + b.aheadBytes }

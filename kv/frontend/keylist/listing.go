@@ -98,7 +98,7 @@ func Next(ctx context.Context, w Cluster, o Options) (kv.ListPage, error) {
 	var err error
 	if o.Position != "" {
 		if at, err = parsePosition(o.Position); err == nil && o.Prefix != "" && o.Prefix != string(at.Prefix) {
-			err = fmt.Errorf("the position is %w with this prefix", ErrPosition)
+			err = fmt.Errorf("%w: it was returned for a different prefix", ErrPosition)
 		}
 	} else {
 		at.Held, err = hold(ctx, w)

@@ -443,7 +443,7 @@ func (c *conn) marksAcross(args [][]byte) kv.Reply {
 		}
 		marks := c.marksInGroup(slot, part)
 		if marks.Kind == kv.Array && len(marks.Elems) != len(indexes) {
-			return kv.ErrorReply("ERR another node has answered WATCH with a wrong number of marks")
+			return kv.ErrorReply("ERR another node's reply to WATCH does not match the number of keys")
 		}
 		for n, mark := range marks.Elems {
 			out.Elems[indexes[n]] = mark

@@ -136,7 +136,7 @@ func list(c *conn, a [][]byte) kv.Reply {
 			a = a[1:]
 			limit, err := strconv.Atoi(string(a[0]))
 			if err != nil || limit < 1 || limit > keylist.MaxLimit {
-				return kv.ErrorReply("ERR LIMIT is a number from 1 to " + strconv.Itoa(keylist.MaxLimit))
+				return kv.ErrorReply("ERR LIMIT must be a number from 1 to " + strconv.Itoa(keylist.MaxLimit))
 			}
 			o.Limit = limit
 		default:

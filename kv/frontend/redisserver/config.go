@@ -152,7 +152,7 @@ func (c *conn) configSet(pairs [][]byte) kv.Reply {
 		case s.flag != "":
 			return failed("it is set by " + s.flag + " of raftkv serve, not at run time")
 		case s.number == nil:
-			return failed("raftkv always works as CONFIG GET says")
+			return failed("this setting is fixed in raftkv; CONFIG GET shows its value")
 		case err != nil:
 			return failed("argument couldn't be parsed into an integer")
 		case n < s.minimum:

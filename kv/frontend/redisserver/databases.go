@@ -17,10 +17,11 @@ import (
 
 // errDivided refuses databases where groups share the slots. The first words are Redis's.
 const errDivided = " is not allowed in cluster mode: several groups share the keys of this cluster. " +
-	"Databases 1 to 15 are at the standalone port, from feature level 8 on, and in a cluster that begins with 'raftkv up --groups 1'"
+	"For databases 1 to 15, use the standalone port (feature level 8 or later), or a cluster created with 'raftkv up --groups 1'"
 
 // errReservedPrefix keeps clients of database 0 from reaching keys of other databases.
-const errReservedPrefix kv.ReplyError = `ERR in database 0 no name of a key begins with "{\x00db1}" to "{\x00db15}": keys of other databases are stored so`
+const errReservedPrefix kv.ReplyError = `ERR in database 0, ` +
+	`the key prefixes "{\x00db1}" to "{\x00db15}" are reserved for other databases: use another key name`
 
 var copyKey, moveKey, once = command.Lookup([]byte("copy")), command.Lookup([]byte("move")), command.Lookup([]byte(command.Once))
 

@@ -280,7 +280,7 @@ func TestNoKeyIsInTwoDatabases(t *testing.T) {
 		{"EVAL", "return redis.call('get',KEYS[1])", "1", name}, {"EVAL", "return redis.call('get',ARGV[1])", "0", name}, {"WATCH", name},
 	} {
 		them.send(refused...)
-		if got := them.get(); !strings.Contains(got, "keys of other databases are stored so") {
+		if got := them.get(); !strings.Contains(got, "are reserved for other databases") {
 			t.Errorf("%q: %s", refused, got)
 		}
 	}

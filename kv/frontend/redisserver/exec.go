@@ -60,7 +60,7 @@ func (c *conn) takeTransaction() (*transaction, kv.ReplyError) {
 		}
 	}
 	if slices.ContainsFunc(t.queue, func(q *queued) bool { return q.db > 0 }) && !c.anyKeys() {
-		return nil, "EXECABORT Transaction discarded because of: the cluster was divided meanwhile, and has one database now"
+		return nil, "EXECABORT Transaction discarded because of: the cluster was split into several groups, and now has only database 0"
 	}
 	return &t, ""
 }
@@ -72,7 +72,7 @@ func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
 		return all
 	}
 	if len(all.Elems) != len(t.dataCommands()) {
-		return kv.Uncertain(errors.New("the transaction has other replies than commands")).Reply()
+		return kv.Uncertain(errors.New("the number of replies does not match the transaction's commands")).Reply()
 	}
 	c.countTransaction(t, &all)
 	replies := all.Elems

@@ -216,7 +216,7 @@ func (c *conn) answer(spec *command.Spec, args [][]byte) kv.Reply {
 	handler, refused := handlers[spec.Name], command.Refusal(spec, args)
 	switch {
 	case spec.Name == "swapdb" && c.standalone: // Redis's words about cluster mode would tell this client nothing
-		return kv.ErrorReply("ERR SWAPDB is refused: its database is part of a key's stored name, so all keys of both would have to be renamed at once")
+		return kv.ErrorReply("ERR SWAPDB is not supported: it would have to rename all stored keys of both databases at once")
 	case refused != "":
 		return refused.Reply()
 	case len(spec.Subcommands) > 0 && len(args) == 2 && command.Is(args[1], "help"):

@@ -48,7 +48,7 @@ func search(c *conn, args [][]byte) kv.Reply {
 
 // onlyUndivided is why scripts and transactions refuse commands on all keys.
 const onlyUndivided = ": several groups share the keys of this cluster. " +
-	"It can at the standalone port, from feature level 8 on, and in a cluster that begins with 'raftkv up --groups 1'"
+	"Use the standalone port (feature level 8 or later), or a cluster created with 'raftkv up --groups 1'"
 
 // onAllKeys executes a command on all keys for a script or a transaction, which may have no workspace yet.
 func onAllKeys(on *txn.Workspace, db int, spec *command.Spec, args [][]byte) (kv.Reply, error) {

@@ -67,7 +67,7 @@ func (f *forwardedWaiters) remove(id uint64) (confirmed bool) {
 // ServeWaiting handles routing.Fence.Confirm from a leader: it responds with 1 if the client is still connected.
 func (s *Server) ServeWaiting(request []byte) ([]byte, error) {
 	if len(request) != 8 {
-		return nil, errors.New("the id of a waiting client: 8 bytes expected")
+		return nil, errors.New("invalid id of a blocked client: expected 8 bytes")
 	}
 	s.forwarded.mu.Lock()
 	defer s.forwarded.mu.Unlock()

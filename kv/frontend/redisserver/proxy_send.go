@@ -68,7 +68,7 @@ func (e proxiedRequest) forward(ctx context.Context, to routing.RemoteGroup, com
 	return to.Forward(ctx, append(append(head, '\n'), commands...), e.Waiter != 0)
 }
 
-var errUndecodable = kv.Uncertain(errors.New("the answer of another node does not decode"))
+var errUndecodable = kv.Uncertain(errors.New("cannot decode the reply of another node"))
 
 // send forwards the request and returns at least n replies. If the request fails, each of them is the error.
 func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, commands []byte, n int) []kv.Reply {
@@ -104,6 +104,7 @@ func definiteIfReadOnly(spec *command.Spec, r kv.Reply, instead kv.ReplyError) k
 func mayWrite(spec *command.Spec) bool { return spec.Write() || spec.Scripts() && !spec.Reads() }
 
 // ErrReadTooLarge is the reply to a forwarded read whose result exceeds forward.MaxReplyBytes.
+// Nodes compare its text across releases, so the text must not change.
 var ErrReadTooLarge = kv.Refused("a node that forwards commands gets up to %d MiB of replies at a time: read less, or ask another node",
 	forward.MaxReplyBytes>>20)
 

@@ -75,7 +75,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	head, rest, _ := bytes.Cut(request, []byte("\n"))
 	var e proxiedRequest
 	if err := json.Unmarshal(head, &e); err != nil {
-		return nil, fmt.Errorf("a proxied request: %w", err)
+		return nil, fmt.Errorf("invalid proxied request: %w", err)
 	}
 	queue, err := e.parseCommands(rest)
 	t := &transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB, pipelined: e.Pipelined}
@@ -86,7 +86,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 		err = t.checkProxied(isForCoordinator(fence))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("a proxied request: %w", err)
+		return nil, fmt.Errorf("invalid proxied request: %w", err)
 	}
 	p := &proxyConn{fence: fence, request: &e, client: clientAddr(e.Client)}
 	p.ctx, p.cancel = context.WithCancel(ctx)
@@ -189,7 +189,7 @@ func (t *transaction) checkProxied(coordinator bool) error {
 			valid = coordinator && len(t.queue) == 1 && t.parts == nil
 		}
 		if !valid {
-			return fmt.Errorf("'%s' cannot be in this transaction", q.Spec.Name)
+			return fmt.Errorf("'%s' is not allowed in a proxied transaction", q.Spec.Name)
 		}
 	}
 	return nil
@@ -250,7 +250,7 @@ func (c *conn) runProxied(q *queued) {
 	case spec.Scripts() || introspectionCommands[spec.Name] || spec.Meant(q.Args).Name == "client|unblock":
 		c.local(q.Parsed)
 	default:
-		c.refuse(spec, kv.Refused("'%s' is not executed for other nodes", spec.Name))
+		c.refuse(spec, kv.Refused("'%s' cannot be forwarded from another node", spec.Name))
 	}
 }
 

@@ -34,7 +34,7 @@ func subscribe(c *conn, a [][]byte) kv.Reply {
 		return err.Reply()
 	}
 	if len(a)-1+c.hears[t] > pubsub.MaxSubscriptions {
-		return kv.ErrorReply(fmt.Sprintf("ERR a client may listen to %d names, and this would be more", pubsub.MaxSubscriptions))
+		return kv.ErrorReply(fmt.Sprintf("ERR too many subscriptions: the limit is %d per client", pubsub.MaxSubscriptions))
 	}
 	if err := c.checkSlots(cmd.Slot); err != "" {
 		c.closeIfLevelMayBeHigher()

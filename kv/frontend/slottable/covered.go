@@ -146,7 +146,7 @@ func (ro *Routes) forwardPart(ctx context.Context, group uint32, slots []shard.R
 	}
 	reply, bad := resp.ReadReply(bufio.NewReader(bytes.NewReader(answer)))
 	if bad != nil {
-		return kv.ErrorReply(fmt.Sprintf("ERR the answer of the leader of group %d: %v", group, bad))
+		return kv.ErrorReply(fmt.Sprintf("ERR invalid reply from the leader of group %d: %v", group, bad))
 	}
 	return reply
 }
@@ -154,12 +154,12 @@ func (ro *Routes) forwardPart(ctx context.Context, group uint32, slots []shard.R
 // ServePart is the leader's side of forwardPart. fence is nil if the request came without one.
 func (ro *Routes) ServePart(ctx context.Context, fence *Fence, payload []byte) ([]byte, error) {
 	if len(payload) < 4 {
-		return nil, errors.New("a scan without a group")
+		return nil, errors.New("invalid scan request: the group is missing")
 	}
 	g := ro.Cluster.Group(binary.BigEndian.Uint32(payload))
 	args, size, err := resp.ParseCommand(payload[4:], nil, len(payload))
 	if err != nil || size != len(payload)-4 || len(args) < 2 {
-		return nil, fmt.Errorf("a scan of %d bytes does not parse: %v", len(payload), err)
+		return nil, fmt.Errorf("cannot decode a scan request of %d bytes: %v", len(payload), err)
 	}
 	slots, err := shard.ParseRanges(string(args[0]))
 	if err != nil {

@@ -144,7 +144,8 @@ func (c remoteClient) send(ctx context.Context, node string, method uint8, reque
 	case errors.As(err, &known):
 		return nil, known
 	case errors.As(err, new(transport.RemoteError)):
-		return nil, kv.Refused("the node that leads takes no commands from nodes without a copy: %v. Upgrade it, or connect to it; nothing was done", err)
+		return nil, kv.Refused("the leader does not accept commands forwarded by nodes without a replica: %v. Upgrade it, "+
+			"or connect to it; nothing was done", err)
 	}
 	return nil, kv.Uncertain(err)
 }

@@ -179,7 +179,7 @@ func (w listCluster) Part(ctx context.Context, held string, q keylist.Query) ([]
 	}
 	var a listResponse
 	if err := w.manager.Cluster.CallJSON(ctx, peer, calls.List, listRequest{Held: id, Query: q}, &a); err != nil {
-		return nil, false, fmt.Errorf("node %s, which keeps the state of this list, does not answer: %w", node, err)
+		return nil, false, fmt.Errorf("node %s, which holds the snapshot for this key listing, does not answer: %w", node, err)
 	}
 	if a.Gone {
 		return nil, false, kv.ErrGone
@@ -202,7 +202,7 @@ func (w listCluster) Done(held string) {
 func (mgr *Manager) ServeList(ctx context.Context, payload []byte) ([]byte, error) {
 	var r listRequest
 	if err := json.Unmarshal(payload, &r); err != nil {
-		return nil, fmt.Errorf("a question for a list: %w", err)
+		return nil, fmt.Errorf("invalid request to list keys: %w", err)
 	}
 	if r.Held == "" {
 		a, err := mgr.holdSnapshot(ctx, r.Group)

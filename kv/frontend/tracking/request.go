@@ -55,7 +55,7 @@ func ParseRequest(a [][]byte, connected func(id uint64) bool) (o Request, err kv
 // MaxPrefixes bounds the prefixes of a client: each key that changes is compared with all of them.
 const MaxPrefixes = 1000
 
-var errPrefixes = kv.ReplyError(fmt.Sprintf("ERR a client may name %d prefixes, and these would be more", MaxPrefixes))
+var errPrefixes = kv.ReplyError(fmt.Sprintf("ERR too many tracking prefixes: the limit is %d per client", MaxPrefixes))
 
 // Check refuses options that contradict each other, the user's permissions, or the client's earlier request, which may
 // be nil. It adds the prefixes of the earlier request.

@@ -183,10 +183,10 @@ func (s *groupSet) readsLocally(g *group.Group, request *readRequest) bool {
 func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte, error) {
 	var request readRequest
 	if err := json.Unmarshal(payload, &request); err != nil {
-		return nil, fmt.Errorf("a request for keys: %w", err)
+		return nil, fmt.Errorf("invalid request to read keys: %w", err)
 	}
 	if err := request.check(); err != nil {
-		return nil, fmt.Errorf("a request for keys: %w", err)
+		return nil, fmt.Errorf("invalid request to read keys: %w", err)
 	}
 	g := cluster.LocalReplica(request.Group)
 	if g == nil {
@@ -198,7 +198,7 @@ func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte
 // check validates a request of another node.
 func (r *readRequest) check() error {
 	if r.Node != nil && !r.Node.valid() {
-		return fmt.Errorf("%.40q names no node of a collection", r.Node.Key)
+		return fmt.Errorf("invalid tree node requested for the collection %.40q", r.Node.Key)
 	}
 	q := r.Query
 	switch {
@@ -208,7 +208,7 @@ func (r *readRequest) check() error {
 	case q.Database < 0 || q.Database >= database.Count:
 		return fmt.Errorf("there is no database %d", q.Database)
 	case q.Search != nil && (len(q.Search) < 2 || !command.Is(q.Search[0], "keys") && !command.Is(q.Search[0], "scan")):
-		return errors.New("the search is neither KEYS nor SCAN")
+		return errors.New("invalid key search: the command must be KEYS or SCAN")
 	}
 	return nil
 }

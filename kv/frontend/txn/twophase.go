@@ -267,7 +267,7 @@ func (t *transaction) sendStep(id uint32, raw []byte, a group.Admission) (reply 
 // ServeStep answers calls.Step.
 func ServeStep(ctx context.Context, cluster Cluster, payload []byte) ([]byte, error) {
 	if len(payload) < 5 {
-		return nil, errors.New("a step of a transaction is cut off")
+		return nil, errors.New("the two-phase commit request is truncated")
 	}
 	g := cluster.LocalReplica(binary.BigEndian.Uint32(payload))
 	if g == nil || g.ID() == shard.Controller {

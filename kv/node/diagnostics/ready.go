@@ -28,8 +28,8 @@ func (sr *StatusReporter) Ready(ctx context.Context) error {
 		return kv.Down(errors.New(why))
 	}
 	if why := sr.damaged(); err != nil && why != "" {
-		return kv.Down(errors.New(why + ", and too few other nodes serve it: start those, or, if theirs are damaged, too, " +
-			"stop all nodes and save what is whole with `raftkv recover --also`"))
+		return kv.Down(errors.New(why + ", and too few other nodes serve it: start them. " +
+			"If their copies are also damaged, stop all nodes and save the intact data with `raftkv recover --also`"))
 	}
 	if why := sr.Refuses(); err != nil && why != "" { // nobody can lead with a full disk
 		return fmt.Errorf("%w; %s", err, why)
@@ -82,7 +82,7 @@ func (sr *StatusReporter) notPlaced() error {
 	if why == "" {
 		why = calls.ErrStarting.Error()
 	}
-	return kv.Down(errors.New("this node has no place in its cluster yet: " + why))
+	return kv.Down(errors.New("this node has not joined its cluster yet: " + why))
 }
 
 // awaitsVote returns an error while a group lacks a vote that this node is to supply, as after the loss of its folder:
@@ -107,7 +107,7 @@ func (sr *StatusReporter) awaitsVote(m *shard.Map) error {
 		// The planner has not acted yet. Without a leader it never may.
 		willLearn := r == nil && len(g.Replicas) < want && (empty || active <= want) && sr.cluster.LeaderOf(g.ID) != ""
 		if g.Founded && voters < want && (learns || willLearn) {
-			return kv.Down(fmt.Errorf("group %d has %d of %d votes, and this node is still getting its copy", g.ID, voters, want))
+			return kv.Down(fmt.Errorf("group %d has %d of %d voters, and this node is still receiving its copy", g.ID, voters, want))
 		}
 	}
 	sr.hadVotes.Store(true)

@@ -40,7 +40,7 @@ func Create(path string) (*File, error) {
 	// The previous holder of the lock may have committed this file since it was opened here. It must then not be
 	// truncated.
 	if now, _ := os.Stat(path + partialSuffix); err != nil || !os.SameFile(mine, now) {
-		return nil, errors.Join(fmt.Errorf("%s is being written by another process: wait for it, or take another name", path), f.Close())
+		return nil, errors.Join(fmt.Errorf("%s is being written by another process: wait for it, or use another name", path), f.Close())
 	}
 	return &File{f, path}, f.Truncate(0)
 }

@@ -33,7 +33,7 @@ func ParseSlots(reply kv.Reply, from string) (*SlotTable, error) {
 		}
 		first, last, master := e.Elems[0].Int, e.Elems[1].Int, e.Elems[2].Elems
 		if first < 0 || last >= shard.Slots || first > last {
-			return nil, fmt.Errorf("CLUSTER SLOTS: there are no slots %d-%d", first, last)
+			return nil, fmt.Errorf("CLUSTER SLOTS: invalid slot range %d-%d", first, last)
 		}
 		addr := Addr(string(master[0].Str), strconv.FormatInt(master[1].Int, 10), from)
 		at := slices.Index(t.Addrs, addr)

@@ -141,7 +141,7 @@ func (f *file) elements(kind byte) (name string, known bool) {
 		return f.each("zset", func() Element {
 			e := Element{Name: f.string(), Score: math.Float64frombits(binary.LittleEndian.Uint64(f.bytes(8)))}
 			if math.IsNaN(e.Score) {
-				f.fail("a score that is no number")
+				f.fail("a score that is not a number")
 			}
 			return e
 		}), true
@@ -194,7 +194,7 @@ func (f *file) each(kind string, read func() Element) string {
 func (f *file) score() float64 {
 	switch n := f.byte(); n {
 	case 253:
-		f.fail("a score that is no number")
+		f.fail("a score that is not a number")
 		return 0
 	case 254:
 		return math.Inf(1)
@@ -208,7 +208,7 @@ func (f *file) score() float64 {
 func (f *file) number(text []byte) float64 {
 	x, err := strconv.ParseFloat(string(text), 64)
 	if err != nil || math.IsNaN(x) {
-		f.fail("a score of %.20q", text)
+		f.fail("invalid score %.20q", text)
 	}
 	return x
 }

@@ -70,7 +70,7 @@ func (f *file) timedFields(kind byte) (known bool) {
 
 func (f *file) emitField(name, value []byte, at int64) {
 	if at < 0 {
-		f.fail("a deadline before 1970")
+		f.fail("a hash field's expiry time is before 1970")
 	}
 	f.emit(Element{Name: name, Value: value, ExpireAt: min(at, LatestDeadline)}) // Valkey takes later ones than the year 4199
 }
@@ -90,7 +90,7 @@ func (f *file) triples(list *packed) {
 		name, value := list.next(), list.next()
 		at, err := strconv.ParseInt(string(list.next()), 10, 64)
 		if err != nil {
-			f.fail("a field without its deadline")
+			f.fail("a hash field's expiry time is missing")
 		}
 		f.emitField(name, value, at)
 	}

@@ -204,7 +204,8 @@ func (f *file) unknown(format string, args ...any) {
 	if f.newer == 0 {
 		f.fail(format, args...)
 	} else if f.err == nil {
-		f.err = fmt.Errorf("the RDB file has version %d, which this program does not know all of: there is %s before byte %d, and what follows cannot be read", f.newer, fmt.Sprintf(format, args...), f.at)
+		f.err = fmt.Errorf("the RDB file has version %d, which is not fully supported: found %s before byte %d, and cannot read the rest",
+			f.newer, fmt.Sprintf(format, args...), f.at)
 	}
 }
 
@@ -243,7 +244,7 @@ func (f *file) lengthOf(first byte) uint64 {
 	case first == 0x81:
 		return binary.BigEndian.Uint64(f.bytes(8))
 	}
-	f.fail("a length that begins with %#x", first)
+	f.fail("invalid length prefix %#x", first)
 	return 0
 }
 
@@ -260,7 +261,7 @@ func (f *file) string() []byte {
 	case lzfValue:
 		short, full := f.length(), f.length()
 		if short > maxString || full > maxString {
-			f.fail("a string of %d bytes", full)
+			f.fail("invalid string length %d", full)
 			return nil
 		}
 		compressed := f.bytes(int(short))
@@ -269,13 +270,13 @@ func (f *file) string() []byte {
 		}
 		value := decompress(compressed, int(full))
 		if value == nil {
-			f.fail("a string that does not unpack")
+			f.fail("invalid compressed string")
 		}
 		return value
 	default:
 		n := f.lengthOf(first)
 		if n > maxString {
-			f.fail("a string of %d bytes", n)
+			f.fail("invalid string length %d", n)
 			return nil
 		}
 		return f.bytes(int(n))

@@ -58,14 +58,15 @@ func TestReadNewerFiles(t *testing.T) {
 		produced = "\x01\x01\x01\x01p\x01\x01i\x01\x01\x01\x01"
 	)
 	for name, test := range map[string]struct{ file, want string }{
-		"Redis 8.6":            {"REDIS0013" + database + "\x1a" + stream + group + produced + text + end, "stream s, string a"},
-		"metadata of a key":    {"REDIS0013" + database + "\xf3\x01meta\x02\x05\x00" + text + end, "data of modules beside a key, string a"},
-		"Redis 8.8":            {"REDIS0014" + database + "\x1b" + "\x01s" + streamOf88 + text + end, "stream s, string a"},
-		"an array":             {"REDIS0014" + database + "\x1c\x01r\x02\x01\x05\x01\x00\x01x\x02\x0112345678" + text + end, "array r, string a"},
-		"Valkey 9":             {"VALKEY080" + database + "\x16\x01h\x01\x01f\x01v12345678" + text + end, "hash h, string a"},
-		"an import of slots":   {"VALKEY080\xf3\x01j\x01\x01\x02" + database + text + end, "slots that were on their way to the node, string a"},
-		"a later version":      {"REDIS0020" + database + text + end, "string a"},
-		"what nobody can know": {"REDIS0020" + database + text + "\x50\x01k" + end, "string a, the RDB file has version 20, which this program does not know all of: there is a value of type 80 before byte 19, and what follows cannot be read"},
+		"Redis 8.6":          {"REDIS0013" + database + "\x1a" + stream + group + produced + text + end, "stream s, string a"},
+		"metadata of a key":  {"REDIS0013" + database + "\xf3\x01meta\x02\x05\x00" + text + end, "data of modules beside a key, string a"},
+		"Redis 8.8":          {"REDIS0014" + database + "\x1b" + "\x01s" + streamOf88 + text + end, "stream s, string a"},
+		"an array":           {"REDIS0014" + database + "\x1c\x01r\x02\x01\x05\x01\x00\x01x\x02\x0112345678" + text + end, "array r, string a"},
+		"Valkey 9":           {"VALKEY080" + database + "\x16\x01h\x01\x01f\x01v12345678" + text + end, "hash h, string a"},
+		"an import of slots": {"VALKEY080\xf3\x01j\x01\x01\x02" + database + text + end, "slots that were on their way to the node, string a"},
+		"a later version":    {"REDIS0020" + database + text + end, "string a"},
+		"what nobody can know": {"REDIS0020" + database + text + "\x50\x01k" + end, "string a, the RDB file has version 20, " +
+			"which is not fully supported: found a value of type 80 before byte 19, and cannot read the rest"},
 	} {
 		var got []string
 		err := ReadFile(strings.NewReader(test.file), func(e Entry) error {

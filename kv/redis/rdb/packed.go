@@ -42,7 +42,7 @@ func (p *packed) next() []byte {
 			return entry
 		}
 	}
-	p.file.fail("a packed list")
+	p.file.fail("invalid listpack or ziplist")
 	return nil
 }
 
@@ -166,7 +166,7 @@ func (f *file) zipmap(b []byte) {
 		size, unused := length(), take(1)[0]
 		value := take(size)
 		if take(int(unused)); !ok {
-			f.fail("a packed hash")
+			f.fail("invalid zipmap")
 		}
 		f.emit(Element{Name: name, Value: value})
 	}
@@ -175,12 +175,12 @@ func (f *file) zipmap(b []byte) {
 // intset emits a set of numbers.
 func (f *file) intset(b []byte) {
 	if len(b) < 8 {
-		f.fail("a set of numbers")
+		f.fail("invalid intset")
 		return
 	}
 	width, n := int(binary.LittleEndian.Uint32(b)), int(binary.LittleEndian.Uint32(b[4:]))
 	if b = b[8:]; width != 2 && width != 4 && width != 8 || len(b) != width*n {
-		f.fail("a set of numbers")
+		f.fail("invalid intset")
 	}
 	for ; len(b) > 0 && f.err == nil; b = b[width:] {
 		f.emit(Element{Name: integer(b[:width])})

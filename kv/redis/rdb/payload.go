@@ -31,9 +31,9 @@ import (
 // Errors of Restore.
 var (
 	ErrTrailer = errors.New("wrong checksum")
-	ErrFormat  = errors.New("not a value as DUMP writes it")
+	ErrFormat  = errors.New("invalid DUMP payload")
 	ErrType    = errors.New("not a string")
-	ErrTooLong = errors.New("too long a string")
+	ErrTooLong = errors.New("the string is too long")
 )
 
 // Overhead is how much longer than its value a payload can be, in bytes.

@@ -60,11 +60,11 @@ func (f *file) stream(kind byte) {
 	f.times(func() {
 		base := f.string()
 		if len(base) != stream.IDBytes {
-			f.fail("a node of a stream")
+			f.fail("invalid stream node")
 		}
 		f.node(stream.EndOf(base), f.listpack(), func(e stream.Entry) {
 			if !top.Before(e.ID) {
-				f.fail("entries that are out of order")
+				f.fail("stream entries out of order")
 			}
 			if entries++; entries == 1 {
 				first = e.ID
@@ -76,7 +76,7 @@ func (f *file) stream(kind byte) {
 	head := stream.Head{Added: int64(f.length()), Last: f.id()}
 	// Redis does not check the count, and some of its files have a wrong one.
 	if head.Added != entries && f.level < agreed.BoundsLevel || head.Last.Before(top) {
-		f.fail("a stream that has other entries than it says")
+		f.fail("a stream's entries do not match its metadata")
 	}
 	head.Added = max(head.Added, entries)
 	if kind >= stream2 {
@@ -98,7 +98,7 @@ func (f *file) stream(kind byte) {
 			g.Read = 0
 		}
 		if names[string(g.Name)] {
-			f.fail("a group that is there twice")
+			f.fail("duplicate consumer group")
 		}
 		names[string(g.Name)] = true
 		add(g)
@@ -118,7 +118,7 @@ func (f *file) stream(kind byte) {
 func (f *file) node(first stream.ID, list *packed, add func(stream.Entry)) {
 	take := func(n int64) (out [][]byte) {
 		if n < 0 || n > int64(len(list.rest)) {
-			f.fail("a node of a stream")
+			f.fail("invalid stream node")
 		} else if wider := int(n) - f.widest; wider > 0 && f.reserve(wider*agreed.ElementSize) {
 			f.widest += wider
 		}
@@ -130,7 +130,7 @@ func (f *file) node(first stream.ID, list *packed, add func(stream.Entry)) {
 	number := func() int64 {
 		n, err := strconv.ParseInt(string(list.next()), 10, 64)
 		if err != nil {
-			f.fail("a node of a stream")
+			f.fail("invalid stream node")
 		}
 		return n
 	}
@@ -148,7 +148,7 @@ func (f *file) node(first stream.ID, list *packed, add func(stream.Entry)) {
 				f.repeated += len(names[i])
 			}
 			if f.mostRepeated > 0 && f.repeated > f.mostRepeated {
-				f.fail("a stream whose entries share too much")
+				f.fail("a stream's repeated field names exceed the size limit")
 			}
 		}
 		if take(1); flags&flagDeleted == 0 && f.err == nil {
@@ -167,7 +167,7 @@ func (f *file) consumers(kind byte, group []byte, add func(stream.Part)) {
 	owns := func(consumer []byte) {
 		p, found := pending[f.rawID()]
 		if !found {
-			f.fail("an entry of a consumer that is not pending")
+			f.fail("a consumer's entry is missing from its group's pending list")
 		}
 		delete(pending, p.ID)
 		p.Consumer = consumer

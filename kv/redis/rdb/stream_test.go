@@ -53,7 +53,8 @@ func TestStreamThatRepeatsTooMuch(t *testing.T) {
 	}
 	payload := appendEncoded(appendEncoded([]byte{stream1, 1}, stream.ID{MS: 1}.Append(nil)), p.listpack())
 	payload = append(appendID(appendLength(payload, entries), stream.MaxID), 0)
-	if _, _, err := RestoreElements(withTrailer(payload), agreed.NewestLevel); err == nil || !strings.Contains(err.Error(), "share too much") {
+	_, _, err := RestoreElements(withTrailer(payload), agreed.NewestLevel)
+	if err == nil || !strings.Contains(err.Error(), "repeated field names") {
 		t.Error(err)
 	}
 }

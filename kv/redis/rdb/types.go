@@ -99,7 +99,7 @@ func (f *file) skipModule() {
 		case 5:
 			f.string()
 		default:
-			f.fail("a piece of a module")
+			f.fail("invalid module data")
 		}
 	}
 }

@@ -39,7 +39,7 @@ type Authenticator struct {
 // Authentication errors.
 var (
 	ErrInvalidCredentials = errors.New("invalid username-password pair or user is disabled")
-	ErrUsersStale         = errors.New("this node has not heard lately which users there are; ask another one")
+	ErrUsersStale         = errors.New("this node's list of users may be outdated; ask another node")
 )
 
 // Open reports whether clients need no password.

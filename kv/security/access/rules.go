@@ -88,7 +88,7 @@ func (u *User) apply(rule string, former []password.Hash) error {
 	case word == "allchannels", word == "&*", word == "resetchannels":
 		u.NoChannels = word == "resetchannels"
 	case word == "nopass":
-		return fmt.Errorf("every user has a password: give one with >PASSWORD")
+		return fmt.Errorf("a user needs a password: give one with >PASSWORD")
 	case strings.HasPrefix(rule, "~"):
 		return u.addKeys(rule[1:])
 	case strings.HasPrefix(rule, ">") && len(rule) > 1:
@@ -106,7 +106,8 @@ func (u *User) apply(rule string, former []password.Hash) error {
 	case strings.HasPrefix(rule, "!"):
 		return u.drop(func(h password.Hash) bool { return string(h) == rule[1:] })
 	default:
-		return fmt.Errorf("there are on, off, >PASSWORD, <PASSWORD, ~PREFIX*, resetkeys, reset, and the roles +@read, +@write and +@all")
+		return fmt.Errorf("unsupported rule: use on, off, >PASSWORD, <PASSWORD, ~PREFIX*, resetkeys, reset, or the roles +@read, " +
+			"+@write and +@all")
 	}
 	return nil
 }
@@ -114,7 +115,7 @@ func (u *User) apply(rule string, former []password.Hash) error {
 // grant carries out one of roleRules.
 func (u *User) grant(role Role, rule string) error {
 	if rule == "+"+adminCommands && u.Denied == dangerousCommands {
-		return fmt.Errorf("the user has -@dangerous, which includes these commands: give +@all")
+		return fmt.Errorf("the user's -@dangerous also denies these commands: use +@all to allow them")
 	}
 	if role == None || role == Admin {
 		u.Denied = ""
@@ -137,7 +138,7 @@ func (u *User) revoke(most Role, category string) {
 
 func (u *User) addKeys(pattern string) error {
 	if strings.ContainsAny(strings.TrimSuffix(pattern, "*"), `*?[]\`) {
-		return fmt.Errorf("give a key, or what keys begin with and *")
+		return fmt.Errorf("unsupported key pattern: use an exact key, or a prefix followed by *")
 	}
 	if !slices.Contains(u.Keys, pattern) {
 		u.Keys = append(u.Keys, pattern)

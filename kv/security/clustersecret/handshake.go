@@ -84,7 +84,7 @@ const (
 // cut takes the HMAC from before what follows it.
 func cut(message []byte) (mac, rest []byte, err error) {
 	if len(message) < sha256.Size {
-		return nil, nil, fmt.Errorf("a proof of %d bytes", len(message))
+		return nil, nil, fmt.Errorf("invalid handshake proof: unexpected length of %d bytes", len(message))
 	}
 	return message[:sha256.Size], message[sha256.Size:], nil
 }
@@ -119,7 +119,7 @@ func (k *Keys) verify(held Held, own ephemeral, hello, asked, answered []byte) (
 	}
 	var a response
 	if err := json.Unmarshal(body, &a); err != nil {
-		return nil, fmt.Errorf("a proof: %w", err)
+		return nil, fmt.Errorf("invalid handshake proof: %w", err)
 	}
 	if a.By == byNothing && len(k.passwords()) > 0 {
 		return nil, ErrNoPassword
@@ -155,7 +155,7 @@ func (k *Keys) verify(held Held, own ephemeral, hello, asked, answered []byte) (
 func (k *Keys) Respond(hello, asked []byte) (answered []byte, verify func(counter []byte) (proven bool, err error), err error) {
 	var q challenge
 	if err := json.Unmarshal(asked, &q); err != nil {
-		return nil, nil, fmt.Errorf("a question for the cluster's secret: %w", err)
+		return nil, nil, fmt.Errorf("invalid request for the cluster's secret: %w", err)
 	}
 	own, err := newEphemeral()
 	if err != nil {
@@ -173,7 +173,7 @@ func (k *Keys) Respond(hello, asked []byte) (answered []byte, verify func(counte
 		return nil, nil, err
 	}
 	if len(keys) == 0 {
-		return nil, nil, errors.New("what this node could prove has just changed; it tries again")
+		return nil, nil, errors.New("this node's credentials changed during the handshake; it will retry")
 	}
 	key := keys[0]
 	ahead := a.By == bySecret && len(keys) > 1 && Secret(keys[1]).fingerprint() == q.Mark
@@ -194,7 +194,7 @@ func (k *Keys) Respond(hello, asked []byte) (answered []byte, verify func(counte
 			return false, err
 		}
 		if !hmac.Equal(mac, sign(key, dialed, hello, asked, answered, sealed)) {
-			return false, errors.New("the node there does not know what it asks for: it is none of this cluster")
+			return false, errors.New("the remote node failed authentication: it is not a member of this cluster")
 		}
 		if ahead { // the other node uses the next secret, so all know it, and this one has missed the word
 			_ = k.Use(q.Mark) // on a full disk the next dial tries again; the other node is proven all the same
@@ -209,7 +209,7 @@ func (k *Keys) Respond(hello, asked []byte) (answered []byte, verify func(counte
 		}
 		var h Held
 		if err := json.Unmarshal(text, &h); err != nil {
-			return false, fmt.Errorf("the cluster's secret: %w", err)
+			return false, fmt.Errorf("cannot decode the cluster's secret: %w", err)
 		}
 		return true, k.take(h)
 	}, nil

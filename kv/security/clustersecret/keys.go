@@ -143,7 +143,7 @@ func (k *Keys) take(h Held) error {
 // keep must be called with mu held.
 func (k *Keys) keep(h Held) error {
 	if err := Write(k.dir, h); err != nil {
-		return fmt.Errorf("the cluster's secret could not be kept: %w", err)
+		return fmt.Errorf("cannot save the cluster's secret: %w", err)
 	}
 	k.held = &h
 	return nil

@@ -64,14 +64,14 @@ func (k *Keys) Accept(o Offer) error {
 	k.receiving = nil
 	k.mu.Unlock()
 	if own == nil {
-		return errors.New("a secret was offered that nobody asked for")
+		return errors.New("received a cluster secret that this node did not request")
 	}
 	text, err := own.open(o.New, []byte(o.Mark), o.Sealed)
 	if err != nil {
 		return err
 	}
 	if len(text) != len(Secret{}) {
-		return fmt.Errorf("a secret of %d bytes", len(text))
+		return fmt.Errorf("invalid cluster secret: unexpected length of %d bytes", len(text))
 	}
 	return k.SetNext(o.Mark, Secret(text))
 }
@@ -81,7 +81,7 @@ func (k *Keys) SetNext(mark string, next Secret) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.held == nil {
-		return errors.New("the node has no secret yet")
+		return errors.New("the node has no cluster secret yet")
 	}
 	h := *k.held
 	if err := h.promote(mark); err != nil { // that one came into use, and the node missed it
@@ -99,7 +99,7 @@ func (k *Keys) Use(mark string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.held == nil {
-		return errors.New("the node has no secret yet")
+		return errors.New("the node has no cluster secret yet")
 	}
 	h := *k.held
 	if err := h.promote(mark); err != nil {
@@ -118,7 +118,7 @@ func (h *Held) promote(mark string) error {
 	case h.Next != (Secret{}) && h.Next.fingerprint() == mark:
 		h.Secret = h.Next
 	default:
-		return errors.New("the node has another secret")
+		return errors.New("the node has not received the new cluster secret")
 	}
 	return nil
 }

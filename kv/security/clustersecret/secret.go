@@ -35,7 +35,7 @@ func (s Secret) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, s[:
 // UnmarshalText reads them.
 func (s *Secret) UnmarshalText(b []byte) error {
 	if len(b) != hex.EncodedLen(len(s)) {
-		return fmt.Errorf("a secret has %d hexadecimal digits, not %d characters", hex.EncodedLen(len(s)), len(b))
+		return fmt.Errorf("invalid cluster secret: expected %d hexadecimal digits, got %d characters", hex.EncodedLen(len(s)), len(b))
 	}
 	_, err := hex.Decode(s[:], b)
 	return err
@@ -82,7 +82,7 @@ func Read(dir string) (*Held, error) {
 	}
 	var f file
 	if err := json.Unmarshal(b, &f); err != nil {
-		return nil, fmt.Errorf("%s does not parse; copy that of another node of the cluster: %w", path(dir), err)
+		return nil, fmt.Errorf("cannot parse %s; copy the file from another node of the cluster: %w", path(dir), err)
 	}
 	if f.Format != fileFormat {
 		return nil, fmt.Errorf("%s has format %d, this program knows %d", path(dir), f.Format, fileFormat)

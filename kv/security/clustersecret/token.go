@@ -57,10 +57,10 @@ func ParseToken(text string) (t Token, err error) {
 		return t, errToken
 	}
 	if err := json.Unmarshal(body, &t); err != nil {
-		return t, fmt.Errorf("the join token is of another version: %w", err)
+		return t, fmt.Errorf("the join token is from an incompatible release: %w", err)
 	}
 	if t.Cluster == "" || len(t.Secret) != len(Secret{}) || len(t.Join) == 0 {
-		return t, errors.New("the join token is of another version: it lacks the cluster, its secret, or where it is")
+		return t, errors.New("the join token is from an incompatible release: it lacks the cluster's id, secret or addresses")
 	}
 	return t, nil
 }

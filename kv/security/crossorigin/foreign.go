@@ -27,10 +27,10 @@ type Guard struct {
 // to do instead.
 func (g *Guard) Check(r *http.Request) error {
 	if name := nameOf(r.Host); !g.knows(name) && (g.Spare == nil || !g.Spare(name)) {
-		return fmt.Errorf("this server does not go by the name %q: use its IP address, or let `raftkv serve --http-names` list the name", name)
+		return fmt.Errorf("the host name %q is not allowed: use the server's IP address, or add the name to `raftkv serve --http-names`", name)
 	}
 	if isForeign(r) {
-		return fmt.Errorf("nothing is done or told for other sites' pages")
+		return fmt.Errorf("cross-origin requests are not allowed")
 	}
 	return nil
 }
