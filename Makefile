@@ -15,7 +15,7 @@ help: ## list the targets
 
 build: ## build the program into .build/
 	@! $(GO) version | grep -qE ' go1\.(1?[0-9]|20)[. ]' || { echo 'raftkv needs Go 1.26: get it from https://go.dev/dl/'; exit 1; }
-	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies: about three minutes on two cores.'
+	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies, which takes a while.'
 	@mkdir -p .build
 	GOGC=400 $(GO) build -ldflags '$(LDFLAGS)' -o .build/ ./cmd/...
 
@@ -73,7 +73,7 @@ $(TESTS): export GORACE = suppressions="$(CURDIR)/tests/race/suppressions.txt" a
 build lint $(TESTS): export CGO_ENABLED = 0
 build lint $(TESTS): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-test: build ## run the unit tests and some clusters, the first time in about 3 minutes; it needs only Go
+test: build ## run the unit tests and some clusters; it needs only Go
 	@$(GO) run ./tests/runner short
 
 test-gate: build sim-module ## run the long tests that .ci/run demands of every change; as root it installs missing programs
@@ -86,7 +86,7 @@ test-tools: # what the long tests need besides Go
 	@sh tests/setup.sh libraries
 
 PACKAGES =
-test-long: test-tools build playground ## run every test, in about 75 minutes, or those of PACKAGES; as root it installs missing programs
+test-long: test-tools build playground ## run every test, or those of PACKAGES; as root it installs missing programs
 	@$(GO) run ./tests/runner long $(PACKAGES)
 	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
 
@@ -146,11 +146,11 @@ faults: build ## run every workload under every fault on real processes, for DUR
 	@$(GO) build -o .build/faults-matrix ./tests/matrix
 	@.build/faults-matrix -raftkv $(BIN) -duration $(DURATION) -seed $(SEED) -workloads '$(WORKLOADS)' -faults '$(FAULTS)' -groups '$(GROUPS)' -port $(PORT) -unsafe '$(UNSAFE)'
 
-bench: build ## compare with other stores on this machine; about three quarters of an hour
+bench: build ## compare with other stores on this machine
 	cd tests/bench && $(GO) run . -raftkv ../../$(BIN)
 
-# BENCH=-quick shortens it to about 3 minutes, BENCH="hotspot cost" answers two questions alone.
-bench-sharding: build ## measure what sharding brings and costs, beside Redis Cluster's resharding; about 13 minutes
+# BENCH=-quick shortens it, BENCH="hotspot cost" answers two questions alone.
+bench-sharding: build ## measure what sharding brings and costs, beside Redis Cluster's resharding
 	cd tests/bench && $(GO) run . sharding $(BENCH) -raftkv ../../$(BIN)
 
 # STREAMGB gigabytes go through a pipe at last, to see what memory that takes.

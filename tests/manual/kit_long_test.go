@@ -36,7 +36,7 @@ func TestApplicationExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Debian's package belongs to Debian's Python, which may not be the first one.
-	const unittest = `P=python3; $P -c 'import redis' || P=/usr/bin/python3; raftkv exec -- $P -m unittest`
+	const unittest = `P=python3; $P -c 'import redis' || P=/usr/bin/python3; raftkv exec --fail-unused-faults -- $P -m unittest`
 	for _, example := range []struct {
 		file, command string
 		exit          int
@@ -45,7 +45,7 @@ func TestApplicationExamples(t *testing.T) {
 		{"test_visits.py", "test_visits.py", 1, unittest},
 		{"test_orders.py", "test_orders.py", 0, unittest},
 		{"visits.test.js", "node --test", 1, `cp "$0"/tests/clients/testdata/libraries/package*.json .
-			npm ci --ignore-scripts --no-audit --no-fund --prefer-offline; raftkv exec -- node --test visits.test.js`},
+			npm ci --ignore-scripts --no-audit --no-fund --prefer-offline; raftkv exec --fail-unused-faults -- node --test visits.test.js`},
 		{"visits_test.go", "$ go test", 1, `go mod init visits; cp "$0/go.sum" .; go mod edit -replace raftkv="$0" -require raftkv@v0.0.0
 			go test -mod=mod -vet=off`},
 	} {
