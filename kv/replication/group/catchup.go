@@ -23,7 +23,7 @@ func (g *Group) backlog(peer raft.ServerID, sent *raft.AppendEntriesRequest) ite
 			if _, member := g.server(peer); !member || len(next.Entries) == 0 || !yield(&next) {
 				return
 			}
-			sent = &next
+			sent = &next // the caller may have extended it
 		}
 	}
 }

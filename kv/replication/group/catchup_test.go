@@ -2,6 +2,7 @@ package group
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,6 +55,30 @@ func TestFollowerCatchesUpWithoutWrites(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A round trip has room for a fixed number of appends, so those of a backlog must be large.
+func TestPipelineSendsItsBacklogInFewAppends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const batches = 60
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		resume, g := s.pauseAppends(followers[0]), s.running[followers[0]]
+		s.appendMany(leader, batches*maxAppendEntries)
+		var appends atomic.Int64
+		g.config.Transport.OnAppend(func(args *raft.AppendEntriesRequest, previous time.Time) error {
+			if len(args.Entries) >= maxAppendEntries {
+				appends.Add(1)
+				time.Sleep(time.Millisecond)
+			}
+			return g.checkAppend(args, previous)
+		})
+		resume()
+		time.Sleep(time.Second)
+		if got, want := g.raft.LastIndex(), leader.raft.LastIndex(); got != want || appends.Load() > batches/4 {
+			t.Errorf("the follower has got %d of %d entries in %d appends", got, want, appends.Load())
+		}
+	})
 }
 
 // A backlog continues an append without a gap up to the end of the log, but only to a member.

@@ -63,6 +63,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		return last, err
 	}
 	for next := range (*backlog)(p.target, &first) {
+		p.group.extend(p.target, next) // otherwise a distant follower gets fewer entries a second than a near quorum commits
 		if last, err = p.send(next, new(raft.AppendEntriesResponse)); err != nil {
 			return nil, err
 		}
