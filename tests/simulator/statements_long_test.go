@@ -39,6 +39,8 @@ func (j *judge) wrong(statement, format string, args ...any) {
 	j.t.Errorf("logs of %v, without %q, no faults %v: %s: %s", j.period, j.missing, j.noFaults, statement, fmt.Sprintf(format, args...))
 }
 
+const lateVotes = "its votes arrived after a later election"
+
 const lengthPattern = `((?:at least |at most )?\d[\w.µ]*(?: to \d[\w.µ]*)?)`
 
 var (
@@ -96,8 +98,11 @@ func (j *judge) timeline(out string) {
 		}
 		at, statement := must(time.ParseDuration(row[1]+"m"+row[2]+"s"))(j.t), fmt.Sprint("group ", group, line)
 		if m := leaderRow.FindStringSubmatch(row[3]); m != nil {
-			previous = j.leader(statement, group, at, m)
-			shown[previous] = true
+			x := j.leader(statement, group, at, m)
+			shown[x] = true
+			if m[5] != lateVotes { // such a leader does not end the reign before it
+				previous = x
+			}
 		} else if m := outageRow.FindStringSubmatch(row[3]); m != nil {
 			gaps[group] = append(gaps[group], j.outage(statement, group, at, m))
 			if m[4] != "" && previous != nil {
@@ -172,7 +177,7 @@ func (j *judge) leader(statement string, group uint32, at time.Duration, m []str
 	older := slices.DeleteFunc(slices.Clone(reigns[:i]), func(x *fact) bool { return j.truth.undisputed(x).length() == 0 })
 	switch {
 	case m[5] == "":
-	case m[5] == "its votes arrived after a later election" && j.truth.undisputed(x).length() == 0:
+	case m[5] == lateVotes && j.truth.undisputed(x).length() == 0:
 	case len(older) == 0:
 		j.wrong(statement, "it was the first leader")
 	case strings.HasSuffix(m[5], " handed over") && j.truth.find("handover", period{older[len(older)-1].from, at}, x.node) == nil:

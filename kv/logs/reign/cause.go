@@ -1,7 +1,6 @@
 package reign
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -12,6 +11,10 @@ const shortestSilence = int64((250 - 100) * time.Millisecond)
 
 // contactReport is how long after a follower's timeout a running leader may take to log that it cannot reach the follower.
 const contactReport = int64(time.Second)
+
+// AlertDelay is how late a node may log the beginning or the end of a condition, such as a silent peer: the sum of checkInterval and
+// alertResolveAfter in package diagnostics.
+const AlertDelay = int64(4 * time.Second)
 
 // promptly decides no cause, only rounding. A reign ends between the line of its reason and the line of the new role. If these
 // are closer than this, its length is given without "at most".
@@ -136,7 +139,10 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 			gone, unheard, missed = min(gone, t.Time), min(unheard, max(last, t.Time-shortestSilence)), true
 		}
 	}
-	doubted := slices.ContainsFunc(slices.Collect(maps.Values(x.raft.doubted)), func(at int64) bool { return at > last })
+	doubted := false
+	for node, at := range x.raft.doubted { // a follower that is cut off has no leader, even while the leader runs
+		doubted = doubted || at > last && (!x.raft.unreached[node] || o.To-at > AlertDelay)
+	}
 	if !exited && !doubted && o.Next == "" && x.raft.reasons[Failed].Kind == "" {
 		return
 	}
@@ -174,7 +180,7 @@ func explain(g *Group, x, next *Reign, adjacent bool) {
 	}
 	// A node that has become a follower again, without a term in between, may have returned to this leader without a line.
 	timeouts := slices.DeleteFunc(slices.Clone(lines.timeouts), func(t Evidence) bool {
-		return adjacent && t.Time < lines.followed[t.Node]
+		return (adjacent || t.Node == lines.successor) && t.Time < lines.followed[t.Node]
 	})
 	own := Ending{Proof: lines.stepDown}
 	for _, kind := range []Kind{Failed, Resigned, LostQuorum, HandedOver} {

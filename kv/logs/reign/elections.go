@@ -3,6 +3,7 @@ package reign
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"raftkv/kv/logs/event"
@@ -71,8 +72,8 @@ func (r *Reader) twoLeaders(group uint64) (all []TwoLeaders) {
 		}
 		t := TwoLeaders{Nodes: []string{x.won.Node, y.won.Node}}
 		t.Text = fmt.Sprintf("two leaders in term %d of group %d: %s both won", y.term, group, humanize.List(t.Nodes))
-		for _, voter := range r.Nodes() {
-			if x.votes[voter].Raw != nil && y.votes[voter].Raw != nil {
+		for _, voter := range slices.Sorted(maps.Keys(x.votes)) {
+			if y.votes[voter].Raw != nil {
 				t.Text, t.Proof = t.Text+"; "+voter+" voted twice", append(t.Proof, x.votes[voter], y.votes[voter])
 			}
 		}

@@ -22,8 +22,9 @@ const stallTick = int64(200 * time.Millisecond)
 // Process is one run of a node's program, as its log shows it. An idle process may write nothing for hours, so its last line
 // alone does not tell when it ended, or that it did.
 type Process struct {
-	From int64
-	Last Evidence
+	From    int64
+	Last    Evidence
+	HasData bool // it has logged a line about a data group
 
 	cluster string // "" if it had not joined one at its start
 	mixed   bool   // its lines are in several logs, so they may be of several clusters
@@ -85,7 +86,7 @@ func (r *Reader) noteAlive(e *event.Event) {
 		p.quietFrom, p.quietTo = p.Last.Time, e.Time
 	}
 	p.Last.Time, p.Last.Stream, p.Last.Raw = e.Time, e.Stream, append(p.Last.Raw[:0], e.Raw...)
-	p.refused = 0
+	p.refused, p.HasData = 0, p.HasData || e.Group.Value > 0
 	if p.listens == 0 && e.Group.Set {
 		p.listens = e.Time
 	}
@@ -108,6 +109,14 @@ func (r *Reader) noteStall(e *event.Event) {
 
 // MayYetLogStall reports whether the logs end too early to show a stall that lasted until a time.
 func (r *Reader) MayYetLogStall(until int64) bool { return r.last-until < stallTick }
+
+// RanUntil returns the last line of a process, or the line before a silence that it may yet report as a stall.
+func (r *Reader) RanUntil(p *Process) int64 {
+	if r.MayYetLogStall(p.quietTo) {
+		return p.quietFrom
+	}
+	return p.Last.Time
+}
 
 var replicaID = regexp.MustCompile(`(?:ID:|"(?:peer|to|replica|[a-z-]+-id)":")([A-Za-z][\w-]*)\.\d+[ "]`)
 
@@ -222,12 +231,17 @@ func (r *Reader) exit(p *Process) (a Absence, ended bool) {
 	return a, true
 }
 
-// Absences lists the times in which nodes did not run, by their beginning.
+// Absences lists the times in which nodes did not run, by their beginning. The removal of a node ends its absence.
 func (r *Reader) Absences() (all []Absence) {
 	for _, node := range r.Nodes() {
 		for _, p := range r.lives[node] {
 			all = append(all, p.stalls...)
 			if a, ended := r.exit(p); ended {
+				for _, c := range r.members[node] {
+					if c.removed && c.at > p.From && c.at < a.To {
+						a.To, a.Ongoing = max(c.at, a.Sure), false
+					}
+				}
 				all = append(all, a)
 			}
 		}

@@ -33,7 +33,7 @@ type raftEvidence struct {
 	rejoined    []Evidence          // of those that have
 	candidacies map[string]Evidence // the last one of each node
 	followed    map[string]int64    // when each node last became a follower, also by a restart
-	doubted     map[string]int64    // when a replica last lacked a leader, unless it has returned to this one
+	doubted     map[string]int64    // since when a replica lacks a leader, unless it has returned to this one
 }
 
 // Event takes the next line.
@@ -63,6 +63,7 @@ func (r *Reader) Event(e *event.Event) {
 		if native {
 			r.notePeers(e)
 			r.noteElection(e)
+			r.noteMember(e)
 		}
 		r.noteRole(e, native)
 		r.noteReason(e)
@@ -169,11 +170,12 @@ func (r *Reader) noteFollower(e *event.Event) {
 	leader, x := r.reigns[newest-1].Node, r.reigns[newest-1].raft
 	switch e.Msg {
 	case logline.RaftTimeout, logline.RaftCandidate, logline.NoLeader, logline.LeaderLost:
-		x.doubted[strings.Clone(e.Node)] = e.Time
+		x.doubted[strings.Clone(e.Node)] = cmp.Or(x.doubted[e.Node], e.Time)
 		if e.Msg == logline.RaftCandidate {
 			x.candidacies[strings.Clone(e.Node)] = evidenceOf(e, e.Msg)
 		}
 		if shard.NodeOf(e.Text("last-leader-id")) == leader {
+			x.doubted[strings.Clone(e.Node)] = e.Time
 			x.timeouts = append(x.timeouts, evidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
 		}
 	case logline.RaftFollows:

@@ -187,6 +187,7 @@ type Reader struct {
 	peers       map[string]string // nodes by their address
 	named       map[string]int64  // when a line first named a node
 	newest      map[uint64]int    // 1 + the index in reigns of the last one, by group
+	members     map[string][]memberChange
 	faults      []*fault
 	claims      []claim
 	exact       map[string]bool       // the nodes that log the lines of hashicorp/raft; their claims do not count
@@ -204,7 +205,8 @@ func NewReader(wording *Wording) *Reader {
 	return &Reader{
 		wording: wording, logs: make(map[int]*logState), terms: make(map[replicaKey]uint64), open: make(map[replicaKey]int),
 		lives: make(map[string][]*Process), peers: make(map[string]string), named: make(map[string]int64),
-		newest: make(map[uint64]int), exact: make(map[string]bool), elections: make(map[replicaKey]*election),
+		newest: make(map[uint64]int), members: make(map[string][]memberChange),
+		exact: make(map[string]bool), elections: make(map[replicaKey]*election),
 		mentioned: make(map[replicaKey]uint64), addresses: make(map[replicaKey]*addresses), victories: make(map[uint64][]*election),
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/message"
 	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/platform/humanize"
+	"raftkv/kv/platform/logline"
 )
 
 // Follower collects an entry's legs. Feed it the lines of the traces from its
@@ -20,9 +22,10 @@ type Follower struct {
 	order    []*carrier
 	stored   map[string]moment // by node
 	applied  map[string]moment
-	waited   int64  // of the proposer's node for its own disk
-	replaced uint64 // the term of an entry that another leader has put in its place
-	sessions []Leg  // what its commands met in their sessions
+	waited   int64           // of the proposer's node for its own disk
+	lacking  map[uint64]bool // the later terms whose leaders do not have it
+	replaced uint64          // the first of those terms that has committed an entry
+	sessions []Leg           // what its commands met in their sessions
 }
 
 // carrier is an append that carried the entry.
@@ -30,7 +33,6 @@ type carrier struct {
 	from, to string
 	message.Times
 	entries uint64
-	term    uint64 // of the leader that sent it
 	failure string
 	refused bool
 }
@@ -42,7 +44,10 @@ type moment struct {
 
 // NewFollower returns a follower of x.
 func NewFollower(x Entry) *Follower {
-	return &Follower{Entry: x, messages: make(map[message.Key]*carrier), stored: make(map[string]moment), applied: make(map[string]moment)}
+	return &Follower{
+		Entry: x, messages: make(map[message.Key]*carrier), stored: make(map[string]moment), applied: make(map[string]moment),
+		lacking: make(map[uint64]bool),
+	}
 }
 
 // Event takes the next line.
@@ -50,22 +55,23 @@ func (f *Follower) Event(e *event.Event) {
 	if !e.Group.Set || e.Group.Value != f.Group {
 		return
 	}
+	if (e.Msg == sayStored || e.Msg == sayApplied) && e.Index.Value <= f.Index && e.Term.Value > f.Term {
+		f.lacking[e.Term.Value] = true
+	}
 	switch {
+	case f.lacking[e.Term.Value] && (e.Msg == sayApplied || e.Msg == logline.Serves):
+		f.replaced = cmp.Or(f.replaced, e.Term.Value) // before that commit, another leader could have brought it back
 	case e.Topic == eventlog.TopicReplication:
 		f.message(e)
 	case e.Topic == eventlog.TopicSession:
 		if _, command := e.Attr("key"); command && f.Index != 0 && e.Index.Value == f.Index && e.Term.Value == f.Term {
 			f.sessions = append(f.sessions, Leg{e.Node, "does not execute it", e.Time, e.Time, strings.Clone(e.Msg) + sessionNote(e)})
 		}
-	case e.Topic == eventlog.TopicStore && e.Msg == sayStored && f.other(e):
-		if e.Term.Value > f.Term {
-			f.replaced = max(f.replaced, e.Term.Value)
-		}
 	case e.Topic == eventlog.TopicStore && e.Msg == sayStored && f.covers(e):
 		if _, known := f.stored[e.Node]; !known {
 			f.stored[e.Node] = moment{e.Time - e.Length("took"), e.Time, e.Uint("entries")}
 		}
-	case e.Topic == eventlog.TopicCommit && e.Msg == sayApplied && !f.other(e) && f.covers(e):
+	case e.Topic == eventlog.TopicCommit && e.Msg == sayApplied && f.covers(e):
 		if _, known := f.applied[e.Node]; !known {
 			f.applied[e.Node] = moment{e.Time - e.Length("took"), e.Time, e.Uint("entries")}
 			if e.Node == f.Node {
@@ -84,28 +90,21 @@ func sessionNote(e *event.Event) string {
 	return note
 }
 
-// other tells whether a line is about another entry with the same index: the last of
-// its entries has this index and another term, or an earlier index and a later term.
-// So it is when a leader had the entry
-// alone and lost its place.
-func (f *Follower) other(e *event.Event) bool {
-	return f.Index != 0 && f.Term != 0 && e.Term.Set &&
-		(e.Index.Value == f.Index && e.Term.Value != f.Term || e.Index.Value < f.Index && e.Term.Value > f.Term)
-}
-
-// covers tells whether the entry is among those of a line. The first that its node
-// stores or sends after the proposal is it, if no answer has told its index, and it
-// was alone in flight.
+// covers reports whether the entry is certainly among those of a line. A later leader may have another entry at its index, unless it was
+// committed in its own term. Old releases had one entry in flight: the first that its node stores or sends after the proposal.
 func (f *Follower) covers(e *event.Event) bool {
 	n := e.Uint("entries")
 	if n == 0 || !e.Index.Set {
 		return false
 	}
-	if f.Index == 0 && !f.Pipelined && f.Proposed != 0 && e.Node == f.Node && e.Time >= f.Proposed && e.Msg != sayApplied {
+	if f.Index == 0 && !f.Indexed && f.Proposed != 0 && e.Node == f.Node && e.Time >= f.Proposed && e.Msg != sayApplied {
 		f.Index, f.Term = e.Index.Value, e.Term.Value
 	}
-	return f.Index != 0 && e.Index.Value >= f.Index && e.Index.Value-n < f.Index
+	known := e.Term.Value == f.Term || e.Term.Value > f.Term && f.succeeded()
+	return known && f.Index != 0 && e.Index.Value >= f.Index && e.Index.Value-n < f.Index
 }
+
+func (f *Follower) succeeded() bool { return f.Answered != 0 && f.Failure == "" && len(f.lacking) == 0 }
 
 func (f *Follower) message(e *event.Event) {
 	line, ok := message.Parse(e)
@@ -117,7 +116,7 @@ func (f *Follower) message(e *event.Event) {
 		if line.Phase == "answered" || line.Phase == "returned" || !f.covers(e) {
 			return
 		}
-		m = &carrier{from: line.From, to: line.To, term: e.Term.Value, entries: e.Uint("entries")}
+		m = &carrier{from: line.From, to: line.To, entries: e.Uint("entries")}
 		f.messages[line.Key] = m
 		f.order = append(f.order, m)
 	}
@@ -139,18 +138,12 @@ func (f *Follower) Legs() []Leg {
 		add(f.Node, "waits its turn", f.Queued, f.Proposed, "")
 	}
 	for _, m := range f.order {
-		if f.replaced != 0 && m.term >= f.replaced {
-			continue // it carried the other one
-		}
 		f.messageLegs(m, add)
 	}
 	for node, s := range f.stored {
 		add(node, "writes it to its disk", s.from, s.to, together(s.entries))
 	}
 	for node, a := range f.applied {
-		if f.replaced != 0 {
-			break // a later leader has all that was committed: this was the other one
-		}
 		what := "applies it"
 		if node == f.Node {
 			what = "knows of the commit, applies it"
@@ -176,7 +169,7 @@ func together(entries uint64) string {
 	if entries < 2 {
 		return ""
 	}
-	return fmt.Sprintf("with %d others", entries-1)
+	return "with " + humanize.Count(entries-1, "other")
 }
 
 func (f *Follower) messageLegs(m *carrier, add func(node, what string, from, to int64, note string)) {
@@ -195,7 +188,7 @@ func (f *Follower) messageLegs(m *carrier, add func(node, what string, from, to 
 	}
 	note := ""
 	if m.refused {
-		note = "refused: its log differs or lacks what is before"
+		note = "refused"
 	}
 	if m.Returned != 0 && m.failure == "" {
 		add(m.to+"→"+m.from, "answer", m.Answered, m.Returned, note)
@@ -209,10 +202,10 @@ func (f *Follower) messageLegs(m *carrier, add func(node, what string, from, to 
 // if it does not.
 func (f *Follower) Waited() string {
 	if f.replaced != 0 {
-		return fmt.Sprintf("It is lost: the leader of term %d has put another entry in its place, and no node has applied it.", f.replaced)
+		return fmt.Sprintf("It is lost: the leader of term %d has put another entry in its place.", f.replaced)
 	}
 	own, applied := f.stored[f.Node], f.applied[f.Node]
-	if own.to == 0 || applied.to == 0 {
+	if own.to == 0 || applied.to == 0 || !f.succeeded() {
 		return ""
 	}
 	if f.waited > int64(100*time.Microsecond) {

@@ -18,8 +18,8 @@ type Entry struct {
 
 	// Term and Index are 0 if nothing tells them.
 	Term, Index uint64
-	// Pipelined says that other entries may have been in flight beside it.
-	Pipelined bool
+	// Indexed says that a line has its index if it has reached the log. Releases up to 1.1.0 log an index only with a successful answer.
+	Indexed bool
 
 	// Queued is when the oldest command in it came, Proposed when the entry went to
 	// raft, Answered when its clients were told; ns since 1970, 0 if not known.
@@ -43,7 +43,7 @@ type Leg struct {
 // proposed reads a line that tells of a proposal.
 func proposed(e *event.Event) Entry {
 	return Entry{
-		Group: e.Group.Value, Node: e.Node, Proposal: e.Uint("proposal"), Pipelined: e.Uint("pipelined") != 0,
+		Group: e.Group.Value, Node: e.Node, Proposal: e.Uint("proposal"), Indexed: e.Uint("indexed") != 0,
 		Queued: e.Time - e.Length("waited"), Proposed: e.Time, Commands: e.Uint("commands"), Bytes: e.Uint("bytes"),
 		Keys: strings.Fields(e.Text("keys")), More: e.Uint("more"),
 		Transaction: strings.Clone(e.Text("transaction")), Step: strings.Clone(e.Text("step")),

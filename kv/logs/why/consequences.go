@@ -79,19 +79,21 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 	for _, t := range slices.SortedStableFunc(slices.Values(all), latestFirst) {
 		one := &Incident{Kind: NoQuorum, From: t.downSince(), To: t.To, Ongoing: true, Proof: t.Proof}
 		var parts []*Incident
+		members := f.reigns.Members(one.From)
 		for _, x := range index.overlapping(one.From, one.From) {
-			if merged[x] || x.downSince() > one.From || x.To < one.From+int64(time.Second)/2 || slices.Contains(one.Nodes, x.Nodes[0]) {
+			if merged[x] || x.downSince() > one.From || x.To < one.From+int64(time.Second)/2 || slices.Contains(one.Nodes, x.Nodes[0]) ||
+				!slices.Contains(members, x.Nodes[0]) {
 				continue
 			}
 			parts, one.Nodes, one.absences = append(parts, x), append(one.Nodes, x.Nodes...), append(one.absences, x.absences...)
 			one.To, one.Ongoing, one.weight = min(one.To, x.To), one.Ongoing && x.Ongoing, max(one.weight, x.weight)+certainWeight
 			one.Consequences = append(one.Consequences, x.Text)
 		}
-		if len(parts) < 2 || 2*len(parts) < len(f.nodes) || !slices.Contains(parts, t) {
+		if len(parts) < 2 || 2*len(parts) < len(members) || !slices.Contains(parts, t) {
 			continue
 		}
 		slices.Sort(one.Nodes)
-		one.Text = fmt.Sprintf("%d of %d nodes were down at the same time: %s", len(parts), len(f.nodes), humanize.List(one.Nodes))
+		one.Text = fmt.Sprintf("%d of %d nodes were down at the same time: %s", len(parts), len(members), humanize.List(one.Nodes))
 		one.lasted = fmt.Sprint("at least ", event.Short(one.length()))
 		for _, x := range parts {
 			merged[x] = true

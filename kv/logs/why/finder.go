@@ -57,7 +57,6 @@ type Finder struct {
 	// These are set at the end.
 	groups   []reign.Group
 	absences []reign.Absence
-	nodes    []string
 
 	states []*condition
 	points []*condition // what has no end: a clock that was set, a damaged file
@@ -161,8 +160,8 @@ func (f *Finder) endConditions(node string) {
 // finish is called after the last line.
 func (f *Finder) finish() {
 	f.first, f.last = f.reigns.Span()
-	f.groups, f.absences, f.nodes = f.reigns.Groups(), f.reigns.Absences(), f.reigns.Nodes()
-	for _, node := range f.nodes {
+	f.groups, f.absences = f.reigns.Groups(), f.reigns.Absences()
+	for _, node := range f.reigns.Nodes() {
 		f.endConditions(node)
 	}
 	slices.SortStableFunc(f.states, func(a, b *condition) int { return cmp.Compare(a.from, b.from) })

@@ -3,6 +3,7 @@ package why
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"sort"
 	"strings"
@@ -73,9 +74,7 @@ func (t *Incident) length() time.Duration { return time.Duration(t.To - t.From) 
 // overlaps reports whether the incident lasted during a part of a time.
 func (t *Incident) overlaps(from, to int64) bool { return t.From <= to && t.To >= from }
 
-// alertDelay is how late a node's health monitor may log the beginning or the end of a condition: the sum of
-// checkInterval and alertResolveAfter in package diagnostics.
-const alertDelay = int64(4 * time.Second)
+const alertDelay = reign.AlertDelay
 
 // Incidents returns what was wrong, the worst first. Call it once, at the end.
 func (f *Finder) Incidents() []*Incident {
@@ -114,7 +113,7 @@ func (f *Finder) Incidents() []*Incident {
 func (f *Finder) brokenRules() (all []*Incident) {
 	for _, g := range f.groups {
 		for _, two := range g.TwoLeaders {
-			t := &Incident{Kind: BrokenRule, Nodes: two.Nodes, Text: two.Text, From: two.Proof[0].Time, weight: certainWeight}
+			t := &Incident{Kind: BrokenRule, Nodes: two.Nodes, Text: two.Text, From: two.Proof[0].Time, weight: math.MaxInt64}
 			for _, e := range two.Proof {
 				t.To, t.Proof, t.Lines = e.Time, proofOf(e), append(t.Lines, proofOf(e))
 			}

@@ -21,7 +21,7 @@ func (f *Finder) silences() (all []*Incident) {
 		duringProbe := absences.overlapping(s.line.Time-reign.ProbeTimeout, s.line.Time)
 		if s.what != logline.Silent || slices.ContainsFunc(duringProbe, func(a reign.Absence) bool {
 			return (a.Node == s.about || a.Node == s.node) && min(a.From, a.Proof.Time) < s.line.Time
-		}) {
+		}) || !slices.Contains(f.reigns.Members(s.line.Time), s.about) {
 			continue
 		}
 		if t := f.unresponsive(s); t != nil {
@@ -58,15 +58,15 @@ func (f *Finder) during(t *Incident, alerts ...*condition) *Incident {
 func (f *Finder) unresponsive(s *condition) *Incident {
 	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.line.Time+reign.ProbeTimeout/10)
 	switch {
-	case p != nil && p.Last.Time >= s.line.Time-reign.ProbeTimeout/2:
+	case p != nil && f.reigns.RanUntil(p) >= s.line.Time-reign.ProbeTimeout/2:
 		return nil
 	case reign.Refused(s.attrs["error"]):
 		t.Kind, t.Text = Died, s.about+" was down: it refused connections"
 	case p == nil:
 		t.Text = s.about + " did not answer; its log of that time is missing"
-	case f.last-max(s.from, p.Last.Time) < alertDelay:
-		t.Text = s.about + " did not answer; the logs end too early to tell why"
-	default: // a node that is only cut off logs that
+	case f.last-max(s.from, p.Last.Time) < alertDelay || !p.HasData:
+		t.Text = s.about + " did not answer; its log does not tell why"
+	default: // a replica that is only cut off logs that
 		t.Kind, t.Text = Hung, s.about+" hung, or its machine failed: it did not answer, and its log ends"
 	}
 	return t
@@ -106,7 +106,7 @@ func (f *Finder) cut(silences []*condition) *Incident {
 	worst := nodes[0]
 	others := slices.Sorted(slices.Values(partners[worst]))
 	switch {
-	case len(pairs) == 1 && len(f.nodes) > 2:
+	case len(pairs) == 1 && len(f.reigns.Members(silences[0].from)) > 2:
 		return &Incident{Kind: Link, Nodes: nodes,
 			Text: fmt.Sprintf("the link between %s failed: both ran, but requests got no answer", humanize.List(nodes))}
 	case len(pairs) == len(others):

@@ -38,7 +38,7 @@ func (f *Finder) stalls() (all []*Incident) {
 				with = append(with, x)
 			}
 		}
-		if len(with) < 2 || len(with) < len(f.nodes) {
+		if len(with) < 2 || len(with) < len(f.reigns.Members(t.From)) {
 			t.Text = fmt.Sprintf("%s hung: its process did not run for %s", t.Nodes[0], t.lasted)
 			continue
 		}

@@ -61,7 +61,7 @@
 //
 // A message has a number that its sender never uses again, and four lines: "sent" and
 // "returned" by the node that asks, "received" and "answered" by the other node. An entry has
-// the number of its proposal until it has an index. A pipelined entry has the line "appended" with both.
+// the number of its proposal until it has an index. The line "appended" has both.
 //
 // Five times a second a node checks whether it is more than half a second late, and logs that.
 // So the log proves that a process was stopped, or that somebody set the clock.

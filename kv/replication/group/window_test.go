@@ -144,7 +144,7 @@ func TestWindowFencesOnlyAbandonedRequests(t *testing.T) {
 			s := startReplicaSet(t, 3)
 			leader, followers := s.elect()
 			prepare := func() (inflight inflightBatch) {
-				return s.running[followers[0]].forwarder.send([]*Proposal{proposal("x")}, true)
+				return s.running[followers[0]].forwarder.send([]*Proposal{proposal("x")})
 			}
 			release, batches := leader.proposer.hold(time.Second), []inflightBatch{prepare(), prepare(), prepare()}
 			var calls sync.WaitGroup

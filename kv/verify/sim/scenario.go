@@ -23,6 +23,8 @@ type ScenarioRun struct {
 	*scenario.Result
 	// Save writes the history and the logs into a folder, which logfilter reads like that of `raftkv up`.
 	Save func(dir string) error
+	// Entries is nil unless the scenario has `cluster --trace`.
+	Entries map[audit.EntryID]audit.Entry
 
 	virtual  time.Duration  // with the start of the cluster
 	answered int64          // operations
@@ -47,6 +49,7 @@ func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, len
 	w := host.New(m, s.Seed^s.Timing<<40)
 	defer w.Close()
 	auditor := audit.New(w)
+	auditor.KeepData = s.Trace
 	w.OnSync, w.OnEvent = auditor.Synced, auditor.Observe
 	job, _ := json.Marshal(scenario.Job{Code: s.Code(), Setup: s.Setup, Timeout: timeout}) // plain data always encodes
 	order := func(op protocol.Op, args ...string) {
@@ -75,6 +78,9 @@ func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, len
 		}
 		return record.WriteHistory(dir)
 	}}
+	if s.Trace {
+		run.Entries = auditor.Entries()
+	}
 	for i := range record.History {
 		if op := &record.History[i]; !op.Unknown && !op.Aborted {
 			run.answered++

@@ -53,6 +53,8 @@ type World interface {
 
 // Auditor checks one world. It is not safe for concurrent use.
 type Auditor struct {
+	KeepData bool // for Entries
+
 	world     World
 	groups    map[uint32]*group
 	owners    [shard.Slots]uint32 // 0: none
@@ -82,6 +84,7 @@ type position struct{ index, term uint64 }
 
 type entry struct {
 	position
+	data      string
 	previous  *entry
 	next      []*entry // in any log
 	voters    []string // from this entry on, sorted

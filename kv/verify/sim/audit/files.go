@@ -175,6 +175,9 @@ func (a *Auditor) readEntry(r *replica, encoded []byte) {
 	e := g.entries[at]
 	if e == nil {
 		e = &entry{position: at, previous: g.before(r, at.index)}
+		if a.KeepData {
+			e.data = string(encoded[header:])
+		}
 		if g.entries[at] = e; e.previous != nil {
 			e.voters = e.previous.voters
 			e.previous.next = append(e.previous.next, e)
