@@ -71,7 +71,7 @@ and warns about those that never did.
 
 The exit code is the command's; 125 if the cluster or its faults failed, or a node died without
 a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
-		Example: `  raftkv exec -- pytest
+		Example: `  raftkv exec --fail-unused-faults -- pytest
   raftkv exec --nodes 5 --groups 3 -- npm test
   raftkv exec --faults all -- go test -count=1 ./...
   raftkv exec --faults 'kill,lose-reply 5%' --seed 7 --keep -- ./soak.sh`,

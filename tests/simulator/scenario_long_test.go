@@ -96,6 +96,19 @@ func TestLearnerWithASlowSnapshotStays(t *testing.T) {
 	}
 }
 
+func TestStartOfARunningNodeWarns(t *testing.T) {
+	modulePath(t)
+	for text, want := range map[string]bool{
+		"kill leader\nstart leader":                                    true,
+		"old = leader\nkill $old\nstart $old\npause $old\nresume $old": false,
+	} {
+		r := runScenarios(t, "--sim", scenarioFile(t, text))[0]
+		if r.Verdict != history.Correct || strings.Contains(strings.Join(r.Warnings, ""), "`start $old`") != want {
+			t.Errorf("%q: %s, warnings %q", text, r.Summary(), r.Warnings)
+		}
+	}
+}
+
 // A scenario that proves nothing must not pass.
 func TestScenariosThatFail(t *testing.T) {
 	modulePath(t)

@@ -399,6 +399,10 @@ func (p *parser) parseRevive(args []word) (action, error) {
 				return "", err
 			}
 		}
+		if !e.scenario.Schedule && !slices.ContainsFunc(nodes, func(id string) bool { return e.paused(id) || !e.cluster.Running(id) }) {
+			e.warn(fmt.Sprintf("`%s` did nothing, because %s was running. A role names its current holder: to bring back a killed "+
+				"leader, write `old = leader`, `kill $old` and `start $old`", e.statement.code, strings.Join(nodes, ",")))
+		}
 		if err := e.end(ctx, func(a *activeFault) bool { return a.ofProcess() && slices.Contains(nodes, a.nodes[0]) }); err != nil {
 			return "", err
 		}

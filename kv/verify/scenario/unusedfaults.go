@@ -54,5 +54,14 @@ func (r *Runner) reportUnusedFaults() {
 			return
 		}
 	}
-	r.record.Warnings = faultinject.NeverFired(all)
+	r.record.Warnings = append(r.record.Warnings, faultinject.NeverFired(all)...)
+}
+
+// warn adds a warning to the result, once.
+func (r *Runner) warn(text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.record.Warnings, text) {
+		r.record.Warnings = append(r.record.Warnings, text)
+	}
 }
