@@ -183,6 +183,20 @@ func TestLocalReadsAreShownWhereServedAndMoveNothing(t *testing.T) {
 	})
 }
 
+func TestEvenLoadOnFewKeysNamesNone(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		c := s.dial(s.list[0])
+		for _, keys := range []int{48, 24, 6} {
+			c.drive(240, func(i int) string { return "GET " + shard.KeyOf(uint16(i%keys*shard.Slots/keys+1)) })
+			if hot := s.hot().Keys; len(hot) > 0 {
+				t.Errorf("of %d keys, %v are hot", keys, hot)
+			}
+			time.Sleep(15 * heat.HalfLife)
+		}
+	})
+}
+
 func TestFullNodePassesOnWritesThatItWouldNotStore(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, 3, 3, 1, func(config *Config) {

@@ -171,16 +171,15 @@ func (t *TopKeys) Top(n int) []KeyHeat {
 	return slices.Clip(t.top[:max(0, min(n, len(t.top)))])
 }
 
-// A key is hot with hotShare of all load, or with hotFactor times the load of the median key. It needs minSamples in any case.
+// A key is hot with hotFactor times the load of the median key. It needs minSamples in any case.
 const (
-	hotShare   = 0.02
 	hotFactor  = 3
 	minSamples = 5
 )
 
-// Hot returns the keys that stand out as of the last Fold, hottest first. Their rates exclude the possible error. total is the
-// rate of all operations in the cluster.
-func (t *TopKeys) Hot(total float64) []KeyHeat {
+// Hot returns the keys that stand out as of the last Fold, hottest first. Their rates exclude the possible error. A key with the rate
+// enough is hot even if all others have the same.
+func (t *TopKeys) Hot(enough float64) []KeyHeat {
 	keys := slices.Clone(t.Top(t.k))
 	if len(keys) == 0 {
 		return nil
@@ -192,7 +191,7 @@ func (t *TopKeys) Hot(total float64) []KeyHeat {
 	t.mu.Lock()
 	noise := minSamples * float64(t.every.Load()) / t.seconds
 	t.mu.Unlock()
-	least := noise + min(hotShare*total, hotFactor*keys[len(keys)/2].Rate)
+	least := noise + min(enough, hotFactor*keys[len(keys)/2].Rate)
 	return slices.DeleteFunc(keys, func(k KeyHeat) bool { return k.Rate < max(least, k.Error) })
 }
 

@@ -30,13 +30,30 @@ func (sr *StatusReporter) Hot(ctx context.Context, top int) (out wire.HotStatus,
 	}
 	out.Slots = out.Slots[:min(top, len(out.Slots))]
 	out.FillServed()
-	total := 0.0
-	for _, n := range out.Nodes {
-		total += n.Ops
-	}
-	out.Keys = sumHotKeys(sr.askHotKeys(ctx, binary.BigEndian.AppendUint64(nil, uint64(total))))
+	out.Keys = sumHotKeys(sr.askHotKeys(ctx, sr.hotKeysRequest(out.Nodes)))
 	out.Keys = out.Keys[:min(top, len(out.Keys))]
 	return out, nil
+}
+
+// Keys with equal load are hot only with hotPercent of all load each, or with hotNodePercent while one leader has hotNodeFactor times its
+// share: then they explain that hot spot.
+const (
+	hotPercent     = 25
+	hotNodePercent = 2
+	hotNodeFactor  = 1.75
+)
+
+// hotKeysRequest returns the cluster's operations a second in 64 bits, and one byte with the percentage of them that makes a key hot.
+func (sr *StatusReporter) hotKeysRequest(nodes []wire.HotNode) []byte {
+	total, most := 0.0, 0.0
+	for _, n := range nodes {
+		total, most = total+n.Ops, max(most, n.Ops)
+	}
+	request := binary.BigEndian.AppendUint64(nil, uint64(total))
+	if leaders := min(len(nodes), len(sr.cluster.Map().DataGroups())); most*float64(leaders) > hotNodeFactor*total {
+		return append(request, hotNodePercent)
+	}
+	return append(request, hotPercent)
 }
 
 // sumHotKeys merges the lists of the nodes, hottest key first.
@@ -78,12 +95,12 @@ func (sr *StatusReporter) HotKeys(request []byte) []wire.HotKey {
 		return out
 	}
 	meter := sr.clients.Load().Load
-	total := meter.Leader.Total().Ops() + meter.Local.Total().Ops()
-	if len(request) == 8 { // releases up to 1.1 send nothing
-		total = max(total, float64(binary.BigEndian.Uint64(request)))
+	total, percent := meter.Leader.Total().Ops()+meter.Local.Total().Ops(), byte(hotNodePercent)
+	if len(request) == 9 { // releases up to 1.1 send nothing
+		total, percent = max(total, float64(binary.BigEndian.Uint64(request))), request[8]
 	}
 	meter.Keys.Fold(time.Now())
-	keys := meter.Keys.Hot(total)
+	keys := meter.Keys.Hot(total * float64(percent) / 100)
 	for _, k := range keys[:min(len(keys), hotKeys)] {
 		out = append(out, wire.HotKey{Key: database.DisplayName(k.Key), Slot: shard.Slot([]byte(k.Key)), Node: sr.cluster.Self, Ops: k.Rate})
 	}
