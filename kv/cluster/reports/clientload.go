@@ -1,10 +1,9 @@
 package reports
 
 import (
+	"bytes"
 	"encoding/binary"
-	"iter"
 	"math"
-	"slices"
 	"time"
 
 	"raftkv/shard"
@@ -13,15 +12,67 @@ import (
 
 // ClientLoad is the state of a node's heat.Meter. It is not changed once it is made.
 type ClientLoad struct {
-	// Slots has a record for each slot with load: the slot in 16 bits, then the rates of clientRates as 32-bit floats, big endian.
-	Slots []byte `json:"slots,omitempty"`
+	Writes      slotRates `json:"writes,omitzero"`
+	LeaderReads slotRates `json:"leader_reads,omitzero"`
+	LocalReads  slotRates `json:"local_reads,omitzero"`
 	// Span is the time for which the node has measured.
 	Span time.Duration `json:"span"`
 	// Restarted says that the node may have had clients before that.
 	Restarted bool `json:"restarted,omitempty"`
 }
 
-const clientRecordSize = 14
+// slotRates is the load of one kind, in about a byte for each slot in use. Heartbeats wait behind a report, so it must be small.
+type slotRates struct {
+	Ops float32 `json:"ops"` // a second, of all slots
+	// Shares has a uvarint for each slot with load: twice its share of Ops in units of 1/shareUnits, plus 1 if slots without load are
+	// before it. Their number then follows as another uvarint.
+	Shares []byte `json:"shares"`
+}
+
+const shareUnits = 16 * shard.Slots
+
+func packRates(rates *[shard.Slots]float32) (out slotRates) {
+	total := 0.0
+	for _, rate := range rates {
+		total += float64(rate)
+	}
+	out.Ops = float32(total)
+	sum, packed, next := 0.0, uint64(0), 0
+	for slot, rate := range rates {
+		if rate == 0 {
+			continue
+		}
+		sum += float64(rate)
+		share := uint64(math.Round(sum/total*shareUnits)) - packed // so rounding errors do not add up
+		switch {
+		case share == 0:
+			continue
+		case slot == next:
+			out.Shares = binary.AppendUvarint(out.Shares, 2*share)
+		default:
+			out.Shares = binary.AppendUvarint(binary.AppendUvarint(out.Shares, 2*share+1), uint64(slot-next))
+		}
+		packed, next = packed+share, slot+1
+	}
+	return out
+}
+
+// each calls use with the rates up to the first invalid one.
+func (r slotRates) each(use func(slot uint16, ops float64)) {
+	shares := bytes.NewReader(r.Shares)
+	for slot := uint64(0); r.Ops > 0; slot++ {
+		value, err := binary.ReadUvarint(shares)
+		var gap uint64
+		if err == nil && value%2 == 1 {
+			gap, err = binary.ReadUvarint(shares)
+		}
+		if err != nil || gap >= shard.Slots-slot || value/2 > shareUnits {
+			return
+		}
+		slot += gap
+		use(uint16(slot), float64(r.Ops)*float64(value/2)/shareUnits)
+	}
+}
 
 // clientRates are a slot's operations a second, for each heat.Kind.
 type clientRates struct{ writes, leaderReads, localReads float64 }
@@ -34,28 +85,13 @@ func (l *Gauge) Clients(m *heat.Meter, restarted bool) *ClientLoad {
 	clear(l.local[:])
 	m.Leader.Each(func(h heat.SlotHeat) { l.reads[h.Slot], l.writes[h.Slot] = float32(h.Reads), float32(h.Writes) })
 	m.Local.Each(func(h heat.SlotHeat) { l.local[h.Slot] = float32(h.Reads) })
-	from := len(l.packed)
-	for slot := range uint16(shard.Slots) {
-		if rates := [...]float32{l.writes[slot], l.reads[slot], l.local[slot]}; rates != [3]float32{} {
-			l.packed = binary.BigEndian.AppendUint16(l.packed, slot)
-			for _, rate := range rates {
-				l.packed = binary.BigEndian.AppendUint32(l.packed, math.Float32bits(rate))
-			}
-		}
-	}
-	return &ClientLoad{Slots: slices.Clone(l.packed[from:]), Span: m.Leader.Span(), Restarted: restarted}
+	return &ClientLoad{packRates(&l.writes), packRates(&l.reads), packRates(&l.local), m.Leader.Span(), restarted}
 }
 
-// rates yields the valid records, multiplied by scale.
-func (c *ClientLoad) rates(scale float64) iter.Seq2[uint16, clientRates] {
-	rate := func(b []byte) float64 { return scale * float64(math.Float32frombits(binary.BigEndian.Uint32(b))) }
-	return func(yield func(uint16, clientRates) bool) {
-		for b := c.Slots; len(b) >= clientRecordSize; b = b[clientRecordSize:] {
-			slot, r := binary.BigEndian.Uint16(b), clientRates{rate(b[2:]), rate(b[6:]), rate(b[10:])}
-			valid := min(r.writes, r.leaderReads, r.localReads) >= 0 && !math.IsInf(r.writes+r.leaderReads+r.localReads, 1)
-			if valid && slot < shard.Slots && !yield(slot, r) {
-				return
-			}
-		}
+// movable returns the operations a second that leaders serve. c may be nil.
+func (c *ClientLoad) movable() (ops float64) {
+	if c == nil {
+		return 0
 	}
+	return float64(c.Writes.Ops) + float64(c.LeaderReads.Ops)
 }

@@ -25,6 +25,8 @@ type Load struct {
 	Keys  []uint64 // by slot
 	// Incomplete is the reason why some load may be missing, or empty.
 	Incomplete string
+	// Unreported is the load that a node may lack only because its report is older than that of another.
+	Unreported float64
 }
 
 // Load returns the load of the cluster. It is zero until the leaders of all groups have reported.
@@ -33,8 +35,8 @@ func (b *Board) Load(m *shard.Map) Load {
 	defer b.mu.Unlock()
 	used := 0 // an estimate of the slots with load
 	for _, last := range b.last {
-		if last.clients != nil {
-			used = min(used+len(last.clients.Slots)/clientRecordSize, shard.Slots)
+		if c := last.clients; c != nil {
+			used = min(used+len(c.Writes.Shares)+len(c.LeaderReads.Shares)+len(c.LocalReads.Shares), shard.Slots)
 		}
 	}
 	out := Load{
@@ -42,6 +44,7 @@ func (b *Board) Load(m *shard.Map) Load {
 		Keys: make([]uint64, shard.Slots), LocalReads: make(map[string]float64), Fixed: make(map[uint32]float64),
 	}
 	sums, mixed := b.sumClients(m, &out)
+	out.Unreported = b.unreported()
 	for _, g := range m.DataGroups() {
 		told, known := b.loads[g.ID]
 		if !known {
@@ -68,6 +71,23 @@ func (b *Board) Load(m *shard.Map) Load {
 		}
 	}
 	return out
+}
+
+// unreported returns the greatest rise of load that one node has reported before another could. It must be called with mu held.
+func (b *Board) unreported() (ops float64) {
+	const simultaneous = ReportInterval / 20
+	oldest := time.Now()
+	for _, last := range b.last {
+		if time.Since(last.at) < AliveFor && last.at.Before(oldest) {
+			oldest = last.at
+		}
+	}
+	for _, last := range b.last {
+		if ahead := last.at.Sub(oldest); ahead > simultaneous {
+			ops = max(ops, last.rise*max(1, ahead.Seconds()/ReportInterval.Seconds()))
+		}
+	}
+	return ops
 }
 
 // pastLoad is the last report of a process. It stands in for the counts that the next process lacks.
@@ -125,12 +145,15 @@ func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates, mixed b
 		leaderReads, localReads := make(map[uint32]float64), make(map[uint32]float64)
 		add := func(c *ClientLoad, overdue time.Duration) {
 			scale := heat.Weight(c.Span) / heat.Weight(longest) * (1 - heat.Weight(max(overdue, 0)))
-			for slot, r := range c.rates(scale) {
-				sum := sums[slot]
-				sums[slot] = clientRates{sum.writes + r.writes, sum.leaderReads + r.leaderReads, sum.localReads + r.localReads}
-				leaderReads[m.Owner[slot]] += r.leaderReads
-				localReads[m.Owner[slot]] += r.localReads
-			}
+			c.Writes.each(func(slot uint16, ops float64) { sums[slot].writes += scale * ops })
+			c.LeaderReads.each(func(slot uint16, ops float64) {
+				sums[slot].leaderReads += scale * ops
+				leaderReads[m.Owner[slot]] += scale * ops
+			})
+			c.LocalReads.each(func(slot uint16, ops float64) {
+				sums[slot].localReads += scale * ops
+				localReads[m.Owner[slot]] += scale * ops
+			})
 		}
 		add(last.clients, age-2*ReportInterval)
 		for _, p := range last.earlier {

@@ -2,6 +2,7 @@ package reports
 
 import (
 	"math"
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,7 +49,7 @@ func TestLoadIsTheSumOfTheNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		silent, damaged := reportOf(0, 40, time.Minute, false), reportOf(0, 40, time.Minute, false)
 		silent.at = silent.at.Add(-2*ReportInterval - heat.HalfLife)
-		copy(damaged.clients.Slots[2:], "\xff\xff\xff\xff")
+		copy(damaged.clients.LeaderReads.Shares, "\xff\xff\xff\xff")
 		for name, c := range map[string]struct {
 			n2         lastReport
 			movable    float64
@@ -91,4 +92,45 @@ func TestRestartKeepsTheReportedLoad(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRiseIsUnreportedUntilAllNodesHaveReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for age, want := range map[time.Duration]float64{0: 0, ReportInterval / 2: 700, 2 * ReportInterval: 1400, AliveFor: 0} {
+			b := &Board{last: map[string]lastReport{"n1": {at: time.Now(), rise: 700}, "n2": {at: time.Now().Add(-age)}}}
+			if got := b.Load(&shard.Map{Groups: []shard.Group{{ID: shard.Controller}}}).Unreported; got != want {
+				t.Errorf("with a report that is %v old, %v is unreported", age, got)
+			}
+		}
+	})
+}
+
+func TestPackedRatesAreSmallAndAccurate(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for _, step := range []int{1, 2, 200, shard.Slots} {
+		var rates, got [shard.Slots]float32
+		for slot := shard.Slots - 1; slot >= 0; slot -= step {
+			rates[slot] = float32(random.ExpFloat64())
+		}
+		packed := packRates(&rates)
+		if most := min(shard.Slots*11/10, 5*(shard.Slots/step+1)); len(packed.Shares) > most {
+			t.Errorf("step %d: %d bytes, want at most %d", step, len(packed.Shares), most)
+		}
+		packed.each(func(slot uint16, ops float64) { got[slot] = float32(ops) })
+		drift := 0.0
+		for slot := range rates {
+			drift += float64(got[slot] - rates[slot])
+			if math.Abs(drift) > float64(packed.Ops)/shareUnits {
+				t.Fatalf("step %d: the sum up to slot %d is wrong by %v", step, slot, drift)
+			}
+		}
+		for range 20 {
+			packed.Shares[random.IntN(len(packed.Shares))] = byte(random.Uint32())
+			packed.each(func(slot uint16, ops float64) {
+				if slot >= shard.Slots || ops > float64(packed.Ops) {
+					t.Fatalf("a damaged report gives slot %d the rate %v", slot, ops)
+				}
+			})
+		}
+	}
 }

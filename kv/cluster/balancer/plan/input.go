@@ -26,6 +26,8 @@ type Input struct {
 	FixedLoad map[uint32]float64
 	// HeatIncomplete, if set, is the reason why some load is missing. Nothing then moves for load, and slots only for a new group.
 	HeatIncomplete string
+	// UnreportedLoad may be missing from any node, because the reports differ in age. Even load looks uneven by so much when it begins.
+	UnreportedLoad float64
 	// Keys is the number of keys by slot, for the price of a move. It may be nil or
 	// short: what is missing counts as 0.
 	Keys []uint64

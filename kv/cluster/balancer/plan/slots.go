@@ -246,7 +246,7 @@ func (b *balance) relieve(from int, excess float64) bool {
 	for _, to := range b.coolest(from) {
 		target := &b.bins[to]
 		best, g, t := choice{}, -1, b.receiver(target)
-		if t < 0 {
+		if t < 0 || b.mayBeEven(source, target) {
 			continue
 		}
 		limit := b.boundsOf(source, target, &b.groups[t], excess)

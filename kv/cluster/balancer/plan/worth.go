@@ -72,6 +72,12 @@ func (b *balance) boundsOf(source, target *bin, to *group, excess float64) bound
 	}
 }
 
+// mayBeEven reports whether a late report of the target can explain its lower load.
+func (b *balance) mayBeEven(source, target *bin) bool {
+	missing := b.in.UnreportedLoad * b.opt.Imbalance
+	return b.byHeat && missing > 0 && (target.load+missing)/target.weight >= source.load/source.weight
+}
+
 // awaitsLeadership reports whether a node would lead one more group without its hot slots. It gets that group when they have
 // cooled down, which copies nothing.
 func (b *balance) awaitsLeadership(target *bin) bool {

@@ -169,3 +169,18 @@ func TestNodeThatAwaitsALeadershipKeepsItsShare(t *testing.T) {
 		t.Errorf("under even load: %v", actions)
 	}
 }
+
+// When even load begins, the first node to report it seems to have all of it.
+func TestLoadThatOneNodeReportsFirstMovesNoSlots(t *testing.T) {
+	s := newSim(t.Fatalf, 1, 3, Options{Groups: 3, Replicas: 3})
+	s.rest(200)
+	s.keys = slices.Repeat([]uint64{3}, shard.Slots)
+	s.heat = s.skewed(3000, 1, s.someSlots(shard.Slots))
+	for unreported, want := range map[float64]bool{0: true, 1000: true, 3000: false} {
+		in := s.input()
+		in.Recent, in.UnreportedLoad = Recent{}, unreported
+		if got := Plan(in); slices.ContainsFunc(got, func(a Action) bool { return a.Kind == MoveSlots }) != want {
+			t.Errorf("with %v unreported: %v", unreported, got)
+		}
+	}
+}
