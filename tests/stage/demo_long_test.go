@@ -26,7 +26,7 @@ func TestDemo(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "8 of 8") {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, want := range []string{"Without a snapshot: ", "With a snapshot: ", "begins to move slots"} {
+	for _, want := range []string{"Without a snapshot: ", "With a snapshot: ", "begins to move slots", "nothing was lost"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("it does not say %q:\n%s", want, out)
 		}

@@ -47,7 +47,7 @@ func Write(group uint32, nodes []string, key string, all []wire.Lines) (Film, er
 		switch {
 		case i == len(nodes)/2 && len(nodes) > 1:
 			text += fmt.Sprintf(": %d of %d, a majority", i+1, len(nodes))
-		case i > len(nodes)/2 && d.Node == e.Node:
+		case i > len(nodes)/2 && d.Node == e.Node && d.Time <= e.Answered:
 			text += fmt.Sprintf(", too: the reply waited for that, because %s leads", d.Node)
 		case i > len(nodes)/2:
 			text += ", too: nobody waited for that"

@@ -27,9 +27,9 @@ func slowdownIssues(s *Scene) (out []issue) {
 		}
 		effect, weight := "", 35
 		switch {
-		case f.OfClock():
-			effect = " All answers are still right."
-		case f.OfClients(): // the rates do not show its effect
+		case f.OfClock() && s.VerifiedSince(b.FromMS):
+			effect = " All checked answers are still right."
+		case f.OfClock(), f.OfClients(): // the rates do not show their effect
 		case s.Rates.Slowest > slowAnswer:
 			effect, weight = fmt.Sprintf(" The slowest answer takes %s.", lasted(int64(s.Rates.Slowest))), 50
 		case s.AtMS-b.FromMS > effectDelay:
@@ -58,6 +58,8 @@ func effectSince(s *Scene, b *FaultRecord) string {
 		return fmt.Sprintf(" Clients waited up to %s for a new leader.", lasted(waited))
 	case slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State == CutOff || n.State == Unresponsive }):
 		return "" // requests to that node fail or hang
+	case s.Rates.Reads+s.Rates.Writes == 0:
+		return "" // there is no measurement
 	}
 	return " Clients do not notice it."
 }
@@ -70,7 +72,7 @@ func describeSlowdown(f faultinject.Fault, text string) string {
 		return "Redis clients have a fault: " + text + "."
 	case len(f.Nodes) != 1:
 	case f.Kind == faultinject.SlowFsync:
-		return fmt.Sprintf("%s's disk is slow: each write takes %s.", who, humanize.Duration(f.Time))
+		return fmt.Sprintf("%s's disk is slow: each fsync takes %s longer.", who, humanize.Duration(f.Time))
 	case f.Kind == faultinject.Clock && f.Time < 0:
 		return fmt.Sprintf("%s's clock is %s behind.", who, clockSpan(-f.Time))
 	case f.Kind == faultinject.Clock:
@@ -139,8 +141,8 @@ func recoveryIssues(s *Scene) []issue {
 	var text string
 	switch stop, ended := longestOutage(s, back); {
 	case len(ended) > 0:
-		text = fmt.Sprintf("%s %s back. For %s nothing could be read or written. Nothing was lost.", humanize.List(ended), isOrAre(ended),
-			lasted(stop.ToMS-stop.FromMS))
+		text = fmt.Sprintf("%s %s back. For %s nothing could be read or written.", humanize.List(ended), isOrAre(ended),
+			lasted(stop.ToMS-stop.FromMS)) + nothingLost(s, stop.FromMS)
 	case len(back) == 0:
 		return nil
 	case len(back) > 1:
@@ -234,14 +236,15 @@ func electionIssues(s *Scene) (out []issue) {
 		if n := s.Node(g.PreviousLeader); n != nil && n.State != Up {
 			continue // already reported
 		}
-		out = append(out, issue{30, Headline{Severity: Healthy, Text: fmt.Sprintf("Group %d got a new leader %s ago. Clients waited %s. Nothing was lost.", g.Group, span(s.AtMS-g.ToMS), lasted(g.ToMS-g.FromMS))}})
+		text := fmt.Sprintf("Group %d got a new leader %s ago. Clients waited %s.", g.Group, span(s.AtMS-g.ToMS), lasted(g.ToMS-g.FromMS))
+		out = append(out, issue{30, Headline{Severity: Healthy, Text: text + nothingLost(s, g.FromMS)}})
 	}
 	return out
 }
 
 func migrationIssues(s *Scene) (out []issue) {
 	for _, m := range s.Moves {
-		say := Headline{Severity: Healthy, Text: fmt.Sprintf("%s slots move from group %d to group %d (%d%%). Clients do not notice it.",
+		say := Headline{Severity: Healthy, Text: fmt.Sprintf("%s slots move from group %d to group %d (%d%%).",
 			humanize.Comma(m.Slots), m.From, m.To, m.Percent)}
 		if m.Slots == 1 {
 			say.Text = strings.Replace(say.Text, "slots move", "slot moves", 1)

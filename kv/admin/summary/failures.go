@@ -206,10 +206,10 @@ func leaderlessIssues(s *Scene) (out []issue) {
 		away = neededNodes(s, stuck)
 		back = humanize.List(away) + " " + isOrAre(away)
 	}
-	say.Detail = "No data is lost. Service resumes when " + back + " back."
+	say.Detail = "Service resumes when " + back + " back."
 	for _, b := range s.Faults {
 		if f, err := faultinject.Parse(b.Spec); b.ToMS == 0 && err == nil && f.OfLinks() {
-			say.Detail, say.Advice = "A network fault is active. No data is lost. Service resumes when a majority reconnects.", "raftkv fault heal"
+			say.Detail, say.Advice = "A network fault is active. Service resumes when a majority reconnects.", "raftkv fault heal"
 			return append(out, issue{90, say})
 		}
 	}
@@ -313,7 +313,7 @@ func lostNodeIssues(s *Scene) (out []issue) {
 			continue
 		}
 		effect, successors := effectOf(s, &n)
-		say.Text += ". " + effect + " Nothing was lost."
+		say.Text = strings.TrimSpace(say.Text+". "+effect) + nothingLost(s, n.SinceMS)
 		say.Detail = successors
 		if n.State == CutOff {
 			say.Detail = strings.TrimSpace(successors + " Requests to " + n.ID + " fail until it is back.")
@@ -321,7 +321,7 @@ func lostNodeIssues(s *Scene) (out []issue) {
 		if n.State == Unresponsive {
 			say.Detail = strings.TrimSpace(successors + " Requests to " + n.ID + " hang until it is back.")
 		}
-		if s.FaultTolerance >= 0 {
+		if s.FaultTolerance >= 0 && s.rulesHeldSince(s.AtMS) {
 			say.Detail = strings.TrimSpace(say.Detail + " " + capitalize(FaultToleranceText(s.FaultTolerance)) + ".")
 		}
 		say.Detail = strings.TrimSpace(say.Detail + jobsOf(&s.Traffic))
@@ -360,10 +360,10 @@ func effectOf(s *Scene, n *Node) (effect, successors string) {
 	switch {
 	case longest == 0 && len(n.Leads) > 0:
 		return "It still thinks that it leads.", successors
-	case longest == 0 && (n.State == Unresponsive || n.State == CutOff): // its own clients do notice
+	case longest == 0 && slices.ContainsFunc(s.Groups, func(g Group) bool { return g.Leader == "" }):
+		return "", successors
+	case longest == 0: // its own clients do notice
 		return "No group lost its leader.", successors
-	case longest == 0:
-		return "Clients did not notice.", successors
 	case felt:
 		return "Clients waited " + lasted(longest) + ".", successors
 	case open:

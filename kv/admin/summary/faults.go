@@ -144,7 +144,7 @@ func describeFault(f wire.FaultStatus) (text, node string) {
 	case faultinject.Split:
 		return humanize.List(what.Sides[0]) + " cut off from " + humanize.List(what.Sides[1]), ""
 	case faultinject.SlowFsync:
-		return fmt.Sprintf("disk of %s slow (%v a write)", who, what.Time), node
+		return fmt.Sprintf("disk of %s slow (%v per fsync)", who, what.Time), node
 	case faultinject.HangFsync:
 		return "disk of " + who + " hangs", node
 	case faultinject.FailFsync:

@@ -63,7 +63,7 @@ func healthyHeadline(s *Scene) Headline {
 	if slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Unsafe != "" }) {
 		say.Text = "UNSAFE mode: all nodes are up, but replies may be wrong."
 	}
-	if s.FaultTolerance >= 0 && len(s.Nodes) > 1 {
+	if s.FaultTolerance >= 0 && len(s.Nodes) > 1 && s.rulesHeldSince(s.AtMS) {
 		say.Detail = capitalize(FaultToleranceText(s.FaultTolerance)) + ". "
 	}
 	if s.Rates.Reads+s.Rates.Writes > 0 {

@@ -47,7 +47,7 @@ func (p Percentiles) median() string {
 	return humanize.Duration(time.Duration(p.MedianUS) * time.Microsecond)
 }
 
-// measureLatency sets each group's Latency from the samples of the scene's traffic.
+// measureLatency sets each group's Latency and Untested from the scene's traffic.
 func measureLatency(s *Scene, owners []Owner) {
 	reads, writes := make(map[uint32][]int64), make(map[uint32][]int64)
 	for _, sample := range s.Traffic.Latencies {
@@ -62,13 +62,16 @@ func measureLatency(s *Scene, owners []Owner) {
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		g.Latency = Latency{Reads: percentilesOf(reads[g.ID]), Writes: percentilesOf(writes[g.ID])}
+		g.Untested = len(s.Traffic.Slots) > 0 && !slices.ContainsFunc(owners, func(o Owner) bool {
+			return o.Group == g.ID && slices.ContainsFunc(s.Traffic.Slots, func(slot uint16) bool { return o.From <= slot && slot <= o.To })
+		})
 	}
 }
 
 // explainLatency relates the first group's latency to the active faults, if these are only slow disks of its followers, or one
 // delay of all links. It waits until all samples have ended under these faults.
 func explainLatency(s *Scene) (say Headline, ok bool) {
-	if len(s.Groups) == 0 || s.Groups[0].Leader == "" || s.Groups[0].Latency.Writes.Count == 0 {
+	if len(s.Groups) == 0 || s.Groups[0].Leader == "" || s.Groups[0].Latency.Writes.Count == 0 || !s.rulesHeldSince(s.AtMS) {
 		return say, false
 	}
 	g := &s.Groups[0]
@@ -99,7 +102,8 @@ func explainLatency(s *Scene) (say Headline, ok bool) {
 		return Headline{Severity: Degraded, Text: text, Detail: explainQuorum(s, g, slow)}, true
 	case len(slow) == 0 && len(delays) == 1 && len(g.Followers()) > 0:
 		text := fmt.Sprintf("The nodes are %s apart: %s", humanize.Duration(delays[0]), effect)
-		return Headline{Severity: Degraded, Text: text, Detail: "Writes and reads need a round trip from the leader to a majority."}, true
+		detail := "Writes and reads need a round trip from the leader to a majority. A read may also wait for the next round to begin."
+		return Headline{Severity: Degraded, Text: text, Detail: detail}, true
 	}
 	return say, false
 }
@@ -118,7 +122,7 @@ func (g *Group) Followers() (nodes []string) {
 func explainQuorum(s *Scene, g *Group, slow []string) string {
 	voters := append([]string{g.Leader}, g.Followers()...)
 	quorum := len(voters)/2 + 1
-	text := fmt.Sprintf("A write needs %d of %d disks, so ", quorum, len(voters))
+	text := fmt.Sprintf("A write needs %d of %d disks, including the leader's, so ", quorum, len(voters))
 	fast := slices.DeleteFunc(voters, func(id string) bool { return slices.Contains(slow, id) })
 	if len(fast) < quorum {
 		return text + fmt.Sprintf("the leader %s must wait for a slow one.", g.Leader)

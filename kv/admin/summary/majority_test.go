@@ -14,7 +14,7 @@ func TestAllNodesThatMustReturnAreNamed(t *testing.T) {
 	}
 	say := leaderlessIssues(s)[0].headline
 	if !strings.Contains(say.Text, "n2, n3 and n4 are not responding") ||
-		say.Detail != "No data is lost. Service resumes when n2 and n3 are back." {
+		say.Detail != "Service resumes when n2 and n3 are back." {
 		t.Errorf("%+v", say)
 	}
 }

@@ -168,6 +168,7 @@ type Group struct {
 	Ops      int       `json:"ops"`   // answers a second, lately
 	Replicas []Replica `json:"replicas"`
 	Latency  Latency   `json:"latency,omitzero"`
+	Untested bool      `json:"untested,omitempty"` // the test clients run, but have no key in its slots
 }
 
 // Replica is a node's copy of a group's log.
@@ -259,7 +260,7 @@ type Step struct {
 type Button struct {
 	ID             string `json:"id"`
 	Text           string `json:"text"`               // "Kill the leader", or "Bring n1 back" while On
-	Hint           string `json:"hint"`               // "of group 1, like pulling its plug"
+	Hint           string `json:"hint"`               // "of group 1, with kill -9"
 	Command        string `json:"command"`            // the command line that does the same
 	On             bool   `json:"on,omitempty"`       // it is broken now: a click undoes it
 	UntilMS        int64  `json:"until_ms,omitempty"` // when it undoes itself
@@ -294,6 +295,11 @@ type Traffic struct {
 	LostJobs int64 `json:"lost_jobs,omitempty"` // that were confirmed, and never came
 
 	Latencies []LatencySample `json:"-"` // of the last LatencyWindow
+	Slots     []uint16        `json:"-"` // of its keys
+
+	// All answers since CorrectFromMS were correct, and each key has been read from its leader since ReadBackMS. Both are 0 while
+	// the load is stopped.
+	CorrectFromMS, ReadBackMS int64 `json:"-"`
 }
 
 // Violation is an answer that violates a guarantee, with the proof.

@@ -162,7 +162,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a leader dies between two questions": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -170,7 +170,7 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n2", 410)
 			a.reigns["n1"][0].ToMS = 0
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a leader dies unnoticed": {func(a *fakeCluster) Headline {
 			a.quiet = true
 			a.pass(5000)
@@ -178,25 +178,25 @@ func TestSummarize(t *testing.T) {
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Failover took 0.41 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. Failover took 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a node is stopped": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.lead(1, "n2", 0)
 			a.gone["n1"], a.ended = true, wire.CleanExit
 			return a.pass(3000)
-		}, Degraded, "n1 was stopped 3 s ago. Clients did not notice. Nothing was lost.", "", "raftkv node start n1"},
+		}, Degraded, "n1 was stopped 3 s ago. No group lost its leader.", "", "raftkv node start n1"},
 		"nobody knows how a node ended": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.lead(1, "n2", 0)
 			a.gone["n1"], a.ended = true, ""
 			return a.pass(3000)
-		}, Degraded, "n1 is down, last seen 3 s ago. Clients did not notice. Nothing was lost.", "", "raftkv node start n1"},
+		}, Degraded, "n1 is down, last seen 3 s ago. No group lost its leader.", "", "raftkv node start n1"},
 		"a follower of all hangs": {func(a *fakeCluster) Headline {
 			a.lead(1, "n2", 0)
 			a.pass(5000)
 			a.silent["n1"] = true
 			return a.pass(4000)
-		}, Degraded, "n1 has not responded for 4 s. No group lost its leader. Nothing was lost.",
+		}, Degraded, "n1 has not responded for 4 s. No group lost its leader.",
 			"Requests to n1 hang until it is back.", ""},
 		"an election": {func(a *fakeCluster) Headline {
 			a.pass(5000)
@@ -204,7 +204,7 @@ func TestSummarize(t *testing.T) {
 			a.leaders[1] = ""
 			return a.pass(1000)
 		}, Degraded, "Group 1 has had no leader for 1 s: an election is in progress.",
-			"Requests for its keys are waiting. n1 died 1 s ago. Clients waited 1.0 s. Nothing was lost.", ""},
+			"Requests for its keys are waiting. n1 died 1 s ago. Clients waited 1.0 s.", ""},
 		"an event tells of the new leader first": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -212,7 +212,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(500)
 			a.RecordEvent(wire.Event{Kind: wire.EventLeader, Group: 1, Node: "n2", Term: 2, Time: time.UnixMilli(a.now)})
 			return a.pass(250)
-		}, Degraded, "n1 died 0.75 s ago. Clients waited 0.50 s. Nothing was lost.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 0.75 s ago. Clients waited 0.50 s.", "n2 now leads group 1.", "raftkv node start n1"},
 		"one of two successors is missing": {func(a *fakeCluster) Headline {
 			a.quiet = true
 			a.lead(2, "n1", 0)
@@ -223,7 +223,7 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n2", 410)
 			return a.pass(1000)
 		}, Degraded, "Group 2 has had no leader for 1 s: an election is in progress.",
-			"Requests for its keys are waiting. n1 died 1 s ago. Not all its groups have a new leader yet. Nothing was lost.", ""},
+			"Requests for its keys are waiting. n1 died 1 s ago. Not all its groups have a new leader yet.", ""},
 		"a node is cut off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"] = true
@@ -231,7 +231,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 500
 			a.lead(1, "n3", 500)
 			return a.pass(6000)
-		}, Degraded, "n1 has been cut off from the others for 6 s. Clients waited 0.50 s. Nothing was lost.",
+		}, Degraded, "n1 has been cut off from the others for 6 s. Clients waited 0.50 s.",
 			"n3 now leads group 1. Requests to n1 fail until it is back.", ""},
 		"no majority": {func(a *fakeCluster) Headline {
 			a.pass(5000)
@@ -239,7 +239,7 @@ func TestSummarize(t *testing.T) {
 			a.leaders = map[uint32]string{}
 			return a.pass(5000)
 		}, Critical, "Nothing can be written or read: n2 and n3 are not responding, and 1 of 3 is not a majority.",
-			"No data is lost. Service resumes when one of them is back.", "raftkv node start n2"},
+			"Service resumes when one of them is back.", "raftkv node start n2"},
 		"one is dead, and the others do not hear each other": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
@@ -247,7 +247,7 @@ func TestSummarize(t *testing.T) {
 			a.leaders = map[uint32]string{}
 			return a.pass(6000)
 		}, Critical, "Nothing can be written or read: n2 is not responding, n1 and n3 are cut off, so no majority is connected.",
-			"A network fault is active. No data is lost. Service resumes when a majority reconnects.", "raftkv fault heal"},
+			"A network fault is active. Service resumes when a majority reconnects.", "raftkv fault heal"},
 		"leaders without a majority go on, because a rule is off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
@@ -255,7 +255,7 @@ func TestSummarize(t *testing.T) {
 			a.leaders = map[uint32]string{1: "n1", 2: "n1", 3: "n3"}
 			return a.pass(6000)
 		}, Critical, "No key can be written, and reads may be stale: n2 is not responding, n1 and n3 are cut off, so no majority is connected.",
-			"A network fault is active. No data is lost. Service resumes when a majority reconnects.", "raftkv fault heal"},
+			"A network fault is active. Service resumes when a majority reconnects.", "raftkv fault heal"},
 		"back again": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n3"] = true
@@ -285,7 +285,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(1000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "slow-fsync n2 200ms", StartedMS: a.now}}
 			return a.pass(5000)
-		}, Degraded, "n2's disk is slow: each write takes 200 ms. Clients do not notice it.", "", ""},
+		}, Degraded, "n2's disk is slow: each fsync takes 200 ms longer. Clients do not notice it.", "", ""},
 		"a cut link costs an election": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "cut n1 n2", StartedMS: a.now}}
@@ -294,7 +294,7 @@ func TestSummarize(t *testing.T) {
 			a.behind["n1"] = 900 // it does not fetch them: n2 leads group 2
 			return a.pass(5000)
 		}, Degraded, "n1 cut off from n2. Clients waited up to 0.17 s for a new leader.",
-			"Group 1 got a new leader 5 s ago. Clients waited 0.17 s. Nothing was lost.", ""},
+			"Group 1 got a new leader 5 s ago. Clients waited 0.17 s.", ""},
 		"a node joins": {func(a *fakeCluster) Headline {
 			before := a.status()
 			before.Nodes = before.Nodes[:2]
@@ -311,7 +311,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(1000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "clock n2 +1h", StartedMS: a.now}}
 			return a.pass(5000)
-		}, Degraded, "n2's clock is one hour ahead. All answers are still right.", "", ""},
+		}, Degraded, "n2's clock is one hour ahead.", "", ""},
 		"two are back": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.gone["n3"] = true, true
@@ -324,7 +324,7 @@ func TestSummarize(t *testing.T) {
 				a.lead(uint32(g+1), n, 0)
 			}
 			return a.pass(1000)
-		}, Healthy, "n2 and n3 are back. For 12 s nothing could be read or written. Nothing was lost.", "", ""},
+		}, Healthy, "n2 and n3 are back. For 12 s nothing could be read or written.", "", ""},
 		"two are back, and only one group had to wait": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n3"] = true
@@ -338,7 +338,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(3000)
 			a.silent["n2"] = false
 			return a.pass(1000)
-		}, Healthy, "n2 and n3 are back and have caught up.", "Group 3 got a new leader 7 s ago. Clients waited 1.4 s. Nothing was lost.", ""},
+		}, Healthy, "n2 and n3 are back and have caught up.", "Group 3 got a new leader 7 s ago. Clients waited 1.4 s.", ""},
 		"a frozen leader wakes up": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
@@ -361,18 +361,18 @@ func TestSummarize(t *testing.T) {
 			a.gone["n2"], a.gone["n3"] = true, true
 			return a.pass(250)
 		}, Critical, "Nothing can be written or read: n2 and n3 are not responding, and 1 of 3 is not a majority.",
-			"No data is lost. Service resumes when one of them is back.", "raftkv node start n2"},
+			"Service resumes when one of them is back.", "raftkv node start n2"},
 		"nodes tell of a fault before the status does": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.slow, a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
 			return a.pass(250)
-		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.", "n1 has been cut off from the others for 0.05 s. It still thinks that it leads. Nothing was lost.", ""},
+		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.", "n1 has been cut off from the others for 0.05 s. It still thinks that it leads.", ""},
 		"a leader is frozen": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
 			return a.pass(500)
 		}, Degraded, "Group 1 has had no leader for 0.50 s: an election is in progress.",
-			"Requests for its keys are waiting. n1 has not responded for 0.50 s. Clients waited 0.50 s. Nothing was lost.", ""},
+			"Requests for its keys are waiting. n1 has not responded for 0.50 s. Clients waited 0.50 s.", ""},
 		"a leader that is cut off steps down before the next one is elected": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
@@ -380,18 +380,18 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n3", 500)
 			a.reigns["n1"][0].ToMS = a.now - 100
 			return a.pass(1000)
-		}, Degraded, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s. Nothing was lost.",
+		}, Degraded, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s.",
 			"n3 now leads group 1. Requests to n1 fail until it is back.", ""},
 		"none is left": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"], a.gone["n2"], a.gone["n3"] = true, true, true
 			return a.pass(5000)
 		}, Critical, "Nothing can be written or read: n1, n2 and n3 are not responding, and 0 of 3 is not a majority.",
-			"No data is lost. Service resumes when 2 of them are back.", "raftkv node start n1"},
+			"Service resumes when 2 of them are back.", "raftkv node start n1"},
 		"slots move": {func(a *fakeCluster) Headline {
 			a.RecordMigrations([]wire.Migration{{Migration: shard.Migration{From: 1, To: 2, Slots: []shard.Range{{0, 1999}}, Reason: "group 1 is hot"}, Progress: &wire.MoveProgress{Keys: 100, Records: 45}}})
 			return a.pass(1000)
-		}, Healthy, "2,000 slots move from group 1 to group 2 (45%). Clients do not notice it.", "Group 1 is hot.", ""},
+		}, Healthy, "2,000 slots move from group 1 to group 2 (45%).", "Group 1 is hot.", ""},
 		"a wrong answer by a broken rule": {func(a *fakeCluster) Headline {
 			a.pass(1000)
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "rule stale-reads n1", StartedMS: a.now}}
@@ -417,7 +417,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 500
 			a.lead(1, "n3", 500)
 			return a.pass(6000)
-		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.", "n1 has been cut off from the others for 6 s. Clients waited 0.50 s. Nothing was lost.", ""},
+		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.", "n1 has been cut off from the others for 6 s. Clients waited 0.50 s.", ""},
 		"the rule holds again": {func(a *fakeCluster) Headline {
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "rule stale-reads n1", StartedMS: a.now}}
 			a.pass(1000)

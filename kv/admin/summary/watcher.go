@@ -108,7 +108,7 @@ func (w *Watcher) FirstScene(ctx context.Context) (first Scene, err error) {
 	case errors.Is(err, errSeen):
 		return first, nil
 	case err == nil:
-		err = errors.New("cluster unavailable")
+		err = errors.New("cluster unavailable: no node answered in time")
 	}
 	return first, err
 }

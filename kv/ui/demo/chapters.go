@@ -9,7 +9,7 @@ import (
 var chapters = []chapter{
 	{
 		title:       tour.Failover.Title,
-		intro:       "Ten clients write and read. We pull the plug on the leader of group 1.",
+		intro:       "Test clients write and read. We kill the leader of group 1.",
 		question:    tour.Failover.Question,
 		choices:     tour.Failover.Choices,
 		correct:     tour.Failover.Correct,
@@ -62,7 +62,15 @@ var chapters = []chapter{
 		explanation: "No order of the operations explains that reply. That is a violation of linearizability.",
 		run:         brokenRule,
 	},
-	chapterOf(tour.Logs, askLogs),
+	{
+		title:       "What happened? Ask the logs",
+		intro:       "Besides the Raft log, all nodes write log files. logfilter merges them and says who led when, and why that changed.",
+		question:    "How many lines does it take to see the cause?",
+		choices:     []string{"a few", "all of them"},
+		correct:     0,
+		explanation: "One command names the cause, its effect on clients, and the proof. Try it on your own logs: logfilter --why",
+		run:         askLogs,
+	},
 }
 
 func chapterOf(s tour.Stop, run func(context.Context, *runner) (string, error)) chapter {

@@ -78,6 +78,10 @@ func Run(ctx context.Context, o Options) error {
 	if err := o.Panel.Traffic(ctx, true); err != nil {
 		return err
 	}
+	// A fault before the first writes could lose nothing.
+	if err := s.await(ctx, settleTime, "the test clients", func(now *summary.Scene) bool { return now.Traffic.Answers >= 100 }); err != nil {
+		return err
+	}
 	var failed error
 	for i := range chapters {
 		if o.Chapter != 0 && o.Chapter != i+1 {

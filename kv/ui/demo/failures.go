@@ -45,7 +45,23 @@ func (s *runner) checkerResult() (string, error) {
 	if w := now.Traffic.LastViolation; w != nil {
 		return "", fmt.Errorf("%s %s", w.Text, w.Detail)
 	}
+	if now.Traffic.LostJobs > 0 {
+		return "", fmt.Errorf("the test clients' queue lost %s", humanize.Count(int(now.Traffic.LostJobs), "job"))
+	}
 	return fmt.Sprintf("%s replies checked so far, all correct.", humanize.Comma(int(now.Traffic.Answers))), nil
+}
+
+// verifyTime is how long the test clients get to read all their keys.
+const verifyTime = 5 * time.Second
+
+// verifiedResult is checkerResult, and adds that a failure at fromMS has lost nothing if the test clients verify that. They may be
+// switched off on the page.
+func (s *runner) verifiedResult(ctx context.Context, fromMS int64) (string, error) {
+	err := s.await(ctx, verifyTime, "the test clients", func(now *summary.Scene) bool { return now.VerifiedSince(fromMS) })
+	if err == nil {
+		s.reportResult("The clients have read all their keys again: nothing was lost.")
+	}
+	return s.checkerResult()
 }
 
 func leaderDies(ctx context.Context, s *runner) (string, error) {
@@ -72,7 +88,7 @@ func leaderDies(ctx context.Context, s *runner) (string, error) {
 		return "", err
 	}
 	s.reportResult("%s killed . . . %.2f s without a leader . . . %s leads", leader, float64(gap.ToMS-gap.FromMS)/1000, heir)
-	return s.checkerResult()
+	return s.verifiedResult(ctx, begun)
 }
 
 // doOnNode sends a command to one node and follows no redirect.
@@ -102,7 +118,7 @@ func (s *runner) set(ctx context.Context, value string) (leader string, err erro
 				return true, nil
 			}
 		}
-		return false, errors.New("no node accepts it")
+		return false, errors.New("no node accepts the write")
 	})
 	return leader, err
 }
@@ -126,7 +142,7 @@ func leaderCutOff(ctx context.Context, s *runner) (string, error) {
 	case err != nil:
 		told = err.Error()
 	case reply.Kind != kv.Error:
-		return "", fmt.Errorf("%s answered %q", old, told)
+		return "", fmt.Errorf("%s is cut off and should refuse the read, but answered %q", old, told)
 	}
 	s.reportResult("Asked for the colour, %s says: %s", old, told)
 	return s.checkerResult()
@@ -138,10 +154,10 @@ func (s *runner) refusal(ctx context.Context, node string, words []string) (told
 	err = operate.Await(ctx, settleTime, "a refusal", func(context.Context) (bool, error) {
 		reply, err := s.doOnNode(node, words...)
 		if err == nil && reply.Kind != kv.Error {
-			return true, fmt.Errorf("%s alone answered %s with %q", node, words[0], reply.Str)
+			return true, fmt.Errorf("%s has no majority and should refuse %s, but answered %q", node, words[0], reply.Str)
 		}
 		if told = string(reply.Str); err == nil && strings.HasPrefix(told, "MOVED") {
-			err = fmt.Errorf("%s says %s", node, told)
+			err = fmt.Errorf("%s still redirects the client: %s", node, told)
 		}
 		return err == nil, err
 	})
@@ -164,6 +180,7 @@ func noMajority(ctx context.Context, s *runner) (string, error) {
 			away = append(away, n.ID)
 		}
 	}
+	killed := time.Now().UnixMilli()
 	if err := s.injectFault(ctx, "kill "+strings.Join(away, " ")); err != nil {
 		return "", err
 	}
@@ -188,8 +205,8 @@ func noMajority(ctx context.Context, s *runner) (string, error) {
 	if err := s.await(ctx, settleTime, "a leader of each group", allGroupsHaveLeaders); err != nil {
 		return "", err
 	}
-	s.reportResult("We start the other two. After %.1f s all keys are available again, and nothing was lost.", time.Since(begun).Seconds())
-	return s.checkerResult()
+	s.reportResult("We start the other two. After %.1f s all keys are available again.", time.Since(begun).Seconds())
+	return s.verifiedResult(ctx, killed)
 }
 
 func nodeReturns(ctx context.Context, s *runner) (string, error) {

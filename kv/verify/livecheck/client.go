@@ -107,6 +107,7 @@ func (c *client) get(k *key) {
 	o.Answered(&reply)
 	o.Unknown, o.Return, o.Node = false, c.load.now(), c.load.nameOf(where)
 	k.check(o, true)
+	k.readAt.Store(o.Call)
 }
 
 // sendTimed is send, and records the duration. A timeout counts too: without it the slowest commands would be missing.
@@ -125,10 +126,16 @@ func (c *client) send(k *key, words ...string) (reply kv.Reply, end nodeclient.O
 	for range 4 {
 		home := k.leaderAddr.Load()
 		where = *home
+		if (words[0] == "SET" || words[0] == "RAFTKV.ONCE") && k.checker != nil && k.readFrom.Load() != home {
+			break
+		}
 		var moved string
 		reply, end, moved = c.try(where, words)
 		switch {
 		case end == nodeclient.Done:
+			if words[0] == "GET" && reply.Kind != kv.Error {
+				k.readFrom.Store(home)
+			}
 			return reply, end, where
 		case moved != "":
 			c.load.addNode(moved)

@@ -25,6 +25,10 @@ type key struct {
 
 	leaderAddr atomic.Pointer[string] // the address of the node that seems to lead
 	answered   atomic.Int64           // the time of the last reply from there, in ns since the load began
+	readAt     atomic.Int64           // the start of a recent read from there that has been checked, in the same unit
+	// readFrom is the value of leaderAddr at the last read. While the two differ, the key is not written: a new value would hide the
+	// loss of the previous one in a failover.
+	readFrom atomic.Pointer[string]
 
 	mu      sync.Mutex
 	checker *history.Register
@@ -99,6 +103,9 @@ func (k *key) check(o history.Operation, leads bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	wrong := k.checker.Answered(o)
+	if wrong != nil {
+		k.load.wrongAt.Store(o.Return)
+	}
 	if d := k.suspect; d != nil && leads && o.Call > d.wrong.Wrong.Return {
 		if o.Steps[0].Got == d.wrong.Wrong.Steps[0].Got {
 			d.same++

@@ -123,6 +123,14 @@ func (t *Traffic) State() summary.Traffic {
 	}
 	out := summary.Traffic{On: l != nil && !t.suspended.Load(), Answers: t.answers.Load(), LastViolation: t.wrong.Load(),
 		Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load(), Latencies: t.latencies.recent()}
+	if l != nil {
+		readBack := l.now()
+		for _, k := range l.keys {
+			out.Slots, readBack = append(out.Slots, k.slot), min(readBack, k.readAt.Load())
+		}
+		out.ReadBackMS = l.began.Add(time.Duration(readBack)).UnixMilli()
+		out.CorrectFromMS = l.began.Add(time.Duration(l.wrongAt.Load())).UnixMilli() // loaded last, so that it covers those reads
+	}
 	if out.LastViolation != nil {
 		out.Violations, out.CorrectSince = t.wrongs.Load(), out.Answers-t.before.Load()
 	}
@@ -159,6 +167,7 @@ type load struct {
 	nodes      *nodes
 	suspectKey atomic.Pointer[key] // the key whose violation is being classified
 	quietUntil atomic.Int64        // until then no other violation is reported, in ns since began
+	wrongAt    atomic.Int64        // the time of the last wrong answer, even an unreported one, in ns since began
 
 	ctx  context.Context
 	stop context.CancelFunc

@@ -50,6 +50,7 @@ func TestInjectedBugsAreFound(t *testing.T) {
 			if w := traffic.State().LastViolation; w != nil {
 				t.Fatalf("before the bug was injected: %+v", w)
 			}
+			injected := time.Now().UnixMilli()
 			f.begin(m)
 			seen := make(map[string]int)
 			var w *summary.Violation
@@ -67,6 +68,9 @@ func TestInjectedBugsAreFound(t *testing.T) {
 			})
 			if age := time.Since(time.UnixMilli(w.AtMS)); age < 0 || age > time.Minute {
 				t.Errorf("it was wrong %v ago", age)
+			}
+			if from := traffic.State().CorrectFromMS; from < injected {
+				t.Errorf("answers count as correct from %d, before the bug at %d", from, injected)
 			}
 			t.Log(len(seen), w.Text, w.Detail)
 		})
@@ -128,5 +132,24 @@ func TestPinnedReadersLeaveANodeThatLeadsNothing(t *testing.T) {
 	defer f.mu.Unlock()
 	if n, looks := f.at[0]-before, 2+int(time.Since(began)/redirectBackoff); n > looks*keyCount {
 		t.Errorf("it was asked %d times, for %d looks at it", n, looks)
+	}
+}
+
+func TestKeyIsReadBeforeItIsWrittenAtANewLeader(t *testing.T) {
+	f := newFake(t)
+	l := newLoad(New(Options{Redis: f.addresses()}))
+	defer l.stop()
+	for _, address := range f.addresses() {
+		l.nodes.add(address) // so a redirect starts no pinned reader
+	}
+	c, k := newClient(l.newWorker(1)), l.keys[0]
+	defer c.close()
+	for _, change := range []injectedBug{nothing, redirect} {
+		f.begin(change)
+		before := c.set(k)
+		c.get(k)
+		if after := c.set(k); before || !after {
+			t.Errorf("%q: written before the read: %v; after it: %v", change, before, after)
+		}
 	}
 }
