@@ -138,7 +138,7 @@ func openPage(c *operate.Target, ip net.IP, port int) (*pageServer, error) {
 	on.Progress = func(string) {}
 	p := &pageServer{listener: listener, served: make(chan error, 1), stopping: make(chan struct{})}
 	p.console = console.New(console.Options{
-		Local: c.Local, Addrs: addrsOf(c), Web: c.Web, Password: c.Password, Forward: console.ForwardAddressed,
+		Local: c.Local, Addrs: addrsOf(c), Web: c.Web, Password: c.Password, ForwardAddressed: true,
 	})
 	p.panel = controls.New(controls.Options{Cluster: &on, Console: p.console})
 	options := page.Options{Report: p.panel.WriteReport, Stopping: p.stopping}
@@ -255,7 +255,7 @@ func (p *nodePage) make(id, addr string, names []string, stopping <-chan struct{
 		c.Local, c.Command = local, (&localCluster{data: local.Dir()}).command
 	}
 	p.console = console.New(console.Options{
-		Local: c.Local, Addrs: []string{addr}, Web: c.Web, Password: c.Password, Forward: console.ForwardAddressed,
+		Local: c.Local, Addrs: []string{addr}, Web: c.Web, Password: c.Password, ForwardAddressed: true,
 	})
 	on := controls.Options{Cluster: c, Node: id, Console: p.console}
 	if c.Local != nil {

@@ -61,7 +61,7 @@ func (p *scenarioPage) open(ctx context.Context, s *scenario.Scenario) error {
 		p.setHandler(nil) // no cluster is starting any more; see inUse
 		return err
 	}
-	prompt, stopping := console.New(console.Options{Local: t.Local, Forward: console.ForwardAll}), make(chan struct{})
+	prompt, stopping := console.New(console.Options{Local: t.Local, ForwardAddressed: true}), make(chan struct{})
 	panel := controls.New(controls.Options{Cluster: t.Target, Console: prompt, Scenario: s})
 	p.setHandler(http.StripPrefix(scenarioPath, page.New(panel, page.Options{
 		Password: p.password, Report: panel.WriteReport, Stopping: stopping, Scenarios: controls.Scenarios(p.open),

@@ -30,6 +30,10 @@ func (c *Client) Do(ctx context.Context, args ...string) (kv.Reply, error) {
 	}
 	lane := c.lanes.take(r.slot)
 	r.wire = c.lanes.wrap(lane, r.key, args)
+	if hook := retryhook.Request(ctx); hook != nil {
+		client, seq := c.lanes.request(lane)
+		hook(r.key, client, seq)
+	}
 	reply, err := c.do(ctx, r)
 	if !errors.Is(err, ErrUncertain) {
 		c.lanes.giveBack(lane)

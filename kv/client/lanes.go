@@ -70,6 +70,12 @@ func (l *lanes) giveBack(done *lane) {
 // wrap makes args, a write of key, part of the lane's session.
 func (l *lanes) wrap(x *lane, key string, args []string) []byte {
 	all := make([]string, 0, len(args)+4)
-	all = append(all, "RAFTKV.ONCE", key, l.client+"-"+strconv.Itoa(x.number), strconv.FormatUint(x.seq, 10))
+	client, seq := l.request(x)
+	all = append(all, "RAFTKV.ONCE", key, client, seq)
 	return resp.AppendCommand(nil, append(all, args...)...)
+}
+
+// request returns the client id and the sequence number of a lane's current write.
+func (l *lanes) request(x *lane) (client, seq string) {
+	return l.client + "-" + strconv.Itoa(x.number), strconv.FormatUint(x.seq, 10)
 }

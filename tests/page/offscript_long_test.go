@@ -207,7 +207,13 @@ func TestRaftViewOfARealCluster(t *testing.T) {
 	p.typeLine("SET x 1")
 	p.sees("leads group 3")
 	p.wait(`[...document.querySelectorAll('.cell.committed > bdi')].filter(cell => cell.textContent === 'SET x 1').length === 3`)
+	p.typeLine("MSET a 1 b 2")
+	p.wait(`/MSET a 1 b 2\s+OK/.test(document.querySelector('.clients').innerText)`)
+	p.typeLine("LPUSH x 1")
+	p.wait(`[...document.querySelectorAll('[data-refused] > bdi')].map(cell => cell.textContent).join() === 'LPUSH x 1,LPUSH x 1,LPUSH x 1'`)
+	p.picture("refused")
 	p.press("overview")
+	p.wait(`document.querySelector('.latency select')?.value === '1'`) // the group of the buttons
 	p.wait(`known.scene.now.writes > 0`)
 
 	// While no log is shown, the polls become old.

@@ -76,7 +76,7 @@ func (p *tab) walkThrough() {
 
 // realPage returns the address of the page of a new cluster.
 func realPage(t *testing.T) string {
-	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults=true"}})
+	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: []string{"--enable-faults=true"}})
 	port := cluster.FreePorts(t, 1)
 	ui := cluster.StartCommand(t, "ui", "--data", c.Dir(), "--ui-port", fmt.Sprint(port))
 	t.Cleanup(func() {

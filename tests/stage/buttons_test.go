@@ -31,8 +31,8 @@ type watched struct {
 	scenes  chan summary.Scene // the newest one
 }
 
-func watch(t testing.TB) *watched {
-	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults=true"}})
+func watch(t testing.TB, flags ...string) *watched {
+	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: append(flags, "--enable-faults=true")})
 	on := &operate.Target{
 		Addrs: func() ([]string, error) { return operate.LocalAddrs(c.Cluster) }, Local: c.Cluster,
 		Command: func(words ...string) string { return "raftkv " + strings.Join(words, " ") }, Progress: func(string) {},
@@ -160,7 +160,22 @@ func TestKillTheLeader(t *testing.T) {
 		_, _, err := w.stage.Write(t.Context(), `SET "x y" 1`)
 		return err
 	})
-	w.press("kill", "died")
+	if _, _, err := w.stage.Write(t.Context(), `LPUSH "x y" 1`); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
+		t.Errorf("the film of a refused write: %v", err)
+	}
+	{
+		a, f, err := w.stage.Write(t.Context(), "MSET a 1 b 2")
+	if text, film, err := w.stage.Write(t.Context(), "MSET a 1 b 2"); text != "OK" || strings.Contains(fmt.Sprint(film), "gets its reply") {
+		t.Errorf("a write to two groups: %s, %v, %v", text, film.Annotations, err)
+	}
+	w.press("kill", "died", func() {
+		w.await("the test clients' verdict", func(s *summary.Scene) error {
+			if !strings.Contains(s.Headline.Text, "Nothing was lost") {
+				return fmt.Errorf("%+v", s.Headline)
+			}
+			return nil
+		})
+	})
 	w.changeOfMind("cut")
 	if s := w.await("a scene", func(*summary.Scene) error { return nil }); s.Traffic.LastViolation != nil {
 		t.Errorf("%+v", s.Traffic.LastViolation)

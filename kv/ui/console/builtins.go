@@ -306,7 +306,7 @@ func (t *task) move(ctx context.Context, words []string) (string, error) {
 	}
 	group, err := strconv.ParseUint(words[2], 10, 32)
 	if err != nil || group == 0 || group > math.MaxUint32 {
-		return "", fmt.Errorf("%q is not a group: `status` shows them", words[2])
+		return "", fmt.Errorf("%q is not a group number: `status` lists the groups", words[2])
 	}
 	target := t.cluster()
 	if warning := target.MoveWarning(ctx, slots, uint32(group)); warning != "" {

@@ -33,26 +33,9 @@ type Options struct {
 	Progress func(line string)
 	// DeliverFault is that of operate.Target.
 	DeliverFault func(faultinject.Fault) (wire.FaultStatus, bool)
-	Forward      Forwarding
-}
-
-// Forwarding says which commands go to standalone ports, where a node forwards them to the leader instead of redirecting the
-// client. A scenario's commands take that way. Nodes without such a port get all commands at their Redis port.
-type Forwarding int
-
-// The kinds of forwarding.
-const (
-	ForwardNone      Forwarding = iota
-	ForwardAddressed            // commands that name a node
-	ForwardAll                  // also all others, if the cluster is Local
-)
-
-// portOf returns the standalone address if the console forwards that much, and otherwise the Redis address.
-func (c *Console) portOf(needs Forwarding, redis, standalone string) string {
-	if c.opts.Forward >= needs && standalone != "" {
-		return standalone
-	}
-	return redis
+	// ForwardAddressed sends a command that names a node to its standalone port, as a scenario does. The node then forwards the command
+	// to the leader instead of redirecting the client. Commands on keys that name no node always prefer standalone ports.
+	ForwardAddressed bool
 }
 
 // ErrExit is returned by Run for "exit". The caller decides what to end.
@@ -62,20 +45,20 @@ var ErrExit = errors.New("exit")
 type Console struct {
 	opts Options
 
-	mu     sync.Mutex
-	client *client.Client // made by the first Redis command
-	names  []string       // of the nodes known so far
+	mu      sync.Mutex
+	clients map[bool]*client.Client // by the argument onKeys of connect, which makes them
+	names   []string                // of the nodes known so far
 }
 
 // New returns a console. It contacts no node before the first line.
-func New(opts Options) *Console { return &Console{opts: opts} }
+func New(opts Options) *Console { return &Console{opts: opts, clients: make(map[bool]*client.Client)} }
 
 // Close ends what is connected to the cluster. Lines that are being executed fail.
 func (c *Console) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.client != nil {
-		c.client.Close()
+	for _, opened := range c.clients {
+		opened.Close()
 	}
 }
 

@@ -113,14 +113,16 @@ func TestMoveWarnsNearTheMemoryLimit(t *testing.T) {
 	}
 }
 
-// On the page, any node takes any command, as in a scenario.
+// A typed command may have keys of several groups. On the page, any node takes any command, as in a scenario.
 func TestForwarding(t *testing.T) {
 	t.Parallel()
-	local := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true}).Cluster
-	for _, forward := range []console.Forwarding{console.ForwardAddressed, console.ForwardAll} {
-		run(t, open(t, console.Options{Local: local, Forward: forward}), step{"SET a 1", "OK"}, step{"SET b 2", "OK"},
-			step{"at n1: GET a", `"1"`}, step{"at n2: GET a", `"1"`}, step{"at n3: GET a", `"1"`}, step{"dbsize", "(integer) 2"})
+	nodes := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true})
+	for _, opts := range []console.Options{{Local: nodes.Cluster}, {Addrs: []string{nodes.At("n1").HTTP}}} {
+		run(t, open(t, opts), step{"CLUSTER KEYSLOT a", "15495"}, step{"MSET a 1 b 2", "OK"}, step{"dbsize", "(integer) 2"},
+			step{"MGET a b", `"1" ... "2"`}, step{`EVAL "return #KEYS" 2 a b`, "(integer) 2"}, step{"n1 MGET a b", "CROSSSLOT"})
 	}
+	run(t, open(t, console.Options{Local: nodes.Cluster, ForwardAddressed: true}),
+		step{"at n1: GET a", `"1"`}, step{"at n2: GET a", `"1"`}, step{"at n3: GET a", `"1"`})
 }
 
 // Of a cluster that only its addresses are known of, the processes are out of reach.

@@ -33,12 +33,16 @@ func (t *task) chooseNodes(ctx context.Context, names []string) ([]wire.NodeStat
 	if n := status.Node(names[0]); n != nil {
 		return []wire.NodeStatus{*n}, nil
 	}
-	return nil, fmt.Errorf("there is no node %.40q: `status` shows them", names[0])
+	return nil, fmt.Errorf("there is no node %.40q: `status` lists the nodes", names[0])
 }
 
 // askNode sends a Redis command to one node, once, and prints a redirect like any other reply.
 func (t *task) askNode(ctx context.Context, n wire.NodeStatus, words []string) (string, error) {
-	conn, err := t.opts.Web.Redis(t.opts.Password).Dial(t.portOf(ForwardAddressed, n.Redis, n.Standalone))
+	addr := n.Redis
+	if t.opts.ForwardAddressed && n.Standalone != "" {
+		addr = n.Standalone
+	}
+	conn, err := t.opts.Web.Redis(t.opts.Password).Dial(addr)
 	if err != nil {
 		return "", fmt.Errorf("%s was not done: %s cannot be reached: %w", strings.ToUpper(words[0]), n.ID, withoutAddresses(err))
 	}

@@ -26,7 +26,7 @@ const slowReply = 500 * time.Millisecond
 
 // redis executes a Redis command where its key is, and answers as redis-cli does.
 func (t *task) redis(ctx context.Context, spec *command.Spec, words []string) (string, error) {
-	c, addrs, err := t.connect(ctx)
+	c, addrs, err := t.connect(ctx, spec.OnKeys())
 	if err != nil {
 		return "", err
 	}
@@ -86,40 +86,49 @@ func port(addr string) string {
 	return port
 }
 
-// connect returns the client, and the Redis addresses of the nodes.
-func (t *task) connect(ctx context.Context) (*client.Client, []string, error) {
-	addrs, err := t.redisAddrs(ctx)
+// connect returns a client and its addresses. Commands on keys use the standalone ports, if there are any, because only these take
+// keys of several groups. The others use the Redis ports, where CLUSTER works.
+func (t *task) connect(ctx context.Context, onKeys bool) (*client.Client, []string, error) {
+	addrs, standalone, err := t.redisAddrs(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
+	standalone = slices.DeleteFunc(standalone, func(addr string) bool { return addr == "" })
+	if onKeys && len(standalone) > 0 {
+		addrs = standalone
+	}
 	t.Console.mu.Lock()
 	defer t.Console.mu.Unlock()
-	if t.client == nil {
+	if t.clients[onKeys] == nil {
 		secret := func() string { return t.opts.Web.Secret(t.opts.Password) }
-		t.client, err = client.New(client.Options{
+		c, err := client.New(client.Options{
 			Addrs: addrs, User: t.opts.Web.User, PasswordFunc: secret, TLS: t.opts.Web.TLS, TLSForPassword: !t.opts.Web.Insecure,
 			Dial: nodeclient.Dial,
 		})
+		if err != nil {
+			return nil, nil, err
+		}
+		t.clients[onKeys] = c
 	}
-	return t.client, addrs, err
+	return t.clients[onKeys], addrs, nil
 }
 
-func (t *task) redisAddrs(ctx context.Context) (addrs []string, err error) {
+func (t *task) redisAddrs(ctx context.Context) (redis, standalone []string, err error) {
 	if t.opts.Local != nil {
 		nodes, err := t.opts.Local.Nodes()
 		for _, n := range nodes {
-			addrs = append(addrs, t.portOf(ForwardAll, n.Redis, n.Standalone))
+			redis, standalone = append(redis, n.Redis), append(standalone, n.Standalone)
 		}
-		return addrs, err
+		return redis, standalone, err
 	}
 	var status wire.Status
 	if _, err := t.cluster().Fetch(ctx, "/v1/status", &status); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, n := range status.Nodes {
-		addrs = append(addrs, n.Redis)
+		redis, standalone = append(redis, n.Redis), append(standalone, n.Standalone)
 	}
-	return addrs, nil
+	return redis, standalone, nil
 }
 
 // waitReason says what a Redis command waits for.
@@ -198,7 +207,7 @@ func mergeKeyLists(replies []kv.Reply) (all kv.Reply) {
 }
 
 // errMoving: a command about all keys has missed some, or met some twice.
-var errMoving = errors.New("slots or leaders are on their way")
+var errMoving = errors.New("slots or leaders moved during the command")
 
 // fanOut executes a command on all nodes that lead groups. It repeats that if leaders change meanwhile, and until all
 // slots are covered.
@@ -239,7 +248,7 @@ func (t *task) fanOut(ctx context.Context, c *client.Client, spec *command.Spec,
 		return true, nil
 	})
 	if err != nil && partly && spec.Write() && !errors.Is(ctx.Err(), context.Canceled) {
-		err = kv.ReplyError(fmt.Sprintf("UNCERTAIN it was done on some nodes, and perhaps not on all: give it again (%v)", err))
+		err = kv.ReplyError(fmt.Sprintf("UNCERTAIN it was done on some nodes, and perhaps not on all: run it again (%v)", err))
 	}
 	return all, err
 }

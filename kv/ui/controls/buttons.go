@@ -31,22 +31,22 @@ type faultButton struct {
 
 var faultButtons = []faultButton{
 	{
-		id: "kill", text: "Kill the leader", hint: "of %s, like pulling its plug",
+		id: "kill", text: "Kill the leader", hint: "of %s, with kill -9",
 		doing: "Killing %s …", undo: "Bring %s back", undoing: "%s is starting …",
 		kinds: []faultinject.Kind{faultinject.Kill}, line: ofLeader("kill %s"),
 	},
 	{
-		id: secondKill, text: "Kill a second leader", hint: "five copies survive two",
+		id: secondKill, text: "Kill a second leader", hint: "three of five are a majority",
 		doing: "Killing %s …", undo: "Bring %s back", undoing: "%s is starting …",
 		kinds: []faultinject.Kind{faultinject.Kill}, line: killSecond, second: true,
 	},
 	{
-		id: "follower", text: "Slow a follower", hint: "its disk takes 100 ms for each write",
+		id: "follower", text: "Slow a follower", hint: "each fsync takes 100 ms longer",
 		doing: "Slowing %s …", undo: "Make %s fast", undoing: "Making %s fast …",
 		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: followerDelay, line: slowFollower(0),
 	},
 	{
-		id: "follower-second", text: "Slow another", hint: "another follower's disk takes 100 ms too",
+		id: "follower-second", text: "Slow another", hint: "the same delay on a second follower",
 		doing: "Slowing %s …", undo: "Make %s fast", undoing: "Making %s fast …",
 		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: followerDelay, line: slowFollower(1), second: true,
 	},
@@ -71,7 +71,7 @@ var faultButtons = []faultButton{
 		kinds: []faultinject.Kind{faultinject.Kill}, line: killMajority,
 	},
 	{
-		id: "disk", text: "Slow the leader", hint: "its disk takes 200 ms for each write",
+		id: "disk", text: "Slow the leader", hint: "each fsync takes 200 ms longer",
 		doing: "Slowing %s …", undo: "Make %s fast", undoing: "Making %s fast …",
 		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: 200 * time.Millisecond, line: ofLeader("slow-fsync %s 200ms"),
 	},
@@ -100,7 +100,7 @@ func ofLeader(line string) func(*summary.Scene, string) (string, string) {
 			}
 		}
 		if chosen == "" {
-			return "", "nobody leads a group now"
+			return "", "no group has a leader now"
 		}
 		return fmt.Sprintf(line, chosen), ""
 	}
@@ -134,7 +134,7 @@ func slowFollower(others int) func(*summary.Scene, string) (string, string) {
 
 func killSecond(s *summary.Scene, spare string) (string, string) {
 	if !slices.ContainsFunc(s.Nodes, func(n summary.Node) bool { return n.State == summary.Dead }) {
-		return "", "kill a first one before"
+		return "", "kill one leader first"
 	}
 	return ofLeader("kill %s")(s, spare)
 }
@@ -149,7 +149,7 @@ func killMajority(s *summary.Scene, spare string) (string, string) {
 		}
 	}
 	if len(holders) < 3 {
-		return "", "that takes three copies or more"
+		return "", "this needs at least three copies"
 	}
 	need := len(holders)/2 + 1
 	for _, id := range holders {
@@ -158,7 +158,7 @@ func killMajority(s *summary.Scene, spare string) (string, string) {
 		}
 	}
 	if need <= 0 {
-		return "", "it is lost already"
+		return "", "the majority is already lost"
 	}
 	for range need {
 		best, most := "", -1

@@ -161,13 +161,29 @@ func (s *Panel) Write(ctx context.Context, line string) (string, slowmotion.Film
 	if err != nil {
 		return text, slowmotion.Film{}, err
 	}
+	if _, reply, failed := strings.Cut("\n"+text, "\n(error) "); failed { // a film would show it as stored
+		return text, slowmotion.Film{}, kv.ReplyError(reply)
+	}
 	timing.Pause(ctx, traceFlushDelay)
 	film, err := slowmotion.Write(group, voters(&now, group), key, s.fetchTraceLines(ctx, &now, group, began.Add(-traceFlushDelay), ended.Add(traceFlushDelay)))
 	if err == nil {
+		if spansSlots(words) && len(now.Groups) > 1 {
+			at := slices.IndexFunc(film.Annotations, func(a slowmotion.Annotation) bool { return a.Kind == slowmotion.Answered })
+			film.Annotations[at].Text = "This entry is applied. With keys in other groups, the reply also waits for their entries"
+		}
 		film.Title = line
 		s.storeFilm(storedFilm{Film: film})
 	}
 	return text, film, err
+}
+
+// spansSlots reports whether a known command has keys of several slots.
+func spansSlots(words []string) bool {
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	return command.Parse(args).Slot&shard.Several != 0
 }
 
 // refusalFilmTime is how long after a refused write the traces are searched for attempts to elect a leader.
@@ -230,7 +246,7 @@ func writtenKey(words []string, owners []summary.Owner) (group uint32, key strin
 	}
 	spec := command.Lookup(args[0])
 	if spec == nil || !spec.Write() || spec.Arity > 0 && len(args) != spec.Arity || len(args) < -spec.Arity {
-		return 0, "", kv.ReplyError("ERR " + line + " goes to no disk: try SET greeting hello")
+		return 0, "", kv.ReplyError("ERR " + line + " is not a complete write command: try SET greeting hello")
 	}
 	keys := spec.AppendKeys(nil, args)
 	if len(keys) == 0 {
@@ -242,5 +258,5 @@ func writtenKey(words []string, owners []summary.Owner) (group uint32, key strin
 			return o.Group, string(keys[0]), nil
 		}
 	}
-	return 0, "", kv.ReplyError("CLUSTERDOWN nobody serves this key now")
+	return 0, "", kv.ReplyError("CLUSTERDOWN no group serves this key now")
 }

@@ -158,7 +158,7 @@ func (s *Panel) ensureTraffic() (*livecheck.Traffic, error) {
 		return nil, errors.New("the cluster is stopping")
 	}
 	if s.opts.Scenario != nil {
-		return nil, errors.New("a scenario has its own clients")
+		return nil, errors.New("the test clients cannot run during a scenario, which has its own clients")
 	}
 	if s.traffic != nil {
 		return s.traffic, nil

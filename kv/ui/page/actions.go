@@ -8,6 +8,8 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/admin/slowmotion"
+	"raftkv/kv/client/retryhook"
+	"raftkv/kv/replication/dump"
 )
 
 const (
@@ -31,7 +33,7 @@ func actionHandler(do func(*http.Request, actionRequest) (any, error)) http.Hand
 			decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxActionBytes))
 			decoder.DisallowUnknownFields() // a misspelt one would be taken for none
 			if err := decoder.Decode(&body); err != nil {
-				writeError(w, http.StatusBadRequest, "ERR the body is not what this request takes: "+err.Error())
+				writeError(w, http.StatusBadRequest, "ERR invalid JSON body for this request: "+err.Error())
 				return
 			}
 		}
@@ -45,7 +47,7 @@ func (h *handler) press(r *http.Request, _ actionRequest) (any, error) {
 
 func (h *handler) traffic(r *http.Request, o actionRequest) (any, error) {
 	if o.On == nil {
-		return nil, badRequestError(`ERR say {"on":true} or {"on":false}`)
+		return nil, badRequestError(`ERR the body must be {"on":true} or {"on":false}`)
 	}
 	return struct{}{}, h.backend.Traffic(r.Context(), *o.On)
 }
@@ -64,15 +66,21 @@ func (h *handler) scenario(r *http.Request, o actionRequest) (any, error) {
 type commandResponse struct {
 	Text   string `json:"text"`
 	TookUS int64  `json:"took_us"`
+	// Request is the beginning of a write's command in a listing of the log. With it the page marks the entry of a refused write.
+	Request string `json:"request,omitempty"`
 }
 
 func (h *handler) command(r *http.Request, o actionRequest) (any, error) {
 	if strings.TrimSpace(o.Line) == "" {
-		return nil, badRequestError(`ERR say what to execute: {"line":"SET a 1"}`)
+		return nil, badRequestError(`ERR the body has no command; send for example {"line":"SET a 1"}`)
 	}
 	began := time.Now()
-	text, err := h.backend.Command(r.Context(), o.Line)
-	return commandResponse{text, time.Since(began).Microseconds()}, err
+	var request string
+	ctx := retryhook.WithRequest(r.Context(), func(key, client, seq string) {
+		request = strings.Join([]string{"RAFTKV.ONCE", dump.Word(key), client, seq}, " ")
+	})
+	text, err := h.backend.Command(ctx, o.Line)
+	return commandResponse{text, time.Since(began).Microseconds(), request}, err
 }
 
 // completionResponse is a line as far as it is clear, and what could follow.

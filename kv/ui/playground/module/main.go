@@ -27,10 +27,7 @@ func main() {}
 
 func openPage(local *localcluster.Cluster, played *scenario.Scenario) http.Handler {
 	deliver := func(f faultinject.Fault) (wire.FaultStatus, bool) { return module.DeliverFault(local, f) }
-	prompt := console.Options{Local: local, DeliverFault: deliver, Forward: console.ForwardAddressed}
-	if played != nil {
-		prompt.Forward = console.ForwardAll
-	}
+	prompt := console.Options{Local: local, DeliverFault: deliver, ForwardAddressed: true}
 	options := controls.Options{Simulated: true, Scenario: played, Console: console.New(prompt)}
 	options.Cluster = &operate.Target{
 		Addrs: func() ([]string, error) { return operate.LocalAddrs(local) }, Local: local, Progress: func(string) {}, DeliverFault: deliver,

@@ -8,7 +8,8 @@ export const WELCOME = -1; // the stop before the first one
 
 // No tab: all are closed. raft: 1 for the Raft view. stop: of the tour, from 1; 0: no tour. guess: the prediction at that stop.
 // step: of that stop; 0: its question. scenario: the name of one that plays outside the tour.
-export const view = { tab: '', span: 60, raft: 0, group: 0, stop: 0, step: 0, guess: '', scenario: '' };
+// group: of the Raft view, which follows typed commands. chart: the group of the latency chart, which does not.
+export const view = { tab: '', span: 60, raft: 0, group: 0, chart: 0, stop: 0, step: 0, guess: '', scenario: '' };
 
 export const narrow = matchMedia('(max-width: 700px)'); // as in phone.css
 narrow.addEventListener('change', changed);
@@ -19,7 +20,7 @@ function read() {
   view.tab = TABS.includes(tab) ? tab : '';
   const span = Number(q.get('span'));
   if (span >= 10 && span <= 600) view.span = span;
-  for (const name of ['raft', 'group', 'stop', 'step']) view[name] = Math.trunc(Number(q.get(name))) || 0;
+  for (const name of ['raft', 'group', 'chart', 'stop', 'step']) view[name] = Math.trunc(Number(q.get(name))) || 0;
   for (const name of ['guess', 'scenario']) view[name] = q.get(name) ?? '';
   if (tab === 'logs' && !view.stop) view.raft = 1; // a tab of earlier releases
 }

@@ -35,7 +35,7 @@
  *
  * @typedef {object} Scene
  * @property {number} at_ms
- * @property {{id: number, leader: string, ops: number, latency?: Latency}[]} groups
+ * @property {{id: number, leader: string, ops: number, latency?: Latency, untested?: boolean}[]} groups
  * @property {{text: string, from_ms: number, to_ms?: number}[]} broken
  * @property {{group: number, felt: boolean, from_ms: number, to_ms?: number}[]} gaps
  * @property {{on: boolean}} traffic

@@ -7,7 +7,10 @@ import { withoutCode } from '../sources/requests.js';
 import { ask, order } from './orders.js';
 import { recordEvent, campaigning } from './timeline.js';
 
-/** @typedef {{line: string, text: string, bad?: boolean, number?: number, sent_us: number, replied_us: number, took_us?: number}} Line */
+/**
+ * @typedef {{line: string, text: string, bad?: boolean, number?: number, sent_us: number, replied_us: number, took_us?: number,
+ *   request?: string}} Line
+ */
 
 const KEEP = 200;
 // Faults and the console's own commands have no key, and no client sends them. No Redis command has a hyphen.
@@ -46,6 +49,13 @@ export function asOfNow(all, until = Infinity) {
 
 /** @type {() => Line[]} */
 export const shownLines = () => asOfNow(lines);
+
+/**
+ * wasRefused reports whether a command of the log is a typed one that got an error when it was applied, such as INCR of a word.
+ * @type {(command: string) => boolean}
+ */
+export const wasRefused = command => shownLines().some(l => l.request && l.replied_us > 0 && /^\(error\) (?!UNCERTAIN)/m.test(l.text)
+  && [' ', '@'].some(next => command.startsWith(l.request + next)));
 
 /** addressed splits "at n1: GET x" or "n1 GET x" into the node, if any, and the command. @type {(line: string) => string[]} */
 export const addressed = line => /^(?:at )?(n\d+):? +(.+)/.exec(line)?.slice(1) ?? ['', line];
@@ -90,8 +100,8 @@ function decode(text) {
 export function recordLine({ number, at_us: us, request, answer }) {
   const line = String(decode(request).line ?? '');
   const entry = lines.find(l => l.number === number) ?? add({ number, line, text: '', sent_us: us, replied_us: 0 });
-  const { text, error } = decode(answer);
-  if (answer) Object.assign(entry, { text: error ? withoutCode(error) : text ?? '', bad: !!error, replied_us: us });
+  const { text, error, request: logged } = decode(answer);
+  if (answer) Object.assign(entry, { text: error ? withoutCode(error) : text ?? '', bad: !!error, replied_us: us, request: logged });
   if (line.startsWith('campaign ')) campaigning[answer ? 'delete' : 'add'](line.split(' ')[1]);
   if (line === typed && !answer) { // the playground has just renewed the owners of the slots, which may have moved
     typed = '';

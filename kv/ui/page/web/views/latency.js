@@ -2,7 +2,7 @@
 import { known } from '../base/store.js';
 import { now } from '../base/clock.js';
 import { lasting, latency } from '../base/words.js';
-import { shownGroup } from '../state/groupstate.js';
+import { view } from '../base/hash.js';
 import { html } from './html.js';
 import { Canvas, write } from './canvas.js';
 import { paint } from './colors.js';
@@ -21,6 +21,12 @@ const [LOWEST, HIGHEST] = [200, 1e6]; // µs; the scale is fixed, so that a chan
 const MAX_INTERVAL = 1500; // ms between two scenes that a line joins
 const METHOD = 'Measured by the test clients, over the last 2 s. The p99 of fewer than 100 commands is the slowest one.';
 
+/** chartGroup returns the user's choice, or else the first group that has a key of the test clients. */
+function chartGroup() {
+  const groups = known.scene?.groups ?? [];
+  return (groups.find(g => g.id === view.chart) ?? groups.find(g => !g.untested) ?? groups[0])?.id ?? 1;
+}
+
 /** @type {(p: Plan, us: number) => number} */
 function heightOf(p, us) {
   const part = Math.log(Math.min(HIGHEST, Math.max(LOWEST, us)) / LOWEST) / Math.log(HIGHEST / LOWEST);
@@ -29,7 +35,7 @@ function heightOf(p, us) {
 
 /** @type {(g: CanvasRenderingContext2D, p: Plan, kind: Kind, percentile: keyof Percentiles) => void} */
 function drawLine(g, p, kind, percentile) {
-  const [group, median] = [shownGroup(), percentile === 'median_us'];
+  const [group, median] = [chartGroup(), percentile === 'median_us'];
   Object.assign(g, { strokeStyle: paint(`--${kind}`), lineWidth: median ? 2.5 : 1, globalAlpha: median ? 1 : 0.55, lineJoin: 'round' });
   g.beginPath();
   let previous = 0;
@@ -61,7 +67,7 @@ function drawFaults(g, p) {
  * @type {(g: CanvasRenderingContext2D, p: Plan) => void}
  */
 function drawGaps(g, p) {
-  const gaps = (known.scene?.gaps ?? []).filter(gap => gap.group === shownGroup() && gap.felt && gap.from_ms < p.to);
+  const gaps = (known.scene?.gaps ?? []).filter(gap => gap.group === chartGroup() && gap.felt && gap.from_ms < p.to);
   for (const gap of gaps) {
     const [x, ms] = [p.x(gap.from_ms), (gap.to_ms || p.to) - gap.from_ms];
     const y = heightOf(p, ms * 1000);
@@ -104,9 +110,12 @@ const stamp = () => `${known.version} ${Math.floor(now() / 100)}`;
 
 /** @param {{scene: import('../base/types.js').Scene}} props */
 export function Latency({ scene }) {
-  const measured = known.trouble ? undefined : scene.groups.find(g => g.id === shownGroup())?.latency;
-  const note = !scene.traffic.on ? 'switch the test clients on to measure it' : known.simulated && 'simulated times';
-  return html`<section class="card latency"><div class="head"><h2>Latency</h2><${GroupChoice} /><span class="note">${note}</span></div>
+  const measured = known.trouble ? undefined : scene.groups.find(g => g.id === chartGroup())?.latency;
+  const untested = scene.groups.find(g => g.untested && g.id === (view.chart || scene.groups[0].id));
+  const note = !scene.traffic.on ? 'switch the test clients on to measure it'
+    : untested ? `no key of the test clients is in group ${untested.id} now` : known.simulated && 'simulated times';
+  return html`<section class="card latency"><div class="head"><h2>Latency</h2>
+    <${GroupChoice} name="chart" shown=${chartGroup()} /><span class="note">${note}</span></div>
     <div class="figures" data-tip=${METHOD}>${KINDS.map(kind => html`<${Figures} kind=${kind} measured=${measured?.[kind]} />`)}</div>
     <div class="fill"><${Canvas} draw=${draw} stamp=${stamp} role="img" aria-label="Median and p99 over time, on a log scale" /></div>
   </section>`;

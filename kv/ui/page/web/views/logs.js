@@ -6,9 +6,9 @@ import { groups, groupState, shownGroup, pollGroups } from '../state/groupstate.
 import { html, Component } from './html.js';
 import { RaftLog } from './raftlog.js';
 
-export function GroupChoice() {
-  if (groups().length < 2) return html`<h2>Group ${shownGroup()}</h2>`;
-  return html`<h2><select aria-label="the shown group" value=${shownGroup()} onChange=${e => look({ group: Number(e.target.value) })}>
+export function GroupChoice({ name = 'group', shown = shownGroup() }) {
+  if (groups().length < 2) return html`<h2>Group ${shown}</h2>`;
+  return html`<h2><select aria-label="the shown group" value=${shown} onChange=${e => look({ [name]: Number(e.target.value) })}>
     ${groups().map(id => html`<option value=${id}>Group ${id}</option>`)}</select></h2>`;
 }
 

@@ -3,6 +3,7 @@ import { narrow } from '../base/hash.js';
 import { known } from '../base/store.js';
 import { number } from '../base/words.js';
 import { entryAt, label, leads, roleText, moveStep } from '../state/replica.js';
+import { wasRefused } from '../state/commands.js';
 import { html, Component } from './html.js';
 import { color } from './colors.js';
 import { Entry } from './entry.js';
@@ -11,6 +12,7 @@ import { Entry } from './entry.js';
 /** @typedef {{from: number, to: number, gap?: boolean, startup?: boolean, thin?: boolean}} Column */
 
 const PURPOSES = {
+  refused: 'The command is in the log, but it failed when it was applied, and changed no key.',
   noop: 'no-op: an empty entry of a new leader. Committing it also commits all earlier entries.',
   barrier: 'barrier: an empty entry. Once it is applied, the leader knows that all earlier entries are applied too.',
 };
@@ -89,9 +91,11 @@ function Cell({ r, index, newest, open, termStyle }) {
   if (index > r.last) return html`<div class="cell none">${was}</div>`;
   if (index < r.first) return html`<div class="cell compacted" data-index=${index}>in snapshot</div>`;
   const e = entryAt(r, index);
-  const [command, more] = label(e);
+  const refused = wasRefused(e.commands[0] ?? '');
+  const [command, more] = refused ? [label(e)[0], 'refused'] : label(e);
   return html`<button class=${`cell ${index <= r.commit ? 'committed' : 'open'} ${e.kind === 'commands' ? '' : 'internal'}`} onClick=${open}
-    style=${termStyle(e.term)} data-index=${index} data-term=${e.term} title=${PURPOSES[e.kind]}>
+    style=${termStyle(e.term)} data-index=${index} data-term=${e.term} data-refused=${refused ? '' : undefined}
+    title=${PURPOSES[refused ? 'refused' : e.kind]}>
     <small>term ${e.term || '?'}</small><bdi>${command}</bdi>${more && html`<small><bdi>${more}</bdi></small>`}${was}</button>`;
 }
 
