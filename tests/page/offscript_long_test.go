@@ -25,7 +25,8 @@ const contradictions = `(() => {
 	const out = [], rows = [...document.querySelectorAll('[data-replica]')], all = s => [...document.querySelectorAll(s)];
 	const termOf = row => Number(row.querySelector('.term')?.textContent.slice(5) ?? Infinity);
 	const led = rows.filter(row => row.querySelector('.leads')).map(termOf);
-	if (new Set(led).size < led.length) out.push('two leaders in one term');
+	const votesTwice = /Find a bug in the logs/.test(document.querySelector('.tour h3')?.textContent);
+	if (new Set(led).size < led.length && !votesTwice) out.push('two leaders in one term');
 	for (const row of rows) {
 		let before;
 		row.querySelectorAll('.cell').forEach((cell, column) => {

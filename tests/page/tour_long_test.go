@@ -23,6 +23,7 @@ var shownAt = map[string]map[int]string{
 		6: "ACTIVATE.*new leader", 7: "routes clients group 1 Log.*ACTIVATE.*SET b 3 a client writes",
 		8: "routes clients group 1 group 2.*SET b 3 a client writes.*DELETE.*GET b 3",
 	},
+	"Log filter":   {1: `leader term \d+ vote.*leader term \d+ vote`, 2: `this run: [\d,]{4,} lines`, 4: "the proof, 4 of"},
 	"Figure 8":     {1: "SET x 2", 5: "GET x 1"},
 	"Exactly once": {1: "INCR visits no reply", 2: "INCR visits 2", 4: "GET orders 1"},
 }
@@ -75,26 +76,26 @@ func (p *tab) filterLogs() {
 	p.t.Helper()
 	p.wait(`document.querySelector('.why + .lines .evidence')`)
 	causes := tell[string](p, `document.querySelector('.why').textContent`)
-	crash := regexp.MustCompile(`(n\d) crashed, and restarted after`).FindStringSubmatch(causes)
-	if crash == nil {
-		p.t.Fatalf("--why names no crash: %s", causes)
+	bug := regexp.MustCompile(`^two leaders in term (\d+) of group 1: (n\d) and (n\d) both won; (n\d) voted twice`).FindStringSubmatch(causes)
+	if bug == nil {
+		p.t.Fatalf("--why does not name the bug: %s", causes)
 	}
-	marked := tell[string](p, `[...document.querySelectorAll('.lines .evidence bdi')].map(line => line.textContent).join('\n')`)
-	if !regexp.MustCompile(fmt.Sprintf(`^\S+ %[1]s .*\n\S+ %[1]s .*node: starting.*$`, crash[1])).MatchString(marked) {
-		p.t.Errorf("the evidence is not a line of %s and its next start: %s", crash[1], marked)
+	marked := tell[string](p, `[...document.querySelectorAll('.lines .evidence bdi')].map(line => line.textContent + '\n').join('')`)
+	victory := func(node string) string {
+		return fmt.Sprintf(`\S+ %[1]s .* t%[2]s .*vote granted from=%[3]s.*\n\S+ %[1]s .* t%[2]s .*election won.*\n`, node, bug[1], bug[4])
 	}
-	if strings.Contains(marked, "a fault begins") {
-		p.t.Errorf("the evidence announces the kill: %s", marked)
+	if !regexp.MustCompile("^" + victory(bug[2]) + victory(bug[3]) + "$").MatchString(marked) {
+		p.t.Errorf("the evidence is not both votes and both victories: %s", marked)
 	}
-	for range 3 {
+	for range 2 {
 		p.press("previous")
 	}
-	p.sees("logfilter --topic election */log")
+	p.sees("logfilter --topic election --level info */log")
 	p.click("[data-filter='node n2']")
-	p.sees("logfilter --topic election --node n2 ")
+	p.sees("logfilter --topic election --level info --node n2 ")
 	p.wait(`(kept => kept.length > 0 && kept.every(line => /^\S+ n2 .*election: /.test(line.textContent)))(
 		[...document.querySelectorAll('.lines bdi')])`)
-	for range 3 {
+	for range 2 {
 		p.click(nextButton)
 	}
 }

@@ -69,7 +69,7 @@ func searchAndSave(t *testing.T) string {
 var singleFaults = map[string]string{
 	"failover": "crashed", "script-failover": "crashed", "blocked-pop": "crashed", "snapshot-install": "crashed",
 	"no-quorum": "2 of 3 nodes were down", "sick-leader": "resigned", "pre-vote": "got no heartbeat|cut off|link",
-	"stale-leader": "lost contact with a majority|got no heartbeat|cut off",
+	"stale-leader": "lost contact with a majority|got no heartbeat|cut off", "two-leaders": "two leaders.*voted twice",
 }
 
 // excerpt selects lines of a run's logs.

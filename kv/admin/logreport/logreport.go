@@ -18,7 +18,6 @@ import (
 	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/source"
 	"raftkv/kv/logs/why"
-	"raftkv/kv/platform/logline"
 )
 
 // width fits the page.
@@ -43,14 +42,14 @@ type Row struct {
 	Level string `json:"level"`
 	// RemovedBy names the first flag that rejects the line.
 	RemovedBy string `json:"removed_by,omitempty"`
-	// Evidence marks the proof of the first crash in Why, and the next start of that node.
+	// Evidence marks the lines that prove a broken rule, such as two leaders of one term.
 	Evidence bool `json:"evidence,omitempty"`
 }
 
-// maxRows bounds a report. A scenario writes a few hundred lines.
-const maxRows = 2000
+// maxRows bounds a report. A scenario with traces writes a few thousand lines.
+const maxRows = 20_000
 
-// Of filters and explains the nodes' logs, which it gets by node. It skips lines that do not parse.
+// Of filters and explains the nodes' logs, which it gets by path, as in n1/log/node.jsonl. It skips lines that do not parse.
 func Of(logs map[string][]byte, q Query) (Report, error) {
 	level, known := event.ParseLevel(q.Level)
 	if q.Level != "" && !known {
@@ -60,7 +59,6 @@ func Of(logs map[string][]byte, q Query) (Report, error) {
 	style := show.Style{Width: width, Clock: show.Clock{Mode: "clock", Location: time.Local}}
 	causes, incidents, err := explain(events, streams, style)
 	report := Report{Lines: len(events), Rows: []Row{}, Why: causes}
-	evidence := crashEvidence(events, incidents)
 	var text strings.Builder
 	printer := show.NewLines(&text, style)
 	for _, e := range events[:min(len(events), maxRows)] {
@@ -75,35 +73,23 @@ func Of(logs map[string][]byte, q Query) (Report, error) {
 		case q.Node != "" && !filter.Nodes([]string{q.Node}).Keep(e):
 			row.RemovedBy = "node"
 		}
-		row.Evidence = slices.Contains(evidence, e)
+		row.Evidence = proves(e, incidents)
 		report.Rows = append(report.Rows, row)
 	}
 	return report, err
 }
 
-// crashEvidence returns the lines for Row.Evidence. Another incident, such as a slow disk, may rank above the crash.
-func crashEvidence(events []*event.Event, incidents []*why.Incident) (evidence []*event.Event) {
-	at := slices.IndexFunc(incidents, func(t *why.Incident) bool { return t.Kind == why.Died })
-	if at < 0 {
-		return nil
-	}
-	crash := incidents[at]
-	for _, e := range events {
-		switch {
-		case e.Node == crash.Proof.Node && e.Time == crash.Proof.Time:
-			evidence = []*event.Event{e} // of several lines with that time, the last one
-		case e.Time > crash.Proof.Time && e.Msg == logline.Starting && slices.Contains(crash.Nodes, e.Node):
-			return append(evidence, e)
-		}
-	}
-	return evidence
+// proves reports whether an event is a line of the proof of the first incident.
+func proves(e *event.Event, incidents []*why.Incident) bool {
+	return len(incidents) > 0 && slices.ContainsFunc(incidents[0].Lines, func(l why.Line) bool { return l.Is(e) })
 }
 
 func merge(logs map[string][]byte) (events []*event.Event, streams []source.Stream) {
 	parser := format.Detect(nil, format.Options{Format: "json"})
-	for i, node := range slices.Sorted(maps.Keys(logs)) {
-		streams = append(streams, source.Stream{Path: node + "/log/node.jsonl", Node: node, Piped: true}) // so no file is opened
-		for line := range bytes.Lines(logs[node]) {
+	for i, path := range slices.Sorted(maps.Keys(logs)) {
+		node, _, _ := strings.Cut(path, "/")
+		streams = append(streams, source.Stream{Path: path, Node: node, Piped: true}) // so no file is opened
+		for line := range bytes.Lines(logs[path]) {
 			e := &event.Event{Raw: bytes.TrimSpace(line)}
 			if parser.Parse(e.Raw, e) && e.HasTime {
 				e.Stream = i

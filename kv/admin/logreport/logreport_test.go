@@ -35,35 +35,29 @@ func TestRowsNameTheFlagThatRemovesThem(t *testing.T) {
 	}
 }
 
-func TestEvidenceIsThatOfTheCrash(t *testing.T) {
+func TestEvidenceIsThatOfTwoLeaders(t *testing.T) {
 	logs := make(map[string][]byte)
-	write := func(clock, node, msg string) string {
-		line := fmt.Sprintf(`{"t":"2030-01-01T00:%sZ","level":"info","node":%q,"topic":"node","msg":%q}`, clock, node, msg)
+	write := func(second int, node, msg, fields string) string {
+		line := fmt.Sprintf(`{"t":"2030-01-01T00:00:0%dZ","level":"info","node":%q,"topic":"node","msg":%q,%s}`, second, node, msg, fields)
 		logs[node] = fmt.Appendln(logs[node], line)
 		return line
 	}
-	check := func(cause string, want ...string) {
-		t.Helper()
-		report, err := logreport.Of(logs, logreport.Query{})
-		var marked []string
-		for _, row := range report.Rows {
-			if row.Evidence {
-				marked = append(marked, row.Raw)
-			}
-		}
-		if err != nil || !strings.Contains(report.Why, cause) || !slices.Equal(marked, want) {
-			t.Errorf("got %q with the evidence %q, %v; want %q with %q", report.Why, marked, err, cause, want)
+	for _, node := range []string{"n1", "n2", "n3"} {
+		write(0, node, "starting", `"cluster":"c"`)
+	}
+	const term = `"group":1,"term":4`
+	var want, marked []string
+	for i, node := range []string{"n2", "n3"} {
+		write(i+1, node, "vote granted", term+`,"from":"`+node+`.5"`)
+		want = append(want, write(i+1, node, "vote granted", term+`,"from":"n1.5"`), write(i+1, node, "election won", term))
+	}
+	report, err := logreport.Of(logs, logreport.Query{})
+	for _, row := range report.Rows {
+		if row.Evidence {
+			marked = append(marked, row.Raw)
 		}
 	}
-	write("00:00", "n1", "starting")
-	write("00:00", "n2", "starting")
-	write("00:00", "n3", "starting")
-	write("00:10", "n2", "stopped")
-	write("09:00", "n2", "starting")
-	last := write("20:00", "n1", "a routine line")
-	check("n2 was stopped")
-
-	start := write("20:02", "n1", "starting")
-	write("20:02", "n1", "a line at the same time")
-	check("n1 crashed, and restarted after", last, start)
+	if err != nil || !strings.Contains(report.Why, "n1 voted twice") || !slices.Equal(marked, want) {
+		t.Errorf("got %q with the evidence %q, %v; want %q", report.Why, marked, err, want)
+	}
 }

@@ -167,3 +167,6 @@ func (f *Finder) finish() {
 	}
 	slices.SortStableFunc(f.states, func(a, b *condition) int { return cmp.Compare(a.from, b.from) })
 }
+
+// Is reports whether the line is that of an event.
+func (l Line) Is(e *event.Event) bool { return l.stream == e.Stream && string(l.raw) == string(e.Raw) }

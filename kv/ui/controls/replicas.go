@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/logreport"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/verify/scenario"
@@ -49,7 +51,9 @@ func (s *Panel) LogReport(q logreport.Query) (logreport.Report, error) {
 	}
 	cluster, logs := scenario.Local{Target: s.opts.Cluster}, make(map[string][]byte)
 	for _, n := range cluster.Nodes() {
-		logs[n.ID] = cluster.Log(n.ID)
+		for _, path := range []string{n.ID + "/log/node.jsonl", n.ID + "/log/trace.jsonl"} {
+			logs[path], _ = localcluster.ReadTail(filepath.Join(s.opts.Cluster.Local.Dir(), path), scenario.LogTail) // it may not exist
+		}
 	}
 	return logreport.Of(logs, q)
 }

@@ -12,7 +12,6 @@ import (
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/page"
-	"raftkv/kv/ui/tour"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/recording"
 )
@@ -46,7 +45,7 @@ func ParseScenario(text string) (*scenario.Scenario, error) {
 		err = s.CheckSimulated()
 	}
 	if err == nil && s.CheckReal() != nil {
-		err = errors.New("only `raftkv run --sim` executes this scenario")
+		err = errors.New("this scenario needs the simulator: run it with `raftkv run --sim`")
 	}
 	return s, err
 }
@@ -90,7 +89,6 @@ func newScenarioRun(file *scenario.Scenario) *summary.ScenarioRun {
 // the first step run at once. The final check waits for a press too, because it heals all faults.
 func (s *Panel) playScenario(ctx context.Context) {
 	file, options := s.opts.Scenario, scenario.Options{Web: s.opts.Cluster.Web, Dir: s.opts.Cluster.Local.Dir(), OnCommand: s.recordCommand}
-	options.Unannounced = file.Name == tour.Logs.Scenario // logfilter has to find that crash by itself
 	options.OnEvent = func(e scenario.Event) {
 		s.updateScenario(func(x *summary.ScenarioRun) {
 			x.Outcomes = maps.Clone(x.Outcomes)

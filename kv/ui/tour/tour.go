@@ -15,7 +15,7 @@ type Stop struct {
 }
 
 // Stops lists the stops in their order.
-var Stops = []Stop{Failover, snapshots, HotSpot, slotMove, Logs, figure8, exactlyOnce}
+var Stops = []Stop{Failover, snapshots, HotSpot, slotMove, logs, figure8, exactlyOnce}
 
 // The stops.
 var (
@@ -65,11 +65,12 @@ var (
 		Lesson: "Only the reply was lost, not the command. To Raft the retry is a new command, so the visit counted twice. " +
 			"A client id and a sequence number let the group recognize a retry.",
 	}
-	Logs = Stop{
-		Name: "Log filter", Title: "What happened? Ask the logs", Scenario: "failover",
-		Intro:    "Besides the Raft log, all nodes write log files. logfilter merges them and says who led when, and why that changed.",
-		Question: "How many lines does it take to see the cause?",
-		Choices:  []string{"a few", "all of them"}, Correct: 0,
-		Lesson: "One command names the cause, its effect on clients, and the proof. Try it on your own logs: logfilter --why",
+	logs = Stop{
+		Name: "Log filter", Title: "Find a bug in the logs", Scenario: "two-leaders",
+		Intro:    "Raft gives each node one vote in a term. In this cluster we have planted a bug: a node forgets that it has voted.",
+		Question: "What can go wrong?",
+		Choices:  []string{"nothing", "no node wins", "two leaders in one term"}, Correct: 2,
+		Lesson: "Any two majorities share a node, so one vote per term means one leader per term. " +
+			"Here that node voted twice, and one command found the proof: logfilter --why",
 	}
 )

@@ -266,7 +266,7 @@ func (r *Runner) inject(ctx context.Context, f faultinject.Fault) (begun []*acti
 		}
 		return []*activeFault{&a}, nil
 	}
-	if !r.opts.Unannounced && !r.faults.anyPaused() { // the nodes would wait for the paused one; their note is only for logfilter
+	if !r.faults.anyPaused() { // the nodes would wait for the paused one; their note is only for logfilter
 		_ = r.askAny(ctx, http.MethodPost, "/v1/faults", body, &st, f.Nodes...)
 	}
 	a.id, a.line = st.ID, f.String()

@@ -30,8 +30,6 @@ type Options struct {
 	Dir     string // for the files of the workload
 	// LeaveHistory leaves the workload's operations in their file. The caller must pass it to Record.AddWorkload.
 	LeaveHistory bool
-	// Unannounced keeps the faults of processes out of the nodes' logs, like real crashes.
-	Unannounced bool
 	// OnEvent, if set, is called for each Event, by one goroutine at a time. It must not call the Runner.
 	OnEvent func(Event)
 	// OnCommand, if set, is called before a client of a statement sends a command. The function that it returns gets the reply in

@@ -35,6 +35,8 @@ export function explain(fault) {
   if (/^isolate \S+$/.test(fault)) return `${fault.split(' ')[1]} is cut off`;
   if (/^cut \S+ \S+$/.test(fault)) return `the link ${fault.split(' ').slice(1).join(' – ')} is cut`;
   if (pausesMove(fault)) return `moves pause before the ${fault.split(/[ -]/)[3]} step`;
+  const apart = /^discard all from (\w+),(\w+) to \1,\2( |$)/.exec(fault);
+  if (apart) return `${apart[1]} and ${apart[2]} cannot reach each other`;
   const m = /^discard (entries|new-entries) from (\S+)(?: to (\S+))?/.exec(fault);
   return m ? `${m[2]}'s ${m[1] === 'entries' ? 'entries' : 'entries of its own term'} do not reach ${m[3] ?? 'anyone'}` : fault;
 }

@@ -14,16 +14,10 @@ export const logReport = { rows: [], why: '', query: {}, error: '' };
 /** @type {import('./slides.js').Slide|undefined} */
 let loadedFor;
 let requests = 0;
-/** @type {LogQuery|undefined} */
-let asked;
-
-/** queryEdited reports whether the user has changed the query of the current slide. */
-export const queryEdited = () => !!loadedFor?.query && asked !== loadedFor.query;
 
 /** @param {LogQuery} query */
 export async function filterLogs(query) {
   const own = ++requests;
-  asked = query;
   const answer = await fetchJSON(`logs?${new URLSearchParams(query)}`).catch(error => ({ rows: [], error: error.message }));
   if (own !== requests) return;
   Object.assign(logReport, { query, error: '' }, answer);

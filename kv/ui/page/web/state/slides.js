@@ -10,9 +10,6 @@
  * @property {LogQuery} [query]
  */
 
-/** It is also true after the user's own clicks. */
-export const FILTER_CAPTION = 'logfilter merges the three files in order of time. Click a topic, a level or a node to narrow them.';
-
 /** plain lists a question and a scenario's steps. @type {(steps: number) => Slide[]} */
 const plain = steps => Array.from({ length: steps + 1 }, (_, step) => ({ after: step }));
 
@@ -62,21 +59,25 @@ export const SLIDES = {
     },
     { after: 2 }, { after: 3 }, { after: 4 }, { after: 5 }, { after: 5 },
   ]),
-  'Log filter': drawnAs('logs', [
-    { after: 3, part: 'raw' },
-    { after: 3, caption: FILTER_CAPTION },
-    { after: 3, query: { topic: 'election' }, caption: '--topic keeps the lines about elections, and removes all others.' },
-    {
-      after: 3, query: { topic: 'election', level: 'warn' },
-      caption: '--level also removes the routine lines. Only warnings and errors about elections are left.',
-    },
-    {
-      after: 3, part: 'why',
-      caption: '--why reads all lines and names the cause: a crash. The evidence is a missing line. Between the two marked lines, '
-        + 'the node logged no shutdown message before its next start.',
-    },
-    { after: 3, part: 'why' },
-  ]),
+  'Log filter': [
+    ...plain(1),
+    ...drawnAs('logs', [
+      {
+        after: 1, part: 'raw',
+        caption: 'After a failed test there is no such picture, only these files. Each leader has logged an ordinary victory.',
+      },
+      {
+        after: 1, query: { topic: 'election', level: 'info' },
+        caption: 'logfilter merges the files in order of time. If you know what to look for, click a topic, a level or a node.',
+      },
+      {
+        after: 1, part: 'why',
+        caption: '--why needs no hint. It finds the four lines that prove the bug: one node granted its vote to two candidates '
+          + 'in the same term, and both won.',
+      },
+      { after: 1, part: 'why' },
+    ]),
+  ],
   'Figure 8': [...plain(5), { after: 5 }],
   'Exactly once': [...plain(4), { after: 4 }],
 };

@@ -8,9 +8,8 @@ import { color } from './colors.js';
 
 /** In the order in which the server applies them. @type {Flag[]} */
 const FLAGS = ['topic', 'level', 'node'];
-const LEVELS = ['debug', 'info', 'warn', 'error'];
-const FILES = '*/log/node.jsonl';
-const CONTEXT = 2; // lines around the evidence
+const LEVELS = ['trace', 'debug', 'info', 'warn', 'error'];
+const FILES = '*/log/*.jsonl';
 
 /** @param {Flag} flag */
 function valuesOf(flag) {
@@ -19,10 +18,10 @@ function valuesOf(flag) {
 }
 
 function RawFiles() {
-  return html`<h2>The raw log files after a failover like that of the first stop: ${plural(logReport.rows.length, 'line')}</h2>
+  return html`<h2>The raw log files and traces of this run: ${plural(logReport.rows.length, 'line')}</h2>
     <div class="files">${valuesOf('node').map(node => {
     const rows = logReport.rows.filter(row => row.node === node);
-    return html`<div><p><b style=${{ color: color(node) }}>${node}</b>/log/node.jsonl, ${plural(rows.length, 'line')}</p>
+    return html`<div><p><b style=${{ color: color(node) }}>${node}</b>/log/*.jsonl, ${plural(rows.length, 'line')}</p>
         <pre class="mono" tabindex="0">${rows.map(row => row.raw).join('\n')}</pre></div>`;
   })}</div>`;
 }
@@ -33,14 +32,14 @@ const removalText = rows => `removed by ${FLAGS.filter(flag => rows.some(row => 
 
 /**
  * Lines folds each run of lines that are not shown.
- * @param {{shown: (row: LogRow, i: number) => boolean, foldText: (rows: LogRow[]) => string}} props
+ * @param {{shown: (row: LogRow) => boolean, foldText: (rows: LogRow[]) => string}} props
  */
 function Lines({ shown, foldText }) {
   /** @type {(LogRow|LogRow[])[]} */
   const parts = [];
-  logReport.rows.forEach((row, i) => {
+  logReport.rows.forEach(row => {
     const last = parts.at(-1);
-    if (shown(row, i)) parts.push(row);
+    if (shown(row)) parts.push(row);
     else if (Array.isArray(last)) last.push(row);
     else parts.push([row]);
   });
@@ -63,18 +62,18 @@ function Filtered() {
       <span><b>${removedBy()} of ${plural(rows.length, 'line')}</b>
         ${active.length > 0 && ` kept. Removed: ${active.map(flag => `${removedBy(flag)} ${reasons[flag]}`).join(', ')}.`}</span></p>
     <div class="overview" aria-hidden="true">
-      ${rows.map(row => html`<i style=${{ background: row.removed_by ? 'var(--line)' : color(row.node) }}></i>`)}</div>
+      ${rows.map(row => html`<i style=${{ color: row.removed_by ? 'transparent' : color(row.node) }}></i>`)}</div>
     <${Lines} key=${JSON.stringify(query)} shown=${(/** @type {LogRow} */ row) => !row.removed_by} foldText=${removalText} />
     <p class="note">The strip has a tick for each line: grey if removed, and otherwise in its node's colour.
       ${' '}g1 is group 1; g0 is the group that keeps the shard map.</p>`;
 }
 
 function Explained() {
-  /** @type {(row: LogRow, i: number) => boolean} */
-  const nearEvidence = (_, i) => logReport.rows.slice(Math.max(0, i - CONTEXT), i + CONTEXT + 1).some(row => row.evidence);
+  const proof = logReport.rows.filter(row => row.evidence).length;
   return html`<p class="command"><code>$ logfilter --why ${FILES}</code></p><pre class="mono why" tabindex="0">${logReport.why}</pre>
-    <${Lines} shown=${nearEvidence} foldText=${() => 'not shown'} />
-    <p class="note">Marked: the last line of the crashed process, whatever it says, and the start of the next process.</p>`;
+    <${Lines} shown=${(/** @type {LogRow} */ row) => !!row.evidence} foldText=${() => 'not shown'} />
+    <p class="note">Marked: the proof, ${proof} of ${plural(logReport.rows.length, 'line')}.
+      ${' '}A candidate logs each vote that it gets; "from" names the voter's replica. g is the group, and t the term.</p>`;
 }
 
 /** @param {{part?: string}} props */

@@ -6,8 +6,6 @@ import {
 } from '../state/tour.js';
 import { clusterReady, cluster, restartCluster } from '../state/cluster.js';
 import { movePhases } from '../state/migration.js';
-import { queryEdited } from '../state/logreport.js';
-import { FILTER_CAPTION } from '../state/slides.js';
 import { html } from './html.js';
 import { raftHeadline, RaftView } from './raftview.js';
 import { captionOf } from './scenario.js';
@@ -80,7 +78,7 @@ function caption(stop) {
   const slide = currentSlide();
   const run = (sceneAfter(slide.after) ?? known.live)?.scenario;
   const begun = clusterReady() && run && run.step === Math.min(slide.after, run.steps);
-  const text = queryEdited() ? FILTER_CAPTION : begun ? slide.caption ?? captionOf(run) : 'Going to this step …';
+  const text = begun ? slide.caption ?? captionOf(run) : 'Going to this step …';
   return { title: `Step ${slideNumber()} of ${slides().length - 2}`, text };
 }
 
