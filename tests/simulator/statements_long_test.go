@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/logs/why"
 	"raftkv/kv/verify/sim/host"
 )
 
@@ -103,6 +104,8 @@ func (j *judge) timeline(out string) {
 			if m[4] != "" && previous != nil {
 				j.cause(statement, m[4], previous, period{at, gaps[group][len(gaps[group])-1].to})
 			}
+		} else if strings.HasPrefix(row[3], "! ") {
+			j.twoLeaders(row[3][2:])
 		} else {
 			j.wrong(statement, "not understood")
 		}
@@ -173,6 +176,7 @@ func (j *judge) leader(statement string, group uint32, at time.Duration, m []str
 	switch {
 	case m[5] == "":
 	case m[5] == "its votes arrived after a later election" && j.truth.undisputed(x).length() == 0:
+	case slices.ContainsFunc(reigns, func(y *fact) bool { return y != x && y.term == x.term && m[5] == y.node+" has won the same term" }):
 	case len(older) == 0:
 		j.wrong(statement, "it was the first leader")
 	case strings.HasSuffix(m[5], " handed over") && j.truth.find("handover", period{older[len(older)-1].from, at}, x.node) == nil:
@@ -349,6 +353,9 @@ func (j *judge) incident(in incident) {
 	require(regexp.MustCompile(`\.jsonl:\d+: .`).MatchString(in.Proof), "no line proves it")
 	texts := in.Then
 	switch in.Kind {
+	case string(why.BrokenRule):
+		j.twoLeaders(in.Text)
+		return
 	case "lost quorum":
 		for _, node := range in.Nodes {
 			require(covered(absent, tolerance, node), node+" ran")
@@ -379,5 +386,21 @@ func (j *judge) incident(in incident) {
 		_, same := j.figures[text]
 		require(same || strings.HasPrefix(text, "meanwhile "), "the timeline lacks the figure: "+text)
 		j.figures[text] = false
+	}
+}
+
+var bothWon = regexp.MustCompile(`^two leaders in term (\d+) of group (\d+): (n\d+) and (n\d+) both won`)
+
+func (j *judge) twoLeaders(statement string) {
+	m := bothWon.FindStringSubmatch(statement)
+	if m == nil || m[3] == m[4] {
+		j.wrong(statement, "not understood")
+		return
+	}
+	reigns := j.truth.reigns(uint32(must(strconv.Atoi(m[2]))(j.t)))
+	for _, node := range m[3:] {
+		if !slices.ContainsFunc(reigns, func(x *fact) bool { return x.node == node && fmt.Sprint(x.term) == m[1] }) {
+			j.wrong(statement, "%s did not lead that term", node)
+		}
 	}
 }

@@ -38,7 +38,8 @@ func TestRowsNameTheFlagThatRemovesThem(t *testing.T) {
 func TestEvidenceIsThatOfTwoLeaders(t *testing.T) {
 	logs := make(map[string][]byte)
 	write := func(second int, node, msg, fields string) string {
-		line := fmt.Sprintf(`{"t":"2030-01-01T00:00:0%dZ","level":"info","node":%q,"topic":"node","msg":%q,%s}`, second, node, msg, fields)
+		line := fmt.Sprintf(`{"t":"2030-01-01T00:00:0%d.000000000Z","level":"info","node":%q,"topic":"node","msg":%q,%s}`,
+			second, node, msg, fields)
 		logs[node] = fmt.Appendln(logs[node], line)
 		return line
 	}
@@ -50,6 +51,7 @@ func TestEvidenceIsThatOfTwoLeaders(t *testing.T) {
 	for i, node := range []string{"n2", "n3"} {
 		write(i+1, node, "vote granted", term+`,"from":"`+node+`.5"`)
 		want = append(want, write(i+1, node, "vote granted", term+`,"from":"n1.5"`), write(i+1, node, "election won", term))
+		write(i+1, node, "entering leader state", term)
 	}
 	report, err := logreport.Of(logs, logreport.Query{})
 	for _, row := range report.Rows {

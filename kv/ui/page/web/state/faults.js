@@ -37,6 +37,7 @@ export function explain(fault) {
   if (pausesMove(fault)) return `moves pause before the ${fault.split(/[ -]/)[3]} step`;
   const apart = /^discard all from (\w+),(\w+) to \1,\2( |$)/.exec(fault);
   if (apart) return `${apart[1]} and ${apart[2]} cannot reach each other`;
+  if (/^discard entries,pre-votes from \S+ group \d+$/.test(fault)) return `entries and pre-votes of ${fault.split(' ')[3]} are dropped`;
   const m = /^discard (entries|new-entries) from (\S+)(?: to (\S+))?/.exec(fault);
   return m ? `${m[2]}'s ${m[1] === 'entries' ? 'entries' : 'entries of its own term'} do not reach ${m[3] ?? 'anyone'}` : fault;
 }

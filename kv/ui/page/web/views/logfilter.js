@@ -1,5 +1,5 @@
 // The nodes' log files: raw, merged and filtered, and explained.
-import { plural } from '../base/words.js';
+import { number, plural } from '../base/words.js';
 import { logReport, filterLogs } from '../state/logreport.js';
 import { html } from './html.js';
 import { color } from './colors.js';
@@ -59,8 +59,8 @@ function Filtered() {
       data-filter="${flag} ${value}" aria-pressed=${String(query[flag] === value)}
       onClick=${() => filterLogs({ ...query, [flag]: query[flag] === value ? '' : value })}>${value}</button>`)}</p>`)}</div>
     <p class="command"><code>$ logfilter ${active.map(flag => `--${flag} ${query[flag]} `)}${FILES}</code>
-      <span><b>${removedBy()} of ${plural(rows.length, 'line')}</b>
-        ${active.length > 0 && ` kept. Removed: ${active.map(flag => `${removedBy(flag)} ${reasons[flag]}`).join(', ')}.`}</span></p>
+      <span><b>${number(removedBy())} of ${plural(rows.length, 'line')}</b>
+        ${active.length > 0 && ` kept. Removed: ${active.map(flag => `${number(removedBy(flag))} ${reasons[flag]}`).join(', ')}.`}</span></p>
     <div class="overview" aria-hidden="true">
       ${rows.map(row => html`<i style=${{ color: row.removed_by ? 'transparent' : color(row.node) }}></i>`)}</div>
     <${Lines} key=${JSON.stringify(query)} shown=${(/** @type {LogRow} */ row) => !row.removed_by} foldText=${removalText} />
