@@ -25,7 +25,8 @@ const contradictions = `(() => {
 	const out = [], rows = [...document.querySelectorAll('[data-replica]')], all = s => [...document.querySelectorAll(s)];
 	const termOf = row => Number(row.querySelector('.term')?.textContent.slice(5) ?? Infinity);
 	const led = rows.filter(row => row.querySelector('.leads')).map(termOf);
-	if (new Set(led).size < led.length) out.push('two leaders in one term');
+	const votesTwice = /Find a bug in the logs/.test(document.querySelector('.tour h3')?.textContent);
+	if (new Set(led).size < led.length && !votesTwice) out.push('two leaders in one term');
 	for (const row of rows) {
 		let before;
 		row.querySelectorAll('.cell').forEach((cell, column) => {
@@ -207,7 +208,13 @@ func TestRaftViewOfARealCluster(t *testing.T) {
 	p.typeLine("SET x 1")
 	p.sees("leads group 3")
 	p.wait(`[...document.querySelectorAll('.cell.committed > bdi')].filter(cell => cell.textContent === 'SET x 1').length === 3`)
+	p.typeLine("MSET a 1 b 2")
+	p.wait(`/MSET a 1 b 2\s+OK/.test(document.querySelector('.clients').innerText)`)
+	p.typeLine("LPUSH x 1")
+	p.wait(`[...document.querySelectorAll('[data-refused] > bdi')].map(cell => cell.textContent).join() === 'LPUSH x 1,LPUSH x 1,LPUSH x 1'`)
+	p.picture("refused")
 	p.press("overview")
+	p.wait(`document.querySelector('.latency select')?.value === '1'`) // the group of the buttons
 	p.wait(`known.scene.now.writes > 0`)
 
 	// While no log is shown, the polls become old.

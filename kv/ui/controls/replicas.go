@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/logreport"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/verify/scenario"
@@ -45,11 +47,13 @@ func (s *Panel) Replicas(ctx context.Context, group uint32) []wire.Entries {
 // LogReport filters and explains the logs of a scenario's cluster.
 func (s *Panel) LogReport(q logreport.Query) (logreport.Report, error) {
 	if s.opts.Scenario == nil {
-		return logreport.Report{}, errors.New("only a scenario's logs are explained here: use logfilter")
+		return logreport.Report{}, errors.New("the page explains only the logs of a scenario; for this cluster, run `logfilter --why`")
 	}
 	cluster, logs := scenario.Local{Target: s.opts.Cluster}, make(map[string][]byte)
 	for _, n := range cluster.Nodes() {
-		logs[n.ID] = cluster.Log(n.ID)
+		for _, path := range []string{n.ID + "/log/node.jsonl", n.ID + "/log/trace.jsonl"} {
+			logs[path], _ = localcluster.ReadTail(filepath.Join(s.opts.Cluster.Local.Dir(), path), scenario.LogTail) // it may not exist
+		}
 	}
 	return logreport.Of(logs, q)
 }
