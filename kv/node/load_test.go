@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -193,6 +194,21 @@ func TestEvenLoadOnFewKeysNamesNone(t *testing.T) {
 				t.Errorf("of %d keys, %v are hot", keys, hot)
 			}
 			time.Sleep(15 * heat.HalfLife)
+		}
+	})
+}
+
+func TestLoadOfAKeyIsSummedBeforeItIsJudged(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		var clients sync.WaitGroup
+		for _, n := range s.list {
+			c := s.dial(n)
+			clients.Go(func() { c.drive(60, func(i int) string { return "GET " + "ab"[i%2:][:1] }) })
+		}
+		clients.Wait()
+		if hot := s.hot().Keys; len(hot) != 2 {
+			t.Errorf("a and b have half of the load each, and %v are hot", hot)
 		}
 	})
 }

@@ -18,6 +18,8 @@ type KeyHeat struct {
 	// Error is by how much Rate may be too high because the key took the place of
 	// another one. What sampling adds to it is not in it.
 	Error float64 `json:"error"`
+	// Typical is set by Hot if most other keys have a similar rate.
+	Typical bool `json:"-"`
 }
 
 // Samples a second between which the sampling rate is left as it is. Below, all
@@ -171,15 +173,16 @@ func (t *TopKeys) Top(n int) []KeyHeat {
 	return slices.Clip(t.top[:max(0, min(n, len(t.top)))])
 }
 
-// A key is hot with hotFactor times the load of the median key. It needs minSamples in any case.
+// A key is hot with hotShare of all load, or with hotFactor times the load of the median key. It needs minSamples in any case.
 const (
+	hotShare   = 0.02
 	hotFactor  = 3
 	minSamples = 5
 )
 
-// Hot returns the keys that stand out as of the last Fold, hottest first. Their rates exclude the possible error. A key with the rate
-// enough is hot even if all others have the same.
-func (t *TopKeys) Hot(enough float64) []KeyHeat {
+// Hot returns the keys that stand out as of the last Fold, hottest first. Their rates exclude the possible error. total is the
+// rate of all operations in the cluster.
+func (t *TopKeys) Hot(total float64) []KeyHeat {
 	keys := slices.Clone(t.Top(t.k))
 	if len(keys) == 0 {
 		return nil
@@ -191,7 +194,11 @@ func (t *TopKeys) Hot(enough float64) []KeyHeat {
 	t.mu.Lock()
 	noise := minSamples * float64(t.every.Load()) / t.seconds
 	t.mu.Unlock()
-	least := noise + min(enough, hotFactor*keys[len(keys)/2].Rate)
+	standsOut := noise + hotFactor*keys[len(keys)/2].Rate
+	for i := range keys {
+		keys[i].Typical = keys[i].Rate < standsOut
+	}
+	least := min(noise+hotShare*total, standsOut)
 	return slices.DeleteFunc(keys, func(k KeyHeat) bool { return k.Rate < max(least, k.Error) })
 }
 

@@ -184,7 +184,7 @@ func (t *TopKeys) Observe(key []byte) {
 func TestOnlyKeysThatStandOutAreHot(t *testing.T) {
 	for _, c := range []struct{ keys, rate, hotPercent, want int }{
 		{100_000, 3000, 0, 0}, {100_000, 20, 0, 0}, {500, 3000, 0, 0}, {100, 1000, 0, 0},
-		{100_000, 3000, 1, 1}, {100, 1000, 10, 1}, {1, 5, 0, 1}, {30, 1000, 0, 0}, {3, 1000, 0, 3},
+		{100_000, 3000, 1, 1}, {100, 1000, 10, 1}, {1, 5, 0, 1}, {30, 1000, 0, 30},
 	} {
 		k, now, rng := NewTopKeys(meterKeys, HalfLife), time.Unix(1, 0), rand.New(rand.NewPCG(1, 1))
 		k.Fold(now)
@@ -199,7 +199,7 @@ func TestOnlyKeysThatStandOutAreHot(t *testing.T) {
 			now = now.Add(time.Second)
 			k.Fold(now)
 		}
-		if got := k.Hot(float64(c.rate) / 4); len(got) != c.want {
+		if got := k.Hot(float64(c.rate)); len(got) != c.want {
 			t.Errorf("%+v: the hot keys are %v", c, got)
 		}
 	}

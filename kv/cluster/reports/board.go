@@ -150,7 +150,7 @@ type lastReport struct {
 	clients       *ClientLoad
 	started       int64      // see Report.Started
 	earlier       []pastLoad // of the node's earlier processes, oldest first
-	rise          float64    // of the load that leaders serve, since the report before
+	rise          float64    // of the load that leaders serve, in about the last ReportInterval
 }
 
 // told is what a group's last leader has told of its slots. It stands until
@@ -304,7 +304,7 @@ func (b *Board) Enter(r Report) {
 		}
 		b.last[r.Node] = lastReport{
 			time.Now(), r.Seen, r.Stalled, r.FollowsMaster, r.MoveBudget, r.GrowthBudget, r.Clients, r.Started, b.earlierLoads(r),
-			r.Clients.movable() - b.last[r.Node].clients.movable(),
+			b.last[r.Node].riseTo(r.Clients),
 		}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)
 		leaving, health := next.noteLeaving(r), next.noteHealth(r)

@@ -90,6 +90,11 @@ func (b *Board) unreported() (ops float64) {
 	return ops
 }
 
+// riseTo returns lastReport.rise for the next report, which may come early.
+func (l lastReport) riseTo(next *ClientLoad) float64 {
+	return next.movable() - l.clients.movable() + l.rise*max(0, 1-time.Since(l.at).Seconds()/ReportInterval.Seconds())
+}
+
 // pastLoad is the last report of a process. It stands in for the counts that the next process lacks.
 type pastLoad struct {
 	*ClientLoad

@@ -362,6 +362,9 @@ func (b *balance) explain() {
 		if len(b.in.MoveBudgets) > 0 {
 			state += " and fit below --max-memory"
 		}
+		if b.mayBeEven(most, least) {
+			state = "the load is rising, and not all nodes have reported it yet"
+		}
 	}
 	b.note("slots: the busiest node, %s, serves %.2f x a node's share of %.0f ops/s, the coolest, %s, %.2f x: %s",
 		most.name, most.load/most.weight/b.fair, b.fair, least.name, least.load/least.weight/b.fair, state)
