@@ -141,7 +141,8 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 	}
 	doubted := false
 	for node, at := range x.raft.doubted { // a follower that is cut off has no leader, even while the leader runs
-		doubted = doubted || at > last && (!x.raft.unreached[node] || o.To-at > AlertDelay)
+		doubted = doubted || at > last && (!x.raft.unreached[node] || o.To-at > AlertDelay) ||
+			x.raft.candidacies[node].Time > last+int64(time.Minute)+AlertDelay // a running leader repeats its alert each minute
 	}
 	if !exited && !doubted && o.Next == "" && x.raft.reasons[Failed].Kind == "" {
 		return

@@ -31,6 +31,7 @@ func (r *Reader) Members(at int64) []string {
 				return c.removed
 			}
 		}
-		return len(changes) > 0 && !changes[0].removed
+		p := r.ProcessAt(node, at) // after a recovery, a former member joins again
+		return len(changes) > 0 && !changes[0].removed && (p == nil || !p.HasData || p.Last.Time > changes[0].at)
 	})
 }

@@ -32,6 +32,7 @@ type Process struct {
 	stopped bool   // with a shutdown message
 	killed  int64  // when it logged the order to kill it
 	listens int64  // its first line about a replica, or 0: the peer port opens before any replica
+	probed  int64  // its last alert about a silent peer
 	next    *Process
 	refused int64 // the first refused connection to it after its last line, or 0
 	stalls  []Absence
@@ -112,7 +113,7 @@ func (r *Reader) MayYetLogStall(until int64) bool { return r.last-until < stallT
 
 // RanUntil returns the last line of a process, or the line before a silence that it may yet report as a stall.
 func (r *Reader) RanUntil(p *Process) int64 {
-	if r.MayYetLogStall(p.quietTo) {
+	if r.MayYetLogStall(p.quietTo) && p.probed < p.quietTo {
 		return p.quietFrom
 	}
 	return p.Last.Time
@@ -155,7 +156,7 @@ func (r *Reader) notePeers(e *event.Event) {
 	}
 	peer := ""
 	if e.Msg == logline.Silent {
-		peer = e.Text("peer")
+		peer, r.current(e.Node).probed = e.Text("peer"), e.Time
 		name(peer)
 	}
 	if peer == "" && !strings.HasPrefix(e.Msg, "failed to ") { // other lines may pass on old errors
@@ -240,9 +241,12 @@ func (r *Reader) Absences() (all []Absence) {
 				for _, c := range r.members[node] {
 					if c.removed && c.at > p.From && c.at < a.To {
 						a.To, a.Ongoing = max(c.at, a.Sure), false
+						ended = c.at > a.From || a.Kind == Crashed
 					}
 				}
-				all = append(all, a)
+				if ended {
+					all = append(all, a)
+				}
 			}
 		}
 	}

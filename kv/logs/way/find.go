@@ -71,7 +71,7 @@ func (f *Finder) Close() {
 // unanswered takes an entry whose answer never came: its node has died.
 func (f *Finder) unanswered(at place) {
 	x, ok := f.pending[at]
-	if ok && f.Name != "" {
+	if ok && (f.Name != "" || x.Index == f.Index) {
 		f.add(x)
 	}
 	delete(f.pending, at)
