@@ -34,7 +34,7 @@ func TestCheckPassesOnlyWithItsFaults(t *testing.T) {
 	check(2, "on this machine", "kill n1", "--addr", c.At("n1").HTTP)
 	check(2, "on this machine", "kill,partition", "--addr", c.At("n1").HTTP)
 	check(2, "--standalone-addr", "none", "--workloads=order")
-	check(2, "could never be injected", "rule no-such-rule")
+	check(2, "every attempt to inject the fault", "rule no-such-rule")
 	check(0, `"crash-at migration-freeze" never fired`, "crash-at migration-freeze", "--for=1s")
 	check(0, `unknown whether "lose-reply key none" fired`, "lose-reply key none", "--for=1s", "--addr", c.At("n1").HTTP)
 	check(0, " kill\n", "kill leader", "--gap=500ms")

@@ -131,7 +131,7 @@ func TestScenariosThatFail(t *testing.T) {
 func TestScenariosHaveLimits(t *testing.T) {
 	for text, want := range map[string]string{
 		"SETRANGE k 8000000 x\nrepeat 100000: GET k": "more than 256 MiB",
-		"repeat 10000: traffic 0-16383 10/s":         "and to 100 statements",
+		"repeat 10000: traffic 0-16383 10/s":         "and to 100 `traffic` statements",
 		"repeat 2: traffic 0-16383 60000/s":          "100000 reads a second in total",
 	} {
 		out, err := exec.Command(cluster.Binary(t), "run", "--out", t.TempDir(), scenarioFile(t, text)).CombinedOutput()

@@ -44,7 +44,7 @@ func Open(path string, stdin io.Reader) (*File, error) {
 	f := &File{Path: path, f: in, size: -1, done: func() { in.Close() }}
 	info, err := in.Stat()
 	if err == nil && info.IsDir() {
-		err = fmt.Errorf("%s is a folder", path)
+		err = fmt.Errorf("%s is a folder, not a log file", path)
 	}
 	if err != nil {
 		f.done()

@@ -103,7 +103,7 @@ func (t *task) run(ctx context.Context, words []string) (string, error) {
 		}
 	}
 	if slices.Contains(shellOnlyCommands, name) {
-		return "", fmt.Errorf("`raftkv %s` works in another terminal; `help` lists what works here", name)
+		return "", fmt.Errorf("`raftkv %s` is not available in the console: run it in another terminal, or type `help`", name)
 	}
 	hint := ""
 	if meant, ok := synonyms[name]; ok {
@@ -111,7 +111,7 @@ func (t *task) run(ctx context.Context, words []string) (string, error) {
 	} else if near := spelling.Nearest(name, t.commands()); len(near) > 0 {
 		hint = fmt.Sprintf("did you mean %s? ", strings.Join(near, " or "))
 	}
-	return "", fmt.Errorf("there is no command %.40q; %s`help` lists all", words[0], hint)
+	return "", fmt.Errorf("there is no command %.40q; %s`help` lists all commands", words[0], hint)
 }
 
 func faultOf(name string) *faultinject.Help {
@@ -193,7 +193,7 @@ func (t *task) notLocalError(ctx context.Context, f faultinject.Fault) error {
 			return fmt.Errorf("%s. On the machine of %s (%s), type: kill %s %d", text, n.ID, n.Redis, signals[f.Kind], n.PID)
 		}
 	}
-	return fmt.Errorf("%s. `isolate %s` cuts a node off instead", text, strings.Join(append(f.Nodes, "n1")[:1], ""))
+	return fmt.Errorf("%s. To disconnect the node instead, type `isolate %s`", text, strings.Join(append(f.Nodes, "n1")[:1], ""))
 }
 
 // process does something to a node's process.

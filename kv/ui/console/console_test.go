@@ -187,5 +187,5 @@ func TestNothingWaitsSilently(t *testing.T) {
 		}
 		return nil
 	})
-	run(t, c, step{"get a", "GET was not done."}, step{"start", "n1, n2 are ready again"}, step{"get a", `"1"`})
+	run(t, c, step{"get a", "GET was not executed."}, step{"start", "n1, n2 are ready again"}, step{"get a", `"1"`})
 }

@@ -44,7 +44,7 @@ func (t *task) askNode(ctx context.Context, n wire.NodeStatus, words []string) (
 	}
 	conn, err := t.opts.Web.Redis(t.opts.Password).Dial(addr)
 	if err != nil {
-		return "", fmt.Errorf("%s was not done: %s cannot be reached: %w", strings.ToUpper(words[0]), n.ID, withoutAddresses(err))
+		return "", fmt.Errorf("%s was not executed: %s cannot be reached: %w", strings.ToUpper(words[0]), n.ID, withoutAddresses(err))
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, conn.Close)()

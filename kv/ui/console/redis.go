@@ -46,7 +46,7 @@ func (t *task) redis(ctx context.Context, spec *command.Spec, words []string) (s
 		}
 		if refused, ok := asReplyError(err); ok {
 			if needsOwnConnection(refused) {
-				return "", fmt.Errorf("%s needs a connection of its own: redis-cli -c -p %s", strings.ToUpper(words[0]), port(addrs[0]))
+				return "", fmt.Errorf("%s needs a dedicated connection: use redis-cli -c -p %s", strings.ToUpper(words[0]), port(addrs[0]))
 			}
 			reply, err = refused.Reply(), nil
 		}
@@ -146,9 +146,9 @@ func (t *task) noReplyError(ctx context.Context, name string, err error) error {
 	}
 	o, looked := t.cluster().Overview(ctx)
 	if looked != nil {
-		return fmt.Errorf("%s was not done: %w", strings.ToUpper(name), looked)
+		return fmt.Errorf("%s was not executed: %w", strings.ToUpper(name), looked)
 	}
-	text := fmt.Sprintf("%s was not done. %s", strings.ToUpper(name), o.Headline.Text)
+	text := fmt.Sprintf("%s was not executed. %s", strings.ToUpper(name), o.Headline.Text)
 	if o.Headline.Advice != "" {
 		text += " To fix: " + o.Headline.Advice
 	}

@@ -62,7 +62,7 @@ func (s *Panel) inject(ctx context.Context, b *faultButton, now *summary.Scene) 
 		line, why = fmt.Sprintf(staleReadFault, leader), ""
 	}
 	if why != "" {
-		return fmt.Errorf("not now: %s", why)
+		return fmt.Errorf("the action is currently unavailable: %s", why)
 	}
 	line += " for " + faultDuration
 	f, err := faultinject.Parse(line)
@@ -193,7 +193,7 @@ func (s *Panel) runAction(ctx context.Context, button string, o *action, do func
 	s.mu.Lock()
 	if s.lifetime.Err() != nil { // Close may already be waiting for the background
 		s.mu.Unlock()
-		return errors.New("the page is closing")
+		return errors.New("the web UI is shutting down")
 	}
 	s.pending[button], s.lastCommand = o, o.command
 	s.background.Go(func() {

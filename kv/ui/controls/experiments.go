@@ -96,7 +96,7 @@ func (s *Panel) pressExperiment(e *experiment) error {
 		s.experiment.stop()
 		return nil
 	case b.DisabledReason != "":
-		return fmt.Errorf("not now: %s", b.DisabledReason)
+		return fmt.Errorf("cannot start the experiment: %s", b.DisabledReason)
 	case s.trafficEnded:
 		return errors.New("the cluster is stopping")
 	}

@@ -208,7 +208,7 @@ func (s *Panel) Traffic(_ context.Context, on bool) error {
 // Command executes a line of the console.
 func (s *Panel) Command(ctx context.Context, line string) (string, error) {
 	if s.opts.Console == nil {
-		return "", errors.New("there is no console here: use redis-cli and raftkv")
+		return "", errors.New("this web UI has no console: use redis-cli or raftkv in a terminal")
 	}
 	return s.opts.Console.Run(ctx, line)
 }

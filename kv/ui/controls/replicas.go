@@ -47,7 +47,7 @@ func (s *Panel) Replicas(ctx context.Context, group uint32) []wire.Entries {
 // LogReport filters and explains the logs of a scenario's cluster.
 func (s *Panel) LogReport(q logreport.Query) (logreport.Report, error) {
 	if s.opts.Scenario == nil {
-		return logreport.Report{}, errors.New("the page explains only the logs of a scenario; for this cluster, run `logfilter --why`")
+		return logreport.Report{}, errors.New("the web UI can analyze logs only during a scenario: run `logfilter --why` instead")
 	}
 	cluster, logs := scenario.Local{Target: s.opts.Cluster}, make(map[string][]byte)
 	for _, n := range cluster.Nodes() {

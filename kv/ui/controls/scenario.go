@@ -35,7 +35,7 @@ const (
 // ParseScenario reads a scenario that the page can play, from its text or the name of a built-in one.
 func ParseScenario(text string) (*scenario.Scenario, error) {
 	if len(text) > recording.MaxScenario {
-		return nil, fmt.Errorf("the page plays scenarios of up to %d bytes; `raftkv run` takes larger ones", recording.MaxScenario)
+		return nil, fmt.Errorf("the scenario exceeds the web UI's limit of %d bytes: run it with `raftkv run`", recording.MaxScenario)
 	}
 	s, err := scenario.Parse("scenario", text)
 	if slices.Contains(scenario.BuiltinNames(), text) {
@@ -213,7 +213,7 @@ func (s *Panel) pressScenario(id string) error {
 		return s.startRaceOnce()
 	}
 	if !strings.HasPrefix(id, stepButton) && id != playButton && id != abandonButton {
-		return errors.New("not now: a scenario controls this cluster")
+		return errors.New("the button is disabled while a scenario controls this cluster")
 	}
 	s.updateScenario(func(x *summary.ScenarioRun) {
 		switch {

@@ -144,7 +144,7 @@ func (s *runner) await(ctx context.Context, limit time.Duration, what string, wa
 		select {
 		case <-changed:
 		case <-timer.C:
-			return fmt.Errorf("waited %v for %s; now: %s", limit, what, now.Headline.Text)
+			return fmt.Errorf("timed out after %v waiting for %s; cluster status: %s", limit, what, now.Headline.Text)
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -118,7 +118,7 @@ func (s *runner) set(ctx context.Context, value string) (leader string, err erro
 				return true, nil
 			}
 		}
-		return false, errors.New("no node accepts the write")
+		return false, errors.New("no node accepted the write")
 	})
 	return leader, err
 }
@@ -167,7 +167,7 @@ func (s *runner) refusal(ctx context.Context, node string, words []string) (told
 func noMajority(ctx context.Context, s *runner) (string, error) {
 	now, _ := s.scene()
 	if len(now.Nodes) < 3 {
-		return "", errors.New("this chapter needs three nodes")
+		return "", errors.New("this chapter of the demo needs three nodes")
 	}
 	// Its leader is left: another node would go on naming the dead one.
 	left, err := s.set(ctx, "red")

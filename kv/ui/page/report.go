@@ -19,7 +19,7 @@ import (
 // as JSON, oldest first.
 func WriteReport(w io.Writer, scenes [][]byte) error {
 	if len(scenes) == 0 {
-		return errors.New("nothing is recorded yet")
+		return errors.New("cannot write the report: no cluster state has been recorded yet")
 	}
 	run, err := pack(scenes)
 	if err != nil {
@@ -89,7 +89,7 @@ func pack(scenes [][]byte) (string, error) {
 	for i, text := range scenes {
 		var now map[string]json.RawMessage
 		if err := json.Unmarshal(text, &now); err != nil {
-			return "", fmt.Errorf("scene %d: %w", i, err)
+			return "", fmt.Errorf("cannot decode frame %d of the recording: %w", i, err)
 		}
 		between := byte(',')
 		if i == 0 {

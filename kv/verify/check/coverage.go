@@ -77,7 +77,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	}
 	faults, err := ResolveNames(lines, names, leader(1), shift/len(names.Nodes), 1)
 	if len(faults) == 0 {
-		return cmp.Or(err, errors.New("there are no other nodes"))
+		return cmp.Or(err, errors.New("the fault's target matches no node in this cluster"))
 	}
 	for _, f := range faults {
 		switch {
@@ -103,7 +103,7 @@ func FailedFaults(named []Class, faults []Injected) error {
 		})
 		if !worked {
 			reason, _, _ := strings.Cut(f.Error, "\n") // each node has added a line
-			return fmt.Errorf("the fault %q could never be injected: %s", f.Class, reason)
+			return fmt.Errorf("every attempt to inject the fault %q failed: %s", f.Class, reason)
 		}
 	}
 	return nil
@@ -164,7 +164,7 @@ func (r *run) judgeCoverage() {
 		}
 	}
 	if failed == nil && c.StrictMoves && report.Moves == 0 {
-		failed = errors.New("the cluster has refused every move of a slot")
+		failed = errors.New("the cluster refused every slot migration")
 	}
 	if failed != nil {
 		report.Checks = append(report.Checks, Check{Name: FaultsInjected, Result: history.Undecided, Detail: failed.Error()})

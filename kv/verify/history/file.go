@@ -61,7 +61,7 @@ func decodeOperation(dec *json.Decoder) (Operation, error) {
 	o := line.Operation
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		name := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:]
-		return o, fmt.Errorf("%q cannot be a JSON %s", cmp.Or(name, "operation"), wrong.Value)
+		return o, fmt.Errorf("%q has the wrong type: got a JSON %s", cmp.Or(name, "operation"), wrong.Value)
 	}
 	switch {
 	case err != nil:
@@ -71,7 +71,7 @@ func decodeOperation(dec *json.Decoder) (Operation, error) {
 	case o.Unknown != (*line.Return == Never):
 		return o, fmt.Errorf(`"unknown":true and "return":%d must be used together`, int64(Never))
 	case *line.Return < *line.Call && !o.Aborted:
-		return o, errors.New(`"return" is before "call"`)
+		return o, errors.New(`the operation's "return" time is before its "call" time`)
 	case o.Unknown && o.Aborted:
 		return o, errors.New(`an operation cannot be both "unknown" and "aborted"`)
 	}
@@ -113,24 +113,24 @@ func (s *Step) validate(o *Operation) error {
 	_, firstCheck := o.Steps[0].kinds()
 	switch {
 	case !is(kinds...):
-		return fmt.Errorf(`"op" is %q, but the key %q takes only %v`, s.Kind, s.Key, kinds)
+		return fmt.Errorf(`invalid "op" %q for the key %q: expected one of %v`, s.Kind, s.Key, kinds)
 	case check != firstCheck:
 		return fmt.Errorf("the keys %q and %q have different types, so they cannot share an operation", o.Steps[0].Key, s.Key)
 	case s.Value != "" && !is(Set, Swap, Append, Expire, Push, Finish, Left):
-		return fmt.Errorf(`the step %s must not have "value"`, s.Kind)
+		return fmt.Errorf(`the field "value" is not allowed in %s steps`, s.Kind)
 	case s.Old != "" && !is(Swap, Ack):
-		return fmt.Errorf(`the step %s must not have "old"`, s.Kind)
+		return fmt.Errorf(`the field "old" is not allowed in %s steps`, s.Kind)
 	case s.Got != "" && !is(Get, Pop, Take, Left):
-		return fmt.Errorf(`the step %s must not have "got"`, s.Kind)
+		return fmt.Errorf(`the field "got" is not allowed in %s steps`, s.Kind)
 	case s.Kind == Trim && s.Version < 0:
-		return errors.New(`the "version" of trim is a length, and cannot be negative`)
+		return errors.New(`the field "version" of a trim step holds a length and must not be negative`)
 	case o.Unknown || o.Aborted || s.onStream():
 	case s.Number != 0 && is(Get, Set, Swap, Pop, Delete, Expire):
-		return fmt.Errorf(`the step %s must not have "number"`, s.Kind)
+		return fmt.Errorf(`the field "number" is not allowed in %s steps`, s.Kind)
 	case s.Got != "" && !s.Found && is(Get, Pop):
-		return errors.New(`"got" needs "found":true`)
+		return errors.New(`a step with a "got" field must also have "found":true`)
 	case s.Kind == Append && s.Value != "" && s.Number == 0 && s.collection() != InSet && check == "":
-		return errors.New(`append needs the new length in "number"`)
+		return errors.New(`an append step must give the resulting length in its "number" field`)
 	}
 	return nil
 }

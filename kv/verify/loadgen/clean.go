@@ -18,7 +18,7 @@ const (
 
 // Why a phase ends before its clients do.
 var (
-	errDrainTimeout = errors.New("the run is over, and the last requests were not answered")
+	errDrainTimeout = errors.New("timed out waiting for outstanding replies at the end of the run")
 	errSilent       = errors.New("no request was answered for 10 s")
 )
 

@@ -54,7 +54,7 @@ func (p *parser) parseMove(args []word) (action, error) {
 				return err
 			}
 			if m.Group(to) == nil || to == shard.Controller {
-				return mistake{fmt.Errorf("there is no group %d that could own slots", to)}
+				return mistake{fmt.Errorf("cannot move slots to group %d: no such data group", to)}
 			}
 			there := true
 			for slot := range shard.Each(slots) {
@@ -71,7 +71,7 @@ func (p *parser) parseMove(args []word) (action, error) {
 			rest := slices.DeleteFunc(nodeIDs(r.cluster.Nodes()), func(id string) bool { return id == first })
 			body := map[string]any{"slots": slots, "to": to, "reason": "scenario"}
 			err = r.askAny(ctx, http.MethodPost, "/v1/migrations", body, nil, rest...)
-			return errors.Join(errors.New("the slots have not moved"), err)
+			return errors.Join(errors.New("the slot migration has not finished"), err)
 		})
 	})
 }
@@ -92,7 +92,7 @@ func (p *parser) parseLead(args []word) (action, error) {
 				return err
 			}
 			err = r.askAny(ctx, http.MethodPost, fmt.Sprintf("/v1/groups/%d/leader", group), map[string]string{"node": args[0]}, nil)
-			return errors.Join(fmt.Errorf("the leader is still %s", leader), err)
+			return errors.Join(fmt.Errorf("the leadership transfer has not finished: the leader is still %s", leader), err)
 		})
 	})
 }
@@ -109,7 +109,7 @@ func (p *parser) parseBalance(args []word) (action, error) {
 func (p *parser) parseAddNode(args []word) (action, error) {
 	return p.withValues(args, 0, 0, nil, func(ctx context.Context, r *Runner, _ []string) (string, error) {
 		if r.added.Add(1)+int64(r.scenario.Nodes) > trial.MaxNodes {
-			return "", mistake{fmt.Errorf("a scenario has at most %d nodes, including removed ones", trial.MaxNodes)}
+			return "", mistake{fmt.Errorf("a scenario may have at most %d nodes, including removed ones", trial.MaxNodes)}
 		}
 		id, err := r.cluster.Add(ctx)
 		if err != nil {

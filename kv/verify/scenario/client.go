@@ -36,7 +36,7 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 			c.client, head = head[0].text, head[1:]
 		}
 		if len(rest) == 0 || len(head) > 2 || len(head) == 2 && !head[0].is("at") || c.client != "" && !namePattern.MatchString(c.client) {
-			return nil, errors.New("usage: [CLIENT] [at NODE]: COMMAND, such as: alice at n1: GET x")
+			return nil, errors.New("invalid syntax: expected `[CLIENT] [at NODE]: COMMAND`, such as `alice at n1: GET x`")
 		}
 		if words = rest; len(head) == 2 {
 			node, err := p.parseValue(head[1], 0)
@@ -55,18 +55,18 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 		c.words = words[:arrow]
 	}
 	if len(c.words) == 0 {
-		return nil, errors.New("a Redis command is missing before the arrow")
+		return nil, errors.New("a Redis command is missing before `->`")
 	}
 	spec := command.Lookup([]byte(c.words[0].text))
 	switch {
 	case spec == nil:
 		return nil, unknownCommand(c.words[0].text)
 	case spec.Name == "raftkv.fault":
-		return nil, errors.New("write the fault without RAFTKV.FAULT, in lower case")
+		return nil, errors.New("RAFTKV.FAULT is not allowed in a scenario: write the fault as a statement, such as `isolate n1`")
 	case strings.HasSuffix(spec.Name, "subscribe") || spec.Name == "monitor":
-		return nil, fmt.Errorf("%s has many replies, and a scenario expects one for each command", c.words[0].text)
+		return nil, fmt.Errorf("%s is not allowed in a scenario because it can return more than one reply", c.words[0].text)
 	case spec.Name == "client" && len(c.words) > 1 && slices.Contains([]string{"tracking", "reply"}, strings.ToLower(c.words[1].text)):
-		return nil, fmt.Errorf("CLIENT %s adds or omits replies, and a scenario expects one for each command", c.words[1].text)
+		return nil, fmt.Errorf("CLIENT %s is not allowed in a scenario because each command must get exactly one reply", c.words[1].text)
 	case c.expect == nil && spec.CheckArity(len(c.words)) != nil:
 		return nil, errors.New("usage: " + spec.Syntax() + " [-> EXPECTED REPLY]")
 	}
@@ -240,7 +240,8 @@ func (c *client) send(ctx context.Context, node string, words []string) (a *answ
 	}
 	r.history.record(c, words, a, call, r.now())
 	if r.exchanged.Add(exchangeSize(words, &a.reply)) > maxExchanged {
-		return nil, mistake{fmt.Errorf("commands and replies have more than %d MiB in all; use traffic or a workload for load", maxExchanged>>20)}
+		return nil, mistake{fmt.Errorf("commands and replies total more than %d MiB: generate load with `traffic` or `workload`",
+			maxExchanged>>20)}
 	}
 	switch name := strings.ToLower(words[0]); {
 	case a.err != nil:

@@ -93,7 +93,7 @@ func (p *parser) parseRepeat(args []word) (action, error) {
 		return nil, err
 	}
 	if _, taken := p.samples["i"]; taken {
-		return nil, errors.New("repeat sets $i: it cannot be nested, and no other variable may have that name")
+		return nil, errors.New("`repeat` needs $i for its counter, but an outer `repeat` or another variable already uses that name")
 	}
 	p.samples["i"] = "1"
 	defer delete(p.samples, "i")
@@ -167,7 +167,7 @@ func (b *background) scheduled() *fault {
 
 func (b *background) run(_ context.Context, e *env) (string, error) {
 	if e.running.Add(1) > maxBackground {
-		return "", mistake{fmt.Errorf("more than %d statements run in the background", maxBackground)}
+		return "", mistake{fmt.Errorf("too many background statements: at most %d may run at once", maxBackground)}
 	}
 	own := &env{Runner: e.Runner, statement: e.statement, round: e.round, client: e.newClient("")}
 	if b.immediate {
@@ -218,7 +218,7 @@ func (b *background) execute(ctx context.Context, e *env) (string, error) {
 
 func (p *parser) parseJoin(args []word) (action, error) {
 	if len(args) > 0 || p.depth > 1 {
-		return nil, errors.New("join must be on a line of its own")
+		return nil, errors.New("`join` must be on a line of its own")
 	}
 	return actionFunc(func(ctx context.Context, e *env) (string, error) {
 		defer context.AfterFunc(ctx, func() { e.cancel(context.Cause(ctx)) })()

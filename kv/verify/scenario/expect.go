@@ -70,7 +70,7 @@ func showTokens(words []word) string {
 // expectation lists the answers that a command may get. None: any reply but an error.
 type expectation [][]word
 
-var errExpectation = errors.New(`after the arrow write a value, "text with spaces", [a list], nil, error [CODE], lost, unknown, ` +
+var errExpectation = errors.New(`"->" must be followed by a value, "text with spaces", [a list], nil, error [CODE], lost, unknown, ` +
 	`refused or any; join several with "or"`)
 
 func (p *parser) parseExpectation(words []word) (expectation, error) {
@@ -85,7 +85,7 @@ func (p *parser) parseExpectation(words []word) (expectation, error) {
 				return nil, errExpectation
 			}
 			if depth > 0 && w.quote == 0 && strings.HasSuffix(w.text, ",") && i+1 < len(words) && !words[i+1].is("]") {
-				return nil, errors.New("a list has no commas: write [a b], and put quotes around text that ends in one")
+				return nil, errors.New("unexpected comma in a list: separate elements with spaces, as in [a b], or quote the element")
 			}
 			if w.is("[") {
 				depth++

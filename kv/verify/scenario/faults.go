@@ -228,7 +228,7 @@ func (f *fault) simulate(ctx context.Context, e *env, simulator Simulator, seed 
 // runSequence runs the one sequence that needs no simulator.
 func (f *fault) runSequence(ctx context.Context, e *env, seed uint64) (string, error) {
 	if f.sequence != moveSlot {
-		return "", mistake{errors.New("this sequence needs the simulator")}
+		return "", mistake{errors.New("this fault sequence needs the simulator: add --sim")}
 	}
 	choice, began := int(seed%(1<<20)), e.now()
 	story, err := e.breaker().Move(ctx, e.slotInUse(choice), choice)

@@ -162,7 +162,7 @@ func follower(ctx context.Context, r *Runner, args []string) (string, error) {
 	if _, followers, _ := r.leadership(ctx, group); len(followers) > 0 {
 		return followers[0], nil
 	}
-	return "", fmt.Errorf("group %d has no follower with a known leader", group)
+	return "", fmt.Errorf("no follower in group %d knows of a leader", group)
 }
 
 func others(_ context.Context, r *Runner, args []string) (string, error) {

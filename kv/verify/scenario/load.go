@@ -196,7 +196,7 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 	return p.withValues(args, 2, 2, check, func(_ context.Context, r *Runner, args []string) (string, error) {
 		slots, rate, _ := parse(args)
 		if r.traffic.Add(int64(max(rate, maxRate/maxTraffic))) > maxRate {
-			return "", mistake{fmt.Errorf("traffic is limited to %d reads a second in total, and to %d statements", maxRate, maxTraffic)}
+			return "", mistake{fmt.Errorf("a scenario is limited to %d reads a second in total and to %d `traffic` statements", maxRate, maxTraffic)}
 		}
 		r.timers.Go(func() {
 			r.sendTraffic(r.timersCtx, slices.Collect(shard.Each(slots)), rate/int(time.Second/trafficInterval))

@@ -38,7 +38,7 @@ func (p *parser) addLine(words []word, st Statement, indent int) (err error) {
 	}
 	head, rest, ok := cutHead(words[3:])
 	if !ok || len(head) == 0 || len(rest) > 0 || words[1].quote != 0 || !namePattern.MatchString(words[1].text) {
-		return errors.New("usage: for NAME in 1..5: or for NAME in VALUE...:, followed by indented lines")
+		return errors.New("invalid loop: expected `for NAME in 1..5:` or `for NAME in VALUE...:`, followed by indented lines")
 	}
 	p.loop = &loop{head: st, indent: indent, name: words[1].text}
 	p.loop.values, err = loopValues(head)

@@ -22,7 +22,7 @@ func TestMistakesInLoops(t *testing.T) {
 	long := strings.Repeat("x", 60_000)
 	for text, want := range map[string]string{
 		"for n in 1..2:\nGET x":            "f:1: `for` needs indented lines",
-		"for n in 1..2: GET x":             "f:1: usage",
+		"for n in 1..2: GET x":             "f:1: invalid loop",
 		"for n in 2..1:\n GET x":           "from 2 to",
 		"for n in 'a b' c:\n GET x":        "cannot be quoted",
 		"for n in 1:\n for m in 1:":        "f:2: `for` cannot be nested",

@@ -162,7 +162,7 @@ func (p *parser) parseLine(words []word, st Statement) (err error) {
 		return err
 	}
 	if len(p.Statements) > 0 {
-		return fmt.Errorf("%s must come before the first statement; Redis commands are written in capitals", words[0].text)
+		return fmt.Errorf("the `%s` line must come before the first statement; if you meant a Redis command, use upper case", words[0].text)
 	}
 	return setup(words[1:])
 }
@@ -192,7 +192,7 @@ func CheckRule(rule string) error {
 
 func (p *parser) parseSeeds(words []word) (err error) {
 	if len(words) != 1 && (len(words) != 3 || !words[1].is("timing")) {
-		return errors.New("usage: seed NUMBER [timing NUMBER]")
+		return errors.New("invalid syntax: expected `seed NUMBER [timing NUMBER]`")
 	}
 	p.seeded = true
 	if p.Seed, err = parseSeed(words[0].text); err == nil && len(words) == 3 {
@@ -203,7 +203,7 @@ func (p *parser) parseSeeds(words []word) (err error) {
 
 func (p *parser) parseFails(words []word) error {
 	if len(words) != 2 || !words[0].is("with") {
-		return errors.New("usage: fails with RULE")
+		return errors.New("invalid syntax: expected `fails with RULE`, where RULE names the check that should fail")
 	}
 	p.FailsWith = words[1].text
 	return CheckRule(p.FailsWith)
@@ -215,7 +215,7 @@ func (s *Scenario) CheckReal() error {
 		return fmt.Errorf("%s: a playground recording needs the simulator: add --sim", s.Name)
 	}
 	if s.needsSimulator > 0 {
-		return fmt.Errorf("%s:%d: this sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
+		return fmt.Errorf("%s:%d: this fault sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
 	}
 	if faultcontrol.CheckUnsafe(s.Unsafe, true) != nil {
 		return fmt.Errorf("%s: the injected bug %s exists only in the simulator: add --sim", s.Name, s.Unsafe)
@@ -230,7 +230,7 @@ type keyword struct {
 }
 
 // errSyntax makes the parser show the statement's syntax.
-var errSyntax = errors.New("syntax")
+var errSyntax = errors.New("invalid statement syntax")
 
 var keywords map[string]keyword
 
@@ -271,10 +271,10 @@ func faultKinds() (names []string) {
 // parse reads a statement, which may be part of another.
 func (p *parser) parse(words []word) (action, error) {
 	if len(words) == 0 {
-		return nil, errors.New("a statement is missing at the end")
+		return nil, errors.New("a statement is missing at the end of the line")
 	}
 	if p.depth++; p.depth > maxNesting {
-		return nil, fmt.Errorf("more than %d statements are nested", maxNesting)
+		return nil, fmt.Errorf("statements are nested more than %d levels deep", maxNesting)
 	}
 	defer func() { p.depth-- }()
 	first := words[0].text
@@ -328,7 +328,7 @@ func (p *parser) sample(name string) (string, error) {
 	if value, ok := p.samples[name]; ok {
 		return p.expanded.add(value)
 	}
-	return "", fmt.Errorf("%w (single quotes keep a $ as it is)", spelling.Unknown("variable", name, slices.Sorted(maps.Keys(p.samples))))
+	return "", fmt.Errorf("%w (use single quotes for a literal $)", spelling.Unknown("variable", name, slices.Sorted(maps.Keys(p.samples))))
 }
 
 // sampleNode makes up the name of a node that differs from all others.

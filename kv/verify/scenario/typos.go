@@ -33,11 +33,11 @@ func checkWords(words []word) error {
 		switch {
 		case w.quote != 0 || text == "->":
 		case text == "- >" || arrowPattern.MatchString(text):
-			return fmt.Errorf("the expected reply follows ->, with a space on each side; put quotes around %.40q if it is text", text)
+			return fmt.Errorf("%.40q looks like a mistyped `->`: write `COMMAND -> REPLY` with spaces, or quote it if it is text", text)
 		case strings.IndexAny(text, typographicQuotes) == 0:
 			return fmt.Errorf(`%.40q begins with a typographic quote: write straight quotes, " or '`, text)
 		case redisCLIForms[text] != "":
-			return fmt.Errorf("%s is redis-cli's form of a reply: write -> %s, for example, or put quotes around text", text, redisCLIForms[text])
+			return fmt.Errorf("%s is redis-cli notation: write -> %s, for example, or quote it if it is text", text, redisCLIForms[text])
 		}
 	}
 	return nil
@@ -61,9 +61,9 @@ func checkBeginning(words []word) error {
 	switch {
 	case !statement:
 	case lower != first && slices.Contains(statementNames(), lower):
-		return fmt.Errorf("write %s: statements and faults are in lower case", lower)
+		return fmt.Errorf("statements and faults must be in lower case: write `%s`", lower)
 	case strings.HasSuffix(first, ">") || first == "$" || first == "redis-cli":
-		return fmt.Errorf("write the command without the prompt or program %.40q", first)
+		return fmt.Errorf("unexpected prompt or program name %.40q: write only the command", first)
 	case second == "=":
 		return fmt.Errorf("%.40q is not a valid variable name: use lower-case letters, digits and _", first)
 	case joined && namePattern.MatchString(name):
@@ -89,7 +89,7 @@ func (p *parser) checkSides(left, right value) error {
 	}
 	switch {
 	case left.constant() && right.constant():
-		return fmt.Errorf("this compares two constants: one side must be a $variable or a function such as leader%s",
+		return fmt.Errorf("the condition compares two constants: one side must be a $variable or a function such as leader%s",
 			p.suggestValue(left.word.text))
 	case left.constant() && left.word.quote == 0 && functions[strings.ToLower(left.word.text)] != nil:
 		return spelling.Unknown("function", left.word.text, []string{strings.ToLower(left.word.text)})
@@ -110,13 +110,13 @@ func (p *parser) checkConstant(v value, other kind) error {
 	_, variable := p.samples[name]
 	switch {
 	case variable:
-		return fmt.Errorf("%.40s is text here: write $%s for the variable, or put quotes around the text", text, name)
+		return fmt.Errorf("%.40s is ambiguous: write $%s for the variable, or put quotes around literal text", text, name)
 	case dollarNamePattern.MatchString(text):
 		return fmt.Errorf("%.40s is not a variable: put quotes around it if it is text%s", text, p.suggestValue(name))
 	case other == nodesKind && !nodesPattern.MatchString(text):
-		return fmt.Errorf("%.40q is not a node name such as n1, but is compared with one%s", text, p.suggestValue(text))
+		return fmt.Errorf("cannot compare %.40q with a node: expected a node name such as n1%s", text, p.suggestValue(text))
 	case other == numberKind && !numberPattern.MatchString(text):
-		return fmt.Errorf("%.40q is not a number, but is compared with one%s", text, p.suggestValue(text))
+		return fmt.Errorf("cannot compare the text %.40q with a number%s", text, p.suggestValue(text))
 	}
 	return nil
 }

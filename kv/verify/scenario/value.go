@@ -42,11 +42,11 @@ func (p *parser) parseValue(w word, depth int) (v value, err error) {
 	inner, closed := strings.CutSuffix(inner, ")")
 	args := splitArguments(inner)
 	if call && !closed || len(args) < v.function.least || len(args) > v.function.most || depth == maxNesting {
-		return v, fmt.Errorf("write %s instead of %.60q", v.function.syntax, w.text)
+		return v, fmt.Errorf("invalid function call: expected %s, got %.60q", v.function.syntax, w.text)
 	}
 	for _, text := range args {
 		if strings.IndexAny(text, `"'`+typographicQuotes) == 0 {
-			return v, errors.New("the arguments of a function take no quotes; assign such text to a variable first")
+			return v, errors.New("function arguments cannot be quoted: assign the text to a variable first")
 		}
 		arg, err := p.parseValue(word{text: text}, depth+1)
 		if err != nil {
@@ -203,7 +203,7 @@ func compare(a, operator, b string) (bool, error) {
 	x, errX := strconv.ParseFloat(a, 64)
 	y, errY := strconv.ParseFloat(b, 64)
 	if errX != nil || errY != nil {
-		return false, mistake{fmt.Errorf("%s compares numbers, not %.40q and %.40q", operator, a, b)}
+		return false, mistake{fmt.Errorf("the operator %s needs two numbers, but got %.40q and %.40q", operator, a, b)}
 	}
 	return strings.Contains(operator, []string{"<", "=", ">"}[cmp.Compare(x, y)+1]), nil
 }
@@ -250,7 +250,7 @@ func (p *parser) parseAssignment(targets, words []word) (action, error) {
 			source, c.raw = c, true
 		}
 	default:
-		err = errors.New("a variable takes one value, a Redis command, or add-node; put quotes around text with spaces")
+		err = errors.New("invalid assignment: expected one value, a Redis command or `add-node`; put quotes around text with spaces")
 	}
 	var names []string
 	for _, target := range targets {

@@ -113,7 +113,7 @@ func numberOption(name string, to *int, most int) option {
 func durationOption(name string, to *time.Duration) option {
 	return option{name: name, set: func(value string) (err error) {
 		if *to, err = parseDuration(value); err == nil && *to == 0 {
-			err = errors.New("must be more than 0s")
+			err = errors.New("the duration must be more than 0s")
 		}
 		return err
 	}}

@@ -56,7 +56,7 @@ func (w *writerStats) collectInto(m *measurement) {
 // CheckSimulated returns an error if the scenario needs real processes. Writers do: they measure speed.
 func (s *Scenario) CheckSimulated() error {
 	if s.writersLine > 0 {
-		return fmt.Errorf("%s:%d: writers measure real processes: use `raftkv run` without --sim", s.Name, s.writersLine)
+		return fmt.Errorf("%s:%d: the `writers` statement cannot run in the simulator: use `raftkv run` without --sim", s.Name, s.writersLine)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (p *parser) parseWriters(args []word) (action, error) {
 		return nil, errSyntax
 	}
 	if p.writersLine > 0 || p.depth > 1 {
-		return nil, errors.New("a scenario may have only one writers statement, on a line of its own")
+		return nil, errors.New("a scenario may have only one `writers` statement, on a line of its own")
 	}
 	p.writersLine = p.line
 	ranges, errSlots := shard.ParseRanges(args[0].text)
@@ -138,11 +138,11 @@ func (p *parser) parseMeasure(args []word) (action, error) {
 		return nil, errSyntax
 	}
 	if p.writersLine == 0 || p.depth > 1 {
-		return nil, errors.New("measure must be on a line of its own, after a writers statement")
+		return nil, errors.New("`measure` must be on a line of its own, after a `writers` statement")
 	}
 	length, err := parseDuration(args[0].text)
 	if err == nil && (length <= 0 || length > maxMeasurement) {
-		err = errors.New("measure needs a positive time of at most a minute")
+		err = errors.New("the duration of `measure` must be positive and at most a minute")
 	}
 	return actionFunc(func(ctx context.Context, e *env) (string, error) {
 		m, start := new(measurement), time.Now()

@@ -115,7 +115,7 @@ func (m *Module) link(ctx context.Context) error {
 
 type processKey struct{}
 
-var errEnded = errors.New("the process has ended")
+var errEnded = errors.New("the simulated process has exited")
 
 func adapt(call func(*host.Process, host.Args) host.Errno) api.GoFunc {
 	return func(ctx context.Context, stack []uint64) {
@@ -134,7 +134,7 @@ func (m *Module) Instantiate(p *host.Process) (host.Instance, error) {
 	// Pages outside Go's heap cost nothing until they are touched, never move, and are returned as soon as a node crashes.
 	reserved, err := unix.Mmap(-1, 0, addressSpace, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err != nil {
-		return nil, fmt.Errorf("reserving 1 GiB of address space for a simulated process: %w", err)
+		return nil, fmt.Errorf("cannot reserve 1 GiB of address space for a simulated process: %w", err)
 	}
 	adviseHugePages(reserved)
 	i := &instance{ctx: context.WithValue(context.Background(), processKey{}, p), reserved: reserved}

@@ -95,13 +95,13 @@ func readRecord(w *host.World, s *scenario.Scenario) (*scenario.Record, error) {
 	files[scenario.RecordFile] = w.ReadFile(trial.Driver, path.Join(trial.OutDir, scenario.RecordFile))
 	if files[scenario.RecordFile] != nil { // otherwise the driver has failed
 		if err := json.Unmarshal(files[scenario.RecordFile], record); err != nil {
-			return nil, fmt.Errorf("decode the simulation's result: %w", err)
+			return nil, fmt.Errorf("cannot decode the simulation's result: %w", err)
 		}
 	}
 	if record.Workload != nil {
 		files["workload"] = w.ReadFile(trial.Driver, record.Workload.History)
 		if err := record.AddWorkload(files["workload"]); err != nil {
-			return nil, fmt.Errorf("decode the simulation's history: %w", err)
+			return nil, fmt.Errorf("cannot decode the simulation's history: %w", err)
 		}
 	}
 	record.Locate(s)

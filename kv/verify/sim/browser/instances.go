@@ -55,7 +55,7 @@ func (i *instance) Call(_ string, args ...uint64) error {
 		size = int32(args[0])
 	}
 	if caller = i.process; !call(i.id, size) {
-		return errors.New("the browser aborted the call")
+		return errors.New("the browser aborted a call into the simulator's WebAssembly module")
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func (c *cluster) admit(a *activeFault, cancel context.CancelFunc) (admitted boo
 func (a *activeFault) runAlone() (end func(), err error) {
 	a.locked(func() {
 		if a.alone {
-			err = errors.New("another check of liveness is running")
+			err = errors.New("another liveness check is already running")
 		}
 		a.alone = true
 	})
@@ -195,7 +195,7 @@ func liveness(failures []failure) func(*activeFault) error {
 	}
 }
 
-var errNoQuorum = errors.New("the nodes without faults lack a quorum")
+var errNoQuorum = errors.New("too few healthy nodes remain to form a quorum")
 
 // demandProgress fails the run unless each group commits, the migrations under way end, and the core's replicas catch up.
 // See await for stalled.
@@ -297,7 +297,7 @@ func groupWrites(m *shard.Map) [][]string {
 
 func (a *activeFault) commitAt(node string, timeout time.Duration, words []string) error {
 	if reply, ok := a.sendWithin(timeout, node, words); !ok {
-		return fmt.Errorf("%s at %s fails: %q", strings.Join(words, " "), node, reply.Str)
+		return fmt.Errorf("command %s failed on node %s: %q", strings.Join(words, " "), node, reply.Str)
 	}
 	return nil
 }
@@ -314,7 +314,7 @@ func (a *activeFault) endMigrations(nodes []string) func() error {
 			epoch = m.Epoch
 		}
 		if len(m.Migrations) > 0 && m.Migrations[0].Epoch <= epoch {
-			return fmt.Errorf("the migration %+v does not end", m.Migrations[0])
+			return fmt.Errorf("slot migration %+v did not finish in time", m.Migrations[0])
 		}
 		return nil
 	}
@@ -345,7 +345,8 @@ func (c *cluster) catchUp(nodes []string) func() error {
 			}
 			for _, name := range nodes {
 				if r := answers[name].Replicas[group]; slices.Contains(led[group].Members, r.ID) && r.Applied < goals[group] {
-					return fmt.Errorf("replica %s of group %d stays at entry %d, behind entry %d", r.ID, group, r.Applied, goals[group])
+					return fmt.Errorf("replica %s of group %d has not caught up: applied index is %d, want at least %d",
+						r.ID, group, r.Applied, goals[group])
 				}
 			}
 		}
@@ -386,14 +387,14 @@ func (c *cluster) followsMap(ctx context.Context) error {
 		return errNoMap
 	}
 	if len(m.Migrations) > 0 {
-		return fmt.Errorf("the migration %+v does not end", m.Migrations[0])
+		return fmt.Errorf("slot migration %+v did not finish in time", m.Migrations[0])
 	}
 	active := slices.DeleteFunc(slices.Clone(m.Nodes), func(n shard.Node) bool { return n.State != shard.Active })
 	for _, g := range m.Groups {
 		var members, voters []string
 		for _, r := range g.Replicas {
 			if g.ID != shard.Controller && m.Node(r.Node).State == shard.Draining && len(active) >= m.WantedCopies() {
-				return fmt.Errorf("%s is drained, but keeps its replica of group %d", r.Node, g.ID)
+				return fmt.Errorf("draining node %s still has a replica of group %d", r.Node, g.ID)
 			}
 			if members = append(members, r.ID); r.Voter {
 				voters = append(voters, r.ID)
@@ -402,12 +403,12 @@ func (c *cluster) followsMap(ctx context.Context) error {
 		slices.Sort(members)
 		slices.Sort(voters)
 		if raft := led[g.ID]; !slices.Equal(raft.Voters, voters) || !slices.Equal(raft.Members, members) {
-			return fmt.Errorf("group %d has the voters %v of %v in the map, but %v of %v on its leader %q",
+			return fmt.Errorf("membership mismatch in group %d: voters %v and members %v in the shard map, but %v and %v on leader %q",
 				g.ID, voters, members, raft.Voters, raft.Members, raft.ID)
 		}
 		owned, served := m.SlotsOf(g.ID), led[g.ID].Slots
 		if g.ID != shard.Controller && !slices.Equal(slices.Collect(shard.Each(owned)), slices.Collect(shard.Each(served))) {
-			return fmt.Errorf("group %d has the slots %v in the map, but serves %v", g.ID, owned, served)
+			return fmt.Errorf("group %d owns slots %v according to the shard map, but serves slots %v", g.ID, owned, served)
 		}
 	}
 	return nil

@@ -128,7 +128,7 @@ func (m *machines) Inject(ctx context.Context, f trial.Fault, slot func(int) uin
 	defer cancel()
 	a := &activeFault{cluster: m.c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
 	if !m.c.admit(a, cancel) {
-		return "", errors.New("a check of liveness is running")
+		return "", errors.New("cannot inject a fault while a liveness check is running")
 	}
 	defer m.c.locked(func() { delete(m.c.active, a) })
 	a.slot = slot(a.rnd.IntN(1 << 20))

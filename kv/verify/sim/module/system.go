@@ -41,7 +41,7 @@ func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int,
 		return 0, nil, err
 	}
 	if spec.Number > trial.MaxNodes { // a shared run could otherwise add nodes until the memory is used up
-		return 0, nil, fmt.Errorf("the simulator has at most %d nodes", trial.MaxNodes)
+		return 0, nil, fmt.Errorf("the simulator supports at most %d nodes", trial.MaxNodes)
 	}
 	spec.Restarts = !slices.Contains(serve.Args, "--bootstrap")
 	for _, arg := range serve.Args {

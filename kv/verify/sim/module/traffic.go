@@ -110,7 +110,7 @@ func commandsOf(text string, names ...string) (commands [][]string) {
 func (a *activeFault) answer(commands [][]string) (reply kv.Reply, ok bool) {
 	err := await(a.ctx, progressTimeout, nil, func() error {
 		if reply, ok = a.sendWithin(2*time.Second, a.members()[0], commands...); !ok {
-			return fmt.Errorf("%v fails: %q", commands, reply.Str)
+			return fmt.Errorf("commands %v failed: %q", commands, reply.Str)
 		}
 		return nil
 	})

@@ -122,7 +122,7 @@ func (r *Recording) parseLine(line string) (err error) {
 		return r.parseSetup(words)
 	case keyword == "scenario":
 		if r.Scenario, err = strconv.Unquote(rest); err != nil || len(r.Scenario) > MaxScenario {
-			return fmt.Errorf(`expected scenario "TEXT", with up to %d bytes`, MaxScenario)
+			return fmt.Errorf("invalid scenario line: expected `scenario \"TEXT\"` with at most %d bytes of text", MaxScenario)
 		}
 		return nil
 	case keyword == "at" && len(words) >= 2:
@@ -174,7 +174,7 @@ func (r *Recording) add(in Input) error {
 	}
 	switch {
 	case in.Path == "" || len(in.Path) > maxPath || strings.ContainsFunc(in.Path, unprintable) || strings.ContainsAny(in.Body, "\r\n"):
-		return fmt.Errorf("a recorded input must be a path of up to %d characters, with its body on the same line", maxPath)
+		return fmt.Errorf("a recorded request must have a path of 1 to %d printable characters and a single-line body", maxPath)
 	case len(r.Inputs) == maxInputs || size > maxSize-1024: // the rest is for the first and last lines
 		return fmt.Errorf("a recording is limited to %d inputs and %d bytes", maxInputs, maxSize)
 	}

@@ -30,7 +30,7 @@ func TestLimits(t *testing.T) {
 		first + first:                                      "line 2: expected",
 		first + "end 11m":                                  "at most 10m",
 		first + "at 2s: load\nat 1s: load":                 "line 3",
-		first + "at 1s: \x1b[2J":                           "input must be a path",
+		first + "at 1s: \x1b[2J":                           "request must have a path",
 		first + strings.Repeat("at 1s: load\n", 2001):      "2000 inputs",
 		first + "at 1s: x " + strings.Repeat("x", 256<<10): "262144 bytes",
 

@@ -70,7 +70,7 @@ func (s *Session) Run(deadline time.Duration, done func() bool) (bool, error) {
 		}
 		finished, err := s.World.Run(until, done)
 		if exits := s.World.Exits(protocol.Driver); err == nil && len(exits) > 0 {
-			err = fmt.Errorf("the driver exited with code %d: %.500s", exits[0].Code, exits[0].Output)
+			err = fmt.Errorf("the simulation's driver process exited with code %d: %.500s", exits[0].Code, exits[0].Output)
 		}
 		if finished || err != nil || !due {
 			return finished, err
@@ -91,7 +91,7 @@ func (s *Session) next() time.Duration {
 func (s *Session) Add(path, body string) (number int, err error) {
 	at := s.World.Now()
 	if s.next() == MaxLength {
-		return 0, fmt.Errorf("the run has reached its limit of %v: rewind it, or begin a new one", MaxLength)
+		return 0, fmt.Errorf("the simulation has reached its time limit of %v: rewind it, or start a new one", MaxLength)
 	}
 	s.Inputs = s.Inputs[:s.sent]
 	if err := s.add(Input{at, path, body}); err != nil {
