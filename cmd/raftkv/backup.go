@@ -152,7 +152,7 @@ func (a *admin) backUp(cmd *cobra.Command, path string, what *backupOptions) (c 
 		return a.copyKeys(cmd, rawWriter(out), os.TempDir(), what) // binary output must not be escaped
 	}
 	if is, err := os.Stat(path); err == nil && is.IsDir() { // fail before copying anything
-		return c, misuse{fmt.Errorf("%s is a folder: name a file in it", path)}
+		return c, misuse{fmt.Errorf("%s is a folder: give the path of a file", path)}
 	}
 	f, err := diskfile.Create(path)
 	if errors.Is(err, diskfile.ErrNotRegular) {

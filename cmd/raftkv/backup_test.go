@@ -35,5 +35,5 @@ func TestBeginsWithoutKeysThatAreTooLong(t *testing.T) {
 func TestBackupIntoFolder(t *testing.T) {
 	data, ports := newFolder(t, 1)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
-	want(t, exitMisuse, []string{"name a file in it"}, "backup", t.TempDir(), "--data", data)
+	want(t, exitMisuse, []string{"give the path of a file"}, "backup", t.TempDir(), "--data", data)
 }

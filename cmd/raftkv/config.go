@@ -105,7 +105,7 @@ func checkFolder(c *node.Config, warn io.Writer) error {
 	case id != nil && c.ID != "" && c.ID != id.ID:
 		return fmt.Errorf("the data folder %s belongs to node %s, not to %s", c.Dir, id.ID, c.ID)
 	case id == nil && datadir.HasGroups(c.Dir):
-		return fmt.Errorf("%s is missing, though the folder has data: put it back from a copy", datadir.IdentityPath(c.Dir))
+		return fmt.Errorf("%s is missing, but the data folder is not empty: restore the file from a copy", datadir.IdentityPath(c.Dir))
 	case id == nil && (c.ID == "" || !c.Bootstrap && len(c.Join) == 0 && c.JoinToken == ""):
 		fmt.Fprintf(warn, "warning: the data folder %s is new, so the first start needs an id, and bootstrap or join\n", c.Dir)
 	}
@@ -149,7 +149,8 @@ func parseSettings(path string, text []byte) (map[string]fileSetting, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if len(another.Content) > 0 && another.Content[0].Tag != "!!null" { // it would be ignored
-		return nil, fmt.Errorf("%s:%d: a second document begins after ---: put all settings into one", path, another.Content[0].Line)
+		return nil, fmt.Errorf("%s:%d: found a second YAML document after ---: put all settings in one document",
+			path, another.Content[0].Line)
 	}
 	said := make(map[string]fileSetting)
 	if len(document.Content) == 0 {
@@ -166,7 +167,7 @@ func parseSettings(path string, text []byte) (map[string]fileSetting, error) {
 			return nil, fmt.Errorf("%s:%d: %s: %w", path, name.Line, name.Value, err)
 		}
 		if before, twice := said[name.Value]; twice {
-			return nil, fmt.Errorf("%s:%d: %s is already set in line %d", path, name.Line, name.Value, before.line)
+			return nil, fmt.Errorf("%s:%d: %s is already set on line %d", path, name.Line, name.Value, before.line)
 		}
 		said[name.Value] = fileSetting{value, name.Line}
 	}

@@ -13,7 +13,7 @@ import (
 // consoleTimeout is how long a node waits for the reader of its output before it drops lines.
 const consoleTimeout = time.Second
 
-var errConsoleBlocked = errors.New("the output is not being read")
+var errConsoleBlocked = errors.New("console output is blocked because nothing is reading it")
 
 // droppingWriter keeps a blocked pipe from stopping a node. Writes are synchronous, so that the last line before a crash
 // is not lost. After a timeout they fail at once, until the blocked write has returned.

@@ -57,7 +57,7 @@ Press Enter to continue or Ctrl-C to quit. The cluster is deleted afterwards.
 			case cmd.Context().Err() == nil, errors.Is(err, demo.ErrCheckFailed):
 				return err
 			case o.pace == "auto":
-				return errors.New("interrupted before all checks were made")
+				return errors.New("the demo was interrupted before all of its checks had run")
 			}
 			return nil // Ctrl-C
 		},

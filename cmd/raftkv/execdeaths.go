@@ -19,7 +19,8 @@ func judgeDeaths(c *localcluster.Cluster, outcome error, stderr io.Writer) error
 	case outcome != nil:
 		return outcome
 	case len(deaths) > 0:
-		return errors.New("the command passed, but a node died; use --keep to keep its logs, or 'raftkv fault kill' to kill one on purpose")
+		return errors.New("the command passed, but a node died unexpectedly; use --keep to keep its logs " +
+			"(to kill a node on purpose, use 'raftkv fault kill')")
 	}
 	return err
 }

@@ -23,7 +23,7 @@ func (o *execOptions) reportUsage(out io.Writer, c *localcluster.Cluster) error 
 	unused := writeUsage(out, all, len(o.schedule.Classes) > 0)
 	switch {
 	case o.failUnused && err != nil:
-		return fmt.Errorf("it is unknown whether the faults fired: %w", err)
+		return fmt.Errorf("cannot determine whether the injected faults fired: %w", err)
 	case o.failUnused && unused > 0:
 		return fmt.Errorf("%s never fired", humanize.Count(unused, "fault"))
 	case unused > 0:

@@ -64,7 +64,7 @@ func TestCommandsFailIfTheirWorkIsNotDone(t *testing.T) {
 		want(t, 0, []string{"whole: 1 key"}, "backup", "verify", file)
 	})
 	t.Run("restore", func(t *testing.T) {
-		want(t, exitFailure, []string{"no key of the file matches"}, "restore", file, "--keys=users:*")
+		want(t, exitFailure, []string{"no key in the file matches"}, "restore", file, "--keys=users:*")
 		want(t, 0, nil, "restore", file, "--keys=user:*") // the key has this value already
 	})
 	t.Run("hot", func(t *testing.T) { want(t, 0, []string{`"nodes":[{`}, "hot", "keys", "--json") })
@@ -97,7 +97,7 @@ func TestCommandsFailIfTheirWorkIsNotDone(t *testing.T) {
 
 	want(t, 0, nil, "down")
 	fails("nothing was compared", "dump", "log", "--diff", filepath.Join(n.Dir, "groups/1"), filepath.Join(n.Dir, "groups/2"))
-	fails("no node has the entry", "recover", "--data", n.Dir, "--skip-entry=1:4711:0a1b2c3d", "--yes")
+	fails("no node has log entry", "recover", "--data", n.Dir, "--skip-entry=1:4711:0a1b2c3d", "--yes")
 	t.Setenv("RAFTKV_DATA", n.Dir)
 	writeConfig(t, file, "id: n2\n")
 	fails("belongs to node n1", "config", "check", file)
@@ -113,7 +113,7 @@ func TestInterruptedDemoHasNotPassed(t *testing.T) {
 
 func TestReportWithoutLogsAndStatusFails(t *testing.T) {
 	t.Chdir(t.TempDir())
-	want(t, exitFailure, []string{"neither logs nor"}, "report", "--addr", listen(t, func(net.Conn) {}))
+	want(t, exitFailure, []string{"no logs or cluster status"}, "report", "--addr", listen(t, func(net.Conn) {}))
 }
 
 func TestSimWithoutANamedFaultHasNoVerdict(t *testing.T) {

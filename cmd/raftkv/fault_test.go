@@ -39,7 +39,7 @@ func TestFaultRefused(t *testing.T) {
 	want(t, exitMisuse, []string{"expected 1 to 2 nodes"}, "fault", "cut", f.addr())
 	want(t, exitMisuse, []string{"--for -1s"}, "fault", "cut", "n1", "--for=-1s", f.addr())
 	// A node's address does not tell where its process is.
-	want(t, exitFailure, []string{"cannot be controlled through its address"}, "fault", "kill", "n1", f.addr())
+	want(t, exitFailure, []string{"can only be controlled in a local cluster"}, "fault", "kill", "n1", f.addr())
 	want(t, exitFailure, []string{"no cluster found in ", "; start one with `raftkv up --data"}, "fault", "kill", "n1", "--data", t.TempDir())
 	if len(f.orders) > 0 {
 		t.Errorf("the node was told %q", f.orders)

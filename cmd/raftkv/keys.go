@@ -232,7 +232,7 @@ once, even if a node fails meanwhile.`,
 					return err
 				}
 				if conditional && reply.Kind == kv.Nil {
-					return fmt.Errorf("%q is not at version %d, so it was not changed (get --json shows its version)", args[0], version)
+					return fmt.Errorf("key %q is not at version %d, so it was not changed (get --json shows its version)", args[0], version)
 				}
 				return where.say(cmd, map[string]any{"key": args[0], "set": true}, "OK")
 			})
@@ -286,7 +286,7 @@ func newDel() *cobra.Command {
 					return errMissing(args[0])
 				}
 				if deleted == 0 {
-					return errors.New("none of these keys exists")
+					return errors.New("none of the given keys exist")
 				}
 				return nil
 			})
@@ -316,7 +316,8 @@ like in names appear as \n; --null prints names unchanged. With
 			return where.onKeys(cmd, func(ctx context.Context, keys *keyspace) error {
 				found, err := keys.scan(ctx, optionalArg(args, "*"))
 				if said := kv.ReplyError(""); errors.As(err, &said) && said.Code() == "NOPERM" {
-					return fmt.Errorf("%w; a user who may access only some keys must give a pattern with their prefix, such as 'shop:*'", err)
+					return fmt.Errorf("%w; if your user is restricted to a key prefix, give a pattern with that prefix, such as 'shop:*'",
+						err)
 				}
 				if err != nil {
 					return err

@@ -18,7 +18,7 @@ type checkedWriter struct {
 func (w *checkedWriter) Write(p []byte) (int, error) {
 	n, err := w.to.Write(p)
 	if err != nil && !errors.Is(err, syscall.EPIPE) {
-		lost := fmt.Errorf("the command has run, but its output is incomplete: %w", err)
+		lost := fmt.Errorf("the command ran, but its output is incomplete because a write failed: %w", err)
 		w.first.CompareAndSwap(nil, &lost)
 	}
 	return n, err

@@ -126,14 +126,14 @@ func (o *recoverFlags) run(out io.Writer) error {
 	}
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
 		return fmt.Errorf("nothing was changed, since most nodes are still reachable: %s. Start this node normally, "+
-			"and it rejoins them. If other servers now use their addresses, add --force", is.reachableText())
+			"and it will rejoin them. If other servers now use their addresses, add --force", is.reachableText())
 	}
 	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
 		listed := ""
 		if o.json {
 			listed = " (" + strings.Join(is.Losses, "; ") + ")"
 		}
-		return fmt.Errorf("nothing was changed, since data would be lost%s. Add more folders with --also DIR, or accept that:\n  %s",
+		return fmt.Errorf("nothing was changed, since data would be lost%s. Add more folders with --also DIR, or accept the loss:\n  %s",
 			listed, o.command(true, true))
 	}
 	if o.yes {
@@ -222,7 +222,8 @@ func (o *recoverFlags) checkOwner(dirs ...string) error {
 		if u, err := user.LookupId(owner[1:]); err == nil {
 			owner = u.Username
 		}
-		return fmt.Errorf("nothing was changed, since %s belongs to the user %s, who could not open the files that you would create. "+
+		return fmt.Errorf("nothing was changed, since %s belongs to the user %s, "+
+			"who would be unable to open files created by you. "+
 			"If the node runs as you, chown the folder. Otherwise:\n  sudo -u %s %s",
 			dir, owner, localcluster.ShellQuote(owner), o.command(o.yes, o.acceptLoss))
 	}

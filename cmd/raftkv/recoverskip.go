@@ -81,7 +81,7 @@ func (o *recoverFlags) skip(out io.Writer) error {
 	}
 	done := func(f recovery.SkipFolder) bool { return f.State == recovery.Skipped || f.State == recovery.Passed }
 	if s.Entry == nil && len(is.Elsewhere) == 0 && !slices.ContainsFunc(is.Folders, done) {
-		return fmt.Errorf("nothing was changed, since no node has the entry %s: copy it exactly as the node prints it", id)
+		return fmt.Errorf("nothing was changed, since no node has log entry %s: copy the entry ID exactly as the node printed it", id)
 	}
 	if o.yes && s.Entry != nil {
 		if err := is.checkNoneRunning(); err != nil && !o.force {
@@ -118,7 +118,8 @@ func (is *skipStatus) checkNoneRunning() error {
 	if len(is.Answering) == 0 {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed, since a node runs at %s: stop all nodes first. If it has applied the entry, skipping loses later writes: "+
+	return fmt.Errorf("nothing was changed, since a node is running at %s: stop all nodes first. "+
+		"If that node has applied the log entry, skipping it loses later writes: "+
 		"give the other nodes more memory instead. If the entry was skipped there already, add --force", strings.Join(is.Answering, " and "))
 }
 
@@ -126,8 +127,10 @@ func (is *skipStatus) checkNoneRunning() error {
 func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
-			return fmt.Errorf("nothing was changed, since %s has a snapshot from after the entry. Unless the entry was skipped there, do not skip it on any host: "+
-				"that loses later writes. Give the other nodes more memory instead. Where you have skipped it, replace groups/N by before-recovery-*/group-N "+
+			return fmt.Errorf("nothing was changed, since %s has a snapshot newer than the log entry to skip. "+
+				"Unless that node skipped the entry too, do not skip it on any host: "+
+				"that loses later writes. Give the other nodes more memory instead. "+
+				"On hosts where you already skipped it, replace groups/N with before-recovery-*/group-N "+
 				"before you start the node. To skip it anyway, add --force", f.Node)
 		}
 	}

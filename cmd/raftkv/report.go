@@ -65,7 +65,8 @@ It leaves out traces, because they contain keys.`,
 				return err
 			})
 			if err == nil && !made.hasLogsOrStatus {
-				err = errors.New("the report has neither logs nor a status: name a data folder with --data, or a running node with --addr")
+				err = errors.New("found no logs or cluster status for the report: " +
+					"specify a data folder with --data, or a running node with --addr")
 			}
 			return err
 		},

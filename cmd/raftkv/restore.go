@@ -58,7 +58,7 @@ interruption you run the same command again.`,
 				return err
 			}
 			if replace && skip {
-				return misuse{errors.New("--replace overwrites keys that exist, and --skip leaves them: give one of them")}
+				return misuse{errors.New("--replace and --skip cannot be combined: --replace overwrites existing keys, --skip keeps them")}
 			}
 			mode := restore.Refuse
 			if replace {
@@ -78,7 +78,7 @@ interruption you run the same command again.`,
 			warnOfSkipped(cmd.ErrOrStderr(), file)
 			result, err := restoreFile(cmd.Context(), redisPorts{to}, file, mode, cmd.ErrOrStderr())
 			if exist := (*restore.ConflictError)(nil); errors.As(err, &exist) {
-				return fmt.Errorf("%w; --replace overwrites them, --skip leaves them as they are", err)
+				return fmt.Errorf("%w; --replace overwrites existing keys, --skip keeps them", err)
 			}
 			if err != nil {
 				return err
@@ -106,13 +106,13 @@ interruption you run the same command again.`,
 // user has asked for some keys only.
 func checkComplete(file *restore.File, result *restore.Result, chosen bool) error {
 	if left := file.UnsupportedKeys() + result.Databases; left > 0 {
-		return fmt.Errorf("%s of the file could not be restored; all others are restored", humanize.Count(left, "key"))
+		return fmt.Errorf("%s in the file could not be restored; all others were restored", humanize.Count(left, "key"))
 	}
 	if chosen && result.Restored+result.Skipped+result.Expired == 0 {
-		return errors.New("no key of the file matches --keys")
+		return errors.New("no key in the file matches --keys")
 	}
 	if !chosen && slices.ContainsFunc(file.Unsupported, func(l restore.Unsupported) bool { return l.What == "functions" }) {
-		return errors.New("the file's functions were left out; all keys are restored. Load their code with SCRIPT LOAD")
+		return errors.New("all keys were restored, but the file's Redis functions were not: load their code with SCRIPT LOAD")
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	}
 	switch {
 	case !begun && r.path == "" && noted.File != "":
-		return fmt.Errorf("an earlier start ended before it restored its backup: add --restore %s, or remove %s to start empty",
+		return fmt.Errorf("the previous startup stopped before its --restore ran: add --restore %s, or remove %s to start empty",
 			localcluster.ShellQuote(noted.File), r.markerPath)
 	case begun && noted.File == "" && r.path != "":
 		return fmt.Errorf("%s %w: omit the flag, and use `%s restore %s` once the cluster runs", dir, errAlreadyBootstrapped, program(), r.path)
@@ -258,7 +258,7 @@ func (r *bootstrapRestore) run(ctx context.Context, to restore.Destination, out,
 	result, err := restoreFile(ctx, to, r.file, restore.Skip, warn)
 	r.incomplete = checkComplete(r.file, &result, false)
 	if refused := (*restore.RejectedError)(nil); errors.As(err, &refused) {
-		r.incomplete = errors.New("the cluster rejected some keys of the file; all others are restored")
+		r.incomplete = errors.New("the cluster rejected some keys in the file; all others were restored")
 		// A retry would fail the same way, and would bring back keys that clients have deleted.
 		fmt.Fprintf(warn, "%s: %v\n", r.path, err)
 	} else if err != nil {

@@ -208,7 +208,7 @@ func (o *runOptions) run(ctx context.Context, scenarios []*scenario.Scenario) er
 	}
 	err := o.runAll(ctx, scenarios)
 	if ctx.Err() != nil {
-		err = errors.New("interrupted; the runs that are not shown have no verdict")
+		err = errors.New("interrupted; only the scenario runs that finished are reported")
 	}
 	err = errors.Join(err, scenario.WriteJUnit(report, o.results))
 	counts := make(map[history.Result]int)

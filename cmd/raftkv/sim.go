@@ -91,7 +91,8 @@ func (o *simOptions) complete() (err error) {
 		return err
 	}
 	if o.seeds == 0 || o.jobs < 0 || o.shrink < 0 || o.length <= 0 || o.length > trial.MaxLength {
-		return fmt.Errorf("--seeds must be at least 1, --for positive and at most %v, and --jobs and --shrink not negative", trial.MaxLength)
+		return fmt.Errorf("--seeds must be at least 1, --for must be positive and at most %v, "+
+			"and --jobs and --shrink must not be negative", trial.MaxLength)
 	}
 	first := o.trial(0)
 	return first.Check()

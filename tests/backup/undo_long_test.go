@@ -142,7 +142,7 @@ func TestHistoryMakesRoom(t *testing.T) {
 			n++
 		}
 		out, err := cluster.Run(t, "backup", filepath.Join(t.TempDir(), "early"), "--at", early.Format("2006-01-02 15:04:05.000"), "--data", c.Dir())
-		if err == nil || !strings.Contains(out, "the oldest moment that all groups can go back to is 20") {
+		if err == nil || !strings.Contains(out, "the earliest time available in all groups is 20") {
 			return fmt.Errorf("the first moment: %s, %v", out, err)
 		}
 		return nil

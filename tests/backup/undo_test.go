@@ -109,7 +109,7 @@ func TestUndoFlush(t *testing.T) {
 		}
 		return err
 	})
-	refused(t, "the oldest moment that all groups can go back to is 20", "backup", never, "--at", "-24h", "--addr", addr)
+	refused(t, "the earliest time available in all groups is 20", "backup", never, "--at", "-24h", "--addr", addr)
 	refused(t, "--history", "backup", never, "--at", "-1ms", "--data", other)
 	refused(t, "has no entry 1000000 yet", "backup", never, "--before", "1:1000000", "--addr", addr)
 	refused(t, "use GROUP:INDEX", "backup", never, "--before", "user:1", "--addr", addr)

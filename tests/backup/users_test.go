@@ -51,7 +51,7 @@ func TestRestoreByUsers(t *testing.T) {
 	cluster.Must(t, as("shop", "--replace", "--keys", "shop:*")...)
 	is("file file client")
 	refused(t, "run the same command as a user who may write all keys", as("shop", "--replace")...)
-	refused(t, "a pattern with their prefix", "keys", "--user", "shop", "--data", c.Dir())
+	refused(t, "a pattern with that prefix", "keys", "--user", "shop", "--data", c.Dir())
 	cluster.Must(t, as("clerk", "--replace")...)
 	cluster.Must(t, as("clerk")...) // what is there already does not stand in its way
 	is("file file file")

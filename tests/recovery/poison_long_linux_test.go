@@ -73,7 +73,7 @@ func TestSkipRefuses(t *testing.T) {
 		others = append(others, c)
 	}
 	wantValues(t, "127.0.0.1:7302", map[string]string{key: "1"})
-	refuses("a node runs at 127.0.0.1:9302", id.String())
+	refuses("a node is running at 127.0.0.1:9302", id.String())
 	cluster.Eventually(t, "a snapshot behind the entry", func() error {
 		infos, err := snapshot.Infos(filepath.Join(nodes[1], "groups", "1", "snapshots"))
 		if !slices.ContainsFunc(infos, func(i snapshot.Info) bool { return i.Index >= id.Index }) {
@@ -85,7 +85,7 @@ func TestSkipRefuses(t *testing.T) {
 		c.Kill()
 		_, _ = c.Wait() // it was killed
 	}
-	refuses("n2 has a snapshot from after the entry", id.String(), "--also", nodes[1])
+	refuses("n2 has a snapshot newer than the log entry", id.String(), "--also", nodes[1])
 	// On a host of its own, that folder stops the operator in the dry run already.
 	if out, err := cluster.Run(t, "recover", "--data", nodes[1], "--skip-entry", id.String()); err == nil || !strings.Contains(out, "do not skip it on any host") {
 		t.Errorf("a folder that has passed the entry: %v\n%s", err, out)

@@ -36,7 +36,7 @@ const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 var errVersionChanged = errors.New("transactions, restores or slot moves changed the group during each backup attempt; " +
 	"run the backup as an admin, which pauses transactions")
 
-var errRestoring = errors.New("a restore has made only a part of its keys visible; try again when it has ended")
+var errRestoring = errors.New("a restore is in progress and only some of its keys are visible; try again when it has finished")
 
 // invalidatesParts reports whether the backup must start over after a part has failed with err.
 func invalidatesParts(err error) bool {
@@ -82,7 +82,7 @@ func (t *backupRun) findCut(ctx context.Context) error {
 	if t.unserved = shard.Without([]shard.Range{shard.All}, shard.Normalize(slices.Clone(served))); shard.Whole(served) {
 		t.cut = cut
 	} else if t.lastErr == nil {
-		t.lastErr = errors.New("the slots are migrating")
+		t.lastErr = errors.New("a slot migration is in progress")
 	}
 	return cmp.Or(errs...)
 }
@@ -101,7 +101,7 @@ func (t *backupRun) readVersion(ctx context.Context, g *wire.GroupStatus, pause 
 		defer answer.Close()
 		decoded := &partReader{to: keyCounter{new(Writer)}}
 		if _, _, err := snapshot.ReadInOrder(answer, decoded); err != nil {
-			return false, fmt.Errorf("group %d from %s: %w", g.ID, addr, answer.cause(err))
+			return false, fmt.Errorf("cannot query group %d on %s: %w", g.ID, addr, answer.cause(err))
 		}
 		meta = decoded.meta
 		return false, nil

@@ -77,8 +77,8 @@ func (p *PointInTime) Take(ctx context.Context, from Source, w *Writer, moment R
 		return p.end, tooOld(oldest)
 	}
 	if len(p.missing) > 0 {
-		return p.end, fmt.Errorf("%s %s: no current group served them at that moment: "+
-			"they were moving, or their group has been removed; choose another moment",
+		return p.end, fmt.Errorf("no existing group served %s %s at the requested time: "+
+			"a migration was in progress, or the owning group has since been removed; choose another time",
 			shard.Noun(p.missing), shard.BriefRanges(p.missing))
 	}
 	p.end.EndedMS = time.Now().UnixMilli()
@@ -134,7 +134,7 @@ func (p *PointInTime) replayGroup(ctx context.Context, group uint32) (state *arc
 }
 
 func tooOld(oldest time.Time) error {
-	return fmt.Errorf("%w; the oldest moment that all groups can go back to is %s", archive.ErrTooOld, oldest.Format(time.DateTime))
+	return fmt.Errorf("%w; the earliest time available in all groups is %s", archive.ErrTooOld, oldest.Format(time.DateTime))
 }
 
 // oldest returns the earliest time that the histories of all groups cover; zero if one has none.
@@ -187,8 +187,9 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		err = archive.ErrTooOld
 	}
 	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {
-		err = errors.New("the group's history begins with a transaction after the requested time, because the groups' clocks differed; " +
-			"choose another moment")
+		err = errors.New("the group's oldest retained state includes a transaction committed after the requested time " +
+			"(clock skew between groups); " +
+			"choose another time")
 	}
 	if err == nil {
 		err = p.applyEntries(past, r)
@@ -205,7 +206,8 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		err = past.ResolvePrepared(lastCommit)
 	}
 	if err != nil {
-		return nil, !errors.Is(err, archive.ErrBroken), fmt.Errorf("group %d from %s: %w", group, addr, answer.cause(err))
+		return nil, !errors.Is(err, archive.ErrBroken), fmt.Errorf("cannot read the history of group %d from %s: %w",
+			group, addr, answer.cause(err))
 	}
 	if p.until.Before == 0 {
 		past.Advance(p.until.AtMS)

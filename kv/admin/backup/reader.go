@@ -197,7 +197,7 @@ func (b *reader) dispatchData(number uint32, payload []byte) error {
 }
 
 // errDecoded: a part wants no more bytes.
-var errDecoded = errors.New("the backup part is already fully decoded")
+var errDecoded = errors.New("received more data after this part of the backup was fully decoded")
 
 // verifyParts checks that the valid parts are complete and match the end frame.
 func (b *reader) verifyParts(end End) error {

@@ -14,7 +14,7 @@ import (
 // without a leader, so it retries until the timeout, and refreshes the status between rounds.
 func tryReplicas(ctx context.Context, from Source, is *wire.Status, group uint32, timeout time.Duration, ask func(addr string) (permanent bool, err error)) error {
 	for began := time.Now(); ; {
-		failed, final := fmt.Errorf("no node of group %d answers", group), true
+		failed, final := fmt.Errorf("no node in group %d is responding", group), true
 		var addrs []string
 		if g := is.Group(group); g != nil {
 			addrs = replicaAddrs(is, g)

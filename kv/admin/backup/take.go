@@ -154,7 +154,7 @@ func (t *backupRun) round(ctx context.Context) ([]shard.Range, error) {
 func (t *backupRun) askReplica(g *wire.GroupStatus, ask func(addr string) (permanent bool, err error)) error {
 	addrs := replicaAddrs(&t.status, g)
 	if len(addrs) == 0 {
-		t.noteFailure(g.ID, fmt.Errorf("no node of group %d answers", g.ID))
+		t.noteFailure(g.ID, fmt.Errorf("no node in group %d is responding", g.ID))
 		return nil
 	}
 	t.mu.Lock()
@@ -196,7 +196,7 @@ func (t *backupRun) add(p Part) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(p.Slots) == 0 {
-		t.lastErr = fmt.Errorf("group %d does not currently serve these slots", p.Group)
+		t.lastErr = fmt.Errorf("group %d does not currently serve the requested slots", p.Group)
 		return
 	}
 	t.end.Parts = append(t.end.Parts, p)
@@ -242,7 +242,7 @@ func (t *backupRun) copyPart(ctx context.Context, addr string, group uint32, wan
 		if err = answer.cause(err); !invalidatesParts(err) {
 			t.noteInterruption(group)
 		}
-		return Part{}, false, fmt.Errorf("group %d from %s: %w", group, addr, err)
+		return Part{}, false, fmt.Errorf("cannot back up group %d from %s: %w", group, addr, err)
 	}
 	return Part{
 		Number: to.number, Group: group, Slots: decoded.meta.Slots, Index: header.Index, ClockMS: header.Clock,

@@ -72,7 +72,7 @@ func (s *Server) findMasters(how nodeclient.Redis) error {
 	}
 	covered := len(slices.DeleteFunc(table.Owner[:], func(at int16) bool { return at < 0 }))
 	if covered != shard.Slots {
-		return fmt.Errorf("%s: the cluster serves %d of %d slots", s.Addr, covered, shard.Slots)
+		return fmt.Errorf("%s: the cluster serves only %d of %d slots", s.Addr, covered, shard.Slots)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (m *master) pipeline(db int, some []query) (more []query, failed error) {
 	}
 	err := m.Pipeline(requestTimeout, wire, len(some), func(i int, r kv.Reply) {
 		if r.Kind == kv.Error && !isConcurrentChange(kv.ReplyError(r.Str)) {
-			failed = fmt.Errorf("%s: %s of %q: %w", m.Addr, some[i].command[0], some[i].key, kv.ReplyError(r.Str))
+			failed = fmt.Errorf("%s: %s failed for key %q: %w", m.Addr, some[i].command[0], some[i].key, kv.ReplyError(r.Str))
 			return
 		}
 		more = append(more, some[i].onReply(r)...)

@@ -54,7 +54,7 @@ func (n *Node) identity() (is identity, err error) {
 		return is, err
 	}
 	if err := json.Unmarshal(b, &is); err != nil {
-		return is, fmt.Errorf("%s does not parse: %w", n.identityPath(), err)
+		return is, fmt.Errorf("cannot parse %s: %w", n.identityPath(), err)
 	}
 	return is, nil
 }

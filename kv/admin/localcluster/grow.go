@@ -101,7 +101,7 @@ func (c *Cluster) Forget(id string) error {
 			return fmt.Errorf("%s is %s: stop it first", id, s)
 		}
 		if len(f.Nodes) == 1 {
-			return fmt.Errorf("%s is the only node", id)
+			return fmt.Errorf("cannot remove %s: it is the only node in the cluster", id)
 		}
 		f.recordDeath(n)
 		n.removeProcessLock()

@@ -38,7 +38,7 @@ func (n *Node) startLocked(serve *exec.Cmd) error {
 	defer lock.Close()
 	defer os.Remove(lock.Name()) // unless it was renamed
 	if err := diskfile.TryLock(lock); err != nil {
-		return fmt.Errorf("lock %s: %w", lock.Name(), err)
+		return fmt.Errorf("cannot lock %s: %w", lock.Name(), err)
 	}
 	serve.Stdin = lock
 	if err := serve.Start(); err != nil {

@@ -38,7 +38,7 @@ func (s *Spec) ReservePorts() (standalone int, release func(), err error) {
 		}
 		guard.Close()
 	}
-	return 0, nil, fmt.Errorf("no free ports were found from %d on: at most %d temporary clusters can run at a time",
+	return 0, nil, fmt.Errorf("no free ports were found at or above %d: at most %d temporary clusters can run at a time",
 		firstTemporaryPort, temporaryBlocks)
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrInUse: a process uses a node's folder that this cluster does not know.
-var ErrInUse = errors.New("is in use by a process that this cluster has not started")
+var ErrInUse = errors.New("is in use by a process that this cluster did not start")
 
 // Wipe ends a node's process and deletes its folder. Unless it is forced it fails with
 // ErrInUse if another process uses the folder, which would go on without its files.

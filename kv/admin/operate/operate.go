@@ -50,7 +50,7 @@ func (c *Target) progressf(format string, args ...any) { c.Progress(fmt.Sprintf(
 
 // Await polls done until it returns true or limit has passed.
 func Await(ctx context.Context, limit time.Duration, what string, done func(context.Context) (bool, error)) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("waited %v for %s", limit, what))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %v waiting for %s", limit, what))
 	defer cancel()
 	defer nodeclient.ReportWait(ctx, what)()
 	ticker := time.NewTicker(pollInterval)

@@ -78,11 +78,13 @@ func (c *Target) explainUnknownNode(ctx context.Context, id string, err error) e
 	if status.Node(id) == nil {
 		return err
 	}
-	return fmt.Errorf("%s belongs to the cluster, but `raftkv up` has not started it: stop and start it where its `raftkv serve` runs", id)
+	return fmt.Errorf("%s belongs to the cluster but was not started by `raftkv up`: "+
+		"stop or start its `raftkv serve` process directly on its host", id)
 }
 
 // errNotLocal means that the nodes' processes are not managed on this machine.
-var errNotLocal = fmt.Errorf("a node's process cannot be controlled through its address: %w", localcluster.ErrNoCluster)
+var errNotLocal = fmt.Errorf("node processes can only be controlled in a local cluster, not over the network: %w",
+	localcluster.ErrNoCluster)
 
 // signalAction returns an action that sends a signal.
 func signalAction(send func(*localcluster.Cluster, string) error, done string) func(context.Context, *Target, string) (string, string, error) {

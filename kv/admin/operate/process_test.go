@@ -28,7 +28,7 @@ func TestActionsForProcessesOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &Target{Addrs: func() ([]string, error) { return []string{strings.TrimPrefix(node.URL, "http://")}, nil }, Local: local}
-	for id, says := range map[string]string{"n4": "where its `raftkv serve` runs", "n5": `unknown node "n5"`} {
+	for id, says := range map[string]string{"n4": "its `raftkv serve` process directly on its host", "n5": `unknown node "n5"`} {
 		for _, order := range ProcessActions() {
 			if _, err := order.Do(t.Context(), c, id); err == nil || !strings.Contains(err.Error(), says) {
 				t.Errorf("%s %s: %v", order.Name, id, err)

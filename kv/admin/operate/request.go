@@ -173,7 +173,7 @@ func Uncertain(err error) bool {
 var errUnanswered = errors.New("the node received the request and did not answer")
 
 func unanswered(why error) error {
-	return fmt.Errorf("%w, so it may or may not have taken effect: check, and repeat it if necessary: %w", errUnanswered, why)
+	return fmt.Errorf("%w, so the request may or may not have taken effect (check before you retry): %w", errUnanswered, why)
 }
 
 // updateAt sends an update to one node, and reports whether it is safe to try the next node.
@@ -243,7 +243,8 @@ func (c *Target) combineErrors(errs []error) error {
 	case said[transient] != nil: // the nodes run, so advice on starting them would not help
 		return fmt.Errorf("%w: %s", ErrNoAnswer, strings.Join(said[transient], "; "))
 	case said[wrongCluster] != nil:
-		return fmt.Errorf("%w: it has stopped, and another cluster now uses its addresses (%s)", ErrNoAnswer, said[wrongCluster][0])
+		return fmt.Errorf("%w: the cluster has stopped, and another cluster now uses its addresses (%s)",
+			ErrNoAnswer, said[wrongCluster][0])
 	}
 	if c.Local != nil {
 		running, err := c.Local.Running()

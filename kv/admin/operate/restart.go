@@ -120,7 +120,7 @@ func checkCaughtUp(s wire.Status) error {
 		}
 		for _, r := range g.Replicas {
 			if r.Role == wire.RoleUnknown || r.Applied+maxReplicaLag < committed {
-				return fmt.Errorf("%s is behind in group %d", r.Node, g.ID)
+				return fmt.Errorf("the replica on %s has not caught up with group %d", r.Node, g.ID)
 			}
 		}
 	}

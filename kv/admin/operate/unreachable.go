@@ -49,7 +49,8 @@ func explainUnreachable(addr string, err error) error {
 	case errors.As(err, &strange), strings.Contains(text, "server gave HTTP response to HTTPS client"):
 		return nodeError{fmt.Errorf("%s does not use TLS: omit --tls-ca and unset RAFTKV_TLS_CA", addr), badAddress}
 	case errors.As(err, &certificate):
-		return nodeError{fmt.Errorf("%s has a certificate that --tls-ca does not verify: %w", addr, trimCertError(certificate.Err)), badAddress}
+		return nodeError{fmt.Errorf("cannot verify the certificate of %s against --tls-ca: %w",
+			addr, trimCertError(certificate.Err)), badAddress}
 	case strings.Contains(text, "malformed HTTP"):
 		return nodeError{fmt.Errorf("%s is not an HTTP port (perhaps a Redis port); use a node's HTTP port, e.g. 8001", addr), badAddress}
 	}
@@ -88,7 +89,7 @@ func (c *connTracker) cause(err error) error {
 // trimCertError removes details that do not help the user from a certificate error.
 func trimCertError(err error) error {
 	if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
-		return errors.New("signed by a different CA")
+		return errors.New("the certificate is signed by a different CA")
 	}
 	return err
 }

@@ -106,7 +106,8 @@ func (s *Skip) inspect(f *SkipFolder) (err error) {
 	case poison.IDOf(s.id.Group, entry) != s.id: // or it has an uncommitted one, which the leader overwrites
 		f.State = Absent
 	case !poison.Skippable(entry):
-		return fmt.Errorf("entry %s (%s) cannot be skipped: it holds no clients' commands, and the cluster depends on it", s.id, poison.Summary(entry))
+		return fmt.Errorf("entry %s (%s) cannot be skipped: "+
+			"it is an internal entry that the cluster depends on, not a client command", s.id, poison.Summary(entry))
 	default:
 		_, last := log.Bounds()
 		f.State, f.Later, s.Entry = Present, last-s.id.Index, entry

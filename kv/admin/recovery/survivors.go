@@ -58,9 +58,9 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 			switch {
 			case errors.Is(err, errEmpty):
 			case errors.Is(err, raftlog.ErrNewer), errors.Is(err, snapshot.ErrNewer), errors.Is(err, fsm.ErrVersion):
-				return nil, fmt.Errorf("recover with the release that wrote %s: %w", folder, err)
+				return nil, fmt.Errorf("cannot read %s (run the recovery with the raftkv release that wrote it): %w", folder, err)
 			case errors.Is(err, os.ErrPermission): // salvage would skip intact files
-				return nil, fmt.Errorf("recover as the user that owns %s: %w", folder, err)
+				return nil, fmt.Errorf("cannot read %s (run the recovery as the user that owns it): %w", folder, err)
 			case err != nil:
 				r.Unreadable[group] = append(r.Unreadable[group], err)
 			case c.newerThan(r.Copies[group]):

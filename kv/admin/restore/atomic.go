@@ -81,7 +81,7 @@ func (r *Run) restoreAtomically(ctx context.Context, to *routedPool, mode Mode, 
 		}
 		err = p.sendShow(ctx, p.decisionRecord, nil, "decide", how, shard.FormatRanges(p.stagedSlots()))
 		if err != nil && !errors.As(err, new(refusedError)) {
-			err = fmt.Errorf("it is not known whether the restore was completed: either all keys appear soon, or none: %w", err)
+			err = fmt.Errorf("the outcome of the restore is unknown (either all keys will appear shortly, or none will): %w", err)
 		}
 		return err
 	})
@@ -89,7 +89,7 @@ func (r *Run) restoreAtomically(ctx context.Context, to *routedPool, mode Mode, 
 		return err
 	}
 	if err := p.sendShow(ctx, p.stagedSlotRecords, p.countCommitted, how); err != nil {
-		return fmt.Errorf("the restore is committed, and the cluster completes it by itself: %w", err)
+		return fmt.Errorf("the restore is committed and will finish in the background, but waiting for it failed: %w", err)
 	}
 	// If this fails, a node repeats the commit, which is idempotent.
 	_ = p.sendShow(ctx, p.decisionRecord, nil, "end")
@@ -161,7 +161,7 @@ func (p *atomicRestore) stage(ctx context.Context, from Source) (exist keySample
 		return exist, err
 	}
 	if time.Since(began) > stageTimeout {
-		return exist, fmt.Errorf("the restore took longer than %v, so nothing was changed: restore a part at a time, with --keys",
+		return exist, fmt.Errorf("the restore took longer than %v, so nothing was changed: use --keys to restore fewer keys at a time",
 			stageTimeout)
 	}
 	return exist, nil
@@ -345,8 +345,8 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 		_ = recordsOf([]*Record{r})(func(x Record) error { // this process encoded the chunk
 			if _, split := b.split.Load(string(x.Key)); split && x.Session == nil {
 				// Below feature level 8 the cluster would install the rest of the collection.
-				b.failed = fmt.Errorf("the cluster rejected a part of key %.40q (%s), so nothing was changed; after `raftkv upgrade`, "+
-					"a restore skips only that key", database.DisplayName(string(x.Key)), replies[0].Str)
+				b.failed = fmt.Errorf("the cluster rejected part of key %.40q (%s), so nothing was changed; after `raftkv upgrade`, "+
+					"a restore will skip that key instead of failing", database.DisplayName(string(x.Key)), replies[0].Str)
 			}
 			run.refused.add(&x, replies[0])
 			return nil

@@ -16,7 +16,7 @@ import (
 const maxArgument = 120 << 20
 
 // errTruncated: the file ends inside a command.
-var errTruncated = errors.New("the command is cut short")
+var errTruncated = errors.New("the file ends inside a command")
 
 // isAppendOnly reports whether Redis has written a file of commands: it begins each with SELECT or a timestamp.
 func isAppendOnly(start []byte) bool {
@@ -86,7 +86,7 @@ func (r *commandReader) parse() (args [][]byte, n int, err error) {
 	end := bytes.IndexAny(r.buf, "\r\n")
 	switch {
 	case end < 0 && len(r.buf) > maxArgument:
-		return nil, 0, fmt.Errorf("the line has more than %d MiB", maxArgument>>20)
+		return nil, 0, fmt.Errorf("the line is longer than %d MiB", maxArgument>>20)
 	case !r.eof && (end < 0 || end == len(r.buf)-1): // LF may follow CR
 		return nil, 0, resp.ErrIncomplete
 	case end < 0:
@@ -108,16 +108,16 @@ func (r *commandReader) parseLine(line []byte) ([][]byte, error) {
 		return nil, fmt.Errorf("%.20q is not a RESP command: check the file with redis-check-aof", line)
 	}
 	if bytes.IndexByte(line, 0) >= 0 {
-		return nil, errors.New("the line has a zero byte, so the file is not UTF-8 text; nor is it a raftkv backup or an RDB file")
+		return nil, errors.New("the line contains a NUL byte: the file is not UTF-8 text, a raftkv backup or an RDB file")
 	}
 	args, _, err := resp.ParseInline(append(line[:len(line):len(line)], '\n'), nil)
 	if err != nil {
-		return nil, errors.New(`a quote is not closed, or no space follows it: put a value with quotes into double quotes, as in "it's \"x\""`)
+		return nil, errors.New(`unbalanced quotes, or no space after a closing quote: write a value that contains quotes like "it's \"x\""`)
 	}
 	// Redis would take a comment after a command for more arguments, and RPUSH would store its words.
 	if i := slices.IndexFunc(args, func(a []byte) bool { return string(a) == "#" }); i > 0 && i < len(args)-1 && !command.Is(args[i-1], "get") &&
 		(bytes.Contains(line, []byte(" # ")) || bytes.Contains(line, []byte("\t# "))) {
-		return nil, errors.New(`put a comment on a line of its own, or write "#" in quotes if it is a value`)
+		return nil, errors.New(`a comment cannot follow a command: put it on a line of its own, or quote "#" if it is a value`)
 	}
 	return args, nil
 }

@@ -131,18 +131,18 @@ func TestFilesThatAreRefused(t *testing.T) {
 	zipped := gzipped(inRESP("SELECT 0; SET a 1; SET b 2"))
 	for text, want := range map[string]string{
 		"":                                    "empty",
-		"SET a 1\r\n\r\nLPUSH a x\n":          `line 3: "LPUSH a" fails: "WRONGTYPE`,
+		"SET a 1\r\n\r\nLPUSH a x\n":          `line 3: command "LPUSH a" failed: "WRONGTYPE`,
 		"SET a 1\nMULTI\nSET a\nEXEC\n":       "line 3: ",
-		"SET a 1\nMULTI\nSET b 1\n":           "line 2: MULTI has no EXEC",
-		"RPUSH l a # the first\n":             "line 1: put a comment on a line of its own",
-		"SET a it's\n":                        "line 1: a quote",
+		"SET a 1\nMULTI\nSET b 1\n":           "line 2: MULTI without a matching EXEC",
+		"RPUSH l a # the first\n":             "line 1: a comment cannot follow a command: put it on a line of its own",
+		"SET a it's\n":                        "line 1: unbalanced quotes",
 		"SELECT -1\n":                         "no database -1",
 		"CONFIG SET save 1\n":                 "only commands that work on keys",
 		"set \"{\\x00db1}a\" 1\n":             "not a valid key in database 0",
 		"something else":                      "not a raftkv backup",
 		"\xff\xfeS\x00E\x00T\x00":             "UTF-16",
 		"*1\n$4\nPING\n":                      "LF alone",
-		inRESP("SET a 1; SET b 2")[:40]:       "line 8: the command is cut short",
+		inRESP("SET a 1; SET b 2")[:40]:       "line 8: the file ends inside a command",
 		inRESP("SELECT 0") + "\x00\x00\x00":   "redis-check-aof",
 		preamble + "rubbish":                  "not commands",
 		preamble + inRESP("SET a 1; NEW a 1"): `line 8 after the RDB part: raftkv has no command "NEW"`,
@@ -177,7 +177,7 @@ func TestFolderOfAppendOnlyFiles(t *testing.T) {
 		t.Errorf("the base file beside empty parts: %s", got)
 	}
 	for _, step := range []struct{ file, text, want string }{
-		{"a.aof.2.incr.aof", "*2\r\n$3", `"a.aof.2.incr.aof": line 1: the command is cut short`}, // only the last one may be
+		{"a.aof.2.incr.aof", "*2\r\n$3", `"a.aof.2.incr.aof": line 1: the file ends inside a command`}, // only the last one may be
 		{"a.aof.manifest", "file gone seq 1 type i\n", "no such file"},
 		{"a.aof.manifest", "file ../f seq 1 type i\n", "line 1 of the manifest"},
 	} {

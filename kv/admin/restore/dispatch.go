@@ -30,7 +30,7 @@ func (s *emulator) executeOne(args [][]byte) error {
 		return fmt.Errorf("raftkv has no command %.40q; the file is not a raftkv backup or an RDB file, so it was read as commands", args[0])
 	}
 	if r.Kind == kv.Error {
-		return fmt.Errorf("%.60q fails: %.200q", bytes.Join(args[:min(2, len(args))], []byte(" ")), r.Str)
+		return fmt.Errorf("command %.60q failed: %.200q", bytes.Join(args[:min(2, len(args))], []byte(" ")), r.Str)
 	}
 	return nil
 }

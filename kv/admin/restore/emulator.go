@@ -164,7 +164,7 @@ func optionAt(args [][]byte, from int, option string) int {
 	return 0
 }
 
-var errNoExec = errors.New("MULTI has no EXEC")
+var errNoExec = errors.New("MULTI without a matching EXEC")
 
 // executeAll executes commands up to the end or the first error, and returns the line of that error.
 func (s *emulator) executeAll(r *commandReader) (line int, err error) {

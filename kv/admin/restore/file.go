@@ -70,7 +70,7 @@ func Open(path, pattern string) (*File, error) {
 		return nil, err
 	}
 	if path == "-" {
-		return nil, errors.New("a restore reads the file several times: save standard input to a file first, and name that file")
+		return nil, errors.New("cannot restore from standard input, which can only be read once: save it to a file first")
 	}
 	info, err := os.Stat(path)
 	if err != nil {
@@ -84,7 +84,7 @@ func Open(path, pattern string) (*File, error) {
 	case info.IsDir():
 		err = f.openFolder(path)
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is not a regular file: it is read several times, so save it first", path)
+		return nil, fmt.Errorf("%s is not a regular file, and a restore reads its input several times: save it to a file first", path)
 	case strings.HasSuffix(path, manifestSuffix):
 		err = f.openManifest(path)
 	default:
@@ -137,7 +137,7 @@ func (f *File) open(path string) error {
 	case rdb.IsFile(start):
 		return f.openRDB(path)
 	case bytes.HasPrefix(start[min(tarMagicAt, len(start)):], []byte("ustar\x00")), bytes.HasPrefix(start[min(tarMagicAt, len(start)):], []byte("ustar  \x00")):
-		return errors.New("it is a tar archive: unpack it first")
+		return errors.New("the file is a tar archive: unpack it first")
 	}
 	s := newEmulator(f)
 	if err := s.load(path, isAppendOnly(start), true); err != nil {

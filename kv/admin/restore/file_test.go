@@ -51,7 +51,7 @@ func TestOpenBackup(t *testing.T) {
 
 // A file is read several times, which standard input cannot be.
 func TestOpenStandardInput(t *testing.T) {
-	if _, err := Open("-", ""); err == nil || !strings.Contains(err.Error(), "save standard input to a file") {
+	if _, err := Open("-", ""); err == nil || !strings.Contains(err.Error(), "cannot restore from standard input") {
 		t.Error(err)
 	}
 }

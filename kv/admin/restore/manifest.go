@@ -94,7 +94,7 @@ func readManifest(path string) (names []string, err error) {
 		}
 	}
 	if len(names) == 0 {
-		return nil, errors.New("the manifest names no file")
+		return nil, errors.New("the AOF manifest lists no files")
 	}
 	return names, nil
 }
@@ -111,7 +111,7 @@ func checkNoOtherParts(path string) error {
 		for _, part := range parts {
 			info, err := os.Stat(filepath.Join(dir, part))
 			if err == nil && part != name && info.Size() > 0 {
-				return fmt.Errorf("this file lacks the writes in %q: restore %s instead, "+
+				return fmt.Errorf("the file is one part of a multi-part AOF and lacks the writes in %q: restore %s instead, "+
 					"or copy the file to another folder to restore it alone", part, manifest)
 			}
 		}

@@ -209,11 +209,11 @@ func requireKindUpTo(last store.Kind, from Source) Source {
 				if kind > store.SortedSet {
 					level = agreed.StreamsLevel
 				}
-				return fmt.Errorf("%.40q is a %s: restoring it needs the role admin and a cluster with feature level %d (raftkv upgrade)",
+				return fmt.Errorf("key %.40q is a %s: restoring it needs the admin role and cluster feature level %d (raftkv upgrade)",
 					x.Key, kind, level)
 			}
 			if x.Kind != 0 && collection.IsTimedChunk(x.Value) {
-				return fmt.Errorf("%.40q has fields with deadlines: restoring it needs a cluster with feature level %d (raftkv upgrade)",
+				return fmt.Errorf("hash %.40q has fields with a TTL: restoring it needs a cluster with feature level %d (raftkv upgrade)",
 					x.Key, agreed.StreamsLevel)
 			}
 			return fn(x)

@@ -135,7 +135,7 @@ func TestClusterByAddress(t *testing.T) {
 		step{"status", "the node is up"},
 		step{"n1 get a", `"1"`}, step{"n9 get a", "there is no command"},
 		step{"snapshot", "n1 has a new snapshot"}, step{"snapshot n9", "there is no node"},
-		step{"node add", "cannot be controlled through its address"},
+		step{"node add", "can only be controlled in a local cluster"},
 		step{"kill n1", "processes are out of reach ... type: kill -KILL "},
 		step{"start n1", "out of reach"},
 	)
