@@ -63,7 +63,7 @@ func TestConfigCheck(t *testing.T) {
 	writeConfig(t, path, data+"id: n1\njoin: 127.0.0.1:1\nbootstrap: true\ninitial-nodes: 3\n")
 	want(t, exitFailure, []string{"must list all 3 initial nodes"}, "config", "check", path)
 	writeConfig(t, path, data+"id: n1\njoin: 127.0.0.1:1\nbootstrap: true\n")
-	want(t, exitFailure, []string{"takes --bootstrap alone"}, "config", "check", path)
+	want(t, exitFailure, []string{"for a single-node cluster, omit --join"}, "config", "check", path)
 	t.Setenv("RAFTKV_ID", "no name")
 	writeConfig(t, path, data+"id: n1\n")
 	want(t, exitFailure, []string{`node id "no name"`}, "config", "check", path)

@@ -20,7 +20,7 @@ func (c *conn) checkClusterID(ctx context.Context, cluster string) error {
 		err = reply.Err() // the connection would serve later, unchecked
 	}
 	if err != nil {
-		return fmt.Errorf("asking for the cluster's id: %w", err)
+		return fmt.Errorf("cannot get the cluster id: %w", err)
 	}
 	if id := infoField(reply, kv.ClusterField); id != "" && id != cluster {
 		return fmt.Errorf("the node belongs to another cluster: %s, expected %s", id, cluster)

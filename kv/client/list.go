@@ -38,7 +38,7 @@ func (c *Client) List(ctx context.Context, prefix string, o ListOptions) iter.Se
 				err = unexpected("RAFTKV.LIST", reply)
 			}
 			if err != nil {
-				yield(kv.Listed{}, fmt.Errorf("list %q: %w", prefix, err))
+				yield(kv.Listed{}, fmt.Errorf("cannot list keys with prefix %q: %w", prefix, err))
 				return
 			}
 			for _, e := range reply.Elems[1:] {

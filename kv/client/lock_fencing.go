@@ -40,7 +40,7 @@ func (c *Client) DoFenced(ctx context.Context, name string, token int64, args ..
 	case said.Code() == "LOCKLOST":
 		err = fmt.Errorf("lock %q: %w: %w", name, ErrLockLost, said)
 	case said == kv.ErrCrossSlot:
-		err = fmt.Errorf("%w: the keys must be in the slot of the lock %q, for example {%s}%s", said, name, name, keys[len(keys)-1])
+		err = fmt.Errorf("%w: the keys must hash to the same slot as lock %q, for example {%s}%s", said, name, name, keys[len(keys)-1])
 	}
 	return reply, err
 }

@@ -86,7 +86,7 @@ func (c *Client) lock(ctx context.Context, action, name string, ttl time.Duratio
 	l := &Lock{client: c, name: name, ttl: ttl, holder: fmt.Sprintf("%s:%d:%s", host, os.Getpid(), rand.Text()[:8])}
 	if err := l.acquire(ctx, action); err != nil {
 		l.release() //nolint:errcheck // the request may have succeeded; if this fails, the lease expires
-		return nil, fmt.Errorf("lock %q: %w", name, err)
+		return nil, fmt.Errorf("cannot acquire lock %q: %w", name, err)
 	}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	c.background.Go(l.renewLease)
@@ -178,7 +178,7 @@ func (l *Lock) renewLease() {
 		g, err := l.runScript(ctx, "renew", end)
 		cancel()
 		if err == nil && g.token != l.token {
-			err = errors.New("the lease expired")
+			err = errors.New("the lock's lease expired")
 		}
 		if err != nil {
 			l.cancel(fmt.Errorf("%w: %w", ErrLockLost, err))

@@ -53,7 +53,7 @@ func (c *Client) Watch(ctx context.Context, prefix string, o WatchOptions) iter.
 				pause(ctx, try)
 				continue
 			}
-			yield(kv.Change{}, fmt.Errorf("watch %q: %w", prefix, err))
+			yield(kv.Change{}, fmt.Errorf("cannot watch prefix %q: %w", prefix, err))
 			return
 		}
 	}

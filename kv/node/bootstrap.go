@@ -32,10 +32,10 @@ func (c *Config) fillInitialNodes() error {
 	listed := len(slices.Compact(slices.Sorted(slices.Values(c.Join))))
 	c.InitialNodes = cmp.Or(c.InitialNodes, listed)
 	if listed < c.InitialNodes {
-		return fmt.Errorf("with --bootstrap, --join must list all %d initial nodes, and it lists %d", c.InitialNodes, listed)
+		return fmt.Errorf("with --bootstrap, --join must list all %d initial nodes, but it lists only %d", c.InitialNodes, listed)
 	}
 	if listed == 1 {
-		return errors.New("with --bootstrap, --join must list all initial nodes; a single node takes --bootstrap alone")
+		return errors.New("with --bootstrap, --join must list all initial nodes; for a single-node cluster, omit --join")
 	}
 	return nil
 }

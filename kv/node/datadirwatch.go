@@ -17,7 +17,8 @@ const dataDirCheckInterval = time.Second
 func (n *Node) watchDataDir(ctx context.Context) {
 	for range n.pulse.Ticks(ctx, dataDirCheckInterval) {
 		if _, err := os.Stat(n.lock.Name()); errors.Is(err, fs.ErrNotExist) {
-			n.fail(fmt.Errorf("the data folder %s was deleted or moved while the node ran: put it back, or start the node again with an empty one, so that it gets its data from the others", n.config.Dir))
+			n.fail(fmt.Errorf("the data folder %s was deleted or moved while the node was running: put it back, "+
+				"or restart the node with an empty folder to copy the data from the other nodes", n.config.Dir))
 			return
 		}
 	}

@@ -45,7 +45,7 @@ func (n *Node) openListeners() (opened []clientListener, err error) {
 		l.bound, err = l.open()
 		if err != nil {
 			closeListeners(opened)
-			return nil, fmt.Errorf("%s address: %w", l.name, err)
+			return nil, fmt.Errorf("cannot listen on the %s address: %w", l.name, err)
 		}
 		if l.bound != nil {
 			opened = append(opened, l)
@@ -66,7 +66,7 @@ func (n *Node) serveListeners(listeners []clientListener) {
 	for _, l := range listeners {
 		n.tasks.Go(func() {
 			if err := l.serve(l.bound); err != nil {
-				n.fail(fmt.Errorf("%s listener: %w", l.name, err))
+				n.fail(fmt.Errorf("the %s listener failed: %w", l.name, err))
 			}
 		})
 	}

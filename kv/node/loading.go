@@ -35,7 +35,7 @@ func (n *Node) serveHTTP() error {
 	n.http.Handler = &n.handler
 	n.tasks.Go(func() {
 		if err := n.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			n.fail(fmt.Errorf("http listener: %w", err))
+			n.fail(fmt.Errorf("the http listener failed: %w", err))
 		}
 	})
 	return nil

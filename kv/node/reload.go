@@ -65,7 +65,7 @@ func (n *Node) memoryPolicy() eviction.Policy {
 
 func logLevel(word string) (level slog.Level, err error) {
 	if err := level.UnmarshalText([]byte(word)); err != nil {
-		return level, fmt.Errorf("log level %q: expected debug, info, warn or error", word)
+		return level, fmt.Errorf("unknown log level %q: expected debug, info, warn or error", word)
 	}
 	return level, nil
 }

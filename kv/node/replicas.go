@@ -285,7 +285,7 @@ func (n *Node) founders(ctx context.Context, g *shard.Group, replica string, has
 	defer cancel()
 	m, err := n.cluster.ReadMap(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the current map: %w", err)
+		return nil, fmt.Errorf("cannot read the current shard map: %w", err)
 	}
 	g = m.Group(g.ID)
 	if g == nil || g.On(n.config.ID) == nil || g.On(n.config.ID).ID != replica {

@@ -135,7 +135,7 @@ func (n *Node) sendReport(ctx context.Context, r reports.Report) (*reports.Bulle
 	}
 	out := new(reports.Bulletin)
 	if err := json.Unmarshal(answer, out); err != nil {
-		return nil, fmt.Errorf("cannot decode the cluster's status bulletin: %w", err)
+		return nil, fmt.Errorf("cannot decode the cluster status sent by the controller: %w", err)
 	}
 	return out, nil
 }

@@ -78,7 +78,7 @@ func IsUnknown(err error) bool { return err != nil && strings.Contains(err.Error
 // Errors that callers see while a node or the controller is not ready.
 var (
 	ErrStarting     = errors.New("this node is starting; try again")
-	ErrNoController = errors.New("the controller's group has no leader now; try again")
+	ErrNoController = errors.New("the controller group currently has no leader; try again")
 )
 
 const (

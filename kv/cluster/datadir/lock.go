@@ -26,9 +26,10 @@ func Lock(dir string) (*os.File, error) {
 		pid, _ := os.ReadFile(path)
 		f.Close()
 		if errors.Is(err, syscall.EAGAIN) {
-			return nil, fmt.Errorf("the data folder %s is in use by another raftkv process (pid %s): give this one a folder of its own", dir, strings.TrimSpace(string(pid)))
+			return nil, fmt.Errorf("the data folder %s is in use by another raftkv process (pid %s): each node needs its own folder",
+				dir, strings.TrimSpace(string(pid)))
 		}
-		return nil, fmt.Errorf("lock %s: %w", path, err)
+		return nil, fmt.Errorf("cannot lock %s: %w", path, err)
 	}
 	if err := f.Truncate(0); err == nil {
 		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid()) // the disk may be full

@@ -82,7 +82,7 @@ func FinishRecovery(dir string) (aside string, err error) {
 		}
 		aside = filepath.Join(dir, oldPrefix+strings.TrimPrefix(filepath.Base(path), newPrefix))
 		if err := installRecovered(dir, path, aside); err != nil {
-			return "", fmt.Errorf("finish the recovery of %s: %w", dir, err)
+			return "", fmt.Errorf("cannot finish the recovery of %s: %w", dir, err)
 		}
 	}
 	return aside, nil

@@ -52,14 +52,14 @@ func (me *Member) findCluster(ctx context.Context) error {
 	case me.KnownCluster() != "":
 		return nil
 	case err != nil:
-		return fmt.Errorf("no cluster was found, and a new one is created only when all nodes of --join confirm that they belong to "+
-			"none; waiting for %w", err)
+		return fmt.Errorf("no cluster was found, and a new one is created only after every node in --join confirms that it is not "+
+			"already in a cluster; waiting for %w", err)
 	case me.Founder != me.Cluster.Peer:
-		return fmt.Errorf("waiting for %s, the first node of --join, to create the cluster", me.Founder)
+		return fmt.Errorf("waiting for %s, the first node in --join, to create the cluster", me.Founder)
 	}
 	me.Log.Info("no node of --join has a cluster, so this node begins one", "topic", "membership")
 	if err := me.Begin(); err != nil {
-		me.Fail(fmt.Errorf("create the cluster: %w", err))
+		me.Fail(fmt.Errorf("cannot create the cluster: %w", err))
 		return err
 	}
 	return nil
@@ -79,11 +79,12 @@ func (me *Member) askForCluster(ctx context.Context, peer string) error {
 	case reply.Peer == "":
 		return fmt.Errorf("%s: node %s runs an older release: upgrade it", peer, reply.Node)
 	case reply.Peer != peer:
-		return fmt.Errorf("%s: this is node %s, whose peer address is %s: use that address in --join, "+
+		return fmt.Errorf("%s: node %s answered, but its peer address is %s: use that address in --join, "+
 			"unless the host name resolves to an outdated address",
 			peer, reply.Node, reply.Peer)
 	case reply.Founder != "" && reply.Founder != me.Founder:
-		return fmt.Errorf("%s: its --join begins with %s, and this node's with %s: give all nodes the same list", peer, reply.Founder, me.Founder)
+		return fmt.Errorf("%s: that node's --join list begins with %s, but this node's begins with %s: give all nodes the same list",
+			peer, reply.Founder, me.Founder)
 	}
 	return nil
 }

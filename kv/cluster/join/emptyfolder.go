@@ -32,7 +32,7 @@ func (me *Member) refuseEmptyFolder(ctx context.Context, m *shard.Map, info shar
 	}
 	return fmt.Errorf("%s, and without the old one there is no quorum in %s: stop the node and put the old folder back, or start the "+
 		"other nodes. If the folder is lost for good, `raftkv recover` saves the remaining data, and `raftkv node remove %s --force` "+
-		"gives it up", wire.EmptyFolderProblem, humanize.List(needs), info.ID)
+		"abandons the lost data", wire.EmptyFolderProblem, humanize.List(needs), info.ID)
 }
 
 // explainNoController adds the likely cause to a refusal for lack of a leader of group 0: the node that asks has a vote in

@@ -127,7 +127,7 @@ func (me *Member) AskPlace(ctx context.Context) (got Place, err error) {
 	if err != nil {
 		return got, err
 	}
-	errs := []error{errors.New("no node of the cluster could be asked")}
+	errs := []error{errors.New("the join request did not succeed on any node of the cluster")}
 	greeted, finish := me.probe(ctx, me.Peers())
 	defer finish()
 	if me.Folder.Cluster() == "" && me.TokenCluster != "" {
@@ -204,7 +204,7 @@ func (me *Member) enterCluster(by Place) error {
 			id.Cluster, id.Initial = by.Cluster, by.Initial
 		})
 	default:
-		return fmt.Errorf("that node belongs to cluster %s, but this data folder belongs to cluster %s", by.Cluster, own)
+		return fmt.Errorf("the contacted node belongs to cluster %s, but this data folder belongs to cluster %s", by.Cluster, own)
 	}
 }
 

@@ -39,7 +39,7 @@ func unlessVoting(g *group.Group, request Request, refusal error) error {
 		return err
 	}
 	if slices.Contains(view.Voters(servers), raft.ServerID(request.Replica)) {
-		return fmt.Errorf("node %s is leaving the cluster, and still votes in group 0", request.Node.ID)
+		return fmt.Errorf("the removal of node %s is not finished: it is still a voter in group 0", request.Node.ID)
 	}
 	return refusal
 }
@@ -54,7 +54,8 @@ func (me *Member) permanentRefusal(err error) error {
 	payload := func(text string) bool { return strings.Contains(string(remote), text) }
 	switch {
 	case payload(removedText):
-		return fmt.Errorf("node %s was removed from the cluster, and its old data folder %s cannot take part any more: to let the node join again, start it with an empty folder, and with --join or a join token", me.Cluster.Self, me.Folder.Dir)
+		return fmt.Errorf("node %s was removed from the cluster, so its data folder %s can no longer be used: "+
+			"to rejoin, start the node with an empty folder and either --join or a join token", me.Cluster.Self, me.Folder.Dir)
 	case me.Folder.Cluster() != "":
 		// The node has joined before, so a wrong password may be a password change in progress.
 	case payload(clustersecret.ErrNoPassword.Error()):

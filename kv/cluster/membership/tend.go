@@ -211,7 +211,7 @@ func (te *Tender) alignMembers(ctx context.Context, m *shard.Map, g *group.Group
 	term, step := g.Term(), te.nextStep(m, g)
 	if step.kind == add || step.kind == remove || step.kind == handOver {
 		if m, err = readMap(); err != nil {
-			return fmt.Errorf("read the current map: %w", err)
+			return fmt.Errorf("cannot read the current shard map: %w", err)
 		}
 		step = te.nextStep(m, g)
 	}

@@ -327,10 +327,10 @@ func (mo *Mover) target(id uint32) fsm.Target {
 		request = append(binary.BigEndian.AppendUint64(request, number), command...)
 		answer, err := mo.Cluster.CallLeader(ctx, id, calls.Move, request)
 		if errors.Is(err, kv.ErrNoLeader) {
-			return migrate.Status{}, fmt.Errorf("group %d has no leader now", id)
+			return migrate.Status{}, fmt.Errorf("group %d currently has no leader", id)
 		}
 		if err != nil {
-			return migrate.Status{}, fmt.Errorf("the leader of group %d: %w", id, err)
+			return migrate.Status{}, fmt.Errorf("the request to the leader of group %d failed: %w", id, err)
 		}
 		var status migrate.Status
 		if err := json.Unmarshal(answer, &status); err != nil {
@@ -343,7 +343,7 @@ func (mo *Mover) target(id uint32) fsm.Target {
 // executeOnTarget executes a migration's command in a group that this node leads.
 func (mo *Mover) executeOnTarget(ctx context.Context, g *group.Group, number uint64, command []byte) (migrate.Status, error) {
 	if err := mo.raiseTarget(ctx, g, number); err != nil {
-		return migrate.Status{}, fmt.Errorf("bring group %d to the cluster's feature level: %w", g.ID(), err)
+		return migrate.Status{}, fmt.Errorf("cannot upgrade group %d to the cluster's feature level: %w", g.ID(), err)
 	}
 	return fsm.Move(ctx, group.Leader{Group: g}, number, command)
 }

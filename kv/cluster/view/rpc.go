@@ -102,11 +102,11 @@ func (c *View) ServeChangeMap(change []byte) ([]byte, error) {
 	}
 	reply, err := g.Admin(fsm.Control(change))
 	if err != nil {
-		return nil, fmt.Errorf("update the shard map: %w", err)
+		return nil, fmt.Errorf("cannot update the shard map: %w", err)
 	}
 	g.Publish() // all nodes follow the map
 	if reply.Kind != kv.Bulk {
-		return nil, fmt.Errorf("update the shard map: unexpected reply of kind %v", reply.Kind)
+		return nil, fmt.Errorf("cannot update the shard map: unexpected reply of kind %v", reply.Kind)
 	}
 	return reply.Str, nil
 }

@@ -64,8 +64,8 @@ var bodyFormats = map[string]string{
 }
 
 var (
-	errNoJSON      = errors.New("it is not valid JSON")
-	errWrongFormat = errors.New("the JSON has a different structure")
+	errNoJSON      = errors.New("the body is not valid JSON")
+	errWrongFormat = errors.New("the JSON does not have the expected structure")
 )
 
 // dumpFromJSON converts a JSON collection to the format of DUMP. Elements keep their order; of duplicates the last

@@ -44,7 +44,7 @@ func parseMoment(at, before, slot string) (m archive.Moment, err error) {
 		}
 	default:
 		if m.AtMS, err = strconv.ParseInt(at, 10, 64); err != nil || m.AtMS < 0 {
-			return m, fmt.Errorf("at=%s is not a time in ms since 1970", at)
+			return m, fmt.Errorf("at=%s is not a Unix time in milliseconds", at)
 		}
 	}
 	return m, nil

@@ -83,7 +83,7 @@ func parsePosition(text string) (p position, err error) {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil || len(p.Held) == 0 {
-		return p, fmt.Errorf("%.100q is %w: use the position returned with a page", text, ErrPosition)
+		return p, fmt.Errorf("%.100q is %w: use the position returned with the previous page of keys", text, ErrPosition)
 	}
 	return p, nil
 }
@@ -98,7 +98,7 @@ func Next(ctx context.Context, w Cluster, o Options) (kv.ListPage, error) {
 	var err error
 	if o.Position != "" {
 		if at, err = parsePosition(o.Position); err == nil && o.Prefix != "" && o.Prefix != string(at.Prefix) {
-			err = fmt.Errorf("%w: it was returned for a different prefix", ErrPosition)
+			err = fmt.Errorf("%w: the position belongs to a listing with a different prefix", ErrPosition)
 		}
 	} else {
 		at.Held, err = hold(ctx, w)

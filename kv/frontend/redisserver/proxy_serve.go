@@ -133,7 +133,7 @@ func (e *proxiedRequest) parseCommands(commands []byte) (queue []*queued, bad er
 		case spec == nil: // the other node runs a later release
 			bad = command.UnknownCommand(args)
 		case q.db < 0 || q.db >= database.Count:
-			bad = fmt.Errorf("database %d", q.db)
+			bad = fmt.Errorf("database %d is out of range", q.db)
 		default:
 			q.Parsed, bad = spec.Parse(cloned(args)), errors.Join(bad, spec.Check(args))
 		}

@@ -55,7 +55,7 @@ func (mgr *Manager) sendMessage(peer string, publish []byte) {
 		mgr.messages.to[peer] = u
 	}
 	if len(u.waiting) > maxQueuedBytes { // a single message may be larger
-		u.lost = errors.New("messages are published faster than the node receives them")
+		u.lost = errors.New("the send queue is full: messages are published faster than the destination node accepts them")
 		return
 	}
 	u.waiting = append(u.waiting, publish...)

@@ -198,13 +198,13 @@ func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte
 // check validates a request of another node.
 func (r *readRequest) check() error {
 	if r.Node != nil && !r.Node.valid() {
-		return fmt.Errorf("invalid tree node requested for the collection %.40q", r.Node.Key)
+		return fmt.Errorf("the read request names an invalid tree node of collection %.40q", r.Node.Key)
 	}
 	q := r.Query
 	switch {
 	case q == nil:
 	case slices.ContainsFunc(q.Slots, func(r shard.Range) bool { return r.From() > r.To() || r.To() >= shard.Slots }):
-		return errors.New("a range of slots is invalid")
+		return errors.New("the read request contains an invalid slot range")
 	case q.Database < 0 || q.Database >= database.Count:
 		return fmt.Errorf("there is no database %d", q.Database)
 	case q.Search != nil && (len(q.Search) < 2 || !command.Is(q.Search[0], "keys") && !command.Is(q.Search[0], "scan")):

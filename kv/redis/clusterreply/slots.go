@@ -21,7 +21,7 @@ type SlotTable struct {
 // ParseSlots parses the reply to CLUSTER SLOTS of the node at the address from.
 func ParseSlots(reply kv.Reply, from string) (*SlotTable, error) {
 	if len(reply.Elems) == 0 {
-		return nil, errors.New("CLUSTER SLOTS: no node serves any slot now")
+		return nil, errors.New("CLUSTER SLOTS: no slots are currently served by any node")
 	}
 	t := new(SlotTable)
 	for slot := range t.Owner {

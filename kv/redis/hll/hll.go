@@ -21,8 +21,8 @@ import (
 
 // Errors of values that others have written.
 var (
-	ErrNotHLL  = errors.New("not a HyperLogLog")
-	ErrDamaged = errors.New("a damaged HyperLogLog")
+	ErrNotHLL  = errors.New("the value is not a HyperLogLog")
+	ErrDamaged = errors.New("the HyperLogLog value is corrupt")
 )
 
 const (

@@ -60,7 +60,7 @@ type Payload struct {
 }
 
 // ErrStopped: Allow or the function that takes the elements has returned false.
-var ErrStopped = errors.New("reading was stopped")
+var ErrStopped = errors.New("the caller stopped reading the collection")
 
 // Each passes the elements to fn, which may keep them, and returns the kind of the collection; "": the payload holds
 // none. Damage may be found after some elements. Errors are ErrStopped and those of Restore.
@@ -88,7 +88,7 @@ func (p Payload) Each(fn func(Element) bool) (kind string, err error) {
 	case !known && payload[0] > lastType:
 		return "", ErrFormat
 	case !known:
-		return "", fmt.Errorf("type %d: %w", payload[0], ErrType)
+		return "", fmt.Errorf("cannot read a value of RDB type %d: %w", payload[0], ErrType)
 	case errors.Is(f.err, ErrStopped):
 		return "", ErrStopped
 	case f.err != nil || empty:

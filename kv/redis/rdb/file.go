@@ -77,7 +77,7 @@ func ReadFile(in io.Reader, fn func(Entry) error, other func(what string)) error
 	f := &file{in: buffered, sum: math.MaxUint64, level: agreed.NewestLevel}
 	err := f.read(fn, other)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it is cut short after byte %d", ErrDamaged, f.at)
+		return fmt.Errorf("%w: unexpected end of file after byte %d", ErrDamaged, f.at)
 	}
 	return err
 }
@@ -112,7 +112,7 @@ func (f *file) read(fn func(Entry) error, other func(string)) error {
 	}
 	version, err := strconv.Atoi(string(digits))
 	if err != nil {
-		return fmt.Errorf("%w: it begins with %q", ErrDamaged, start)
+		return fmt.Errorf("%w: invalid header %q", ErrDamaged, start)
 	}
 	if version > last {
 		f.newer = version

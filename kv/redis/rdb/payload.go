@@ -30,10 +30,10 @@ import (
 
 // Errors of Restore.
 var (
-	ErrTrailer = errors.New("wrong checksum")
+	ErrTrailer = errors.New("the DUMP payload has a missing or wrong checksum")
 	ErrFormat  = errors.New("invalid DUMP payload")
-	ErrType    = errors.New("not a string")
-	ErrTooLong = errors.New("the string is too long")
+	ErrType    = errors.New("unsupported value type")
+	ErrTooLong = errors.New("a string in the RDB data exceeds the size limit")
 )
 
 // Overhead is how much longer than its value a payload can be, in bytes.
@@ -131,7 +131,7 @@ func Restore(payload []byte, limit int) ([]byte, error) {
 	case !ok || kind[0] > lastType:
 		return nil, ErrFormat
 	case kind[0] != typeString:
-		return nil, fmt.Errorf("type %d: %w", kind[0], ErrType)
+		return nil, fmt.Errorf("cannot read a value of RDB type %d: %w", kind[0], ErrType)
 	}
 	return r.value(limit) // Redis does not mind what follows either
 }

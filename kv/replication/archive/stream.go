@@ -31,7 +31,7 @@ type Moment struct {
 var ErrTooOld = errors.New("the history does not go so far back")
 
 // errGap means that entries are missing.
-var errGap = errors.New("entries are missing in the history")
+var errGap = errors.New("log entries are missing from the history")
 
 // streamHeader is the first line of a stream, in JSON. The snapshot follows, if there is one, and then the entries,
 // each prefixed by its length as a uvarint. A length of 0 ends the stream. The last entry is the first one after the
@@ -101,7 +101,8 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	if len(bases) == 0 {
 		return nil, ErrTooOld
 	}
-	return nil, fmt.Errorf("%w: it begins at %s, after entry %d", ErrTooOld, baseTime(bases[0]).Format(time.DateTime), bases[0].Index)
+	return nil, fmt.Errorf("%w: the retained history begins at %s, after entry %d",
+		ErrTooOld, baseTime(bases[0]).Format(time.DateTime), bases[0].Index)
 }
 
 // pin protects the history's files from trimming. The history's mu must be held.
@@ -165,7 +166,7 @@ func (s *Stream) Write(w io.Writer) error {
 }
 
 // errStop ends an iteration early.
-var errStop = errors.New("enough")
+var errStop = errors.New("iteration stopped early")
 
 // entries writes the entries behind the snapshot.
 func (s *Stream) entries(w io.Writer) error {

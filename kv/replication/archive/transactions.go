@@ -56,5 +56,6 @@ func (p *Replayer) ResolvePrepared(until int64) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%w: transaction %v was in progress at that moment, and still waits for group 0", ErrBroken, locks.ID)
+	return fmt.Errorf("%w: transaction %v was in progress at the requested time, and is still waiting for its outcome from group 0",
+		ErrBroken, locks.ID)
 }

@@ -71,7 +71,7 @@ func (l *Log) Last() Offset {
 }
 
 // errBehind means that the other replica has not applied the requested entries yet.
-var errBehind = errors.New("the other replica is behind")
+var errBehind = errors.New("the remote replica has not applied the requested entries yet")
 
 // Backfill extends the Log back to at, with pages that ask fetches from another replica.
 func (l *Log) Backfill(at Offset, ask func(Offset) (Page, error)) error {

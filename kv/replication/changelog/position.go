@@ -85,7 +85,7 @@ var ErrPosition = errors.New("not a valid watch position")
 const maxGroups = 4096
 
 func parsePosition(text string) (p position, err error) {
-	wrong := fmt.Errorf("%.100q is %w: use the position returned with a change", text, ErrPosition)
+	wrong := fmt.Errorf("%.100q is %w: use the position returned with an earlier watch event", text, ErrPosition)
 	words := strings.Split(text, ",")
 	if len(words) < 2 || len(words) > maxGroups {
 		return p, wrong

@@ -256,7 +256,7 @@ func (w *Watch) trySnapshotAll(ctx context.Context, withKeys bool) ([]Snapshot, 
 		}
 		sameSlots := func(a, b Snapshot) bool { return a.Epoch == b.Epoch && slices.Equal(a.Slots, b.Slots) }
 		if !slices.EqualFunc(snapshots, later, sameSlots) {
-			return nil, errors.New("slots are moving")
+			return nil, errors.New("slots were migrating between groups while the keys were being read")
 		}
 	}
 	w.position = position{w.host.Cluster(), make(map[uint32]Offset)}

@@ -36,7 +36,7 @@ func mayWrite(spec *command.Spec) bool {
 func (f *Fault) parseFilter(form *form, words []string) (err error) {
 	if form.value == aDelayAndFilter {
 		if len(words) == 0 {
-			return errors.New("missing duration")
+			return errors.New("missing duration of the delay, such as 100ms")
 		}
 		if f.Time, err = parseTime(words[0]); err != nil {
 			return err
@@ -48,7 +48,7 @@ func (f *Fault) parseFilter(form *form, words []string) (err error) {
 		case strings.HasSuffix(word, "%"):
 			f.Chance, err = parsePercent(word)
 		case f.Commands != nil:
-			err = fmt.Errorf("unexpected %q: join commands with commas, and write a key as \"key %s\"", word, word)
+			err = fmt.Errorf("unexpected %q: separate command names with commas, or write \"key %s\" to match a key", word, word)
 		default:
 			err = f.parseCommands(word)
 		}
@@ -65,9 +65,9 @@ func (f *Fault) parseCommands(list string) error {
 		case spec == nil:
 			return fmt.Errorf("unknown Redis command %q", name)
 		case spec.Name == "raftkv.fault" || spec.Name == "client" || strings.HasSuffix(spec.Name, "subscribe"):
-			return fmt.Errorf("%s is exempt from faults", name)
+			return fmt.Errorf("faults cannot be injected into the %s command", name)
 		case f.onlyWrites() && !mayWrite(spec):
-			return fmt.Errorf("only writes can be uncertain, and %s is not a write", name)
+			return fmt.Errorf("cannot inject an UNCERTAIN reply into %s: it is not a write command", name)
 		default:
 			f.Commands = append(f.Commands, spec.Name)
 		}

@@ -26,7 +26,7 @@ func (f *Fault) OfMessages() bool { return f.form().family == messageFault }
 // parseMessages reads "KIND[,KIND...] [from NODES] [to NODES]". Senders and receivers are the fault's Sides.
 func (f *Fault) parseMessages(words []string) error {
 	if len(words) == 0 {
-		return errors.New("expected message kinds: " + joinKinds(messageKinds, ", "))
+		return errors.New("missing message kind: choose from " + joinKinds(messageKinds, ", "))
 	}
 	for name := range strings.SplitSeq(strings.ToLower(words[0]), ",") {
 		if !slices.Contains(messageKinds, transport.Message(name)) {

@@ -30,7 +30,7 @@ type Names struct {
 }
 
 // errVacant means that no node has a role at the moment, as during an election.
-var errVacant = errors.New("try again, or name a node")
+var errVacant = errors.New("an election may be in progress: try again, or specify a node by its id")
 
 // NamesOf resolves names by a cluster's status.
 func NamesOf(status *wire.Status) (n Names) {
@@ -202,7 +202,7 @@ func (n Names) others(list string) ([]string, error) {
 	}
 	rest := slices.DeleteFunc(slices.Clone(n.Nodes), func(node string) bool { return slices.Contains(except, node) })
 	if len(rest) == 0 { // to many faults, no node means all
-		return nil, fmt.Errorf("there is no node besides %s", list)
+		return nil, fmt.Errorf("no node is left after excluding %s", list)
 	}
 	return rest, checkNodes(except, n.Nodes)
 }

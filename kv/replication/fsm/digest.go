@@ -17,7 +17,7 @@ import (
 func (f *FSM) Digest() (wire.GroupDigest, error) {
 	i := f.image()
 	if i.vacant {
-		return wire.GroupDigest{}, fmt.Errorf("group %d: the replica is reading a snapshot", f.opts.Group)
+		return wire.GroupDigest{}, fmt.Errorf("group %d: cannot compute a digest while the replica is loading a snapshot", f.opts.Group)
 	}
 	return i.digest()
 }

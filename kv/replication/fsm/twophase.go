@@ -184,7 +184,7 @@ func (t *twoPhaseState) check() error {
 	}
 	for _, r := range t.Prepared.Slots {
 		if r.From() > r.To() || r.To() >= shard.Slots {
-			return fmt.Errorf("transaction %v has locked the slots %v", t.Prepared.ID, r)
+			return fmt.Errorf("transaction %v holds a lock on the invalid slot range %v", t.Prepared.ID, r)
 		}
 	}
 	return EachCommand(t.Prepared.Effects, func([][]byte) {})

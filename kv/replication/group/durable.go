@@ -139,7 +139,7 @@ func (d *durableFSM) ready(index uint64) error {
 		err = d.log.WaitDurable(index)
 	}
 	if err != nil {
-		return fmt.Errorf("not applied: %w", err)
+		return fmt.Errorf("this replica cannot apply committed entries: %w", err)
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ type ownSink struct {
 	group *Group
 }
 
-var errSuperseded = errors.New("superseded by a newer snapshot from the leader")
+var errSuperseded = errors.New("the local snapshot was superseded by a newer snapshot from the leader")
 
 func (s ownSink) Write(b []byte) (int, error) {
 	if s.group.snapshotting.installWaits.Load() {

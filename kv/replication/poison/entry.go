@@ -44,7 +44,8 @@ func ParseID(text string) (ID, error) {
 			return ID{uint32(group), index, uint32(sum)}, nil
 		}
 	}
-	return ID{}, fmt.Errorf("%q is not GROUP:INDEX:CHECKSUM, such as 1:4711:0a1b2c3d; the node prints it when it starts", text)
+	return ID{}, fmt.Errorf("invalid entry id %q: expected GROUP:INDEX:CHECKSUM, such as 1:4711:0a1b2c3d, "+
+		"as printed by the node at startup", text)
 }
 
 // Skippable reports whether an entry holds clients' commands. All other entries change members,

@@ -101,7 +101,7 @@ func (f *boltFile) checkTree(id uint64, first, limit []byte, leaf func(boltEleme
 func (f *boltFile) checkElements(p boltPage, first, limit []byte, leaf func(boltElement) error) error {
 	if p.count() == 0 {
 		if first != nil || p.kind() != boltLeaf || len(bytes.Trim(p[boltPageHeader:], "\x00")) > 0 {
-			return fmt.Errorf("%w: page %d has lost its elements", ErrDamaged, p.id())
+			return fmt.Errorf("%w: page %d unexpectedly has an element count of 0", ErrDamaged, p.id())
 		}
 		return nil
 	}
@@ -119,7 +119,7 @@ func (f *boltFile) checkElements(p boltPage, first, limit []byte, leaf func(bolt
 		}
 		switch {
 		case e.from != end:
-			err = fmt.Errorf("%w: element %d of page %d is misplaced", ErrDamaged, i, p.id())
+			err = fmt.Errorf("%w: element %d of page %d is at the wrong offset", ErrDamaged, i, p.id())
 		case i == 0 && first != nil && !bytes.Equal(e.key, first), next.key != nil && bytes.Compare(e.key, next.key) >= 0:
 			err = fmt.Errorf("%w: key %.40q is out of order", ErrDamaged, e.key)
 		case p.kind() == boltBranch:
@@ -150,7 +150,7 @@ func (f *boltFile) checkFreeList() error {
 		count, ids = binary.NativeEndian.Uint64(ids), ids[8:]
 	}
 	if count > uint64(len(ids)/8) {
-		return fmt.Errorf("%w: the free list has no room for %d pages", ErrDamaged, count)
+		return fmt.Errorf("%w: the free list is too short for its declared count of %d pages", ErrDamaged, count)
 	}
 	for i := range count {
 		if err := f.use(binary.NativeEndian.Uint64(ids[8*i:])); err != nil {

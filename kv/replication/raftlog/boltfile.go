@@ -105,7 +105,7 @@ type boltElement struct {
 func (p boltPage) element(i uint64) (e boltElement, err error) {
 	at := boltPageHeader + i*boltElementSize
 	if at+boltElementSize > uint64(len(p)) {
-		return e, fmt.Errorf("%w: page %d has no room for element %d", ErrDamaged, p.id(), i)
+		return e, fmt.Errorf("%w: page %d is too short to contain element %d", ErrDamaged, p.id(), i)
 	}
 	field := func(n uint64) uint64 { return uint64(binary.NativeEndian.Uint32(p[at+4*n:])) }
 	var keySize, valueSize uint64

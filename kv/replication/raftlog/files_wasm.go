@@ -17,7 +17,7 @@ import (
 
 var (
 	errKeyNotFound = errors.New("not found") // raft recognizes this text
-	errLocked      = errors.New("locked")
+	errLocked      = errors.New("the file is locked")
 )
 
 // files opens the stores in Options.Dir.

@@ -35,7 +35,7 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	if _, err := os.Stat(filepath.Join(s.dir, metadb.FileName)); errors.Is(err, os.ErrNotExist) {
 		// Either a new log, or one that has lost its metadata.
 		if files, _ := diskfile.Glob(s.dir, "*.wal"); len(files) > 0 {
-			return fmt.Errorf("%s: %w: %s is missing beside its segments", s.dir, ErrDamaged, metadb.FileName)
+			return fmt.Errorf("%s: %w: log segments exist, but %s is missing", s.dir, ErrDamaged, metadb.FileName)
 		}
 		if recorded != "" {
 			return errMissing(filepath.Join(s.dir, recorded))
@@ -76,7 +76,7 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	defer unmap()
 	end, last := scanFrames(b, tail.BaseIndex)
 	if batch, index := laterBatch(b[min(max(end, fileHeader), len(b)):], last); batch != 0 {
-		return fmt.Errorf("%s: %w: the file can be read only up to entry %d, but entry %d follows the damage",
+		return fmt.Errorf("%s: %w: the file can be read only up to entry %d, but entry %d was found after the damaged part",
 			path, ErrDamaged, last, index)
 	}
 	s.full = tail.SealTime.IsZero() && hasIndex(b)

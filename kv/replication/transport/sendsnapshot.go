@@ -67,18 +67,18 @@ func (g *Group) sendSnapshot(number uint64, id raft.ServerID, target raft.Server
 		}
 		n, err := io.ReadFull(data, buf[:min(int64(len(buf)), left)])
 		if err != nil {
-			return nil, fmt.Errorf("read the snapshot: %w", err)
+			return nil, fmt.Errorf("cannot read the snapshot: %w", err)
 		}
 		nc.SetDeadline(time.Now().Add(snapshotStall))
 		if _, err := nc.Write(appendChunk(chunk, buf[:n])); err != nil {
-			return nil, fmt.Errorf("send the snapshot to %s: %w", id, err)
+			return nil, fmt.Errorf("cannot send the snapshot to %s: %w", id, err)
 		}
 		left -= int64(n)
 	}
 	nc.SetDeadline(time.Now().Add(installTimeout))
 	f, err := readFrame(bufio.NewReader(nc))
 	if err != nil {
-		return nil, fmt.Errorf("%s has not confirmed the snapshot: %w", id, err)
+		return nil, fmt.Errorf("%s did not acknowledge the snapshot: %w", id, err)
 	}
 	return f.result()
 }

@@ -40,7 +40,7 @@ func (u User) Change(rules []string) (User, error) {
 		case word == "+@read", word == "+@all", word == "allcommands", word == "reset":
 			noReads = false
 		case noReads && u.Role != None:
-			err = fmt.Errorf("this role includes reading: leave out -@read")
+			err = fmt.Errorf("the user's role always includes read access: remove -@read")
 		}
 		if err != nil {
 			return u, fmt.Errorf("Error in ACL SETUSER modifier '%s': %w", shown(rule), err) //nolint:staticcheck // as Redis words it
@@ -115,7 +115,7 @@ func (u *User) apply(rule string, former []password.Hash) error {
 // grant carries out one of roleRules.
 func (u *User) grant(role Role, rule string) error {
 	if rule == "+"+adminCommands && u.Denied == dangerousCommands {
-		return fmt.Errorf("the user's -@dangerous also denies these commands: use +@all to allow them")
+		return fmt.Errorf("+@admin conflicts with the user's -@dangerous rule: use +@all to allow admin commands")
 	}
 	if role == None || role == Admin {
 		u.Denied = ""

@@ -15,11 +15,12 @@ import (
 func (c *Credentials) checkReplacement(next *tls.Certificate) error {
 	current, leaf, now := c.pair.Leaf, next.Leaf, time.Now()
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return fmt.Errorf("it is valid only from %s to %s", leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
+		return fmt.Errorf("the new certificate is valid only from %s to %s",
+			leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
 	}
 	for _, host := range c.hosts {
 		if leaf.VerifyHostname(host) != nil && current.VerifyHostname(host) == nil {
-			return fmt.Errorf("it is not valid for %s", host)
+			return fmt.Errorf("the new certificate is not valid for %s", host)
 		}
 	}
 	lastValid := now
@@ -31,9 +32,9 @@ func (c *Credentials) checkReplacement(next *tls.Certificate) error {
 	}
 	switch {
 	case loses(x509.ExtKeyUsageAny):
-		return errors.New("it has no valid chain to a CA that --tls-ca had when the node started")
+		return errors.New("the new certificate has no valid chain to any CA loaded from --tls-ca at startup")
 	case loses(x509.ExtKeyUsageServerAuth), loses(x509.ExtKeyUsageClientAuth):
-		return errors.New("it is not valid for both servers and clients")
+		return errors.New("the new certificate must be valid for both server and client authentication")
 	case !forNode(leaf) && forNode(current) && c.strict != nil && c.strict():
 		return ErrNotForNode
 	}

@@ -71,8 +71,8 @@ func TestUnusableCertificateIsNotTaken(t *testing.T) {
 	for refusal, change := range map[string]func(*x509.Certificate){
 		"not valid for db1.example.com": func(c *x509.Certificate) { c.DNSNames = []string{"db2.example.com"} },
 		"valid only from":               func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) },
-		"servers and":                   onlyFor(x509.ExtKeyUsageClientAuth),
-		"and clients":                   onlyFor(x509.ExtKeyUsageServerAuth),
+		"server and":                    onlyFor(x509.ExtKeyUsageClientAuth),
+		"and client authentication":     onlyFor(x509.ExtKeyUsageServerAuth),
 		"not made for a node":           withoutNodeUnit,
 	} {
 		install(t, f, a, change)

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrCleartext refuses to send a password unencrypted to another machine.
-var ErrCleartext = errors.New("the password is not sent to another machine without TLS: use --tls-ca FILE, " +
+var ErrCleartext = errors.New("refusing to send the password to another machine without TLS: use --tls-ca FILE, " +
 	"or --insecure in a network that you trust")
 
 // CheckSafeToSend returns ErrCleartext if a password sent to addr (host:port) could be read in transit. Call it before

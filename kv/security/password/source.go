@@ -46,7 +46,7 @@ func (s *Source) Refresh() (changed bool, err error) {
 	defer s.mu.Unlock()
 	content, err := os.ReadFile(s.path)
 	if err != nil {
-		return false, fmt.Errorf("password file: %w", err)
+		return false, fmt.Errorf("cannot read the password file: %w", err)
 	}
 	var valid []string
 	for line := range strings.Lines(string(content)) {
@@ -55,7 +55,7 @@ func (s *Source) Refresh() (changed bool, err error) {
 		}
 	}
 	if len(valid) == 0 {
-		return false, fmt.Errorf("password file %s is empty: write the password into its first line", s.path)
+		return false, fmt.Errorf("password file %s is empty: put the password on its first line", s.path)
 	}
 	if slices.Equal(valid, *s.valid.Load()) {
 		return false, nil
