@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"strings"
 	"sync"
 	"time"
 
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/audit"
 	"raftkv/kv/verify/sim/host"
@@ -51,6 +53,7 @@ func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, len
 	auditor := audit.New(w)
 	auditor.KeepData = s.Trace
 	w.OnSync, w.OnEvent = auditor.Synced, auditor.Observe
+	w.Expected = expectedViolations(s)
 	job, _ := json.Marshal(scenario.Job{Code: s.Code(), Setup: s.Setup, Timeout: timeout}) // plain data always encodes
 	order := func(op protocol.Op, args ...string) {
 		w.Do(protocol.Order{Op: op, Machine: trial.Driver, Args: args}, func(protocol.Result) {})
@@ -87,6 +90,18 @@ func (m *Module) execute(ctx context.Context, s *scenario.Scenario, timeout, len
 		}
 	}
 	return run, ctx.Err()
+}
+
+// expectedViolations implements host.World.Expected. The built-in scenario two-leaders asserts that its planted bug takes effect, so
+// the double vote must not end it. Any other scenario with that bug fails.
+func expectedViolations(s *scenario.Scenario) func(check, text string) bool {
+	builtin, err := scenario.Builtin("two-leaders")
+	if err != nil || s.Unsafe != builtin.Unsafe || s.Code() != builtin.Code() {
+		return nil
+	}
+	return func(check, text string) bool {
+		return check == audit.OneVote || check == NodesAgree && strings.Contains(text, string(probe.LeaderOfTerm))
+	}
 }
 
 // readRecord returns what the driver has left, with the findings of the host.

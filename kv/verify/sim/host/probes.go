@@ -37,7 +37,7 @@ type Violation struct {
 
 // Violate records a violation, unless there is one already: later ones may only be its consequences.
 func (w *World) Violate(check, text string) {
-	if w.violation == nil {
+	if w.violation == nil && (w.Expected == nil || !w.Expected(check, text)) {
 		w.violation = &Violation{check, text, w.now}
 	}
 }

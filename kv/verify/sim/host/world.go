@@ -48,6 +48,8 @@ type World struct {
 	// call Violate.
 	OnSync  func(machine, path string)
 	OnEvent func(machine string, data []byte)
+	// Expected reports whether a violation is the purpose of the run, and so is not recorded. It may be nil.
+	Expected func(check, text string) bool
 	// ResetDelay is the least time from the end of a process until its peers see their connections reset.
 	ResetDelay time.Duration
 
