@@ -95,7 +95,7 @@ func TestMessagesInFlightTellTheOutcome(t *testing.T) {
 		drawn := tell[int](p, flying)
 		p.typeLine("kill " + leader)
 		p.sees(leader + " is down")
-		p.stepUntil(`document.querySelector('.replica.leads')`)
+		p.stepUntil(`document.querySelector('.replica.down') && document.querySelector('.replica.leads')`) // not the old leader
 		if stored := tell[int](p, copies); drawn != want || stored != want {
 			t.Errorf("%d messages were drawn, and %d followers have the entry; want %d", drawn, stored, want)
 		}

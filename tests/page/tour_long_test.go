@@ -76,7 +76,8 @@ func (p *tab) filterLogs() {
 	p.t.Helper()
 	p.wait(`document.querySelector('.why + .lines .evidence')`)
 	causes := tell[string](p, `document.querySelector('.why').textContent`)
-	bug := regexp.MustCompile(`^two leaders in term (\d+) of group 1: (n\d) and (n\d) both won; (n\d) voted twice`).FindStringSubmatch(causes)
+	verdict := regexp.MustCompile(`^two leaders in term (\d+) of group 1: (n\d) and (n\d) both won; (n\d) voted twice`)
+	bug := verdict.FindStringSubmatch(causes)
 	if bug == nil {
 		p.t.Fatalf("--why does not name the bug: %s", causes)
 	}

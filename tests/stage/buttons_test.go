@@ -163,8 +163,6 @@ func TestKillTheLeader(t *testing.T) {
 	if _, _, err := w.stage.Write(t.Context(), `LPUSH "x y" 1`); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
 		t.Errorf("the film of a refused write: %v", err)
 	}
-	{
-		a, f, err := w.stage.Write(t.Context(), "MSET a 1 b 2")
 	if text, film, err := w.stage.Write(t.Context(), "MSET a 1 b 2"); text != "OK" || strings.Contains(fmt.Sprint(film), "gets its reply") {
 		t.Errorf("a write to two groups: %s, %v, %v", text, film.Annotations, err)
 	}

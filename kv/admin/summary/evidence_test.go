@@ -20,7 +20,9 @@ func TestSafetyIsClaimedOnlyWithEvidence(t *testing.T) {
 		"a lost job":                   func(s *Scene) { s.Traffic.LostJobs = 1 },
 		"no leader":                    func(s *Scene) { s.Groups[0].Leader = "" },
 		"no key in the group":          func(s *Scene) { s.Traffic.Slots = []uint16{10} },
-		"a rule was off":               func(s *Scene) { s.Faults = append(s.Faults, FaultRecord{Spec: "rule stale-reads n1", ToMS: 50_200}) },
+		"a rule was off": func(s *Scene) {
+			s.Faults = append(s.Faults, FaultRecord{Spec: "rule stale-reads n1", ToMS: 50_200})
+		},
 	}
 	for rule := range rules {
 		doubts[rule] = func(s *Scene) { s.Nodes[1].Unsafe = rule }

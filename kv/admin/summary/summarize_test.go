@@ -366,7 +366,8 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.slow, a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
 			return a.pass(250)
-		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.", "n1 has been cut off from the others for 0.05 s. It still thinks that it leads.", ""},
+		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.",
+			"n1 has been cut off from the others for 0.05 s. It still thinks that it leads.", ""},
 		"a leader is frozen": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
@@ -417,7 +418,8 @@ func TestSummarize(t *testing.T) {
 			a.now += 500
 			a.lead(1, "n3", 500)
 			return a.pass(6000)
-		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.", "n1 has been cut off from the others for 6 s. Clients waited 0.50 s.", ""},
+		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.",
+			"n1 has been cut off from the others for 6 s. Clients waited 0.50 s.", ""},
 		"the rule holds again": {func(a *fakeCluster) Headline {
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "rule stale-reads n1", StartedMS: a.now}}
 			a.pass(1000)

@@ -50,7 +50,7 @@ func after(ago time.Duration, now time.Time, fault string) *world {
 // manyFaults come one soon after the other, and most are over.
 func manyFaults(now time.Time) *world {
 	w := newWorld(3, 3, now)
-	for i, text := range []string{"n2 cut off from n3", "disk of n1 slow (200ms per fsync)", "clock of n2 3600 s fast", "n3 frozen", "messages late by 40ms", "disk of n2 full", "n1 killed", "clock of n3 5 s slow"} {
+	for i, text := range []string{"n2 cut off from n3", "disk of n1 slow (200ms a write)", "clock of n2 3600 s fast", "n3 frozen", "messages late by 40ms", "disk of n2 full", "n1 killed", "clock of n3 5 s slow"} {
 		from := now.Add(time.Duration(i-8) * 6 * time.Second)
 		w.broken = append(w.broken, summary.FaultRecord{ID: text, Text: text, FromMS: from.UnixMilli(), ToMS: from.Add(2 * time.Second).UnixMilli()})
 	}

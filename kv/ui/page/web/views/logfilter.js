@@ -60,7 +60,8 @@ function Filtered() {
       onClick=${() => filterLogs({ ...query, [flag]: query[flag] === value ? '' : value })}>${value}</button>`)}</p>`)}</div>
     <p class="command"><code>$ logfilter ${active.map(flag => `--${flag} ${query[flag]} `)}${FILES}</code>
       <span><b>${number(removedBy())} of ${plural(rows.length, 'line')}</b>
-        ${active.length > 0 && ` kept. Removed: ${active.map(flag => `${number(removedBy(flag))} ${reasons[flag]}`).join(', ')}.`}</span></p>
+        ${active.length > 0
+          && ` kept. Removed: ${active.map(flag => `${number(removedBy(flag))} ${reasons[flag]}`).join(', ')}.`}</span></p>
     <div class="overview" aria-hidden="true">
       ${rows.map(row => html`<i style=${{ color: row.removed_by ? 'transparent' : color(row.node) }}></i>`)}</div>
     <${Lines} key=${JSON.stringify(query)} shown=${(/** @type {LogRow} */ row) => !row.removed_by} foldText=${removalText} />
