@@ -74,7 +74,7 @@ func redisURL(text string) (how nodeclient.Redis, addr string, err error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || u.Path != "" && u.Path != "/" {
-		return how, "", errors.New("invalid server address: use HOST:PORT, redis://USER:PASSWORD@HOST:PORT or rediss://..., without a database")
+		return how, "", errors.New("invalid server address: expected HOST:PORT or redis[s]://USER:PASSWORD@HOST:PORT, with no database number")
 	}
 	how.User = u.User.Username()
 	if how.Password, _ = u.User.Password(); len(how.Password) > 1 && how.Password[0] == '$' {

@@ -188,7 +188,7 @@ func scalar(node *yaml.Node) (string, error) {
 	for _, member := range node.Content {
 		value, err := scalar(member)
 		if err != nil || member.Kind != yaml.ScalarNode {
-			return "", errors.Join(errors.New("expected a list of plain values"), err)
+			return "", errors.Join(errors.New("invalid list item: expected a string, number or boolean"), err)
 		}
 		members = append(members, value)
 	}
@@ -230,11 +230,11 @@ func (c *configFile) set(flags *pflag.FlagSet, name string, s fileSetting) error
 				known = append(known, f.Name)
 			}
 		})
-		hint := "`raftkv serve --help` lists them, without --"
+		hint := "`raftkv serve --help` lists the settings (omit the leading --)"
 		if near := spelling.Nearest(name, known); len(near) > 0 {
 			hint = "did you mean " + strings.Join(near, " or ") + "?"
 		}
-		return fmt.Errorf("%s:%d: there is no setting %q; %s", c.path, s.line, name, hint)
+		return fmt.Errorf("%s:%d: unknown setting %q; %s", c.path, s.line, name, hint)
 	}
 	if c.overridden[name] {
 		return nil

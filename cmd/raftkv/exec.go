@@ -140,9 +140,9 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 	case s.Gap < time.Millisecond:
 		return misuse{fmt.Errorf("--gap %v: must be at least 1ms", s.Gap)}
 	case len(s.Classes) > 0 && !o.breakable:
-		return misuse{fmt.Errorf("--faults needs --%s", faultsFlag)}
+		return misuse{fmt.Errorf("--faults cannot be combined with --%s=false", faultsFlag)}
 	case o.failUnused && strings.EqualFold(o.logLevel.String(), "error"):
-		return misuse{fmt.Errorf("--%s reads the nodes' logs, and needs --log-level warn or lower", failUnusedFlag)}
+		return misuse{fmt.Errorf("--%s cannot be combined with --log-level error: use warn, info or debug", failUnusedFlag)}
 	case s.Seed == 0:
 		s.Seed = 1 + rand.Uint64N(1_000_000)
 	}

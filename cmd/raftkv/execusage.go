@@ -25,7 +25,7 @@ func (o *execOptions) reportUsage(out io.Writer, c *localcluster.Cluster) error 
 	case o.failUnused && err != nil:
 		return fmt.Errorf("cannot determine whether the injected faults fired: %w", err)
 	case o.failUnused && unused > 0:
-		return fmt.Errorf("%s never fired", humanize.Count(unused, "fault"))
+		return fmt.Errorf("%s never fired", humanize.Count(unused, "injected fault"))
 	case unused > 0:
 		fmt.Fprintf(out, "raftkv: --%s makes this a failure\n", failUnusedFlag)
 	}

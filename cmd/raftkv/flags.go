@@ -164,7 +164,7 @@ func (h *holding) Set(text string) error {
 			return nil
 		}
 	}
-	return errors.New("expected a lock's name and token such as deploy:17; 'raftkv lock' passes them to its command")
+	return errors.New("expected NAME:TOKEN (a lock name and a fencing token from 'raftkv lock'), such as deploy:17")
 }
 
 func (h *holding) String() string {

@@ -202,6 +202,6 @@ func (a *admin) listFlushes(cmd *cobra.Command, file string, refusal *backup.Amb
 		fmt.Fprintf(&list, "\ngroup %d had %s until %s:\n  %s", f.Group, keys, at,
 			a.command(append(words, "--at", localcluster.ShellQuote(at))...))
 	}
-	return fmt.Errorf("%w. Run one of the following commands; each backs up the keys as they were before its own flush "+
-		"and all flushes listed earlier:%s", refusal, &list)
+	return fmt.Errorf("%w. Choose a point in time to back up (listed newest first), "+
+		"and run the command shown for it:%s", refusal, &list)
 }

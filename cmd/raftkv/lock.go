@@ -78,7 +78,7 @@ func (o *lockOptions) flags(cmd *cobra.Command) {
 
 func nameAndCommand(cmd *cobra.Command, args []string) error {
 	if len(args) < 2 || cmd.ArgsLenAtDash() > 1 {
-		return misuse{fmt.Errorf("%s takes a name and a command, with -- between them", cmd.CommandPath())}
+		return misuse{fmt.Errorf("invalid arguments: expected `%s NAME -- COMMAND`", cmd.CommandPath())}
 	}
 	return nil
 }

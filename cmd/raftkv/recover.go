@@ -133,7 +133,8 @@ func (o *recoverFlags) run(out io.Writer) error {
 		if o.json {
 			listed = " (" + strings.Join(is.Losses, "; ") + ")"
 		}
-		return fmt.Errorf("nothing was changed, since data would be lost%s. Add more folders with --also DIR, or accept the loss:\n  %s",
+		return fmt.Errorf("nothing was changed, since data would be lost%s. "+
+			"Add other nodes' data folders with --also DIR, or accept the loss:\n  %s",
 			listed, o.command(true, true))
 	}
 	if o.yes {

@@ -119,8 +119,9 @@ func (is *skipStatus) checkNoneRunning() error {
 		return nil
 	}
 	return fmt.Errorf("nothing was changed, since a node is running at %s: stop all nodes first. "+
-		"If that node has applied the log entry, skipping it loses later writes: "+
-		"give the other nodes more memory instead. If the entry was skipped there already, add --force", strings.Join(is.Answering, " and "))
+		"Skipping a log entry that the running node has applied loses later writes; "+
+		"if the other nodes run out of memory on the entry, give them more memory instead. "+
+		"If the running node has already skipped the entry, add --force", strings.Join(is.Answering, " and "))
 }
 
 // checkNoLaterSnapshot returns an error if a folder has a snapshot from after the entry.
@@ -128,10 +129,10 @@ func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
 			return fmt.Errorf("nothing was changed, since %s has a snapshot newer than the log entry to skip. "+
-				"Unless that node skipped the entry too, do not skip it on any host: "+
-				"that loses later writes. Give the other nodes more memory instead. "+
-				"On hosts where you already skipped it, replace groups/N with before-recovery-*/group-N "+
-				"before you start the node. To skip it anyway, add --force", f.Node)
+				"Skipping the entry on any host loses later writes, unless that node skipped it too. "+
+				"If the other nodes run out of memory on the entry, give them more memory instead. "+
+				"To undo a skip on another host, replace groups/N with before-recovery-*/group-N "+
+				"before you start the node. To skip the entry anyway, add --force", f.Node)
 		}
 	}
 	return nil

@@ -188,7 +188,7 @@ func (r redisPorts) Dial(addr string) (restore.Conn, error) {
 }
 
 // errAlreadyBootstrapped refuses a bootstrapRestore.
-var errAlreadyBootstrapped = errors.New("already has a cluster, and --restore only applies to a new one")
+var errAlreadyBootstrapped = errors.New("cannot use --restore with an existing cluster")
 
 // bootstrapRestore restores a backup into a new cluster. A marker file in the data folder records it until it is
 // complete, so the next start resumes an interrupted restore.
@@ -221,14 +221,14 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	}
 	switch {
 	case !begun && r.path == "" && noted.File != "":
-		return fmt.Errorf("the previous startup stopped before its --restore ran: add --restore %s, or remove %s to start empty",
+		return fmt.Errorf("the previous startup ended before the backup was restored: add --restore %s, or remove %s to start empty",
 			localcluster.ShellQuote(noted.File), r.markerPath)
 	case begun && noted.File == "" && r.path != "":
-		return fmt.Errorf("%s %w: omit the flag, and use `%s restore %s` once the cluster runs", dir, errAlreadyBootstrapped, program(), r.path)
+		return fmt.Errorf("%w in %s: start without the flag, then run `%s restore %s`", errAlreadyBootstrapped, dir, program(), r.path)
 	case begun && r.path == "":
 		r.path = noted.File
 	case begun && r.path != noted.File:
-		return fmt.Errorf("%s has a cluster with an unfinished restore of %s: omit --restore to resume it", dir, noted.File)
+		return fmt.Errorf("the cluster in %s has not finished restoring %s: omit --restore to resume that restore", dir, noted.File)
 	}
 	if r.path == "" {
 		return nil

@@ -87,7 +87,7 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 				return err
 			}
 			if port == 0 {
-				return misuse{errors.New("--ui-port 0 disables the web page; omit the flag to use the default port")}
+				return misuse{errors.New("invalid --ui-port 0: give a port from 1 to 65535, or omit the flag to use the default port")}
 			}
 			if _, err := c.Fetch(cmd.Context(), "/v1/map", new(map[string]any)); err != nil {
 				return err

@@ -236,7 +236,7 @@ func TestUpKeepsSettingsAndShowsWhyANodeDoesNotStart(t *testing.T) {
 	want(t, 0, nil, "down", "--data", data)
 	up(0, "Cluster ready: 1 node", "--max-memory=1gb") // the log store is as before
 	up(0, "take effect when the nodes restart", "--max-memory=2gb")
-	const fixed = "is boltdb, which cannot be changed: omit --log-store"
+	const fixed = "(currently boltdb): omit --log-store"
 	up(exitFailure, fixed, "--log-store=wal")
 	want(t, 0, nil, "down", "--data", data)
 	up(exitFailure, fixed, "--log-store=wal")

@@ -99,8 +99,8 @@ func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 	}
 	for _, n := range nodes {
 		if is := logStoreOf(n.Dir); cmd.Flags().Changed("log-store") && is != "" && is != o.logStore.value {
-			return fmt.Errorf("%s has a cluster whose log store is %s, which cannot be changed: "+
-				"omit --log-store to restart it, or use another --data directory", c.Dir(), is)
+			return fmt.Errorf("cannot change the log store of the existing cluster in %s (currently %s): "+
+				"omit --log-store, or use another --data directory", c.Dir(), is)
 		}
 	}
 	for _, p := range []struct {
@@ -113,8 +113,8 @@ func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 		{"peer-port", o.spec.PeerPort, nodes[0].Peer},
 	} {
 		if cmd.Flags().Changed(p.flag) && p.addr != fmt.Sprintf("127.0.0.1:%d", p.port) {
-			return fmt.Errorf("%s has a cluster whose first node is at %s: "+
-				"omit --%s to restart it, or use another --data directory", c.Dir(), p.addr, p.flag)
+			return fmt.Errorf("cannot change the ports of the existing cluster in %s (the first node is at %s): "+
+				"omit --%s, or use another --data directory", c.Dir(), p.addr, p.flag)
 		}
 	}
 	return o.fitsRunning(nodes)
@@ -130,7 +130,7 @@ func (o *upOptions) fitsRunning(nodes []localcluster.Node) error {
 	}
 	id, _ := datadir.ReadIdentity(nodes[0].Dir) // a node that starts has none yet
 	if o.password != "" && id != nil && id.Protection != nil && len(id.Protection.Passwords) == 0 {
-		return fmt.Errorf("the cluster is running without a password: to set one, stop it first with `%s`", o.command("down"))
+		return fmt.Errorf("the cluster is running without a password: to set one, first stop the cluster with `%s`", o.command("down"))
 	}
 	return nil
 }

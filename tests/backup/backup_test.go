@@ -90,7 +90,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if out := cluster.Must(t, "backup", copied, "--data", begin); !strings.Contains(out, " 103 keys") {
 		t.Errorf("a cluster that began with the backup has %s", out)
 	}
-	refused(t, "already has a cluster, and --restore", "up", "--data", begin, "--restore", file)
+	refused(t, "cannot use --restore with an existing cluster", "up", "--data", begin, "--restore", file)
 	repeats(t, begin)
 	abandoned(t, client)
 

@@ -21,7 +21,7 @@ import (
 //   - If the user may also mean another command, as after a FLUSHALL at each node, the backup fails with the moments to choose from.
 
 // errFlushTarget means that the target entry is a step of a flush, whose beginning is not known yet.
-var errFlushTarget = errors.New("the requested log entry is part of a FLUSHALL or FLUSHDB")
+var errFlushTarget = errors.New("the requested log entry is part of a FLUSHALL or FLUSHDB: the backup must precede that command")
 
 // AmbiguousFlushError means that other flushes have emptied some groups before the one that is to be undone.
 type AmbiguousFlushError struct {
@@ -72,8 +72,8 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 		return f.group == target.Group && f.first <= target.Before && target.Before <= f.last && slices.Contains(p.flushed, f.Database)
 	})
 	if at < 0 || !all.command(all[at]).beginsInHistory() {
-		return target, fmt.Errorf("%w: the flush began before the oldest retained entry; "+
-			"use --at to back up the keys that remained at a later time",
+		return target, fmt.Errorf("%w: the FLUSHALL or FLUSHDB began before the oldest retained log entry; "+
+			"use --at to choose a later time",
 			archive.ErrTooOld)
 	}
 	own := all.command(all[at])

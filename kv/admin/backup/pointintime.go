@@ -187,9 +187,8 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		err = archive.ErrTooOld
 	}
 	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {
-		err = errors.New("the group's oldest retained state includes a transaction committed after the requested time " +
-			"(clock skew between groups); " +
-			"choose another time")
+		err = errors.New("the requested time is too close to the start of the retained history, given the clock skew between groups; " +
+			"choose a later time")
 	}
 	if err == nil {
 		err = p.applyEntries(past, r)
@@ -197,7 +196,7 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 	until, lastCommit := p.until, p.lastCommit
 	if err == nil && until.Before > 0 {
 		if past.Next == nil {
-			return nil, true, fmt.Errorf("group %d has no entry %d yet: its last one is %d", group, until.Before, past.Index)
+			return nil, true, fmt.Errorf("group %d has no entry %d yet: the last log index is %d", group, until.Before, past.Index)
 		}
 		p.flushed = flushedBy(past.Next)
 		until, lastCommit = momentBefore(past)

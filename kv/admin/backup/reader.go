@@ -104,7 +104,7 @@ func (b *reader) read() (c Contents, err error) {
 				return c, damaged("invalid header: %v", err)
 			}
 			if c.Format > Format {
-				return c, fmt.Errorf("%w: it has format %d, but this program supports up to %d; upgrade raftkv here",
+				return c, fmt.Errorf("%w: unsupported format %d (newest supported: %d); upgrade raftkv on this machine",
 					ErrNewer, c.Format, Format)
 			}
 		case f.kind == kindData:
@@ -197,7 +197,7 @@ func (b *reader) dispatchData(number uint32, payload []byte) error {
 }
 
 // errDecoded: a part wants no more bytes.
-var errDecoded = errors.New("received more data after this part of the backup was fully decoded")
+var errDecoded = errors.New("unexpected trailing data after a group's snapshot in the backup")
 
 // verifyParts checks that the valid parts are complete and match the end frame.
 func (b *reader) verifyParts(end End) error {
@@ -259,7 +259,7 @@ func (p *partReader) failure() error {
 // Begin implements snapshot.Loader, as do the other methods.
 func (p *partReader) Begin(_ snapshot.Header, meta []byte) error {
 	if err := json.Unmarshal(meta, &p.meta); err != nil {
-		return fmt.Errorf("%w: meta section: %v", snapshot.ErrDamaged, err)
+		return fmt.Errorf("%w: cannot decode the metadata section: %v", snapshot.ErrDamaged, err)
 	}
 	return nil
 }
@@ -275,7 +275,7 @@ func (p *partReader) Key(slot uint16, key, value []byte, kind uint8, expireAt in
 	}
 	more, h := kind&snapshot.More != 0, &p.held
 	if more && (h.kind == 0 || !bytes.Equal(h.key, key)) {
-		return fmt.Errorf("%w: the first chunk of key %.40q is missing", snapshot.ErrDamaged, key)
+		return fmt.Errorf("%w: the beginning of the value of key %.40q is missing", snapshot.ErrDamaged, key)
 	}
 	if err := p.flush(more); err != nil {
 		return err

@@ -20,7 +20,9 @@ type responseBody struct {
 func openResponse(ctx context.Context, from Source, addr, path string) (_ *responseBody, permanent bool, err error) {
 	a := new(responseBody)
 	a.ctx, a.cancel = context.WithCancelCause(ctx)
-	a.idleTimer = time.AfterFunc(idleTimeout, func() { a.cancel(fmt.Errorf("%s has sent nothing for %v", addr, idleTimeout)) })
+	a.idleTimer = time.AfterFunc(idleTimeout, func() {
+		a.cancel(fmt.Errorf("timed out waiting for data from %s after %v", addr, idleTimeout))
+	})
 	if a.ReadCloser, permanent, err = from.Open(a.ctx, addr, path); err != nil {
 		err = a.cause(err)
 		a.idleTimer.Stop()

@@ -14,7 +14,7 @@ import (
 // one half of a transaction, and the source has them as of the target.
 
 // errRewind means that a replay must be repeated up to rewind.before.
-var errRewind = errors.New("the log replay went past the requested time")
+var errRewind = errors.New("the log replay overshot the backup's target time and must be repeated")
 
 // rewind is the state of the search for the entry before which a group's replay ends.
 type rewind struct {

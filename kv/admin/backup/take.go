@@ -55,7 +55,7 @@ func Take(ctx context.Context, from Source, w *Writer) (End, error) {
 		case len(t.end.Parts) > before || t.progress.IsZero():
 			t.progress = time.Now()
 		case time.Since(t.progress) > unavailableTimeout:
-			return t.end, fmt.Errorf("%s: no node has served these slots for %v: %w",
+			return t.end, fmt.Errorf("timed out waiting for a node to serve %s after %v: %w",
 				shard.Noun(left)+" "+shard.BriefRanges(left), unavailableTimeout, t.lastErr)
 		}
 		if timing.Pause(ctx, retryDelay); ctx.Err() != nil {

@@ -56,7 +56,7 @@ type comparison struct {
 	suspects map[dbKey]string
 }
 
-var errTooManyDifferences = fmt.Errorf("more than %d keys differ", maxSuspects)
+var errTooManyDifferences = fmt.Errorf("more than %d keys differ between the two servers", maxSuspects)
 
 // Run compares all databases of two servers.
 func Run(ctx context.Context, a, b *Server, o Options) (Result, error) {

@@ -106,7 +106,7 @@ func (m *master) do(db int, command ...string) (r kv.Reply, err error) {
 		return r, err
 	case !selected:
 		return r, fmt.Errorf("%s has keys in database %d, but refuses SELECT: "+
-			"use a standalone port and a user with access to that database",
+			"connect to a standalone (non-cluster) port as a user with access to that database",
 			m.Addr, db)
 	}
 	if r, err = m.Do(requestTimeout, command); err == nil && r.Kind == kv.Error {
