@@ -42,7 +42,7 @@ func TestSecondWipeIsRefusedUntilTheFirstIsHealed(t *testing.T) {
 	want(t, exitFailure, []string{"Not responding: n1, n2", "up --detach"}, "balance", "off", "--data", data)
 	want(t, 0, []string{"n1 is running again", "n2 is running again"}, "fault", "heal", "--data", data)
 	want(t, 0, nil, "fault", "kill-all", "--data", data)
-	want(t, exitFailure, []string{"it is unknown whether other nodes have the data", "up --detach", "--force"},
+	want(t, exitFailure, []string{"without checking that its data is replicated", "up --detach", "--force"},
 		"fault", "wipe", "n1", "--data", data)
 }
 

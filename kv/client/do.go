@@ -205,9 +205,9 @@ func (c *Client) ended(ctx context.Context, r *request, p *progress) error {
 		// definite error.
 		return fmt.Errorf("%w: %s: %w (the last attempt: %v)", ErrUncertain, r.name, why, p.last)
 	case p.last == nil:
-		return fmt.Errorf("%s was not done: %w", r.name, why)
+		return fmt.Errorf("%s failed and had no effect: %w", r.name, why)
 	}
-	return fmt.Errorf("%s was not done: %w (the last attempt: %w)", r.name, why, p.last)
+	return fmt.Errorf("%s failed and had no effect: %w (the last attempt: %w)", r.name, why, p.last)
 }
 
 // Bounds of the pause between two attempts. An election takes some hundred ms.

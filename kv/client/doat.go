@@ -27,5 +27,5 @@ func (c *Client) DoAt(ctx context.Context, addr string, args ...string) (kv.Repl
 	case sent && r.effect != reads:
 		return kv.Reply{}, fmt.Errorf("%w: %s: %w", ErrUncertain, r.name, err)
 	}
-	return kv.Reply{}, fmt.Errorf("%s was not done: %w", r.name, err)
+	return kv.Reply{}, fmt.Errorf("%s failed and had no effect: %w", r.name, err)
 }

@@ -31,7 +31,7 @@ var ErrLocked = errors.New("another client holds the lock")
 
 // ErrLockLost means that a lock's lease may have expired. It is wrapped by the cause of [Lock.Context], and by the error
 // of [Client.DoFenced] for an outdated token.
-var ErrLockLost = errors.New("the lock is lost")
+var ErrLockLost = errors.New("the lock was lost")
 
 // minLeaseTTL is the shortest lease: an election must fit into it.
 const minLeaseTTL = time.Second

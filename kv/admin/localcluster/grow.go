@@ -98,7 +98,7 @@ func (c *Cluster) Forget(id string) error {
 			return err
 		}
 		if s := n.State(); s != Dead {
-			return fmt.Errorf("%s is %s: stop it first", id, s)
+			return fmt.Errorf("cannot remove node %s while it is %s: stop it first", id, s)
 		}
 		if len(f.Nodes) == 1 {
 			return fmt.Errorf("cannot remove %s: it is the only node in the cluster", id)

@@ -54,7 +54,7 @@ func (s *operatingSystem) isChild(n *Node) bool {
 
 func (s *operatingSystem) Signal(n *Node, sig syscall.Signal) error {
 	if !s.isChild(n) && n.foreign() {
-		return errors.New("the node's pid belongs to another program in this PID namespace: run this command in the node's container")
+		return errors.New("cannot signal the node: its pid belongs to another program; if the node is in a container, run raftkv there")
 	}
 	if err := syscall.Kill(n.PID, sig); err != nil {
 		return err

@@ -122,7 +122,7 @@ func TestEventsTakeThePassword(t *testing.T) {
 	}
 	c.Password = ""
 	for name, read := range map[string]func(context.Context, string, func(wire.Event) error) error{"Events": c.Events, "Follow": c.Follow} {
-		if err := read(t.Context(), "", tell); err == nil || !strings.Contains(err.Error(), "has a password") {
+		if err := read(t.Context(), "", tell); err == nil || !strings.Contains(err.Error(), "password is missing or wrong") {
 			t.Errorf("%s without the password: %v", name, err)
 		}
 	}

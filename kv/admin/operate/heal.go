@@ -108,11 +108,11 @@ func (c *Target) checkRevived(ctx context.Context, lines []string) error {
 	}
 	var status wire.Status
 	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
-		return fmt.Errorf("the faults have ended, but the status of the affected nodes could not be fetched: %w", err)
+		return fmt.Errorf("the injected faults were cleared, but fetching the cluster status failed: %w", err)
 	}
 	for _, id := range victims {
 		if n := status.Node(id); n != nil && n.State != wire.NodeUp {
-			return fmt.Errorf("the faults have ended, but %s is not responding: start or resume it on its machine", id)
+			return fmt.Errorf("the injected faults were cleared, but %s is not responding: start or resume it on its machine", id)
 		}
 	}
 	return nil
@@ -125,7 +125,7 @@ func (c *Target) ConfirmHealed(ctx context.Context, id string, h Healed) error {
 	}
 	var status wire.Status
 	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
-		return fmt.Errorf("cannot confirm that the faults have ended on all nodes (run the command again): %w", err)
+		return fmt.Errorf("cannot confirm that the injected faults were cleared on all nodes (run the command again): %w", err)
 	}
 	for _, n := range status.Nodes {
 		concerned := id == "" || slices.ContainsFunc(h.Healed, func(line string) bool {
@@ -133,7 +133,7 @@ func (c *Target) ConfirmHealed(ctx context.Context, id string, h Healed) error {
 			return err == nil && f.Concerns(n.ID)
 		})
 		if concerned && n.State != wire.NodeUp && c.hangs(ctx, n.HTTP) {
-			return fmt.Errorf("%s is not responding and may still have active faults: resume it, then heal again", n.ID)
+			return fmt.Errorf("%s is not responding and may still have active faults: resume the node, then run this command again", n.ID)
 		}
 	}
 	return ctx.Err()

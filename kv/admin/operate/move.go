@@ -89,7 +89,7 @@ func (c *Target) awaitMoves(ctx context.Context, result *MoveResult) error {
 		return left == 0, nil
 	})
 	if errors.Is(err, context.Canceled) {
-		return fmt.Errorf("stopped waiting, but the migrations continue: use `%s` to list or cancel them", result.list)
+		return fmt.Errorf("interrupted; the slot migrations continue in the background: use `%s` to list or cancel them", result.list)
 	}
 	return err
 }
@@ -168,7 +168,7 @@ func (r MoveResult) String() string {
 func (r MoveResult) Err() error {
 	for _, x := range r.Migrations {
 		if x.State == moveUndone {
-			return errors.New("not all slots have moved: the migration was canceled or failed; see the node's log")
+			return errors.New("the migration failed or was canceled before all slots were moved: see the node's log")
 		}
 	}
 	return nil

@@ -170,7 +170,7 @@ func Uncertain(err error) bool {
 }
 
 // errUnanswered means that the outcome of an update is uncertain.
-var errUnanswered = errors.New("the node received the request and did not answer")
+var errUnanswered = errors.New("the node received the request but did not respond")
 
 func unanswered(why error) error {
 	return fmt.Errorf("%w, so the request may or may not have taken effect (check before you retry): %w", errUnanswered, why)
@@ -217,7 +217,7 @@ func refusalError(url string, no *nodeclient.Refusal) error {
 	case json.Unmarshal([]byte(no.Text), &said) != nil || said.Error == "":
 		return nodeError{fmt.Errorf("%s: %s: %s", url, no.Status, no.Text), kind}
 	case no.Code == http.StatusUnauthorized:
-		return nodeError{fmt.Errorf("the cluster has a password, and yours is missing or wrong: set %s, and RAFTKV_USER for a named user",
+		return nodeError{fmt.Errorf("authentication failed: the password is missing or wrong; set %s (and RAFTKV_USER for a named user)",
 			PasswordVariable), kind}
 	case no.Code == http.StatusMisdirectedRequest:
 		kind = wrongCluster

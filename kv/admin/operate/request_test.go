@@ -51,7 +51,7 @@ func TestUpdateSkipsASilentHost(t *testing.T) {
 		t.Errorf("%q, %v", answer, err)
 	}
 	addrs = addrs[:1]
-	if _, err := c.Fetch(t.Context(), "/", &answer); err == nil || !strings.Contains(err.Error(), silent+" neither accepts nor refuses connections") {
+	if _, err := c.Fetch(t.Context(), "/", &answer); err == nil || !strings.Contains(err.Error(), "timed out connecting to "+silent) {
 		t.Errorf("a question to a silent host: %v", err)
 	}
 }

@@ -86,7 +86,7 @@ func (c *Target) restartOne(ctx context.Context, id string) error {
 		return nil
 	}, c.Progress)
 	if err == nil && ctx.Err() != nil {
-		err = fmt.Errorf("%w: %s was started again; the remaining nodes were not restarted", errInterrupted, id)
+		err = fmt.Errorf("%w: %s was restarted, but the remaining nodes were not", errInterrupted, id)
 	}
 	return errors.Join(killed, err)
 }
@@ -125,7 +125,7 @@ func checkCaughtUp(s wire.Status) error {
 		}
 	}
 	if len(s.Groups) == 0 {
-		return errors.New("the cluster reports no groups yet")
+		return errors.New("the cluster status does not list any Raft groups yet")
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 )
 
-var errNoHTTP = errors.New("the address is not a node's HTTP port, or it requires TLS")
+var errNoHTTP = errors.New("the port either requires TLS or is not a raftkv HTTP port")
 
 // errInterrupted: the person has ended the command before an answer came.
 var errInterrupted = errors.New("interrupted")
@@ -45,7 +45,7 @@ func explainUnreachable(addr string, err error) error {
 		return fmt.Errorf("%s accepted the connection but did not respond in time: the node is hung or paused, or this is not an HTTP port",
 			addr)
 	case errors.Is(err, errConnectTimeout):
-		return fmt.Errorf("%s neither accepts nor refuses connections: its host is down, or a firewall drops the packets", addr)
+		return fmt.Errorf("timed out connecting to %s: the host may be down or behind a firewall", addr)
 	case errors.As(err, &strange), strings.Contains(text, "server gave HTTP response to HTTPS client"):
 		return nodeError{fmt.Errorf("%s does not use TLS: omit --tls-ca and unset RAFTKV_TLS_CA", addr), badAddress}
 	case errors.As(err, &certificate):

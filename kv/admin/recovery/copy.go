@@ -26,7 +26,7 @@ import (
 )
 
 // errEmpty means that a folder has neither log nor snapshot.
-var errEmpty = errors.New("the replica has never had any data")
+var errEmpty = errors.New("the replica has no Raft log or snapshot")
 
 // Copy is one node's copy of a group, with its whole log applied. That includes entries not known to be committed,
 // because that can no longer be determined.

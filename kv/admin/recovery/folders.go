@@ -55,7 +55,7 @@ func (f *folders) add(dir string) error {
 	case id == nil:
 		return notNodeFolderError(dir)
 	case id.Cluster == "":
-		return fmt.Errorf("the node with data folder %s has never been in a cluster: there is nothing to recover", dir)
+		return fmt.Errorf("nothing to recover in %s: the node has never been in a cluster", dir)
 	}
 	f.ids = append(f.ids, id)
 	return nil

@@ -126,7 +126,7 @@ func (s *Skip) Apply() (err error) {
 			return s.rewrite(datadir.GroupDir(f.Dir, s.id.Group), datadir.RecoveredGroup(to, s.id.Group))
 		})
 		if err != nil {
-			return fmt.Errorf("%s: %w; repeat the command before you start any node", f.Dir, err)
+			return fmt.Errorf("cannot rewrite %s: %w; run this command again before starting any node", f.Dir, err)
 		}
 		f.State = Skipped
 	}

@@ -89,12 +89,12 @@ func (r *Run) restoreAtomically(ctx context.Context, to *routedPool, mode Mode, 
 		return err
 	}
 	if err := p.sendShow(ctx, p.stagedSlotRecords, p.countCommitted, how); err != nil {
-		return fmt.Errorf("the restore is committed and will finish in the background, but waiting for it failed: %w", err)
+		return fmt.Errorf("cannot confirm that the restore has finished (it is committed and will continue in the background): %w", err)
 	}
 	// If this fails, a node repeats the commit, which is idempotent.
 	_ = p.sendShow(ctx, p.decisionRecord, nil, "end")
 	if lost := r.prepared - p.committedKeys; lost > 0 {
-		return fmt.Errorf("FLUSHALL or FLUSHDB removed %s before the restore ended: run the same command again",
+		return fmt.Errorf("a concurrent FLUSHALL or FLUSHDB removed %s during the restore: run the same command again",
 			humanize.Count(lost, "key"))
 	}
 	return nil
@@ -345,8 +345,8 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 		_ = recordsOf([]*Record{r})(func(x Record) error { // this process encoded the chunk
 			if _, split := b.split.Load(string(x.Key)); split && x.Session == nil {
 				// Below feature level 8 the cluster would install the rest of the collection.
-				b.failed = fmt.Errorf("the cluster rejected part of key %.40q (%s), so nothing was changed; after `raftkv upgrade`, "+
-					"a restore will skip that key instead of failing", database.DisplayName(string(x.Key)), replies[0].Str)
+				b.failed = fmt.Errorf("cannot restore key %.40q: the cluster rejected part of its value (%s), so nothing was changed; "+
+					"to skip such keys, run `raftkv upgrade` and retry", database.DisplayName(string(x.Key)), replies[0].Str)
 			}
 			run.refused.add(&x, replies[0])
 			return nil

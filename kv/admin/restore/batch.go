@@ -118,7 +118,7 @@ func (c *batchSender) sendWithRetries(batch []*Record) error {
 		case len(left) < len(batch):
 			progress = time.Now()
 		case time.Since(progress) > stallTimeout:
-			return fmt.Errorf("the restore has been unable to write any key for %v: %w", stallTimeout, err)
+			return fmt.Errorf("the restore timed out after %v without progress: %w", stallTimeout, err)
 		}
 		if batch = left; len(batch) == 0 {
 			break

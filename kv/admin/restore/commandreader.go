@@ -16,7 +16,7 @@ import (
 const maxArgument = 120 << 20
 
 // errTruncated: the file ends inside a command.
-var errTruncated = errors.New("the file ends inside a command")
+var errTruncated = errors.New("unexpected end of file in a command")
 
 // isAppendOnly reports whether Redis has written a file of commands: it begins each with SELECT or a timestamp.
 func isAppendOnly(start []byte) bool {
@@ -79,7 +79,7 @@ func (r *commandReader) parse() (args [][]byte, n int, err error) {
 	}
 	if r.buf[0] == '*' {
 		if end := bytes.IndexAny(r.buf, "\r\n"); end >= 0 && r.buf[end] == '\n' {
-			return nil, 0, errors.New("the line ends with LF alone, but RESP requires CR LF: were the file's line endings converted?")
+			return nil, 0, errors.New("invalid RESP line ending: expected CR LF, got LF; the file's line endings may have been converted")
 		}
 		return resp.ParseCommand(r.buf, nil, maxArgument)
 	}
@@ -108,11 +108,11 @@ func (r *commandReader) parseLine(line []byte) ([][]byte, error) {
 		return nil, fmt.Errorf("%.20q is not a RESP command: check the file with redis-check-aof", line)
 	}
 	if bytes.IndexByte(line, 0) >= 0 {
-		return nil, errors.New("the line contains a NUL byte: the file is not UTF-8 text, a raftkv backup or an RDB file")
+		return nil, errors.New("unexpected NUL byte: the file must be a raftkv backup, an RDB file or commands in UTF-8 text")
 	}
 	args, _, err := resp.ParseInline(append(line[:len(line):len(line)], '\n'), nil)
 	if err != nil {
-		return nil, errors.New(`unbalanced quotes, or no space after a closing quote: write a value that contains quotes like "it's \"x\""`)
+		return nil, errors.New(`unbalanced quotes, or no space after a closing quote: escape quotes inside a value, as in "it's \"x\""`)
 	}
 	// Redis would take a comment after a command for more arguments, and RPUSH would store its words.
 	if i := slices.IndexFunc(args, func(a []byte) bool { return string(a) == "#" }); i > 0 && i < len(args)-1 && !command.Is(args[i-1], "get") &&

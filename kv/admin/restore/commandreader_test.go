@@ -139,13 +139,13 @@ func TestFilesThatAreRefused(t *testing.T) {
 		"SELECT -1\n":                         "no database -1",
 		"CONFIG SET save 1\n":                 "only commands that work on keys",
 		"set \"{\\x00db1}a\" 1\n":             "not a valid key in database 0",
-		"something else":                      "not a raftkv backup",
+		"something else":                      "expected a raftkv backup",
 		"\xff\xfeS\x00E\x00T\x00":             "UTF-16",
-		"*1\n$4\nPING\n":                      "LF alone",
-		inRESP("SET a 1; SET b 2")[:40]:       "line 8: the file ends inside a command",
+		"*1\n$4\nPING\n":                      "expected CR LF, got LF",
+		inRESP("SET a 1; SET b 2")[:40]:       "line 8: unexpected end of file in a command",
 		inRESP("SELECT 0") + "\x00\x00\x00":   "redis-check-aof",
-		preamble + "rubbish":                  "not commands",
-		preamble + inRESP("SET a 1; NEW a 1"): `line 8 after the RDB part: raftkv has no command "NEW"`,
+		preamble + "rubbish":                  "expected AOF commands",
+		preamble + inRESP("SET a 1; NEW a 1"): `line 8 after the RDB part: unsupported command "NEW"`,
 		zipped[:len(zipped)-12]:               "gzip file is damaged",
 	} {
 		if got := outcome(t, map[string]string{"f": text}, "f"); !strings.HasPrefix(got, "error: ") || !strings.Contains(got, want) {
@@ -177,9 +177,9 @@ func TestFolderOfAppendOnlyFiles(t *testing.T) {
 		t.Errorf("the base file beside empty parts: %s", got)
 	}
 	for _, step := range []struct{ file, text, want string }{
-		{"a.aof.2.incr.aof", "*2\r\n$3", `"a.aof.2.incr.aof": line 1: the file ends inside a command`}, // only the last one may be
+		{"a.aof.2.incr.aof", "*2\r\n$3", `"a.aof.2.incr.aof": line 1: unexpected end of file in a command`}, // only the last one may be
 		{"a.aof.manifest", "file gone seq 1 type i\n", "no such file"},
-		{"a.aof.manifest", "file ../f seq 1 type i\n", "line 1 of the manifest"},
+		{"a.aof.manifest", "file ../f seq 1 type i\n", "invalid AOF manifest: line 1:"},
 	} {
 		files[step.file] = step.text
 		if got := outcome(t, files, ""); !strings.Contains(got, step.want) {

@@ -25,9 +25,10 @@ func (s *emulator) executeOne(args [][]byte) error {
 	case command.Lookup(args[0]) != nil:
 		r = s.dispatch(args)
 	case s.loading:
-		return fmt.Errorf("raftkv has no command %.40q: let Redis load the file, and restore the result of `redis-cli --rdb dump.rdb`", args[0])
+		return fmt.Errorf("unsupported command %.40q: load the file into Redis, then restore the output of `redis-cli --rdb dump.rdb`",
+			args[0])
 	default:
-		return fmt.Errorf("raftkv has no command %.40q; the file is not a raftkv backup or an RDB file, so it was read as commands", args[0])
+		return fmt.Errorf("unknown command %.40q: expected a raftkv backup, an RDB file or a file of supported Redis commands", args[0])
 	}
 	if r.Kind == kv.Error {
 		return fmt.Errorf("command %.60q failed: %.200q", bytes.Join(args[:min(2, len(args))], []byte(" ")), r.Str)

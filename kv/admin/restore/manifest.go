@@ -39,7 +39,7 @@ func (f *File) openFolder(dir string) error {
 	case len(paths) == 0:
 		return errors.New("the folder has no Redis AOF manifest: pass an appendonlydir or a file")
 	case len(paths) > 1:
-		return fmt.Errorf("the folder has %d manifests: name one of them, such as %s", len(paths), paths[0])
+		return fmt.Errorf("the folder has %d AOF manifests: pass the path of one, such as %s", len(paths), paths[0])
 	default:
 		return f.openManifest(paths[0])
 	}
@@ -70,7 +70,7 @@ func readManifest(path string) (names []string, err error) {
 		return nil, err
 	}
 	if len(text) > maxManifest {
-		return nil, fmt.Errorf("the manifest exceeds the limit of %d bytes", maxManifest)
+		return nil, fmt.Errorf("the AOF manifest exceeds the limit of %d bytes", maxManifest)
 	}
 	hasBase := false
 	for i, line := range strings.Split(string(text), "\n") {
@@ -84,9 +84,9 @@ func readManifest(path string) (names []string, err error) {
 		}
 		switch name, kind := field["file"], field["type"]; {
 		case name != filepath.Base(name) || len(words) > 0 || !slices.Contains([]string{"b", "i", "h"}, kind):
-			return nil, fmt.Errorf("line %d of the manifest is not of the form `file NAME seq NUMBER type b|i|h`", i+1)
+			return nil, fmt.Errorf("invalid AOF manifest: line %d: expected `file NAME seq NUMBER type b|i|h`", i+1)
 		case kind == "b" && hasBase:
-			return nil, fmt.Errorf("line %d of the manifest names a second base file", i+1)
+			return nil, fmt.Errorf("invalid AOF manifest: line %d: more than one base file", i+1)
 		case kind == "b":
 			names, hasBase = slices.Insert(names, 0, name), true
 		case kind == "i":

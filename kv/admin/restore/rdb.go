@@ -76,7 +76,7 @@ func (f *File) readRDB(in *bufio.Reader, fn func(rdb.Entry)) (commands bool, err
 	case err != nil || len(next) == 0 || replicationMark.Match(next):
 		return false, err
 	case next[0] != '*' && next[0] != '#':
-		return false, errors.New("the RDB part is followed by bytes that are not commands: check the file with redis-check-aof")
+		return false, errors.New("invalid data after the RDB preamble: expected AOF commands; check the file with redis-check-aof")
 	}
 	return true, nil
 }

@@ -209,11 +209,11 @@ func requireKindUpTo(last store.Kind, from Source) Source {
 				if kind > store.SortedSet {
 					level = agreed.StreamsLevel
 				}
-				return fmt.Errorf("key %.40q is a %s: restoring it needs the admin role and cluster feature level %d (raftkv upgrade)",
+				return fmt.Errorf("cannot restore key %.40q: type %s requires the admin role and feature level %d (see `raftkv upgrade`)",
 					x.Key, kind, level)
 			}
 			if x.Kind != 0 && collection.IsTimedChunk(x.Value) {
-				return fmt.Errorf("hash %.40q has fields with a TTL: restoring it needs a cluster with feature level %d (raftkv upgrade)",
+				return fmt.Errorf("cannot restore hash %.40q: field TTLs require cluster feature level %d; run `raftkv upgrade`",
 					x.Key, agreed.StreamsLevel)
 			}
 			return fn(x)

@@ -53,7 +53,7 @@ func (co *Controller) Execute(ctx context.Context, epoch uint64, a plan.Action) 
 		}
 		return epoch, err
 	}
-	return epoch, fmt.Errorf("an action of kind %q is not known by this version (%s)", a.Kind, co.Version)
+	return epoch, fmt.Errorf("balancer action %q is not known by this version (%s)", a.Kind, co.Version)
 }
 
 // changeMapAt applies change if the map is still at epoch, records the reason, and returns the new epoch.

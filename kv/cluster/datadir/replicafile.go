@@ -40,7 +40,7 @@ func ReadReplica(dir string) (*ReplicaFile, error) {
 		files, _ := os.ReadDir(dir)
 		for _, f := range files {
 			if !isReplicaFile(f.Name()) {
-				return nil, fmt.Errorf("%w: %s is missing, so the folder's replica cannot be identified", raftlog.ErrDamaged, path)
+				return nil, fmt.Errorf("%w: the replica metadata file %s is missing", raftlog.ErrDamaged, path)
 			}
 		}
 		return nil, nil
@@ -56,7 +56,7 @@ func ReadReplica(dir string) (*ReplicaFile, error) {
 		return nil, fmt.Errorf("%w: %s contains no replica id", raftlog.ErrDamaged, path)
 	}
 	if f.Format != replicaFormat {
-		return nil, fmt.Errorf("%s has format %d, but this program supports up to %d", path, f.Format, replicaFormat)
+		return nil, fmt.Errorf("%s has format version %d, but this program supports up to %d", path, f.Format, replicaFormat)
 	}
 	return f, nil
 }
