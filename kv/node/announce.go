@@ -51,7 +51,7 @@ func (c *Config) resolveAnnounced() error {
 			*p.bound, *p.addr = c.listenAt(*p.addr), *p.announced
 		}
 		if other := told[*p.addr]; other != "" && c.bound != (datadir.Bound{}) {
-			return fmt.Errorf("the address %s is announced for both --%s and --%s: each needs its own", *p.addr, other, p.flag)
+			return fmt.Errorf("cannot announce the same address %s for both --%s and --%s: use different addresses", *p.addr, other, p.flag)
 		}
 		told[*p.addr] = p.flag
 	}

@@ -17,7 +17,7 @@ func (c *Config) useToken() (*clustersecret.Token, error) {
 		return nil, nil
 	}
 	if c.Bootstrap {
-		return nil, errors.New("--bootstrap creates a new cluster, and a join token joins an existing one: give one of them")
+		return nil, errors.New("cannot use --bootstrap with a join token: either create a new cluster or join an existing one")
 	}
 	token, err := clustersecret.ParseToken(c.JoinToken)
 	if err != nil {
@@ -43,7 +43,7 @@ func (n *Node) openKeys() (*clustersecret.Keys, error) {
 		return keys, err
 	}
 	if keys.Certified() {
-		return nil, fmt.Errorf("other nodes would refuse %s: %w", n.config.TLS.Cert, certs.ErrNotForNode)
+		return nil, fmt.Errorf("cannot use %s as this node's TLS certificate: %w", n.config.TLS.Cert, certs.ErrNotForNode)
 	}
 	n.log.Warn("this node's certificate does not say that it is a node's, so a program with one of the same authority can pass for a node if it knows the cluster's password: renew it with `raftkv cert --renew`",
 		"topic", "node", "file", n.config.TLS.Cert)

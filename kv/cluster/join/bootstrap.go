@@ -52,7 +52,7 @@ func (me *Member) findCluster(ctx context.Context) error {
 	case me.KnownCluster() != "":
 		return nil
 	case err != nil:
-		return fmt.Errorf("no cluster was found, and a new one is created only after every node in --join confirms that it is not "+
+		return fmt.Errorf("cannot create a cluster until every node in --join confirms that it is not "+
 			"already in a cluster; waiting for %w", err)
 	case me.Founder != me.Cluster.Peer:
 		return fmt.Errorf("waiting for %s, the first node in --join, to create the cluster", me.Founder)
@@ -79,11 +79,11 @@ func (me *Member) askForCluster(ctx context.Context, peer string) error {
 	case reply.Peer == "":
 		return fmt.Errorf("%s: node %s runs an older release: upgrade it", peer, reply.Node)
 	case reply.Peer != peer:
-		return fmt.Errorf("%s: node %s answered, but its peer address is %s: use that address in --join, "+
-			"unless the host name resolves to an outdated address",
+		return fmt.Errorf("%s: address mismatch: node %s advertises the peer address %s: use that address in --join, "+
+			"or check for a stale DNS record",
 			peer, reply.Node, reply.Peer)
 	case reply.Founder != "" && reply.Founder != me.Founder:
-		return fmt.Errorf("%s: that node's --join list begins with %s, but this node's begins with %s: give all nodes the same list",
+		return fmt.Errorf("%s: --join mismatch: the peer lists %s first, but this node lists %s first: give all nodes the same list",
 			peer, reply.Founder, me.Founder)
 	}
 	return nil
@@ -95,6 +95,6 @@ func (me *Member) explainLostCluster(err error) error {
 		return err
 	}
 	sign := me.sign()
-	return fmt.Errorf("cluster %s exists (%s), so this node waits to be admitted: %w\n"+
-		"To give up that cluster and its data instead, stop all nodes, then empty all their folders", sign.cluster, sign.source, err)
+	return fmt.Errorf("cluster %s exists (%s), but this node cannot join it yet: %w\n"+
+		"To discard the cluster and its data instead, stop all nodes, then empty all their folders", sign.cluster, sign.source, err)
 }

@@ -127,7 +127,7 @@ func (me *Member) AskPlace(ctx context.Context) (got Place, err error) {
 	if err != nil {
 		return got, err
 	}
-	errs := []error{errors.New("the join request did not succeed on any node of the cluster")}
+	errs := []error{errors.New("cannot join the cluster: no node accepted the join request")}
 	greeted, finish := me.probe(ctx, me.Peers())
 	defer finish()
 	if me.Folder.Cluster() == "" && me.TokenCluster != "" {
@@ -148,7 +148,7 @@ func (me *Member) AskPlace(ctx context.Context) (got Place, err error) {
 		}
 		if me.invitedElsewhere(peer, err) {
 			me.Fail(fmt.Errorf("the join token is for cluster %s, but --join names a node of another cluster: leave --join out, "+
-				"or use the token that `raftkv node invite` prints there (%s: %w)", me.TokenCluster, peer, err))
+				"or get a token for the other cluster with `raftkv node invite` (%s: %w)", me.TokenCluster, peer, err))
 			return got, err
 		}
 		errs = append(errs, me.joinError(peer, err))
@@ -310,7 +310,7 @@ func (me *Member) giveReplica(ctx context.Context, g *group.Group, request Reque
 	}
 	r := of(g.State().Map())
 	if r == nil {
-		return "", fmt.Errorf("node %s has just been removed; start it again to let it join", info.ID)
+		return "", fmt.Errorf("node %s was removed while joining: restart the node to join again", info.ID)
 	}
 	return r.ID, nil
 }

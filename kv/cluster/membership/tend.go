@@ -248,7 +248,7 @@ func (te *Tender) recordVote(ctx context.Context, g *group.Group, s step) error 
 		return err
 	}
 	if slices.Contains(view.Voters(servers), s.id) != (s.kind == record) {
-		return fmt.Errorf("the voter status of replica %s changed concurrently", s.id)
+		return fmt.Errorf("membership change conflict: replica %s was promoted or demoted concurrently", s.id)
 	}
 	change := controller.PromoteReplica(g.ID(), string(s.id))
 	if s.kind == retract { // no command takes only the vote

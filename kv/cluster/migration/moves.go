@@ -334,7 +334,7 @@ func (mo *Mover) target(id uint32) fsm.Target {
 		}
 		var status migrate.Status
 		if err := json.Unmarshal(answer, &status); err != nil {
-			return status, fmt.Errorf("invalid response from group %d to migration %d: %w", id, number, err)
+			return status, fmt.Errorf("cannot decode the status that group %d reported for slot migration %d: %w", id, number, err)
 		}
 		return status, nil
 	}

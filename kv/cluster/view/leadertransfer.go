@@ -46,5 +46,5 @@ func (c *View) TransferLocalLeader(order TransferRequest) error {
 			return g.OfferLeadership(s.ID)
 		}
 	}
-	return fmt.Errorf("group %d has no voter on node %s", order.Group, order.Node)
+	return fmt.Errorf("cannot transfer leadership: group %d has no voter on node %s", order.Group, order.Node)
 }

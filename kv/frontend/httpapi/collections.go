@@ -64,8 +64,8 @@ var bodyFormats = map[string]string{
 }
 
 var (
-	errNoJSON      = errors.New("the body is not valid JSON")
-	errWrongFormat = errors.New("the JSON does not have the expected structure")
+	errNoJSON      = errors.New("the request body is not valid JSON")
+	errWrongFormat = errors.New("the request body has the wrong JSON type")
 )
 
 // dumpFromJSON converts a JSON collection to the format of DUMP. Elements keep their order; of duplicates the last
@@ -77,7 +77,7 @@ func dumpFromJSON(kind string, body []byte) ([]byte, error) {
 	elements, err := elementsOf(kind, body)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("ERR the body of a %s must be %s: %w", kind, bodyFormats[kind], err)
+		return nil, fmt.Errorf("ERR the request body for a %s must be %s: %w", kind, bodyFormats[kind], err)
 	case len(elements) == 0:
 		return nil, fmt.Errorf("ERR a %s cannot be empty: delete the key instead", kind)
 	}
@@ -97,7 +97,7 @@ func elementsOf(kind string, body []byte) (out []rdb.Element, err error) {
 	for n := 1; in.More(); n++ {
 		e, ok := nextElement(kind, in)
 		if !ok {
-			return nil, fmt.Errorf("element %d has the wrong type or format", n)
+			return nil, fmt.Errorf("element %d of the JSON body has the wrong type or format", n)
 		}
 		if at, twice := places[string(e.Name)]; twice {
 			out[at] = e

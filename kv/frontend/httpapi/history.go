@@ -34,17 +34,17 @@ func parseMoment(at, before, slot string) (m archive.Moment, err error) {
 	case slot != "":
 		n, err := strconv.ParseUint(slot, 10, 16)
 		if err != nil || n >= shard.Slots {
-			return m, fmt.Errorf("slot=%s is not a slot: expected 0 to %d", slot, shard.Slots-1)
+			return m, fmt.Errorf("invalid query parameter slot=%s: expected 0 to %d", slot, shard.Slots-1)
 		}
 		of := uint16(n)
 		m.Slot = &of
 	case before != "":
 		if m.Before, err = strconv.ParseUint(before, 10, 64); err != nil || m.Before == 0 {
-			return m, fmt.Errorf("before=%s is not a log index", before)
+			return m, fmt.Errorf("invalid query parameter before=%s: expected a log index", before)
 		}
 	default:
 		if m.AtMS, err = strconv.ParseInt(at, 10, 64); err != nil || m.AtMS < 0 {
-			return m, fmt.Errorf("at=%s is not a Unix time in milliseconds", at)
+			return m, fmt.Errorf("invalid query parameter at=%s: expected a Unix time in milliseconds", at)
 		}
 	}
 	return m, nil

@@ -49,7 +49,7 @@ type Cluster interface {
 }
 
 // ErrPosition is wrapped by errors about a Position that none is.
-var ErrPosition = errors.New("not a valid list position")
+var ErrPosition = errors.New("invalid pagination position")
 
 // Refusal converts an error of Next to a reply.
 func Refusal(err error) kv.ReplyError {
@@ -83,7 +83,7 @@ func parsePosition(text string) (p position, err error) {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil || len(p.Held) == 0 {
-		return p, fmt.Errorf("%.100q is %w: use the position returned with the previous page of keys", text, ErrPosition)
+		return p, fmt.Errorf("%w %.100q: use the position returned with the previous page of keys", ErrPosition, text)
 	}
 	return p, nil
 }
@@ -98,7 +98,7 @@ func Next(ctx context.Context, w Cluster, o Options) (kv.ListPage, error) {
 	var err error
 	if o.Position != "" {
 		if at, err = parsePosition(o.Position); err == nil && o.Prefix != "" && o.Prefix != string(at.Prefix) {
-			err = fmt.Errorf("%w: the position belongs to a listing with a different prefix", ErrPosition)
+			err = fmt.Errorf("%w: the key prefix must be the same as for the previous page", ErrPosition)
 		}
 	} else {
 		at.Held, err = hold(ctx, w)

@@ -72,7 +72,8 @@ func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
 		return all
 	}
 	if len(all.Elems) != len(t.dataCommands()) {
-		return kv.Uncertain(errors.New("the number of replies does not match the transaction's commands")).Reply()
+		err := fmt.Errorf("internal error: got %d replies for a transaction of %d commands", len(all.Elems), len(t.dataCommands()))
+		return kv.Uncertain(err).Reply()
 	}
 	c.countTransaction(t, &all)
 	replies := all.Elems

@@ -68,7 +68,7 @@ func (e proxiedRequest) forward(ctx context.Context, to routing.RemoteGroup, com
 	return to.Forward(ctx, append(append(head, '\n'), commands...), e.Waiter != 0)
 }
 
-var errUndecodable = kv.Uncertain(errors.New("cannot decode the reply of another node"))
+var errUndecodable = kv.Uncertain(errors.New("cannot decode the leader's reply to a forwarded command"))
 
 // send forwards the request and returns at least n replies. If the request fails, each of them is the error.
 func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, commands []byte, n int) []kv.Reply {

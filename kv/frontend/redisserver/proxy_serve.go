@@ -189,7 +189,7 @@ func (t *transaction) checkProxied(coordinator bool) error {
 			valid = coordinator && len(t.queue) == 1 && t.parts == nil
 		}
 		if !valid {
-			return fmt.Errorf("'%s' is not allowed in a proxied transaction", q.Spec.Name)
+			return fmt.Errorf("command '%s' is not allowed in a transaction forwarded by another node", q.Spec.Name)
 		}
 	}
 	return nil

@@ -154,7 +154,7 @@ func (ro *Routes) forwardPart(ctx context.Context, group uint32, slots []shard.R
 // ServePart is the leader's side of forwardPart. fence is nil if the request came without one.
 func (ro *Routes) ServePart(ctx context.Context, fence *Fence, payload []byte) ([]byte, error) {
 	if len(payload) < 4 {
-		return nil, errors.New("invalid scan request: the group is missing")
+		return nil, errors.New("invalid scan request: missing Raft group ID")
 	}
 	g := ro.Cluster.Group(binary.BigEndian.Uint32(payload))
 	args, size, err := resp.ParseCommand(payload[4:], nil, len(payload))

@@ -79,14 +79,14 @@ func decodeFenced(answer []byte) (inner []byte, leader reports.Leading, err kv.R
 	case len(answer) >= 9 && answer[0] == answerNotLeader:
 		return nil, reports.Leading{Term: binary.BigEndian.Uint64(answer[1:]), Node: string(answer[9:])}, routing.ErrUndelivered
 	}
-	return nil, leader, kv.Uncertain(errors.New("cannot decode the reply of another node"))
+	return nil, leader, kv.Uncertain(errors.New("cannot decode the leader's reply to a forwarded request"))
 }
 
 // ServeFenced answers calls.Fenced. It calls serve with the inner request if this node leads in the request's term.
 func (ro *Routes) ServeFenced(ctx context.Context, payload []byte, serve func(f *Fence, method uint8, request []byte) ([]byte, error)) ([]byte, error) {
 	h, request, ok := readFenceHeader(payload)
 	if !ok {
-		return nil, errors.New("the forwarded request is truncated")
+		return nil, errors.New("malformed forwarded request: truncated header")
 	}
 	g := ro.Cluster.Group(h.group)
 	if g == nil {

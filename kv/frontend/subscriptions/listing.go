@@ -179,7 +179,7 @@ func (w listCluster) Part(ctx context.Context, held string, q keylist.Query) ([]
 	}
 	var a listResponse
 	if err := w.manager.Cluster.CallJSON(ctx, peer, calls.List, listRequest{Held: id, Query: q}, &a); err != nil {
-		return nil, false, fmt.Errorf("node %s, which holds the snapshot for this key listing, does not answer: %w", node, err)
+		return nil, false, fmt.Errorf("cannot fetch the next page of keys from node %s: %w", node, err)
 	}
 	if a.Gone {
 		return nil, false, kv.ErrGone

@@ -39,7 +39,7 @@ func (mgr *Manager) requestChanges(ctx context.Context, peer string, group uint3
 func (mgr *Manager) ServeChanges(ctx context.Context, payload []byte) ([]byte, error) {
 	var r changesRequest
 	if err := json.Unmarshal(payload, &r); err != nil {
-		return nil, fmt.Errorf("invalid watch request for changes: %w", err)
+		return nil, fmt.Errorf("cannot decode a peer's request for watch events: %w", err)
 	}
 	timer := time.NewTimer(changesWait)
 	defer timer.Stop()
@@ -99,7 +99,7 @@ type heldKeys struct {
 func (mgr *Manager) ServeState(ctx context.Context, payload []byte) ([]byte, error) {
 	var r stateRequest
 	if err := json.Unmarshal(payload, &r); err != nil {
-		return nil, fmt.Errorf("invalid watch request for the current keys: %w", err)
+		return nil, fmt.Errorf("cannot decode a peer's request for a snapshot of watched keys: %w", err)
 	}
 	if r.Held != "" {
 		return mgr.watches.page(r.Held)

@@ -167,7 +167,7 @@ func (c *Coordinator) InLongBatch() bool {
 // ServeResolve answers calls.Resolve.
 func (c *Coordinator) ServeResolve(payload []byte) error {
 	if len(payload) != 4 {
-		return fmt.Errorf("a request to resolve a transaction has %d bytes instead of 4", len(payload))
+		return fmt.Errorf("malformed request to resolve a transaction: got %d bytes, expected 4", len(payload))
 	}
 	c.Resolve(binary.BigEndian.Uint32(payload))
 	return nil
@@ -176,7 +176,7 @@ func (c *Coordinator) ServeResolve(payload []byte) error {
 // ServePause answers calls.PauseTransactions.
 func (c *Coordinator) ServePause(ctx context.Context, payload []byte) error {
 	if len(payload) != 4 {
-		return fmt.Errorf("a request to pause transactions has %d bytes instead of 4", len(payload))
+		return fmt.Errorf("malformed request to pause transactions: got %d bytes, expected 4", len(payload))
 	}
 	c.Pause(ctx, time.Duration(binary.BigEndian.Uint32(payload))*time.Millisecond)
 	return nil

@@ -198,7 +198,7 @@ func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte
 // check validates a request of another node.
 func (r *readRequest) check() error {
 	if r.Node != nil && !r.Node.valid() {
-		return fmt.Errorf("the read request names an invalid tree node of collection %.40q", r.Node.Key)
+		return fmt.Errorf("malformed read request for key %.40q: invalid B-tree node reference", r.Node.Key)
 	}
 	q := r.Query
 	switch {
@@ -206,7 +206,7 @@ func (r *readRequest) check() error {
 	case slices.ContainsFunc(q.Slots, func(r shard.Range) bool { return r.From() > r.To() || r.To() >= shard.Slots }):
 		return errors.New("the read request contains an invalid slot range")
 	case q.Database < 0 || q.Database >= database.Count:
-		return fmt.Errorf("there is no database %d", q.Database)
+		return fmt.Errorf("database %d is out of range", q.Database)
 	case q.Search != nil && (len(q.Search) < 2 || !command.Is(q.Search[0], "keys") && !command.Is(q.Search[0], "scan")):
 		return errors.New("invalid key search: the command must be KEYS or SCAN")
 	}

@@ -43,7 +43,7 @@ type readEntry struct {
 const smallReadSet = 1024
 
 // errConflict means that validation failed: a key of the read set has changed.
-var errConflict = errors.New("a key changed after the transaction read it")
+var errConflict = errors.New("transaction conflict: a key changed after the transaction read it")
 
 // Fetch copies the keys that are not yet in the workspace and adds them to the read set.
 func (p *Workspace) Fetch(keys [][]byte) error { return p.fetch(keys, prefetchedValues) }

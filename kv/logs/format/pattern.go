@@ -42,7 +42,7 @@ func NewPattern(text, layout string) (*Pattern, error) {
 	}
 	re, err := regexp.Compile(expr)
 	if err != nil {
-		return nil, fmt.Errorf("--pattern: %w", err)
+		return nil, fmt.Errorf("invalid --pattern: %w", err)
 	}
 	p := &Pattern{re: re, layout: layout, fields: make([]field, re.NumSubexp()+1)}
 	day := func(d int) string { return time.Date(2001, time.Month(d), d, 0, 0, 0, 0, time.UTC).Format(layout) }

@@ -40,13 +40,14 @@ func Create(path string) (*File, error) {
 	// The previous holder of the lock may have committed this file since it was opened here. It must then not be
 	// truncated.
 	if now, _ := os.Stat(path + partialSuffix); err != nil || !os.SameFile(mine, now) {
-		return nil, errors.Join(fmt.Errorf("%s is being written by another process: wait for it, or use another name", path), f.Close())
+		return nil, errors.Join(fmt.Errorf("%s is being written by another process: wait for it to finish, or use another file name", path),
+			f.Close())
 	}
 	return &File{f, path}, f.Truncate(0)
 }
 
 // ErrNotRegular means that a name belongs to a pipe, a device or the like, which a rename would replace instead of writing to it.
-var ErrNotRegular = errors.New("is not a regular file")
+var ErrNotRegular = errors.New("not a regular file")
 
 // followLinks returns the name of the file that opening path would write. That file need not exist.
 func followLinks(path string) (string, error) {
@@ -56,7 +57,7 @@ func followLinks(path string) (string, error) {
 		case err == nil && info.Mode().IsRegular():
 			return filepath.EvalSymlinks(path)
 		case err == nil:
-			return "", fmt.Errorf("%s %w", path, ErrNotRegular)
+			return "", fmt.Errorf("%s is %w", path, ErrNotRegular)
 		case !errors.Is(err, fs.ErrNotExist):
 			return "", err
 		}

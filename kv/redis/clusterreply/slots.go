@@ -29,7 +29,7 @@ func ParseSlots(reply kv.Reply, from string) (*SlotTable, error) {
 	}
 	for _, e := range reply.Elems {
 		if len(e.Elems) < 3 || len(e.Elems[2].Elems) < 2 {
-			return nil, errors.New("CLUSTER SLOTS: an entry is too short")
+			return nil, errors.New("malformed CLUSTER SLOTS reply: an entry lacks its slot range or node address")
 		}
 		first, last, master := e.Elems[0].Int, e.Elems[1].Int, e.Elems[2].Elems
 		if first < 0 || last >= shard.Slots || first > last {

@@ -60,7 +60,7 @@ type Payload struct {
 }
 
 // ErrStopped: Allow or the function that takes the elements has returned false.
-var ErrStopped = errors.New("the caller stopped reading the collection")
+var ErrStopped = errors.New("decoding of the RDB value was canceled by the caller")
 
 // Each passes the elements to fn, which may keep them, and returns the kind of the collection; "": the payload holds
 // none. Damage may be found after some elements. Errors are ErrStopped and those of Restore.

@@ -32,7 +32,7 @@ import (
 var (
 	ErrTrailer = errors.New("the DUMP payload has a missing or wrong checksum")
 	ErrFormat  = errors.New("invalid DUMP payload")
-	ErrType    = errors.New("unsupported value type")
+	ErrType    = errors.New("unsupported Redis data type")
 	ErrTooLong = errors.New("a string in the RDB data exceeds the size limit")
 )
 
