@@ -166,7 +166,7 @@ func (s *Stream) Write(w io.Writer) error {
 }
 
 // errStop ends an iteration early.
-var errStop = errors.New("iteration stopped early")
+var errStop = errors.New("internal error: iteration over log entries stopped early")
 
 // entries writes the entries behind the snapshot.
 func (s *Stream) entries(w io.Writer) error {
@@ -217,7 +217,7 @@ func (s *Stream) each(use func(*raft.Log) error) error {
 		if next > before {
 			tries = 0
 		} else if tries++; tries > 10 {
-			return fmt.Errorf("%w: there is no entry %d", errGap, next)
+			return fmt.Errorf("%w: entry %d was not found", errGap, next)
 		} else {
 			time.Sleep(10 * time.Millisecond) // a file may be on its way
 		}

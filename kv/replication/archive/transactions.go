@@ -56,6 +56,6 @@ func (p *Replayer) ResolvePrepared(until int64) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%w: transaction %v was in progress at the requested time, and is still waiting for its outcome from group 0",
+	return fmt.Errorf("%w: cannot determine whether transaction %v, in progress at the requested time, committed or aborted",
 		ErrBroken, locks.ID)
 }

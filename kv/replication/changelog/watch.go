@@ -256,7 +256,7 @@ func (w *Watch) trySnapshotAll(ctx context.Context, withKeys bool) ([]Snapshot, 
 		}
 		sameSlots := func(a, b Snapshot) bool { return a.Epoch == b.Epoch && slices.Equal(a.Slots, b.Slots) }
 		if !slices.EqualFunc(snapshots, later, sameSlots) {
-			return nil, errors.New("slots were migrating between groups while the keys were being read")
+			return nil, errors.New("cannot take a consistent snapshot of the keys: slots migrated between groups during the read")
 		}
 	}
 	w.position = position{w.host.Cluster(), make(map[uint32]Offset)}
@@ -271,7 +271,7 @@ func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32, withKeys bo
 	for _, id := range groups {
 		g := w.host.Group(id)
 		if g == nil {
-			return nil, fmt.Errorf("this node has no copy of group %d", id)
+			return nil, fmt.Errorf("this node has no replica of group %d", id)
 		}
 		if err := g.ReadIndex(ctx); err != nil {
 			return nil, err
@@ -462,7 +462,7 @@ func (w *Watch) drainSource(ctx context.Context, b *batch, m Move) (bool, error)
 // missingGroupError returns the error for a group of which this node has no replica.
 func (w *Watch) missingGroupError(id uint32) error {
 	if slices.Contains(w.host.Groups(), id) {
-		return fmt.Errorf("this node has no copy of group %d; ask another node", id)
+		return fmt.Errorf("this node has no replica of group %d; ask another node", id)
 	}
 	return resetError(fmt.Sprintf("group %d has been removed", id))
 }

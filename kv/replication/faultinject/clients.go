@@ -36,7 +36,7 @@ func mayWrite(spec *command.Spec) bool {
 func (f *Fault) parseFilter(form *form, words []string) (err error) {
 	if form.value == aDelayAndFilter {
 		if len(words) == 0 {
-			return errors.New("missing duration of the delay, such as 100ms")
+			return errors.New("missing delay: expected a duration such as 100ms")
 		}
 		if f.Time, err = parseTime(words[0]); err != nil {
 			return err
@@ -77,7 +77,7 @@ func (f *Fault) parseCommands(list string) error {
 
 func parsePattern(word string) (string, error) {
 	if fields := strings.Fields(word); len(fields) != 1 || fields[0] != word {
-		return "", errors.New("a pattern cannot contain spaces; use ? to match one")
+		return "", errors.New("invalid pattern: must not be empty or contain spaces (use ? to match a space)")
 	}
 	return word, nil
 }

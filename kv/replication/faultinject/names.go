@@ -30,7 +30,7 @@ type Names struct {
 }
 
 // errVacant means that no node has a role at the moment, as during an election.
-var errVacant = errors.New("an election may be in progress: try again, or specify a node by its id")
+var errVacant = errors.New("no node currently reports that Raft role (an election may be in progress); try again, or specify a node id")
 
 // NamesOf resolves names by a cluster's status.
 func NamesOf(status *wire.Status) (n Names) {
@@ -55,9 +55,9 @@ func NamesOf(status *wire.Status) (n Names) {
 		case len(nodes) > 0:
 			return nodes, nil
 		case led:
-			return nil, fmt.Errorf("no follower of group %d is known; %w", group, errVacant)
+			return nil, fmt.Errorf("cannot find a follower of group %d: %w", group, errVacant)
 		}
-		return nil, fmt.Errorf("no leader of group %d is known; %w", group, errVacant)
+		return nil, fmt.Errorf("cannot find the leader of group %d: %w", group, errVacant)
 	}
 	return n
 }
@@ -202,7 +202,7 @@ func (n Names) others(list string) ([]string, error) {
 	}
 	rest := slices.DeleteFunc(slices.Clone(n.Nodes), func(node string) bool { return slices.Contains(except, node) })
 	if len(rest) == 0 { // to many faults, no node means all
-		return nil, fmt.Errorf("no node is left after excluding %s", list)
+		return nil, fmt.Errorf("empty node selection: excluding %s leaves no nodes", list)
 	}
 	return rest, checkNodes(except, n.Nodes)
 }

@@ -37,7 +37,8 @@ func (f *FSM) DigestAt(ctx context.Context, index uint64) (wire.GroupDigest, err
 				return i.digest()
 			}
 		case <-ctx.Done():
-			return wire.GroupDigest{}, fmt.Errorf("group %d: no entry was applied after index %d: %w", f.opts.Group, index, ctx.Err())
+			return wire.GroupDigest{}, fmt.Errorf("group %d: cannot compute a digest: gave up waiting for an entry after index %d: %w",
+				f.opts.Group, index, ctx.Err())
 		}
 	}
 	return wire.GroupDigest{}, fmt.Errorf("group %d: the state at index %d is no longer available: entry %d is already applied",

@@ -54,7 +54,7 @@ func decodeReadRequest(call uint8, payload []byte) (r readRequest, err error) {
 	case hasTerm(call) && len(payload) > 16:
 		r.term, r.replica = binary.BigEndian.Uint64(payload[8:]), raft.ServerID(payload[16:])
 	case hasTerm(call) || len(payload) != 8:
-		return r, fmt.Errorf("malformed read index request: call %d has an unexpected payload of %d bytes", call, len(payload))
+		return r, fmt.Errorf("malformed read index request (RPC method %d): unexpected length of %d bytes", call, len(payload))
 	}
 	r.applied = binary.BigEndian.Uint64(payload)
 	return r, nil
@@ -238,7 +238,8 @@ func (g *Group) askIndex(ctx context.Context, call uint8, request readRequest) (
 			a.now = told
 		}
 	case call != CallReadIndex || len(answer) != 8:
-		return a, fmt.Errorf("read index from %s: the response to call %d has an unexpected length of %d bytes", peer, call, len(answer))
+		return a, fmt.Errorf("malformed read index response from %s (RPC method %d): unexpected length of %d bytes",
+			peer, call, len(answer))
 	}
 	a.index = binary.BigEndian.Uint64(answer)
 	return a, nil

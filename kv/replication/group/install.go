@@ -13,8 +13,8 @@ import (
 // and entries from before the start of the local log are treated as already stored.
 
 // errTruncated stops the node, because raft has to reload its log.
-var errTruncated = errors.New("the end of the log conflicted with the leader's and was truncated: stopping to reload the log; " +
-	"start this node again")
+var errTruncated = errors.New("stopping after truncating Raft log entries that conflicted with the leader's log: " +
+	"restart this node to reload the log")
 
 var errNoFollower = errors.New("cannot install the snapshot: this replica is not a follower")
 

@@ -10,12 +10,12 @@ import (
 func (g *Group) Campaign() error {
 	switch g.role() {
 	case wire.RoleLeader:
-		return errors.New("the replica is already the leader")
+		return errors.New("cannot start an election: the replica is already the leader")
 	case wire.RoleLearner:
-		return errors.New("the replica is not a voter")
+		return errors.New("cannot start an election: the replica is not a voter")
 	case wire.RoleCandidate: // Raft ignores the order in this state, so only an election that has already begun counts
 		if g.config.Transport.PreVoteTerm() > g.raft.CurrentTerm() {
-			return errors.New("the replica is a pre-candidate, and cannot skip a pre-vote that has begun")
+			return errors.New("cannot start an election: the replica's pre-vote is still in progress")
 		}
 	}
 	g.config.Transport.Campaign()

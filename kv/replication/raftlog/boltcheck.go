@@ -38,7 +38,7 @@ func checkBolt(path string, buckets ...string) error {
 		return err
 	}
 	if len(found) > 0 && !slices.Equal(found, buckets) {
-		return fmt.Errorf("%w: the file has the buckets %.40q, not %q", ErrDamaged, found, buckets)
+		return fmt.Errorf("%w: found BoltDB buckets %.40q, expected %q", ErrDamaged, found, buckets)
 	}
 	return f.checkFreeList()
 }
@@ -49,7 +49,7 @@ func (f *boltFile) checkBucket(e boltElement) error {
 	case err != nil:
 		return err
 	case e.flags != boltBucketFlag:
-		return fmt.Errorf("%w: %.40q is not a bucket", ErrDamaged, e.key)
+		return fmt.Errorf("%w: top-level BoltDB key %.40q is not a bucket", ErrDamaged, e.key)
 	case inline != nil:
 		return f.checkElements(inline, nil, nil, checkValue)
 	}
@@ -59,7 +59,7 @@ func (f *boltFile) checkBucket(e boltElement) error {
 // checkValue touches each page of a value, so that an unreadable one faults now.
 func checkValue(e boltElement) error {
 	if e.flags != 0 { // bbolt would not find the key
-		return fmt.Errorf("%w: key %.40q has unexpected flags", ErrDamaged, e.key)
+		return fmt.Errorf("%w: BoltDB key %.40q has unexpected flags", ErrDamaged, e.key)
 	}
 	touched := byte(0)
 	for i := len(e.value) - 1; i >= 0; i -= 4096 {
@@ -101,7 +101,7 @@ func (f *boltFile) checkTree(id uint64, first, limit []byte, leaf func(boltEleme
 func (f *boltFile) checkElements(p boltPage, first, limit []byte, leaf func(boltElement) error) error {
 	if p.count() == 0 {
 		if first != nil || p.kind() != boltLeaf || len(bytes.Trim(p[boltPageHeader:], "\x00")) > 0 {
-			return fmt.Errorf("%w: page %d unexpectedly has an element count of 0", ErrDamaged, p.id())
+			return fmt.Errorf("%w: BoltDB page %d is unexpectedly empty", ErrDamaged, p.id())
 		}
 		return nil
 	}
@@ -121,7 +121,7 @@ func (f *boltFile) checkElements(p boltPage, first, limit []byte, leaf func(bolt
 		case e.from != end:
 			err = fmt.Errorf("%w: element %d of page %d is at the wrong offset", ErrDamaged, i, p.id())
 		case i == 0 && first != nil && !bytes.Equal(e.key, first), next.key != nil && bytes.Compare(e.key, next.key) >= 0:
-			err = fmt.Errorf("%w: key %.40q is out of order", ErrDamaged, e.key)
+			err = fmt.Errorf("%w: BoltDB key %.40q is out of order", ErrDamaged, e.key)
 		case p.kind() == boltBranch:
 			err = f.checkTree(e.child, e.key, next.key, leaf)
 		default:

@@ -72,7 +72,7 @@ func (f *boltFile) Close() error { return errors.Join(unix.Munmap(f.data), f.db.
 // use marks a page as used. No page has two uses, which also bounds every walk.
 func (f *boltFile) use(id uint64) error {
 	if id < 2 || id >= uint64(len(f.used)) || f.used[id] {
-		return fmt.Errorf("%w: page %d is out of range, or used twice", ErrDamaged, id)
+		return fmt.Errorf("%w: BoltDB page %d is out of range or referenced twice", ErrDamaged, id)
 	}
 	f.used[id] = true
 	return nil
@@ -133,5 +133,5 @@ func (e boltElement) bucket() (root uint64, inline boltPage, err error) {
 	if root == 0 && len(inline) >= boltPageHeader && inline.kind() == boltLeaf {
 		return 0, inline, nil
 	}
-	return 0, nil, fmt.Errorf("%w: bucket %.40q has no root", ErrDamaged, e.key)
+	return 0, nil, fmt.Errorf("%w: BoltDB bucket %.40q has no root page", ErrDamaged, e.key)
 }

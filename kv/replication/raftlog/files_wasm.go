@@ -17,7 +17,7 @@ import (
 
 var (
 	errKeyNotFound = errors.New("not found") // raft recognizes this text
-	errLocked      = errors.New("the file is locked")
+	errLocked      = errors.New("the Raft log file is locked: already open")
 )
 
 // files opens the stores in Options.Dir.
@@ -124,7 +124,7 @@ func (s *memoryEntries) applyAppend(b []byte) error {
 			return err
 		}
 		if _, last := s.bounds(); last != 0 && log.Index != last+1 {
-			return fmt.Errorf("entry %d does not follow entry %d", log.Index, last)
+			return fmt.Errorf("cannot append log entry %d after entry %d: indexes must be consecutive", log.Index, last)
 		}
 		s.logs, b = append(s.logs, log), b[end:]
 	}

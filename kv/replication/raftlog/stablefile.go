@@ -71,7 +71,7 @@ func checkFormat(s *raftboltdb.BoltStore, path string) error {
 		return err
 	}
 	if format > stableFormat {
-		return fmt.Errorf("%s: %w: it has format %d, but this program supports up to %d; upgrade raftkv on this node",
+		return fmt.Errorf("%s: %w: the file has format %d, but this program supports up to %d; upgrade raftkv on this node",
 			path, ErrNewer, format, stableFormat)
 	}
 	return nil

@@ -52,7 +52,8 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	// bbolt falls back to its previous transaction if the last one is damaged, and raft-wal deletes unlisted segments.
 	var base, id uint64
 	if _, err := fmt.Sscanf(recorded, segmentFormat, &base, &id); err == nil && id >= state.NextSegmentID {
-		return fmt.Errorf("%s: %w: %s is older than the segment %s", s.dir, ErrDamaged, metadb.FileName, recorded)
+		return fmt.Errorf("%s: %w: the metadata file %s is out of date: log segment %s is not listed",
+			s.dir, ErrDamaged, metadb.FileName, recorded)
 	}
 	if len(state.Segments) == 0 {
 		return nil

@@ -81,7 +81,8 @@ func (w *tailWriter) recover(last uint64) error {
 		return true
 	})
 	if len(offsets) != count {
-		return fmt.Errorf("%s: %w: up to entry %d the file has %d entries, want %d", w.file.path, ErrDamaged, last, len(offsets), count)
+		return fmt.Errorf("%s: %w: wrong entry count up to index %d: found %d, expected %d",
+			w.file.path, ErrDamaged, last, len(offsets), count)
 	}
 	// A process that was killed between write and flush has left its last append in the page
 	// cache only, and this replica is about to acknowledge it. After a failed flush Linux marks
@@ -104,7 +105,7 @@ func (w *tailWriter) Append(given []types.LogEntry) error {
 	}
 	logs := w.filer.entries
 	if len(logs) != len(given) {
-		return fmt.Errorf("expected %d entries to append, but raft-wal passed %d", len(logs), len(given))
+		return fmt.Errorf("internal error: expected %d entries to append, but raft-wal passed %d", len(logs), len(given))
 	}
 	offsets := *w.offsets.Load()
 	out := &w.write

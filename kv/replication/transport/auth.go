@@ -27,7 +27,7 @@ type Guard interface {
 const maxProof = 4 << 10
 
 // errNoProof is sent to nodes whose release cannot authenticate, for their logs.
-var errNoProof = errors.New("this cluster requires authentication with its secret, which this version does not support: " +
+var errNoProof = errors.New("the cluster requires peer authentication, which this raftkv version does not support: " +
 	"upgrade raftkv on this node")
 
 // authRequired reports whether peers must prove the cluster's secret.
@@ -79,8 +79,8 @@ func (s *serverConn) authenticate(h hello) error {
 func (t *Transport) prove(nc net.Conn, r *bufio.Reader, said, question []byte) (proven bool, err error) {
 	if t.opts.Guard == nil || len(question) == 0 {
 		if t.authRequired() {
-			return false, errors.New("the peer did not authenticate as a member of this cluster: upgrade raftkv on it, " +
-				"or check which process uses its address")
+			return false, errors.New("the peer did not authenticate as a member of this cluster: upgrade raftkv on the peer, " +
+				"or check whether another program is listening on the peer's address")
 		}
 		return false, nil
 	}

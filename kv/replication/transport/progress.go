@@ -19,7 +19,7 @@ import (
 // progressInterval is the least time between two progress frames of a connection.
 const progressInterval = time.Second
 
-var errAbandoned = errors.New("a slow request was abandoned while it was being sent")
+var errAbandoned = errors.New("connection closed: an RPC was canceled or timed out before its request was fully sent")
 
 // reportProgress is called by the connection's reader when a part of a request has arrived.
 func (s *serverConn) reportProgress(f frame) {

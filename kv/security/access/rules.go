@@ -40,7 +40,7 @@ func (u User) Change(rules []string) (User, error) {
 		case word == "+@read", word == "+@all", word == "allcommands", word == "reset":
 			noReads = false
 		case noReads && u.Role != None:
-			err = fmt.Errorf("the user's role always includes read access: remove -@read")
+			err = fmt.Errorf("cannot grant write or admin access after -@read: write-only users are not supported")
 		}
 		if err != nil {
 			return u, fmt.Errorf("Error in ACL SETUSER modifier '%s': %w", shown(rule), err) //nolint:staticcheck // as Redis words it
@@ -88,7 +88,7 @@ func (u *User) apply(rule string, former []password.Hash) error {
 	case word == "allchannels", word == "&*", word == "resetchannels":
 		u.NoChannels = word == "resetchannels"
 	case word == "nopass":
-		return fmt.Errorf("a user needs a password: give one with >PASSWORD")
+		return fmt.Errorf("users without a password are not supported: set a password with >PASSWORD")
 	case strings.HasPrefix(rule, "~"):
 		return u.addKeys(rule[1:])
 	case strings.HasPrefix(rule, ">") && len(rule) > 1:
@@ -163,7 +163,7 @@ func (u *User) addPassword(text string, former []password.Hash) {
 func (u *User) drop(which func(password.Hash) bool) error {
 	rest := slices.DeleteFunc(slices.Clone(u.Passwords), which)
 	if len(rest) == len(u.Passwords) {
-		return fmt.Errorf("the user has no such password")
+		return fmt.Errorf("cannot remove the password: the user has no such password")
 	}
 	u.Passwords = rest
 	return nil
