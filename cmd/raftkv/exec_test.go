@@ -9,7 +9,7 @@ import (
 func TestExecRefusesBeforeStarting(t *testing.T) {
 	want(t, exitMisuse, []string{"missing command"}, "exec")
 	want(t, exitMisuse, []string{"must be 1 to 10"}, "exec", "--nodes=11", "--", "true")
-	want(t, exitMisuse, []string{"the fault classes are"}, "exec", "--faults=explode", "--", "true")
+	want(t, exitMisuse, []string{"valid fault classes:"}, "exec", "--faults=explode", "--", "true")
 	want(t, exitNotFound, []string{"command not found"}, "exec", "--faults", "--", "no-such-command", "--nodes=11")
 }
 

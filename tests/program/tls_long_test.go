@@ -183,7 +183,7 @@ func TestCertificateOfAnotherHost(t *testing.T) {
 	if s.serial(s.redis(3)) != before {
 		t.Error("the node has replaced its certificate")
 	}
-	awaitStatus("not valid for 127.0.0.1")
+	awaitStatus("not valid for host 127.0.0.1")
 
 	third.Process.Kill()
 	third.Wait()

@@ -15,12 +15,12 @@ import (
 func (c *Credentials) checkReplacement(next *tls.Certificate) error {
 	current, leaf, now := c.pair.Leaf, next.Leaf, time.Now()
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return fmt.Errorf("the new certificate is valid only from %s to %s",
+		return fmt.Errorf("the new certificate has expired or is not yet valid: its validity period is %s to %s",
 			leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
 	}
 	for _, host := range c.hosts {
 		if leaf.VerifyHostname(host) != nil && current.VerifyHostname(host) == nil {
-			return fmt.Errorf("the new certificate is not valid for %s", host)
+			return fmt.Errorf("the new certificate is not valid for host %s", host)
 		}
 	}
 	lastValid := now
@@ -32,7 +32,7 @@ func (c *Credentials) checkReplacement(next *tls.Certificate) error {
 	}
 	switch {
 	case loses(x509.ExtKeyUsageAny):
-		return errors.New("the new certificate has no valid chain to any CA loaded from --tls-ca at startup")
+		return errors.New("the new certificate cannot be verified against the CA certificates loaded at startup (--tls-ca)")
 	case loses(x509.ExtKeyUsageServerAuth), loses(x509.ExtKeyUsageClientAuth):
 		return errors.New("the new certificate must be valid for both server and client authentication")
 	case !forNode(leaf) && forNode(current) && c.strict != nil && c.strict():

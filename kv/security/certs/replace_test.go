@@ -69,11 +69,11 @@ func TestUnusableCertificateIsNotTaken(t *testing.T) {
 	a, f := made(t)
 	c := loadNode(t, f, true)
 	for refusal, change := range map[string]func(*x509.Certificate){
-		"not valid for db1.example.com": func(c *x509.Certificate) { c.DNSNames = []string{"db2.example.com"} },
-		"valid only from":               func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) },
-		"server and":                    onlyFor(x509.ExtKeyUsageClientAuth),
-		"and client authentication":     onlyFor(x509.ExtKeyUsageServerAuth),
-		"not made for a node":           withoutNodeUnit,
+		"not valid for host db1.example.com": func(c *x509.Certificate) { c.DNSNames = []string{"db2.example.com"} },
+		"expired or is not yet valid":        func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) },
+		"server and":                         onlyFor(x509.ExtKeyUsageClientAuth),
+		"and client authentication":          onlyFor(x509.ExtKeyUsageServerAuth),
+		"not made for a node":                withoutNodeUnit,
 	} {
 		install(t, f, a, change)
 		wantReload(t, c, refusal)
@@ -130,7 +130,7 @@ func TestEarlyCertificateIsTakenOnceItIsValid(t *testing.T) {
 		install(t, f, a, nil)
 	})
 	synctest.Test(t, func(t *testing.T) {
-		wantReload(t, c, "valid only from")
+		wantReload(t, c, "expired or is not yet valid")
 		time.Sleep(3 * time.Hour)
 		wantReload(t, c, "")
 	})

@@ -84,7 +84,7 @@ const (
 // cut takes the HMAC from before what follows it.
 func cut(message []byte) (mac, rest []byte, err error) {
 	if len(message) < sha256.Size {
-		return nil, nil, fmt.Errorf("invalid handshake proof: unexpected length of %d bytes", len(message))
+		return nil, nil, fmt.Errorf("invalid peer authentication message: got %d bytes, expected at least %d", len(message), sha256.Size)
 	}
 	return message[:sha256.Size], message[sha256.Size:], nil
 }
@@ -119,7 +119,7 @@ func (k *Keys) verify(held Held, own ephemeral, hello, asked, answered []byte) (
 	}
 	var a response
 	if err := json.Unmarshal(body, &a); err != nil {
-		return nil, fmt.Errorf("invalid handshake proof: %w", err)
+		return nil, fmt.Errorf("invalid peer authentication message: %w", err)
 	}
 	if a.By == byNothing && len(k.passwords()) > 0 {
 		return nil, ErrNoPassword
@@ -156,7 +156,7 @@ func (k *Keys) verify(held Held, own ephemeral, hello, asked, answered []byte) (
 func (k *Keys) Respond(hello, asked []byte) (answered []byte, verify func(counter []byte) (proven bool, err error), err error) {
 	var q challenge
 	if err := json.Unmarshal(asked, &q); err != nil {
-		return nil, nil, fmt.Errorf("invalid request for the cluster's secret: %w", err)
+		return nil, nil, fmt.Errorf("invalid authentication challenge from the remote node: %w", err)
 	}
 	own, err := newEphemeral()
 	if err != nil {
@@ -174,7 +174,7 @@ func (k *Keys) Respond(hello, asked []byte) (answered []byte, verify func(counte
 		return nil, nil, err
 	}
 	if len(keys) == 0 {
-		return nil, nil, errors.New("this node's credentials changed during the handshake; it will retry")
+		return nil, nil, errors.New("peer handshake aborted because this node's credentials changed; the connection will be retried")
 	}
 	key := keys[0]
 	ahead := a.By == bySecret && len(keys) > 1 && Secret(keys[1]).fingerprint() == q.Mark

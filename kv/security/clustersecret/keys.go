@@ -133,7 +133,7 @@ func (k *Keys) take(h Held) error {
 	defer k.mu.Unlock()
 	switch {
 	case h.Cluster == "" || own != "" && own != h.Cluster:
-		return fmt.Errorf("a secret of cluster %q was offered to a node of cluster %s", h.Cluster, own)
+		return fmt.Errorf("cluster ID mismatch: received the secret of cluster %q, but this node belongs to cluster %s", h.Cluster, own)
 	case k.held != nil && k.held.Cluster == h.Cluster:
 		return nil // another connection was faster
 	}

@@ -71,7 +71,7 @@ func (k *Keys) Accept(o Offer) error {
 		return err
 	}
 	if len(text) != len(Secret{}) {
-		return fmt.Errorf("invalid cluster secret: unexpected length of %d bytes", len(text))
+		return fmt.Errorf("invalid cluster secret: got %d bytes, expected %d", len(text), len(Secret{}))
 	}
 	return k.SetNext(o.Mark, Secret(text))
 }
@@ -118,7 +118,7 @@ func (h *Held) promote(mark string) error {
 	case h.Next != (Secret{}) && h.Next.fingerprint() == mark:
 		h.Secret = h.Next
 	default:
-		return errors.New("the node has not received the new cluster secret")
+		return errors.New("cannot rotate the cluster secret: the node has not received the new secret")
 	}
 	return nil
 }

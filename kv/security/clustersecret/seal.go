@@ -59,7 +59,7 @@ func (e ephemeral) open(other, about, sealed []byte) ([]byte, error) {
 	}
 	text, err := c.Open(nil, make([]byte, c.NonceSize()), sealed, nil)
 	if err != nil {
-		return nil, errors.New("the received cluster secret is damaged")
+		return nil, errors.New("cannot decrypt the cluster secret received from the remote node")
 	}
 	return text, nil
 }

@@ -85,7 +85,7 @@ func Read(dir string) (*Held, error) {
 		return nil, fmt.Errorf("cannot parse %s; copy the file from another node of the cluster: %w", path(dir), err)
 	}
 	if f.Format != fileFormat {
-		return nil, fmt.Errorf("%s has format %d, but this program supports format %d", path(dir), f.Format, fileFormat)
+		return nil, fmt.Errorf("cannot read %s: unsupported format version %d (expected %d)", path(dir), f.Format, fileFormat)
 	}
 	return &f.Held, nil
 }

@@ -10,7 +10,7 @@ import (
 
 // ErrCleartext refuses to send a password unencrypted to another machine.
 var ErrCleartext = errors.New("refusing to send the password to another machine without TLS: use --tls-ca FILE, " +
-	"or --insecure in a network that you trust")
+	"or --insecure on a trusted network")
 
 // CheckSafeToSend returns ErrCleartext if a password sent to addr (host:port) could be read in transit. Call it before
 // sending one.

@@ -111,7 +111,7 @@ func (t *task) run(ctx context.Context, words []string) (string, error) {
 	} else if near := spelling.Nearest(name, t.commands()); len(near) > 0 {
 		hint = fmt.Sprintf("did you mean %s? ", strings.Join(near, " or "))
 	}
-	return "", fmt.Errorf("there is no command %.40q; %s`help` lists all commands", words[0], hint)
+	return "", fmt.Errorf("unknown command %.40q; %s`help` lists all commands", words[0], hint)
 }
 
 func faultOf(name string) *faultinject.Help {
@@ -126,7 +126,7 @@ func faultOf(name string) *faultinject.Help {
 // usage is the error of a command whose arguments make no sense.
 func usage(words []string) error {
 	o, _ := findBuiltin(words[0])
-	return fmt.Errorf("%s: usage: %s", o.name, o.syntax)
+	return fmt.Errorf("invalid arguments for %s; usage: %s", o.name, o.syntax)
 }
 
 // injectFault executes a line that describes a fault.
@@ -186,14 +186,14 @@ var signals = map[faultinject.Kind]string{faultinject.Kill: "-KILL", faultinject
 
 // notLocalError explains how to apply a process fault to a node that is not managed on this machine.
 func (t *task) notLocalError(ctx context.Context, f faultinject.Fault) error {
-	const text = "processes are out of reach from here: this console knows the nodes by their addresses alone"
+	const text = "cannot control node processes: this console has only network access to the cluster"
 	var status wire.Status
 	if _, err := t.cluster().Fetch(ctx, "/v1/status", &status); err == nil && len(f.Nodes) > 0 {
 		if n := status.Node(f.Nodes[0]); n != nil && n.PID > 0 && signals[f.Kind] != "" {
-			return fmt.Errorf("%s. On the machine of %s (%s), type: kill %s %d", text, n.ID, n.Redis, signals[f.Kind], n.PID)
+			return fmt.Errorf("%s; on the machine that hosts %s (%s), run: kill %s %d", text, n.ID, n.Redis, signals[f.Kind], n.PID)
 		}
 	}
-	return fmt.Errorf("%s. To disconnect the node instead, type `isolate %s`", text, strings.Join(append(f.Nodes, "n1")[:1], ""))
+	return fmt.Errorf("%s; to disconnect the node instead, type `isolate %s`", text, strings.Join(append(f.Nodes, "n1")[:1], ""))
 }
 
 // process does something to a node's process.
@@ -306,7 +306,7 @@ func (t *task) move(ctx context.Context, words []string) (string, error) {
 	}
 	group, err := strconv.ParseUint(words[2], 10, 32)
 	if err != nil || group == 0 || group > math.MaxUint32 {
-		return "", fmt.Errorf("%q is not a group number: `status` lists the groups", words[2])
+		return "", fmt.Errorf("invalid group number %q: type `status` to list the groups", words[2])
 	}
 	target := t.cluster()
 	if warning := target.MoveWarning(ctx, slots, uint32(group)); warning != "" {

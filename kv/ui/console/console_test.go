@@ -133,11 +133,11 @@ func TestClusterByAddress(t *testing.T) {
 	run(t, c,
 		step{"set a 1", "OK"}, step{"get a", `"1"`},
 		step{"status", "the node is up"},
-		step{"n1 get a", `"1"`}, step{"n9 get a", "there is no command"},
-		step{"snapshot", "n1 has a new snapshot"}, step{"snapshot n9", "there is no node"},
+		step{"n1 get a", `"1"`}, step{"n9 get a", "unknown command"},
+		step{"snapshot", "n1 has a new snapshot"}, step{"snapshot n9", "unknown node"},
 		step{"node add", "can only be controlled in a local cluster"},
-		step{"kill n1", "processes are out of reach ... type: kill -KILL "},
-		step{"start n1", "out of reach"},
+		step{"kill n1", "cannot control node processes ... run: kill -KILL "},
+		step{"start n1", "cannot control node processes"},
 	)
 	if line, _, _ := c.Complete("kill n", 6); line != "kill n1 " {
 		t.Errorf("completed: %q", line)

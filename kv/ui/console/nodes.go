@@ -33,7 +33,7 @@ func (t *task) chooseNodes(ctx context.Context, names []string) ([]wire.NodeStat
 	if n := status.Node(names[0]); n != nil {
 		return []wire.NodeStatus{*n}, nil
 	}
-	return nil, fmt.Errorf("there is no node %.40q: `status` lists the nodes", names[0])
+	return nil, fmt.Errorf("unknown node %.40q: type `status` to list the nodes", names[0])
 }
 
 // askNode sends a Redis command to one node, once, and prints a redirect like any other reply.
@@ -51,7 +51,7 @@ func (t *task) askNode(ctx context.Context, n wire.NodeStatus, words []string) (
 	return t.withProgress(ctx, func(context.Context) string { return "for " + n.ID }, func(context.Context) (string, error) {
 		reply, err := conn.Do(client.DefaultTimeout, words)
 		if err != nil {
-			return "", fmt.Errorf("%s has not answered, and may still execute the command: %w", n.ID, withoutAddresses(err))
+			return "", fmt.Errorf("no reply from %s (the command may or may not take effect): %w", n.ID, withoutAddresses(err))
 		}
 		return Format(reply, raw(words)), nil
 	})

@@ -182,7 +182,7 @@ func (s *Panel) start(ctx context.Context, node string) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%s cannot be started from here: start it on its own machine", node)
+	return fmt.Errorf("cannot start node %s from this web UI: start the node on its host machine", node)
 }
 
 // runAction starts a possibly long action, and returns when it has failed or is likely to succeed. The button shows it

@@ -117,7 +117,7 @@ func (s *Panel) runBalanceTrial(ctx context.Context, now *summary.Scene, kind su
 	s.mu.Unlock()
 	c, err := s.newClient(now)
 	if err == nil && len(keys) == 0 {
-		err = errors.New("no group has slots yet")
+		err = errors.New("cannot generate load: no hash slots are assigned to any Raft group yet")
 	}
 	if c != nil {
 		defer c.Close()

@@ -314,7 +314,7 @@ func (s *Panel) Press(ctx context.Context, id string) error {
 	}
 	at := slices.IndexFunc(faultButtons, func(b faultButton) bool { return b.id == id })
 	if at < 0 {
-		return fmt.Errorf("there is no button %q", id)
+		return fmt.Errorf("unknown web UI button %q", id)
 	}
 	b := &faultButtons[at]
 	now := s.currentScene()

@@ -158,7 +158,7 @@ func (s *Panel) ensureTraffic() (*livecheck.Traffic, error) {
 		return nil, errors.New("the cluster is stopping")
 	}
 	if s.opts.Scenario != nil {
-		return nil, errors.New("the test clients cannot run during a scenario, which has its own clients")
+		return nil, errors.New("cannot start test traffic while a scenario is running")
 	}
 	if s.traffic != nil {
 		return s.traffic, nil
@@ -172,7 +172,7 @@ func (s *Panel) ensureTraffic() (*livecheck.Traffic, error) {
 		o.Redis = append(o.Redis, n.Redis)
 	}
 	if len(o.Redis) == 0 {
-		return nil, errors.New("no node has answered yet; try again")
+		return nil, errors.New("cannot start test traffic: no node has reported its address yet; try again")
 	}
 	s.traffic = livecheck.New(o)
 	return s.traffic, nil
@@ -208,7 +208,7 @@ func (s *Panel) Traffic(_ context.Context, on bool) error {
 // Command executes a line of the console.
 func (s *Panel) Command(ctx context.Context, line string) (string, error) {
 	if s.opts.Console == nil {
-		return "", errors.New("this web UI has no console: use redis-cli or raftkv in a terminal")
+		return "", errors.New("the console is not available in this web UI: use redis-cli or raftkv in a terminal")
 	}
 	return s.opts.Console.Run(ctx, line)
 }
@@ -227,12 +227,12 @@ func (s *Panel) Entries(ctx context.Context, node string, group uint32, from uin
 	now := s.currentScene()
 	n := now.Node(node)
 	if n == nil {
-		return out, fmt.Errorf("there is no node %q", node)
+		return out, fmt.Errorf("unknown node %q", node)
 	}
 	path := fmt.Sprintf("/v1/entries/%d?from=%d&count=%d", group, from, count)
 	err = s.question(n.HTTP, path).Into(ctx, &out)
 	if no := (*nodeclient.Refusal)(nil); err != nil && !errors.As(err, &no) {
-		err = fmt.Errorf("%s does not answer, so its log cannot be read: %w", node, err)
+		err = fmt.Errorf("cannot read the Raft log: node %s is not responding: %w", node, err)
 	}
 	return out, err
 }

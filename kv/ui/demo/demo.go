@@ -36,7 +36,7 @@ type Options struct {
 }
 
 // ErrCheckFailed means that a guarantee did not hold.
-var ErrCheckFailed = errors.New("a check failed")
+var ErrCheckFailed = errors.New("a demo check failed")
 
 // Chapter is a part of the demo.
 type chapter struct {
@@ -63,7 +63,7 @@ func Titles() (out []string) {
 // did not hold.
 func Run(ctx context.Context, o Options) error {
 	if o.Chapter < 0 || o.Chapter > len(chapters) {
-		return fmt.Errorf("the chapter must be between 1 and %d", len(chapters))
+		return fmt.Errorf("invalid demo chapter %d: must be between 1 and %d", o.Chapter, len(chapters))
 	}
 	s := newRunner(o)
 	// Progress messages would interrupt the narration.

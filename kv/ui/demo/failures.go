@@ -46,7 +46,7 @@ func (s *runner) checkerResult() (string, error) {
 		return "", fmt.Errorf("%s %s", w.Text, w.Detail)
 	}
 	if now.Traffic.LostJobs > 0 {
-		return "", fmt.Errorf("the test clients' queue lost %s", humanize.Count(int(now.Traffic.LostJobs), "job"))
+		return "", fmt.Errorf("data loss detected: %s missing from the test queue", humanize.Count(int(now.Traffic.LostJobs), "job"))
 	}
 	return fmt.Sprintf("%s replies checked so far, all correct.", humanize.Comma(int(now.Traffic.Answers))), nil
 }
@@ -96,7 +96,7 @@ func (s *runner) doOnNode(node string, words ...string) (kv.Reply, error) {
 	now, _ := s.scene()
 	n := now.Node(node)
 	if n == nil {
-		return kv.Reply{}, fmt.Errorf("there is no node %s", node)
+		return kv.Reply{}, fmt.Errorf("unknown node %s", node)
 	}
 	conn, err := s.Cluster.Web.Redis(s.Cluster.Password).Dial(n.Redis)
 	if err != nil {
@@ -142,7 +142,7 @@ func leaderCutOff(ctx context.Context, s *runner) (string, error) {
 	case err != nil:
 		told = err.Error()
 	case reply.Kind != kv.Error:
-		return "", fmt.Errorf("%s is cut off and should refuse the read, but answered %q", old, told)
+		return "", fmt.Errorf("expected isolated node %s to reject the read, but got the reply %q", old, told)
 	}
 	s.reportResult("Asked for the colour, %s says: %s", old, told)
 	return s.checkerResult()
@@ -154,10 +154,10 @@ func (s *runner) refusal(ctx context.Context, node string, words []string) (told
 	err = operate.Await(ctx, settleTime, "a refusal", func(context.Context) (bool, error) {
 		reply, err := s.doOnNode(node, words...)
 		if err == nil && reply.Kind != kv.Error {
-			return true, fmt.Errorf("%s has no majority and should refuse %s, but answered %q", node, words[0], reply.Str)
+			return true, fmt.Errorf("expected node %s to reject %s without a quorum, but got the reply %q", node, words[0], reply.Str)
 		}
 		if told = string(reply.Str); err == nil && strings.HasPrefix(told, "MOVED") {
-			err = fmt.Errorf("%s still redirects the client: %s", node, told)
+			err = fmt.Errorf("expected node %s to reject the command without a quorum, but got a redirect: %s", node, told)
 		}
 		return err == nil, err
 	})

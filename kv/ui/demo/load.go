@@ -128,7 +128,7 @@ func askLogs(ctx context.Context, s *runner) (string, error) {
 	worst, _, _ := strings.Cut(strings.TrimRight(string(why), "\n"), "\n\n")
 	io.WriteString(s.Out, "  $ logfilter --why\n  "+strings.ReplaceAll(worst, "\n", "\n  ")+"\n")
 	if !strings.Contains(string(text), "leads in term") {
-		return "", errors.New("the logs show no leader")
+		return "", errors.New("no leader election found in the output of `logfilter --timeline`")
 	}
 	return "The timeline shows when and why each leader took over. Dots mean no leader, and t6 means term 6.", nil
 }

@@ -23,7 +23,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) != 4 {
-		return errors.New("usage: playground HOST MODULE NOTICES OUT")
+		return errors.New("wrong number of arguments; usage: playground <host.wasm> <module.wasm> <license-notices.txt> <output.html>")
 	}
 	host, errHost := os.ReadFile(args[0])
 	module, errModule := os.ReadFile(args[1])

@@ -107,9 +107,9 @@ func (c *Config) fill() error {
 	case len(c.Redis) == 0 || len(c.HTTP) == 0:
 		return errors.New("no node address was given")
 	case c.For < 0 || c.Clients < 1 || c.Keys < 1 || c.Window < 0 || c.Think < 0 || c.Gap < 0 || c.Within < 0:
-		return errors.New("durations must not be negative, and at least one client and one key are needed")
+		return errors.New("invalid consistency check options: durations must not be negative, and client and key counts must be positive")
 	case (len(c.Classes) > 0 || c.Moves) && c.Breaker == nil:
-		return errors.New("faults and migrations need a fault injector: set Config.Breaker")
+		return errors.New("invalid configuration: Config.Breaker must be set to inject faults or migrate slots")
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func Run(ctx context.Context, config Config) (*Report, error) {
 	}
 	defer r.close()
 	if err := r.await(ctx, config.Within); err != nil {
-		return nil, fmt.Errorf("cannot start the check: %w", err)
+		return nil, fmt.Errorf("cannot start the consistency check: %w", err)
 	}
 	r.began = time.Now()
 	working, cancel := context.WithTimeout(ctx, config.For)

@@ -77,12 +77,12 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	}
 	faults, err := ResolveNames(lines, names, leader(1), shift/len(names.Nodes), 1)
 	if len(faults) == 0 {
-		return cmp.Or(err, errors.New("the fault's target matches no node in this cluster"))
+		return cmp.Or(err, errors.New("no node in this cluster matches the target of the fault injection"))
 	}
 	for _, f := range faults {
 		switch {
 		case !schedulable(f):
-			return fmt.Errorf("%s cannot be used in a random schedule: use kill, which restarts the node afterwards", f.Kind)
+			return fmt.Errorf("%s is not supported as a randomly injected fault: use kill (the node is restarted automatically)", f.Kind)
 		case f.OfProcess() && b.local == nil:
 			return errNotLocal
 		case f.Kind == faultinject.MigrationStorm && len(status.Groups) <= 2:
@@ -113,11 +113,11 @@ func FailedFaults(named []Class, faults []Injected) error {
 func UntriedFaults(named []Class, faults []Injected) error {
 	const advice = "run longer, or lower --gap"
 	if len(faults) == 0 {
-		return errors.New("the run ended before any fault was due: " + advice)
+		return errors.New("the run ended before any fault was injected: " + advice)
 	}
 	for _, class := range named {
 		if !slices.ContainsFunc(faults, func(f Injected) bool { return f.Class == class }) {
-			return fmt.Errorf("the run ended before the fault %q was due: %s", class, advice)
+			return fmt.Errorf("the run ended before the fault %q was injected: %s", class, advice)
 		}
 	}
 	return nil

@@ -41,7 +41,7 @@ func (l localProcesses) deaths() (texts []string, err error) {
 
 func (l localProcesses) strike(id string, f faultinject.Fault) error {
 	if !schedulable(f) {
-		return fmt.Errorf("a consistency check cannot inject the fault %s", f.Kind)
+		return fmt.Errorf("fault type %q is not supported in a consistency check", f.Kind)
 	}
 	return l.InjectFault(localcluster.Fault{ID: id, Line: f.String(), Pauses: f.Kind == faultinject.Pause}, f.Nodes, f.For)
 }

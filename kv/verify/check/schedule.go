@@ -164,7 +164,7 @@ func parseClass(word string) ([]Class, error) {
 	names := faultinject.Names{Chosen: map[string]string{"LEADER": "the-leader"}} // as in the run, where a number after it is the fault's
 	for line := range strings.SplitSeq(word, joint) {
 		if _, err := names.Parse(strings.Fields(line)); err != nil {
-			return nil, fmt.Errorf("%w; the fault classes are all, none, %s", err, ClassNames())
+			return nil, fmt.Errorf("%w; valid fault classes: all, none, %s", err, ClassNames())
 		}
 	}
 	return []Class{Class(word)}, nil

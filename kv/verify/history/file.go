@@ -61,24 +61,24 @@ func decodeOperation(dec *json.Decoder) (Operation, error) {
 	o := line.Operation
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		name := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:]
-		return o, fmt.Errorf("%q has the wrong type: got a JSON %s", cmp.Or(name, "operation"), wrong.Value)
+		return o, fmt.Errorf("invalid type for %q: unexpected JSON %s", cmp.Or(name, "operation"), wrong.Value)
 	}
 	switch {
 	case err != nil:
 		return o, err
 	case line.Call == nil || line.Return == nil || len(line.Steps) == 0:
-		return o, errors.New(`an operation needs "steps", "call" and "return"`)
+		return o, errors.New(`invalid history operation: the fields "steps", "call" and "return" are required`)
 	case o.Unknown != (*line.Return == Never):
-		return o, fmt.Errorf(`"unknown":true and "return":%d must be used together`, int64(Never))
+		return o, fmt.Errorf(`invalid history operation: "return" must be %d (never) if and only if "unknown" is true`, int64(Never))
 	case *line.Return < *line.Call && !o.Aborted:
 		return o, errors.New(`the operation's "return" time is before its "call" time`)
 	case o.Unknown && o.Aborted:
-		return o, errors.New(`an operation cannot be both "unknown" and "aborted"`)
+		return o, errors.New(`invalid history operation: "unknown" and "aborted" cannot both be true`)
 	}
 	o.Call, o.Return = *line.Call, *line.Return
 	for _, s := range line.Steps {
 		if s.Key == nil {
-			return o, errors.New(`a step needs a "key"`)
+			return o, errors.New(`invalid history step: missing field "key"`)
 		}
 		s.Step.Key = *s.Key
 		o.Steps = append(o.Steps, s.Step)
@@ -115,7 +115,7 @@ func (s *Step) validate(o *Operation) error {
 	case !is(kinds...):
 		return fmt.Errorf(`invalid "op" %q for the key %q: expected one of %v`, s.Kind, s.Key, kinds)
 	case check != firstCheck:
-		return fmt.Errorf("the keys %q and %q have different types, so they cannot share an operation", o.Steps[0].Key, s.Key)
+		return fmt.Errorf("invalid history operation: cannot mix keys of different types (%q and %q)", o.Steps[0].Key, s.Key)
 	case s.Value != "" && !is(Set, Swap, Append, Expire, Push, Finish, Left):
 		return fmt.Errorf(`the field "value" is not allowed in %s steps`, s.Kind)
 	case s.Old != "" && !is(Swap, Ack):
@@ -123,14 +123,14 @@ func (s *Step) validate(o *Operation) error {
 	case s.Got != "" && !is(Get, Pop, Take, Left):
 		return fmt.Errorf(`the field "got" is not allowed in %s steps`, s.Kind)
 	case s.Kind == Trim && s.Version < 0:
-		return errors.New(`the field "version" of a trim step holds a length and must not be negative`)
+		return errors.New(`invalid history step: the length to trim to (field "version") must not be negative`)
 	case o.Unknown || o.Aborted || s.onStream():
 	case s.Number != 0 && is(Get, Set, Swap, Pop, Delete, Expire):
 		return fmt.Errorf(`the field "number" is not allowed in %s steps`, s.Kind)
 	case s.Got != "" && !s.Found && is(Get, Pop):
-		return errors.New(`a step with a "got" field must also have "found":true`)
+		return errors.New(`invalid history step: "found" must be true when "got" is set`)
 	case s.Kind == Append && s.Value != "" && s.Number == 0 && s.collection() != InSet && check == "":
-		return errors.New(`an append step must give the resulting length in its "number" field`)
+		return errors.New(`invalid history step: append requires the field "number" (the length after the append)`)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ const (
 // Why a phase ends before its clients do.
 var (
 	errDrainTimeout = errors.New("timed out waiting for outstanding replies at the end of the run")
-	errSilent       = errors.New("no request was answered for 10 s")
+	errSilent       = errors.New("timed out waiting for the server: no reply for 10 seconds")
 )
 
 // clean deletes the keys that were written, even if ctx has ended, and returns how many are

@@ -59,7 +59,7 @@ func (p *parser) parseMove(args []word) (action, error) {
 			there := true
 			for slot := range shard.Each(slots) {
 				if m.Migrating(slot) != nil {
-					return fmt.Errorf("slot %d is migrating", slot)
+					return fmt.Errorf("slot %d is still being migrated", slot)
 				}
 				there = there && m.Owner[slot] == to
 			}

@@ -219,7 +219,7 @@ func (c *client) send(ctx context.Context, node string, words []string) (a *answ
 		return nil, err
 	}
 	if c.bound && node != c.node {
-		return nil, mistake{fmt.Errorf("this client has a transaction open at %s: use another client for %s", c.node, node)}
+		return nil, mistake{fmt.Errorf("cannot switch to node %s during a transaction on node %s: use a separate client", node, c.node)}
 	}
 	n, err := r.node(node)
 	if err != nil {
@@ -240,7 +240,7 @@ func (c *client) send(ctx context.Context, node string, words []string) (a *answ
 	}
 	r.history.record(c, words, a, call, r.now())
 	if r.exchanged.Add(exchangeSize(words, &a.reply)) > maxExchanged {
-		return nil, mistake{fmt.Errorf("commands and replies total more than %d MiB: generate load with `traffic` or `workload`",
+		return nil, mistake{fmt.Errorf("the scenario's commands and replies exceed %d MiB: use a `traffic` or `workload` statement",
 			maxExchanged>>20)}
 	}
 	switch name := strings.ToLower(words[0]); {

@@ -109,7 +109,7 @@ func (s *Stage) Press(_ context.Context, button string) error {
 	}
 	f, known := faults[button]
 	if !known {
-		return kv.ReplyError("ERR there is no button " + button)
+		return kv.ReplyError("ERR unknown web UI button " + button)
 	}
 	now := time.Now()
 	s.commands = append(s.commands, "press "+button)
