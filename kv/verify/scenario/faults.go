@@ -69,7 +69,7 @@ func (p *parser) parseFault(words []word) (action, error) {
 		case parsed[0].Kind == faultinject.RollingRestart:
 			return nil, errors.New("rolling-restart is not available in a scenario: write restart NODE for each node")
 		case parsed[0].For > 0:
-			return nil, errors.New("`for TIME` belongs at the end of the statement")
+			return nil, errors.New("`for TIME` must come at the end of the statement")
 		}
 		f.lines = append(f.lines, values)
 	}
@@ -369,7 +369,7 @@ func (p *parser) parseHeal(args []word) (action, error) {
 		prefix := faultLine(words) + " "
 		begins := func(a *activeFault) bool { return strings.HasPrefix(a.line+" ", prefix) }
 		if active := e.faults.lines(nil); len(e.faults.lines(begins)) == 0 {
-			return "", mistake{fmt.Errorf("no active fault begins with %q; active faults: %s", prefix, strings.Join(active, "; "))}
+			return "", mistake{fmt.Errorf("no active fault matches the prefix %q; active faults: %s", prefix, strings.Join(active, "; "))}
 		}
 		return "", e.end(ctx, begins)
 	}), err

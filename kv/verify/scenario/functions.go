@@ -88,11 +88,11 @@ var errNoReplica = errors.New("no replica")
 // replica asks a node about its own replica. That works across any partition.
 func (r *Runner) replica(ctx context.Context, n Node, group uint32) (*wire.PastGroup, error) {
 	if r.paused(n.ID) {
-		return nil, fmt.Errorf("%s is paused", n.ID)
+		return nil, fmt.Errorf("node %s is paused", n.ID)
 	}
 	var past wire.Past
 	if err := r.ask(ctx, n, "", "/v1/past?since=99999999999999", nil, &past); err != nil {
-		return nil, fmt.Errorf("%s does not answer: %w", n.ID, err)
+		return nil, fmt.Errorf("cannot query node %s: %w", n.ID, err)
 	}
 	if i := slices.IndexFunc(past.Groups, func(g wire.PastGroup) bool { return g.ID == group }); i >= 0 {
 		return &past.Groups[i], nil
@@ -162,7 +162,7 @@ func follower(ctx context.Context, r *Runner, args []string) (string, error) {
 	if _, followers, _ := r.leadership(ctx, group); len(followers) > 0 {
 		return followers[0], nil
 	}
-	return "", fmt.Errorf("no follower in group %d knows of a leader", group)
+	return "", fmt.Errorf("cannot pick a follower of group %d: no reachable replica is following a leader", group)
 }
 
 func others(_ context.Context, r *Runner, args []string) (string, error) {
@@ -225,7 +225,7 @@ func agreeing(ctx context.Context, r *Runner, args []string) (string, error) {
 	for _, n := range r.awake() {
 		var digest wire.Digest
 		if err := r.ask(ctx, n, "", "/v1/digest", nil, &digest); err != nil {
-			return "", fmt.Errorf("%s does not answer: %w", n.ID, err)
+			return "", fmt.Errorf("cannot query node %s: %w", n.ID, err)
 		}
 		for _, g := range digest.Groups {
 			if g.Group != group {
@@ -359,7 +359,7 @@ func busiest(ctx context.Context, r *Runner, _ []string) (string, error) {
 		most, total = max(most, n.Ops), total+n.Ops
 	}
 	if total < 1 {
-		return "", errors.New("the nodes report no client load")
+		return "", errors.New("cannot compare the load of the nodes: the cluster has no client traffic")
 	}
 	return fmt.Sprintf("%.0f", 100*most/total), nil
 }

@@ -67,13 +67,13 @@ func readWord(text string, expecting bool) (w word, size int, err error) {
 	case c == '\'':
 		end := 1 + strings.IndexAny(text[1:], "'\n")
 		if end == 0 || text[end] != c {
-			return w, 0, errors.New("a quote is not closed")
+			return w, 0, errors.New("unterminated string: missing closing quote")
 		}
 		return word{text[1:end], c}, end + 1, nil
 	case c == '"':
 		quoted, err := strconv.QuotedPrefix(text)
 		if err != nil {
-			return w, 0, errors.New(`a quote is not closed, or has an unknown escape; valid escapes are \n, \t, \", \\ and \xFF`)
+			return w, 0, errors.New(`invalid string: missing closing quote or unknown escape; valid escapes are \n, \t, \", \\ and \xFF`)
 		}
 		text, _ := strconv.Unquote(quoted)
 		return word{text, c}, len(quoted), nil
@@ -86,7 +86,8 @@ func readWord(text string, expecting bool) (w word, size int, err error) {
 	}
 	if at := strings.IndexFunc(w.text, isOddSpace); at >= 0 {
 		c, _ := utf8.DecodeRuneInString(w.text[at:])
-		return w, 0, fmt.Errorf("%.40q has a no-break or other special space (%U): type a plain one, or put quotes around the text", w.text, c)
+		return w, 0, fmt.Errorf("%.40q contains a special space character (%U): use a plain space, or put quotes around the text",
+			w.text, c)
 	}
 	return w, len(w.text), nil
 }

@@ -184,7 +184,7 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 	parse := func(args []string) (slots []shard.Range, rate int, err error) {
 		number, ok := strings.CutSuffix(args[1], "/s")
 		if slots, err = shard.ParseRanges(args[0]); err != nil || !ok || len(slots) == 0 {
-			return nil, 0, errors.Join(errors.New("expected slots and a rate, e.g. traffic 0-99 1000/s"), err)
+			return nil, 0, errors.Join(errors.New("invalid `traffic` statement: expected slots and a rate, e.g. traffic 0-99 1000/s"), err)
 		}
 		rate, err = parseNumber(number, int(time.Second/trafficInterval), maxRate)
 		return slots, rate, err

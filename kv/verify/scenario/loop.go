@@ -49,7 +49,7 @@ func (p *parser) addLine(words []word, st Statement, indent int) (err error) {
 func loopValues(words []word) (values []string, err error) {
 	for _, w := range words {
 		if w.quote != 0 {
-			return nil, errors.New("the values of `for` cannot be quoted; put the text into a variable")
+			return nil, errors.New("values in a `for` loop cannot be quoted: assign the text to a variable first")
 		}
 		from, to, isRange := strings.Cut(w.text, "..")
 		if !isRange {
@@ -82,7 +82,7 @@ func (p *parser) endLoop() error {
 	}
 	p.loop, p.line = nil, l.head.Line
 	if len(l.body) == 0 {
-		return errors.New("`for` needs indented lines after it")
+		return errors.New("empty `for` loop: expected indented lines as the loop body")
 	}
 	for _, value := range l.values {
 		l.head.Text = l.name + " = " + value
@@ -91,7 +91,7 @@ func (p *parser) endLoop() error {
 			p.line = st.Line
 			p.unrolled += len(st.code)
 			if p.unrolled > MaxSize {
-				return fmt.Errorf("the loops expand to more than %d bytes", MaxSize)
+				return fmt.Errorf("scenario too large: `for` loops expand to more than %d bytes", MaxSize)
 			}
 			line, _, err := readLine(st.code)
 			if err == nil {

@@ -21,7 +21,7 @@ func TestLoopsAreUnrolled(t *testing.T) {
 func TestMistakesInLoops(t *testing.T) {
 	long := strings.Repeat("x", 60_000)
 	for text, want := range map[string]string{
-		"for n in 1..2:\nGET x":            "f:1: `for` needs indented lines",
+		"for n in 1..2:\nGET x":            "f:1: empty `for` loop: expected indented lines",
 		"for n in 1..2: GET x":             "f:1: invalid loop",
 		"for n in 2..1:\n GET x":           "from 2 to",
 		"for n in 'a b' c:\n GET x":        "cannot be quoted",

@@ -128,7 +128,7 @@ func Parse(name, text string) (*Scenario, error) {
 		return nil, fmt.Errorf("%s:%d: %w", name, p.line, err)
 	}
 	if len(s.Statements) == 0 {
-		return nil, fmt.Errorf("%s: there is no statement to run; `raftkv run --print stale-leader` shows an example", name)
+		return nil, fmt.Errorf("%s: the scenario has no statement to run; `raftkv run --print stale-leader` shows an example", name)
 	}
 	s.Schedule = s.Schedule || p.isOldSchedule()
 	return s, nil
@@ -157,7 +157,7 @@ func (p *parser) parseLine(words []word, st Statement) (err error) {
 		st.action, err = p.parse(words)
 		p.Statements = append(p.Statements, st)
 		if err == nil && p.workload && p.flushes {
-			return errors.New("FLUSHALL and FLUSHDB would delete the keys of the workload, and its checker would report them as lost")
+			return errors.New("cannot use FLUSHALL or FLUSHDB in a scenario with a workload: the deleted keys would be reported as lost")
 		}
 		return err
 	}

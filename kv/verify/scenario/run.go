@@ -101,7 +101,7 @@ const maxRun = trial.MaxLength + 5*time.Minute
 
 // Run executes a whole scenario.
 func Run(ctx context.Context, s *Scenario, c Cluster, opts Options) *Record {
-	ctx, cancel := context.WithTimeoutCause(ctx, maxRun, fmt.Errorf("a scenario may take at most %v", maxRun))
+	ctx, cancel := context.WithTimeoutCause(ctx, maxRun, fmt.Errorf("the scenario exceeded its time limit of %v", maxRun))
 	defer cancel()
 	r := Start(ctx, s, c, opts)
 	for r.Next() != nil {

@@ -37,7 +37,8 @@ func checkWords(words []word) error {
 		case strings.IndexAny(text, typographicQuotes) == 0:
 			return fmt.Errorf(`%.40q begins with a typographic quote: write straight quotes, " or '`, text)
 		case redisCLIForms[text] != "":
-			return fmt.Errorf("%s is redis-cli notation: write -> %s, for example, or quote it if it is text", text, redisCLIForms[text])
+			return fmt.Errorf("unsupported redis-cli notation %s: write the expected reply like `-> %s`, or quote literal text",
+				text, redisCLIForms[text])
 		}
 	}
 	return nil
@@ -112,7 +113,7 @@ func (p *parser) checkConstant(v value, other kind) error {
 	case variable:
 		return fmt.Errorf("%.40s is ambiguous: write $%s for the variable, or put quotes around literal text", text, name)
 	case dollarNamePattern.MatchString(text):
-		return fmt.Errorf("%.40s is not a variable: put quotes around it if it is text%s", text, p.suggestValue(name))
+		return fmt.Errorf("unknown variable %.40s: put quotes around literal text%s", text, p.suggestValue(name))
 	case other == nodesKind && !nodesPattern.MatchString(text):
 		return fmt.Errorf("cannot compare %.40q with a node: expected a node name such as n1%s", text, p.suggestValue(text))
 	case other == numberKind && !numberPattern.MatchString(text):

@@ -152,7 +152,7 @@ func (p *parser) parseCondition(words []word) (condition, error) {
 
 func (p *parser) parseComparison(words []word) (condition, error) {
 	if len(words) != 3 {
-		return nil, errors.New(`a condition must have three words, such as: leader != $old, or: log(n1) has "SET x 1"`)
+		return nil, errors.New(`invalid condition: expected VALUE OPERATOR VALUE (examples: leader != $old; log(n1) has "SET x 1")`)
 	}
 	operator := words[1].text
 	if !slices.Contains(operators, operator) {
@@ -276,7 +276,7 @@ func (r *Runner) assign(names []string, text string) error {
 		values = strings.Split(text, ",")
 	}
 	if len(values) < len(names) {
-		return mistake{fmt.Errorf("%.60q has too few elements for %d variables", text, len(names))}
+		return mistake{fmt.Errorf("cannot assign %.60q to %d variables: too few elements", text, len(names))}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

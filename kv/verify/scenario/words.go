@@ -48,7 +48,7 @@ type expansion struct{ bytes atomic.Int64 }
 // add returns the value of a variable, unless it exceeds the limit.
 func (x *expansion) add(value string) (string, error) {
 	if x.bytes.Add(int64(len(value))) > maxExpansion {
-		return "", mistake{fmt.Errorf("variables expand to more than %d MiB in all", maxExpansion>>20)}
+		return "", mistake{fmt.Errorf("variables expand to more than %d MiB in total", maxExpansion>>20)}
 	}
 	return value, nil
 }
@@ -141,12 +141,12 @@ func parseOptions(words []word, options ...option) error {
 		case at < 0:
 			return spelling.Unknown("flag", name, names)
 		case options[at].on != nil && joined:
-			return fmt.Errorf("%s takes no value", name)
+			return fmt.Errorf("flag %s takes no value", name)
 		case options[at].on != nil:
 			*options[at].on = true
 			continue
 		case !joined && len(words) == 1:
-			return fmt.Errorf("%s needs a value", name)
+			return fmt.Errorf("flag %s needs a value", name)
 		case !joined:
 			words = words[1:]
 			value = words[0].text

@@ -32,7 +32,7 @@ func FindModule(program string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("the simulator's module %s is neither in %s nor in ../lib/raftkv: "+
+	return "", fmt.Errorf("cannot find the simulator's WebAssembly module %s in %s or ../lib/raftkv: "+
 		"build it with `make sim-module` in raftkv's source tree, or install a package", ModuleFile, dir)
 }
 
@@ -171,7 +171,7 @@ func (i *instance) Call(export string, args ...uint64) error {
 		i.exports[export] = i.module.ExportedFunction(export)
 	}
 	if i.exports[export] == nil {
-		return fmt.Errorf("the module has no export %q", export)
+		return fmt.Errorf("the simulator's WebAssembly module does not export function %q", export)
 	}
 	return i.exports[export].CallWithStack(i.ctx, args)
 }

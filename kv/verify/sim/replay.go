@@ -20,7 +20,7 @@ import (
 // Build names the module as recordings do.
 func (m *Module) Build() string { return m.build }
 
-var errNoScene = errors.New("the recording ends before its cluster has started")
+var errNoScene = errors.New("nothing to replay: the recording ends before the cluster finishes starting")
 
 // replay executes a run of the playground. Its verdict is that of the page's test clients, or of its scenario.
 func (m *Module) replay(ctx context.Context, s *scenario.Scenario) (*ScenarioRun, error) {

@@ -18,7 +18,7 @@ func (m *Module) Shrink(ctx context.Context, failed *Result, budget int, progres
 	scenario.Shrink(schedule, failed.run.Result, budget, func(s *scenario.Scenario) (_ *scenario.Result, err error) {
 		t, ok := s.Trial()
 		if !ok {
-			return nil, errors.New("the fault schedule cannot be converted to a simulator run")
+			return nil, errors.New("internal error: the simulator cannot run the minimized fault schedule")
 		}
 		if last, err = m.Run(ctx, t); err != nil {
 			return nil, err

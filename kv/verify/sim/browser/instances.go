@@ -36,7 +36,7 @@ type instances struct{}
 func (instances) Instantiate(p *host.Process) (host.Instance, error) {
 	id := instantiate()
 	if id == 0 {
-		return nil, errors.New("the browser has no memory for another node")
+		return nil, errors.New("cannot start another simulated node: the browser is out of memory")
 	}
 	return &instance{id, p}, nil
 }

@@ -262,7 +262,7 @@ func (a *activeFault) hasQuorums(core []string) bool {
 	})
 }
 
-var errNoMap = errors.New("no node has the shard map")
+var errNoMap = errors.New("cannot get the shard map from any node")
 
 // commitEverywhere writes to group 0, to each other group, and to all of them in a transaction, at each of some nodes.
 func (a *activeFault) commitEverywhere(nodes []string) error {
@@ -314,7 +314,7 @@ func (a *activeFault) endMigrations(nodes []string) func() error {
 			epoch = m.Epoch
 		}
 		if len(m.Migrations) > 0 && m.Migrations[0].Epoch <= epoch {
-			return fmt.Errorf("slot migration %+v did not finish in time", m.Migrations[0])
+			return fmt.Errorf("timed out waiting for a slot migration to finish: %+v", m.Migrations[0])
 		}
 		return nil
 	}
@@ -387,7 +387,7 @@ func (c *cluster) followsMap(ctx context.Context) error {
 		return errNoMap
 	}
 	if len(m.Migrations) > 0 {
-		return fmt.Errorf("slot migration %+v did not finish in time", m.Migrations[0])
+		return fmt.Errorf("timed out waiting for a slot migration to finish: %+v", m.Migrations[0])
 	}
 	active := slices.DeleteFunc(slices.Clone(m.Nodes), func(n shard.Node) bool { return n.State != shard.Active })
 	for _, g := range m.Groups {
@@ -403,7 +403,7 @@ func (c *cluster) followsMap(ctx context.Context) error {
 		slices.Sort(members)
 		slices.Sort(voters)
 		if raft := led[g.ID]; !slices.Equal(raft.Voters, voters) || !slices.Equal(raft.Members, members) {
-			return fmt.Errorf("membership mismatch in group %d: voters %v and members %v in the shard map, but %v and %v on leader %q",
+			return fmt.Errorf("membership mismatch in group %d: voters=%v members=%v in the shard map, voters=%v members=%v on leader %q",
 				g.ID, voters, members, raft.Voters, raft.Members, raft.ID)
 		}
 		owned, served := m.SlotsOf(g.ID), led[g.ID].Slots

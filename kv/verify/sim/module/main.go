@@ -40,7 +40,7 @@ func run(mode string, input []byte, page Page) error {
 	case recording.Mode:
 		return decoded(input, page.run)
 	}
-	return fmt.Errorf("unknown mode %q", mode)
+	return fmt.Errorf("unknown simulator mode %q", mode)
 }
 
 func decoded[T any](input []byte, run func(T) error) error {

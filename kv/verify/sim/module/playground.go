@@ -67,7 +67,8 @@ func (p Page) run(setup recording.Setup) (err error) {
 		return struct{}{}
 	})
 	go timing.Every(ctx, loadInterval, showLoad)
-	return fmt.Errorf("the web UI's stream of status updates ended: %s", &serveRequest(handler, "scene", "", &response{streams: true}).body)
+	return fmt.Errorf("the web UI's status stream closed unexpectedly: %s",
+		&serveRequest(handler, "scene", "", &response{streams: true}).body)
 }
 
 func show(name string, text []byte) { guest.Report(protocol.Output, name+"\n"+string(text)) }

@@ -100,7 +100,7 @@ func Is(text string) bool {
 // Parse reads a recording.
 func Parse(text string) (*Recording, error) {
 	if len(text) > maxSize || !utf8.ValidString(text) || !Is(text) {
-		return nil, fmt.Errorf("a playground recording must begin with `playground --build` and have at most %d bytes of UTF-8", maxSize)
+		return nil, fmt.Errorf("invalid recording: expected UTF-8 text of at most %d bytes, starting with `playground --build`", maxSize)
 	}
 	r, number := new(Recording), 0
 	for line := range strings.Lines(text) {
@@ -138,7 +138,7 @@ func (r *Recording) parseLine(line string) (err error) {
 	case keyword == "end" && len(words) == 1:
 		return r.advance(words[0])
 	}
-	return errors.New("expected `at TIME: PATH [BODY]` or `end TIME [history HASH]`")
+	return errors.New("invalid line in recording: expected `at TIME: PATH [BODY]` or `end TIME [history HASH]`")
 }
 
 func (r *Recording) parseSetup(words []string) error {
@@ -150,7 +150,8 @@ func (r *Recording) parseSetup(words []string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("expected `playground --build HASH --nodes COUNT --seed NUMBER`, with 1 to %d nodes", MaxNodes)
+	return fmt.Errorf("invalid recording header: expected `playground --build HASH --nodes COUNT --seed NUMBER`, with 1 to %d nodes",
+		MaxNodes)
 }
 
 func isHash(word string) bool { return len(word) <= 64 && strings.Trim(word, "0123456789abcdef") == "" }

@@ -24,10 +24,10 @@ func TestTextRoundTrip(t *testing.T) {
 func TestLimits(t *testing.T) {
 	const first = "playground --build 00 --nodes 3 --seed 1\n"
 	for text, want := range map[string]string{
-		"SET x 1": "must begin with",
+		"SET x 1": "starting with `playground --build`",
 		"playground --build 00 --nodes 6 --seed 1":   "1 to 5 nodes",
 		"playground --build \x1b --nodes 3 --seed 1": "--build HASH",
-		first + first:                                      "line 2: expected",
+		first + first:                                      "line 2: invalid line in recording: expected",
 		first + "end 11m":                                  "at most 10m",
 		first + "at 2s: load\nat 1s: load":                 "line 3",
 		first + "at 1s: \x1b[2J":                           "request must have a path",

@@ -70,7 +70,7 @@ func (s *Session) Run(deadline time.Duration, done func() bool) (bool, error) {
 		}
 		finished, err := s.World.Run(until, done)
 		if exits := s.World.Exits(protocol.Driver); err == nil && len(exits) > 0 {
-			err = fmt.Errorf("the simulation's driver process exited with code %d: %.500s", exits[0].Code, exits[0].Output)
+			err = fmt.Errorf("the simulation's main process exited with code %d: %.500s", exits[0].Code, exits[0].Output)
 		}
 		if finished || err != nil || !due {
 			return finished, err

@@ -152,7 +152,7 @@ func (t *Trial) Check() error {
 	case t.Length <= 0 || t.Length > MaxLength:
 		return fmt.Errorf("invalid run length %v: must be positive and at most %v", t.Length, MaxLength)
 	case t.Clients < 1 || t.Clients > maxCount/100 || t.Think <= 0 || t.Think > t.Length || len(t.Faults) > maxCount:
-		return fmt.Errorf("a run needs 1 to %d clients, a positive think time no longer than the run, and at most %d faults",
+		return fmt.Errorf("invalid simulation settings: expected 1 to %d clients, 0 < think time <= run length, and at most %d faults",
 			maxCount/100, maxCount)
 	case len(t.Workloads) == 0 || slices.ContainsFunc(t.Workloads, unknown):
 		return errors.New("missing or unknown workload: choose from " + check.WorkloadNames())
