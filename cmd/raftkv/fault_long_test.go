@@ -98,7 +98,8 @@ func TestHealStartsOnlyTheNodesOfFaults(t *testing.T) {
 	data, ports := newFolder(t, 3)
 	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
 	for _, step := range [][2]string{
-		{"fault kill n3", ""}, {"fault kill n3 --for 1ms", "n3 is kept down by another fault"}, {"fault list", "kill n3"},
+		{"fault kill n3", ""}, {"fault kill n3 --for 1ms", "n3: another injected fault is keeping the node down"},
+		{"fault list", "kill n3"},
 		{"up --detach", ""}, {"fault list", "no active faults"},
 		{"fault crash-at migration-freeze", ""}, {"node kill n3", ""}, {"fault heal", "healed: crash-at"},
 		{"fault kill-all", ""}, {"fault heal", "n2 is running again"}, {"node kill n3", "n3 is not running"},

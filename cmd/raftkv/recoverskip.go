@@ -118,21 +118,16 @@ func (is *skipStatus) checkNoneRunning() error {
 	if len(is.Answering) == 0 {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed, since a node is running at %s: stop all nodes first. "+
-		"Skipping a log entry that the running node has applied loses later writes; "+
-		"if the other nodes run out of memory on the entry, give them more memory instead. "+
-		"If the running node has already skipped the entry, add --force", strings.Join(is.Answering, " and "))
+	return fmt.Errorf("cannot skip the log entry while a node is running at %s: later writes could be lost, so nothing was changed; "+
+		"stop all nodes first (see docs/recovery.md before you override this check with --force)", strings.Join(is.Answering, " and "))
 }
 
 // checkNoLaterSnapshot returns an error if a folder has a snapshot from after the entry.
 func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
-			return fmt.Errorf("nothing was changed, since %s has a snapshot newer than the log entry to skip. "+
-				"Skipping the entry on any host loses later writes, unless that node skipped it too. "+
-				"If the other nodes run out of memory on the entry, give them more memory instead. "+
-				"To undo a skip on another host, replace groups/N with before-recovery-*/group-N "+
-				"before you start the node. To skip the entry anyway, add --force", f.Node)
+			return fmt.Errorf("%s has a snapshot newer than the log entry: skipping the entry on any host can lose later writes, "+
+				"so nothing was changed (see docs/recovery.md to undo a skip, or before you override this check with --force)", f.Node)
 		}
 	}
 	return nil

@@ -224,7 +224,7 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 		return fmt.Errorf("the previous startup ended before the backup was restored: add --restore %s, or remove %s to start empty",
 			localcluster.ShellQuote(noted.File), r.markerPath)
 	case begun && noted.File == "" && r.path != "":
-		return fmt.Errorf("%w in %s: start without the flag, then run `%s restore %s`", errAlreadyBootstrapped, dir, program(), r.path)
+		return fmt.Errorf("%w in %s: start without --restore, then run `%s restore %s`", errAlreadyBootstrapped, dir, program(), r.path)
 	case begun && r.path == "":
 		r.path = noted.File
 	case begun && r.path != noted.File:

@@ -88,7 +88,7 @@ func TestSkipRefuses(t *testing.T) {
 	refuses("n2 has a snapshot newer than the log entry", id.String(), "--also", nodes[1])
 	// On a host of its own, that folder stops the operator in the dry run already.
 	if out, err := cluster.Run(t, "recover", "--data", nodes[1], "--skip-entry", id.String()); err == nil ||
-		!strings.Contains(out, "Skipping the entry on any host loses later writes") {
+		!strings.Contains(out, "skipping the entry on any host can lose later writes") {
 		t.Errorf("a folder that has passed the entry: %v\n%s", err, out)
 	}
 }

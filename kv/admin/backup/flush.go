@@ -21,7 +21,7 @@ import (
 //   - If the user may also mean another command, as after a FLUSHALL at each node, the backup fails with the moments to choose from.
 
 // errFlushTarget means that the target entry is a step of a flush, whose beginning is not known yet.
-var errFlushTarget = errors.New("the requested log entry is part of a FLUSHALL or FLUSHDB: the backup must precede that command")
+var errFlushTarget = errors.New("cannot back up to a point in the middle of a FLUSHALL or FLUSHDB")
 
 // AmbiguousFlushError means that other flushes have emptied some groups before the one that is to be undone.
 type AmbiguousFlushError struct {

@@ -14,7 +14,7 @@ import (
 // one half of a transaction, and the source has them as of the target.
 
 // errRewind means that a replay must be repeated up to rewind.before.
-var errRewind = errors.New("the log replay overshot the backup's target time and must be repeated")
+var errRewind = errors.New("internal error: the log replay applied entries newer than the backup's target time")
 
 // rewind is the state of the search for the entry before which a group's replay ends.
 type rewind struct {

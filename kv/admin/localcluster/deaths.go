@@ -93,7 +93,7 @@ func (c *Cluster) Deaths() (deaths []Death, err error) {
 	if _, err := c.read(); err != nil {
 		return nil, err
 	}
-	errOnlyRead := errors.New("the cluster file is unchanged")
+	errOnlyRead := errors.New("internal error: cannot save the cluster file during a read-only operation")
 	err = c.update(func(f *file) error { // under the lock no start removes a marker
 		for i := range f.Nodes {
 			f.recordDeath(&f.Nodes[i])

@@ -28,7 +28,7 @@ type Fault struct {
 func (f Fault) Active() bool { return !f.Ended && (f.Until.IsZero() || time.Now().Before(f.Until)) }
 
 // ErrHeld means that a node was not started because of an active fault.
-var ErrHeld = errors.New("is kept down by another fault")
+var ErrHeld = errors.New("another injected fault is keeping the node down")
 
 // Held reports whether an active fault keeps the node down.
 func (n *Node) Held() bool { return slices.ContainsFunc(n.Faults, Fault.Active) }

@@ -51,7 +51,7 @@ func (c *Cluster) CheckPorts(ids ...string) error {
 		for _, name := range slices.Sorted(maps.Keys(taken)) {
 			users = append(users, name+" uses "+runs(taken[name]))
 		}
-		return fmt.Errorf("%s; nothing was started: %s", strings.Join(users, ", "), advice(by, f.begun()))
+		return fmt.Errorf("required ports are in use, so nothing was started: %s; %s", strings.Join(users, ", "), advice(by, f.begun()))
 	case len(other) > 0:
 		return fmt.Errorf("cannot listen: %s; nothing was started", strings.Join(other, ", "))
 	}

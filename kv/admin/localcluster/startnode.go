@@ -32,7 +32,7 @@ func (b *startup) ensureNode(ctx context.Context, id string) error {
 		}
 		switch {
 		case b.unlessHeld && n.Held():
-			return fmt.Errorf("%s %w", id, ErrHeld)
+			return fmt.Errorf("cannot start %s: %w", id, ErrHeld)
 		case n.State() == Dead:
 			ready = false
 			if own != nil {

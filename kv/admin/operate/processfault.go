@@ -142,7 +142,7 @@ func (c *Target) endFault(ctx context.Context, id string) (string, error) {
 		switch {
 		case !slices.ContainsFunc(n.Faults, hasID(id)):
 		case n.Held():
-			results = append(results, fmt.Sprintf("%s %v", n.ID, localcluster.ErrHeld))
+			results = append(results, fmt.Sprintf("%s: %v", n.ID, localcluster.ErrHeld))
 		case n.DownByFault():
 			free = append(free, n.ID)
 		default:
@@ -170,7 +170,7 @@ func (c *Target) checkTargets(kind faultinject.Kind, ids []string) error {
 		case kind == faultinject.Pause && n.State() == localcluster.Dead:
 			return fmt.Errorf("%s %w, so nothing was paused", id, localcluster.ErrNotRunning)
 		case kind == faultinject.RollingRestart && n.Held():
-			return fmt.Errorf("%s %w, so nothing was restarted", id, localcluster.ErrHeld)
+			return fmt.Errorf("%s: %w, so nothing was restarted", id, localcluster.ErrHeld)
 		}
 	}
 	return nil

@@ -20,7 +20,7 @@ import (
 var errNoHTTP = errors.New("the port either requires TLS or is not a raftkv HTTP port")
 
 // errInterrupted: the person has ended the command before an answer came.
-var errInterrupted = errors.New("interrupted")
+var errInterrupted = errors.New("the command was interrupted")
 
 // httpToHTTPSMessage is what Go's server answers to plain HTTP, with status 400.
 const httpToHTTPSMessage = "Client sent an HTTP request to an HTTPS server"
@@ -89,7 +89,7 @@ func (c *connTracker) cause(err error) error {
 // trimCertError removes details that do not help the user from a certificate error.
 func trimCertError(err error) error {
 	if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
-		return errors.New("the certificate is signed by a different CA")
+		return errors.New("the server's certificate is signed by an untrusted CA")
 	}
 	return err
 }

@@ -346,7 +346,8 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 			if _, split := b.split.Load(string(x.Key)); split && x.Session == nil {
 				// Below feature level 8 the cluster would install the rest of the collection.
 				b.failed = fmt.Errorf("cannot restore key %.40q: the cluster rejected part of its value (%s), so nothing was changed; "+
-					"to skip such keys, run `raftkv upgrade` and retry", database.DisplayName(string(x.Key)), replies[0].Str)
+					"skipping rejected keys requires a newer feature level: run `raftkv upgrade` and retry",
+					database.DisplayName(string(x.Key)), replies[0].Str)
 			}
 			run.refused.add(&x, replies[0])
 			return nil

@@ -99,7 +99,7 @@ func (w *Watcher) Follow(ctx context.Context, show func(*Scene) error) error {
 func (w *Watcher) FirstScene(ctx context.Context) (first Scene, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*pollTimeout)
 	defer cancel()
-	errSeen := errors.New("stopped watching after the first cluster status was received")
+	errSeen := errors.New("the cluster status watch was canceled by the caller")
 	err = w.Follow(ctx, func(s *Scene) error {
 		first = *s
 		return errSeen

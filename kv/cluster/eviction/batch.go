@@ -164,7 +164,7 @@ func (r *batch) mergePeerUsage(ctx context.Context, spots []store.Candidate, clo
 // ServeKeyUsage handles the RPC of mergePeerUsage.
 func (e *Evictor) ServeKeyUsage(question []byte) ([]byte, error) {
 	if len(question)%8 != 4 {
-		return nil, errors.New("malformed key usage request: want a 4-byte header followed by 8-byte entries")
+		return nil, errors.New("malformed request for LRU/LFU eviction statistics: expected a 4-byte header followed by 8-byte entries")
 	}
 	g := e.Cluster.Group(binary.BigEndian.Uint32(question))
 	if g == nil {
