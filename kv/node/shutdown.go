@@ -58,7 +58,7 @@ func (n *Node) Close() error {
 		select {
 		case n.closeErr = <-done:
 		case <-time.After(limit):
-			n.closeErr = fmt.Errorf("node %s could not be closed within %v", n.config.ID, limit)
+			n.closeErr = fmt.Errorf("shutdown timed out: node %s could not be closed within %v", n.config.ID, limit)
 		}
 	})
 	return n.closeErr

@@ -24,7 +24,7 @@ func testNodeAloneInAClusterOfItsOwnJoinsNoOther(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("it serves on")
 	}
-	if err := stray.Failure(); err == nil || !strings.Contains(err.Error(), "--join names another cluster") {
+	if err := stray.Failure(); err == nil || !strings.Contains(err.Error(), "cannot join another cluster: the data folder") {
 		t.Errorf("it ended with %v", err)
 	}
 	if err := stray.Close(); err != nil {

@@ -14,7 +14,8 @@ import (
 )
 
 func TestWhichExitsAFaultExplains(t *testing.T) {
-	const hung, closing = "raftkv: the disk has not answered for 5s\n", "raftkv: node n1 could not be closed within 10s\n"
+	const hung = "raftkv: the disk has not answered for 5s\n"
+	const closing = "raftkv: shutdown timed out: node n1 could not be closed within 10s\n"
 	for _, c := range []struct {
 		exit localcluster.Exit
 		want string

@@ -52,8 +52,7 @@ func (me *Member) findCluster(ctx context.Context) error {
 	case me.KnownCluster() != "":
 		return nil
 	case err != nil:
-		return fmt.Errorf("cannot create a cluster until every node in --join confirms that it is not "+
-			"already in a cluster; waiting for %w", err)
+		return fmt.Errorf("cannot create a cluster yet: not all nodes in --join have confirmed that they are new: %w", err)
 	case me.Founder != me.Cluster.Peer:
 		return fmt.Errorf("waiting for %s, the first node in --join, to create the cluster", me.Founder)
 	}

@@ -30,9 +30,9 @@ func (me *Member) refuseEmptyFolder(ctx context.Context, m *shard.Map, info shar
 	if needs = slices.DeleteFunc(needs, func(name string) bool { return name == "" }); len(needs) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s, and without the node's old data there is no quorum in %s: stop the node and put the old folder back, "+
-		"or start the other nodes. If the folder is lost for good, `raftkv recover` saves the remaining data, and "+
-		"`raftkv node remove %s --force` abandons the lost data", wire.EmptyFolderProblem, humanize.List(needs), info.ID)
+	return fmt.Errorf("%s, and without the node's old data there is no quorum in %s: restart the node with its old folder, "+
+		"or start any stopped nodes (if the data is lost, see `raftkv recover` or `raftkv node remove %s --force`)",
+		wire.EmptyFolderProblem, humanize.List(needs), info.ID)
 }
 
 // explainNoController adds the likely cause to a refusal for lack of a leader of group 0: the node that asks has a vote in
@@ -43,8 +43,8 @@ func (me *Member) explainNoController(info shard.Node, err error) error {
 	if old == nil || old.Incarnation == info.Incarnation || g.On(info.ID) == nil || !g.On(info.ID).Voter {
 		return err
 	}
-	return fmt.Errorf("%s, and without the node's old data there is no quorum in group 0: stop the node and put the old folder back, "+
-		"or start the other nodes. If most folders are lost for good, `raftkv recover` saves the remaining data", wire.EmptyFolderProblem)
+	return fmt.Errorf("%s, and without the node's old data there is no quorum in group 0: restart the node with its old folder, "+
+		"or start any stopped nodes (if most nodes have lost their data, see `raftkv recover`)", wire.EmptyFolderProblem)
 }
 
 // needsVote reports whether a group may have a voter on a node, and does not serve without it.

@@ -150,8 +150,11 @@ func relayRequest(group uint32, forward bool, method uint8, payload []byte) []by
 
 // ServeRelay executes another node's call if this node leads the group, and otherwise forwards it to the leader.
 func (c *View) ServeRelay(ctx context.Context, request []byte) ([]byte, error) {
-	if len(request) < relayHeader || request[5] == calls.Relay {
-		return nil, errors.New("malformed relay request: truncated header or nested relay request")
+	if len(request) < relayHeader {
+		return nil, errors.New("malformed relay request: truncated header")
+	}
+	if request[5] == calls.Relay {
+		return nil, errors.New("invalid relay request: the RPC to forward must not be another relay request")
 	}
 	group, forward, method, payload := binary.BigEndian.Uint32(request), request[4] != 0, request[5], request[relayHeader:]
 	if c.leads(group) {

@@ -84,12 +84,12 @@ func AppendExecArgs(args [][]byte, watches []Watch, commands [][][]byte) [][]byt
 // DecodeExec is the reverse of AppendExec. What it returns points into args.
 func DecodeExec(args [][]byte) (watches []Watch, commands [][][]byte, err error) {
 	if len(args) < 2 {
-		return nil, nil, errors.New("transaction without a count of watches")
+		return nil, nil, errors.New("malformed transaction entry: missing number of watched keys")
 	}
 	n, err := strconv.Atoi(string(args[1]))
 	rest := args[2:]
 	if err != nil || n < 0 || n > len(rest)/2 {
-		return nil, nil, fmt.Errorf("transaction with %q watches", args[1])
+		return nil, nil, fmt.Errorf("malformed transaction entry: invalid number of watched keys %q", args[1])
 	}
 	for watches = slices.Grow(watches, n); n > 0; n-- {
 		w, mark := Watch{Key: rest[0]}, rest[1]
@@ -97,7 +97,7 @@ func DecodeExec(args [][]byte) (watches []Watch, commands [][][]byte, err error)
 			w.Of, mark = mark[0], mark[1:]
 		}
 		if w.Mark, err = strconv.ParseUint(string(mark), 10, 64); err != nil {
-			return nil, nil, fmt.Errorf("mark %q of a watched key", rest[1])
+			return nil, nil, fmt.Errorf("malformed transaction entry: invalid version %q for a watched key", rest[1])
 		}
 		watches = append(watches, w)
 		rest = rest[2:]
@@ -105,7 +105,7 @@ func DecodeExec(args [][]byte) (watches []Watch, commands [][][]byte, err error)
 	for len(rest) > 0 {
 		argc, err := strconv.Atoi(string(rest[0]))
 		if err != nil || argc < 1 || argc > len(rest)-1 {
-			return nil, nil, fmt.Errorf("command with %q arguments in a transaction", rest[0])
+			return nil, nil, fmt.Errorf("malformed transaction entry: invalid argument count %q", rest[0])
 		}
 		commands = append(commands, rest[1:1+argc])
 		rest = rest[1+argc:]

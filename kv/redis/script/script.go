@@ -61,7 +61,7 @@ const MaxText = 256 << 10
 // compile makes a function of Lua text.
 func compile(text, name string) (proto *lua.FunctionProto, err error) {
 	if len(text) > MaxText {
-		return nil, fmt.Errorf("the text has %d bytes, the limit is %d", len(text), MaxText)
+		return nil, fmt.Errorf("script is too large: %d bytes, the limit is %d", len(text), MaxText)
 	}
 	defer func() {
 		if r := recover(); r != nil { // the compiler has no errors for some texts

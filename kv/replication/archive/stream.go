@@ -31,7 +31,7 @@ type Moment struct {
 var ErrTooOld = errors.New("the history does not go so far back")
 
 // errGap means that entries are missing.
-var errGap = errors.New("log entries are missing from the history")
+var errGap = errors.New("the archived Raft log has a gap")
 
 // streamHeader is the first line of a stream, in JSON. The snapshot follows, if there is one, and then the entries,
 // each prefixed by its length as a uvarint. A length of 0 ends the stream. The last entry is the first one after the
@@ -66,7 +66,7 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.enabled {
-		return nil, fmt.Errorf("%w: history is disabled (--history)", ErrTooOld)
+		return nil, fmt.Errorf("%w: history retention is off; set --history to a nonzero value to enable it", ErrTooOld)
 	}
 	s := &Stream{history: h, group: group, moment: moment, through: through}
 	bases := h.bases(h.spans())
