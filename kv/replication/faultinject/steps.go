@@ -43,7 +43,7 @@ func (f *Fault) ofSteps() bool { return f.form().family == stepFault }
 
 func (f *Fault) parseStep(words []string) (err error) {
 	if len(words) == 0 {
-		return fmt.Errorf("missing step (choose from %s)", strings.Join(Steps(), ", "))
+		return fmt.Errorf("missing argument: expected the step that triggers the fault (choose from %s)", strings.Join(Steps(), ", "))
 	}
 	if !slices.Contains(Steps(), strings.ToLower(words[0])) {
 		return fmt.Errorf("unknown step %.40q (choose from %s)", words[0], strings.Join(Steps(), ", "))

@@ -37,7 +37,7 @@ func (f *FSM) DigestAt(ctx context.Context, index uint64) (wire.GroupDigest, err
 				return i.digest()
 			}
 		case <-ctx.Done():
-			return wire.GroupDigest{}, fmt.Errorf("group %d: cannot compute a digest: gave up waiting for an entry after index %d: %w",
+			return wire.GroupDigest{}, fmt.Errorf("group %d: cannot compute a digest: the replica did not advance past index %d in time: %w",
 				f.opts.Group, index, ctx.Err())
 		}
 	}

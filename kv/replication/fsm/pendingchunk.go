@@ -32,7 +32,7 @@ func (in *chunkRecords) orderKey() string {
 
 func (in *chunkRecords) Slot(slot uint16, _, _ uint64) error {
 	if slot != in.slot {
-		return fmt.Errorf("the chunk has slot %d, the key is in slot %d", slot, in.slot)
+		return fmt.Errorf("slot mismatch: the restore data is for slot %d, but was sent to slot %d", slot, in.slot)
 	}
 	return nil
 }
@@ -44,13 +44,13 @@ func (in *chunkRecords) Key(slot uint16, key, value []byte, kind uint8, expireAt
 	of := store.Kind(kind &^ snapshot.More)
 	timed := !in.beforeStreams && of == store.Hash && collection.IsTimedChunk(value)
 	if kind != 0 && !collection.IsChunk(value) && !timed {
-		return fmt.Errorf("key %.40q has no portion of a collection", key)
+		return fmt.Errorf("cannot restore key %.40q: invalid encoding of collection elements", key)
 	}
 	if err := in.checkSizes(key, value, kind); err != nil {
 		return err
 	}
 	if in.beforeStreams && of > store.SortedSet {
-		return fmt.Errorf("key %.40q holds something of kind %d", key, kind)
+		return fmt.Errorf("cannot restore key %.40q: value type %d is not supported at the group's feature level", key, kind)
 	}
 	return in.received.Key(slot, key, value, kind, expireAt, changed, version)
 }
@@ -80,7 +80,7 @@ func (in *chunkRecords) checkSizes(key, value []byte, kind uint8) error {
 }
 
 func (in *chunkRecords) Tombstone(uint16, []byte, uint64, uint64) error {
-	return fmt.Errorf("a restore removes nothing")
+	return fmt.Errorf("invalid restore data: tombstones (deleted keys) are not allowed")
 }
 
 func (in *chunkRecords) Session(slot uint16, id []byte, seq uint64, active int64, reply []byte) error {
@@ -88,7 +88,7 @@ func (in *chunkRecords) Session(slot uint16, id []byte, seq uint64, active int64
 		return fmt.Errorf("session %q has no sequence number", id)
 	}
 	if limit := agreed.KeptReplyLimit(in.maxValue); in.bounded && len(reply) > limit {
-		return fmt.Errorf("a session keeps a reply of at most %d bytes", limit)
+		return fmt.Errorf("cannot restore client session %.40q: saved reply is too large (%d bytes, limit %d)", id, len(reply), limit)
 	}
 	return in.received.Session(slot, id, seq, active, reply)
 }

@@ -43,7 +43,7 @@ func parseTxID(text []byte) (id TxID, err error) {
 		id.Seq, err = strconv.ParseUint(seq, 10, 64)
 	}
 	if err != nil {
-		return id, fmt.Errorf("%.40q is no transaction id", text)
+		return id, fmt.Errorf("invalid transaction ID %.40q: expected <term>.<sequence>", text)
 	}
 	return id, nil
 }
@@ -61,7 +61,7 @@ func parseCommit(id, time []byte) (c Commit, err error) {
 		return c, err
 	}
 	if c.Time, err = strconv.ParseInt(string(time), 10, 64); err != nil {
-		return c, fmt.Errorf("%.40q is no commit timestamp", time)
+		return c, fmt.Errorf("invalid commit timestamp %.40q: expected an integer", time)
 	}
 	return c, nil
 }
@@ -94,7 +94,7 @@ func (s *Step) Encode() []byte {
 	return resp.AppendCommand(nil, args...)
 }
 
-var errNoStep = errors.New("want " + command.PrepareName + " or " + nameResolve)
+var errNoStep = errors.New("malformed two-phase commit command: expected a valid " + command.PrepareName + " or " + nameResolve)
 
 // DecodeStep is the reverse of Encode. The result points into raw.
 func DecodeStep(raw []byte) (Step, error) {

@@ -13,8 +13,8 @@ import (
 // and entries from before the start of the local log are treated as already stored.
 
 // errTruncated stops the node, because raft has to reload its log.
-var errTruncated = errors.New("stopping after truncating Raft log entries that conflicted with the leader's log: " +
-	"restart this node to reload the log")
+var errTruncated = errors.New("restart required: log entries that conflicted with the leader's snapshot were removed from disk, " +
+	"and the Raft library cannot reload its log while running")
 
 var errNoFollower = errors.New("cannot install the snapshot: this replica is not a follower")
 
@@ -54,7 +54,7 @@ func (g *Group) checkInstall(args *raft.InstallSnapshotRequest) (has bool, err e
 		return false, nil
 	}
 	if args.Term > term {
-		return false, errors.New("cannot install the snapshot yet: this replica has not seen the leader's term")
+		return false, errors.New("cannot install the snapshot yet: waiting for a heartbeat from the new leader")
 	}
 	var own raft.Log
 	switch err := g.log.GetLog(index, &own); {

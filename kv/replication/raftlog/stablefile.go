@@ -98,7 +98,7 @@ func beginStable(path string) error {
 		for _, name := range []string{"wal/*", "log.db", "snapshots/*"} {
 			beside, err := diskfile.Glob(filepath.Dir(path), name)
 			if err != nil || len(beside) > 0 {
-				return errors.Join(err, fmt.Errorf("%s: %w: the file is missing although %v exists: the replica's recorded votes are lost",
+				return errors.Join(err, fmt.Errorf("%s: %w: the Raft vote file is missing from an existing replica (found %v)",
 					path, ErrDamaged, beside))
 			}
 		}

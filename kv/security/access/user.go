@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -148,20 +147,22 @@ func ParseUsers(text []byte) (Users, error) {
 // Check returns what is wrong with users that came from elsewhere.
 func (l Users) Check() error {
 	if len(l) > agreed.MaxUsers {
-		return fmt.Errorf("there may be %d users", agreed.MaxUsers)
+		return fmt.Errorf("too many users: the limit is %d", agreed.MaxUsers)
 	}
 	for i, u := range l {
 		switch {
 		case !validName.MatchString(u.Name) || u.Name == DefaultName:
-			return errors.New("a user's name has 1 to 64 letters, digits or signs, and is not default")
+			return fmt.Errorf("invalid username %.70q: expected 1 to 64 printable ASCII characters without spaces (%q is reserved)",
+				u.Name, DefaultName)
 		case i > 0 && l[i-1].Name >= u.Name:
-			return errors.New("users are sorted by name")
+			return fmt.Errorf("invalid list of users: name %q is duplicated or out of order", u.Name)
 		case !slices.Contains(roles, u.Role):
 			return fmt.Errorf("user %s: there is no role %q", u.Name, u.Role)
 		case len(u.Keys) > agreed.MaxUserKeys || len(u.Passwords) > agreed.MaxPasswords:
-			return fmt.Errorf("user %s: there may be %d patterns of keys and %d passwords", u.Name, agreed.MaxUserKeys, agreed.MaxPasswords)
+			return fmt.Errorf("user %s: too many key patterns (%d, limit %d) or passwords (%d, limit %d)",
+				u.Name, len(u.Keys), agreed.MaxUserKeys, len(u.Passwords), agreed.MaxPasswords)
 		case slices.ContainsFunc(u.Keys, func(k string) bool { return len(k) > agreed.MaxUserPattern }):
-			return fmt.Errorf("user %s: a pattern may have %d bytes", u.Name, agreed.MaxUserPattern)
+			return fmt.Errorf("user %s: key pattern is too long: the limit is %d bytes", u.Name, agreed.MaxUserPattern)
 		}
 		for _, h := range u.Passwords {
 			if err := h.Check(); err != nil {
