@@ -46,17 +46,17 @@ func (h Hash) Check() error {
 func (h Hash) parse() (salt, key []byte, rounds int, err error) {
 	parts := strings.Split(string(h), "$")
 	if len(parts) != 4 || parts[0] != scheme {
-		return nil, nil, 0, fmt.Errorf("a password's hash begins with %s$", scheme)
+		return nil, nil, 0, fmt.Errorf("invalid password hash: expected the format %s$ITERATIONS$SALT$KEY", scheme)
 	}
 	rounds, err = strconv.Atoi(parts[1])
 	if err != nil || rounds < 1 || rounds > agreed.MaxPasswordWork {
-		return nil, nil, 0, fmt.Errorf("a password's hash has 1 to %d iterations", agreed.MaxPasswordWork)
+		return nil, nil, 0, fmt.Errorf("invalid password hash: the iteration count must be between 1 and %d", agreed.MaxPasswordWork)
 	}
 	if salt, err = hex.DecodeString(parts[2]); err == nil {
 		key, err = hex.DecodeString(parts[3])
 	}
 	if err != nil || len(salt) < 8 || len(key) != sha256.Size {
-		return nil, nil, 0, fmt.Errorf("a password's hash ends with a salt and a key of %d bytes in hex", sha256.Size)
+		return nil, nil, 0, fmt.Errorf("invalid password hash: expected a hex salt of at least 8 bytes and a %d-byte hex key", sha256.Size)
 	}
 	return salt, key, rounds, nil
 }

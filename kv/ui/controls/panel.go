@@ -208,7 +208,7 @@ func (s *Panel) Traffic(_ context.Context, on bool) error {
 // Command executes a line of the console.
 func (s *Panel) Command(ctx context.Context, line string) (string, error) {
 	if s.opts.Console == nil {
-		return "", errors.New("the console is not available in this web UI: use redis-cli or raftkv in a terminal")
+		return "", errors.New("cannot run the command: the web console is disabled; use redis-cli instead")
 	}
 	return s.opts.Console.Run(ctx, line)
 }

@@ -83,7 +83,7 @@ func groupOf(args []string, at int) (uint32, error) {
 	return uint32(n), nil
 }
 
-var errNoReplica = errors.New("no replica")
+var errNoReplica = errors.New("the node has no replica of the requested group")
 
 // replica asks a node about its own replica. That works across any partition.
 func (r *Runner) replica(ctx context.Context, n Node, group uint32) (*wire.PastGroup, error) {
@@ -97,7 +97,7 @@ func (r *Runner) replica(ctx context.Context, n Node, group uint32) (*wire.PastG
 	if i := slices.IndexFunc(past.Groups, func(g wire.PastGroup) bool { return g.ID == group }); i >= 0 {
 		return &past.Groups[i], nil
 	}
-	return nil, fmt.Errorf("%s has %w of group %d", n.ID, errNoReplica, group)
+	return nil, fmt.Errorf("cannot inspect group %d on %s: %w", group, n.ID, errNoReplica)
 }
 
 func (r *Runner) replicaOf(ctx context.Context, args []string) (*wire.PastGroup, error) {

@@ -230,7 +230,7 @@ type keyword struct {
 }
 
 // errSyntax makes the parser show the statement's syntax.
-var errSyntax = errors.New("invalid statement syntax")
+var errSyntax = errors.New("invalid scenario statement: missing or unexpected arguments")
 
 var keywords map[string]keyword
 

@@ -64,7 +64,7 @@ func checkBeginning(words []word) error {
 	case lower != first && slices.Contains(statementNames(), lower):
 		return fmt.Errorf("statements and faults must be in lower case: write `%s`", lower)
 	case strings.HasSuffix(first, ">") || first == "$" || first == "redis-cli":
-		return fmt.Errorf("unexpected prompt or program name %.40q: write only the command", first)
+		return fmt.Errorf("unexpected %.40q before the command: write the command without a terminal prompt or redis-cli", first)
 	case second == "=":
 		return fmt.Errorf("%.40q is not a valid variable name: use lower-case letters, digits and _", first)
 	case joined && namePattern.MatchString(name):

@@ -46,7 +46,7 @@ func (p *parser) parseValue(w word, depth int) (v value, err error) {
 	}
 	for _, text := range args {
 		if strings.IndexAny(text, `"'`+typographicQuotes) == 0 {
-			return v, errors.New("function arguments cannot be quoted: assign the text to a variable first")
+			return v, fmt.Errorf("invalid function argument %.40s: quoted strings are not supported; pass a variable instead", text)
 		}
 		arg, err := p.parseValue(word{text: text}, depth+1)
 		if err != nil {

@@ -55,7 +55,7 @@ func (i *instance) Call(_ string, args ...uint64) error {
 		size = int32(args[0])
 	}
 	if caller = i.process; !call(i.id, size) {
-		return errors.New("the browser aborted a call into the simulator's WebAssembly module")
+		return errors.New("a simulated process stopped: its WebAssembly code threw an exception")
 	}
 	return nil
 }

@@ -151,9 +151,12 @@ func (t *Trial) Check() error {
 	switch {
 	case t.Length <= 0 || t.Length > MaxLength:
 		return fmt.Errorf("invalid run length %v: must be positive and at most %v", t.Length, MaxLength)
-	case t.Clients < 1 || t.Clients > maxCount/100 || t.Think <= 0 || t.Think > t.Length || len(t.Faults) > maxCount:
-		return fmt.Errorf("invalid simulation settings: expected 1 to %d clients, 0 < think time <= run length, and at most %d faults",
-			maxCount/100, maxCount)
+	case t.Clients < 1 || t.Clients > maxCount/100:
+		return fmt.Errorf("invalid number of clients %d: expected 1 to %d", t.Clients, maxCount/100)
+	case t.Think <= 0 || t.Think > t.Length:
+		return fmt.Errorf("invalid client think time %v: must be positive and at most the run length (%v)", t.Think, t.Length)
+	case len(t.Faults) > maxCount:
+		return fmt.Errorf("too many faults in the simulation: got %d, the limit is %d", len(t.Faults), maxCount)
 	case len(t.Workloads) == 0 || slices.ContainsFunc(t.Workloads, unknown):
 		return errors.New("missing or unknown workload: choose from " + check.WorkloadNames())
 	}
