@@ -72,7 +72,7 @@ export const SLIDES = {
       },
       {
         after: 1, part: 'why',
-        caption: '--why needs no hint. It finds the four lines that prove the bug: one node granted its vote to two candidates '
+        caption: 'logfilter --why needs no hint. It finds the four lines that prove the bug: one node granted its vote to two candidates '
           + 'in the same term, and both won.',
       },
       { after: 1, part: 'why' },

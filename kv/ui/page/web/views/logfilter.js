@@ -74,7 +74,7 @@ function Explained() {
   return html`<p class="command"><code>$ logfilter --why ${FILES}</code></p><pre class="mono why" tabindex="0">${logReport.why}</pre>
     <${Lines} shown=${(/** @type {LogRow} */ row) => !!row.evidence} foldText=${() => 'not shown'} />
     <p class="note">Marked: the proof, ${proof} of ${plural(logReport.rows.length, 'line')}.
-      ${' '}A candidate logs each vote that it gets; "from" names the voter's replica. g is the group, and t the term.</p>`;
+      ${' '}A candidate logs each vote that it gets; "from" names the voter: n1.5 is a replica on n1. g is the group, and t the term.</p>`;
 }
 
 /** @param {{part?: string}} props */
