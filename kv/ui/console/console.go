@@ -34,19 +34,19 @@ type Options struct {
 	// DeliverFault is that of operate.Target.
 	DeliverFault func(faultinject.Fault) (wire.FaultStatus, bool)
 	// ForwardAddressed sends a command that names a node to its standalone port, as a scenario does. The node then forwards the command
-	// to the leader instead of redirecting the client. Commands on keys that name no node always prefer standalone ports.
+	// to the leader instead of redirecting the client.
 	ForwardAddressed bool
 }
 
 // ErrExit is returned by Run for "exit". The caller decides what to end.
-var ErrExit = errors.New("the user asked to exit the console")
+var ErrExit = errors.New("exit requested")
 
 // Console executes lines. It is safe for concurrent use.
 type Console struct {
 	opts Options
 
 	mu      sync.Mutex
-	clients map[bool]*client.Client // by the argument onKeys of connect, which makes them
+	clients map[bool]*client.Client // by the argument wantStandalone of connect, which makes them
 	names   []string                // of the nodes known so far
 }
 

@@ -26,7 +26,7 @@ const slowReply = 500 * time.Millisecond
 
 // redis executes a Redis command where its key is, and answers as redis-cli does.
 func (t *task) redis(ctx context.Context, spec *command.Spec, words []string) (string, error) {
-	c, addrs, err := t.connect(ctx, spec.OnKeys())
+	c, addrs, err := t.connect(ctx, t.needsStandalone(spec, words))
 	if err != nil {
 		return "", err
 	}
@@ -86,20 +86,30 @@ func port(addr string) string {
 	return port
 }
 
-// connect returns a client and its addresses. Commands on keys use the standalone ports, if there are any, because only these take
-// keys of several groups. The others use the Redis ports, where CLUSTER works.
-func (t *task) connect(ctx context.Context, onKeys bool) (*client.Client, []string, error) {
+// needsStandalone reports whether a command may use keys of several slots. All others go straight to their leader's Redis port, so that a
+// frozen follower does not delay them.
+func (t *task) needsStandalone(spec *command.Spec, words []string) bool {
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	// A script may use keys that it does not declare, but a remote standalone port may be behind a firewall.
+	return spec.Parse(args).Slot&shard.Several != 0 || spec.Scripts() && t.opts.Local != nil
+}
+
+// connect returns a client and its addresses: the standalone ports if they are wanted and there are any, or else the Redis ports.
+func (t *task) connect(ctx context.Context, wantStandalone bool) (*client.Client, []string, error) {
 	addrs, standalone, err := t.redisAddrs(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	standalone = slices.DeleteFunc(standalone, func(addr string) bool { return addr == "" })
-	if onKeys && len(standalone) > 0 {
+	if wantStandalone && len(standalone) > 0 {
 		addrs = standalone
 	}
 	t.Console.mu.Lock()
 	defer t.Console.mu.Unlock()
-	if t.clients[onKeys] == nil {
+	if t.clients[wantStandalone] == nil {
 		secret := func() string { return t.opts.Web.Secret(t.opts.Password) }
 		c, err := client.New(client.Options{
 			Addrs: addrs, User: t.opts.Web.User, PasswordFunc: secret, TLS: t.opts.Web.TLS, TLSForPassword: !t.opts.Web.Insecure,
@@ -108,9 +118,9 @@ func (t *task) connect(ctx context.Context, onKeys bool) (*client.Client, []stri
 		if err != nil {
 			return nil, nil, err
 		}
-		t.clients[onKeys] = c
+		t.clients[wantStandalone] = c
 	}
-	return t.clients[onKeys], addrs, nil
+	return t.clients[wantStandalone], addrs, nil
 }
 
 func (t *task) redisAddrs(ctx context.Context) (redis, standalone []string, err error) {
@@ -126,9 +136,18 @@ func (t *task) redisAddrs(ctx context.Context) (redis, standalone []string, err 
 		return nil, nil, err
 	}
 	for _, n := range status.Nodes {
-		redis, standalone = append(redis, n.Redis), append(standalone, n.Standalone)
+		redis, standalone = append(redis, n.Redis), append(standalone, onHostOf(n.Redis, n.Standalone))
 	}
 	return redis, standalone, nil
+}
+
+// onHostOf returns the port of a bind address on the host that a node announces. A loopback or wildcard address would lead to this machine.
+func onHostOf(announced, bound string) string {
+	host, _, err := net.SplitHostPort(announced)
+	if err != nil || bound == "" {
+		return ""
+	}
+	return net.JoinHostPort(host, port(bound))
 }
 
 // waitReason says what a Redis command waits for.

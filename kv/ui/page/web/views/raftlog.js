@@ -91,8 +91,9 @@ function Cell({ r, index, newest, open, termStyle }) {
   if (index > r.last) return html`<div class="cell none">${was}</div>`;
   if (index < r.first) return html`<div class="cell compacted" data-index=${index}>in snapshot</div>`;
   const e = entryAt(r, index);
-  const refused = wasRefused(e.commands[0] ?? '');
-  const [command, more] = refused ? [label(e)[0], 'refused'] : label(e);
+  const firstRefused = wasRefused(e.commands[0] ?? ''), refused = firstRefused && e.commands.length === 1;
+  const [command, others] = label(e);
+  const more = refused ? 'refused' : firstRefused ? `refused, ${others}` : others;
   return html`<button class=${`cell ${index <= r.commit ? 'committed' : 'open'} ${e.kind === 'commands' ? '' : 'internal'}`} onClick=${open}
     style=${termStyle(e.term)} data-index=${index} data-term=${e.term} data-refused=${refused ? '' : undefined}
     title=${PURPOSES[refused ? 'refused' : e.kind]}>
