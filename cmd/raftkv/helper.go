@@ -44,7 +44,7 @@ func newHelper() *cobra.Command {
 			case args[0] == "fault" && len(args) == 3:
 				return helpWithFault(cmd, local, args[2])
 			case args[0] != "destroy" && args[0] != "stop":
-				return misuse{fmt.Errorf("unknown helper action %q", args[0])}
+				return misuse{fmt.Errorf("unknown action %q: expected fault, stop or destroy", args[0])}
 			case !local.begun(): // never delete another kind of folder
 				return fmt.Errorf("%s: %w", local.data, localcluster.ErrNoCluster)
 			}

@@ -57,8 +57,9 @@ func (f *Finder) during(t *Incident, alerts ...*condition) *Incident {
 // unresponsive returns the incident of a silent node, or nil if its log shows that it ran.
 func (f *Finder) unresponsive(s *condition) *Incident {
 	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.line.Time+reign.ProbeTimeout/10)
+	probed := s.line.Time - reign.ProbeTimeout/2
 	switch {
-	case p != nil && f.reigns.RanUntil(p) >= s.line.Time-reign.ProbeTimeout/2:
+	case p != nil && (f.reigns.RanUntil(p) >= probed || s.over && p.Last.Time >= probed):
 		return nil
 	case reign.Refused(s.attrs["error"]):
 		t.Kind, t.Text = Died, s.about+" was down: it refused connections"

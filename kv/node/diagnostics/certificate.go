@@ -83,8 +83,8 @@ func (ce *Certificate) DaysLeft() (days int, ok bool) {
 }
 
 // errCertExpired means that clients and peers reject the certificate.
-const errCertExpired = kv.ReplyError("CLUSTERDOWN the node's certificate has expired, so clients and other nodes refuse it: " +
-	"renew it (raftkv cert --renew)")
+const errCertExpired = kv.ReplyError("CLUSTERDOWN the node's certificate has expired, so clients and other nodes refuse it:" +
+	" renew it (raftkv cert --renew)")
 
 // CheckExpiry returns errCertExpired if the certificate has expired.
 func (ce *Certificate) CheckExpiry() error {

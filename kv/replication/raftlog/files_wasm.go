@@ -17,7 +17,7 @@ import (
 
 var (
 	errKeyNotFound = errors.New("not found") // raft recognizes this text
-	errLocked      = errors.New("the Raft log file is locked: already open")
+	errLocked      = errors.New("the Raft log file is already open in this process")
 )
 
 // files opens the stores in Options.Dir.
