@@ -104,7 +104,7 @@ func (a *admin) setCopies(cmd *cobra.Command, text string, wait bool) error {
 		return s.Settled, nil
 	})
 	if errors.Is(err, context.Canceled) {
-		return fmt.Errorf("interrupted; the cluster is still changing the number of copies: run `%s` to see progress", a.command("copies"))
+		return fmt.Errorf("interrupted; the cluster is still adding or removing replicas: run `%s` to see progress", a.command("copies"))
 	}
 	return err
 }

@@ -125,8 +125,9 @@ func (o *recoverFlags) run(out io.Writer) error {
 		}
 	}
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
-		return fmt.Errorf("nothing was changed, since most nodes are still reachable: %s. Start this node normally, "+
-			"and it will rejoin them. If other servers now use their addresses, add --force", is.reachableText())
+		return fmt.Errorf("nothing was changed, since most nodes are still reachable: %s. "+
+			"Recovery is only for a cluster that has lost its majority; start this node normally to rejoin. "+
+			"If the servers that answered are not part of this cluster, add --force", is.reachableText())
 	}
 	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
 		listed := ""
@@ -223,9 +224,9 @@ func (o *recoverFlags) checkOwner(dirs ...string) error {
 		if u, err := user.LookupId(owner[1:]); err == nil {
 			owner = u.Username
 		}
-		return fmt.Errorf("nothing was changed, since %s belongs to the user %s, "+
-			"who would be unable to open files created by you. "+
-			"If the node runs as you, chown the folder. Otherwise:\n  sudo -u %s %s",
+		return fmt.Errorf("cannot recover as the current user: %s belongs to the user %s; "+
+			"nothing was changed. "+
+			"If the node runs as you, chown the folder. Otherwise run the command as the owner:\n  sudo -u %s %s",
 			dir, owner, localcluster.ShellQuote(owner), o.command(o.yes, o.acceptLoss))
 	}
 	return nil

@@ -126,8 +126,9 @@ func (is *skipStatus) checkNoneRunning() error {
 func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
-			return fmt.Errorf("%s has a snapshot newer than the log entry: skipping the entry on any host can lose later writes, "+
-				"so nothing was changed (see docs/recovery.md to undo a skip, or before you override this check with --force)", f.Node)
+			return fmt.Errorf("cannot skip an entry that was already applied: %s has a snapshot newer than the log entry, "+
+				"so skipping the entry on any host can lose later writes; "+
+				"nothing was changed (docs/recovery.md explains --force and how to undo a skip)", f.Node)
 		}
 	}
 	return nil

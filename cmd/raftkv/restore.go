@@ -228,14 +228,15 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	case begun && r.path == "":
 		r.path = noted.File
 	case begun && r.path != noted.File:
-		return fmt.Errorf("the cluster in %s has not finished restoring %s: omit --restore to resume that restore", dir, noted.File)
+		return fmt.Errorf("cannot restore a different file: the cluster in %s has not finished restoring %s; "+
+			"start without --restore, and the interrupted restore resumes automatically", dir, noted.File)
 	}
 	if r.path == "" {
 		return nil
 	}
 	if r.file, err = restore.Open(r.path, ""); err != nil {
 		if begun {
-			return fmt.Errorf("cannot resume the cluster's unfinished initial restore: %w; to skip the rest, remove %s",
+			return fmt.Errorf("cannot resume the interrupted restore: %w; to start with only the data restored so far, remove %s",
 				err, r.markerPath)
 		}
 		return fmt.Errorf("no cluster was created: %w", err)

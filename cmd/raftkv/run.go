@@ -125,8 +125,8 @@ func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scena
 	case len(args) == 0:
 		err = errors.New("missing scenario: give a file or a built-in name, such as stale-leader (see --list)")
 	case o.seeds < 1 || o.seeds > mostSeeds || o.jobs < 0 || o.shrink < 0 || o.timeout <= 0:
-		err = fmt.Errorf("flag out of range: got --seeds %d (want 1 to %d), --timeout %v (want > 0), "+
-			"--jobs %d (want >= 0), --shrink %v (want >= 0)", o.seeds, mostSeeds, o.timeout, o.jobs, o.shrink)
+		err = fmt.Errorf("invalid flag value: --seeds must be between 1 and %d, --timeout must be positive, "+
+			"and --jobs and --shrink must not be negative", mostSeeds)
 	case o.unsafe != "":
 		err = scenario.CheckRule(o.unsafe)
 	}

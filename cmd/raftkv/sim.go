@@ -91,8 +91,8 @@ func (o *simOptions) complete() (err error) {
 		return err
 	}
 	if o.seeds == 0 || o.jobs < 0 || o.shrink < 0 || o.length <= 0 || o.length > trial.MaxLength {
-		return fmt.Errorf("flag out of range: got --seeds %d (want >= 1), --for %v (want > 0 and <= %v), "+
-			"--jobs %d (want >= 0), --shrink %v (want >= 0)", o.seeds, o.length, trial.MaxLength, o.jobs, o.shrink)
+		return fmt.Errorf("invalid flag value: --seeds must be at least 1, --for must be positive and at most %v, "+
+			"and --jobs and --shrink must not be negative", trial.MaxLength)
 	}
 	first := o.trial(0)
 	return first.Check()

@@ -116,7 +116,7 @@ func findProgram() ([]string, error) {
 	}
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "raftkv").Output()
 	if dir = bytes.TrimSpace(dir); err != nil || len(dir) == 0 {
-		return nil, errors.New("kvtest: raftkv is not in PATH, and `go list -m raftkv` finds no source: install it with `make install`")
+		return nil, errors.New("kvtest: cannot find the raftkv executable in PATH: run `make install` in a checkout of raftkv")
 	}
 	// Built in its own module, whose go.sum is complete. Go caches the executable.
 	return []string{"go", "run", "-C", string(dir), "./cmd/raftkv"}, nil

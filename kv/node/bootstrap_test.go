@@ -63,11 +63,11 @@ func TestEqualSettingsBeginOneCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := newEqualNodes(t)
 		c.startEmpty(1, 2)
-		c.waits("n1", "confirmed that they are new: "+c.peer(3))
+		c.waits("n1", "already belongs to one: "+c.peer(3))
 		dir := c.all["n1"].config.Dir
 		c.stop(c.all["n1"])
 		c.startEmpty(3)
-		c.waits("n2", "confirmed that they are new: "+c.peer(1))
+		c.waits("n2", "already belongs to one: "+c.peer(1))
 		c.start(1, dir)
 		first := c.oneCluster()
 		c.voters("n1", "n2", "n3")

@@ -203,7 +203,7 @@ func TestEmptyFoldersWait(t *testing.T) {
 		c.stop(c.all["n3"])
 		for _, i := range []int{2, 3} {
 			n := c.start(i, t.TempDir())
-			c.reports(n, "its data folder is empty, and without the node's old data there is no quorum in group 1")
+			c.reports(n, "its data folder is empty, and the node cannot rejoin: there is no quorum in group 1")
 			c.stop(n)
 		}
 		n2 := c.open(2, intact[0])
@@ -454,7 +454,7 @@ func TestEmptyFolderWaitsForSilentGroup(t *testing.T) {
 		c.stop(c.all["n2"])
 		c.stop(c.all["n4"])
 		n4 := c.start(4, t.TempDir())
-		c.reports(n4, "its data folder is empty, and without the node's old data there is no quorum in group 2")
+		c.reports(n4, "its data folder is empty, and the node cannot rejoin: there is no quorum in group 2")
 		c.open(2, dir)
 		cluster.Eventually(t, "n4 joins", func() error { return n4.Ready(t.Context()) })
 	})
@@ -464,7 +464,7 @@ func TestEmptyFolderThatGroupZeroNeeds(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, 2, 1, 3)
 		c.stop(c.all["n2"])
-		c.reports(c.start(2, t.TempDir()), "its data folder is empty, and without the node's old data there is no quorum in group 0")
+		c.reports(c.start(2, t.TempDir()), "its data folder is empty, and the node cannot rejoin: there is no quorum in group 0")
 	})
 }
 

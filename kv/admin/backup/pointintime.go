@@ -187,7 +187,7 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		err = archive.ErrTooOld
 	}
 	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {
-		err = errors.New("the requested time is too close to the start of the retained history, given the clock skew between groups; " +
+		err = errors.New("the requested time is too old: the retained history has no consistent state of all groups at that time; " +
 			"choose a later time")
 	}
 	if err == nil {

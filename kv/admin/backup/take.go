@@ -55,8 +55,8 @@ func Take(ctx context.Context, from Source, w *Writer) (End, error) {
 		case len(t.end.Parts) > before || t.progress.IsZero():
 			t.progress = time.Now()
 		case time.Since(t.progress) > unavailableTimeout:
-			return t.end, fmt.Errorf("timed out waiting for a node to serve %s after %v: %w",
-				shard.Noun(left)+" "+shard.BriefRanges(left), unavailableTimeout, t.lastErr)
+			return t.end, fmt.Errorf("timed out after %v waiting for a node to serve %s: %w",
+				unavailableTimeout, shard.Noun(left)+" "+shard.BriefRanges(left), t.lastErr)
 		}
 		if timing.Pause(ctx, retryDelay); ctx.Err() != nil {
 			return t.end, ctx.Err()

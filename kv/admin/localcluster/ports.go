@@ -53,7 +53,7 @@ func (c *Cluster) CheckPorts(ids ...string) error {
 		}
 		return fmt.Errorf("required ports are in use, so nothing was started: %s; %s", strings.Join(users, ", "), advice(by, f.begun()))
 	case len(other) > 0:
-		return fmt.Errorf("cannot listen: %s; nothing was started", strings.Join(other, ", "))
+		return fmt.Errorf("cannot listen on the required ports, so nothing was started: %s", strings.Join(other, ", "))
 	}
 	return nil
 }

@@ -195,8 +195,8 @@ func (c *Target) back(ctx context.Context, ids []string, running int) string {
 func (c *Target) note(ctx context.Context, f faultinject.Fault, force bool) (wire.FaultStatus, error) {
 	st, err := c.postFault(ctx, f, true, force)
 	if errors.Is(err, ErrNoAnswer) && f.Kind == faultinject.Wipe && !force {
-		return st, fmt.Errorf("cannot safely wipe %s without checking that its data is replicated; "+
-			"start the cluster with `%s` first, or use --force: %w", f.Nodes[0], c.Command("up", "--detach"), err)
+		return st, fmt.Errorf("cannot safely wipe %s without checking that its data is replicated: the cluster is unreachable (%w); "+
+			"start the cluster with `%s` first, or use --force", f.Nodes[0], err, c.Command("up", "--detach"))
 	}
 	if errors.Is(err, ErrNoAnswer) {
 		return wire.FaultStatus{Fault: f.String(), StartedMS: time.Now().UnixMilli(), Nodes: []string{}}, nil

@@ -26,8 +26,9 @@ func (r *Run) restoreKeyByKey(ctx context.Context, to *routedPool, mode Mode, fr
 	err := sendAll(ctx, to, &writeTask{run: r, mode: mode}, from)
 	if err != nil && r.result.Restored > 0 {
 		if said := kv.ReplyError(""); errors.As(err, &said) && said.Code() == "NOPERM" {
-			return fmt.Errorf("%w; %s restored so far: run the same command as a user who may write all keys in the file", err,
-				humanize.Count(r.result.Restored, "key"))
+			return fmt.Errorf("permission denied with %s restored so far: %w; "+
+				"to finish, run the same command as a user who may write all keys in the file",
+				humanize.Count(r.result.Restored, "key"), err)
 		}
 		return fmt.Errorf("%w; %s restored so far: run the same command again to continue", err, humanize.Count(r.result.Restored, "key"))
 	}

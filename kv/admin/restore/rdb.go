@@ -102,7 +102,8 @@ func isEmpty(e *rdb.Entry) bool { return e.Type != "string" && len(e.Elements) =
 // checkName refuses a name that would be taken for a key of another database.
 func checkName(db int, key []byte) error {
 	if db == 0 && database.IsReserved(key) {
-		return fmt.Errorf("%.40q is not a valid key in database 0: its prefix is reserved for other databases", key)
+		return fmt.Errorf("%.40q is not a valid key in database 0: "+
+			"the name starts with a prefix that raftkv uses internally to store the keys of other databases", key)
 	}
 	return nil
 }

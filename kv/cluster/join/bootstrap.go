@@ -52,7 +52,7 @@ func (me *Member) findCluster(ctx context.Context) error {
 	case me.KnownCluster() != "":
 		return nil
 	case err != nil:
-		return fmt.Errorf("cannot create a cluster yet: not all nodes in --join have confirmed that they are new: %w", err)
+		return fmt.Errorf("cannot create a cluster yet: cannot verify that none of the nodes in --join already belongs to one: %w", err)
 	case me.Founder != me.Cluster.Peer:
 		return fmt.Errorf("waiting for %s, the first node in --join, to create the cluster", me.Founder)
 	}

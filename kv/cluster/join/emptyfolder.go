@@ -30,8 +30,9 @@ func (me *Member) refuseEmptyFolder(ctx context.Context, m *shard.Map, info shar
 	if needs = slices.DeleteFunc(needs, func(name string) bool { return name == "" }); len(needs) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s, and without the node's old data there is no quorum in %s: restart the node with its old folder, "+
-		"or start any stopped nodes (if the data is lost, see `raftkv recover` or `raftkv node remove %s --force`)",
+	return fmt.Errorf("%s, and the node cannot rejoin: there is no quorum in %s. "+
+		"Start any stopped nodes, or restart this node with its old folder. "+
+		"If the data is lost, see `raftkv recover` or `raftkv node remove %s --force`",
 		wire.EmptyFolderProblem, humanize.List(needs), info.ID)
 }
 
@@ -43,8 +44,9 @@ func (me *Member) explainNoController(info shard.Node, err error) error {
 	if old == nil || old.Incarnation == info.Incarnation || g.On(info.ID) == nil || !g.On(info.ID).Voter {
 		return err
 	}
-	return fmt.Errorf("%s, and without the node's old data there is no quorum in group 0: restart the node with its old folder, "+
-		"or start any stopped nodes (if most nodes have lost their data, see `raftkv recover`)", wire.EmptyFolderProblem)
+	return fmt.Errorf("%s, and the node cannot rejoin: there is no quorum in group 0 (cluster metadata). "+
+		"Start any stopped nodes, or restart this node with its old folder. "+
+		"If most nodes have lost their data, see `raftkv recover`", wire.EmptyFolderProblem)
 }
 
 // needsVote reports whether a group may have a voter on a node, and does not serve without it.

@@ -39,7 +39,7 @@ func unlessVoting(g *group.Group, request Request, refusal error) error {
 		return err
 	}
 	if slices.Contains(view.Voters(servers), raft.ServerID(request.Replica)) {
-		return fmt.Errorf("the removal of node %s is not finished: it is still a voter in group 0", request.Node.ID)
+		return fmt.Errorf("node %s cannot rejoin: its removal from the cluster is still in progress", request.Node.ID)
 	}
 	return refusal
 }

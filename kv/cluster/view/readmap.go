@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
@@ -95,7 +96,7 @@ func (c *View) ServeMapAt(request []byte) ([]byte, error) {
 // ServeMap answers fetchMap on the leader of group 0. The reply is empty if the caller has the current map.
 func (c *View) ServeMap(ctx context.Context, request []byte) ([]byte, error) {
 	if len(request) != 8 {
-		return nil, errors.New("malformed shard map request: want 8 bytes")
+		return nil, fmt.Errorf("malformed shard map request: got %d bytes, want 8", len(request))
 	}
 	g, err := c.ControllerIfLeader()
 	if err == nil {

@@ -168,7 +168,7 @@ func (c *conn) ending() bool {
 }
 
 // errMustWait ends a turn before a command that has to wait; see conn.inline.
-var errMustWait = errors.New("command deferred to a goroutine to avoid blocking the event loop")
+var errMustWait = errors.New("cannot run the command on the event loop: operation would block")
 
 // fill reads input. If the inbox holds whole commands that the last turn had
 // no room for, it returns at once.

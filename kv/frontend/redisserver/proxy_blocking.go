@@ -3,7 +3,7 @@ package redisserver
 import (
 	"context"
 	"encoding/binary"
-	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"sync"
@@ -67,7 +67,7 @@ func (f *forwardedWaiters) remove(id uint64) (confirmed bool) {
 // ServeWaiting handles routing.Fence.Confirm from a leader: it responds with 1 if the client is still connected.
 func (s *Server) ServeWaiting(request []byte) ([]byte, error) {
 	if len(request) != 8 {
-		return nil, errors.New("malformed request to check a blocked client's connection: expected an 8-byte ID")
+		return nil, fmt.Errorf("malformed client liveness request from the leader: got %d bytes, want 8", len(request))
 	}
 	s.forwarded.mu.Lock()
 	defer s.forwarded.mu.Unlock()

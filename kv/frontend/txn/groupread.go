@@ -198,7 +198,7 @@ func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte
 // check validates a request of another node.
 func (r *readRequest) check() error {
 	if r.Node != nil && !r.Node.valid() {
-		return fmt.Errorf("malformed read request for key %.40q: invalid B-tree node reference", r.Node.Key)
+		return fmt.Errorf("malformed request to read part of the collection at key %.40q: invalid position", r.Node.Key)
 	}
 	q := r.Query
 	switch {
@@ -208,7 +208,7 @@ func (r *readRequest) check() error {
 	case q.Database < 0 || q.Database >= database.Count:
 		return fmt.Errorf("database %d is out of range", q.Database)
 	case q.Search != nil && (len(q.Search) < 2 || !command.Is(q.Search[0], "keys") && !command.Is(q.Search[0], "scan")):
-		return errors.New("invalid key search: the command must be KEYS or SCAN")
+		return fmt.Errorf("malformed read request: got command %.40q, want KEYS or SCAN with arguments", q.Search)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func TestReadNewerFiles(t *testing.T) {
 		"an import of slots": {"VALKEY080\xf3\x01j\x01\x01\x02" + database + text + end, "slots that were on their way to the node, string a"},
 		"a later version":    {"REDIS0020" + database + text + end, "string a"},
 		"what nobody can know": {"REDIS0020" + database + text + "\x50\x01k" + end, "string a, cannot read the rest of the RDB file: " +
-			"version 20 is not fully supported (found a value of type 80 before byte 19)"},
+			"version 20 is not fully supported (cannot decode a value of type 80 before byte 19)"},
 	} {
 		var got []string
 		err := ReadFile(strings.NewReader(test.file), func(e Entry) error {

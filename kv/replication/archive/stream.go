@@ -101,7 +101,7 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	if len(bases) == 0 {
 		return nil, ErrTooOld
 	}
-	return nil, fmt.Errorf("%w: the retained history begins at %s, after entry %d",
+	return nil, fmt.Errorf("%w: the retained history begins at %s (log index %d)",
 		ErrTooOld, baseTime(bases[0]).Format(time.DateTime), bases[0].Index)
 }
 

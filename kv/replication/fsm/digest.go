@@ -37,7 +37,7 @@ func (f *FSM) DigestAt(ctx context.Context, index uint64) (wire.GroupDigest, err
 				return i.digest()
 			}
 		case <-ctx.Done():
-			return wire.GroupDigest{}, fmt.Errorf("group %d: cannot compute a digest: the replica did not advance past index %d in time: %w",
+			return wire.GroupDigest{}, fmt.Errorf("group %d: timed out waiting for the replica's state digest at log index %d: %w",
 				f.opts.Group, index, ctx.Err())
 		}
 	}

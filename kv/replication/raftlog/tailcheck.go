@@ -100,7 +100,7 @@ func extendTruncated(path string, size int64, base, remembered uint64) error {
 	end, last := scanFrames(b, base)
 	unused := end < len(had) && len(bytes.Trim(had[end:], "\x00")) == 0
 	if !unused && (remembered == 0 || last != remembered) {
-		return fmt.Errorf("%s: %w: the file has %d bytes but was created with %d; it can be read up to entry %d, "+
+		return fmt.Errorf("%s: %w: the file is truncated (%d bytes, expected %d); it can be read up to entry %d, "+
 			"and later entries may be lost", path, ErrEndLost, len(had), size, last)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)

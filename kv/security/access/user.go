@@ -159,8 +159,8 @@ func (l Users) Check() error {
 		case !slices.Contains(roles, u.Role):
 			return fmt.Errorf("user %s: there is no role %q", u.Name, u.Role)
 		case len(u.Keys) > agreed.MaxUserKeys || len(u.Passwords) > agreed.MaxPasswords:
-			return fmt.Errorf("user %s: too many key patterns (%d, limit %d) or passwords (%d, limit %d)",
-				u.Name, len(u.Keys), agreed.MaxUserKeys, len(u.Passwords), agreed.MaxPasswords)
+			return fmt.Errorf("user %s cannot have more than %d key patterns or more than %d passwords",
+				u.Name, agreed.MaxUserKeys, agreed.MaxPasswords)
 		case slices.ContainsFunc(u.Keys, func(k string) bool { return len(k) > agreed.MaxUserPattern }):
 			return fmt.Errorf("user %s: key pattern is too long: the limit is %d bytes", u.Name, agreed.MaxUserPattern)
 		}

@@ -39,7 +39,7 @@ type Options struct {
 }
 
 // ErrExit is returned by Run for "exit". The caller decides what to end.
-var ErrExit = errors.New("exit requested")
+var ErrExit = errors.New("console closed by the exit command")
 
 // Console executes lines. It is safe for concurrent use.
 type Console struct {

@@ -36,7 +36,7 @@ type Options struct {
 }
 
 // ErrCheckFailed means that a guarantee did not hold.
-var ErrCheckFailed = errors.New("the demo could not verify a cluster guarantee")
+var ErrCheckFailed = errors.New("a demo check failed")
 
 // Chapter is a part of the demo.
 type chapter struct {

@@ -69,9 +69,10 @@ func decodeOperation(dec *json.Decoder) (Operation, error) {
 	case line.Call == nil || line.Return == nil || len(line.Steps) == 0:
 		return o, errors.New(`invalid history operation: the fields "steps", "call" and "return" are required`)
 	case o.Unknown && *line.Return != Never:
-		return o, fmt.Errorf(`invalid history operation: "unknown" is true, so "return" must be %d (never returned)`, int64(Never))
+		return o, fmt.Errorf(`invalid history: an operation with an unknown outcome must have the field "return" set to %d (max int64)`,
+			int64(Never))
 	case !o.Unknown && *line.Return == Never:
-		return o, fmt.Errorf(`invalid history operation: "return" is %d (never returned), so "unknown" must be true`, int64(Never))
+		return o, errors.New(`invalid history: an operation that never returned must have the field "unknown" set to true`)
 	case *line.Return < *line.Call && !o.Aborted:
 		return o, errors.New(`the operation's "return" time is before its "call" time`)
 	case o.Unknown && o.Aborted:
@@ -125,7 +126,7 @@ func (s *Step) validate(o *Operation) error {
 	case s.Got != "" && !is(Get, Pop, Take, Left):
 		return fmt.Errorf(`the field "got" is not allowed in %s steps`, s.Kind)
 	case s.Kind == Trim && s.Version < 0:
-		return errors.New(`invalid history step: the field "version" must not be negative in a trim step`)
+		return errors.New(`invalid history step: the field "version" must not be negative in a step that trims a stream (XTRIM)`)
 	case o.Unknown || o.Aborted || s.onStream():
 	case s.Number != 0 && is(Get, Set, Swap, Pop, Delete, Expire):
 		return fmt.Errorf(`the field "number" is not allowed in %s steps`, s.Kind)

@@ -271,7 +271,7 @@ func faultKinds() (names []string) {
 // parse reads a statement, which may be part of another.
 func (p *parser) parse(words []word) (action, error) {
 	if len(words) == 0 {
-		return nil, errors.New("a statement is missing at the end of the line")
+		return nil, errors.New("unexpected end of line: expected a statement to run")
 	}
 	if p.depth++; p.depth > maxNesting {
 		return nil, fmt.Errorf("statements are nested more than %d levels deep", maxNesting)

@@ -66,7 +66,7 @@ func TestMistakesNameTheLineAndTheRightWord(t *testing.T) {
 		"cluster --log-store bolt":           "boltdb",
 		doubling + "x = " + manyCopies:       "more than 64 MiB",
 		doubling + "DEL " + manyWords:        "more than 64 MiB",
-		"meanwhile:":                         "statement is missing",
+		"meanwhile:":                         "expected a statement to run",
 		"x = two words":                      "put quotes",
 		strings.Repeat("meanwhile: ", 9):     "nested",
 		strings.Repeat("join\n", 10_001):     "limited to 10000 statements",

@@ -33,7 +33,7 @@ func FindModule(program string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("cannot find the simulator's WebAssembly module %s in %s or ../lib/raftkv: "+
-		"build it with `make sim-module` in raftkv's source tree, or install a package", ModuleFile, dir)
+		"build it with `make sim-module` in raftkv's source tree", ModuleFile, dir)
 }
 
 // Module is the compiled module. It is safe for concurrent use: runs share only its code.

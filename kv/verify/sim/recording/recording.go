@@ -100,7 +100,8 @@ func Is(text string) bool {
 // Parse reads a recording.
 func Parse(text string) (*Recording, error) {
 	if len(text) > maxSize || !utf8.ValidString(text) || !Is(text) {
-		return nil, fmt.Errorf("invalid recording: expected UTF-8 text of at most %d bytes, starting with `playground --build`", maxSize)
+		return nil, fmt.Errorf("not a playground recording: expected a UTF-8 file of at most %d bytes "+
+			"with a header line starting with `playground --build`", maxSize)
 	}
 	r, number := new(Recording), 0
 	for line := range strings.Lines(text) {
