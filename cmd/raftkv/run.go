@@ -124,9 +124,14 @@ func (o *runOptions) load(cmd *cobra.Command, args []string) (scenarios []*scena
 	switch {
 	case len(args) == 0:
 		err = errors.New("missing scenario: give a file or a built-in name, such as stale-leader (see --list)")
-	case o.seeds < 1 || o.seeds > mostSeeds || o.jobs < 0 || o.shrink < 0 || o.timeout <= 0:
-		err = fmt.Errorf("invalid flag value: --seeds must be between 1 and %d, --timeout must be positive, "+
-			"and --jobs and --shrink must not be negative", mostSeeds)
+	case o.seeds < 1 || o.seeds > mostSeeds:
+		err = fmt.Errorf("invalid --seeds %d: must be between 1 and %d", o.seeds, mostSeeds)
+	case o.timeout <= 0:
+		err = fmt.Errorf("invalid --timeout %v: must be positive", o.timeout)
+	case o.jobs < 0:
+		err = fmt.Errorf("invalid --jobs %d: must not be negative", o.jobs)
+	case o.shrink < 0:
+		err = fmt.Errorf("invalid --shrink %v: must not be negative", o.shrink)
 	case o.unsafe != "":
 		err = scenario.CheckRule(o.unsafe)
 	}

@@ -90,9 +90,15 @@ func (o *simOptions) complete() (err error) {
 	if err := o.focus.Check(); err != nil {
 		return err
 	}
-	if o.seeds == 0 || o.jobs < 0 || o.shrink < 0 || o.length <= 0 || o.length > trial.MaxLength {
-		return fmt.Errorf("invalid flag value: --seeds must be at least 1, --for must be positive and at most %v, "+
-			"and --jobs and --shrink must not be negative", trial.MaxLength)
+	switch {
+	case o.seeds == 0:
+		return errors.New("invalid --seeds 0: must be at least 1")
+	case o.length <= 0 || o.length > trial.MaxLength:
+		return fmt.Errorf("invalid --for %v: must be positive and at most %v", o.length, trial.MaxLength)
+	case o.jobs < 0:
+		return fmt.Errorf("invalid --jobs %d: must not be negative", o.jobs)
+	case o.shrink < 0:
+		return fmt.Errorf("invalid --shrink %v: must not be negative", o.shrink)
 	}
 	first := o.trial(0)
 	return first.Check()

@@ -72,9 +72,7 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 		return f.group == target.Group && f.first <= target.Before && target.Before <= f.last && slices.Contains(p.flushed, f.Database)
 	})
 	if at < 0 || !all.command(all[at]).beginsInHistory() {
-		return target, fmt.Errorf("%w: cannot recover the data deleted by FLUSHALL or FLUSHDB: the log entries have been discarded; "+
-			"use --at to choose a later time",
-			archive.ErrTooOld)
+		return target, fmt.Errorf("cannot undo this FLUSHALL or FLUSHDB: %w", archive.ErrTooOld)
 	}
 	own := all.command(all[at])
 	start := own[max(slices.IndexFunc(own, func(f *groupFlush) bool { return f.First }), 0)] // the groups' clocks may differ

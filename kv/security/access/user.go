@@ -158,9 +158,10 @@ func (l Users) Check() error {
 			return fmt.Errorf("invalid list of users: name %q is duplicated or out of order", u.Name)
 		case !slices.Contains(roles, u.Role):
 			return fmt.Errorf("user %s: there is no role %q", u.Name, u.Role)
-		case len(u.Keys) > agreed.MaxUserKeys || len(u.Passwords) > agreed.MaxPasswords:
-			return fmt.Errorf("user %s cannot have more than %d key patterns or more than %d passwords",
-				u.Name, agreed.MaxUserKeys, agreed.MaxPasswords)
+		case len(u.Keys) > agreed.MaxUserKeys:
+			return fmt.Errorf("user %s has %d key patterns: the limit is %d", u.Name, len(u.Keys), agreed.MaxUserKeys)
+		case len(u.Passwords) > agreed.MaxPasswords:
+			return fmt.Errorf("user %s has %d passwords: the limit is %d", u.Name, len(u.Passwords), agreed.MaxPasswords)
 		case slices.ContainsFunc(u.Keys, func(k string) bool { return len(k) > agreed.MaxUserPattern }):
 			return fmt.Errorf("user %s: key pattern is too long: the limit is %d bytes", u.Name, agreed.MaxUserPattern)
 		}

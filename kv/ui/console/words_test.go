@@ -49,7 +49,7 @@ func TestMisspelt(t *testing.T) {
 	for line, want := range map[string]string{
 		"statsu": "did you mean status?", "gte a": "did you mean get", "isolat n1": "did you mean isolate", "nodes": "did you mean status?",
 		"xyzzy": "unknown command \"xyzzy\"; `help`", "raftkv group list": "run it in another terminal",
-		"move 0-99": "move SLOTS GROUP", "move 0-99 x": "not a group", "cut": "expected 1 to 2 nodes", "hot x": "hot [nodes|slots|keys]",
+		"move 0-99": "move SLOTS GROUP", "move 0-99 x": "invalid group number", "cut": "expected 1 to 2 nodes", "hot x": "hot [nodes|slots|keys]",
 	} {
 		if _, err := c.Run(t.Context(), line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", line, err, want)
