@@ -56,7 +56,7 @@ func TestTyposNameTheLineAndTheFix(t *testing.T) {
 		"RPUSH l a \u200b-> 7":           "U+200B",
 		"GET x -> (nil)":                 "reply like `-> nil`",
 		"RPUSH l a (integer) 7":          "reply like `-> 7`",
-		"INCR x -> (error) ERR":          "reply like `-> error`",
+		"INCR x -> (error) ERR":          "reply like `-> error ERR`",
 		"KEYS * -> (empty array)":        "reply like `-> []`",
 		`KEYS * -> 1) "a"`:               "a list in brackets",
 		`KEYS * -> ["a", "b"]`:           "unexpected comma",
