@@ -78,7 +78,7 @@ FILE stays until the new one is complete.
 				err = where.listFlushes(cmd, args[0], ambiguous)
 			}
 			if err != nil && cmd.Context().Err() != nil {
-				err = errors.New("interrupted")
+				err = errors.New("the command was interrupted")
 			}
 			if err != nil {
 				return fmt.Errorf("no backup was made: %w", err)

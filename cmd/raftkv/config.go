@@ -178,11 +178,11 @@ func parseSettings(path string, text []byte) (map[string]fileSetting, error) {
 func scalar(node *yaml.Node) (string, error) {
 	switch {
 	case node.Kind == yaml.ScalarNode && node.Tag == "!!null":
-		return "", errors.New(`missing value; write "" for an empty one`)
+		return "", errors.New("the setting has no value: provide one, or write \"\" to leave it empty")
 	case node.Kind == yaml.ScalarNode:
 		return node.Value, nil
 	case node.Kind != yaml.SequenceNode || len(node.Content) == 0:
-		return "", errors.New("expected a value or a list of values")
+		return "", errors.New("invalid setting: expected a single value or a non-empty list")
 	}
 	var members []string
 	for _, member := range node.Content {

@@ -68,7 +68,7 @@ func runChecks(cmd *cobra.Command, where *askedNode) ([]doctor.Finding, error) {
 	}
 	found := doctor.Machine(cmd.Context(), dir, node.DefaultMinFree)
 	if cmd.Context().Err() != nil {
-		return nil, errors.New("interrupted")
+		return nil, errors.New("the command was interrupted before all checks had run")
 	}
 	if where.addr == "" && !where.local.begun() && !datadir.Begun(dir) {
 		return append(found, doctor.Finding{

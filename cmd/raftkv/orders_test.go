@@ -305,7 +305,7 @@ func TestSlotsMoveWaits(t *testing.T) {
 	t.Run("undone", func(t *testing.T) {
 		f := start(t)
 		f.next = func() { f.m.Epoch, f.m.Migrations = 9, nil }
-		want(t, exitFailure, []string{"1 of 1 migration undone", "canceled before all slots were moved"}, append(args, f.addr())...)
+		want(t, exitFailure, []string{"1 of 1 migration undone", "a slot migration was rolled back"}, append(args, f.addr())...)
 	})
 	t.Run("not waited for", func(t *testing.T) {
 		f := start(t)

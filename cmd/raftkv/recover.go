@@ -125,9 +125,8 @@ func (o *recoverFlags) run(out io.Writer) error {
 		}
 	}
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
-		return fmt.Errorf("nothing was changed, since most nodes are still reachable: %s. "+
-			"Recovery is only for a cluster that has lost its majority; start this node normally to rejoin. "+
-			"If the servers that answered are not part of this cluster, add --force", is.reachableText())
+		return fmt.Errorf("recovery refused: nothing was changed, since most nodes are still reachable: %s. "+
+			"Start this node normally to rejoin, or add --force if those servers belong to another cluster", is.reachableText())
 	}
 	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
 		listed := ""

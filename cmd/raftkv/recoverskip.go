@@ -81,7 +81,7 @@ func (o *recoverFlags) skip(out io.Writer) error {
 	}
 	done := func(f recovery.SkipFolder) bool { return f.State == recovery.Skipped || f.State == recovery.Passed }
 	if s.Entry == nil && len(is.Elsewhere) == 0 && !slices.ContainsFunc(is.Folders, done) {
-		return fmt.Errorf("nothing was changed, since no node has log entry %s: copy the entry ID exactly as the node printed it", id)
+		return fmt.Errorf("no node has log entry %s: copy the entry ID exactly as it was printed (nothing was changed)", id)
 	}
 	if o.yes && s.Entry != nil {
 		if err := is.checkNoneRunning(); err != nil && !o.force {
@@ -118,17 +118,17 @@ func (is *skipStatus) checkNoneRunning() error {
 	if len(is.Answering) == 0 {
 		return nil
 	}
-	return fmt.Errorf("cannot skip the log entry while a node is running at %s: later writes could be lost, so nothing was changed; "+
-		"stop all nodes first (see docs/recovery.md before you override this check with --force)", strings.Join(is.Answering, " and "))
+	return fmt.Errorf("cannot skip the log entry: a node is running at %s; stop all nodes first "+
+		"(--force can lose writes: see docs/recovery.md)", strings.Join(is.Answering, " and "))
 }
 
 // checkNoLaterSnapshot returns an error if a folder has a snapshot from after the entry.
 func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
-			return fmt.Errorf("cannot skip an entry that was already applied: %s has a snapshot newer than the log entry, "+
-				"so skipping the entry on any host can lose later writes; "+
-				"nothing was changed (docs/recovery.md explains --force and how to undo a skip)", f.Node)
+			return fmt.Errorf("cannot skip an applied entry: %s has a snapshot newer than the log entry. "+
+				"Nothing was changed, because skipping the entry on any host can lose later writes. "+
+				"See docs/recovery.md for --force and for undoing a skip", f.Node)
 		}
 	}
 	return nil

@@ -51,7 +51,7 @@ It leaves out traces, because they contain keys.`,
 			path := optionalArg(args, "raftkv-report-"+time.Now().Format("20060102-150405")+".tar.gz")
 			made, err := where.report(cmd, path, config)
 			if err != nil && cmd.Context().Err() != nil {
-				err = errors.New("interrupted")
+				err = errors.New("the command was interrupted")
 			}
 			if err != nil {
 				return fmt.Errorf("no report was made: %w", err)

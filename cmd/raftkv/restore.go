@@ -69,7 +69,7 @@ interruption you run the same command again.`,
 			began := time.Now()
 			file, err := restore.Open(args[0], pattern)
 			if err != nil {
-				return fmt.Errorf("nothing was changed: %w", err)
+				return fmt.Errorf("the restore failed (nothing was changed): %w", err)
 			}
 			to, err := where.cluster(cmd)
 			if err != nil {
@@ -112,7 +112,8 @@ func checkComplete(file *restore.File, result *restore.Result, chosen bool) erro
 		return errors.New("no key in the file matches --keys")
 	}
 	if !chosen && slices.ContainsFunc(file.Unsupported, func(l restore.Unsupported) bool { return l.What == "functions" }) {
-		return errors.New("all keys were restored, but the file's Redis functions were not: load their code with SCRIPT LOAD")
+		return errors.New("all keys were restored, but Redis functions were not, because raftkv does not support them: " +
+			"rewrite them as Lua scripts and use SCRIPT LOAD")
 	}
 	return nil
 }
@@ -221,15 +222,15 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	}
 	switch {
 	case !begun && r.path == "" && noted.File != "":
-		return fmt.Errorf("the previous startup ended before the backup was restored: add --restore %s, or remove %s to start empty",
+		return fmt.Errorf("an earlier restore was interrupted: add --restore %s to retry, or remove the marker file %s to start empty",
 			localcluster.ShellQuote(noted.File), r.markerPath)
 	case begun && noted.File == "" && r.path != "":
 		return fmt.Errorf("%w in %s: start without --restore, then run `%s restore %s`", errAlreadyBootstrapped, dir, program(), r.path)
 	case begun && r.path == "":
 		r.path = noted.File
 	case begun && r.path != noted.File:
-		return fmt.Errorf("cannot restore a different file: the cluster in %s has not finished restoring %s; "+
-			"start without --restore, and the interrupted restore resumes automatically", dir, noted.File)
+		return fmt.Errorf("cannot start a new restore: the cluster in %s has not finished restoring %s; "+
+			"start without --restore to resume", dir, noted.File)
 	}
 	if r.path == "" {
 		return nil

@@ -63,11 +63,11 @@ func TestEqualSettingsBeginOneCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := newEqualNodes(t)
 		c.startEmpty(1, 2)
-		c.waits("n1", "already belongs to one: "+c.peer(3))
+		c.waits("n1", "already belong to a cluster: "+c.peer(3))
 		dir := c.all["n1"].config.Dir
 		c.stop(c.all["n1"])
 		c.startEmpty(3)
-		c.waits("n2", "already belongs to one: "+c.peer(1))
+		c.waits("n2", "already belong to a cluster: "+c.peer(1))
 		c.start(1, dir)
 		first := c.oneCluster()
 		c.voters("n1", "n2", "n3")
@@ -107,7 +107,7 @@ func TestEqualSettingsAfterLostFolders(t *testing.T) {
 		c.startEmpty(2, 3)
 		time.Sleep(5 * time.Second)
 		c.startEmpty(1)
-		c.waits("n1", "cluster "+c.all["n4"].folder.Cluster()+" exists")
+		c.waits("n1", "cannot join the existing cluster "+c.all["n4"].folder.Cluster())
 		c.waits("n1", "has named it")
 	})
 }

@@ -33,8 +33,8 @@ import (
 // The first pause, which doubles with each attempt. The coordinator bounds it.
 const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 
-var errVersionChanged = errors.New("every backup attempt conflicted with a transaction, restore or slot migration; " +
-	"run the backup as an admin so that it can pause transactions")
+var errVersionChanged = errors.New("cannot take a consistent backup: every attempt conflicted with a transaction, " +
+	"restore or slot migration. If transactions are frequent, run the backup as an admin, which pauses them briefly")
 
 var errRestoring = errors.New("a restore is in progress and only some of its keys are visible; try again when it has finished")
 

@@ -77,8 +77,8 @@ func (p *PointInTime) Take(ctx context.Context, from Source, w *Writer, moment R
 		return p.end, tooOld(oldest)
 	}
 	if len(p.missing) > 0 {
-		return p.end, fmt.Errorf("no existing group served %s %s at the requested time: "+
-			"a migration was in progress, or the owning group has since been removed; choose another time",
+		return p.end, fmt.Errorf("cannot back up %s %s: no history was found for the requested time; choose another time "+
+			"(slot migrations and removed groups leave gaps in the history)",
 			shard.Noun(p.missing), shard.BriefRanges(p.missing))
 	}
 	p.end.EndedMS = time.Now().UnixMilli()
@@ -134,7 +134,8 @@ func (p *PointInTime) replayGroup(ctx context.Context, group uint32) (state *arc
 }
 
 func tooOld(oldest time.Time) error {
-	return fmt.Errorf("%w; the earliest time available in all groups is %s", archive.ErrTooOld, oldest.Format(time.DateTime))
+	return fmt.Errorf("the requested time is too old (%w): the earliest time available in all groups is %s",
+		archive.ErrTooOld, oldest.Format(time.DateTime))
 }
 
 // oldest returns the earliest time that the histories of all groups cover; zero if one has none.

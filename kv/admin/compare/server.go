@@ -105,9 +105,9 @@ func (m *master) do(db int, command ...string) (r kv.Reply, err error) {
 	case err != nil:
 		return r, err
 	case !selected:
-		return r, fmt.Errorf("%s has keys in database %d, but refuses SELECT: "+
+		return r, fmt.Errorf("cannot compare database %d: %s refuses SELECT; "+
 			"connect to a standalone (non-cluster) port as a user with access to that database",
-			m.Addr, db)
+			db, m.Addr)
 	}
 	if r, err = m.Do(requestTimeout, command); err == nil && r.Kind == kv.Error {
 		err = kv.ReplyError(r.Str)

@@ -38,8 +38,8 @@ func (s *Spec) ReservePorts() (standalone int, release func(), err error) {
 		}
 		guard.Close()
 	}
-	return 0, nil, fmt.Errorf("no free ports were found at or above %d: at most %d temporary clusters can run at a time",
-		firstTemporaryPort, temporaryBlocks)
+	return 0, nil, fmt.Errorf("cannot start a temporary cluster: all %d port ranges starting at port %d are in use",
+		temporaryBlocks, firstTemporaryPort)
 }
 
 // Destroy kills all nodes and deletes the cluster's folder. Idempotent.

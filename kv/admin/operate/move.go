@@ -168,7 +168,7 @@ func (r MoveResult) String() string {
 func (r MoveResult) Err() error {
 	for _, x := range r.Migrations {
 		if x.State == moveUndone {
-			return errors.New("the migration failed or was canceled before all slots were moved: see the node's log")
+			return fmt.Errorf("a slot migration was rolled back, so not all slots were moved to group %d: see the nodes' logs", r.to)
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func (c *Target) explainUnknownNode(ctx context.Context, id string, err error) e
 }
 
 // errNotLocal means that the nodes' processes are not managed on this machine.
-var errNotLocal = fmt.Errorf("node processes can only be controlled in a local cluster, not over the network: %w",
+var errNotLocal = fmt.Errorf("%w on this machine: node processes can only be controlled in a local cluster started by `raftkv up`",
 	localcluster.ErrNoCluster)
 
 // signalAction returns an action that sends a signal.

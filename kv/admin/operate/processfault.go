@@ -170,7 +170,7 @@ func (c *Target) checkTargets(kind faultinject.Kind, ids []string) error {
 		case kind == faultinject.Pause && n.State() == localcluster.Dead:
 			return fmt.Errorf("%s %w, so nothing was paused", id, localcluster.ErrNotRunning)
 		case kind == faultinject.RollingRestart && n.Held():
-			return fmt.Errorf("%s: %w, so nothing was restarted", id, localcluster.ErrHeld)
+			return fmt.Errorf("cannot begin a rolling restart: node %s: %w", id, localcluster.ErrHeld)
 		}
 	}
 	return nil

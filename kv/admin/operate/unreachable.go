@@ -17,7 +17,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 )
 
-var errNoHTTP = errors.New("the port either requires TLS or is not a raftkv HTTP port")
+var errNoHTTP = errors.New("check that this is a raftkv HTTP port, and pass --tls-ca if it requires TLS")
 
 // errInterrupted: the person has ended the command before an answer came.
 var errInterrupted = errors.New("the command was interrupted")

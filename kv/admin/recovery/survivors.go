@@ -79,8 +79,8 @@ func ReadSurvivors(dirs []string, cluster string) (*Survivors, error) {
 	}
 	root := r.Copies[shard.Controller]
 	if root == nil {
-		return nil, errors.Join(append([]error{errors.New("cannot read the shard map (group 0), " +
-			"which assigns slots to groups: pass the data folder of another node")}, r.Unreadable[shard.Controller]...)...)
+		return nil, errors.Join(append([]error{fmt.Errorf("no readable shard map (group 0) in %q: "+
+			"pass the data folder of another node", dirs)}, r.Unreadable[shard.Controller]...)...)
 	}
 	r.Map = root.State.Map()
 	r.finishTransactions()

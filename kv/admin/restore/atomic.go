@@ -345,8 +345,8 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 		_ = recordsOf([]*Record{r})(func(x Record) error { // this process encoded the chunk
 			if _, split := b.split.Load(string(x.Key)); split && x.Session == nil {
 				// Below feature level 8 the cluster would install the rest of the collection.
-				b.failed = fmt.Errorf("cannot restore key %.40q: %s; nothing was changed "+
-					"(to restore the other keys without this one, run `raftkv upgrade` and retry)",
+				b.failed = fmt.Errorf("cannot restore key %.40q: %s; nothing was changed. "+
+					"Skipping this key requires a newer feature level: run `raftkv upgrade` and retry",
 					database.DisplayName(string(x.Key)), replies[0].Str)
 			}
 			run.refused.add(&x, replies[0])

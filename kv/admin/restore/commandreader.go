@@ -112,7 +112,8 @@ func (r *commandReader) parseLine(line []byte) ([][]byte, error) {
 	}
 	args, _, err := resp.ParseInline(append(line[:len(line):len(line)], '\n'), nil)
 	if err != nil {
-		return nil, errors.New(`unbalanced quotes, or no space after a closing quote: escape quotes inside a value, as in "it's \"x\""`)
+		return nil, errors.New("unbalanced quotes: expected a closing quote followed by a space or the end of the line " +
+			"(escape inner quotes with a backslash)")
 	}
 	// Redis would take a comment after a command for more arguments, and RPUSH would store its words.
 	if i := slices.IndexFunc(args, func(a []byte) bool { return string(a) == "#" }); i > 0 && i < len(args)-1 && !command.Is(args[i-1], "get") &&

@@ -169,7 +169,7 @@ func TestFolderOfAppendOnlyFiles(t *testing.T) {
 			t.Errorf("%q holds %q, want %q", open, got, want)
 		}
 	}
-	if got := outcome(t, files, "a.aof.2.base.rdb"); !strings.Contains(got, "lacks the writes in") {
+	if got := outcome(t, files, "a.aof.2.base.rdb"); !strings.Contains(got, "is only one part of a multi-part AOF") {
 		t.Errorf("the base file alone: %s", got)
 	}
 	files["a.aof.2.incr.aof"], files["a b"] = "", ""

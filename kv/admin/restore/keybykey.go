@@ -26,7 +26,7 @@ func (r *Run) restoreKeyByKey(ctx context.Context, to *routedPool, mode Mode, fr
 	err := sendAll(ctx, to, &writeTask{run: r, mode: mode}, from)
 	if err != nil && r.result.Restored > 0 {
 		if said := kv.ReplyError(""); errors.As(err, &said) && said.Code() == "NOPERM" {
-			return fmt.Errorf("permission denied with %s restored so far: %w; "+
+			return fmt.Errorf("the restore stopped after %s: permission denied (%w); "+
 				"to finish, run the same command as a user who may write all keys in the file",
 				humanize.Count(r.result.Restored, "key"), err)
 		}

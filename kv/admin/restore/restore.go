@@ -209,8 +209,8 @@ func requireKindUpTo(last store.Kind, from Source) Source {
 				if kind > store.SortedSet {
 					level = agreed.StreamsLevel
 				}
-				return fmt.Errorf("cannot restore key %.40q of type %s: either you lack the admin role, "+
-					"or the cluster is below feature level %d (see `raftkv upgrade`)",
+				return fmt.Errorf("cannot restore key %.40q: type %s requires both the admin role "+
+					"and cluster feature level %d (see `raftkv upgrade`)",
 					x.Key, kind, level)
 			}
 			if x.Kind != 0 && collection.IsTimedChunk(x.Value) {

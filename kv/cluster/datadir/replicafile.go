@@ -50,10 +50,10 @@ func ReadReplica(dir string) (*ReplicaFile, error) {
 	}
 	f := new(ReplicaFile)
 	if err := json.Unmarshal(b, f); err != nil {
-		return nil, fmt.Errorf("%w: cannot parse %s: %v", raftlog.ErrDamaged, path, err)
+		return nil, fmt.Errorf("the replica metadata file %s is %w: %v", path, raftlog.ErrDamaged, err)
 	}
 	if f.Replica == "" && !f.Lost {
-		return nil, fmt.Errorf("%w: %s contains no replica id", raftlog.ErrDamaged, path)
+		return nil, fmt.Errorf("the replica metadata file %s is %w: it contains no replica id", path, raftlog.ErrDamaged)
 	}
 	if f.Format != replicaFormat {
 		return nil, fmt.Errorf("%s has format version %d, but this program supports up to %d", path, f.Format, replicaFormat)

@@ -19,7 +19,7 @@ func (f *Folder) LoadReplica(group uint32, replica string) (*ReplicaFile, error)
 	dir := f.Group(group)
 	file, err := ReadReplica(dir)
 	if err == nil && file == nil && replica != "" && f.Replica(group) == replica {
-		err = fmt.Errorf("%s: %w: the folder of replica %s is missing", dir, raftlog.ErrDamaged, replica)
+		err = fmt.Errorf("the data folder is %w: the folder of replica %s is missing (%s)", raftlog.ErrDamaged, replica, dir)
 	}
 	return file, err
 }

@@ -52,7 +52,7 @@ func (me *Member) findCluster(ctx context.Context) error {
 	case me.KnownCluster() != "":
 		return nil
 	case err != nil:
-		return fmt.Errorf("cannot create a cluster yet: cannot verify that none of the nodes in --join already belongs to one: %w", err)
+		return fmt.Errorf("cannot create a cluster yet: failed to check whether the nodes in --join already belong to a cluster: %w", err)
 	case me.Founder != me.Cluster.Peer:
 		return fmt.Errorf("waiting for %s, the first node in --join, to create the cluster", me.Founder)
 	}
@@ -94,6 +94,7 @@ func (me *Member) explainLostCluster(err error) error {
 		return err
 	}
 	sign := me.sign()
-	return fmt.Errorf("cluster %s exists (%s), but this node cannot join it yet: %w\n"+
-		"To discard the cluster and its data instead, stop all nodes, then empty all their folders", sign.cluster, sign.source, err)
+	return fmt.Errorf("cannot join the existing cluster %s (%s) yet: %w\n"+
+		"To create a new cluster instead (all data will be lost), stop all nodes, then empty all their folders",
+		sign.cluster, sign.source, err)
 }

@@ -147,8 +147,8 @@ func (me *Member) AskPlace(ctx context.Context) (got Place, err error) {
 			return got, err
 		}
 		if me.invitedElsewhere(peer, err) {
-			me.Fail(fmt.Errorf("the join token is for cluster %s, but --join names a node of another cluster: leave --join out, "+
-				"or get a token for the other cluster with `raftkv node invite` (%s: %w)", me.TokenCluster, peer, err))
+			me.Fail(fmt.Errorf("the join token is for cluster %s, but %s belongs to another cluster (%w): "+
+				"leave --join out, or get a new token with `raftkv node invite`", me.TokenCluster, peer, err))
 			return got, err
 		}
 		errs = append(errs, me.joinError(peer, err))

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -25,7 +25,7 @@ type members struct {
 // ServeMembers returns the Raft configuration of a group that has a replica here.
 func (c *View) ServeMembers(request []byte) ([]byte, error) {
 	if len(request) != 4 {
-		return nil, errors.New("malformed group members request: want 4 bytes")
+		return nil, fmt.Errorf("malformed request for a group's member list: got %d bytes, expected 4", len(request))
 	}
 	g := c.Group(binary.BigEndian.Uint32(request))
 	switch {

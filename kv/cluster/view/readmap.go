@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"raftkv/kv"
@@ -80,7 +79,7 @@ func (c *View) fetchMapAt(epoch uint64) (*shard.Map, error) {
 // ServeMapAt answers fetchMapAt.
 func (c *View) ServeMapAt(request []byte) ([]byte, error) {
 	if len(request) != 8 {
-		return nil, errors.New("malformed request for an earlier shard map: want 8 bytes")
+		return nil, fmt.Errorf("malformed shard map history request: got %d bytes, expected 8", len(request))
 	}
 	g, err := c.ControllerIfLeader()
 	if err != nil {

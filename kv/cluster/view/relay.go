@@ -154,7 +154,7 @@ func (c *View) ServeRelay(ctx context.Context, request []byte) ([]byte, error) {
 		return nil, errors.New("malformed relay request: truncated header")
 	}
 	if request[5] == calls.Relay {
-		return nil, errors.New("invalid relay request: the RPC to forward must not be another relay request")
+		return nil, errors.New("cannot relay the request: nested relay requests are not allowed")
 	}
 	group, forward, method, payload := binary.BigEndian.Uint32(request), request[4] != 0, request[5], request[relayHeader:]
 	if c.leads(group) {
