@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -100,7 +101,7 @@ func (n *Node) abandonDeadRestores(ctx context.Context, heard map[string]time.Ti
 func (n *Node) resolveRestoreSlot(ctx context.Context, slot uint16, restore string, how ...string) error {
 	reply := n.Do(ctx, fsm.ShowCommand(shard.KeyOf(slot), restore, how...)...)
 	if reply.Kind == kv.Error {
-		return fmt.Errorf("cannot commit or discard the restored keys of slot %d: %s", slot, reply.Str)
+		return fmt.Errorf("restore step %q failed for slot %d: %s", strings.Join(how, " "), slot, reply.Str)
 	}
 	return nil
 }

@@ -96,7 +96,8 @@ func Find(args []string) ([]Stream, error) {
 		}
 		barred = errors.Join(barred, unlisted)
 		if len(found) == 0 {
-			return nil, fmt.Errorf("no logs found in %s: specify log files, or a folder that contains %s, *.log or *.jsonl", arg, nodeLog)
+			return nil, fmt.Errorf("no logs found in %s: specify log files, or a folder with files named %q, \"*.log\" or \"*.jsonl\"",
+				arg, nodeLog)
 		}
 		for _, path := range found {
 			if c, ok := ConsoleOf(path); ok && isThere(c.Path) {

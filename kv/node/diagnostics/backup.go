@@ -22,7 +22,7 @@ func (sr *StatusReporter) Backup(ctx context.Context, id uint32, slots []shard.R
 	}
 	for slot := range shard.Each(slots) {
 		if slot < shard.Slots && g.State().Serves(slot) && !g.Serves(slot) {
-			return nil, kv.Down(fmt.Errorf("this node's copy of slot %d may be outdated: see `raftkv status`", slot))
+			return nil, kv.Down(fmt.Errorf("cannot back up slot %d: this node's copy may be outdated; see `raftkv status`", slot))
 		}
 	}
 	b, err := g.State().Backup(slots, pattern)

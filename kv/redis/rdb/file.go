@@ -204,7 +204,7 @@ func (f *file) unknown(format string, args ...any) {
 	if f.newer == 0 {
 		f.fail(format, args...)
 	} else if f.err == nil {
-		f.err = fmt.Errorf("cannot read the rest of the RDB file: version %d is not fully supported (cannot decode %s before byte %d)",
+		f.err = fmt.Errorf("RDB version %d is not fully supported: cannot decode %s near byte %d",
 			f.newer, fmt.Sprintf(format, args...), f.at)
 	}
 }

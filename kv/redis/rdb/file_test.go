@@ -65,8 +65,8 @@ func TestReadNewerFiles(t *testing.T) {
 		"Valkey 9":           {"VALKEY080" + database + "\x16\x01h\x01\x01f\x01v12345678" + text + end, "hash h, string a"},
 		"an import of slots": {"VALKEY080\xf3\x01j\x01\x01\x02" + database + text + end, "slots that were on their way to the node, string a"},
 		"a later version":    {"REDIS0020" + database + text + end, "string a"},
-		"what nobody can know": {"REDIS0020" + database + text + "\x50\x01k" + end, "string a, cannot read the rest of the RDB file: " +
-			"version 20 is not fully supported (cannot decode a value of type 80 before byte 19)"},
+		"what nobody can know": {"REDIS0020" + database + text + "\x50\x01k" + end, "string a, " +
+			"RDB version 20 is not fully supported: cannot decode a value of type 80 near byte 19"},
 	} {
 		var got []string
 		err := ReadFile(strings.NewReader(test.file), func(e Entry) error {

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrBroken means that a stream is truncated or corrupt.
-var ErrBroken = errors.New("the history stream is incomplete")
+var ErrBroken = errors.New("cannot replay the archived Raft log")
 
 // Replayer reads a Stream and rebuilds the state from it.
 type Replayer struct {

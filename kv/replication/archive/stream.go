@@ -166,7 +166,7 @@ func (s *Stream) Write(w io.Writer) error {
 }
 
 // errStop ends an iteration early.
-var errStop = errors.New("internal error: iteration over log entries stopped early")
+var errStop = errors.New("the caller stopped reading the archived Raft log")
 
 // entries writes the entries behind the snapshot.
 func (s *Stream) entries(w io.Writer) error {

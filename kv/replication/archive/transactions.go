@@ -56,5 +56,5 @@ func (p *Replayer) ResolvePrepared(until int64) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%w: the commit or abort record of transaction %v is missing", ErrBroken, locks.ID)
+	return fmt.Errorf("%w: the outcome of transaction %v is missing", ErrBroken, locks.ID)
 }

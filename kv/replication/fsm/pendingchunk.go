@@ -85,7 +85,7 @@ func (in *chunkRecords) Tombstone(uint16, []byte, uint64, uint64) error {
 
 func (in *chunkRecords) Session(slot uint16, id []byte, seq uint64, active int64, reply []byte) error {
 	if seq == 0 {
-		return fmt.Errorf("session %q has no sequence number", id)
+		return fmt.Errorf("invalid restore data: RAFTKV.ONCE session %q has no sequence number", id)
 	}
 	if limit := agreed.KeptReplyLimit(in.maxValue); in.bounded && len(reply) > limit {
 		return fmt.Errorf("cannot restore client session %.40q: saved reply is too large (%d bytes, limit %d)", id, len(reply), limit)

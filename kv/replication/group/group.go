@@ -196,7 +196,8 @@ func (g *Group) Disconnect() {
 // replica leaves the network at once and its node stops.
 func (g *Group) hung(operation string, waited time.Duration) {
 	g.Disconnect()
-	err := fmt.Errorf("the disk has not answered for %v (%s): stopping, so that another node can lead", waited.Round(time.Millisecond), operation)
+	err := fmt.Errorf("the disk has not answered for %v (%s): this node is stopping so that another node can lead",
+		waited.Round(time.Millisecond), operation)
 	g.failed.CompareAndSwap(nil, &err)
 	g.stop(err) // while it opens, too: Open waits for that very disk
 }

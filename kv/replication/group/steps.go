@@ -15,7 +15,7 @@ func (g *Group) Campaign() error {
 		return errors.New("cannot start an election: the replica is not a voter")
 	case wire.RoleCandidate: // Raft ignores the order in this state, so only an election that has already begun counts
 		if g.config.Transport.PreVoteTerm() > g.raft.CurrentTerm() {
-			return errors.New("cannot start an election: the replica is a pre-candidate, and its pre-vote is still in progress")
+			return errors.New("cannot start an election: the replica is still waiting for pre-vote replies")
 		}
 	}
 	g.config.Transport.Campaign()

@@ -19,7 +19,7 @@ func TestCampaignIsRefusedOnlyDuringAPreVote(t *testing.T) {
 			}
 		}
 		time.Sleep(3 * maxElectionTimeout)
-		if err := g.Campaign(); err == nil || !strings.Contains(err.Error(), "pre-candidate") {
+		if err := g.Campaign(); err == nil || !strings.Contains(err.Error(), "waiting for pre-vote replies") {
 			t.Errorf("after its election has timed out: %v", err)
 		}
 	})

@@ -111,7 +111,7 @@ func (g *Group) askFitness(ctx context.Context, s raft.Server, q fitnessQuestion
 func (g *Group) serveFitness(ctx context.Context, request []byte) ([]byte, error) {
 	var q fitnessQuestion
 	if err := json.Unmarshal(request, &q); err != nil {
-		return nil, fmt.Errorf("malformed request to check a leadership transfer target: %w", err)
+		return nil, fmt.Errorf("leadership transfer: cannot decode the readiness request: %w", err)
 	}
 	// A new leader would have to send a snapshot again from its start.
 	installing := g.snapshotting.locked() && !g.Snapshotting()

@@ -76,7 +76,7 @@ func (f *boltFile) checkedPage(id uint64, kinds ...uint16) (boltPage, error) {
 		return nil, err
 	}
 	if p.id() != id || !slices.Contains(kinds, p.kind()) {
-		return nil, fmt.Errorf("%w: page %d has an invalid header (id %d, kind %#x)", ErrDamaged, id, p.id(), p.kind())
+		return nil, fmt.Errorf("%w: BoltDB page %d has an invalid header (id %d, kind %#x)", ErrDamaged, id, p.id(), p.kind())
 	}
 	for i := range p.overflow() {
 		if err := f.use(id + 1 + i); err != nil {
@@ -119,7 +119,7 @@ func (f *boltFile) checkElements(p boltPage, first, limit []byte, leaf func(bolt
 		}
 		switch {
 		case e.from != end:
-			err = fmt.Errorf("%w: element %d of page %d is at the wrong offset", ErrDamaged, i, p.id())
+			err = fmt.Errorf("%w: element %d of BoltDB page %d has an invalid offset", ErrDamaged, i, p.id())
 		case i == 0 && first != nil && !bytes.Equal(e.key, first), next.key != nil && bytes.Compare(e.key, next.key) >= 0:
 			err = fmt.Errorf("%w: BoltDB key %.40q is out of order", ErrDamaged, e.key)
 		case p.kind() == boltBranch:
@@ -150,7 +150,7 @@ func (f *boltFile) checkFreeList() error {
 		count, ids = binary.NativeEndian.Uint64(ids), ids[8:]
 	}
 	if count > uint64(len(ids)/8) {
-		return fmt.Errorf("%w: the free list is too short for its declared count of %d pages", ErrDamaged, count)
+		return fmt.Errorf("%w: the BoltDB free list declares %d pages but holds fewer", ErrDamaged, count)
 	}
 	for i := range count {
 		if err := f.use(binary.NativeEndian.Uint64(ids[8*i:])); err != nil {

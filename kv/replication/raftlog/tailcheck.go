@@ -35,7 +35,7 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	if _, err := os.Stat(filepath.Join(s.dir, metadb.FileName)); errors.Is(err, os.ErrNotExist) {
 		// Either a new log, or one that has lost its metadata.
 		if files, _ := diskfile.Glob(s.dir, "*.wal"); len(files) > 0 {
-			return fmt.Errorf("%s: %w: log segments exist, but %s is missing", s.dir, ErrDamaged, metadb.FileName)
+			return fmt.Errorf("%s: %w: the log's metadata file %s is missing", s.dir, ErrDamaged, metadb.FileName)
 		}
 		if recorded != "" {
 			return errMissing(filepath.Join(s.dir, recorded))
@@ -77,7 +77,7 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	defer unmap()
 	end, last := scanFrames(b, tail.BaseIndex)
 	if batch, index := laterBatch(b[min(max(end, fileHeader), len(b)):], last); batch != 0 {
-		return fmt.Errorf("%s: %w: the file can be read only up to entry %d, but entry %d was found after the damaged part",
+		return fmt.Errorf("%s: %w: unreadable bytes between log entries %d and %d",
 			path, ErrDamaged, last, index)
 	}
 	s.full = tail.SealTime.IsZero() && hasIndex(b)
@@ -100,8 +100,8 @@ func extendTruncated(path string, size int64, base, remembered uint64) error {
 	end, last := scanFrames(b, base)
 	unused := end < len(had) && len(bytes.Trim(had[end:], "\x00")) == 0
 	if !unused && (remembered == 0 || last != remembered) {
-		return fmt.Errorf("%s: %w: the file is truncated (%d bytes, expected %d); it can be read up to entry %d, "+
-			"and later entries may be lost", path, ErrEndLost, len(had), size, last)
+		return fmt.Errorf("%s: %w: the file is truncated (%d of %d bytes); log entries after index %d may be lost",
+			path, ErrEndLost, len(had), size, last)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {

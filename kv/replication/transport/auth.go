@@ -79,8 +79,8 @@ func (s *serverConn) authenticate(h hello) error {
 func (t *Transport) prove(nc net.Conn, r *bufio.Reader, said, question []byte) (proven bool, err error) {
 	if t.opts.Guard == nil || len(question) == 0 {
 		if t.authRequired() {
-			return false, errors.New("the peer did not authenticate as a member of this cluster: upgrade raftkv on the peer, " +
-				"or check whether another program is listening on the peer's address")
+			return false, errors.New("the peer sent no authentication challenge: " +
+				"it may be an older raftkv that needs an upgrade, or a different program")
 		}
 		return false, nil
 	}

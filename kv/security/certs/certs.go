@@ -152,7 +152,8 @@ func (c *Credentials) Peers(strict func() bool) (server, client *tls.Config) {
 }
 
 // ErrNotForNode is why a certificate of the authority is not enough between nodes.
-var ErrNotForNode = errors.New("the certificate was not made for a node: it lacks the organizational unit " + nodeUnit + "; `raftkv cert --renew` makes one that has it")
+var ErrNotForNode = errors.New("not a node certificate: the subject must contain OU=" + nodeUnit +
+	"; renew the certificate with `raftkv cert --renew`")
 
 // nodeUnit is the organizational unit in the subject of nodes' certificates.
 const nodeUnit = "raftkv node"

@@ -73,7 +73,7 @@ func TestUnusableCertificateIsNotTaken(t *testing.T) {
 		"expired or is not yet valid":        func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) },
 		"server and":                         onlyFor(x509.ExtKeyUsageClientAuth),
 		"and client authentication":          onlyFor(x509.ExtKeyUsageServerAuth),
-		"not made for a node":                withoutNodeUnit,
+		"not a node certificate":             withoutNodeUnit,
 	} {
 		install(t, f, a, change)
 		wantReload(t, c, refusal)
