@@ -32,7 +32,7 @@ func (k *sink) ensureSpace() error {
 	err := s.DropOlder(nil)
 	if free := s.opts.free(s.dir); free < k.leave {
 		return errors.Join(fmt.Errorf("the snapshot does not fit on the disk: %d MiB are free, "+
-			"and some space is reserved for the Raft log", free>>20), err)
+			"but %d MiB must stay free for the Raft log", free>>20, k.leave>>20), err)
 	}
 	return nil
 }

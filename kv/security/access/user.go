@@ -139,7 +139,7 @@ var validName = regexp.MustCompile(`^[!-~]{1,64}$`)
 func ParseUsers(text []byte) (Users, error) {
 	var list Users
 	if err := json.Unmarshal(text, &list); err != nil {
-		return nil, fmt.Errorf("users: %w", err)
+		return nil, fmt.Errorf("cannot decode the list of ACL users: %w", err)
 	}
 	return list, list.Check()
 }
@@ -151,11 +151,14 @@ func (l Users) Check() error {
 	}
 	for i, u := range l {
 		switch {
-		case !validName.MatchString(u.Name) || u.Name == DefaultName:
-			return fmt.Errorf("invalid username %.70q: expected 1 to 64 printable ASCII characters without spaces (%q is reserved)",
-				u.Name, DefaultName)
-		case i > 0 && l[i-1].Name >= u.Name:
-			return fmt.Errorf("invalid list of users: name %q is duplicated or out of order", u.Name)
+		case !validName.MatchString(u.Name):
+			return fmt.Errorf("invalid username %.70q: expected 1 to 64 printable ASCII characters without spaces", u.Name)
+		case u.Name == DefaultName:
+			return fmt.Errorf("invalid username %q: the name is reserved", u.Name)
+		case i > 0 && l[i-1].Name == u.Name:
+			return fmt.Errorf("invalid list of users: user %q is listed twice", u.Name)
+		case i > 0 && l[i-1].Name > u.Name:
+			return fmt.Errorf("the list of users is not sorted by name: %q is listed before %q", l[i-1].Name, u.Name)
 		case !slices.Contains(roles, u.Role):
 			return fmt.Errorf("user %s: there is no role %q", u.Name, u.Role)
 		case len(u.Keys) > agreed.MaxUserKeys:

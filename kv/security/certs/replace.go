@@ -14,9 +14,12 @@ import (
 // The errors do not contain the current time, because a node logs only an error that two checks have returned.
 func (c *Credentials) checkReplacement(next *tls.Certificate) error {
 	current, leaf, now := c.pair.Leaf, next.Leaf, time.Now()
-	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return fmt.Errorf("the new certificate has expired or is not yet valid: its validity period is %s to %s",
-			leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
+	from, until := leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339)
+	if now.Before(leaf.NotBefore) {
+		return fmt.Errorf("the new certificate is not yet valid: it will be valid from %s to %s", from, until)
+	}
+	if now.After(leaf.NotAfter) {
+		return fmt.Errorf("the new certificate has expired: it was valid from %s to %s", from, until)
 	}
 	for _, host := range c.hosts {
 		if leaf.VerifyHostname(host) != nil && current.VerifyHostname(host) == nil {

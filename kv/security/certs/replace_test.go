@@ -70,7 +70,7 @@ func TestUnusableCertificateIsNotTaken(t *testing.T) {
 	c := loadNode(t, f, true)
 	for refusal, change := range map[string]func(*x509.Certificate){
 		"not valid for host db1.example.com": func(c *x509.Certificate) { c.DNSNames = []string{"db2.example.com"} },
-		"expired or is not yet valid":        func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) },
+		"certificate has expired":            func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) },
 		"server and":                         onlyFor(x509.ExtKeyUsageClientAuth),
 		"and client authentication":          onlyFor(x509.ExtKeyUsageServerAuth),
 		"not made for a node":                withoutNodeUnit,
@@ -130,7 +130,7 @@ func TestEarlyCertificateIsTakenOnceItIsValid(t *testing.T) {
 		install(t, f, a, nil)
 	})
 	synctest.Test(t, func(t *testing.T) {
-		wantReload(t, c, "expired or is not yet valid")
+		wantReload(t, c, "certificate is not yet valid")
 		time.Sleep(3 * time.Hour)
 		wantReload(t, c, "")
 	})

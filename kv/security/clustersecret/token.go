@@ -59,8 +59,13 @@ func ParseToken(text string) (t Token, err error) {
 	if err := json.Unmarshal(body, &t); err != nil {
 		return t, fmt.Errorf("the join token is from an incompatible release: %w", err)
 	}
-	if t.Cluster == "" || len(t.Secret) != len(Secret{}) || len(t.Join) == 0 {
-		return t, errors.New("the join token is from an incompatible release: it lacks the cluster's id, secret or addresses")
+	switch {
+	case t.Cluster == "":
+		return t, errors.New("the join token has no cluster ID: create a new token with `raftkv node invite`")
+	case len(t.Secret) != len(Secret{}):
+		return t, errors.New("the join token has no valid cluster secret: create a new token with `raftkv node invite`")
+	case len(t.Join) == 0:
+		return t, errors.New("the join token has no node addresses: create a new token with `raftkv node invite`")
 	}
 	return t, nil
 }

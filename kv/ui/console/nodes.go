@@ -60,7 +60,7 @@ func (t *task) askNode(ctx context.Context, n wire.NodeStatus, words []string) (
 // withoutAddresses reduces a network error to its cause, such as "connection refused".
 func withoutAddresses(err error) error {
 	if errors.Is(err, io.EOF) {
-		return errors.New("the connection was closed")
+		return errors.New("the connection was closed by the node")
 	}
 	if call, ok := errors.AsType[*os.SyscallError](err); ok {
 		return call.Err

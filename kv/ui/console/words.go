@@ -13,7 +13,7 @@ import (
 func Split(line string) ([]string, error) {
 	raw, _, err := resp.ParseInline([]byte(strings.ReplaceAll(line, "\n", " ")+"\n"), nil)
 	if err != nil {
-		return nil, errors.New(`invalid quoting: a closing quote is missing or is not followed by a space`)
+		return nil, errors.New(`unbalanced quotes in the command: expected a closing quote at the end of each quoted argument`)
 	}
 	words := make([]string, len(raw))
 	for i, w := range raw {

@@ -24,7 +24,7 @@ func TestSplit(t *testing.T) {
 			t.Errorf("%s: %q, %v", line, got, err)
 		}
 	}
-	if _, err := Split(`set a "b`); err == nil || !strings.Contains(err.Error(), "closing quote is missing") {
+	if _, err := Split(`set a "b`); err == nil || !strings.Contains(err.Error(), "expected a closing quote") {
 		t.Errorf("an open quote: %v", err)
 	}
 }

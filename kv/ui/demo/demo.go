@@ -36,7 +36,7 @@ type Options struct {
 }
 
 // ErrCheckFailed means that a guarantee did not hold.
-var ErrCheckFailed = errors.New("a demo check failed")
+var ErrCheckFailed = errors.New("the demo cluster did not behave as expected")
 
 // Chapter is a part of the demo.
 type chapter struct {

@@ -118,7 +118,7 @@ func (s *runner) set(ctx context.Context, value string) (leader string, err erro
 				return true, nil
 			}
 		}
-		return false, errors.New("no node accepted the write")
+		return false, fmt.Errorf("cannot write the demo key %q: SET failed on every node", demoKey)
 	})
 	return leader, err
 }
@@ -154,10 +154,10 @@ func (s *runner) refusal(ctx context.Context, node string, words []string) (told
 	err = operate.Await(ctx, settleTime, "a refusal", func(context.Context) (bool, error) {
 		reply, err := s.doOnNode(node, words...)
 		if err == nil && reply.Kind != kv.Error {
-			return true, fmt.Errorf("expected node %s to reject %s without a quorum, but got the reply %q", node, words[0], reply.Str)
+			return true, fmt.Errorf("node %s has no quorum and should have rejected %s, but replied %q", node, words[0], reply.Str)
 		}
 		if told = string(reply.Str); err == nil && strings.HasPrefix(told, "MOVED") {
-			err = fmt.Errorf("expected node %s to reject the command without a quorum, but got a redirect: %s", node, told)
+			err = fmt.Errorf("node %s has no quorum and should have rejected the command, but returned a redirect: %s", node, told)
 		}
 		return err == nil, err
 	})

@@ -103,11 +103,16 @@ func (c *Config) fill() error {
 	if len(c.Workloads) == 0 {
 		c.Workloads = Workloads
 	}
+	shortest := min(c.For, c.Window, c.Think, c.Gap, c.Within)
 	switch {
 	case len(c.Redis) == 0 || len(c.HTTP) == 0:
 		return errors.New("no node address was given")
-	case c.For < 0 || c.Clients < 1 || c.Keys < 1 || c.Window < 0 || c.Think < 0 || c.Gap < 0 || c.Within < 0:
-		return errors.New("invalid consistency check options: durations must not be negative, and client and key counts must be positive")
+	case c.Clients < 1:
+		return fmt.Errorf("invalid client count %d for the consistency check: must be positive", c.Clients)
+	case c.Keys < 1:
+		return fmt.Errorf("invalid key count %d for the consistency check: must be positive", c.Keys)
+	case shortest < 0:
+		return fmt.Errorf("invalid duration %v for the consistency check: must not be negative", shortest)
 	case (len(c.Classes) > 0 || c.Moves) && c.Breaker == nil:
 		return errors.New("invalid configuration: Config.Breaker must be set to inject faults or migrate slots")
 	}

@@ -82,7 +82,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	for _, f := range faults {
 		switch {
 		case !schedulable(f):
-			return fmt.Errorf("%s is not supported as a randomly injected fault: use kill (the node is restarted automatically)", f.Kind)
+			return fmt.Errorf("%s cannot be used as a random fault: to stop and restart a node, use kill", f.Kind)
 		case f.OfProcess() && b.local == nil:
 			return errNotLocal
 		case f.Kind == faultinject.MigrationStorm && len(status.Groups) <= 2:
@@ -164,7 +164,7 @@ func (r *run) judgeCoverage() {
 		}
 	}
 	if failed == nil && c.StrictMoves && report.Moves == 0 {
-		failed = errors.New("the cluster refused every slot migration")
+		failed = errors.New("the consistency check could not test slot migration: the cluster refused every attempt")
 	}
 	if failed != nil {
 		report.Checks = append(report.Checks, Check{Name: FaultsInjected, Result: history.Undecided, Detail: failed.Error()})

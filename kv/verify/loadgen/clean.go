@@ -40,7 +40,7 @@ func (p *phase) writesAll() bool { return p.name == "fill" || p.name == "clean" 
 
 // errPhaseDone cancels the context of a phase whose clients have all finished. Connections stay open for the next
 // phase.
-var errPhaseDone = errors.New("the benchmark phase has already ended")
+var errPhaseDone = errors.New("operation canceled: the benchmark phase has finished")
 
 // withDeadline returns a context that ends at most drainTimeout after the planned end of the phase.
 func (p *phase) withDeadline(ctx context.Context) (context.Context, func()) {

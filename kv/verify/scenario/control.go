@@ -93,7 +93,7 @@ func (p *parser) parseRepeat(args []word) (action, error) {
 		return nil, err
 	}
 	if _, taken := p.samples["i"]; taken {
-		return nil, errors.New("cannot use `repeat` here: its counter $i is already defined by an outer `repeat` or as a variable")
+		return nil, errors.New("`repeat` cannot redefine $i as its counter: rename your variable, or replace an outer `repeat` with `for`")
 	}
 	p.samples["i"] = "1"
 	defer delete(p.samples, "i")

@@ -70,8 +70,8 @@ func showTokens(words []word) string {
 // expectation lists the answers that a command may get. None: any reply but an error.
 type expectation [][]word
 
-var errExpectation = errors.New(`"->" must be followed by the expected reply: a value, a quoted string, a list in brackets, ` +
-	`or a keyword ("nil", "error [CODE]", "lost", "unknown", "refused", "any"); separate alternatives with "or"`)
+var errExpectation = errors.New(`invalid expected reply: "->" must be followed by one value or a list in brackets ` +
+	`(examples: -> OK, -> "two words", -> [a b], -> error, -> 1 or nil)`)
 
 func (p *parser) parseExpectation(words []word) (expectation, error) {
 	alternatives := splitAt(words, "or")

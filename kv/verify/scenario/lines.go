@@ -3,6 +3,7 @@ package scenario
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -61,6 +62,9 @@ func readLine(text string) (l sourceLine, rest string, err error) {
 	return l, rest, nil
 }
 
+// closedStringPattern matches a double-quoted string that ends on its line, even if its escapes are invalid.
+var closedStringPattern = regexp.MustCompile(`^"([^"\\\n]|\\.)*"`)
+
 // readWord reads the word at the start of text, and returns the number of its bytes there.
 func readWord(text string, expecting bool) (w word, size int, err error) {
 	switch c := text[0]; {
@@ -72,8 +76,11 @@ func readWord(text string, expecting bool) (w word, size int, err error) {
 		return word{text[1:end], c}, end + 1, nil
 	case c == '"':
 		quoted, err := strconv.QuotedPrefix(text)
+		if err != nil && !closedStringPattern.MatchString(text) {
+			return w, 0, errors.New("unterminated string: missing closing quote")
+		}
 		if err != nil {
-			return w, 0, errors.New(`invalid string: missing closing quote or unknown escape; valid escapes are \n, \t, \", \\ and \xFF`)
+			return w, 0, errors.New(`invalid escape sequence in a string: use an escape such as \n, \t, \", \\ or \xFF`)
 		}
 		text, _ := strconv.Unquote(quoted)
 		return word{text, c}, len(quoted), nil

@@ -42,9 +42,11 @@ func (p *parser) parseWorkload(args []word) (action, error) {
 	if len(args) == 0 {
 		return nil, errSyntax
 	}
-	if p.workload || p.depth > 1 {
-		return nil, errors.New("a scenario may have only one workload statement, on a line of its own; " +
-			"separate several workloads with commas")
+	if p.workload {
+		return nil, errors.New("duplicate `workload` statement: list all workloads in one statement, separated by commas")
+	}
+	if p.depth > 1 {
+		return nil, errors.New("the `workload` statement must be on a line of its own")
 	}
 	p.workload = true
 	w := &workload{clients: defaultClients, keys: defaultKeys, think: defaultThink}
@@ -196,7 +198,8 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 	return p.withValues(args, 2, 2, check, func(_ context.Context, r *Runner, args []string) (string, error) {
 		slots, rate, _ := parse(args)
 		if r.traffic.Add(int64(max(rate, maxRate/maxTraffic))) > maxRate {
-			return "", mistake{fmt.Errorf("a scenario is limited to %d reads a second in total and to %d `traffic` statements", maxRate, maxTraffic)}
+			return "", mistake{fmt.Errorf("too much traffic: a scenario is limited to %d reads a second in total "+
+				"and to %d `traffic` statements", maxRate, maxTraffic)}
 		}
 		r.timers.Go(func() {
 			r.sendTraffic(r.timersCtx, slices.Collect(shard.Each(slots)), rate/int(time.Second/trafficInterval))

@@ -25,7 +25,7 @@ func isLoop(words []word) bool {
 func (p *parser) addLine(words []word, st Statement, indent int) (err error) {
 	if p.loop != nil && indent > p.loop.indent {
 		if isLoop(words) {
-			return errors.New("`for` cannot be nested; use `repeat` inside it")
+			return errors.New("`for` cannot be nested: use `repeat` for the inner loop")
 		}
 		p.loop.body = append(p.loop.body, st)
 		return nil

@@ -28,7 +28,7 @@ const (
 	maxClients    = 100 // of a workload, and its sets of keys
 )
 
-var errTooLong = fmt.Errorf("a scenario is limited to %d statements of up to %d bytes each", maxStatements, maxLine)
+var errTooLong = fmt.Errorf("scenario too long: a scenario is limited to %d statements", maxStatements)
 
 // Scenario is a parsed file. It is not changed by running it.
 type Scenario struct {
@@ -91,8 +91,11 @@ type parser struct {
 
 // Parse reads a scenario. Errors begin with its name and the line.
 func Parse(name, text string) (*Scenario, error) {
-	if len(text) > MaxSize || !utf8.ValidString(text) {
-		return nil, fmt.Errorf("%s: a scenario must be text in UTF-8, of at most %d bytes", name, MaxSize)
+	if len(text) > MaxSize {
+		return nil, fmt.Errorf("%s: file too large: a scenario must be text of at most %d bytes", name, MaxSize)
+	}
+	if !utf8.ValidString(text) {
+		return nil, fmt.Errorf("%s: invalid encoding: a scenario must be text in UTF-8", name)
 	}
 	s := &Scenario{Name: name, Text: text, Setup: Setup{Cluster: trial.Cluster{Nodes: 3, Groups: 1}, Seed: 1}}
 	if recording.Is(text) {
@@ -109,7 +112,7 @@ func Parse(name, text string) (*Scenario, error) {
 		switch {
 		case err != nil:
 		case len(text)-len(rest) > maxLine:
-			err = errTooLong
+			err = fmt.Errorf("scenario line too long: the limit is %d bytes", maxLine)
 		case len(l.words) > 0:
 			st := Statement{Line: p.line, Text: l.text, Comment: strings.Join(comments, " "), code: l.code}
 			err = p.addLine(l.words, st, len(text)-len(strings.TrimLeftFunc(text, isBlank)))
@@ -212,7 +215,7 @@ func (p *parser) parseFails(words []word) error {
 // CheckReal returns an error if the scenario cannot run on real processes.
 func (s *Scenario) CheckReal() error {
 	if s.Recording != nil {
-		return fmt.Errorf("%s: a playground recording needs the simulator: add --sim", s.Name)
+		return fmt.Errorf("%s: cannot replay a recorded simulator session on a real cluster: add --sim", s.Name)
 	}
 	if s.needsSimulator > 0 {
 		return fmt.Errorf("%s:%d: this fault sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
@@ -230,7 +233,7 @@ type keyword struct {
 }
 
 // errSyntax makes the parser show the statement's syntax.
-var errSyntax = errors.New("invalid scenario statement: missing or unexpected arguments")
+var errSyntax = errors.New("syntax error in the arguments of a scenario statement")
 
 var keywords map[string]keyword
 

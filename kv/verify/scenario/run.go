@@ -196,7 +196,7 @@ func (e *env) note(outcome string) {
 	}
 }
 
-var errFailed = errors.New("the scenario has failed")
+var errFailed = errors.New("operation canceled: a statement in the scenario failed")
 
 // fail ends the run, unless it has ended already.
 func (e *env) fail(err error) {

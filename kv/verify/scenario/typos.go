@@ -115,7 +115,7 @@ func (p *parser) checkConstant(v value, other kind) error {
 	case dollarNamePattern.MatchString(text):
 		return fmt.Errorf("unknown variable %.40s: put quotes around literal text%s", text, p.suggestValue(name))
 	case other == nodesKind && !nodesPattern.MatchString(text):
-		return fmt.Errorf("cannot compare %.40q with a node: expected a node name such as n1%s", text, p.suggestValue(text))
+		return fmt.Errorf("invalid value %.40q in a comparison: expected a node name such as n1%s", text, p.suggestValue(text))
 	case other == numberKind && !numberPattern.MatchString(text):
 		return fmt.Errorf("cannot compare the text %.40q with a number%s", text, p.suggestValue(text))
 	}

@@ -250,7 +250,7 @@ func (p *parser) parseAssignment(targets, words []word) (action, error) {
 			source, c.raw = c, true
 		}
 	default:
-		err = errors.New("invalid assignment: expected one value, a Redis command or `add-node`; put quotes around text with spaces")
+		err = errors.New("invalid assignment: expected a single value or a command after `=`; put quotes around text with spaces")
 	}
 	var names []string
 	for _, target := range targets {

@@ -66,8 +66,11 @@ func (p *parser) parseWriters(args []word) (action, error) {
 	if len(args) != 2 {
 		return nil, errSyntax
 	}
-	if p.writersLine > 0 || p.depth > 1 {
-		return nil, errors.New("a scenario may have only one `writers` statement, on a line of its own")
+	if p.writersLine > 0 {
+		return nil, errors.New("duplicate `writers` statement: a scenario may have only one")
+	}
+	if p.depth > 1 {
+		return nil, errors.New("the `writers` statement must be on a line of its own")
 	}
 	p.writersLine = p.line
 	ranges, errSlots := shard.ParseRanges(args[0].text)
@@ -137,8 +140,11 @@ func (p *parser) parseMeasure(args []word) (action, error) {
 	if len(args) != 1 {
 		return nil, errSyntax
 	}
-	if p.writersLine == 0 || p.depth > 1 {
-		return nil, errors.New("`measure` must be on a line of its own, after a `writers` statement")
+	if p.writersLine == 0 {
+		return nil, errors.New("`measure` requires an earlier `writers` statement")
+	}
+	if p.depth > 1 {
+		return nil, errors.New("the `measure` statement must be on a line of its own")
 	}
 	length, err := parseDuration(args[0].text)
 	if err == nil && (length <= 0 || length > maxMeasurement) {

@@ -403,8 +403,9 @@ func (c *cluster) followsMap(ctx context.Context) error {
 		slices.Sort(members)
 		slices.Sort(voters)
 		if raft := led[g.ID]; !slices.Equal(raft.Voters, voters) || !slices.Equal(raft.Members, members) {
-			return fmt.Errorf("membership mismatch in group %d: voters=%v members=%v in the shard map, voters=%v members=%v on leader %q",
-				g.ID, voters, members, raft.Voters, raft.Members, raft.ID)
+			return fmt.Errorf("membership mismatch in group %d: the shard map has voters %v and members %v, "+
+				"but leader %q has voters %v and members %v",
+				g.ID, voters, members, raft.ID, raft.Voters, raft.Members)
 		}
 		owned, served := m.SlotsOf(g.ID), led[g.ID].Slots
 		if g.ID != shard.Controller && !slices.Equal(slices.Collect(shard.Each(owned)), slices.Collect(shard.Each(served))) {

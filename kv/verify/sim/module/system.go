@@ -65,7 +65,7 @@ func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int,
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.states[pid] = localcluster.Dead
-		return errors.New("the simulated process has ended")
+		return errors.New("the simulated process of node " + id + " exited")
 	}, nil
 }
 

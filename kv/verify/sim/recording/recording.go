@@ -99,9 +99,13 @@ func Is(text string) bool {
 
 // Parse reads a recording.
 func Parse(text string) (*Recording, error) {
-	if len(text) > maxSize || !utf8.ValidString(text) || !Is(text) {
-		return nil, fmt.Errorf("not a playground recording: expected a UTF-8 file of at most %d bytes "+
-			"with a header line starting with `playground --build`", maxSize)
+	switch {
+	case len(text) > maxSize:
+		return nil, fmt.Errorf("the recording is too large: the limit is %d bytes", maxSize)
+	case !utf8.ValidString(text):
+		return nil, errors.New("the recording is not valid UTF-8")
+	case !Is(text):
+		return nil, errors.New("invalid recording: expected a header line starting with `playground --build`")
 	}
 	r, number := new(Recording), 0
 	for line := range strings.Lines(text) {
@@ -161,7 +165,7 @@ func isHash(word string) bool { return len(word) <= 64 && strings.Trim(word, "01
 func (r *Recording) advance(text string) error {
 	at, err := time.ParseDuration(text)
 	if err != nil || at < r.End || at > MaxLength {
-		return fmt.Errorf("invalid time %.40q: times must be in ascending order and at most %v", text, MaxLength)
+		return fmt.Errorf("invalid recording timestamp %.40q: times must be in ascending order and at most %v", text, MaxLength)
 	}
 	r.End = at
 	return nil
@@ -175,10 +179,16 @@ func (r *Recording) add(in Input) error {
 		size += len(earlier.Path) + len(earlier.Body) + len("at 9m59.999999999s:  \n")
 	}
 	switch {
-	case in.Path == "" || len(in.Path) > maxPath || strings.ContainsFunc(in.Path, unprintable) || strings.ContainsAny(in.Body, "\r\n"):
-		return fmt.Errorf("a recorded request must have a path of 1 to %d printable characters and a single-line body", maxPath)
-	case len(r.Inputs) == maxInputs || size > maxSize-1024: // the rest is for the first and last lines
-		return fmt.Errorf("a recording is limited to %d inputs and %d bytes", maxInputs, maxSize)
+	case in.Path == "" || len(in.Path) > maxPath:
+		return fmt.Errorf("invalid path length %d in a recorded request: expected 1 to %d bytes", len(in.Path), maxPath)
+	case strings.ContainsFunc(in.Path, unprintable):
+		return fmt.Errorf("invalid path %q: a recorded request must have a path of printable ASCII characters without spaces", in.Path)
+	case strings.ContainsAny(in.Body, "\r\n"):
+		return errors.New("invalid recorded request: the body contains a line break")
+	case len(r.Inputs) == maxInputs:
+		return fmt.Errorf("the recording is too long: the limit is %d inputs", maxInputs)
+	case size > maxSize-1024: // the rest is for the first and last lines
+		return fmt.Errorf("the recording is too large: the limit is %d bytes", maxSize)
 	}
 	r.Inputs = append(r.Inputs, in)
 	return nil
