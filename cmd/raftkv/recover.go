@@ -126,7 +126,7 @@ func (o *recoverFlags) run(out io.Writer) error {
 	}
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
 		return fmt.Errorf("recovery refused: nothing was changed, since most nodes are still reachable: %s. "+
-			"Start this node normally to rejoin, or add --force if those servers belong to another cluster", is.reachableText())
+			"Start this node normally to rejoin, or add --force if other servers now use those addresses", is.reachableText())
 	}
 	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
 		listed := ""

@@ -118,7 +118,7 @@ func (is *skipStatus) checkNoneRunning() error {
 	if len(is.Answering) == 0 {
 		return nil
 	}
-	return fmt.Errorf("cannot skip the log entry: a node is running at %s; stop all nodes first "+
+	return fmt.Errorf("cannot skip the log entry: a node is running at %s, so nothing was changed; stop all nodes first "+
 		"(--force can lose writes: see docs/recovery.md)", strings.Join(is.Answering, " and "))
 }
 

@@ -49,7 +49,7 @@ type Cluster interface {
 }
 
 // ErrPosition is wrapped by errors about a Position that none is.
-var ErrPosition = errors.New("cannot list keys: invalid cursor")
+var ErrPosition = errors.New("invalid pagination position")
 
 // Refusal converts an error of Next to a reply.
 func Refusal(err error) kv.ReplyError {
@@ -83,7 +83,7 @@ func parsePosition(text string) (p position, err error) {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil || len(p.Held) == 0 {
-		return p, fmt.Errorf("%w %.100q: use the cursor returned with the previous page of keys", ErrPosition, text)
+		return p, fmt.Errorf("%w %.100q: use the position returned with the previous page of keys", ErrPosition, text)
 	}
 	return p, nil
 }

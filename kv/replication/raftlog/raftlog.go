@@ -30,7 +30,7 @@ import (
 // Errors of Open and Check. Both mean that the files cannot be trusted.
 var (
 	// ErrDamaged: a file does not hold what was written to it.
-	ErrDamaged = errors.New("the Raft data is damaged")
+	ErrDamaged = errors.New("damaged")
 	// ErrNewer: a newer version of this program wrote the file. It is whole, and must stay.
 	ErrNewer = errors.New("written by a newer version of raftkv")
 	// ErrHole: the log begins behind the newest snapshot, so entries are missing.
