@@ -61,7 +61,7 @@ func testFaultOrders(t *testing.T) {
 		"kill n1":                   "raftkv fault kill n1",
 		"flip-log n1 9":             "no replica of that group",
 		"flip-snapshot n1":          "no snapshot yet",
-		"rule order":                "there are stale-reads, no-barrier, ack-before-commit",
+		"rule order":                "choose from stale-reads, no-barrier, ack-before-commit",
 		"rule vote-twice":           "raftkv up --unsafe vote-twice",
 		"drop 1% breaking no-fsync": "cannot be broken temporarily",
 	} {

@@ -37,7 +37,7 @@ func TestNotReadyWhileReplacingLostVote(t *testing.T) {
 				t.Fatalf("n2 is ready, but the voters are %v", c.raftVoters(1, "n1"))
 			}
 		}
-		if !strings.Contains(err.Error(), "group 1 has 2 of 3 voters") {
+		if !strings.Contains(err.Error(), "group 1 has only 2 of 3 voters") {
 			t.Error(err)
 		}
 		c.all["n1"].faults.Heal(t.Context(), "")
