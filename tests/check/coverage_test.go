@@ -29,7 +29,7 @@ func TestCheckPassesOnlyWithItsFaults(t *testing.T) {
 	check(2, `unknown node "n4"`, "isolate n4")
 	check(2, "group 7 has no leader", "kill leader 7")
 	check(2, "needs at least 4 nodes", "ring,kill")
-	check(2, "restart is not supported", "restart n1")
+	check(2, "restart cannot be used as a random fault", "restart n1")
 	check(2, "no other group", "migrate")
 	check(2, "on this machine", "kill n1", "--addr", c.At("n1").HTTP)
 	check(2, "on this machine", "kill,partition", "--addr", c.At("n1").HTTP)

@@ -130,7 +130,7 @@ func TestScenariosThatFail(t *testing.T) {
 // A short file of a stranger must not exhaust the memory.
 func TestScenariosHaveLimits(t *testing.T) {
 	for text, want := range map[string]string{
-		"SETRANGE k 8000000 x\nrepeat 100000: GET k": "more than 256 MiB",
+		"SETRANGE k 8000000 x\nrepeat 100000: GET k": "exceed 256 MiB",
 		"repeat 10000: traffic 0-16383 10/s":         "and to 100 `traffic` statements",
 		"repeat 2: traffic 0-16383 60000/s":          "100000 reads a second in total",
 	} {
