@@ -28,11 +28,11 @@ func (r *Report) inspect(ctx context.Context, c *cluster) {
 			timing.Pause(ctx, lookAgain)
 			continue
 		}
-		digests, err := c.digests(ctx)
+		digests, addrs, err := c.digests(ctx)
 		var groups map[uint32][]replica
 		if err == nil {
 			groups = byGroup(digests)
-			c.meet(ctx, digests, groups, ahead)
+			c.meet(ctx, addrs, groups, ahead)
 			// Farther away, no entry would come in time.
 			ahead = min(2*ahead, 64)
 			err = errors.Join(aligned(groups), c.settled(ctx)) // none has begun meanwhile
@@ -64,22 +64,38 @@ type replica struct {
 	wire.GroupDigest
 }
 
-// digests asks all nodes, in order of their addresses.
-func (c *cluster) digests(ctx context.Context) (out []wire.Digest, err error) {
-	for _, addr := range c.http {
+// digests asks the nodes of the run, and those that have joined since and hold the only copies of a group. addrs is by node.
+func (c *cluster) digests(ctx context.Context) (out []wire.Digest, addrs map[string]string, err error) {
+	addrs = make(map[string]string)
+	ask := func(addr string) error {
 		var d wire.Digest
-		if err := c.ask(ctx, addr, http.MethodGet, "/v1/digest", nil, &d); err != nil {
-			return nil, err
-		}
-		out = append(out, d)
+		err := c.ask(ctx, addr, http.MethodGet, "/v1/digest", nil, &d)
+		out, addrs[d.Node] = append(out, d), addr
+		return err
 	}
-	return out, nil
+	for _, addr := range c.http {
+		if err := ask(addr); err != nil {
+			return nil, nil, err
+		}
+	}
+	m, err := c.shardMap(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	seen := byGroup(out)
+	for _, n := range m.Nodes {
+		needed := slices.ContainsFunc(m.Groups, func(g shard.Group) bool { return seen[g.ID] == nil && g.On(n.ID) != nil })
+		if needed && addrs[n.ID] == "" {
+			err = errors.Join(err, ask(n.HTTP))
+		}
+	}
+	return out, addrs, err
 }
 
 // meet asks the replicas of groups that somebody writes to for their states at an entry which all
 // have before them. ahead is how many times as far away it is as they stand apart: that far they
 // went while they were asked one after the other.
-func (c *cluster) meet(ctx context.Context, digests []wire.Digest, groups map[uint32][]replica, ahead uint64) {
+func (c *cluster) meet(ctx context.Context, addrs map[string]string, groups map[uint32][]replica, ahead uint64) {
 	const near = 16 // entries
 	var asking sync.WaitGroup
 	for id, replicas := range groups {
@@ -92,7 +108,7 @@ func (c *cluster) meet(ctx context.Context, digests []wire.Digest, groups map[ui
 		}
 		path := fmt.Sprintf("/v1/digest?group=%d&index=%d", id, last+ahead*max(last-first, near))
 		for i := range replicas {
-			addr := c.http[slices.IndexFunc(digests, func(d wire.Digest) bool { return d.Node == replicas[i].node })]
+			addr := addrs[replicas[i].node]
 			asking.Go(func() {
 				var d wire.Digest
 				if c.ask(ctx, addr, http.MethodGet, path, nil, &d) == nil && len(d.Groups) == 1 {

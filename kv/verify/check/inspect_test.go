@@ -101,3 +101,27 @@ func TestInspectionWhileOthersWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestInspectionAsksANewNodeWithTheOnlyCopy(t *testing.T) {
+	m := &shard.Map{Epoch: 2}
+	for i, id := range []string{"n1", "n2"} {
+		held := wire.GroupDigest{Group: uint32(i)}
+		if held.Group != shard.Controller {
+			held.Slots = []wire.SlotDigest{{Range: shard.All, State: "owned"}}
+		}
+		answers := map[string]any{"/v1/map": m, "/v1/digest": wire.Digest{Node: id, Groups: []wire.GroupDigest{held}}}
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_ = json.NewEncoder(w).Encode(answers[r.URL.Path])
+		}))
+		t.Cleanup(node.Close)
+		m.Nodes = append(m.Nodes, shard.Node{ID: id, HTTP: node.Listener.Addr().String()})
+		m.Groups = append(m.Groups, shard.Group{ID: held.Group, Founded: true, Replicas: []shard.Replica{{ID: id + ".1", Node: id}}})
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	r := &Report{Checks: newChecks()}
+	r.inspect(ctx, &cluster{http: []string{m.Nodes[0].HTTP}})
+	if got := r.check(Ownership); got.Result != history.Correct {
+		t.Errorf("%+v", got)
+	}
+}
