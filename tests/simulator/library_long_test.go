@@ -69,7 +69,7 @@ func testBrokenRules(t *testing.T, byRule map[string][]string, flags ...string) 
 	for rule, names := range byRule {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
-			for _, r := range runScenarios(t, append(append(names, "--unsafe", rule), flags...)...) {
+			for _, r := range runScenarios(t, append(append(names, "--unsafe", rule, "--out", t.ArtifactDir()), flags...)...) {
 				// A wait that times out, or a node that dies, would not be the rule's doing.
 				wrongReply := r.Failure != nil && r.Failure.Line > 0 && !strings.Contains(r.Failure.Actual, "timed out after")
 				if r.Verdict != history.Violated || !wrongReply && len(r.Problems) == 0 {
