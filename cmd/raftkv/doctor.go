@@ -19,7 +19,7 @@ import (
 )
 
 // errProblem lets scripts see that a check has failed.
-var errProblem = errors.New("some checks found problems")
+var errProblem = errors.New("some health checks found problems")
 
 func newDoctor() *cobra.Command {
 	var where askedNode

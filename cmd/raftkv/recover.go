@@ -125,7 +125,7 @@ func (o *recoverFlags) run(out io.Writer) error {
 		}
 	}
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
-		return fmt.Errorf("recovery refused: nothing was changed, since most nodes are still reachable: %s. "+
+		return fmt.Errorf("recovery refused because most nodes are still reachable: %s; nothing was changed. "+
 			"Start this node normally to rejoin, or add --force if other servers now use those addresses", is.reachableText())
 	}
 	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
@@ -133,7 +133,7 @@ func (o *recoverFlags) run(out io.Writer) error {
 		if o.json {
 			listed = " (" + strings.Join(is.Losses, "; ") + ")"
 		}
-		return fmt.Errorf("nothing was changed, since data would be lost%s. "+
+		return fmt.Errorf("recovery refused because data would be lost%s; nothing was changed. "+
 			"Add other nodes' data folders with --also DIR, or accept the loss:\n  %s",
 			listed, o.command(true, true))
 	}

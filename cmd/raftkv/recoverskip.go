@@ -126,7 +126,7 @@ func (is *skipStatus) checkNoneRunning() error {
 func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
-			return fmt.Errorf("cannot skip an applied entry: %s has a snapshot newer than the log entry. "+
+			return fmt.Errorf("cannot skip the log entry: it is already included in a snapshot on %s. "+
 				"Nothing was changed, because skipping the entry on any host can lose later writes. "+
 				"See docs/recovery.md for --force and for undoing a skip", f.Node)
 		}

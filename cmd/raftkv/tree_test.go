@@ -95,7 +95,7 @@ func TestWhyNobodyAnswers(t *testing.T) {
 	}{
 		{"a closed port", "127.0.0.1:" + itoa(closed), "connection refused at 127.0.0.1:" + itoa(closed), false},
 		{"a Redis port", redis, redis + " is not an HTTP port", false},
-		{"a port that hangs up", silent, "check that this is a raftkv HTTP port, and pass --tls-ca if it requires TLS", true},
+		{"a port that hangs up", silent, "may not be a raftkv HTTP port, or it may require TLS (pass --tls-ca)", true},
 		{"TLS", strings.TrimPrefix(secure.URL, "https://"), "requires TLS: pass --tls-ca FILE", false},
 		{"a password", strings.TrimPrefix(locked.URL, "http://"), "set RAFTKV_PASSWORD", false},
 	} {

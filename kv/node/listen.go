@@ -170,7 +170,7 @@ func (c *Config) checkReplica() error {
 		return nil
 	}
 	if !c.AdvertiseReplicas {
-		return fmt.Errorf("--replica %s requires --advertise-replicas", c.Replica)
+		return fmt.Errorf("cannot serve replica reads on %s: --replica also requires the flag --advertise-replicas", c.Replica)
 	}
 	if err := c.checkAddr("--replica", c.Replica); err != nil {
 		return err

@@ -18,7 +18,7 @@ func TestOthersAreNotLost(t *testing.T) {
 		t.Errorf("it says: %s", said)
 	}
 	said, err := cluster.Run(t, "recover", "--data", left, "--yes")
-	if err == nil || !strings.Contains(said, "nothing was changed, since most nodes are still reachable") {
+	if err == nil || !strings.Contains(said, "recovery refused because most nodes are still reachable") {
 		t.Errorf("with --yes it says: %s, %v", said, err)
 	}
 	cluster.Must(t, "node", "start", "n1", "--data", c.Dir())

@@ -85,7 +85,7 @@ func TestSkipRefuses(t *testing.T) {
 		c.Kill()
 		_, _ = c.Wait() // it was killed
 	}
-	refuses("n2 has a snapshot newer than the log entry", id.String(), "--also", nodes[1])
+	refuses("already included in a snapshot on n2", id.String(), "--also", nodes[1])
 	// On a host of its own, that folder stops the operator in the dry run already.
 	if out, err := cluster.Run(t, "recover", "--data", nodes[1], "--skip-entry", id.String()); err == nil ||
 		!strings.Contains(out, "skipping the entry on any host can lose later writes") {

@@ -21,7 +21,7 @@ import (
 //   - If the user may also mean another command, as after a FLUSHALL at each node, the backup fails with the moments to choose from.
 
 // errFlushTarget means that the target entry is a step of a flush, whose beginning is not known yet.
-var errFlushTarget = errors.New("cannot make a point-in-time backup: the requested log entry is part of a FLUSHALL or FLUSHDB")
+var errFlushTarget = errors.New("cannot make a point-in-time backup: the requested point is in the middle of a FLUSHALL or FLUSHDB")
 
 // AmbiguousFlushError means that other flushes have emptied some groups before the one that is to be undone.
 type AmbiguousFlushError struct {
@@ -72,7 +72,7 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 		return f.group == target.Group && f.first <= target.Before && target.Before <= f.last && slices.Contains(p.flushed, f.Database)
 	})
 	if at < 0 || !all.command(all[at]).beginsInHistory() {
-		return target, fmt.Errorf("cannot undo this FLUSHALL or FLUSHDB: it began too long ago (%w)", archive.ErrTooOld)
+		return target, fmt.Errorf("cannot read the data from before this FLUSHALL or FLUSHDB: %w", archive.ErrTooOld)
 	}
 	own := all.command(all[at])
 	start := own[max(slices.IndexFunc(own, func(f *groupFlush) bool { return f.First }), 0)] // the groups' clocks may differ

@@ -275,7 +275,7 @@ func (p *partReader) Key(slot uint16, key, value []byte, kind uint8, expireAt in
 	}
 	more, h := kind&snapshot.More != 0, &p.held
 	if more && (h.kind == 0 || !bytes.Equal(h.key, key)) {
-		return fmt.Errorf("%w: the beginning of the value of key %.40q is missing", snapshot.ErrDamaged, key)
+		return fmt.Errorf("%w: key %.40q is missing the first part of its value", snapshot.ErrDamaged, key)
 	}
 	if err := p.flush(more); err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 
 // errLagging means that a node's event stream has stalled while others advance: the node is partitioned and has not
 // noticed.
-var errLagging = errors.New("the node's event stream has fallen behind the rest of the cluster")
+var errLagging = errors.New("the node has stopped receiving cluster events: it may be partitioned from the other nodes")
 
 // lagTimeout bounds the question how far another node is.
 const lagTimeout = time.Second

@@ -17,7 +17,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 )
 
-var errNoHTTP = errors.New("check that this is a raftkv HTTP port, and pass --tls-ca if it requires TLS")
+var errNoHTTP = errors.New("the port may not be a raftkv HTTP port, or it may require TLS (pass --tls-ca)")
 
 // errInterrupted: the person has ended the command before an answer came.
 var errInterrupted = errors.New("the command was interrupted")

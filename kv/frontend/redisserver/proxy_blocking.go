@@ -67,7 +67,7 @@ func (f *forwardedWaiters) remove(id uint64) (confirmed bool) {
 // ServeWaiting handles routing.Fence.Confirm from a leader: it responds with 1 if the client is still connected.
 func (s *Server) ServeWaiting(request []byte) ([]byte, error) {
 	if len(request) != 8 {
-		return nil, fmt.Errorf("cannot check whether a blocked client is connected: the request has %d bytes, want 8", len(request))
+		return nil, fmt.Errorf("malformed client status request: got %d bytes, expected 8", len(request))
 	}
 	s.forwarded.mu.Lock()
 	defer s.forwarded.mu.Unlock()

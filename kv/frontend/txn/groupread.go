@@ -198,7 +198,7 @@ func ServeReadKeys(ctx context.Context, cluster Cluster, payload []byte) ([]byte
 // check validates a request of another node.
 func (r *readRequest) check() error {
 	if r.Node != nil && !r.Node.valid() {
-		return fmt.Errorf("cannot read a collection: the request has an invalid tree node key %.40q", r.Node.Key)
+		return fmt.Errorf("malformed read request: invalid internal key %.40q", r.Node.Key)
 	}
 	q := r.Query
 	switch {

@@ -15,7 +15,7 @@ import (
 // results are not in the read set. OBJECT and MEMORY USAGE take their own read index, and INFO promises none.
 
 // errNeedsReadIndex has a batch run again at once, behind a read index. It does not count as a conflict.
-var errNeedsReadIndex = errors.New("the transaction may have read stale data: retrying it with a read index")
+var errNeedsReadIndex = errors.New("the transaction may have read stale data and must be retried")
 
 // readIndex is the read index of a batch, which is taken at most once.
 type readIndex struct {

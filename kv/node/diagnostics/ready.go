@@ -107,7 +107,7 @@ func (sr *StatusReporter) awaitsVote(m *shard.Map) error {
 		// The planner has not acted yet. Without a leader it never may.
 		willLearn := r == nil && len(g.Replicas) < want && (empty || active <= want) && sr.cluster.LeaderOf(g.ID) != ""
 		if g.Founded && voters < want && (learns || willLearn) {
-			return kv.Down(fmt.Errorf("group %d has only %d of %d voters: this node's replica is still catching up", g.ID, voters, want))
+			return kv.Down(fmt.Errorf("this node's replica is still catching up, so group %d has only %d of %d voters", g.ID, voters, want))
 		}
 	}
 	sr.hadVotes.Store(true)

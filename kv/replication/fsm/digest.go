@@ -41,7 +41,7 @@ func (f *FSM) DigestAt(ctx context.Context, index uint64) (wire.GroupDigest, err
 				f.opts.Group, index, ctx.Err())
 		}
 	}
-	return wire.GroupDigest{}, fmt.Errorf("group %d: the state at index %d is no longer available: entry %d is already applied",
+	return wire.GroupDigest{}, fmt.Errorf("group %d: cannot compute the state digest at index %d: the replica is already at index %d",
 		f.opts.Group, index, now)
 }
 

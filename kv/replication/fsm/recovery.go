@@ -120,7 +120,7 @@ func (f *FSM) Rebuild(r controller.Survivor, after uint64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.state.controller == nil {
-		return errors.New("internal error: cannot rebuild the shard map in a data group: only group 0 stores the map")
+		return errors.New("internal error: the shard map can only be rebuilt in the controller group")
 	}
 	f.state.tx = twoPhaseState{} // the new cluster may use the same transaction IDs
 	err := f.state.controller.Rebuild(r, after, f.state.store.Clock())

@@ -13,8 +13,7 @@ import (
 // and entries from before the start of the local log are treated as already stored.
 
 // errTruncated stops the node, because raft has to reload its log.
-var errTruncated = errors.New("restart required: log entries that conflicted with the leader's snapshot were removed from disk, " +
-	"and the Raft library cannot reload its log while running")
+var errTruncated = errors.New("restart required: the Raft log conflicted with the leader's snapshot and was truncated")
 
 var errNoFollower = errors.New("cannot install the snapshot: this replica is not a follower")
 

@@ -98,7 +98,7 @@ func beginStable(path string) error {
 		for _, name := range []string{"wal/*", "log.db", "snapshots/*"} {
 			beside, err := diskfile.Glob(filepath.Dir(path), name)
 			if err != nil || len(beside) > 0 {
-				return errors.Join(err, fmt.Errorf("%s: %w: the vote file is missing (other files found: %v)",
+				return errors.Join(err, fmt.Errorf("%s: %w: the Raft vote file is missing, although log or snapshot files exist: %v",
 					path, ErrDamaged, beside))
 			}
 		}

@@ -19,7 +19,7 @@ import (
 // progressInterval is the least time between two progress frames of a connection.
 const progressInterval = time.Second
 
-var errAbandoned = errors.New("the peer connection was closed because an RPC request was only partly sent")
+var errAbandoned = errors.New("the peer connection was closed after an incomplete write")
 
 // reportProgress is called by the connection's reader when a part of a request has arrived.
 func (s *serverConn) reportProgress(f frame) {

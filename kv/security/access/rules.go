@@ -40,7 +40,7 @@ func (u User) Change(rules []string) (User, error) {
 		case word == "+@read", word == "+@all", word == "allcommands", word == "reset":
 			noReads = false
 		case noReads && u.Role != None:
-			err = fmt.Errorf("cannot grant write or admin access after -@read: write-only users are not supported")
+			err = fmt.Errorf("write-only users are not supported: -@read cannot be combined with write or admin access")
 		}
 		if err != nil {
 			return u, fmt.Errorf("Error in ACL SETUSER modifier '%s': %w", shown(rule), err) //nolint:staticcheck // as Redis words it

@@ -160,7 +160,7 @@ func (l Users) Check() error {
 		case i > 0 && l[i-1].Name > u.Name:
 			return fmt.Errorf("the list of users is not sorted by name: %q is listed before %q", l[i-1].Name, u.Name)
 		case !slices.Contains(roles, u.Role):
-			return fmt.Errorf("user %s: there is no role %q", u.Name, u.Role)
+			return fmt.Errorf("user %s: unknown role %q", u.Name, u.Role)
 		case len(u.Keys) > agreed.MaxUserKeys:
 			return fmt.Errorf("user %s has %d key patterns: the limit is %d", u.Name, len(u.Keys), agreed.MaxUserKeys)
 		case len(u.Passwords) > agreed.MaxPasswords:

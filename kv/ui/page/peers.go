@@ -50,7 +50,7 @@ func (h *handler) addresses(ctx context.Context) []string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, peersTimeout)
 	defer cancel()
-	enough := errors.New("stopped watching the cluster status: the node addresses have been received")
+	enough := errors.New("the cluster status watch was canceled by the caller")
 	// Without an answer the page works all the same, at this node.
 	h.backend.Follow(ctx, func(now *summary.Scene) error { //nolint:errcheck // see above
 		h.peers.note(now.Nodes)

@@ -77,7 +77,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	}
 	faults, err := ResolveNames(lines, names, leader(1), shift/len(names.Nodes), 1)
 	if len(faults) == 0 {
-		return cmp.Or(err, errors.New("no node in this cluster matches the target of the fault injection"))
+		return cmp.Or(err, errors.New("cannot inject the fault: no matching node in this cluster"))
 	}
 	for _, f := range faults {
 		switch {

@@ -120,16 +120,16 @@ func (s *Step) validate(o *Operation) error {
 	case check != firstCheck:
 		return fmt.Errorf("invalid history operation: cannot mix keys of different types (%q and %q)", o.Steps[0].Key, s.Key)
 	case s.Value != "" && !is(Set, Swap, Append, Expire, Push, Finish, Left):
-		return fmt.Errorf(`the field "value" is not allowed in %s steps`, s.Kind)
+		return fmt.Errorf(`invalid history: the field "value" is not allowed in %s steps`, s.Kind)
 	case s.Old != "" && !is(Swap, Ack):
-		return fmt.Errorf(`the field "old" is not allowed in %s steps`, s.Kind)
+		return fmt.Errorf(`invalid history: the field "old" is not allowed in %s steps`, s.Kind)
 	case s.Got != "" && !is(Get, Pop, Take, Left):
-		return fmt.Errorf(`the field "got" is not allowed in %s steps`, s.Kind)
+		return fmt.Errorf(`invalid history: the field "got" is not allowed in %s steps`, s.Kind)
 	case s.Kind == Trim && s.Version < 0:
-		return errors.New(`invalid history step: the field "version" must not be negative in a step that trims a stream (XTRIM)`)
+		return errors.New(`invalid history step for XTRIM: the field "version" must not be negative`)
 	case o.Unknown || o.Aborted || s.onStream():
 	case s.Number != 0 && is(Get, Set, Swap, Pop, Delete, Expire):
-		return fmt.Errorf(`the field "number" is not allowed in %s steps`, s.Kind)
+		return fmt.Errorf(`invalid history: the field "number" is not allowed in %s steps`, s.Kind)
 	case s.Got != "" && !s.Found && is(Get, Pop):
 		return errors.New(`invalid history step: "found" must be true when "got" is set`)
 	case s.Kind == Append && s.Value != "" && s.Number == 0 && s.collection() != InSet && check == "":

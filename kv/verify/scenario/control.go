@@ -93,7 +93,8 @@ func (p *parser) parseRepeat(args []word) (action, error) {
 		return nil, err
 	}
 	if _, taken := p.samples["i"]; taken {
-		return nil, errors.New("`repeat` cannot redefine $i as its counter: rename your variable, or replace an outer `repeat` with `for`")
+		return nil, errors.New("variable $i is already defined, but `repeat` needs it as its loop counter: " +
+			"rename the variable, or use `for` as the outer loop")
 	}
 	p.samples["i"] = "1"
 	defer delete(p.samples, "i")
@@ -218,7 +219,7 @@ func (b *background) execute(ctx context.Context, e *env) (string, error) {
 
 func (p *parser) parseJoin(args []word) (action, error) {
 	if len(args) > 0 || p.depth > 1 {
-		return nil, errors.New("`join` must be on a line of its own")
+		return nil, errors.New("the `join` statement must be on a line of its own")
 	}
 	return actionFunc(func(ctx context.Context, e *env) (string, error) {
 		defer context.AfterFunc(ctx, func() { e.cancel(context.Cause(ctx)) })()

@@ -112,7 +112,7 @@ func (t *faultTable) strike(c Cluster, faults ...*activeFault) error {
 	return errors.Join(calls.FanOut(faults, func(a *activeFault) error {
 		action := processActions[a.kind]
 		if action == nil {
-			return fmt.Errorf("a scenario cannot inject %s", a.kind)
+			return fmt.Errorf("fault type %s is not supported in a scenario", a.kind)
 		}
 		return action(c, a.nodes[0])
 	})...)

@@ -206,7 +206,7 @@ func (p *parser) parseSeeds(words []word) (err error) {
 
 func (p *parser) parseFails(words []word) error {
 	if len(words) != 2 || !words[0].is("with") {
-		return errors.New("invalid syntax: expected `fails with RULE`, where RULE names the check that should fail")
+		return errors.New("invalid syntax: expected `fails with RULE`, such as `fails with stale-reads`")
 	}
 	p.FailsWith = words[1].text
 	return CheckRule(p.FailsWith)

@@ -57,7 +57,7 @@ func TestMistakesNameTheLineAndTheRightWord(t *testing.T) {
 		"hold letters":                       "unknown message kind",
 		"heal isolat":                        "did you mean isolate",
 		"sleep 2h":                           "expected 0s to 1h",
-		"repeat 2: repeat 2: GET x":          "an outer `repeat`",
+		"repeat 2: repeat 2: GET x":          "use `for` as the outer loop",
 		"meanwhile: join":                    "on a line of its own",
 		"SUBSCRIBE news":                     "more than one reply",
 		"CLIENT TRACKING on":                 "must get exactly one reply",

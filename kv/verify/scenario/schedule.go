@@ -30,7 +30,7 @@ import (
 
 func (p *parser) parseSchedule(words []word) error {
 	if p.Schedule = true; len(words) > 0 {
-		return errors.New("`schedule` must be on a line of its own")
+		return errors.New("the `schedule` statement must be on a line of its own")
 	}
 	return nil
 }

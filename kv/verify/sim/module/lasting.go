@@ -140,7 +140,7 @@ func (w *waiters) close() {
 func (a *activeFault) awaitPop(list string, blocked *atomic.Int64) (popped bool) {
 	err := await(a.ctx, 10*time.Second, nil, func() error {
 		if length, _ := a.answer([][]string{{"LLEN", list}}); length.Int > 0 && blocked.Load() > 0 {
-			return fmt.Errorf("list %s is still not empty after 10 s, although %d clients are blocked on it", list, blocked.Load())
+			return fmt.Errorf("blocking pop is stuck: list %s has elements, but %d clients are still waiting after 10 s", list, blocked.Load())
 		}
 		return nil
 	})

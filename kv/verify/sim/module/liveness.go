@@ -394,7 +394,7 @@ func (c *cluster) followsMap(ctx context.Context) error {
 		var members, voters []string
 		for _, r := range g.Replicas {
 			if g.ID != shard.Controller && m.Node(r.Node).State == shard.Draining && len(active) >= m.WantedCopies() {
-				return fmt.Errorf("draining node %s still has a replica of group %d", r.Node, g.ID)
+				return fmt.Errorf("node %s has not finished draining: it still has a replica of group %d", r.Node, g.ID)
 			}
 			if members = append(members, r.ID); r.Voter {
 				voters = append(voters, r.ID)

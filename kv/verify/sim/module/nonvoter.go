@@ -34,7 +34,7 @@ func slowWinner(a *activeFault) error {
 		defer a.killNonVoter(catchUp)
 		_ = await(a.ctx, 4*time.Second, nil, func() error { // without one the sequence is only easier
 			if a.nonVoter(leader) == "" {
-				return errors.New("the fault sequence is still waiting for a non-voting member to join the Raft group")
+				return errors.New("no non-voting member has joined the Raft group yet")
 			}
 			return nil
 		})

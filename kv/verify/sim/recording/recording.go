@@ -127,7 +127,7 @@ func (r *Recording) parseLine(line string) (err error) {
 		return r.parseSetup(words)
 	case keyword == "scenario":
 		if r.Scenario, err = strconv.Unquote(rest); err != nil || len(r.Scenario) > MaxScenario {
-			return fmt.Errorf("invalid scenario line: expected `scenario \"TEXT\"` with at most %d bytes of text", MaxScenario)
+			return fmt.Errorf("invalid scenario line in the recording: expected `scenario \"TEXT\"` with at most %d bytes of text", MaxScenario)
 		}
 		return nil
 	case keyword == "at" && len(words) >= 2:
