@@ -16,9 +16,10 @@ const MaxReplyBytes = 64 << 20
 // maxReplyDepth bounds the decoder's recursion. A script may nest 1,000 arrays, and transactions add a few.
 const maxReplyDepth = 1024
 
-// ErrReplyTooLarge replaces a reply that would exceed MaxReplyBytes.
+// ErrReplyTooLarge replaces a reply that would exceed MaxReplyBytes. Its text must not change: the receiving node, which may run
+// another release, compares it.
 var ErrReplyTooLarge = kv.ReplyError(fmt.Sprintf("UNCERTAIN the command was executed, but its reply is lost: "+
-	"replies to forwarded commands are limited to %d MiB in total", MaxReplyBytes>>20))
+	"replies to commands that another node passes on have up to %d MiB together", MaxReplyBytes>>20))
 
 // AppendReply encodes r. If dst would exceed MaxReplyBytes, it encodes ErrReplyTooLarge instead.
 func AppendReply(dst []byte, r *kv.Reply) []byte {
