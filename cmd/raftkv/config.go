@@ -46,7 +46,7 @@ func checkPorts(c *node.Config) error {
 			return fmt.Errorf("invalid --%s %s: the port must be from 1 to 65535", at.flag, at.addr)
 		}
 		if other := used[at.addr]; other != "" && port != "0" {
-			return fmt.Errorf("--%s and --%s are both %s: use different addresses", other, at.flag, at.addr)
+			return fmt.Errorf("--%s and --%s cannot use the same address %s", other, at.flag, at.addr)
 		}
 		used[at.addr] = at.flag
 	}
@@ -105,7 +105,7 @@ func checkFolder(c *node.Config, warn io.Writer) error {
 	case id != nil && c.ID != "" && c.ID != id.ID:
 		return fmt.Errorf("the data folder %s belongs to node %s, not to %s", c.Dir, id.ID, c.ID)
 	case id == nil && datadir.HasGroups(c.Dir):
-		return fmt.Errorf("%s is missing, but the data folder is not empty: restore the file from a copy", datadir.IdentityPath(c.Dir))
+		return fmt.Errorf("the node identity file %s is missing: restore it from a copy of the data folder", datadir.IdentityPath(c.Dir))
 	case id == nil && (c.ID == "" || !c.Bootstrap && len(c.Join) == 0 && c.JoinToken == ""):
 		fmt.Fprintf(warn, "warning: the data folder %s is new, so the first start needs an id, and bootstrap or join\n", c.Dir)
 	}
@@ -158,7 +158,7 @@ func parseSettings(path string, text []byte) (map[string]fileSetting, error) {
 	}
 	top := document.Content[0]
 	if top.Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("%s:%d: expected settings such as `log-level: debug`", path, top.Line)
+		return nil, fmt.Errorf("%s:%d: invalid configuration file: expected settings such as `log-level: debug`", path, top.Line)
 	}
 	for i := 0; i+1 < len(top.Content); i += 2 {
 		name, node := top.Content[i], top.Content[i+1]

@@ -37,7 +37,7 @@ func TestConfigCheck(t *testing.T) {
 		{data + "Log-Level: info\n", exitMisuse, `unknown setting "Log-Level"; did you mean log-level`},
 		{data + "id: n1\nredis: 127.0.0.1\n", exitFailure, "--redis 127.0.0.1: want host:port"},
 		{data + "redis: 127.0.0.1:99999\n", exitFailure, "--redis 127.0.0.1:99999: the port must be"},
-		{data + "redis: 127.0.0.1:7001\nhttp: 127.0.0.1:7001\n", exitFailure, "--redis and --http are both"},
+		{data + "redis: 127.0.0.1:7001\nhttp: 127.0.0.1:7001\n", exitFailure, "--redis and --http cannot use the same address"},
 		{"# nothing\n", exitMisuse, "a data folder is needed"},
 		{data + "\nredsi: 127.0.0.1:7001\n", exitMisuse, `raftkv.yaml:3: unknown setting "redsi"; did you mean redis`},
 		{data + "config: other.yaml\n", exitMisuse, `unknown setting "config"`},

@@ -47,7 +47,7 @@ Press Enter to continue or Ctrl-C to quit. The cluster is deleted afterwards.
 			if every, err := time.ParseDuration(o.pace); err == nil && every > 0 {
 				o.every = every
 			} else if o.pace != "enter" && o.pace != "auto" {
-				return misuse{fmt.Errorf("--pace %s: expected enter, auto, or a duration such as 8s", o.pace)}
+				return misuse{fmt.Errorf(`invalid --pace %q: expected "enter", "auto", or a duration such as 8s`, o.pace)}
 			}
 			if o.chapter < 0 || o.chapter > len(demo.Titles()) {
 				return misuse{fmt.Errorf("--chapter %d: must be between 1 and %d", o.chapter, len(demo.Titles()))}

@@ -136,7 +136,7 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 	s.Named = check.NamedClasses(o.lists)
 	switch {
 	case o.spec.Nodes < 1 || o.spec.Nodes > localcluster.MaxTemporaryNodes:
-		return misuse{fmt.Errorf("--nodes %d: must be 1 to %d, preferably odd", o.spec.Nodes, localcluster.MaxTemporaryNodes)}
+		return misuse{fmt.Errorf("invalid --nodes %d: must be 1 to %d", o.spec.Nodes, localcluster.MaxTemporaryNodes)}
 	case s.Gap < time.Millisecond:
 		return misuse{fmt.Errorf("--gap %v: must be at least 1ms", s.Gap)}
 	case len(s.Classes) > 0 && !o.breakable:

@@ -19,8 +19,8 @@ func judgeDeaths(c *localcluster.Cluster, outcome error, stderr io.Writer) error
 	case outcome != nil:
 		return outcome
 	case len(deaths) > 0:
-		return errors.New("the command passed, but a node died unexpectedly; use --keep to keep its logs " +
-			"(to kill a node on purpose, use 'raftkv fault kill')")
+		return errors.New("the command succeeded, but a node died unexpectedly: rerun with --keep to keep its logs. " +
+			"To kill a node on purpose, use 'raftkv fault kill'")
 	}
 	return err
 }

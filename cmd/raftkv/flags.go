@@ -130,7 +130,7 @@ func (h *past) Set(text string) error {
 		*h = past(limits)
 		return nil
 	}
-	return errors.New("expected a duration and a size such as 1h,2gb, or 0 to keep no history")
+	return errors.New("expected DURATION,SIZE (such as 1h,2gb), or 0 to keep no history")
 }
 
 func (h *past) String() string {

@@ -53,7 +53,7 @@ func newHelper() *cobra.Command {
 				return err
 			}
 			if !c.Temporary() {
-				return fmt.Errorf("%s is not a temporary cluster: use `%s down`", local.data, program())
+				return fmt.Errorf("cannot clean up the cluster in %s: it is not temporary; stop it with `%s down`", local.data, program())
 			}
 			_, _ = io.Copy(io.Discard, cmd.InOrStdin())
 			return endCluster(c, args[0] == "stop")

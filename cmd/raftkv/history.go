@@ -202,6 +202,6 @@ func (a *admin) listFlushes(cmd *cobra.Command, file string, refusal *backup.Amb
 		fmt.Fprintf(&list, "\ngroup %d had %s until %s:\n  %s", f.Group, keys, at,
 			a.command(append(words, "--at", localcluster.ShellQuote(at))...))
 	}
-	return fmt.Errorf("%w. To make a backup of the data as it was at an earlier time, "+
+	return fmt.Errorf("%w. To back up an earlier version of the data, "+
 		"run one of these commands (newest first):%s", refusal, &list)
 }

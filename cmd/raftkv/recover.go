@@ -126,7 +126,7 @@ func (o *recoverFlags) run(out io.Writer) error {
 	}
 	if o.yes && !o.force && 2*len(is.Answering) > len(is.Nodes) {
 		return fmt.Errorf("recovery refused because most nodes are still reachable: %s; nothing was changed. "+
-			"Start this node normally to rejoin, or add --force if other servers now use those addresses", is.reachableText())
+			"Start this node normally to rejoin, or add --force if those addresses no longer belong to this cluster", is.reachableText())
 	}
 	if o.yes && len(is.Losses) > 0 && !o.acceptLoss {
 		listed := ""
@@ -223,9 +223,8 @@ func (o *recoverFlags) checkOwner(dirs ...string) error {
 		if u, err := user.LookupId(owner[1:]); err == nil {
 			owner = u.Username
 		}
-		return fmt.Errorf("cannot recover as the current user: %s belongs to the user %s; "+
-			"nothing was changed. "+
-			"If the node runs as you, chown the folder. Otherwise run the command as the owner:\n  sudo -u %s %s",
+		return fmt.Errorf("cannot start the recovery: %s is owned by another user, %s. "+
+			"Change its owner if the node runs under your account, or else run:\n  sudo -u %s %s",
 			dir, owner, localcluster.ShellQuote(owner), o.command(o.yes, o.acceptLoss))
 	}
 	return nil

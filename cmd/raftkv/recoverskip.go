@@ -118,17 +118,17 @@ func (is *skipStatus) checkNoneRunning() error {
 	if len(is.Answering) == 0 {
 		return nil
 	}
-	return fmt.Errorf("cannot skip the log entry: a node is running at %s, so nothing was changed; stop all nodes first "+
-		"(--force can lose writes: see docs/recovery.md)", strings.Join(is.Answering, " and "))
+	return fmt.Errorf("cannot skip the log entry while a node is running at %s: stop all nodes first. "+
+		"Overriding this check with --force can lose writes; see docs/recovery.md", strings.Join(is.Answering, " and "))
 }
 
 // checkNoLaterSnapshot returns an error if a folder has a snapshot from after the entry.
 func (is *skipStatus) checkNoLaterSnapshot() error {
 	for _, f := range is.Folders {
 		if f.State == recovery.Passed {
-			return fmt.Errorf("cannot skip the log entry: it is already included in a snapshot on %s. "+
-				"Nothing was changed, because skipping the entry on any host can lose later writes. "+
-				"See docs/recovery.md for --force and for undoing a skip", f.Node)
+			return fmt.Errorf("cannot skip the log entry: it is already included in a snapshot on %s, "+
+				"so skipping the entry on any host can lose later writes. "+
+				"Nothing was changed; see docs/recovery.md", f.Node)
 		}
 	}
 	return nil

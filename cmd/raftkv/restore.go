@@ -112,7 +112,7 @@ func checkComplete(file *restore.File, result *restore.Result, chosen bool) erro
 		return errors.New("no key in the file matches --keys")
 	}
 	if !chosen && slices.ContainsFunc(file.Unsupported, func(l restore.Unsupported) bool { return l.What == "functions" }) {
-		return errors.New("all keys were restored, but Redis functions were not, because raftkv does not support them: " +
+		return errors.New("all keys were restored, but Redis functions are not supported: " +
 			"rewrite them as Lua scripts and use SCRIPT LOAD")
 	}
 	return nil

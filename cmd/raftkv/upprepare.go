@@ -86,15 +86,15 @@ func (o *upOptions) fits(cmd *cobra.Command, c *localcluster.Cluster) error {
 		return err
 	}
 	if cmd.Flags().Changed("nodes") && o.spec.Nodes != len(nodes) {
-		return fmt.Errorf("%s already has a cluster of %d nodes: omit --nodes to restart it, grow it with `%s`, "+
-			"or use another --data directory", c.Dir(), len(nodes), o.command("node", "add"))
+		return fmt.Errorf("%s already has a cluster of %d nodes: omit --nodes to start it, then add nodes with `%s`. "+
+			"For a new cluster, use another --data directory", c.Dir(), len(nodes), o.command("node", "add"))
 	}
 	if groups, err := c.Groups(); err != nil || cmd.Flags().Changed("groups") && o.spec.Groups != groups {
 		return errors.Join(err, fmt.Errorf("%s already has a cluster, and --groups only applies to a new one: "+
 			"omit the flag, or use another --data directory", c.Dir()))
 	}
 	if cmd.Flags().Changed("copies") {
-		return fmt.Errorf("%s already has a cluster, and --copies only applies to a new one: omit the flag, then run `%s`",
+		return fmt.Errorf("cannot apply --copies to the existing cluster in %s: start it without the flag, then run `%s`",
 			c.Dir(), o.command("copies", fmt.Sprint(o.spec.Copies)))
 	}
 	for _, n := range nodes {

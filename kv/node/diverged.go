@@ -13,7 +13,7 @@ func (n *Node) closeDiverged() {
 	for _, g := range n.cluster.Groups() {
 		err := g.Diverged()
 		if err == nil && n.slotChecker.Superseded(g) {
-			err = fmt.Errorf("%s: %w: the replica comes from an outdated data folder and is missing Raft membership changes",
+			err = fmt.Errorf("%s is %w: the replica comes from an outdated data folder and is missing Raft membership changes",
 				n.folder.Group(g.ID()), raftlog.ErrDamaged)
 			n.log.Error("a replica from an old data folder is closed", "topic", "membership", "group", g.ID(), "error", err)
 		}

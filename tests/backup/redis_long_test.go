@@ -196,7 +196,7 @@ func TestKeysThatStayOut(t *testing.T) {
 	many := strings.Repeat("RPUSH list "+strings.Repeat("x", 100)+"\n", 3000)
 	for text, says := range map[string]string{
 		many + "RPUSH list " + strings.Repeat("y", 110<<10) + "\n" + many: `rejected 1 key, such as "list"`,
-		"FUNCTION LOAD \"#!lua name=lib\"\n":                              "Redis functions were not",
+		"FUNCTION LOAD \"#!lua name=lib\"\n":                              "Redis functions are not supported",
 	} {
 		is("OK", "MSET", "list", "old")
 		is("OK", "MSET", "other", "old")

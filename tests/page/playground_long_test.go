@@ -151,7 +151,7 @@ func TestPlayground(t *testing.T) {
 
 	for text, want := range map[string]string{
 		"playground --build 00 --nodes 1 --seed 1\n":                 "This run is of build 00",
-		"playground --build 00 --nodes 1 --seed 1\nend <b>11m</b>\n": `"<b>11m</b>": times must be in ascending order and at most 10m0s`,
+		"playground --build 00 --nodes 1 --seed 1\nend <b>11m</b>\n": `"<b>11m</b>": expected a duration from 0s to 10m0s`,
 		strings.Repeat("#", 10<<20):                                  "a run has up to 262144 bytes",
 	} {
 		tell[string](again, fmt.Sprintf("location.hash = %q", link(text)))

@@ -131,8 +131,8 @@ func TestScenariosThatFail(t *testing.T) {
 func TestScenariosHaveLimits(t *testing.T) {
 	for text, want := range map[string]string{
 		"SETRANGE k 8000000 x\nrepeat 100000: GET k": "exceed 256 MiB",
-		"repeat 10000: traffic 0-16383 10/s":         "and to 100 `traffic` statements",
-		"repeat 2: traffic 0-16383 60000/s":          "100000 reads a second in total",
+		"repeat 10000: traffic 0-16383 10/s":         "and 100 `traffic` statements",
+		"repeat 2: traffic 0-16383 60000/s":          "100000 reads per second",
 	} {
 		out, err := exec.Command(cluster.Binary(t), "run", "--out", t.TempDir(), scenarioFile(t, text)).CombinedOutput()
 		if exit, failed := errors.AsType[*exec.ExitError](err); !failed || exit.ExitCode() != 2 || !strings.Contains(string(out), want) {

@@ -64,7 +64,7 @@ func readLongest[T any](ctx context.Context, q historyQuery, read func(*archive.
 			}
 		}
 		if err != nil {
-			return !errors.Is(err, archive.ErrBroken), fmt.Errorf("cannot read the history of group %d from %s: %w",
+			return !errors.Is(err, archive.ErrBroken), fmt.Errorf("cannot read the archived Raft log of group %d from %s: %w",
 				q.group, addr, answer.cause(err))
 		}
 		return false, nil

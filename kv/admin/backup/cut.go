@@ -33,10 +33,10 @@ import (
 // The first pause, which doubles with each attempt. The coordinator bounds it.
 const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 
-var errVersionChanged = errors.New("cannot take a consistent backup: every attempt conflicted with a transaction, " +
-	"restore or slot migration. If transactions are frequent, run the backup as an admin, which pauses them briefly")
+var errVersionChanged = errors.New("cannot take a consistent backup: transactions, restores or slot migrations " +
+	"kept interrupting it; retry as an admin user, so that the backup can pause transactions")
 
-var errRestoring = errors.New("a restore is in progress and only some of its keys are visible; try again when it has finished")
+var errRestoring = errors.New("cannot take a backup while a restore is in progress: try again when the restore has finished")
 
 // invalidatesParts reports whether the backup must start over after a part has failed with err.
 func invalidatesParts(err error) bool {

@@ -72,7 +72,7 @@ func (p *PointInTime) findFlushStart(ctx context.Context, target RecoveryTarget)
 		return f.group == target.Group && f.first <= target.Before && target.Before <= f.last && slices.Contains(p.flushed, f.Database)
 	})
 	if at < 0 || !all.command(all[at]).beginsInHistory() {
-		return target, fmt.Errorf("cannot read the data from before this FLUSHALL or FLUSHDB: %w", archive.ErrTooOld)
+		return target, fmt.Errorf("cannot recover the flushed keys: %w", archive.ErrTooOld)
 	}
 	own := all.command(all[at])
 	start := own[max(slices.IndexFunc(own, func(f *groupFlush) bool { return f.First }), 0)] // the groups' clocks may differ

@@ -77,8 +77,8 @@ func (p *PointInTime) Take(ctx context.Context, from Source, w *Writer, moment R
 		return p.end, tooOld(oldest)
 	}
 	if len(p.missing) > 0 {
-		return p.end, fmt.Errorf("cannot back up %s %s: no history was found for the requested time; choose another time "+
-			"(slot migrations and removed groups leave gaps in the history)",
+		return p.end, fmt.Errorf("cannot back up %s %s: no data is retained for the requested time, "+
+			"possibly because of a slot migration or group removal; choose another time",
 			shard.Noun(p.missing), shard.BriefRanges(p.missing))
 	}
 	p.end.EndedMS = time.Now().UnixMilli()
@@ -134,7 +134,7 @@ func (p *PointInTime) replayGroup(ctx context.Context, group uint32) (state *arc
 }
 
 func tooOld(oldest time.Time) error {
-	return fmt.Errorf("the requested time is too old (%w): the earliest time available in all groups is %s",
+	return fmt.Errorf("cannot read data at the requested time: %w; the earliest time available in all groups is %s",
 		archive.ErrTooOld, oldest.Format(time.DateTime))
 }
 
@@ -188,7 +188,7 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		err = archive.ErrTooOld
 	}
 	if err == nil && p.until.Before == 0 && past.State.LastCommit().Time > p.lastCommit {
-		err = errors.New("the requested time is too old: the retained history has no consistent state of all groups at that time; " +
+		err = errors.New("the requested time is too old: the Raft logs needed for a consistent backup are no longer kept; " +
 			"choose a later time")
 	}
 	if err == nil {
@@ -206,7 +206,7 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		err = past.ResolvePrepared(lastCommit)
 	}
 	if err != nil {
-		return nil, !errors.Is(err, archive.ErrBroken), fmt.Errorf("cannot read the history of group %d from %s: %w",
+		return nil, !errors.Is(err, archive.ErrBroken), fmt.Errorf("cannot read the archived Raft log of group %d from %s: %w",
 			group, addr, answer.cause(err))
 	}
 	if p.until.Before == 0 {

@@ -72,7 +72,7 @@ func (s *Server) findMasters(how nodeclient.Redis) error {
 	}
 	covered := len(slices.DeleteFunc(table.Owner[:], func(at int16) bool { return at < 0 }))
 	if covered != shard.Slots {
-		return fmt.Errorf("%s: the cluster serves only %d of %d slots", s.Addr, covered, shard.Slots)
+		return fmt.Errorf("cannot compare all keys: the cluster at %s serves only %d of %d slots", s.Addr, covered, shard.Slots)
 	}
 	return nil
 }

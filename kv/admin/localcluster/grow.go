@@ -86,7 +86,7 @@ func (f *file) nextFreeAddr(of func(*Node) string, adding Node) (string, error) 
 			return addr, nil
 		}
 	}
-	return "", fmt.Errorf("no free port above %d", last)
+	return "", fmt.Errorf("cannot find a free port above %d for the new node", last)
 }
 
 // Forget removes a node that has left the cluster from cluster.json, so that it is no longer started. Its folder stays.

@@ -29,7 +29,7 @@ func (c *Cluster) Standalone(port int) error {
 			case port != 0:
 				addr := local(port + i)
 				if n.State() == Dead && !isFree(addr) {
-					return fmt.Errorf("%s (--standalone-port) is already in use; nothing was started: choose another port, or omit the flag", addr)
+					return fmt.Errorf("nothing was started: address %s is already in use; choose another --standalone-port", addr)
 				}
 				n.Standalone = addr
 			}

@@ -54,7 +54,8 @@ func (s *operatingSystem) isChild(n *Node) bool {
 
 func (s *operatingSystem) Signal(n *Node, sig syscall.Signal) error {
 	if !s.isChild(n) && n.foreign() {
-		return errors.New("cannot signal the node: its pid belongs to another program; if the node is in a container, run raftkv there")
+		return errors.New("cannot signal the node: its recorded PID belongs to another program; " +
+			"if the node runs in a container, run the command inside the container")
 	}
 	if err := syscall.Kill(n.PID, sig); err != nil {
 		return err

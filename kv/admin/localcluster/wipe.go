@@ -11,7 +11,7 @@ import (
 )
 
 // ErrInUse: a process uses a node's folder that this cluster does not know.
-var ErrInUse = errors.New("the data folder is in use by a process outside this cluster")
+var ErrInUse = errors.New("the data folder is in use by another process")
 
 // Wipe ends a node's process and deletes its folder. Unless it is forced it fails with
 // ErrInUse if another process uses the folder, which would go on without its files.
@@ -50,7 +50,7 @@ func (n *Node) lock() (*os.File, error) {
 		if errors.Is(err, syscall.EAGAIN) {
 			err = ErrInUse
 		}
-		return nil, fmt.Errorf("cannot lock %s: %w; stop that process first", n.Dir, err)
+		return nil, fmt.Errorf("cannot lock %s: %w; stop the process that holds the lock first", n.Dir, err)
 	}
 	return lock, nil
 }

@@ -78,7 +78,7 @@ func (c *Target) explainUnknownNode(ctx context.Context, id string, err error) e
 	if status.Node(id) == nil {
 		return err
 	}
-	return fmt.Errorf("%s belongs to the cluster but was not started by `raftkv up`: "+
+	return fmt.Errorf("cannot control node %s because `raftkv up` did not start it: "+
 		"stop or start its `raftkv serve` process directly on its host", id)
 }
 

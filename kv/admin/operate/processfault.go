@@ -60,7 +60,7 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	result, err := c.strike(ctx, f, record, ids, force)
 	switch {
 	case errors.Is(err, localcluster.ErrInUse):
-		err = fmt.Errorf("%w, or pass --force", err)
+		err = fmt.Errorf("%w (--force skips this check)", err)
 	case errors.Is(err, localcluster.ErrDown):
 		err = fmt.Errorf("%w: start it first, with `%s`", err, c.Command("up", "--detach"))
 	}
@@ -195,7 +195,7 @@ func (c *Target) back(ctx context.Context, ids []string, running int) string {
 func (c *Target) note(ctx context.Context, f faultinject.Fault, force bool) (wire.FaultStatus, error) {
 	st, err := c.postFault(ctx, f, true, force)
 	if errors.Is(err, ErrNoAnswer) && f.Kind == faultinject.Wipe && !force {
-		return st, fmt.Errorf("cannot safely wipe %s without checking that its data is replicated: the cluster is unreachable (%w); "+
+		return st, fmt.Errorf("cannot wipe %s without checking that its data is replicated: %w; "+
 			"start the cluster with `%s` first, or use --force", f.Nodes[0], err, c.Command("up", "--detach"))
 	}
 	if errors.Is(err, ErrNoAnswer) {

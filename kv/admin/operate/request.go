@@ -243,7 +243,7 @@ func (c *Target) combineErrors(errs []error) error {
 	case said[transient] != nil: // the nodes run, so advice on starting them would not help
 		return fmt.Errorf("%w: %s", ErrNoAnswer, strings.Join(said[transient], "; "))
 	case said[wrongCluster] != nil:
-		return fmt.Errorf("%w: the cluster has stopped, and another cluster now uses its addresses (%s)",
+		return fmt.Errorf("%w: its addresses now belong to another cluster (%s)",
 			ErrNoAnswer, said[wrongCluster][0])
 	}
 	if c.Local != nil {

@@ -17,7 +17,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 )
 
-var errNoHTTP = errors.New("the port may not be a raftkv HTTP port, or it may require TLS (pass --tls-ca)")
+var errNoHTTP = errors.New("the port might not be a raftkv HTTP port, or it might require TLS (pass --tls-ca)")
 
 // errInterrupted: the person has ended the command before an answer came.
 var errInterrupted = errors.New("the command was interrupted")
@@ -42,7 +42,7 @@ func explainUnreachable(addr string, err error) error {
 	case errors.As(err, &host):
 		return fmt.Errorf("unknown host %q", host.Name)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s accepted the connection but did not respond in time: the node is hung or paused, or this is not an HTTP port",
+		return fmt.Errorf("timed out waiting for an HTTP response from %s: check the port, and whether the node is hung or paused",
 			addr)
 	case errors.Is(err, errConnectTimeout):
 		return fmt.Errorf("timed out connecting to %s: the host may be down or behind a firewall", addr)

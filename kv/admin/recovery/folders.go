@@ -24,7 +24,7 @@ func lockFolders(dirs []string) (*folders, error) {
 		err := f.add(dir)
 		if err == nil {
 			if first, id := f.ids[0], f.ids[len(f.ids)-1]; id.Cluster != first.Cluster {
-				err = fmt.Errorf("%s belongs to cluster %s, but %s to cluster %s: pass data folders of a single cluster",
+				err = fmt.Errorf("all data folders must be from the same cluster: %s is from cluster %s, but %s is from cluster %s",
 					dirs[0], first.Cluster, dir, id.Cluster)
 			}
 		}

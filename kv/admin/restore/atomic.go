@@ -81,7 +81,7 @@ func (r *Run) restoreAtomically(ctx context.Context, to *routedPool, mode Mode, 
 		}
 		err = p.sendShow(ctx, p.decisionRecord, nil, "decide", how, shard.FormatRanges(p.stagedSlots()))
 		if err != nil && !errors.As(err, new(refusedError)) {
-			err = fmt.Errorf("the outcome of the restore is unknown (either all keys will appear shortly, or none will): %w", err)
+			err = fmt.Errorf("cannot confirm that the restore was committed: %w; either all keys will appear shortly, or none will", err)
 		}
 		return err
 	})
@@ -89,7 +89,7 @@ func (r *Run) restoreAtomically(ctx context.Context, to *routedPool, mode Mode, 
 		return err
 	}
 	if err := p.sendShow(ctx, p.stagedSlotRecords, p.countCommitted, how); err != nil {
-		return fmt.Errorf("cannot confirm that the restore has finished (it is committed and will continue in the background): %w", err)
+		return fmt.Errorf("stopped waiting for the restore: %w; the cluster will finish it in the background", err)
 	}
 	// If this fails, a node repeats the commit, which is idempotent.
 	_ = p.sendShow(ctx, p.decisionRecord, nil, "end")
@@ -346,7 +346,7 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 			if _, split := b.split.Load(string(x.Key)); split && x.Session == nil {
 				// Below feature level 8 the cluster would install the rest of the collection.
 				b.failed = fmt.Errorf("cannot restore key %.40q: %s; nothing was changed. "+
-					"Skipping this key requires a newer feature level: run `raftkv upgrade` and retry",
+					"To restore the other keys, run `raftkv upgrade` and retry",
 					database.DisplayName(string(x.Key)), replies[0].Str)
 			}
 			run.refused.add(&x, replies[0])

@@ -108,7 +108,7 @@ func (r *commandReader) parseLine(line []byte) ([][]byte, error) {
 		return nil, fmt.Errorf("%.20q is not a RESP command: check the file with redis-check-aof", line)
 	}
 	if bytes.IndexByte(line, 0) >= 0 {
-		return nil, errors.New("unexpected NUL byte: the file must be a raftkv backup, an RDB file or commands in UTF-8 text")
+		return nil, errors.New("unrecognized binary data (NUL byte): expected a raftkv backup, an RDB file or commands in UTF-8 text")
 	}
 	args, _, err := resp.ParseInline(append(line[:len(line):len(line)], '\n'), nil)
 	if err != nil {

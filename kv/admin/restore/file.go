@@ -84,7 +84,7 @@ func Open(path, pattern string) (*File, error) {
 	case info.IsDir():
 		err = f.openFolder(path)
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is not a regular file, and a restore reads its input several times: save it to a file first", path)
+		return nil, fmt.Errorf("cannot restore from %s: not a regular file; save the data to a file first", path)
 	case strings.HasSuffix(path, manifestSuffix):
 		err = f.openManifest(path)
 	default:

@@ -111,8 +111,8 @@ func checkNoOtherParts(path string) error {
 		for _, part := range parts {
 			info, err := os.Stat(filepath.Join(dir, part))
 			if err == nil && part != name && info.Size() > 0 {
-				return fmt.Errorf("the file is only one part of a multi-part AOF (%q is another): restore %s instead. "+
-					"To restore only this part, copy it to another folder first", part, manifest)
+				return fmt.Errorf("the file is only one part of a multi-part AOF that also includes %q: restore %s instead, "+
+					"or copy the file to another folder to restore it alone", part, manifest)
 			}
 		}
 	}

@@ -103,7 +103,7 @@ func isEmpty(e *rdb.Entry) bool { return e.Type != "string" && len(e.Elements) =
 func checkName(db int, key []byte) error {
 	if db == 0 && database.IsReserved(key) {
 		return fmt.Errorf("%.40q is not a valid key in database 0: "+
-			"the name starts with a prefix that raftkv uses internally to store the keys of other databases", key)
+			"its prefix is reserved for internal use", key)
 	}
 	return nil
 }

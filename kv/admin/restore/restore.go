@@ -209,12 +209,12 @@ func requireKindUpTo(last store.Kind, from Source) Source {
 				if kind > store.SortedSet {
 					level = agreed.StreamsLevel
 				}
-				return fmt.Errorf("cannot restore key %.40q: type %s requires both the admin role "+
-					"and cluster feature level %d (see `raftkv upgrade`)",
+				return fmt.Errorf("cannot restore key %.40q: type %s can only be restored by an admin, "+
+					"into a cluster upgraded to feature level %d (see `raftkv upgrade`)",
 					x.Key, kind, level)
 			}
 			if x.Kind != 0 && collection.IsTimedChunk(x.Value) {
-				return fmt.Errorf("cannot restore hash %.40q: field TTLs require cluster feature level %d; run `raftkv upgrade`",
+				return fmt.Errorf("cannot restore hash %.40q: field TTLs require feature level %d or later; see `raftkv upgrade`",
 					x.Key, agreed.StreamsLevel)
 			}
 			return fn(x)

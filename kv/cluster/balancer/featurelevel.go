@@ -20,7 +20,7 @@ func (co *Controller) ServeRaise(ctx context.Context, payload []byte) ([]byte, e
 		return nil, err
 	}
 	if len(payload) != 1 {
-		return nil, fmt.Errorf("malformed feature level request: got %d bytes, want 1", len(payload))
+		return nil, fmt.Errorf("malformed request to enable new cluster features: got %d bytes, want 1", len(payload))
 	}
 	if err := co.raiseLevel(ctx, g, int(payload[0])); err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ const unknownMethodText = "is not known by this version"
 
 // ErrUnknown is the reply to a method that this program does not implement.
 func ErrUnknown(method uint8, version string) error {
-	return fmt.Errorf("the receiving node runs raftkv %s: RPC method %d %s", version, method, unknownMethodText)
+	return fmt.Errorf("unsupported request to a node running raftkv %s: RPC method %d %s", version, method, unknownMethodText)
 }
 
 // IsUnknown reports whether err is the ErrUnknown of a node that runs an older program.

@@ -40,7 +40,7 @@ func ReadReplica(dir string) (*ReplicaFile, error) {
 		files, _ := os.ReadDir(dir)
 		for _, f := range files {
 			if !isReplicaFile(f.Name()) {
-				return nil, fmt.Errorf("%w: the replica metadata file %s is missing", raftlog.ErrDamaged, path)
+				return nil, fmt.Errorf("%w replica: the metadata file %s is missing", raftlog.ErrDamaged, path)
 			}
 		}
 		return nil, nil
@@ -56,7 +56,7 @@ func ReadReplica(dir string) (*ReplicaFile, error) {
 		return nil, fmt.Errorf("the replica metadata file %s is %w: it contains no replica id", path, raftlog.ErrDamaged)
 	}
 	if f.Format != replicaFormat {
-		return nil, fmt.Errorf("%s has format version %d, but this program supports up to %d", path, f.Format, replicaFormat)
+		return nil, fmt.Errorf("%s has format version %d, but this program supports only versions up to %d", path, f.Format, replicaFormat)
 	}
 	return f, nil
 }

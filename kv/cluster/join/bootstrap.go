@@ -52,7 +52,7 @@ func (me *Member) findCluster(ctx context.Context) error {
 	case me.KnownCluster() != "":
 		return nil
 	case err != nil:
-		return fmt.Errorf("cannot create a cluster yet: failed to check whether the nodes in --join already belong to a cluster: %w", err)
+		return fmt.Errorf("cannot check whether the nodes in --join already belong to a cluster: %w", err)
 	case me.Founder != me.Cluster.Peer:
 		return fmt.Errorf("waiting for %s, the first node in --join, to create the cluster", me.Founder)
 	}
@@ -78,11 +78,10 @@ func (me *Member) askForCluster(ctx context.Context, peer string) error {
 	case reply.Peer == "":
 		return fmt.Errorf("%s: node %s runs an older release: upgrade it", peer, reply.Node)
 	case reply.Peer != peer:
-		return fmt.Errorf("%s: address mismatch: node %s advertises the peer address %s: use that address in --join, "+
-			"or check for a stale DNS record",
+		return fmt.Errorf("%s: address mismatch: node %s advertises the peer address %s; correct --join or the DNS record",
 			peer, reply.Node, reply.Peer)
 	case reply.Founder != "" && reply.Founder != me.Founder:
-		return fmt.Errorf("%s: --join mismatch: the peer lists %s first, but this node lists %s first: give all nodes the same list",
+		return fmt.Errorf("%s: the --join list starts with %s on the peer, but with %s on this node: give all nodes the same list",
 			peer, reply.Founder, me.Founder)
 	}
 	return nil

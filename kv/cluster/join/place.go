@@ -148,7 +148,7 @@ func (me *Member) AskPlace(ctx context.Context) (got Place, err error) {
 		}
 		if me.invitedElsewhere(peer, err) {
 			me.Fail(fmt.Errorf("the join token is for cluster %s, but %s belongs to another cluster (%w): "+
-				"leave --join out, or get a new token with `raftkv node invite`", me.TokenCluster, peer, err))
+				"omit --join, or get a new token with `raftkv node invite`", me.TokenCluster, peer, err))
 			return got, err
 		}
 		errs = append(errs, me.joinError(peer, err))

@@ -24,7 +24,7 @@ func (sd *SecretDistributor) Distribute(ctx context.Context, m *shard.Map, certi
 	without := sd.callOthers(ctx, m, func(ctx context.Context, peer string) error {
 		mark, err := sd.cluster.Transport.Call(ctx, peer, calls.SyncSecret, []byte(own))
 		if err == nil && string(mark) != own {
-			err = errors.New("the peer's cluster secret does not match this node's yet; try again")
+			err = errors.New("the cluster secret is not yet synchronized with the peer; try again")
 		}
 		return err
 	})

@@ -42,7 +42,7 @@ func (sd *SecretDistributor) rotateSecret(ctx context.Context) error {
 	}
 	var known kv.ReplyError
 	if err != nil && !errors.As(err, &known) {
-		return kv.Uncertain(fmt.Errorf("the secret may or may not have been renewed, so run the command again: %w", err))
+		return kv.Uncertain(fmt.Errorf("cannot confirm that the cluster secret was renewed: %w; run the command again", err))
 	}
 	return err
 }

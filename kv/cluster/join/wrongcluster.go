@@ -28,8 +28,8 @@ func (me *Member) FailIfWrongCluster(ctx context.Context) {
 			_, err := me.Cluster.Transport.Control(asking, peer, calls.Hello, nil)
 			cancel()
 			if transport.OtherCluster(err) {
-				me.Fail(fmt.Errorf("cannot join another cluster: the data folder %s already holds a single-node cluster (%w); "+
-					"use a new folder (--data) to join, or omit --join", me.Folder.Dir, err))
+				me.Fail(fmt.Errorf("cannot join another cluster: the data folder %s already holds a single-node cluster; "+
+					"use an empty --data folder, or omit --join (%w)", me.Folder.Dir, err))
 				return
 			}
 		}

@@ -343,7 +343,7 @@ func (mo *Mover) target(id uint32) fsm.Target {
 // executeOnTarget executes a migration's command in a group that this node leads.
 func (mo *Mover) executeOnTarget(ctx context.Context, g *group.Group, number uint64, command []byte) (migrate.Status, error) {
 	if err := mo.raiseTarget(ctx, g, number); err != nil {
-		return migrate.Status{}, fmt.Errorf("cannot migrate slots to group %d: raising its feature level failed: %w", g.ID(), err)
+		return migrate.Status{}, fmt.Errorf("cannot upgrade group %d to the cluster's version for slot migration: %w", g.ID(), err)
 	}
 	return fsm.Move(ctx, group.Leader{Group: g}, number, command)
 }

@@ -65,7 +65,7 @@ var bodyFormats = map[string]string{
 
 var (
 	errNoJSON      = errors.New("the request body is not valid JSON")
-	errWrongFormat = errors.New("the request body has the wrong JSON type")
+	errWrongFormat = errors.New("the JSON in the request body does not match the collection type")
 )
 
 // dumpFromJSON converts a JSON collection to the format of DUMP. Elements keep their order; of duplicates the last

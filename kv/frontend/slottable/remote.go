@@ -81,7 +81,7 @@ func (c remoteClient) leader() reports.Leading {
 	return told
 }
 
-var errNoResponse = errors.New("no reply to the forwarded command: the group's former leader is not responding")
+var errNoResponse = errors.New("the command was forwarded to a node that lost leadership and did not reply")
 
 func (c remoteClient) Forward(ctx context.Context, request []byte, blocks bool) ([]byte, kv.ReplyError) {
 	if blocks {

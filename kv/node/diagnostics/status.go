@@ -255,7 +255,7 @@ func (sr *StatusReporter) askAll(ctx context.Context) []localStatus {
 			err = json.Unmarshal(answer, &told)
 		}
 		if err == nil && told.Node.ID != info.ID {
-			err = fmt.Errorf("peer address %s is in use by a different node, %s", info.Peer, told.Node.ID)
+			err = fmt.Errorf("peer address %s answered as node %s, expected node %s", info.Peer, told.Node.ID, info.ID)
 		}
 		if err != nil {
 			s.Node.Problem, s.Node.Ended = err.Error(), sr.ended(info.ID, err)

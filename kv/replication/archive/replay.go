@@ -48,8 +48,8 @@ func NewReplayer(r io.Reader, group uint32, cluster string, partial bool) (*Repl
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrBroken, err)
 	case first.Format != streamFormat:
-		return nil, fmt.Errorf("unsupported history format %d from a node with a newer raftkv (this program supports up to %d): "+
-			"upgrade this program", first.Format, streamFormat)
+		return nil, fmt.Errorf("the node sent history format %d, but only format %d is supported: "+
+			"upgrade raftkv on this machine", first.Format, streamFormat)
 	case first.Group != group:
 		return nil, fmt.Errorf("received the history of group %d instead of group %d", first.Group, group)
 	}

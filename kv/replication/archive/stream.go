@@ -66,7 +66,7 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.enabled {
-		return nil, fmt.Errorf("%w: history retention is off; set --history to a nonzero value to enable it", ErrTooOld)
+		return nil, fmt.Errorf("%w: point-in-time backups are disabled; enable them with --history DURATION", ErrTooOld)
 	}
 	s := &Stream{history: h, group: group, moment: moment, through: through}
 	bases := h.bases(h.spans())
@@ -101,7 +101,7 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	if len(bases) == 0 {
 		return nil, ErrTooOld
 	}
-	return nil, fmt.Errorf("%w: the retained history begins at %s (log index %d)",
+	return nil, fmt.Errorf("%w: the earliest restorable time is %s (log index %d)",
 		ErrTooOld, baseTime(bases[0]).Format(time.DateTime), bases[0].Index)
 }
 
@@ -166,7 +166,7 @@ func (s *Stream) Write(w io.Writer) error {
 }
 
 // errStop ends an iteration early.
-var errStop = errors.New("the caller stopped reading the archived Raft log")
+var errStop = errors.New("reading of the archived Raft log was canceled")
 
 // entries writes the entries behind the snapshot.
 func (s *Stream) entries(w io.Writer) error {

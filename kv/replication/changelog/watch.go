@@ -282,20 +282,20 @@ func (w *Watch) snapshotGroups(ctx context.Context, groups []uint32, withKeys bo
 	for _, id := range groups {
 		g := w.host.Group(id)
 		if g == nil {
-			return nil, fmt.Errorf("group %d was just removed from this node", id)
+			return nil, fmt.Errorf("cannot watch keys: the replica of group %d was removed from this node", id)
 		}
 		m, err := g.WatchSnapshot(ctx, w.opts.Prefix, withKeys)
 		if err != nil {
 			return nil, err
 		}
 		if !g.Log().Enabled() {
-			return nil, fmt.Errorf("group %d is still starting on this node", id)
+			return nil, fmt.Errorf("cannot watch keys: group %d is still starting on this node", id)
 		}
 		snapshots = append(snapshots, m)
 		served = append(served, m.Slots...)
 	}
 	if !shard.Whole(served) {
-		return nil, errors.New("some slots are currently not served by any group")
+		return nil, errors.New("cannot start the watch: some slots are currently not served by any group")
 	}
 	return snapshots, nil
 }

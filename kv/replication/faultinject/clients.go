@@ -48,7 +48,7 @@ func (f *Fault) parseFilter(form *form, words []string) (err error) {
 		case strings.HasSuffix(word, "%"):
 			f.Chance, err = parsePercent(word)
 		case f.Commands != nil:
-			err = fmt.Errorf("unexpected %q: separate command names with commas, or write \"key %s\" to match a key", word, word)
+			err = fmt.Errorf("syntax error at %q: separate command names with commas, or write \"key %s\" to match a key", word, word)
 		default:
 			err = f.parseCommands(word)
 		}

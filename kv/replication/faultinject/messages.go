@@ -37,7 +37,7 @@ func (f *Fault) parseMessages(words []string) error {
 	for words = words[1:]; len(words) > 0; words = words[2:] {
 		side := slices.Index([]string{"from", "to"}, strings.ToLower(words[0]))
 		if side < 0 || len(words) == 1 {
-			return fmt.Errorf("expected \"from NODE\" or \"to NODE\" instead of %q", words[0])
+			return fmt.Errorf("syntax error at %q: expected \"from NODE\" or \"to NODE\"", words[0])
 		}
 		var err error
 		if f.Sides[side], err = parseNodes(strings.Split(words[1], ",")); err != nil {

@@ -30,7 +30,7 @@ type Names struct {
 }
 
 // errVacant means that no node has a role at the moment, as during an election.
-var errVacant = errors.New("no reachable node has the requested Raft role right now; try again, or specify a node id")
+var errVacant = errors.New("an election may be in progress, or nodes are unreachable; try again, or specify a node id")
 
 // NamesOf resolves names by a cluster's status.
 func NamesOf(status *wire.Status) (n Names) {

@@ -100,7 +100,7 @@ func tooNew(level int) error {
 
 // TooNew returns the error for a node whose program does not support the cluster's feature level.
 func TooNew(level, known int) error {
-	return fmt.Errorf("the cluster has feature level %d, but this program supports up to %d%s", level, known, UpgradeAdvice)
+	return fmt.Errorf("the cluster needs a newer release (feature level %d; highest supported level: %d)%s", level, known, UpgradeAdvice)
 }
 
 // UpgradeAdvice ends the error messages for a node whose program is too old.

@@ -62,7 +62,7 @@ func (g *Group) markDiverged(index uint64) error {
 	if g.config.Log.Broken != 0 {
 		return nil // a rule is broken on purpose: let the consequences show
 	}
-	err := fmt.Errorf("%w: this replica's entry %d differs from the leader's; the data folders may have been copied at different times",
+	err := fmt.Errorf("%w Raft log: this replica's entry %d differs from the leader's; data folders may have been copied at different times",
 		raftlog.ErrDamaged, index)
 	if g.diverged.CompareAndSwap(nil, &err) {
 		if g.config.Diverged == nil {

@@ -41,7 +41,7 @@ func (g *Group) historyStatus() wire.HistoryStatus {
 // moment that was acknowledged before the call. The stream must be written or closed.
 func (g *Group) Past(ctx context.Context, moment archive.Moment) (*archive.Stream, error) {
 	if g.history == nil {
-		return nil, fmt.Errorf("%w: --log-store boltdb keeps no history", archive.ErrTooOld)
+		return nil, fmt.Errorf("%w: --log-store boltdb keeps no history of past writes", archive.ErrTooOld)
 	}
 	if err := g.ReadIndex(ctx, Linearizable); err != nil {
 		return nil, err

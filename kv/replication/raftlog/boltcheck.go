@@ -38,7 +38,7 @@ func checkBolt(path string, buckets ...string) error {
 		return err
 	}
 	if len(found) > 0 && !slices.Equal(found, buckets) {
-		return fmt.Errorf("%w: found BoltDB buckets %.40q, expected %q", ErrDamaged, found, buckets)
+		return fmt.Errorf("%w BoltDB file: found buckets %.40q, expected %q", ErrDamaged, found, buckets)
 	}
 	return f.checkFreeList()
 }
@@ -49,7 +49,7 @@ func (f *boltFile) checkBucket(e boltElement) error {
 	case err != nil:
 		return err
 	case e.flags != boltBucketFlag:
-		return fmt.Errorf("%w: top-level BoltDB key %.40q is not a bucket", ErrDamaged, e.key)
+		return fmt.Errorf("%w BoltDB file: top-level key %.40q is not a bucket", ErrDamaged, e.key)
 	case inline != nil:
 		return f.checkElements(inline, nil, nil, checkValue)
 	}
@@ -59,7 +59,7 @@ func (f *boltFile) checkBucket(e boltElement) error {
 // checkValue touches each page of a value, so that an unreadable one faults now.
 func checkValue(e boltElement) error {
 	if e.flags != 0 { // bbolt would not find the key
-		return fmt.Errorf("%w: BoltDB key %.40q has unexpected flags", ErrDamaged, e.key)
+		return fmt.Errorf("%w BoltDB file: key %.40q has unexpected flags", ErrDamaged, e.key)
 	}
 	touched := byte(0)
 	for i := len(e.value) - 1; i >= 0; i -= 4096 {
@@ -76,7 +76,8 @@ func (f *boltFile) checkedPage(id uint64, kinds ...uint16) (boltPage, error) {
 		return nil, err
 	}
 	if p.id() != id || !slices.Contains(kinds, p.kind()) {
-		return nil, fmt.Errorf("%w: BoltDB page %d has an invalid header (id %d, kind %#x)", ErrDamaged, id, p.id(), p.kind())
+		return nil, fmt.Errorf("%w BoltDB file: page %d has an invalid header (stored page number %d, type %#x)",
+			ErrDamaged, id, p.id(), p.kind())
 	}
 	for i := range p.overflow() {
 		if err := f.use(id + 1 + i); err != nil {
@@ -101,7 +102,7 @@ func (f *boltFile) checkTree(id uint64, first, limit []byte, leaf func(boltEleme
 func (f *boltFile) checkElements(p boltPage, first, limit []byte, leaf func(boltElement) error) error {
 	if p.count() == 0 {
 		if first != nil || p.kind() != boltLeaf || len(bytes.Trim(p[boltPageHeader:], "\x00")) > 0 {
-			return fmt.Errorf("%w: BoltDB page %d is unexpectedly empty", ErrDamaged, p.id())
+			return fmt.Errorf("%w BoltDB file: page %d is unexpectedly empty", ErrDamaged, p.id())
 		}
 		return nil
 	}
@@ -119,9 +120,9 @@ func (f *boltFile) checkElements(p boltPage, first, limit []byte, leaf func(bolt
 		}
 		switch {
 		case e.from != end:
-			err = fmt.Errorf("%w: element %d of BoltDB page %d has an invalid offset", ErrDamaged, i, p.id())
+			err = fmt.Errorf("%w BoltDB file: element %d of page %d has an invalid offset", ErrDamaged, i, p.id())
 		case i == 0 && first != nil && !bytes.Equal(e.key, first), next.key != nil && bytes.Compare(e.key, next.key) >= 0:
-			err = fmt.Errorf("%w: BoltDB key %.40q is out of order", ErrDamaged, e.key)
+			err = fmt.Errorf("%w BoltDB file: key %.40q is out of order", ErrDamaged, e.key)
 		case p.kind() == boltBranch:
 			err = f.checkTree(e.child, e.key, next.key, leaf)
 		default:
@@ -150,7 +151,7 @@ func (f *boltFile) checkFreeList() error {
 		count, ids = binary.NativeEndian.Uint64(ids), ids[8:]
 	}
 	if count > uint64(len(ids)/8) {
-		return fmt.Errorf("%w: the BoltDB free list declares %d pages but holds fewer", ErrDamaged, count)
+		return fmt.Errorf("%w BoltDB file: the free list declares %d pages but holds fewer", ErrDamaged, count)
 	}
 	for i := range count {
 		if err := f.use(binary.NativeEndian.Uint64(ids[8*i:])); err != nil {

@@ -72,10 +72,10 @@ func (f *boltFile) Close() error { return errors.Join(unix.Munmap(f.data), f.db.
 // use marks a page as used. No page has two uses, which also bounds every walk.
 func (f *boltFile) use(id uint64) error {
 	if id < 2 || id >= uint64(len(f.used)) {
-		return fmt.Errorf("%w: BoltDB page %d is out of range", ErrDamaged, id)
+		return fmt.Errorf("%w BoltDB file: page %d is out of range", ErrDamaged, id)
 	}
 	if f.used[id] {
-		return fmt.Errorf("%w: BoltDB page %d is referenced twice", ErrDamaged, id)
+		return fmt.Errorf("%w BoltDB file: page %d is referenced twice", ErrDamaged, id)
 	}
 	f.used[id] = true
 	return nil
@@ -108,7 +108,7 @@ type boltElement struct {
 func (p boltPage) element(i uint64) (e boltElement, err error) {
 	at := boltPageHeader + i*boltElementSize
 	if at+boltElementSize > uint64(len(p)) {
-		return e, fmt.Errorf("%w: BoltDB page %d is too short to contain element %d", ErrDamaged, p.id(), i)
+		return e, fmt.Errorf("%w BoltDB file: page %d is too short to contain element %d", ErrDamaged, p.id(), i)
 	}
 	field := func(n uint64) uint64 { return uint64(binary.NativeEndian.Uint32(p[at+4*n:])) }
 	var keySize, valueSize uint64
@@ -120,10 +120,10 @@ func (p boltPage) element(i uint64) (e boltElement, err error) {
 	}
 	e.to = e.from + keySize + valueSize
 	if keySize == 0 {
-		return e, fmt.Errorf("%w: element %d of BoltDB page %d has an empty key", ErrDamaged, i, p.id())
+		return e, fmt.Errorf("%w BoltDB file: element %d of page %d has an empty key", ErrDamaged, i, p.id())
 	}
 	if e.to > uint64(len(p)) {
-		return e, fmt.Errorf("%w: element %d extends past the end of BoltDB page %d", ErrDamaged, i, p.id())
+		return e, fmt.Errorf("%w BoltDB file: element %d extends past the end of page %d", ErrDamaged, i, p.id())
 	}
 	e.key, e.value = p[e.from:e.from+keySize], p[e.from+keySize:e.to]
 	return e, nil
@@ -140,5 +140,5 @@ func (e boltElement) bucket() (root uint64, inline boltPage, err error) {
 	if root == 0 && len(inline) >= boltPageHeader && inline.kind() == boltLeaf {
 		return 0, inline, nil
 	}
-	return 0, nil, fmt.Errorf("%w: BoltDB bucket %.40q has no root page", ErrDamaged, e.key)
+	return 0, nil, fmt.Errorf("%w BoltDB file: bucket %.40q has no root page", ErrDamaged, e.key)
 }

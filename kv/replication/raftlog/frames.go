@@ -17,13 +17,13 @@ func decodeFrame(b []byte, log *raft.Log) (batch uint64, err error) {
 	for range 3 {
 		_, n := binary.Uvarint(b)
 		if n <= 0 {
-			return 0, fmt.Errorf("%w: invalid frame header in a log entry", ErrDamaged)
+			return 0, fmt.Errorf("%w log entry: invalid frame header", ErrDamaged)
 		}
 		b = b[n:]
 	}
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) {
-		return 0, fmt.Errorf("%w: log entry data length exceeds the frame size", ErrDamaged)
+		return 0, fmt.Errorf("%w log entry: the data length exceeds the frame size", ErrDamaged)
 	}
 	return decodeEntry(b[n:n+int(size):n+int(size)], log)
 }

@@ -39,5 +39,5 @@ func (n newestFile) set(name string) error {
 
 // errMissing is the error for a file that raft.db has recorded.
 func errMissing(path string) error {
-	return fmt.Errorf("%s: %w: the file is missing; acknowledged log entries may be lost", path, ErrEndLost)
+	return fmt.Errorf("%s is missing, so the Raft log is %w: acknowledged log entries may be lost", path, ErrEndLost)
 }

@@ -103,7 +103,7 @@ func (s Segment) Read(buf []byte, from, to uint64, fn func(*raft.Log) error) ([]
 		if index >= from {
 			var log raft.Log
 			if _, err = decodeFrame(payload, &log); err == nil && log.Index != index {
-				err = fmt.Errorf("%w: log entry has index %d, expected %d", ErrDamaged, log.Index, index)
+				err = fmt.Errorf("%w log entry: found index %d, expected %d", ErrDamaged, log.Index, index)
 			}
 			if err != nil {
 				err = fmt.Errorf("%s: entry %d: %w", s.Path, index, err)

@@ -63,7 +63,7 @@ var (
 func checkFormat(s *raftboltdb.BoltStore, path string) error {
 	for _, key := range [][]byte{keyFormat, keyEnd, keyTerm} { // GetUint64 panics on a short value
 		if value, err := s.Get(key); err == nil && len(value) != 8 {
-			return fmt.Errorf("%s: %w: the value of %s has %d bytes, want 8", path, ErrDamaged, key, len(value))
+			return fmt.Errorf("%s is %w: the value of %s has %d bytes, want 8", path, ErrDamaged, key, len(value))
 		}
 	}
 	format, err := s.GetUint64(keyFormat)
@@ -71,7 +71,7 @@ func checkFormat(s *raftboltdb.BoltStore, path string) error {
 		return err
 	}
 	if format > stableFormat {
-		return fmt.Errorf("%s: %w: the file has format %d, but this program supports up to %d; upgrade raftkv on this node",
+		return fmt.Errorf("%s was %w (format %d; newest supported format: %d): upgrade raftkv on this node",
 			path, ErrNewer, format, stableFormat)
 	}
 	return nil
@@ -98,7 +98,7 @@ func beginStable(path string) error {
 		for _, name := range []string{"wal/*", "log.db", "snapshots/*"} {
 			beside, err := diskfile.Glob(filepath.Dir(path), name)
 			if err != nil || len(beside) > 0 {
-				return errors.Join(err, fmt.Errorf("%s: %w: the Raft vote file is missing, although log or snapshot files exist: %v",
+				return errors.Join(err, fmt.Errorf("%s is %w: the Raft vote file is missing, although log or snapshot files exist: %v",
 					path, ErrDamaged, beside))
 			}
 		}

@@ -35,7 +35,7 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	if _, err := os.Stat(filepath.Join(s.dir, metadb.FileName)); errors.Is(err, os.ErrNotExist) {
 		// Either a new log, or one that has lost its metadata.
 		if files, _ := diskfile.Glob(s.dir, "*.wal"); len(files) > 0 {
-			return fmt.Errorf("%s: %w: the log's metadata file %s is missing", s.dir, ErrDamaged, metadb.FileName)
+			return fmt.Errorf("%s is %w: the log's metadata file %s is missing", s.dir, ErrDamaged, metadb.FileName)
 		}
 		if recorded != "" {
 			return errMissing(filepath.Join(s.dir, recorded))
@@ -52,7 +52,7 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	// bbolt falls back to its previous transaction if the last one is damaged, and raft-wal deletes unlisted segments.
 	var base, id uint64
 	if _, err := fmt.Sscanf(recorded, segmentFormat, &base, &id); err == nil && id >= state.NextSegmentID {
-		return fmt.Errorf("%s: %w: the metadata file %s is out of date: log segment %s is not listed",
+		return fmt.Errorf("%s is %w: the metadata file %s does not list log segment %s",
 			s.dir, ErrDamaged, metadb.FileName, recorded)
 	}
 	if len(state.Segments) == 0 {
@@ -77,7 +77,7 @@ func (s *walStore) checkTail(remembered uint64, newest newestFile) error {
 	defer unmap()
 	end, last := scanFrames(b, tail.BaseIndex)
 	if batch, index := laterBatch(b[min(max(end, fileHeader), len(b)):], last); batch != 0 {
-		return fmt.Errorf("%s: %w: unreadable bytes between log entries %d and %d",
+		return fmt.Errorf("%s is %w: unreadable bytes between log entries %d and %d",
 			path, ErrDamaged, last, index)
 	}
 	s.full = tail.SealTime.IsZero() && hasIndex(b)
@@ -100,7 +100,7 @@ func extendTruncated(path string, size int64, base, remembered uint64) error {
 	end, last := scanFrames(b, base)
 	unused := end < len(had) && len(bytes.Trim(had[end:], "\x00")) == 0
 	if !unused && (remembered == 0 || last != remembered) {
-		return fmt.Errorf("%s: %w: the file is truncated (%d of %d bytes); log entries after index %d may be lost",
+		return fmt.Errorf("%s is %w: the file is truncated (%d of %d bytes); log entries after index %d may be lost",
 			path, ErrEndLost, len(had), size, last)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)

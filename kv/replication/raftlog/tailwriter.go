@@ -81,7 +81,7 @@ func (w *tailWriter) recover(last uint64) error {
 		return true
 	})
 	if len(offsets) != count {
-		return fmt.Errorf("%s: %w: wrong entry count up to index %d: found %d, expected %d",
+		return fmt.Errorf("%s is %w: wrong entry count up to index %d: found %d, expected %d",
 			w.file.path, ErrDamaged, last, len(offsets), count)
 	}
 	// A process that was killed between write and flush has left its last append in the page

@@ -110,7 +110,7 @@ func (c *clientConn) start(x *exchange, m method, group uint32, build func([]byt
 }
 
 // errBusy: another request is being sent. That takes long where the other side takes nothing.
-var errBusy = errors.New("the connection is busy sending another request")
+var errBusy = errors.New("cannot send the request: the connection is busy")
 
 // startWhen is start for a request whose data may stay where it lies (frameWriter.put). It fails with errBusy where it would
 // wait for another request to leave, unless patient is set. The end of ctx ends that wait, and a slow write (noteProgress).

@@ -39,7 +39,7 @@ type Authenticator struct {
 // Authentication errors.
 var (
 	ErrInvalidCredentials = errors.New("invalid username-password pair or user is disabled")
-	ErrUsersStale         = errors.New("this node's list of users may be outdated, so access cannot be checked: try another node")
+	ErrUsersStale         = errors.New("cannot check permissions: this node's list of users may be outdated; try another node")
 )
 
 // Open reports whether clients need no password.

@@ -115,7 +115,7 @@ func (u *User) apply(rule string, former []password.Hash) error {
 // grant carries out one of roleRules.
 func (u *User) grant(role Role, rule string) error {
 	if rule == "+"+adminCommands && u.Denied == dangerousCommands {
-		return fmt.Errorf("+@admin conflicts with the user's -@dangerous rule: use +@all to allow admin commands")
+		return fmt.Errorf("+@admin after -@dangerous is not supported: use +@all instead of both rules")
 	}
 	if role == None || role == Admin {
 		u.Denied = ""
@@ -163,7 +163,7 @@ func (u *User) addPassword(text string, former []password.Hash) {
 func (u *User) drop(which func(password.Hash) bool) error {
 	rest := slices.DeleteFunc(slices.Clone(u.Passwords), which)
 	if len(rest) == len(u.Passwords) {
-		return fmt.Errorf("cannot remove the password: the user has no such password")
+		return fmt.Errorf("cannot remove the password: it does not match any of the user's passwords")
 	}
 	u.Passwords = rest
 	return nil

@@ -133,8 +133,8 @@ func (k *Keys) verify(held Held, own ephemeral, hello, asked, answered []byte) (
 		if a.By == byPassword {
 			return nil, ErrOtherPassword
 		}
-		return nil, fmt.Errorf("the joining node's secret does not match that of cluster %s: join with a new token from "+
-			"`raftkv node invite`, or copy secret.json from the data folder of another node in that cluster", held.Cluster)
+		return nil, fmt.Errorf("the joining node's secret does not match that of cluster %s: "+
+			"get a new join token with `raftkv node invite`, or copy secret.json from a cluster member", held.Cluster)
 	}
 	var sealed []byte
 	if a.By != bySecret {

@@ -64,7 +64,7 @@ func (k *Keys) Accept(o Offer) error {
 	k.receiving = nil
 	k.mu.Unlock()
 	if own == nil {
-		return errors.New("received a cluster secret that this node did not request")
+		return errors.New("cannot accept the new cluster secret: the receiving node has no pending request for one")
 	}
 	text, err := own.open(o.New, []byte(o.Mark), o.Sealed)
 	if err != nil {
@@ -81,7 +81,7 @@ func (k *Keys) SetNext(mark string, next Secret) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.held == nil {
-		return errors.New("the node has no cluster secret yet")
+		return errors.New("cannot rotate the cluster secret: the node has no secret yet")
 	}
 	h := *k.held
 	if err := h.promote(mark); err != nil { // that one came into use, and the node missed it
@@ -99,7 +99,7 @@ func (k *Keys) Use(mark string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.held == nil {
-		return errors.New("the node has no cluster secret yet")
+		return errors.New("cannot rotate the cluster secret: the node has no secret yet")
 	}
 	h := *k.held
 	if err := h.promote(mark); err != nil {
@@ -118,7 +118,7 @@ func (h *Held) promote(mark string) error {
 	case h.Next != (Secret{}) && h.Next.fingerprint() == mark:
 		h.Secret = h.Next
 	default:
-		return errors.New("cannot rotate the cluster secret: the node has not received the new secret")
+		return errors.New("cannot activate the new cluster secret: this node has not received it")
 	}
 	return nil
 }

@@ -226,7 +226,7 @@ func mergeKeyLists(replies []kv.Reply) (all kv.Reply) {
 }
 
 // errMoving: a command about all keys has missed some, or met some twice.
-var errMoving = errors.New("cannot complete the command on all keys: slot ownership changed while the command was running")
+var errMoving = errors.New("the command may have missed some keys: some hash slots are migrating or have no leader")
 
 // fanOut executes a command on all nodes that lead groups. It repeats that if leaders change meanwhile, and until all
 // slots are covered.

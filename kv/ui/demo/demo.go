@@ -91,7 +91,7 @@ func Run(ctx context.Context, o Options) error {
 			if ctx.Err() != nil {
 				return errors.Join(failed, ctx.Err())
 			}
-			failed = errors.Join(failed, fmt.Errorf("%w in chapter %d, %s: %w", ErrCheckFailed, i+1, chapters[i].title, err))
+			failed = errors.Join(failed, fmt.Errorf("%w in chapter %d (%s): %w", ErrCheckFailed, i+1, chapters[i].title, err))
 		}
 	}
 	return failed

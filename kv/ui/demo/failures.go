@@ -157,7 +157,7 @@ func (s *runner) refusal(ctx context.Context, node string, words []string) (told
 			return true, fmt.Errorf("node %s has no quorum and should have rejected %s, but replied %q", node, words[0], reply.Str)
 		}
 		if told = string(reply.Str); err == nil && strings.HasPrefix(told, "MOVED") {
-			err = fmt.Errorf("node %s has no quorum and should have rejected the command, but returned a redirect: %s", node, told)
+			err = fmt.Errorf("expected node %s to reject %s without a quorum, but got a redirect: %s", node, words[0], told)
 		}
 		return err == nil, err
 	})

@@ -89,7 +89,7 @@ func hotSpot(ctx context.Context, s *runner) (string, error) {
 		return "", err
 	}
 	if len(run.Moves) == 0 {
-		return "", fmt.Errorf("the balancer did not move any slots: %s %s", run.Text, run.Detail)
+		return "", fmt.Errorf("the balancer did not move any slots: %s (%s)", run.Text, run.Detail)
 	}
 	first := run.Moves[0]
 	why, _, _ := strings.Cut(first.Reason, ": ") // shares of load stand behind it

@@ -106,7 +106,7 @@ func (c *Config) fill() error {
 	shortest := min(c.For, c.Window, c.Think, c.Gap, c.Within)
 	switch {
 	case len(c.Redis) == 0 || len(c.HTTP) == 0:
-		return errors.New("no node address was given")
+		return errors.New("the consistency check requires the Redis and HTTP addresses of at least one node")
 	case c.Clients < 1:
 		return fmt.Errorf("invalid client count %d for the consistency check: must be positive", c.Clients)
 	case c.Keys < 1:

@@ -69,7 +69,7 @@ func decodeOperation(dec *json.Decoder) (Operation, error) {
 	case line.Call == nil || line.Return == nil || len(line.Steps) == 0:
 		return o, errors.New(`invalid history operation: the fields "steps", "call" and "return" are required`)
 	case o.Unknown && *line.Return != Never:
-		return o, fmt.Errorf(`invalid history: an operation with an unknown outcome must have the field "return" set to %d (max int64)`,
+		return o, fmt.Errorf(`invalid history: the field "return" must be %d when the outcome is unknown`,
 			int64(Never))
 	case !o.Unknown && *line.Return == Never:
 		return o, errors.New(`invalid history: an operation that never returned must have the field "unknown" set to true`)

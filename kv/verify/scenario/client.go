@@ -55,7 +55,7 @@ func (p *parser) parseCommand(words []word) (*redisCommand, error) {
 		c.words = words[:arrow]
 	}
 	if len(c.words) == 0 {
-		return nil, errors.New("a Redis command is missing before `->`")
+		return nil, errors.New("syntax error: expected a Redis command before `->`")
 	}
 	spec := command.Lookup([]byte(c.words[0].text))
 	switch {
@@ -240,7 +240,7 @@ func (c *client) send(ctx context.Context, node string, words []string) (a *answ
 	}
 	r.history.record(c, words, a, call, r.now())
 	if r.exchanged.Add(exchangeSize(words, &a.reply)) > maxExchanged {
-		return nil, mistake{fmt.Errorf("the scenario's commands and replies exceed %d MiB: use a `traffic` or `workload` statement",
+		return nil, mistake{fmt.Errorf("scenario too large: commands and replies exceed %d MiB; use `traffic` or `workload` for bulk load",
 			maxExchanged>>20)}
 	}
 	switch name := strings.ToLower(words[0]); {

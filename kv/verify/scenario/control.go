@@ -93,7 +93,7 @@ func (p *parser) parseRepeat(args []word) (action, error) {
 		return nil, err
 	}
 	if _, taken := p.samples["i"]; taken {
-		return nil, errors.New("variable $i is already defined, but `repeat` needs it as its loop counter: " +
+		return nil, errors.New("the `repeat` counter $i conflicts with an existing variable: " +
 			"rename the variable, or use `for` as the outer loop")
 	}
 	p.samples["i"] = "1"

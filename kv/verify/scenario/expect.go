@@ -70,8 +70,8 @@ func showTokens(words []word) string {
 // expectation lists the answers that a command may get. None: any reply but an error.
 type expectation [][]word
 
-var errExpectation = errors.New(`invalid expected reply: "->" must be followed by one value or a list in brackets ` +
-	`(examples: -> OK, -> "two words", -> [a b], -> error, -> 1 or nil)`)
+var errExpectation = errors.New(`syntax error: "->" must be followed by one value or a list in brackets ` +
+	`(examples: -> OK, -> "two words", -> [a b], -> error)`)
 
 func (p *parser) parseExpectation(words []word) (expectation, error) {
 	alternatives := splitAt(words, "or")

@@ -198,8 +198,8 @@ func (p *parser) parseTraffic(args []word) (action, error) {
 	return p.withValues(args, 2, 2, check, func(_ context.Context, r *Runner, args []string) (string, error) {
 		slots, rate, _ := parse(args)
 		if r.traffic.Add(int64(max(rate, maxRate/maxTraffic))) > maxRate {
-			return "", mistake{fmt.Errorf("too much traffic: a scenario is limited to %d reads a second in total "+
-				"and to %d `traffic` statements", maxRate, maxTraffic)}
+			return "", mistake{fmt.Errorf("too much traffic for one scenario: "+
+				"the limits are %d reads per second and %d `traffic` statements", maxRate, maxTraffic)}
 		}
 		r.timers.Go(func() {
 			r.sendTraffic(r.timersCtx, slices.Collect(shard.Each(slots)), rate/int(time.Second/trafficInterval))

@@ -218,7 +218,7 @@ func (s *Scenario) CheckReal() error {
 		return fmt.Errorf("%s: cannot replay a recorded simulator session on a real cluster: add --sim", s.Name)
 	}
 	if s.needsSimulator > 0 {
-		return fmt.Errorf("%s:%d: this fault sequence needs the simulator: add --sim", s.Name, s.needsSimulator)
+		return fmt.Errorf("%s:%d: cannot run the fault sequence on a real cluster: add --sim", s.Name, s.needsSimulator)
 	}
 	if faultcontrol.CheckUnsafe(s.Unsafe, true) != nil {
 		return fmt.Errorf("%s: the injected bug %s exists only in the simulator: add --sim", s.Name, s.Unsafe)
@@ -274,7 +274,7 @@ func faultKinds() (names []string) {
 // parse reads a statement, which may be part of another.
 func (p *parser) parse(words []word) (action, error) {
 	if len(words) == 0 {
-		return nil, errors.New("unexpected end of line: expected a statement to run")
+		return nil, errors.New("syntax error at end of line: expected a statement to run")
 	}
 	if p.depth++; p.depth > maxNesting {
 		return nil, fmt.Errorf("statements are nested more than %d levels deep", maxNesting)

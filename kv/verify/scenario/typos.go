@@ -33,11 +33,11 @@ func checkWords(words []word) error {
 		switch {
 		case w.quote != 0 || text == "->":
 		case text == "- >" || arrowPattern.MatchString(text):
-			return fmt.Errorf("%.40q looks like a mistyped `->`: write `COMMAND -> REPLY` with spaces, or quote it if it is text", text)
+			return fmt.Errorf("syntax error at %.40q (mistyped `->`?): write `COMMAND -> REPLY`, or quote literal text", text)
 		case strings.IndexAny(text, typographicQuotes) == 0:
 			return fmt.Errorf(`%.40q begins with a typographic quote: write straight quotes, " or '`, text)
 		case redisCLIForms[text] != "":
-			return fmt.Errorf("unsupported redis-cli notation %s: write the expected reply like `-> %s`, or quote literal text",
+			return fmt.Errorf("syntax error at %s: write an expected reply like `-> %s`, not as redis-cli prints it",
 				text, redisCLIForms[text])
 		}
 	}
@@ -90,7 +90,7 @@ func (p *parser) checkSides(left, right value) error {
 	}
 	switch {
 	case left.constant() && right.constant():
-		return fmt.Errorf("the condition compares two constants: one side must be a $variable or a function such as leader%s",
+		return fmt.Errorf("cannot compare two constants: one side must be a $variable or a function such as `leader`%s",
 			p.suggestValue(left.word.text))
 	case left.constant() && left.word.quote == 0 && functions[strings.ToLower(left.word.text)] != nil:
 		return spelling.Unknown("function", left.word.text, []string{strings.ToLower(left.word.text)})
@@ -113,7 +113,7 @@ func (p *parser) checkConstant(v value, other kind) error {
 	case variable:
 		return fmt.Errorf("%.40s is ambiguous: write $%s for the variable, or put quotes around literal text", text, name)
 	case dollarNamePattern.MatchString(text):
-		return fmt.Errorf("unknown variable %.40s: put quotes around literal text%s", text, p.suggestValue(name))
+		return fmt.Errorf("unknown variable %.40s: put quotes around it if it is literal text%s", text, p.suggestValue(name))
 	case other == nodesKind && !nodesPattern.MatchString(text):
 		return fmt.Errorf("invalid value %.40q in a comparison: expected a node name such as n1%s", text, p.suggestValue(text))
 	case other == numberKind && !numberPattern.MatchString(text):

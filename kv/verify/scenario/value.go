@@ -298,7 +298,7 @@ func (e *env) lookup(name string) (string, error) {
 	if text, ok := e.variables[name]; ok {
 		return e.expanded.add(text)
 	}
-	return "", fmt.Errorf("$%s has no value yet", name)
+	return "", fmt.Errorf("variable $%s is used before it is assigned", name)
 }
 
 // capture returns the current values of the statement's variables.

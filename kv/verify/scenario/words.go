@@ -48,7 +48,7 @@ type expansion struct{ bytes atomic.Int64 }
 // add returns the value of a variable, unless it exceeds the limit.
 func (x *expansion) add(value string) (string, error) {
 	if x.bytes.Add(int64(len(value))) > maxExpansion {
-		return "", mistake{fmt.Errorf("variables expand to more than %d MiB in total", maxExpansion>>20)}
+		return "", mistake{fmt.Errorf("scenario too large: variables expand to more than %d MiB in total", maxExpansion>>20)}
 	}
 	return value, nil
 }

@@ -116,7 +116,7 @@ func readRecord(w *host.World, s *scenario.Scenario) (*scenario.Record, error) {
 	if record.Workload != nil {
 		files["workload"] = w.ReadFile(trial.Driver, record.Workload.History)
 		if err := record.AddWorkload(files["workload"]); err != nil {
-			return nil, fmt.Errorf("cannot decode the simulation's history: %w", err)
+			return nil, fmt.Errorf("cannot decode the client operations recorded during the simulation: %w", err)
 		}
 	}
 	record.Locate(s)

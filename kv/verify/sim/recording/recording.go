@@ -165,7 +165,7 @@ func isHash(word string) bool { return len(word) <= 64 && strings.Trim(word, "01
 func (r *Recording) advance(text string) error {
 	at, err := time.ParseDuration(text)
 	if err != nil || at < r.End || at > MaxLength {
-		return fmt.Errorf("invalid recording timestamp %.40q: times must be in ascending order and at most %v", text, MaxLength)
+		return fmt.Errorf("invalid recording timestamp %.40q: expected a duration from %v to %v", text, r.End, MaxLength)
 	}
 	r.End = at
 	return nil
