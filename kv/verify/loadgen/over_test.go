@@ -3,7 +3,6 @@ package loadgen
 import (
 	"errors"
 	"net"
-	"runtime"
 	"testing"
 
 	"raftkv/tests/cluster"
@@ -12,11 +11,15 @@ import (
 // A server may end a connection that is idle, as one does that hands over to others. The next
 // request goes by a new one, and does not fail.
 func TestIdleConnectionThatTheServerEnds(t *testing.T) {
-	ways := []string{"alone"}
-	if runtime.GOOS == "linux" { // only there is a hub
-		ways = append(ways, "hub")
+	ways := map[string]*hub{"alone": nil}
+	shared, err := newHub()
+	if err == nil {
+		defer shared.close()
+		ways["hub"] = shared
+	} else if !errors.Is(err, errors.ErrUnsupported) { // the portable build has no hub
+		t.Fatal(err)
 	}
-	for _, way := range ways {
+	for way, h := range ways {
 		t.Run(way, func(t *testing.T) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
@@ -37,13 +40,6 @@ func TestIdleConnectionThatTheServerEnds(t *testing.T) {
 			}()
 			target := Redis([]string{l.Addr().String()}, RedisOptions{})
 			target.routes.Store(&routes{addrs: target.seeds})
-			var h *hub
-			if way == "hub" {
-				if h, err = newHub(); err != nil {
-					t.Fatal(err)
-				}
-				defer h.close()
-			}
 			c, err := target.dial(t.Context(), 0, h)
 			if err != nil {
 				t.Fatal(err)

@@ -47,8 +47,10 @@ func (s *socket) over() bool {
 	if c, ok := nc.(*tls.Conn); ok {
 		nc = rawio.Conn(c.NetConn())
 	}
-	looks, ok := nc.(interface{ Over() bool })
-	return ok && looks.Over()
+	if looks, ok := nc.(interface{ Over() bool }); ok { // only on Linux
+		return looks.Over()
+	}
+	return rawio.PeerClosed(nc)
 }
 
 func (t *RedisTarget) dialSocket(ctx context.Context, addr string, h *hub) (*socket, error) {
