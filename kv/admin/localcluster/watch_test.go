@@ -52,15 +52,15 @@ func TestComplaintIsOfTheLastProcess(t *testing.T) {
 }
 
 func TestWaitEndsWithItsContext(t *testing.T) {
-	c := newCluster(t, 1)
-	p := start(t, c, "n1")[0]
-	if err := c.Pause("n1"); err != nil {
+	c := newCluster(t, 1, "--behave=hang")
+	p, err := c.Start("n1")
+	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
 	if err := c.WaitNode(ctx, p); err == nil || !strings.Contains(err.Error(), "n1 is not ready") {
-		t.Errorf("waiting for a paused node: %v", err)
+		t.Errorf("waiting for a hung node: %v", err)
 	}
 	stopped, stop := context.WithCancel(context.Background())
 	stop()
