@@ -172,7 +172,7 @@ func TestStaleUsersLeaveNoConnectionWithoutItsState(t *testing.T) {
 		}
 		inMulti.wantPrefix("EXEC", "-CLUSTERDOWN")
 		plain.wantPrefix("GET a", "-CLUSTERDOWN")
-		plain.wantPrefix("WATCH a", "-CLUSTERDOWN this node's list of users")
+		plain.wantPrefix("WATCH a", "-CLUSTERDOWN cannot check permissions: this node's list of users")
 		plain.want("CLIENT SETNAME me", "+OK")
 		plain.want("MULTI", "+OK")
 		s.open(2, n2.config.Dir)

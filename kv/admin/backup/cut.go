@@ -34,7 +34,7 @@ import (
 const firstPause, maxPauseDoublings = 50 * time.Millisecond, 6
 
 var errVersionChanged = errors.New("cannot take a consistent backup: transactions, restores or slot migrations " +
-	"kept interrupting it; retry as an admin user, so that the backup can pause transactions")
+	"kept interrupting it; if transactions are frequent, retry as an admin, so that the backup can pause them")
 
 var errRestoring = errors.New("cannot take a backup while a restore is in progress: try again when the restore has finished")
 

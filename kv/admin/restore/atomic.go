@@ -346,7 +346,7 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 			if _, split := b.split.Load(string(x.Key)); split && x.Session == nil {
 				// Below feature level 8 the cluster would install the rest of the collection.
 				b.failed = fmt.Errorf("cannot restore key %.40q: %s; nothing was changed. "+
-					"To restore the other keys, run `raftkv upgrade` and retry",
+					"To restore the other keys, run `raftkv upgrade --finish` and retry",
 					database.DisplayName(string(x.Key)), replies[0].Str)
 			}
 			run.refused.add(&x, replies[0])

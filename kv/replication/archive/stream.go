@@ -66,7 +66,7 @@ func (h *History) Open(group uint32, moment Moment, through uint64) (*Stream, er
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.enabled {
-		return nil, fmt.Errorf("%w: point-in-time backups are disabled; enable them with --history DURATION", ErrTooOld)
+		return nil, fmt.Errorf("%w: point-in-time backups are disabled; enable them with --history DURATION,SIZE", ErrTooOld)
 	}
 	s := &Stream{history: h, group: group, moment: moment, through: through}
 	bases := h.bases(h.spans())

@@ -68,7 +68,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	world := faultinject.World{Nodes: names.Nodes, Leader: leader, HasGroup: func(id uint32) bool { return status.Group(id) != nil }}
 	names.InRole = func(role string, group uint32) ([]string, error) {
 		if !world.HasGroup(group) || role == wire.RoleFollower && len(names.Nodes) == 1 {
-			return nil, fmt.Errorf("cannot inject the fault: group %d has no %s", group, role)
+			return nil, fmt.Errorf("group %d has no %s", group, role)
 		}
 		if role == wire.RoleFollower {
 			group++
@@ -77,7 +77,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	}
 	faults, err := ResolveNames(lines, names, leader(1), shift/len(names.Nodes), 1)
 	if len(faults) == 0 {
-		return cmp.Or(err, errors.New("cannot inject the fault: no matching node in this cluster"))
+		return cmp.Or(err, errors.New("no matching node in this cluster"))
 	}
 	for _, f := range faults {
 		switch {

@@ -28,7 +28,7 @@ func TestLimits(t *testing.T) {
 		"playground --build 00 --nodes 6 --seed 1":   "1 to 5 nodes",
 		"playground --build \x1b --nodes 3 --seed 1": "--build HASH",
 		first + first:                                      "line 2: invalid line in recording: expected",
-		first + "end 11m":                                  "at most 10m",
+		first + "end 11m":                                  "from 0s to 10m",
 		first + "at 2s: load\nat 1s: load":                 "line 3",
 		first + "at 1s: \x1b[2J":                           "request must have a path",
 		first + strings.Repeat("at 1s: load\n", 2001):      "2000 inputs",
