@@ -15,7 +15,8 @@ func TestDoctor(t *testing.T) {
 	f := newFakeNode(t)
 	addr := strings.TrimPrefix(f.URL, "http://")
 	dir := t.TempDir()
-	r := want(t, exitFailure, []string{"disk speed", "n2 is not responding", "> start the nodes that are down", "some health checks found problems"},
+	r := want(t, exitFailure,
+		[]string{"disk speed", "n2 is not responding", "> start the nodes that are down", "some health checks found problems"},
 		"doctor", "--data", dir, "--addr", addr)
 	for line := range strings.Lines(r.stdout) {
 		if strings.HasPrefix(line, "problem") && !strings.Contains(line, "nodes") && !strings.Contains(line, "leaders") && !strings.Contains(line, "disk") {
