@@ -59,7 +59,7 @@ func (o *options) followWay(ctx context.Context, w io.Writer, logs []source.Stre
 		finder.Name, finder.Index = "", n
 	}
 	groups := o.groups()
-	told := &sessionLines{name: o.trace, style: o.view.Style(w)}
+	told := &sessionLines{name: o.trace}
 	proposals := filter.Topics([]string{eventlog.TopicCommit, eventlog.TopicSession})
 	opts.Filter = &filter.Filter{Since: opts.Filter.Since, Until: opts.Filter.Until, Skew: opts.Filter.Skew, Conds: []filter.Cond{proposals}}
 	traced := false
@@ -79,8 +79,9 @@ func (o *options) followWay(ctx context.Context, w io.Writer, logs []source.Stre
 	if len(finder.Found) == 0 && finder.Index != 0 && traced {
 		finder.Found = o.entriesAt(search, finder.Index)
 	}
+	style := datedStyle(o.view.Style(w), finder.Found, told.lines)
 	if len(finder.Found) == 0 {
-		if shown, err := told.print(w, nil); shown || err != nil {
+		if shown, err := told.print(w, style, nil); shown || err != nil {
 			return err
 		}
 		if !traced {
@@ -115,12 +116,28 @@ func (o *options) followWay(ctx context.Context, w io.Writer, logs []source.Stre
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		if err := show.Way(w, o.view.Style(w), f); err != nil {
+		if err := show.Way(w, style, f); err != nil {
 			return err
 		}
 	}
-	_, err := told.print(w, followers)
+	_, err := told.print(w, style, followers)
 	return err
+}
+
+// datedStyle returns a style that shows dates unless the entries, the lines and the end of the logs are all of one day.
+func datedStyle(style show.Style, entries []way.Entry, lines []event.Event) show.Style {
+	times := []int64{style.Clock.End}
+	for _, x := range entries {
+		times = append(times, x.Queued)
+	}
+	for _, e := range lines {
+		times = append(times, e.Time)
+	}
+	times = slices.DeleteFunc(times, event.Relative)
+	if len(times) > 0 {
+		style.Clock.Span(slices.Min(times), slices.Max(times))
+	}
+	return style
 }
 
 // addSteps adds the other entries of a transaction across groups, if the last entry found belongs to one.

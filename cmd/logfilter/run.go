@@ -52,6 +52,7 @@ func (o *options) answer(ctx context.Context, args []string, std streams) error 
 	if err := o.fit(f, known); err != nil {
 		return err
 	}
+	o.view.End = min(max(known.last, known.end), f.Until-1) // --until DATE ends with the day before
 	out, done := o.view.Output(std.out, std.err, o.follow || o.count || o.stat)
 	if o.trace != "" {
 		err := o.followWay(ctx, out, logs, scan.Options{Filter: f, Format: o.format, Batch: true, Stdin: std.in}, std.err)

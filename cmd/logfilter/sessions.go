@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/show"
@@ -19,15 +18,8 @@ const mostSessionLines = 20
 // trace, too.
 type sessionLines struct {
 	name  string
-	style show.Style
-	lines []sessionLine
+	lines []event.Event
 	older int // lines that are not shown
-}
-
-type sessionLine struct {
-	group, index uint64
-	command      bool // it is about a command, which an entry's way tells of
-	text         string
 }
 
 // event keeps a line if it is about the session.
@@ -38,13 +30,7 @@ func (s *sessionLines) event(e *event.Event) {
 	if v, there := e.Attr("session"); !there || v.Text != s.name {
 		return
 	}
-	var text strings.Builder
-	line := show.NewLines(&text, s.style)
-	if line.Event(e, false) != nil || line.Close() != nil {
-		return // a Builder takes all
-	}
-	_, command := e.Attr("key")
-	s.lines = append(s.lines, sessionLine{e.Group.Value, e.Index.Value, command, text.String()})
+	s.lines = append(s.lines, *e)
 	if len(s.lines) > mostSessionLines {
 		s.lines = slices.Delete(s.lines, 0, 1)
 		s.older++
@@ -53,10 +39,12 @@ func (s *sessionLines) event(e *event.Event) {
 
 // print shows those that are about none of the entries whose ways were shown, and
 // tells whether there are any.
-func (s *sessionLines) print(w io.Writer, shown []*way.Follower) (some bool, err error) {
-	for _, l := range s.lines {
+func (s *sessionLines) print(w io.Writer, style show.Style, shown []*way.Follower) (some bool, err error) {
+	view := show.NewLines(w, style)
+	for _, e := range s.lines {
+		_, command := e.Attr("key") // an entry's way tells of its commands
 		if slices.ContainsFunc(shown, func(f *way.Follower) bool {
-			return l.command && f.Index != 0 && f.Group == l.group && f.Index == l.index
+			return command && f.Index != 0 && f.Group == e.Group.Value && f.Index == e.Index.Value
 		}) {
 			continue
 		}
@@ -67,9 +55,9 @@ func (s *sessionLines) print(w io.Writer, shown []*way.Follower) (some bool, err
 			fmt.Fprintf(w, "%d earlier lines are about this session, too: see them with --session %s\n", s.older, s.name)
 		}
 		some = true
-		if _, err := io.WriteString(w, l.text); err != nil {
+		if err := view.Event(&e, false); err != nil {
 			return true, err
 		}
 	}
-	return some, nil
+	return some, view.Close()
 }

@@ -24,6 +24,7 @@ type survey struct {
 	// first and last are the times of the logs' ends, if timed.
 	first, last int64
 	timed       bool
+	end         int64 // like last, but it may be long after its file was written
 	denied      error // of files that the user may not read
 	// unclear says what the lines of a file leave open, such as the order of day and month.
 	unclear []string
@@ -108,8 +109,11 @@ func (s *survey) file(log source.Stream, path string, newest bool, o format.Opti
 		}
 	}
 	if newest && f.Seekable() {
-		if last, ok, err := f.Last(parser.Time); err == nil && ok && last <= latest {
-			s.time(last)
+		if last, ok, err := f.Last(parser.Time); err == nil && ok {
+			s.end = max(s.end, last)
+			if last <= latest {
+				s.time(last)
+			}
 		}
 	}
 	return nil

@@ -4,8 +4,10 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/platform/humanize"
 )
 
 func TestNodeStartSaysThatItsPortIsTaken(t *testing.T) {
@@ -32,7 +34,8 @@ func TestDownWithoutCluster(t *testing.T) {
 func TestUpAdvisesRestartOnlyAfterFailure(t *testing.T) {
 	for reason, advised := range map[string]bool{"exit code 0": false, "signal: killed": true} {
 		var out strings.Builder
-		new(upOptions).report(&out, localcluster.Event{Node: localcluster.Node{ID: "n1"}, Change: localcluster.Ended, Reason: reason})
+		clock := humanize.NewClock(time.Now())
+		new(upOptions).report(&out, clock, localcluster.Event{Node: localcluster.Node{ID: "n1"}, Change: localcluster.Ended, Reason: reason})
 		if strings.Contains(out.String(), "restart it") != advised {
 			t.Errorf("after %q: %s", reason, &out)
 		}

@@ -30,8 +30,9 @@ const (
 func watchStatus(cmd *cobra.Command, c *operate.Target) error {
 	screen, inPlace := terminalOf(cmd.OutOrStdout())
 	if !inPlace || !term.IsTerminal(int(os.Stdin.Fd())) || !supportsANSI() {
+		clock := humanize.NewClock(time.Now())
 		return c.Watch(cmd.Context(), func(o operate.Overview) error {
-			fmt.Fprintf(cmd.OutOrStdout(), "%s, every second until Ctrl-C\n", time.UnixMilli(o.AtMS).Format("15:04:05"))
+			fmt.Fprintf(cmd.OutOrStdout(), "%s, every second until Ctrl-C\n", clock.Format(time.UnixMilli(o.AtMS)))
 			return o.Write(cmd.OutOrStdout())
 		})
 	}
@@ -130,8 +131,9 @@ func (w *statusScreen) show(o operate.Overview) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n%s\n", time.UnixMilli(o.AtMS).Format("15:04:05"), text)
 	fmt.Fprintf(&b, "  %s  %s replies/s (chart: last minute)\n\n", sparkline(w.answers), humanize.Comma(w.answers[len(w.answers)-1]))
+	clock := humanize.NewClock(time.UnixMilli(o.AtMS))
 	for _, e := range w.events {
-		fmt.Fprintln(&b, " ", w.paint.text(operate.EventLine(e)))
+		fmt.Fprintln(&b, " ", w.paint.text(operate.EventLine(clock, e)))
 	}
 	w.mu.Lock()
 	fmt.Fprintf(&b, "\n%s\n%s", w.paint.text(w.lastAction), keysHelp)

@@ -302,7 +302,8 @@ func (o *upOptions) upgrading(ctx context.Context) bool {
 
 // watch tells what happens to the nodes and what the cluster decides, until ctx ends.
 func (o *upOptions) watch(ctx context.Context, c *localcluster.Cluster, processes []*localcluster.Process, out io.Writer) error {
-	var mu sync.Mutex // guards out: both tell at any time
+	var mu sync.Mutex // guards out and clock: both tell at any time
+	clock := humanize.NewClock(time.Now())
 	end := timing.Background(ctx, func(ctx context.Context) {
 		events := operate.Target{Addrs: o.addrs, Web: o.web(), Password: o.password}
 		// It fails if the cluster's file is gone, which Watch reports, too, or without the right to look.
@@ -312,7 +313,7 @@ func (o *upOptions) watch(ctx context.Context, c *localcluster.Cluster, processe
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			line := operate.BriefEvent(e)
+			line := operate.BriefEvent(clock, e)
 			if line == "" {
 				return nil
 			}
@@ -323,14 +324,14 @@ func (o *upOptions) watch(ctx context.Context, c *localcluster.Cluster, processe
 	err := c.Watch(ctx, processes, func(e localcluster.Event) {
 		mu.Lock()
 		defer mu.Unlock()
-		o.report(out, e)
+		o.report(out, clock, e)
 	})
 	end()
 	return err
 }
 
 // report tells what happened to a node.
-func (o *upOptions) report(out io.Writer, e localcluster.Event) {
+func (o *upOptions) report(out io.Writer, clock *humanize.Clock, e localcluster.Event) {
 	n := e.Node
 	text := fmt.Sprintf("%s %s (pid %d)", n.ID, e.Change, n.PID)
 	switch e.Change {
@@ -342,5 +343,5 @@ func (o *upOptions) report(out io.Writer, e localcluster.Event) {
 	case localcluster.Stopped:
 		text += fmt.Sprintf("; resume it with `%s`", o.advice("node", "resume", n.ID))
 	}
-	fmt.Fprintln(out, time.Now().Format("15:04:05"), text)
+	fmt.Fprintln(out, clock.Format(time.Now()), text)
 }

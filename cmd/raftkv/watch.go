@@ -12,6 +12,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/client"
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/dump"
 	"raftkv/kv/wire"
@@ -113,7 +114,8 @@ survive a restart, and the last 1000 other events, which do not.`,
 			if err != nil {
 				return err
 			}
-			show := func(e wire.Event) error { return where.say(cmd, e, "%s", operate.EventLine(e)) }
+			clock := humanize.NewClock(time.Now())
+			show := func(e wire.Event) error { return where.say(cmd, e, "%s", operate.EventLine(clock, e)) }
 			if follow {
 				return followEvents(cmd, c, since, show)
 			}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/sanitize"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/wire"
@@ -39,13 +40,13 @@ func (c *Target) Events(ctx context.Context, since string, tell func(wire.Event)
 }
 
 // EventLine is an event for a person, in the time of the place.
-func EventLine(e wire.Event) string {
-	return e.Time.Local().Format("15:04:05") + " " + sanitize.Line(e.String())
+func EventLine(clock *humanize.Clock, e wire.Event) string {
+	return clock.Format(e.Time) + " " + sanitize.Line(e.String())
 }
 
 // BriefEvent is an event for somebody who is doing something else, or "" if it can wait: slots that
 // move are told of once, and shares of load are left out.
-func BriefEvent(e wire.Event) string {
+func BriefEvent(clock *humanize.Clock, e wire.Event) string {
 	switch e.Kind {
 	case "start-migration":
 		_, slots, _ := strings.Cut(e.Text, " begins: ")
@@ -59,7 +60,7 @@ func BriefEvent(e wire.Event) string {
 	case "finish-migration", wire.EventMoving:
 		return ""
 	}
-	return EventLine(e)
+	return EventLine(clock, e)
 }
 
 // eventReader reads the stream of events, each event once, from one node after the

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/wire"
 )
 
@@ -76,7 +77,7 @@ func TestEventsOfANodeThatIsCutOff(t *testing.T) {
 
 // Whoever gives a reason writes no lines of their own, and steers no terminal.
 func TestEventsAreOneLineEach(t *testing.T) {
-	line := EventLine(wire.Event{Text: "slots move", Reason: "\x1b]0;x\a\nfake line"})
+	line := EventLine(humanize.NewClock(time.Now()), wire.Event{Text: "slots move", Reason: "\x1b]0;x\a\nfake line"})
 	if strings.ContainsAny(line, "\x1b\a\n") || !strings.Contains(line, `\nfake line`) {
 		t.Errorf("%q", line)
 	}
@@ -156,7 +157,8 @@ func TestBriefEvent(t *testing.T) {
 		{wire.Event{Kind: "finish-migration", Text: "migration 4 is done: slot 3701 from group 1 to group 2"}, ""},
 		{wire.Event{Kind: wire.EventLeader, Text: "n1 leads group 1 in term 2"}, "n1 leads group 1 in term 2"},
 	} {
-		if got := BriefEvent(x.e); got != x.want && !strings.HasSuffix(got, " "+x.want) || x.want == "" && got != "" {
+		got := BriefEvent(humanize.NewClock(time.Now()), x.e)
+		if got != x.want && !strings.HasSuffix(got, " "+x.want) || x.want == "" && got != "" {
 			t.Errorf("%q, want %q", got, x.want)
 		}
 	}

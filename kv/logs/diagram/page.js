@@ -61,9 +61,11 @@ function clock(t, digits = 3) {
   if (digits > 0) s += '.' + p(d.getMilliseconds(), 3) + (digits > 3 ? p(Math.floor((t - Math.floor(t)) * 1000), 3) : '');
   return s;
 }
-function day(t) {
+const severalDays = new Date(D.start).toDateString() !== new Date(D.start + D.span).toDateString();
+/** dated returns the time, after its date if the diagram spans several days. @param {number} t @param {number} [digits] @returns {string} */
+function dated(t, digits) {
   const d = new Date(D.start + Math.floor(t)), p = n => String(n).padStart(2, '0');
-  return `${p(d.getMonth() + 1)}-${p(d.getDate())} ${clock(t).slice(0, 5)}`;
+  return (severalDays ? `${p(d.getMonth() + 1)}-${p(d.getDate())} ` : '') + clock(t, digits);
 }
 function took(ms) {
   if (ms == null || isNaN(ms)) return '';
@@ -89,7 +91,7 @@ function axis() {
   for (let t = Math.ceil((from + base) / step) * step - base; y(t) < H; t += step) {
     ctx.strokeStyle = css('--rule'); ctx.lineWidth = 1;
     ctx.beginPath(); ctx.moveTo(left0 - 6, y(t)); ctx.lineTo(W, y(t)); ctx.stroke();
-    ctx.fillStyle = css('--dim'); ctx.fillText(D.span >= 864e5 && step >= 6e4 ? day(t + 1e-6) : clock(t + 1e-6, digits), left0 - 12, y(t));
+    ctx.fillStyle = css('--dim'); ctx.fillText(severalDays && step >= 6e4 ? dated(t + 1e-6, 0).slice(0, -3) : clock(t + 1e-6, digits), left0 - 12, y(t));
   }
 }
 function lanes() {
@@ -234,7 +236,7 @@ function draw() {
   axis(); lanes(); messages(); marks(); labels();
   if (cursor != null) { ctx.strokeStyle = css('--accent'); ctx.lineWidth = 1; ctx.setLineDash([3, 3]); ctx.beginPath(); ctx.moveTo(left0 - 6, y(cursor)); ctx.lineTo(W, y(cursor)); ctx.stroke(); ctx.setLineDash([]); }
   heads();
-  $('when').textContent = `${clock(from)} – ${clock(Math.min(D.span, until()))}`;
+  $('when').textContent = `${dated(from)} – ${dated(Math.min(D.span, until()))}`;
   inView();
   remember();
 }
@@ -259,7 +261,7 @@ const rows = D.lines.map(l => {
   const node = cell('n', D.nodes[l.n]);
   const msg = cell('x', l.x);
   if (l.g >= 0 || l.p) { const em = document.createElement('em'); em.textContent = `${l.g >= 0 ? 'g' + l.g + ' ' : ''}${l.p || ''} `; msg.prepend(em); }
-  row.append(cell('t', clock(l.t)), node, msg);
+  row.append(cell('t', dated(l.t)), node, msg);
   row.onclick = () => { cursor = l.t; show(l.t); pick(null); mark(row); draw(); };
   return row;
 });
@@ -282,10 +284,10 @@ $('find').oninput = () => {
 };
 
 function tell(m) {
-  if (m.x != null && m.t != null && m.k && m.f == null) return `${clock(m.t, 6)} ${D.nodes[m.n]}\n${m.x}`;
+  if (m.x != null && m.t != null && m.k && m.f == null) return `${dated(m.t, 6)} ${D.nodes[m.n]}\n${m.x}`;
   const out = [`${m.k} ${D.nodes[m.f]} → ${D.nodes[m.t]}${m.g >= 0 ? ', group ' + m.g : ''}`];
   if (m.n) out.push(`${m.n} ${m.n === 1 ? 'entry' : 'entries'} up to index ${m.i}, term ${m.m}`); else if (m.m) out.push(`term ${m.m}${m.i ? ', index ' + m.i : ''}`);
-  if (m.s != null) out.push(`sent ${clock(m.s, 6)}`);
+  if (m.s != null) out.push(`sent ${dated(m.s, 6)}`);
   if (m.r != null) out.push(`received ${clock(m.r, 6)}${m.s != null ? ', after ' + took(m.r - m.s) : ''}`); else out.push(m.u ? `${D.nodes[m.t]} wrote no trace then` : 'no line tells that it has arrived');
   if (m.a != null) out.push(`answered ${clock(m.a, 6)}${m.r != null ? ', after ' + took(m.a - m.r) : ''}${m.o ? ': ' + m.o : ''}`);
   if (m.b != null) out.push(`returned ${clock(m.b, 6)}${m.s != null ? ', ' + took(m.b - m.s) + ' in all' : ''}`);

@@ -111,16 +111,20 @@ func (p *picture) axis() {
 		step *= 2
 	}
 	layout := "15:04:05"
+	start := time.UnixMilli(p.data.Start)
+	end := start.Add(time.Duration(p.data.Span * 1e6))
+	severalDays := start.In(p.zone).Format(time.DateOnly) != end.In(p.zone).Format(time.DateOnly)
 	switch {
-	case p.data.Span >= svgDay && step >= 6e4:
+	case severalDays && step >= 6e4:
 		layout = "01-02 15:04"
+	case severalDays && step >= 1000:
+		layout = "01-02 15:04:05"
 	case step < 1:
 		layout = "15:04:05.000000"
 	case step < 1000:
 		layout = "15:04:05.000"
 	}
 	every := time.Duration(step * 1e6)
-	start := time.UnixMilli(p.data.Start)
 	for at := start.Truncate(every); ; at = at.Add(every) {
 		t := float64(at.Sub(start)) / 1e6
 		if t > p.data.Span {

@@ -11,6 +11,8 @@ import (
 type Clock struct {
 	Mode     string // one of ClockModes
 	Location *time.Location
+	// End is the time of the logs' last line, or 0 if it is not known. Lines of another day get a date.
+	End int64
 
 	first, last int64
 	begun       bool
@@ -21,13 +23,15 @@ type Clock struct {
 	hourText []byte
 }
 
+const fullLayout = "2006-01-02T15:04:05.000000Z07:00"
+
 // ClockModes are the ways to show a time: the clock; with its date; since the
 // first event that is shown; since the one before.
 func ClockModes() []string { return []string{"clock", "full", "relative", "delta"} }
 
-// Span lets a clock show dates if it is to tell the days of such a time apart.
+// Span lets a clock show dates if two times are of different days.
 func (c *Clock) Span(from, to int64) {
-	if c.Mode == "clock" && to/2-from/2 >= int64(12*time.Hour) { // the difference may be no int64
+	if c.Mode == "clock" && c.date(from) != c.date(to) {
 		c.Mode = "full"
 	}
 }
@@ -54,7 +58,7 @@ func (c *Clock) append(b []byte, t int64) []byte {
 	case event.Relative(t):
 		return appendSeconds(b, t)
 	case c.Mode == "full":
-		return time.Unix(0, t).In(c.Location).AppendFormat(b, "2006-01-02T15:04:05.000000Z07:00")
+		return c.in(t).AppendFormat(b, fullLayout)
 	}
 	const hour = int64(time.Hour)
 	if since := t - c.hour; c.hourText == nil || since < 0 || since >= hour/4 {
@@ -74,7 +78,7 @@ func (c *Clock) append(b []byte, t int64) []byte {
 // width is how many characters append takes for an event at t, at the least.
 func (c *Clock) width(t int64) int {
 	if c.Mode == "full" && !event.Relative(t) {
-		return len("2006-01-02T15:04:05.000000Z")
+		return len(c.in(t).Format(fullLayout))
 	}
 	return len("15:04:05.000000")
 }

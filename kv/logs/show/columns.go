@@ -20,6 +20,7 @@ type Columns struct {
 	style  Style
 	colour *palette
 	nodes  []string
+	days   days
 	// time and each are the widths of the time and of one node's column.
 	time, each int
 	b          []byte
@@ -49,6 +50,9 @@ func (c *Columns) layout(t int64) {
 			break
 		}
 		switch {
+		case c.style.Clock.Mode == "full": // a row of its own names the day instead
+			c.style.Clock.Mode, c.time = "clock", len("15:04:05.000000")
+			c.days = days{to: 1} // no line is of that day
 		case c.time > len("15:04:05.000"):
 			c.time = len("15:04:05.000")
 		case c.time > len("05.000"):
@@ -82,6 +86,9 @@ func (c *Columns) row(row []*event.Event, gap bool) error {
 		c.headed = true
 	} else if gap {
 		b = append(b, "--\n"...)
+	}
+	if changed, note := c.days.next(&c.style.Clock, row[0].Time); changed {
+		b = append(b, note+c.style.Clock.date(row[0].Time)+"\n"...)
 	}
 	cells, height := make([][]string, len(c.nodes)), 0
 	at := make([]*event.Event, len(c.nodes))

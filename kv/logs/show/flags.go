@@ -16,6 +16,7 @@ type Flags struct {
 	clock, colour string
 	utc, noPager  bool
 	width         int
+	End           int64 // see Clock.End
 }
 
 // Add adds them to those of a command.
@@ -77,5 +78,5 @@ func (v *Flags) Style(w io.Writer) Style {
 	if width <= 0 {
 		width = TerminalWidth(w)
 	}
-	return Style{Colour: colour, Width: width, Clock: Clock{Mode: v.clock, Location: v.Zone()}}
+	return Style{Colour: colour, Width: width, Clock: Clock{Mode: v.clock, Location: v.Zone(), End: v.End}}
 }

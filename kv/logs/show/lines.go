@@ -17,6 +17,7 @@ type Lines struct {
 	printer
 	style  Style
 	colour *palette
+	days   days
 	b      []byte
 	node   int // width of the longest name so far
 }
@@ -29,6 +30,9 @@ func NewLines(w io.Writer, s Style) *Lines {
 // Event implements View.
 func (l *Lines) Event(e *event.Event, gap bool) error {
 	b := l.b[:0]
+	if changed, note := l.days.next(&l.style.Clock, e.Time); changed {
+		b, l.style.Clock.Mode = append(b, note...), "full"
+	}
 	if gap {
 		b = append(b, "--\n"...)
 	}

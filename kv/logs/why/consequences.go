@@ -20,10 +20,15 @@ const (
 
 // flapping are groups whose leaders changed again and again outside of other incidents.
 func (f *Finder) flapping(known []*Incident) (all []*Incident) {
+	restarts := slices.DeleteFunc(slices.Clone(known), func(t *Incident) bool { return !t.routine })
+	inSeries := func(a, b reign.Reign) bool {
+		return b.From-a.From < flapWithin/flapThreshold &&
+			!slices.ContainsFunc(restarts, func(t *Incident) bool { return t.overlaps(a.From, b.From) })
+	}
 	for _, g := range f.groups {
 		for rest := g.Reigns; len(rest) > 0 && !g.ByLine && !g.Test; { // tests force elections
 			n := 1
-			for n < len(rest) && rest[n].From-rest[n-1].From < flapWithin/flapThreshold {
+			for n < len(rest) && inSeries(rest[n-1], rest[n]) {
 				n++
 			}
 			t := &Incident{Kind: Flapping, From: rest[0].From, To: rest[n-1].From, Proof: proofOf(rest[n-1].Proof)}
@@ -105,9 +110,12 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 
 // ended reports whether the line that has ended a reign is a part of the incident, or the incident has prevented the next election.
 func (t *Incident) ended(o reign.Outage) bool {
+	if t.routine && o.To > t.To+maxStartup {
+		return false
+	}
 	line := o.Reason.Proof
 	own := slices.Contains(t.Nodes, o.Leader) && t.overlaps(line.Time, line.Time)
-	noMajority := t.Kind == NoQuorum && o.From <= t.To && o.To >= t.To
+	noMajority := t.Kind == NoQuorum && o.From <= t.To && (o.To >= t.To || t.routine && o.To > t.From)
 	switch o.Reason.Kind {
 	case reign.Crashed, reign.Stopped, reign.Stalled:
 		return slices.ContainsFunc(t.absences, func(a reign.Absence) bool { return a.Node == o.Leader && a.Proof.Time == line.Time })

@@ -62,6 +62,10 @@ type Finder struct {
 	points []*condition // what has no end: a clock that was set, a damaged file
 	open   map[string]*condition
 	native bool // raftkv wrote lines
+
+	// With countRoutine, Incidents puts routine events into routine instead of its result.
+	countRoutine bool
+	routine      []*Incident
 }
 
 // NewFinder returns one that has read nothing.

@@ -52,7 +52,9 @@ var _ show.View = (*View)(nil)
 
 // NewView returns a view that writes to w.
 func NewView(w io.Writer, o Options) *View {
-	return &View{Options: o, out: w, finder: NewFinder(o.Window.Leader), unusual: make(unusualLines), symptoms: make(map[string][]Line)}
+	finder := NewFinder(o.Window.Leader)
+	finder.countRoutine = !o.JSON
+	return &View{Options: o, out: w, finder: finder, unusual: make(unusualLines), symptoms: make(map[string][]Line)}
 }
 
 // Event implements show.View.
@@ -105,7 +107,8 @@ func (v *View) Close() error {
 			fmt.Fprintf(&out, "  %s\n", sanitize.Line(strings.ReplaceAll(line, "\t", "    ")))
 		}
 	}
-	for _, t := range troubles[:min(named, maxIncidents)] {
+	explained, more := choose(troubles, named)
+	for _, t := range explained {
 		if out.Len() > 0 {
 			out.WriteString("\n")
 		}
@@ -114,18 +117,40 @@ func (v *View) Close() error {
 	if out.Len() == 0 {
 		v.unknown(&out)
 	}
-	if more := troubles[min(named, maxIncidents):]; len(more) > 0 {
+	if len(more) > 0 {
 		var texts []string
 		for _, t := range more[:min(len(more), maxLines)] {
 			texts = append(texts, v.clock(t.From)+" "+sanitize.Line(t.Text))
 		}
 		if rest := len(more) - len(texts); rest > 0 {
-			texts = append(texts, fmt.Sprintf("and %d more", rest))
+			texts = append(texts, fmt.Sprintf("and %d more; --since and --until choose a time", rest))
 		}
 		fmt.Fprintf(&out, "\nother incidents: %d\n  %s\n", len(more), strings.Join(texts, "\n  "))
 	}
+	if line := v.routineLine(); line != "" {
+		fmt.Fprintf(&out, "\n%s\n", line)
+	}
 	_, err := io.WriteString(v.out, out.String())
 	return err
+}
+
+// choose splits ranked incidents, of which the first named ones matter to clients, into those to explain and those to list. Old
+// incidents must not hide today's, so it adds the newest named one, and the newest one that is more than a busy machine's noise.
+func choose(ranked []*Incident, named int) (explained, listed []*Incident) {
+	if named == 0 {
+		return nil, ranked
+	}
+	notable := slices.DeleteFunc(slices.Clone(ranked), func(t *Incident) bool {
+		return t.weight < minWeight && !t.begins && t.Kind != Stopped && len(t.Consequences) == 0
+	})
+	explained = slices.Clone(ranked[:min(named, maxIncidents)])
+	for _, among := range [][]*Incident{ranked[:named], notable} {
+		newest := slices.MaxFunc(among, func(a, b *Incident) int { return cmp.Compare(a.From, b.From) })
+		if !slices.Contains(explained, newest) {
+			explained = append(explained, newest)
+		}
+	}
+	return explained, slices.DeleteFunc(slices.Clone(ranked), func(t *Incident) bool { return slices.Contains(explained, t) })
 }
 
 // LeftOut tells which incidents are not shown.

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/spelling"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/faultinject"
@@ -271,12 +272,17 @@ func (t *task) events(ctx context.Context, words []string) (string, error) {
 			return "", usage(words)
 		}
 	}
-	var last []string
+	var last []wire.Event
 	err := t.cluster().Events(ctx, "", func(e wire.Event) error {
-		last = append(last, operate.EventLine(e))
+		last = append(last, e)
 		return nil
 	})
-	return strings.Join(last[max(0, len(last)-count):], "\n"), err
+	var lines []string
+	clock := humanize.NewClock(time.Now())
+	for _, e := range last[max(0, len(last)-count):] {
+		lines = append(lines, operate.EventLine(clock, e))
+	}
+	return strings.Join(lines, "\n"), err
 }
 
 func (t *task) hot(ctx context.Context, words []string) (string, error) {

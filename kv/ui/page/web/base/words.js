@@ -1,5 +1,6 @@
 // Numbers, times and lists as people say them.
 import { known } from './store.js';
+import { now } from './clock.js';
 
 const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 
@@ -51,5 +52,10 @@ export function list(words) {
   return parts.length < 2 ? parts.join('') : `${parts.slice(0, -1).join(', ')} and ${parts.at(-1)}`;
 }
 
-// clock says when something was, by the clock on the wall, or since a simulated run began.
-export const clock = ms => new Date(ms).toLocaleTimeString('en-GB', known.simulated ? { timeZone: 'UTC' } : {});
+// clock says when something was, by the clock on the wall, or since a simulated run began. Other days than today get their date.
+export function clock(ms) {
+  const at = new Date(ms);
+  if (known.simulated) return at.toLocaleTimeString('en-GB', { timeZone: 'UTC' });
+  const today = at.toDateString() === new Date(now()).toDateString();
+  return (today ? '' : `${at.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} `) + at.toLocaleTimeString('en-GB');
+}
