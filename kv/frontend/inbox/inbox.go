@@ -200,11 +200,9 @@ func (b *Inbox) ReadBuffer() []byte {
 		announced = max(announced, b.wanted-1)
 	}
 	b.wanted = 0
+	b.Shrink()
 	switch {
 	case b.buf == nil:
-		b.buf = make([]byte, 0, minBuffer)
-	case len(unread) == 0 && cap(b.buf) > keepBuffer:
-		freeBuffer(b.buf)
 		b.buf = make([]byte, 0, minBuffer)
 	case announced > cap(b.buf), len(unread) == cap(b.buf), len(b.buf) == cap(b.buf) && len(unread) > cap(b.buf)/2:
 		grown := rawio.Append(newBuffer(max(announced, 2*cap(b.buf)-1)), unread)
@@ -216,6 +214,14 @@ func (b *Inbox) ReadBuffer() []byte {
 	}
 	b.from = 0
 	return b.buf[len(b.buf):cap(b.buf)]
+}
+
+// Shrink frees a large buffer that has no unread input. Like ReadBuffer, it invalidates all slices returned earlier.
+func (b *Inbox) Shrink() {
+	if b.from == len(b.buf) && cap(b.buf) > keepBuffer {
+		freeBuffer(b.buf)
+		b.buf, b.from = nil, 0
+	}
 }
 
 // Widen makes the next ReadBuffer n bytes large if the last read has filled the buffer. It is for commands that gain

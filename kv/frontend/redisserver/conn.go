@@ -170,12 +170,20 @@ func (c *conn) ending() bool {
 // errMustWait ends a turn before a command that has to wait; see conn.inline.
 var errMustWait = errors.New("cannot run the command on the event loop: operation would block")
 
+// releaseInput precedes a wait for input. Otherwise each idle connection of a pool would keep its last large command alive.
+func (c *conn) releaseInput() {
+	c.args = nil
+	c.turn.clearArena()
+	c.inbox.Shrink()
+}
+
 // fill reads input. If the inbox holds whole commands that the last turn had
 // no room for, it returns at once.
 func (c *conn) fill() error {
 	if c.inbox.Ready() {
 		return nil
 	}
+	c.releaseInput()
 	room := c.inbox.ReadBuffer()
 	c.reading.Store(true)
 	n, err := c.nc.Read(room)

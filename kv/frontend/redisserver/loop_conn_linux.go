@@ -112,6 +112,7 @@ func (c *conn) advance(p *pass) {
 			return
 		}
 		if !c.inbox.Ready() {
+			c.releaseInput()
 			if !c.loop.more && !c.loop.ended.Load() && c.rest() {
 				return
 			}

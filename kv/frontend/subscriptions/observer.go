@@ -68,7 +68,10 @@ func (l *observer) BeginEntry(answers bool) {
 	}
 }
 
-func (l *observer) EndEntry() { l.manager.Tracking.Broadcast() }
+func (l *observer) EndEntry() {
+	l.args = nil // they would keep the entry alive
+	l.manager.Tracking.Broadcast()
+}
 
 func (l *observer) BeginCommand(spec *command.Spec, args [][]byte, by any) {
 	l.author, _ = by.(*tracking.Reader)

@@ -123,7 +123,9 @@ func (a *lockQueues) tryStart(first *job) *batch {
 			if l.holder == nil {
 				l.holder, b.keys = b, append(b.keys, key)
 			}
-			if l.waiting = l.waiting[1:]; len(l.waiting) > 0 {
+			l.waiting[0] = nil // the array would keep the job and its reply alive
+			l.waiting = l.waiting[1:]
+			if len(l.waiting) > 0 {
 				next = append(next, l.waiting[0])
 			}
 		}

@@ -1,8 +1,12 @@
 package changelog
 
 import (
+	"context"
+	"errors"
 	"iter"
 	"strings"
+	"sync"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/store"
@@ -11,8 +15,45 @@ import (
 
 // stateStream iterates over the snapshot of the keys that a watcher gets at its start or after a reset.
 type stateStream struct {
-	next func() (kv.Change, error, bool)
-	stop func()
+	mu      sync.Mutex // the timer has its own goroutine
+	next    func() (kv.Change, error, bool)
+	stop    func()
+	timeout *time.Timer
+}
+
+// stateTimeout is how long a watcher may leave the state unread. Its snapshots keep all data alive that was overwritten meanwhile.
+const stateTimeout = 10 * time.Minute
+
+const errStateUnread resetError = "the watcher has not read the rest of the state for ten minutes"
+
+// release drops the snapshots.
+func (s *stateStream) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stop != nil {
+		s.stop()
+		s.next, s.stop = nil, nil
+	}
+}
+
+// read returns the next keys, and whether more follow.
+func (s *stateStream) read() (changes []kv.Change, more bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next == nil {
+		return nil, false, errStateUnread
+	}
+	s.timeout.Reset(stateTimeout)
+	var b batch
+	for !b.full() {
+		c, err, found := s.next()
+		if err != nil || !found {
+			return b.changes, false, err
+		}
+		b.changes = append(b.changes, c)
+		b.bytes += entryOverhead + len(c.Key) + len(c.Value)
+	}
+	return b.changes, true, nil
 }
 
 // startState makes the next batches deliver a reset, followed by the keys of the snapshots. why is the reason for the
@@ -32,33 +73,34 @@ func (w *Watch) startState(snapshots []Snapshot, why string) {
 			}
 		}
 	})
-	w.state = &stateStream{next, stop}
+	w.state = &stateStream{next: next, stop: stop}
+	w.state.timeout = time.AfterFunc(stateTimeout, w.state.release)
 }
 
 // stopState ends the delivery of the state.
 func (w *Watch) stopState() {
 	if w.state != nil {
-		w.state.stop()
+		w.state.timeout.Stop()
+		w.state.release()
 		w.state = nil
 	}
 }
 
-func (w *Watch) nextStateBatch() (Batch, error) {
-	var b batch
-	for !b.full() {
-		c, err, more := w.state.next()
-		if err != nil {
-			return Batch{}, err
+func (w *Watch) nextStateBatch(ctx context.Context) (Batch, error) {
+	changes, more, err := w.state.read()
+	if errors.Is(err, errStateUnread) {
+		if err = w.restart(ctx, errStateUnread); err == nil {
+			changes, more, err = w.state.read()
 		}
-		if !more {
-			w.stopState()
-			b.changes = append(b.changes, kv.Change{Kind: kv.ChangeCurrent, Position: w.String()})
-			return Batch{b.changes, w.String()}, nil
-		}
-		b.changes = append(b.changes, c)
-		b.bytes += entryOverhead + len(c.Key) + len(c.Value)
 	}
-	return Batch{Changes: b.changes}, nil
+	switch {
+	case err != nil:
+		return Batch{}, err
+	case more:
+		return Batch{Changes: changes}, nil
+	}
+	w.stopState()
+	return Batch{append(changes, kv.Change{Kind: kv.ChangeCurrent, Position: w.String()}), w.String()}, nil
 }
 
 // Keys yields the keys of a view that lie in slots and begin with a prefix.

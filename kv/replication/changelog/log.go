@@ -12,7 +12,7 @@ import (
 const maxLogBytes = 16 << 20
 
 // entryOverhead is the size of an entry without its key and value.
-const entryOverhead = 80
+const entryOverhead = 120
 
 // Log holds the newest changes of a group, in order. The state machine writes it, and any goroutine may read it. The
 // zero value is disabled.
@@ -21,6 +21,7 @@ type Log struct {
 	enabled   bool
 	entries   []entry // never changed once they are here
 	bytes     int
+	discarded int    // bytes of the changes before entries, which its array still refers to
 	compacted Offset // changes up to here have been discarded
 	cleared   Offset // of the last FLUSHALL
 	last      Offset
@@ -72,7 +73,7 @@ func (l *Log) Enabled() bool {
 
 // RecordSet records that the entry at index has set a key. The strings are copied.
 func (l *Log) RecordSet(index uint64, key, value string, expireAt int64) {
-	both := key + value
+	both := strings.Join([]string{key, value}, "") // + does not copy if one of them is empty
 	l.add(index, entry{change: kv.Change{Kind: kv.ChangeSet, Key: both[:len(key)], Value: both[len(key):], ExpireAtMS: expireAt}})
 }
 
@@ -123,9 +124,14 @@ func (l *Log) append(e entry) {
 	old := 0
 	for ; l.bytes > maxLogBytes && old < len(l.entries); old++ {
 		l.bytes -= l.entries[old].size()
+		l.discarded += l.entries[old].size()
 		l.compacted = l.entries[old].at
 	}
-	l.entries = append(l.entries[old:], e) // never shifted in place: readers hold subslices
+	l.entries = l.entries[old:] // never shifted or cleared in place: readers hold subslices
+	if l.discarded > maxLogBytes/4 {
+		l.entries, l.discarded = slices.Clip(l.entries), 0 // so that append moves them to a new array
+	}
+	l.entries = append(l.entries, e)
 }
 
 func (e *entry) size() int { return entryOverhead + len(e.change.Key) + len(e.change.Value) }

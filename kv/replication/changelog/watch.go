@@ -314,7 +314,7 @@ func (w *Watch) Next(ctx context.Context, timeout time.Duration) (Batch, error) 
 	defer timer.Stop()
 	for {
 		if w.state != nil {
-			return w.nextStateBatch()
+			return w.nextStateBatch(ctx)
 		}
 		if !w.begun {
 			w.begun = true

@@ -168,6 +168,7 @@ func (c *conn) send() {
 		}
 		c.mu.Lock()
 		c.err = err
+		clear(c.queue[:1])
 		c.queue = c.queue[1:]
 		c.queued -= len(next.data)
 		c.mu.Unlock()
