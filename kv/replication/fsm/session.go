@@ -131,10 +131,19 @@ func (s *sessions) end(clock int64, index uint64, migrates func(slot uint16) boo
 	}
 }
 
+// nextEnd returns the log time in ms from which end removes or prolongs a session.
+func (s *sessions) nextEnd() (at int64, found bool) {
+	oldest, found := s.byAge.Min()
+	if !found {
+		return 0, false
+	}
+	return oldest.active + agreed.SessionIdle.Milliseconds(), true
+}
+
 // due tells whether end would find a session that has been idle for long enough.
 func (s *sessions) due(clock int64) bool {
-	oldest, ok := s.byAge.Min()
-	return ok && oldest.active+agreed.SessionIdle.Milliseconds() <= clock
+	at, found := s.nextEnd()
+	return found && at <= clock
 }
 
 // clear forgets up to limit sessions of the slots from..to and returns how many.

@@ -7,8 +7,11 @@ import (
 	"raftkv/kv"
 )
 
-// This file proposes ticks, entries that carry only the time. Invariant: a key expires only when an entry's time passes its
-// deadline, so all replicas remove it at the same index.
+// This file proposes ticks, entries that carry only the time. Invariant: a key expires, and a session ends, only when an
+// entry's time passes its deadline, so all replicas remove it at the same index.
+
+// sessionTickDelay lets the sessions of that period end with one tick. No read depends on their end, so they need not be punctual.
+const sessionTickDelay = 10 * time.Second
 
 // tickPolicy says whether a read round expires the group's due keys first.
 type tickPolicy bool
@@ -30,13 +33,13 @@ func (g *Group) expireForRead(ctx context.Context, policy tickPolicy) kv.ReplyEr
 	return g.tick(ctx)
 }
 
-// expireLoop lets keys expire that nobody asks for.
+// expireLoop lets keys expire that nobody asks for, and sessions end in a group without writes.
 func (g *Group) expireLoop(ctx context.Context) {
 	interval := func() time.Duration {
 		if !g.Serving() {
 			return followerTick
 		}
-		if due, any := g.fsm.NextDeadline(); any && due <= g.fsm.Clock() { // an entry removes only so much
+		if due, found := g.nextTick(); found && due <= g.fsm.Clock() { // an entry removes only so much
 			return tickInterval / 10
 		}
 		return tickInterval
@@ -48,9 +51,22 @@ func (g *Group) expireLoop(ctx context.Context) {
 	})
 }
 
+// nextTick returns the time in ms at which the group needs an entry.
+func (g *Group) nextTick() (at int64, found bool) {
+	at, found = g.fsm.NextDeadline()
+	end, hasSession := g.fsm.NextSessionEnd()
+	if end > g.fsm.Clock() { // otherwise the last entry has left due sessions behind
+		end += sessionTickDelay.Milliseconds()
+	}
+	if hasSession && (!found || end < at) {
+		return end, true
+	}
+	return at, found
+}
+
 // expireDue has an entry remove what is due.
 func (g *Group) expireDue(ctx context.Context) kv.ReplyError {
-	deadline, ok := g.fsm.NextDeadline()
+	deadline, ok := g.nextTick()
 	if !ok || deadline > g.now().UnixMilli() {
 		return ""
 	}
