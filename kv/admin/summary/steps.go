@@ -54,6 +54,7 @@ func (s *steps) advance(now int64) {
 			s.settled = min(s.settled, at)
 		}
 	}
+	s.settled = max(s.settled, until-retention) // nobody may have looked for days
 	for at := s.settled; at <= until; at += stepMS {
 		// A reader of the previous version has not seen this step, however early nodes reported it.
 		if at > s.settled || s.changed[at] == 0 {

@@ -31,3 +31,14 @@ func TestStepsAreToldOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestNoStepsForTheTimeThatNobodyLooked(t *testing.T) {
+	s := newSteps()
+	const begin, day = 1_000_000, 24 * 3600 * 1000
+	s.advance(begin)
+	seen := s.version
+	s.advance(begin + day)
+	if n := len(s.since(seen)); n != retention/stepMS+1 {
+		t.Errorf("after a day a viewer gets %d steps", n)
+	}
+}
