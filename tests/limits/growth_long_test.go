@@ -19,11 +19,14 @@ import (
 	"raftkv/tests/cluster"
 )
 
-var life = flag.Duration("life", 0, "how long TestNothingGrows lets a cluster live; its beginning is the first fourth, ten minutes at most")
+var life = flag.Duration("life", 10*time.Minute, "how long TestNothingGrows lets a cluster live; its beginning is the first fourth")
+
+// maxHeapGrowth is enough for the test's 4 MiB of data, three full change logs, and its caches.
+const maxHeapGrowth = 200 << 20
 
 // size is what a node takes that must not grow while the data does not.
 type size struct {
-	descriptors, files, memory, shardMap int
+	descriptors, files, memory, liveHeap, goroutines, shardMap int
 }
 
 func sizeOf(t *testing.T, c *cluster.Cluster, id string) (s size) {
@@ -49,7 +52,15 @@ func sizeOf(t *testing.T, c *cluster.Cluster, id string) (s size) {
 		t.Fatal(err)
 	}
 	s.memory = resident * os.Getpagesize()
-	answer, err := http.Get("http://" + n.HTTP + "/v1/map")
+	s.shardMap = len(fetch(t, n.HTTP, "/v1/map"))
+	s.liveHeap = numberAfter(t, "# HeapAlloc = ", fetch(t, n.HTTP, "/debug/pprof/heap?gc=1&debug=1"))
+	s.goroutines = numberAfter(t, "goroutine profile: total ", fetch(t, n.HTTP, "/debug/pprof/goroutine?debug=1"))
+	return s
+}
+
+func fetch(t *testing.T, addr, path string) string {
+	t.Helper()
+	answer, err := http.Get("http://" + addr + path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,65 +69,84 @@ func sizeOf(t *testing.T, c *cluster.Cluster, id string) (s size) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.shardMap = len(b)
-	return s
+	return string(b)
 }
 
-// Leaders, slots, nodes, full disks and clients come and go in quick succession. What the nodes take is then
-// no more than after the beginning. It tells the more the longer it goes on.
-func TestNothingGrows(t *testing.T) {
-	if *life == 0 {
-		t.Skip("it runs for as long as it is told: -args -life 2h")
+func numberAfter(t *testing.T, label, text string) (n int) {
+	t.Helper()
+	_, rest, _ := strings.Cut(text, label)
+	if _, err := fmt.Sscan(rest, &n); err != nil {
+		t.Fatalf("no number after %q: %v", label, err)
 	}
-	c := cluster.Start(t, cluster.Options{Groups: 3, Flags: []string{"--enable-faults", "--history=0", "--replay-budget=50ms"}})
-	data, random := "--data="+filepath.Dir(c.At("n1").Dir), rand.New(rand.NewPCG(1, 2))
-	any := func() string { return c.IDs()[random.IntN(len(c.IDs()))] }
-	value := strings.Repeat("v", 1000)
-	acts := []func(){
-		func() {
-			_, _ = cluster.Run(t, "leader", "move", data, "--group", fmt.Sprint(1+random.IntN(3)), "--to", any())
-		},
+	return n
+}
+
+// disturbances are the acts of an operator, and of bad luck. They may fail. Only n3 is killed, because a restart hides a leak.
+func disturbances(t *testing.T, c *cluster.Cluster, data string, random *rand.Rand) []func() {
+	anyNode := func() string { return c.IDs()[random.IntN(len(c.IDs()))] }
+	anyGroup := func() string { return fmt.Sprint(1 + random.IntN(3)) }
+	return []func(){
+		func() { _, _ = cluster.Run(t, "leader", "move", data, "--group", anyGroup(), "--to", anyNode()) },
 		func() {
 			slots := 100 * random.IntN(160) // always the same pieces, so that the map has a largest size
-			_, _ = cluster.Run(t, "slots", "move", data, "--slots", fmt.Sprintf("%d-%d", slots, slots+99), "--to", fmt.Sprint(1+random.IntN(3)))
+			_, _ = cluster.Run(t, "slots", "move", data, "--slots", fmt.Sprintf("%d-%d", slots, slots+99), "--to", anyGroup())
 		},
-		func() { _, _ = cluster.Run(t, "fault", "full", any(), data, "--for", "1s") },
+		func() { _, _ = cluster.Run(t, "fault", "full", anyNode(), data, "--for", "1s") },
 		func() {
-			if err := c.Kill(any()); err != nil {
+			if err := c.Kill("n3"); err != nil {
 				t.Fatal(err)
 			}
 			c.StartAll()
 		},
 		func() {
 			for range 20 {
-				if conn, err := cluster.Dial(c.At(any()).Redis); err == nil {
+				if conn, err := cluster.Dial(c.At(anyNode()).Redis); err == nil {
 					_, _ = conn.Do("SUBSCRIBE", "news")
 					conn.Close()
 				}
 			}
 		},
 	}
+}
+
+// An application works, while leaders, slots, a node, full disks and clients come and go. The nodes stay small, and in the end take
+// no more than after the beginning. It tells the more the longer it goes on.
+func TestNothingGrows(t *testing.T) {
+	flags := []string{"--enable-faults", "--pprof", "--history=0", "--replay-budget=50ms"}
+	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: flags})
+	data, random := "--data="+filepath.Dir(c.At("n1").Dir), rand.New(rand.NewPCG(1, 2))
+	cluster.Must(t, "balance", "off", data)
+	emptyHeap := sizeOf(t, c, "n1").liveHeap // mostly the collector's ballast, which takes no memory
+	app, acts := startApplication(t, c, random), disturbances(t, c, data, random)
 	live := func(d time.Duration) (sizes []size) {
-		client := c.Client()
-		defer client.Close()
-		for end := time.Now().Add(d); time.Now().Before(end); {
-			acts[random.IntN(len(acts))]()
-			for range 200 {
-				client.Do("SET", fmt.Sprint("k", random.IntN(2000)), value) // some are refused
+		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
+			if random.IntN(4) == 0 {
+				acts[random.IntN(len(acts))]()
 			}
+			app.work()
 		}
-		for _, id := range c.IDs() {
-			sizes = append(sizes, sizeOf(t, c, id))
+		for _, id := range []string{"n1", "n2"} {
+			s := sizeOf(t, c, id)
+			s.liveHeap -= emptyHeap
+			if s.liveHeap > maxHeapGrowth {
+				profile := filepath.Join(t.ArtifactDir(), "heap.pprof")
+				err := os.WriteFile(profile, []byte(fetch(t, c.At(id).HTTP, "/debug/pprof/heap")), 0o600)
+				t.Fatalf("the live heap of %s has grown by %d MiB; profile: %s, %v", id, s.liveHeap>>20, profile, err)
+			}
+			sizes = append(sizes, s)
 		}
 		return sizes
 	}
-	if out, err := cluster.Run(t, "balance", "off", data); err != nil {
-		t.Fatal(out, err)
+	const periods = 12
+	var begun []size
+	for period := range time.Duration(periods) {
+		sizes := live(*life / periods)
+		t.Logf("after %v: %+v", *life*(period+1)/periods, sizes)
+		if period < periods/4 {
+			begun = append(begun, sizes...)
+		}
 	}
-	beginning := min(*life/4, 10*time.Minute)
-	begun := live(beginning)
-	t.Logf("after %v: %+v", beginning, begun)
-	t.Logf("after %v: %+v", *life, live(*life-beginning))
+	app.checkWorked()
 	most := func(sizes []size, of func(size) int) int {
 		return of(slices.MaxFunc(sizes, func(a, b size) int { return of(a) - of(b) }))
 	}
@@ -130,7 +160,9 @@ func TestNothingGrows(t *testing.T) {
 		}{
 			{"descriptors", func(s size) int { return s.descriptors }, 40},
 			{"files", func(s size) int { return s.files }, 60},
+			{"goroutines", func(s size) int { return s.goroutines }, 60},
 			{"bytes of memory", func(s size) int { return s.memory }, 100 << 20},
+			{"bytes of live heap", func(s size) int { return s.liveHeap }, 32 << 20},
 			{"bytes of shard map", func(s size) int { return s.shardMap }, 32 << 10},
 		} {
 			if was, is := most(begun, kind.of), most(now, kind.of); is > was+kind.room {
