@@ -9,11 +9,16 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/scenario"
+	"raftkv/kv/wire"
 )
 
 // startForScenario starts a temporary cluster of a scenario's shape. The caller must close it.
@@ -53,7 +58,9 @@ func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Opt
 	}
 	r := &finishedRun{close: func() { t.close(stderr) }}
 	opts.Web, opts.Dir = t.Web, t.Local.Dir()
+	unwatch := timing.Background(ctx, t.watchNodes)
 	record := scenario.Run(ctx, s, scenario.Local{Target: t.Target}, opts)
+	unwatch()
 	stop := sync.OnceFunc(func() { // the nodes write the rest of their logs
 		if _, err := t.Local.Stop(operate.StopGrace); err != nil {
 			fmt.Fprintln(stderr, "raftkv:", err)
@@ -67,6 +74,21 @@ func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Opt
 		return errors.Join(copyLogs(t.Local.Dir(), dir), record.WriteHistory(dir))
 	}
 	return r, nil
+}
+
+// watchNodes polls the nodes as an open page does, until ctx ends. So their traces keep the heartbeats before a failover.
+func (t *temporary) watchNodes(ctx context.Context) {
+	timing.Every(ctx, eventlog.WatchLease/3, func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		nodes, _ := t.Local.Nodes() // the scenario reports a broken cluster
+		var polls sync.WaitGroup
+		defer polls.Wait()
+		for _, n := range nodes {
+			question := nodeclient.Question{Addr: n.HTTP, Path: fmt.Sprint("/v1/past?since=", time.Now().UnixMilli()), Web: t.Web}
+			polls.Go(func() { _ = question.Into(ctx, new(wire.Past)) }) // it may be down or paused
+		}
+	})
 }
 
 // copyLogs copies the logs of all nodes, also of removed ones, and nothing of their data.

@@ -91,6 +91,7 @@ func (n *Node) openTrace() (err error) {
 	if err == nil {
 		n.trace.Follow(n.config.Trace)
 		n.trace.SetSample(n.config.TraceSample)
+		n.trace.Watch() // until a watcher has found the new process
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package slowmotion
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"raftkv/kv"
@@ -44,7 +45,7 @@ func Election(group uint32, nodes []string, lost string, fromMS, toMS int64, all
 		}
 	}
 	f.sort()
-	if len(f.Messages)+len(f.Annotations) == 0 {
+	if len(f.Messages)+len(f.Annotations) <= 1 { // the last contact is known without any line
 		return f, ErrNoTrace
 	}
 	return f, nil
@@ -53,14 +54,17 @@ func Election(group uint32, nodes []string, lost string, fromMS, toMS int64, all
 // annotateElection annotates each step, and returns the time of the first reply to a client in Unix ns. lost is the
 // next leader's last contact with the previous one.
 func (f *Film) annotateElection(lines []*event.Event, rpcs []*rpc, lost int64) (end int64) {
-	heard := f.lastContacts(rpcs, lost)
+	next, heard := f.annotateLastContact(lines, rpcs, lost)
 	f.annotateVotes(rpcs)
 	leader, serves, proposal := "", false, uint64(0)
 	for _, e := range lines {
 		at := e.Time
 		switch e.Msg {
 		case logline.RaftTimeout:
-			silence := short((at - cmp.Or(heard[e.Node], lost)) / 1000)
+			silence := "too long"
+			if e.Node == next && at > heard {
+				silence = short((at - heard) / 1000)
+			}
 			f.annotate(at, e.Node, Timeout, fmt.Sprintf("%s has had no heartbeat from %s for %s: its election timeout expires",
 				e.Node, f.Leader, silence))
 		case logline.RaftWon:
@@ -83,27 +87,22 @@ func (f *Film) annotateElection(lines []*event.Event, rpcs []*rpc, lost int64) (
 	return 0
 }
 
-// lastContacts returns each node's last contact with the lost leader, as far as the trace shows it: heartbeats are only
-// sampled.
-func (f *Film) lastContacts(rpcs []*rpc, lost int64) map[string]int64 {
-	heard := make(map[string]int64)
-	last, to := int64(0), ""
-	for _, x := range rpcs {
-		at := x.Received
-		if x.from != f.Leader || at == 0 || x.kind != Heartbeat && x.kind != Append {
-			continue
-		}
-		heard[x.to] = max(heard[x.to], at)
-		if at > last {
-			last, to = at, x.to
-		}
-	}
-	if last > 0 {
-		f.annotate(last, f.Leader, Silent, fmt.Sprintf("%s hears from %s for the last time", to, f.Leader))
-	} else {
+// annotateLastContact annotates the next leader's last contact with the lost one, and returns that node and the time. The node has
+// recorded it as lost. The trace has only a sample of the heartbeats, so it cannot show the last contact of any other node.
+func (f *Film) annotateLastContact(lines []*event.Event, rpcs []*rpc, lost int64) (next string, heard int64) {
+	won := slices.IndexFunc(lines, func(e *event.Event) bool { return e.Msg == logline.RaftWon && e.Node != f.Leader })
+	if won < 0 {
 		f.annotate(lost, f.Leader, Silent, fmt.Sprintf("%s is heard of for the last time", f.Leader))
+		return "", lost
 	}
-	return heard
+	next, heard = lines[won].Node, lost
+	for _, x := range rpcs {
+		if x.from == f.Leader && x.to == next && (x.kind == Heartbeat || x.kind == Append) && x.Received < lines[won].Time {
+			heard = max(heard, x.Received)
+		}
+	}
+	f.annotate(heard, f.Leader, Silent, fmt.Sprintf("%s hears from %s for the last time", next, f.Leader))
+	return next, heard
 }
 
 // annotateVotes annotates the vote requests and their responses.

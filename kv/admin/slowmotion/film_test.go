@@ -53,8 +53,8 @@ func TestElection(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, f, `
-59.4 n3 silent: n2 hears from n3 for the last time
-332.1 n1 timeout: n1 has had no heartbeat from n3 for 0.27 s: its election timeout expires
+60.0 n3 silent: n2 hears from n3 for the last time
+332.1 n1 timeout: n1 has had no heartbeat from n3 for too long: its election timeout expires
 332.3 n1 asks: n1 asks whether it could win term 16 (pre-vote)
 332.5 n2 refuses: n2 says no: n3 is still my leader
 420.8 n2 timeout: n2 has had no heartbeat from n3 for 0.36 s: its election timeout expires
@@ -68,6 +68,23 @@ func TestElection(t *testing.T) {
 `)
 	if _, err := Election(1, nodes, "n3", from+1e6, from+2e6, readTrace(t, "election.jsonl")); !errors.Is(err, ErrNoTrace) {
 		t.Errorf("a time of which nothing was written: %v", err)
+	}
+}
+
+// An idle trace has few heartbeats, so its last one may be long before the last contact.
+func TestLastTracedHeartbeatIsNotTheLastContact(t *testing.T) {
+	from := time.Date(2026, 12, 22, 5, 40, 37, 496e6, time.UTC).UnixMilli()
+	f, err := Election(1, nodes, "n3", from, from+340, readTrace(t, "election.jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first := f.Annotations[0]; first.Kind != Silent || first.At != MarginBefore.Microseconds() {
+		t.Errorf("the film begins with %+v", first)
+	}
+	for _, a := range f.Annotations {
+		if want := map[string]string{"n1": "too long", "n2": "0.31 s"}[a.Node]; a.Kind == Timeout && !strings.Contains(a.Text, want) {
+			t.Errorf("got %q, want %q", a.Text, want)
+		}
 	}
 }
 

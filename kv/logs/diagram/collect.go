@@ -291,7 +291,7 @@ func (c *Collector) Data() *Data {
 			}
 			m := s.Message
 			m.From, m.To = c.node(s.from), c.node(s.to)
-			m.Unseen = s.at.Received == 0 && c.unseen(s.to, s.at.Sent, spans)
+			m.Unseen = s.at.Received == 0 && (s.at.Returned != 0 || c.unseen(s.to, s.at.Sent, spans))
 			m.Sent, m.Received, m.Answered, m.Returned = maybe(s.at.Sent), maybe(s.at.Received), maybe(s.at.Answered), maybe(s.at.Returned)
 			d.Messages = append(d.Messages, m)
 		}

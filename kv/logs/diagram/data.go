@@ -44,7 +44,7 @@ type Message struct {
 	Entries  uint64   `json:"n,omitempty"`
 	Outcome  string   `json:"o,omitempty"` // what the answer says, or why none came
 	Refused  bool     `json:"x,omitempty"`
-	// Unseen: the receiver wrote no trace at the time, so nobody knows whether it came.
+	// Unseen: no line shows its arrival, but it is not known to be lost. The receiver wrote no trace at the time, or has answered.
 	Unseen bool `json:"u,omitempty"`
 }
 

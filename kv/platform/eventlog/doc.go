@@ -42,13 +42,13 @@
 // (log/trace.jsonl, 4 files of 64 MiB) has single messages and entries. Frequent lines have
 // files of their own, because they would push the rare ones out.
 //
-// An adapter (hclog.go) finds the topic of library lines by their words. Warnings that Raft
-// repeats about the same peer appear once a second, with the number of omitted ones
-// (limit.go).
+// An adapter (hclog.go) finds the topic of library lines by their words. Lines that Raft
+// repeats about the same peer back off to one a minute, with the number of omitted ones
+// (limit.go). A new term, a new role or renewed contact resets that.
 //
 // Under load the trace is a sample (sample.go):
 //
-//   - In each second 256 lines are free, so the trace of a quiet cluster is complete.
+//   - In each second 256 lines are free, so the trace of a quiet cluster has every entry.
 //   - Beyond that, all nodes choose the same entries by their Raft index: one in --trace-sample.
 //   - All nodes follow a write of a client that has written nothing for a second, up to 16 a
 //     second, because people look for what they have just typed. The entry itself carries
@@ -58,6 +58,9 @@
 //     time. The other end may have no line.
 //   - The trace names the keys of 256 commands a second, and of all commands of failed
 //     entries; "more" counts the others. Reading the keys of all commands costs the leader most.
+//
+// Heartbeats and appends without entries never stop, so both ends choose one in 256 by its
+// number, unless somebody watches the node or the sample is 1 (idle.go).
 //
 // A message has a number that its sender never uses again, and four lines: "sent" and
 // "returned" by the node that asks, "received" and "answered" by the other node. An entry has

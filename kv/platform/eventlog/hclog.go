@@ -28,7 +28,8 @@ type hclogLogger struct {
 	implied []any // given by With: keys and values by turns
 
 	own     *atomic.Int32 // the hclog.Level set by SetLevel
-	limiter *limiter
+	limiter *Limiter
+	now     func() time.Time
 }
 
 // Hclog returns an hclog.Logger, as raft and raft-wal want it, that writes to
@@ -37,7 +38,7 @@ type hclogLogger struct {
 // Hclog(logger.With(KeyGroup, id), TopicReplication).
 //
 // What raft warns of and is normal is written at info. Raft repeats itself many
-// times a second when a peer is down. Its warnings and errors with the same message about the same peer are written once a second;
+// times a second when a peer is down. Such lines with the same message about the same peer pass a Limiter;
 // "repeated" in a line says how many like it were left out before it. The limit
 // is shared by all loggers derived from the returned one, and by no others.
 //
@@ -52,19 +53,29 @@ func newHclog(logger *slog.Logger, topic string, now func() time.Time) *hclogLog
 		handler: logger.Handler(),
 		topic:   topic,
 		own:     new(atomic.Int32),
-		limiter: newLimiter(now),
+		limiter: new(Limiter),
+		now:     now,
+	}
+}
+
+// ResetBackoff makes a logger of Hclog write repeating lines again, because a term has begun or a peer has answered again. The logger
+// itself notices a new role. Other loggers are left alone.
+func ResetBackoff(logger hclog.Logger) {
+	if l, ok := logger.(*hclogLogger); ok {
+		l.limiter.reset()
 	}
 }
 
 // Log implements hclog.Logger.
 func (l *hclogLogger) Log(level hclog.Level, msg string, args ...any) {
+	newRole := isRole(msg) && l.limiter.noteRole(msg, argument(args, KeyTerm))
 	if msg == logline.RaftVote { // only these lines can prove a double vote
 		level = max(level, hclog.Info)
 	}
 	if !l.enabled(level) {
 		return
 	}
-	now := l.limiter.now()
+	now := l.now()
 	own := slogLevel(level)
 	r := slog.NewRecord(now, raftLevel(own, msg, args), msg, 0)
 	if !l.handler.Enabled(context.Background(), r.Level) {
@@ -78,10 +89,10 @@ func (l *hclogLogger) Log(level hclog.Level, msg string, args ...any) {
 	r.AddAttrs(attrs...)
 
 	var out []due
-	if own < slog.LevelWarn {
-		out = append(l.limiter.expired(now), due{l.handler, r})
+	if isLimited(own, msg) && !newRole {
+		out, _ = l.limiter.limit(due{l.handler, r}, peer)
 	} else {
-		out = l.limiter.limit(due{l.handler, r}, peer)
+		out = append(l.limiter.expired(now), due{l.handler, r})
 	}
 	for _, d := range out {
 		// hclog cannot return an error. A Log's handler has none; it counts.

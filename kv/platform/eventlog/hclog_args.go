@@ -75,3 +75,13 @@ func hclogValue(x any) slog.Value {
 	}
 	return scalar(v)
 }
+
+// argument returns the value of a key as text, or "".
+func argument(args []any, key string) string {
+	for i := 0; i+1 < len(args); i += 2 {
+		if args[i] == key {
+			return fmt.Sprint(args[i+1])
+		}
+	}
+	return ""
+}

@@ -57,3 +57,15 @@ func raftLevel(level slog.Level, msg string, args []any) slog.Level {
 	}
 	return level
 }
+
+func isRole(msg string) bool {
+	return msg == logline.RaftFollows || msg == logline.RaftCandidate || msg == logline.RaftLeads
+}
+
+// isLimited reports whether a line of Raft's own level passes the Limiter. Granted and refused votes, and victories, never do.
+func isLimited(level slog.Level, msg string) bool {
+	if level < slog.LevelWarn { // a replica without a majority repeats these two at each election timeout
+		return msg == logline.RaftCandidate || strings.HasPrefix(msg, "pre-vote campaign failed")
+	}
+	return !strings.HasPrefix(msg, "rejecting vote request") && !strings.HasPrefix(msg, "duplicate requestVote")
+}

@@ -8,6 +8,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"raftkv/kv/platform/logline"
 )
 
 // summary shows the lines as second:message/peer*repeated@second.
@@ -36,27 +40,87 @@ func summary(t *testing.T, lines []string) string {
 	return strings.Join(out, " ")
 }
 
-func TestRepeatedLinesAreLimited(t *testing.T) {
+// repeat calls log every 100 ms for a time.
+func repeat(d time.Duration, log func()) {
+	for range d / (100 * time.Millisecond) {
+		log()
+		synctest.Wait()
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func TestRepeatedLinesBackOff(t *testing.T) {
+	const first = "0.0:m/n2 1.0:m/n2*9 5.0:m/n2*39 21.0:m/n2*159 "
+	const again = "30.0:m/n2*89 34.0:m/n2*39 50.0:m/n2*159"
+	for name, c := range map[string]struct {
+		after30s func(hclog.Logger)
+		want     string
+	}{
+		"nothing changes": {func(hclog.Logger) {}, first + "81.0:m/n2*599"},
+		"another peer":    {func(h hclog.Logger) { h.Error("m", "peer", "n3") }, first + "30.0:m/n3 81.0:m/n2*599"},
+		"reset":           {ResetBackoff, first + again},
+		"new role":        {func(h hclog.Logger) { h.Info(logline.RaftLeads) }, first + "30.0:" + logline.RaftLeads + " " + again},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				lines := logged(t, func(log *slog.Logger) {
+					h := Hclog(log, TopicReplication)
+					repeat(30*time.Second, func() { h.Error("m", "peer", "n2") })
+					c.after30s(h)
+					repeat(time.Minute, func() { h.Named("x").Error("m", "peer", "n2") }) // it shares the limit
+				})
+				if got := summary(t, lines); got != c.want {
+					t.Errorf("got  %s\nwant %s", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestResetsLetOnlyOneLineASecondPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lines := logged(t, func(log *slog.Logger) {
 			h := Hclog(log, TopicReplication)
-			named := h.Named("x") // shares the limit
-			for i := range 25 {
-				h.Error("no answer", "peer", "n2", "i", i)
-				if i%2 == 0 {
-					named.Error("no answer", "peer", "n3", "i", i)
-				}
-				synctest.Wait()
-				time.Sleep(100 * time.Millisecond)
-			}
+			repeat(10*time.Second, func() {
+				ResetBackoff(h)
+				h.Error("m")
+			})
 		})
-		// n3's held lines are let out by n2's line of 1.0 and 2.0: the last of them, and
-		// how many came before it.
-		want := "0.0:no answer/n2 0.0:no answer/n3 1.0:no answer/n3*3@0.8 1.0:no answer/n2*9 2.0:no answer/n3*4@1.8 2.0:no answer/n2*9"
-		if got := summary(t, lines); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
+		if len(lines) != 10 {
+			t.Errorf("%d lines in 10 s", len(lines))
 		}
 	})
+}
+
+func TestOnlyRepeatsOfOneCandidacyAreSuppressed(t *testing.T) {
+	lines := logged(t, func(log *slog.Logger) {
+		h := Hclog(log, TopicReplication)
+		for _, term := range []uint64{5, 5, 5, 6, 7} {
+			h.Info(logline.RaftCandidate, "term", term)
+		}
+		for range 3 {
+			h.Info(logline.RaftFollows)
+			h.Info(logline.RaftCandidate, "term", uint64(7))
+		}
+	})
+	// A candidacy is written when it begins, and its first repeat begins the backoff.
+	if got := strings.Count(strings.Join(lines, ""), logline.RaftCandidate); got != 7 {
+		t.Errorf("%d candidacies, want 7: %q", got, lines)
+	}
+}
+
+func TestVotesAndVictoriesAreNeverSuppressed(t *testing.T) {
+	lines := logged(t, func(log *slog.Logger) {
+		h := Hclog(log, TopicReplication)
+		for range 3 {
+			h.Debug(logline.RaftVote, "from", "n2")
+			h.Warn("rejecting vote request since our last index is greater", "candidate", "n2")
+			h.Info(logline.RaftWon)
+		}
+	})
+	if len(lines) != 9 {
+		t.Errorf("%d lines, want 9: %q", len(lines), lines)
+	}
 }
 
 func TestOtherLinesAreNotLimited(t *testing.T) {
@@ -83,13 +147,13 @@ func TestLastRepeatsAreReportedByALaterLine(t *testing.T) {
 				h.Error("no answer", "peer", "n2")
 				time.Sleep(100 * time.Millisecond)
 			}
-			time.Sleep(10 * time.Second)
+			time.Sleep(20 * time.Second)
 			h.Info("pipelining")
 			time.Sleep(10 * time.Second)
 			h.Info("later")
 		})
 		// The last one held back tells its own time; two more like it were left out.
-		want := "0.0:no answer/n2 10.4:no answer/n2*2@0.3 10.4:pipelining 20.4:later"
+		want := "0.0:no answer/n2 20.4:no answer/n2*2@0.3 20.4:pipelining 30.4:later"
 		if got := summary(t, lines); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
@@ -106,7 +170,7 @@ func TestLimiterForgets(t *testing.T) {
 	if n := len(h.limiter.seen); n != limitLines {
 		t.Errorf("remembers %d lines, want %d", n, limitLines)
 	}
-	now = now.Add(2 * limitWindow)
+	now = now.Add(2 * forgetAfter)
 	h.Info("any")
 	if n := len(h.limiter.seen); n != 0 {
 		t.Errorf("still remembers %d lines", n)
@@ -156,7 +220,7 @@ func TestLimiterCountsEveryLine(t *testing.T) {
 	// Two lines a window apart let out what is held.
 	for range 2 {
 		mu.Lock()
-		now = now.Add(2 * limitWindow)
+		now = now.Add(2 * forgetAfter)
 		mu.Unlock()
 		h.Info("end")
 	}

@@ -63,6 +63,7 @@ type Tracer struct {
 	node     []byte // the part of a line between time and topic
 	topics   atomic.Pointer[[]string]
 	sampling sampling
+	watched  atomic.Pointer[time.Time] // see Watch
 	out      *rotatingFile
 	delay    *timing.Alarm
 	own      *timing.Pulse // nil: delay's is not the tracer's to close

@@ -20,6 +20,14 @@ type sessionEvent struct {
 	asked uint64 // sequence number of the command
 }
 
+// subject says which lines count as repeats of each other. An application ends sessions all the time, each of them only once.
+func (e *sessionEvent) subject() string {
+	if e.msg == sayForgot {
+		return ""
+	}
+	return e.id
+}
+
 // What happens to sessions, as the log says it.
 const (
 	sayRepeated = "a repeated command is answered from memory"
@@ -55,6 +63,8 @@ type sessionLog struct {
 	since  time.Time // when the current second began
 	lines  int       // written in it
 	unsaid int       // events without a line; the next line tells how many
+
+	limiter eventlog.Limiter
 }
 
 // write tells of an entry's events and forgets them.
@@ -62,16 +72,18 @@ func (l *sessionLog) write(events *sessionEvents, term, index uint64) {
 	if len(events.kept) == 0 {
 		return
 	}
-	if now := l.now(); now.Sub(l.since) >= time.Second {
+	now := l.now()
+	if now.Sub(l.since) >= time.Second {
 		l.since, l.lines = now, 0
 	}
 	for i := range events.kept {
-		if l.log == nil || l.lines >= sessionLines {
+		e := &events.kept[i]
+		if l.log == nil || l.lines >= sessionLines || !l.limiter.Allow(now, e.msg, e.subject()) {
 			l.unsaid++
 			continue
 		}
 		l.lines++
-		l.line(&events.kept[i], term, index)
+		l.line(e, term, index)
 	}
 	l.unsaid += events.more
 	clear(events.kept)

@@ -67,22 +67,38 @@ func TestSessionLogOfOthers(t *testing.T) {
 	}
 }
 
-// TestSessionLogIsBounded: a client that repeats itself costs some lines a second,
+// A client that repeats itself all the time, like the page's test clients, costs a line a minute.
+func TestRepeatsOfOneSessionBackOff(t *testing.T) {
+	now := time.Unix(0, 0)
+	m, out := loggingMachine(&now)
+	for range 200 {
+		m.do(0, "RAFTKV.ONCE", "n", "c", "1", "INCR", "n")
+		now = now.Add(time.Second)
+	}
+	if got := strings.Count(out.String(), "\n"); got != 6 || !strings.HasSuffix(out.String(), "unsaid=59\n") {
+		t.Errorf("in 200 s the log says\n%s", out)
+	}
+}
+
+// TestSessionLogIsBounded: clients that repeat themselves cost some lines a second,
 // and the next one says how many are missing.
 func TestSessionLogIsBounded(t *testing.T) {
 	now := time.Unix(0, 0)
 	m, out := loggingMachine(&now)
-	repeat := cmd("RAFTKV.ONCE", "n", "c", "1", "INCR", "n")
-	m.apply(Commands, 0, repeat)
+	var repeats [][]byte
+	for client := range 30 {
+		repeats = append(repeats, cmd("RAFTKV.ONCE", "n", fmt.Sprint(client), "1", "INCR", "n"))
+	}
+	m.apply(Commands, 0, repeats...)
 	for range 10 {
-		m.apply(Commands, 0, bytes.Repeat(repeat, 30))
+		m.apply(Commands, 0, repeats...)
 	}
 	if n := strings.Count(out.String(), "\n"); n != sessionLines {
 		t.Errorf("%d lines in a second, want %d", n, sessionLines)
 	}
 	out.Reset()
 	now = now.Add(time.Second)
-	m.apply(Commands, 0, repeat, repeat)
+	m.apply(Commands, 0, repeats[:2]...)
 	if got := strings.Count(out.String(), "\n"); got != 2 || strings.Count(out.String(), "unsaid=280") != 1 || strings.Count(out.String(), "unsaid=") != 1 {
 		t.Errorf("after 300 repeats the next second says\n%s", out)
 	}

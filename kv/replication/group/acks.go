@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/eventlog"
 )
 
 // acks remembers, for each peer, when the newest AppendEntries was sent that
@@ -38,12 +40,13 @@ func newAcks(self raft.ServerID) *acks {
 
 // record notes that peer answered, in the same term, a request sent at sent.
 // match is the peer's last replicated index if the answer tells it, else 0.
-func (a *acks) record(peer raft.ServerID, term uint64, sent time.Time, match uint64) {
+// It returns the time since the peer's previous answer.
+func (a *acks) record(peer raft.ServerID, term uint64, sent time.Time, match uint64) (silence time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := a.peers[peer]
 	if term < p.term {
-		return
+		return 0
 	}
 	if term > p.term {
 		p = ack{term: term}
@@ -51,12 +54,21 @@ func (a *acks) record(peer raft.ServerID, term uint64, sent time.Time, match uin
 	if sent.After(p.sent) {
 		p.sent = sent
 	}
-	p.heard = time.Now()
+	now := time.Now()
+	silence, p.heard = now.Sub(p.heard), now
 	if match > p.match {
 		p.match, p.stored, p.took = match, p.heard, p.heard.Sub(sent)
 	}
 	a.peers[peer] = p
 	a.tell()
+	return silence
+}
+
+// acknowledged is the transport's AckFunc.
+func (g *Group) acknowledged(peer raft.ServerID, term uint64, sent time.Time, match uint64) {
+	if g.acks.record(peer, term, sent, match) > g.config.Timing.Lease { // raft has logged the loss of contact, and must log the next one
+		eventlog.ResetBackoff(g.config.RaftLog)
+	}
 }
 
 // wake makes those who wait for acks look again, because what they wait for may be over.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/eventlog"
 )
 
 const (
@@ -59,6 +61,7 @@ func (g *Group) watchLeader(ctx context.Context) {
 
 // termBegins is called by raft's main loop after it has stored a new term.
 func (g *Group) termBegins(term uint64, write time.Duration) {
+	eventlog.ResetBackoff(g.config.RaftLog)
 	g.backoff.termBegins(g.config.Timing, term, write, g.scripted())
 	g.updateTimeouts()
 }

@@ -66,6 +66,7 @@ type exchange struct {
 	answered func(payload []byte, err error)
 	// sending, if set, is called before the request leaves.
 	sending func(number uint64)
+	traced  bool // the trace has a line of its sending
 	// progressed is when the request was last known to be on its way. conn.mu guards it.
 	progressed time.Time
 }

@@ -142,7 +142,7 @@ func (g *Group) appendPart(id raft.ServerID, target raft.ServerAddress, args *ra
 	}
 	sent := time.Now()
 	honest := g.honest(args)
-	x := &exchange{conn: c, done: make(chan struct{}), sending: g.sendingAppend(id, honest)}
+	x := g.appendExchange(c, id, honest)
 	encode := func(dst []byte, out *frameWriter) []byte { return g.encodeAppend(dst, out, id, honest) }
 	if err := c.startWhen(g.ctx, true, x, methodAppend, g.id, encode); err != nil {
 		return err
@@ -157,7 +157,7 @@ func (g *Group) finishAppend(x *exchange, id raft.ServerID, sent time.Time, args
 	if err == nil {
 		err = g.appendAnswer(id, sent, payload, resp)
 	}
-	g.traceAppendReturned(x.id, id, x.sending != nil, sent, args, resp, err)
+	g.traceAppendReturned(x.id, id, x.traced, sent, args, resp, err)
 	if err != nil {
 		return err
 	}

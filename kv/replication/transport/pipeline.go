@@ -113,7 +113,7 @@ func (p *pipeline) append(args *raft.AppendEntriesRequest, resp *raft.AppendEntr
 	}
 	f := &appendFuture{start: time.Now(), bytes: size, args: args, resp: resp, done: make(chan struct{})}
 	honest := p.group.honest(args)
-	x := &exchange{conn: p.conn, done: make(chan struct{}), sending: p.group.sendingAppend(p.target, honest)}
+	x := p.group.appendExchange(p.conn, p.target, honest)
 	encode := func(dst []byte, out *frameWriter) []byte { return p.group.encodeAppend(dst, out, p.target, honest) }
 	if err := p.conn.startWhen(p.group.ctx, true, x, methodAppend, p.group.id, encode); err != nil {
 		return nil, err

@@ -61,13 +61,16 @@ func (g *Group) begin(args any, way string, number uint64, peer string) *eventlo
 }
 
 // follows tells whether the trace follows a request from its begin on: appends are
-// chosen by their entries, which both ends know, and all others are few.
-func (g *Group) follows(args any) bool {
+// chosen by their entries or their number, which both ends know, and all others are few.
+func (g *Group) follows(number uint64, args any) bool {
 	trace := g.t.opts.Trace
 	if trace == nil {
 		return false
 	}
 	if a, ok := args.(*raft.AppendEntriesRequest); ok {
+		if len(a.Entries) == 0 && trace.SkipsIdle(number) {
+			return false
+		}
 		if trace.On(eventlog.TopicReplication) && slices.ContainsFunc(a.Entries, raftlog.IsTraced) {
 			return true
 		}
@@ -76,13 +79,16 @@ func (g *Group) follows(args any) bool {
 	return true // begin asks for its topic
 }
 
-// sendingAppend returns what an exchange calls before an append leaves; nil if it is
-// not followed.
-func (g *Group) sendingAppend(to raft.ServerID, args *raft.AppendEntriesRequest) func(uint64) {
-	if !g.follows(args) {
-		return nil
+// appendExchange returns the exchange of an append. It traces the append when that has its number.
+func (g *Group) appendExchange(c *clientConn, to raft.ServerID, args *raft.AppendEntriesRequest) *exchange {
+	x := &exchange{conn: c, done: make(chan struct{})}
+	x.sending = func(number uint64) {
+		x.traced = g.follows(number, args)
+		if x.traced {
+			g.traceSent(number, to, time.Time{}, args)
+		}
 	}
-	return func(number uint64) { g.traceSent(number, to, time.Time{}, args) }
+	return x
 }
 
 // traceSent writes that a message leaves, or has left at a time.
@@ -191,7 +197,7 @@ func (t *Transport) traceBeats(way string, number uint64, peer, groups string) {
 
 // tracesBeats tells whether a message of heartbeats is followed.
 func (t *Transport) tracesBeats(number uint64) bool {
-	return number%beatSample == 0 && t.opts.Trace.On(eventlog.TopicReplication)
+	return number%beatSample == 0 && !t.opts.Trace.SkipsIdle(number) && t.opts.Trace.On(eventlog.TopicReplication)
 }
 
 // groupsOf lists the groups that beat.
