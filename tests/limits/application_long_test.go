@@ -46,13 +46,19 @@ func startApplication(t *testing.T, c *cluster.Cluster, random *rand.Rand) *appl
 	a.send(a.cache, [][]string{{"HELLO", "3"}, {"CLIENT", "TRACKING", "ON"}})
 	var streams sync.WaitGroup
 	t.Cleanup(streams.Wait)
-	for _, path := range []string{"/v1/watch?prefix=config:", "/page/scene"} {
+	open := func(path string, period, length time.Duration) {
 		bytes, url := new(atomic.Int64), "http://"+c.At("n1").HTTP+path
 		a.streamed[path] = bytes
 		streams.Go(func() {
-			timing.Every(t.Context(), time.Second, func(ctx context.Context) { readStream(ctx, url, bytes) })
+			timing.Every(t.Context(), period, func(ctx context.Context) {
+				ctx, cancel := context.WithTimeout(ctx, length)
+				defer cancel()
+				readStream(ctx, url, bytes)
+			})
 		})
 	}
+	open("/v1/watch?prefix=config:", time.Second, 24*time.Hour)
+	open("/page/scene", 2*time.Minute, 15*time.Second) // it starts test clients, which take half a processor
 	a.warmUp()
 	return a
 }

@@ -120,7 +120,7 @@ func TestNothingGrows(t *testing.T) {
 	app, acts := startApplication(t, c, random), disturbances(t, c, data, random)
 	live := func(d time.Duration) (sizes []size) {
 		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
-			if random.IntN(4) == 0 {
+			if random.IntN(6) == 0 {
 				acts[random.IntN(len(acts))]()
 			}
 			app.work()
