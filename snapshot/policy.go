@@ -24,17 +24,18 @@ const (
 	DiskAmple    Disk = iota
 	DiskShort         // the history is given up
 	DiskFull          // writes are refused
-	DiskCritical      // deletes are refused too
+	DiskCritical      // half of the remaining space is gone too
 )
 
 // Progress describes a replica's snapshots, and the changes since the newest one.
 type Progress struct {
-	Entries   uint64
-	ApplyTime time.Duration // spent applying them
-	NewBytes  int64         // of these entries in the log
-	LogBytes  int64         // of the whole log
-	KeptBytes int64         // of the log that a new snapshot would keep
-	Idle      time.Duration // since the last read or change
+	Entries       uint64
+	ApplyTime     time.Duration // spent applying them
+	NewBytes      int64         // of these entries in the log
+	LogBytes      int64         // of the whole log
+	KeptBytes     int64         // of the log that a new snapshot would keep
+	FreeableBytes int64         // of the log's files that a new snapshot would free
+	Idle          time.Duration // since the last read or change
 
 	StateBytes int64 // in memory
 	PeakBytes  int64 // the highest StateBytes since the newest snapshot, inclusive
@@ -69,6 +70,8 @@ const (
 	smallLogBytes = 32 << 20
 	// minGainBytes is the least space that is worth freeing.
 	minGainBytes = 4 << 20
+	// fullGainBytes replaces it on a full disk: the data that has filled it may be spread over many replicas.
+	fullGainBytes = 256 << 10
 
 	// The fixed costs of sending an entry and of installing a snapshot, as bytes that could be sent in the same time.
 	entryCostBytes   = 1 << 10
@@ -83,7 +86,10 @@ func (p Progress) ReplayTime() time.Duration {
 // Shrunk reports whether a size in bytes has fallen enough to free the difference: by half, or on a full disk by a tenth.
 func Shrunk(from, to int64, disk Disk) bool {
 	gain := from - to
-	return gain >= minGainBytes && (gain >= from/2 || disk >= DiskFull && gain >= from/10)
+	if disk >= DiskFull {
+		return gain >= max(fullGainBytes, from/10)
+	}
+	return gain >= max(minGainBytes, from/2)
 }
 
 // Due reports whether a snapshot should be taken now, and gives the reason for the log.
@@ -98,13 +104,13 @@ func (c Policy) Due(p Progress) (bool, string) {
 	// A snapshot must free more than it writes. Otherwise a large kept log would make one due after each entry.
 	freed, limit := p.LogBytes-p.KeptBytes, max(state, smallLogBytes)
 	switch {
-	case p.Disk >= DiskFull && freed > max(state, minGainBytes):
-		return true, fmt.Sprintf("the disk is nearly full, and %d MiB of the log can be compacted", freed>>20)
+	case p.Disk >= DiskFull && p.FreeableBytes > max(state, fullGainBytes):
+		return true, fmt.Sprintf("the disk is nearly full, and %d MiB of the log can be compacted", p.FreeableBytes>>20)
 	case p.Entries == 0:
 		return false, ""
 	case p.LogBytes > 2*limit && freed > limit:
 		return true, fmt.Sprintf("the log has %d MiB, the state %d MiB", p.LogBytes>>20, p.StateBytes>>20)
-	case c.Soft && p.inCooldown():
+	case p.Disk >= DiskFull, c.Soft && p.inCooldown(): // a shorter replay is not worth the space that deletes need
 		return false, ""
 	case c.Soft && shrunk && p.ReplayTime()-p.ShrunkReplay <= c.Replay: // only later writes may displace the base of undo
 		return false, ""
@@ -140,8 +146,8 @@ func (c Policy) undoable(age time.Duration, disk Disk) bool {
 // DropsOlder reports whether only the newest snapshot should be kept. The older one is the base for undoing any write
 // before the newest, so the age of the newest decides, not that of the deletion.
 //
-// While deletes are refused the state cannot shrink, so the older one goes in any case. Until then it reserves the space
-// for the next snapshot, which new data would otherwise take.
+// On a critical disk the older one goes in any case. Until then it reserves the space for the next snapshot, which new
+// data would otherwise take.
 func (c Policy) DropsOlder(p Progress) bool {
 	if p.Disk == DiskCritical {
 		return p.OlderBytes >= minGainBytes

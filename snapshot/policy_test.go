@@ -40,12 +40,14 @@ func TestDue(t *testing.T) {
 		{"flushed before many writes", Progress{Entries: 1, PeakBytes: 200 * mib, ApplyTime: 5 * s, ShrunkReplay: 3 * s}, true, true},
 		{"flushed long ago", Progress{Entries: 1, PeakBytes: 200 * mib, ShrunkFor: time.Hour}, true, true},
 		{"flushed on a short disk", Progress{Entries: 1, PeakBytes: 200 * mib, Disk: DiskShort, WriteTime: s, Age: ms}, true, true},
-		{"a small state flushed", Progress{Entries: 1, PeakBytes: 3 * mib, Disk: DiskFull}, false, false},
+		{"a small state flushed", Progress{Entries: 1, PeakBytes: 3 * mib, Disk: DiskShort}, false, false},
+		{"a small state flushed on a full disk", Progress{Entries: 1, PeakBytes: 3 * mib, Disk: DiskFull}, true, true},
+		{"slow entries on a full disk", Progress{Entries: 10, ApplyTime: 2 * s, Disk: DiskFull}, false, false},
 		{"a quarter deleted", Progress{Entries: 1, PeakBytes: 200 * mib, StateBytes: 150 * mib, Disk: DiskShort}, false, false},
 		{"a quarter deleted on a full disk", Progress{Entries: 1, PeakBytes: 200 * mib, StateBytes: 150 * mib, Disk: DiskFull}, true, true},
-		{"a disk full of log", Progress{LogBytes: 40 * mib, StateBytes: mib, Disk: DiskFull}, true, true},
-		{"no room for deletes", Progress{LogBytes: 40 * mib, StateBytes: mib, Disk: DiskCritical}, true, true},
-		{"a disk full of data", Progress{Entries: 1, LogBytes: 40 * mib, StateBytes: 50 * mib, Disk: DiskFull}, false, false},
+		{"a disk full of log", Progress{FreeableBytes: 2 * mib, StateBytes: mib, Disk: DiskFull}, true, true},
+		{"a critical disk", Progress{FreeableBytes: 40 * mib, StateBytes: mib, Disk: DiskCritical}, true, true},
+		{"a disk full of data", Progress{Entries: 1, FreeableBytes: 40 * mib, StateBytes: 50 * mib, Disk: DiskFull}, false, false},
 	} {
 		if c.p.Age == 0 {
 			c.p.Age = time.Minute
@@ -72,7 +74,7 @@ func TestDropsOlder(t *testing.T) {
 		"a short disk":       {time.Hour, Progress{Disk: DiskShort}, true},
 		"a full disk":        {time.Hour, Progress{NewestBytes: 60 << 20, Disk: DiskFull}, true},
 		"writes are refused": {time.Hour, Progress{NewestBytes: 100 << 20, Disk: DiskFull}, false},
-		"deletes too":        {time.Hour, Progress{NewestBytes: 100 << 20, Disk: DiskCritical}, true},
+		"a critical disk":    {time.Hour, Progress{NewestBytes: 100 << 20, Disk: DiskCritical}, true},
 	} {
 		c.p.OlderBytes = 100 << 20
 		if got := (Policy{History: c.history}).DropsOlder(c.p); got != c.want {

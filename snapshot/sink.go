@@ -45,7 +45,7 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 		}},
 		tmp:    filepath.Join(s.dir, id+tmpSuffix),
 		verify: newVerifier(),
-		leave:  min(max(minFreeBytes, s.opts.Spare), s.opts.free(s.dir)/2),
+		leave:  min(max(minFreeBytes, s.opts.Spare), max(leastFreeBytes, s.opts.free(s.dir)/2)),
 		start:  time.Now(),
 	}
 	if err := os.RemoveAll(k.tmp); err != nil {

@@ -8,10 +8,13 @@ import (
 	"path/filepath"
 )
 
-// minFreeBytes is the disk space that a snapshot must leave free, because a failed write to the log on the same disk
-// stops the replica. If less than twice that is free at the start, half of the free space is left instead: a small
-// snapshot must still succeed, so that the log can be compacted.
-const minFreeBytes = 32 << 20
+// minFreeBytes is the disk space that a snapshot must leave free, for the logs on the same disk. If less than twice
+// that is free at the start, half of the free space is left instead, but at least leastFreeBytes: a small snapshot must
+// still succeed, so that the log can be compacted. One below writebackEvery is not checked.
+const (
+	minFreeBytes   = 32 << 20
+	leastFreeBytes = 4 << 20
+)
 
 // diskFree returns the available bytes, or the maximum if they are unknown.
 func diskFree(dir string) uint64 {

@@ -241,6 +241,11 @@ func TestTransactionDoesNotWaitForEvictionOfItsKeys(t *testing.T) {
 
 // A transaction whose groups have voted commits although all disks are full by then. The next one is refused as a whole.
 func TestTransactionAtFullDisks(t *testing.T) {
+	t.Run("room for deletes", func(t *testing.T) { testTransactionAtFullDisks(t, "512kb", "DEL a b c", ":3") })
+	t.Run("room for a flush", func(t *testing.T) { testTransactionAtFullDisks(t, "200kb", "FLUSHALL", "+OK") })
+}
+
+func testTransactionAtFullDisks(t *testing.T, free, deletion, reply string) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
 		s.onPhase.Store(new(func(_ string, p txn.Phase) {
@@ -249,7 +254,7 @@ func TestTransactionAtFullDisks(t *testing.T) {
 			}
 			s.onPhase.Store(nil)
 			for _, n := range s.list {
-				if _, err := n.faults.Fault(t.Context(), "full "+n.ID(), false); err != nil {
+				if _, err := n.faults.Fault(t.Context(), "full "+n.ID()+" "+free, false); err != nil {
 					t.Error(err)
 				}
 			}
@@ -261,7 +266,7 @@ func TestTransactionAtFullDisks(t *testing.T) {
 			t.Errorf("a transaction at full disks: %s", got)
 		}
 		c.want("MGET a b c", "*3 $1 1 $1 1 $1 1")
-		c.want("DEL a b c", ":3")
+		c.want(deletion, reply)
 	})
 }
 

@@ -273,6 +273,11 @@ func TestSummarize(t *testing.T) {
 			return a.pass(5000)
 		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.",
 			"Free some disk space; writes resume automatically.", ""},
+		"a full disk with amounts": {func(a *fakeCluster) Headline {
+			a.problem["n2"] = "the disk is nearly full: 12 MiB are free, the mark is 128 MiB; free 117 MiB, or delete keys"
+			return a.pass(5000)
+		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.",
+			"Free 117 MiB, or delete keys; writes resume automatically.", ""},
 		"a link is cut without a fault": {func(a *fakeCluster) Headline {
 			a.degraded = map[string]string{"n2": "it cannot reach n1"}
 			return a.pass(5000)

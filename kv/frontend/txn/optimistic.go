@@ -100,7 +100,7 @@ func (r *Runner) Write(slot uint16, keys [][]byte, run Job) kv.Reply {
 }
 
 func isError(r *kv.Reply, err kv.ReplyError) bool {
-	return r.Kind == kv.Error && kv.ReplyError(r.Str) == err
+	return r.Kind == kv.Error && errors.Is(kv.ReplyError(r.Str), err)
 }
 
 // WritePipeline is Write for consecutive jobs of one client. It runs a prefix of them, commits it in one log entry, and

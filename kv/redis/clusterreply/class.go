@@ -49,10 +49,10 @@ func Classify(e kv.ReplyError) Class {
 	case "UNCERTAIN":
 		return Uncertain
 	}
-	switch e {
-	case kv.ErrDiskFull:
+	switch {
+	case e.Is(kv.ErrDiskFull):
 		return NoSpace
-	case tooManyClients:
+	case e == tooManyClients:
 		return TryAgain
 	}
 	return CommandError

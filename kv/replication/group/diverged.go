@@ -31,7 +31,7 @@ func (g *Group) checkAppend(args *raft.AppendEntriesRequest, previous time.Time)
 			return err
 		}
 	}
-	if err := g.checkSpace(args.Entries, last); err != nil {
+	if err := g.checkSpace(args, last); err != nil {
 		return err
 	}
 	g.limitCommits(args, last)

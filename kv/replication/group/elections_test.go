@@ -21,6 +21,7 @@ import (
 
 // replicaSet runs the replicas of one group, which can be stopped and started again.
 type replicaSet struct {
+	change           []func(*Config)
 	firstUnknownCall atomic.Uint32 // as in an earlier release; 0: none
 
 	t        *testing.T
@@ -32,10 +33,10 @@ type replicaSet struct {
 }
 
 // startReplicaSet starts a group of so many voters.
-func startReplicaSet(t *testing.T, voters int) *replicaSet {
+func startReplicaSet(t *testing.T, voters int, change ...func(*Config)) *replicaSet {
 	s := &replicaSet{
 		t: t, networks: map[raft.ServerID]*transport.Transport{}, dirs: map[raft.ServerID]string{}, running: map[raft.ServerID]*Group{},
-		disks: map[raft.ServerID]*smallDisk{},
+		disks: map[raft.ServerID]*smallDisk{}, change: change,
 	}
 	for range voters {
 		s.founders = append(s.founders, s.newServer())
@@ -68,6 +69,9 @@ func (s *replicaSet) start(id raft.ServerID) {
 	}
 	if slices.ContainsFunc(s.founders, func(f raft.Server) bool { return f.ID == id }) {
 		config.Founders = s.founders
+	}
+	for _, change := range s.change {
+		change(&config)
 	}
 	g, err := Open(config)
 	s.must(err)

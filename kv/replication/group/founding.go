@@ -2,8 +2,11 @@ package group
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/replication/raftlog"
 )
 
 // ErrEmpty tells that a replica has neither log nor snapshot.
@@ -21,8 +24,8 @@ func (g *Group) found(c *raft.Config) error {
 	case len(g.config.Founders) == 0:
 		return nil
 	}
-	if err := g.log.Storable(); err != nil { // the group could not even take its slots
-		return err
+	if free, needed := g.log.Space().Free, g.config.Log.Reserve(); free < needed {
+		return fmt.Errorf("%w: %d MiB are free, a new group needs %d MiB", raftlog.ErrFull, free>>20, needed>>20)
 	}
 	members := raft.Configuration{Servers: g.config.Founders}
 	return raft.BootstrapCluster(c, g.log, unfounded{g.log}, g.snapshots, g.config.Transport, members)

@@ -203,7 +203,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		"only a follower has room":    {[3]uint64{low, low, room}, 0, false, true},
 		"the leader cannot delete":    {[3]uint64{full, low, room}, 2, false, true},
 		"the quorum needs the leader": {[3]uint64{low, room, full}, 0, false, true},
-		"the leader can only follow":  {[3]uint64{low - 1, room, full}, 1, false, true},
+		"the leader can only follow":  {[3]uint64{roomForFlushes, room, full}, 1, false, true},
 		"no voter has room":           {[3]uint64{low, low, low}, 0, false, true},
 		"no quorum can store":         {[3]uint64{full, room, full}, 0, false, false},
 		"no follower can store":       {[3]uint64{room, full, full}, 0, false, false},

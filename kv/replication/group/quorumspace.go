@@ -34,7 +34,7 @@ func (g *Group) measureSpace() {
 	space := transport.HasRoom
 	if errors.Is(g.log.Writable(), raftlog.ErrFull) {
 		space = transport.LowSpace
-		if g.log.Storable() != nil {
+		if g.log.Storable() != nil || g.awaitsRetry() {
 			space = transport.NoSpace
 		}
 	}

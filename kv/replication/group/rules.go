@@ -118,8 +118,9 @@ func (g *Group) admit(proposals []*Proposal) []*Proposal {
 	if g.log.Writable() == nil && g.quorumSpace() == transport.HasRoom && !g.config.Broken.any(Commit) {
 		return proposals
 	}
+	space := g.newSpaceCheck(0)
 	return slices.DeleteFunc(slices.Clone(proposals), func(p *Proposal) bool {
-		if refusal := g.spaceRefusal(p); refusal != "" {
+		if refusal := space.refusal(p); refusal != "" {
 			p.fail(refusal)
 			return true
 		}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"time"
 
 	"raftkv/kv/replication/archive"
@@ -9,9 +10,9 @@ import (
 
 // This file measures the inputs of snapshot.Policy, and frees the space of deleted data.
 //
-// Freeing has three steps: a snapshot of the smaller state, the compaction of the log, and the removal of the older
-// snapshot. Each is decided from the files and the replayed state alone, so a replica continues after a crash at any step.
-// Only the time of the deletion is lost, which prolongs undo.
+// Freeing has four steps: on a short disk the sealing of the log's newest segment, then a snapshot of the smaller state, the
+// compaction of the log, and the removal of the older snapshot. Each is decided from the files and the replayed state alone,
+// so a replica continues after a crash at any step.
 
 func (g *Group) snapshotPolicy() snapshot.Policy {
 	policy := snapshot.Policy{Replay: g.config.ReplayBudget, Soft: g.config.SoftBudget}
@@ -21,30 +22,33 @@ func (g *Group) snapshotPolicy() snapshot.Policy {
 	return policy
 }
 
-// snapshotProgress measures the replica. shrinkage.observe adds the remaining fields.
+// snapshotProgress measures the replica. shrinkage.observe adds ShrunkReplay.
 func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 	newest, applied := g.snapshots.Newest(), g.fsm.Applied()
 	_, last := g.log.Bounds()
+	compacted := min(applied, last-min(g.trailing(), last)) // by a snapshot now
 	return snapshot.Progress{
-		Entries:     applied - min(newest.Index, applied),
-		ApplyTime:   g.fsm.BusySinceSnapshot(),
-		NewBytes:    g.log.BytesAfter(newest.Index),
-		LogBytes:    g.log.SizeBytes(),
-		KeptBytes:   g.log.BytesAfter(min(applied, last-min(g.trailing(), last))),
-		Idle:        idle,
-		StateBytes:  g.fsm.Memory(),
-		PeakBytes:   g.fsm.PeakSinceSnapshot(),
-		NewestBytes: newest.Size,
-		OlderBytes:  g.snapshots.OlderBytes(),
-		WriteTime:   newest.Took,
-		Age:         time.Since(newest.At),
-		Disk:        g.diskLevel(),
+		Entries:       applied - min(newest.Index, applied),
+		ApplyTime:     g.fsm.BusySinceSnapshot(),
+		NewBytes:      g.log.BytesAfter(newest.Index),
+		LogBytes:      g.log.SizeBytes(),
+		KeptBytes:     g.log.BytesAfter(compacted),
+		FreeableBytes: g.log.Freeable(compacted + 1),
+		Idle:          idle,
+		StateBytes:    g.fsm.Memory(),
+		PeakBytes:     g.fsm.PeakSinceSnapshot(),
+		ShrunkFor:     g.Now().Sub(g.fsm.ShrunkAt()),
+		NewestBytes:   newest.Size,
+		OlderBytes:    g.snapshots.OlderBytes(),
+		WriteTime:     newest.Took,
+		Age:           time.Since(newest.At),
+		Disk:          g.diskLevel(),
 	}
 }
 
 func (g *Group) diskLevel() snapshot.Disk {
 	switch free, minFree := uint64(g.log.Free()), g.config.Log.MinFree; {
-	case free < minFree/2: // see raftlog.Log.Deletable
+	case free < minFree/2:
 		return snapshot.DiskCritical
 	case free < minFree:
 		return snapshot.DiskFull
@@ -54,30 +58,54 @@ func (g *Group) diskLevel() snapshot.Disk {
 	return snapshot.DiskAmple
 }
 
-// shrinkage remembers when the state last shrank a lot. The zero value means that it is near its peak.
+// shrinkage remembers the estimated replay at the time when the state shrank. The zero value means that it is near its peak.
 type shrinkage struct {
-	at        time.Time
-	replay    time.Duration // estimated at that time
-	peakBytes int64         // of the state since then
+	replay    time.Duration
+	fromBytes int64 // the size from which the next shrinking counts
 }
 
-// observe fills in p.ShrunkFor and p.ShrunkReplay, and reports whether the state has just shrunk. Each further shrinking
-// starts the time again, so that a flush is undoable for the whole history even if it follows other deletions.
-func (s *shrinkage) observe(p *snapshot.Progress, now time.Time) bool {
+// observe fills in p.ShrunkReplay, and reports whether the state has just shrunk, or shrunk further.
+func (s *shrinkage) observe(p *snapshot.Progress) bool {
 	if !snapshot.Shrunk(p.PeakBytes, p.StateBytes, p.Disk) {
 		*s = shrinkage{}
 		return false
 	}
-	fresh := s.at.IsZero() || snapshot.Shrunk(s.peakBytes, p.StateBytes, p.Disk)
-	if s.at.IsZero() { // only once: a queue that fills and drains must not postpone snapshots for ever
+	first := s.replay == 0
+	if first { // only once: a queue that fills and drains must not postpone snapshots for ever
 		s.replay = p.ReplayTime()
 	}
-	if fresh {
-		s.at, s.peakBytes = now, 0
+	p.ShrunkReplay = s.replay
+	if !first && !snapshot.Shrunk(s.fromBytes, p.StateBytes, p.Disk) {
+		return false
 	}
-	s.peakBytes = max(s.peakBytes, p.StateBytes)
-	p.ShrunkFor, p.ShrunkReplay = now.Sub(s.at), s.replay
-	return fresh
+	s.fromBytes = p.StateBytes
+	return true
+}
+
+// fillerCommand gets an entry into the log and changes nothing: all releases answer it with an error. A follower cannot ask for a tick.
+const fillerCommand = "*1\r\n$3\r\nDEL\r\n"
+
+// sealForCompaction lets the next compaction on a short disk free the log's newest segment too.
+func (g *Group) sealForCompaction(ctx context.Context) error {
+	if g.diskLevel() == snapshot.DiskAmple || g.trailing() > 1 {
+		return nil
+	}
+	err := g.log.SealEarly(func() error {
+		p := NewProposal()
+		p.Add([]byte(fillerCommand))
+		g.forwarder.Propose(p)
+		p.Wait()
+		if p.index == 0 {
+			return p.Replies[0].Err()
+		}
+		ctx, cancel := context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+		return g.fsm.WaitApplied(ctx, p.index)
+	})
+	if err != nil {
+		g.config.Logger.Info("the newest segment of the log cannot be freed yet", "topic", "snapshot", "group", g.config.ID, "error", err)
+	}
+	return err
 }
 
 // dropOlderSnapshot removes the older snapshot. The history takes it only if a backup may be reading it.

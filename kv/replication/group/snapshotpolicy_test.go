@@ -77,47 +77,74 @@ func TestExpiryFreesSnapshots(t *testing.T) {
 	})
 }
 
+// wantUndo checks the number of keys before an entry, as rebuilt from a snapshot after the history was trimmed.
+func wantUndo(t *testing.T, g *Group, before uint64, wantKeys int64) {
+	t.Helper()
+	archive.Trim([]*archive.History{g.history}, g.config.History, 0, time.Now())
+	moment := archive.Moment{Before: before}
+	stream, err := g.Past(t.Context(), moment)
+	mustSucceed(t, err)
+	var sent bytes.Buffer
+	mustSucceed(t, stream.Write(&sent))
+	past, err := archive.NewReplayer(&sent, 1, "c", false)
+	mustSucceed(t, err)
+	mustSucceed(t, past.Replay(moment.Excludes))
+	if past.State.Keys() != wantKeys || g.history.Coverage().Whole {
+		t.Errorf("%d keys before entry %d, want %d from a snapshot: %+v", past.State.Keys(), before, wantKeys, g.history.Coverage())
+	}
+}
+
+const historyAge = 20 * time.Second
+
+func smallHistory(c *Config) { c.History = archive.Limits{Age: historyAge, Bytes: 1 << 20} }
+
+// executeAt runs a command and returns the index of its entry.
+func executeAt(t *testing.T, g *Group, args ...string) uint64 {
+	t.Helper()
+	mustSucceed(t, run(g, args...))
+	return g.fsm.Applied()
+}
+
 func TestUndoOfAFlushLargerThanTheHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limits := archive.Limits{Age: 20 * time.Second, Bytes: 1 << 20}
-		g := openFilled(t, 6, func(c *Config) { c.History = limits })
-		// undoLater executes a command, waits for most of the history's age, and counts the keys before the command.
-		undoLater := func(wantKeys int64, args ...string) {
-			t.Helper()
-			mustSucceed(t, run(g, args...))
-			moment := archive.Moment{Before: g.fsm.Applied()}
-			time.Sleep(limits.Age - time.Second)
-			archive.Trim([]*archive.History{g.history}, limits, 0, time.Now())
-			stream, err := g.Past(t.Context(), moment)
-			mustSucceed(t, err)
-			var sent bytes.Buffer
-			mustSucceed(t, stream.Write(&sent))
-			past, err := archive.NewReplayer(&sent, 1, "c", false)
-			mustSucceed(t, err)
-			mustSucceed(t, past.Replay(moment.Excludes))
-			if past.State.Keys() != wantKeys || g.history.Coverage().Whole {
-				t.Errorf("%d keys before %s, want %d from a snapshot: %+v", past.State.Keys(), args[0], wantKeys, g.history.Coverage())
-			}
-		}
+		g := openFilled(t, 6, smallHistory)
 		mustSucceed(t, g.takeSnapshot(func() uint64 { return 1 }))
-		undoLater(6, "FLUSHALL")
+		flush := executeAt(t, g, "FLUSHALL")
+		time.Sleep(historyAge - time.Second)
+		wantUndo(t, g, flush, 6)
 		mustSucceed(t, run(g, "SET", "k", "v"))
-		undoLater(1, "DEL", "k") // just before the snapshot of the small state
+		del := executeAt(t, g, "DEL", "k") // just before the snapshot of the small state
+		time.Sleep(historyAge - time.Second)
+		wantUndo(t, g, del, 1)
 		wantSnapshotMiB(t, g, 6)
 		time.Sleep(5 * time.Second)
 		wantSnapshotMiB(t, g, 0)
 	})
 }
 
-func TestFurtherShrinkingProlongsUndo(t *testing.T) {
-	var s shrinkage
-	for second, c := range []struct{ stateMiB, wantSeconds int64 }{{100, 0}, {50, 0}, {45, 1}, {0, 0}, {1, 1}, {30, 2}, {0, 0}, {90, 0}} {
-		p := snapshot.Progress{PeakBytes: 100 << 20, StateBytes: c.stateMiB << 20}
-		s.observe(&p, time.Unix(int64(second), 0))
-		if p.ShrunkFor != time.Duration(c.wantSeconds)*time.Second {
-			t.Errorf("in second %d the state has been small for %v, want %d s", second, p.ShrunkFor, c.wantSeconds)
+// The wait for the small snapshot counts from the last large deletion: neither from the first, nor from later writes or a restart.
+func TestUndoAfterASecondFlushWritesAndARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := openFilled(t, 12, smallHistory)
+		mustSucceed(t, g.takeSnapshot(func() uint64 { return 1 }))
+		large, first := g.snapshots.Newest().Index, executeAt(t, g, "FLUSHALL")
+		time.Sleep(historyAge / 2)
+		mustSucceed(t, run(g, "SET", "k", strings.Repeat("v", 5<<20)))
+		second, due := executeAt(t, g, "FLUSHALL"), time.Now().Add(historyAge)
+		time.Sleep(historyAge / 4)
+		mustSucceed(t, run(g, "SET", "k", "v"), g.Close())
+		g = openAloneIn(t, g.config.Dir, smallHistory, defaultBudget)
+		defer g.Close()
+
+		time.Sleep(time.Until(due) - time.Second)
+		wantUndo(t, g, first, 12)
+		wantUndo(t, g, second, 1)
+		before := g.snapshots.Newest().Index
+		time.Sleep(2 * time.Second)
+		if after := g.snapshots.Newest().Index; before != large || after <= second {
+			t.Errorf("the newest snapshot is at entry %d before the wait ends, and at %d after it", before, after)
 		}
-	}
+	})
 }
 
 // hookedStore calls a function before and after each change of a store.
@@ -245,8 +272,7 @@ func TestRestartIsReported(t *testing.T) {
 	})
 }
 
-// A snapshot may use the disk down to a quarter of MinFree, but deletes need half of it.
-func TestOlderSnapshotMakesRoomForDeletes(t *testing.T) {
+func TestOlderSnapshotGoesOnACriticalDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const minFree = 1 << 20
 		disk := new(smallDisk)

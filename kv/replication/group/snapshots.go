@@ -27,6 +27,9 @@ const (
 	trailingMiB = 16 // the aim
 	// fullDiskTrailingMiB replaces both while writes are refused: 64 large entries can fill a disk.
 	fullDiskTrailingMiB = 1
+	// On a short disk a state below smallStateBytes keeps only one entry: it is cheap to send, and more entries can retain a
+	// larger segment.
+	smallStateBytes = 16 << 20
 	// holdBytes is how much log is held for a follower that is installing a
 	// snapshot: compacting past what it will need next sends it into a loop.
 	holdBytes = 512 << 20
@@ -95,7 +98,7 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 			return
 		}
 		progress := g.snapshotProgress(time.Since(since))
-		justShrunk := shrunk.observe(&progress, time.Now())
+		justShrunk := shrunk.observe(&progress)
 		if justShrunk {
 			rest = snapshotInterval // the smaller snapshot may fit
 		}
@@ -115,8 +118,11 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 		}
 		wait = nil
 		g.config.Logger.Info("taking a snapshot", "topic", "snapshot", "group", g.config.ID, "index", g.fsm.Applied(), "reason", reason)
+		sealing := g.sealForCompaction(ctx)
 		err := g.Snapshot()
-		if err == nil {
+		if err == nil && sealing != nil { // otherwise the next one would be due at once
+			rest, failed = min(2*rest, longestSnapshotRest), time.Now()
+		} else if err == nil {
 			rest = snapshotInterval
 		} else if !errors.Is(err, raft.ErrNothingNewToSnapshot) && ctx.Err() == nil {
 			level := slog.LevelWarn
@@ -206,11 +212,10 @@ func (g *Group) takeSnapshot(trailing func() uint64) error {
 func (g *Group) trailing() uint64 {
 	first, last := g.log.Bounds()
 	keep := max(minTrailing, g.log.NewestEntries(trailingMiB))
-	if g.diskLevel() >= snapshot.DiskFull {
+	if disk := g.diskLevel(); disk >= snapshot.DiskShort && g.fsm.Memory() < smallStateBytes {
+		keep = 1
+	} else if disk >= snapshot.DiskFull {
 		keep = g.log.NewestEntries(fullDiskTrailingMiB)
-		if g.fsm.Memory() < fullDiskTrailingMiB<<20 {
-			keep = 1 // the snapshot is as cheap to send, and a few entries can retain a whole segment
-		}
 	}
 	keep = probe.Vary(probe.TrailingEntries, keep)
 	if held := g.heldFor(first, last); held >= keep && g.log.BytesAfter(last-held) <= holdBytes {

@@ -1,56 +1,121 @@
 package group
 
 import (
-	"errors"
-	"slices"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/replication/transport"
+	"raftkv/shard"
 )
 
-// Invariant: free space is checked before raft gets an entry, on the leader (spaceRefusal) and on followers (checkSpace).
+// Invariant: free space is checked before raft gets an entry, on the leader (spaceCheck) and on followers (checkSpace).
 // The log store refuses nothing, because raft goes on as if a failed write had happened: it uses a configuration that is
 // in no log, or keeps the end of a log that it has truncated.
+//
+// The leader admits an entry only if it leaves the space of its raftlog.Class, together with all entries in flight. Followers store
+// such an entry with less space than that, because one that no quorum stores blocks all later ones.
 //
 // Entries without data (no-ops, barriers, ticks, configurations) pass. So a group whose disks are all nearly full still
 // elects leaders and serves reads, unless a quorum would first have to store an earlier write, or truncate its log.
 
-// spaceRefusal returns why the leader's disk, or those of a quorum, take no such proposal now, or "".
-func (g *Group) spaceRefusal(p *Proposal) kv.ReplyError {
+// entryOverhead bounds the bytes that the log adds to the data of an entry.
+const entryOverhead = 256
+
+// spaceCheck admits the proposals of one batch.
+type spaceCheck struct {
+	group   *Group
+	own     raftlog.Space
+	quorum  transport.Space
+	failed  bool   // the log takes nothing any more
+	pending uint64 // bytes that are admitted, and may not be on disk yet
+}
+
+func (g *Group) newSpaceCheck(inFlight int64) spaceCheck {
+	return spaceCheck{
+		group: g, own: g.log.Space(), quorum: g.quorumSpace(), failed: hasFailed(g.log),
+		pending: uint64(inFlight) + entryOverhead, //nolint:gosec // not negative
+	}
+}
+
+// refusal returns why the leader's disk, or those of a quorum, take no such proposal now. Otherwise it counts the proposal.
+func (c *spaceCheck) refusal(p *Proposal) kv.ReplyError {
 	if len(p.Ends) == 0 {
 		return ""
 	}
-	switch err, quorum := g.log.Writable(), g.quorumSpace(); {
-	case err == nil && quorum == transport.HasRoom, quorum < transport.NoSpace && p.mayGoOn() && g.log.Deletable():
+	if c.failed {
+		return kv.ErrClosing
+	}
+	class, bytes := raftlog.Write, c.pending+uint64(len(p.Commands))
+	if c.quorum != transport.HasRoom || !c.own.Fits(class, bytes) {
+		class = p.class()
+	}
+	fits := c.own.Fits(class, bytes)
+	switch {
+	case fits && (c.quorum == transport.HasRoom || c.quorum == transport.LowSpace && class != raftlog.Write):
+		c.pending = bytes
 		return ""
-	case err == nil && g.awaitsFirstAnswers():
+	case fits && c.group.awaitsFirstAnswers():
 		return kv.ErrNotReady
-	case err == nil, errors.Is(err, raftlog.ErrFull):
+	case fits, c.own.Fits(raftlog.Delete, bytes): // earlier releases and clients compare this text, so the usual case keeps it
 		return kv.ErrDiskFull
 	}
-	return kv.ErrClosing
+	node := shard.NodeOf(string(c.group.config.Replica))
+	return kv.ErrDiskFull + kv.ReplyError(fmt.Sprintf(": free %d MiB on %s for this command", c.own.MissingMiB(class, bytes), node))
+}
+
+// class returns the rank of a proposal on a short disk.
+func (p *Proposal) class() raftlog.Class {
+	switch {
+	case p.releases, p.kind == 0 && onlyReleases(p.Commands):
+		return raftlog.Release
+	case p.mayGoOn():
+		return raftlog.Delete
+	}
+	return raftlog.Write
+}
+
+// onlyReleases reports whether the commands are flushes, or the fillerCommand that follows one.
+func onlyReleases(commands []byte) bool {
+	flushes := true
+	err := fsm.EachCommand(commands, func(args [][]byte) { flushes = flushes && isFlush(args) })
+	return flushes && err == nil || string(commands) == fillerCommand
+}
+
+func isFlush(args [][]byte) bool {
+	return command.Is(args[0], "flushall") || command.Is(args[0], "flushdb")
 }
 
 // checkSpace fails if a follower's disk has no room for the entries of an append. The log ends with entry last.
-func (g *Group) checkSpace(entries []*raft.Log, last uint64) error {
-	if len(entries) == 0 {
+func (g *Group) checkSpace(args *raft.AppendEntriesRequest, last uint64) error {
+	if len(args.Entries) == 0 {
 		return nil
 	}
-	g.measureSpace()
-	err := g.log.Storable()
-	if err == nil || !slices.ContainsFunc(entries, func(e *raft.Log) bool { return g.needsSpace(e, last) }) {
-		if g.refusedAt.Load() != nil {
-			g.refusedAt.Store(nil)
+	defer g.measureSpace()
+	var bytes uint64
+	for _, e := range args.Entries {
+		bytes += uint64(len(e.Data)) + entryOverhead
+	}
+	space := g.log.Space()
+	for _, e := range args.Entries {
+		class := raftlog.Commit
+		if e.Index <= args.LeaderCommitIndex {
+			class = raftlog.CatchUp
 		}
-		return nil
+		if err := space.Check(class, bytes); err != nil && g.needsSpace(e, last) {
+			g.refusedAt.Store(new(time.Now()))
+			return err
+		}
 	}
-	g.refusedAt.Store(new(time.Now()))
-	return err
+	if g.refusedAt.Load() != nil {
+		g.refusedAt.Store(nil)
+	}
+	return nil
 }
 
 // longestBackoff exceeds raft's longest pause before it repeats a failed append, 10.24 s. Up to two commit timeouts precede it.

@@ -191,10 +191,12 @@ func TestNoRoomForTheNextSegment(t *testing.T) {
 	for _, back := range []bool{true, false} {
 		dir := t.TempDir()
 		var told strings.Builder
-		s, err := openWAL(dir, 1<<20, files{opts: Options{Logger: hclog.New(&hclog.LoggerOptions{Output: &told})}})
+		retrier := newRetrier(hclog.New(&hclog.LoggerOptions{Output: &told}))
+		s, err := openWAL(dir, 1<<20, files{opts: Options{Logger: hclog.NewNullLogger()}, retrier: retrier})
 		if err != nil {
 			t.Fatal(err)
 		}
+		retrier.begin()
 		disk := &crowded{SegmentFiler: s.segments.SegmentFiler}
 		s.segments.SegmentFiler = disk
 		disk.refuse.Store(3)

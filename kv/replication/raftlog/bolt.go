@@ -14,11 +14,12 @@ import (
 type boltStore struct {
 	store   *raftboltdb.BoltStore
 	file    string
+	retrier *retrier
 	flushed func(took time.Duration) // told of each append; may be nil
 }
 
-func openBolt(path string, flushed func(took time.Duration)) (*boltStore, error) {
-	s := &boltStore{file: path, flushed: flushed}
+func openBolt(path string, flushed func(took time.Duration), retrier *retrier) (*boltStore, error) {
+	s := &boltStore{file: path, flushed: flushed, retrier: retrier}
 	err := withoutPanic(path, func() error {
 		if err := checkBolt(path, confBucket, logsBucket); err != nil {
 			return err
@@ -33,18 +34,21 @@ func openBolt(path string, flushed func(took time.Duration)) (*boltStore, error)
 	return s, nil
 }
 
-func (s *boltStore) Path() string                      { return s.file }
-func (s *boltStore) Close() error                      { return s.store.Close() }
-func (s *boltStore) FirstIndex() (uint64, error)       { return s.store.FirstIndex() }
-func (s *boltStore) LastIndex() (uint64, error)        { return s.store.LastIndex() }
-func (s *boltStore) DeleteRange(min, max uint64) error { return s.store.DeleteRange(min, max) }
-func (s *boltStore) StoreLog(log *raft.Log) error      { return s.StoreLogs([]*raft.Log{log}) }
+func (s *boltStore) Path() string                 { return s.file }
+func (s *boltStore) Close() error                 { return s.store.Close() }
+func (s *boltStore) FirstIndex() (uint64, error)  { return s.store.FirstIndex() }
+func (s *boltStore) LastIndex() (uint64, error)   { return s.store.LastIndex() }
+func (s *boltStore) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
+
+func (s *boltStore) DeleteRange(from, to uint64) error {
+	return s.retrier.write(func() error { return s.store.DeleteRange(from, to) })
+}
 
 // StoreLogs appends entries in one transaction. One write is under way at a time (guard),
 // so what bbolt has spent on its file meanwhile was for this one.
 func (s *boltStore) StoreLogs(logs []*raft.Log) error {
 	before := s.writeTime()
-	if err := s.store.StoreLogs(wrap(logs)); err != nil {
+	if err := s.retrier.write(func() error { return s.store.StoreLogs(wrap(logs)) }); err != nil {
 		return err
 	}
 	if s.flushed != nil {

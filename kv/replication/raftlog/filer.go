@@ -3,6 +3,8 @@
 package raftlog
 
 import (
+	"sync/atomic"
+
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/segment"
@@ -15,6 +17,10 @@ type filer struct {
 	dir                string
 	files              tailFiles
 	entries            []*raft.Log // the batch being appended; raft-wal passes only copies to its writers
+
+	// The used and the unused disk space of the segment that takes appends. Both are 0 once it is sealed.
+	tailBytes, allocatedBytes atomic.Int64
+	sealNext                  atomic.Bool // the next append seals its segment
 }
 
 func newFiler(dir string, files tailFiles) *filer {

@@ -20,7 +20,9 @@ var (
 // files opens the stores in Options.Dir. Stable comes first.
 type files struct {
 	opts       Options
-	remembered uint64 // the last entry when the log was closed, 0 if nobody knows
+	retrier    *retrier
+	space      *spaceMeter // nil: the disk is never short
+	remembered uint64      // the last entry when the log was closed, 0 if nobody knows
 	newest     newestFile
 }
 
@@ -67,8 +69,9 @@ func (f *files) Stable() (StableStore, error) {
 	if f.remembered, err = rememberedEnd(s); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	f.newest = newestFile{s}
-	return s, nil
+	stable := retryingStable{s, f.retrier}
+	f.newest = newestFile{stable}
+	return stable, nil
 }
 
 // Entries opens the store that the options name.
@@ -124,7 +127,7 @@ func (f *files) openBolt(name string) (*boltStore, error) {
 			return nil, openError(path, err)
 		}
 	}
-	return openBolt(path, f.opts.Flushed)
+	return openBolt(path, f.opts.Flushed, f.retrier)
 }
 
 func (f *files) hasTerm() bool {

@@ -21,7 +21,11 @@ var (
 )
 
 // files opens the stores in Options.Dir.
-type files struct{ opts Options }
+type files struct {
+	opts    Options
+	retrier *retrier // unused, like space: simulated writes never lack space
+	space   *spaceMeter
+}
 
 func (f *files) Stable() (StableStore, error) {
 	s := &memoryStable{values: make(map[string][]byte)}

@@ -12,8 +12,9 @@ import (
 // it notices when a write hangs: raft would go on with its heartbeats, and no
 // other replica would take over (hashicorp/raft issues 503 and 614).
 type guard struct {
-	opts   Options
-	failed atomic.Pointer[error]
+	opts    Options
+	retrier *retrier
+	failed  atomic.Pointer[error]
 	// turn is had by whoever writes: one write at a time, raft's entries and votes. A
 	// channel and not a mutex, because the simulation's clock stands still while
 	// anybody waits for a mutex, and a disk takes time.
@@ -25,8 +26,8 @@ type guard struct {
 	done  chan struct{}
 }
 
-func newGuard(opts Options) *guard {
-	g := &guard{opts: opts, turn: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
+func newGuard(opts Options, retrier *retrier) *guard {
+	g := &guard{opts: opts, retrier: retrier, turn: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
 	if opts.HangTimeout <= 0 || opts.OnHang == nil {
 		close(g.done)
 		return g
@@ -96,7 +97,7 @@ func (g *guard) watch() {
 		select {
 		case <-alarm.C:
 			since := g.since.Load()
-			if since != hanging {
+			if since != hanging || g.retrier.awaitsSpace() { // a full disk answers
 				hanging, seen = since, 0
 			}
 			if since == 0 {

@@ -13,7 +13,7 @@ func TestSleepIsNoHang(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 10 * time.Second
 		hung := 0
-		g := newGuard(Options{Pulse: timing.Portable(), HangTimeout: limit, OnHang: func(string, time.Duration) { hung++ }})
+		g := newGuard(Options{Pulse: timing.Portable(), HangTimeout: limit, OnHang: func(string, time.Duration) { hung++ }}, nil)
 		err := g.write("append", func() error {
 			g.since.Store(time.Now().Add(-time.Hour).UnixNano()) // as if it had begun before
 			time.Sleep(limit / 2)

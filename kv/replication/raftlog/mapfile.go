@@ -24,6 +24,10 @@ func mapFile(path string) (b []byte, unmap func(), err error) {
 	if info.Size() == 0 {
 		return nil, func() {}, nil
 	}
+	if allocatedSize(info) < info.Size() { // tmpfs allocates each mapped hole that is read, and faults if it is full
+		b, err = os.ReadFile(path)
+		return b, func() {}, err
+	}
 	if b, err = unix.Mmap(int(f.Fd()), 0, int(info.Size()), unix.PROT_READ, unix.MAP_SHARED); err != nil {
 		return nil, nil, &os.PathError{Op: "mmap", Path: path, Err: err}
 	}

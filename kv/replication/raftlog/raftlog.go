@@ -8,6 +8,7 @@
 //   - a disk that does not answer is noticed (guard.go);
 //   - callers can ask for free space before raft gets an entry (space.go): a
 //     write is never refused, since raft's memory would then differ from the log;
+//   - a write that finds the disk full waits for space (retry.go);
 //   - every entry has a checksum, and the whole log is checked before raft
 //     sees any of it (check.go).
 package raftlog
@@ -94,7 +95,7 @@ type Options struct {
 	Logger hclog.Logger
 }
 
-// Reserve returns below how many bytes of free disk no entries with data are taken.
+// Reserve returns the bytes of free disk that snapshots and new groups leave to the existing logs.
 func (o Options) Reserve() uint64 { return o.MinFree / 4 }
 
 // Log implements raft.LogStore and raft.StableStore. Raft calls StoreLogs and
@@ -104,6 +105,7 @@ type Log struct {
 	stable  StableStore
 	entries EntryStore
 	guard   *guard
+	retrier *retrier
 	writer  *appender
 
 	mu       sync.RWMutex // guards what follows
@@ -121,7 +123,7 @@ type Log struct {
 	behindUnsynced atomic.Uint64
 
 	pass      atomic.Pointer[pass] // while raft starts
-	space     space
+	space     spaceMeter
 	closeOnce sync.Once
 	closed    atomic.Bool
 }
@@ -145,13 +147,13 @@ func Open(opts Options) (_ *Log, err error) {
 		opts.Pulse = timing.Portable()
 	}
 	opts.Broken = opts.Broken.complete()
-	l := &Log{opts: opts, space: space{dir: opts.Dir, faults: opts.Faults}}
+	l := &Log{opts: opts, retrier: newRetrier(opts.Logger), space: spaceMeter{dir: opts.Dir, minFree: opts.MinFree, faults: opts.Faults}}
 	defer func() {
 		if err != nil {
 			l.Close()
 		}
 	}()
-	stores := &files{opts: opts}
+	stores := &files{opts: opts, retrier: l.retrier, space: &l.space}
 	if l.stable, err = stores.Stable(); err != nil {
 		return nil, err
 	}
@@ -161,7 +163,7 @@ func Open(opts Options) (_ *Log, err error) {
 	if l.entries, err = stores.Entries(); err != nil {
 		return nil, err
 	}
-	l.guard = newGuard(opts)
+	l.guard = newGuard(opts, l.retrier)
 	write := l.write
 	if opts.Broken&Fsync != 0 {
 		write = func(logs []*raft.Log) error {
@@ -413,30 +415,6 @@ func (l *Log) remove(from, to uint64) error {
 	return l.entries.DeleteRange(from, to)
 }
 
-// Writable returns nil, or why clients' writes should be refused now. It is
-// cheap.
-func (l *Log) Writable() error {
-	if err := l.guard.failure(); err != nil {
-		return err
-	}
-	return l.space.checkCached(l.opts.MinFree)
-}
-
-// Storable returns nil, or why a follower should refuse a leader's data now. It is cheap.
-//
-// Clients' writes are refused earlier (Writable), so a follower still follows a leader that has room. The rest of the
-// disk is for votes and for entries without data.
-func (l *Log) Storable() error { return l.space.checkCached(l.opts.Reserve()) }
-
-// Deletable tells whether there is room for entries that will free some, though clients' writes
-// are refused. It is cheap.
-func (l *Log) Deletable() bool {
-	return l.guard.failure() == nil && l.space.checkCached(l.opts.MinFree/2) == nil
-}
-
-// Free returns the free bytes of the log's file system.
-func (l *Log) Free() int64 { return int64(l.space.free()) }
-
 // Writing returns for how long the write has gone on that is under way; 0: there is none.
 func (l *Log) Writing() time.Duration { return l.guard.writing() }
 
@@ -445,6 +423,7 @@ func (l *Log) Close() error {
 	var err error
 	l.closeOnce.Do(func() {
 		l.closed.Store(true)
+		l.retrier.stop()
 		if l.writer != nil {
 			l.writer.close()
 		}

@@ -89,7 +89,10 @@ func (l *Log) Starting(snapshot uint64) {
 }
 
 // Started tells that NewRaft has returned.
-func (l *Log) Started() { l.pass.Store(nil) }
+func (l *Log) Started() {
+	l.pass.Store(nil)
+	l.retrier.begin() // until now a full disk has failed the start, which tells the user more
+}
 
 // AppendedAt returns when the leader that made an entry appended it: no two entries with the
 // same index and term have the same time. It is zero if the log has no such entry, or does not tell.

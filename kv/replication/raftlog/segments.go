@@ -26,7 +26,7 @@ type segments struct {
 	// keeper may take what was compacted, as keepable says; nil: nobody does.
 	keeper   Archiver
 	keepable func(base uint64) bool
-	ending   chan struct{} // closed when the log is about to close
+	retrier  *retrier
 	flusher  flusher
 	filer    *filer
 	newest   newestFile
@@ -34,7 +34,6 @@ type segments struct {
 	mu      sync.Mutex
 	changed sync.Cond // what follows has changed
 	queue   []leaving // files that are to go, the one that is going included
-	patient bool      // wait where no segment can be made
 	// makeRoom, if set, gives up what else is on the disk.
 	makeRoom func()
 	closed   bool
@@ -47,19 +46,15 @@ type leaving struct {
 	keep bool // if somebody wants it
 }
 
-// openSegments begins a goroutine, which close ends. flushed, if set, is told of each
-// flush of an append.
-func openSegments(dir string, flushed func(time.Duration), logger hclog.Logger) *segments {
-	s := &segments{dir: dir, logger: logger, unlink: os.Remove, flusher: newFlusher(), ending: make(chan struct{}), done: make(chan struct{})}
-	s.filer = newFiler(dir, tailFiles{s.flusher, flushed})
+// openSegments begins a goroutine, which close ends.
+func openSegments(dir string, f files) *segments {
+	s := &segments{dir: dir, logger: f.opts.Logger, unlink: os.Remove, flusher: newFlusher(), retrier: f.retrier, done: make(chan struct{})}
+	s.filer = newFiler(dir, tailFiles{flusher: s.flusher, flushed: f.opts.Flushed, retrier: f.retrier, space: f.space})
 	s.SegmentFiler = s.filer
 	s.changed.L = &s.mu
 	go s.run()
 	return s
 }
-
-// retryAfter is how long to wait before a segment is tried again.
-const retryAfter = 100 * time.Millisecond
 
 // Create makes a segment and records it as the newest file.
 func (s *segments) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
@@ -76,35 +71,19 @@ func (s *segments) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 // create makes a segment. raft-wal begins the next one when the last is full, and only
 // once: if that failed, it would refuse every append until the next start. So a running
 // log tries until there is room, and a file descriptor. Appends wait meanwhile.
-func (s *segments) create(info types.SegmentInfo) (types.SegmentWriter, error) {
-	for told := false; ; told = true {
-		w, err := s.SegmentFiler.Create(info)
+func (s *segments) create(info types.SegmentInfo) (w types.SegmentWriter, err error) {
+	err = s.retrier.do("the log cannot begin its next segment, and writes wait until it can", func() (err error) {
+		w, err = s.SegmentFiler.Create(info)
 		s.mu.Lock()
-		patient, makeRoom := s.patient, s.makeRoom
+		makeRoom := s.makeRoom
 		s.mu.Unlock()
 		if err != nil && makeRoom != nil {
 			makeRoom()
 			w, err = s.SegmentFiler.Create(info)
 		}
-		if err == nil || !patient {
-			return w, err
-		}
-		if !told && s.logger != nil {
-			s.logger.Error("the log cannot begin its next segment, and writes wait until it can", "error", err)
-		}
-		select {
-		case <-s.ending:
-			return nil, err
-		case <-time.After(retryAfter):
-		}
-	}
-}
-
-// wait lets Create wait from now on.
-func (s *segments) wait() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.patient = true
+		return err
+	}, func(error) bool { return true })
+	return w, err
 }
 
 // onFull sets what Create calls to make room where it finds none; nil: nothing can.

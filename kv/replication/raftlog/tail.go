@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"raftkv/kv/platform/diskfile"
@@ -25,9 +27,14 @@ import (
 // of its blocks and a flush of the disk's cache. So zeros are written ahead of the
 // appends. (PostgreSQL does it with whole segments: its parameter wal_init_zero.) Large
 // appends go without: to write all their bytes twice costs more than the metadata.
+//
+// On a short disk a new segment is sparse instead: it has the same size, but takes space only as it is written. Otherwise the logs of
+// one disk, which even load fills in step, would together take the space that deletes need.
 type tailFiles struct {
 	flusher flusher
 	flushed func(took time.Duration) // told of each flush of an append; may be nil
+	retrier *retrier
+	space   *spaceMeter // nil: the disk is never short
 }
 
 // How many bytes of zeros are written at once; as many again when less than that is
@@ -48,12 +55,13 @@ type diskFile interface {
 	Fd() uintptr
 	Name() string
 	Stat() (os.FileInfo, error)
+	Truncate(size int64) error
 }
 
 // unfinished ends the name of a file that is being made.
 const unfinished = ".new"
 
-// create makes a segment. It gets its name once its space is reserved: so a crash, or a
+// create makes a segment. It gets its name once it has its size: so a crash, or a
 // full disk, leaves none that is too short, which would be taken for a damaged one.
 func (t tailFiles) create(dir, name string, size uint64) (_ *tail, err error) {
 	path := filepath.Join(dir, name)
@@ -68,7 +76,7 @@ func (t tailFiles) create(dir, name string, size uint64) (_ *tail, err error) {
 			os.Remove(path + unfinished) // its space may be needed
 		}
 	}()
-	f, err := fs.New().Create(dir, name+unfinished, size)
+	f, err := t.createFile(dir, name+unfinished, size)
 	if err != nil {
 		return nil, err
 	}
@@ -93,6 +101,28 @@ func (t tailFiles) create(dir, name string, size uint64) (_ *tail, err error) {
 	return tail, nil
 }
 
+func (t tailFiles) createFile(dir, name string, size uint64) (types.WritableFile, error) {
+	if t.space == nil || !t.space.fresh().short() {
+		return fs.New().Create(dir, name, size)
+	}
+	f, err := fs.New().Create(dir, name, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.(diskFile).Truncate(int64(size)); err != nil { //nolint:gosec // at most segmentSize
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// allocatedSize returns the disk space of a file, up to its size. It is less for a sparse one.
+func allocatedSize(info os.FileInfo) int64 {
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return min(stat.Blocks*512, info.Size())
+	}
+	return info.Size()
+}
+
 // finish gives a file that has been made and is on disk its name, for good.
 func finish(path string) error {
 	if err := os.Rename(path+unfinished, path); err != nil {
@@ -115,7 +145,8 @@ type tail struct {
 	diskFile
 	path   string
 	files  tailFiles
-	size   int64 // of the space that is reserved
+	size   int64 // of the file
+	sparse bool  // then the zeros ahead are its only reserve, for ticks on a disk without a free byte
 	filled int64 // up to here something has been written
 	step   int64 // how many zeros are written next
 	synced bool  // the file is on disk, and so is its name
@@ -131,7 +162,19 @@ func (t tailFiles) newTail(f types.WritableFile) (*tail, error) {
 		file.Close()
 		return nil, err
 	}
-	return &tail{diskFile: file, path: file.Name(), files: t, size: info.Size(), step: leastAhead, flushing: make(chan struct{}, 1)}, nil
+	out := &tail{diskFile: file, path: file.Name(), files: t, size: info.Size(), step: leastAhead, flushing: make(chan struct{}, 1)}
+	if allocated := allocatedSize(info); allocated < out.size {
+		out.sparse, out.filled = true, allocated
+	}
+	return out, nil
+}
+
+// allocated returns the offset up to which the file has disk space.
+func (t *tail) allocated() int64 {
+	if t.sparse {
+		return t.filled
+	}
+	return t.size
 }
 
 // append writes an append, which consists of parts.
@@ -140,8 +183,16 @@ func (t *tail) append(parts [][]byte, off int64) error {
 	for _, part := range parts {
 		n += len(part)
 	}
-	if err := t.files.flusher.writeAt(t.diskFile, parts, off); err != nil {
+	write := func() error { return t.files.flusher.writeAt(t.diskFile, slices.Clone(parts), off) } // a partial write changes the slice
+	if err := t.files.retrier.write(write); err != nil {
 		return err
+	}
+	if t.sparse {
+		if end := off + int64(n); end+leastAhead > t.filled {
+			t.step = leastAhead
+			t.fill(end)
+		}
+		return nil
 	}
 	if n >= largeAppend {
 		t.step = leastAhead // more large ones may follow, and write over whatever is ahead

@@ -27,7 +27,7 @@ func TestTailKeepsZerosAhead(t *testing.T) {
 func testTail(t *testing.T, flusher flusher, chance *rand.Rand) {
 	const size = 5 << 20
 	dir, name := t.TempDir(), "a.wal"
-	files := tailFiles{flusher, nil}
+	files := tailFiles{flusher: flusher}
 	f, err := files.create(dir, name, size)
 	reopen := func() (*tail, error) {
 		if err := f.Close(); err != nil {

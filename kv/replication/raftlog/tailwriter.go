@@ -22,7 +22,7 @@ import (
 //	the file's header, in the first append only
 //	for each entry: a frame's header, a raft.Log in raft-wal's encoding whose data is
 //	  our own encoding (codec.go), and up to 7 zeros
-//	if the segment is full: a frame with the offsets of all entries
+//	if the segment is full, or sealed early: a frame with the offsets of all entries
 //	a frame with the CRC32C of all that
 //
 // One goroutine appends; others may read meanwhile.
@@ -55,7 +55,17 @@ var entryEnd = func() []byte {
 func newTailWriter(f *filer, file *tail, info types.SegmentInfo) *tailWriter {
 	w := &tailWriter{filer: f, file: file, info: info}
 	w.offsets.Store(new([]uint32))
+	w.publishSpace()
 	return w
+}
+
+func (w *tailWriter) publishSpace() {
+	used, unused := int64(w.at), w.file.allocated()-int64(w.at)
+	if w.index != 0 {
+		used, unused = 0, 0
+	}
+	w.filer.tailBytes.Store(used)
+	w.filer.allocatedBytes.Store(unused)
 }
 
 // recover positions the writer after entry last, the last one that raft-wal considers complete.
@@ -95,6 +105,7 @@ func (w *tailWriter) recover(last uint64) error {
 	}
 	w.offsets.Store(&offsets)
 	w.last.Store(last)
+	w.publishSpace()
 	return nil
 }
 
@@ -121,7 +132,8 @@ func (w *tailWriter) Append(given []types.LogEntry) error {
 		out.entry(log, logs[0].Index)
 	}
 	var index uint64
-	if maxBytes := int64(w.info.SizeLimit) - int64(w.at) - int64(out.size); int64(frameHeader+(4*len(offsets)+7)&^7) > maxBytes {
+	maxBytes := int64(w.info.SizeLimit) - int64(w.at) - int64(out.size)
+	if early := w.filer.sealNext.Swap(false); early || int64(frameHeader+(4*len(offsets)+7)&^7) > maxBytes {
 		index = uint64(w.at) + uint64(out.size) + frameHeader
 		out.index(offsets)
 	}
@@ -134,6 +146,7 @@ func (w *tailWriter) Append(given []types.LogEntry) error {
 	}
 	w.at += uint32(out.size)
 	w.index = index
+	w.publishSpace()
 	w.offsets.Store(&offsets)
 	w.last.Store(logs[len(logs)-1].Index)
 	return nil

@@ -28,7 +28,7 @@ func TestSegmentsAreRaftWALs(t *testing.T) {
 func compareWriters(t *testing.T, chance *rand.Rand) {
 	info := types.SegmentInfo{ID: 7, BaseIndex: 5, MinIndex: 5, Codec: wal.CodecBinaryV1, SizeLimit: 1 << 20}
 	theirDir, ourDir := t.TempDir(), t.TempDir()
-	theirs, ours := segment.NewFiler(theirDir, fs.New()), openSegments(ourDir, nil, nil)
+	theirs, ours := segment.NewFiler(theirDir, fs.New()), openSegments(ourDir, files{})
 	defer ours.close()
 	want, err := theirs.Create(info)
 	if err != nil {

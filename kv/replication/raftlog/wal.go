@@ -17,8 +17,8 @@ import (
 	"raftkv/kv/platform/diskfile"
 )
 
-// Sizes of raft-wal's files, in bytes. Each is preallocated, so they must suit a laptop. A log begins with a small one:
-// many groups are hardly written to.
+// Sizes of raft-wal's files, in bytes. Each is preallocated unless the disk is short, so they must suit a laptop. A log begins
+// with a small one: many groups are hardly written to.
 const (
 	segmentSize      = 16 << 20
 	firstSegmentSize = 1 << 20
@@ -39,7 +39,7 @@ func openWAL(dir string, segmentSize int, f files) (*walStore, error) {
 	if err := diskfile.MkdirAll(dir); err != nil {
 		return nil, err
 	}
-	s := &walStore{dir: dir, meta: &walMeta{dir: dir}, segments: openSegments(dir, f.opts.Flushed, f.opts.Logger)}
+	s := &walStore{dir: dir, meta: &walMeta{dir: dir, retrier: f.retrier}, segments: openSegments(dir, f)}
 	s.segments.keeper, s.segments.keepable, s.segments.newest = f.opts.Keeper, s.archivable, f.newest
 	s.ahead = &readAhead{dir: dir, segments: s.meta.segments}
 	err := withoutPanic(dir, func() error {
@@ -79,7 +79,6 @@ func openWAL(dir string, segmentSize int, f files) (*walStore, error) {
 		s.meta.Close()
 		return nil, err
 	}
-	s.segments.wait()
 	s.ahead.end = s.lastOnDisk
 	s.ahead.tail.cut(s.lastOnDisk())
 	return s, nil
@@ -87,7 +86,7 @@ func openWAL(dir string, segmentSize int, f files) (*walStore, error) {
 
 // Close closes what raft-wal 0.4.0 leaves open, too.
 func (s *walStore) Close() error {
-	close(s.segments.ending)
+	s.segments.retrier.stop()
 	s.settle()
 	s.ahead.forget()
 	err := s.WAL.Close()
@@ -242,7 +241,25 @@ func (s *walStore) markGap() {
 var (
 	_ reader    = (*walStore)(nil)
 	_ segmented = (*walStore)(nil)
+	_ sealable  = (*walStore)(nil)
 )
+
+func (s *walStore) sealedBytes(before uint64) (bytes int64) {
+	for _, segment := range s.meta.segments() {
+		if !segment.SealTime.IsZero() && segment.MaxIndex < before {
+			bytes += int64(segment.IndexStart) //nolint:gosec // an offset in a file
+		}
+	}
+	return bytes
+}
+
+func (s *walStore) tailBytes() int64 { return s.segments.filer.tailBytes.Load() }
+
+func (s *walStore) allocatedBytes() uint64 {
+	return uint64(max(s.segments.filer.allocatedBytes.Load(), 0))
+}
+
+func (s *walStore) sealNext(on bool) { s.segments.filer.sealNext.Store(on) }
 
 func (s *walStore) liveSegments() []Segment {
 	files, _ := Segments(s.dir) // the pattern is valid

@@ -29,6 +29,7 @@ import (
 type walMeta struct {
 	metadb.BoltMetaDB
 	dir     string
+	retrier *retrier
 	indexes map[uint64]uint64 // where the index begins, by segment id
 	newest  atomic.Pointer[[]types.SegmentInfo]
 }
@@ -65,6 +66,10 @@ func (m *walMeta) segments() []types.SegmentInfo { return *m.newest.Load() }
 // CommitState records the segments durably. raft-wal calls it from one goroutine
 // at a time.
 func (m *walMeta) CommitState(state types.PersistentState) error {
+	return m.retrier.write(func() error { return m.commit(state) })
+}
+
+func (m *walMeta) commit(state types.PersistentState) error {
 	for i := range state.Segments {
 		s := &state.Segments[i]
 		if s.SealTime.IsZero() || s.IndexStart != 0 || s.MaxIndex < s.BaseIndex {

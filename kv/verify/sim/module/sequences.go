@@ -115,7 +115,7 @@ func (a *activeFault) loseAnswers(callers []string, percent int) (undo func()) {
 
 // full returns the line that leaves a node a random amount of space, below any of the marks that derive from --min-free.
 func (a *activeFault) full(name string) string {
-	return fmt.Sprintf("full %s %dmb", name, 1+a.rnd.IntN(node.DefaultMinFree>>20>>a.rnd.IntN(3)))
+	return fmt.Sprintf("full %s %dkb", name, 1+a.rnd.IntN(node.DefaultMinFree>>10>>(4*a.rnd.IntN(3))))
 }
 
 func fullDisks(a *activeFault) error {

@@ -1,0 +1,101 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftkv/kv"
+	"raftkv/kv/redis/resp"
+	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/transport"
+	"raftkv/shard"
+)
+
+// With a MinFree of 1 MiB, so many free bytes are enough for deletes, only for flushes, and only to follow.
+const roomForDeletes, roomForFlushes, roomToFollow = 300 << 10, 200 << 10, 100 << 10
+
+func (s *replicaSet) setFree(bytes uint64) {
+	for _, disk := range s.disks {
+		disk.free.Store(bytes)
+	}
+	time.Sleep(time.Second)
+}
+
+func TestFlushPassesAfterDeletesAreRefused(t *testing.T) {
+	withThreeVoters(t, func(s *replicaSet, leader, _, _ *Group) {
+		s.setFree(roomForDeletes)
+		wantAccepted(s.t, false, leader, "SET", "k", "v")
+		wantAccepted(s.t, true, leader, "DEL", "k")
+		wantAccepted(s.t, false, leader, "DEL", strings.Repeat("k", 20<<10))
+		s.setFree(roomForFlushes)
+		wantAccepted(s.t, false, leader, "DEL", "k")
+		wantAccepted(s.t, true, leader, "FLUSHALL")
+		s.setFree(roomToFollow)
+		want := fmt.Sprintf("%s: free 2 MiB on %s for this command", kv.ErrDiskFull, leader.config.Node)
+		if err := run(leader, "FLUSHALL"); !errors.Is(err, kv.ErrDiskFull) || err.Error() != want {
+			s.t.Errorf("got %v, want %s", err, want)
+		}
+	})
+}
+
+func TestProposalsInFlightCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 1)
+		g, _ := s.elect()
+		s.setFree(roomForDeletes)
+		p := NewProposal()
+		p.Add(resp.AppendCommand(nil, "DEL", strings.Repeat("k", 3<<10)))
+		idle, busy := g.newSpaceCheck(0), g.newSpaceCheck(3<<10)
+		if first, second, behind := idle.refusal(p), idle.refusal(p), busy.refusal(p); first != "" || second == "" || behind == "" {
+			t.Errorf("alone: %q; second in a batch: %q; behind an entry in flight: %q", first, second, behind)
+		}
+	})
+}
+
+// A refused entry that the quorum needs would block all later ones. Catching up must leave the space for a flush.
+func TestFollowerUsesItsLastSpaceOnlyForUncommittedEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := new(smallDisk)
+		d.free.Store(1 << 30)
+		g, send := openFollower(t, Timings["wan"], func(c *Config) { c.Log.Faults, c.Log.MinFree = d, 1<<20 })
+		write := func(free, committed uint64) error {
+			d.free.Store(free)
+			data := resp.AppendCommand(fsm.AppendHeader(nil, fsm.Commands, 1), "SET", "k", "v")
+			_, err := send(&raft.AppendEntriesRequest{
+				PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: committed,
+				Entries: []*raft.Log{{Index: 2, Term: 100, Type: raft.LogCommand, Data: data}},
+			})
+			return err
+		}
+		if err, report := write(roomForFlushes, 2), (disk{g.log, g}).Space(); err == nil || report != transport.NoSpace {
+			t.Errorf("a committed entry: %v, with the report %v", err, report)
+		}
+		mustSucceed(t, write(roomToFollow, 1))
+	})
+}
+
+// All data of each replica is in the segment that takes appends, and only the leader can add entries.
+func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3, defaultBudget)
+		leader, _ := s.elect()
+		_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+		mustSucceed(t, err, run(leader, "SET", "k", strings.Repeat("v", 600<<10)))
+		flush := executeAt(t, leader, "FLUSHALL")
+		s.setFree(roomForDeletes)
+		time.Sleep(5 * time.Second)
+		last := leader.raft.LastIndex()
+		time.Sleep(time.Minute)
+		for id, g := range s.running {
+			if segments := g.log.Segments(); len(segments) != 1 || segments[0].First <= flush || g.raft.LastIndex() != last {
+				t.Errorf("%s has the segments %v, and its log has grown from %d to %d", id, segments, last, g.raft.LastIndex())
+			}
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package raftlog
+
+import "slices"
+
+// Compaction frees only whole segments, and the log always keeps its last entry. So the segment that takes appends is freed only if
+// it is sealed early, and a further entry follows.
+
+// minSealedBytes is the least content for which a segment is sealed early.
+const minSealedBytes = 128 << 10
+
+// sealable is an EntryStore whose newest segment can be sealed early.
+type sealable interface {
+	// sealedBytes returns the bytes that were written to the segments which end before an index.
+	sealedBytes(before uint64) int64
+	// tailBytes and allocatedBytes return the used and the unused disk space of the segment that takes appends.
+	tailBytes() int64
+	allocatedBytes() uint64
+	// sealNext sets whether the next append seals its segment.
+	sealNext(on bool)
+}
+
+// Freeable returns the bytes that a compaction frees if it keeps the entries from first on. If that is only the last entry, it
+// assumes SealEarly. It reads no file.
+func (l *Log) Freeable(first uint64) int64 {
+	l.mu.RLock()
+	last := l.last
+	marks, _ := slices.BinarySearch(l.marks.indexes, first)
+	l.mu.RUnlock()
+	store, ok := l.entries.(sealable)
+	switch {
+	case !ok:
+		return int64(marks) * mebibyte
+	case first < last:
+		return store.sealedBytes(first)
+	case store.tailBytes() < minSealedBytes:
+		return store.sealedBytes(last + 1)
+	}
+	return store.sealedBytes(last+1) + store.tailBytes()
+}
+
+// SealEarly moves the end of the log into a new segment, if that lets a compaction free space. appendEntry must have one entry
+// appended to this log.
+func (l *Log) SealEarly(appendEntry func() error) error {
+	store, ok := l.entries.(sealable)
+	if !ok {
+		return nil
+	}
+	if store.tailBytes() >= minSealedBytes {
+		if err := l.Storable(); err != nil { // the new segment would have no room for ticks
+			return err
+		}
+		store.sealNext(true)
+		err := appendEntry()
+		store.sealNext(false)
+		if err != nil {
+			return err
+		}
+	}
+	if _, last := l.Bounds(); last > 0 && store.tailBytes() == 0 {
+		return appendEntry()
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+//go:build long
+
+package recovery
+
+import (
+	"crypto/rand"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"raftkv/kv"
+	"raftkv/kv/admin/localcluster"
+	"raftkv/tests/cluster"
+	"raftkv/tests/smalldisk"
+)
+
+// These tests follow "If the disk is full" in docs/deploying.md, with the default cluster on a file system that is really full.
+
+type smallCluster struct {
+	t          *testing.T
+	disk       smalldisk.Disk
+	data, addr string
+}
+
+func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
+	t.Helper()
+	c := &smallCluster{t: t, disk: smalldisk.Mount(t, mebibytes<<20)}
+	c.data = filepath.Join(c.disk.Dir, "data")
+	t.Cleanup(func() { c.run("down") })
+	c.run("up", "--detach", "--ports=auto", cluster.Steady)
+	local, err := localcluster.Open(c.data, cluster.Binary(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := local.Node("n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.addr = node.Standalone
+	c.await("OK", "SET", "kept", "1")
+	return c
+}
+
+func (c *smallCluster) run(args ...string) string {
+	c.t.Helper()
+	return cluster.Must(c.t, append(args, "--data", c.data)...)
+}
+
+// await repeats a command until its reply matches a pattern.
+func (c *smallCluster) await(pattern string, args ...string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, args[0]+" answers "+pattern, func() error {
+		reply, err := cluster.DoAt(c.addr, args...)
+		text := string(reply.Str)
+		if reply.Kind == kv.Int {
+			text = fmt.Sprint(reply.Int)
+		}
+		if err != nil || !regexp.MustCompile("^"+pattern+"$").MatchString(text) {
+			return fmt.Errorf("%.200s, %v", text, err)
+		}
+		return nil
+	})
+}
+
+// awaitAdvice waits until the status matches a pattern, and returns the submatches.
+func (c *smallCluster) awaitAdvice(pattern string) (match []string) {
+	c.t.Helper()
+	cluster.Eventually(c.t, "the status says "+pattern, func() error {
+		out, _ := cluster.Run(c.t, "status", "--data", c.data) // its exit code tells of the full disk
+		match = regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(strings.Fields(out), " "))
+		if match == nil {
+			return fmt.Errorf("%s", out)
+		}
+		return nil
+	})
+	return match
+}
+
+// write sets up to so many keys to 50 kB each, and returns the number that were acknowledged before the first error.
+func (c *smallCluster) write(keys int) (n int) {
+	client := cluster.ClientOf(c.addr)
+	defer client.Close()
+	for value := make([]byte, 50_000); n < keys; n++ {
+		rand.Read(value)
+		if reply, outcome := client.Do("SET", fmt.Sprint("item:", n), string(value)); outcome != cluster.Done || reply.Kind == kv.Error {
+			break
+		}
+	}
+	return n
+}
+
+func (c *smallCluster) free(mebibytes string) {
+	c.t.Helper()
+	n, err := strconv.ParseInt(mebibytes, 10, 64)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.disk.Leave(c.disk.Free() + n<<20)
+}
+
+// On the smaller disk all data is in the segments that take appends. On the larger one nine logs begin a segment near the mark.
+func TestOwnDataFillsTheDisk(t *testing.T) {
+	for _, mebibytes := range []int64{160, 290} {
+		t.Run(fmt.Sprint(mebibytes, " MiB"), func(t *testing.T) {
+			c := startOnSmallDisk(t, mebibytes)
+			for range 2 {
+				if n := c.write(1 << 20); n < 100 {
+					t.Fatalf("only %d keys fit", n)
+				}
+				c.await("1", "GET", "kept")
+				c.await("OK", "FLUSHALL")
+				cluster.Eventually(t, "the space returns", func() error {
+					if free := c.disk.Free() >> 20; free < 140 {
+						return fmt.Errorf("%d MiB are free", free)
+					}
+					return nil
+				})
+				c.await("OK", "SET", "kept", "1")
+			}
+		})
+	}
+}
+
+const lastByteAdvice = `Free (\d+) MiB, or free (\d+) MiB and then delete keys`
+
+func TestAnotherProgramTakesTheLastByte(t *testing.T) {
+	c := startOnSmallDisk(t, 400)
+	written := c.write(1200)
+	var writer sync.WaitGroup
+	writer.Go(func() { c.write(written) }) // some writes are in flight
+	c.disk.Leave(0)
+	writer.Wait()
+	c.disk.Leave(0)
+	c.await(`ERR .*: free 1\d\d MiB on n\d for this command`, "SET", "kept", "2")
+
+	// The way out by deleting.
+	c.free(c.awaitAdvice(lastByteAdvice)[2])
+	c.await(fmt.Sprint(written+1), "DBSIZE")
+	c.await(`\d`, "DEL", "item:0")
+	c.await("OK", "FLUSHALL")
+	c.await("OK", "SET", "kept", "3")
+
+	// The way out by freeing space, after a restart without a free byte.
+	c.run("down")
+	c.disk.Leave(0)
+	c.run("up", "--detach")
+	c.await("3", "GET", "kept")
+	c.free(c.awaitAdvice(lastByteAdvice)[1])
+	c.await("OK", "SET", "kept", "4")
+}
