@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -128,5 +130,25 @@ func makeSnapshots(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(".", name), b, 0o600); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestSnapshotOfAFolderIsItsNewest(t *testing.T) {
+	t.Chdir(t.TempDir())
+	makeSnapshots(t)
+	want := execute(t, "snapshot state.snap")
+	for dir, file := range map[string]string{"0008-2": "text.snap", "0009-2": "state.snap", "0010-2.tmp": "cut.snap"} {
+		dir = "1/snapshots/" + dir
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.Rename(file, dir+"/state.snap")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, path := range []string{"1", "1/snapshots", "1/snapshots/0009-2"} {
+		if got := execute(t, "snapshot "+path); got != want {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
+	if got := execute(t, "snapshot ."); !strings.Contains(got, "holds no snapshot") {
+		t.Errorf("a folder without one: %s", got)
 	}
 }

@@ -19,15 +19,15 @@ func newDump() *cobra.Command {
 		Use:   "dump",
 		Short: "Decode a raft log or a snapshot",
 		Example: `  raftkv dump log raftkv-data/n1/groups/1
-  raftkv dump snapshot raftkv-data/n1/groups/1/snapshots/*/state.snap`,
+  raftkv dump snapshot raftkv-data/n1/groups/1`,
 	}
 	log := dumpKind("log", "Decode a raft log, of a running node too",
 		"a group's folder, a segment (.wal) or a boltdb file (log.db)",
 		"  raftkv dump log raftkv-data/n1/groups/1\n  raftkv dump log raftkv-data/n1/groups/1 --json | jq .commands\n  raftkv dump log --diff n1/groups/1 n2/groups/1", dumpLog)
 	addDiff(log)
 	family(cmd, log,
-		dumpKind("snapshot", "Decode a snapshot and check that it is intact", "state.snap of a snapshot",
-			"  raftkv dump snapshot raftkv-data/n1/groups/1/snapshots/*/state.snap", dumpSnapshot),
+		dumpKind("snapshot", "Decode a snapshot and check that it is intact", dump.SnapshotPaths,
+			"  raftkv dump snapshot raftkv-data/n1/groups/1", dumpSnapshot),
 	)
 	return cmd
 }

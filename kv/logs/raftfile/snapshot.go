@@ -29,8 +29,8 @@ func NewSnapshot() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "snapshot [flags] FILE",
 		Short: "Decode a snapshot and check that it is intact",
-		Long:  "Decode a snapshot and check that it is intact. FILE is state.snap of a snapshot.",
-		Example: `  logfilter snapshot raftkv-data/n1/groups/1/snapshots/*/state.snap
+		Long:  "Decode a snapshot and check that it is intact. FILE is " + dump.SnapshotPaths + ".",
+		Example: `  logfilter snapshot raftkv-data/n1/groups/1
   logfilter snapshot --key user:7 --json state.snap
   logfilter snapshot --index 1000.. state.snap       # keys changed or deleted since`,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -3,7 +3,10 @@ package dump
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"raftkv/kv/redis/store"
 	"raftkv/snapshot"
@@ -36,9 +39,30 @@ type Record struct {
 	JSON any
 }
 
-// Snapshot calls fn for all that the snapshot file at path holds. It fails if
+// SnapshotPaths describes the paths that Snapshot takes.
+const SnapshotPaths = "a group's folder, for its newest snapshot, or the state.snap of a snapshot"
+
+// snapshotFile returns the file that a path stands for.
+func snapshotFile(path string) (string, error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return path, nil // opening it reports the error
+	}
+	// Names sort by age. A damaged snapshot is not skipped, because the caller wants to learn of the damage.
+	for _, pattern := range []string{"state.snap", "*[0-9]/state.snap", "snapshots/*[0-9]/state.snap"} {
+		if files, _ := fs.Glob(os.DirFS(path), pattern); len(files) > 0 {
+			return filepath.Join(path, slices.Max(files)), nil
+		}
+	}
+	return "", fmt.Errorf("%s holds no snapshot: name a group's folder, such as n1/groups/1; `raftkv fault compact NODE` takes one", path)
+}
+
+// Snapshot calls fn for all that the snapshot at path holds. It fails if
 // the file is not whole, after the records before the damage.
 func Snapshot(path string, fn func(Record) error) error {
+	path, err := snapshotFile(path)
+	if err != nil {
+		return err
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return err
