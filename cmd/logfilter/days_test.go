@@ -194,3 +194,56 @@ func TestTraceOfAnEarlierDayHasItsDate(t *testing.T) {
 		t.Errorf("no date:\n%s", got)
 	}
 }
+
+// A short outage is explained in a new cluster, so an old crash must not hide it, inside or outside of --since.
+func TestWhyExplainsAShortOutageAfterAnOldCrash(t *testing.T) {
+	d := newDatedLogs()
+	d.crash("n1")
+	d.wait(48 * time.Hour)
+	d.log("warn", "leadership", fmt.Sprintf(`"group":1,"msg":%q`, logline.RaftStepsDown), "n1")
+	d.log("info", "leadership", fmt.Sprintf(`"group":1,"msg":%q`, logline.RaftFollows), "n1")
+	d.log("info", "leadership", `"group":1,"term":3,"msg":"serving as leader"`, "n2")
+	d.save(t)
+	for _, command := range []string{"--why .", "--why --since 1h ."} {
+		if got := execute(t, command); !strings.Contains(got, "n1 lost contact with a majority\n  when") {
+			t.Errorf("%s:\n%s", command, got)
+		}
+	}
+}
+
+// Repeated lines back off to one a minute, so a node in lasting trouble may write nothing for that long.
+func TestBackedOffLinesAreNoSignOfDeath(t *testing.T) {
+	silent := func(peer string) string {
+		return fmt.Sprintf(`"msg":%q,"peer":%q,"error":"timeout"`, logline.Silent, peer)
+	}
+	t.Run("leader", func(t *testing.T) {
+		d := newDatedLogs()
+		d.stop("n3")
+		d.log("info", "replication", `"group":1,"msg":"failed to contact","server-id":"n3.5","time":"251ms"`, "n1")
+		d.wait(time.Minute)
+		d.log("warn", "node", silent("n3"), "n1")
+		d.wait(30 * time.Second)
+		d.log("info", "node", `"msg":"starting"`, "n3")
+		for range 6 {
+			d.log("info", "election", fmt.Sprintf(`"group":1,"term":2,"msg":%q`, logline.RaftCandidate), "n3")
+			d.wait(time.Second)
+		}
+		d.save(t)
+		if got := execute(t, "--timeline ."); strings.Contains(got, "leader for") || !strings.Contains(got, "to the end of the logs") {
+			t.Errorf("the reign of n1 has ended:\n%s", got)
+		}
+	})
+	t.Run("follower", func(t *testing.T) {
+		d := newDatedLogs()
+		d.log("info", "leadership", fmt.Sprintf(`"group":1,"msg":%q`, logline.RaftFollows), "n3")
+		d.log("warn", "node", silent("n1"), "n3")
+		d.wait(30 * time.Second)
+		d.log("warn", "node", silent("n3"), "n2")
+		d.wait(20 * time.Second)
+		d.log("info", "node", `"msg":"any line"`, "n2")
+		d.save(t)
+		if got := execute(t, "--why ."); strings.Contains(got, "hung") || !strings.Contains(got, "n3 did not answer") {
+			t.Errorf("n3 is only cut off:\n%s", got)
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftkv/kv/platform/logline"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/raftlog"
@@ -99,5 +100,5 @@ func UnsafeWarning(name string) string {
 	if u == nil {
 		return ""
 	}
-	return fmt.Sprintf("UNSAFE: this node runs with --unsafe=%s: %s. Its answers are wrong on purpose.", u.Name, u.Meaning)
+	return fmt.Sprintf(logline.Unsafe+"%s: %s. Its answers are wrong on purpose.", u.Name, u.Meaning)
 }

@@ -16,6 +16,9 @@ const contactReport = int64(time.Second)
 // alertResolveAfter in package diagnostics.
 const AlertDelay = int64(4 * time.Second)
 
+// RepeatDelay is how long a running node may write no line while its trouble lasts: repeated lines back off to one a minute.
+const RepeatDelay = int64(time.Minute) + AlertDelay
+
 // promptly decides no cause, only rounding. A reign ends between the line of its reason and the line of the new role. If these
 // are closer than this, its length is given without "at most".
 const promptly = int64(50 * time.Millisecond)
@@ -102,6 +105,9 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 		if x.Ended && !silent && x.Bound == "" && !prompt {
 			x.Bound, o.Earlier = "at most ", true
 		}
+		if x.raft.native && !silent && (x.End.Kind == LostQuorum || x.End.Kind == TimedOut) {
+			r.countFromLostContact(g, x, &o)
+		}
 		if next != nil {
 			next.Cause = "the logs do not tell why"
 		}
@@ -135,14 +141,16 @@ func (r *Reader) endSilent(x *Reign, o *Outage) {
 	missed := false
 	for _, t := range x.raft.timeouts {
 		// A running leader logs each follower that it cannot reach.
-		if t.Time > last && t.Time <= o.To && x.raft.native && !x.raft.unreached[t.Node] {
+		if t.Time > last && t.Time <= o.To && x.raft.native && x.raft.unreached[t.Node] == 0 {
 			gone, unheard, missed = min(gone, t.Time), min(unheard, max(last, t.Time-shortestSilence)), true
 		}
 	}
 	doubted := false
 	for node, at := range x.raft.doubted { // a follower that is cut off has no leader, even while the leader runs
-		doubted = doubted || at > last && (!x.raft.unreached[node] || o.To-at > AlertDelay) ||
-			x.raft.candidacies[node].Time > last+int64(time.Minute)+AlertDelay // a running leader repeats its alert each minute
+		// A running leader alerts soon after it has lost a follower. Later it only repeats that.
+		lost := x.raft.unreached[node]
+		doubted = doubted || at > last && (lost == 0 || at-lost <= contactReport && o.To-at > AlertDelay) ||
+			x.raft.candidacies[node].Time > last+RepeatDelay
 	}
 	if !exited && !doubted && o.Next == "" && x.raft.reasons[Failed].Kind == "" {
 		return

@@ -55,19 +55,37 @@ func (x *election) conflictsWith(y *election) bool {
 	return slices.Contains(x.peers, y.won.Node) && slices.Contains(y.peers, x.won.Node)
 }
 
-// TwoLeaders proves that two nodes have won the same term, which Raft rules out.
+// mayConflictWith reports whether an excerpt, such as the lines of one topic, does not tell if two winners ran in one cluster.
+func (x *election) mayConflictWith(y *election) bool {
+	p, q := x.process, y.process
+	return x.won.Node != y.won.Node && !p.mixed && !q.mixed && !p.begins && !q.begins
+}
+
+// TwoLeaders shows that two nodes have won the same term, which Raft rules out. For an excerpt, Text ends with a condition.
 type TwoLeaders struct {
 	Text  string
 	Nodes []string
 	Proof []Evidence // both victories and the double votes, in the order of time
 }
 
+// TwoLeaders lists those of all groups. It needs only the lines about elections, which show no reign.
+func (r *Reader) TwoLeaders() (all []TwoLeaders) {
+	for _, group := range slices.Sorted(maps.Keys(r.victories)) {
+		all = append(all, r.twoLeaders(group)...)
+	}
+	return all
+}
+
 func (r *Reader) twoLeaders(group uint64) (all []TwoLeaders) {
 	winners := make(map[uint64]*election)
-	for _, y := range r.victories[group] {
+	for i, y := range r.victories[group] {
 		x := winners[y.term]
 		winners[y.term] = y
-		if x == nil || !x.conflictsWith(y) {
+		if x == nil {
+			continue
+		}
+		proven := x.conflictsWith(y)
+		if !proven && (r.victories[group][i-1] != x || !x.mayConflictWith(y)) { // other terms in between suggest another run
 			continue
 		}
 		t := TwoLeaders{Nodes: []string{x.won.Node, y.won.Node}}
@@ -76,6 +94,9 @@ func (r *Reader) twoLeaders(group uint64) (all []TwoLeaders) {
 			if y.votes[voter].Raw != nil {
 				t.Text, t.Proof = t.Text+"; "+voter+" voted twice", append(t.Proof, x.votes[voter], y.votes[voter])
 			}
+		}
+		if !proven {
+			t.Text += ", if these lines are of one cluster and one run"
 		}
 		t.Proof = append(t.Proof, x.won, y.won)
 		slices.SortStableFunc(t.Proof, func(a, b Evidence) int { return cmp.Compare(a.Time, b.Time) })

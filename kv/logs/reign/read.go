@@ -26,14 +26,16 @@ type raftEvidence struct {
 	reasons     map[Kind]Ending
 	successor   string
 	stepDown    Evidence
-	refused     bool                // a heartbeat has failed because its reign had ended, which may be an earlier one
-	orders      []Evidence          // of the controller
-	unreached   map[string]bool     // followers that the leader has failed to contact
-	timeouts    []Evidence          // of followers that name this leader, and have not returned to it
-	rejoined    []Evidence          // of those that have
-	candidacies map[string]Evidence // the last one of each node
-	followed    map[string]int64    // when each node last became a follower, also by a restart
-	doubted     map[string]int64    // since when a replica lacks a leader, unless it has returned to this one
+	refused     bool                      // a heartbeat has failed because its reign had ended, which may be an earlier one
+	orders      []Evidence                // of the controller
+	unreached   map[string]int64          // followers that the leader has failed to contact, with the last contact that it has logged
+	unanswered  struct{ at, since int64 } // the last line about such a follower, and the latest contact that these lines name
+	lastContact int64                     // with a majority, if the leader has logged it when it stepped down
+	timeouts    []Evidence                // of followers that name this leader, and have not returned to it
+	rejoined    []Evidence                // of those that have
+	candidacies map[string]Evidence       // the last one of each node
+	followed    map[string]int64          // when each node last became a follower, also by a restart
+	doubted     map[string]int64          // since when a replica lacks a leader, unless it has returned to this one
 }
 
 // Event takes the next line.
@@ -108,7 +110,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 			Group: key.group, Node: e.Node, Term: term, From: e.Time, story: r.timelineOf(e), Number: r.logs[e.Stream].number,
 			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
 				process: r.current(e.Node), native: native, candidacies: make(map[string]Evidence), followed: make(map[string]int64),
-				reasons: make(map[Kind]Ending), unreached: make(map[string]bool), doubted: make(map[string]int64),
+				reasons: make(map[Kind]Ending), unreached: make(map[string]int64), doubted: make(map[string]int64),
 			},
 		})
 	case logline.RaftFollows, logline.RaftRemoved, logline.MovedAway:
@@ -147,8 +149,15 @@ func (r *Reader) noteReason(e *event.Event) {
 		note(Failed, "'s replica failed", ": "+e.Text("error"))
 	case logline.RaftStepsDown:
 		note(LostQuorum, " lost contact with a majority", "")
+		if e.Time-x.unanswered.at < promptly { // one check logs both lines, unless the rate limit suppresses the first
+			x.lastContact = x.unanswered.since
+		}
 	case logline.RaftNoContact:
-		x.unreached[shard.NodeOf(e.Text("server-id"))] = true
+		silence := e.Length("time")
+		x.unreached[shard.NodeOf(e.Text("server-id"))] = e.Time - silence
+		if silence > 0 {
+			x.unanswered.at, x.unanswered.since = e.Time, max(x.unanswered.since, e.Time-silence)
+		}
 	case raftNoHeartbeat:
 		if _, withheld := x.reasons[Resigned]; withheld || e.Text("error") != raftNotLeader {
 			return

@@ -123,7 +123,7 @@ type Outage struct {
 	Leader string // before it
 	Next   string // "" if it lasts to the end of the logs
 	Reason Ending
-	// Unreachable says that it counts from the first missing heartbeat. The leader may have run a little longer.
+	// Unreachable says that it counts from the loss of contact. The leader may have kept its role a little longer.
 	Unreachable bool
 }
 

@@ -2,6 +2,7 @@ package show
 
 import (
 	"strconv"
+	"strings"
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/platform/sanitize"
@@ -40,6 +41,9 @@ func appendPlace(b []byte, e *event.Event) []byte {
 
 // appendAttrs appends the other fields, each after a space.
 func appendAttrs(b []byte, e *event.Event) []byte {
+	if e.Index.Set && strings.HasSuffix(e.Msg, " up to") { // the index ends the sentence
+		b = strconv.AppendUint(append(b, " index "...), e.Index.Value, 10)
+	}
 	if e.Rest == nil {
 		return b
 	}

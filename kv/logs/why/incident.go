@@ -119,15 +119,13 @@ func (f *Finder) Incidents() []*Incident {
 
 // brokenRules are the terms with two leaders. They rank above all faults, which a correct cluster survives.
 func (f *Finder) brokenRules() (all []*Incident) {
-	for _, g := range f.groups {
-		for _, two := range g.TwoLeaders {
-			t := &Incident{Kind: BrokenRule, Nodes: two.Nodes, Text: two.Text, From: two.Proof[0].Time, weight: math.MaxInt64}
-			for _, e := range two.Proof {
-				t.To, t.Proof, t.Lines = e.Time, proofOf(e), append(t.Lines, proofOf(e))
-			}
-			t.ClientImpact = []string{"writes may be lost: Raft allows only one leader in a term"}
-			all = append(all, t)
+	for _, two := range f.reigns.TwoLeaders() {
+		t := &Incident{Kind: BrokenRule, Nodes: two.Nodes, Text: two.Text, From: two.Proof[0].Time, weight: math.MaxInt64}
+		for _, e := range two.Proof {
+			t.To, t.Proof, t.Lines = e.Time, proofOf(e), append(t.Lines, proofOf(e))
 		}
+		t.ClientImpact = []string{"writes may be lost: Raft allows only one leader in a term"}
+		all = append(all, t)
 	}
 	return all
 }

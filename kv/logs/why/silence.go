@@ -65,12 +65,22 @@ func (f *Finder) unresponsive(s *condition) *Incident {
 		t.Kind, t.Text = Died, s.about+" was down: it refused connections"
 	case p == nil:
 		t.Text = s.about + " did not answer; its log of that time is missing"
-	case f.last-max(s.from, p.Last.Time) < alertDelay || !p.HasData:
+	case f.last-max(s.from, p.Last.Time) < f.longestQuiet(s.about, p) || !p.HasData:
 		t.Text = s.about + " did not answer; its log does not tell why"
 	default: // a replica that is only cut off logs that
 		t.Kind, t.Text = Hung, s.about+" hung, or its machine failed: it did not answer, and its log ends"
 	}
 	return t
+}
+
+// longestQuiet is how long a process that is cut off may write nothing. If it has alerted already, it only repeats its lines.
+func (f *Finder) longestQuiet(node string, p *reign.Process) int64 {
+	if slices.ContainsFunc(f.states, func(s *condition) bool {
+		return s.what == logline.Silent && s.node == node && !s.over && s.line.Time >= p.From
+	}) {
+		return reign.RepeatDelay
+	}
+	return alertDelay
 }
 
 // addRejoins adds the followers that lost their leader for a moment, if there is nothing else to report.

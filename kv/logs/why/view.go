@@ -46,6 +46,7 @@ type View struct {
 	levels   event.Level       // the worst that a line has
 	plain    bool              // some lines of other programs have none
 	left     []string
+	unsafe   []unsafeProcess
 }
 
 var _ show.View = (*View)(nil)
@@ -60,6 +61,7 @@ func NewView(w io.Writer, o Options) *View {
 // Event implements show.View.
 func (v *View) Event(e *event.Event, _ bool) error {
 	v.finder.Event(e)
+	v.noteUnsafe(e)
 	if e.Time < v.Window.Since || e.Time > v.Window.Until {
 		return nil
 	}
@@ -127,8 +129,10 @@ func (v *View) Close() error {
 		}
 		fmt.Fprintf(&out, "\nother incidents: %d\n  %s\n", len(more), strings.Join(texts, "\n  "))
 	}
-	if line := v.routineLine(); line != "" {
-		fmt.Fprintf(&out, "\n%s\n", line)
+	for _, line := range []string{v.routineLine(), v.rulesLine()} {
+		if line != "" {
+			fmt.Fprintf(&out, "\n%s\n", line)
+		}
 	}
 	_, err := io.WriteString(v.out, out.String())
 	return err
@@ -137,14 +141,14 @@ func (v *View) Close() error {
 // choose splits ranked incidents, of which the first named ones matter to clients, into those to explain and those to list. Old
 // incidents must not hide today's, so it adds the newest named one, and the newest one that is more than a busy machine's noise.
 func choose(ranked []*Incident, named int) (explained, listed []*Incident) {
-	if named == 0 {
-		return nil, ranked
-	}
 	notable := slices.DeleteFunc(slices.Clone(ranked), func(t *Incident) bool {
-		return t.weight < minWeight && !t.begins && t.Kind != Stopped && len(t.Consequences) == 0
+		return t.weight < minWeight && !t.begins && (named == 0 || t.Kind != Stopped && len(t.Consequences) == 0)
 	})
 	explained = slices.Clone(ranked[:min(named, maxIncidents)])
 	for _, among := range [][]*Incident{ranked[:named], notable} {
+		if len(among) == 0 {
+			continue
+		}
 		newest := slices.MaxFunc(among, func(a, b *Incident) int { return cmp.Compare(a.From, b.From) })
 		if !slices.Contains(explained, newest) {
 			explained = append(explained, newest)
@@ -168,7 +172,7 @@ func (v *View) printIncident(out *strings.Builder, t *Incident) {
 	switch {
 	case t.Ongoing:
 		span = fmt.Sprintf("%s to the end of the logs, %s", v.clock(t.From), lasted)
-	case t.length() < time.Millisecond:
+	case t.length() < time.Millisecond, t.Kind == BrokenRule: // its To is only the end of the proof
 		span = v.clock(t.From)
 	case t.probed:
 		span += " until the last failed probe"

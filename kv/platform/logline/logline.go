@@ -13,6 +13,8 @@ const (
 	// ClockSet has "by", and "times" if the clock was set again and again.
 	ClockSet = "the machine's clock was set"
 	Fails    = "the replica stops"
+	// Unsafe begins a line, and the rule's name and a colon follow.
+	Unsafe = "UNSAFE: this node runs with --unsafe="
 )
 
 // Alerts of the health monitor. Each is logged when it starts, periodically while it lasts, and when it ends. "for" is
