@@ -1,6 +1,10 @@
 package wire
 
-import "raftkv/shard"
+import (
+	"slices"
+
+	"raftkv/shard"
+)
 
 // Status is what `raftkv status --json` and GET /v1/status answer.
 type Status struct {
@@ -266,4 +270,16 @@ type HotKey struct {
 	Slot uint16  `json:"slot"`
 	Node string  `json:"node"`
 	Ops  float64 `json:"ops"`
+	// Leader leads the group of Slot, like HotSlot.Node. It is empty if unknown.
+	Leader string `json:"leader,omitempty"`
+}
+
+// FillLeaders sets the missing leaders of keys from the slots. Releases up to 1.2 send none.
+func (h *HotStatus) FillLeaders() {
+	for i := range h.Keys {
+		k := &h.Keys[i]
+		if at := slices.IndexFunc(h.Slots, func(s HotSlot) bool { return s.Slot == k.Slot }); at >= 0 && k.Leader == "" {
+			k.Leader = h.Slots[at].Node
+		}
+	}
 }

@@ -27,6 +27,8 @@ type watched struct {
 	t       testing.TB
 	cluster *operate.Target
 	stage   *controls.Panel
+	prompt  *console.Console
+	redis   []string
 	leave   func()             // ends the following
 	scenes  chan summary.Scene // the newest one
 }
@@ -40,7 +42,7 @@ func watch(t testing.TB, flags ...string) *watched {
 	prompt := console.New(console.Options{Local: c.Cluster})
 	t.Cleanup(prompt.Close)
 	panel := controls.New(controls.Options{Cluster: on, Node: pageNode, Console: prompt})
-	w := &watched{t: t, cluster: on, stage: panel, scenes: make(chan summary.Scene, 1)}
+	w := &watched{t: t, cluster: on, stage: panel, prompt: prompt, redis: c.RedisAddrs(), scenes: make(chan summary.Scene, 1)}
 	t.Cleanup(w.stage.Close)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)

@@ -14,6 +14,7 @@ import (
 func (c *Target) Hot(ctx context.Context, top int) (h wire.HotStatus, err error) {
 	_, err = c.Fetch(ctx, fmt.Sprintf("/v1/hot?top=%d", top), &h)
 	h.FillServed()
+	h.FillLeaders()
 	return h, err
 }
 
@@ -31,12 +32,12 @@ func WriteHot(out io.Writer, h wire.HotStatus, what string) error {
 			}
 		}},
 		{"keys", func(w io.Writer) {
-			fmt.Fprintln(w, "KEY\tSLOT\tNODE\tOPS/S")
+			fmt.Fprintln(w, "KEY\tSLOT\tNODE\tOPS/S\tMOSTLY SENT TO")
 			if len(h.Keys) == 0 {
 				fmt.Fprintln(w, "No key has much more load than others.")
 			}
 			for _, k := range h.Keys {
-				fmt.Fprintf(w, "%.60q\t%d\t%s\t%.0f\n", k.Key, k.Slot, k.Node, k.Ops)
+				fmt.Fprintf(w, "%.60q\t%d\t%s\t%.0f\t%s\n", k.Key, k.Slot, cmp.Or(k.Leader, "?"), k.Ops, k.Node)
 			}
 		}},
 	}

@@ -68,13 +68,21 @@ func measureLatency(s *Scene, owners []Owner) {
 	}
 }
 
-// explainLatency relates the first group's latency to the active faults, if these are only slow disks of its followers, or one
+// GroupsTestedFirst orders the groups as the page prefers them: its chart shows the first one, and its buttons aim at it. A failure in
+// a group without a key of the test clients has no measured effect.
+func (s *Scene) GroupsTestedFirst() []Group {
+	tested := slices.DeleteFunc(slices.Clone(s.Groups), func(g Group) bool { return g.Untested })
+	return append(tested, slices.DeleteFunc(slices.Clone(s.Groups), func(g Group) bool { return !g.Untested })...)
+}
+
+// explainLatency relates the shown group's latency to the active faults, if these are only slow disks of its followers, or one
 // delay of all links. It waits until all samples have ended under these faults.
 func explainLatency(s *Scene) (say Headline, ok bool) {
-	if len(s.Groups) == 0 || s.Groups[0].Leader == "" || s.Groups[0].Latency.Writes.Count == 0 || !s.rulesHeldSince(s.AtMS) {
+	groups := s.GroupsTestedFirst()
+	if len(groups) == 0 || groups[0].Leader == "" || groups[0].Latency.Writes.Count == 0 || !s.rulesHeldSince(s.AtMS) {
 		return say, false
 	}
-	g := &s.Groups[0]
+	g := &groups[0]
 	var slow []string
 	var delays []time.Duration
 	var changed int64

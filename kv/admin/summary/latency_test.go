@@ -37,3 +37,15 @@ func TestLatencyIsByGroupAndExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestLatencyIsExplainedInTheFirstTestedGroup(t *testing.T) {
+	replicas := []Replica{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}}
+	s := Scene{AtMS: 10_000, Groups: []Group{{ID: 1, Leader: "n1", Replicas: replicas}, {ID: 2, Leader: "n2", Replicas: replicas}}}
+	s.Nodes = []Node{{ID: "n1", State: Up}, {ID: "n2", State: Up}, {ID: "n3", State: Up}}
+	s.Traffic.Slots, s.Traffic.Latencies = []uint16{10}, []LatencySample{{Slot: 10, Write: true, Took: 3 * time.Millisecond}}
+	s.Faults = []FaultRecord{{Spec: "slow-fsync n1 100ms", Node: "n1"}}
+	measureLatency(&s, []Owner{{From: 0, To: 9, Group: 1}, {From: 10, To: 19, Group: 2}})
+	if say := Summarize(&s); !strings.Contains(say.Text, "1 slow follower: writes to group 2 take") {
+		t.Errorf("%+v", say)
+	}
+}

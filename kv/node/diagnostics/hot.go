@@ -40,7 +40,6 @@ func (sr *StatusReporter) Hot(ctx context.Context, top int) (out wire.HotStatus,
 	if err != nil {
 		return out, err
 	}
-	out.Slots = out.Slots[:min(top, len(out.Slots))]
 	out.FillServed()
 	total, most := 0.0, 0.0
 	for _, n := range out.Nodes {
@@ -54,6 +53,8 @@ func (sr *StatusReporter) Hot(ctx context.Context, top int) (out wire.HotStatus,
 			out.Keys = append(out.Keys, k.HotKey)
 		}
 	}
+	out.FillLeaders()
+	out.Slots = out.Slots[:min(top, len(out.Slots))]
 	return out, nil
 }
 

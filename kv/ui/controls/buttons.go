@@ -94,7 +94,7 @@ const secondKill = "kill-second"
 func ofLeader(line string) func(*summary.Scene, string) (string, string) {
 	return func(s *summary.Scene, spare string) (string, string) {
 		chosen := ""
-		for _, g := range s.Groups {
+		for _, g := range s.GroupsTestedFirst() {
 			if n := s.Node(g.Leader); n != nil && n.State == summary.Up && (chosen == "" || chosen == spare) {
 				chosen = g.Leader
 			}
@@ -108,11 +108,12 @@ func ofLeader(line string) func(*summary.Scene, string) (string, string) {
 
 const followerDelay = 100 * time.Millisecond
 
-// slowFollower slows the disk of a follower of the first group, once so many others are slow.
+// slowFollower slows the disk of a follower of the shown group, once so many others are slow.
 func slowFollower(others int) func(*summary.Scene, string) (string, string) {
 	return func(s *summary.Scene, _ string) (string, string) {
-		if len(s.Groups) == 0 || s.Groups[0].Leader == "" {
-			return "", "the first group has no leader now"
+		groups := s.GroupsTestedFirst()
+		if len(groups) == 0 || groups[0].Leader == "" {
+			return "", "the group has no leader now"
 		}
 		var slow []string
 		for _, b := range s.Faults {
@@ -123,12 +124,12 @@ func slowFollower(others int) func(*summary.Scene, string) (string, string) {
 		if len(slow) < others {
 			return "", "slow one follower first"
 		}
-		for _, id := range s.Groups[0].Followers() {
+		for _, id := range groups[0].Followers() {
 			if n := s.Node(id); n != nil && n.State == summary.Up && !slices.Contains(slow, id) {
 				return fmt.Sprintf("slow-fsync %s %v", id, followerDelay), ""
 			}
 		}
-		return "", "the first group has no further follower"
+		return "", "the group has no further follower"
 	}
 }
 
@@ -291,7 +292,7 @@ func withNodeNames(text string, nodes []string) string {
 
 // groupOf names a group that one of some nodes leads.
 func groupOf(s *summary.Scene, nodes []string) string {
-	for _, g := range s.Groups {
+	for _, g := range s.GroupsTestedFirst() {
 		if slices.Contains(nodes, g.Leader) {
 			return fmt.Sprintf("group %d", g.ID)
 		}

@@ -86,7 +86,9 @@ func (s *Stage) Load(context.Context) (summary.Load, error) {
 		return l, kv.ErrNoLeader
 	}
 	for i := range 12 {
-		l.Keys = append(l.Keys, wire.HotKey{Key: fmt.Sprintf("user:%d", 4711+i*i), Slot: uint16(997 * i), Node: s.world.nodes[i%len(s.world.nodes)].ID, Ops: 900 / float64(i+1)})
+		node := s.world.nodes[i%len(s.world.nodes)].ID
+		l.Keys = append(l.Keys, wire.HotKey{Key: fmt.Sprintf("user:%d", 4711+i*i), Slot: uint16(997 * i), Node: node, Leader: node,
+			Ops: 900 / float64(i+1)})
 	}
 	l.Keys[2].Key = Hostile
 	groups := s.world.groups

@@ -87,3 +87,16 @@ func TestFewHotSlotsAreSpread(t *testing.T) {
 		}
 	}
 }
+
+// The plan's notes use the even share, like `raftkv hot`, and advise replicas only against reads.
+func TestNotesOnAHotKeyFitItsLoad(t *testing.T) {
+	for remedy, load := range map[string]heat.SlotHeat{"read from replicas": {Reads: 8000}, "several keys": {Writes: 8000}} {
+		s := rested(t, 3, Options{}, nil)
+		load.Slot = s.m.SlotsOf(1)[0].From()
+		s.heat = []heat.SlotHeat{load, {Slot: s.m.SlotsOf(2)[0].From(), Reads: 500}, {Slot: s.m.SlotsOf(3)[0].From(), Reads: 500}}
+		s.rest(200)
+		if noted(s.notes, remedy) != 1 || noted(s.notes, "serves 2.67 x a node's share of 3000 ops/s") != 1 {
+			t.Errorf("%q", s.notes)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"raftkv/shard"
+	"raftkv/shard/heat"
 )
 
 // bin is what slots are evened out over: a node with the groups that it leads
@@ -25,6 +26,7 @@ type balance struct {
 	*planner
 	bins   []bin
 	fair   float64 // load of a bin of weight 1 if all is even
+	mean   float64 // likewise, but with the slots that cannot be split: the share that texts name, as `raftkv hot` does
 	unit   func(slot uint16) float64
 	byHeat bool
 	// high and low are the bounds, as shares of fair, beyond which slots are moved.
@@ -139,6 +141,7 @@ func (b *balance) byNode() {
 	if weight == 0 {
 		return
 	}
+	b.mean = total / weight
 	b.giants(total, weight)
 	b.minGain = minGainShare * b.fair
 	b.measureBase()
@@ -193,7 +196,8 @@ func (b *balance) giants(total, weight float64) {
 		if weight <= host.weight || x.load <= b.opt.Imbalance*host.weight*total/weight {
 			break
 		}
-		b.note("slot %d alone is %s of all load (%.0f of %.0f ops/s), more than a node's share, and a slot cannot be split: let clients read from replicas", x.slot, percent(x.load, whole), x.load, whole)
+		b.note("slot %d alone is %s of all load (%.0f of %.0f ops/s), more than a node's share, and a slot cannot be split: %s",
+			x.slot, percent(x.load, whole), x.load, whole, b.remedy(x.slot))
 		host.giant = max(host.giant, x.load)
 		if x.load >= total*(1-1e-9) {
 			break // nothing is left but it: with a share of nothing no giant would part from another
@@ -202,6 +206,14 @@ func (b *balance) giants(total, weight float64) {
 		weight -= host.weight
 	}
 	b.fair = total / weight
+}
+
+// remedy says what helps against a slot that is too hot. Replicas can serve only reads.
+func (b *balance) remedy(slot uint16) string {
+	if slices.ContainsFunc(b.in.Heat, func(h heat.SlotHeat) bool { return h.Slot == slot && h.Writes >= h.Reads }) {
+		return "its load is mostly writes, so spread them over several keys or hash tags"
+	}
+	return "let clients read from replicas"
 }
 
 // share returns the load that a bin should have.
@@ -316,7 +328,7 @@ func (b *balance) move(source, target *bin, g, t int, c choice) {
 	reason := fmt.Sprintf("%s owns %d slots, %s owns %d", source.name, int(source.load), target.name, int(target.load))
 	if b.byHeat {
 		reason = fmt.Sprintf("%s has more load than %s: %.2f and %.2f of a node's share, and this is %s of its own",
-			source.name, target.name, source.load/source.weight/b.fair, target.load/target.weight/b.fair, percent(c.load, source.load))
+			source.name, target.name, source.load/source.weight/b.mean, target.load/target.weight/b.mean, percent(c.load, source.load))
 	}
 	b.do(Action{Kind: MoveSlots, Slots: slots, From: from.ID, To: to.ID, Reason: reason})
 	for _, s := range c.slots {
@@ -357,7 +369,9 @@ func (b *balance) explain() {
 		return
 	}
 	state := fmt.Sprintf("at most %.2f is let be", b.high)
-	if most.load/most.weight > b.high*b.fair {
+	if most.giant > 0 {
+		state = "its hot slot would be as hot on any other node"
+	} else if most.load/most.weight > b.high*b.fair {
 		state = "no slots that may be moved now would better it for the price"
 		if len(b.in.MoveBudgets) > 0 {
 			state += " and fit below --max-memory"
@@ -367,7 +381,7 @@ func (b *balance) explain() {
 		}
 	}
 	b.note("slots: the busiest node, %s, serves %.2f x a node's share of %.0f ops/s, the coolest, %s, %.2f x: %s",
-		most.name, most.load/most.weight/b.fair, b.fair, least.name, least.load/least.weight/b.fair, state)
+		most.name, most.load/most.weight/b.mean, b.mean, least.name, least.load/least.weight/b.mean, state)
 }
 
 // movable returns the slots of a group that may be moved.
