@@ -101,6 +101,9 @@ func printInjected(out io.Writer, r *check.Report) {
 	}
 	fmt.Fprintf(out, "%d operations completed, %d refused, %s with unknown outcome\n",
 		r.Operations, r.Refused, humanize.Count(r.Unknown, "write"))
+	if r.Unknown > 0 {
+		fmt.Fprintln(out, check.UnknownOutcomes)
+	}
 	fmt.Fprintf(out, "longest outage: %.1f s for the whole cluster, %.1f s for one key set\n", r.Silence, r.Unavailable)
 	if r.Moves > 0 {
 		fmt.Fprintf(out, "%s started during the run\n", humanize.Count(r.Moves, "slot migration"))

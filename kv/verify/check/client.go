@@ -53,6 +53,10 @@ const (
 	sessionPatience = 6 * time.Second
 )
 
+// UnknownOutcomes explains why a run has writes with unknown outcome.
+const UnknownOutcomes = `  These got no reply, or UNCERTAIN, so the checks allow both outcomes. That happens without faults too:
+  the clients stop waiting on purpose, often after only 100 ms, and at the end of the run.`
+
 func newClient(r *run, id int) *client {
 	return &client{run: r, id: id, rnd: rand.New(rand.NewPCG(r.config.Seed, uint64(id+1))),
 		leader:  &nodeclient.Sender{Redis: r.redis(false), Addrs: r.config.Redis, Next: id + 1},
