@@ -37,7 +37,8 @@ const contradictions = `(() => {
 			const unknown = peers.filter(c => c.matches('.unknown, .compacted, [data-term="0"]'));
 			if (term < before) out.push(name + ' has a lower term than the one before');
 			before = term;
-			if (same.some(c => text(c) && text(cell) && text(c) !== text(cell))) out.push(name + ' differs from one of the same term');
+			const differs = same.some(c => text(c) && text(cell) && text(c) !== text(cell));
+			if (differs && !votesTwice) out.push(name + ' differs from one of the same term');
 			if (!cell.matches('.committed')) return;
 			if (2 * (same.length + unknown.length) <= rows.length) out.push(name + ' is committed without a majority');
 			if (peers.some(c => c.matches('.committed') && !same.includes(c) && !unknown.includes(c))) out.push(name + ' has a committed rival');

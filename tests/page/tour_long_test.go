@@ -23,7 +23,10 @@ var shownAt = map[string]map[int]string{
 		6: "ACTIVATE.*new leader", 7: "routes clients group 1 Log.*ACTIVATE.*SET b 3 a client writes",
 		8: "routes clients group 1 group 2.*SET b 3 a client writes.*DELETE.*GET b 3",
 	},
-	"Log filter":   {1: `leader term \d+ vote.*leader term \d+ vote`, 2: `this run: [\d,]{4,} lines`, 4: "the proof, 4 of"},
+	"Log filter": {
+		1: `leader term \d+ vote.*leader term \d+ vote`, 2: `SET x A OK.*SET x B OK`, 3: `SET x B OK.*GET x B.*GET x A`,
+		4: `FAIL.*no order of the operations on x explains get\(x\) -> A.*set\(x, B\)`, 5: `this run: [\d,]{4,} lines`, 7: "the proof, 4 of",
+	},
 	"Figure 8":     {1: "SET x 2", 5: "GET x 1"},
 	"Exactly once": {1: "INCR visits no reply", 2: "INCR visits 2", 4: "GET orders 1"},
 }
@@ -92,11 +95,19 @@ func (p *tab) filterLogs() {
 		p.press("previous")
 	}
 	p.sees("logfilter --topic election --level info */log")
+	p.wait(`(box => [...document.querySelectorAll('.lines .evidence')].filter(line => {
+		const at = line.getBoundingClientRect();
+		return at.top >= box.top && at.bottom <= box.bottom;
+	}).length === 4)(document.querySelector('.lines').getBoundingClientRect())`)
 	p.click("[data-filter='node n2']")
 	p.sees("logfilter --topic election --level info --node n2 ")
 	p.wait(`(kept => kept.length > 0 && kept.every(line => /^\S+ n2 .*election: /.test(line.textContent)))(
 		[...document.querySelectorAll('.lines bdi')])`)
-	for range 2 {
+	p.press("previous")
+	p.wait(`[...document.querySelectorAll('.files .incident')].filter(anchor =>
+		Math.abs(anchor.getBoundingClientRect().top - anchor.parentNode.getBoundingClientRect().top) < 2 &&
+		/^[^\n]*vote granted/.test(anchor.nextSibling.textContent)).length === 2`)
+	for range 3 {
 		p.click(nextButton)
 	}
 }

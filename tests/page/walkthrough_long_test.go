@@ -11,7 +11,7 @@ import (
 	"raftkv/tests/cluster"
 )
 
-// TestWalkThrough takes the tour and the first steps of the walk-through in docs/watching.md. At each step of a scenario it
+// TestWalkThrough takes the tour after a failover and the race of two restarts. At each step of a scenario it
 // compares the Raft view with the replicas.
 func TestWalkThrough(t *testing.T) {
 	t.Run("real", func(t *testing.T) {

@@ -25,6 +25,8 @@ type ScenarioRun struct {
 	Sharding  *Sharding `json:"sharding,omitempty"`  // if the cluster has several groups
 	// Messages are those of the last step that has ended, from the traces of group 1 of a real cluster with --trace.
 	Messages []slowmotion.Message `json:"messages,omitempty"`
+	// Violation is the checker's finding after the last step of a scenario with a planted bug, before the faults heal.
+	Violation []string `json:"violation,omitempty"`
 
 	Verdict     string `json:"verdict,omitempty"` // a history.Result; empty until the end
 	Explanation string `json:"explanation,omitempty"`

@@ -132,6 +132,10 @@ func (s *Panel) playScenario(ctx context.Context) {
 		s.showStatement(st.Line, r.Caption(captioned)) // the statement may have set a variable
 	}
 	if !r.Failed() {
+		if file.Unsafe != "" {
+			violation := r.CheckSoFar(ctx)
+			s.updateScenario(func(x *summary.ScenarioRun) { x.Violation = violation })
+		}
 		endStep(0)
 		s.showStatement(0, r.Caption(captioned))
 	}

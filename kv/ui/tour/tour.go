@@ -1,6 +1,13 @@
 // Package tour has the stops of the page's tour. The demo asks some of the same questions.
 package tour
 
+import _ "embed"
+
+// splitBrain is not a built-in scenario, because those must pass.
+//
+//go:embed split-brain.scenario
+var splitBrain string
+
 // Stop asks for a prediction, shows an experiment, and ends with its lesson.
 type Stop struct {
 	Name     string   `json:"name"` // of its link; web/state/slides.js lists its pictures under this name
@@ -10,7 +17,7 @@ type Stop struct {
 	Choices  []string `json:"among"`
 	Correct  int      `json:"right"` // index into Choices
 	Lesson   string   `json:"why"`
-	// Scenario names the built-in scenario that is the experiment.
+	// Scenario is the experiment: the name of a built-in scenario, or the text of another.
 	Scenario string `json:"scenario"`
 }
 
@@ -66,11 +73,11 @@ var (
 			"A client id and a sequence number let the group recognize a retry.",
 	}
 	logs = Stop{
-		Name: "Log filter", Title: "Find a bug in the logs", Scenario: "two-leaders",
+		Name: "Log filter", Title: "Find a bug in the logs", Scenario: splitBrain,
 		Intro:    "Raft gives each node one vote in a term. In this cluster we have planted a bug: a node forgets that it has voted.",
 		Question: "What can go wrong?",
-		Choices:  []string{"nothing", "no node wins", "two leaders in one term"}, Correct: 2,
-		Lesson: "Any two majorities share a node, so one vote per term means one leader per term. " +
-			"Here that node voted twice, and one command found the proof: logfilter --why",
+		Choices:  []string{"nothing", "no node wins", "two leaders, and lost writes"}, Correct: 2,
+		Lesson: "Any two majorities share a node, so one vote per term means one leader. " +
+			"The checker finds wrong answers. logfilter explains faults, and only this one broken rule.",
 	}
 )

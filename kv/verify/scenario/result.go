@@ -105,6 +105,15 @@ func (r *Record) Judge(ctx context.Context) *Result {
 	return &r.Result
 }
 
+// CheckSoFar judges the commands that have ended, while the faults last. It returns the first violation's description, or nil.
+func (r *Runner) CheckSoFar(ctx context.Context) []string {
+	ops, _ := r.history.operations()
+	if report := check.Rejudge(ctx, ops, searchTimeout); len(report.Problems) > 0 {
+		return report.Problems[0].Describe()
+	}
+	return nil
+}
+
 func (r *Result) addUndecided(report *check.Report) {
 	for _, c := range report.Checks {
 		if c.Result == history.Undecided {

@@ -26,6 +26,7 @@
  * @property {boolean} busy
  * @property {string} caption
  * @property {Exchange[]|null} exchanges
+ * @property {string[]} [violation]
  * @property {string} [verdict]
  * @property {string} [explanation]
  * @property {boolean} [playing]

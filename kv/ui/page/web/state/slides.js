@@ -60,22 +60,27 @@ export const SLIDES = {
     { after: 2 }, { after: 3 }, { after: 4 }, { after: 5 }, { after: 5 },
   ]),
   'Log filter': [
-    ...plain(1),
+    ...plain(3),
     ...drawnAs('logs', [
       {
-        after: 1, part: 'raw',
-        caption: 'After a failed test there is no such picture, only these files. Each leader has logged an ordinary victory.',
+        after: 3, part: 'checker',
+        caption: 'The checker sees only the commands and replies. No single server could have answered A after confirming B, so it '
+          + 'fails the test. It cannot say why.',
       },
       {
-        after: 1, query: { topic: 'election', level: 'info' },
+        after: 3, part: 'raw',
+        caption: 'The cause is somewhere in these files, shown here from the election on. Each leader has logged an ordinary victory.',
+      },
+      {
+        after: 3, query: { topic: 'election', level: 'info' },
         caption: 'logfilter merges the files in order of time. If you know what to look for, click a topic, a level or a node.',
       },
       {
-        after: 1, part: 'why',
-        caption: 'logfilter --why needs no hint. It finds the four lines that prove the bug: one node granted its vote to two candidates '
-          + 'in the same term, and both won.',
+        after: 3, part: 'why',
+        caption: 'logfilter --why finds the cause of the lost write in four lines: one node granted its vote to two candidates in the '
+          + 'same term, and both won.',
       },
-      { after: 1, part: 'why' },
+      { after: 3, part: 'why' },
     ]),
   ],
   'Figure 8': [...plain(5), { after: 5 }],

@@ -1,7 +1,7 @@
-// The nodes' log files: raw, merged and filtered, and explained.
+// The checker's finding, and the nodes' log files: raw, merged and filtered, and explained.
 import { number, plural } from '../base/words.js';
 import { logReport, filterLogs } from '../state/logreport.js';
-import { html } from './html.js';
+import { html, Component } from './html.js';
 import { color } from './colors.js';
 
 /** @typedef {import('../state/logreport.js').LogRow} LogRow @typedef {'topic'|'level'|'node'} Flag */
@@ -17,13 +17,46 @@ function valuesOf(flag) {
   return flag === 'level' ? LEVELS.filter(level => values.includes(level)) : values;
 }
 
+/** AtIncident scrolls the element around it to the incident once, when it appears. */
+class AtIncident extends Component {
+  /** @type {{current: HTMLElement|null}} */
+  ref = { current: null };
+
+  componentDidMount() {
+    const anchor = this.ref.current, box = anchor?.parentElement;
+    if (box) box.scrollTop += anchor.getBoundingClientRect().top - box.getBoundingClientRect().top;
+  }
+
+  /** @param {{tag: string}} props */
+  render({ tag }) {
+    return html`<${tag} ref=${this.ref} class="incident" aria-hidden="true" />`;
+  }
+}
+
+/** @param {{violation?: string[]}} props */
+function Checked({ violation }) {
+  if (!violation) return html`<p class="note">The checker has found no wrong answer.</p>`;
+  return html`<h2>The checker's verdict on the client's commands: <b class="bad">FAIL, not linearizable</b></h2>
+    <pre class="mono verdict" tabindex="0">${violation.join('\n')}</pre>
+    <p class="note">Each row is a command: its call and reply in seconds, the node that answered, and the value that a read got.
+      ${' '}Linearizable means that the replies fit one order of the commands, in which a read returns the last confirmed write.</p>`;
+}
+
+/** RawFile opens at a node's first line of the proof, or else at the proof's beginning. @param {{node: string}} props */
+function RawFile({ node }) {
+  const all = logReport.rows;
+  const own = all.findIndex(row => row.evidence && row.node === node);
+  const start = Math.max(0, own < 0 ? all.findIndex(row => row.evidence) : own);
+  const [before, after] = [all.slice(0, start), all.slice(start)].map(rows => rows.filter(row => row.node === node));
+  /** @param {LogRow[]} rows */
+  const text = rows => rows.map(row => `${row.raw}\n`).join('');
+  return html`<div><p><b style=${{ color: color(node) }}>${node}</b>/log/*.jsonl, ${plural(before.length + after.length, 'line')}</p>
+    <pre class="mono" tabindex="0">${text(before)}<${AtIncident} tag="div" />${text(after)}</pre></div>`;
+}
+
 function RawFiles() {
   return html`<h2>The raw log files and traces of this run: ${plural(logReport.rows.length, 'line')}</h2>
-    <div class="files">${valuesOf('node').map(node => {
-    const rows = logReport.rows.filter(row => row.node === node);
-    return html`<div><p><b style=${{ color: color(node) }}>${node}</b>/log/*.jsonl, ${plural(rows.length, 'line')}</p>
-        <pre class="mono" tabindex="0">${rows.map(row => row.raw).join('\n')}</pre></div>`;
-  })}</div>`;
+    <div class="files">${valuesOf('node').map(node => html`<${RawFile} node=${node} />`)}</div>`;
 }
 
 /** @param {LogRow[]} rows */
@@ -31,7 +64,7 @@ const removalText = rows => `removed by ${FLAGS.filter(flag => rows.some(row => 
   .map(flag => `--${flag} ${logReport.query[flag]}`).join(' or ')}`;
 
 /**
- * Lines folds each run of lines that are not shown.
+ * Lines folds each run of lines that are not shown, and opens just before the proof.
  * @param {{shown: (row: LogRow) => boolean, foldText: (rows: LogRow[]) => string}} props
  */
 function Lines({ shown, foldText }) {
@@ -43,10 +76,13 @@ function Lines({ shown, foldText }) {
     else if (Array.isArray(last)) last.push(row);
     else parts.push([row]);
   });
-  return html`<ol class="lines mono" tabindex="0" aria-label="log lines">${parts.map(part => (Array.isArray(part)
+  const items = parts.map(part => (Array.isArray(part)
     ? html`<li class="folded">${plural(part.length, 'line')} ${foldText(part)}</li>`
     : html`<li class=${part.evidence ? 'evidence' : ''} style=${{ '--node': color(part.node) }} title=${part.text}>
-      <bdi>${part.text}</bdi></li>`))}</ol>`;
+      <bdi>${part.text}</bdi></li>`));
+  const start = Math.max(0, parts.findIndex(part => [part].flat().some(row => row.evidence)) - 1);
+  return html`<ol class="lines mono" tabindex="0" aria-label="log lines">
+    ${items.slice(0, start)}<${AtIncident} tag="li" />${items.slice(start)}</ol>`;
 }
 
 function Filtered() {
@@ -77,8 +113,9 @@ function Explained() {
       ${' '}A candidate logs each vote that it gets; "from" names the voter: n1.5 is a replica on n1. g is the group, and t the term.</p>`;
 }
 
-/** @param {{part?: string}} props */
-export function LogFilter({ part }) {
+/** @param {{part?: string, run: import('../base/types.js').ScenarioRun}} props */
+export function LogFilter({ part, run }) {
+  if (part === 'checker') return html`<section class="card wide logfilter"><${Checked} violation=${run.violation} /></section>`;
   const Part = part === 'raw' ? RawFiles : part === 'why' ? Explained : Filtered;
   return html`<section class="card wide logfilter">
     ${logReport.rows.length ? html`<${Part} />` : html`<p class="note">${logReport.error || 'Reading the logs …'}</p>`}</section>`;

@@ -83,8 +83,14 @@ function Gap({ r, column: { from, to } }) {
   return html`<div class="cell compacted">${r.first > to + 1 ? 'in snapshot' : `dropped up to ${number(r.first - 1)}`}</div>`;
 }
 
-/** @param {{r: Replica, index: number, newest: number, open: () => void, termStyle: (term: number) => object}} props */
-function Cell({ r, index, newest, open, termStyle }) {
+/** disputed reports whether replicas have committed different commands at an index, as only a planted bug allows. */
+function disputed(replicas, index) {
+  const committed = replicas.filter(r => r.first <= index && index <= Math.min(r.last, r.commit)).map(r => entryAt(r, index).commands[0]);
+  return new Set(committed.filter(Boolean)).size > 1;
+}
+
+/** @param {{r: Replica, index: number, newest: number, wrong: boolean, open: () => void, termStyle: (term: number) => object}} props */
+function Cell({ r, index, newest, wrong, open, termStyle }) {
   const old = r.overwritten.find(e => e.index === index);
   const was = old && html`<del data-tip=${`Overwritten: ${label(old)[0]} of term ${old.term}`}><bdi>${label(old)[0]}</bdi></del>`;
   if (index > r.last && index <= Math.min(newest, r.unknownUpTo)) return html`<div class="cell unknown">not known</div>`;
@@ -96,7 +102,7 @@ function Cell({ r, index, newest, open, termStyle }) {
   const more = refused ? 'refused' : firstRefused ? `refused, ${others}` : others;
   return html`<button class=${`cell ${index <= r.commit ? 'committed' : 'open'} ${e.kind === 'commands' ? '' : 'internal'}`} onClick=${open}
     style=${termStyle(e.term)} data-index=${index} data-term=${e.term} data-refused=${refused ? '' : undefined}
-    title=${PURPOSES[refused ? 'refused' : e.kind]}>
+    data-disputed=${wrong ? '' : undefined} title=${PURPOSES[refused ? 'refused' : e.kind]}>
     <small>term ${e.term || '?'}</small><bdi>${command}</bdi>${more && html`<small><bdi>${more}</bdi></small>`}${was}</button>`;
 }
 
@@ -113,7 +119,8 @@ export class RaftLog extends Component {
     // Cells have no key: a click would be lost if its element were replaced while the log grows.
     const cell = (r, c) => (c.gap ? html`<${Gap} r=${r} column=${c} />`
       : c.startup ? html`<button class="cell startup" data-folded=${c.to} onClick=${opener(r, c)}>start-up entries</button>`
-        : html`<${Cell} r=${r} index=${c.from} newest=${newest} open=${opener(r, c)} termStyle=${termStyle} />`);
+        : html`<${Cell} r=${r} index=${c.from} newest=${newest} wrong=${disputed(replicas, c.from)} open=${opener(r, c)}
+          termStyle=${termStyle} />`);
     return html`<div class="raftlog" style=${{ '--columns': columns.map(c => (c.thin ? '.45rem' : 'minmax(0, 1fr)')).join(' ') }}>
       <div class="row indexes"><span class="who">index</span>
         ${columns.map(c => html`<span class=${c.thin ? 'thin' : ''}>

@@ -135,7 +135,7 @@ export function TourPicture() {
   if (picture === 'election' && failover) return html`<${Election} failover=${failover} exchanges=${exchanges ?? []} part=${slide.part} />`;
   if (picture === 'race' && scene.snapshot_run) return html`<${RaceCard} run=${scene.snapshot_run} />`;
   if (picture === 'slots' && sharding) return html`<${SlotMap} scene=${scene} before=${slide.after > 1 ? sceneAfter(1) : undefined} />`;
-  if (picture === 'logs' && sceneAfter(slide.after)) return html`<${LogFilter} part=${slide.part} />`;
+  if (picture === 'logs' && sceneAfter(slide.after)) return html`<${LogFilter} part=${slide.part} run=${scene.scenario} />`;
   const phases = picture === 'move' && movePhases();
   const drawing = phases && html`<${SlotMove} phases=${phases} upTo=${scripted && slide.part} />`;
   return html`<${RaftView} scene=${scene} drawing=${drawing} />`;
