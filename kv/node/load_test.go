@@ -144,6 +144,21 @@ func TestEveryPathCountsItsLoadOnce(t *testing.T) {
 	})
 }
 
+// They stay at that node whichever node leads, so no slot may move for them.
+func TestReadsAfterReadonlyAreLocal(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		s.lead("n1", s.groupOf("a"))
+		follower, local := s.list[1], 0.0
+		c := s.dialRedisPort(follower)
+		s.countedLoad(func() { c.pipeline("READONLY", "GET a", "GET a") })
+		follower.redis.Load.Local.Each(func(h heat.SlotHeat) { local += h.Reads })
+		if math.Round(local) != 2 {
+			t.Errorf("%v of 2 reads count as local", local)
+		}
+	})
+}
+
 // drive sends rate commands a second, for four half-lives.
 func (c client) drive(rate int, line func(i int) string) {
 	for second := range 20 {

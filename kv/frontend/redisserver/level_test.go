@@ -123,3 +123,27 @@ func TestFirstCommandsWaitForTheLevel(t *testing.T) {
 		}
 	}
 }
+
+// joiningCluster has no replica of group 0, so commands do not wait for its level.
+type joiningCluster struct {
+	txn.Cluster
+	known bool
+}
+
+func (c joiningCluster) FeatureLevel() (int, bool)      { return 7, c.known }
+func (joiningCluster) LocalReplica(uint32) *group.Group { return nil }
+
+// A client that ignores the refusal would write to database 0, although the cluster may have databases.
+func TestRefusedSelectClosesOnlyIfTheLevelIsUnknown(t *testing.T) {
+	for _, known := range []bool{true, false} {
+		p := serveStandalone(t, joiningCluster{known: known}, newFakeGroup(1), newFakeGroup(2)).dial(t)
+		p.send("SELECT", "1")
+		if got := p.get(); !strings.HasPrefix(got, "ERR SELECT is not allowed") {
+			t.Fatalf("SELECT gets %q", got)
+		}
+		_, _ = p.Write([]byte("PING\r\n")) // it may be closed
+		if reply, _ := p.r.ReadString('\n'); (reply == "+PONG\r\n") != known {
+			t.Errorf("level known: %v; PING gets %q", known, reply)
+		}
+	}
+}
