@@ -36,6 +36,14 @@ func TestOverview(t *testing.T) {
   n2  leads groups 2, 3  32,408 keys  26 MiB RAM  127.0.0.1:7002
   n3  follower                        26 MiB RAM  127.0.0.1:7003
 `},
+		"learners": {func(o *Overview) {
+			o.Nodes[1].Leads, o.Groups[2].Leader, o.Nodes[2].Leads = []uint32{2, 3}, "n2", nil
+			o.Groups[1].Replicas[0].Role, o.Groups[1].Replicas[1].Role = wire.RoleLearner, wire.RoleLearner
+		}, `All is well: 3 of 3 nodes are up and all keys are available.
+  n1  leads group 1, learner in group 2  16,204 keys  26 MiB RAM  127.0.0.1:7001
+  n2  leads groups 2, 3                  32,408 keys  26 MiB RAM  127.0.0.1:7002
+  n3  learner in group 2                              26 MiB RAM  127.0.0.1:7003
+`},
 		"trouble comes first": {func(o *Overview) {
 			o.Headline = summary.Headline{Severity: summary.Degraded, Text: "n1 died 3 s ago.", Detail: "n3 now leads group 1.",
 				Advice: "raftkv node start n1"}

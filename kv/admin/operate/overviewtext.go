@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/sanitize"
+	"raftkv/kv/wire"
 )
 
 // Write shows the overview on one screen: the headline, the faults and the leaders.
@@ -93,22 +94,38 @@ func (o *Overview) roleText(n summary.Node) string {
 	if n.State == summary.Starting {
 		return "is starting"
 	}
-	var leads []string
-	for _, g := range n.Leads {
-		leads = append(leads, strconv.FormatUint(uint64(g), 10))
+	var learns []uint32
+	for _, g := range o.Groups {
+		if slices.ContainsFunc(g.Replicas, func(r summary.Replica) bool { return r.Node == n.ID && r.Role == wire.RoleLearner }) {
+			learns = append(learns, g.ID)
+		}
 	}
 	switch {
-	case len(leads) > maxNamedGroups:
-		return fmt.Sprintf("leads %d groups", len(leads))
-	case len(leads) > 1:
-		return "leads groups " + strings.Join(leads, ", ")
-	case len(leads) == 1:
-		return "leads group " + leads[0]
-	}
-	if o.HasData(n.ID) {
+	case len(n.Leads) > 0 && len(learns) > 0:
+		return "leads " + nameGroups(n.Leads) + ", learner in " + nameGroups(learns)
+	case len(n.Leads) > 0:
+		return "leads " + nameGroups(n.Leads)
+	case len(learns) > 0:
+		return "learner in " + nameGroups(learns)
+	case o.HasData(n.ID):
 		return "follower"
 	}
 	return "has no data"
+}
+
+// nameGroups names one or more groups.
+func nameGroups(groups []uint32) string {
+	if len(groups) > maxNamedGroups {
+		return fmt.Sprintf("%d groups", len(groups))
+	}
+	var ids []string
+	for _, g := range groups {
+		ids = append(ids, strconv.FormatUint(uint64(g), 10))
+	}
+	if len(ids) == 1 {
+		return "group " + ids[0]
+	}
+	return "groups " + strings.Join(ids, ", ")
 }
 
 // keysOf counts the keys of the groups that a node leads.

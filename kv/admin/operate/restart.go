@@ -4,18 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"raftkv/kv/admin/localcluster"
-	"raftkv/kv/wire"
-)
-
-const (
-	// catchUpTimeout bounds the wait for a restarted node to catch up.
-	catchUpTimeout = 10 * time.Minute
-	// maxReplicaLag is how far a replica may be behind the commit index and count as caught up. Under write load it is
-	// always a little behind.
-	maxReplicaLag = 100
 )
 
 // Restart performs a rolling restart of the named nodes of a local cluster, or of all. A node stops only when the
@@ -89,43 +79,4 @@ func (c *Target) restartOne(ctx context.Context, id string) error {
 		err = fmt.Errorf("%w: %s was restarted, but the remaining nodes were not", errInterrupted, id)
 	}
 	return errors.Join(killed, err)
-}
-
-// awaitCaughtUp waits until all nodes answer and have what was committed.
-func (c *Target) awaitCaughtUp(ctx context.Context) error {
-	return Await(ctx, catchUpTimeout, "all replicas to catch up", func(ctx context.Context) (bool, error) {
-		var status wire.Status
-		if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
-			return false, err
-		}
-		err := checkCaughtUp(status)
-		return err == nil, err
-	})
-}
-
-// checkCaughtUp returns the reason why no node may be stopped now, or nil.
-func checkCaughtUp(s wire.Status) error {
-	for _, n := range s.Nodes {
-		if n.State != wire.NodeUp {
-			return fmt.Errorf("%s is not responding", n.ID)
-		}
-	}
-	for _, g := range s.Groups {
-		if g.Leader == "" {
-			return fmt.Errorf("group %d has no leader", g.ID)
-		}
-		committed := uint64(0)
-		for _, r := range g.Replicas {
-			committed = max(committed, r.Commit)
-		}
-		for _, r := range g.Replicas {
-			if r.Role == wire.RoleUnknown || r.Applied+maxReplicaLag < committed {
-				return fmt.Errorf("the replica on %s has not caught up with group %d", r.Node, g.ID)
-			}
-		}
-	}
-	if len(s.Groups) == 0 {
-		return errors.New("the cluster status does not list any Raft groups yet")
-	}
-	return nil
 }

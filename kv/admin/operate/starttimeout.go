@@ -75,6 +75,9 @@ func (c *Target) checkProgress(ctx context.Context, n *localcluster.Node, h *sta
 // maxSilentChecks is four times startTimeout: without processor times, a node that hangs looks like one that loads.
 const maxSilentChecks = 40
 
+// minReplay is the number of unapplied entries from which a node is described as loading.
+const minReplay = 100
+
 // loadsSilently describes a node that does not answer yet.
 const loadsSilently = "it loads its data"
 
@@ -100,7 +103,7 @@ func (c *Target) loadingText(ctx context.Context, n *localcluster.Node) string {
 			end = max(end, r.Commit)
 		}
 		keys += int(own.Keys)
-		lacks = lacks || own.Applied+maxReplicaLag < end
+		lacks = lacks || own.Applied+minReplay < end
 	}
 	if !lacks {
 		return ""

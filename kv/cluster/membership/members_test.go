@@ -49,6 +49,7 @@ func TestNextStepOfMembers(t *testing.T) {
 		{"a.1 b.2' | a.1", "add b.2", 2},
 		{"a.1 b.2' | a.1 b.2'", "promote b.2", 2},
 		{"a.1 b.2' | a.1 b.2'~", "", 2},
+		{"a.1 b.2' | a.1 b.2*'", "", 2}, // it still loads its snapshot
 		{"a.1 b.2' | a.1 b.2'!", "", 2}, // it died when it had caught up
 		{"a.1 b.1 c.1 d.5' | a.1 b.1 c.1! d.5'!", "", 4},
 		{"a.1 b.2' | a.1 b.2", "record b.2", 2},
@@ -174,7 +175,7 @@ func TestMembersReachTheMap(t *testing.T) {
 			}
 		}
 		v.alive = func(id raft.ServerID) bool { return !dead[id] }
-		v.caughtUp = v.alive
+		v.caughtUp, v.loading = v.alive, func(raft.ServerID) bool { return false }
 		for range 30 {
 			step := v.next()
 			if step.kind == nothing {

@@ -39,8 +39,8 @@ type Window struct {
 const (
 	// MaxInFlight bounds the batches of a Window.
 	MaxInFlight = 16
-	// UsualInFlight is the most batches that begin in the usual time of one.
-	UsualInFlight = 12
+	// usualInFlight is the most batches that begin in the usual time of one.
+	usualInFlight = 12
 	// minNetworkTime is the least time on the network that opens a window.
 	minNetworkTime = time.Millisecond
 )
@@ -58,7 +58,7 @@ func (w *Window) pace() (gap, overdue time.Duration) {
 	if network < max(least, took/3) {
 		return 0, 0
 	}
-	return max(took-network, took/UsualInFlight), 2 * took
+	return max(took-network, took/usualInFlight), 2 * took
 }
 
 // Open reports whether batches may overlap.

@@ -69,6 +69,9 @@ func (g *Group) acknowledged(peer raft.ServerID, term uint64, sent time.Time, ma
 	if g.acks.record(peer, term, sent, match) > g.config.Timing.Lease { // raft has logged the loss of contact, and must log the next one
 		eventlog.ResetBackoff(g.config.RaftLog)
 	}
+	if r := g.running.Load(); r != nil {
+		g.recentLogEnd(r)
+	}
 }
 
 // wake makes those who wait for acks look again, because what they wait for may be over.

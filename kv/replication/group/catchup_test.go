@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/replication/fsm"
 )
 
 // appendMany commits entries one by one.
@@ -79,6 +81,59 @@ func TestPipelineSendsItsBacklogInFewAppends(t *testing.T) {
 			t.Errorf("the follower has got %d of %d entries in %d appends", got, want, appends.Load())
 		}
 	})
+}
+
+// appendLarge appends entries of 3 kB. They are barriers with a padding, so the state machine ignores them.
+func appendLarge(leader *Group, entries int) (last raft.ApplyFuture) {
+	for range entries {
+		last = leader.raft.ApplyLog(raft.Log{Data: append(fsm.AppendHeader(nil, fsm.Barrier, 0), make([]byte, 3000)...)}, 0)
+	}
+	return last
+}
+
+// The follower has a conflicting tail, so the leader's first appends are refused.
+func TestAppendsAreLargeOnlyForAFollowerThatKeepsPace(t *testing.T) {
+	for name, link := range map[string]struct {
+		perEntry time.Duration
+		large    bool
+	}{"wide": {0, true}, "narrow": {40 * time.Millisecond, false}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startReplicaSet(t, 3)
+				old, followers := s.elect()
+				common := old.raft.LastIndex()
+				s.stop(followers...)
+				appendLarge(old, 5)
+				time.Sleep(time.Second)
+				s.stop(old.Replica())
+				s.start(followers[0])
+				s.start(followers[1])
+				leader, _ := s.elect()
+				s.must(appendLarge(leader, 10*maxAppendEntries).Error())
+				s.must(leader.raft.LeadershipTransfer().Error()) // the next leader knows nothing of the follower
+				leader, _ = s.elect()
+				s.start(old.Replica())
+				g := s.running[old.Replica()]
+				var largest, refused atomic.Int64
+				g.config.Transport.OnAppend(func(args *raft.AppendEntriesRequest, previous time.Time) error {
+					entries := int64(len(args.Entries))
+					largest.Store(max(largest.Load(), entries))
+					if args.PrevLogEntry > common && args.PrevLogEntry <= common+5 {
+						refused.Store(max(refused.Load(), entries))
+					}
+					time.Sleep(time.Duration(entries) * link.perEntry)
+					return g.checkAppend(args, previous)
+				})
+				time.Sleep(40 * time.Second)
+				if got, want := g.raft.LastIndex(), leader.raft.LastIndex(); got != want {
+					t.Fatalf("the follower has %d of %d entries", got, want)
+				}
+				if refused.Load() != maxAppendEntries || largest.Load() > 2*maxAppendEntries != link.large {
+					t.Errorf("the largest append has %d entries, the largest refused one %d", largest.Load(), refused.Load())
+				}
+			})
+		})
+	}
 }
 
 // A backlog continues an append without a gap up to the end of the log, but only to a member.

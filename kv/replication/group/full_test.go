@@ -162,9 +162,7 @@ func TestFollowerThatStoresNothingHasNoRoom(t *testing.T) {
 		s.must(err)
 		s.disks[followers[0]].free.Store(1 << 19)
 		s.loseEntries(followers[1])
-		for range catchUpDistance + 1 {
-			leader.barrier()
-		}
+		leader.barrier()
 		time.Sleep(2 * proposeTimeout)
 		wantAccepted(t, false, leader, "SET", "k", "v")
 

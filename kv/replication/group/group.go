@@ -57,6 +57,7 @@ type Group struct {
 	raftDone  chan struct{} // closed when raft is shut down
 	resume    chan struct{}
 	acks      *acks
+	logEnds   logEnds
 	clock     *clock
 	turns     *snapshotTurns
 	proposer  *proposer

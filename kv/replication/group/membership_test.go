@@ -8,6 +8,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// An idle leader's log ends one entry behind that of a stuck replica.
+func TestStuckReplicaHasNotCaughtUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, _ := s.elect()
+		learner := s.addNonvoter(leader)
+		heal := s.loseEntries(learner)
+		s.appendMany(leader, 1)
+		if !leader.CaughtUp(learner) {
+			t.Error("it must have an entry that is brand new")
+		}
+		time.Sleep(leader.config.Timing.maxReplicaLag() + time.Millisecond)
+		if leader.CaughtUp(learner) {
+			t.Error("it has caught up, although it only answers heartbeats")
+		}
+		heal()
+		time.Sleep(15 * time.Second) // raft backs off
+		if !leader.CaughtUp(learner) {
+			t.Error("it has not caught up with the whole log")
+		}
+	})
+}
+
 // A replica that does not answer gets no vote, whatever it answered before: the group
 // would need it for its quorum from that moment on. The group goes on as it was.
 func TestPromoteAsksWhetherItLives(t *testing.T) { synctest.Test(t, testPromoteAsksWhetherItLives) }

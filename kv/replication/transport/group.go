@@ -34,7 +34,7 @@ type Group struct {
 	receive atomic.Pointer[ReceiveFunc]
 	install atomic.Pointer[InstallFunc]
 	send    atomic.Pointer[SendFunc]
-	backlog atomic.Pointer[BacklogFunc]
+	backlog atomic.Pointer[Backlog]
 	voters  atomic.Pointer[func() []raft.ServerID]
 	short   atomic.Pointer[ShortCut]
 	disk    Disk
