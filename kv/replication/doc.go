@@ -86,7 +86,7 @@
 //     log. TestFollowerCatchesUpWithoutWrites.
 //   - It waits for the answer to each append of 32 entries until a follower has caught up. extend in transport/split.go lengthens
 //     Raft's own request, and relies on Raft reading it again afterwards. TestFarFollowerCatchesUpWithANewLeader,
-//     TestAppendsAreLargeOnlyForAFollowerThatKeepsPace.
+//     TestAppendsGrowWithTheSpeedOfTheLink.
 //   - A follower syncs each append alone. mergeQueued in transport/merge.go adds the entries of the appends that wait behind it.
 //     transport/merge_test.go.
 //   - It bounds messages, and the log after a snapshot, by entries. transport/split.go (4 MiB each, 8 MiB under way) and

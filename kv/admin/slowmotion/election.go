@@ -61,6 +61,9 @@ func (f *Film) annotateElection(lines []*event.Event, rpcs []*rpc, lost int64) (
 		at := e.Time
 		switch e.Msg {
 		case logline.RaftTimeout:
+			if e.Text("last") != "" {
+				continue // it stands for suppressed lines of an earlier time
+			}
 			silence := "too long"
 			if e.Node == next && at > heard {
 				silence = short((at - heard) / 1000)

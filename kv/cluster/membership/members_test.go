@@ -39,6 +39,14 @@ func parseView(text string, voters int) membersView {
 	return v
 }
 
+func TestLeaderHandsOverToTheMostAdvancedVoter(t *testing.T) {
+	v := parseView("b.1 c.1 d.1 | a.1 b.1 c.1 d.1", 3)
+	v.matches = map[raft.ServerID]uint64{"b.1": 90, "c.1": 100, "d.1": 95}
+	if got := v.next(); got != (step{kind: handOver, id: "c.1"}) {
+		t.Errorf("the next step is %+v", got)
+	}
+}
+
 func TestNextStepOfMembers(t *testing.T) {
 	for _, c := range []struct {
 		view, want string

@@ -47,6 +47,7 @@ type membersView struct {
 	alive    func(raft.ServerID) bool
 	caughtUp func(raft.ServerID) bool
 	loading  func(raft.ServerID) bool
+	matches  map[raft.ServerID]uint64
 	stalled  []string // ids of wanted members without a vote that make no progress
 	// earlyVotes is set for group 0, in which the map gives a joining node its vote before Raft does.
 	earlyVotes bool
@@ -174,14 +175,16 @@ func (v membersView) predecessor(id raft.ServerID) *raft.Server {
 // stays or, for a while, any.
 func (v membersView) handingOver(any bool) step {
 	best := step{}
-	for _, s := range v.have {
+	// A slow voter can count as caught up, and yet never have the whole log in time.
+	mostAdvanced := func(a, b raft.Server) int { return cmp.Compare(v.matches[b.ID], v.matches[a.ID]) }
+	for _, s := range slices.SortedStableFunc(slices.Values(v.have), mostAdvanced) {
 		if s.ID == v.self || s.Suffrage != raft.Voter || !v.alive(s.ID) || !v.caughtUp(s.ID) || v.loading(s.ID) {
 			continue
 		}
 		if v.wants(s.ID) != nil {
 			return step{kind: handOver, id: s.ID}
 		}
-		if any {
+		if any && best.kind == nothing {
 			best = step{kind: handOver, id: s.ID}
 		}
 	}

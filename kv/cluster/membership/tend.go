@@ -199,7 +199,7 @@ func (te *Tender) nextStep(m *shard.Map, g *group.Group) step {
 		return id == g.Replica() || time.Since(g.Heard(string(id))) < reports.AliveFor
 	}
 	view.caughtUp = func(id raft.ServerID) bool { return id == g.Replica() || g.CaughtUp(id) }
-	view.loading = g.Loading
+	view.loading, view.matches = g.Loading, g.Matches()
 	return view.next()
 }
 

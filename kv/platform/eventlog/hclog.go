@@ -6,6 +6,7 @@ import (
 	"log"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -90,6 +91,9 @@ func (l *hclogLogger) Log(level hclog.Level, msg string, args ...any) {
 
 	var out []due
 	if isLimited(own, msg) && !newRole {
+		if strings.HasSuffix(argument(args, "error"), "connection refused") { // it tells a crash from a hang, so it is no repeat
+			peer += " refused"
+		}
 		out, _ = l.limiter.limit(due{l.handler, r}, peer)
 	} else {
 		out = append(l.limiter.expired(now), due{l.handler, r})

@@ -11,7 +11,7 @@ const (
 	firstWindow   = time.Second
 	lastWindow    = time.Minute
 	backoffFactor = 4
-	// forgetAfter is the pause that ends a series of repeats. Raft's longest pause between two attempts is about 10 s.
+	// forgetAfter is the pause that ends a series of repeats. Raft's own backoff ends at about 10 s.
 	forgetAfter = 15 * time.Second
 	// limitLines is the number of different lines that are remembered. Further ones pass.
 	limitLines = 256
@@ -127,7 +127,7 @@ func (l *Limiter) sweep(now time.Time) (out []due) {
 			continue
 		}
 		delete(l.seen, key)
-		if s.suppressed == 0 {
+		if s.suppressed == 0 || isRole(key.msg) { // a late line about a role would read as a new election
 			continue
 		}
 		r := &s.last.record

@@ -58,8 +58,11 @@ func TestRepeatedLinesBackOff(t *testing.T) {
 	}{
 		"nothing changes": {func(hclog.Logger) {}, first + "81.0:m/n2*599"},
 		"another peer":    {func(h hclog.Logger) { h.Error("m", "peer", "n3") }, first + "30.0:m/n3 81.0:m/n2*599"},
-		"reset":           {ResetBackoff, first + again},
-		"new role":        {func(h hclog.Logger) { h.Info(logline.RaftLeads) }, first + "30.0:" + logline.RaftLeads + " " + again},
+		"hung, then killed": {
+			func(h hclog.Logger) { h.Error("m", "peer", "n2", "error", "connect: connection refused") }, first + "30.0:m/n2 81.0:m/n2*599",
+		},
+		"reset":    {ResetBackoff, first + again},
+		"new role": {func(h hclog.Logger) { h.Info(logline.RaftLeads) }, first + "30.0:" + logline.RaftLeads + " " + again},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -107,6 +110,21 @@ func TestOnlyRepeatsOfOneCandidacyAreSuppressed(t *testing.T) {
 	if got := strings.Count(strings.Join(lines, ""), logline.RaftCandidate); got != 7 {
 		t.Errorf("%d candidacies, want 7: %q", got, lines)
 	}
+}
+
+func TestNoCandidacyIsWrittenAfterTheElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lines := logged(t, func(log *slog.Logger) {
+			h := Hclog(log, TopicReplication)
+			repeat(time.Second, func() { h.Info(logline.RaftCandidate, "term", uint64(5)) })
+			h.Info(logline.RaftLeads)
+			time.Sleep(time.Hour)
+			h.Info("later")
+		})
+		if got := summary(t, lines); !strings.HasSuffix(got, logline.RaftLeads+" 3601.0:later") {
+			t.Errorf("got %s", got)
+		}
+	})
 }
 
 func TestVotesAndVictoriesAreNeverSuppressed(t *testing.T) {

@@ -70,7 +70,7 @@ func (g *Group) acknowledged(peer raft.ServerID, term uint64, sent time.Time, ma
 		eventlog.ResetBackoff(g.config.RaftLog)
 	}
 	if r := g.running.Load(); r != nil {
-		g.recentLogEnd(r)
+		g.logEnds.sample(r)
 	}
 }
 

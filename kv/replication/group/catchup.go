@@ -28,13 +28,6 @@ func (g *Group) backlog(peer raft.ServerID, sent *raft.AppendEntriesRequest) ite
 	}
 }
 
-// keepsPace reports whether a peer may get large appends: it has accepted one in this term, so its log has no conflict, and its last
-// one was quick, so its link is not narrow.
-func (g *Group) keepsPace(peer raft.ServerID, term uint64) bool {
-	last := g.acks.of(peer)
-	return last.term == term && last.match > 0 && last.took < g.config.Timing.maxReplicaLag()
-}
-
 // readBatch returns the entries for one append, from first to at most last. It stops at an unreadable entry: raft meets that
 // error again, and sends a snapshot if the entry was compacted.
 func (g *Group) readBatch(first, last uint64) (entries []*raft.Log) {

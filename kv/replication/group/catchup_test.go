@@ -92,11 +92,11 @@ func appendLarge(leader *Group, entries int) (last raft.ApplyFuture) {
 }
 
 // The follower has a conflicting tail, so the leader's first appends are refused.
-func TestAppendsAreLargeOnlyForAFollowerThatKeepsPace(t *testing.T) {
+func TestAppendsGrowWithTheSpeedOfTheLink(t *testing.T) {
 	for name, link := range map[string]struct {
 		perEntry time.Duration
 		large    bool
-	}{"wide": {0, true}, "narrow": {40 * time.Millisecond, false}} {
+	}{"wide": {0, true}, "250 kB/s": {12 * time.Millisecond, false}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := startReplicaSet(t, 3)

@@ -19,7 +19,7 @@ func TestStuckReplicaHasNotCaughtUp(t *testing.T) {
 		if !leader.CaughtUp(learner) {
 			t.Error("it must have an entry that is brand new")
 		}
-		time.Sleep(leader.config.Timing.maxReplicaLag() + time.Millisecond)
+		time.Sleep(leader.config.Timing.usualLag() + time.Millisecond)
 		if leader.CaughtUp(learner) {
 			t.Error("it has caught up, although it only answers heartbeats")
 		}
@@ -28,6 +28,31 @@ func TestStuckReplicaHasNotCaughtUp(t *testing.T) {
 		if !leader.CaughtUp(learner) {
 			t.Error("it has not caught up with the whole log")
 		}
+	})
+}
+
+func TestReplicaWithSlowDiskCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, _ := s.elect()
+		learner := s.addNonvoter(leader)
+		g := s.running[learner]
+		g.config.Transport.OnAppend(func(args *raft.AppendEntriesRequest, previous time.Time) error {
+			if len(args.Entries) > 0 && args.Entries[len(args.Entries)-1].Index > g.raft.LastIndex() {
+				time.Sleep(1500 * time.Millisecond)
+			}
+			return g.checkAppend(args, previous)
+		})
+		caughtUp := false
+		for write := range 30 {
+			s.appendMany(leader, 1)
+			time.Sleep(500 * time.Millisecond)
+			caughtUp = caughtUp || write >= 15 && leader.CaughtUp(learner)
+		}
+		if !caughtUp {
+			t.Error("under steady writes it never counts as caught up")
+		}
+		time.Sleep(5 * time.Second) // for its last append
 	})
 }
 

@@ -34,13 +34,15 @@ type Group struct {
 	receive atomic.Pointer[ReceiveFunc]
 	install atomic.Pointer[InstallFunc]
 	send    atomic.Pointer[SendFunc]
-	backlog atomic.Pointer[Backlog]
+	backlog atomic.Pointer[BacklogFunc]
 	voters  atomic.Pointer[func() []raft.ServerID]
 	short   atomic.Pointer[ShortCut]
 	disk    Disk
 	clock   Clock // nil: clocks are not told
 	loading loadingState
 	merged  atomic.Uint64 // see MergedAppends
+
+	appendLimits appendLimits
 
 	snapshots incomingSnapshots
 	logLock   chan struct{} // see lockLog
@@ -157,6 +159,7 @@ func (g *Group) finishAppend(x *exchange, id raft.ServerID, sent time.Time, args
 	if err == nil {
 		err = g.appendAnswer(id, sent, payload, resp)
 	}
+	g.appendLimits.observe(id, args, err == nil && resp.Success, time.Since(sent))
 	g.traceAppendReturned(x.id, id, x.traced, sent, args, resp, err)
 	if err != nil {
 		return err

@@ -66,13 +66,8 @@ func (g *Group) beforeSend(peer raft.ServerID, args *raft.AppendEntriesRequest) 
 	return nil
 }
 
-// Backlog provides the entries that a peer is sent without being asked for by raft.
-type Backlog struct {
-	// After returns the appends that follow one of raft's.
-	After func(peer raft.ServerID, sent *raft.AppendEntriesRequest) iter.Seq[*raft.AppendEntriesRequest]
-	// KeepsPace reports whether the peer's log matches in this term, and its last append was quick.
-	KeepsPace func(peer raft.ServerID, term uint64) bool
-}
+// BacklogFunc returns the appends that a pipeline sends to a peer after one of raft's, without being asked by raft.
+type BacklogFunc func(peer raft.ServerID, sent *raft.AppendEntriesRequest) iter.Seq[*raft.AppendEntriesRequest]
 
-// SetBacklog sets the Backlog.
-func (g *Group) SetBacklog(b Backlog) { g.backlog.Store(&b) }
+// SetBacklog sets the BacklogFunc.
+func (g *Group) SetBacklog(fn BacklogFunc) { g.backlog.Store(&fn) }

@@ -62,7 +62,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if err != nil || backlog == nil {
 		return last, err
 	}
-	for next := range backlog.After(p.target, &first) {
+	for next := range (*backlog)(p.target, &first) {
 		p.group.extend(p.target, next) // otherwise a distant follower gets fewer entries a second than a near quorum commits
 		if last, err = p.send(next, new(raft.AppendEntriesResponse)); err != nil {
 			return nil, err
