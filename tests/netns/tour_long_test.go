@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/wire"
 	"raftkv/tests/cluster"
 )
 
@@ -41,7 +42,16 @@ func TestTour(t *testing.T) {
 			t.Skip("NOT TRIED, the manual's three hosts: " + why)
 		}
 	}
+	const line = "\ngroups: 1\n"
+	t.Run("one group", func(t *testing.T) { testTour(t, strings.NewReplacer(), 1) })
+	t.Run("three groups", func(t *testing.T) { testTour(t, strings.NewReplacer(line, "\n"), 3) })
+}
+
+func testTour(t *testing.T, edit *strings.Replacer, groups int) {
 	blocks := readTour(t, "../../docs/deploying.md")
+	for i := range blocks {
+		blocks[i].script = edit.Replace(blocks[i].script)
+	}
 	tr := newTour(t)
 	watch := tr.watch()
 	for _, b := range blocks {
@@ -72,6 +82,10 @@ func TestTour(t *testing.T) {
 	}
 	if said := tr.own("raftkv get greeting"); strings.TrimSpace(said) != "hello" {
 		t.Errorf("greeting is %q in the end", said)
+	}
+	var status wire.Status
+	if err := json.Unmarshal([]byte(tr.own("raftkv status --json")), &status); err != nil || len(status.Groups) != groups+1 {
+		t.Errorf("the cluster has %d groups with group 0, want %d; %v", len(status.Groups), groups+1, err)
 	}
 }
 
