@@ -21,8 +21,8 @@ type GatherRule struct {
 	// Most is how many share what a round costs well enough: a round with as many
 	// waits for nobody.
 	Most int
-	// Within, if set, returns how soon after a round of the given length the wait must end.
-	Within func(took time.Duration) time.Duration
+	// Within, if set, returns how soon after a round the wait must end. prompt is the number of its callers that had come promptly.
+	Within func(took time.Duration, prompt int) time.Duration
 }
 
 const (
@@ -140,7 +140,7 @@ func (g *Gather) Gathered(all bool) {
 func (g *Gather) Finished(prompt, waiting int, took time.Duration) {
 	g.expected = prompt + waiting
 	if g.rule.Within != nil {
-		g.until = time.Now().Add(g.rule.Within(took))
+		g.until = time.Now().Add(g.rule.Within(took, prompt))
 	}
 	took = min(took, longestRound)
 	if g.took == 0 {

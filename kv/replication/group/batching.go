@@ -18,10 +18,11 @@ import (
 // Safety depends only on mayBeFollowed.
 
 // maxBatchDelay is how long after the replies of a batch the next one may wait for its clients. A client that never pauses is back
-// within moments, however slow the disk is. A pool reuses connections too, but at the pace of its application, and gains nothing.
-func maxBatchDelay(batchTook time.Duration) time.Duration {
-	const localClients = 1500 * time.Microsecond
-	return max(localClients, batchTook/4)
+// within moments, however slow the disk is, but the node needs time for each reply and each new request. A pool reuses connections
+// too, but at the pace of its application, and gains nothing. Its batches are small.
+func maxBatchDelay(batchTook time.Duration, clients int) time.Duration {
+	const localClients, perClient = 1500 * time.Microsecond, 100 * time.Microsecond
+	return max(localClients, batchTook/4, time.Duration(clients)*perClient)
 }
 
 // The batching delay waits for most of the expected clients, not for all.

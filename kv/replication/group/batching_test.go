@@ -1,0 +1,50 @@
+package group
+
+import (
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// steadyRaft commits each entry after a fixed time.
+type steadyRaft struct {
+	*raftStub
+	took time.Duration
+}
+
+func (s steadyRaft) send(batch []*Proposal) inflightBatch {
+	time.AfterFunc(s.took, func() { s.release <- nil })
+	return s.raftStub.send(batch)
+}
+
+// A node answers its clients one after the other, so the last of many busy ones is back only after milliseconds.
+func TestBatchingDelayGrowsWithBusyClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const clients, writes = 64, 50
+		s := newStub()
+		q := startProposer(t, s, time.Second)
+		q.to = steadyRaft{s, 4 * time.Millisecond}
+		processor := make(chan struct{}, 1)
+		var running sync.WaitGroup
+		for range clients {
+			running.Go(func() {
+				var answered time.Time
+				for range writes {
+					processor <- struct{}{}
+					time.Sleep(60 * time.Microsecond)
+					<-processor
+					p := proposal("x")
+					p.Answered = answered
+					q.propose(p)
+					p.Wait()
+					answered = p.Answered
+				}
+			})
+		}
+		running.Wait()
+		if each := clients * writes / len(s.arrived); each < clients*2/3 {
+			t.Errorf("an entry has the writes of %d of %d clients", each, clients)
+		}
+	})
+}
