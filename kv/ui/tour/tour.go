@@ -78,6 +78,6 @@ var (
 		Question: "What can go wrong?",
 		Choices:  []string{"nothing", "no node wins", "two leaders, and lost writes"}, Correct: 2,
 		Lesson: "Any two majorities share a node, so one vote per term means one leader. " +
-			"The checker finds wrong answers. logfilter explains faults, and only this one broken rule.",
+			"The checker finds wrong answers. logfilter explains faults; two leaders is the only bug that it can find.",
 	}
 )
