@@ -21,8 +21,6 @@ type GatherRule struct {
 	// Most is how many share what a round costs well enough: a round with as many
 	// waits for nobody.
 	Most int
-	// Within, if set, returns how soon after a round the wait must end. prompt is the number of its callers that had come promptly.
-	Within func(took time.Duration, prompt int) time.Duration
 }
 
 const (
@@ -52,7 +50,7 @@ type Gather struct {
 	took     time.Duration // by rounds, the mean
 	skip     int           // rounds that do not wait
 	penalty  int           // rounds to skip after the next failure
-	until    time.Time     // see GatherRule.Within
+	until    time.Time     // see EndWithin; zero: it was never called
 
 	want   int           // callers that Wait waits for; 0: it does not wait, or has been signalled
 	enough chan struct{} // capacity 1
@@ -79,9 +77,9 @@ func (g *Gather) Next(waiting int) (want int, limit time.Duration) {
 		return 0, 0
 	}
 	limit = time.Duration(g.rule.Patience) * g.took
-	if g.rule.Within != nil {
+	if !g.until.IsZero() {
 		limit = min(limit, time.Until(g.until))
-		g.until = time.Time{}
+		g.until = time.Now() // only one wait follows a round
 		if limit <= 0 {
 			return 0, 0
 		}
@@ -139,12 +137,12 @@ func (g *Gather) Gathered(all bool) {
 // many came meanwhile, and how long it took.
 func (g *Gather) Finished(prompt, waiting int, took time.Duration) {
 	g.expected = prompt + waiting
-	if g.rule.Within != nil {
-		g.until = time.Now().Add(g.rule.Within(took, prompt))
-	}
 	took = min(took, longestRound)
 	if g.took == 0 {
 		g.took = took
 	}
 	g.took += (took - g.took) / weight
 }
+
+// EndWithin says how soon from now the wait for the next round must end. A caller that uses it calls it with each Finished.
+func (g *Gather) EndWithin(d time.Duration) { g.until = time.Now().Add(d) }

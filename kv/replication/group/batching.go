@@ -17,20 +17,20 @@ import (
 //
 // Safety depends only on mayBeFollowed.
 
-// maxBatchDelay is how long after the replies of a batch the next one may wait for its clients. A client that never pauses is back
-// within moments, however slow the disk is, but the node needs time for each reply and each new request. A pool reuses connections
-// too, but at the pace of its application, and gains nothing. Its batches are small.
-func maxBatchDelay(batchTook time.Duration, clients int) time.Duration {
-	const localClients, perClient = 1500 * time.Microsecond, 100 * time.Microsecond
-	return max(localClients, batchTook/4, time.Duration(clients)*perClient)
+// MaxBatchDelay is how long after the replies of a batch the next one may wait for its clients, given those that had come back
+// promptly, and their commands. A client that never pauses is back within moments, however slow the disk is, but the node needs time for
+// each reply and each request. A pool reuses connections too, but at the pace of its application, and gains nothing.
+func MaxBatchDelay(batchTook time.Duration, clients, commands int) time.Duration {
+	const localClients, perClient, perCommand = 1500 * time.Microsecond, 40 * time.Microsecond, 4 * time.Microsecond
+	return max(localClients, batchTook/4, time.Duration(clients)*perClient+time.Duration(commands)*perCommand)
 }
 
 // The batching delay waits for most of the expected clients, not for all.
 var (
 	// An entry costs three nodes about as much as thirty of its commands. But a client's next key may be in another group.
-	writeDelay = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, Most: 256, Within: maxBatchDelay}
+	writeDelay = timing.GatherRule{Prompt: 2, Patience: 3, Share: 0.75, Few: 16, Most: 256}
 	// ReadDelay is for an event loop, which collects its reads itself. With all clients in one round it would be idle meanwhile.
-	ReadDelay = timing.GatherRule{Prompt: 4, Patience: 4, Share: 0.75, Most: 128, Within: maxBatchDelay}
+	ReadDelay = timing.GatherRule{Prompt: 4, Patience: 4, Share: 0.75, Most: 128}
 )
 
 // delayBatch waits for the clients of the last batch that was not followed. Otherwise clients that never pause would form

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -34,7 +35,7 @@ func TestBatchingDelayGrowsWithBusyClients(t *testing.T) {
 					processor <- struct{}{}
 					time.Sleep(60 * time.Microsecond)
 					<-processor
-					p := proposal("x")
+					p := proposal(slices.Repeat([]string{"x"}, 16)...)
 					p.Answered = answered
 					q.propose(p)
 					p.Wait()
