@@ -57,7 +57,11 @@ func (e *logEnds) ago(d time.Duration, r *raft.Raft) uint64 {
 
 // CaughtUp reports, on the leader, whether id has the entries that the leader had a moment ago.
 func (g *Group) CaughtUp(id raft.ServerID) bool {
-	last := g.acks.of(id)
-	lag := min(g.config.Timing.usualLag()+last.took, maxReplicaLag)
-	return last.term == g.raft.CurrentTerm() && last.match > 0 && last.match >= g.logEnds.ago(lag, g.raft)
+	return g.lagsAtMost(id, min(g.config.Timing.usualLag()+g.acks.of(id).took, maxReplicaLag))
+}
+
+// lagsAtMost reports whether id has the entries that the leader had that long ago.
+func (g *Group) lagsAtMost(id raft.ServerID, lag time.Duration) bool {
+	match, _ := g.acks.match(id, g.raft.CurrentTerm())
+	return match > 0 && match >= g.logEnds.ago(lag, g.raft)
 }
