@@ -85,10 +85,10 @@ func (s *shrinkage) observe(p *snapshot.Progress) bool {
 // fillerCommand gets an entry into the log and changes nothing: all releases answer it with an error. A follower cannot ask for a tick.
 const fillerCommand = "*1\r\n$3\r\nDEL\r\n"
 
-// sealForCompaction lets the next compaction on a short disk free the log's newest segment too.
-func (g *Group) sealForCompaction(ctx context.Context) error {
+// sealForCompaction lets the next compaction on a short disk free the log's newest segment too. It returns false if that failed.
+func (g *Group) sealForCompaction(ctx context.Context) bool {
 	if g.diskLevel() == snapshot.DiskAmple || g.trailing() > 1 {
-		return nil
+		return true
 	}
 	err := g.log.SealEarly(func() error {
 		p := NewProposal()
@@ -105,7 +105,7 @@ func (g *Group) sealForCompaction(ctx context.Context) error {
 	if err != nil {
 		g.config.Logger.Info("the newest segment of the log cannot be freed yet", "topic", "snapshot", "group", g.config.ID, "error", err)
 	}
-	return err
+	return err == nil
 }
 
 // dropOlderSnapshot removes the older snapshot. The history takes it only if a backup may be reading it.

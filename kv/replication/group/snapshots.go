@@ -118,11 +118,13 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 		}
 		wait = nil
 		g.config.Logger.Info("taking a snapshot", "topic", "snapshot", "group", g.config.ID, "index", g.fsm.Applied(), "reason", reason)
-		sealing := g.sealForCompaction(ctx)
+		sealed := g.sealForCompaction(ctx)
 		err := g.Snapshot()
-		if err == nil && sealing != nil { // otherwise the next one would be due at once
+		if err == nil && !sealed { // the next one would be due at once
 			rest, failed = min(2*rest, longestSnapshotRest), time.Now()
-		} else if err == nil {
+			return
+		}
+		if err == nil {
 			rest = snapshotInterval
 		} else if !errors.Is(err, raft.ErrNothingNewToSnapshot) && ctx.Err() == nil {
 			level := slog.LevelWarn

@@ -228,7 +228,7 @@ func (t *tail) fill(end int64) {
 // of an error once per open file: the append that it concerns must learn of it.
 func flushZeros(path string) {
 	if f, err := os.OpenFile(path, os.O_WRONLY, 0); err == nil {
-		flushData(f)
+		_ = flushData(f)
 		f.Close()
 	}
 }
