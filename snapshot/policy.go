@@ -34,7 +34,7 @@ type Progress struct {
 	NewBytes      int64         // of these entries in the log
 	LogBytes      int64         // of the whole log
 	KeptBytes     int64         // of the log that a new snapshot would keep
-	FreeableBytes int64         // of the log's files that a new snapshot would free
+	FreeableBytes int64         // on a full disk: of the log's files that a new snapshot would free
 	Idle          time.Duration // since the last read or change
 
 	StateBytes int64 // in memory
@@ -104,7 +104,7 @@ func (c Policy) Due(p Progress) (bool, string) {
 	// A snapshot must free more than it writes. Otherwise a large kept log would make one due after each entry.
 	freed, limit := p.LogBytes-p.KeptBytes, max(state, smallLogBytes)
 	switch {
-	case p.Disk >= DiskFull && p.FreeableBytes > max(state, fullGainBytes):
+	case p.Disk >= DiskFull && p.FreeableBytes > state+fullGainBytes:
 		return true, fmt.Sprintf("the disk is nearly full, and %d MiB of the log can be compacted", p.FreeableBytes>>20)
 	case p.Entries == 0:
 		return false, ""
@@ -150,7 +150,7 @@ func (c Policy) undoable(age time.Duration, disk Disk) bool {
 // data would otherwise take.
 func (c Policy) DropsOlder(p Progress) bool {
 	if p.Disk == DiskCritical {
-		return p.OlderBytes >= minGainBytes
+		return p.OlderBytes >= fullGainBytes
 	}
 	return Shrunk(p.OlderBytes, p.NewestBytes, p.Disk) && !c.undoable(p.Age, p.Disk)
 }

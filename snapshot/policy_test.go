@@ -47,6 +47,7 @@ func TestDue(t *testing.T) {
 		{"a quarter deleted on a full disk", Progress{Entries: 1, PeakBytes: 200 * mib, StateBytes: 150 * mib, Disk: DiskFull}, true, true},
 		{"a disk full of log", Progress{FreeableBytes: 2 * mib, StateBytes: mib, Disk: DiskFull}, true, true},
 		{"a critical disk", Progress{FreeableBytes: 40 * mib, StateBytes: mib, Disk: DiskCritical}, true, true},
+		{"a log hardly larger than its snapshot", Progress{FreeableBytes: mib + 1, StateBytes: mib, Disk: DiskFull}, false, false},
 		{"a disk full of data", Progress{Entries: 1, FreeableBytes: 40 * mib, StateBytes: 50 * mib, Disk: DiskFull}, false, false},
 	} {
 		if c.p.Age == 0 {
@@ -80,6 +81,12 @@ func TestDropsOlder(t *testing.T) {
 		if got := (Policy{History: c.history}).DropsOlder(c.p); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
+	}
+}
+
+func TestSmallOlderSnapshotGoesOnACriticalDisk(t *testing.T) {
+	if !(Policy{}).DropsOlder(Progress{OlderBytes: 1 << 20, NewestBytes: 1 << 20, Disk: DiskCritical}) {
+		t.Error("it stays")
 	}
 }
 

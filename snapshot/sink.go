@@ -71,8 +71,11 @@ func (k *sink) Write(p []byte) (int, error) {
 	}
 	n, err := k.file.Write(p)
 	k.meta.Raft.Size += int64(n)
+	if err == nil && k.meta.Raft.Size > uncheckedBytes {
+		err = k.ensureSpace()
+	}
 	if pending := k.meta.Raft.Size - k.started; err == nil && pending >= writebackEvery {
-		err = errors.Join(k.ensureSpace(), writeBack(k.file, max(k.started-pending, 0), k.started, k.meta.Raft.Size))
+		err = writeBack(k.file, max(k.started-pending, 0), k.started, k.meta.Raft.Size)
 		k.started = k.meta.Raft.Size
 	}
 	return n, err

@@ -243,9 +243,10 @@ func TestTransactionDoesNotWaitForEvictionOfItsKeys(t *testing.T) {
 func TestTransactionAtFullDisks(t *testing.T) {
 	t.Run("room for deletes", func(t *testing.T) { testTransactionAtFullDisks(t, "512kb", "DEL a b c", ":3") })
 	t.Run("room for a flush", func(t *testing.T) { testTransactionAtFullDisks(t, "200kb", "FLUSHALL", "+OK") })
+	t.Run("room for nothing else", func(t *testing.T) { testTransactionAtFullDisks(t, "100kb", "DBSIZE", ":3") })
 }
 
-func testTransactionAtFullDisks(t *testing.T, free, deletion, reply string) {
+func testTransactionAtFullDisks(t *testing.T, free, last, reply string) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
 		s.onPhase.Store(new(func(_ string, p txn.Phase) {
@@ -266,7 +267,7 @@ func testTransactionAtFullDisks(t *testing.T, free, deletion, reply string) {
 			t.Errorf("a transaction at full disks: %s", got)
 		}
 		c.want("MGET a b c", "*3 $1 1 $1 1 $1 1")
-		c.want(deletion, reply)
+		c.want(last, reply)
 	})
 }
 

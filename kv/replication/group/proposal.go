@@ -11,6 +11,7 @@ import (
 	"raftkv/kv/platform/rawio"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/raftlog"
 )
 
 // Proposal is a run of commands of one connection. They enter the group's log
@@ -57,7 +58,7 @@ type Proposal struct {
 	within      uint64        // only the leader of this term may execute it; 0: any
 	forwardedBy uint64        // the node that has passed it on, as forward.Request.Sender; 0: none
 	onlyFrees   bool          // for kind fsm.TwoPhase: it adds no data
-	releases    bool          // for kind fsm.TwoPhase: it ends a transaction, or prepares a flush
+	stepClass   raftlog.Class // for kind fsm.TwoPhase, if it ends a transaction or prepares a flush
 	transaction fsm.TxID      // for kind fsm.TwoPhase: the one that it prepares, decides or resolves, for the trace
 	lent        bool          // Commands began in somebody else's memory
 	own         []byte        // then: what to use again
@@ -92,7 +93,7 @@ func (p *Proposal) Reset() {
 	clear(p.Replies)
 	p.Replies, p.Weight = p.Replies[:0], 0
 	p.within, p.forwardedBy, p.term, p.index, p.failure, p.Finished, p.Needed, p.Author = 0, 0, 0, 0, "", nil, false, nil
-	p.Valid, p.Worker, p.onlyFrees, p.releases, p.transaction = nil, false, false, false, fsm.TxID{}
+	p.Valid, p.Worker, p.onlyFrees, p.stepClass, p.transaction = nil, false, false, raftlog.Write, fsm.TxID{}
 }
 
 // Add appends one command, given as a RESP array. It must not change before Reset.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"raftkv/kv/replication/archive"
+	"raftkv/kv/replication/raftlog"
 	"raftkv/snapshot"
 )
 
@@ -27,13 +28,17 @@ func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 	newest, applied := g.snapshots.Newest(), g.fsm.Applied()
 	_, last := g.log.Bounds()
 	compacted := min(applied, last-min(g.trailing(), last)) // by a snapshot now
+	disk, freeable := g.diskLevel(), int64(0)
+	if disk >= snapshot.DiskFull {
+		freeable = g.log.Freeable(compacted + 1)
+	}
 	return snapshot.Progress{
 		Entries:       applied - min(newest.Index, applied),
 		ApplyTime:     g.fsm.BusySinceSnapshot(),
 		NewBytes:      g.log.BytesAfter(newest.Index),
 		LogBytes:      g.log.SizeBytes(),
 		KeptBytes:     g.log.BytesAfter(compacted),
-		FreeableBytes: g.log.Freeable(compacted + 1),
+		FreeableBytes: freeable,
 		Idle:          idle,
 		StateBytes:    g.fsm.Memory(),
 		PeakBytes:     g.fsm.PeakSinceSnapshot(),
@@ -42,7 +47,7 @@ func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 		OlderBytes:    g.snapshots.OlderBytes(),
 		WriteTime:     newest.Took,
 		Age:           time.Since(newest.At),
-		Disk:          g.diskLevel(),
+		Disk:          disk,
 	}
 }
 
@@ -89,6 +94,10 @@ const fillerCommand = "*1\r\n$3\r\nDEL\r\n"
 func (g *Group) sealForCompaction(ctx context.Context) bool {
 	if g.diskLevel() == snapshot.DiskAmple || g.trailing() > 1 {
 		return true
+	}
+	// A new segment takes space, which only a snapshot that fits gives back.
+	if g.fsm.Keys() > 0 && !g.log.Space().Fits(raftlog.CatchUp, uint64(g.fsm.Memory())) { //nolint:gosec // not negative
+		return false
 	}
 	err := g.log.SealEarly(func() error {
 		p := NewProposal()

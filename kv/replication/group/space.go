@@ -27,6 +27,9 @@ import (
 // entryOverhead bounds the bytes that the log adds to the data of an entry.
 const entryOverhead = 256
 
+// backlogBytes is the least size of a full append. A follower that gets less is only a step behind, perhaps by a flush.
+const backlogBytes = maxAppendEntries * entryOverhead
+
 // spaceCheck admits the proposals of one batch.
 type spaceCheck struct {
 	group   *Group
@@ -56,8 +59,10 @@ func (c *spaceCheck) refusal(p *Proposal) kv.ReplyError {
 		class = p.class()
 	}
 	fits := c.own.Fits(class, bytes)
+	// The end of a transaction passes any report: followers store it below their mark, and reads wait for it in any case.
+	quorumFits := c.quorum == transport.HasRoom || c.quorum == transport.LowSpace && class != raftlog.Write || class == raftlog.Commit
 	switch {
-	case fits && (c.quorum == transport.HasRoom || c.quorum == transport.LowSpace && class != raftlog.Write):
+	case fits && quorumFits:
 		c.pending = bytes
 		return ""
 	case fits && c.group.awaitsFirstAnswers():
@@ -72,7 +77,9 @@ func (c *spaceCheck) refusal(p *Proposal) kv.ReplyError {
 // class returns the rank of a proposal on a short disk.
 func (p *Proposal) class() raftlog.Class {
 	switch {
-	case p.releases, p.kind == 0 && onlyReleases(p.Commands):
+	case p.stepClass != raftlog.Write:
+		return p.stepClass
+	case p.kind == 0 && onlyReleases(p.Commands):
 		return raftlog.Release
 	case p.mayGoOn():
 		return raftlog.Delete
@@ -104,8 +111,10 @@ func (g *Group) checkSpace(args *raft.AppendEntriesRequest, last uint64) error {
 	space := g.log.Space()
 	for _, e := range args.Entries {
 		class := raftlog.Commit
-		if e.Index <= args.LeaderCommitIndex {
+		if e.Index <= args.LeaderCommitIndex && bytes >= backlogBytes {
 			class = raftlog.CatchUp
+		} else if e.Index <= last { // a truncation gains nothing from the allocated space
+			class = raftlog.Release
 		}
 		if err := space.Check(class, bytes); err != nil && g.needsSpace(e, last) {
 			g.refusedAt.Store(new(time.Now()))

@@ -59,25 +59,38 @@ func TestProposalsInFlightCount(t *testing.T) {
 }
 
 // A refused entry that the quorum needs would block all later ones. Catching up must leave the space for a flush.
-func TestFollowerUsesItsLastSpaceOnlyForUncommittedEntries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d := new(smallDisk)
-		d.free.Store(1 << 30)
-		g, send := openFollower(t, Timings["wan"], func(c *Config) { c.Log.Faults, c.Log.MinFree = d, 1<<20 })
-		write := func(free, committed uint64) error {
-			d.free.Store(free)
-			data := resp.AppendCommand(fsm.AppendHeader(nil, fsm.Commands, 1), "SET", "k", "v")
-			_, err := send(&raft.AppendEntriesRequest{
-				PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: committed,
-				Entries: []*raft.Log{{Index: 2, Term: 100, Type: raft.LogCommand, Data: data}},
-			})
-			return err
-		}
-		if err, report := write(roomForFlushes, 2), (disk{g.log, g}).Space(); err == nil || report != transport.NoSpace {
-			t.Errorf("a committed entry: %v, with the report %v", err, report)
-		}
-		mustSucceed(t, write(roomToFollow, 1))
-	})
+func TestFollowerOnAShortDisk(t *testing.T) {
+	for name, c := range map[string]struct {
+		free, committed, term uint64 // the term of an earlier entry 2; 0: there is none
+		bytes                 int
+		stored                bool
+	}{
+		"an uncommitted entry": {roomToFollow, 1, 0, 10 << 10, true},
+		"one step behind":      {roomToFollow, 2, 0, 1, true},
+		"a backlog":            {roomForFlushes, 2, 0, 10 << 10, false},
+		"a truncation":         {roomToFollow, 1, 99, 1, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := new(smallDisk)
+			d.free.Store(1 << 30)
+			g, send := openFollower(t, Timings["wan"], func(c *Config) { c.Log.Faults, c.Log.MinFree = d, 1<<20 })
+			write := func(term, committed uint64) error {
+				data := resp.AppendCommand(fsm.AppendHeader(nil, fsm.Commands, 1), "SET", "k", strings.Repeat("v", c.bytes))
+				_, err := send(&raft.AppendEntriesRequest{
+					PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: committed,
+					Entries: []*raft.Log{{Index: 2, Term: term, Type: raft.LogCommand, Data: data}},
+				})
+				return err
+			}
+			if c.term != 0 {
+				mustSucceed(t, write(c.term, 1))
+			}
+			d.free.Store(c.free)
+			if err, report := write(100, c.committed), (disk{g.log, g}).Space(); (err == nil) != c.stored || report != transport.NoSpace {
+				t.Errorf("%s: %v, with the report %v", name, err, report)
+			}
+		})
+	}
 }
 
 // All data of each replica is in the segment that takes appends, and only the leader can add entries.
@@ -96,6 +109,21 @@ func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
 			if segments := g.log.Segments(); len(segments) != 1 || segments[0].First <= flush || g.raft.LastIndex() != last {
 				t.Errorf("%s has the segments %v, and its log has grown from %d to %d", id, segments, last, g.raft.LastIndex())
 			}
+		}
+	})
+}
+
+func TestNoSegmentIsSealedForASnapshotThatCannotFit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 1, defaultBudget)
+		g, _ := s.elect()
+		_, err := g.Admin(fsm.OwnSlots(1, shard.All))
+		value := strings.Repeat("v", 400<<10)
+		mustSucceed(t, err, run(g, "SET", "k", value), run(g, "SET", "k", value))
+		s.setFree(roomForFlushes)
+		time.Sleep(5 * time.Second)
+		if segments := g.log.Segments(); g.snapshots.Newest().Index == 0 || len(segments) != 1 || segments[0].First != 1 {
+			t.Errorf("the log has the segments %v after the snapshot %+v", segments, g.snapshots.Newest())
 		}
 	})
 }

@@ -18,7 +18,7 @@ type filer struct {
 	files              tailFiles
 	entries            []*raft.Log // the batch being appended; raft-wal passes only copies to its writers
 
-	// The used and the unused disk space of the segment that takes appends. Both are 0 once it is sealed.
+	// See sealable. Both are 0 from the sealing of a segment until the next one begins.
 	tailBytes, allocatedBytes atomic.Int64
 	sealNext                  atomic.Bool // the next append seals its segment
 }

@@ -5,14 +5,14 @@ import "slices"
 // Compaction frees only whole segments, and the log always keeps its last entry. So the segment that takes appends is freed only if
 // it is sealed early, and a further entry follows.
 
-// minSealedBytes is the least content for which a segment is sealed early.
+// minSealedBytes is the least gain for which a segment is sealed early.
 const minSealedBytes = 128 << 10
 
 // sealable is an EntryStore whose newest segment can be sealed early.
 type sealable interface {
-	// sealedBytes returns the bytes that were written to the segments which end before an index.
+	// sealedBytes returns the disk space of the segments which end before an index.
 	sealedBytes(before uint64) int64
-	// tailBytes and allocatedBytes return the used and the unused disk space of the segment that takes appends.
+	// tailBytes returns the space that replacing the segment that takes appends would free, and allocatedBytes its unused space.
 	tailBytes() int64
 	allocatedBytes() uint64
 	// sealNext sets whether the next append seals its segment.
@@ -20,7 +20,7 @@ type sealable interface {
 }
 
 // Freeable returns the bytes that a compaction frees if it keeps the entries from first on. If that is only the last entry, it
-// assumes SealEarly. It reads no file.
+// assumes SealEarly.
 func (l *Log) Freeable(first uint64) int64 {
 	l.mu.RLock()
 	last := l.last
@@ -55,8 +55,9 @@ func (l *Log) SealEarly(appendEntry func() error) error {
 		if err != nil {
 			return err
 		}
+		return appendEntry()
 	}
-	if _, last := l.Bounds(); last > 0 && store.tailBytes() == 0 {
+	if _, last := l.Bounds(); last > 0 && store.tailBytes() == 0 { // a crash or an error has interrupted an earlier call
 		return appendEntry()
 	}
 	return nil

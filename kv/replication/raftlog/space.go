@@ -21,9 +21,9 @@ type Class int
 const (
 	Write   Class = iota // may add data
 	Delete               // adds no data, but clients can send any number of them
-	CatchUp              // on a follower: committed already, so the group can do without this copy
-	Release              // a flush, or the end of a transaction
-	Commit               // on a follower: admitted by the leader, and all later entries wait for it
+	CatchUp              // on a follower: a backlog of committed entries, so the group can do without this copy
+	Release              // a flush
+	Commit               // others wait for it: the end of a transaction, or on a follower any admitted entry
 )
 
 const (

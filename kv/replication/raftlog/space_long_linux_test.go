@@ -78,3 +78,24 @@ func TestLogWithoutItsNextSegmentOpensOnAShortDisk(t *testing.T) {
 	fill(t, l, 2, 3)
 	expect(t, l, 1, 3)
 }
+
+// Release 1.2.0 usually passed the mark by allocating segments, which then stayed nearly empty.
+func TestPreallocatedSegmentIsFreeable(t *testing.T) {
+	disk, free := smalldisk.Mount(t, 32<<20), &faults{free: 1 << 30}
+	l := open(t, Options{Dir: disk.Dir, Faults: free, MinFree: 128 << 20}, 0)
+	must(t, l.StoreLog(largeEntry(1, firstSegmentSize)), l.StoreLog(entry(2, 1)), l.DeleteRange(1, 1))
+	free.set(func(f *faults) { f.free = 100 << 20 })
+	if got := l.Freeable(2); got != segmentSize {
+		t.Errorf("%d bytes are freeable", got)
+	}
+	last := uint64(2)
+	must(t, l.SealEarly(func() error {
+		last++
+		return l.StoreLog(entry(last, 1))
+	}))
+	if got := l.Freeable(last); got < segmentSize {
+		t.Errorf("%d bytes are freeable after the sealing", got)
+	}
+	must(t, l.DeleteRange(2, last-1))
+	waitFor(t, func() bool { return disk.Free() > 30<<20 && l.Freeable(last) == 0 })
+}

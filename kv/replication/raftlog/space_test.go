@@ -65,7 +65,7 @@ func TestSegmentsOfAShortDiskTakeSpaceInSmallSteps(t *testing.T) {
 // A copy of the folder stands for a crash.
 func TestSealEarlyFreesTheNewestSegment(t *testing.T) {
 	dir, last := t.TempDir(), uint64(1)
-	l := open(t, Options{Dir: dir}, 0)
+	l := open(t, Options{Dir: dir, Faults: &faults{free: 100 << 20}}, 0)
 	must(t, l.StoreLog(largeEntry(1, 300<<10)))
 	var crashes []string
 	appendEntry := func(l *Log) func() error {
@@ -86,14 +86,15 @@ func TestSealEarlyFreesTheNewestSegment(t *testing.T) {
 	}))
 	crash()
 	for step, dir := range crashes {
-		l := open(t, Options{Dir: dir}, 0)
+		l := open(t, Options{Dir: dir, Faults: &faults{free: 100 << 20}}, 0)
 		expect(t, l, 1, uint64(step+1))
 		if got := l.Freeable(uint64(step + 1)); got < 300<<10 {
 			t.Errorf("step %d: %d bytes are freeable", step, got)
 		}
-		must(t, l.SealEarly(appendEntry(l)), l.DeleteRange(1, 2))
-		expect(t, l, 3, 3)
-		if segments := l.entries.(*walStore).meta.segments(); len(segments) != 1 || segments[0].BaseIndex != 3 || l.Freeable(3) != 0 {
+		must(t, l.SealEarly(appendEntry(l)))
+		must(t, l.DeleteRange(1, last-1))
+		expect(t, l, last, last)
+		if segments := l.entries.(*walStore).meta.segments(); len(segments) != 1 || segments[0].BaseIndex != last || l.Freeable(last) != 0 {
 			t.Errorf("step %d: the segments are %+v", step, segments)
 		}
 	}

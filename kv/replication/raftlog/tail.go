@@ -43,6 +43,8 @@ type tailFiles struct {
 const (
 	leastAhead = 64 << 10
 	mostAhead  = 1 << 20
+	// A sparse segment takes at most 1/sparseAheadShare of the free space in one step.
+	sparseAheadShare = 512
 	// largeAppend is from how many bytes on an append writes no zeros.
 	largeAppend = 64 << 10
 )
@@ -76,7 +78,8 @@ func (t tailFiles) create(dir, name string, size uint64) (_ *tail, err error) {
 			os.Remove(path + unfinished) // its space may be needed
 		}
 	}()
-	f, err := t.createFile(dir, name+unfinished, size)
+	sparse := t.space != nil && t.space.fresh().short()
+	f, err := createFile(dir, name+unfinished, size, sparse)
 	if err != nil {
 		return nil, err
 	}
@@ -89,6 +92,7 @@ func (t tailFiles) create(dir, name string, size uint64) (_ *tail, err error) {
 		return nil, err
 	}
 	tail.path = path
+	tail.sparse = tail.sparse || sparse // also if the file system has allocated it, or sealing would seem to free space for ever
 	// Appends go to another segment now, or there are none yet.
 	tail.fill(0)
 	if err = tail.Sync(); err == nil {
@@ -101,8 +105,8 @@ func (t tailFiles) create(dir, name string, size uint64) (_ *tail, err error) {
 	return tail, nil
 }
 
-func (t tailFiles) createFile(dir, name string, size uint64) (types.WritableFile, error) {
-	if t.space == nil || !t.space.fresh().short() {
+func createFile(dir, name string, size uint64, sparse bool) (types.WritableFile, error) {
+	if !sparse {
 		return fs.New().Create(dir, name, size)
 	}
 	f, err := fs.New().Create(dir, name, 0)
@@ -188,8 +192,11 @@ func (t *tail) append(parts [][]byte, off int64) error {
 		return err
 	}
 	if t.sparse {
-		if end := off + int64(n); end+leastAhead > t.filled {
-			t.step = leastAhead
+		t.step = leastAhead
+		if t.files.space != nil {
+			t.step = max(leastAhead, int64(min(t.files.space.cached().Free/sparseAheadShare, mostAhead)))
+		}
+		if end := off + int64(n); end+t.step > t.filled {
 			t.fill(end)
 		}
 		return nil

@@ -63,6 +63,8 @@ func (w *tailWriter) publishSpace() {
 	used, unused := int64(w.at), w.file.allocated()-int64(w.at)
 	if w.index != 0 {
 		used, unused = 0, 0
+	} else if !w.file.sparse && w.file.size > firstSegmentSize { // a sparse successor frees the unused space too
+		used = w.file.size
 	}
 	w.filer.tailBytes.Store(used)
 	w.filer.allocatedBytes.Store(unused)

@@ -246,8 +246,11 @@ var (
 
 func (s *walStore) sealedBytes(before uint64) (bytes int64) {
 	for _, segment := range s.meta.segments() {
-		if !segment.SealTime.IsZero() && segment.MaxIndex < before {
-			bytes += int64(segment.IndexStart) //nolint:gosec // an offset in a file
+		if segment.SealTime.IsZero() || segment.MaxIndex >= before {
+			break
+		}
+		if info, err := os.Stat(filepath.Join(s.dir, segmentName(segment))); err == nil { // otherwise it was just compacted
+			bytes += allocatedSize(info)
 		}
 	}
 	return bytes
