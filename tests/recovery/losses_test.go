@@ -77,6 +77,12 @@ func TestHistoryReplacesDamagedSnapshot(t *testing.T) {
 		_, err := os.Stat(dir + "/groups/1/history/wal")
 		return err
 	})
+	c.Eventually("all compacted segments in the history", func() error { // they move in the background
+		if live, _ := filepath.Glob(dir + "/groups/1/wal/*.wal"); len(live) != 1 {
+			return fmt.Errorf("the log has the segments %v", live)
+		}
+		return nil
+	})
 	c.KillAll()
 	snapshots, _ := filepath.Glob(dir + "/groups/1/snapshots/*/state.snap")
 	for _, file := range snapshots {
