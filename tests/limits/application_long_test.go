@@ -136,7 +136,7 @@ func (a *application) send(conn *cluster.Conn, commands [][]string) {
 		switch {
 		case err != nil:
 			a.t.Fatalf("%s: %v", commands[0][0], err)
-		case reply.Kind == kv.Push:
+		case len(reply.Elems) > 0 && string(reply.Elems[0].Str) == "invalidate":
 			a.done["an invalidation"]++
 			continue
 		case reply.Kind != kv.Error:
