@@ -139,9 +139,10 @@ func TestNothingGrows(t *testing.T) {
 	}
 	const periods = 12
 	var begun []size
-	for period := range time.Duration(periods) {
+	began := time.Now()
+	for period := range periods {
 		sizes := live(*life / periods)
-		t.Logf("after %v: %+v", *life*(period+1)/periods, sizes)
+		t.Logf("after %v: %+v", time.Since(began).Round(time.Second), sizes)
 		if period < periods/4 {
 			begun = append(begun, sizes...)
 		}
