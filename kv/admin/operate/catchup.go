@@ -22,13 +22,13 @@ const (
 
 // awaitCaughtUp waits until a node may be stopped.
 func (c *Target) awaitCaughtUp(ctx context.Context) error {
-	var check CatchUp
+	var check catchUp
 	return Await(ctx, catchUpTimeout, "all replicas to catch up", func(ctx context.Context) (bool, error) {
 		var status wire.Status
 		if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
 			return false, err
 		}
-		err := check.Poll(status, func() (*shard.Map, error) {
+		err := check.poll(status, func() (*shard.Map, error) {
 			m := new(shard.Map)
 			_, err := c.Fetch(ctx, "/v1/map", m)
 			return m, err
@@ -37,15 +37,15 @@ func (c *Target) awaitCaughtUp(ctx context.Context) error {
 	})
 }
 
-// CatchUp decides from successive polls of the status whether a node may be stopped. The zero value has seen none.
-type CatchUp struct {
+// catchUp decides from successive polls of the status whether a node may be stopped. The zero value has seen none.
+type catchUp struct {
 	committed map[uint32]uint64 // by group, at a recent poll
 	since     time.Time         // of the oldest of these
 }
 
-// Poll returns the reason why no node may be stopped now, or nil: all nodes answer, all replicas have applied the entries that were
+// poll returns the reason why no node may be stopped now, or nil: all nodes answer, all replicas have applied the entries that were
 // committed a moment ago, and no group waits for a learner's vote. It calls readMap only if there is a learner.
-func (c *CatchUp) Poll(s wire.Status, readMap func() (*shard.Map, error)) error {
+func (c *catchUp) poll(s wire.Status, readMap func() (*shard.Map, error)) error {
 	if time.Since(c.since) > maxReplicaLag {
 		c.committed, c.since = make(map[uint32]uint64), time.Now()
 	}
@@ -69,7 +69,7 @@ func (c *CatchUp) Poll(s wire.Status, readMap func() (*shard.Map, error)) error 
 	return checkVotes(s.Groups, sync.OnceValues(readMap))
 }
 
-func (c *CatchUp) checkLag(g wire.GroupStatus) error {
+func (c *catchUp) checkLag(g wire.GroupStatus) error {
 	if g.Leader == "" {
 		return fmt.Errorf("group %d has no leader", g.ID)
 	}

@@ -32,10 +32,10 @@ func TestRestartMeasuresLagInTime(t *testing.T) {
 		"ten seconds behind":     {1, 50, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var check CatchUp
+			var check catchUp
 			passed := false
-			for poll := range uint64(100) {
-				passed = passed || check.Poll(statusOf(10_000+poll*c.perPoll, c.lacks, wire.RoleFollower, wire.RoleFollower), nil) == nil
+			for i := range uint64(100) {
+				passed = passed || check.poll(statusOf(10_000+i*c.perPoll, c.lacks, wire.RoleFollower, wire.RoleFollower), nil) == nil
 				time.Sleep(pollInterval)
 			}
 			if passed != c.want {
@@ -58,7 +58,7 @@ func TestRestartAwaitsOnlyPendingPromotions(t *testing.T) {
 		{5, 4, []string{follower, follower, learner, learner}, false}, // one node is drained
 	} {
 		m := &shard.Map{Copies: c.copies, Nodes: slices.Repeat([]shard.Node{{State: shard.Active}}, c.active)}
-		err := new(CatchUp).Poll(statusOf(7, 0, c.roles...), func() (*shard.Map, error) { return m, nil })
+		err := new(catchUp).poll(statusOf(7, 0, c.roles...), func() (*shard.Map, error) { return m, nil })
 		if (err != nil) != c.waits {
 			t.Errorf("%+v: %v", c, err)
 		}
