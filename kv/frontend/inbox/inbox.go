@@ -216,12 +216,15 @@ func (b *Inbox) ReadBuffer() []byte {
 	return b.buf[len(b.buf):cap(b.buf)]
 }
 
-// Shrink frees a large buffer that has no unread input. Like ReadBuffer, it invalidates all slices returned earlier.
-func (b *Inbox) Shrink() {
-	if b.from == len(b.buf) && cap(b.buf) > keepBuffer {
-		freeBuffer(b.buf)
-		b.buf, b.from = nil, 0
+// Shrink frees a large buffer that has no unread input, and reports whether it did. Like ReadBuffer, it invalidates all slices
+// returned earlier.
+func (b *Inbox) Shrink() bool {
+	if b.from < len(b.buf) || cap(b.buf) <= keepBuffer {
+		return false
 	}
+	freeBuffer(b.buf)
+	b.buf, b.from = nil, 0
+	return true
 }
 
 // Widen makes the next ReadBuffer n bytes large if the last read has filled the buffer. It is for commands that gain

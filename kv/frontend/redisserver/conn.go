@@ -172,9 +172,9 @@ var errMustWait = errors.New("cannot run the command on the event loop: operatio
 
 // releaseInput precedes a wait for input. Otherwise each idle connection of a pool would keep its last large command alive.
 func (c *conn) releaseInput() {
-	c.args = nil
-	c.turn.clearArena()
-	c.inbox.Shrink()
+	if c.inbox.Shrink() {
+		c.args, c.turn.arena = nil, nil // both point into the buffer, the arena also beyond its length
+	}
 }
 
 // fill reads input. If the inbox holds whole commands that the last turn had

@@ -125,10 +125,6 @@ func (r *run) id() uint32 {
 
 func (t *turn) begin(now time.Time) {
 	t.start, t.worker, t.awaited = now, timing.Yielder{}, false
-	t.clearArena()
-}
-
-func (t *turn) clearArena() {
 	clear(t.arena) // they point into buffers that may have gone
 	if t.arena = t.arena[:0]; cap(t.arena) > 4096 {
 		t.arena = nil
