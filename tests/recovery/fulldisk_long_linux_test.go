@@ -24,6 +24,7 @@ type smallCluster struct {
 	t          *testing.T
 	disk       smalldisk.Disk
 	data, addr string
+	http       string
 }
 
 func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
@@ -40,7 +41,7 @@ func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.addr = node.Standalone
+	c.addr, c.http = node.Standalone, node.HTTP
 	c.await("OK", "SET", "kept", "1")
 	return c
 }
@@ -66,10 +67,12 @@ func (c *smallCluster) await(pattern string, args ...string) {
 	})
 }
 
-// awaitAdvice waits until the status matches a pattern, and returns the submatches.
+// awaitAdvice waits until the status matches a pattern, and returns the submatches. Meanwhile the other program also takes the space
+// that the nodes free by themselves.
 func (c *smallCluster) awaitAdvice(pattern string) (match []string) {
 	c.t.Helper()
 	cluster.Eventually(c.t, "the status says "+pattern, func() error {
+		c.disk.Leave(0)
 		out, _ := cluster.Run(c.t, "status", "--data", c.data) // its exit code tells of the full disk
 		match = regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(strings.Fields(out), " "))
 		if match == nil {
@@ -78,6 +81,21 @@ func (c *smallCluster) awaitAdvice(pattern string) (match []string) {
 		return nil
 	})
 	return match
+}
+
+func (c *smallCluster) awaitEqualLogs() {
+	c.t.Helper()
+	cluster.Eventually(c.t, "all replicas have the whole log", func() error {
+		status, err := cluster.StatusOf(c.http)
+		for _, g := range status.Groups {
+			for _, r := range g.Replicas {
+				if r.Applied != g.Replicas[0].Last {
+					return fmt.Errorf("%s has applied %d of %d entries of group %d", r.Node, r.Applied, g.Replicas[0].Last, g.ID)
+				}
+			}
+		}
+		return err
+	})
 }
 
 // write sets up to so many keys to 50 kB each, and returns the number that were acknowledged before the first error.
@@ -145,6 +163,7 @@ func TestAnotherProgramTakesTheLastByte(t *testing.T) {
 	c.await("OK", "SET", "kept", "3")
 
 	// The way out by freeing space, after a restart without a free byte.
+	c.awaitEqualLogs() // a follower that lags cannot catch up then, and is not ready
 	c.run("down")
 	c.disk.Leave(0)
 	c.run("up", "--detach")
