@@ -57,7 +57,7 @@ func compare(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	conditions, err := look(l.dir)
+	conditions, err := look(l)
 	if err != nil {
 		return err
 	}

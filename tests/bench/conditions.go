@@ -24,9 +24,11 @@ type conditions struct {
 	Versions   map[string]string `json:"versions"`
 }
 
-// look finds out, and measures the disk that dir is on.
-func look(dir string) (conditions, error) {
+// look finds out, and measures the disk of the lab.
+func look(l *lab) (conditions, error) {
+	dir := l.dir
 	c := conditions{CPU: cpuName(), Cores: runtime.NumCPU(), FileSystem: fileSystem(dir), Versions: versions()}
+	c.Versions[raftkvWAL] = l.version
 	small, err := syncTimes(dir, 4<<10) // about what one small entry of a log has
 	if err != nil {
 		return c, err
@@ -49,8 +51,11 @@ func (c conditions) String() string {
 	if c.FileSystem == "tmpfs" {
 		warning = ", which is MEMORY: syncs cost nothing there; take a folder on a disk with -dir"
 	}
-	return fmt.Sprintf("%d cores (%s) shared by servers and generator; %s%s, 4 KiB write + fdatasync %s ms, large writes %.0f MB/s; hashicorp/raft %s, dragonboat %s, etcd %s, nats %s, redis %s, %s\n",
-		c.Cores, c.CPU, c.FileSystem, warning, ms(c.Sync), c.Bandwidth/1e6, c.Versions[minimalName], c.Versions[dragonboatName], c.Versions[etcdName], c.Versions[natsName], c.Versions[redisName], runtime.Version())
+	v := c.Versions
+	return fmt.Sprintf("raftkv %s; %d cores (%s) shared by servers and generator; %s%s, 4 KiB write + fdatasync %s ms, "+
+		"large writes %.0f MB/s; hashicorp/raft %s, dragonboat %s, etcd %s, nats %s, redis %s, %s\n",
+		v[raftkvWAL], c.Cores, c.CPU, c.FileSystem, warning, ms(c.Sync), c.Bandwidth/1e6,
+		v[minimalName], v[dragonboatName], v[etcdName], v[natsName], v[redisName], runtime.Version())
 }
 
 func cpuName() string {

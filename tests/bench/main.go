@@ -1,5 +1,5 @@
 // Command bench compares raftkv with etcd, dragonboat, NATS and redis-server on this machine, and
-// measures what a user would like to know besides: memory, restarts, snapshots,
+// measures what a user would like to know besides: memory, restarts,
 // failovers, and what sharding brings and costs. It prints Markdown.
 // README.md says how it stays fair.
 package main
@@ -26,16 +26,12 @@ var modes = map[string]func(ctx context.Context, args []string, out io.Writer) e
 	"standalone":  standalone,
 	"latency":     latency,
 	"memory":      memory,
-	"growth":      growth,
 	"collections": collections,
-	"large":       longList,
 	"waiters":     waiters,
 	"restart":     restart,
-	"snapshot":    snapshots,
 	"failover":    failover,
 	"jobs":        jobs,
 	"profile":     profiles,
-	"greedy":      greedy,
 	"sharding":    sharding,
 	"watches":     watches,
 	"coordinate":  coordinate,
@@ -67,10 +63,10 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	mode, ok := modes[args[0]]
 	if !ok {
-		return fmt.Errorf("there is no mode %q: there are table, pairs, standalone, latency, memory, growth, collections, large, "+
-			"waiters, restart, snapshot, failover, jobs, profile, greedy, coordinate, sharding and watches, or none to compare", args[0])
+		return fmt.Errorf("there is no mode %q: there are table, pairs, standalone, latency, memory, collections, "+
+			"waiters, restart, failover, jobs, profile, coordinate, sharding and watches, or none to compare", args[0])
 	}
-	if !strings.HasSuffix(args[0], "-member") && args[0] != "greedy" {
+	if !strings.HasSuffix(args[0], "-member") {
 		generate()
 	}
 	return mode(ctx, args[1:], out)

@@ -151,7 +151,7 @@ func measureOverview(ctx context.Context, o overviewOptions) (*overview, error) 
 	}
 	defer l.close()
 	v := &overview{Load: o.load, Runs: o.runs}
-	if v.Conditions, err = look(l.dir); err != nil {
+	if v.Conditions, err = look(l); err != nil {
 		return nil, err
 	}
 	var systems []system

@@ -123,7 +123,7 @@ func sharding(ctx context.Context, args []string, out io.Writer) error {
 	}
 	defer l.close()
 	l.ports.next = o.port
-	conditions, err := look(l.dir)
+	conditions, err := look(l)
 	if err != nil {
 		return err
 	}

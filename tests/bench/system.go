@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -60,10 +61,11 @@ var allSystems = []string{raftkvWAL, raftkvBolt, minimalName, dragonboatName, et
 
 // lab makes systems, each in a folder of its own.
 type lab struct {
-	dir    string // removed at the end
-	binary string // of raftkv
-	ports  ports
-	made   []system
+	dir     string // removed at the end
+	binary  string // of raftkv
+	version string // of that program, with its commit
+	ports   ports
+	made    []system
 }
 
 // newLab prepares a folder below base and builds raftkv unless binary names it.
@@ -91,11 +93,32 @@ func newLab(ctx context.Context, base, binary string) (*lab, error) {
 			err = fmt.Errorf("build raftkv (or name a binary with -raftkv): %w\n%s", failed, out)
 		}
 	}
+	if err == nil {
+		err = l.readVersion(ctx)
+	}
 	if err != nil {
 		os.RemoveAll(dir)
 		return nil, err
 	}
 	return l, nil
+}
+
+// readVersion asks the program for its version, and prints it: each table of the manual names the release that it was measured on.
+func (l *lab) readVersion(ctx context.Context) error {
+	if self, _ := os.Executable(); l.binary == self { // a lab without raftkv
+		return nil
+	}
+	var answer struct{ Version string }
+	out, err := exec.CommandContext(ctx, l.binary, "version", "--json").Output()
+	if err == nil {
+		err = json.Unmarshal(out, &answer)
+	}
+	if err != nil {
+		return fmt.Errorf("ask %s for its version: %w", l.binary, err)
+	}
+	l.version = answer.Version
+	note("raftkv %s", l.version)
+	return nil
 }
 
 // close kills all systems and removes their data.
