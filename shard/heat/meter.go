@@ -31,9 +31,9 @@ func NewMeter() *Meter {
 	return &Meter{Leader: New(HalfLife), Local: New(HalfLife), Keys: NewTopKeys(meterKeys, HalfLife)}
 }
 
-// slotsPerKey is how many more samples slots get than keys. So their counts are exact up to 16,000 keys a second at least. Above
+// slotsPerKey is how many more samples slots get than keys. So their counts are exact up to 4,000 keys a second at least. Above
 // that, a cache miss for each command would cost several percent of a pipelined GET.
-const slotsPerKey = 16
+const slotsPerKey = 4
 
 // Sample decides whether a command is recorded. It returns the weights for Count and for TopKeys.Add; 0 means that it is not.
 func (m *Meter) Sample() (slots, keys uint32) {

@@ -33,11 +33,12 @@ func (s *Server) admit(cmd command.Parsed) kv.ReplyError {
 	if err := s.sizes.Check(cmd); err != "" {
 		return err
 	}
+	// The nodes that store the keys check their own memory. That lookup comes last, because it would slow down every write.
 	switch inner := cmd.Unwrap(); {
-	case !inner.Spec.Meant(inner.Args).DenyOOM(), !s.storesAny(inner): // the nodes that store the keys check their own memory
-	case s.node.OverMemory():
+	case !inner.Spec.Meant(inner.Args).DenyOOM():
+	case s.node.OverMemory() && s.storesAny(inner):
 		return kv.ErrOutOfMemory
-	case !s.hasRoomFor(limits.Size(inner.Args, len(inner.Keys))):
+	case !s.hasRoomFor(limits.Size(inner.Args, len(inner.Keys))) && s.storesAny(inner):
 		return limits.ErrNoRoom
 	}
 	return ""

@@ -19,9 +19,12 @@ import (
 
 // MaxBatchDelay is how long after the replies of a batch the next one may wait for its clients, given those that had come back
 // promptly, and their commands. A client that never pauses is back within moments, however slow the disk is, but the node needs time for
-// each reply and each request. A pool reuses connections too, but at the pace of its application, and gains nothing.
+// each reply and each request. A pool reuses connections too, but at the pace of its application, and gains nothing. A deep pipeline
+// fills a batch alone, so it counts only up to a usual depth, and does not delay other clients.
 func MaxBatchDelay(batchTook time.Duration, clients, commands int) time.Duration {
-	const localClients, perClient, perCommand = 1500 * time.Microsecond, 40 * time.Microsecond, 4 * time.Microsecond
+	const localClients, perClient, perCommand = 1500 * time.Microsecond, 36 * time.Microsecond, 8 * time.Microsecond
+	const usualDepth = 16
+	commands = min(commands, usualDepth*clients)
 	return max(localClients, batchTook/4, time.Duration(clients)*perClient+time.Duration(commands)*perCommand)
 }
 

@@ -49,3 +49,18 @@ func TestBatchingDelayGrowsWithBusyClients(t *testing.T) {
 		}
 	})
 }
+
+// The node needs about 5 ms for the replies and requests of 64 pipelines of 16 commands.
+func TestBatchDelayGrowsOnlyWithManyBusyClients(t *testing.T) {
+	const slowDisk = 5 * time.Millisecond
+	single := MaxBatchDelay(slowDisk, 1, 1)
+	if pool := MaxBatchDelay(slowDisk, 30, 30); pool != single || single > slowDisk/2 {
+		t.Errorf("one client delays a batch by %v, and a pool by %v", single, pool)
+	}
+	if deep := MaxBatchDelay(slowDisk, 2, 1025); deep != single {
+		t.Errorf("one deep pipeline delays another client by %v", deep)
+	}
+	if busy := MaxBatchDelay(time.Millisecond, 64, 64*16); busy < 8*time.Millisecond {
+		t.Errorf("64 pipelines get only %v, so they form two halves", busy)
+	}
+}
