@@ -16,8 +16,8 @@ const (
 	// catchUpTimeout bounds the wait for a restarted node to catch up.
 	catchUpTimeout = 10 * time.Minute
 	// maxReplicaLag is the age of the oldest poll whose commit indexes are the target. Under steady writes a far replica never has
-	// those of the same poll.
-	maxReplicaLag = 3 * time.Second
+	// those of the same poll. It exceeds the lag with which a leader still gives a replica its vote.
+	maxReplicaLag = 6 * time.Second
 )
 
 // awaitCaughtUp waits until a node may be stopped.

@@ -29,6 +29,7 @@ func TestRestartMeasuresLagInTime(t *testing.T) {
 		"idle":                   {0, 0, true},
 		"far, under writes":      {1000, 2000, true},
 		"stuck one entry behind": {0, 1, false},
+		"four seconds behind":    {1, 20, true},
 		"ten seconds behind":     {1, 50, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -91,7 +91,7 @@ func (g *Group) quorumSpace() transport.Space {
 
 // stores reports whether a follower takes entries. Otherwise its room is of no use.
 func (g *Group) stores(id raft.ServerID) bool {
-	return g.lagsAtMost(id, proposeTimeout) || time.Since(g.acks.of(id).stored) < proposeTimeout
+	return g.lagsAtMost(id, maxReplicaLag) || time.Since(g.acks.of(id).stored) < proposeTimeout
 }
 
 // awaitsFirstAnswers reports whether a follower with room may only not have answered this new leader yet.
