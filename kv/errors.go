@@ -25,11 +25,6 @@ func (e ReplyError) Code() string {
 // Uncertain tells whether the command may have taken effect all the same.
 func (e ReplyError) Uncertain() bool { return e.Code() == "UNCERTAIN" }
 
-// Is makes errors.Is find ErrDiskFull also if the amount to free follows its text.
-func (e ReplyError) Is(target error) bool {
-	return target == ErrDiskFull && strings.HasPrefix(string(e), string(ErrDiskFull))
-}
-
 // Definite errors: nothing was done.
 const (
 	ErrNoLeader    ReplyError = "CLUSTERDOWN no leader is known for this slot now; try again"

@@ -71,7 +71,7 @@ func (k *sink) Write(p []byte) (int, error) {
 	}
 	n, err := k.file.Write(p)
 	k.meta.Raft.Size += int64(n)
-	if err == nil && k.meta.Raft.Size > uncheckedBytes {
+	if err == nil && k.meta.Raft.Size > UncheckedBytes {
 		err = k.ensureSpace()
 	}
 	if pending := k.meta.Raft.Size - k.started; err == nil && pending >= writebackEvery {

@@ -10,12 +10,14 @@ import (
 
 // minFreeBytes is the disk space that a snapshot must leave free, for the logs on the same disk. If less than twice
 // that is free at the start, half of the free space is left instead, but at least leastFreeBytes: a small snapshot must
-// still succeed, so that the log can be compacted. One of up to uncheckedBytes, as after a flush, may use any space.
+// still succeed, so that the log can be compacted.
 const (
 	minFreeBytes   = 32 << 20
 	leastFreeBytes = 4 << 20
-	uncheckedBytes = 1 << 20
 )
+
+// UncheckedBytes of a snapshot may use any space, so that the snapshot after a flush always succeeds.
+const UncheckedBytes = 1 << 20
 
 // diskFree returns the available bytes, or the maximum if they are unknown.
 func diskFree(dir string) uint64 {

@@ -143,7 +143,7 @@ func ClientOf(addrs ...string) *Client { return &Client{nodeclient.Sender{Addrs:
 // Do executes a command. With Refused, the reply is the error.
 func (c *Client) Do(args ...string) (kv.Reply, Outcome) {
 	reply, outcome, _ := c.Sender.Do(callTimeout, args)
-	if outcome == Refused && kv.ReplyError(reply.Str).Is(kv.ErrDiskFull) {
+	if outcome == Refused && kv.ReplyError(reply.Str) == kv.ErrDiskFull {
 		outcome = Done // tests want to see it: it does not pass by itself
 	}
 	return reply, outcome

@@ -153,7 +153,7 @@ func TestAnotherProgramTakesTheLastByte(t *testing.T) {
 	c.disk.Leave(0)
 	writer.Wait()
 	c.disk.Leave(0)
-	c.await(`ERR .*: free 1\d\d MiB on n\d for this command`, "SET", "kept", "2")
+	c.await(string(kv.ErrDiskFull), "SET", "kept", "2")
 
 	// The way out by deleting.
 	c.free(c.awaitAdvice(lastByteAdvice)[2])

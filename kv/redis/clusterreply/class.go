@@ -49,10 +49,10 @@ func Classify(e kv.ReplyError) Class {
 	case "UNCERTAIN":
 		return Uncertain
 	}
-	switch {
-	case e.Is(kv.ErrDiskFull):
+	switch e {
+	case kv.ErrDiskFull:
 		return NoSpace
-	case e == tooManyClients:
+	case tooManyClients:
 		return TryAgain
 	}
 	return CommandError

@@ -10,18 +10,17 @@ import (
 
 func TestClassify(t *testing.T) {
 	for e, want := range map[kv.ReplyError]Class{
-		kv.Moved(1, "h:1"):              Moved,
-		kv.ErrNoLeader:                  Unavailable,
-		kv.ErrNoQuorum:                  Unavailable,
-		kv.ErrClosing:                   Unavailable,
-		kv.ErrBusy:                      Unavailable,
-		tooManyClients:                  TryAgain,
-		kv.ErrOutOfMemory:               NoSpace,
-		kv.ErrDiskFull + ": free 5 MiB": NoSpace,
-		kv.ErrDiskFull:                  NoSpace,
-		kv.Uncertain(errors.New("")):    Uncertain,
-		kv.ErrCrossSlot:                 CommandError,
-		"ERR syntax error":              CommandError,
+		kv.Moved(1, "h:1"):           Moved,
+		kv.ErrNoLeader:               Unavailable,
+		kv.ErrNoQuorum:               Unavailable,
+		kv.ErrClosing:                Unavailable,
+		kv.ErrBusy:                   Unavailable,
+		tooManyClients:               TryAgain,
+		kv.ErrOutOfMemory:            NoSpace,
+		kv.ErrDiskFull:               NoSpace,
+		kv.Uncertain(errors.New("")): Uncertain,
+		kv.ErrCrossSlot:              CommandError,
+		"ERR syntax error":           CommandError,
 	} {
 		if got := Classify(e); got != want || got.Retryable() != (want == Unavailable || want == TryAgain) {
 			t.Errorf("%q is %d, want %d", e, got, want)

@@ -30,7 +30,7 @@ func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 	compacted := min(applied, last-min(g.trailing(), last)) // by a snapshot now
 	disk, freeable := g.diskLevel(), int64(0)
 	if disk >= snapshot.DiskFull {
-		freeable = g.log.Freeable(compacted + 1)
+		freeable = g.log.Freeable(compacted+1, g.maySeal())
 	}
 	return snapshot.Progress{
 		Entries:       applied - min(newest.Index, applied),
@@ -90,14 +90,23 @@ func (s *shrinkage) observe(p *snapshot.Progress) bool {
 // fillerCommand gets an entry into the log and changes nothing: all releases answer it with an error. A follower cannot ask for a tick.
 const fillerCommand = "*1\r\n$3\r\nDEL\r\n"
 
+// fitsUnlessEmpty reports whether so many bytes leave the space of a class. The snapshot of a state without keys may use any space.
+func (g *Group) fitsUnlessEmpty(class raftlog.Class, bytes int64) bool {
+	return g.fsm.Keys() == 0 || g.log.Space().Fits(class, uint64(bytes)) //nolint:gosec // not negative
+}
+
+// maySnapshot reports whether all replicas on the disk can write the unchecked part of a snapshot, and leave the space for a flush.
+func (g *Group) maySnapshot() bool {
+	return g.fitsUnlessEmpty(raftlog.Release, min(g.fsm.Memory(), snapshot.UncheckedBytes))
+}
+
+// maySeal reports whether a whole snapshot fits: only that gives back the space of a new segment.
+func (g *Group) maySeal() bool { return g.fitsUnlessEmpty(raftlog.CatchUp, g.fsm.Memory()) }
+
 // sealForCompaction lets the next compaction on a short disk free the log's newest segment too. It returns false if that failed.
 func (g *Group) sealForCompaction(ctx context.Context) bool {
-	if g.diskLevel() == snapshot.DiskAmple || g.trailing() > 1 {
+	if g.diskLevel() == snapshot.DiskAmple || g.trailing() > 1 || !g.maySeal() {
 		return true
-	}
-	// A new segment takes space, which only a snapshot that fits gives back.
-	if g.fsm.Keys() > 0 && !g.log.Space().Fits(raftlog.CatchUp, uint64(g.fsm.Memory())) { //nolint:gosec // not negative
-		return false
 	}
 	err := g.log.SealEarly(func() error {
 		p := NewProposal()

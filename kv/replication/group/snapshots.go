@@ -106,7 +106,7 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 			g.dropOlderSnapshot()
 		}
 		due, reason := policy.Due(progress)
-		if !due || time.Since(failed) < rest {
+		if !due || time.Since(failed) < rest || !g.maySnapshot() {
 			wait = nil
 			return
 		}

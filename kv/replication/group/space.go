@@ -1,7 +1,6 @@
 package group
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -59,19 +58,20 @@ func (c *spaceCheck) refusal(p *Proposal) kv.ReplyError {
 		class = p.class()
 	}
 	fits := c.own.Fits(class, bytes)
-	// The end of a transaction passes any report: followers store it below their mark, and reads wait for it in any case.
-	quorumFits := c.quorum == transport.HasRoom || c.quorum == transport.LowSpace && class != raftlog.Write || class == raftlog.Commit
+	// A resolve step passes any report, because reads wait for it in any case. A decision does not: a refusal aborts its transaction,
+	// while an entry that no quorum stores would keep the locks of all its groups.
+	resolves := class == raftlog.Commit && c.group.config.ID != shard.Controller
+	quorumFits := c.quorum == transport.HasRoom || c.quorum == transport.LowSpace && class != raftlog.Write || resolves
 	switch {
 	case fits && quorumFits:
 		c.pending = bytes
 		return ""
 	case fits && c.group.awaitsFirstAnswers():
 		return kv.ErrNotReady
-	case fits, c.own.Fits(raftlog.Delete, bytes): // earlier releases and clients compare this text, so the usual case keeps it
-		return kv.ErrDiskFull
 	}
-	node := shard.NodeOf(string(c.group.config.Replica))
-	return kv.ErrDiskFull + kv.ReplyError(fmt.Sprintf(": free %d MiB on %s for this command", c.own.MissingMiB(class, bytes), node))
+	// The text must not name an amount. Clients of earlier releases take any other text for the command's own result, even after a
+	// try with an unknown outcome.
+	return kv.ErrDiskFull
 }
 
 // class returns the rank of a proposal on a short disk.

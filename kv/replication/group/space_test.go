@@ -2,7 +2,6 @@ package group
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +12,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
+	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
 )
@@ -37,11 +37,24 @@ func TestFlushPassesAfterDeletesAreRefused(t *testing.T) {
 		wantAccepted(s.t, false, leader, "DEL", "k")
 		wantAccepted(s.t, true, leader, "FLUSHALL")
 		s.setFree(roomToFollow)
-		want := fmt.Sprintf("%s: free 2 MiB on %s for this command", kv.ErrDiskFull, leader.config.Node)
-		if err := run(leader, "FLUSHALL"); !errors.Is(err, kv.ErrDiskFull) || err.Error() != want {
-			s.t.Errorf("got %v, want %s", err, want)
+		if err := run(leader, "FLUSHALL"); !errors.Is(err, kv.ErrDiskFull) {
+			s.t.Errorf("got %v, want the exact text of kv.ErrDiskFull", err)
 		}
 	})
+}
+
+func TestFullQuorumRefusesADecisionButNoResolveStep(t *testing.T) {
+	for group, want := range map[uint32]kv.ReplyError{shard.Controller: kv.ErrDiskFull, 1: ""} {
+		g := &Group{config: Config{ID: group, Timing: Timings["wan"]}}
+		g.space.ledSince.Store(new(time.Time{}))
+		check := spaceCheck{group: g, own: raftlog.Space{Free: 1 << 30, MinFree: 1 << 20}, quorum: transport.NoSpace}
+		p := NewProposal()
+		p.Add([]byte(fillerCommand))
+		p.stepClass = raftlog.Commit
+		if got := check.refusal(p); got != want {
+			t.Errorf("group %d: got %q, want %q", group, got, want)
+		}
+	}
 }
 
 func TestProposalsInFlightCount(t *testing.T) {
@@ -113,17 +126,30 @@ func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
 	})
 }
 
-func TestNoSegmentIsSealedForASnapshotThatCannotFit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := startReplicaSet(t, 1, defaultBudget)
-		g, _ := s.elect()
-		_, err := g.Admin(fsm.OwnSlots(1, shard.All))
-		value := strings.Repeat("v", 400<<10)
-		mustSucceed(t, err, run(g, "SET", "k", value), run(g, "SET", "k", value))
-		s.setFree(roomForFlushes)
-		time.Sleep(5 * time.Second)
-		if segments := g.log.Segments(); g.snapshots.Newest().Index == 0 || len(segments) != 1 || segments[0].First != 1 {
-			t.Errorf("the log has the segments %v after the snapshot %+v", segments, g.snapshots.Newest())
-		}
-	})
+// Such a snapshot would take the space of a flush, or be repeated for ever.
+func TestNoSnapshotIsTakenThatFreesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		free   uint64
+		delete bool
+	}{
+		"no room to seal a segment": {700 << 10, false},
+		"no room for all replicas":  {roomForDeletes + 600<<10, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := startReplicaSet(t, 1, defaultBudget)
+			g, _ := s.elect()
+			_, err := g.Admin(fsm.OwnSlots(1, shard.All))
+			value := strings.Repeat("v", 400<<10)
+			mustSucceed(t, err, run(g, "SET", "k", value), run(g, "SET", "k", value))
+			if c.delete {
+				mustSucceed(t, run(g, "SET", "other", value), run(g, "DEL", "other"))
+			}
+			before := len(g.log.Segments())
+			s.setFree(c.free)
+			time.Sleep(5 * time.Second)
+			if segments := g.log.Segments(); g.snapshots.Newest().Index != 0 || len(segments) != before {
+				t.Errorf("%s: the log has the segments %v after the snapshot %+v", name, segments, g.snapshots.Newest())
+			}
+		})
+	}
 }

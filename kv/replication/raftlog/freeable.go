@@ -19,9 +19,9 @@ type sealable interface {
 	sealNext(on bool)
 }
 
-// Freeable returns the bytes that a compaction frees if it keeps the entries from first on. If that is only the last entry, it
-// assumes SealEarly.
-func (l *Log) Freeable(first uint64) int64 {
+// Freeable returns the bytes that a compaction frees if it keeps the entries from first on. sealEarly says that SealEarly precedes
+// a compaction which keeps only the last entry.
+func (l *Log) Freeable(first uint64, sealEarly bool) int64 {
 	l.mu.RLock()
 	last := l.last
 	marks, _ := slices.BinarySearch(l.marks.indexes, first)
@@ -30,8 +30,8 @@ func (l *Log) Freeable(first uint64) int64 {
 	switch {
 	case !ok:
 		return int64(marks) * mebibyte
-	case first < last:
-		return store.sealedBytes(first)
+	case first < last || !sealEarly:
+		return store.sealedBytes(min(first, last))
 	case store.tailBytes() < minSealedBytes:
 		return store.sealedBytes(last + 1)
 	}

@@ -69,8 +69,8 @@ func (s Space) Fits(c Class, bytes uint64) bool {
 	return s.Free >= s.needed(c, bytes) || c == Commit && s.Allocated >= bytes+tickBytes
 }
 
-// MissingMiB returns how much a user must free for entries that do not fit. It has one MiB to spare for the nodes' log files.
-func (s Space) MissingMiB(c Class, bytes uint64) uint64 {
+// missingMiB returns how much a user must free for entries that do not fit. It has one MiB to spare for the nodes' log files.
+func (s Space) missingMiB(c Class, bytes uint64) uint64 {
 	return (s.needed(c, bytes)-s.Free+mebibyte-1)/mebibyte + 1
 }
 
@@ -109,9 +109,9 @@ func (l *Log) Writable() error {
 	case err == nil:
 		return nil
 	case s.Fits(Delete, 0):
-		return fmt.Errorf("%w; free %d MiB, or delete keys", err, s.MissingMiB(Write, 0))
+		return fmt.Errorf("%w; free %d MiB, or delete keys", err, s.missingMiB(Write, 0))
 	default:
-		return fmt.Errorf("%w; free %d MiB, or free %d MiB and then delete keys", err, s.MissingMiB(Write, 0), s.MissingMiB(Delete, 0))
+		return fmt.Errorf("%w; free %d MiB, or free %d MiB and then delete keys", err, s.missingMiB(Write, 0), s.missingMiB(Delete, 0))
 	}
 }
 

@@ -85,7 +85,7 @@ func TestPreallocatedSegmentIsFreeable(t *testing.T) {
 	l := open(t, Options{Dir: disk.Dir, Faults: free, MinFree: 128 << 20}, 0)
 	must(t, l.StoreLog(largeEntry(1, firstSegmentSize)), l.StoreLog(entry(2, 1)), l.DeleteRange(1, 1))
 	free.set(func(f *faults) { f.free = 100 << 20 })
-	if got := l.Freeable(2); got != segmentSize {
+	if got := l.Freeable(2, true); got != segmentSize {
 		t.Errorf("%d bytes are freeable", got)
 	}
 	last := uint64(2)
@@ -93,9 +93,9 @@ func TestPreallocatedSegmentIsFreeable(t *testing.T) {
 		last++
 		return l.StoreLog(entry(last, 1))
 	}))
-	if got := l.Freeable(last); got < segmentSize {
+	if got := l.Freeable(last, true); got < segmentSize {
 		t.Errorf("%d bytes are freeable after the sealing", got)
 	}
 	must(t, l.DeleteRange(2, last-1))
-	waitFor(t, func() bool { return disk.Free() > 30<<20 && l.Freeable(last) == 0 })
+	waitFor(t, func() bool { return disk.Free() > 30<<20 && l.Freeable(last, true) == 0 })
 }

@@ -27,7 +27,7 @@ func TestAdmittedEntriesLeaveRoomForAFlush(t *testing.T) {
 		class := rapid.SampledFrom([]Class{Write, Delete}).Draw(t, "class")
 		s := Space{Free: rapid.Uint64Range(0, 200<<20).Draw(t, "free"), MinFree: 128 << 20}
 		if !s.Fits(class, bytes) {
-			s.Free += (s.MissingMiB(class, bytes) - 1) << 20
+			s.Free += (s.missingMiB(class, bytes) - 1) << 20
 		}
 		if !s.Fits(class, bytes) {
 			t.Fatal("the missing amount is too small")
@@ -88,13 +88,13 @@ func TestSealEarlyFreesTheNewestSegment(t *testing.T) {
 	for step, dir := range crashes {
 		l := open(t, Options{Dir: dir, Faults: &faults{free: 100 << 20}}, 0)
 		expect(t, l, 1, uint64(step+1))
-		if got := l.Freeable(uint64(step + 1)); got < 300<<10 {
+		if got := l.Freeable(uint64(step+1), true); got < 300<<10 {
 			t.Errorf("step %d: %d bytes are freeable", step, got)
 		}
 		must(t, l.SealEarly(appendEntry(l)))
 		must(t, l.DeleteRange(1, last-1))
 		expect(t, l, last, last)
-		if segments := l.entries.(*walStore).meta.segments(); len(segments) != 1 || segments[0].BaseIndex != last || l.Freeable(last) != 0 {
+		if segments := l.entries.(*walStore).meta.segments(); len(segments) != 1 || segments[0].BaseIndex != last || l.Freeable(last, true) != 0 {
 			t.Errorf("step %d: the segments are %+v", step, segments)
 		}
 	}

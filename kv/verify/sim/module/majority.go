@@ -45,7 +45,7 @@ func fullMajority(a *activeFault) error {
 	}
 	refuses := func() error {
 		reply, _ := a.sendWithin(2*time.Second, roomy, []string{"SET", keys[0], "1"})
-		if !kv.ReplyError(reply.Str).Is(kv.ErrDiskFull) {
+		if kv.ReplyError(reply.Str) != kv.ErrDiskFull {
 			return fmt.Errorf("SET on node %s returned %q, want a disk-full error", roomy, reply.Str)
 		}
 		return nil
