@@ -20,10 +20,9 @@ const (
 
 // flapping are groups whose leaders changed again and again outside of other incidents.
 func (f *Finder) flapping(known []*Incident) (all []*Incident) {
-	restarts := slices.DeleteFunc(slices.Clone(known), func(t *Incident) bool { return !t.routine })
 	inSeries := func(a, b reign.Reign) bool {
 		return b.From-a.From < flapWithin/flapThreshold &&
-			!slices.ContainsFunc(restarts, func(t *Incident) bool { return t.overlaps(a.From, b.From) })
+			!slices.ContainsFunc(f.restarts, func(r routineEvent) bool { return r.overlaps(a.From, b.From) })
 	}
 	for _, g := range f.groups {
 		for rest := g.Reigns; len(rest) > 0 && !g.ByLine && !g.Test; { // tests force elections
@@ -110,12 +109,9 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 
 // ended reports whether the line that has ended a reign is a part of the incident, or the incident has prevented the next election.
 func (t *Incident) ended(o reign.Outage) bool {
-	if t.routine && o.To > t.To+maxStartup {
-		return false
-	}
 	line := o.Reason.Proof
 	own := slices.Contains(t.Nodes, o.Leader) && t.overlaps(line.Time, line.Time)
-	noMajority := t.Kind == NoQuorum && o.From <= t.To && (o.To >= t.To || t.routine && o.To > t.From)
+	noMajority := t.Kind == NoQuorum && o.From <= t.To && o.To >= t.To
 	switch o.Reason.Kind {
 	case reign.Crashed, reign.Stopped, reign.Stalled:
 		return slices.ContainsFunc(t.absences, func(a reign.Absence) bool { return a.Node == o.Leader && a.Proof.Time == line.Time })
@@ -139,12 +135,21 @@ const minOutage = int64(100 * time.Millisecond)
 // of the timeline.
 func (f *Finder) addOutages(all []*Incident) []*Incident {
 	index := newTimeIndex(all, (*Incident).extent)
+	var slowStarts []*Incident
 	for _, g := range f.groups {
 		for _, o := range g.Outages {
 			impact := fmt.Sprint(f.groupName(g), " had ", o)
 			proven := cmp.Or(o.Reason.Proof.Time, o.From)
 			candidates := index.overlapping(min(o.From, proven), max(o.To, proven))
-			if i := slices.IndexFunc(candidates, func(t *Incident) bool { return t.ended(o) }); i >= 0 {
+			i := slices.IndexFunc(candidates, func(t *Incident) bool { return t.ended(o) })
+			// A fault keeps its outage, however soon the cluster was restarted.
+			if late, restarted := f.beginsWithRestart(o); restarted && (i < 0 || candidates[i].Kind == Stopped) {
+				for _, part := range late {
+					slowStarts = f.addSlowStart(slowStarts, g, o, part)
+				}
+				continue
+			}
+			if i >= 0 {
 				t := candidates[i]
 				t.ClientImpact = append(t.ClientImpact, impact)
 				if o.To-o.From > int64(time.Second) {
@@ -172,7 +177,7 @@ func (f *Finder) addOutages(all []*Incident) []*Incident {
 			all = append(all, t)
 		}
 	}
-	return all
+	return append(all, slowStarts...)
 }
 
 // addClientErrors quotes the alerts that nodes logged during an incident. They may have another cause.

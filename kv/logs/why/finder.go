@@ -63,9 +63,9 @@ type Finder struct {
 	open   map[string]*condition
 	native bool // raftkv wrote lines
 
-	// With countRoutine, Incidents puts routine events into routine instead of its result.
-	countRoutine bool
-	routine      []*Incident
+	// With countRoutine, Incidents puts routine events into restarts and jumps instead of its result.
+	countRoutine    bool
+	restarts, jumps []routineEvent
 }
 
 // NewFinder returns one that has read nothing.

@@ -61,7 +61,6 @@ type Incident struct {
 	resignations []int64         // the times of those that name this disk
 	absences     []reign.Absence // that it consists of
 	begins       bool            // it is named despite its weight if nothing else is
-	routine      bool            // see routine.go
 }
 
 // certainWeight is the weight of an incident that a merely busy machine cannot cause.
@@ -82,7 +81,7 @@ func (f *Finder) Incidents() []*Incident {
 	f.finish()
 	var all []*Incident
 	if f.countRoutine {
-		f.routine = f.takeCommonJumps()
+		f.takeCommonJumps()
 	}
 	hung := f.stalls()
 	all = append(all, slices.DeleteFunc(f.selfReported(), func(t *Incident) bool {
@@ -94,15 +93,14 @@ func (f *Finder) Incidents() []*Incident {
 	all = append(all, hung...)
 	all = append(all, f.deaths(all)...)
 	if f.countRoutine {
-		all = f.mergeRestarts(all)
+		all = f.takeRestarts(all)
 	}
 	all = append(all, f.silences()...)
 	all = f.addResignations(all)
 	all = append(all, f.flapping(all)...)
 	all = f.mergeQuorumLosses(all)
 	all = f.addOutages(all)
-	f.routine = append(f.routine, slices.DeleteFunc(slices.Clone(all), func(t *Incident) bool { return !t.routine })...)
-	all = f.addRejoins(slices.DeleteFunc(all, func(t *Incident) bool { return t.routine }))
+	all = f.addRejoins(all)
 	alerts := newTimeIndex(f.states, func(s *condition) (from, to int64) { return s.from, s.to })
 	named := slices.ContainsFunc(all, func(t *Incident) bool { return t.weight >= minWeight })
 	for _, t := range all {

@@ -9,13 +9,23 @@ import (
 	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/sanitize"
 )
 
 // Routine events are orderly restarts of the whole cluster and equal forward jumps of all clocks. A cluster on a laptop has them
-// every day, so the text only counts them. Both need a line of every running member: a missing log leaves them incidents.
+// every day, so the text only counts them. Both need a line of every running member, except one whose log begins later, as after
+// a rotation. If a member has no log at all, they remain incidents.
+
+// routineEvent is a restart or a jump.
+type routineEvent struct {
+	from, to int64
+	unlogged []string // the members whose logs begin later
+}
+
+func (e routineEvent) overlaps(from, to int64) bool { return e.from <= to && e.to >= from }
 
 const (
-	// maxStartup is how long a restarted cluster may take to elect its leaders. A longer outage is an incident.
+	// maxStartup is how long a group may have no leader before and after a restart. A longer outage is an incident.
 	maxStartup = int64(10 * time.Second)
 	// jumpDelay is how late a node may log a jump: clockWarnInterval in package diagnostics, and a tick.
 	jumpDelay = int64(11 * time.Second)
@@ -23,35 +33,89 @@ const (
 	jumpTolerance = 50 * time.Millisecond
 )
 
-// runningAt lists the members that are not known to have exited at a time.
-func (f *Finder) runningAt(at int64) []string {
-	return slices.DeleteFunc(f.reigns.Members(at), func(node string) bool {
+// runningAt lists the members that are not known to have exited at a time. Those whose logs begin later are listed apart.
+func (f *Finder) runningAt(at int64) (running, unlogged []string) {
+	for _, node := range f.reigns.Members(at) {
 		p := f.reigns.ProcessAt(node, at)
-		return slices.ContainsFunc(f.absences, func(a reign.Absence) bool {
-			return a.Process == p && a.Kind != reign.Stalled && p.Last.Time <= at
-		})
-	})
+		exited := func(a reign.Absence) bool { return a.Process == p && a.Kind != reign.Stalled && a.Sure <= at }
+		switch {
+		case p == nil && len(f.reigns.Lives(node)) > 0:
+			unlogged = append(unlogged, node)
+		case !slices.ContainsFunc(f.absences, exited):
+			running = append(running, node)
+		}
+	}
+	return running, unlogged
 }
 
-// mergeRestarts replaces the stops of each orderly restart with one routine incident, which later takes its outages. The stop of a
-// node that the others have missed for a while remains an incident.
-func (f *Finder) mergeRestarts(all []*Incident) []*Incident {
-	stops := slices.DeleteFunc(slices.Clone(all), func(t *Incident) bool { return t.Kind != Stopped || f.missedLong(t.absences[0]) })
-	merged := make(map[*Incident]bool)
+// takeRestarts moves the stops of orderly restarts from all to f.restarts. The stop of a node that the others have missed for a
+// while remains an incident, whose weight leaves out the time in which no node ran.
+func (f *Finder) takeRestarts(all []*Incident) []*Incident {
+	stops := slices.DeleteFunc(slices.Clone(all), func(t *Incident) bool { return t.Kind != Stopped })
+	index, taken := newTimeIndex(stops, func(t *Incident) (from, to int64) { return t.From, t.To }), make(map[*Incident]bool)
+	var firstStart int64 // after the previous restart's last stop
 	for _, last := range stops {
-		if merged[last] || len(f.runningAt(last.From)) > 0 {
+		running, unlogged := f.runningAt(last.From)
+		if last.From <= firstStart || len(running) > 0 {
 			continue
 		}
-		restart := &Incident{Kind: NoQuorum, From: last.From, To: last.To, routine: true}
-		for _, t := range stops {
-			if !merged[t] && t.overlaps(last.From, last.From) {
-				restart.Nodes, restart.absences = append(restart.Nodes, t.Nodes...), append(restart.absences, t.absences...)
-				restart.From, restart.To, merged[t] = min(restart.From, t.From), max(restart.To, t.To), true
+		parts := index.overlapping(last.From, last.From)
+		firstStart = last.To
+		for _, t := range parts {
+			firstStart = min(firstStart, t.To)
+		}
+		restart := routineEvent{last.From, firstStart, unlogged}
+		for _, t := range parts {
+			if f.missedLong(t.absences[0]) {
+				t.weight -= time.Duration(firstStart-last.From) / 2
+			} else if !taken[t] {
+				restart.from, restart.to, taken[t] = min(restart.from, t.From), max(restart.to, t.To), true
 			}
 		}
-		all = append(all, restart)
+		f.restarts = append(f.restarts, restart)
 	}
-	return slices.DeleteFunc(all, func(t *Incident) bool { return merged[t] })
+	return slices.DeleteFunc(all, func(t *Incident) bool { return taken[t] })
+}
+
+// beginsWithRestart reports whether an outage began with an orderly restart. If so, it returns its parts that followed a restart
+// and were too long for a start. Only lines can prove those, so an outage that is not certain has none.
+func (f *Finder) beginsWithRestart(o reign.Outage) (late []reign.Interval, ok bool) {
+	began := o.From
+	if o.Certain() {
+		began = o.Sure
+	}
+	during := slices.DeleteFunc(slices.Clone(f.restarts), func(r routineEvent) bool { return !r.overlaps(began, o.To-1) })
+	if len(during) == 0 || during[0].from-began > maxStartup {
+		return nil, false
+	}
+	for i, r := range during {
+		end := o.To
+		if i+1 < len(during) {
+			end = during[i+1].from
+		}
+		if o.Certain() && end-r.to > maxStartup {
+			late = append(late, reign.Interval{From: r.to, Sure: r.to, To: end})
+		}
+	}
+	return late, true
+}
+
+// addSlowStart adds a late part of a group's outage to slow, which has one incident for each restart.
+func (f *Finder) addSlowStart(slow []*Incident, g reign.Group, o reign.Outage, late reign.Interval) []*Incident {
+	i := slices.IndexFunc(slow, func(t *Incident) bool { return t.From == late.From })
+	if i < 0 {
+		i, slow = len(slow), append(slow, &Incident{Kind: NoLeader, From: late.From, Text: "leaders were missing after an orderly restart"})
+	}
+	t := slow[i]
+	t.ClientImpact = append(t.ClientImpact, fmt.Sprintf("%s had no leader for %s after the start", f.groupName(g), late.Length()))
+	if late.To > t.To {
+		t.To, t.Ongoing, t.Proof = late.To, o.Next == "" && late.To == o.To, proofOf(o.Reason.Proof)
+		t.weight = t.length() / 2
+		if next := slices.IndexFunc(g.Reigns, func(x reign.Reign) bool { return x.From == o.To }); next >= 0 {
+			t.Proof = proofOf(g.Reigns[next].Proof)
+		}
+	}
+	return slow
 }
 
 // missedLong reports whether an alert about an absent node has lasted longer than an uneven start of the nodes explains.
@@ -61,8 +125,8 @@ func (f *Finder) missedLong(a reign.Absence) bool {
 	})
 }
 
-// takeCommonJumps removes the lines about equal forward jumps of all clocks from f.points, and returns a routine incident for each.
-func (f *Finder) takeCommonJumps() (all []*Incident) {
+// takeCommonJumps moves the equal forward jumps of all clocks from f.points to f.jumps.
+func (f *Finder) takeCommonJumps() {
 	jumps := slices.DeleteFunc(slices.Clone(f.points), func(p *condition) bool { return p.what != logline.ClockSet || jumpOf(p) <= 0 })
 	taken := make(map[*condition]bool)
 	for i, first := range jumps {
@@ -75,16 +139,17 @@ func (f *Finder) takeCommonJumps() (all []*Incident) {
 				byNode[p.node] = p
 			}
 		}
-		if taken[first] || slices.ContainsFunc(f.runningAt(first.from), func(node string) bool { return byNode[node] == nil }) {
+		running, unlogged := f.runningAt(first.from)
+		if taken[first] || slices.ContainsFunc(running, func(node string) bool { return byNode[node] == nil }) {
 			continue
 		}
 		for _, p := range byNode {
 			taken[p] = true
 		}
-		all = append(all, &Incident{Kind: ClockSet, From: first.from - int64(jumpOf(first)), To: first.from, routine: true})
+		unlogged = slices.DeleteFunc(unlogged, func(node string) bool { return byNode[node] != nil })
+		f.jumps = append(f.jumps, routineEvent{first.from - int64(jumpOf(first)), first.from, unlogged})
 	}
 	f.points = slices.DeleteFunc(f.points, func(p *condition) bool { return taken[p] })
-	return all
 }
 
 // jumpOf returns the size of a logged jump, or 0 if the line has none.
@@ -95,23 +160,37 @@ func jumpOf(p *condition) time.Duration {
 
 // routineLine counts the routine events in the window. It returns "" if there are none.
 func (v *View) routineLine() string {
-	var parts []string
-	for _, kind := range []struct {
-		kind       Kind
-		noun, rest string
-	}{{NoQuorum, "orderly restart", "of the whole cluster"}, {ClockSet, "equal forward jump", "of all clocks, as after a machine's sleep"}} {
-		count, last := 0, int64(0)
-		for _, t := range v.finder.routine {
-			if t.Kind == kind.kind && t.overlaps(v.Window.Since, v.Window.Until) {
-				count, last = count+1, max(last, t.To)
-			}
-		}
-		if count > 0 {
-			parts = append(parts, fmt.Sprintf("%s %s (last at %s)", humanize.Count(count, kind.noun), kind.rest, v.clock(last)))
-		}
-	}
+	parts := slices.DeleteFunc([]string{
+		v.countEvents(v.finder.restarts, "orderly restart", "of the whole cluster"),
+		v.countEvents(v.finder.jumps, "equal forward jump", "of all clocks, as after a machine's sleep"),
+	}, func(part string) bool { return part == "" })
 	if len(parts) == 0 {
 		return ""
 	}
-	return "routine: " + strings.Join(parts, "; ")
+	return sanitize.Line("routine: " + strings.Join(parts, "; "))
+}
+
+// countEvents describes the events of one kind in the window. It returns "" if there are none.
+func (v *View) countEvents(events []routineEvent, noun, rest string) string {
+	var count, unconfirmed int
+	var last int64
+	var unlogged []string
+	for _, e := range events {
+		if !e.overlaps(v.Window.Since, v.Window.Until) {
+			continue
+		}
+		count, last = count+1, max(last, e.to)
+		if len(e.unlogged) > 0 {
+			unconfirmed, unlogged = unconfirmed+1, append(unlogged, e.unlogged...)
+		}
+	}
+	if count == 0 {
+		return ""
+	}
+	doubt := ""
+	if unconfirmed > 0 {
+		slices.Sort(unlogged)
+		doubt = fmt.Sprintf("; %d unconfirmed: no log of %s reaches back that far", unconfirmed, humanize.List(slices.Compact(unlogged)))
+	}
+	return fmt.Sprintf("%s %s (last at %s%s)", humanize.Count(count, noun), rest, v.clock(last), doubt)
 }
