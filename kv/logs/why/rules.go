@@ -40,9 +40,11 @@ func (v *View) rulesLine() string {
 		}
 	}
 	for _, u := range v.unsafe {
-		to := u.process.Last.Time
-		if !slices.ContainsFunc(v.finder.absences, func(a reign.Absence) bool { return a.Process == u.process && a.Kind != reign.Stalled }) {
-			to = v.Window.Until // it may still run without writing a line
+		to := v.Window.Until // it may run without writing a line, until its exit is proven
+		for _, a := range v.finder.absences {
+			if a.Process == u.process && a.Kind != reign.Stalled {
+				to = a.Sure
+			}
 		}
 		note(u.rule, u.process.From, to)
 	}
