@@ -247,3 +247,13 @@ func TestBackedOffLinesAreNoSignOfDeath(t *testing.T) {
 		}
 	})
 }
+
+func TestStatsOfAnEarlierDayHaveItsDate(t *testing.T) {
+	d := newDatedLogs()
+	d.log("warn", "node", `"msg":"any warning"`, "n1")
+	d.restarts(1, 30*24*time.Hour)
+	d.save(t)
+	if got := execute(t, "--utc --stats --level warn ."); !strings.Contains(got, "2024-05-01T08:00:00.1") {
+		t.Errorf("no date:\n%s", got)
+	}
+}

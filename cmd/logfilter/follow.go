@@ -126,17 +126,14 @@ func (o *options) followWay(ctx context.Context, w io.Writer, logs []source.Stre
 
 // datedStyle returns a style that shows dates unless the entries, the lines and the end of the logs are all of one day.
 func datedStyle(style show.Style, entries []way.Entry, lines []event.Event) show.Style {
-	times := []int64{style.Clock.End}
+	var times []int64
 	for _, x := range entries {
 		times = append(times, x.Queued)
 	}
 	for _, e := range lines {
 		times = append(times, e.Time)
 	}
-	times = slices.DeleteFunc(times, event.Relative)
-	if len(times) > 0 {
-		style.Clock.Span(slices.Min(times), slices.Max(times))
-	}
+	style.Clock.Span(slices.DeleteFunc(times, event.Relative)...)
 	return style
 }
 

@@ -1,6 +1,7 @@
 package show
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -29,9 +30,12 @@ const fullLayout = "2006-01-02T15:04:05.000000Z07:00"
 // first event that is shown; since the one before.
 func ClockModes() []string { return []string{"clock", "full", "relative", "delta"} }
 
-// Span lets a clock show dates if two times are of different days.
-func (c *Clock) Span(from, to int64) {
-	if c.Mode == "clock" && c.date(from) != c.date(to) {
+// Span lets a clock show dates unless these times and the end of the logs are all of one day.
+func (c *Clock) Span(times ...int64) {
+	if !event.Relative(c.End) {
+		times = append([]int64{c.End}, times...)
+	}
+	if c.Mode == "clock" && len(times) > 0 && c.date(slices.Min(times)) != c.date(slices.Max(times)) {
 		c.Mode = "full"
 	}
 }

@@ -52,7 +52,7 @@ func (c *Columns) layout(t int64) {
 		switch {
 		case c.style.Clock.Mode == "full": // a row of its own names the day instead
 			c.style.Clock.Mode, c.time = "clock", len("15:04:05.000000")
-			c.days = days{to: 1} // no line is of that day
+			c.days = days{nameFirst: true}
 		case c.time > len("15:04:05.000"):
 			c.time = len("15:04:05.000")
 		case c.time > len("05.000"):

@@ -11,6 +11,8 @@ type days struct {
 	from, to int64 // the day of the previous line; at first that of the logs' end
 	undated  bool  // lines were printed, and no day was named
 	named    bool
+	// nameFirst names the day of the first line even if the logs end on it.
+	nameFirst bool
 }
 
 // next reports whether a line is of another day than the one before it or, for the first line, than the end of the logs. If the
@@ -19,7 +21,7 @@ func (d *days) next(c *Clock, t int64) (changed bool, note string) {
 	if c.Mode != "clock" || event.Relative(t) {
 		return false, ""
 	}
-	if d.from == d.to {
+	if d.from == d.to && !d.nameFirst {
 		d.from, d.to = c.dayOf(t)
 		if !event.Relative(c.End) {
 			d.from, d.to = c.dayOf(c.End)
