@@ -39,6 +39,17 @@ func appendPlace(b []byte, e *event.Event) []byte {
 	return b
 }
 
+// objectField returns the name of the field that completes a message of hashicorp/raft, such as "failed to heartbeat to", or "".
+func objectField(msg string) string {
+	switch {
+	case strings.HasSuffix(msg, " to"):
+		return "peer"
+	case strings.HasSuffix(msg, " from"):
+		return "candidate"
+	}
+	return ""
+}
+
 // appendAttrs appends the other fields, each after a space.
 func appendAttrs(b []byte, e *event.Event) []byte {
 	if e.Index.Set && strings.HasSuffix(e.Msg, " up to") { // the index ends the sentence
@@ -47,7 +58,16 @@ func appendAttrs(b []byte, e *event.Event) []byte {
 	if e.Rest == nil {
 		return b
 	}
+	object := objectField(e.Msg)
+	if object != "" {
+		if v, there := e.Attr(object); there {
+			b = appendWord(append(b, " "+object+" "...), v)
+		}
+	}
 	e.Attrs(func(name string, v event.Value) bool {
+		if object != "" && name == object {
+			return true
+		}
 		b = append(b, ' ')
 		b = sanitize.Append(b, name)
 		b = append(b, '=')
