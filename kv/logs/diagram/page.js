@@ -283,12 +283,21 @@ $('find').oninput = () => {
   rows.forEach(r => { const t = r.textContent.toLowerCase(); r.style.display = words.every(w => t.includes(w)) ? '' : 'none'; });
 };
 
+/**
+ * Says why a message has no time of arrival.
+ * @param {{t: number, b?: number, u?: boolean}} m
+ * @returns {string}
+ */
+function untraced(m) {
+  if (m.b != null) return 'its arrival was not traced';
+  return m.u ? `${D.nodes[m.t]} wrote no trace then` : 'no line tells that it has arrived';
+}
 function tell(m) {
   if (m.x != null && m.t != null && m.k && m.f == null) return `${dated(m.t, 6)} ${D.nodes[m.n]}\n${m.x}`;
   const out = [`${m.k} ${D.nodes[m.f]} → ${D.nodes[m.t]}${m.g >= 0 ? ', group ' + m.g : ''}`];
   if (m.n) out.push(`${m.n} ${m.n === 1 ? 'entry' : 'entries'} up to index ${m.i}, term ${m.m}`); else if (m.m) out.push(`term ${m.m}${m.i ? ', index ' + m.i : ''}`);
   if (m.s != null) out.push(`sent ${dated(m.s, 6)}`);
-  if (m.r != null) out.push(`received ${clock(m.r, 6)}${m.s != null ? ', after ' + took(m.r - m.s) : ''}`); else out.push(m.u ? `${D.nodes[m.t]} wrote no trace then` : 'no line tells that it has arrived');
+  if (m.r != null) out.push(`received ${clock(m.r, 6)}${m.s != null ? ', after ' + took(m.r - m.s) : ''}`); else out.push(untraced(m));
   if (m.a != null) out.push(`answered ${clock(m.a, 6)}${m.r != null ? ', after ' + took(m.a - m.r) : ''}${m.o ? ': ' + m.o : ''}`);
   if (m.b != null) out.push(`returned ${clock(m.b, 6)}${m.s != null ? ', ' + took(m.b - m.s) + ' in all' : ''}`);
   if (m.a == null && m.o) out.push(m.o);
