@@ -231,8 +231,14 @@ type HotStatus struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-// FillServed completes the answer of a release up to 1.1, which knows only the load of leaders.
-func (h *HotStatus) FillServed() {
+// Fill completes the answer of an earlier release.
+func (h *HotStatus) Fill() {
+	h.fillServed()
+	h.fillLeaders()
+}
+
+// fillServed completes the answer of a release up to 1.1, which knows only the load of leaders.
+func (h *HotStatus) fillServed() {
 	for _, n := range h.Nodes {
 		if n.Served > 0 {
 			return
@@ -274,8 +280,8 @@ type HotKey struct {
 	Leader string `json:"leader,omitempty"`
 }
 
-// FillLeaders sets the missing leaders of keys from the slots. Releases up to 1.2 send none.
-func (h *HotStatus) FillLeaders() {
+// fillLeaders sets the missing leaders of keys from the slots. Releases up to 1.2 send none.
+func (h *HotStatus) fillLeaders() {
 	for i := range h.Keys {
 		k := &h.Keys[i]
 		if at := slices.IndexFunc(h.Slots, func(s HotSlot) bool { return s.Slot == k.Slot }); at >= 0 && k.Leader == "" {

@@ -12,7 +12,7 @@ func TestHotKeyIsShownAtItsLeader(t *testing.T) {
 		Slots: []wire.HotSlot{{Slot: 7, Node: "n3"}},
 		Keys:  []wire.HotKey{{Key: "a", Slot: 7, Node: "n1", Ops: 90}, {Key: "b", Slot: 8, Node: "n2", Ops: 10}},
 	}
-	h.FillLeaders()
+	h.Fill()
 	var out strings.Builder
 	if err := WriteHot(&out, h, "keys"); err != nil {
 		t.Fatal(err)

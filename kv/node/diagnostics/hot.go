@@ -40,7 +40,6 @@ func (sr *StatusReporter) Hot(ctx context.Context, top int) (out wire.HotStatus,
 	if err != nil {
 		return out, err
 	}
-	out.FillServed()
 	total, most := 0.0, 0.0
 	for _, n := range out.Nodes {
 		total, most = total+n.Ops, max(most, n.Ops)
@@ -53,7 +52,7 @@ func (sr *StatusReporter) Hot(ctx context.Context, top int) (out wire.HotStatus,
 			out.Keys = append(out.Keys, k.HotKey)
 		}
 	}
-	out.FillLeaders()
+	out.Fill()
 	out.Slots = out.Slots[:min(top, len(out.Slots))]
 	return out, nil
 }
