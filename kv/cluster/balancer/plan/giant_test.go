@@ -100,3 +100,16 @@ func TestNotesOnAHotKeyFitItsLoad(t *testing.T) {
 		}
 	}
 }
+
+// `raftkv hot` divides by all nodes, but slots can move only to nodes that lead a group.
+func TestNotesNameTheirBaseIfANodeLeadsNoGroup(t *testing.T) {
+	for want, c := range map[string]struct{ nodes, groups int }{
+		"only the 3 of 5 nodes that can take slots; the busiest serves 5.00 x the mean of all": {5, 3},
+		"only the 1 of 3 nodes that can take slots; the busiest serves 3.00 x the mean of all": {3, 1},
+	} {
+		s := rested(t, c.nodes, Options{Groups: c.groups}, []heat.SlotHeat{{Slot: 7, Writes: 9000}})
+		if s.moves != 0 || noted(s.notes, want) != 1 || noted(s.notes, "slot 7 alone is 100% of all load") != 1 {
+			t.Errorf("%+v: %d moves; %q", c, s.moves, s.notes)
+		}
+	}
+}

@@ -26,7 +26,7 @@ type balance struct {
 	*planner
 	bins   []bin
 	fair   float64 // load of a bin of weight 1 if all is even
-	mean   float64 // likewise, but with the slots that cannot be split: the share that texts name, as `raftkv hot` does
+	mean   float64 // likewise, but with the slots that cannot be split: the share that texts name, see noteBase
 	unit   func(slot uint16) float64
 	byHeat bool
 	// high and low are the bounds, as shares of fair, beyond which slots are moved.
@@ -55,6 +55,9 @@ func (p *planner) slots() {
 	}
 	if b.byHeat && len(b.groups) < len(b.nodes) {
 		b.note("slots: there are %d groups on %d nodes, so some node leads none: more groups would spread more", len(b.groups), len(b.nodes))
+	}
+	if b.byHeat && len(b.bins) < len(b.nodes) && b.mean > 0 {
+		b.noteBase()
 	}
 	if len(b.bins) < 2 || b.fair <= 0 {
 		p.note("slots: there is nothing to spread")
@@ -196,8 +199,7 @@ func (b *balance) giants(total, weight float64) {
 		if weight <= host.weight || x.load <= b.opt.Imbalance*host.weight*total/weight {
 			break
 		}
-		b.note("slot %d alone is %s of all load (%.0f of %.0f ops/s), more than a node's share, and a slot cannot be split: %s",
-			x.slot, percent(x.load, whole), x.load, whole, b.remedy(x.slot))
+		b.noteHotSlot(x.slot, whole)
 		host.giant = max(host.giant, x.load)
 		if x.load >= total*(1-1e-9) {
 			break // nothing is left but it: with a share of nothing no giant would part from another
@@ -206,6 +208,32 @@ func (b *balance) giants(total, weight float64) {
 		weight -= host.weight
 	}
 	b.fair = total / weight
+}
+
+// noteBase relates a node's share to the mean of `raftkv hot`, which also counts the nodes without a bin.
+func (b *balance) noteBase() {
+	total, most := 0.0, 0.0
+	for i := range b.nodes {
+		total, most = total+b.nodes[i].load, max(most, b.nodes[i].load)
+	}
+	mean := total / float64(len(b.nodes))
+	b.note("slots: shares count only the %d of %d nodes that can take slots; the busiest serves %.2f x the mean of all nodes",
+		len(b.bins), len(b.nodes), most/mean)
+	if len(b.bins) > 1 {
+		return
+	}
+	for _, g := range b.bins[0].groups { // giants finds no slot above the share of an only bin
+		for _, slot := range b.groups[g].slots {
+			if b.load[slot] > b.opt.Imbalance*mean {
+				b.noteHotSlot(slot, total)
+			}
+		}
+	}
+}
+
+func (b *balance) noteHotSlot(slot uint16, total float64) {
+	b.note("slot %d alone is %s of all load (%.0f of %.0f ops/s), more than a node's share, and a slot cannot be split: %s",
+		slot, percent(b.load[slot], total), b.load[slot], total, b.remedy(slot))
 }
 
 // remedy says what helps against a slot that is too hot. Replicas can serve only reads.
