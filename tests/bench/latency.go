@@ -9,7 +9,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 )
@@ -38,9 +37,9 @@ type latencyCell struct{ alone, p50, p99 []float64 }
 
 func (c latencyCell) String() string {
 	if len(c.alone) == 0 {
-		return "-"
+		return "- | - | -"
 	}
-	return fmt.Sprintf("%s / %s / %s", msOf(spreadOf(c.alone).median), spreadOf(c.p50).text(msOf), msOf(spreadOf(c.p99).median))
+	return fmt.Sprintf("%s | %s | %s", msOf(spreadOf(c.alone).median), spreadOf(c.p50).text(msOf), msOf(spreadOf(c.p99).median))
 }
 
 func latency(ctx context.Context, args []string, out io.Writer) error {
@@ -62,23 +61,18 @@ func latency(ctx context.Context, args []string, out io.Writer) error {
 	if err := errors.Join(clients.startRaftkv(ctx, l, &d), clients.startEtcd(ctx, l, &d)); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "In ms: one client / p50 at %d/s (lowest..highest of %d runs) / p99 at that rate\n\n| |", o.rate, o.runs)
+	fmt.Fprintf(out, "In ms: one client alone, and p50 (lowest..highest of %d runs) and p99 at %d requests a second\n", o.runs, o.rate)
 	for _, rtt := range o.roundTrips {
-		fmt.Fprintf(out, " raftkv, %d ms | etcd, %d ms |", rtt, rtt)
-	}
-	fmt.Fprintln(out, "\n|---|"+strings.Repeat("---|---|", len(o.roundTrips)))
-	for _, row := range clients.rows() {
-		line := "| " + row.title + " |"
-		for _, rtt := range o.roundTrips {
-			roundTrip := time.Duration(rtt) * time.Millisecond
-			d.roundTrip.Store(int64(roundTrip))
+		roundTrip := time.Duration(rtt) * time.Millisecond
+		d.roundTrip.Store(int64(roundTrip))
+		fmt.Fprintf(out, "\n| %d ms apart | raftkv: alone | p50 | p99 | etcd: alone | p50 | p99 |\n|---|---|---|---|---|---|---|\n", rtt)
+		for _, row := range clients.rows() {
 			cells, err := o.measureRow(ctx, row, roundTrip)
 			if err != nil {
 				return fmt.Errorf("%s, %v: %w", row.title, roundTrip, err)
 			}
-			line += fmt.Sprintf(" %s | %s |", cells[0], cells[1])
+			fmt.Fprintf(out, "| %s | %s | %s |\n", row.title, cells[0], cells[1])
 		}
-		fmt.Fprintln(out, line)
 	}
 	return clients.checkLeaders(ctx)
 }
