@@ -97,7 +97,7 @@ func (c Policy) Due(p Progress) (bool, string) {
 	shrunk, state := Shrunk(p.PeakBytes, p.StateBytes, p.Disk), p.StateBytes
 	if shrunk {
 		if !c.undoable(p.ShrunkFor, p.Disk) {
-			return true, fmt.Sprintf("the state has shrunk from %d to %d MiB", p.PeakBytes>>20, p.StateBytes>>20)
+			return true, fmt.Sprintf("the state has shrunk from %d to %d KiB", p.PeakBytes>>10, p.StateBytes>>10)
 		}
 		state = p.PeakBytes
 	}

@@ -95,9 +95,9 @@ func (g *Group) fitsUnlessEmpty(class raftlog.Class, bytes int64) bool {
 	return g.fsm.Keys() == 0 || g.log.Space().Fits(class, uint64(bytes)) //nolint:gosec // not negative
 }
 
-// maySnapshot reports whether all replicas on the disk can write the unchecked part of a snapshot, and leave the space for a flush.
+// maySnapshot reports whether all replicas on the disk can write the unchecked part of a snapshot, and leave the space for deletes.
 func (g *Group) maySnapshot() bool {
-	return g.fitsUnlessEmpty(raftlog.Release, min(g.fsm.Memory(), snapshot.UncheckedBytes))
+	return g.fitsUnlessEmpty(raftlog.Delete, min(g.fsm.Memory(), snapshot.UncheckedBytes))
 }
 
 // maySeal reports whether a whole snapshot fits: only that gives back the space of a new segment.

@@ -126,24 +126,21 @@ func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
 	})
 }
 
-// Such a snapshot would take the space of a flush, or be repeated for ever.
+// Such a snapshot would take the space that deletes need, or be repeated for ever.
 func TestNoSnapshotIsTakenThatFreesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
-		free   uint64
-		delete bool
+		free       uint64
+		finalBytes int // of the value, which had 400 KiB
 	}{
-		"no room to seal a segment": {700 << 10, false},
-		"no room for all replicas":  {roomForDeletes + 600<<10, true},
+		"no room to seal a segment": {700 << 10, 400 << 10},
+		"no room for all replicas":  {800 << 10, 60 << 10},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := startReplicaSet(t, 1, defaultBudget)
 			g, _ := s.elect()
 			_, err := g.Admin(fsm.OwnSlots(1, shard.All))
 			value := strings.Repeat("v", 400<<10)
-			mustSucceed(t, err, run(g, "SET", "k", value), run(g, "SET", "k", value))
-			if c.delete {
-				mustSucceed(t, run(g, "SET", "other", value), run(g, "DEL", "other"))
-			}
+			mustSucceed(t, err, run(g, "SET", "k", value), run(g, "SET", "k", value[:c.finalBytes]))
 			before := len(g.log.Segments())
 			s.setFree(c.free)
 			time.Sleep(5 * time.Second)
