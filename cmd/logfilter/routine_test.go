@@ -92,6 +92,13 @@ func TestWhyTellsFaultsFromRoutine(t *testing.T) {
 			d.restarts(1, 12*time.Hour)
 			d.crash("n1")
 		}, "n1 crashed", "; 6 unconfirmed: no log of n3 reaches back that far)", "jumped"},
+		"one stop before the rotated logs of the others": {func(d *datedLogs) {
+			d.stop("n3")
+			d.lines["n1"], d.lines["n2"] = "", ""
+			d.wait(time.Hour)
+			d.miss("n1", "n3", "connection refused")
+			d.miss("n2", "n3", "connection refused")
+		}, "n3 was stopped", "", "routine"},
 		"a restart in the only log": {func(d *datedLogs) {
 			d.log("info", "replication", `"group":1,"msg":"pipelining replication","peer":"n2.1"`, "n1")
 			d.restarts(1, time.Minute)

@@ -60,6 +60,9 @@ func (f *Finder) takeRestarts(all []*Incident) []*Incident {
 			continue
 		}
 		parts := index.overlapping(last.From, last.From)
+		if len(unlogged) > 0 && !slices.ContainsFunc(parts, func(t *Incident) bool { return !t.Ongoing }) {
+			continue // no line shows a start, and the other nodes may have run on
+		}
 		firstStart = last.To
 		for _, t := range parts {
 			firstStart = min(firstStart, t.To)
