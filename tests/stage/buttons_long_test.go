@@ -119,3 +119,20 @@ func TestBreakARule(t *testing.T) {
 		return nil
 	})
 }
+
+func TestSlowTheLeaderOnThePagesOwnNode(t *testing.T) {
+	w := watch(t)
+	dir := w.cluster.Local.Dir()
+	cluster.RunWithRetries(t, "balance", "off", "--data", dir)
+	cluster.RunWithRetries(t, "leader", "move", "--group", "1", "--to", pageNode, "--data", dir)
+	s := w.await("the page's node leads group 1", func(s *summary.Scene) error {
+		if len(s.Groups) == 0 || s.Groups[0].Leader != pageNode {
+			return fmt.Errorf("%+v", s.Groups)
+		}
+		return allWell(s)
+	})
+	if b := button(&s, "disk"); !strings.Contains(b.Command, pageNode) {
+		t.Fatalf("the button would slow a follower of the shown group: %+v", b)
+	}
+	w.press("disk", pageNode+"'s disk is slow")
+}

@@ -73,7 +73,7 @@ var faultButtons = []faultButton{
 	{
 		id: "disk", text: "Slow the leader", hint: "each fsync takes 200 ms longer",
 		doing: "Slowing %s …", undo: "Make %s fast", undoing: "Making %s fast …",
-		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: 200 * time.Millisecond, line: ofLeader("slow-fsync %s 200ms"),
+		kinds: []faultinject.Kind{faultinject.SlowFsync}, time: 200 * time.Millisecond, line: slowLeader,
 	},
 	{
 		id: "clock", text: "Set a clock wrong", hint: "one hour ahead",
@@ -104,6 +104,11 @@ func ofLeader(line string) func(*summary.Scene, string) (string, string) {
 		}
 		return fmt.Sprintf(line, chosen), ""
 	}
+}
+
+// slowLeader spares no node: the page works with a slow disk, and any other node would be a follower of the shown group.
+func slowLeader(s *summary.Scene, _ string) (string, string) {
+	return ofLeader("slow-fsync %s 200ms")(s, "")
 }
 
 const followerDelay = 100 * time.Millisecond
