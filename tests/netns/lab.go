@@ -132,7 +132,9 @@ func removeRun(run string) {
 				syscall.Kill(pid, syscall.SIGKILL)
 			}
 		}
-		sh("", "ip", "netns", "del", space) // its end of the veth goes, and so the other one
+		// The kernel removes a namespace's veth only later, and the next lab of this process takes the same names.
+		_ = sh("", "ip", "-n", space, "link", "del", "eth0")
+		sh("", "ip", "netns", "del", space)
 	}
 	sh("", "ip", "link", "del", bridgeOf(run))
 }
