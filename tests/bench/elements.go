@@ -52,14 +52,6 @@ type leaderConn struct {
 	in *bufio.Reader
 }
 
-func callLeader(ctx context.Context, s system) (*leaderConn, error) {
-	addr, err := leaderAddr(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	return callAt(ctx, addr)
-}
-
 func leaderAddr(ctx context.Context, s system) (string, error) {
 	switch s := s.(type) {
 	case *redis:

@@ -156,5 +156,3 @@ func writeJSON(path string, c conditions, all []measurement) error {
 	}
 	return os.WriteFile(path, append(b, '\n'), 0o644)
 }
-
-func micros(d time.Duration, among int) float64 { return float64(d) / 1e3 / float64(among) }

@@ -29,7 +29,8 @@ func waiters(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "| clients that wait | % of a core at rest | memory of the largest node | processor time of a SET, us | of a job, us |\n|---|---|---|---|---|")
+	fmt.Fprintln(out, "| clients that wait | % of a core at rest | memory of the largest node | processor time of a SET, us | of a job, us |")
+	fmt.Fprintln(out, "|---|---|---|---|---|")
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -82,5 +83,6 @@ func whileTheyWait(ctx context.Context, s system, duration time.Duration) (line 
 		return "", err
 	}
 	job, err := crowd{1, 1}.pace(ctx, s, words("RPUSH", "jobs", "%d"), 0, duration)
-	return fmt.Sprintf("%.1f | %s MiB | %d | %d", 100*idle.Seconds()/duration.Seconds(), mib(slices.Max(each)), set.cpu.Microseconds(), job.cpu.Microseconds()), err
+	return fmt.Sprintf("%.1f | %s MiB | %d | %d",
+		100*idle.Seconds()/duration.Seconds(), mib(slices.Max(each)), set.cpu.Microseconds(), job.cpu.Microseconds()), err
 }
