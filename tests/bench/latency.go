@@ -61,18 +61,23 @@ func latency(ctx context.Context, args []string, out io.Writer) error {
 	if err := errors.Join(clients.startRaftkv(ctx, l, &d), clients.startEtcd(ctx, l, &d)); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "In ms: one client alone, and p50 (lowest..highest of %d runs) and p99 at %d requests a second\n", o.runs, o.rate)
-	for _, rtt := range o.roundTrips {
-		roundTrip := time.Duration(rtt) * time.Millisecond
-		d.roundTrip.Store(int64(roundTrip))
-		fmt.Fprintf(out, "\n| %d ms apart | raftkv: alone | p50 | p99 | etcd: alone | p50 | p99 |\n|---|---|---|---|---|---|---|\n", rtt)
-		for _, row := range clients.rows() {
+	tables := make([]string, len(o.roundTrips))
+	for _, row := range clients.rows() { // each row once for all distances, because the last one leaves the disks slow
+		note("%s", row.title)
+		for i, rtt := range o.roundTrips {
+			roundTrip := time.Duration(rtt) * time.Millisecond
+			d.roundTrip.Store(int64(roundTrip))
 			cells, err := o.measureRow(ctx, row, roundTrip)
 			if err != nil {
 				return fmt.Errorf("%s, %v: %w", row.title, roundTrip, err)
 			}
-			fmt.Fprintf(out, "| %s | %s | %s |\n", row.title, cells[0], cells[1])
+			tables[i] += fmt.Sprintf("| %s | %s | %s |\n", row.title, cells[0], cells[1])
 		}
+	}
+	fmt.Fprintf(out, "In ms: one client alone, and p50 (lowest..highest of %d runs) and p99 at %d requests a second\n", o.runs, o.rate)
+	for i, rtt := range o.roundTrips {
+		fmt.Fprintf(out, "\n| %d ms apart | raftkv: alone | p50 | p99 | etcd: alone | p50 | p99 |\n", rtt)
+		fmt.Fprint(out, "|---|---|---|---|---|---|---|\n", tables[i])
 	}
 	return clients.checkLeaders(ctx)
 }
