@@ -243,25 +243,11 @@ func TestTransactionDoesNotWaitForEvictionOfItsKeys(t *testing.T) {
 func TestTransactionAtFullDisks(t *testing.T) {
 	t.Run("room for deletes", func(t *testing.T) { testTransactionAtFullDisks(t, "512kb", "DEL a b c", ":3") })
 	t.Run("room for a flush", func(t *testing.T) { testTransactionAtFullDisks(t, "200kb", "FLUSHALL", "+OK") })
-	t.Run("room for nothing else", func(t *testing.T) { testTransactionAtFullDisks(t, "100kb", "DBSIZE", ":3") })
 }
 
 func testTransactionAtFullDisks(t *testing.T, free, last, reply string) {
 	inVirtualTime(t, func(t *testing.T) {
-		s := newSharded(t, 3)
-		s.onPhase.Store(new(func(_ string, p txn.Phase) {
-			if p != txn.BeforeDecision {
-				return
-			}
-			s.onPhase.Store(nil)
-			for _, n := range s.list {
-				if _, err := n.faults.Fault(t.Context(), "full "+n.ID()+" "+free, false); err != nil {
-					t.Error(err)
-				}
-			}
-			time.Sleep(2 * time.Second) // the nodes measure their disks
-		}))
-		c := s.dial(s.list[0])
+		c := dialWithDisksFullBeforeDecision(t, free)
 		c.want("MSET a 1 b 1 c 1", "+OK")
 		if got := c.do("MSET a 2 b 2 c 2"); !strings.Contains(got, "disk is nearly full") {
 			t.Errorf("a transaction at full disks: %s", got)
@@ -269,6 +255,33 @@ func testTransactionAtFullDisks(t *testing.T, free, last, reply string) {
 		c.want("MGET a b c", "*3 $1 1 $1 1 $1 1")
 		c.want(last, reply)
 	})
+}
+
+// A quorum that reports no space might not store the decision. The transaction then aborts, and keeps no lock.
+func TestTransactionAbortsWithoutRoomForItsDecision(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := dialWithDisksFullBeforeDecision(t, "100kb")
+		c.want("MSET a 1 b 1 c 1", "-"+string(kv.ErrDiskFull))
+		c.want("EXISTS a b c", ":0")
+		c.want("DBSIZE", ":0")
+	})
+}
+
+func dialWithDisksFullBeforeDecision(t *testing.T, free string) client {
+	s := newSharded(t, 3)
+	s.onPhase.Store(new(func(_ string, p txn.Phase) {
+		if p != txn.BeforeDecision {
+			return
+		}
+		s.onPhase.Store(nil)
+		for _, n := range s.list {
+			if _, err := n.faults.Fault(t.Context(), "full "+n.ID()+" "+free, false); err != nil {
+				t.Error(err)
+			}
+		}
+		time.Sleep(2 * time.Second) // the nodes measure their disks
+	}))
+	return s.dial(s.list[0])
 }
 
 // The patterns of SORT may name keys of any group, so a later command must not pass its transaction.
