@@ -214,7 +214,9 @@ func (g *Group) takeSnapshot(trailing func() uint64) error {
 func (g *Group) trailing() uint64 {
 	first, last := g.log.Bounds()
 	keep := max(minTrailing, g.log.NewestEntries(trailingMiB))
-	if disk := g.diskLevel(); disk >= snapshot.DiskShort && g.fsm.Memory() < smallStateBytes {
+	if disk := g.diskLevel(); disk >= snapshot.DiskFull && g.fsm.Keys() == 0 {
+		return 1 // a follower that lags may have no room for the deleted data, but it has room for this snapshot
+	} else if disk >= snapshot.DiskShort && g.fsm.Memory() < smallStateBytes {
 		keep = 1
 	} else if disk >= snapshot.DiskFull {
 		keep = g.log.NewestEntries(fullDiskTrailingMiB)

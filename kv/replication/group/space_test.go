@@ -106,24 +106,31 @@ func TestFollowerOnAShortDisk(t *testing.T) {
 	}
 }
 
-// All data of each replica is in the segment that takes appends, and only the leader can add entries.
+// All data of each replica is in the segment that takes appends, and only the leader can add entries. A follower that lags has no
+// room for the data, so it needs the snapshot.
 func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := startReplicaSet(t, 3, defaultBudget)
-		leader, _ := s.elect()
-		_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
-		mustSucceed(t, err, run(leader, "SET", "k", strings.Repeat("v", 600<<10)))
-		flush := executeAt(t, leader, "FLUSHALL")
-		s.setFree(roomForDeletes)
-		time.Sleep(5 * time.Second)
-		last := leader.raft.LastIndex()
-		time.Sleep(time.Minute)
-		for id, g := range s.running {
-			if segments := g.log.Segments(); len(segments) != 1 || segments[0].First <= flush || g.raft.LastIndex() != last {
-				t.Errorf("%s has the segments %v, and its log has grown from %d to %d", id, segments, last, g.raft.LastIndex())
+	for _, lagging := range []int{0, 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s := startReplicaSet(t, 3, defaultBudget)
+			leader, followers := s.elect()
+			_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+			heal := s.loseEntries(followers[:lagging]...)
+			mustSucceed(t, err, run(leader, "SET", "k", strings.Repeat("v", 600<<10)))
+			flush := executeAt(t, leader, "FLUSHALL")
+			synctest.Wait() // a commit does not wait for both followers
+			s.setFree(roomForDeletes)
+			heal()
+			time.Sleep(30 * time.Second)
+			last := leader.raft.LastIndex()
+			time.Sleep(time.Minute)
+			for id, g := range s.running {
+				segments := g.log.Segments()
+				if len(segments) > 1 || len(segments) == 1 && segments[0].First <= flush || g.raft.LastIndex() != last {
+					t.Errorf("%d lagging: %s has the segments %v, and its log ends at %d, want %d", lagging, id, segments, g.raft.LastIndex(), last)
+				}
 			}
-		}
-	})
+		})
+	}
 }
 
 // Such a snapshot would take the space that deletes need, or be repeated for ever.
