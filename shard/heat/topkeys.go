@@ -30,6 +30,9 @@ const (
 	manySamples = 4096
 )
 
+// maxEvery bounds the sampling rate.
+const maxEvery = 1 << 16
+
 // minSampled is the time in seconds by which the sampling rate is chosen. In a shorter one a single pipeline looks like heavy load.
 const minSampled = 0.5
 
@@ -49,7 +52,7 @@ type TopKeys struct {
 	k        int
 	counters counters
 	byKey    map[string]*counter
-	samples  int       // since the sampling rate was set
+	samples  int       // since Fold set the sampling rate, as if at the current one
 	sampled  float64   // seconds since then
 	last     time.Time // of the last Fold; zero before the first
 	seconds  float64   // the time that counts stand for, decayed as they are
@@ -78,6 +81,11 @@ func (t *TopKeys) Add(keys [][]byte, weight uint32) {
 	for i := rand.IntN(stride); i < len(keys); i += stride {
 		t.samples++
 		t.count(keys[i], float64(weight)*float64(stride))
+	}
+	// A burst must not pay for all its operations until the next Fold.
+	if every := t.every.Load(); t.samples > manySamples && every < maxEvery {
+		t.every.Store(2 * every)
+		t.samples /= 2
 	}
 }
 
@@ -156,7 +164,7 @@ func (t *TopKeys) decay(elapsed float64) float64 {
 // adapt brings the next second's samples near the bounds.
 func (t *TopKeys) adapt(rate float64) {
 	every := t.every.Load()
-	for ; rate > manySamples && every < 1<<16; rate /= 2 {
+	for ; rate > manySamples && every < maxEvery; rate /= 2 {
 		every *= 2
 	}
 	for ; rate < fewSamples && every > 1; rate *= 2 {

@@ -117,17 +117,18 @@ func TestTopOfZipfTraffic(t *testing.T) {
 	}
 }
 
-func TestObserveWeighsItsSamples(t *testing.T) {
-	const every, samples = 16, 40_000
-	k, key := NewTopKeys(1, 0), []byte("a")
-	k.every.Store(every)
-	for range every * samples {
-		k.Observe(key)
+func TestBurstIsSampledAndWeighedBeforeTheNextFold(t *testing.T) {
+	const burst = 500_000
+	m, samples := NewMeter(), 0
+	for range burst {
+		if _, weight := m.Sample(); weight > 0 {
+			m.Keys.Add([][]byte{[]byte("a")}, weight)
+			samples++
+		}
 	}
-	if math.Abs(float64(k.samples-samples)) > samples/10 { // 20 standard deviations
-		t.Fatalf("%d samples, want about %d", k.samples, samples)
+	if count := m.Keys.byKey["a"].count; samples > burst/20 || count < 0.9*burst || count > 1.1*burst {
+		t.Errorf("%d samples count for %.0f of %d operations", samples, count, burst)
 	}
-	near(t, "count", k.byKey["a"].count, float64(every*k.samples))
 }
 
 func TestSamplingFollowsTheTraffic(t *testing.T) {
