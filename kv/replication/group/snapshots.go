@@ -17,6 +17,7 @@ import (
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/raftlog"
+	"raftkv/shard"
 	"raftkv/snapshot"
 )
 
@@ -214,9 +215,12 @@ func (g *Group) takeSnapshot(trailing func() uint64) error {
 func (g *Group) trailing() uint64 {
 	first, last := g.log.Bounds()
 	keep := max(minTrailing, g.log.NewestEntries(trailingMiB))
-	if disk := g.diskLevel(); disk >= snapshot.DiskFull && g.fsm.Keys() == 0 {
-		return 1 // a follower that lags may have no room for the deleted data, but it has room for this snapshot
-	} else if disk >= snapshot.DiskShort && g.fsm.Memory() < smallStateBytes {
+	disk, state := g.diskLevel(), g.fsm.Memory()
+	// A follower that lags may have no room for the deleted data, but it accepts so small a snapshot. Memory omits group 0's state.
+	if disk >= snapshot.DiskFull && state < snapshot.UncheckedBytes && g.config.ID != shard.Controller {
+		return 1
+	}
+	if disk >= snapshot.DiskShort && state < smallStateBytes {
 		keep = 1
 	} else if disk >= snapshot.DiskFull {
 		keep = g.log.NewestEntries(fullDiskTrailingMiB)

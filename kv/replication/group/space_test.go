@@ -121,11 +121,11 @@ func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
 			s.setFree(roomForDeletes)
 			heal()
 			time.Sleep(30 * time.Second)
+			leader.barrier() // after a snapshot from the leader, the next entry gives the segment its index
 			last := leader.raft.LastIndex()
 			time.Sleep(time.Minute)
 			for id, g := range s.running {
-				segments := g.log.Segments()
-				if len(segments) > 1 || len(segments) == 1 && segments[0].First <= flush || g.raft.LastIndex() != last {
+				if segments := g.log.Segments(); len(segments) != 1 || segments[0].First <= flush || g.raft.LastIndex() != last {
 					t.Errorf("%d lagging: %s has the segments %v, and its log ends at %d, want %d", lagging, id, segments, g.raft.LastIndex(), last)
 				}
 			}
