@@ -38,6 +38,7 @@ func (s *sharded) restartLater(d time.Duration) {
 func TestSessionsEndWithoutWrites(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
+		s.lead("n1", s.groupOf("a")) // sessions reads n1's replica, and a follower learns of the last commit late
 		c := s.dial(s.list[0])
 		var many []string
 		for i := range 2*agreed.MaxEndedSessions + 1 {
