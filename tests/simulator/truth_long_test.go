@@ -170,7 +170,8 @@ func (all truth) outages(group uint32) []period {
 	return period{all.reigns(group)[0].from, forever}.without(led)
 }
 
-// unreachable is outages that begin up to one lease earlier if a fault of the network had already hit the leader.
+// unreachable is outages that begin up to one lease earlier if a fault of the network had already hit the leader, or two other nodes
+// were down.
 func (all truth) unreachable(group uint32) []period {
 	const lease = 250 * time.Millisecond
 	outages := all.outages(group)
@@ -182,10 +183,23 @@ func (all truth) unreachable(group uint32) []period {
 	for i, o := range outages {
 		for _, x := range all.reigns(group) {
 			last := x.within(period{o.from - lease, o.from})
-			for _, fault := range all.find("network", last, x.node) {
+			for _, fault := range append(all.find("network", last, x.node), all.twoDown(last)...) {
 				outages[i].from = min(outages[i].from, fault.within(last).from)
 			}
 		}
 	}
 	return outages
+}
+
+// twoDown returns the periods that touch p in which two nodes were down at once.
+func (all truth) twoDown(p period) (found []period) {
+	down := slices.DeleteFunc(slices.Clone(all), func(f *fact) bool { return f.kind != "stop" && f.kind != "crash" })
+	for i, a := range down {
+		for _, b := range down[:i] {
+			if both := a.within(b.period); a.node != b.node && both.length() > 0 && both.touches(p) {
+				found = append(found, both)
+			}
+		}
+	}
+	return found
 }
