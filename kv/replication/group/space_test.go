@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
+	"raftkv/snapshot"
 )
 
 // With a MinFree of 1 MiB, so many free bytes are enough for deletes, only for flushes, and only to follow.
@@ -121,13 +122,33 @@ func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
 			s.setFree(roomForDeletes)
 			heal()
 			time.Sleep(30 * time.Second)
-			leader.barrier() // after a snapshot from the leader, the next entry gives the segment its index
+			if lagging > 0 {
+				leader.barrier() // after a snapshot from the leader, the next entry gives the segment its index
+			}
 			last := leader.raft.LastIndex()
 			time.Sleep(time.Minute)
 			for id, g := range s.running {
 				if segments := g.log.Segments(); len(segments) != 1 || segments[0].First <= flush || g.raft.LastIndex() != last {
 					t.Errorf("%d lagging: %s has the segments %v, and its log ends at %d, want %d", lagging, id, segments, g.raft.LastIndex(), last)
 				}
+			}
+		})
+	}
+}
+
+// A follower on a full disk would refuse a large snapshot, so its entries must stay.
+func TestFullDiskHoldsTheLogUnlessTheStateIsSmall(t *testing.T) {
+	for size, wantHeld := range map[int]bool{snapshot.UncheckedBytes * 3 / 4: false, snapshot.UncheckedBytes: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := startReplicaSet(t, 3, defaultBudget)
+			leader, followers := s.elect()
+			_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+			s.loseEntries(followers[0])
+			half := strings.Repeat("v", size/2)
+			mustSucceed(t, err, run(leader, "SET", "a", half), run(leader, "SET", "b", half))
+			s.setFree(roomForDeletes)
+			if keep := leader.trailing(); keep > 1 != wantHeld {
+				t.Errorf("with %d bytes of values, the log keeps %d entries", size, keep)
 			}
 		})
 	}
