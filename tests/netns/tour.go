@@ -16,7 +16,10 @@ type commandBlock struct {
 
 var blockOrHeading = regexp.MustCompile("(?m)^## (.*)$|^```sh\n# on (.*)\n((?:[^`].*\n|\n)*)```$")
 
-// readTour returns the page's blocks, in order.
+// containerBlock begins a block that is not for the three hosts.
+const containerBlock = "<!-- not run: tests/containers runs it on a Docker engine -->\n```sh"
+
+// readTour returns the page's blocks for the three hosts, in order.
 func readTour(t *testing.T, path string) (blocks []commandBlock) {
 	t.Helper()
 	page, err := os.ReadFile(path)
@@ -31,7 +34,8 @@ func readTour(t *testing.T, path string) (blocks []commandBlock) {
 		}
 		blocks = append(blocks, commandBlock{section, m[2], m[3]})
 	}
-	if want := strings.Count(string(page), "```sh"); len(blocks) == 0 || len(blocks) != want {
+	want := strings.Count(string(page), "```sh") - strings.Count(string(page), containerBlock)
+	if len(blocks) == 0 || len(blocks) != want {
 		t.Fatalf("%s has %d blocks, and %d of them say where they are typed: # on ...", path, want, len(blocks))
 	}
 	return blocks

@@ -86,6 +86,7 @@ var tiers = map[string]tier{
 			{packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./tests/cluster"},
 			{packages: "./tests/simulator", tests: "TestScenariosOnProcesses TestCourseSample"},
 			{packages: "./tests/manual", tests: "TestReadme"},
+			{packages: "./tests/netns", tests: "TestSettingsOfThePage"},
 			{packages: "./tests/page", tests: "TestPage"},
 			{packages: "./tests/upgrade", tests: "TestUpgradeFromLastRelease"},
 		}},
