@@ -5,6 +5,7 @@ package recovery
 import (
 	"crypto/rand"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -24,7 +25,7 @@ type smallCluster struct {
 	t          *testing.T
 	disk       smalldisk.Disk
 	data, addr string
-	http       string
+	nodes      []localcluster.Node
 }
 
 func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
@@ -37,11 +38,11 @@ func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := local.Node("n1")
+	c.nodes, err = local.Nodes()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.addr, c.http = node.Standalone, node.HTTP
+	c.addr = c.nodes[0].Standalone
 	c.await("OK", "SET", "kept", "1")
 	return c
 }
@@ -49,6 +50,26 @@ func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
 func (c *smallCluster) run(args ...string) string {
 	c.t.Helper()
 	return cluster.Must(c.t, append(args, "--data", c.data)...)
+}
+
+// requestAll sends an HTTP request to each node.
+func (c *smallCluster) requestAll(method, path, body string) {
+	c.t.Helper()
+	for _, node := range c.nodes {
+		request, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+node.HTTP+path, strings.NewReader(body))
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		request.Header.Set("Content-Type", "application/json")
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			c.t.Fatalf("%s %s at %s: %s", method, path, node.ID, response.Status)
+		}
+	}
 }
 
 // await repeats a command until its reply matches a pattern.
@@ -86,7 +107,7 @@ func (c *smallCluster) awaitAdvice(pattern string, leave int64) (match []string)
 func (c *smallCluster) awaitEqualLogs() {
 	c.t.Helper()
 	cluster.Eventually(c.t, "all replicas have the whole log", func() error {
-		status, err := cluster.StatusOf(c.http)
+		status, err := cluster.StatusOf(c.nodes[0].HTTP)
 		for _, g := range status.Groups {
 			for _, r := range g.Replicas {
 				if r.Applied != g.Replicas[0].Last {
@@ -172,9 +193,11 @@ func TestAnotherProgramTakesTheLastByte(t *testing.T) {
 	c.await("OK", "SET", "kept", "4")
 }
 
-// The returning node takes the space that is freed, so the distance to --min-free is not enough.
+// The returning node takes the space that is freed, so the distance to --min-free is not enough. So do the overdue snapshots
+// of all nodes. The test starts these itself, because its last write could otherwise precede them.
 func TestAdviceCoversANodeThatLags(t *testing.T) {
 	c := startOnSmallDisk(t, 900)
+	c.requestAll(http.MethodPut, "/v1/snapshots/pause", `{"for": "10m"}`)
 	c.disk.Leave(500 << 20) // there is no history to give up later
 	c.run("fault", "isolate", "n3")
 	c.await("OK", "FLUSHALL") // all groups have a leader again
@@ -183,6 +206,10 @@ func TestAdviceCoversANodeThatLags(t *testing.T) {
 	c.run("fault", "heal")
 	c.free(c.awaitAdvice(`Free (\d+) MiB, or delete keys; writes resume automatically\. n3 lags`, 20<<20)[1])
 	c.awaitEqualLogs()
+	c.requestAll(http.MethodPost, "/v1/snapshots", "")
+	if free := c.disk.Free() >> 20; free < 128 {
+		t.Fatalf("%d MiB are free after the snapshots, which is below --min-free", free)
+	}
 	c.await(fmt.Sprint(written), "DBSIZE")
 	c.await("OK", "SET", "kept", "2")
 }

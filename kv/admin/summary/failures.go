@@ -269,7 +269,7 @@ func nodeReportedIssues(s *Scene) (out []issue) {
 			continue
 		}
 		say := Headline{Severity: Degraded, Text: fmt.Sprintf("%s has a problem: %s.", n.ID, strings.TrimSuffix(n.Problem, "."))}
-		if strings.Contains(n.Problem, "disk is nearly full") {
+		if n.hasFullDisk() {
 			out = append(out, fullDiskIssue(s, &n))
 			continue
 		}

@@ -10,6 +10,8 @@ import (
 	"raftkv/kv/wire"
 )
 
+func (n *Node) hasFullDisk() bool { return strings.Contains(n.Problem, "disk is nearly full") }
+
 // fullDiskIssue says how much to free on a node's disk. The node names only the distance to --min-free. If it lags, catching up takes
 // the freed space first. It then outranks the other nodes, which may share its disk.
 func fullDiskIssue(s *Scene, n *Node) issue {
@@ -61,8 +63,14 @@ func catchUpBytes(s *Scene, n *Node) (bytes int64) {
 		if leader := slices.IndexFunc(g.Replicas, func(r wire.ReplicaStatus) bool { return r.Node == g.Leader }); leader >= 0 {
 			source = g.Replicas[leader]
 		}
-		// As soon as there is room, this copy or another on its disk writes an overdue snapshot, and keeps the previous one.
-		bytes += missingBytes(&g.Replicas[own], &source) + source.Bytes
+		bytes += missingBytes(&g.Replicas[own], &source)
+		// As soon as there is room, each copy on the disk writes an overdue snapshot, and keeps the previous one. Nodes do not
+		// report which disk they use, so every full one counts.
+		for _, r := range g.Replicas {
+			if other := s.Node(r.Node); other != nil && other.hasFullDisk() {
+				bytes += source.Bytes
+			}
+		}
 	}
 	return bytes
 }

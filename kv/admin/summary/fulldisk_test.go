@@ -22,12 +22,12 @@ func TestAmountToFreeIncludesCatchingUp(t *testing.T) {
 		want    string
 	}{
 		"a step behind":      {wire.ReplicaStatus{First: 100, Last: 199}, nil, "Free 98 MiB, or delete keys; writes resume automatically."},
-		"needs the snapshot": {wire.ReplicaStatus{First: 1, Last: 98, Bytes: mib, LogBytes: mib}, []uint32{1}, lagging("228", "130")},
+		"needs the snapshot": {wire.ReplicaStatus{First: 1, Last: 98, Bytes: mib, LogBytes: mib}, []uint32{1}, lagging("278", "180")},
 		"needs the whole log": {
-			wire.ReplicaStatus{First: 1, Last: 99, Bytes: 60 * mib, LogBytes: 20 * mib}, []uint32{1}, lagging("178", "80"),
+			wire.ReplicaStatus{First: 1, Last: 99, Bytes: 60 * mib, LogBytes: 20 * mib}, []uint32{1}, lagging("228", "130"),
 		},
 		"has half of the log": {
-			wire.ReplicaStatus{First: 100, Last: 150, Bytes: 45 * mib, LogBytes: 15 * mib}, []uint32{1}, lagging("168", "70"),
+			wire.ReplicaStatus{First: 100, Last: 150, Bytes: 45 * mib, LogBytes: 15 * mib}, []uint32{1}, lagging("218", "120"),
 		},
 	} {
 		c.replica.Node = "n3"
@@ -41,13 +41,35 @@ func TestAmountToFreeIncludesCatchingUp(t *testing.T) {
 	}
 }
 
+func TestAmountToFreeIncludesASnapshotOfEachCopyOnAFullDisk(t *testing.T) {
+	const problem = "the disk is nearly full: 31 MiB are free, the mark is 128 MiB; free 98 MiB, or delete keys"
+	for want, problems := range map[string][2]string{
+		"Free 228 MiB": {"", ""}, "Free 278 MiB": {problem, ""}, "Free 328 MiB": {problem, problem},
+	} {
+		s := Scene{
+			Nodes: []Node{
+				{ID: "n1", State: Up, Problem: problems[0]},
+				{ID: "n2", State: Up, Problem: problems[1]},
+				{ID: "n3", State: Up, Problem: problem, Lagging: []uint32{1}},
+				{ID: "n4", State: Up, Problem: problem}, // it has no copy
+			},
+			Status: wire.Status{Groups: []wire.GroupStatus{{ID: 1, Leader: "n1", Replicas: []wire.ReplicaStatus{
+				{Node: "n1", First: 100, Last: 200, Bytes: 50 << 20, LogBytes: 30 << 20}, {Node: "n2"}, {Node: "n3", First: 1, Last: 9},
+			}}}},
+		}
+		if got := Summarize(&s).Detail; !strings.HasPrefix(got, want) {
+			t.Errorf("%s; want %s", got, want)
+		}
+	}
+}
+
 // Without n3 the group commits nothing, also no delete, and no election changes that.
 func TestAmountToFreeIfTheMajorityNeedsTheLaggingCopy(t *testing.T) {
 	const problem = "the disk is nearly full: 31 MiB are free, the mark is 128 MiB; free 98 MiB, or delete keys"
 	const needed = "The disk of n3 is nearly full, and group 1 cannot commit until n3 has caught up. " +
-		"Free 228 MiB; writes resume automatically. Catching up takes about 130 MiB of that."
+		"Free 278 MiB; writes resume automatically. Catching up takes about 180 MiB of that."
 	const notNeeded = "The disk of n3 is nearly full, so its groups take writes only while a majority of their copies has room. " +
-		"Free 228 MiB, or delete keys;"
+		"Free 278 MiB, or delete keys;"
 	for name, c := range map[string]struct {
 		n1                 State
 		leader, role, want string
