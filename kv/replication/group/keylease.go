@@ -19,7 +19,7 @@ import (
 //
 //   - A lease is only an optimization. It exists in the leader's memory alone, and may be refused or expire at any
 //     time. Correctness comes from validating the script's reads when its entry is applied.
-//   - A lease expires after ttl, because its holder may have crashed.
+//   - A lease expires after ttl, because its holder may have crashed. It also ends when the leader stops serving (Group.serve).
 //   - A group has at most one lease at a time. Two could deadlock: a node forwards no batch behind an overdue one, so each
 //     holder's commit could be queued behind a write that waits for the other's lease.
 
@@ -79,6 +79,10 @@ func (g *Group) acquireLease(ctx context.Context, owner, seq uint64, keys [][]by
 	r.held.Store(true)
 	r.expiry = time.AfterFunc(r.ttl, func() { g.releaseLease(owner, seq) })
 	r.mu.Unlock()
+	if !g.Serving() { // checked after held is set, so either this or Group.serve ends the lease
+		g.releaseLease(owner, seq)
+		return g.whyNotServing()
+	}
 	if err := g.tick(ctx); err != "" { // a barrier: wait for the writes that were queued before the lease
 		return err
 	}

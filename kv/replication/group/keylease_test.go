@@ -2,6 +2,7 @@ package group
 
 import (
 	"encoding/binary"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,6 +72,27 @@ func TestOneKeyLeaseAtATime(t *testing.T) {
 		releaseFirst()
 		if !g.lease.held.Load() {
 			t.Error("releasing the first lease has ended the second")
+		}
+	})
+}
+
+// Requests that wait for the lease get none from a replica that has stopped serving meanwhile.
+func TestNoKeyLeaseAfterLeadershipEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3)
+		leader, followers := s.elect()
+		keys := [][]byte{[]byte("a")}
+		leader.LeaseKeys(t.Context(), keys)
+		var waiting sync.WaitGroup
+		for _, id := range followers {
+			waiting.Go(func() { s.running[id].Forwarder().LeaseKeys(t.Context(), keys) })
+		}
+		time.Sleep(time.Millisecond)
+		s.must(leader.TransferLeadership(followers[0]))
+		waiting.Wait()
+		synctest.Wait()
+		if leader.lease.held.Load() {
+			t.Error("the former leader holds a lease")
 		}
 	})
 }

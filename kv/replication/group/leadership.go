@@ -134,6 +134,9 @@ func (g *Group) serve(term uint64) {
 		g.config.Logger.Info(logline.Serves, "topic", "leadership", "group", g.config.ID, "term", term)
 	} else {
 		g.config.Logger.Info("no longer serving as leader", "topic", "leadership", "group", g.config.ID, "term", old)
+		// Deferred writes get their definite error now. Their followers would soon give them up as UNCERTAIN.
+		g.releaseLease(g.lease.holder())
+		g.proposer.requeueDeferred()
 	}
 	if g.config.Observe.Leadership != nil {
 		g.config.Observe.Leadership(max(term, old), term != 0)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/fsm"
@@ -70,6 +71,32 @@ func TestWaitingWriteKeepsItsOrder(t *testing.T) {
 					if got := string(p.Replies[0].Str); got != want {
 						t.Errorf("%s is %q, want %q", key, got, want)
 					}
+				}
+			})
+		})
+	}
+}
+
+// A follower gives its request up, with UNCERTAIN, soon after it hears of the next leader. The definite error must arrive before.
+func TestDeferredWriteIsRefusedWhenLeadershipEnds(t *testing.T) {
+	for _, place := range []string{"key lease", "transaction"} {
+		t.Run(place, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := startReplicaSet(t, 3)
+				leader, followers := s.elect()
+				_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+				s.must(err)
+				s.must(leader.Raise(agreed.TransactionsLevel))
+				waitingPlaces[place](t, leader)
+				p := setProposal("hot", "1")
+				s.running[followers[0]].Forwarder().Propose(p)
+				time.Sleep(time.Millisecond)
+				began := time.Now()
+				s.must(leader.TransferLeadership(followers[1]))
+				transferred := time.Since(began)
+				p.Wait()
+				if got, took := string(p.Replies[0].Str), time.Since(began); got != string(kv.ErrNoLeader) || took > transferred {
+					t.Errorf("after %v: %s; the transfer took %v", took, got, transferred)
 				}
 			})
 		})
