@@ -19,6 +19,7 @@ var allTypesIn = map[string]string{
 	"ee0e3052-wal.tar.gz": "0", "ee0e3052-boltdb.tar.gz": "3",
 	"4897d6bd-wal.tar.gz": "0", "4897d6bd-boltdb.tar.gz": "3",
 	"f5e84b6d-wal.tar.gz": "0", "f5e84b6d-boltdb.tar.gz": "3",
+	"70cd55c9-wal.tar.gz": "0", "70cd55c9-boltdb.tar.gz": "3",
 }
 
 // wantAllTypes checks every element of those collections.
