@@ -1,4 +1,4 @@
-// Package course checks the scenario files against their table. `make course` and tests/simulator run them.
+// Package course checks the scenario files against their table. `make course`, tests/scenarios and tests/simulator run them.
 package course
 
 import (

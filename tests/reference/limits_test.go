@@ -23,7 +23,7 @@ import (
 )
 
 // TestReferenceLimits writes the one table of limits from the constants that the code obeys.
-// Tests of each are in tests/limits, and beside the code.
+// Tests of each are in tests/limits and tests/timelimits, and beside the code.
 func TestReferenceLimits(t *testing.T) {
 	p := page.New("Limits", "The limits for clients, and the effect of exceeding them.")
 	p.Paragraph(`"Guests" are clients that have not given the cluster's password. Sizes are for one client or command unless the table says otherwise. A refused command has no effect.`)

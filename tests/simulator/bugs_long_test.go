@@ -16,6 +16,7 @@ import (
 	"raftkv/kv/verify/sim"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/tests/cluster"
+	"raftkv/tests/scenariotest"
 )
 
 var repeats = flag.Int("repeats", 0, "also reduce the failure of each planted bug, and repeat the result so many times")
@@ -97,7 +98,7 @@ func reduceAndRepeat(t *testing.T, found *sim.Result) {
 		t.Fatal(err)
 	}
 	for range *repeats {
-		if again := runScenarios(t, "--sim", filepath.Join(dir, scenario.ScheduleFile))[0]; again.Hash != reduced.Hash {
+		if again := scenariotest.Run(t, "--sim", filepath.Join(dir, scenario.ScheduleFile))[0]; again.Hash != reduced.Hash {
 			t.Fatalf("history %s was repeated as %s", reduced.Hash, again.Hash)
 		}
 	}

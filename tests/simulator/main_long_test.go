@@ -1,6 +1,7 @@
 //go:build long
 
-// Package simulator tests `raftkv sim`, `raftkv run` and package sim, with the real module.
+// Package simulator tests `raftkv sim`, `raftkv run --sim` and package sim, with the real module. All its tests run in virtual time, so
+// they need no idle machine. Scenarios on real processes are in tests/scenarios.
 package simulator
 
 import (

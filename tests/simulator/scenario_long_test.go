@@ -3,46 +3,24 @@
 package simulator
 
 import (
-	"errors"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/scenario"
-	"raftkv/tests/cluster"
+	"raftkv/tests/scenariotest"
 )
 
-func TestScenariosOnProcesses(t *testing.T) { testLibrary(t, "--jobs=2") }
-
-// scenarioFile returns the name of a new file with this text.
-func scenarioFile(t *testing.T, text string) string {
-	file := filepath.Join(t.TempDir(), "test"+scenario.Extension)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
-// The simulator has neither of the real stores, and the other scenarios use raft-wal.
-func TestScenariosOnBoltDB(t *testing.T) {
-	args := []string{"--jobs=2"}
-	for _, name := range []string{"kill-all", "snapshot-install"} {
-		args = append(args, scenarioFile(t, "cluster --log-store boltdb\n"+must(scenario.Builtin(name))(t).Text))
-	}
-	for _, r := range runScenarios(t, args...) {
-		if r.Verdict != history.Correct {
-			t.Errorf("%s\n%s", r.Summary(), r.Explanation())
-		}
-	}
+func TestScenariosInTheSimulator(t *testing.T) {
+	modulePath(t)
+	judgeRuns(t, scenariotest.Library(t, "--sim"))
 }
 
 func TestScenariosRepeatExactly(t *testing.T) {
 	modulePath(t)
 	edited := "# Another layout.\r\n" + strings.ReplaceAll(must(scenario.Builtin("figure-8"))(t).Text, "\n", "  # note\r\n\t")
-	r := runScenarios(t, "--sim", "--seeds=2", "--jobs=1", "figure-8", scenarioFile(t, edited))
+	r := scenariotest.Run(t, "--sim", "--seeds=2", "--jobs=1", "figure-8", scenariotest.File(t, edited))
 	if len(r) != 4 || r[0].Hash != r[2].Hash || r[1].Hash != r[3].Hash || r[0].Hash == r[1].Hash {
 		t.Fatalf("seeds 1 and 2, twice: %+v", r)
 	}
@@ -54,7 +32,7 @@ func TestScenariosRepeatExactly(t *testing.T) {
 // Without a supervisor n2 would stay down. The file lacks the line "schedule", like those of earlier releases.
 func TestSavedScheduleTakesConditions(t *testing.T) {
 	modulePath(t)
-	file := scenarioFile(t, `seed 1
+	file := scenariotest.File(t, `seed 1
 workload counter --clients 1 --think 100ms
 after 1.2s: torn-write n2 for 5s seed 1
 after 100ms: pause n3 for 500ms seed 2
@@ -62,7 +40,7 @@ wait until role(n3) == paused within 1s
 wait until role(n2) == down within 4s
 wait until role(n2) != down within 2s
 sleep 1s`)
-	if r := runScenarios(t, "--sim", file)[0]; r.Verdict != history.Correct || len(r.Faults) != 2 {
+	if r := scenariotest.Run(t, "--sim", file)[0]; r.Verdict != history.Correct || len(r.Faults) != 2 {
 		t.Errorf("%s\n%s", r.Summary(), r.Explanation())
 	}
 }
@@ -72,7 +50,7 @@ func TestReplicationRegressions(t *testing.T) {
 	modulePath(t)
 	t.Parallel()
 	files := must(filepath.Glob(filepath.Join("testdata", "replication", "*"+scenario.Extension)))(t)
-	for _, r := range runScenarios(t, append([]string{"--sim", "--jobs=1"}, files...)...) {
+	for _, r := range scenariotest.Run(t, append([]string{"--sim", "--jobs=1"}, files...)...) {
 		if r.Verdict != history.Correct {
 			t.Errorf("%s\n%s", r.Summary(), r.Explanation())
 		}
@@ -82,7 +60,7 @@ func TestReplicationRegressions(t *testing.T) {
 func TestAuditorSeesFigure8(t *testing.T) {
 	modulePath(t)
 	t.Parallel()
-	r := runScenarios(t, "--sim", "--unsafe=early-noop", filepath.Join("testdata", "replication", "early-noop.scenario"))[0]
+	r := scenariotest.Run(t, "--sim", "--unsafe=early-noop", filepath.Join("testdata", "replication", "early-noop.scenario"))[0]
 	if r.Verdict != history.Violated || !strings.Contains(r.Explanation(), "figure 8") {
 		t.Errorf("%s\n%s", r.Summary(), r.Explanation())
 	}
@@ -91,7 +69,8 @@ func TestAuditorSeesFigure8(t *testing.T) {
 func TestLearnerWithASlowSnapshotStays(t *testing.T) {
 	modulePath(t)
 	t.Parallel()
-	if r := runScenarios(t, "--sim", "--timeout=3m", filepath.Join("testdata", "slow-learner.scenario"))[0]; r.Verdict != history.Correct {
+	r := scenariotest.Run(t, "--sim", "--timeout=3m", filepath.Join("testdata", "slow-learner.scenario"))[0]
+	if r.Verdict != history.Correct {
 		t.Errorf("%s\n%s", r.Summary(), r.Explanation())
 	}
 }
@@ -102,7 +81,7 @@ func TestStartOfARunningNodeWarns(t *testing.T) {
 		"kill leader\nstart leader":                                    true,
 		"old = leader\nkill $old\nstart $old\npause $old\nresume $old": false,
 	} {
-		r := runScenarios(t, "--sim", scenarioFile(t, text))[0]
+		r := scenariotest.Run(t, "--sim", scenariotest.File(t, text))[0]
 		if r.Verdict != history.Correct || strings.Contains(strings.Join(r.Warnings, ""), "`start $old`") != want {
 			t.Errorf("%q: %s, warnings %q", text, r.Summary(), r.Warnings)
 		}
@@ -120,23 +99,10 @@ func TestScenariosThatFail(t *testing.T) {
 		"kill-all\nGET x":                        "is not running",
 		"SET x 1\nwait until log(n1) lacks SET ": "SET x 1",
 	} {
-		file := scenarioFile(t, text)
-		if r := runScenarios(t, "--sim", "--timeout=1s", file)[0]; r.Verdict != history.Violated || !strings.Contains(r.Explanation(), want) {
+		file := scenariotest.File(t, text)
+		r := scenariotest.Run(t, "--sim", "--timeout=1s", file)[0]
+		if r.Verdict != history.Violated || !strings.Contains(r.Explanation(), want) {
 			t.Errorf("%q: want a failure with %q: %s\n%s", text, want, r.Summary(), r.Explanation())
-		}
-	}
-}
-
-// A short file of a stranger must not exhaust the memory.
-func TestScenariosHaveLimits(t *testing.T) {
-	for text, want := range map[string]string{
-		"SETRANGE k 8000000 x\nrepeat 100000: GET k": "exceed 256 MiB",
-		"repeat 10000: traffic 0-16383 10/s":         "and 100 `traffic` statements",
-		"repeat 2: traffic 0-16383 60000/s":          "100000 reads per second",
-	} {
-		out, err := exec.Command(cluster.Binary(t), "run", "--out", t.TempDir(), scenarioFile(t, text)).CombinedOutput()
-		if exit, failed := errors.AsType[*exec.ExitError](err); !failed || exit.ExitCode() != 2 || !strings.Contains(string(out), want) {
-			t.Errorf("%q: %v, want exit code 2 and %q:\n%s", text, err, want, out)
 		}
 	}
 }
@@ -144,7 +110,7 @@ func TestScenariosHaveLimits(t *testing.T) {
 // A leader that cannot tell group 0 of a new voter must not retry in a busy loop, which the simulator reports.
 func TestPromotionWithoutGroupZero(t *testing.T) {
 	modulePath(t)
-	file := scenarioFile(t, `cluster --nodes 4 --copies 3
+	file := scenariotest.File(t, `cluster --nodes 4 --copies 3
 spare = others(voters)
 hold entries to $spare group 1
 meanwhile: remove-node follower
@@ -156,7 +122,7 @@ wait until events(leader) has "members: record"
 sleep 1s
 heal
 `)
-	if r := runScenarios(t, "--sim", file)[0]; r.Verdict != history.Correct {
+	if r := scenariotest.Run(t, "--sim", file)[0]; r.Verdict != history.Correct {
 		t.Error(r.Explanation())
 	}
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package limits
+package timelimits
 
 import (
 	"fmt"
@@ -119,7 +119,8 @@ func TestNoCommandStallsAGroup(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Nodes: 1, Groups: 1, Flags: []string{"--max-value=1mb", "--max-command=4mb"}})
 	for _, b := range loads() {
 		t.Run(b.name, func(t *testing.T) {
-			conn := dial(t, c)
+			conn := cluster.MustDial(t, c.At("n1").Redis)
+			defer conn.Close()
 			do(t, conn, "FLUSHALL")
 			for _, args := range b.first {
 				if reply := do(t, conn, args...); reply.Kind == kv.Error {
@@ -128,7 +129,8 @@ func TestNoCommandStallsAGroup(t *testing.T) {
 			}
 			stop := burden(t, c.At("n1").Redis, b.again)
 			defer stop()
-			writer := dial(t, c)
+			writer := cluster.MustDial(t, c.At("n1").Redis)
+			defer writer.Close()
 			var medians []time.Duration
 			for len(medians) < seconds || slices.Min(medians) > mostOfAWrite && len(medians) < mostSeconds {
 				var took []time.Duration
