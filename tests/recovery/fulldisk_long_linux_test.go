@@ -43,8 +43,18 @@ func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
 		t.Fatal(err)
 	}
 	c.addr = c.nodes[0].Standalone
-	c.await("OK", "SET", "kept", "1")
+	c.awaitWrites()
 	return c
+}
+
+// awaitWrites waits until all groups take writes, and sets the key "kept" to 1. Each replica notices free space by itself.
+func (c *smallCluster) awaitWrites() {
+	c.t.Helper()
+	for _, key := range []string{"{a}", "{b}", "{c}"} { // one in each group
+		c.await("OK", "SET", key, "1")
+		c.await("[01]", "DEL", key)
+	}
+	c.await("OK", "SET", "kept", "1")
 }
 
 func (c *smallCluster) run(args ...string) string {
@@ -126,6 +136,7 @@ func (c *smallCluster) write(keys int) (n int) {
 	for value := make([]byte, 50_000); n < keys; n++ {
 		rand.Read(value)
 		if reply, outcome := client.Do("SET", fmt.Sprint("item:", n), string(value)); outcome != cluster.Done || reply.Kind == kv.Error {
+			c.t.Logf("write %d has the outcome %v and the reply %q", n, outcome, reply.Str)
 			break
 		}
 	}
@@ -158,7 +169,7 @@ func TestOwnDataFillsTheDisk(t *testing.T) {
 					}
 					return nil
 				})
-				c.await("OK", "SET", "kept", "1")
+				c.awaitWrites()
 			}
 		})
 	}
