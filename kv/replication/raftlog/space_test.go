@@ -138,6 +138,26 @@ func TestSealEarlyFreesTheNewestSegment(t *testing.T) {
 	}
 }
 
+// A full disk fails the start, which tells the user more than a wait. A running log must outlast it.
+func TestOnlyAStartedLogWaitsForSpace(t *testing.T) {
+	for _, started := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			l := open(t, Options{Dir: t.TempDir()}, 0)
+			segments := l.entries.(*walStore).segments
+			disk := &crowded{SegmentFiler: segments.SegmentFiler}
+			disk.refuse.Store(20)
+			segments.SegmentFiler = disk
+			if started {
+				l.Started()
+			}
+			must(t, l.StoreLog(largeEntry(1, firstSegmentSize)))
+			if err := l.StoreLog(entry(2, 1)); (err == nil) != started {
+				t.Errorf("started: %v; the append to the next segment returns %v", started, err)
+			}
+		})
+	}
+}
+
 func TestOnlyARefusedWriteWaitsForSpace(t *testing.T) {
 	const hangTimeout = 10 * time.Second
 	for name, c := range map[string]struct {
