@@ -87,9 +87,9 @@ test-tools: # what the long tests need besides Go
 	@sh tests/setup.sh libraries
 
 PACKAGES =
-test-long: test-tools build playground ## run every test, or those of PACKAGES; as root it installs missing programs
-	@$(GO) run ./tests/runner long $(PACKAGES)
-	@sh .ci/vuln.sh || [ $$? = 2 ] # without internet it says that nothing was checked
+SHARD   ?=
+test-long: test-tools build playground ## run or resume every test, a part such as SHARD=2/6, or PACKAGES; as root it installs missing programs
+	@$(GO) run ./tests/runner -shard='$(SHARD)' long $(PACKAGES)
 
 vuln: ## look for known vulnerabilities with govulncheck, in the database VULNDB or Go's own
 	@sh .ci/vuln.sh

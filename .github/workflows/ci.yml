@@ -4,6 +4,9 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -83,6 +86,38 @@ jobs:
           include-hidden-files: true
           path: |
             .build/gate.log
+            .build/artifacts
+
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier commits
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      # As root, because the tests of full disks, networks and packages are skipped otherwise.
+      - run: |
+          sudo git config --system --add safe.directory "$PWD"
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+          sudo env "PATH=$PATH" make test-long SHARD=${{ matrix.shard }}/6
+      - if: ${{ !cancelled() }}
+        run: sudo chown -R "$USER" .build
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: long-${{ matrix.shard }}
+          include-hidden-files: true
+          path: |
+            .build/results
             .build/artifacts
 
   vulnerabilities:

@@ -64,10 +64,8 @@ func (t tier) narrow(packages, patterns []string) ([]string, error) {
 		return packages, nil
 	}
 	var own []string
-	for _, s := range t.stages {
-		for _, b := range s.batches {
-			own = append(own, b.choose(packages)...)
-		}
+	for _, b := range t.batches {
+		own = append(own, b.choose(packages)...)
 	}
 	for _, pattern := range patterns {
 		if len(matching(own, pattern)) == 0 {

@@ -2,59 +2,32 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/json"
-	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strings"
-	"time"
 )
-
-func summarize(to io.Writer, tests []event, took time.Duration, passed bool, hint string) {
-	tests = slices.SortedStableFunc(slices.Values(tests), func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
-	if len(tests) > 0 {
-		fmt.Fprintln(to, "\nThe slowest tests:")
-	}
-	for _, t := range tests[:min(10, len(tests))] {
-		fmt.Fprintf(to, "%6.1f s  %s  %s\n", t.Elapsed, t.Package, t.Test)
-	}
-	fmt.Fprintln(to)
-	for _, t := range tests {
-		switch t.Action {
-		case "skip":
-			fmt.Fprintf(to, "skipped: %s  %s\n", t.Package, t.Test)
-		case "fail":
-			fmt.Fprintf(to, "failed: %s  %s\n", t.Package, t.Test)
-		}
-		for _, note := range t.notes {
-			fmt.Fprintf(to, "note: %s  %s\n", t.Package, note)
-		}
-	}
-	if !passed {
-		fmt.Fprintf(to, "FAIL after %.0f s\n", took.Seconds())
-		return
-	}
-	fmt.Fprintln(to, strings.TrimSpace(fmt.Sprintf("PASS in %.0f s. %s", took.Seconds(), hint)))
-}
 
 // event is what `go test -json` tells: `go doc test2json` describes it.
 type event struct {
 	Action, Package, Test, Output string
 	Elapsed                       float64 // seconds
-
-	notes []string // at the end of a test: its retries and untried cases, with those of its subtests
 }
 
-// show writes what `go test` would write without -json, and returns the end of each test that has run.
-func show(events io.Reader, to io.Writer) (tests []event) {
+// folder turns an import path into a folder such as "./kv/node". The name of the module has no slash.
+func (e event) folder() string {
+	_, inModule, _ := strings.Cut(e.Package, "/")
+	return "./" + inModule
+}
+
+// show writes what `go test` would write without -json. It reports each failed test at once, and the end of each package.
+func show(events io.Reader, to io.Writer, report func(result)) {
 	running := make(map[string]*output)
 	in := bufio.NewReader(events)
 	for {
 		line, err := in.ReadBytes('\n')
 		if err != nil {
-			return tests
+			return
 		}
 		var e event
 		if json.Unmarshal(line, &e) != nil {
@@ -72,31 +45,46 @@ func show(events io.Reader, to io.Writer) (tests []event) {
 		case "output":
 			o.add(e.Test, e.Output)
 		case "pass", "fail", "skip":
-			switch {
-			case e.Test == "":
+			if e.Test == "" {
 				o.show(to, e.Action == "fail")
 				delete(running, e.Package)
-				tests = append(tests, o.ended...)
-			case !strings.Contains(e.Test, "/"):
-				e.notes = o.of(e.Test).notes
-				o.ended = append(o.ended, e)
-				o.of(e.Test).passed = e.Action != "fail"
-			default:
-				if e.Action == "skip" {
-					o.note(e.Test, "skipped")
-				}
-				o.of(e.Test).passed = e.Action != "fail"
+				report(o.result(e))
+				continue
+			}
+			o.end(e)
+			if top, _, _ := strings.Cut(e.Test, "/"); e.Action == "fail" {
+				report(result{Package: e.folder(), Failed: []string{top}})
 			}
 		}
 	}
 }
 
+func (o *output) end(e event) {
+	o.of(e.Test).passed = e.Action != "fail"
+	o.failed = o.failed || e.Action == "fail"
+	switch {
+	case !strings.Contains(e.Test, "/"):
+		o.ended = append(o.ended, test{Name: e.Test, Action: e.Action, Seconds: e.Elapsed, Notes: o.of(e.Test).notes})
+	case e.Action == "skip":
+		o.note(e.Test, "skipped")
+	}
+}
+
+func (o *output) result(end event) result {
+	r := result{Package: end.folder(), Finished: true, Seconds: end.Elapsed, Tests: o.ended}
+	if end.Action == "fail" && !o.failed {
+		r.Failed = []string{"did not build, timed out or crashed"}
+	}
+	return r
+}
+
 // output is what the tests of a package have said.
 type output struct {
-	names []string // in the order in which they began to speak
-	tests map[string]*testOutput
-	own   []string // lines of the package
-	ended []event  // of its tests
+	names  []string // in the order in which they began to speak
+	tests  map[string]*testOutput
+	own    []string // lines of the package
+	ended  []test
+	failed bool // one of its tests
 }
 
 type testOutput struct {

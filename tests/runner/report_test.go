@@ -1,9 +1,9 @@
 package main
 
 import (
+	"reflect"
 	"strings"
 	"testing"
-	"time"
 )
 
 // What has failed is told as `go test` tells it, and what has passed is not.
@@ -40,50 +40,59 @@ panic: test timed out after 10m0s
 FAIL	b	600.1s
 `
 	var said strings.Builder
-	tests := show(strings.NewReader(events), &said)
+	var failed []string
+	show(strings.NewReader(events), &said, func(r result) { failed = append(failed, r.Failed...) })
 	if said.String() != want {
 		t.Errorf("it shows\n%swant\n%s", &said, want)
 	}
-	if len(tests) != 3 || tests[2].Test != "TestBad" || tests[2].Elapsed != 3 {
-		t.Errorf("the tests are %+v", tests)
+	if !reflect.DeepEqual(failed, []string{"did not build, timed out or crashed", "TestBad"}) {
+		t.Errorf("the failures are %q", failed)
 	}
 }
 
+// summary returns the verdict on the events of the package m/a.
+func summary(events string) string {
+	one := tier{hint: "Go on.", batches: []batch{{name: "one", packages: "./a"}}}
+	var said strings.Builder
+	records := openRecords(one, &said)
+	records.seed = ""
+	show(strings.NewReader(events), &said, func(r result) { records.add(one.batches[0], r) })
+	records.add(one.batches[0], result{Seconds: 9})
+	judge(one, []string{"./a"}, records).print(&said, true)
+	return said.String()
+}
+
 func TestSummaryEndsWithTheResult(t *testing.T) {
-	for _, c := range []struct {
-		action string
-		passed bool
-		want   string
-	}{
-		{"pass", true, "PASS in 9 s. Go on.\n"},
-		{"skip", true, "skipped: b  TestB\nPASS in 9 s. Go on.\n"},
-		{"fail", false, "failed: b  TestB\nFAIL after 9 s\n"},
+	const events = `{"Package":"m/a","Test":"TestA","Action":"pass","Elapsed":1}
+{"Package":"m/a","Test":"TestB","Action":"ACTION","Elapsed":2}
+{"Package":"m/a","Action":"ACTION"}
+`
+	for action, want := range map[string]string{
+		"pass": "PASS in 9 s. Go on.\n",
+		"skip": "skipped: ./a  TestB\nPASS in 9 s, with 1 skipped. Go on.\n",
+		"fail": "failed: ./a  TestB (batch one)\nFAIL after 9 s.\n",
 	} {
-		tests := []event{{Action: "pass", Package: "a", Test: "TestA", Elapsed: 1}, {Action: c.action, Package: "b", Test: "TestB", Elapsed: 2}}
-		var said strings.Builder
-		summarize(&said, tests, 9*time.Second, c.passed, "Go on.")
-		if want := "\nThe slowest tests:\n   2.0 s  b  TestB\n   1.0 s  a  TestA\n\n" + c.want; said.String() != want {
-			t.Errorf("it shows\n%swant\n%s", &said, want)
+		want = "\nThe slowest tests:\n   2.0 s  ./a  TestB\n   1.0 s  ./a  TestA\n\n" + want
+		if said := summary(strings.ReplaceAll(events, "ACTION", action)); said != want {
+			t.Errorf("it shows\n%swant\n%s", said, want)
 		}
 	}
 }
 
 func TestSummaryNamesRetriesAndUntriedCases(t *testing.T) {
-	const events = `{"Package":"a","Test":"TestA","Action":"output","Output":"    a_test.go:1: RETRIED after a stall\n"}
-{"Package":"a","Test":"TestA/ring","Action":"output","Output":"    a_test.go:2: NOT TRIED on this kernel\n"}
-{"Package":"a","Test":"TestA/ring","Action":"pass"}
-{"Package":"a","Test":"TestA/root","Action":"skip"}
-{"Package":"a","Test":"TestA","Action":"pass"}
-{"Package":"a","Action":"pass"}
+	const events = `{"Package":"m/a","Test":"TestA","Action":"output","Output":"    a_test.go:1: RETRIED after a stall\n"}
+{"Package":"m/a","Test":"TestA/ring","Action":"output","Output":"    a_test.go:2: NOT TRIED on this kernel\n"}
+{"Package":"m/a","Test":"TestA/ring","Action":"pass"}
+{"Package":"m/a","Test":"TestA/root","Action":"skip"}
+{"Package":"m/a","Test":"TestA","Action":"pass"}
+{"Package":"m/a","Action":"pass"}
 `
-	const want = `note: a  TestA: RETRIED after a stall
-note: a  TestA/ring: NOT TRIED on this kernel
-note: a  TestA/root: skipped
-PASS in 1 s.
+	const want = `note: ./a  TestA: RETRIED after a stall
+note: ./a  TestA/ring: NOT TRIED on this kernel
+note: ./a  TestA/root: skipped
+PASS in 9 s. Go on.
 `
-	var said strings.Builder
-	summarize(&said, show(strings.NewReader(events), &said), time.Second, true, "")
-	if !strings.HasSuffix(said.String(), want) {
-		t.Errorf("it shows\n%swant\n%s", &said, want)
+	if said := summary(events); !strings.HasSuffix(said, want) {
+		t.Errorf("it shows\n%swant\n%s", said, want)
 	}
 }

@@ -1,27 +1,29 @@
 package main
 
 // Invariants:
-//   - The long tier runs every test of every package. The lists below only choose a package's stage, and the tests that the race
+//   - The long tier runs every test of every package. The lists below only choose a package's batch, and the tests that the race
 //     detector and the other tiers repeat.
-//   - Stages and their batches run one after the other, so that clusters in real time do not compete with tests that compute.
+//   - Batches run one after the other, so that clusters in real time do not compete with tests that compute.
+//   - A package that depends on the speed of the machine is a batch of its own.
+
+import "slices"
 
 // A tier is the set of tests of one target of the Makefile.
 type tier struct {
-	long   bool   // use the build tag "long"
-	hint   string // ends the report if all tests pass
-	stages []stage
-}
-
-type stage struct {
-	name    string
-	batches []batch
+	long      bool   // use the build tag "long"
+	resumable bool   // keep the results of each commit; other tiers never reuse a result
+	hint      string // ends the report if all tests pass
+	batches   []batch
 }
 
 // A batch is one call of `go test`. Its lists are separated by white space.
 type batch struct {
+	name     string // unique in its tier, and valid as a file name
+	minutes  int    // an estimate for two cores, which only balances the shards
 	packages string // patterns, in the order in which the packages start
 	except   string
 	tests    string // empty: all
+	skip     string // tests that another batch runs
 	race     bool
 	parallel int // packages at a time; 0: one, and nothing is compiled while it runs
 }
@@ -31,24 +33,27 @@ const (
 	notShort = `./tests/... ./cmd/raftkv ./kv/node ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/... ./kv/verify/livecheck
 		./kv/verify/loadgen ./kv/verify/sim/...`
 
-	// These run clusters in real time.
-	realTime = productClusters + " ./tests/netns ./tests/..."
+	// These run clusters.
+	clusters = productClusters + " ./tests/..."
 	// In these, concurrent code of the product also runs in the test's own process, where the race detector sees it.
-	productClusters = `./kv/node ./cmd/raftkv ./tests/locks ./tests/watches ./kv/admin/localcluster ./kv/admin/operate ./kv/ui/console
-		./kv/verify/livecheck ./kv/verify/loadgen`
-	// These take all processors, or need a free one to meet the product's time limits.
-	exclusive = `./tests/simulator ./tests/upgrade ./tests/packages ./tests/containers ./tests/native ./tests/limits ./tests/portable
-		./tests/powercut ./tests/crowds`
+	productClusters = `./kv/node ./cmd/raftkv ./tests/locks ./tests/watches ./kv/admin/localcluster ./kv/admin/operate ` + clientTools
+	clientTools     = "./kv/ui/console ./kv/verify/livecheck ./kv/verify/loadgen"
+	faultTests      = "./tests/faults ./tests/recovery ./tests/groups"
 	// The benchmarks are a module of their own.
 	benchModule = "./tests/bench"
 
 	// These mostly compute, and would take minutes with the race detector. It runs only their concurrentTests.
 	computing = `./kv/replication/fsm ./kv/redis/collection ./kv/redis/execute ./kv/redis/script ./kv/redis/store ./kv/verify/history
 		./kv/verify/sim/optimize ./kv/cluster/balancer/plan ./shard/controller`
+
+	// The longest tests of tests/simulator, which would not fit one shard with the others.
+	simulatedSearches = "TestFindsEveryPlantedBug TestReachesEveryRareState"
+	simulatedCourse   = "TestCourseInTheSimulator TestCourseFindsPlantedBugs"
 )
 
 var concurrentTests = batch{
-	packages: "./kv/replication/fsm ./kv/redis/script ./kv/redis/store ./shard/controller", race: true, parallel: 2,
+	name: "race-computing", minutes: 2, race: true, parallel: 2,
+	packages: "./kv/replication/fsm ./kv/redis/script ./kv/redis/store ./shard/controller",
 	tests: `TestDigestAtAnIndex TestImagesArePacedApart TestImagesBesideEntries TestReplayIsApply TestSnapshotBesideApply
 		TestStateIsNeverAheadOfItsIndex TestRestoreWakesWatches TestCacheCountsTextsOnce TestShortScriptsPass
 		TestShortScriptsNeedNoSlot TestLoaderRebuildsALargeStore TestViewNeverChanges TestCloneGoesItsOwnWay`,
@@ -57,52 +62,74 @@ var concurrentTests = batch{
 var tiers = map[string]tier{
 	"short": {
 		hint: "`make test-long` runs the rest: more faults, the race detector, the simulator, a browser and redis-server.",
-		stages: []stage{
-			{"unit tests", []batch{
-				{packages: "./kv/frontend/redisserver ./kv/replication/... ./...", except: notShort, parallel: 4},
-				{packages: "./tests/reference ./tests/manual ./tests/course", parallel: 2},
-			}},
-			{"clusters", []batch{{packages: "./tests/moves ./tests/views ./tests/stored", parallel: 3}}},
+		batches: []batch{
+			{name: "unit", packages: "./kv/frontend/redisserver ./kv/replication/... ./...", except: notShort, parallel: 4},
+			{name: "manual", packages: "./tests/reference/... ./tests/manual ./tests/course", parallel: 2},
+			{name: "clusters", packages: "./tests/moves ./tests/views ./tests/stored", parallel: 3},
 		},
 	},
-	"gate": {long: true, stages: []stage{
-		{"whole nodes and tools", []batch{
-			{packages: "./kv/node"},
-			{packages: "./tests/matrix", tests: "TestEveryFaultOfAClassIsInTheMatrix"},
-			{packages: "./kv/ui/... ./kv/verify/sim/... ./tests/runner ./tests/ifheads", except: "./kv/ui/console", parallel: 2},
-		}},
-		{"race detector", []batch{
-			{packages: "./kv/frontend/... ./kv/replication/... ./kv/client", except: computing, race: true, parallel: 2},
-			concurrentTests,
-		}},
-		{"simulator", []batch{{
-			packages: "./tests/simulator",
-			tests:    "TestScenariosInTheSimulator TestReplicationRegressions TestPromotionWithoutGroupZero TestDefaultSearch",
-		}}},
-		{"comparison with redis-server", []batch{
-			{packages: "./kv/redis/execute ./kv/redis/script ./kv/redis/command ./kv/admin/compare ./tests/semantics"},
-		}},
-		{"clusters", []batch{
-			{packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./tests/cluster"},
-			{packages: "./tests/simulator", tests: "TestScenariosOnProcesses TestCourseSample"},
-			{packages: "./tests/manual", tests: "TestReadme"},
-			{packages: "./tests/netns", tests: "TestSettingsOfThePage"},
-			{packages: "./tests/page", tests: "TestPage"},
-			{packages: "./tests/upgrade", tests: "TestUpgradeFromLastRelease"},
-		}},
-		{"the code for macOS", []batch{{packages: "./tests/portable", tests: "TestVetForMacOS"}}},
+	"gate": {long: true, batches: []batch{
+		{name: "nodes", packages: "./kv/node"},
+		{name: "matrix", packages: "./tests/matrix", tests: "TestEveryFaultOfAClassIsInTheMatrix"},
+		{name: "tools", packages: "./kv/ui/... ./kv/verify/sim/... ./tests/runner ./tests/ifheads", except: clientTools, parallel: 2},
+		{name: "race", packages: "./kv/frontend/... ./kv/replication/... ./kv/client", except: computing, race: true, parallel: 2},
+		concurrentTests,
+		{
+			name: "simulator", packages: "./tests/simulator",
+			tests: "TestScenariosInTheSimulator TestReplicationRegressions TestPromotionWithoutGroupZero TestDefaultSearch",
+		},
+		{name: "redis-server", packages: "./kv/redis/execute ./kv/redis/script ./kv/redis/command ./kv/admin/compare ./tests/semantics"},
+		{name: "commands", packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./tests/cluster"},
+		{name: "faults", packages: faultTests + " " + clientTools, parallel: 2},
+		{name: "scenarios", packages: "./tests/scenarios", tests: "TestScenariosOnProcesses TestCourseSample"},
+		{name: "readme", packages: "./tests/manual", tests: "TestReadme"},
+		{name: "netns", packages: "./tests/netns", tests: "TestSettingsOfThePage"},
+		{name: "page", packages: "./tests/page", tests: "TestPage"},
+		{name: "upgrade", packages: "./tests/upgrade", tests: "TestUpgradeFromLastRelease"},
+		{name: "macos", packages: "./tests/portable", tests: "TestVetForMacOS"},
 	}},
-	"long": {long: true, stages: []stage{
-		{"unit tests", []batch{
-			{packages: "./...", except: realTime, parallel: 2},
-			{packages: benchModule + "/..."},
-		}},
-		{"race detector", []batch{
-			{packages: "./...", except: computing + " " + realTime, race: true, parallel: 2},
+	"long": {long: true, resumable: true, batches: slices.Concat(
+		[]batch{
+			{name: "unit", minutes: 8, packages: "./...", except: clusters, parallel: 2},
+			{name: "race", minutes: 10, packages: "./...", except: computing + " " + clusters, race: true, parallel: 2},
 			concurrentTests,
-		}},
-		{"clusters with the race detector", []batch{{packages: productClusters, race: true, parallel: 2}}},
-		{"clusters", []batch{{packages: realTime, except: exclusive + " " + benchModule + "/...", parallel: 2}}},
-		{"one package at a time", []batch{{packages: exclusive}}},
-	}},
+			{name: "race-clusters", minutes: 6, packages: productClusters, race: true, parallel: 2},
+		},
+		namedClusters,
+		[]batch{{name: "other-clusters", minutes: 6, packages: clusters, except: packagesIn(namedClusters), parallel: 2}},
+	)},
+}
+
+// namedClusters are the batches of the long tier that name their packages. A new package under tests/ joins "other-clusters".
+var namedClusters = []batch{
+	{name: "bench", minutes: 2, packages: benchModule + "/..."},
+	{name: "nodes", minutes: 4, packages: productClusters, parallel: 2},
+	{name: "faults", minutes: 6, packages: faultTests + " ./tests/backup ./tests/check", parallel: 2},
+	{name: "program", minutes: 6, packages: "./tests/netns ./tests/program ./tests/manual", parallel: 2},
+	{name: "views", minutes: 3, packages: "./tests/stage ./tests/views", parallel: 2},
+
+	// These run in virtual time, so a busy machine only makes them slower.
+	{name: "simulator", minutes: 8, packages: "./tests/simulator", skip: simulatedSearches + " " + simulatedCourse},
+	{name: "simulator-searches", minutes: 10, packages: "./tests/simulator", tests: simulatedSearches},
+	{name: "simulator-course", minutes: 6, packages: "./tests/simulator", tests: simulatedCourse},
+	{name: "native", minutes: 3, packages: "./tests/native"},
+
+	// These take all processors, or need a free one to meet their time limits.
+	{name: "scenarios", minutes: 8, packages: "./tests/scenarios"},
+	{name: "timelimits", minutes: 2, packages: "./tests/timelimits"},
+	{name: "crowds", minutes: 2, packages: "./tests/crowds"},
+	{name: "page", minutes: 12, packages: "./tests/page"},
+	{name: "limits", minutes: 12, packages: "./tests/limits"},
+	{name: "powercut", minutes: 3, packages: "./tests/powercut"},
+	{name: "portable", minutes: 8, packages: "./tests/portable"},
+	{name: "upgrade", minutes: 20, packages: "./tests/upgrade"},
+	{name: "packages", minutes: 6, packages: "./tests/packages"},
+	{name: "containers", minutes: 8, packages: "./tests/containers"},
+}
+
+func packagesIn(batches []batch) (patterns string) {
+	for _, b := range batches {
+		patterns += " " + b.packages
+	}
+	return patterns
 }

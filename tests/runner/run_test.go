@@ -31,15 +31,15 @@ func TestVerdicts(t *testing.T) {
 		want                         string
 	}{
 		{name: "a good test", pattern: "a/", passes: true, want: "ok  \tm/a\t"},
-		{name: "no cached result", broken: "1", want: "failed: m/a  TestSample"},
+		{name: "no cached result", broken: "1", want: "failed: ./a  TestSample"},
 		{name: "a renamed test", tests: "TestSample TestGone", want: "TestGone was skipped or is not in"},
 		{name: "a skipped test", tests: "TestSkips", want: "TestSkips was skipped"},
 		{name: "a mistyped package", pattern: "./b/...", want: `no package with tests matches "./b/..."`},
 	} {
 		t.Setenv("SAMPLE_BROKEN", c.broken)
 		var out strings.Builder
-		one := tier{stages: []stage{{"sample", []batch{{packages: "./...", tests: c.tests}}}}}
-		passed, err := runTier(one, strings.Fields(c.pattern), &out)
+		one := tier{batches: []batch{{name: "sample", packages: "./...", tests: c.tests}}}
+		passed, err := (&runner{tier: one, patterns: strings.Fields(c.pattern), out: &out}).run()
 		if err != nil {
 			out.WriteString(err.Error())
 		}
