@@ -209,8 +209,8 @@ func printStatus(out io.Writer, s wire.Status, now time.Time) error {
 		if n.Unsafe != "" {
 			fmt.Fprintf(out, "\n%s: %s\n", n.ID, faultcontrol.UnsafeWarning(n.Unsafe))
 		}
-		if n.Problem != "" {
-			fmt.Fprintf(out, "\n%s: %s\n", n.ID, n.Problem)
+		for _, p := range wire.ProblemsOf(n.Problems, n.Problem) {
+			fmt.Fprintf(out, "\n%s: %s\n", n.ID, p.Text)
 		}
 	}
 	return nil

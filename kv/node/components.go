@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -83,7 +82,8 @@ func (n *Node) assemble(id *datadir.Identity) {
 		Unreachable:      func() []string { return n.health.Unreachable() },
 		Stopping:         n.leaving.Load,
 		ClosedGroups:     n.closedCopies,
-		WrongFolder:      func() string { return cmp.Or(n.member.Problem(), n.slotChecker.Problem()) },
+		EmptyFolder:      func() string { return n.member.Problem() },
+		OldFolder:        n.slotChecker.Problems,
 	})
 	n.health = diagnostics.NewHealthMonitor(diagnostics.HealthOptions{
 		Cluster: n.cluster, Log: n.log, Pulse: n.pulse, Now: n.now, HotSlot: n.control.HotSlot,

@@ -7,6 +7,7 @@ import (
 
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -33,20 +34,34 @@ func (n *Node) followMap(context.Context) {
 		return
 	}
 	n.followed = epoch // what comes meanwhile is read once more in the next pass
-	var news []wire.Event
-	for _, note := range g.State().Notes(n.feed.Position().Epoch, reports.FeedSize) {
-		news = append(news, wire.Event{
-			Time: eventTime(note.At), Kind: wire.EventKind(note.Op), Node: note.Node, Group: note.Group, Epoch: note.Epoch,
-			Text: note.Text, Reason: note.Reason,
-		})
-	}
-	for _, e := range n.feed.Add(news...) {
+	for _, e := range n.feed.Add(mapEvents(g.State(), n.feed.Position().Epoch)...) {
 		n.countEvent(e)
 		// What a start applies anew was logged when it was news.
 		if g.Serving() && e.Time.UnixMilli() >= n.ledAt.Load() {
 			n.logEvent(e)
 		}
 	}
+}
+
+// mapEvents returns the events for the changes of the map after an epoch.
+func mapEvents(state *fsm.FSM, after uint64) (events []wire.Event) {
+	notes := state.Notes(after, reports.FeedSize)
+	if len(notes) == 0 {
+		return nil
+	}
+	subjects := state.Subjects(notes[0].Epoch - 1)
+	for _, note := range notes {
+		subject := subjects[note.Epoch]
+		e := wire.Event{
+			Time: eventTime(note.At), Kind: wire.EventKind(note.Op), Node: note.Node, Group: note.Group, Epoch: note.Epoch,
+			Text: note.Text, Reason: note.Reason, Joins: subject.NewNode,
+		}
+		if subject.Migration != nil && strings.HasSuffix(note.Op, "-migration") { // the removal of a node or group may end one too
+			e.Migration = wire.NewEventMigration(subject.Migration)
+		}
+		events = append(events, e)
+	}
+	return events
 }
 
 // countEvent counts an event that did not happen before this node was there.
@@ -63,10 +78,23 @@ func (n *Node) tell(term uint64, e wire.Event) {
 		at = at.Add(-time.Since(e.Time))
 	}
 	e.Time = eventTime(at.UnixMilli())
+	if e.Migration != nil { // the board knows only its epoch
+		e.Migration = n.migrationAt(e.Migration.Epoch)
+	}
 	if n.feed.Tell(term, e) {
 		n.countEvent(e)
 		n.logEvent(e)
 	}
+}
+
+// migrationAt describes the migration that began at an epoch, or returns nil if it has ended.
+func (n *Node) migrationAt(epoch uint64) *wire.EventMigration {
+	for _, m := range n.cluster.Map().Migrations {
+		if m.Epoch == epoch {
+			return wire.NewEventMigration(&m)
+		}
+	}
+	return nil
 }
 
 func (n *Node) logEvent(e wire.Event) {

@@ -19,7 +19,9 @@ type Past struct {
 	Reigns  []PastReign `json:"reigns"` // when it led them, oldest first
 	Peers   []PastPeer  `json:"peers"`
 	Unsafe  string      `json:"unsafe,omitempty"`  // the rule that it breaks on purpose
-	Problem string      `json:"problem,omitempty"` // why the node is not healthy, for people
+	Problem string      `json:"problem,omitempty"` // the text of the first of Problems
+	// Problems are as those of NodeStatus.
+	Problems []Problem `json:"problems,omitempty"`
 	// Degraded is as that of NodeStatus.
 	Degraded string `json:"degraded,omitempty"`
 	// Damaged are as those of NodeStatus.

@@ -54,6 +54,7 @@ func (s *Status) Leader(group uint32) string {
 // node knows.
 func (s *Status) PastOf(n *NodeStatus) Past {
 	p := Past{Node: n.ID, UptimeMS: n.UptimeMS, Unsafe: n.Unsafe, Problem: n.Problem, Degraded: n.Degraded, Damaged: n.Damaged}
+	p.Problems = n.Problems
 	for _, g := range s.Groups {
 		for _, r := range g.Replicas {
 			if r.Node == n.ID && r.Role != RoleUnknown {
@@ -96,7 +97,9 @@ type NodeStatus struct {
 	Level      int      `json:"feature_level"`   // the highest that its program knows
 	UptimeMS   int64    `json:"uptime_ms,omitempty"`
 	Unsafe     string   `json:"unsafe,omitempty"`  // the rule that it breaks on purpose
-	Problem    string   `json:"problem,omitempty"` // why the node is not healthy, for people
+	Problem    string   `json:"problem,omitempty"` // the text of the first of Problems
+	// Problems are all reasons for which the node is not healthy. Releases up to 1.4 send none: see ProblemsOf.
+	Problems []Problem `json:"problems,omitempty"`
 	// Degraded names a condition that the cluster works around, such as a slow disk or a cut link. It is for people.
 	Degraded string `json:"degraded,omitempty"`
 	// Damaged are groups of which the node has a damaged copy. It stays closed until others serve the group.

@@ -48,16 +48,14 @@ func EventLine(clock *humanize.Clock, e wire.Event) string {
 // move are told of once, and shares of load are left out.
 func BriefEvent(clock *humanize.Clock, e wire.Event) string {
 	switch e.Kind {
-	case "start-migration":
-		_, slots, _ := strings.Cut(e.Text, " begins: ")
-		why, _, _ := strings.Cut(e.Reason, ": ")
-		e.Text, e.Reason = strings.Replace(slots, " from ", " moves from ", 1), why
-		if strings.HasPrefix(slots, "slots ") {
-			e.Text = strings.Replace(slots, " from ", " move from ", 1)
+	case wire.EventStartMigration:
+		e.Reason, _, _ = strings.Cut(e.Reason, ": ")
+		if e.Migration != nil {
+			e.Text = e.Migration.Describe("moves", "move")
 		}
 	case wire.EventLetLead:
 		e.Reason, _, _ = strings.Cut(e.Reason, ": ")
-	case "finish-migration", wire.EventMoving:
+	case wire.EventFinishMigration, wire.EventMoving:
 		return ""
 	}
 	return EventLine(clock, e)
@@ -160,6 +158,7 @@ func (r *eventReader) line(line string, tell func(wire.Event) error) error {
 		if err := json.Unmarshal([]byte(value), &e); err != nil {
 			return err
 		}
+		e.Fill()
 		if !r.repeated(e) {
 			if err := tell(e); err != nil {
 				return errTold{err}

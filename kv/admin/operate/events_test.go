@@ -157,6 +157,7 @@ func TestBriefEvent(t *testing.T) {
 		{wire.Event{Kind: "finish-migration", Text: "migration 4 is done: slot 3701 from group 1 to group 2"}, ""},
 		{wire.Event{Kind: wire.EventLeader, Text: "n1 leads group 1 in term 2"}, "n1 leads group 1 in term 2"},
 	} {
+		x.e.Fill()
 		got := BriefEvent(humanize.NewClock(time.Now()), x.e)
 		if got != x.want && !strings.HasSuffix(got, " "+x.want) || x.want == "" && got != "" {
 			t.Errorf("%q, want %q", got, x.want)

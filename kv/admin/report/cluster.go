@@ -26,6 +26,9 @@ func (w *Writer) Cluster(ctx context.Context, c *operate.Target) error {
 	}
 	for i := range status.Nodes {
 		status.Nodes[i].Problem = w.redactor.Text(status.Nodes[i].Problem)
+		for j, p := range status.Nodes[i].Problems {
+			status.Nodes[i].Problems[j].Text = w.redactor.Text(p.Text)
+		}
 	}
 	if err := w.AddJSON("status.json", status); err != nil {
 		return err

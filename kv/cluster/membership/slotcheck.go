@@ -44,7 +44,7 @@ type SlotChecker struct {
 	held        bool
 	gateChanges atomic.Uint64
 	checked     map[*group.Group]*verdict
-	problem     atomic.Pointer[string]
+	problems    atomic.Pointer[[]wire.Problem]
 	superseded  sync.Map // weak.Pointer[group.Group] -> true; a closed replica must not stay in memory
 }
 
@@ -73,12 +73,12 @@ func (sc *SlotChecker) Hold(g *group.Group) {
 	}
 }
 
-// Problem describes a contradiction in a group that this node leads, or returns "".
-func (sc *SlotChecker) Problem() string {
-	if p := sc.problem.Load(); p != nil {
+// Problems lists the contradictions in the groups that this node leads. The result must not be changed.
+func (sc *SlotChecker) Problems() []wire.Problem {
+	if p := sc.problems.Load(); p != nil {
 		return *p
 	}
-	return ""
+	return nil
 }
 
 // Check compares the replicas with the map, if either has changed.
@@ -90,7 +90,8 @@ func (sc *SlotChecker) Check(ctx context.Context) {
 		sc.held = false
 	}
 	m, gateChanges := sc.cluster.Map(), sc.gateChanges.Load()
-	checked, problem := make(map[*group.Group]*verdict), ""
+	checked := make(map[*group.Group]*verdict)
+	var problems []wire.Problem
 	for _, g := range sc.cluster.Groups() {
 		if g.ID() == shard.Controller {
 			continue
@@ -111,15 +112,15 @@ func (sc *SlotChecker) Check(ctx context.Context) {
 			v.since = time.Time{}
 		case v.since.IsZero():
 			v.since = time.Now()
-		case problem == "" && time.Since(v.since) >= reportAfter:
-			problem = v.describe(g.ID())
+		case time.Since(v.since) >= reportAfter:
+			problems = append(problems, v.problems(g.ID())...)
 		}
 	}
 	sc.checked = checked
-	if problem != "" && problem != sc.Problem() {
+	if problem := wire.FirstProblem(problems); problem != "" && problem != wire.FirstProblem(sc.Problems()) {
 		sc.log.Error("a replica contradicts the shard map", "topic", "membership", "error", problem)
 	}
-	sc.problem.Store(&problem)
+	sc.problems.Store(&problems)
 }
 
 // Superseded reports whether a replica takes itself for the only voter of a group that has other voters. Its node must close
@@ -196,11 +197,16 @@ func contradictions(m *shard.Map, id uint32, served []fsm.SlotRange, epoch uint6
 	return shard.Normalize(extra), missing
 }
 
-func (v *verdict) describe(id uint32) string {
-	if len(v.missing) > 0 {
-		return fmt.Sprintf("%s: group %d lacks %s %s, which no group serves. Put the newer folder back. If it is lost, "+
-			"stop all nodes and use `raftkv recover --also`", wire.OldFolderProblem, id, shard.Noun(v.missing), shard.BriefRanges(v.missing))
+func (v *verdict) problems(id uint32) (out []wire.Problem) {
+	add := func(kind wire.ProblemKind, slots []shard.Range, format string) {
+		if len(slots) > 0 {
+			text := fmt.Sprintf(format, wire.OldFolderProblem, id, shard.Noun(slots), shard.BriefRanges(slots))
+			out = append(out, wire.Problem{Kind: kind, Text: text, Groups: []uint32{id}, Slots: slots})
+		}
 	}
-	return fmt.Sprintf("%s: group %d has an outdated copy of %s %s, and does not serve it. Put the newer folder back. If it is lost, "+
-		"move the group's slots to other groups and remove the group", wire.OldFolderProblem, id, shard.Noun(v.extra), shard.BriefRanges(v.extra))
+	add(wire.ProblemMissingSlots, v.missing, "%s: group %d lacks %s %s, which no group serves. Put the newer folder back. If it is lost, "+
+		"stop all nodes and use `raftkv recover --also`")
+	add(wire.ProblemOutdatedSlots, v.extra, "%s: group %d has an outdated copy of %s %s, and does not serve it. "+
+		"Put the newer folder back. If it is lost, move the group's slots to other groups and remove the group")
+	return out
 }

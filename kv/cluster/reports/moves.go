@@ -53,7 +53,8 @@ func (b *Board) RecordMoves(r Report) {
 		slow := time.Duration(state.ElapsedMS)*time.Millisecond >= slowMove
 		if slow && (said != told.lastEvent || time.Since(told.at) > moveEventInterval) {
 			told.lastEvent, told.at = said, time.Now()
-			news = append(news, wire.Event{Kind: wire.EventMoving, Node: r.Node, Group: state.Group, Text: fmt.Sprintf("migration %d %s", epoch, state.MoveProgress)})
+			news = append(news, wire.Event{Kind: wire.EventMoving, Node: r.Node, Group: state.Group,
+				Migration: &wire.EventMigration{Epoch: epoch}, Text: fmt.Sprintf("migration %d %s", epoch, state.MoveProgress)})
 		}
 		b.moves[epoch] = told
 	}

@@ -11,17 +11,18 @@ import (
 	"raftkv/shard"
 )
 
-// lostGroup names a group that can never elect a leader again, or returns "". The map alone does not show that: it has
+// lostGroups lists the groups that can never elect a leader again. The map alone does not show that: it has
 // dropped the lost replicas, which Raft still counts.
-func (sr *StatusReporter) lostGroup() string {
+func (sr *StatusReporter) lostGroups() (out []wire.Problem) {
 	m := sr.cluster.Map()
 	for _, placed := range m.DataGroups() {
 		if placed.Founded && sr.isLost(m, &placed) {
-			return fmt.Sprintf("%s: group %d stays down. `raftkv recover` saves the remaining data; a group without slots can be removed",
-				wire.LostGroupProblem, placed.ID)
+			out = append(out, wire.Problem{Kind: wire.ProblemLostGroup, Groups: []uint32{placed.ID},
+				Text: fmt.Sprintf("%s: group %d stays down. `raftkv recover` saves the remaining data; a group without slots can be removed",
+					wire.LostGroupProblem, placed.ID)})
 		}
 	}
-	return ""
+	return out
 }
 
 func (sr *StatusReporter) isLost(m *shard.Map, placed *shard.Group) bool {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"raftkv/kv/cluster/eviction"
+	"raftkv/kv/wire"
 )
 
 // StateMemory returns how many bytes the groups' states take, by estimate.
@@ -18,11 +19,13 @@ func (sr *StatusReporter) OverMemory() bool {
 // memoryFull reports whether the state exceeds its limit and eviction cannot help.
 func (sr *StatusReporter) memoryFull() bool { return sr.OverMemory() && !sr.o.Evictor.CanEvict() }
 
-// outOfMemory returns the problem text for memoryFull, or "".
-func (sr *StatusReporter) outOfMemory() string {
+// outOfMemory returns the problem for memoryFull, if that holds.
+func (sr *StatusReporter) outOfMemory() []wire.Problem {
 	if !sr.memoryFull() {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("its memory is full: keys and values take more than the %d MiB of --max-memory, "+
-		"so that writes get -OOM until some are deleted", sr.o.MaxMemory()>>20)
+	limit := sr.o.MaxMemory()
+	return []wire.Problem{{Kind: wire.ProblemMemoryFull, Limit: limit, MissingBytes: max(sr.StateMemory()-limit, 0),
+		Text: fmt.Sprintf("its memory is full: keys and values take more than the %d MiB of --max-memory, "+
+			"so that writes get -OOM until some are deleted", limit>>20)}}
 }

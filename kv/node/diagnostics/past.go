@@ -15,10 +15,11 @@ import (
 func (sr *StatusReporter) Past(since int64) wire.Past {
 	p := wire.Past{
 		Node: sr.cluster.Self, StepMS: stats.StepTime.Milliseconds(), Steps: sr.clients.Load().Recent.Since(since),
-		UptimeMS: time.Since(sr.o.Started).Milliseconds(), Unsafe: sr.o.Unsafe, Problem: sr.Problem(), Damaged: sr.o.ClosedGroups(),
+		UptimeMS: time.Since(sr.o.Started).Milliseconds(), Unsafe: sr.o.Unsafe, Problems: sr.Problems(), Damaged: sr.o.ClosedGroups(),
 		Groups: []wire.PastGroup{}, Reigns: []wire.PastReign{}, Peers: []wire.PastPeer{},
 		Faults: append([]wire.FaultStatus{}, sr.o.Faults()...), Degraded: sr.degraded(),
 	}
+	p.Problem = wire.FirstProblem(p.Problems)
 	for _, g := range sr.cluster.Groups() {
 		s := g.Status(sr.cluster.Self)
 		p.Groups = append(p.Groups, wire.PastGroup{

@@ -9,6 +9,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/replication/group"
+	"raftkv/kv/wire"
 	"raftkv/shard"
 )
 
@@ -24,10 +25,10 @@ func (sr *StatusReporter) Ready(ctx context.Context) error {
 		return kv.Down(errors.New("this node is stopping"))
 	}
 	err := sr.serves(ctx)
-	if why := sr.o.WrongFolder(); err != nil && why != "" {
+	if why := wire.FirstProblem(sr.wrongFolder()); err != nil && why != "" {
 		return kv.Down(errors.New(why))
 	}
-	if why := sr.damaged(); err != nil && why != "" {
+	if why := wire.FirstProblem(sr.damaged()); err != nil && why != "" {
 		return kv.Down(errors.New(why + ", and too few other nodes serve it: start them. " +
 			"If their copies are also damaged, stop all nodes and save the intact data with `raftkv recover --also`"))
 	}

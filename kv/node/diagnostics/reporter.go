@@ -47,8 +47,9 @@ type Options struct {
 	Damaged func(replica string) bool
 	// ClosedGroups lists the groups whose local replica is damaged but may be the last copy.
 	ClosedGroups func() []uint32
-	// WrongFolder describes the problem of an empty or an old data folder, or returns "".
-	WrongFolder func() string
+	// EmptyFolder says why the node cannot rejoin with an empty data folder, or returns "". OldFolder lists the effects of an old one.
+	EmptyFolder func() string
+	OldFolder   func() []wire.Problem
 	// DroppedLogLines returns the number of lines that the node's log has dropped.
 	DroppedLogLines func() uint64
 }

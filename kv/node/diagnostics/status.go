@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -17,9 +16,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
 	"raftkv/kv/platform/memory"
-	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/faultinject"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/wire"
 	"raftkv/shard"
@@ -55,72 +52,14 @@ func (sr *StatusReporter) localStatus() localStatus {
 		UptimeMS: time.Since(sr.o.Started).Milliseconds(),
 		Memory:   memory.Resident(), Disk: diskUsage(sr.o.Dir), DiskFree: sr.diskFree(), MemoryRoom: sr.o.Evictor.Room(),
 	}}
-	s.Node.Problem, s.Node.Unsafe, s.Node.Certificate = sr.Problem(), sr.o.Unsafe, sr.o.Certificate.Status()
+	s.Node.Problems = sr.Problems()
+	s.Node.Problem, s.Node.Unsafe, s.Node.Certificate = wire.FirstProblem(s.Node.Problems), sr.o.Unsafe, sr.o.Certificate.Status()
 	s.Node.Damaged, s.Node.Degraded = sr.o.ClosedGroups(), sr.degraded()
 	s.Faults = sr.o.Faults()
 	for _, g := range sr.cluster.Groups() {
 		s.Groups = append(s.Groups, sr.localGroup(g))
 	}
 	return s
-}
-
-// Problem says why the node is not healthy, or "".
-func (sr *StatusReporter) Problem() string {
-	return cmp.Or(sr.Refuses(), sr.o.WrongFolder(), sr.damaged(), sr.outOfMemory(), sr.full(), sr.early(), sr.o.Certificate.Problem(),
-		sr.o.PasswordProblem(), sr.locked(), sr.lostGroup())
-}
-
-// damaged names the groups of which the node has a damaged copy that nobody can replace now, or "".
-func (sr *StatusReporter) damaged() string {
-	var names []string
-	for _, id := range sr.o.ClosedGroups() {
-		names = append(names, fmt.Sprint("group ", id))
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return "its copy of " + strings.Join(names, " and of ") + " is damaged"
-}
-
-// full says that clients are refused since there are too many, or "".
-func (sr *StatusReporter) full() string {
-	if s := sr.clients.Load(); s != nil && s.Full() > 0 {
-		return fmt.Sprintf("it refuses clients, since it has %d, as many as --max-clients permits", s.Full())
-	}
-	return ""
-}
-
-// locked says that slots of a group which the node leads have waited long for their transaction, or "".
-func (sr *StatusReporter) locked() string {
-	for _, g := range sr.cluster.Groups() {
-		if locks := g.Locks(); locks != nil && g.Serving() && time.Since(locks.Since) > fsm.LockTimeout {
-			return fmt.Sprintf("transaction %v has locked slots of group %d, and waits for the leader of group 0", locks.ID, g.ID())
-		}
-	}
-	return ""
-}
-
-// early says that groups which the node leads let keys expire too early, or "".
-func (sr *StatusReporter) early() string {
-	for _, g := range sr.cluster.Groups() {
-		if ahead := g.Ahead(); ahead > timing.JumpThreshold && g.ID() != shard.Controller {
-			return fmt.Sprintf("the time of group %d is %v ahead, since most clocks of its nodes were: keys that are to expire at a stated time do so too early", g.ID(), ahead.Round(time.Second))
-		}
-	}
-	return ""
-}
-
-// Refuses says why the node takes no writes, or "".
-func (sr *StatusReporter) Refuses() string {
-	if err := sr.o.Failure(); err != nil {
-		return err.Error()
-	}
-	for _, g := range sr.cluster.Groups() {
-		if err := g.Writable(); err != nil {
-			return err.Error()
-		}
-	}
-	return ""
 }
 
 func (sr *StatusReporter) localGroup(g *group.Group) localGroup {
@@ -259,8 +198,10 @@ func (sr *StatusReporter) askAll(ctx context.Context) []localStatus {
 		}
 		if err != nil {
 			s.Node.Problem, s.Node.Ended = err.Error(), sr.ended(info.ID, err)
+			s.Node.Problems = problemIf(wire.ProblemUnreachable, s.Node.Problem)
 			return s
 		}
+		told.Node.Problems = wire.ProblemsOf(told.Node.Problems, told.Node.Problem)
 		return told
 	})
 	all = append(all, self)

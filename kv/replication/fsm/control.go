@@ -44,12 +44,7 @@ func (f *FSM) Map() *shard.Map { return f.shardMap.Load() }
 
 // MapAt returns the map of an earlier epoch; see controller.State.MapAt.
 func (f *FSM) MapAt(epoch uint64) (*shard.Map, error) {
-	f.mu.RLock()
-	history := f.state.controller
-	if history != nil {
-		history = history.Clone() // making an old map takes time
-	}
-	f.mu.RUnlock()
+	history := f.controllerState()
 	if history == nil {
 		return nil, controller.ErrNoMap
 	}
@@ -71,14 +66,28 @@ func (f *FSM) publishMap() {
 // Notes returns what was noted of the newest maps after an epoch; see
 // controller.State.Notes.
 func (f *FSM) Notes(after uint64, limit int) []controller.Note {
-	f.mu.RLock()
-	history := f.state.controller
-	if history != nil {
-		history = history.Clone() // reading takes time
-	}
-	f.mu.RUnlock()
+	history := f.controllerState()
 	if history == nil {
 		return nil
 	}
 	return history.Notes(after, limit)
+}
+
+// Subjects returns the facts behind the notes after an epoch; see controller.State.Subjects.
+func (f *FSM) Subjects(after uint64) map[uint64]controller.Subject {
+	history := f.controllerState()
+	if history == nil {
+		return nil
+	}
+	return history.Subjects(after)
+}
+
+// controllerState returns a copy that can be read slowly without the lock, or nil in a data group.
+func (f *FSM) controllerState() *controller.State {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if f.state.controller == nil {
+		return nil
+	}
+	return f.state.controller.Clone()
 }

@@ -158,20 +158,37 @@ func (l *Log) Space() Space {
 	return s
 }
 
-// Writable returns nil, or why clients' writes should be refused now, and for a full disk the remedy after a semicolon. It is cheap.
+// FullError is the ErrFull of Writable, with the amounts that a user must free.
+type FullError struct {
+	MissingMiB           uint64 // before writes resume
+	MissingForDeletesMiB uint64 // before keys can be deleted; 0: they can
+	cause                error
+}
+
+func (e *FullError) Unwrap() error { return e.cause }
+
+func (e *FullError) Error() string {
+	if e.MissingForDeletesMiB == 0 {
+		return fmt.Sprintf("%v; free %d MiB, or delete keys", e.cause, e.MissingMiB)
+	}
+	return fmt.Sprintf("%v; free %d MiB, or free %d MiB and then delete keys", e.cause, e.MissingMiB, e.MissingForDeletesMiB)
+}
+
+// Writable returns nil, or why clients' writes should be refused now: a failure of the store, or a *FullError. It is cheap.
 func (l *Log) Writable() error {
 	if err := l.guard.failure(); err != nil {
 		return err
 	}
 	s := l.space.cached()
-	switch err := s.Check(Write, 0); {
-	case err == nil:
+	err := s.Check(Write, 0)
+	if err == nil {
 		return nil
-	case s.Fits(Delete, 0):
-		return fmt.Errorf("%w; free %d MiB, or delete keys", err, s.missingMiB(Write, 0))
-	default:
-		return fmt.Errorf("%w; free %d MiB, or free %d MiB and then delete keys", err, s.missingMiB(Write, 0), s.missingMiB(Delete, 0))
 	}
+	full := &FullError{MissingMiB: s.missingMiB(Write, 0), cause: err}
+	if !s.Fits(Delete, 0) {
+		full.MissingForDeletesMiB = s.missingMiB(Delete, 0)
+	}
+	return full
 }
 
 // Deletable reports whether there is room for deletes. It is cheap.

@@ -1,0 +1,94 @@
+package wire
+
+import (
+	"regexp"
+	"strconv"
+
+	"raftkv/shard"
+)
+
+// Problem is one reason for which a node is not healthy. Programs use its kind and figures. The text is for people, and may change.
+type Problem struct {
+	Kind ProblemKind `json:"kind"`
+	Text string      `json:"text"`
+	// Groups and Slots are the affected ones, if the problem does not concern the whole node.
+	Groups []uint32      `json:"groups,omitempty"`
+	Slots  []shard.Range `json:"slots,omitempty"`
+	// MissingBytes is how much disk space or memory must be freed before writes resume; 0: unknown.
+	MissingBytes int64 `json:"missing_bytes,omitempty"`
+	// MissingForDeletesBytes is how much disk space must be freed before keys can be deleted; 0: they can.
+	MissingForDeletesBytes int64 `json:"missing_for_deletes_bytes,omitempty"`
+	// Limit is the value of --max-memory in bytes, or of --max-clients.
+	Limit int64 `json:"limit,omitempty"`
+	// DurationMS is how far a group's time is ahead, or for how long its slots have been locked.
+	DurationMS int64 `json:"duration_ms,omitempty"`
+	// DaysLeft is as that of CertificateStatus.
+	DaysLeft *int `json:"days_left,omitempty"`
+}
+
+// ProblemKind classifies a Problem. Later releases may add kinds.
+type ProblemKind string
+
+// The kinds of problems.
+const (
+	ProblemFailure       ProblemKind = "failure"        // the node or a log store has stopped after an error
+	ProblemDiskFull      ProblemKind = "disk-full"      // less than --min-free is left
+	ProblemEmptyFolder   ProblemKind = "empty-folder"   // the node cannot rejoin without its data
+	ProblemMissingSlots  ProblemKind = "missing-slots"  // an old data folder lacks slots, which no group serves
+	ProblemOutdatedSlots ProblemKind = "outdated-slots" // an old data folder has slots that another group serves
+	ProblemDamaged       ProblemKind = "damaged"        // replicas are closed because of damaged files
+	ProblemMemoryFull    ProblemKind = "memory-full"    // --max-memory is exceeded, and eviction cannot help
+	ProblemMaxClients    ProblemKind = "max-clients"    // new connections are refused
+	ProblemTimeAhead     ProblemKind = "time-ahead"     // keys expire too early
+	ProblemCertificate   ProblemKind = "certificate"    // it has ended, ends soon, or its replacement is unusable
+	ProblemPasswordFile  ProblemKind = "password-file"  // it cannot be read, and the previous passwords stay valid
+	ProblemLockedSlots   ProblemKind = "locked-slots"   // a transaction across groups waits for its coordinator
+	ProblemLostGroup     ProblemKind = "lost-group"     // a group can never elect a leader again
+	ProblemUnreachable   ProblemKind = "unreachable"    // the node that was asked got no status from this one
+	ProblemOther         ProblemKind = "other"          // reported by a release up to 1.4, and not classified
+)
+
+// Releases up to 1.4 report only the text of one problem. These are their words, so they never change.
+var (
+	legacyKinds = []struct {
+		text *regexp.Regexp
+		kind ProblemKind
+	}{
+		{regexp.MustCompile("^" + EmptyFolderProblem), ProblemEmptyFolder},
+		{regexp.MustCompile("^" + OldFolderProblem + ".* has an outdated copy"), ProblemOutdatedSlots},
+		{regexp.MustCompile("^" + OldFolderProblem), ProblemMissingSlots},
+		{regexp.MustCompile("^" + LostGroupProblem), ProblemLostGroup},
+		{regexp.MustCompile("^its memory is full"), ProblemMemoryFull},
+		{regexp.MustCompile("disk is nearly full"), ProblemDiskFull},
+	}
+	legacyDiskAdvice = regexp.MustCompile(`; free (\d{1,12}) MiB(?:, or free (\d{1,12}) MiB)?`)
+)
+
+// ProblemsOf returns a node's problems, given the fields Problems and Problem of its report. It derives them from the text if a release
+// up to 1.4 has made or relayed the report.
+func ProblemsOf(problems []Problem, text string) []Problem {
+	if len(problems) > 0 || text == "" {
+		return problems
+	}
+	p := Problem{Kind: ProblemOther, Text: text}
+	for _, legacy := range legacyKinds {
+		if legacy.text.MatchString(text) {
+			p.Kind = legacy.kind
+			break
+		}
+	}
+	if amounts := legacyDiskAdvice.FindStringSubmatch(text); amounts != nil && p.Kind == ProblemDiskFull {
+		forWrites, _ := strconv.ParseInt(amounts[1], 10, 64)
+		forDeletes, _ := strconv.ParseInt(amounts[2], 10, 64) // 0 if it is absent
+		p.MissingBytes, p.MissingForDeletesBytes = forWrites<<20, forDeletes<<20
+	}
+	return []Problem{p}
+}
+
+// FirstProblem returns the text for the field Problem of a report: that of the first problem, or "".
+func FirstProblem(problems []Problem) string {
+	if len(problems) == 0 {
+		return ""
+	}
+	return problems[0].Text
+}
