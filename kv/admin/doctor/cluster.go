@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -31,13 +30,17 @@ func Cluster(s *summary.Scene, command func(words ...string) string) []Finding {
 func checkNodes(s *summary.Scene, advice string) Finding {
 	var found []string
 	for _, n := range s.Nodes {
-		switch why := n.State.UnavailableReason(); {
-		case n.NeedsRecovery():
-			return newFinding("nodes", n.ID+": "+n.Problem, "see docs/recovery.md", "")
-		case why != "":
+		if why := n.State.UnavailableReason(); why != "" {
 			found = append(found, n.ID+" "+why)
-		case n.Problem != "" || n.Degraded != "":
-			found = append(found, n.ID+": "+cmp.Or(n.Problem, n.Degraded))
+		}
+		for _, p := range n.Problems {
+			found = append(found, n.ID+": "+p.Text)
+		}
+		if n.Degraded != "" && n.State.UnavailableReason() == "" {
+			found = append(found, n.ID+": "+n.Degraded)
+		}
+		if n.NeedsRecovery() {
+			advice = "see docs/recovery.md"
 		}
 	}
 	if len(found) > 0 {

@@ -31,7 +31,7 @@ func sceneOf(s wire.Status) *summary.Scene {
 		if n.State != wire.NodeUp {
 			state = summary.Unresponsive
 		}
-		out.Nodes = append(out.Nodes, summary.Node{ID: n.ID, State: state, Problem: n.Problem, Damaged: n.Damaged})
+		out.Nodes = append(out.Nodes, summary.Node{ID: n.ID, State: state, Problems: wire.ProblemsOf(n.Problems, n.Problem), Damaged: n.Damaged})
 	}
 	for _, g := range s.Groups {
 		for _, r := range g.Replicas {
@@ -73,6 +73,11 @@ func TestCluster(t *testing.T) {
 	}{
 		{"nodes", Problem, "n2 is not responding", func(s *wire.Status) { s.Nodes[1].State = wire.NodeUnreachable }},
 		{"nodes", Problem, "n2: the disk hangs", func(s *wire.Status) { s.Nodes[1].Problem = "the disk hangs" }},
+		{"nodes", Problem, "n1: it ends soon; n1: group 2 stays down; n2 is not responding", func(s *wire.Status) {
+			s.Nodes[0].Problems = []wire.Problem{
+				{Kind: wire.ProblemCertificate, Text: "it ends soon"}, {Kind: wire.ProblemLostGroup, Text: "group 2 stays down"}}
+			s.Nodes[1].State = wire.NodeUnreachable
+		}},
 		{"leaders", Problem, "group 2 has none", func(s *wire.Status) { s.Groups[1].Leader = "" }},
 		{"leaders", Warning, "n1 leads all", func(s *wire.Status) { s.Groups[1].Leader, s.Groups[2].Leader = "n1", "n1" }},
 		{"replicas", Warning, "group 3 on n2 is behind", func(s *wire.Status) {

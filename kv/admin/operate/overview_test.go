@@ -48,13 +48,14 @@ func TestOverview(t *testing.T) {
 			o.Headline = summary.Headline{Severity: summary.Degraded, Text: "n1 died 3 s ago.", Detail: "n3 now leads group 1.",
 				Advice: "raftkv node start n1"}
 			o.Nodes[0].State, o.Nodes[0].Leads, o.Groups[0].Leader, o.Groups[0].Keys = summary.Dead, nil, "", 0
-			o.Nodes[1].Problem, o.Nodes[2].Unsafe = "the disk is slow", "no-fsync"
+			o.Nodes[1].Problems, o.Nodes[2].Unsafe = []wire.Problem{{Text: "the disk is slow"}, {Text: "its memory is full"}}, "no-fsync"
 			o.Faults = []summary.FaultRecord{{Spec: "kill n1"}, {Spec: "drop 1% for 10s", UntilMS: now + 7000}, {Spec: "over", ToMS: now}, {Text: "n1 dead"}}
 			o.Groups[1].Keys, o.Nodes[2].Leads = 1, []uint32{3, 4, 5, 6, 7, 8}
 		}, `n1 died 3 s ago.
   n3 now leads group 1.
   To fix:  raftkv node start n1
   n2: the disk is slow
+  n2: its memory is full
   n3: --unsafe no-fsync is on, so its replies may be wrong
   active fault: kill n1
   active fault: drop 1% for 10s, 7s left

@@ -24,8 +24,10 @@ func (o *Overview) Write(out io.Writer) error {
 		}
 	}
 	for _, n := range o.Nodes {
-		if n.Problem != "" && !strings.Contains(o.Headline.Text, n.Problem) {
-			fmt.Fprintf(w, "  %s: %s\n", n.ID, sanitize.Line(n.Problem))
+		for _, p := range n.Problems {
+			if !strings.Contains(o.Headline.Text, p.Text) {
+				fmt.Fprintf(w, "  %s: %s\n", n.ID, sanitize.Line(p.Text))
+			}
 		}
 		if n.Degraded != "" && !strings.Contains(o.Headline.Text+o.Headline.Detail, n.Degraded) {
 			fmt.Fprintf(w, "  %s: %s\n", n.ID, sanitize.Line(n.Degraded))

@@ -12,7 +12,7 @@ import (
 // slowdownIssues reports faults that delay answers, and faults that clients do not notice.
 func slowdownIssues(s *Scene) (out []issue) {
 	if say, ok := explainLatency(s); ok {
-		return []issue{{50, say}}
+		return []issue{{rank: rankSlowAnswers, headline: say}}
 	}
 	for _, b := range s.Faults {
 		if b.ToMS > 0 {
@@ -25,37 +25,37 @@ func slowdownIssues(s *Scene) (out []issue) {
 		if n := s.Node(b.Node); n != nil && n.State != Up {
 			continue
 		}
-		effect, weight := "", 35
+		effect, r := "", rankHarmlessFault
 		switch {
 		case f.OfClock() && s.VerifiedSince(b.FromMS):
 			effect = " All checked answers are still right."
 		case f.OfClock(), f.OfClients(): // the rates do not show their effect
 		case s.Rates.Slowest > slowAnswer:
-			effect, weight = fmt.Sprintf(" The slowest answer takes %s.", lasted(int64(s.Rates.Slowest))), 50
+			effect, r = fmt.Sprintf(" The slowest answer takes %s.", lasted(int64(s.Rates.Slowest))), rankSlowAnswers
 		case s.AtMS-b.FromMS > effectDelay:
 			effect = effectSince(s, &b)
 		}
-		out = append(out, issue{weight, Headline{Severity: Degraded, Text: describeSlowdown(f, b.Text) + effect}})
+		out = append(out, issue{rank: r, headline: Headline{Severity: Degraded, Text: describeSlowdown(f, b.Text) + effect}})
 	}
 	return out
 }
 
 // effectSince describes what clients have noticed lately of an active fault, as a sentence that follows another one.
 func effectSince(s *Scene, b *FaultRecord) string {
-	var waited int64
+	var newest *Gap
 	for _, g := range s.Gaps {
 		if g.ToMS == 0 {
 			return "" // the missing leader has its own issue
 		}
 		if g.ClientsAffected && g.ToMS > max(b.FromMS, s.AtMS-resolvedIssueRetention-1) {
-			waited = max(waited, g.ToMS-g.FromMS)
+			newest = &g
 		}
 	}
 	switch {
 	case b.Errors > 0:
 		return fmt.Sprintf(" Clients got %s lately.", humanize.Count(b.Errors, "error"))
-	case waited > 0:
-		return fmt.Sprintf(" Clients waited up to %s for a new leader.", lasted(waited))
+	case newest != nil:
+		return newest.outageSentence()
 	case slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State == CutOff || n.State == Unresponsive }):
 		return "" // requests to that node fail or hang
 	case s.Rates.Reads+s.Rates.Writes == 0:
@@ -84,7 +84,7 @@ func describeSlowdown(f faultinject.Fault, text string) string {
 func startingIssues(s *Scene) (out []issue) {
 	for _, n := range s.Nodes {
 		if n.State == Starting && n.Lacks == 0 {
-			out = append(out, issue{45, Headline{Severity: Degraded, Text: n.ID + " is starting."}})
+			out = append(out, issue{rank: rankStarting, headline: Headline{Severity: Degraded, Text: n.ID + " is starting."}})
 		}
 	}
 	return out
@@ -95,7 +95,10 @@ func catchUpIssues(s *Scene) (out []issue) {
 	for _, n := range s.Nodes {
 		if n.Lacks > 0 && !s.isCutFromLeader(n.ID) {
 			text := fmt.Sprintf("%s is catching up: %s entries to go.", n.ID, humanize.Comma(int(n.Lacks)))
-			out = append(out, issue{40, Headline{Severity: Degraded, Text: strings.Replace(text, ": 1 entries", ": 1 entry", 1)}})
+			if n.Lacks == 1 {
+				text = n.ID + " is catching up: 1 entry to go."
+			}
+			out = append(out, issue{rank: rankCatchingUp, headline: Headline{Severity: Degraded, Text: text}})
 		}
 	}
 	return out
@@ -125,27 +128,54 @@ func recoveredNodes(s *Scene) (back []string) {
 // recoveryIssues reports nodes that have recovered, and the outage during their absence.
 func recoveryIssues(s *Scene) []issue {
 	back := recoveredNodes(s)
-	var text string
+	if len(back) == 0 {
+		return nil
+	}
+	found := issue{rank: rankRecovered, headline: Headline{Severity: Healthy, Detail: handoversTo(s, back)}}
+	say, first := &found.headline, s.Node(back[0])
+	const purpose = "The balancer spreads the leaders over the nodes."
 	switch stop, ended := longestOutage(s, back); {
 	case len(ended) > 0:
-		text = fmt.Sprintf("%s %s back. For %s nothing could be read or written.", humanize.List(ended), isOrAre(ended),
-			lasted(stop.ToMS-stop.FromMS)) + nothingLost(s, stop.FromMS)
-	case len(back) == 0:
-		return nil
-	case len(back) > 1:
-		text = humanize.List(back) + " are back and have caught up."
-	case lostLeadershipWhilePaused(s, back[0]):
-		text = back[0] + " woke up and thought that it still led. The others had moved on, so it stepped down."
-		if leads := s.Node(back[0]).Leads; len(leads) > 0 {
-			text = fmt.Sprintf("%s woke up, saw that the others had moved on, stepped down, and has since been given %s to lead.",
-				back[0], groupList(leads))
+		say.Text = fmt.Sprintf("%s %s back.", humanize.List(ended), isOrAre(ended))
+		if stop.Outage != "" {
+			say.Text += fmt.Sprintf(" For %s nothing could be read or written.", stop.Outage)
+			found.verified = s.VerifiedSince(stop.FromMS)
 		}
-	case receivedSnapshot(s, back[0]):
-		text = back[0] + " is back. The entries that it missed had been compacted, so it received a snapshot."
+	case len(back) > 1:
+		say.Text = humanize.List(back) + " are back and have caught up."
+	case lostLeadershipWhilePaused(s, first.ID):
+		say.Text = first.ID + " woke up and thought that it still led. The others had moved on, so it stepped down."
+		if len(first.Leads) > 0 {
+			say.Text = fmt.Sprintf("%s woke up, saw that the others had moved on, stepped down, and has since been given %s to lead.",
+				first.ID, groupList(first.Leads))
+		}
+		if len(first.Assigned) > 0 {
+			say.Detail = purpose
+		}
+	case receivedSnapshot(s, first.ID):
+		say.Text = first.ID + " is back. The entries that it missed had been compacted, so it received a snapshot."
+	case len(first.Assigned) > 0:
+		say.Text = fmt.Sprintf("%s is back and has caught up as a follower, and has since been given %s to lead.",
+			first.ID, groupList(first.Assigned))
+		say.Detail = purpose
 	default:
-		text = back[0] + " is back and has caught up."
+		say.Text = first.ID + " is back and has caught up."
 	}
-	return []issue{{31, Headline{Severity: Healthy, Text: text}}}
+	return []issue{found}
+}
+
+// handoversTo says which groups the balancer has given to some nodes, or returns "".
+func handoversTo(s *Scene, nodes []string) string {
+	var given []string
+	for _, id := range nodes {
+		if groups := s.Node(id).Assigned; len(groups) > 0 {
+			given = append(given, groupList(groups)+" to "+id)
+		}
+	}
+	if len(given) == 0 {
+		return ""
+	}
+	return "To spread the leaders, the balancer has since given " + humanize.List(given) + "."
 }
 
 // receivedSnapshot reports whether a node has received a leader's snapshot since it came back.
@@ -172,7 +202,7 @@ func membershipIssues(s *Scene) (out []issue) {
 		default:
 			text = n.ID + " has joined the cluster."
 		}
-		out = append(out, issue{32, Headline{Severity: Healthy, Text: text}})
+		out = append(out, issue{rank: rankMembership, headline: Headline{Severity: Healthy, Text: text}})
 	}
 	return out
 }
@@ -216,15 +246,16 @@ func electionIssues(s *Scene) (out []issue) {
 	if _, ended := longestOutage(s, recoveredNodes(s)); len(ended) > 0 {
 		return nil // already reported
 	}
-	for _, g := range s.Gaps {
+	for _, g := range slices.Backward(s.Gaps) {
 		if g.ToMS == 0 || s.AtMS-g.ToMS > resolvedIssueRetention || !g.ClientsAffected {
 			continue
 		}
 		if n := s.Node(g.PreviousLeader); n != nil && n.State != Up {
 			continue // already reported
 		}
-		text := fmt.Sprintf("Group %d got a new leader %s ago. Clients waited %s.", g.Group, span(s.AtMS-g.ToMS), lasted(g.ToMS-g.FromMS))
-		out = append(out, issue{30, Headline{Severity: Healthy, Text: text + nothingLost(s, g.FromMS)}})
+		text := fmt.Sprintf("Group %d got a new leader %s ago.", g.Group, span(s.AtMS-g.ToMS)) + g.outageSentence()
+		out = append(out, issue{rank: rankPastElection, headline: Headline{Severity: Healthy, Text: text},
+			verified: g.Outage != "" && s.VerifiedSince(g.FromMS)})
 	}
 	return out
 }
@@ -239,7 +270,7 @@ func migrationIssues(s *Scene) (out []issue) {
 		if m.Reason != "" {
 			say.Detail = capitalize(strings.TrimSuffix(m.Reason, ".")) + "."
 		}
-		out = append(out, issue{25, say})
+		out = append(out, issue{rank: rankMigration, headline: say})
 	}
 	return out
 }

@@ -38,11 +38,3 @@ func (s *Scene) VerifiedSince(fromMS int64) bool {
 	t := &s.Traffic
 	return t.CorrectFromMS <= fromMS && t.ReadBackMS > settled && t.LostJobs == 0 && s.rulesHeldSince(fromMS)
 }
-
-// nothingLost returns the test clients' verdict on a failure at fromMS, as a sentence that follows another one, or "".
-func nothingLost(s *Scene, fromMS int64) string {
-	if !s.VerifiedSince(fromMS) {
-		return ""
-	}
-	return " Nothing was lost."
-}

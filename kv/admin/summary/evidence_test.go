@@ -7,7 +7,10 @@ import (
 
 func TestSafetyIsClaimedOnlyWithEvidence(t *testing.T) {
 	situations := map[string]func(*Scene){
-		"a dead node":   func(s *Scene) { s.Nodes[0].State, s.Nodes[0].SinceMS = Dead, 50_000 },
+		"a dead node": func(s *Scene) { s.Nodes[0].State, s.Nodes[0].SinceMS = Dead, 50_000 },
+		"a dead node, and an election": func(s *Scene) {
+			s.Nodes = append(s.Nodes, Node{ID: "n3", State: Dead, SinceMS: 50_000})
+		},
 		"an election":   func(*Scene) {},
 		"an outage":     func(s *Scene) { s.Nodes[0].PreviousState, s.Nodes[0].SinceMS = Dead, 50_400 },
 		"a wrong clock": func(s *Scene) { s.Faults = []FaultRecord{{Spec: "clock n1 +1h", FromMS: 50_000}} },
@@ -34,13 +37,15 @@ func TestSafetyIsClaimedOnlyWithEvidence(t *testing.T) {
 				Nodes: []Node{{ID: "n1", State: Up}, {ID: "n2", State: Up}}, Groups: []Group{{ID: 1, Leader: "n2"}},
 				Gaps: []Gap{{Group: 1, FromMS: 50_000, ToMS: 50_500, PreviousLeader: "n1", ClientsAffected: true}},
 			}
+			s.Gaps[0].SetOutage(500)
 			arrange(s)
 			weaken(s)
 			measureLatency(s, []Owner{{To: 9, Group: 1}})
 			say := Summarize(s)
 			text := say.Text + " " + say.Detail
 			claims := strings.Contains(text, "Nothing was lost") || strings.Contains(text, "still right")
-			if claims != (doubt == "") || rules[doubt] != "" && strings.Contains(text, "tolerate") {
+			if claims != (doubt == "") || strings.Count(text, "Nothing was lost") > 1 ||
+				rules[doubt] != "" && strings.Contains(text, "tolerate") {
 				t.Errorf("%s, with the doubt %q: %s", situation, doubt, text)
 			}
 		}

@@ -20,16 +20,17 @@ func violationIssues(s *Scene) []issue {
 	rule, over := ruleCausing(s, w)
 	switch {
 	case rule == "":
-		return []issue{{100, Headline{Severity: Critical, Text: w.Text, Detail: w.Detail}}}
+		return []issue{{rank: rankWrongAnswer, headline: Headline{Severity: Critical, Text: w.Text, Detail: w.Detail}}}
 	case over:
 		wrongs := "1 wrong answer"
 		if n := s.Traffic.Violations; n > 1 {
 			wrongs = humanize.Comma(int(n)) + " wrong answers"
 		}
-		return []issue{{30, Headline{Severity: Healthy,
+		return []issue{{rank: rankRuleRestored, headline: Headline{Severity: Healthy,
 			Text: fmt.Sprintf("%s while the rule was off, %s right since.", wrongs, humanize.Comma(int(s.Traffic.CorrectSince)))}}}
 	}
-	return []issue{{100, Headline{Severity: Critical, Text: w.Text, Detail: switchedOff(rule) + " " + w.Detail}}}
+	say := Headline{Severity: Critical, Text: w.Text, Detail: switchedOff(rule) + " " + w.Detail}
+	return []issue{{rank: rankWrongAnswer, headline: say}}
 }
 
 func switchedOff(rule string) string { return "You switched off the rule that " + rules[rule] + "." }
@@ -60,7 +61,8 @@ func disabledRuleIssues(s *Scene) (out []issue) {
 		if demand := rules[rule]; demand != "" {
 			rule = "that " + demand
 		}
-		out = append(out, issue{65, Headline{Severity: Degraded, Text: "The rule " + rule + " is off, so answers may be wrong."}})
+		say := Headline{Severity: Degraded, Text: "The rule " + rule + " is off, so answers may be wrong."}
+		out = append(out, issue{rank: rankRuleOff, headline: say})
 	}
 	return out
 }
@@ -105,28 +107,7 @@ func damageIssues(s *Scene) (out []issue) {
 			say.Text = fmt.Sprintf("Group %d can be neither written nor read: its copy on %s is damaged.", g.ID, damaged[0])
 		}
 		say.Detail = "Stop all nodes, and recover the intact data from their folders."
-		out = append(out, issue{91, say})
-	}
-	return out
-}
-
-// NeedsRecovery reports whether the node's problem is an empty or an old data folder, or a lost group.
-func (n *Node) NeedsRecovery() bool {
-	return strings.HasPrefix(n.Problem, wire.EmptyFolderProblem) || strings.HasPrefix(n.Problem, wire.OldFolderProblem) ||
-		strings.HasPrefix(n.Problem, wire.LostGroupProblem)
-}
-
-// recoveryNeededIssues reports such nodes. Their problem is the cause of others, and names the remedy.
-func recoveryNeededIssues(s *Scene) (out []issue) {
-	for _, n := range s.Nodes {
-		if !n.NeedsRecovery() {
-			continue
-		}
-		found := issue{92, Headline{Severity: Critical, Text: fmt.Sprintf("%s has a problem: %s.", n.ID, n.Problem)}}
-		if strings.Contains(n.Problem, "has an outdated copy") { // the owner serves the slots
-			found.weight, found.headline.Severity = 71, Degraded
-		}
-		out = append(out, found)
+		out = append(out, issue{rank: rankDamagedMajority, headline: say})
 	}
 	return out
 }
@@ -164,15 +145,7 @@ func leaderlessIssues(s *Scene) (out []issue) {
 			away = slices.Compact(slices.Sorted(slices.Values(append(away, gone...))))
 			continue
 		}
-		if at := slices.IndexFunc(s.Gaps, func(x Gap) bool { return x.Group == g.ID && x.ToMS == 0 }); at >= 0 {
-			text := fmt.Sprintf("Group %d has had no leader for %s: an election is in progress.", g.ID, span(s.AtMS-s.Gaps[at].FromMS))
-			out = append(out, issue{80, Headline{Severity: Degraded, Text: text, Detail: "Requests for its keys are waiting."}})
-		} else if len(gone) > 0 { // since when is not known: nobody looked
-			text := fmt.Sprintf("Group %d has no leader: an election is in progress.", g.ID)
-			out = append(out, issue{79, Headline{Severity: Degraded, Text: text, Detail: "Requests for its keys are waiting."}})
-		} else {
-			out = append(out, issue{79, Headline{Severity: Degraded, Text: fmt.Sprintf("Group %d has no leader yet.", g.ID)}})
-		}
+		out = append(out, electionIssue(s, g.ID, len(gone) > 0))
 	}
 	if len(stuck) == 0 {
 		return out
@@ -209,7 +182,7 @@ func leaderlessIssues(s *Scene) (out []issue) {
 	say.Detail = "Service resumes when " + back + " back."
 	if s.hasLinkFault() {
 		say.Detail, say.Advice = "A network fault is active. Service resumes when a majority reconnects.", "raftkv fault heal"
-		return append(out, issue{90, say})
+		return append(out, issue{rank: rankNoMajority, headline: say})
 	}
 	for _, n := range s.Nodes {
 		if n.State == Dead && slices.Contains(away, n.ID) {
@@ -217,7 +190,23 @@ func leaderlessIssues(s *Scene) (out []issue) {
 			break
 		}
 	}
-	return append(out, issue{90, say})
+	return append(out, issue{rank: rankNoMajority, headline: say})
+}
+
+// electionIssue reports a group that has a majority, but no leader.
+func electionIssue(s *Scene, group uint32, lacksVoters bool) issue {
+	say := Headline{Severity: Degraded, Text: fmt.Sprintf("Group %d has no leader: an election is in progress.", group),
+		Detail: "Requests for its keys are waiting."}
+	at := slices.IndexFunc(s.Gaps, func(g Gap) bool { return g.Group == group && g.ToMS == 0 })
+	switch {
+	case at < 0 && !lacksVoters:
+		return issue{rank: rankNoLeader, headline: Headline{Severity: Degraded, Text: fmt.Sprintf("Group %d has no leader yet.", group)}}
+	case at < 0:
+		return issue{rank: rankNoLeader, headline: say}
+	case s.AtMS-s.Gaps[at].FromMS >= longGap:
+		say.Text = fmt.Sprintf("Group %d has had no leader for %s: an election is in progress.", group, span(s.AtMS-s.Gaps[at].FromMS))
+	}
+	return issue{rank: rankElection, headline: say}
 }
 
 func (s *Scene) hasLinkFault() bool {
@@ -262,43 +251,6 @@ func unavailableVoters(s *Scene, g *Group) (away []string) {
 	return away
 }
 
-// nodeReportedIssues reports problems that nodes have found themselves, such as a full disk.
-func nodeReportedIssues(s *Scene) (out []issue) {
-	for _, n := range s.Nodes {
-		if n.Problem == "" {
-			continue
-		}
-		say := Headline{Severity: Degraded, Text: fmt.Sprintf("%s has a problem: %s.", n.ID, strings.TrimSuffix(n.Problem, "."))}
-		if n.hasFullDisk() {
-			out = append(out, fullDiskIssue(s, &n))
-			continue
-		}
-		if strings.HasPrefix(n.Problem, "its memory is full") && len(n.Leads) > 0 {
-			say.Text = fmt.Sprintf("The memory of %s is full, so %s.", n.ID, refusalText(n.Leads))
-			say.Detail = "Delete keys, or raise --max-memory."
-		}
-		out = append(out, issue{70, say})
-	}
-	return out
-}
-
-// degradedNodeIssues reports conditions that the cluster works around, such as a cut link.
-func degradedNodeIssues(s *Scene) (out []issue) {
-	for _, n := range s.Nodes {
-		if n.Degraded != "" {
-			out = append(out, issue{34, Headline{Severity: Degraded, Text: fmt.Sprintf("%s is degraded: %s.", n.ID, n.Degraded)}})
-		}
-	}
-	return out
-}
-
-func refusalText(leads []uint32) string {
-	if len(leads) == 0 {
-		return "its groups take writes only while a majority of their copies has room"
-	}
-	return "it refuses writes for " + groupList(leads)
-}
-
 // lostNodeIssues reports unavailable nodes and the effect on clients.
 func lostNodeIssues(s *Scene) (out []issue) {
 	for _, n := range s.Nodes {
@@ -320,8 +272,8 @@ func lostNodeIssues(s *Scene) (out []issue) {
 		default:
 			continue
 		}
-		effect, successors := effectOf(s, &n)
-		say.Text = strings.TrimSpace(say.Text+". "+effect) + nothingLost(s, n.SinceMS)
+		effect, successors, final := effectOf(s, &n)
+		say.Text += "." + effect
 		say.Detail = successors
 		if n.State == CutOff {
 			say.Detail = strings.TrimSpace(successors + " Requests to " + n.ID + " fail until it is back.")
@@ -336,29 +288,29 @@ func lostNodeIssues(s *Scene) (out []issue) {
 			say.Detail = strings.TrimSpace(say.Detail + " " + capitalize(FaultToleranceText(s.FaultTolerance)) + ".")
 		}
 		say.Detail = strings.TrimSpace(say.Detail + jobsOf(&s.Traffic))
-		weight := 60
+		found := issue{rank: rankNodeLost, headline: say, verified: final && s.VerifiedSince(n.SinceMS)}
 		if n.SinceMS > s.AtMS-resolvedIssueRetention {
-			weight++ // the newest is the news
+			found.rank = rankNodeJustLost
 		}
-		out = append(out, issue{weight, say})
+		out = append(out, found)
 	}
 	return out
 }
 
-// effectOf describes the effect of a node's loss on clients, and names the new leaders of its groups.
-func effectOf(s *Scene, n *Node) (effect, successors string) {
-	var longest int64
-	felt, open := false, false
+// effectOf describes the effect of a node's loss on its groups, as a sentence that follows another one, and names their new leaders.
+// final is false while that effect is being measured.
+func effectOf(s *Scene, n *Node) (effect, successors string, final bool) {
+	var longest Gap
+	open, pending := false, false
 	heirs := map[string][]uint32{}
 	for _, g := range s.Gaps {
 		if g.PreviousLeader != n.ID || g.FromMS < n.SinceMS-3000 || g.FromMS > n.SinceMS+10_000 {
 			continue
 		}
-		end := g.ToMS
-		if end == 0 {
-			end, open = s.AtMS, true
+		open, pending = open || g.ToMS == 0, pending || g.Outage == ""
+		if g.OutageMS > longest.OutageMS {
+			longest = g
 		}
-		longest, felt = max(longest, end-g.FromMS), felt || g.ClientsAffected
 		if heir := s.Leader(g.Group); heir != "" {
 			heirs[heir] = append(heirs[heir], g.Group)
 		}
@@ -369,16 +321,16 @@ func effectOf(s *Scene, n *Node) (effect, successors string) {
 		}
 	}
 	switch {
-	case longest == 0 && len(n.Leads) > 0:
-		return "It still thinks that it leads.", successors
-	case longest == 0 && slices.ContainsFunc(s.Groups, func(g Group) bool { return g.Leader == "" }):
-		return "", successors
-	case longest == 0: // its own clients do notice
-		return "No group lost its leader.", successors
-	case felt:
-		return "Clients waited " + lasted(longest) + ".", successors
 	case open:
-		return "Not all its groups have a new leader yet.", successors
+		return " Not all its groups have a new leader yet.", successors, false
+	case pending:
+		return "", successors, false
+	case longest.OutageMS > 0:
+		return longest.outageSentence(), successors, true
+	case len(n.Leads) > 0:
+		return " It still thinks that it leads.", successors, false
+	case slices.ContainsFunc(s.Groups, func(g Group) bool { return g.Leader == "" }):
+		return "", successors, false
 	}
-	return "Failover took " + lasted(longest) + ".", successors
+	return " No group lost its leader.", successors, true // its own clients do notice
 }

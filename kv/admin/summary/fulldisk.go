@@ -4,40 +4,49 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"raftkv/kv/wire"
 )
 
-func (n *Node) hasFullDisk() bool { return strings.Contains(n.Problem, "disk is nearly full") }
-
 // fullDiskIssue says how much to free on a node's disk. The node names only the distance to --min-free. If it lags, catching up takes
-// the freed space first. It then outranks the other nodes, which may share its disk.
-func fullDiskIssue(s *Scene, n *Node) issue {
+// the freed space first.
+func fullDiskIssue(s *Scene, n *Node, p *wire.Problem) issue {
 	say := Headline{Severity: Degraded, Text: fmt.Sprintf("The disk of %s is nearly full, so %s.", n.ID, refusalText(n.Leads))}
-	_, advice, _ := strings.Cut(n.Problem, "; free ")
-	amount, rest, _ := strings.Cut(advice, " ")
-	missingMiB, err := strconv.ParseInt(amount, 10, 64)
-	if err != nil { // earlier releases name no amount
-		say.Detail = "Free some disk space; writes resume automatically."
-		return issue{70, say}
+	outcome := "; writes resume automatically."
+	if slices.ContainsFunc(s.Nodes, refusesWritesWithFreeDisk) {
+		outcome = "; that alone is not enough."
 	}
-	catchUpMiB := (catchUpBytes(s, n) + 1<<20 - 1) >> 20
-	if blocked := groupsAwaiting(s, n); len(blocked) > 0 { // it outranks their elections, which cannot help; nor can deleting
+	if p.MissingBytes == 0 { // earlier releases name no amount
+		say.Detail = "Free some disk space" + outcome
+		return issue{rank: rankWritesRefused, headline: say}
+	}
+	catchUpMiB := mebibytes(catchUpBytes(s, n))
+	free := fmt.Sprintf("Free %d MiB", mebibytes(p.MissingBytes)+catchUpMiB)
+	if blocked := groupsAwaiting(s, n); len(blocked) > 0 { // deleting cannot help
 		say.Text = fmt.Sprintf("The disk of %s is nearly full, and %s cannot commit until %[1]s has caught up.", n.ID, groupList(blocked))
-		say.Detail = fmt.Sprintf("Free %d MiB; writes resume automatically. Catching up takes about %d MiB of that.",
-			missingMiB+catchUpMiB, catchUpMiB)
-		return issue{81, say}
+		say.Detail = fmt.Sprintf("%s%s Catching up takes about %d MiB of that.", free, outcome, catchUpMiB)
+		return issue{rank: rankFullDiskBlocksCommits, headline: say}
 	}
-	say.Detail = fmt.Sprintf("Free %d %s; writes resume automatically.", missingMiB+catchUpMiB, rest)
+	say.Detail = free + ", or delete keys" + outcome
+	if p.MissingForDeletesBytes > 0 {
+		say.Detail = fmt.Sprintf("%s, or free %d MiB and then delete keys%s", free, mebibytes(p.MissingForDeletesBytes), outcome)
+	}
 	if catchUpMiB == 0 {
-		return issue{70, say}
+		return issue{rank: rankWritesRefused, headline: say}
 	}
 	say.Detail += fmt.Sprintf(" %s lags, and catching up takes about %d MiB of that.", n.ID, catchUpMiB) +
 		" Until then, deleting only some keys may free nothing."
-	return issue{71, say}
+	return issue{rank: rankLaggingOnFullDisk, headline: say}
 }
+
+// refusesWritesWithFreeDisk reports whether a node has a problem that stops some writes, and that disk space does not cure.
+func refusesWritesWithFreeDisk(n Node) bool {
+	return n.has(wire.ProblemMemoryFull, wire.ProblemFailure, wire.ProblemLockedSlots, wire.ProblemMaxClients,
+		wire.ProblemEmptyFolder, wire.ProblemMissingSlots, wire.ProblemLostGroup)
+}
+
+// mebibytes rounds up.
+func mebibytes(bytes int64) int64 { return (bytes + 1<<20 - 1) >> 20 }
 
 // groupsAwaiting returns the groups in which a node lags, and whose other available voters are no majority.
 func groupsAwaiting(s *Scene, n *Node) (ids []uint32) {
@@ -67,7 +76,7 @@ func catchUpBytes(s *Scene, n *Node) (bytes int64) {
 		// As soon as there is room, each copy on the disk writes an overdue snapshot, and keeps the previous one. Nodes do not
 		// report which disk they use, so every full one counts.
 		for _, r := range g.Replicas {
-			if other := s.Node(r.Node); other != nil && other.hasFullDisk() {
+			if other := s.Node(r.Node); other != nil && other.has(wire.ProblemDiskFull) {
 				bytes += source.Bytes
 			}
 		}

@@ -7,9 +7,10 @@ import (
 	"raftkv/kv/wire"
 )
 
+var fullDisk = []wire.Problem{{Kind: wire.ProblemDiskFull, MissingBytes: 98 << 20}}
+
 func TestAmountToFreeIncludesCatchingUp(t *testing.T) {
 	const mib = 1 << 20
-	const problem = "the disk is nearly full: 31 MiB are free, the mark is 128 MiB; free 98 MiB, or delete keys"
 	lagging := func(total, own string) string {
 		return "Free " + total + " MiB, or delete keys; writes resume automatically. n3 lags, and catching up takes about " + own +
 			" MiB of that. Until then, deleting only some keys may free nothing."
@@ -32,7 +33,7 @@ func TestAmountToFreeIncludesCatchingUp(t *testing.T) {
 	} {
 		c.replica.Node = "n3"
 		s := Scene{
-			Nodes:  []Node{{ID: "n1", State: Up, Problem: problem}, {ID: "n3", State: Up, Problem: problem, Lagging: c.lagging}},
+			Nodes:  []Node{{ID: "n1", State: Up, Problems: fullDisk}, {ID: "n3", State: Up, Problems: fullDisk, Lagging: c.lagging}},
 			Status: wire.Status{Groups: []wire.GroupStatus{{ID: 1, Leader: "n1", Replicas: []wire.ReplicaStatus{leader, c.replica}}}},
 		}
 		if got := Summarize(&s).Detail; !strings.HasPrefix(got, c.want+" The disk of ") {
@@ -42,16 +43,15 @@ func TestAmountToFreeIncludesCatchingUp(t *testing.T) {
 }
 
 func TestAmountToFreeIncludesASnapshotOfEachCopyOnAFullDisk(t *testing.T) {
-	const problem = "the disk is nearly full: 31 MiB are free, the mark is 128 MiB; free 98 MiB, or delete keys"
-	for want, problems := range map[string][2]string{
-		"Free 228 MiB": {"", ""}, "Free 278 MiB": {problem, ""}, "Free 328 MiB": {problem, problem},
+	for want, problems := range map[string][2][]wire.Problem{
+		"Free 228 MiB": {nil, nil}, "Free 278 MiB": {fullDisk, nil}, "Free 328 MiB": {fullDisk, fullDisk},
 	} {
 		s := Scene{
 			Nodes: []Node{
-				{ID: "n1", State: Up, Problem: problems[0]},
-				{ID: "n2", State: Up, Problem: problems[1]},
-				{ID: "n3", State: Up, Problem: problem, Lagging: []uint32{1}},
-				{ID: "n4", State: Up, Problem: problem}, // it has no copy
+				{ID: "n1", State: Up, Problems: problems[0]},
+				{ID: "n2", State: Up, Problems: problems[1]},
+				{ID: "n3", State: Up, Problems: fullDisk, Lagging: []uint32{1}},
+				{ID: "n4", State: Up, Problems: fullDisk}, // it has no copy
 			},
 			Status: wire.Status{Groups: []wire.GroupStatus{{ID: 1, Leader: "n1", Replicas: []wire.ReplicaStatus{
 				{Node: "n1", First: 100, Last: 200, Bytes: 50 << 20, LogBytes: 30 << 20}, {Node: "n2"}, {Node: "n3", First: 1, Last: 9},
@@ -65,7 +65,6 @@ func TestAmountToFreeIncludesASnapshotOfEachCopyOnAFullDisk(t *testing.T) {
 
 // Without n3 the group commits nothing, also no delete, and no election changes that.
 func TestAmountToFreeIfTheMajorityNeedsTheLaggingCopy(t *testing.T) {
-	const problem = "the disk is nearly full: 31 MiB are free, the mark is 128 MiB; free 98 MiB, or delete keys"
 	const needed = "The disk of n3 is nearly full, and group 1 cannot commit until n3 has caught up. " +
 		"Free 278 MiB; writes resume automatically. Catching up takes about 180 MiB of that."
 	const notNeeded = "The disk of n3 is nearly full, so its groups take writes only while a majority of their copies has room. " +
@@ -82,7 +81,7 @@ func TestAmountToFreeIfTheMajorityNeedsTheLaggingCopy(t *testing.T) {
 	} {
 		s := Scene{
 			Nodes: []Node{
-				{ID: "n1", State: c.n1}, {ID: "n2", State: Up, Problem: problem}, {ID: "n3", State: Up, Problem: problem, Lagging: []uint32{1}},
+				{ID: "n1", State: c.n1}, {ID: "n2", State: Up, Problems: fullDisk}, {ID: "n3", State: Up, Problems: fullDisk, Lagging: []uint32{1}},
 			},
 			Groups: []Group{{ID: 1, Leader: c.leader, Replicas: []Replica{{Node: "n1"}, {Node: "n2"}, {Node: "n3", Role: c.role}}}},
 			Status: wire.Status{Groups: []wire.GroupStatus{{ID: 1, Leader: c.leader, Replicas: []wire.ReplicaStatus{

@@ -1,11 +1,13 @@
 package summary
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"raftkv/kv/platform/humanize"
+	"raftkv/kv/wire"
 )
 
 const (
@@ -17,10 +19,12 @@ const (
 	effectDelay = 2000 // ms
 )
 
-// issue is a candidate for the headline, weighted by its effect on clients.
+// issue is a candidate for the headline.
 type issue struct {
-	weight   int
+	rank     rank
 	headline Headline
+	problem  wire.ProblemKind // if a node has reported it
+	verified bool             // the test clients have confirmed that it lost nothing
 }
 
 // Summarize returns the headline: the issue with the largest effect on clients, followed by the next one. The page, the
@@ -28,24 +32,42 @@ type issue struct {
 func Summarize(s *Scene) Headline {
 	var all []issue
 	for _, find := range []func(*Scene) []issue{
-		violationIssues, disabledRuleIssues, damageIssues, recoveryNeededIssues, partialViewIssues, leaderlessIssues, nodeReportedIssues,
+		violationIssues, disabledRuleIssues, damageIssues, partialViewIssues, leaderlessIssues, nodeReportedIssues,
 		lostNodeIssues, slowdownIssues, startingIssues, catchUpIssues, membershipIssues, recoveryIssues, electionIssues, migrationIssues,
 	} {
 		all = append(all, find(s)...)
 	}
-	// Any other trouble, such as an injected fault, usually is the cause of a degraded node, and explains more.
-	if !slices.ContainsFunc(all, func(x issue) bool { return x.headline.Severity != Healthy }) {
+	// More urgent trouble, such as an injected fault, usually is the cause of a degraded node, and explains more.
+	if !slices.ContainsFunc(all, func(x issue) bool { return x.rank < rankDegradedNode }) {
 		all = append(all, degradedNodeIssues(s)...)
 	}
 	if len(all) == 0 {
 		return healthyHeadline(s)
 	}
-	slices.SortStableFunc(all, func(a, b issue) int { return b.weight - a.weight })
+	slices.SortStableFunc(all, func(a, b issue) int { return cmp.Compare(a.rank, b.rank) })
+	const nothingLost = " Nothing was lost."
 	say := all[0].headline
+	if all[0].verified {
+		say.Text += nothingLost
+	}
 	if len(all) > 1 && say.Severity != Critical {
-		say.Detail = strings.TrimSpace(say.Detail + " " + all[1].headline.Text)
+		next := secondIssue(all)
+		say.Detail = strings.TrimSpace(say.Detail + " " + next.headline.Text)
+		if next.verified && !all[0].verified {
+			say.Detail += nothingLost
+		}
 	}
 	return say
+}
+
+// secondIssue returns the issue that follows the first one. A problem that several nodes have does not displace other trouble.
+func secondIssue(ranked []issue) issue {
+	for _, next := range ranked[1:] {
+		if ranked[0].problem == "" || next.problem != ranked[0].problem && next.headline.Severity != Healthy {
+			return next
+		}
+	}
+	return ranked[1]
 }
 
 func healthyHeadline(s *Scene) Headline {
@@ -77,7 +99,7 @@ func healthyHeadline(s *Scene) Headline {
 	say.Detail += jobsOf(&s.Traffic)
 	if len(s.RecentMoves) > 0 {
 		m := s.RecentMoves[len(s.RecentMoves)-1]
-		say.Detail += fmt.Sprintf(" %s (%s ago).", capitalize(strings.Replace(m.Text, " from ", " moved from ", 1)), span(s.AtMS-m.AtMS))
+		say.Detail += fmt.Sprintf(" %s (%s ago).", capitalize(m.Text), span(s.AtMS-m.AtMS))
 	}
 	return say
 }

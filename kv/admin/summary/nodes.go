@@ -202,6 +202,7 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		switch {
 		case n.is(Up, Starting, CutOff):
 			is.Problem, is.Unsafe, is.Damaged = n.past.Problem, n.past.Unsafe, n.past.Damaged
+			is.Problems = wire.ProblemsOf(n.past.Problems, n.past.Problem)
 			is.Degraded, is.Version = n.past.Degraded, n.status.Version
 		case n.state == Dead:
 			is.ExitReason = n.howEnded()
@@ -209,6 +210,9 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		for _, g := range groups {
 			if g.Leader == id {
 				is.Leads = append(is.Leads, g.ID)
+			}
+			if g.Leader == id && c.balancerChose(&g) {
+				is.Assigned = append(is.Assigned, g.ID)
 			}
 		}
 		out = append(out, is)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"raftkv/kv/wire"
 	"raftkv/shard"
@@ -24,7 +23,9 @@ type Observer struct {
 	commits           map[uint32][]commitSample // by group, oldest first
 	watching          bool                      // a status was recorded since polling began, so the next one shows changes
 	reigns            map[reignID]Reign
-	lastContact       map[reignID]int64 // with the leader that preceded each reign
+	lastContact       map[reignID]int64 // with the leader that preceded each reign that its node has reported; 0: unknown
+	settledGaps       map[succession]Gap
+	handovers         map[uint32]handover // by group
 	faultHistory      []FaultRecord
 	shardMap          shard.Map // the intended placement of replicas
 	moves             []Move
@@ -50,7 +51,7 @@ type reignID struct {
 // NewObserver returns an empty Observer.
 func NewObserver() *Observer {
 	return &Observer{nodes: make(map[string]*node), reigns: make(map[reignID]Reign), lastContact: make(map[reignID]int64), steps: newSteps(),
-		commits: make(map[uint32][]commitSample)}
+		commits: make(map[uint32][]commitSample), settledGaps: make(map[succession]Gap), handovers: make(map[uint32]handover)}
 }
 
 // RecordStatus records a cluster-wide status that was requested at the given time.
@@ -93,6 +94,7 @@ func (c *Observer) RecordAnswer(id string, asked, now int64, past wire.Past) {
 			reign.ToMS = n.toLocalTime(r.ToMS)
 		}
 		c.reigns[at] = reign
+		c.lastContact[at] = 0
 		if r.HeardMS > 0 {
 			c.lastContact[at] = n.toLocalTime(r.HeardMS)
 		}
@@ -189,9 +191,11 @@ func (c *Observer) RecordEvent(e wire.Event) {
 	}
 	c.events = append(c.events, e)
 	c.eventCount++
-	if _, slots, ok := strings.Cut(e.Text, " begins: "); ok && e.Kind == "start-migration" {
-		c.recentMoves = append(c.recentMoves, RecentMove{AtMS: e.Time.UnixMilli(), Text: slots, Reason: e.Reason})
+	if e.Kind == wire.EventStartMigration && e.Migration != nil {
+		text := e.Migration.Describe("moved", "moved")
+		c.recentMoves = append(c.recentMoves, RecentMove{AtMS: e.Time.UnixMilli(), Text: text, Reason: e.Reason})
 	}
+	c.recordHandover(&e)
 	if e.Kind != wire.EventLeader || e.Group == shard.Controller || e.Node == "" {
 		return
 	}
@@ -276,6 +280,7 @@ func (c *Observer) prune(now int64) {
 	old := now - retention
 	maps.DeleteFunc(c.reigns, func(_ reignID, r Reign) bool { return r.ToMS > 0 && r.ToMS < old })
 	maps.DeleteFunc(c.lastContact, func(id reignID, _ int64) bool { _, known := c.reigns[id]; return !known })
+	maps.DeleteFunc(c.settledGaps, func(id succession, _ Gap) bool { _, known := c.reigns[id.previous]; return !known })
 	c.faultHistory = slices.DeleteFunc(c.faultHistory, func(b FaultRecord) bool { return b.ToMS > 0 && b.ToMS < old })
 	c.recentMoves = slices.DeleteFunc(c.recentMoves, func(m RecentMove) bool { return m.AtMS < now-resolvedIssueRetention })
 	c.load.Columns = slices.DeleteFunc(c.load.Columns, func(h HeatColumn) bool { return h.AtMS < old })
@@ -341,6 +346,9 @@ func (c *Observer) groups(now int64) []Group {
 			if past := n.group(is.ID); past != nil {
 				replica.Last, replica.Commit, replica.First, replica.Terms = past.Last, past.Commit, past.First, past.Terms
 				replica.Role, replica.Snapshot, replica.SnapshotBytes = past.Role, past.Snapshot.Index, past.Snapshot.Bytes
+				if past.Snapshot.AtMS > 0 {
+					replica.SnapshotMS = n.toLocalTime(past.Snapshot.AtMS)
+				}
 				replica.Last = max(replica.Last, replica.Snapshot) // the log is empty after a snapshot was received
 				if past.ReceivedMS > 0 {
 					replica.ReceivedMS = n.toLocalTime(past.ReceivedMS)

@@ -139,6 +139,10 @@ type Node struct {
 	Degraded      string        `json:"degraded,omitempty"` // see wire.NodeStatus
 	Unsafe        string        `json:"unsafe,omitempty"`   // the rule that it breaks on purpose
 	Damaged       []uint32      `json:"damaged,omitempty"`  // groups whose copy on it is damaged, and closed
+	// Problems are all that the node reports. Problem is the text of the first one.
+	Problems []wire.Problem `json:"problems,omitempty"`
+	// Assigned are those of Leads that the balancer has given to it.
+	Assigned []uint32 `json:"-"`
 	// Unreachable says why the node cannot be asked from here. If it is Up nonetheless, other nodes report that.
 	Unreachable string `json:"unreachable,omitempty"`
 	// Lagging are the groups whose copy on it lacks entries older than maxLag, and Lacks counts the entries that these copies lack.
@@ -192,6 +196,7 @@ type Replica struct {
 
 	Snapshot      uint64 `json:"snapshot,omitempty"` // the last entry that its newest snapshot covers
 	SnapshotBytes int64  `json:"snapshot_bytes,omitempty"`
+	SnapshotMS    int64  `json:"snapshot_ms,omitempty"` // when that snapshot was finished
 	ReceivedMS    int64  `json:"received_ms,omitempty"` // when it last received a snapshot from a leader
 }
 
@@ -224,6 +229,12 @@ type Gap struct {
 	ClientsAffected bool       `json:"felt"`            // clients were sending commands
 	PreviousLeader  string     `json:"lost"`            // may be empty
 	Timeline        []GapEvent `json:"story"`           // leader lost, election, first answer
+	// Outage is the time without a leader for people, such as "0.42 s", and OutageMS its value. Simultaneous gaps of several groups
+	// have that of the longest one. Both are empty until the figure is final.
+	Outage   string `json:"outage,omitempty"`
+	OutageMS int64  `json:"outage_ms,omitempty"`
+
+	settled bool // FromMS and ToMS will not change
 }
 
 // GapEvent is one event during a gap.
@@ -244,7 +255,7 @@ type Move struct {
 // RecentMove is a migration of slots that has begun.
 type RecentMove struct {
 	AtMS   int64  `json:"at_ms"`
-	Text   string `json:"text"` // "slots 0-99 from group 1 to group 2"
+	Text   string `json:"text"` // "slots 0-99 moved from group 1 to group 2"
 	Reason string `json:"reason,omitempty"`
 }
 

@@ -162,7 +162,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. No leader for 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a leader dies between two questions": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -170,7 +170,7 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n2", 410)
 			a.reigns["n1"][0].ToMS = 0
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Clients waited 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. No leader for 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a leader dies unnoticed": {func(a *fakeCluster) Headline {
 			a.quiet = true
 			a.pass(5000)
@@ -178,7 +178,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 410
 			a.lead(1, "n2", 410)
 			return a.pass(3000)
-		}, Degraded, "n1 died 3 s ago. Failover took 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 3 s ago. No leader for 0.41 s.", "n2 now leads group 1.", "raftkv node start n1"},
 		"a node is stopped": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.lead(1, "n2", 0)
@@ -203,8 +203,8 @@ func TestSummarize(t *testing.T) {
 			a.gone["n1"] = true
 			a.leaders[1] = ""
 			return a.pass(1000)
-		}, Degraded, "Group 1 has had no leader for 1 s: an election is in progress.",
-			"Requests for its keys are waiting. n1 died 1 s ago. Clients waited 1.0 s.", ""},
+		}, Degraded, "Group 1 has no leader: an election is in progress.",
+			"Requests for its keys are waiting. n1 died 1 s ago. Not all its groups have a new leader yet.", ""},
 		"an event tells of the new leader first": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"] = true
@@ -212,7 +212,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(500)
 			a.RecordEvent(wire.Event{Kind: wire.EventLeader, Group: 1, Node: "n2", Term: 2, Time: time.UnixMilli(a.now)})
 			return a.pass(250)
-		}, Degraded, "n1 died 0.75 s ago. Clients waited 0.50 s.", "n2 now leads group 1.", "raftkv node start n1"},
+		}, Degraded, "n1 died 0.75 s ago.", "n2 now leads group 1.", "raftkv node start n1"},
 		"one of two successors is missing": {func(a *fakeCluster) Headline {
 			a.quiet = true
 			a.lead(2, "n1", 0)
@@ -221,9 +221,9 @@ func TestSummarize(t *testing.T) {
 			a.leaders[2] = ""
 			a.now += 410
 			a.lead(1, "n2", 410)
-			return a.pass(1000)
-		}, Degraded, "Group 2 has had no leader for 1 s: an election is in progress.",
-			"Requests for its keys are waiting. n1 died 1 s ago. Not all its groups have a new leader yet.", ""},
+			return a.pass(3000)
+		}, Degraded, "Group 2 has had no leader for 3 s: an election is in progress.",
+			"Requests for its keys are waiting. n1 died 3 s ago. Not all its groups have a new leader yet.", ""},
 		"a node is cut off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"] = true
@@ -231,7 +231,7 @@ func TestSummarize(t *testing.T) {
 			a.now += 500
 			a.lead(1, "n3", 500)
 			return a.pass(6000)
-		}, Degraded, "n1 has been cut off from the others for 6 s. Clients waited 0.50 s.",
+		}, Degraded, "n1 has been cut off from the others for 6 s. No leader for 0.50 s.",
 			"n3 now leads group 1. Requests to n1 fail until it is back.", "raftkv fault heal"},
 		"no majority": {func(a *fakeCluster) Headline {
 			a.pass(5000)
@@ -298,8 +298,8 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n3", 170)
 			a.behind["n1"] = 900 // it does not fetch them: n2 leads group 2
 			return a.pass(5000)
-		}, Degraded, "n1 cut off from n2. Clients waited up to 0.17 s for a new leader.",
-			"Group 1 got a new leader 5 s ago. Clients waited 0.17 s.", ""},
+		}, Degraded, "n1 cut off from n2. No leader for 0.17 s.",
+			"Group 1 got a new leader 5 s ago. No leader for 0.17 s.", ""},
 		"a node joins": {func(a *fakeCluster) Headline {
 			before := a.status()
 			before.Nodes = before.Nodes[:2]
@@ -343,7 +343,7 @@ func TestSummarize(t *testing.T) {
 			a.pass(3000)
 			a.silent["n2"] = false
 			return a.pass(1000)
-		}, Healthy, "n2 and n3 are back and have caught up.", "Group 3 got a new leader 7 s ago. Clients waited 1.4 s.", ""},
+		}, Healthy, "n2 and n3 are back and have caught up.", "Group 3 got a new leader 7 s ago. No leader for 1.4 s.", ""},
 		"a frozen leader wakes up": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
@@ -377,8 +377,8 @@ func TestSummarize(t *testing.T) {
 			a.pass(5000)
 			a.silent["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "pause n1", StartedMS: a.now}}
 			return a.pass(500)
-		}, Degraded, "Group 1 has had no leader for 0.50 s: an election is in progress.",
-			"Requests for its keys are waiting. n1 has not responded for 0.50 s. Clients waited 0.50 s.", ""},
+		}, Degraded, "Group 1 has no leader: an election is in progress.",
+			"Requests for its keys are waiting. n1 has not responded for 0.50 s. Not all its groups have a new leader yet.", ""},
 		"a leader that is cut off steps down before the next one is elected": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.cut["n1"], a.faults = true, []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
@@ -386,7 +386,7 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n3", 500)
 			a.reigns["n1"][0].ToMS = a.now - 100
 			return a.pass(1000)
-		}, Degraded, "n1 has been cut off from the others for 1 s. Clients waited 0.50 s.",
+		}, Degraded, "n1 has been cut off from the others for 1 s. No leader for 0.50 s.",
 			"n3 now leads group 1. Requests to n1 fail until it is back.", "raftkv fault heal"},
 		"none is left": {func(a *fakeCluster) Headline {
 			a.pass(5000)
@@ -424,7 +424,7 @@ func TestSummarize(t *testing.T) {
 			a.lead(1, "n3", 500)
 			return a.pass(6000)
 		}, Degraded, "The rule that a leader asks a majority before it answers is off, so answers may be wrong.",
-			"n1 has been cut off from the others for 6 s. Clients waited 0.50 s.", ""},
+			"n1 has been cut off from the others for 6 s. No leader for 0.50 s.", ""},
 		"the rule holds again": {func(a *fakeCluster) Headline {
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "rule stale-reads n1", StartedMS: a.now}}
 			a.pass(1000)
@@ -509,7 +509,7 @@ func TestGaps(t *testing.T) {
 	if len(s.Gaps) != 1 || s.Gaps[0].ToMS-s.Gaps[0].FromMS != 410 || !s.Gaps[0].ClientsAffected {
 		t.Fatalf("%+v", s.Gaps)
 	}
-	if story := fmt.Sprint(s.Gaps[0].Timeline); !strings.Contains(story, "n1 killed") || !strings.Contains(story, "n2 is elected in term 2 and answers, 0.41 s later") {
+	if story := fmt.Sprint(s.Gaps[0].Timeline); !strings.Contains(story, "n1 killed") || !strings.Contains(story, "n2 is elected in term 2 and answers") {
 		t.Error(story)
 	}
 }

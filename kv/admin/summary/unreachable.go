@@ -52,7 +52,7 @@ func partialViewIssues(s *Scene) []issue {
 	if len(unknown)*2 <= len(s.Nodes) || s.Status.Leader(shard.Controller) != "" {
 		return nil
 	}
-	return []issue{{91, Headline{Severity: Critical,
+	return []issue{{rank: rankPartialView, headline: Headline{Severity: Critical,
 		Text:   fmt.Sprintf("No majority can be reached from here: whether %s serve the keys is unknown.", humanize.List(unknown)),
 		Detail: "This is only the view of the node that was asked. Ask another one."}}}
 }

@@ -81,12 +81,12 @@ func leaderDies(ctx context.Context, s *runner) (string, error) {
 			}
 		}
 		heir = now.Leader(1)
-		return gap.ToMS > 0 && heir != "" && heir != leader
+		return gap.Outage != "" && heir != "" && heir != leader
 	})
 	if err != nil {
 		return "", err
 	}
-	s.reportResult("%s killed . . . %.2f s without a leader . . . %s leads", leader, float64(gap.ToMS-gap.FromMS)/1000, heir)
+	s.reportResult("%s killed . . . %s without a leader . . . %s leads", leader, gap.Outage, heir)
 	return s.verifiedResult(ctx, begun)
 }
 

@@ -78,7 +78,9 @@ func (w *world) last(at time.Time) uint64 {
 
 func (w *world) addEvent(at time.Time, kind wire.EventKind, text, reason string) {
 	seq := uint64(len(w.events) + 1)
-	w.events = append(w.events, wire.Event{ID: fmt.Sprintf("%d.0", seq), Time: at, Kind: kind, Seq: seq, Text: text, Reason: reason})
+	e := wire.Event{ID: fmt.Sprintf("%d.0", seq), Time: at, Kind: kind, Seq: seq, Text: text, Reason: reason}
+	e.Fill()
+	w.events = append(w.events, e)
 }
 
 // failNodes takes nodes out of the cluster's work. Groups that keep a majority get another leader.
@@ -113,6 +115,7 @@ func (w *world) elect(g *group, at time.Time) {
 	if 2*len(left) > len(g.nodes) {
 		w.setLeader(g, left[int(g.id)%len(left)], at.Add(electionTime))
 		gap.ToMS = at.Add(electionTime).UnixMilli()
+		gap.SetOutage(electionTime.Milliseconds())
 		gap.Timeline = append(gap.Timeline,
 			summary.GapEvent{AtMS: at.Add(302 * time.Millisecond).UnixMilli(), Text: g.leader + " has heard nothing for 0.3 s and asks for votes"},
 			summary.GapEvent{AtMS: at.Add(331 * time.Millisecond).UnixMilli(), Text: "a majority votes for " + g.leader},
@@ -161,6 +164,7 @@ func (w *world) heal(at time.Time) {
 	for i := range w.gaps {
 		if w.gaps[i].ToMS == 0 {
 			w.gaps[i].ToMS = at.UnixMilli()
+			w.gaps[i].SetOutage(at.UnixMilli() - w.gaps[i].FromMS)
 			w.gaps[i].Timeline = append(w.gaps[i].Timeline, summary.GapEvent{AtMS: at.UnixMilli(), Text: "the first client is answered again"})
 		}
 	}

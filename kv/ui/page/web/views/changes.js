@@ -6,9 +6,8 @@ import { paint } from './colors.js';
 
 // label returns an event's short name, or nothing if it gets no mark.
 function label(e) {
-  const move = /from group (\d+) to group (\d+)/.exec(e.text);
-  if (e.kind === 'start-migration') return move ? `group ${move[1]} → ${move[2]}` : 'a move';
-  if (e.kind === 'put-node' && / joins, /.test(e.text)) return `${e.node} joins`;
+  if (e.kind === 'start-migration') return e.migration ? `group ${e.migration.from} → ${e.migration.to}` : 'a move';
+  if (e.joins) return `${e.node} joins`;
   return { drain: `${e.node} is drained`, 'remove-node': `${e.node} is removed` }[e.kind];
 }
 

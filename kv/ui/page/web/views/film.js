@@ -1,7 +1,7 @@
 // A short time of the cluster in slow motion: how a group got another leader, or the way of a write.
 import { known } from '../base/store.js';
 import { look } from '../base/hash.js';
-import { clock, lasting } from '../base/words.js';
+import { clock } from '../base/words.js';
 import { EPOCH } from '../base/clock.js';
 import { ask } from '../state/orders.js';
 import { lookAt } from '../state/stepping.js';
@@ -108,9 +108,10 @@ class Film extends Component {
     // The clock of a write starts when the command arrives.
     const zero = film.gap ? (gap.from_ms - film.from_ms) * 1000 : film.beats.find(b => b.kind === 'arrives')?.at ?? 0;
     const arrows = film.beats[at] ? arrowsAt(film, film.beats[at]) : [];
+    const subject = !film.gap ? 'One write' : gap.outage ? `${gap.outage} without a leader` : 'The election';
     return html`<div>${close}
       <h2><bdi>${film.title}</bdi></h2>
-      <p class="note">${film.gap ? lasting(gap.to_ms - gap.from_ms) : 'One write'}, event by event, from the nodes' traces. It happened at
+      <p class="note">${subject}, event by event, from the nodes' traces. It happened at
         ${' '}${clock(film.from_ms)}.</p>
       ${gaps.length > 1 && html`<div class="choice">${gaps.slice(0, 6).map(g => html`<button aria-pressed=${g === gap}
         onClick=${() => this.load(g)}>Group ${g.group}</button>`)}</div>`}

@@ -1,9 +1,8 @@
 // What happened in a recorded run, to click on.
 import { known } from '../base/store.js';
-import { lasting } from '../base/words.js';
 import { seek, pause } from '../sources/replay.js';
 import { html } from './html.js';
-import { pausesOf } from './lanes.js';
+import { pausesOf, nameOf } from './lanes.js';
 import { canFilm, showPause, showWrite } from './film.js';
 import { showProof } from './proof.js';
 
@@ -16,7 +15,8 @@ function list() {
   const pauses = pausesOf(last.gaps).filter(p => p.gaps.some(g => g.felt));
   return [
     ...last.broken.map(b => ({ at: b.from_ms, text: b.text })),
-    ...pauses.map(p => ({ at: Math.max(p.from, causeOf(p, last.broken)) + 1, text: `${lasting((p.to === Infinity ? r.to : p.to) - p.from)} without answers`, more: canFilm(p) && ['the election', () => showPause(p)] })),
+    ...pauses.map(p => ({ at: Math.max(p.from, causeOf(p, last.broken)) + 1, text: nameOf(p, r.to),
+      more: canFilm(p) && ['the election', () => showPause(p)] })),
     ...bursts(r.scenes).map(([w, n]) => ({ at: w.at_ms, text: n > 1 ? `${n} wrong answers` : 'A wrong answer', more: ['the proof', () => showProof(w)] })),
     ...known.films.filter(f => f.title && !known.replay.elections.has(f)).map(f => ({ at: f.from_ms, text: f.title, more: ['its way', () => showWrite(f.title, f)] })),
   ].filter(x => x.at >= r.from && x.at <= r.to).sort((a, b) => a.at - b.at);

@@ -1,7 +1,6 @@
 // Who led each group, what was broken, and the times without answers that follow from it.
 import { known } from '../base/store.js';
-import { lasting, list } from '../base/words.js';
-import { LATE } from '../base/clock.js';
+import { list, whileFor } from '../base/words.js';
 import { write, bar } from './canvas.js';
 import { paint } from './colors.js';
 
@@ -136,7 +135,7 @@ export function nameGaps(g, p) {
     // The time alone may cover a narrow one.
     const blocking = text => (text === time ? others.filter(o => o.wide > p.rem) : others);
     const free = ({ text, x, wide }) => x >= p.left && x + wide <= p.right && ![...taken, ...blocking(text)].some(t => x < t.x + t.wide + 3 && t.x < x + wide + 3);
-    const name = nameOf(pause, p.to);
+    const name = nameOf(pause);
     // A wide one holds its name; else that stands behind it or before it, if need be the time alone.
     const [time, groups] = [name.split(' without')[0], groupsOf(pause)];
     const place = (groups ? [`${name} in ${groups}`, `${time} in ${groups}`, time] : [name, time]).flatMap(text => {
@@ -170,8 +169,16 @@ export function groupsOf(pause) {
   return ids.length > 3 ? `${ids.length} groups` : `${ids.length > 1 ? 'groups' : 'group'} ${list(ids)}`;
 }
 
+const LONG = 3000; // ms: summary.longGap
+
+/** durationOf returns the server's final figure for a pause, or else the whole seconds so far of a long one, or ''. */
+export function durationOf(pause, at = known.scene.at_ms) {
+  if (pause.gaps.every(gap => gap.outage)) return pause.gaps.reduce((a, b) => (b.outage_ms > a.outage_ms ? b : a)).outage;
+  return pause.to === Infinity && at - pause.from >= LONG ? whileFor(at - pause.from) : '';
+}
+
 // nameOf says how long a pause took.
-export function nameOf(pause, now) {
-  const what = pause.gaps.some(gap => gap.felt) ? 'answers' : 'a leader';
-  return `${lasting(pause.to === Infinity ? now + LATE - pause.from : pause.to - pause.from)} without ${what}`;
+export function nameOf(pause, at) {
+  const duration = durationOf(pause, at);
+  return duration ? `${duration} without a leader` : 'no leader';
 }

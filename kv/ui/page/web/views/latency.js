@@ -1,7 +1,7 @@
 // The latency of the test clients in the shown group: now, and over the time of the axis.
 import { known } from '../base/store.js';
 import { now } from '../base/clock.js';
-import { lasting, latency } from '../base/words.js';
+import { latency } from '../base/words.js';
 import { view } from '../base/hash.js';
 import { html } from './html.js';
 import { Canvas, write } from './canvas.js';
@@ -74,8 +74,6 @@ function drawGaps(g, p) {
     Object.assign(g, { fillStyle: paint('--bad'), globalAlpha: 0.6 });
     g.fillRect(x, y, Math.max(2, p.x(gap.from_ms + ms) - x), p.h - y);
     g.globalAlpha = 1;
-    const style = { size: 0.78 * p.rem, weight: 600, color: paint('--bad'), align: 'right', halo: paint('--card') };
-    if (gap === gaps.at(-1)) write(g, `clients wait ${lasting(ms)}`, x - 0.4 * p.rem, y + 0.6 * p.rem, style);
   }
 }
 

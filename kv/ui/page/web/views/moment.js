@@ -1,7 +1,7 @@
 // What is told of the moment under the pointer.
 import { known, after } from '../base/store.js';
 import { number, lasting, plural, whileFor } from '../base/words.js';
-import { groupsOf } from './lanes.js';
+import { groupsOf, durationOf } from './lanes.js';
 import { canFilm } from './film.js';
 import { near, describe } from './changes.js';
 
@@ -10,7 +10,7 @@ import { near, describe } from './changes.js';
 export function tell(p, at, pause, y) {
   const marks = y >= p.changes.y && y <= p.changes.y + p.changes.h ? near(p, p.x(at)) : [];
   if (marks.length) return describe(marks);
-  if (pause) return story(pause, p.to);
+  if (pause) return story(pause);
   const group = p.groups[Math.floor((y - p.reigns.y) / p.each)];
   const reign = group && known.scene.reigns.find(r => r.group === group.id && r.from_ms <= at && (r.to_ms || Infinity) >= at);
   if (reign) return `${reign.node} ${reign.to_ms ? 'led' : 'leads'} group ${group.id} in term ${reign.term}.\nEach election begins a new term, and a term has one leader at most.`;
@@ -26,10 +26,11 @@ export function tell(p, at, pause, y) {
 
 const when = ms => ms === 0 ? 'then' : ms < 0 ? `${lasting(-ms)} before` : `after ${lasting(ms)}`;
 
-function story(pause, end) {
-  const { from, to, gaps } = pause;
-  const long = lasting((to === Infinity ? end : to) - from);
-  const lines = [gaps.some(gap => gap.felt) ? `Clients${groupsOf(pause) && ` of ${groupsOf(pause)}`} waited for ${long}:` : `Nobody led for ${long}, and nobody asked:`];
+function story(pause) {
+  const { from, gaps } = pause;
+  const [groups, duration] = [groupsOf(pause), durationOf(pause)];
+  const unnoticed = gaps.some(gap => gap.felt) ? '' : ', while no client asked';
+  const lines = [`No leader${groups && ` in ${groups}`}${duration && ` for ${duration}`}${unnoticed}:`];
   for (const gap of gaps.slice(0, 2)) {
     if (gaps.length > 1) lines.push(`Group ${gap.group}`);
     for (const beat of gap.story) lines.push(`${when(beat.at_ms - from)}: ${beat.text}`);

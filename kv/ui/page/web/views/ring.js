@@ -101,7 +101,7 @@ function Node({ node, at: [x, y], r, many, up: above, idle, slow }) {
 
 function tip(n) {
   const lines = [`${n.id}: ${say(n)} for ${whileFor(known.scene.at_ms - n.since_ms)}`];
-  if (n.problem) lines.push(n.problem);
+  lines.push(...(n.problems ?? []).map(p => p.text));
   if (n.leads.length) lines.push(`leads ${n.leads.length > 1 ? 'groups' : 'group'} ${n.leads.join(', ')}: it answers for ${n.leads.length > 1 ? 'their' : 'its'} keys`);
   if (n.memory_bytes) lines.push(`${bytes(n.memory_bytes)} of memory${n.disk_bytes ? `, ${bytes(n.disk_bytes)} on disk` : ''}`);
   lines.push(`for clients: ${n.redis}`);
