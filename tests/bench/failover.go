@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -121,6 +122,28 @@ func (l *lab) followerRead(ctx context.Context, s system) (awaitRead, error) {
 	}, serving(ctx, s)
 }
 
+// reportedLeader finds the leader without a read. A read would send a heartbeat just before the fault, and so delay the election.
+func reportedLeader(ctx context.Context, s system) (int, error) {
+	r, ok := s.(*raftkvCluster)
+	if !ok {
+		return s.leader(ctx)
+	}
+	for {
+		status, err := r.status(ctx)
+		if err != nil {
+			return 0, err
+		}
+		for _, g := range status.Groups {
+			if node := slices.Index(r.ids, g.Leader); g.ID == 1 && node >= 0 {
+				return node, nil
+			}
+		}
+		if err := sleep(ctx, 10*time.Millisecond); err != nil {
+			return 0, fmt.Errorf("%s has no leader: %w", s.name(), err)
+		}
+	}
+}
+
 // failOver breaks the leader once, and has all nodes run again at its end.
 func failOver(ctx context.Context, s system, fault leaderFault, read awaitRead) (writeTook, readTook time.Duration, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, servingTimeout)
@@ -128,12 +151,12 @@ func failOver(ctx context.Context, s system, fault leaderFault, read awaitRead) 
 	if err := serving(ctx, s); err != nil {
 		return 0, 0, err
 	}
-	leader, err := s.leader(ctx)
-	if err != nil {
-		return 0, 0, err
-	}
 	// The node of the last fault catches up, and the fault comes at a random moment between two heartbeats.
 	if err := sleep(ctx, time.Second+rand.N(100*time.Millisecond)); err != nil {
+		return 0, 0, err
+	}
+	leader, err := reportedLeader(ctx, s) // only now, because the returning node may have taken over
+	if err != nil {
 		return 0, 0, err
 	}
 	start := time.Now()
