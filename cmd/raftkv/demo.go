@@ -109,6 +109,7 @@ func (o *demoOptions) run(cmd *cobra.Command) (err error) {
 	defer func() { err = errors.Join(err, p.close()) }()
 	options.Panel = p.panel
 	if o.port != 0 {
+		p.reportMove(out, o.port)
 		fmt.Fprintf(out, "Watch it at %s\n", p.url())
 	}
 	if o.report == "" {

@@ -96,6 +96,7 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 			if err != nil {
 				return err
 			}
+			p.reportMove(cmd.ErrOrStderr(), port)
 			fmt.Fprintf(cmd.OutOrStdout(), "Watch the cluster at %s\nCtrl-C ends the page, not the cluster.\n", p.url())
 			<-cmd.Context().Done()
 			return p.close()
@@ -112,6 +113,7 @@ its own HTTP address; this command serves it for any cluster that it can reach.`
 func (o *upOptions) servePage(c *localcluster.Cluster, out io.Writer) (*pageServer, error) {
 	p, err := openPage(&operate.Target{Addrs: o.addrs, Web: o.web(), Local: c, Password: o.password, Command: o.command}, o.pageIP, o.page)
 	if err == nil {
+		p.reportMove(out, o.page)
 		fmt.Fprintf(out, "Web UI:  %s\n", p.url())
 	}
 	return p, err
@@ -155,6 +157,13 @@ func openPage(c *operate.Target, ip net.IP, port int) (*pageServer, error) {
 	p.server = &http.Server{Handler: withTab(mux), ReadHeaderTimeout: 10 * time.Second}
 	go func() { p.served <- p.server.Serve(listener) }()
 	return p, nil
+}
+
+// reportMove says so if the page did not get the wanted port.
+func (p *pageServer) reportMove(out io.Writer, wanted int) {
+	if at, ok := p.listener.Addr().(*net.TCPAddr); ok && at.Port != wanted {
+		fmt.Fprintf(out, "port %d is in use, so the web UI uses port %d\n", wanted, at.Port)
+	}
 }
 
 func addrsOf(c *operate.Target) []string {

@@ -129,7 +129,8 @@ then exits with 1.`,
 	f.IntVar(&o.spec.HTTPPort, "http-port", 8001, "HTTP port of the first node")
 	f.IntVar(&o.spec.PeerPort, "peer-port", 9001, "peer port of the first node")
 	f.IntVar(&o.plain, "standalone-port", 0,
-		"first node's port for non-cluster Redis clients; the others use consecutive ports; 0: free ports starting at 6001")
+		"first node's port for non-cluster Redis clients; the others use consecutive ports, and none moves later; "+
+			"0: free ports starting at 6001")
 	addPagePort(f, &o.page)
 	f.IPVar(&o.pageIP, "ui-ip", loopback, "web UI bind address, e.g. 0.0.0.0 in a container; remote control requires --password")
 	f.StringVar(&o.first.path, "restore", "", "initialize a new cluster from this backup, or any file that 'raftkv restore' accepts")

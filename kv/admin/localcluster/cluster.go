@@ -35,9 +35,11 @@ type Node struct {
 	HTTP  string `json:"http"`
 	Peer  string `json:"peer"`
 	// Standalone is an address for clients that know nothing of clusters, or empty; see Cluster.Standalone.
-	Standalone string   `json:"standalone,omitempty"`
-	Flags      []string `json:"flags,omitempty"` // of `raftkv serve`, beside the ones above; as --name=value
-	PID        int      `json:"pid,omitempty"`   // of the last process; see State
+	Standalone string `json:"standalone,omitempty"`
+	// StandaloneChosen is set if the user chose that address. It then never moves. Releases up to 1.4.0 drop this field.
+	StandaloneChosen bool     `json:"standalone_chosen,omitempty"`
+	Flags            []string `json:"flags,omitempty"` // of `raftkv serve`, beside the ones above; as --name=value
+	PID              int      `json:"pid,omitempty"`   // of the last process; see State
 	// ConsoleFrom is where in console.log the last process's output begins.
 	ConsoleFrom int64 `json:"console_from,omitempty"`
 	// Faults have killed or paused the last process.

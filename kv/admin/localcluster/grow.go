@@ -60,7 +60,7 @@ func (f *file) newNode(dir string) (n Node, err error) {
 	if f.Nodes[0].Standalone != "" {
 		_, text, _ := net.SplitHostPort(f.Nodes[0].Standalone)
 		first, _ := strconv.Atoi(text) // this package wrote it
-		n.Standalone = f.freeStandalone(first + number - 1)
+		n.Standalone, n.StandaloneChosen = f.freeStandalone(first+number-1), f.Nodes[0].StandaloneChosen
 	}
 	return n, nil
 }

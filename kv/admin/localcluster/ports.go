@@ -25,13 +25,13 @@ func (c *Cluster) CheckPorts(ids ...string) error {
 	taken := make(map[string][]int) // ports, by who has them
 	var other []string
 	var by []listener
-	unused := !f.inUse()
+	unused, standaloneTaken := !f.inUse(), false
 	for _, n := range f.Nodes {
 		selected := len(ids) == 0 || slices.Contains(ids, n.ID)
 		if n.State() != Dead || !selected && (!unused || !n.hasData()) {
 			continue
 		}
-		for _, a := range []struct{ name, addr string }{{"redis", n.Redis}, {"http", n.HTTP}, {"peer", n.Peer}} {
+		for _, a := range n.fixedAddrs() {
 			if !selected && a.addr != n.Peer {
 				continue
 			}
@@ -46,6 +46,7 @@ func (c *Cluster) CheckPorts(ids ...string) error {
 				_, port, _ := net.SplitHostPort(a.addr) // somebody listens there
 				number, _ := strconv.Atoi(port)
 				taken[name] = append(taken[name], number)
+				standaloneTaken = standaloneTaken || a.addr == n.Standalone
 			default:
 				other = append(other, fmt.Sprintf("%s of %s: %v", a.name, n.ID, err))
 			}
@@ -57,11 +58,26 @@ func (c *Cluster) CheckPorts(ids ...string) error {
 		for _, name := range slices.Sorted(maps.Keys(taken)) {
 			users = append(users, name+" uses "+runs(taken[name]))
 		}
-		return fmt.Errorf("required ports are in use, so nothing was started: %s; %s", strings.Join(users, ", "), advice(by, f.begun()))
+		cure := advice(by, f.begun())
+		if standaloneTaken {
+			cure += "; to move the standalone ports, start the cluster with another --standalone-port"
+		}
+		return fmt.Errorf("required ports are in use, so nothing was started: %s; %s", strings.Join(users, ", "), cure)
 	case len(other) > 0:
 		return fmt.Errorf("cannot listen on the required ports, so nothing was started: %s", strings.Join(other, ", "))
 	}
 	return nil
+}
+
+type namedAddr struct{ name, addr string }
+
+// fixedAddrs returns the addresses without which the node does not start.
+func (n *Node) fixedAddrs() []namedAddr {
+	addrs := []namedAddr{{"redis", n.Redis}, {"http", n.HTTP}, {"peer", n.Peer}}
+	if n.StandaloneChosen && n.Standalone != "" {
+		addrs = append(addrs, namedAddr{"standalone", n.Standalone})
+	}
+	return addrs
 }
 
 // runs names ports, those that follow each other in one: port 7001; ports 7001-7003, 8001.

@@ -27,6 +27,8 @@ type Process struct {
 	done   chan struct{}
 	err    error
 	how    syscall.WaitStatus // what err tells of in words
+
+	formerStandalone string // the node's standalone address before this start
 }
 
 // Done is closed when the process has ended; then Err tells how.
@@ -114,6 +116,7 @@ func (c *Cluster) spawn(f *file, n *Node) (*Process, error) {
 	}
 	defer console.Close()
 	cmd := exec.Command(c.binary, args...)
+	formerStandalone := n.Standalone
 	cmd.Env = append(env, f.standaloneEnv(n)...)
 	cmd.Stdout, cmd.Stderr = console, console
 	pid, wait, err := system.Start(n, cmd)
@@ -123,7 +126,7 @@ func (c *Cluster) spawn(f *file, n *Node) (*Process, error) {
 	n.removeMarkers()
 	f.Down = false
 	n.PID, n.ConsoleFrom, n.Faults = pid, from, nil
-	p := &Process{Node: *n, folder: folder, done: make(chan struct{})}
+	p := &Process{Node: *n, folder: folder, done: make(chan struct{}), formerStandalone: formerStandalone}
 	go func() {
 		if p.err = wait(); cmd.ProcessState != nil {
 			p.how, _ = cmd.ProcessState.Sys().(syscall.WaitStatus)

@@ -19,7 +19,8 @@ const (
 
 // waitTracker records what each node is being waited for, and reports waits that take long.
 type waitTracker struct {
-	tell func(string) // may be nil
+	tell    func(string) // may be nil
+	telling sync.Mutex   // serializes the calls of tell
 
 	mu   sync.Mutex
 	what map[string]nodeWait // by node
@@ -48,7 +49,7 @@ func (w *waitTracker) begin() (end func()) {
 			case now := <-ticker.C:
 				// What is missing changes often while a node starts.
 				if text := w.overdue(now); text != "" && text != told && now.Sub(at) >= readyNoticeDelay {
-					w.tell("waiting for " + text)
+					w.report("waiting for " + text)
 					told, at = text, now
 				}
 			case <-ctx.Done():
@@ -56,6 +57,15 @@ func (w *waitTracker) begin() (end func()) {
 			}
 		}
 	})
+}
+
+// report passes a message to the user at once.
+func (w *waitTracker) report(text string) {
+	w.telling.Lock()
+	defer w.telling.Unlock()
+	if w.tell != nil {
+		w.tell(text)
+	}
 }
 
 // set records the wait for a node. A new text with the same delay continues the same wait.

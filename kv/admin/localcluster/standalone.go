@@ -14,7 +14,7 @@ const standalonePort = 6001
 const standaloneVariable = flagVariables + "STANDALONE_ADDR="
 
 // Standalone gives each node that lacks one an address for clients without cluster support. With port 0 it picks free
-// ports, which may change later if they are taken. Otherwise it counts up from port.
+// ports, which may change later if they are taken. Otherwise it counts up from port, and the addresses never move.
 func (c *Cluster) Standalone(port int) error {
 	return c.update(func(f *file) error {
 		free := standalonePort
@@ -31,7 +31,11 @@ func (c *Cluster) Standalone(port int) error {
 				if n.State() == Dead && !isFree(addr) {
 					return fmt.Errorf("nothing was started: address %s is already in use; choose another --standalone-port", addr)
 				}
-				n.Standalone = addr
+				if slices.ContainsFunc(f.Nodes, func(o Node) bool { return addr == o.Redis || addr == o.HTTP || addr == o.Peer }) {
+					return fmt.Errorf("nothing was started: the cluster needs address %s for another port; "+
+						"choose another --standalone-port", addr)
+				}
+				n.Standalone, n.StandaloneChosen = addr, true
 			}
 		}
 		return nil
@@ -63,12 +67,12 @@ func (f *file) freeStandalone(from int) string {
 }
 
 // standaloneEnv returns the environment variable with a node's standalone address. It picks a new address if the old
-// one is taken.
+// one is taken, unless the user chose it.
 func (f *file) standaloneEnv(n *Node) []string {
 	if n.Standalone == "" {
 		return nil
 	}
-	if !isFree(n.Standalone) {
+	if !n.StandaloneChosen && !isFree(n.Standalone) {
 		_, text, _ := net.SplitHostPort(n.Standalone)
 		port, _ := strconv.Atoi(text)
 		if n.Standalone = f.freeStandalone(port + portStep); n.Standalone == "" {

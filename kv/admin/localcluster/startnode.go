@@ -104,6 +104,10 @@ func (b *startup) start(id string) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.Node.Standalone != p.formerStandalone {
+		b.waits.report(fmt.Sprintf("%s is in use, so the standalone port of %s has moved to %s; --standalone-port sets a fixed one",
+			p.formerStandalone, id, p.Node.Standalone))
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.started = append(b.started, p)
