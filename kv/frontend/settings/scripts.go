@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
@@ -86,6 +87,9 @@ func (k *ClusterSettings) ServeScripts(change []byte) ([]byte, error) {
 		return nil, err
 	}
 	if g.State().Level() < agreed.ScriptsLevel {
+		if isNew(g) {
+			return nil, kv.ErrNotBegun
+		}
 		return nil, nil
 	}
 	reply, err := g.Admin(change)

@@ -54,6 +54,9 @@ func (k *ClusterSettings) tryChangeSetting(ctx context.Context, change []byte) e
 		return err
 	}
 	if level := g.Level(); level < agreed.SettingsLevel {
+		if isNew(g) {
+			return kv.ErrNotBegun
+		}
 		return kv.ReplyError(fmt.Sprintf("ERR settings of the whole cluster need feature level %d and the cluster has %d: "+
 			"when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", agreed.SettingsLevel, level))
 	}
@@ -62,6 +65,9 @@ func (k *ClusterSettings) tryChangeSetting(ctx context.Context, change []byte) e
 	}
 	return waitApplied(ctx, g)
 }
+
+// isNew reports whether the cluster has no data group yet, and so may not have its initial feature level. g is group 0.
+func isNew(g *group.Group) bool { return len(g.State().Map().DataGroups()) == 0 }
 
 // waitApplied waits until the local replica has applied a committed change. On failure the outcome is uncertain.
 func waitApplied(ctx context.Context, g *group.Group) error {

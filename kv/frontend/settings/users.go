@@ -189,6 +189,9 @@ func (k *ClusterSettings) tryChangeUsers(ctx context.Context, change func(access
 		return err
 	}
 	if level := g.Level(); level < agreed.UsersLevel {
+		if isNew(g) {
+			return kv.ErrNotBegun
+		}
 		return kv.ReplyError(fmt.Sprintf("ERR users need feature level %d and the cluster has %d: "+
 			"when all nodes run the new program, end the upgrade (raftkv upgrade --finish)", agreed.UsersLevel, level))
 	}

@@ -64,7 +64,7 @@ func (ro *Routes) Follow() {
 		ro.led.recordMoves(old, t, time.Now())
 		t.mapDue = old.mapDue
 	}
-	if t.mapDue.IsZero() && len(t.local) > 0 {
+	if t.mapDue.IsZero() && (len(t.local) > 0 || len(t.targets) > 1) {
 		t.mapDue = time.Now().Add(routing.HandoverTimeout)
 	}
 	ro.table.Store(t)
@@ -92,7 +92,10 @@ func (ro *Routes) Stores(slot uint16) bool {
 
 // unassigned returns the route of a slot without an owner. A restarted node opens its replicas before it has the map, and may already
 // be given a leadership. So commands wait for the map, but only briefly: the node may stay cut off.
-func (t *table) unassigned() routing.Route { return routing.Route{Moving: time.Now().Before(t.mapDue)} }
+// Until the node knows any data group, as in a new cluster, every command waits.
+func (t *table) unassigned() routing.Route {
+	return routing.Route{Moving: t.mapDue.IsZero() || time.Now().Before(t.mapDue)}
+}
 
 // route tells who serves a slot. The map is the plan; what a group really serves
 // is told by its own log, so while the two differ a leader's gate wins.
@@ -118,6 +121,8 @@ func (t *table) route(slot uint16) routing.Route {
 			// It leads without the slot, or has not applied yet that it was given it.
 			r.Moving = owner.replica.Serving() || owner.replica.Settling()
 		}
+	} else if time.Now().Before(t.mapDue) {
+		r.Moving = owner.leader() == "" // the first election may still be running
 	}
 	return r
 }

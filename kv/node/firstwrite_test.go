@@ -1,0 +1,69 @@
+package node
+
+import (
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"raftkv/kv/frontend/routing"
+)
+
+// A new cluster answers PING before it has groups. Commands that come then wait, but only for the usual time.
+func TestFirstWritesWaitForANewCluster(t *testing.T) {
+	inVirtualTime(t, testFirstWritesWaitForANewCluster)
+}
+
+func testFirstWritesWaitForANewCluster(t *testing.T) {
+	c := newNodes(t)
+	standalone := c.addr(0, mostNodes)
+	c.edit = func(config *Config) {
+		config.InitialNodes, config.Groups, config.Copies, config.Password = 2, 2, 1, "sesame"
+		if config.Bootstrap {
+			config.Standalone = standalone
+		}
+	}
+	first := c.start(1, t.TempDir())
+	do := func(addr, line string) error {
+		conn, err := dialRedis(t, addr)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if _, err := conn.Do("AUTH", "sesame"); err != nil {
+			return err
+		}
+		reply, err := conn.Do(strings.Fields(line)...)
+		if err != nil {
+			return err
+		}
+		return reply.Err()
+	}
+	time.Sleep(time.Minute)
+	began := time.Now()
+	err := do(standalone, "SET a 1")
+	if err == nil || !strings.HasPrefix(err.Error(), "CLUSTERDOWN") || time.Since(began).Round(time.Second) != routing.HandoverTimeout {
+		t.Errorf("without the second node: %v after %v", err, time.Since(began))
+	}
+
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	for _, line := range []string{
+		"SET a 1", "SET b 1", "MSET a 1 b 1", "CONFIG SET notify-keyspace-events EA", "ACL SETUSER ada on >secret", "SCRIPT LOAD return(1)",
+	} {
+		clients.Go(func() {
+			if err := do(standalone, line); err != nil {
+				t.Errorf("%s: %v", line, err)
+			}
+		})
+	}
+	for _, line := range []string{"SET a 1", "SET b 1"} {
+		clients.Go(func() {
+			if err := do(first.config.Redis, line); err != nil && !strings.HasPrefix(err.Error(), "MOVED") {
+				t.Errorf("%s at the Redis port: %v", line, err)
+			}
+		})
+	}
+	time.Sleep(100 * time.Millisecond)
+	c.open(2, t.TempDir())
+}
