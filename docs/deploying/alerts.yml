@@ -21,6 +21,22 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the node at {{ $labels.instance }} does not answer{{ with printf `min(raftkv_nodes_may_die{job='%s'})` $labels.job | query }}; {{ . | first | value }} more may die{{ end }}"
 
+      - alert: RaftkvNodeMissing
+        # Service discovery drops the target of a dead node, so that RaftkvNodeDown cannot fire.
+        # The other nodes report it, or no target is left. Nodes up to 1.4.0 do not report it:
+        # there a target is gone, and fewer nodes may die than before.
+        expr: >-
+          (max by (job) (raftkv_nodes_down) > 0
+          or count by (job) (max_over_time(up{job=~"raftkv.*"}[1d])) unless count by (job) (up)
+          or count by (job) (up) < count by (job) (max_over_time(up{job=~"raftkv.*"}[1d]))
+          and min by (job) (raftkv_nodes_may_die) < max by (job) (max_over_time(raftkv_nodes_may_die[1d]))
+          unless max by (job) (raftkv_nodes_down))
+          unless on (job) up == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: a node is down, and is not among the targets"
+
       - alert: RaftkvNoNodeMayDie
         # Of a node that is down, RaftkvNodeDown tells.
         expr: >-

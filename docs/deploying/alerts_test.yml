@@ -51,6 +51,35 @@ tests:
             exp_annotations:
               summary: "raftkv-b: if one more node dies, keys can neither be read nor written"
 
+  - name: targets disappear, of a dead node, of a removed node, of all nodes, and of a dead node of 1.4.0
+    interval: 1m
+    input_series:
+      - {series: 'up{job="raftkv-dead", instance="a"}', values: '1x15'}
+      - {series: 'up{job="raftkv-dead", instance="b"}', values: '1x3 stale'}
+      - {series: 'raftkv_nodes_down{job="raftkv-dead", node="n1"}', values: '0x3 1x11'}
+      - {series: 'up{job="raftkv-removed", instance="a"}', values: '1x15'}
+      - {series: 'up{job="raftkv-removed", instance="b"}', values: '1x3 stale'}
+      - {series: 'raftkv_nodes_down{job="raftkv-removed", node="n1"}', values: '0x15'}
+      - {series: 'raftkv_nodes_may_die{job="raftkv-removed", node="n1"}', values: '1x3 0x11'}
+      - {series: 'up{job="raftkv-all", instance="a"}', values: '1x3 stale'}
+      - {series: 'up{job="another", instance="a"}', values: '1x3 stale'}
+      - {series: 'up{job="raftkv-old", instance="a"}', values: '1x15'}
+      - {series: 'up{job="raftkv-old", instance="b"}', values: '1x3 stale'}
+      - {series: 'raftkv_nodes_may_die{job="raftkv-old", node="n1"}', values: '2x3 1x11'}
+      - {series: 'up{job="raftkv-scraped", instance="a"}', values: '1x3 0x11'}
+      - {series: 'raftkv_nodes_down{job="raftkv-scraped", node="n2"}', values: '0x3 1x11'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: RaftkvNodeMissing}
+      - eval_time: 10m
+        alertname: RaftkvNodeMissing
+        exp_alerts:
+          - exp_labels: {severity: page, job: raftkv-dead}
+            exp_annotations: {summary: "raftkv-dead: a node is down, and is not among the targets"}
+          - exp_labels: {severity: page, job: raftkv-all}
+            exp_annotations: {summary: "raftkv-all: a node is down, and is not among the targets"}
+          - exp_labels: {severity: page, job: raftkv-old}
+            exp_annotations: {summary: "raftkv-old: a node is down, and is not among the targets"}
+
   - name: a leader is not scraped, and then it dies; another one leads and cannot serve
     interval: 30s
     input_series:

@@ -147,7 +147,13 @@ func (sr *StatusReporter) clusterState() metrics.ShardMap {
 	m := sr.cluster.Map()
 	dead := sr.cluster.Bulletin().Dead
 	mayDie := m.FaultTolerance(func(n *shard.Node) bool { return !slices.Contains(dead, n.ID) })
-	return metrics.ShardMap{Epoch: m.Epoch, MayDie: mayDie, Running: len(m.Migrations), Driven: sr.o.ActiveMigrations()}
+	down := 0
+	for _, id := range dead {
+		if m.Node(id) != nil { // it may have been removed since the bulletin
+			down++
+		}
+	}
+	return metrics.ShardMap{Epoch: m.Epoch, MayDie: mayDie, Down: down, Running: len(m.Migrations), Driven: sr.o.ActiveMigrations()}
 }
 
 func (sr *StatusReporter) groupStates() []metrics.GroupState {

@@ -15,17 +15,21 @@ var (
 	descReplicas  = desc("replicas", "Replicas on this node, including the controller's.", "role")
 	descEpoch     = desc("map_epoch", "Epoch of the newest shard map that this node has.")
 	descMayDie    = desc("nodes_may_die", "How many more nodes may die at once, whichever they are, while all keys are served.")
+	descDown      = desc("nodes_down", "Members of the cluster that the controller considers dead.")
 	descRunning   = desc("migrations_running", "Migrations in the shard map that have not ended.")
 	descDriven    = desc("migrations_driven", "Migrations that this node carries out now.")
 )
 
 // clusterDescs are those of this file.
-var clusterDescs = []*prometheus.Desc{descOps, descTraffic, descNodeOps, descNodeBytes, descReplicas, descEpoch, descMayDie, descRunning, descDriven}
+var clusterDescs = []*prometheus.Desc{
+	descOps, descTraffic, descNodeOps, descNodeBytes, descReplicas, descEpoch, descMayDie, descDown, descRunning, descDriven,
+}
 
 // ShardMap is what a node knows of the shard map.
 type ShardMap struct {
 	Epoch           uint64
 	MayDie          int // nodes; see shard.Map.MayDie
+	Down            int // nodes
 	Running, Driven int // migrations
 }
 
@@ -83,6 +87,7 @@ func sendHeat(ch chan<- prometheus.Metric, ops, bytes *prometheus.Desc, h heat.S
 func collectCluster(ch chan<- prometheus.Metric, c ShardMap) {
 	sendGauge(ch, descEpoch, float64(c.Epoch))
 	sendGauge(ch, descMayDie, float64(c.MayDie))
+	sendGauge(ch, descDown, float64(c.Down))
 	sendGauge(ch, descRunning, float64(c.Running))
 	sendGauge(ch, descDriven, float64(c.Driven))
 }

@@ -121,7 +121,7 @@ func TestPulledMetrics(t *testing.T) {
 				ID: 9, Status: wire.ReplicaStatus{Role: wire.RoleLearner}, Heat: heat.SlotHeat{Reads: 1000}, // when it led
 			}}
 		},
-		Cluster: func() metrics.ShardMap { return metrics.ShardMap{Epoch: 41, MayDie: 2, Running: 3, Driven: 1} },
+		Cluster: func() metrics.ShardMap { return metrics.ShardMap{Epoch: 41, MayDie: 2, Down: 4, Running: 3, Driven: 1} },
 		Commands: func(emit func(string, string, uint64)) {
 			emit("get", "ok", 3)
 			emit("set", "uncertain", 1)
@@ -157,6 +157,7 @@ func TestPulledMetrics(t *testing.T) {
 		"raftkv_replicas{node=n1,role=leader}":                         2,
 		"raftkv_replicas{node=n1,role=learner}":                        1,
 		"raftkv_map_epoch{node=n1}":                                    41,
+		"raftkv_nodes_down{node=n1}":                                   4,
 		"raftkv_nodes_may_die{node=n1}":                                2,
 		"raftkv_certificate_days_left{node=n1}":                        29,
 		"raftkv_migrations_running{node=n1}":                           3,
