@@ -9,7 +9,10 @@ import (
 type Change struct {
 	Kind  ChangeKind
 	Key   string
-	Value string // the new value, for ChangeSet
+	Value string // the new value of a string, for ChangeSet
+	// Type is set in a ChangeSet of a collection, as TYPE names it: "hash", "list", "set", "zset" or "stream". Value is then empty.
+	// Nodes up to 1.4.0 do not report it.
+	Type string
 	// ExpireAtMS is the key's expiry time in Unix milliseconds, or 0 if it does not expire.
 	ExpireAtMS int64
 	// Position is a resume token. A watch that resumes from it, on any node, continues after this change without gaps or
@@ -42,11 +45,12 @@ func (c Change) MarshalJSON() ([]byte, error) {
 		Kind       ChangeKind `json:"kind"`
 		Key        any        `json:"key,omitempty"`
 		Value      any        `json:"value,omitempty"`
+		Type       string     `json:"type,omitempty"`
 		Base64     bool       `json:"base64,omitempty"`
 		ExpireAtMS int64      `json:"expire_at_ms,omitempty"`
 		Position   string     `json:"position,omitempty"`
 		Reason     string     `json:"reason,omitempty"`
-	}{Kind: c.Kind, ExpireAtMS: c.ExpireAtMS, Position: c.Position, Reason: c.Reason}
+	}{Kind: c.Kind, Type: c.Type, ExpireAtMS: c.ExpireAtMS, Position: c.Position, Reason: c.Reason}
 	text := func(s string) any { return s }
 	if out.Base64 = !utf8.ValidString(c.Key) || !utf8.ValidString(c.Value); out.Base64 {
 		text = func(s string) any { return []byte(s) }

@@ -33,9 +33,9 @@ type fakeGroup struct {
 	names Names
 }
 
-func (g *fakeGroup) RecordSet(_ uint64, key, _ string, _ int64) { g.names.Wrote(key) }
-func (g *fakeGroup) RecordDelete(_ uint64, key string, _ bool)  { g.names.Removed(key) }
-func (g *fakeGroup) RecordFlush(uint64)                         { g.names.Reset() }
+func (g *fakeGroup) RecordSet(_ uint64, key, _ string, _ store.Kind, _ int64) { g.names.Wrote(key) }
+func (g *fakeGroup) RecordDelete(_ uint64, key string, _ bool)                { g.names.Removed(key) }
+func (g *fakeGroup) RecordFlush(uint64)                                       { g.names.Reset() }
 
 func newWorld(groups int) *world {
 	w := &world{held: make(map[string]*Snapshot)}

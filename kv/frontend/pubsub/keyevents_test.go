@@ -8,6 +8,7 @@ import (
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/redis/store"
 )
 
 // teller tells a hub what a command changes.
@@ -22,7 +23,7 @@ func (o *teller) tell(c pubsub.KeyChange) {
 	o.hub.NotifyKeyChange("AKE", c)
 }
 
-func (o *teller) RecordSet(_ uint64, key, _ string, expireAt int64) {
+func (o *teller) RecordSet(_ uint64, key, _ string, _ store.Kind, expireAt int64) {
 	o.tell(pubsub.KeyChange{Key: key, Expires: expireAt != 0})
 }
 

@@ -17,15 +17,18 @@ import (
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/platform/rawio"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/group"
 )
 
 // blockingObserver tells queues what is written in a fake group.
 type blockingObserver struct{ *blocking.Queues }
 
-func (a blockingObserver) RecordSet(_ uint64, key, _ string, _ int64) { a.Queues.KeyWritten(key) }
-func (a blockingObserver) RecordDelete(_ uint64, key string, _ bool)  { a.Queues.KeyRemoved(key) }
-func (a blockingObserver) RecordFlush(uint64)                         {}
+func (a blockingObserver) RecordSet(_ uint64, key, _ string, _ store.Kind, _ int64) {
+	a.Queues.KeyWritten(key)
+}
+func (a blockingObserver) RecordDelete(_ uint64, key string, _ bool) { a.Queues.KeyRemoved(key) }
+func (a blockingObserver) RecordFlush(uint64)                        {}
 
 // blocks runs a test with clients that may wait for elements.
 func blocks(t *testing.T, opts redisserver.Options, fn func(t *testing.T, w *world)) {

@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -101,9 +102,11 @@ func changes(c *conn, a [][]byte) kv.Reply {
 	return out
 }
 
-// changeReply encodes a change in the field order that package client expects.
+// changeReply encodes a change in the field order that package client expects. Released clients accept only six elements, so
+// the reason of a reset and the type of a collection share the last one.
 func changeReply(c *kv.Change) kv.Reply {
-	return kv.ArrayReply(kv.BulkString(string(c.Kind)), kv.BulkString(c.Key), kv.BulkString(c.Value), kv.IntReply(c.ExpireAtMS), kv.BulkString(c.Position), kv.BulkString(c.Reason))
+	return kv.ArrayReply(kv.BulkString(string(c.Kind)), kv.BulkString(c.Key), kv.BulkString(c.Value), kv.IntReply(c.ExpireAtMS),
+		kv.BulkString(c.Position), kv.BulkString(cmp.Or(c.Reason, c.Type)))
 }
 
 // unwatchKeys closes the connection's change feed, if it has one.

@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/tracking"
+	"raftkv/kv/redis/store"
 	"raftkv/shard"
 )
 
@@ -17,9 +18,9 @@ type trackingObserver struct {
 	group *fakeGroup
 }
 
-func (o trackingObserver) RecordSet(_ uint64, key, _ string, _ int64) { o.change(key) }
-func (o trackingObserver) RecordDelete(_ uint64, key string, _ bool)  { o.change(key) }
-func (o trackingObserver) RecordFlush(uint64)                         { o.InvalidateSlots([]shard.Range{shard.All}) }
+func (o trackingObserver) RecordSet(_ uint64, key, _ string, _ store.Kind, _ int64) { o.change(key) }
+func (o trackingObserver) RecordDelete(_ uint64, key string, _ bool)                { o.change(key) }
+func (o trackingObserver) RecordFlush(uint64)                                       { o.InvalidateSlots([]shard.Range{shard.All}) }
 
 func (o trackingObserver) change(key string) {
 	by, _ := o.group.author.(*tracking.Reader)

@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
@@ -80,7 +81,7 @@ func (l *observer) BeginCommand(spec *command.Spec, args [][]byte, by any) {
 	l.spec, l.args = spec, args
 }
 
-func (l *observer) RecordSet(_ uint64, key, _ string, expireAt int64) {
+func (l *observer) RecordSet(_ uint64, key, _ string, _ store.Kind, expireAt int64) {
 	l.names.Wrote(key)
 	l.manager.Blocked.KeyWritten(key)
 	l.manager.Tracking.Changed(key, l.author)

@@ -160,7 +160,7 @@ func (w *watchState) page(id string) ([]byte, error) {
 			}
 			return json.Marshal(out)
 		}
-		out.Keys = append(out.Keys, changelog.WireChange{Kind: c.Kind, Key: []byte(c.Key), Value: []byte(c.Value), ExpireAt: c.ExpireAtMS})
+		out.Keys = append(out.Keys, changelog.ToWire(&c))
 		bytes += len(c.Key) + len(c.Value)
 	}
 	out.More = true

@@ -59,7 +59,7 @@ func (h *handle) postponeSave() bool {
 		run.unsaved = handle{}
 		return false
 	}
-	h.version = h.store.Announce(h.key, h.expireAt)
+	h.version = h.store.Announce(h.key, h.kind, h.expireAt)
 	run.unsaved = *h
 	return true
 }

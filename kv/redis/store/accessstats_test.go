@@ -86,7 +86,7 @@ func TestAnnouncedChangesCountAsAccesses(t *testing.T) {
 	on.Store(true)
 	s.Keep([]byte("k"), []byte{0}, Hash, 0)
 	for range 1000 {
-		s.Announce([]byte("k"), 0)
+		s.Announce([]byte("k"), Hash, 0)
 	}
 	if got := useOf(s, "k").Frequency(0); got <= lfuInitial+2 {
 		t.Errorf("the frequency is %d after 1000 changes", got)

@@ -87,7 +87,7 @@ type Store struct {
 // Observer is told of all changes that clients can see, in order, with the index of the entry.
 // Strings point into the store.
 type Observer interface {
-	RecordSet(index uint64, key, value string, expireAt int64)
+	RecordSet(index uint64, key, value string, kind Kind, expireAt int64)
 	RecordDelete(index uint64, key string, expired bool)
 	RecordFlush(index uint64)
 }
@@ -317,11 +317,11 @@ func (s *Store) putCollection(slot uint16, pos uint64, key, value []byte, kind K
 
 // Announce is the first half of Keep for a collection that has not expired: it notifies the observer, and returns the
 // version of the change. One call of KeepAnnounced completes any number of them, before the store is used otherwise.
-func (s *Store) Announce(key []byte, expireAt int64) (version uint64) {
+func (s *Store) Announce(key []byte, kind Kind, expireAt int64) (version uint64) {
 	slot, pos := position(key)
 	s.touch(pos)
 	if s.observer != nil && !s.stats(slot).hidden {
-		s.observer.RecordSet(s.index, string(key), "", expireAt)
+		s.observer.RecordSet(s.index, string(key), "", kind, expireAt)
 	}
 	return s.nextVersion(slot)
 }
@@ -368,7 +368,7 @@ func (s *Store) put(slot uint16, pos uint64, key, value []byte, kind Kind, expir
 		if kind == String {
 			value = r.value()
 		}
-		s.observer.RecordSet(s.index, r.key(), value, expireAt)
+		s.observer.RecordSet(s.index, r.key(), value, kind, expireAt)
 	}
 	return old
 }

@@ -24,9 +24,15 @@ type WireChange struct {
 	At         Offset
 	Kind       kv.ChangeKind
 	Key, Value []byte
-	ExpireAt   int64 `json:",omitempty"`
-	Move       *Move `json:",omitempty"`
-	Came       bool  `json:",omitempty"`
+	ExpireAt   int64  `json:",omitempty"`
+	Move       *Move  `json:",omitempty"`
+	Came       bool   `json:",omitempty"`
+	Type       string `json:",omitempty"`
+}
+
+// ToWire is the inverse of WireChange.Change.
+func ToWire(c *kv.Change) WireChange {
+	return WireChange{Kind: c.Kind, Key: []byte(c.Key), Value: []byte(c.Value), Type: c.Type, ExpireAt: c.ExpireAtMS}
 }
 
 // ReadPage returns the changes after at. through is the group's LastEffect, read before the call.
@@ -42,14 +48,16 @@ func (l *Log) ReadPage(at Offset, through uint64) Page {
 			p.More = true
 			break
 		}
-		p.Changes = append(p.Changes, WireChange{e.at, e.change.Kind, []byte(e.change.Key), []byte(e.change.Value), e.change.ExpireAtMS, e.move, e.movedIn})
+		c := ToWire(&e.change)
+		c.At, c.Move, c.Came = e.at, e.move, e.movedIn
+		p.Changes = append(p.Changes, c)
 	}
 	return p
 }
 
 // Change returns the change itself.
 func (c *WireChange) Change() kv.Change {
-	return kv.Change{Kind: c.Kind, Key: string(c.Key), Value: string(c.Value), ExpireAtMS: c.ExpireAt}
+	return kv.Change{Kind: c.Kind, Key: string(c.Key), Value: string(c.Value), Type: c.Type, ExpireAtMS: c.ExpireAt}
 }
 
 func (c *WireChange) entry() entry { return entry{c.At, c.Change(), c.Move, c.Came} }

@@ -116,7 +116,7 @@ func Keys(view *store.View, slots []shard.Range, prefix string) iter.Seq2[kv.Cha
 				if it.ExpiredAt(view.Clock()) || !strings.HasPrefix(string(key), prefix) {
 					return true
 				}
-				going = yield(kv.Change{Kind: kv.ChangeSet, Key: string(key), Value: string(it.Value), ExpireAtMS: it.ExpireAt}, nil)
+				going = yield(setChange(string(key), string(it.Value), it.Kind, it.ExpireAt), nil)
 				return going
 			})
 			if !going {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/store"
 )
 
 // maxLogBytes bounds the size of a Log: about a minute of 5000 small writes a second.
@@ -72,9 +73,17 @@ func (l *Log) Enabled() bool {
 }
 
 // RecordSet records that the entry at index has set a key. The strings are copied.
-func (l *Log) RecordSet(index uint64, key, value string, expireAt int64) {
+func (l *Log) RecordSet(index uint64, key, value string, kind store.Kind, expireAt int64) {
 	both := strings.Join([]string{key, value}, "") // + does not copy if one of them is empty
-	l.add(index, entry{change: kv.Change{Kind: kv.ChangeSet, Key: both[:len(key)], Value: both[len(key):], ExpireAtMS: expireAt}})
+	l.add(index, entry{change: setChange(both[:len(key)], both[len(key):], kind, expireAt)})
+}
+
+// setChange returns the change of a key that was written. A collection has its type instead of a value.
+func setChange(key, value string, kind store.Kind, expireAt int64) kv.Change {
+	if kind != store.String {
+		return kv.Change{Kind: kv.ChangeSet, Key: key, Type: kind.String(), ExpireAtMS: expireAt}
+	}
+	return kv.Change{Kind: kv.ChangeSet, Key: key, Value: value, ExpireAtMS: expireAt}
 }
 
 // RecordDelete records that a key was deleted or has expired.

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"raftkv/kv/redis/store"
 )
 
 // A Log that started late is backfilled from another, and then returns the same changes from any offset.
@@ -28,7 +30,7 @@ func TestReplicaLogsAgree(t *testing.T) {
 					case 0:
 						l.RecordDelete(index, key, index%2 == 0)
 					default:
-						l.RecordSet(index, key, strings.Repeat("v", int(index)), 0)
+						l.RecordSet(index, key, strings.Repeat("v", int(index)), store.String, 0)
 					}
 				}
 				places = append(places, early.last)
@@ -76,8 +78,8 @@ func TestConcurrentBackfills(t *testing.T) {
 		if index == 101 {
 			late.Enable(EndOf(100))
 		}
-		early.RecordSet(index, "k", "", 0)
-		late.RecordSet(index, "k", "", 0)
+		early.RecordSet(index, "k", "", store.String, 0)
+		late.RecordSet(index, "k", "", store.String, 0)
 	}
 	ask := func(at Offset) (Page, error) { return early.ReadPage(at, 120), nil }
 	fill := func(at uint64, ask func(Offset) (Page, error)) {
@@ -120,7 +122,7 @@ func TestConcurrentBackfills(t *testing.T) {
 func TestBackfillUpToBarrier(t *testing.T) {
 	var early, late Log
 	early.Enable(Offset{})
-	early.RecordSet(95, "k", "", 0)
+	early.RecordSet(95, "k", "", store.String, 0)
 	late.Enable(EndOf(96))
 	err := late.Backfill(EndOf(90), func(at Offset) (Page, error) {
 		p := early.ReadPage(at, 95)
@@ -137,13 +139,13 @@ func TestLogIsBounded(t *testing.T) {
 	var l Log
 	l.Enable(Offset{})
 	value := strings.Repeat("x", 1<<20)
-	l.RecordSet(1, "first", value, 0)
+	l.RecordSet(1, "first", value, store.String, 0)
 	entries, err := l.after(Offset{}, 10)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for index := uint64(2); index < 50; index++ {
-		l.RecordSet(index, "k", value, 0)
+		l.RecordSet(index, "k", value, store.String, 0)
 	}
 	if _, err := l.after(Offset{}, 10); !errors.Is(err, errTooOld) {
 		t.Errorf("behind the first change: %v", err)
@@ -155,7 +157,7 @@ func TestLogIsBounded(t *testing.T) {
 		t.Error("a reader's changes have been changed")
 	}
 	l.RecordFlush(50)
-	l.RecordSet(50, "k", "", 0)
+	l.RecordSet(50, "k", "", store.String, 0)
 	if _, err := l.after(EndOf(49), 10); !errors.Is(err, errCleared) {
 		t.Errorf("behind FLUSHALL: %v", err)
 	}

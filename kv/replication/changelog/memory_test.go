@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/store"
 )
 
 func liveHeap() int {
@@ -26,8 +27,8 @@ func TestLogKeepsNoMemoryOfTheStore(t *testing.T) {
 	before := liveHeap()
 	for index := range uint64(2000) {
 		block := strings.Repeat("k", 8<<10)
-		l.RecordSet(index+1, block[:8], "", 0)
-		l.RecordSet(index+1, "", block[:8], 0)
+		l.RecordSet(index+1, block[:8], "", store.String, 0)
+		l.RecordSet(index+1, "", block[:8], store.String, 0)
 		l.RecordDelete(index+1, block[:8], false)
 	}
 	if grown := liveHeap() - before; grown > 4<<20 {
@@ -42,11 +43,11 @@ func TestLogKeepsNoDiscardedChanges(t *testing.T) {
 	l.Enable(Offset{})
 	before, index := liveHeap(), uint64(1)
 	for ; l.compacted.Index == 0 || cap(l.entries)-len(l.entries) < large; index++ { // until its array has room for the large ones
-		l.RecordSet(index, "k", "v", 0)
+		l.RecordSet(index, "k", "v", store.String, 0)
 	}
 	value := strings.Repeat("v", 128<<10)
 	for range large {
-		l.RecordSet(index, "k", value, 0)
+		l.RecordSet(index, "k", value, store.String, 0)
 	}
 	if grown := liveHeap() - before; grown > 2*maxLogBytes {
 		t.Errorf("changes of %d bytes keep %d alive", l.bytes, grown)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/store"
 	"raftkv/shard"
 )
 
@@ -103,7 +104,7 @@ func (g *lagging) apply() {
 	for _, log := range []*Log{&g.log, &g.remote} {
 		switch {
 		case s.move == nil:
-			log.RecordSet(index, s.key, s.value, 0)
+			log.RecordSet(index, s.key, s.value, store.String, 0)
 		case s.came:
 			g.serves[g.quarter[s.move.Number]] = true
 			log.RecordMoveIn(index, *s.move)
