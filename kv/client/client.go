@@ -73,6 +73,11 @@ type Options struct {
 	// PoolSize is the largest number of connections to one node. A connection
 	// carries one command at a time; further calls wait for one. 0: 64.
 	PoolSize int
+
+	// OnOutage is called with an error when a watch, or the subscription of a waiting Lock, has been served by no node for 5 s.
+	// They keep trying, and call it with nil once a node serves them again. It may be called concurrently, and must not block.
+	// The default writes to [slog.Default].
+	OnOutage func(err error)
 }
 
 // password returns what a new connection logs in with.
@@ -111,6 +116,9 @@ func (o *Options) complete() error {
 	if o.PoolSize == 0 {
 		o.PoolSize = 64
 	}
+	if o.OnOutage == nil {
+		o.OnOutage = logOutage
+	}
 	return nil
 }
 
@@ -125,6 +133,7 @@ type Client struct {
 	ctx        context.Context // ends with Close
 	cancel     context.CancelFunc
 	outdated   chan *node // capacity 1: the routes want a refresh
+	streams    sync.Map   // *conn -> *node: the connections of watches and subscriptions
 	background sync.WaitGroup
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
@@ -93,6 +94,15 @@ func (n *fakeNode) serve(nc net.Conn) {
 			reply = kv.OK
 		case name == "INFO" && len(args) == 2 && string(args[1]) == "raftkv":
 			reply = kv.BulkString("# Raftkv\r\n" + n.standaloneInfo())
+		case n.fake.streams && (name == "RAFTKV.WATCH" || name == "SUBSCRIBE"):
+			n.fake.set(func() { n.fake.log = append(n.fake.log, n.name+" stream") })
+			reply = kv.OK
+		case name == "RAFTKV.CHANGES":
+			select {
+			case <-time.After(time.Second):
+			case <-n.fake.done:
+			}
+			reply = kv.ArrayReply()
 		case name == "CLUSTER":
 			reply = n.cluster(strings.ToUpper(string(args[1])))
 		default:

@@ -30,8 +30,10 @@ type fake struct {
 	owner    func(slot uint16) *fakeNode
 	loading  bool // CLUSTER answers LOADING
 	hidden   bool // CLUSTER SLOTS and NODES fail: clients learn from MOVED alone
+	streams  bool // watches and subscriptions are served, without events
 	noHost   bool // MOVED and CLUSTER SLOTS leave the host out
 	password string
+	holder   string // of every lock; empty: the client that asks
 	cluster  string // its id; empty: it does not tell
 	// onCommand says what happens to a data command; args are those of the inner
 	// command if it came in RAFTKV.ONCE. It is called with mu held.
@@ -163,6 +165,9 @@ func (f *fake) deliverLate() {
 
 // apply executes a command as the state machine does: what has a session, once.
 func (f *fake) apply(args [][]byte) kv.Reply {
+	if strings.EqualFold(string(args[0]), "EVAL") && string(args[1]) == lockScript && f.holder != "" {
+		return kv.ArrayReply(kv.IntReply(0), kv.IntReply(1000), kv.BulkString(f.holder))
+	}
 	if strings.EqualFold(string(args[0]), "EVAL") && string(args[1]) == lockScript { // who asks gets it
 		return kv.ArrayReply(kv.IntReply(1), kv.IntReply(0), kv.BulkString(string(args[5])))
 	}

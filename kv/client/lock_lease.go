@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -26,7 +27,8 @@ import (
 //     docs/coordination.md lists the exceptions.
 //   - Every request is idempotent, so it is retried after an uncertain outcome without a session.
 
-// ErrLocked is wrapped by the error of TryLock if another client holds the lock.
+// ErrLocked is wrapped by the error of TryLock if another client holds the lock. The error of Lock wraps it if the context
+// ends while the cluster reports another holder, but not if the cluster has been unavailable from the start or for a whole TTL.
 var ErrLocked = errors.New("another client holds the lock")
 
 // ErrLockLost means that a lock's lease may have expired. It is wrapped by the cause of [Lock.Context], and by the error
@@ -59,7 +61,8 @@ type Lock struct {
 	holder     string // identifies this acquisition
 	ttl        time.Duration
 	token      int64
-	leaseStart time.Time // when the request that was granted was sent
+	leaseStart time.Time   // when the request that was granted was sent
+	requested  atomic.Bool // a request may have taken effect
 	ctx        context.Context
 	cancel     context.CancelCauseFunc
 }
@@ -85,7 +88,9 @@ func (c *Client) lock(ctx context.Context, action, name string, ttl time.Duratio
 	host, _ := os.Hostname()
 	l := &Lock{client: c, name: name, ttl: ttl, holder: fmt.Sprintf("%s:%d:%s", host, os.Getpid(), rand.Text()[:8])}
 	if err := l.acquire(ctx, action); err != nil {
-		l.release() //nolint:errcheck // the request may have succeeded; if this fails, the lease expires
+		if l.requested.Load() {
+			l.release() //nolint:errcheck // if this fails, the lease or the place in the queue expires
+		}
 		return nil, fmt.Errorf("cannot acquire lock %q: %w", name, err)
 	}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
@@ -131,17 +136,21 @@ func (l *Lock) release() error {
 func (l *Lock) acquire(ctx context.Context, action string) error {
 	var woken <-chan struct{}
 	var queued time.Time // when its place in the queue expires
+	var locked error     // the last reply
 	for {
 		g, err := l.runScript(ctx, action, queued)
+		if err != nil && ctx.Err() != nil && time.Now().Before(queued) {
+			return fmt.Errorf("%w (%w)", locked, context.Cause(ctx))
+		}
 		if err != nil {
 			return err
 		}
 		if l.token, l.leaseStart = g.token, g.sentAt; l.token > 0 {
 			return nil
 		}
-		queued = g.sentAt.Add(l.ttl)
+		queued, locked = g.sentAt.Add(l.ttl), fmt.Errorf("%w: %s", ErrLocked, g.holder)
 		if action == "try" {
-			return fmt.Errorf("%w: %s", ErrLocked, g.holder)
+			return locked
 		}
 		if woken == nil {
 			ctx, end := context.WithCancel(ctx)
@@ -206,6 +215,9 @@ func (l *Lock) runScript(ctx context.Context, action string, until time.Time) (l
 	r.effect, r.patience = once, min(l.client.routes.opts.AttemptTimeout, l.ttl/renewalsPerLease)
 	for try := 0; ; try++ {
 		reply, err := l.client.do(ctx, r)
+		if err == nil || errors.Is(err, ErrUncertain) {
+			l.requested.Store(true)
+		}
 		switch {
 		case err == nil && len(reply.Elems) == 3:
 			return leaseReply{
@@ -214,8 +226,6 @@ func (l *Lock) runScript(ctx context.Context, action string, until time.Time) (l
 			}, nil
 		case err == nil:
 			return leaseReply{}, unexpected("EVAL", reply)
-		case errors.Is(context.Cause(ctx), ErrLocked): // the caller's deadline for getting the lock
-			return leaseReply{}, context.Cause(ctx)
 		case ctx.Err() != nil:
 			return leaseReply{}, fmt.Errorf("%w (%v)", context.Cause(ctx), err)
 		case errors.Is(err, ErrUncertain), errors.Is(err, context.DeadlineExceeded):

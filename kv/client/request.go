@@ -30,6 +30,8 @@ type request struct {
 	bare   bool   // a write that is still to be wrapped in RAFTKV.ONCE
 	wire   []byte // what is sent
 
+	longest int // bytes of the longest argument
+
 	patience time.Duration // how long one attempt may take; 0: Options.AttemptTimeout
 	asked    time.Time     // when the last attempt began
 	fresh    bool          // a connection was logged out, so the next ones are new
@@ -57,6 +59,9 @@ func parse(args []string) (*request, error) {
 	}
 	slot, keyed := spec.Home(raw) // whether several slots are allowed, the node knows
 	r := &request{name: spec.Name, keyed: keyed, slot: shard.First(slot), wire: resp.AppendCommand(nil, raw...)}
+	for _, arg := range args {
+		r.longest = max(r.longest, len(arg))
+	}
 	if keyed {
 		r.key = string(spec.AppendKeys(nil, raw)[0])
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"strconv"
 
 	"raftkv/kv/redis/resp"
 )
@@ -17,29 +18,26 @@ func (c *Client) subscribe(ctx context.Context, channel, message string) <-chan 
 		}
 	}
 	c.background.Go(func() {
-		for try := 0; ctx.Err() == nil && c.ctx.Err() == nil; try++ {
-			if c.listen(ctx, channel, message, wake) {
-				try = 0
+		s := &stream{client: c, name: "the subscription to " + strconv.Quote(channel)}
+		for ctx.Err() == nil && c.ctx.Err() == nil {
+			n := s.nextNode()
+			err := s.listen(ctx, n, channel, message, wake)
+			if ctx.Err() == nil && c.ctx.Err() == nil {
+				s.failed(ctx, n, err)
 			}
-			pause(ctx, try+1)
 		}
 	})
 	return woken
 }
 
-// listen subscribes at any node and calls wake until the connection ends. It reports whether it could subscribe.
-func (c *Client) listen(ctx context.Context, channel, message string, wake func()) (subscribed bool) {
-	n := c.routes.any(nil)
-	conn, err := n.dial(ctx)
+// listen subscribes at a node, and calls wake until the connection ends.
+func (s *stream) listen(ctx context.Context, n *node, channel, message string, wake func()) error {
+	conn, end, err := s.connect(ctx, n)
 	if err != nil {
-		n.fail()
-		return false
+		return err
 	}
-	defer conn.close()
-	for _, end := range []context.Context{ctx, c.ctx} {
-		stop := context.AfterFunc(end, conn.close)
-		defer stop()
-	}
+	defer end()
+	defer context.AfterFunc(ctx, conn.close)()
 	asked, cancel := context.WithTimeout(ctx, n.opts.AttemptTimeout) // a hung node would never deliver the message
 	_, _, err = conn.roundTrip(asked, resp.AppendCommand(nil, "SUBSCRIBE", channel))
 	cancel()
@@ -47,13 +45,14 @@ func (c *Client) listen(ctx context.Context, channel, message string, wake func(
 		if ctx.Err() == nil {
 			n.fail()
 		}
-		return false
+		return err
 	}
+	s.served()
 	wake()
 	for {
 		reply, err := resp.ReadReply(conn.in)
 		if err != nil {
-			return true
+			return err
 		}
 		if len(reply.Elems) == 3 && string(reply.Elems[2].Str) == message {
 			wake()

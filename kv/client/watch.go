@@ -29,13 +29,14 @@ type WatchOptions struct {
 // failovers and reconnects. If it falls so far behind that changes have been discarded, it yields a kv.ChangeReset and
 // the current state, as with WatchOptions.State.
 //
-// Unless the caller stops it, the sequence ends with the error of ctx, an error reply, or [ErrClosed].
+// Unless the caller stops it, the sequence ends with the error of ctx, an error reply, or [ErrClosed]. It follows the cluster when
+// nodes are replaced. While it reaches no node it keeps trying, and calls Options.OnOutage.
 func (c *Client) Watch(ctx context.Context, prefix string, o WatchOptions) iter.Seq2[kv.Change, error] {
 	return func(yield func(kv.Change, error) bool) {
-		var broken *node
-		for try := 0; ; try++ {
-			n := c.routes.any(broken)
-			heard, going, err := c.watchAt(ctx, n, prefix, &o, yield)
+		s := &stream{client: c, name: "the watch"}
+		for {
+			n := s.nextNode()
+			heard, going, err := s.watchAt(ctx, n, prefix, &o, yield)
 			var refusal kv.ReplyError
 			switch {
 			case !going:
@@ -47,10 +48,7 @@ func (c *Client) Watch(ctx context.Context, prefix string, o WatchOptions) iter.
 			case errors.As(err, &refusal) && !clusterreply.Classify(refusal).Retryable() && !refusal.Uncertain() &&
 				(!heard || refusal.Code() != "NOAUTH"): // NOAUTH on a running watch: reconnect with the new password
 			default:
-				if broken = n; heard {
-					try = 0
-				}
-				pause(ctx, try)
+				s.failed(ctx, n, err)
 				continue
 			}
 			yield(kv.Change{}, fmt.Errorf("cannot watch prefix %q: %w", prefix, err))
@@ -60,15 +58,14 @@ func (c *Client) Watch(ctx context.Context, prefix string, o WatchOptions) iter.
 }
 
 // watchAt yields the changes from one node until the connection ends, and keeps the resume position in o.
-func (c *Client) watchAt(ctx context.Context, n *node, prefix string, o *WatchOptions, yield func(kv.Change, error) bool) (heard, going bool, err error) {
-	conn, err := n.dial(ctx)
+func (s *stream) watchAt(ctx context.Context, n *node, prefix string, o *WatchOptions, yield func(kv.Change, error) bool) (
+	heard, going bool, err error,
+) {
+	conn, end, err := s.connect(ctx, n)
 	if err != nil {
-		n.fail()
 		return false, true, err
 	}
-	defer conn.close()
-	stop := context.AfterFunc(c.ctx, conn.close)
-	defer stop()
+	defer end()
 	ask := func(wait time.Duration, args ...string) (kv.Reply, error) {
 		ctx, cancel := context.WithTimeout(ctx, n.opts.AttemptTimeout+wait)
 		defer cancel()
@@ -94,6 +91,7 @@ func (c *Client) watchAt(ctx context.Context, n *node, prefix string, o *WatchOp
 			return heard, true, err
 		}
 		heard = true
+		s.served()
 		for _, e := range reply.Elems {
 			if len(e.Elems) != 6 {
 				return heard, true, unexpected("RAFTKV.CHANGES", reply)
@@ -101,6 +99,9 @@ func (c *Client) watchAt(ctx context.Context, n *node, prefix string, o *WatchOp
 			change := kv.Change{
 				Kind: kv.ChangeKind(e.Elems[0].Str), Key: string(e.Elems[1].Str), Value: string(e.Elems[2].Str), ExpireAtMS: e.Elems[3].Int,
 				Position: string(e.Elems[4].Str), Reason: string(e.Elems[5].Str),
+			}
+			if change.Kind == kv.ChangeSet { // the last element is the reason of a reset, or the type of a collection
+				change.Type, change.Reason = change.Reason, ""
 			}
 			switch {
 			case change.Position != "":

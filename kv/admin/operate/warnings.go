@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -56,7 +57,11 @@ func bytesOfSlots(g wire.GroupStatus, slots []shard.Range) int64 {
 // EventsWarning returns a warning if the cluster records no events now, or "".
 func (c *Target) EventsWarning(ctx context.Context) string {
 	var status wire.Status
-	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil || status.Leader(shard.Controller) != "" {
+	_, err := c.Fetch(ctx, "/v1/status", &status)
+	if errors.Is(err, ErrNoAnswer) && ctx.Err() == nil {
+		return "no node answers, so recent events may be missing"
+	}
+	if err != nil || status.Leader(shard.Controller) != "" {
 		return ""
 	}
 	return fmt.Sprintf("no leader of group 0 is known, so recent events may be missing; see `%s`", c.Command("status"))
