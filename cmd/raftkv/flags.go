@@ -18,6 +18,7 @@ import (
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/humanize"
+	"raftkv/kv/platform/sanitize"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/security/password"
 )
@@ -282,7 +283,8 @@ type passwords struct {
 func (p *passwords) add(f *pflag.FlagSet, what string) {
 	f.StringVar(&p.password, "password", "", what+"; every user of this machine can see it, so prefer RAFTKV_PASSWORD or --password-file")
 	f.StringVar(&p.passwordFile, "password-file", "",
-		"password file, reloaded on change; the first line is the primary password, and further lines are also accepted")
+		"password file, reloaded on change; the first line is the primary password, and further lines are also accepted; "+
+			"'# ' begins a comment")
 }
 
 // settle reads the file, if one is given, and warns of a password that others can see.
@@ -297,13 +299,22 @@ func (p *passwords) settle(f *pflag.FlagSet, warn io.Writer) (*password.Source, 
 			return nil, err
 		}
 		warnOfPermissions(warn, path, "a password", otherPermissions)
+		warnOfPasswords(warn, source)
 		p.password = source.Newest()
 		return source, f.Set("password-file", path) // absolute, for nodes started from another directory
 	}
 	if p.password != "" && !p.filed && p.password != os.Getenv(passwordVariable) {
 		fmt.Fprintln(warn, "raftkv: every user of this machine can see --password, in ps: use RAFTKV_PASSWORD or --password-file")
 	}
-	return password.Fixed(p.password), nil
+	source := password.Fixed(p.password)
+	warnOfPasswords(warn, source)
+	return source, nil
+}
+
+func warnOfPasswords(warn io.Writer, source *password.Source) {
+	for _, text := range source.Warnings() {
+		fmt.Fprintln(warn, "raftkv: warning:", sanitize.Line(text))
+	}
 }
 
 // settle resolves a node's password. It rejects an empty variable instead of running without a password.

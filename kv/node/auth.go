@@ -52,6 +52,9 @@ func (n *Node) watchPasswordFile(ctx context.Context) {
 		}
 		known = valid
 		n.log.Info("the passwords have changed", "topic", "server", "valid", len(valid))
+		for _, warning := range n.config.Passwords.Warnings() {
+			n.log.Warn("a password may not be as intended", "topic", "server", "reason", warning)
+		}
 		now := n.folder.Identity().Protection.With(n.config.protection()) // slow, so outside the folder's mutex
 		if err := n.folder.UpdateBestEffort(func(id *datadir.Identity) { id.Protection = now }); err != nil {
 			n.log.Warn("node.json could not be written", "topic", "node", "error", err)

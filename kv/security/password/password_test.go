@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -67,5 +68,34 @@ func TestFileIsReadAgain(t *testing.T) {
 	write("newest\n")
 	if got := s.Current(); got != "newest" {
 		t.Errorf("who asks for the password gets %q", got)
+	}
+}
+
+func TestFilesAsPeopleWriteThem(t *testing.T) {
+	for _, test := range []struct {
+		content string
+		valid   []string
+		warning string
+	}{
+		{"# test cluster\n#\n  # indented\nsesame\n \n\t\r\n\u00a0\u200b\n", []string{"sesame"}, ""},
+		{"\ufeff# test cluster\r\nopen sesame\r\n", []string{"open sesame"}, ""},
+		{"\ufeff\nsesame", []string{"sesame"}, ""},
+		{"# sesame\n \n", []string{"# sesame"}, ""},
+		{"# one\n# two\n", nil, ""},
+		{" \n", nil, ""},
+		{"new\n#sesame\n", []string{"new", "#sesame"}, `file:2: the password begins with "#"`},
+		{"\ufeffsesame\nold\n", []string{"\ufeffsesame", "sesame", "old"}, "byte order mark"},
+		{"\nsesame \n", []string{"sesame "}, "file:2: the password has invisible characters"},
+		{"sesame\u200b\n", []string{"sesame\u200b"}, "invisible characters"},
+		{"\xff\xfe#\x00 \x00c\x00\n\x00s\x00\n\x00", []string{"\x00s\x00"}, "UTF-16"},
+	} {
+		valid, warnings := parseFile("file", test.content)
+		said := strings.Join(warnings, "\n")
+		if !slices.Equal(valid, test.valid) || !strings.Contains(said, test.warning) || test.warning == "" && said != "" {
+			t.Errorf("%q gives %q, with the warnings %q", test.content, valid, said)
+		}
+		if strings.Contains(said, "sesame") {
+			t.Errorf("a warning has the password: %s", said)
+		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 )
@@ -14,6 +13,8 @@ type Source struct {
 	path  string // "": they never change
 	mu    sync.Mutex
 	valid atomic.Pointer[[]string]
+
+	warnings []string // guarded by mu
 }
 
 // Fixed returns a source of one password, or of none if it is empty.
@@ -22,6 +23,9 @@ func Fixed(text string) *Source {
 	var valid []string
 	if text != "" {
 		valid = []string{text}
+	}
+	if hasInvisible(text) {
+		s.warnings = []string{"the password " + invisibleWarning}
 	}
 	s.valid.Store(&valid)
 	return s
@@ -48,15 +52,11 @@ func (s *Source) Refresh() (changed bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("cannot read the password file: %w", err)
 	}
-	var valid []string
-	for line := range strings.Lines(string(content)) {
-		if line = strings.TrimRight(line, "\r\n"); line != "" && !slices.Contains(valid, line) {
-			valid = append(valid, line)
-		}
-	}
+	valid, warnings := parseFile(s.path, string(content))
 	if len(valid) == 0 {
-		return false, fmt.Errorf("password file %s is empty: put the password on its first line", s.path)
+		return false, fmt.Errorf("password file %s is empty, or has only comments: put the password on its first line", s.path)
 	}
+	s.warnings = warnings
 	if slices.Equal(valid, *s.valid.Load()) {
 		return false, nil
 	}
@@ -70,6 +70,13 @@ func (s *Source) Current() string {
 		_, _ = s.Refresh() // else that of before
 	}
 	return s.Newest()
+}
+
+// Warnings describes the passwords that are probably not as the user meant them. It quotes none.
+func (s *Source) Warnings() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.warnings
 }
 
 // Changes reports whether the passwords may change.
