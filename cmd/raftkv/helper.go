@@ -39,6 +39,7 @@ func newHelper() *cobra.Command {
 		Args:    rangeArgs(2, 3, "ACTION DIR [LINE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the output may be dead
+			handleSignals(cmd.Context())                            // a CI job that is cancelled signals all its processes, and the cleanup must still run
 			local := &localCluster{data: args[1]}
 			switch {
 			case args[0] == "fault" && len(args) == 3:
@@ -72,7 +73,7 @@ func endCluster(c *localcluster.Cluster, keep bool) error {
 // helperCommand returns a helper that has not been started, and the pipe to its standard input.
 func helperCommand(password string, words ...string) (*exec.Cmd, io.Closer, error) {
 	c := command(password, append([]string{"helper", "--"}, words...)...)
-	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	localcluster.Detach(c)
 	trigger, err := c.StdinPipe()
 	return c, trigger, err
 }

@@ -33,13 +33,13 @@ type keyspace struct {
 }
 
 // keys connects to the cluster. The caller must close the result.
-func (a *admin) keys(cmd *cobra.Command) (*keyspace, error) {
+func (a *admin) keys(ctx context.Context, cmd *cobra.Command) (*keyspace, error) {
 	c, err := a.cluster(cmd)
 	if err != nil {
 		return nil, err
 	}
 	var status wire.Status
-	if _, err := c.Fetch(cmd.Context(), "/v1/status", &status); err != nil {
+	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
 		return nil, err
 	}
 	if err := checkRedisPorts(c, &status, false); err != nil {
@@ -48,6 +48,13 @@ func (a *admin) keys(cmd *cobra.Command) (*keyspace, error) {
 	options := client.Options{
 		Cluster: c.Web.Cluster.ID(), Database: a.database, User: c.Web.User, TLS: c.Web.TLS, TLSForPassword: !c.Web.Insecure,
 		PasswordFunc: func() string { return c.Web.Secret(c.Password) }, Dial: c.Web.Dial,
+		OnOutage: func(err error) {
+			if err != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", err)
+			} else {
+				fmt.Fprintln(cmd.ErrOrStderr(), "connected to the cluster again")
+			}
+		},
 	}
 	for _, n := range status.Nodes {
 		options.Addrs = append(options.Addrs, n.Redis)
@@ -59,7 +66,7 @@ func (a *admin) keys(cmd *cobra.Command) (*keyspace, error) {
 // onKeys calls do with the cluster's keys, and reports long waits.
 func (a *admin) onKeys(cmd *cobra.Command, do func(context.Context, *keyspace) error) error {
 	ctx := cmd.Context()
-	keys, err := a.keys(cmd)
+	keys, err := a.keys(ctx, cmd)
 	if err != nil {
 		return err
 	}

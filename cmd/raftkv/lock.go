@@ -9,18 +9,17 @@ import (
 	"os/signal"
 	"runtime"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"raftkv/kv/client"
 	"raftkv/kv/platform/timing"
 )
-
-// exitLocked means that another client holds the lock. It is EX_TEMPFAIL of sysexits.h.
-const exitLocked = 75
 
 // lockOptions are the flags of lock and elect.
 type lockOptions struct {
@@ -45,13 +44,16 @@ each holder. With this number the cluster refuses a late write of an earlier hol
 
   raftkv set '{NAME}:state' VALUE --if-token NAME:$RAFTKV_TOKEN
 
-The exit code is the command's; 75 if another holds the lock and --try or --wait was given.`,
+Without --, raftkv takes flags such as --json and --user for its own, even after COMMAND.
+
+The exit code is the command's. With --try or --wait it is 75 if another client holds the lock,
+and 1 if the cluster is unavailable.`,
 		Example: `  raftkv lock backup -- ./backup.sh
   raftkv lock --try nightly -- make report        # at one of many machines
   raftkv lock --wait 1m deploy -- ./deploy.sh v2`,
 		Args: nameAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := o.keys(cmd)
+			keys, err := o.connect(cmd)
 			if err != nil {
 				return err
 			}
@@ -69,7 +71,7 @@ The exit code is the command's; 75 if another holds the lock and --try or --wait
 	}
 	o.flags(cmd)
 	cmd.Flags().DurationVar(&o.wait, "wait", 0, "give up after this time; 0: wait for ever")
-	cmd.Flags().BoolVar(&o.try, "try", false, "give up at once if somebody holds the lock")
+	cmd.Flags().BoolVar(&o.try, "try", false, "give up at once if somebody holds the lock, and after 15s if the cluster is unavailable")
 	return cmd
 }
 
@@ -85,31 +87,30 @@ func nameAndCommand(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// acquire waits for a lock, and names its holder if that takes long. The lock outlives the command's context, because
-// the work that it protects must end first.
-func (o *lockOptions) acquire(cmd *cobra.Command, keys *keyspace, name string) (*client.Lock, error) {
-	ctx, cancel := context.WithCancelCause(context.WithoutCancel(cmd.Context()))
-	unwatch := context.AfterFunc(cmd.Context(), func() { cancel(cmd.Context().Err()) })
-	defer unwatch()
-	if o.wait > 0 {
-		timer := time.AfterFunc(o.wait, func() { cancel(client.ErrLocked) })
-		defer timer.Stop()
+// warnOfTakenFlags warns if lock or elect takes flags that follow the name of its command, because -- is missing. It runs before
+// cobra, which would show the help for a -h, and does not keep the positions of flags.
+func warnOfTakenFlags(root *cobra.Command, args []string) {
+	cmd, args, err := root.Find(args)
+	if err != nil || cmd.Name() != "lock" && cmd.Name() != "elect" {
+		return
 	}
-	lock := keys.Lock
-	if o.try {
-		lock = keys.TryLock
-	}
-	end := reportPeriodically(ctx, func() {
-		if holder, err := keys.LockHolder(ctx, name); err == nil && holder != "" {
-			fmt.Fprintf(cmd.ErrOrStderr(), "waiting for the lock %s, which %s holds\n", name, holder)
+	cmd.InitDefaultHelpFlag()
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.AddFlagSet(cmd.Flags())
+	var taken []string
+	err = flags.ParseAll(args, func(f *pflag.Flag, _ string) error {
+		if flags.NArg() >= 2 { // NAME and COMMAND
+			taken = append(taken, "--"+f.Name)
 		}
+		return nil
 	})
-	l, err := lock(ctx, name, o.ttl)
-	end()
-	if errors.Is(err, client.ErrLocked) {
-		return nil, verdict{exitLocked, err.Error()}
+	if err != nil && flags.NArg() >= 2 {
+		taken = []string{"all flags"}
 	}
-	return l, err
+	if len(taken) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: raftkv takes %s for itself, not for %s; to pass flags on, write `%s NAME -- COMMAND`\n",
+			strings.Join(taken, ", "), flags.Arg(1), cmd.CommandPath())
+	}
 }
 
 func newElect() *cobra.Command {
@@ -125,7 +126,7 @@ It repeats 'raftkv lock', and sets the same variables for the command.`,
 		Example: `  raftkv elect scheduler -- ./scheduler --port 9000`,
 		Args:    nameAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := o.keys(cmd)
+			keys, err := o.connect(cmd)
 			if err != nil {
 				return err
 			}

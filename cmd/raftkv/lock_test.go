@@ -11,6 +11,7 @@ import (
 
 	"raftkv/kv/platform/sanitize"
 	"raftkv/tests/cluster"
+	"raftkv/tests/long"
 )
 
 // The exit code is the command's, whatever it leaves running.
@@ -56,4 +57,41 @@ func TestLostLockEndsAllThatItsCommandBegan(t *testing.T) {
 		}
 		return fmt.Errorf("it goes on: %s", stat)
 	})
+}
+
+func TestLockTellsAnOutageFromAHolder(t *testing.T) {
+	data, ports := newFolder(t, 3)
+	want(t, 0, nil, append([]string{"up", "--detach", "--groups=1", "--data", data}, ports...)...)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, flag := range []string{"--try", "--wait=1ms", "--wait=1s"} { // the outer command is the holder
+		want(t, exitLocked, []string{"another client holds the lock"},
+			"lock", "--data", data, "job", "--", self, "lock", "--data", data, flag, "job", "--", "true")
+	}
+	want(t, 0, nil, "node", "kill", "n1", "--data", data)
+	want(t, 0, nil, "node", "kill", "n2", "--data", data)
+	want(t, exitFailure, []string{"unavailable"}, "lock", "--data", data, "--wait=1s", "job", "--", "true")
+	if long.Run {
+		want(t, exitFailure, []string{"unavailable"}, "lock", "--data", data, "--try", "job", "--", "true")
+	}
+}
+
+func TestLockWarnsOfTakenFlags(t *testing.T) {
+	for line, taken := range map[string]string{
+		"lock job echo --user ci --json now": "--user, --json",
+		"elect job echo --ttl=2s":            "--ttl",
+		"lock job df -h":                     "--help",
+		"lock job ls -l":                     "all flags",
+		"lock job --try echo now":            "",
+		"lock job -- echo --json":            "",
+	} {
+		t.Setenv("RAFTKV_DATA", t.TempDir())
+		r := call(t, strings.Fields(line)...)
+		warned := strings.Contains(r.stderr, "warning")
+		if warned != (taken != "") || warned && !strings.Contains(r.stderr, "takes "+taken+" for itself") {
+			t.Errorf("raftkv %s: %s", line, r.stderr)
+		}
+	}
 }

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -32,21 +31,11 @@ import (
 )
 
 func main() {
-	stopOn := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) && !reloads(os.Args[1:]) { // nohup
-		stopOn = append(stopOn, syscall.SIGHUP) // the terminal was closed
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), stopOn...)
-	if len(os.Args) > 1 && slices.Contains([]string{"up", "down", "node"}, os.Args[1]) {
-		// After Ctrl-C these may still wait for a node that hangs. Another one ends them, unless it is a duplicate from a wrapper.
-		context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, func() { signal.Reset(os.Interrupt) }) })
-	}
+	ctx := catchSignals(os.Args[1:])
 	if isServe(os.Args[1:]) {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a node outlives the reader of its output
 	}
-	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
-	stop()
-	os.Exit(code)
+	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
 func isServe(args []string) bool { return len(args) > 0 && args[0] == "serve" }
@@ -84,6 +73,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		}
 		return misuse{flagError(err)}
 	})
+	warnOfTakenFlags(root, args)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil && ctx.Err() == nil { // a server that a signal ends has done its work, even if its terminal is gone
 		err = out.failure()
@@ -91,6 +81,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return 0
 	}
+	reportMisuseAsJUnit(cmd, args, err)
 	if text := err.Error(); text != "" {
 		fmt.Fprintln(stderr, "raftkv:", sanitize.Lines(text))
 	}
@@ -99,8 +90,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "The cluster has a password: set %s, and RAFTKV_USER if it belongs to a named user.\n", passwordVariable)
 	}
 	if path := os.Getenv(passwordFileVariable); path != "" && os.Getenv(passwordVariable) == "" && (asks || strings.Contains(err.Error(), passwordVariable)) {
-		if _, err := password.Open(path); err != nil {
+		if source, err := password.Open(path); err != nil {
 			fmt.Fprintf(stderr, "cannot read a password from %s: %s\n", passwordFileVariable, sanitize.Lines(err.Error()))
+		} else {
+			warnOfPasswords(stderr, source)
 		}
 	}
 	if data := cmd.Flags().Lookup("data"); data != nil && strings.Contains(err.Error(), syscall.EACCES.Error()) {

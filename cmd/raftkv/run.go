@@ -79,9 +79,14 @@ Exit codes: 0 passed, 1 a scenario failed, 2 undecided or invalid scenario.`,
 		ValidArgsFunction: cobra.FixedCompletions(scenario.BuiltinNames(), cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.stdout, o.stderr = cmd.OutOrStdout(), cmd.ErrOrStderr()
+			if o.list || o.print {
+				o.junit = ""
+			}
+			replaceJUnit(o.junit, errRunUnfinished) // the process may be killed at any time
 			scenarios, err := o.load(cmd, args)
 			switch {
 			case err != nil:
+				replaceJUnit(o.junit, err)
 				return err
 			case o.list:
 				return o.printList(scenarios)
@@ -216,7 +221,7 @@ func (o *runOptions) run(ctx context.Context, scenarios []*scenario.Scenario) er
 	if ctx.Err() != nil {
 		err = errors.New("interrupted; only the scenario runs that finished are reported")
 	}
-	err = errors.Join(err, scenario.WriteJUnit(report, o.results))
+	err = errors.Join(err, scenario.WriteJUnit(report, o.results, err))
 	counts := make(map[history.Result]int)
 	for _, r := range o.results {
 		counts[r.Verdict]++

@@ -25,7 +25,8 @@ func newWatch() *cobra.Command {
 		Use:   "watch [PREFIX]",
 		Short: "Show every change of some keys as it happens",
 		Long: `Show every change of the keys that begin with PREFIX, or of all, until Ctrl-C. Nothing is missed
-when nodes die, slots move or the connection breaks.
+when nodes die or are replaced, slots move or the connection breaks. If no node can be reached, the
+command warns and keeps trying. For a hash, list or other collection it shows only the type.
 
 With --json each line has a position: 'raftkv watch --since POSITION' goes on from there. Changes
 are kept for a while after the last watch has ended; with an older position you get a line
@@ -34,7 +35,7 @@ are kept for a while after the last watch has ended; with an older position you 
   raftkv watch --state --json user: | jq -r '.key'`,
 		Args: rangeArgs(0, 1, "one PREFIX"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := where.keys(cmd)
+			keys, err := where.keys(cmd.Context(), cmd)
 			if err != nil {
 				return err
 			}
@@ -65,7 +66,11 @@ func printChange(out io.Writer, c kv.Change) error {
 	var what string
 	switch c.Kind {
 	case kv.ChangeSet:
-		if what = dump.Word(c.Key) + " = " + dump.Word(c.Value); c.ExpireAtMS > 0 {
+		what = dump.Word(c.Key) + " = " + dump.Word(c.Value)
+		if c.Type != "" {
+			what = dump.Word(c.Key) + " (" + dump.Word(c.Type) + ")"
+		}
+		if c.ExpireAtMS > 0 {
 			what += "  until " + time.UnixMilli(c.ExpireAtMS).Format(momentLayout)
 		}
 	case kv.ChangeDelete:

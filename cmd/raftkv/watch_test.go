@@ -1,12 +1,19 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+
+	"raftkv/kv"
+	"raftkv/tests/cluster"
 )
 
 // streamOf serves a stream of events that ends, and notes since when it was asked.
@@ -41,6 +48,36 @@ func TestEventsWarnOfAnOutage(t *testing.T) {
 		f.answer, f.status.Groups[0].Leader = "id: 0.0\n\n", leader
 		if r := want(t, 0, nil, "events", f.addr()); strings.Contains(r.stderr, "no leader of group 0") != warns || r.stdout != "" {
 			t.Errorf("with the leader %q: %+v", leader, r)
+		}
+	}
+}
+
+func TestEventsWarnIfNoNodeAnswers(t *testing.T) {
+	s := httptest.NewServer(http.NotFoundHandler())
+	s.Close()
+	ctx, stop := context.WithCancel(cluster.Patient(t))
+	defer stop()
+	r, w := io.Pipe()
+	var following sync.WaitGroup
+	following.Go(func() {
+		run(ctx, []string{"events", "--follow", "--addr", s.URL}, io.Discard, w)
+		w.Close()
+	})
+	line, _ := bufio.NewReader(r).ReadString('\n')
+	stop()
+	r.Close()
+	following.Wait()
+	if !strings.Contains(line, "no node answers") {
+		t.Errorf("it says %q", line)
+	}
+}
+
+func TestWatchShowsTheTypeOfACollection(t *testing.T) {
+	for text, c := range map[string]kv.Change{"k (hash)\n": {Type: "hash"}, `k = ""` + "\n": {}} {
+		c.Kind, c.Key = kv.ChangeSet, "k"
+		var out strings.Builder
+		if err := printChange(&out, c); err != nil || !strings.HasSuffix(out.String(), text) {
+			t.Errorf("%q, %v, want %q", &out, err, text)
 		}
 	}
 }

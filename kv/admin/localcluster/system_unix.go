@@ -5,14 +5,9 @@ package localcluster
 import (
 	"errors"
 	"os"
-	"os/exec"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
-
-// Detach gives a command a session of its own: a Ctrl-C at the terminal does not reach it, and it may outlive this process.
-func Detach(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
 
 // isLocked reports whether a file is locked exclusively. The test takes a shared lock, so that tests do not see each other.
 func isLocked(f *os.File) bool {

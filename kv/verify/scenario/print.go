@@ -128,8 +128,9 @@ type junitProblem struct {
 	Text    string `xml:",chardata"`
 }
 
-// WriteJUnit writes results as JUnit XML. A run without a verdict is an error there.
-func WriteJUnit(w io.Writer, results []*Result) error {
+// WriteJUnit writes results as JUnit XML. A run without a verdict is an error there. So is incomplete, unless it is nil: the
+// reason why some scenarios have no result.
+func WriteJUnit(w io.Writer, results []*Result, incomplete error) error {
 	suite, took := junitSuite{Name: "raftkv run", Tests: len(results)}, 0.0
 	for _, r := range results {
 		c := junitCase{Name: r.Title(), Class: "raftkv.scenario", Time: fmt.Sprintf("%.3f", r.Took)}
@@ -144,6 +145,13 @@ func WriteJUnit(w io.Writer, results []*Result) error {
 			suite.Errors++
 		}
 		suite.Cases, took = append(suite.Cases, c), took+r.Took
+	}
+	if incomplete != nil {
+		problem := &junitProblem{Text: sanitize.Lines(incomplete.Error())}
+		problem.Message, _, _ = strings.Cut(problem.Text, "\n")
+		suite.Cases = append(suite.Cases, junitCase{Name: "raftkv run", Class: "raftkv.scenario", Time: "0.000", Error: problem})
+		suite.Tests++
+		suite.Errors++
 	}
 	suite.Time = fmt.Sprintf("%.3f", took)
 	text, err := xml.MarshalIndent(struct {

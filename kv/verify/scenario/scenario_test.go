@@ -247,7 +247,7 @@ func TestTextOfAFileStaysText(t *testing.T) {
 	var read struct {
 		Suite junitSuite `xml:"testsuite"`
 	}
-	if err := WriteJUnit(&file, []*Result{r, {Verdict: history.Correct}, {Verdict: history.Undecided}}); err != nil {
+	if err := WriteJUnit(&file, []*Result{r, {Verdict: history.Correct}, {Verdict: history.Undecided}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	err := xml.Unmarshal([]byte(file.String()), &read)

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/kv/admin/summary"
+	"raftkv/kv/client"
+)
+
+// exitLocked means that another client holds the lock. It is EX_TEMPFAIL of sysexits.h.
+const exitLocked = 75
+
+const (
+	// tryTimeout is how long --try waits for an unavailable cluster.
+	tryTimeout = 15 * time.Second
+	// answerTime is the time that a healthy cluster gets for one answer, even with a shorter --wait.
+	answerTime = time.Second
+	// connectTime is the same for finding a node, which may take a detour around a hung one.
+	connectTime = 5 * time.Second
+	// diagnosisTimeout bounds the search for the cause of an outage.
+	diagnosisTimeout = 2 * time.Second
+)
+
+// errGaveUp is the cause of a context that --wait or --try has ended.
+var errGaveUp = errors.New("timed out")
+
+// limit returns how long to wait for the lock; 0: for ever.
+func (o *lockOptions) limit() time.Duration {
+	if o.try && (o.wait <= 0 || o.wait > tryTimeout) {
+		return tryTimeout
+	}
+	return max(o.wait, 0)
+}
+
+// connect is admin.keys within the time limit.
+func (o *lockOptions) connect(cmd *cobra.Command) (*keyspace, error) {
+	if o.limit() == 0 {
+		return o.keys(cmd.Context(), cmd)
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), max(o.limit(), connectTime))
+	defer cancel()
+	return o.keys(ctx, cmd)
+}
+
+// acquire waits for a lock, and names its holder or an outage if that takes long.
+func (o *lockOptions) acquire(cmd *cobra.Command, keys *keyspace, name string) (*client.Lock, error) {
+	ctx := cmd.Context()
+	reporting, cancel := context.WithCancel(ctx)
+	end := reportPeriodically(reporting, func() { reportLockWait(reporting, cmd, keys, name) })
+	l, err := o.request(ctx, keys, name, o.try, o.limit())
+	if errors.Is(err, errGaveUp) && !errors.Is(err, client.ErrLocked) && o.limit() < answerTime {
+		l, err = o.request(ctx, keys, name, true, answerTime)
+	}
+	cancel()
+	end()
+	switch {
+	case err == nil:
+		return l, nil
+	case ctx.Err() != nil:
+		return nil, fmt.Errorf("cannot acquire lock %q: interrupted", name)
+	case errors.Is(err, client.ErrLocked):
+		return nil, verdict{exitLocked, err.Error()}
+	case errors.Is(err, errGaveUp):
+		if outage := describeOutage(ctx, keys); outage != "" {
+			return nil, fmt.Errorf("cannot acquire lock %q within %v: the cluster is unavailable. %s", name, o.limit(), outage)
+		}
+		return nil, fmt.Errorf("the cluster was unavailable: %w", err)
+	}
+	return nil, err
+}
+
+// request asks for a lock until ctx ends, or until limit has passed unless it is 0. The lock outlives both, because the work that it
+// protects must end first.
+func (o *lockOptions) request(ctx context.Context, keys *keyspace, name string, try bool, limit time.Duration) (*client.Lock, error) {
+	held, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer context.AfterFunc(ctx, func() { cancel(ctx.Err()) })()
+	if limit > 0 {
+		timer := time.AfterFunc(limit, func() { cancel(errGaveUp) })
+		defer timer.Stop()
+	}
+	if try {
+		return keys.TryLock(held, name, o.ttl)
+	}
+	return keys.Lock(held, name, o.ttl)
+}
+
+// reportLockWait prints why a lock has not been granted yet, if that is known.
+func reportLockWait(ctx context.Context, cmd *cobra.Command, keys *keyspace, name string) {
+	asking, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	holder, err := keys.LockHolder(asking, name)
+	if holder != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "waiting for the lock %s, which %s holds\n", name, holder)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		if outage := describeOutage(ctx, keys); ctx.Err() == nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), strings.TrimSpace("waiting for the lock "+name+": the cluster is unavailable. "+outage))
+		}
+	}
+}
+
+// describeOutage returns the headline of `raftkv status`, or "" if it is unknown or names no problem.
+func describeOutage(ctx context.Context, keys *keyspace) string {
+	ctx, cancel := context.WithTimeout(ctx, diagnosisTimeout)
+	defer cancel()
+	o, err := keys.cluster.Overview(ctx)
+	if err != nil || o.Headline.Severity == summary.Healthy {
+		return ""
+	}
+	return o.Headline.Text
+}

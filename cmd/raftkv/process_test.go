@@ -1,0 +1,128 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"raftkv/tests/cluster"
+)
+
+// asProcess returns a command that runs raftkv as a process of its own.
+func asProcess(t *testing.T, args ...string) *exec.Cmd {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return exec.CommandContext(cluster.Patient(t), self, args...)
+}
+
+func newPipe(t *testing.T) (r, w *os.File) {
+	t.Helper()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { r.Close(); w.Close() })
+	return r, w
+}
+
+// wantEndBy sends a signal to a running command, which must then die by it.
+func wantEndBy(t *testing.T, c *exec.Cmd, s syscall.Signal) {
+	t.Helper()
+	if err := c.Process.Signal(s); err != nil {
+		t.Fatal(err)
+	}
+	err := c.Wait()
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.Sys().(syscall.WaitStatus).Signal() != s {
+		t.Errorf("after the signal %q, raftkv %s ends with: %v", s, c.Args[1], err)
+	}
+}
+
+func TestOnlyAttachedProcessesInheritDescriptors(t *testing.T) {
+	data, ports := newFolder(t, 1)
+	r, w := newPipe(t)
+	for _, args := range [][]string{
+		append([]string{"up", "--detach", "--data", data}, ports...),
+		{"lock", "--data", data, "job", "--", "sh", "-c", "printf inherited >&3"},
+	} {
+		c := asProcess(t, args...)
+		c.ExtraFiles = make([]*os.File, 300)
+		c.ExtraFiles[0], c.ExtraFiles[299] = w, w
+		if out, err := c.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	w.Close()
+	if err := r.SetReadDeadline(time.Now().Add(cluster.Patience)); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := io.ReadAll(r); err != nil || string(text) != "inherited" {
+		t.Errorf("the pipe gives %q, and then %v", text, err)
+	}
+}
+
+func TestSignalsEndCommandsThatReadInput(t *testing.T) {
+	// In a background job SIGINT is ignored, and children inherit that unless this process handles it.
+	_, stop := signal.NotifyContext(t.Context(), os.Interrupt)
+	t.Cleanup(stop)
+	for line, s := range map[string]syscall.Signal{
+		"set k": syscall.SIGINT, "run -": syscall.SIGTERM, "run FIFO": syscall.SIGINT,
+		"check --history FIFO": syscall.SIGTERM, "serve --config FIFO": syscall.SIGTERM, "up --password-file FIFO": syscall.SIGINT,
+	} {
+		t.Run(line, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			fifo := filepath.Join(dir, "FIFO")
+			if err := syscall.Mkfifo(fifo, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			c := asProcess(t, strings.Fields(line)...)
+			in, input := newPipe(t)
+			c.Dir, c.Stdin = dir, in
+			if err := c.Start(); err != nil {
+				t.Fatal(err)
+			}
+			var err error
+			if strings.Contains(line, "FIFO") {
+				cluster.Eventually(t, "the command to open its file", func() error {
+					input, err = os.OpenFile(fifo, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+					return err
+				})
+				defer input.Close()
+			} else if _, err := input.WriteString(strings.Repeat("\n", 128<<10)); err != nil { // more than a pipe holds
+				t.Fatal(err)
+			}
+			wantEndBy(t, c, s)
+		})
+	}
+}
+
+func TestLargeValues(t *testing.T) {
+	data, ports := newFolder(t, 1)
+	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
+	want(t, exitFailure, []string{"has 41943040 bytes, the limit is 8388608 (flag --max-value)"},
+		"set", "--data", data, "k", strings.Repeat("v", 40<<20))
+
+	// SIGTERM ends a command that is blocked on its output.
+	want(t, 0, nil, "set", "--data", data, "k", strings.Repeat("v", 1<<20))
+	get := asProcess(t, "get", "--data", data, "k")
+	r, w := newPipe(t)
+	get.Stdout = w
+	if err := get.Start(); err != nil {
+		t.Fatal(err)
+	}
+	w.Close()
+	if _, err := r.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	wantEndBy(t, get, syscall.SIGTERM)
+}
