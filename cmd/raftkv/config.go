@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -33,25 +32,6 @@ func newConfig() *cobra.Command {
 	}
 	family(cmd, newConfigCheck())
 	return cmd
-}
-
-// checkPorts refuses addresses at which a node could never listen, even if they are free.
-func checkPorts(c *node.Config) error {
-	used := make(map[string]string)
-	for _, at := range []struct{ flag, addr string }{{"redis", c.Redis}, {"http", c.HTTP}, {"peer", c.Peer}} {
-		_, port, err := net.SplitHostPort(at.addr)
-		if err != nil {
-			continue // unset, or already rejected
-		}
-		if _, err := net.LookupPort("tcp", port); err != nil {
-			return fmt.Errorf("invalid --%s %s: the port must be from 1 to 65535", at.flag, at.addr)
-		}
-		if other := used[at.addr]; other != "" && port != "0" {
-			return fmt.Errorf("--%s and --%s cannot use the same address %s", other, at.flag, at.addr)
-		}
-		used[at.addr] = at.flag
-	}
-	return nil
 }
 
 func newConfigCheck() *cobra.Command {
@@ -81,7 +61,7 @@ The file is YAML with the flags of 'raftkv serve' by their names:
 			if err := o.complete(flags, cmd.ErrOrStderr()); err != nil {
 				return err
 			}
-			if err := errors.Join(node.Check(o.config), checkPorts(&o.config)); err != nil {
+			if err := node.Check(o.config); err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
 			if err := checkFolder(&o.config, cmd.ErrOrStderr()); err != nil {
@@ -207,9 +187,11 @@ func (c *configFile) fill(flags *pflag.FlagSet) error {
 	if err != nil {
 		return misuse{err}
 	}
-	// If the file has only one of bootstrap and join, a flag or variable for the other replaces it.
+	// If the file has only one of bootstrap and join, a flag or variable that turns the other on replaces it.
 	bootstraps, _ := strconv.ParseBool(said["bootstrap"].value)
-	if (!bootstraps || said["join"].value == "") && (c.overridden["bootstrap"] || c.overridden["join"]) {
+	bootstrapGiven, _ := flags.GetBool("bootstrap")
+	joinGiven, _ := flags.GetStringSlice("join")
+	if (!bootstraps || said["join"].value == "") && (bootstrapGiven || len(joinGiven) > 0) {
 		c.overridden["bootstrap"], c.overridden["join"] = true, true
 	}
 	for _, name := range slices.Sorted(maps.Keys(said)) {

@@ -38,6 +38,17 @@ func TestConfigCheck(t *testing.T) {
 		{data + "id: n1\nredis: 127.0.0.1\n", exitFailure, "--redis 127.0.0.1: want host:port"},
 		{data + "redis: 127.0.0.1:99999\n", exitFailure, "--redis 127.0.0.1:99999: the port must be"},
 		{data + "redis: 127.0.0.1:7001\nhttp: 127.0.0.1:7001\n", exitFailure, "--redis and --http cannot use the same address"},
+		{data + "standalone-addr: localhost:7001\n", exitFailure, "--redis and --standalone-addr cannot use the same address"},
+		{data + "insecure: true\nhttp: 0.0.0.0:9001\n", exitFailure, "--http and --peer cannot use the same address"},
+		{data + "standalone-addr: 127.0.0.1:6001\nsentinel-addr: 127.0.0.1:70000\n", exitFailure, "the port must be"},
+		{data + "join: [127.0.0.1]\n", exitFailure, "--join 127.0.0.1: expected host:port"},
+		{data + "join: 127.0.0.1:1 127.0.0.1:2\n", exitFailure, "expected host:port"},
+		{data + "join: [10.0.0.256:9001]\n", exitFailure, "neither a host name nor an IP address"},
+		{data + "join: [$PEER:9001]\n", exitFailure, "neither a host name nor an IP address"},
+		{data + "join: [127.0.0.1:7001]\n", exitFailure, "this node's --redis"},
+		{data + "insecure: true\nannounce-peer: db1:0\n", exitFailure, "--announce-peer db1:0: the port must be"},
+		{data + "join: db_1.example.:9001, [::1]:9001,\n", 0, "is good"},
+		{data + "password: 'sesame '\n", 0, "the password has invisible characters"},
 		{"# nothing\n", exitMisuse, "a data folder is needed"},
 		{data + "\nredsi: 127.0.0.1:7001\n", exitMisuse, `raftkv.yaml:3: unknown setting "redsi"; did you mean redis`},
 		{data + "config: other.yaml\n", exitMisuse, `unknown setting "config"`},
@@ -67,6 +78,41 @@ func TestConfigCheck(t *testing.T) {
 	t.Setenv("RAFTKV_ID", "no name")
 	writeConfig(t, path, data+"id: n1\n")
 	want(t, exitFailure, []string{`node id "no name"`}, "config", "check", path)
+}
+
+func TestBootstrapFalseKeepsJoin(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "raftkv.yaml")
+	writeConfig(t, path, "data: n1\njoin: 127.0.0.1:1, 127.0.0.1:2\n")
+	var o serveOptions
+	f := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	o.add(f)
+	if err := f.Parse([]string{"--config", path, "--bootstrap=false"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := o.complete(f, io.Discard); err != nil || strings.Join(o.config.Join, "|") != "127.0.0.1:1|127.0.0.1:2" {
+		t.Errorf("%q, %v", o.config.Join, err)
+	}
+}
+
+func TestVariablesInDataAreNotExpanded(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	check := func(data string, code int, says string) {
+		t.Helper()
+		writeConfig(t, "raftkv.yaml", "id: n1\nbootstrap: true\ndata: '"+data+"'\n")
+		want(t, code, []string{says}, "config", "check", "raftkv.yaml")
+	}
+	for _, data := range []string{"$HOME/x", "${HOME}/x", dir + "/node-$ID", "~ada/x", "~"} {
+		check(data, exitMisuse, "does not expand")
+	}
+	want(t, exitMisuse, []string{"does not expand $HOME"}, "up", "--data=$HOME/x", "--nodes=0")
+	if err := os.MkdirAll("$HOME/x", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	check("$HOME/x", 0, "$HOME in the data folder $HOME/x is not expanded")
+	check("$HOME/y", exitMisuse, "does not expand")
+	check(dir+"/$HOME/y", 0, "is not expanded")
+	check("costs 5$/x~", 0, "is good")
 }
 
 // The home folder may stand in the file as it does on the command line.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -115,6 +116,7 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 		c.Console = cmd.ErrOrStderr()
 	}
 
+	handleSignals(cmd.Context()) // a node that is stopped while it opens its data still shuts down in order
 	opened := askForTime()
 	n, err := node.Open(*c)
 	opened()
@@ -262,6 +264,13 @@ func (o *serveOptions) complete(f *pflag.FlagSet, warn io.Writer) error {
 	if c.Dir == "" {
 		return misuse{errors.New("a data folder is needed: --data DIR")}
 	}
+	if err := checkUnexpanded(c.Dir, warn); err != nil {
+		return err
+	}
+	for i := range c.Join { // as in "a:1, b:1"
+		c.Join[i] = strings.TrimSpace(c.Join[i])
+	}
+	c.Join = slices.DeleteFunc(c.Join, func(addr string) bool { return addr == "" })
 	if _, filed := o.file.settings["join-token"]; c.JoinToken != "" && !filed && c.JoinToken != os.Getenv("RAFTKV_JOIN_TOKEN") {
 		fmt.Fprintln(warn, "raftkv: every user of this machine can see --join-token, in ps: use --join-token-file or RAFTKV_JOIN_TOKEN")
 	}
@@ -314,7 +323,7 @@ func readToken(token *string, file string) error {
 	if err != nil {
 		return fmt.Errorf("--join-token-file: %w", err)
 	}
-	if *token = strings.TrimSpace(string(b)); *token == "" {
+	if *token = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff")); *token == "" {
 		return fmt.Errorf("--join-token-file: %s is empty; `raftkv node invite` prints a token", file)
 	}
 	return nil

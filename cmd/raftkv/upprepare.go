@@ -21,6 +21,9 @@ import (
 
 // prepare creates the cluster's file, or checks that the existing one matches the flags.
 func (o *upOptions) prepare(cmd *cobra.Command, c *localcluster.Cluster) error {
+	if err := checkUnexpanded(o.data, cmd.ErrOrStderr()); err != nil {
+		return err
+	}
 	begun, err := c.Begun()
 	if err != nil && !errors.Is(err, localcluster.ErrNoCluster) {
 		return err
@@ -74,6 +77,7 @@ func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, err
 	if err != nil {
 		return true, nil // the nodes report this error
 	}
+	warnOfPasswords(warn, source)
 	if o.password != "" && !slices.Contains(source.Valid(), o.password) {
 		fmt.Fprintf(warn, "raftkv: the given password is not used: the nodes still read theirs from %s. "+
 			"Write the new one into the first line of that file, or replace the file with --new-protection\n", path)

@@ -84,5 +84,8 @@ func Check(config Config) error {
 	if _, err := logLevel(config.LogLevel); err != nil && config.LogLevel != "" {
 		return err
 	}
-	return config.fill()
+	if err := config.fill(); err != nil {
+		return err
+	}
+	return config.checkUsableAddrs()
 }
