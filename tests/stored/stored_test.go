@@ -18,7 +18,9 @@ import (
 func TestMain(m *testing.M) { cluster.Main(m) }
 
 // releases wrote their samples without bitmaps, HyperLogLogs and scripts.
-var releases = []string{"a1cf2dd", "0e222fc", "6cb232b8", "cfd38775", "c680caf9", "67b85b9e", "ee0e3052", "4897d6bd", "f5e84b6d", "70cd55c9"}
+var releases = []string{
+	"a1cf2dd", "0e222fc", "6cb232b8", "cfd38775", "c680caf9", "67b85b9e", "ee0e3052", "4897d6bd", "f5e84b6d", "70cd55c9",
+}
 
 // collections are what some samples hold besides strings: commands and their replies.
 var collections = map[string]map[string]string{
