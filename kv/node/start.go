@@ -47,6 +47,9 @@ func (n *Node) start(id *datadir.Identity) error {
 	loops := n.backgroundLoops()
 	n.cluster.Transport, err = transport.Listen(n.transportOptions())
 	if err == nil {
+		err = n.member.RefuseCopy(n.ctx, n.config.listenAt(n.config.Peer))
+	}
+	if err == nil {
 		err = n.openAll()
 	}
 	if err != nil {

@@ -112,4 +112,6 @@ type HelloReply struct {
 	KnownCluster string `json:"known_cluster,omitempty"`
 	// Founder is the first address of --join, if the node also has --bootstrap.
 	Founder string `json:"founder,omitempty"`
+	// Process differs between two runs of a node, also from copies of one folder. Releases up to 1.4.0 do not send it.
+	Process string `json:"process,omitempty"`
 }

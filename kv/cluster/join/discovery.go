@@ -1,6 +1,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -55,16 +56,16 @@ func (me *Member) DiscoverPeers(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
+	limited, cancel := context.WithTimeout(ctx, calls.Timeout+calls.HelloTimeout) // the peer may ask a silent address first
 	defer cancel()
 	var asking sync.WaitGroup
 	for _, peer := range me.Peers() {
 		asking.Go(func() {
-			answer, err := me.Cluster.Transport.Call(ctx, peer, calls.Addresses, payload)
+			answer, err := me.Cluster.Transport.Call(limited, peer, calls.Addresses, payload)
 			if err == nil {
-				err = me.mergeAddresses(answer)
+				err = me.mergeAddresses(ctx, answer)
 			}
-			if err != nil && ctx.Err() == nil {
+			if err != nil && limited.Err() == nil {
 				me.Log.Debug("the exchange of peer addresses failed", "topic", "membership", "peer", peer, "error", err)
 			}
 		})
@@ -105,18 +106,27 @@ func (me *Member) knownAddresses() []peerAddress {
 }
 
 // ServeAddresses merges another node's addresses and replies with this node's.
-func (me *Member) ServeAddresses(payload []byte) ([]byte, error) {
-	if err := me.mergeAddresses(payload); err != nil {
+func (me *Member) ServeAddresses(ctx context.Context, payload []byte) ([]byte, error) {
+	if err := me.mergeAddresses(ctx, payload); err != nil {
 		return nil, err
 	}
 	return json.Marshal(me.knownAddresses())
 }
 
-// mergeAddresses merges the encoded result of another node's knownAddresses.
-func (me *Member) mergeAddresses(payload []byte) error {
+// mergeAddresses merges the encoded result of another node's knownAddresses. It ignores the addresses of twins (twin.go).
+func (me *Member) mergeAddresses(ctx context.Context, payload []byte) error {
 	var all []peerAddress
 	if err := json.Unmarshal(payload, &all); err != nil {
 		return fmt.Errorf("malformed list of peer addresses: %w", err)
+	}
+	twins := make([]bool, len(all))
+	var asking sync.WaitGroup
+	for i, w := range all {
+		asking.Go(func() { twins[i] = w.Node != me.Cluster.Self && me.staysAt(ctx, w.Node, me.addressOf(w.Node), w.Peer) })
+	}
+	asking.Wait()
+	if err := ctx.Err(); err != nil { // no address was found silent
+		return err
 	}
 	me.addresses.mu.Lock()
 	defer me.addresses.mu.Unlock()
@@ -124,7 +134,7 @@ func (me *Member) mergeAddresses(payload []byte) error {
 		me.addresses.gossiped = make(map[string]peerAddress)
 	}
 	for i, w := range all {
-		if w.Node == me.Cluster.Self || w.Node == "" || w.Peer == "" {
+		if w.Node == me.Cluster.Self || w.Node == "" || w.Peer == "" || twins[i] {
 			continue
 		}
 		// The first entry is the sender's own address, which wins regardless of its clock.
@@ -135,6 +145,13 @@ func (me *Member) mergeAddresses(payload []byte) error {
 		me.Cluster.Transport.SetAddr(w.Node, w.Peer)
 	}
 	return nil
+}
+
+// addressOf returns the address that this node uses for another one, or "".
+func (me *Member) addressOf(node string) string {
+	me.addresses.mu.Lock()
+	defer me.addresses.mu.Unlock()
+	return cmp.Or(me.addresses.gossiped[node].Peer, me.addresses.fromMap[node])
 }
 
 // gossipedPeers returns the gossiped addresses, sorted.

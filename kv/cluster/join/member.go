@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftkv/kv"
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/view"
 	"raftkv/kv/platform/eventlog"
@@ -44,6 +45,7 @@ type Options struct {
 // Member maintains one node's membership.
 type Member struct {
 	Options
+	process               string                // see Process
 	place                 atomic.Pointer[Place] // the controller's last reply to Keep
 	lastControllerContact time.Time             // used by Keep only
 	leaderlessSince       time.Time             // used by DiscoverPeers only; zero while there is a leader
@@ -54,7 +56,7 @@ type Member struct {
 
 // New returns a Member that has not joined yet.
 func New(o Options) *Member {
-	me := &Member{Options: o}
+	me := &Member{Options: o, process: kv.RandomHex(8)}
 	me.place.Store(new(Place))
 	return me
 }

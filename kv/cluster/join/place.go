@@ -335,23 +335,6 @@ func (me *Member) giveReplica(ctx context.Context, g *group.Group, request Reque
 	return r.ID, nil
 }
 
-// refuseTwin protects a live node from another one that was started with the
-// same id and an empty folder.
-func (me *Member) refuseTwin(ctx context.Context, m *shard.Map, info shard.Node) error {
-	old := m.Node(info.ID)
-	if old == nil || old.Incarnation == info.Incarnation {
-		return nil
-	}
-	running := fmt.Errorf("a node with id %s is running at %s: choose another --id", old.ID, old.Peer)
-	if old.ID == me.Cluster.Self {
-		return running
-	}
-	if there, err := me.Cluster.Hello(ctx, old.Peer); err == nil && there.Incarnation == old.Incarnation {
-		return running
-	}
-	return nil
-}
-
 // rememberPlace keeps in node.json where the node listens and where the others
 // do, and that the cluster has begun.
 func (me *Member) rememberPlace() {
