@@ -15,7 +15,8 @@ func (n *Node) watchDataDir(ctx context.Context) {
 	for range n.pulse.Ticks(ctx, dataDirCheckInterval) {
 		if err := n.checkDataDir(); err != nil {
 			n.fail(fmt.Errorf("the data folder %s was deleted or moved, or its files were replaced, while the node was running (%w): "+
-				"put it back, or restart the node with an empty folder to copy the data from the other nodes", n.config.Dir, err))
+				"restart the node, after putting the folder back if it was moved. Use an empty folder only if this node's data is lost "+
+				"and the other nodes are running", n.config.Dir, err))
 			return
 		}
 	}

@@ -2,8 +2,10 @@ package node
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -42,13 +44,10 @@ func TestNodeStopsIfACopyReplacesItsFolder(t *testing.T) {
 		"only the logs": func(dir, saved string) error {
 			return errors.Join(os.RemoveAll(dir+"/groups"), os.Rename(saved+"/groups", dir+"/groups"))
 		},
-		"the contents of its files": func(dir, _ string) error { // as cp -a does with a copy of this run
-			info, err := os.Stat(dir + "/lock")
-			if err != nil {
-				return err
-			}
-			time.Sleep(3 * dataDirCheckInterval)
-			return os.Chtimes(dir+"/lock", info.ModTime(), info.ModTime())
+		"the contents of its files": func(dir, saved string) error { // as cp does with a copy of this run
+			content, err := os.ReadFile(saved + "/lock")
+			time.Sleep(dataDirCheckInterval)
+			return errors.Join(err, os.WriteFile(dir+"/lock", content, 0o600))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +61,8 @@ func TestNodeStopsIfACopyReplacesItsFolder(t *testing.T) {
 					t.Fatal(err)
 				}
 				time.Sleep(2 * dataDirCheckInterval)
-				if err := n.Failure(); err == nil || !strings.Contains(err.Error(), "were replaced") {
+				if err := n.Failure(); err == nil || !strings.Contains(err.Error(), "were replaced") ||
+					!strings.Contains(err.Error(), "): restart the node,") {
 					t.Errorf("the node's failure is %v", err)
 				}
 				_ = n.Close() // which may lack files
@@ -70,4 +70,23 @@ func TestNodeStopsIfACopyReplacesItsFolder(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNewFileTimesStopNoNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c, dir := newNodes(t), t.TempDir()
+		n := c.open(1, dir)
+		for _, offset := range []time.Duration{time.Millisecond, -time.Hour, time.Hour} {
+			at := time.Now().Add(offset)
+			err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { return errors.Join(err, os.Chtimes(path, at, at)) })
+			time.Sleep(2 * dataDirCheckInterval)
+			if err := errors.Join(err, n.Failure()); err != nil {
+				t.Fatal(err)
+			}
+			c.do(n, "SET", "a", "1")
+		}
+		if lock, err := os.ReadFile(dir + "/lock"); strings.TrimSpace(string(lock)) != strconv.Itoa(os.Getpid()) {
+			t.Errorf("the lock file has %q instead of the pid: %v", lock, err)
+		}
+	})
 }

@@ -22,7 +22,7 @@ func TestCrashFailsCheckAndExec(t *testing.T) {
 		check=$! crashed=$(cat "$RAFTKV_DATA/n3/lock")
 		until grep -q '"fault":"delay' "$RAFTKV_DATA/n1/log/node.jsonl"; do kill -0 $check || exit 9; sleep 0.1; done
 		kill -SEGV $crashed
-		while [ "$(cat "$RAFTKV_DATA/n3/lock")" = $crashed ]; do kill -0 $check || exit 9; sleep 0.1; done
+		while [ "$(tr -dc 0-9 <"$RAFTKV_DATA/n3/lock")" = $crashed ]; do kill -0 $check || exit 9; sleep 0.1; done
 		kill $check
 		wait`
 	cmd := exec.Command(cluster.Binary(t), "exec", "--", "sh", "-c", script, cluster.Binary(t))

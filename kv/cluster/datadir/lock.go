@@ -3,6 +3,8 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,11 +41,11 @@ func Lock(dir string) (*os.File, error) {
 
 // LockCheck finds out whether a folder is still the one that this process has locked.
 //
-// Each check renews the modification time of the lock file, so the file differs from every earlier copy of it. A tool that restores a
-// saved folder therefore replaces the file, as rsync does, or gives it another time, as cp does.
+// Each check writes a new stamp into the lock file, so the file differs from every earlier copy of it. A tool that restores a saved
+// folder therefore replaces the file, as rsync does, or changes its content, as cp does. File times do not matter.
 type LockCheck struct {
-	lock     *os.File
-	modified time.Time
+	lock    *os.File
+	content string // "": unknown
 }
 
 // NewLockCheck returns the check for a file from Lock.
@@ -55,26 +57,28 @@ func NewLockCheck(lock *os.File) *LockCheck {
 
 // Run fails if the folder was deleted or moved, a copy has taken its place, or a copy was written over its files.
 func (c *LockCheck) Run() error {
-	info, err := c.lock.Stat()
-	switch {
-	case err != nil: // nothing is known
-	case diskfile.Displaced(c.lock.Name(), info):
+	if info, err := c.lock.Stat(); err == nil && diskfile.Displaced(c.lock.Name(), info) {
 		return fmt.Errorf("%s is not the file that this process has locked", c.lock.Name())
-	case !c.modified.IsZero() && !info.ModTime().Equal(c.modified):
+	}
+	if content, err := c.read(); err == nil && c.content != "" && content != c.content {
 		return fmt.Errorf("another program has changed %s", c.lock.Name())
 	}
 	c.renew()
 	return nil
 }
 
-// timeResolution is that of FAT, so every file system stores the time exactly.
-const timeResolution = 2 * time.Second
-
+// renew writes the pid and a stamp of constant length. The stamp is the time in binary, with spaces and tabs as digits: scripts and
+// earlier releases read the file as a pid.
 func (c *LockCheck) renew() {
-	now := time.Now().Truncate(timeResolution)
-	_ = os.Chtimes(c.lock.Name(), now, now) // it may fail on a full disk, so the time is read back
-	c.modified = time.Time{}
-	if info, err := c.lock.Stat(); err == nil {
-		c.modified = info.ModTime()
+	bits := fmt.Sprintf("%032b", time.Now().UnixMilli()&math.MaxUint32)
+	c.content = fmt.Sprintf("%d%s\n", os.Getpid(), strings.NewReplacer("0", " ", "1", "\t").Replace(bits))
+	if _, err := c.lock.WriteAt([]byte(c.content), 0); err != nil { // the disk may be full
+		c.content, _ = c.read()
 	}
+}
+
+func (c *LockCheck) read() (string, error) {
+	const longest = 64
+	content, err := io.ReadAll(io.NewSectionReader(c.lock, 0, longest))
+	return string(content), err
 }
