@@ -68,6 +68,7 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 		Logger:  n.log,
 		RaftLog: eventlog.Hclog(logger, eventlog.TopicReplication),
 	}
+	config.SealableOnDisk = n.sealableOnDisk
 	if id != shard.Controller { // it has no keys
 		config.History, config.Watched = n.config.History, n.subscriptions.KeysChanged
 		config.Limits = n.commandLimits
@@ -76,4 +77,13 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 	}
 	n.faults.BreakRules(&config)
 	return config
+}
+
+// sealableOnDisk implements group.Config.SealableOnDisk. It assumes that all nodes share this disk, as in a local cluster, and have
+// logs like this one's. Too high an estimate only shrinks the reserve for ticks; too low a one would keep writes refused.
+func (n *Node) sealableOnDisk() (bytes uint64) {
+	for _, g := range n.cluster.Groups() {
+		bytes += g.SealableBytes()
+	}
+	return bytes * uint64(max(len(n.cluster.Map().Nodes), 1))
 }

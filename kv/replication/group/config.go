@@ -124,6 +124,8 @@ type Config struct {
 	Room func(context.Context) bool
 	// FreeMemory returns the bytes that a write may add, which are negative beyond the limit. Nil: there is no limit.
 	FreeMemory func() int64
+	// SealableOnDisk estimates the sum of Group.SealableBytes over all replicas on this one's disk. Nil: it is alone there.
+	SealableOnDisk func() uint64
 	// Limits returns the memory that commands may use now. Nil: the defaults of package agreed.
 	Limits func() execute.Usage
 

@@ -89,12 +89,26 @@ func (g *Group) maySnapshot() bool {
 }
 
 // maySeal reports whether the log's newest segment may be sealed early. A whole snapshot must fit: only that gives back the space of
-// a new segment. A preallocated segment keeps reads working while keys expire without a free byte, so it stays until data is deleted.
+// a new segment. A preallocated segment keeps reads working while keys expire without a free byte. So it stays until data is deleted,
+// or until the space of all such segments would end the refusal of writes.
 func (g *Group) maySeal() bool {
 	state := g.fsm.Memory()
 	deleted := g.fsm.Keys() == 0 || snapshot.Shrunk(g.fsm.PeakSinceSnapshot(), state, g.log.Level())
-	return (deleted || !g.log.Preallocated()) && g.fitsUnlessEmpty(raftlog.CatchUp, state)
+	return (deleted || !g.log.Preallocated() || g.sealingMakesRoom()) && g.fitsUnlessEmpty(raftlog.CatchUp, state)
 }
+
+// sealingMakesRoom reports whether the disk is full, and would not be if all logs on it gave up their newest segments.
+func (g *Group) sealingMakesRoom() bool {
+	gain := g.SealableBytes
+	if g.config.SealableOnDisk != nil {
+		gain = g.config.SealableOnDisk
+	}
+	space := g.log.Space()
+	return space.Free < space.MinFree && space.Free+gain() >= space.MinFree
+}
+
+// SealableBytes returns the disk space that giving up the log's newest segment would free.
+func (g *Group) SealableBytes() uint64 { return g.log.SealableBytes() }
 
 // sealForCompaction lets the next compaction on a short disk free the log's newest segment too. It returns false if that failed.
 func (g *Group) sealForCompaction(ctx context.Context) bool {

@@ -244,6 +244,30 @@ func TestPreallocatedSegmentStaysUntilDataIsDeleted(t *testing.T) {
 	}
 }
 
+// A small state cannot shrink enough to count as deleted data.
+func TestPreallocatedSegmentGoesIfThatEndsAFullDisk(t *testing.T) {
+	for _, c := range []struct {
+		freeMiB, logs uint64
+		sealed        bool
+	}{{120, 1, true}, {100, 1, false}, {100, 2, true}, {30, 6, false}, {30, 9, true}, {200, 9, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := new(smallDisk)
+			disk.free.Store(1 << 30)
+			g := openFilled(t, 2, func(config *Config) {
+				config.Log.Faults, config.Log.MinFree = disk, 128<<20
+				if c.logs > 1 {
+					config.SealableOnDisk = func() uint64 { return c.logs * 16 << 20 }
+				}
+			})
+			disk.free.Store(c.freeMiB << 20)
+			time.Sleep(5 * time.Second)
+			if segments := g.log.Segments(); g.log.Preallocated() == c.sealed || c.sealed && len(segments) != 1 {
+				t.Errorf("%+v: the log has the segments %v", c, segments)
+			}
+		})
+	}
+}
+
 // The state never shrinks, and deleting it would free too little to count.
 func TestOverwrittenValuesLeaveASparseSegment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

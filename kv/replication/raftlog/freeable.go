@@ -26,6 +26,14 @@ func (l *Log) Preallocated() bool {
 	return ok && store.allocatedBytes() > tickReserve+leastAhead
 }
 
+// SealableBytes returns the space of the newest segment that SealEarly and a compaction would free.
+func (l *Log) SealableBytes() uint64 {
+	if store, ok := l.entries.(sealable); ok {
+		return uint64(max(store.tailBytes(), 0))
+	}
+	return 0
+}
+
 // Freeable returns the bytes that a compaction frees if it keeps the entries from first on. sealEarly says that SealEarly precedes
 // a compaction which keeps only the last entry.
 func (l *Log) Freeable(first uint64, sealEarly bool) int64 {

@@ -33,7 +33,7 @@ import (
 //
 //   - An entry leaves enough space for those of the later classes. That holds only because the log takes no large steps on a short
 //     disk: a sparse segment takes space as it is written, and tickReserve ahead of that (tail.go).
-//   - A preallocated segment is a larger reserve for ticks, which only deleted data may cost (Preallocated).
+//   - A preallocated segment is a larger reserve for ticks, which only deleted data, or the end of a full disk, may cost (Preallocated).
 //
 // A follower cannot know whether the quorum needs it. So it catches up below MinFree too, and may use the space of a snapshot.
 
