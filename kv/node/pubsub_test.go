@@ -2,7 +2,9 @@ package node
 
 import (
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -54,6 +56,46 @@ func TestPubsubAtTheStandalonePortCoversLivingNodes(t *testing.T) {
 		wantWithin("n4 has just returned", ":5", 100*time.Millisecond)
 		s.stop(s.list[2])
 		wantWithin("n3 has stopped", ":4", reports.AnswersWithin+100*time.Millisecond)
+	})
+}
+
+func TestPubsubInScriptsWithASilentNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newShardedOn(t, 4, 3)
+		for _, n := range s.list {
+			s.dial(n).do("SUBSCRIBE all")
+		}
+		const script = "EVAL|redis.call('incr', KEYS[1]) return redis.call('pubsub', 'numsub', 'all')[2]|1|"
+		// crowd runs scripts concurrently, on one key or on a key each.
+		crowd := func(when, want string, keys int) time.Duration {
+			began := time.Now()
+			var clients sync.WaitGroup
+			for i := range 40 {
+				c := s.dial(s.list[0])
+				clients.Go(func() {
+					if got := c.do(script + strconv.Itoa(i%keys)); got != want {
+						t.Errorf("%s: %s, want %s", when, got, want)
+					}
+				})
+			}
+			clients.Wait()
+			return time.Since(began)
+		}
+		healthy := crowd("all answer", ":4", 1)
+		s.fault("isolate n4")
+		crowd("n4 is silent", ":3", 40)
+		time.Sleep(2 * reports.AliveFor)
+		if took := crowd("n4 is reported dead", ":3", 1); took > healthy+200*time.Millisecond {
+			t.Errorf("the scripts take %v instead of %v", took, healthy)
+		}
+		if _, err := s.list[0].faults.Heal(t.Context(), ""); err != nil {
+			t.Fatal(err)
+		}
+		s.fault("delay n4 60ms")
+		time.Sleep(reports.AliveFor)
+		for range 3 {
+			crowd("n4 is back, and far", ":4", 40)
+		}
 	})
 }
 

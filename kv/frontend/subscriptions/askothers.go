@@ -3,16 +3,71 @@ package subscriptions
 import (
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
+	"raftkv/kv/platform/timing"
 	"raftkv/shard"
 )
 
-// suspectTimeout is how long a client waits for a node that is reported dead, or has not answered the last request. Such a node is
-// asked all the same, because it may just have returned. Its request keeps the full timeout, so that a far node is cleared too.
-const suspectTimeout = 50 * time.Millisecond
+// A node is suspect if it is reported dead, or has not answered its newest request. It is asked all the same, because it may just
+// have returned, but clients wait less for it. Other nodes always get the full time, however far or busy they are.
+const (
+	suspectTimeout = 50 * time.Millisecond
+	// Scripts hold the locks of their keys while they wait, so their waits add up. Therefore clients may wait in vain for a suspect
+	// node vainWaits times in a row, and then once in each vainInterval. The others do not wait for it.
+	vainWaits    = 3
+	vainInterval = 10 * suspectTimeout
+)
+
+// responsiveness records how another node has answered PUBSUB.
+type responsiveness struct {
+	awaited atomic.Bool // awaitReturn runs
+
+	mu sync.Mutex
+	// When the newest request was sent: of all, of the answered ones, and of the failed ones.
+	asked, answered, missed time.Time
+	refilled                time.Time // when all vainWaits are available again
+}
+
+// plan returns how long a client waits for the node, and whether it sends a request. Without a wait, one in each suspectTimeout is
+// enough to notice the node's return.
+func (r *responsiveness) plan(now time.Time, reportedDead bool) (wait time.Duration, send bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	silent := !r.missed.IsZero() && !r.answered.After(r.missed)
+	switch {
+	case !silent && (!reportedDead || now.Sub(r.answered) < reports.AnswersWithin):
+		wait = reports.AnswersWithin
+	case r.refilled.Sub(now) <= (vainWaits-1)*vainInterval:
+		wait = suspectTimeout
+	case now.Sub(r.asked) < suspectTimeout:
+		return 0, false
+	}
+	r.asked = now
+	return wait, true
+}
+
+// record notes the outcome of a request. Requests end in any order.
+func (r *responsiveness) record(sent time.Time, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err == nil && sent.After(r.answered) {
+		r.answered = sent
+	}
+	if err != nil && sent.After(r.missed) {
+		r.missed = sent
+	}
+}
+
+func (r *responsiveness) waitedInVain(now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refilled = now.Add(min(max(r.refilled.Sub(now), 0)+vainInterval, vainWaits*vainInterval))
+}
 
 // AskOthers implements redisserver.Options.AskOthers, for PUBSUB.
 func (mgr *Manager) AskOthers(ctx context.Context, request []byte, skip []string) (responses [][]byte, silent []string) {
@@ -28,28 +83,62 @@ func (mgr *Manager) AskOthers(ctx context.Context, request []byte, skip []string
 
 // ask returns a node's response, or nil.
 func (mgr *Manager) ask(ctx context.Context, n shard.Node, request []byte) []byte {
-	if _, missed := mgr.silentNodes.Load(n.ID); missed || slices.Contains(mgr.Cluster.Bulletin().Dead, n.ID) {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, suspectTimeout)
-		defer cancel()
+	stored, _ := mgr.responsiveness.LoadOrStore(n.ID, new(responsiveness))
+	node := stored.(*responsiveness)
+	wait, send := node.plan(time.Now(), slices.Contains(mgr.Cluster.Bulletin().Dead, n.ID))
+	if !send {
+		return nil
 	}
 	answered := make(chan []byte, 1)
 	mgr.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(mgr.ctx, reports.AnswersWithin)
-		defer cancel()
-		response, err := mgr.Cluster.Transport.Spread(ctx, n.Peer, calls.Proxy, request)
-		if err == nil {
-			mgr.silentNodes.Delete(n.ID)
-		} else {
-			mgr.silentNodes.Store(n.ID, true)
-			response = nil
-		}
+		response := mgr.call(node, n.Peer, request)
 		answered <- response
+		if response == nil {
+			mgr.awaitReturn(node, n.ID, request)
+		}
 	})
+	var timeout <-chan time.Time
+	switch wait {
+	case 0:
+		return nil
+	case suspectTimeout:
+		timeout = time.After(wait)
+	}
 	select {
 	case response := <-answered:
 		return response
+	case <-timeout:
+		node.waitedInVain(time.Now())
 	case <-ctx.Done():
+	}
+	return nil
+}
+
+// call sends a request with the full timeout, however long its client waits. It returns the response, or nil.
+func (mgr *Manager) call(node *responsiveness, peer string, request []byte) []byte {
+	ctx, cancel := context.WithTimeout(mgr.ctx, reports.AnswersWithin)
+	defer cancel()
+	sent := time.Now()
+	response, err := mgr.Cluster.Transport.Spread(ctx, peer, calls.Proxy, request)
+	node.record(sent, err)
+	if err != nil {
 		return nil
+	}
+	return response
+}
+
+// awaitReturn repeats a request until the node answers or is removed. A far node never answers within suspectTimeout, so it must be
+// cleared before the next client asks.
+func (mgr *Manager) awaitReturn(node *responsiveness, id string, request []byte) {
+	if !node.awaited.CompareAndSwap(false, true) {
+		return
+	}
+	defer node.awaited.Store(false)
+	for {
+		timing.Pause(mgr.ctx, vainInterval)
+		peer := mgr.Cluster.PeerOf(id)
+		if mgr.ctx.Err() != nil || peer == "" || mgr.call(node, peer, request) != nil {
+			return
+		}
 	}
 }

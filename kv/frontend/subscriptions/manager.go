@@ -51,7 +51,7 @@ type Manager struct {
 	listings  listings
 	messages  messages
 
-	silentNodes sync.Map // the ids of nodes that have not answered the last PUBSUB
+	responsiveness sync.Map // by node id: *responsiveness
 }
 
 // New returns a Manager that runs until ctx ends.
