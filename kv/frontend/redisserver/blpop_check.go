@@ -138,8 +138,12 @@ func (c *conn) viewSlot(slot uint16, w *waiter, linearizable bool, fn func(*exec
 	r := c.router.UntilServed(slot, func(g routing.Group) kv.Reply {
 		err := tooEarly(g, w.Parsed, true)
 		if err == "" && linearizable {
-			err = routing.ViewSlot(c.server.ctx, g, slot, fn)
+			failed := g.ReadIndex(c.server.ctx, group.Linearizable)
 			c.server.resumption.Wait()
+			if failed != nil {
+				return routing.ErrorOf(failed).Reply()
+			}
+			err = routing.ViewSlotAfterReadIndex(c.server.ctx, g, slot, fn)
 		} else if err == "" {
 			g.View(func(st *store.Store) { fn(&execute.Ctx{Store: st}) })
 		}

@@ -12,3 +12,17 @@ func (s *Server) SetAdmissionWait(d time.Duration) {
 	defer s.mu.Unlock()
 	s.admission = fixedWait(d)
 }
+
+type gate <-chan struct{}
+
+func (g gate) Wait() time.Duration {
+	<-g
+	return 0
+}
+
+// HoldHandoffs makes the throttle Server.handoff admit no goroutine of later clients until open is closed.
+func (s *Server) HoldHandoffs(open <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handoff = gate(open)
+}

@@ -268,6 +268,7 @@ func (c *conn) delivered(n int, errno unix.Errno) bool {
 // unless that has returned false.
 func (c *conn) goOn(work func() bool) {
 	c.server.pool.Go(func() {
+		c.server.handoff.Wait()
 		c.inline = false
 		ok := work()
 		c.inline = true

@@ -153,6 +153,7 @@ type Server struct {
 
 	admission  interface{ Wait() time.Duration } // see throttle.go
 	resumption *timing.Throttle
+	handoff    interface{ Wait() time.Duration }
 
 	readyPops      readyPops
 	lastScriptTime atomic.Int64 // Unix time in µs; see scriptCall.now
@@ -204,7 +205,7 @@ func New(node Node, opts Options) *Server {
 	s.inboxes.MaxValue, s.inboxes.MaxAhead = opts.MaxValue, opts.MaxAhead
 	s.largeReplies = semaphore.NewWeighted(largeShares)
 	s.pool = timing.NewPool(ctx, &s.wait)
-	s.admission, s.resumption = timing.NewThrottle(), timing.NewThrottle()
+	s.handoff, s.admission, s.resumption = timing.NewThrottle(), timing.NewThrottle(), timing.NewThrottle()
 	s.txns = txn.NewRunner(ctx, txn.Options{
 		Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply,
 		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase, Throttle: timing.NewThrottle(),

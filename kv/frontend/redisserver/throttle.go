@@ -9,6 +9,7 @@ import (
 
 // Clients' goroutines pass a timing.Throttle wherever thousands may become runnable together, so that Raft never waits behind them:
 //
+//	Server.handoff     first of all, when an event loop passes a connection to a goroutine: even parsing may allocate
 //	Server.admission   before each command
 //	Server.resumption  after a wait for a read index, a commit or an element, and before a write to the socket
 //

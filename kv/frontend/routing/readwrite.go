@@ -36,6 +36,11 @@ func ViewSlot(ctx context.Context, g Group, slot uint16, fn func(*execute.Ctx)) 
 	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
 		return ErrorOf(err)
 	}
+	return ViewSlotAfterReadIndex(ctx, g, slot, fn)
+}
+
+// ViewSlotAfterReadIndex is ViewSlot for a caller that has just waited for the read index itself.
+func ViewSlotAfterReadIndex(ctx context.Context, g Group, slot uint16, fn func(*execute.Ctx)) kv.ReplyError {
 	now, limit, served := g.Now().UnixMilli(), g.Limits(), false
 	err := ViewUnlocked(ctx, g, func(l *fsm.Locks) bool { return l.Has(slot) }, func(st *store.Store) {
 		if served = g.Serves(slot); served {
