@@ -32,7 +32,7 @@ func printCheckProgress(out io.Writer, p check.Progress) {
 		fmt.Fprintf(out, "%4.0fs  checking the history (Ctrl-C aborts)%s\n", p.Elapsed.Seconds(), problem)
 		return
 	}
-	fmt.Fprintf(out, "%4.0fs  %7d replies  %4d unanswered  %5d refused  %10s so far%s  %s\n",
+	fmt.Fprintf(out, "%4.0fs  %7d replies  %4d unanswered  %5d not executed  %10s so far%s  %s\n",
 		p.Elapsed.Seconds(), p.Known, p.Unknown, p.Refused, humanize.Count(p.Faults, "fault"), problem, now)
 }
 
@@ -42,7 +42,8 @@ var resultWords = map[history.Result]string{history.Correct: "ok", history.Viola
 func printReport(out io.Writer, r *check.Report) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "CHECK\tRESULT\tDETAIL")
-	for _, c := range r.Checks {
+	checks, notes := r.Brief()
+	for _, c := range checks {
 		result := resultWords[c.Result]
 		if c.Result == history.Correct && !c.Checked {
 			result = "not checked"
@@ -53,7 +54,7 @@ func printReport(out io.Writer, r *check.Report) error {
 		return err
 	}
 	printInjected(out, r)
-	for _, note := range r.Notes {
+	for _, note := range notes {
 		fmt.Fprintln(out, note)
 	}
 	for _, p := range r.Problems {
@@ -85,7 +86,7 @@ func printInjected(out io.Writer, r *check.Report) {
 		}
 		kind := strings.Join(slices.Compact(kinds), "+")
 		if f.Error != "" {
-			kind += " (failed)"
+			kind += " (not injected)"
 			failed = cmp.Or(failed, fmt.Sprintf("%s: %s", f.Fault, f.Error))
 		}
 		counts[kind]++
@@ -102,12 +103,12 @@ func printInjected(out io.Writer, r *check.Report) {
 	if failed != "" {
 		fmt.Fprintf(out, "could not inject %s\n", failed)
 	}
-	fmt.Fprintf(out, "%d operations completed, %d refused, %s with unknown outcome\n",
+	fmt.Fprintf(out, "%d operations completed, %d not executed, %s with unknown outcome\n",
 		r.Operations, r.Refused, humanize.Count(r.Unknown, "write"))
 	if r.Unknown > 0 {
 		fmt.Fprintln(out, check.UnknownOutcomes)
 	}
-	fmt.Fprintf(out, "longest outage: %.1f s for the whole cluster, %.1f s for one key set\n", r.Silence, r.Unavailable)
+	fmt.Fprintf(out, "longest time without a reply: %.1f s for all keys, %.1f s for some keys\n", r.Silence, r.Unavailable)
 	if r.Moves > 0 {
 		fmt.Fprintf(out, "%s started during the run\n", humanize.Count(r.Moves, "slot migration"))
 	}

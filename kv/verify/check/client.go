@@ -54,7 +54,7 @@ const (
 )
 
 // UnknownOutcomes explains why a run has writes with unknown outcome.
-const UnknownOutcomes = `  These got no reply, or UNCERTAIN, so the checks allow both outcomes. That happens without faults too:
+const UnknownOutcomes = `  Those writes got no definite reply, so the checks allow both outcomes. That is normal:
   the clients stop waiting on purpose, often after only 100 ms, and at the end of the run.`
 
 func newClient(r *run, id int) *client {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftkv/kv/platform/humanize"
 	"raftkv/kv/verify/history"
 )
 
@@ -88,7 +89,8 @@ func (r *Report) requireWorkloads(workloads []Workload, strict bool) {
 	case len(missing) == 0:
 		return
 	case !strict:
-		r.Notes = append(r.Notes, "warning: "+text)
+		r.Notes = append(r.Notes, fmt.Sprintf("not tested this time: %s (%s); run longer, or with fewer faults",
+			humanize.Count(len(missing), "workload"), strings.Join(missing, ", ")))
 		return
 	}
 	r.Checks = append(r.Checks, Check{Name: WorkloadsRun, Result: history.Undecided, Detail: text})

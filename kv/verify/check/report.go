@@ -73,6 +73,8 @@ type Report struct {
 
 	Notes []string `json:"notes,omitempty"` // on the scope of the run, such as the keys that transactions used
 
+	details []string // those of Notes that Brief omits
+
 	Problems []Problem `json:"problems"` // what is wrong, one by one
 	History  string    `json:"history,omitempty"`
 
@@ -145,6 +147,21 @@ func (r *Report) check(name string) *Check {
 	panic("no check is called " + name)
 }
 
+// addDetail adds a note that only a reader who knows the checker needs.
+func (r *Report) addDetail(note string) {
+	r.Notes, r.details = append(r.Notes, note), append(r.details, note)
+}
+
+// Brief returns the checks and notes to print. Those of a run that has passed omit the details, which report.json keeps.
+func (r *Report) Brief() (checks []Check, notes []string) {
+	if r.Result != history.Correct {
+		return r.Checks, r.Notes
+	}
+	checks = slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Name == LostAnswers })
+	notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return slices.Contains(r.details, note) })
+	return checks, notes
+}
+
 // drop leaves checks away that are not made.
 func (r *Report) drop(names ...string) {
 	r.Checks = slices.DeleteFunc(r.Checks, func(c Check) bool { return slices.Contains(names, c.Name) })
@@ -184,23 +201,25 @@ func (r *Report) conclude() {
 		Linearizable: fmt.Sprintf("%s, plus %s with unknown outcome", humanize.Count(r.Operations, "operation"),
 			humanize.Count(r.Unknown, "write")),
 		ExactlyOnce:  humanize.Count(n.tokens, "append") + ", no duplicates",
-		Acknowledged: "none lost",
-		Counters:     humanize.Count(n.counters, "counter") + " within bounds (acknowledged <= value <= attempted)",
-		LockOrder:    humanize.Count(n.diaries, "locked key") + " written in fencing-token order",
+		Acknowledged: "all are still there",
+		Counters:     humanize.Count(n.counters, "counter") + " between the acknowledged and the attempted increments",
+		LockOrder:    humanize.Count(n.diaries, "locked key") + " written by one holder after the other",
 		Answers:      "all replies were well-formed",
-		NodesSurvive: "no unexpected crashes",
+		NodesSurvive: "no node stopped by itself",
 
-		ConnectionOrder: fmt.Sprintf("%d writes applied in the order sent, %d right after an UNCERTAIN", n.ordered, n.afterUncertain),
-		Disconnects:     fmt.Sprintf("%d blocked clients disconnected; none of %d later pushes was lost", n.disconnects, n.pushes),
+		ConnectionOrder: fmt.Sprintf("%d writes applied in the order sent", n.ordered),
+		Disconnects:     fmt.Sprintf("%d waiting clients hung up, and took none of the %d later pushes", n.disconnects, n.pushes),
 	}
 	if n.ordered == 0 {
 		r.drop(ConnectionOrder)
+	} else {
+		r.addDetail(fmt.Sprintf("%d of the ordered writes came right after an UNCERTAIN on their connection", n.afterUncertain))
 	}
 	if n.pushes == 0 {
 		r.drop(Disconnects)
 	}
 	for name, t := range map[string]history.Transactions{Serializable: n.lists, Balances: n.balances} {
-		counted[name] = fmt.Sprintf("%d write and %d read-only transactions, %d cross-slot", t.Writes, t.Reads, t.AcrossSlots)
+		counted[name] = fmt.Sprintf("%d write and %d read-only transactions, %d with keys in several slots", t.Writes, t.Reads, t.AcrossSlots)
 		if t.Writes == 0 && r.check(name).Result == history.Correct {
 			r.drop(name)
 		}
@@ -226,7 +245,7 @@ func (r *Report) conclude() {
 		case c.Result != history.Correct:
 			c.Checked = c.Result == history.Violated
 		case unchecked[c.Name]:
-			c.Detail = cmp.Or(reasons[c.Name], "no operation could have violated it")
+			c.Detail = cmp.Or(reasons[c.Name], "this run had no operation that tests it")
 		default:
 			c.Checked, c.Detail = true, cmp.Or(counted[c.Name], c.Detail)
 		}

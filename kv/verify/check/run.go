@@ -318,7 +318,7 @@ func (r *run) finish(ctx context.Context) {
 		r.report.requireWorkloads(r.config.Workloads, r.config.StrictWorkloads)
 	}
 	if r.deadlines.all > 0 {
-		r.report.Notes = append(r.report.Notes, r.deadlines.String())
+		r.report.addDetail(r.deadlines.String())
 	}
 	r.judgeCoverage()
 	Attribute(r.report.Problems, r.report.Faults)

@@ -166,8 +166,10 @@ func (k *keeper) readQueue(ctx context.Context, w *window, queue string) (comple
 
 // describeJobs summarizes the jobs of a run that lost none.
 func describeJobs(j *history.Jobs) (queued, unanswered string) {
-	queued = fmt.Sprintf("%d enqueued: %d consumed once and in order, %d still queued, %d lost with a pop's reply",
-		j.Acknowledged, j.Taken, j.Left+j.Kept, j.Unanswered)
+	queued = fmt.Sprintf("%d enqueued: %d consumed once and in order, %d still queued", j.Acknowledged, j.Taken, j.Left+j.Kept)
+	if j.Unanswered > 0 {
+		queued += fmt.Sprintf(", %d taken by clients that did not get the reply", j.Unanswered)
+	}
 	var names []string
 	for _, p := range j.Pops[:min(len(j.Pops), 3)] {
 		names = append(names, p.Job)
