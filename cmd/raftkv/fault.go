@@ -177,6 +177,7 @@ paused nodes, restarts nodes that a fault killed or stopped, and waits until the
 			if err != nil {
 				return err
 			}
+			c.NoteDownNodes(cmd.Context(), &out)
 			return where.say(cmd, out, "%s", out)
 		},
 	}

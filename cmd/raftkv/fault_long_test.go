@@ -107,3 +107,15 @@ func TestHealStartsOnlyTheNodesOfFaults(t *testing.T) {
 		want(t, 0, step[1:], append(strings.Fields(step[0]), "--data", data)...)
 	}
 }
+
+func TestNodeIsKilledByRoleAndNamedByHeal(t *testing.T) {
+	instrumentNodes(t)
+	data, ports := newFolder(t, 3)
+	want(t, 0, nil, append([]string{"up", "--detach", "--data", data}, ports...)...)
+	want(t, 0, nil, "balance", "off", "--data", data)
+	want(t, 0, nil, "leader", "move", "--group", "1", "--to", "n2", "--data", data)
+	want(t, exitFailure, []string{"voters stands for n1, n2 and n3"}, "node", "kill", "voters", "--data", data)
+	want(t, 0, []string{"n2 killed"}, "node", "kill", "leader", "--data", data)
+	want(t, 0, []string{"no faults to heal\nn2 is not running: start it with", "node start n2"}, "fault", "heal", "--data", data)
+	want(t, 0, []string{`"down":["n2"]`}, "fault", "heal", "--json", "--data", data)
+}

@@ -25,6 +25,7 @@ func newNode() *cobra.Command {
 		Example: `  raftkv node list
   raftkv node drain n4     # move its replicas to other nodes
   raftkv node kill n1      # like kill -9
+  raftkv node kill leader  # of group 1; also follower, or "leader(2)"
   raftkv node start n1
   raftkv node add          # one more, on this machine
   raftkv node pause n2     # like a hung machine

@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/cluster/reports"
+	"raftkv/kv/platform/sanitize"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 )
@@ -20,6 +21,10 @@ import (
 type Healed struct {
 	Healed []string `json:"healed"` // lines of faults
 	Nodes  []string `json:"nodes"`  // that were started or resumed
+	// Down are the nodes that stay down; see NoteDownNodes.
+	Down []string `json:"down,omitempty"`
+
+	advice []string // a line for each of Down
 }
 
 // String lists the results, one per line.
@@ -32,9 +37,38 @@ func (h Healed) String() string {
 		lines = append(lines, id+" is running again")
 	}
 	if len(lines) == 0 {
-		return "no faults to heal"
+		lines = append(lines, "no faults to heal")
 	}
-	return strings.Join(lines, "\n")
+	return strings.Join(append(lines, h.advice...), "\n")
+}
+
+// NoteDownNodes adds the cluster's nodes that Heal has left down. It adds none if no node gives its status.
+func (c *Target) NoteDownNodes(ctx context.Context, h *Healed) {
+	var status wire.Status
+	if _, err := c.Fetch(ctx, "/v1/status", &status); err != nil {
+		return
+	}
+	for _, n := range status.Nodes {
+		if n.State == wire.NodeUp {
+			continue
+		}
+		if line := c.adviceForDown(n.ID); line != "" {
+			h.Down, h.advice = append(h.Down, n.ID), append(h.advice, line)
+		}
+	}
+}
+
+// adviceForDown says what to do about a node that does not answer, or returns "" if its local process is alive.
+func (c *Target) adviceForDown(id string) string {
+	if c.Local != nil {
+		switch n, err := c.Local.Node(id); {
+		case err == nil && n.State() == localcluster.Dead:
+			return fmt.Sprintf("%s is not running: start it with `%s`", id, c.Command("node", "start", id))
+		case err == nil:
+			return ""
+		}
+	}
+	return sanitize.Line(id) + " is not responding: check it on its machine"
 }
 
 // Heal ends the faults that id selects (see faultinject.Heals). It resumes paused nodes, starts nodes that a fault has killed or

@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/platform/humanize"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -42,6 +43,10 @@ func (o ProcessAction) Do(ctx context.Context, c *Target, id string) (string, er
 	if c.Local == nil {
 		return "", errNotLocal
 	}
+	id, err := c.resolveRole(ctx, id)
+	if err != nil {
+		return "", err
+	}
 	n, err := c.Local.Node(id)
 	if err != nil {
 		return "", c.explainUnknownNode(ctx, id, err)
@@ -63,6 +68,25 @@ func (o ProcessAction) Do(ctx context.Context, c *Target, id string) (string, er
 		return "", err
 	}
 	return fmt.Sprintf("%s %s (pid %d)%s", n.ID, done, n.PID, note), nil
+}
+
+// resolveRole returns the node that a name such as "leader" or "follower(2)" stands for, as in a fault. Other names stay.
+func (c *Target) resolveRole(ctx context.Context, name string) (string, error) {
+	if _, err := c.Local.Node(name); err == nil || errors.Is(err, localcluster.ErrNoCluster) {
+		return name, nil
+	}
+	words := []string{string(faultinject.Kill), name}
+	if _, err := new(faultinject.Names).Parse(words); err != nil { // it is no role, and the caller reports an unknown node
+		return name, nil
+	}
+	f, err := c.ParseFault(ctx, words)
+	if err != nil {
+		return "", err
+	}
+	if len(f.Nodes) != 1 {
+		return "", fmt.Errorf("%s stands for %s, but this command takes one node", name, humanize.List(f.Nodes))
+	}
+	return f.Nodes[0], nil
 }
 
 // explainUnknownNode explains the error that the local cluster has no such node: the node may have joined from

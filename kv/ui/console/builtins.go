@@ -228,6 +228,7 @@ func (t *task) heal(ctx context.Context, words []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	t.cluster().NoteDownNodes(ctx, &healed)
 	return healed.String(), nil
 }
 
