@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,7 +19,7 @@ var planRow = regexp.MustCompile(`(?m)^\| \[([^]]+)\]\(http://127\.0\.0\.1:8000/
 // planShows has, for each row, a regular expression for the page's text after the link and after each press.
 var planShows = map[string][]string{
 	"Failover":             {`every one of them was right`, `Nothing was lost.*or by itself in`, `Kill the leader`},
-	"The race of restarts": {shownAt["Snapshots"][5]},
+	"The race of restarts": {`(times as fast|no clear gain|Entries that n\d replayed).*A node that restarts.*` + shownAt["Snapshots"][5]},
 	"A hot spot":           {shownAt["Sharding"][1], shownAt["Sharding"][2]},
 	"A lost write": {
 		shownAt["Log filter"][3], shownAt["Log filter"][4], shownAt["Log filter"][5], `lines kept`, `logfilter --why.*both won; n\d voted twice`,
@@ -74,6 +75,9 @@ func followPlan(t *testing.T, link string, buttons, shows []string) {
 		}
 		p.wait(`!document.querySelector('.guide[aria-busy=true]') && new RegExp(` + strconv.Quote(pattern) +
 			`).test(document.body.innerText.replace(/\s+/g, ' '))`)
+		if planted := p.texts(".planted"); strings.Contains(link, "stop=5") != slices.Equal(planted, []string{"Planted bug: vote-twice"}) {
+			t.Errorf("after %d presses the page has the marks %q", i, planted)
+		}
 		p.fits()
 		p.picture(fmt.Sprint(t.Name(), "-", i))
 		words += len(strings.Fields(tell[string](p, `document.querySelector('h1').textContent`)))

@@ -85,6 +85,11 @@ func realPage(t *testing.T) string {
 			t.Errorf("raftkv ui: %v: %s", err, out)
 		}
 	})
+	return awaitPage(t, port)
+}
+
+// awaitPage returns the address of a page once it is served.
+func awaitPage(t *testing.T, port int) string {
 	address := fmt.Sprint("http://127.0.0.1:", port)
 	cluster.Eventually(t, "the page is served", func() error {
 		response, err := http.Get(address)

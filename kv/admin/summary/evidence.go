@@ -38,3 +38,22 @@ func (s *Scene) VerifiedSince(fromMS int64) bool {
 	t := &s.Traffic
 	return t.CorrectFromMS <= fromMS && t.ReadBackMS > settled && t.LostJobs == 0 && s.rulesHeldSince(fromMS)
 }
+
+// listPlantedBugs sets PlantedBugs. A node that does not answer keeps the rule of its last report.
+func (c *Observer) listPlantedBugs(s *Scene) {
+	for _, n := range c.nodes {
+		s.AddPlantedBug(n.past.Unsafe)
+	}
+	for _, b := range s.Faults {
+		if f, err := faultinject.Parse(b.Spec); err == nil && b.ToMS == 0 {
+			s.AddPlantedBug(f.Rule)
+		}
+	}
+}
+
+// AddPlantedBug adds a rule to PlantedBugs, unless it is empty or listed.
+func (s *Scene) AddPlantedBug(rule string) {
+	if at, listed := slices.BinarySearch(s.PlantedBugs, rule); rule != "" && !listed {
+		s.PlantedBugs = slices.Insert(s.PlantedBugs, at, rule)
+	}
+}

@@ -242,6 +242,7 @@ func (c *Observer) Scene(now int64) Scene {
 			b.Errors = c.steps.errorsSince(max(b.FromMS, now-resolvedIssueRetention), now)
 		}
 	}
+	c.listPlantedBugs(&out)
 	out.Moves = append([]Move{}, c.moves...)
 	out.RecentMoves = append([]RecentMove{}, c.recentMoves...)
 	out.Rates = c.steps.rates(now)

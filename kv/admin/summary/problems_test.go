@@ -25,9 +25,11 @@ func TestNoProblemHidesAnother(t *testing.T) {
 		{n1: []wire.Problem{disk, memory}, want: full + "that alone is not enough. The memory of n1 is full, so it refuses writes for group 1."},
 		{n1: []wire.Problem{disk}, n2: []wire.Problem{disk, memory}, want: full + "that alone is not enough. The memory of n2 is full"},
 		{n1: []wire.Problem{endsSoon, lost}, want: "n1 has a problem: L."},
-		{n1: []wire.Problem{disk}, n2: []wire.Problem{disk}, n3: Node{State: Unresponsive}, want: full + "writes resume automatically. n3 has not"},
+		{n1: []wire.Problem{disk}, n2: []wire.Problem{disk}, n3: Node{State: Unresponsive},
+			want: full + "writes resume automatically. n3 has not"},
 		{n1: []wire.Problem{endsSoon}, n2: []wire.Problem{endsSoon}, n3: Node{State: Unresponsive}, want: "n3 has not responded"},
-		{n1: []wire.Problem{endsSoon}, n3: Node{Degraded: "it cannot reach n1"}, want: "n3 is degraded: it cannot reach n1. n1 has a problem: C."},
+		{n1: []wire.Problem{endsSoon}, n3: Node{Degraded: "it cannot reach n1"},
+			want: "n3 is degraded: it cannot reach n1. n1 has a problem: C."},
 		{n1: []wire.Problem{ended}, n3: Node{State: Unresponsive}, want: "n1 has a problem: C. n3 has not responded"},
 	} {
 		c.n3.ID = "n3"

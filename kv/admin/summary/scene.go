@@ -31,6 +31,8 @@ type Scene struct {
 	// A step that comes again replaces the one of its time.
 	Steps  []Step       `json:"steps"`
 	Events []wire.Event `json:"events"`
+	// PlantedBugs are the safety rules that are off now, by --unsafe or by a fault, in order of name.
+	PlantedBugs []string `json:"planted_bugs,omitempty"`
 	// LoadAdvice is wire.HotStatus.Advice.
 	LoadAdvice string `json:"load_advice,omitempty"`
 	// LastCommand is the command line equivalent to the last action.

@@ -509,7 +509,8 @@ func TestGaps(t *testing.T) {
 	if len(s.Gaps) != 1 || s.Gaps[0].ToMS-s.Gaps[0].FromMS != 410 || !s.Gaps[0].ClientsAffected {
 		t.Fatalf("%+v", s.Gaps)
 	}
-	if story := fmt.Sprint(s.Gaps[0].Timeline); !strings.Contains(story, "n1 killed") || !strings.Contains(story, "n2 is elected in term 2 and answers") {
+	story := fmt.Sprint(s.Gaps[0].Timeline)
+	if !strings.Contains(story, "n1 killed") || !strings.Contains(story, "n2 is elected in term 2 and answers") {
 		t.Error(story)
 	}
 }

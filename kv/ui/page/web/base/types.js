@@ -10,6 +10,7 @@
  * @typedef {{kind: string, from: string, to: string, term?: number, sent: number, came: number, reason?: string}} FilmMessage
  * @typedef {{median_us: number, p99_us: number}} Percentiles
  * @typedef {{reads?: Percentiles, writes?: Percentiles}} Latency
+ * @typedef {{node: string, snapshot?: number, snapshot_bytes?: number, snapshot_ms?: number}} ReplicaSummary
  * @typedef {{command: string, reply: string, sent_us: number, replied_us: number}} Exchange
  *
  * @typedef {object} Failover Its times are µs since from_ms.
@@ -38,7 +39,7 @@
  *
  * @typedef {object} Scene
  * @property {number} at_ms
- * @property {{id: number, leader: string, ops: number, latency?: Latency, untested?: boolean}[]} groups
+ * @property {{id: number, leader: string, ops: number, latency?: Latency, untested?: boolean, replicas: ReplicaSummary[]}[]} groups
  * @property {{text: string, from_ms: number, to_ms?: number}[]} broken
  * @property {{group: number, felt: boolean, from_ms: number, to_ms?: number}[]} gaps
  * @property {{on: boolean}} traffic

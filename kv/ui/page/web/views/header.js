@@ -53,6 +53,7 @@ function Check({ traffic }) {
       : wrong ? html`<b>A wrong answer</b><button class="link" onClick=${() => showProof(wrong)}>show what proves it</button>`
         : on ? html`<b>${number(answers)} answers checked</b><span class="note">every one of them was right</span>`
           : html`<b>Test clients are off</b><span class="note">${answers ? `${number(answers)} answers were right` : 'they check every answer'}</span>`}</div>
-    ${!known.replay && html`<button class="switch" role="switch" aria-checked=${String(!!on)} aria-label="Test clients" data-tip=${tip} disabled=${!may} onClick=${() => order('traffic', { on: !on })}></button>`}
+    ${!known.replay && html`<label data-tip=${tip}><button class="switch" role="switch" aria-checked=${String(!!on)} disabled=${!may}
+      onClick=${() => order('traffic', { on: !on })}></button>Test clients</label>`}
   </div>`;
 }

@@ -1,5 +1,6 @@
 // The experiments with snapshots: two restarts as bars, or the logs while a node is away.
-import { lasting, number } from '../base/words.js';
+import { bytes, lasting, number, whileFor } from '../base/words.js';
+import { shownGroup } from '../state/groupstate.js';
 import { html } from './html.js';
 import { Experiment } from './buttons.js';
 import { Logs } from './logs.js';
@@ -11,14 +12,26 @@ const INTRO = { text: 'A snapshot holds the keys as of one entry, so a restart r
 export function Snapshots({ scene }) {
   const run = scene.snapshot_run;
   return html`<${Experiment} scene=${scene} tab="snapshots" says=${run ?? INTRO}>
-    ${run?.button === 'race' ? html`<${Race} run=${run} />` : html`<div class="fill"><${Logs} /></div>`}<//>`;
+    ${run?.button === 'race' ? html`<${Race} run=${run} />` : html`<div class="fill"><${Logs} /></div>`}
+    <${Newest} scene=${scene} /><//>`;
 }
 
-// RaceCard is the race at the end of the tour's stop.
-export function RaceCard({ run }) {
+/** Newest tells the size and the age of each replica's newest snapshot. @param {{scene: import('../base/types.js').Scene}} props */
+function Newest({ scene }) {
+  const replicas = scene.groups.find(g => g.id === shownGroup())?.replicas.filter(r => r.snapshot) ?? [];
+  if (!replicas.length) return html`<p class="legend newest">Group ${shownGroup()} has no snapshot yet.</p>`;
+  return html`<p class="legend newest"><span>Snapshots of group ${shownGroup()}:</span>${replicas.map(r => html`<span key=${r.node}>
+    <b style=${{ color: color(r.node) }}>${r.node}</b>
+    ${' '}${r.snapshot_bytes ? bytes(r.snapshot_bytes) : 'size unknown'}${r.snapshot_ms
+      && `, ${whileFor(scene.at_ms - r.snapshot_ms)} old`}</span>`)}</p>`;
+}
+
+// RaceCard is the race at the end of the tour's stop. It omits a result that is the headline.
+export function RaceCard({ run, inHeadline }) {
   return html`<section class="card wide">
     <h2>First, test clients add new entries to the log by overwriting the same keys many times. Then ${run.node} restarts twice.</h2>
-    <${Race} run=${run} /><p class=${`outcome ${run.failed ? 'bad' : ''}`}><bdi>${run.text} ${run.failed && run.more}</bdi></p></section>`;
+    <${Race} run=${run} /><p class=${`outcome ${run.failed ? 'bad' : ''}`}>
+      <bdi>${!inHeadline && run.text} ${run.failed && run.more}</bdi></p></section>`;
 }
 
 const took = r => (r.restore_us + r.apply_us) / 1000;

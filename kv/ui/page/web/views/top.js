@@ -24,10 +24,17 @@ function what(scene) {
   return `A key/value store on Raft, sharded into groups.${known.simulated ? ' The real code, in a simulator.' : ''}`;
 }
 
+const PLANTED = 'A safety rule is switched off on purpose, to show what it prevents. Wrong answers are expected.';
+
+/** @param {{bugs?: string[]|null}} props */
+const Planted = ({ bugs }) => bugs?.length > 0 && html`<strong class="planted" role="status" data-tip=${PLANTED}>
+  Planted ${bugs.length > 1 ? 'bugs' : 'bug'}: <bdi>${bugs.join(', ')}</bdi></strong>`;
+
 export function Top({ scene }) {
   const { notice, recorded } = known.simulated ?? {};
   return html`<div class="top"><b>raftkv</b>${currentStop() && html`<${StopLinks} />`}
     <span class="what" title=${notice || WHAT}>${notice ? html`<bdi class="notice">${notice}</bdi>` : what(scene)}</span>
+    <${Planted} bugs=${scene?.planted_bugs} />
     ${known.simulated && html`<button class="link" data-control="share" disabled=${!recorded} onClick=${showShare}
       data-tip="The real code runs in this tab; time, network and disks are simulated.">Share, or new run</button>`}
     ${known.about.report && !known.replay && html`<a href=${urlOf('report')} download>Save this run</a>`}<${Way} scene=${scene} /></div>`;

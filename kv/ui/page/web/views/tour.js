@@ -63,6 +63,13 @@ function lesson(stop) {
   return { title: 'The lesson', before: `${stop.ask} Answer: ${right}.${judged}`, text: stop.why, more };
 }
 
+/** raceResult returns the result of the race of restarts if that is the shown step, and otherwise ''. */
+function raceResult() {
+  const run = known.scene?.snapshot_run;
+  const shown = clusterReady() && currentSlide().picture === 'race' && currentSlide().caption;
+  return shown && run && !run.running && !run.failed ? run.text : '';
+}
+
 /** @type {(stop: Stop) => Caption} */
 function caption(stop) {
   if (failure()) return { title: 'Stopped', text: 'This stop cannot go on.', more: html`<p class="bad"><bdi>${failure()}</bdi></p>` };
@@ -80,7 +87,8 @@ function caption(stop) {
   const run = (sceneAfter(slide.after) ?? known.live)?.scenario;
   const begun = clusterReady() && run && run.step === Math.min(slide.after, run.steps);
   const text = begun ? slide.caption ?? captionOf(run) : 'Going to this step …';
-  return { title: `Step ${slideNumber()} of ${slides().length - 2}`, text };
+  const title = `Step ${slideNumber()} of ${slides().length - 2}`;
+  return begun && raceResult() ? { title, text: raceResult(), more: html`<p>${text}</p>` } : { title, text };
 }
 
 /** nextAction returns the label and the effect of the main button, which is never disabled. @returns {[string, () => void]} */
@@ -134,7 +142,7 @@ export function TourPicture() {
   const picture = scripted || pictureFollowsCluster() && !(offScript() && showsLogs) ? slide.picture : undefined;
   const { failover, sharding, exchanges } = scene.scenario;
   if (picture === 'election' && failover) return html`<${Election} failover=${failover} exchanges=${exchanges ?? []} part=${slide.part} />`;
-  if (picture === 'race' && scene.snapshot_run) return html`<${RaceCard} run=${scene.snapshot_run} />`;
+  if (picture === 'race' && scene.snapshot_run) return html`<${RaceCard} run=${scene.snapshot_run} inHeadline=${!!raceResult()} />`;
   if (picture === 'slots' && sharding) return html`<${SlotMap} scene=${scene} before=${slide.after > 1 ? sceneAfter(1) : undefined} />`;
   if (picture === 'logs' && sceneAfter(slide.after)) return html`<${LogFilter} part=${slide.part} run=${scene.scenario} />`;
   const phases = picture === 'move' && movePhases();
