@@ -5,6 +5,7 @@ package stage
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,6 +37,12 @@ func TestButtons(t *testing.T) {
 		{"distance", "20 ms apart: writes"},
 		{"clock", "'s clock is one hour ahead"},
 	} {
+		w.await("each node leads a group", func(s *summary.Scene) error { // else the balancer may promote the slowed follower
+			if slices.ContainsFunc(s.Nodes, func(n summary.Node) bool { return len(n.Leads) != 1 }) {
+				return fmt.Errorf("%+v", s.Nodes)
+			}
+			return nil
+		})
 		w.press(x.id, x.says)
 	}
 }

@@ -29,7 +29,8 @@ type BalanceRun struct {
 	Text   string `json:"text"`
 	Detail string `json:"more"`
 	// Before is the load at the peak of a hot spot, or before the new node came. After is the load at LevelMS, when it had
-	// been level for levelTime; until then both are empty.
+	// been level for levelTime; until then both are empty. If it never was, After is the last load. For a new node it follows
+	// later moves.
 	Before  []NodeLoad   `json:"before"`
 	After   []NodeLoad   `json:"after"`
 	LevelMS int64        `json:"level_ms,omitempty"`
@@ -112,10 +113,15 @@ func (x *BalanceRun) Update(s *Scene) {
 			x.Moves = append(slices.Clip(x.Moves), m)
 		}
 	}
-	if x.LevelMS > 0 {
-		return // the result stands
-	}
 	loads := s.NodeLoads()
+	if x.LevelMS > 0 {
+		// The result stands, but a new node's share still grows with the balancer's last moves.
+		if x.Kind == NewNode && s.AtMS-x.Moves[len(x.Moves)-1].AtMS <= levelTime+loadWindow && isLevel(s, loads) {
+			x.After = loads
+			x.describe(s, loads)
+		}
+		return
+	}
 	if x.Kind != NewNode {
 		x.recordPeak(s, loads)
 	} else if x.Node == "" {
@@ -165,7 +171,7 @@ func (x *BalanceRun) describe(s *Scene, loads []NodeLoad) {
 		x.Text = fmt.Sprintf("One key is hot: %s serves %d%% of all requests. No move can cure that.", node, most)
 		x.Detail = "A key lies in one slot, and a slot cannot be split. Read it from followers, cache it, or split the key."
 	case x.Kind == NewNode && x.LevelMS > 0:
-		x.Text = fmt.Sprintf("%s took its share: %d%% of all requests, and %s slots.", x.Node, share, humanize.Comma(own.Slots))
+		x.Text = fmt.Sprintf("%s took its share: %d%% of all requests.", x.Node, share)
 		x.Detail = fmt.Sprintf("That took %s and %s. The busiest node's share went from %d%% to %d%%.",
 			span(s.AtMS-x.FromMS), moves, peak, most)
 	case x.Kind == NewNode && len(s.Groups) < len(s.Nodes) && s.AtMS-x.joinedMS > newGroupTime:
@@ -191,6 +197,7 @@ func (x *BalanceRun) describe(s *Scene, loads []NodeLoad) {
 func (x *BalanceRun) End(s *Scene) {
 	x.Running = false
 	node, most := busiest(s.NodeLoads())
+	_, peak := busiest(x.Before)
 	moves := humanize.Count(len(x.Moves), "move")
 	switch {
 	case x.LevelMS > 0:
@@ -199,10 +206,11 @@ func (x *BalanceRun) End(s *Scene) {
 	case node == "":
 		x.Text, x.Detail = "The experiment has no result: no requests were served at its end.", ""
 	case x.Kind == HotKey:
-		x.Text = fmt.Sprintf("One key was hot: in the end %s served %d%% of all requests.", node, most)
+		x.Text = fmt.Sprintf("One key was hot: at the peak %s served %d%% of all requests.", x.Node, peak)
 	case x.Kind == NewNode && len(s.Groups) < len(s.Nodes):
 		x.Text = x.Node + " has joined, and the load was not spread over all nodes."
 	default:
+		x.After = s.NodeLoads()
 		x.Text = fmt.Sprintf("The load ended before it was level: after %s, %s served %d%% of all requests.", moves, node, most)
 		x.Detail = "Slots stay put while the balancer is off or a node is away, and for 30 s after a move."
 	}

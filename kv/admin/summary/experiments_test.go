@@ -69,7 +69,9 @@ func TestBalanceRun(t *testing.T) {
 			{3000, []int{340, 330, 330}, false, "A new node is starting"},
 			{3000, []int{340, 330, 330, 0}, true, "n4 has joined, and serves 0%"},
 			{3000, []int{250, 250, 260, 240}, true, "n4 took its share: 24%"},
-		}, "n4 took its share: 24%"},
+			{4000, []int{250, 250, 250, 250}, true, "n4 took its share: 25%"},
+			{3000, []int{230, 250, 250, 270}, false, "n4 took its share: 25%"},
+		}, "n4 took its share: 25%"},
 	} {
 		x, s := BalanceRun{Kind: test.kind, FromMS: began, Running: true}, Scene{AtMS: began}
 		for _, p := range test.phases {

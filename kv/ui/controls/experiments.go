@@ -109,6 +109,8 @@ func (s *Panel) pressExperiment(e *experiment) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		run.endedMS = time.Now().UnixMilli()
+		s.spreading = spreading{due: true, untilMS: run.endedMS + balancerQuietTime}
+		s.spreadTraffic(&s.last)
 	})
 	return nil
 }

@@ -71,6 +71,7 @@ type Panel struct {
 	scenarioRun  *summary.ScenarioRun  // likewise
 	hotSpots     []summary.FaultRecord // past and current
 	traffic      *livecheck.Traffic    // made once it is known whom to ask
+	spreading    spreading             // of its keys
 	trafficEnded bool                  // the test load must not start again
 }
 
@@ -129,6 +130,10 @@ func (s *Panel) decorate(now *summary.Scene) {
 	now.LastCommand, now.Lesson = s.lastCommand, s.lesson
 	s.opts.Cluster.Advise(now)
 	s.addExperiments(now)
+	s.spreadTraffic(now)
+	if file := s.opts.Scenario; file != nil {
+		now.AddPlantedBug(file.Unsafe) // nodes do not report the bugs that only the simulator has
+	}
 	if now.Scenario = s.scenarioRun; now.Scenario == nil {
 		now.Buttons = s.buttons(now)
 	}
@@ -198,7 +203,13 @@ func (s *Panel) Traffic(_ context.Context, on bool) error {
 	case err != nil:
 		return err
 	case on:
+		hadKeys := len(load.Availability()) > 0
 		load.Start()
+		if !hadKeys {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.spreading.due = true
+		}
 	default:
 		load.Stop()
 	}

@@ -13,7 +13,7 @@ import (
 // Prefix begins all keys of the traffic.
 const Prefix = "raftkv:traffic:"
 
-// keyCount is how many keys the clients share: few, so that they meet.
+// keyCount is how many keys the clients share: few, so that they meet. Spread rounds it up to a multiple of the groups.
 const keyCount = 8
 
 // key is a key with its linearizability checker. It is safe for concurrent use.
@@ -29,6 +29,8 @@ type key struct {
 	// readFrom is the value of leaderAddr at the last read. While the two differ, the key is not written: a new value would hide the
 	// loss of the previous one in a failover.
 	readFrom atomic.Pointer[string]
+
+	retired atomic.Bool // it has been replaced, and will be deleted; set with mu held
 
 	mu      sync.Mutex
 	checker *history.Register
@@ -55,17 +57,22 @@ const (
 // lost reports whether all later reads returned the same stale value.
 func (d *suspect) lost() bool { return d.same > 0 && d.other == 0 }
 
-// newKey makes the key of a number. All keys lie evenly over the slots, so that each
-// group should have some. home is the first node to try.
-func newKey(l *load, identity uint32, number int, home string) *key {
-	k := &key{load: l, name: string(rune('a' + number))}
-	for try := 0; k.redisKey == "" || int(k.slot)*keyCount/shard.Slots != number; try++ {
-		k.redisKey = fmt.Sprintf("%s%08x:%s%d", Prefix, identity, k.name, try)
+// newKey makes a key in one of the slots, which must not be empty. Its name in Redis differs from those of all earlier keys.
+func (l *load) newKey(name string, slots []shard.Range) *key {
+	k, home := &key{load: l, name: name, checker: history.NewRegister(name)}, l.home()
+	for k.redisKey == "" || !covers(slots, k.slot) {
+		l.keysMade++
+		k.redisKey = fmt.Sprintf("%s%08x:%s%d", Prefix, l.identity, name, l.keysMade)
 		k.slot = shard.Slot([]byte(k.redisKey))
 	}
-	k.checker = history.NewRegister(k.name)
 	k.leaderAddr.Store(&home)
 	return k
+}
+
+// retire ends the checking of the key, and reports a violation that is still being classified.
+func (k *key) retire() {
+	k.withChecker(func(*history.Register) { k.retired.Store(true) })
+	k.resolveSuspect(k.load.now() + int64(confirmLostTime))
 }
 
 // write begins a write, unless a violation of the key is being classified.
@@ -99,9 +106,12 @@ func (k *key) check(o history.Operation, leads bool) {
 	if leads {
 		k.answered.Store(o.Return)
 	}
-	k.load.traffic.answers.Add(1)
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.retired.Load() {
+		return
+	}
+	k.load.traffic.answers.Add(1)
 	wrong := k.checker.Answered(o)
 	if wrong != nil {
 		k.load.wrongAt.Store(o.Return)

@@ -61,6 +61,7 @@ func (w *pinnedReader) read() {
 		}
 		w.link, w.open = l, true
 	}
+	w.led = slices.DeleteFunc(w.led, func(k *key) bool { return k.retired.Load() })
 	k, timeout := w.load.chooseKey(w.rnd), probeTimeout
 	if n := len(w.led); n > 0 && w.rnd.IntN(8) > 0 {
 		k = w.led[w.rnd.IntN(n)]

@@ -16,6 +16,8 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/wire"
+	"raftkv/shard"
 )
 
 // Options configure the load.
@@ -117,7 +119,7 @@ func (t *Traffic) stop() {
 func (t *Traffic) State() summary.Traffic {
 	l := t.load.Load()
 	if l != nil {
-		for _, k := range l.keys {
+		for _, k := range l.activeKeys() {
 			k.resolveSuspect(l.now())
 		}
 	}
@@ -125,11 +127,12 @@ func (t *Traffic) State() summary.Traffic {
 		Jobs: t.jobs.Load(), LostJobs: t.lostJobs.Load(), Latencies: t.latencies.recent()}
 	if l != nil {
 		readBack := l.now()
-		for _, k := range l.keys {
+		for _, k := range l.activeKeys() {
 			out.Slots, readBack = append(out.Slots, k.slot), min(readBack, k.readAt.Load())
 		}
 		out.ReadBackMS = l.began.Add(time.Duration(readBack)).UnixMilli()
-		out.CorrectFromMS = l.began.Add(time.Duration(l.wrongAt.Load())).UnixMilli() // loaded last, so that it covers those reads
+		correctFrom := max(l.wrongAt.Load(), l.spreadAt.Load()) // loaded last, so that it covers those keys and reads
+		out.CorrectFromMS = l.began.Add(time.Duration(correctFrom)).UnixMilli()
 	}
 	if out.LastViolation != nil {
 		out.Violations, out.CorrectSince = t.wrongs.Load(), out.Answers-t.before.Load()
@@ -151,8 +154,9 @@ func (t *Traffic) Availability() []Availability {
 	if l == nil {
 		return nil
 	}
-	out := make([]Availability, len(l.keys))
-	for i, k := range l.keys {
+	keys := l.activeKeys()
+	out := make([]Availability, len(keys))
+	for i, k := range keys {
 		out[i] = Availability{Slot: k.slot, Answered: l.began.Add(time.Duration(k.answered.Load()))}
 	}
 	return out
@@ -162,7 +166,11 @@ func (t *Traffic) Availability() []Availability {
 type load struct {
 	traffic    *Traffic
 	began      time.Time
-	keys       []*key
+	identity   uint32                  // in all names of its keys
+	keys       atomic.Pointer[[]*key]  // replaced, never changed
+	keysMade   int                     // only newLoad and then spread use it
+	placements chan []wire.GroupStatus // from Spread; it buffers one
+	spreadAt   atomic.Int64            // when keys were last replaced, in ns since began
 	queue      *queue
 	nodes      *nodes
 	suspectKey atomic.Pointer[key] // the key whose violation is being classified
@@ -175,18 +183,28 @@ type load struct {
 }
 
 func newLoad(t *Traffic) *load {
-	l := &load{traffic: t, began: time.Now(), nodes: new(nodes)}
+	l := &load{traffic: t, began: time.Now(), nodes: new(nodes), identity: rand.Uint32(), placements: make(chan []wire.GroupStatus, 1)}
 	l.ctx, l.stop = context.WithCancel(context.Background())
-	identity, home := rand.Uint32(), ""
-	if len(t.options.Redis) > 0 {
-		home = t.options.Redis[0]
+	var keys []*key
+	const part = shard.Slots / keyCount // the keys lie evenly over the slots, so that each group should have some
+	for i := range uint16(keyCount) {
+		keys = append(keys, l.newKey(unusedName(keys), []shard.Range{{i * part, (i+1)*part - 1}}))
 	}
-	for i := range keyCount {
-		l.keys = append(l.keys, newKey(l, identity, i, home))
-	}
-	l.queue = newQueue(l, identity, home)
+	l.keys.Store(&keys)
+	l.queue = newQueue(l, l.identity, l.home())
 	return l
 }
+
+// home returns the first node to try.
+func (l *load) home() string {
+	if addresses := l.traffic.options.Redis; len(addresses) > 0 {
+		return addresses[0]
+	}
+	return ""
+}
+
+// activeKeys returns the keys that the clients use now.
+func (l *load) activeKeys() []*key { return *l.keys.Load() }
 
 // now is the time in ns since the load began. It never goes back.
 func (l *load) now() int64 { return int64(time.Since(l.began)) }
@@ -213,6 +231,7 @@ func (l *load) start() {
 		l.wait.Go(newClient(l.newWorker(id + 1)).work)
 	}
 	l.wait.Go(l.queue.work)
+	l.wait.Go(l.followPlacements)
 }
 
 // addNode starts a pinned reader for a node, unless it is known already.
@@ -232,19 +251,21 @@ func (l *load) clean(ctx context.Context) {
 	c := newClient(l.newWorker(0))
 	c.ctx = ctx
 	defer c.close()
-	remove := func(k *key, name string) {
-		for ctx.Err() == nil {
-			if _, end, _ := c.send(k, "DEL", name); end == nodeclient.Done {
-				break
-			}
-			timing.Pause(c.ctx, 20*time.Millisecond)
+	for _, k := range l.activeKeys() {
+		c.delete(k, k.redisKey)
+	}
+	c.delete(l.queue.ready, l.queue.ready.redisKey)
+	c.delete(l.queue.ready, l.queue.busy)
+}
+
+// delete deletes a key in the slot of k. It tries until the client's context ends.
+func (c *client) delete(k *key, name string) {
+	for c.ctx.Err() == nil {
+		if _, end, _ := c.send(k, "DEL", name); end == nodeclient.Done {
+			break
 		}
+		timing.Pause(c.ctx, 20*time.Millisecond)
 	}
-	for _, k := range l.keys {
-		remove(k, k.redisKey)
-	}
-	remove(l.queue.ready, l.queue.ready.redisKey)
-	remove(l.queue.ready, l.queue.busy)
 }
 
 // chooseKey returns the key of the next operation.
@@ -252,7 +273,8 @@ func (l *load) chooseKey(rnd *rand.Rand) *key {
 	if k := l.suspectKey.Load(); k != nil && rnd.IntN(2) == 0 {
 		return k
 	}
-	return l.keys[rnd.IntN(len(l.keys))]
+	keys := l.activeKeys()
+	return keys[rnd.IntN(len(keys))]
 }
 
 // mayReport rate-limits violations: it reports whether one at this time may be shown, and if so starts a quiet period.

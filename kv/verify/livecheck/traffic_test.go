@@ -142,7 +142,7 @@ func TestKeyIsReadBeforeItIsWrittenAtANewLeader(t *testing.T) {
 	for _, address := range f.addresses() {
 		l.nodes.add(address) // so a redirect starts no pinned reader
 	}
-	c, k := newClient(l.newWorker(1)), l.keys[0]
+	c, k := newClient(l.newWorker(1)), l.activeKeys()[0]
 	defer c.close()
 	for _, change := range []injectedBug{nothing, redirect} {
 		f.begin(change)
