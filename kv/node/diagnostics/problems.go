@@ -81,7 +81,7 @@ func (sr *StatusReporter) tooManyClients() []wire.Problem {
 	if limit == 0 {
 		return nil
 	}
-	return []wire.Problem{{Kind: wire.ProblemMaxClients, Limit: int64(limit),
+	return []wire.Problem{{Kind: wire.ProblemMaxClients, Limit: limit,
 		Text: fmt.Sprintf("it refuses clients, since it has %d, as many as --max-clients permits", limit)}}
 }
 
