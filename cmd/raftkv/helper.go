@@ -39,7 +39,9 @@ func newHelper() *cobra.Command {
 		Args:    rangeArgs(2, 3, "ACTION DIR [LINE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the output may be dead
-			handleSignals(cmd.Context())                            // a CI job that is cancelled signals all its processes, and the cleanup must still run
+
+			// A CI job that is cancelled signals all its processes, and the cleanup must still run.
+			handleSignals(cmd.Context())
 			local := &localCluster{data: args[1]}
 			switch {
 			case args[0] == "fault" && len(args) == 3:

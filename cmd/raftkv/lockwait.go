@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -67,10 +66,7 @@ func (o *lockOptions) acquire(cmd *cobra.Command, keys *keyspace, name string) (
 	case errors.Is(err, client.ErrLocked):
 		return nil, verdict{exitLocked, err.Error()}
 	case errors.Is(err, errGaveUp):
-		if outage := describeOutage(ctx, keys); outage != "" {
-			return nil, fmt.Errorf("cannot acquire lock %q within %v: the cluster is unavailable. %s", name, o.limit(), outage)
-		}
-		return nil, fmt.Errorf("the cluster was unavailable: %w", err)
+		return nil, fmt.Errorf("cannot acquire lock %q within %v: %s", name, o.limit(), describeOutage(ctx, keys))
 	}
 	return nil, err
 }
@@ -100,18 +96,18 @@ func reportLockWait(ctx context.Context, cmd *cobra.Command, keys *keyspace, nam
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		if outage := describeOutage(ctx, keys); ctx.Err() == nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), strings.TrimSpace("waiting for the lock "+name+": the cluster is unavailable. "+outage))
+			fmt.Fprintf(cmd.ErrOrStderr(), "waiting for the lock %s: %s\n", name, outage)
 		}
 	}
 }
 
-// describeOutage returns the headline of `raftkv status`, or "" if it is unknown or names no problem.
+// describeOutage says that the cluster is unavailable, with the headline of `raftkv status` if that names a problem.
 func describeOutage(ctx context.Context, keys *keyspace) string {
 	ctx, cancel := context.WithTimeout(ctx, diagnosisTimeout)
 	defer cancel()
 	o, err := keys.cluster.Overview(ctx)
 	if err != nil || o.Headline.Severity == summary.Healthy {
-		return ""
+		return fmt.Sprintf("the cluster is unavailable; see `%s`", keys.cluster.Command("status"))
 	}
-	return o.Headline.Text
+	return "the cluster is unavailable. " + o.Headline.Text
 }

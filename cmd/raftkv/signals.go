@@ -18,8 +18,12 @@ import (
 //
 // A command that must outlive a signal before it uses its context calls handleSignals.
 
-// signalGrace lets a command that is not blocked end with its own message and exit code.
-const signalGrace = 500 * time.Millisecond
+const (
+	// signalGrace lets a command that is not blocked end with its own message and exit code.
+	signalGrace = 500 * time.Millisecond
+	// printGrace is added for a printing command, whose normal end on a busy machine must keep its exit code.
+	printGrace = time.Second
+)
 
 // printingCommands have nothing to clean up.
 var printingCommands = []string{"dump", "events", "get", "hot", "keys", "map", "watch"}
@@ -51,7 +55,7 @@ func catchSignals(args []string) context.Context {
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, stopOn...)
-	notified, _ := signal.NotifyContext(context.Background(), stopOn...) //nolint:govet // signals are caught until the exit
+	notified, _ := signal.NotifyContext(context.Background(), stopOn...) // signals are caught until the exit
 	ctx := &signalContext{Context: notified}
 	prints := len(args) > 0 && slices.Contains(printingCommands, args[0])
 	if len(args) > 0 && slices.Contains([]string{"up", "down", "node"}, args[0]) {
@@ -61,6 +65,9 @@ func catchSignals(args []string) context.Context {
 	go func() {
 		s := <-signals
 		time.Sleep(signalGrace)
+		if prints && ctx.consulted.Load() {
+			time.Sleep(printGrace)
+		}
 		if number, ok := s.(syscall.Signal); ok && (prints || !ctx.consulted.Load()) {
 			dieBy(number)
 		}

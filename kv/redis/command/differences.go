@@ -69,7 +69,7 @@ var differences = map[string]string{
 	"object|idletime":     "Always 0.",
 	"pfcount":             "Does not keep the count in the value, so that GET and DUMP return other bytes afterwards.",
 	"raftkv.bring":        ofRestore,
-	"raftkv.changes":      own + " Each change has a kind, key, value, expiry in Unix ms, position, and a reset's reason or collection's type.",
+	"raftkv.changes":      own + " Each change has a kind, key, value, expiry in Unix ms, position, and reason or collection type.",
 	"raftkv.delifversion": own,
 	"raftkv.put":          own,
 	"raftkv.spop":         own,
