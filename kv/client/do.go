@@ -45,8 +45,8 @@ func (c *Client) Do(ctx context.Context, args ...string) (kv.Reply, error) {
 func (c *Client) do(ctx context.Context, r *request) (kv.Reply, error) {
 	ctx, cancel := c.bound(ctx, r.effect)
 	defer cancel()
-	if err := c.checkSize(ctx, r); err != nil {
-		return kv.Reply{}, err
+	if r.longest > alwaysRead {
+		return c.runLarge(ctx, r)
 	}
 	return c.run(ctx, r)
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -15,19 +16,28 @@ const (
 	readFactor = 4
 )
 
-// checkSize refuses a request that a node would not read.
-func (c *Client) checkSize(ctx context.Context, r *request) error {
-	if r.longest <= alwaysRead {
-		return nil
+// runLarge is run for a request that a node may not read.
+func (c *Client) runLarge(ctx context.Context, r *request) (kv.Reply, error) {
+	limit := c.maxValue(ctx)
+	if limit > 0 && r.longest > readFactor*limit {
+		text := fmt.Sprintf("ERR an argument of '%s' has %d bytes, the limit is %d (flag --max-value)", r.name, r.longest, limit)
+		return kv.Reply{}, kv.ReplyError(text)
 	}
+	reply, err := c.run(ctx, r)
+	if limit == 0 && errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w; an argument has %d bytes, which may exceed the limit (flag --max-value)", err, r.longest)
+	}
+	return reply, err
+}
+
+// maxValue asks a node for its limit on values. It returns 0 if the node does not answer, or if the user may not ask.
+func (c *Client) maxValue(ctx context.Context) int {
 	ctx, cancel := context.WithTimeout(ctx, c.routes.opts.AttemptTimeout)
 	defer cancel()
-	reply, _ := c.Do(ctx, "CONFIG", "GET", "proto-max-bulk-len") // without the limit, the node decides
-	if len(reply.Elems) != 2 {
-		return nil
+	reply, err := c.Do(ctx, "CONFIG", "GET", "proto-max-bulk-len")
+	if err != nil || len(reply.Elems) != 2 {
+		return 0
 	}
-	if limit, err := strconv.Atoi(string(reply.Elems[1].Str)); err == nil && r.longest > readFactor*limit {
-		return kv.ReplyError(fmt.Sprintf("ERR an argument of '%s' has %d bytes, the limit is %d (flag --max-value)", r.name, r.longest, limit))
-	}
-	return nil
+	limit, _ := strconv.Atoi(string(reply.Elems[1].Str))
+	return limit
 }
