@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -22,7 +23,9 @@ func asProcess(t *testing.T, args ...string) *exec.Cmd {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return exec.CommandContext(cluster.Patient(t), self, args...)
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+	t.Cleanup(cancel)
+	return exec.CommandContext(ctx, self, args...)
 }
 
 func newPipe(t *testing.T) (r, w *os.File) {

@@ -55,7 +55,7 @@ func TestEventsWarnOfAnOutage(t *testing.T) {
 func TestEventsWarnIfNoNodeAnswers(t *testing.T) {
 	s := httptest.NewServer(http.NotFoundHandler())
 	s.Close()
-	ctx, stop := context.WithCancel(cluster.Patient(t))
+	ctx, stop := context.WithTimeout(t.Context(), cluster.Patience)
 	defer stop()
 	r, w := io.Pipe()
 	var following sync.WaitGroup
