@@ -60,7 +60,8 @@ func (c *LockCheck) Run() error {
 	if info, err := c.lock.Stat(); err == nil && diskfile.Displaced(c.lock.Name(), info) {
 		return fmt.Errorf("%s is not the file that this process has locked", c.lock.Name())
 	}
-	if content, err := c.read(); err == nil && c.content != "" && content != c.content {
+	content, err := c.read()
+	if err == nil && !strings.HasPrefix(content, c.content) { // if Lock could not truncate the file, the end of an older stamp follows
 		return fmt.Errorf("another program has changed %s", c.lock.Name())
 	}
 	c.renew()
