@@ -99,6 +99,22 @@ func TestPubsubInScriptsWithASilentNode(t *testing.T) {
 	})
 }
 
+// A request that fails each time must not keep a healthy node suspect: a far one would be missing from the counts.
+func TestPubsubCountsAFarNodeAfterAFailedRequest(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newShardedOn(t, 4, 3)
+		s.dial(s.list[3]).do("SUBSCRIBE all")
+		s.fault("delay n4 60ms")
+		if _, silent := s.list[0].subscriptions.AskOthers(t.Context(), []byte("invalid"), nil); len(silent) != 3 {
+			t.Fatalf("the request fails only at %v", silent)
+		}
+		for range 2 {
+			time.Sleep(2 * time.Second)
+			s.dial(s.list[0]).want("PUBSUB NUMSUB all", "*2 $3 all :1")
+		}
+	})
+}
+
 // `redis-cli --hotkeys` asks for the frequency of each key, and shows only an error.
 func TestFrequencyIsRefusedUnlessCounted(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

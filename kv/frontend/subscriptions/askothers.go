@@ -91,10 +91,10 @@ func (mgr *Manager) ask(ctx context.Context, n shard.Node, request []byte) []byt
 	}
 	answered := make(chan []byte, 1)
 	mgr.tasks.Go(func() {
-		response := mgr.call(node, n.Peer, request)
+		response := mgr.call(node, n.Peer, calls.Proxy, request)
 		answered <- response
 		if response == nil {
-			mgr.awaitReturn(node, n.ID, request)
+			mgr.awaitReturn(node, n.ID)
 		}
 	})
 	var timeout <-chan time.Time
@@ -115,11 +115,11 @@ func (mgr *Manager) ask(ctx context.Context, n shard.Node, request []byte) []byt
 }
 
 // call sends a request with the full timeout, however long its client waits. It returns the response, or nil.
-func (mgr *Manager) call(node *responsiveness, peer string, request []byte) []byte {
+func (mgr *Manager) call(node *responsiveness, peer string, method uint8, request []byte) []byte {
 	ctx, cancel := context.WithTimeout(mgr.ctx, reports.AnswersWithin)
 	defer cancel()
 	sent := time.Now()
-	response, err := mgr.Cluster.Transport.Spread(ctx, peer, calls.Proxy, request)
+	response, err := mgr.Cluster.Transport.Spread(ctx, peer, method, request)
 	node.record(sent, err)
 	if err != nil {
 		return nil
@@ -127,9 +127,9 @@ func (mgr *Manager) call(node *responsiveness, peer string, request []byte) []by
 	return response
 }
 
-// awaitReturn repeats a request until the node answers or is removed. A far node never answers within suspectTimeout, so it must be
-// cleared before the next client asks.
-func (mgr *Manager) awaitReturn(node *responsiveness, id string, request []byte) {
+// awaitReturn probes the node until it answers or is removed. A far node never answers within suspectTimeout, so it must be cleared
+// before the next client asks. The failed request is no probe: it may be expensive, and fail each time.
+func (mgr *Manager) awaitReturn(node *responsiveness, id string) {
 	if !node.awaited.CompareAndSwap(false, true) {
 		return
 	}
@@ -137,7 +137,7 @@ func (mgr *Manager) awaitReturn(node *responsiveness, id string, request []byte)
 	for {
 		timing.Pause(mgr.ctx, vainInterval)
 		peer := mgr.Cluster.PeerOf(id)
-		if mgr.ctx.Err() != nil || peer == "" || mgr.call(node, peer, request) != nil {
+		if mgr.ctx.Err() != nil || peer == "" || mgr.call(node, peer, calls.Hello, nil) != nil {
 			return
 		}
 	}
