@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/platform/nettest"
 	"raftkv/kv/security/certs"
+	"raftkv/kv/security/clustersecret"
 	"raftkv/tests/cluster"
 )
 
@@ -134,26 +135,73 @@ func TestClusterRefusesACopy(t *testing.T) {
 	}
 }
 
+// gossipMoves tells n1 that n3 has the address of node i, and reports whether n1 accepts that.
+func (c twins) gossipMoves(i int) bool {
+	gossip := []map[string]any{{"node": "n3", "peer": c.addr(2, i), "since": time.Now().UnixMilli()}}
+	var known json.RawMessage
+	if err := c.all["n2"].cluster.CallJSON(c.t.Context(), c.addr(2, 1), calls.Addresses, gossip, &known); err != nil {
+		c.t.Error(err)
+	}
+	return strings.Contains(string(known), c.addr(2, i))
+}
+
 func TestGossipDoesNotMoveARunningNode(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := newTwins(t, nil)
 		c.run(c.at(3, c.original))
-		moves := func() bool {
-			gossip := []map[string]any{{"node": "n3", "peer": c.addr(2, 4), "since": time.Now().UnixMilli()}}
-			var known json.RawMessage
-			if err := c.all["n2"].cluster.CallJSON(t.Context(), c.addr(2, 1), calls.Addresses, gossip, &known); err != nil {
-				t.Fatal(err)
-			}
-			return strings.Contains(string(known), c.addr(2, 4))
-		}
-		if moves() {
+		if c.gossipMoves(4) {
 			t.Error("n1 accepts a new address of n3, which answers at its old one")
 		}
 		c.stop(c.all["n3"])
-		if !moves() {
+		if !c.gossipMoves(4) {
 			t.Error("n1 refuses a new address of n3, which has stopped")
 		}
 	})
+}
+
+// Two copies start while the original is silent. Each finds the old address free, but only the first may get the node's place.
+func TestGossipAcceptsOneOfTwoConcurrentMoves(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newTwins(t, nil)
+		silent, err := nettest.Memory.Listen(c.addr(2, 3))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer silent.Close()
+		first := make(chan bool)
+		go func() { first <- c.gossipMoves(4) }()
+		time.Sleep(calls.HelloTimeout / 2)
+		if second, first := c.gossipMoves(5), <-first; !first || second {
+			t.Errorf("n1 accepts the first move: %v, the second: %v", first, second)
+		}
+	})
+}
+
+// The old machine may start the node again, with an empty folder or for another cluster.
+func TestNodeMovesIfAnotherWithItsNameHasItsOldAddress(t *testing.T) {
+	for _, name := range []string{"without a cluster", "of another cluster"} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := newTwins(t, nil)
+				config := c.at(3, t.TempDir())
+				config.Join = []string{c.addr(2, 5)}
+				if name == "of another cluster" {
+					config.Bootstrap, config.Join = true, nil
+				} else if err := clustersecret.Write(config.Dir, *c.all["n1"].keys.Held()); err != nil { // as from a join token
+					t.Fatal(err)
+				}
+				other, err := Open(config)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer other.Close()
+				if !c.gossipMoves(4) {
+					t.Fatal("n1 ignores the gossiped address")
+				}
+				c.run(c.at(4, c.original))
+			})
+		})
+	}
 }
 
 func TestNodeMovesIfItsOldAddressReachesItself(t *testing.T) {

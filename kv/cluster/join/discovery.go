@@ -34,6 +34,9 @@ type addressBook struct {
 	fromMap  map[string]string // node -> peer address in the last applied map
 }
 
+// of returns the address that this node uses for another one, or "". mu must be held.
+func (b *addressBook) of(node string) string { return cmp.Or(b.gossiped[node].Peer, b.fromMap[node]) }
+
 // discoverAfter is how long a node whose own address is unchanged waits for a leader before it gossips. A normal
 // election is faster.
 const discoverAfter = time.Second
@@ -119,11 +122,16 @@ func (me *Member) mergeAddresses(ctx context.Context, payload []byte) error {
 	if err := json.Unmarshal(payload, &all); err != nil {
 		return fmt.Errorf("malformed list of peer addresses: %w", err)
 	}
-	twins := make([]bool, len(all))
+	asked, twins := make([]string, len(all)), make([]bool, len(all))
 	var asking sync.WaitGroup
+	me.addresses.mu.Lock()
 	for i, w := range all {
-		asking.Go(func() { twins[i] = w.Node != me.Cluster.Self && me.staysAt(ctx, w.Node, me.addressOf(w.Node), w.Peer) })
+		asked[i] = me.addresses.of(w.Node)
+		if asked[i] != "" && asked[i] != w.Peer {
+			asking.Go(func() { twins[i] = me.staysAt(ctx, w.Node, asked[i], w.Peer) })
+		}
 	}
+	me.addresses.mu.Unlock()
 	asking.Wait()
 	if err := ctx.Err(); err != nil { // no address was found silent
 		return err
@@ -137,6 +145,10 @@ func (me *Member) mergeAddresses(ctx context.Context, payload []byte) error {
 		if w.Node == me.Cluster.Self || w.Node == "" || w.Peer == "" || twins[i] {
 			continue
 		}
+		// An address that was accepted meanwhile has not been asked. A sender that still has no leader gossips again.
+		if now := me.addresses.of(w.Node); now != asked[i] && now != w.Peer {
+			continue
+		}
 		// The first entry is the sender's own address, which wins regardless of its clock.
 		if old, known := me.addresses.gossiped[w.Node]; i > 0 && known && old.Since >= w.Since {
 			continue
@@ -145,13 +157,6 @@ func (me *Member) mergeAddresses(ctx context.Context, payload []byte) error {
 		me.Cluster.Transport.SetAddr(w.Node, w.Peer)
 	}
 	return nil
-}
-
-// addressOf returns the address that this node uses for another one, or "".
-func (me *Member) addressOf(node string) string {
-	me.addresses.mu.Lock()
-	defer me.addresses.mu.Unlock()
-	return cmp.Or(me.addresses.gossiped[node].Peer, me.addresses.fromMap[node])
 }
 
 // gossipedPeers returns the gossiped addresses, sorted.

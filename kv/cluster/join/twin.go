@@ -75,11 +75,11 @@ func (me *Member) refuseTwin(ctx context.Context, m *shard.Map, info shard.Node)
 }
 
 // staysAt reports whether a node that is said to have moved still answers at its old address. That address may also lead to the
-// moved process, which then announces the new one.
+// moved process, which then announces the new one, or to a node with the same name and an empty folder.
 func (me *Member) staysAt(ctx context.Context, node, from, to string) bool {
 	if from == "" || from == to {
 		return false
 	}
 	there := me.identify(ctx, from)
-	return there.Node == node && there.Peer != "" && there.Peer != to
+	return there.Node == node && there.Cluster == me.Folder.Cluster() && there.Peer != "" && there.Peer != to
 }
