@@ -45,6 +45,7 @@ func testFirstWritesWaitForANewCluster(t *testing.T) {
 	if err == nil || !strings.HasPrefix(err.Error(), "CLUSTERDOWN") || time.Since(began).Round(time.Second) != routing.HandoverTimeout {
 		t.Errorf("without the second node: %v after %v", err, time.Since(began))
 	}
+	wantOneTimeout(t, standalone, "SET a 1", "GET b", "MULTI", "SET a 1", "SET b 1", "EXEC")
 
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -66,4 +67,30 @@ func testFirstWritesWaitForANewCluster(t *testing.T) {
 	}
 	time.Sleep(100 * time.Millisecond)
 	c.open(2, t.TempDir())
+}
+
+// wantOneTimeout sends a pipeline that no group serves. Its commands must share one timeout.
+func wantOneTimeout(t *testing.T, addr string, lines ...string) {
+	t.Helper()
+	conn, err := dialRedis(t, addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	commands := [][]string{{"AUTH", "sesame"}}
+	for _, line := range lines {
+		commands = append(commands, strings.Fields(line))
+	}
+	began := time.Now()
+	if err := conn.SendAll(commands); err != nil {
+		t.Fatal(err)
+	}
+	for range commands {
+		if _, err := conn.Receive(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if took := time.Since(began); took.Round(time.Second) != routing.HandoverTimeout {
+		t.Errorf("the pipeline takes %v", took)
+	}
 }

@@ -210,6 +210,20 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	return ok
 }
 
+// resolve is Router.Resolve, except that a connection waits only once for a slot without an owner. On a node that cannot join its
+// cluster, every command of a pipeline would otherwise add a timeout.
+func (c *conn) resolve(slot uint16) routing.Route {
+	unassigned := func(r routing.Route) bool { return r.Moving && !r.Leader && r.LeaderAddr == nil }
+	if c.mapOverdue {
+		if route := c.node.Route(slot); unassigned(route) {
+			return route
+		}
+	}
+	route := c.router.Resolve(slot)
+	c.mapOverdue = unassigned(route)
+	return route
+}
+
 // groupFor returns the local group that serves a command's slot, or a redirect. It waits while the slot migrates, and a
 // write waits for the key locks of scripts. ok is false if it would block.
 func (c *conn) groupFor(cmd command.Parsed) (g routing.Group, err kv.ReplyError, ok bool) {
@@ -226,7 +240,7 @@ func (c *conn) groupFor(cmd command.Parsed) (g routing.Group, err kv.ReplyError,
 		if route.Moving {
 			c.turn.settle() // do not delay the earlier commands
 		}
-		if route = c.router.Resolve(slot); elsewhere(route) {
+		if route = c.resolve(slot); elsewhere(route) {
 			return nil, c.router.Redirect(route, slot), true
 		}
 	}

@@ -46,6 +46,7 @@ type conn struct {
 	closing      bool // after the replies
 	gone         bool // the client does not take replies any more
 	unfenced     bool // see mustDrop
+	mapOverdue   bool // see resolve
 	hasPublished bool // this node has published a message of the client
 	beside       backgroundReader
 	pushes       pushes

@@ -127,7 +127,7 @@ func (c *conn) enqueue(cmd command.Parsed, failure kv.ReplyError) bool {
 			if c.inline {
 				return false
 			}
-			route = c.router.Resolve(slot)
+			route = c.resolve(slot)
 		}
 		switch {
 		case route.Leader:
