@@ -2,6 +2,7 @@ package password
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -97,5 +98,23 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		if strings.Contains(said, "sesame") {
 			t.Errorf("a warning has the password: %s", said)
 		}
+	}
+}
+
+// As in --password-file <(command). With a named pipe, a second read would keep a node from ever stopping.
+func TestAPipeIsReadOnce(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	fmt.Fprintln(w, "sesame")
+	w.Close()
+	s, err := Open(fmt.Sprintf("/dev/fd/%d", r.Fd()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Refresh(); err != nil || s.Changes() || s.Current() != "sesame" {
+		t.Errorf("it changes: %v, has %q, and a refresh gives: %v", s.Changes(), s.Current(), err)
 	}
 }

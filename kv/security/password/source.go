@@ -32,11 +32,14 @@ func Fixed(text string) *Source {
 }
 
 // Open returns the passwords of a file, one a line. The first is the newest; the others stay
-// valid while clients change over.
+// valid while clients change over. A pipe is read only once: another read would be empty, or block for good.
 func Open(path string) (*Source, error) {
 	s := &Source{path: path}
 	s.valid.Store(new([]string))
 	_, err := s.Refresh()
+	if info, failed := os.Stat(path); failed == nil && !info.Mode().IsRegular() {
+		s.path = ""
+	}
 	return s, err
 }
 
