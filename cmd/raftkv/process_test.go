@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/rand"
+	"encoding/hex"
 	"context"
 	"errors"
 	"io"
@@ -116,16 +118,23 @@ func TestLargeValues(t *testing.T) {
 		"set", "--data", data, "k", strings.Repeat("v", 40<<20))
 
 	// SIGTERM ends a command that is blocked on its output.
-	want(t, 0, nil, "set", "--data", data, "k", strings.Repeat("v", 1<<20))
-	get := asProcess(t, "get", "--data", data, "k")
-	r, w := newPipe(t)
-	get.Stdout = w
-	if err := get.Start(); err != nil {
-		t.Fatal(err)
+	value := make([]byte, 512<<10)
+	rand.Read(value) // a backup is compressed
+	want(t, 0, nil, "set", "--data", data, "k", hex.EncodeToString(value))
+	for _, line := range []string{"get k", "backup -", "history k --json"} {
+		t.Run(line, func(t *testing.T) {
+			t.Parallel()
+			c := asProcess(t, append(strings.Fields(line), "--data", data)...)
+			r, w := newPipe(t)
+			c.Stdout = w
+			if err := c.Start(); err != nil {
+				t.Fatal(err)
+			}
+			w.Close()
+			if _, err := io.ReadFull(r, make([]byte, 4096)); err != nil { // a part of the value
+				t.Fatal(err)
+			}
+			wantEndBy(t, c, syscall.SIGTERM)
+		})
 	}
-	w.Close()
-	if _, err := r.Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
-	wantEndBy(t, get, syscall.SIGTERM)
 }

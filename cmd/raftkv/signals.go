@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"golang.org/x/term"
 )
 
 // Ctrl-C, SIGTERM and SIGHUP cancel the command's context, so that the command can clean up. But a read from a terminal, a pipe or
@@ -25,8 +27,21 @@ const (
 	printGrace = time.Second
 )
 
-// printingCommands have nothing to clean up.
-var printingCommands = []string{"dump", "events", "get", "hot", "keys", "map", "watch"}
+// onlyPrints reports whether the command in args has nothing to clean up.
+func onlyPrints(args []string) bool {
+	if len(args) == 0 {
+		return false
+	}
+	switch args[0] {
+	case "compare", "dump", "events", "get", "history", "hot", "keys", "map", "watch":
+		return true
+	case "backup": // an unfinished file must be removed
+		return slices.Contains(args, stdioName)
+	case "status": // --watch must restore the terminal
+		return !term.IsTerminal(int(os.Stdout.Fd()))
+	}
+	return false
+}
 
 // signalContext records whether a command has consulted it. Deriving a context that can be cancelled counts as well.
 type signalContext struct {
@@ -57,7 +72,7 @@ func catchSignals(args []string) context.Context {
 	signal.Notify(signals, stopOn...)
 	notified, _ := signal.NotifyContext(context.Background(), stopOn...) // signals are caught until the exit
 	ctx := &signalContext{Context: notified}
-	prints := len(args) > 0 && slices.Contains(printingCommands, args[0])
+	prints := onlyPrints(args)
 	if len(args) > 0 && slices.Contains([]string{"up", "down", "node"}, args[0]) {
 		// After Ctrl-C these may still wait for a node that hangs. Another one ends them, unless it is a duplicate from a wrapper.
 		context.AfterFunc(notified, func() { time.AfterFunc(time.Second, func() { signal.Reset(os.Interrupt) }) })
