@@ -2,8 +2,10 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"raftkv/kv/logs/format"
 	"raftkv/kv/logs/reign"
 	"raftkv/kv/logs/show"
+	"raftkv/kv/logs/source"
 	"raftkv/kv/platform/eventlog"
 )
 
@@ -97,7 +100,7 @@ func (o *options) add(cmd *cobra.Command) {
 }
 
 // check looks for misuse before any file is read.
-func (o *options) check() error {
+func (o *options) check(ctx context.Context) error {
 	if err := o.view.Check(); err != nil {
 		return misuse{err}
 	}
@@ -134,7 +137,11 @@ func (o *options) check() error {
 			return misuse{fmt.Errorf("--leader: %w", err)}
 		}
 	}
-	if o.format.Patterns, err = readPatterns(o.patterns); err != nil {
+	o.format.Patterns, err = readPatterns(ctx, o.patterns)
+	if errors.Is(err, context.Canceled) {
+		return errInterrupted
+	}
+	if err != nil {
 		return misuse{err}
 	}
 	if err := o.format.Check(); err != nil {
@@ -145,14 +152,14 @@ func (o *options) check() error {
 
 // readPatterns replaces each @FILE by the lines of the file, but for empty ones and
 // comments.
-func readPatterns(given []string) (all []string, err error) {
+func readPatterns(ctx context.Context, given []string) (all []string, err error) {
 	for _, pattern := range given {
 		path, isFile := strings.CutPrefix(pattern, "@")
 		if !isFile {
 			all = append(all, pattern)
 			continue
 		}
-		text, err := os.ReadFile(path)
+		text, err := io.ReadAll(source.NewPipe(ctx, source.NewNamedPipe(path))) // it may be a pipe or terminal
 		if err != nil {
 			return nil, fmt.Errorf("--pattern: %w", err)
 		}

@@ -72,3 +72,26 @@ func TestSilentPipe(t *testing.T) {
 		<-ended
 	}
 }
+
+func TestInterruptEndsReadingPatterns(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "patterns")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var said strings.Builder
+	ended := make(chan int, 1)
+	go func() {
+		ended <- run(ctx, []string{"--pattern=@" + path, "-"}, streams{strings.NewReader(""), &said, &said})
+	}()
+	f, err := os.OpenFile(path, os.O_WRONLY, 0) // returns when the command has opened it
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	interrupt()
+	if code := <-ended; code != exitTrouble || !strings.Contains(said.String(), "interrupted") {
+		t.Errorf("exit code %d, %s", code, &said)
+	}
+}

@@ -28,7 +28,7 @@ func (o *options) run(ctx context.Context, args []string, std streams) error {
 }
 
 func (o *options) answer(ctx context.Context, args []string, std streams) error {
-	if err := o.check(); err != nil {
+	if err := o.check(ctx); err != nil {
 		return err
 	}
 	f, err := o.filter()
