@@ -59,6 +59,7 @@ type HealthOptions struct {
 type HealthMonitor struct {
 	HealthOptions
 	disk        diskLatency
+	awake       awakeClock
 	unreachable atomic.Pointer[[]string]
 }
 
@@ -66,7 +67,9 @@ type HealthMonitor struct {
 func NewHealthMonitor(o HealthOptions) *HealthMonitor { return &HealthMonitor{HealthOptions: o} }
 
 // ObserveWrite records the latency of a write to a Raft log.
-func (hm *HealthMonitor) ObserveWrite(took time.Duration) { hm.disk.record(took) }
+func (hm *HealthMonitor) ObserveWrite(took time.Duration) {
+	hm.disk.record(hm.awake.limit(took, time.Now()))
+}
 
 // alerts is the set of active alerts. It is not safe for concurrent use.
 type alerts struct {

@@ -44,7 +44,7 @@ func (d *diskLatency) take() (writes int, average, slowest time.Duration) {
 func (hm *HealthMonitor) checkDisk(t *alerts) {
 	about := []any{"topic", eventlog.TopicStore}
 	for _, g := range hm.Cluster.Groups() {
-		if took := g.Writing(); took >= slowSingleWrite {
+		if took := hm.awake.limit(g.Writing(), time.Now()); took >= slowSingleWrite {
 			hm.disk.record(took) // a write in progress may hang for ever
 		}
 	}

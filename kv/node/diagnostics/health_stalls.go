@@ -2,6 +2,7 @@ package diagnostics
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"raftkv/kv/platform/logline"
@@ -14,6 +15,8 @@ const (
 	// stallThreshold is the delay of a tick that is logged: long enough to cause an election, and longer than a busy
 	// machine causes.
 	stallThreshold = 500 * time.Millisecond
+	// lateTick is the delay of a tick from which on no disk is blamed for that time.
+	lateTick = 50 * time.Millisecond
 	// clockJumpThreshold is the smallest logged step of the wall clock against the monotonic clock.
 	clockJumpThreshold = 50 * time.Millisecond
 	// clockWarnInterval is the minimum time between two such warnings.
@@ -25,10 +28,12 @@ const (
 // several nodes are merged by time.
 func (hm *HealthMonitor) WatchStalls(ctx context.Context) {
 	last := time.Now()
+	hm.awake.tick(last)
 	steady, wall, _ := hm.readClocks()
 	clock := new(clockJumps)
 	for range hm.Pulse.Ticks(ctx, stallTick) {
 		now := time.Now()
+		hm.awake.tick(now)
 		if ran := now.Sub(last); ran-stallTick > stallThreshold {
 			hm.Log.Warn(logline.Stalled, "topic", "node", "from", last.UTC().Format(time.RFC3339Nano), "for",
 				ran.Round(time.Millisecond).String())
@@ -46,6 +51,35 @@ func (hm *HealthMonitor) WatchStalls(ctx context.Context) {
 			hm.Log.Warn(logline.ClockSet, "topic", "node", "by", by.Round(time.Millisecond).String(), "times", times)
 		}
 	}
+}
+
+// awakeClock knows since when the process has run without a stall. It is safe for concurrent use.
+type awakeClock struct {
+	mu          sync.Mutex
+	last, since time.Time // the last tick, and the last late one; zero before the first
+}
+
+func (c *awakeClock) tick(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.overdue(now) {
+		c.since = now
+	}
+	c.last = now
+}
+
+func (c *awakeClock) overdue(now time.Time) bool {
+	return !c.last.IsZero() && now.Sub(c.last) > stallTick+lateTick
+}
+
+// limit returns the part of a duration, which ends now, that follows the last stall.
+func (c *awakeClock) limit(took time.Duration, now time.Time) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.overdue(now) { // after a stall, a write may return before the next tick
+		return 0
+	}
+	return max(min(took, now.Sub(c.since)), 0)
 }
 
 // readClocks reads the monotonic clock and the node's wall clock. together is false if the goroutine was delayed
