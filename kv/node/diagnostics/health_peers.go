@@ -2,7 +2,9 @@ package diagnostics
 
 import (
 	"context"
+	"errors"
 	"sync"
+	"syscall"
 	"time"
 
 	"raftkv/kv/cluster/reports"
@@ -16,15 +18,31 @@ type peerHealth struct {
 	lastProbe    time.Time
 	probeError   string    // of the last probe; "" if it answered
 	failures     int       // of probes, in a row
+	unanswered   int       // of these, since the last refused connection
 	lastContact  time.Time // zero if never: the node may still be joining
 	since        time.Time // the earliest time at which it may have failed
+}
+
+// unansweredWithoutContact is the number of probes after which a peer is reported that this process has never heard. A link may
+// have failed before both processes started. A peer that refuses connections has only not started yet.
+const unansweredWithoutContact = 3
+
+func (p *peerHealth) noteProbe(err error) {
+	switch {
+	case err == nil:
+		p.probeError, p.failures, p.unanswered = "", 0, 0
+	case errors.Is(err, syscall.ECONNREFUSED):
+		p.probeError, p.failures, p.unanswered = err.Error(), p.failures+1, 0
+	default:
+		p.probeError, p.failures, p.unanswered = err.Error(), p.failures+1, p.unanswered+1
+	}
 }
 
 // checkPeers returns the nodes that have fallen silent, and updates Unreachable. It probes only nodes without recent traffic.
 func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[string]*peerHealth) (silent []string) {
 	now := time.Now()
 	quiet := make(map[string]string) // peer addresses by node
-	fell := false                    // a peer with steady traffic has gone quiet
+	fell := false                    // a peer with steady traffic has gone quiet, or one has failed its first probe
 	for _, info := range hm.Cluster.OtherNodes(hm.Cluster.Map()) {
 		p := peers[info.ID]
 		if p == nil {
@@ -36,7 +54,7 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 			p.lastContact = now.Add(-heard)
 		}
 		if heard >= 0 && heard < reports.AnswersWithin {
-			p.probeError, p.failures = "", 0
+			p.noteProbe(nil)
 			p.activeChecks++
 			continue
 		}
@@ -47,7 +65,7 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 		case p.probeError == "": // it is normally quiet
 			p.since = now
 		}
-		p.activeChecks = 0
+		p.activeChecks, fell = 0, fell || p.failures == 1
 	}
 	var asking sync.WaitGroup
 	for id, addr := range quiet {
@@ -55,12 +73,8 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 		if p := peers[id]; fell || p.probeError != "" || now.Sub(p.lastProbe) >= idleProbeInterval {
 			p.lastProbe = now
 			asking.Go(func() {
-				if _, err := hm.Cluster.Hello(ctx, addr); err != nil {
-					p.probeError = err.Error()
-					p.failures++
-				} else {
-					p.probeError, p.failures = "", 0
-				}
+				_, err := hm.Cluster.Hello(ctx, addr)
+				p.noteProbe(err)
 			})
 		}
 	}
@@ -79,7 +93,7 @@ func (hm *HealthMonitor) checkPeers(ctx context.Context, t *alerts, peers map[st
 		if p.failures > 1 {
 			unreachable = append(unreachable, info.ID)
 		}
-		if p.probeError != "" && !p.lastContact.IsZero() {
+		if p.probeError != "" && (!p.lastContact.IsZero() || p.unanswered >= unansweredWithoutContact) {
 			silent = append(silent, info.ID)
 			t.raise(alertKey{logline.Silent, info.ID}, logline.SilentOver, p.since, []any{"topic", eventlog.TopicReplication, "peer", info.ID}, []any{"error", p.probeError})
 		}
