@@ -26,7 +26,7 @@ var MemberChange = regexp.MustCompile(`^node (\S+) (?:(is removed)$|joins, )`)
 // error therefore gets these lines, too. An idle node writes none of them.
 func Essential(message string) bool {
 	switch message {
-	case Starting, Stopped, MovedAway, RaftRemoved, RaftCandidate, RaftWon:
+	case Starting, Stopped, MovedAway, RaftRemoved, RaftCandidate, RaftVote, RaftWon:
 		return true
 	}
 	for _, end := range AlertEnds {

@@ -70,6 +70,30 @@ const (
 	MoveBegins  = "migration begins"
 )
 
+// The end of a leadership, as the leader and as each follower saw it. Both lines have the leader's term.
+const (
+	// LeadershipEnds has "reason" and ContactAgo.
+	LeadershipEnds = "leadership ends"
+	// FollowingEnds has "leader" and HeardAgo.
+	FollowingEnds = "no longer following"
+
+	// ContactAgo is the age of the newest request that a majority has answered. The leader served no later request of a client.
+	ContactAgo = "contact_ago"
+	// HeardAgo is the time since the leader's last request.
+	HeardAgo = "heard_ago"
+)
+
+// The reasons of LeadershipEnds.
+const (
+	EndFailure    = "failure"
+	EndShutdown   = "shutdown" // of the replica, usually with its node
+	EndResigned   = "resigned" // without a handover
+	EndLostQuorum = "lost quorum"
+	EndHandover   = "handover"
+	EndRemoved    = "removed"
+	EndDeposed    = "deposed" // by a later term
+)
+
 // Faults that were injected.
 const (
 	Fault     = "a fault begins"

@@ -71,6 +71,7 @@ type Group struct {
 	serving      atomic.Uint64 // the term in which this replica serves as leader, or 0
 	led          atomic.Int64  // when a leader was known last, Unix time in ns; see Settling
 	reigns       reigns
+	leaderLog    leaderLog
 	fitness      fitness
 	lastQuestion atomic.Pointer[askedQuestion] // see PredecessorTrouble
 	refusedAt    atomic.Pointer[time.Time]     // see awaitsRetry
@@ -192,6 +193,7 @@ func (g *Group) Waiting() (proposals, bytes int) { return g.proposer.waiting() }
 // Disconnect takes the replica off the network for good, so that it neither keeps nor wins a leadership. It does not
 // wait for the disk. The caller must still call Close.
 func (g *Group) Disconnect() {
+	g.leaderLog.closing.Store(true)
 	g.serve(0)
 	g.config.Transport.Close()
 }

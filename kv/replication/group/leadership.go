@@ -238,6 +238,8 @@ func (g *Group) TransferLeadership(to raft.ServerID) error {
 	}
 	g.config.Logger.Info(logline.HandsOver, "topic", "leadership", "group", g.config.ID, "term", g.serving.Load(), "to", string(to))
 	g.serve(0)
+	g.leaderLog.handingOver.Store(true)
+	defer g.leaderLog.handingOver.Store(false)
 	if err := ending(g, g.raft.LeadershipTransferToServer(server.ID, server.Address)).Error(); err != nil {
 		g.askResume()
 		return fmt.Errorf("transfer leadership of group %d: %w", g.config.ID, err)
