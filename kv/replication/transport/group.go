@@ -221,6 +221,9 @@ func (g *Group) acknowledge(id raft.ServerID, sent time.Time, args *raft.AppendE
 	if resp.Success && !isHeartbeat(args) {
 		match = args.PrevLogEntry + uint64(len(args.Entries))
 	}
+	if probe.Enabled && WatchAck != nil {
+		WatchAck(g.id, id, args.Term, sent)
+	}
 	(*fn)(id, args.Term, sent, match)
 }
 

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -14,6 +15,9 @@ var Watch func(group uint32, from string, request, response any)
 
 // WatchRPC gets the progress of requests, so that the playground can draw those in flight. Only the simulator sets and calls it.
 var WatchRPC func(RPCProgress)
+
+// WatchAck gets each append or heartbeat that a peer has answered in its term. Only the simulator sets and calls it.
+var WatchAck func(group uint32, peer raft.ServerID, term uint64, sent time.Time)
 
 // RPCProgress says how far a request has got. Its sender and Number identify the request.
 type RPCProgress struct {

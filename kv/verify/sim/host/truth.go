@@ -18,5 +18,20 @@ func (w *World) record(c protocol.Change) {
 func (w *World) recordReport(machine string, data []byte) {
 	c := protocol.Change{Machine: machine}
 	_ = json.Unmarshal(data, &c) // the module has encoded it
+	if c.Kind == protocol.Confirmed || c.Kind == protocol.Heard {
+		key := contactKey{c.Kind, c.Machine, c.Group, c.Term}
+		if i, known := w.contacts[key]; known {
+			w.truth[i].Time = c.Time
+			return
+		}
+		w.contacts[key] = len(w.truth)
+	}
 	w.record(c)
+}
+
+type contactKey struct {
+	kind    protocol.ChangeKind
+	machine string
+	group   uint32
+	term    uint64
 }

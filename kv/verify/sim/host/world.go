@@ -65,13 +65,14 @@ type World struct {
 	claims    map[string]claim // by subject
 	violation *Violation
 	truth     []protocol.Change
-	err       error // of the runtime; it ends the world
+	contacts  map[contactKey]int // indexes in truth
+	err       error              // of the runtime; it ends the world
 }
 
 // New returns a world without machines. The seed also chooses how fast its network and its processes are.
 func New(runtime Runtime, seed uint64) *World {
 	w := &World{runtime: runtime, chance: rand.New(rand.NewPCG(seed, 0)), machines: make(map[string]*machine)}
-	w.reached, w.claims = make(map[string]int), make(map[string]claim)
+	w.reached, w.claims, w.contacts = make(map[string]int), make(map[string]claim), make(map[contactKey]int)
 	w.jitter = 50 * time.Microsecond << w.chance.IntN(5)
 	w.network = network{world: w, ports: make(map[string]*port), latency: 200 * time.Microsecond << w.chance.IntN(4)}
 	return w

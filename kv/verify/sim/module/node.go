@@ -90,7 +90,9 @@ func runNode(spec nodeSpec) error {
 	}
 	fmt.Printf("node %s%s%s/node.jsonl\n", n.ID(), logline.ConsoleRuns, protocol.LogDir)
 	serveJSON(func(r nodeRequest) nodeAnswer { return answerDriver(n, &config.Reloadable, r) })
-	if err = n.Wait(guest.Terminated); err != nil {
+	err = n.Wait(guest.Terminated)
+	reportChange(protocol.Change{Kind: protocol.ShutsDown})
+	if err != nil {
 		probe.Stall(probe.Failing)
 	}
 	return errors.Join(err, n.Close())
@@ -166,6 +168,7 @@ func answerDriver(n *node.Node, settings *node.Reloadable, r nodeRequest) nodeAn
 		err = n.Reload(*settings)
 	case r.Losing != nil:
 		probes.locked(func() { probes.losing = *r.Losing })
+		reportChange(protocol.Change{Kind: protocol.LosesAnswers, Percent: *r.Losing})
 	case r.Replicas:
 		answer.Replicas = describeReplicas(n)
 	}

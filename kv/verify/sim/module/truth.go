@@ -18,6 +18,7 @@ import (
 func reportChange(c protocol.Change) { guest.Report(protocol.Changed, string(encode(c))) }
 
 func reportVoters(group uint32, replicas []string) {
+	contactOf(group).voters = replicas
 	c := protocol.Change{Kind: protocol.UsesVoters, Group: group}
 	for _, replica := range replicas {
 		c.Voters = append(c.Voters, shard.NodeOf(replica))
@@ -44,11 +45,13 @@ func reportLeadership(n *node.Node) {
 			report(p.Group, r.Term)
 		}
 	}
+	transport.WatchAck = reportAck
 	guest.OnIdle = func() {
 		for group := range terms {
 			terms[group] = 0
 		}
 		for _, g := range n.OpenReplicas() {
+			reportHeard(g)
 			if g.Leader() == g.Replica() {
 				terms[g.ID()] = g.CurrentTerm()
 			}
