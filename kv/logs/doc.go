@@ -19,6 +19,7 @@
 //   - The prefilter on raw bytes (filter/bytes.go) may have false positives, never false negatives.
 //   - A view claims only what lines prove, and shows these lines. Nearness in time proves
 //     nothing, so an injected fault is never given as a cause.
+//   - A figure is the difference of two logged times. Silence gives only a bound, or "not known".
 //   - Conditions choose the lines to show, not the lines to read: --timeline, --trace and --diagram
 //     need others, too.
 //

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/platform/logline"
 	"raftkv/kv/verify/history"
 	"raftkv/kv/verify/sim"
 	"raftkv/kv/verify/sim/host"
@@ -65,11 +66,13 @@ func searchAndSave(t *testing.T) string {
 	return dir
 }
 
-// singleFaults has the first cause that --why must name in the scenarios with one fault. Its node is judged like any statement.
-var singleFaults = map[string]string{
+// firstCauses has the first cause that --why must name in some scenarios. Its node is judged like any statement.
+var firstCauses = map[string]string{
 	"failover": "crashed", "script-failover": "crashed", "blocked-pop": "crashed", "snapshot-install": "crashed",
 	"no-quorum": "2 of 3 nodes were down", "sick-leader": "resigned", "pre-vote": "got no heartbeat|cut off|link",
 	"stale-leader": "lost contact with a majority|got no heartbeat|cut off", "two-leaders": "two leaders.*voted twice",
+	"two-cuts": "n3 was cut off from n1 and n2", "cut-behind-crash": "link between n1 and n2", "cut-and-pause": "no majority was left",
+	"split": "split: n1 and n2 on one side", "paused-write": "n1 hung", "cut-behind-restarts": "link between n1 and n2",
 }
 
 // excerpt selects lines of a run's logs.
@@ -77,6 +80,7 @@ type excerpt struct {
 	period
 	missing  string // a node
 	noFaults bool   // as in production, no line announces a fault
+	noFacts  bool   // as in releases up to 1.4, no line tells the end of a leadership
 }
 
 func (e excerpt) complete() bool { return e.period == period{0, forever} && e.missing == "" }
@@ -98,8 +102,11 @@ func judgeRuns(t *testing.T, folder string) {
 				}
 				j.timeline(logfilter(t, "--timeline", copied))
 				first := j.why(logfilter(t, "--why", "--json", copied))
-				if e.complete() && !regexp.MustCompile(singleFaults[name]).MatchString(first) {
-					j.wrong(first, "want the cause %q", singleFaults[name])
+				if e.complete() && !regexp.MustCompile(firstCauses[name]).MatchString(first) {
+					j.wrong(first, "want the cause %q", firstCauses[name])
+				}
+				for _, text := range j.faults {
+					t.Errorf("logs of %v, without %q, no facts %v, no faults %v: %s", e.period, e.missing, e.noFacts, e.noFaults, text)
 				}
 			}
 		})
@@ -118,9 +125,9 @@ func logfilter(t *testing.T, args ...string) string {
 }
 
 type logLine struct {
-	T           time.Time
-	Node, Topic string
-	text        string
+	T                time.Time
+	Node, Topic, Msg string
+	text             string
 }
 
 func readLogs(t *testing.T, dir string) (all []logLine) {
@@ -140,7 +147,7 @@ func excerpts(logs []logLine) []excerpt {
 	random := rand.New(rand.NewPCG(uint64(len(logs)), 0))
 	moment := func() time.Duration { return logs[random.IntN(len(logs))].T.Sub(host.Epoch) }
 	whole := period{0, forever}
-	all := []excerpt{{period: whole}, {period: whole, noFaults: true}, {period: period{moment(), forever}}}
+	all := []excerpt{{period: whole}, {period: whole, noFaults: true}, {period: whole, noFacts: true}, {period: period{moment(), forever}}}
 	for _, node := range []string{"n1", "n2", "n3"} {
 		all = append(all, excerpt{period: whole, missing: node}, excerpt{period: period{0, moment()}, missing: node},
 			excerpt{period: period{0, moment()}}, excerpt{period: period{0, moment()}, noFaults: true})
@@ -152,7 +159,8 @@ func excerpts(logs []logLine) []excerpt {
 func (j *judge) write(logs []logLine) string {
 	dir, files := j.t.TempDir(), make(map[string][]byte)
 	for _, l := range logs {
-		if at := l.T.Sub(host.Epoch); j.touches(period{at, at}) && l.Node != j.missing && (!j.noFaults || l.Topic != "fault") {
+		hidden := j.noFaults && l.Topic == "fault" || j.noFacts && (l.Msg == logline.LeadershipEnds || l.Msg == logline.FollowingEnds)
+		if at := l.T.Sub(host.Epoch); j.touches(period{at, at}) && l.Node != j.missing && !hidden {
 			files[l.Node], j.end = append(files[l.Node], l.text...), max(j.end, at)
 		}
 	}

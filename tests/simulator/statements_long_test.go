@@ -23,7 +23,7 @@ const (
 	// detection is how long a failure may go without any line, and alerting how long without an alert or its resolution.
 	detection, alerting = time.Second, 4 * time.Second
 	// absent are the kinds of facts in which a node does not run, and disturbed those in which it may not answer.
-	absent, disturbed = "crash stop pause", absent + " network slow failing"
+	absent, disturbed = "crash stop pause", absent + " network lost-answers slow failing"
 )
 
 // judge compares logfilter's output for one excerpt with the truth. A statement that it does not understand is wrong.
@@ -33,11 +33,13 @@ type judge struct {
 	truth   truth
 	end     time.Duration // of the last line
 	counts  map[string]int
+	faults  []string // the wrong statements
+	named   []namedLink
 	figures map[string]bool // the outages of the timeline, in the words of --why; true if it must repeat one
 }
 
 func (j *judge) wrong(statement, format string, args ...any) {
-	j.t.Errorf("logs of %v, without %q, no faults %v: %s: %s", j.period, j.missing, j.noFaults, statement, fmt.Sprintf(format, args...))
+	j.faults = append(j.faults, statement+": "+fmt.Sprintf(format, args...))
 }
 
 const lateVotes = "its votes arrived after a later election"
@@ -105,7 +107,7 @@ func (j *judge) timeline(out string) {
 				previous = x
 			}
 		} else if m := outageRow.FindStringSubmatch(row[3]); m != nil {
-			gaps[group] = append(gaps[group], j.outage(statement, group, at, m))
+			gaps[group] = append(gaps[group], j.outage(statement, group, at, previous, m))
 			if m[4] != "" && previous != nil {
 				j.cause(statement, m[4], previous, period{at, gaps[group][len(gaps[group])-1].to})
 			}
@@ -140,7 +142,11 @@ func (j *judge) timeline(out string) {
 func (j *judge) total(statement string, group uint32, text string) {
 	var sum time.Duration
 	whole := period{0, j.end}
-	for _, o := range whole.without(whole.without(j.truth.unreachable(group))) { // the union
+	outages := j.truth.outages(group)
+	for _, x := range j.truth.reigns(group) {
+		outages = append(outages, j.truth.unreachable(x))
+	}
+	for _, o := range whole.without(whole.without(outages)) { // the union
 		sum += o.length()
 	}
 	if allowed, _ := j.bounds(cmp.Or(text, "0s")); allowed.from > sum+tolerance {
@@ -174,10 +180,13 @@ func (j *judge) leader(statement string, group uint32, at time.Duration, m []str
 	if m[4] != "" {
 		ends.to += detection
 	}
+	if strings.HasPrefix(m[3], "at least") { // its last request may have been under way when it died
+		ends.to = max(ends.to, min(x.heard, j.truth.unreachable(x).to))
+	}
 	if allowed, _ := j.bounds(m[3]); !allowed.touches(period{ends.from - at, ends.to - at}) {
 		j.wrong(statement, "it led %v", j.truth.undisputed(x))
 	}
-	older := slices.DeleteFunc(slices.Clone(reigns[:i]), func(x *fact) bool { return j.truth.undisputed(x).length() == 0 })
+	older := slices.DeleteFunc(slices.Clone(reigns[:i]), func(y *fact) bool { return j.truth.undisputed(y).length() == 0 || y.term == x.term })
 	switch {
 	case m[5] == "":
 	case m[5] == lateVotes && j.truth.undisputed(x).length() == 0:
@@ -194,7 +203,7 @@ func (j *judge) leader(statement string, group uint32, at time.Duration, m []str
 	return x
 }
 
-func (j *judge) outage(statement string, group uint32, at time.Duration, m []string) period {
+func (j *judge) outage(statement string, group uint32, at time.Duration, old *fact, m []string) period {
 	allowed, drawn := j.bounds(m[3])
 	p, name := period{at, at + drawn}, fmt.Sprint("group ", group)
 	if group == 0 {
@@ -207,12 +216,11 @@ func (j *judge) outage(statement string, group uint32, at time.Duration, m []str
 	}
 	j.counts["outages"]++
 	outages := j.truth.outages(group)
-	if strings.Contains(m[1], "reachable") {
-		outages = j.truth.unreachable(group)
+	outages = append(bridged(outages), outages...)
+	if strings.Contains(m[1], "reachable") && old != nil {
+		outages = []period{j.truth.unreachable(old)}
 	}
-	outages = slices.DeleteFunc(append(bridged(outages), outages...), func(o period) bool {
-		return (min(o.to, j.end) - p.to).Abs() > tolerance+drawn/200
-	})
+	outages = slices.DeleteFunc(outages, func(o period) bool { return (min(o.to, j.end) - p.to).Abs() > tolerance+drawn/200 })
 	if !j.lasts(m[3], outages) && (allowed.from > 0 || len(outages) > 0) {
 		j.wrong(statement, "the outage was %v", outages)
 	}
@@ -223,7 +231,7 @@ func (j *judge) outage(statement string, group uint32, at time.Duration, m []str
 var causes = []struct {
 	text  *regexp.Regexp // the node, and perhaps the length of the fact
 	facts string
-	own   bool // the fact is of the nodes that suspects returns
+	own   bool // the fact is of a node that the text names
 	lag   time.Duration
 }{
 	{regexp.MustCompile(`^(n\d+) crashed(?:, and restarted after ` + lengthPattern + `)?$`), "crash", true, 0},
@@ -232,7 +240,8 @@ var causes = []struct {
 	{regexp.MustCompile(`^(n\d+) (?:hung: its process )?did not run for ` + lengthPattern + `$`), "pause", true, 0},
 	{regexp.MustCompile(`^(n\d+) handed over$`), "handover", false, alerting},
 	{regexp.MustCompile(`^n\d+ started an election while (n\d+) led$`), "campaign handover " + disturbed, false, alerting},
-	{regexp.MustCompile(`^(n\d+) lost contact with a majority$`), disturbed, true, detection},
+	{regexp.MustCompile(`^(n\d+) shut down its replica$`), "stopping", true, 0},
+	{regexp.MustCompile(`^(n\d+) lost contact with a majority$`), "no-majority", true, 0},
 	{regexp.MustCompile(`^n\d+ got no heartbeat from (n\d+)(?: within its election timeout)?$`), disturbed, true, detection},
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its entries do not reach a majority$`), disturbed + " full", false, alerting},
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its disk [\w ']+$`), "slow full", true, alerting},
@@ -245,7 +254,7 @@ var causes = []struct {
 	{regexp.MustCompile(`^(n\d+) was down: `), "crash stop", true, 0},
 	{regexp.MustCompile(`^(n\d+) hung, or its machine failed: `), absent, true, 0},
 	{regexp.MustCompile(`^(n\d+) did not answer; `), disturbed, false, 0},
-	{regexp.MustCompile(`^(n\d+) stepped down; the logs do not tell why$`), "leads", true, detection},
+	{regexp.MustCompile(`^(n\d+) stepped down(?: for a later term|; the logs do not tell why)$`), "leads", true, detection},
 }
 
 // cause judges a statement about the time p. old is the reign that it is said to have ended, or nil.
@@ -267,7 +276,12 @@ func (j *judge) cause(statement, text string, old *fact, p period) {
 		var nodes []string
 		during := period{p.from - c.lag, p.to}.widened(tolerance)
 		if c.own {
-			nodes = j.suspects(text, m[1], during)
+			nodes = nodeName.FindAllString(m[0], 2)
+		}
+		for _, shutdown := range j.truth.find("stopping", during, m[1]) {
+			if c.facts == "stop" { // a leadership ends before its process does
+				during.to = max(during.to, shutdown.to)
+			}
 		}
 		found := j.truth.find(c.facts, during, nodes...)
 		switch {
@@ -281,35 +295,6 @@ func (j *judge) cause(statement, text string, old *fact, p period) {
 		return
 	}
 	j.wrong(statement, "not understood")
-}
-
-// suspects returns the nodes whose faults can make a statement about a node true.
-func (j *judge) suspects(text, node string, p period) []string {
-	switch {
-	case strings.Contains(text, "got no heartbeat"):
-		return nodeName.FindAllString(text, 2)
-	case strings.Contains(text, "lost contact"):
-		nodes := []string{node}
-		for _, f := range j.truth {
-			if !slices.Contains(nodes, f.node) && (truth{f}).find(disturbed, p) != nil {
-				nodes = append(nodes, f.node)
-			}
-		}
-		if len(nodes) > 2 { // with three voters or more, the leader can spare one follower
-			return nodes
-		}
-	}
-	return []string{node}
-}
-
-// spansFault reports whether a network incident covers one of its faults, as far as its nodes ran and the excerpt reaches.
-func (j *judge) spansFault(p period, nodes []string) bool {
-	excused := append(j.truth.find(absent, j.period, nodes...), p)
-	return slices.ContainsFunc(j.truth.find("network", p, nodes...), func(fault period) bool {
-		return !slices.ContainsFunc(fault.within(period{j.from, j.end}).without(excused), func(rest period) bool {
-			return rest.length() > alerting
-		})
-	})
 }
 
 type incident struct {
@@ -329,6 +314,7 @@ func (j *judge) why(out string) (first string) {
 			j.incident(in)
 		}
 	}
+	j.lastingCuts()
 	for figure, required := range j.figures {
 		if required {
 			j.wrong("--why", "lacks %q", figure)
@@ -363,6 +349,10 @@ func (j *judge) incident(in incident) {
 		j.twoLeaders(in.Text)
 		return
 	case "lost quorum":
+		if _, rest, is := strings.Cut(in.Text, ", and not all of "); is {
+			failed := func(l [2]string) bool { return j.failed(l, p) }
+			require(slices.ContainsFunc(pairs(nodeName.FindAllString(rest, -1)), failed), "they reached each other")
+		}
 		for _, node := range in.Nodes {
 			require(covered(absent, tolerance, node), node+" ran")
 		}
@@ -371,12 +361,13 @@ func (j *judge) incident(in incident) {
 			require(j.truth.find("pause", p, node) != nil, node+" ran")
 		}
 	case "cut off", "link":
-		require(j.truth.find("network", p, nodeName.FindAllString(in.Text, -1)...) != nil, "the network was intact")
-		require(covered(disturbed, alerting), "it was shorter")
-		require(j.spansFault(p, nodeName.FindAllString(in.Text, -1)), fmt.Sprint("it was longer: ", j.truth.find("network", p)))
+		j.network(statement, in, p)
 	case "hot slot", "snapshot loop": // these only repeat an alert, and the truth has neither load nor snapshots
 		j.counts["incidents not judged"]++
 	default:
+		if in.Kind == string(why.Gone) { // it names the fault, as far as the logs tell
+			j.named = append(j.named, namedLink{[2]string{in.Nodes[0], ""}, p})
+		}
 		texts = append(texts, in.Text)
 	}
 	for _, text := range texts {
@@ -389,9 +380,25 @@ func (j *judge) incident(in incident) {
 		}
 	}
 	for _, text := range in.Clients {
+		if m := longestGap.FindStringSubmatch(text); m != nil {
+			text = m[1]
+			j.excuseShorter(m[2], m[3])
+		}
 		_, same := j.figures[text]
 		require(same || strings.HasPrefix(text, "meanwhile "), "the timeline lacks the figure: "+text)
 		j.figures[text] = false
+	}
+}
+
+var longestGap = regexp.MustCompile(`^((.+ had )no .*?` + lengthPattern + `), the longest of \d+ gaps$`)
+
+// excuseShorter notes that --why need not repeat the figures of a group up to a length.
+func (j *judge) excuseShorter(prefix, length string) {
+	_, longest := j.bounds(length)
+	for figure := range j.figures {
+		if _, drawn := j.bounds(figure[strings.LastIndex(figure, " ")+1:]); strings.HasPrefix(figure, prefix) && drawn <= longest {
+			j.figures[figure] = false
+		}
 	}
 }
 

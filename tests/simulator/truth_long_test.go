@@ -14,11 +14,16 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim"
+	"raftkv/kv/verify/sim/host"
 	"raftkv/kv/verify/sim/protocol"
 )
 
-const forever = 1000 * time.Hour
+const (
+	forever           = 1000 * time.Hour
+	heartbeatInterval = 100 * time.Millisecond
+)
 
 // period is a time since the world began.
 type period struct{ from, to time.Duration }
@@ -45,13 +50,17 @@ func (p period) without(others []period) (rest []period) {
 	return rest
 }
 
-// fact is a period of the ground truth. kind is leads, voters, crash, stop, pause, handover, network or disk, or another kind of fault.
+// fact is a period of the ground truth. kind is runs, leads, no-majority, voters, stopping, crash, stop, pause, handover, or a kind of
+// fault. A fault of the network is also a fact for each link that it affects, of the kind cut or impaired.
 type fact struct {
 	period
 	kind, node string // an empty node stands for any
+	peer       string // to which node sends over the link
 	group      uint32
 	term       uint64
 	voters     []string // of the group, as the node knows them
+	// Of a leader: when it sent the newest request that a majority has answered, and when a follower last heard it.
+	contact, heard time.Duration
 }
 
 // truth is the simulator's own record of a run.
@@ -66,78 +75,147 @@ var faultKinds = map[string]string{
 
 var nodeName = regexp.MustCompile(`\bn\d+\b`)
 
-func readTruth(t *testing.T, dir string) (all truth) {
+func readTruth(t *testing.T, dir string) truth {
 	var changes []protocol.Change
 	if err := json.Unmarshal(must(os.ReadFile(filepath.Join(dir, sim.TruthFile)))(t), &changes); err != nil {
 		t.Fatal(err)
 	}
-	open := make(map[[2]string][]*fact) // by machine and subject
+	r := truthReader{open: make(map[[2]string][]*fact)}
 	for _, c := range changes {
-		begin := func(subject, kind string, nodes ...string) {
-			if len(nodes) == 0 {
-				nodes = []string{""}
-			}
-			for _, node := range nodes {
-				f, key := &fact{period{c.At, forever}, kind, node, c.Group, c.Term, c.Voters}, [2]string{c.Machine, subject}
-				all, open[key] = append(all, f), append(open[key], f)
-			}
+		if c.Kind == protocol.Started && nodeName.MatchString(c.Machine) && !slices.Contains(r.nodes, c.Machine) {
+			r.nodes = append(r.nodes, c.Machine)
 		}
-		end := func(subject string) {
-			for key, facts := range open {
-				if key[0] == c.Machine && (subject == "" || key[1] == subject) {
-					for _, f := range facts {
-						f.to = c.At
-					}
-					delete(open, key)
-				}
-			}
-		}
-		switch c.Kind {
-		case protocol.Started:
-			end("")
-		case protocol.Exited:
-			end("")
-			// A node that has failed exits with 1, whether or not it completes its shutdown.
-			if c.Code <= 1 {
-				begin("down", "stop", c.Machine)
-			}
-			if c.Code != 0 {
-				begin("down", "crash", c.Machine)
-			}
-		case protocol.Leads:
-			if end(fmt.Sprint(c.Group)); c.Term != 0 {
-				begin(fmt.Sprint(c.Group), "leads", c.Machine)
-			}
-		case protocol.UsesVoters:
-			subject := fmt.Sprint("voters of ", c.Group)
-			end(subject)
-			begin(subject, "voters", c.Machine)
-		case protocol.HandsOver:
-			begin("handover", "handover", c.Machine)
-			end("handover")
-		case protocol.FaultBegins:
-			kind, _, _ := strings.Cut(c.Fault, " ")
-			begin(c.Fault, cmp.Or(faultKinds[kind], kind), nodeName.FindAllString(c.Fault, -1)...)
-			if kind == "fail-fsync" && slices.Contains(strings.Fields(c.Fault), c.Machine) { // a store stays failed until the exit
-				begin("latched", "failing", c.Machine)
-			}
-		case protocol.FaultEnds:
-			end(c.Fault)
-		case protocol.Ordered:
-			switch o := c.Order; o.Op {
-			case protocol.Pause:
-				begin("pause", "pause", c.Machine)
-			case protocol.Resume:
-				end("pause")
-			case protocol.Impair, protocol.Break:
-				begin(fmt.Sprint(o.ID), "network", slices.Concat(o.Links.From, o.Links.To)...)
-				end("0") // a break has no duration
-			case protocol.Repair:
-				end(fmt.Sprint(o.ID))
+	}
+	for _, r.change = range changes {
+		r.apply(t)
+	}
+	leaders := slices.DeleteFunc(slices.Clone(r.all), func(f *fact) bool { return f.kind != "leads" })
+	for _, c := range changes {
+		for _, x := range leaders {
+			switch {
+			case x.group != c.Group || x.term != c.Term:
+			case c.Kind == protocol.Confirmed && c.Machine == x.node:
+				x.contact = c.Time.Sub(host.Epoch)
+			case c.Kind == protocol.Heard:
+				x.heard = max(x.heard, c.Time.Sub(host.Epoch))
 			}
 		}
 	}
-	return all
+	for _, x := range leaders {
+		if silent := (period{max(x.from, x.contact), x.to}); silent.length() > heartbeatInterval+tolerance {
+			r.all = append(r.all, &fact{period: silent, kind: "no-majority", node: x.node})
+		}
+	}
+	return r.all
+}
+
+// truthReader turns changes into periods.
+type truthReader struct {
+	all    truth
+	nodes  []string
+	open   map[[2]string][]*fact // by machine and subject
+	change protocol.Change
+}
+
+func (r *truthReader) add(subject, kind, node, peer string) {
+	c, key := r.change, [2]string{r.change.Machine, subject}
+	f := &fact{period: period{c.At, forever}, kind: kind, node: node, peer: peer, group: c.Group, term: c.Term, voters: c.Voters}
+	r.all, r.open[key] = append(r.all, f), append(r.open[key], f)
+}
+
+func (r *truthReader) begin(subject, kind string, nodes ...string) {
+	if len(nodes) == 0 {
+		nodes = []string{""}
+	}
+	for _, node := range nodes {
+		r.add(subject, kind, node, "")
+	}
+}
+
+func (r *truthReader) beginLinks(subject string, senders []string, kind func(from, to string) string) {
+	for _, from := range senders {
+		for _, to := range r.nodes {
+			if k := kind(from, to); k != "" && from != to {
+				r.add(subject, k, from, to)
+			}
+		}
+	}
+}
+
+// end ends the facts of a subject on the machine, or all of them.
+func (r *truthReader) end(subject string) {
+	for key, facts := range r.open {
+		if key[0] == r.change.Machine && (subject == "" || key[1] == subject) {
+			for _, f := range facts {
+				f.to = r.change.At
+			}
+			delete(r.open, key)
+		}
+	}
+}
+
+func (r *truthReader) apply(t *testing.T) {
+	switch c := r.change; c.Kind {
+	case protocol.Started:
+		r.end("")
+		r.begin("process", "runs", c.Machine)
+	case protocol.ShutsDown:
+		r.begin("process", "stopping", c.Machine)
+	case protocol.Exited:
+		r.end("")
+		// A node that has failed exits with 1, whether or not it completes its shutdown.
+		if c.Code <= 1 {
+			r.begin("down", "stop", c.Machine)
+		}
+		if c.Code != 0 {
+			r.begin("down", "crash", c.Machine)
+		}
+	case protocol.Leads:
+		r.end(fmt.Sprint(c.Group))
+		if c.Term != 0 {
+			r.begin(fmt.Sprint(c.Group), "leads", c.Machine)
+		}
+	case protocol.UsesVoters:
+		subject := fmt.Sprint("voters of ", c.Group)
+		r.end(subject)
+		r.begin(subject, "voters", c.Machine)
+	case protocol.HandsOver:
+		r.begin("handover", "handover", c.Machine)
+		r.end("handover")
+	case protocol.LosesAnswers:
+		r.end("answers")
+		if c.Percent > 0 {
+			r.begin("answers", "lost-answers", c.Machine)
+			r.beginLinks("answers", []string{c.Machine}, func(_, _ string) string { return "impaired" })
+		}
+	case protocol.FaultBegins:
+		kind, _, _ := strings.Cut(c.Fault, " ")
+		r.begin(c.Fault, cmp.Or(faultKinds[kind], kind), nodeName.FindAllString(c.Fault, -1)...)
+		if kind == "fail-fsync" && slices.Contains(strings.Fields(c.Fault), c.Machine) { // a store stays failed until the exit
+			r.begin("latched", "failing", c.Machine)
+		}
+		f := must(faultinject.Parse(c.Fault))(t)
+		r.beginLinks(c.Fault, []string{c.Machine}, func(from, to string) string { return linkKind(f, from, to) })
+	case protocol.FaultEnds:
+		r.end(c.Fault)
+	case protocol.Ordered:
+		r.applyOrder(c.Order)
+	}
+}
+
+func (r *truthReader) applyOrder(o *protocol.Order) {
+	switch id := fmt.Sprint(o.ID); o.Op {
+	case protocol.Pause:
+		r.begin("pause", "pause", o.Machine)
+	case protocol.Resume:
+		r.end("pause")
+	case protocol.Impair, protocol.Break:
+		r.begin(id, "network", slices.Concat(o.Links.From, o.Links.To)...)
+		r.beginLinks(id, r.nodes, func(from, to string) string { return orderedLinkKind(o, from, to) })
+		r.end("0") // a break has no duration
+	case protocol.Repair:
+		r.end(id)
+	}
 }
 
 // find returns the periods of some kinds that touch p, on one of the nodes or, without nodes, on any.
@@ -175,71 +253,64 @@ func (all truth) outages(group uint32) []period {
 	return period{all.reigns(group)[0].from, forever}.without(led)
 }
 
-// unreachable is outages that begin up to one lease earlier if a fault of the network had already hit the leader, or its group had
-// lost its quorum.
-func (all truth) unreachable(group uint32) []period {
-	const lease = 250 * time.Millisecond
-	outages := all.outages(group)
-	for _, x := range all.reigns(group) {
-		if led := all.undisputed(x); led.length() > 0 && led.to < x.to && all.find("pause", period{led.to, led.to}, x.node) == nil {
-			outages = append(outages, period{led.to, led.to}) // its successor won before its lease had ended
+// unreachable returns the time from a leader's last contact with a majority to the next election in a higher term.
+func (all truth) unreachable(x *fact) period {
+	p := period{max(x.from, x.contact), forever}
+	for _, next := range all.reigns(x.group) {
+		if next.term > x.term {
+			p.to = min(p.to, next.from)
 		}
 	}
-	for i, o := range outages {
-		for _, x := range all.reigns(group) {
-			last := x.within(period{o.from - lease, o.from})
-			for _, fault := range append(all.find("network", last, x.node), all.withoutQuorum(x, last)...) {
-				outages[i].from = min(outages[i].from, fault.within(last).from)
-			}
-		}
-	}
-	return outages
+	return p
 }
 
-// withoutQuorum returns periods within p in which no majority of a leader's voters ran. If the truth lacks the voters, there are none.
-func (all truth) withoutQuorum(leader *fact, p period) (found []period) {
-	for _, config := range all {
-		if config.kind != "voters" || config.group != leader.group || config.node != leader.node || !config.touches(p) {
-			continue
-		}
-		// Each loss of the quorum begins when a voter goes down, or at the beginning of the period.
-		during := config.within(p)
-		for _, first := range all.find("stop crash", during, config.voters...) {
-			lost, running := first.within(during), len(config.voters)
-			for _, voter := range config.voters {
-				if down := all.find("stop crash", period{lost.from, lost.from}, voter); down != nil {
-					lost, running = lost.within(down[0]), running-1
-				}
-			}
-			if running <= len(config.voters)/2 && lost.length() > 0 {
-				found = append(found, lost)
-			}
+// link returns the periods of some kinds of facts about the link between two nodes, in either direction.
+func (all truth) link(kinds, a, b string) (found []period) {
+	for _, f := range all {
+		joins := func(from, to string) bool { return f.node == from && f.peer == to }
+		if slices.Contains(strings.Fields(kinds), f.kind) && (joins(a, b) || joins(b, a)) {
+			found = append(found, f.period)
 		}
 	}
 	return found
 }
 
-func TestJudgeExcusesOnlyALostQuorum(t *testing.T) {
-	const ms = time.Millisecond
-	for voters, want := range map[string]time.Duration{
-		"n1 n2 n3":       900 * ms,
-		"n1 n2":          800 * ms,
-		"n1 n2 n3 n4":    900 * ms,
-		"n1 n2 n4":       1000 * ms,
-		"n1 n4 n5":       1000 * ms,
-		"n1 n2 n3 n4 n5": 1000 * ms,
-	} {
-		all := truth{
-			{period: period{0, 1000 * ms}, kind: "leads", node: "n1", group: 1, term: 2},
-			{period: period{0, 100 * ms}, kind: "voters", node: "n1", group: 1, voters: []string{"n1", "n2"}},
-			{period: period{100 * ms, forever}, kind: "voters", node: "n1", group: 1, voters: strings.Fields(voters)},
-			{period: period{0, forever}, kind: "voters", node: "n1", group: 2, voters: []string{"n1", "n2", "n3"}},
-			{period: period{800 * ms, forever}, kind: "stop", node: "n2"}, // an exit with an error is both
-			{period: period{800 * ms, forever}, kind: "crash", node: "n2"},
-			{period: period{900 * ms, forever}, kind: "crash", node: "n3"},
-		}
-		if got := all.unreachable(1); len(got) != 1 || got[0].from != want {
-			t.Errorf("voters %s, n2 and n3 down: unreachable %v, want from %v", voters, got, want)
+// nodes lists the machines on which a node has run.
+func (all truth) nodes() (nodes []string) {
+	for _, f := range all {
+		if f.kind == "runs" && nodeName.MatchString(f.node) && !slices.Contains(nodes, f.node) {
+			nodes = append(nodes, f.node)
 		}
 	}
+	return nodes
+}
+
+// linkKind returns "cut" or "impaired" if a fault in the sender's injector affects what it sends to another node, and else "".
+func linkKind(f faultinject.Fault, from, to string) string {
+	switch f.Kind {
+	case faultinject.Flapping:
+		return "impaired"
+	case faultinject.Delay, faultinject.Bandwidth, faultinject.Drop, faultinject.Flip:
+		f.Kind = faultinject.Cut // which selects its links in the same way
+		if f.Cuts(from, to) {
+			return "impaired"
+		}
+	default:
+		if f.Cuts(from, to) {
+			return "cut"
+		}
+	}
+	return ""
+}
+
+// orderedLinkKind is linkKind for an order to the simulated network.
+func orderedLinkKind(o *protocol.Order, from, to string) string {
+	among := func(nodes []string, node string) bool { return nodes == nil || slices.Contains(nodes, node) }
+	switch {
+	case !among(o.Links.From, from) || !among(o.Links.To, to):
+		return ""
+	case o.Hold && o.Links.Dialer == "" && !o.Links.Existing:
+		return "cut"
+	}
+	return "impaired"
 }

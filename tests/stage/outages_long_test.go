@@ -103,8 +103,8 @@ func compareOutage(t *testing.T, fault string) error {
 	most, _ := time.ParseDuration(cmp.Or(figure[3], figure[2]))
 	report := fmt.Sprintf("a client waited %v; the page says %v; logfilter says: %s", measured, page, figure[0])
 	t.Log(report)
-	// A kill or a pause leaves no line with the last contact, so logfilter gives only a lower bound.
-	bounded := strings.HasPrefix(figure[1], "at least") && fault != "isolate" || most > measured-tolerance
+	// A killed or paused leader cannot log its last contact, so its followers' lines give a lower bound, but a close one.
+	bounded := most > measured-tolerance && (fault != "isolate" || figure[1] == "")
 	if (page-measured).Abs() > tolerance || least > measured+tolerance/3 || least < tolerance || !bounded {
 		return fmt.Errorf("the figures disagree: %s", report)
 	}

@@ -1,16 +1,10 @@
 package reign
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
-
-// shortestSilence is how long a heartbeat is overdue at an election timeout, at the least: the timeout of raftkv's fastest
-// profile, less the longest interval between two heartbeats.
-const shortestSilence = int64((250 - 100) * time.Millisecond)
-
-// contactReport is how long after a follower's timeout a running leader may take to log that it cannot reach the follower.
-const contactReport = int64(time.Second)
 
 // AlertDelay is how late a node may log the beginning or the end of a condition, such as a silent peer: the sum of checkInterval and
 // alertResolveAfter in package diagnostics.
@@ -18,10 +12,6 @@ const AlertDelay = int64(4 * time.Second)
 
 // RepeatDelay is how long a running node may write no line while its trouble lasts: repeated lines back off to one a minute.
 const RepeatDelay = int64(time.Minute) + AlertDelay
-
-// promptly decides no cause, only rounding. A reign ends between the line of its reason and the line of the new role. If these
-// are closer than this, its length is given without "at most".
-const promptly = int64(50 * time.Millisecond)
 
 // settle gives each reign its end and its cause, and finds the outages between them.
 func (r *Reader) settle(g *Group) {
@@ -68,13 +58,11 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 		g.Evidence = append(g.Evidence, Evidence{Time: x.To, Node: x.Node, Text: "steps down only now"})
 	}
 	silent := x.raft != nil && !x.Ended && x.raft.process.Last.Time <= o.To
-	if !x.Ended || x.To > o.To {
+	steppedDown := x.Ended && x.To <= o.To
+	if !steppedDown {
 		x.To, x.Ended = o.To, next != nil
 	}
 	o.From, o.Sure = x.To, x.To
-	if silent {
-		r.endSilent(x, &o)
-	}
 	// A term has one leader at most, so no other fits between consecutive terms.
 	adjacent := next != nil && x.Term != 0 && next.Term == x.Term+1
 	known := func(since int64) bool { return adjacent || x.raft != nil && x.raft.native && r.complete(since) }
@@ -86,102 +74,116 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 			g.Outages = append(g.Outages, o)
 		}
 	}
-	if x.raft != nil {
-		for _, s := range x.raft.process.stalls {
-			if s.From < x.From || s.From >= x.To {
-				continue
-			}
-			g.Evidence = append(g.Evidence, s.Proof)
-			if s.To+precision < x.To || !x.Ended { // it led on afterwards
-				add(Outage{Interval: s.Interval, Leader: x.Node, Next: x.Node, Reason: s.Ending})
-				continue
-			}
-			x.To, x.Bound, x.End = s.From, "at least ", s.Ending
-			o.From, o.Sure, o.Earlier, o.Unreachable = s.From, min(s.Sure, o.To), false, false
-		}
-		explain(g, x, next, adjacent)
-		// A leader that sees a higher term flushes it before it logs that it has stepped down.
-		prompt := x.raft.reasons[LostQuorum].Kind != "" || x.To-x.End.Proof.Time < promptly && x.End.Kind != ""
-		if x.Ended && !silent && x.Bound == "" && !prompt {
-			x.Bound, o.Earlier = "at most ", true
-		}
-		if x.raft.native && !silent && (x.End.Kind == LostQuorum || x.End.Kind == TimedOut) {
-			r.countFromLostContact(g, x, &o)
-		}
-		if next != nil {
-			next.Cause = "the logs do not tell why"
-		}
-		if next != nil && x.End.Text != "" && known(x.To) {
-			next.Cause = x.End.Text
-			// The exit is proven only after the election, and the process may have hung until then.
-			if exit, exited := r.exit(x.raft.process); silent && exited && x.End.Kind == TimedOut {
-				next.Cause += "; then or later, " + exit.Text
-			}
-		}
-		if next == nil && len(x.raft.doubted) == 0 && x.End.Kind == "" {
-			o.Sure = o.To // the group may have been removed
-		}
+	if x.raft == nil {
+		x.Bound, o.Earlier = "at most ", true // these lines show no downtime
+		add(o)
+		return
 	}
-	if x.raft == nil || !x.raft.native && !x.Ended { // these lines show no downtime
+	var doubtful int64
+	if silent {
+		doubtful = r.endSilent(x, &o)
+	}
+	for _, s := range x.raft.process.stalls {
+		if s.From < x.From || s.From >= x.To {
+			continue
+		}
+		g.Evidence = append(g.Evidence, s.Proof)
+		if s.To+precision < x.To || !x.Ended { // it led on afterwards
+			add(Outage{Interval: s.Interval, Leader: x.Node, Next: x.Node, Reason: s.Ending})
+			continue
+		}
+		x.To, x.Bound, x.End = s.From, "at least ", s.Ending
+		o.From, o.Sure, o.Earlier, doubtful = s.From, min(s.Sure, o.To), false, 0
+	}
+	r.explain(g, x, next, adjacent)
+	// Raft flushes a higher term before it logs its new role, so only the other lines about the end are prompt.
+	prompt := x.raft.contact != 0 || x.raft.reasons[LostQuorum].Kind != ""
+	if x.Ended && !silent && x.Bound == "" && !prompt || !x.raft.native && !x.Ended {
 		x.Bound, o.Earlier = "at most ", true
 	}
+	if !steppedDown || x.End.Kind == LostQuorum || x.End.Kind == TimedOut || x.End.Kind == Stalled {
+		r.countFromLastContact(g, x, next, &o)
+	}
+	if next != nil {
+		next.Cause = "the logs do not tell why"
+	}
+	if next != nil && x.End.Text != "" && known(x.To) {
+		next.Cause = x.End.Text
+		// The exit is proven only after the election, and the process may have hung until then.
+		if exit, exited := r.exit(x.raft.process); silent && exited && x.End.Kind == TimedOut {
+			next.Cause += "; then or later, " + exit.Text
+		}
+	}
+	if next == nil && len(x.raft.doubted) == 0 && x.End.Kind == "" {
+		o.Sure = o.To // the group may have been removed
+	}
 	o.Reason = x.End
+	switch {
+	case doubtful == 0 || o.Unreachable:
+	case o.Certain():
+		add(Outage{Interval: Interval{From: doubtful, Sure: o.From, To: o.From}, Leader: x.Node, Next: cmp.Or(o.Next, x.Node)})
+	default:
+		o.From, o.Earlier = min(o.From, doubtful), false
+	}
 	add(o)
 }
 
-// endSilent ends a reign whose process has written its last line as the leader. That process may still be running.
-func (r *Reader) endSilent(x *Reign, o *Outage) {
-	last := x.raft.process.Last.Time
-	gone := o.To
+// endSilent ends a reign whose process has written its last line as the leader. That process may still be running. If other nodes
+// have missed it after that line, it returns since when: the leader is not known from then until the outage begins.
+func (r *Reader) endSilent(x *Reign, o *Outage) (doubtful int64) {
+	last, gone := x.raft.process.Last.Time, o.To
 	exit, exited := r.exit(x.raft.process)
 	if exited && exit.Sure <= o.To {
 		gone, x.End = exit.Sure, exit.Ending
 	}
-	unheard := gone // since when a follower has got no heartbeat
-	missed := false
-	for _, t := range x.raft.timeouts {
-		// A running leader logs each follower that it cannot reach.
-		if t.Time > last && t.Time <= o.To && x.raft.native && x.raft.unreached[t.Node] == 0 {
-			gone, unheard, missed = min(gone, t.Time), min(unheard, max(last, t.Time-shortestSilence)), true
-		}
+	failure, failed := x.raft.reasons[Failed]
+	if failed { // the process may outlive its replica
+		last = failure.Proof.Time
 	}
-	doubted := false
-	for node, at := range x.raft.doubted { // a follower that is cut off has no leader, even while the leader runs
-		// A running leader alerts soon after it has lost a follower. Later it only repeats that.
-		lost := x.raft.unreached[node]
-		doubted = doubted || at > last && (lost == 0 || at-lost <= contactReport && o.To-at > AlertDelay) ||
-			x.raft.candidacies[node].Time > last+RepeatDelay
-	}
-	if !exited && !doubted && o.Next == "" && x.raft.reasons[Failed].Kind == "" {
-		return
-	}
-	if failed, is := x.raft.reasons[Failed]; is { // the process may outlive its replica, which logs no further state
-		last, missed = failed.Proof.Time, false
+	doubtful = x.raft.doubtedAfter(last)
+	if !exited && !failed && doubtful == 0 && o.Next == "" {
+		return 0
 	}
 	o.From, o.Sure, x.To, x.Ended = last, gone, last, true
-	dated := exited && exit.Sure-last <= precision // a timeout soon after the last line does not prove an exit
-	switch {
-	case missed && !exited && o.Next == "" && o.To-gone < contactReport: // it may still lead
-		o.From, o.Sure, x.Bound = unheard, o.To, "at least "
-	case missed && !dated:
-		o.From, o.Sure, o.Earlier, o.Unreachable = unheard, unheard, true, unheard < gone
+	if gone-last <= precision {
+		return 0
+	}
+	x.Bound = "at least "
+	switch heard := min(x.raft.lastHeard(), gone); {
+	case heard > last:
+		x.To, doubtful = heard, heard
+	case doubtful == 0 || doubtful > gone:
+		doubtful = 0
+	case len(x.raft.heard) == 0: // the last line of an idle leader is a useless bound
 		x.To, x.Bound = gone, "at most "
-		if unheard == last { // it was still running when the follower no longer heard it, so the timeout shows no exit
-			x.To, x.Bound = last, "at least "
-		}
-	case gone-last > precision:
-		x.Bound = "at least "
 	}
-	if x.raft.refused && x.End.Kind == Crashed { // it may have stepped down before the crash
-		x.To, x.Bound, x.End = gone, "at most ", Ending{}
-		if o.Certain() {
-			o.From, o.Earlier = o.Sure, true
+	if x.raft.old.refused && x.End.Kind == Crashed { // it may have stepped down before the crash
+		x.To, x.Bound, x.End, doubtful = gone, "at most ", Ending{}, cmp.Or(doubtful, last)
+	}
+	if doubtful != 0 {
+		o.From, o.Earlier = gone, true
+	}
+	return doubtful
+}
+
+// doubtedAfter returns since when other nodes miss the leader, or 0 if it has written a line since. A leader that has only lost one
+// follower logs that, and repeats it.
+func (x *raftEvidence) doubtedAfter(last int64) (first int64) {
+	for _, doubts := range []map[string]int64{x.doubted, x.process.silent} {
+		for node, since := range doubts {
+			if since <= last && x.candidacies[node].Time > last+RepeatDelay {
+				since = last + 1
+			}
+			if since > last && (first == 0 || since < first) {
+				first = since
+			}
 		}
 	}
+	return first
 }
 
 // explain chooses the reason for the end of x, unless its process is one, and adds the lines about it to the group.
-func explain(g *Group, x, next *Reign, adjacent bool) {
+func (r *Reader) explain(g *Group, x, next *Reign, adjacent bool) {
 	lines := x.raft
 	g.Evidence, g.Rejoined = append(g.Evidence, lines.orders...), append(g.Rejoined, lines.rejoined...)
 	if x.End.Kind == Crashed || x.End.Kind == Stopped {
@@ -192,7 +194,7 @@ func explain(g *Group, x, next *Reign, adjacent bool) {
 		return (adjacent || t.Node == lines.successor) && t.Time < lines.followed[t.Node]
 	})
 	own := Ending{Proof: lines.stepDown}
-	for _, kind := range []Kind{Failed, Resigned, LostQuorum, HandedOver} {
+	for _, kind := range []Kind{Failed, Stopped, Resigned, LostQuorum, HandedOver} {
 		reason, logged := lines.reasons[kind]
 		if !logged {
 			continue
@@ -203,6 +205,9 @@ func explain(g *Group, x, next *Reign, adjacent bool) {
 		if own.Kind == "" && x.Ended && reason.Proof.Time <= x.To && !failed {
 			own = reason
 		}
+	}
+	if exit, _ := r.exit(lines.process); own.Kind == Stopped && exit.Kind == Stopped {
+		own = exit.Ending
 	}
 	if x.End.Kind == "" || own.Kind == Failed || own.Kind == HandedOver {
 		x.End = own
@@ -217,10 +222,16 @@ func explain(g *Group, x, next *Reign, adjacent bool) {
 			x.End = Ending{TimedOut, t.Node + " got no heartbeat from " + x.Node, t}
 		}
 	}
-	if x.End.Kind != "" || !adjacent || next.Node == x.Node {
+	if x.End.Kind != "" {
 		return
 	}
-	if c, logged := lines.candidacies[next.Node]; logged && c.Time <= x.To {
-		x.End, g.Evidence = Ending{Deposed, next.Node + " started an election while " + x.Node + " led", c}, append(g.Evidence, c)
+	if adjacent && next.Node != x.Node {
+		if c, logged := lines.candidacies[next.Node]; logged && c.Time <= x.To {
+			x.End, g.Evidence = Ending{Deposed, next.Node + " started an election while " + x.Node + " led", c}, append(g.Evidence, c)
+			return
+		}
+	}
+	if deposed, logged := lines.reasons[Deposed]; logged && deposed.Proof.Time <= x.To {
+		x.End = deposed
 	}
 }

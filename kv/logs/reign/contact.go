@@ -1,45 +1,72 @@
 package reign
 
 import (
-	"slices"
-	"time"
+	"strings"
+
+	"raftkv/kv/logs/event"
+	"raftkv/kv/platform/logline"
 )
 
-// shortestLease is how long a leader of raftkv's fastest profile goes on without an answer from a majority.
-const shortestLease = int64(250 * time.Millisecond)
+// A leader serves no request that arrives after its last contact with a majority, however long it keeps its role. It logs that time
+// at its end. If it cannot, its successor's voters bound the time: each majority has one of them, and each logs when it last heard
+// the leader.
 
-// countFromLostContact moves the beginning of the outage after x back to the loss of contact. A leader that is cut off serves no
-// client, but steps down only about when its successor wins, or even later.
-func (r *Reader) countFromLostContact(g *Group, x *Reign, o *Outage) {
+// lastHeard is when a follower last heard a leader.
+type lastHeard struct {
+	process *Process
+	at      int64
+}
+
+func (r *Reader) noteHeard(e *event.Event) {
+	if x := r.byTerm[termKey{e.Group.Value, e.Term.Value}]; x != nil && e.Msg == logline.FollowingEnds {
+		x.heard[strings.Clone(e.Node)] = lastHeard{r.current(e.Node), e.Time - e.Length(logline.HeardAgo)}
+	}
+}
+
+// lastHeard returns the latest time at which a follower has heard the leader, or 0.
+func (x *raftEvidence) lastHeard() (at int64) {
+	for _, h := range x.heard {
+		at = max(at, h.at)
+	}
+	return at
+}
+
+// heardByVoters returns when the voters of next last heard x, or 0 if one of them has not logged that.
+func (r *Reader) heardByVoters(x, next *Reign) (at int64) {
+	if next == nil || next.raft == nil {
+		return 0
+	}
+	for voter, vote := range next.raft.votes {
+		h, logged := x.raft.heard[voter]
+		if !logged || h.process != r.ProcessAt(voter, vote.Time) {
+			return 0
+		}
+		at = max(at, h.at)
+	}
+	return at
+}
+
+// countFromLastContact moves the beginning of the outage after x back to its last contact, or to a bound for that.
+func (r *Reader) countFromLastContact(g *Group, x, next *Reign, o *Outage) {
+	at, exact := x.raft.contact, true
+	if at == 0 {
+		at, exact = r.heardByVoters(x, next), false
+	}
+	if at == 0 && len(x.raft.heard) == 0 {
+		at = x.raft.contactInOldLogs(next)
+	}
+	if at == 0 {
+		o.Earlier = o.Earlier || x.End.Kind == LostQuorum && x.raft.native
+		return
+	}
+	dated := o.Certain() && !o.Earlier && o.Sure-o.From <= precision // by the end of its process
+	if !exact && (dated && x.End.Kind != LostQuorum || at >= o.Sure) {
+		return
+	}
 	earliest := x.From
 	if n := len(g.Outages); n > 0 {
 		earliest = max(earliest, g.Outages[n-1].To)
 	}
-	// Only a running follower's timeout proves that heartbeats were missing. Otherwise only answers may have been.
-	var timedOut int64
-	for _, t := range x.raft.timeouts {
-		if t.Time > x.To-shortestLease && t.Time <= o.To && !r.stalledDuring(t.Node, x.To-shortestLease, t.Time) {
-			timedOut = max(timedOut, t.Time)
-		}
-	}
-	if timedOut == 0 && x.raft.lastContact == 0 {
-		o.Earlier = true
-		return
-	}
-	if timedOut != 0 {
-		noticed := timedOut
-		if x.End.Kind == LostQuorum {
-			noticed = x.End.Proof.Time
-		}
-		o.Sure = min(o.Sure, max(earliest, noticed-shortestSilence))
-	}
-	o.From, o.Earlier, o.Unreachable = o.Sure, true, true
-	if contact := x.raft.lastContact; contact != 0 && contact <= o.Sure {
-		o.From, o.Earlier = min(o.Sure, max(earliest, contact)), false
-	}
-}
-
-func (r *Reader) stalledDuring(node string, from, to int64) bool {
-	p := r.ProcessAt(node, to)
-	return p != nil && slices.ContainsFunc(p.stalls, func(s Absence) bool { return s.From <= to && s.To >= from })
+	exact, at = exact && at >= earliest-precision, min(max(at, earliest), o.To)
+	o.From, o.Sure, o.Earlier, o.Unreachable = at, at, !exact, true
 }

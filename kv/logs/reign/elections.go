@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/platform/humanize"
@@ -18,6 +19,7 @@ type election struct {
 	process     *Process
 	votes       map[string]Evidence // by voter
 	won         Evidence
+	tally       int      // of votes, by the line of the victory
 	peers       []string // the nodes to which the winner replicates
 }
 
@@ -39,7 +41,16 @@ func (r *Reader) noteElection(e *event.Event) {
 		return
 	}
 	x.won = evidenceOf(e, fmt.Sprintf("election won by %s in term %d", e.Node, x.term))
+	x.tally, _ = strconv.Atoi(e.Text("tally"))
 	r.victories[x.group] = append(r.victories[x.group], x)
+}
+
+// votesFor returns the votes with which a replica has won a term, or nil if its log lacks that election.
+func (r *Reader) votesFor(key replicaKey, term uint64) map[string]Evidence {
+	if x := r.elections[key]; x != nil && x.term == term && x.won.Raw != nil && len(x.votes) >= x.tally {
+		return x.votes
+	}
+	return nil
 }
 
 // conflictsWith reports whether two winners ran in one cluster at the same time. Otherwise a term may repeat without a bug: in another

@@ -162,7 +162,7 @@ func (r *Reader) AllGroups() []Group {
 	}
 	var out []Group
 	for _, s := range slices.SortedFunc(maps.Keys(stories), timelineKey.compare) {
-		g := Group{ID: s.group.Value, Name: s.String(), From: r.first, To: r.last, Reigns: stories[s]}
+		g := Group{ID: s.group.Value, Name: s.String(), From: r.first, To: r.last, Reigns: stories[s], WholeSeconds: !r.fractions}
 		_, lab := serverOf(g.Reigns[0].Node)
 		g.Unnamed, g.Test = !s.group.Set && s.name == "" && !lab && !g.Reigns[0].shared, s.test != nil
 		if s.test != nil && s.test.timed {

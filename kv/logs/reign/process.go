@@ -25,8 +25,9 @@ const stallTick = int64(200 * time.Millisecond)
 type Process struct {
 	From    int64
 	Last    Evidence
-	Begins  bool // its first line is there
-	HasData bool // it has logged a line about a data group
+	Begins  bool            // its first line is there
+	Groups  map[uint64]bool // that it has logged a line about
+	HasData bool            // it has logged a line about a data group
 
 	native  bool   // it is raftkv
 	cluster string // "" if it had not joined one at its start
@@ -40,8 +41,9 @@ type Process struct {
 	refused int64 // the first refused connection to it after its last line, or 0
 	stalls  []Absence
 	// quiet are the times in which it wrote nothing for longer than a tick, oldest first, without those that a later one exceeds.
-	quiet     []Interval
-	victories map[uint64]int // by group
+	quiet    []Interval
+	logsEnds bool             // it has logged logline.LeadershipEnds
+	silent   map[string]int64 // since when other nodes get no answer from it, by their open alerts
 }
 
 // Absence is a time in which a node did not run.
@@ -72,9 +74,13 @@ func (r *Reader) current(node string) *Process { return r.ProcessAt(node, math.M
 func (r *Reader) noteAlive(e *event.Event) {
 	p, starts := r.current(e.Node), e.Topic == "node" && e.Msg == logline.Starting
 	if p == nil || starts {
-		next := &Process{From: e.Time, Last: evidenceOf(e, ""), Begins: starts, victories: make(map[uint64]int)}
+		next := &Process{From: e.Time, Last: evidenceOf(e, ""), Begins: starts}
+		next.Groups, next.silent = make(map[uint64]bool), make(map[string]int64)
 		if p != nil {
-			p.next = next
+			p.next, next.silent = next, maps.Clone(p.silent)
+			for node := range r.lives {
+				delete(r.current(node).silent, e.Node)
+			}
 			maps.DeleteFunc(r.open, func(key replicaKey, _ int) bool { return key.node == e.Node })
 		}
 		p = next
@@ -94,8 +100,8 @@ func (r *Reader) noteAlive(e *event.Event) {
 	}
 	p.Last.Time, p.Last.Stream, p.Last.Raw = e.Time, e.Stream, append(p.Last.Raw[:0], e.Raw...)
 	p.refused, p.HasData = 0, p.HasData || e.Group.Value > 0
-	if p.listens == 0 && e.Group.Set {
-		p.listens = e.Time
+	if e.Group.Set {
+		p.listens, p.Groups[e.Group.Value] = cmp.Or(p.listens, e.Time), e.Msg != logline.MovedAway
 	}
 	if e.Topic == "node" && e.Msg == logline.Stopped {
 		p.stopped = true
@@ -171,6 +177,7 @@ func (r *Reader) notePeers(e *event.Event) {
 			name(string(found[1]))
 		}
 	}
+	r.noteSilent(e)
 	peer := ""
 	if e.Msg == logline.Silent {
 		peer, r.current(e.Node).probed = e.Text("peer"), e.Time
@@ -189,6 +196,20 @@ func (r *Reader) notePeers(e *event.Event) {
 	// A process that has just begun does not listen yet, and a failed dial is logged a little later.
 	if p := r.current(peer); p != nil && p.refused == 0 && (!p.Begins || p.listened(dialed)) {
 		p.refused = e.Time
+	}
+}
+
+// noteSilent follows the alerts about silent peers.
+func (r *Reader) noteSilent(e *event.Event) {
+	switch e.Msg {
+	case logline.Silent:
+		if p := r.current(e.Text("peer")); p != nil {
+			p.silent[strings.Clone(e.Node)] = e.Time - e.Length("for")
+		}
+	case logline.SilentOver:
+		if p := r.current(e.Text("peer")); p != nil {
+			delete(p.silent, e.Node)
+		}
 	}
 }
 

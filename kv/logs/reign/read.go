@@ -13,11 +13,6 @@ import (
 	"raftkv/shard"
 )
 
-const (
-	raftNoHeartbeat = "failed to heartbeat to"
-	raftNotLeader   = "node is not the leader"
-)
-
 // raftEvidence are the lines of hashicorp/raft and raftkv about one reign.
 type raftEvidence struct {
 	process *Process
@@ -26,16 +21,16 @@ type raftEvidence struct {
 	reasons     map[Kind]Ending
 	successor   string
 	stepDown    Evidence
-	refused     bool                      // a heartbeat has failed because its reign had ended, which may be an earlier one
-	orders      []Evidence                // of the controller
-	unreached   map[string]int64          // followers that the leader has failed to contact, with the last contact that it has logged
-	unanswered  struct{ at, since int64 } // the last line about such a follower, and the latest contact that these lines name
-	lastContact int64                     // with a majority, if the leader has logged it when it stepped down
-	timeouts    []Evidence                // of followers that name this leader, and have not returned to it
-	rejoined    []Evidence                // of those that have
-	candidacies map[string]Evidence       // the last one of each node
-	followed    map[string]int64          // when each node last became a follower, also by a restart
-	doubted     map[string]int64          // since when a replica lacks a leader, unless it has returned to this one
+	orders      []Evidence           // of the controller
+	votes       map[string]Evidence  // that elected it, by voter
+	contact     int64                // its last one with a majority, if it has logged its end
+	heard       map[string]lastHeard // by follower
+	old         oldEvidence
+	timeouts    []Evidence          // of followers that name this leader, and have not returned to it
+	rejoined    []Evidence          // of those that have
+	candidacies map[string]Evidence // the last one of each node
+	followed    map[string]int64    // when each node last became a follower, also by a restart
+	doubted     map[string]int64    // since when a replica lacks a leader, unless it has returned to this one
 }
 
 // Event takes the next line.
@@ -50,6 +45,7 @@ func (r *Reader) Event(e *event.Event) {
 			r.first, r.begun = e.Time, true
 		}
 		r.first, r.last = min(r.first, e.Time), max(r.last, e.Time)
+		r.fractions = r.fractions || native || e.Time%int64(time.Second) != 0 || event.Relative(e.Time)
 		r.noteAlive(e)
 	}
 	switch {
@@ -66,9 +62,10 @@ func (r *Reader) Event(e *event.Event) {
 			r.notePeers(e)
 			r.noteElection(e)
 			r.noteMember(e)
+			r.noteHeard(e)
 		}
-		r.noteRole(e, native)
 		r.noteReason(e)
+		r.noteRole(e, native)
 		r.noteFollower(e)
 	}
 }
@@ -96,7 +93,8 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 	case logline.RaftLeads, logline.Serves:
 		term := cmp.Or(e.Term.Value, r.terms[key])
 		if leads && (e.Msg == logline.Serves || term != 0 && r.reigns[i].Term == term) {
-			r.reigns[i].Term, r.reigns[i].raft.refused = term, false
+			r.reigns[i].Term, r.reigns[i].raft.old.refused = term, false
+			r.byTerm[termKey{key.group, term}] = r.reigns[i].raft
 			delete(r.reigns[i].raft.reasons, HandedOver) // it has failed
 			return
 		}
@@ -104,17 +102,27 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 			return // the line is late; otherwise the log's beginning is missing
 		}
 		r.close(key, e)
+		if last := r.newest[key.group]; last > 0 {
+			previous := r.reigns[last-1].raft
+			previous.old.lastLine = previous.process.Last.Time
+		}
 		r.open[key], r.newest[key.group], r.exact[e.Node] = len(r.reigns), len(r.reigns)+1, true
-		r.current(e.Node).victories[key.group]++
 		r.reigns = append(r.reigns, Reign{
 			Group: key.group, Node: e.Node, Term: term, From: e.Time, story: r.timelineOf(e), Number: r.logs[e.Stream].number,
 			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
 				process: r.current(e.Node), native: native, candidacies: make(map[string]Evidence), followed: make(map[string]int64),
-				reasons: make(map[Kind]Ending), unreached: make(map[string]int64), doubted: make(map[string]int64),
+				reasons: make(map[Kind]Ending), heard: make(map[string]lastHeard), doubted: make(map[string]int64),
+				votes: r.votesFor(key, term),
 			},
 		})
-	case logline.RaftFollows, logline.RaftRemoved, logline.MovedAway:
+		r.byTerm[termKey{key.group, term}] = r.reigns[len(r.reigns)-1].raft
+	case logline.LeadershipEnds, logline.RaftFollows, logline.RaftRemoved:
 		r.close(key, e)
+	case logline.MovedAway:
+		r.close(key, e)
+		if last := r.newest[key.group]; last > 0 && r.reigns[last-1].Node == e.Node {
+			delete(r.reigns[last-1].raft.reasons, Stopped) // its node runs on
+		}
 	default:
 		if !native {
 			r.noteClaim(e)
@@ -148,27 +156,26 @@ func (r *Reader) noteReason(e *event.Event) {
 	case logline.Fails:
 		note(Failed, "'s replica failed", ": "+e.Text("error"))
 	case logline.RaftStepsDown:
-		note(LostQuorum, " lost contact with a majority", "")
-		if e.Time-x.unanswered.at < promptly { // one check logs both lines, unless the rate limit suppresses the first
-			x.lastContact = x.unanswered.since
+		note(LostQuorum, lostMajority, "")
+	case logline.LeadershipEnds:
+		x.contact, x.process.logsEnds = e.Time-e.Length(logline.ContactAgo), true
+		r.reigns[i].Term = cmp.Or(r.reigns[i].Term, e.Term.Value)
+		reason := e.Text("reason")
+		proof := evidenceOf(e, e.Msg+": "+reason)
+		switch {
+		case reason == logline.EndLostQuorum && x.reasons[LostQuorum].Kind == "": // Raft's own line is rate-limited
+			x.reasons[LostQuorum] = Ending{LostQuorum, e.Node + lostMajority, proof}
+		case reason == logline.EndShutdown:
+			x.reasons[Stopped] = Ending{Stopped, e.Node + " shut down its replica", proof}
+		case reason == logline.EndDeposed, reason == logline.EndHandover:
+			x.reasons[Deposed] = Ending{Deposed, e.Node + " stepped down for a later term", proof}
 		}
-	case logline.RaftNoContact:
-		silence := e.Length("time")
-		x.unreached[shard.NodeOf(e.Text("server-id"))] = e.Time - silence
-		if silence > 0 {
-			x.unanswered.at, x.unanswered.since = e.Time, max(x.unanswered.since, e.Time-silence)
-		}
-	case raftNoHeartbeat:
-		if _, withheld := x.reasons[Resigned]; withheld || e.Text("error") != raftNotLeader {
-			return
-		}
-		x.refused = true
-		// The line names no term, and raft may repeat the heartbeats of an earlier reign for minutes.
-		if x.process.Begins && x.process.victories[e.Group.Value] == 1 {
-			r.close(replicaKey{e.Node, e.Group.Value}, e) // the line of its new role waits for a flush, and may never come
-		}
+	default:
+		x.noteRefusal(e)
 	}
 }
+
+const lostMajority = " lost contact with a majority"
 
 // noteFollower keeps the lines of other nodes about the newest reign of a group.
 func (r *Reader) noteFollower(e *event.Event) {
@@ -179,12 +186,19 @@ func (r *Reader) noteFollower(e *event.Event) {
 	leader, x := r.reigns[newest-1].Node, r.reigns[newest-1].raft
 	switch e.Msg {
 	case logline.RaftTimeout, logline.RaftCandidate, logline.NoLeader, logline.LeaderLost:
-		x.doubted[strings.Clone(e.Node)] = cmp.Or(x.doubted[e.Node], e.Time)
+		// A node that the leader has reported as silent says nothing new about it, unless it has followed it since.
+		followed := shard.NodeOf(e.Text("last-leader-id")) == leader
+		_, reported := r.current(e.Node).silent[leader]
+		switch since, last := x.doubted[e.Node], x.process.Last.Time; {
+		case reported && !followed:
+			x.doubted[strings.Clone(e.Node)] = cmp.Or(since, last)
+		case since == 0, e.Msg == logline.RaftTimeout && since <= last:
+			x.doubted[strings.Clone(e.Node)] = e.Time
+		}
 		if e.Msg == logline.RaftCandidate {
 			x.candidacies[strings.Clone(e.Node)] = evidenceOf(e, e.Msg)
 		}
-		if shard.NodeOf(e.Text("last-leader-id")) == leader {
-			x.doubted[strings.Clone(e.Node)] = e.Time
+		if followed {
 			x.timeouts = append(x.timeouts, evidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
 		}
 	case logline.RaftFollows:

@@ -3,7 +3,7 @@
 //
 // Invariants, which tests/simulator checks against the simulator's ground truth:
 //   - A cause rests on lines that name the old leader or are its own. Nearness in time proves nothing.
-//   - A time that the lines only bound is reported as a bound.
+//   - A figure is the difference of two logged times. Silence gives only a bound, or a leader that is not known.
 //   - A group has no leader only if no missing log could show one. Otherwise its leader is not known.
 package reign
 
@@ -123,7 +123,7 @@ type Outage struct {
 	Leader string // before it
 	Next   string // "" if it lasts to the end of the logs
 	Reason Ending
-	// Unreachable says that it counts from the loss of contact. The leader may have kept its role a little longer.
+	// Unreachable says that it counts from the leader's last contact with a majority. It may have kept its role longer.
 	Unreachable bool
 }
 
@@ -142,14 +142,15 @@ type Group struct {
 	ID uint64
 	// Name is what to call the group, with its run and test. Unnamed says that the lines do not tell
 	// groups apart though the program may have several.
-	Name    string
-	Unnamed bool
-	Test    bool   // it is of one test among others
-	OneRun  bool   // its test has a title, so its terms cannot have begun again
-	Cut     string // its end, if that is before the end of the logs
-	Claimed bool   // its lines are not those of hashicorp/raft, so they show no crashes and no causes
-	ByLine  bool   // its lines have no times
-	ByTerm  bool   // and are of several files, so that From and To are only indexes of Reigns
+	Name         string
+	Unnamed      bool
+	Test         bool   // it is of one test among others
+	OneRun       bool   // its test has a title, so its terms cannot have begun again
+	Cut          string // its end, if that is before the end of the logs
+	Claimed      bool   // its lines are not those of hashicorp/raft, so they show no crashes and no causes
+	WholeSeconds bool   // its lines have no finer times
+	ByLine       bool   // its lines have no times
+	ByTerm       bool   // and are of several files, so that From and To are only indexes of Reigns
 	// From and To are the first and the last line of its test, or else of the logs.
 	From, To int64
 	// Doubt is why the reigns are only a list of lines: they have no end and no cause then.
@@ -171,6 +172,8 @@ type replicaKey struct {
 	group uint64
 }
 
+type termKey struct{ group, term uint64 }
+
 // Reader collects what lines tell. Feed it all lines in the order of time, then call Groups.
 type Reader struct {
 	// OnMention, unless it is nil, gets the lines that may need a Wording.
@@ -179,14 +182,16 @@ type Reader struct {
 	wording     *Wording
 	first, last int64
 	begun       bool
+	fractions   bool                  // of seconds are in the times
 	logs        map[int]*logState     // by stream
 	terms       map[replicaKey]uint64 // of the last election
 	open        map[replicaKey]int    // index in reigns of a reign that has not ended
 	reigns      []Reign
 	lives       map[string][]*Process
-	peers       map[string]string // nodes by their address
-	named       map[string]int64  // when a line first named a node
-	newest      map[uint64]int    // 1 + the index in reigns of the last one, by group
+	peers       map[string]string         // nodes by their address
+	named       map[string]int64          // when a line first named a node
+	byTerm      map[termKey]*raftEvidence // of the last reign with that term
+	newest      map[uint64]int            // 1 + the index in reigns of the last one, by group
 	members     map[string][]memberChange
 	faults      []*fault
 	claims      []claim
@@ -207,7 +212,7 @@ func NewReader(wording *Wording) *Reader {
 	return &Reader{
 		wording: wording, logs: make(map[int]*logState), terms: make(map[replicaKey]uint64), open: make(map[replicaKey]int),
 		lives: make(map[string][]*Process), peers: make(map[string]string), named: make(map[string]int64),
-		newest: make(map[uint64]int), members: make(map[string][]memberChange),
+		byTerm: make(map[termKey]*raftEvidence), newest: make(map[uint64]int), members: make(map[string][]memberChange),
 		exact: make(map[string]bool), elections: make(map[replicaKey]*election),
 		mentioned: make(map[replicaKey]uint64), addresses: make(map[replicaKey]*addresses), victories: make(map[uint64][]*election),
 	}

@@ -11,6 +11,9 @@ import (
 	"raftkv/kv/logs/gotest"
 )
 
+// verdictResolution is that of the coarsest tester.
+const verdictResolution = 100 * time.Millisecond
+
 // checkTicks compares the span of a test's lines with the duration in the tester's verdict, if their clock counts ticks. Lines do not
 // name the unit. They may cover only a part of the test, so a short span counts only if milliseconds would fit.
 func (r *Reader) checkTicks(t *test, e *event.Event, tester bool) {
@@ -21,15 +24,15 @@ func (r *Reader) checkTicks(t *test, e *event.Event, tester bool) {
 		return
 	}
 	took, span := gotest.Duration(string(e.Raw)), time.Duration(t.to-t.from)
-	if !t.ticks || t.compared || took < time.Second || r.tickWarning != "" {
+	if !t.ticks || t.compared || took == 0 || r.tickWarning != "" {
 		return
 	}
 	t.compared = true // later verdicts are of the whole package
 	advice := ""
 	switch ratio := took.Seconds() / span.Seconds(); {
-	case ratio > 9 && ratio < 25:
+	case took >= verdictResolution && ratio > 9 && ratio < 25:
 		advice = "if they are milliseconds, all times here are ten times too short"
-	case ratio < 0.4:
+	case (took + verdictResolution).Seconds() < 0.4*span.Seconds():
 		advice = "if they are a smaller unit, all times here are too long"
 	default:
 		return

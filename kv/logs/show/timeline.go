@@ -317,10 +317,16 @@ func during(g reign.Group, x reign.Reign) string {
 		return ", after the election of a higher term"
 	}
 	length := time.Duration(x.To - x.From)
-	if length == 0 && x.Bound == "at most " && x.From%int64(time.Second) == 0 && !event.Relative(x.From) {
-		length = time.Second // the resolution of these times
-	}
 	text := fmt.Sprint(" for ", x.Bound, event.Short(length))
+	switch {
+	case length == 0 && x.Bound == "at most " && x.From%int64(time.Second) == 0 && !event.Relative(x.From):
+		text = " for at most 1s" // the resolution of these times
+	case !g.WholeSeconds || !x.Ended || x.Bound != "" || x.Late:
+	case length == 0:
+		text = " for at most 1s"
+	default:
+		text = fmt.Sprint(" for ", event.Short(length-time.Second), " to ", event.Short(length+time.Second))
+	}
 	if g.ByLine {
 		text = fmt.Sprint(" at most until line ", x.To)
 	}

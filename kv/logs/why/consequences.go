@@ -44,7 +44,7 @@ func (f *Finder) flapping(known []*Incident) (all []*Incident) {
 				t.weight += certainWeight / 2
 			}
 			covered := slices.ContainsFunc(known, func(x *Incident) bool { return x.weight >= certainWeight/2 && x.overlaps(t.From, t.To) })
-			if n > flapThreshold && !covered {
+			if n > flapThreshold && (!covered || 2*handovers >= n) { // no fault explains handovers
 				all = joinFlapping(all, t)
 			}
 		}
@@ -110,7 +110,7 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 // ended reports whether the line that has ended a reign is a part of the incident, or the incident has prevented the next election.
 func (t *Incident) ended(o reign.Outage) bool {
 	line := o.Reason.Proof
-	own := slices.Contains(t.Nodes, o.Leader) && t.overlaps(line.Time, line.Time)
+	own := slices.Contains(t.Nodes, o.Leader) && cmp.Or(t.since, t.From) <= line.Time && line.Time <= t.To
 	noMajority := t.Kind == NoQuorum && o.From <= t.To && o.To >= t.To
 	switch o.Reason.Kind {
 	case reign.Crashed, reign.Stopped, reign.Stalled:
@@ -151,12 +151,9 @@ func (f *Finder) addOutages(all []*Incident) []*Incident {
 			}
 			if i >= 0 {
 				t := candidates[i]
-				t.ClientImpact = append(t.ClientImpact, impact)
+				t.outages = append(t.outages, groupOutage{f.groupName(g), o})
 				if o.To-o.From > int64(time.Second) {
 					t.weight = max(t.weight, minWeight)
-				}
-				if o.Next != "" && o.Next != o.Leader && o.Certain() {
-					t.Consequences = append(t.Consequences, o.Next+" took over "+f.groupName(g))
 				}
 				continue
 			}
@@ -177,7 +174,39 @@ func (f *Finder) addOutages(all []*Incident) []*Incident {
 			all = append(all, t)
 		}
 	}
+	for _, t := range all {
+		t.describeOutages()
+	}
 	return append(all, slowStarts...)
+}
+
+type groupOutage struct {
+	group string
+	reign.Outage
+}
+
+// describeOutages lists the outages of an incident. Of more than two in one group, it gives the count and the longest.
+func (t *Incident) describeOutages() {
+	for rest := t.outages; len(rest) > 0; {
+		group, n := rest[0].group, 1
+		for n < len(rest) && rest[n].group == group {
+			n++
+		}
+		if n > 2 {
+			longest := slices.MaxFunc(rest[:n], func(a, b groupOutage) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
+			t.ClientImpact = append(t.ClientImpact, fmt.Sprintf("%s had %s, the longest of %d gaps", group, longest.Outage, n))
+		}
+		for _, o := range rest[:n] {
+			if n <= 2 {
+				t.ClientImpact = append(t.ClientImpact, fmt.Sprint(group, " had ", o.Outage))
+			}
+			next := o.Next + " took over " + group
+			if o.Next != "" && o.Next != o.Leader && o.Certain() && !slices.Contains(t.Consequences, next) {
+				t.Consequences = append(t.Consequences, next)
+			}
+		}
+		rest = rest[n:]
+	}
 }
 
 // addClientErrors quotes the alerts that nodes logged during an incident. They may have another cause.

@@ -56,8 +56,10 @@ type Incident struct {
 	Lines        []Line // the whole proof, if it has several lines
 
 	weight       time.Duration
-	lasted       string          // its length, if that has bounds
-	probed       bool            // To is the last failed probe; the fault may have lasted until the next one
+	lasted       string // its length, if that has bounds
+	probed       bool   // To is the last failed probe; the fault may have lasted until the next one
+	since        int64  // when it may have begun at the earliest, if that is before From
+	outages      []groupOutage
 	resignations []int64         // the times of those that name this disk
 	absences     []reign.Absence // that it consists of
 	begins       bool            // it is named despite its weight if nothing else is
@@ -83,14 +85,8 @@ func (f *Finder) Incidents() []*Incident {
 	if f.countRoutine {
 		f.takeCommonJumps()
 	}
-	hung := f.stalls()
-	all = append(all, slices.DeleteFunc(f.selfReported(), func(t *Incident) bool {
-		// The clock went on while the process did not run, within a write too.
-		return t.Kind == SlowDisk && slices.ContainsFunc(hung, func(h *Incident) bool {
-			return slices.Contains(h.Nodes, t.Nodes[0]) && h.From < t.To && h.To > t.From && 2*h.length() > t.length()
-		})
-	})...)
-	all = append(all, hung...)
+	all = append(all, f.selfReported()...)
+	all = append(all, f.stalls()...)
 	all = append(all, f.deaths(all)...)
 	if f.countRoutine {
 		all = f.takeRestarts(all)
@@ -139,15 +135,11 @@ func (f *Finder) selfReported() (all []*Incident) {
 				t.begins = true
 			}
 			t.Kind, t.Text = SlowDisk, fmt.Sprintf("%s's disk was slow: a write took %s, the slowest %s", s.node, s.attrs["average"], s.attrs["slowest"])
-			if slowest, err := time.ParseDuration(s.attrs["slowest"]); err == nil && slowest > 2*time.Second { // told when it ended
-				if stall := f.stallDuring(s.node, s.line.Time-int64(slowest), s.line.Time); stall != nil { // the figures measure that
-					if s.to-stall.To < stall.To-stall.From {
-						continue
-					}
-					t.Text, t.From, t.begins = s.node+"'s disk was slow: even after its process ran again", max(t.From, stall.To), false
-					t.weight = t.length()
-					break
-				}
+			slowest, _ := time.ParseDuration(s.attrs["slowest"])
+			if f.stalledDuring(s.node, s.line.Time-int64(slowest), s.line.Time) { // releases up to 1.4 count that time
+				continue
+			}
+			if slowest > 2*time.Second { // told when it ended
 				t.Text = fmt.Sprintf("%s's disk hung: a write took %s", s.node, s.attrs["slowest"])
 				if f.reigns.MayYetLogStall(s.line.Time) {
 					t.Text = fmt.Sprintf("%s or its disk hung: a write took %s", s.node, s.attrs["slowest"])

@@ -49,7 +49,7 @@ func (x timeIndex[T]) overlapping(from, to int64) (items []T) {
 
 // extent covers an incident and the lines that belong to it.
 func (t *Incident) extent() (from, to int64) {
-	from, to = t.From, t.To
+	from, to = cmp.Or(t.since, t.From), t.To
 	for _, a := range t.absences {
 		from, to = min(from, a.Proof.Time), max(to, a.To, a.Proof.Time)
 	}

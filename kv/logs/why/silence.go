@@ -1,63 +1,93 @@
 package why
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"raftkv/kv/logs/reign"
-	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/logline"
 )
 
-// silences are the failed probes between nodes, except those during which one of the two did not run.
+// alertLag is how long an alert about a peer may begin after a fault, or stay open after it.
+const alertLag = alertDelay + reign.ProbeTimeout
+
+// silences explains the alerts about silent peers, for the time in which both nodes ran.
 func (f *Finder) silences() (all []*Incident) {
-	var links [][]*condition // that overlap
-	var end int64
-	absences := newTimeIndex(f.absences, func(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To })
-	for _, s := range f.states {
-		duringProbe := absences.overlapping(s.line.Time-reign.ProbeTimeout, s.line.Time)
-		if s.what != logline.Silent || slices.ContainsFunc(duringProbe, func(a reign.Absence) bool {
-			return (a.Node == s.about || a.Node == s.node) && min(a.From, a.Proof.Time) < s.line.Time
-		}) || !slices.Contains(f.reigns.Members(s.line.Time), s.about) {
+	var links []*failedLink
+	absences := newTimeIndex(f.absences, widest)
+	for _, alert := range f.states {
+		if alert.what != logline.Silent || !slices.Contains(f.reigns.Members(alert.line.Time), alert.about) {
 			continue
 		}
-		if t := f.unresponsive(s); t != nil {
-			all = join(all, f.during(t, s))
-			continue
+		for _, s := range alert.whileBothRan(absences) {
+			l := f.linkOf(s)
+			l.unproven = f.unresponsive(s)
+			switch t := l.unproven; {
+			case t != nil && t.Kind == Gone && len(f.reigns.Lives(s.about)) > 0 && len(f.reporters(s)) == 1:
+				links = append(links, l)
+			case t != nil:
+				all = join(all, f.linkOf(s).date(t))
+			// The error is that of the first probe. A connection that the peer has closed, perhaps long before, says nothing
+			// about the link, unless the next probes fail too.
+			case !strings.HasSuffix(s.attrs["error"], "EOF") || s.to-s.probed >= alertDelay:
+				links = append(links, l)
+			}
 		}
-		// The error is that of the first probe. A connection that the peer has closed, perhaps long before, says nothing
-		// about the link, unless the next probes fail too.
-		if strings.HasSuffix(s.attrs["error"], "EOF") && s.to-s.line.Time < alertDelay {
-			continue
-		}
-		if len(links) == 0 || s.from > end {
-			links = append(links, nil)
-		}
-		links[len(links)-1], end = append(links[len(links)-1], s), max(end, s.to, s.line.Time)
 	}
-	for _, together := range links {
-		all = append(all, f.during(f.cut(together), together...))
-	}
-	return all
+	return f.addLinks(all, links, absences)
 }
 
-// during gives an incident the time of its alerts.
-func (f *Finder) during(t *Incident, alerts ...*condition) *Incident {
-	t.From, t.Proof, t.probed = alerts[0].from, alerts[0].line, true
-	for _, s := range alerts {
-		t.To, t.Ongoing = max(t.To, s.to), t.Ongoing || !s.over && s.to >= f.last-alertDelay
+// widest returns the time in which a node may not have run.
+func widest(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To }
+
+// silence is a part of an alert about a silent peer. A probe had failed at probed.
+type silence struct {
+	condition
+	probed int64
+}
+
+// whileBothRan returns the parts of an alert outside of the absences of its two nodes. A part without the first probe counts only
+// if the alert would otherwise have ended in it.
+func (s *condition) whileBothRan(absences timeIndex[reign.Absence]) (parts []*silence) {
+	rest := silence{*s, s.line.Time}
+	rest.to = max(s.to, s.line.Time)
+	keep := func(part silence) {
+		if part.from <= s.line.Time-reign.ProbeTimeout || part.from == s.from {
+			if part.to >= s.line.Time {
+				parts = append(parts, &part)
+			}
+		} else if part.to-part.from > alertLag {
+			part.probed, part.attrs = part.from+reign.ProbeTimeout, nil
+			parts = append(parts, &part)
+		}
 	}
-	t.weight = t.length() + certainWeight/2
-	return t
+	for _, a := range absences.overlapping(min(s.from, s.line.Time-reign.ProbeTimeout), rest.to) {
+		if from, to := widest(a); (a.Node == s.node || a.Node == s.about) && from < rest.to {
+			before := rest
+			before.to, before.over = from, true
+			keep(before)
+			rest.from = max(rest.from+1, to)
+		}
+	}
+	keep(rest)
+	return parts
+}
+
+// reporters lists the nodes that had an alert about the same peer at the same time, with that of s.
+func (f *Finder) reporters(s *silence) (nodes []string) {
+	for _, x := range f.states {
+		if x.what == logline.Silent && x.about == s.about && x.from <= s.to && max(x.to, x.line.Time) >= s.from &&
+			!slices.Contains(nodes, x.node) {
+			nodes = append(nodes, x.node)
+		}
+	}
+	return nodes
 }
 
 // unresponsive returns the incident of a silent node, or nil if its log shows that it ran.
-func (f *Finder) unresponsive(s *condition) *Incident {
-	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.line.Time+reign.ProbeTimeout/10)
-	probed := s.line.Time - reign.ProbeTimeout/2
+func (f *Finder) unresponsive(s *silence) *Incident {
+	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.probed+reign.ProbeTimeout/10)
+	probed := s.probed - reign.ProbeTimeout/2
 	switch {
 	case p != nil && !p.Begins && !s.over && reign.Refused(s.attrs["error"]) && !f.alerted(s.about, p, s.from):
 		// Its later lines may be of another process: releases up to 1.3 write no start to standard error.
@@ -71,12 +101,38 @@ func (f *Finder) unresponsive(s *condition) *Incident {
 		t.Kind, t.Text = Died, s.about+" was down: it refused connections"
 	case p == nil:
 		t.Text = s.about + " did not answer; its log of that time is missing"
-	case f.last-max(s.from, p.Last.Time) < f.longestQuiet(s.about, p) || !p.HasData:
+	case s.over || f.last-max(s.from, p.Last.Time) < f.longestQuiet(s.about, p) || !p.HasData,
+		!f.carriedHeartbeats(s) && f.answersOthers(s):
 		t.Text = s.about + " did not answer; its log does not tell why"
 	default: // a replica that is only cut off logs that
 		t.Kind, t.Text = Hung, s.about+" hung, or its machine failed: it did not answer, and its log ends"
 	}
 	return t
+}
+
+// carriedHeartbeats reports whether one node of an alert led a group of the other. Both notice the failure of such a link at once.
+func (f *Finder) carriedHeartbeats(s *silence) bool {
+	follows := func(node string, x reign.Reign) bool {
+		p := f.reigns.ProcessAt(node, s.probed)
+		return p != nil && p.Groups[x.Group] && x.From <= s.probed && x.To >= s.from-reign.ProbeTimeout
+	}
+	return slices.ContainsFunc(f.groups, func(g reign.Group) bool {
+		return slices.ContainsFunc(g.Reigns, func(x reign.Reign) bool {
+			return x.Node == s.node && follows(s.about, x) || x.Node == s.about && follows(s.node, x)
+		})
+	})
+}
+
+// answersOthers reports whether a third node may run and get answers from the silent one. Only one idle link has failed then, which
+// its other end may not have probed yet.
+func (f *Finder) answersOthers(s *silence) bool {
+	reporters := f.reporters(s)
+	return slices.ContainsFunc(f.reigns.Members(s.probed), func(node string) bool {
+		third, p := *s, f.reigns.ProcessAt(node, f.last)
+		third.about = node
+		gone := len(f.reporters(&third)) > 0 && (p == nil || p.Last.Time < s.probed-reign.ProbeTimeout/2)
+		return node != s.about && !slices.Contains(reporters, node) && !gone
+	})
 }
 
 // longestQuiet is how long a process that is cut off may write nothing. If it has alerted already, it only repeats its lines.
@@ -107,43 +163,4 @@ func (f *Finder) addRejoins(all []*Incident) []*Incident {
 		}
 	}
 	return all
-}
-
-// cut says what is cut if these nodes do not hear each other.
-func (f *Finder) cut(silences []*condition) *Incident {
-	partners := make(map[string][]string)
-	note := func(a, b string) {
-		if !slices.Contains(partners[a], b) {
-			partners[a] = append(partners[a], b)
-		}
-	}
-	pairs := make(map[[2]string]bool)
-	for _, s := range silences {
-		note(s.node, s.about)
-		note(s.about, s.node)
-		pairs[[2]string{min(s.node, s.about), max(s.node, s.about)}] = true
-	}
-	nodes := slices.Collect(maps.Keys(partners))
-	slices.SortFunc(nodes, func(a, b string) int { return cmp.Or(len(partners[b])-len(partners[a]), strings.Compare(a, b)) })
-	worst := nodes[0]
-	others := slices.Sorted(slices.Values(partners[worst]))
-	switch {
-	case len(pairs) == 1 && len(f.reigns.Members(silences[0].from)) > 2:
-		return &Incident{Kind: Link, Nodes: nodes,
-			Text: fmt.Sprintf("the link between %s failed: both ran, but requests got no answer", humanize.List(nodes))}
-	case len(pairs) == len(others):
-		return &Incident{Kind: CutOff, Nodes: []string{worst},
-			Text: fmt.Sprintf("%s was cut off from %s: it ran, but requests got no answer", worst, humanize.List(others))}
-	}
-	slices.Sort(nodes)
-	side := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
-	split := true
-	for pair := range pairs {
-		split = split && slices.Contains(side, pair[0]) != slices.Contains(side, pair[1])
-	}
-	if split && len(pairs) == len(side)*len(others) {
-		return &Incident{Kind: CutOff, Nodes: nodes,
-			Text: fmt.Sprintf("the network was split: %s on one side, %s on the other", humanize.List(side), humanize.List(others))}
-	}
-	return &Incident{Kind: CutOff, Nodes: nodes, Text: fmt.Sprintf("several links between %s failed", humanize.List(nodes))}
 }

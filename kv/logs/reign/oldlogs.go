@@ -1,0 +1,38 @@
+package reign
+
+import (
+	"time"
+
+	"raftkv/kv/logs/event"
+)
+
+// Releases up to 1.4 log neither the end of a leadership nor the last contact. This file has the bounds that Raft's own lines give.
+
+// shortestSilence is how long a heartbeat or its answer is overdue when Raft gives up: the timeout of raftkv's fastest profile, less
+// the longest interval between two heartbeats.
+const shortestSilence = int64((250 - 100) * time.Millisecond)
+
+type oldEvidence struct {
+	lastLine int64 // of the leader's process before the next election
+	refused  bool  // a heartbeat has failed because its reign had ended, which may be an earlier one
+}
+
+func (x *raftEvidence) noteRefusal(e *event.Event) {
+	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
+		x.old.refused = x.old.refused || e.Text("error") == "node is not the leader"
+	}
+}
+
+// contactInOldLogs returns a time by which the leader had lost its majority, or 0.
+func (x *raftEvidence) contactInOldLogs(next *Reign) int64 {
+	noticed := x.reasons[LostQuorum].Proof.Time
+	for _, t := range x.timeouts {
+		if next != nil && t.Node == next.Node && t.Time > x.old.lastLine && (noticed == 0 || t.Time < noticed) {
+			noticed = t.Time
+		}
+	}
+	if noticed == 0 || len(x.timeouts) == 0 || !x.native {
+		return 0
+	}
+	return noticed - shortestSilence
+}
