@@ -51,6 +51,8 @@
 //   - A follower refuses candidates until its own random timeout has expired. transport/votes.go waives that after the shortest
 //     timeout, and in group/timeouts.go a granted pre-vote restarts the voter's timeout once. group/votes_test.go.
 //   - Its election timeout is fixed. group/backoff.go lets it grow on slow disks. backoff_test.go, scenario slow-votes.
+//   - An answer to an ended term fails that term's VerifyLeader, which deposes the replica if it leads again. transport/endedterm.go
+//     drops such answers. TestAnswerToAnEndedTermIsDropped, scenario returning-follower.
 //   - It refuses two members at one address. kv/cluster/membership/next.go sets the old one aside under its id.
 //   - It steps down when heartbeats are late on a busy machine. In transport/beats.go a recent answer stands for a late
 //     one, but never for reads. transport/beats_test.go.

@@ -106,6 +106,15 @@ func (g *Group) SetHeartbeatHandler(fn func(raft.RPC)) {
 
 // AppendEntries sends entries, or a heartbeat, and waits for the answer.
 func (g *Group) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := g.appendEntries(id, target, args, resp); err != nil {
+		return err
+	}
+	return g.checkAnswerTerm(args.Term, resp.Term)
+}
+
+func (g *Group) appendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse,
+) error {
 	probe.Claim(probe.LeaderOfTerm, g.id, args.Term, string(g.replica))
 	g.announce(args.Term)
 	if isHeartbeat(args) {

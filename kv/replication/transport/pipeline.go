@@ -245,6 +245,9 @@ func (p *pipeline) collect() {
 
 // deliver gives raft the final outcome of an append.
 func (p *pipeline) deliver(f *appendFuture) {
+	if err := p.group.checkAnswerTerm(f.args.Term, f.resp.Term); err != nil {
+		f.err, *f.resp = err, raft.AppendEntriesResponse{} // raft reads the response despite the error
+	}
 	if !p.failed && (f.err != nil || !f.resp.Success) {
 		p.failed = true
 		close(p.refused)

@@ -33,8 +33,11 @@ func (g *Group) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 	if err != nil {
 		return err
 	}
-	if err := decodeSnapshotAnswer(payload, resp); err != nil || !resp.Success {
+	if err := decodeSnapshotAnswer(payload, resp); err != nil {
 		return err
+	}
+	if !resp.Success {
+		return g.checkAnswerTerm(args.Term, resp.Term)
 	}
 	probe.Observe(probe.Event{Kind: probe.SentSnapshot, Group: g.id, Index: args.LastLogIndex, Term: args.Term, Text: string(id)})
 	return nil
