@@ -26,6 +26,8 @@ type lockOptions struct {
 	admin
 	ttl, wait time.Duration
 	try       bool
+
+	began time.Time // when the wait for the lock began
 }
 
 func newLock() *cobra.Command {

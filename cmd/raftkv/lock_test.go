@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"raftkv/kv/platform/sanitize"
 	"raftkv/tests/cluster"
@@ -76,6 +78,23 @@ func TestLockTellsAnOutageFromAHolder(t *testing.T) {
 	if long.Run {
 		want(t, exitFailure, []string{"unavailable"}, "lock", "--data", data, "--try", "job", "--", "true")
 	}
+}
+
+// Finding a node is slow while others hang, so that time counts toward --wait.
+func TestLockWaitIncludesTheSearchForANode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := lockOptions{wait: 3 * time.Second, began: time.Now()}
+		for _, left := range []time.Duration{3 * time.Second, time.Second, time.Nanosecond} { // 0 would mean for ever
+			if got := o.remaining(); got != left {
+				t.Errorf("after %v, %v remain", time.Since(o.began), got)
+			}
+			time.Sleep(2 * time.Second)
+		}
+		o.wait = 0
+		if o.remaining() != 0 {
+			t.Errorf("without --wait, %v remain", o.remaining())
+		}
+	})
 }
 
 func TestLockWarnsOfTakenFlags(t *testing.T) {

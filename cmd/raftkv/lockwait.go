@@ -22,8 +22,9 @@ const (
 	answerTime = time.Second
 	// connectTime is the same for finding a node, which may take a detour around a hung one.
 	connectTime = 5 * time.Second
-	// diagnosisTimeout bounds the search for the cause of an outage.
-	diagnosisTimeout = 2 * time.Second
+	// These bound the search for the cause of an outage: during the wait, and after its time is up.
+	diagnosisTimeout     = 2 * time.Second
+	lastDiagnosisTimeout = 300 * time.Millisecond
 )
 
 // errGaveUp is the cause of a context that --wait or --try has ended.
@@ -37,8 +38,17 @@ func (o *lockOptions) limit() time.Duration {
 	return max(o.wait, 0)
 }
 
-// connect is admin.keys within the time limit.
+// remaining returns the part of the limit that is left; 0: there is no limit.
+func (o *lockOptions) remaining() time.Duration {
+	if o.limit() == 0 {
+		return 0
+	}
+	return max(o.limit()-time.Since(o.began), time.Nanosecond)
+}
+
+// connect is admin.keys within the time limit, which begins now.
 func (o *lockOptions) connect(cmd *cobra.Command) (*keyspace, error) {
+	o.began = time.Now()
 	if o.limit() == 0 {
 		return o.keys(cmd.Context(), cmd)
 	}
@@ -52,8 +62,9 @@ func (o *lockOptions) acquire(cmd *cobra.Command, keys *keyspace, name string) (
 	ctx := cmd.Context()
 	reporting, cancel := context.WithCancel(ctx)
 	end := reportPeriodically(reporting, func() { reportLockWait(reporting, cmd, keys, name) })
-	l, err := o.request(ctx, keys, name, o.try, o.limit())
-	if errors.Is(err, errGaveUp) && !errors.Is(err, client.ErrLocked) && o.limit() < answerTime {
+	remaining := o.remaining()
+	l, err := o.request(ctx, keys, name, o.try, remaining)
+	if errors.Is(err, errGaveUp) && !errors.Is(err, client.ErrLocked) && remaining < answerTime {
 		l, err = o.request(ctx, keys, name, true, answerTime)
 	}
 	cancel()
@@ -66,7 +77,7 @@ func (o *lockOptions) acquire(cmd *cobra.Command, keys *keyspace, name string) (
 	case errors.Is(err, client.ErrLocked):
 		return nil, verdict{exitLocked, err.Error()}
 	case errors.Is(err, errGaveUp):
-		return nil, fmt.Errorf("cannot acquire lock %q within %v: %s", name, o.limit(), describeOutage(ctx, keys))
+		return nil, fmt.Errorf("cannot acquire lock %q within %v: %s", name, o.limit(), describeOutage(ctx, keys, lastDiagnosisTimeout))
 	}
 	return nil, err
 }
@@ -95,15 +106,15 @@ func reportLockWait(ctx context.Context, cmd *cobra.Command, keys *keyspace, nam
 		fmt.Fprintf(cmd.ErrOrStderr(), "waiting for the lock %s, which %s holds\n", name, holder)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		if outage := describeOutage(ctx, keys); ctx.Err() == nil {
+		if outage := describeOutage(ctx, keys, diagnosisTimeout); ctx.Err() == nil {
 			fmt.Fprintf(cmd.ErrOrStderr(), "waiting for the lock %s: %s\n", name, outage)
 		}
 	}
 }
 
 // describeOutage says that the cluster is unavailable, with the headline of `raftkv status` if that names a problem.
-func describeOutage(ctx context.Context, keys *keyspace) string {
-	ctx, cancel := context.WithTimeout(ctx, diagnosisTimeout)
+func describeOutage(ctx context.Context, keys *keyspace, timeout time.Duration) string {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	o, err := keys.cluster.Overview(ctx)
 	if err != nil || o.Headline.Severity == summary.Healthy {
