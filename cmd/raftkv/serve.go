@@ -323,7 +323,8 @@ func readToken(token *string, file string) error {
 	if err != nil {
 		return fmt.Errorf("--join-token-file: %w", err)
 	}
-	if *token = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff")); *token == "" {
+	*token = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
+	if *token == "" {
 		return fmt.Errorf("--join-token-file: %s is empty; `raftkv node invite` prints a token", file)
 	}
 	return nil
