@@ -240,7 +240,8 @@ func (c *conn) groupFor(cmd command.Parsed) (g routing.Group, err kv.ReplyError,
 		if route.Moving {
 			c.turn.settle() // do not delay the earlier commands
 		}
-		if route = c.resolve(slot); elsewhere(route) {
+		route = c.resolve(slot)
+		if elsewhere(route) {
 			return nil, c.router.Redirect(route, slot), true
 		}
 	}
