@@ -17,7 +17,8 @@ import (
 type failedLink struct {
 	nodes    [2]string // sorted
 	from, to int64
-	ongoing  bool
+	open     bool // no line has ended an alert about it
+	ongoing  bool // and it was known to last until the end of the logs
 	proof    Line
 	// unproven is the incident of the silent node, if no line shows that it ran. Only its peer's isolation explains it then.
 	unproven *Incident
@@ -25,9 +26,10 @@ type failedLink struct {
 }
 
 func (f *Finder) linkOf(s *silence) *failedLink {
+	open := !s.over && f.nextStart(s.node, s.line.Time) == f.last
 	return &failedLink{
 		nodes: [2]string{min(s.node, s.about), max(s.node, s.about)}, from: s.from, to: s.to, proof: s.line,
-		ongoing: !s.over && s.to >= f.last-alertDelay && f.nextStart(s.node, s.line.Time) == f.last,
+		open: open, ongoing: open && s.to >= f.last-alertDelay,
 	}
 }
 
@@ -48,7 +50,7 @@ func mergeLinks(links []*failedLink) (merged []*failedLink) {
 			last[l.nodes], merged = l, append(merged, l)
 			continue
 		}
-		x.to, x.ongoing = max(x.to, l.to), x.ongoing || l.ongoing
+		x.to, x.open, x.ongoing = max(x.to, l.to), x.open && l.open, x.ongoing || l.ongoing
 		if l.unproven == nil {
 			x.unproven = nil
 		}
@@ -56,9 +58,23 @@ func mergeLinks(links []*failedLink) (merged []*failedLink) {
 	return merged
 }
 
+// alignOpen gives the open links of a node one end. An open alert lasts until the last line of its process, but nodes write at different
+// times, and that must not end a partition.
+func alignOpen(links []*failedLink) {
+	open := slices.DeleteFunc(slices.Clone(links), func(l *failedLink) bool { return !l.open || l.unproven != nil })
+	for _, l := range open {
+		for _, x := range open {
+			if slices.Contains(l.nodes[:], x.nodes[0]) || slices.Contains(l.nodes[:], x.nodes[1]) {
+				l.to, l.ongoing = max(l.to, x.to), l.ongoing || x.ongoing
+			}
+		}
+	}
+}
+
 // addLinks adds the partitions, and the links that these do not account for.
 func (f *Finder) addLinks(all []*Incident, links []*failedLink, absences timeIndex[reign.Absence]) []*Incident {
 	links = mergeLinks(links)
+	alignOpen(links)
 	all = append(all, f.partitions(links, absences)...)
 	for _, l := range links {
 		switch {
