@@ -72,11 +72,12 @@ func alignOpen(links []*failedLink) {
 }
 
 // addLinks adds the partitions, and the links that these do not account for.
-func (f *Finder) addLinks(all []*Incident, links []*failedLink, absences timeIndex[reign.Absence]) []*Incident {
+func (f *Finder) addLinks(silent []*Incident, links []*failedLink, absences timeIndex[reign.Absence]) []*Incident {
 	links = mergeLinks(links)
 	alignOpen(links)
-	all = append(all, f.partitions(links, absences)...)
+	all := slices.Concat(silent, f.partitions(links, absences))
 	for _, l := range links {
+		l.endWithNode(silent)
 		switch {
 		case l.explained():
 		case l.unproven != nil:
@@ -87,6 +88,18 @@ func (f *Finder) addLinks(all []*Incident, links []*failedLink, absences timeInd
 		}
 	}
 	return all
+}
+
+// endWithNode ends an open link when one of its nodes fell silent for good. A frozen process has not logged its stall yet.
+func (l *failedLink) endWithNode(silent []*Incident) {
+	if !l.open {
+		return
+	}
+	for _, t := range silent {
+		if t.Ongoing && slices.Contains(l.nodes[:], t.Nodes[0]) && l.from < t.From && t.From < l.to {
+			l.to, l.ongoing = t.From, false
+		}
+	}
 }
 
 // explained reports whether partitions cover the link's time, as far as alerts can tell.
