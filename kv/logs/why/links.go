@@ -17,8 +17,9 @@ import (
 type failedLink struct {
 	nodes    [2]string // sorted
 	from, to int64
-	open     bool // no line has ended an alert about it
-	ongoing  bool // and it was known to last until the end of the logs
+	alerted  int64 // when its alerts began, which is before from if a node did not run in between
+	open     bool  // no line has ended an alert about it
+	ongoing  bool  // and it was known to last until the end of the logs
 	proof    Line
 	// unproven is the incident of the silent node, if no line shows that it ran. Only its peer's isolation explains it then.
 	unproven *Incident
@@ -28,7 +29,7 @@ type failedLink struct {
 func (f *Finder) linkOf(s *silence) *failedLink {
 	open := !s.over && f.nextStart(s.node, s.line.Time) == f.last
 	return &failedLink{
-		nodes: [2]string{min(s.node, s.about), max(s.node, s.about)}, from: s.from, to: s.to, proof: s.line,
+		nodes: [2]string{min(s.node, s.about), max(s.node, s.about)}, from: s.from, to: s.to, alerted: s.alerted, proof: s.line,
 		open: open, ongoing: open && s.to >= f.last-alertDelay,
 	}
 }
@@ -51,6 +52,7 @@ func mergeLinks(links []*failedLink) (merged []*failedLink) {
 			continue
 		}
 		x.to, x.open, x.ongoing = max(x.to, l.to), x.open && l.open, x.ongoing || l.ongoing
+		x.alerted = min(x.alerted, l.alerted)
 		if l.unproven == nil {
 			x.unproven = nil
 		}
@@ -136,7 +138,7 @@ func (f *Finder) partitions(links []*failedLink, absences timeIndex[reign.Absenc
 		}
 		for _, p := range n.partitions() {
 			t := last[p.Text]
-			if t == nil || t.To < from {
+			if t == nil || t.To < from && !p.resumes(t) {
 				t = p.Incident
 				t.From, t.since, t.Proof, t.probed = from, from, p.links[len(p.links)-1].proof, true
 				last[t.Text], all = t, append(all, t)
@@ -177,6 +179,12 @@ type network struct {
 type partition struct {
 	*Incident
 	links []*failedLink // not empty
+}
+
+// resumes reports whether only the absence of another node separates p from an earlier incident with the same text.
+func (p partition) resumes(t *Incident) bool {
+	return t.Kind == CutOff && slices.ContainsFunc(p.links, func(l *failedLink) bool { return l.from < t.To }) &&
+		!slices.ContainsFunc(p.links, func(l *failedLink) bool { return l.alerted >= t.To })
 }
 
 // sides returns the sets of running nodes that no working link joins.

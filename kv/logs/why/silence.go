@@ -40,16 +40,16 @@ func (f *Finder) silences() (all []*Incident) {
 // widest returns the time in which a node may not have run.
 func widest(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To }
 
-// silence is a part of an alert about a silent peer. A probe had failed at probed.
+// silence is a part of an alert about a silent peer. The whole alert began at alerted, and a probe had failed at probed.
 type silence struct {
 	condition
-	probed int64
+	alerted, probed int64
 }
 
 // whileBothRan returns the parts of an alert outside of the absences of its two nodes. A part without the first probe counts only
 // if the alert would otherwise have ended in it.
 func (s *condition) whileBothRan(absences timeIndex[reign.Absence]) (parts []*silence) {
-	rest := silence{*s, s.line.Time}
+	rest := silence{*s, s.from, s.line.Time}
 	rest.to = max(s.to, s.line.Time)
 	keep := func(part silence) {
 		if part.from <= s.line.Time-reign.ProbeTimeout || part.from == s.from {
