@@ -217,8 +217,10 @@ func (r *Reader) explain(g *Group, x, next *Reign, adjacent bool) {
 			continue
 		}
 		g.Evidence = append(g.Evidence, t)
-		// After a leader has stepped down, the timeout is only a consequence.
-		if x.End.Kind == "" && x.Ended && (t.Time <= x.To || t.Time > lines.process.Last.Time) {
+		// After a leader has stepped down, the timeout is only a consequence. One after its last line replaces those that it outlived.
+		last := lines.process.Last.Time
+		outlived := x.End.Kind == TimedOut && x.End.Proof.Time <= last
+		if x.Ended && (x.End.Kind == "" && (t.Time <= x.To || t.Time > last) || outlived && t.Time > last) {
 			x.End = Ending{TimedOut, t.Node + " got no heartbeat from " + x.Node, t}
 		}
 	}
