@@ -90,6 +90,7 @@ func (j *judge) timeline(out string) {
 	var group uint32
 	var previous *fact
 	shown, gaps := make(map[*fact]bool), make(map[uint32][]period)
+	atLeast := make(map[uint32][]time.Duration) // the beginnings of the gaps that have only a lower bound
 	for line := range strings.SplitSeq(out, "\n") {
 		if header := headerRow.FindStringSubmatch(line); header != nil {
 			group, previous = uint32(must(strconv.Atoi(header[1]))(j.t)), nil
@@ -108,6 +109,9 @@ func (j *judge) timeline(out string) {
 			}
 		} else if m := outageRow.FindStringSubmatch(row[3]); m != nil {
 			gaps[group] = append(gaps[group], j.outage(statement, group, at, previous, m))
+			if strings.Contains(row[3], " for at least ") {
+				atLeast[group] = append(atLeast[group], gaps[group][len(gaps[group])-1].from)
+			}
 			if m[4] != "" && previous != nil {
 				j.cause(statement, m[4], previous, period{at, gaps[group][len(gaps[group])-1].to})
 			}
@@ -130,7 +134,9 @@ func (j *judge) timeline(out string) {
 		}
 		for _, o := range j.truth.outages(x.group) {
 			for _, hidden := range o.within(period{0, j.end}).without(gaps[x.group]) {
-				if hidden.length() > detection {
+				// Without the last contact, the logs only bound an outage's beginning. The gap that follows says "at least".
+				bounded := j.noFacts && slices.Contains(atLeast[x.group], hidden.to)
+				if hidden.length() > detection && !bounded {
 					j.wrong("timeline", "lacks %v of the outage %v of group %d", hidden, o, x.group)
 				}
 			}
