@@ -198,10 +198,11 @@ func (p *tab) click(selector string) {
 	}
 }
 
+// middle waits for an element and measures it in the same evaluation, because the page may remove or disable it between two.
 func (p *tab) middle(selector string) []float64 {
 	p.t.Helper()
-	p.wait(fmt.Sprintf("document.querySelector(%q)", selector))
-	return tell[[]float64](p, fmt.Sprintf("(b => [b.left + b.width / 2, b.top + b.height / 2])(document.querySelector(%q).getBoundingClientRect())", selector))
+	p.wait(fmt.Sprintf("window.lastBox = document.querySelector(%q)?.getBoundingClientRect()", selector))
+	return tell[[]float64](p, "(b => [b.left + b.width / 2, b.top + b.height / 2])(window.lastBox)")
 }
 
 func (p *tab) keys(keys string) {
