@@ -34,7 +34,7 @@ type Progress struct {
 	NewBytes      int64         // of these entries in the log
 	LogBytes      int64         // of the whole log
 	KeptBytes     int64         // of the log that a new snapshot would keep
-	FreeableBytes int64         // on a full disk: of the log's files that a new snapshot would free
+	FreeableBytes int64         // unless the disk is ample: of the log's files that a new snapshot would free
 	Idle          time.Duration // since the last read or change
 
 	StateBytes int64 // in memory
@@ -105,7 +105,7 @@ func (c Policy) Due(p Progress) (bool, string) {
 	// A snapshot must free more than it writes. Otherwise a large kept log would make one due after each entry.
 	freed, limit := p.LogBytes-p.KeptBytes, max(state, smallLogBytes)
 	switch {
-	case p.Disk >= DiskFull && p.FreeableBytes > state+FullGainBytes:
+	case p.needsSpace() && p.FreeableBytes > state+FullGainBytes:
 		return true, fmt.Sprintf("the disk is nearly full, and %d MiB of the log can be compacted", p.FreeableBytes>>20)
 	case p.Entries == 0:
 		return false, ""
@@ -117,6 +117,12 @@ func (c Policy) Due(p Progress) (bool, string) {
 		return false, ""
 	}
 	return c.dueForReplay(p)
+}
+
+// needsSpace reports whether even a small gain is worth a snapshot. Replicas share a disk: the first ones that free their logs end
+// DiskFull for all, just above its mark. So the others continue on a short disk, as soon as no client has to wait for that.
+func (p Progress) needsSpace() bool {
+	return p.Disk >= DiskFull || p.Disk == DiskShort && p.Idle >= idleAfter
 }
 
 func (c Policy) dueForReplay(p Progress) (bool, string) {

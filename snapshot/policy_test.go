@@ -46,6 +46,8 @@ func TestDue(t *testing.T) {
 		{"a quarter deleted", Progress{Entries: 1, PeakBytes: 200 * mib, StateBytes: 150 * mib, Disk: DiskShort}, false, false},
 		{"a quarter deleted on a full disk", Progress{Entries: 1, PeakBytes: 200 * mib, StateBytes: 150 * mib, Disk: DiskFull}, true, true},
 		{"a disk full of log", Progress{FreeableBytes: 2 * mib, StateBytes: mib, Disk: DiskFull}, true, true},
+		{"a short disk with much log", Progress{FreeableBytes: 2 * mib, StateBytes: mib, Disk: DiskShort}, false, false},
+		{"the same, and idle", Progress{FreeableBytes: 2 * mib, StateBytes: mib, Disk: DiskShort, Idle: s}, true, true},
 		{"a critical disk", Progress{FreeableBytes: 40 * mib, StateBytes: mib, Disk: DiskCritical}, true, true},
 		{"a log hardly larger than its snapshot", Progress{FreeableBytes: mib + 1, StateBytes: mib, Disk: DiskFull}, false, false},
 		{"a disk full of data", Progress{Entries: 1, FreeableBytes: 40 * mib, StateBytes: 50 * mib, Disk: DiskFull}, false, false},

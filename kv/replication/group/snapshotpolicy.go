@@ -29,7 +29,7 @@ func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 	_, last := g.log.Bounds()
 	compacted := min(applied, last-min(g.trailing(), last)) // by a snapshot now
 	disk, freeable := g.log.Level(), int64(0)
-	if disk >= snapshot.DiskFull {
+	if disk >= snapshot.DiskShort {
 		freeable = g.log.Freeable(compacted+1, g.maySeal())
 	}
 	return snapshot.Progress{

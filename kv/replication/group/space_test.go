@@ -153,6 +153,26 @@ func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
 	}
 }
 
+// The first replicas that free their logs lift a shared disk above MinFree. The others then see a short disk, not a full one.
+func TestIdleReplicasFreeTheirLogsOnAShortDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startReplicaSet(t, 3, defaultBudget)
+		leader, _ := s.elect()
+		_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
+		mustSucceed(t, err, run(leader, "SET", "k", strings.Repeat("v", 600<<10)))
+		flush := executeAt(t, leader, "FLUSHALL")
+		s.setFree(3 << 20)
+		time.Sleep(30 * time.Second)
+		last := leader.raft.LastIndex()
+		time.Sleep(time.Minute)
+		for id, g := range s.running {
+			if segments := g.log.Segments(); len(segments) != 1 || segments[0].First <= flush || g.raft.LastIndex() != last {
+				t.Errorf("%s has the segments %v, and its log ends at %d, want %d", id, segments, g.raft.LastIndex(), last)
+			}
+		}
+	})
+}
+
 // A follower on a full disk would refuse a large snapshot, so its entries must stay.
 func TestFullDiskHoldsTheLogUnlessTheStateIsSmall(t *testing.T) {
 	for size, wantHeld := range map[int]bool{snapshot.UncheckedBytes * 3 / 4: false, snapshot.UncheckedBytes: true} {
