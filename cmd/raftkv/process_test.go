@@ -40,16 +40,14 @@ func newPipe(t *testing.T) (r, w *os.File) {
 	return r, w
 }
 
-// wantEndBy sends a signal to a running command, which must then die by it.
-func wantEndBy(t *testing.T, c *exec.Cmd, s syscall.Signal) {
+// diesBy sends a signal to a running command, waits for its end, and reports whether the signal has killed it.
+func diesBy(t *testing.T, c *exec.Cmd, s syscall.Signal) bool {
 	t.Helper()
 	if err := c.Process.Signal(s); err != nil {
 		t.Fatal(err)
 	}
-	err := c.Wait()
-	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.Sys().(syscall.WaitStatus).Signal() != s {
-		t.Errorf("after the signal %q, raftkv %s ends with: %v", s, c.Args[1], err)
-	}
+	exit, ok := errors.AsType[*exec.ExitError](c.Wait())
+	return ok && exit.Sys().(syscall.WaitStatus).Signal() == s
 }
 
 func TestOnlyAttachedProcessesInheritDescriptors(t *testing.T) {
@@ -106,7 +104,9 @@ func TestSignalsEndCommandsThatReadInput(t *testing.T) {
 			} else if _, err := input.WriteString(strings.Repeat("\n", 128<<10)); err != nil { // more than a pipe holds
 				t.Fatal(err)
 			}
-			wantEndBy(t, c, s)
+			if !diesBy(t, c, s) {
+				t.Errorf("after the signal %q, it ends with: %v", s, c.ProcessState)
+			}
 		})
 	}
 }
@@ -126,7 +126,8 @@ func TestLargeValues(t *testing.T) {
 			t.Parallel()
 			c := asProcess(t, append(strings.Fields(line), "--data", data)...)
 			r, w := newPipe(t)
-			c.Stdout = w
+			var stderr strings.Builder
+			c.Stdout, c.Stderr = w, &stderr
 			if err := c.Start(); err != nil {
 				t.Fatal(err)
 			}
@@ -134,7 +135,11 @@ func TestLargeValues(t *testing.T) {
 			if _, err := io.ReadFull(r, make([]byte, 4096)); err != nil { // a part of the value
 				t.Fatal(err)
 			}
-			wantEndBy(t, c, syscall.SIGTERM)
+			// A backup writes the value in the pieces in which it arrives. Between two of them it is not blocked, and ends by itself.
+			const interrupted = "raftkv: no backup was made: the command was interrupted\n"
+			if !diesBy(t, c, syscall.SIGTERM) && (c.ProcessState.ExitCode() != exitFailure || stderr.String() != interrupted) {
+				t.Errorf("after SIGTERM, it ends with %v: %s", c.ProcessState, &stderr)
+			}
 		})
 	}
 }
