@@ -154,6 +154,7 @@ func New(opts Options) (*Client, error) {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.learn(nil)
 	c.background.Go(c.keepRoutes)
+	c.background.Go(c.discoverNodes)
 	return c, nil
 }
 

@@ -186,6 +186,7 @@ func (n *fakeNode) cluster(sub string) kv.Reply {
 		return kv.ErrorReply("LOADING Redis is loading the dataset in memory")
 	}
 	if f.hidden {
+		f.refusals++
 		return kv.ErrorReply("ERR This instance has cluster support disabled")
 	}
 	if sub == "INFO" {

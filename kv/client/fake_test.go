@@ -30,6 +30,7 @@ type fake struct {
 	owner    func(slot uint16) *fakeNode
 	loading  bool // CLUSTER answers LOADING
 	hidden   bool // CLUSTER SLOTS and NODES fail: clients learn from MOVED alone
+	refusals int  // of CLUSTER commands while hidden is set
 	streams  bool // watches and subscriptions are served, without events
 	noHost   bool // MOVED and CLUSTER SLOTS leave the host out
 	password string

@@ -21,6 +21,7 @@ type node struct {
 	fallbackOf string        // the cluster id, if this standalone port was not given, and serves only when the given ones fail
 	permits    chan struct{} // one is held for each connection in use
 	failed     atomic.Int64  // when it last failed, Unix ns; 0: it works as far as is known
+	standalone atomic.Bool   // it has last answered as a standalone port
 
 	mu      sync.Mutex
 	idle    []*conn // the last one used at the end

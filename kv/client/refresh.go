@@ -17,9 +17,6 @@ const (
 	refreshPause = 100 * time.Millisecond
 	// askTimeout bounds how long one node may take to answer them.
 	askTimeout = time.Second
-	// streamRefreshInterval is how often the routes are refreshed while a watch or subscription is open. These get no
-	// redirects, so they would not learn that the nodes are being replaced.
-	streamRefreshInterval = time.Second
 )
 
 // learn asks for fresh routes without waiting for them. The node hint, if not
@@ -34,18 +31,10 @@ func (c *Client) learn(hint *node) {
 // keepRoutes refreshes the routes when they were found outdated, until the
 // client is closed.
 func (c *Client) keepRoutes() {
-	ticker := time.NewTicker(streamRefreshInterval)
-	defer ticker.Stop()
 	for {
 		select {
 		case hint := <-c.outdated:
 			c.refresh(hint)
-		case <-ticker.C:
-			n := c.streamingNode()
-			if n == nil {
-				continue
-			}
-			c.refresh(n)
 		case <-c.ctx.Done():
 			return
 		}
@@ -90,6 +79,7 @@ func nextToAsk(list []*node, asked map[*node]bool) (next *node) {
 // ask learns from one node who serves which slot, and which nodes there are.
 func (c *Client) ask(n *node) error {
 	reply, err := c.question(n, "CLUSTER", "SLOTS")
+	n.standalone.Store(errors.Is(err, errStandalonePort))
 	if errors.Is(err, errStandalonePort) {
 		return c.askStandalone(n)
 	}

@@ -2,13 +2,18 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 )
 
-// outageNotice is how long a stream fails before Options.OnOutage is called. An election takes much less.
-const outageNotice = 5 * time.Second
+const (
+	// outageNotice is how long a stream fails before Options.OnOutage is called. An election takes much less.
+	outageNotice = 5 * time.Second
+	// streamRefreshInterval is how often the client asks for new nodes while a stream is open.
+	streamRefreshInterval = time.Second
+)
 
 // stream is the state that a watch or subscription keeps across its connections. One goroutine uses it.
 type stream struct {
@@ -27,7 +32,7 @@ func (s *stream) nextNode() *node {
 	return routes.pick(s.broken, s.failures > len(routes.opts.Addrs))
 }
 
-// connect opens a connection that ends when the client is closed. Until end is called, the client keeps its routes current.
+// connect opens a connection that ends when the client is closed. Until end is called, the client asks n for new nodes.
 func (s *stream) connect(ctx context.Context, n *node) (c *conn, end func(), err error) {
 	if c, err = n.dial(ctx); err != nil {
 		n.fail()
@@ -64,6 +69,39 @@ func (s *stream) failed(ctx context.Context, n *node, err error) {
 	}
 	s.client.learn(nil)
 	pause(ctx, s.failures)
+}
+
+// discoverNodes adds new nodes to the routes while a stream is open, until the client is closed. Streams get no redirects, so they would
+// not learn that the nodes are being replaced. It changes no other route, because a stream's node may be cut off from the cluster.
+func (c *Client) discoverNodes() {
+	ticker := time.NewTicker(streamRefreshInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			if n := c.streamingNode(); n != nil {
+				c.askForNodes(n)
+			}
+		case <-c.ctx.Done():
+			return
+		}
+	}
+}
+
+// askForNodes adds the nodes that n knows. It ignores failures: the next tick asks again.
+func (c *Client) askForNodes(n *node) {
+	if n.standalone.Load() {
+		_ = c.askStandalone(n)
+		return
+	}
+	reply, err := c.question(n, "CLUSTER", "NODES")
+	if err != nil {
+		n.standalone.Store(errors.Is(err, errStandalonePort))
+		return
+	}
+	for _, addr := range parseNodes(string(reply.Str), n.addr) {
+		c.routes.node(addr)
+	}
 }
 
 // streamingNode returns a node with an open stream, or nil. Other known addresses may no longer belong to the cluster.

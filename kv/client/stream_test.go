@@ -57,6 +57,42 @@ func TestStreamsFollowReplacedNodes(t *testing.T) {
 	}
 }
 
+// A node that is cut off lists placeholders as leaders, and still serves a subscription.
+func TestStreamsDoNotChangeTheRoutesOfSlots(t *testing.T) {
+	for name, open := range streams {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake(t, 2)
+			f.set(func() { f.streams = true })
+			c := f.client(Options{})
+			time.Sleep(time.Second)
+			f.set(func() { f.owner = func(uint16) *fakeNode { return f.nodes[1] } })
+			open(ended(t, 10*streamRefreshInterval), c)
+			if got := c.routes.owner(0); got.addr != f.nodes[0].addr {
+				t.Errorf("the %s has moved a slot to %s", name, got.addr)
+			}
+		})
+	}
+}
+
+// A standalone port counts each CLUSTER command as an error in its metrics.
+func TestStreamsCauseNoErrorsAtAStandalonePort(t *testing.T) {
+	for name, open := range streams {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake(t, 1)
+			f.set(func() { f.streams, f.hidden, f.nodes[0].clusterID = true, true, "right" })
+			c := f.client(Options{})
+			time.Sleep(time.Second)
+			f.set(func() { f.refusals = 0 })
+			open(ended(t, 10*streamRefreshInterval), c)
+			f.set(func() {
+				if f.refusals > 0 {
+					t.Errorf("the %s has caused %d errors", name, f.refusals)
+				}
+			})
+		})
+	}
+}
+
 func TestLockReportsOnlyAHolderThatItHasSeen(t *testing.T) {
 	const ttl, never = 4 * time.Second, time.Hour
 	for outageAfter, locked := range map[time.Duration]bool{0: false, time.Second: false, never: true} {
