@@ -1,15 +1,19 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	goclient "raftkv/kv/client"
 	"raftkv/kv/frontend/routing"
+	"raftkv/kv/platform/nettest"
 )
 
-// A new cluster answers PING before it has groups. Commands that come then wait, but only for the usual time.
+// A new cluster answers PING before it has groups. Commands that come then wait, but only briefly.
 func TestFirstWritesWaitForANewCluster(t *testing.T) {
 	inVirtualTime(t, testFirstWritesWaitForANewCluster)
 }
@@ -42,10 +46,12 @@ func testFirstWritesWaitForANewCluster(t *testing.T) {
 	time.Sleep(time.Minute)
 	began := time.Now()
 	err := do(standalone, "SET a 1")
-	if err == nil || !strings.HasPrefix(err.Error(), "CLUSTERDOWN") || time.Since(began).Round(time.Second) != routing.HandoverTimeout {
+	if err == nil || !strings.HasPrefix(err.Error(), "CLUSTERDOWN") || time.Since(began).Round(100*time.Millisecond) != routing.BeginTimeout {
 		t.Errorf("without the second node: %v after %v", err, time.Since(began))
 	}
 	wantOneTimeout(t, standalone, "SET a 1", "GET b", "MULTI", "SET a 1", "SET b 1", "EXEC")
+	wantDefiniteRefusal(t, standalone)
+	wantDefiniteRefusal(t, first.config.Redis)
 
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -69,6 +75,21 @@ func testFirstWritesWaitForANewCluster(t *testing.T) {
 	c.open(2, t.TempDir())
 }
 
+// wantDefiniteRefusal writes with the Go client, whose attempts must last long enough to receive the refusal.
+func wantDefiniteRefusal(t *testing.T, addr string) {
+	t.Helper()
+	c, err := goclient.New(goclient.Options{Addrs: []string{addr}, Password: "sesame", Dial: nettest.Memory.DialContext})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if err := c.Set(ctx, "a", "1"); err == nil || errors.Is(err, goclient.ErrUncertain) {
+		t.Errorf("the Go client at %s: %v", addr, err)
+	}
+}
+
 // wantOneTimeout sends a pipeline that no group serves. Its commands must share one timeout.
 func wantOneTimeout(t *testing.T, addr string, lines ...string) {
 	t.Helper()
@@ -90,7 +111,7 @@ func wantOneTimeout(t *testing.T, addr string, lines ...string) {
 			t.Fatal(err)
 		}
 	}
-	if took := time.Since(began); took.Round(time.Second) != routing.HandoverTimeout {
+	if took := time.Since(began); took.Round(100*time.Millisecond) != routing.BeginTimeout {
 		t.Errorf("the pipeline takes %v", took)
 	}
 }

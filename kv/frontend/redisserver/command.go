@@ -210,17 +210,16 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	return ok
 }
 
-// resolve is Router.Resolve, except that a connection waits only once for a slot without an owner. On a node that cannot join its
+// resolve is Router.Resolve, except that a connection waits only once for the first shard map. On a node that cannot join its
 // cluster, every command of a pipeline would otherwise add a timeout.
 func (c *conn) resolve(slot uint16) routing.Route {
-	unassigned := func(r routing.Route) bool { return r.Moving && !r.Leader && r.LeaderAddr == nil }
 	if c.mapOverdue {
-		if route := c.node.Route(slot); unassigned(route) {
+		if route := c.node.Route(slot); route.NotBegun {
 			return route
 		}
 	}
 	route := c.router.Resolve(slot)
-	c.mapOverdue = unassigned(route)
+	c.mapOverdue = route.NotBegun
 	return route
 }
 

@@ -68,6 +68,8 @@ type Route struct {
 	// Moving means that the slot is briefly unavailable: it is migrating, or its group's leadership is being
 	// transferred.
 	Moving bool
+	// NotBegun is set with Moving if this node knows no data group yet. That lasts if the node cannot join its cluster.
+	NotBegun bool
 	// Remote is set if this node has no replica of the group and the endpoint's clients do not follow redirects.
 	Remote RemoteGroup
 }

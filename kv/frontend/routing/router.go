@@ -13,6 +13,9 @@ const (
 	// HandoverTimeout bounds how long a command waits for a slot migration or a leadership transfer. Both take
 	// milliseconds unless something fails.
 	HandoverTimeout = 3 * time.Second
+	// BeginTimeout replaces it while the route is NotBegun. It is shorter than an attempt of the Go client, which would otherwise
+	// miss the refusal, and report a write as uncertain.
+	BeginTimeout = 2500 * time.Millisecond
 	// PollInterval is how often routes are checked meanwhile: there is no notification when another node becomes
 	// leader.
 	PollInterval = 5 * time.Millisecond
@@ -53,9 +56,9 @@ func (r *Router) Resolve(slot uint16) Route {
 	timer, look := time.NewTimer(HandoverTimeout), time.NewTicker(PollInterval)
 	defer timer.Stop()
 	defer look.Stop()
-	for {
+	for began := time.Now(); ; {
 		changed := r.table.Changed()
-		if route = r.lookup(slot); !route.Moving {
+		if route = r.lookup(slot); !route.Moving || route.NotBegun && time.Since(began) >= BeginTimeout {
 			return route
 		}
 		select {

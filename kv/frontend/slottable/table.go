@@ -94,7 +94,7 @@ func (ro *Routes) Stores(slot uint16) bool {
 // be given a leadership. So commands wait for the map, but only briefly: the node may stay cut off.
 // Until the node knows any data group, as in a new cluster, every command waits.
 func (t *table) unassigned() routing.Route {
-	return routing.Route{Moving: t.mapDue.IsZero() || time.Now().Before(t.mapDue)}
+	return routing.Route{Moving: t.mapDue.IsZero() || time.Now().Before(t.mapDue), NotBegun: t.mapDue.IsZero()}
 }
 
 // route tells who serves a slot. The map is the plan; what a group really serves
