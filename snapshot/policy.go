@@ -34,7 +34,7 @@ type Progress struct {
 	NewBytes      int64         // of these entries in the log
 	LogBytes      int64         // of the whole log
 	KeptBytes     int64         // of the log that a new snapshot would keep
-	FreeableBytes int64         // unless the disk is ample: of the log's files that a new snapshot would free
+	FreeableBytes int64         // if NearlyFull: of the log's files that a new snapshot would free
 	Idle          time.Duration // since the last read or change
 
 	StateBytes int64 // in memory
@@ -47,6 +47,7 @@ type Progress struct {
 	WriteTime   time.Duration // of the newest snapshot; 0: unknown
 	Age         time.Duration // of the newest snapshot; negative if the clock was set back
 	Disk        Disk
+	NearlyFull  bool // the disk is full, or only a little above that mark
 }
 
 const (
@@ -76,7 +77,7 @@ const (
 	installCostBytes = 1 << 20
 )
 
-// FullGainBytes replaces minGainBytes on a full disk: the data that has filled it may be spread over many replicas.
+// FullGainBytes replaces minGainBytes on a full or nearly full disk: the data that has filled it may be spread over many replicas.
 const FullGainBytes = 256 << 10
 
 // ReplayTime estimates how long a restart would replay the log. A count says little: entries differ a thousandfold in cost.
@@ -106,7 +107,7 @@ func (c Policy) Due(p Progress) (bool, string) {
 	freed, limit := p.LogBytes-p.KeptBytes, max(state, smallLogBytes)
 	switch {
 	case p.needsSpace() && p.FreeableBytes > state+FullGainBytes:
-		return true, fmt.Sprintf("the disk is nearly full, and %d MiB of the log can be compacted", p.FreeableBytes>>20)
+		return true, fmt.Sprintf("the disk is nearly full, and %d KiB of the log can be compacted", p.FreeableBytes>>10)
 	case p.Entries == 0:
 		return false, ""
 	case p.LogBytes > 2*limit && freed > limit:
@@ -120,9 +121,10 @@ func (c Policy) Due(p Progress) (bool, string) {
 }
 
 // needsSpace reports whether even a small gain is worth a snapshot. Replicas share a disk: the first ones that free their logs end
-// DiskFull for all, just above its mark. So the others continue on a short disk, as soon as no client has to wait for that.
+// DiskFull for all, just above its mark. So the others continue there, as soon as no client has to wait for that. Further above
+// the mark the log stays, as a base of undo.
 func (p Progress) needsSpace() bool {
-	return p.Disk >= DiskFull || p.Disk == DiskShort && p.Idle >= idleAfter
+	return p.Disk >= DiskFull || p.NearlyFull && p.Idle >= idleAfter
 }
 
 func (c Policy) dueForReplay(p Progress) (bool, string) {

@@ -29,7 +29,8 @@ func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 	_, last := g.log.Bounds()
 	compacted := min(applied, last-min(g.trailing(), last)) // by a snapshot now
 	disk, freeable := g.log.Level(), int64(0)
-	if disk >= snapshot.DiskShort {
+	nearlyFull := g.log.NearlyFull()
+	if nearlyFull {
 		freeable = g.log.Freeable(compacted+1, g.maySeal())
 	}
 	return snapshot.Progress{
@@ -48,6 +49,7 @@ func (g *Group) snapshotProgress(idle time.Duration) snapshot.Progress {
 		WriteTime:     newest.Took,
 		Age:           time.Since(newest.At),
 		Disk:          disk,
+		NearlyFull:    nearlyFull,
 	}
 }
 

@@ -153,15 +153,21 @@ func TestFlushFreesTheNewestSegmentOfEachReplica(t *testing.T) {
 	}
 }
 
-// The first replicas that free their logs lift a shared disk above MinFree. The others then see a short disk, not a full one.
-func TestIdleReplicasFreeTheirLogsOnAShortDisk(t *testing.T) {
+// The first replicas that free their logs lift a shared disk above MinFree. The others must still free theirs. With more room, the
+// log stays for undo.
+func TestIdleReplicasFreeTheirLogsOnANearlyFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startReplicaSet(t, 3, defaultBudget)
 		leader, _ := s.elect()
 		_, err := leader.Admin(fsm.OwnSlots(1, shard.All))
 		mustSucceed(t, err, run(leader, "SET", "k", strings.Repeat("v", 600<<10)))
 		flush := executeAt(t, leader, "FLUSHALL")
-		s.setFree(3 << 20)
+		s.setFree(1280 << 10)
+		time.Sleep(30 * time.Second)
+		if first, _ := leader.log.Bounds(); first != 1 {
+			t.Errorf("on a disk that is only short, the log begins at %d", first)
+		}
+		s.setFree(1279 << 10)
 		time.Sleep(30 * time.Second)
 		last := leader.raft.LastIndex()
 		time.Sleep(time.Minute)

@@ -14,6 +14,8 @@ import (
 //	below    mark         what happens                                      which protects
 //	512 MiB  4 x MinFree  The disk is short: the history is given up, and   clients' writes
 //	                      new segments are sparse (allocatesSegments).
+//	160 MiB  5/4 MinFree  The disk is nearly full: idle replicas take       the same, once they have
+//	                      snapshots to free even a little space.            resumed
 //	128 MiB  MinFree      The disk is full: class Write is refused, and     deletes, and the snapshot
 //	                      snapshots are taken only to free space.           that frees their space
 //	 64 MiB  MinFree / 2  The disk is critical: the older snapshot goes.    the same
@@ -199,6 +201,12 @@ func (l *Log) Storable() error { return l.space.cached().Check(Release, 0) }
 
 // Level classifies the free space. It is cheap.
 func (l *Log) Level() snapshot.Disk { return l.space.cached().level() }
+
+// NearlyFull reports whether the disk is full, or a few writes would make it so. It is cheap.
+func (l *Log) NearlyFull() bool {
+	s := l.space.cached()
+	return s.Free < s.MinFree+s.MinFree/4
+}
 
 // spaceMeter measures the free space of a folder's disk. It is safe for concurrent use.
 type spaceMeter struct {
