@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv"
 	goclient "raftkv/kv/client"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/nettest"
@@ -73,6 +74,34 @@ func testFirstWritesWaitForANewCluster(t *testing.T) {
 	}
 	time.Sleep(100 * time.Millisecond)
 	c.open(2, t.TempDir())
+}
+
+func TestBootstrapDoesNotUndoBalanceOff(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newNodes(t)
+		c.edit = func(config *Config) { config.InitialNodes = 2 }
+		first := c.start(1, t.TempDir())
+		turnOff := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			_, err := first.orders.SetBalance(ctx, false)
+			return err
+		}
+		time.Sleep(time.Minute)
+		if err := turnOff(); !errors.Is(err, kv.ErrNotBegun) {
+			t.Errorf("without the second node: %v", err)
+		}
+		var ordering sync.WaitGroup
+		var err error
+		ordering.Go(func() { err = turnOff() })
+		time.Sleep(time.Second)
+		c.open(2, t.TempDir())
+		ordering.Wait()
+		time.Sleep(time.Minute)
+		if on := first.cluster.Map().Balance; err != nil || on {
+			t.Errorf("the order gives %v, and the balancer is on: %v", err, on)
+		}
+	})
 }
 
 // wantDefiniteRefusal writes with the Go client, whose attempts must last long enough to receive the refusal.

@@ -53,6 +53,19 @@ func (or *Orders) Change(ctx context.Context, change []byte) (controller.Reply, 
 	return reply, err
 }
 
+// SetBalance turns the balancer on or off. The bootstrap of a new cluster turns it on while there is no data group, and may remove
+// a group that is not founded. So "off" waits for a founded one.
+func (or *Orders) SetBalance(ctx context.Context, on bool) (controller.Reply, error) {
+	founded := func(g shard.Group) bool { return g.Founded }
+	for !on && !slices.ContainsFunc(or.cluster.Map().DataGroups(), founded) {
+		timing.Pause(ctx, calls.RetryInterval)
+		if ctx.Err() != nil {
+			return controller.Reply{}, kv.ErrNotBegun
+		}
+	}
+	return or.Change(ctx, controller.SetBalance(on))
+}
+
 // order carries a change out. It tells whether one of its tries may have done what
 // the next one found done.
 func (or *Orders) order(ctx context.Context, change []byte) (reply controller.Reply, unsure bool, err error) {

@@ -23,6 +23,8 @@ import (
 type Admin interface {
 	// Change carries out a command from package controller.
 	Change(ctx context.Context, change []byte) (controller.Reply, error)
+	// SetBalance turns the balancer on or off.
+	SetBalance(ctx context.Context, on bool) (controller.Reply, error)
 	// Drain marks a node as draining. Only if it is forced may groups lose replicas that
 	// nobody can take over.
 	Drain(ctx context.Context, id string, force bool) (wire.Drained, error)
@@ -212,7 +214,7 @@ func (h *handler) setBalance(r *http.Request, o order) (any, error) {
 	if o.On == nil {
 		return nil, errOrder(`ERR say {"on":true} or {"on":false}`)
 	}
-	return h.node.Change(r.Context(), controller.SetBalance(*o.On))
+	return h.node.SetBalance(r.Context(), *o.On)
 }
 
 func (h *handler) setCopies(r *http.Request, o order) (any, error) {

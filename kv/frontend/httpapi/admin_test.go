@@ -36,6 +36,10 @@ func (f *fakeNode) Change(_ context.Context, change []byte) (controller.Reply, e
 	return controller.Reply{Epoch: 9, Changed: true}, f.err
 }
 
+func (f *fakeNode) SetBalance(ctx context.Context, on bool) (controller.Reply, error) {
+	return f.Change(ctx, controller.SetBalance(on))
+}
+
 func (f *fakeNode) Drain(_ context.Context, id string, force bool) (wire.Drained, error) {
 	f.note("drain %s, force %v", id, force)
 	return wire.Drained{Epoch: 9, Changed: true, Copies: 2}, f.err
