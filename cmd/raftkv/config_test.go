@@ -44,6 +44,7 @@ func TestConfigCheck(t *testing.T) {
 		{data + "join: [127.0.0.1]\n", exitFailure, "--join 127.0.0.1: expected host:port"},
 		{data + "join: 127.0.0.1:1 127.0.0.1:2\n", exitFailure, "expected host:port"},
 		{data + "join: [10.0.0.256:9001]\n", exitFailure, "neither a host name nor an IP address"},
+		{data + "join: [db..example.com:9001]\n", exitFailure, "neither a host name nor an IP address"},
 		{data + "join: [$PEER:9001]\n", exitFailure, "neither a host name nor an IP address"},
 		{data + "join: [127.0.0.1:7001]\n", exitFailure, "this node's --redis"},
 		{data + "insecure: true\nannounce-peer: db1:0\n", exitFailure, "--announce-peer db1:0: the port must be"},

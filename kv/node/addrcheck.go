@@ -60,7 +60,7 @@ func (c *Config) checkUsableAddrs() error {
 }
 
 var (
-	hostName  = regexp.MustCompile(`^[\pL\pN_.-]*$`)
+	hostName  = regexp.MustCompile(`^([\pL\pN_-]+\.?)*$`)
 	looksIPv4 = regexp.MustCompile(`^\d+(\.\d+){3,}$`)
 )
 
