@@ -317,7 +317,7 @@ func (t *turn) mustReadFirst(r *run) bool { return len(r.reads) > 0 && !t.hasJob
 // so executeSegment decides.
 func (t *turn) followsWrites(r *run) bool { return len(r.proposal.Ends) > 0 && !t.hasJobs }
 
-// settle executes what is pending and appends the replies in order.
+// settle executes the pending reads and writes, and appends their replies in order.
 func (t *turn) settle() {
 	if !t.pending() {
 		return

@@ -54,7 +54,8 @@ func (b *readBatch) ended() bool {
 // execute runs the next batch of reads, or the next large one.
 func (r *run) execute(c *conn) {
 	large, tick := r.batch.largeNext, r.batch.tickNext
-	if r.batch = (readBatch{}); large {
+	r.batch = readBatch{}
+	if large {
 		r.readLarge(c)
 		return
 	}
@@ -89,7 +90,8 @@ func (r *run) readAll(c *conn, roundTime int64) {
 			w.execute()
 		})
 		if locks := r.batch.locks; locks != nil { // the read index stays valid
-			if r.batch.locks = nil; deadline.IsZero() {
+			r.batch.locks = nil
+			if deadline.IsZero() {
 				deadline = time.Now().Add(fsm.LockTimeout)
 			}
 			if locks.Wait(c.server.ctx, deadline) != "" || time.Now().After(deadline) {
@@ -123,7 +125,8 @@ func (r *run) readLarge(c *conn) {
 func (t *turn) releaseReply(r *kv.Reply) {
 	found, missing := stats.Lookups(r)
 	t.found, t.missing = t.found+found, t.missing+missing
-	if r.Elems = nil; r.Kind == kv.Bulk {
+	r.Elems = nil
+	if r.Kind == kv.Bulk {
 		r.Str = nil
 	}
 	if t.shares > 0 {
@@ -159,7 +162,8 @@ func (w *readWindow) add(r *run) {
 			return
 		}
 		w.runs[w.n], w.keys[w.n] = r, read.Args[1] // nearly always the key
-		if w.n++; w.n == store.PrefetchBatch {
+		w.n++
+		if w.n == store.PrefetchBatch {
 			w.execute()
 		}
 	}
@@ -186,7 +190,8 @@ func (w *readWindow) execute() {
 		}
 		w.ctx.Hint = found[i]
 		reply := execute.Run(w.ctx, read.Spec, read.Args)
-		if r.batch.largeNext = w.ctx.Refusal != ""; !r.batch.largeNext {
+		r.batch.largeNext = w.ctx.Refusal != ""
+		if !r.batch.largeNext {
 			r.replies = append(r.replies, reply)
 			r.batch.replyBytes += w.ctx.Used.Reply + int64(len(reply.Str)) // a value stays in memory though its key changes
 		}

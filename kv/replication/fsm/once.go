@@ -76,8 +76,8 @@ func errSeqOutdated(seq, last uint64) kv.ReplyError {
 		"SEQOUTDATED sequence number %d is older than %d, the last one of this client in this slot; nothing was done now", seq, last))
 }
 
-// repeated returns what a session's command was answered. Snapshots and migrations keep replies in RESP3, in which pairs
-// look like arrays of arrays, and the streams of XREADGROUP like a map: the command tells what they were.
+// repeated returns the stored reply to a session's last command. Snapshots and migrations keep replies in RESP3, in which pairs
+// look like arrays of arrays, and the streams of XREADGROUP like a map. So the original kind is derived from the command.
 func (s *state) repeated(last *session, args [][]byte) kv.Reply {
 	if last.reply.Kind == kv.Map && isCommand(args[0], []byte("xreadgroup")) {
 		return kv.Reply{Kind: kv.Keyed, Elems: last.reply.Elems}

@@ -60,8 +60,8 @@ func decodeReadRequest(call uint8, payload []byte) (r readRequest, err error) {
 	return r, nil
 }
 
-// confirmFollower is a follower's round: the leader tells which index to wait
-// for, and what time it is.
+// confirmFollower is a follower's round: it asks the leader for the read index
+// and the group's time.
 func (g *Group) confirmFollower(ctx context.Context, policy tickPolicy) roundResult {
 	start := time.Now()
 	answer, err := g.askLeader(ctx, policy)

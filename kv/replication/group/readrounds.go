@@ -16,7 +16,7 @@ import (
 // reader finds points at which the local state may be read linearizably. All
 // reads that wait share one confirmation of leadership, a round.
 // The first read makes the round for all: a goroutine of the reader's own
-// would have to be woken for each, and then wake those who wait.
+// would have to be woken for each, and then wake the waiting reads.
 type reader struct {
 	confirm func(ctx context.Context) roundResult // one round
 	timeout time.Duration
@@ -24,7 +24,7 @@ type reader struct {
 	window  timing.Window
 
 	mu      sync.Mutex
-	waiting *readRound // the next one; nil if nobody waits
+	waiting *readRound // the next round; nil if no read is waiting
 	made    uint64     // rounds, all
 	closed  bool
 	rounds  sync.WaitGroup
@@ -32,7 +32,7 @@ type reader struct {
 	cancel  context.CancelFunc
 }
 
-// readRound is one confirmation and all who wait for it.
+// readRound is one confirmation of leadership, shared by the waiting reads.
 type readRound struct {
 	done chan struct{}
 	roundResult
@@ -78,7 +78,8 @@ func (r *reader) make(round *readRound) {
 	r.waiting = nil
 	r.made++
 	r.mu.Unlock()
-	if round.err = kv.ErrClosing; r.ctx.Err() == nil {
+	round.err = kv.ErrClosing
+	if r.ctx.Err() == nil {
 		start := time.Now()
 		limited, release := context.WithTimeout(r.ctx, r.timeout)
 		round.roundResult = r.confirm(limited)
