@@ -104,14 +104,14 @@ func TestEveryNodeFlagIsReloaded(t *testing.T) {
 			t.Errorf("a new %s has no effect: read it through n.reloadable(), or pass it on in Reload (kv/node/reload.go)", field.Name)
 		}
 	}
-	manual, err := os.ReadFile("../../docs/deploying.md")
+	manual, err := os.ReadFile("../../docs/operating.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	listed := string(regexp.MustCompile(`It applies[^.]*at\s+once`).Find(manual))
 	for _, name := range adjustable {
 		if !strings.Contains(listed, "`"+name+"`") {
-			t.Errorf("--%s is in adjustable: add it to the settings that a node applies at once (docs/deploying.md)", name)
+			t.Errorf("--%s is in adjustable: add it to the settings that a node applies at once (docs/operating.md)", name)
 		}
 	}
 }

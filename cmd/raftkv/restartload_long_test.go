@@ -86,7 +86,7 @@ func TestRestartLosesNoCommand(t *testing.T) {
 	}
 	pooled := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs})
 	defer pooled.Close()
-	// Without AlwaysPipelining, rueidis notices a closed idle connection only by a failed command; see docs/deploying.md.
+	// Without AlwaysPipelining, rueidis notices a closed idle connection only by a failed command; see docs/reference/operations.md.
 	multiplexed, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: addrs, DisableCache: true, AlwaysPipelining: true})
 	if err != nil {
 		t.Fatal(err)

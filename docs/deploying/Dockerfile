@@ -1,6 +1,14 @@
 # An image with the programs alone. In the folder of the source:
 #
 #   docker build -f docs/deploying/Dockerfile --build-arg COMMIT=$(git rev-parse --short=12 HEAD) -t raftkv:local .
+#
+# The image runs as user 10001, who must own a folder that you mount at /data. Files such as a backup
+# go there. The licences of the dependencies are in /NOTICES.
+#
+# It also runs `raftkv up`. Its nodes then share the container's memory, so give each a limit, for
+# example with GOMEMLIMIT=600MiB.
+#
+# Podman keeps the health check only with `podman build --format docker`.
 
 FROM golang:1.26 AS build
 ARG VERSION=

@@ -1,8 +1,10 @@
 # Alert rules of raftkv for Prometheus. Scrape all nodes of a cluster as one job whose name
-# begins with "raftkv". alerts.md tells what to do about each.
+# begins with "raftkv". alerts.md has the settings. Each rule has its remedy above it.
 groups:
   - name: raftkv
     rules:
+      # Remedy: Most nodes with copies of the group are down or cut off. Start them, or see
+      # [Recovery](../recovery.md).
       - alert: RaftkvGroupWithoutLeader
         # A group whose nodes hear a leader has one, which is not among the targets.
         expr: >-
@@ -14,6 +16,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} has no leader, so its keys can neither be read nor written"
 
+      # Remedy: Read `journalctl -u raftkv` on the node's host. If the host will not come back,
+      # [replace it](../deploying.md#replace-a-host). The alert ends when you change the targets.
       - alert: RaftkvNodeDown
         expr: up{job=~"raftkv.*"} == 0
         for: 2m
@@ -21,6 +25,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the node at {{ $labels.instance }} does not answer{{ with printf `min(raftkv_nodes_may_die{job='%s'})` $labels.job | query }}; {{ . | first | value }} more may die{{ end }}"
 
+      # Remedy: `raftkv status` names the node, such as a deleted pod. Start it, or
+      # [replace it](../deploying.md#replace-a-host). If all targets are gone, the alert lasts for a day.
       - alert: RaftkvNodeMissing
         # Service discovery drops the target of a dead node, so that RaftkvNodeDown cannot fire.
         # The other nodes report it, or no target is left. Nodes up to 1.4.0 do not report it:
@@ -37,6 +43,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a node is down, and is not among the targets"
 
+      # Remedy: One more failure would leave a group without a majority. Start the nodes that are down, or
+      # wait for new [copies](../concepts.md#copies).
       - alert: RaftkvNoNodeMayDie
         # Of a node that is down, RaftkvNodeDown tells.
         expr: >-
@@ -47,6 +55,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: if one more node dies, keys can neither be read nor written"
 
+      # Remedy: Usually the node's disk has less than `--min-free` left. `raftkv status` names the full nodes.
+      # [Free some space](../operating.md#if-the-disk-is-full).
       - alert: RaftkvWritesRefused
         expr: raftkv_writes_refused == 1
         for: 30s
@@ -54,6 +64,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.node }} refuses writes"
 
+      # Remedy: Clients get [UNCERTAIN](../redis.md#errors) because leaders change or a disk hangs.
+      # `raftkv events` shows which nodes led, and why that ended.
       - alert: RaftkvUncertainWrites
         expr: sum by (job) (rate(raftkv_commands_total{outcome="uncertain"}[5m])) > 0.1
         for: 5m
@@ -61,6 +73,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: clients are told again and again that nobody knows whether their writes were done"
 
+      # Remedy: The leader's entries reach no majority, and no other node would do better as leader. Look for
+      # full or hung disks on the followers.
       - alert: RaftkvGroupCannotCommit
         expr: raftkv_unhealthy{condition="uncommitted"} == 1
         for: 30s
@@ -68,6 +82,9 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.node }} leads a group that commits no writes"
 
+      # Remedy: The cluster works around a [sick node](../reference/behavior.md#sick-nodes), and may not
+      # survive another failure. Repair its disk or its network. If a group has lost its quorum, all nodes
+      # have the condition `unserved`: repair that group first.
       - alert: RaftkvNodeUnhealthy
         expr: raftkv_unhealthy{condition=~"slow_disk|cut_link|entries_lost|unserved"} == 1
         for: 2m
@@ -75,6 +92,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.node }} has the condition {{ $labels.condition }}"
 
+      # Remedy: `raftkv status --all` shows the size of logs, history and snapshots. If they are small,
+      # something else fills the disk.
       - alert: RaftkvDiskFillsUp
         expr: predict_linear(raftkv_disk_free_bytes[1h], 6 * 3600) < 128 * 1024 * 1024
         for: 30m
@@ -82,6 +101,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the disk of {{ $labels.node }} will be full within six hours"
 
+      # Remedy: Delete keys, add a node, or raise `max-memory` in the [settings](../operating.md#settings). A
+      # [cache](../redis.md#caches) that evicts keys raises no alert.
       - alert: RaftkvMemoryNearlyFull
         expr: >-
           raftkv_memory_state_bytes > 0.9 * raftkv_memory_limit_bytes and raftkv_memory_limit_bytes > 0
@@ -91,6 +112,9 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.node }} has used 90% of --max-memory; beyond it writes get OOM"
 
+      # Remedy: While the node lags, the group cannot lose another node. `raftkv status --all` shows whether
+      # it catches up. If not, its disk or network is too slow for the load: check both, or
+      # [drain](../deploying.md#replace-a-host) the node.
       - alert: RaftkvReplicaBehind
         expr: >-
           max by (job, group) (raftkv_raft_commit_index)
@@ -100,6 +124,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.node }} lags {{ $value }} entries behind in group {{ $labels.group }}"
 
+      # Remedy: Slow fsyncs delay writes. `iostat -x 1` shows how busy the disk is, and `raftkv node drain ID`
+      # moves the load away.
       - alert: RaftkvSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (job, node, le) (rate(raftkv_log_fsync_seconds_bucket[5m]))) > 0.1
@@ -108,12 +134,17 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: one fsync in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.node }}"
 
+      # Remedy: `raftkv events` gives the reasons, usually hung disks, overloaded processors or lost packets.
+      # [Distant nodes](../operating.md#distant-nodes) need `--profile wan`.
       - alert: RaftkvLeadersChangeOften
         expr: sum by (job, group) (increase(raftkv_leadership_changes_total{to="leader"}[15m])) > 10
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} has had {{ $value | humanize }} leaders in 15 minutes"
 
+      # Remedy: Raise `max-clients` in the settings, which needs no restart. Then you can connect, and find
+      # the cause with `CLIENT LIST`. Programs that never close connections need a pool, or `--idle-timeout`.
+      # If the log reports too many open files, raise the service's `LimitNOFILE`.
       - alert: RaftkvClientsRefused
         expr: increase(raftkv_clients_rejected_total[5m]) > 0
         for: 5m
@@ -121,12 +152,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.node }} refuses connections, since it has too many"
 
+      # Remedy: [Renew the certificate](../operating.md#tls).
       - alert: RaftkvCertificateEnds
         expr: raftkv_certificate_days_left < 14
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: the certificate of {{ $labels.node }} ends in {{ $value }} days"
 
+      # Remedy: [Finish the upgrade](../deploying.md#upgrade).
       - alert: RaftkvVersionsDiffer
         expr: >-
           count by (job) (count by (job, version) (raftkv_build_info)) > 1

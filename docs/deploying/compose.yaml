@@ -5,6 +5,11 @@
 #
 # "Containers" in ../deploying.md continues from here. The containers' user has to read the password
 # file, and its folder keeps other users of the machine out.
+#
+# `docker compose logs` has only warnings, errors, starts, stops and elections. The volumes have the full logs:
+#
+#   docker run --rm -v deploying_n1:/n1:ro -v deploying_n2:/n2:ro -v deploying_n3:/n3:ro \
+#       --entrypoint /logfilter raftkv:local --why /n1 /n2 /n3
 
 x-node: &node
   image: raftkv:local

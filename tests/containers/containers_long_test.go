@@ -2,6 +2,13 @@
 
 // Package containers runs the manual's commands for Compose and Kubernetes. Each test runs in namespaces of its own, with its own
 // engine or control plane, so it reaches none that exists on the machine.
+//
+// Compose runs on Debian's Docker 20.10 with Compose 2. The base image golang is a stand-in that copies built programs.
+//
+// Kubernetes has a real etcd, API server, controller manager and scheduler. A client writes during the commands, and then reads every
+// acknowledged write. The test stands in for the kubelet and the container engine, and so for `docker build`, `kubectl exec`,
+// `kubectl logs`, DNS, volumes and the Service. Its pods are processes with the manifest's user, environment and arguments, except that
+// --listen is a loopback address.
 package containers
 
 import (

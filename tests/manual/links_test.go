@@ -27,7 +27,8 @@ func TestLinks(t *testing.T) {
 		}
 		return proses[path]
 	}
-	for _, path := range pages(t, "*.md", "docs/*.md", "docs/internals/*.md", "docs/reference/*.md", "docs/deploying/*.md") {
+	for _, path := range pages(t, "*.md", "docs/*.md", "docs/internals/*.md", "docs/reference/*.md", "docs/deploying/*.md",
+		"docs/deploying/alerts.yml") {
 		if n := len(prose(path)); path == "README.md" && n > maxReadmeLines {
 			t.Errorf("%s has %d lines: move what it has beyond %d to pages of docs", path, n, maxReadmeLines)
 		}

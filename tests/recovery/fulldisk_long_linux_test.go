@@ -19,7 +19,7 @@ import (
 	"raftkv/tests/smalldisk"
 )
 
-// These tests follow "If the disk is full" in docs/deploying.md, with the default cluster on a file system that is really full.
+// These tests follow "If the disk is full" in docs/operating.md, with the default cluster on a file system that is really full.
 
 type smallCluster struct {
 	t          *testing.T

@@ -35,7 +35,7 @@ func TestReferenceLimits(t *testing.T) {
 		web      = "HTTP"
 		all      = "node"
 		refused  = "refused"
-		ended    = "the connection is closed"
+		ended    = "disconnected"
 	)
 	p.Table([]string{"where", "what", "limit", "flag", "beyond it"},
 		[]string{guests, "time to log in, or to begin TLS", duration(redisserver.DefaultLoginTimeout), "", ended},

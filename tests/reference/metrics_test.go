@@ -17,7 +17,7 @@ import (
 
 func TestReferenceMetrics(t *testing.T) {
 	p := page.New("Metrics", "All metrics that a node shows to Prometheus under `/metrics`.")
-	p.Paragraph("Each also has the label `node`. `/metrics` also has the usual metrics of Go (`go_*`) and of the process (`process_*`).")
+	p.Paragraph("Labels are in braces. Each metric also has the label `node`. `/metrics` also has the usual metrics of Go (`go_*`) and of the process (`process_*`).")
 	var rows [][]string
 	for _, f := range gathered(t) {
 		if !strings.HasPrefix(f.GetName(), "raftkv_") {
@@ -26,12 +26,16 @@ func TestReferenceMetrics(t *testing.T) {
 		var labels []string
 		for _, l := range f.Metric[0].Label {
 			if l.GetName() != "node" {
-				labels = append(labels, page.Code(l.GetName()))
+				labels = append(labels, l.GetName())
 			}
 		}
-		rows = append(rows, []string{page.Code(f.GetName()), strings.ToLower(f.GetType().String()), strings.Join(labels, ", "), page.Prose(f.GetHelp())})
+		name := f.GetName()
+		if len(labels) > 0 {
+			name += "{" + strings.Join(labels, ",") + "}"
+		}
+		rows = append(rows, []string{page.Code(name), strings.ToLower(f.GetType().String()), page.Prose(f.GetHelp())})
 	}
-	p.Table([]string{"metric", "type", "labels", "meaning"}, rows...)
+	p.Table([]string{"metric", "type", "meaning"}, rows...)
 	p.Check(t, "metrics.md", *update)
 }
 
