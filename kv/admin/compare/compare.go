@@ -3,6 +3,9 @@
 //
 // Values are read by the commands of their types, since DUMP gives other bytes for the same value. Both servers may be
 // in use: a key that differs is read again a few times, in case a write was on its way.
+//
+// Of a stream it also compares the last id, the positions of the consumer groups, and the owners of pending entries. It
+// ignores the deadlines of hash fields.
 package compare
 
 import (

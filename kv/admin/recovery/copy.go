@@ -1,12 +1,3 @@
-// Package recovery recovers from the permanent loss of a quorum, like etcd's --force-new-cluster. It reads the copies
-// of groups in the surviving data folders, decides which copy continues with which slot, and writes them as the only
-// replicas of a new single-node cluster.
-//
-// It can also remove a poison entry from the logs of a cluster that otherwise stays the same (skip.go).
-//
-// raft.RecoverCluster does something similar for one group, in place. Here all groups of a node change at once, and a
-// crash must leave either the old or the new ones. So the new files are written beside the old ones, which are then set
-// aside.
 package recovery
 
 import (
