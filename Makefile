@@ -46,10 +46,9 @@ install: playground ## install the programs, the simulator, the playground, man 
 	@cp '$(TO)/bin/raftkv' '$(TO)/bin/logfilter' '$(WORK)/host/' # Go need not link them again if they are for this machine
 	@GOOS= GOARCH= $(STATIC) -o '$(WORK)/host/' ./cmd/...
 	@install -m 644 '$(WORK)/raftkv-sim.wasm' '$(TO)/lib/raftkv/'
-	@cp -R LICENSE docs/* '$(WORK)/playground.html' '$(TO)/share/doc/raftkv/'
+	@cp LICENSE '$(WORK)/playground.html' '$(TO)/share/doc/raftkv/'
 	@GO='$(GO)' sh .ci/package/notices.sh programs playground >'$(TO)/share/doc/raftkv/NOTICES'
-	@for page in README.md SECURITY.md docs/*.md docs/*/*.md; do \
-	  sed -E -f .ci/package/links.sed $$page >'$(TO)/share/doc/raftkv/'$${page#docs/} || exit 1; done
+	@sh .ci/package/pages.sh '$(TO)/share/doc/raftkv'
 	@sh .ci/package/manual.sh '$(WORK)/host' '$(TO)/share'
 	@if [ "$$($(GO) env GOOS)" = linux ]; then mkdir -p '$(TO)/lib/systemd/system' && \
 	  sed 's|=/usr/bin/|=$(PREFIX)/bin/|' docs/deploying/raftkv.service >'$(TO)/lib/systemd/system/raftkv.service'; fi
