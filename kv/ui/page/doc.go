@@ -30,7 +30,7 @@ package page
 // the next group if moves have left it without a test key.
 //
 // With two slow followers a write takes 100 ms or more, because it may also wait for the fsync before its own. With distance, writes and
-// reads take 40 ms or more. Reads share rounds of confirmation, so a read may wait for the next round to begin.
+// reads take 40 ms or more. Reads wait for no disk, but they share rounds of confirmation, and may wait for the next one to begin.
 //
 // # The Raft view
 //
