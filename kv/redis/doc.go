@@ -10,4 +10,19 @@
 //	script              Lua
 //
 // Its packages import kv, shard, kv/platform and kv/security. Begin with command/table.go, where a command is added.
+//
+// # Commands on a whole collection
+//
+// Whole reads such as HGETALL, searches such as LREM and LPOS, SORT, unions, the STORE commands, ZREMRANGEBY* and COPY block their
+// group. For a million elements they need up to 1 s, or 3 s if they sort or write them. The cost of an intersection depends on its
+// smallest set.
+//
+// # Small differences from Redis
+//
+// docs/reference/redis-behavior.md has those that programs are likely to notice. These remain:
+//
+//   - Up to 4 KiB, a hash or a set keeps the order of insertion. A score of -0 becomes 0. SORT ALPHA compares all bytes, in any locale.
+//   - The last digit of a STOREDIST score may differ, and so may the order of members at the same distance.
+//   - Trimming a stream with ~ removes up to 100 entries or 4 KiB at a time. So it may keep more or fewer entries than Redis, but never
+//     fewer than the command asks for.
 package redis

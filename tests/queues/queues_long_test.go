@@ -76,7 +76,7 @@ func start(t *testing.T, port string) (apps []*application) {
 		prepare := exec.CommandContext(t.Context(), l.prepare[0], l.prepare[1:]...)
 		prepare.Dir = dir
 		if out, err := prepare.CombinedOutput(); err != nil {
-			t.Fatalf("NOT TRIED: %s is missing (see docs/queues.md). %s: %v\n%s", l.name, prepare, err, out)
+			t.Fatalf("NOT TRIED: %s is missing (see tests/clients/README.md). %s: %v\n%s", l.name, prepare, err, out)
 		}
 		apps = append(apps, &application{library: l, dir: dir, logs: logs, args: []string{port, strconv.Itoa(db)}, done: make(map[int]int)})
 	}

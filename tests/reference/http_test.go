@@ -63,6 +63,17 @@ func TestReferenceHTTP(t *testing.T) {
 	for section, title := range sectionTitles {
 		p.Section(2, title)
 		switch section {
+		case aboutKeys:
+			p.Paragraph("As JSON, a `hash` is an object, a `list` or `set` an array of strings, and a `zset` `[{\"member\":\"a\",\"score\":1.5}]`. " +
+				"`GET` returns a stream as `[{\"id\":\"1-0\",\"fields\":{\"item\":\"tea\"}}]`. Weak tags (`W/`) also name a version.")
+		case aboutState:
+			p.Paragraph("`go doc raftkv/kv/wire` describes the answers. In `GET /v1/events`, changes of the shard map have an `epoch`, " +
+				"and every node has all of them. Other events have a `seq`, and may be lost with the leader of group 0. " +
+				"A node keeps the last thousand events of both sorts. It sends an empty line after 2 s without one, " +
+				"and disconnects a client that does not read for 10 s.")
+		case aboutHealth:
+			p.Paragraph("A ready node can serve reads of all groups in which it votes, and every slot has an owner. If it is loading or " +
+				"refuses writes, `problem` says why.")
 		case aboutFaults:
 			p.Paragraph("These need a node that runs with `--enable-faults`. [faults.md](faults.md) lists the faults.")
 		case aboutProfiles:
@@ -109,8 +120,10 @@ func TestReferenceHTTP(t *testing.T) {
 		if httpapi.StatusDescription(status) == "" {
 			t.Errorf("kv/frontend/httpapi does not say what it means by %d", status)
 		}
-		meanings = append(meanings, []string{strconv.Itoa(status), http.StatusText(status), httpapi.StatusDescription(status)})
+		meanings = append(meanings, []string{strconv.Itoa(status), httpapi.StatusDescription(status)})
 	}
-	p.Table([]string{"status", "name", "meaning"}, meanings...)
+	p.Table([]string{"status", "meaning"}, meanings...)
+	p.Paragraph("The node's own host names are IP addresses, `localhost`, the machine's name, its `--id`, the hosts of its " +
+		"addresses, and `--http-names`.")
 	p.Check(t, "http.md", *update)
 }

@@ -1,14 +1,3 @@
-// Package blocking has the per-key FIFO wait queues of clients that are blocked on a list, a sorted set or a stream. The queues
-// are local to a node and are not replicated. redisserver/blpop.go has the clients' side, and blpop_batch.go sends the pops.
-//
-// A waiter is a record. A write to a key only marks its queue. A marked queue has one owner, a goroutine, which works in rounds
-// (round.go): it counts the elements, claims as many waiters from the head, and sends their pops in order as one batch. An
-// element ends a wait. After nil the waiter keeps its position, so a wrong count only wastes a pop. Invariants:
-//
-//   - Every queue is sorted by arrival, and has at most one batch in flight.
-//   - A waiter is in at most one batch, and cannot leave before it has the result.
-//   - No lost wake-ups. A round begins after each mark. A queue that may have elements (pending) without an owner has a head that
-//     waits for another queue; it is marked when that wait ends, and when the head leaves.
 package blocking
 
 import (

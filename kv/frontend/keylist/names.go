@@ -2,7 +2,8 @@
 //
 // The store orders keys by slot. At the first listing a replica builds a sorted index of key names from a view of the
 // state (names.go), and adds the changes made meanwhile. The state machine then reports every new and removed name
-// (fsm.Listener), until the index has been unused for five minutes or slots have moved.
+// (fsm.Listener), until the index has been unused for five minutes or slots have moved. The index takes about 50 bytes a
+// key, and about a second to build for a million keys.
 //
 // A Snapshot is a copy of the index and a view of the state, both taken under one lock. The replica's node keeps it for
 // a minute after its last use, and at most 64 per group. The position of a page names the snapshots, so any node can

@@ -1,5 +1,3 @@
-// Package keyspace answers commands about the whole key space, or about slots, which name no key.
-// What a node covers may be in several groups, and some at other nodes.
 package keyspace
 
 import (

@@ -1,4 +1,3 @@
-// Package pubsub holds the subscriptions of a node's clients, and delivers published messages and key events to them.
 package pubsub
 
 import (

@@ -61,4 +61,21 @@
 // Once a second the server closes connections that have not authenticated for 10 s, or that have been idle for longer
 // than --idle-timeout (idle.go). At the connection limit, the oldest unauthenticated client is evicted to make room for
 // a new one.
+//
+// # Order at the standalone port
+//
+// A pipeline that switches between groups more than twice is combined into transactions across groups. While group 0 is unavailable,
+// the node has to wait at each switch instead, which is much slower. The order has one exception: while a command waits for a moving
+// slot, later commands on other slots of its group may overtake it, and the waiting command may then get CLUSTERDOWN.
+//
+// # Sentinel
+//
+// In an undivided cluster the master is the leader, which saves forwarding. A divided cluster picks one node that can serve all keys.
+// Clients reconnect whenever the master changes, so the cluster keeps its choice until that node can no longer serve all keys. Nodes
+// announce a new master with +switch-master, and clients cannot publish to such channels. A healthy former master keeps serving.
+//
+// A node that is cut off sends its clients away after about a second (8 s with --profile wan): it closes its standalone connections, and
+// answers ROLE with "slave". A sick node does the same a few seconds later, if another node can serve all keys. Both happen only in a
+// cluster where some client has used SENTINEL, as StackExchange.Redis always does. A node that knows no master, or cannot check the
+// user's login, closes the Sentinel connection, so that the library asks another node. sentinel.go has the reasons.
 package redisserver

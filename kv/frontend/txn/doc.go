@@ -27,4 +27,30 @@
 // each group applies or drops its writes and unlocks. Here correctness also rests on those locks, which are replicated state
 // (kv/replication/fsm/locks.go). coordinator.go has the steps and their invariants, twophase.go the messages, and
 // groups.go the reads from several groups.
+//
+// # Conflicts and failures across groups
+//
+// A write across groups locks its slots for the time of three log entries. If another client has changed one of its keys before it got
+// the locks, it keeps them and runs again. A script that uses different keys in each run may lock whole groups for 1 s. Locks do not
+// prevent every conflict: if a large collection or a stream expires during the run, the write must run again. So even a plain command
+// can get BUSY, if it writes thousands of such keys while they expire one after the other.
+//
+// If the coordinator dies, its locks stay until group 0 has a new leader. Commands on the locked slots wait, and get CLUSTERDOWN if that
+// takes too long; so do scans, flushes, watches and backups of their groups. If a group cannot commit, the transactions that use it get
+// CLUSTERDOWN after 3 s, and the others are delayed once, by about 0.5 s. If a group only commits slowly, each transaction that uses it
+// makes all other writes across groups wait too.
+//
+// # What a script sees
+//
+// A script works on copies, and keys get their versions only at the commit. So it differs from one in Redis in these points:
+//
+//   - KEYS, SCAN, DBSIZE, FLUSHDB and FLUSHALL see the script's changes, but may miss a key that another client adds meanwhile. Deleted
+//     keys count against the script's size limit. The same holds in a MULTI.
+//   - INFO does not see the script's changes. MEMORY and OBJECT see them only in a script across groups. In a MULTI, these two and the
+//     commands about the connection or the node are answered after the others.
+//   - INFO commandstats counts a script's commands at the node that runs it, once for each try. PUBLISH returns the number of
+//     subscribers at that node.
+//   - TIME returns a different microsecond to each script of a pipeline or MULTI.
+//   - A script also runs again if a hash field that it used has expired. A command such as HGETALL uses all fields.
+//   - If a script uses only strings, and creates a key and deletes it again, a WATCH of that key does not notice.
 package txn

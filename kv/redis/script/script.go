@@ -1,8 +1,3 @@
-// Package script runs the Lua scripts of EVAL as Redis does, with the same libraries, globals, conversions and error
-// texts. It knows nothing of slots or logs: the Host implements redis.call.
-//
-// The interpreter is gopher-lua, in a sandbox: a script has no access to files, processes or modules, and cannot change
-// globals, so it cannot affect the node or later scripts.
 package script
 
 import (
