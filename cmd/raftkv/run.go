@@ -63,7 +63,7 @@ func newRun() *cobra.Command {
 
 Afterwards, all faults are healed and all replies are verified as in 'raftkv check'.
 --list shows the built-in scenarios, and --print shows one to use as a template. See
-docs/fault-tests.md for the language. Use - as the file name to read standard input.
+docs/reference/scenarios.md for the language. Use - as the file name to read standard input.
 
 With --sim, the same file runs in the simulator, which is deterministic for a given seed.
 Logs of failed runs are kept in --out.

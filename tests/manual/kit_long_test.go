@@ -26,7 +26,7 @@ func installPrograms(t *testing.T) {
 	t.Setenv("PATH", filepath.Dir(cluster.Binary(t))+":"+os.Getenv("PATH"))
 }
 
-// Each example of the page ends as the page shows, outside the source tree.
+// Each example of the page ends as the page shows, outside the source tree. So do the files of docs/examples, which it links to.
 func TestApplicationExamples(t *testing.T) {
 	installPrograms(t)
 	root, rootErr := filepath.Abs(source)
@@ -38,27 +38,37 @@ func TestApplicationExamples(t *testing.T) {
 	// Debian's package belongs to Debian's Python, which may not be the first one.
 	const unittest = `P=python3; $P -c 'import redis' || P=/usr/bin/python3; raftkv exec --fail-unused-faults -- $P -m unittest`
 	for _, example := range []struct {
-		file, command string
+		file, command string // without a command on the page, the file is in docs/examples
+		want          string // in the output of such a file
 		exit          int
 		script        string
 	}{
-		{"test_visits.py", "test_visits.py", 1, unittest},
-		{"test_orders.py", "test_orders.py", 0, unittest},
-		{"visits.test.js", "node --test", 1, `cp "$0"/tests/clients/testdata/libraries/package*.json .
+		{"test_visits.py", "test_visits.py", "", 1, unittest},
+		{"test_orders.py", "", "OK", 0, unittest},
+		{"visits.test.js", "", "'2' !== '1'", 1, `cp "$0"/tests/clients/testdata/libraries/package*.json .
 			npm ci --ignore-scripts --no-audit --no-fund --prefer-offline; raftkv exec --fail-unused-faults -- node --test visits.test.js`},
-		{"visits_test.go", "$ go test", 1, `go mod init visits; cp "$0/go.sum" .; go mod edit -replace raftkv="$0" -require raftkv@v0.0.0
+		{"visits_test.go", "$ go test", "", 1, `go mod init visits; cp "$0/go.sum" .; go mod edit -replace raftkv="$0" -require raftkv@v0.0.0
 			go test -mod=mod -vet=off`},
 	} {
 		t.Run(example.file, func(t *testing.T) {
-			// The code is in the block before its command.
-			at := slices.IndexFunc(blocks, func(b block) bool { return strings.Contains(strings.Join(b.text, "\n"), example.command) }) - 1
+			code, want := "", example.want
+			if example.command == "" {
+				text, err := os.ReadFile(filepath.Join(root, "docs/examples", example.file))
+				if err != nil {
+					t.Fatal(err)
+				}
+				code = string(text)
+			} else {
+				// The code is in the block before its command.
+				at := slices.IndexFunc(blocks, func(b block) bool { return strings.Contains(strings.Join(b.text, "\n"), example.command) }) - 1
+				shown := blocks[at+1].text
+				code, want = strings.Join(blocks[at].text, "\n"), strings.TrimSpace(shown[len(shown)-1])
+			}
 			cmd := exec.CommandContext(t.Context(), "sh", "-ec", example.script, root)
 			cmd.Dir = t.TempDir()
-			if err := os.WriteFile(filepath.Join(cmd.Dir, example.file), []byte(strings.Join(blocks[at].text, "\n")), 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(cmd.Dir, example.file), []byte(code), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			shown := blocks[at+1].text
-			want := strings.TrimSpace(shown[len(shown)-1])
 			if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != example.exit || !strings.Contains(string(out), want) {
 				t.Errorf("want exit code %d and %q, got %v:\n%s", example.exit, want, err, out)
 			}

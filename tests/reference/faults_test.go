@@ -67,38 +67,80 @@ func TestReferenceFaults(t *testing.T) {
 		"the leader of the source group is about to take this step of a [migration](../internals/migration.md)"})
 	p.Table([]string{"step of `crash-at` and `stop-at`", "moment"}, rows...)
 
+	writeFaultDetails(p)
+
 	p.Section(2, "Classes")
-	p.Paragraph("`raftkv check --faults` takes classes, `all`, `none`, and lines; in these `LEADER` and `NODE` stand for nodes. A fault without a class comes only if it is named, as in `raftkv check --faults 'ring'`.")
+	p.Paragraph("`raftkv check --faults` takes classes, `all`, `none`, and any line but `restart`, `rolling-restart` and `wipe`. " +
+		"A fault without a class comes only if it is named. With `--addr`, `all` leaves out `kill`, `pause`, `election` and `failover`.")
 	rows = nil
 	for _, c := range classes {
-		kinds := make([]string, len(c.Kinds))
-		for i, k := range c.Kinds {
-			kinds[i] = string(k)
-		}
-		rows = append(rows, []string{page.Code(string(c.Class)), page.Prose(c.Meaning), strings.Join(kinds, ", ")})
+		rows = append(rows, []string{page.Code(string(c.Class)), page.Prose(c.Meaning)})
 	}
-	p.Table([]string{"class", "what happens", "faults"}, rows...)
+	p.Table([]string{"class", "what happens"}, rows...)
 
 	p.Section(2, "Sequences")
 	p.Paragraph("A sequence is a scripted series of faults and commands in [the simulator](../internals/testing.md#the-simulator). " +
-		"`raftkv sim --faults half-resolved,kill` limits the search to the sequences and classes that you name. " +
-		"In a [scenario](../fault-tests.md#scenarios), write `sequence late-votes for 2s`.")
-	p.Table([]string{"sequence", "what happens"}, sequenceRows(t, false)...)
-	p.Paragraph("These sequences need more than one group:")
-	p.Table([]string{"sequence", "what happens"}, sequenceRows(t, true)...)
+		"[`raftkv sim --faults`](test-commands.md) takes their names, and `kv/verify/sim/trial/descriptions.go` describes each. " +
+		"In a [scenario](scenarios.md), write `sequence late-votes for 2s`; all but `move-slot` need `--sim`.")
+	p.Paragraph("These need more than one group: `" + strings.Join(sequencesOfSeveralGroups(t), "`, `") + "`.")
 	p.Check(t, "faults.md", *update)
 }
 
-func sequenceRows(t *testing.T, severalGroups bool) (rows [][]string) {
+// writeFaultDetails adds the sections that do not come from tables of the code.
+func writeFaultDetails(p *page.Page) {
+	p.Section(2, "Names")
+	p.Table([]string{"name", "nodes"},
+		[]string{"`leader`, `follower`, `voters`", "the leader of group 1, one follower, and all voters; `leader(2)` is that of group 2. " +
+			"During an election the fault waits a few seconds"},
+		[]string{"`others(leader,n2)`", "all other nodes"},
+		[]string{"`LEADER`, `NODE`", "in `--faults` and scenarios: the leader of a random key in use, and a random other node. " +
+			"Elsewhere `leader` and `follower`"})
+
+	p.Section(2, "Faults of nodes")
+	p.Table([]string{"fault", "details"},
+		[]string{"`cut`, `drop`", "A cut delivers its bytes when it ends, as TCP does. " +
+			"`drop` loses all requests on a connection, which is harsher than packet loss. Faults of links never affect clients or healing"},
+		[]string{"`torn-write`, `lost-write`", "They lose only an unacknowledged write, and are the same with `--log-store boltdb`"},
+		[]string{"`kill`, `pause`", "With `--for` the command stays in the foreground, and Ctrl-C undoes the fault. " +
+			"Overlapping faults last until the last one ends, or until `raftkv node start` or `node resume`"},
+		[]string{"`campaign`", "A leader, non-voter or pre-candidate refuses it, and a candidate continues its election. " +
+			"An isolated node soon is a pre-candidate, so use `discard entries` to get a candidate with a stale log"},
+		[]string{"`wipe`, `flip-log`, `flip-snapshot`", "Without `--force`, a majority of each group must keep its data. " +
+			"Wait until a broken node votes again before you break the next. `wipe` refuses a folder that a foreign process uses"})
+	p.Paragraph("A node that restarts learns the active faults from the others, except those of its disk.")
+
+	p.Section(2, "Faults of clients")
+	p.Paragraph("They do not affect HTTP. `client` matches `CLIENT SETNAME`, and `once` means once in the whole cluster.")
+	p.Paragraph("- Of several delays the longest applies, and of other faults the oldest. " +
+		"A lost request or reply is not delayed, and the delay does not count as fired.\n" +
+		"- A match inside `MULTI` hits the `EXEC`. Commands inside scripts never match.\n" +
+		"- The delays of a pipeline overlap, except before a blocking command and for replies above 256 KiB.\n" +
+		"- `lose-reply`, `uncertain` and `delay-reply` let errors such as `MOVED` pass. They also hit a `BRPOP` that was already waiting; " +
+		"if it times out, `once` is not used up. The other two act only when a command arrives.")
+
+	p.Section(2, "When the median is wrong")
+	p.Table([]string{"wrong clocks", "effect on [the group's time](../faults.md#wrong-clocks)"},
+		[]string{"one of two, while the third node is down", "The earlier clock counts. When the third node returns, the time jumps forward: " +
+			"keys and leases that were set meanwhile **expire early**, by up to the slow clock's error"},
+		[]string{"a majority jumps ahead by more than a minute, and is corrected within five", "none"},
+		[]string{"a majority is ahead in any other way, or since the nodes started", "Keys expire early by that amount. " +
+			"After the correction, the time runs at half speed until the clocks catch up"},
+		[]string{"a majority is behind", "Keys live up to twice as long until the clocks catch up"})
+	p.Paragraph("While a group's time is ahead, fixed expiry times (`EXAT`, a restored backup) come early, " +
+		"and times to live last up to twice as long. `raftkv status` and `raftkv doctor` report that. " +
+		"A node that starts trusts its clock, so set it first.")
+}
+
+// sequencesOfSeveralGroups also checks that every sequence is described.
+func sequencesOfSeveralGroups(t *testing.T) (names []string) {
 	t.Helper()
 	for _, name := range slices.Sorted(slices.Values(trial.Sequences)) {
-		if trial.NeedsSeveralGroups(name) != severalGroups {
-			continue
-		}
 		if trial.Descriptions[name] == "" {
 			t.Errorf("the sequence %s has no line in trial.Descriptions", name)
 		}
-		rows = append(rows, []string{page.Code(name), page.Prose(trial.Descriptions[name])})
+		if trial.NeedsSeveralGroups(name) {
+			names = append(names, name)
+		}
 	}
-	return rows
+	return names
 }

@@ -2,7 +2,7 @@ package trial
 
 import "slices"
 
-// Descriptions has one line for each of Sequences. `make docs` writes them to docs/reference/faults.md.
+// Descriptions has one line for each of Sequences. docs/reference/faults.md sends its readers here.
 var Descriptions = map[string]string{
 	// Links, disks and processes.
 	"held-packets":   "packets between a node and one or all others are held back, and delivered when the fault ends",
