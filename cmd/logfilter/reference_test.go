@@ -5,14 +5,17 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"raftkv/kv/logs/show"
 	"raftkv/tests/reference/page"
 )
 
 func TestReferenceCommands(t *testing.T) {
 	p := page.New("logfilter", "All commands and flags of the program `logfilter`, which shows what a cluster did.")
 	p.Paragraph("[Reading what a cluster did](../logfilter.md) shows how to use it.")
-	p.Paragraph("`logfilter --help` and `man logfilter` have examples. `logfilter completion bash` prints shell completion; `zsh`, `fish` and `powershell` work the same way. Defaults are in brackets.")
+	p.Paragraph("`logfilter help all` and `man logfilter` have examples, and explain expressions. " +
+		"`logfilter completion bash` prints shell completion; `zsh`, `fish` and `powershell` work the same way. Defaults are in brackets.")
 	p.Section(2, "Exit codes")
 	p.Table([]string{"code", "meaning"},
 		[]string{strconv.Itoa(exitFound), "something matched; for `logfilter raft --diff`: the logs agree"},
@@ -25,6 +28,48 @@ func TestReferenceCommands(t *testing.T) {
 		[]string{"`COLUMNS`", "the width in characters where the output is not a terminal; without it 120"})
 	p.Section(2, "Commands and flags")
 	root := newRoot(streams{})
-	p.Commands([]*cobra.Command{root})
+	help, _, _ := root.Find([]string{"help"})
+	root.RemoveCommand(help)
+	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
+	shared.SortFlags = false
+	new(show.Flags).Add(shared)
+	shared.AddFlag(root.Flags().Lookup("data"))
+	p.Commands([]*cobra.Command{root}, shared)
+	p.Paragraph("Both `logfilter` and `logfilter raft` take these flags:")
+	p.Flags(shared)
+	writeDetails(p)
 	p.Check(t, "logfilter.md", *update)
+}
+
+// writeDetails adds the sections that do not come from the commands.
+func writeDetails(p *page.Page) {
+	p.Section(2, "Gaps")
+	p.Table([]string{"in `--timeline` and `--why`", "meaning"},
+		[]string{"no leader", "from the old leader's death or resignation until the next victory. Clients wait a little longer"},
+		[]string{"no reachable leader", "from its last contact with a majority; in an idle group, up to one heartbeat before the fault"},
+		[]string{"at least, at most", "the lines give only bounds, because a dead, frozen or idle node logs nothing"},
+		[]string{"no known leader", "a log is missing or silent, and its node may have led"},
+		[]string{"to the end of the logs", "no line shows an end; a failure in the last second may be unnoticed"})
+	p.Paragraph("Faults of links and disks are dated by warnings, and so may be a few seconds off. Short faults may leave no line. " +
+		"`go doc ./kv/logs` lists what logs cannot tell, and how ambiguous lines are read.")
+
+	p.Section(2, "Formats")
+	p.Table([]string{"what", "is understood"},
+		[]string{"forms", "JSON lines, logfmt, comma-separated fields, text with a time or a level in front, MIT 6.824 and 6.5840, `dslogs`. " +
+			"A file may mix them"},
+		[]string{"programs", "etcd, TiKV, CockroachDB, Consul, Nomad, Vault, rqlite, NATS, Kafka, Redpanda, dragonboat, RabbitMQ, ClickHouse, " +
+			"Redis, PostgreSQL, MySQL, klog, log4j, logrus, env_logger, Celery, Monolog, Ruby, .NET"},
+		[]string{"prefixes", "`docker compose logs`, `kubectl logs --prefix`, goreman, stern, `aws logs tail`, Heroku, journald, syslog, " +
+			"containerd, docker; colours"},
+		[]string{"split lines", "containerd, CRI-O, `journalctl -o export`, stacks"},
+		[]string{"files", "rotated ones, `.gz`, `.zst`, `.bz2`, UTF-16, any line end, folders, a node's console, pipes"})
+
+	p.Section(2, "If the timeline is missing")
+	p.Table([]string{"reason", "remedy"},
+		[]string{"no line announces a leader in known words", "`--leader`, also with a repeated status such as `state=leader`"},
+		[]string{"the log has several groups", "`{group}` in `--leader`, or `--field group=NAME`"},
+		[]string{"clocks differ, so terms fall", "`--skew`"},
+		[]string{"lines do not name their node", "`{node}` in `--leader` or `--pattern`, `--field node=NAME`, or `--one-node`"},
+		[]string{"several files have neither times nor terms", "one file at a time, or `--pattern` with `{time}`"},
+		[]string{"an excerpt of a lab's log has ticks without a leading 0", "`--format course`"})
 }

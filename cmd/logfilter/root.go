@@ -140,5 +140,6 @@ func newRoot(std streams) *cobra.Command {
 	cmd.SetVersionTemplate("logfilter {{.Version}}\n")
 	cmd.AddCommand(raftfile.NewLog(), raftfile.NewSnapshot(), manpage.NewCommand(cobra.ExactArgs(1)))
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return misuse{err} })
+	addHelp(cmd)
 	return cmd
 }

@@ -16,8 +16,10 @@ import (
 
 func newDump() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "dump",
-		Short: "Decode a raft log or a snapshot",
+		Use:    "dump",
+		Short:  "Decode a raft log or a snapshot",
+		Long:   "Decode a raft log or a snapshot. 'logfilter raft' and 'logfilter snapshot' do the same, and have more filters.",
+		Hidden: true, // the help teaches logfilter's commands instead
 		Example: `  raftkv dump log raftkv-data/n1/groups/1
   raftkv dump snapshot raftkv-data/n1/groups/1`,
 	}

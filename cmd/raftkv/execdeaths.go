@@ -20,7 +20,7 @@ func judgeDeaths(c *localcluster.Cluster, outcome error, stderr io.Writer) error
 		return outcome
 	case len(deaths) > 0:
 		return errors.New("the command succeeded, but a node died unexpectedly: rerun with --keep to keep its logs. " +
-			"To kill a node on purpose, use 'raftkv fault kill'")
+			"To kill a node on purpose, use 'raftkv node kill'")
 	}
 	return err
 }

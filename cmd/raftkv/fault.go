@@ -35,7 +35,7 @@ You can also inject faults with the Redis command "RAFTKV.FAULT CUT n1 n2 FOR 10
 
   curl -d '{"fault":"cut n1 n2","for":"10s"}' http://127.0.0.1:8001/v1/faults`,
 		Example: `  raftkv fault isolate leader --for 10s
-  raftkv fault kill leader 2    # the leader of group 2 (default: group 1)
+  raftkv fault isolate leader 2    # the leader of group 2 (default: group 1)
   raftkv fault cut n1 n2 one-way
   raftkv fault slow-fsync n2 200ms --for 1m
   raftkv fault lose-reply INCR once
@@ -118,6 +118,8 @@ func newFaultKind(k faultinject.Help) *cobra.Command {
 		cmd.Long = cmd.Short + ".\n\nSteps:\n  " + strings.Join(faultinject.Steps(), "\n  ")
 	case kind.OfClients():
 		cmd.Long = cmd.Short + ".\n\n'key' matches a command's keys, and 'client' the name set with CLIENT SETNAME."
+	case k.Kind == faultinject.Kill:
+		cmd.Short = "Like 'raftkv node kill', but healing restarts the node"
 	case k.Kind == faultinject.Clock:
 		cmd.Example += "\n  raftkv fault clock n3 --for 10s -- -1h"
 	}

@@ -31,6 +31,7 @@ Examples:
   raftkv fault compact n2  # take a snapshot, and compact the log
   logfilter --timeline     # companion tool: leader history from the logs
 
+'raftkv up' also serves a web page with a guided tour: http://127.0.0.1:8000
 'raftkv help all' lists all commands, and 'raftkv COMMAND --help' explains one.
 Each flag has an environment variable, such as RAFTKV_LOG_LEVEL for --log-level.
 `
@@ -92,12 +93,14 @@ func listCommands(root *cobra.Command) {
 	for _, p := range purposes {
 		fmt.Fprintln(out, p.title)
 		for name := range strings.FieldsSeq(p.commands) {
-			cmd, _, _ := root.Find([]string{name})
-			fmt.Fprintf(out, "  %-11s %s\n", name, cmd.Short)
+			if cmd, _, _ := root.Find([]string{name}); !cmd.Hidden {
+				fmt.Fprintf(out, "  %-11s %s\n", name, cmd.Short)
+			}
 		}
 		fmt.Fprintln(out)
 	}
-	fmt.Fprintln(out, "'raftkv COMMAND --help' explains a command, and 'logfilter --help' the program that reads the logs.")
+	fmt.Fprintln(out, "'raftkv COMMAND --help' explains a command.")
+	fmt.Fprintln(out, "The program 'logfilter' reads the nodes' logs, Raft logs and snapshots.")
 }
 
 // showFirst puts some flags at the beginning of the help of a command that has many, and no sub-commands.
@@ -123,7 +126,7 @@ func showFirst(cmd *cobra.Command, names ...string) {
 func unknownCommand(cmd *cobra.Command, word string) error {
 	text := fmt.Sprintf("unknown command %q for %q", word, cmd.CommandPath())
 	near := commandsNamed(cmd, word)
-	if !cmd.HasParent() && (word == "logs" || word == "logfilter") {
+	if !cmd.HasParent() && (word == "log" || word == "logs" || word == "logfilter") {
 		near = []string{"the program 'logfilter'"}
 	}
 	if len(near) == 0 {
@@ -151,5 +154,7 @@ func commandsNamed(cmd *cobra.Command, word string) (paths []string) {
 		}
 	}
 	slices.Reverse(paths) // node and up before fault
+	// 'raftkv node kill' is always suggested with it, and is the one to learn.
+	paths = slices.DeleteFunc(paths, func(path string) bool { return path == "'raftkv fault kill'" })
 	return paths
 }

@@ -18,7 +18,7 @@ func submatches(re *regexp.Regexp, text string) (all []string) {
 
 func TestHelpFitsOneScreen(t *testing.T) {
 	for _, args := range [][]string{{}, {"--help"}, {"-h"}, {"help"}} {
-		out := want(t, 0, []string{"logfilter", "raftkv help all", "take a snapshot"}, args...).stdout
+		out := want(t, 0, []string{"logfilter", "raftkv help all", "take a snapshot", "web page", "tour"}, args...).stdout
 		lines := strings.Split(out, "\n") // the last one is the prompt's
 		if len(lines) > 24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > 80 }) {
 			t.Errorf("the help of %q does not fit 80 by 24:\n%s", args, out)
@@ -49,6 +49,16 @@ func TestHelpAllListsEveryCommand(t *testing.T) {
 	want(t, 0, []string{"raftkv node kill ID"}, "help", "node", "kill")
 }
 
+func TestHelpTeachesOneOfTwinCommands(t *testing.T) {
+	for _, line := range []string{"--help", "help all", "fault --help", "node --help"} {
+		if out := want(t, 0, nil, strings.Fields(line)...).stdout; strings.Contains(out, "fault kill") || strings.Contains(out, "dump") {
+			t.Errorf("%s teaches a twin:\n%s", line, out)
+		}
+	}
+	want(t, 0, []string{"Like 'raftkv node kill'", "--for"}, "fault", "kill", "--help")
+	want(t, 0, []string{"'logfilter raft'", "'logfilter snapshot'"}, "dump", "--help")
+}
+
 func TestUpHelpBeginsWithCommonFlags(t *testing.T) {
 	flags := submatches(regexp.MustCompile(`(?m)^  (?:-., |    )--([a-z-]+)`), want(t, 0, nil, "up", "--help").stdout)
 	if len(flags) < 40 || !slices.Equal(flags[:4], []string{"nodes", "groups", "data", "detach"}) {
@@ -65,9 +75,10 @@ func TestUIHelpOffersNoPortZero(t *testing.T) {
 
 func TestSubcommandsAreSuggested(t *testing.T) {
 	for line, says := range map[string]string{
-		"kill n1":          "did you mean 'raftkv node kill' or 'raftkv fault kill'?",
-		"kill n1 --data=a": "did you mean 'raftkv node kill' or 'raftkv fault kill'?",
+		"kill n1":          "did you mean 'raftkv node kill'?",
+		"kill n1 --data=a": "did you mean 'raftkv node kill'?",
 		"tour":             "did you mean 'raftkv ui'?",
+		"log":              "did you mean the program 'logfilter'?",
 		"logs":             "did you mean the program 'logfilter'?",
 		"fault partition":  "'raftkv fault isolate'",
 		"snapshot":         "did you mean 'raftkv fault compact'",

@@ -29,6 +29,8 @@ func TestReferenceCommands(t *testing.T) {
 
 	root := newRoot()
 	joinFaults(t, root)
+	dump, _, _ := root.Find([]string{"dump"})
+	dump.Hidden = false // the help leaves it out, but the reference is complete
 	for _, group := range root.Groups() {
 		p.Section(2, strings.TrimSuffix(group.Title, ":"))
 		commands := slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool {
