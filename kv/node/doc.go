@@ -7,4 +7,16 @@
 //
 // The subpackages diagnostics and metrics report the node's state. All of them may import kv, kv/wire, shard, snapshot,
 // kv/platform, kv/security, kv/redis, kv/replication, kv/cluster and kv/frontend. Begin with node.go.
+//
+// # Where to begin a change
+//
+// CONTRIBUTING.md covers a new Redis command, metric, fault or node flag. Other subjects begin here:
+//
+//	the answer for a moved slot    kv/frontend/routing (MOVED), kv/frontend/slottable (CLUSTER SLOTS)
+//	backpressure on slow clients   kv/frontend/redisserver/output.go
+//	the format of a log entry      kv/replication/fsm/entry.go: a binary header, and commands in RESP
+//	the headline of the page       kv/admin/summary/headline.go
+//	backups and restores           kv/admin/backup, kv/admin/restore, kv/replication/fsm/pending.go (two-phase commit)
+//	the changes that watches get   kv/replication/changelog
+//	the renewal of a lock's lease  kv/client/lock_lease.go
 package node

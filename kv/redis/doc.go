@@ -25,4 +25,19 @@
 //   - The last digit of a STOREDIST score may differ, and so may the order of members at the same distance.
 //   - Trimming a stream with ~ removes up to 100 entries or 4 KiB at a time. So it may keep more or fewer entries than Redis, but never
 //     fewer than the command asks for.
+//
+// # Memory layout
+//
+// Cache misses dominate the cost of a small write, so the store avoids them: see chunks.go, index.go and prefetch.go in store.
+//
+// A collection of up to 4 KiB is one leaf in the record of its key. A larger one is a B+ tree of records of up to about 1 KiB, and an
+// index in memory speeds up the search within one (collection/skipindex.go). These records are in an internal slot, which scans never see
+// and migrations move along. DEL removes only the root. The other records then expire like keys, a bounded number in each log entry
+// (store/treenodes.go).
+//
+// # Limits
+//
+// Even the limit on a value's size is in the log, or replicas with different settings could disagree on whether an APPEND succeeds.
+// An entry may also create only a bounded amount of data (kv/replication/fsm/budget.go). So front ends estimate a command's output, and
+// give large commands entries of their own.
 package redis

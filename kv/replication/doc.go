@@ -15,10 +15,47 @@
 //   - Transport: requests arrive unchanged, and answers are the peer's. Messages may be lost, late or repeated.
 //   - FSM: each entry that Raft hands over is applied, and Snapshot is the state at the last of them.
 //
+// # Deviations for speed
+//
+// "Guard rails" in docs/internals/replication.md has the rules for all deviations from the library's behaviour.
+//
+//   - The leader sends an entry while it writes it, so a write waits for one fsync instead of two in a row (group/durable.go).
+//     TestOneCommitIndex checks that all code uses the commit index that includes the leader's disk.
+//   - A replica replays its log during the election, and the leader goes first, which shortens a restart (group/replay.go).
+//   - Followers learn of a commit at once, which speeds up their reads (transport/notices.go).
+//   - The transport has its own pipeline, so that a distant follower keeps up (transport/pipeline.go).
+//   - Heartbeats and timeouts happen at common instants, so that idle groups take less processor time. VerifyLeader only triggers the
+//     next heartbeat, so that Raft sets no timer (group/beats.go).
+//
+// # Main deviations for safety and liveness
+//
+// Each item says what Raft does, and then what raftkv does about it. Numbers are the library's issues.
+//
+//   - Its VerifyLeader accepts old heartbeats and non-voters, also during a handover or after a vote for another. group/acks.go and
+//     group/readindex.go implement a read index instead.
+//   - A new leader's commit index is too low (603, 621). In group/leadership.go it serves only after it has applied an entry of its term.
+//   - A leadership transfer blocks new entries until the target answers, and perhaps for ever if the target's log is behind (696). In
+//     group/leadership.go the target must answer and have the whole log, the message gets 500 ms, and a stuck leader stops its node.
+//   - A non-voter with the newest log blocks an election. group/elections.go delays appends to it until they are committed.
+//   - A replica that has lost its disk would vote again, and a removed one would disturb elections. Messages name the replica's id, and
+//     candidates hold a pre-vote.
+//   - The term and the candidate of a vote are two writes, which a crash can separate (661). raftlog/stable.go stores both in one.
+//   - Its fast path for heartbeats changes the term concurrently with the main loop (695). In group/fastpath.go only a follower takes
+//     that path, and only in its current term.
+//   - It panics if the term cannot be stored. In group/fastpath.go the failed write blocks until the node has stopped.
+//   - It keeps a leader that cannot commit. transport/fitness.go drops that leader's messages, and tests links with appends of term 0.
+//   - It continues after a hung disk (503, 614) or a failed fsync. raftlog/guard.go refuses all later writes, and the node stops.
+//   - After it installs a snapshot that is older than its log, it still acknowledges the entries that it has dropped (697). It also
+//     cannot match entries before the log's start. group/install.go acknowledges a snapshot that adds nothing without installing it,
+//     and removes such entries from an append.
+//   - A follower commits entries that it has not compared, reads all committed ones at once, and blocks on a slow state machine.
+//     group/lag.go lowers the commit index in the leader's messages, to at most 100 entries or 16 MiB beyond the applied index.
+//     A new leader has no such bound.
+//
 // # Tests of the main deviations
 //
-// "Guard rails" in docs/internals/replication.md has the rules, and explains these deviations. A scenario is a file in
-// tests/simulator/testdata/replication, a simulation is a bug planted in the simulator, and the matrix is `make faults`.
+// A scenario is a file in tests/simulator/testdata/replication, a simulation is a bug planted in the simulator, and the matrix is
+// `make faults`.
 //
 //	early write                      TestNothingIsAppliedBeforeItIsOnDisk, TestOldEntryCommitsOnlyWithASyncedNoop,
 //	                                 scenario early-noop

@@ -28,7 +28,7 @@ func TestLinks(t *testing.T) {
 		return proses[path]
 	}
 	for _, path := range pages(t, "*.md", "docs/*.md", "docs/internals/*.md", "docs/reference/*.md", "docs/deploying/*.md",
-		"docs/deploying/alerts.yml") {
+		"docs/deploying/alerts.yml", "tests/README.md") {
 		if n := len(prose(path)); path == "README.md" && n > maxReadmeLines {
 			t.Errorf("%s has %d lines: move what it has beyond %d to pages of docs", path, n, maxReadmeLines)
 		}

@@ -38,4 +38,12 @@
 // A node does not know why it died. It never reports a single death, but it may blame a harmless, slow entry if a kill -9
 // or a power cut hits two starts in that entry. So if a node names entries of two groups, only the one that explains the
 // deaths should be skipped. If the nodes name another entry after a skip, that one needs a skip of its own.
+//
+// # Building the new cluster
+//
+//  1. Recovery applies the log of each copy to the end, because without a quorum it cannot tell which entries were committed.
+//  2. If two copies claim a slot, it takes the one that owned the slot last.
+//  3. It turns each group into a snapshot with one new member and an empty log.
+//  4. It gives the map an epoch above all that any copy has seen, and the cluster a new id and secret.
+//  5. It commits the new files by one rename.
 package recovery

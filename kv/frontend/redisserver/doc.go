@@ -78,4 +78,56 @@
 // answers ROLE with "slave". A sick node does the same a few seconds later, if another node can serve all keys. Both happen only in a
 // cluster where some client has used SENTINEL, as StackExchange.Redis always does. A node that knows no master, or cannot check the
 // user's login, closes the Sentinel connection, so that the library asks another node. sentinel.go has the reasons.
+//
+// # Sharing a transaction
+//
+// The commands of a turn share a transaction across groups only if they have more than three segments (order.go). A job that writes
+// across groups counts as three. Jobs on one slot share a workspace if the node has a replica, and with more than three segments
+// the plain commands among them join it. Shared SETs copy no keys.
+//
+// Some commands always run by themselves: long ones, which process whole values as DUMP does (limits.Long), commands with sessions or
+// versions, an EXEC after WATCH, and jobs under MONITOR or client tracking. A job whose keys are in one group leaves a shared
+// transaction after 100 ms, and runs in its own group (txn/onegroup.go).
+//
+// If the outcome of a shared transaction is unknown, all its writes get UNCERTAIN. After a definite failure the next command runs by
+// itself, and then sharing is tried again, with exponential backoff.
+//
+// # Proxied requests and fencing
+//
+// A proxied request carries the user, the database, any watched keys, and one copy of the text of each script. It has a connection of
+// its own, because it may block. HTTP (kv/node/do.go) forwards writes like the standalone port, but proxies reads even on a node with a
+// replica. For very large reads it uses an older call without fencing.
+//
+// If the leader hangs, the client gets UNCERTAIN once another leader is elected, or after a timeout. slottable/fencing.go has the rules
+// for the tokens. A request that the leader has accepted can still be overtaken while it waits for:
+//
+//   - free memory, a script's locks, a moving slot, or an element to pop;
+//   - its turn at the coordinator;
+//   - another node's key lease, or the locks of a prepared transaction.
+//
+// So the proposer checks the fence again (dropRefused in kv/replication/group/proposer.go). For a transaction across groups it does so
+// before the decision's entry. Waiting for the window, the batching delay or a handover does not change the order.
+//
+// # Blocking commands
+//
+// blpop.go and package blocking have the invariants. A timeout or CLIENT UNBLOCK waits for a pop that is in flight. After a handover
+// a waiter keeps its place. After a failover a follower sends its pops to the new leader, and a proxied request goes there with its
+// remaining timeout. No element is reserved for a client of the dead leader. The scenario blocked-pop shows this.
+//
+// A follower takes a read index before it proposes a pop, so that it gives a definite error if it is cut off. For a BLMOVE within a slot,
+// a recent one is enough (kv/replication/group/insync.go).
+//
+// A client that blocks at a node without a replica also needs a connection to the leader. A node sets up 16 of those at a time, in three
+// round trips each, and that wait adds to the command's timeout. Other commands dial separately. So large fleets of workers should
+// connect to nodes with a replica.
+//
+// # Thousands of clients
+//
+// Go runs goroutines in the order in which they become runnable. If thousands of clients send a command at once, Raft's goroutines could
+// wait behind them for several election timeouts. So clients' goroutines pass a throttle before they compute (throttle.go). It admits
+// them for 5 ms, and then lets them sleep until the scheduler has run everything else and polled the network.
+//
+// A goroutine passes the throttle before it even allocates, because during a garbage collection its first allocation costs about 0.1 ms
+// of marking. The collector must also scan the stacks of all clients. So a node with many of them collects less often, and takes more
+// memory. Event loops also serve TLS connections, after a handshake on a goroutine (kv/platform/rawio/tls_linux.go).
 package redisserver

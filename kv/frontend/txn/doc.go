@@ -53,4 +53,45 @@
 //   - TIME returns a different microsecond to each script of a pipeline or MULTI.
 //   - A script also runs again if a hash field that it used has expired. A command such as HGETALL uses all fields.
 //   - If a script uses only strings, and creates a key and deletes it again, a WATCH of that key does not notice.
+//
+// # Workspaces in one group
+//
+// Whenever a workspace copies a key, it checks the read set again, so a script sees a consistent state of the keys that it names. Beyond
+// 1,024 keys it checks less often. Strings are logged as their final values. Once a script uses a collection, its write commands are
+// logged instead, in a deterministic form: SPOP names the members that it chose. The scenario script-failover runs scripts in a failover.
+//
+// A MULTI runs in a workspace if it only reads, contains a script or a command on all keys, or is too expensive to execute on every
+// replica (mode.go). Otherwise, and without WATCH, it stays on the event loop like a plain write.
+//
+// optimistic.go lists who waits after each conflict. These locks and leases may vanish in a failover. At the standalone port of a divided
+// cluster, a script that still conflicts uses two-phase commit instead of getting BUSY.
+//
+// A leader takes no read index before a script (readindex.go). So a leader that is cut off notices it only after it has proposed the
+// entry, and answers UNCERTAIN. A script that writes nothing takes a read index instead, so EVAL_RO never gets UNCERTAIN. An EVAL that
+// only reads can get it if it was sent on to another node or to the coordinator: without an answer, the client's node cannot know that
+// it wrote nothing.
+//
+// # Details of two-phase commit
+//
+// A group executes only commands on its own keys, so split.go rewrites the others: LMOVE becomes a pop and a push, and RENAME becomes DEL
+// and RESTORE. Each key expires by its own group's time (groupclocks.go). kv/replication/fsm/twophase_effects.go covers FLUSHALL and
+// RAFTKV.ONCE.
+//
+// The leader defers a write to a locked slot, and logs it directly after the resolve step. If one reaches the log anyway, the state
+// machine refuses it and the rest of its entry, and the nodes retry in order. SCAN, KEYS and backups wait for the transaction that is
+// prepared when they begin. Commands on other slots can be delayed too: no entry follows a step before that is applied, and a leader
+// defers a whole forwarded batch if one of its keys is locked.
+//
+// A leader asks for a resolve step when its locks are older than 100 ms (kv/node/transactions.go), which also covers a late prepare.
+// stalls.go keeps a stalled group from holding up all transactions. If the coordinator's answer is lost, the client's node fences the
+// request off, or else closes the client's connection.
+//
+// A read across groups (groups.go) also checks that a missing key was not created and deleted in between. After two failed checks it
+// goes to the coordinator. Most reads also take a read index before they copy, because the check covers neither the time nor searches
+// of the keyspace. MGET and EXISTS need neither: if the node has replicas of all their groups, they copy these as they are, and get a
+// third check.
+//
+// A backup must not contain half a transaction. kv/admin/backup/cut.go has the argument for a backup of the present, where only an
+// admin's backup may pause the coordinator. A backup of the past uses the transaction's commit timestamp, which is the highest time in
+// the groups' votes (kv/replication/archive/transactions.go). That works only if all keys are cut at the same timestamp.
 package txn
