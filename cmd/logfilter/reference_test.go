@@ -45,13 +45,13 @@ func TestReferenceCommands(t *testing.T) {
 func writeDetails(p *page.Page) {
 	p.Section(2, "Gaps")
 	p.Table([]string{"in `--timeline` and `--why`", "meaning"},
-		[]string{"no leader", "from the old leader's death or resignation until the next victory. Clients wait a little longer"},
-		[]string{"no reachable leader", "from its last contact with a majority; in an idle group, up to one heartbeat before the fault"},
+		[]string{"no leader", "from when the old leader died or stepped down until the next one won. Clients wait a little longer"},
+		[]string{"no reachable leader", "from the old leader's last contact with a majority; " +
+			"in an idle group, up to one heartbeat before the fault"},
 		[]string{"at least, at most", "the lines give only bounds, because a dead, frozen or idle node logs nothing"},
 		[]string{"no known leader", "a log is missing or silent, and its node may have led"},
 		[]string{"to the end of the logs", "no line shows an end; a failure in the last second may be unnoticed"})
-	p.Paragraph("Faults of links and disks are dated by warnings, and so may be a few seconds off. Short faults may leave no line. " +
-		"`go doc ./kv/logs` lists what logs cannot tell, and how ambiguous lines are read.")
+	p.Paragraph("[Logs cannot tell everything](../logfilter.md#what-logs-cannot-tell).")
 
 	p.Section(2, "Formats")
 	p.Table([]string{"what", "is understood"},
@@ -67,9 +67,9 @@ func writeDetails(p *page.Page) {
 	p.Section(2, "If the timeline is missing")
 	p.Table([]string{"reason", "remedy"},
 		[]string{"no line announces a leader in known words", "`--leader`, also with a repeated status such as `state=leader`"},
-		[]string{"the log has several groups", "`{group}` in `--leader`, or `--field group=NAME`"},
+		[]string{"the log mixes groups, so a term has two leaders", "`{group}` in `--leader`, or `--field group=NAME`"},
 		[]string{"clocks differ, so terms fall", "`--skew`"},
 		[]string{"lines do not name their node", "`{node}` in `--leader` or `--pattern`, `--field node=NAME`, or `--one-node`"},
-		[]string{"several files have neither times nor terms", "one file at a time, or `--pattern` with `{time}`"},
-		[]string{"an excerpt of a lab's log has ticks without a leading 0", "`--format course`"})
+		[]string{"several files have neither times nor terms", "one file at a time, or `--pattern` with `{time}` and `--time-layout`"},
+		[]string{"a lab's excerpt has times without a leading 0", "`--format course`"})
 }

@@ -12,14 +12,14 @@ import (
 )
 
 func TestReferenceFaults(t *testing.T) {
-	p := page.New("Faults", "All kinds of faults that can be injected into a cluster, and the classes from which `raftkv check` draws.")
+	p := page.New("Faults", "All kinds of faults, and the classes from which `raftkv check` draws.")
 	p.Paragraph("[Breaking a cluster on purpose](../faults.md) shows how to use them.")
 	p.Paragraph("A fault is a line such as `cut n1 n2 for 10s`. `raftkv fault`, `RAFTKV.FAULT`, `POST /v1/faults` and `raftkv check --faults` all take it; " +
 		"faults of processes (`kill` and what follows it) need a cluster of `raftkv up` or `raftkv exec`, and " +
-		"only `raftkv fault` and `kvtest` take `rolling-restart` and `wipe`.")
+		"only `raftkv fault` and `kvtest` take `rolling-restart`. Only they and scenarios take `wipe`.")
 	p.Paragraph("Each line may end with `for TIME`, after which the fault is undone, `seed N`, which repeats what was decided by chance, and " +
 		"`breaking RULE`, which breaks [a rule](../faults.md#broken-rules) meanwhile. " +
-		"Times are such as `200ms` or `1m30s`, sizes such as `100kb`, and groups are numbers.")
+		"Times look like `200ms` or `1m30s`, and sizes like `100kb`; groups are numbers.")
 
 	p.Section(2, "Kinds")
 	classes := check.Explain()
@@ -82,7 +82,7 @@ func TestReferenceFaults(t *testing.T) {
 	p.Paragraph("A sequence is a scripted series of faults and commands in [the simulator](../internals/testing.md#the-simulator). " +
 		"[`raftkv sim --faults`](test-commands.md) takes their names, and `kv/verify/sim/trial/descriptions.go` describes each. " +
 		"In a [scenario](scenarios.md), write `sequence late-votes for 2s`; all but `move-slot` need `--sim`.")
-	p.Paragraph("These need more than one group: `" + strings.Join(sequencesOfSeveralGroups(t), "`, `") + "`.")
+	p.Paragraph("These sequences need several groups: `" + strings.Join(sequencesOfSeveralGroups(t), "`, `") + "`.")
 	p.Check(t, "faults.md", *update)
 }
 
@@ -98,25 +98,27 @@ func writeFaultDetails(p *page.Page) {
 
 	p.Section(2, "Faults of nodes")
 	p.Table([]string{"fault", "details"},
-		[]string{"`cut`, `drop`", "A cut delivers its bytes when it ends, as TCP does. " +
-			"`drop` loses all requests on a connection, which is harsher than packet loss. Faults of links never affect clients or healing"},
-		[]string{"`torn-write`, `lost-write`", "They lose only an unacknowledged write, and are the same with `--log-store boltdb`"},
+		[]string{"`cut`, `drop`", "A cut holds bytes back until it ends, as TCP does, so old requests may arrive late. " +
+			"`drop` loses all requests on a connection, which is harsher than packet loss. " +
+			"Faults of links never affect clients or healing"},
+		[]string{"`torn-write`, `lost-write`", "Both lose only an unacknowledged write, and are the same with `--log-store boltdb`"},
 		[]string{"`kill`, `pause`", "With `--for` the command stays in the foreground, and Ctrl-C undoes the fault. " +
 			"Overlapping faults last until the last one ends, or until `raftkv node start` or `node resume`"},
 		[]string{"`campaign`", "A leader, non-voter or pre-candidate refuses it, and a candidate continues its election. " +
 			"An isolated node soon is a pre-candidate, so use `discard entries` to get a candidate with a stale log"},
-		[]string{"`wipe`, `flip-log`, `flip-snapshot`", "Without `--force`, a majority of each group must keep its data. " +
-			"Wait until a broken node votes again before you break the next. `wipe` refuses a folder that a foreign process uses"})
+		[]string{"`wipe`, `flip-log`, `flip-snapshot`", "A group that loses most replicas cannot be healed, " +
+			"so without `--force` a majority of each group must keep its data. " +
+			"Wait until a broken node votes again before you break the next. `wipe` refuses a folder that is in use outside `raftkv up`"})
 	p.Paragraph("A node that restarts learns the active faults from the others, except those of its disk.")
 
 	p.Section(2, "Faults of clients")
-	p.Paragraph("They do not affect HTTP. `client` matches `CLIENT SETNAME`, and `once` means once in the whole cluster.")
-	p.Paragraph("- Of several delays the longest applies, and of other faults the oldest. " +
+	p.Paragraph("These faults do not affect HTTP. `client` matches `CLIENT SETNAME`, and `once` means once in the whole cluster.")
+	p.Paragraph("- Of several delays the longest applies, and of other faults the first injected. " +
 		"A lost request or reply is not delayed, and the delay does not count as fired.\n" +
 		"- A match inside `MULTI` hits the `EXEC`. Commands inside scripts never match.\n" +
 		"- The delays of a pipeline overlap, except before a blocking command and for replies above 256 KiB.\n" +
 		"- `lose-reply`, `uncertain` and `delay-reply` let errors such as `MOVED` pass. They also hit a `BRPOP` that was already waiting; " +
-		"if it times out, `once` is not used up. The other two act only when a command arrives.")
+		"if it times out, `once` is not used up. `lose-request` and `uncertain-lost` act only when a command arrives.")
 
 	p.Section(2, "When the median is wrong")
 	p.Table([]string{"wrong clocks", "effect on [the group's time](../faults.md#wrong-clocks)"},
@@ -124,11 +126,11 @@ func writeFaultDetails(p *page.Page) {
 			"keys and leases that were set meanwhile **expire early**, by up to the slow clock's error"},
 		[]string{"a majority jumps ahead by more than a minute, and is corrected within five", "none"},
 		[]string{"a majority is ahead in any other way, or since the nodes started", "Keys expire early by that amount. " +
-			"After the correction, the time runs at half speed until the clocks catch up"},
+			"After the correction, the time runs at half speed, and so stays ahead for twice that amount"},
 		[]string{"a majority is behind", "Keys live up to twice as long until the clocks catch up"})
 	p.Paragraph("While a group's time is ahead, fixed expiry times (`EXAT`, a restored backup) come early, " +
 		"and times to live last up to twice as long. `raftkv status` and `raftkv doctor` report that. " +
-		"A node that starts trusts its clock, so set it first.")
+		"A node that starts trusts its clock, so set the clock first.")
 }
 
 // sequencesOfSeveralGroups also checks that every sequence is described.

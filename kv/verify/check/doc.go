@@ -1,5 +1,3 @@
-package check
-
 // # Verdicts
 //
 // docs/reference/checks.md lists the checks and workloads. The printed report may leave out the checks of workloads that did not
@@ -66,3 +64,4 @@ package check
 // another began. The report explains each edge of the shortest cycle that a bounded search finds. G1a is a read of a write whose
 // transaction was refused, and G1b a read of only a part of a transaction. Two reads that show one list in different orders are
 // an anomaly, too.
+package check
