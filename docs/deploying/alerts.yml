@@ -6,7 +6,7 @@ groups:
       # Remedy: Most nodes with copies of the group are down or cut off. Start them, or see
       # [Recovery](../recovery.md).
       - alert: RaftkvGroupWithoutLeader
-        # A group whose nodes hear a leader has one, which is not among the targets.
+        # The rule stays silent if the group's nodes hear a leader that is not among the targets.
         expr: >-
           max by (job, group) (raftkv_raft_leader) == 0
           unless (max by (job, group) (raftkv_raft_leader_known) == 1
@@ -46,7 +46,7 @@ groups:
       # Remedy: One more failure would leave a group without a majority. Start the nodes that are down, or
       # wait for new [copies](../concepts.md#copies).
       - alert: RaftkvNoNodeMayDie
-        # Of a node that is down, RaftkvNodeDown tells.
+        # The rule stays silent while a target is down, because RaftkvNodeDown reports that.
         expr: >-
           min by (job) (raftkv_nodes_may_die) == 0
           and on (job) count by (job) (up) > 2 unless on (job) up == 0
@@ -56,7 +56,8 @@ groups:
           summary: "{{ $labels.job }}: if one more node dies, keys can neither be read nor written"
 
       # Remedy: Usually the node's disk has less than `--min-free` left. `raftkv status` names the full nodes.
-      # [Free some space](../operating.md#if-the-disk-is-full).
+      # [Free some space](../operating.md#if-the-disk-is-full). If a node's memory is full instead, see
+      # RaftkvMemoryNearlyFull.
       - alert: RaftkvWritesRefused
         expr: raftkv_writes_refused == 1
         for: 30s
@@ -93,7 +94,8 @@ groups:
           summary: "{{ $labels.job }}: {{ $labels.node }} has the condition {{ $labels.condition }}"
 
       # Remedy: `raftkv status --all` shows the size of logs, history and snapshots. If they are small,
-      # something else fills the disk.
+      # something else fills the disk. Free some space, or give the node a
+      # [larger disk](../operating.md#disk-space).
       - alert: RaftkvDiskFillsUp
         expr: predict_linear(raftkv_disk_free_bytes[1h], 6 * 3600) < 128 * 1024 * 1024
         for: 30m

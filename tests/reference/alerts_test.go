@@ -22,7 +22,7 @@ func TestAlerts(t *testing.T) {
 	for _, f := range gathered(t) {
 		known[f.GetName()] = true
 	}
-	rules, dashboard, tests := read("alerts.yml"), read("dashboard.json"), read("alerts_test.yml")
+	rules, dashboard, manual, tests := read("alerts.yml"), read("dashboard.json"), read("alerts.md"), read("alerts_test.yml")
 	for _, name := range regexp.MustCompile(`\braftkv_\w+`).FindAllString(rules+dashboard+tests, -1) {
 		if !known[strings.TrimSuffix(name, "_bucket")] {
 			t.Errorf("there is no metric %s", name)
@@ -35,6 +35,9 @@ func TestAlerts(t *testing.T) {
 	for _, a := range alerts {
 		if !regexp.MustCompile(`# Remedy: .+\n( *#.*\n)* *- alert: ` + a[1] + `\n`).MatchString(rules) {
 			t.Errorf("alerts.yml has no comment \"Remedy: ...\" above %s", a[1])
+		}
+		if !strings.Contains(manual, "\n| "+a[1]+" | ") {
+			t.Errorf("alerts.md has no row for %s", a[1])
 		}
 		if !strings.Contains(tests, "alertname: "+a[1]+"\n") {
 			t.Errorf("alerts_test.yml does not test %s", a[1])
