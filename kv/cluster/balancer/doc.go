@@ -1,7 +1,5 @@
-package balancer
-
-// This file describes the balancer's rare cases as a user sees them. docs/reference/behavior.md has the normal ones, and plan.Options
-// has the thresholds.
+// The next sections describe the balancer's rare cases as a user sees them. docs/reference/behavior.md has the normal ones, and
+// plan.Options has the thresholds.
 //
 // # How load is counted
 //
@@ -36,3 +34,4 @@ package balancer
 //
 // The balancer spreads copies evenly over the nodes. It never removes a group that has slots. After `raftkv balance off` it still replaces
 // the copies on dead and draining nodes, but it does not move leadership away from a node that others cannot reach.
+package balancer

@@ -1,5 +1,5 @@
-package metrics
-
+// Package metrics defines a node's Prometheus metrics, so a new metric begins here.
+//
 // # Add a metric
 //
 // Count an event where it happens, once for an entry or a round, and never for each command:
@@ -18,3 +18,4 @@ package metrics
 //  4. In metrics_test.go, add a line to TestPulledMetrics.
 //
 // Then run `make docs`.
+package metrics

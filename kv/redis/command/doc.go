@@ -1,5 +1,5 @@
-package command
-
+// Package command describes each Redis command, so a new command begins here.
+//
 // # Add a Redis command
 //
 // `make test-recipes` checks these steps over the whole table. Each failure names a missing step and its file.
@@ -24,3 +24,4 @@ package command
 //
 // Two optional lists affect only speed. The list long in table.go keeps a slow command off the event loop, and partials in
 // kv/replication/fsm/replay.go lets a restart replay a command in parallel.
+package command

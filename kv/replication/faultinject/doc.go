@@ -1,5 +1,5 @@
-package faultinject
-
+// Package faultinject describes and injects faults, so a new kind of fault begins here.
+//
 // # Add a kind of fault
 //
 // `make test-recipes` checks these steps over the whole table, and that each fault has an effect. Each failure names a missing step and
@@ -16,3 +16,4 @@ package faultinject
 //
 // A test of the cluster's reaction belongs in tests/faults. The page and `raftkv status` show the fault's line, unless kv/admin/summary
 // has words for it.
+package faultinject

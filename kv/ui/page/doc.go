@@ -1,7 +1,5 @@
-package page
-
-// This file describes how the page behaves, view by view. docs/laptop.md introduces it, docs/reference/behavior.md has its permissions
-// and limits, and web/README.md maps its modules.
+// Package page has the cluster's web page, which is described here view by view. docs/laptop.md introduces it, docs/reference/behavior.md
+// has its permissions and limits, and web/README.md maps its modules.
 //
 // # The overview
 //
@@ -99,3 +97,4 @@ package page
 //
 // `raftkv demo` shows its chapters on this page too. Enter heals the cluster and continues. Ctrl-C, and even kill -9, deletes the cluster.
 // If a check fails, the logs stay, and the last line is a command that finds the cause.
+package page
