@@ -1,6 +1,8 @@
-package main
-
-// Exit codes. A command exits with 0 only if its work is done, because scripts rely on that; the texts of errors may change.
+// Raftkv is both the server and the tool that controls a cluster. `raftkv help` lists its commands.
+//
+// # Exit codes
+//
+// A command exits with 0 only if its work is done, because scripts rely on that; the texts of errors may change.
 // These are the less obvious failures. Their code is 1, unless another is given.
 //
 //   - Any command: standard output cannot be written, except into a closed pipe.
@@ -34,7 +36,7 @@ package main
 //   - up and serve: --restore is missing, after a start with it that ended before the cluster began.
 //   - up --detach: it gives a running cluster its first password, or another --standalone-port. If a majority serves while
 //     one node is not ready, it may fail and leave the nodes running.
-
+//
 // # Add a node flag
 //
 // `make test-recipes` checks these steps for all flags. Each failure names a missing step and its file.
@@ -48,3 +50,4 @@ package main
 //  5. Run `make docs`.
 //
 // A flag that differs between the nodes, such as an address, belongs in serve.go instead.
+package main

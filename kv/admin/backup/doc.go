@@ -36,6 +36,8 @@
 // process, one group at a time: a node has no memory for a second copy of its state. Slots that were migrating at that
 // moment come from the source group.
 //
+// A removed group has no history, and neither has a node with --log-store boltdb.
+//
 // A flush is many entries in several groups. A backup before any one of them has all groups as they were before the whole
 // command began, and fails if the history does not reach that far (flush.go). Some cases have no clean answer:
 //
@@ -67,4 +69,7 @@
 // The format resp is written for Redis 7.0. Redis 6.2 gets all data too, but rejects the commands that set the counters
 // of streams. Streams keep their groups and pending entries, but not the idle times of consumers. The writer holds one
 // stream for each group in memory.
+//
+// Redis 8.8 and Valkey 9.1 changed how they encode a field or value of exactly 16,378 or 2,097,146 bytes in a stream. raftkv reads
+// both encodings, but none suits all servers, and DUMP writes the older one. Commands do not depend on the encoding.
 package backup

@@ -20,9 +20,10 @@
 // If the command dies after the decision, the leader of slot 0's group completes the restore (kv/node/restore.go).
 // Until the decision, the command writes a heartbeat into slot 0 every 5 s; after 30 s without one, the leader aborts
 // the restore. If a restored session exists already, the one with the higher sequence number wins.
+// Restored sessions last an hour. A concurrent FLUSHALL may make the restore fail.
 //
 // Before feature level 3, and for users without the role admin, the command writes each key by
-// itself (keybykey.go): SET ... NX GET, or SET with --replace. Clients then see each key as it
+// itself, without sessions (keybykey.go): SET ... NX GET, or SET with --replace. Clients then see each key as it
 // arrives, and a second run finishes an interrupted restore. After an unknown outcome it sends a
 // write again; with --replace that may overwrite a newer value of a client.
 //

@@ -1,4 +1,3 @@
-// Package release names the release that this source belongs to.
 package release
 
 import (
