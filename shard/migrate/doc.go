@@ -1,6 +1,5 @@
-package migrate
-
-// This overview has the driver's decisions, its bounds and the rare cases. docs/internals/migration.md has the steps and the proof.
+// Package migrate moves slots from one group to another while both serve. This overview has the driver's decisions, its bounds and the
+// rare cases. docs/internals/migration.md has the steps and the proof.
 //
 // # Entries
 //
@@ -70,3 +69,4 @@ package migrate
 //
 // A record of the store is never split, and must fit into one log entry. An inner node of a collection's tree can exceed that size
 // if several huge members share a long prefix. Such a collection cannot move.
+package migrate

@@ -1,6 +1,4 @@
-package datadir
-
-// A data folder has these files:
+// Package datadir owns a node's data folder, which has these files:
 //
 //	lock                    held by the process that uses the folder
 //	node.json               the node's identity, cluster and replicas
@@ -29,3 +27,4 @@ package datadir
 //
 // Each file has a format number, and a file without one is in the first format. A program that finds a higher number than it knows
 // stops without touching the file. A new field that earlier programs may ignore needs no new number.
+package datadir

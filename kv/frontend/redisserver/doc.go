@@ -26,7 +26,8 @@
 // In one iteration (loop_pass_linux.go) the loop reads all sockets that have data, proposes all writes together, adds
 // the reads to the group's readers (loop_readers_linux.go), and writes once to each connection. Readers share one read
 // index, and up to 64 connections read under one lock of the state. io_uring reads or writes up to 64 sockets with one
-// system call; without it each socket needs its own.
+// system call; without it each socket needs its own. Loops also serve TLS connections, after a handshake on a goroutine
+// (kv/platform/rawio/tls_linux.go).
 //
 // A loop never blocks. While a connection runs on it (conn.inline), a function that would block returns false instead.
 // The turn then stops with errMustWait, and a goroutine continues it and returns the connection to the loop
@@ -129,5 +130,5 @@
 //
 // A goroutine passes the throttle before it even allocates, because during a garbage collection its first allocation costs about 0.1 ms
 // of marking. The collector must also scan the stacks of all clients. So a node with many of them collects less often, and takes more
-// memory. Event loops also serve TLS connections, after a handshake on a goroutine (kv/platform/rawio/tls_linux.go).
+// memory.
 package redisserver

@@ -89,7 +89,7 @@
 // A read across groups (groups.go) also checks that a missing key was not created and deleted in between. After two failed checks it
 // goes to the coordinator. Most reads also take a read index before they copy, because the check covers neither the time nor searches
 // of the keyspace. MGET and EXISTS need neither: if the node has replicas of all their groups, they copy these as they are, and get a
-// third check.
+// third try, because the first may only bring the replicas up to date.
 //
 // A backup must not contain half a transaction. kv/admin/backup/cut.go has the argument for a backup of the present, where only an
 // admin's backup may pause the coordinator. A backup of the past uses the transaction's commit timestamp, which is the highest time in

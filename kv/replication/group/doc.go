@@ -1,7 +1,5 @@
-package group
-
-// This overview has the timeouts and the rare cases of a replica. docs/internals/replication.md explains the design, and most files
-// begin with their invariants. Times are those of the default profile.
+// Package group runs one replica of one Raft group. This overview has its timeouts and rare cases. docs/internals/replication.md explains
+// the design, and most files begin with their invariants. Times are those of the default profile.
 //
 // # Batches
 //
@@ -83,7 +81,8 @@ package group
 // such segments would lift the disk above --min-free. For that sum a node assumes that all nodes share its disk.
 //
 // File systems differ. One without sparse files needs 16 MiB for each new segment. btrfs, and probably APFS, copies on write, so it
-// needs a little free space even to elect a leader. On btrfs and XFS a node needs some space to start.
+// needs a little free space even to elect a leader. On btrfs and XFS a node needs some space to start. A write to a running log
+// that finds no room waits for space (raftlog/retry.go).
 //
 // # Starting
 //
@@ -114,3 +113,4 @@ package group
 // Group 0's leader raises a level only when all nodes support it (kv/cluster/balancer/featurelevel.go). An older program stops at
 // that entry, or at a later snapshot. A new command on data needs a level (Spec.Level) even if it only reads, because a replica
 // refuses a whole transaction with an unknown command. A new command or rule of the shard map needs a level too.
+package group

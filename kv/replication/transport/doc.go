@@ -1,6 +1,5 @@
-package transport
-
-// This overview has the connections and their timeouts. docs/internals/transport.md explains the design.
+// Package transport carries all traffic between nodes. This overview has the connections and their timeouts, and
+// docs/internals/transport.md explains the design.
 //
 // # Connections
 //
@@ -60,3 +59,4 @@ package transport
 //
 // With TLS (tls.go, kv/security/certs) both ends need a certificate of the cluster's CA. The dialed node's certificate must have its
 // host name. A node's id is not authenticated.
+package transport

@@ -1,7 +1,5 @@
-package plan
-
-// This overview has the planner's subjects in their order. Options has the thresholds, and docs/internals/cluster.md explains why the
-// moves converge.
+// Package plan decides which replicas, leaders and slots move. This overview has the planner's subjects in their order. Options has the
+// thresholds, and docs/internals/cluster.md explains why the moves converge.
 //
 // Group 0's leader plans every second. A new leader first waits for the nodes' reports, because it has no soft state: live nodes,
 // leaders, load and recent moves. A plan's actions are safe in any order, because a group gets at most one that can cost it a voter or
@@ -36,9 +34,11 @@ package plan
 // A move takes a few of the hottest slots if they are enough, and otherwise one range of slots. It must pay for itself: the load that
 // it shifts within a minute must exceed the cost of copying its keys. A slot is hot with four times the load of the mean slot; worth.go
 // has the rule for the others. Moves begin at Options.Imbalance, and stop only when no node is 7.5 % above its share, or 30 % below.
+// After a move a slot stays for 30 s, and a leader for 10 s.
 //
 // If no node has MinLoad, the planner balances the number of slots instead: it fills new groups, and evens out very large differences.
 // together.go handles writes that are sent together, and memory.go the limits of memory.
 //
 // A group moves no slots while one of its nodes is silent and not yet due for replacement. No move begins while a transaction across
 // groups has run for over 100 ms, because the move would force that transaction to run again.
+package plan
