@@ -17,4 +17,12 @@
 //     scripts and transactions, so the figures of load rise with the upgrade.
 //
 // A new cluster of `raftkv up` uses --log-file-size, which releases before 1.0.0 do not know.
+//
+// # Additions to JSON output
+//
+// A script that reads the output of several releases cannot expect these in the earlier ones:
+//
+//   - After 1.2.0, `raftkv hot --json` has the field "leader". After 1.1.0 it has "served", "local_reads" and "advice".
+//   - After 1.0.0, `logfilter --why --json` has the kind "symptom", and one "broken rule" for each conflict.
+//   - After 0.5.0 it has the kinds "no leader", "failed test" and "broken rule".
 package release
