@@ -9,7 +9,7 @@
 //   - if the log exceeds 64 MiB and twice the state, and half of that can be compacted;
 //   - if the state has shrunk by half, and by 4 MiB, from its peak since the last snapshot;
 //   - on a disk below --min-free, if the state has shrunk by a tenth, or more log can be freed than the state's size. The first rule
-//     is then off. A replica that has been idle for 1 s frees its log in this way already below four times --min-free.
+//     is then off. A replica that has been idle for 1 s frees its log in this way already up to a quarter above --min-free.
 //
 // With the default budget, snapshots of the first rule run for at most a fifth of the time, and write at most 8 MiB/s on average for
 // each replica. So after a snapshot of 200 MiB the next one waits at least 25 s.
