@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,16 +47,24 @@ func look(l *lab) (conditions, error) {
 	return c, nil
 }
 
-func (c conditions) String() string {
+func (c conditions) String() string { return c.describe(allSystems) }
+
+// describe names the machine, and the versions of raftkv, of its Raft library and of the given systems.
+func (c conditions) describe(systems []string) string {
 	warning := ""
 	if c.FileSystem == "tmpfs" {
 		warning = ", which is MEMORY: syncs cost nothing there; take a folder on a disk with -dir"
 	}
-	v := c.Versions
+	v, others := c.Versions, ""
+	for _, name := range []string{dragonboatName, etcdName, natsName, redisName} {
+		if slices.Contains(systems, name) {
+			others += name + " " + v[name] + ", "
+		}
+	}
 	return fmt.Sprintf("raftkv %s; %d cores (%s) shared by servers and generator; %s%s, 4 KiB write + fdatasync %s ms, "+
-		"large writes %.0f MB/s; hashicorp/raft %s, dragonboat %s, etcd %s, nats %s, redis %s, %s\n",
+		"large writes %.0f MB/s; hashicorp/raft %s, %s%s\n",
 		v[raftkvWAL], c.Cores, c.CPU, c.FileSystem, warning, ms(c.Sync), c.Bandwidth/1e6,
-		v[minimalName], v[dragonboatName], v[etcdName], v[natsName], v[redisName], runtime.Version())
+		v[minimalName], others, runtime.Version())
 }
 
 func cpuName() string {

@@ -14,14 +14,15 @@ import (
 	"time"
 )
 
-// overview is all that the table and the picture of docs/performance.md are made of.
+// overview has the measurements behind a table: the whole one in README.md with its picture, or the summary in docs/performance.md.
 type overview struct {
+	Summary      bool          `json:"summary,omitempty"`
 	Conditions   conditions    `json:"conditions"`
 	Load         load          `json:"load"`
 	Runs         int           `json:"runs"`
 	Systems      []string      `json:"systems"`
 	Measurements []measurement `json:"measurements"`
-	Footprints   []footprint   `json:"footprints"`
+	Footprints   []footprint   `json:"footprints,omitempty"` // a summary has none
 }
 
 // footprint is what a system's keys cost it.
@@ -37,6 +38,21 @@ var (
 	overviewClients = []int{1, 16, 64, 256, 1000}
 	valueSizes      = []int{1000, 10_000, 100_000, 1_000_000}
 	fixedRates      = []float64{2000, 20_000} // all systems bear the first
+)
+
+// The systems and the points of a summary.
+var (
+	summarySystems = []string{raftkvWAL, minimalName, etcdName, redisName}
+	summaryPoints  = []point{
+		{Op: "SET", Clients: 1, Pipeline: 1},
+		{Op: "SET", Clients: 64, Pipeline: 1},
+		{Op: "SET", Clients: 1000, Pipeline: 1},
+		{Op: "SET", Clients: pipelinedClients, Pipeline: pipelineDepth},
+		{Op: "GET", Clients: 1, Pipeline: 1},
+		{Op: "GET", Clients: 64, Pipeline: 1},
+		{Op: "GET", Clients: pipelinedClients, Pipeline: pipelineDepth},
+		{Op: "SET", Clients: rateClients, Pipeline: 1, Due: fixedRates[0]},
+	}
 )
 
 const (
@@ -57,19 +73,21 @@ type overviewOptions struct {
 	runs, restarts      int
 	idle                time.Duration
 	until               time.Time // no point is measured again after that; zero: no limit
-	results, docs       string
+	results, root       string
+	summary             bool
 	quick, draw, update bool
 }
 
 func (o *overviewOptions) add(f *flag.FlagSet) {
 	o.common.add(f)
-	o.systems = slices.Clone(overviewSystems)
-	f.Var(&o.systems, "systems", "which systems, separated by commas")
+	f.Var(&o.systems, "systems",
+		fmt.Sprintf("which systems, separated by commas (default: %v; %v with -summary)", overviewSystems, summarySystems))
+	f.BoolVar(&o.summary, "summary", false, "only the table of docs/performance.md, in 6 minutes: three runs of 2s, 100,000 keys")
 	f.BoolVar(&o.quick, "quick", false, "12 minutes instead of an hour: one second a measurement, two runs, half as many keys")
-	f.StringVar(&o.results, "results", "results.json", "file for all measurements")
+	f.StringVar(&o.results, "results", "", "file for all measurements (default: results.json; summary.json with -summary)")
 	f.BoolVar(&o.draw, "draw", false, "measure nothing: take the measurements from -results")
-	f.BoolVar(&o.update, "update", false, "write the table and the picture into -docs, and the headline figures into the README")
-	f.StringVar(&o.docs, "docs", "../../docs", "folder with performance.md")
+	f.BoolVar(&o.update, "update", false, "write the table into tests/bench/README.md; with -summary, into the manual")
+	f.StringVar(&o.root, "root", "../..", "root of the repository, for -update")
 	f.IntVar(&o.runs, "runs", 0, "how often everything is measured (default: 5; 2 with -quick)")
 	f.DurationVar(&o.Duration, "duration", 0, "how long each measurement takes (default: 3s; 1s with -quick)")
 }
@@ -78,7 +96,12 @@ func (o *overviewOptions) add(f *flag.FlagSet) {
 func (o *overviewOptions) sizes() {
 	o.Value, o.Keys, o.Warmup, o.restarts, o.idle = 100, 1_000_000, 500*time.Millisecond, 5, 30*time.Second
 	runs, duration := 5, 3*time.Second
-	if o.quick {
+	systems, results := overviewSystems, "results.json"
+	switch {
+	case o.summary:
+		o.Keys, runs, duration = 100_000, 3, 2*time.Second
+		systems, results = summarySystems, "summary.json"
+	case o.quick:
 		o.Keys, o.Warmup, o.restarts, o.idle = 500_000, 250*time.Millisecond, 2, 5*time.Second
 		runs, duration = 2, time.Second
 		if o.runs == 0 {
@@ -86,6 +109,10 @@ func (o *overviewOptions) sizes() {
 		}
 	}
 	o.runs, o.Duration = cmp.Or(o.runs, runs), cmp.Or(o.Duration, duration)
+	o.results = cmp.Or(o.results, results)
+	if len(o.systems) == 0 {
+		o.systems = systems
+	}
 }
 
 // table measures all systems at all points and prints one table.
@@ -93,6 +120,9 @@ func table(ctx context.Context, args []string, out io.Writer) error {
 	var o overviewOptions
 	if err := parse("table", o.add, args); err != nil {
 		return err
+	}
+	if o.summary && o.quick {
+		return errors.New("-quick shortens the whole table, and does not go with -summary")
 	}
 	o.sizes()
 	var v *overview
@@ -107,7 +137,7 @@ func table(ctx context.Context, args []string, out io.Writer) error {
 	}
 	v.writeTable(out)
 	if o.update {
-		return v.update(o.docs)
+		return v.update(o.root)
 	}
 	return nil
 }
@@ -132,7 +162,15 @@ func (v *overview) write(path string) error {
 	return os.WriteFile(path, append(b, '\n'), 0o644)
 }
 
-// overviewPoints lists what is measured.
+// points lists the rows of the table.
+func (v *overview) points() []point {
+	if v.Summary {
+		return summaryPoints
+	}
+	return overviewPoints()
+}
+
+// overviewPoints lists what is measured for the whole table.
 func overviewPoints() []point {
 	out, _ := points([]string{"set", "get", "pipelined"}, overviewClients) // these operations exist
 	for _, rate := range fixedRates {
@@ -150,7 +188,7 @@ func measureOverview(ctx context.Context, o overviewOptions) (*overview, error) 
 		return nil, err
 	}
 	defer l.close()
-	v := &overview{Load: o.load, Runs: o.runs}
+	v := &overview{Summary: o.summary, Load: o.load, Runs: o.runs}
 	if v.Conditions, err = look(l); err != nil {
 		return nil, err
 	}
@@ -160,7 +198,7 @@ func measureOverview(ctx context.Context, o overviewOptions) (*overview, error) 
 			note("redis-server is not installed and is left out")
 			continue
 		}
-		note("system %d of %d: %s: start, write %d keys, restart", i+1, len(o.systems), name, o.Keys)
+		note("system %d of %d: %s: start, write %d keys", i+1, len(o.systems), name, o.Keys)
 		s, f, err := settle(ctx, l, name, o)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -174,17 +212,20 @@ func measureOverview(ctx context.Context, o overviewOptions) (*overview, error) 
 			}
 			continue
 		}
-		note("%s: %.0f bytes a key, restarts in %v", name, f.Key, f.Restarts)
-		systems, v.Systems, v.Footprints = append(systems, s), append(v.Systems, name), append(v.Footprints, f)
+		systems, v.Systems = append(systems, s), append(v.Systems, name)
+		if !o.summary {
+			note("%s: %.0f bytes a key, restarts in %v", name, f.Key, f.Restarts)
+			v.Footprints = append(v.Footprints, f)
+		}
 	}
 	if len(systems) == 0 {
 		return nil, errors.New("no system serves")
 	}
-	v.Measurements, err = takeTurns(ctx, systems, o)
+	v.Measurements, err = takeTurns(ctx, systems, schedule(v.points(), o.runs), o)
 	return v, err
 }
 
-// settle starts a system, fills it with keys, measures what they cost and leaves it paused.
+// settle starts a system, fills it with keys, measures what they cost (not for a summary) and leaves it paused.
 func settle(ctx context.Context, l *lab, name string, o overviewOptions) (s system, f footprint, err error) {
 	if s, err = l.system(ctx, name); err != nil {
 		return nil, f, err
@@ -196,6 +237,9 @@ func settle(ctx context.Context, l *lab, name string, o overviewOptions) (s syst
 	}
 	if err := fill(ctx, s, o.load); err != nil {
 		return nil, f, err
+	}
+	if o.summary {
+		return s, f, rest(ctx, s)
 	}
 	if err := sleep(ctx, o.idle); err != nil {
 		return nil, f, err
@@ -226,10 +270,10 @@ type step struct {
 
 // schedule puts all runs of an overview's points in order. Large values come after the last run of the
 // others: they stay in the state, and would make it more than half as large again.
-func schedule(runs int) []step {
+func schedule(points []point, runs int) []step {
 	var small, large []step
 	for run := range runs {
-		for _, p := range overviewPoints() {
+		for _, p := range points {
 			if p.Value > 0 {
 				large = append(large, step{p, run})
 			} else {
@@ -241,8 +285,7 @@ func schedule(runs int) []step {
 }
 
 // takeTurns measures all points as interleave does. A system that fails at one is left out there.
-func takeTurns(ctx context.Context, systems []system, o overviewOptions) ([]measurement, error) {
-	todo := schedule(o.runs)
+func takeTurns(ctx context.Context, systems []system, todo []step, o overviewOptions) ([]measurement, error) {
 	var out []measurement
 	start := time.Now()
 	for at, p := range todo {

@@ -26,52 +26,85 @@ func measured() *overview {
 	return v
 }
 
-// The table and the picture replace the last ones, and nothing else of the page.
+// The pages that an update may change, and their text before it.
+const (
+	benchPage, oldBenchPage             = "tests/bench/README.md", "before\n" + tableBegins + "old\n" + tableEnds + "after\n"
+	performancePage, oldPerformancePage = "docs/performance.md", "before\n" + summaryBegins + "old\n" + tableEnds + "after\n"
+	readmePage, oldReadmePage           = "README.md", "| writes a second, 64 clients | 9 with three; 1 with one group | 2 | 3 alone |\n"
+)
+
+// updated saves an overview, and draws it with -update into a new tree. It returns the tree's root and its pages.
+func updated(t *testing.T, v *overview) (root string, pages map[string]string) {
+	t.Helper()
+	root = t.TempDir()
+	pages = map[string]string{benchPage: oldBenchPage, performancePage: oldPerformancePage, readmePage: oldReadmePage}
+	for name, text := range pages {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	results := filepath.Join(root, "results.json")
+	if err := v.write(results); err != nil {
+		t.Fatal(err)
+	}
+	if err := table(t.Context(), []string{"-draw", "-update", "-results", results, "-root", root}, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	for name := range pages {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages[name] = string(text)
+	}
+	return root, pages
+}
+
+// expectTable checks that a page has all that is wanted, and that its last table is gone.
+func expectTable(t *testing.T, page string, wanted ...string) {
+	t.Helper()
+	for _, want := range wanted {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q:\n%s", want, page)
+		}
+	}
+	if strings.Contains(page, "old\n") {
+		t.Error("the last table is still there")
+	}
+}
+
+// A summary replaces the table of Performance and the README's figures, and nothing else.
+func TestSummaryUpdatesTheManual(t *testing.T) {
+	v := measured()
+	v.Summary = true
+	_, pages := updated(t, v)
+	expectTable(t, pages[performancePage], "before\n"+summaryBegins, tableEnds+"after\n", "| SET/s, 64 clients | 50k | 5k | - |\n")
+	if rows := strings.Count(pages[performancePage], "\n| ") - 1; rows != len(summaryPoints) {
+		t.Errorf("%d rows instead of %d:\n%s", rows, len(summaryPoints), pages[performancePage])
+	}
+	if want := "| writes a second, 64 clients | 9 with three; 50k with one group | 5k | - alone |\n"; pages[readmePage] != want {
+		t.Errorf("the README is %q", pages[readmePage])
+	}
+	if pages[benchPage] != oldBenchPage {
+		t.Errorf("the whole table has changed:\n%s", pages[benchPage])
+	}
+}
+
+// The whole table and the picture replace the last ones, and nothing else.
 func TestOverviewUpdatesThePage(t *testing.T) {
-	root := t.TempDir()
-	docs, readme := filepath.Join(root, "docs"), filepath.Join(root, "README.md")
-	oldRow := "| writes a second, 64 clients | 9 with three; 1 with one group | 2 | 3 alone |\n"
-	if err := errors.Join(os.Mkdir(docs, 0o755), os.WriteFile(readme, []byte(oldRow), 0o644)); err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(docs, "performance.md")
-	if err := os.WriteFile(path, []byte("before\n"+tableBegins+"old\n"+tableEnds+"after\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	results := filepath.Join(docs, "results.json")
-	if err := measured().write(results); err != nil {
-		t.Fatal(err)
-	}
-	v, err := readOverview(results)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := v.update(docs); err != nil {
-		t.Fatal(err)
-	}
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"before\n" + tableBegins, tableEnds + "after\n",
+	root, pages := updated(t, measured())
+	expectTable(t, pages[benchPage],
+		"before\n"+tableBegins, tableEnds+"after\n",
 		"|  | raftkv | etcd | NATS KV |\n",
 		"| SET/s, 64 clients | 50k | 5k | - |\n",
 		"| GET at 20k/s: p50, p99, p99.9 in ms | 1.00, 2.00, 3.00 | too slow | - |\n",
 		"| restart with 1k keys, s | 1.00 | - | - |\n",
-	} {
-		if !strings.Contains(string(page), want) {
-			t.Errorf("the page lacks %q:\n%s", want, page)
-		}
+	)
+	if pages[performancePage] != oldPerformancePage || pages[readmePage] != oldReadmePage {
+		t.Errorf("the manual has changed:\n%s\n%s", pages[performancePage], pages[readmePage])
 	}
-	if strings.Contains(string(page), "old\n") {
-		t.Error("the last table is still there")
-	}
-	newRow := "| writes a second, 64 clients | 9 with three; 50k with one group | 5k | - alone |\n"
-	if got, _ := os.ReadFile(readme); string(got) != newRow {
-		t.Errorf("the README is %q", got)
-	}
-	picture, err := os.Open(filepath.Join(docs, "performance.svg"))
+	picture, err := os.Open(filepath.Join(root, "tests", "bench", "table.svg"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +166,7 @@ func TestPairPoints(t *testing.T) {
 func TestLargeValuesComeAfterAllOtherRuns(t *testing.T) {
 	const runs = 3
 	seen, large := make(map[step]bool), false
-	for _, s := range schedule(runs) {
+	for _, s := range schedule(overviewPoints(), runs) {
 		if large && s.Value == 0 {
 			t.Errorf("run %d of %s %s comes after large values", s.run+1, s.Op, s.label())
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -63,7 +62,7 @@ func (v *overview) writeTable(out io.Writer) {
 	}
 	row("", func(system string) string { return titles[system] })
 	fmt.Fprintln(out, "|---"+strings.Repeat("|---", len(v.Systems))+"|")
-	for _, p := range overviewPoints() {
+	for _, p := range v.points() {
 		row(rowTitle(p), func(system string) string {
 			if len(v.runs(system, p)) == 0 {
 				return "-"
@@ -79,6 +78,14 @@ func (v *overview) writeTable(out io.Writer) {
 			return fmt.Sprintf("%s, %s, %s", ms(l.p50), p99, ms(l.p999))
 		})
 	}
+	if !v.Summary {
+		v.writeCosts(row)
+	}
+	fmt.Fprintf(out, "\n%s", v.Conditions.describe(v.Systems))
+}
+
+// writeCosts adds the rows of processor time, restarts and memory.
+func (v *overview) writeCosts(row func(name string, cell func(system string) string)) {
 	for _, p := range []point{
 		{Op: "SET", Clients: 64, Pipeline: 1}, {Op: "GET", Clients: 64, Pipeline: 1},
 		{Op: "SET", Clients: valueClients, Pipeline: 1, Value: 100_000},
@@ -114,7 +121,6 @@ func (v *overview) writeTable(out io.Writer) {
 		}
 		return "-"
 	})
-	fmt.Fprintf(out, "\n%s", v.Conditions)
 }
 
 func rowTitle(p point) string {
@@ -131,32 +137,45 @@ func rowTitle(p point) string {
 	return fmt.Sprintf("%s/s, %d clients", p.Op, p.Clients)
 }
 
-// The table stands between these lines of performance.md.
+// A table stands between these lines of its page.
 const (
-	tableBegins = "<!-- table: go run . table -update -->\n"
-	tableEnds   = "<!-- end of table -->\n"
-	pictureLink = "\n![raftkv next to other stores, by clients, size of values and latency](performance.svg)\n\n"
+	tableBegins   = "<!-- table: go run . table -update -->\n"
+	summaryBegins = "<!-- table: go run . table -summary -update -->\n"
+	tableEnds     = "<!-- end of table -->\n"
 )
 
-// update writes the table and the picture into the folder docs, and the headline figures into the README beside it.
-func (v *overview) update(docs string) error {
-	path := filepath.Join(docs, "performance.md")
+const pictureLink = "\n![raftkv next to other stores, by clients, size of values and latency](table.svg)\n"
+
+// update writes a summary into docs/performance.md and the README, or the whole table and its picture into tests/bench.
+func (v *overview) update(root string) error {
+	var table strings.Builder
+	v.writeTable(&table)
+	if v.Summary {
+		return errors.Join(
+			replaceTable(filepath.Join(root, "docs", "performance.md"), summaryBegins, "\n"+table.String()),
+			v.updateReadme(filepath.Join(root, "README.md")),
+		)
+	}
+	bench := filepath.Join(root, "tests", "bench")
+	return errors.Join(
+		replaceTable(filepath.Join(bench, "README.md"), tableBegins, pictureLink+"\n"+table.String()),
+		os.WriteFile(filepath.Join(bench, "table.svg"), v.picture(), 0o644),
+	)
+}
+
+// replaceTable replaces the text between the lines firstLine and tableEnds of a page.
+func replaceTable(path, firstLine, table string) error {
 	page, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	before, rest, begins := strings.Cut(string(page), tableBegins)
+	before, rest, begins := strings.Cut(string(page), firstLine)
 	_, after, ends := strings.Cut(rest, tableEnds)
 	if !begins || !ends {
-		return fmt.Errorf("%s has no lines %q and %q, between which the table belongs", path, strings.TrimSpace(tableBegins), strings.TrimSpace(tableEnds))
+		return fmt.Errorf("%s has no lines %q and %q, between which the table belongs",
+			path, strings.TrimSpace(firstLine), strings.TrimSpace(tableEnds))
 	}
-	var table bytes.Buffer
-	v.writeTable(&table)
-	return errors.Join(
-		os.WriteFile(path, []byte(before+tableBegins+pictureLink+table.String()+"\n"+tableEnds+after), 0o644),
-		os.WriteFile(filepath.Join(docs, "performance.svg"), v.picture(), 0o644),
-		v.updateReadme(filepath.Join(docs, "..", "README.md")),
-	)
+	return os.WriteFile(path, []byte(before+firstLine+table+"\n"+tableEnds+after), 0o644)
 }
 
 // readmeRow matches the README's row of throughput. Its groups are the text before the figures of raftkv, etcd and Redis.
