@@ -196,7 +196,7 @@ func printBench(out io.Writer, r *loadgen.Result) error {
 	for _, code := range slices.Sorted(maps.Keys(r.Errors)) {
 		fmt.Fprintf(out, "%d requests failed: %s\n", r.Errors[code], code)
 	}
-	if r.Unsent > 0 {
+	if 100*r.Unsent > r.All.Count { // a few are due in the last moment of any run
 		fmt.Fprintf(out, "%d requests were due and not sent: the target is slower than --rate\n", r.Unsent)
 	}
 	if r.Left > 0 {

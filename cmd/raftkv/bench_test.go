@@ -7,9 +7,20 @@ import (
 	"strings"
 	"testing"
 
+	"raftkv/kv/verify/loadgen"
 	"raftkv/kv/wire"
 	"raftkv/tests/cluster"
 )
+
+func TestBenchCallsATargetSlowOnlyIfItMissesTheRate(t *testing.T) {
+	for unsent, slow := range map[int64]bool{0: false, 2: false, 500: true} {
+		var out strings.Builder
+		err := printBench(&out, &loadgen.Result{All: loadgen.Summary{Count: 20_000}, Unsent: unsent})
+		if err != nil || strings.Contains(out.String(), "slower than --rate") != slow {
+			t.Errorf("%d unsent: %v\n%s", unsent, err, &out)
+		}
+	}
+}
 
 func TestBenchFindsItsClusterAndLeavesNoKeys(t *testing.T) {
 	data, ports := newFolder(t, 1)
