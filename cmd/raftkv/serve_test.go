@@ -80,6 +80,23 @@ func TestServeWithoutAPlace(t *testing.T) {
 	}
 }
 
+// The node holds the write for a while. Its refusal must still come before the client gives up the attempt.
+func TestWriteBeforeAClusterBeginsIsDefinitelyRefused(t *testing.T) {
+	t.Parallel()
+	base := cluster.FreePorts(t, 3)
+	node := asProcess(t, serveArgs(base, "--id=n1", "--data", t.TempDir(), "--bootstrap", "--initial-nodes=2")...)
+	if err := node.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Wait() }) // the end of the test kills it
+	addr := fmt.Sprint("--addr=127.0.0.1:", base+1)
+	soon(t, []string{"active"}, "node", "list", addr)
+	set := asProcess(t, "set", "a", "1", addr) // in this process it would wait for the deadline of the test
+	if out, err := set.CombinedOutput(); set.ProcessState.ExitCode() != exitFailure || !bytes.Contains(out, []byte("had no effect")) {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
 // As long as a node opens its data, the service manager is asked not to end it.
 func TestAskForTime(t *testing.T) {
 	socket := filepath.Join(os.TempDir(), "raftkv-manager-"+itoa(os.Getpid())) // t.TempDir is too long for a socket's path

@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"raftkv/kv"
-	goclient "raftkv/kv/client"
 	"raftkv/kv/frontend/routing"
-	"raftkv/kv/platform/nettest"
 )
 
 // A new cluster answers PING before it has groups. Commands that come then wait, but only briefly.
@@ -51,8 +49,6 @@ func testFirstWritesWaitForANewCluster(t *testing.T) {
 		t.Errorf("without the second node: %v after %v", err, time.Since(began))
 	}
 	wantOneTimeout(t, standalone, "SET a 1", "GET b", "MULTI", "SET a 1", "SET b 1", "EXEC")
-	wantDefiniteRefusal(t, standalone)
-	wantDefiniteRefusal(t, first.config.Redis)
 
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -102,21 +98,6 @@ func TestBootstrapDoesNotUndoBalanceOff(t *testing.T) {
 			t.Errorf("the order gives %v, and the balancer is on: %v", err, on)
 		}
 	})
-}
-
-// wantDefiniteRefusal writes with the Go client, whose attempts must last long enough to receive the refusal.
-func wantDefiniteRefusal(t *testing.T, addr string) {
-	t.Helper()
-	c, err := goclient.New(goclient.Options{Addrs: []string{addr}, Password: "sesame", Dial: nettest.Memory.DialContext})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	if err := c.Set(ctx, "a", "1"); err == nil || errors.Is(err, goclient.ErrUncertain) {
-		t.Errorf("the Go client at %s: %v", addr, err)
-	}
 }
 
 // wantOneTimeout sends a pipeline that no group serves. Its commands must share one timeout.

@@ -64,7 +64,8 @@ func TestReferenceHTTP(t *testing.T) {
 		p.Section(2, title)
 		switch section {
 		case aboutKeys:
-			p.Paragraph("As JSON, a `hash` is an object, a `list` or `set` an array of strings, and a `zset` `[{\"member\":\"a\",\"score\":1.5}]`. " +
+			p.Paragraph("As JSON, a `hash` is an object, a `list` or `set` an array of strings, " +
+				"and a `zset` `[{\"member\":\"a\",\"score\":1.5}]`. " +
 				"`GET` returns a stream as `[{\"id\":\"1-0\",\"fields\":{\"item\":\"tea\"}}]`. Weak tags (`W/`) also name a version.")
 		case aboutState:
 			p.Paragraph("`go doc raftkv/kv/wire` describes the answers. In `GET /v1/events`, changes of the shard map have an `epoch`, " +

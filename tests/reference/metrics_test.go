@@ -17,7 +17,8 @@ import (
 
 func TestReferenceMetrics(t *testing.T) {
 	p := page.New("Metrics", "All metrics that a node shows to Prometheus under `/metrics`.")
-	p.Paragraph("Labels are in braces. Each metric also has the label `node`. `/metrics` also has the usual metrics of Go (`go_*`) and of the process (`process_*`).")
+	p.Paragraph("Labels are in braces. Each metric also has the label `node`. " +
+		"`/metrics` also has the usual metrics of Go (`go_*`) and of the process (`process_*`).")
 	var rows [][]string
 	for _, f := range gathered(t) {
 		if !strings.HasPrefix(f.GetName(), "raftkv_") {
