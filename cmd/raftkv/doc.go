@@ -7,7 +7,7 @@
 //
 //   - Any command: standard output cannot be written, except into a closed pipe.
 //   - backup: it is unclear which flushes --before must undo; a restore stays half visible; the file is a pipe or a device.
-//     (If the file is a symbolic link, the backup replaces its target.)
+//     (For those, name - and redirect the output. If the file is a symbolic link, the backup replaces its target.)
 //   - backup and restore: no key matches --keys. An empty --at or --before of backup, or --keys of restore, gives 2.
 //   - bench: most requests failed, or its keys could not be deleted.
 //   - cert: the existing certificate lacks a host, has expired, or has another CA or --program; --renew has neither a CA
