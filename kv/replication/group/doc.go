@@ -76,9 +76,10 @@
 // aborts. The followers' reports of their space are coarse, so a large delete or a resolve step may still not fit there. A full leader
 // resigns if a quorum of others has room, or if it refuses deletes that another voter could commit.
 //
-// Elections and reads continue without a free byte, until the ticks have used up the log's allocated space. A sparse segment keeps
-// 1 MiB for them, or less if under 14 MiB were free. A preallocated segment is given up after data is deleted, or if the space of all
-// such segments would lift the disk above --min-free. For that sum a node assumes that all nodes share its disk.
+// Elections and reads continue without a free byte, until the ticks have used up the log's allocated space. Meanwhile reads wait 10 ms
+// before a tick, so that it lasts longer. A sparse segment keeps 1 MiB for ticks, or less if under 14 MiB were free. A preallocated segment
+// is given up after data is deleted, or if the space of all such segments would lift the disk above --min-free. For that sum a node
+// assumes that all nodes share its disk.
 //
 // File systems differ. One without sparse files needs 16 MiB for each new segment. btrfs, and probably APFS, copies on write, so it
 // needs a little free space even to elect a leader. On btrfs and XFS a node needs some space to start. A write to a running log

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/platform/timing"
 )
 
 // This file proposes ticks, entries that carry only the time. Invariant: a key expires, and a session ends, only when an
@@ -29,6 +30,9 @@ func (g *Group) expireForRead(ctx context.Context, policy tickPolicy) kv.ReplyEr
 	}
 	if _, any := g.fsm.NextDeadline(); !any || !g.fsm.Outdated(g.now().UnixMilli()) {
 		return ""
+	}
+	if g.log.Storable() != nil { // ticks are using up the log's reserve, so let each one serve more reads and deadlines
+		timing.Pause(ctx, tickInterval/10)
 	}
 	return g.tick(ctx)
 }

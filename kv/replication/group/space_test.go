@@ -2,6 +2,7 @@ package group
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -232,6 +233,31 @@ func TestNoSnapshotIsTakenThatFreesNothing(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			if segments := g.log.Segments(); g.snapshots.Newest().Index != 0 || len(segments) != before {
 				t.Errorf("%s: the log has the segments %v after the snapshot %+v", name, segments, g.snapshots.Newest())
+			}
+		})
+	}
+}
+
+// Without free space, ticks use up the log's reserve. Its lifetime must not depend on how fast clients read.
+func TestReadsShareTicksWithoutFreeSpace(t *testing.T) {
+	for free, shared := range map[uint64]bool{roomForFlushes: false, 0: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := startReplicaSet(t, 1)
+			g, _ := s.elect()
+			_, err := g.Admin(fsm.OwnSlots(1, shard.All))
+			mustSucceed(t, err)
+			for i := range 500 {
+				mustSucceed(t, run(g, "SET", strconv.Itoa(i), "v", "PX", strconv.Itoa(1000+i)))
+			}
+			s.setFree(free)
+			before := g.raft.LastIndex()
+			for end := time.Now().Add(500 * time.Millisecond); time.Now().Before(end); time.Sleep(time.Millisecond) {
+				if err := g.ReadIndex(t.Context(), Linearizable); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if ticks := g.raft.LastIndex() - before; ticks < 60 != shared {
+				t.Errorf("with %d free bytes, the reads cause %d ticks", free, ticks)
 			}
 		})
 	}
