@@ -37,6 +37,7 @@ type condition struct {
 	from, to int64
 	repeated int64 // when it was last logged
 	over     bool
+	lapsed   bool // see endIfLapsed
 	line     Line
 	attrs    map[string]string
 }
@@ -140,7 +141,7 @@ func (f *Finder) endIfLapsed(s *condition, at int64) bool {
 	if p := f.reigns.ProcessAt(s.node, s.repeated); p == nil || p.Begins || at-s.repeated <= reign.RepeatDelay {
 		return false
 	}
-	s.to = s.repeated
+	s.to, s.lapsed = s.repeated, true
 	return true
 }
 

@@ -136,8 +136,14 @@ func (f *Finder) selfReported() (all []*Incident) {
 			}
 			t.Kind, t.Text = SlowDisk, fmt.Sprintf("%s's disk was slow: a write took %s, the slowest %s", s.node, s.attrs["average"], s.attrs["slowest"])
 			slowest, _ := time.ParseDuration(s.attrs["slowest"])
-			if f.stalledDuring(s.node, s.line.Time-int64(slowest), s.line.Time) { // releases up to 1.4 count that time
-				continue
+			// Releases up to 1.4 count a stall into the figures. Only an alert that outlasts it then shows a slow disk.
+			if stall := f.stallDuring(s.node, s.line.Time-int64(slowest), s.line.Time); stall != nil {
+				if s.to-stall.To < max(stall.To-stall.From, alertLag) {
+					continue
+				}
+				t.Text, t.From, t.begins = s.node+"'s disk was slow: even after its process ran again", max(t.From, stall.To), false
+				t.weight = t.length()
+				break
 			}
 			if slowest > 2*time.Second { // told when it ended
 				t.Text = fmt.Sprintf("%s's disk hung: a write took %s", s.node, s.attrs["slowest"])

@@ -27,7 +27,7 @@ type failedLink struct {
 }
 
 func (f *Finder) linkOf(s *silence) *failedLink {
-	open := !s.over && f.nextStart(s.node, s.line.Time) == f.last
+	open := !s.over && !s.lapsed && f.nextStart(s.node, s.line.Time) == f.last
 	return &failedLink{
 		nodes: [2]string{min(s.node, s.about), max(s.node, s.about)}, from: s.from, to: s.to, alerted: s.alerted, proof: s.line,
 		open: open, ongoing: open && s.to >= f.last-alertDelay,
