@@ -93,7 +93,7 @@ var tiers = map[string]tier{
 			{name: "unit", minutes: 8, packages: "./...", except: clusters, parallel: 2},
 			{name: "race", minutes: 10, packages: "./...", except: computing + " " + clusters, race: true, parallel: 2},
 			concurrentTests,
-			{name: "race-clusters", minutes: 6, packages: productClusters, race: true, parallel: 2},
+			{name: "race-clusters", minutes: 11, packages: productClusters, race: true, parallel: 2},
 		},
 		namedClusters,
 		[]batch{{name: "other-clusters", minutes: 6, packages: clusters, except: packagesIn(namedClusters), parallel: 2}},
@@ -105,7 +105,7 @@ var namedClusters = []batch{
 	{name: "bench", minutes: 2, packages: benchModule + "/..."},
 	{name: "nodes", minutes: 4, packages: productClusters, parallel: 2},
 	{name: "faults", minutes: 6, packages: faultTests + " ./tests/backup ./tests/check", parallel: 2},
-	{name: "program", minutes: 6, packages: "./tests/netns ./tests/program ./tests/manual", parallel: 2},
+	{name: "program", minutes: 9, packages: "./tests/netns ./tests/program ./tests/manual", parallel: 2},
 	{name: "views", minutes: 3, packages: "./tests/stage ./tests/views", parallel: 2},
 
 	// These run in virtual time, so a busy machine only makes them slower.
@@ -117,14 +117,14 @@ var namedClusters = []batch{
 	// These take all processors, or need a free one to meet their time limits.
 	{name: "scenarios", minutes: 8, packages: "./tests/scenarios"},
 	{name: "timelimits", minutes: 2, packages: "./tests/timelimits"},
-	{name: "crowds", minutes: 2, packages: "./tests/crowds"},
-	{name: "page", minutes: 12, packages: "./tests/page"},
+	{name: "crowds", minutes: 4, packages: "./tests/crowds"},
+	{name: "page", minutes: 18, packages: "./tests/page"},
 	{name: "limits", minutes: 12, packages: "./tests/limits"},
 	{name: "powercut", minutes: 3, packages: "./tests/powercut"},
 	{name: "portable", minutes: 8, packages: "./tests/portable"},
 	{name: "upgrade", minutes: 20, packages: "./tests/upgrade"},
-	{name: "packages", minutes: 6, packages: "./tests/packages"},
-	{name: "containers", minutes: 8, packages: "./tests/containers"},
+	{name: "packages", minutes: 4, packages: "./tests/packages"},
+	{name: "containers", minutes: 5, packages: "./tests/containers"},
 }
 
 func packagesIn(batches []batch) (patterns string) {
