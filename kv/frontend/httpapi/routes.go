@@ -141,7 +141,8 @@ var routes = []Route{
 	},
 	{
 		Method: "GET", Path: "/v1/entries/{group}", Answer: wire.Entries{}, handle: (*handler).entries, Password: true, Statuses: []int{200, 400, 404, 500},
-		Does: "Entries of this node's copy of a group's log, decoded as by `logfilter raft`. Long ones are cut, and there are less if they hold more than 4 MiB.",
+		Does: "Entries of this node's copy of a group's log, decoded as by `logfilter raft`. " +
+			"Long ones are cut, and there are less if they hold more than 4 MiB.",
 		Parameters: []Parameter{
 			{inQuery, "from", "1200", "the index of the first one; without it the newest entries"},
 			{inQuery, "count", "100", "how many at most, up to 1000; without it 100"},
