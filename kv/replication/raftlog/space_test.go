@@ -139,9 +139,10 @@ func TestSealEarlyFreesTheNewestSegment(t *testing.T) {
 }
 
 // A full disk fails the start, which tells the user more than a wait. A running log must outlast it.
+// It runs in real time: raft-wal holds a mutex during the wait, and an append that blocks on a mutex stops virtual time.
 func TestOnlyAStartedLogWaitsForSpace(t *testing.T) {
-	for _, started := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+	for name, started := range map[string]bool{"opening": false, "started": true} {
+		t.Run(name, func(t *testing.T) {
 			l := open(t, Options{Dir: t.TempDir()}, 0)
 			segments := l.entries.(*walStore).segments
 			disk := &crowded{SegmentFiler: segments.SegmentFiler}
