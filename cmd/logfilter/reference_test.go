@@ -50,7 +50,7 @@ func writeDetails(p *page.Page) {
 			"in an idle group, up to one heartbeat before the fault"},
 		[]string{"at least, at most", "the lines give only bounds, because a dead, frozen or idle node logs nothing"},
 		[]string{"no known leader", "a log is missing or silent, and its node may have led"},
-		[]string{"to the end of the logs", "no line shows an end; a failure in the last second may be unnoticed"})
+		[]string{"to the end of the logs", "no line shows an end; a failure in the last seconds may be unnoticed"})
 	p.Paragraph("[Logs cannot tell everything](../logfilter.md#what-logs-cannot-tell).")
 
 	p.Section(2, "Formats")

@@ -142,6 +142,10 @@ func (r *Reader) endSilent(x *Reign, o *Outage) (doubtful int64) {
 	}
 	doubtful = x.raft.doubtedAfter(last)
 	if !exited && !failed && doubtful == 0 && o.Next == "" {
+		// Only its followers would notice that it has frozen, and one that installs a snapshot does not.
+		if o.To-last > precision && !r.complete(last) {
+			x.Bound = "at most "
+		}
 		return 0
 	}
 	o.From, o.Sure, x.To, x.Ended = last, gone, last, true
