@@ -115,7 +115,13 @@ func TestNodeIsKilledByRoleAndNamedByHeal(t *testing.T) {
 	want(t, 0, nil, "balance", "off", "--data", data)
 	want(t, 0, nil, "leader", "move", "--group", "1", "--to", "n2", "--data", data)
 	want(t, exitFailure, []string{"voters stands for n1, n2 and n3"}, "node", "kill", "voters", "--data", data)
+	for _, noRole := range []string{"NODE", "n1 for 5s", "leader for 5s", "leader(1) for 5s"} {
+		want(t, exitFailure, []string{noRole}, "node", "kill", noRole, "--data", data)
+	}
 	want(t, 0, []string{"n2 killed"}, "node", "kill", "leader", "--data", data)
+	for _, action := range []string{"start", "resume"} {
+		want(t, exitFailure, []string{"only a running node has a role", "node list"}, "node", action, "leader", "--data", data)
+	}
 	want(t, 0, []string{"no faults to heal\nn2 is not running: start it with", "node start n2"}, "fault", "heal", "--data", data)
 	want(t, 0, []string{`"down":["n2"]`}, "fault", "heal", "--json", "--data", data)
 }

@@ -43,7 +43,7 @@ func (o ProcessAction) Do(ctx context.Context, c *Target, id string) (string, er
 	if c.Local == nil {
 		return "", errNotLocal
 	}
-	id, err := c.resolveRole(ctx, id)
+	id, err := o.resolveRole(ctx, c, id)
 	if err != nil {
 		return "", err
 	}
@@ -71,15 +71,15 @@ func (o ProcessAction) Do(ctx context.Context, c *Target, id string) (string, er
 }
 
 // resolveRole returns the node that a name such as "leader" or "follower(2)" stands for, as in a fault. Other names stay.
-func (c *Target) resolveRole(ctx context.Context, name string) (string, error) {
-	if _, err := c.Local.Node(name); err == nil || errors.Is(err, localcluster.ErrNoCluster) {
+func (o ProcessAction) resolveRole(ctx context.Context, c *Target, name string) (string, error) {
+	if _, err := c.Local.Node(name); err == nil || errors.Is(err, localcluster.ErrNoCluster) || !faultinject.IsRoleName(name) {
 		return name, nil
 	}
-	words := []string{string(faultinject.Kill), name}
-	if _, err := new(faultinject.Names).Parse(words); err != nil { // it is no role, and the caller reports an unknown node
-		return name, nil
+	if o.recovers {
+		return "", fmt.Errorf("cannot %s %s: only a running node has a role. Use the node's id from `%s`",
+			o.Name, name, c.Command("node", "list"))
 	}
-	f, err := c.ParseFault(ctx, words)
+	f, err := c.ParseFault(ctx, []string{string(faultinject.Kill), name})
 	if err != nil {
 		return "", err
 	}

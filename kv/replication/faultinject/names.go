@@ -142,6 +142,15 @@ func NamesGroup(role, group string) bool {
 	return err == nil && isRole(strings.ToLower(role))
 }
 
+// IsRoleName reports whether a word is exactly one role, with or without its group: "leader" or "leader(2)".
+func IsRoleName(word string) bool {
+	role, group, hasGroup := strings.Cut(word, "(")
+	if !hasGroup {
+		group = "1"
+	}
+	return NamesGroup(role, strings.TrimSuffix(group, ")"))
+}
+
 func isRole(word string) bool {
 	return word == wire.RoleLeader || word == wire.RoleFollower || word == voters
 }
