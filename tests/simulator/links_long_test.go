@@ -72,7 +72,8 @@ func (j *judge) network(statement string, in incident, p period) {
 	}
 }
 
-// lastingCuts requires an incident for each lasting cut between two running nodes whose logs are there.
+// lastingCuts requires an incident for each lasting cut between two running nodes whose logs are there. A link that is only
+// impaired may pass its probes at any time, so the logs need not show all of such a fault.
 func (j *judge) lastingCuts() {
 	shown := period{j.from, j.end}
 	for _, l := range pairs(slices.DeleteFunc(j.truth.nodes(), func(node string) bool { return node == j.missing })) {
