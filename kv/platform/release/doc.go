@@ -27,6 +27,10 @@
 // docs/deploying/releases.md has the steps of an upgrade, and docs/reference/upgrades.md the main changes of interfaces.
 // These further changes can affect a script or a test that was written for an earlier release.
 //
+// After 1.4.0:
+//
+//   - `logfilter --why` reports each failed link as an incident of its own, also in --json.
+//
 // After 1.3.0:
 //
 //   - The standard error of `raftkv serve` also gets starts, stops, elections and the ends of alerts.
