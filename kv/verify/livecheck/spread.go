@@ -15,7 +15,8 @@ import (
 // Invariant: a key is deleted only after it is retired, and no reply for a retired key is checked.
 
 // Spread replaces keys in the background, until all groups that own slots have equally many. It does not block, and does nothing if that
-// holds already or if the load is stopped. A new key proves nothing about earlier failures, so summary.Traffic.CorrectFromMS advances.
+// holds already or if the load is stopped. A new key proves nothing about earlier failures, so summary.Traffic.CorrectFromMS advances
+// if a group gets only new keys.
 func (t *Traffic) Spread(groups []wire.GroupStatus) {
 	if l := t.load.Load(); l != nil {
 		select {
@@ -46,10 +47,11 @@ func (l *load) spread(groups []wire.GroupStatus) {
 	old := l.activeKeys()
 	var next []*key
 	var lacking [][]shard.Range // the slots for each new key
+	onlyNew := false
 	for _, g := range groups {
 		own := slices.DeleteFunc(slices.Clone(old), func(k *key) bool { return !covers(g.Slots, k.slot) || slices.Contains(next, k) })
 		own = own[:min(len(own), perGroup)]
-		next = append(next, own...)
+		next, onlyNew = append(next, own...), onlyNew || len(own) == 0
 		for range perGroup - len(own) {
 			lacking = append(lacking, g.Slots)
 		}
@@ -60,7 +62,9 @@ func (l *load) spread(groups []wire.GroupStatus) {
 	for _, slots := range lacking {
 		next = append(next, l.newKey(unusedName(next), slots))
 	}
-	l.spreadAt.Store(l.now())
+	if onlyNew {
+		l.spreadAt.Store(l.now())
+	}
 	l.keys.Store(&next)
 	for _, k := range old {
 		if !slices.Contains(next, k) {

@@ -41,3 +41,23 @@ func TestSpreadGivesEachGroupEquallyManyKeys(t *testing.T) {
 			s.LastViolation, s.CorrectFromMS, began, before.Slots, s.Slots)
 	}
 }
+
+func TestSpreadKeepsTheEvidenceIfEachGroupKeepsAKey(t *testing.T) {
+	traffic := start(t, newFake(t))
+	more(t, traffic, 200)
+	before := traffic.State()
+	var groups []wire.GroupStatus
+	for _, slots := range []shard.Range{{0, 5460}, {5461, 10922}, {10923, 16383}} {
+		groups = append(groups, wire.GroupStatus{Slots: []shard.Range{slots}})
+	}
+	cluster.Eventually(t, "a ninth key", func() error {
+		traffic.Spread(groups)
+		if slots := traffic.State().Slots; len(slots) != 9 {
+			return fmt.Errorf("the keys are in the slots %v", slots)
+		}
+		return nil
+	})
+	if from := traffic.State().CorrectFromMS; from != before.CorrectFromMS {
+		t.Errorf("the answers count only from %d instead of %d", from, before.CorrectFromMS)
+	}
+}

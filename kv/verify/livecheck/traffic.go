@@ -170,7 +170,7 @@ type load struct {
 	keys       atomic.Pointer[[]*key]  // replaced, never changed
 	keysMade   int                     // only newLoad and then spread use it
 	placements chan []wire.GroupStatus // from Spread; it buffers one
-	spreadAt   atomic.Int64            // when keys were last replaced, in ns since began
+	spreadAt   atomic.Int64            // when a group last got only new keys, in ns since began
 	queue      *queue
 	nodes      *nodes
 	suspectKey atomic.Pointer[key] // the key whose violation is being classified
