@@ -55,7 +55,7 @@ func (e engine) killLeader(t *testing.T, address string) {
 		t.Fatal(err)
 	}
 	e.sees(t, `Starting the nodes|Kill the leader`)
-	e.sees(t, `(?is)All is well.*writes\s*median\s*[\d.]+ ms`)
+	e.sees(t, `(?is)All is well.*`+clientsHaveRun+`.*writes\s*median\s*[\d.]+ ms`)
 	e.run(t, `document.querySelector('[data-button=kill]').click()`)
 	if names := e.sees(t, `(?s)(n\d) died.*Nothing was lost.*?(n\d) now leads.*Take the tour`); names[1] == names[2] {
 		t.Errorf("the dead node leads: %s", names[0])
@@ -73,13 +73,18 @@ func (e engine) run(t *testing.T, script string) string {
 
 func (e engine) sees(t *testing.T, pattern string) (match []string) {
 	t.Helper()
+	var headline string
 	cluster.Eventually(t, pattern, func() error {
 		text := e.run(t, "return new Promise(done => setTimeout(() => done(document.body.innerText), 250))")
 		match = regexp.MustCompile(pattern).FindStringSubmatch(text)
-		if match == nil {
-			return errors.New(text)
+		if match != nil {
+			return nil
 		}
-		return nil
+		if now := e.run(t, "return document.querySelector('header')?.innerText ?? ''"); now != headline {
+			headline = now
+			t.Logf("%q", headline) // the last text alone does not explain a missed result
+		}
+		return errors.New(text)
 	})
 	return match
 }

@@ -16,9 +16,13 @@ import (
 // planRow matches a row of the plan for five minutes: its name, the end of its link, and what to press.
 var planRow = regexp.MustCompile(`(?m)^\| \[([^]]+)\]\(http://127\.0\.0\.1:8000/([^)]*)\) \| ([^|]+) \|`)
 
+// clientsHaveRun matches 400 or more checked answers, which take longer than two polls. The page dates a death by the node's last
+// poll, and says "Nothing was lost" only if the test clients ran before that.
+const clientsHaveRun = `(?:[4-9]\d\d|\d,\d{3}) answers checked`
+
 // planShows has, for each row, a regular expression for the page's text after the link and after each press.
 var planShows = map[string][]string{
-	"Failover":             {`every one of them was right`, `Nothing was lost.*or by itself in`, `Kill the leader`},
+	"Failover":             {clientsHaveRun + ` every one of them was right`, `Nothing was lost.*or by itself in`, `Kill the leader`},
 	"The race of restarts": {`(times as fast|no clear gain|Entries that n\d replayed).*A node that restarts.*` + shownAt["Snapshots"][5]},
 	"A hot spot":           {shownAt["Sharding"][1], shownAt["Sharding"][2]},
 	"A lost write": {
