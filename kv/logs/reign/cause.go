@@ -142,14 +142,16 @@ func (r *Reader) endSilent(x *Reign, o *Outage) (doubtful int64) {
 	}
 	doubtful = x.raft.doubtedAfter(last)
 	if !exited && !failed && doubtful == 0 && o.Next == "" {
-		// Only its followers would notice that it has frozen, and one that installs a snapshot does not.
-		if o.To-last > precision && !r.complete(last) {
+		if o.To-last > precision && !r.followedUntil(x, o.To) {
 			x.Bound = "at most "
 		}
 		return 0
 	}
 	o.From, o.Sure, x.To, x.Ended = last, gone, last, true
 	if gone-last <= precision {
+		if x.End.Kind == Stopped && !failed { // a replica stops before its process, and old releases do not log that
+			x.Bound, o.Earlier = "at most ", true
+		}
 		return 0
 	}
 	x.Bound = "at least "
@@ -168,6 +170,17 @@ func (r *Reader) endSilent(x *Reign, o *Outage) (doubtful int64) {
 		o.From, o.Earlier = gone, true
 	}
 	return doubtful
+}
+
+// followedUntil reports whether a follower would have missed a silent leader by a time: it has run ever since the leader's last line.
+// That takes all logs, because a follower that installs a snapshot notices nothing.
+func (r *Reader) followedUntil(x *Reign, at int64) bool {
+	last := x.raft.process.Last.Time
+	return r.complete(last) && slices.ContainsFunc(r.Nodes(), func(node string) bool {
+		p := r.current(node)
+		stalled := slices.ContainsFunc(p.stalls, func(s Absence) bool { return s.To > last })
+		return p.Groups[x.Group] && p.From <= last && !stalled && at-p.Last.Time <= precision
+	})
 }
 
 // doubtedAfter returns since when other nodes miss the leader, or 0 if it has written a line since. A leader that has only lost one

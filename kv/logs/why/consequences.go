@@ -157,10 +157,8 @@ func (f *Finder) addOutages(all []*Incident) []*Incident {
 				}
 				continue
 			}
-			shutdown := o.Next == "" && o.To-o.From < alertDelay && slices.ContainsFunc(f.absences, func(a reign.Absence) bool {
-				return a.Node == o.Leader && a.Kind == reign.Stopped && a.Ongoing
-			})
-			if !f.native || shutdown || o.To-o.From < minOutage && o.Reason.Kind != reign.LostQuorum || !o.Certain() && o.Reason.Kind == "" {
+			brief := o.To-o.From < minOutage && o.Reason.Kind != reign.LostQuorum
+			if !f.native || f.isShutdown(o) || brief || !o.Certain() && o.Reason.Kind == "" {
 				continue
 			}
 			t := &Incident{
@@ -178,6 +176,21 @@ func (f *Finder) addOutages(all []*Incident) []*Incident {
 		t.describeOutages()
 	}
 	return append(all, slowStarts...)
+}
+
+// isShutdown reports whether orderly stops at the end of the logs explain an outage. The leader's own stop does not explain that it
+// had lost its majority before.
+func (f *Finder) isShutdown(o reign.Outage) bool {
+	if o.Next != "" || o.To-o.From >= alertDelay {
+		return false
+	}
+	var leader, others bool
+	for _, a := range f.absences {
+		if a.Kind == reign.Stopped && a.Ongoing {
+			leader, others = leader || a.Node == o.Leader, others || a.Node != o.Leader
+		}
+	}
+	return leader && (others || o.Reason.Kind != reign.LostQuorum)
 }
 
 type groupOutage struct {
