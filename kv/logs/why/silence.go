@@ -88,6 +88,9 @@ func (f *Finder) reporters(s *silence) (nodes []string) {
 func (f *Finder) unresponsive(s *silence) *Incident {
 	t, p := &Incident{Kind: Gone, Nodes: []string{s.about}}, f.reigns.ProcessAt(s.about, s.probed+reign.ProbeTimeout/10)
 	probed := s.probed - reign.ProbeTimeout/2
+	if p != nil && p.Begins && p == f.reigns.Lives(s.about)[0] && p.From > max(s.from, s.probed-reign.ProbeTimeout) {
+		p = nil // the probe may have gone to an earlier process, whose lines are missing
+	}
 	switch {
 	case p != nil && !p.Begins && !s.over && reign.Refused(s.attrs["error"]) && !f.alerted(s.about, p, s.from):
 		// Its later lines may be of another process: releases up to 1.3 write no start to standard error.
