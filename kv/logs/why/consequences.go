@@ -76,6 +76,14 @@ func (t *Incident) downSince() int64 {
 	return t.To
 }
 
+// downUntil returns until when an incident proves that its node did not run. An alert stays open for a while after the node's return.
+func (t *Incident) downUntil() int64 {
+	if t.probed && t.Ongoing {
+		return max(t.Proof.Time+reign.ProbeTimeout/10, t.To-alertDelay) // the alerts of one round of probes are not simultaneous
+	}
+	return t.To
+}
+
 // mergeQuorumLosses makes one incident of those that kept at least half of the nodes down at the same time.
 func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 	index, merged := newTimeIndex(all, (*Incident).extent), make(map[*Incident]bool)
@@ -85,8 +93,8 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 		var parts []*Incident
 		members := f.reigns.Members(one.From)
 		for _, x := range index.overlapping(one.From, one.From) {
-			if merged[x] || x.downSince() > one.From || x.To < one.From+int64(time.Second)/2 || slices.Contains(one.Nodes, x.Nodes[0]) ||
-				!slices.Contains(members, x.Nodes[0]) {
+			down := x.downSince() <= one.From && x.downUntil() >= one.From && x.To >= one.From+int64(time.Second)/2
+			if merged[x] || !down || slices.Contains(one.Nodes, x.Nodes[0]) || !slices.Contains(members, x.Nodes[0]) {
 				continue
 			}
 			parts, one.Nodes, one.absences = append(parts, x), append(one.Nodes, x.Nodes...), append(one.absences, x.absences...)
