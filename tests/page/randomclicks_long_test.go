@@ -54,7 +54,10 @@ func TestRandomClicks(t *testing.T) {
 		t.Logf("raftkv up:\n%s", out)
 	})
 	url := "http://127.0.0.1:" + port(9)
-	j := &judge{t: t, url: url, moods: make(map[summary.Severity]time.Time), told: make(map[string]bool), lies: make(map[string]time.Time)}
+	j := &judge{
+		t: t, url: url, dir: dir,
+		moods: make(map[summary.Severity]time.Time), told: make(map[string]bool), lies: make(map[string]time.Time),
+	}
 	local, err := localcluster.Open(dir, cluster.Binary(t))
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +75,7 @@ func TestRandomClicks(t *testing.T) {
 	defer following.Wait()
 	defer end()
 	following.Go(func() { j.follow(ctx) })
-	following.Go(func() { j.compare(ctx, dir) })
+	following.Go(func() { j.compare(ctx) })
 
 	p := open(t, browser(t), url, "1280x720", "light")
 	p.wait(`document.querySelector('[data-button=kill]')`)
@@ -161,6 +164,7 @@ func (p *tab) clickSomewhere(chance *rand.Rand) {
 type judge struct {
 	t     *testing.T
 	url   string
+	dir   string
 	local *localcluster.Cluster
 
 	mu    sync.Mutex // guards what follows
@@ -209,10 +213,10 @@ func (j *judge) follow(ctx context.Context) {
 const allWell = "All is well"
 
 // compare asks `raftkv status`, which has to see what the page sees at about that time.
-func (j *judge) compare(ctx context.Context, dir string) {
+func (j *judge) compare(ctx context.Context) {
 	for ctx.Err() == nil {
 		asked := time.Now()
-		out, err := cluster.Run(j.t, "status", "--data", dir)
+		out, err := cluster.Run(j.t, "status", "--data", j.dir)
 		timing.Pause(ctx, settled)
 		var mood summary.Severity
 		switch {
@@ -273,8 +277,10 @@ func (j *judge) look(s *summary.Scene) {
 			j.complain("%s; it says %q", what, say)
 		}
 	}
+	// A disk error quotes the data folder, whose random name may contain "-1".
+	prose := strings.ReplaceAll(say, j.dir, "DIR")
 	for _, word := range []string{"NaN", "undefined", "..", "  ", "-1", "%!", " 1 groups", " 1 entries"} {
-		if strings.Contains(say, word) {
+		if strings.Contains(prose, word) {
 			j.complain("a sentence has %q; it is %q", word, say)
 		}
 	}
