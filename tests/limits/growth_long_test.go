@@ -22,8 +22,8 @@ import (
 
 var life = flag.Duration("life", 10*time.Minute, "how long TestNothingGrows lets a cluster live; its beginning is the first fourth")
 
-// maxHeapGrowth is enough for the test's 4 MiB of data, three full change logs, and its caches.
-const maxHeapGrowth = 200 << 20
+// maxLiveHeap is enough for the test's 4 MiB of data, three full change logs, and its caches.
+const maxLiveHeap = 200 << 20
 
 // size is what a node takes that must not grow while the data does not.
 type size struct {
@@ -40,7 +40,9 @@ func sizeOf(t *testing.T, c *cluster.Cluster, id string) (s size) {
 		return nil
 	})
 	s.shardMap = len(fetch(t, n.HTTP, "/v1/map"))
-	s.liveHeap = numberAfter(t, "# HeapAlloc = ", fetch(t, n.HTTP, "/debug/pprof/heap?gc=1&debug=1"))
+	fetch(t, n.HTTP, "/debug/pprof/heap?gc=1") // collects garbage
+	// Unlike the profile, this metric excludes the collector's ballast.
+	s.liveHeap = numberAfter(t, fmt.Sprintf("go_memstats_heap_alloc_bytes{node=%q} ", id), fetch(t, n.HTTP, "/metrics"))
 	s.goroutines = numberAfter(t, "goroutine profile: total ", fetch(t, n.HTTP, "/debug/pprof/goroutine?debug=1"))
 	if runtime.GOOS != "linux" {
 		t.Log("NOT TRIED: the growth of descriptors and resident memory, which only Linux shows")
@@ -77,13 +79,14 @@ func fetch(t *testing.T, addr, path string) string {
 	return string(b)
 }
 
-func numberAfter(t *testing.T, label, text string) (n int) {
+func numberAfter(t *testing.T, label, text string) int {
 	t.Helper()
+	var n float64 // metrics have exponents
 	_, rest, _ := strings.Cut(text, label)
 	if _, err := fmt.Sscan(rest, &n); err != nil {
 		t.Fatalf("no number after %q: %v", label, err)
 	}
-	return n
+	return int(n)
 }
 
 // disturbances are the acts of an operator, and of bad luck. They may fail. Only n3 is killed, because a restart hides a leak.
@@ -121,7 +124,6 @@ func TestNothingGrows(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: flags})
 	data, random := "--data="+filepath.Dir(c.At("n1").Dir), rand.New(rand.NewPCG(1, 2))
 	cluster.Must(t, "balance", "off", data)
-	emptyHeap := sizeOf(t, c, "n1").liveHeap // mostly the collector's ballast, which takes no memory
 	app, acts := startApplication(t, c, random), disturbances(t, c, data, random)
 	live := func(d time.Duration) (sizes []size) {
 		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
@@ -132,11 +134,10 @@ func TestNothingGrows(t *testing.T) {
 		}
 		for _, id := range []string{"n1", "n2"} {
 			s := sizeOf(t, c, id)
-			s.liveHeap -= emptyHeap
-			if s.liveHeap > maxHeapGrowth {
+			if s.liveHeap > maxLiveHeap {
 				profile := filepath.Join(t.ArtifactDir(), "heap.pprof")
 				err := os.WriteFile(profile, []byte(fetch(t, c.At(id).HTTP, "/debug/pprof/heap")), 0o600)
-				t.Fatalf("the live heap of %s has grown by %d MiB; profile: %s, %v", id, s.liveHeap>>20, profile, err)
+				t.Fatalf("the live heap of %s is %d MiB; profile: %s, %v", id, s.liveHeap>>20, profile, err)
 			}
 			sizes = append(sizes, s)
 		}
