@@ -154,7 +154,7 @@ func (c *smallCluster) free(mebibytes string) {
 
 // On the smaller disk all data is in the segments that take appends. On the larger one nine logs begin a segment near the mark.
 func TestOwnDataFillsTheDisk(t *testing.T) {
-	for _, mebibytes := range []int64{160, 290} {
+	for _, mebibytes := range []int64{170, 290} {
 		t.Run(fmt.Sprint(mebibytes, " MiB"), func(t *testing.T) {
 			c := startOnSmallDisk(t, mebibytes)
 			for range 2 {
@@ -163,8 +163,10 @@ func TestOwnDataFillsTheDisk(t *testing.T) {
 				}
 				c.await("1", "GET", "kept")
 				c.await("OK", "FLUSHALL")
+				// The replicas free their space one by one. 100 keys need 15 MiB above the 128 of --min-free, and those that are
+				// late need some for their snapshots.
 				cluster.Eventually(t, "the space returns", func() error {
-					if free := c.disk.Free() >> 20; free < 140 {
+					if free := c.disk.Free() >> 20; free < 150 {
 						return fmt.Errorf("%d MiB are free", free)
 					}
 					return nil
