@@ -62,7 +62,7 @@ type Incident struct {
 	outages      []groupOutage
 	resignations []int64         // the times of those that name this disk
 	absences     []reign.Absence // that it consists of
-	begins       bool            // it is named despite its weight if nothing else is
+	begins       bool            // it may be named despite its weight; see nameBeginnings
 }
 
 // certainWeight is the weight of an incident that a merely busy machine cannot cause.
@@ -98,17 +98,27 @@ func (f *Finder) Incidents() []*Incident {
 	all = f.addOutages(all)
 	all = f.addRejoins(all)
 	alerts := newTimeIndex(f.states, func(s *condition) (from, to int64) { return s.from, s.to })
-	named := slices.ContainsFunc(all, func(t *Incident) bool { return t.weight >= minWeight })
+	nameBeginnings(all)
 	for _, t := range all {
-		if t.begins && !named {
-			t.weight = minWeight
-		}
 		f.addClientErrors(t, alerts.overlapping(t.From, t.To))
 	}
 	slices.SortStableFunc(all, func(a, b *Incident) int {
 		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.From, b.From))
 	})
 	return append(f.brokenRules(), all...)
+}
+
+// nameBeginnings raises the weight of short incidents that may be the start of a fault, if nothing else is named. An outage without
+// a known cause explains nothing, so those that overlap it are named beside it.
+func nameBeginnings(all []*Incident) {
+	named := slices.DeleteFunc(slices.Clone(all), func(t *Incident) bool { return t.weight < minWeight })
+	unexplained := slices.DeleteFunc(slices.Clone(named), func(t *Incident) bool { return t.Kind != NoLeader })
+	index := newTimeIndex(unexplained, (*Incident).extent)
+	for _, t := range all {
+		if t.begins && t.weight < minWeight && (len(named) == 0 || len(index.overlapping(t.From, t.To)) > 0) {
+			t.weight = minWeight
+		}
+	}
 }
 
 // brokenRules are the terms with two leaders. They rank above all faults, which a correct cluster survives.
