@@ -248,7 +248,7 @@ var causes = []struct {
 	{regexp.MustCompile(`^n\d+ started an election while (n\d+) led$`), "campaign handover " + disturbed, false, alerting},
 	{regexp.MustCompile(`^(n\d+) shut down its replica$`), "stopping", true, 0},
 	{regexp.MustCompile(`^(n\d+) lost contact with a majority$`), "no-majority", true, 0},
-	{regexp.MustCompile(`^n\d+ got no heartbeat from (n\d+)(?: within its election timeout)?$`), disturbed, true, detection},
+	{regexp.MustCompile(`^n\d+ got no heartbeat from (n\d+)(?: within its election timeout)?$`), disturbed + " stopping", true, detection},
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its entries do not reach a majority$`), disturbed + " full", false, alerting},
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its disk [\w ']+$`), "slow full", true, alerting},
 	{regexp.MustCompile(`^(n\d+)'s (?:replica|disk) failed: `), "failing slow", true, detection},
