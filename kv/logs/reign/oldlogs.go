@@ -1,9 +1,13 @@
 package reign
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/platform/logline"
+	"raftkv/shard"
 )
 
 // Releases up to 1.4 log neither the end of a leadership nor the last contact. This file has the bounds that Raft's own lines give.
@@ -13,11 +17,18 @@ import (
 const shortestSilence = int64((250 - 100) * time.Millisecond)
 
 type oldEvidence struct {
-	lastLine int64 // of the leader's process before the next election
-	refused  bool  // a heartbeat has failed because its reign had ended, which may be an earlier one
+	lastLine  int64    // of the leader's process before the next election
+	refused   bool     // a heartbeat has failed because its reign had ended, which may be an earlier one
+	unreached []string // the followers that it has failed to contact
 }
 
-func (x *raftEvidence) noteRefusal(e *event.Event) {
+// noteFailedRequest takes a line of the leader.
+func (x *raftEvidence) noteFailedRequest(e *event.Event) {
+	if e.Msg == logline.RaftNoContact {
+		if node := shard.NodeOf(e.Text("server-id")); !slices.Contains(x.old.unreached, node) {
+			x.old.unreached = append(x.old.unreached, strings.Clone(node))
+		}
+	}
 	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
 		x.old.refused = x.old.refused || e.Text("error") == "node is not the leader"
 	}
@@ -27,7 +38,9 @@ func (x *raftEvidence) noteRefusal(e *event.Event) {
 func (x *raftEvidence) contactInOldLogs(next *Reign) int64 {
 	noticed := x.reasons[LostQuorum].Proof.Time
 	for _, t := range x.timeouts {
-		if next != nil && t.Node == next.Node && t.Time > x.old.lastLine && (noticed == 0 || t.Time < noticed) {
+		// A leader that has missed the follower too was still running, and may have kept a majority without it.
+		silent := t.Time > x.old.lastLine && !slices.Contains(x.old.unreached, t.Node)
+		if next != nil && t.Node == next.Node && silent && (noticed == 0 || t.Time < noticed) {
 			noticed = t.Time
 		}
 	}

@@ -171,7 +171,7 @@ func (r *Reader) noteReason(e *event.Event) {
 			x.reasons[Deposed] = Ending{Deposed, e.Node + " stepped down for a later term", proof}
 		}
 	default:
-		x.noteRefusal(e)
+		x.noteFailedRequest(e)
 	}
 }
 
