@@ -76,10 +76,10 @@ func (t *Incident) downSince() int64 {
 	return t.To
 }
 
-// downUntil returns until when an incident proves that its node did not run. An alert stays open for a while after the node's return.
+// downUntil returns until when an incident proves that its node did not run.
 func (t *Incident) downUntil() int64 {
-	if t.probed && t.Ongoing {
-		return max(t.Proof.Time+reign.ProbeTimeout/10, t.To-alertDelay) // the alerts of one round of probes are not simultaneous
+	if t.probed {
+		return t.confirmed
 	}
 	return t.To
 }
@@ -91,6 +91,7 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 	for _, t := range slices.SortedStableFunc(slices.Values(all), latestFirst) {
 		one := &Incident{Kind: NoQuorum, From: t.downSince(), To: t.To, Ongoing: true, Proof: t.Proof}
 		var parts []*Incident
+		proven := t.To
 		members := f.reigns.Members(one.From)
 		for _, x := range index.overlapping(one.From, one.From) {
 			down := x.downSince() <= one.From && x.downUntil() >= one.From && x.To >= one.From+int64(time.Second)/2
@@ -99,10 +100,13 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 			}
 			parts, one.Nodes, one.absences = append(parts, x), append(one.Nodes, x.Nodes...), append(one.absences, x.absences...)
 			one.To, one.Ongoing, one.weight = min(one.To, x.To), one.Ongoing && x.Ongoing, max(one.weight, x.weight)+certainWeight
-			one.Consequences = append(one.Consequences, x.Text)
+			one.Consequences, proven = append(one.Consequences, x.Text), min(proven, x.downUntil())
 		}
 		if len(parts) < 2 || 2*len(parts) < len(members) || !slices.Contains(parts, t) {
 			continue
+		}
+		if !one.Ongoing {
+			one.To = proven
 		}
 		slices.Sort(one.Nodes)
 		one.Text = fmt.Sprintf("%d of %d nodes were down at the same time: %s", len(parts), len(members), humanize.List(one.Nodes))
@@ -222,7 +226,8 @@ func (t *Incident) describeOutages() {
 				t.ClientImpact = append(t.ClientImpact, fmt.Sprint(group, " had ", o.Outage))
 			}
 			next := o.Next + " took over " + group
-			if o.Next != "" && o.Next != o.Leader && o.Certain() && !slices.Contains(t.Consequences, next) {
+			earlier := t.Kind == NoQuorum && o.To < t.From // it followed the first failure, while a majority was left
+			if o.Next != "" && o.Next != o.Leader && o.Certain() && !earlier && !slices.Contains(t.Consequences, next) {
 				t.Consequences = append(t.Consequences, next)
 			}
 		}

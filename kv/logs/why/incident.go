@@ -58,6 +58,7 @@ type Incident struct {
 	weight       time.Duration
 	lasted       string // its length, if that has bounds
 	probed       bool   // To is the last failed probe; the fault may have lasted until the next one
+	confirmed    int64  // if probed, until when probes are known to have failed
 	since        int64  // when it may have begun at the earliest, if that is before From
 	outages      []groupOutage
 	resignations []int64         // the times of those that name this disk
@@ -217,7 +218,7 @@ func join(all []*Incident, t *Incident) []*Incident {
 		}
 		if x.overlaps(t.From, t.To) || x.Text == t.Text && x.overlaps(t.From-alertDelay, t.To) {
 			x.From, x.To = min(x.From, t.From), max(x.To, t.To)
-			x.Ongoing = t.Ongoing
+			x.Ongoing, x.confirmed = t.Ongoing, max(x.confirmed, t.confirmed)
 			x.weight = max(x.weight, t.weight, x.length())
 			return all
 		}

@@ -15,12 +15,13 @@ import (
 
 // failedLink is a time in which two running nodes got no answers from each other, or one from the other.
 type failedLink struct {
-	nodes    [2]string // sorted
-	from, to int64
-	alerted  int64 // when its alerts began, which is before from if a node did not run in between
-	open     bool  // no line has ended an alert about it
-	ongoing  bool  // and it was known to last until the end of the logs
-	proof    Line
+	nodes     [2]string // sorted
+	from, to  int64
+	alerted   int64 // when its alerts began, which is before from if a node did not run in between
+	confirmed int64 // see silence
+	open      bool  // no line has ended an alert about it
+	ongoing   bool  // and it was known to last until the end of the logs
+	proof     Line
 	// unproven is the incident of the silent node, if no line shows that it ran. Only its peer's isolation explains it then.
 	unproven *Incident
 	parts    []*Incident // the partitions that it belongs to, in the order of time
@@ -30,13 +31,13 @@ func (f *Finder) linkOf(s *silence) *failedLink {
 	open := !s.over && !s.lapsed && f.nextStart(s.node, s.line.Time) == f.last
 	return &failedLink{
 		nodes: [2]string{min(s.node, s.about), max(s.node, s.about)}, from: s.from, to: s.to, alerted: s.alerted, proof: s.line,
-		open: open, ongoing: open && s.to >= f.last-alertDelay,
+		confirmed: min(s.confirmed, s.to), open: open, ongoing: open && s.to >= f.last-alertDelay,
 	}
 }
 
 // date gives an incident the time and the proof of the link.
 func (l *failedLink) date(t *Incident) *Incident {
-	t.From, t.To, t.Ongoing, t.Proof, t.probed = l.from, l.to, l.ongoing, l.proof, true
+	t.From, t.To, t.Ongoing, t.Proof, t.probed, t.confirmed = l.from, l.to, l.ongoing, l.proof, true, l.confirmed
 	t.weight = t.length() + certainWeight/2
 	return t
 }
@@ -52,7 +53,7 @@ func mergeLinks(links []*failedLink) (merged []*failedLink) {
 			continue
 		}
 		x.to, x.open, x.ongoing = max(x.to, l.to), x.open && l.open, x.ongoing || l.ongoing
-		x.alerted = min(x.alerted, l.alerted)
+		x.alerted, x.confirmed = min(x.alerted, l.alerted), max(x.confirmed, l.confirmed)
 		if l.unproven == nil {
 			x.unproven = nil
 		}

@@ -40,17 +40,23 @@ func (f *Finder) silences() (all []*Incident) {
 // widest returns the time in which a node may not have run.
 func widest(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To }
 
-// silence is a part of an alert about a silent peer. The whole alert began at alerted, and a probe had failed at probed.
+// silence is a part of an alert about a silent peer. The whole alert began at alerted, a probe had failed at probed, and probes
+// are known to have failed until confirmed.
 type silence struct {
 	condition
-	alerted, probed int64
+	alerted, probed, confirmed int64
 }
 
 // whileBothRan returns the parts of an alert outside of the absences of its two nodes. A part without the first probe counts only
 // if the alert would otherwise have ended in it.
 func (s *condition) whileBothRan(absences timeIndex[reign.Absence]) (parts []*silence) {
-	rest := silence{*s, s.from, s.line.Time}
+	rest := silence{condition: *s, alerted: s.from, probed: s.line.Time}
 	rest.to = max(s.to, s.line.Time)
+	rest.confirmed = rest.to
+	if !s.over {
+		// An alert stays open for a while after the peer's return. The alerts of one round of probes are not simultaneous.
+		rest.confirmed = max(s.repeated+reign.ProbeTimeout/10, s.to-alertDelay)
+	}
 	keep := func(part silence) {
 		if part.from <= s.line.Time-reign.ProbeTimeout || part.from == s.from {
 			if part.to >= s.line.Time {
