@@ -19,6 +19,7 @@ func (r *Reader) settle(g *Group) {
 		g.Evidence = append(g.Evidence, two.Proof...)
 	}
 	old := &g.Reigns[0]
+	var rival *Reign // an earlier leader of old's term, with the end that its own lines give
 	for i := 1; i < len(g.Reigns); i++ {
 		next := &g.Reigns[i]
 		if (old.raft != nil || g.OneRun && next.Node != old.Node) && next.Term != 0 && next.Term < old.Term && r.ledAt(old, next.From) {
@@ -27,13 +28,27 @@ func (r *Reader) settle(g *Group) {
 			continue
 		}
 		both := len(g.TwoLeaders) > 0 && next.Term == old.Term && r.ledAt(old, next.From)
-		r.endReign(g, old, next)
+		uncut := *old
+		r.endContested(g, old, rival, next)
+		rival = nil
 		if both {
+			rival = &uncut
 			old.Bound, next.Cause = "at least ", old.Node+" has won the same term"
 		}
 		old = next
 	}
-	r.endReign(g, old, nil)
+	r.endContested(g, old, rival, nil)
+}
+
+// endContested is endReign for a leader that may share its term with a rival. While the rival leads, the end of x proves no outage.
+func (r *Reader) endContested(g *Group, x, rival, next *Reign) {
+	first := len(g.Outages)
+	r.endReign(g, x, next)
+	for i, o := range g.Outages[first:] {
+		if rival != nil && r.ledAt(rival, o.From+precision) {
+			g.Outages[first+i] = Outage{Interval: Interval{From: o.From, Sure: o.To, To: o.To}, Leader: o.Leader, Next: o.Next}
+		}
+	}
 }
 
 // ledAt reports whether the leader had neither stepped down nor restarted at a time.
