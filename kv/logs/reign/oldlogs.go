@@ -1,7 +1,6 @@
 package reign
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -16,18 +15,19 @@ import (
 // the longest interval between two heartbeats.
 const shortestSilence = int64((250 - 100) * time.Millisecond)
 
+// longestSilence is above twice the timeout of raftkv's slowest profile. A follower that times out has heard its leader within it.
+const longestSilence = int64(10 * time.Second)
+
 type oldEvidence struct {
-	lastLine  int64    // of the leader's process before the next election
-	refused   bool     // a heartbeat has failed because its reign had ended, which may be an earlier one
-	unreached []string // the followers that it has failed to contact
+	lastLine  int64            // of the leader's process before the next election
+	refused   bool             // a heartbeat has failed because its reign had ended, which may be an earlier one
+	unreached map[string]int64 // when it last failed to contact each follower
 }
 
 // noteFailedRequest takes a line of the leader.
 func (x *raftEvidence) noteFailedRequest(e *event.Event) {
 	if e.Msg == logline.RaftNoContact {
-		if node := shard.NodeOf(e.Text("server-id")); !slices.Contains(x.old.unreached, node) {
-			x.old.unreached = append(x.old.unreached, strings.Clone(node))
-		}
+		x.old.unreached[strings.Clone(shard.NodeOf(e.Text("server-id")))] = e.Time
 	}
 	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
 		x.old.refused = x.old.refused || e.Text("error") == "node is not the leader"
@@ -39,7 +39,7 @@ func (x *raftEvidence) contactInOldLogs(next *Reign) int64 {
 	noticed := x.reasons[LostQuorum].Proof.Time
 	for _, t := range x.timeouts {
 		// A leader that has missed the follower too was still running, and may have kept a majority without it.
-		silent := t.Time > x.old.lastLine && !slices.Contains(x.old.unreached, t.Node)
+		silent := t.Time > x.old.lastLine && t.Time-x.old.unreached[t.Node] > longestSilence
 		if next != nil && t.Node == next.Node && silent && (noticed == 0 || t.Time < noticed) {
 			noticed = t.Time
 		}

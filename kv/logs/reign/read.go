@@ -112,7 +112,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
 				process: r.current(e.Node), native: native, candidacies: make(map[string]Evidence), followed: make(map[string]int64),
 				reasons: make(map[Kind]Ending), heard: make(map[string]lastHeard), doubted: make(map[string]int64),
-				votes: r.votesFor(key, term),
+				votes: r.votesFor(key, term), old: oldEvidence{unreached: make(map[string]int64)},
 			},
 		})
 		r.byTerm[termKey{key.group, term}] = r.reigns[len(r.reigns)-1].raft
