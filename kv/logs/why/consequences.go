@@ -84,6 +84,9 @@ func (t *Incident) downUntil() int64 {
 	return t.To
 }
 
+// minQuorumLoss is the shortest overlap of failures that replaces their own incidents.
+const minQuorumLoss = int64(time.Second / 2)
+
 // mergeQuorumLosses makes one incident of those that kept at least half of the nodes down at the same time.
 func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 	index, merged := newTimeIndex(all, (*Incident).extent), make(map[*Incident]bool)
@@ -94,7 +97,7 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 		proven := t.To
 		members := f.reigns.Members(one.From)
 		for _, x := range index.overlapping(one.From, one.From) {
-			down := x.downSince() <= one.From && x.downUntil() >= one.From && x.To >= one.From+int64(time.Second)/2
+			down := x.downSince() <= one.From && x.downUntil() >= one.From && x.To >= one.From+minQuorumLoss
 			if merged[x] || !down || slices.Contains(one.Nodes, x.Nodes[0]) || !slices.Contains(members, x.Nodes[0]) {
 				continue
 			}
@@ -102,11 +105,11 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 			one.To, one.Ongoing, one.weight = min(one.To, x.To), one.Ongoing && x.Ongoing, max(one.weight, x.weight)+certainWeight
 			one.Consequences, proven = append(one.Consequences, x.Text), min(proven, x.downUntil())
 		}
-		if len(parts) < 2 || 2*len(parts) < len(members) || !slices.Contains(parts, t) {
-			continue
-		}
 		if !one.Ongoing {
 			one.To = proven
+		}
+		if len(parts) < 2 || 2*len(parts) < len(members) || !slices.Contains(parts, t) || one.To < one.From+minQuorumLoss {
+			continue
 		}
 		slices.Sort(one.Nodes)
 		one.Text = fmt.Sprintf("%d of %d nodes were down at the same time: %s", len(parts), len(members), humanize.List(one.Nodes))

@@ -64,6 +64,7 @@ type Incident struct {
 	resignations []int64         // the times of those that name this disk
 	absences     []reign.Absence // that it consists of
 	begins       bool            // it may be named despite its weight; see nameBeginnings
+	raised       int             // 1 if it is named only for that reason, which ranks it below others of its weight
 }
 
 // certainWeight is the weight of an incident that a merely busy machine cannot cause.
@@ -104,7 +105,7 @@ func (f *Finder) Incidents() []*Incident {
 		f.addClientErrors(t, alerts.overlapping(t.From, t.To))
 	}
 	slices.SortStableFunc(all, func(a, b *Incident) int {
-		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.From, b.From))
+		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.raised, b.raised), cmp.Compare(a.From, b.From))
 	})
 	return append(f.brokenRules(), all...)
 }
@@ -117,7 +118,7 @@ func nameBeginnings(all []*Incident) {
 	index := newTimeIndex(unexplained, (*Incident).extent)
 	for _, t := range all {
 		if t.begins && t.weight < minWeight && (len(named) == 0 || len(index.overlapping(t.From, t.To)) > 0) {
-			t.weight = minWeight
+			t.weight, t.raised = minWeight, 1
 		}
 	}
 }
