@@ -203,6 +203,11 @@ func (j *judge) leader(statement string, group uint32, at time.Duration, m []str
 		j.wrong(statement, "it got no order to campaign")
 	default:
 		old := older[len(older)-1]
+		for _, rival := range older { // the logs may lack one of two leaders of a term
+			if rival.term == old.term && old.node == j.missing {
+				old = rival
+			}
+		}
 		end := j.truth.undisputed(old).to
 		j.cause(statement, m[5], old, period{end, end})
 	}
