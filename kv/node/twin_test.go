@@ -159,7 +159,8 @@ func TestGossipDoesNotMoveARunningNode(t *testing.T) {
 	})
 }
 
-// Two copies start while the original is silent. Each finds the old address free, but only the first may get the node's place.
+// Two copies start while the original is silent. Each finds the old address free, but only one may get the node's place.
+// Their probes share a connection attempt and fail at the same instant, so either may be that one.
 func TestGossipAcceptsOneOfTwoConcurrentMoves(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := newTwins(t, nil)
@@ -171,7 +172,7 @@ func TestGossipAcceptsOneOfTwoConcurrentMoves(t *testing.T) {
 		first := make(chan bool)
 		go func() { first <- c.gossipMoves(4) }()
 		time.Sleep(calls.HelloTimeout / 2)
-		if second, first := c.gossipMoves(5), <-first; !first || second {
+		if second, first := c.gossipMoves(5), <-first; first == second {
 			t.Errorf("n1 accepts the first move: %v, the second: %v", first, second)
 		}
 	})
