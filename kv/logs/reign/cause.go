@@ -170,7 +170,7 @@ func (r *Reader) endSilent(x *Reign, o *Outage) (doubtful int64) {
 		return 0
 	}
 	x.Bound = "at least "
-	switch heard := min(x.raft.lastHeard(), gone); {
+	switch heard := x.raft.lastHeard(gone); {
 	case heard > last:
 		x.To, doubtful = heard, heard
 	case doubtful == 0 || doubtful > gone:
@@ -179,6 +179,7 @@ func (r *Reader) endSilent(x *Reign, o *Outage) (doubtful int64) {
 		x.To, x.Bound = gone, "at most "
 	}
 	if x.raft.old.refused && x.End.Kind == Crashed { // it may have stepped down before the crash
+		x.raft.stepDown = x.raft.old.refusal
 		x.To, x.Bound, x.End, doubtful = gone, "at most ", Ending{}, cmp.Or(doubtful, last)
 	}
 	if doubtful != 0 {

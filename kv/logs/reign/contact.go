@@ -23,10 +23,13 @@ func (r *Reader) noteHeard(e *event.Event) {
 	}
 }
 
-// lastHeard returns the latest time at which a follower has heard the leader, or 0.
-func (x *raftEvidence) lastHeard() (at int64) {
+// lastHeard returns the latest time at which a follower has heard the leader, or 0. A message that arrives after the leader is gone
+// was delayed, and does not tell when it was sent.
+func (x *raftEvidence) lastHeard(gone int64) (at int64) {
 	for _, h := range x.heard {
-		at = max(at, h.at)
+		if h.at <= gone+precision {
+			at = max(at, min(h.at, gone))
+		}
 	}
 	return at
 }

@@ -21,6 +21,7 @@ const longestSilence = int64(10 * time.Second)
 type oldEvidence struct {
 	lastLine  int64            // of the leader's process before the next election
 	refused   bool             // a heartbeat has failed because its reign had ended, which may be an earlier one
+	refusal   Evidence         // the last line about that
 	unreached map[string]int64 // when it last failed to contact each follower
 }
 
@@ -30,7 +31,9 @@ func (x *raftEvidence) noteFailedRequest(e *event.Event) {
 		x.old.unreached[strings.Clone(shard.NodeOf(e.Text("server-id")))] = e.Time
 	}
 	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
-		x.old.refused = x.old.refused || e.Text("error") == "node is not the leader"
+		if failure := e.Text("error"); failure == "node is not the leader" {
+			x.old.refused, x.old.refusal = true, evidenceOf(e, "failed to send a heartbeat: "+failure)
+		}
 	}
 }
 
