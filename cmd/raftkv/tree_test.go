@@ -228,6 +228,8 @@ func TestTablesFitTheScreen(t *testing.T) {
 	for i, n := range f.m.Nodes {
 		s := &f.status.Nodes[i]
 		s.Redis, s.HTTP, s.Peer, s.PID, s.UptimeMS, s.Memory, s.Disk = n.Redis, n.HTTP, n.Peer, 1234567, 98765432, 900<<20, 9<<30
+		// Commands ask this address, and a real cluster may have the default ports. This one is as wide, but closed.
+		s.HTTP = strings.Replace(s.HTTP, ":8", ":0", 1)
 	}
 	for _, command := range []string{"node list", "group list", "map", "status --all", "migrations list", "balance status", "upgrade"} {
 		r := want(t, 0, nil, append(strings.Fields(command), f.addr())...)
