@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -80,8 +81,16 @@ func TestNodesReviveOnlyAfterTheyHaveKilled(t *testing.T) {
 	ask := func(method string, body any, state localcluster.State) {
 		t.Helper()
 		q := nodeclient.Question{Addr: nodesOf(t, data)[0].HTTP, Method: method, Path: "/v1/faults", Body: body}
-		if err := q.Into(t.Context(), nil); err != nil || nodesOf(t, data)[2].State() != state {
-			t.Fatalf("after %s /v1/faults n3 is %s, want %s: %v", method, nodesOf(t, data)[2].State(), state, err)
+		if err := q.Into(t.Context(), nil); err != nil {
+			t.Fatalf("%s /v1/faults: %v", method, err)
+		}
+		// n3 may be a child of this process, whose State is Running until a goroutine has reaped it. Its port tells at once.
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", nodesOf(t, data)[2].Redis)
+		if err == nil {
+			conn.Close()
+		}
+		if (err == nil) != (state == localcluster.Running) {
+			t.Fatalf("after %s /v1/faults n3 should be %s, but a dial returns: %v", method, state, err)
 		}
 	}
 	for range 2 {
