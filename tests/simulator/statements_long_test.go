@@ -365,6 +365,10 @@ func (j *judge) incident(in incident) {
 			require(slices.ContainsFunc(pairs(nodeName.FindAllString(rest, -1)), failed), "they reached each other")
 		}
 		for _, node := range in.Nodes {
+			if strings.Contains(in.Text, " or did not answer ") && slices.Contains(in.Then, node+" was down: it refused connections") {
+				require(covered(disturbed, tolerance, node), node+" answered")
+				continue
+			}
 			require(covered(absent, tolerance, node), node+" ran")
 		}
 	case "overload":

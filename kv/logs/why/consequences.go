@@ -112,7 +112,12 @@ func (f *Finder) mergeQuorumLosses(all []*Incident) []*Incident {
 			continue
 		}
 		slices.Sort(one.Nodes)
-		one.Text = fmt.Sprintf("%d of %d nodes were down at the same time: %s", len(parts), len(members), humanize.List(one.Nodes))
+		state := "were down"
+		// An alert has the error of one probe. The later ones may have failed after the node's return.
+		if slices.ContainsFunc(parts, func(x *Incident) bool { return x.probed && x.Kind == Died }) {
+			state = "were down or did not answer"
+		}
+		one.Text = fmt.Sprintf("%d of %d nodes %s at the same time: %s", len(parts), len(members), state, humanize.List(one.Nodes))
 		one.lasted = fmt.Sprint("at least ", event.Short(one.length()))
 		for _, x := range parts {
 			merged[x] = true
@@ -229,7 +234,8 @@ func (t *Incident) describeOutages() {
 				t.ClientImpact = append(t.ClientImpact, fmt.Sprint(group, " had ", o.Outage))
 			}
 			next := o.Next + " took over " + group
-			earlier := t.Kind == NoQuorum && o.To < t.From // it followed the first failure, while a majority was left
+			// The election followed the first failure while a majority was left, or a silence long before the crash is proven.
+			earlier := (t.Kind == NoQuorum || t.Kind == Died) && o.To < t.From
 			if o.Next != "" && o.Next != o.Leader && o.Certain() && !earlier && !slices.Contains(t.Consequences, next) {
 				t.Consequences = append(t.Consequences, next)
 			}
