@@ -216,10 +216,13 @@ func testCrowds(t *testing.T, s *site, node int) {
 	wantNoElection(t)
 	crowd{T: t, admin: all[0]}.must("ACL SETUSER worker on >secret ~* &* +@all")
 	for _, kind := range kinds {
-		t.Run(kind.name, func(t *testing.T) {
+		passed := t.Run(kind.name, func(t *testing.T) {
 			defer wantNoElection(t)
 			kind.run(crowd{t, all[0], all[1:]})
 		})
+		if !passed { // the clients may still be blocked, or have unread replies
+			return
+		}
 	}
 	t.Run("HTTP watches", func(t *testing.T) {
 		defer wantNoElection(t)
