@@ -64,41 +64,20 @@ func (n *Node) Close() error {
 	return n.closeErr
 }
 
-// commandGrace is how long commands in flight may take to commit. Without a quorum they would wait for longer than
-// drainTimeout leaves of closeTimeout.
+// commandGrace is how long the loops and the commands in flight may take to finish. Without a quorum they would wait for longer than
+// drainTimeout leaves of closeTimeout. They share it, because announceTimeout and httpGrace need a part of that time too.
 const commandGrace = 2 * time.Second
 
-// stopLoops ends the background loops and migrations. One that waits for a commit ends only with its replica, so after commandGrace
-// the replicas are closed early.
-func (n *Node) stopLoops() error {
+// stopWork ends the background loops, the migrations and the clients' connections, and then closes the replicas. Whatever waits for a
+// commit ends only with its replica, so after commandGrace the replicas are closed early.
+func (n *Node) stopWork() error {
 	n.cancel()
+	var earlyErr, httpErr error
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		n.loops.Wait()
 		n.moves.Wait()
-	}()
-	return n.closeGroupsUnless(stopped)
-}
-
-// closeGroupsUnless waits until done is closed, and closes the replicas if that takes longer than commandGrace.
-func (n *Node) closeGroupsUnless(done <-chan struct{}) (err error) {
-	select {
-	case <-done:
-	case <-time.After(commandGrace):
-		err = n.closeGroups()
-		<-done
-	}
-	return err
-}
-
-// closeListenersAndGroups closes the replicas when all clients have their replies, or after commandGrace. That ends the
-// remaining commands.
-func (n *Node) closeListenersAndGroups() error {
-	var httpErr error
-	closed := make(chan struct{})
-	go func() {
-		defer close(closed)
 		if n.redis != nil {
 			n.redis.Close()
 		}
@@ -106,8 +85,13 @@ func (n *Node) closeListenersAndGroups() error {
 			httpErr = n.closeHTTP()
 		}
 	}()
-	err := n.closeGroupsUnless(closed)
-	return errors.Join(httpErr, err, n.closeGroups())
+	select {
+	case <-stopped:
+	case <-time.After(commandGrace):
+		earlyErr = n.closeGroups()
+		<-stopped
+	}
+	return errors.Join(httpErr, earlyErr, n.closeGroups())
 }
 
 // closeGroups closes the replicas concurrently, so that one with a hung disk does not keep the others open as leaders.
@@ -129,7 +113,7 @@ func (n *Node) close() error {
 		n.drain()
 		n.announceShutdown()
 	}
-	errs := []error{n.stopLoops(), n.closeListenersAndGroups()}
+	errs := []error{n.stopWork()}
 	if n.cluster.Transport != nil {
 		errs = append(errs, n.cluster.Transport.Close())
 	}

@@ -32,7 +32,8 @@ func testCleanShutdownIsAnnounced(t *testing.T) {
 	}
 }
 
-// A write that cannot commit must not use up the time of a shutdown, of which the clients' redirection has taken half.
+// The clients' redirection takes half of the time of a shutdown. The rest must suffice for a slow background loop, a write that
+// cannot commit and an HTTP request that does not end, all together.
 func TestShutdownWithoutQuorum(t *testing.T) { inVirtualTime(t, testShutdownWithoutQuorum) }
 
 func testShutdownWithoutQuorum(t *testing.T) {
@@ -57,6 +58,16 @@ func testShutdownWithoutQuorum(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	first.loops.Go(func() { // as one that waits for a peer
+		<-first.ctx.Done()
+		time.Sleep(commandGrace - 100*time.Millisecond)
+	})
+	upload, err := nettest.Memory.Dial(t.Context(), c.addr(1, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer upload.Close()
+	fmt.Fprint(upload, "PUT /v1/kv/a HTTP/1.1\r\nHost: n1\r\nContent-Length: 2\r\n\r\n")
 	c.stop(first)
 }
 
