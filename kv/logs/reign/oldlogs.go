@@ -31,7 +31,7 @@ func (x *raftEvidence) noteFailedRequest(e *event.Event) {
 		x.old.unreached[strings.Clone(shard.NodeOf(e.Text("server-id")))] = e.Time
 	}
 	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
-		if failure := e.Text("error"); failure == "node is not the leader" {
+		if failure := e.Text("error"); failure == "node is not the leader" || failure == "the transport is closed" {
 			x.old.refused, x.old.refusal = true, evidenceOf(e, "failed to send a heartbeat: "+failure)
 		}
 	}
