@@ -29,6 +29,7 @@ type oldEvidence struct {
 func (x *raftEvidence) noteFailedRequest(e *event.Event) {
 	if e.Msg == logline.RaftNoContact {
 		x.old.unreached[strings.Clone(shard.NodeOf(e.Text("server-id")))] = e.Time
+		x.old.refused = false // it still leads, so the closed transport was that of a follower
 	}
 	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
 		if failure := e.Text("error"); failure == "node is not the leader" || failure == "the transport is closed" {

@@ -234,14 +234,23 @@ func (t *Incident) describeOutages() {
 				t.ClientImpact = append(t.ClientImpact, fmt.Sprint(group, " had ", o.Outage))
 			}
 			next := o.Next + " took over " + group
-			// The election followed the first failure while a majority was left, or a silence long before the crash is proven.
-			earlier := (t.Kind == NoQuorum || t.Kind == Died) && o.To < t.From
-			if o.Next != "" && o.Next != o.Leader && o.Certain() && !earlier && !slices.Contains(t.Consequences, next) {
+			if o.Next != "" && o.Next != o.Leader && o.Certain() && !t.beganAfter(o.To) && !slices.Contains(t.Consequences, next) {
 				t.Consequences = append(t.Consequences, next)
 			}
 		}
 		rest = rest[n:]
 	}
+}
+
+// beganAfter reports whether an election was over before the incident, and so is not its consequence.
+func (t *Incident) beganAfter(election int64) bool {
+	switch t.Kind {
+	case NoQuorum: // it followed the first failure, while a majority was left
+		return election < t.From
+	case Died: // the new leader would have alerted by then that the old one refuses connections
+		return election+alertDelay < t.From
+	}
+	return false
 }
 
 // addClientErrors quotes the alerts that nodes logged during an incident. They may have another cause.
