@@ -102,11 +102,14 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 			return // the line is late; otherwise the log's beginning is missing
 		}
 		r.close(key, e)
-		if last := r.newest[key.group]; last > 0 {
-			previous := r.reigns[last-1].raft
-			previous.old.lastLine = previous.process.Last.Time
+		if !r.winsLate(e, term) {
+			if last := r.newest[key.group]; last > 0 {
+				previous := r.reigns[last-1].raft
+				previous.old.lastLine = previous.process.Last.Time
+			}
+			r.newest[key.group] = len(r.reigns) + 1
 		}
-		r.open[key], r.newest[key.group], r.exact[e.Node] = len(r.reigns), len(r.reigns)+1, true
+		r.open[key], r.exact[e.Node] = len(r.reigns), true
 		r.reigns = append(r.reigns, Reign{
 			Group: key.group, Node: e.Node, Term: term, From: e.Time, story: r.timelineOf(e), Number: r.logs[e.Stream].number,
 			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
@@ -128,6 +131,17 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 			r.noteClaim(e)
 		}
 	}
+}
+
+// winsLate reports whether a node wins a term while the leader of a later term leads. The followers stay with that leader.
+func (r *Reader) winsLate(e *event.Event, term uint64) bool {
+	last := r.newest[e.Group.Value]
+	if last == 0 || term == 0 {
+		return false
+	}
+	newest := &r.reigns[last-1]
+	// A process that has started since then may belong to a new cluster, whose terms begin again.
+	return term < newest.Term && r.current(e.Node).From <= newest.From && r.ledAt(newest, e.Time)
 }
 
 func (r *Reader) close(key replicaKey, e *event.Event) {

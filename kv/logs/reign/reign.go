@@ -191,7 +191,7 @@ type Reader struct {
 	peers       map[string]string         // nodes by their address
 	named       map[string]int64          // when a line first named a node
 	byTerm      map[termKey]*raftEvidence // of the last reign with that term
-	newest      map[uint64]int            // 1 + the index in reigns of the last one, by group
+	newest      map[uint64]int            // 1 + the index in reigns of the last one that did not win late, by group
 	members     map[string][]memberChange
 	faults      []*fault
 	claims      []claim
