@@ -223,8 +223,10 @@ func (r *Reader) explain(g *Group, x, next *Reign, adjacent bool) {
 		g.Evidence = append(g.Evidence, x.End.Proof)
 	}
 	// A node that has become a follower again, without a term in between, may have returned to this leader without a line.
+	// It has returned if it has heard the leader since. The leader must have run then, because messages may be delayed.
 	timeouts := slices.DeleteFunc(slices.Clone(lines.timeouts), func(t Evidence) bool {
-		return (adjacent || t.Node == lines.successor) && t.Time < lines.followed[t.Node]
+		heardAgain := t.Time < min(lines.heard[t.Node].at, lines.process.Last.Time)
+		return heardAgain || (adjacent || t.Node == lines.successor) && t.Time < lines.followed[t.Node]
 	})
 	own := Ending{Proof: lines.stepDown}
 	for _, kind := range []Kind{Failed, Stopped, Resigned, LostQuorum, HandedOver} {
