@@ -140,8 +140,8 @@ func (r *Reader) winsLate(e *event.Event, term uint64) bool {
 		return false
 	}
 	newest := &r.reigns[last-1]
-	// A process that has started since then may belong to a new cluster, whose terms begin again.
-	return term < newest.Term && r.current(e.Node).From <= newest.From && r.ledAt(newest, e.Time)
+	// A process that has started since then may belong to a new cluster, whose terms begin again. Only raftkv logs its start.
+	return newest.raft.native && term < newest.Term && r.current(e.Node).From <= newest.From && r.ledAt(newest, e.Time)
 }
 
 func (r *Reader) close(key replicaKey, e *event.Event) {
