@@ -18,6 +18,7 @@ import (
 	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/skew"
 	"raftkv/kv/logs/source"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/eventlog"
 )
 
@@ -80,7 +81,7 @@ func (o *options) draw(ctx context.Context, w io.Writer, logs []source.Stream, o
 	if len(d.Messages) == 0 {
 		d.Notes = append(d.Notes, "there are no messages: the nodes had no trace in this time (--trace off)")
 	}
-	f, err := os.Create(o.diagram)
+	f, err := descriptor.Create(o.diagram)
 	if err != nil {
 		return err
 	}
@@ -106,7 +107,7 @@ func replaceable(path string) bool {
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return true
 	}
-	f, err := os.Open(path)
+	f, err := descriptor.Open(path)
 	if err != nil {
 		return true // to write into it fails, too
 	}

@@ -19,6 +19,7 @@ import (
 	"raftkv/kv/logs/reign"
 	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/source"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/eventlog"
 )
 
@@ -158,6 +159,9 @@ func readPatterns(ctx context.Context, given []string) (all []string, err error)
 		if !isFile {
 			all = append(all, pattern)
 			continue
+		}
+		if err := descriptor.Check(path); err != nil {
+			return nil, fmt.Errorf("--pattern: %w", err)
 		}
 		text, err := io.ReadAll(source.NewPipe(ctx, source.NewNamedPipe(path))) // it may be a pipe or terminal
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // pipe makes a pipe with a path, as bash does of <(command), through which a text comes.
@@ -93,5 +94,27 @@ func TestInterruptEndsReadingPatterns(t *testing.T) {
 	interrupt()
 	if code := <-ended; code != exitTrouble || !strings.Contains(said.String(), "interrupted") {
 		t.Errorf("exit code %d, %s", code, &said)
+	}
+}
+
+// The program runs in this process, so the open file is one of its own.
+func TestADescriptorThatWasNotPassed(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "n1.log")
+	if err := os.WriteFile(log, []byte("2024-05-06T12:00:01Z [INFO] private\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	own, err := os.Open(log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer own.Close()
+	name := fmt.Sprint("/dev/fd/", own.Fd())
+	for _, args := range [][]string{{name}, {"-f", name}, {"--pattern", "@" + name, log}} {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // ends -f if it is not refused
+		var out strings.Builder
+		if code := run(ctx, args, streams{nil, &out, &out}); code != exitTrouble || !strings.Contains(out.String(), "was not passed") {
+			t.Errorf("%v: exit code %d: %s", args, code, &out)
+		}
+		cancel()
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/controls"
@@ -329,7 +330,7 @@ func secondInterrupt(ctx context.Context) (again <-chan struct{}, end func()) {
 }
 
 func judgeFile(ctx context.Context, path string, patience time.Duration) (*check.Report, error) {
-	f, err := os.Open(path)
+	f, err := descriptor.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the history: %w", err)
 	}

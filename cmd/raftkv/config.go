@@ -19,6 +19,7 @@ import (
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/node"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/spelling"
 	"raftkv/kv/security/certs"
@@ -111,7 +112,7 @@ type configFile struct {
 
 // readSettings reads a configuration file.
 func readSettings(path string) (map[string]fileSetting, error) {
-	text, err := os.ReadFile(path)
+	text, err := descriptor.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", configFlag, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/ui/demo"
@@ -133,7 +134,7 @@ func recordRun(ctx context.Context, s *controls.Panel, path string) (write func(
 	})
 	return func() error {
 		end()
-		f, err := os.Create(path)
+		f, err := descriptor.Create(path)
 		if err != nil {
 			return err
 		}

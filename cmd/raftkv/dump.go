@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/kv/logs/raftfile"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/replication/dump"
 )
 
@@ -71,6 +72,9 @@ func dumpKind(name, short, what, example string, dump func(path string, out prin
 		Example: example,
 		Args:    exactArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := descriptor.Check(args[0]); err != nil {
+				return err
+			}
 			w := bufio.NewWriter(cmd.OutOrStdout())
 			out := printer{w: w, json: asJSON, choose: &choose}
 			err := dump(args[0], out)

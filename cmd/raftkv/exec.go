@@ -25,6 +25,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/check"
@@ -119,7 +120,7 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 	if err := o.check(); err != nil {
 		return err
 	}
-	if _, err := o.settle(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
+	if _, err := o.handOn(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	o.spec.Flags = append([]string{"--" + faultsFlag + "=true"}, o.args(cmd.Flags())...)
@@ -199,6 +200,9 @@ func environmentOf(a addresses, password string) []string {
 		redis.User = url.UserPassword("default", password)
 		env = append(env, passwordVariable+"="+password, "REDIS_PASSWORD="+password)
 	}
+	if path := os.Getenv(passwordFileVariable); path != "" && !descriptor.Shareable(path) {
+		env = append(env, passwordFileVariable+"=") // a pipe is empty by now
+	}
 	return append(env, "REDIS_URL="+redis.String())
 }
 
@@ -248,7 +252,7 @@ func runChild(child *exec.Cmd) error {
 	runtime.LockOSThread() // the parent-death signal fires when the starting thread exits
 	defer runtime.UnlockOSThread()
 	child.SysProcAttr, child.WaitDelay = endsWithParent(new(syscall.SysProcAttr)), time.Second
-	if err := child.Start(); err != nil {
+	if err := descriptor.StartWith(child); err != nil {
 		return verdict{exitNotExecutable, err.Error()}
 	}
 	// A terminal sends Ctrl-C to the command as well, and test runners skip their cleanup after a second one.

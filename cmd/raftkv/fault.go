@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/cluster/faultcontrol"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/replication/raftlog"
 )
@@ -221,7 +221,7 @@ var _ raftlog.Faults = faultFile("")
 var errInjected = errors.New("injected: input/output error")
 
 func (f faultFile) lines(verb string) []string {
-	b, err := os.ReadFile(string(f))
+	b, err := descriptor.ReadFile(string(f))
 	if err != nil {
 		return nil
 	}

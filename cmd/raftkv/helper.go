@@ -72,10 +72,9 @@ func endCluster(c *localcluster.Cluster, keep bool) error {
 	return err
 }
 
-// helperCommand returns a helper that has not been started, and the pipe to its standard input.
+// helperCommand returns a helper for localcluster.StartDetached, and the pipe to its standard input.
 func helperCommand(password string, words ...string) (*exec.Cmd, io.Closer, error) {
 	c := command(password, append([]string{"helper", "--"}, words...)...)
-	localcluster.Detach(c)
 	trigger, err := c.StdinPipe()
 	return c, trigger, err
 }
@@ -139,7 +138,7 @@ func (s *siblings) Prepare(_ context.Context, f faultinject.Fault) (wire.FaultSt
 	}
 	output, err := helper.StdoutPipe()
 	if err == nil {
-		err = helper.Start()
+		err = localcluster.StartDetached(helper)
 	}
 	if err != nil {
 		return wire.FaultStatus{}, nil, err

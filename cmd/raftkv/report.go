@@ -18,6 +18,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/report"
 	"raftkv/kv/cluster/datadir"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/security/password"
@@ -86,7 +87,7 @@ func (a *admin) report(cmd *cobra.Command, path, config string) (made reportJSON
 	var settings *nodeSettings
 	var unread error
 	if config != "" {
-		text, err := os.ReadFile(config)
+		text, err := descriptor.ReadFile(config)
 		if err != nil {
 			return made, fmt.Errorf("--%s: %w", configFlag, err)
 		}
@@ -204,7 +205,7 @@ func readNodeSettings(path string) (*nodeSettings, error) {
 		}
 	}
 	s.secrets = append(s.secrets, passwordsIn(said["password-file"].value)...)
-	if text, err := os.ReadFile(said["join-token-file"].value); err == nil {
+	if text, err := descriptor.ReadFile(said["join-token-file"].value); err == nil {
 		s.secrets = append(s.secrets, string(text))
 	}
 	return s, nil

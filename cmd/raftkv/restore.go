@@ -20,6 +20,7 @@ import (
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/restore"
 	"raftkv/kv/node"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/security/certs"
@@ -67,6 +68,9 @@ interruption you run the same command again.`,
 				mode = restore.Skip
 			}
 			began := time.Now()
+			if err := descriptor.Check(args[0]); err != nil {
+				return err
+			}
 			file, err := restore.Open(args[0], pattern)
 			if err != nil {
 				return fmt.Errorf("the restore failed (nothing was changed): %w", err)
@@ -230,6 +234,10 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 			localcluster.ShellQuote(noted.File), r.markerPath)
 	case begun && noted.File == "" && r.path != "":
 		return fmt.Errorf("%w in %s: start without --restore, then run `%s restore %s`", errAlreadyBootstrapped, dir, program(), r.path)
+	case begun && r.path == "" && noted.File != "" && !descriptor.Shareable(noted.File):
+		return fmt.Errorf("the interrupted restore has read its backup from %s, which may mean another file now: "+
+			"pass the backup in the same way with --restore to resume, or remove %s to start with the data restored so far",
+			noted.File, r.markerPath)
 	case begun && r.path == "":
 		r.path = noted.File
 	case begun && r.path != noted.File:
@@ -238,6 +246,9 @@ func (r *bootstrapRestore) prepare(dir string, begun bool) error {
 	}
 	if r.path == "" {
 		return nil
+	}
+	if err := descriptor.Check(r.path); err != nil {
+		return fmt.Errorf("--restore: %w", err)
 	}
 	if r.file, err = restore.Open(r.path, ""); err != nil {
 		if begun {

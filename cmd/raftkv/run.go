@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/sanitize"
 	"raftkv/kv/verify/history"
@@ -178,7 +179,7 @@ func readScenario(name string, in io.Reader) (*scenario.Scenario, error) {
 		if missing := errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir(); missing && !strings.ContainsAny(name, "./") {
 			return scenario.Builtin(name)
 		}
-		f, err := os.Open(name)
+		f, err := descriptor.Open(name)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the scenario: %w", err)
 		}
@@ -210,7 +211,7 @@ func (o *runOptions) printList(scenarios []*scenario.Scenario) error {
 func (o *runOptions) run(ctx context.Context, scenarios []*scenario.Scenario) error {
 	report := io.Discard
 	if o.junit != "" { // before the runs, which would be lost otherwise
-		f, err := os.Create(o.junit)
+		f, err := descriptor.Create(o.junit)
 		if err != nil {
 			return verdict{exitUndecided, err.Error()}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/verify/scenario"
 )
 
@@ -19,7 +20,7 @@ var errRunUnfinished = errors.New("raftkv run did not finish")
 // replaceJUnit writes a report with one error. It keeps any other kind of file: `run --junit my.scenario` is a likely mistake.
 // Failures are ignored, because the command fails anyway or opens the file again.
 func replaceJUnit(path string, cause error) {
-	if info, err := os.Stat(path); path == "" || err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(path); path == "" || err == nil && !info.Mode().IsRegular() || descriptor.Check(path) != nil {
 		return
 	}
 	old, _ := os.ReadFile(path)

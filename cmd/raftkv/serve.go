@@ -19,6 +19,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/node"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/logline"
 	"raftkv/kv/platform/memory"
 	"raftkv/kv/platform/sanitize"
@@ -319,7 +320,7 @@ func readToken(token *string, file string) error {
 	if *token != "" {
 		return misuse{errors.New("--join-token and --join-token-file say the same: give one of them")}
 	}
-	b, err := os.ReadFile(file)
+	b, err := descriptor.ReadFile(file)
 	if err != nil {
 		return fmt.Errorf("--join-token-file: %w", err)
 	}

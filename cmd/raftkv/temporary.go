@@ -58,7 +58,7 @@ func newTemporary(spec localcluster.Spec, prefix, password string, keep bool) (_
 	if t.guard, _, err = helperCommand("", action, t.Local.Dir()); err != nil {
 		return nil, err
 	}
-	return t, t.guard.Start()
+	return t, localcluster.StartDetached(t.guard)
 }
 
 // close ends the cluster and its helper.

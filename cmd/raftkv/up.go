@@ -73,7 +73,7 @@ then exits with 1.`,
 				return err
 			}
 			var err error
-			if o.valid, err = o.settle(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
+			if o.valid, err = o.handOn(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
 				return err
 			}
 			var environ []string

@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/cluster/datadir"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/security/password"
@@ -72,6 +73,10 @@ func (o *upOptions) keepFile(c *localcluster.Cluster, warn io.Writer) (bool, err
 	path := flagOf(nodes, "password-file")
 	if err != nil || path == "" || o.passwordFile != "" {
 		return false, err
+	}
+	if !descriptor.Shareable(path) { // recorded by release 1.5.0 or earlier, or replaced since
+		return false, fmt.Errorf("the password file of an earlier start, %s, is a pipe or a descriptor, which the nodes cannot read: "+
+			"give --password-file again, with --new-protection if the nodes then refuse the password", path)
 	}
 	source, err := password.Open(path)
 	if err != nil {

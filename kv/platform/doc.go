@@ -3,6 +3,7 @@
 //
 //	eventlog, logline   the structured log; the texts that logfilter knows
 //	rawio, diskfile     fast paths for sockets and disks; atomic replacement of files
+//	descriptor          inherited file descriptors, and paths such as /dev/fd/3
 //	timing, memory      periodic work and batching delays; memory use and garbage collection
 //	humanize, sanitize  numbers for people; escaping of untrusted text
 //	spelling, manpage   suggestions for misspelt words; man pages

@@ -136,13 +136,30 @@ func (c *Cluster) spawn(f *file, n *Node) (*Process, error) {
 	return p, nil
 }
 
+// CheckRequired fails if this process could start no node, because it lacks a variable of Require. Call it before stopping a node
+// that is to be started again.
+func (c *Cluster) CheckRequired() error {
+	f, err := c.read()
+	if err != nil {
+		return err
+	}
+	return c.checkRequired(&f)
+}
+
+func (c *Cluster) checkRequired(f *file) error {
+	for _, name := range f.Require {
+		if !slices.ContainsFunc(c.environ, func(v string) bool { return strings.HasPrefix(v, name+"=") }) {
+			return fmt.Errorf("the nodes of this cluster need %s, whose value is not stored: set it and try again", name)
+		}
+	}
+	return nil
+}
+
 // env is the environment of nodes. They share this machine's processors, unless
 // the user has said how many a node gets and how they are scheduled.
 func (c *Cluster) env(f *file) ([]string, error) {
-	for _, name := range f.Require {
-		if !slices.ContainsFunc(c.environ, func(v string) bool { return strings.HasPrefix(v, name+"=") }) {
-			return nil, fmt.Errorf("this cluster was started with %s: set it and try again", name)
-		}
+	if err := c.checkRequired(f); err != nil {
+		return nil, err
 	}
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, flagVariables) })
 	env = append(env, c.environ...)

@@ -42,7 +42,7 @@ func (n *Node) startLocked(serve *exec.Cmd) error {
 		return fmt.Errorf("cannot lock %s: %w", lock.Name(), err)
 	}
 	serve.Stdin = lock
-	if err := serve.Start(); err != nil {
+	if err := StartDetached(serve); err != nil {
 		return err
 	}
 	if err := os.Rename(lock.Name(), n.processLockOf(serve.Process.Pid)); err != nil {

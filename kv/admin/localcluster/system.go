@@ -35,7 +35,6 @@ type operatingSystem struct {
 }
 
 func (s *operatingSystem) Start(n *Node, serve *exec.Cmd) (int, func() error, error) {
-	Detach(serve)
 	if err := n.startLocked(serve); err != nil {
 		return 0, nil, err
 	}

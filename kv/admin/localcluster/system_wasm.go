@@ -5,8 +5,8 @@ import (
 	"os/exec"
 )
 
-// Detach does nothing: the simulator has no sessions.
-func Detach(*exec.Cmd) {}
+// StartDetached is cmd.Start: the simulator has no sessions.
+func StartDetached(cmd *exec.Cmd) error { return cmd.Start() }
 
 // The simulator has neither locks nor processes of the system.
 func isLocked(*os.File) bool { return false }

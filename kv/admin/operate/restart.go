@@ -34,6 +34,9 @@ func (c *Target) Restart(ctx context.Context, ids ...string) error {
 				n.ID, c.Command("node", "start", n.ID))
 		}
 	}
+	if err := c.Local.CheckRequired(); err != nil {
+		return fmt.Errorf("nothing was restarted: %w", err)
+	}
 	if err := c.awaitCaughtUp(ctx); err != nil {
 		return fmt.Errorf("nothing was restarted: %w", err)
 	}

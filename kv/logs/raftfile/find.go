@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/filter"
 	"raftkv/kv/logs/source"
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/replication/dump"
 )
@@ -29,6 +30,9 @@ type raftPath struct {
 func findRaftLogs(args []string) ([]raftPath, error) {
 	var paths []raftPath
 	for _, arg := range args {
+		if err := descriptor.Check(arg); err != nil {
+			return nil, err
+		}
 		if _, err := os.Stat(arg); err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/diskfile"
 )
 
@@ -74,6 +75,9 @@ func Find(args []string) ([]Stream, error) {
 		if arg == Stdin {
 			paths = append(paths, arg)
 			continue
+		}
+		if err := descriptor.Check(arg); err != nil {
+			return nil, err
 		}
 		info, err := os.Stat(arg)
 		if err != nil && len(args) > 1 {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+
+	"raftkv/kv/platform/descriptor"
 )
 
 // SampleBytes is how much of a file is looked at before it is read.
@@ -37,7 +39,7 @@ func Open(path string, stdin io.Reader) (*File, error) {
 	if path == Stdin {
 		return OpenPipe(path, stdin)
 	}
-	in, err := os.Open(path)
+	in, err := descriptor.Open(path)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"raftkv/kv/platform/descriptor"
 )
 
 // Inode has the properties of a file that fs.FileInfo lacks.
@@ -27,6 +29,9 @@ type File struct {
 // Create starts a file that only its owner may read, and overwrites the remains of a crashed attempt. It fails while
 // another process writes the same file. If path is a symbolic link, the link stays and its target is replaced.
 func Create(path string) (*File, error) {
+	if err := descriptor.Check(path); err != nil {
+		return nil, err
+	}
 	path, err := followLinks(path)
 	if err != nil {
 		return nil, err

@@ -4,14 +4,15 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 
+	"raftkv/kv/platform/descriptor"
 	"raftkv/kv/platform/diskfile"
 )
 
@@ -57,7 +58,7 @@ func Load(f Files, hosts ...string) (*Credentials, error) {
 }
 
 func readAuthority(path string) (*x509.CertPool, []*x509.Certificate, error) {
-	pem, err := os.ReadFile(path)
+	pem, err := descriptor.ReadFile(path)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -69,7 +70,10 @@ func readAuthority(path string) (*x509.CertPool, []*x509.Certificate, error) {
 }
 
 func (f Files) read() (*tls.Certificate, error) {
-	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	cert, errCert := descriptor.ReadFile(f.Cert)
+	key, errKey := descriptor.ReadFile(f.Key)
+	pair, err := tls.X509KeyPair(cert, key)
+	err = cmp.Or(errCert, errKey, err)
 	if err != nil {
 		return nil, fmt.Errorf("certificate %s with key %s: %w", f.Cert, f.Key, err)
 	}

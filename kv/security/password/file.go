@@ -10,7 +10,7 @@ import (
 // A password file has one password a line, the newest first.
 //
 //   - A line without a visible character is skipped.
-//   - A comment is skipped, unless it is the only visible line. It is "#" alone, or "#" followed by white space.
+//   - A comment is skipped. It is "#" alone, or "#" followed by white space. "#x" is no comment: generated passwords may begin so.
 //   - Every other line is a password, byte for byte without its line ending. Data folders and other nodes know it in that form.
 //   - After a UTF-8 byte order mark, the line is valid with and without the mark. The form with the mark comes first, and so is
 //     sent to nodes, because releases up to 1.4.0 accept only that one.
@@ -21,16 +21,9 @@ const invisibleWarning = "has invisible characters, such as a space at its end; 
 
 // parseFile returns the passwords of a file's content, and warnings about them.
 func parseFile(path, content string) (valid, warnings []string) {
-	lines := strings.Split(content, "\n")
-	visibleLines := 0
-	for _, line := range lines {
-		if visiblePart(line) != "" {
-			visibleLines++
-		}
-	}
-	for i, line := range lines {
+	for i, line := range strings.Split(content, "\n") {
 		visible := visiblePart(line)
-		if visible == "" || visibleLines > 1 && strings.Fields(visible)[0] == "#" {
+		if visible == "" || strings.Fields(visible)[0] == "#" {
 			continue
 		}
 		warn := func(text string) { warnings = append(warnings, fmt.Sprintf("%s:%d: the password %s", path, i+1, text)) }
@@ -44,16 +37,24 @@ func parseFile(path, content string) (valid, warnings []string) {
 		case unmarked != line:
 			warn("follows an invisible byte order mark; it is accepted with and without the mark")
 		}
-		if visibleLines > 1 && visible[0] == '#' {
+		if visible[0] == '#' {
 			warn(`begins with "#" and is valid; a comment begins with "# "`)
 		}
-		for _, text := range []string{line, unmarked} {
+		for _, text := range acceptedForms(line) {
 			if !slices.Contains(valid, text) {
 				valid = append(valid, text)
 			}
 		}
 	}
 	return valid, warnings
+}
+
+// acceptedForms returns a password and, if it begins with a byte order mark, also the rest of it.
+func acceptedForms(text string) []string {
+	if unmarked, marked := strings.CutPrefix(text, byteOrderMark); marked && unmarked != "" {
+		return []string{text, unmarked}
+	}
+	return []string{text}
 }
 
 // visiblePart returns a line as an editor shows it, without white space around it.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestPasswordsTravelUnreadOrStay(t *testing.T) {
@@ -81,7 +83,11 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		{"# test cluster\n#\n  # indented\nsesame\n \n\t\r\n\u00a0\u200b\n", []string{"sesame"}, ""},
 		{"\ufeff# test cluster\r\nopen sesame\r\n", []string{"open sesame"}, ""},
 		{"\ufeff\nsesame", []string{"sesame"}, ""},
-		{"# sesame\n \n", []string{"# sesame"}, ""},
+		{"# sesame\n \n", nil, ""},
+		{"\ufeff# sesame\r\n\r\n", nil, ""},
+		{"\t#\tsesame", nil, ""},
+		{"#\r\n", nil, ""},
+		{"#sesame\n", []string{"#sesame"}, `file:1: the password begins with "#"`},
 		{"# one\n# two\n", nil, ""},
 		{" \n", nil, ""},
 		{"new\n#sesame\n", []string{"new", "#sesame"}, `file:2: the password begins with "#"`},
@@ -110,6 +116,9 @@ func TestAPipeIsReadOnce(t *testing.T) {
 	defer r.Close()
 	fmt.Fprintln(w, "sesame")
 	w.Close()
+	if _, err := unix.FcntlInt(r.Fd(), unix.F_SETFD, 0); err != nil { // as if it were inherited
+		t.Fatal(err)
+	}
 	s, err := Open(fmt.Sprintf("/dev/fd/%d", r.Fd()))
 	if err != nil {
 		t.Fatal(err)

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+
+	"raftkv/kv/platform/descriptor"
 )
 
 // Source gives the passwords that are valid now. Its methods may be called from any goroutine.
@@ -22,9 +25,9 @@ func Fixed(text string) *Source {
 	s := new(Source)
 	var valid []string
 	if text != "" {
-		valid = []string{text}
+		valid = acceptedForms(text)
 	}
-	if hasInvisible(text) {
+	if hasInvisible(strings.TrimPrefix(text, byteOrderMark)) {
 		s.warnings = []string{"the password " + invisibleWarning}
 	}
 	s.valid.Store(&valid)
@@ -32,7 +35,7 @@ func Fixed(text string) *Source {
 }
 
 // Open returns the passwords of a file, one a line. The first is the newest; the others stay
-// valid while clients change over. A pipe is read only once: another read would be empty, or block for good.
+// valid while clients change over. Those of a pipe never change.
 func Open(path string) (*Source, error) {
 	s := &Source{path: path}
 	s.valid.Store(new([]string))
@@ -51,13 +54,14 @@ func (s *Source) Refresh() (changed bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	content, err := os.ReadFile(s.path)
+	content, err := descriptor.ReadFile(s.path)
 	if err != nil {
 		return false, fmt.Errorf("cannot read the password file: %w", err)
 	}
 	valid, warnings := parseFile(s.path, string(content))
 	if len(valid) == 0 {
-		return false, fmt.Errorf("password file %s is empty, or has only comments: put the password on its first line", s.path)
+		return false, fmt.Errorf(`password file %s is empty, or has only comments: put the password on its first line. `+
+			`A password that begins with "# " counts as a comment, and works only in RAFTKV_PASSWORD, without the file`, s.path)
 	}
 	s.warnings = warnings
 	if slices.Equal(valid, *s.valid.Load()) {

@@ -112,8 +112,7 @@ func runDetached(ctx context.Context, c *exec.Cmd) error {
 		return err
 	}
 	c.Stderr = said
-	localcluster.Detach(c)
-	if err := c.Start(); err != nil {
+	if err := localcluster.StartDetached(c); err != nil {
 		return err
 	}
 	// One that has ended already needs no signal.
