@@ -32,6 +32,8 @@ if have redis-server || ! have apt-get; then need_redis_7_0; fi
 if [ "$(uname)" = Linux ]; then
   have pkill || lack procps procps-ng procps
   have strace || lack strace strace strace
+  have less || lack less less less
+  have setsid || lack util-linux util-linux util-linux-misc
   cc=$(go env CC 2>/dev/null)
   # A compiler without the C library's headers builds nothing.
   echo '#include <stdlib.h>' | ${cc:-gcc} -E - >/dev/null 2>&1 || lack "gcc libc6-dev" "gcc glibc-devel" "gcc musl-dev" gcc

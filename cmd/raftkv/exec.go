@@ -26,6 +26,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/platform/descriptor"
+	"raftkv/kv/platform/guard"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/verify/check"
@@ -251,7 +252,7 @@ func runChild(child *exec.Cmd) error {
 	defer signal.Stop(signals)
 	runtime.LockOSThread() // the parent-death signal fires when the starting thread exits
 	defer runtime.UnlockOSThread()
-	child.SysProcAttr, child.WaitDelay = endsWithParent(new(syscall.SysProcAttr)), time.Second
+	child.SysProcAttr, child.WaitDelay = guard.EndsWithParent(new(syscall.SysProcAttr)), time.Second
 	if err := descriptor.StartWith(child); err != nil {
 		return verdict{exitNotExecutable, err.Error()}
 	}
@@ -270,4 +271,17 @@ func runChild(child *exec.Cmd) error {
 		}
 	})()
 	return exitOf(child.Wait())
+}
+
+// exitOf converts the error of exec.Cmd.Wait to a verdict, if it is an exit status.
+func exitOf(err error) error {
+	if errors.Is(err, exec.ErrWaitDelay) {
+		return nil // it succeeded, but a background process keeps its output open
+	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		if status, ok := exit.Sys().(syscall.WaitStatus); ok {
+			return exitOfStatus(status)
+		}
+	}
+	return err
 }

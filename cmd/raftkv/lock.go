@@ -1,23 +1,16 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"os/signal"
-	"runtime"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
-	"raftkv/kv/client"
 	"raftkv/kv/platform/timing"
 )
 
@@ -36,10 +29,12 @@ func newLock() *cobra.Command {
 		Use:   "lock NAME -- COMMAND [ARGUMENT...]",
 		Short: "Run a command while holding a distributed lock",
 		Long: `Take the lock NAME, and hold it while a command runs. If another process holds the lock, wait
-for it; waiting processes get it in order. The lock is released when the command exits. If this
-machine dies or is cut off, the lock expires after --ttl. raftkv kills the command and its child
-processes before that; if standard input is a terminal, only the command itself.
-Ctrl-Z has no effect while the command runs.
+for it; waiting processes get it in order. The lock is released when the command exits, and its
+background processes are left alone. But if a signal ends raftkv or the command, all processes of
+the command get SIGTERM, and the lock is held until they have ended.
+
+If this machine is cut off, or raftkv is killed or suspended, the lock expires after --ttl. The
+command and its child processes are killed before that. Ctrl-Z has no effect while the command runs.
 
 The command finds the lock's name in RAFTKV_LOCK, and in RAFTKV_TOKEN a number that grows with
 each holder. With this number the cluster refuses a late write of an earlier holder:
@@ -64,9 +59,12 @@ and 1 if the cluster is unavailable.`,
 			if err != nil {
 				return err
 			}
-			err = o.runWhile(cmd, l, args[0], args[1:])
+			run, err := o.runWhile(cmd, l, args[0], args[1:])
 			if late := l.Unlock(); late != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "the lock %s ends in %v by itself: %v\n", args[0], o.ttl, late)
+			}
+			if run.interrupted {
+				dieBy(syscall.SIGINT)
 			}
 			return err
 		},
@@ -149,9 +147,9 @@ It repeats 'raftkv lock', and sets the same variables for the command.`,
 				default:
 					elected = true
 					fmt.Fprintf(errs, "elected as %s, with token %d\n", args[0], l.Token())
-					err = o.runWhile(cmd, l, args[0], args[1:])
+					run, err := o.runWhile(cmd, l, args[0], args[1:])
 					l.Unlock() //nolint:errcheck // on failure, the lease expires
-					if ctx.Err() != nil {
+					if ctx.Err() != nil || run.signal != nil {
 						return nil
 					}
 					fmt.Fprintf(errs, "the command exited (%s); this machine runs for election again in a second\n", outcome(err))
@@ -166,88 +164,6 @@ It repeats 'raftkv lock', and sets the same variables for the command.`,
 	return cmd
 }
 
-// groupPoll is the polling interval while a process group exits.
-const groupPoll = 5 * time.Millisecond
-
-// runWhile runs a command for as long as a lock is held, and returns how it ended: nil, or a
-// verdict with its exit code.
-func (o *lockOptions) runWhile(cmd *cobra.Command, l *client.Lock, name string, words []string) error {
-	c := exec.Command(words[0], words[1:]...)
-	c.Stdin, c.Stdout, c.Stderr = cmd.InOrStdin(), rawWriter(cmd.OutOrStdout()), rawWriter(cmd.ErrOrStderr())
-	c.Env = append(os.Environ(), "RAFTKV_LOCK="+name, "RAFTKV_TOKEN="+strconv.FormatInt(l.Token(), 10))
-	// A process group of its own lets its children end with it. But a command that reads the terminal must stay in
-	// the foreground group, which Ctrl-C reaches as a whole.
-	group := !term.IsTerminal(int(os.Stdin.Fd()))
-	// A suspended holder cannot renew the lock or end the command. So Ctrl-Z does not stop this process, and the command is resumed,
-	// also if it suspends itself, as a pager does.
-	suspended := make(chan os.Signal, 1)
-	signal.Notify(suspended, syscall.SIGTSTP, syscall.SIGCHLD)
-	defer signal.Stop(suspended)
-	if group { // the terminal would stop this process alone
-		signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU)
-	}
-	c.SysProcAttr = endsWithParent(&syscall.SysProcAttr{Setpgid: group})
-	c.WaitDelay = time.Second // bounds the wait for the output of its background processes
-	started, ended := make(chan error, 1), make(chan error, 1)
-	go func() {
-		runtime.LockOSThread() // the parent-death signal fires when the starting thread exits
-		defer runtime.UnlockOSThread()
-		err := c.Start()
-		if started <- err; err == nil {
-			ended <- c.Wait()
-		}
-	}()
-	if err := <-started; err != nil {
-		return err
-	}
-	send := func(s syscall.Signal) {
-		if group {
-			_ = syscall.Kill(-c.Process.Pid, s)
-		} else {
-			_ = c.Process.Signal(s)
-		}
-	}
-	stop := cmd.Context().Done()
-	for {
-		select {
-		case err := <-ended:
-			return exitOf(err)
-		case <-suspended:
-			if group {
-				send(syscall.SIGCONT)
-			} else {
-				_ = syscall.Kill(0, syscall.SIGCONT) // Ctrl-Z has also reached the command's children
-			}
-		case <-stop:
-			stop = nil
-			send(syscall.SIGTERM)
-		case <-l.Context().Done():
-			fmt.Fprintf(cmd.ErrOrStderr(), "%v: ending the command\n", context.Cause(l.Context()))
-			send(syscall.SIGTERM)
-			force := time.Now().Add(o.ttl / 8)
-			timer := time.AfterFunc(time.Until(force), func() { send(syscall.SIGKILL) })
-			defer timer.Stop()
-			end := outcome(exitOf(<-ended))
-			if group && !waitForProcessGroup(force, c.Process.Pid) { // its children must exit too
-				send(syscall.SIGKILL)
-			}
-			return verdict{exitFailure, fmt.Sprintf("the lock %s was lost, and the command was ended (%s)", name, end)}
-		}
-	}
-}
-
-// waitForProcessGroup waits for a process group to exit, and reports whether it did before the deadline. It has to
-// poll, because orphans are no longer children of this process.
-func waitForProcessGroup(deadline time.Time, group int) bool {
-	for !errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) {
-		if time.Now().After(deadline) {
-			return false
-		}
-		time.Sleep(groupPoll)
-	}
-	return true
-}
-
 // outcome describes how a command has ended.
 func outcome(err error) string {
 	var v verdict
@@ -258,19 +174,4 @@ func outcome(err error) string {
 		return fmt.Sprintf("exit code %d", v.code)
 	}
 	return err.Error()
-}
-
-// exitOf converts a command's exit status to a verdict, with a shell's exit codes.
-func exitOf(err error) error {
-	if errors.Is(err, exec.ErrWaitDelay) {
-		return nil // it succeeded, but a background process keeps its output open
-	}
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) {
-		return err
-	}
-	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		return verdict{128 + int(status.Signal()), ""}
-	}
-	return verdict{exit.ExitCode(), ""}
 }

@@ -23,6 +23,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/platform/guard"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/platform/manpage"
 	"raftkv/kv/platform/release"
@@ -31,6 +32,7 @@ import (
 )
 
 func main() {
+	guard.ServeIfGuard()
 	ctx := catchSignals(os.Args[1:])
 	if isServe(os.Args[1:]) {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a node outlives the reader of its output

@@ -61,8 +61,8 @@ type Lock struct {
 	holder     string // identifies this acquisition
 	ttl        time.Duration
 	token      int64
-	leaseStart time.Time   // when the request that was granted was sent
-	requested  atomic.Bool // a request may have taken effect
+	leaseStart atomic.Pointer[time.Time] // when the request was sent that last granted or renewed the lease
+	requested  atomic.Bool               // a request may have taken effect
 	ctx        context.Context
 	cancel     context.CancelCauseFunc
 }
@@ -107,6 +107,9 @@ func (l *Lock) Token() int64 { return l.token }
 // Context returns a context that is cancelled when the lock can no longer be relied on. [context.Cause] returns the reason.
 func (l *Lock) Context() context.Context { return l.ctx }
 
+// Expiry returns the earliest time at which the lease can expire if it is not renewed again. It has no meaning after Unlock.
+func (l *Lock) Expiry() time.Time { return l.leaseStart.Load().Add(l.ttl) }
+
 // Unlock releases the lock. If the cluster does not answer, the lease expires.
 func (l *Lock) Unlock() error {
 	l.cancel(context.Canceled)
@@ -145,7 +148,9 @@ func (l *Lock) acquire(ctx context.Context, action string) error {
 		if err != nil {
 			return err
 		}
-		if l.token, l.leaseStart = g.token, g.sentAt; l.token > 0 {
+		if g.token > 0 {
+			l.token = g.token
+			l.leaseStart.Store(&g.sentAt)
 			return nil
 		}
 		queued, locked = g.sentAt.Add(l.ttl), fmt.Errorf("%w: %s", ErrLocked, g.holder)
@@ -170,7 +175,8 @@ func (l *Lock) acquire(ctx context.Context, action string) error {
 // renewLease renews the lease until the lock is unlocked or lost. A refused renewal is retried, because no other client
 // can get the lock before the lease expires.
 func (l *Lock) renewLease() {
-	for renewed := l.leaseStart; ; {
+	for {
+		renewed := *l.leaseStart.Load()
 		timer := time.NewTimer(time.Until(renewed.Add(l.ttl / renewalsPerLease)))
 		select {
 		case <-timer.C:
@@ -193,7 +199,7 @@ func (l *Lock) renewLease() {
 			l.cancel(fmt.Errorf("%w: %w", ErrLockLost, err))
 			return
 		}
-		renewed = g.sentAt
+		l.leaseStart.Store(&g.sentAt)
 	}
 }
 

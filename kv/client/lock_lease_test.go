@@ -17,7 +17,7 @@ func testCloseEndsLocks(t *testing.T) {
 	c := newFake(t, 1).client(Options{})
 	l := &Lock{client: c, name: "x", ttl: time.Hour}
 	l.ctx, l.cancel = context.WithCancelCause(ended(t, 10*time.Second))
-	l.leaseStart = time.Now()
+	l.leaseStart.Store(new(time.Now()))
 	c.background.Go(l.renewLease)
 	c.Close()
 	if err := context.Cause(l.Context()); !errors.Is(err, ErrLockLost) || !errors.Is(err, ErrClosed) {
@@ -46,8 +46,8 @@ func testLockTakenAfterAnOutage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !l.leaseStart.After(over) {
-		t.Errorf("its time began %v before the outage was over", over.Sub(l.leaseStart))
+	if !l.leaseStart.Load().After(over) {
+		t.Errorf("its time began %v before the outage was over", over.Sub(*l.leaseStart.Load()))
 	}
 }
 

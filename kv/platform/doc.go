@@ -7,6 +7,7 @@
 //	timing, memory      periodic work and batching delays; memory use and garbage collection
 //	humanize, sanitize  numbers for people; escaping of untrusted text
 //	spelling, manpage   suggestions for misspelt words; man pages
+//	guard               runs a command whose processes must end by a deadline
 //	release             the version number
 //	sorted              sorted sets in memory
 //	probe, nettest      the simulator's hooks; connections for tests

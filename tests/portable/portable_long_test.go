@@ -44,7 +44,13 @@ func TestPackagesWithPortableFiles(t *testing.T) {
 	asOnMacOS(t, `
 		make build
 		packages=$(find ./cmd ./kv ./shard ./snapshot -name '*_other.go' -exec dirname {} \; | sort -u)
-		RAFTKV_TEST_PROGRAMS="$PWD/.build" go test -count=1 -vet=off -p=1 $packages`)
+		RAFTKV_TEST_PROGRAMS="$PWD/.build" go test -count=1 -vet=off -p=1 ./cmd/raftkv $packages`)
+}
+
+func TestCommandsUnderLocks(t *testing.T) {
+	asOnMacOS(t, `
+		make build
+		RAFTKV_TEST_PROGRAMS="$PWD/.build" go test -count=1 -vet=off -tags=long -run='^Test(Command|Work|Terminal)' ./tests/locks`)
 }
 
 func TestCrowds(t *testing.T) {

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Runs a command on Linux as it would run on macOS: in a copy of the source tree that has the *_other.go files in place of the
 # *_linux.go ones, and with a /proc that shows no other process. /proc/self stays, because os.Executable and /dev/fd need it on Linux.
+# kv/platform/guard follows that link to the process table, which macOS gives through sysctl.
 #
 #   sh tests/portable/run.sh make test
 set -eu
