@@ -20,6 +20,7 @@ var allTypesIn = map[string]string{
 	"4897d6bd-wal.tar.gz": "0", "4897d6bd-boltdb.tar.gz": "3",
 	"f5e84b6d-wal.tar.gz": "0", "f5e84b6d-boltdb.tar.gz": "3",
 	"70cd55c9-wal.tar.gz": "0", "70cd55c9-boltdb.tar.gz": "3",
+	"a82de442-wal.tar.gz": "0", "a82de442-boltdb.tar.gz": "3",
 }
 
 // wantAllTypes checks every element of those collections.

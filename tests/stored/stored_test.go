@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { cluster.Main(m) }
 
 // releases wrote their samples without bitmaps, HyperLogLogs and scripts.
 var releases = []string{
-	"a1cf2dd", "0e222fc", "6cb232b8", "cfd38775", "c680caf9", "67b85b9e", "ee0e3052", "4897d6bd", "f5e84b6d", "70cd55c9",
+	"a1cf2dd", "0e222fc", "6cb232b8", "cfd38775", "c680caf9", "67b85b9e", "ee0e3052", "4897d6bd", "f5e84b6d", "70cd55c9", "a82de442",
 }
 
 // collections are what some samples hold besides strings: commands and their replies.
@@ -44,7 +44,7 @@ func TestEarlierVersionsOpen(t *testing.T) {
 		t.Fatalf("the samples are %q, %v", samples, err)
 	}
 	if !long.Run { // each is 200 MB when it is unpacked
-		samples = []string{"a1cf2dd-boltdb.tar.gz", "70cd55c9-wal.tar.gz"}
+		samples = []string{"a1cf2dd-boltdb.tar.gz", "a82de442-wal.tar.gz"}
 	}
 	for _, sample := range samples {
 		t.Run(strings.TrimSuffix(sample, ".tar.gz"), func(t *testing.T) {

@@ -33,6 +33,7 @@ type release struct {
 var releases = []release{
 	{"a1cf2dd", 0, false}, {"0e222fc", 4, false}, {"6cb232b8", 7, false}, {"cfd38775", 8, false}, {"c680caf9", 8, false},
 	{"67b85b9e", 8, true}, {"ee0e3052", 8, true}, {"4897d6bd", 8, true}, {"f5e84b6d", 8, true}, {"70cd55c9", 8, true},
+	{"a82de442", 8, true},
 }
 
 // Feature levels that decide which tests a release can run.
