@@ -11,6 +11,9 @@ local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local text = redis.call('GET', key)
 local lock = text and cjson.decode(text) or {token = 0, free = 0}
+-- The group's time may jump forward. The deadline of a key allows for that, so a lease borrows one. The last SET removes it.
+redis.call('SET', key, text or cjson.encode(lock), 'PX', ttl)
+local ends = math.max(now + ttl, redis.call('PEXPIRETIME', key))
 local patience = 500 -- how long one who is first may leave a free lock to itself
 
 if lock.holder and lock.ends <= now then
@@ -19,7 +22,7 @@ end
 local queue, place = {}, nil
 for _, w in ipairs(lock.queue or {}) do
   if w.id == id then
-    w.ends = now + ttl
+    w.ends = ends
   end
   if w.ends > now and not (w.id == id and action == 'release') then
     queue[#queue + 1] = w
@@ -36,16 +39,16 @@ if action == 'release' then
     redis.pcall('PUBLISH', key, queue[1].id)
   end
 elseif lock.holder == id then
-  lock.ends, token = now + ttl, lock.token
+  lock.ends, token = ends, lock.token
 elseif action ~= 'renew' then
   place = place or #queue + 1
   local turn = place == 1 and 0 or lock.free + (place - 1) * patience
   if not lock.holder and now >= turn then
     table.remove(queue, place)
     lock.token = math.max(lock.token + 1, now) -- a restore or a flush sets the key back, but not the time
-    lock.holder, lock.ends, token = id, now + ttl, lock.token
+    lock.holder, lock.ends, token = id, ends, lock.token
   elseif action == 'wait' then
-    queue[place] = queue[place] or {id = id, ends = now + ttl}
+    queue[place] = queue[place] or {id = id, ends = ends}
     again = math.floor(ttl / 4)
     if not lock.holder then
       again = math.min(again, turn - now)

@@ -40,6 +40,7 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 		Poisoned:     func(entry *raft.Log, deaths int) { n.reportPoison(id, entry, deaths) },
 		Diverged:     n.nudge,
 		Now:          n.time.Now,
+		Latest:       n.time.Latest,
 		Scripted:     n.faults.Scripted,
 		NodeLoading:  func() bool { return !n.loaded.Load() },
 		Hurry:        n.hurry.begin,

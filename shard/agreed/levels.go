@@ -38,8 +38,10 @@ const (
 	SessionOwnersLevel = 8 // a session belongs to a user
 	Redis8Level        = 8 // the commands that came with Redis 8
 
+	LatestTimeLevel = 9 // times to live count from the latest time that the group's clocks allow, which entries carry
+
 	// NewestLevel is the highest level that this program supports.
-	NewestLevel = 8
+	NewestLevel = 9
 )
 
 // LoggedArgs returns the most arguments of a command in the log at a feature level. With more, the entry is malformed.

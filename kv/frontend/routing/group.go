@@ -44,6 +44,8 @@ type Group interface {
 	View(fn func(*store.Store))
 	// Now returns the group's time, for replies that depend on it.
 	Now() time.Time
+	// Latest returns the time from which times to live count, if that is later than Now; see group.Group.Latest.
+	Latest() time.Time
 	// Heat counts the load of each slot.
 	Heat() *heat.Counter
 	// Quorum returns how many voters make a quorum.

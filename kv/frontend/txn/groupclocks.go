@@ -16,15 +16,16 @@ import (
 
 // groupClock is the time of a group in a workspace, in ms.
 type groupClock struct {
-	state int64 // of the group's state
-	keys  int64 // by which keys expire
-	now   int64 // of the group's next entry
+	state  int64 // of the group's state
+	keys   int64 // by which keys expire
+	now    int64 // of the group's next entry
+	latest int64 // see execute.Ctx.Latest
 }
 
 // noteClock fixes the clock of a group. A node of an earlier release sends no Quiet, and for a query no time at all.
 func (s *groupSet) noteClock(id uint32, r *readResponse) {
 	if _, fixed := s.clocks[id]; !fixed && r.Now != 0 {
-		s.clocks[id] = groupClock{state: r.Clock, keys: cmp.Or(r.Quiet, r.Now), now: r.Now}
+		s.clocks[id] = groupClock{state: r.Clock, keys: cmp.Or(r.Quiet, r.Now), now: r.Now, latest: r.Latest}
 	}
 }
 
@@ -38,7 +39,7 @@ func (k groupClock) expiredEarly(c *readEntry) bool {
 // beginCommand sets the clocks for a command on keys that have been fetched.
 func (p *Workspace) beginCommand(keys [][]byte) {
 	p.ctx.Store.SetClock(math.MaxInt64)
-	p.ctx.Now, p.ctx.ValidUntil = 0, 0
+	p.ctx.Now, p.ctx.Latest, p.ctx.ValidUntil = 0, 0, 0
 	for _, key := range keys {
 		p.joinCommand(key)
 	}
@@ -49,7 +50,8 @@ func (p *Workspace) joinCommand(key []byte) {
 	s, c := p.groups, p.byKey[string(key)]
 	clock := s.clocks[c.group]
 	p.ctx.Store.SetClock(min(p.ctx.Store.Clock(), clock.keys))
-	p.ctx.Now, s.commandKeys = max(p.ctx.Now, clock.now), append(s.commandKeys, c)
+	p.ctx.Now, p.ctx.Latest = max(p.ctx.Now, clock.now), max(p.ctx.Latest, clock.latest)
+	s.commandKeys = append(s.commandKeys, c)
 }
 
 // endCommand gives the field deadline on which the command has depended to its keys, whose groups will validate it.

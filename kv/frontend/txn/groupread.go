@@ -105,6 +105,7 @@ type readResponse struct {
 	Status     readStatus
 	Clock, Now int64 // of the state, and of the group's next entry, in ms
 	NowMicro   int64 // for TIME; earlier releases do not send it
+	Latest     int64 `json:",omitempty"` // see execute.Ctx.Latest
 	Quiet      int64 // the latest time up to Now at which no further key has expired
 	Frequency  int64 `json:",omitempty"`
 	MaxValue   int
@@ -218,6 +219,7 @@ func (r *readRequest) serve(ctx context.Context, g *group.Group, local bool) *re
 	if r.ReadIndex && g.ReadIndex(ctx, group.Linearizable) != nil || g.Level() < agreed.TransactionsLevel {
 		return out
 	}
+	out.Latest = max(g.Latest().UnixMilli(), 0)
 	out.NowMicro = g.Now().UnixMicro()
 	now := out.NowMicro / 1000
 	out.MaxValue = g.State().MaxValue()

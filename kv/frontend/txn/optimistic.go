@@ -265,7 +265,9 @@ func (r *Runner) retryBatch(b *batch) {
 // runInWorkspace is the read phase: it runs a prefix of the batch in a new workspace, and returns the prefix's length.
 // It fails with errConflict if a key changes meanwhile.
 func (r *Runner) runInWorkspace(index *readIndex, slot uint16, batch []*job) (x *Workspace, n int, err error) {
+	latest := index.group.Latest() // first, so that it is not after the workspace's time unless the clocks are in doubt
 	x = newWorkspace(index.group, slot, r.MaxValue)
+	x.ctx.Latest = latest.UnixMilli()
 	x.maxSize, x.readIndex = r.CommandLimit(), index
 	if slices.ContainsFunc(batch, func(j *job) bool { return j.snapshot }) {
 		x.takeSnapshot()

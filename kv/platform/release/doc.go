@@ -27,6 +27,11 @@
 // docs/deploying/releases.md has the steps of an upgrade, and docs/reference/upgrades.md the main changes of interfaces.
 // These further changes can affect a script or a test that was written for an earlier release.
 //
+// After 1.5.0:
+//
+//   - From feature level 9 on, TTL shows a longer time than was set while the group's clocks are in doubt.
+//   - `raftkv check` and scenarios accept that keys expire late while one clock is fast, but still not early.
+//
 // After 1.4.0:
 //
 //   - `logfilter --why` reports each failed link as an incident of its own, also in --json.

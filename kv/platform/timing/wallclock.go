@@ -40,21 +40,35 @@ func newWallClock(read func() time.Time, passed, asleep func() time.Duration) *W
 	return &WallClock{read: read, monotonic: passed, suspended: asleep, began: read().Round(0), slept: asleep()}
 }
 
-// Now returns the time of day.
+// Now returns the time of day. While a step is pending, that is the earlier of the times with and without the step:
+// expiring late is safer than expiring early.
 func (c *WallClock) Now() time.Time {
+	shows, step := c.reading()
+	return shows.Add(-max(step, 0))
+}
+
+// Latest returns the later of those two times. Now may jump to it, when a forward step is accepted or a backward step
+// is undone. Without a pending step it equals Now.
+func (c *WallClock) Latest() time.Time {
+	shows, step := c.reading()
+	return shows.Add(-min(step, 0))
+}
+
+// reading returns the wall clock, and the step in it that has not been accepted yet.
+func (c *WallClock) reading() (shows time.Time, step time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	passed, shows := c.monotonic(), c.read()
 	at := shows.Round(0).Sub(c.began) - passed
 	if (at - c.offset).Abs() <= time.Second {
 		c.jumped = false
-		return shows
+		return shows, 0
 	}
 	slept := c.suspended()
 	c.offset, c.slept = c.offset+slept-c.slept, slept
 	if (at - c.offset).Abs() <= JumpThreshold {
 		c.offset, c.jumped = at, false
-		return shows
+		return shows, 0
 	}
 	if !c.jumped || (at-c.jumpOffset).Abs() > JumpThreshold {
 		c.jumped, c.jumpOffset, c.jumpedAt = true, at, passed
@@ -62,8 +76,5 @@ func (c *WallClock) Now() time.Time {
 	if passed-c.jumpedAt >= jumpSettleTime {
 		c.offset, c.jumped = at, false
 	}
-	if at > c.offset {
-		return shows.Round(0).Add(c.offset - at)
-	}
-	return shows // follow a backward step: expiring late is safer than expiring early
+	return shows.Round(0), at - c.offset
 }

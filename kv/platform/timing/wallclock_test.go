@@ -36,6 +36,9 @@ func TestWallClockDelaysForwardJumps(t *testing.T) {
 				if got := c.Now().Sub(right()); got != x.want {
 					t.Errorf("step %d: it is off by %v, want %v", i, got, x.want)
 				}
+				if latest := c.Latest().Sub(right()); latest < max(x.want, set) {
+					t.Errorf("step %d: the latest time is off by %v, which is before %v or %v", i, latest, x.want, set)
+				}
 			}
 		})
 	}

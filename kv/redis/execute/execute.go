@@ -17,8 +17,10 @@ type Ctx struct {
 	// MaxValue bounds, in bytes, values that commands build up.
 	MaxValue int
 	// Now is the wall clock in ms for the replies of TTL and PTTL, which must keep falling while no entry advances the
-	// log's clock. Relative deadlines count from it too. 0 selects the log's clock, as state machines must.
+	// log's clock. 0 selects the log's clock, as state machines must.
 	Now int64
+	// Latest is the time in ms to which the group's time may jump, or 0. See LeaseStart.
+	Latest int64
 	// MinDeadline, in ms, replaces earlier positive deadlines of PEXPIREAT, PXAT and the like, so that nothing expires while an
 	// append-only file is executed. It is 0 in a state machine.
 	MinDeadline int64
@@ -60,6 +62,10 @@ type Ctx struct {
 }
 
 func (c *Ctx) now() int64 { return max(c.Now, c.Store.Clock()) }
+
+// LeaseStart returns the time in ms from which a duration counts that must not end early, such as a time to live or the life
+// of a session.
+func (c *Ctx) LeaseStart() int64 { return max(c.now(), c.Latest) }
 
 // Run executes a command that runs on a store (Spec.OnStore) and whose arity has been checked.
 func Run(c *Ctx, spec *command.Spec, args [][]byte) kv.Reply {

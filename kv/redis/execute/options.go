@@ -79,7 +79,7 @@ func (c *Ctx) deadline(arg []byte, unit expiryUnit, positive bool, name string) 
 		n *= 1000
 	}
 	if !unit.absolute {
-		from := c.now()
+		from := c.LeaseStart()
 		if n <= 0 { // the deadline must have passed by the store's clock
 			from = c.Store.Clock()
 		}

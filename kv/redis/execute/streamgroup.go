@@ -191,8 +191,11 @@ type claim struct {
 	changed [][]byte   // the IDs of both
 }
 
+// deliveryTime returns the time from which a pending entry is idle, so that a jump of the group's time lets nobody claim it early.
+func (c *Ctx) deliveryTime() int64 { return max(c.Store.Clock(), c.Latest) }
+
 func (c *Ctx) newClaim(a [][]byte) (x claim, err kv.ReplyError) {
-	x = claim{now: c.Store.Clock(), time: c.Store.Clock(), count: -1}
+	x = claim{now: c.Store.Clock(), time: c.deliveryTime(), count: -1}
 	ok := false
 	if x.minIdle, ok = parseInt(a[4]); !ok {
 		return x, kv.ReplyError("ERR Invalid min-idle-time argument for " + map[bool]string{true: "XCLAIM", false: "XAUTOCLAIM"}[command.IsOption(a[0], "xclaim")])
@@ -263,6 +266,7 @@ func (x *claim) finish(c *Ctx, options [][]byte) {
 
 // options parses the options of XCLAIM, and returns LASTID.
 func (x *claim) options(a [][]byte) (last stream.ID, err kv.ReplyError) {
+	latest := x.time
 	number := func(arg []byte, name string) int64 {
 		n, ok := parseInt(arg)
 		if !ok {
@@ -292,8 +296,8 @@ func (x *claim) options(a [][]byte) (last stream.ID, err kv.ReplyError) {
 			err = kv.ReplyError(fmt.Sprintf("ERR Unrecognized XCLAIM option '%s'", quoted(word)))
 		}
 	}
-	if x.time < 0 || x.time > x.now {
-		x.time = x.now
+	if x.time < 0 || x.time > latest {
+		x.time = latest
 	}
 	return last, err
 }

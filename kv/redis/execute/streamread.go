@@ -158,7 +158,7 @@ func (r *streamRead) deliver(o *command.StreamRead, now int64) (out []kv.Reply) 
 		r.Put(r.group)
 		if out = each(news, entryReply); !o.NoAck {
 			for _, e := range news {
-				r.Deliver(stream.Pending{Group: who.Group, Consumer: who.Name, ID: e.ID, Time: now, Count: 1})
+				r.Deliver(stream.Pending{Group: who.Group, Consumer: who.Name, ID: e.ID, Time: r.ctx.deliveryTime(), Count: 1})
 			}
 			who.Active = now
 		}
@@ -190,7 +190,7 @@ func (r *streamRead) redeliver(who stream.Consumer, most int64) (out []kv.Reply)
 		if !found {
 			return kv.ArrayReply(idReply(p.ID), kv.Reply{Kind: kv.NilArray})
 		}
-		p.Time, p.Count = who.Seen, p.Count+1
+		p.Time, p.Count = r.ctx.deliveryTime(), p.Count+1
 		r.Put(p)
 		return entryReply(e)
 	})

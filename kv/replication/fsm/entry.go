@@ -13,10 +13,11 @@ import (
 
 // A raft entry of a group, byte by byte:
 //
-//	0      format version, 1 or 2
+//	0      format version, 1 to 3
 //	1      kind
 //	2..9   the group's time, ms since the Unix epoch, big endian
-//	10..25 only in version 2, from feature level 8 on: the limits on data and on replies, in bytes, 8 bytes each
+//	10..25 from version 2 and feature level 8 on: the limits on data and on replies, in bytes, 8 bytes each
+//	26..33 from version 3 and feature level 9 on: the time from which times to live count, if it is after the group's time
 //	then   commands as RESP arrays, just as clients sent them
 //
 // So the log stays readable: any tool that knows RESP can show its commands.
@@ -25,8 +26,11 @@ const (
 	entryHeader  = 10
 
 	limitedVersion = 2
-	// MaxHeader is the length of the header of version 2.
-	MaxHeader = entryHeader + 16
+	limitedHeader  = entryHeader + 16
+
+	latestVersion = 3
+	// MaxHeader is the length of the header of version 3.
+	MaxHeader = limitedHeader + 8
 )
 
 // EntryKind says what an entry is for.
@@ -83,6 +87,7 @@ var (
 type Entry struct {
 	Kind    EntryKind
 	Clock   int64         // the group's time in ms
+	Latest  int64         // in ms; times to live count from it if it is after Clock: see group/latest.go
 	Limit   execute.Usage // of its commands, see budget; zero: the defaults
 	Payload []byte
 }
@@ -93,15 +98,24 @@ func AppendHeader(dst []byte, kind EntryKind, clock int64) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(clock))
 }
 
-// AppendHeader is the function of that name for an entry that may have limits.
+// AppendHeader appends the entry's header, in the lowest version that holds its fields.
 func (e *Entry) AppendHeader(dst []byte) []byte {
-	at := len(dst)
-	if dst = AppendHeader(dst, e.Kind, e.Clock); e.Limit == (execute.Usage{}) {
+	at, late := len(dst), e.Latest > e.Clock
+	dst = AppendHeader(dst, e.Kind, e.Clock)
+	if e.Limit == (execute.Usage{}) && !late {
 		return dst
 	}
 	dst[at] = limitedVersion
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(e.Limit.Data)), uint64(e.Limit.Reply)) //nolint:gosec // not negative
+	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(e.Limit.Data)), uint64(e.Limit.Reply)) //nolint:gosec // not negative
+	if !late {
+		return dst
+	}
+	dst[at] = latestVersion
+	return binary.BigEndian.AppendUint64(dst, uint64(e.Latest)) //nolint:gosec // not negative
 }
+
+// headerLengths has the length of the header of each version.
+var headerLengths = [...]int{entryVersion: entryHeader, limitedVersion: limitedHeader, latestVersion: MaxHeader}
 
 // DecodeEntry splits data into header and payload. It fails with ErrVersion or
 // ErrMalformed.
@@ -109,16 +123,21 @@ func DecodeEntry(data []byte) (Entry, error) {
 	if len(data) == 0 {
 		return Entry{}, fmt.Errorf("%w: it is empty", ErrMalformed)
 	}
-	if data[0] != entryVersion && data[0] != limitedVersion {
-		return Entry{}, fmt.Errorf("%w %d; this program knows %d: upgrade raftkv on this node", ErrVersion, data[0], limitedVersion)
+	version := data[0]
+	if version < entryVersion || version > latestVersion {
+		return Entry{}, fmt.Errorf("%w %d; this program knows %d: upgrade raftkv on this node", ErrVersion, version, latestVersion)
 	}
-	if len(data) < entryHeader || data[0] == limitedVersion && len(data) < MaxHeader {
+	header := headerLengths[version]
+	if len(data) < header {
 		return Entry{}, fmt.Errorf("%w: %d bytes are no header", ErrMalformed, len(data))
 	}
-	e := Entry{Kind: EntryKind(data[1]), Clock: int64(binary.BigEndian.Uint64(data[2:entryHeader])), Payload: data[entryHeader:]}
-	if data[0] == limitedVersion {
-		limit := func(at int) int64 { return int64(min(binary.BigEndian.Uint64(data[at:]), math.MaxInt64/2)) } //nolint:gosec // it fits
-		e.Limit, e.Payload = execute.Usage{Data: limit(entryHeader), Reply: limit(entryHeader + 8)}, data[MaxHeader:]
+	e := Entry{Kind: EntryKind(data[1]), Clock: int64(binary.BigEndian.Uint64(data[2:entryHeader])), Payload: data[header:]}
+	number := func(at int) int64 { return int64(min(binary.BigEndian.Uint64(data[at:]), math.MaxInt64/2)) } //nolint:gosec // it fits
+	if version >= limitedVersion {
+		e.Limit = execute.Usage{Data: number(entryHeader), Reply: number(entryHeader + 8)}
+	}
+	if version >= latestVersion {
+		e.Latest = number(limitedHeader)
 	}
 	if e.Kind < Commands || e.Kind > TwoPhase {
 		// A kind that only a newer program knows would be skipped here and

@@ -65,7 +65,7 @@ func (s *state) once(args [][]byte) kv.Reply {
 	if size := execute.ReplySize(&reply); size > agreed.FreeData {
 		s.budget.created += int64(size)
 	}
-	s.remember(&session{slot: slot, id: name, seq: seq, active: s.store.Clock(), reply: reply.Clone(), changed: s.store.Index()})
+	s.remember(&session{slot: slot, id: name, seq: seq, active: s.exec.LeaseStart(), reply: reply.Clone(), changed: s.store.Index()})
 	return reply
 }
 

@@ -233,7 +233,7 @@ func (s *state) commitSession(x *session) int64 {
 	if old := s.sessions.find(x.slot, []byte(x.id)); old != nil && old.seq >= x.seq {
 		return 0
 	}
-	x.active, x.changed = s.store.Clock(), s.store.Index()
+	x.active, x.changed = s.exec.LeaseStart(), s.store.Index()
 	s.sessions.remember(x)
 	return 1
 }

@@ -99,14 +99,14 @@ func (s *state) listPending(slot uint16, prefix string) (out []pendingRecord) {
 func (s *state) savePending(r *pendingRecord) {
 	x := &session{slot: r.slot, id: r.id, active: s.store.Clock(), reply: r.encode(), changed: s.store.Index()}
 	if r.state != restoreCommitted && r.state != restoreAborted && r.state != partApplied {
-		x.active += agreed.PendingFor.Milliseconds()
+		x.active = s.exec.LeaseStart() + agreed.PendingFor.Milliseconds()
 	}
 	s.sessions.remember(x)
 }
 
 // pendingUntil returns the time at which a record expires that is saved now and is not in a final state.
 func (s *state) pendingUntil() int64 {
-	return s.store.Clock() + (agreed.PendingFor + agreed.SessionIdle).Milliseconds()
+	return s.exec.LeaseStart() + (agreed.PendingFor + agreed.SessionIdle).Milliseconds()
 }
 
 func (r *pendingRecord) encode() kv.Reply {

@@ -91,6 +91,9 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 	s.expired = s.store.Advance(e.Clock, index)
 	s.expireFields(agreed.MaxExpiredFields)
 	s.exec.Deadlines = 0
+	if s.level >= agreed.LatestTimeLevel {
+		s.exec.Latest = max(e.Latest, s.store.Clock())
+	}
 	s.budget = newBudget(e.Limit)
 	s.sessions.end(s.store.Clock(), index, s.migrates, s.sessionEnds)
 	changed = any && due <= s.store.Clock()

@@ -39,7 +39,7 @@ func (s *state) sessionOfEffect(args [][]byte) (next, last *session) {
 	}
 	slot := shard.Slot(args[1])
 	name, last := s.sessionFor(slot, args[2], command.OwnerOf(args))
-	return &session{slot: slot, id: name, seq: seq, active: s.store.Clock(), reply: reply, changed: s.store.Index()}, last
+	return &session{slot: slot, id: name, seq: seq, active: s.exec.LeaseStart(), reply: reply, changed: s.store.Index()}, last
 }
 
 // isEffect reports whether a command may be an effect. spec may be nil.

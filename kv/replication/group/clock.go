@@ -13,8 +13,9 @@ import (
 // clocks in their responses, and the median is used. With an even number of clocks it is the lower median: a key that
 // lives too long is better than one that is lost.
 type clock struct {
-	self raft.ServerID
-	own  func() time.Time
+	self      raft.ServerID
+	own       func() time.Time
+	ownLatest func() time.Time // see latest.go
 
 	mu    sync.Mutex
 	peers map[raft.ServerID]clockSample
@@ -26,6 +27,8 @@ type clock struct {
 type clockSample struct {
 	clock, at time.Time
 	roundTrip time.Duration
+	step      time.Duration // by which the peer's clock may jump
+	ownLatest time.Time     // this node's latest time at the arrival
 }
 
 // maxClockLatency bounds the lag of a peer's clock that is attributed to latency. On a busy machine all peers seem to
@@ -41,18 +44,24 @@ func (r clockSample) now(own, now time.Time) time.Time {
 	return least
 }
 
-func newClock(self raft.ServerID, own func() time.Time) *clock {
-	return &clock{self: self, own: own, peers: make(map[raft.ServerID]clockSample)}
+func newClock(self raft.ServerID, own, ownLatest func() time.Time) *clock {
+	if ownLatest == nil {
+		ownLatest = own
+	}
+	return &clock{self: self, own: own, ownLatest: ownLatest, peers: make(map[raft.ServerID]clockSample)}
 }
 
 // Now implements transport.Clock.
 func (c *clock) Now() time.Time { return c.own() }
 
+// Latest implements transport.Clock.
+func (c *clock) Latest() time.Time { return c.ownLatest() }
+
 // Heard records a peer's clock.
-func (c *clock) Heard(peer raft.ServerID, clock time.Time, took time.Duration) {
+func (c *clock) Heard(peer raft.ServerID, clock time.Time, step, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.peers[peer] = clockSample{clock, time.Now(), took}
+	c.peers[peer] = clockSample{clock: clock, at: time.Now(), roundTrip: took, step: step, ownLatest: c.ownLatest().Round(0)}
 }
 
 // next returns the timestamp of the next entry; log is that of the last one. The result never decreases, and advances

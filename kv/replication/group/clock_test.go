@@ -35,14 +35,14 @@ func TestClockGoesByTheMajority(t *testing.T) {
 	} {
 		check := func(t *testing.T) {
 			start := time.Now()
-			clock := newClock("a", func() time.Time { return time.Now().Add(c.own) })
+			clock := newClock("a", func() time.Time { return time.Now().Add(c.own) }, nil)
 			for i, ahead := range c.peers {
 				switch ahead {
 				case never:
 				case silent:
-					clock.Heard(five[i+1], time.Time{}, 0)
+					clock.Heard(five[i+1], time.Time{}, 0, 0)
 				default:
-					clock.Heard(five[i+1], time.Now().Add(ahead), 0)
+					clock.Heard(five[i+1], time.Now().Add(ahead), 0, 0)
 				}
 			}
 			got := clock.next(five[:c.voters], start.Add(c.log))
@@ -65,9 +65,9 @@ func testClockKnowsThatAnswersTakeTime(t *testing.T) {
 		{0, 40 * ms, 50 * ms, 0}, {0, 40 * ms, 10 * ms, -40 * ms}, {30 * ms, 0, 50 * ms, 30 * ms}, {3000 * ms, 0, 5000 * ms, 0}, {-40 * ms, 0, 50 * ms, 0},
 	} {
 		start := time.Now()
-		clock := newClock("a", func() time.Time { return time.Now().Add(c.ahead) })
+		clock := newClock("a", func() time.Time { return time.Now().Add(c.ahead) }, nil)
 		for _, peer := range []raft.ServerID{"b", "c"} {
-			clock.Heard(peer, time.Now().Add(-c.way), c.took)
+			clock.Heard(peer, time.Now().Add(-c.way), 0, c.took)
 		}
 		got := clock.next([]raft.ServerID{"a", "b", "c"}, start.Add(-time.Hour))
 		if off := got.Sub(start.Add(c.want)); off < 0 || off > time.Since(start) {
@@ -83,7 +83,7 @@ func TestClockSlowsDownWhileItIsAhead(t *testing.T) {
 
 func testClockSlowsDownWhileItIsAhead(t *testing.T) {
 	var ahead time.Duration
-	clock := newClock("a", func() time.Time { return time.Now().Add(ahead) })
+	clock := newClock("a", func() time.Time { return time.Now().Add(ahead) }, nil)
 	alone := []raft.ServerID{"a"}
 	ahead = time.Hour
 	first, began := clock.next(alone, time.Time{}), time.Now()

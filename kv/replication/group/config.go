@@ -93,6 +93,8 @@ type Config struct {
 
 	// Now is the node's wall clock.
 	Now func() time.Time
+	// Latest is the time to which that clock may jump: see timing.WallClock.Latest. Nil: Now.
+	Latest func() time.Time
 
 	// LeaderChanged is called when this replica begins or ends to serve as
 	// leader. It must not block.

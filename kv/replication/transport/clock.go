@@ -1,9 +1,12 @@
 package transport
 
 import (
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftkv/kv/platform/timing"
 )
 
 // Clock collects the clocks of a group's members. Every response to an append carries the follower's clock, so that the
@@ -11,30 +14,38 @@ import (
 type Clock interface {
 	// Now returns this replica's clock.
 	Now() time.Time
-	// Heard records a peer's clock and an upper bound of the response's latency. clock is zero if the peer's release
-	// does not send it. It must not block.
-	Heard(peer raft.ServerID, clock time.Time, took time.Duration)
+	// Latest returns the time to which that clock may jump: see timing.WallClock.Latest.
+	Latest() time.Time
+	// Heard records a peer's clock, the step by which it may jump, and an upper bound of the response's latency. clock is
+	// zero if the peer's release does not send it. It must not block.
+	Heard(peer raft.ServerID, clock time.Time, step, took time.Duration)
 }
 
 // OnClock sets the Clock. It must be called before raft starts.
 func (g *Group) OnClock(c Clock) { g.clock = c }
 
-// appendClock adds this replica's clock to its response to an append, then its Space and its loading flag. Zeros at the end
-// are omitted.
+// appendClock adds this replica's clock to its response to an append, then its Space, its loading flag, and the pending
+// step of its clock in ms. Zeros at the end are omitted.
 func (g *Group) appendClock(response any, payload []byte) []byte {
 	if _, ok := response.(*raft.AppendEntriesResponse); !ok || g.clock == nil {
 		return payload
 	}
-	payload = putNumber(payload, uint64(max(g.clock.Now().UnixMilli(), 0)))
+	now := g.clock.Now()
+	step := g.clock.Latest().Sub(now)
+	steps := step > timing.JumpThreshold // a smaller difference is the time between the two readings
+	payload = putNumber(payload, uint64(max(now.UnixMilli(), 0)))
 	space, loading := HasRoom, g.loading.own != nil && g.loading.own()
 	if g.disk != nil {
 		space = g.disk.Space()
 	}
-	if space != HasRoom || loading {
+	if space != HasRoom || loading || steps {
 		payload = putNumber(payload, uint64(space))
 	}
-	if loading {
-		payload = putBool(payload, true)
+	if loading || steps {
+		payload = putBool(payload, loading)
+	}
+	if steps {
+		payload = putNumber(payload, uint64(step.Milliseconds())+1) //nolint:gosec // positive; the clock was rounded down
 	}
 	return payload
 }
@@ -52,6 +63,10 @@ func (g *Group) appendAnswer(peer raft.ServerID, sent time.Time, payload []byte,
 		space = Space(c.number())
 	}
 	loading := len(c.b) > 0 && c.bool()
+	var step time.Duration
+	if len(c.b) > 0 {
+		step = time.Duration(min(c.number(), math.MaxInt64/uint64(time.Millisecond))) * time.Millisecond //nolint:gosec // it fits
+	}
 	if c.bad || g.clock == nil {
 		return c.err()
 	}
@@ -59,6 +74,6 @@ func (g *Group) appendAnswer(peer raft.ServerID, sent time.Time, payload []byte,
 		g.disk.PeerSpace(peer, space)
 	}
 	g.loading.record(peer, loading)
-	g.clock.Heard(peer, clock, time.Since(sent))
+	g.clock.Heard(peer, clock, step, time.Since(sent))
 	return nil
 }

@@ -42,7 +42,7 @@ type Config struct {
 	Pause func(context.Context, time.Duration)
 	// OtherFaults, if set, returns the faults that the caller has injected so far. The tolerance of deadlines depends on them.
 	OtherFaults func(workBegan time.Time) []FaultSpan
-	// OutvotesFastClock demands exact deadlines although one clock is ahead. That needs several voters in each group and
+	// OutvotesFastClock demands that no key expires early although one clock is ahead. That needs several voters in each group and
 	// bounded latencies, as in the simulator.
 	OutvotesFastClock bool
 	// Workloads are what clients do; none: all. Without Followers they read from leaders

@@ -51,9 +51,22 @@ func KeepsTime(kind faultinject.Kind) bool {
 // tolerance bounds how early and how late a key may expire whose SET took effect between from and to. The spans of active faults
 // must end at the present time. outvotes is Config.OutvotesFastClock.
 func tolerance(faults []FaultSpan, from, to, ttl time.Duration, outvotes bool) (early, late time.Duration) {
-	both := baseTolerance + clockSkew(faults, from, to+ttl, outvotes)
+	skew := clockSkew(faults, from, to+ttl)
+	early, late = baseTolerance+skew, baseTolerance+skew
+	if outvotes && isOneFastClock(faults) { // it still prolongs a key if the leader lacks a response of another voter
+		early = baseTolerance
+	}
 	// Late responses only hold the time back, so they shorten a key's life only if the time is behind at its SET.
-	return both + responseLag(faults, from, to), both + responseLag(faults, from, to+ttl)
+	return early + responseLag(faults, from, to), late + responseLag(faults, from, to+ttl)
+}
+
+func isOneFastClock(faults []FaultSpan) bool {
+	clocks := clockFaults(faults)
+	return len(clocks) == 1 && clocks[0].Kind == faultinject.Clock && clocks[0].Time > 0
+}
+
+func clockFaults(faults []FaultSpan) []FaultSpan {
+	return slices.DeleteFunc(slices.Clone(faults), func(f FaultSpan) bool { return !f.OfClock() })
 }
 
 // responseLag bounds how far late responses may hold a group's time back during an interval.
@@ -70,11 +83,8 @@ func responseLag(faults []FaultSpan, from, to time.Duration) (lag time.Duration)
 }
 
 // clockSkew bounds how far wrong clocks may move a group's time during an interval.
-func clockSkew(faults []FaultSpan, from, to time.Duration, outvotes bool) (skew time.Duration) {
-	clocks := slices.DeleteFunc(slices.Clone(faults), func(f FaultSpan) bool { return !f.OfClock() })
-	if outvotes && len(clocks) == 1 && clocks[0].Kind == faultinject.Clock && clocks[0].Time > 0 {
-		return 0
-	}
+func clockSkew(faults []FaultSpan, from, to time.Duration) (skew time.Duration) {
+	clocks := clockFaults(faults)
 	slices.SortStableFunc(clocks, func(a, b FaultSpan) int { return cmp.Compare(a.From, b.From) })
 	var active []FaultSpan
 	for _, f := range clocks {

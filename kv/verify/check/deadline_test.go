@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ func TestToleranceFollowsTheFaults(t *testing.T) {
 		outvotes bool
 	}{
 		{[]string{"kill n1", "uncertain 10%"}, 11 * s, 0, false},
-		{[]string{"clock n1 +2s"}, 11 * s, 0, true},
+		{[]string{"clock n1 +2s"}, 11 * s, 4*s + maxLatency, true},
 		{[]string{"clock n1 +2s"}, 11 * s, 4*s + maxLatency, false},
 		{[]string{"clock n1 +2s", "clock n2 +2s"}, 11 * s, 4*s + maxLatency, true},
 		{[]string{"clock n1 +2s", "clock n1 +3s"}, 11 * s, 10*s + maxLatency, true},
@@ -35,9 +36,12 @@ func TestToleranceFollowsTheFaults(t *testing.T) {
 			}
 			faults = append(faults, FaultSpan{f, 10 * s, 12 * s})
 		}
-		_, late := tolerance(faults, c.at, c.at, s, c.outvotes)
+		early, late := tolerance(faults, c.at, c.at, s, c.outvotes)
 		if got := late - baseTolerance; got != c.want {
 			t.Errorf("%q at %v widen the tolerance by %v, want %v", c.lines, c.at, got, c.want)
+		}
+		if outvoted := c.outvotes && slices.Equal(c.lines, []string{"clock n1 +2s"}); outvoted && early != baseTolerance {
+			t.Errorf("an outvoted clock lets keys expire %v early", early)
 		}
 	}
 }
