@@ -38,7 +38,8 @@ const (
 	SessionOwnersLevel = 8 // a session belongs to a user
 	Redis8Level        = 8 // the commands that came with Redis 8
 
-	LatestTimeLevel = 9 // times to live count from the latest time that the group's clocks allow, which entries carry
+	LatestTimeLevel  = 9 // times to live count from the latest time that the group's clocks allow, which entries carry
+	AtomicFlushLevel = 9 // FLUSHDB and FLUSHALL are one command that names its slots: database.Flush
 
 	// NewestLevel is the highest level that this program supports.
 	NewestLevel = 9

@@ -106,6 +106,9 @@ func TestEarlierVersionsOpen(t *testing.T) {
 			if sample == levelEightSample {
 				wantLevelEight(t, client)
 			}
+			if sample == levelNineSample {
+				wantLevelNine(t)
+			}
 			if _, err := client.Must("SET", "key:1", "new"); err != nil {
 				t.Error(err)
 			}

@@ -199,7 +199,7 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 		if past.Next == nil {
 			return nil, true, fmt.Errorf("group %d has no entry %d yet: the last log index is %d", group, until.Before, past.Index)
 		}
-		p.flushed = flushedBy(past.Next)
+		p.flushed = flushedBy(past)
 		until, lastCommit = momentBefore(past)
 	}
 	if err == nil {

@@ -102,7 +102,7 @@ type versionTracker struct {
 	last   store.Item
 	exists bool
 	text   string // of last
-	flush  string // the command of the prepared transaction, if that is FLUSHALL
+	flush  string // the command of the prepared transaction, if that is a flush
 }
 
 func (v *versionTracker) replay(past *archive.Replayer) ([]Version, error) {
@@ -180,6 +180,10 @@ func (v *versionTracker) changedBy(log *raft.Log, exists bool, before store.Item
 			return
 		}
 		if _, isMark := database.ParseFlushMark(args); isMark {
+			return
+		}
+		if f, isFlush := database.ParseFlush(args); isFlush {
+			by = f.Name
 			return
 		}
 		if fsm.CommitsRestore(args) {

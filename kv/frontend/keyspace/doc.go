@@ -5,12 +5,9 @@
 // reads one of its replicas will do. A scan of all masters finds every key even if leaders change or slots move, because a node still
 // answers for the slots that it led in the last 10 minutes (for KEYS, in the last minute). A node that restarts forgets these slots.
 //
-// Most of these commands do not see a single moment:
+// FLUSHALL and FLUSHDB take effect at one moment (flush.go). The other commands do not see a single moment:
 //
-//   - SCAN, KEYS, DBSIZE and FLUSHDB visit one group after the other, as watches do. So they may see only a part of a concurrent
+//   - SCAN, KEYS and DBSIZE visit one group after the other, as watches do. So they may see only a part of a concurrent
 //     transaction across groups.
 //   - In a group of more than 32,768 keys KEYS works in steps, but finds all keys that exist throughout the call.
-//   - FLUSHDB works in steps. Of two writes that arrive while it runs, it may keep the first and remove the second.
-//   - At the Redis port FLUSHALL reaches each group at a different time, so it may miss slots that are moving.
-//   - Just after most keys of a large data set have expired, RANDOMKEY may return nil although some remain.
 package keyspace

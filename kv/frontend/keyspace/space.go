@@ -149,38 +149,6 @@ func (s *Space) Random(db int) kv.Reply {
 	return out
 }
 
-// Flush answers FLUSHALL and FLUSHDB: it empties the groups that this node leads.
-func (s *Space) Flush(args [][]byte) kv.Reply {
-	switch _, replies, failed := s.sweepMarked(0, func(p routing.Part) kv.Reply { return s.onPart(p, args) }); {
-	case failed != nil:
-		return *failed
-	case len(replies) == 0:
-		return emptyReply(args)
-	}
-	return kv.OK
-}
-
-// FlushDatabase answers FLUSHDB in a cluster that has databases. Each group is asked again and again, for a part of the
-// keys each time: others go on meanwhile.
-func (s *Space) FlushDatabase(db int) kv.Reply {
-	_, replies, failed := s.sweepMarked(db, func(p routing.Part) (r kv.Reply) {
-		for more := hasDatabase(p, db); more; more = r.Kind == kv.Int && r.Int > 0 {
-			r = s.onPart(p, execute.ClearCommand(db, r.Int))
-		}
-		if db > 0 && r.Kind == kv.Int { // this fails if the database's slot has left meanwhile, and the sweep starts over
-			r = s.ofDatabase(db, "dbsize")(p)
-		}
-		return r
-	})
-	switch {
-	case failed != nil:
-		return *failed
-	case len(replies) == 0 && s.node.Undivided():
-		return kv.ErrNoLeader.Reply()
-	}
-	return kv.OK
-}
-
 // Wait answers WAIT: how many other replicas have every acknowledged write: those of
 // a quorum, by construction.
 func (s *Space) Wait(args [][]byte) kv.Reply {

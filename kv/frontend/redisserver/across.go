@@ -29,12 +29,15 @@ func (c *conn) spansGroups() bool {
 	return c.standalone && c.server.hasTransactions()
 }
 
-func (s *Server) hasTransactions() bool {
+func (s *Server) hasTransactions() bool { return s.hasLevel(agreed.TransactionsLevel) }
+
+// hasLevel reports whether the cluster has reached a feature level.
+func (s *Server) hasLevel(wanted int) bool {
 	if s.opts.Cluster == nil {
 		return false
 	}
 	level, _ := s.opts.Cluster.FeatureLevel()
-	return level >= agreed.TransactionsLevel
+	return level >= wanted
 }
 
 // awaitLevel holds the first commands of a starting node until it knows the feature level, which decides the keys and
@@ -227,7 +230,7 @@ const errGroupUnavailable kv.ReplyError = "CLUSTERDOWN group 0 or the group of o
 // untilDelivered retries routing.ErrUndelivered for up to routing.HandoverTimeout.
 func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 	for until := time.Now().Add(routing.HandoverTimeout); ; timing.Pause(c.server.ctx, routing.PollInterval) {
-		if !c.spansGroups() {
+		if !c.server.hasTransactions() {
 			return errCrossSlotUpgrade.Reply()
 		}
 		r := try()
@@ -243,6 +246,12 @@ func (c *conn) untilDelivered(try func() kv.Reply) kv.Reply {
 // jobOf returns the job that runs a transaction's data commands in a workspace. For oneGroup see txn.Workspace.MarkOneGroup.
 func (c *conn) jobOf(t *transaction, oneGroup bool) txn.Job {
 	queue := t.dataCommands()
+	if t.flush != nil {
+		return func(on *txn.Workspace) (kv.Reply, error) {
+			r, err := on.Flush(queue[0].Args[0], *t.flush)
+			return kv.ArrayReply(r), err
+		}
+	}
 	if t.pipelined {
 		commands := make([]command.Parsed, len(queue))
 		for i, q := range queue {

@@ -352,7 +352,7 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, t *transaction) (kv.Reply, 
 func (c *conn) executeQueued(on *txn.Workspace, q *queued, call *scriptCall, alone bool) (kv.Reply, error) {
 	switch {
 	case alone && on.SpansGroups() && q.Spec.Name == "flushall":
-		return on.FlushAll(q.Args), nil
+		return on.FlushAll(q.Args)
 	case alone && on.SpansGroups() && q.Inner != nil:
 		return on.ExecuteOnce(q.Spec.Parse(c.withUser(q.Args)))
 	case txn.IsKeyspaceCommand(q.Spec):

@@ -58,24 +58,6 @@ func onAllKeys(on *txn.Workspace, db int, spec *command.Spec, args [][]byte) (kv
 	return on.ExecuteOnKeyspace(db, spec, args)
 }
 
-// flush serves FLUSHALL and FLUSHDB.
-func flush(c *conn, args [][]byte) kv.Reply {
-	if c.node.Topology().SelfIsReplica() {
-		return kv.ErrReadOnly.Reply()
-	}
-	if !txn.IsValidFlush(args) {
-		return command.ErrSyntax.Reply()
-	}
-	switch cmd, undivided := command.Parse(args), c.node.Undivided(); {
-	case cmd.Spec.Name == "flushdb" && (undivided || c.server.hasTransactions()):
-		return c.keys.FlushDatabase(c.db)
-	case !undivided && c.spansGroups():
-		t := c.transactionOf(cmd)
-		return c.replyOf(t, c.executeAcross(t, nil))
-	}
-	return c.keys.Flush(args)
-}
-
 // onKey answers OBJECT or MEMORY by fn, on the state that holds their key.
 func (c *conn) onKey(args [][]byte, fn func(x *execute.Ctx, it store.Item, found bool) kv.Reply) kv.Reply {
 	slot := shard.Slot(args[2])

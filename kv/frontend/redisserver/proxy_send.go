@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/group"
@@ -53,6 +54,7 @@ type proxiedRequest struct {
 	Watches   []command.Watch `json:",omitempty"`
 	Missing   []missing       `json:",omitempty"`
 	Pipelined bool            `json:",omitempty"` // only to the coordinator. If it has parts, each begins with MULTI
+	Flush     *database.Flush `json:",omitempty"` // only to the coordinator, with the client's command
 	// Messages asks for the messages of committed scripts, so that the client's node publishes them in the client's order. Each
 	// follows the reply as an array: the number of its command, and the arguments of PUBLISH. The receiver may instead publish
 	// them itself, as earlier releases do.
@@ -238,7 +240,7 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 		return r
 	}
 	e := c.newProxiedRequest(t.db)
-	e.Exec, e.Watches, e.Missing, e.Pipelined = true, t.watches, t.missing, t.pipelined
+	e.Exec, e.Watches, e.Missing, e.Pipelined, e.Flush = true, t.watches, t.missing, t.pipelined, t.flush
 	// Messages that return with the reply are lost with it. That is the price of their order among the client's other messages.
 	ordered := c.hasPublished || !c.isAlone() || len(t.dataCommands()) < len(t.queue)
 	var commands []byte

@@ -78,7 +78,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 		return nil, fmt.Errorf("invalid proxied request: %w", err)
 	}
 	queue, err := e.parseCommands(rest)
-	t := &transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB, pipelined: e.Pipelined}
+	t := &transaction{queue: queue, watches: e.Watches, missing: e.Missing, db: e.DB, pipelined: e.Pipelined, flush: e.Flush}
 	if err == nil && e.Exec {
 		if e.Pipelined && isForCoordinator(fence) {
 			t.splitIntoParts()
@@ -181,6 +181,9 @@ func (s *Server) compileAll(queue []*queued) (bySHA map[string]*script.Script) {
 
 // checkProxied refuses the commands that no node sends in a transaction, and that a workspace cannot execute.
 func (t *transaction) checkProxied(coordinator bool) error {
+	if t.flush != nil && (!coordinator || len(t.queue) != 1 || !fsm.IsFlush(t.queue[0].Args) || !t.flush.Valid()) {
+		return errors.New("the flush is malformed")
+	}
 	for _, q := range t.queue {
 		valid := transactional(q.Spec) || txn.IsKeyspaceCommand(q.Spec)
 		switch {

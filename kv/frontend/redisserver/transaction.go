@@ -11,6 +11,7 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
@@ -36,11 +37,12 @@ type transaction struct {
 	unguarded map[string]kv.ReplyError // the keys whose WATCH has failed (failedwatch.go)
 
 	// For a command that is executed as a transaction (across.go):
-	script    *scriptCall    // set if it is a script
-	pipelined bool           // only a prefix of its commands or parts need run, and it is tried once (share.go)
-	parts     []*transaction // the jobs of a pipeline, whose commands make up queue (share.go)
-	result    kv.Reply       // of a job that has been executed
-	abandoned func() bool    // if set and true, it must not commit; any goroutine may call it
+	flush     *database.Flush // set if it is a flush of several groups (flush.go)
+	script    *scriptCall     // set if it is a script
+	pipelined bool            // only a prefix of its commands or parts need run, and it is tried once (share.go)
+	parts     []*transaction  // the jobs of a pipeline, whose commands make up queue (share.go)
+	result    kv.Reply        // of a job that has been executed
+	abandoned func() bool     // if set and true, it must not commit; any goroutine may call it
 }
 
 // missing is a watched key that was not there, with its store.Store.DeleteMark. The log does not tell whether it has come

@@ -11,7 +11,7 @@ import (
 	"raftkv/kv/replication/fsm"
 )
 
-// This file has the jobs across groups that are neither MULTI nor scripts: pipelines, RAFTKV.ONCE and FLUSHALL.
+// This file has the jobs across groups that are neither MULTI nor scripts: pipelines and RAFTKV.ONCE.
 
 const (
 	// pipelineFetch is the number of commands of a pipeline whose keys are fetched together.
@@ -76,35 +76,3 @@ func (p *Workspace) ExecuteOnce(cmd command.Parsed) (kv.Reply, error) {
 
 // SpansGroups reports whether the workspace may hold keys of any groups. p may be nil.
 func (p *Workspace) SpansGroups() bool { return p != nil && p.groups != nil }
-
-// FlushAll executes FLUSHALL as the only command of a job across groups. It locks all slots instead of reading the keys,
-// so it costs the same for any number of them.
-func (p *Workspace) FlushAll(args [][]byte) kv.Reply {
-	if !IsValidFlush(args) {
-		return command.ErrSyntax.Reply()
-	}
-	if p.Isolate(); p.completed == 0 { // otherwise the job is undone
-		p.flush = cloneArgs(args[:1])
-	}
-	return kv.OK
-}
-
-// IsValidFlush reports whether FLUSHALL or FLUSHDB has valid arguments.
-func IsValidFlush(args [][]byte) bool {
-	return len(args) == 1 || len(args) == 2 && (command.Is(args[1], "sync") || command.Is(args[1], "async"))
-}
-
-// addFlush makes the steps empty all groups. Each votes yes only if it serves exactly the slots of its step.
-func (p *Workspace) addFlush(steps map[uint32]*fsm.Step) {
-	m := p.groups.shardMap
-	for _, g := range m.DataGroups() {
-		slots := m.SlotsOf(g.ID)
-		if len(slots) == 0 {
-			continue
-		}
-		if steps[g.ID] == nil {
-			steps[g.ID] = &fsm.Step{Prepare: true}
-		}
-		steps[g.ID].Slots, steps[g.ID].Effects = slots, [][][]byte{p.flush}
-	}
-}

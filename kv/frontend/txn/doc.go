@@ -44,8 +44,8 @@
 //
 // A script works on copies, and keys get their versions only at the commit. So it differs from one in Redis in these points:
 //
-//   - KEYS, SCAN, DBSIZE, FLUSHDB and FLUSHALL see the script's changes, but may miss a key that another client adds meanwhile. Deleted
-//     keys count against the script's size limit. The same holds in a MULTI.
+//   - KEYS, SCAN and DBSIZE see the script's changes, but may miss a key that another client adds meanwhile. The keys that FLUSHDB and
+//     FLUSHALL delete count against the script's size limit (flush.go). The same holds in a MULTI.
 //   - INFO does not see the script's changes. MEMORY and OBJECT see them only in a script across groups. In a MULTI, these two and the
 //     commands about the connection or the node are answered after the others.
 //   - INFO commandstats counts a script's commands at the node that runs it, once for each try. PUBLISH returns the number of
@@ -74,7 +74,7 @@
 // # Details of two-phase commit
 //
 // A group executes only commands on its own keys, so split.go rewrites the others: LMOVE becomes a pop and a push, and RENAME becomes DEL
-// and RESTORE. Each key expires by its own group's time (groupclocks.go). kv/replication/fsm/twophase_effects.go covers FLUSHALL and
+// and RESTORE. Each key expires by its own group's time (groupclocks.go). kv/replication/fsm/twophase_effects.go covers flushes and
 // RAFTKV.ONCE.
 //
 // The leader defers a write to a locked slot, and logs it directly after the resolve step. If one reaches the log anyway, the state

@@ -28,7 +28,7 @@ func (p *Workspace) errSize(bytes int) kv.ReplyError {
 // nothing was written.
 func (p *Workspace) encodeTransaction(limit int) ([]byte, error) {
 	commands, err := p.effects(limit)
-	if len(commands) == 0 {
+	if len(commands) == 0 || len(p.readSet) == 0 { // without keys there can only be a flush that has found nothing
 		return nil, err
 	}
 	var watches []command.Watch

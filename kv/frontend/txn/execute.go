@@ -8,6 +8,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
@@ -166,8 +167,9 @@ func cloneArgs(args [][]byte) [][]byte {
 func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
 	changes, commands, size, rewritten, freed := 0, 0, 0, 0, 0
 	var usage execute.Usage
+	var flushed [database.Count]bool
 	if p != nil {
-		usage, rewritten, freed = p.usage, len(p.rewritten), len(p.freed)
+		usage, rewritten, freed, flushed = p.usage, len(p.rewritten), len(p.freed), p.flushed
 		if commands, size = len(p.commands), p.size; p.ctx.Store != nil {
 			changes = p.ctx.Store.Savepoint()
 		}
@@ -177,9 +179,11 @@ func (p *Workspace) Attempt(run Job) (reply kv.Reply, failed bool, err error) {
 	if !is {
 		return reply, false, err
 	}
+	if p != nil {
+		p.commands, p.size, p.usage, p.flushed = p.commands[:commands], size, usage, flushed
+	}
 	if p != nil && p.ctx.Store != nil {
 		p.ctx.Store.RollbackTo(changes)
-		p.commands, p.size, p.usage = p.commands[:commands], size, usage
 		p.undoRewrites(rewritten)
 		p.undoFreed(freed)
 		if errors.Is(p.fetchErr, own) {

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -17,7 +16,7 @@ import (
 	"raftkv/shard"
 )
 
-// Keyspace commands (KEYS, SCAN, DBSIZE, FLUSHDB, FLUSHALL) see the state of the groups overlaid with the workspace. Only the
+// KEYS, SCAN and DBSIZE see the state of the groups overlaid with the workspace. Only the
 // read set is validated, because validating the set of all keys would conflict with every writer of the group. So
 // phantoms are possible: a key that another client adds or removes meanwhile may or may not be seen, as in a plain
 // SCAN.
@@ -49,25 +48,21 @@ func (p *Workspace) ExecuteOnKeyspace(db int, spec *command.Spec, args [][]byte)
 	case "keys", "scan":
 		return p.answerSearch(spec, args)
 	}
-	if !IsValidFlush(args) {
-		return command.ErrSyntax.Reply(), nil
-	}
-	for each := range database.Count {
-		if each == db || spec.Name == "flushall" {
-			if err := p.flushDatabase(each); err != nil {
-				return kv.Reply{}, err
-			}
-		}
-	}
-	return kv.OK, nil
+	return p.flushAmongCommands(db, args)
 }
 
 // dbSize answers DBSIZE.
 func (p *Workspace) dbSize(db int) (_ kv.Reply, err error) {
 	n := 0
-	if p.groups == nil {
+	switch {
+	case p.flushed[db] && p.ctx.Store == nil:
+		return kv.IntReply(0), nil
+	case p.flushed[db]:
+		n, _ = p.ctx.Store.Database(db)
+		return kv.IntReply(int64(n)), nil
+	case p.groups == nil:
 		err = p.view(nil, allValues, func(st *store.Store) { n, _ = st.Database(db) })
-	} else {
+	default:
 		var sizes []kv.Reply
 		sizes, err = p.queryGroups(keyspaceQuery{Database: db})
 		for _, size := range sizes {
@@ -130,14 +125,17 @@ func (p *Workspace) search(args [][]byte) kv.Reply {
 	}
 	prefix, spec := database.Prefix(s.Database()), command.Lookup(args[0])
 	reply := p.searchState(args)
-	if reply.Kind == kv.Error || p.ctx.Store == nil {
+	if reply.Kind == kv.Error {
 		return reply
 	}
 	found := &reply.Elems
 	if spec.Name == "scan" {
 		found = &reply.Elems[1].Elems
 	}
-	*found = slices.DeleteFunc(*found, func(name kv.Reply) bool { return p.byKey[prefix+string(name.Str)] != nil })
+	*found = slices.DeleteFunc(*found, func(name kv.Reply) bool { return p.flushed[s.Database()] || p.byKey[prefix+string(name.Str)] != nil })
+	if p.ctx.Store == nil {
+		return reply
+	}
 	if spec.Name == "keys" {
 		*found = append(*found, p.run(spec, args).Elems...)
 		return reply
@@ -158,27 +156,4 @@ func (p *Workspace) search(args [][]byte) kv.Reply {
 		again[1], more = page.Elems[0].Str, at != 0 && (next == 0 || at < next)
 	}
 	return reply
-}
-
-// flushDatabase deletes the keys of a database page by page, so that one with too many keys fails early.
-func (p *Workspace) flushDatabase(db int) error {
-	prefix := database.Prefix(db)
-	scan := [][]byte{[]byte("scan"), []byte("0"), []byte("match"), []byte(prefix + "*"), []byte("count"), []byte("4096")}
-	for more := true; more; {
-		page := p.search(scan)
-		if page.Kind == kv.Error {
-			return cmp.Or[error](searchFailure(&page), kv.ReplyError(page.Str))
-		}
-		del := [][]byte{[]byte("DEL")}
-		for _, name := range page.Elems[1].Elems {
-			del = append(del, []byte(prefix+string(name.Str)))
-		}
-		if len(del) > 1 {
-			if _, err := p.Execute(command.Parse(del)); err != nil {
-				return err
-			}
-		}
-		scan[1], more = page.Elems[0].Str, keyspace.NextCursor(&page) != 0
-	}
-	return nil
 }

@@ -123,7 +123,7 @@ func (p *Workspace) accept(c *readEntry, k keyCopy) error {
 	c.original, c.exists, c.modRevision, c.deleteMark = k.Item, k.Exists, k.ModRevision, k.DeleteMark
 	c.locked, c.omitted, c.shared = k.Locked, k.Omitted, k.shared
 	switch {
-	case p.groups != nil && p.groups.clocks[c.group].expiredEarly(c):
+	case p.groups != nil && p.groups.clocks[c.group].expiredEarly(c), p.isFlushed(c):
 		return errConflict
 	case k.shared != nil:
 		return nil

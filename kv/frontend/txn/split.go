@@ -140,8 +140,7 @@ func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err
 		return nil, false, err
 	}
 	steps = make(map[uint32]*fsm.Step)
-	stepOf := func(key []byte) *fsm.Step {
-		id := p.groups.groupOf(key)
+	stepOf := func(id uint32) *fsm.Step {
 		if steps[id] == nil {
 			steps[id] = &fsm.Step{Prepare: true}
 		}
@@ -149,7 +148,7 @@ func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err
 	}
 	firstKeys, validUntil := make(map[uint32][]byte), make(map[uint32]int64)
 	for _, c := range p.readSet {
-		step := stepOf(c.key)
+		step := stepOf(p.groups.groupOf(c.key))
 		if firstKeys[c.group] == nil {
 			firstKeys[c.group] = c.key
 		}
@@ -161,17 +160,18 @@ func (p *Workspace) prepareSteps() (steps map[uint32]*fsm.Step, writes bool, err
 		}
 	}
 	for _, args := range effects {
-		step := stepOf(command.Parse(args).Key())
-		step.Effects = append(step.Effects, args)
+		if !fsm.IsFlush(args) {
+			step := stepOf(p.groups.groupOf(command.Parse(args).Key()))
+			step.Effects = append(step.Effects, args)
+		} else if err := p.addFlush(stepOf, args); err != nil {
+			return nil, false, err
+		}
 	}
 	for id, key := range firstKeys { // blind writes have no conditions
 		step := steps[id]
 		step.Watches = p.appendPreconditions(step.Watches, key, validUntil[id], len(step.Effects) > 0)
 	}
-	if p.flush != nil {
-		p.addFlush(steps)
-	}
-	return steps, len(effects) > 0 || p.flush != nil, nil
+	return steps, len(effects) > 0, nil
 }
 
 // usedSlots adds the slots of all keys that the jobs have tried to use to those of their groups.

@@ -102,9 +102,6 @@ func (t *transaction) prepareWorkspace(x *Workspace) error {
 		step.Slots = append(step.Slots, t.locks[id]...)
 	}
 	err = t.prepare(steps, group.Admission{Needed: x.common.essential, Worker: x.common.worker, Shrinks: x.Growth() <= 0})
-	if x.flush != nil && errors.Is(err, errConflict) { // slots are moving, which locks would only delay
-		return errUnavailable
-	}
 	if t.sent = errors.Is(err, errConflict); err == nil && writes {
 		t.voters = slices.Sorted(maps.Keys(steps))
 	}
@@ -145,6 +142,8 @@ func (t *transaction) prepare(steps map[uint32]*fsm.Step, a group.Admission) (er
 		switch refusal := kv.ReplyError(vote.Str); {
 		case vote.Kind == kv.Int:
 			t.commit.Time = max(t.commit.Time, vote.Int)
+		case refusal == kv.ErrUnserved && slices.ContainsFunc(steps[id].Effects, fsm.IsFlush): // locks would only delay the move
+			unavailable = true
 		case vote.Kind == kv.NilArray || refusal == kv.ErrUnserved: // the next run fails only the jobs whose slots move
 			if err == nil {
 				err = errConflict

@@ -8,6 +8,7 @@ import (
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
@@ -74,9 +75,9 @@ type Workspace struct {
 	commands     [][][]byte
 	size         int            // of commands, in bytes
 	fetchErr     error          // why a fetch failed in the middle of a command
-	flush        [][]byte       // the only effect, in all groups: see FlushAll
 	deferred     map[int64]bool // deadlines that were left out of commands: see deadlines.go
 
+	flushed   [database.Count]bool // see flush.go
 	blind     blindWrites
 	rewritten []*readEntry // see underlocks.go
 

@@ -54,7 +54,7 @@ var differences = map[string]string{
 	"ssubscribe":          "Any node takes it, and it goes on when the slot moves.",
 	"slowlog|get":         "The time counts from the arrival to the reply, including the log and other nodes. Of commands that were executed together, the first is kept.",
 	"flushall":            flushes,
-	"flushdb":             flushes + " It removes the keys of the selected database, in steps.",
+	"flushdb":             flushes,
 	"hgetdel":             own + " Redis 8 has it.",
 	"hgetex":              own + " Redis 8 has it.",
 	"hsetex":              own + " Redis 8 has it.",

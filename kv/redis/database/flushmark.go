@@ -8,10 +8,10 @@ import "fmt"
 // A mark is a FLUSHDB with invalid arguments. All releases answer it with a syntax error and change nothing, so it needs no feature
 // level.
 type FlushMark struct {
-	ID       string // of the client's command
-	Database int    // 0 for FLUSHALL
-	First    bool   // the command has removed no key yet
-	AllSlots bool   // the command covers the cluster, and not only the groups of one node
+	ID       string `json:"id,omitempty"`    // of the client's command
+	Database int    `json:"db,omitempty"`    // 0 for FLUSHALL
+	First    bool   `json:"first,omitempty"` // the command has removed no key yet
+	AllSlots bool   `json:"all,omitempty"`   // the command covers the cluster, and not only the groups of one node
 }
 
 const (

@@ -8,6 +8,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -159,7 +160,7 @@ func ClearCommand(db int, cursor int64) [][]byte {
 }
 
 func flushDB(c *Ctx, a [][]byte) kv.Reply {
-	if len(a) != 3 || c.Level < agreed.CollectionsLevel {
+	if _, atomic := database.ParseFlush(a); atomic || len(a) != 3 || c.Level < agreed.CollectionsLevel {
 		return flush(c, a)
 	}
 	db, known := parseInt(a[1])
@@ -179,10 +180,36 @@ func flushDB(c *Ctx, a [][]byte) kv.Reply {
 }
 
 func flush(c *Ctx, a [][]byte) kv.Reply {
+	if f, ok := database.ParseFlush(a); ok {
+		return c.flushAtomically(f)
+	}
 	if len(a) > 2 || len(a) == 2 && !command.IsOption(a[1], "sync") && !command.IsOption(a[1], "async") {
 		return command.ErrSyntax.Reply()
 	}
 	c.Store.Clear()
+	return kv.OK
+}
+
+func (c *Ctx) flushAtomically(f database.Flush) kv.Reply {
+	left := func() int {
+		if f.All() {
+			return c.Store.Len()
+		}
+		keys, _ := c.Store.Database(f.Database)
+		return keys
+	}
+	switch {
+	case c.Level < agreed.AtomicFlushLevel:
+		return kv.ErrNotReady.Reply()
+	case f.ID == "" && left() == 0: // its transaction has deleted the keys one by one, so watches need not start over
+		return kv.OK
+	case f.All():
+		c.Store.Clear()
+		return kv.OK
+	}
+	for cursor, more := uint64(0), true; more; more = cursor != 0 && left() > 0 {
+		cursor, _ = c.Store.ClearDatabase(f.Database, cursor, agreed.ClearedAtOnce)
+	}
 	return kv.OK
 }
 

@@ -16,7 +16,7 @@ import (
 //   - The state machine refuses commands on locked slots. It also refuses the rest of their entry, which may have later
 //     commands of the same client. The leader avoids both by deferring such proposals (kv/replication/group).
 //   - Readers outside the log must check Locks inside View.
-//   - A migration cannot freeze a locked slot, or activate one in a group whose FLUSHALL is prepared.
+//   - A migration cannot freeze a locked slot, or activate one in a group whose flush is prepared.
 
 // Locks are the locks of one prepared transaction. They are immutable, and nil means that there are none.
 type Locks struct {

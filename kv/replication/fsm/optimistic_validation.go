@@ -72,7 +72,7 @@ func (s *state) validate(watches []command.Watch, commands [][][]byte) (refusal 
 		if err != "" && s.level >= agreed.UndividedLevel && !s.undivided() { // earlier it was the reply of that command
 			return err.Reply(), false
 		}
-		if hasKeys && !s.slots.state[slot].Serves() {
+		if hasKeys && !s.slots.state[slot].Serves() || !hasKeys && s.missesSlotsOfFlush(c) {
 			return kv.ErrUnserved.Reply(), false
 		}
 	}

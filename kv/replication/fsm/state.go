@@ -7,6 +7,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/changelog"
@@ -198,7 +199,7 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 		if err != "" {
 			return err.Reply()
 		}
-		if hasKeys && !s.slots.state[slot].Serves() {
+		if hasKeys && !s.slots.state[slot].Serves() || !hasKeys && s.missesSlotsOfFlush(args) {
 			return kv.ErrUnserved.Reply()
 		}
 	}
@@ -206,6 +207,20 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 		s.live.BeginCommand(spec, args, s.by)
 	}
 	return s.execute(spec, args)
+}
+
+// missesSlotsOfFlush reports whether a command is a database.Flush that names other slots than the group serves.
+func (s *state) missesSlotsOfFlush(args [][]byte) bool {
+	f, ok := database.ParseFlush(args)
+	if !ok {
+		return false
+	}
+	for slot := range shard.Each(f.Slots) {
+		if !s.slots.state[slot].Serves() {
+			return true
+		}
+	}
+	return shard.SlotCount(f.Slots) != s.slots.served
 }
 
 func (s *state) sessionEnds(x *session) { s.events.add(sayForgot, x, nil, 0) }

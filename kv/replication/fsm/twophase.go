@@ -203,3 +203,14 @@ func (f *FSM) LastCommit() Commit {
 	defer f.mu.RUnlock()
 	return f.state.tx.Committed
 }
+
+// PreparedStep returns the ID and the effects of the prepared transaction, or a zero step.
+func (f *FSM) PreparedStep() (step Step) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if p := f.state.tx.Prepared; p != nil {
+		step.ID, step.Prepare = p.ID, true
+		_ = EachCommand(p.Effects, func(args [][]byte) { step.Effects = append(step.Effects, slices.Clone(args)) }) // prepare has encoded them
+	}
+	return step
+}

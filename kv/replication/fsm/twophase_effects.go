@@ -5,12 +5,14 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // The effects of a transaction across groups are data commands on the keys that they name, with two exceptions:
 //
-//	FLUSHALL                                   needs the locks of all slots of all groups
+//	FLUSHALL, or a database.Flush              needs the locks of all slots of the group
 //	RAFTKV.ONCE key client-id seq ECHO reply   makes a session remember a reply, given in RESP3. Clients cannot send it
 //
 // A RAFTKV.ONCE across groups first asks the group of its session, which answers a repetition. Otherwise the command becomes a
@@ -50,8 +52,9 @@ func (s *state) isEffect(spec *command.Spec, args [][]byte) bool {
 	case spec.Name == command.Once:
 		next, _ := s.sessionOfEffect(args)
 		return next != nil
-	case spec.Name == "flushall":
-		return len(args) == 1
+	case IsFlush(args):
+		_, atomic := database.ParseFlush(args)
+		return atomic || spec.Name == "flushall" && len(args) == 1
 	}
 	return spec.OnStore && spec.IsData(args) && spec.Check(args) == nil && len(spec.Patterns(args)) == 0
 }
@@ -66,18 +69,24 @@ func (s *state) refuseEffects(step *Step, locked []shard.Range) kv.ReplyError {
 				return ErrSessionUsed
 			}
 		}
-		if IsFlush(args) && (!slices.Equal(locked, step.Slots) || shard.SlotCount(locked) != s.slots.served) {
+		_, atomic := database.ParseFlush(args) // validate has checked the slots that it names
+		switch {
+		case atomic && s.level < agreed.AtomicFlushLevel:
+			return kv.ErrNotReady
+		case IsFlush(args) && (!atomic && !slices.Equal(locked, step.Slots) || shard.SlotCount(locked) != s.slots.served):
 			return kv.ErrUnserved
 		}
 	}
 	return ""
 }
 
-// IsFlush reports whether an effect is FLUSHALL.
-func IsFlush(effect [][]byte) bool { return command.Is(effect[0], "flushall") }
+// IsFlush reports whether a command is FLUSHALL or FLUSHDB.
+func IsFlush(args [][]byte) bool {
+	return command.Is(args[0], "flushall") || command.Is(args[0], "flushdb")
+}
 
 // flushIsPrepared reports whether the group must not begin to serve more slots. Their source may have applied the same
-// FLUSHALL already, so their keys may be newer than it.
+// flush already, so their keys may be newer than it.
 func (s *state) flushIsPrepared() (found bool) {
 	if p := s.tx.Prepared; p != nil {
 		_ = EachCommand(p.Effects, func(args [][]byte) { found = found || IsFlush(args) }) // prepare has encoded them

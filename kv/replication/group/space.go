@@ -6,7 +6,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
-	"raftkv/kv/redis/command"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/replication/transport"
@@ -90,12 +89,8 @@ func (p *Proposal) class() raftlog.Class {
 // onlyReleases reports whether the commands are flushes, or the fillerCommand that follows one.
 func onlyReleases(commands []byte) bool {
 	flushes := true
-	err := fsm.EachCommand(commands, func(args [][]byte) { flushes = flushes && isFlush(args) })
+	err := fsm.EachCommand(commands, func(args [][]byte) { flushes = flushes && fsm.IsFlush(args) })
 	return flushes && err == nil || string(commands) == fillerCommand
-}
-
-func isFlush(args [][]byte) bool {
-	return command.Is(args[0], "flushall") || command.Is(args[0], "flushdb")
 }
 
 // checkSpace fails if a follower's disk has no room for the entries of an append. The log ends with entry last.

@@ -1,0 +1,44 @@
+package redisserver
+
+import (
+	"raftkv/kv"
+	"raftkv/kv/frontend/routing"
+	"raftkv/kv/frontend/txn"
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/database"
+	"raftkv/shard/agreed"
+)
+
+// flush serves FLUSHALL and FLUSHDB.
+func flush(c *conn, args [][]byte) kv.Reply {
+	if c.node.Topology().SelfIsReplica() {
+		return kv.ErrReadOnly.Reply()
+	}
+	if !txn.IsValidFlush(args) {
+		return command.ErrSyntax.Reply()
+	}
+	switch cmd, undivided := command.Parse(args), c.node.Undivided(); {
+	case c.server.hasLevel(agreed.AtomicFlushLevel):
+		return c.keys.FlushAtomically(args[0], c.db, func(f database.Flush) kv.Reply { return c.flushAcross(cmd, f) })
+	case cmd.Spec.Name == "flushdb" && (undivided || c.server.hasTransactions()):
+		return c.keys.FlushDatabase(c.db)
+	case !undivided && c.spansGroups():
+		t := c.transactionOf(cmd)
+		return c.replyOf(t, c.executeAcross(t, nil))
+	}
+	return c.keys.Flush(args)
+}
+
+// flushAcross makes one attempt to commit a flush of several groups. The caller retries, because the groups may have changed.
+func (c *conn) flushAcross(cmd command.Parsed, f database.Flush) kv.Reply {
+	t := c.transactionOf(cmd)
+	t.flush = &f
+	r := c.fenceEarlierWrites(nil)
+	if r.Kind != kv.Error {
+		r = c.coordinate(t, nil)
+	}
+	if routing.IsUndelivered(&r) {
+		return kv.ErrNoLeader.Reply()
+	}
+	return c.replyOf(t, r)
+}

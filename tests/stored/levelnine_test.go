@@ -1,0 +1,30 @@
+package stored
+
+import (
+	"strings"
+	"testing"
+
+	"raftkv/tests/cluster"
+)
+
+// levelNineSample is levelEightSample after an upgrade, killed before a snapshot. Its log has atomic flushes of the databases 5 and 6,
+// and an entry of version 3 from a moment at which all clocks had jumped 8 hours ahead.
+const levelNineSample = "level-9-wal.tar.gz"
+
+func wantLevelNine(t *testing.T) {
+	t.Helper()
+	conn, err := cluster.Dial("127.0.0.1:6301")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for _, x := range [][2]string{
+		{"EXPIRETIME latest", "2799244228"},
+		{"SELECT 5", "OK"}, {"KEYS *", "[kept]"},
+		{"SELECT 6", "OK"}, {"KEYS *", "[kept]"},
+	} {
+		if reply, err := conn.Do(strings.Fields(x[0])...); err != nil || strings.ReplaceAll(reply.String(), `"`, "") != x[1] {
+			t.Errorf("%s: %s, want %s; %v", x[0], reply, x[1], err)
+		}
+	}
+}
