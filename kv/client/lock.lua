@@ -1,6 +1,6 @@
 #!lua flags=allow-oom
 -- What a lock is, changed by one of its users. The lock is JSON in the key:
---   token   of the last holder; it grows with every one
+--   token   of the last holder; it grows with every one, and is negated by a restore
 --   holder  who has the lock, until the time ends
 --   free    since when nobody has it
 --   queue   who wait, in order; each must ask again before its own time ends
@@ -45,7 +45,7 @@ elseif action ~= 'renew' then
   local turn = place == 1 and 0 or lock.free + (place - 1) * patience
   if not lock.holder and now >= turn then
     table.remove(queue, place)
-    lock.token = math.max(lock.token + 1, now) -- a restore or a flush sets the key back, but not the time
+    lock.token = math.max(math.abs(lock.token) + 1, now) -- a restore or a flush sets the key back, but not the time
     lock.holder, lock.ends, token = id, ends, lock.token
   elseif action == 'wait' then
     queue[place] = queue[place] or {id = id, ends = ends}

@@ -20,11 +20,11 @@ import (
 // Invariants:
 //   - The client counts a lease from the moment at which it sent the request, and the cluster from the later moment at
 //     which it ran the script. So the holder gives up before the cluster can grant the lock again, unless the holder
-//     is paused or a clock is wrong.
+//     is paused, its clock is slow, or most of the group's clocks are set forward.
 //   - Each grant has a greater fencing token than all earlier ones. A write that checks the token (DoFenced, in
 //     lock_fencing.go) is safe even if the holder was paused beyond its lease.
 //   - A token is at least the group's time in ms, so tokens also grow after the key was restored or deleted.
-//     docs/coordination.md lists the exceptions.
+//     A restore revokes the token in the backup (kv/redis/lockrecord).
 //   - Every request is idempotent, so it is retried after an uncertain outcome without a session.
 
 // ErrLocked is wrapped by the error of TryLock if another client holds the lock. The error of Lock wraps it if the context

@@ -5,6 +5,7 @@
 //	resp, clusterreply  the protocol; redirects and errors of a cluster, as clients read them
 //	command, execute    the table of commands; their effects
 //	store, database     the keys in memory; the prefixes of numbered databases
+//	lockrecord          the keys of the Go client's locks, as a restore treats them
 //	collection, stream  lists, hashes, sets, sorted sets and streams, as B+ trees
 //	geo, hll, rdb       positions, HyperLogLogs, and the format of DUMP
 //	script              Lua

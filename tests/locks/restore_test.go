@@ -54,3 +54,56 @@ func TestTokensGrowAfterRestoreAndFlush(t *testing.T) {
 		t.Errorf("a token that is ahead of the clock is followed by %d", got)
 	}
 }
+
+func TestRestoreRevivesNoToken(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1})
+	own, file := c.GoClient(t), filepath.Join(t.TempDir(), "night.backup")
+	lock := func(name string) *client.Lock {
+		t.Helper()
+		l, err := own.Lock(t.Context(), name, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return l
+	}
+	wantWrite := func(name string, token int64, want error) {
+		t.Helper()
+		if _, err := own.DoFenced(t.Context(), name, token, "SET", "{"+name+"}:state", "written"); !errors.Is(err, want) {
+			t.Errorf("a write with token %d of %s returns %v, want %v", token, name, err, want)
+		}
+	}
+	const ahead = 9000000000000
+	if err := own.Set(t.Context(), client.LockKey("ahead"), `{"token":9000000000000,"free":0}`); err != nil {
+		t.Fatal(err)
+	}
+	first := lock("job")
+	cluster.Must(t, "backup", file, "--data", c.Dir())
+	unlock(t, first)
+	second := lock("job")
+	defer unlock(t, second)
+
+	cluster.Must(t, "restore", file, "--replace", "--data", c.Dir())
+	wantWrite("job", first.Token(), client.ErrLockLost)
+	wantWrite("job", second.Token(), nil)
+	if holder, err := own.LockHolder(t.Context(), "job"); err != nil || holder == "" {
+		t.Errorf("the restore has freed a lock that is held: %q, %v", holder, err)
+	}
+
+	if reply, err := cluster.DoAt(c.At("n1").Redis, "FLUSHALL"); err != nil || reply.Err() != nil {
+		t.Fatal(reply, err)
+	}
+	for range 2 { // a restore can be repeated
+		cluster.Must(t, "restore", file, "--data", c.Dir())
+	}
+	wantWrite("job", first.Token(), client.ErrLockLost)
+	wantWrite("job", second.Token(), client.ErrLockLost)
+	if _, err := own.TryLock(t.Context(), "job", time.Minute); !errors.Is(err, client.ErrLocked) {
+		t.Errorf("the lease in the backup has not ended, but TryLock returns %v", err)
+	}
+	wantWrite("ahead", ahead, client.ErrLockLost)
+	next := lock("ahead")
+	defer unlock(t, next)
+	if next.Token() != ahead+1 {
+		t.Errorf("token %d follows %d", next.Token(), ahead)
+	}
+}

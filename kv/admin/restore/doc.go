@@ -20,7 +20,7 @@
 // If the command dies after the decision, the leader of slot 0's group completes the restore (kv/node/restore.go).
 // Until the decision, the command writes a heartbeat into slot 0 every 5 s; after 30 s without one, the leader aborts
 // the restore. If a restored session exists already, the one with the higher sequence number wins.
-// Restored sessions last an hour. A concurrent FLUSHALL may make the restore fail.
+// Restored sessions last an hour. No lock is set back (package lockrecord). A concurrent FLUSHALL may make the restore fail.
 //
 // Before feature level 3, and for users without the role admin, the command writes each key by
 // itself, without sessions (keybykey.go): SET ... NX GET, or SET with --replace. Clients then see each key as it

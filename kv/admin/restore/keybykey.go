@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/platform/humanize"
+	"raftkv/kv/redis/lockrecord"
 	"raftkv/kv/redis/resp"
 )
 
@@ -65,10 +66,15 @@ func (c *conflictCheckTask) handleReplies(r *Record, replies []kv.Reply) {
 	defer c.run.mu.Unlock()
 	c.run.prepared++
 	value := replies[0]
-	if value.Kind == kv.Nil || value.Kind == kv.Bulk && bytes.Equal(value.Str, r.Value) && expiryOf(replies[1]) == r.ExpireAt {
+	if value.Kind == kv.Nil || value.Kind == kv.Bulk && r.isLike(value.Str, expiryOf(replies[1])) {
 		return
 	}
 	c.existing.add(fmt.Sprintf("%.40q", r.Key))
+}
+
+// isLike reports whether an existing string needs no restore. A lock never does.
+func (r *Record) isLike(value []byte, expireAt int64) bool {
+	return bytes.Equal(value, r.Value) && expireAt == r.ExpireAt || lockrecord.Is(r.Key, r.Value) && lockrecord.Is(r.Key, value)
 }
 
 // expiryOf converts the reply of PEXPIRETIME to a Record.ExpireAt.
@@ -82,13 +88,18 @@ type writeTask struct {
 
 func (w *writeTask) commandsPerRecord() int { return 2 }
 
+// replaces reports whether the record overwrites an existing key.
+func (w *writeTask) replaces(r *Record) bool {
+	return w.mode == Replace && !lockrecord.Is(r.Key, r.Value)
+}
+
 func (w *writeTask) appendCommands(wire []byte, r *Record) []byte {
 	var space [7][]byte
 	words := append(space[:0], []byte("SET"), r.Key, r.Value)
 	if r.ExpireAt != 0 {
 		words = append(words, []byte("PXAT"), strconv.AppendInt(nil, r.ExpireAt, 10))
 	}
-	if w.mode != Replace {
+	if !w.replaces(r) {
 		words = append(words, []byte("NX"), []byte("GET"))
 	}
 	// Read the expiry first: a node closes the connection after a value that is far too large.
@@ -101,7 +112,7 @@ func (w *writeTask) handleReplies(r *Record, replies []kv.Reply) {
 	switch before, reply := expiryOf(replies[0]), replies[1]; {
 	case reply.Kind == kv.Error:
 		w.run.refused.add(r, reply)
-	case w.mode == Replace || reply.Kind == kv.Nil || bytes.Equal(reply.Str, r.Value) && before == r.ExpireAt:
+	case w.replaces(r) || reply.Kind == kv.Nil || r.isLike(reply.Str, before):
 		w.run.result.Restored++
 	default: // a client has written it since the check, or the mode is Skip
 		w.run.result.Skipped++

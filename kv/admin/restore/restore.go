@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/database"
+	"raftkv/kv/redis/lockrecord"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/wire"
 	"raftkv/shard"
@@ -159,6 +160,7 @@ func (r *Run) Restore(ctx context.Context, to Destination, mode Mode, from Sourc
 		return r.result, err
 	}
 	defer routes.close()
+	from = withLocksRevoked(from)
 	if !routes.databases {
 		from = r.onlyFirstDatabase(from)
 	}
@@ -178,6 +180,18 @@ func (r *Run) Restore(ctx context.Context, to Destination, mode Mode, from Sourc
 		r.result.KeyByKey = "an atomic restore needs the role admin"
 	}
 	return r.finish(r.restoreKeyByKey(ctx, routes, mode, r.withoutExpired(requireKindUpTo(store.String, onlyKeys(r.onlyFirstDatabase(from))))))
+}
+
+// withLocksRevoked makes the fencing tokens in a source invalid.
+func withLocksRevoked(from Source) Source {
+	return func(fn func(Record) error) error {
+		return from(func(x Record) error {
+			if x.Session == nil && store.Kind(x.Kind) == store.String {
+				x.Value = lockrecord.Revoke(x.Key, x.Value)
+			}
+			return fn(x)
+		})
+	}
 }
 
 // onlyFirstDatabase filters out and counts the keys of other databases. Below feature level 8 only an undivided

@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/lockrecord"
 	"raftkv/kv/redis/store"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -161,9 +162,13 @@ func continuations(parts []pendingRecord) map[string][][]byte {
 }
 
 // compare reports whether a staged key exists, and whether it has the staged value and expiry. more holds the
-// continuations of a collection.
+// continuations of a collection. All states of a lock count as the same, so that it is never replaced.
 func (s *state) compare(r *receivedRecord, more [][]byte) (exists, same bool) {
 	is, exists := s.store.Get(r.key)
+	if exists && s.level >= agreed.KeptLocksLevel && r.of == store.String && is.Kind == store.String &&
+		lockrecord.Is(r.key, r.value) && lockrecord.Is(r.key, is.Value) {
+		return true, true
+	}
 	if exists && r.of != store.String {
 		return true, is.ExpireAt == r.expireAt && is.Kind == r.of && s.exec.Equals(r.of, r.key, append([][]byte{r.value}, more...))
 	}
