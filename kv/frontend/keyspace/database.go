@@ -73,6 +73,10 @@ func randomKey(g routing.Group, db int) kv.Reply {
 	if db > 0 {
 		slots = []shard.Range{{database.Slot(db), database.Slot(db)}}
 	}
+	return randomKeyIn(g, slots, db)
+}
+
+func randomKeyIn(g routing.Group, slots []shard.Range, db int) kv.Reply {
 	nowhere := strconv.AppendUint([]byte(database.Prefix(db)), rand.Uint64(), 10)
 	for _, cursor := range []uint64{store.Cursor(nowhere), 0} {
 		for more := true; more; more = cursor != 0 {

@@ -137,6 +137,9 @@ func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []sh
 		return out
 	}
 	g.View(func(st *store.Store) { out = execute.Run(&execute.Ctx{Store: st, Slots: slots}, spec, args) })
+	if spec.Name == "randomkey" && out.Kind == kv.Nil { // it has given up among expired keys, so search in steps
+		return randomKeyIn(g, slots, 0)
+	}
 	return out
 }
 
