@@ -45,14 +45,12 @@
 //     other groups were flushed before the named entry, it is unknown how many of these commands the user wants to undo.
 //     The backup fails, and lists the last flush of each group.
 //   - Of two flushes of one group at the same time, only the later one may be undone.
-//   - A restore is many entries too, but a backup before one of them may leave the earlier ones in effect. If the moment
-//     lies within a restore, the backup warns that it may have some of its keys.
+//   - A restore is many entries too. A backup of a moment between them fails, and asks for an earlier one.
 //
 // A backup of the past has each transaction across groups wholly or not at all, with two exceptions:
 //
 //   - The transaction used a slot that was moving, while the clock of a third group was ahead.
-//   - The transaction ran during the flush that is undone, and that flush was not atomic: a FLUSHDB, or a FLUSHALL at the
-//     Redis port.
+//   - The transaction ran during the flush that is undone, and that flush took steps (kv/frontend/keyspace/flushsteps.go).
 //
 // Versions, which is behind `raftkv history`, reads the replica with the longest history. If it finds no key, it says
 // where and how far back it has looked.

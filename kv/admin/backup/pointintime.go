@@ -29,6 +29,9 @@ type RecoveryTarget struct {
 	Group  uint32
 }
 
+var errWithinRestore = errors.New("a restore was under way at that moment, so the backup would have only some of its keys: " +
+	"to undo all of it, use --at with a time before the restore")
+
 // PointInTime takes a backup of a past state. It replays one group at a time, so it needs the memory of the largest.
 type PointInTime struct {
 	// Warnings is set by Take, and names keys that the backup may lack, or have with unwanted values.
@@ -264,8 +267,7 @@ func (p *PointInTime) write(past *archive.Replayer) error {
 		return err
 	}
 	if served.Restoring() {
-		p.Warnings = append(p.Warnings, "a restore was under way at that moment, so the backup may have some of its keys: "+
-			"to undo all of it, use --at with a time before the restore")
+		return errWithinRestore
 	}
 	frozen, err := past.State.BackupFrozen(p.missing, pattern)
 	if err != nil {

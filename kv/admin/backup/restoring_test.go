@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"sync"
@@ -44,17 +45,17 @@ func restoredHistories() (all histories, lastShow RecoveryTarget) {
 	return all, lastShow
 }
 
-func TestBackupOfAMomentWithinARestoreWarns(t *testing.T) {
+func TestBackupOfAMomentWithinARestoreFails(t *testing.T) {
 	all, lastShow := restoredHistories()
 	at := func(ms int64) RecoveryTarget { return RecoveryTarget{At: time.UnixMilli(startMS + ms)} }
-	for target, warnings := range map[RecoveryTarget]int{at(5): 0, at(25): 1, lastShow: 1, at(45): 0} {
+	for target, want := range map[RecoveryTarget]error{at(5): nil, at(25): errWithinRestore, lastShow: errWithinRestore, at(45): nil} {
 		w, err := NewWriter(io.Discard, Head{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var past PointInTime
 		end, err := past.Take(t.Context(), all, w, target)
-		if err != nil || len(past.Warnings) != warnings {
+		if !errors.Is(err, want) || len(past.Warnings) > 0 {
 			t.Errorf("%+v: %d keys with the warnings %q; %v", target, end.Keys, past.Warnings, err)
 		}
 	}
