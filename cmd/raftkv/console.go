@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 )
@@ -45,14 +43,4 @@ func (w *droppingWriter) Write(p []byte) (int, error) {
 		w.blocked = done
 	}
 	return len(p), nil
-}
-
-// stderrIsConsoleLog reports whether standard error is stored beside the node's log, as `raftkv up` arranges.
-func stderrIsConsoleLog(dir string) bool {
-	stderr, err := os.Stderr.Stat()
-	if err != nil {
-		return false
-	}
-	console, err := os.Stat(filepath.Join(dir, "console.log"))
-	return err == nil && os.SameFile(stderr, console)
 }

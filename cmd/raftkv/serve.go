@@ -113,7 +113,8 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 		c.Processes = &siblings{localCluster{data: local.Dir()}, c}
 	}
 	c.Poisoned = func(p node.Poison) { reportPoison(cmd.ErrOrStderr(), c.Dir, p) }
-	if !stderrIsConsoleLog(c.Dir) {
+	console := findConsoleLog(c.Dir)
+	if console == nil {
 		c.Console = cmd.ErrOrStderr()
 	}
 
@@ -129,7 +130,11 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 	}
 	serves := make(chan struct{})
 	defer timing.Background(context.Background(), func(ctx context.Context) { paceGarbage(ctx, serves, n.Hurry, n.RedisClients) })()
-	fmt.Fprintf(cmd.OutOrStdout(), "node %s%s%s/log/node.jsonl\n", n.ID(), logline.ConsoleRuns, c.Dir)
+	greeting := fmt.Sprintf("node %s%s%s/log/node.jsonl\n", n.ID(), logline.ConsoleRuns, c.Dir)
+	fmt.Fprint(cmd.OutOrStdout(), greeting)
+	if console != nil {
+		defer timing.Background(context.Background(), func(ctx context.Context) { console.follow(ctx, greeting) })()
+	}
 	ending, end := context.WithCancel(cmd.Context())
 	var background sync.WaitGroup
 	background.Go(func() {

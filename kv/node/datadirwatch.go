@@ -10,7 +10,7 @@ import (
 const dataDirCheckInterval = time.Second
 
 // watchDataDir stops the node if its data folder is deleted, moved or replaced. Writes to the open files would still succeed, but
-// a restart would not find them.
+// a restart would not find them. The event log and the trace are only opened again.
 func (n *Node) watchDataDir(ctx context.Context) {
 	for range n.pulse.Ticks(ctx, dataDirCheckInterval) {
 		if err := n.checkDataDir(); err != nil {
@@ -19,6 +19,8 @@ func (n *Node) watchDataDir(ctx context.Context) {
 				"and the other nodes are running", n.config.Dir, err))
 			return
 		}
+		n.events.CheckFile()
+		n.trace.CheckFile()
 	}
 }
 

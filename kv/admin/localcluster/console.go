@@ -39,6 +39,17 @@ func (n *Node) openConsole() (console *os.File, from int64, err error) {
 	return console, info.Size(), nil
 }
 
+// readOutput returns up to limit bytes from the start of the last process's output.
+func (n *Node) readOutput(console *os.File, limit int64) ([]byte, error) {
+	from := n.ConsoleFrom
+	marker := fmt.Sprintf(logline.ConsoleContinues, n.PID)
+	start := make([]byte, len(marker))
+	if _, err := console.ReadAt(start, 0); err == nil && string(start) == marker { // ConsoleFrom refers to an earlier file
+		from = int64(len(marker))
+	}
+	return io.ReadAll(io.NewSectionReader(console, from, limit))
+}
+
 // Complaint returns the last lines that the node's last process wrote to its
 // console; of a crash, the first: below them is only where its goroutines were.
 // A report of a poison entry follows in any case.
@@ -48,7 +59,7 @@ func (n *Node) Complaint() string {
 		return "its console cannot be read: " + err.Error()
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.NewSectionReader(f, n.ConsoleFrom, consoleBytes))
+	b, err := n.readOutput(f, consoleBytes)
 	if err != nil {
 		return "its console cannot be read: " + err.Error()
 	}

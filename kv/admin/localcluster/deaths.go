@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -152,7 +151,7 @@ func (n *Node) lastExit() (exit Exit, known bool) {
 		return exit, false
 	}
 	defer console.Close()
-	output, errRead := io.ReadAll(io.NewSectionReader(console, n.ConsoleFrom, exitEvidenceBytes))
+	output, errRead := n.readOutput(console, exitEvidenceBytes)
 	written, errStat := console.Stat()
 	if errRead != nil || errStat != nil {
 		return exit, false

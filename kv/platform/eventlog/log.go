@@ -125,6 +125,15 @@ func (l *Log) Logger() *slog.Logger { return l.logger }
 // SetLevel changes the least severe level that is written.
 func (l *Log) SetLevel(level slog.Level) { l.level.Set(level) }
 
+// CheckFile lets the writer open the file again if it was moved or deleted, as it does before each write. Without it an idle log
+// would keep the disk space of a deleted file. It does not block.
+func (l *Log) CheckFile() {
+	select {
+	case l.file.check <- struct{}{}:
+	default:
+	}
+}
+
 // Dropped returns how many lines never reached the file: the queue was full, the
 // write failed, or the log was closed. Losses of the copy for people are not
 // included; the copy itself tells of them.

@@ -48,6 +48,7 @@ type lineWriter struct {
 	closed bool         // then queue is closed
 	queue  chan *line
 	nudge  chan struct{} // one slot: a line was dropped, somebody should say so
+	check  chan struct{} // one slot: see Log.CheckFile
 	done   chan struct{} // closed when the goroutine has ended
 
 	dropped  atomic.Uint64 // lines that never reached out
@@ -68,6 +69,7 @@ func startLineWriter(out io.Writer, capacity int, lossLine func(loss) []byte, fi
 		finish:   finish,
 		queue:    make(chan *line, capacity),
 		nudge:    make(chan struct{}, 1),
+		check:    make(chan struct{}, 1),
 		done:     make(chan struct{}),
 	}
 	go w.run()
@@ -139,6 +141,8 @@ func (w *lineWriter) run() {
 			w.gather(l)
 			w.write()
 		case <-w.nudge:
+		case <-w.check:
+			_, _ = w.out.Write(nil) // see rotatingFile.Write
 		}
 		w.tellLoss()
 	}

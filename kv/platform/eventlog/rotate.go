@@ -8,19 +8,24 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+
+	"raftkv/kv/platform/diskfile"
 )
 
 // rotatingFile appends whole lines to a file and, when it has grown to max
-// bytes, moves it aside and goes on in a new one. Not for concurrent use.
+// bytes, moves it aside and goes on in a new one. Other programs may move,
+// delete or truncate the file at any time: see followPath. Not for concurrent use.
 type rotatingFile struct {
 	path string
 	max  int64
 	keep int
+	home fs.FileInfo // the parent of the file's folder, such as a node's data folder
 
 	f        *os.File
-	size     int64 // of f
-	rotateAt int64 // usually max; more after a rotation that failed
-	torn     bool  // f ends in the middle of a line
+	opened   fs.FileInfo // identifies f
+	size     int64       // of f
+	rotateAt int64       // usually max; more after a rotation that failed
+	torn     bool        // f ends in the middle of a line
 }
 
 // openRotatingFile opens path for appending and creates its folder if missing.
@@ -28,27 +33,58 @@ func openRotatingFile(path string, max int64, keep int) (*rotatingFile, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
 	}
-	f, err := openAppend(path)
-	if err != nil {
+	r := &rotatingFile{path: path, max: max, keep: keep}
+	var err error
+	if r.home, err = os.Stat(r.homePath()); err != nil {
 		return nil, err
 	}
-	info, err := f.Stat()
-	if err == nil && !info.Mode().IsRegular() {
-		err = fmt.Errorf("%s is not a regular file: name another path", path)
-	}
-	r := &rotatingFile{path: path, max: max, keep: keep, f: f, rotateAt: max}
-	if err == nil {
-		r.size = info.Size()
-		r.torn, err = endsTorn(path, r.size)
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
+	if err := r.open(); err != nil {
+		return nil, err
 	}
 	return r, nil
 }
 
-func openAppend(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+func (r *rotatingFile) homePath() string { return filepath.Dir(filepath.Dir(r.path)) }
+
+// open continues in the file at path. After an error the previous file is still in use.
+func (r *rotatingFile) open() error {
+	f, err := os.OpenFile(r.path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err == nil && !info.Mode().IsRegular() {
+		err = fmt.Errorf("%s is not a regular file: name another path", r.path)
+	}
+	torn := false
+	if err == nil {
+		torn, err = endsTorn(r.path, info.Size())
+	}
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
+	if r.f != nil {
+		_ = r.f.Close() // its lines are written, so an error could only repeat that of a write
+	}
+	r.f, r.opened, r.size, r.rotateAt, r.torn = f, info, info.Size(), r.max, torn
+	return nil
+}
+
+// followPath opens path again if the file or its folder was moved or deleted, and notices a truncation. If that fails, lines go to
+// the previous file until a later call succeeds.
+func (r *rotatingFile) followPath() {
+	if now, err := os.Stat(r.path); err == nil && os.SameFile(now, r.opened) {
+		if now.Size() < r.size { // O_APPEND continues at the new end
+			r.size, r.rotateAt, r.torn = now.Size(), r.max, r.torn && now.Size() > 0
+		}
+		return
+	}
+	// A data folder that was deleted must not come back, and one that has replaced it may belong to another process.
+	if diskfile.Displaced(r.homePath(), r.home) {
+		return
+	}
+	_ = os.Mkdir(filepath.Dir(r.path), 0o700) // it usually exists
+	_ = r.open()
 }
 
 // endsTorn reports whether the last line lacks its newline, as after a crash.
@@ -69,8 +105,9 @@ func endsTorn(path string, size int64) (bool, error) {
 }
 
 // Write appends p, which must hold whole lines. A line is never split over two
-// files. On an error n tells how much of p was written.
+// files. On an error n tells how much of p was written. An empty p only follows the path.
 func (r *rotatingFile) Write(p []byte) (n int, err error) {
+	r.followPath()
 	for n < len(p) {
 		part := r.fitting(p[n:])
 		if len(part) == 0 {
@@ -137,16 +174,7 @@ func (r *rotatingFile) rotate() error {
 			return err
 		}
 	}
-	f, err := openAppend(r.path)
-	if err != nil {
-		return err
-	}
-	old := r.f
-	r.f, r.size, r.rotateAt, r.torn = f, 0, r.max, false
-	// Its lines are written; an error of close could only repeat an error of
-	// write, and the new file is in use already.
-	_ = old.Close()
-	return nil
+	return r.open()
 }
 
 // name returns the name of the i-th youngest file; 0 is the one in use.

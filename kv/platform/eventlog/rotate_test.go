@@ -1,6 +1,7 @@
 package eventlog
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -120,5 +121,49 @@ func TestFailedRotationGoesOn(t *testing.T) {
 	mustWrite(t, f, "next") // the way is free, and the file has grown by another max
 	if got := fmt.Sprint(len(readLines(t, path+".1")), readLines(t, path)); got != "4 [next]" {
 		t.Errorf("did not rotate later: %s", got)
+	}
+}
+
+func TestLogFollowsItsPath(t *testing.T) {
+	for name, disturb := range map[string]func(path string) error{
+		"moved": func(path string) error { return os.Rename(path, path+".old") },
+		"replaced": func(path string) error {
+			return errors.Join(os.Rename(path, path+".old"), os.WriteFile(path, nil, 0o600))
+		},
+		"deleted":        os.Remove,
+		"truncated":      func(path string) error { return os.Truncate(path, 0) },
+		"folder moved":   func(path string) error { return os.Rename(filepath.Dir(path), filepath.Dir(path)+".old") },
+		"folder deleted": func(path string) error { return os.RemoveAll(filepath.Dir(path)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "log", "node.jsonl")
+			f := openFile(t, path, 12, 3)
+			mustWrite(t, f, "old")
+			if err := disturb(path); err != nil {
+				t.Fatal(err)
+			}
+			mustWrite(t, f, "one", "two")
+			mustWrite(t, f, "six") // the limit counts from the new file's start
+			mustWrite(t, f, "ten")
+			if got := fmt.Sprint(rotatedLines(t, path, 3), readLines(t, path)); got != "[one two six ten] [ten]" {
+				t.Errorf("all lines, and those of the newest file: %s", got)
+			}
+		})
+	}
+}
+
+func TestLogStaysWithAMovedDataFolder(t *testing.T) {
+	data := filepath.Join(t.TempDir(), "data")
+	f := openFile(t, filepath.Join(data, "log", "node.jsonl"), 1000, 3)
+	if err := os.Rename(data, data+".moved"); err != nil {
+		t.Fatal(err)
+	}
+	mustWrite(t, f, "gone")
+	if err := os.Mkdir(data, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	mustWrite(t, f, "replaced")
+	if got := fmt.Sprint(readLines(t, filepath.Join(data+".moved", "log", "node.jsonl"))); got != "[gone replaced]" {
+		t.Errorf("the moved log has %s", got)
 	}
 }

@@ -68,6 +68,7 @@ type Tracer struct {
 	delay    *timing.Alarm
 	own      *timing.Pulse // nil: delay's is not the tracer's to close
 	wake     chan struct{} // has room for one
+	check    chan struct{} // likewise; see CheckFile
 	done     chan struct{}
 
 	mu      sync.Mutex
@@ -90,7 +91,7 @@ func OpenTracer(opts Options) (*Tracer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open trace: %w", err)
 	}
-	t := &Tracer{out: file, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	t := &Tracer{out: file, wake: make(chan struct{}, 1), check: make(chan struct{}, 1), done: make(chan struct{})}
 	if opts.Pulse == nil {
 		t.own = timing.Portable()
 		opts.Pulse = t.own
@@ -270,7 +271,13 @@ func (t *Tracer) stamp(now time.Time) {
 func (t *Tracer) run() {
 	defer close(t.done)
 	defer t.delay.Stop()
-	for range t.wake {
+	for {
+		select {
+		case <-t.check:
+			t.out.followPath()
+			continue
+		case <-t.wake:
+		}
 		t.gather()
 		t.mu.Lock()
 		dropped := t.dropped
@@ -319,6 +326,17 @@ func (t *Tracer) gather() {
 			return
 		case <-t.wake:
 		}
+	}
+}
+
+// CheckFile is Log.CheckFile for the trace.
+func (t *Tracer) CheckFile() {
+	if t == nil {
+		return
+	}
+	select {
+	case t.check <- struct{}{}:
+	default:
 	}
 }
 

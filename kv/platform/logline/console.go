@@ -8,6 +8,8 @@ const (
 	ConsoleNext = "-- another process; until then the last one had written: "
 	// ConsoleRuns is in the line that a process writes when its log is open.
 	ConsoleRuns = " runs; log: "
+	// ConsoleContinues, formatted with a process ID, begins a console that was moved, deleted or truncated while that process ran.
+	ConsoleContinues = "-- process %d continues its output here\n"
 	// ConsoleError starts an error message of the program, as opposed to one of Go's runtime.
 	ConsoleError = "raftkv: "
 	// ConsoleInjected is the last line of a process that kills itself for a fault.
