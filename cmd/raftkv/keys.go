@@ -46,7 +46,7 @@ func (a *admin) keys(ctx context.Context, cmd *cobra.Command) (*keyspace, error)
 		return nil, err
 	}
 	options := client.Options{
-		Cluster: c.Web.Cluster.ID(), Database: a.database, User: c.Web.User, TLS: c.Web.TLS, TLSForPassword: !c.Web.Insecure,
+		Cluster: c.Web.Cluster.ID(), Database: a.database, User: c.Web.User, TLS: c.Web.TLS, Insecure: c.Web.Insecure,
 		PasswordFunc: func() string { return c.Web.Secret(c.Password) }, Dial: c.Web.Dial,
 		OnOutage: func(err error) {
 			if err != nil {

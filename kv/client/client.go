@@ -45,13 +45,17 @@ type Options struct {
 	User string
 	// Database is what the client's keys are in: 0, or in an undivided cluster 0 to 15.
 	Database int
-	// Password is sent as AUTH on every connection; empty: none.
+	// Password is sent as AUTH on every connection; empty: none. It goes to another machine only with TLS or Insecure.
 	Password string
 	// PasswordFunc, if set, is asked for the password whenever a connection is opened: a client that
 	// lives for long outlives a change of it.
 	PasswordFunc func() string
-	// TLSForPassword keeps Password from going to another machine without TLS: connecting
-	// fails instead.
+	// Insecure allows sending the password without TLS to other addresses than localhost and loopback ones, as --insecure
+	// does on the command line. Set it only on a trusted network, or if Dial encrypts. It does not affect TLS.
+	Insecure bool
+	// TLSForPassword overrides Insecure.
+	//
+	// Deprecated: A password needs TLS by default.
 	TLSForPassword bool
 	// TLS is how nodes that speak it are spoken to; nil: plain TCP. A server name is not
 	// needed: it is the host of each node.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -202,17 +203,33 @@ func testPassword(t *testing.T) {
 	if err := f.client(Options{}).Set(ended(t, time.Minute), "k", "v"); code(err) != "NOAUTH" {
 		t.Errorf("no password: %v", err)
 	}
-	// It travels in clear to another machine unless that is ruled out.
-	away := Options{Password: "secret", Addrs: []string{"elsewhere:7001"}, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return nettest.Memory.DialContext(ctx, network, f.nodes[0].addr)
-	}}
-	if err := f.client(away, -1).Set(t.Context(), "k", "v"); err != nil {
-		t.Error(err)
-	}
-	away.TLSForPassword = true
-	if err := f.client(away, -1).Set(ended(t, time.Minute), "k", "v"); err == nil || !strings.Contains(err.Error(), password.ErrCleartext.Error()) {
-		t.Errorf("a password for another machine: %v", err)
-	}
+}
+
+func TestPasswordGoesToAnotherMachineOnlyIfAllowed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(t, 1)
+		for name, c := range map[string]struct {
+			Options
+			sent bool
+		}{
+			"by default":          {Options{Password: "secret"}, false},
+			"from a function":     {Options{PasswordFunc: func() string { return "secret" }}, false},
+			"with Insecure":       {Options{Password: "secret", Insecure: true}, true},
+			"with TLSForPassword": {Options{Password: "secret", Insecure: true, TLSForPassword: true}, false},
+		} {
+			var dialed atomic.Bool
+			c.Addrs = []string{"elsewhere:7001"}
+			c.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+				dialed.Store(true)
+				return nettest.Memory.DialContext(ctx, network, f.nodes[0].addr)
+			}
+			err := f.client(c.Options, -1).Set(ended(t, time.Minute), "k", "v")
+			refused := err != nil && strings.Contains(err.Error(), password.ErrCleartext.Error()+" (in Go: Options.TLS or Options.Insecure)")
+			if dialed.Load() != c.sent || refused == c.sent {
+				t.Errorf("%s: connected: %v; %v", name, dialed.Load(), err)
+			}
+		}
+	})
 }
 
 func TestContextWithoutDeadlineGetsOne(t *testing.T) {

@@ -47,8 +47,8 @@ func dial(ctx context.Context, addr string, opts *Options) (*conn, error) {
 	defer cancel()
 	secret := opts.password()
 	if secret != "" {
-		if err := password.CheckSafeToSend(addr, opts.TLS != nil, !opts.TLSForPassword); err != nil {
-			return nil, fmt.Errorf("%s: %w", addr, refusal{kv.ReplyError("ERR " + err.Error())})
+		if err := password.CheckSafeToSend(addr, opts.TLS != nil, opts.Insecure && !opts.TLSForPassword); err != nil {
+			return nil, fmt.Errorf("%s: %w", addr, refusal{kv.ReplyError("ERR " + err.Error() + " (in Go: Options.TLS or Options.Insecure)")})
 		}
 	}
 	nc, err := connect(ctx, addr, opts)

@@ -30,7 +30,7 @@ type writers struct {
 
 func startWriters(t *testing.T, h *hosted, n int) *writers {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: h.all(h.redis), Password: password})
+	c, err := client.New(client.Options{Addrs: h.all(h.redis), Password: password, Insecure: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -111,7 +111,7 @@ func (t *task) connect(ctx context.Context, wantStandalone bool) (*client.Client
 	if t.clients[wantStandalone] == nil {
 		secret := func() string { return t.opts.Web.Secret(t.opts.Password) }
 		c, err := client.New(client.Options{
-			Addrs: addrs, User: t.opts.Web.User, PasswordFunc: secret, TLS: t.opts.Web.TLS, TLSForPassword: !t.opts.Web.Insecure,
+			Addrs: addrs, User: t.opts.Web.User, PasswordFunc: secret, TLS: t.opts.Web.TLS, Insecure: t.opts.Web.Insecure,
 			Dial: t.cluster().Web.Dial,
 		})
 		if err != nil {

@@ -184,7 +184,7 @@ func (s *Panel) newClient(now *summary.Scene) (*client.Client, error) {
 	c := s.opts.Cluster
 	o := client.Options{
 		User: c.Web.User, PasswordFunc: func() string { return c.Web.Secret(c.Password) },
-		TLS: c.Web.TLS, TLSForPassword: !c.Web.Insecure, Dial: c.Web.Dial,
+		TLS: c.Web.TLS, Insecure: c.Web.Insecure, Dial: c.Web.Dial,
 	}
 	for _, n := range now.Nodes {
 		o.Addrs = append(o.Addrs, n.Redis)

@@ -31,7 +31,7 @@ func (r *run) newGoClient() (*kvclient.Client, error) {
 	c := &r.config
 	secret := func() string { return c.Web.Secret(c.Password) }
 	return kvclient.New(kvclient.Options{
-		Addrs: c.Redis, User: c.Web.User, PasswordFunc: secret, TLS: c.Web.TLS, TLSForPassword: !c.Web.Insecure, Dial: c.Web.Dial,
+		Addrs: c.Redis, User: c.Web.User, PasswordFunc: secret, TLS: c.Web.TLS, Insecure: c.Web.Insecure, Dial: c.Web.Dial,
 		OnOutage: func(error) {}, // the check causes them
 	})
 }
