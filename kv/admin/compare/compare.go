@@ -4,8 +4,8 @@
 // Values are read by the commands of their types, since DUMP gives other bytes for the same value. Both servers may be
 // in use: a key that differs is read again a few times, in case a write was on its way.
 //
-// Of a stream it also compares the last id, the positions of the consumer groups, and the owners of pending entries. It
-// ignores the deadlines of hash fields.
+// Of a stream it also compares the last id, the positions of the consumer groups, and the owners of pending entries. Of a
+// hash it also compares the deadlines of the fields.
 package compare
 
 import (
@@ -153,10 +153,35 @@ func (c *comparison) difference(a, b *value) string {
 		return "a " + a.kind + " that could not be read"
 	case !maps.Equal(a.elementHashes, b.elementHashes):
 		return "other value"
-	case a.expires.IsZero() != b.expires.IsZero():
-		return "expires at one server only"
-	case a.expires.Sub(b.expires).Abs() > c.Slack:
-		return fmt.Sprintf("times to live differ by %v", a.expires.Sub(b.expires).Abs().Round(time.Millisecond))
+	default:
+		return cmp.Or(c.deadlineDifference(a.expires, b.expires), c.fieldDifference(a, b))
 	}
 	return ""
+}
+
+// deadlineDifference says how two deadlines differ, or "". Zero means none.
+func (c *comparison) deadlineDifference(a, b time.Time) string {
+	switch {
+	case a.IsZero() != b.IsZero():
+		return "expires at one server only"
+	case a.Sub(b).Abs() > c.Slack:
+		return fmt.Sprintf("times to live differ by %v", a.Sub(b).Abs().Round(time.Millisecond))
+	}
+	return ""
+}
+
+// fieldDifference describes the alphabetically first field of a hash whose deadlines differ, or returns "".
+func (c *comparison) fieldDifference(a, b *value) (how string) {
+	var first string
+	for _, v := range []*value{a, b} {
+		for name := range v.fieldExpires {
+			if how != "" && name >= first {
+				continue
+			}
+			if differs := c.deadlineDifference(a.fieldExpires[name], b.fieldExpires[name]); differs != "" {
+				first, how = name, fmt.Sprintf("field %.100q: %s", name, differs)
+			}
+		}
+	}
+	return how
 }

@@ -27,6 +27,8 @@ type Server struct {
 	Addr    string
 	masters []*master
 	owner   [shard.Slots]int16 // index in masters
+
+	lacksFieldDeadlines bool // it has no HPTTL, like Redis before 7.4
 }
 
 type master struct {
@@ -170,6 +172,8 @@ type query struct {
 	key     string
 	command []string
 	onReply func(kv.Reply) []query
+	// onUnsupported, if set, is called instead if the server lacks the command.
+	onUnsupported func()
 }
 
 // runQueries pipelines queries, and those that their handlers return. If the server lacks the database, no handler is
@@ -202,6 +206,10 @@ func (m *master) pipeline(db int, some []query) (more []query, failed error) {
 		wire = resp.AppendCommand(wire, q.command...)
 	}
 	err := m.Pipeline(requestTimeout, wire, len(some), func(i int, r kv.Reply) {
+		if r.Kind == kv.Error && some[i].onUnsupported != nil && isUnsupported(kv.ReplyError(r.Str)) {
+			some[i].onUnsupported()
+			return
+		}
 		if r.Kind == kv.Error && !isConcurrentChange(kv.ReplyError(r.Str)) {
 			failed = fmt.Errorf("%s: %s failed for key %q: %w", m.Addr, some[i].command[0], some[i].key, kv.ReplyError(r.Str))
 			return
@@ -224,7 +232,8 @@ func (s *Server) missing(db int, keys []string) ([]string, error) {
 	there := make(map[string]bool, len(keys))
 	var all []query
 	for _, key := range keys {
-		all = append(all, query{key, []string{"EXISTS", key}, func(r kv.Reply) []query { there[key] = r.Int > 0; return nil }})
+		note := func(r kv.Reply) []query { there[key] = r.Int > 0; return nil }
+		all = append(all, query{key: key, command: []string{"EXISTS", key}, onReply: note})
 	}
 	err := s.runQueries(db, all)
 	return slices.DeleteFunc(keys, func(key string) bool { return there[key] }), err

@@ -15,8 +15,11 @@ const none = "none"
 
 // value is the digest of a key.
 type value struct {
+	server    *Server
 	key, kind string
 	expires   time.Time // by this machine's clock; zero: never
+	// fieldExpires has the deadlines of those fields of a hash that have one.
+	fieldExpires map[string]time.Time
 	// elementHashes has a hash of each element, with its index where order matters. It is a set because scans may
 	// return an element twice.
 	elementHashes map[[16]byte]struct{}
@@ -28,14 +31,14 @@ func (s *Server) read(db int, keys []string) ([]*value, error) {
 	out := make([]*value, len(keys))
 	var all []query
 	for i, key := range keys {
-		v := &value{key: key, kind: none}
+		v := &value{server: s, key: key, kind: none}
 		out[i], all = v, append(all, v.newQuery(v.onType, "TYPE", key), v.newQuery(v.onTTL, "PTTL", key))
 	}
 	return out, s.runQueries(db, all)
 }
 
 func (v *value) newQuery(take func(kv.Reply) []query, command ...string) query {
-	return query{v.key, command, func(r kv.Reply) []query {
+	return query{key: v.key, command: command, onReply: func(r kv.Reply) []query {
 		if r.Kind == kv.Error {
 			v.unreadable = true
 			return nil
@@ -59,10 +62,12 @@ func (v *value) add(words ...[]byte) {
 
 func (v *value) onTTL(r kv.Reply) []query {
 	if r.Int >= 0 {
-		v.expires = time.UnixMilli(time.Now().UnixMilli() + r.Int)
+		v.expires = deadlineIn(r.Int)
 	}
 	return nil
 }
+
+func deadlineIn(ms int64) time.Time { return time.UnixMilli(time.Now().UnixMilli() + ms) }
 
 func (v *value) onType(r kv.Reply) []query {
 	switch v.kind = string(r.Str); v.kind {
@@ -108,8 +113,9 @@ func (v *value) list(from int) []query {
 
 // scan reads elements that have one word or two.
 func (v *value) scan(name, cursor string, words int) []query {
-	return []query{v.newQuery(func(r kv.Reply) []query {
-		if v.unreadable = len(r.Elems) != 2; v.unreadable {
+	return []query{v.newQuery(func(r kv.Reply) (more []query) {
+		if len(r.Elems) != 2 {
+			v.unreadable = true
 			return nil
 		}
 		for all := r.Elems[1].Elems; len(all) >= words; all = all[words:] {
@@ -120,10 +126,13 @@ func (v *value) scan(name, cursor string, words int) []query {
 			}
 			v.add(all[0].Str, last)
 		}
-		if next := string(r.Elems[0].Str); next != "0" {
-			return v.scan(name, next, words)
+		if name == "HSCAN" {
+			more = v.fieldDeadlines(r.Elems[1].Elems)
 		}
-		return nil
+		if next := string(r.Elems[0].Str); next != "0" {
+			more = append(more, v.scan(name, next, words)...)
+		}
+		return more
 	}, name, v.key, cursor, "COUNT", strconv.Itoa(pageSize))}
 }
 
