@@ -2,9 +2,12 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"raftkv/kv/platform/eventlog"
 	"raftkv/tests/cluster"
 )
 
@@ -35,5 +38,41 @@ func TestNodesOnAFullDiskGiveUpTheirSegmentsTogether(t *testing.T) {
 			c.fault("full " + id + " 20mb")
 		}
 		wantSegments(false)
+	})
+}
+
+func TestNoSnapshotIsTriedWithoutALeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newNodes(t)
+		dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+		for i, dir := range dirs {
+			c.open(i+1, dir)
+		}
+		c.voters("n1", "n2", "n3")
+		for range 40 {
+			c.do(c.all["n1"], "SET", "a", string(make([]byte, 200<<10)))
+		}
+		for _, n := range c.all {
+			c.stop(n)
+		}
+		restarted := time.Now()
+		tries := func() int {
+			return len(slices.DeleteFunc(lines(t, dirs[1]), func(e eventlog.Event) bool {
+				return e.Msg != "taking a snapshot" || e.Time.Before(restarted)
+			}))
+		}
+		c.edit = func(config *Config) { config.MinFree = 1 << 60 }
+		c.start(2, dirs[1])
+		time.Sleep(time.Minute)
+		if n := tries(); n > 0 {
+			t.Errorf("%d tries without a leader", n)
+		}
+		c.edit = func(*Config) {}
+		c.start(1, dirs[0])
+		c.start(3, dirs[2])
+		time.Sleep(10 * time.Second)
+		if tries() == 0 {
+			t.Error("no try with a leader, although the disk is full")
+		}
 	})
 }

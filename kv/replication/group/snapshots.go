@@ -104,7 +104,8 @@ func (g *Group) snapshotLoop(ctx context.Context) {
 			g.dropOlderSnapshot()
 		}
 		due, reason := policy.Due(progress)
-		if !due || time.Since(failed) < rest || !g.maySnapshot() {
+		// After a restart, raft refuses snapshots until a leader has confirmed the replayed entries.
+		if !due || time.Since(failed) < rest || g.state.aheadOfRaft() || !g.maySnapshot() {
 			wait = nil
 			return
 		}
