@@ -2,13 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"raftkv/kv"
 	"raftkv/kv/frontend/routing"
 )
 
@@ -72,32 +70,32 @@ func testFirstWritesWaitForANewCluster(t *testing.T) {
 	c.open(2, t.TempDir())
 }
 
-func TestBootstrapDoesNotUndoBalanceOff(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		c := newNodes(t)
-		c.edit = func(config *Config) { config.InitialNodes = 2 }
-		first := c.start(1, t.TempDir())
-		turnOff := func() error {
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			defer cancel()
-			_, err := first.orders.SetBalance(ctx, false)
-			return err
-		}
-		time.Sleep(time.Minute)
-		if err := turnOff(); !errors.Is(err, kv.ErrNotBegun) {
-			t.Errorf("without the second node: %v", err)
-		}
-		var ordering sync.WaitGroup
-		var err error
-		ordering.Go(func() { err = turnOff() })
-		time.Sleep(time.Second)
-		c.open(2, t.TempDir())
-		ordering.Wait()
-		time.Sleep(time.Minute)
-		if on := first.cluster.Map().Balance; err != nil || on {
-			t.Errorf("the order gives %v, and the balancer is on: %v", err, on)
-		}
-	})
+func TestBalanceOffBeforeTheClusterHasBegun(t *testing.T) {
+	for _, delay := range []time.Duration{0, time.Minute} {
+		t.Run(delay.String(), func(t *testing.T) { inVirtualTime(t, func(t *testing.T) { testBalanceOffAfter(t, delay) }) })
+	}
+}
+
+func testBalanceOffAfter(t *testing.T, delay time.Duration) {
+	c := newNodes(t)
+	c.edit = func(config *Config) { config.InitialNodes = 2 }
+	dir := t.TempDir()
+	first := c.start(1, dir)
+	time.Sleep(delay)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if _, err := first.orders.SetBalance(ctx, false); err != nil {
+		t.Fatalf("without the second node: %v", err)
+	}
+	time.Sleep(time.Minute)
+	c.stop(first) // the order must outlast the controller that took it
+	first = c.start(1, dir)
+	c.open(2, t.TempDir())
+	c.do(first, "SET", "a", "1")
+	time.Sleep(time.Minute)
+	if first.cluster.Map().Balance {
+		t.Error("the bootstrap has undone the order")
+	}
 }
 
 // wantOneTimeout sends a pipeline that no group serves. Its commands must share one timeout.

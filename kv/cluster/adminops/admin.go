@@ -53,11 +53,10 @@ func (or *Orders) Change(ctx context.Context, change []byte) (controller.Reply, 
 	return reply, err
 }
 
-// SetBalance turns the balancer on or off. The bootstrap of a new cluster turns it on while there is no data group, and may remove
-// a group that is not founded. So "off" waits for a founded one.
+// SetBalance turns the balancer on or off. A new cluster turns it on once, as soon as group 0 has a leader. "Off" waits for that,
+// because it would be undone otherwise.
 func (or *Orders) SetBalance(ctx context.Context, on bool) (controller.Reply, error) {
-	founded := func(g shard.Group) bool { return g.Founded }
-	for !on && !slices.ContainsFunc(or.cluster.Map().DataGroups(), founded) {
+	for !on && !plan.BalancerWasOn(or.cluster.Map(), or.cluster.MapAt) {
 		timing.Pause(ctx, calls.RetryInterval)
 		if ctx.Err() != nil {
 			return controller.Reply{}, kv.ErrNotBegun

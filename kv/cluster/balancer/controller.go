@@ -90,7 +90,8 @@ func (co *Controller) Step(ctx context.Context) {
 			continue
 		}
 		gone := co.gone(g, m)
-		a := plan.Begin(m, leaders, gone, plan.Beginning{Groups: initial.Groups, Nodes: initial.Nodes})
+		want := plan.Beginning{Groups: initial.Groups, Nodes: initial.Nodes, KeepOff: plan.BalancerWasOn(m, g.State().MapAt)}
+		a := plan.Begin(m, leaders, gone, want)
 		if a == nil {
 			a = plan.Abandon(m, gone, g.State().MapAt)
 		}

@@ -12,6 +12,8 @@ import (
 type Beginning struct {
 	Groups int // 0: as many as nodes
 	Nodes  int // how many nodes there must be
+	// KeepOff leaves the balancer off; see BalancerWasOn.
+	KeepOff bool
 }
 
 // groups returns how many groups to begin with.
@@ -26,10 +28,27 @@ func (b Beginning) groups() int {
 // slots, and by which the founding of any group ends; nil if there is none. Leaders tells which node
 // leads a group. Nodes that are gone have been silent for so long that their replicas are replaced.
 func Begin(m *shard.Map, leaders map[uint32]string, gone []string, want Beginning) *Action {
+	if len(m.DataGroups()) == 0 && len(Active(m, nil)) > 0 && !m.Balance && !want.KeepOff {
+		return &Action{Kind: Balance, Reason: "a new cluster"}
+	}
 	if a := settle(m, leaders, gone); a != nil {
 		return a
 	}
 	return begin(m, gone, want)
+}
+
+// BalancerWasOn reports whether the balancer is on in m or was in an earlier map, which mapAt returns. A cluster's first map has it
+// off, and Begin turns it on once. If it is off after that, an operator has ordered so.
+func BalancerWasOn(m *shard.Map, mapAt func(epoch uint64) (*shard.Map, error)) bool {
+	if m.Balance || slices.ContainsFunc(m.DataGroups(), func(g shard.Group) bool { return g.Founded }) {
+		return true
+	}
+	for epoch := m.Epoch; epoch > 1; epoch-- {
+		if earlier, err := mapAt(epoch - 1); err != nil || earlier.Balance {
+			return err == nil
+		}
+	}
+	return false
 }
 
 // settle ends the founding of a group. One that is given up may have been founded, unheard; it has
@@ -37,9 +56,6 @@ func Begin(m *shard.Map, leaders map[uint32]string, gone []string, want Beginnin
 // closes it.
 func settle(m *shard.Map, leaders map[uint32]string, gone []string) *Action {
 	begins := slices.Contains(m.Owner[:], shard.Controller) // later ones are the planner's
-	if len(m.DataGroups()) == 0 && len(Active(m, nil)) > 0 && !m.Balance {
-		return &Action{Kind: Balance, Reason: "a new cluster"}
-	}
 	for i := range m.Groups {
 		g := &m.Groups[i]
 		switch lead := leaders[g.ID]; {
