@@ -22,7 +22,6 @@ import (
 	"raftkv/kv/security/password"
 	"raftkv/kv/wire"
 	"raftkv/shard"
-	"raftkv/shard/agreed"
 )
 
 // upOptions are the flags of up.
@@ -260,20 +259,8 @@ func (o *upOptions) greet(ctx context.Context, out io.Writer, c *localcluster.Cl
 	for _, n := range nodes {
 		fmt.Fprintf(out, "  %s  redis %s  http %s  peer %s  pid %d\n", n.ID, n.Redis, n.HTTP, n.Peer, n.PID)
 	}
-	first := nodes[0]
-	_, port, err := net.SplitHostPort(first.Redis)
-	if err != nil {
+	if err := o.printHints(ctx, out, nodes, groups); err != nil {
 		return err
-	}
-	fmt.Fprintf(out, "Try:  redis-cli -c -p %s set a 1\n", port)
-	fmt.Fprintf(out, "      curl http://%s/v1/kv/a\n", first.HTTP)
-	fmt.Fprintf(out, "      %s\n", o.command("status"))
-	fmt.Fprintf(out, "      %s    # who leads now?\n", o.command("node", "kill", "n1"))
-	if first.Standalone != "" {
-		fmt.Fprintf(out, "Non-cluster Redis clients:  redis://%s\n", first.Standalone)
-		if groups > 1 && o.upgrading(ctx) {
-			fmt.Fprintf(out, "      commands that span groups work only after `%s`\n", o.command("upgrade", "--finish"))
-		}
 	}
 	if o.detach {
 		fmt.Fprintf(out, "Stop it with:  %s\n", o.command("down"))
@@ -304,14 +291,6 @@ func (o *upOptions) groups(ctx context.Context) (n int, err error) {
 	to := &operate.Target{Addrs: o.addrs, Web: o.web(), Password: o.password, Command: o.command}
 	_, err = to.Fetch(ctx, "/v1/map", &m)
 	return len(m.DataGroups()), err
-}
-
-// upgrading reports whether the cluster is known to be below the feature level of transactions across groups.
-func (o *upOptions) upgrading(ctx context.Context) bool {
-	var status wire.Status
-	to := &operate.Target{Addrs: o.addrs, Web: o.web(), Password: o.password, Command: o.command}
-	_, err := to.Fetch(ctx, "/v1/status", &status)
-	return err == nil && status.FeatureLevel < agreed.TransactionsLevel
 }
 
 // watch tells what happens to the nodes and what the cluster decides, until ctx ends.
