@@ -138,7 +138,8 @@ func (n *Node) createServers() {
 		ClientFaults: n.faults.ClientFaults(),
 		Access:       n.gate, Hurry: n.hurry.begin, Version: n.config.Version, Now: n.now, Faults: n.faults, Logger: n.log, Trace: n.trace,
 		Tracking: n.subscriptions.Tracking, Blocked: n.subscriptions.Blocked, AskOthers: n.subscriptions.AskOthers,
-		NoEventLoops: n.config.VirtualTime, Cluster: n.routes, Limits: n.commandLimits, OnPhase: n.reachPhase,
+		PrepareBroadcast: n.subscriptions.PrepareBroadcast,
+		NoEventLoops:     n.config.VirtualTime, Cluster: n.routes, Limits: n.commandLimits, OnPhase: n.reachPhase,
 	})
 	n.subscriptions.SetClients(n.redis)
 	n.SetClients(n.redis)

@@ -75,6 +75,9 @@ type Options struct {
 	Tracking     *tracking.Table  // is told of what changes; nil: of nothing
 	Blocked      *blocking.Queues // likewise
 
+	// PrepareBroadcast, if set, is called before a client begins CLIENT TRACKING with BCAST. It returns in bounded time.
+	PrepareBroadcast func(context.Context)
+
 	// Cluster lets clients of the standalone port use keys of several groups together; nil: they cannot. For Limits and
 	// OnPhase see txn.Options.
 	Cluster txn.Cluster

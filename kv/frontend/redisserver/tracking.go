@@ -180,7 +180,9 @@ func trackClient(c *conn, a [][]byte) kv.Reply {
 		c.untrack()
 		return kv.OK
 	}
-	request.Standalone = c.standalone
+	if prepare := c.server.opts.PrepareBroadcast; request.Broadcast && prepare != nil {
+		prepare(c.server.ctx)
+	}
 	t := &trackingState{conn: c, request: request}
 	if c.tracked == nil {
 		t.reader = c.server.opts.Tracking.Begin(t, request.Options)

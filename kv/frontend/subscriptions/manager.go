@@ -70,6 +70,7 @@ func (mgr *Manager) Run() {
 	loops.Go(mgr.announceWatchesLoop)
 	loops.Go(mgr.publishCommitsLoop)
 	loops.Go(mgr.checkFollowersLoop)
+	loops.Go(mgr.checkMirrorsLoop)
 	loops.Go(mgr.expireListingsLoop)
 	loops.Wait()
 }

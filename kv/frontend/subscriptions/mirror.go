@@ -12,7 +12,8 @@ import (
 	"raftkv/kv/replication/changelog"
 )
 
-// mirror serves local change feeds for a group without a local replica, by tailing the change log of a remote one.
+// mirror serves local change feeds and BCAST clients (remotetracking.go) for a group without a local replica, by tailing the change
+// log of a remote one.
 type mirror struct {
 	manager *Manager
 	id      uint32
@@ -93,16 +94,21 @@ func (m *mirror) begin(at changelog.Offset) {
 	if !m.log.Enabled() && m.manager.ctx.Err() == nil {
 		m.log.Enable(at)
 		m.through.Store(at.Index)
+		m.manager.Tracking.InvalidateBroadcasters() // they may have missed changes up to at
 		m.manager.tasks.Go(m.follow)
 	}
 }
 
-// follow tails the remote change log until the retention period ends or a local replica appears.
+// follow tails the remote change log until the retention period ends, a local replica appears or the group is removed.
 func (m *mirror) follow() {
 	defer m.log.Disable()
-	for m.manager.ctx.Err() == nil && m.manager.Cluster.Group(m.id) == nil && time.Now().UnixMilli() < m.manager.watches.until.Load() {
+	mgr := m.manager
+	for mgr.ctx.Err() == nil && time.Now().UnixMilli() < mgr.watches.until.Load() {
+		if mgr.Cluster.Group(m.id) != nil || mgr.Cluster.Map().Group(m.id) == nil {
+			return
+		}
 		if !m.followOnce() {
-			timing.Pause(m.manager.ctx, mirrorRetry)
+			timing.Pause(mgr.ctx, mirrorRetry)
 		}
 	}
 }
@@ -124,6 +130,7 @@ func (m *mirror) followOnce() bool {
 		m.lost = time.Time{}
 		if len(p.Changes) > 0 {
 			m.log.Append(p)
+			m.manager.invalidateChanged(p.Changes)
 		}
 		if !p.More {
 			m.through.Store(p.Through)
@@ -141,9 +148,10 @@ func (m *mirror) followOnce() bool {
 		return false
 	}
 	// No node has the next change, for example after FLUSHALL, so the feeds must start over.
-	look, err := m.manager.requestState(m.manager.ctx, lost, stateRequest{Group: m.id})
+	look, err := m.manager.requestState(m.manager.ctx, lost, stateRequest{Group: m.id, NoKeys: true})
 	if err == nil {
 		m.log.Reset(look.At)
+		m.manager.Tracking.InvalidateBroadcasters()
 		m.through.Store(look.At.Index)
 		m.manager.watches.changed.Ring()
 	}

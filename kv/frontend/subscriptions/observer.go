@@ -2,8 +2,6 @@ package subscriptions
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -136,10 +134,8 @@ const (
 // failed read index. A partitioned leader steps down and is then checked in the same way. The requests also show the
 // leader that clients wait for changes on this node.
 func (mgr *Manager) checkFollowersLoop() {
-	var missing []uint32
 	timing.Every(mgr.ctx, followerCheckInterval, func(ctx context.Context) {
 		mgr.Tracking.Heartbeat(time.Now())
-		missing = mgr.warnOfMissingReplicas(missing)
 		var proofs sync.WaitGroup
 		for _, g := range mgr.Cluster.Groups() {
 			slots := mgr.SlotsOf(g.ID())
@@ -156,22 +152,4 @@ func (mgr *Manager) checkFollowersLoop() {
 		}
 		proofs.Wait()
 	})
-}
-
-// warnOfMissingReplicas warns if BCAST clients miss changes, because only local replicas report them. Replicas can leave after
-// the client has subscribed, so the check is periodic. reported is the previous result, whose warning is not repeated.
-func (mgr *Manager) warnOfMissingReplicas(reported []uint32) (missing []uint32) {
-	if !mgr.Tracking.HasStandaloneBroadcaster() {
-		return reported
-	}
-	for _, g := range mgr.Cluster.Map().Groups {
-		if mgr.Cluster.Group(g.ID) == nil && len(mgr.SlotsOf(g.ID)) > 0 {
-			missing = append(missing, g.ID)
-		}
-	}
-	if len(missing) > 0 && !slices.Equal(missing, reported) {
-		mgr.Cluster.Log.Warn("a client with CLIENT TRACKING BCAST gets no invalidations from groups without a copy on this node, "+
-			"so its cache may be stale", "topic", "server", "groups", fmt.Sprint(missing))
-	}
-	return missing
 }

@@ -71,10 +71,10 @@ func (mgr *Manager) ServeWatched() {
 	mgr.updateChangeLogs()
 }
 
-// announceWatchesLoop keeps all nodes recording changes while this node has watches.
+// announceWatchesLoop keeps all nodes recording changes while this node has watches, or tracks remote groups.
 func (mgr *Manager) announceWatchesLoop() {
 	timing.Every(mgr.ctx, announceInterval, func(ctx context.Context) {
-		if mgr.watches.localWatches.Load() > 0 {
+		if mgr.watches.localWatches.Load() > 0 || mgr.Tracking.HasBroadcasters() && len(mgr.remoteGroups()) > 0 {
 			mgr.announceWatches(ctx)
 		} else {
 			mgr.updateChangeLogs()

@@ -72,8 +72,6 @@ type Options struct {
 	Broadcast bool
 	Prefixes  []string
 	NoLoop    bool // not of what it changes itself
-	// Standalone is set if the client is not cluster-aware, and so listens at this node only.
-	Standalone bool
 }
 
 // Reader is a client that caches values.
@@ -352,17 +350,15 @@ func (t *Table) TracksAny(slots []shard.Range) bool {
 	return len(t.broadcasters) > 0
 }
 
-// HasStandaloneBroadcaster reports whether a client expects this node to report the changes of all groups.
-func (t *Table) HasStandaloneBroadcaster() bool {
+// HasBroadcasters reports whether a client is in broadcast mode.
+func (t *Table) HasBroadcasters() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for r := range t.broadcasters {
-		if r.Standalone {
-			return true
-		}
-	}
-	return false
+	return len(t.broadcasters) > 0
 }
+
+// InvalidateBroadcasters flushes the caches of the clients in broadcast mode.
+func (t *Table) InvalidateBroadcasters() { t.InvalidateSlots(nil) }
 
 // stallThreshold is the age of the last heartbeat at which the process counts as having been stalled.
 const stallThreshold = 3 * time.Second
