@@ -1,4 +1,3 @@
-// Command raftkv runs and controls nodes of a raftkv cluster.
 package main
 
 import (

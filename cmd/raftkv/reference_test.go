@@ -61,6 +61,7 @@ func TestReferenceCommands(t *testing.T) {
 		[]string{strconv.Itoa(exitMisuse), "the command line is wrong", "there is no verdict"},
 		[]string{strconv.Itoa(exitUnknown), "the change may have been made or not: look before you repeat it"},
 		[]string{strconv.Itoa(exitLocked), "another process holds the lock (`lock --try` and `lock --wait`)"})
+	p.Paragraph("[Operations](operations.md#less-obvious-exit-codes) lists the less obvious failures.")
 
 	p.Section(2, "Other variables")
 	p.Table([]string{"variable", "meaning"},
