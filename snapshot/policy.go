@@ -9,6 +9,7 @@ import (
 //
 // Invariant: the live snapshots and the log are the bases of undo, and may be too large for the history. So deleting data
 // neither makes a snapshot due nor drops one until History has passed, unless the disk is short.
+// The price is that a restart in that time rebuilds the deleted data.
 type Policy struct {
 	Replay time.Duration // budget for replaying the log after a restart
 	// Soft lets the replay exceed its budget, to bound the cost of snapshots and to preserve undo.

@@ -10,6 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// A snapshot leaves a reserve of disk space for the logs (kv/replication/raftlog/space.go). If it does not fit, the older of the two kept
+// snapshots is deleted first.
+
 // writebackEvery is after how many bytes of a snapshot the kernel is told to
 // begin writing them. Left to itself it would gather them all for the fsync at
 // the end, behind which the log's small ones had to wait; an fsync here would

@@ -12,6 +12,5 @@
 //	slowmotion       the page's replays of Raft messages
 //	logreport        logfilter's output for the page
 //
-// Its packages import kv, kv/wire, shard, snapshot, kv/platform, kv/security, kv/redis, kv/replication, kv/logs
-// and kv/cluster, but never kv/frontend or kv/node: they reach nodes over the network. Begin with operate.
+// Its packages reach nodes only over the network. Begin with operate.
 package admin

@@ -13,6 +13,5 @@
 //	subscriptions       change feeds, pub/sub and cache invalidation across nodes
 //	pubsub, tracking    one node's subscribers; its table for client-side caching
 //
-// Its packages import kv, kv/wire, shard, kv/platform, kv/security, kv/redis, kv/replication and kv/cluster. Begin with
-// redisserver/command.go, which shows the path of a command.
+// Begin with redisserver/command.go, which shows the path of a command.
 package frontend

@@ -5,8 +5,7 @@
 // RPCs to them (calls.go), and stops them in order (shutdown.go). The components are packages that do not import this
 // one; only cmd/raftkv and tests do.
 //
-// The subpackages diagnostics and metrics report the node's state. All of them may import kv, kv/wire, shard, snapshot,
-// kv/platform, kv/security, kv/redis, kv/replication, kv/cluster and kv/frontend. Begin with node.go.
+// The subpackages diagnostics and metrics report the node's state. Begin with node.go.
 //
 // # Where to begin a change
 //

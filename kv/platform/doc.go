@@ -12,5 +12,5 @@
 //	sorted              sorted sets in memory
 //	probe, nettest      the simulator's hooks; connections for tests
 //
-// Its packages import nothing else of raftkv. Begin with eventlog.
+// Begin with eventlog.
 package platform

@@ -10,13 +10,15 @@
 //	geo, hll, rdb       positions, HyperLogLogs, and the format of DUMP
 //	script              Lua
 //
-// Its packages import kv, shard, kv/platform and kv/security. Begin with command/table.go, where a command is added.
+// Begin with command/table.go, where a command is added.
 //
-// # Commands on a whole collection
+// # Costs and limits
 //
-// Whole reads such as HGETALL, searches such as LREM and LPOS, SORT, unions, the STORE commands, ZREMRANGEBY* and COPY block their
-// group. For a million elements they need up to 1 s, or 3 s if they sort or write them. The cost of an intersection depends on its
-// smallest set.
+// Whole reads such as HGETALL, searches such as LREM and LPOS, SORT, unions, the STORE commands, ZREMRANGEBY* and COPY block their group.
+// For a million elements they need up to 1 s, or 3 s if they sort or write them. The cost of an intersection depends on its smallest set.
+// Cache misses dominate the cost of a small write, so the store avoids them: see chunks.go, index.go and prefetch.go in store.
+//
+// Even the limit on a value's size is in the log, or replicas with different settings could disagree on whether an APPEND succeeds.
 //
 // # Small differences from Redis
 //
@@ -26,19 +28,4 @@
 //   - The last digit of a STOREDIST score may differ, and so may the order of members at the same distance.
 //   - Trimming a stream with ~ removes up to 100 entries or 4 KiB at a time. So it may keep more or fewer entries than Redis, but never
 //     fewer than the command asks for.
-//
-// # Memory layout
-//
-// Cache misses dominate the cost of a small write, so the store avoids them: see chunks.go, index.go and prefetch.go in store.
-//
-// A collection of up to 4 KiB is one leaf in the record of its key. A larger one is a B+ tree of records of up to about 1 KiB, and an
-// index in memory speeds up the search within one (collection/skipindex.go). These records are in an internal slot, which scans never see
-// and migrations move along. DEL removes only the root. The other records then expire like keys, a bounded number in each log entry
-// (store/treenodes.go).
-//
-// # Limits
-//
-// Even the limit on a value's size is in the log, or replicas with different settings could disagree on whether an APPEND succeeds.
-// An entry may also create only a bounded amount of data (kv/replication/fsm/budget.go). So front ends estimate a command's output, and
-// give large commands entries of their own.
 package redis

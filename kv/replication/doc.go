@@ -3,8 +3,7 @@
 // point-in-time recovery (archive), the change feed for watches (changelog), the detection of entries that crash a
 // replica (poison), decoders for people (dump), and fault injection (faultinject).
 //
-// Its packages import kv, kv/wire, shard, snapshot, kv/platform, kv/security and kv/redis. Begin with group:
-// proposer.go for writes, readindex.go for reads. Package forward passes a follower's writes on to the leader.
+// Begin with group: proposer.go for writes, readindex.go for reads. Package forward passes a follower's writes on to the leader.
 //
 // # What hashicorp/raft 1.7.3 assumes
 //
@@ -15,130 +14,77 @@
 //   - Transport: requests arrive unchanged, and answers are the peer's. Messages may be lost, late or repeated.
 //   - FSM: each entry that Raft hands over is applied, and Snapshot is the state at the last of them.
 //
-// # Deviations for speed
+// # Deviations
 //
-// "Guard rails" in docs/internals/replication.md has the rules for all deviations from the library's behaviour.
+// "Guard rails" in docs/internals/replication.md has the rules for all deviations from the library's behaviour. Each row names the file
+// that explains a deviation, and its tests. A scenario is a file in tests/simulator/testdata/replication, and a simulation is a bug planted
+// in the simulator.
 //
-//   - The leader sends an entry while it writes it, so a write waits for one fsync instead of two in a row (group/durable.go).
-//     TestOneCommitIndex checks that all code uses the commit index that includes the leader's disk.
-//   - A replica replays its log during the election, and the leader goes first, which shortens a restart (group/replay.go).
-//   - Followers learn of a commit at once, which speeds up their reads (transport/notices.go).
-//   - The transport has its own pipeline, so that a distant follower keeps up (transport/pipeline.go).
-//   - Heartbeats and timeouts happen at common instants, so that idle groups take less processor time. VerifyLeader only triggers the
-//     next heartbeat, so that Raft sets no timer (group/beats.go).
+// For speed:
 //
-// # Main deviations for safety and liveness
+//	early write       group/durable.go       TestOneCommitIndex, TestNothingIsAppliedBeforeItIsOnDisk,
+//	                                         TestOldEntryCommitsOnlyWithASyncedNoop, scenario early-noop
+//	early replay      group/replay.go        TestRaftPassesTheReplay, TestLeaderTellsNoCommitDuringItsReplay
+//	commit notices    transport/notices.go   TestOneUnansweredNotice, scenario snapshot-blocks-other-group
+//	own pipeline      transport/pipeline.go  TestFollowerCatchesUpWithoutWrites, also for group/catchup.go
+//	merged appends    transport/merge.go     merge_test.go
+//	common instants   group/timeouts.go      timeouts_test.go
+//	late heartbeats   transport/beats.go     beats_test.go
+//	repeated calls    transport/repeat.go    repeat_test.go
 //
-// Each item says what Raft does, and then what raftkv does about it. Numbers are the library's issues.
+// For safety and liveness:
 //
-//   - Its VerifyLeader accepts old heartbeats and non-voters, also during a handover or after a vote for another. group/acks.go and
-//     group/readindex.go implement a read index instead.
-//   - A new leader's commit index is too low (603, 621). In group/leadership.go it serves only after it has applied an entry of its term.
-//   - A leadership transfer blocks new entries until the target answers, and perhaps for ever if the target's log is behind (696). In
-//     group/leadership.go the target must answer and have the whole log, the message gets 500 ms, and a stuck leader stops its node.
-//   - A non-voter with the newest log blocks an election. group/elections.go delays appends to it until they are committed.
+//	read index        group/acks.go                 TestConfirmed, simulations stale-reads and left-votes, transfer in `make faults`
+//	barrier           group/leadership.go           simulation no-barrier
+//	handover          group/leadership.go           TestTransferNeedsCompleteLog
+//	non-voters        group/elections.go            TestElectionAfterUnfinishedRemoval
+//	candidates        transport/votes.go            TestStaleFollowerVotesForNewMember, group/votes_test.go
+//	slow elections    group/backoff.go              backoff_test.go, scenario slow-votes
+//	ended terms       transport/endedterm.go        TestAnswerToAnEndedTermIsDropped, scenario returning-follower
+//	fast path         group/fastpath.go             simulation foreign-terms
+//	term without log  group/founding.go             founding_test.go
+//	resigning         group/fitness.go              TestLeaderWithSlowDisk, TestSickLeaderResigns
+//	lagging follower  group/lag.go                  TestFollowerAppliesItsBacklogInBoundedSteps
+//	full disk         group/space.go                TestChangeOfMembersOnFullDiskIsStored, TestFullDiskIsNotALogMismatch,
+//	                                                scenario full-disk-truncation
+//	diverged log      group/diverged.go             diverged_test.go, scenario false-divergence
+//	old snapshot      group/install.go              TestOldSnapshotLeavesTheLog, TestCompactedEntriesAreKnown
+//	two snapshots     group/snapshotlock.go         scenario own-snapshot-overtaken
+//	hung transfer     transport/receivesnapshot.go  TestWhenATransferEnds, scenario snapshot-sender-hangs
+//	message size      transport/split.go            TestProposerCutsEntries, TestFollowerCatchesUpBySnapshot
+//	backoff           transport/group.go            TestAppendWaitsForThePeer
+//	futures           group/future.go               TestOutcomes
+//
+// In the remaining deviations, each item says what Raft does, then what raftkv does about it, and then names the tests. Numbers are the
+// library's issues.
+//
 //   - A replica that has lost its disk would vote again, and a removed one would disturb elections. Messages name the replica's id, and
-//     candidates hold a pre-vote.
+//     candidates hold a pre-vote. TestReplacedWhileAway, TestDeadNodeIsReplacedAndComesBack.
 //   - The term and the candidate of a vote are two writes, which a crash can separate (661). raftlog/stable.go stores both in one.
-//   - Its fast path for heartbeats changes the term concurrently with the main loop (695). In group/fastpath.go only a follower takes
-//     that path, and only in its current term.
-//   - It panics if the term cannot be stored. In group/fastpath.go the failed write blocks until the node has stopped.
-//   - It keeps a leader that cannot commit. transport/fitness.go drops that leader's messages, and tests links with appends of term 0.
+//     TestVoteIsOneWrite, simulations vote-twice and forgotten-votes.
+//   - Raft panics if the term cannot be stored. In group/fastpath.go the failed write blocks until the node has stopped.
 //   - It continues after a hung disk (503, 614) or a failed fsync. raftlog/guard.go refuses all later writes, and the node stops.
-//   - After it installs a snapshot that is older than its log, it still acknowledges the entries that it has dropped (697). It also
-//     cannot match entries before the log's start. group/install.go acknowledges a snapshot that adds nothing without installing it,
-//     and removes such entries from an append.
-//   - A follower commits entries that it has not compared, reads all committed ones at once, and blocks on a slow state machine.
-//     group/lag.go lowers the commit index in the leader's messages, to at most 100 entries or 16 MiB beyond the applied index.
-//     A new leader has no such bound.
-//
-// # Tests of the main deviations
-//
-// A scenario is a file in tests/simulator/testdata/replication, a simulation is a bug planted in the simulator, and the matrix is
-// `make faults`.
-//
-//	early write                      TestNothingIsAppliedBeforeItIsOnDisk, TestOldEntryCommitsOnlyWithASyncedNoop,
-//	                                 scenario early-noop
-//	replay during the election       TestRaftPassesTheReplay
-//	no commit index during a replay  TestLeaderTellsNoCommitDuringItsReplay
-//	commit notices                   TestOneUnansweredNotice, scenario snapshot-blocks-other-group
-//	own pipeline                     TestFollowerCatchesUpWithoutWrites
-//	heartbeats and timeouts          transport/beats_test.go, group/timeouts_test.go
-//	read index                       TestConfirmed, simulations stale-reads and left-votes, transfer in the matrix
-//	barrier                          simulation no-barrier
-//	transfer of leadership           TestTransferNeedsCompleteLog
-//	appends to non-voters            TestElectionAfterUnfinishedRemoval
-//	replica ids and pre-votes        TestReplacedWhileAway, TestDeadNodeIsReplacedAndComesBack
-//	a vote is one write              TestVoteIsOneWrite, simulations vote-twice and forgotten-votes
-//	heartbeat fast path              simulation foreign-terms
-//	leaders that resign              TestLeaderWithSlowDisk, TestSickLeaderResigns
-//	hung disks and failed fsyncs     TestHungWriteIsReported, TestFirstFailureLatches, disk in the matrix
-//	snapshots older than the log     TestOldSnapshotLeavesTheLog, TestCompactedEntriesAreKnown
-//	a follower's commit index        TestNothingIsCommittedUnseen, TestFollowerAppliesItsBacklogInBoundedSteps
-//
-// # Other deviations
-//
-// Each item says what Raft does, then what raftkv does about it, and then names the tests.
-//
-// Elections and members:
-//
-//   - It counts a term without a log as founded. group/founding.go hides the term. founding_test.go.
-//   - It refuses candidates that it does not know, and records a vote by the address. transport/votes.go changes the
-//     candidate's id and address. TestStaleFollowerVotesForNewMember.
-//   - A follower refuses candidates until its own random timeout has expired. transport/votes.go waives that after the shortest
-//     timeout, and in group/timeouts.go a granted pre-vote restarts the voter's timeout once. group/votes_test.go.
-//   - Its election timeout is fixed. group/backoff.go lets it grow on slow disks. backoff_test.go, scenario slow-votes.
-//   - An answer to an ended term fails that term's VerifyLeader, which deposes the replica if it leads again. transport/endedterm.go
-//     drops such answers. TestAnswerToAnEndedTermIsDropped, scenario returning-follower.
+//     TestHungWriteIsReported, TestFirstFailureLatches, disk in `make faults`.
+//   - A follower commits entries that it has not compared. raftkv lowers the commit index in the leader's messages.
+//     TestNothingIsCommittedUnseen.
+//   - Raft records a vote by the candidate's address. transport/votes.go changes that address.
 //   - It refuses two members at one address. kv/cluster/membership/next.go sets the old one aside under its id.
-//   - It steps down when heartbeats are late on a busy machine. In transport/beats.go a recent answer stands for a late
-//     one, but never for reads. transport/beats_test.go.
-//
-// The log:
-//
-//   - It goes on as if a failed append had happened, and the leader takes the failure for a log mismatch. group/space.go
-//     checks space first. TestChangeOfMembersOnFullDiskIsStored, TestFullDiskIsNotALogMismatch, scenario full-disk-truncation.
-//   - It panics on damage, and falls back to an older snapshot than the log needs. raftlog/check.go checks all files first,
-//     and group/replay.go restores the newest snapshot itself. TestDamageIsFoundAtStart, TestDamagedStoreDoesNotOpen.
-//   - It takes entries of equal index and term for identical, also in folders of different times. group/diverged.go sends
-//     and compares their times. diverged_test.go, scenario false-divergence.
-//   - It notes an entry as applied although the state machine has refused it. group/durable.go permits no snapshot and no
-//     entry afterwards. Simulation hollow-snapshots.
+//   - It panics on damage, and falls back to an older snapshot than the log needs. raftlog/check.go checks all files first, and
+//     group/replay.go restores the newest snapshot itself. TestDamageIsFoundAtStart, TestDamagedStoreDoesNotOpen.
+//   - It notes an entry as applied although the state machine has refused it. group/durable.go permits no snapshot and no entry afterwards.
+//     Simulation hollow-snapshots.
 //   - It compacts by bounds that may have changed. raftlog/raftlog.go changes bounds and files together.
 //   - It reads entries at its start. raftlog/read.go gives them one buffer, whose gain was not measured alone. read_test.go.
-//
-// Snapshots:
-//
-//   - It takes the snapshot that ends last for the newest (issue 248). group/snapshotlock.go permits one at a time.
-//     Scenario own-snapshot-overtaken.
-//   - A candidate keeps the sender of a snapshot as its leader. In group/install.go only a follower accepts a snapshot; if
-//     the timeout comes after that check, the request is repeated as a heartbeat. TestCandidateAndSnapshot, scenario
-//     candidate-keeps-leader.
-//   - It answers no candidate while it receives a snapshot. transport/receivesnapshot.go ends the transfer of a silent leader.
-//     TestWhenATransferEnds, scenario snapshot-sender-hangs.
+//   - A candidate keeps the sender of a snapshot as its leader. In group/install.go only a follower accepts a snapshot; if the timeout
+//     comes after that check, the request is repeated as a heartbeat. TestCandidateAndSnapshot, scenario candidate-keeps-leader.
 //   - It applies nothing while it asks for a snapshot. So an image takes microseconds. TestSnapshotBesideApply.
-//   - It may ask for a snapshot before it has handed over the entries that group/replay.go has applied. The state machine
-//     gives none until then. Scenario snapshot-loop-after-restart.
+//   - It may ask for a snapshot before it has handed over the entries that group/replay.go has applied. The state machine gives none until
+//     then. Scenario snapshot-loop-after-restart.
 //   - Its user Restore aborts writes in flight. raftkv never calls it.
-//
-// Messages and waits:
-//
-//   - It sends only one batch into a pipeline for each new entry or commit timeout. group/catchup.go adds the rest of the
-//     log. TestFollowerCatchesUpWithoutWrites.
-//   - It waits for the answer to each append of 32 entries until a follower has caught up. extend in transport/split.go lengthens
-//     Raft's own request, and relies on Raft reading it again afterwards. TestFarFollowerCatchesUpWithANewLeader,
+//   - It waits for the answer to each append of 32 entries until a follower has caught up. extend in transport/split.go lengthens Raft's
+//     own request, and relies on Raft reading it again afterwards. TestFarFollowerCatchesUpWithANewLeader,
 //     TestAppendsGrowWithTheSpeedOfTheLink.
-//   - A follower syncs each append alone. mergeQueued in transport/merge.go adds the entries of the appends that wait behind it.
-//     transport/merge_test.go.
-//   - It bounds messages, and the log after a snapshot, by entries. transport/split.go (4 MiB each, 8 MiB under way) and
-//     group/snapshots.go bound them by bytes. TestProposerCutsEntries, TestFollowerCatchesUpBySnapshot.
-//   - It backs off for up to 10 s after failures. In transport/group.go an append waits for the connection.
-//     TestAppendWaitsForThePeer.
-//   - It repeats a request only after a timeout. transport/repeat.go repeats it at once if its connection breaks.
-//     transport/repeat_test.go.
-//   - Some futures never end (issue 498), and a shutdown waits for lost followers. group/future.go sets their private
-//     channel, and group/open.go closes the transport meanwhile. TestOutcomes.
-//   - It blocks on its notify channel. group/leadership.go always drains that.
+//   - Its shutdown waits for lost followers. group/open.go closes the transport meanwhile.
 //
 // # Tests for the bugs of other systems
 //

@@ -2,5 +2,5 @@
 // certificates (certs), the shared secret of a cluster's nodes (clustersecret), and protection against cross-origin
 // requests (crossorigin).
 //
-// Its packages import only shard and kv/platform. Begin with access.
+// Begin with access.
 package security

@@ -2,6 +2,5 @@
 // demo, the texts of the tour, and the playground: the program that writes it, and the entry point of the simulator's module.
 // The headline of the page comes from kv/admin/summary.
 //
-// Its packages import kv, kv/wire, shard, kv/platform, kv/security, kv/redis, kv/replication, kv/client,
-// kv/admin and kv/verify. Begin with page.
+// Begin with page.
 package ui

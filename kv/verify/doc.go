@@ -9,6 +9,5 @@
 //   - livecheck is a light load whose replies are checked online.
 //   - loadgen is the load generator of `raftkv bench`.
 //
-// Its packages import kv, kv/wire, shard, kv/platform, kv/security, kv/redis, kv/replication, kv/client
-// and kv/admin; the simulator also imports kv/cluster and kv/node. Begin with check.
+// Begin with check.
 package verify

@@ -1,11 +1,3 @@
-// Package migrate carries one migration out: slots move from one group to
-// another while both serve. It is a driver over two small interfaces, Source and
-// Target, whose operations are idempotent entries in the logs of the two groups, and
-// over the controller's Record. The logs hold all state: a driver may die at
-// any moment, and the next one asks both sides and goes on.
-//
-// docs/internals/migration.md has the protocol, and says why each of its steps is
-// safe.
 package migrate
 
 import (

@@ -8,6 +8,20 @@ import (
 	"raftkv/shard"
 )
 
+// A backup is a magic number, "RKVBACK1", and frames, numbers in little endian:
+//
+//	0   kind: 1 head, 2 data of a part, 3 end
+//	1   0, three times
+//	4   number of the part, 4 bytes; 0 in the head and the end
+//	8   length of the payload, 4 bytes
+//	12  CRC32C of the 12 bytes before and the payload, 4 bytes
+//	16  payload
+//
+// The head is a JSON Head, and comes first. The data frames of a part, concatenated, are a snapshot (package snapshot)
+// of some slots of one group at one moment. Parts are copied concurrently, so their frames are interleaved. The end is
+// a JSON End, and comes last. It lists the valid parts: an interrupted part stays in the file, and other parts have its
+// slots.
+
 const (
 	magic       = "RKVBACK1"
 	frameHeader = 16

@@ -18,6 +18,9 @@ import (
 	"raftkv/shard"
 )
 
+// A log may have lost its end. That loses nothing if it hits one of three voters, because one of the other two has each committed write. If
+// it hits more than half of the voters, it counts as a loss.
+
 // maxLostKeys bounds the memory for counting the keys of lost entries.
 const maxLostKeys = 1 << 20
 

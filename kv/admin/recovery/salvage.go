@@ -16,6 +16,10 @@ import (
 	"raftkv/snapshot"
 )
 
+// If all copies of a group are damaged, recovery begins at the newest intact snapshot. It reads each later entry from any log or history in
+// which that entry is intact, stops at the first one that is damaged everywhere, and describes the lost writes. In a boltdb
+// log, a damaged page makes all entries below it in the B-tree unreadable.
+
 // historyFolder is the part of a group's folder that package archive keeps.
 const historyFolder = "history"
 

@@ -29,6 +29,10 @@ import (
 // an entry. A replica that was forgotten therefore cannot keep the original unnoticed: its log
 // conflicts with the leader's and is overwritten, or the replica is replaced if it has applied
 // the entry (kv/replication/group/diverged.go).
+//
+// A skip needs free disk for a copy of the group's log and snapshot. If the entry is a step of a restore, that step's keys are lost. A node
+// may blame a harmless, slow entry if a kill -9 or a power cut hits two starts in that entry. So if a node names entries of two groups,
+// only the one that explains the deaths should be skipped.
 
 // termShift is more than the number of elections that a forgotten replica can have seen since the entry.
 const termShift = 1_000_000

@@ -18,12 +18,32 @@ import (
 	"raftkv/snapshot"
 )
 
-// An atomic restore stages all data in the groups, commits with one decision entry, and then installs each slot. doc.go
-// has the protocol.
+// An atomic restore stages all data in the groups, commits with one decision entry, and then installs each slot.
 //
 // Invariants:
 //   - No key is visible before the decision; after it, the cluster completes the restore even if this process dies.
 //   - Every command is idempotent, so it is retried after an uncertain outcome.
+//
+// The steps:
+//
+//  1. Stage: the command packs the keys and sessions of each slot into chunks and sends them to
+//     the slot's group (RAFTKV.BRING). From feature level 8 on, a large collection goes one chunk
+//     at a time, and the group builds it as they arrive (largecollections.go).
+//  2. Check: each slot names the keys that exist with another value (RAFTKV.SHOW ... CHECK). If
+//     there are any, and neither --replace nor --skip is set, the command drops the chunks.
+//  3. Decide: one entry in slot 0 says that the restore takes place, how, and in which slots.
+//     Before this entry nothing has happened; after it the restore cannot fail.
+//  4. Commit: one entry for each slot installs its chunks (RAFTKV.SHOW). 100,000 keys take about a second.
+//
+// Chunks, decisions and results are sessions that no client can have, with sequence number 0 (kv/replication/fsm/pending.go). So snapshots
+// contain them, they move with their slot, and they expire after a day.
+//
+// If the command dies after the decision, the leader of slot 0's group completes the restore (kv/node/restore.go). If a restored session
+// exists already, the one with the higher sequence number wins. Restored sessions last an hour. No lock is set back (package lockrecord). A
+// concurrent FLUSHALL may make the restore fail.
+//
+// The nodes hold the staged data beside the keys that it replaces. Strings, and collections of up to 16 KiB, are also in memory twice while
+// their slot commits. That matters for the databases 1 to 15, each of which is a single slot.
 
 const (
 	// chunkBytes is the size of one staged chunk of a slot. maxBufferedBytes bounds the memory of all chunks that are

@@ -1,4 +1,5 @@
-// Package datadir owns a node's data folder, which has these files:
+// Package datadir owns a node's data folder. One process uses a folder at a time (Lock): kv/node while it runs, or `raftkv recover`. The
+// folder has these files:
 //
 //	lock                    held by the process that uses the folder
 //	node.json               the node's identity, cluster and replicas

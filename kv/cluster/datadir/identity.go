@@ -1,8 +1,3 @@
-// Package datadir is the data folder of a node: who the node is (node.json), whose files lie in
-// each group's folder (replica.json), and how such folders are made, set aside and deleted.
-//
-// One process uses a folder at a time: Lock. kv/node does while it runs; `raftkv recover` reads
-// and replaces the folders of nodes that are gone.
 package datadir
 
 import (

@@ -9,6 +9,8 @@ import (
 	"raftkv/shard"
 )
 
+// The old member is removed when all members in the map vote or have stalled, or at once if it is dead.
+
 // stepKind is what is done to a group's members.
 type stepKind string
 

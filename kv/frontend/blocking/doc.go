@@ -12,22 +12,18 @@
 //
 // # What clients see
 //
-// A node serves its clients in the order of their arrival, also as a follower and on keys of several groups. Unlike in Redis, the pop
-// is a separate write after the push, which has these consequences:
+// Unlike in Redis, the pop is a separate write after the push, which has these consequences:
 //
-//   - If another command takes the element first, the client keeps its place. If its timeout ends between the push and the pop, it
-//     gets nil and the element stays.
+//   - If a client's timeout ends between the push and the pop, it gets nil and the element stays.
 //   - A client that finds an element and no blocked clients pops at once. If the element is gone by then, it joins the end of the queue.
-//   - Say client 1 waits in BLPOP a 0, and then client 2 in BLPOP a b 0. A push to b wakes client 2. If a gets an element before that
-//     pop commits, client 2 takes the element of a, ahead of client 1. If the pop needs an unavailable group, client 2 gets
-//     CLUSTERDOWN within about 3 s. Meanwhile later clients leave an element in the list for it.
-//   - A client that has disconnected takes no element, unless its pop was already on the way to the leader's log. A client that has
-//     closed only its sending side counts as gone too: its pop returns nil, and its later commands are dropped.
-//   - On a busy queue BLMOVE can get UNCERTAIN, like LMOVE, when a network partition begins. The element is then in one of the two
-//     lists, and may still move when the partition ends.
+//   - Say client 1 waits in BLPOP a 0, and then client 2 in BLPOP a b 0. A push to b wakes client 2. If a gets an element before that pop
+//     commits, client 2 takes the element of a, ahead of client 1. If the pop needs an unavailable group, client 2 gets CLUSTERDOWN within
+//     about 3 s. Meanwhile later clients leave an element in the list for it.
+//   - A client that has closed only its sending side counts as gone: its pop returns nil, and its later commands are dropped.
+//   - On a busy queue BLMOVE can get UNCERTAIN, like LMOVE, when a network partition begins. The element is then in one of the two lists,
+//     and may still move when the partition ends.
 //
-// At a node without a copy of the key, the order is that of arrival at the group's leader, and a new leader starts a new order. If
-// the command has keys in several groups and the node lacks a copy of one, it polls them every 100 ms.
+// At a node without a copy of the key, the order is that of arrival at the group's leader, and a new leader starts a new order.
 //
 // A pop on keys of several groups is a transaction across groups, and the pops of other clients on the same keys share it. So if the
 // leader of group 0 dies, these can end with UNCERTAIN or a closed connection too. A common hash tag for the keys avoids that.

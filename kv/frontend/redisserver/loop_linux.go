@@ -9,6 +9,16 @@ import (
 	"raftkv/kv/platform/timing"
 )
 
+// There is one event loop for every two processors. In one iteration (loop_pass_linux.go) the loop reads all sockets that have data,
+// proposes all writes together, adds the reads to the group's readers (loop_readers_linux.go), and writes once to each connection.
+//
+// A loop never blocks. While a connection runs on it (conn.inline), a function that would block returns false instead.
+// The turn then stops with errMustWait, and a goroutine continues it and returns the connection to the loop
+// (conn.goOn). That happens to a command on another group than those before it, a write after reads, a command on a
+// moving slot, scripts, EXEC after WATCH, a pop that must wait, SCAN, CLUSTER and INFO, long reads such as LCS, and a client
+// that does not read its replies. The goroutine or loop that runs a turn owns the connection; the state idle, busy or again records
+// the owner.
+
 // loops are what serves connections in common.
 type loops []*loop
 

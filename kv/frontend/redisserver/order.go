@@ -21,6 +21,14 @@ import (
 //
 //   - No step begins before all earlier ones have their final replies, unless it shares their segment or transaction.
 //   - Sharing a transaction is an optimization. A step whose shared attempt has definitely had no effect runs without it.
+//
+// While group 0 is unavailable, a pipeline cannot share a transaction across groups. The node then waits at each switch between groups,
+// which is much slower. The order has one exception: while a command waits for a moving slot, later commands on other slots of its group
+// may overtake it, and the waiting command may then get CLUSTERDOWN.
+//
+// Some commands always run by themselves: long ones, which process whole values as DUMP does (limits.Long), commands with sessions or
+// versions, an EXEC after WATCH, and jobs under MONITOR or client tracking. After a definite failure the next command runs by itself, and
+// then sharing is tried again, with exponential backoff.
 
 const (
 	// maxSegments is the most segments that are executed one after the other. A transaction across groups costs about as much.

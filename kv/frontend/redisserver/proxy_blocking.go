@@ -24,6 +24,9 @@ import (
 //
 // For example, if the leader crashes while BLPOP waits, the command moves to the next leader and the client sees no
 // error. Only a crash between the confirmation and the response results in UNCERTAIN.
+//
+// A client that blocks at a node without a replica also needs a connection to the leader. A node sets up 16 of those at a time, in three
+// round trips each, and that wait adds to the command's timeout. Other commands dial separately.
 
 const (
 	// forwardedPollInterval is how often a forwarded command repeats CLIENT UNBLOCK, and without fencing checks its connection.

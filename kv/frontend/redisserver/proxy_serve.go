@@ -35,6 +35,11 @@ import (
 //   - A request is never proxied a second time. If the slot has moved, the sender gets routing.ErrUndelivered and
 //     retries.
 //   - With a fence, every read and proposal of the request is checked against it.
+//
+// A request that the leader has accepted can still be overtaken while it waits for free memory, locks, a key lease, a moving slot, an
+// element to pop, or its turn at the coordinator. So the proposer checks the fence again (dropRefused in kv/replication/group/proposer.go).
+// For a transaction across groups it does so before the decision's entry. Waiting for the window, the batching delay or a handover does not
+// change the order.
 
 // proxyConn is the net.Conn of a proxied request. It stands in for the remote client's socket and collects the replies.
 type proxyConn struct {

@@ -19,6 +19,13 @@ import (
 // that have seen it as a replica.
 //
 // A cluster whose clients have never asked for the master publishes no events and closes no connections.
+//
+// In an undivided cluster the master is the leader, which saves forwarding. A divided cluster picks one node that can serve all keys. A
+// healthy former master keeps serving. A node that knows no master, or cannot check the user's login, closes the Sentinel connection, so
+// that the library asks another node.
+//
+// A node that is cut off sends its clients away after about a second (8 s with --profile wan): it closes its standalone connections, and
+// answers ROLE with "slave". Clients cannot publish to channels such as +switch-master.
 
 // Sentinel is the node's side of SENTINEL. Its methods may be called from any goroutine.
 type Sentinel interface {

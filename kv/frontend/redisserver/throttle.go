@@ -15,6 +15,11 @@ import (
 //
 // The queues are separate so that a crowd of new commands does not delay those that hold locks or have their replies. Listeners, jobs
 // and the owners of wait queues have throttles of their own. Event loops, the coordinator, PING and SCRIPT KILL need no admission.
+//
+// Go runs goroutines in the order in which they become runnable. If thousands of clients send a command at once, Raft's goroutines could
+// wait behind them for several election timeouts. A goroutine passes the throttle before it even allocates, because during a garbage
+// collection its first allocation costs about 0.1 ms of marking. The collector must also scan the stacks of all clients. So a node with
+// many of them collects less often, and takes more memory.
 
 // AdmissionTimeout is the wait after which a command on data is refused. Refusing is cheap, so the queue then shrinks quickly.
 const AdmissionTimeout = 5 * time.Second

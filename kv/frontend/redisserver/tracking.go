@@ -12,6 +12,9 @@ import (
 	"raftkv/shard"
 )
 
+// The server registers a tracking client before its command reads the key. If the key changes between the read and the reply, the server
+// repeats the invalidation after the reply.
+
 // trackingState is a connection's state for client-side caching (CLIENT TRACKING). Invariant: an invalidation arrives
 // after the reply with the old value, and before any reply that may have the new one.
 type trackingState struct {

@@ -12,6 +12,9 @@ import (
 )
 
 // This file turns a workspace into the command that commits it.
+//
+// Strings are logged as their final values. Once a script uses a collection, its write commands are logged instead, in a deterministic
+// form: SPOP names the members that it chose.
 
 // tooLargeError means that the effects of the jobs do not fit into one log entry.
 type tooLargeError struct{ text kv.ReplyError }

@@ -26,6 +26,10 @@ import (
 //
 // The copies ignore locks and do not belong to one moment, so a running script may see a state that never existed. No
 // reply or effect leaves before all copies are validated: by the prepare step, or without effects by confirm.
+//
+// Most reads also take a read index before they copy, because the check covers neither the time nor searches of the keyspace. MGET and
+// EXISTS need neither: if the node has replicas of all their groups, they copy these as they are, and get a third try, because the first
+// may only bring the replicas up to date.
 
 // Cluster gives access to all groups. Its methods may be called from any goroutine.
 type Cluster interface {

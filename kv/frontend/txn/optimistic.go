@@ -31,6 +31,8 @@ import (
 //
 // A job runs again only if its previous run definitely had no effect, and its reply is released only after its batch
 // has committed.
+//
+// At the standalone port of a divided cluster, a script that still conflicts uses two-phase commit instead of getting BUSY.
 
 const (
 	// lockTimeout is how long a command waits for locked keys before it fails with BUSY, as in Redis. It is long enough

@@ -13,6 +13,9 @@ import (
 // and commits only if the state was current. Invariant: a result that no entry validates is read, or validated, behind a read
 // index that began after the batch did. That concerns a batch that writes nothing or too much, and keyspace commands, whose
 // results are not in the read set. OBJECT and MEMORY USAGE take their own read index, and INFO promises none.
+//
+// A leader that is cut off notices it only after it has proposed the entry, and answers UNCERTAIN. A script that writes nothing takes a
+// read index instead, so EVAL_RO never gets UNCERTAIN.
 
 // errNeedsReadIndex has a batch run again at once, behind a read index. It does not count as a conflict.
 var errNeedsReadIndex = errors.New("the transaction may have read stale data and must be retried")

@@ -15,6 +15,9 @@ import (
 	"raftkv/kv/logs/event"
 )
 
+// In a course project's log, ticks are recognized by the leading 0 in the first lines, and a warning says if the tester's duration suggests
+// another unit.
+
 // Options say how to read files whose lines do not tell.
 type Options struct {
 	// Format is the name of a format for all lines; "" finds it out.

@@ -9,6 +9,10 @@ import (
 	"raftkv/kv/logs/format"
 )
 
+// A built-in wording counts only if the line clearly says that its server has won: "S1 got 2 votes, becomes leader" does, but "S1 waits
+// until it becomes leader" does not. If a leader repeats an announcement without a term, that is a new election, unless the server logs its
+// terms or candidacies and has logged no new one.
+
 // claim is a line in which another Raft implementation says that a node has changed its state. Claims become reigns
 // only after all are read, because one line does not show whether its log belongs to one node or to several.
 type claim struct {

@@ -9,6 +9,8 @@ import (
 	"raftkv/kv/logs/source"
 )
 
+// The first lines of a pipe or a growing file may be delayed by up to a second, until their form is clear.
+
 // detector finds the format of a log that arrives in pieces. Invariants:
 //   - A line is parsed as in a finished file of all lines that had arrived when it was released.
 //   - Lines are held during one delay at most, which begins with the first line that needs detection.

@@ -5,6 +5,8 @@ import (
 	"io"
 )
 
+// Files are read, not mapped, because mapped pages would count as memory of the process.
+
 // maxLine is the longest line that is kept whole, in bytes. What is longer is cut
 // into lines of this length, so that memory stays bounded.
 const maxLine = 4 << 20

@@ -18,6 +18,16 @@ import (
 	"raftkv/kv/platform/logline"
 )
 
+// An outage is listed under the incident that made the group lose its leader, and warnings that merely occur at the same time are marked
+// "meanwhile". "No majority was left" counts all nodes; a group with fewer copies may have kept its own.
+//
+// Two leaders in one term rank above all faults. Both winners must have run in one cluster at the same time, because terms repeat after a
+// recovery; if an excerpt does not show that, the headline names the condition. So simultaneous runs must be passed one by one.
+//
+// In logs of other programs --why finds only the trouble that they report themselves, such as a lost majority.
+//
+// Of other planted bugs --why says only, in its last line, that a rule was off.
+
 // Line is a line of a log that proves something.
 type Line struct {
 	Time   int64 // ns since 1970

@@ -1,4 +1,6 @@
-// Package metrics defines a node's Prometheus metrics, so a new metric begins here.
+// Package metrics defines a node's Prometheus metrics. Events are pushed into fields that are resolved beforehand (Group), and states are
+// pulled at each scrape (Sources). Every Metrics has a registry of its own, so that nodes may share a process. The names are an interface:
+// dashboards and alerts refer to them.
 //
 // # Add a metric
 //

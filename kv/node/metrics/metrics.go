@@ -1,11 +1,3 @@
-// Package metrics is what a node tells Prometheus. There are two ways in:
-//
-//   - what happens is pushed by those who do it, once an entry or a read round
-//     and never once a command, into fields that are resolved beforehand (Group);
-//   - what is so is pulled when somebody scrapes (Sources).
-//
-// Every Metrics has a registry of its own, so that nodes may share a process.
-// The names are an interface: dashboards and alerts refer to them.
 package metrics
 
 import (

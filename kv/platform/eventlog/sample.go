@@ -11,6 +11,10 @@ import (
 // the sample, which every node reckons alike without talking. Callers also write of
 // whatever is slow, failed or refused, once they know that it is: with the line of its
 // begin, which then comes late and is dated back (TraceLine.At).
+//
+// All nodes follow a write of a client that has written nothing for a second, up to 16 a second, because people look for what they have
+// just typed. The entry itself carries that mark (kv/replication/raftlog/committed.go). If an entry or message is traced only because it
+// failed or was slow, the other end may have no line.
 
 const (
 	// DefaultTraceSample is of how many entries one is followed under load.

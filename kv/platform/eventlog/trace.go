@@ -22,6 +22,8 @@ import (
 // "returned" (its answer) by the node that asks, "received" and "answered" by the
 // one at the other end, which each names the other as "peer". "message" is its
 // number, which the asking node gives to no other one.
+//
+// An entry has the number of its proposal until it has an index. The line "appended" has both.
 
 // TraceTopics lists the topics that a trace may have.
 func TraceTopics() []string {

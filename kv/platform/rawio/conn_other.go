@@ -1,6 +1,5 @@
 //go:build !linux
 
-// Package rawio reads and writes sockets without telling Go's scheduler, on Linux.
 package rawio
 
 import "net"

@@ -1,4 +1,5 @@
-// Package command describes each Redis command, so a new command begins here.
+// Package command is the table of Redis commands: their names, arguments and keys. The Go client needs it too, so it knows nothing of a
+// store: kv/redis/execute executes the commands that work on data.
 //
 // # Add a Redis command
 //

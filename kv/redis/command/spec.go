@@ -1,6 +1,3 @@
-// Package command is the table of Redis commands: what each is called, takes and
-// touches. The Go client needs it, too, so it knows nothing of a store: kv/redis/execute
-// executes the commands that work on data.
 package command
 
 import (

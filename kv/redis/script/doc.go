@@ -6,11 +6,10 @@
 //
 // # Differences from Redis
 //
-// The language is Lua 5.1, with cjson, cmsgpack, bit, struct, os.clock, and server as a second name of redis.
+// docs/reference/redis-behavior.md has the main ones. The language also has os.clock, and server as a second name of redis.
 //
-//   - Where Lua leaves the result open, it may differ: the order of pairs and of the fields that cjson and cmsgpack write, the length
-//     of a table with holes, and the order of side effects within one statement.
-//   - Error messages and the sequence of math.random differ.
+//   - Where Lua leaves the result open, it may differ: the order of pairs and of the fields that cjson and cmsgpack write, the length of a
+//     table with holes, and the order of side effects within one statement.
 //   - The operator ^ and functions such as math.exp may differ in the last digit. On arm64, the sign of a NaN may differ after it was
 //     packed, unpacked or passed to math.abs.
 //   - goto works, and a table constructor may have 25,550 items.

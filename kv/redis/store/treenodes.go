@@ -10,6 +10,8 @@ import (
 	"raftkv/shard"
 )
 
+// DEL removes only the root of a large collection. The other records then expire like keys, a bounded number in each log entry.
+
 // Kind is the type of a value.
 type Kind uint8
 

@@ -1,8 +1,3 @@
-// Package faultinject is how a node is broken on purpose: its links to other nodes, its
-// disk, its clock, its groups' leadership and its clients' connections. A fault is a line of text (parse.go)
-// that a person types, that nodes tell each other and that the log shows. Each node
-// has a Set of those that are active; what can fail asks the Set, and that costs one
-// atomic load while nothing is active. A node whose faults are not enabled has none.
 package faultinject
 
 import (
@@ -11,6 +6,12 @@ import (
 
 	"raftkv/kv/replication/transport"
 )
+
+// Faults break a node on purpose: its links to other nodes, its
+// disk, its clock, its groups' leadership and its clients' connections. A fault is a line of text (parse.go)
+// that a person types, that nodes tell each other and that the log shows. Each node
+// has a Set of those that are active; what can fail asks the Set, and that costs one
+// atomic load while nothing is active. A node whose faults are not enabled has none.
 
 // Kind is what a fault does.
 type Kind string

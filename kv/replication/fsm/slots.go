@@ -7,6 +7,8 @@ import (
 	"raftkv/shard"
 )
 
+// Commands on all keys ignore the slots that a group does not serve (kv/redis/store/gate.go).
+
 // SlotState says what this group may do with a slot. The group's own log is
 // the truth about it; the shard map only plans and routes
 // (docs/internals/migration.md, "Who serves a slot").

@@ -10,6 +10,9 @@ import (
 
 // This file proposes ticks, entries that carry only the time. Invariant: a key expires, and a session ends, only when an
 // entry's time passes its deadline, so all replicas remove it at the same index.
+//
+// A plain read such as GET waits for a tick only if one of its own keys is due. Scripts, searches, long reads such as DUMP, HTTP and MGET
+// across groups wait for a tick if any key of the group is due.
 
 // sessionTickDelay lets the sessions of that period end with one tick. No read depends on their end, so they need not be punctual.
 const sessionTickDelay = 10 * time.Second

@@ -23,6 +23,9 @@ import (
 //   - Resigning is an ordinary leadership transfer, or only drops messages. So safety does not depend on any of this.
 //   - Votes are never withheld, and campaigns only for Timing.abstention after the loss of a leader: this replica may be the only
 //     one that can win.
+//
+// The examination also runs with the balancer off. If no better voter has the whole log, the leader stops sending heartbeats, so that the
+// others elect a new one. The pause before a campaign delays a failover if no other replica can win.
 
 // trouble is a reason to resign. The numbers are part of the protocol.
 type trouble int

@@ -7,6 +7,9 @@ import (
 	"raftkv/kv/platform/timing"
 )
 
+// Late heartbeats extend a follower's timeout by up to 750 ms. If the follower itself was cut off for less than a second, the
+// heartbeats count as late too.
+
 // heartbeatJitter tracks how late the leader's heartbeats arrive at a follower. On an overloaded machine they are late
 // although the leader is alive.
 type heartbeatJitter struct {

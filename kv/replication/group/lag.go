@@ -14,7 +14,7 @@ import (
 //
 // Invariant: a follower's raft is never told a commit index more than maxLag entries, or about maxLagMiB, beyond the
 // state machine. A higher one is withheld. As the state machine advances, the request that carried it is repeated
-// without its entries, so the follower catches up at its own speed, however seldom the leader sends.
+// without its entries, so the follower catches up at its own speed, however seldom the leader sends. A new leader has no such bound.
 const (
 	maxLag    = 100 // a batch has at least one entry
 	maxLagMiB = 16

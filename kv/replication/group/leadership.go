@@ -25,6 +25,13 @@ import (
 //     earlier leaders have committed precede the barrier, so they are applied too.
 //   - serving is cleared before a leadership transfer begins, and when Raft reports a change of leadership. That report can
 //     be late, so serving alone proves nothing: a write needs its commit, and a read needs a quorum (readindex.go).
+//
+// A node that shuts down prefers a successor that is not sick. A follower that replays its log, or whose node still answers LOADING, says
+// so in each response to an append. It is handed a group only if the leader must go and no other voter can take it. It still votes as
+// usual, and may win an election.
+//
+// During a handover or an election (Group.Settling), commands wait for the next leader, as they wait for a moving slot
+// (kv/frontend/routing/router.go). Without a quorum the wait ends after a second with CLUSTERDOWN. No wait is longer than 3 s.
 
 const barrierKind = fsm.Barrier
 

@@ -1,5 +1,3 @@
-// Package group runs one replica of one raft group: it turns writes into log entries by group commit (proposer.go),
-// finds safe points for reads (readindex.go), and changes membership.
 package group
 
 import (

@@ -6,6 +6,9 @@ import (
 )
 
 // This file tells followers the commit index earlier than Raft would, for the reads and watches that wait there.
+//
+// Heartbeats do not carry the commit index, so the leader appends an empty entry. While followers keep asking, it announces each commit
+// instead, because such entries would delay writes.
 
 // Publish makes followers learn at once what has been committed. Raft tells them
 // with the next entry or after Timing.Commit, and heartbeats do not carry it; so

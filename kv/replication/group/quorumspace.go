@@ -19,6 +19,9 @@ import (
 //
 // Invariant: only a current report of a voter that the quorum needs refuses a write. Earlier releases report nothing, and count as
 // having room.
+//
+// The followers' reports of their space are coarse, so a large delete or a resolve step may still not fit there. A full leader resigns if a
+// quorum of others has room, or if it refuses deletes that another voter could commit.
 
 // spaceReports has the replica's own report, and on a leader those of the followers that lack space.
 type spaceReports struct {

@@ -21,6 +21,14 @@ import (
 //
 // Entries without data (no-ops, barriers, ticks, configurations) pass. So a group whose disks are all nearly full still
 // elects leaders and serves reads, unless a quorum would first have to store an earlier write, or truncate its log.
+//
+// Elections and reads continue without a free byte, until the ticks have used up the log's allocated space. Meanwhile reads wait 10 ms
+// before a tick, so that it lasts longer. A sparse segment keeps 1 MiB for ticks, or less if under 14 MiB were free. A preallocated segment
+// is given up after data is deleted, or if the space of all such segments would lift the disk above --min-free. For that sum a node assumes
+// that all nodes share its disk.
+//
+// File systems differ. One without sparse files needs 16 MiB for each new segment. A write to a running log that finds no room waits for
+// space (raftlog/retry.go).
 
 // entryOverhead bounds the bytes that the log adds to the data of an entry.
 const entryOverhead = 256

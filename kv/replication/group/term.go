@@ -6,7 +6,8 @@ import (
 )
 
 // termContext ends when the replica enters a later term. A call to a frozen or unreachable leader would otherwise wait for its
-// timeout, long after a successor serves. The zero value is ready.
+// timeout, long after a successor serves. Forwarded writes wait up to 200 ms more, because the old leader's answer may be
+// on the way. The zero value is ready.
 //
 // Raft forgets its leader before it changes the term. So a caller that takes the context first, and then looks up the leader, calls
 // no leader of an earlier term than the context's.

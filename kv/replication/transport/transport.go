@@ -1,14 +1,3 @@
-// Package transport carries all traffic between nodes over one TCP port: the
-// messages of all raft groups, snapshots, and calls between nodes. It differs
-// from hashicorp/raft's NetworkTransport in what it knows: when each
-// AppendEntries that was answered had been sent, which is what linearizable
-// reads are confirmed by, and whom a message is for, so that a replica never
-// answers in the name of its lost predecessor at the same address.
-//
-// Between two nodes there are two connections in each direction: one for
-// entries, and one for all that must not wait behind them (heartbeats, votes,
-// calls). A snapshot gets a connection of its own, and so do orders about faults, and what nodes pass on
-// for their clients.
 package transport
 
 import (

@@ -19,6 +19,9 @@ import (
 	"raftkv/kv/wire"
 )
 
+// A command on keys of several slots goes to a standalone port, if there is one, so MSET works across groups. If a write's outcome is
+// unknown, the prompt repeats it and says so. A session keeps it from counting twice.
+
 // Options say which cluster the console is for.
 type Options struct {
 	// Local is the cluster if it is one of this machine, so that its processes can be

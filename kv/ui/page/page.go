@@ -1,4 +1,3 @@
-// Package page serves the web page that shows a cluster and injects faults into it.
 package page
 
 import (

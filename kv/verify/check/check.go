@@ -1,11 +1,3 @@
-// Package check puts a running cluster to the proof: clients work on a few keys and
-// write down what they see, faults are injected meanwhile and healed, and then the
-// history is judged. It needs nothing of the cluster but its ports, so what it finds
-// is what any client could have seen.
-//
-// A run is cut into windows, each with keys of its own. When the last client has
-// left a window its keys are read once more, and what was seen of it is judged and
-// forgotten; so a run of hours needs the memory of a few windows.
 package check
 
 import (

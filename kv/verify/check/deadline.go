@@ -16,6 +16,23 @@ import (
 // Keys expire by their group's time: the lower median of the voters' clocks, as their responses report them
 // (kv/replication/group/clock.go). It is exact unless clocks are wrong or responses are late. Deadlines are added to a window
 // after its last read, when every fault that can have affected a reply has begun.
+//
+// A key may expire at any moment between the start and the end of its SET, each plus its time to live. Both limits are wider by
+// a tolerance, which depends on the faults near the key's lifetime:
+//
+//   - It is 25 ms without faults, and with kills, storms, faults of clients, and slow, full or failing disks.
+//   - A wrong clock adds twice the largest error and 300 ms. That lasts for 8 s and twice the error after the fault, and for
+//     5 minutes more if the error is 30 s or more.
+//   - All other faults, such as pauses and partitions, delay the reports of clocks. They add their duration and 3 s, until 3 s
+//     after the fault.
+//
+// For example, a pause of 2 s just after a SET lets its key expire 5 s late, but no earlier. Times to live are at most 1.6 s, so that says
+// little. The default faults widen most deadlines, and report.json counts the others. The checker knows its own faults, those of its
+// scenario, and those that were active at its start. It assumes that clocks are otherwise right.
+//
+// In a history, a set with a time to live needs an expire with the same value, whose call and return are these limits. On a key
+// that also has append, incr or pop, a missed expiry goes unnoticed if the limits overlap the set. The note "final" marks the
+// last read of a key.
 
 const (
 	// baseTolerance covers rounding and the usual latencies.

@@ -10,25 +10,16 @@
 //	Result        has a Summary and an Explanation; also WriteJUnit           print.go
 //
 // Statements are in client.go (Redis commands), faults.go, value.go (conditions), control.go, admin.go and load.go.
-// schedule.go converts the schedules of `raftkv check` and `raftkv sim`. No statement can run a program or name a file.
 //
-// # Details of the language
+// # Rare cases
 //
-// Typos. A typo could make a statement pass without checking anything. So the parser refuses a comparison of two constants, a
-// variable without its $, "->7" or "→" for "-> 7", typographic quotes, no-break spaces, and redis-cli's "(nil)" for nil.
-//
-// Replies. The checker still judges a command with "-> any". If it skips a key, the result says so. A value that lists nodes
-// has commas.
-//
-// The background. "meanwhile: kill $x" takes $x as it is now. after, when, and a wait, assert or repeat in the background see
-// later assignments. A scheduled fault, which has the form "after 2s: kill n1 for 1s seed 7", is skipped if its node is
-// already dead.
-//
-// Faults. A fault at a step acts in any group unless the line names one. A fault of clients or steps without "once" causes only
-// a warning if it never fires. While a node is paused, beginning or ending another fault takes 2 s, because that node does not
-// answer; it misses the change until heal. Only start and heal restart a node that has crashed, and start only warns if its node
-// is running.
-//
-// The simulator. A seed repeats exactly, whatever the file's comments and line ends. A killed node normally also loses power,
-// and so its unsynced writes. After the line "schedule", the seed of an "after" fault decides that.
+//   - The checker still judges a command with "-> any". A value that lists nodes has commas.
+//   - "meanwhile: kill $x" takes $x as it is now. after, when, and a wait, assert or repeat in the background see later assignments. A
+//     scheduled fault, which has the form "after 2s: kill n1 for 1s seed 7", is skipped if its node is already dead.
+//   - A fault at a step acts in any group unless the line names one. A fault of clients or steps without "once" causes only a warning if it
+//     never fires.
+//   - While a node is paused, beginning or ending another fault takes 2 s, because that node does not answer; it misses the change until
+//     heal.
+//   - Only start and heal restart a node that has crashed, and start only warns if its node is running.
+//   - In the simulator a killed node normally also loses power, and so its unsynced writes. schedule.go has the exception.
 package scenario

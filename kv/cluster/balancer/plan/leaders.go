@@ -7,6 +7,12 @@ import (
 	"raftkv/shard"
 )
 
+// A node is not made leader if it is silent, sick, or keeps crashing (trial in plan.go). A sick node gets no groups, replicas or slots
+// either. No leader moves for balance to a node that a live node cannot dial, as with a stale DNS entry. A leader that must leave its
+// node prefers other successors, but may still choose such a node.
+//
+// A transfer that balances the number of leaders never lifts a node more than 7.5 % above its share of the load, or close to MinLoad.
+
 // measure adds heat up by group, and by the node that leads it.
 func (p *planner) measure() {
 	for _, h := range p.in.Heat {

@@ -8,6 +8,9 @@ import (
 
 // The source of a migration deletes its keys only at the end, so each node of the target group needs memory for all of them,
 // even if it also has a replica of the source.
+//
+// A full cache evicts a little for a move: see MoveBudget and GrowthBudget in kv/cluster/eviction. The sizes of slots are estimates, so a
+// single large slot may go unnoticed.
 
 // bytes estimates the memory of a slot.
 func (b *balance) bytes(slot uint16) int64 {

@@ -1,8 +1,3 @@
-// Package plan decides what group 0's leader does next: replace dead nodes'
-// replicas, spread replicas and leaders, move hot slots. It is a pure function of the
-// shard map and soft state: no clock, no I/O, no goroutine, no memory. What is
-// under way stands in the map and counts as done, so planning again before it has
-// ended repeats nothing.
 package plan
 
 import (

@@ -9,6 +9,13 @@ import (
 	"raftkv/shard/heat"
 )
 
+// Moves begin at Options.Imbalance, and stop only when no node is 7.5 % above its share, or 30 % below. A node for which no group is left
+// to lead has no share of the load, and so does not count as underloaded. If no node has MinLoad, the planner balances the number of slots
+// instead: it fills new groups, and evens out very large differences.
+//
+// A group moves no slots while one of its nodes is silent and not yet due for replacement. No move begins while a transaction across
+// groups has run for over 100 ms, because the move would force that transaction to run again.
+
 // bin is what slots are evened out over: a node with the groups that it leads
 // if heat is known, else a group.
 type bin struct {

@@ -12,6 +12,8 @@ import (
 //   - This load counts for moves of leadership. Slots are balanced without it, so it causes no move of any slot.
 //   - A slot whose load is mostly of this kind is held: it does not move for load, and by number only if the other slots are too few.
 //   - No move of other load makes its target busier than its source, with this load included.
+//
+// Slots that are already in different groups are not gathered.
 
 // TogetherAdvice says why such writes are not spread, and what helps.
 const TogetherAdvice = "Splitting their slots would need two-phase commit, which is slower: use a cluster client, " +
