@@ -80,6 +80,40 @@ func TestDocsNameTheirPackages(t *testing.T) {
 	}
 }
 
+// go doc joins all package comments of a package in the order of their files, so a second one garbles the overview.
+func TestEachPackageHasOneComment(t *testing.T) {
+	commented := make(map[string][]string) // by folder
+	err := filepath.WalkDir("..", func(path string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if e.IsDir() && path != ".." && (e.Name() == "testdata" || e.Name() == "node_modules" || strings.HasPrefix(e.Name(), ".")) {
+			return filepath.SkipDir
+		}
+		if filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return nil
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			return err
+		}
+		files := commented[filepath.Dir(path)]
+		if file.Doc.Text() != "" {
+			files = append(files, e.Name())
+		}
+		commented[filepath.Dir(path)] = files
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for folder, files := range commented {
+		if len(files) != 1 {
+			t.Errorf("%s has %d package comments instead of one: %v", folder, len(files), files)
+		}
+	}
+}
+
 // neighbourhood returns the part of the program that a package belongs to, by its folder.
 func neighbourhood(dir string) string {
 	top, rest, _ := strings.Cut(dir, "/")
