@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/eviction"
+	"raftkv/kv/cluster/join"
 )
 
 // Reloadable are the settings that can change while a node runs.
@@ -77,6 +78,9 @@ func Check(config Config) error {
 		return err
 	}
 	if id != nil {
+		if err := join.CheckRefusal(id, config.Dir); err != nil {
+			return err
+		}
 		config.useSavedAddresses(id)
 	} else if _, err := config.useToken(); err != nil {
 		return err

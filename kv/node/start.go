@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"raftkv/kv/cluster/datadir"
+	"raftkv/kv/cluster/join"
 	"raftkv/kv/frontend/httpapi"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/slottable"
@@ -34,6 +35,9 @@ func (n *Node) start(id *datadir.Identity) error {
 		return err
 	}
 	n.logStart(id)
+	if err := join.CheckRefusal(id, n.config.Dir); err != nil {
+		return err
+	}
 	if err := n.loadCredentials(); err != nil {
 		return err
 	}

@@ -75,6 +75,36 @@ func (c twins) wantRefusal(err error) {
 	}
 }
 
+// refusalOf returns why a node stops that gets as far as asking the cluster.
+func (c twins) refusalOf(config Config) error {
+	c.t.Helper()
+	n, err := Open(config)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer n.Close()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 10*time.Second)
+	defer cancel()
+	return n.Wait(ctx)
+}
+
+// wantLastingRefusal starts a refused folder again while n3 restarts.
+func (c twins) wantLastingRefusal(refused Config) {
+	c.t.Helper()
+	running := c.all["n3"]
+	c.stop(running)
+	n, err := Open(refused)
+	if err == nil {
+		n.Close()
+		c.t.Fatal("the refused folder starts once its twin has stopped")
+	}
+	if Check(refused) == nil {
+		c.t.Error("the check accepts the refused folder")
+	}
+	c.run(running.config)
+	c.wantRefusal(err)
+}
+
 func withTLS(t *testing.T) func(*Config) {
 	authority, _, err := certs.OpenAuthority(t.TempDir(), false)
 	if err != nil {
@@ -106,6 +136,7 @@ func TestCopyOfARunningNodeDoesNotStart(t *testing.T) {
 					defer n.Close()
 				}
 				c.wantRefusal(err)
+				c.wantLastingRefusal(config)
 			})
 		})
 	}
@@ -119,16 +150,13 @@ func TestClusterRefusesACopy(t *testing.T) {
 				c := newTwins(t, nil)
 				c.run(c.at(4, c.original))
 				c.lead(controller, 0)
-				for _, i := range []int{3, 5} {
-					n, err := Open(c.at(i, c.copied))
-					if err != nil {
-						t.Fatal(err)
-					}
-					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-					refusal := n.Wait(ctx)
-					cancel()
-					n.Close()
-					c.wantRefusal(refusal)
+				second := filepath.Join(t.TempDir(), "second")
+				if err := os.CopyFS(second, os.DirFS(c.copied)); err != nil {
+					t.Fatal(err)
+				}
+				for _, config := range []Config{c.at(3, c.copied), c.at(5, second)} {
+					c.wantRefusal(c.refusalOf(config))
+					c.wantLastingRefusal(config)
 				}
 			})
 		})

@@ -5,6 +5,7 @@
 //	node.json               the node's identity, cluster and replicas
 //	secret.json             the cluster's secret (kv/security/clustersecret)
 //	restore.json            exists while a new cluster loads a backup (cmd/raftkv/restore.go)
+//	refused-INCARNATION     exists if the node has met another process with its identity, and must not run again (refusal.go)
 //	log/                    the log and the trace (kv/platform/eventlog)
 //	groups/N/               the replica of group N:
 //	    replica.json        its Raft id

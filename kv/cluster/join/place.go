@@ -93,6 +93,10 @@ func (me *Member) Keep(ctx context.Context) {
 		got, err = me.AskPlace(ctx)
 		err = me.explainLostCluster(err)
 	}
+	if isTwinError(err) { // also during a shutdown: the next start may not meet the twin
+		me.Fail(me.recordTwin(err))
+		return
+	}
 	if ctx.Err() != nil {
 		return
 	}

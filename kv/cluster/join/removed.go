@@ -47,8 +47,8 @@ func unlessVoting(g *group.Group, request Request, refusal error) error {
 // permanentRefusal returns an error for the operator if a join request has failed for good, and nil if it may be
 // retried.
 func (me *Member) permanentRefusal(err error) error {
-	if errors.Is(err, errTwin) { // this node leads group 0
-		return me.explainTwin(err)
+	if isTwinError(err) { // recordTwin adds the advice
+		return err
 	}
 	var remote transport.RemoteError
 	if !errors.As(err, &remote) {
@@ -59,8 +59,6 @@ func (me *Member) permanentRefusal(err error) error {
 	case payload(removedText):
 		return fmt.Errorf("node %s was removed from the cluster, so its data folder %s can no longer be used: "+
 			"to rejoin, start the node with an empty folder and either --join or a join token", me.Cluster.Self, me.Folder.Dir)
-	case payload(errTwin.Error()):
-		return me.explainTwin(remote)
 	case me.Folder.Cluster() != "":
 		// The node has joined before, so a wrong password may be a password change in progress.
 	case payload(clustersecret.ErrNoPassword.Error()):
