@@ -11,7 +11,6 @@ type Change struct {
 	Key   string
 	Value string // the new value of a string, for ChangeSet
 	// Type is set in a ChangeSet of a collection, as TYPE names it: "hash", "list", "set", "zset" or "stream". Value is then empty.
-	// Nodes up to 1.4.0 do not report it.
 	Type string
 	// ExpireAtMS is the key's expiry time in Unix milliseconds, or 0 if it does not expire.
 	ExpireAtMS int64

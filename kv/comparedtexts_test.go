@@ -21,7 +21,7 @@ var addTexts = flag.Bool("update", false, "add the texts of new errors to "+comp
 
 // comparedFragments are the texts that are no ReplyError, but that one process sends and another one searches for.
 var comparedFragments = []string{
-	"kv/cluster/calls.unknownMethodText", "kv/cluster/join.removedText", "kv/replication/archive.ErrTooOld",
+	"kv/cluster/join.removedText", "kv/replication/archive.ErrTooOld",
 	"kv/replication/fsm.UpgradeAdvice", "kv/replication/transport.otherCluster", "kv/security/clustersecret.ErrNoPassword",
 	"kv/security/clustersecret.ErrOtherPassword", "kv/wire.EmptyFolderProblem", "kv/wire.OldFolderProblem",
 }

@@ -209,7 +209,7 @@ func printStatus(out io.Writer, s wire.Status, now time.Time) error {
 		if n.Unsafe != "" {
 			fmt.Fprintf(out, "\n%s: %s\n", n.ID, faultcontrol.UnsafeWarning(n.Unsafe))
 		}
-		for _, p := range wire.ProblemsOf(n.Problems, n.Problem) {
+		for _, p := range n.Problems {
 			fmt.Fprintf(out, "\n%s: %s\n", n.ID, p.Text)
 		}
 	}

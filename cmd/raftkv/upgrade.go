@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/kv/platform/release"
 	"raftkv/kv/wire"
 )
 
@@ -33,7 +34,9 @@ func newUpgrade() *cobra.Command {
 		Short: "Show the progress of an upgrade, or finish it",
 		Long: `Show which program each node runs, and the cluster's feature level.
 
-To upgrade a running cluster, stop one node after the other and start it with the new program.
+To upgrade a running cluster of the previous release, stop one node after the other and start it
+with the new program. For an earlier release, stop all nodes first.
+
 The cluster keeps its feature level, and refuses commands that older programs do not know. So you
 can still go back. --finish raises the level; then older programs cannot join any more.
 
@@ -77,12 +80,13 @@ func upgradeOf(is *wire.Status) upgradeStatus {
 func (u *upgradeStatus) print(out io.Writer) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NODE\tVERSION\tKNOWS LEVEL")
-	newest := u.Level
+	newest, older := u.Level, false
 	for _, n := range u.Nodes {
 		version, level := n.Version, fmt.Sprint(n.Level)
-		if n.State != wire.NodeUp {
+		if n.State != wire.NodeUp && n.Version == "" {
 			version, level = "does not answer", "?"
 		}
+		older = older || n.Version != "" && release.IsBeforeOldestPeer(n.Version)
 		newest = max(newest, n.Level)
 		fmt.Fprintf(t, "%s\t%s\t%s\n", n.ID, version, level)
 	}
@@ -91,6 +95,8 @@ func (u *upgradeStatus) print(out io.Writer) error {
 	}
 	next := ""
 	switch {
+	case older:
+		next = fmt.Sprintf(".\nThis program does not work with nodes before %s: %s", release.OldestPeer, release.OlderPeerAdvice)
 	case u.Next > u.Level:
 		next = fmt.Sprintf("; all nodes know %d: `raftkv upgrade --finish` raises it, if you will not go back", u.Next)
 	case newest > u.Level:

@@ -134,8 +134,6 @@ survive a restart, and the last 1000 other events, which do not.`,
 		},
 	}
 	where.add(cmd.Flags())
-	where.addDatabase(cmd.Flags())
-	cmd.Flags().Lookup("database").Hidden = true // it has no effect, but earlier releases accept it
 	cmd.Flags().BoolVar(&follow, "follow", false, "keep showing new events, until Ctrl-C")
 	cmd.Flags().StringVar(&since, "since", "", "show only events after this event ID (see --json), or 'now' for new events only")
 	return cmd

@@ -10,7 +10,7 @@ import (
 )
 
 // checkClusterID fails if the node belongs to another cluster, which may have taken over the address of a stopped node.
-// Older nodes that report no cluster id are accepted.
+// A node that has not joined a cluster yet is accepted.
 func (c *conn) checkClusterID(ctx context.Context, cluster string) error {
 	reply, _, err := c.roundTrip(ctx, resp.AppendCommand(nil, "CLUSTER", "INFO"))
 	if err == nil && kv.ReplyError(reply.Str) == errStandalonePort {

@@ -27,6 +27,7 @@ func (n *Node) backgroundLoops() []func(context.Context) {
 		n.reconciler(n.detectLostLeaders),
 		n.reconciler(func(context.Context) { n.redis.FollowMaster() }),
 		n.reconciler(n.member.DiscoverPeers),
+		n.reconciler(n.member.RefuseOlderPeers),
 		n.reportLoop,
 		n.health.WatchStalls,
 		n.watchDataDir,

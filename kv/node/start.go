@@ -54,6 +54,9 @@ func (n *Node) start(id *datadir.Identity) error {
 		err = n.member.RefuseCopy(n.ctx, n.config.listenAt(n.config.Peer))
 	}
 	if err == nil {
+		err = n.member.FailBesideOlderPeer(n.ctx)
+	}
+	if err == nil {
 		err = n.openAll()
 	}
 	if err != nil {

@@ -28,7 +28,7 @@ type Event struct {
 	Text  string    `json:"text"`
 	// Reason says why, if there is more to say than the text does.
 	Reason string `json:"reason,omitempty"`
-	// Migration is set if the event is about one. Joins is set if Node is new to the cluster. For releases up to 1.4, see Fill.
+	// Migration is set if the event is about one. Joins is set if Node is new to the cluster.
 	Migration *EventMigration `json:"migration,omitempty"`
 	Joins     bool            `json:"joins,omitempty"`
 }

@@ -3,7 +3,6 @@ package wire
 import "encoding/json"
 
 // TraceIdleHeader on GET /v1/past makes the node trace its heartbeats for a while, which the page's picture of a failover needs.
-// It is a header because nodes of earlier releases refuse an unknown parameter.
 const TraceIdleHeader = "Raftkv-Trace-Idle"
 
 // Past is the reply to GET /v1/past: a node's current state, and its client statistics of the last ten minutes. It is
@@ -26,7 +25,7 @@ type Past struct {
 	Degraded string `json:"degraded,omitempty"`
 	// Damaged are as those of NodeStatus.
 	Damaged []uint32 `json:"damaged_groups,omitempty"`
-	// Faults are the active faults that the node knows of. It is nil if the node's release does not report them here.
+	// Faults are the active faults that the node knows of.
 	Faults []FaultStatus `json:"faults"`
 }
 
@@ -111,7 +110,7 @@ type Entries struct {
 	Commit  uint64  `json:"commit"`
 	Entries []Entry `json:"entries"`
 
-	State *RaftState  `json:"state,omitempty"` // nil if the node's release does not report it
+	State *RaftState  `json:"state,omitempty"`
 	Terms []TermStart `json:"terms,omitempty"` // as in PastGroup
 }
 

@@ -1,11 +1,6 @@
 package wire
 
-import (
-	"regexp"
-	"strconv"
-
-	"raftkv/shard"
-)
+import "raftkv/shard"
 
 // Problem is one reason for which a node is not healthy. Programs use its kind and figures. The text is for people, and may change.
 type Problem struct {
@@ -45,45 +40,7 @@ const (
 	ProblemLockedSlots   ProblemKind = "locked-slots"   // a transaction across groups waits for its coordinator
 	ProblemLostGroup     ProblemKind = "lost-group"     // a group can never elect a leader again
 	ProblemUnreachable   ProblemKind = "unreachable"    // the node that was asked got no status from this one
-	ProblemOther         ProblemKind = "other"          // reported by a release up to 1.4, and not classified
 )
-
-// Releases up to 1.4 report only the text of one problem. These are their words, so they never change.
-var (
-	legacyKinds = []struct {
-		text *regexp.Regexp
-		kind ProblemKind
-	}{
-		{regexp.MustCompile("^" + EmptyFolderProblem), ProblemEmptyFolder},
-		{regexp.MustCompile("^" + OldFolderProblem + ".* has an outdated copy"), ProblemOutdatedSlots},
-		{regexp.MustCompile("^" + OldFolderProblem), ProblemMissingSlots},
-		{regexp.MustCompile("^" + LostGroupProblem), ProblemLostGroup},
-		{regexp.MustCompile("^its memory is full"), ProblemMemoryFull},
-		{regexp.MustCompile("disk is nearly full"), ProblemDiskFull},
-	}
-	legacyDiskAdvice = regexp.MustCompile(`; free (\d{1,12}) MiB(?:, or free (\d{1,12}) MiB)?`)
-)
-
-// ProblemsOf returns a node's problems, given the fields Problems and Problem of its report. It derives them from the text if a release
-// up to 1.4 has made or relayed the report.
-func ProblemsOf(problems []Problem, text string) []Problem {
-	if len(problems) > 0 || text == "" {
-		return problems
-	}
-	p := Problem{Kind: ProblemOther, Text: text}
-	for _, legacy := range legacyKinds {
-		if legacy.text.MatchString(text) {
-			p.Kind = legacy.kind
-			break
-		}
-	}
-	if amounts := legacyDiskAdvice.FindStringSubmatch(text); amounts != nil && p.Kind == ProblemDiskFull {
-		forWrites, _ := strconv.ParseInt(amounts[1], 10, 64)
-		forDeletes, _ := strconv.ParseInt(amounts[2], 10, 64) // 0 if it is absent
-		p.MissingBytes, p.MissingForDeletesBytes = forWrites<<20, forDeletes<<20
-	}
-	return []Problem{p}
-}
 
 // FirstProblem returns the text for the field Problem of a report: that of the first problem, or "".
 func FirstProblem(problems []Problem) string {

@@ -11,7 +11,7 @@ const (
 	BinaryValuesLevel = 1 // bitmaps, HyperLogLogs, DUMP and RESTORE
 
 	UsersLevel     = 2 // users are stored in group 0
-	SecretLevel    = 2 // all nodes have the cluster secret, and prove it when they connect
+	SecretLevel    = 2 // all nodes have the cluster secret, and prove it when they connect; node certificates may be required
 	HostCheckLevel = 2 // a reachable node without a password refuses HTTP requests under unknown host names; before, it warns
 
 	PendingLevel = 3 // restores whose keys become visible together, with their sessions: RAFTKV.BRING and RAFTKV.SHOW
@@ -30,9 +30,9 @@ const (
 	StreamsLevel = 7 // streams, geo commands and the expiry of hash fields
 
 	// Limits on the data that an entry creates and on the replies that sessions keep; transactions with more than MaxArgs
-	// arguments; RENAME displaces collections; and the corrections of commands that came with these.
+	// arguments; RENAME displaces collections; a restore builds large ones in steps; and the corrections of commands that came with these.
 	BoundsLevel        = 8
-	TransactionsLevel  = 8 // transactions on several slots of a group, and across groups by two-phase commit
+	TransactionsLevel  = 8 // transactions on several slots of a group, and across groups by two-phase commit; databases in any cluster
 	FencingLevel       = 8 // a write that is forwarded to a group without a local replica carries a fence
 	RestrictionsLevel  = 8 // the ACL rules -@admin, -@dangerous and resetchannels
 	SessionOwnersLevel = 8 // a session belongs to a user

@@ -122,7 +122,7 @@ var namedClusters = []batch{
 	{name: "limits", minutes: 12, packages: "./tests/limits"},
 	{name: "powercut", minutes: 3, packages: "./tests/powercut"},
 	{name: "portable", minutes: 8, packages: "./tests/portable"},
-	{name: "upgrade", minutes: 20, packages: "./tests/upgrade"},
+	{name: "upgrade", minutes: 7, packages: "./tests/upgrade"},
 	{name: "packages", minutes: 4, packages: "./tests/packages"},
 	{name: "containers", minutes: 5, packages: "./tests/containers"},
 }

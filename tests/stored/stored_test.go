@@ -36,7 +36,7 @@ var collections = map[string]map[string]string{
 	},
 }
 
-// TestEarlierVersionsOpen starts each sample as a user does who has upgraded, and wants
+// TestEarlierVersionsOpen starts each sample as a user does who has stopped all nodes for an upgrade, and wants
 // all that it holds: from snapshots, from the log behind them, and what was deleted gone.
 func TestEarlierVersionsOpen(t *testing.T) {
 	samples, err := filepath.Glob("*.tar.gz")
@@ -111,6 +111,10 @@ func TestEarlierVersionsOpen(t *testing.T) {
 			}
 			if _, err := client.Must("SET", "key:1", "new"); err != nil {
 				t.Error(err)
+			}
+			cluster.Must(t, "upgrade", "--finish", "--data", dir)
+			if reply, err := client.Must("GET", "key:5"); err != nil || string(reply.Str) != "value-5" {
+				t.Errorf("key:5 is %q after the upgrade; %v", reply.Str, err)
 			}
 			if info, err := os.Stat(filepath.Join(dir, "n1")); err != nil || info.Mode().Perm() != 0o700 {
 				t.Errorf("others may read n1's files: %v, %v", info.Mode(), err)

@@ -157,7 +157,7 @@ func (m *moves) stop() {
 	m.wait.Wait()
 }
 
-// With so many keys of this size, two releases need different numbers of entries to remove the slot.
+// So many keys of this size take several entries to remove.
 const keys, size = 1653, 5000
 
 func key(i int) string { return fmt.Sprintf("{a}%04d", i) }

@@ -15,10 +15,10 @@ import (
 // rollWithCollections upgrades a cluster node by node, takes one node back and forth, and finishes the upgrade. Meanwhile
 // clients count, others are blocked, and slots move all the time. Between the steps collections of all types grow from
 // one record to trees, and a script runs that the earlier release has stored. At the end every replica has every element.
-// If the upgrade raises the feature level, writes across groups begin only with its end.
-func rollWithCollections(t *testing.T, u *upgraded, raisesLevel bool) {
+// Below transactionsLevel, writes across groups begin only with the end of the upgrade.
+func rollWithCollections(t *testing.T, u *upgraded, level int) {
 	acrossGroups := "OK"
-	if raisesLevel {
+	if level < transactionsLevel {
 		acrossGroups = "CROSSSLOT"
 	}
 	c := &collections{u: u}
@@ -44,7 +44,7 @@ func rollWithCollections(t *testing.T, u *upgraded, raisesLevel bool) {
 		c.verify()
 		u.writeAllGroups(acrossGroups)
 	}
-	if raisesLevel {
+	if level < transactionsLevel {
 		u.writeAllGroups("raftkv upgrade --finish")
 	}
 	u.do("upgrade", "--finish")
@@ -56,11 +56,7 @@ func rollWithCollections(t *testing.T, u *upgraded, raisesLevel bool) {
 	moving.stop()
 	counting.goOn()
 	counting.finish()
-	if raisesLevel {
-		u.refusesEarlierProgram("n2") // and then replays entries of both levels
-	} else {
-		replace(t, u.before, "n2")
-	}
+	u.refusesEarlierProgram("n2") // and then replays entries of both levels
 	owner := u.owner()
 	for _, n := range u.nodes {
 		u.do("leader", "move", "--group", fmt.Sprint(owner), "--to", n.ID)

@@ -11,7 +11,7 @@ import (
 )
 
 // fillDisks puts disks below --min-free while nodes of two releases share a group.
-func fillDisks(t *testing.T, u *upgraded, from release) {
+func fillDisks(t *testing.T, u *upgraded) {
 	await := func(want string, command ...string) {
 		t.Helper()
 		cluster.Eventually(t, fmt.Sprint(command, " answers ", want), func() error {
@@ -43,20 +43,16 @@ func fillDisks(t *testing.T, u *upgraded, from release) {
 		await("", "GET", "kept")
 		await(string(kv.ErrDiskFull), "SET", "other", "1")
 	}
-	wantWithFullFollowers := wantWrites // a missing report refuses nothing, and an old leader ignores reports
-	if from.reportsSpace {
-		wantWithFullFollowers = wantOnlyReadsAndDeletes
-	}
 
 	replace(t, u.now, "n1")
 	arrange("n1", "n2", "n3")
-	wantWithFullFollowers()
+	wantOnlyReadsAndDeletes()
 	arrange("n1", "n2", "n1") // n3 has room, but no quorum with room
 	wantOnlyReadsAndDeletes()
 
 	replace(t, u.now, "n2")
 	arrange("n3", "n1", "n2")
-	wantWithFullFollowers()
+	wantOnlyReadsAndDeletes()
 	arrange("n1", "n2") // an old follower completes the quorum, until it dies
 	wantWrites()
 	if err := u.now.Kill("n3"); err != nil {

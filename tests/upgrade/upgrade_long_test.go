@@ -22,81 +22,63 @@ import (
 
 func TestMain(m *testing.M) { cluster.Main(m) }
 
-// release is a commit whose clusters can be upgraded while they run.
-type release struct {
-	commit       string
-	level        int  // its feature level
-	reportsSpace bool // its followers report a full disk to the leader
-}
+// The commits of the last release, from which a running cluster can be upgraded, and of the one before.
+const lastRelease, olderRelease = "a82de442", "70cd55c9"
 
-// releases are in the order of their publication.
-var releases = []release{
-	{"a1cf2dd", 0, false}, {"0e222fc", 4, false}, {"6cb232b8", 7, false}, {"cfd38775", 8, false}, {"c680caf9", 8, false},
-	{"67b85b9e", 8, true}, {"ee0e3052", 8, true}, {"4897d6bd", 8, true}, {"f5e84b6d", 8, true}, {"70cd55c9", 8, true},
-	{"a82de442", 8, true},
-}
+// lastLevel is the feature level of the last release.
+const lastLevel = 8
 
-// Feature levels that decide which tests a release can run.
-const (
-	collectionsLevel  = 7
-	transactionsLevel = 8
-)
+// transactionsLevel is the feature level from which writes may span groups.
+const transactionsLevel = 8
 
-// build makes the program of a release from the repository's history.
-func build(t *testing.T, commit string) string {
+// build makes the program of a release from the repository's history. Its new clusters begin at a feature level: a lower one than
+// lastLevel stands for a cluster of an earlier release whose upgrade was never finished.
+func build(t *testing.T, commit string, level int) string {
 	t.Helper()
 	source, program := t.TempDir(), filepath.Join(t.TempDir(), "raftkv")
-	archive := filepath.Join(source, "source.tar")
-	for _, step := range []struct {
-		dir  string
-		line []string
-	}{
-		{"../..", []string{"git", "archive", "--output", archive, commit}},
-		{source, []string{"tar", "-xf", archive}},
-		{source, []string{"go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/raftkv"}}, // so Go's cache has it next time
-	} {
-		c := exec.CommandContext(t.Context(), step.line[0], step.line[1:]...)
-		c.Dir = step.dir
+	run := func(dir string, line ...string) {
+		c := exec.CommandContext(t.Context(), line[0], line[1:]...)
+		c.Dir = dir
 		if out, err := c.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", step.line, err, out)
+			t.Fatalf("%v: %v\n%s", line, err, out)
 		}
 	}
+	archive := filepath.Join(source, "source.tar")
+	run("../..", "git", "archive", "--output", archive, commit)
+	run(source, "tar", "-xf", archive)
+	if level != lastLevel {
+		const newest = "Level: agreed.NewestLevel"
+		path := filepath.Join(source, "kv/node/bootstrap.go")
+		text, err := os.ReadFile(path)
+		if err != nil || strings.Count(string(text), newest) != 1 {
+			t.Fatalf("%s does not say %q once: %v", path, newest, err)
+		}
+		lowered := strings.Replace(string(text), newest, fmt.Sprintf("Level: min(agreed.NewestLevel, %d)", level), 1)
+		if err := os.WriteFile(path, []byte(lowered), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run(source, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/raftkv") // so Go's cache has it next time
 	return program
 }
 
-func TestUpgradeFromLastRelease(t *testing.T) { testUpgrade(t, releases[len(releases)-1]) }
-
-func TestUpgradeFromOlderReleases(t *testing.T) {
-	for _, r := range releases[:len(releases)-1] {
-		t.Run(r.commit, func(t *testing.T) { testUpgrade(t, r) })
-	}
+func TestUpgradeFromLastRelease(t *testing.T) {
+	program := build(t, lastRelease, lastLevel)
+	t.Run("transactions", func(t *testing.T) { rollWithTransactions(t, beginWith(t, program, 3, groups, true)) })
+	t.Run("full disks", func(t *testing.T) { fillDisks(t, beginWith(t, program, 3, 1, true, "--enable-faults")) })
+	t.Run("collections", func(t *testing.T) { rollWithCollections(t, beginWith(t, program, 3, groups, true), lastLevel) })
 }
 
-func testUpgrade(t *testing.T, from release) {
-	program := build(t, from.commit)
-	if from.level >= transactionsLevel {
-		t.Run("transactions", func(t *testing.T) { rollWithTransactions(t, beginWith(t, program, 3, groups, true)) })
-		t.Run("full disks", func(t *testing.T) { fillDisks(t, beginWith(t, program, 3, 1, true, "--enable-faults"), from) })
-	}
-	if from.level >= collectionsLevel {
-		t.Run("collections", func(t *testing.T) {
-			rollWithCollections(t, beginWith(t, program, 3, groups, true), from.level < transactionsLevel)
-		})
-		return
-	}
-	t.Run("restart", func(t *testing.T) { restartBehindMoves(t, begin(t, program, 1, groups)) })
-	t.Run("leader", func(t *testing.T) { leadBehindMoves(t, begin(t, program, 3, groups)) })
-	t.Run("rolling", func(t *testing.T) { rollAndBack(t, begin(t, program, 3, groups), from.level == 0) })
-	t.Run("undivided", func(t *testing.T) { takeSeveralSlots(t, begin(t, program, 3, 1)) })
-}
-
-// restartBehindMoves replays a log with a slot that has left its group and come back.
-func restartBehindMoves(t *testing.T, u *upgraded) {
-	u.fill()
-	u.move(u.other())
-	u.move(u.home)
-	replace(t, u.now, "n1")
-	u.verify()
+func TestUpgradeAtLowerLevels(t *testing.T) {
+	t.Run("level 7", func(t *testing.T) {
+		rollWithCollections(t, beginWith(t, build(t, lastRelease, 7), 3, groups, true), 7)
+	})
+	t.Run("level 0", func(t *testing.T) {
+		program := build(t, lastRelease, 0)
+		t.Run("leader", func(t *testing.T) { leadBehindMoves(t, begin(t, program, 3, groups)) })
+		t.Run("rolling", func(t *testing.T) { rollAndBack(t, begin(t, program, 3, groups)) })
+		t.Run("undivided", func(t *testing.T) { takeSeveralSlots(t, begin(t, program, 3, 1)) })
+	})
 }
 
 // leadBehindMoves has a node with the new program lead a group that had its moves under an old leader.
@@ -143,7 +125,7 @@ func (u *upgraded) useHTTP(value string) {
 // rollAndBack makes a cluster of today of an earlier one, node by node, then the earlier one again, and at
 // last one of today for good. Meanwhile clients count, and slots move all the time: no count is lost or
 // doubled, and no command fails.
-func rollAndBack(t *testing.T, u *upgraded, ends bool) {
+func rollAndBack(t *testing.T, u *upgraded) {
 	u.fill()
 	counting := count(t, u.nodes)
 	moving := u.moveAllTheTime()
@@ -155,17 +137,10 @@ func rollAndBack(t *testing.T, u *upgraded, ends bool) {
 		}
 	}
 	moving.stop()
-	if ends {
-		finish(t, u.nodes, u.dir)
-	} else {
-		u.do("upgrade", "--finish")
-	}
+	finish(t, u.nodes, u.dir)
 	counting.goOn()
 	counting.finish()
 	u.verify()
-	if ends { // later releases know feature levels, and rollWithCollections checks one of them
-		u.refusesEarlierProgram("n3")
-	}
 }
 
 // refusesEarlierProgram checks that a node cannot go back after the upgrade has ended, and that the attempt does no harm.

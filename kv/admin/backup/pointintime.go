@@ -17,7 +17,6 @@ import (
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
-	"raftkv/shard/agreed"
 )
 
 // RecoveryTarget is the point in time of a backup of the past.
@@ -174,12 +173,9 @@ func (p *PointInTime) replay(ctx context.Context, addr string, group uint32) (_ 
 }
 
 func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32, r *rewind) (*archive.Replayer, bool, error) {
-	path := fmt.Sprintf("/v1/history/%d?at=%d", group, p.until.AtMS)
+	path := fmt.Sprintf("/v1/history/%d?at=%d&rest=true", group, p.until.AtMS)
 	if r.before > 0 {
-		path = fmt.Sprintf("/v1/history/%d?before=%d", group, r.before)
-	}
-	if p.status.FeatureLevel >= agreed.TransactionsLevel { // earlier releases refuse the parameter
-		path += "&rest=true"
+		path = fmt.Sprintf("/v1/history/%d?before=%d&rest=true", group, r.before)
 	}
 	answer, permanent, err := openResponse(ctx, p.from, addr, path)
 	if err != nil {

@@ -31,7 +31,7 @@ func sceneOf(s wire.Status) *summary.Scene {
 		if n.State != wire.NodeUp {
 			state = summary.Unresponsive
 		}
-		out.Nodes = append(out.Nodes, summary.Node{ID: n.ID, State: state, Problems: wire.ProblemsOf(n.Problems, n.Problem), Damaged: n.Damaged})
+		out.Nodes = append(out.Nodes, summary.Node{ID: n.ID, State: state, Problems: n.Problems, Damaged: n.Damaged})
 	}
 	for _, g := range s.Groups {
 		for _, r := range g.Replicas {
@@ -72,7 +72,7 @@ func TestCluster(t *testing.T) {
 		change func(*wire.Status)
 	}{
 		{"nodes", Problem, "n2 is not responding", func(s *wire.Status) { s.Nodes[1].State = wire.NodeUnreachable }},
-		{"nodes", Problem, "n2: the disk hangs", func(s *wire.Status) { s.Nodes[1].Problem = "the disk hangs" }},
+		{"nodes", Problem, "n2: the disk hangs", func(s *wire.Status) { s.Nodes[1].Problems = []wire.Problem{{Text: "the disk hangs"}} }},
 		{"nodes", Problem, "n1: it ends soon; n1: group 2 stays down; n2 is not responding", func(s *wire.Status) {
 			s.Nodes[0].Problems = []wire.Problem{
 				{Kind: wire.ProblemCertificate, Text: "it ends soon"}, {Kind: wire.ProblemLostGroup, Text: "group 2 stays down"}}

@@ -158,7 +158,6 @@ func (r *eventReader) line(line string, tell func(wire.Event) error) error {
 		if err := json.Unmarshal([]byte(value), &e); err != nil {
 			return err
 		}
-		e.Fill()
 		if !r.repeated(e) {
 			if err := tell(e); err != nil {
 				return errTold{err}

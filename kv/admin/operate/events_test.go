@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/wire"
+	"raftkv/shard"
 )
 
 // streamOf serves a stream of events that ends, and notes since when it was asked.
@@ -143,13 +144,17 @@ func TestEventsOfANodeThatHangs(t *testing.T) {
 
 // Slots that move are one line to somebody who types.
 func TestBriefEvent(t *testing.T) {
+	moves := func(from, to uint16) *wire.EventMigration {
+		return wire.NewEventMigration(&shard.Migration{Epoch: 4, From: 1, To: 2, Slots: []shard.Range{{from, to}}})
+	}
 	for _, x := range []struct {
 		e    wire.Event
 		want string
 	}{
-		{wire.Event{Kind: "start-migration", Text: "migration 4 begins: slot 3701 from group 1 to group 2", Reason: "n1 has more load than n2: 1.30 and 0.70 of a node's share, and this is 20% of its own"},
+		{wire.Event{Kind: "start-migration", Migration: moves(3701, 3701),
+			Reason: "n1 has more load than n2: 1.30 and 0.70 of a node's share, and this is 20% of its own"},
 			"slot 3701 moves from group 1 to group 2: n1 has more load than n2"},
-		{wire.Event{Kind: "start-migration", Text: "migration 4 begins: slots 0-9 from group 1 to group 2", Reason: "ordered by a person"},
+		{wire.Event{Kind: "start-migration", Migration: moves(0, 9), Reason: "ordered by a person"},
 			"slots 0-9 move from group 1 to group 2: ordered by a person"},
 		{wire.Event{Kind: "let-lead", Text: "n1 is to lead group 1",
 			Reason: "n3 has more load than n1: 3.0 times a node's share, and group 1 is 39% of that"},
@@ -157,7 +162,6 @@ func TestBriefEvent(t *testing.T) {
 		{wire.Event{Kind: "finish-migration", Text: "migration 4 is done: slot 3701 from group 1 to group 2"}, ""},
 		{wire.Event{Kind: wire.EventLeader, Text: "n1 leads group 1 in term 2"}, "n1 leads group 1 in term 2"},
 	} {
-		x.e.Fill()
 		got := BriefEvent(humanize.NewClock(time.Now()), x.e)
 		if got != x.want && !strings.HasSuffix(got, " "+x.want) || x.want == "" && got != "" {
 			t.Errorf("%q, want %q", got, x.want)

@@ -60,10 +60,7 @@ func (c *Target) postFault(ctx context.Context, f faultinject.Fault, noted, forc
 			return st, nil
 		}
 	}
-	body := map[string]any{"fault": f.String(), "noted": noted}
-	if force {
-		body["force"] = true // nodes of earlier versions do not know it
-	}
+	body := map[string]any{"fault": f.String(), "noted": noted, "force": force}
 	err = c.Update(ctx, http.MethodPost, "/v1/faults", body, &st)
 	return st, err
 }

@@ -16,10 +16,6 @@ func fullDiskIssue(s *Scene, n *Node, p *wire.Problem) issue {
 	if slices.ContainsFunc(s.Nodes, refusesWritesWithFreeDisk) {
 		outcome = "; that alone is not enough."
 	}
-	if p.MissingBytes == 0 { // earlier releases name no amount
-		say.Detail = "Free some disk space" + outcome
-		return issue{rank: rankWritesRefused, headline: say}
-	}
 	catchUpMiB := mebibytes(catchUpBytes(s, n))
 	free := fmt.Sprintf("Free %d MiB", mebibytes(p.MissingBytes)+catchUpMiB)
 	if blocked := groupsAwaiting(s, n); len(blocked) > 0 { // deleting cannot help

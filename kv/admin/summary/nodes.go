@@ -202,7 +202,7 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		switch {
 		case n.is(Up, Starting, CutOff):
 			is.Problem, is.Unsafe, is.Damaged = n.past.Problem, n.past.Unsafe, n.past.Damaged
-			is.Problems = wire.ProblemsOf(n.past.Problems, n.past.Problem)
+			is.Problems = n.past.Problems
 			is.Degraded, is.Version = n.past.Degraded, n.status.Version
 		case n.state == Dead:
 			is.ExitReason = n.howEnded()

@@ -26,7 +26,7 @@ type fakeCluster struct {
 	reigns   map[string][]wire.PastReign
 	since    map[string]int64 // when each node started
 	behind   map[string]uint64
-	problem  map[string]string
+	problems map[string][]wire.Problem
 	degraded map[string]string
 	damaged  map[string][]uint32
 	faults   []wire.FaultStatus
@@ -42,7 +42,7 @@ func newFakeCluster() *fakeCluster {
 		Observer: NewObserver(), ended: wire.Crashed, now: began, skew: map[string]int64{"n2": 7_000, "n3": -90_000},
 		gone: map[string]bool{}, silent: map[string]bool{}, cut: map[string]bool{}, leaders: map[uint32]string{}, terms: map[uint32]uint64{},
 		reigns: map[string][]wire.PastReign{}, since: map[string]int64{"n1": began - 60_000, "n2": began - 60_000, "n3": began - 60_000},
-		behind: map[string]uint64{}, problem: map[string]string{},
+		behind: map[string]uint64{}, problems: map[string][]wire.Problem{},
 	}
 	for g, n := range []string{"n1", "n2", "n3"} {
 		a.lead(uint32(g+1), n, 0)
@@ -112,7 +112,8 @@ func (a *fakeCluster) status() wire.Status {
 
 func (a *fakeCluster) past(id string) wire.Past {
 	clock := a.now - a.skew[id]
-	p := wire.Past{Node: id, NowMS: clock, UptimeMS: a.now - a.since[id], StepMS: stepMS, Reigns: a.reigns[id], Problem: a.problem[id], Damaged: a.damaged[id]}
+	p := wire.Past{Node: id, NowMS: clock, UptimeMS: a.now - a.since[id], StepMS: stepMS, Reigns: a.reigns[id]}
+	p.Problems, p.Damaged = a.problems[id], a.damaged[id]
 	p.Degraded = a.degraded[id]
 	p.Faults = append([]wire.FaultStatus{}, a.faults...)
 	step := wire.PastStep{AtMS: clock - stepMS, Groups: map[uint32]uint32{}}
@@ -269,12 +270,7 @@ func TestSummarize(t *testing.T) {
 			return a.pass(1000)
 		}, Healthy, "n3 is back and has caught up.", "", ""},
 		"a full disk": {func(a *fakeCluster) Headline {
-			a.problem["n2"] = "the disk is nearly full: 12 MB are free"
-			return a.pass(5000)
-		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.",
-			"Free some disk space; writes resume automatically.", ""},
-		"a full disk with amounts": {func(a *fakeCluster) Headline {
-			a.problem["n2"] = "the disk is nearly full: 12 MiB are free, the mark is 128 MiB; free 117 MiB, or delete keys"
+			a.problems["n2"] = []wire.Problem{{Kind: wire.ProblemDiskFull, MissingBytes: 117 << 20}}
 			return a.pass(5000)
 		}, Degraded, "The disk of n2 is nearly full, so it refuses writes for group 2.",
 			"Free 117 MiB, or delete keys; writes resume automatically.", ""},
@@ -283,7 +279,7 @@ func TestSummarize(t *testing.T) {
 			return a.pass(5000)
 		}, Degraded, "n2 is degraded: it cannot reach n1.", "", ""},
 		"full memory": {func(a *fakeCluster) Headline {
-			a.problem["n2"] = "its memory is full"
+			a.problems["n2"] = []wire.Problem{{Kind: wire.ProblemMemoryFull}}
 			return a.pass(5000)
 		}, Degraded, "The memory of n2 is full, so it refuses writes for group 2.", "Delete keys, or raise --max-memory.", ""},
 		"a slow disk": {func(a *fakeCluster) Headline {

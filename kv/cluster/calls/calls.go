@@ -5,13 +5,12 @@ package calls
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 )
 
 // Method numbers are part of the protocol. The methods that a group handles itself are in
-// kv/replication/group/calls.go. A duplicate number is a compile error in kv/node. Number 56 is taken: earlier releases
-// still send it, and ignore the error.
+// kv/replication/group/calls.go. A duplicate number is a compile error in kv/node. Releases before 1.5.0 used the numbers
+// 3, 9, 25, 26 and 56.
 const (
 	Hello            uint8 = 1  // -> JSON HelloReply
 	Join             uint8 = 2  // add or update the caller's record: JSON join.Request -> JSON join.Place
@@ -23,7 +22,7 @@ const (
 	Move             uint8 = 11 // group 4 bytes, migration 8 bytes, its command -> JSON migrate.Status
 	Plan             uint8 = 12 // -> JSON wire.PlanStatus, by the controller's leader
 	HotSlots         uint8 = 13 // -> JSON wire.HotStatus without keys, by the controller's leader
-	HotKeys          uint8 = 14 // the cluster's operations a second (8 bytes, optional) -> JSON list of wire.HotKey
+	HotKeys          uint8 = 14 // the cluster's operations a second (8 bytes) -> JSON list of wire.HotKey
 	Moves            uint8 = 15 // -> JSON list of wire.Migration, by the controller's leader
 	RaiseLevel       uint8 = 17 // level 1 byte: raise the feature level to it -> the level, 1 byte
 	Part             uint8 = 18 // group 4 bytes, RESP array of its slots and a command of keyspace.OnPart -> its reply in RESP3
@@ -64,16 +63,10 @@ const (
 	PauseTransactions uint8 = 73 // ms, 4 bytes: the coordinator is to wait before its next transaction
 )
 
-// unknownMethodText identifies ErrUnknown. It must not change: only the text of an error crosses the network.
-const unknownMethodText = "is not known by this version"
-
 // ErrUnknown is the reply to a method that this program does not implement.
 func ErrUnknown(method uint8, version string) error {
-	return fmt.Errorf("unsupported request to a node running raftkv %s: RPC method %d %s", version, method, unknownMethodText)
+	return fmt.Errorf("unsupported request to a node running raftkv %s: RPC method %d is not known by this version", version, method)
 }
-
-// IsUnknown reports whether err is the ErrUnknown of a node that runs an older program.
-func IsUnknown(err error) bool { return err != nil && strings.Contains(err.Error(), unknownMethodText) }
 
 // Errors that callers see while a node or the controller is not ready.
 var (
@@ -106,12 +99,12 @@ type HelloReply struct {
 	Level       int    `json:"level"` // the highest feature level that its program knows
 	// Certified is set if the node has a node certificate, as opposed to a client's.
 	Certified bool `json:"certified,omitempty"`
-	// Peer is the address that the node announces. Releases up to 1.0.0 send neither it nor the following fields.
+	// Peer is the address that the node announces.
 	Peer string `json:"peer,omitempty"`
 	// KnownCluster is Cluster, or else a cluster that the node has had contact with.
 	KnownCluster string `json:"known_cluster,omitempty"`
 	// Founder is the first address of --join, if the node also has --bootstrap.
 	Founder string `json:"founder,omitempty"`
-	// Process differs between two runs of a node, also from copies of one folder. Releases up to 1.4.0 do not send it.
+	// Process differs between two runs of a node, also from copies of one folder. It is empty exactly in releases before 1.5.0.
 	Process string `json:"process,omitempty"`
 }

@@ -75,8 +75,8 @@ func (me *Member) askForCluster(ctx context.Context, peer string) error {
 	}
 	me.NoteCluster(cmp.Or(reply.Cluster, reply.KnownCluster), reply.Node, peer)
 	switch {
-	case reply.Peer == "":
-		return fmt.Errorf("%s: node %s runs an older release: upgrade it", peer, reply.Node)
+	case isOlder(reply):
+		return errors.New(olderPeer(reply.Node, peer))
 	case reply.Peer != peer:
 		return fmt.Errorf("%s: address mismatch: node %s advertises the peer address %s; correct --join or the DNS record",
 			peer, reply.Node, reply.Peer)

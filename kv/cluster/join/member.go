@@ -50,6 +50,7 @@ type Member struct {
 	lastControllerContact time.Time             // used by Keep only
 	leaderlessSince       time.Time             // used by DiscoverPeers only; zero while there is a leader
 	addresses             addressBook
+	older                 olderPeers
 	waiting               atomic.Pointer[string]      // see Problem
 	firstSign             atomic.Pointer[clusterSign] // see NoteCluster
 }

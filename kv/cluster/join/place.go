@@ -47,7 +47,7 @@ type Place struct {
 	Cluster string          `json:"cluster"`
 	Replica string          `json:"replica"` // the id of its replica of group 0, or of the last one while raft counts on that
 	Initial datadir.Initial `json:"initial"`
-	// Protection is what the cluster asks for; nil: an older program answers.
+	// Protection is what the cluster asks for; nil if its folder has no record of that.
 	Protection *datadir.Protection `json:"protection,omitempty"`
 }
 

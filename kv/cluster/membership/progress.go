@@ -16,7 +16,7 @@ const (
 	// silentLearnerTimeout is how long a learner may not answer its leader before it counts as stalled.
 	silentLearnerTimeout = 10 * time.Second
 	// A learner that answers is stalled if its log has not grown for idleLearnerTimeout, plus the time that a snapshot takes at
-	// slowestSnapshot bytes a second. Its node reports only the first few transfers, and none if it runs an earlier release.
+	// slowestSnapshot bytes a second. Its node reports only the first few transfers.
 	idleLearnerTimeout = time.Minute
 	slowestSnapshot    = 1 << 20
 )

@@ -26,8 +26,8 @@ func (mo *Mover) anyLatencyRose(ctx context.Context, x shard.Migration, began ti
 	peers := slices.Concat(mo.Cluster.ReplicaPeers(x.From), mo.Cluster.ReplicaPeers(x.To))
 	slices.Sort(peers)
 	return slices.Contains(calls.FanOut(slices.Compact(peers), func(peer string) (rose bool) {
-		err := mo.Cluster.CallJSON(ctx, peer, calls.LatencyRose, ago, &rose)
-		return rose || calls.IsUnknown(err) || ctx.Err() != nil
+		_ = mo.Cluster.CallJSON(ctx, peer, calls.LatencyRose, ago, &rose) // a node that is down has no clients
+		return rose || ctx.Err() != nil
 	}), true)
 }
 

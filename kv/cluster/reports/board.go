@@ -43,9 +43,9 @@ type Report struct {
 	Told  uint64            `json:"told"`           // number of the last event that it has
 	// KeyBytes is the mean memory of a key in each group of Load.
 	KeyBytes map[uint32]int64 `json:"key_bytes,omitempty"`
-	// MoveBudget is eviction.Evictor.MoveBudget. Older releases send none.
+	// MoveBudget is eviction.Evictor.MoveBudget.
 	MoveBudget *int64 `json:"move_budget,omitempty"`
-	// GrowthBudget is eviction.Evictor.GrowthBudget. Releases up to 1.1 send neither it nor Clients.
+	// GrowthBudget is eviction.Evictor.GrowthBudget.
 	GrowthBudget *int64      `json:"growth_budget,omitempty"`
 	Clients      *ClientLoad `json:"clients,omitempty"`
 	// Moves are the migrations that it carries out, by epoch.
@@ -60,7 +60,7 @@ type Report struct {
 	Sentinel string `json:"sentinel,omitempty"`
 	// SentinelInUse says that a client has asked some node for the Sentinel master.
 	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
-	// FollowsMaster says that it names Bulletin.Master. Older releases name the controller's node.
+	// FollowsMaster is always set. Only a controller of 1.5.0 reads it.
 	FollowsMaster bool `json:"follows_master,omitempty"`
 	// Leaving says that the node is about to end, and should not lead anything.
 	Leaving bool `json:"leaving,omitempty"`
@@ -69,11 +69,11 @@ type Report struct {
 	Stalled map[uint32][]string `json:"stalled,omitempty"`
 	// Resigned has the former leaders that have just asked it to take their place, for the groups that it leads.
 	Resigned map[uint32]Resignation `json:"resigned,omitempty"`
-	// Tells says that it will tell before it ends; older programs do not.
+	// Tells is always set. Only a controller of 1.5.0 reads it.
 	Tells bool `json:"tells,omitempty"`
 	// Heard says how many ms ago it had word of the other nodes that it hears.
 	Heard map[string]int64 `json:"heard,omitempty"`
-	// Started is when the process began, Unix time in ms by its own clock; 0: an older program.
+	// Started is when the process began, Unix time in ms by its own clock.
 	Started int64 `json:"started,omitempty"`
 }
 
@@ -91,7 +91,7 @@ type Bulletin struct {
 	// Sentinels are the addresses of the nodes that have a port which is only a Sentinel.
 	Sentinels map[string]string `json:"sentinels,omitempty"`
 	// Master is the Sentinel master of a divided cluster, and Avoid are the nodes that Sentinel clients should leave: see
-	// master.go. An older controller sets neither.
+	// master.go.
 	Master string   `json:"master,omitempty"`
 	Avoid  []string `json:"avoid,omitempty"`
 	// SentinelInUse is set once any report has had it.
@@ -141,16 +141,15 @@ type Board struct {
 
 // lastReport is the part of a node's last report that only the controller uses.
 type lastReport struct {
-	at            time.Time
-	seen          uint64 // see Report.Seen
-	stalled       map[uint32][]string
-	followsMaster bool
-	moveBudget    *int64
-	growthBudget  *int64
-	clients       *ClientLoad
-	started       int64      // see Report.Started
-	earlier       []pastLoad // of the node's earlier processes, oldest first
-	rise          float64    // of the load that leaders serve, in about the last ReportInterval
+	at           time.Time
+	seen         uint64 // see Report.Seen
+	stalled      map[uint32][]string
+	moveBudget   *int64
+	growthBudget *int64
+	clients      *ClientLoad
+	started      int64      // see Report.Started
+	earlier      []pastLoad // of the node's earlier processes, oldest first
+	rise         float64    // of the load that leaders serve, in about the last ReportInterval
 }
 
 // told is what a group's last leader has told of its slots. It stands until
@@ -236,7 +235,7 @@ func (b *Board) Measure(r Report) {
 // noteLeaving notes whether a node is about to end, and tells whether that is news. One that has
 // started again is not.
 func (b *Bulletin) noteLeaving(r Report) bool {
-	if was, known := b.Leaving[r.Node]; !r.Tells || known && was == r.Leaving {
+	if was, known := b.Leaving[r.Node]; known && was == r.Leaving {
 		return false
 	}
 	b.Leaving = maps.Clone(b.Leaving)
@@ -303,7 +302,7 @@ func (b *Board) Enter(r Report) {
 			r.Unreachable = nil // these probes have failed while it was away
 		}
 		b.last[r.Node] = lastReport{
-			time.Now(), r.Seen, r.Stalled, r.FollowsMaster, r.MoveBudget, r.GrowthBudget, r.Clients, r.Started, b.earlierLoads(r),
+			time.Now(), r.Seen, r.Stalled, r.MoveBudget, r.GrowthBudget, r.Clients, r.Started, b.earlierLoads(r),
 			b.last[r.Node].riseTo(r.Clients),
 		}
 		replica, standalone := noteAddr(&next.Replicas, r.Node, r.Replica), noteAddr(&next.Standalone, r.Node, r.Standalone)

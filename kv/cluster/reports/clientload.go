@@ -15,7 +15,7 @@ type ClientLoad struct {
 	Writes      slotRates `json:"writes,omitzero"`
 	LeaderReads slotRates `json:"leader_reads,omitzero"`
 	LocalReads  slotRates `json:"local_reads,omitzero"`
-	// Together is the part of Writes and LeaderReads in heat.Meter.Together. Releases up to 1.3 neither send nor read it.
+	// Together is the part of Writes and LeaderReads in heat.Meter.Together.
 	Together slotRates `json:"together,omitzero"`
 	// Span is the time for which the node has measured.
 	Span time.Duration `json:"span"`

@@ -8,7 +8,7 @@ import (
 	"raftkv/shard"
 )
 
-// Health is a node's own view of its condition. The zero value is a healthy node, or one of an older release.
+// Health is a node's own view of its condition. The zero value is a healthy node.
 type Health struct {
 	DiskFull bool `json:"disk_full,omitempty"` // it refuses writes for lack of space
 	SlowDisk bool `json:"slow_disk,omitempty"` // its writes take seconds

@@ -46,7 +46,7 @@ func (b *Board) Load(m *shard.Map) Load {
 		All: make([]heat.SlotHeat, 0, used), Movable: make([]heat.SlotHeat, 0, used),
 		Keys: make([]uint64, shard.Slots), LocalReads: make(map[string]float64), Fixed: make(map[uint32]float64),
 	}
-	sums, mixed := b.sumClients(m, &out)
+	sums := b.sumClients(m, &out)
 	out.Unreported = b.unreported()
 	for _, g := range m.DataGroups() {
 		told, known := b.loads[g.ID]
@@ -58,9 +58,6 @@ func (b *Board) Load(m *shard.Map) Load {
 				continue // it has moved since
 			}
 			out.Keys[l.Slot] = l.Keys
-			if sum := &sums[l.Slot]; mixed { // only the leader has counted the clients of older nodes
-				sum.writes, sum.leaderReads = max(sum.writes, l.Writes), max(sum.leaderReads, l.Reads-sum.localReads)
-			}
 		}
 	}
 	for slot, sum := range sums {
@@ -125,9 +122,8 @@ func (l lastReport) lacksCounts() bool {
 	return first.Restarted && first.Span+time.Since(first.at) < recountTime
 }
 
-// sumClients returns the rates of each slot, and whether some node reports none. It sets out.Together, and the fields of
-// out that concern nodes.
-func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates, mixed bool) {
+// sumClients returns the rates of each slot. It sets out.Together, and the fields of out that concern nodes.
+func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates) {
 	longest := ReportInterval
 	for _, last := range b.last {
 		if last.clients != nil {
@@ -144,8 +140,8 @@ func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates, mixed b
 		switch {
 		case age > recountTime:
 			continue
-		case last.clients == nil:
-			out.Incomplete, mixed = node.ID+" runs an earlier release", true
+		case last.clients == nil: // its last report says only that it leaves
+			out.Incomplete = node.ID + " has just stopped"
 			continue
 		case last.lacksCounts():
 			out.Incomplete = node.ID + " has just restarted"
@@ -176,7 +172,7 @@ func (b *Board) sumClients(m *shard.Map, out *Load) (sums []clientRates, mixed b
 		}
 		out.addLocal(m, node.ID, leaderReads, localReads)
 	}
-	return sums, mixed
+	return sums
 }
 
 // addLocal adds the local reads of a node, given its reads by group.

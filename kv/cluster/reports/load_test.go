@@ -55,12 +55,12 @@ func TestLoadIsTheSumOfTheNodes(t *testing.T) {
 			movable    float64
 			incomplete bool
 		}{
-			"running":         {reportOf(0, 40, time.Minute, true), 70, false},
-			"new":             {reportOf(0, 40, heat.HalfLife, false), 50, false},
-			"restarted":       {reportOf(0, 40, heat.HalfLife, true), 50, true},
-			"silent":          {silent, 50, false},
-			"damaged":         {damaged, 30, false},
-			"earlier release": {lastReport{at: time.Now()}, 75, true},
+			"running":   {reportOf(0, 40, time.Minute, true), 70, false},
+			"new":       {reportOf(0, 40, heat.HalfLife, false), 50, false},
+			"restarted": {reportOf(0, 40, heat.HalfLife, true), 50, true},
+			"silent":    {silent, 50, false},
+			"damaged":   {damaged, 30, false},
+			"stopped":   {lastReport{at: time.Now()}, 30, true},
 		} {
 			b := &Board{
 				last:  map[string]lastReport{"n1": reportOf(100, 30, time.Minute, false), "n2": c.n2},
@@ -75,7 +75,6 @@ func TestLoadIsTheSumOfTheNodes(t *testing.T) {
 	})
 }
 
-// A controller of release 1.3 ignores the new field, so the old ones must have all load.
 func TestWritesSentTogetherAreAPartOfTheWrites(t *testing.T) {
 	m := &shard.Map{Nodes: []shard.Node{{ID: "n1"}, {ID: "n2"}}, Groups: []shard.Group{{ID: shard.Controller}, {ID: 1}}}
 	synctest.Test(t, func(t *testing.T) {
@@ -84,17 +83,10 @@ func TestWritesSentTogetherAreAPartOfTheWrites(t *testing.T) {
 		meter.Count(7, heat.Write, 100)
 		meter.CountTogether(7, 60)
 		report := lastReport{at: time.Now(), clients: new(Gauge).Clients(meter, false)}
-		older := *report.clients
-		older.Together = slotRates{}
-		for name, c := range map[string]struct {
-			n2       *ClientLoad
-			together float64
-		}{"this release": {report.clients, 120}, "release 1.3": {&older, 60}} {
-			b := &Board{last: map[string]lastReport{"n1": report, "n2": {at: time.Now(), clients: c.n2}}, loads: map[uint32]told{1: {}}}
-			got := b.Load(m)
-			if math.Round(got.Movable[0].Writes) != 200 || math.Round(got.Together[7]) != c.together || got.Incomplete != "" {
-				t.Errorf("n2 runs %s: movable %v, together %v, %q", name, got.Movable, got.Together[7], got.Incomplete)
-			}
+		b := &Board{last: map[string]lastReport{"n1": report, "n2": report}, loads: map[uint32]told{1: {}}}
+		got := b.Load(m)
+		if math.Round(got.Movable[0].Writes) != 200 || math.Round(got.Together[7]) != 120 || got.Incomplete != "" {
+			t.Errorf("movable %v, together %v, %q", got.Movable, got.Together[7], got.Incomplete)
 		}
 	})
 }

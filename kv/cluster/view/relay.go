@@ -208,7 +208,7 @@ func (c *View) findRelay(ctx context.Context, group uint32, current string) stri
 	}
 	leader, err := c.leaderPeer(group)
 	if err == nil {
-		if err := probe(leader, false); err == nil || calls.IsUnknown(err) {
+		if probe(leader, false) == nil {
 			return ""
 		}
 	}

@@ -24,9 +24,7 @@ func Scan(args [][]byte, byPosition func(args [][]byte) kv.Reply) kv.Reply {
 		return err.Reply()
 	}
 	from, _ := strconv.ParseUint(string(args[1]), 10, 64)
-	if from < 1<<cursorBits { // else it is a position, which an earlier release has given
-		from <<= droppedBits
-	}
+	from <<= droppedBits
 	args = slices.Clone(args)
 	args[1] = strconv.AppendUint(nil, from, 10)
 	for count := 16; ; count *= 2 {

@@ -105,12 +105,8 @@ func (c *conn) blockRemote(to routing.RemoteGroup, b *blockedCommand) kv.Reply {
 	case harmless:
 		r = makeDefinite(r, routing.ErrUndelivered)
 	}
-	switch {
-	case !routing.IsUndelivered(&r):
-	case unblocked != nil:
+	if routing.IsUndelivered(&r) && unblocked != nil {
 		return *unblocked
-	case !fenced && b.waited && hasRelativeID(b.Parsed): // older releases do not resolve $: a retry could skip entries
-		return kv.ErrNoLeader.Reply()
 	}
 	return r
 }

@@ -45,7 +45,7 @@ type proxiedRequest struct {
 	Timeout time.Duration `json:",omitempty"`
 	// Resolve makes XREAD return with concrete IDs for $ and + instead of blocking.
 	Resolve bool `json:",omitempty"`
-	// Together is batch.together of the client's turn, for the load of scripts. Releases up to 1.3 ignore it.
+	// Together is batch.together of the client's turn, for the load of scripts.
 	Together bool `json:",omitempty"`
 
 	// Of a transaction:
@@ -57,7 +57,7 @@ type proxiedRequest struct {
 	Flush     *database.Flush `json:",omitempty"` // only to the coordinator, with the client's command
 	// Messages asks for the messages of committed scripts, so that the client's node publishes them in the client's order. Each
 	// follows the reply as an array: the number of its command, and the arguments of PUBLISH. The receiver may instead publish
-	// them itself, as earlier releases do.
+	// them itself.
 	Messages bool `json:",omitempty"`
 }
 
@@ -132,8 +132,7 @@ func makeDefinite(r kv.Reply, instead kv.ReplyError) kv.Reply {
 // holds the digests of these scripts.
 func (s *Server) appendProxied(dst []byte, args [][]byte, sent map[string]bool) []byte {
 	if name := command.Lookup(args[0]).Name; strings.HasPrefix(name, "evalsha") && !sent[string(args[1])] {
-		_, _, invalid := command.ScriptKeys(args) // earlier releases would not cache the text of such a call
-		if known, err := s.scriptOf(strings.ToLower(string(args[1]))); err == "" && invalid == "" {
+		if known, err := s.scriptOf(strings.ToLower(string(args[1]))); err == "" {
 			if !sent[known.SHA] {
 				args = append([][]byte{[]byte(strings.Replace(name, "sha", "", 1)), []byte(known.Text)}, args[2:]...)
 			}
@@ -230,8 +229,8 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	for _, q := range t.queue {
 		q.use = scriptUse{}
 	}
-	// In a transaction the leader would take a script with the flag no-writes for a write, and older releases ignore other flags.
-	if t.script != nil && to.ID() != shard.Controller && (t.script.readOnly || !c.spansGroups()) {
+	// In a transaction the leader would take a script with the flag no-writes for a write.
+	if t.script != nil && to.ID() != shard.Controller && t.script.readOnly {
 		t.queue[0].published = nil // of a local run that did not commit
 		r := c.proxyCommand(to, t.queue[0].Args)
 		if r.Kind != kv.Error {
@@ -250,7 +249,7 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	}
 	for i := 0; i < len(parts) && len(commands) <= maxPartsBytes; i++ {
 		if t.parts != nil {
-			commands = resp.AppendCommand(commands, "MULTI") // a release without parts refuses this, but would ignore a new field
+			commands = resp.AppendCommand(commands, "MULTI")
 		}
 		for _, q := range parts[i].dataCommands() {
 			commands = c.server.appendProxied(commands, q.Args, sent)

@@ -11,7 +11,7 @@ import (
 // describeSubscribers serves PUBSUB. A standalone client's messages reach the subscribers of all nodes, and libraries such as
 // Socket.IO ask how many answers to await, so its reply covers all nodes that answer. Cluster clients add up the nodes themselves.
 //
-// The other nodes get the command as a proxied request, which they answer for themselves (runProxied). Releases up to 1.3 do, too.
+// The other nodes get the command as a proxied request, which they answer for themselves (runProxied).
 func describeSubscribers(c *conn, a [][]byte) kv.Reply {
 	s := c.server
 	if !c.standalone || s.opts.AskOthers == nil {

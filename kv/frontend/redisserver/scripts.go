@@ -222,20 +222,7 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 	case x.usesReserve && !s.reserveHolds(on.Growth()-before):
 		return kv.Reply{}, kv.ErrOutOfMemory
 	}
-	if x.conn.proxy != nil && (on == nil || on.Group().Level() < agreed.BoundsLevel) {
-		withoutBigNumbers(&result.Reply)
-	}
 	return result.Reply, nil
-}
-
-// withoutBigNumbers turns big numbers into strings: the forwarding node may run a release that lacks that reply kind.
-func withoutBigNumbers(r *kv.Reply) {
-	if r.Kind == kv.BigNumber {
-		r.Kind = kv.Bulk
-	}
-	for i := range r.Elems {
-		withoutBigNumbers(&r.Elems[i])
-	}
 }
 
 // keylessScriptCommands are the commands without a key that scripts may use.

@@ -14,7 +14,7 @@ import (
 	"raftkv/shard/agreed"
 )
 
-// Loaded scripts are stored in group 0, of which every node has a replica. While some nodes run older releases, each
+// Loaded scripts are stored in group 0, of which every node has a replica. Below the feature level for that, each
 // node caches only its own.
 
 // KeepScript has all nodes know a script; see redisserver.Node.

@@ -117,7 +117,7 @@ func (k *ClusterSettings) notifyNodes(ctx context.Context) {
 // notifyNode reports whether a node has acknowledged all changes of the users.
 func (k *ClusterSettings) notifyNode(ctx context.Context, node shard.Node) bool {
 	_, err := k.Cluster.Transport.Spread(ctx, node.Peer, calls.SyncUsers, nil)
-	if err != nil && !calls.IsUnknown(err) {
+	if err != nil {
 		return false
 	}
 	k.staleNodes.Delete(node.ID)

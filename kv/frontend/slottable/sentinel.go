@@ -65,7 +65,7 @@ func (ro *Routes) sentinelLeader(t *table) (node string, electing bool) {
 	case g.Leader() == "":
 		return "", g.Settling() && !g.Isolated()
 	}
-	if told := ro.Cluster.Bulletin(); id == shard.Controller && told.Master != "" { // an older controller is the master itself
+	if told := ro.Cluster.Bulletin(); id == shard.Controller && told.Master != "" {
 		if term := g.CurrentTerm(); told.Term() != term {
 			ro.RefreshBulletin(term)
 			return "", true

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"cmp"
 	"math"
 )
 
@@ -22,10 +21,10 @@ type groupClock struct {
 	latest int64 // see execute.Ctx.Latest
 }
 
-// noteClock fixes the clock of a group. A node of an earlier release sends no Quiet, and for a query no time at all.
+// noteClock fixes the clock of a group. A response has no time if the group could not be read.
 func (s *groupSet) noteClock(id uint32, r *readResponse) {
 	if _, fixed := s.clocks[id]; !fixed && r.Now != 0 {
-		s.clocks[id] = groupClock{state: r.Clock, keys: cmp.Or(r.Quiet, r.Now), now: r.Now, latest: r.Latest}
+		s.clocks[id] = groupClock{state: r.Clock, keys: r.Quiet, now: r.Now, latest: r.Latest}
 	}
 }
 

@@ -42,7 +42,7 @@ type readRequest struct {
 	remote bool // see groupSet.isRemote
 }
 
-// copyOptions say how keys are copied. A node of an earlier release ignores them, which is correct too.
+// copyOptions say how keys are copied.
 type copyOptions struct {
 	// Longest, unless 0, is the length of values beyond which they may be omitted: see values.go.
 	Longest int `json:",omitempty"`
@@ -104,7 +104,7 @@ const (
 type readResponse struct {
 	Status     readStatus
 	Clock, Now int64 // of the state, and of the group's next entry, in ms
-	NowMicro   int64 // for TIME; earlier releases do not send it
+	NowMicro   int64 // for TIME
 	Latest     int64 `json:",omitempty"` // see execute.Ctx.Latest
 	Quiet      int64 // the latest time up to Now at which no further key has expired
 	Frequency  int64 `json:",omitempty"`

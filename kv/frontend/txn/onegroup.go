@@ -10,8 +10,7 @@ import (
 
 // A job or command of a pipeline whose keys are in one group runs across groups only in order to share log entries. So it leaves
 // that transaction if it is slow, which would delay all clients of the coordinator, or if it needs many calls to another node. It
-// is undone, its pipeline ends before it, and the client's node runs it in its group. Nodes of all releases do that after
-// errUnavailable.
+// is undone, its pipeline ends before it, and the client's node runs it in its group. It does that after errUnavailable.
 
 // maxRemoteNodes is the most B-tree nodes that such a job fetches from other nodes, which is enough for a few elements. A
 // transaction that only reads saves no entry, so it fetches none.

@@ -98,7 +98,7 @@ func (sr *StatusReporter) HotKeys(request []byte) []HotCandidate {
 	}
 	meter := sr.clients.Load().Load
 	total := meter.Leader.Total().Ops() + meter.Local.Total().Ops()
-	if len(request) == 8 { // releases up to 1.1 send nothing
+	if len(request) == 8 {
 		total = max(total, float64(binary.BigEndian.Uint64(request)))
 	}
 	meter.Keys.Fold(time.Now())

@@ -14,7 +14,7 @@ import (
 	"raftkv/shard"
 )
 
-// Problems lists all reasons for which the node is not healthy. The order must not change: releases up to 1.4 see only the first text.
+// Problems lists all reasons for which the node is not healthy. The field Problem of a report has only the first.
 func (sr *StatusReporter) Problems() []wire.Problem {
 	return slices.Concat(sr.refusals(), sr.wrongFolder(), sr.damaged(), sr.outOfMemory(), sr.tooManyClients(), sr.timeAhead(),
 		sr.certificateProblem(), problemIf(wire.ProblemPasswordFile, sr.o.PasswordProblem()), sr.lockedSlots(), sr.lostGroups())

@@ -18,6 +18,7 @@ import (
 	"raftkv/kv/platform/memory"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/replication/group"
+	"raftkv/kv/replication/transport"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 	"raftkv/shard/agreed"
@@ -199,14 +200,26 @@ func (sr *StatusReporter) askAll(ctx context.Context) []localStatus {
 		if err != nil {
 			s.Node.Problem, s.Node.Ended = err.Error(), sr.ended(info.ID, err)
 			s.Node.Problems = problemIf(wire.ProblemUnreachable, s.Node.Problem)
+			if errors.As(err, new(transport.Refusal)) {
+				s.Node.Version, s.Node.Level = sr.releaseOfRefused(ctx, info.Peer)
+			}
 			return s
 		}
-		told.Node.Problems = wire.ProblemsOf(told.Node.Problems, told.Node.Problem)
 		return told
 	})
 	all = append(all, self)
 	slices.SortFunc(all, func(a, b localStatus) int { return cmp.Compare(a.Node.ID, b.Node.ID) })
 	return all
+}
+
+// releaseOfRefused returns the version and the highest feature level of a node that the transport refuses, if it answers.
+func (sr *StatusReporter) releaseOfRefused(ctx context.Context, peer string) (version string, level int) {
+	var told localStatus
+	answer, err := sr.cluster.Transport.Control(ctx, peer, calls.Status, nil)
+	if err != nil || json.Unmarshal(answer, &told) != nil {
+		return "", 0
+	}
+	return told.Node.Version, told.Node.Level
 }
 
 // ended says how a node has ended that was asked in vain.

@@ -2,6 +2,7 @@ package release
 
 import (
 	"cmp"
+	"go/version"
 	"runtime/debug"
 	"strings"
 )
@@ -33,4 +34,16 @@ func recordedCommit() string {
 		return ""
 	}
 	return commit + suffix
+}
+
+// OldestPeer is the oldest release whose nodes may run in one cluster with this one. The data of all releases can be opened.
+const OldestPeer = "1.5.0"
+
+// OlderPeerAdvice says how to upgrade a cluster with nodes before OldestPeer.
+const OlderPeerAdvice = "upgrade all nodes to " + OldestPeer + " first, or stop all nodes and then start them with the new program"
+
+// IsBeforeOldestPeer takes the result of a program's Describe. Programs before 1.0.0 name no version.
+func IsBeforeOldestPeer(described string) bool {
+	number, _, _ := strings.Cut(described, " ")
+	return version.Compare("go"+number, "go"+OldestPeer) < 0
 }

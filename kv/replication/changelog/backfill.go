@@ -13,7 +13,7 @@ type Page struct {
 	// Through is the index of the last entry with an effect on the sender. Unless More is set, the page is complete up
 	// to it.
 	Through uint64
-	// Applied is the sender's applied index, which also counts entries without an effect. Older nodes omit it.
+	// Applied is the sender's applied index, which also counts entries without an effect.
 	Applied uint64 `json:",omitempty"`
 	More    bool
 	Missed  string // if set, why the requested changes are no longer available

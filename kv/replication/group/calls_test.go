@@ -2,7 +2,6 @@ package group
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"testing"
@@ -16,7 +15,7 @@ import (
 	"raftkv/shard"
 )
 
-// During an upgrade nodes of earlier releases ask, too: the calls are the same byte by byte.
+// During an upgrade nodes of the previous release ask, too: the calls are the same byte by byte.
 func TestServeCall(t *testing.T) { synctest.Test(t, testServeCall) }
 
 func testServeCall(t *testing.T) {
@@ -31,22 +30,18 @@ func testServeCall(t *testing.T) {
 		}
 		return nil
 	}
-	index := string(binary.BigEndian.AppendUint64(nil, g.State().LastEffect()))
 	for _, x := range []struct {
 		method        uint8
 		payload, want string
 		err           error // nil: any, where want is "refused"
 	}{
-		{3, "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00", index, nil},
-		{3, "\x00\x00\x00\x01\x00", "refused", nil},
 		{75, "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00", "refused", nil},
 		{6, "\x00\x00\x00\x01", "", nil},
-		{9, "\x00\x00\x00\x01", `["n1.1"]`, nil},
 		{16, "\x00\x00\x00\x01\x01writer", "writer", nil},
 		{16, "\x00\x00\x00\x01\x00another", "writer", nil},
 		{16, "\x00\x00\x00\x01\x01", "refused", nil}, // by no replica
 		{16, "\x00\x00\x00\x63\x01a", "refused", kv.ErrNoLeader},
-		{9, "\x00", "refused", nil},
+		{6, "\x00", "refused", nil},
 	} {
 		answer, err := ServeCall(t.Context(), replica, x.method, []byte(x.payload))
 		if refused := x.want == "refused"; refused != (err != nil) || !errors.Is(err, x.err) && x.err != nil || !refused && string(answer) != x.want {
@@ -89,7 +84,7 @@ func testFollowerAsks(t *testing.T) {
 	if got, want := <-asked, `16 "\x00\x00\x00\x01\x01n1.1"`; got != want {
 		t.Errorf("for its turn it asks %s, want %s", got, want)
 	}
-	for method, payload := range map[uint8]string{3: "\x00\x00\x00\x00\x00\x00\x00\x00", 26: "\x00\x00\x00\x00\x00\x00\x00\x00", 9: "", 16: "\x00another"} {
+	for method, payload := range map[uint8]string{75: string(make([]byte, 16)) + "n3.1", 16: "\x00another"} {
 		answer, err := ServeCall(t.Context(), func(uint32) *Group { return g }, method, []byte("\x00\x00\x00\x01"+payload))
 		if reply := kv.ReplyError(""); !errors.As(err, &reply) || reply.Uncertain() {
 			t.Errorf("asked call %d itself, it answers %q, %v", method, answer, err)

@@ -95,18 +95,15 @@ func (c *clock) ahead(voters []raft.ServerID, at time.Time) time.Duration {
 // median returns false until a quorum has responded. The first entry of a new leader then uses the log's time.
 func (c *clock) median(voters []raft.ServerID, now time.Time) (time.Time, bool) {
 	var few [16]time.Time
-	clocks, answered, own := few[:0], 0, c.own().Round(0)
+	clocks, own := few[:0], c.own().Round(0)
 	for _, v := range voters {
 		if v == c.self {
-			clocks, answered = append(clocks, own), answered+1
+			clocks = append(clocks, own)
 		} else if p, ok := c.peers[v]; ok {
-			answered++
-			if !p.clock.IsZero() {
-				clocks = append(clocks, p.now(own, now))
-			}
+			clocks = append(clocks, p.now(own, now))
 		}
 	}
-	if len(clocks) == 0 || answered < len(voters)/2+1 {
+	if len(clocks) < len(voters)/2+1 {
 		return time.Time{}, false
 	}
 	slices.SortFunc(clocks, time.Time.Compare)

@@ -10,7 +10,7 @@ import (
 
 func TestClockGoesByTheMajority(t *testing.T) {
 	five := []raft.ServerID{"a", "b", "c", "d", "e"}
-	const never, silent = 1000 * time.Hour, 2000 * time.Hour
+	const never = 1000 * time.Hour
 	for name, c := range map[string]struct {
 		voters int
 		own    time.Duration   // how far this replica's clock is ahead
@@ -28,8 +28,6 @@ func TestClockGoesByTheMajority(t *testing.T) {
 		"nobody has answered":                 {3, time.Hour, []time.Duration{never, never}, -time.Minute, -time.Minute},
 		"too few of five have answered":       {5, time.Hour, []time.Duration{0, never, never, never}, -time.Minute, -time.Minute},
 		"two of five are ahead":               {5, time.Hour, []time.Duration{0, time.Hour, 0, 0}, -time.Hour, 0},
-		"the others' programs are older":      {3, time.Minute, []time.Duration{silent, silent}, -time.Hour, time.Minute},
-		"one of the others' is older":         {3, time.Hour, []time.Duration{silent, 0}, -time.Hour, 0},
 		"the log is ahead":                    {3, 0, []time.Duration{0, 0}, time.Hour, time.Hour},
 		"somebody who has no vote is ignored": {1, 0, []time.Duration{time.Hour, time.Hour}, -time.Hour, 0},
 	} {
@@ -37,11 +35,7 @@ func TestClockGoesByTheMajority(t *testing.T) {
 			start := time.Now()
 			clock := newClock("a", func() time.Time { return time.Now().Add(c.own) }, nil)
 			for i, ahead := range c.peers {
-				switch ahead {
-				case never:
-				case silent:
-					clock.Heard(five[i+1], time.Time{}, 0, 0)
-				default:
+				if ahead != never {
 					clock.Heard(five[i+1], time.Now().Add(ahead), 0, 0)
 				}
 			}

@@ -21,8 +21,7 @@ import (
 
 // replicaSet runs the replicas of one group, which can be stopped and started again.
 type replicaSet struct {
-	change           []func(*Config)
-	firstUnknownCall atomic.Uint32 // as in an earlier release; 0: none
+	change []func(*Config)
 
 	t        *testing.T
 	founders []raft.Server
@@ -53,9 +52,6 @@ func (s *replicaSet) newServer() raft.Server {
 	s.dirs[id], s.disks[id] = s.t.TempDir(), new(smallDisk)
 	s.disks[id].free.Store(1 << 30)
 	s.networks[id] = listenTransport(s.t, node, func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
-		if first := s.firstUnknownCall.Load(); first != 0 && uint32(method) >= first {
-			return nil, fmt.Errorf("call %d is not known", method)
-		}
 		return ServeCall(ctx, func(uint32) *Group { return s.disks[id].replica.Load() }, method, payload)
 	})
 	return raft.Server{ID: id, Address: raft.ServerAddress(s.networks[id].Addr())}

@@ -28,7 +28,7 @@ func withThreeVoters(t *testing.T, test func(s *replicaSet, leader, follower, ot
 
 // grants reports whether a leader gives a read index to a replica that names a term.
 func (s *replicaSet) grants(leader *Group, replica raft.ServerID, term uint64) bool {
-	payload := readRequest{term: term, replica: replica}.encode(CallReadInTerm, 1)
+	payload := readRequest{term: term, replica: replica}.encode(1)
 	_, err := ServeCall(s.t.Context(), func(uint32) *Group { return leader }, CallReadInTerm, payload)
 	return err == nil
 }

@@ -23,7 +23,7 @@ import (
 
 // forwardedRequest encodes a request of forward.CallPropose.
 func forwardedRequest(term, sender, seq uint64, proposals ...*Proposal) []byte {
-	r := forward.Request{Term: term, Sender: sender, Seq: seq}
+	r := forward.Request{Term: term, Sender: sender, Seq: seq, Since: seq}
 	for _, p := range proposals {
 		r.Proposals = append(r.Proposals, forward.Proposal{Commands: p.Commands, Ends: p.Ends})
 	}
@@ -70,7 +70,6 @@ func testLeaderServesForwardedProposals(t *testing.T) {
 	whole := forwardedRequest(term, 7, 9, setProposal("c", "3"))
 	for what, payload := range map[string][]byte{
 		"an earlier request":  forwardedRequest(term, 7, 4, setProposal("a", "late")),
-		"the same once more":  forwardedRequest(term, 7, 5, setProposal("a", "late")),
 		"of an earlier term":  forwardedRequest(term-1, 7, 6, setProposal("a", "late")),
 		"of a later term":     forwardedRequest(term+1, 7, 6, setProposal("a", "late")),
 		"nothing":             {0, 0, 0, 1},
@@ -120,9 +119,6 @@ func testFollowerForwardsProposals(t *testing.T) {
 	asked := make(chan uint64, 10)
 	answers := make(chan func() ([]byte, error), 1)
 	leader := listenTransport(t, "n2", func(ctx context.Context, method uint8, payload []byte) ([]byte, error) {
-		if method == forward.CallProposePipelined {
-			return nil, errors.New("call 76 is not known by this version")
-		}
 		if method != forward.CallPropose {
 			return make([]byte, 8), nil
 		}
@@ -161,7 +157,7 @@ func testFollowerForwardsProposals(t *testing.T) {
 		}, "1"},
 		{func() ([]byte, error) { return nil, kv.ErrNotReady }, string(kv.ErrNotReady)},
 		{func() ([]byte, error) { return nil, errors.New("call 25 is not known by this version") },
-			"ERR the leader does not accept forwarded commands"},
+			"ERR the leader n2.1 does not accept forwarded commands"},
 		{func() ([]byte, error) { return []byte("no answer"), nil }, string(kv.ErrUncertain)},
 	} {
 		answers <- x.answer

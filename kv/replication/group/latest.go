@@ -41,7 +41,7 @@ func (c *clock) latest(voters []raft.ServerID) (at time.Time, awaited bool) {
 		switch age := now.Sub(p.at); {
 		case v == c.self:
 			known = append(known, own)
-		case p.clock.IsZero() || age > maxSampleAge:
+		case age > maxSampleAge: // also if it has never responded
 		case own.Sub(p.ownLatest)-age > ownStepThreshold:
 			awaited = awaited || age < maxClockLatency
 		default:

@@ -17,8 +17,7 @@ import (
 // An entry that no quorum can store blocks all later ones, also deletes and the ticks that reads need. So the marks of free space hold
 // for a quorum. Followers report their space in each answer to an append or heartbeat.
 //
-// Invariant: only a current report of a voter that the quorum needs refuses a write. Earlier releases report nothing, and count as
-// having room.
+// Invariant: only a current report of a voter that the quorum needs refuses a write.
 //
 // The followers' reports of their space are coarse, so a large delete or a resolve step may still not fit there. A full leader resigns if a
 // quorum of others has room, or if it refuses deletes that another voter could commit.

@@ -29,7 +29,7 @@ type fitnessQuestion struct {
 	Trouble trouble `json:"trouble"`
 }
 
-// fitnessAnswer is the reply. The zero value stands for a voter that is silent, or of a release without the call.
+// fitnessAnswer is the reply. The zero value stands for a voter that is silent.
 type fitnessAnswer struct {
 	Follows bool            `json:"follows"` // it stores a leader's entries promptly
 	Leads   bool            `json:"leads"`   // it would also take clients' writes

@@ -94,7 +94,8 @@ func TestFollowersReadsAddAnEntryOnlyIfNoOtherFollows(t *testing.T) {
 		s.must(err)
 		g := s.running[followers[0]]
 		ask := func() { // as a follower that has not yet applied the last write
-			_, err := g.askIndex(t.Context(), CallReadIndex, readRequest{})
+			request := readRequest{replica: g.Replica()}.encode(1)
+			_, err := g.config.Transport.Node().Call(t.Context(), string(g.LeaderPeer()), CallReadInTerm, request)
 			s.must(err)
 			synctest.Wait()
 		}

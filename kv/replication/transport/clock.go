@@ -16,8 +16,7 @@ type Clock interface {
 	Now() time.Time
 	// Latest returns the time to which that clock may jump: see timing.WallClock.Latest.
 	Latest() time.Time
-	// Heard records a peer's clock, the step by which it may jump, and an upper bound of the response's latency. clock is
-	// zero if the peer's release does not send it. It must not block.
+	// Heard records a peer's clock, the step by which it may jump, and an upper bound of the response's latency. It must not block.
 	Heard(peer raft.ServerID, clock time.Time, step, took time.Duration)
 }
 
@@ -54,10 +53,10 @@ func (g *Group) appendClock(response any, payload []byte) []byte {
 func (g *Group) appendAnswer(peer raft.ServerID, sent time.Time, payload []byte, r *raft.AppendEntriesResponse) error {
 	c := &coder{b: payload}
 	c.appendAnswer(r)
-	var clock time.Time
-	if len(c.b) > 0 {
-		clock = time.UnixMilli(int64(c.number()))
+	if len(c.b) == 0 { // the peer has no Clock
+		return c.err()
 	}
+	clock := time.UnixMilli(int64(c.number())) //nolint:gosec // it was an int64
 	space := HasRoom
 	if len(c.b) > 0 {
 		space = Space(c.number())

@@ -49,8 +49,7 @@ const (
 	failure
 	clientFailure
 	// notTogether is for one of several heartbeats in a message, which raft's main loop has
-	// to answer: the others must not wait for it, so it is to be sent by itself. To older
-	// versions it is an error.
+	// to answer: the others must not wait for it, so it is to be sent by itself.
 	notTogether
 )
 

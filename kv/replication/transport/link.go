@@ -188,6 +188,9 @@ type greeting struct {
 // dial connects to a node and says who is there. The connection ends when nothing
 // that was sent has arrived, or the other side has taken nothing, for limit.
 func (t *Transport) dial(addr string, control bool, limit time.Duration) (_ net.Conn, greeted greeting, _ error) {
+	if refusal := t.refusalOf("", addr); refusal != nil && !control {
+		return nil, greeted, refusal
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, dialTimeout)
 	defer cancel()
 	nc, err := t.opts.Network.Dial(ctx, addr)
@@ -202,6 +205,9 @@ func (t *Transport) dial(addr string, control bool, limit time.Duration) (_ net.
 	if greeted, err = t.greet(nc, control); err != nil {
 		nc.Close()
 		return nil, greeted, fmt.Errorf("%s: %w", addr, err)
+	}
+	if !control {
+		t.connections.Add(1)
 	}
 	return nc, greeted, nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // loadingState tracks the replicas that could not serve clients as leaders yet. The flag is part of each response to an append,
-// so a leader never hears a restarted follower without it. Releases up to 1.1.0 neither send nor read it.
+// so a leader never hears a restarted follower without it.
 type loadingState struct {
 	own func() bool // nil: never
 

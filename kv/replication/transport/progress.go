@@ -14,7 +14,7 @@ import (
 // sends a progress frame, an answer with the number 0 whose payload is the number of that request. This extends the
 // sender's write deadline, and its wait for the answers to that request and to all later ones.
 //
-// Earlier releases send no progress frames, and ignore them because no request has the number 0.
+// A progress frame has the number 0, which no request has.
 
 // progressInterval is the least time between two progress frames of a connection.
 const progressInterval = time.Second

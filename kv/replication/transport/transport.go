@@ -70,6 +70,9 @@ type Transport struct {
 	numbers atomic.Uint64
 	refusal atomic.Int64 // when the log last told of one, Unix time in ns
 
+	refused     atomic.Pointer[[]Refusal] // see refuse.go
+	connections atomic.Uint64
+
 	began time.Time
 
 	mu      sync.Mutex

@@ -80,7 +80,7 @@ const Hostile = "<script>window.broken=1</script><img src=x onerror=window.broke
 
 func hostile(now time.Time) *world {
 	w := newWorld(3, 3, now)
-	w.nodes[1].Problems = []wire.Problem{{Kind: wire.ProblemOther, Text: Hostile}}
+	w.nodes[1].Problems = []wire.Problem{{Kind: wire.ProblemFailure, Text: Hostile}}
 	w.broken = []summary.FaultRecord{{ID: Hostile, Text: Hostile, FromMS: now.Add(-20 * time.Second).UnixMilli()}}
 	w.gaps = []summary.Gap{{Group: 1, ClientsAffected: true, FromMS: now.Add(-20 * time.Second).UnixMilli(), ToMS: now.Add(-16 * time.Second).UnixMilli(), Timeline: []summary.GapEvent{{AtMS: now.Add(-20 * time.Second).UnixMilli(), Text: Hostile}}}}
 	w.gaps[0].SetOutage(4000)

@@ -78,9 +78,7 @@ func (w *world) last(at time.Time) uint64 {
 
 func (w *world) addEvent(at time.Time, kind wire.EventKind, text, reason string) {
 	seq := uint64(len(w.events) + 1)
-	e := wire.Event{ID: fmt.Sprintf("%d.0", seq), Time: at, Kind: kind, Seq: seq, Text: text, Reason: reason}
-	e.Fill()
-	w.events = append(w.events, e)
+	w.events = append(w.events, wire.Event{ID: fmt.Sprintf("%d.0", seq), Time: at, Kind: kind, Seq: seq, Text: text, Reason: reason})
 }
 
 // failNodes takes nodes out of the cluster's work. Groups that keep a majority get another leader.
