@@ -101,7 +101,7 @@ func (p *Workspace) isFlushed(c *readEntry) bool {
 	return c.exists && p.flushed[db]
 }
 
-// addFlush adds a flush to the steps of the groups that it covers. Each votes yes only if it serves exactly the slots that the map gives it.
+// addFlush adds a flush to the steps of the groups that it covers. Each votes yes only if it serves exactly its slots of the map.
 func (p *Workspace) addFlush(stepOf func(group uint32) *fsm.Step, args [][]byte) error {
 	m := p.groups.shardMap
 	f, hasSlots := database.ParseFlush(args)

@@ -106,7 +106,8 @@ func (e *Entry) AppendHeader(dst []byte) []byte {
 		return dst
 	}
 	dst[at] = limitedVersion
-	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(e.Limit.Data)), uint64(e.Limit.Reply)) //nolint:gosec // not negative
+	dst = binary.BigEndian.AppendUint64(dst, uint64(e.Limit.Data))  //nolint:gosec // not negative
+	dst = binary.BigEndian.AppendUint64(dst, uint64(e.Limit.Reply)) //nolint:gosec // not negative
 	if !late {
 		return dst
 	}
