@@ -114,9 +114,8 @@ func TestEqualSettingsAfterLostFolders(t *testing.T) {
 
 func TestAnswersThatDoNotMeanNoCluster(t *testing.T) {
 	for reason, reply := range map[string]string{
-		"older release":                    `{"cluster": "", "node": "n3"}`,
-		"advertises the peer address n4:1": `{"cluster": "", "node": "n4", "peer": "n4:1"}`,
-		"give all nodes the same list":     `{"cluster": "", "node": "n3", "peer": "PEER", "founder": "PEER"}`,
+		"advertises the peer address n4:1": `{"cluster": "", "node": "n4", "peer": "n4:1", "process": "1"}`,
+		"give all nodes the same list":     `{"cluster": "", "node": "n3", "peer": "PEER", "founder": "PEER", "process": "1"}`,
 		"unexpected end of JSON":           ``,
 	} {
 		t.Run(reason, func(t *testing.T) {
