@@ -5,85 +5,33 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
-	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/slottable"
-	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/security/access"
 	"raftkv/shard"
-	"raftkv/shard/heat"
 )
 
-// Do executes one command on data for a client of HTTP: here if this node leads,
-// else on the leader. It tries again while nothing can have been done, until ctx
-// ends; an outcome that is not known is UNCERTAIN.
-func (n *Node) Do(ctx context.Context, args ...[]byte) kv.Reply {
-	start := time.Now()
-	reply := n.do(ctx, args)
-	if spec := command.Lookup(args[0]); spec != nil {
-		slot, _ := spec.Home(args)
-		n.redis.RecordReply(n.routes.Owner(shard.First(slot)), spec.Write(), &reply, start)
-		n.redis.CountLoad(spec.Parse(args), heat.LeaderRead, &reply)
-	}
-	return reply
+// Do executes a data command of the node's own, wherever its leader is: see redisserver.Server.Do.
+func (n *Node) Do(ctx context.Context, args ...[]byte) kv.Reply { return n.redis.Do(ctx, args) }
+
+// DoAs implements httpapi.Node.
+func (e httpEndpoint) DoAs(ctx context.Context, user *access.User, client string, args ...[]byte) kv.Reply {
+	return e.redis.DoAs(ctx, user, client, args)
 }
 
-func (n *Node) do(ctx context.Context, args [][]byte) kv.Reply {
-	for {
-		reply := n.redis.Do(ctx, args)
-		if code(reply) == "MOVED" {
-			reply = n.forward(ctx, args)
-		}
-		switch code(reply) {
-		case "CLUSTERDOWN", "MOVED":
-			select {
-			case <-time.After(calls.RetryInterval):
-				continue
-			case <-ctx.Done():
-			}
-		}
-		return reply
-	}
-}
-
-func code(r kv.Reply) string {
-	if r.Kind != kv.Error {
-		return ""
-	}
-	return kv.ReplyError(r.Str).Code()
-}
-
-// forward executes a command on the leader of its slot's group, by the same mechanisms as the standalone port.
-func (n *Node) forward(ctx context.Context, args [][]byte) kv.Reply {
-	slot, _ := command.Lookup(args[0]).Home(args)
-	remote := n.routes.Remote(n.routes.Owner(shard.First(slot)))
-	if remote.Fenced() {
-		reply := n.redis.Forward(ctx, slottable.Standalone{Routes: n.routes}.Route(slot).Group, remote, args)
-		if reply.Kind != kv.Error || kv.ReplyError(reply.Str) != redisserver.ErrReadTooLarge {
-			return reply
-		}
-	}
-	return n.forwardLegacy(ctx, remote.ID(), args)
-}
-
-// forwardLegacy is forward below feature level 8, where the leader may run a release that knows only calls.Do. It also
-// carries reads that are too large for a proxied request, because HTTP has no way to read a collection in parts.
-func (n *Node) forwardLegacy(ctx context.Context, group uint32, args [][]byte) kv.Reply {
+// readLarge has a group's leader execute a read by calls.Do, which allows larger replies than a proxied request.
+func (n *Node) readLarge(ctx context.Context, group uint32, read []byte) kv.Reply {
 	peer := n.cluster.PeerOf(n.cluster.LeaderOf(group))
 	if peer == "" || peer == n.config.Peer {
 		return kv.ErrNoLeader.Reply()
 	}
-	// Not where heartbeats go: a large command would delay them, and many that wait for their replies
-	// hold up all behind them.
-	answer, err := n.cluster.Transport.Spread(ctx, peer, calls.Do, resp.AppendCommand(nil, args...))
+	// Not where heartbeats go: a large reply would delay them, and many calls that wait hold up all behind them.
+	answer, err := n.cluster.Transport.Spread(ctx, peer, calls.Do, read)
 	if err != nil {
-		if command.Lookup(args[0]).Write() {
-			return kv.Uncertain(err).Reply()
-		}
 		return kv.ErrNoLeader.Reply()
 	}
 	reply, err := resp.ReadReply(bufio.NewReader(bytes.NewReader(answer)))
@@ -93,7 +41,7 @@ func (n *Node) forwardLegacy(ctx context.Context, group uint32, args [][]byte) k
 	return reply
 }
 
-// serveDo is the leader's side of forwardLegacy.
+// serveDo is the leader's side of readLarge. Below feature level 8, release 1.5.0 also sends all other commands of HTTP this way.
 func (n *Node) serveDo(ctx context.Context, payload []byte) ([]byte, error) {
 	args, size, err := resp.ParseCommand(payload, nil, len(payload))
 	if err != nil || size != len(payload) || len(args) == 0 {
@@ -103,7 +51,7 @@ func (n *Node) serveDo(ctx context.Context, payload []byte) ([]byte, error) {
 	if redis == nil {
 		return nil, kv.ErrNotReady
 	}
-	reply := redis.Do(ctx, args)
+	reply := redis.ServeDo(ctx, args)
 	return resp.AppendReply(nil, &reply, 3), nil
 }
 

@@ -87,7 +87,8 @@ func TestForwardedCommandsBlockNoOtherCall(t *testing.T) {
 		all.Go(func() {
 			// Again and again: the first entry may take them all, and only those behind it count as waiting.
 			for t.Context().Err() == nil {
-				other.forwardLegacy(t.Context(), 1, [][]byte{[]byte("SET"), []byte("a"), fmt.Append(nil, i)})
+				set := resp.AppendCommand(nil, []byte("SET"), []byte("a"), fmt.Append(nil, i)) // unlike a read, it waits for the disk
+				other.readLarge(t.Context(), 1, set)
 				timing.Pause(t.Context(), calls.RetryInterval) // as Do does without a leader
 			}
 		})
@@ -107,7 +108,7 @@ func TestForwardedCommandsBlockNoOtherCall(t *testing.T) {
 	})
 }
 
-// Do gives the same replies on the leader, on a follower, and by the call that earlier releases use.
+// Do gives the same replies on the leader, on a follower, and by the call that 1.5.0 uses below feature level 8.
 func TestDoOnAnyNode(t *testing.T) { inVirtualTime(t, testDoOnAnyNode) }
 
 func testDoOnAnyNode(t *testing.T) {
@@ -139,7 +140,7 @@ func testDoOnAnyNode(t *testing.T) {
 		defer cancel()
 		want := run(func(args [][]byte) kv.Reply { return leader.Do(ctx, args...) })
 		forwarded := run(func(args [][]byte) kv.Reply { return follower.Do(ctx, args...) })
-		legacy := run(func(args [][]byte) kv.Reply { return follower.forwardLegacy(ctx, 1, args) })
+		legacy := run(func(args [][]byte) kv.Reply { return follower.readLarge(ctx, 1, resp.AppendCommand(nil, args...)) })
 		if want[3] != "$1\r\n2\r\n" || !slices.Equal(forwarded, want) || !slices.Equal(legacy, want) {
 			return fmt.Errorf("leader %q, follower %q, calls.Do %q", want, forwarded, legacy)
 		}

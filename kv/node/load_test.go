@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv/cluster/balancer/plan"
 	"raftkv/kv/platform/nettest"
+	"raftkv/kv/security/access"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 	"raftkv/shard/heat"
@@ -74,7 +75,7 @@ func (s *sharded) loadPaths(n *Node) (paths []loadPath) {
 	}
 	return append(paths, loadPath{"HTTP", func(lines []string) {
 		for _, line := range lines {
-			n.Do(s.t.Context(), bytes.Fields([]byte(line))...)
+			httpEndpoint{Node: n}.DoAs(s.t.Context(), access.Default(), "", bytes.Fields([]byte(line))...)
 		}
 	}, func(text string) bool { return text == "GET @A" || text == "INCR @A" }})
 }

@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/cluster/join"
 	"raftkv/kv/frontend/httpapi"
 	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/slottable"
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
@@ -140,6 +141,7 @@ func (n *Node) loadCredentials() (err error) {
 func (n *Node) createServers() {
 	n.redis = redisserver.New(clusterEndpoint{n.routes, n.endpointBase()}, redisserver.Options{
 		Addr: n.config.Redis, Forwarding: slottable.Standalone{Routes: n.routes}, Sentinel: n.routes, SentinelPort: n.config.Sentinel != "",
+		Leader: func(slot uint16) routing.RemoteGroup { return n.routes.Remote(n.routes.Owner(slot)) }, ReadLarge: n.readLarge,
 		MaxCommand: n.config.MaxCommand, FreeMemory: n.evictor.FreeMemory, Stores: n.routes.Stores,
 		MaxClients: n.config.MaxClients, IdleTimeout: n.config.IdleTimeout, MaxValue: n.config.MaxValue,
 		ClientFaults: n.faults.ClientFaults(),

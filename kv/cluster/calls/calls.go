@@ -15,7 +15,7 @@ const (
 	Hello            uint8 = 1  // -> JSON HelloReply
 	Join             uint8 = 2  // add or update the caller's record: JSON join.Request -> JSON join.Place
 	Status           uint8 = 4  // -> JSON status of the node
-	Do               uint8 = 5  // a command as RESP array -> its reply in RESP3; see forwardLegacy in kv/node
+	Do               uint8 = 5  // a command as RESP array -> its reply in RESP3; see readLarge in kv/node
 	Report           uint8 = 7  // JSON report -> JSON bulletin; a long poll
 	ChangeMap        uint8 = 8  // a change of the map -> JSON controller.Reply
 	TransferLeader   uint8 = 10 // JSON view.TransferRequest

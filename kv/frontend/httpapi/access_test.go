@@ -98,7 +98,9 @@ func TestRoleOfEveryRoute(t *testing.T) {
 // empty is a node without keys.
 type empty struct{ *fakeNode }
 
-func (empty) Do(context.Context, ...[]byte) kv.Reply { return kv.Reply{Kind: kv.Nil} }
+func (empty) DoAs(context.Context, *access.User, string, ...[]byte) kv.Reply {
+	return kv.Reply{Kind: kv.Nil}
+}
 
 // A user can access only the permitted keys, also with a bearer token.
 func TestKeysOfUsersOverHTTP(t *testing.T) {

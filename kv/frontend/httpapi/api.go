@@ -35,8 +35,8 @@ import (
 type Node interface {
 	Admin
 	Faults
-	// Do executes one command on data, wherever its leader is.
-	Do(ctx context.Context, args ...[]byte) kv.Reply
+	// DoAs executes one command on data, wherever its leader is, under the same rules as for a Redis client at the address client.
+	DoAs(ctx context.Context, user *access.User, client string, args ...[]byte) kv.Reply
 	Status(ctx context.Context) wire.Status
 	// Past tells what the node does now, and its steps that began after since, in Unix ms.
 	Past(since int64) wire.Past

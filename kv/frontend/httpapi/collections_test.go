@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/security/access"
 	"raftkv/shard/agreed"
 )
 
@@ -25,7 +26,7 @@ func newStoring() *storeNode {
 	return n
 }
 
-func (n *storeNode) Do(_ context.Context, args ...[]byte) kv.Reply {
+func (n *storeNode) DoAs(_ context.Context, _ *access.User, _ string, args ...[]byte) kv.Reply {
 	n.x.Store.Advance(1000, n.x.Store.Index()+1)
 	return execute.Run(&n.x, command.Lookup(args[0]), args)
 }

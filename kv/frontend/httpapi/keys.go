@@ -11,6 +11,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/redis/clusterreply"
 	"raftkv/kv/redis/execute"
+	"raftkv/kv/security/access"
 )
 
 // get answers a key's value as it is, or 404.
@@ -139,7 +140,8 @@ func (h *handler) execute(r *http.Request, name string, args ...[]byte) kv.Reply
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), keyTimeout)
 	defer cancel()
-	return h.node.Do(ctx, append([][]byte{[]byte(name)}, args...)...)
+	user, _ := ctx.Value(userKey{}).(*access.User)
+	return h.node.DoAs(ctx, user, r.RemoteAddr, append([][]byte{[]byte(name)}, args...)...)
 }
 
 // answered tells whether a command has done its work. If not, its error is answered.
@@ -156,6 +158,8 @@ func answered(w http.ResponseWriter, reply *kv.Reply) bool {
 		status = http.StatusGatewayTimeout
 	case clusterreply.NoSpace:
 		status = http.StatusInsufficientStorage
+	case clusterreply.Denied: // the user's rights have changed during the request
+		status = http.StatusForbidden
 	}
 	writeError(w, status, string(text))
 	return false

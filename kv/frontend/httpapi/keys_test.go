@@ -9,10 +9,11 @@ import (
 	"testing"
 
 	"raftkv/kv"
+	"raftkv/kv/security/access"
 )
 
 // Do notes the command and answers as if every key were there.
-func (f *fakeNode) Do(_ context.Context, args ...[]byte) kv.Reply {
+func (f *fakeNode) DoAs(_ context.Context, _ *access.User, _ string, args ...[]byte) kv.Reply {
 	f.note("%q", bytes.Join(args, []byte(" ")))
 	return kv.IntReply(1)
 }
@@ -74,7 +75,7 @@ type versioned struct {
 	old     bool // it knows no versions yet
 }
 
-func (f *versioned) Do(_ context.Context, args ...[]byte) kv.Reply {
+func (f *versioned) DoAs(_ context.Context, _ *access.User, _ string, args ...[]byte) kv.Reply {
 	words := string(bytes.Join(args, []byte(" ")))
 	f.note("%s", words)
 	if f.old && (strings.Contains(words, "VERSION")) {

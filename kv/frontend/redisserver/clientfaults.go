@@ -13,7 +13,8 @@ import (
 // A command that is selected on arrival runs alone, unless its reply is only delayed: the replies before it have been
 // sent, and the commands behind it have not started.
 //
-// Faults act at the node to which the client is connected, never on a request that another node has proxied.
+// Faults act at the node to which the client is connected, never on a request that another node has proxied. They spare
+// HTTP, where one request may be several commands.
 
 const errInjected = kv.ErrUncertain + " (injected fault)"
 
@@ -23,7 +24,7 @@ const connectionLost = "lost its connection first"
 // faultsActive reports whether faults of clients concern the connection. It does not block.
 func (c *conn) faultsActive() bool {
 	faults := c.server.opts.ClientFaults
-	return faults != nil && faults.AffectsClients()
+	return faults != nil && c.single == nil && faults.AffectsClients()
 }
 
 // dispatchWithFaults is route while faults of clients are active. It returns false if it would block.

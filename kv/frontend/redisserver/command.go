@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"context"
 	"errors"
 	"slices"
 
@@ -52,15 +53,20 @@ func (c *conn) execute() error {
 			c.inbox.Rewind(before)
 			return errMustWait
 		}
-		if c.tracked != nil {
-			c.tracked.resetCaching(c)
-		}
-		c.server.Stats.Commands.Add(1)
-		if c.server.monitors.Load() != nil {
-			c.reportToMonitors(c.args)
-		}
+		c.noteDispatched()
 	}
 	return nil
+}
+
+// noteDispatched follows each command that dispatch has taken.
+func (c *conn) noteDispatched() {
+	if c.tracked != nil {
+		c.tracked.resetCaching(c)
+	}
+	c.server.Stats.Commands.Add(1)
+	if c.server.monitors.Load() != nil {
+		c.reportToMonitors(c.args)
+	}
 }
 
 // parseError filters an error of the parser: it returns nil for incomplete input and for HTTP requests.
@@ -102,7 +108,7 @@ func (c *conn) dispatch(raw []byte) bool {
 	if !c.server.levelAwaited.Load() && !c.awaitLevel() {
 		return false
 	}
-	spec, args, raw, bad := c.server.rewriteForDatabase(c, c.db, spec, args, raw)
+	spec, args, raw, bad := c.rewriteForDatabase(c.db, spec, args, raw)
 	if bad != "" && bad != errReservedPrefix && c.multi.active && (spec == moveKey || spec == copyKey) && c.anyKeys() {
 		return c.enqueue(spec.Parse(args), bad) // as in Redis, a wrong database does not abort the transaction
 	}
@@ -126,12 +132,27 @@ func (c *conn) dispatch(raw []byte) bool {
 		if c.flush() != nil {
 			return true
 		}
-		c.server.pause.Wait(c.server.ctx, held)
+		if !c.awaitUnpause(held) {
+			return c.refuse(spec, errPaused)
+		}
 	}
 	if c.faultsActive() {
 		return c.dispatchWithFaults(cmd, raw)
 	}
 	return c.route(cmd, raw)
+}
+
+// awaitUnpause waits for the end of CLIENT PAUSE. It returns false if the request of a single command has ended first.
+func (c *conn) awaitUnpause(held *command.Spec) bool {
+	if c.single == nil {
+		c.server.pause.Wait(c.server.ctx, held)
+		return true
+	}
+	ctx, cancel := context.WithCancel(c.single.ctx)
+	defer cancel()
+	defer context.AfterFunc(c.server.ctx, cancel)()
+	c.server.pause.Wait(ctx, held)
+	return ctx.Err() == nil
 }
 
 // route passes a permitted command to the transaction, the connection or a group. It returns false if it would block.
@@ -178,6 +199,10 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	}
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
+	}
+	if c.single != nil {
+		c.runAlone(cmd, func() kv.Reply { return c.executeAtLeader(cmd) })
+		return true
 	}
 	if c.divided(cmd.Slot) || c.isOnceAcross(cmd) {
 		return c.dispatchAcross(cmd)

@@ -36,7 +36,8 @@ type conn struct {
 	*endpoint
 	server *Server
 	nc     net.Conn
-	proxy  *proxyConn // nc, if the client is another node's
+	proxy  *proxyConn     // nc, if the client is another node's
+	single *singleCommand // nc, if the command has come without a Redis connection: see do.go
 
 	inbox        inbox.Inbox
 	out          []byte    // replies not yet written

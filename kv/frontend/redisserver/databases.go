@@ -36,8 +36,8 @@ func noDatabases(node Node, subject string) kv.ReplyError {
 }
 
 // rewriteForDatabase returns a command with the prefix of database db on its keys, and its new encoding unless raw is
-// nil. It does not modify its arguments. c is nil for a command without a connection.
-func (s *Server) rewriteForDatabase(c *conn, db int, spec *command.Spec, args [][]byte, raw []byte) (
+// nil. It does not modify its arguments.
+func (c *conn) rewriteForDatabase(db int, spec *command.Spec, args [][]byte, raw []byte) (
 	_ *command.Spec, _ [][]byte, _ []byte, err kv.ReplyError,
 ) {
 	if spec == once && len(command.OwnerOf(args)) > 0 { // only a node may name the user: see conn.withSessionOwner
@@ -47,9 +47,9 @@ func (s *Server) rewriteForDatabase(c *conn, db int, spec *command.Spec, args []
 	if db == 0 && !crosses && !slices.ContainsFunc(args, database.IsReserved) { // nearly always
 		return spec, args, raw, ""
 	}
-	switch databases := s.node.Undivided() || c != nil && c.spansGroups(); {
+	switch databases := c.anyKeys(); {
 	case !databases && db > 0 && (spec.Meant(args).OnKeys() || databaseWideCommands[spec.Name]):
-		return spec, args, raw, noDatabases(s.node, "database "+strconv.Itoa(db))
+		return spec, args, raw, noDatabases(c.server.node, "database "+strconv.Itoa(db))
 	case !databases:
 		crosses = false // refused where it is executed
 	}

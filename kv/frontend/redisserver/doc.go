@@ -11,6 +11,7 @@
 //	exec.go        transactions
 //	blpop.go       blocking commands
 //	proxy_send.go  groups without a local replica
+//	do.go          commands of HTTP
 //	sentinel.go    Sentinel
 //
 // Systems without epoll have a goroutine for each connection, which runs the same turns. The tests run both (eachWay).

@@ -5,9 +5,16 @@ import (
 	"time"
 
 	"raftkv/kv/frontend/redisserver"
+	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/security/access"
 	"raftkv/shard/heat"
 )
+
+// unusedLeader only names its group: nothing is forwarded to it.
+type unusedLeader struct{ routing.RemoteGroup }
+
+func (unusedLeader) ID() uint32 { return 1 }
 
 // Every command that is served is counted once, as what it is, whatever way it came;
 // what was refused is not, even if it was tried.
@@ -36,7 +43,7 @@ func TestAllThatIsServedIsHeat(t *testing.T) {
 		}, heat.SlotHeat{Reads: 1, ReadBytes: 1, Writes: 2, WriteBytes: float64(set("1") + set("22"))}},
 		{"HTTP", func(t *testing.T, w *world) {
 			for _, args := range [][][]byte{{[]byte("SET"), []byte("a"), []byte("1")}, {[]byte("GET"), []byte("a")}} {
-				w.Do(t.Context(), args)
+				w.DoAs(t.Context(), access.Default(), "", args)
 			}
 		}, heat.SlotHeat{Reads: 1, ReadBytes: 1, Writes: 1, WriteBytes: float64(set("1"))}},
 		{"a slot that comes back", func(t *testing.T, w *world) {
@@ -56,7 +63,7 @@ func TestAllThatIsServedIsHeat(t *testing.T) {
 			}
 		}, heat.SlotHeat{Writes: 1, WriteBytes: float64(set("1"))}},
 	} {
-		eachWay(t, redisserver.Options{}, func(t *testing.T, w *world) {
+		eachWay(t, redisserver.Options{Leader: func(uint16) routing.RemoteGroup { return unusedLeader{} }}, func(t *testing.T, w *world) {
 			g, now := w.of("a"), time.Unix(1_700_000_000, 0)
 			g.heat.Reset(now)
 			x.do(t, w)

@@ -55,11 +55,7 @@ func (s *Server) countSlot(slot uint16, kind heat.Kind, together bool, weight ui
 	}
 }
 
-// CountLoad counts a command that has got the reply r. read is its kind unless it writes.
-func (s *Server) CountLoad(cmd command.Parsed, read heat.Kind, r *kv.Reply) {
-	s.countParsed(cmd, read, false, r)
-}
-
+// countParsed counts a command that has got the reply r. read is its kind unless it writes.
 func (s *Server) countParsed(cmd command.Parsed, read heat.Kind, together bool, r *kv.Reply) {
 	cmd = cmd.Unwrap()
 	if len(cmd.Keys) > 0 && cmd.Spec.Group != "pubsub" && stats.Served(r) {

@@ -127,22 +127,25 @@ func (c *conn) reply(r kv.Reply) {
 
 // put appends a reply to the output buffer, and flushes the buffer if it is large.
 func (c *conn) put(r kv.Reply) {
-	if c.proxy != nil {
+	if c.proxy != nil && c.single == nil {
 		c.proxy.addReply(&r)
 		return
 	}
 	if c.gone {
 		return
 	}
-	if r.Kind == kv.Error {
+	if r.Kind == kv.Error && c.proxy == nil {
 		c.server.Stats.Errors.Add(&r)
 		if stats.OutcomeOf(&r) == stats.Redirected {
 			c.redirectedAt.Store(time.Now().UnixNano())
 		}
 	}
-	if c.inline || !large(&r) {
+	switch {
+	case c.single != nil:
+		c.single.reply = r
+	case c.inline || !large(&r):
 		c.out = resp.AppendReply(c.out, &r, c.protocol)
-	} else {
+	default:
 		c.stream(&r)
 	}
 	if len(c.out) > FlushBytes && !c.inline {

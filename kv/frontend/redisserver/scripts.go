@@ -252,7 +252,7 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 // execute is Call for a command whose arity has been checked.
 func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error) {
 	x.conn.server.feedMonitors(x.db, "lua", spec, args)
-	spec, args, _, bad := x.conn.server.rewriteForDatabase(x.conn, x.db, spec, args, nil)
+	spec, args, _, bad := x.conn.rewriteForDatabase(x.db, spec, args, nil)
 	if bad != "" {
 		return bad.Reply(), nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"raftkv/kv"
 	"raftkv/kv/frontend/acl"
 	"raftkv/kv/frontend/blocking"
 	"raftkv/kv/frontend/clients"
@@ -83,6 +84,11 @@ type Options struct {
 	Cluster txn.Cluster
 	Limits  func() execute.Usage
 	OnPhase func(txn.Phase)
+
+	// Leader returns the client for the leader of a slot's group, and ReadLarge has that node execute a read whose reply is too large
+	// for a proxied request. Do and DoAs need both, and Forwarding.
+	Leader    func(slot uint16) routing.RemoteGroup
+	ReadLarge func(ctx context.Context, group uint32, read []byte) kv.Reply
 
 	// AskOthers sends a proxied request to the other living nodes but those in skip. It returns in bounded time, with the responses,
 	// and with skip extended by the nodes that gave none. Nil: there are no others.
