@@ -19,7 +19,8 @@ var experimentButtons = []summary.Button{
 func (w *world) moveSlots(at time.Time) {
 	w.addEvent(at, "start-migration", "migration 14 begins: slots 8192-8447 from group 2 to group 3",
 		"n2 has more load than n3: 2.18 and 0.27 of a node's share")
-	w.events[len(w.events)-1].Migration = wire.NewEventMigration(&shard.Migration{Epoch: 14, From: 2, To: 3, Slots: []shard.Range{{8192, 8447}}})
+	move := shard.Migration{Epoch: 14, From: 2, To: 3, Slots: []shard.Range{{8192, 8447}}}
+	w.events[len(w.events)-1].Migration = wire.NewEventMigration(&move)
 }
 
 // addExperiments gives a world of three nodes a race of restarts and a cured hot spot, which began at a time.
