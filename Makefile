@@ -102,7 +102,7 @@ docs: ## write docs/reference from the code
 .PHONY: test-recipes
 test-recipes: ## name the missing steps of a new Redis command, fault or node flag (see CONTRIBUTING.md)
 	@$(GO) test -run '^Test(Every(Command|Fault|NodeFlag)|Reference)' ./kv/redis/command ./kv/redis/execute ./kv/frontend/pubsub \
-	  ./kv/frontend/redisserver ./kv/replication/faultinject ./kv/admin/operate ./kv/verify/check ./kv/verify/scenario \
+	  ./kv/frontend/redisserver ./kv/replication/faultinject ./kv/admin/operate ./kv/verify/check ./kv/verify/processfault \
 	  ./tests/matrix ./tests/reference ./cmd/raftkv
 
 .PHONY: pictures

@@ -59,7 +59,7 @@ func runOnProcesses(ctx context.Context, s *scenario.Scenario, opts scenario.Opt
 	r := &finishedRun{close: func() { t.close(stderr) }}
 	opts.Web, opts.Dir = t.Web, t.Local.Dir()
 	unwatch := timing.Background(ctx, t.watchNodes)
-	record := scenario.Run(ctx, s, scenario.Local{Target: t.Target}, opts)
+	record := scenario.Run(ctx, s, scenario.NewLocal(t.Target), opts)
 	unwatch()
 	stop := sync.OnceFunc(func() { // the nodes write the rest of their logs
 		if _, err := t.Local.Stop(operate.StopGrace); err != nil {

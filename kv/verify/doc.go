@@ -6,6 +6,7 @@
 //     and for the guarantees of queues and connections.
 //   - sim is `raftkv sim`, the deterministic simulator. It runs whole nodes and check under WebAssembly.
 //   - scenario is `raftkv run`: fault tests that are written as text, for real processes and for the simulator.
+//   - processfault kills, pauses and starts nodes for check, sim and scenario.
 //   - livecheck is a light load whose replies are checked online.
 //   - loadgen is the load generator of `raftkv bench`.
 //

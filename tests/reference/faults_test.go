@@ -14,12 +14,11 @@ import (
 func TestReferenceFaults(t *testing.T) {
 	p := page.New("Faults", "All kinds of faults, and the classes from which `raftkv check` draws.")
 	p.Paragraph("[Breaking a cluster on purpose](../faults.md) shows how to use them.")
-	p.Paragraph("A fault is a line such as `cut n1 n2 for 10s`. `raftkv fault`, `RAFTKV.FAULT`, `POST /v1/faults` and `raftkv check --faults` all take it; " +
-		"faults of processes (`kill` and what follows it) need a cluster of `raftkv up` or `raftkv exec`, and " +
-		"only `raftkv fault` and `kvtest` take `rolling-restart`. Only they and scenarios take `wipe`.")
+	p.Paragraph("A fault is a line such as `cut n1 n2 for 10s`. " +
+		"Faults of processes (`kill` and what follows it) need a cluster of `raftkv up` or `raftkv exec`.")
+	writeFaultEntries(p)
 	p.Paragraph("Each line may end with `for TIME`, after which the fault is undone, `seed N`, which repeats what was decided by chance, and " +
-		"`breaking RULE`, which breaks [a rule](../faults.md#broken-rules) meanwhile. " +
-		"Times look like `200ms` or `1m30s`, and sizes like `100kb`; groups are numbers.")
+		"`breaking RULE`, which breaks [a rule](../faults.md#broken-rules) meanwhile.")
 
 	p.Section(2, "Kinds")
 	classes := check.Explain()
@@ -70,7 +69,7 @@ func TestReferenceFaults(t *testing.T) {
 	writeFaultDetails(p)
 
 	p.Section(2, "Classes")
-	p.Paragraph("`raftkv check --faults` takes classes, `all`, `none`, and any line but `restart`, `rolling-restart` and `wipe`. " +
+	p.Paragraph("`raftkv check --faults` takes classes, `all`, `none` and lines. " +
 		"A fault without a class comes only if it is named. With `--addr`, `all` leaves out `kill`, `pause`, `election` and `failover`.")
 	rows = nil
 	for _, c := range classes {
@@ -145,4 +144,22 @@ func sequencesOfSeveralGroups(t *testing.T) (names []string) {
 		}
 	}
 	return names
+}
+
+func writeFaultEntries(p *page.Page) {
+	var rows [][]string
+	for _, entry := range faultinject.Entries {
+		var refused []string
+		for _, k := range faultinject.Kinds() {
+			if !k.Kind.TakenBy(entry) {
+				refused = append(refused, page.Code(string(k.Kind)))
+			}
+		}
+		takes := "all"
+		if len(refused) > 0 {
+			takes += " but " + strings.Join(refused, ", ")
+		}
+		rows = append(rows, []string{string(entry), takes})
+	}
+	p.Table([]string{"entry", "faults"}, rows...)
 }

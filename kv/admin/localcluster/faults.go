@@ -71,8 +71,9 @@ func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration)
 	})
 }
 
-// EndFaults marks the selected faults as ended, and returns all nodes. The caller starts or resumes those that are not Held.
-func (c *Cluster) EndFaults(selected func(Fault) bool) ([]Node, error) {
+// EndFaults marks the selected faults as ended on some nodes, or without ids on all, and returns all nodes. The caller starts or
+// resumes those that are not Held.
+func (c *Cluster) EndFaults(selected func(Fault) bool, ids ...string) ([]Node, error) {
 	nodes, err := c.Nodes()
 	if !slices.ContainsFunc(nodes, func(n Node) bool { return slices.ContainsFunc(n.Faults, selected) }) {
 		return nodes, err
@@ -81,7 +82,7 @@ func (c *Cluster) EndFaults(selected func(Fault) bool) ([]Node, error) {
 		nodes = f.Nodes
 		for _, n := range nodes {
 			for i, fault := range n.Faults {
-				n.Faults[i].Ended = fault.Ended || selected(fault)
+				n.Faults[i].Ended = fault.Ended || selected(fault) && (len(ids) == 0 || slices.Contains(ids, n.ID))
 			}
 		}
 		return nil

@@ -1,7 +1,7 @@
 package localcluster
 
-// Revival says whether a node that is asked to heal also starts and resumes other nodes. Clients of releases that could
-// not kill through a node rely on it not doing so.
+// Revival says whether a node that is asked to heal also starts and resumes other nodes. A client that has killed a node by other
+// means than through a node expects to start it itself.
 type Revival string
 
 // The settings.

@@ -14,7 +14,7 @@ type Processes interface {
 	// Prepare has the nodes note a fault. The caller must call strike, which carries it out and returns when it is in
 	// effect. The fault is undone after its time, even if this node is dead by then.
 	Prepare(ctx context.Context, f faultinject.Fault) (st wire.FaultStatus, strike func() error, err error)
-	// Revives reports whether nodes heal by Heal. They do not in a cluster that is used as earlier releases were.
+	// Revives reports whether nodes heal by Heal. See localcluster.Revival.
 	Revives() bool
 	// Heal is Injector.Heal that also resumes and starts the nodes of the faults, and waits until they serve.
 	Heal(ctx context.Context, id string) ([]string, error)
@@ -23,7 +23,7 @@ type Processes interface {
 // breakProcesses carries out a fault of processes. If the fault hits this node, that happens when ctx ends, so the
 // caller must send its reply first. Until then the node executes no Redis commands.
 func (inj *Injector) breakProcesses(ctx context.Context, f faultinject.Fault) (wire.FaultStatus, error) {
-	if inj.Processes == nil || f.Kind == faultinject.Wipe || f.Kind == faultinject.RollingRestart {
+	if inj.Processes == nil || !f.Kind.TakenBy(faultinject.Node) {
 		return wire.FaultStatus{}, kv.Refused("this node cannot carry out %s: run `raftkv fault %s` on the machine of a cluster "+
 			"that `raftkv up` has started", f.Kind, f)
 	}

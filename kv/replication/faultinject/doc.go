@@ -6,8 +6,8 @@
 // its file.
 //
 //  1. Describe the fault here: a constant in fault.go, and a row in table.go with family, damage, example and meaning. The fields least
-//     and most count its nodes, and value is its argument. Set random if it uses the seed. The parser, `raftkv fault` and scenarios all
-//     read this row.
+//     and most count its nodes, and value is its argument. Set random if it uses the seed. The parser and all entries read this row;
+//     refusedBy names the entries that do not take the fault.
 //  2. Implement it in the files that table.go names beside its family.
 //  3. Let checks inject it: add a line to makeup (kv/verify/check/schedule.go) and to faultRows (tests/matrix/cell.go). Or exempt it in
 //     withoutClass (kv/verify/check/everyfault_test.go). Faults of clients and of processes skip this step, and faultRows already has

@@ -7,6 +7,8 @@ type form struct {
 	damage damage // required
 	random bool   // the effect depends on the seed
 
+	refusedBy []Entry
+
 	least, most          int // nodes
 	value                valueKind
 	optional             bool   // the value may be left out
@@ -28,7 +30,7 @@ const (
 	stormFault                     // repeated calls of Body: storm.go
 	clientFault                    // on Redis connections: kv/frontend/redisserver/clientfaults.go
 	ruleFault                      // kv/cluster/faultcontrol/brokenrule.go
-	processFault                   // from outside the node: kv/admin/operate/processfault.go and kv/verify/scenario/faulttable.go
+	processFault                   // from outside the node: kv/admin/operate/processfault.go and kv/verify/processfault
 )
 
 // damage is the harm that a node still has after a fault, apart from the signals of a processFault.
@@ -136,10 +138,10 @@ var forms = []form{
 		example: "kill-all", meaning: "kill all nodes at once (SIGKILL)"},
 	{kind: Pause, family: processFault, damage: noDamage, least: 1, most: many,
 		example: "pause n2", meaning: "freeze a node (SIGSTOP) until healed"},
-	{kind: Restart, family: processFault, damage: noDamage, least: 1, most: many,
+	{kind: Restart, family: processFault, damage: noDamage, least: 1, most: many, refusedBy: []Entry{Check},
 		example: "restart n1", meaning: "kill a node (SIGKILL) and restart it immediately"},
-	{kind: RollingRestart, family: processFault, damage: noDamage,
+	{kind: RollingRestart, family: processFault, damage: noDamage, refusedBy: []Entry{Scenario, Node, Check},
 		example: "rolling-restart", meaning: "gracefully restart the nodes one at a time"},
-	{kind: Wipe, family: processFault, damage: losesData, least: 1, most: 1,
+	{kind: Wipe, family: processFault, damage: losesData, least: 1, most: 1, refusedBy: []Entry{Node, Check},
 		example: "wipe n1", meaning: "kill a node and delete its data; when healed, it rejoins as a new node"},
 }

@@ -49,7 +49,7 @@ func (s *Panel) LogReport(q logreport.Query) (logreport.Report, error) {
 	if s.opts.Scenario == nil {
 		return logreport.Report{}, errors.New("the web UI can analyze logs only during a scenario: run `logfilter --why` instead")
 	}
-	cluster, logs := scenario.Local{Target: s.opts.Cluster}, make(map[string][]byte)
+	cluster, logs := scenario.NewLocal(s.opts.Cluster), make(map[string][]byte)
 	for _, n := range cluster.Nodes() {
 		for _, path := range []string{n.ID + "/log/node.jsonl", n.ID + "/log/trace.jsonl"} {
 			logs[path], _ = localcluster.ReadTail(filepath.Join(s.opts.Cluster.Local.Dir(), path), scenario.LogTail) // it may not exist

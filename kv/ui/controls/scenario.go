@@ -95,7 +95,7 @@ func (s *Panel) playScenario(ctx context.Context) {
 			x.Outcomes[e.Line] = e.Outcome
 		})
 	}
-	cluster := scenario.Local{Target: s.opts.Cluster}
+	cluster := scenario.NewLocal(s.opts.Cluster)
 	r := scenario.Start(ctx, file, cluster, options)
 	if file.Groups > 1 {
 		defer timing.Background(ctx, func(ctx context.Context) { timing.Every(ctx, shardingInterval, s.recordSharding) })()

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/verify/processfault"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -20,31 +21,17 @@ import (
 // of a local cluster, and all others by asking the nodes. Not safe for concurrent use,
 // but for Move.
 type Breaker struct {
-	local   processes // nil: processes cannot be broken
+	local   *localProcesses // nil: processes cannot be broken
 	cluster cluster
 	begun   map[string]faultinject.Fault // by id
 }
-
-// processes controls the processes of a cluster.
-type processes interface {
-	// strike begins a fault of processes.
-	strike(id string, f faultinject.Fault) error
-	// revive ends the selected faults of processes. It resumes or starts all nodes that no other fault keeps down, and waits until
-	// they answer. They need not serve yet.
-	revive(ctx context.Context, ends func(id string) bool) error
-	// Logs returns the nodes' event logs.
-	Logs() ([][]byte, error)
-	// deaths describes the exits that no fault explains, since the Breaker was made.
-	deaths() ([]string, error)
-}
-
-func anyFault(string) bool { return true }
 
 func (b *Breaker) hasBegun(id string) bool {
 	_, ok := b.begun[id]
 	return ok
 }
 
+// revive ends the selected faults of processes, and brings back the nodes that no other fault holds.
 func (b *Breaker) revive(ctx context.Context, ends func(id string) bool) error {
 	if b.local == nil {
 		return nil
@@ -129,6 +116,9 @@ func (b *Breaker) beginAll(ctx context.Context, faults []faultinject.Fault, last
 // begin begins a fault and returns its id. Those of processes stay until they are
 // undone, and the nodes take note of them alone.
 func (b *Breaker) begin(ctx context.Context, f faultinject.Fault, last time.Duration) (id string, err error) {
+	if !f.Kind.TakenBy(faultinject.Check) {
+		return "", fmt.Errorf("fault type %q is not supported in a consistency check", f.Kind)
+	}
 	f.For = last
 	if f.OfProcess() {
 		// Break deletes the nodes' record of the fault earlier. The expiry removes it if the checker has died.
@@ -140,7 +130,7 @@ func (b *Breaker) begin(ctx context.Context, f faultinject.Fault, last time.Dura
 	var st wire.FaultStatus
 	err = b.cluster.any(ctx, http.MethodPost, "/v1/faults", map[string]any{"fault": f.String(), "noted": f.OfProcess()}, &st)
 	if err == nil && f.OfProcess() {
-		err = b.local.strike(st.ID, f)
+		err = processfault.Begin(b.local, st.ID, f)
 	}
 	return st.ID, err
 }
@@ -148,7 +138,7 @@ func (b *Breaker) begin(ctx context.Context, f faultinject.Fault, last time.Dura
 // Heal ends all faults and brings back all nodes. It waits until they answer.
 func (b *Breaker) Heal(ctx context.Context) error {
 	for {
-		err := b.revive(ctx, anyFault)
+		err := b.revive(ctx, processfault.Any)
 		if err == nil {
 			err = b.cluster.any(ctx, http.MethodDelete, "/v1/faults", nil, nil)
 		}
@@ -174,7 +164,7 @@ func (b *Breaker) AwaitReady(ctx context.Context) error {
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if err := b.revive(ctx, anyFault); err != nil {
+		if err := b.revive(ctx, processfault.Any); err != nil {
 			return err
 		}
 	}

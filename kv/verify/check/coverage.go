@@ -55,12 +55,6 @@ func (b *Breaker) checkClass(class Class, status *wire.Status) error {
 	return err
 }
 
-// schedulable reports whether a random schedule can have a fault. Of the faults of processes, localProcesses.strike and the
-// simulator (cluster.inject in kv/verify/sim/module) both implement only these.
-func schedulable(f faultinject.Fault) bool {
-	return !f.OfProcess() || f.Kind == faultinject.Kill || f.Kind == faultinject.KillAll || f.Kind == faultinject.Pause
-}
-
 // checkLines tests lines with one distribution of the roles over the nodes.
 func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) error {
 	names := faultinject.NamesOf(status)
@@ -81,7 +75,7 @@ func (b *Breaker) checkLines(lines []string, status *wire.Status, shift int) err
 	}
 	for _, f := range faults {
 		switch {
-		case !schedulable(f):
+		case !f.Kind.TakenBy(faultinject.Check):
 			return fmt.Errorf("%s cannot be used as a random fault: to stop and restart a node, use kill", f.Kind)
 		case f.OfProcess() && b.local == nil:
 			return errNotLocal
@@ -137,7 +131,7 @@ func (b *Breaker) unfiredFaults() (texts []string) {
 	var logs [][]byte
 	if b.local != nil {
 		time.Sleep(faultinject.UsageInterval) // nodes write their logs in the background
-		logs, _ = b.local.Logs()              // without them all usage is unknown
+		logs, _ = b.local.Cluster.Logs()      // without them all usage is unknown
 	}
 	usage := slices.DeleteFunc(faultinject.ReadUsage(logs...), func(u faultinject.Usage) bool { return !b.hasBegun(u.ID) })
 	if len(usage) > 0 {

@@ -20,9 +20,9 @@ func TestEveryFaultHasAClass(t *testing.T) {
 		f := faultinject.Fault{Kind: k.Kind}
 		drawn := slices.ContainsFunc(Explain(), func(h Help) bool { return slices.Contains(h.Kinds, k.Kind) })
 		switch {
-		case drawn && !schedulable(f):
-			t.Errorf("%s is in makeup, but checks cannot inject it: see schedulable (kv/verify/check/coverage.go)", k.Kind)
-		case !drawn && schedulable(f) && !f.OfClients() && !slices.Contains(withoutClass, k.Kind):
+		case drawn && !k.Kind.TakenBy(faultinject.Check):
+			t.Errorf("%s is in makeup, but checks cannot inject it: see refusedBy (kv/replication/faultinject/table.go)", k.Kind)
+		case !drawn && k.Kind.TakenBy(faultinject.Check) && !f.OfClients() && !slices.Contains(withoutClass, k.Kind):
 			t.Errorf("no check injects %s: add a line to makeup (kv/verify/check/schedule.go), or the kind to withoutClass", k.Kind)
 		}
 	}

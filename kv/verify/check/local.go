@@ -1,15 +1,12 @@
-//go:build !wasm
-
 package check
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
-	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/verify/processfault"
 )
 
 // NewBreaker returns a breaker of a cluster whose nodes have these HTTP addresses.
@@ -19,18 +16,22 @@ func NewBreaker(local *localcluster.Cluster, addrs []string, password string, we
 	if local != nil {
 		id, _ := local.ID()          // else the first cluster that answers is meant
 		earlier, _ := local.Deaths() // else all count
-		b.local, b.cluster.web.Cluster = localProcesses{local, earlier}, nodeclient.NewClusterID(id)
+		b.local = &localProcesses{Local: processfault.Local{Cluster: local}, earlier: earlier}
+		b.cluster.web.Cluster = nodeclient.NewClusterID(id)
 	}
 	return b
 }
 
+// localProcesses are the processes of a cluster on this machine.
 type localProcesses struct {
-	*localcluster.Cluster
+	processfault.Local
 	earlier []localcluster.Death
+	started []*localcluster.Process // by the current call of revive
 }
 
-func (l localProcesses) deaths() (texts []string, err error) {
-	all, err := l.Deaths()
+// deaths describes the exits that no fault explains, since the Breaker was made.
+func (l *localProcesses) deaths() (texts []string, err error) {
+	all, err := l.Cluster.Deaths()
 	for _, d := range all {
 		if !slices.Contains(l.earlier, d) {
 			texts = append(texts, d.String())
@@ -39,40 +40,29 @@ func (l localProcesses) deaths() (texts []string, err error) {
 	return texts, err
 }
 
-func (l localProcesses) strike(id string, f faultinject.Fault) error {
-	if !schedulable(f) {
-		return fmt.Errorf("fault type %q is not supported in a consistency check", f.Kind)
+// Start keeps the process, so that revive notices if it exits.
+func (l *localProcesses) Start(node string) error {
+	p, err := l.Cluster.Start(node)
+	if err == nil {
+		l.started = append(l.started, p)
 	}
-	return l.InjectFault(localcluster.Fault{ID: id, Line: f.String(), Pauses: f.Kind == faultinject.Pause}, f.Nodes, f.For)
+	return err
 }
 
-func (l localProcesses) revive(ctx context.Context, ends func(id string) bool) error {
-	nodes, err := l.EndFaults(func(f localcluster.Fault) bool { return ends(f.ID) })
+// revive waits until the nodes that it has started answer. They need not serve yet.
+func (l *localProcesses) revive(ctx context.Context, ends func(id string) bool) error {
+	nodes, err := l.Cluster.EndFaults(func(f localcluster.Fault) bool { return ends(f.ID) })
 	if err != nil {
 		return err
 	}
-	var started []*localcluster.Process
+	var ids []string
 	for _, n := range nodes {
-		if n.Held() {
-			continue
-		}
-		switch n.State() {
-		case localcluster.Paused:
-			if err := l.Resume(n.ID); err != nil {
-				return err
-			}
-		case localcluster.Dead:
-			p, err := l.Start(n.ID)
-			if err != nil {
-				return err
-			}
-			started = append(started, p)
-		}
+		ids = append(ids, n.ID)
 	}
-	for _, p := range started {
-		if err := l.WaitHealthy(ctx, p); err != nil {
-			return err
-		}
+	l.started = nil
+	_, err = processfault.Revive(l, ids)
+	for i := 0; i < len(l.started) && err == nil; i++ {
+		err = l.Cluster.WaitHealthy(ctx, l.started[i])
 	}
-	return nil
+	return err
 }

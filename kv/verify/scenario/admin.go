@@ -139,7 +139,8 @@ func (p *parser) parseRemoveNode(args []word) (action, error) {
 			return "", err
 		}
 		gone := &activeFault{line: "remove-node " + id, kind: faultinject.Kill, nodes: []string{id}, began: r.now()}
-		if err := errors.Join(r.faults.strike(r.cluster, gone), r.cluster.Forget(id)); err != nil {
+		kill := faultinject.Fault{Kind: gone.kind, Nodes: gone.nodes}
+		if err := errors.Join(r.faults.strike(r.cluster, kill, gone), r.cluster.Forget(id)); err != nil {
 			return "", err
 		}
 		if err := r.end(ctx, func(a *activeFault) bool { return a == gone }); err != nil {

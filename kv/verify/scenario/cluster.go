@@ -10,29 +10,20 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/verify/processfault"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard"
 )
 
-// Cluster controls the processes of a cluster that has been started for one scenario. Its methods are safe for concurrent
-// use, and do nothing if the node is in the wanted state already.
+// Cluster controls the processes of a cluster that has been started for one scenario. Its methods are safe for concurrent use.
 type Cluster interface {
+	processfault.Cluster
 	// Nodes lists the members, in the order in which they were added.
 	Nodes() []Node
-	// Running reports whether a node has a process, which may be paused.
-	Running(node string) bool
 	// Log returns the end of a node's log, also of a dead node, as JSON lines. The first line may be cut.
 	Log(node string) []byte
 	// Deaths lists the exits that no fault explains.
 	Deaths() ([]localcluster.Death, error)
-
-	// Start starts a process, and does not wait until it answers.
-	Start(node string) error
-	Kill(node string) error
-	Pause(node string) error
-	Resume(node string) error
-	// Wipe is Kill that also deletes the node's data.
-	Wipe(node string) error
 	// Add starts a new node, which joins the others. Forget takes a dead node out of Nodes.
 	Add(ctx context.Context) (node string, err error)
 	Forget(node string) error
@@ -42,8 +33,6 @@ type Cluster interface {
 type Simulator interface {
 	// Inject returns when the fault is undone, and describes it. slot returns the slot of keys in use, by any number.
 	Inject(ctx context.Context, f trial.Fault, slot func(choice int) uint16) (story string, err error)
-	// Paused reports whether such a fault pauses a node.
-	Paused(node string) bool
 	// Think is check.Config.Pause: sequences shorten and prolong the pauses of the workload's clients.
 	Think(ctx context.Context, d time.Duration)
 }
@@ -82,7 +71,7 @@ func (r *Runner) members() []Node {
 
 // awake lists the nodes that run and are not paused.
 func (r *Runner) awake() []Node {
-	return slices.DeleteFunc(r.cluster.Nodes(), func(n Node) bool { return r.paused(n.ID) || !r.cluster.Running(n.ID) })
+	return slices.DeleteFunc(r.cluster.Nodes(), func(n Node) bool { return r.cluster.Paused(n.ID) || !r.cluster.Running(n.ID) })
 }
 
 func (r *Runner) ask(ctx context.Context, n Node, method, path string, body, out any) error {

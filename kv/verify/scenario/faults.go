@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
+	"raftkv/kv/verify/processfault"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/kv/wire"
 )
@@ -66,8 +67,8 @@ func (p *parser) parseFault(words []word) (action, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case parsed[0].Kind == faultinject.RollingRestart:
-			return nil, errors.New("rolling-restart is not available in a scenario: write restart NODE for each node")
+		case !parsed[0].Kind.TakenBy(faultinject.Scenario):
+			return nil, fmt.Errorf("%s is not available in a scenario: write restart NODE for each node", parsed[0].Kind)
 		case parsed[0].For > 0:
 			return nil, errors.New("`for TIME` must come at the end of the statement")
 		}
@@ -275,7 +276,7 @@ func (r *Runner) inject(ctx context.Context, f faultinject.Fault) (begun []*acti
 		one.nodes = []string{node}
 		begun = append(begun, &one)
 	}
-	if err = r.faults.strike(r.cluster, begun...); err == nil && f.Kind == faultinject.Restart {
+	if err = r.faults.strike(r.cluster, f, begun...); err == nil && f.Kind == faultinject.Restart {
 		err = r.end(ctx, func(a *activeFault) bool { return slices.Contains(begun, a) })
 	}
 	return begun, err
@@ -310,7 +311,7 @@ func (r *Runner) awaitStarted(ctx context.Context, nodes []string) error {
 	for _, id := range nodes {
 		err := r.await(ctx, r.opts.Timeout, id+" answers", func() error {
 			n, err := r.node(id)
-			if err != nil || r.paused(id) || !r.cluster.Running(id) {
+			if err != nil || r.cluster.Paused(id) || !r.cluster.Running(id) {
 				return err
 			}
 			return r.ask(ctx, n, "", "/healthz", nil, nil)
@@ -325,6 +326,9 @@ func (r *Runner) awaitStarted(ctx context.Context, nodes []string) error {
 // healAll ends all faults, and waits until all nodes serve.
 func (r *Runner) healAll(ctx context.Context) error {
 	if _, _, err := r.faults.end(r.cluster, r.now(), func(*activeFault) bool { return true }); err != nil {
+		return err
+	}
+	if err := r.cluster.Release(processfault.Any, nodeIDs(r.cluster.Nodes())); err != nil { // also those of the page's user
 		return err
 	}
 	healed, limit := false, r.opts.Timeout
@@ -399,11 +403,14 @@ func (p *parser) parseRevive(args []word) (action, error) {
 				return "", err
 			}
 		}
-		if !e.scenario.Schedule && !slices.ContainsFunc(nodes, func(id string) bool { return e.paused(id) || !e.cluster.Running(id) }) {
+		if !e.scenario.Schedule && !slices.ContainsFunc(nodes, func(id string) bool { return e.cluster.Paused(id) || !e.cluster.Running(id) }) {
 			e.warn(fmt.Sprintf("`%s` did nothing, because %s was running. A role names its current holder: to bring back a killed "+
 				"leader, write `old = leader`, `kill $old` and `start $old`", e.statement.code, strings.Join(nodes, ",")))
 		}
 		if err := e.end(ctx, func(a *activeFault) bool { return a.ofProcess() && slices.Contains(nodes, a.nodes[0]) }); err != nil {
+			return "", err
+		}
+		if err := e.cluster.Release(processfault.Any, nodes); err != nil {
 			return "", err
 		}
 		started, err := e.faults.revive(e.cluster, nodes)

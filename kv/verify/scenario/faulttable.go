@@ -1,20 +1,22 @@
 package scenario
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
-	"raftkv/kv/cluster/calls"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
+	"raftkv/kv/verify/processfault"
 )
 
 // activeFault is a fault that a scenario has injected.
 type activeFault struct {
 	id, line     string // the nodes' name for it, which may be empty, and its text
+	hold         string // its ID in the Cluster's record, if it is a fault of processes
 	kind         faultinject.Kind
 	nodes        []string // whose processes it may stop
 	began, ended time.Duration
@@ -23,8 +25,8 @@ type activeFault struct {
 
 func (a *activeFault) ofProcess() bool { return (&faultinject.Fault{Kind: a.kind}).OfProcess() }
 
-// faultTable has the faults of a run. They overlap: a node stays dead or paused while any active fault says so. Signals are
-// sent under the lock, so that the processes always agree with the table.
+// faultTable is the history of a run's faults. The Cluster records which of them hold a node. Processes are signalled under the
+// lock, so that a node is not started while a fault strikes it.
 type faultTable struct {
 	mu           sync.Mutex
 	active, past []*activeFault
@@ -68,21 +70,6 @@ func (t *faultTable) anyPaused() bool {
 	return len(t.lines(func(a *activeFault) bool { return a.kind == faultinject.Pause })) > 0
 }
 
-func (r *Runner) paused(node string) (paused bool) {
-	if simulator, ok := r.cluster.(Simulator); ok && simulator.Paused(node) {
-		return true
-	}
-	r.faults.locked(func() { paused = r.faults.stops(node, true) })
-	return paused
-}
-
-// stops reports whether an active fault pauses a node, or else whether one keeps it dead. The lock is held.
-func (t *faultTable) stops(node string, pauses bool) bool {
-	return slices.ContainsFunc(t.active, func(a *activeFault) bool {
-		return a.ofProcess() && (a.kind == faultinject.Pause) == pauses && a.nodes[0] == node
-	})
-}
-
 // lines lists the active faults that which selects. nil selects all.
 func (t *faultTable) lines(which func(*activeFault) bool) (lines []string) {
 	t.mu.Lock()
@@ -95,27 +82,16 @@ func (t *faultTable) lines(which func(*activeFault) bool) (lines []string) {
 	return slices.Compact(lines)
 }
 
-// processActions has the effect of each fault of processes on one of its nodes.
-var processActions = map[faultinject.Kind]func(c Cluster, node string) error{
-	faultinject.Kill:    Cluster.Kill,
-	faultinject.KillAll: Cluster.Kill,
-	faultinject.Pause:   Cluster.Pause,
-	faultinject.Restart: Cluster.Kill, // Runner.inject ends the fault at once
-	faultinject.Wipe:    Cluster.Wipe,
-}
-
-// strike carries out faults of one process each, at the same moment.
-func (t *faultTable) strike(c Cluster, faults ...*activeFault) error {
+// strike carries out a fault of processes. entries are its entries in the table, one for each node.
+func (t *faultTable) strike(c Cluster, f faultinject.Fault, entries ...*activeFault) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.active, t.changes = append(t.active, faults...), t.changes+1
-	return errors.Join(calls.FanOut(faults, func(a *activeFault) error {
-		action := processActions[a.kind]
-		if action == nil {
-			return fmt.Errorf("fault type %s is not supported in a scenario", a.kind)
-		}
-		return action(c, a.nodes[0])
-	})...)
+	t.active, t.changes = append(t.active, entries...), t.changes+1
+	hold := cmp.Or(entries[0].id, fmt.Sprint("scenario ", t.changes)) // with the nodes' ID, `fault heal ID` finds it
+	for _, a := range entries {
+		a.hold = hold
+	}
+	return processfault.Begin(c, hold, f)
 }
 
 // end removes some faults, and brings back the nodes that they have stopped.
@@ -131,8 +107,8 @@ func (t *faultTable) end(c Cluster, now time.Duration, which func(*activeFault) 
 		})
 		t.past, t.changes = append(t.past, ended...), t.changes+len(ended)
 		for _, a := range ended {
-			if a.kind == faultinject.Pause && !t.stops(a.nodes[0], true) {
-				err = errors.Join(err, c.Resume(a.nodes[0]))
+			if a.ofProcess() {
+				err = errors.Join(err, c.Release(func(id string) bool { return id == a.hold }, a.nodes))
 			}
 			if a.ofProcess() || (&faultinject.Fault{Kind: a.kind}).EndsProcess() {
 				stopped = append(stopped, a.nodes...)
@@ -143,19 +119,17 @@ func (t *faultTable) end(c Cluster, now time.Duration, which func(*activeFault) 
 	return ended, started, errors.Join(err, failed)
 }
 
-// revive starts those of some nodes that are dead, unless a fault stops them.
+// revive brings back those of some nodes that are members, unless a fault holds them.
 func (t *faultTable) revive(c Cluster, nodes []string) (started []string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, n := range c.Nodes() {
-		if !slices.Contains(nodes, n.ID) || t.stops(n.ID, false) || t.stops(n.ID, true) || c.Running(n.ID) {
-			continue
-		}
-		if t.starts == nil {
-			t.starts = make(map[string]int)
-		}
-		t.starts[n.ID]++
-		started, err = append(started, n.ID), errors.Join(err, c.Start(n.ID))
+	members := slices.DeleteFunc(nodeIDs(c.Nodes()), func(id string) bool { return !slices.Contains(nodes, id) })
+	started, err = processfault.Revive(c, members)
+	if t.starts == nil {
+		t.starts = make(map[string]int)
+	}
+	for _, id := range started {
+		t.starts[id]++
 	}
 	return started, err
 }

@@ -87,7 +87,7 @@ var errNoReplica = errors.New("the node has no replica of the requested group")
 
 // replica asks a node about its own replica. That works across any partition.
 func (r *Runner) replica(ctx context.Context, n Node, group uint32) (*wire.PastGroup, error) {
-	if r.paused(n.ID) {
+	if r.cluster.Paused(n.ID) {
 		return nil, fmt.Errorf("node %s is paused", n.ID)
 	}
 	var past wire.Past
@@ -203,7 +203,7 @@ func role(ctx context.Context, r *Runner, args []string) (string, error) {
 		return "none", nil
 	case !r.cluster.Running(args[0]):
 		return "down", nil
-	case r.paused(args[0]):
+	case r.cluster.Paused(args[0]):
 		return "paused", nil
 	default:
 		return "", err

@@ -27,8 +27,8 @@ type cluster struct {
 
 	mu     sync.Mutex // guards the rest; never held while waiting
 	nodes  []string
-	down   map[string]int // how many faults keep a node from starting
-	paused map[string]int
+	holds  map[string][]string // by node, the IDs of the faults that keep it dead or paused
+	paused map[string]bool
 	wiped  map[string]int
 	gone   []string // nodes that have left the cluster for good
 	faults int      // so far
@@ -46,8 +46,8 @@ type cluster struct {
 // startCluster starts the nodes, and returns when all of them serve.
 func startCluster(ctx context.Context, shape trial.Cluster) (*cluster, error) {
 	c := &cluster{
-		shape: shape, down: make(map[string]int), paused: make(map[string]int), wiped: make(map[string]int), taken: make(map[string]int),
-		active: make(map[*activeFault]context.CancelFunc),
+		shape: shape, holds: make(map[string][]string), paused: make(map[string]bool), wiped: make(map[string]int),
+		taken: make(map[string]int), active: make(map[*activeFault]context.CancelFunc),
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -99,7 +99,7 @@ func (c *cluster) addNode() (name string) {
 	if file := trial.LyingDisks[c.shape.Unsafe]; file != "" {
 		order(protocol.Order{Op: protocol.IgnoreSync, Machine: name, Path: file})
 	}
-	c.start(name)
+	_ = c.Start(name) // it never fails
 	return name
 }
 
@@ -109,18 +109,6 @@ func (c *cluster) count(counters map[string]int, name string, delta int) int {
 	defer c.mu.Unlock()
 	counters[name] += delta
 	return counters[name]
-}
-
-// start starts a node, unless it runs or a fault keeps it down.
-func (c *cluster) start(name string) {
-	if c.count(c.down, name, 0) > 0 {
-		return
-	}
-	var join []string
-	if c.number(name) > 1 || c.count(c.wiped, name, 0) > 0 {
-		join = slices.DeleteFunc(c.addresses(peerPort), func(addr string) bool { return addr == address(peerPort, c.number(name)) })
-	}
-	c.launch(name, join)
 }
 
 func (c *cluster) number(name string) int { return slices.Index(c.names(), name) + 1 }
@@ -134,7 +122,7 @@ func (c *cluster) launch(name string, join []string) {
 		}
 	}
 	spec := nodeSpec{Cluster: c.shape, Number: c.number(name), Join: join, Audited: true}
-	c.locked(func() { spec.Limits = c.limits })
+	c.locked(func() { spec.Limits, c.paused[name] = c.limits, false })
 	order(protocol.Order{Op: protocol.Start, Machine: name, Args: []string{modeNode, string(encode(spec))}})
 }
 
@@ -147,24 +135,10 @@ func (c *cluster) locked(f func()) {
 // members lists the nodes that have not left.
 func (c *cluster) members() []string { return slices.DeleteFunc(c.names(), c.isGone) }
 
-// end ends a node's process by Kill, PowerLoss, Wipe, Restore or Stop.
-func (c *cluster) end(name string, op protocol.Op) (restart func()) {
-	if op == protocol.Wipe || op == protocol.Restore {
-		c.count(c.wiped, name, 1)
-	}
-	c.count(c.down, name, 1)
-	order(protocol.Order{Op: op, Machine: name})
-	return func() {
-		c.count(c.down, name, -1)
-		c.start(name)
-	}
-}
-
 // forget keeps a dead node from being started again.
 func (c *cluster) forget(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.down[name]++
 	c.gone = append(c.gone, name)
 }
 
@@ -172,16 +146,6 @@ func (c *cluster) isGone(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Contains(c.gone, name)
-}
-
-func (c *cluster) pause(name string) (resume func()) {
-	c.count(c.paused, name, 1)
-	order(protocol.Order{Op: protocol.Pause, Machine: name})
-	return func() {
-		if c.count(c.paused, name, -1) == 0 {
-			order(protocol.Order{Op: protocol.Resume, Machine: name})
-		}
-	}
 }
 
 // impair holds back, or with a delay slows down, some links.
@@ -304,26 +268,12 @@ func (c *cluster) inject(f faultinject.Fault) (line string, undo func(), err err
 		undo, err = c.injectInNodes(f)
 		return f.String(), undo, err
 	}
-	line = f.String()
-	if f.Kind == faultinject.KillAll {
-		f.Nodes = c.names()
+	kill := protocol.PowerLoss
+	if seed%4 == 0 {
+		kill = protocol.Kill
 	}
-	var undos []func()
-	for _, name := range f.Nodes {
-		switch {
-		case f.Kind == faultinject.Pause:
-			undos = append(undos, c.pause(name))
-		case f.Kind == faultinject.Wipe:
-			undos = append(undos, c.end(name, protocol.Wipe))
-		case f.Kind != faultinject.Kill && f.Kind != faultinject.KillAll:
-			return "", nil, fmt.Errorf("the simulator does not support the fault %s", f.Kind)
-		case seed%4 == 0:
-			undos = append(undos, c.end(name, protocol.Kill))
-		default:
-			undos = append(undos, c.end(name, protocol.PowerLoss))
-		}
-	}
-	return line, all(undos...), nil
+	undo, err = processes{c, kill}.begin(f)
+	return f.String(), undo, err
 }
 
 // injectInNodes has the nodes' own fault injectors start a fault.

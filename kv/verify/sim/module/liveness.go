@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/verify/processfault"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/shard"
@@ -135,11 +136,7 @@ func (c *cluster) faultCount() (n int) {
 // revive starts the dead nodes that no fault keeps down, and heals the faults with the given numbers again: a node that was
 // starting has missed their healing.
 func (c *cluster) revive(healed []int) {
-	for _, name := range c.members() {
-		if c.count(c.paused, name, 0) == 0 {
-			c.start(name)
-		}
-	}
+	_, _ = processfault.Revive(processes{cluster: c}, c.members()) // no method of processes fails
 	for _, number := range healed {
 		c.askAll(nodeRequest{Heal: fmt.Sprint("f", number)})
 	}

@@ -10,7 +10,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"raftkv/kv/admin/localcluster"
@@ -33,7 +32,7 @@ func runScenario(job scenario.Job) error {
 		return err
 	}
 	// The host reads a long history much faster, and has the memory for it.
-	record := scenario.Run(guest.Terminated, s, &machines{c: c}, scenario.Options{Timeout: job.Timeout, Dir: trial.OutDir, LeaveHistory: true})
+	record := scenario.Run(guest.Terminated, s, &machines{processes: processes{c, protocol.PowerLoss}}, scenario.Options{Timeout: job.Timeout, Dir: trial.OutDir, LeaveHistory: true})
 	if (s.Schedule || len(c.finalChecks) > 0) && record.Failure == nil && len(record.Problems) == 0 {
 		c.checkSettled(guest.Terminated)
 	}
@@ -45,10 +44,9 @@ func runScenario(job scenario.Job) error {
 
 // machines is a simulated cluster as a scenario controls it.
 type machines struct {
-	c *cluster
+	processes
 
-	mu    sync.Mutex
-	added []string // by the scenario, not by a sequence
+	added []string // by the scenario, not by a sequence; the cluster's mutex guards it
 }
 
 var (
@@ -57,21 +55,17 @@ var (
 )
 
 func (m *machines) Nodes() (nodes []scenario.Node) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for i, name := range m.c.names() {
-		if !m.c.isGone(name) {
+	var added []string
+	m.locked(func() { added = m.added })
+	for i, name := range m.names() {
+		if !m.isGone(name) {
 			nodes = append(nodes, scenario.Node{
 				ID: name, Redis: address(redisPort, i+1), Standalone: address(standalonePort, i+1), HTTP: address(httpPort, i+1),
-				Transient: i >= m.c.shape.Nodes && !slices.Contains(m.added, name),
+				Transient: i >= m.shape.Nodes && !slices.Contains(added, name),
 			})
 		}
 	}
 	return nodes
-}
-
-func (m *machines) Running(node string) bool {
-	return order(protocol.Order{Op: protocol.Inspect, Machine: node}).Running
 }
 
 func (m *machines) Log(node string) []byte {
@@ -81,56 +75,44 @@ func (m *machines) Log(node string) []byte {
 // Deaths lists none: the host judges all exits, and knows their codes.
 func (*machines) Deaths() ([]localcluster.Death, error) { return nil, nil }
 
-func control(op protocol.Op, node string) error {
-	order(protocol.Order{Op: op, Machine: node})
-	return nil
+// Release leaves the faults of Inject alone. They end by themselves.
+func (m *machines) Release(selected func(id string) bool, nodes []string) error {
+	return m.processes.Release(func(id string) bool { return selected(id) && !strings.HasPrefix(id, ownFault) }, nodes)
 }
 
 // Start lets a node join the present members. A first node that was wiped must not begin another cluster.
 func (m *machines) Start(node string) error {
-	if m.c.count(m.c.down, node, 0) > 0 {
-		return nil // a fault of Inject starts it when it ends
-	}
 	var join []string
 	for _, n := range m.Nodes() {
 		if n.ID != node {
-			join = append(join, address(peerPort, m.c.number(n.ID)))
+			join = append(join, address(peerPort, m.number(n.ID)))
 		}
 	}
-	m.c.launch(node, join)
+	m.launch(node, join)
 	return nil
 }
 
-func (m *machines) Kill(node string) error   { return control(protocol.PowerLoss, node) }
-func (m *machines) Pause(node string) error  { return control(protocol.Pause, node) }
-func (m *machines) Resume(node string) error { return control(protocol.Resume, node) }
-func (m *machines) Wipe(node string) error   { return control(protocol.Wipe, node) }
-
 func (m *machines) Add(context.Context) (string, error) {
-	name := m.c.addNode()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.added = append(m.added, name)
+	name := m.addNode()
+	m.locked(func() { m.added = append(m.added, name) })
 	return name, nil
 }
 
 func (m *machines) Forget(node string) error {
-	m.c.forget(node)
+	m.forget(node)
 	return nil
 }
 
-func (m *machines) Paused(node string) bool { return m.c.count(m.c.paused, node, 0) > 0 }
-
-func (m *machines) Think(ctx context.Context, d time.Duration) { m.c.think(ctx, d) }
+func (m *machines) Think(ctx context.Context, d time.Duration) { m.think(ctx, d) }
 
 func (m *machines) Inject(ctx context.Context, f trial.Fault, slot func(int) uint16) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &activeFault{cluster: m.c, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
-	if !m.c.admit(a, cancel) {
+	a := &activeFault{cluster: m.cluster, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
+	if !m.admit(a, cancel) {
 		return "", errors.New("cannot inject a fault while a liveness check is running")
 	}
-	defer m.c.locked(func() { delete(m.c.active, a) })
+	defer m.locked(func() { delete(m.active, a) })
 	a.slot = slot(a.rnd.IntN(1 << 20))
 	err := a.run()
 	return strings.Join(a.story, "; "), err
