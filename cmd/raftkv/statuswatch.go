@@ -13,9 +13,9 @@ import (
 	"golang.org/x/term"
 
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/admin/summary"
 	"raftkv/kv/platform/humanize"
 	"raftkv/kv/ui/console"
-	"raftkv/kv/wire"
 )
 
 // ANSI escape sequences.
@@ -69,7 +69,7 @@ type statusScreen struct {
 	console *console.Console
 
 	answers []int // per second, oldest first
-	events  []wire.Event
+	events  []summary.Event
 
 	mu         sync.Mutex // guards the fields below
 	lastAction string     // the last command and its result
@@ -133,7 +133,7 @@ func (w *statusScreen) show(o operate.Overview) error {
 	fmt.Fprintf(&b, "  %s  %s replies/s (chart: last minute)\n\n", sparkline(w.answers), humanize.Comma(w.answers[len(w.answers)-1]))
 	clock := humanize.NewClock(time.UnixMilli(o.AtMS))
 	for _, e := range w.events {
-		fmt.Fprintln(&b, " ", w.paint.text(operate.EventLine(clock, e)))
+		fmt.Fprintln(&b, " ", w.paint.text(operate.EventLine(clock, e.Event)))
 	}
 	w.mu.Lock()
 	fmt.Fprintf(&b, "\n%s\n%s", w.paint.text(w.lastAction), keysHelp)

@@ -57,6 +57,13 @@ func (e Event) String() string {
 	return e.Text + ": " + e.Reason
 }
 
+// BriefReason returns a reason without its details. The balancer writes "CAUSE: DETAILS", where the details are figures or advice.
+// A reason is one string because notes and migrations store it so.
+func BriefReason(reason string) string {
+	cause, _, _ := strings.Cut(reason, ": ")
+	return cause
+}
+
 // Repeats tells whether e is the word of another leader of the controller for what
 // an earlier one has told as old: one that was cut off tells things that never reach
 // its successor, which then tells them, too.

@@ -49,12 +49,12 @@ func EventLine(clock *humanize.Clock, e wire.Event) string {
 func BriefEvent(clock *humanize.Clock, e wire.Event) string {
 	switch e.Kind {
 	case wire.EventStartMigration:
-		e.Reason, _, _ = strings.Cut(e.Reason, ": ")
+		e.Reason = wire.BriefReason(e.Reason)
 		if e.Migration != nil {
 			e.Text = e.Migration.Describe("moves", "move")
 		}
 	case wire.EventLetLead:
-		e.Reason, _, _ = strings.Cut(e.Reason, ": ")
+		e.Reason = wire.BriefReason(e.Reason)
 	case wire.EventFinishMigration, wire.EventMoving:
 		return ""
 	}

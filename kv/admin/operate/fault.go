@@ -28,7 +28,7 @@ func (c *Target) InjectFault(ctx context.Context, f faultinject.Fault, force boo
 	}
 	st, err := c.postFault(ctx, f, false, force)
 	if f.DiesInWrite() && errors.Is(err, errUnanswered) {
-		return wire.FaultStatus{Fault: f.String(), Nodes: f.Nodes, Result: faultinject.DiedFirst}, nil
+		return wire.FaultStatus{Fault: f.String(), Kind: string(f.Kind), Targets: f.Nodes, Nodes: f.Nodes, Result: faultinject.DiedFirst}, nil
 	}
 	return st, err
 }

@@ -68,7 +68,7 @@ func (c *Target) Watch(ctx context.Context, show func(Overview) error) error {
 		return err
 	}
 	var last time.Time
-	var events []wire.Event // since the last look
+	var events []summary.Event // since the last look
 	return c.watcher().Follow(ctx, func(s *summary.Scene) error {
 		events = append(events, s.Events...)
 		if time.Since(last) < watchInterval {

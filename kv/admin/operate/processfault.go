@@ -199,7 +199,7 @@ func (c *Target) note(ctx context.Context, f faultinject.Fault, force bool) (wir
 			"start the cluster with `%s` first, or use --force", f.Nodes[0], err, c.Command("up", "--detach"))
 	}
 	if errors.Is(err, ErrNoAnswer) {
-		return wire.FaultStatus{Fault: f.String(), StartedMS: time.Now().UnixMilli(), Nodes: []string{}}, nil
+		return f.Status("", time.Now()), nil
 	}
 	return st, err
 }

@@ -40,7 +40,9 @@ func (c *Observer) updateFaults(now int64) {
 		if !slices.ContainsFunc(c.faultHistory, func(b FaultRecord) bool { return b.ID == f.ID }) {
 			text, node := describeFault(f)
 			c.dropExplainedFailures(f)
-			c.faultHistory = append(c.faultHistory, FaultRecord{ID: f.ID, Text: text, Node: node, Spec: f.Fault, FromMS: f.StartedMS, UntilMS: f.UntilMS})
+			c.faultHistory = append(c.faultHistory, FaultRecord{
+				ID: f.ID, Text: text, Node: node, Spec: f.Fault, Facts: FactsOf(f.Fault), FromMS: f.StartedMS, UntilMS: f.UntilMS,
+			})
 		}
 	}
 	for i := range c.faultHistory {

@@ -31,8 +31,8 @@ type Observer struct {
 	moves             []Move
 	recentMoves       []RecentMove
 	steps             steps
-	events            []wire.Event // the newest
-	eventCount        uint64       // including dropped ones
+	events            []Event // the newest
+	eventCount        uint64  // including dropped ones
 
 	faults            []wire.FaultStatus // that are active
 	faultsRequestedAt int64              // when faults was requested
@@ -189,7 +189,7 @@ func (c *Observer) RecordEvent(e wire.Event) {
 	if len(c.events) == most {
 		c.events = slices.Delete(c.events, 0, most/10)
 	}
-	c.events = append(c.events, e)
+	c.events = append(c.events, NewEvent(e))
 	c.eventCount++
 	if e.Kind == wire.EventStartMigration && e.Migration != nil {
 		text := e.Migration.Describe("moved", "moved")
@@ -219,7 +219,7 @@ func (c *Observer) RecordTraffic(now int64, t Traffic) {
 func (c *Observer) Scene(now int64) Scene {
 	c.prune(now)
 	c.steps.advance(now)
-	out := Scene{AtMS: now, Traffic: c.traffic, Steps: []Step{}, Events: []wire.Event{}, Buttons: []Button{}}
+	out := Scene{AtMS: now, Traffic: c.traffic, Steps: []Step{}, Events: []Event{}, Buttons: []Button{}}
 	c.updateFaults(now)
 	c.updateNodeStates(now)
 	all := c.groups(now)
@@ -271,7 +271,7 @@ type Cursor struct{ steps, events uint64 }
 
 // Updates returns the steps that have changed and the events that have arrived after since, and the new cursor. The
 // zero Cursor returns everything retained.
-func (c *Observer) Updates(since Cursor) ([]Step, []wire.Event, Cursor) {
+func (c *Observer) Updates(since Cursor) ([]Step, []Event, Cursor) {
 	events := c.events[len(c.events)-int(min(c.eventCount-since.events, uint64(len(c.events)))):]
 	return c.steps.since(since.steps), slices.Clone(events), Cursor{c.steps.version, c.eventCount}
 }

@@ -29,8 +29,8 @@ type Scene struct {
 	Status wire.Status `json:"-"`
 	// Steps and Events are what is new since the last scene; all that is kept in the first one.
 	// A step that comes again replaces the one of its time.
-	Steps  []Step       `json:"steps"`
-	Events []wire.Event `json:"events"`
+	Steps  []Step  `json:"steps"`
+	Events []Event `json:"events"`
 	// PlantedBugs are the safety rules that are off now, by --unsafe or by a fault, in order of name.
 	PlantedBugs []string `json:"planted_bugs,omitempty"`
 	// LoadAdvice is wire.HotStatus.Advice.
@@ -221,6 +221,8 @@ type FaultRecord struct {
 	FromMS  int64  `json:"from_ms"`
 	ToMS    int64  `json:"to_ms,omitempty"` // 0: it is still
 	Errors  int    `json:"-"`               // that clients have got since FromMS, while the fault is active
+
+	Facts *FaultFacts `json:"facts,omitempty"` // of Spec
 }
 
 // Gap is a period in which a group had no leader and did not answer clients.
@@ -253,6 +255,15 @@ type Move struct {
 	Percent int    `json:"percent"`
 	Reason  string `json:"reason,omitempty"`
 }
+
+// Event is an event of the cluster, with the short form of its reason for the page.
+type Event struct {
+	wire.Event
+	BriefReason string `json:"brief_reason,omitempty"`
+}
+
+// NewEvent prepares an event for a Scene.
+func NewEvent(e wire.Event) Event { return Event{e, wire.BriefReason(e.Reason)} }
 
 // RecentMove is a migration of slots that has begun.
 type RecentMove struct {

@@ -85,10 +85,7 @@ func (inj *Injector) inject(ctx context.Context, line string, noted, scripted bo
 		return out, kv.Refused("%v", err)
 	}
 	order := faultinject.Order{ID: kv.RandomHex(3), Fault: f.String(), Scripted: scripted}
-	out = wire.FaultStatus{ID: order.ID, Fault: order.Fault, StartedMS: time.Now().UnixMilli(), Nodes: []string{}}
-	if f.For > 0 {
-		out.UntilMS = time.Now().Add(f.For).UnixMilli()
-	}
+	out = f.Status(order.ID, time.Now())
 	payload, err := json.Marshal(order)
 	if err != nil {
 		return out, err

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"raftkv/kv/replication/transport"
+	"raftkv/kv/wire"
 )
 
 // Faults break a node on purpose: its links to other nodes, its
@@ -178,6 +179,21 @@ func (f *Fault) Concerns(node string) bool {
 		return true
 	}
 	return len(f.Nodes) == 0 || slices.Contains(f.Nodes, node)
+}
+
+// Status describes a fault that has begun. No node knows of it yet.
+func (f *Fault) Status(id string, began time.Time) wire.FaultStatus {
+	st := wire.FaultStatus{ID: id, Fault: f.String(), Kind: string(f.Kind), Targets: f.targets(), Nodes: []string{}}
+	st.StartedMS = began.UnixMilli()
+	if f.For > 0 {
+		st.UntilMS = began.Add(f.For).UnixMilli()
+	}
+	return st
+}
+
+// targets lists the nodes that the fault's line names.
+func (f *Fault) targets() []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Nodes, f.Sides[0], f.Sides[1]))))
 }
 
 // period is how often something happens that happens again and again.

@@ -15,10 +15,11 @@ var _ transport.Faults = (*Set)(nil)
 // messageKinds lists the kinds that Hold and Discard select. "all" stands for each of them.
 var messageKinds = []transport.Message{
 	transport.Entries, transport.NewEntries, transport.Heartbeats, transport.PreVotes, transport.Votes, transport.Handovers,
-	transport.Snapshots, allMessages,
+	transport.Snapshots, AllMessages,
 }
 
-const allMessages transport.Message = "all"
+// AllMessages selects all kinds of requests.
+const AllMessages transport.Message = "all"
 
 // OfMessages reports whether the fault selects Raft's requests.
 func (f *Fault) OfMessages() bool { return f.form().family == messageFault }
@@ -68,7 +69,7 @@ func joinKinds(kinds []transport.Message, separator string) string {
 func (f *Fault) selectsMessage(m transport.Message, from, to string, group uint32) bool {
 	among := func(nodes []string, node string) bool { return len(nodes) == 0 || slices.Contains(nodes, node) }
 	covers := func(kind transport.Message) bool {
-		return kind == m || kind == allMessages || kind == transport.Entries && m == transport.NewEntries
+		return kind == m || kind == AllMessages || kind == transport.Entries && m == transport.NewEntries
 	}
 	return f.ofGroup(group) && among(f.Sides[0], from) && among(f.Sides[1], to) && slices.ContainsFunc(f.Messages, covers)
 }

@@ -357,10 +357,8 @@ func (s *Set) List() []wire.FaultStatus {
 	defer s.mu.Unlock()
 	out := []wire.FaultStatus{}
 	for _, a := range s.faults {
-		st := wire.FaultStatus{ID: a.id, Fault: a.fault.String(), StartedMS: a.started.UnixMilli(), Nodes: []string{s.opts.Node}}
-		if a.fault.For > 0 {
-			st.UntilMS = a.started.Add(a.fault.For).UnixMilli()
-		}
+		st := a.fault.Status(a.id, a.started)
+		st.Nodes = []string{s.opts.Node}
 		out = append(out, st)
 	}
 	return out
@@ -388,6 +386,9 @@ func Merge(lists ...[]wire.FaultStatus) []wire.FaultStatus {
 			at := slices.IndexFunc(out, func(known wire.FaultStatus) bool { return known.ID == st.ID })
 			if at < 0 {
 				st.Nodes = slices.Clone(st.Nodes)
+				if f, err := Parse(st.Fault); st.Kind == "" && err == nil { // from a node of 1.5.0
+					st.Kind, st.Targets = string(f.Kind), f.targets()
+				}
 				out = append(out, st)
 				continue
 			}
@@ -407,9 +408,8 @@ func Merge(lists ...[]wire.FaultStatus) []wire.FaultStatus {
 // outlived tells whether the only nodes that know of a pause are those that it has stopped: they
 // answer, so it is over, and they have not heard yet that it was undone.
 func outlived(st wire.FaultStatus) bool {
-	f, err := Parse(st.Fault)
-	return err == nil && f.Kind == Pause && len(st.Nodes) > 0 &&
-		!slices.ContainsFunc(st.Nodes, func(node string) bool { return !slices.Contains(f.Nodes, node) })
+	return Kind(st.Kind) == Pause && len(st.Nodes) > 0 &&
+		!slices.ContainsFunc(st.Nodes, func(node string) bool { return !slices.Contains(st.Targets, node) })
 }
 
 // Close ends what is active, without a word, and waits for what it had begun.

@@ -299,3 +299,10 @@ func TestScriptedLapses(t *testing.T) {
 		}
 	})
 }
+
+func TestMergeCompletesTheStatusOfAnOlderNode(t *testing.T) {
+	got := Merge([]wire.FaultStatus{{ID: "f1", Fault: "split n3 n1,n2", Nodes: []string{"n1"}}})
+	if len(got) != 1 || got[0].Kind != "split" || !slices.Equal(got[0].Targets, []string{"n1", "n2", "n3"}) {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"raftkv/kv/admin/slowmotion"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/ui/page"
-	"raftkv/kv/wire"
 )
 
 const (
@@ -26,7 +25,7 @@ type Recorder struct {
 	frames [][]byte
 	last   int64 // when the newest one was
 	steps  []summary.Step
-	events []wire.Event
+	events []summary.Event
 	films  []slowmotion.Film
 }
 

@@ -14,6 +14,7 @@ import (
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/verify/loadgen"
+	"raftkv/kv/wire"
 )
 
 // loadPrefix is of the keys that the demo's own load uses.
@@ -92,7 +93,7 @@ func hotSpot(ctx context.Context, s *runner) (string, error) {
 		return "", fmt.Errorf("the balancer did not move any slots: %s (%s)", run.Text, run.Detail)
 	}
 	first := run.Moves[0]
-	why, _, _ := strings.Cut(first.Reason, ": ") // shares of load stand behind it
+	why := wire.BriefReason(first.Reason)
 	s.reportResult("%.1f s later the cluster begins to move slots, because %s.", float64(first.AtMS-run.FromMS)/1000, why)
 	s.reportResult("%s", run.Text)
 	return s.checkerResult()

@@ -14,7 +14,7 @@ const stepMS = 250
 
 // scene tells what the world is like now, with the steps and events after a time.
 func (w *world) scene(now, after time.Time) *summary.Scene {
-	s := &summary.Scene{AtMS: now.UnixMilli(), Nodes: slices.Clone(w.nodes), Reigns: slices.Clone(w.reigns), Faults: slices.Clone(w.broken), Gaps: slices.Clone(w.gaps), Links: []summary.Link{}, Events: []wire.Event{}}
+	s := &summary.Scene{AtMS: now.UnixMilli(), Nodes: slices.Clone(w.nodes), Reigns: slices.Clone(w.reigns), Faults: slices.Clone(w.broken), Gaps: slices.Clone(w.gaps), Links: []summary.Link{}, Events: []summary.Event{}}
 	s.SnapshotRun, s.BalanceRun = w.snapshotRun, w.balanceRun
 	for _, g := range w.groups {
 		s.Groups = append(s.Groups, w.group(g, now))
@@ -41,7 +41,7 @@ func (w *world) scene(now, after time.Time) *summary.Scene {
 	}
 	for _, e := range w.events {
 		if e.Time.After(after) && !e.Time.After(now) {
-			s.Events = append(s.Events, e)
+			s.Events = append(s.Events, summary.NewEvent(e))
 		}
 	}
 	if w.say != nil {

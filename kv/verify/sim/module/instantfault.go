@@ -33,7 +33,7 @@ func DeliverFault(local *localcluster.Cluster, f faultinject.Fault) (status wire
 	if err != nil {
 		return status, false // a node words the refusal
 	}
-	status = wire.FaultStatus{ID: kv.RandomHex(3), Fault: f.String(), StartedMS: time.Now().UnixMilli()}
+	status = f.Status(kv.RandomHex(3), time.Now())
 	request := encode(nodeRequest{Fault: &faultinject.Order{ID: status.ID, Fault: status.Fault}})
 	for _, n := range nodes {
 		if n.State() == localcluster.Running {

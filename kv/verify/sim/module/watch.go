@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"raftkv/kv/admin/summary"
 	"raftkv/kv/node"
 	"raftkv/kv/replication/transport"
 	"raftkv/kv/verify/sim/guest"
@@ -16,12 +17,12 @@ import (
 
 // nodeNews is the text of recording.OutputRaft and OutputRPC. It has one of Change, RPC, Process and Faults.
 type nodeNews struct {
-	AtUS    int64           `json:"at_us"` // Unix time
-	Node    string          `json:"node"`
-	Change  *observe.Change `json:"change,omitempty"`
-	RPC     *observe.RPC    `json:"rpc,omitempty"`
-	Process string          `json:"process,omitempty"` // "down", "paused" or "running"
-	Faults  []string        `json:"faults,omitzero"`   // the active ones that the node knows of
+	AtUS    int64                 `json:"at_us"` // Unix time
+	Node    string                `json:"node"`
+	Change  *observe.Change       `json:"change,omitempty"`
+	RPC     *observe.RPC          `json:"rpc,omitempty"`
+	Process string                `json:"process,omitempty"` // "down", "paused" or "running"
+	Faults  []*summary.FaultFacts `json:"faults,omitzero"`   // the active ones that the node knows of
 }
 
 func (n nodeNews) show() {
@@ -49,7 +50,11 @@ func watchNode(n *node.Node) {
 		}
 		if !slices.Equal(faults, reported) {
 			reported = faults
-			nodeNews{Node: n.ID(), Faults: faults}.show()
+			facts := []*summary.FaultFacts{}
+			for _, line := range faults {
+				facts = append(facts, summary.FactsOf(line))
+			}
+			nodeNews{Node: n.ID(), Faults: facts}.show()
 		}
 		observer.Look(n.OpenReplicas())
 	})

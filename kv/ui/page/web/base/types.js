@@ -13,6 +13,18 @@
  * @typedef {{node: string, snapshot?: number, snapshot_bytes?: number, snapshot_ms?: number}} ReplicaSummary
  * @typedef {{command: string, reply: string, sent_us: number, replied_us: number}} Exchange
  *
+ * @typedef {object} Fault summary.FaultFacts
+ * @property {string} line
+ * @property {string} kind
+ * @property {string} text
+ * @property {string[]} [nodes]
+ * @property {number} [group]
+ * @property {string} [rule]
+ * @property {number} [delay_ms]
+ * @property {{from?: string[], to?: string[]}[]} [stops]
+ * @property {boolean} [selective]
+ * @property {boolean} [pauses_move]
+ *
  * @typedef {object} Failover Its times are µs since from_ms.
  * @property {number} from_ms
  * @property {string} leader
@@ -40,7 +52,7 @@
  * @typedef {object} Scene
  * @property {number} at_ms
  * @property {{id: number, leader: string, ops: number, latency?: Latency, untested?: boolean, replicas: ReplicaSummary[]}[]} groups
- * @property {{text: string, from_ms: number, to_ms?: number}[]} broken
+ * @property {{text: string, from_ms: number, to_ms?: number, facts?: Fault}[]} broken
  * @property {{group: number, felt: boolean, from_ms: number, to_ms?: number}[]} gaps
  * @property {{on: boolean}} traffic
  * @property {ScenarioRun} [scenario]

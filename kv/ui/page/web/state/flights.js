@@ -1,7 +1,7 @@
 // The messages between replicas, each with the time that it spent on its link. The simulator reports them as they travel; a real
 // cluster has them only afterwards, from its traces.
 import { known } from '../base/store.js';
-import { blocks, isSelective } from './faults.js';
+import { blocks } from './faults.js';
 import { frameAt, sinceStart } from './timeline.js';
 
 /**
@@ -35,7 +35,7 @@ export function forgetFlights() {
 function loseIfStopped(flight, at) {
   const { replicas = {}, faults = [] } = frameAt(flight.group, Infinity) ?? {};
   const onLink = flight.arrived === Infinity;
-  const cut = blocks(faults.filter(f => !isSelective(f)), flight.group, flight.from, flight.to);
+  const cut = blocks(faults.filter(f => !f.selective), flight.group, flight.from, flight.to);
   if (replicas[flight.to]?.process === 'down' || onLink && cut) flight.ended = Math.min(flight.ended, at);
   if (replicas[flight.from]?.process === 'down' && onLink) flight.ended = Math.min(flight.ended, at + RESET_DELAY);
 }

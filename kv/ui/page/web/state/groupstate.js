@@ -5,7 +5,7 @@ import { fetchJSON } from '../sources/requests.js';
 import { advance } from './replica.js';
 import { frameAt, recordedGroups } from './timeline.js';
 
-/** @typedef {{replicas: import('./replica.js').Replica[], faults: string[]}} GroupState */
+/** @typedef {{replicas: import('./replica.js').Replica[], faults: import('../base/types.js').Fault[]}} GroupState */
 
 /** By group. @type {Object<number, {number: number, answered: string[], replicas: Object<string, import('./replica.js').Replica>}>} */
 let polled = {};
@@ -26,7 +26,7 @@ export function groupState(id = shownGroup(), at = Infinity) {
     return { replicas: Object.values(frame?.replicas ?? {}).sort(byName), faults: frame?.faults ?? [] };
   }
   const group = known.scene?.groups.find(g => g.id === id);
-  const faults = (known.scene?.broken ?? []).filter(b => b.fault && !b.to_ms).map(b => b.fault);
+  const faults = (known.scene?.broken ?? []).filter(b => b.facts && !b.to_ms).map(b => b.facts);
   return { replicas: markUnknown((group?.replicas ?? []).map(r => replicaOf(group, r))).sort(byName), faults };
 }
 

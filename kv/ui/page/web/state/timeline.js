@@ -3,14 +3,14 @@ import { after } from '../base/store.js';
 import { EPOCH } from '../base/clock.js';
 import { advance } from './replica.js';
 import { describeChange } from './eventtext.js';
-import { explain, pausesMove } from './faults.js';
+import { showsInRole } from './faults.js';
 
 /**
  * @typedef {{from: string, name: string, fields: {name: string, value: string}[], answer: 'yes'|'no'|'lost', reason?: string}} Message
  * @typedef {object} Frame The state of a group after an event.
  * @property {number} at_ms since the run began; it grows strictly
  * @property {Object<string, import('./replica.js').Replica>} replicas by node
- * @property {string[]} faults
+ * @property {import('../base/types.js').Fault[]} faults
  * @property {string} text of the event; empty if it is not worth a step
  * @property {string} node
  * @property {Message[]} messages that the node has answered
@@ -18,7 +18,7 @@ import { explain, pausesMove } from './faults.js';
 
 /** @type {Map<number, {frames: Frame[], events: Frame[]}>} */
 const timelines = new Map();
-/** @type {Map<string, string[]>} the faults that each running node knows of */
+/** @type {Map<string, import('../base/types.js').Fault[]>} the faults that each running node knows of */
 const faultsOf = new Map();
 let faults = [];
 
@@ -90,10 +90,12 @@ export function recordNode({ at_us: us, node, process, faults: own }) {
   if (own) faultsOf.set(node, own);
   else if (process !== 'running') faultsOf.delete(node);
   const before = faults;
-  faults = [...new Set([...faultsOf.values()].flat())].filter(f => !/^(kill|pause|campaign|compact)\b/.test(f));
-  const kind = fault => (pausesMove(fault) ? 'A planned pause' : 'A fault');
-  for (const fault of faults.filter(f => !before.includes(f))) recordEvent(us, `${kind(fault)} begins: ${explain(fault)}.`);
-  for (const fault of before.filter(f => !faults.includes(f))) recordEvent(us, `${kind(fault)} ends (${explain(fault)}).`);
+  const byLine = new Map([...faultsOf.values()].flat().map(f => [f.line, f]));
+  faults = [...byLine.values()].filter(f => !showsInRole(f) && !['campaign', 'compact'].includes(f.kind));
+  const kind = fault => (fault.pauses_move ? 'A planned pause' : 'A fault');
+  const without = (some, others) => some.filter(f => !others.some(other => other.line === f.line));
+  for (const fault of without(faults, before)) recordEvent(us, `${kind(fault)} begins: ${fault.text}.`);
+  for (const fault of without(before, faults)) recordEvent(us, `${kind(fault)} ends (${fault.text}).`);
   for (const group of process ? timelines.keys() : []) {
     add(group, us, node, replicas => {
       if (!replicas[node] || replicas[node].process === process) return '';

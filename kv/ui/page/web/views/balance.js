@@ -58,6 +58,6 @@ function Shares({ run, now }) {
           <p><b>${l.node}</b> ${number(l.ops)}/s</p><p>${number(l.slots)} slots</p></div>`)}</div>
       <p class="legend"><span>share of all requests</span>${series.map(([kind, name]) => html`<span><i class=${kind}></i>${name}</span>`)}</p></div>
     <ol class="moves" tabindex="0"><li class="note">Moves of slots, newest first</li>${moves.map(c => html`<li key=${c.id} data-tip=${`${c.text}\n${c.reason}`}>
-        <time>${clock(c.at)}</time> <b>${c.label}</b><small><bdi>${c.reason.split(': ')[0]}</bdi></small></li>`)}
+        <time>${clock(c.at)}</time> <b>${c.label}</b><small><bdi>${c.brief}</bdi></small></li>`)}
       ${!moves.length && html`<li class="note">No slot has moved${run ? ' since it began' : ' lately'}.</li>`}</ol></div>`;
 }

@@ -14,7 +14,8 @@ function label(e) {
 // changes lists those since a time, oldest first.
 export function changes(from) {
   return known.events.filter(label)
-    .map(e => ({ id: e.id, at: Date.parse(e.time), label: label(e), text: e.text, reason: e.reason ?? '', move: e.kind === 'start-migration' }))
+    .map(e => ({ id: e.id, at: Date.parse(e.time), label: label(e), text: e.text, reason: e.reason ?? '',
+      brief: e.brief_reason ?? '', move: e.kind === 'start-migration' }))
     .filter(c => c.at >= from && c.at <= now());
 }
 
@@ -46,7 +47,7 @@ export function drawChanges(g, p) {
     const room = (i + 1 < all.length ? p.x(all[i + 1].at) : p.right) - x - p.rem;
     g.font = `600 ${size}px Inter, system-ui, sans-serif`;
     const name = c.move ? `slots move, ${c.label}` : c.label;
-    const text = [c.reason && `${name}: ${c.reason.split(': ')[0]}`, name, c.label].find(t => t && g.measureText(t).width <= room);
+    const text = [c.brief && `${name}: ${c.brief}`, name, c.label].find(t => t && g.measureText(t).width <= room);
     if (text) write(g, text, x + 0.55 * p.rem, middle, { size, weight: 600, color: paint('--ink') });
   });
 }

@@ -5,7 +5,7 @@ import { blocks } from '../state/faults.js';
 import { act } from '../state/tour.js';
 import { html } from './html.js';
 
-const heal = fault => `heal ${fault}`;
+const heal = fault => `heal ${fault.line}`;
 
 /** @returns {[string, string][]} texts and lines */
 function offers({ node, peer }, { replicas, faults }) {
@@ -16,7 +16,7 @@ function offers({ node, peer }, { replicas, faults }) {
   const r = replicas.find(x => x.node === node);
   if (r?.process === 'down') return [['Start', `start ${node}`]];
   if (r?.process === 'paused') return [['Resume', `resume ${node}`]];
-  const isolated = faults.find(f => `${f} `.startsWith(`isolate ${node} `));
+  const isolated = faults.find(f => f.kind === 'isolate' && f.nodes[0] === node);
   return [
     ...node === known.about.node ? [] : [['Kill', `kill ${node}`], ['Pause', `pause ${node}`]], // that node serves this page
     isolated ? ['Connect again', heal(isolated)] : ['Cut off', `isolate ${node}`],

@@ -37,7 +37,7 @@ export function Header({ scene }) {
 
 // wasBroken tells whether a rule was switched off on purpose when an answer was wrong, and holds again.
 function wasBroken({ at_ms: at }) {
-  const rules = known.scene.broken.filter(b => /^rule | breaking /.test(b.fault ?? ''));
+  const rules = known.scene.broken.filter(b => b.facts?.rule);
   return rules.every(b => b.to_ms) && rules.some(b => b.from_ms <= at && at <= b.to_ms + LATE);
 }
 

@@ -1,6 +1,6 @@
 // The replicas of one group on a ring, with their links, messages and a client. The Raft view and slow motion share it.
 import { leads, roleText } from '../state/replica.js';
-import { blocks, isSelective } from '../state/faults.js';
+import { blocks } from '../state/faults.js';
 import { shownGroup } from '../state/groupstate.js';
 import { html } from './html.js';
 import { color } from './colors.js';
@@ -22,7 +22,7 @@ const pressable = (name, press) => (press ? {
 function Link({ a, b, place, faults, pick }) {
   const [[x1, y1], [x2, y2]] = [place.get(a), place.get(b)];
   const stopped = among => [blocks(among, shownGroup(), a, b), blocks(among, shownGroup(), b, a)];
-  const [there, back] = stopped(faults.filter(f => !isSelective(f)));
+  const [there, back] = stopped(faults.filter(f => !f.selective));
   const selective = !there && !back && stopped(faults).some(Boolean);
   const cross = t => `M${x1 + (x2 - x1) * t - 5} ${y1 + (y2 - y1) * t - 5}l10 10m-10 0l10 -10`; // near the receiver
   return html`<g class=${there || back ? 'wire cut' : selective ? 'wire selective' : 'wire'} data-link=${`${a} ${b}`}
@@ -57,8 +57,8 @@ function Message({ arrow, place, radius }) {
 }
 
 /**
- * @param {{replicas: import('../state/replica.js').Replica[], faults?: string[], arrows: Arrow[], pick?: (p: Pick) => void,
- *   trips?: import('./packets.js').Trip[]}} props
+ * @param {{replicas: import('../state/replica.js').Replica[], faults?: import('../base/types.js').Fault[], arrows: Arrow[],
+ *   pick?: (p: Pick) => void, trips?: import('./packets.js').Trip[]}} props
  */
 export function RaftRing({ replicas, faults = [], arrows, pick, trips = [] }) {
   const { r: radius, at } = places(replicas.length);

@@ -4,7 +4,7 @@ import { view } from '../base/hash.js';
 import { list } from '../base/words.js';
 import { refusal } from '../state/orders.js';
 import { groupState, shownGroup } from '../state/groupstate.js';
-import { explain, pausesMove } from '../state/faults.js';
+import { showsInRole } from '../state/faults.js';
 import { cluster } from '../state/cluster.js';
 import { leads } from '../state/replica.js';
 import { sinceStart } from '../state/timeline.js';
@@ -48,10 +48,10 @@ export function RaftHeader() {
 
 // Notes lists the faults that the nodes' roles do not show, and explains pre-votes.
 function Notes({ state: { faults, replicas }, may }) {
-  return html`<ul class="faults">${faults.filter(f => !/^(kill|pause)/.test(f)).map(f => html`<li class=${pausesMove(f) ? 'note' : ''}>
-      <bdi>${explain(f)}</bdi>
-      ${may && html` <button class="link" data-heal onClick=${() => act(`heal ${f}`)}>
-        ${pausesMove(f) ? 'resume' : 'undo'}</button>`}</li>`)}
+  return html`<ul class="faults">${faults.filter(f => !showsInRole(f)).map(f => html`<li class=${f.pauses_move ? 'note' : ''}>
+      <bdi>${f.text}</bdi>
+      ${may && html` <button class="link" data-heal onClick=${() => act(`heal ${f.line}`)}>
+        ${f.pauses_move ? 'resume' : 'undo'}</button>`}</li>`)}
     ${replicas.some(r => r.preVote && r.process === 'running')
       && html`<li class="note">Pre-vote: a pre-candidate raises its term only if a majority would vote for it.</li>`}</ul>`;
 }

@@ -15,15 +15,15 @@ export function Ring({ scene }) {
   const nodes = scene.nodes;
   const { r, at } = places(nodes.length);
   const place = new Map(nodes.map((n, i) => [n.id, at[i]]));
-  const delay = scene.broken.map(b => !b.to_ms && b.fault?.match(/^delay (\d+)ms/)).find(Boolean);
+  const delay = scene.broken.map(b => !b.to_ms && b.facts?.delay_ms).find(Boolean);
   return html`<section class="card cluster"><div class="head"><h2>The cluster</h2><${Legend} scene=${scene} /></div>
     <div class="ring">
       <${Dots} />
       <svg viewBox="0 0 ${WIDE} ${HIGH}">
         ${pairs(scene).map(p => html`<${Line} key=${p.key} pair=${p} place=${place} nodes=${nodes} r=${r} />`)}
         ${nodes.map((n, i) => html`<${Node} key=${n.id} node=${n} at=${at[i]} r=${r} many=${nodes.length > 5} up=${isUpper(at[i], nodes.length)} idle=${idle(scene, n.id)}
-          slow=${scene.broken.some(b => !b.to_ms && b.fault?.startsWith(`slow-fsync ${n.id} `))} />`)}
-        ${delay && nodes.length > 2 && html`<text class="does bad" x=${WIDE / 2} y=${HIGH * 0.62} font-size="12">${delay[1]} ms apart</text>`}
+          slow=${scene.broken.some(b => !b.to_ms && b.facts?.kind === 'slow-fsync' && b.facts.nodes[0] === n.id)} />`)}
+        ${delay && nodes.length > 2 && html`<text class="does bad" x=${WIDE / 2} y=${HIGH * 0.62} font-size="12">${delay} ms apart</text>`}
       </svg></div></section>`;
 }
 
