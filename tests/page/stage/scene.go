@@ -14,7 +14,10 @@ const stepMS = 250
 
 // scene tells what the world is like now, with the steps and events after a time.
 func (w *world) scene(now, after time.Time) *summary.Scene {
-	s := &summary.Scene{AtMS: now.UnixMilli(), Nodes: slices.Clone(w.nodes), Reigns: slices.Clone(w.reigns), Faults: slices.Clone(w.broken), Gaps: slices.Clone(w.gaps), Links: []summary.Link{}, Events: []summary.Event{}}
+	s := &summary.Scene{
+		AtMS: now.UnixMilli(), Nodes: slices.Clone(w.nodes), Reigns: slices.Clone(w.reigns), Faults: slices.Clone(w.broken),
+		Gaps: slices.Clone(w.gaps), Links: []summary.Link{}, Events: []summary.Event{},
+	}
 	s.SnapshotRun, s.BalanceRun = w.snapshotRun, w.balanceRun
 	for _, g := range w.groups {
 		s.Groups = append(s.Groups, w.group(g, now))
