@@ -81,8 +81,8 @@ func entriesOf(t *testing.T, c *cluster.Cluster, breaker *check.Breaker) []entry
 			r.Step()
 			interrupt()
 			record := r.Finish()
-			if len(record.Faults) == 0 {
-				return fmt.Errorf("no fault was injected: %+v", record.Failure)
+			if record.Failure != nil || len(record.Faults) == 0 {
+				return fmt.Errorf("the statement failed: %+v", record.Failure)
 			}
 			return nil
 		}},
