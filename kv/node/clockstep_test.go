@@ -91,15 +91,6 @@ func TestTimeToLiveOutlastsAPendingStep(t *testing.T) {
 		c.want("RAFTKV.ONCE count me 1 INCR count", ":1")
 		c.do("XREADGROUP GROUP workers first STREAMS jobs >")
 		c.want("EXISTS old", ":1")
-		for _, n := range s.list {
-			c := s.dial(n)
-			c.want("TTL old", ":3600")
-			c.want("TTL {a}n1set", ":320")
-			c.want("HTTL {a}n1field FIELDS 1 f", "*1 :320")
-			c.want("EVAL|return redis.call('ttl', KEYS[1])|1|{a}n1set", ":320")
-			c.want("EVAL_RO|return redis.call('ttl', KEYS[1])|1|{a}n1set", ":320")
-			c.want("EVAL_RO|return redis.call('ttl', KEYS[1])|2|{a}n1across|{b}n1across", ":320")
-		}
 
 		time.Sleep(315 * time.Second)
 		c.want("EXISTS old", ":0")

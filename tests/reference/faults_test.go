@@ -123,7 +123,7 @@ func writeFaultDetails(p *page.Page) {
 	p.Table([]string{"wrong clocks", "effect on [the group's time](../faults.md#wrong-clocks)"},
 		[]string{"one of two, while the third node is down", "Keys expire by the earlier clock, and new times to live count from the later"},
 		[]string{"a majority jumps ahead by more than a minute", "The nodes accept that after five minutes. " +
-			"Times to live that are set meanwhile count from the new time, even if the jump is corrected"},
+			"Times to live set meanwhile count from the new time, even if the jump is corrected, and `TTL` includes it"},
 		[]string{"a majority is ahead in any other way, or since the nodes started", "Keys expire early by that amount. " +
 			"After the correction, the time runs at half speed, and so stays ahead for twice that amount"},
 		[]string{"a majority is behind", "Keys live up to twice as long until the clocks catch up"})

@@ -172,10 +172,9 @@ func (*fakeGroup) Locks() *fsm.Locks { return nil }
 func (g *fakeGroup) Quorum() int     { return 1 }
 func (g *fakeGroup) Now() time.Time  { return time.Now() }
 
-func (g *fakeGroup) KnownLatest() time.Time { return time.Time{} }
-func (g *fakeGroup) Latest() time.Time      { return time.Time{} }
-func (g *fakeGroup) hold()                  { g.gate.Lock() }
-func (g *fakeGroup) release()               { g.gate.Unlock() }
+func (g *fakeGroup) Latest() time.Time { return time.Time{} }
+func (g *fakeGroup) hold()             { g.gate.Lock() }
+func (g *fakeGroup) release()          { g.gate.Unlock() }
 func (g *fakeGroup) View(f func(*store.Store)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -85,7 +85,7 @@ func (r *run) readAll(c *conn, roundTime int64) {
 			continue
 		}
 		r.group.View(func(st *store.Store) {
-			w := newReadWindow(r.group, st, now, roundTime)
+			w := newReadWindow(st, now, roundTime)
 			w.add(r)
 			w.execute()
 		})
@@ -150,8 +150,8 @@ type readWindow struct {
 	keys   [store.PrefetchBatch][]byte
 }
 
-func newReadWindow(g routing.Group, st *store.Store, now, roundTime int64) readWindow {
-	ctx := &execute.Ctx{Store: st, Now: now, Clock: g, Limit: execute.Usage{Reply: BatchReplies}}
+func newReadWindow(st *store.Store, now, roundTime int64) readWindow {
+	ctx := &execute.Ctx{Store: st, Now: now, Limit: execute.Usage{Reply: BatchReplies}}
 	return readWindow{ctx: ctx, expiry: newExpiryCheck(st, roundTime)}
 }
 

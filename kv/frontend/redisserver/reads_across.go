@@ -88,7 +88,7 @@ func inViews(runs []*run, fn func(st *store.Store, runs []*run)) {
 }
 
 func executeInPlace(st *store.Store, runs []*run, maxReply int64) {
-	w := newReadWindow(runs[0].group, st, runs[0].group.Now().UnixMilli(), 0) // the validation checks for expiry
+	w := newReadWindow(st, runs[0].group.Now().UnixMilli(), 0) // the validation checks for expiry
 	w.ctx.Limit.Reply = maxReply
 	for _, r := range runs {
 		if !slices.ContainsFunc(r.reads[r.inPlace.first:], readsMoreThanItsKeys) {

@@ -46,7 +46,6 @@ type Group interface {
 	Now() time.Time
 	// Latest returns the time from which times to live count, if that is later than Now; see group.Group.Latest.
 	Latest() time.Time
-	execute.Clock
 	// Heat counts the load of each slot.
 	Heat() *heat.Counter
 	// Quorum returns how many voters make a quorum.

@@ -23,7 +23,7 @@ func View(ctx context.Context, g Group, fn func(*execute.Ctx)) kv.ReplyError {
 		return ErrorOf(err)
 	}
 	now, limit := g.Now().UnixMilli(), g.Limits()
-	g.View(func(st *store.Store) { fn(&execute.Ctx{Store: st, Now: now, Clock: g, Limit: limit}) })
+	g.View(func(st *store.Store) { fn(&execute.Ctx{Store: st, Now: now, Limit: limit}) })
 	return ""
 }
 
@@ -44,7 +44,7 @@ func ViewSlotAfterReadIndex(ctx context.Context, g Group, slot uint16, fn func(*
 	now, limit, served := g.Now().UnixMilli(), g.Limits(), false
 	err := ViewUnlocked(ctx, g, func(l *fsm.Locks) bool { return l.Has(slot) }, func(st *store.Store) {
 		if served = g.Serves(slot); served {
-			fn(&execute.Ctx{Store: st, Now: now, Clock: g, Limit: limit})
+			fn(&execute.Ctx{Store: st, Now: now, Limit: limit})
 		}
 	})
 	if err == "" && !served {

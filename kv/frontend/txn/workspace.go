@@ -120,7 +120,7 @@ func newWorkspace(g routing.Group, slot uint16, maxValue int) *Workspace {
 // newReadWorkspace returns a workspace for read-only jobs. The caller must close it.
 func newReadWorkspace(g routing.Group, slot uint16, maxValue int) *Workspace {
 	p := newWorkspace(g, slot, maxValue)
-	p.readOnly, p.ctx.Clock = true, g
+	p.readOnly = true
 	p.ctx.Tentative = false // nothing is written, so versions are those of the state
 	return p
 }

@@ -36,7 +36,6 @@ func newBareGroup() bareGroup {
 	return g
 }
 
-func (g bareGroup) KnownLatest() time.Time     { return time.Time{} }
 func (g bareGroup) Latest() time.Time          { return time.Time{} }
 func (g bareGroup) Now() time.Time             { return time.UnixMilli(max(g.now, g.state.Clock())) }
 func (g bareGroup) State() *fsm.FSM            { return g.state }

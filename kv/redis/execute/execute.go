@@ -4,8 +4,6 @@
 package execute
 
 import (
-	"time"
-
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
@@ -23,8 +21,6 @@ type Ctx struct {
 	Now int64
 	// Latest is the time in ms to which the group's time may jump, or 0. See LeaseStart.
 	Latest int64
-	// Clock, if set, stands in for Latest in a read. Only TTL and its relatives ask it.
-	Clock Clock
 	// MinDeadline, in ms, replaces earlier positive deadlines of PEXPIREAT, PXAT and the like, so that nothing expires while an
 	// append-only file is executed. It is 0 in a state machine.
 	MinDeadline int64
@@ -70,27 +66,6 @@ func (c *Ctx) now() int64 { return max(c.Now, c.Store.Clock()) }
 // LeaseStart returns the time in ms from which a duration counts that must not end early, such as a time to live or the life
 // of a session.
 func (c *Ctx) LeaseStart() int64 { return max(c.now(), c.Latest) }
-
-// Clock is a group's source of Ctx.Latest.
-type Clock interface {
-	// KnownLatest must not block. It returns zero if the time is unknown.
-	KnownLatest() time.Time
-}
-
-// remaining returns the function that gives the ms until a deadline. That counts from LeaseStart if the deadline is after it, so that a
-// time to live reads as it was set, and a client that adds to it does not add the doubt of the clocks again.
-func (c *Ctx) remaining() func(at int64) int64 {
-	now, start := c.now(), c.LeaseStart()
-	if c.Clock != nil {
-		start = max(start, c.Clock.KnownLatest().UnixMilli())
-	}
-	return func(at int64) int64 {
-		if at > start {
-			return at - start
-		}
-		return max(at-now, 0)
-	}
-}
 
 // Run executes a command that runs on a store (Spec.OnStore) and whose arity has been checked.
 func Run(c *Ctx, spec *command.Spec, args [][]byte) kv.Reply {

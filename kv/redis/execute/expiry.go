@@ -83,11 +83,11 @@ const (
 )
 
 func ttl(c *Ctx, a [][]byte) kv.Reply {
-	return c.tell(a[1], func(at int64) int64 { return (c.remaining()(at) + 500) / 1000 })
+	return c.tell(a[1], func(at int64) int64 { return (max(at-c.now(), 0) + 500) / 1000 })
 }
 
 func pTTL(c *Ctx, a [][]byte) kv.Reply {
-	return c.tell(a[1], c.remaining())
+	return c.tell(a[1], func(at int64) int64 { return max(at-c.now(), 0) })
 }
 
 func expireTime(c *Ctx, a [][]byte) kv.Reply {

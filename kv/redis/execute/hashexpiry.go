@@ -352,16 +352,14 @@ func (c *Ctx) eachDeadline(a [][]byte, fn func(h *hash, name []byte, at int64) i
 	})
 }
 
-func hTTL(c *Ctx, a [][]byte) kv.Reply         { return c.replyFieldTTLs(a, c.remaining(), 1000) }
-func hPTTL(c *Ctx, a [][]byte) kv.Reply        { return c.replyFieldTTLs(a, c.remaining(), 1) }
-func hExpireTime(c *Ctx, a [][]byte) kv.Reply  { return c.replyFieldTTLs(a, sinceEpoch, 1000) }
-func hPExpireTime(c *Ctx, a [][]byte) kv.Reply { return c.replyFieldTTLs(a, sinceEpoch, 1) }
+func hTTL(c *Ctx, a [][]byte) kv.Reply         { return c.replyFieldTTLs(a, c.now(), 1000) }
+func hPTTL(c *Ctx, a [][]byte) kv.Reply        { return c.replyFieldTTLs(a, c.now(), 1) }
+func hExpireTime(c *Ctx, a [][]byte) kv.Reply  { return c.replyFieldTTLs(a, 0, 1000) }
+func hPExpireTime(c *Ctx, a [][]byte) kv.Reply { return c.replyFieldTTLs(a, 0, 1) }
 
-func sinceEpoch(at int64) int64 { return at }
-
-// replyFieldTTLs replies with the time until each deadline, in multiples of unit ms. Unlike for keys, it rounds
+// replyFieldTTLs replies with the time from since to each deadline, in multiples of unit ms. Unlike for keys, it rounds
 // up.
-func (c *Ctx) replyFieldTTLs(a [][]byte, until func(at int64) int64, unit int64) kv.Reply {
-	_, reply := c.eachDeadline(a, func(_ *hash, _ []byte, at int64) int64 { return (until(at) + unit - 1) / unit })
+func (c *Ctx) replyFieldTTLs(a [][]byte, since, unit int64) kv.Reply {
+	_, reply := c.eachDeadline(a, func(_ *hash, _ []byte, at int64) int64 { return (max(at-since, 0) + unit - 1) / unit })
 	return reply
 }

@@ -73,21 +73,13 @@ func (g *Group) latest() time.Time {
 	return at
 }
 
-// Latest returns the time from which times to live count, if that is later than Now. It may block briefly.
+// Latest returns the time from which times to live count, if that is later than Now. A follower knows it from its last
+// linearizable read. It may block briefly.
 func (g *Group) Latest() time.Time {
 	if g.Serving() {
 		return g.latest()
 	}
-	return g.KnownLatest()
-}
-
-// KnownLatest is Latest that does not block, and returns zero instead. A follower knows the time from its last linearizable read.
-func (g *Group) KnownLatest() time.Time {
-	if g.Serving() {
-		if at, awaited := g.clock.latest(g.voters()); !awaited && g.Level() >= agreed.LatestTimeLevel {
-			return at
-		}
-	} else if t := g.time.Load(); t != nil && !t.latest.IsZero() {
+	if t := g.time.Load(); t != nil && !t.latest.IsZero() {
 		return t.latest.Add(time.Since(t.at))
 	}
 	return time.Time{}
