@@ -16,7 +16,7 @@ import (
 //   - After OK no key is left that was written before that moment, in any slot that the node covered when the command arrived.
 //   - No key is removed that was written after it.
 
-// maxFlushedKeys is the most keys of a group that one entry should remove one by one. That is needed if other databases have keys too.
+// maxFlushedKeys is the most keys of a group that one entry should look at. It must do that if other databases have keys too.
 const maxFlushedKeys = 32768
 
 const errFlushOutrun kv.ReplyError = "CLUSTERDOWN slots have left this node during the flush; nothing was done, try again at all masters"
@@ -99,5 +99,5 @@ func (s *Space) needsSteps(p routing.Part, db int) bool {
 			others += keys
 		}
 	}
-	return own > maxFlushedKeys && others > 0
+	return own > maxFlushedKeys && others > 0 || db == 0 && own > 0 && others > maxFlushedKeys // the others share slots with database 0
 }

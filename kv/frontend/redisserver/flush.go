@@ -19,7 +19,7 @@ func flush(c *conn, args [][]byte) kv.Reply {
 	}
 	switch cmd, undivided := command.Parse(args), c.node.Undivided(); {
 	case c.server.hasLevel(agreed.AtomicFlushLevel):
-		return c.keys.FlushAtomically(args[0], c.db, func(f database.Flush) kv.Reply { return c.flushAcross(cmd, f) })
+		return c.flushAtomically(cmd)
 	case cmd.Spec.Name == "flushdb" && (undivided || c.server.hasTransactions()):
 		return c.keys.FlushDatabase(c.db)
 	case !undivided && c.spansGroups():
@@ -29,16 +29,29 @@ func flush(c *conn, args [][]byte) kv.Reply {
 	return c.keys.Flush(args)
 }
 
-// flushAcross makes one attempt to commit a flush of several groups. The caller retries, because the groups may have changed.
+func (c *conn) flushAtomically(cmd command.Parsed) kv.Reply {
+	undelivered := false
+	r := c.keys.FlushAtomically(cmd.Args[0], c.db, func(f database.Flush) kv.Reply {
+		r := c.flushAcross(cmd, f)
+		undelivered = routing.IsUndelivered(&r)
+		if undelivered { // the caller retries this error, with the groups that it covers then
+			return kv.ErrNoLeader.Reply()
+		}
+		return r
+	})
+	if undelivered && routing.Retryable(&r) {
+		return errGroupUnavailable.Reply()
+	}
+	return r
+}
+
+// flushAcross makes one attempt to commit a flush of several groups.
 func (c *conn) flushAcross(cmd command.Parsed, f database.Flush) kv.Reply {
 	t := c.transactionOf(cmd)
 	t.flush = &f
 	r := c.fenceEarlierWrites(nil)
 	if r.Kind != kv.Error {
 		r = c.coordinate(t, nil)
-	}
-	if routing.IsUndelivered(&r) {
-		return kv.ErrNoLeader.Reply()
 	}
 	return c.replyOf(t, r)
 }

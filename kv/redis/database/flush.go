@@ -12,7 +12,8 @@ import (
 //
 //	FLUSHDB|FLUSHALL atomic JSON
 //
-// A group executes it only if it serves exactly the named slots, so no key escapes in a slot that moves. Clients cannot send it.
+// A group executes it only if it serves exactly the named slots, so no key escapes in a slot that moves. A database other than 0
+// needs only its own slot. Clients cannot send the command.
 type Flush struct {
 	Name string `json:"-"` // of the command, as the client has written it
 	// FlushMark has no ID if the flush is part of a MULTI or a script.

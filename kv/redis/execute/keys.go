@@ -191,24 +191,18 @@ func flush(c *Ctx, a [][]byte) kv.Reply {
 }
 
 func (c *Ctx) flushAtomically(f database.Flush) kv.Reply {
-	left := func() int {
-		if f.All() {
-			return c.Store.Len()
-		}
-		keys, _ := c.Store.Database(f.Database)
-		return keys
+	keys, _ := c.Store.Database(f.Database)
+	if f.All() {
+		keys = c.Store.Len()
 	}
 	switch {
 	case c.Level < agreed.AtomicFlushLevel:
 		return kv.ErrNotReady.Reply()
-	case f.ID == "" && left() == 0: // its transaction has deleted the keys one by one, so watches need not start over
-		return kv.OK
+	case f.ID == "" && keys == 0: // its transaction has deleted the keys one by one, so watches need not start over
 	case f.All():
 		c.Store.Clear()
-		return kv.OK
-	}
-	for cursor, more := uint64(0), true; more; more = cursor != 0 && left() > 0 {
-		cursor, _ = c.Store.ClearDatabase(f.Database, cursor, agreed.ClearedAtOnce)
+	default:
+		c.Store.ClearWholeDatabase(f.Database)
 	}
 	return kv.OK
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"raftkv/kv/redis/database"
 	"raftkv/shard"
+	"raftkv/shard/agreed"
 )
 
 // eraShift leaves 47 bits for an index in a version.
@@ -75,6 +76,10 @@ func (s *Store) ClearDatabase(db int, cursor uint64, count int) (next uint64, by
 	if db > 0 {
 		slots = []shard.Range{{database.Slot(db), database.Slot(db)}}
 	}
+	return s.clearIn(slots, db, cursor, count)
+}
+
+func (s *Store) clearIn(slots []shard.Range, db int, cursor uint64, count int) (next uint64, bytes int) {
 	var found [][]byte
 	next = s.ScanIn(slots, cursor, count, func(key []byte, it Item) {
 		if its, _ := database.Of(key); its == db {
@@ -86,6 +91,23 @@ func (s *Store) ClearDatabase(db int, cursor uint64, count int) (next uint64, by
 		s.Delete(key)
 	}
 	return next, bytes
+}
+
+// ClearWholeDatabase is ClearDatabase for all keys. It looks only at slots that have keys of the database.
+func (s *Store) ClearWholeDatabase(db int) {
+	if keys, _ := s.Database(db); keys == s.Len() {
+		s.Clear()
+		return
+	}
+	var slots []shard.Range
+	for slot := range uint16(shard.Slots) {
+		if t := s.stats(slot); db == 0 && t.len > t.dbKeys || db > 0 && t.dbKeys > 0 && slot == database.Slot(db) {
+			slots = append(slots, shard.Range{slot, slot})
+		}
+	}
+	for cursor, more := uint64(0), true; more; more = cursor != 0 {
+		cursor, _ = s.clearIn(slots, db, cursor, agreed.ClearedAtOnce)
+	}
 }
 
 // keep takes a slot over from the tree that is given up.

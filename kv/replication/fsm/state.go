@@ -215,6 +215,9 @@ func (s *state) missesSlotsOfFlush(args [][]byte) bool {
 	if !ok {
 		return false
 	}
+	if f.Database > 0 { // all its keys are in one slot
+		return !s.slots.state[database.Slot(f.Database)].Serves()
+	}
 	for slot := range shard.Each(f.Slots) {
 		if !s.slots.state[slot].Serves() {
 			return true
