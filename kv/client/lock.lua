@@ -2,6 +2,7 @@
 -- What a lock is, changed by one of its users. The lock is JSON in the key:
 --   token   of the last holder; it grows with every one, and is negated by a restore
 --   holder  who has the lock, until the time ends
+--   lease   the holder again, and the length of its lease; earlier programs leave it outdated
 --   free    since when nobody has it
 --   queue   who wait, in order; each must ask again before its own time ends
 -- All times are in ms. ARGV: what is asked for, who asks, the lock's time to live.
@@ -16,6 +17,9 @@ redis.call('SET', key, text or cjson.encode(lock), 'PX', ttl)
 local ends = math.max(now + ttl, redis.call('PEXPIRETIME', key))
 local patience = 500 -- how long one who is first may leave a free lock to itself
 
+if lock.lease and lock.lease.of == lock.holder then -- it may have allowed for a jump that is no longer possible
+  lock.ends = math.min(lock.ends, ends - ttl + lock.lease.ttl)
+end
 if lock.holder and lock.ends <= now then
   lock.holder, lock.free, lock.ends = nil, lock.ends, nil
 end
@@ -58,6 +62,11 @@ elseif action ~= 'renew' then
   end
 end
 
+if token ~= 0 then
+  lock.lease = {of = id, ttl = ttl}
+elseif not lock.holder then
+  lock.lease = nil
+end
 lock.queue = queue[1] and queue or nil
 redis.call('SET', key, cjson.encode(lock))
 return {token, again, lock.holder or ''}

@@ -169,3 +169,23 @@ func TestOneFastClockProlongsNothing(t *testing.T) {
 		s.wantAll(leader, probes, ":0")
 	})
 }
+
+func TestLeaseOfADeadHolderEndsSoonAfterAWrongJump(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		for _, n := range s.list {
+			s.fault("clock " + n.ID() + " +8h for 5s")
+		}
+		s.abandonLock("job", 20*time.Second)
+		for _, wait := range []time.Duration{time.Second, 5 * time.Second, 19 * time.Second} {
+			time.Sleep(wait)
+			if !s.isLocked("job") {
+				t.Fatal("the lock has a second holder")
+			}
+		}
+		time.Sleep(2 * time.Second)
+		if s.isLocked("job") {
+			t.Error("the lock has outlived the jump by more than its lease")
+		}
+	})
+}

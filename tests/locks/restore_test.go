@@ -76,6 +76,10 @@ func TestRestoreRevivesNoToken(t *testing.T) {
 	if err := own.Set(t.Context(), client.LockKey("ahead"), `{"token":9000000000000,"free":0}`); err != nil {
 		t.Fatal(err)
 	}
+	const similar = `{"token":42,"free":3,"owner":"alice"}`
+	if err := own.Set(t.Context(), "lock:{own}", similar); err != nil {
+		t.Fatal(err)
+	}
 	first := lock("job")
 	cluster.Must(t, "backup", file, "--data", c.Dir())
 	unlock(t, first)
@@ -99,6 +103,9 @@ func TestRestoreRevivesNoToken(t *testing.T) {
 	wantWrite("job", second.Token(), client.ErrLockLost)
 	if _, err := own.TryLock(t.Context(), "job", time.Minute); !errors.Is(err, client.ErrLocked) {
 		t.Errorf("the lease in the backup has not ended, but TryLock returns %v", err)
+	}
+	if got, _, err := own.Get(t.Context(), "lock:{own}"); err != nil || got != similar {
+		t.Errorf("a key that only resembles a lock is restored as %s, %v", got, err)
 	}
 	wantWrite("ahead", ahead, client.ErrLockLost)
 	next := lock("ahead")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/redis/lockrecord"
 )
 
 // none is the type of a key that is not there.
@@ -94,7 +95,7 @@ func (v *value) onString(r kv.Reply) []query {
 	if len(r.Str) >= 16 && bytes.HasPrefix(r.Str, []byte("HYLL")) { // PFCOUNT of Redis leaves its result in bytes 8 to 15
 		v.add(r.Str[:8], r.Str[16:])
 	} else {
-		v.add(r.Str)
+		v.add(lockrecord.Revoke([]byte(v.key), r.Str)) // as a restore does
 	}
 	return nil
 }

@@ -13,16 +13,23 @@ import (
 )
 
 type record struct {
-	Token  *float64 `json:"token"`
-	Free   *float64 `json:"free"`
-	Holder string   `json:"holder,omitempty"`
-	Ends   float64  `json:"ends,omitempty"`
+	Token  *float64        `json:"token"`
+	Free   *float64        `json:"free"`
+	Holder string          `json:"holder,omitempty"`
+	Ends   float64         `json:"ends,omitempty"`
+	Queue  json.RawMessage `json:"queue,omitempty"`
+	Lease  json.RawMessage `json:"lease,omitempty"`
 }
 
 // parse takes a key in its stored form, and the value of a string.
 func parse(key, value []byte) (r record, ok bool) {
 	name := database.Name(key)
-	ok = bytes.HasPrefix(name, []byte("lock:{")) && bytes.HasSuffix(name, []byte("}")) && json.Unmarshal(value, &r) == nil
+	if !bytes.HasPrefix(name, []byte("lock:{")) || !bytes.HasSuffix(name, []byte("}")) || !json.Valid(value) {
+		return r, false
+	}
+	fields := json.NewDecoder(bytes.NewReader(value))
+	fields.DisallowUnknownFields() // users have keys with such names too
+	ok = fields.Decode(&r) == nil
 	return r, ok && r.Token != nil && r.Free != nil
 }
 
@@ -39,7 +46,7 @@ func Revoke(key, value []byte) []byte {
 	if !ok {
 		return value
 	}
-	*r.Token = -math.Abs(*r.Token)
+	*r.Token, r.Queue, r.Lease = -math.Abs(*r.Token), nil, nil
 	if r.Holder != "" {
 		r.Holder = "a holder before a restore"
 	}
