@@ -27,7 +27,7 @@ type cluster struct {
 
 	mu     sync.Mutex // guards the rest; never held while waiting
 	nodes  []string
-	holds  map[string][]string // by node, the IDs of the faults that keep it dead or paused
+	holds  map[string][]hold // by node
 	paused map[string]bool
 	wiped  map[string]int
 	gone   []string // nodes that have left the cluster for good
@@ -46,7 +46,7 @@ type cluster struct {
 // startCluster starts the nodes, and returns when all of them serve.
 func startCluster(ctx context.Context, shape trial.Cluster) (*cluster, error) {
 	c := &cluster{
-		shape: shape, holds: make(map[string][]string), paused: make(map[string]bool), wiped: make(map[string]int),
+		shape: shape, holds: make(map[string][]hold), paused: make(map[string]bool), wiped: make(map[string]int),
 		taken: make(map[string]int), active: make(map[*activeFault]context.CancelFunc),
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)

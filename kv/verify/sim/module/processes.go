@@ -19,13 +19,22 @@ type processes struct {
 
 var _ processfault.Cluster = processes{}
 
+// hold is a fault's hold on a node. That of a Stop only keeps the node from starting: a paused node must resume in order to shut down.
+type hold struct {
+	fault   string
+	orderly bool
+}
+
 func (p processes) Strike(id string, f faultinject.Fault) error {
 	op := p.kill
 	if f.Kind == faultinject.Pause {
 		op = protocol.Pause
 	}
 	for _, name := range p.targets(f) {
-		p.locked(func() { p.holds[name], p.paused[name] = append(p.holds[name], id), op == protocol.Pause })
+		p.locked(func() {
+			p.holds[name] = append(p.holds[name], hold{id, op == protocol.Stop})
+			p.paused[name] = op == protocol.Pause || op == protocol.Stop && p.paused[name]
+		})
 		p.control(op, name)
 	}
 	return nil
@@ -47,14 +56,18 @@ func (c *cluster) control(op protocol.Op, name string) {
 
 func (c *cluster) Release(selected func(id string) bool, names []string) error {
 	for _, name := range names {
-		c.locked(func() { c.holds[name] = slices.DeleteFunc(c.holds[name], selected) })
+		c.locked(func() {
+			c.holds[name] = slices.DeleteFunc(c.holds[name], func(h hold) bool { return selected(h.fault) })
+		})
 	}
 	return nil
 }
 
 // Held is true for ever of a node that has left the cluster.
 func (c *cluster) Held(name string) (held bool) {
-	c.locked(func() { held = len(c.holds[name]) > 0 })
+	c.locked(func() {
+		held = slices.ContainsFunc(c.holds[name], func(h hold) bool { return !h.orderly || !c.paused[name] })
+	})
 	return held || c.isGone(name)
 }
 
