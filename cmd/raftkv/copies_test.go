@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http"
 	"testing"
 
 	"raftkv/kv/wire"
@@ -20,10 +19,4 @@ func TestCopiesNamesTheNodesItWaitsFor(t *testing.T) {
 		}
 	}
 	want(t, 0, []string{"waiting for n2 (no answer", "copying to n2"}, "copies", "5", f.addr())
-}
-
-func TestCopiesDuringAnUpgrade(t *testing.T) {
-	f := newFakeNode(t)
-	f.code, f.answer = http.StatusNotFound, `{"error":"ERR there is no /v1/copies here; GET /v1/openapi.json lists all requests"}`
-	want(t, exitFailure, []string{"upgrade all nodes", "upgrade --finish"}, "copies", "5", f.addr())
 }

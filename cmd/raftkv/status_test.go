@@ -15,7 +15,8 @@ func TestStatusTable(t *testing.T) {
 		Epoch: 3,
 		Nodes: []wire.NodeStatus{
 			{ID: "n1", State: wire.NodeUp, Redis: "127.0.0.1:7001", HTTP: "127.0.0.1:8001", Peer: "127.0.0.1:9001", PID: 4711, UptimeMS: 61_500, Memory: 30 << 20, Disk: 900},
-			{ID: "n2", State: wire.NodeUnreachable, Redis: "127.0.0.1:7002", HTTP: "127.0.0.1:8002", Peer: "127.0.0.1:9002", Problem: "connection refused"},
+			{ID: "n2", State: wire.NodeUnreachable, Redis: "127.0.0.1:7002", HTTP: "127.0.0.1:8002", Peer: "127.0.0.1:9002",
+				Problems: []wire.Problem{{Kind: wire.ProblemUnreachable, Text: "connection refused"}}},
 		},
 		Groups: []wire.GroupStatus{{
 			ID: 1, Leader: "n1", Term: 7, Keys: 12, Slots: []shard.Range{{0, 16383}},

@@ -60,7 +60,10 @@ func (c *Target) postFault(ctx context.Context, f faultinject.Fault, noted, forc
 			return st, nil
 		}
 	}
-	body := map[string]any{"fault": f.String(), "noted": noted, "force": force}
+	body := map[string]any{"fault": f.String(), "noted": noted}
+	if force {
+		body["force"] = true
+	}
 	err = c.Update(ctx, http.MethodPost, "/v1/faults", body, &st)
 	return st, err
 }
