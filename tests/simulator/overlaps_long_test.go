@@ -58,3 +58,17 @@ func testPlantedErrors(t *testing.T, folder string) {
 		}
 	}
 }
+
+func TestPausedNodeShutsDownAndStartsAgain(t *testing.T) {
+	t.Parallel()
+	r := simulate(t, `cluster --nodes 1 --groups 1
+schedule
+workload counter --clients 1 --think 200ms
+after 0s: pause n1 for 1s
+after 300ms: sequence restart for 2s seed 1
+sleep 4s
+wait until role(n1) == "leader"`)
+	if r.Verdict != history.Correct || len(r.Faults) != 2 {
+		t.Errorf("%s\n%s", r.Summary(), r.Explanation())
+	}
+}

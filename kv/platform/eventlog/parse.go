@@ -15,7 +15,7 @@ import (
 // A log file holds one JSON object a line. Its fields come in this order:
 //
 //	t       time, RFC 3339 with exactly nine fractional digits, UTC: as text it sorts as in time
-//	level   debug, info, warn or error
+//	level   trace, debug, info, warn or error
 //	node    id of the node that wrote the line
 //	topic   one of the Topic constants; "node" if the caller named none
 //	group   number of the Raft group          (only where there is one)
