@@ -38,6 +38,7 @@ type settings struct {
 	maxCommand size
 	maxMemory  size
 	policy     choice
+	clientMem  size
 	minFree    size
 	maxClients int
 	idle       time.Duration
@@ -82,6 +83,8 @@ func (s *settings) add(f *pflag.FlagSet) {
 		"(see --max-memory-policy); 0: no limit")
 	f.Var(&s.policy, "max-memory-policy", "eviction policy at --max-memory, as in Redis: "+strings.Join(s.policy.allowed, ", ")+
 		"; use the same on all nodes; CONFIG SET maxmemory-policy overrides it cluster-wide")
+	f.Var(&s.clientMem, "client-memory", "memory for all clients' commands, replies and messages; beyond it large ones wait; "+
+		"0: an eighth of the node's memory, from 64mb to 256mb, or less in a small container")
 	f.Var(&s.minFree, "min-free", "free disk below which writes are refused")
 	f.IntVar(&s.maxClients, "max-clients", node.DefaultMaxClients, "maximum number of Redis connections of a node")
 	f.DurationVar(&s.idle, "idle-timeout", 0, "close Redis connections that are idle for this long; 0: never")
@@ -133,6 +136,10 @@ func (s *settings) check() error {
 	if s.logSize < 1<<20 {
 		return misuse{fmt.Errorf("--log-file-size %s: must be at least 1mb", s.logSize.String())}
 	}
+	if s.clientMem != 0 && s.clientMem < node.MinClientMemory {
+		return misuse{fmt.Errorf("--client-memory %s: must be at least %dmb, or 0 for the default",
+			s.clientMem.String(), node.MinClientMemory>>20)}
+	}
 	if s.idle < 0 || s.idle > 0 && s.idle < leastIdle {
 		return misuse{fmt.Errorf("--idle-timeout %v: must be at least %v, or 0 for no timeout", s.idle, leastIdle)}
 	}
@@ -157,7 +164,7 @@ func (s *settings) apply(c *node.Config) {
 	c.Trace, c.TraceSample = s.trace, s.sample
 	c.LogStore, c.Profile = s.logStore.value, s.profile.value
 	c.MaxValue, c.MaxMemory, c.MinFree = int(s.maxValue), int64(s.maxMemory), uint64(s.minFree)
-	c.MemoryPolicy, c.MaxCommand = s.policy.value, int(s.maxCommand)
+	c.MemoryPolicy, c.MaxCommand, c.ClientMemory = s.policy.value, int(s.maxCommand), int64(s.clientMem)
 	c.IdleTimeout, c.History = s.idle, archive.Limits(s.history)
 	c.MaxClients, c.ReplayBudget, c.HangTimeout, c.ReplaceAfter = s.maxClients, s.replay, s.hang, s.replace
 	c.LogLevel, c.Password, c.Pprof = s.logLevel.value, s.password, s.pprof

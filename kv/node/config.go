@@ -70,6 +70,8 @@ type Config struct {
 	MaxValue int // largest value in bytes
 	// MaxCommand bounds a command, a transaction, or the keys and writes of a script, in bytes; 0: the default.
 	MaxCommand int
+	// ClientMemory bounds the memory of all clients' commands, replies and messages, in bytes; 0: see defaultClientMemory.
+	ClientMemory int64
 	// IdleTimeout closes Redis connections of clients that have sent nothing for so long; 0: never.
 	IdleTimeout time.Duration
 	MinFree     uint64 // bytes of free disk below which writes are refused

@@ -26,3 +26,26 @@ func TestLimitsFollowMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestClientMemoryFollowsTheNodesMemory(t *testing.T) {
+	const mb = 1 << 20
+	for _, c := range []struct {
+		name                    string
+		maxMemory, system, want int64
+		maxValue                int
+	}{
+		{"unknown memory", 0, 0, 256 * mb, mb},
+		{"a large machine", 0, 64000 * mb, 256 * mb, mb},
+		{"a container", 0, 1024 * mb, 128 * mb, mb},
+		{"a small container", 0, 256 * mb, 32 * mb, mb},
+		{"a tiny container", 0, 64 * mb, 16 * mb, mb},
+		{"the flag", 800 * mb, 64000 * mb, 150 * mb, mb},
+		{"a small flag", 100 * mb, 64000 * mb, 64 * mb, mb},
+		{"a small flag in a small container", 100 * mb, 160 * mb, 20 * mb, mb},
+		{"large values", 100 * mb, 0, 400 * mb, 100 * mb},
+	} {
+		if got := defaultClientMemory(c.maxMemory, c.system, c.maxValue); got != c.want {
+			t.Errorf("%s: %d MiB, want %d", c.name, got/mb, c.want/mb)
+		}
+	}
+}
