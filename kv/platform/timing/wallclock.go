@@ -64,8 +64,10 @@ func (c *WallClock) reading() (shows time.Time, step time.Duration) {
 		c.jumped = false
 		return shows, 0
 	}
-	slept := c.suspended()
-	c.offset, c.slept = c.offset+slept-c.slept, slept
+	// The suspended time is the difference of two clocks, and jitters by the time between their readings.
+	if slept := c.suspended(); (slept - c.slept).Abs() > time.Second {
+		c.offset, c.slept = c.offset+slept-c.slept, slept
+	}
 	if (at - c.offset).Abs() <= JumpThreshold {
 		c.offset, c.jumped = at, false
 		return shows, 0
