@@ -14,7 +14,7 @@ help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 
 build: ## build the program into .build/
-	@! $(GO) version | grep -qE ' go1\.(1?[0-9]|20)[. ]' || { echo 'raftkv needs Go 1.26: get it from https://go.dev/dl/'; exit 1; }
+	@! $(GO) version | grep -qE ' go1\.(1?[0-9]|20)[. ]' || { echo 'raftkv needs Go 1.27: get it from https://go.dev/dl/'; exit 1; }
 	@[ -x $(BIN) ] || echo 'The first build downloads and compiles all dependencies, which takes a while.'
 	@mkdir -p .build
 	GOGC=400 $(GO) build -ldflags '$(LDFLAGS)' -o .build/ ./cmd/...

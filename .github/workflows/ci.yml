@@ -21,7 +21,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
-        go: [1.26.x, stable]
+        go: [1.27.x, stable]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 40
     steps:
@@ -72,7 +72,7 @@ jobs:
           fetch-depth: 0 # the linter and the upgrade test need earlier commits
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - name: Install programs, and allow the user namespaces of the browser and the macOS imitation
         run: |
@@ -102,7 +102,7 @@ jobs:
           fetch-depth: 0 # the upgrade tests build earlier commits
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       # As root, because the tests of full disks, networks and packages are skipped otherwise.
       - run: |
@@ -127,6 +127,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make vuln # it also fails if the database cannot be reached

@@ -10,7 +10,7 @@
 #
 # Podman keeps the health check only with `podman build --format docker`.
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG VERSION=
 ARG COMMIT=
 WORKDIR /src

@@ -36,11 +36,11 @@ const startEngine = `engine=$` + builtVariable + `/engine
 	tar -cC base . | docker import - busybox
 	docker run --rm busybox /bin/true`
 
-// importGolang makes a stand-in for the image golang:1.26. Its go copies the programs that the test has built, and lists no modules.
+// importGolang makes a stand-in for the image golang:1.27. Its go copies the programs that the test has built, and lists no modules.
 const importGolang = `mkdir -p base/goroot && cp source/LICENSE base/goroot
 	printf '%s\n' '#!/bin/sh' 'case $1 in build) mkdir -p /out && cp /src/programs/* /out ;; env) echo /goroot ;; esac' >base/bin/go
 	chmod +x base/bin/go
-	tar -cC base . | docker import -c 'ENV PATH=/bin' - golang:1.26`
+	tar -cC base . | docker import -c 'ENV PATH=/bin' - golang:1.27`
 
 // engine is a Docker engine of the test's own, with a copy of what the Dockerfile needs of the source.
 type engine struct {
