@@ -83,7 +83,7 @@ func prepare(t *testing.T, dir string) map[string]start {
 		return err == nil
 	}
 	if works("there is no npm", "npm", "--version") &&
-		works("the packages need Node.js 20", "node", "-e", "if (parseInt(process.versions.node) < 20) throw process.version") &&
+		works("the packages need Node.js 26", "node", "-e", "if (parseInt(process.versions.node) < 26) throw process.version") &&
 		works("npm cannot install the packages of Node.js", "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline") {
 		for _, name := range []string{"node-redis", "ioredis", "redlock", "rate-limiter-flexible", "sessions"} {
 			programs[name] = startForeign("node", file(name+".js"))

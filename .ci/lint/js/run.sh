@@ -3,7 +3,7 @@
 set -u
 tools=$(cd "$(dirname "$0")" && pwd)
 if ! command -v npm >/dev/null; then
-  echo "NOT LINTED: the page's JavaScript. That needs Node.js 20.9 or later, with npm."
+  echo "NOT LINTED: the page's JavaScript. That needs Node.js 26, with npm."
   exit 1
 fi
 cd "$tools"
