@@ -27,6 +27,7 @@ var modes = map[string]func(ctx context.Context, args []string, out io.Writer) e
 	"latency":     latency,
 	"memory":      memory,
 	"collections": collections,
+	"overload":    overload,
 	"waiters":     waiters,
 	"restart":     restart,
 	"failover":    failover,
@@ -64,7 +65,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	mode, ok := modes[args[0]]
 	if !ok {
 		return fmt.Errorf("there is no mode %q: there are table, pairs, standalone, latency, memory, collections, "+
-			"waiters, restart, failover, jobs, profile, coordinate, sharding and watches, or none to compare", args[0])
+			"overload, waiters, restart, failover, jobs, profile, coordinate, sharding and watches, or none to compare", args[0])
 	}
 	if !strings.HasSuffix(args[0], "-member") {
 		generate()

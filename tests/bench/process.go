@@ -99,18 +99,21 @@ func cpuTime(pids ...int) (total time.Duration) {
 }
 
 // residentMemory returns how many bytes of memory a process occupies.
-func residentMemory(pid int) (int64, error) {
+func residentMemory(pid int) (int64, error) { return processMemory(pid, "VmRSS") }
+
+// processMemory returns a size from the status of a process, in bytes.
+func processMemory(pid int, field string) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}
 	for line := range strings.Lines(string(b)) {
-		if kib, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if kib, ok := strings.CutPrefix(line, field+":"); ok {
 			n, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(kib), " kB"), 10, 64)
 			return n << 10, err
 		}
 	}
-	return 0, fmt.Errorf("process %d: no VmRSS", pid)
+	return 0, fmt.Errorf("process %d: no %s", pid, field)
 }
 
 // ports hands out ports that nothing listens on, below the range from which the
