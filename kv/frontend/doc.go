@@ -5,6 +5,7 @@
 //	txn                 scripts and transactions: optimistic concurrency control, two-phase commit
 //	blocking            wait queues of BLPOP and other blocking commands
 //	listener, inbox     limits on connections; the input buffer and parser of one
+//	budget              the memory that all clients cause
 //	clients, stats      the state behind CLIENT, INFO and SLOWLOG
 //	acl, limits         permissions; size limits and cost estimates
 //	settings            users, scripts and settings, which group 0 stores

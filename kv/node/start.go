@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/cluster/join"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/httpapi"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/routing"
@@ -139,13 +140,14 @@ func (n *Node) loadCredentials() (err error) {
 
 // createServers creates the Redis server, and replaces the HTTP port's LOADING handler with the API.
 func (n *Node) createServers() {
+	memory := budget.New(n.clientMemory())
 	n.redis = redisserver.New(clusterEndpoint{n.routes, n.endpointBase()}, redisserver.Options{
 		Addr: n.config.Redis, Forwarding: slottable.Standalone{Routes: n.routes}, Sentinel: n.routes, SentinelPort: n.config.Sentinel != "",
 		Leader: func(slot uint16) routing.RemoteGroup { return n.routes.Remote(n.routes.Owner(slot)) }, ReadLarge: n.readLarge,
 		MaxCommand: n.config.MaxCommand, FreeMemory: n.evictor.FreeMemory, Stores: n.routes.Stores,
 		MaxClients: n.config.MaxClients, IdleTimeout: n.config.IdleTimeout, MaxValue: n.config.MaxValue,
-		ClientFaults: n.faults.ClientFaults(),
-		Access:       n.gate, Hurry: n.hurry.begin, Version: n.config.Version, Now: n.now, Faults: n.faults, Logger: n.log, Trace: n.trace,
+		ClientFaults: n.faults.ClientFaults(), Memory: memory,
+		Access: n.gate, Hurry: n.hurry.begin, Version: n.config.Version, Now: n.now, Faults: n.faults, Logger: n.log, Trace: n.trace,
 		Tracking: n.subscriptions.Tracking, Blocked: n.subscriptions.Blocked, AskOthers: n.subscriptions.AskOthers,
 		PrepareBroadcast: n.subscriptions.PrepareBroadcast,
 		NoEventLoops:     n.config.VirtualTime, Cluster: n.routes, Limits: n.commandLimits, OnPhase: n.reachPhase,
@@ -161,6 +163,6 @@ func (n *Node) createServers() {
 	n.handler.set(httpapi.New(httpEndpoint{n, n.StatusReporter, n.orders, n.secrets, n.faults, n.subscriptions}, httpapi.Options{
 		Cluster: n.folder.Cluster, Page: page, Guard: n.originGuard(), Access: n.gate, ProtectStatus: n.config.ProtectStatus,
 		MaxValue: n.config.MaxValue, Metrics: n.metrics.Gatherer(), Pprof: n.config.Pprof, Logger: n.log, Stopping: n.ctx.Done(),
-		TraceIdle: n.trace.Watch,
+		TraceIdle: n.trace.Watch, Memory: memory,
 	}))
 }

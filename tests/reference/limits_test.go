@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/httpapi"
 	"raftkv/kv/frontend/inbox"
 	"raftkv/kv/frontend/limits"
@@ -48,10 +49,10 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{redis, "unread replies, besides the contents of sockets", size(redisserver.BatchReplies) + " and one reply, besides those of writes", "", "the node reads no more commands"},
 		[]string{redis, "a command's wait for a processor, behind other clients", duration(redisserver.AdmissionTimeout), "",
 			"`-BUSY`, except for blocking commands"},
-		[]string{redis, "unread large replies to plain reads, of all clients", "twice the largest reply", "", "a read waits as long as in the next row, then gets `-BUSY`"},
+		[]string{redis, "input, replies and messages of all clients, also over HTTP, beyond " + size(budget.Free) + " of each for a client",
+			"[the budget](operations.md#memory-of-clients)", "`--client-memory`", "they wait; a reply as long as in the next row, then `-BUSY`"},
 		[]string{redis, "time without reading or sending while replies wait", duration(redisserver.DefaultWriteTimeout), "", ended},
-		[]string{redis, "commands sent before replies are read", size(redisserver.DefaultMaxAhead) + "; " + size(inbox.TotalReadAheadFactor*redisserver.DefaultMaxAhead) + " of all clients", "", "the node reads no more"},
-		[]string{redis, "unread output of `MONITOR` or `SUBSCRIBE`", size(redisserver.DefaultMaxPushes) + ", or two values", "", ended},
+		[]string{redis, "commands sent before replies are read", size(redisserver.DefaultMaxAhead), "", "the node reads no more"},
 		[]string{redis, "channels, patterns and shard channels that a client listens to, of each", fmt.Sprint(pubsub.MaxSubscriptions), "", refused},
 		[]string{redis, "unsent keyspace notifications of a node", size(pubsub.MaxBacklog), "", "connections with patterns are closed"},
 		[]string{redis, "prefixes of `CLIENT TRACKING` with `BCAST`", fmt.Sprint(tracking.MaxPrefixes), "", refused},

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/node/metrics"
 	"raftkv/kv/wire"
 	"raftkv/tests/reference/page"
@@ -60,6 +61,7 @@ func gathered(t *testing.T) []*dto.MetricFamily {
 		Writes:          func() metrics.Distribution { return metrics.Distribution{} },
 		Connections:     func() metrics.Connections { return metrics.Connections{} },
 		Memory:          func() (state, limit int64) { return 0, 0 },
+		ClientMemory:    func() budget.Usage { return budget.Usage{} },
 		DiskFree:        func() int64 { return 0 },
 		Refuses:         func() bool { return true },
 		DroppedLogLines: func() uint64 { return 0 },

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/frontend/tracking"
@@ -51,6 +52,7 @@ type Source struct {
 	Blocked                  int64 // clients that wait, for an element or the end of a pause
 	Scripts                  int   // compiled here
 	MaxClients               int64
+	ClientMemory             budget.Usage
 }
 
 // RedisVersion is the version that clients see. From 7.4 libraries infer support for hash field expiry and client-side
@@ -142,6 +144,9 @@ func (s *Source) memory(line func(string, any)) {
 	line("maxmemory", s.Node.MaxMemory)
 	line("maxmemory_human", human(s.Node.MaxMemory))
 	line("maxmemory_policy", s.Node.MemoryPolicy)
+	line("mem_clients_normal", s.ClientMemory.Total())
+	line("maxmemory_clients", s.ClientMemory.Limit)
+	line("clients_waiting_for_memory", s.ClientMemory.Waiting)
 	line("number_of_cached_scripts", s.Scripts)
 	line("lazyfree_pending_objects", 0) // what is deleted is gone
 }

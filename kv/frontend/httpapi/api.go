@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"strconv"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/keylist"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/archive"
@@ -93,8 +95,10 @@ type Options struct {
 	// for any cluster are taken.
 	Cluster func() string
 	// Guard keeps pages of other sites from reading keys and from giving orders.
-	Guard     crossorigin.Guard
-	MaxValue  int // bytes
+	Guard    crossorigin.Guard
+	MaxValue int // bytes
+	// Memory is the node's budget for all its clients; nil: there is no limit.
+	Memory    *budget.Budget
 	Metrics   prometheus.Gatherer
 	Pprof     bool         // serve Go's profiles under /debug/pprof/
 	Page      http.Handler // answers GET / and all below /page/; nil: nobody does
@@ -124,6 +128,9 @@ type handler struct {
 func New(node Node, opts Options) http.Handler {
 	if opts.Access == nil {
 		opts.Access = &access.Authenticator{Passwords: password.Fixed(opts.Password)}
+	}
+	if opts.Memory == nil {
+		opts.Memory = budget.New(math.MaxInt64)
 	}
 	h := &handler{
 		node: node, opts: opts, streams: make(chan struct{}, MaxStreams), guests: make(chan struct{}, GuestStreams),

@@ -3,12 +3,12 @@ package httpapi
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"strconv"
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/redis/clusterreply"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/security/access"
@@ -57,7 +57,12 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request) {
 
 // put sets a key to the request's body; ?ttl=10s makes it expire, and with ?type=hash and so on the body is JSON.
 func (h *handler) put(w http.ResponseWriter, r *http.Request) {
-	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(h.opts.MaxValue)))
+	kind := r.URL.Query().Get("type")
+	isCollection, factor := r.URL.Query().Has("type") && kind != "string", int64(2) // the command is a copy
+	if isCollection {
+		factor = 8 // so are its parsed elements
+	}
+	value, err := h.readValue(w, r, factor)
 	if err != nil {
 		var large *http.MaxBytesError
 		if errors.As(err, &large) {
@@ -73,9 +78,9 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	name := "SET"
-	if q := r.URL.Query(); q.Has("type") && q.Get("type") != "string" {
+	if isCollection {
 		name = "RAFTKV.PUT"
-		if value, err = dumpFromJSON(q.Get("type"), value); err != nil {
+		if value, err = dumpFromJSON(kind, value); err != nil {
 			writeError(w, http.StatusBadRequest, err.Error())
 			return
 		}
@@ -138,10 +143,19 @@ func (h *handler) execute(r *http.Request, name string, args ...[]byte) kv.Reply
 	if r.PathValue("key") == "" {
 		return kv.ErrorReply("ERR the key is empty: use /v1/kv/KEY")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), keyTimeout)
-	defer cancel()
-	user, _ := ctx.Value(userKey{}).(*access.User)
-	return h.node.DoAs(ctx, user, r.RemoteAddr, append([][]byte{[]byte(name)}, args...)...)
+	user, _ := r.Context().Value(userKey{}).(*access.User)
+	account, command := budget.FromContext(r.Context()), append([][]byte{[]byte(name)}, args...)
+	for start := time.Now(); ; {
+		waits := account.Waits()
+		ctx, cancel := context.WithTimeout(r.Context(), keyTimeout)
+		reply := h.node.DoAs(ctx, user, r.RemoteAddr, command...)
+		late := errors.Is(ctx.Err(), context.DeadlineExceeded)
+		cancel()
+		// keyTimeout is for the cluster. A read that has spent it waiting for memory may wait as long as a slow reader can hold that.
+		if reply.Kind != kv.Error || !late || account.Waits() == waits || r.Method != http.MethodGet || time.Since(start) > ReadTimeout {
+			return reply
+		}
+	}
 }
 
 // answered tells whether a command has done its work. If not, its error is answered.

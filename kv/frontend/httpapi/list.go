@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strconv"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/keylist"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/security/access"
@@ -46,6 +48,12 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) {
 	}
 	u := r.Context().Value(userKey{}).(*access.User)
 	o.May, o.Seek = func(key string) bool { return u.MayTouch([]byte(key)) }, u.Seek
+	ctx, cancel := context.WithTimeout(r.Context(), ReadTimeout)
+	defer cancel()
+	if !budget.FromContext(ctx).Acquire(ctx, budget.Replies, o.ExpectedBytes()) {
+		writeError(w, http.StatusServiceUnavailable, errNoCredit)
+		return
+	}
 	page, err := h.node.List(r.Context(), o)
 	if err == nil {
 		writeJSON(w, http.StatusOK, page)

@@ -386,6 +386,9 @@ func (h *handler) register(mux *http.ServeMux) {
 			continue
 		}
 		answer := func(w http.ResponseWriter, request *http.Request) { r.handle(h, w, request) }
+		if r.Password {
+			answer = h.withAccount(answer)
+		}
 		if r.order != nil {
 			answer = h.ordered(func(request *http.Request, o order) (any, error) { return r.order(h, request, o) })
 		}

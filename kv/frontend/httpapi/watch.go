@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/listener"
 	"raftkv/kv/redis/database"
 	"raftkv/kv/replication/changelog"
@@ -65,13 +66,13 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer changes.Close()
-	s := newStream(w, r)
+	s, account := newStream(w, r), budget.FromContext(r.Context())
 	for position := ""; ; {
 		batch, err := changes.Next(r.Context(), watchKeepAlive)
-		h.throttle.Wait()
-		if err != nil {
+		if err != nil || !account.Acquire(r.Context(), budget.Replies, batch.Size()) {
 			return // the client goes on elsewhere
 		}
+		h.throttle.Wait()
 		now, err := h.opts.Access.Revalidate(u)
 		if err != nil || !now.May(access.Read) {
 			return
@@ -94,6 +95,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return
 		}
+		account.Set(budget.Replies, 0)
 	}
 }
 

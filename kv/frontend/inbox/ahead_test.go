@@ -10,8 +10,8 @@ import (
 	"raftkv/kv/redis/resp"
 )
 
-// Read-ahead is bounded per client, more tightly before authentication, and in total.
-func TestClientsShareWhatIsReadAhead(t *testing.T) {
+// Read-ahead is bounded per client, and more tightly before authentication.
+func TestReadAheadIsBounded(t *testing.T) {
 	const most = 2 * unauthenticatedReadAhead
 	bounds := &Bounds{MaxAhead: most}
 	connect := func(unauthenticated bool) *Inbox {
@@ -30,19 +30,8 @@ func TestClientsShareWhatIsReadAhead(t *testing.T) {
 			t.Errorf("%d bytes are taken, not %d", got, want)
 		}
 	}
-	unauthenticated := connect(true)
-	takes(unauthenticated, unauthenticatedReadAhead)
-	unauthenticated.Close()
-	first := connect(false)
-	takes(first, most)
-	for range TotalReadAheadFactor - 1 {
-		takes(connect(false), most)
-	}
-	late := connect(false)
-	takes(late, 0)
-	takes(connect(true), 0)
-	first.Close()
-	takes(late, most)
+	takes(connect(true), unauthenticatedReadAhead)
+	takes(connect(false), most)
 }
 
 // Thousands of blocked TLS clients read ahead only to notice a close.

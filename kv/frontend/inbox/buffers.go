@@ -11,9 +11,9 @@ import (
 // of two that they have. They go with the next garbage collections.
 var largeBuffers [32]sync.Pool
 
-// newBuffer returns an empty buffer with room for n bytes and some more.
+// newBuffer returns an empty buffer of n bytes, which is a power of two.
 func newBuffer(n int) []byte {
-	class := bits.Len(uint(n))
+	class := bits.Len(uint(n)) - 1
 	if 1<<class <= keepBuffer || class >= len(largeBuffers) {
 		return make([]byte, 0, 1<<class)
 	}

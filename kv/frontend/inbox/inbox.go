@@ -1,16 +1,16 @@
 // Package inbox is a connection's input buffer (Redis's query buffer) and command parser. It knows RESP but no
 // commands.
 //
-// It bounds read-ahead, per client and per server. At the bound the connection stops reading, and TCP applies
-// backpressure to the client.
+// It bounds read-ahead for each client, and tells how much memory the next read needs, so that the connection can get credit for it
+// (package budget). While the connection does not read, TCP applies backpressure to the client.
 package inbox
 
 import (
 	"bytes"
 	"cmp"
 	"errors"
+	"math/bits"
 	"slices"
-	"sync/atomic"
 
 	"raftkv/kv/platform/rawio"
 	"raftkv/kv/redis/resp"
@@ -29,8 +29,8 @@ const (
 	// preallocFactor bounds the buffer for an announced command to this multiple of the bytes received, so a client
 	// cannot allocate memory just by announcing a large length.
 	preallocFactor = 32
-	// TotalReadAheadFactor is the read-ahead limit of all clients together, as a multiple of one client's.
-	TotalReadAheadFactor = 8
+	// maxOvershoot bounds what a read into a large buffer takes beyond a large command, so that TrimBetweenCommands can succeed.
+	maxOvershoot = 16 << 10
 )
 
 // Bounds of a command, and of what is sent beside it, before a client has logged in.
@@ -45,8 +45,6 @@ type Bounds struct {
 	MaxValue int // bytes
 	// MaxAhead is how many bytes of commands a client may send before it reads replies.
 	MaxAhead int
-
-	ahead atomic.Int64 // bytes that all have sent ahead
 }
 
 // Inbox is the input buffer of one connection. Only the owner of the connection's turn may use it. Slices that it
@@ -58,6 +56,8 @@ type Inbox struct {
 	buf     []byte // buf[from:] is unread
 	from    int
 	wanted  int           // see Widen
+	narrow  bool          // see Narrow
+	room    int           // the length of the last ReadBuffer
 	partial resp.Progress // of the command at from, if it has not come as a whole
 
 	// Input that was read ahead while the socket had no room for replies. Many clients write a whole pipeline before
@@ -65,7 +65,7 @@ type Inbox struct {
 	// growing buffer would need several times the memory.
 	ahead      [][]byte
 	aheadBytes int
-	claimed    int // bytes counted in Bounds.ahead: those of ahead, and of what has moved to buf
+	claimed    int // bytes that count toward MaxAhead: those of ahead, and of what has moved to buf
 }
 
 // New returns an empty inbox.
@@ -92,7 +92,7 @@ func (b *Inbox) Ready() bool {
 	if b.claimed == 0 {
 		return false
 	}
-	b.claim(b.aheadBytes)
+	b.claimed = b.aheadBytes
 	if b.claimed == 0 {
 		return false
 	}
@@ -191,29 +191,73 @@ func (b *Inbox) limits() resp.Limits {
 // ReadBuffer returns space for the next read; call CommitRead afterwards. It may move or reallocate the buffer, which
 // invalidates all slices returned earlier.
 func (b *Inbox) ReadBuffer() []byte {
-	unread := b.buf[b.from:]
-	announced := 0
-	if b.partial.Started() {
-		announced = min(b.partial.MinLen(unread, b.limits()), preallocFactor*len(unread))
-	}
-	if len(b.buf) == cap(b.buf) { // the socket may hold more
-		announced = max(announced, b.wanted-1)
-	}
-	b.wanted = 0
+	unread, least := b.buf[b.from:], b.minLen()
+	size := b.nextSize(min(least, preallocFactor*len(unread)))
 	b.Shrink()
-	switch {
-	case b.buf == nil:
-		b.buf = make([]byte, 0, minBuffer)
-	case announced > cap(b.buf), len(unread) == cap(b.buf), len(b.buf) == cap(b.buf) && len(unread) > cap(b.buf)/2:
-		grown := rawio.Append(newBuffer(max(announced, 2*cap(b.buf)-1)), unread)
+	if size > cap(b.buf) {
+		grown := rawio.Append(newBuffer(size), unread)
 		freeBuffer(b.buf)
 		b.buf = grown
-	default:
-		n := copy(b.buf[:cap(b.buf)], unread)
-		b.buf = b.buf[:n]
+	} else if b.from > 0 {
+		b.buf = b.buf[:copy(b.buf[:cap(b.buf)], unread)]
 	}
-	b.from = 0
-	return b.buf[len(b.buf):cap(b.buf)]
+	b.room = cap(b.buf) - len(b.buf)
+	if b.narrow {
+		b.room = min(b.room, max(least-len(b.buf), 0)+maxOvershoot)
+	}
+	b.from, b.wanted, b.narrow = 0, 0, false
+	return b.buf[len(b.buf) : len(b.buf)+b.room]
+}
+
+// minLen returns the least size of the command that has partly arrived, or 0.
+func (b *Inbox) minLen() int {
+	if !b.partial.Started() {
+		return 0
+	}
+	return b.partial.MinLen(b.buf[b.from:], b.limits())
+}
+
+// nextSize returns the size of the buffer for the next read, with room for a command of so many bytes.
+func (b *Inbox) nextSize(command int) int {
+	unread, size := len(b.buf)-b.from, cap(b.buf)
+	filled := len(b.buf) == size // the socket may hold more
+	if filled {
+		command = max(command, b.wanted-1)
+	}
+	switch {
+	case size == 0 || unread == 0 && size > keepBuffer:
+		return minBuffer
+	case command > size, filled && unread > size/2:
+		return 1 << bits.Len(uint(max(command, 2*size-1))) //nolint:gosec // positive
+	}
+	return size
+}
+
+// Need returns the memory that the inbox takes once ReadBuffer has room for the whole command that has begun to arrive.
+func (b *Inbox) Need() int { return b.nextSize(b.minLen()) + b.aheadBytes }
+
+// Size returns the memory of the buffer, without what was read ahead.
+func (b *Inbox) Size() int { return cap(b.buf) }
+
+// Grown reports whether the buffer is larger than that of a new connection.
+func (b *Inbox) Grown() bool { return cap(b.buf) > minBuffer }
+
+// Trim moves the unread input to a buffer of its size. Slices that were returned earlier stay valid, but positions do not.
+func (b *Inbox) Trim() {
+	unread := b.buf[b.from:]
+	b.buf, b.from, b.wanted = nil, 0, 0
+	if len(unread) > 0 {
+		b.buf = append(make([]byte, 0, max(len(unread), minBuffer)), unread...)
+	}
+}
+
+// TrimBetweenCommands is Trim if a command has been taken since the last read, and little input is left. It reports whether it did.
+func (b *Inbox) TrimBetweenCommands() bool {
+	if b.from == 0 || len(b.buf)-b.from > maxOvershoot {
+		return false
+	}
+	b.Trim()
+	return true
 }
 
 // Shrink frees a large buffer that has no unread input, and reports whether it did. Like ReadBuffer, it invalidates all slices
@@ -231,33 +275,58 @@ func (b *Inbox) Shrink() bool {
 // much from being executed together.
 func (b *Inbox) Widen(n int) { b.wanted = max(b.wanted, n) }
 
+// Narrow undoes Widen, and makes the next read end soon after the current command.
+func (b *Inbox) Narrow() { b.wanted, b.narrow = 0, true }
+
 // CommitRead records that n bytes were read into ReadBuffer, and reports whether that filled it.
 func (b *Inbox) CommitRead(n int) (full bool) {
-	full = n == cap(b.buf)-len(b.buf)
+	full = n == b.room
 	b.buf = b.buf[:len(b.buf)+n]
 	return full
+}
+
+// aheadLeft returns how many more bytes may be read ahead.
+func (b *Inbox) aheadLeft() int {
+	if b.Unauthenticated {
+		return min(b.bounds.MaxAhead, unauthenticatedReadAhead) - b.claimed
+	}
+	return b.bounds.MaxAhead - b.claimed
+}
+
+// nextChunk returns the size of the chunk that ReadAheadBuffer must add, or 0. Chunks grow up to what a turn takes.
+func (b *Inbox) nextChunk() int {
+	switch n := len(b.ahead); {
+	case b.aheadLeft() <= 0:
+	case n == 0:
+		return firstChunk
+	case len(b.ahead[n-1]) == cap(b.ahead[n-1]):
+		return min(max(4*cap(b.ahead[n-1]), minBuffer), 4*keepBuffer)
+	}
+	return 0
+}
+
+// NeedAhead returns the memory that the input read ahead takes after the next ReadAheadBuffer.
+func (b *Inbox) NeedAhead() int {
+	need := b.aheadBytes + b.nextChunk()
+	if n := len(b.ahead); n > 0 {
+		need += cap(b.ahead[n-1]) - len(b.ahead[n-1])
+	}
+	return need
 }
 
 // ReadAheadBuffer returns space to read into while replies are pending; call CommitReadAhead afterwards. At the
 // read-ahead limit it returns nothing, which applies backpressure.
 func (b *Inbox) ReadAheadBuffer() []byte {
-	most := int64(b.bounds.MaxAhead)
-	if b.Unauthenticated {
-		most = min(most, unauthenticatedReadAhead)
-	}
-	left := min(most-int64(b.claimed), TotalReadAheadFactor*most-b.bounds.ahead.Load())
+	left := b.aheadLeft()
 	if left <= 0 {
 		return nil
 	}
-	switch n := len(b.ahead); {
-	case n == 0:
-		b.ahead = append(b.ahead, make([]byte, 0, firstChunk))
-	case len(b.ahead[n-1]) == cap(b.ahead[n-1]):
-		b.ahead = append(b.ahead, make([]byte, 0, keepBuffer<<min(n-1, 2))) // up to what a turn takes
+	if size := b.nextChunk(); size > 0 {
+		b.ahead = append(b.ahead, make([]byte, 0, size))
 	}
 	last := b.ahead[len(b.ahead)-1]
 	room := last[len(last):cap(last)]
-	return room[:min(int64(len(room)), left)]
+	return room[:min(len(room), left)]
 }
 
 // CommitReadAhead records that n bytes were read into ReadAheadBuffer.
@@ -265,14 +334,5 @@ func (b *Inbox) CommitReadAhead(n int) {
 	last := &b.ahead[len(b.ahead)-1]
 	*last = (*last)[:len(*last)+n]
 	b.aheadBytes += n
-	b.claim(b.claimed + n)
+	b.claimed += n
 }
-
-// claim sets this client's share of the server's read-ahead total to n bytes.
-func (b *Inbox) claim(n int) {
-	b.bounds.ahead.Add(int64(n - b.claimed))
-	b.claimed = n
-}
-
-// Close releases the client's share of the read-ahead total.
-func (b *Inbox) Close() { b.claim(0) }

@@ -1,6 +1,7 @@
 package keylist
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -29,6 +30,15 @@ type Options struct {
 	Limit  int // keys of a page, at most; 0: DefaultLimit
 	// Position continues after an earlier page, from the same snapshots. Prefix must be the same as before.
 	Position string
+}
+
+// ExpectedBytes returns about the memory that a page takes while it is collected and encoded.
+func (o Options) ExpectedBytes() int64 {
+	perKey := int64(256)
+	if o.Values {
+		perKey = 2 << 10
+	}
+	return int64(cmp.Or(o.Limit, DefaultLimit)) * perKey
 }
 
 // How many keys a page may have.

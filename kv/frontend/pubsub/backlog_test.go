@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/pubsub"
 )
 
@@ -25,8 +26,8 @@ func (l *listener) Protocol() int {
 	return 2
 }
 
-func (l *listener) Push(replies []byte) {
-	words := strings.Split(string(replies), "\r\n")
+func (l *listener) Push(m *budget.Message) {
+	words := strings.Split(string(m.Bytes), "\r\n")
 	l.heard <- words[len(words)-2]
 }
 

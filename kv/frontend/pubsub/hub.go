@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/security/access"
@@ -17,7 +18,7 @@ type Subscriber interface {
 	// Protocol returns its version of the protocol.
 	Protocol() int
 	// Push sends it whole replies.
-	Push(replies []byte)
+	Push(*budget.Message)
 	// Expel ends its connection.
 	Expel()
 }
@@ -181,14 +182,14 @@ func (h *Hub) Size(t Topic) int {
 }
 
 // Publish delivers a message to all matching subscribers, after earlier key events, and returns the number of
-// deliveries.
-func (h *Hub) Publish(t Topic, channel, message []byte) (heard int) {
+// deliveries. delayed reports that a subscriber has many unread messages.
+func (h *Hub) Publish(t Topic, channel, message []byte) (heard int, delayed bool) {
 	h.catchUp()
 	return h.deliver(t, channel, message, false)
 }
 
 // deliver is Tell; elsewhere is that of KeyChange.
-func (h *Hub) deliver(t Topic, channel, message []byte, elsewhere bool) (heard int) {
+func (h *Hub) deliver(t Topic, channel, message []byte, elsewhere bool) (heard int, delayed bool) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	sentinelEvent := t == Channels && IsSentinelChannel(channel)
@@ -200,16 +201,17 @@ func (h *Hub) deliver(t Topic, channel, message []byte, elsewhere bool) (heard i
 		for _, w := range words {
 			r.Elems = append(r.Elems, kv.BulkReply(w))
 		}
-		var encoded [4][]byte // by version of the protocol
+		var encoded [4]*budget.Message // by version of the protocol
 		for c := range to {
 			if elsewhere && !wantsAllKeyEvents(c) || sentinelEvent && !wantsSentinelEvents(c) {
 				continue
 			}
 			version := c.Protocol()
 			if encoded[version] == nil {
-				encoded[version] = resp.AppendReply(nil, &r, version)
+				encoded[version] = &budget.Message{Bytes: resp.AppendReply(nil, &r, version)}
 			}
 			c.Push(encoded[version])
+			delayed = delayed || encoded[version].Delayed
 		}
 		heard += len(to)
 	}
@@ -231,7 +233,7 @@ func (h *Hub) deliver(t Topic, channel, message []byte, elsewhere bool) (heard i
 			}
 		}
 	}
-	return heard
+	return heard, delayed
 }
 
 // MayKeepSubscriptions reports whether u is permitted all subscriptions of c.

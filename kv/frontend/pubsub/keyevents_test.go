@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
@@ -39,7 +40,7 @@ type subscriber struct {
 	heard chan string
 }
 
-func (s subscriber) Push(replies []byte) { s.heard <- string(replies) }
+func (s subscriber) Push(m *budget.Message) { s.heard <- string(m.Bytes) }
 
 // These are the events of redis-server 7.4.
 func TestEventsOfFields(t *testing.T) {

@@ -161,6 +161,7 @@ func (c *conn) transactionOf(commands ...command.Parsed) *transaction {
 
 // replyOf returns the reply to EXEC, or to the first command of a transaction from transactionOf.
 func (c *conn) replyOf(t *transaction, all kv.Reply) kv.Reply {
+	c.owesWriteReply = c.owesWriteReply || t.mayWrite()
 	if t.active {
 		return c.finishTransaction(t, all)
 	}
@@ -322,12 +323,13 @@ func (c *conn) coordinate(t *transaction, keys [][]byte) kv.Reply {
 }
 
 // mustDrop reports whether the connection may execute no further command, because an earlier transaction could still take
-// effect after it. Commands that were parsed meanwhile are dropped without a reply, and the connection closes.
+// effect after it. Commands that were parsed meanwhile are dropped without a reply, and the connection closes. The same holds
+// once the client is gone: a pop that has waited behind a large reply would lose its elements.
 func (c *conn) mustDrop() bool {
 	if c.unfenced {
 		c.replies, c.closing = noReplies, true
 	}
-	return c.unfenced
+	return c.unfenced || c.gone
 }
 
 // coordinateProxied runs the transaction of a request to group 0.

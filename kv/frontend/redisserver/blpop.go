@@ -156,6 +156,7 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
 	}
+	cmd = c.releaseInputWhileBlocked(cmd)
 	b := &blockedCommand{
 		unblocked: make(chan unblockRequest), done: make(chan struct{}), notified: make(chan struct{}, 1),
 		Parsed: cmd, barrier: c.streamStart, arrival: c.arrival,
@@ -171,6 +172,7 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 		b.deadline = time.Now().Add(timeout)
 	}
 	r := c.waitForReply(b)
+	c.owesWriteReply = c.owesWriteReply || cmd.Spec.Write()
 	c.countCommand(cmd, &r)
 	c.selectReplyFault(b.Parsed, &r)
 	c.reply(r)
@@ -220,8 +222,8 @@ func (c *conn) waitForReply(b *blockedCommand) kv.Reply {
 
 // flushAndCheckAlive sends pending pushes and reports whether the client is still connected.
 func (c *conn) flushAndCheckAlive() bool {
-	if c.loop.pushed() {
-		c.out = append(c.out, c.takePushes()...)
+	if c.inLoop() {
+		c.putPushes()
 	}
 	c.readCloseNotify()
 	if c.flush() != nil || c.left() {
@@ -286,6 +288,9 @@ func (c *conn) sleep(w *waiter, b *blockedCommand) kv.Reply {
 		held := c.server.pause.Held(b.Spec)
 		if due && held == nil {
 			if r := c.checkKeys(w, b); r.Kind != kv.NilArray {
+				if r.Kind == kv.Error && c.server.ctx.Err() != nil { // the shutdown has ended a wait
+					break
+				}
 				return r
 			}
 			due = false

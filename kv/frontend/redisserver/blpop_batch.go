@@ -1,6 +1,7 @@
 package redisserver
 
 import (
+	"context"
 	"errors"
 	"math"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"raftkv/kv"
 	"raftkv/kv/frontend/acl"
 	"raftkv/kv/frontend/blocking"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/timing"
@@ -200,6 +202,9 @@ func isUnavailable(r *kv.Reply) bool {
 // send sends the pops of the first waiters that take the same path. The others stay for the next round, unless it returns them.
 func (b *popBatch) send() []*waiter {
 	later := b.keepSamePath()
+	memory := b.server.opts.Memory.Open(nil)
+	defer memory.Close()
+	later = slices.Concat(b.reserveReplies(memory), later)
 	var keys [][]byte
 	for _, w := range b.waiters {
 		keys = append(keys, w.Keys...)
@@ -223,6 +228,35 @@ func (b *popBatch) send() []*waiter {
 		b.propose()
 	}
 	return nil
+}
+
+// reserveReplies gets the credit for the large replies of the first pops, and returns the waiters beyond them. It waits only briefly,
+// because a claimed waiter cannot time out.
+func (b *popBatch) reserveReplies(memory *budget.Account) (later []*waiter) {
+	var bytes int64
+	for i, w := range b.waiters {
+		g := w.conn.replicaOf(w.From[0])
+		if w.Takes == 1 || g == nil {
+			continue
+		}
+		need := estimateOf(limits.Cost{}.With(g, w.Parsed, b.server.opts.MaxValue))
+		if need <= budget.Free {
+			continue
+		}
+		if i > 0 && !memory.TrySpare(budget.Replies, bytes+need) {
+			b.waiters, later = b.waiters[:i], b.waiters[i:]
+			break
+		}
+		bytes += need
+		ctx, cancel := context.WithTimeout(b.server.ctx, time.Second)
+		granted := memory.Acquire(ctx, budget.Replies, bytes)
+		cancel()
+		if !granted {
+			b.refuse(func(*waiter) kv.ReplyError { return errNoCredit })
+			break
+		}
+	}
+	return later
 }
 
 // keepSamePath ends the batch before the first pop that cannot take the path of the first one, and returns the rest.
@@ -307,6 +341,7 @@ func (b *popBatch) propose() {
 		w.answered = p.Answered
 		routing.CountWrite(g, w.Slot, len(w.raw), &p.Replies[0])
 		r := p.Replies[0]
+		w.conn.memory.Raise(w.conn.replyKind(), replySize(&r))
 		final := b.setResult(w, r)
 		if r.Kind != kv.Error {
 			b.outage, w.poppedIn = "", g.ID()

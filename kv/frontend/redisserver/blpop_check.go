@@ -10,7 +10,6 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/redis/stream"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
@@ -196,14 +195,12 @@ func (c *conn) tryStreamRead(b *blockedCommand) kv.Reply {
 			}
 			c.server.resumption.Wait()
 		}
-		r, next := kv.ErrUnserved.Reply(), b.Args
-		if err := routing.ViewUnlocked(c.server.ctx, g, locksSlot(slot), func(st *store.Store) {
-			if x := (&execute.Ctx{Store: st, Limit: g.Limits()}); g.Serves(slot) {
-				r, next = execute.Run(x, spec, b.Args), x.ResolveStreamIDs(b.Args)
-			}
-		}); err != "" {
-			return err.Reply()
-		}
+		next := b.Args
+		r := c.viewWithCredit(c.server.ctx, g, slot, func(x *execute.Ctx) kv.Reply {
+			r := execute.Run(x, spec, b.Args)
+			next = x.ResolveStreamIDs(b.Args)
+			return r
+		})
 		if !first && r.Kind == kv.Error && kv.ReplyError(r.Str) == execute.ErrWrongType { // it may become a stream again
 			r = kv.Reply{Kind: kv.NilArray}
 		}
@@ -214,8 +211,4 @@ func (c *conn) tryStreamRead(b *blockedCommand) kv.Reply {
 		}
 		return r
 	})
-}
-
-func locksSlot(slot uint16) func(*fsm.Locks) bool {
-	return func(l *fsm.Locks) bool { return l.Has(slot) }
 }

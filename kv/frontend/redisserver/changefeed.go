@@ -76,6 +76,10 @@ func changes(c *conn, a [][]byte) kv.Reply {
 		c.unwatchKeys()
 		return kv.Down(err).Reply()
 	}
+	if !c.awaitCredit(batch.Size()) { // the feed has moved on, so the client must resume it from its last position
+		c.unwatchKeys()
+		return kv.Down(errNoCredit).Reply()
+	}
 	if c.expired.Load() {
 		return errNoUser.Reply()
 	}
@@ -146,6 +150,10 @@ func list(c *conn, a [][]byte) kv.Reply {
 			return command.ErrSyntax.Reply()
 		}
 	}
+	return c.readWithCredit(o.ExpectedBytes(), func() kv.Reply { return c.listPage(o) })
+}
+
+func (c *conn) listPage(o keylist.Options) kv.Reply {
 	ctx, cancel := context.WithTimeout(c.server.ctx, listTimeout)
 	defer cancel()
 	page, err := c.node.List(ctx, o)

@@ -104,6 +104,7 @@ func info(c *conn, a [][]byte) kv.Reply {
 	source := clusterinfo.Source{
 		Node: c.node.Info(), Topology: c.topology(), Stats: s.Stats, Recent: s.Recent, Tracking: s.opts.Tracking, Hub: s.hub,
 		Version: s.opts.Version, Port: c.port(), Start: s.start, Clients: s.Clients(), Blocked: s.pause.Waiting() + s.opts.Blocked.Len(), Scripts: s.scripts.Len(), MaxClients: s.maxClients.Load(),
+		ClientMemory: s.Memory(),
 	}
 	source.Awaited, source.AwaitedByGroups = s.opts.Blocked.Keys()
 	for db, n := range away {

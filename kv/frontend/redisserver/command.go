@@ -291,12 +291,19 @@ func (t *turn) write(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	most := t.conn.server.opts.MaxValue
 	cost := r.cost.With(g, cmd, most)
 	full := (len(r.proposal.Commands)+len(raw) > maxTurnBytes || cost.ExceedsProposal()) && len(r.proposal.Ends) > 0
-	if full || t.mustReadFirst(r) {
+	if full || t.mustReadFirst(r) || t.conn.departed || !r.trySpareFor(cost) {
 		if !t.settled() {
 			return false
 		}
+		t.clear() // settle keeps a run without steps
+		cost = limits.Cost{}.With(g, cmd, most)
+		if t.conn.inline && !t.conn.tryCredit(estimateOf(cost)) {
+			return false
+		}
+		if !t.conn.awaitWriteCredit(estimateOf(cost)) {
+			return t.conn.refuse(cmd.Spec, errNoCredit)
+		}
 		r = t.runOf(g, nil)
-		cost = r.cost.With(g, cmd, most)
 	}
 	r.cost, r.proposal.Weight = cost, cost.Weight()
 	t.add(step{spec: cmd.Spec, slot: cmd.Slot, run: r, at: len(r.proposal.Ends)})
@@ -315,8 +322,9 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	if t.followsWrites(r) { // it follows the writes into the log, unless that costs too much
 		cost := r.cost.With(g, cmd, t.conn.server.opts.MaxValue)
 		small := len(r.proposal.Commands)+len(raw) <= maxTurnBytes // the leader may refuse a larger proposal for lack of memory
+		cheap := !limits.Long(cmd) && cost.ForwardedReplyBytes <= limits.MaxForwardedReplyBytes && cost.Weight() <= group.MaxEntryWeight
 		switch {
-		case small && !limits.Long(cmd) && cost.ForwardedReplyBytes <= limits.MaxForwardedReplyBytes && cost.Weight() <= group.MaxEntryWeight:
+		case small && cheap && r.trySpareFor(cost):
 			r.cost, r.proposal.Weight = cost, cost.Weight()
 		case t.settled():
 			r = t.runOf(g, nil)
@@ -333,6 +341,11 @@ func (t *turn) read(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	t.add(step{spec: cmd.Spec, slot: cmd.Slot, run: r, read: true, at: len(r.reads), keep: keep})
 	r.reads = append(r.reads, cmd)
 	return true
+}
+
+// trySpareFor gets the credit for the replies of the run's proposal with a higher cost, if the budget has room for them.
+func (r *run) trySpareFor(cost limits.Cost) bool {
+	return r.conn.trySpare(estimateOf(cost) - estimateOf(r.cost))
 }
 
 // mustReadFirst reports whether a write could overtake the run's reads. A turn with jobs keeps the order of all steps.

@@ -8,6 +8,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/blocking"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/clients"
 	"raftkv/kv/frontend/inbox"
 	"raftkv/kv/frontend/pubsub"
@@ -38,6 +39,15 @@ type conn struct {
 	nc     net.Conn
 	proxy  *proxyConn     // nc, if the client is another node's
 	single *singleCommand // nc, if the command has come without a Redis connection: see do.go
+
+	// See memory.go and memory_replies.go.
+	memory           *budget.Account // nil: the connection is the node's own
+	aheadRequest     *budget.Request // for the credit to read ahead, while a write is blocked
+	owesWriteReply   bool            // the output or the socket may hold the reply of a write
+	departed         bool            // the client has closed its side during a wait for credit, so its writes are refused
+	lastProxiedBytes int64           // the expected replies of the next proxied read
+	outpaces         bool            // a receiver of its last messages is behind
+	bulky            atomic.Bool     // it has buffers that trim would free
 
 	inbox        inbox.Inbox
 	out          []byte    // replies not yet written
@@ -119,7 +129,7 @@ func (c *conn) serve() {
 	if client, ok := c.nc.(handshaker); ok && c.server.handshakeTLS(client) != nil {
 		return
 	}
-	for c.fill() == nil && c.runTurn() {
+	for c.fill() == nil && (c.inbox.Len() == 0 || c.runTurn()) {
 	}
 }
 
@@ -131,14 +141,15 @@ func (c *conn) runTurn() bool {
 }
 
 func (c *conn) begin(now time.Time) {
+	c.memory.Resume()
 	c.LastActive.Store(now.UnixNano())
 	c.Unread.Store(int64(c.inbox.Len()))
 	c.turn.begin(now)
 	if c.tracked != nil {
 		c.server.opts.Tracking.CheckStall(now)
 	}
-	if c.loop.pushed() {
-		c.out = append(c.out, c.takePushes()...)
+	if c.inLoop() {
+		c.putPushes()
 	}
 }
 
@@ -154,7 +165,11 @@ func (c *conn) finishTurn() bool {
 	if err != nil {
 		c.violated(err)
 	}
-	return c.flush() == nil && !c.ending()
+	if c.flush() != nil {
+		return false
+	}
+	c.awaitSubscribersRoom()
+	return !c.ending()
 }
 
 // violated answers a protocol error, after which nothing is understood any more.
@@ -172,23 +187,20 @@ func (c *conn) ending() bool {
 // errMustWait ends a turn before a command that has to wait; see conn.inline.
 var errMustWait = errors.New("cannot run the command on the event loop: operation would block")
 
-// releaseInput precedes a wait for input. Otherwise each idle connection of a pool would keep its last large command alive.
-func (c *conn) releaseInput() {
-	if c.inbox.Shrink() {
-		c.args, c.turn.arena = nil, nil // both point into the buffer, the arena also beyond its length
-	}
-}
-
 // fill reads input. If the inbox holds whole commands that the last turn had
 // no room for, it returns at once.
 func (c *conn) fill() error {
 	if c.inbox.Ready() {
 		return nil
 	}
-	c.releaseInput()
+	for !c.admitInput() {
+		if !c.awaitInputCredit() {
+			return net.ErrClosed
+		}
+	}
 	room := c.inbox.ReadBuffer()
 	c.reading.Store(true)
-	n, err := c.nc.Read(room)
+	n, err := c.readOrTrim(room)
 	c.reading.Store(false)
 	c.inbox.CommitRead(n)
 	c.server.Stats.BytesIn.Add(uint64(n))

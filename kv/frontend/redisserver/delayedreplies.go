@@ -94,6 +94,6 @@ func (c *conn) awaitInputWhileDelayed() bool {
 // readBriefly is readAvailable for a connection without an event loop, whose reads block.
 func (c *conn) readBriefly() {
 	c.nc.SetReadDeadline(time.Now().Add(time.Millisecond))
-	c.readAheadInBackground()
+	c.readAheadInBackground(nil)
 	c.nc.SetReadDeadline(time.Time{}) // if Close has set one meanwhile, the turn ends the connection
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/platform/timing"
@@ -41,9 +42,10 @@ func (s *Server) newSingleConn(ctx context.Context, user *access.User, client st
 }
 
 // DoAs executes a data command for a client at the given address, who has logged in as user. It waits for a leader, and for the end
-// of CLIENT PAUSE, until ctx ends.
+// of CLIENT PAUSE, until ctx ends. The reply has its credit in the account of ctx (budget.NewContext), which the caller closes.
 func (s *Server) DoAs(ctx context.Context, user *access.User, client string, args [][]byte) kv.Reply {
 	c := s.newSingleConn(ctx, user, client, args)
+	c.memory = budget.FromContext(ctx)
 	c.dispatch(nil)
 	c.noteDispatched()
 	return c.single.reply
@@ -57,7 +59,8 @@ func (s *Server) Do(ctx context.Context, args [][]byte) kv.Reply {
 // ServeDo is Do for a command that another node has dispatched. It makes one try, and answers MOVED unless this node leads.
 func (s *Server) ServeDo(ctx context.Context, args [][]byte) kv.Reply {
 	c := s.newSingleConn(ctx, access.Default(), "", args)
-	c.proxy = &c.single.proxyConn
+	c.proxy, c.memory = &c.single.proxyConn, s.opts.Memory.Open(c)
+	defer c.memory.Close()
 	return c.runUnchecked()
 }
 
@@ -75,11 +78,11 @@ func (c *conn) runUnchecked() kv.Reply {
 func (c *conn) executeAtLeader(cmd command.Parsed) kv.Reply {
 	s, ctx, write := c.server, c.single.ctx, cmd.Spec.Write()
 	if c.proxy != nil {
-		return s.executeIfLeader(ctx, cmd)
+		return c.executeIfLeader(ctx, cmd)
 	}
 	var r kv.Reply
 	for {
-		r = s.executeIfLeader(ctx, cmd)
+		r = c.executeIfLeader(ctx, cmd)
 		if errorCode(&r) == "MOVED" {
 			r = c.forwardSingle(cmd)
 		}
@@ -109,12 +112,13 @@ func errorCode(r *kv.Reply) string {
 	return kv.ReplyError(r.Str).Code()
 }
 
-func (s *Server) executeIfLeader(ctx context.Context, cmd command.Parsed) kv.Reply {
+func (c *conn) executeIfLeader(ctx context.Context, cmd command.Parsed) kv.Reply {
+	s := c.server
 	return s.router.UntilServed(cmd.Slot, func(g routing.Group) kv.Reply {
 		if cmd.Spec.Write() {
 			return s.writeOne(g, cmd)
 		}
-		return s.txns.ReadOne(ctx, g, cmd)
+		return c.readOne(ctx, g, cmd)
 	})
 }
 
@@ -139,7 +143,9 @@ func (c *conn) forwardSingle(cmd command.Parsed) kv.Reply {
 		return s.writeOne(routing.WithFence(local, func() bool { return ctx.Err() == nil }), cmd)
 	}
 	leader, raw := s.opts.Leader(shard.First(cmd.Slot)), resp.AppendCommand(nil, cmd.Args...)
-	r := proxiedRequest{User: access.DefaultName, Client: c.Remote.String()}.send(ctx, leader, raw, 1)[0]
+	r := c.forwardWithCredit(!cmd.Spec.Write(), func(maxReply int64) []kv.Reply {
+		return proxiedRequest{User: access.DefaultName, Client: c.Remote.String(), MaxReply: maxReply}.send(ctx, leader, raw, 1)
+	})[0]
 	if routing.IsUndelivered(&r) {
 		return kv.ErrNoLeader.Reply()
 	}

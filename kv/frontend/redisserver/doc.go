@@ -7,6 +7,7 @@
 //	order.go       turns with scripts, transactions or several groups
 //	loop_linux.go  the event loop
 //	output.go      backpressure; also reads.go
+//	memory.go      the node's budget for its clients; also memory_replies.go and memory_proxy.go
 //	throttle.go    thousands of clients
 //	exec.go        transactions
 //	blpop.go       blocking commands

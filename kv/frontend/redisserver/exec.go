@@ -38,7 +38,7 @@ func exec(c *conn, _ [][]byte) kv.Reply {
 	if err != "" {
 		return err.Reply()
 	}
-	return c.finishTransaction(t, c.executeTransaction(t))
+	return c.replyOf(t, c.executeTransaction(t))
 }
 
 // takeTransaction ends the connection's transaction, and returns it or the reason why EXEC refuses it.
@@ -119,9 +119,8 @@ func (t *transaction) allKeys() (keys [][]byte) {
 	return keys
 }
 
-// executeTransaction runs the transaction's data commands atomically, on this node or at the slot's leader. It returns
-// an array of their replies, a nil array if a watched key has changed, or an error.
-func (c *conn) executeTransaction(t *transaction) kv.Reply {
+// routeTransaction is executeTransaction once there is credit (memory_replies.go).
+func (c *conn) routeTransaction(t *transaction) kv.Reply {
 	keys := t.allKeys()
 	slot, any := command.HomeOf(keys)
 	if !any {
@@ -342,6 +341,10 @@ func (c *conn) executeInWorkspace(on *txn.Workspace, t *transaction) (kv.Reply, 
 			return kv.Reply{}, limits.ErrLargeReplies(most)
 		}
 		out.Elems = append(out.Elems, r)
+	}
+	if t.mayAwaitCredit && !c.tryCredit(replySize(&out)) {
+		t.lackedCredit = replySize(&out)
+		return kv.Reply{}, errNoCredit
 	}
 	return out, nil
 }

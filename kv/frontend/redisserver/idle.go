@@ -34,9 +34,12 @@ func (s *Server) closeIdleLoop() {
 		s.opts.Access.ReviewChanges()
 		s.noteSettled()
 		now := time.Now()
+		s.Stats.SlowReaders.Add(uint64(s.opts.Memory.CloseStalled(now))) //nolint:gosec // a count
 		for _, c := range s.list() {
 			if c.unauthenticatedFor(now) > s.opts.LoginTimeout || s.opts.IdleTimeout > 0 && c.idleFor(now) > s.opts.IdleTimeout {
 				c.Expel()
+			} else if c.bulky.Load() && now.Sub(time.Unix(0, c.LastActive.Load())) > trimIdleTime {
+				c.trimIfIdle()
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/keyspace"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
@@ -39,11 +40,37 @@ func (c *conn) hasScanned(slot uint16) bool {
 
 // search serves KEYS and SCAN.
 func search(c *conn, args [][]byte) kv.Reply {
-	parts, r := c.keys.Search(args)
+	var parts []routing.Part
+	r := c.readWithCredit(c.expectedKeys(args)*bytesPerKey/2, func() (r kv.Reply) {
+		parts, r = c.keys.Search(args)
+		return r
+	})
 	if command.Lookup(args[0]).Name == "scan" {
 		c.scanned = scanned{parts, c.turn.start.Add(keyspace.ScanTime)}
 	}
 	return r
+}
+
+// expectedKeys returns how many keys KEYS or SCAN may find in this node's replicas, if they are many.
+func (c *conn) expectedKeys(args [][]byte) (keys int64) {
+	most := int64(execute.MaxResultBytes / bytesPerKey)
+	if command.Is(args[0], "scan") {
+		most = 0
+		for i := 2; i+1 < len(args); i += 2 {
+			if command.Is(args[i], "count") {
+				most, _ = strconv.ParseInt(string(args[i+1]), 10, 64) // the search refuses a wrong one
+			}
+		}
+	}
+	if most <= budget.Free/bytesPerKey {
+		return 0
+	}
+	for _, part := range c.node.Covered(0) {
+		if part.Group != nil {
+			part.Group.View(func(st *store.Store) { keys += int64(st.Len()) })
+		}
+	}
+	return min(keys, most)
 }
 
 // onlyUndivided is why scripts and transactions refuse commands on all keys.

@@ -79,6 +79,17 @@ func (c *conn) leave() bool {
 	return true
 }
 
+// trimIfIdle is trim for another goroutine. A connection without a loop trims itself: see readOrTrim.
+func (c *conn) trimIfIdle() {
+	if !c.inLoop() || !c.loop.state.CompareAndSwap(idle, busy) {
+		return
+	}
+	c.trim()
+	if !c.rest() {
+		c.goOn(func() bool { return true })
+	}
+}
+
 // inLoop tells whether whoever runs the turn sends the pushes, too.
 func (c *conn) inLoop() bool { return c.loop.loop != nil }
 
@@ -112,7 +123,10 @@ func (c *conn) advance(p *pass) {
 			return
 		}
 		if !c.inbox.Ready() {
-			c.releaseInput()
+			if !c.admitInput() {
+				c.goOn(c.awaitInputCredit)
+				return
+			}
 			if !c.loop.more && !c.loop.ended.Load() && c.rest() {
 				return
 			}
@@ -121,6 +135,11 @@ func (c *conn) advance(p *pass) {
 				c.end()
 				return
 			}
+		}
+		if c.hasManyPushes() {
+			c.noteSubscribing()
+			c.goOn(c.runTurn)
+			return
 		}
 		c.begin(p.now)
 		err := c.execute()
@@ -198,6 +217,7 @@ func (c *conn) write() (int, error) {
 	if c.loop.socket == nil {
 		return c.writeWithReadAhead()
 	}
+	defer c.endReadAhead()
 	if secure := c.loop.socket.TLS; secure != nil {
 		return secure.WriteWhile(c.out, c.receiveAhead)
 	}
@@ -210,13 +230,14 @@ func (c *conn) readAvailable() {
 		c.readBriefly()
 	} else {
 		c.receiveAhead()
+		c.endReadAhead()
 	}
 }
 
 // receiveAhead keeps what is in the socket while the replies wait.
 func (c *conn) receiveAhead() {
 	for {
-		room := c.inbox.ReadAheadBuffer()
+		room := c.readAheadBuffer(c.loop.socket.Stir)
 		if len(room) == 0 {
 			c.loop.more = true
 			return
@@ -257,6 +278,7 @@ func (c *conn) delivered(n int, errno unix.Errno) bool {
 		return false
 	}
 	c.sent(n)
+	c.releaseReplies()
 	if errno != 0 || c.ending() {
 		c.end()
 		return false
@@ -286,7 +308,7 @@ func (c *conn) goOn(work func() bool) {
 // readCloseNotify lets left see a TLS client that has closed during this turn. Python's asyncio closes its socket only later.
 func (c *conn) readCloseNotify() {
 	if c.inLoop() && c.loop.socket.TLS != nil && (c.loop.more || c.loop.state.Load() == again) {
-		c.receiveAhead()
+		c.readAvailable()
 	}
 }
 

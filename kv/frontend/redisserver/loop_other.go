@@ -14,6 +14,7 @@ type (
 func (s *Server) startLoops()      {}
 func (s *Server) adopt(*conn) bool { return false }
 func (c *conn) awaitSubscribers()  {}
+func (c *conn) trimIfIdle()        {}
 func (c *conn) inLoop() bool       { return false }
 func (c *conn) leave() bool        { return false }
 func (c *conn) wakeToPush() bool   { return false }

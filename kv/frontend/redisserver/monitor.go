@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/redis/command"
 )
 
@@ -74,12 +75,12 @@ func (s *Server) feedMonitors(db int, from string, spec *command.Spec, args [][]
 	for _, a := range command.Redacted(spec, args) {
 		line = appendQuoted(append(line, ' '), a)
 	}
-	line = append(line, "\r\n"...)
+	message := &budget.Message{Bytes: append(line, "\r\n"...)}
 	s.showing.RLock()
 	defer s.showing.RUnlock()
 	if watchers := s.monitors.Load(); watchers != nil {
 		for _, w := range *watchers {
-			w.Push(line)
+			w.Push(message)
 		}
 	}
 }

@@ -297,7 +297,7 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 					cost = cost.With(r.group, q.Parsed, t.conn.server.opts.MaxValue)
 				}
 			}
-			if i > t.next && cost.ExceedsProposal() {
+			if i > t.next && (cost.ExceedsProposal() || !t.conn.trySpare(estimateOf(cost))) {
 				return false
 			}
 			part.Weight = cost.Weight()

@@ -3,9 +3,11 @@ package redisserver
 import (
 	"errors"
 	"os"
+	"sync"
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/resp"
 )
@@ -13,7 +15,7 @@ import (
 // This file writes replies and applies backpressure to clients that read slowly. The output buffer is flushed at
 // FlushBytes, and the flush blocks the connection's goroutine, so no further command runs until the client reads.
 // Meanwhile input is read ahead up to a limit (package inbox), because a client may be blocked in its own write. A
-// client that makes no progress for WriteTimeout is disconnected.
+// client that makes no progress for WriteTimeout is disconnected, or sooner if others wait for its memory (package budget).
 
 // FlushBytes is the size of buffered replies at which they are written before the turn ends.
 const FlushBytes = 256 << 10
@@ -25,6 +27,17 @@ const readAheadAfter = 20 * time.Millisecond
 type backgroundReader struct {
 	timer *time.Timer // starts the reader
 	done  chan struct{}
+	stop  chan struct{} // ends its wait for credit
+}
+
+// wideBuffers are output buffers above budget.Free. A connection has one only until its contents are sent.
+var wideBuffers = sync.Pool{New: func() any { return new(make([]byte, 0, FlushBytes+FlushBytes/4)) }}
+
+// growOutput makes room for about n more bytes.
+func (c *conn) growOutput(n int) {
+	if len(c.out)+n > budget.Free && cap(c.out) < FlushBytes {
+		c.out = append((*wideBuffers.Get().(*[]byte))[:0], c.out...)
+	}
 }
 
 // flush writes the output buffer. A client that does not read for WriteTimeout is disconnected.
@@ -32,6 +45,12 @@ func (c *conn) flush() error {
 	if c.holding && !c.midReply {
 		defer c.releasePushes()
 	}
+	defer c.releaseReplies()
+	return c.flushOutput()
+}
+
+// flushOutput is flush that keeps the hold on pushes and the credit.
+func (c *conn) flushOutput() error {
 	for c.sendUntilDelay() {
 		c.pauseForDelay()
 	}
@@ -53,7 +72,10 @@ func (c *conn) writeOutput() error {
 		c.nc.SetWriteDeadline(c.writeUntil)
 	}
 	c.Unsent.Store(int64(len(c.out)))
+	c.memory.Raise(budget.Replies, int64(cap(c.out)))
+	c.stallUnlessOwed()
 	n, err := c.write()
+	c.memory.Resume()
 	c.Unsent.Store(0)
 	c.sent(n)
 	if err != nil {
@@ -68,11 +90,14 @@ func (c *conn) writeOutput() error {
 // sent resets the output buffer after its last n bytes were written.
 func (c *conn) sent(n int) {
 	c.server.Stats.BytesOut.Add(uint64(n))
-	if cap(c.out) > 2*FlushBytes {
-		c.out = nil
-	} else {
-		c.out = c.out[:0]
+	c.out = c.out[:0]
+	if cap(c.out) <= 2*budget.Free || c.midReply {
+		return
 	}
+	if cap(c.out) >= FlushBytes && cap(c.out) <= 2*FlushBytes {
+		wideBuffers.Put(new(c.out))
+	}
+	c.out = nil
 }
 
 // stream writes a large reply in parts, so that the output buffer stays near FlushBytes. The reply itself costs little
@@ -83,6 +108,8 @@ func (c *conn) stream(r *kv.Reply) {
 		c.holdPushes() // no push may come between its parts
 	}
 	c.midReply = true
+	c.growOutput(FlushBytes)
+	c.memory.Raise(budget.Replies, replySize(r))
 	c.streamPart(r, &worker)
 	c.midReply = false
 }
@@ -119,8 +146,8 @@ func (c *conn) flushIfFull(bytes int) {
 	}
 }
 
-// large reports whether an aggregate reply is large enough to be streamed.
-func large(r *kv.Reply) bool { return len(r.Elems) > 0 && bytesLeft(r, FlushBytes) < 0 }
+// encodedSize returns a lower bound of a reply's bytes. A reply of more than FlushBytes is streamed, and is not measured further.
+func encodedSize(r *kv.Reply) int { return FlushBytes - bytesLeft(r, FlushBytes) }
 
 // bytesLeft subtracts the approximate size of a reply from bytes. It stops early once the result is negative.
 func bytesLeft(r *kv.Reply, bytes int) int {
@@ -137,6 +164,7 @@ func (c *conn) noteReadAhead(n int) {
 		return
 	}
 	c.inbox.CommitReadAhead(n)
+	c.memory.Progress()
 	c.server.Stats.BytesIn.Add(uint64(n))
 	// A client that is still sending will read later, so extend its deadline.
 	c.writeUntil = time.Now().Add(c.server.opts.WriteTimeout)
@@ -147,9 +175,9 @@ func (c *conn) noteReadAhead(n int) {
 func (c *conn) writeWithReadAhead() (int, error) {
 	b := &c.beside
 	if b.timer == nil {
-		b.done = make(chan struct{}, 1)
+		b.done, b.stop = make(chan struct{}), make(chan struct{})
 		b.timer = time.AfterFunc(readAheadAfter, func() {
-			c.readAheadInBackground()
+			c.readAheadInBackground(b.stop)
 			b.done <- struct{}{}
 		})
 	} else {
@@ -160,19 +188,30 @@ func (c *conn) writeWithReadAhead() (int, error) {
 	c.pushes.writing.Unlock()
 	if !b.timer.Stop() {
 		c.nc.SetReadDeadline(time.Unix(1, 0))
-		<-b.done
-		c.nc.SetReadDeadline(time.Time{})
-		if c.server.ctx.Err() != nil { // Close may have set it meanwhile
-			c.nc.SetReadDeadline(time.Unix(1, 0))
+		select {
+		case b.stop <- struct{}{}:
+			<-b.done
+		case <-b.done:
 		}
+		c.setReadDeadline(time.Time{})
 	}
 	return n, err
 }
 
-// readAheadInBackground reads until a read deadline interrupts it or the read-ahead limit is reached.
-func (c *conn) readAheadInBackground() {
+// readAheadInBackground reads until a read deadline interrupts it or the read-ahead limit is reached. It waits for
+// credit until it receives from stop, and not at all if that is nil.
+func (c *conn) readAheadInBackground(stop <-chan struct{}) {
+	defer c.endReadAhead()
+	granted := make(chan struct{}, 1)
 	for {
-		room := c.inbox.ReadAheadBuffer()
+		room := c.readAheadBuffer(func() { granted <- struct{}{} })
+		if c.aheadRequest != nil && stop != nil {
+			select {
+			case <-granted:
+				continue
+			case <-stop:
+			}
+		}
 		if len(room) == 0 {
 			return
 		}

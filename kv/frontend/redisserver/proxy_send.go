@@ -47,6 +47,9 @@ type proxiedRequest struct {
 	Resolve bool `json:",omitempty"`
 	// Together is batch.together of the client's turn, for the load of scripts.
 	Together bool `json:",omitempty"`
+	// MaxReply, if set, is the sender's credit for the replies of a request without effects. Larger ones stay at the receiver, which
+	// responds with errOverCredit and their size instead.
+	MaxReply int64 `json:",omitempty"`
 
 	// Of a transaction:
 	Exec      bool            `json:",omitempty"`
@@ -82,6 +85,9 @@ var errUndecodable = kv.Uncertain(errors.New("cannot decode the leader's reply t
 // send forwards the request and returns at least n replies. If the request fails, each of them is the error.
 func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, commands []byte, n int) []kv.Reply {
 	answer, err := e.forward(ctx, to, commands)
+	if size := decodeOverCredit(answer); e.MaxReply > 0 && size > 0 {
+		return slices.Repeat([]kv.Reply{{Kind: kv.Error, Str: []byte(errOverCredit), Int: size}}, n)
+	}
 	replies := make([]kv.Reply, 0, n)
 	for i := 0; err == "" && (i < n || e.Messages && len(answer) > 0); i++ {
 		replies = append(replies, kv.Reply{})
@@ -98,8 +104,13 @@ func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, comman
 
 // proxyCommand forwards a single command and returns its reply.
 func (c *conn) proxyCommand(to routing.RemoteGroup, args [][]byte) kv.Reply {
-	r := c.newProxiedRequest(c.db).send(c.server.ctx, to, c.server.appendProxied(nil, args, map[string]bool{}), 1)[0]
-	return definiteIfReadOnly(command.Lookup(args[0]), r, routing.ErrUndelivered)
+	spec, raw := command.Lookup(args[0]), c.server.appendProxied(nil, args, map[string]bool{})
+	r := c.forwardWithCredit(!mayWrite(spec), func(maxReply int64) []kv.Reply {
+		e := c.newProxiedRequest(c.db)
+		e.MaxReply = maxReply
+		return e.send(c.server.ctx, to, raw, 1)
+	})[0]
+	return definiteIfReadOnly(spec, r, routing.ErrUndelivered)
 }
 
 // definiteIfReadOnly returns r, but replaces UNCERTAIN with a definite error if the command cannot write.
@@ -208,7 +219,15 @@ func (t *turn) callProxied(r *run, p *group.Proposal, steps []step) {
 	if len(p.Ends) == 0 {
 		return
 	}
-	p.Replies = t.conn.newProxiedRequest(t.conn.db).send(t.conn.server.ctx, r.remote, p.Commands, len(p.Ends))
+	c := t.conn
+	// Runs that work side by side must leave the connection alone, and a repeated read could see their writes.
+	repeatable := (len(t.runs) == 1 || t.sequence.commands != nil) &&
+		!slices.ContainsFunc(steps, func(s step) bool { return s.usesData() && s.mayWrite() })
+	p.Replies = c.forwardWithCredit(repeatable, func(maxReply int64) []kv.Reply {
+		e := c.newProxiedRequest(c.db)
+		e.MaxReply = maxReply
+		return e.send(c.server.ctx, r.remote, p.Commands, len(p.Ends))
+	})
 	at, lost := len(p.Ends), routing.ErrUndelivered
 	for _, s := range slices.Backward(steps) {
 		if s.run != r {
@@ -259,7 +278,11 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 			}
 		}
 	}
-	replies, queue := e.send(c.server.ctx, to, commands, 1), t.dataCommands()
+	queue := t.dataCommands()
+	replies := c.forwardWithCredit(!t.mayWrite() && to.ID() != shard.Controller, func(maxReply int64) []kv.Reply {
+		e.MaxReply = maxReply
+		return e.send(c.server.ctx, to, commands, 1)
+	})
 	for _, message := range replies[1:] {
 		if m := message.Elems; len(m) == 4 && m[0].Int >= 0 && m[0].Int < int64(len(queue)) && isPublish(m[1].Str) {
 			q := queue[m[0].Int]

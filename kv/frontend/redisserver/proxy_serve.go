@@ -50,6 +50,9 @@ type proxyConn struct {
 	client  clientAddr
 	replies []byte
 	scripts map[string]*script.Script // by SHA1: see compileAll
+
+	replyBytes int64 // their memory at the sender
+	overCredit bool  // see memory_proxy.go
 }
 
 type clientAddr string
@@ -68,9 +71,6 @@ func (p *proxyConn) SetWriteDeadline(time.Time) error { return nil }
 
 // Left reports whether the client has disconnected; see rawio.PeerClosed.
 func (p *proxyConn) Left() bool { return p.ctx.Err() != nil }
-
-// addReply appends a reply to the response.
-func (p *proxyConn) addReply(r *kv.Reply) { p.replies = forward.AppendReply(p.replies, r) }
 
 // ServeProxied executes a request that another node has forwarded. node must be the standalone view of this node, and
 // fence may be nil. An error means that nothing was done.
@@ -99,7 +99,8 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	f := newEndpoint(s.ctx, node, s.opts.Addr, &s.opts)
 	f.standalone = true
 	c := newConn(s, f, p, e.Waiter)
-	c.proxy, c.db = p, e.DB
+	c.proxy, c.db, c.memory = p, e.DB, s.opts.Memory.Open(c)
+	defer c.memory.Close()
 	if err := c.actAs(e.User); err != nil {
 		return nil, err
 	}
@@ -119,13 +120,13 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 		c.countTransaction(t, &r)
 		p.addReply(&r)
 		c.returnMessages(t, &r)
-		return p.replies, nil
+		return p.response(), nil
 	}
 	for _, q := range queue {
 		c.runProxied(q)
 	}
 	c.turn.settle()
-	return p.replies, nil
+	return p.response(), nil
 }
 
 // parseCommands decodes and validates the commands of a request.

@@ -1,37 +1,62 @@
 package redisserver
 
 import (
+	"bufio"
 	"sync"
 	"time"
+
+	"raftkv/kv/frontend/budget"
 )
 
-// DefaultMaxPushes is the default of Options.MaxPushes. It is Redis's, and holds four values of the default size limit.
-const DefaultMaxPushes = 32 << 20
+// pushChunk is the most bytes of pushes that a connection copies at a time. The messages themselves are shared by their receivers.
+const pushChunk = budget.Free
 
-// pushes buffers a client's out-of-band messages: pub/sub, invalidations and MONITOR output.
+// pushes queues a client's out-of-band messages: pub/sub, invalidations and MONITOR output.
 type pushes struct {
 	mu      sync.Mutex
-	waiting []byte
+	waiting []*budget.Message
+	closed  bool       // no more are queued
 	sending bool       // a goroutine sends them
 	held    bool       // no send may start until the replies are flushed
 	writing sync.Mutex // held while pushes or replies are written
 }
 
-// Push queues complete RESP messages for the client. It never blocks, so a publisher gets no backpressure; instead a
-// client with more than MaxPushes bytes queued is disconnected. It is safe for concurrent use.
-func (c *conn) Push(replies []byte) {
+// Push queues a message for the client, or closes a client that is too far behind. It never blocks, and is safe for concurrent use.
+func (c *conn) Push(m *budget.Message) {
 	p := &c.pushes
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.waiting) > c.server.opts.MaxPushes { // a single message may be larger
-		c.server.Stats.SlowReaders.Add(1)
-		c.nc.Close()
+	if p.closed {
 		return
 	}
-	p.waiting = append(p.waiting, replies...)
+	if !c.memory.Enqueue(m) {
+		p.closed = true
+		c.server.Stats.SlowReaders.Add(1)
+		c.Expel()
+		return
+	}
+	p.waiting = append(p.waiting, m)
 	if !c.wakeToPush() && !p.sending && !p.held {
 		p.sending = true
 		c.server.wait.Go(c.sendPushes)
+	}
+}
+
+// closePushes drops the queued pushes, and all later ones.
+func (c *conn) closePushes() {
+	p := &c.pushes
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.eachPush(p.waiting, func([]byte) {})
+	p.waiting, p.closed = nil, true
+}
+
+// eachPush calls send for messages that were taken from the queue, and releases each of them afterwards.
+func (c *conn) eachPush(messages []*budget.Message, send func([]byte)) {
+	for i, m := range messages {
+		send(m.Bytes)
+		c.memory.Dequeue(m)
+		messages[i] = nil
 	}
 }
 
@@ -53,7 +78,11 @@ func (c *conn) releasePushes() {
 	}
 }
 
-func (c *conn) takePushes() []byte {
+func (c *conn) takePushes() []*budget.Message {
+	if !c.inLoop() { // those that are being sent come first
+		c.pushes.writing.Lock()
+		defer c.pushes.writing.Unlock()
+	}
 	c.pushes.mu.Lock()
 	defer c.pushes.mu.Unlock()
 	out := c.pushes.waiting
@@ -61,17 +90,28 @@ func (c *conn) takePushes() []byte {
 	return out
 }
 
-// putPushes moves the queued pushes to the output buffer, ahead of the next replies.
+// hasManyPushes reports whether putPushes would write to the socket, which the event loop cannot do.
+func (c *conn) hasManyPushes() bool { return c.memory.Held(budget.Pushes) > pushChunk }
+
+// putPushes moves the queued pushes to the output, ahead of the next replies. Off the event loop it writes full chunks.
 func (c *conn) putPushes() {
-	if c.inLoop() {
-		if c.loop.pushed() {
-			c.out = append(c.out, c.takePushes()...)
-		}
+	if c.inLoop() && !c.loop.pushed() {
 		return
 	}
-	c.pushes.writing.Lock()
-	defer c.pushes.writing.Unlock()
-	c.out = append(c.out, c.takePushes()...)
+	streams := !c.inline && c.hasManyPushes()
+	if streams && !c.inLoop() {
+		c.holdPushes()
+	}
+	c.eachPush(c.takePushes(), func(rest []byte) {
+		for streams && len(c.out)+len(rest) > pushChunk && !c.gone {
+			n := max(pushChunk-len(c.out), 0)
+			c.out, rest = append(c.out, rest[:n]...), rest[n:]
+			c.flushOutput() //nolint:errcheck // it sets gone
+		}
+		if !c.gone {
+			c.out = append(c.out, rest...)
+		}
+	})
 }
 
 // sendPushes writes pushes concurrently with the connection's goroutine. Both write only complete messages.
@@ -92,14 +132,30 @@ func (c *conn) sendPendingPushes() bool {
 		p.mu.Unlock()
 		return false
 	}
-	out := p.waiting
+	messages := p.waiting
 	p.waiting = nil
 	p.mu.Unlock()
-	c.nc.SetWriteDeadline(time.Now().Add(c.server.opts.WriteTimeout))
-	n, err := c.nc.Write(out)
-	c.server.Stats.BytesOut.Add(uint64(n))
-	if err != nil {
+	out := bufio.NewWriterSize(pushWriter{c}, int(min(c.memory.Held(budget.Pushes), pushChunk)))
+	c.eachPush(messages, func(b []byte) { _, _ = out.Write(b) }) // Flush reports an error
+	if out.Flush() != nil {
 		c.nc.Close()
 	}
 	return true
+}
+
+// pushWriter writes to a connection without an event loop. Each part that the client takes counts as progress.
+type pushWriter struct{ conn *conn }
+
+func (w pushWriter) Write(b []byte) (written int, err error) {
+	c := w.conn
+	for written < len(b) && err == nil {
+		c.nc.SetWriteDeadline(time.Now().Add(c.server.opts.WriteTimeout))
+		c.memory.Stall()
+		var n int
+		n, err = c.nc.Write(b[written:min(len(b), written+FlushBytes)])
+		c.memory.Resume()
+		c.server.Stats.BytesOut.Add(uint64(n)) //nolint:gosec // a length
+		written += n
+	}
+	return written, err
 }

@@ -1,11 +1,11 @@
 package redisserver
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
@@ -19,51 +19,55 @@ import (
 // The reads of a turn run in batches, each after one read index. Replies stay in memory until the client reads them, so
 // reads are subject to backpressure:
 //
-//   - A batch ends when its replies reach BatchReplies. The next one runs after they are written.
-//   - A read whose reply alone is larger runs by itself, when it is the next to be answered. It holds a share of the
-//     node's memory for large replies until its reply is written. A connection holds at most one share, so shares
-//     cannot deadlock.
+//   - A batch ends when its replies reach BatchReplies, or when the node's budget has no room to spare. The next one runs after they
+//     are written.
+//   - A read that does not fit into a batch runs by itself, when it is the next to be answered, and waits for credit
+//     (memory_replies.go).
 //
 // Running a read later is safe: the writes that follow it in a pipeline are proposed only after it is answered.
 
 const (
 	// BatchReplies is the memory of the replies at which a batch of reads ends, in bytes.
 	BatchReplies = 4 << 20
-	// largeShares is the node's memory for large replies, in shares. The largest reply takes half.
-	largeShares = 1024
+	// maxBatchedReply bounds one reply in a batch, which the event loop computes while all its clients wait.
+	maxBatchedReply = 512 << 10
 )
 
 // atOnce is how many reads are executed under one lock of the state, and then answered, unless a turn has more: entries
 // that are to be applied wait for the lock, and clients for their replies.
 const atOnce = 64
 
-const errLargeReplies kv.ReplyError = "BUSY other clients have not yet read their large replies; nothing was done, try again"
-
 // readBatch is the state of a run's current batch of reads.
 type readBatch struct {
-	replyBytes int64
-	largeNext  bool       // the next read has a large reply
+	replyBytes int64      // 0 once they are answered
+	othersPart int64      // of BatchReplies, for the turn's other runs
+	full       bool       // the next read belongs to the next batch
+	largeNext  int64      // if set, the next read runs by itself, and its reply has at least so many bytes
 	tickNext   bool       // the next read has a key that is due (reads_expiry.go)
 	locks      *fsm.Locks // the next read must wait for them
+	roundTime  int64      // of its read index
 }
 
 func (b *readBatch) ended() bool {
-	return b.largeNext || b.tickNext || b.locks != nil || b.replyBytes >= BatchReplies
+	return b.full || b.largeNext > 0 || b.tickNext || b.locks != nil || b.replyBytes+b.othersPart >= BatchReplies
 }
 
 // execute runs the next batch of reads, or the next large one.
 func (r *run) execute(c *conn) {
-	large, tick := r.batch.largeNext, r.batch.tickNext
+	last := r.batch
 	r.batch = readBatch{}
-	if large {
-		r.readLarge(c)
+	if last.largeNext > 0 {
+		r.readLarge(c, last)
 		return
 	}
 	// A group answers in bounded time; a deadline here would cost a timer a turn.
-	roundTime, err := r.awaitReadIndex(c.server.ctx, tick)
+	roundTime, err := r.awaitReadIndex(c.server.ctx, last.tickNext)
 	if err != nil {
 		r.failReads(routing.ErrorOf(err).Reply())
 		return
+	}
+	if len(r.replies) > 0 { // one read index may wake thousands of long pipelines
+		c.server.building.Wait()
 	}
 	if slices.ContainsFunc(r.reads, limits.Long) {
 		timing.RunLong(c.server.opts.Hurry, func() { r.readAll(c, roundTime) })
@@ -78,10 +82,11 @@ func (r *run) readAll(c *conn, roundTime int64) {
 	var deadline time.Time // for locks
 	for len(r.replies) < len(r.reads) && !r.batch.ended() {
 		if read := r.reads[len(r.replies)]; limits.Long(read) {
-			c.turn.worker.Yield()
-			reply := txn.Execute(r.group, read)
-			r.replies = append(r.replies, reply)
-			r.batch.replyBytes += int64(execute.ReplySize(&reply))
+			if need := 2 * storedBytes(r.group, read.Keys); c.trySpare(need) {
+				r.readLong(c)
+			} else {
+				r.endBatch(need, roundTime)
+			}
 			continue
 		}
 		r.group.View(func(st *store.Store) {
@@ -101,37 +106,64 @@ func (r *run) readAll(c *conn, roundTime int64) {
 	}
 }
 
-// readLarge runs the next read with a share of the memory for large replies. Its size is known only afterwards.
-func (r *run) readLarge(c *conn) {
-	read, all := r.reads[len(r.replies)], c.server.largeReplies
-	ctx, cancel := context.WithTimeout(c.server.ctx, c.server.opts.WriteTimeout) // by then a client that does not read is cut off
-	defer cancel()
-	if all.Acquire(ctx, largeShares/2) != nil {
-		r.replies = append(r.replies, errLargeReplies.Reply())
-		return
-	}
-	var reply kv.Reply
-	if err := routing.ViewSlot(c.server.ctx, r.group, read.Slot, func(x *execute.Ctx) {
-		reply = execute.Run(x, read.Spec, read.Args)
-		c.turn.shares = min(largeShares/2*x.Used.Reply/x.Limit.Reply+1, largeShares/2)
-	}); err != "" {
-		reply = err.Reply()
-	}
-	all.Release(largeShares/2 - c.turn.shares)
+// readLong runs the next read on copies of its values.
+func (r *run) readLong(c *conn) {
+	c.turn.worker.Yield()
+	reply := txn.Execute(r.group, r.reads[len(r.replies)])
 	r.replies = append(r.replies, reply)
+	r.batch.replyBytes += replySize(&reply)
 }
 
-// releaseReply counts the reply of a read once it is written, and releases its memory.
-func (t *turn) releaseReply(r *kv.Reply) {
+// endBatch ends the batch before a read that needs more bytes than it has credit for.
+func (r *run) endBatch(need, roundTime int64) {
+	if need <= budget.Free && r.batch.replyBytes > 0 {
+		r.batch.full = true
+	} else {
+		r.batch.largeNext, r.batch.roundTime = max(need, 1), roundTime
+	}
+}
+
+// readLarge runs the next read with credit of its own. The read index of the batch that it has ended stays valid. If its key is due or
+// locked by now, the read goes back to the next batch.
+func (r *run) readLarge(c *conn, last readBatch) {
+	var granted bool
+	if limits.Long(r.reads[len(r.replies)]) {
+		if granted = c.awaitCredit(last.largeNext); granted {
+			timing.RunLong(c.server.opts.Hurry, func() { r.readLong(c) })
+		}
+	} else {
+		granted = c.build(last.largeNext, func() int64 {
+			now, limit := r.group.Now().UnixMilli(), r.group.Limits()
+			r.group.View(func(st *store.Store) {
+				w := newReadWindow(st, now, last.roundTime)
+				if w.mayRun(r) {
+					w.ctx.Limit = limit
+					r.addReply(w.run(r))
+				}
+			})
+			return 0
+		})
+	}
+	if !granted {
+		r.failReads(errNoCredit.Reply()) // each of a pipeline's later reads could wait as long
+	}
+}
+
+func (r *run) addReply(reply kv.Reply, size int64) {
+	r.replies = append(r.replies, reply)
+	r.batch.replyBytes += size
+}
+
+// releaseReply counts the reply of a read once it is in the output, and releases its memory.
+func (t *turn) releaseReply(s *step, r *kv.Reply) {
 	found, missing := stats.Lookups(r)
 	t.found, t.missing = t.found+found, t.missing+missing
 	r.Elems = nil
 	if r.Kind == kv.Bulk {
 		r.Str = nil
 	}
-	if t.shares > 0 {
-		t.conn.server.largeReplies.Release(t.shares)
-		t.shares = 0
+	if s.at == len(s.run.replies)-1 {
+		s.run.batch.replyBytes = 0
 	}
 }
 
@@ -143,16 +175,16 @@ func (r *run) failReads(reply kv.Reply) {
 
 // readWindow executes reads under the state's lock, in groups of store.PrefetchBatch whose keys are prefetched together.
 type readWindow struct {
-	ctx    *execute.Ctx
-	expiry expiryCheck
-	n      int
-	runs   [store.PrefetchBatch]*run // of each read
-	keys   [store.PrefetchBatch][]byte
+	ctx       *execute.Ctx
+	expiry    expiryCheck
+	roundTime int64
+	n         int
+	runs      [store.PrefetchBatch]*run // of each read
+	keys      [store.PrefetchBatch][]byte
 }
 
 func newReadWindow(st *store.Store, now, roundTime int64) readWindow {
-	ctx := &execute.Ctx{Store: st, Now: now, Limit: execute.Usage{Reply: BatchReplies}}
-	return readWindow{ctx: ctx, expiry: newExpiryCheck(st, roundTime)}
+	return readWindow{ctx: &execute.Ctx{Store: st, Now: now}, expiry: newExpiryCheck(st, roundTime), roundTime: roundTime}
 }
 
 // add queues a run's reads up to the next long one. The caller must call execute for the last, partial window.
@@ -172,29 +204,54 @@ func (w *readWindow) add(r *run) {
 func (w *readWindow) execute() {
 	found := w.ctx.Store.Prefetch(w.keys[:w.n])
 	for i, r := range w.runs[:w.n] {
-		if r.batch.ended() {
-			continue
-		}
-		read := &r.reads[len(r.replies)]
-		if !r.group.Serves(read.Slot) { // it has moved away since the command came
-			r.replies = append(r.replies, kv.ErrUnserved.Reply())
-			continue
-		}
-		if locks := r.group.Locks(); locks.Has(read.Slot) {
-			r.batch.locks = locks
-			continue
-		}
-		if w.expiry.needsTick(read) {
-			r.batch.tickNext = true
-			continue
-		}
-		w.ctx.Hint = found[i]
-		reply := execute.Run(w.ctx, read.Spec, read.Args)
-		r.batch.largeNext = w.ctx.Refusal != ""
-		if !r.batch.largeNext {
-			r.replies = append(r.replies, reply)
-			r.batch.replyBytes += w.ctx.Used.Reply + int64(len(reply.Str)) // a value stays in memory though its key changes
+		if !r.batch.ended() && w.mayRun(r) {
+			w.ctx.Hint = found[i]
+			w.runInBatch(r)
 		}
 	}
 	w.n = 0
+}
+
+// mayRun reports whether the run's next read can be executed on this state. If not, it has answered the read or ended the batch.
+func (w *readWindow) mayRun(r *run) bool {
+	read := &r.reads[len(r.replies)]
+	switch locks := r.group.Locks(); {
+	case !r.group.Serves(read.Slot): // it has moved away since the command came
+		r.replies = append(r.replies, kv.ErrUnserved.Reply())
+	case locks.Has(read.Slot):
+		r.batch.locks = locks
+	case w.expiry.needsTick(read):
+		r.batch.tickNext = true
+	default:
+		return true
+	}
+	return false
+}
+
+// run executes the run's next read, and returns the memory of the reply. Strings count, because they outlast changes of their keys. After
+// a refusal it returns the least that the reply would take.
+func (w *readWindow) run(r *run) (kv.Reply, int64) {
+	read := &r.reads[len(r.replies)]
+	reply := execute.Run(w.ctx, read.Spec, read.Args)
+	if w.ctx.Refusal != "" {
+		return reply, min(w.ctx.Used.Reply, maxEstimate)
+	}
+	return reply, replySize(&reply)
+}
+
+// runInBatch adds the next read to the run's batch, or ends the batch. A command checks its limit before it allocates, so a first
+// try without credit costs little.
+func (w *readWindow) runInBatch(r *run) {
+	c := r.conn
+	w.ctx.Limit.Reply = budget.Free
+	reply, size := w.run(r)
+	if w.ctx.Refusal != "" && size <= maxBatchedReply && c.trySpare(size) {
+		w.ctx.Limit.Reply = maxBatchedReply
+		reply, size = w.run(r)
+	}
+	if w.ctx.Refusal == "" && c.trySpare(size) {
+		r.addReply(reply, size)
+	} else {
+		r.endBatch(size, w.roundTime)
+	}
 }

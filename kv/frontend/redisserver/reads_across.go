@@ -30,7 +30,7 @@ func readAcross(ctx context.Context, turns ...*turn) {
 	for _, t := range turns {
 		for _, r := range t.runs {
 			// The runs of a turn share the memory for a batch of replies.
-			r.batch = readBatch{replyBytes: BatchReplies - BatchReplies/int64(len(t.runs))}
+			r.batch = readBatch{othersPart: BatchReplies - BatchReplies/int64(len(t.runs))}
 			if r.inPlace.first, r.inPlace.valid = len(r.replies), true; len(r.reads) == len(r.replies) {
 				continue
 			}
@@ -42,7 +42,7 @@ func readAcross(ctx context.Context, turns ...*turn) {
 		}
 	}
 	for _, runs := range groups {
-		inViews(runs, func(st *store.Store, runs []*run) { executeInPlace(st, runs, BatchReplies/int64(len(groups))) })
+		inViews(runs, executeInPlace)
 	}
 	var validations sync.WaitGroup
 	if slices.ContainsFunc(turns, (*turn).readsValid) {
@@ -57,10 +57,10 @@ func readAcross(ctx context.Context, turns ...*turn) {
 			t.conn.server.Stats.Paths.ReadInPlace.Add(1)
 		}
 		for _, r := range t.runs {
+			r.batch = readBatch{replyBytes: r.batch.replyBytes}
 			if failed {
-				r.replies = slices.Delete(r.replies, r.inPlace.first, len(r.replies))
+				r.replies, r.batch = slices.Delete(r.replies, r.inPlace.first, len(r.replies)), readBatch{}
 			}
-			r.batch = readBatch{}
 			r.inPlace.marks.Reset()
 		}
 	}
@@ -87,9 +87,8 @@ func inViews(runs []*run, fn func(st *store.Store, runs []*run)) {
 	}
 }
 
-func executeInPlace(st *store.Store, runs []*run, maxReply int64) {
+func executeInPlace(st *store.Store, runs []*run) {
 	w := newReadWindow(st, runs[0].group.Now().UnixMilli(), 0) // the validation checks for expiry
-	w.ctx.Limit.Reply = maxReply
 	for _, r := range runs {
 		if !slices.ContainsFunc(r.reads[r.inPlace.first:], readsMoreThanItsKeys) {
 			w.add(r)
@@ -98,7 +97,7 @@ func executeInPlace(st *store.Store, runs []*run, maxReply int64) {
 	w.execute()
 	for _, r := range runs {
 		p := &r.inPlace
-		p.valid = len(r.replies) == len(r.reads) && r.batch.replyBytes <= BatchReplies &&
+		p.valid = len(r.replies) == len(r.reads) && r.batch.replyBytes+r.batch.othersPart <= BatchReplies &&
 			!slices.ContainsFunc(r.replies[p.first:], func(reply kv.Reply) bool { return routing.Retryable(&reply) })
 		for i := p.first; p.valid && i < len(r.reads); i++ {
 			p.marks.Add(st, r.reads[i].Keys)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/redis/resp"
@@ -46,6 +47,9 @@ func (t *turn) answer() bool {
 			if c.inline {
 				return false
 			}
+			if c.memory.Held(c.replyKind()) > 0 || len(c.out) > budget.Free/2 {
+				c.flush() //nolint:errcheck // the next one finds the same
+			}
 			s.run.execute(c)
 			c.takeInvalidations() // the read has seen later writes
 		}
@@ -61,7 +65,7 @@ func (t *turn) answer() bool {
 			routing.CountWrite(s.run.group, s.slot, len(s.raw()), r)
 		}
 		if t.finish(s, r); s.read {
-			t.releaseReply(r)
+			t.releaseReply(s, r)
 		}
 	}
 	if t.hasJobs { // commands may have run with a job
@@ -78,7 +82,7 @@ func (t *turn) answer() bool {
 
 // mayBlock reports whether a step with this result is tried again, or may have to wait for the client's socket.
 func (c *conn) mayBlock(r *kv.Reply) bool {
-	return routing.Retryable(r) || c.needsCoordinator(r) || len(c.out) > FlushBytes || large(r)
+	return routing.Retryable(r) || c.needsCoordinator(r) || len(c.out) > FlushBytes || encodedSize(r) > FlushBytes
 }
 
 // finish appends one reply. If the group no longer served the slot, the command had no effect, and is retried or
@@ -96,6 +100,7 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 		*r = definiteIfReadOnly(s.spec, c.asRetryable(*r), kv.ErrNoLeader)
 	}
 	t.countStep(s, r)
+	c.owesWriteReply = c.owesWriteReply || s.spec.Write()
 	if t.next >= t.sequence.recorded || r.Kind == kv.Error && stats.IsTrouble(r) {
 		noteAnswer(&s.run.answers, r, s.spec.Write())
 	}
@@ -140,10 +145,11 @@ func (c *conn) put(r kv.Reply) {
 			c.redirectedAt.Store(time.Now().UnixNano())
 		}
 	}
-	switch {
+	switch size := encodedSize(&r); {
 	case c.single != nil:
 		c.single.reply = r
-	case c.inline || !large(&r):
+	case c.inline || size <= FlushBytes:
+		c.growOutput(size)
 		c.out = resp.AppendReply(c.out, &r, c.protocol)
 	default:
 		c.stream(&r)

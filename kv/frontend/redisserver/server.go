@@ -10,11 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"raftkv/kv"
 	"raftkv/kv/frontend/acl"
 	"raftkv/kv/frontend/blocking"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/clients"
 	"raftkv/kv/frontend/inbox"
 	"raftkv/kv/frontend/limits"
@@ -57,9 +56,8 @@ type Options struct {
 	// MaxAhead is how many bytes of commands a client may send before it reads replies,
 	// beside what sockets hold; then it has to wait.
 	MaxAhead int
-	// MaxPushes is how many bytes may wait for a client that others have for it, as for MONITOR;
-	// then its connection is closed.
-	MaxPushes int
+	// Memory is the node's budget for all its clients; nil: one of DefaultMemory bytes for this server alone.
+	Memory *budget.Budget
 	// FreeMemory returns the bytes that a write may add, which are negative beyond the limit; nil: there is no limit.
 	FreeMemory func() int64
 	// Stores reports whether this node has a replica of a slot's group. It is on the hot path. Nil: it has all.
@@ -105,6 +103,7 @@ const (
 	DefaultMaxKey        = 64 << 10
 	DefaultWriteTimeout  = 30 * time.Second
 	DefaultMaxAhead      = 64 << 20
+	DefaultMemory        = 256 << 20
 	defaultSubscribeWait = 250 * time.Millisecond
 )
 
@@ -133,7 +132,6 @@ type Server struct {
 	levelAwaited atomic.Bool // see awaitLevel
 	txns         *txn.Runner
 	coordinator  *txn.Coordinator
-	largeReplies *semaphore.Weighted // see reads.go
 	sizes        limits.Sizes
 	inboxes      inbox.Bounds
 	scripts      *script.Cache
@@ -162,6 +160,7 @@ type Server struct {
 
 	admission  interface{ Wait() time.Duration } // see throttle.go
 	resumption *timing.Throttle
+	building   *timing.Throttle
 	handoff    interface{ Wait() time.Duration }
 
 	readyPops      readyPops
@@ -185,8 +184,8 @@ func New(node Node, opts Options) *Server {
 	if opts.MaxAhead == 0 {
 		opts.MaxAhead = DefaultMaxAhead
 	}
-	if opts.MaxPushes == 0 {
-		opts.MaxPushes = max(DefaultMaxPushes, 2*opts.MaxValue)
+	if opts.Memory == nil {
+		opts.Memory = budget.New(DefaultMemory)
 	}
 	if opts.Access == nil {
 		opts.Access = &access.Authenticator{Passwords: password.Fixed(opts.Password)}
@@ -212,9 +211,8 @@ func New(node Node, opts Options) *Server {
 	}
 	s.sizes = limits.Sizes{MaxKey: opts.MaxKey, MaxValue: opts.MaxValue, MaxCommand: opts.MaxCommand}
 	s.inboxes.MaxValue, s.inboxes.MaxAhead = opts.MaxValue, opts.MaxAhead
-	s.largeReplies = semaphore.NewWeighted(largeShares)
 	s.pool = timing.NewPool(ctx, &s.wait)
-	s.handoff, s.admission, s.resumption = timing.NewThrottle(), timing.NewThrottle(), timing.NewThrottle()
+	s.handoff, s.admission, s.resumption, s.building = timing.NewThrottle(), timing.NewThrottle(), timing.NewThrottle(), timing.NewThrottle()
 	s.txns = txn.NewRunner(ctx, txn.Options{
 		Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply,
 		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase, Throttle: timing.NewThrottle(),
@@ -310,6 +308,7 @@ func (s *Server) accept(nc net.Conn, f *endpoint) {
 		return
 	}
 	c := newConn(s, f, nc, s.nextID.Add(1))
+	c.memory = s.opts.Memory.Open(c)
 	s.conns[c.ID] = c
 	s.Stats.Accepted.Add(1)
 	if s.adopt(c) {
@@ -328,7 +327,8 @@ func (s *Server) forget(c *conn) {
 	c.unsubscribeAll()
 	c.untrack()
 	c.unwatchKeys()
-	c.inbox.Close()
+	c.closePushes()
+	c.memory.Close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c.ID)
@@ -340,6 +340,9 @@ func (s *Server) Clients() int {
 	defer s.mu.Unlock()
 	return len(s.conns)
 }
+
+// Memory returns the use of the budget for clients.
+func (s *Server) Memory() budget.Usage { return s.opts.Memory.Usage() }
 
 // list returns the connections at this moment.
 func (s *Server) list() []*conn {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/stats"
 	"raftkv/kv/redis/resp"
@@ -147,7 +148,7 @@ func TestMonitor(t *testing.T) {
 // So much is kept of what a monitor does not read; then it loses its connection, and others go on.
 func TestMonitorThatNeverReads(t *testing.T) {
 	const most = 1 << 20
-	eachWay(t, redisserver.Options{MaxPushes: most}, func(t *testing.T, w *world) {
+	eachWay(t, redisserver.Options{Memory: budget.New(2 * most)}, func(t *testing.T, w *world) {
 		m, p := w.dial(t), w.dial(t)
 		m.tcp.SetReadBuffer(4 << 10) // so that the sockets hold little
 		m.send("MONITOR")

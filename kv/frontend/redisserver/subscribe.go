@@ -112,7 +112,8 @@ func publish(c *conn, a [][]byte) kv.Reply {
 		c.holdPushes() // the client receives its own message after the reply
 	}
 	t := pubsub.Commands[strings.ToLower(string(a[0]))].Topic
-	heard := c.server.hub.Publish(t, a[1], a[2])
+	heard, delayed := c.server.hub.Publish(t, a[1], a[2])
+	c.outpaces = c.outpaces || delayed
 	c.node.Broadcast(resp.AppendCommand(nil, a...))
 	return kv.IntReply(int64(heard))
 }

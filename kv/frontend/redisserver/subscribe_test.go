@@ -5,7 +5,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/redisserver"
 )
@@ -250,7 +252,7 @@ func TestScriptPublishCountsReceivers(t *testing.T) {
 
 // Names are bounded, and so is what waits for a client that does not read: its connection ends.
 func TestLimitsOfMessages(t *testing.T) {
-	eachWay(t, redisserver.Options{MaxPushes: 1 << 20}, func(t *testing.T, w *world) {
+	eachWay(t, redisserver.Options{Memory: budget.New(2 << 20), WriteTimeout: time.Second}, func(t *testing.T, w *world) {
 		p, q := w.dial(t), w.dial(t)
 		long := strings.Repeat("x", pubsub.MaxChannel+1)
 		for _, command := range [][]string{{"SUBSCRIBE", long}, {"PSUBSCRIBE", long}, {"PUBLISH", long, "x"}} {

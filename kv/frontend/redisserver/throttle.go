@@ -12,6 +12,7 @@ import (
 //	Server.handoff     first of all, when an event loop passes a connection to a goroutine: even parsing may allocate
 //	Server.admission   before each command
 //	Server.resumption  after a wait for a read index, a commit or an element, and before a write to the socket
+//	Server.building    before a large reply is computed
 //
 // The queues are separate so that a crowd of new commands does not delay those that hold locks or have their replies. Listeners, jobs
 // and the owners of wait queues have throttles of their own. Event loops, the coordinator, PING and SCRIPT KILL need no admission.

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/tracking"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/database"
@@ -64,7 +65,9 @@ func (t *trackingState) sendInvalidation(what kv.Reply) {
 	}
 }
 
-func (c *conn) pushReply(r kv.Reply) { c.Push(resp.AppendReply(nil, &r, c.Protocol())) }
+func (c *conn) pushReply(r kv.Reply) {
+	c.Push(&budget.Message{Bytes: resp.AppendReply(nil, &r, c.Protocol())})
+}
 
 // client returns a connection by its number, or nil.
 func (s *Server) client(id uint64) *conn {

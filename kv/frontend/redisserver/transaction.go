@@ -34,6 +34,9 @@ type transaction struct {
 	fitsLog    bool            // it needed no workspace when it joined the turn
 	behindJobs bool            // its cost depends on the writes of jobs that were pending then
 
+	mayAwaitCredit bool  // a run in a workspace is undone if its replies get no credit
+	lackedCredit   int64 // the bytes of those replies
+
 	unguarded map[string]kv.ReplyError // the keys whose WATCH has failed (failedwatch.go)
 
 	// For a command that is executed as a transaction (across.go):

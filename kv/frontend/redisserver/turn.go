@@ -38,7 +38,6 @@ type turn struct {
 	homes          map[uint16]*run // where the slots of steps are, if there are several runs
 	arena          [][]byte        // arguments of the turn's commands
 	found, missing uint64          // values that the answered reads have returned, and have not found
-	shares         int64           // of the memory for large replies, held for the next step
 	until          time.Time       // when steps are tried again no more; zero: none has been
 	pop            *atomic.Int32   // if set, the only step is a blocking pop, which counts here: see blpop_ready.go
 	awaited        bool            // see awaitSubscribers
@@ -106,6 +105,7 @@ func (s *step) overtaken() bool {
 
 // run is what a turn does in one group.
 type run struct {
+	conn     *conn
 	group    routing.Group
 	remote   routing.RemoteGroup // instead of group: the proposal is a proxied request, and has the reads, too
 	proposal *group.Proposal
@@ -163,7 +163,7 @@ func (t *turn) runOf(g routing.Group, remote routing.RemoteGroup) *run {
 	if n := len(t.free); n > 0 {
 		r, t.free = t.free[n-1], t.free[:n-1]
 	} else {
-		r = &run{proposal: group.NewProposal()}
+		r = &run{conn: t.conn, proposal: group.NewProposal()}
 	}
 	r.group, r.remote, r.proposal.Answered = g, remote, t.conn.answered
 	t.runs = append(t.runs, r)
@@ -260,7 +260,7 @@ func (t *turn) traceError(s *step, r *kv.Reply) {
 // together, and come here in order.
 func (t *turn) again(s *step) kv.Reply {
 	server, cmd := t.conn.server, s.spec.Parse(s.args(nil))
-	execute := func(g routing.Group) kv.Reply { return server.txns.ReadOne(server.ctx, g, cmd) }
+	execute := func(g routing.Group) kv.Reply { return t.conn.readOne(server.ctx, g, cmd) }
 	if !s.read {
 		execute = func(g routing.Group) kv.Reply {
 			if err := tooEarly(g, cmd, s.spec.Write()); err != "" { // not yet checked for a proxied command

@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"raftkv/kv"
-	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/command"
-	"raftkv/kv/redis/execute"
 	"raftkv/kv/replication/group"
 )
 
@@ -72,16 +70,12 @@ func (r *Runner) read(g routing.Group, slot uint16, run Job, copied *atomic.Int6
 	return ErrTooManyConflicts.Reply(), false
 }
 
-// ReadOne executes one read-only command linearizably. A long command runs in a workspace.
-func (r *Runner) ReadOne(ctx context.Context, g routing.Group, cmd command.Parsed) (reply kv.Reply) {
-	if limits.Long(cmd) {
-		if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
-			return routing.ErrorOf(err).Reply()
-		}
-		timing.RunLong(r.Hurry, func() { reply = Execute(g, cmd) })
-	} else if err := routing.ViewSlot(ctx, g, cmd.Slot, func(x *execute.Ctx) { reply = execute.Run(x, cmd.Spec, cmd.Args) }); err != "" {
-		return err.Reply()
+// ReadLong is Execute with a read index.
+func (r *Runner) ReadLong(ctx context.Context, g routing.Group, cmd command.Parsed) (reply kv.Reply) {
+	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
+		return routing.ErrorOf(err).Reply()
 	}
+	timing.RunLong(r.Hurry, func() { reply = Execute(g, cmd) })
 	routing.CountRead(g, cmd.Slot, &reply)
 	return reply
 }

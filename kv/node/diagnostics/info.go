@@ -136,6 +136,7 @@ func (sr *StatusReporter) MetricSources() metrics.Sources {
 			}
 		},
 		Memory:          func() (state, limit int64) { return sr.StateMemory(), sr.o.MaxMemory() },
+		ClientMemory:    sr.clients.Load().Memory,
 		DiskFree:        sr.diskFree,
 		Refuses:         func() bool { return sr.Refuses() != "" || sr.memoryFull() },
 		DroppedLogLines: sr.o.DroppedLogLines,

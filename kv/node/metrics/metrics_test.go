@@ -10,6 +10,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/node/metrics"
 	"raftkv/kv/platform/memory"
 	"raftkv/kv/wire"
@@ -133,6 +134,7 @@ func TestPulledMetrics(t *testing.T) {
 			return metrics.Connections{Open: 1, Accepted: 2, Rejected: 3, BytesIn: 4, BytesOut: 5, ProtocolErrors: 6, SlowReaders: 7}
 		},
 		Memory:          func() (int64, int64) { return 100, 200 },
+		ClientMemory:    func() budget.Usage { return budget.Usage{Limit: 9, Used: [4]int64{budget.Replies: 7}, Waiting: 2} },
 		DiskFree:        func() int64 { return 300 },
 		Refuses:         func() bool { return true },
 		DroppedLogLines: func() uint64 { return 8 },
@@ -191,6 +193,9 @@ func TestPulledMetrics(t *testing.T) {
 		"raftkv_protocol_errors_total{node=n1}":                        6,
 		"raftkv_slow_readers_total{node=n1}":                           7,
 		"raftkv_memory_state_bytes{node=n1}":                           100,
+		"raftkv_client_memory_bytes{kind=replies,node=n1}":             7,
+		"raftkv_client_memory_limit_bytes{node=n1}":                    9,
+		"raftkv_client_memory_waiting{node=n1}":                        2,
 		"raftkv_memory_limit_bytes{node=n1}":                           200,
 		"raftkv_disk_free_bytes{node=n1}":                              300,
 		"raftkv_writes_refused{node=n1}":                               1,

@@ -3,6 +3,7 @@ package metrics
 import (
 	"time"
 
+	"raftkv/kv/frontend/budget"
 	"raftkv/kv/wire"
 	"raftkv/shard/heat"
 )
@@ -29,6 +30,8 @@ type Sources struct {
 	// Memory estimates the bytes of the state: keys, values and sessions; Limit
 	// is the configured bound, 0 if there is none.
 	Memory func() (state, limit int64)
+	// ClientMemory describes the budget for the memory that clients cause.
+	ClientMemory func() budget.Usage
 	// DiskFree is what the data folder's file system has left, in bytes.
 	DiskFree func() int64
 	// Refuses tells whether the node takes no writes now.

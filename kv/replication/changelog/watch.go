@@ -74,6 +74,15 @@ type Batch struct {
 	Position string // after the changes; empty while the state is being delivered
 }
 
+// Size returns about the memory that the changes take when they are encoded, in bytes.
+func (b *Batch) Size() (bytes int64) {
+	const overhead = 256
+	for i := range b.Changes {
+		bytes += int64(len(b.Changes[i].Key)+len(b.Changes[i].Value))*2 + overhead
+	}
+	return bytes
+}
+
 // Filter removes the changes of keys that may rejects. The watcher's permissions can change after a batch was read.
 func (b *Batch) Filter(may func(key string) bool) {
 	b.Changes = slices.DeleteFunc(b.Changes, func(c kv.Change) bool {
