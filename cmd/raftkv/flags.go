@@ -26,6 +26,7 @@ import (
 // Values of flags are checked when they are given, before anything is started.
 var (
 	_ pflag.Value = (*size)(nil)
+	_ pflag.Value = (*autoSize)(nil)
 	_ pflag.Value = (*choice)(nil)
 	_ pflag.Value = (*topics)(nil)
 	_ pflag.Value = (*hosts)(nil)
@@ -51,6 +52,31 @@ func (c *choice) Set(text string) error {
 func (c *choice) String() string { return c.value }
 
 func (*choice) Type() string { return "word" }
+
+// autoSize is a size, or the word auto, which is its zero value. It is for a flag whose 0 differs from its default.
+type autoSize struct {
+	size
+	given bool
+}
+
+func (a *autoSize) Set(text string) error {
+	if strings.EqualFold(text, "auto") {
+		*a = autoSize{}
+		return nil
+	}
+	if err := a.size.Set(text); err != nil {
+		return fmt.Errorf("%w, or auto", err)
+	}
+	a.given = true
+	return nil
+}
+
+func (a *autoSize) String() string {
+	if !a.given {
+		return "auto"
+	}
+	return a.size.String()
+}
 
 // size is a number of bytes with a unit: 512mb, 1.5gb, 4096.
 type size int64

@@ -104,12 +104,15 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 		return err
 	}
 	warnUnsafe(cmd.ErrOrStderr(), c.Unsafe)
-	memory.SetSoftLimit()
 	c.Version = versionText()
 	own := nodePage{config: c}
 	defer own.close()
 	c.Page = own.open
-	if local := own.local(c.ID); local != nil && !c.TLS.Given() { // the commands for local clusters speak no TLS
+	local := own.local(c.ID)
+	share := memoryShare{total: memory.Total, local: local}
+	c.Memory = share.read()
+	memory.SetSoftLimit(c.Memory)
+	if local != nil && !c.TLS.Given() { // the commands for local clusters speak no TLS
 		c.Processes = &siblings{localCluster{data: local.Dir()}, c}
 	}
 	c.Poisoned = func(p node.Poison) { reportPoison(cmd.ErrOrStderr(), c.Dir, p) }
@@ -145,6 +148,7 @@ func (o *serveOptions) serve(cmd *cobra.Command) error {
 		}
 	})
 	background.Go(func() { o.keepReloading(ending, cmd.Flags(), n, cmd.ErrOrStderr()) })
+	background.Go(func() { share.follow(ending, n, c.Memory) })
 	failed := attend(cmd, n, serves)
 	tellSystemd("STOPPING=1")
 	end()

@@ -36,7 +36,7 @@ type settings struct {
 	profile    choice
 	maxValue   size
 	maxCommand size
-	maxMemory  size
+	maxMemory  autoSize
 	policy     choice
 	clientMem  size
 	minFree    size
@@ -80,8 +80,9 @@ func (s *settings) add(f *pflag.FlagSet) {
 	f.Var(&s.maxCommand, "max-command", fmt.Sprintf("maximum size of a command, a transaction, or a script's keys and writes, "+
 		"from %dmb to %dmb; 0: %dmb, or room for two values", node.MinCommandLimit>>20, group.MaxProposal>>20, limits.DefaultMaxCommand>>20))
 	f.Var(&s.maxMemory, "max-memory", "per-node limit for keys and values; above it, writes fail with -OOM or keys are evicted "+
-		"(see --max-memory-policy); 0: no limit")
-	f.Var(&s.policy, "max-memory-policy", "eviction policy at --max-memory, as in Redis: "+strings.Join(s.policy.allowed, ", ")+
+		"(see --max-memory-policy); 0: no limit; auto: up to 60% of the node's share of a container's memory limit, without eviction, "+
+		"and no limit elsewhere")
+	f.Var(&s.policy, "max-memory-policy", "eviction policy if --max-memory is a size, as in Redis: "+strings.Join(s.policy.allowed, ", ")+
 		"; use the same on all nodes; CONFIG SET maxmemory-policy overrides it cluster-wide")
 	f.Var(&s.clientMem, "client-memory", "memory for all clients' commands, replies and messages; beyond it large ones wait; "+
 		"0: an eighth of the node's memory, from 64mb to 256mb, or less in a small container")
@@ -163,7 +164,8 @@ func (*settings) args(given *pflag.FlagSet) (out []string) {
 func (s *settings) apply(c *node.Config) {
 	c.Trace, c.TraceSample = s.trace, s.sample
 	c.LogStore, c.Profile = s.logStore.value, s.profile.value
-	c.MaxValue, c.MaxMemory, c.MinFree = int(s.maxValue), int64(s.maxMemory), uint64(s.minFree)
+	c.MaxValue, c.MaxMemory, c.MinFree = int(s.maxValue), int64(s.maxMemory.size), uint64(s.minFree)
+	c.DeriveMaxMemory = !s.maxMemory.given
 	c.MemoryPolicy, c.MaxCommand, c.ClientMemory = s.policy.value, int(s.maxCommand), int64(s.clientMem)
 	c.IdleTimeout, c.History = s.idle, archive.Limits(s.history)
 	c.MaxClients, c.ReplayBudget, c.HangTimeout, c.ReplaceAfter = s.maxClients, s.replay, s.hang, s.replace

@@ -5,8 +5,7 @@
 # The image runs as user 10001, who must own a folder that you mount at /data. Files such as a backup
 # go there. The licences of the dependencies are in /NOTICES.
 #
-# It also runs `raftkv up`. Its nodes then share the container's memory, so give each a limit, for
-# example with GOMEMLIMIT=600MiB.
+# It also runs `raftkv up`. Its nodes then divide the container's memory limit evenly.
 #
 # Podman keeps the health check only with `podman build --format docker`.
 

@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the disk of {{ $labels.node }} will be full within six hours"
 
-      # Remedy: Delete keys, add a node, or raise `max-memory` in the [settings](../operating.md#settings). A
+      # Remedy: Delete keys, add a node, or raise the [memory limit](../operating.md#memory). A
       # [cache](../redis.md#caches) that evicts keys raises no alert.
       - alert: RaftkvMemoryNearlyFull
         expr: >-
@@ -112,7 +112,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.node }} has used 90% of --max-memory; beyond it writes get OOM"
+          summary: "{{ $labels.job }}: {{ $labels.node }} has used 90% of its memory limit; beyond it writes get OOM"
 
       # Remedy: While the node lags, the group cannot lose another node. `raftkv status --all` shows whether
       # it catches up. If not, its disk or network is too slow for the load: check both, or

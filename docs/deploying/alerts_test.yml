@@ -155,7 +155,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: raftkv, node: n1}
             exp_annotations:
-              summary: "raftkv: n1 has used 90% of --max-memory; beyond it writes get OOM"
+              summary: "raftkv: n1 has used 90% of its memory limit; beyond it writes get OOM"
       - eval_time: 6m
         alertname: RaftkvWritesRefused
         exp_alerts:

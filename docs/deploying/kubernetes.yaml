@@ -92,7 +92,6 @@ spec:
             - --id=$(NAME)
             - --data=/data/node
             - --listen=0.0.0.0
-            - --max-memory=1300mb # two thirds of the container's limit
             - --redis=$(HOST):7001
             - --standalone-addr=$(HOST):6001
             - --http=$(HOST):8001
@@ -118,7 +117,7 @@ spec:
             timeoutSeconds: 3
           resources:
             requests: {cpu: 250m, memory: 512Mi} # fits a laptop; in production request a processor and the whole limit
-            limits: {memory: 2Gi}
+            limits: {memory: 2Gi} # keys may take half; beyond that writes get OOM
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

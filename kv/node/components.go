@@ -43,7 +43,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 	n.routes.RefreshBulletin = n.refreshBulletin
 	n.settings = &settings.ClusterSettings{Cluster: n.cluster}
 	n.evictor = eviction.New(eviction.Options{
-		Cluster: n.cluster, Limit: func() int64 { return n.reloadable().MaxMemory }, Policy: n.memoryPolicy,
+		Cluster: n.cluster, Limit: n.memoryLimit, Policy: n.memoryPolicy,
 		OnEvicted: func(group uint32, keys int) { n.metrics.Group(group).Evicted(keys) },
 	})
 	n.gate = n.newGate()
@@ -73,7 +73,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 		Node: n.info(id), Standalone: n.config.Standalone, Dir: n.config.Dir, Version: n.config.Version, Unsafe: n.config.Unsafe, Started: n.started,
 		Control: n.control, Certificate: &n.certificate, Failure: n.Failure, DroppedLogLines: n.events.Dropped,
 		PasswordProblem: n.passwordProblem, LacksUsers: n.settings.LacksUsers,
-		MaxMemory: func() int64 { return n.reloadable().MaxMemory }, Evictor: n.evictor,
+		Evictor:          n.evictor,
 		IsIn:             func(m *shard.Map) bool { return n.member.IsIn(m) },
 		JoinError:        func() string { return n.member.LastError() },
 		ActiveMigrations: func() int { return n.moves.Running() },

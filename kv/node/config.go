@@ -15,6 +15,7 @@ import (
 	"raftkv/kv/cluster/faultcontrol"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/txn"
+	"raftkv/kv/platform/memory"
 	"raftkv/kv/replication/archive"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/raftlog"
@@ -70,6 +71,9 @@ type Config struct {
 	MaxValue int // largest value in bytes
 	// MaxCommand bounds a command, a transaction, or the keys and writes of a script, in bytes; 0: the default.
 	MaxCommand int
+	// Memory is the node's share of its container or machine at the start; see also Node.SetMemory. The node does not measure it, so
+	// that tests and simulations do not depend on their machine.
+	Memory memory.Share
 	// ClientMemory bounds the memory of all clients' commands, replies and messages, in bytes; 0: see defaultClientMemory.
 	ClientMemory int64
 	// IdleTimeout closes Redis connections of clients that have sent nothing for so long; 0: never.

@@ -31,6 +31,7 @@ import (
 	"raftkv/kv/platform/diskfile"
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/platform/memory"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/certs"
@@ -43,7 +44,8 @@ type Node struct {
 	*diagnostics.StatusReporter // what is told of it
 
 	config    Config
-	reloaded  atomic.Pointer[Reloadable] // what Reload was given last, if it was called
+	reloaded  atomic.Pointer[Reloadable]   // what Reload was given last, if it was called
+	resized   atomic.Pointer[memory.Share] // see SetMemory; nil: as in config
 	lock      *os.File
 	lockCheck *datadir.LockCheck // only watchDataDir uses it
 	events    *eventlog.Log

@@ -14,6 +14,8 @@ import (
 // Reloadable are the settings that can change while a node runs.
 type Reloadable struct {
 	MaxMemory int64 // state size in bytes above which keys are evicted or writes get OOM; 0: no limit
+	// DeriveMaxMemory replaces a MaxMemory of 0 by a limit that fits into Config.Memory, if that is enforced.
+	DeriveMaxMemory bool
 	// MemoryPolicy is an eviction.Policy. A cluster-wide CONFIG SET overrides it.
 	MemoryPolicy string
 	MaxClients   int    // Redis connections
@@ -46,8 +48,10 @@ func (n *Node) Reload(a Reloadable) error {
 	n.trace.SetSample(a.TraceSample)
 	n.redis.SetMaxClients(a.MaxClients)
 	n.reloaded.Store(&a)
-	n.log.Info("settings were read again", "topic", "node", "level", a.LogLevel, "max_memory", a.MaxMemory, "max_memory_policy", a.MemoryPolicy,
-		"max_clients", a.MaxClients, "replace_after", a.ReplaceAfter, "trace", a.Trace, "sample", a.TraceSample)
+	n.log.Info("settings were read again", "topic", "node", "level", a.LogLevel, "max_memory", n.memoryLimit().Bytes,
+		"max_memory_policy", a.MemoryPolicy, "max_clients", a.MaxClients, "replace_after", a.ReplaceAfter, "trace", a.Trace,
+		"sample", a.TraceSample)
+	n.logDerivedLimit(a.MemoryPolicy)
 	return nil
 }
 

@@ -112,6 +112,7 @@ func (n *Node) openTrace() (err error) {
 func (n *Node) logStart(id *datadir.Identity) {
 	n.log.Info(logline.Starting, "topic", "node", "version", n.config.Version, "pid", os.Getpid(), "dir", n.config.Dir,
 		"redis", n.config.Redis, "http", n.config.HTTP, "peer", n.config.Peer, "incarnation", id.Incarnation, "cluster", id.Cluster)
+	n.logDerivedLimit(n.config.MemoryPolicy)
 	if addr := n.config.nowhere(); addr != "" {
 		n.log.Warn("the node announces a wildcard address, which clients and other nodes cannot connect to: "+
 			"give this machine's real address, and add --listen 0.0.0.0", "topic", "node", "addr", addr)

@@ -13,8 +13,10 @@ type Problem struct {
 	MissingBytes int64 `json:"missing_bytes,omitempty"`
 	// MissingForDeletesBytes is how much disk space must be freed before keys can be deleted; 0: they can.
 	MissingForDeletesBytes int64 `json:"missing_for_deletes_bytes,omitempty"`
-	// Limit is the value of --max-memory in bytes, or of --max-clients.
+	// Limit is the limit for keys and values in bytes, or the value of --max-clients.
 	Limit int64 `json:"limit,omitempty"`
+	// Derived says that Limit follows from the memory limit of the node's container.
+	Derived bool `json:"derived,omitempty"`
 	// DurationMS is how far a group's time is ahead, or for how long its slots have been locked.
 	DurationMS int64 `json:"duration_ms,omitempty"`
 	// DaysLeft is as that of CertificateStatus.

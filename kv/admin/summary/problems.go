@@ -45,6 +45,9 @@ func problemIssue(s *Scene, n *Node, p *wire.Problem) issue {
 		if len(n.Leads) > 0 {
 			say.Text = fmt.Sprintf("The memory of %s is full, so %s.", n.ID, refusalText(n.Leads))
 			say.Detail = "Delete keys, or raise --max-memory."
+			if p.Derived {
+				say.Detail = "Delete keys, or give the container more memory. To evict keys instead, set --max-memory and a policy."
+			}
 		}
 	case wire.ProblemCertificate:
 		if p.DaysLeft != nil && *p.DaysLeft >= 0 {

@@ -16,10 +16,18 @@ import (
 	"raftkv/kv/replication/group"
 )
 
+// Limit bounds the states of a node's groups.
+type Limit struct {
+	Bytes int64 // 0: no limit
+	// Derived says that the limit follows from the container's. It evicts nothing, whatever the policy, because nobody has chosen
+	// to lose keys at that size. The node still evicts as a leader for followers that have a limit of their own.
+	Derived bool
+}
+
 // Options are the dependencies of an Evictor.
 type Options struct {
 	Cluster *view.View
-	Limit   func() int64 // bytes of the groups' states, 0: none
+	Limit   func() Limit
 	Policy  func() Policy
 	// OnEvicted is called with the number of keys that a batch evicted.
 	OnEvicted func(group uint32, keys int)
@@ -66,7 +74,7 @@ func (e *Evictor) Evicted() int64 { return e.evicted.Load() }
 // FreeMemory returns how many bytes a write may add. It is negative beyond the limit. If keys can be evicted to make
 // room, it is the limit itself.
 func (e *Evictor) FreeMemory() int64 {
-	switch limit := e.Limit(); {
+	switch limit := e.Limit().Bytes; {
 	case limit <= 0:
 		return math.MaxInt64 / 2
 	case e.CanEvict():
@@ -78,7 +86,7 @@ func (e *Evictor) FreeMemory() int64 {
 
 // Room returns how many bytes the node can take before it evicts keys or refuses writes, or nil if it has no limit.
 func (e *Evictor) Room() *int64 {
-	limit := e.Limit()
+	limit := e.Limit().Bytes
 	if limit <= 0 {
 		return nil
 	}
@@ -96,7 +104,7 @@ func (e *Evictor) MoveBudget() *int64 {
 		return nil
 	}
 	if e.CanEvict() {
-		return new(max(*room/2, e.Limit()/50))
+		return new(max(*room/2, e.Limit().Bytes/50))
 	}
 	return new(*room / 2)
 }
@@ -105,7 +113,7 @@ func (e *Evictor) MoveBudget() *int64 {
 // Only half of the rest is offered, because the balancer may plan twice with one report. A cache is always full, so it may evict
 // a thousandth of its limit, which is enough for a few hot slots.
 func (e *Evictor) GrowthBudget() *int64 {
-	limit, least := e.Limit(), int64(0)
+	limit, least := e.Limit().Bytes, int64(0)
 	if limit <= 0 {
 		return nil
 	}
@@ -118,10 +126,10 @@ func (e *Evictor) GrowthBudget() *int64 {
 // excess returns the number of bytes to evict.
 func (e *Evictor) excess() int64 {
 	limit := e.Limit()
-	if limit <= 0 {
+	if limit.Bytes <= 0 || limit.Derived {
 		return 0
 	}
-	return Memory(e.Cluster) - (limit - lowWaterMargin(limit))
+	return Memory(e.Cluster) - (limit.Bytes - lowWaterMargin(limit.Bytes))
 }
 
 // The manual promises that a container of one and a half times the limit is enough. Go's heap gets
@@ -134,7 +142,7 @@ const (
 
 // headroom returns the store.Headroom for the memory that is in use now.
 func (e *Evictor) headroom() int64 {
-	limit := e.Limit()
+	limit := e.Limit().Bytes
 	if limit <= 0 {
 		return 0
 	}
@@ -152,7 +160,7 @@ func (e *Evictor) Check() {
 	if h := e.headroom(); e.Headroom.Load() != h {
 		e.Headroom.Store(h)
 	}
-	evicts := e.Limit() > 0 && e.Policy().evicts()
+	evicts := e.Limit().Bytes > 0 && e.Policy().evicts()
 	if e.TrackAccess.Load() != evicts {
 		e.TrackAccess.Store(evicts)
 	}
@@ -192,7 +200,7 @@ func (e *Evictor) evictToLowWater(ctx context.Context) {
 		if e.excess() <= 0 {
 			return // the replicas have caught up with evictions of other nodes
 		}
-		excess := float64(e.excess() + lowWaterMargin(e.Limit())/8)
+		excess := float64(e.excess() + lowWaterMargin(e.Limit().Bytes)/8)
 		var total, footprint, keys int64
 		for _, g := range groups {
 			total += g.State().Memory()
@@ -236,7 +244,7 @@ func (e *Evictor) WaitForRoom(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
-		limit := e.Limit()
+		limit := e.Limit().Bytes
 		switch {
 		case limit <= 0 || Memory(e.Cluster) <= limit:
 			return true
@@ -250,10 +258,10 @@ func (e *Evictor) WaitForRoom(ctx context.Context) bool {
 	}
 }
 
-// CanEvict reports whether the policy permits evicting any existing key.
+// CanEvict reports whether the limit and the policy permit evicting any existing key.
 func (e *Evictor) CanEvict() bool {
 	policy := e.Policy()
-	if !policy.evicts() {
+	if !policy.evicts() || e.Limit().Derived {
 		return false
 	}
 	for _, g := range e.Cluster.Groups() {

@@ -28,8 +28,12 @@ import (
 
 // Info returns the node's part of INFO, at an address where it covers these slots.
 func (sr *StatusReporter) Info(covered []routing.Part) clusterinfo.Info {
-	info := clusterinfo.Info{Memory: memory.Resident(), StateMemory: sr.StateMemory(), MaxMemory: sr.o.MaxMemory()}
+	limit := sr.o.Evictor.Limit()
+	info := clusterinfo.Info{Memory: memory.Resident(), StateMemory: sr.StateMemory(), MaxMemory: limit.Bytes}
 	info.MemoryPolicy, info.Evicted = string(sr.o.Evictor.Policy()), sr.o.Evictor.Evicted()
+	if limit.Derived {
+		info.Fields = append(info.Fields, clusterinfo.Field{Name: "maxmemory_source", Value: "container"})
+	}
 	if sr.o.Unsafe != "" {
 		info.Fields = append(info.Fields, clusterinfo.Field{Name: "unsafe", Value: sr.o.Unsafe},
 			clusterinfo.Field{Name: "warning", Value: faultcontrol.UnsafeWarning(sr.o.Unsafe)})
@@ -135,8 +139,8 @@ func (sr *StatusReporter) MetricSources() metrics.Sources {
 				ProtocolErrors: served.ProtocolErrors.Load(), SlowReaders: served.SlowReaders.Load(),
 			}
 		},
-		Memory:          func() (state, limit int64) { return sr.StateMemory(), sr.o.MaxMemory() },
 		ClientMemory:    sr.clients.Load().Memory,
+		Memory:          func() (state, limit int64) { return sr.StateMemory(), sr.o.Evictor.Limit().Bytes },
 		DiskFree:        sr.diskFree,
 		Refuses:         func() bool { return sr.Refuses() != "" || sr.memoryFull() },
 		DroppedLogLines: sr.o.DroppedLogLines,

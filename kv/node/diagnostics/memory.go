@@ -12,7 +12,7 @@ func (sr *StatusReporter) StateMemory() int64 { return eviction.Memory(sr.cluste
 
 // OverMemory reports whether the state exceeds its limit. Clients may then only delete, until memory is freed.
 func (sr *StatusReporter) OverMemory() bool {
-	limit := sr.o.MaxMemory()
+	limit := sr.o.Evictor.Limit().Bytes
 	return limit > 0 && sr.StateMemory() > limit
 }
 
@@ -24,8 +24,17 @@ func (sr *StatusReporter) outOfMemory() []wire.Problem {
 	if !sr.memoryFull() {
 		return nil
 	}
-	limit := sr.o.MaxMemory()
-	return []wire.Problem{{Kind: wire.ProblemMemoryFull, Limit: limit, MissingBytes: max(sr.StateMemory()-limit, 0),
-		Text: fmt.Sprintf("its memory is full: keys and values take more than the %d MiB of --max-memory, "+
-			"so that writes get -OOM until some are deleted", limit>>20)}}
+	limit := sr.o.Evictor.Limit()
+	source, remedy := "of --max-memory", ""
+	if limit.Derived {
+		source, remedy = "that its container has room for", " or the container gets more memory"
+		if sr.o.Evictor.Policy() != eviction.NoEviction {
+			remedy += "; eviction needs a size for --max-memory"
+		}
+	}
+	return []wire.Problem{{
+		Kind: wire.ProblemMemoryFull, Limit: limit.Bytes, Derived: limit.Derived, MissingBytes: max(sr.StateMemory()-limit.Bytes, 0),
+		Text: fmt.Sprintf("its memory is full: keys and values take more than the %d MiB %s, "+
+			"so that writes get -OOM until some are deleted%s", limit.Bytes>>20, source, remedy),
+	}}
 }

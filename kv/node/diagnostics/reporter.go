@@ -34,9 +34,7 @@ type Options struct {
 	PasswordProblem func() string
 	// LacksUsers reports whether another node has not yet acknowledged an ACL change that was made here.
 	LacksUsers func(node string) bool
-	// MaxMemory returns the limit of its state in bytes, or 0.
-	MaxMemory func() int64
-	Evictor   *eviction.Evictor
+	Evictor    *eviction.Evictor
 	// IsIn reports whether a map has an up-to-date record of the node. JoinError returns why it has not joined, or "".
 	IsIn      func(*shard.Map) bool
 	JoinError func() string

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"sync/atomic"
 )
 
@@ -28,7 +29,7 @@ func AllocateBallast() {
 	if ballast.Load() != nil || !canMap(ballastBytes) {
 		return
 	}
-	setSoftLimit(ballastBytes)
+	softLimit.update(func() { softLimit.ballast = ballastBytes })
 	// Each doubling of the heap would start a collection, just when the clients of a restarted node connect.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	pieces := make([][]byte, ballastBytes/ballastChunkBytes)
@@ -40,14 +41,36 @@ func AllocateBallast() {
 	runtime.GC() // the live heap now includes the ballast
 }
 
-// SetSoftLimit sets the runtime's soft memory limit to nine tenths of Limit, unless GOMEMLIMIT is set. The last tenth
-// is for memory that the runtime does not count.
-func SetSoftLimit() { setSoftLimit(0) }
+// softLimit holds the parts of the runtime's soft memory limit.
+var softLimit limitParts
 
-// setSoftLimit is SetSoftLimit with an allowance for the ballast.
-func setSoftLimit(reserved uint64) {
-	if limit := Limit(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(int64(limit/10*9 + reserved))
+type limitParts struct {
+	enforced atomic.Int64 // see Enforced
+
+	mu      sync.Mutex
+	ballast int64
+}
+
+// codeBytes is the resident part of the program's file.
+const codeBytes = 32 << 20
+
+// SetSoftLimit sets the runtime's soft memory limit below an enforced share, unless GOMEMLIMIT is set. It leaves a tenth, or
+// codeBytes in a small share, for memory that the runtime does not count.
+func SetSoftLimit(share Share) {
+	if share.Enforced {
+		softLimit.update(func() { softLimit.enforced.Store(share.Bytes) })
+	}
+}
+
+// Enforced returns the bytes of the last enforced share that SetSoftLimit was given, or 0.
+func Enforced() int64 { return softLimit.enforced.Load() }
+
+func (p *limitParts) update(change func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change()
+	if bytes := p.enforced.Load(); bytes > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(bytes - max(bytes/10, min(codeBytes, bytes/4)) + p.ballast)
 	}
 }
 

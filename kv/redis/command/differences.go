@@ -65,7 +65,7 @@ var differences = map[string]string{
 	"msetex":              own + " Redis 8.4 has it.",
 	"msetnx":              "Has no request_policy tip, so that clients do not split it: in parts it would not be atomic.",
 	"multi":               "At the Redis port only undivided clusters take commands on all keys, such as KEYS and FLUSHALL.",
-	"object|freq":         "Counts the uses that this node has seen, and only with --max-memory. Otherwise it fails.",
+	"object|freq":         "Counts the uses that this node has seen, and only with a memory limit. Otherwise it fails.",
 	"object|idletime":     "Always 0.",
 	"pfcount":             "Does not keep the count in the value, so that GET and DUMP return other bytes afterwards.",
 	"raftkv.bring":        ofRestore,
