@@ -97,7 +97,13 @@ func TestReferenceLimits(t *testing.T) {
 			scripts, "time", fmt.Sprintf("%s, and %d µs for each key that it uses", duration(script.MaxTime), script.TimePerKey.Microseconds()),
 			"", "the script is undone; writes to its keys may wait 5 s",
 		},
-		[]string{scripts, "memory", size(script.MaxGrowth), "", "the script is undone"},
+		[]string{scripts, "memory that it holds, by estimate", size(script.MaxMemory), "", "the script is undone"},
+		[]string{
+			scripts, "the same for all scripts of a node",
+			fmt.Sprintf("%s; in a container at most an eighth of the node's share, but at least %s",
+				size(script.MaxTotalMemory), size(script.MinTotalMemory)),
+			"", "the largest is undone",
+		},
 		[]string{scripts, "copies of the collections that it uses; across groups also of strings",
 			"the larger of the limits on data and on a reply", "`--max-memory`", "the script is undone"},
 		[]string{scripts, "the text", size(script.MaxText), "", refused},
@@ -113,7 +119,8 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{web, "streams of events", fmt.Sprintf("%d, %d of them for guests", httpapi.MaxStreams, httpapi.GuestStreams), "", "status 503"},
 		[]string{web, "watches of keys", fmt.Sprint(httpapi.MaxWatches), "", "status 503"},
 
-		[]string{all, "keys and values", "unlimited", "`--max-memory`", "writes get `-OOM`; reads and deletes go on"},
+		[]string{all, "keys and values", "unlimited; [in a container](operations.md#memory-in-a-container) about half of its memory",
+			"`--max-memory`", "writes get `-OOM`; reads and deletes go on"},
 		[]string{all, "free disk", size(node.DefaultMinFree), "`--min-free`", "writes are refused; deletes go on"},
 	)
 	p.Check(t, "limits.md", *update)

@@ -187,7 +187,11 @@ func load(l *lua.LState) int {
 	reader := l.CheckFunction(1)
 	name := secondText(l, "=(load)")
 	var b strings.Builder
+	r := runOf(l)
+	outer := r.buffered
+	defer func() { r.buffered = outer }()
 	for {
+		r.buffered = outer + b.Cap()
 		piece, ok := textOf(callForValue(l, reader))
 		if !ok || piece == "" {
 			return loadText(l, b.String(), name)

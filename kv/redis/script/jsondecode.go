@@ -18,6 +18,7 @@ type token struct {
 type jsonDecoder struct {
 	*jsonOptions
 	l     *lua.LState
+	run   *run
 	text  string
 	at    int
 	depth int
@@ -27,7 +28,7 @@ func decodeJSON(l *lua.LState, text string, o *jsonOptions) lua.LValue {
 	if len(text) >= 2 && (text[0] == 0 || text[1] == 0) {
 		l.RaiseError("JSON parser does not support UTF-16 or UTF-32")
 	}
-	d := &jsonDecoder{jsonOptions: o, l: l, text: text}
+	d := &jsonDecoder{jsonOptions: o, l: l, run: runOf(l), text: text}
 	v := d.value(d.next())
 	if t := d.next(); t.kind != "T_END" {
 		d.unexpected("the end", t)
@@ -60,6 +61,8 @@ func (d *jsonDecoder) value(t token) lua.LValue {
 
 func (d *jsonDecoder) array() lua.LValue {
 	out := d.l.NewTable()
+	d.run.hold(out)
+	defer d.run.drop()
 	t := d.next()
 	if t.kind == "T_ARR_END" {
 		return out
@@ -78,6 +81,8 @@ func (d *jsonDecoder) array() lua.LValue {
 
 func (d *jsonDecoder) object() lua.LValue {
 	out := d.l.NewTable()
+	d.run.hold(out)
+	defer d.run.drop()
 	t := d.next()
 	if t.kind == "T_OBJ_END" {
 		return out

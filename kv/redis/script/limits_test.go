@@ -142,7 +142,7 @@ func testLargeCopiesAreRefused(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		_, err := Run(context.Background(), s, nil, nil, &replyHost{reply: c.reply})
 		runtime.ReadMemStats(&after)
-		if allocated := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, ErrMemory) || allocated > MaxGrowth/4 {
+		if allocated := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, ErrMemory) || allocated > MaxMemory/4 {
 			t.Errorf("%s: error %v after %d MiB", c.text, err, allocated>>20)
 		}
 	}

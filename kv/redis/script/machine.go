@@ -165,6 +165,12 @@ func (m *machine) abort(l *lua.LState, err error) {
 // execute runs a script; see Run.
 func (m *machine) execute(on *run, s *Script, keys, args [][]byte, host Host) (Result, error) {
 	m.run, m.host, m.script, m.resp, m.at, m.json = on, host, s, 2, "", defaultJSON
+	on.executing.Lock()
+	on.machine = m
+	defer func() {
+		on.machine = nil
+		on.executing.Unlock()
+	}()
 	m.random.Seed(rand.Uint64(), rand.Uint64()) // the last script may have chosen the seed
 	l := m.state
 	l.Env, l.G.Global = m.globalsProxy, m.globalsProxy

@@ -47,7 +47,7 @@ func search(l *lua.LState, places bool) int {
 
 func gmatch(l *lua.LState) int {
 	text, pattern, next := checkText(l, 1), checkText(l, 2), 0
-	l.Push(l.NewFunction(func(l *lua.LState) int {
+	iterate := func(l *lua.LState) int {
 		m := newMatcher(l, text, pattern)
 		for s := next; s <= len(text); s++ {
 			if end := m.from(s); end >= 0 {
@@ -59,8 +59,11 @@ func gmatch(l *lua.LState) int {
 		}
 		next = len(text) + 1
 		return 0
-	}))
-	return 1
+	}
+	if len(text)+len(pattern) < sharedString {
+		return results(l, l.NewFunction(iterate))
+	}
+	return results(l, l.NewClosure(iterate, l.Get(1), l.Get(2))) // as upvalues they count toward the script's footprint
 }
 
 func gsub(l *lua.LState) int {
@@ -75,8 +78,12 @@ func gsub(l *lua.LState) int {
 	pattern, anchored := strings.CutPrefix(pattern, "^")
 	m := newMatcher(l, text, pattern)
 	var out []byte
+	r := runOf(l)
+	outer := r.buffered
+	defer func() { r.buffered = outer }()
 	s, n := 0, 0
 	for n < limit {
+		r.buffered = outer + cap(out)
 		end := m.from(s)
 		if end >= 0 {
 			n++

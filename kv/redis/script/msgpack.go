@@ -137,28 +137,25 @@ func unpack(l *lua.LState, limit, offset int) int {
 	case offset > len(text):
 		l.RaiseError("Start offset %d greater than input length %d.", offset, len(text))
 	}
-	u := &unpacker{l: l, rest: []byte(text[offset:])}
-	var out []lua.LValue
-	for len(u.rest) > 0 && (all || len(out) < limit) {
-		out = append(out, u.value(0))
+	u := &unpacker{l: l, run: runOf(l), rest: []byte(text[offset:])}
+	first, n := l.GetTop()+1, 0
+	for ; len(u.rest) > 0 && (all || n < limit); n++ {
+		l.Push(u.value(0))
 	}
-	n := len(out)
 	if !all {
 		next := len(text) - len(u.rest)
 		if len(u.rest) == 0 {
 			next = -1
 		}
-		l.Push(lua.LNumber(next))
+		l.Insert(lua.LNumber(next), first)
 		n++
-	}
-	for _, v := range out {
-		l.Push(v)
 	}
 	return n
 }
 
 type unpacker struct {
 	l    *lua.LState
+	run  *run
 	rest []byte
 }
 
@@ -225,6 +222,8 @@ const smallTable = 32
 
 func (u *unpacker) array(n, depth int) lua.LValue {
 	out := u.l.CreateTable(min(n, smallTable), 0)
+	u.run.hold(out)
+	defer u.run.drop()
 	for i := range n {
 		out.RawSetInt(i+1, u.value(depth+1))
 	}
@@ -233,13 +232,22 @@ func (u *unpacker) array(n, depth int) lua.LValue {
 
 func (u *unpacker) table(n, depth int) lua.LValue {
 	out := u.l.CreateTable(0, min(n, smallTable))
+	u.run.hold(out)
+	defer u.run.drop()
 	for range n {
 		key := u.value(depth + 1)
-		value := u.value(depth + 1)
+		value := u.valueOf(key, depth+1)
 		if f, ok := key.(lua.LNumber); key == lua.LNil || ok && math.IsNaN(float64(f)) {
 			u.l.RaiseError("table index is nil or NaN")
 		}
 		out.RawSet(key, value)
 	}
 	return out
+}
+
+// valueOf reads the value of a key, which may be a large table itself.
+func (u *unpacker) valueOf(key lua.LValue, depth int) lua.LValue {
+	u.run.hold(key)
+	defer u.run.drop()
+	return u.value(depth)
 }

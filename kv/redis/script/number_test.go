@@ -25,7 +25,7 @@ func TestNumbersAsArguments(t *testing.T) {
 func TestResultsAreThoseOfAMD64(t *testing.T) {
 	for expression, want := range map[string]string{
 		`('abc'):sub(1, math.huge)`:           "",
-		`('abc'):sub(0/0)`:                    "",
+		`('abc'):sub(0/0)`:                    "abc",
 		`('abc'):sub(1.9, '2.9')`:             "ab",
 		`select('#', ('abc'):byte(1, 1e19))`:  "0",
 		`(pcall(select, math.huge, 1))`:       "false",

@@ -331,7 +331,7 @@ func (m *matcher) value(i, s, end int) lua.LValue {
 		if i > 0 {
 			m.l.RaiseError("invalid capture index")
 		}
-		return lua.LString(m.text[s:end])
+		return detach(m.text[s:end], m.text)
 	}
 	switch c := m.captures[i]; c.length {
 	case unfinished:
@@ -340,7 +340,7 @@ func (m *matcher) value(i, s, end int) lua.LValue {
 	case position:
 		return lua.LNumber(c.start + 1)
 	default:
-		return lua.LString(m.text[c.start : c.start+c.length])
+		return detach(m.text[c.start:c.start+c.length], m.text)
 	}
 }
 

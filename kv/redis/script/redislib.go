@@ -49,7 +49,7 @@ func (m *machine) call(l *lua.LState, raise bool) int {
 	if wrong != "" {
 		return m.answer(l, errorTable(l, wrong), raise)
 	}
-	reply, err := m.host.Call(args)
+	reply, err := m.callHost(args)
 	if err != nil {
 		m.abort(l, err)
 	}
@@ -57,6 +57,13 @@ func (m *machine) call(l *lua.LState, raise bool) int {
 	m.reserve(l, sizeOf(&reply))
 	value := m.value(l, reply)
 	return m.answer(l, value, raise && reply.Kind == kv.Error)
+}
+
+// callHost executes a command. It may wait for long, and the timer can measure the script meanwhile.
+func (m *machine) callHost(args [][]byte) (kv.Reply, error) {
+	m.run.executing.Unlock()
+	defer m.run.executing.Lock()
+	return m.host.Call(args)
 }
 
 // allows is redis.acl_check_cmd.

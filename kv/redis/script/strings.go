@@ -30,10 +30,27 @@ func (m *machine) replaceStrings() {
 		"lower":  func(l *lua.LState) int { return mapBytes(l, 'A', 'Z', 'a'-'A') },
 		"upper":  func(l *lua.LState) int { return mapBytes(l, 'a', 'z', 'a'-'A') },
 		"rep":    repeat,
+		"sub":    sub,
 	})
-	m.readIntegers(lib, 2, 3, "byte", "sub")
+	m.readIntegers(lib, 2, 3, "byte")
 	lib.RawSetString("dump", lua.LNil)
 	lib.RawSetString("__index", lua.LNil)
+}
+
+// sub is string.sub. The library's result would keep the whole string alive.
+func sub(l *lua.LState) int {
+	text, from, to := checkText(l, 1), checkInt(l, 2), optInt(l, 3, -1)
+	if from < 0 {
+		from += len(text) + 1
+	}
+	if to < 0 {
+		to += len(text) + 1
+	}
+	from, to = max(from, 1), min(to, len(text))
+	if from > to {
+		return results(l, lua.LString(""))
+	}
+	return results(l, detach(text[from-1:to], text))
 }
 
 // mapBytes switches the case of letters from..to.

@@ -157,13 +157,13 @@ func structUnpack(l *lua.LState) int {
 		case 'd':
 			out = append(out, lua.LNumber(math.Float64frombits(f.bytes(item))))
 		case 'c':
-			out = append(out, lua.LString(item))
+			out = append(out, detach(item, data))
 		case 's':
 			text, _, found := strings.Cut(data[pos:], "\x00")
 			if !found {
 				l.RaiseError("unfinished string in data")
 			}
-			out, size = append(out, lua.LString(text)), len(text)+1
+			out, size = append(out, detach(text, data)), len(text)+1
 		}
 		pos += size
 	}

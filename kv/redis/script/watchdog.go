@@ -10,7 +10,6 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"raftkv/kv"
-	"raftkv/kv/platform/memory"
 	"raftkv/kv/platform/timing"
 )
 
@@ -21,9 +20,6 @@ const (
 	// TimePerKey is added to MaxTime for each distinct key that a script uses, so that the host's limit on sizes decides
 	// whether a script over a large backlog succeeds, and not the speed of the machine.
 	TimePerKey = 40 * time.Microsecond
-	// MaxGrowth is by how many bytes the process may grow while a script runs. Lua's memory
-	// is the process's, so this is all that can be known of it.
-	MaxGrowth = 256 << 20
 	// MaxString bounds each string that a script makes.
 	MaxString = 64 << 20
 
@@ -50,13 +46,20 @@ type run struct {
 	context.Context
 	cancel       context.CancelCauseFunc
 	since        time.Time
-	sliceExpired atomic.Bool   // set by the timer
-	baseline     atomic.Uint64 // memory in use when it was first measured
-	keys         atomic.Int64  // see TimePerKey
-	holdsSlot    atomic.Bool   // one of longRunSlots
-	steps        int           // see goOn
-	doneCalls    int           // how often Done was called
+	sliceExpired atomic.Bool  // set by the timer
+	measureAt    atomic.Int64 // the size of the heap above which the script is measured; 0: not yet known
+	measureDue   atomic.Bool  // set by the timer
+	keys         atomic.Int64 // see TimePerKey
+	holdsSlot    atomic.Bool  // one of longRunSlots
+	steps        int          // see goOn
+	doneCalls    int          // how often Done was called
 	worker       timing.Yielder
+
+	executing   sync.Mutex   // guards the Lua state and these fields; see memory.go
+	machine     *machine     // nil before and after the execution
+	held        []lua.LValue // see hold
+	buffered    int          // bytes in the buffers of library functions that are calling back into Lua
+	wasMeasured bool
 
 	mu         sync.Mutex // keeps watch from seeing timer before it is set
 	timer      *time.Timer
@@ -76,11 +79,10 @@ func begin(parent context.Context) *run {
 func (r *run) watch() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.watchMemory()
 	switch {
 	case time.Since(r.since) > MaxTime+time.Duration(r.keys.Load())*TimePerKey:
 		r.cancel(ErrTime)
-	case !r.fits(0):
-		r.cancel(ErrMemory)
 	case r.Err() == nil:
 		r.idleSlices++
 		if !r.sliceExpired.Swap(true) {
@@ -92,49 +94,31 @@ func (r *run) watch() {
 	}
 }
 
-// fits reports whether the script may allocate that many more bytes.
-func (r *run) fits(bytes int) bool {
-	now := memory.InUse()
-	r.baseline.CompareAndSwap(0, now)
-	return bytes <= MaxGrowth && now+uint64(bytes) <= r.baseline.Load()+MaxGrowth //nolint:gosec // a size
-}
-
-// largeCopy is the size from which a copy is checked before it is made. The timer of the run sees smaller ones in time.
-const largeCopy = 1 << 20
-
-// reserve ends the run if a copy of so many bytes would take it over MaxGrowth. A function that copies many values
-// calls it first: the same string may be among them thousands of times, and no timer interrupts the function.
-func (m *machine) reserve(l *lua.LState, bytes int) {
-	if bytes >= largeCopy && !m.run.fits(bytes) {
-		m.abort(l, ErrMemory)
-	}
-}
-
-// reserveArguments is reserve for a copy of all arguments of a function.
-func (m *machine) reserveArguments(l *lua.LState) {
-	bytes := 0
-	for i := range l.GetTop() {
-		text, _ := l.Get(i + 1).(lua.LString)
-		bytes += len(text)
-	}
-	m.reserve(l, bytes)
-}
-
-// Done must be called only by the script's goroutine. It is also the point at which the script yields.
+// Done must be called only by the script's goroutine, under r.executing. It is also the point at which the script yields.
 func (r *run) Done() <-chan struct{} {
 	if r.doneCalls++; r.doneCalls&0x1ff == 0 {
 		r.worker.Yield()
 	}
 	if r.sliceExpired.Load() {
-		r.release()
-		select {
-		case longRunSlots <- struct{}{}:
-			r.sliceExpired.Store(false) // the wait was not its turn
-			r.holdsSlot.Store(true)
-		case <-r.Context.Done():
+		r.awaitTurn()
+		if r.measureDue.Load() {
+			r.measure(0)
 		}
 	}
 	return r.Context.Done()
+}
+
+// awaitTurn yields the slot to waiting scripts. The timer can measure the script meanwhile, so the total does not lag by a round of turns.
+func (r *run) awaitTurn() {
+	r.executing.Unlock()
+	defer r.executing.Lock()
+	r.release()
+	select {
+	case longRunSlots <- struct{}{}:
+		r.sliceExpired.Store(false) // the wait was not its turn
+		r.holdsSlot.Store(true)
+	case <-r.Context.Done():
+	}
 }
 
 func (r *run) release() {
@@ -147,11 +131,16 @@ func (r *run) stop() {
 	r.timer.Stop()
 	r.cancel(nil)
 	r.release()
+	if r.wasMeasured {
+		measured.forget(r)
+	}
 }
+
+func runOf(l *lua.LState) *run { return l.Context().(*run) }
 
 // checkCanceled raises a Lua error if the run has ended. Long-running library functions call it in their loops.
 func checkCanceled(l *lua.LState) {
-	r := l.Context().(*run)
+	r := runOf(l)
 	if r.steps++; r.steps&0xfff != 0 {
 		return
 	}
