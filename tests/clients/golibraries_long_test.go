@@ -145,9 +145,9 @@ func (p *goRedis) end() error {
 		var mu sync.Mutex // masters are asked at the same time
 		return p.rdb.ForEachMaster(p.ctx, func(ctx context.Context, master *redis.Client) error {
 			keys := master.Scan(ctx, 0, "*go-redis:*", 100).Iterator()
-			for keys.Next(ctx) {
+			for key := range keys.Vals(ctx) {
 				mu.Lock()
-				found = append(found, keys.Val())
+				found = append(found, key)
 				mu.Unlock()
 			}
 			return keys.Err()

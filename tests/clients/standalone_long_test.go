@@ -71,8 +71,8 @@ func testPipeline(ctx context.Context, t *testing.T, rdb *redis.Client, flush fu
 	}
 	seen := make(map[string]bool)
 	scan := rdb.Scan(ctx, 0, "p:*", 7).Iterator()
-	for scan.Next(ctx) {
-		seen[scan.Val()] = true
+	for key := range scan.Vals(ctx) {
+		seen[key] = true
 	}
 	found, err := rdb.Keys(ctx, "p:*").Result()
 	size, sizeErr := rdb.DBSize(ctx).Result()

@@ -51,8 +51,8 @@ func TestEightGroupsOnFiveNodes(t *testing.T) {
 		err := rdb.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
 			n, err := node.DBSize(ctx).Result()
 			size.Add(n)
-			for it := node.Scan(ctx, 0, "key:*", 7).Iterator(); it.Next(ctx); {
-				if _, twice := seen.LoadOrStore(it.Val(), true); !twice {
+			for key := range node.Scan(ctx, 0, "key:*", 7).Iterator().Vals(ctx) {
+				if _, twice := seen.LoadOrStore(key, true); !twice {
 					scanned.Add(1)
 				}
 			}

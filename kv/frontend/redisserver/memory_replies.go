@@ -29,7 +29,7 @@ import (
 //     reply is not closed early.
 //   - No write is executed for a client that has left during a wait: a pop would lose its elements.
 
-const errNoCredit kv.ReplyError = "BUSY other clients have not yet read their large replies (flag --client-memory); nothing was done, try again"
+const errNoCredit kv.ReplyError = "BUSY other clients have used up the memory for replies (flag --client-memory); nothing was done, try again"
 
 const (
 	// maxEstimate bounds the credit for an estimate, which for streams and ranges may be far too high.

@@ -128,7 +128,8 @@ func (r *run) endBatch(need, roundTime int64) {
 func (r *run) readLarge(c *conn, last readBatch) {
 	var granted bool
 	if limits.Long(r.reads[len(r.replies)]) {
-		if granted = c.awaitCredit(last.largeNext); granted {
+		granted = c.awaitCredit(last.largeNext)
+		if granted {
 			timing.RunLong(c.server.opts.Hurry, func() { r.readLong(c) })
 		}
 	} else {

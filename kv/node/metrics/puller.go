@@ -45,21 +45,22 @@ var (
 	descIn       = desc("network_in_bytes_total", "Bytes read from Redis clients.")
 	descOut      = desc("network_out_bytes_total", "Bytes written to Redis clients.")
 	descProtocol = desc("protocol_errors_total", "Connections closed because of malformed input.")
-	descSlow     = desc("slow_readers_total", "Connections closed because their client did not read, or stalled while others waited for its memory.")
+	descSlow     = desc("slow_readers_total", "Connections closed because their client did not read, or stalled under overload.")
 
 	descUnhealthy = desc("unhealthy", "1 while the node has the condition: disk_full, slow_disk, uncommitted (it leads without progress), "+
 		"cut_link, unserved (it reaches no leader of a group), entries_lost (it has resigned for that) or stopping.", "condition")
 
-	descMemory       = desc("memory_state_bytes", "Estimated memory of all groups' states.")
-	descLimit        = desc("memory_limit_bytes", "Bytes of state beyond which writes are refused; 0: no limit.")
 	descClientMemory = desc("client_memory_bytes", "Memory that clients cause beyond their free allowance: input, replies, pushes, "+
 		"or forwarded (replies for other nodes).", "kind")
 	descClientLimit    = desc("client_memory_limit_bytes", "The budget for that memory: see --client-memory.")
 	descClientsWaiting = desc("client_memory_waiting", "Clients that wait for a part of that budget.")
-	descDiskFree       = desc("disk_free_bytes", "What the data folder's file system has left.")
-	descRefuses        = desc("writes_refused", "1 while the node refuses clients' writes, for example because its disk or its memory is nearly full.")
-	descDropped        = desc("log_lines_dropped_total", "Lines of the node log that were dropped to spare the data path.")
-	descCertDays       = desc("certificate_days_left", "Days until the node's certificate, or its CA's, ends; less than 0 afterwards. There only with TLS.")
+
+	descMemory   = desc("memory_state_bytes", "Estimated memory of all groups' states.")
+	descLimit    = desc("memory_limit_bytes", "Bytes of state beyond which writes are refused; 0: no limit.")
+	descDiskFree = desc("disk_free_bytes", "What the data folder's file system has left.")
+	descRefuses  = desc("writes_refused", "1 while the node refuses clients' writes, for example because its disk or its memory is nearly full.")
+	descDropped  = desc("log_lines_dropped_total", "Lines of the node log that were dropped to spare the data path.")
+	descCertDays = desc("certificate_days_left", "Days until the node's certificate, or its CA's, ends; less than 0 afterwards. There only with TLS.")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
