@@ -50,7 +50,10 @@ func TestPausedReadersStayWithinTheBudget(t *testing.T) {
 	}
 	for _, id := range c.IDs() {
 		node, hasCopy := c.At(id), slices.ContainsFunc(g.Replicas, func(r wire.ReplicaStatus) bool { return r.Node == id })
-		for _, path := range []string{"GET", "MULTI", "HTTP"} {
+		for _, path := range []string{"GET", "MULTI", "GET behind SET", "HTTP"} {
+			if path == "GET behind SET" && id == g.Leader {
+				continue // the read shares the write's entry, and its reply refers to the stored value
+			}
 			t.Run(fmt.Sprintf("%s at %s, with a copy: %v", path, id, hasCopy), func(t *testing.T) {
 				var all sync.WaitGroup
 				defer all.Wait()
@@ -98,8 +101,11 @@ func readPausedOverRedis(addr, path string, resume <-chan struct{}) (string, err
 	}
 	defer conn.Close()
 	commands := [][]string{{"GET", "k"}}
-	if path == "MULTI" {
+	switch path {
+	case "MULTI":
 		commands = [][]string{{"MULTI"}, {"GET", "k"}, {"EXEC"}}
+	case "GET behind SET":
+		commands = [][]string{{"SET", "other", "1"}, {"GET", "k"}}
 	}
 	err = conn.SendAll(commands)
 	<-resume

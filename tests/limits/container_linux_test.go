@@ -48,8 +48,8 @@ for f in memory.max memory/memory.limit_in_bytes; do ln -s "$0" /sys/fs/cgroup/$
 	return c, resize
 }
 
-// numberAfter returns the number that follows a label at the start of a line.
-func numberAfter(t *testing.T, text []byte, label string) int64 {
+// fieldAfter returns the number that follows a label at the start of a line.
+func fieldAfter(t *testing.T, text []byte, label string) int64 {
 	t.Helper()
 	found := regexp.MustCompile(`(?m)^` + label + `:\s*(\d+)`).FindSubmatch(text)
 	if found == nil {
@@ -78,7 +78,7 @@ func TestNodesShareTheContainersLimit(t *testing.T) {
 	conn := cluster.MustDial(t, c.At(c.Leader()).Redis)
 	defer conn.Close()
 	fillUntilOOM(t, conn, limit/3/2)
-	if evicted := numberAfter(t, do(t, conn, "INFO").Str, "evicted_keys"); evicted != 0 {
+	if evicted := fieldAfter(t, do(t, conn, "INFO").Str, "evicted_keys"); evicted != 0 {
 		t.Errorf("%d keys were evicted", evicted)
 	}
 }
@@ -88,11 +88,11 @@ func TestFolderAboveTheContainersLimit(t *testing.T) {
 	c, resize := inContainer(t, limit, cluster.Options{Nodes: 1})
 	conn := dial(t, c)
 	fillUntilOOM(t, conn, limit/2)
-	before := numberAfter(t, do(t, conn, "INFO").Str, "maxmemory")
+	before := fieldAfter(t, do(t, conn, "INFO").Str, "maxmemory")
 
 	resize(limit * 3 / 4)
 	c.Eventually("the limit follows the container's", func() error {
-		if now := numberAfter(t, do(t, conn, "INFO").Str, "maxmemory"); now == 0 || now >= before {
+		if now := fieldAfter(t, do(t, conn, "INFO").Str, "maxmemory"); now == 0 || now >= before {
 			return fmt.Errorf("maxmemory is %d, and was %d", now, before)
 		}
 		return nil
@@ -114,7 +114,7 @@ func TestFolderAboveTheContainersLimit(t *testing.T) {
 
 func TestZeroTurnsTheContainersLimitOff(t *testing.T) {
 	c, _ := inContainer(t, 256<<20, cluster.Options{Nodes: 1, Flags: []string{"--max-memory=0"}})
-	if limit := numberAfter(t, do(t, dial(t, c), "INFO").Str, "maxmemory"); limit != 0 {
+	if limit := fieldAfter(t, do(t, dial(t, c), "INFO").Str, "maxmemory"); limit != 0 {
 		t.Errorf("maxmemory is %d", limit)
 	}
 }

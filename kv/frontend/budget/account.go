@@ -79,11 +79,14 @@ func (a *Account) TrySpare(k Kind, n int64) bool { return a.Covers(k, n) || a.tr
 // Try raises a credit to n bytes if Acquire would not have to wait.
 func (a *Account) Try(k Kind, n int64) bool { return a.Covers(k, n) || a.try(k, n, true) }
 
-func (a *Account) try(k Kind, n int64, overdraft bool) bool {
+func (a *Account) try(k Kind, n int64, needed bool) bool {
 	b, s := a.budget, &a.budget.shares[k]
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	ok := s.queue.Len() == 0 && (s.fits(a, k, n) || overdraft && s.overdrawn == nil) || overdraft && b.hasOverdraft(a, k)
+	ok := s.queue.Len() == 0 && s.fits(a, k, n)
+	if needed {
+		ok = s.fits(a, k, n) || s.queue.Len() == 0 && s.overdrawn == nil || b.hasOverdraft(a, k)
+	}
 	if ok {
 		b.set(a, k, n)
 	}
@@ -95,6 +98,14 @@ func (a *Account) Stall() {
 	if a != nil {
 		a.stalledSince.Store(time.Now().UnixNano())
 	}
+}
+
+func (a *Account) stalledFor(now time.Time) time.Duration {
+	since := a.stalledSince.Load()
+	if since == 0 {
+		return 0
+	}
+	return now.Sub(time.Unix(0, since))
 }
 
 // Progress restarts the time of a stall, if there is one.
@@ -161,7 +172,7 @@ func (a *Account) submit(r *Request) *Request {
 	defer b.mu.Unlock()
 	r.position = s.queue.PushBack(r)
 	s.waiting.Add(1) // before the check: Dequeue frees memory without the lock, and then looks for waiters
-	if s.queue.Len() == 1 && b.mayGrant(r) || r.kind != Pushes && b.hasOverdraft(a, r.kind) {
+	if b.mayGrant(r) || r.kind != Pushes && b.hasOverdraft(a, r.kind) {
 		b.dequeue(r)
 		b.grant(r)
 		return nil
@@ -195,11 +206,12 @@ func (r *Request) End() (granted bool) {
 
 // Acquire waits for a credit of n bytes. It returns false if ctx ends first.
 func (a *Account) Acquire(ctx context.Context, k Kind, n int64) bool {
-	if a.Try(k, n) {
-		return true
-	}
+	return a.Try(k, n) || await(ctx, func(wake func()) *Request { return a.Request(k, n, wake) })
+}
+
+func await(ctx context.Context, submit func(wake func()) *Request) bool {
 	granted := make(chan struct{})
-	r := a.Request(k, n, func() { close(granted) })
+	r := submit(func() { close(granted) })
 	if r != nil {
 		select {
 		case <-granted:

@@ -1,5 +1,5 @@
 // Package budget bounds the memory that all clients of a node cause together. Each client has an Account, and gets credit before
-// the memory is allocated. When none is left it waits, in the order of arrival.
+// the memory is allocated. When none is left it waits.
 //
 // The budget has a fixed share for each Kind. Invariants:
 //
@@ -8,6 +8,8 @@
 //     still runs. The others do not wait for its bytes.
 //   - An account with an overdraft never waits, for that kind or a later one. The first waiter gets the overdraft when it is free.
 //     So accounts that hold credit and need more, such as growing transactions, cannot deadlock.
+//   - A request that fits passes those that do not, and an eighth of each share is only for modest ones. So slow clients with large
+//     values do not hold up all others. Nobody starves, because the overdraft goes in the order of arrival.
 //   - Kinds are awaited in the order of their constants. Requests of other nodes have the last kind, and their accounts wait for no
 //     client and no other node's budget. So two nodes cannot deadlock either.
 //   - Memory that exists already is counted without waiting (Account.Set), and delays later work. The state machine never waits.
@@ -53,7 +55,6 @@ const (
 type Budget struct {
 	limit       int64
 	maxBuilders int
-	behind      atomic.Int64 // accounts whose unread messages exceed Free
 
 	mu      sync.Mutex
 	shares  [kinds]share
@@ -125,10 +126,10 @@ func (b *Budget) CloseStalled(now time.Time) (closed int) {
 				holds, wanted = true, wanted || b.Contended(k) || k == Pushes && b.pushesOverflow()
 			}
 		}
-		switch since := a.stalledSince.Load(); {
+		switch {
 		case !holds:
 			b.forget(a)
-		case wanted && since != 0 && now.Sub(time.Unix(0, since)) > StallTimeout:
+		case wanted && a.stalledFor(now) > StallTimeout:
 			a.stalledSince.Store(0)
 			a.client.Expel()
 			closed++
@@ -149,12 +150,21 @@ func (b *Budget) forget(a *Account) {
 	delete(b.holders, a)
 }
 
+// room returns the most that the share may hold together with a credit of n bytes.
+func (s *share) room(n int64) int64 {
+	if modest := n <= s.limit/32; modest {
+		return s.limit
+	}
+	return s.limit - s.limit/8
+}
+
 // fits reports whether the share has room if a's credit becomes n bytes.
 func (s *share) fits(a *Account, k Kind, n int64) bool {
-	if s.overdrawn == a {
-		return s.used.Load()+n <= s.limit
+	others := s.used.Load()
+	if s.overdrawn != a {
+		others -= a.Held(k)
 	}
-	return s.used.Load()-a.Held(k)+n <= s.limit
+	return others+n <= s.room(n)
 }
 
 // hasOverdraft reports whether a has the overdraft of k or an earlier kind. b.mu must be held.
@@ -180,24 +190,23 @@ func (b *Budget) set(a *Account, k Kind, n int64) {
 		return
 	}
 	b.remember(a)
-	if s.overdrawn == nil && s.used.Load()+n > s.limit {
+	if s.overdrawn == nil && s.used.Load()+n > s.room(n) {
 		s.overdrawn = a
 	} else {
 		s.used.Add(n)
 	}
 }
 
-// admit grants the first requests of a kind, as far as there is room. b.mu must be held.
+// admit grants the requests of a kind for which there is room, the oldest first. b.mu must be held.
 func (b *Budget) admit(k Kind) {
-	s := &b.shares[k]
-	for s.queue.Len() > 0 {
-		r := s.queue.Front().Value.(*Request)
-		if !b.mayGrant(r) {
-			return
+	for next := b.shares[k].queue.Front(); next != nil; {
+		r := next.Value.(*Request)
+		next = next.Next()
+		if b.mayGrant(r) {
+			b.dequeue(r)
+			b.grant(r)
+			r.wake()
 		}
-		b.dequeue(r)
-		b.grant(r)
-		r.wake()
 	}
 }
 
@@ -209,7 +218,8 @@ func (b *Budget) mayGrant(r *Request) bool {
 	case r.builds && s.builders >= b.maxBuilders:
 		return false
 	}
-	return s.overdrawn == nil || s.overdrawn == r.account || s.fits(r.account, r.kind, r.bytes)
+	a, first := r.account, s.queue.Front() == r.position
+	return first && s.overdrawn == nil || s.overdrawn == a || r.bytes <= a.Held(r.kind) || s.fits(a, r.kind, r.bytes)
 }
 
 func (b *Budget) grant(r *Request) {

@@ -16,12 +16,12 @@ type client struct{ expelled bool }
 
 func (c *client) Expel() { c.expelled = true }
 
-// full returns a budget whose 2 MiB of input and whose overdraft are taken.
+// full returns a budget with 2 MiB for input, in which large requests have taken all that they may.
 func full(t *testing.T) (b *Budget, inShare, overdrawn *Account) {
 	t.Helper()
 	b = New(8 * mib)
 	inShare, overdrawn = b.Open(new(client)), b.Open(new(client))
-	if !inShare.TrySpare(Input, 2*mib) || overdrawn.TrySpare(Input, mib) || !overdrawn.Try(Input, 100*mib) {
+	if !inShare.TrySpare(Input, 2*mib*7/8) || overdrawn.TrySpare(Input, mib) || !overdrawn.Try(Input, 100*mib) {
 		t.Fatalf("usage %+v", b.Usage())
 	}
 	return b, inShare, overdrawn
@@ -30,12 +30,12 @@ func full(t *testing.T) (b *Budget, inShare, overdrawn *Account) {
 func TestSmallAmountsAreNotCounted(t *testing.T) {
 	b, _, _ := full(t)
 	before := b.Usage()
-	if a := b.Open(nil); !a.TrySpare(Input, Free) || a.Try(Input, Free+1) || b.Usage() != before {
+	if a := b.Open(nil); !a.TrySpare(Input, Free) || b.Usage() != before {
 		t.Errorf("usage %+v, was %+v", b.Usage(), before)
 	}
 }
 
-func TestRequestsAreGrantedInOrder(t *testing.T) {
+func TestOverdraftGoesInOrderAndModestRequestsPass(t *testing.T) {
 	b, inShare, overdrawn := full(t)
 	var granted string
 	request := func(name string, bytes int64) *Request {
@@ -43,16 +43,17 @@ func TestRequestsAreGrantedInOrder(t *testing.T) {
 	}
 	withdrawn := request("x", 50*mib)
 	request("a", 50*mib)
-	request("b", mib)
-	inShare.Close()
-	if granted != "" || b.Open(nil).Try(Input, mib) {
-		t.Fatalf("%q, or a new request, has passed the first one", granted)
+	request("b", 40*mib)
+	request("c", mib)
+	if modest := b.Open(nil); modest.TrySpare(Input, 2*Free) || !modest.Try(Input, 2*Free) {
+		t.Error("a modest request must pass, unless it can do with less")
 	}
+	inShare.Close()
 	if withdrawn.End() {
 		t.Error("a withdrawn request was granted")
 	}
 	overdrawn.Close()
-	if u := b.Usage(); granted != "ab" || u.Waiting != 0 || u.Total() != 51*mib {
+	if u := b.Usage(); granted != "ca" || u.Waiting != 1 || u.Total() != 51*mib+2*Free {
 		t.Errorf("granted %q, usage %+v", granted, u)
 	}
 }
@@ -131,19 +132,27 @@ func TestMessageCountsOnce(t *testing.T) {
 	}
 }
 
-func TestOverflowRefusesOnlyReceiversThatAreFarBehind(t *testing.T) {
-	b := New(8 * mib)
-	slow, fast := b.Open(nil), b.Open(nil)
-	for slow.Enqueue(&Message{Bytes: make([]byte, mib)}) {
-		if b.Usage().Total() > b.MaxPushes()+2*mib {
-			t.Fatal("there is no limit")
+func TestOverflowRefusesOnlyReceiversThatStallOrAreFarBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(8 * mib)
+		slow, stalled, fast := b.Open(nil), b.Open(nil), b.Open(nil)
+		stalled.Enqueue(&Message{Bytes: make([]byte, 2*Free)})
+		stalled.Stall()
+		time.Sleep(time.Second)
+		for slow.Enqueue(&Message{Bytes: make([]byte, mib)}) {
+			if b.Usage().Total() > b.MaxPushes()+2*mib {
+				t.Fatal("there is no limit")
+			}
 		}
-	}
-	for range 3 {
-		if !fast.Enqueue(&Message{Bytes: make([]byte, 2*Free)}) {
-			t.Fatal("a receiver is refused for another one's backlog")
+		if stalled.Enqueue(&Message{Bytes: []byte("x")}) {
+			t.Error("a stalled receiver gets more")
 		}
-	}
+		for range 3 {
+			if !fast.Enqueue(&Message{Bytes: make([]byte, mib)}) {
+				t.Fatal("a receiver is refused for another one's backlog")
+			}
+		}
+	})
 }
 
 // Accounts grow step by step while they hold credit. All must finish, within the share and one overdraft.

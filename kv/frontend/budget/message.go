@@ -1,15 +1,23 @@
 package budget
 
-import "sync/atomic"
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
 
 // Messages are queued without waiting, because the state machine sends some of them. Two rules bound them instead:
 //
 //   - Beyond the share, a publisher waits before its next command, if one of its receivers is behind.
-//   - Beyond twice the share, a receiver that is further behind than the average gets no more, and must be closed. Only senders
-//     that cannot wait get that far: key events, invalidations, MONITOR and other nodes.
+//   - Beyond twice the share, a receiver gets no more and must be closed, if it has stalled or has that much unread itself. Only
+//     senders that cannot wait get so far: key events, invalidations and MONITOR.
 
-// queueEntryBytes is the memory of a message in one more queue, with room for the queue's growth.
-const queueEntryBytes = 16
+const (
+	// queueEntryBytes is the memory of a message in one more queue, with room for the queue's growth.
+	queueEntryBytes = 10
+	// overflowStall is StallTimeout beyond twice the share.
+	overflowStall = 500 * time.Millisecond
+)
 
 // Message is an encoded push. All its receivers share it, and it counts once.
 type Message struct {
@@ -25,7 +33,7 @@ func (m *Message) size() int64 { return int64(len(m.Bytes)) + queueEntryBytes }
 // Enqueue counts a message that the client has not read. It returns false, and counts nothing, if the client must be closed instead.
 func (a *Account) Enqueue(m *Message) bool {
 	b, s := a.budget, &a.budget.shares[Pushes]
-	if held := a.Held(Pushes); held > Free && b.pushesOverflow() && held*b.behind.Load() >= s.used.Load()/2 {
+	if held := a.Held(Pushes); held > b.MaxPushes() || held > Free && b.pushesOverflow() && a.stalledFor(time.Now()) > overflowStall {
 		return false
 	}
 	added := int64(queueEntryBytes)
@@ -36,7 +44,6 @@ func (a *Account) Enqueue(m *Message) bool {
 	if held := a.held[Pushes].Add(m.size()); held > Free {
 		m.Delayed = true
 		if held-m.size() <= Free {
-			b.behind.Add(1)
 			b.mu.Lock()
 			defer b.mu.Unlock()
 			b.remember(a)
@@ -48,9 +55,7 @@ func (a *Account) Enqueue(m *Message) bool {
 // Dequeue undoes Enqueue, when the message has been sent or dropped.
 func (a *Account) Dequeue(m *Message) {
 	b, s := a.budget, &a.budget.shares[Pushes]
-	if held := a.held[Pushes].Add(-m.size()); held <= Free && held+m.size() > Free {
-		b.behind.Add(-1)
-	}
+	a.held[Pushes].Add(-m.size())
 	freed := int64(queueEntryBytes)
 	if m.queues.Add(-1) == 0 {
 		freed += m.size()
@@ -70,7 +75,10 @@ func (a *Account) RequestPublish(wake func()) *Request {
 	return a.submit(&Request{kind: Pushes, wake: wake})
 }
 
+// AwaitPublish waits for RequestPublish, or for the end of ctx.
+func (a *Account) AwaitPublish(ctx context.Context) { await(ctx, a.RequestPublish) }
+
 func (b *Budget) pushesOverflow() bool { return b.shares[Pushes].used.Load() > b.MaxPushes() }
 
-// MaxPushes returns the bytes of unread messages beyond which receivers are closed at once.
+// MaxPushes returns the bytes of unread messages beyond which receivers are closed.
 func (b *Budget) MaxPushes() int64 { return 2 * b.shares[Pushes].limit }

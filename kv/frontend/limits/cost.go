@@ -49,6 +49,9 @@ func (e Cost) With(g routing.Group, cmd command.Parsed, maxValue int) Cost {
 	if !spec.Write() {
 		return e
 	}
+	if spec.Name == "getex" && !g.Serving() { // unlike a pop, it can return the same value to any number of clients
+		e = e.withForwardedRead(g, cmd)
+	}
 	e.Estimate.AddWrite(len(args))
 	size := min(minResultSize(spec.Name, args), maxValue)
 	if e.largestValue = max(e.largestValue, size); amplifies && size > agreed.FreeData {

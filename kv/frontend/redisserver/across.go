@@ -127,6 +127,7 @@ func (c *conn) executeAlone(cmd command.Parsed) kv.Reply {
 	if cmd.Inner == nil {
 		return c.replyOf(t, c.executeTransaction(t))
 	}
+	c.noteWrite(true)
 	// The group of a session answers a repetition, and refuses a new command on other slots.
 	askSession := func() kv.Reply {
 		return c.localOrProxied(cmd.Slot, cmd.Args, func() kv.Reply {
@@ -161,7 +162,6 @@ func (c *conn) transactionOf(commands ...command.Parsed) *transaction {
 
 // replyOf returns the reply to EXEC, or to the first command of a transaction from transactionOf.
 func (c *conn) replyOf(t *transaction, all kv.Reply) kv.Reply {
-	c.owesWriteReply = c.owesWriteReply || t.mayWrite()
 	if t.active {
 		return c.finishTransaction(t, all)
 	}

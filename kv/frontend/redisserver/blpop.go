@@ -156,7 +156,6 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
 	}
-	cmd = c.releaseInputWhileBlocked(cmd)
 	b := &blockedCommand{
 		unblocked: make(chan unblockRequest), done: make(chan struct{}), notified: make(chan struct{}, 1),
 		Parsed: cmd, barrier: c.streamStart, arrival: c.arrival,
@@ -165,6 +164,8 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 	if c.flush() != nil {
 		return true
 	}
+	cmd = c.releaseInputWhileBlocked(cmd)
+	b.Parsed = cmd
 	if c.proxy != nil {
 		timeout = cmp.Or(c.proxy.request.Timeout, timeout)
 	}
@@ -172,7 +173,7 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 		b.deadline = time.Now().Add(timeout)
 	}
 	r := c.waitForReply(b)
-	c.owesWriteReply = c.owesWriteReply || cmd.Spec.Write()
+	c.noteWrite(cmd.Spec.Write())
 	c.countCommand(cmd, &r)
 	c.selectReplyFault(b.Parsed, &r)
 	c.reply(r)

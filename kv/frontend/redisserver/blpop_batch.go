@@ -182,7 +182,7 @@ func (b *popBatch) setResult(w *waiter, r kv.Reply) (final bool) {
 	busy := r.Kind == kv.Error && kv.ReplyError(r.Str).Code() == kv.ErrBusy.Code()
 	switch {
 	case b.server.ctx.Err() != nil:
-	case busy && w.Blocked():
+	case busy && (w.Blocked() || kv.ReplyError(r.Str) == errNoCredit):
 		b.retries = true
 		return false
 	case (busy || isUnavailable(&r)) && w.failingFor+time.Since(b.began) < routing.HandoverTimeout:

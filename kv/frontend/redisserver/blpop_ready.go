@@ -29,7 +29,7 @@ func (p *readyPops) of(slot uint16) *atomic.Int32 { return &p[int(slot)%len(p)] 
 // take the way of blpop.go, or would block.
 func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	c, s := t.conn, t.conn.server
-	if !c.isAlone() || c.departed || c.proxy != nil || cmd.Spec.ReadsStreams() || mostElementsOf(cmd) > 1 {
+	if !c.isAlone() || c.proxy != nil || cmd.Spec.ReadsStreams() || mostElementsOf(cmd) > 1 {
 		return false
 	}
 	g := c.groupToShare(cmd.Slot)
@@ -51,6 +51,10 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 		mayPop = err == nil && elementsFor(g, cmd) >= rank
 	}
 	if mayPop && t.write(g, cmd, raw) {
+		if !t.pending() { // it was refused
+			ready.Add(-1)
+			return true
+		}
 		t.pop, t.runs[0].proposal.Valid = ready, c.mayStillPop
 		s.Stats.Paths.AddPop.Add(1)
 		return true

@@ -291,7 +291,7 @@ func (t *turn) write(g routing.Group, cmd command.Parsed, raw []byte) bool {
 	most := t.conn.server.opts.MaxValue
 	cost := r.cost.With(g, cmd, most)
 	full := (len(r.proposal.Commands)+len(raw) > maxTurnBytes || cost.ExceedsProposal()) && len(r.proposal.Ends) > 0
-	if full || t.mustReadFirst(r) || t.conn.departed || !r.trySpareFor(cost) {
+	if full || t.mustReadFirst(r) || t.conn.wouldLose(cmd.Spec) || !r.trySpareFor(cost) {
 		if !t.settled() {
 			return false
 		}
@@ -300,7 +300,7 @@ func (t *turn) write(g routing.Group, cmd command.Parsed, raw []byte) bool {
 		if t.conn.inline && !t.conn.tryCredit(estimateOf(cost)) {
 			return false
 		}
-		if !t.conn.awaitWriteCredit(estimateOf(cost)) {
+		if !t.conn.awaitCredit(estimateOf(cost)) || t.conn.wouldLose(cmd.Spec) {
 			return t.conn.refuse(cmd.Spec, errNoCredit)
 		}
 		r = t.runOf(g, nil)

@@ -43,8 +43,8 @@ type conn struct {
 	// See memory.go and memory_replies.go.
 	memory           *budget.Account // nil: the connection is the node's own
 	aheadRequest     *budget.Request // for the credit to read ahead, while a write is blocked
-	owesWriteReply   bool            // the output or the socket may hold the reply of a write
-	departed         bool            // the client has closed its side during a wait for credit, so its writes are refused
+	owesWriteReply   atomic.Bool     // a write is pending, or the output or the socket may hold its reply
+	departed         bool            // the client has closed its side during a wait for credit: see wouldLose
 	lastProxiedBytes int64           // the expected replies of the next proxied read
 	outpaces         bool            // a receiver of its last messages is behind
 	bulky            atomic.Bool     // it has buffers that trim would free

@@ -5,7 +5,6 @@ import (
 
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/redis/resp"
-	"raftkv/kv/replication/fsm"
 )
 
 // FuzzDeliverMessage takes what another node says that its clients have published.
@@ -14,6 +13,6 @@ func FuzzDeliverMessage(f *testing.F) {
 	f.Add([]byte("*0\r\n*1\r\n$7\r\npublish\r\n"))
 	s := redisserver.New(&fakeNode{}, redisserver.Options{})
 	f.Fuzz(func(_ *testing.T, said []byte) {
-		_ = fsm.EachCommand(said, s.DeliverMessage) // only a panic is wrong
+		_ = s.DeliverMessages(said) // only a panic is wrong
 	})
 }

@@ -38,7 +38,7 @@ func exec(c *conn, _ [][]byte) kv.Reply {
 	if err != "" {
 		return err.Reply()
 	}
-	return c.replyOf(t, c.executeTransaction(t))
+	return c.finishTransaction(t, c.executeTransaction(t))
 }
 
 // takeTransaction ends the connection's transaction, and returns it or the reason why EXEC refuses it.

@@ -23,23 +23,36 @@ const (
 	// idleOutputBytes and idleSteps are the most output buffer and pipeline that an idle connection keeps memory for.
 	idleOutputBytes = 4 << 10
 	idleSteps       = 16
+	// maxReadAheadWait replaces the write timeout while a connection waits for the credit to read ahead.
+	maxReadAheadWait = 10 * time.Minute
 	// pushInterval is how often a connection sends its pushes while it waits for credit.
 	pushInterval = 20 * time.Millisecond
 )
 
-// await submits a request for credit, and waits until it is granted. It returns false if ctx or the server ends first, or after the
-// timeout unless that is 0. waited is false if the request was granted at once.
-func (c *conn) await(ctx context.Context, timeout time.Duration, submit func(wake func()) *budget.Request) (granted, waited bool) {
+// sendsOwnPushes reports whether messages for the client wait while the connection does.
+func (c *conn) sendsOwnPushes() bool {
+	return c.inLoop() && (c.tracked != nil || c.monitors || c.hears.Any())
+}
+
+// creditWait describes a wait for credit. It ends early with ctx or the server, and after the timeout unless that is 0.
+type creditWait struct {
+	ctx     context.Context
+	timeout time.Duration
+	pushes  bool // they are sent meanwhile, which may block
+}
+
+// await submits a request for credit, and waits until it is granted. waited is false if that happened at once.
+func (c *conn) await(w creditWait, submit func(wake func()) *budget.Request) (granted, waited bool) {
 	woken := make(chan struct{})
 	request := submit(func() { close(woken) })
 	if request == nil {
 		return true, false
 	}
 	var late, push <-chan time.Time
-	if timeout > 0 {
-		late = time.After(timeout)
+	if w.timeout > 0 {
+		late = time.After(w.timeout)
 	}
-	if c.inLoop() && (c.tracked != nil || c.monitors || c.hears.Any()) {
+	if w.pushes {
 		push = time.Tick(pushInterval)
 	}
 	for waiting := true; waiting; {
@@ -50,18 +63,18 @@ func (c *conn) await(ctx context.Context, timeout time.Duration, submit func(wak
 			waiting = c.flushOutput() == nil
 		case <-woken:
 		case <-late:
-		case <-ctx.Done():
+		case <-w.ctx.Done():
 		case <-c.server.ctx.Done():
 		}
 	}
 	return request.End(), true
 }
 
-// inputCredit returns the credit for a MULTI queue and so many bytes of the inbox. Parsed commands take more than their bytes.
+// inputCredit returns the credit for a MULTI queue and so many bytes of the inbox. The parsed commands of a turn take more than their bytes.
 func (c *conn) inputCredit(inbox int) int64 {
 	bytes := 0
 	if inbox > budget.Free {
-		bytes = inbox + inbox/2
+		bytes = inbox + 2*min(inbox, maxTurnBytes)
 	}
 	if c.multi.active {
 		bytes += 2 * c.multi.bytes
@@ -78,8 +91,8 @@ func (c *conn) admitInput() bool {
 		c.args, c.turn.arena = nil, nil // both point into the buffer, the arena also beyond its length
 	}
 	c.releaseReplies()
-	if c.inbox.Len() == 0 {
-		c.owesWriteReply = false
+	if c.inbox.Len() == 0 && c.owesWriteReply.Load() {
+		c.owesWriteReply.Store(false)
 	}
 	if !c.bulky.Load() && (c.inbox.Grown() || cap(c.out) > idleOutputBytes || cap(c.turn.steps) > idleSteps) {
 		c.bulky.Store(true)
@@ -98,7 +111,7 @@ func (c *conn) admitInput() bool {
 	}
 	c.memory.Set(budget.Input, need)
 	if c.inbox.Len() > 0 || c.multi.active {
-		c.memory.Stall()
+		c.memory.Stall() // the socket has all replies, and no unread input for which a close would discard them
 	}
 	return true
 }
@@ -106,7 +119,7 @@ func (c *conn) admitInput() bool {
 // awaitInputCredit gets the credit that admitInput has lacked. It returns false if the connection is to be closed.
 func (c *conn) awaitInputCredit() bool {
 	c.memory.Resume()
-	granted, _ := c.await(c.server.ctx, 0, func(wake func()) *budget.Request {
+	granted, _ := c.await(creditWait{c.server.ctx, 0, c.sendsOwnPushes()}, func(wake func()) *budget.Request {
 		return c.memory.Request(budget.Input, c.inputCredit(c.inbox.Need()), wake)
 	})
 	return granted
@@ -117,12 +130,13 @@ func (c *conn) awaitInputCredit() bool {
 func (c *conn) readAheadBuffer(wake func()) []byte {
 	need := c.inputCredit(c.inbox.Size()) + int64(c.inbox.NeedAhead())
 	if !c.memory.Covers(budget.Input, need) {
-		if c.aheadRequest != nil {
+		if c.aheadRequest != nil || c.blocked.Load() != nil {
 			return nil
 		}
 		c.aheadRequest = c.memory.Request(budget.Input, need, wake)
-		if c.aheadRequest != nil {
-			c.memory.Resume() // the client may be blocked in its own write, which is not its fault
+		if c.aheadRequest != nil { // the client may be blocked in its own write, which is not its fault
+			c.memory.Resume()
+			c.nc.SetWriteDeadline(time.Now().Add(maxReadAheadWait))
 			return nil
 		}
 	}
@@ -134,8 +148,11 @@ func (c *conn) readAheadBuffer(wake func()) []byte {
 }
 
 func (c *conn) endReadAhead() {
-	c.aheadRequest.End()
-	c.aheadRequest = nil
+	if c.aheadRequest != nil {
+		c.aheadRequest.End()
+		c.aheadRequest = nil
+		c.renewWriteDeadline()
+	}
 }
 
 // releaseInputWhileBlocked frees a large input buffer before a wait that may last for ever, and returns cmd without references to it.
@@ -164,7 +181,7 @@ func (c *conn) trim() {
 // readOrTrim reads input for a connection without an event loop. If it has large buffers and stays idle, it gives them back and
 // returns nothing.
 func (c *conn) readOrTrim(room []byte) (int, error) {
-	if !c.bulky.Load() {
+	if !c.bulky.Load() || c.inbox.Len() > 0 {
 		return c.nc.Read(room)
 	}
 	c.setReadDeadline(time.Now().Add(trimIdleTime))
@@ -189,6 +206,6 @@ func (c *conn) setReadDeadline(t time.Time) {
 func (c *conn) awaitSubscribersRoom() {
 	if c.outpaces {
 		c.outpaces = false
-		c.await(c.server.ctx, c.server.opts.WriteTimeout, c.memory.RequestPublish)
+		c.await(creditWait{c.server.ctx, c.server.opts.WriteTimeout, c.sendsOwnPushes()}, c.memory.RequestPublish)
 	}
 }

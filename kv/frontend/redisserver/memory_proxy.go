@@ -10,9 +10,9 @@ import (
 
 // The replies to proxied reads have credit at the client's node before they leave the leader. Otherwise those of all clients would be
 // on their way at once. A request names its credit, and the leader responds with the size of replies that exceed it. The sender then
-// waits for that much, and asks again. Invariant: only a request without effects names a credit.
+// waits for that much, and asks again. Invariant: the credit covers only reads that no write of the request follows.
 
-// errOverCredit begins such a response, and the size follows as an integer. No client sees it.
+// errOverCredit takes the place of these replies, and the size follows as an integer. No client sees it.
 const errOverCredit kv.ReplyError = "OVERCREDIT"
 
 // limitedTries is how often a request names its credit. The first size may be only a lower bound, and the second is exact.
@@ -47,9 +47,9 @@ func (c *conn) forwardWithCredit(repeatable bool, send func(maxReply int64) []kv
 // withMargin allows for the strings of a reply whose elements were counted, and for growth.
 func withMargin(bytes int64) int64 { return bytes + bytes/2 }
 
-// exceedsCredit reports whether the sender cannot take so many more bytes of replies. The response then has none.
+// exceedsCredit reports whether the sender cannot take so many more bytes of replies. The response then has only final ones.
 func (p *proxyConn) exceedsCredit(more int64) bool {
-	if p != nil && p.request != nil && p.request.MaxReply > 0 && p.replyBytes+more > p.request.MaxReply {
+	if p != nil && p.request != nil && p.request.MaxReply > 0 && p.answered >= p.request.Final && p.replyBytes+more > p.request.MaxReply {
 		p.overCredit = true
 		p.replyBytes += more
 		return true
@@ -59,22 +59,26 @@ func (p *proxyConn) exceedsCredit(more int64) bool {
 
 // addReply appends a reply to the response.
 func (p *proxyConn) addReply(r *kv.Reply) {
-	if size := replySize(r); !p.exceedsCredit(size) {
+	if p.request != nil && p.answered < p.request.Final {
+		p.replies = forward.AppendReply(p.replies, r)
+		p.finalEnd = len(p.replies)
+	} else if size := replySize(r); !p.exceedsCredit(size) {
 		p.replies, p.replyBytes = forward.AppendReply(p.replies, r), p.replyBytes+size
 	}
+	p.answered++
 }
 
 // response returns the encoded replies.
 func (p *proxyConn) response() []byte {
 	if p.overCredit {
-		return forward.AppendReply(forward.AppendReply(nil, new(errOverCredit.Reply())), new(kv.IntReply(p.replyBytes)))
+		return forward.AppendReply(append(p.replies[:p.finalEnd], overCreditHead...), new(kv.IntReply(p.replyBytes)))
 	}
 	return p.replies
 }
 
 var overCreditHead = string(forward.AppendReply(nil, new(errOverCredit.Reply())))
 
-// decodeOverCredit returns the size in a response that has no replies for lack of credit, and otherwise 0.
+// decodeOverCredit returns the size if the rest of a response is errOverCredit, and otherwise 0.
 func decodeOverCredit(response []byte) int64 {
 	var size kv.Reply
 	if n := len(overCreditHead); len(response) > n && string(response[:n]) == overCreditHead {

@@ -2,6 +2,8 @@ package redisserver
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/budget"
@@ -27,7 +29,7 @@ import (
 //   - A command waits for credit only while it has had no effect, so errNoCredit is definite.
 //   - The reply of a write is never dropped. If it is larger than its credit, it is counted all the same. A client that is owed such a
 //     reply is not closed early.
-//   - No write is executed for a client that has left during a wait: a pop would lose its elements.
+//   - Nothing is popped for a client that has left during a wait.
 
 const errNoCredit kv.ReplyError = "BUSY other clients have used up the memory for replies (flag --client-memory); nothing was done, try again"
 
@@ -59,7 +61,7 @@ func (c *conn) pendingReplies() (bytes int64) {
 	if c.proxy != nil {
 		bytes += int64(len(c.proxy.replies))
 	}
-	return bytes
+	return bytes + c.turn.sequence.sharedBytes
 }
 
 // trySpare gets credit for more bytes of replies, if the budget has room for them. A pipeline that gets none goes on in smaller steps.
@@ -75,37 +77,48 @@ func (c *conn) tryCredit(more int64) bool {
 
 // awaitCredit gets credit for more bytes of replies. If it returns false, the command must be refused with errNoCredit.
 func (c *conn) awaitCredit(more int64) bool {
-	return c.tryCredit(more) || c.queueForCredit(more, c.memory.Request)
+	return c.tryCredit(more) || c.queueForCredit(more, false)
 }
 
-// awaitWriteCredit is awaitCredit for a command that may take elements.
-func (c *conn) awaitWriteCredit(more int64) bool { return c.awaitCredit(more) && !c.departed }
+// wouldLose reports whether a command may take elements for a client that has left during a wait. Other commands run, because the
+// client may have closed only its sending side.
+func (c *conn) wouldLose(spec *command.Spec) bool {
+	takes := func(part string) bool { return strings.Contains(spec.Name, part) }
+	return c.departed && (spec.Scripts() || takes("pop") || takes("getdel") || takes("xreadgroup"))
+}
 
-// queueForCredit waits for a request of the account. It sends the earlier replies first, whose credit others can use meanwhile.
-func (c *conn) queueForCredit(more int64, request func(budget.Kind, int64, func()) *budget.Request) bool {
+func (c *conn) transactionWouldLose(t *transaction) bool {
+	return c.departed && slices.ContainsFunc(t.queue, func(q *queued) bool { return c.wouldLose(q.Spec) })
+}
+
+// queueForCredit waits for credit, and if builds is set for a turn to build. It first sends the earlier replies, to free theirs.
+func (c *conn) queueForCredit(more int64, builds bool) bool {
 	if c.memory.Held(c.replyKind()) > 0 || len(c.out) > 0 && c.server.opts.Memory.Contended(c.replyKind()) {
 		c.flush() //nolint:errcheck // it sets gone
 	}
 	if c.gone || c.proxy.exceedsCredit(more) {
 		return false
 	}
-	ctx, timeout := c.server.ctx, c.server.opts.WriteTimeout // by then a client that does not read has been closed
+	wait := creditWait{c.server.ctx, c.server.opts.WriteTimeout, c.sendsOwnPushes()} // by then a client that does not read has been closed
 	switch {
 	case c.single != nil:
-		ctx = c.single.ctx
+		wait.ctx = c.single.ctx
 	case c.proxy != nil:
-		ctx = c.proxy.ctx
+		wait.ctx = c.proxy.ctx
 	}
 	if c.blocked.Load() != nil { // BUSY does not end a blocked read
-		timeout = 0
+		wait.timeout = 0
 	}
-	granted, waited := c.await(ctx, timeout, func(wake func()) *budget.Request {
-		return request(c.replyKind(), c.pendingReplies()+more, wake)
-	})
-	if waited && c.single == nil && c.left() {
-		c.departed = true
+	await := func(request func(budget.Kind, int64, func()) *budget.Request) bool {
+		granted, waited := c.await(wait, func(wake func()) *budget.Request { return request(c.replyKind(), c.pendingReplies()+more, wake) })
+		c.departed = c.departed || waited && c.single == nil && c.left()
+		return granted
 	}
-	return granted
+	if (!builds || wait.pushes) && !await(c.memory.Request) {
+		return false
+	}
+	wait.pushes = false // a builder must not block
+	return !builds || await(c.memory.RequestBuild)
 }
 
 // releaseReplies returns the credit for the replies that have been sent.
@@ -115,9 +128,16 @@ func (c *conn) releaseReplies() {
 	}
 }
 
+// noteWrite records a write before it has an effect. Its reply may queue behind a large one.
+func (c *conn) noteWrite(isWrite bool) {
+	if isWrite && !c.owesWriteReply.Load() {
+		c.owesWriteReply.Store(true)
+	}
+}
+
 // stallUnlessOwed notes that the node waits for the client to read.
 func (c *conn) stallUnlessOwed() {
-	if !c.owesWriteReply {
+	if !c.owesWriteReply.Load() {
 		c.memory.Stall()
 	}
 }
@@ -125,7 +145,7 @@ func (c *conn) stallUnlessOwed() {
 // build runs a read whose reply has at least so many bytes, and returns false if it gets no credit. read must not block. It returns the
 // size of its reply, unless it has added that to pendingReplies.
 func (c *conn) build(least int64, read func() (bytes int64)) bool {
-	if !c.queueForCredit(least, c.memory.RequestBuild) {
+	if !c.queueForCredit(least, true) {
 		return false
 	}
 	c.server.building.Wait()
@@ -210,13 +230,15 @@ func (c *conn) executeTransaction(t *transaction) kv.Reply {
 	if !t.mayWrite() {
 		return c.readWithCredit(expected, func() kv.Reply { return c.routeTransaction(t) })
 	}
-	if !c.awaitWriteCredit(expected) {
+	if !c.awaitCredit(expected) || c.transactionWouldLose(t) {
 		return errNoCredit.Reply()
 	}
+	c.noteWrite(true)
 	t.mayAwaitCredit, t.lackedCredit = true, 0
 	r := c.routeTransaction(t)
 	t.mayAwaitCredit = false
-	if t.lackedCredit > 0 && r.Kind == kv.Error && kv.ReplyError(r.Str) == errNoCredit && c.awaitWriteCredit(t.lackedCredit) {
+	undone := t.lackedCredit > 0 && r.Kind == kv.Error && kv.ReplyError(r.Str) == errNoCredit
+	if undone && c.awaitCredit(t.lackedCredit) && !c.transactionWouldLose(t) {
 		return c.routeTransaction(t)
 	}
 	return r

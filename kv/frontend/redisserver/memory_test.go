@@ -2,11 +2,13 @@ package redisserver_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"raftkv/kv/frontend/budget"
 	"raftkv/kv/frontend/redisserver"
@@ -76,6 +78,7 @@ func TestLargeRepliesWaitForCreditAndSmallOnesDoNot(t *testing.T) {
 			{{"SET", "{k}x", "1"}, {"LRANGE", "{k}list", "0", "-1"}},
 			{{"MULTI"}, {"LRANGE", "{k}list", "0", "-1"}, {"EXEC"}},
 			{{"EVAL", script, "2", "{k}list", "{k}runs"}},
+			{{"EVAL", "return 1", "1", "{k}list"}, {"EVAL", script, "2", "{k}list", "{k}runs"}},
 			{{"LPOP", "{k}list", "2000"}},
 		} {
 			runs, p, release := small.text("GET", "{k}runs"), w.dial(t), exhaust(t, memory, budget.Replies)
@@ -97,7 +100,7 @@ func TestLargeRepliesWaitForCreditAndSmallOnesDoNot(t *testing.T) {
 			}
 		}
 		small.send("GET", "{k}runs")
-		small.want("1")
+		small.want("2")
 	})
 }
 
@@ -117,7 +120,9 @@ func TestNothingIsPoppedForClientThatHasLeftWhileItWaited(t *testing.T) {
 	withBudget(t, func(t *testing.T, w *world, memory *budget.Budget) {
 		other := w.dial(t)
 		other.fillList()
-		for _, pipeline := range []string{"LPOP {k}list 2000\r\n", "LRANGE {k}list 0 -1\r\nLPOP {k}list\r\n"} {
+		for _, pipeline := range []string{
+			"LPOP {k}list 2000\r\n", "BLMPOP 0 1 {k}list LEFT COUNT 0\r\n", "LRANGE {k}list 0 -1\r\nINCR {k}n\r\nLPOP {k}list\r\n",
+		} {
 			p, release := w.dial(t), exhaust(t, memory, budget.Replies)
 			p.Write([]byte(pipeline))
 			awaitWaiting(t, memory, 1)
@@ -126,6 +131,7 @@ func TestNothingIsPoppedForClientThatHasLeftWhileItWaited(t *testing.T) {
 			release()
 			if strings.HasPrefix(pipeline, "LRANGE") {
 				p.get()
+				p.want("1") // the client may still read
 			}
 			if got := p.get(); !strings.HasPrefix(got, "BUSY") {
 				t.Errorf("%q: %.100s", pipeline, got)
@@ -251,5 +257,40 @@ func TestSubscribersShareMessagesAndSlowThePublisher(t *testing.T) {
 			})
 		}
 		clients.Wait()
+	})
+}
+
+// A client that is owed the reply of a write stays, though it stalls while others wait. An upload that stalls does not.
+func TestOnlyStalledClientsWithoutPendingWritesAreClosed(t *testing.T) {
+	withBudget(t, func(t *testing.T, w *world, memory *budget.Budget) {
+		value := strings.Repeat("v", 1<<20)
+		other, reader, uploader := w.dial(t), w.dial(t), w.dial(t)
+		other.send("SET", "{k}big", value)
+		other.want("OK")
+		reader.tcp.SetReadBuffer(64 << 10)
+		counter := "n"
+		for w.of(counter) == w.of("{k}big") { // another group executes the write before the reads are answered
+			counter += "n"
+		}
+		reader.Write([]byte(strings.Repeat("GET {k}big\r\n", 20) + "INCR " + counter + "\r\n"))
+		uploader.Write(resp.AppendCommand(nil, "SET", "k", value)[:100_000])
+		awaitUsage(t, memory, "credit", func(u budget.Usage) bool { return u.Used[budget.Replies] >= 1<<20 && u.Used[budget.Input] > 1<<20 })
+		writes, reads := memory.Open(nil), memory.Open(nil)
+		input, replies := writes.Request(budget.Input, smallBudget, func() {}), reads.Request(budget.Replies, smallBudget, func() {})
+		cluster.Eventually(t, "a closed upload", func() error {
+			memory.CloseStalled(time.Now().Add(2 * budget.StallTimeout))
+			if w.Clients() == 3 {
+				return errors.New("all are connected")
+			}
+			return nil
+		})
+		input.End()
+		replies.End()
+		writes.Close()
+		reads.Close()
+		for range 20 {
+			reader.want(value)
+		}
+		reader.want("1")
 	})
 }

@@ -25,7 +25,7 @@ type Node interface {
 	// ForgetScripts forgets all of them. On all nodes ScriptEra changes then.
 	ForgetScripts(ctx context.Context) error
 	ScriptEra() uint64
-	// Broadcast has all other nodes hear a PUBLISH or SPUBLISH (Server.DeliverMessage). It does not wait, and
+	// Broadcast has all other nodes hear a PUBLISH or SPUBLISH (Server.DeliverMessages). It does not wait, and
 	// a message may be lost on the way.
 	Broadcast(publish []byte)
 	// Setting returns a setting that holds for all nodes, or "". ChangeSetting returns when this

@@ -50,6 +50,8 @@ type sequence struct {
 	resume   int              // the steps before this one share no transaction
 	backoff  int              // the number of such steps after the last failure
 
+	sharedBytes int64 // of the replies of the last shared transaction
+
 	copies                   bool // readInPlace has failed
 	plainFailed, partsFailed bool // such a transaction across groups has failed as a whole
 	gaveUp                   bool // see givesUp
@@ -88,6 +90,7 @@ func (t *turn) beginSequence() {
 // executeNext begins the step that is to be answered next, and as many later ones as may go with it.
 func (t *turn) executeNext() {
 	c, q, s := t.conn, &t.sequence, &t.steps[t.next]
+	q.sharedBytes = 0
 	if t.next >= q.resume && c.author() == nil { // the effects of a transaction have no author
 		t.share()
 	}

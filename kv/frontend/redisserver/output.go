@@ -166,7 +166,10 @@ func (c *conn) noteReadAhead(n int) {
 	c.inbox.CommitReadAhead(n)
 	c.memory.Progress()
 	c.server.Stats.BytesIn.Add(uint64(n))
-	// A client that is still sending will read later, so extend its deadline.
+	c.renewWriteDeadline() // a client that is still sending will read later
+}
+
+func (c *conn) renewWriteDeadline() {
 	c.writeUntil = time.Now().Add(c.server.opts.WriteTimeout)
 	c.nc.SetWriteDeadline(c.writeUntil)
 }

@@ -146,7 +146,7 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 		cost = cost.With(g, q.Parsed, c.server.opts.MaxValue)
 		fits = !cost.ExceedsProposal() && tooEarly(g, q.Parsed, true) == "" && !c.server.txns.Locked(q.Parsed)
 	}
-	if !fits || c.departed || !r.trySpareFor(cost) {
+	if !fits || c.transactionWouldLose(tx) || !r.trySpareFor(cost) {
 		if t.settled() {
 			t.clear() // settle keeps a run without steps
 		}
@@ -157,7 +157,6 @@ func (t *turn) addTransaction(exec command.Parsed, g routing.Group, slot uint16,
 	r.cost, r.proposal.Weight = cost, cost.Weight()
 	t.add(step{spec: exec.Spec, slot: slot, run: r, at: at, tx: tx, own: func() {
 		reply := r.proposal.Replies[at]
-		c.owesWriteReply = true
 		switch refused := routing.Retryable(&reply) || c.needsCoordinator(&reply); {
 		case t.next < t.sequence.shared: // the reply is final, and has been counted
 		// On several slots it may be refused while later commands on one of them are executed.

@@ -47,9 +47,10 @@ type proxiedRequest struct {
 	Resolve bool `json:",omitempty"`
 	// Together is batch.together of the client's turn, for the load of scripts.
 	Together bool `json:",omitempty"`
-	// MaxReply, if set, is the sender's credit for the replies of a request without effects. Larger ones stay at the receiver, which
-	// responds with errOverCredit and their size instead.
+	// MaxReply, if set, is the sender's credit for the replies behind the first Final ones. Their commands have no effects. Larger
+	// replies stay at the receiver, which responds with errOverCredit and their size in their place.
 	MaxReply int64 `json:",omitempty"`
+	Final    int   `json:",omitempty"`
 
 	// Of a transaction:
 	Exec      bool            `json:",omitempty"`
@@ -85,11 +86,11 @@ var errUndecodable = kv.Uncertain(errors.New("cannot decode the leader's reply t
 // send forwards the request and returns at least n replies. If the request fails, each of them is the error.
 func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, commands []byte, n int) []kv.Reply {
 	answer, err := e.forward(ctx, to, commands)
-	if size := decodeOverCredit(answer); e.MaxReply > 0 && size > 0 {
-		return slices.Repeat([]kv.Reply{{Kind: kv.Error, Str: []byte(errOverCredit), Int: size}}, n)
-	}
 	replies := make([]kv.Reply, 0, n)
 	for i := 0; err == "" && (i < n || e.Messages && len(answer) > 0); i++ {
+		if size := decodeOverCredit(answer); size > 0 && e.MaxReply > 0 && i == e.Final && i < n {
+			return append(replies, slices.Repeat([]kv.Reply{{Kind: kv.Error, Str: []byte(errOverCredit), Int: size}}, n-i)...)
+		}
 		replies = append(replies, kv.Reply{})
 		var ok bool
 		if answer, ok = forward.ReadReply(answer, &replies[i]); !ok {
@@ -220,14 +221,30 @@ func (t *turn) callProxied(r *run, p *group.Proposal, steps []step) {
 		return
 	}
 	c := t.conn
+	final, at := 0, 0 // commands up to the last write
+	for i := range steps {
+		if s := &steps[i]; s.run == r {
+			at++
+			if s.mayWrite() {
+				final = at
+			}
+		}
+	}
 	// Runs that work side by side must leave the connection alone, and a repeated read could see their writes.
-	repeatable := (len(t.runs) == 1 || t.sequence.commands != nil) &&
-		!slices.ContainsFunc(steps, func(s step) bool { return s.usesData() && s.mayWrite() })
-	p.Replies = c.forwardWithCredit(repeatable, func(maxReply int64) []kv.Reply {
+	repeatable := final < len(p.Ends) && (len(t.runs) == 1 || t.sequence.commands != nil)
+	var finalReplies []kv.Reply
+	commands, n := p.Commands, len(p.Ends)
+	rest := c.forwardWithCredit(repeatable, func(maxReply int64) []kv.Reply {
 		e := c.newProxiedRequest(c.db)
-		e.MaxReply = maxReply
-		return e.send(c.server.ctx, r.remote, p.Commands, len(p.Ends))
+		e.MaxReply, e.Final = maxReply, final
+		replies := e.send(c.server.ctx, r.remote, commands, n)
+		if repeatable && final > 0 { // a second request has only the reads
+			finalReplies, replies = replies[:final:final], replies[final:]
+			commands, n, final = commands[p.Ends[final-1]:], n-final, 0
+		}
+		return replies
 	})
+	p.Replies = append(finalReplies, rest...) //nolint:gocritic // it has no room
 	at, lost := len(p.Ends), routing.ErrUndelivered
 	for _, s := range slices.Backward(steps) {
 		if s.run != r {

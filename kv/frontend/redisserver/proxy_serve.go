@@ -51,8 +51,11 @@ type proxyConn struct {
 	replies []byte
 	scripts map[string]*script.Script // by SHA1: see compileAll
 
-	replyBytes int64 // their memory at the sender
-	overCredit bool  // see memory_proxy.go
+	// See memory_proxy.go.
+	answered   int   // commands
+	finalEnd   int   // the end of the final replies
+	replyBytes int64 // the memory of the others at the sender
+	overCredit bool
 }
 
 type clientAddr string

@@ -150,7 +150,7 @@ func (w pushWriter) Write(b []byte) (written int, err error) {
 	c := w.conn
 	for written < len(b) && err == nil {
 		c.nc.SetWriteDeadline(time.Now().Add(c.server.opts.WriteTimeout))
-		c.memory.Stall()
+		c.stallUnlessOwed()
 		var n int
 		n, err = c.nc.Write(b[written:min(len(b), written+FlushBytes)])
 		c.memory.Resume()

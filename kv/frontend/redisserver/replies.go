@@ -100,7 +100,6 @@ func (t *turn) finish(s *step, r *kv.Reply) {
 		*r = definiteIfReadOnly(s.spec, c.asRetryable(*r), kv.ErrNoLeader)
 	}
 	t.countStep(s, r)
-	c.owesWriteReply = c.owesWriteReply || s.spec.Write()
 	if t.next >= t.sequence.recorded || r.Kind == kv.Error && stats.IsTrouble(r) {
 		noteAnswer(&s.run.answers, r, s.spec.Write())
 	}

@@ -86,8 +86,21 @@ func (t *turn) shareInGroup(slot uint16, end int) {
 	c, parts := t.conn, t.partsUpTo(end)
 	runs, retries := make([]txn.Job, len(parts)), true
 	var keys, last [][]byte
+	full := false // a part's reply has got no credit, so it and all later ones are undone
 	for i, part := range parts {
-		runs[i] = func(on *txn.Workspace) (kv.Reply, error) { return c.executeInWorkspace(on, part) }
+		runs[i] = func(on *txn.Workspace) (kv.Reply, error) {
+			if full {
+				return kv.Reply{}, errNoCredit
+			}
+			r, err := c.executeInWorkspace(on, part)
+			size := replySize(&r)
+			full = err == nil && !c.trySpare(size)
+			if full {
+				return kv.Reply{}, errNoCredit
+			}
+			t.sequence.sharedBytes += size
+			return r, err
+		}
 		if part.fitsLog {
 			retries = false
 		} else if own := part.allKeys(); !slices.EqualFunc(own, last, slices.Equal) {
@@ -118,7 +131,7 @@ func (t *turn) setResults(results []kv.Reply) {
 		end = t.skip(end, 1)
 		s, r := &t.steps[end-1], &results[i]
 		err := kv.ReplyError(r.Str)
-		if r.Kind != kv.Error || err.Uncertain() || s.isJob() && err != routing.ErrUndelivered && !t.conn.needsCoordinator(r) {
+		if r.Kind != kv.Error || err.Uncertain() || s.isJob() && err != routing.ErrUndelivered && err != errNoCredit && !t.conn.needsCoordinator(r) {
 			final = i + 1
 		}
 		if s.tx == nil && len(r.Elems) > 0 {

@@ -2,15 +2,18 @@ package redisserver
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
+	"raftkv/kv/replication/fsm"
 )
 
 // checkSubscribedMode refuses most commands of a RESP2 subscriber, which cannot distinguish replies from messages.
@@ -135,14 +138,25 @@ func (c *conn) publishAll(said [][][]byte) {
 	}
 }
 
-// DeliverMessage delivers a PUBLISH, an SPUBLISH or a pubsub.KeyEvent from another node to the local subscribers.
-func (s *Server) DeliverMessage(publish [][]byte) {
-	if len(publish) == 3 && string(publish[0]) == pubsub.KeyEvent {
-		s.hub.NotifyRemoteKeyEvent(publish[1], publish[2])
-	}
-	if about := pubsub.Commands[strings.ToLower(string(publish[0]))]; about.Publishes && len(publish) == 3 {
-		s.hub.Publish(about.Topic, publish[1], publish[2])
-	}
+// maxDeliveryWait is how long another node's batch of messages may wait for slow subscribers. The sender gives up on it after a few
+// times as long, and its next batch could then overtake this one.
+const maxDeliveryWait = 3 * time.Second
+
+// DeliverMessages delivers a batch of PUBLISH, SPUBLISH and pubsub.KeyEvent commands from another node to the local subscribers.
+func (s *Server) DeliverMessages(batch []byte) error {
+	ctx, cancel := context.WithTimeout(s.ctx, maxDeliveryWait)
+	defer cancel()
+	publisher := s.opts.Memory.Open(nil)
+	return fsm.EachCommand(batch, func(publish [][]byte) {
+		if len(publish) == 3 && string(publish[0]) == pubsub.KeyEvent {
+			s.hub.NotifyRemoteKeyEvent(publish[1], publish[2])
+		}
+		if about := pubsub.Commands[strings.ToLower(string(publish[0]))]; about.Publishes && len(publish) == 3 {
+			if _, delayed := s.hub.Publish(about.Topic, publish[1], publish[2]); delayed && ctx.Err() == nil {
+				publisher.AwaitPublish(ctx)
+			}
+		}
+	})
 }
 
 // WantsAllKeyEvents reports whether the client also gets key events of writes that other nodes answer. A standalone

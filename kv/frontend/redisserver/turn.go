@@ -226,7 +226,10 @@ func (t *turn) foreign(g routing.Group) bool {
 	return t.conn.inline && len(t.runs) > 0 && (len(t.runs) > 1 || t.runs[0].group != g)
 }
 
-func (t *turn) add(s step) { t.steps = append(t.steps, s) }
+func (t *turn) add(s step) {
+	t.conn.noteWrite(s.usesData() && s.mayWrite())
+	t.steps = append(t.steps, s)
+}
 
 // inOrder has the connection answer a command by itself, behind the pending ones. Those that follow need not wait for it,
 // so a pipeline stays one proposal.

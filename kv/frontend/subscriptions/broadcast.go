@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"raftkv/kv/cluster/calls"
-	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 )
 
@@ -92,5 +91,5 @@ func (mgr *Manager) ServeMessages(payload []byte) error {
 	if clients == nil {
 		return calls.ErrStarting
 	}
-	return fsm.EachCommand(payload, (*clients).DeliverMessage)
+	return (*clients).DeliverMessages(payload)
 }

@@ -31,7 +31,7 @@ type Options struct {
 
 // Clients delivers messages and key events to the local subscribers. Package redisserver implements it.
 type Clients interface {
-	DeliverMessage(publish [][]byte)
+	DeliverMessages(batch []byte) error
 	NotifyKeyChange(pubsub.KeyEvents, pubsub.KeyChange)
 	// AnyWantsAllKeyEvents reports whether a client wants key events of writes that other nodes answer.
 	AnyWantsAllKeyEvents() bool
