@@ -65,6 +65,7 @@ type Budget struct {
 type share struct {
 	limit     int64
 	used      atomic.Int64 // without the overdraft
+	modest    int64        // the part of used in credits for which isModest holds
 	overdrawn *Account
 	builders  int
 	queue     list.List // of *Request
@@ -150,21 +151,19 @@ func (b *Budget) forget(a *Account) {
 	delete(b.holders, a)
 }
 
-// room returns the most that the share may hold together with a credit of n bytes.
-func (s *share) room(n int64) int64 {
-	if modest := n <= s.limit/32; modest {
-		return s.limit
-	}
-	return s.limit - s.limit/8
-}
+func (s *share) isModest(n int64) bool { return n <= s.limit/32 }
 
-// fits reports whether the share has room if a's credit becomes n bytes.
+// fits reports whether the share has room if a's credit becomes n bytes. Modest credits keep their eighth even while others, which
+// were counted without waiting, exceed the rest.
 func (s *share) fits(a *Account, k Kind, n int64) bool {
-	others := s.used.Load()
-	if s.overdrawn != a {
-		others -= a.Held(k)
+	others, modest := s.used.Load(), s.modest
+	if held := a.Held(k); s.overdrawn != a {
+		others -= held
+		if s.isModest(held) {
+			modest -= held
+		}
 	}
-	return others+n <= s.room(n)
+	return others+n <= s.limit-s.limit/8 || s.isModest(n) && modest+n <= s.limit/8
 }
 
 // hasOverdraft reports whether a has the overdraft of k or an earlier kind. b.mu must be held.
@@ -180,20 +179,28 @@ func (b *Budget) hasOverdraft(a *Account, k Kind) bool {
 // set changes a credit. It becomes the overdraft if it does not fit and that is free. b.mu must be held.
 func (b *Budget) set(a *Account, k Kind, n int64) {
 	s := &b.shares[k]
+	fits := s.fits(a, k, n)
 	if s.overdrawn == a {
 		s.overdrawn = nil
 	} else {
-		s.used.Add(-a.Held(k))
+		s.count(a.Held(k), -1)
 	}
 	a.held[k].Store(n)
 	if n == 0 {
 		return
 	}
 	b.remember(a)
-	if s.overdrawn == nil && s.used.Load()+n > s.room(n) {
+	if s.overdrawn == nil && !fits {
 		s.overdrawn = a
 	} else {
-		s.used.Add(n)
+		s.count(n, 1)
+	}
+}
+
+func (s *share) count(credit, sign int64) {
+	s.used.Add(sign * credit)
+	if s.isModest(credit) {
+		s.modest += sign * credit
 	}
 }
 

@@ -45,10 +45,13 @@ func TestOverdraftGoesInOrderAndModestRequestsPass(t *testing.T) {
 	request("a", 50*mib)
 	request("b", 40*mib)
 	request("c", mib)
+	excess := b.Open(nil)
+	excess.Set(Input, 10*mib)
 	if modest := b.Open(nil); modest.TrySpare(Input, 2*Free) || !modest.Try(Input, 2*Free) {
 		t.Error("a modest request must pass, unless it can do with less")
 	}
 	inShare.Close()
+	excess.Close()
 	if withdrawn.End() {
 		t.Error("a withdrawn request was granted")
 	}

@@ -390,5 +390,10 @@ func (t *turn) settle() {
 	for _, done := range proxied {
 		<-done
 	}
+	for _, r := range t.runs {
+		if r.remote != nil {
+			r.holdProxied(r.proposal.Replies)
+		}
+	}
 	t.answer()
 }

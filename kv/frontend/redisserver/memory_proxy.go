@@ -44,6 +44,12 @@ func (c *conn) forwardWithCredit(repeatable bool, send func(maxReply int64) []kv
 	}
 }
 
+// holdProxied counts the replies of a proxied request, which stay in memory until the turn ends.
+func (r *run) holdProxied(replies []kv.Reply) {
+	r.batch.replyBytes += replySize(&kv.Reply{Elems: replies})
+	r.conn.memory.Raise(budget.Replies, r.conn.pendingReplies())
+}
+
 // withMargin allows for the strings of a reply whose elements were counted, and for growth.
 func withMargin(bytes int64) int64 { return bytes + bytes/2 }
 

@@ -246,6 +246,7 @@ func (t *turn) executeSegment() {
 	}
 	if r.remote != nil {
 		t.callProxied(r, part, t.steps[t.next:end])
+		r.holdProxied(part.Replies)
 	} else {
 		r.group.Propose(part)
 		part.Wait()
