@@ -1,5 +1,4 @@
 const { createCluster } = require('redis');
-const { RedisStore } = require('connect-redis');
 const session = require('express-session');
 const { Keyv } = require('keyv');
 const { default: KeyvRedis } = require('@keyv/redis');
@@ -10,9 +9,18 @@ const cluster = createCluster({
   topologyRefreshOnReconnectionAttemptStrategy: 500,
 });
 cluster.on('error', () => {}); // of one connection; commands have errors of their own
-const store = new RedisStore({ client: cluster, prefix: 'session:' });
-const cache = new Keyv({ store: new KeyvRedis(cluster, { throwOnErrors: true }), namespace: 'cache', throwOnErrors: true });
-cache.on('error', () => {}); // it throws, too
+let store; // connect-redis can only be imported
+const cache = new Keyv({ store: new KeyvRedis(cluster, { throwOnErrors: true }), namespace: 'cache' });
+
+// With a listener, Keyv answers a failed call like a missing key. Without one, a lost connection ends the process.
+let failure;
+cache.on('error', (err) => { failure = err; });
+async function cached(name, ...args) {
+  failure = undefined;
+  const value = await cache[name](...args);
+  if (failure) throw failure;
+  return value;
+}
 
 // call makes a promise of a function of the store that takes a callback.
 const call = (name, ...args) => new Promise((done, fail) => {
@@ -30,11 +38,14 @@ async function round(n) {
   await again('its end', () => call('destroy', `${id}b`));
   same('a session that was ended', (await again('get', () => call('get', `${id}b`)))?.user, undefined);
 
-  await again('a cached value', () => cache.set(id, { n }, 600000));
-  same('the cached value', await again('get', () => cache.get(id)), { n });
-  await again('its deletion', () => cache.delete(id));
-  same('the deleted value', await again('get', () => cache.get(id)), undefined);
+  await again('a cached value', () => cached('set', id, { n }, 600000));
+  same('the cached value', await again('get', () => cached('get', id)), { n });
+  await again('its deletion', () => cached('delete', id));
+  same('the deleted value', await again('get', () => cached('get', id)), undefined);
 }
 
 const get = async (id) => (await call('get', id))?.user;
-cluster.connect().then(() => rounds({ round, get, close: () => cluster.close() }));
+Promise.all([import('connect-redis'), cluster.connect()]).then(([{ RedisStore }]) => {
+  store = new RedisStore({ client: cluster, prefix: 'session:' });
+  return rounds({ round, get, close: () => cluster.close() });
+});
