@@ -222,8 +222,14 @@ func (l *lineByLine) Write(p []byte) (int, error) {
 	return l.to.Write(p)
 }
 
-// flagError words why a flag's value cannot be used as a person would, where the cause
-// is one of the functions that read numbers and times: it names that function.
+// isOutOfRange reports whether text is a number that does not fit into 64 bits. pflag's errors do not tell.
+func isOutOfRange(text string) bool {
+	_, asInt := strconv.ParseInt(text, 0, 64)
+	_, asFloat := strconv.ParseFloat(text, 64)
+	return errors.Is(asInt, strconv.ErrRange) || errors.Is(asFloat, strconv.ErrRange)
+}
+
+// flagError says what kind of value a flag expects, if it takes a number, a boolean or a duration.
 func flagError(err error) error {
 	invalid := (*pflag.InvalidValueError)(nil)
 	if !errors.As(err, &invalid) {
@@ -237,7 +243,7 @@ func flagError(err error) error {
 	if wanted == "" {
 		return err
 	}
-	if errors.Is(err, strconv.ErrRange) {
+	if strings.HasPrefix(wanted, "a number") && isOutOfRange(invalid.GetValue()) {
 		return fmt.Errorf("invalid argument %q for \"--%s\" flag: the number is out of range", invalid.GetValue(), invalid.GetFlag().Name)
 	}
 	return fmt.Errorf("invalid argument %q for \"--%s\" flag: expected %s", invalid.GetValue(), invalid.GetFlag().Name, wanted)
