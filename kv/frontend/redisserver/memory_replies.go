@@ -47,7 +47,12 @@ func (c *conn) replyKind() budget.Kind {
 	return budget.Replies
 }
 
-func replySize(r *kv.Reply) int64 { return int64(execute.ReplySize(r)) }
+func replySize(r *kv.Reply) int64 {
+	if len(r.Elems) == 0 { // this much is inlined
+		return int64(len(r.Str))
+	}
+	return int64(execute.ReplySize(r))
+}
 
 func estimateOf(cost limits.Cost) int64 {
 	return min(cost.Estimate.Reply+int64(cost.ForwardedReplyBytes), maxEstimate)

@@ -147,7 +147,12 @@ func (c *conn) flushIfFull(bytes int) {
 }
 
 // encodedSize returns a lower bound of a reply's bytes. A reply of more than FlushBytes is streamed, and is not measured further.
-func encodedSize(r *kv.Reply) int { return FlushBytes - bytesLeft(r, FlushBytes) }
+func encodedSize(r *kv.Reply) int {
+	if len(r.Elems) == 0 {
+		return len(r.Str)
+	}
+	return FlushBytes - bytesLeft(r, FlushBytes)
+}
 
 // bytesLeft subtracts the approximate size of a reply from bytes. It stops early once the result is negative.
 func bytesLeft(r *kv.Reply, bytes int) int {

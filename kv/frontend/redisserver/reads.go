@@ -110,8 +110,7 @@ func (r *run) readAll(c *conn, roundTime int64) {
 func (r *run) readLong(c *conn) {
 	c.turn.worker.Yield()
 	reply := txn.Execute(r.group, r.reads[len(r.replies)])
-	r.replies = append(r.replies, reply)
-	r.batch.replyBytes += replySize(&reply)
+	r.addReply(&reply, replySize(&reply))
 }
 
 // endBatch ends the batch before a read that needs more bytes than it has credit for.
@@ -139,7 +138,9 @@ func (r *run) readLarge(c *conn, last readBatch) {
 				w := newReadWindow(st, now, last.roundTime)
 				if w.mayRun(r) {
 					w.ctx.Limit = limit
-					r.addReply(w.run(r))
+					read := &r.reads[len(r.replies)]
+					reply := execute.Run(w.ctx, read.Spec, read.Args)
+					r.addReply(&reply, replySize(&reply))
 				}
 			})
 			return 0
@@ -150,8 +151,8 @@ func (r *run) readLarge(c *conn, last readBatch) {
 	}
 }
 
-func (r *run) addReply(reply kv.Reply, size int64) {
-	r.replies = append(r.replies, reply)
+func (r *run) addReply(reply *kv.Reply, size int64) {
+	r.replies = append(r.replies, *reply)
 	r.batch.replyBytes += size
 }
 
@@ -229,29 +230,23 @@ func (w *readWindow) mayRun(r *run) bool {
 	return false
 }
 
-// run executes the run's next read, and returns the memory of the reply. Strings count, because they outlast changes of their keys. After
-// a refusal it returns the least that the reply would take.
-func (w *readWindow) run(r *run) (kv.Reply, int64) {
-	read := &r.reads[len(r.replies)]
-	reply := execute.Run(w.ctx, read.Spec, read.Args)
-	if w.ctx.Refusal != "" {
-		return reply, min(w.ctx.Used.Reply, maxEstimate)
-	}
-	return reply, replySize(&reply)
-}
-
 // runInBatch adds the next read to the run's batch, or ends the batch. A command checks its limit before it allocates, so a first
-// try without credit costs little.
+// try without credit costs little. Strings count too, because they outlast changes of their keys.
 func (w *readWindow) runInBatch(r *run) {
-	c := r.conn
-	w.ctx.Limit.Reply = budget.Free
-	reply, size := w.run(r)
-	if w.ctx.Refusal != "" && size <= maxBatchedReply && c.trySpare(size) {
-		w.ctx.Limit.Reply = maxBatchedReply
-		reply, size = w.run(r)
+	c, x, read := r.conn, w.ctx, &r.reads[len(r.replies)]
+	x.Limit.Reply = budget.Free
+	reply := execute.Run(x, read.Spec, read.Args)
+	if x.Refusal != "" && x.Used.Reply <= maxBatchedReply && c.trySpare(x.Used.Reply) {
+		x.Limit.Reply = maxBatchedReply
+		reply = execute.Run(x, read.Spec, read.Args)
 	}
-	if w.ctx.Refusal == "" && c.trySpare(size) {
-		r.addReply(reply, size)
+	if x.Refusal != "" {
+		r.endBatch(min(x.Used.Reply, maxEstimate), w.roundTime)
+		return
+	}
+	size := replySize(&reply)
+	if free := len(c.turn.runs) == 1 && r.batch.replyBytes+size <= budget.Free; free || c.trySpare(size) {
+		r.addReply(&reply, size)
 	} else {
 		r.endBatch(size, w.roundTime)
 	}
