@@ -71,24 +71,25 @@ func (h *handler) readValue(w http.ResponseWriter, r *http.Request, factor int64
 	account, most := budget.FromContext(r.Context()), int64(h.opts.MaxValue)
 	body := accountReader{http.MaxBytesReader(w, r.Body, most), account}
 	var value bytes.Buffer
-	if _, err := io.CopyN(&value, body, budget.Free); err != nil {
+	size := min(r.ContentLength, most)
+	if size < 0 { // its beginning shows whether it is small
+		_, err := io.CopyN(&value, body, budget.Free)
 		if err == io.EOF { //nolint:errorlint // a body that is cut short has another error
-			err = nil
+			return value.Bytes(), nil
 		}
-		return value.Bytes(), err
-	}
-	size := most
-	if r.ContentLength >= 0 {
-		size = min(r.ContentLength, most)
+		if err != nil {
+			return nil, err
+		}
+		size = most
 	}
 	if !account.Acquire(r.Context(), budget.Input, factor*size) {
 		return nil, r.Context().Err()
 	}
-	if r.ContentLength != int64(value.Len()) { // otherwise the body has ended, and a deadline would cancel the request
+	if account.Waits() > 0 {
 		http.NewResponseController(w).SetReadDeadline(time.Now().Add(BodyTimeout))
 	}
 	if r.ContentLength >= 0 {
-		value.Grow(int(size) - value.Len() + bytes.MinRead)
+		value.Grow(int(size) + bytes.MinRead)
 	}
 	_, err := value.ReadFrom(body)
 	return value.Bytes(), err
