@@ -270,7 +270,7 @@ func (c overloadCase) readReplies(in *bufio.Reader) error {
 		}
 		return nil
 	}
-	response, err := http.ReadResponse(in, nil) //nolint:bodyclose // the connection is closed, and a watch has no end
+	response, err := http.ReadResponse(in, nil)
 	switch {
 	case err != nil:
 		return err

@@ -104,12 +104,18 @@ func overloadCases() []overloadCase {
 		{name: "GET of 1 MiB", clients: 300, at: withoutCopy, data: value, request: one("GET", "k"), replies: 1},
 		{name: "XREADGROUP of 6,000", clients: 200, data: slices.Concat(stream, groups), request: consume, replies: 1},
 		{name: "pipeline of 1,000 LRANGE", clients: 100, data: listOf(100), request: identical(bytes.Repeat(lrange, 1000)), replies: 1000},
-		{name: "script with LRANGE", clients: 200, data: list, request: one("EVAL", "return redis.call('LRANGE', KEYS[1], 0, -1)", 1, "k"), replies: 1},
+		{
+			name: "script with LRANGE", clients: 200, data: list, replies: 1,
+			request: one("EVAL", "return redis.call('LRANGE', KEYS[1], 0, -1)", 1, "k"),
+		},
 		{
 			name: "subscribers of 4 MiB", clients: 100, request: one("SUBSCRIBE", "k"), replies: 257,
 			trigger: bytes.Repeat(redisCommand("PUBLISH", "k", text(16<<10)), 256),
 		},
-		{name: "idle after GET of 200 kB", clients: 2000, data: redisCommand("SET", "k", text(200_000)), request: one("GET", "k"), replies: 1, serial: true},
+		{
+			name: "idle after GET of 200 kB", clients: 2000, request: one("GET", "k"), replies: 1, serial: true,
+			data: redisCommand("SET", "k", text(200_000)),
+		},
 		{name: "SET of 1 MiB", clients: 300, request: identical(value), replies: 1},
 		{name: "unfinished SET of 4 MiB", clients: 100, request: identical(upload[:len(upload)-100])},
 		{name: "open MULTI of 2 MiB", clients: 100, request: identical(multi, bytes.Repeat(redisCommand("SET", "k", text(1<<10)), 2<<10))},

@@ -12,7 +12,7 @@ import (
 // Requests on keys count toward the node's budget for clients, like Redis commands. Each has an account in its context, which keeps
 // its credit until the response has been written.
 
-const errNoCredit = "BUSY other clients have used up the memory for replies (flag --client-memory); nothing was done, try again"
+const errNoCredit = "BUSY other clients hold the memory for replies (flag --client-memory); nothing was done, try again"
 
 // withAccount gives the requests of a route an account.
 func (h *handler) withAccount(next http.HandlerFunc) http.HandlerFunc {

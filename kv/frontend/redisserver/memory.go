@@ -70,7 +70,7 @@ func (c *conn) await(w creditWait, submit func(wake func()) *budget.Request) (gr
 	return request.End(), true
 }
 
-// inputCredit returns the credit for a MULTI queue and so many bytes of the inbox. The parsed commands of a turn take more than their bytes.
+// inputCredit returns the credit for a MULTI queue and so many bytes of the inbox. Parsed commands take more than their bytes.
 func (c *conn) inputCredit(inbox int) int64 {
 	bytes := 0
 	if inbox > budget.Free {

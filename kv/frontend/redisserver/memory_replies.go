@@ -31,7 +31,7 @@ import (
 //     reply is not closed early.
 //   - Nothing is popped for a client that has left during a wait.
 
-const errNoCredit kv.ReplyError = "BUSY other clients have used up the memory for replies (flag --client-memory); nothing was done, try again"
+const errNoCredit kv.ReplyError = "BUSY other clients hold the memory for replies (flag --client-memory); nothing was done, try again"
 
 const (
 	// maxEstimate bounds the credit for an estimate, which for streams and ranges may be far too high.

@@ -244,7 +244,7 @@ func (t *turn) callProxied(r *run, p *group.Proposal, steps []step) {
 		}
 		return replies
 	})
-	p.Replies = append(finalReplies, rest...) //nolint:gocritic // it has no room
+	p.Replies = append(finalReplies, rest...)
 	at, lost := len(p.Ends), routing.ErrUndelivered
 	for _, s := range slices.Backward(steps) {
 		if s.run != r {

@@ -131,7 +131,8 @@ func (t *turn) setResults(results []kv.Reply) {
 		end = t.skip(end, 1)
 		s, r := &t.steps[end-1], &results[i]
 		err := kv.ReplyError(r.Str)
-		if r.Kind != kv.Error || err.Uncertain() || s.isJob() && err != routing.ErrUndelivered && err != errNoCredit && !t.conn.needsCoordinator(r) {
+		mayRunAlone := err == routing.ErrUndelivered || err == errNoCredit || t.conn.needsCoordinator(r)
+		if r.Kind != kv.Error || err.Uncertain() || s.isJob() && !mayRunAlone {
 			final = i + 1
 		}
 		if s.tx == nil && len(r.Elems) > 0 {
