@@ -40,7 +40,7 @@ func TestHelpAllListsEveryFlag(t *testing.T) {
 	for command, flags := range map[string]*pflag.FlagSet{"help all": root.Flags(), "help raft": raft.Flags(), "raft --help": raft.Flags()} {
 		out := execute(t, command)
 		flags.VisitAll(func(f *pflag.Flag) {
-			if !strings.Contains(out, " --"+f.Name+" ") {
+			if !strings.Contains(out, " --"+f.Name+" ") && !strings.Contains(out, " --"+f.Name+"[=") {
 				t.Errorf("%s lacks --%s", command, f.Name)
 			}
 		})
