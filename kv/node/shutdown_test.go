@@ -69,6 +69,7 @@ func testShutdownWithoutQuorum(t *testing.T) {
 	defer upload.Close()
 	fmt.Fprint(upload, "PUT /v1/kv/a HTTP/1.1\r\nHost: n1\r\nContent-Length: 2\r\n\r\n")
 	c.stop(first)
+	time.Sleep(time.Second) // after a body that it could not read, a goroutine of net/http sleeps for half of that
 }
 
 // A command that cannot end delays the shutdown of a failed node. The others must take over all its groups meanwhile.
