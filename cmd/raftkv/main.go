@@ -243,7 +243,7 @@ func flagError(err error) error {
 	if wanted == "" {
 		return err
 	}
-	if strings.HasPrefix(wanted, "a number") && isOutOfRange(invalid.GetValue()) {
+	if errors.Is(err, strconv.ErrRange) || strings.HasPrefix(wanted, "a number") && isOutOfRange(invalid.GetValue()) {
 		return fmt.Errorf("invalid argument %q for \"--%s\" flag: the number is out of range", invalid.GetValue(), invalid.GetFlag().Name)
 	}
 	return fmt.Errorf("invalid argument %q for \"--%s\" flag: expected %s", invalid.GetValue(), invalid.GetFlag().Name, wanted)
