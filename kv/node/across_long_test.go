@@ -68,7 +68,7 @@ func TestTimeOfAGroupAfterAMovedSlot(t *testing.T) {
 		s := newSharded(t, 3)
 		n, stays := s.leaderOf(shard.Controller), s.keyBeside("a")
 		var move sync.Once
-		s.coordinator().Write(nil, func(on *txn.Workspace) (kv.Reply, error) {
+		s.coordinate(func(on *txn.Workspace) (kv.Reply, error) {
 			move.Do(func() {
 				slot := shard.Slot([]byte("a"))
 				if _, err := n.orders.MoveSlots(t.Context(), []shard.Range{{slot, slot}}, s.groupOf("b"), "a test"); err != nil {
@@ -80,7 +80,7 @@ func TestTimeOfAGroupAfterAMovedSlot(t *testing.T) {
 				}
 			})
 			return jobOf("SET "+stays+" 1 EX 100", 0)(on)
-		}, nil)
+		})
 		s.dial(n).want("TTL "+stays, ":100")
 	})
 }

@@ -22,6 +22,7 @@ func (s *sharded) leases(n *Node, seconds int) (probes []string) {
 		{"HSETEX <a>field EX <s> FIELDS 1 f 1"},
 		{"MULTI", "SETEX <a>multi <s> 1", "EXEC"},
 		{"MULTI", "SET <a>across 1 EX <s>", "HSET <b>across f 1", "HEXPIRE <b>across <s> FIELDS 1 f", "EXEC"},
+		{"MULTI", "SET <a>blind 1 EX <s>", "SETEX <b>blind <s> 1", "EXEC"},
 		{"EVAL|return redis.call('set', KEYS[1], 1, 'ex', <s>)|1|<a>script"},
 	} {
 		for _, line := range lines {
@@ -30,7 +31,7 @@ func (s *sharded) leases(n *Node, seconds int) (probes []string) {
 			}
 		}
 	}
-	for _, key := range []string{"<a>set", "<a>expire", "<a>field", "<a>multi", "<a>across", "<b>across", "<a>script"} {
+	for _, key := range []string{"<a>set", "<a>expire", "<a>field", "<a>multi", "<a>across", "<b>across", "<a>blind", "<b>blind", "<a>script"} {
 		probes = append(probes, "EXISTS "+names.Replace(key))
 	}
 	return probes

@@ -58,6 +58,10 @@ func jobOf(line string, takes time.Duration) txn.Job {
 	}
 }
 
+func (s *sharded) coordinate(job txn.Job) kv.Reply {
+	return s.coordinator().Write(txn.Request{Jobs: []txn.Job{job}})
+}
+
 func withCopies(t *testing.T, test func(*testing.T, *sharded)) {
 	for _, copies := range []int{1, 3} {
 		t.Run(fmt.Sprint(copies, " copies"), func(t *testing.T) {
@@ -83,7 +87,7 @@ func testExpiringKeysConflictOnce(t *testing.T, s *sharded) {
 	c.pipeline(sets...)
 	for _, name := range []string{"MGET", "EXISTS", "DEL"} {
 		conflicts, commits := stats.Conflicts.Load(), stats.Commits.Load()
-		r := s.coordinator().Write(nil, jobOf(name+" "+strings.Join(keys, " "), 30*time.Millisecond), nil)
+		r := s.coordinate(jobOf(name+" "+strings.Join(keys, " "), 30*time.Millisecond))
 		conflicts, commits = stats.Conflicts.Load()-conflicts, stats.Commits.Load()-commits
 		if r.Kind == kv.Error || conflicts != 1 || (commits == 1) != (name == "DEL") {
 			t.Errorf("%s: %.80s after %d conflicts and %d commits", name, showReply(r), conflicts, commits)
@@ -134,7 +138,7 @@ func TestTimeUnderLocksIsBounded(t *testing.T) {
 			}
 			return r, err
 		}
-		r := s.coordinator().Write(nil, func(on *txn.Workspace) (kv.Reply, error) { return conflict(on, 900*time.Millisecond) }, nil)
+		r := s.coordinate(func(on *txn.Workspace) (kv.Reply, error) { return conflict(on, 900*time.Millisecond) })
 		if took := time.Since(start); showReply(r) != "-"+string(txn.ErrTooManyConflicts) || took > 4*time.Second {
 			t.Errorf("a slow job: %s after %v", showReply(r), took)
 		}
@@ -142,7 +146,7 @@ func TestTimeUnderLocksIsBounded(t *testing.T) {
 		// A job that has been quick gets its slots after one conflict, and whole groups after two, but not for long.
 		for conflicts, limit := range map[int]time.Duration{1: 2500 * time.Millisecond, 2: 1500 * time.Millisecond} {
 			runs, start = 0, time.Now()
-			r = s.coordinator().Write(nil, func(on *txn.Workspace) (kv.Reply, error) {
+			r = s.coordinate(func(on *txn.Workspace) (kv.Reply, error) {
 				if runs < conflicts {
 					return conflict(on, 0)
 				}
@@ -150,7 +154,7 @@ func TestTimeUnderLocksIsBounded(t *testing.T) {
 				defer cancel()
 				timing.Pause(ctx, time.Minute)
 				return kv.Reply{}, context.Cause(ctx)
-			}, nil)
+			})
 			if took := time.Since(start); showReply(r) != "-"+string(txn.ErrTooManyConflicts) || took > limit {
 				t.Errorf("a job that becomes endless after %d conflicts: %s after %v", conflicts, showReply(r), took)
 			}
@@ -220,7 +224,7 @@ func TestStalledGroupIsNoticedByASlowBatch(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		s := newSharded(t, 3)
 		defer s.inject("hold entries group %d", s.groupOf("c"))()
-		s.coordinator().Write(nil, jobOf("MSET a 1 c 1", 2*time.Second), nil)
+		s.coordinate(jobOf("MSET a 1 c 1", 2*time.Second))
 		for _, line := range []string{"MSET a 1 c 1", "DBSIZE"} {
 			start, job := time.Now(), jobOf(line, 0)
 			if args := [][]byte{[]byte(line)}; line == "DBSIZE" {
@@ -228,7 +232,7 @@ func TestStalledGroupIsNoticedByASlowBatch(t *testing.T) {
 					return on.ExecuteOnKeyspace(0, command.Lookup(args[0]), args)
 				}
 			}
-			if r := s.coordinator().Write(nil, job, nil); r.Kind != kv.Error || time.Since(start) > 100*time.Millisecond {
+			if r := s.coordinate(job); r.Kind != kv.Error || time.Since(start) > 100*time.Millisecond {
 				t.Errorf("%s: %s after %v", line, showReply(r), time.Since(start))
 			}
 		}

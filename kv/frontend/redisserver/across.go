@@ -343,14 +343,20 @@ func (c *conn) coordinateProxied(t *transaction) kv.Reply {
 
 // coordinateHere runs a transaction at this node's coordinator. For parts the reply is an array of their replies.
 func (c *conn) coordinateHere(t *transaction, keys [][]byte, valid func() bool) kv.Reply {
+	r := txn.Request{Keys: keys, Blind: t.isBlind(), Valid: valid}
 	if t.parts == nil {
-		return c.server.coordinator.Write(keys, c.jobOf(t, false), valid)
+		r.Jobs = []txn.Job{c.jobOf(t, false)}
+		return c.server.coordinator.Write(r)
 	}
-	runs := make([]txn.Job, len(t.parts))
-	for i, part := range t.parts {
-		runs[i] = c.jobOf(part, c.inOneGroup(part.allKeys()))
+	for _, part := range t.parts {
+		r.Jobs = append(r.Jobs, c.jobOf(part, c.inOneGroup(part.allKeys())))
 	}
-	return t.withInterruptedParts(c.server.coordinator.WritePipeline(keys, runs, valid))
+	return t.withInterruptedParts(c.server.coordinator.WritePipeline(r))
+}
+
+// isBlind reports whether the transaction has only blind writes: see txn.IsBlind.
+func (t *transaction) isBlind() bool {
+	return len(t.watches) == 0 && !slices.ContainsFunc(t.dataCommands(), func(q *queued) bool { return !txn.IsBlind(q.Parsed) })
 }
 
 // fenceEarlierWrites keeps a write that has ended with UNCERTAIN from taking effect after a transaction on the same

@@ -24,7 +24,7 @@ const (
 // with a large reply, which might not reach the client's node and would then make the writes UNCERTAIN.
 func (p *Workspace) ExecutePipeline(commands []command.Parsed) (kv.Reply, error) {
 	p.LogCommands()
-	if replies, err := p.writeBlindly(commands); len(replies) > 0 || err != nil {
+	if replies, err := p.writePipelineBlindly(commands); len(replies) > 0 || err != nil {
 		return kv.Reply{Kind: kv.Array, Elems: replies}, err
 	}
 	out := kv.Reply{Kind: kv.Array, Elems: make([]kv.Reply, 0, len(commands))}

@@ -95,6 +95,7 @@ type CoordinatorStats struct {
 type coordinatedJob struct {
 	job
 	valid func() bool // may be nil
+	blind bool
 }
 
 func (j *coordinatedJob) fenced() bool { return j.valid != nil && !j.valid() }
@@ -104,21 +105,27 @@ func NewCoordinator(r *Runner) *Coordinator {
 	return &Coordinator{Runner: r, company: timing.NewGather(batchRule), stalls: stalls{groups: make(map[uint32]*groupCalls)}}
 }
 
-// Write runs a job on keys of any groups, and returns its reply. keys are those that it is known to use. The job does not
-// commit once valid, which may be nil, returns false. routing.ErrUndelivered means that a retry may help, perhaps at
-// another node.
-func (c *Coordinator) Write(keys [][]byte, run Job, valid func() bool) kv.Reply {
-	all := c.WritePipeline(keys, []Job{run}, valid)
+// Request is the consecutive jobs of one client, on keys of any groups.
+type Request struct {
+	Jobs  []Job
+	Keys  [][]byte    // that the jobs are known to use
+	Blind bool        // the jobs execute only commands for which IsBlind holds, and watch no keys
+	Valid func() bool // the jobs do not commit once it returns false; may be nil
+}
+
+// Write is WritePipeline for a request of one job, whose reply it returns.
+func (c *Coordinator) Write(r Request) kv.Reply {
+	all := c.WritePipeline(r)
 	if all.Kind == kv.Error {
 		return all
 	}
 	return all.Elems[0]
 }
 
-// WritePipeline is Write for consecutive jobs of one client. It commits a prefix of them, and returns an array of its
-// replies, or an error for all. If a job's reply is routing.ErrUndelivered, no later job has run.
-func (c *Coordinator) WritePipeline(keys [][]byte, runs []Job, valid func() bool) kv.Reply {
-	j := &coordinatedJob{job: job{runs: runs, since: time.Now(), done: make(chan struct{}), declared: keys}, valid: valid}
+// WritePipeline commits a prefix of the jobs, and returns an array of its replies, or an error for all. routing.ErrUndelivered means
+// that a retry may help, perhaps at another node. If it is a job's reply, no later job has run.
+func (c *Coordinator) WritePipeline(r Request) kv.Reply {
+	j := &coordinatedJob{job: job{runs: r.Jobs, since: time.Now(), done: make(chan struct{}), declared: r.Keys}, valid: r.Valid, blind: r.Blind}
 	if !c.submit(func() { c.queue = append(c.queue, j) }) {
 		return routing.ErrUndelivered.Reply()
 	}
@@ -339,7 +346,14 @@ func (t *transaction) runJobs(jobs []*coordinatedJob) (x *Workspace, n int, err 
 	for i, j := range jobs {
 		keys, batch[i] = append(keys, j.declared...), &j.job
 	}
+	blind := t.isBlindBatch(jobs, keys)
+	if blind {
+		keys = nil
+	}
 	x = t.newGroupsWorkspace(t.controller, keys, t, false)
+	if blind {
+		x.blind = blindWrites{only: true}
+	}
 	if !t.lockedAt.IsZero() {
 		left := maxLockTime - time.Since(t.lockedAt)
 		if t.locksAll {

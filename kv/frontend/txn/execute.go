@@ -22,6 +22,9 @@ func (p *Workspace) Execute(cmd command.Parsed) (kv.Reply, error) {
 	if len(cmd.Keys) == 0 && cmd.Spec.FirstKey > 0 { // p may be nil here
 		return execute.WithoutKeys(cmd.Spec, cmd.Args), nil
 	}
+	if p.blind.only {
+		return kv.OK, p.writeBlindly(cmd)
+	}
 	if err := p.fetchFor(cmd); err != nil {
 		return kv.Reply{}, err
 	}

@@ -33,6 +33,7 @@ type stalls struct {
 type groupCalls struct {
 	running int
 	stalled bool
+	failed  bool          // the last call has ended without an answer
 	slow    time.Duration // the last slow answer took so long
 	slowAt  time.Time
 }
@@ -74,9 +75,22 @@ func (s *stalls) end(id uint32, took time.Duration, answered bool) {
 	defer s.mu.Unlock()
 	g, slow := s.groups[id], took >= minStallTimeout
 	g.running--
+	g.failed = !answered
 	if g.stalled = slow && !answered; slow && answered {
 		g.slow, g.slowAt = took, time.Now()
 	}
+}
+
+// unanswered returns the groups that have not answered their last call.
+func (s *stalls) unanswered() (ids []uint32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, g := range s.groups {
+		if g.failed || g.stalled {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // giveUp marks a group as stalled, unless its call has just ended.

@@ -208,8 +208,9 @@ func TestCopiedKeyIsNotWrittenBlindly(t *testing.T) {
 	defer p.Close()
 	mustExecute(t, p, "GET copied")
 	p.groups = &groupSet{shardMap: new(shard.Map), synced: map[uint32]error{0: nil}}
-	for line, want := range map[string]bool{"SET copied 1": false, "SET other 1": true} {
-		if got := p.isBlind(command.Parse(words(line))); got != want {
+	p.blind.keys = map[string]bool{}
+	for line, want := range map[string]bool{"SET copied 1": false, "MSET other 1 copied 1": false, "SET other 1": true} {
+		if got := p.mayWriteBlindly(command.Parse(words(line))); got != want {
 			t.Errorf("%s is blind: %v", line, got)
 		}
 	}

@@ -42,6 +42,7 @@ type prepared struct {
 	ID       TxID          `json:"id"`
 	Slots    []shard.Range `json:"slots"`
 	Clock    int64         `json:"clock_ms"`
+	Latest   int64         `json:"latest_ms,omitempty"` // Entry.Latest if it is after Clock, from LatestTimeLevel on
 	MaxValue int           `json:"max_value"`
 	Effects  []byte        `json:"effects,omitempty"` // RESP arrays
 }
@@ -99,6 +100,9 @@ func (s *state) prepare(step *Step) kv.Reply {
 		}
 	}
 	p := &prepared{ID: step.ID, Slots: wanted.ranges(), Clock: s.store.Clock(), MaxValue: s.exec.MaxValue}
+	if s.exec.Latest > p.Clock {
+		p.Latest = s.exec.Latest
+	}
 	watches := step.Watches
 	if s.broken&PrepareValidation != 0 {
 		watches = nil
@@ -128,14 +132,14 @@ func (s *state) resolve(c Commit) {
 		return
 	}
 	s.tx.Committed = c
-	budget, maxValue := s.budget, s.exec.MaxValue
+	budget, maxValue, latest := s.budget, s.exec.MaxValue, s.exec.Latest
 	s.budget, s.exec.MaxValue = newBudget(execute.Usage{Data: math.MaxInt64 / 2, Reply: math.MaxInt64 / 2}), p.MaxValue
-	s.keysChecked = true
+	s.keysChecked, s.exec.Latest = true, p.Latest
 	s.store.WithClock(p.Clock, func() {
 		// The state's window is in use for this step. There is no error, because prepare has encoded the effects.
 		_ = new(prefetchWindow).each(p.Effects, agreed.MaxLoggedArgs, s.store.PrefetchForWrite, s.applyEffect)
 	})
-	s.budget, s.exec.MaxValue, s.keysChecked = budget, maxValue, false
+	s.budget, s.exec.MaxValue, s.exec.Latest, s.keysChecked = budget, maxValue, latest, false
 }
 
 // setPrepared replaces the prepared transaction, and with it the locks.
