@@ -354,6 +354,7 @@ func TestIdleBlockedClientsWriteNothing(t *testing.T) {
 			if strings.HasPrefix(test.pop, "X") { // it registers its consumer
 				time.Sleep(500 * time.Millisecond)
 			}
+			time.Sleep(10 * time.Millisecond) // the resolve step of the last pop follows its reply
 			before := s.entries() + jobs.Load()
 			if time.Sleep(time.Second); s.entries()+jobs.Load() != before {
 				t.Errorf("%s: %d entries and jobs of the coordinator", test.pop, s.entries()+jobs.Load()-before)

@@ -63,17 +63,13 @@ func TestBlindTimeToLiveCountsFromThePrepareStep(t *testing.T) {
 	})
 }
 
-func TestGroupRefusesBlindValueAboveItsLimit(t *testing.T) {
+func TestGroupRefusesValuesAboveItsLimit(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		s := newSharded(t, 3)
-		edit := s.edit
-		s.edit = func(config *Config) {
-			edit(config)
-			config.MaxValue = 2000
-		}
-		s.stop(s.list[1])
-		s.list[1] = s.open(2, s.list[1].config.Dir)
-		s.settle()
+		s := newShardedOn(t, 3, 3, func(config *Config) {
+			if config.ID == "n2" {
+				config.MaxValue = 2000
+			}
+		})
 		s.spreadLeaders()
 		time.Sleep(2 * time.Second) // n2 logs its limit
 		c, long := s.dial(s.list[0]), strings.Repeat("v", 2001)
@@ -83,6 +79,9 @@ func TestGroupRefusesBlindValueAboveItsLimit(t *testing.T) {
 			}
 			c.want("EXISTS a b", ":0")
 		}
+		c.want("RPUSH a "+long, ":1")
+		c.wantPrefix("RENAME a b", "-ERR string exceeds maximum allowed size")
+		c.want("LLEN a", ":1")
 		c.want("MSET a "+long+" b "+long[1:], "+OK")
 	})
 }

@@ -43,7 +43,7 @@ func (c *Config) fillInitialNodes() error {
 // newCluster makes id the identity of a new cluster's first node.
 func (c *Config) newCluster(id *datadir.Identity) {
 	id.Cluster, id.Bootstrap, id.Peers = kv.RandomHex(8), true, nil
-	id.Initial = datadir.Initial{Groups: c.Groups, Nodes: c.InitialNodes, Level: agreed.NewestLevel, Copies: c.Copies}
+	id.Initial = datadir.Initial{Groups: c.Groups, Nodes: c.InitialNodes, Level: cmp.Or(c.level, agreed.NewestLevel), Copies: c.Copies}
 }
 
 // beginCluster begins a cluster on a running node that has none.

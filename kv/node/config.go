@@ -149,6 +149,7 @@ type Config struct {
 	// Processes, if set, lets clients kill, pause and restart nodes through this one.
 	Processes faultcontrol.Processes
 	onPhase   func(txn.Phase) // for tests: see txn.Options
+	level     int             // for tests: the feature level of a new cluster, if not the newest
 	noTending func() bool     // for tests: while it returns true, the tender does nothing, as if it were busy
 	// Unsafe names a rule that the node breaks, see faultcontrol.Unsafes; empty: none. It is refused
 	// unless Faults is set.

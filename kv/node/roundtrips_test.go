@@ -40,7 +40,7 @@ func TestRoundTrips(t *testing.T) {
 					{"EXISTS a b c", ":2", map[int]int{3: 1, 5: 2}},
 					{"EVAL_RO|return redis.call('EXISTS', 'a', 'b')|2|a|b", ":2", map[int]int{3: 2, 5: 4}}, // it may ask for the time
 					{"EVAL|return redis.call('INCR', 'b')|1|b", ":3", map[int]int{3: 3, 5: 4}},
-					{"MSET a 1 b 1 c 1", "+OK", map[int]int{3: 5, 5: 5}},
+					{"MSET a 1 b 1 c 1", "+OK", map[int]int{3: 3, 5: 3}},
 				} {
 					time.Sleep(10 * roundTrip)
 					start := time.Now()

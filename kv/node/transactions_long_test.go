@@ -27,7 +27,7 @@ func testTransactionSurvivesFailures(t *testing.T) {
 	s := newSharded(t, 3)
 	const increment = "EVAL|for _, k in ipairs(KEYS) do redis.call('incr', k) end return 1|3|a|b|c"
 	for _, coordinator := range []bool{true, false} {
-		for phase := txn.BeforePrepare; phase <= txn.BeforeReply; phase++ {
+		for phase := txn.BeforePrepare; phase <= txn.AfterResolve; phase++ {
 			victim := s.leaderOf(shard.Controller)
 			for group := uint32(1); !coordinator && group <= 3 && victim == s.leaderOf(shard.Controller); group++ {
 				victim = s.leaderOf(group)
@@ -38,6 +38,7 @@ func testTransactionSurvivesFailures(t *testing.T) {
 			}
 			c := s.dial(other)
 			c.want("MSET a 0 b 0 c 0", "+OK")
+			time.Sleep(10 * time.Millisecond) // the last phases follow the reply
 			var once sync.Once
 			s.onPhase.Store(new(func(_ string, p txn.Phase) {
 				if p == phase {
@@ -49,6 +50,7 @@ func testTransactionSurvivesFailures(t *testing.T) {
 				}
 			}))
 			reply := c.do(increment)
+			time.Sleep(10 * time.Millisecond)
 			s.onPhase.Store(nil)
 			var got string
 			cluster.Eventually(t, "the keys", func() error {

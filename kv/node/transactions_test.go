@@ -33,7 +33,7 @@ type sharded struct {
 
 func newSharded(t *testing.T, copies int) *sharded { return newShardedOn(t, 3, copies) }
 
-func newShardedOn(t *testing.T, nodes, copies int) *sharded {
+func newShardedOn(t *testing.T, nodes, copies int, edits ...func(*Config)) *sharded {
 	s := &sharded{nodes: newNodes(t)}
 	s.edit = func(config *Config) {
 		config.Standalone = fmt.Sprint("127.0.0.1:", nettest.Memory.FreePorts(1))
@@ -44,6 +44,9 @@ func newShardedOn(t *testing.T, nodes, copies int) *sharded {
 			if fn := s.onPhase.Load(); fn != nil {
 				(*fn)(config.ID, p)
 			}
+		}
+		for _, edit := range edits {
+			edit(config)
 		}
 	}
 	for i := range nodes {
@@ -113,7 +116,9 @@ func (s *sharded) settle() {
 			return nil
 		})
 	}
-	s.dial(s.list[0]).want("DEL {a}probe {b}probe {c}probe", ":3")
+	c := s.dial(s.list[0])
+	c.want("DEL {a}probe {b}probe {c}probe", ":3")
+	c.want("EXISTS {a}probe {b}probe {c}probe", ":0") // it waits for the resolve step
 }
 
 // randomCommand returns a command on several keys, or one that changes what such a command finds.

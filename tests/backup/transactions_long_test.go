@@ -4,6 +4,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -149,4 +150,52 @@ func TestBackupsHaveWholeTransactions(t *testing.T) {
 			t.Errorf("the backup of %+v has the sum %d", target, sum)
 		}
 	}
+}
+
+// A transaction is acknowledged at its decision. Over slow links its groups then stay locked for a while, without its writes.
+func TestAcknowledgedTransactionIsInBackupsAndSurvivesRecovery(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Groups: 3, Standalone: true, Flags: []string{cluster.Steady, "--enable-faults"}})
+	status, err := c.Status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	coordinator := c.At(status.Group(shard.Controller).Leader)
+	source, written := httpSource{coordinator.HTTP}, 0
+	cluster.Must(t, "fault", "delay", "60ms", "--addr", source.addr)
+	write := func() (sum int) {
+		written++
+		c.Eventually("an acknowledged write", func() error {
+			value := fmt.Sprint(written)
+			r, err := cluster.DoAt(coordinator.Standalone, "MSET", "a", value, "b", value, "c", value)
+			return cmp.Or(err, r.Err())
+		})
+		return 3 * written
+	}
+	for name, take := range map[string]func(*backup.Writer) (backup.End, error){
+		"present": func(w *backup.Writer) (backup.End, error) { return backup.Take(t.Context(), source, w) },
+		"past": func(w *backup.Writer) (backup.End, error) {
+			return new(backup.PointInTime).Take(t.Context(), source, w, backup.RecoveryTarget{At: time.Now()})
+		},
+	} {
+		if want, got := write(), sumOfBackup(t, take); got != want {
+			t.Errorf("a backup of the %s has the sum %d, want %d", name, got, want)
+		}
+	}
+	write()
+	versions, _, err := backup.Versions(t.Context(), source, "b", 1)
+	if err != nil || len(versions) != 1 || versions[0].Value != fmt.Sprint(written) {
+		t.Errorf("the history ends with %+v, not with %d: %v", versions, written, err)
+	}
+
+	write()
+	c.KillAll()
+	cluster.Must(t, "recover", "--data", c.At("n1").Dir, "--also", c.At("n2").Dir+","+c.At("n3").Dir, "--yes")
+	c.Launch("n1")
+	c.Eventually("the recovered keys", func() error {
+		r, err := cluster.DoAt(c.At("n1").Standalone, "MGET", "a", "b", "c")
+		if want := fmt.Sprintf(`["%d" "%[1]d" "%[1]d"]`, written); err == nil && r.String() != want {
+			return fmt.Errorf("got %s, want %s", r.String(), want)
+		}
+		return err
+	})
 }

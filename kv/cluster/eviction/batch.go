@@ -56,7 +56,7 @@ func (r *batch) propose(ctx context.Context) bool {
 	for _, m := range state.Migrations() {
 		moving = append(moving, m.Slots...)
 	}
-	r.group.View(func(st *store.Store) {
+	r.group.ViewIgnoringLocks(func(st *store.Store) {
 		for _, spot := range spots {
 			if seen[spot.Position] {
 				continue
@@ -117,7 +117,7 @@ func (r *batch) sample(ctx context.Context, wanted int) (spots []store.Candidate
 		many = wanted * 2
 	}
 	clock := int64(0)
-	r.group.View(func(st *store.Store) {
+	r.group.ViewIgnoringLocks(func(st *store.Store) {
 		clock = st.Clock()
 		switch {
 		case r.policy == "volatile-ttl":
@@ -171,7 +171,7 @@ func (e *Evictor) ServeKeyUsage(question []byte) ([]byte, error) {
 		return nil, kv.ErrNoLeader
 	}
 	answer := make([]byte, 0, len(question)/2)
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		for at := 4; at < len(question); at += 8 {
 			answer = binary.BigEndian.AppendUint32(answer, uint32(st.AccessAt(binary.BigEndian.Uint64(question[at:]))))
 		}

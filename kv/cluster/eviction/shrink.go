@@ -116,7 +116,7 @@ func (e *Evictor) shrinkAsLeader(ctx context.Context, g *group.Group, limit int6
 // as used memory until then. It returns false if nothing was freed.
 func freeDeletedCollections(g *group.Group) bool {
 	var waiting bool
-	g.View(func(st *store.Store) { waiting = st.Freeing() })
+	g.ViewIgnoringLocks(func(st *store.Store) { waiting = st.Freeing() })
 	if !waiting {
 		return false
 	}

@@ -30,7 +30,7 @@ func (mo *Mover) Progress() map[uint64]reports.Move {
 
 // keysIn counts the keys of slots.
 func keysIn(g *group.Group, slots []shard.Range) (n int64) {
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		for slot := range shard.Each(slots) {
 			n += int64(st.SlotLen(slot))
 		}

@@ -51,7 +51,7 @@ func (l *Gauge) Group(g *group.Group) (packed []byte, known bool) {
 	g.Heat().Each(func(h heat.SlotHeat) {
 		l.reads[h.Slot], l.writes[h.Slot] = float32(h.Reads), float32(h.Writes)
 	})
-	g.View(func(st *store.Store) { st.SlotLens(&l.keys) }) // entries wait for it
+	g.ViewIgnoringLocks(func(st *store.Store) { st.SlotLens(&l.keys) }) // entries wait for it
 	slots, _ := g.State().Ownership()
 	from := len(l.packed)
 	for slot := range shard.Each(slots) {

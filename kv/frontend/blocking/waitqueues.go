@@ -278,19 +278,24 @@ func (q *Queues) drop(l *queue, class WaitClass) {
 }
 
 // KeyWritten marks the queues of a key that has changed. It is called under the group's state lock and does not block.
-func (q *Queues) KeyWritten(key string) { q.markKey(key, false) }
+func (q *Queues) KeyWritten(key string) { q.markKey(key, func(WaitClass) bool { return true }) }
 
 // KeyRemoved is KeyWritten for a deleted key. It marks only consumer groups, which were deleted with the stream.
-func (q *Queues) KeyRemoved(key string) { q.markKey(key, true) }
+func (q *Queues) KeyRemoved(key string) { q.markKey(key, WaitClass.isConsumerGroup) }
 
-func (q *Queues) markKey(key string, onlyGroups bool) {
+// KeyLocked is KeyWritten for a write that is only prepared, so that Yield waits for it. Nobody yields to the readers of streams.
+func (q *Queues) KeyLocked(key string) {
+	q.markKey(key, func(class WaitClass) bool { return class.Kind != store.Stream })
+}
+
+func (q *Queues) markKey(key string, concerns func(WaitClass) bool) {
 	if q.waiterCount.Load() == 0 {
 		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for class, l := range q.byKey[key] {
-		if !onlyGroups || class.isConsumerGroup() {
+		if concerns(class) {
 			q.mark(l)
 		}
 	}

@@ -20,7 +20,7 @@ var aboutDatabase = map[string]func(g routing.Group, db int) kv.Reply{"dbsize": 
 
 func sizeOf(g routing.Group, db int) kv.Reply {
 	n, served := 0, false
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		n, _ = st.Database(db)
 		served = g.Serves(database.Slot(db))
 	})
@@ -33,7 +33,7 @@ func sizeOf(g routing.Group, db int) kv.Reply {
 // countsOf returns for each database how many keys it has, and how many of them expire.
 func countsOf(g routing.Group) kv.Reply {
 	out := kv.ArrayReply()
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		for db := range database.Count {
 			keys, expiring := st.Database(db)
 			out.Elems = append(out.Elems, kv.IntReply(int64(keys)), kv.IntReply(int64(expiring)))
@@ -65,6 +65,15 @@ func (s *Space) CatchUp() (away Counts) {
 		}
 	}
 	return away
+}
+
+// AwaitPrepared lets INFO count the keys of a transaction that is acknowledged, but only prepared in this node's replicas.
+func (s *Space) AwaitPrepared() {
+	for _, p := range s.node.Covered(0) {
+		if p.Group != nil {
+			p.Group.Locks().WaitBriefly(s.ctx)
+		}
+	}
 }
 
 // randomKey returns a key of a database: the first one after a random position.

@@ -118,10 +118,15 @@ func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []sh
 	if command.Is(args[0], "flushall") || command.Is(args[0], "flushdb") {
 		return routing.Propose(g, nil, 0, resp.AppendCommand(nil, args...))
 	}
-	if err := g.ReadIndex(ctx, group.Resolved); err != nil {
+	mode, info := group.Resolved, command.Is(args[0], "info")
+	if info { // it also answers while locks stay
+		mode = group.Linearizable
+	}
+	if err := g.ReadIndex(ctx, mode); err != nil {
 		return routing.ErrorOf(err).Reply()
 	}
-	if command.Is(args[0], "info") {
+	if info {
+		g.Locks().WaitBriefly(ctx)
 		return countsOf(g)
 	}
 	spec := command.Lookup(args[0])
@@ -136,7 +141,7 @@ func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []sh
 		timing.RunLong(hurry, func() { out = SearchPart(g, slots, args) })
 		return out
 	}
-	g.View(func(st *store.Store) { out = execute.Run(&execute.Ctx{Store: st, Slots: slots}, spec, args) })
+	g.ViewIgnoringLocks(func(st *store.Store) { out = execute.Run(&execute.Ctx{Store: st, Slots: slots}, spec, args) })
 	if spec.Name == "randomkey" && out.Kind == kv.Nil { // it has given up among expired keys, so search in steps
 		return randomKeyIn(g, slots, 0)
 	}
@@ -150,7 +155,7 @@ func SearchPart(g routing.Group, slots []shard.Range, args [][]byte) kv.Reply {
 	search, err := execute.NewSearch(args)
 	for err == "" && !search.Done() {
 		served := false
-		g.View(func(st *store.Store) {
+		g.ViewIgnoringLocks(func(st *store.Store) {
 			seen := search.Collect(&execute.Ctx{Store: st, Slots: slots})
 			served = servesAll(g, shard.Common(slots, []shard.Range{seen}))
 		})

@@ -102,7 +102,7 @@ func (s *Space) slotStatsOrdered(metric string, filters [][]byte) kv.Reply {
 // as leader, by slot.
 func (s *Space) measureSlots(in shard.Range) (out []slotStat, failed kv.ReplyError) {
 	for _, g := range s.node.Led() {
-		failed = routing.View(s.ctx, g, func(x *execute.Ctx) {
+		failed = routing.ViewGroup(s.ctx, g, func(x *execute.Ctx) {
 			for slot := range shard.Each([]shard.Range{in}) {
 				if g.Serves(slot) {
 					stat := slotStat{slot: slot, keys: int64(x.Store.SlotLen(slot))}

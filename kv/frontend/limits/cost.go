@@ -89,7 +89,7 @@ func (e Cost) ExceedsProposal() bool {
 
 // estimate adds a command's estimate from the state. It is separate from With because its arguments escape to the heap.
 func estimate(e execute.Estimate, g routing.Group, spec *command.Spec, args [][]byte, maxValue int) execute.Estimate {
-	g.View(func(st *store.Store) { e.Add(&execute.Ctx{Store: st, MaxValue: maxValue}, spec, args) })
+	g.ViewIgnoringLocks(func(st *store.Store) { e.Add(&execute.Ctx{Store: st, MaxValue: maxValue}, spec, args) })
 	return e
 }
 
@@ -99,7 +99,7 @@ func (e Cost) withRewrites(g routing.Group, cmd command.Parsed) Cost {
 	if cmd.Spec.Name == "pfmerge" { // it looks at every register
 		weight = 8
 	}
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		for _, key := range cmd.KeyRange {
 			it, _ := st.Get(key)
 			e.RewriteBytes += weight * max(len(it.Value), e.largestValue)
@@ -115,7 +115,7 @@ func (e Cost) withForwardedRead(g routing.Group, cmd command.Parsed) Cost {
 		e.ForwardedReplyBytes = MaxForwardedReplyBytes + 1
 		return e
 	}
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		x := execute.Ctx{Store: st}
 		for _, key := range cmd.KeyRange {
 			it, _ := st.Get(key)

@@ -93,7 +93,7 @@ func (f *endpoint) replicaOf(key string) routing.Group {
 // supplyIn counts the elements that a replica, which may be nil, has for a class of waiters.
 func supplyIn(g routing.Group, class blocking.WaitClass, key string) (supply blocking.Supply) {
 	if g != nil {
-		g.View(func(st *store.Store) {
+		g.ViewIgnoringLocks(func(st *store.Store) {
 			x, key := &execute.Ctx{Store: st}, []byte(key)
 			supply.Elements = countElements(x, class, key)
 			if it, found := st.Get(key); found && supply.Elements > 1 {
@@ -136,6 +136,13 @@ func (w *waiter) confirmedSupply(key string) (blocking.Supply, kv.ReplyError) {
 		return blocking.Supply{Elements: 1}, ""
 	}
 	supply := supplyIn(g, w.WaitClass, key)
+	locks := g.Locks()
+	// Behind the locks there may be an acknowledged push, or the pops of the last round.
+	if locks.Has(shard.Slot([]byte(key))) && (supply.Elements == 0 || w.across) {
+		locks.WaitBriefly(w.conn.server.ctx)
+		w.conn.server.opts.Blocked.Throttle.Wait()
+		supply = supplyIn(g, w.WaitClass, key)
+	}
 	if supply.Elements == 0 || g.Serving() || w.acceptsHint() && g.InSync() {
 		return supply, ""
 	}

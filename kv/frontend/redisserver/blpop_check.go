@@ -144,7 +144,7 @@ func (c *conn) viewSlot(slot uint16, w *waiter, linearizable bool, fn func(*exec
 			}
 			err = routing.ViewSlotAfterReadIndex(c.server.ctx, g, slot, fn)
 		} else if err == "" {
-			g.View(func(st *store.Store) { fn(&execute.Ctx{Store: st}) })
+			g.ViewIgnoringLocks(func(st *store.Store) { fn(&execute.Ctx{Store: st}) })
 		}
 		if err != "" {
 			return err.Reply()

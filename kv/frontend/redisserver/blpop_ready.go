@@ -68,7 +68,7 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 
 // elementsFor returns how many such pops the local state could serve.
 func elementsFor(g routing.Group, cmd command.Parsed) (n int) {
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		x, kind := &execute.Ctx{Store: st}, waitClassOf(cmd).Kind
 		for keys := cmd.Sources(); n == 0 && len(keys) > 0; keys = keys[1:] {
 			n = x.Len(keys[0], kind)

@@ -94,12 +94,18 @@ func (s *Server) noteSettled() {
 	}
 }
 
-func info(c *conn, a [][]byte) kv.Reply {
+func info(c *conn, a [][]byte) kv.Reply { return c.info(a, false) }
+
+// info answers INFO. holdsLocks says that the caller is a script that runs under the locks of its own transaction.
+func (c *conn) info(a [][]byte, holdsLocks bool) kv.Reply {
 	s := c.server
 	var away keyspace.Counts
 	onlyRaftkv := len(a) == 2 && strings.EqualFold(string(a[1]), "raftkv") // clients ask when they connect; it has no counts of keys
 	if c.standalone && !c.sentinelOnly && !onlyRaftkv {
 		away = c.keys.CatchUp()
+	}
+	if !c.sentinelOnly && !onlyRaftkv && !holdsLocks {
+		c.keys.AwaitPrepared()
 	}
 	source := clusterinfo.Source{
 		Node: c.node.Info(), Topology: c.topology(), Stats: s.Stats, Recent: s.Recent, Tracking: s.opts.Tracking, Hub: s.hub,

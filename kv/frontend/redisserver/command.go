@@ -213,7 +213,7 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	}
 	if write && c.turn.hasJobs && limits.Long(cmd) { // its cost depends on their writes
 		c.turn.settle()
-		c.catchUp(c.groupToShare(cmd.Slot))
+		c.catchUp(c.groupToShare(cmd.Slot), cmd.Slot)
 	}
 	g, err, ok := c.groupFor(cmd)
 	switch {

@@ -205,7 +205,7 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 		return c.router.Redirect(route, slot).Reply()
 	}
 	if t.behindJobs {
-		c.catchUp(route.Group)
+		c.catchUp(route.Group, slot)
 	}
 	cost, inLog := c.fitsLog(route.Group, queue)
 	if !inLog {

@@ -175,7 +175,7 @@ func (g *fakeGroup) Now() time.Time  { return time.Now() }
 func (g *fakeGroup) Latest() time.Time { return time.Time{} }
 func (g *fakeGroup) hold()             { g.gate.Lock() }
 func (g *fakeGroup) release()          { g.gate.Unlock() }
-func (g *fakeGroup) View(f func(*store.Store)) {
+func (g *fakeGroup) ViewIgnoringLocks(f func(*store.Store)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f(g.store)

@@ -67,7 +67,7 @@ func (c *conn) expectedKeys(args [][]byte) (keys int64) {
 	}
 	for _, part := range c.node.Covered(0) {
 		if part.Group != nil {
-			part.Group.View(func(st *store.Store) { keys += int64(st.Len()) })
+			part.Group.ViewIgnoringLocks(func(st *store.Store) { keys += int64(st.Len()) })
 		}
 	}
 	return min(keys, most)

@@ -183,7 +183,7 @@ func (c *conn) viewWithCredit(ctx context.Context, g routing.Group, slot uint16,
 	return r
 }
 
-// buildingGroup runs each View in conn.build, so that a read holds nothing while it waits for the locks of a transaction.
+// buildingGroup runs each view in conn.build, so that a read holds nothing while it waits for the locks of a transaction.
 type buildingGroup struct {
 	routing.Group
 	conn    *conn
@@ -192,9 +192,9 @@ type buildingGroup struct {
 	refused bool
 }
 
-func (g *buildingGroup) View(fn func(*store.Store)) {
+func (g *buildingGroup) ViewIgnoringLocks(fn func(*store.Store)) {
 	g.refused = !g.conn.build(g.least, func() int64 {
-		g.Group.View(fn)
+		g.Group.ViewIgnoringLocks(fn)
 		return replySize(g.reply)
 	})
 }
@@ -266,7 +266,7 @@ func (c *conn) expectedBytes(t *transaction) (bytes int64) {
 
 // storedBytes returns the memory of the values of a command's keys, which a long read copies.
 func storedBytes(g routing.Group, keys [][]byte) (bytes int64) {
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		x := execute.Ctx{Store: st}
 		for _, key := range keys {
 			if it, found := st.Get(key); found {

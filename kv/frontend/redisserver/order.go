@@ -285,8 +285,9 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 		}
 		before, behindJobs := cost, s.tx != nil && s.tx.behindJobs
 		if t.hasJobs && r.remote == nil {
-			if !caughtUp && (behindJobs || s.tx == nil && limits.DependsOnState(r.group, cmd)) {
-				t.conn.catchUp(r.group)
+			current := caughtUp && !r.group.Locks().Has(s.slot)
+			if !current && (behindJobs || s.tx == nil && limits.DependsOnState(r.group, cmd)) {
+				t.conn.catchUp(r.group, s.slot)
 				caughtUp = true
 			}
 			if behindJobs {

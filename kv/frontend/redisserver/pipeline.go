@@ -199,10 +199,16 @@ func (c *conn) addJob(cmd command.Parsed, slot uint16, tx *transaction, shares b
 	t.add(step{slot: slot, tx: tx, own: func() { c.runLocal(cmd, t.nextJobReply) }})
 }
 
-// catchUp lets a follower apply the writes of the client's jobs before an estimate of costs. Their replies may arrive earlier.
-func (c *conn) catchUp(g routing.Group) {
-	if g != nil && !g.Serving() {
+// catchUp lets a replica apply the writes of the client's jobs before an estimate of costs. Their replies may arrive earlier.
+func (c *conn) catchUp(g routing.Group, slot uint16) {
+	if g == nil {
+		return
+	}
+	if !g.Serving() {
 		g.ReadIndex(c.server.ctx, group.Linearizable) //nolint:errcheck // the proposal reports a failure of the group
+	}
+	if locks := g.Locks(); locks.Has(slot) {
+		locks.WaitBriefly(c.server.ctx)
 	}
 }
 

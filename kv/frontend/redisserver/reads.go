@@ -89,8 +89,8 @@ func (r *run) readAll(c *conn, roundTime int64) {
 			}
 			continue
 		}
-		r.group.View(func(st *store.Store) {
-			w := newReadWindow(st, now, roundTime)
+		routing.View(r.group, func(st *store.Store, locks *fsm.Locks) {
+			w := newReadWindow(st, locks, now, roundTime)
 			w.add(r)
 			w.execute()
 		})
@@ -134,8 +134,8 @@ func (r *run) readLarge(c *conn, last readBatch) {
 	} else {
 		granted = c.build(last.largeNext, func() int64 {
 			now, limit := r.group.Now().UnixMilli(), r.group.Limits()
-			r.group.View(func(st *store.Store) {
-				w := newReadWindow(st, now, last.roundTime)
+			routing.View(r.group, func(st *store.Store, locks *fsm.Locks) {
+				w := newReadWindow(st, locks, now, last.roundTime)
 				if w.mayRun(r) {
 					w.ctx.Limit = limit
 					read := &r.reads[len(r.replies)]
@@ -178,6 +178,7 @@ func (r *run) failReads(reply kv.Reply) {
 // readWindow executes reads under the state's lock, in groups of store.PrefetchBatch whose keys are prefetched together.
 type readWindow struct {
 	ctx       *execute.Ctx
+	locks     *fsm.Locks
 	expiry    expiryCheck
 	roundTime int64
 	n         int
@@ -185,8 +186,8 @@ type readWindow struct {
 	keys      [store.PrefetchBatch][]byte
 }
 
-func newReadWindow(st *store.Store, now, roundTime int64) readWindow {
-	return readWindow{ctx: &execute.Ctx{Store: st, Now: now}, expiry: newExpiryCheck(st, roundTime), roundTime: roundTime}
+func newReadWindow(st *store.Store, locks *fsm.Locks, now, roundTime int64) readWindow {
+	return readWindow{ctx: &execute.Ctx{Store: st, Now: now}, locks: locks, expiry: newExpiryCheck(st, roundTime), roundTime: roundTime}
 }
 
 // add queues a run's reads up to the next long one. The caller must call execute for the last, partial window.
@@ -217,11 +218,11 @@ func (w *readWindow) execute() {
 // mayRun reports whether the run's next read can be executed on this state. If not, it has answered the read or ended the batch.
 func (w *readWindow) mayRun(r *run) bool {
 	read := &r.reads[len(r.replies)]
-	switch locks := r.group.Locks(); {
+	switch {
 	case !r.group.Serves(read.Slot): // it has moved away since the command came
 		r.replies = append(r.replies, kv.ErrUnserved.Reply())
-	case locks.Has(read.Slot):
-		r.batch.locks = locks
+	case w.locks.Has(read.Slot):
+		r.batch.locks = w.locks
 	case w.expiry.needsTick(read):
 		r.batch.tickNext = true
 	default:

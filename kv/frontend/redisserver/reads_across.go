@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 )
 
@@ -76,19 +77,19 @@ func (t *turn) hasAllReads() bool {
 }
 
 // inViews calls fn for runs of one group under the lock of its state, for about atOnce reads at a time.
-func inViews(runs []*run, fn func(st *store.Store, runs []*run)) {
+func inViews(runs []*run, fn func(st *store.Store, locks *fsm.Locks, runs []*run)) {
 	for len(runs) > 0 {
 		n := 0
 		for reads := 0; n < len(runs) && reads < atOnce; n++ {
 			reads += len(runs[n].reads) - runs[n].inPlace.first
 		}
-		runs[0].group.View(func(st *store.Store) { fn(st, runs[:n]) })
+		routing.View(runs[0].group, func(st *store.Store, locks *fsm.Locks) { fn(st, locks, runs[:n]) })
 		runs = runs[n:]
 	}
 }
 
-func executeInPlace(st *store.Store, runs []*run) {
-	w := newReadWindow(st, runs[0].group.Now().UnixMilli(), 0) // the validation checks for expiry
+func executeInPlace(st *store.Store, locks *fsm.Locks, runs []*run) {
+	w := newReadWindow(st, locks, runs[0].group.Now().UnixMilli(), 0) // the validation checks for expiry
 	for _, r := range runs {
 		if !slices.ContainsFunc(r.reads[r.inPlace.first:], readsMoreThanItsKeys) {
 			w.add(r)
@@ -113,11 +114,11 @@ func readsMoreThanItsKeys(cmd command.Parsed) bool {
 func validateInPlace(ctx context.Context, runs []*run) {
 	g := runs[0].group
 	roundTime, err := g.ReadIndexForKeys(ctx)
-	inViews(runs, func(st *store.Store, runs []*run) {
+	inViews(runs, func(st *store.Store, locks *fsm.Locks, runs []*run) {
 		expiry := newExpiryCheck(st, roundTime)
 		for _, r := range runs {
 			p := &r.inPlace
-			p.valid = p.valid && err == nil && p.marks.Unchanged(g, st)
+			p.valid = p.valid && err == nil && p.marks.Unchanged(g, st, locks)
 			for i := p.first; p.valid && i < len(r.reads); i++ {
 				p.valid = !expiry.needsTick(&r.reads[i])
 			}

@@ -290,6 +290,9 @@ func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error
 	}
 	if introspectionCommands[spec.Name] {
 		x.workspace.Isolate() // it must see the writes of earlier scripts
+		if spec.Name == "info" {
+			return x.conn.info(args, x.workspace.HoldsLocks()), nil
+		}
 		return x.conn.answer(spec, args), nil
 	}
 	if txn.IsKeyspaceCommand(spec) {

@@ -215,7 +215,7 @@ func New(node Node, opts Options) *Server {
 	s.handoff, s.admission, s.resumption, s.building = timing.NewThrottle(), timing.NewThrottle(), timing.NewThrottle(), timing.NewThrottle()
 	s.txns = txn.NewRunner(ctx, txn.Options{
 		Router: scripts, Hurry: opts.Hurry, Sizes: s.sizes, OnReply: s.RecordReply,
-		Cluster: opts.Cluster, Limits: opts.Limits, OnPhase: opts.OnPhase, Throttle: timing.NewThrottle(),
+		Cluster: opts.Cluster, Limits: opts.Limits, FreeMemory: opts.FreeMemory, OnPhase: opts.OnPhase, Throttle: timing.NewThrottle(),
 	})
 	s.coordinator = txn.NewCoordinator(s.txns)
 	s.SetMaxClients(opts.MaxClients)

@@ -67,12 +67,12 @@ type interleavedGroup struct {
 
 func (g *interleavedGroup) Now() time.Time { return time.UnixMilli(g.clock.Load()) }
 
-func (g *interleavedGroup) View(f func(*store.Store)) {
+func (g *interleavedGroup) ViewIgnoringLocks(f func(*store.Store)) {
 	if !g.inside.Swap(true) {
 		g.between()
 		g.inside.Store(false)
 	}
-	g.hookedGroup.View(f)
+	g.hookedGroup.ViewIgnoringLocks(f)
 }
 
 func TestTimeGrowsInLongTransaction(t *testing.T) {
@@ -119,11 +119,11 @@ type laggingGroup struct {
 	lags atomic.Bool
 }
 
-func (g *laggingGroup) View(f func(*store.Store)) {
+func (g *laggingGroup) ViewIgnoringLocks(f func(*store.Store)) {
 	if g.lags.Load() {
 		f(store.New())
 	} else {
-		g.hookedGroup.View(f)
+		g.hookedGroup.ViewIgnoringLocks(f)
 	}
 }
 

@@ -38,10 +38,10 @@ type Group interface {
 	Limits() execute.Usage
 	// Serves reports whether the group serves slot. Slots migrate, so the result holds for a read only inside View.
 	Serves(slot uint16) bool
-	// Locks returns the locks of a transaction across groups, or nil. Readers must check them inside View.
+	// Locks returns the locks of a transaction across groups, or nil.
 	Locks() *fsm.Locks
-	// View runs fn under the state's read lock.
-	View(fn func(*store.Store))
+	// ViewIgnoringLocks runs fn under the state's read lock. view.go says which readers may call it.
+	ViewIgnoringLocks(fn func(*store.Store))
 	// Now returns the group's time, for replies that depend on it.
 	Now() time.Time
 	// Latest returns the time from which times to live count, if that is later than Now; see group.Group.Latest.

@@ -1,83 +1,13 @@
 package routing
 
 import (
-	"context"
 	"errors"
-	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/stats"
-	"raftkv/kv/redis/execute"
-	"raftkv/kv/redis/store"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
-
-// View is a linearizable read: it runs fn on a state that includes every write acknowledged before the call.
-func View(ctx context.Context, g Group, fn func(*execute.Ctx)) kv.ReplyError {
-	if g == nil {
-		return kv.ErrNoLeader
-	}
-	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
-		return ErrorOf(err)
-	}
-	now, limit := g.Now().UnixMilli(), g.Limits()
-	g.View(func(st *store.Store) { fn(&execute.Ctx{Store: st, Now: now, Limit: limit}) })
-	return ""
-}
-
-// ViewSlot is View for the keys of one slot. It waits while the slot is locked, and fails with kv.ErrUnserved if the
-// group does not serve the slot.
-func ViewSlot(ctx context.Context, g Group, slot uint16, fn func(*execute.Ctx)) kv.ReplyError {
-	if g == nil {
-		return kv.ErrNoLeader
-	}
-	if err := g.ReadIndex(ctx, group.Linearizable); err != nil {
-		return ErrorOf(err)
-	}
-	return ViewSlotAfterReadIndex(ctx, g, slot, fn)
-}
-
-// ViewSlotAfterReadIndex is ViewSlot for a caller that has just waited for the read index itself.
-func ViewSlotAfterReadIndex(ctx context.Context, g Group, slot uint16, fn func(*execute.Ctx)) kv.ReplyError {
-	now, limit, served := g.Now().UnixMilli(), g.Limits(), false
-	err := ViewUnlocked(ctx, g, func(l *fsm.Locks) bool { return l.Has(slot) }, func(st *store.Store) {
-		if served = g.Serves(slot); served {
-			fn(&execute.Ctx{Store: st, Now: now, Limit: limit})
-		}
-	})
-	if err == "" && !served {
-		return kv.ErrUnserved
-	}
-	return err
-}
-
-// ViewUnlocked is Group.View on a state in which there are no locks, or blocked returns false for them. It fails with
-// kv.ErrLocked after fsm.LockTimeout.
-func ViewUnlocked(ctx context.Context, g Group, blocked func(*fsm.Locks) bool, fn func(*store.Store)) kv.ReplyError {
-	var deadline time.Time
-	for {
-		var locks *fsm.Locks
-		g.View(func(st *store.Store) {
-			if locks = g.Locks(); locks == nil || !blocked(locks) {
-				locks = nil
-				fn(st)
-			}
-		})
-		if locks == nil {
-			return ""
-		}
-		if now := time.Now(); deadline.IsZero() {
-			deadline = now.Add(fsm.LockTimeout)
-		} else if now.After(deadline) {
-			return kv.ErrLocked
-		}
-		if err := locks.Wait(ctx, deadline); err != "" {
-			return err
-		}
-	}
-}
 
 // Write executes one command for slot, as a RESP array, through a group's log.
 func Write(g Group, slot uint16, raw []byte) kv.Reply {

@@ -97,6 +97,13 @@ func (l *observer) RecordDelete(_ uint64, key string, expired bool) {
 	}
 }
 
+// WillChange does what must precede the reply to a write: caches drop the key, and its blocked clients come before later commands.
+func (l *observer) WillChange(key []byte) {
+	name := string(key)
+	l.manager.Blocked.KeyLocked(name)
+	l.manager.Tracking.Changed(name, nil)
+}
+
 func (l *observer) notify(c pubsub.KeyChange) {
 	c.Spec, c.Args, c.Elsewhere, c.Fields = l.spec, l.args, l.answeredElsewhere, l.expiringFields
 	if clients := l.manager.clients.Load(); clients != nil {

@@ -11,20 +11,23 @@ import (
 	"time"
 
 	"raftkv/kv"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/fsm"
+	"raftkv/shard/agreed"
 )
 
 // The coordinator runs the jobs whose keys are in several groups. It is the leader of group 0, and commits one batch of
 // jobs at a time, as one transaction, by two-phase commit:
 //
-//  1. Run the jobs in a workspace over all groups (groups.go).
+//  1. Run the jobs in a workspace over all groups (groups.go). Blind writes read nothing (blind.go).
 //  2. Prepare: each group locks the slots, validates the keys, keeps its effects and votes (twophase.go).
 //  3. After a conflict run the jobs again, now under the locks (underlocks.go), and go back to 2.
 //  4. Decide: if all have voted yes, group 0 logs the decision. This is the commit point.
-//  5. Resolve: each group applies or drops its effects, and releases its locks. Then the clients get their replies.
+//     The clients get their replies (mayReplyAtDecision).
+//  5. Resolve: each group applies or drops its effects, and releases its locks.
 //
 // Invariants:
 //
@@ -33,6 +36,7 @@ import (
 //     what group 0 has committed, and so aborts everything else.
 //   - Every failure before the decision is definite. Only a decision of unknown outcome is UNCERTAIN.
 //   - No reply leaves before the keys that it depends on are validated.
+//   - Until the resolve step, the locks hide the old values from all clients (kv/frontend/routing/view.go).
 //   - A batch holds its locks for at most maxLockTime and one more command, and waits only briefly for a group (stalls.go).
 //
 // Recovery is step 5. A participant whose locks stay asks the current coordinator for it (Resolve).
@@ -278,15 +282,36 @@ func (c *Coordinator) keepFirst(jobs []*coordinatedJob, n int) []*coordinatedJob
 
 // serveJobs commits a prefix of the jobs, and answers it.
 func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
-	start, err := time.Now(), routing.ErrUndelivered
+	start := time.Now()
 	c.batchBegan.Store(&start)
 	defer c.batchBegan.Store(nil)
-	if t := c.begin(); t != nil {
-		if jobs, err = c.commit(t, jobs); err != "" && !err.Uncertain() && len(t.participants) > 0 {
-			c.Stats.Aborts.Add(1)
-		}
-		t.resolve()
+	t := c.begin()
+	if t == nil {
+		c.answer(jobs, routing.ErrUndelivered, start)
+		return
 	}
+	jobs, err := c.commit(t, jobs)
+	if err != "" && !err.Uncertain() && len(t.participants) > 0 {
+		c.Stats.Aborts.Add(1)
+	}
+	if err == "" && t.mayReplyAtDecision() {
+		c.answer(jobs, err, start)
+		t.resolve()
+		return
+	}
+	t.resolve()
+	c.answer(jobs, err, start)
+}
+
+// mayReplyAtDecision reports whether the clients' next commands do not suffer from a reply before the resolve step. They would if a
+// node of an older release showed the state behind a lock, if they waited for the locks of a large write until they time out, or if they
+// were refused for memory that the transaction is about to free.
+func (t *transaction) mayReplyAtDecision() bool {
+	return t.controller.Level() >= agreed.EarlyReplyLevel && !t.large && (t.FreeMemory == nil || t.FreeMemory() > limits.SmallWrite)
+}
+
+// answer ends the jobs of the batch that began at start. Unless err is empty, it replaces all replies.
+func (c *Coordinator) answer(jobs []*coordinatedJob, err kv.ReplyError, start time.Time) {
 	c.answered = time.Now()
 	c.mu.Lock()
 	c.company.Finished(len(jobs), len(c.queue), c.answered.Sub(start))

@@ -227,7 +227,7 @@ func (r *readRequest) serve(ctx context.Context, g *group.Group, local bool) *re
 		out.Clock, out.Now, out.Quiet = st.Clock(), max(now, st.Clock()), st.LastTimeBeforeExpiry(now)
 	}
 	if r.Query != nil {
-		g.View(readClocks)
+		g.ViewIgnoringLocks(readClocks)
 		out.Result, out.Status = r.Query.serve(ctx, g)
 		return out
 	}
@@ -256,7 +256,7 @@ func (q *keyspaceQuery) serve(ctx context.Context, g *group.Group) ([]byte, read
 	if q.Search != nil {
 		result = keyspace.SearchPart(g, q.Slots, q.Search)
 	} else {
-		g.View(func(st *store.Store) {
+		g.ViewIgnoringLocks(func(st *store.Store) {
 			keys, _ := st.Database(q.Database)
 			result = kv.IntReply(int64(keys))
 		})

@@ -302,7 +302,7 @@ func (s *groupSet) copyLocally(c *readEntry, longest int) (k keyCopy, served boo
 	if _, hasClock := s.clocks[c.group]; g == nil || !hasClock {
 		return k, false
 	}
-	g.View(func(st *store.Store) {
+	g.ViewIgnoringLocks(func(st *store.Store) {
 		if served = g.Serves(slot); served {
 			k = s.copyOptions(c.group, longest).copyOf(g, st, c.key, true)
 		}

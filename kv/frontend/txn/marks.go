@@ -6,11 +6,12 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
 )
 
 // Marks records the revisions of keys that were read from a local replica, so that they can be validated after a read
-// index, as in confirm. The methods that take a store must be called inside the group's View.
+// index, as in confirm. The methods that take a store must be called inside routing.View.
 type Marks struct {
 	index  uint64
 	checks []keyCheck
@@ -29,8 +30,7 @@ func (m *Marks) Add(st *store.Store, keys [][]byte) {
 }
 
 // Unchanged reports whether no key has changed since Add, and none is locked.
-func (m *Marks) Unchanged(g routing.Group, st *store.Store) bool {
-	locks := g.Locks()
+func (m *Marks) Unchanged(g routing.Group, st *store.Store, locks *fsm.Locks) bool {
 	locked := locks != nil && slices.ContainsFunc(m.checks, func(c keyCheck) bool { return locks.Has(shard.Slot(c.Key)) })
 	return !locked && (st.Index() == m.index || (&readRequest{Checks: m.checks}).unchanged(g, st))
 }

@@ -63,9 +63,10 @@ type Options struct {
 	OnReply func(group uint32, write bool, r *kv.Reply, start time.Time)
 
 	// These are for jobs on several groups.
-	Cluster Cluster
-	Limits  func() execute.Usage // of a workspace, by this node's memory
-	OnPhase func(Phase)          // may be nil; faults are injected with it
+	Cluster    Cluster
+	Limits     func() execute.Usage // of a workspace, by this node's memory
+	FreeMemory func() int64         // for data on this node, in bytes; may be nil
+	OnPhase    func(Phase)          // may be nil; faults are injected with it
 }
 
 // Runner runs the jobs of a server under optimistic concurrency control. It is safe for concurrent use.

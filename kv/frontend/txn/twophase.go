@@ -10,6 +10,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/cluster/calls"
+	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/forward"
@@ -36,7 +37,7 @@ const (
 	BeforeDecision
 	AfterDecision // only of a commit
 	BeforeResolve
-	BeforeReply
+	AfterResolve
 )
 
 // transaction is the coordinator's state of one batch.
@@ -54,6 +55,7 @@ type transaction struct {
 	// Of the last prepare step:
 	commit fsm.Commit
 	voters []uint32 // set if all have voted yes for a transaction with effects
+	large  bool     // its effects are, or they include a flush
 	sent   bool     // the step was for the last run of the jobs, and its groups hold their locks
 }
 
@@ -105,8 +107,10 @@ func (t *transaction) prepareWorkspace(x *Workspace) error {
 	case x.HoldsLocks(): // the step need not name the keys that are locked now
 		x.usedSlots(t.locks)
 	}
+	t.large = max(int64(x.size), x.usage.Data, x.Growth()) > limits.SmallWrite
 	for id, step := range steps {
 		step.Slots = append(step.Slots, t.locks[id]...)
+		t.large = t.large || slices.ContainsFunc(step.Effects, fsm.IsFlush)
 	}
 	err = t.prepare(steps, group.Admission{Needed: x.common.essential, Worker: x.common.worker, Shrinks: x.Growth() <= 0})
 	if t.sent = errors.Is(err, errConflict); err == nil && writes {
@@ -202,7 +206,7 @@ func (t *transaction) resolve() {
 		steps[id] = new(fsm.Step)
 	}
 	t.send(steps, group.Admission{})
-	t.reach(BeforeReply)
+	t.reach(AfterResolve)
 }
 
 // send gives the steps the next ID, sends them in parallel, and returns the replies. Stalled groups have none.

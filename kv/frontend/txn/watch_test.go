@@ -34,7 +34,7 @@ func TestWatchSeesEveryWrite(t *testing.T) {
 		g := newBareGroup()
 		g.do(1000, c.create)
 		watch := command.Watch{Key: []byte("k")}
-		g.View(func(st *store.Store) { watch.Mark = st.ModRevision(watch.Key) })
+		g.ViewIgnoringLocks(func(st *store.Store) { watch.Mark = st.ModRevision(watch.Key) })
 		p := g.workspace()
 		unchanged := func() bool {
 			same, err := p.Unchanged(watch)
@@ -54,7 +54,7 @@ func TestWatchSeesEveryWrite(t *testing.T) {
 			t.Errorf("%s: the next job does not see the write", c.write)
 		}
 		g.commit(t, p, 1000)
-		g.View(func(st *store.Store) {
+		g.ViewIgnoringLocks(func(st *store.Store) {
 			if st.ModRevision(watch.Key) == watch.Mark {
 				t.Errorf("%s: later transactions do not see the write", c.write)
 			}

@@ -36,13 +36,13 @@ func newBareGroup() bareGroup {
 	return g
 }
 
-func (g bareGroup) Latest() time.Time          { return time.Time{} }
-func (g bareGroup) Now() time.Time             { return time.UnixMilli(max(g.now, g.state.Clock())) }
-func (g bareGroup) State() *fsm.FSM            { return g.state }
-func (g bareGroup) Level() int                 { return g.state.Level() }
-func (g bareGroup) Serves(slot uint16) bool    { return g.state.Serves(slot) }
-func (g bareGroup) Locks() *fsm.Locks          { return g.state.Locks() }
-func (g bareGroup) View(fn func(*store.Store)) { g.state.View(fn) }
+func (g bareGroup) Latest() time.Time                       { return time.Time{} }
+func (g bareGroup) Now() time.Time                          { return time.UnixMilli(max(g.now, g.state.Clock())) }
+func (g bareGroup) State() *fsm.FSM                         { return g.state }
+func (g bareGroup) Level() int                              { return g.state.Level() }
+func (g bareGroup) Serves(slot uint16) bool                 { return g.state.Serves(slot) }
+func (g bareGroup) Locks() *fsm.Locks                       { return g.state.Locks() }
+func (g bareGroup) ViewIgnoringLocks(fn func(*store.Store)) { g.state.View(fn) }
 
 func (g bareGroup) Limits() execute.Usage {
 	return execute.Usage{Data: agreed.DefaultBudget, Reply: agreed.MaxReplySize}
@@ -119,7 +119,7 @@ func TestFieldExpiresBehindAScript(t *testing.T) {
 		key := []byte("h")
 		p := newWorkspace(g, shard.Slot(key), 1<<20)
 		if c.watches {
-			g.View(func(st *store.Store) { _, _ = p.Unchanged(command.Watch{Key: key, Mark: st.ModRevision(key)}) })
+			g.ViewIgnoringLocks(func(st *store.Store) { _, _ = p.Unchanged(command.Watch{Key: key, Mark: st.ModRevision(key)}) })
 		}
 		for _, line := range c.script {
 			mustExecute(t, p, line)

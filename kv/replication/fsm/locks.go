@@ -10,12 +10,12 @@ import (
 	"raftkv/shard"
 )
 
-// Between its prepare step and its resolution a transaction locks whole slots. Its effects may already be visible in
+// Between its prepare step and its resolution a transaction locks whole slots. It may already be acknowledged, or visible in
 // another group, so the old contents of these slots must be neither read nor changed:
 //
 //   - The state machine refuses commands on locked slots. It also refuses the rest of their entry, which may have later
 //     commands of the same client. The leader avoids both by deferring such proposals (kv/replication/group).
-//   - Readers outside the log must check Locks inside View.
+//   - Readers outside the log must check Locks inside View (kv/frontend/routing/view.go).
 //   - A migration cannot freeze a locked slot, or activate one in a group whose flush is prepared.
 
 // Locks are the locks of one prepared transaction. They are immutable, and nil means that there are none.
@@ -77,6 +77,16 @@ func (l *Locks) Wait(ctx context.Context, deadline time.Time) kv.ReplyError {
 	case <-ctx.Done():
 	}
 	return kv.ErrLocked
+}
+
+// usualLockTime is the age beyond which locks have probably lost their coordinator, even between distant nodes.
+const usualLockTime = 500 * time.Millisecond
+
+// WaitBriefly is Wait for a reader that goes on anyway. It does not wait for old locks.
+func (l *Locks) WaitBriefly(ctx context.Context) {
+	if l != nil {
+		l.Wait(ctx, l.Since.Add(usualLockTime))
+	}
 }
 
 // Blocks reports whether the state machine may refuse one of the commands, for an entry of the given kind, because of

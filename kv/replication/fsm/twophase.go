@@ -86,6 +86,7 @@ func (s *state) prepare(step *Step) kv.Reply {
 	for _, w := range step.Watches {
 		add(shard.Slot(w.Key))
 	}
+	var written [][]byte
 	size := 0 // of the encoded effects, roughly
 	for _, args := range step.Effects {
 		for _, arg := range args {
@@ -95,9 +96,10 @@ func (s *state) prepare(step *Step) kv.Reply {
 		if !s.isEffect(spec, args) {
 			return kv.ErrorReply(fmt.Sprintf("ERR %.40q cannot be an effect of a transaction across groups", args[0]))
 		}
-		for _, key := range spec.Parse(args).Keys {
-			add(shard.Slot(key))
-		}
+		written = append(written, spec.Parse(args).Keys...)
+	}
+	for _, key := range written {
+		add(shard.Slot(key))
 	}
 	p := &prepared{ID: step.ID, Slots: wanted.ranges(), Clock: s.store.Clock(), MaxValue: s.exec.MaxValue}
 	if s.exec.Latest > p.Clock {
@@ -115,6 +117,9 @@ func (s *state) prepare(step *Step) kv.Reply {
 		p.Effects = make([]byte, 0, size)
 		for _, args := range step.Effects {
 			p.Effects = resp.AppendCommand(p.Effects, args...)
+		}
+		for i := 0; s.live != nil && i < len(written); i++ {
+			s.live.WillChange(written[i])
 		}
 	}
 	s.setPrepared(p)

@@ -140,7 +140,7 @@ func TestFollowerReadsNoExpiredKey(t *testing.T) {
 		p.Wait()
 		for _, want := range []bool{true, false} {
 			s.must(follower.ReadIndex(s.t.Context(), Linearizable))
-			follower.View(func(st *store.Store) {
+			follower.ViewIgnoringLocks(func(st *store.Store) {
 				if _, exists := st.Get([]byte("a")); exists != want {
 					s.t.Errorf("the key exists: %v, want %v", exists, want)
 				}

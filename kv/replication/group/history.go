@@ -7,6 +7,7 @@ import (
 
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/replication/archive"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/wire"
 	"raftkv/snapshot"
@@ -50,6 +51,11 @@ func (g *Group) Past(ctx context.Context, moment archive.Moment) (*archive.Strea
 	if ahead := time.UnixMilli(moment.AtMS + 1).Sub(g.Now()); moment.Rest && ahead > 0 && ahead < readTimeout {
 		timing.Pause(ctx, ahead)
 		if err := g.ReadIndex(ctx, Linearizable); err != nil {
+			return nil, err
+		}
+	}
+	if locks := g.Locks(); moment.Slot != nil && locks.Has(*moment.Slot) { // the transaction may be acknowledged
+		if err := locks.Wait(ctx, time.Now().Add(fsm.LockTimeout)); err != "" {
 			return nil, err
 		}
 	}

@@ -118,7 +118,7 @@ func holdState(g *Group) (release func()) {
 	held, end, viewed := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(viewed)
-		g.View(func(*store.Store) {
+		g.ViewIgnoringLocks(func(*store.Store) {
 			close(held)
 			<-end
 		})

@@ -62,7 +62,7 @@ func testReplayNeedsNoLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	var value string
-	g.View(func(s *store.Store) {
+	g.ViewIgnoringLocks(func(s *store.Store) {
 		item, _ := s.Get([]byte("key"))
 		value = string(item.Value)
 	})

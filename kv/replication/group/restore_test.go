@@ -72,7 +72,7 @@ func (s *replicaSet) expectCounter(want int) {
 	s.t.Helper()
 	for id, g := range s.running {
 		s.must(errors.Join(g.ReadIndex(s.t.Context(), Linearizable), g.Diverged()))
-		g.View(func(st *store.Store) {
+		g.ViewIgnoringLocks(func(st *store.Store) {
 			if it, _ := st.Get([]byte("n")); string(it.Value) != strconv.Itoa(want) {
 				s.t.Errorf("%s reads %q, want %d", id, it.Value, want)
 			}
