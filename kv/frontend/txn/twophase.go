@@ -23,8 +23,7 @@ import (
 //
 // The leader defers a write to a locked slot, and logs it directly after the resolve step. If one reaches the log anyway, the state machine
 // refuses it and the rest of its entry, and the nodes retry in order. SCAN, KEYS and backups wait for the transaction that is prepared when
-// they begin. Commands on other slots can be delayed too: no entry follows a step before that is applied, and a leader defers a whole
-// forwarded batch if one of its keys is locked.
+// they begin. Commands on other slots can be delayed too: a leader defers a whole forwarded batch if one of its keys is locked.
 //
 // If the coordinator's answer is lost, the client's node fences the request off, or else closes the client's connection.
 

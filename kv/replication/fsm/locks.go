@@ -37,6 +37,48 @@ func newLocks(p *prepared, broken Rules) *Locks {
 	return l
 }
 
+// ExpectedLocks returns the locks that a step will leave, or nil. They are never released, so nobody may wait for them.
+func (s *Step) ExpectedLocks() *Locks {
+	if !s.Prepare {
+		return nil
+	}
+	l := &Locks{ID: s.ID, Since: time.Now()}
+	for _, slot := range s.slots(s.writtenKeys()) {
+		l.slots.add(slot)
+	}
+	return l
+}
+
+// writtenKeys returns the keys that the effects name.
+func (s *Step) writtenKeys() (keys [][]byte) {
+	for _, args := range s.Effects {
+		if spec := command.Lookup(args[0]); spec != nil {
+			keys = append(keys, spec.Parse(args).Keys...)
+		}
+	}
+	return keys
+}
+
+// slots returns the slots that a prepare step asks for, some repeatedly. written are its writtenKeys.
+func (s *Step) slots(written [][]byte) []uint16 {
+	asked := slices.Collect(shard.Each(shard.Normalize(slices.Clone(s.Slots))))
+	for _, w := range s.Watches {
+		asked = append(asked, shard.Slot(w.Key))
+	}
+	for _, key := range written {
+		asked = append(asked, shard.Slot(key))
+	}
+	return asked
+}
+
+// EffectBytes returns the size of the writes that wait behind the locks.
+func (l *Locks) EffectBytes() int {
+	if l == nil {
+		return 0
+	}
+	return l.effectBytes
+}
+
 // Locks returns the current locks, or nil. It is one atomic load, and stable inside View.
 func (f *FSM) Locks() *Locks { return f.locks.Load() }
 

@@ -74,32 +74,21 @@ func (s *state) twoPhase(args [][]byte) kv.Reply {
 // a conflict, or an error. The locks are taken even then, so that the coordinator can run the transaction again
 // without a conflict.
 func (s *state) prepare(step *Step) kv.Reply {
-	var wanted slotSet
-	add := func(slot uint16) {
-		if s.slots.state[slot].Serves() {
-			wanted.add(slot)
-		}
-	}
-	for slot := range shard.Each(shard.Normalize(slices.Clone(step.Slots))) {
-		add(slot)
-	}
-	for _, w := range step.Watches {
-		add(shard.Slot(w.Key))
-	}
-	var written [][]byte
 	size := 0 // of the encoded effects, roughly
 	for _, args := range step.Effects {
 		for _, arg := range args {
 			size += len(arg) + len("$1000\r\n\r\n")
 		}
-		spec := s.lookup(args[0])
-		if !s.isEffect(spec, args) {
+		if !s.isEffect(s.lookup(args[0]), args) {
 			return kv.ErrorReply(fmt.Sprintf("ERR %.40q cannot be an effect of a transaction across groups", args[0]))
 		}
-		written = append(written, spec.Parse(args).Keys...)
 	}
-	for _, key := range written {
-		add(shard.Slot(key))
+	var wanted slotSet
+	written := step.writtenKeys()
+	for _, slot := range step.slots(written) {
+		if s.slots.state[slot].Serves() {
+			wanted.add(slot)
+		}
 	}
 	p := &prepared{ID: step.ID, Slots: wanted.ranges(), Clock: s.store.Clock(), MaxValue: s.exec.MaxValue}
 	if s.exec.Latest > p.Clock {

@@ -58,6 +58,7 @@ type Proposal struct {
 	onlyFrees   bool          // for kind fsm.TwoPhase: it adds no data
 	stepClass   raftlog.Class // for kind fsm.TwoPhase, if it ends a transaction or prepares a flush
 	transaction fsm.TxID      // for kind fsm.TwoPhase: the one that it prepares, decides or resolves, for the trace
+	step        *fsm.Step     // for kind fsm.TwoPhase: the decoded step, if other entries may follow it
 	lent        bool          // Commands began in somebody else's memory
 	own         []byte        // then: what to use again
 	kind        fsm.EntryKind // 0: clients' commands, or a tick if there are none
@@ -91,7 +92,7 @@ func (p *Proposal) Reset() {
 	clear(p.Replies)
 	p.Replies, p.Weight = p.Replies[:0], 0
 	p.within, p.forwardedBy, p.term, p.index, p.failure, p.Finished, p.Needed, p.Author = 0, 0, 0, 0, "", nil, false, nil
-	p.Valid, p.Worker, p.onlyFrees, p.stepClass, p.transaction = nil, false, false, raftlog.Write, fsm.TxID{}
+	p.Valid, p.Worker, p.onlyFrees, p.stepClass, p.transaction, p.step = nil, false, false, raftlog.Write, fsm.TxID{}, nil
 }
 
 // Add appends one command, given as a RESP array. It must not change before Reset.
