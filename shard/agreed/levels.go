@@ -41,6 +41,7 @@ const (
 	LatestTimeLevel  = 9 // times to live count from the latest time that the group's clocks allow, which entries carry
 	AtomicFlushLevel = 9 // FLUSHDB and FLUSHALL are one command that names its slots: database.Flush
 	KeptLocksLevel   = 9 // a restore leaves an existing lock as it is: package lockrecord
+	BulkRestoreLevel = 9 // RESTORE bulk-loads a large set, sorted set or hash, which shapes its trees
 	EarlyReplyLevel  = 9 // all nodes hide the state behind a lock, so a transaction across groups is answered at its decision
 
 	// NewestLevel is the highest level that this program supports.

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"slices"
-	"strconv"
 
 	"raftkv/kv"
 	"raftkv/kv/redis/command"
@@ -108,29 +107,30 @@ func (p *Workspace) wholeEffect(key []byte) ([][]byte, error) {
 	case is.Kind == store.String:
 		return [][]byte{[]byte("SET"), key, is.Value}, nil
 	}
-	dump, err := p.runInternal([]byte("DUMP"), key)
-	if err != nil {
-		return nil, err
-	}
-	// A committed effect must not fail, so the workspace tries it first.
-	restore, replace := []byte("RESTORE"), []byte("REPLACE")
-	_, err = p.runInternal(restore, key, strconv.AppendInt(nil, is.ExpireAt, 10), dump.Str, replace, []byte("ABSTTL"))
-	return [][]byte{restore, key, []byte("0"), dump.Str, replace}, err
+	dump, err := p.dump(key)
+	return [][]byte{[]byte("RESTORE"), key, []byte("0"), dump, []byte("REPLACE")}, err
 }
 
-// runInternal executes a command without recording it. An error reply fails the job.
-func (p *Workspace) runInternal(args ...[]byte) (kv.Reply, error) {
+// dump returns the payload of a collection. A committed effect must not fail, so the job fails unless RESTORE accepts the payload.
+func (p *Workspace) dump(key []byte) ([]byte, error) {
 	p.ctx.Limit = p.limit.Without(p.usage)
+	args := [][]byte{[]byte("DUMP"), key}
 	reply := p.run(command.Lookup(args[0]), args)
-	switch {
-	case p.fetchErr != nil:
-		return reply, p.fetchErr
-	case reply.Kind == kv.Error:
+	if p.fetchErr != nil {
+		return nil, p.fetchErr
+	}
+	var refusal kv.ReplyError
+	if reply.Kind == kv.Error {
+		refusal = kv.ReplyError(reply.Str)
+	} else {
+		refusal = p.ctx.CheckDump(reply.Str)
+	}
+	if refusal != "" {
 		p.Isolate()
-		return reply, kv.ReplyError(reply.Str)
+		return nil, refusal
 	}
 	p.usage.Data += p.ctx.Used.Data
-	return reply, nil
+	return reply.Str, nil
 }
 
 // prepareSteps returns the prepare step of each group that the jobs have used, without IDs, and whether any has effects.

@@ -3,7 +3,9 @@ package execute
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"math"
+	"slices"
 
 	"raftkv/kv/redis/collection"
 	"raftkv/kv/redis/rdb"
@@ -54,6 +56,35 @@ func (b *builder) addElement(e rdb.Element) bool {
 	}
 	b.add(e.Name, e.Value, e.ExpireAt)
 	return true
+}
+
+// bulkLoad replaces addElement and flush for all count elements of a set, a sorted set or a hash without deadlines. Their trees are
+// ordered by hash, so adding each element would rewrite a leaf for it.
+func (b *builder) bulkLoad(elements iter.Seq[rdb.Element], count int) {
+	type entry struct{ key, value []byte }
+	entries, positions := make([]entry, 0, count), make(map[string]int, count)
+	for e := range elements {
+		next := entry{e.Name, e.Value}
+		if b.kind == store.SortedSet {
+			next = entry{key: entryOf(e.Score, e.Name)}
+		}
+		if at, repeated := positions[string(e.Name)]; repeated {
+			entries[at] = next
+		} else {
+			positions[string(e.Name)], entries = len(entries), append(entries, next)
+		}
+	}
+	if b.kind == store.SortedSet {
+		slices.SortFunc(entries, func(x, y entry) int { return bytes.Compare(x.key, y.key) })
+	}
+	b.Main.Build(func(add func(key, value []byte)) {
+		for _, e := range entries {
+			add(e.key, e.value)
+		}
+	})
+	if b.kind == store.SortedSet {
+		(&sortedSet{b.handle}).index()
+	}
 }
 
 // flush must follow the last add.

@@ -95,17 +95,8 @@ func restore(c *Ctx, a [][]byte) kv.Reply {
 		value, problem = rdb.Restore(a[3], c.MaxValue)
 		c.charge(max(len(value)-len(a[3]), 0))
 	}
-	switch {
-	case c.Refusal != "":
-		return kv.Reply{}
-	case errors.Is(problem, rdb.ErrTrailer):
-		return kv.ErrorReply("ERR DUMP payload version or checksum are wrong")
-	case errors.Is(problem, rdb.ErrTooLong):
-		return c.tooLong().Reply()
-	case errors.Is(problem, rdb.ErrType):
-		return kv.ErrorReply("ERR Bad data format: raftkv does not keep values of this type")
-	case problem != nil:
-		return kv.ErrorReply("ERR Bad data format")
+	if err = c.dumpError(problem); err != "" {
+		return err.Reply()
 	}
 	at := ttl
 	if ttl > 0 {
@@ -123,6 +114,33 @@ func restore(c *Ctx, a [][]byte) kv.Reply {
 	return kv.OK
 }
 
+// dumpError returns the error of RESTORE after its payload has been read, or "".
+func (c *Ctx) dumpError(problem error) kv.ReplyError {
+	switch {
+	case c.Refusal != "":
+		return c.Refusal
+	case errors.Is(problem, rdb.ErrTrailer):
+		return "ERR DUMP payload version or checksum are wrong"
+	case errors.Is(problem, rdb.ErrTooLong):
+		return c.tooLong()
+	case errors.Is(problem, rdb.ErrType):
+		return "ERR Bad data format: raftkv does not keep values of this type"
+	case problem != nil:
+		return "ERR Bad data format"
+	}
+	return ""
+}
+
+// CheckDump returns the error that RESTORE would have for the payload of a collection, and sets Used as RESTORE would. It builds nothing.
+func (c *Ctx) CheckDump(dump []byte) kv.ReplyError {
+	c.Used, c.Refusal = Usage{}, ""
+	_, _, problem := c.measureDump(nil, dump)
+	if c.Used.Data <= agreed.FreeData {
+		c.Used.Data = 0
+	}
+	return c.dumpError(problem)
+}
+
 // listElementCost is what an element of a list counts in the budget beside its bytes. It is less than for the other
 // kinds, whose elements each take a search and a write. Both bound the time of an entry, too.
 const listElementCost = 16
@@ -131,9 +149,9 @@ const listElementCost = 16
 // and makes that collection. kind is "" if the payload holds none.
 func (c *Ctx) measureDump(key, dump []byte) (kind string, build func() handle, err error) {
 	payload := rdb.Payload{Bytes: dump, Level: c.Level, Allow: c.charge}
-	count, size, tooLong := 0, 0, false
+	count, size, tooLong, timed := 0, 0, false, false
 	kind, err = payload.Each(func(e rdb.Element) bool {
-		count, size = count+1, size+len(e.Name)+len(e.Value)
+		count, size, timed = count+1, size+len(e.Name)+len(e.Value), timed || e.ExpireAt != 0
 		tooLong = max(len(e.Name), len(e.Value)) > c.MaxValue
 		return !tooLong && c.charge(len(e.Name)+len(e.Value)+listElementCost)
 	})
@@ -148,8 +166,13 @@ func (c *Ctx) measureDump(key, dump []byte) (kind string, build func() handle, e
 	return kind, func() handle {
 		b := builder{handle: c.replace(key, store.KindOf(kind))}
 		payload.Allow = nil
-		_, _ = payload.Each(b.addElement) // it was checked above
-		b.flush()
+		each := func(fn func(rdb.Element) bool) { _, _ = payload.Each(fn) } // it was checked above
+		if c.Level >= agreed.BulkRestoreLevel && count >= bulkAdd && !timed && b.kind != store.List && b.kind != store.Stream {
+			b.bulkLoad(each, count)
+		} else {
+			each(b.addElement)
+			b.flush()
+		}
 		return b.handle
 	}, err
 }
