@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// This file measures the latency of raftkv and etcd with a delay between their nodes. Clients have none.
+// This file measures the latency of raftkv, with three groups and with one, and of etcd, with a delay between their nodes.
+// Clients have none.
 
 // loneRequests is the number of requests that a single client makes in a run.
 const loneRequests = 9
@@ -71,19 +72,19 @@ func latency(ctx context.Context, args []string, out io.Writer) error {
 			if err != nil {
 				return fmt.Errorf("%s, %v: %w", row.title, roundTrip, err)
 			}
-			tables[i] += fmt.Sprintf("| %s | %s | %s |\n", row.title, cells[0], cells[1])
+			tables[i] += fmt.Sprintf("| %s | %s | %s | %s |\n", row.title, cells[0], cells[1], cells[2])
 		}
 	}
 	fmt.Fprintf(out, "In ms: one client alone, and p50 (lowest..highest of %d runs) and p99 at %d requests a second\n", o.runs, o.rate)
 	for i, rtt := range o.roundTrips {
-		fmt.Fprintf(out, "\n| %d ms apart | raftkv: alone | p50 | p99 | etcd: alone | p50 | p99 |\n", rtt)
-		fmt.Fprint(out, "|---|---|---|---|---|---|---|\n", tables[i])
+		fmt.Fprintf(out, "\n| %d ms apart | three groups: alone | p50 | p99 | one group: alone | p50 | p99 | etcd: alone | p50 | p99 |\n", rtt)
+		fmt.Fprint(out, "|---|---|---|---|---|---|---|---|---|---|\n", tables[i])
 	}
 	return clients.checkLeaders(ctx)
 }
 
-// measureRow lets raftkv and etcd take turns.
-func (o *latencyOptions) measureRow(ctx context.Context, row latencyRow, roundTrip time.Duration) (cells [2]latencyCell, _ error) {
+// measureRow lets the three clusters take turns.
+func (o *latencyOptions) measureRow(ctx context.Context, row latencyRow, roundTrip time.Duration) (cells [3]latencyCell, _ error) {
 	if err := sleep(ctx, time.Second); err != nil { // heartbeats measure the new distance
 		return cells, err
 	}
@@ -93,7 +94,7 @@ func (o *latencyOptions) measureRow(ctx context.Context, row latencyRow, roundTr
 				return cells, err
 			}
 		}
-		for i, do := range []timedRequest{row.raftkv, row.etcd} {
+		for i, do := range []timedRequest{row.raftkv, row.oneGroup, row.etcd} {
 			if do == nil {
 				continue
 			}

@@ -32,22 +32,23 @@ func (do timedRequest) since(ctx context.Context, start time.Time) (float64, err
 }
 
 type latencyRow struct {
-	title        string
-	raftkv, etcd timedRequest // nil: the system has no such request
+	title                  string
+	raftkv, oneGroup, etcd timedRequest // nil: it is not measured
 	// prepare, if set, sets up raftkv for the given time.
 	prepare func(context.Context, time.Duration) error
 }
 
 // latencyClients has a client for each node. The first is that of etcd's leader, or of the leader of raftkv's groups 0 and 1.
 type latencyClients struct {
-	cluster *raftkvCluster
-	raftkv  []*goredis.Client
-	etcd    []*clientv3.Client
-	tags    [nodes]string // of the groups 1 to 3
+	clusters []*raftkvCluster
+	raftkv   []*goredis.Client // with three groups
+	oneGroup []*goredis.Client
+	etcd     []*clientv3.Client
+	tags     [nodes]string // of the groups 1 to 3
 }
 
 func (c *latencyClients) close() {
-	for _, client := range c.raftkv {
+	for _, client := range slices.Concat(c.raftkv, c.oneGroup) {
 		client.Close()
 	}
 	for _, client := range c.etcd {
@@ -55,32 +56,11 @@ func (c *latencyClients) close() {
 	}
 }
 
-func (c *latencyClients) startRaftkv(ctx context.Context, l *lab, d *distance) error {
-	r, err := newRaftkv(raftkvWAL, filepath.Join(l.dir, raftkvWAL), l.binary, &l.ports, nodes, nodes, nil)
-	if err != nil {
+func (c *latencyClients) startRaftkv(ctx context.Context, l *lab, d *distance) (err error) {
+	if c.raftkv, err = c.startGroups(ctx, l, d, nodes); err != nil {
 		return err
 	}
-	l.made, c.cluster = append(l.made, r), r
-	all, err := r.cluster.Nodes()
-	if err != nil {
-		return err
-	}
-	port, err := l.ports.take(nodes)
-	if err != nil {
-		return err
-	}
-	for i, n := range all {
-		proxy, err := d.proxy(ctx, &l.ports, n.Peer)
-		if err = errors.Join(err, r.cluster.SetFlagsOf(n.ID, []string{"--announce-peer=" + proxy, "--enable-faults"})); err != nil {
-			return err
-		}
-		options := &goredis.Options{Addr: localAddr(port + i), PoolSize: 1000, MaxRetries: -1, ReadTimeout: loadgen.Timeout}
-		c.raftkv = append(c.raftkv, goredis.NewClient(options))
-	}
-	if err := errors.Join(r.cluster.Standalone(port), r.start(ctx), r.spread(ctx, nodes)); err != nil {
-		return err
-	}
-	m, err := r.shardMap(ctx)
+	m, err := c.clusters[0].shardMap(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,7 +68,37 @@ func (c *latencyClients) startRaftkv(ctx context.Context, l *lab, d *distance) e
 		tag := fmt.Sprintf("{%d}", i)
 		c.tags[m.Owner[shard.Slot([]byte(tag))]-1] = tag
 	}
-	return errors.Join(r.orderLeaders(ctx), r.balance(ctx, false))
+	c.oneGroup, err = c.startGroups(ctx, l, d, 1)
+	return err
+}
+
+// startGroups starts a cluster of so many groups, and returns a client for each node.
+func (c *latencyClients) startGroups(ctx context.Context, l *lab, d *distance, groups int) (clients []*goredis.Client, _ error) {
+	r, err := newRaftkv(raftkvWAL, filepath.Join(l.dir, fmt.Sprint(raftkvWAL, groups)), l.binary, &l.ports, nodes, groups, nil)
+	if err != nil {
+		return nil, err
+	}
+	l.made, c.clusters = append(l.made, r), append(c.clusters, r)
+	all, err := r.cluster.Nodes()
+	if err != nil {
+		return nil, err
+	}
+	port, err := l.ports.take(nodes)
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range all {
+		proxy, err := d.proxy(ctx, &l.ports, n.Peer)
+		if err = errors.Join(err, r.cluster.SetFlagsOf(n.ID, []string{"--announce-peer=" + proxy, "--enable-faults"})); err != nil {
+			return clients, err
+		}
+		options := &goredis.Options{Addr: localAddr(port + i), PoolSize: 1000, MaxRetries: -1, ReadTimeout: loadgen.Timeout}
+		clients = append(clients, goredis.NewClient(options))
+	}
+	if err := errors.Join(r.cluster.Standalone(port), r.start(ctx), r.spread(ctx, groups)); err != nil {
+		return clients, err
+	}
+	return clients, errors.Join(r.orderLeaders(ctx), r.balance(ctx, false))
 }
 
 func (c *latencyClients) startEtcd(ctx context.Context, l *lab, d *distance) error {
@@ -125,13 +135,15 @@ func (c *latencyClients) startEtcd(ctx context.Context, l *lab, d *distance) err
 
 // checkLeaders fails if the first clients are no longer those of the leaders.
 func (c *latencyClients) checkLeaders(ctx context.Context) error {
-	status, err := c.cluster.status(ctx)
-	if err != nil {
-		return err
-	}
 	same := leads(ctx, c.etcd[0].Endpoints()[0])
-	for _, g := range status.Groups {
-		same = same && g.Leader == c.cluster.ids[max(g.ID, 1)-1]
+	for _, cluster := range c.clusters {
+		status, err := cluster.status(ctx)
+		if err != nil {
+			return err
+		}
+		for _, g := range status.Groups {
+			same = same && g.Leader == cluster.ids[max(g.ID, 1)-1]
+		}
 	}
 	if !same {
 		return errors.New("a leader has changed, so the table is wrong: measure again on an idle machine")
@@ -152,16 +164,16 @@ func (c *latencyClients) rows() []latencyRow {
 	return []latencyRow{ // the writes create the keys of the reads
 		c.writeRow("`SET` at the leader", leader, c.keys(1)),
 		c.writeRow("`SET` at a follower", follower, c.keys(1)),
-		c.writeRow("ten pipelined `SET`s in one group", leader, inOneGroup),
-		c.writeRow("ten pipelined `SET`s across groups", leader, c.keys(10)),
+		c.writeRow("ten pipelined `SET`s with one `{tag}`", leader, inOneGroup),
+		c.writeRow("ten pipelined `SET`s of any keys", leader, c.keys(10)),
 		c.readRow("`GET` at the leader", leader, 1),
 		c.readRow("`GET` at a follower", follower, 1),
-		c.readRow("`MGET` across three groups", leader, 3),
-		{"a script at a follower", func(ctx context.Context) error { return script(ctx, follower, fmt.Sprint("n", rand.Int())) }, nil, nil},
-		{"a script on one key from all nodes", func(ctx context.Context) error { return script(ctx, rand.N(nodes), "hot") }, nil, nil},
-		{"the same at the leader only", func(ctx context.Context) error { return script(ctx, leader, "hot") }, nil, nil},
-		{"`GET` at a follower, while 100 other keys expire a second", c.readRow("", follower, 1).raftkv, nil, c.expireKeys},
-		{"`SET` at the leader, with 4 ms more for each fsync", c.writeRow("", leader, c.keys(1)).raftkv, nil, c.slowDisks},
+		c.readRow("`MGET` of any three keys", leader, 3),
+		{title: "a script at a follower", raftkv: func(ctx context.Context) error { return script(ctx, follower, fmt.Sprint("n", rand.Int())) }},
+		{title: "a script on one key from all nodes", raftkv: func(ctx context.Context) error { return script(ctx, rand.N(nodes), "hot") }},
+		{title: "the same at the leader only", raftkv: func(ctx context.Context) error { return script(ctx, leader, "hot") }},
+		{title: "`GET` at a follower, while 100 other keys expire a second", raftkv: c.readRow("", follower, 1).raftkv, prepare: c.expireKeys},
+		{title: "`SET` at the leader, with 4 ms more for each fsync", raftkv: c.writeRow("", leader, c.keys(1)).raftkv, prepare: c.slowDisks},
 	}
 }
 
@@ -178,7 +190,7 @@ func (c *latencyClients) expireKeys(ctx context.Context, during time.Duration) e
 // slowDisks lasts until the cluster stops, so its row must be the last.
 func (c *latencyClients) slowDisks(ctx context.Context, _ time.Duration) error {
 	err := c.raftkv[0].Do(ctx, "RAFTKV.FAULT", "heal").Err()
-	for _, id := range c.cluster.ids {
+	for _, id := range c.clusters[0].ids {
 		err = errors.Join(err, c.raftkv[0].Do(ctx, "RAFTKV.FAULT", "slow-fsync", id, "4ms").Err())
 	}
 	return err
@@ -193,24 +205,32 @@ func (c *latencyClients) keys(n int) (keys []string) {
 }
 
 func (c *latencyClients) writeRow(title string, node int, keys []string) latencyRow {
-	return latencyRow{title, func(ctx context.Context) error {
-		pipeline := c.raftkv[node].Pipeline()
-		for _, key := range keys {
-			pipeline.Set(ctx, key, latencyValue, 0)
+	write := func(client *goredis.Client) timedRequest {
+		return func(ctx context.Context) error {
+			pipeline := client.Pipeline()
+			for _, key := range keys {
+				pipeline.Set(ctx, key, latencyValue, 0)
+			}
+			_, err := pipeline.Exec(ctx)
+			return err
 		}
-		_, err := pipeline.Exec(ctx)
-		return err
-	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpPut(key, latencyValue) }), nil}
+	}
+	put := func(key string) clientv3.Op { return clientv3.OpPut(key, latencyValue) }
+	return latencyRow{title, write(c.raftkv[node]), write(c.oneGroup[node]), c.etcdRequest(node, keys, put), nil}
 }
 
 func (c *latencyClients) readRow(title string, node, n int) latencyRow {
 	keys := c.keys(n)
-	return latencyRow{title, func(ctx context.Context) error {
-		if n == 1 {
-			return c.raftkv[node].Get(ctx, keys[0]).Err()
+	read := func(client *goredis.Client) timedRequest {
+		return func(ctx context.Context) error {
+			if n == 1 {
+				return client.Get(ctx, keys[0]).Err()
+			}
+			return client.MGet(ctx, keys...).Err()
 		}
-		return c.raftkv[node].MGet(ctx, keys...).Err()
-	}, c.etcdRequest(node, keys, func(key string) clientv3.Op { return clientv3.OpGet(key) }), nil}
+	}
+	get := func(key string) clientv3.Op { return clientv3.OpGet(key) }
+	return latencyRow{title, read(c.raftkv[node]), read(c.oneGroup[node]), c.etcdRequest(node, keys, get), nil}
 }
 
 // etcdRequest has an operation for each key. Several are one transaction.
