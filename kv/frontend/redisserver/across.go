@@ -165,6 +165,7 @@ func (c *conn) replyOf(t *transaction, all kv.Reply) kv.Reply {
 	if t.active {
 		return c.finishTransaction(t, all)
 	}
+	c.server.showCalls(t, &all)
 	if all.Kind != kv.Array || len(all.Elems) == 0 {
 		if t.script != nil {
 			c.server.noteRefusal(t.script.script.SHA, &all)

@@ -68,6 +68,7 @@ func (c *conn) takeTransaction() (*transaction, kv.ReplyError) {
 // finishTransaction takes the result of a transaction's data commands, runs its other commands, and returns the reply
 // to EXEC.
 func (c *conn) finishTransaction(t *transaction, all kv.Reply) kv.Reply {
+	c.server.showCalls(t, &all)
 	if all.Kind != kv.Array {
 		return all
 	}

@@ -67,15 +67,64 @@ func (c *conn) reportToMonitors(args [][]byte) {
 
 // feedMonitors sends a command to the MONITOR clients, with its database and origin.
 func (s *Server) feedMonitors(db int, from string, spec *command.Spec, args [][]byte) {
-	if s.monitors.Load() == nil {
+	if s.monitors.Load() != nil {
+		s.showLines(s.appendMonitorLine(nil, db, from, command.Redacted(spec, args)))
+	}
+}
+
+// maxScriptLines bounds the lines of one script, in bytes: it may call commands in an endless loop.
+const maxScriptLines = 4 << 20
+
+// scriptLines are the calls of a script's last run. A script may run several times, so MONITOR gets them only with its outcome.
+type scriptLines struct {
+	text    []byte
+	omitted int
+}
+
+// noteCall adds a call to the lines of a script, if the node has MONITOR clients.
+func (s *Server) noteCall(lines *scriptLines, db int, spec *command.Spec, args [][]byte) {
+	switch {
+	case s.monitors.Load() == nil:
+	case len(lines.text) < maxScriptLines:
+		lines.text = s.appendMonitorLine(lines.text, db, "lua", command.Redacted(spec, args))
+	default:
+		lines.omitted++
+	}
+}
+
+// showCalls sends the calls of a transaction's scripts to the MONITOR clients, unless its result says that it has not run.
+func (s *Server) showCalls(t *transaction, result *kv.Reply) {
+	if result.Kind != kv.Array && (result.Kind != kv.Error || !kv.ReplyError(result.Str).Uncertain()) {
 		return
 	}
-	now := s.opts.Now()
-	line := fmt.Appendf(nil, "+%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, from)
-	for _, a := range command.Redacted(spec, args) {
-		line = appendQuoted(append(line, ' '), a)
+	if t.parts != nil && result.Kind == kv.Array {
+		for i, part := range t.parts[:min(len(t.parts), len(result.Elems))] {
+			s.showCalls(part, &result.Elems[i])
+		}
+		return
 	}
-	message := &budget.Message{Bytes: append(line, "\r\n"...)}
+	for _, q := range t.queue {
+		lines := q.monitored
+		if lines.omitted > 0 {
+			lines.text = s.appendMonitorLine(lines.text, q.db, "lua", [][]byte{fmt.Appendf(nil, "(%d more calls)", lines.omitted)})
+		}
+		if len(lines.text) > 0 {
+			s.showLines(lines.text)
+		}
+	}
+}
+
+func (s *Server) appendMonitorLine(dst []byte, db int, from string, args [][]byte) []byte {
+	now := s.opts.Now()
+	dst = fmt.Appendf(dst, "+%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, from)
+	for _, a := range args {
+		dst = appendQuoted(append(dst, ' '), a)
+	}
+	return append(dst, "\r\n"...)
+}
+
+func (s *Server) showLines(lines []byte) {
+	message := &budget.Message{Bytes: lines}
 	s.showing.RLock()
 	defer s.showing.RUnlock()
 	if watchers := s.monitors.Load(); watchers != nil {

@@ -263,7 +263,7 @@ const maxPartsBytes = 2 << 20
 // execRemote executes a transaction on the leader of a remote group. The reply is as for executeTransaction.
 func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	for _, q := range t.queue {
-		q.use = scriptUse{}
+		q.use, q.monitored = scriptUse{}, scriptLines{}
 	}
 	// In a transaction the leader would take a script with the flag no-writes for a write.
 	if t.script != nil && to.ID() != shard.Controller && t.script.readOnly {

@@ -120,6 +120,7 @@ func (s *Server) ServeProxied(ctx context.Context, node Node, fence routing.Fenc
 	c.turn.batch.together = e.Together
 	if e.Exec {
 		r := c.execProxied(t)
+		s.showCalls(t, &r)
 		c.countTransaction(t, &r)
 		p.addReply(&r)
 		c.returnMessages(t, &r)

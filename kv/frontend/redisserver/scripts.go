@@ -190,6 +190,7 @@ func (x *scriptCall) run(on *txn.Workspace) (kv.Reply, error) {
 		on.MarkInterrupted()
 		return kv.Reply{}, x.queued.interrupted
 	}
+	x.queued.monitored = scriptLines{}
 	var before int64
 	if on != nil {
 		before = on.Growth()
@@ -251,7 +252,7 @@ func (x *scriptCall) Call(args [][]byte) (kv.Reply, error) {
 
 // execute is Call for a command whose arity has been checked.
 func (x *scriptCall) execute(spec *command.Spec, args [][]byte) (kv.Reply, error) {
-	x.conn.server.feedMonitors(x.db, "lua", spec, args)
+	x.conn.server.noteCall(&x.queued.monitored, x.db, spec, args)
 	spec, args, _, bad := x.conn.rewriteForDatabase(x.db, spec, args, nil)
 	if bad != "" {
 		return bad.Reply(), nil

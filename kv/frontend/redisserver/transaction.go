@@ -61,6 +61,7 @@ type queued struct {
 
 	db        int        // that is selected when it comes
 	published [][][]byte // PUBLISH by the script that it has run
+	monitored scriptLines
 	use       scriptUse
 	// interrupted is the error of a run that was killed or has reached a limit. It is final: a retry does not run it again.
 	interrupted kv.ReplyError
