@@ -67,8 +67,10 @@ func mayDrain(m *shard.Map, dead []string, id string, force bool) (copies int, e
 	case left >= have:
 		return 0, nil
 	case !force:
-		return 0, kv.Refused("%s would remain for %s%s: %s, or pass --force to continue with fewer replicas",
-			humanize.Count(left, "usable node"), humanize.Count(have, "replica"), unusableNodes(m, dead, id), addNodeAdvice)
+		return 0, kv.Refused("%s would remain for %s%s: %s, or pass --force to continue with fewer replicas. "+
+			"To shrink the cluster for good, first run `raftkv copies %d`",
+			humanize.Count(left, "usable node"), humanize.Count(have, "replica"), unusableNodes(m, dead, id), addNodeAdvice,
+			shard.CopiesOn(m.WantedCopies(), left))
 	}
 	return shard.CopiesOn(m.WantedCopies(), left), nil
 }
