@@ -15,6 +15,7 @@ import (
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/platform/eventlog"
+	"raftkv/kv/replication/faultinject"
 )
 
 const (
@@ -30,11 +31,11 @@ var (
 	plainFields = []string{
 		"t", "level", "node", "attr.node", "topic", "version", "dir", "redis", "http", "peer", "incarnation", "cluster", "servers", "follower",
 		"leader", "leader-address", "leader-id", "last-leader-addr", "last-leader-id", "expected-leader", "replica", "kind", "server-id", "server-addr",
-		"step", "from", "to", "candidate", "target", "address", "addr", "local-address", "initial-servers", "id", "slots", "fault", "topics", "turn", "role", "raft-state",
-		"log-store", "profile", "file", "path", "nodes", "voters", "silent", "command", "state",
+		"step", "from", "to", "candidate", "target", "address", "addr", "local-address", "initial-servers", "id", "slots", "topics", "turn", "role", "raft-state",
+		"log-store", "profile", "file", "path", "nodes", "voters", "silent", "state",
 	}
 	// textFields hold sentences, which may quote a client.
-	textFields = []string{"msg", "error", "problem", "reason"}
+	textFields = []string{"msg", "error", "problem", "reason", "command"}
 )
 
 // Logs adds the log of the node whose data folder is dir, and what its processes have printed, in a
@@ -125,6 +126,10 @@ func (h Redactor) appendLine(out, line []byte) ([]byte, error) {
 // field returns the redacted value of a field in a line of the given topic.
 func (h Redactor) field(topic, name, text string) string {
 	switch {
+	case name == "key" && text != "": // even one that looks like a time or an address
+		return redacted
+	case name == "fault":
+		return faultinject.HidePatterns(text)
 	case slices.Contains(plainFields, name), text == "", harmless(text):
 		return text
 	case name == "reason" && topic == eventlog.TopicMigration:
