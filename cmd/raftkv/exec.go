@@ -39,8 +39,9 @@ const (
 	exitNotFound      = 127
 )
 
-// clientFaults are the faults that `exec --faults all` injects in addition to the fault classes of `raftkv check`.
-var clientFaults = []check.Class{"lose-reply 5%", "lose-request 5%", "uncertain 5% + uncertain-lost 5%"}
+// clientFaults are the faults that `exec --faults all` injects between those of `raftkv check`. They find most bugs of applications, and
+// a short test would rarely draw them by chance. A delayed reply lets a lock expire under its holder.
+var clientFaults = []check.Class{"delay-reply 1s 5%", "lose-reply 5%", "lose-request 5%", "uncertain 5% + uncertain-lost 5%"}
 
 // execOptions are the flags of exec.
 type execOptions struct {
@@ -69,7 +70,7 @@ if raftkv is killed. The command finds the cluster in its environment:
 The command can inject faults itself, as with RAFTKV.FAULT lose-reply INCR once. With --faults,
 random faults are injected while it runs. The node flags of 'raftkv up', such as --max-memory,
 work here too. At the end, exec prints how often each client, crash-at and stop-at fault fired,
-and warns about those that never did.
+and warns about those that never did. If the command fails, it lists the last requests that were hit.
 
 The exit code is the command's; 125 if the cluster or its faults failed, or a node died without
 a fault; 126 if the command cannot be executed, and 127 if it was not found.`,
@@ -133,7 +134,7 @@ func (o *execOptions) complete(cmd *cobra.Command) (err error) {
 		return misuse{err}
 	}
 	if slices.Contains(o.lists, "all") {
-		s.Classes = append(s.Classes, clientFaults...)
+		s.InTurn = clientFaults
 	}
 	s.Named = check.NamedClasses(o.lists)
 	switch {
@@ -157,10 +158,10 @@ func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
 		return err
 	}
 	begun := time.Now()
+	var evidence failureEvidence
 	defer func() {
-		if cluster.close(cmd.ErrOrStderr()); o.keep {
-			fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: the data and logs are kept; see `%s`\n", cluster.local.why(begun))
-		}
+		cluster.close(cmd.ErrOrStderr())
+		evidence.write(cmd.ErrOrStderr(), cluster.local, begun, o.keep)
 	}()
 	if err := cluster.start(cmd.Context()); err != nil {
 		if cmd.Context().Err() != nil {
@@ -176,7 +177,13 @@ func (o *execOptions) run(cmd *cobra.Command, words []string) (err error) {
 	child := exec.Command(words[0], words[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), rawWriter(cmd.OutOrStdout()), rawWriter(cmd.ErrOrStderr())
 	child.Env = append(os.Environ(), environmentOf(a, o.password)...)
-	defer func() { err = cmp.Or(err, o.reportUsage(cmd.ErrOrStderr(), cluster.Local)) }()
+	defer func() {
+		usage, unused := o.reportUsage(cmd.ErrOrStderr(), cluster.Local)
+		if errors.As(err, new(verdict)) {
+			evidence = failureEvidence{failed: true, usage: usage}
+		}
+		err = cmp.Or(err, unused)
+	}()
 	if len(o.schedule.Classes) == 0 {
 		return runChild(child)
 	}

@@ -13,8 +13,8 @@ import (
 
 const failUnusedFlag = "fail-unused-faults"
 
-// reportUsage prints how often the faults have fired. With --fail-unused-faults, an unused one is an error.
-func (o *execOptions) reportUsage(out io.Writer, c *localcluster.Cluster) error {
+// reportUsage prints and returns how often the faults have fired. With --fail-unused-faults, an unused one is an error.
+func (o *execOptions) reportUsage(out io.Writer, c *localcluster.Cluster) ([]faultinject.Usage, error) {
 	all, err := readUsage(c)
 	if err == nil && (len(all) > 0 || o.failUnused) {
 		time.Sleep(2 * faultinject.UsageInterval) // until the last hits are in the logs
@@ -23,13 +23,13 @@ func (o *execOptions) reportUsage(out io.Writer, c *localcluster.Cluster) error 
 	unused := writeUsage(out, all, len(o.schedule.Classes) > 0)
 	switch {
 	case o.failUnused && err != nil:
-		return fmt.Errorf("cannot determine whether the injected faults fired: %w", err)
+		return all, fmt.Errorf("cannot determine whether the injected faults fired: %w", err)
 	case o.failUnused && unused > 0:
-		return fmt.Errorf("%s never fired", humanize.Count(unused, "injected fault"))
+		return all, fmt.Errorf("%s never fired", humanize.Count(unused, "injected fault"))
 	case unused > 0:
 		fmt.Fprintf(out, "raftkv: --%s makes this a failure\n", failUnusedFlag)
 	}
-	return nil
+	return all, nil
 }
 
 func readUsage(c *localcluster.Cluster) ([]faultinject.Usage, error) {

@@ -67,11 +67,16 @@ func (l *localCluster) command(words ...string) string {
 
 // why is a command line that says by the nodes' logs what has gone wrong since a time.
 func (l *localCluster) why(since time.Time) string {
+	return logfilterProgram() + " --why --since " + since.Format(time.TimeOnly) + " " + l.quotedDir()
+}
+
+// quotedDir is the cluster's folder as a word of a command line.
+func (l *localCluster) quotedDir() string {
 	dir := l.data
 	if abs, err := filepath.Abs(dir); err == nil && dir != defaultData {
 		dir = abs
 	}
-	return logfilterProgram() + " --why --since " + since.Format(time.TimeOnly) + " " + localcluster.ShellQuote(dir)
+	return localcluster.ShellQuote(dir)
 }
 
 // logfilterProgram is how the user would call logfilter.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -154,6 +155,32 @@ func TestExecReportsTheUseOfFaults(t *testing.T) {
 				t.Errorf("%s: want exit code %d and %q, got %v:\n%s", flag, code, want, cmd.ProcessState, out)
 			}
 		}
+	}
+}
+
+// Even a short test meets the fault that lets a lock expire under its holder.
+func TestExecWithAllFaultsBeginsByDelayingReplies(t *testing.T) {
+	installPrograms(t)
+	const script = `until raftkv fault list | grep delay-reply; do [ $((tries += 1)) -lt 100 ] || exit 1; sleep 0.05; done`
+	out, err := exec.CommandContext(t.Context(), "raftkv", "exec", "--faults=all", "--gap=50ms", "--", "sh", "-ec", script).CombinedOutput()
+	if first := regexp.MustCompile(`raftkv: +[\d.]+s +(\S+)`).FindSubmatch(out); err != nil || first == nil || string(first[1]) != "delay-reply" {
+		t.Errorf("%v:\n%s", err, out)
+	}
+}
+
+func TestExecPointsToTheEvidence(t *testing.T) {
+	installPrograms(t)
+	t.Setenv("TMPDIR", t.TempDir())
+	const script = `visit() { redis-cli -e -p $REDIS_PORT incrby visits 4711; }
+		raftkv fault lose-reply key visits once; visit || visit; [ $(raftkv get visits) = 4711 ]`
+	out, err := exec.CommandContext(t.Context(), "raftkv", "exec", "--keep", "--", "sh", "-ec", script).CombinedOutput()
+	hit := regexp.MustCompile(`lose-reply: INCRBY "visits" from "127.0.0.1:\d+"\n.* see .(logfilter raft --key visits .*).\n$`).FindSubmatch(out)
+	if err == nil || hit == nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+	out, err = exec.CommandContext(t.Context(), "sh", "-c", string(hit[1])+" --node n1").CombinedOutput()
+	if strings.Count(string(out), "INCRBY visits 4711") != 2 {
+		t.Errorf("%s: %v:\n%s", hit[1], err, out)
 	}
 }
 

@@ -35,7 +35,7 @@ func (c *conn) dispatchWithFaults(cmd command.Parsed, raw []byte) bool {
 	if c.proxy != nil || c.multi.active && !controlsTransaction(cmd.Spec) { // a queued command is hit with its EXEC
 		return c.route(cmd, raw)
 	}
-	request := faultinject.Request{Client: c.Name(), Command: cmd}
+	request := faultinject.Request{Client: c.Name(), Addr: c.Remote, Command: cmd}
 	isExec := c.multi.active && cmd.Spec.Name == "exec"
 	if isExec {
 		for _, q := range c.multi.queue {
@@ -93,7 +93,7 @@ func (c *conn) selectReplyFault(cmd command.Parsed, r *kv.Reply) {
 	if blocking {
 		after = 0
 	}
-	hit := c.server.opts.ClientFaults.SelectOnReply(&faultinject.Request{Client: c.Name(), Command: cmd}, after)
+	hit := c.server.opts.ClientFaults.SelectOnReply(&faultinject.Request{Client: c.Name(), Addr: c.Remote, Command: cmd}, after)
 	if blocking && (r.Kind == kv.NilArray || r.Kind == kv.Nil) {
 		hit = hit.PassOneShots("timed out") // a worker's idle polls must not spend the fault that is meant for its job
 	}

@@ -98,7 +98,8 @@ const (
 const (
 	Fault     = "a fault begins"
 	FaultEnds = "a fault ends"
-	// FaultFired has "times", the hits since the last such line. FaultMissed has "command".
+	// FaultFired has "times", the hits since the last such line. For a fault of clients it has the "command", "key" and "client" of the
+	// last hit. FaultMissed has "command".
 	FaultFired  = "a fault has fired"
 	FaultMissed = "a command has passed a fault that has not fired yet"
 )

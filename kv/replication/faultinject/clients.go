@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -101,7 +102,8 @@ func (f *Fault) filterText() string {
 
 // Request is a client's command as faults see it.
 type Request struct {
-	Client  string
+	Client  string // its name
+	Addr    net.Addr
 	Command command.Parsed
 	Queued  []command.Parsed // of an EXEC: a filter that selects one of them selects the EXEC
 }
@@ -110,23 +112,36 @@ func (r *Request) commands() []command.Parsed {
 	return append([]command.Parsed{r.Command}, r.Queued...)
 }
 
-func (f *Fault) selects(r *Request) bool {
+// selects reports whether the filter selects a request, and for which key, if it has any.
+func (f *Fault) selects(r *Request) (key []byte, selected bool) {
 	if f.Client != "" && !command.Match([]byte(f.Client), []byte(r.Client)) {
-		return false
+		return nil, false
 	}
-	return slices.ContainsFunc(r.commands(), func(cmd command.Parsed) bool {
+	for _, cmd := range r.commands() {
 		named := func(spec *command.Spec) bool { return slices.Contains(f.Commands, spec.Name) }
 		inner := cmd.Unwrap().Spec
 		switch {
 		case f.onlyWrites() && !mayWrite(inner), f.Commands == nil && !inner.OnKeys():
-			return false
+			continue
 		case f.Commands != nil && !named(cmd.Spec) && !named(inner) && !named(r.Command.Spec):
-			return false
+			continue
 		}
-		return f.Key == "" || slices.ContainsFunc(cmd.TouchedKeys(), func(key []byte) bool {
-			return command.Match([]byte(f.Key), database.Name(key))
-		})
-	})
+		for _, key := range cmd.TouchedKeys() {
+			if f.Key == "" || command.Match([]byte(f.Key), database.Name(key)) {
+				return key, true
+			}
+		}
+		selected = selected || f.Key == ""
+	}
+	return nil, selected
+}
+
+func (r *Request) target(key []byte) Target {
+	client := r.Client
+	if client == "" && r.Addr != nil {
+		client = r.Addr.String()
+	}
+	return Target{strings.ToUpper(r.Command.Spec.Name), string(key[:min(len(key), MaxLoggedName)]), client[:min(len(client), MaxLoggedName)]}
 }
 
 // AffectsClients reports whether commands must pass SelectOnArrival and SelectOnReply. It does not block.
@@ -172,14 +187,16 @@ func (s *Set) selectAmong(r *Request, eligible func(*active) bool) (hit *Hit, ne
 	var delays *Hit
 	for _, a := range *faults {
 		newest = a.number
-		switch {
-		case !eligible(a):
-		case !a.fault.selects(r):
+		if !eligible(a) {
+			continue
+		}
+		switch key, selected := a.fault.selects(r); {
+		case !selected:
 			s.recordUnselected(a, r)
 		case hit != nil && a.fault.Kind != DelayReply:
 			s.recordMiss(a, r.Command.Spec.Name, "an older fault took it", nil)
 		case a.draws():
-			drawn := &Hit{Kind: a.fault.Kind, OneShot: a.fault.OneShot, set: s, fault: a, command: r.Command.Spec.Name}
+			drawn := &Hit{Kind: a.fault.Kind, OneShot: a.fault.OneShot, set: s, fault: a, target: r.target(key)}
 			if drawn.Kind == DelayReply {
 				drawn.Next, delays = delays, drawn
 			} else {
@@ -212,7 +229,7 @@ type Hit struct {
 
 	set        *Set
 	fault      *active
-	command    string
+	target     Target
 	claimed    time.Time
 	healsOfAll uint64 // of the set, when the fault was claimed
 }
@@ -228,13 +245,13 @@ func (h *Hit) Claim() bool {
 	if h.OneShot && !claim(h.fault.id) {
 		return false
 	}
-	h.set.recordHit(h.fault)
+	h.set.recordHit(h.fault, h.target)
 	return true
 }
 
 // Pass leaves the fault for another command, for a reason such as "timed out".
 func (h *Hit) Pass(reason string) {
-	h.set.recordMiss(h.fault, h.command, reason, nil)
+	h.set.recordMiss(h.fault, h.target.Command, reason, nil)
 }
 
 // PassOneShots calls Pass for the one-shot faults of a list, which may be nil, and returns the others.

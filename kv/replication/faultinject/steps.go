@@ -72,11 +72,11 @@ func (s *Set) Reach(step string, group uint32) {
 		}
 		switch a.fault.Kind {
 		case StopAt:
-			s.recordHit(a)
+			s.recordHit(a, Target{})
 			s.block(a.ctx)
 		case CrashAt:
 			if s.crashing.CompareAndSwap(false, true) {
-				s.recordHit(a)
+				s.recordHit(a, Target{})
 				s.end(a.id, Crashed)
 				if s.opts.Claim != nil {
 					s.opts.Claim(a.id) // or the next node to reach the step, and this one's next process, would crash too

@@ -17,8 +17,14 @@ import (
 // Faults of clients and of steps act only when a command or a step matches, so a test can pass without its fault. This
 // file logs their use, and reads it back. The record is in the nodes' logs because tests kill nodes.
 
-// UsageInterval is the longest time until a hit is logged. The first hit is logged at once.
+// UsageInterval is the longest time until a hit is logged.
 const UsageInterval = 100 * time.Millisecond
+
+// promptHits is how many hits of such an interval are logged at once. The others share a line, which names the last of them.
+const promptHits = 5
+
+// MaxLoggedName bounds a key or the name of a client in the log, in bytes.
+const MaxLoggedName = 256
 
 // maxMisses bounds the commands that a node logs for a fault that has not fired.
 const maxMisses = 12
@@ -29,34 +35,51 @@ const spent = "it has happened once"
 // usage is the part of an active fault that counts its hits. The fault's mutex guards it.
 type usage struct {
 	fired    bool
-	unlogged int           // hits that the next line will count
+	inPeriod int           // hits since the current UsageInterval began
+	last     Target        // of the last of them
 	missed   map[miss]bool // commands that have been logged
 }
 
 type miss struct{ command, reason string }
 
+// Target is the request that a fault of clients has hit. It has no values, and is zero for a fault of steps.
+type Target struct {
+	Command string
+	Key     string // as stored, with the prefix of its database; it may be empty, or cut at MaxLoggedName
+	Client  string // the name, or else the address
+}
+
 // recordHit notes that a fault has fired.
-func (s *Set) recordHit(a *active) {
-	log := func(times int) { s.opts.Log.Warn(logline.FaultFired, "topic", "fault", "id", a.id, "times", times) }
+func (s *Set) recordHit(a *active, target Target) {
 	a.mu.Lock()
-	first := !a.fired
-	if a.fired = true; !first {
-		a.unlogged++
+	a.fired, a.last = true, target
+	a.inPeriod++
+	first := a.inPeriod == 1
+	if a.inPeriod <= promptHits {
+		s.logHits(a, 1)
 	}
-	due := a.unlogged == 1
 	a.mu.Unlock()
-	switch {
-	case first:
-		log(1)
-	case due:
-		s.begin(func() {
-			timing.Pause(s.ctx, UsageInterval)
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			log(a.unlogged)
-			a.unlogged = 0
-		})
+	if !first {
+		return
 	}
+	s.begin(func() {
+		timing.Pause(s.ctx, UsageInterval)
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if a.inPeriod > promptHits {
+			s.logHits(a, a.inPeriod-promptHits)
+		}
+		a.inPeriod = 0
+	})
+}
+
+// logHits must be called with the fault's mutex held.
+func (s *Set) logHits(a *active, times int) {
+	attrs := []any{"topic", "fault", "id", a.id, "times", times}
+	if t := a.last; t.Command != "" {
+		attrs = append(attrs, "command", t.Command, "key", t.Key, "client", t.Client)
+	}
+	s.opts.Log.Warn(logline.FaultFired, attrs...)
 }
 
 // recordMiss notes a command that has passed a fault which has not fired yet. Each name is logged once for
@@ -108,8 +131,15 @@ type Usage struct {
 	Fault  Fault
 	Fired  int
 	Missed []string // commands that passed it before it fired
+	Hits   []LoggedHit
 
 	began time.Time
+}
+
+// LoggedHit is a request that a node has logged as hit.
+type LoggedHit struct {
+	Target
+	At time.Time
 }
 
 // Line returns the fault's line without duration and seed, so that repetitions of a fault have the same one.
@@ -153,9 +183,10 @@ func (u *Usage) Instead() string {
 // ReadUsage returns the faults of clients and of steps whose start or end is in some logs of nodes, in order of start.
 func ReadUsage(logs ...[]byte) (list []Usage) {
 	type line struct {
-		T                               time.Time
-		Msg, ID, Fault, Reason, Command string
-		Times                           int
+		Target
+		T                      time.Time
+		Msg, ID, Fault, Reason string
+		Times                  int
 	}
 	byID := make(map[string][]line)
 	for _, log := range logs {
@@ -177,6 +208,9 @@ func ReadUsage(logs ...[]byte) (list []Usage) {
 				u.began = l.T
 			case l.Msg == logline.FaultFired:
 				u.Fired += l.Times
+				if l.Command != "" {
+					u.Hits = append(u.Hits, LoggedHit{l.Target, l.T})
+				}
 			case l.Msg == logline.FaultMissed && !slices.Contains(u.Missed, l.Command):
 				u.Missed = append(u.Missed, l.Command)
 			case l.Msg == logline.FaultEnds && l.Reason == spent: // the log of the node where it fired may be wiped

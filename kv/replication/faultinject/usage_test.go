@@ -51,6 +51,31 @@ func TestUsageIsReadFromTheLogs(t *testing.T) {
 	})
 }
 
+func TestHitsNameTheirRequestsWithoutValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		s := New(Options{Node: "n1", Body: withoutRules{}, Log: slog.New(slog.NewJSONHandler(&log, nil))})
+		const line = "lose-reply key cart:*"
+		if _, err := s.Start(Order{ID: "1", Fault: line}); err != nil {
+			t.Fatal(err)
+		}
+		s.opts.Log.Warn("a fault begins", "topic", "fault", "id", "1", "fault", line)
+		parse := func(line string) command.Parsed { return command.Parse(bytes.Fields([]byte(line))) }
+		for i := range 100 {
+			queued := []command.Parsed{parse("GET other"), parse(fmt.Sprint("MSET other secret cart:", i, " secret"))}
+			hit, _ := s.SelectOnArrival(t.Context(), &Request{Client: "shop", Command: parse("EXEC"), Queued: queued})
+			hit.Claim()
+		}
+		time.Sleep(UsageInterval)
+		s.Close()
+		u := ReadUsage(log.Bytes())[0]
+		if u.Fired != 100 || len(u.Hits) != promptHits+1 || u.Hits[0].Target != (Target{"EXEC", "cart:0", "shop"}) ||
+			u.Hits[promptHits].Key != "cart:99" || strings.Contains(log.String(), "secret") {
+			t.Errorf("%d hits in\n%s", u.Fired, &log)
+		}
+	})
+}
+
 func TestUsageHasEachReasonForAMiss(t *testing.T) {
 	var log bytes.Buffer
 	s := New(Options{Node: "n1", Body: withoutRules{}, Log: slog.New(slog.NewJSONHandler(&log, nil))})

@@ -47,6 +47,8 @@ type Config struct {
 	StopEarly bool
 
 	Classes []Class // of faults; none: nothing is broken
+	// InTurn are further classes, which take every second fault in their order, from the first on.
+	InTurn []Class
 	// Named are those of Classes that the user has asked for by name. Each must work, or there is no verdict.
 	Named   []Class
 	Moves   bool // slots of keys in use move between groups all the time, beside the faults

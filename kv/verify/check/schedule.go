@@ -210,6 +210,19 @@ func (p *planned) parts() []Planned {
 	return parts
 }
 
+// turnDuration is that of a fault of Config.InTurn. Healing a fault also ends the delays that it has caused.
+const turnDuration = 2500 * time.Millisecond
+
+// plan draws the fault with the number i.
+func (c *Config) plan(rnd *rand.Rand, i int) planned {
+	if len(c.InTurn) == 0 || i%2 == 1 {
+		return next(rnd, c.Classes, c.Gap)
+	}
+	p := next(rnd, []Class{c.InTurn[i/2%len(c.InTurn)]}, c.Gap)
+	p.last = turnDuration
+	return p
+}
+
 // next draws the next fault.
 func next(rnd *rand.Rand, classes []Class, gap time.Duration) planned {
 	between := func(least, most time.Duration) time.Duration {
@@ -276,8 +289,8 @@ func (p *planned) prolong() {
 // breakThings injects one fault after the other until ctx ends.
 func (r *run) breakThings(ctx context.Context) {
 	rnd := rand.New(rand.NewPCG(r.config.Seed, 0))
-	for {
-		p := next(rnd, r.config.Classes, r.config.Gap)
+	for i := 0; ; i++ {
+		p := r.config.plan(rnd, i)
 		if r.config.For >= longRun && slices.Contains(r.mix.standalone, Ordering) {
 			p.prolong()
 		}
