@@ -1,23 +1,17 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
-	"github.com/hashicorp/raft"
-
-	"raftkv/kv/redis/database"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/archive"
-	"raftkv/kv/replication/dump"
-	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -66,15 +60,35 @@ func Versions(ctx context.Context, from Source, key string, count int) (_ []Vers
 		if !serves {
 			wait = otherGroupTimeout
 		}
-		list, coverage, err := readLongest(ctx, historyQuery{from, &is, g.ID, slot, wait}, func(past *archive.Replayer) ([]Version, error) {
-			return (&versionTracker{key: []byte(key), slot: slot, limit: count + 1}).replay(past)
-		})
+		list, coverage, err := groupVersions(ctx, historyQuery{from, &is, g.ID, slot, wait}, []byte(key), count+1)
 		if err != nil && (serves || ctx.Err() != nil) {
 			return nil, nil, err
 		}
 		out, searched = append(out, list...), append(searched, coverage)
 	}
 	return newest(out, count), searched, nil
+}
+
+// groupVersions returns the last versions of a key in one group, the oldest first.
+//
+// Reading a collection costs as much as its size, and the last versions are known only at the end of the log. So the first replay
+// finds them, and a second one reads the collections among them.
+func groupVersions(ctx context.Context, q historyQuery, key []byte, limit int) ([]Version, Coverage, error) {
+	found, coverage, err := readLongest(ctx, q, (&versionQuery{key, q.slot, limit}).find)
+	if err != nil {
+		return nil, coverage, err
+	}
+	if slices.ContainsFunc(found, foundVersion.isCollection) {
+		found, _, err = readLongest(ctx, q, func(past *archive.Replayer) ([]foundVersion, error) { return readCollections(past, key, found) })
+	}
+	var list []Version
+	for _, v := range found {
+		if !v.isCollection() {
+			v.Value = string(v.item.Value)
+		}
+		list = append(list, v.Version)
+	}
+	return list, coverage, err
 }
 
 // newest merges the versions from all groups, newest first, and omits migrations that did not change the key.
@@ -91,126 +105,80 @@ const otherGroupTimeout = 5 * time.Second
 // byMigration is the cause of a version that arrived with its slot.
 const byMigration = "moved here with its slot"
 
-// versionTracker observes a key while a group's history is replayed.
-type versionTracker struct {
+// foundVersion is a version whose Value is not read yet.
+type foundVersion struct {
+	Version
+	item  store.Item
+	after uint64 // the entry after which the replay has seen it
+}
+
+func (v foundVersion) isCollection() bool { return v.Exists && v.item.Kind != store.String }
+
+// versionQuery asks for the last versions of a key.
+type versionQuery struct {
 	key   []byte
 	slot  uint16
 	limit int
-
-	list   []Version
-	served bool // the slot, after the last entry
-	last   store.Item
-	exists bool
-	text   string // of last
-	flush  string // the command of the prepared transaction, if that is a flush
 }
 
-func (v *versionTracker) replay(past *archive.Replayer) ([]Version, error) {
-	v.observe(past, nil)
+// find replays a history to its end.
+func (q *versionQuery) find(past *archive.Replayer) (list []foundVersion, err error) {
+	last, served := q.current(past)
+	if last.Exists {
+		last.Index = last.item.Changed
+		list = append(list, last)
+	}
+	writers := &keyWriters{key: string(q.key)}
+	past.Listen(writers)
 	for {
+		writers.reset(last.Exists)
 		log, err := past.Step()
 		if log == nil || err != nil {
-			return v.list, err
+			return list, err
 		}
-		v.observe(past, log)
+		before, wasServed := last, served
+		last, served = q.current(past)
+		changed := last.Exists != before.Exists || last.item.Changed != before.item.Changed || last.ExpireAtMS != before.ExpireAtMS
+		if !served || !changed {
+			continue
+		}
+		last.Index, last.AtMS, last.By = log.Index, archive.Clock(log), byMigration
+		if wasServed {
+			last.By = writers.describe(log, past.State)
+		}
+		list = append(list[max(0, len(list)+1-q.limit):], last)
 	}
 }
 
-// observe records a version if the entry changed the key. A nil entry stands for the initial state.
-func (v *versionTracker) observe(past *archive.Replayer, log *raft.Log) {
-	var is store.Item
-	var exists bool
-	served := past.State.Serves(v.slot)
+// current returns the key as it is now. It does not exist unless the group serves its slot.
+func (q *versionQuery) current(past *archive.Replayer) (v foundVersion, served bool) {
+	v.Group, v.after, served = past.Group, past.Index, past.State.Serves(q.slot)
 	if served {
+		past.State.View(func(s *store.Store) { v.item, v.Exists = s.Get(q.key) })
+		v.ExpireAtMS = v.item.ExpireAt
+	}
+	return v, served
+}
+
+// readCollections returns the versions with the values of their collections. It omits those that have left the history since they
+// were found.
+func readCollections(past *archive.Replayer, key []byte, found []foundVersion) (list []foundVersion, _ error) {
+	for _, v := range found {
+		if !v.isCollection() {
+			list = append(list, v)
+			continue
+		}
+		for past.Index < v.after {
+			if log, err := past.Step(); log == nil || err != nil { // a replica that lags is asked again
+				return nil, cmp.Or(err, fmt.Errorf("%w: it ends before entry %d", archive.ErrBroken, v.after))
+			}
+		}
 		past.State.View(func(s *store.Store) {
-			if is, exists = s.Get(v.key); exists && (is.Changed != v.last.Changed || !v.served) {
-				v.text = (&execute.Ctx{Store: s}).Text(v.key)
+			if it, ok := s.Get(key); ok && it.Changed == v.item.Changed {
+				v.Value = (&execute.Ctx{Store: s}).Text(key)
+				list = append(list, v)
 			}
 		})
 	}
-	if log != nil {
-		defer v.notePrepared(log)
-	}
-	came := served && !v.served
-	changed := served && (exists != v.exists || is.Changed != v.last.Changed || is.ExpireAt != v.last.ExpireAt)
-	before := v.last
-	v.served, v.exists, v.last = served, exists, is
-	if !changed || came && !exists {
-		return
-	}
-	if !exists {
-		v.text = ""
-	}
-	next := Version{Group: past.Group, Index: is.Changed, Exists: exists, Value: v.text, ExpireAtMS: is.ExpireAt}
-	if log != nil {
-		next.Index, next.AtMS, next.By = log.Index, archive.Clock(log), byMigration
-		if !came {
-			next.By = v.changedBy(log, exists, before)
-		}
-	}
-	v.list = append(v.list, next)
-	if len(v.list) > v.limit {
-		v.list = v.list[1:]
-	}
-}
-
-// notePrepared sets v.flush after a step of a transaction. A later step applies the effects without naming them.
-func (v *versionTracker) notePrepared(log *raft.Log) {
-	if step, ok := archive.StepOf(log); ok {
-		if v.flush = ""; len(step.Effects) == 1 && fsm.IsFlush(step.Effects[0]) {
-			v.flush = string(step.Effects[0][0])
-		}
-	}
-}
-
-// changedBy describes the command in an entry that changed the key.
-func (v *versionTracker) changedBy(log *raft.Log, exists bool, before store.Item) (by string) {
-	e, err := fsm.DecodeEntry(log.Data)
-	if err != nil {
-		return ""
-	}
-	if first := before.FirstFieldExpiry(); !exists && before.ExpiredAt(e.Clock) || first != 0 && first <= e.Clock {
-		by = "expired"
-	}
-	_ = fsm.EachCommand(e.Payload, func(args [][]byte) {
-		if e.Kind == fsm.TwoPhase {
-			if step, err := fsm.DecodeStep(e.Payload); err == nil && (exists || by == "") {
-				by = cmp.Or(v.flush, "transaction "+step.Committed.ID.String()+" across groups")
-			}
-			return
-		}
-		if _, isMark := database.ParseFlushMark(args); isMark {
-			return
-		}
-		if f, isFlush := database.ParseFlush(args); isFlush {
-			by = f.Name
-			return
-		}
-		if fsm.CommitsRestore(args) {
-			by = "a restore"
-			return
-		}
-		words := make([]string, len(args))
-		for i, a := range args {
-			words[i] = string(a)
-		}
-		keys := dump.Keys(words)
-		if slices.ContainsFunc(args, func(a []byte) bool { return bytes.Equal(a, v.key) }) || len(keys) == 0 {
-			by = abbreviate(words)
-		}
-	})
-	return by
-}
-
-// abbreviate shortens a command for display.
-func abbreviate(words []string) string {
-	const most = 5
-	var out []string
-	for _, w := range words[:min(most, len(words))] {
-		out = append(out, dump.Word(database.DisplayName(w)))
-	}
-	if len(words) > most {
-		out = append(out, "...")
-	}
-	return strings.Join(out, " ")
+	return list, nil
 }

@@ -1,10 +1,18 @@
 package backup
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
+
+	"raftkv/kv/redis/command"
+	"raftkv/kv/redis/resp"
+	"raftkv/kv/replication/fsm"
+	"raftkv/shard"
 )
 
 // A version that came with its slot is the one that another group had. The same value written anew is not.
@@ -27,5 +35,140 @@ func TestVersionsAsJSON(t *testing.T) {
 		if err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s, %v; want %s", text, err, want)
 		}
+	}
+}
+
+// commandsOf splits "A b; C d" into commands.
+func commandsOf(text string) (commands [][][]byte) {
+	for line := range strings.SplitSeq(text, ";") {
+		var args [][]byte
+		for word := range strings.FieldsSeq(line) {
+			args = append(args, []byte(word))
+		}
+		commands = append(commands, args)
+	}
+	return commands
+}
+
+// run appends one entry with the commands of a text.
+func (h *history) run(ms int64, text string) {
+	var payload []byte
+	for _, args := range commandsOf(text) {
+		payload = resp.AppendCommand(payload, args...)
+	}
+	h.add(fsm.Commands, ms, payload)
+}
+
+func mustVersions(t *testing.T, from Source, key string, count int) []Version {
+	t.Helper()
+	list, searched, err := Versions(t.Context(), from, key, count)
+	if err != nil || len(list) == 0 {
+		t.Fatalf("%v in %v: %v", list, searched, err)
+	}
+	return list
+}
+
+func TestVersionsNameTheCommandsThatChangedTheKey(t *testing.T) {
+	sent := func(text string) func(*history) { return func(h *history) { h.run(10, text) } }
+	across := func(effects string) func(*history) {
+		return func(h *history) {
+			prepare := fsm.Step{ID: fsm.TxID{Term: 1, Seq: 1}, Prepare: true, Effects: commandsOf(effects)}
+			resolve := fsm.Step{ID: fsm.TxID{Term: 1, Seq: 2}, Committed: fsm.Commit{ID: prepare.ID}}
+			h.add(fsm.TwoPhase, 10, prepare.Encode())
+			h.add(fsm.TwoPhase, 11, resolve.Encode())
+		}
+	}
+	multi := func(h *history) {
+		h.add(fsm.Commands, 10, command.AppendExec(nil, nil, commandsOf("INCR {k}n; DEL k")))
+	}
+	for _, test := range []struct {
+		want string
+		add  func(*history)
+	}{
+		{"DEL k", sent("DEL k; SREM {k}all k")},
+		{"SET k eve", sent("SET k eve; SET k bob NX")},
+		{"SET k eve", sent("RAFTKV.ONCE k client 1 SET k eve")},
+		{"DEL k", multi},
+		{"DEL k; RPUSH k a b c ...", sent("DEL k; RPUSH k a b c d")},
+		{"2 more; APPEND k c; APPEND k d; APPEND k e", sent("APPEND k a; APPEND k b; APPEND k c; APPEND k d; APPEND k e")},
+		{"DEL k", sent("DEL k; FLUSHALL")},
+		{"FLUSHDB", sent("FLUSHDB 0 0")},
+		{"DEL k (transaction 1.1 across groups)", across("SET {k}other k; DEL k")},
+		{"expired", func(h *history) { h.run(10, "PEXPIRE k 5"); h.run(20, "SET {k}other k") }},
+		{"expired", func(h *history) {
+			h.run(10, "DEL k; HSET k f 1 g 2; HPEXPIRE k 5 FIELDS 1 f")
+			h.run(20, "HDEL k missing")
+		}},
+	} {
+		all := newHistories(7)
+		all[0].set(1, "k")
+		test.add(all[0])
+		if got := mustVersions(t, all, "k", 1)[0].By; got != test.want {
+			t.Errorf("the change is by %q, want %q", got, test.want)
+		}
+	}
+	all, _ := restoredHistories()
+	if got := mustVersions(t, all, "a", 1)[0].By; got != "a restore" {
+		t.Errorf("a restored key is by %q", got)
+	}
+}
+
+func valuesOf(list []Version) (values []string) {
+	for _, v := range list {
+		values = append(values, v.Value)
+	}
+	return values
+}
+
+func TestVersionsOfACollectionCostAsMuchAsItsLog(t *testing.T) {
+	allocations := func(pushes int) float64 {
+		all := newHistories(7)
+		for i := range pushes {
+			all[0].run(1, fmt.Sprint("RPUSH jobs ", i))
+		}
+		all[0].run(2, "LTRIM jobs 0 1")
+		all[0].run(3, "DEL jobs")
+		return testing.AllocsPerRun(1, func() {
+			got := valuesOf(mustVersions(t, all, "jobs", 3))
+			if got[0] != "" || got[1] != `["0","1"]` || !strings.HasSuffix(got[2], fmt.Sprintf(`"%d"]`, pushes-1)) {
+				t.Errorf("the values are %.40q", got)
+			}
+		})
+	}
+	if few, many := allocations(100), allocations(1000); many > 12*few {
+		t.Errorf("%.0f allocations after 100 pushes, and %.0f after 1000", few, many)
+	}
+}
+
+// changingHistories calls change before the second request for group 1.
+type changingHistories struct {
+	histories
+	requests int
+	change   func()
+}
+
+func (c *changingHistories) Open(ctx context.Context, addr, request string) (io.ReadCloser, bool, error) {
+	if strings.HasPrefix(request, "/v1/history/1?") {
+		c.requests++
+		if c.requests == 2 {
+			c.change()
+		}
+	}
+	return c.histories.Open(ctx, addr, request)
+}
+
+func TestVersionsOfACollectionWhileTheHistoryMovesOn(t *testing.T) {
+	all := newHistories(shard.Slot([]byte("other")))
+	h := all[0]
+	h.run(1, "RPUSH k a")
+	h.run(2, "RPUSH k b")
+	h.snapshot(t, 1)
+	h.run(3, "RPUSH k c")
+	from := &changingHistories{histories: all, change: func() {
+		h.bases = h.bases[1:]
+		h.run(4, "RPUSH k d")
+	}}
+	if got, want := valuesOf(mustVersions(t, from, "k", 5)), []string{`["a","b","c"]`, `["a","b"]`}; !slices.Equal(got, want) {
+		t.Errorf("the values are %q, want %q", got, want)
 	}
 }

@@ -30,6 +30,7 @@ type Replayer struct {
 	in   *bufio.Reader
 	term uint64
 	buf  []byte
+	live struct{ fsm.Listener } // see Listen
 }
 
 // maxEntry bounds what a damaged length can make a reader allocate.
@@ -53,7 +54,7 @@ func NewReplayer(r io.Reader, group uint32, cluster string, partial bool) (*Repl
 	case first.Group != group:
 		return nil, fmt.Errorf("received the history of group %d instead of group %d", first.Group, group)
 	}
-	p.State, p.Index = fsm.New(fsm.Options{Group: group, Cluster: cluster, Partial: partial}), first.Index
+	p.State, p.Index = fsm.New(fsm.Options{Group: group, Cluster: cluster, Partial: partial, Live: &p.live}), first.Index
 	if first.Bytes == 0 {
 		return p, nil
 	}
@@ -62,6 +63,12 @@ func NewReplayer(r io.Reader, group uint32, cluster string, partial bool) (*Repl
 		return nil, fmt.Errorf("%w: %w", ErrBroken, err)
 	}
 	return p, nil
+}
+
+// Listen tells l about the changes of all entries that Step applies from now on.
+func (p *Replayer) Listen(l fsm.Listener) {
+	p.live.Listener = l
+	p.State.EnableListener()
 }
 
 // next returns the next entry, or nil at the end. The entry is valid until the next call.
