@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"fmt"
 
 	"raftkv/shard"
@@ -32,17 +33,21 @@ type MoveProgress struct {
 	Bytes     int64  `json:"bytes"`
 	ElapsedMS int64  `json:"elapsed_ms"`
 	FrozenMS  int64  `json:"frozen_ms,omitempty"` // how long clients have waited
+	// TotalRecords is how many Records the slots had when copying began: keys, pieces of collections and sessions. It is
+	// missing before that, and if release 1.5.0 reports the progress.
+	TotalRecords int64 `json:"total_records,omitempty"`
 	// LastError is why the migration has last had to start again.
 	LastError string `json:"last_error,omitempty"`
 }
 
-// Percent returns how much of the keys has been copied. Keys that change meanwhile
+// Percent returns how much of the data has been copied. Records that change meanwhile
 // are copied again, and count once at most.
 func (p MoveProgress) Percent() int {
-	if p.Keys == 0 {
+	total := cmp.Or(p.TotalRecords, p.Keys)
+	if total == 0 {
 		return 100
 	}
-	return int(min(100, p.Records*100/p.Keys))
+	return int(min(100, p.Records*100/total))
 }
 
 // Rate returns the bytes copied a second, on the average.

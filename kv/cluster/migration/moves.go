@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -98,6 +99,7 @@ type driver struct {
 	cancel   context.CancelFunc
 	mu       sync.Mutex
 	progress migrate.Progress
+	records  atomic.Int64 // see countRecords
 }
 
 // Drive makes a driver run for each migration that begins in a group
@@ -155,7 +157,7 @@ func (mo *Mover) unrecorded(m *shard.Map) (out []shard.Migration) {
 // drive begins a driver. It must be called with mu held.
 func (mo *Mover) drive(ctx context.Context, x shard.Migration, g *group.Group) {
 	ctx, cancel := context.WithCancel(ctx)
-	run := &driver{term: g.Term(), group: x.From, keys: keysIn(g, x.Slots), began: time.Now(), cancel: cancel}
+	run := &driver{term: g.Term(), group: x.From, keys: keysIn(g.State(), x.Slots), began: time.Now(), cancel: cancel}
 	mo.running[x.Epoch] = run
 	mo.wait.Go(func() {
 		defer cancel()
@@ -209,7 +211,10 @@ func (mo *Mover) migrate(ctx context.Context, x shard.Migration, g *group.Group,
 		probe.Reached(probe.MigrationTakenOver)
 	}
 	err := migrate.Run(ctx, x, fsm.Source{Group: group.Leader{Group: g}}, mo.target(x.To), moveRecord{mo, run, x}, migrate.Options{
-		Progress:    run.set,
+		Progress: func(p migrate.Progress) {
+			run.countRecords(p, g.State(), x)
+			run.set(p)
+		},
 		FreezeLimit: probe.Vary(probe.FreezeTime, mo.FreezeLimit),
 		Mixed:       g.State().Level() == 0,
 		Before: func(step migrate.Step) {
