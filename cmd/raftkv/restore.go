@@ -168,18 +168,7 @@ func describeExceptions(r *restore.Result) (text string) {
 // restoreFile restores a file, and reports progress on warn.
 func restoreFile(ctx context.Context, to restore.Destination, file *restore.File, mode restore.Mode, warn io.Writer) (restore.Result, error) {
 	run := new(restore.Run)
-	of := ""
-	if file.Keys > 0 {
-		of = fmt.Sprintf(" of %d", file.Keys)
-	}
-	end := reportPeriodically(ctx, func() {
-		checked, done, showing := run.Progress()
-		if !showing {
-			fmt.Fprintf(warn, "prepared %d%s keys\n", checked, of)
-			return
-		}
-		fmt.Fprintf(warn, "restored %d%s keys\n", done, of)
-	})
+	end := reportPeriodically(ctx, func() { fmt.Fprintln(warn, run.Progress(file.Keys)) })
 	defer end()
 	return run.Restore(ctx, to, mode, file.Source)
 }

@@ -355,6 +355,7 @@ func (b *stageTask) handleReplies(r *Record, replies []kv.Reply) {
 	defer run.mu.Unlock()
 	switch {
 	case replies[0].Kind != kv.Error:
+		run.staged += int64(len(r.Value))
 		_ = recordsOf([]*Record{r})(func(x Record) error { // this process encoded the chunk
 			if x.Session == nil && x.Kind&snapshot.More == 0 {
 				run.prepared++

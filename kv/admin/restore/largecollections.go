@@ -82,6 +82,7 @@ func (b *buildTask) handleReplies(x *Record, replies []kv.Reply) {
 	defer run.mu.Unlock()
 	switch reply := replies[0]; {
 	case reply.Kind != kv.Error:
+		run.staged += int64(len(x.Value))
 		if !x.Partial {
 			run.prepared++
 		}

@@ -140,17 +140,27 @@ type Destination interface {
 type Run struct {
 	mu       sync.Mutex
 	result   Result
-	prepared int64
+	prepared int64 // keys
+	staged   int64 // bytes that the groups have accepted
 	refused  RejectedError
 }
 
-// Progress returns how many keys are prepared and how many have been dealt with, and whether clients can see the
-// first ones. It may be called from any goroutine.
-func (r *Run) Progress() (checked, done int64, showing bool) {
+// Progress describes how far the restore of so many keys is; 0: their number is unknown. It may be called from any goroutine.
+func (r *Run) Progress(keys uint64) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	written := r.result.Restored + r.result.Skipped
-	return r.prepared, written + r.result.Expired, written > 0
+	of := ""
+	if keys > 0 {
+		of = fmt.Sprintf(" of %d", keys)
+	}
+	if written := r.result.Restored + r.result.Skipped; written > 0 {
+		return fmt.Sprintf("restored %d%s keys", written+r.result.Expired, of)
+	}
+	text := fmt.Sprintf("prepared %d%s keys", r.prepared, of)
+	if r.staged > 0 { // a large collection counts as a key only with its last chunk
+		text += ", " + humanize.Bytes(r.staged) + " sent"
+	}
+	return text
 }
 
 // Restore writes the records of a source. After an error, the same restore may be run again.
