@@ -43,6 +43,8 @@ type benchFlags struct {
 	fill     bool
 	quiet    bool
 	asJSON   bool
+
+	logs logMeter
 }
 
 func newBench() *cobra.Command {
@@ -58,7 +60,10 @@ Its keys have names of their own and are deleted afterwards, also after Ctrl-C.
 They stay with --keep or --fill=false.
 
 With --rate requests are due at fixed times, and one that could only be sent late
-counts from when it was due.`,
+counts from when it was due.
+
+The last line has the commands per log entry and the mean time of an fsync, from
+the nodes' metrics. It needs the local cluster, or HTTP addresses in --addr.`,
 		Example: `  raftkv bench                                   # the local cluster, half reads
   raftkv bench --clients 256 --reads 0 --duration 30s
   raftkv bench --rate 5000 --dist zipf --keys 1000000
@@ -76,9 +81,9 @@ counts from when it was due.`,
 				return whyNoBench(err)
 			}
 			if b.asJSON {
-				err = printBenchJSON(cmd.OutOrStdout(), result)
+				err = printBenchJSON(cmd.OutOrStdout(), result, b.logs.during)
 			} else {
-				err = printBench(cmd.OutOrStdout(), result)
+				err = printBench(cmd.OutOrStdout(), result, b.logs.during)
 			}
 			switch {
 			case err != nil:
@@ -172,7 +177,7 @@ func short(d time.Duration) time.Duration {
 	return d.Round(time.Microsecond)
 }
 
-func printBench(out io.Writer, r *loadgen.Result) error {
+func printBench(out io.Writer, r *loadgen.Result, logs logWork) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "\tREQUESTS\tPER SECOND\tMEAN\tP50\tP90\tP99\tP99.9\tLONGEST")
 	for _, row := range []struct {
@@ -204,6 +209,9 @@ func printBench(out io.Writer, r *loadgen.Result) error {
 	}
 	if r.Interrupted {
 		fmt.Fprintln(out, "interrupted")
+	}
+	if r.Writes.Count > 0 && logs.known() {
+		fmt.Fprintf(out, "\n%.1f commands per log entry; an fsync took %v on average\n", logs.commandsPerEntry(), short(logs.meanFsync()))
 	}
 	return nil
 }
@@ -250,15 +258,19 @@ type benchSummary struct {
 	Max       float64 `json:"max_ms"`
 }
 
-func printBenchJSON(out io.Writer, r *loadgen.Result) error {
+func printBenchJSON(out io.Writer, r *loadgen.Result, logs logWork) error {
+	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 	of := func(s loadgen.Summary) benchSummary {
-		ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 		return benchSummary{s.Count, s.Rate, ms(s.Mean), ms(s.P50), ms(s.P90), ms(s.P99), ms(s.P999), ms(s.Max)}
 	}
-	return json.NewEncoder(out).Encode(map[string]any{
+	fields := map[string]any{
 		"elapsed_s": r.Elapsed.Seconds(), "all": of(r.All), "reads": of(r.Reads), "writes": of(r.Writes),
 		"errors": r.Errors, "misses": r.Misses, "unsent": r.Unsent, "left": r.Left, "interrupted": r.Interrupted,
-	})
+	}
+	if r.Writes.Count > 0 && logs.known() {
+		fields["commands_per_entry"], fields["fsync_mean_ms"] = logs.commandsPerEntry(), ms(logs.meanFsync())
+	}
+	return json.NewEncoder(out).Encode(fields)
 }
 
 // benchPrefix begins the names of the keys that bench writes, and deletes.
@@ -290,7 +302,7 @@ func (b *benchFlags) find(cmd *cobra.Command) error {
 	for _, n := range nodes {
 		b.addrs = append(b.addrs, n.Redis)
 	}
-	return nil
+	return b.logs.watch(&where, &status)
 }
 
 // load measures the target. Where HTTP answers, as at the addresses that RAFTKV_ADDR has for
@@ -304,6 +316,8 @@ func (b *benchFlags) load(cmd *cobra.Command) (*loadgen.Result, error) {
 		b.tellTarget(cmd)
 		config.Progress = func(p loadgen.Progress) { printProgress(cmd.ErrOrStderr(), p) }
 	}
+	config.Begin = func() { b.logs.begin(cmd.Context()) }
+	config.End = func() { b.logs.end(cmd.Context()) }
 	result, err := loadgen.Run(cmd.Context(), config)
 	if err == nil || !isHTTP(err) {
 		return result, err
@@ -325,6 +339,9 @@ func (b *benchFlags) load(cmd *cobra.Command) (*loadgen.Result, error) {
 	if !b.quiet {
 		fmt.Fprintln(cmd.ErrOrStderr(), "those are HTTP ports; using the Redis ports of their cluster instead")
 		b.tellTarget(cmd)
+	}
+	if err := b.logs.watch(&where, &status); err != nil {
+		return nil, err
 	}
 	config.Target, err = b.target()
 	if err != nil {

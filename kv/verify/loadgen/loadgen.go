@@ -95,8 +95,8 @@ type Config struct {
 	Clean bool
 	// Seed makes runs choose the same keys; 0: another one each time.
 	Seed uint64
-	// Begin, if set, is called when the part of the run that counts begins.
-	Begin func()
+	// Begin and End, if set, are called before and after the part of the run that counts.
+	Begin, End func()
 	// Progress, if set, is called about every second while the load runs.
 	Progress func(Progress)
 	// Observe, if set, is called for every operation that was answered, with when it

@@ -73,6 +73,9 @@ func (c *Config) load(ctx context.Context, clients []*client) (*Result, error) {
 	if c.Begin != nil {
 		c.Begin()
 	}
+	if c.End != nil {
+		defer c.End()
+	}
 	return run.run(ctx, clients), nil
 }
 
