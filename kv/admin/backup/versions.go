@@ -9,9 +9,12 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/hashicorp/raft"
+
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/archive"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -60,7 +63,7 @@ func Versions(ctx context.Context, from Source, key string, count int) (_ []Vers
 		if !serves {
 			wait = otherGroupTimeout
 		}
-		list, coverage, err := groupVersions(ctx, historyQuery{from, &is, g.ID, slot, wait}, []byte(key), count+1)
+		list, coverage, err := groupVersions(ctx, historyQuery{from, &is, g.ID, slot, wait}, serves, []byte(key), count+1)
 		if err != nil && (serves || ctx.Err() != nil) {
 			return nil, nil, err
 		}
@@ -73,8 +76,14 @@ func Versions(ctx context.Context, from Source, key string, count int) (_ []Vers
 //
 // Reading a collection costs as much as its size, and the last versions are known only at the end of the log. So the first replay
 // finds them, and a second one reads the collections among them.
-func groupVersions(ctx context.Context, q historyQuery, key []byte, limit int) ([]Version, Coverage, error) {
-	found, coverage, err := readLongest(ctx, q, (&versionQuery{key, q.slot, limit}).find)
+func groupVersions(ctx context.Context, q historyQuery, serves bool, key []byte, limit int) ([]Version, Coverage, error) {
+	wanted := &versionQuery{key, q.slot, limit}
+	if !serves {
+		if had, coverage, err := readLongest(ctx, q, wanted.mayHaveHadSlot); !had || err != nil {
+			return nil, coverage, err
+		}
+	}
+	found, coverage, err := readLongest(ctx, q, wanted.find)
 	if err != nil {
 		return nil, coverage, err
 	}
@@ -119,6 +128,27 @@ type versionQuery struct {
 	key   []byte
 	slot  uint16
 	limit int
+}
+
+// mayHaveHadSlot reports whether a history is worth a replay. A slot comes to a group only by an admin command that has it in a list of
+// slots. Any other argument that reads as such a list merely costs the replay.
+func (q *versionQuery) mayHaveHadSlot(past *archive.Replayer) (bool, error) {
+	namesSlot := func(arg []byte) bool {
+		slots, _ := shard.ParseRanges(string(arg))
+		return slices.ContainsFunc(slots, func(r shard.Range) bool { return r.Contains(q.slot) })
+	}
+	had := len(past.State.Untouched([]shard.Range{{q.slot, q.slot}})) == 0
+	for !had {
+		log, err := past.Skip()
+		if log == nil {
+			return false, err
+		}
+		if e, err := fsm.DecodeEntry(log.Data); log.Type == raft.LogCommand && err == nil && e.Kind == fsm.Admin {
+			// The state machine skips a malformed rest too.
+			_ = fsm.EachCommand(e.Payload, func(args [][]byte) { had = had || slices.ContainsFunc(args, namesSlot) })
+		}
+	}
+	return true, nil
 }
 
 // find replays a history to its end.

@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
+	"raftkv/shard/migrate"
 )
 
 // A version that came with its slot is the one that another group had. The same value written anew is not.
@@ -140,7 +141,37 @@ func TestVersionsOfACollectionCostAsMuchAsItsLog(t *testing.T) {
 	}
 }
 
-// changingHistories calls change before the second request for group 1.
+func TestVersionsReplayOnlyGroupsThatHadTheSlot(t *testing.T) {
+	slot := shard.Slot([]byte("k"))
+	allocations := func(pushes int) float64 {
+		all := newHistories(slot)
+		all[1].set(1, "k")
+		all[0].run(1, strings.Repeat("RPUSH other x;", pushes)+"DEL other")
+		return testing.AllocsPerRun(1, func() { mustVersions(t, all, "k", 1) })
+	}
+	if few, many := allocations(1), allocations(2000); many > few+500 {
+		t.Errorf("%.0f allocations beside one write of another group, and %.0f beside 2000", few, many)
+	}
+
+	for _, fromSnapshot := range []bool{false, true} {
+		all := newHistories(slot)
+		h, move := all[0], shard.Migration{Epoch: 2, From: 2, To: 1, Slots: []shard.Range{{slot - 1, slot + 1}}}
+		h.logs = h.logs[:0]
+		h.add(fsm.Admin, 0, fsm.OwnSlots(1, shard.Range{0, 9}))
+		h.add(fsm.Admin, 1, fsm.InstallSlots(move, 1, 1))
+		if fromSnapshot {
+			h.snapshot(t, 1)
+			h.bases = h.bases[1:]
+		}
+		h.add(fsm.Admin, 2, fsm.ActivateSlots(2, 1, startMS, migrate.Digest{}))
+		h.set(3, "k")
+		if got := mustVersions(t, all, "k", 1)[0]; got.Group != 1 {
+			t.Errorf("after a move the newest version is %+v", got)
+		}
+	}
+}
+
+// changingHistories calls change before the values are read from group 1. Its status has no slots, so that is the third request.
 type changingHistories struct {
 	histories
 	requests int
@@ -150,7 +181,7 @@ type changingHistories struct {
 func (c *changingHistories) Open(ctx context.Context, addr, request string) (io.ReadCloser, bool, error) {
 	if strings.HasPrefix(request, "/v1/history/1?") {
 		c.requests++
-		if c.requests == 2 {
+		if c.requests == 3 {
 			c.change()
 		}
 	}
