@@ -107,10 +107,11 @@ func (c *Selection) Record(r dump.Record) bool {
 	return false
 }
 
-// groupSelection says which groups are read, too.
+// groupSelection says which groups and entries are read, too.
 type groupSelection struct {
 	Selection
-	groups []filter.Range
+	groups  []filter.Range
+	headers []filter.Cond // they need no text, which is the main cost of an entry
 }
 
 func (c *groupSelection) group(g event.Number) bool {
@@ -165,6 +166,9 @@ func readRaftLog(ctx context.Context, p raftPath, choose *groupSelection) (raftL
 		if ctx.Err() != nil {
 			return ErrInterrupted
 		}
+		if !meets(choose.headers, log.header(&e)) {
+			return nil
+		}
 		entry, some := choose.Entry(e)
 		log.entries = append(log.entries, raftEntry{Entry: entry, data: data, hidden: !some})
 		return nil
@@ -174,12 +178,18 @@ func readRaftLog(ctx context.Context, p raftPath, choose *groupSelection) (raftL
 
 // event shows an entry as a line of the node's log.
 func (l *raftLog) event(e *raftEntry) *event.Event {
-	msg := cmp.Or(strings.Join(e.Details(), "; "), "(empty)")
+	line, details := l.header(&e.Entry), e.Details()
+	line.Raw, line.Msg = []byte(e.TextWith(details)), cmp.Or(strings.Join(details, "; "), "(empty)")
+	return line
+}
+
+// header is event without the text.
+func (l *raftLog) header(e *dump.Entry) *event.Event {
 	return &event.Event{
-		Raw: []byte(e.Text()), Time: e.Time(), HasTime: e.Time() != 0,
+		Time: e.Time(), HasTime: e.Time() != 0,
 		Node: l.node, Topic: e.Type, Group: l.group,
 		Term: event.Number{Value: e.Term, Set: true}, Index: event.Number{Value: e.Index, Set: true},
-		Msg: msg, Rest: entryFields(e.Bytes),
+		Rest: entryFields(e.Bytes),
 	}
 }
 

@@ -132,7 +132,8 @@ func (o *raftOptions) run(ctx context.Context, args []string, stdout, errs io.Wr
 	if o.diff {
 		return errors.Join(diffLogs(out, logs), done())
 	}
-	keep := func(e *event.Event) bool { return keepEvent(f, e) }
+	query := f.Query.NewMachine() // once, because it holds the compiled regular expressions
+	keep := func(e *event.Event) bool { return meets(f.Conds, e) && (query == nil || query.Keep(e)) }
 	shown, err := o.show(ctx, out, logs, keep)
 	if doneErr := done(); err == nil {
 		err = doneErr
@@ -166,6 +167,9 @@ func (o *raftOptions) filter() (*filter.Filter, *groupSelection, error) {
 		return nil, nil, UsageError{err}
 	}
 	choose.groups = groups
+	if !o.diff { // which compares all entries
+		choose.headers, f.Conds = f.Conds, nil
+	}
 	if err := f.AddGreps(o.grep, o.not); err != nil {
 		return nil, nil, UsageError{err}
 	}
@@ -183,14 +187,13 @@ func (o *raftOptions) filter() (*filter.Filter, *groupSelection, error) {
 	return f, &choose, nil
 }
 
-func keepEvent(f *filter.Filter, e *event.Event) bool {
-	for i := range f.Conds {
-		if !f.Conds[i].Keep(e) {
+func meets(conds []filter.Cond, e *event.Event) bool {
+	for i := range conds {
+		if !conds[i].Keep(e) {
 			return false
 		}
 	}
-	m := f.Query.NewMachine()
-	return m == nil || m.Keep(e)
+	return true
 }
 
 // show prints the entries by group and index, and returns how many.

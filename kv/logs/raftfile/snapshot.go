@@ -71,7 +71,7 @@ func (o *snapshotOptions) run(ctx context.Context, path string, w io.Writer) err
 			return ErrInterrupted
 		}
 		inRange := len(ranges) == 0 || slices.ContainsFunc(ranges, func(in filter.Range) bool { return r.Index > 0 && in.Has(r.Index) })
-		if some && (!inRange || !choose.Record(r) || !keepEvent(&f, &event.Event{Raw: []byte(r.Text)})) {
+		if some && (!inRange || !choose.Record(r) || !meets(f.Conds, &event.Event{Raw: []byte(r.Text)})) {
 			return nil
 		}
 		n++

@@ -81,13 +81,16 @@ func servers(data []byte) (out []string) {
 
 // Text is the entry for people: a line, and an indented one for each member and
 // command.
-func (e Entry) Text() string {
+func (e Entry) Text() string { return e.TextWith(e.Details()) }
+
+// TextWith is Text for a caller that has the Details already.
+func (e Entry) TextWith(details []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d term %d %s, %d bytes", e.Index, e.Term, e.Type, e.Bytes)
 	if e.Clock != 0 {
 		fmt.Fprintf(&b, ", clock %s", time.UnixMilli(e.Clock).UTC().Format("2006-01-02T15:04:05.000Z"))
 	}
-	for _, line := range e.Details() {
+	for _, line := range details {
 		b.WriteString("\n    ")
 		b.WriteString(line)
 	}
@@ -186,8 +189,13 @@ func Word(w string) string {
 		cut = fmt.Sprintf("... (%d bytes)", len(w))
 		w = w[:shownWord]
 	}
+	if w != "" && !strings.ContainsFunc(w, mayNeedQuotes) { // most words; quoting them would be the main cost of showing a log
+		return w + cut
+	}
 	if quoted := strconv.Quote(w); w == "" || len(quoted) != len(w)+2 || strings.ContainsAny(w, " ") {
 		w = quoted
 	}
 	return w + cut
 }
+
+func mayNeedQuotes(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\\' }
