@@ -207,8 +207,8 @@ func (c *Collector) message(e *event.Event, m message.Line) {
 		s.Kind, s.Group, s.Term, s.Index, s.Entries = strings.Clone(kind), group(e), e.Term.Value, e.Index.Value, e.Uint("entries")
 		of(c.messages, s.Kind, mostMessages).put(m.Key, m.Number, s)
 	}
-	if v, failed := e.Attr("error"); failed && m.Phase == "returned" {
-		s.Outcome = strings.Clone(v.Text)
+	if m.Failed {
+		s.Outcome = m.Error
 		return
 	}
 	if s.at.Set(m.Phase, e.Time); m.Phase == "answered" {

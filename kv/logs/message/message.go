@@ -3,6 +3,7 @@
 package message
 
 import (
+	"strconv"
 	"strings"
 
 	"raftkv/kv/logs/event"
@@ -19,18 +20,42 @@ type Line struct {
 	Key
 	To    string
 	Phase string // sent, received, answered or returned
+	// Failed says that the call has returned with Error instead of an answer.
+	Failed bool
+	Error  string
 }
 
 // Parse parses a line, and returns false if it is not about a message.
 func Parse(e *event.Event) (l Line, ok bool) {
-	way, _ := e.Attr("way")
-	switch way.Text {
+	var way, peer, number, failure string
+	failed := false
+	e.Attrs(func(name string, v event.Value) bool { // each Event.Attr would parse the line again, and most of a trace is such lines
+		switch name {
+		case "way":
+			way = v.Text
+		case "peer":
+			peer = v.Text
+		case "message":
+			number = v.Text
+		case "error":
+			failure, failed = v.Text, true
+		}
+		return true
+	})
+	from, to := e.Node, peer
+	switch way {
 	case "sent", "returned":
-		return Line{Key{strings.Clone(e.Node), e.Uint("message")}, e.Text("peer"), strings.Clone(way.Text)}, true
 	case "received", "answered":
-		return Line{Key{e.Text("peer"), e.Uint("message")}, strings.Clone(e.Node), strings.Clone(way.Text)}, true
+		from, to = to, from
+	default:
+		return l, false
 	}
-	return l, false
+	l.From, l.To, l.Phase = strings.Clone(from), strings.Clone(to), strings.Clone(way)
+	l.Number, _ = strconv.ParseUint(number, 10, 64)
+	if failed && way == "returned" {
+		l.Failed, l.Error = true, strings.Clone(failure)
+	}
+	return l, true
 }
 
 // Times are the times of a message's four phases in Unix ns; 0 if no line records one.

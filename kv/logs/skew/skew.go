@@ -77,7 +77,7 @@ func (w *Watcher) message(e *event.Event) {
 		t = &times{peer: m.To}
 		w.open[m.Key] = t
 	}
-	if _, failed := e.Attr("error"); failed && m.Phase == "returned" { // nobody waits for its answer any more
+	if m.Failed { // nobody waits for its answer any more
 		delete(w.open, m.Key)
 		return
 	}
