@@ -356,12 +356,7 @@ like in names appear as \n; --null prints names unchanged. With
 						_, err := io.WriteString(rawWriter(out), strings.Join(found, "\x00")+"\x00")
 						return err
 					}
-					for _, key := range found { // a key with a newline must not look like two keys
-						if _, err := fmt.Fprintln(out, sanitize.Line(key)); err != nil {
-							return err
-						}
-					}
-					return nil
+					return printKeys(out, found)
 				})
 				if err == nil && len(found) == 0 {
 					err = errors.New("no keys found")
@@ -374,6 +369,16 @@ like in names appear as \n; --null prints names unchanged. With
 	where.addDatabase(cmd.Flags())
 	cmd.Flags().BoolVarP(&null, "null", "0", false, "end each name with a zero byte instead of a newline, for xargs -0")
 	return cmd
+}
+
+// printKeys prints a line for each key. A key with a newline must not look like two keys.
+func printKeys(out io.Writer, keys []string) error {
+	var lines strings.Builder // a bufio.Writer could split a character, which sanitize.Writer forbids
+	for _, key := range keys {
+		lines.WriteString(sanitize.Line(key) + "\n")
+	}
+	_, err := io.WriteString(out, lines.String())
+	return err
 }
 
 // scan lists the keys that match a pattern, by a scan of all nodes that lead groups.

@@ -107,3 +107,18 @@ func TestInterruptedJudge(t *testing.T) {
 		t.Errorf("after %v it says\n%s", took, out.String())
 	}
 }
+
+// writeRecorder keeps each write, which costs a system call at standard output.
+type writeRecorder []string
+
+func (w *writeRecorder) Write(p []byte) (int, error) {
+	*w = append(*w, string(p))
+	return len(p), nil
+}
+
+func TestKeysArePrintedInOneWrite(t *testing.T) {
+	var writes writeRecorder
+	if err := printKeys(&writes, []string{"a", "b\nc"}); err != nil || len(writes) != 1 || writes[0] != "a\nb\\nc\n" {
+		t.Errorf("%q, %v", writes, err)
+	}
+}
