@@ -56,8 +56,9 @@ func TestMonitorCountsTheCallsBeyondItsLimit(t *testing.T) {
 		s := newSharded(t, 3)
 		monitor := s.dial(s.list[0])
 		monitor.want("MONITOR", "+OK")
-		s.dial(s.list[0]).want("EVAL|local text = string.rep('x', 2^20) for i = 1, 10 do redis.call('echo', text) end|0", "$-1")
-		if shown := monitor.linesUntil("more calls"); strings.Count(shown, `lua] "echo"`) != 4 || !strings.Contains(shown, `"(6 more calls)"`) {
+		s.dial(s.list[0]).want("EVAL|local text = string.rep('x', 2^14) for i = 1, 300 do redis.call('echo', text) end|0", "$-1")
+		shown := monitor.linesUntil("more calls")
+		if !strings.Contains(shown, fmt.Sprintf(`"(%d more calls)"`, 300-strings.Count(shown, `lua] "echo"`))) || len(shown) > 5<<20 {
 			t.Errorf("%d bytes that end with %q", len(shown), shown[len(shown)-50:])
 		}
 	})

@@ -179,7 +179,7 @@ func TestExecPointsToTheEvidence(t *testing.T) {
 		t.Fatalf("%v:\n%s", err, out)
 	}
 	out, err = exec.CommandContext(t.Context(), "sh", "-c", string(hit[1])+" --node n1").CombinedOutput()
-	if strings.Count(string(out), "INCRBY visits 4711") != 2 {
+	if strings.Count(string(out), "incrby visits 4711") != 2 {
 		t.Errorf("%s: %v:\n%s", hit[1], err, out)
 	}
 }

@@ -46,6 +46,7 @@ func (w *keyWriters) reset(exists bool) {
 
 func (*keyWriters) BeginEntry(bool)               {}
 func (*keyWriters) EndEntry()                     {}
+func (*keyWriters) WillChange([]byte)             {}
 func (*keyWriters) InvalidateSlots([]shard.Range) {}
 
 func (w *keyWriters) BeginCommand(_ *command.Spec, args [][]byte, _ any) {

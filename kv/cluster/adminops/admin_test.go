@@ -151,7 +151,7 @@ func TestMayDrain(t *testing.T) {
 		"as many as copies": {3, "", nil, 2, "n3", 0, ""},
 		"two remain": {3, "", nil, 3, "n3", 2, "2 usable nodes would remain for 3 replicas: add a node first " +
 			"(`raftkv node add` locally, `raftkv serve --join` elsewhere), or pass --force"},
-		"four of five remain":   {5, "", nil, 5, "n5", 3, "first run `raftkv copies 3`"},
+		"the way to shrink":     {3, "", nil, 3, "n3", 2, "first run `raftkv copies 2`"},
 		"another drains":        {4, "n4", nil, 3, "n3", 2, "2 usable nodes would remain"},
 		"another is dead":       {4, "", []string{"n4"}, 3, "n3", 2, "2 usable nodes would remain for 3 replicas (n4 is not responding)"},
 		"the dead one of four":  {4, "", []string{"n4"}, 3, "n4", 0, ""},
