@@ -11,6 +11,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -187,6 +188,30 @@ func TestAcknowledgedTransactionIsInBackupsAndSurvivesRecovery(t *testing.T) {
 		t.Errorf("the history ends with %+v, not with %d: %v", versions, written, err)
 	}
 
+	// The DEL follows the reply, so a backup without the transaction must not have it either.
+	old, leader := keyLedByAnother(t, c, coordinator.ID) // the resolve step reaches it later than the DEL
+	if _, err := cluster.DoAt(coordinator.Standalone, "SET", old, "1000"); err != nil {
+		t.Fatal(err)
+	}
+	before := 3*written + 1000
+	write()
+	if _, err := cluster.DoAt(c.At(leader).Standalone, "DEL", old); err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"a", "b", "c"} {
+		versions, _, err := backup.Versions(t.Context(), source, key, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		target := backup.RecoveryTarget{Group: versions[0].Group, Before: versions[0].Index}
+		undo := func(w *backup.Writer) (backup.End, error) {
+			return new(backup.PointInTime).Take(t.Context(), source, w, target)
+		}
+		if sum := sumOfBackup(t, undo); sum != before {
+			t.Errorf("the backup before the last write of %s has the sum %d, want %d", key, sum, before)
+		}
+	}
+
 	write()
 	c.KillAll()
 	cluster.Must(t, "recover", "--data", c.At("n1").Dir, "--also", c.At("n2").Dir+","+c.At("n3").Dir, "--yes")
@@ -198,4 +223,22 @@ func TestAcknowledgedTransactionIsInBackupsAndSurvivesRecovery(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// keyLedByAnother returns a key whose group has another leader than the given node, and that leader.
+func keyLedByAnother(t *testing.T, c *cluster.Cluster, node string) (key, leader string) {
+	status, err := c.Status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 100 {
+		key = fmt.Sprint("old", i)
+		for _, g := range status.Groups {
+			if g.Leader != node && slices.ContainsFunc(g.Slots, func(r shard.Range) bool { return r.Contains(shard.Slot([]byte(key))) }) {
+				return key, g.Leader
+			}
+		}
+	}
+	t.Fatalf("%s leads all groups", node)
+	return "", ""
 }

@@ -23,7 +23,8 @@ import (
 type RecoveryTarget struct {
 	At time.Time
 	// Before, unless 0, replaces At by the index of an entry of Group: that group is recovered to just before the
-	// entry, and the others to the entry's time. A step of a flush stands for the whole command: see flush.go.
+	// entry, and the others to the entry's time. A step of a flush stands for the whole command (flush.go), and
+	// the entry that applies a transaction across groups for its prepare step (rewind.go).
 	Before uint64
 	Group  uint32
 }
@@ -199,7 +200,7 @@ func (p *PointInTime) replayOnce(ctx context.Context, addr string, group uint32,
 			return nil, true, fmt.Errorf("group %d has no entry %d yet: the last log index is %d", group, until.Before, past.Index)
 		}
 		p.flushed = flushedBy(past)
-		until, lastCommit = momentBefore(past)
+		until, lastCommit = momentBefore(past, r.undoesTransaction())
 	}
 	if err == nil {
 		err = past.ResolvePrepared(lastCommit)
@@ -232,14 +233,18 @@ func (p *PointInTime) applyEntries(past *archive.Replayer, r *rewind) error {
 }
 
 // momentBefore returns the target for the other groups, given a group that was replayed to just before past.Next. They
-// get the same transactions as that group.
-func momentBefore(past *archive.Replayer) (_ archive.Moment, lastCommit int64) {
+// get the same transactions as that group. If past.Next stands for the transaction that it prepares, one that it commits is included.
+func momentBefore(past *archive.Replayer, prepares bool) (_ archive.Moment, lastCommit int64) {
 	clock, committed := past.State.Clock(), past.State.LastCommit().Time
 	lastCommit = clock*1000 - 1
 	if e, err := fsm.DecodeEntry(past.Next.Data); past.Next.Type == raft.LogCommand && err == nil {
 		clock, lastCommit = e.Clock-1, e.Clock*1000-1
 	}
-	if next := archive.CommitTime(past.Next); next > committed { // the entry commits a transaction
+	switch next := archive.CommitTime(past.Next); {
+	case next <= committed: // the entry commits no transaction
+	case prepares:
+		committed = next
+	default:
 		lastCommit = min(lastCommit, next-1)
 	}
 	lastCommit = max(lastCommit, committed)
