@@ -185,7 +185,8 @@ func TestSomeRepliesWaitForTheResolveStep(t *testing.T) {
 			{"FLUSHALL"},
 			{"MULTI", "SET a 1", "FLUSHDB", "EXEC"},
 			{"MSET b 1 a " + strings.Repeat("v", 2<<20)},
-			{"MULTI", "SET b 1", "SETRANGE c 2000000 v", "EXEC"},
+			{"MULTI", "SET b 1", "SETRANGE c 2000000 v", "SETRANGE {c}2 2000000 v", "EXEC"},
+			{"DEL b {c}2"},
 		} {
 			if s.repliesEarly(c, lines...) {
 				t.Errorf("%.30q has got its reply at the decision", lines)
@@ -200,6 +201,44 @@ func TestSomeRepliesWaitForTheResolveStep(t *testing.T) {
 		c.want("DEL a c", ":2")
 		time.Sleep(resolveDelay / 10) // followers learn what is committed
 		c.want("SET b 2", "+OK")
+	})
+}
+
+func TestDeleteAcrossGroupsMakesRoomAtAnotherNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 1)
+		full, key, other := s.leaderOf(s.groupOf("a")), "a", "b"
+		if full == s.leaderOf(shard.Controller) {
+			full, key, other = s.leaderOf(s.groupOf("b")), "b", "a"
+		}
+		c := s.dial(full)
+		c.pipeline("SETRANGE {"+key+"}stays 800000 v", "SETRANGE "+key+" 500000 v")
+		if err := full.Reload(Reloadable{MaxMemory: 1 << 20}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		c.wantPrefix("SET "+key+" 1", "-OOM")
+		s.delayResolve(resolveDelay)
+		c.want("DEL "+key+" "+other, ":1")
+		c.want("SET "+key+" 1", "+OK")
+	})
+}
+
+// An estimate on the state behind the lock would let the transaction into the log, where it would run only in part.
+func TestCostsIncludeAcknowledgedTransactions(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newShardedOn(t, 3, 3, func(config *Config) { config.MaxMemory = 100 << 20 })
+		c := s.dial(s.leaderOf(s.groupOf("a")))
+		c.want("SETRANGE {a}large 7000000 v", ":7000001")
+		s.acknowledge(c, "MULTI", "RENAME {a}large a", "SET b 1", "EXEC")
+		lines := []string{"MULTI"}
+		for i := range 24 {
+			lines = append(lines, fmt.Sprint("COPY a {a}", i))
+		}
+		if got := c.pipeline(append(lines, "EXEC")...)[len(lines)]; !strings.HasPrefix(got, "-") {
+			t.Errorf("got %.200s", got)
+		}
+		c.want("DBSIZE", ":2")
 	})
 }
 

@@ -81,16 +81,9 @@ var sections = []struct {
 
 // Answer answers INFO.
 func (s *Source) Answer(a [][]byte) kv.Reply {
-	var wanted []string
-	for _, name := range a[1:] {
-		wanted = append(wanted, strings.ToLower(string(name)))
-	}
-	everything := slices.Contains(wanted, "all") || slices.Contains(wanted, "everything")
-	all := everything || len(wanted) == 0 || slices.Contains(wanted, "default")
 	var b strings.Builder
 	for _, section := range sections {
-		usual := section.name != "commandstats" && section.name != "latencystats"
-		if !everything && !(all && usual) && !slices.Contains(wanted, section.name) {
+		if !Wants(a, section.name) {
 			continue
 		}
 		if s.Topology.Sentinel && !slices.Contains([]string{"server", "clients", "stats", "cpu", "raftkv"}, section.name) {
@@ -103,6 +96,15 @@ func (s *Source) Answer(a [][]byte) kv.Reply {
 		section.write(s, func(name string, value any) { fmt.Fprintf(&b, "%s:%v\r\n", name, value) })
 	}
 	return kv.Reply{Kind: kv.Verbatim, Str: []byte(b.String())}
+}
+
+// Wants reports whether the arguments of INFO ask for a section.
+func Wants(a [][]byte, section string) bool {
+	named := func(name string) bool {
+		return slices.ContainsFunc(a[1:], func(arg []byte) bool { return strings.EqualFold(string(arg), name) })
+	}
+	usual := section != "commandstats" && section != "latencystats"
+	return named(section) || named("all") || named("everything") || usual && (len(a) == 1 || named("default"))
 }
 
 func (s *Source) server(line func(string, any)) {

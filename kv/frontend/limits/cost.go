@@ -8,6 +8,7 @@ import (
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/store"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard/agreed"
 )
@@ -77,6 +78,20 @@ func (e Cost) With(g routing.Group, cmd command.Parsed, maxValue int) Cost {
 func DependsOnState(g routing.Group, cmd command.Parsed) bool {
 	spec := cmd.Unwrap().Spec
 	return execute.Amplifies(spec) || spec.Rewrites || spec.Reads() && !g.Serving()
+}
+
+// Hidden returns the locks behind which an acknowledged write may change the memory that a command needs, or nil. With ignores locks.
+func Hidden(g routing.Group, cmd command.Parsed) *fsm.Locks {
+	locks := g.Locks()
+	if locks == nil {
+		return nil
+	}
+	cmd = cmd.Unwrap()
+	if !locks.Has(cmd.Slot) || !execute.Amplifies(cmd.Spec) || cmd.Spec.CheckArity(len(cmd.Args)) != nil ||
+		new(execute.Estimate).AddByArguments(cmd.Spec, cmd.Args) {
+		return nil
+	}
+	return locks
 }
 
 // Weight returns the group.Proposal.Weight of the commands.

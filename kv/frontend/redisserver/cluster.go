@@ -104,7 +104,7 @@ func (c *conn) info(a [][]byte, holdsLocks bool) kv.Reply {
 	if c.standalone && !c.sentinelOnly && !onlyRaftkv {
 		away = c.keys.CatchUp()
 	}
-	if !c.sentinelOnly && !onlyRaftkv && !holdsLocks {
+	if !c.sentinelOnly && !holdsLocks && clusterinfo.Wants(a, "keyspace") {
 		c.keys.AwaitPrepared()
 	}
 	source := clusterinfo.Source{

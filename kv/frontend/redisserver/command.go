@@ -213,7 +213,7 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 	}
 	if write && c.turn.hasJobs && limits.Long(cmd) { // its cost depends on their writes
 		c.turn.settle()
-		c.catchUp(c.groupToShare(cmd.Slot), cmd.Slot)
+		c.catchUp(c.groupToShare(cmd.Slot))
 	}
 	g, err, ok := c.groupFor(cmd)
 	switch {
@@ -227,6 +227,8 @@ func (c *conn) dispatchData(cmd command.Parsed, raw []byte) bool {
 		return c.refuse(cmd.Spec, err)
 	case !write:
 		ok = c.turn.read(g, cmd, raw)
+	case !c.awaitEstimable(g, cmd):
+		return false
 	case limits.Long(cmd) && (limits.Cost{}).With(g, cmd, c.server.opts.MaxValue).RewriteBytes > limits.MaxRewriteBytes:
 		return c.writeAside(cmd)
 	default:

@@ -206,8 +206,9 @@ func (c *conn) executeLocal(t *transaction, slot uint16, keys [][]byte) kv.Reply
 		return c.router.Redirect(route, slot).Reply()
 	}
 	if t.behindJobs {
-		c.catchUp(route.Group, slot)
+		c.catchUp(route.Group)
 	}
+	c.awaitAllEstimable(route.Group, queue)
 	cost, inLog := c.fitsLog(route.Group, queue)
 	if !inLog {
 		r := c.server.txns.Write(slot, keys, c.fenceJob(slot, job))

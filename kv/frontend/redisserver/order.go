@@ -285,17 +285,18 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 		}
 		before, behindJobs := cost, s.tx != nil && s.tx.behindJobs
 		if t.hasJobs && r.remote == nil {
-			current := caughtUp && !r.group.Locks().Has(s.slot)
-			if !current && (behindJobs || s.tx == nil && limits.DependsOnState(r.group, cmd)) {
-				t.conn.catchUp(r.group, s.slot)
+			if !caughtUp && (behindJobs || s.tx == nil && limits.DependsOnState(r.group, cmd)) {
+				t.conn.catchUp(r.group)
 				caughtUp = true
 			}
 			if behindJobs {
+				t.conn.awaitAllEstimable(r.group, s.tx.queue)
 				if _, fits := t.conn.fitsLog(r.group, s.tx.queue); !fits {
 					return false
 				}
 			}
 			if s.tx == nil {
+				t.conn.awaitEstimable(r.group, cmd)
 				cost = cost.With(r.group, cmd, t.conn.server.opts.MaxValue)
 			} else {
 				for _, q := range s.tx.queue {

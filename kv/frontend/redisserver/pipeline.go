@@ -114,7 +114,7 @@ func (c *conn) pipelineExec(cmd command.Parsed) bool {
 	if shares {
 		g = c.groupToShare(slot)
 	}
-	if g != nil {
+	if g != nil && c.awaitAllEstimable(g, t.queue) {
 		_, t.fitsLog = c.fitsLog(g, t.queue)
 		t.behindJobs = t.fitsLog && c.turn.hasJobs &&
 			slices.ContainsFunc(t.queue, func(q *queued) bool { return limits.DependsOnState(g, q.Parsed) })
@@ -199,17 +199,27 @@ func (c *conn) addJob(cmd command.Parsed, slot uint16, tx *transaction, shares b
 	t.add(step{slot: slot, tx: tx, own: func() { c.runLocal(cmd, t.nextJobReply) }})
 }
 
-// catchUp lets a replica apply the writes of the client's jobs before an estimate of costs. Their replies may arrive earlier.
-func (c *conn) catchUp(g routing.Group, slot uint16) {
-	if g == nil {
-		return
-	}
-	if !g.Serving() {
+// catchUp lets a follower apply the writes of the client's jobs before an estimate of costs. Their replies may arrive earlier.
+func (c *conn) catchUp(g routing.Group) {
+	if g != nil && !g.Serving() {
 		g.ReadIndex(c.server.ctx, group.Linearizable) //nolint:errcheck // the proposal reports a failure of the group
 	}
-	if locks := g.Locks(); locks.Has(slot) {
-		locks.WaitBriefly(c.server.ctx)
+}
+
+// awaitEstimable waits for a prepared transaction on which the cost of a command depends. It returns false if it would block.
+func (c *conn) awaitEstimable(g routing.Group, cmd command.Parsed) bool {
+	locks := limits.Hidden(g, cmd)
+	if locks != nil && c.inline {
+		return false
 	}
+	locks.WaitBriefly(c.server.ctx) // locks that stay refuse the command itself
+	return true
+}
+
+// awaitAllEstimable is awaitEstimable for the commands of a transaction.
+func (c *conn) awaitAllEstimable(g routing.Group, queue []*queued) bool {
+	locks := g.Locks() // later ones belong to transactions that the client cannot have seen
+	return locks == nil || !slices.ContainsFunc(queue, func(q *queued) bool { return g.Locks() == locks && !c.awaitEstimable(g, q.Parsed) })
 }
 
 // nextJobReply returns the reply of the next step, which is a job.

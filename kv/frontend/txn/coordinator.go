@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"raftkv/kv"
-	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
@@ -307,7 +306,7 @@ func (c *Coordinator) serveJobs(jobs []*coordinatedJob) {
 // node of an older release showed the state behind a lock, if they waited for the locks of a large write until they time out, or if they
 // were refused for memory that the transaction is about to free.
 func (t *transaction) mayReplyAtDecision() bool {
-	return t.controller.Level() >= agreed.EarlyReplyLevel && !t.large && (t.FreeMemory == nil || t.FreeMemory() > limits.SmallWrite)
+	return t.controller.Level() >= agreed.EarlyReplyLevel && !t.large && !t.shortOfMemory.Load() && !isShort(t.FreeMemory)
 }
 
 // answer ends the jobs of the batch that began at start. Unless err is empty, it replaces all replies.

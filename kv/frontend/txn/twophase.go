@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"raftkv/kv"
@@ -51,10 +52,12 @@ type transaction struct {
 	locksAll bool                     // they are all slots of their groups
 	lockedAt time.Time                // since when jobs have run under locks, or zero
 
+	shortOfMemory atomic.Bool // the node of some participant's leader is
+
 	// Of the last prepare step:
 	commit fsm.Commit
 	voters []uint32 // set if all have voted yes for a transaction with effects
-	large  bool     // its effects are, or they include a flush
+	large  bool     // it writes or frees much, or flushes
 	sent   bool     // the step was for the last run of the jobs, and its groups hold their locks
 }
 
@@ -106,7 +109,7 @@ func (t *transaction) prepareWorkspace(x *Workspace) error {
 	case x.HoldsLocks(): // the step need not name the keys that are locked now
 		x.usedSlots(t.locks)
 	}
-	t.large = max(int64(x.size), x.usage.Data, x.Growth()) > limits.SmallWrite
+	t.large = max(int64(x.size), x.usage.Data, x.Growth(), -x.Growth()) > limits.SmallWrite
 	for id, step := range steps {
 		step.Slots = append(step.Slots, t.locks[id]...)
 		t.large = t.large || slices.ContainsFunc(step.Effects, fsm.IsFlush)
@@ -244,7 +247,8 @@ func (t *transaction) probeStalledGroups() {
 	}
 }
 
-// A request of calls.Step is the group (4 bytes), these flags (1 byte), and the encoded step. The response is its reply.
+// A request of calls.Step is the group (4 bytes), these flags (1 byte), and the encoded step. The response is its reply, and one
+// more byte if the node is short of memory.
 const (
 	flagNeeded = 1 << iota
 	flagWorker
@@ -267,14 +271,23 @@ func (t *transaction) sendStep(id uint32, raw []byte, a group.Admission) (reply 
 	}
 	request := append(append(binary.BigEndian.AppendUint32(nil, id), flags), raw...)
 	answer, err := t.Cluster.CallLeader(t.ctx, id, calls.Step, request)
-	if _, ok := forward.ReadReply(answer, &reply); err != nil || !ok {
+	rest, ok := forward.ReadReply(answer, &reply)
+	if err != nil || !ok {
 		return kv.ErrNoLeader.Reply()
+	}
+	if len(rest) > 0 {
+		t.shortOfMemory.Store(true)
 	}
 	return reply
 }
 
+// isShort reports whether a node may soon refuse small writes.
+func isShort(freeMemory func() int64) bool {
+	return freeMemory != nil && freeMemory() <= limits.SmallWrite
+}
+
 // ServeStep answers calls.Step.
-func ServeStep(ctx context.Context, cluster Cluster, payload []byte) ([]byte, error) {
+func ServeStep(ctx context.Context, cluster Cluster, freeMemory func() int64, payload []byte) ([]byte, error) {
 	if len(payload) < 5 {
 		return nil, errors.New("the two-phase commit request is truncated")
 	}
@@ -285,5 +298,9 @@ func ServeStep(ctx context.Context, cluster Cluster, payload []byte) ([]byte, er
 	flags := payload[4]
 	a := group.Admission{Needed: flags&flagNeeded != 0, Worker: flags&flagWorker != 0, Shrinks: flags&flagShrinks != 0}
 	reply := g.Step(ctx, payload[5:], a)
-	return forward.AppendReply(nil, &reply), nil
+	response := forward.AppendReply(nil, &reply)
+	if isShort(freeMemory) {
+		response = append(response, 1)
+	}
+	return response, nil
 }
