@@ -31,7 +31,7 @@ func (s *sharded) leases(n *Node, seconds int) (probes []string) {
 			}
 		}
 	}
-	for _, key := range []string{"<a>set", "<a>expire", "<a>field", "<a>multi", "<a>across", "<b>across", "<a>blind", "<b>blind", "<a>script"} {
+	for key := range strings.FieldsSeq("<a>set <a>expire <a>field <a>multi <a>across <b>across <a>blind <b>blind <a>script") {
 		probes = append(probes, "EXISTS "+names.Replace(key))
 	}
 	return probes

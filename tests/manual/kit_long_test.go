@@ -163,7 +163,8 @@ func TestExecWithAllFaultsBeginsByDelayingReplies(t *testing.T) {
 	installPrograms(t)
 	const script = `until raftkv fault list | grep delay-reply; do [ $((tries += 1)) -lt 100 ] || exit 1; sleep 0.05; done`
 	out, err := exec.CommandContext(t.Context(), "raftkv", "exec", "--faults=all", "--gap=50ms", "--", "sh", "-ec", script).CombinedOutput()
-	if first := regexp.MustCompile(`raftkv: +[\d.]+s +(\S+)`).FindSubmatch(out); err != nil || first == nil || string(first[1]) != "delay-reply" {
+	first := regexp.MustCompile(`raftkv: +[\d.]+s +(\S+)`).FindSubmatch(out)
+	if err != nil || first == nil || string(first[1]) != "delay-reply" {
 		t.Errorf("%v:\n%s", err, out)
 	}
 }
@@ -174,7 +175,8 @@ func TestExecPointsToTheEvidence(t *testing.T) {
 	const script = `visit() { redis-cli -e -p $REDIS_PORT incrby visits 4711; }
 		raftkv fault lose-reply key visits once; visit || visit; [ $(raftkv get visits) = 4711 ]`
 	out, err := exec.CommandContext(t.Context(), "raftkv", "exec", "--keep", "--", "sh", "-ec", script).CombinedOutput()
-	hit := regexp.MustCompile(`lose-reply: INCRBY "visits" from "127.0.0.1:\d+"\n.* see .(logfilter raft --key visits .*).\n$`).FindSubmatch(out)
+	ending := regexp.MustCompile(`lose-reply: INCRBY "visits" from "127.0.0.1:\d+"\n.* see .(logfilter raft --key visits .*).\n$`)
+	hit := ending.FindSubmatch(out)
 	if err == nil || hit == nil {
 		t.Fatalf("%v:\n%s", err, out)
 	}

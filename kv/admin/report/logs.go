@@ -31,8 +31,8 @@ var (
 	plainFields = []string{
 		"t", "level", "node", "attr.node", "topic", "version", "dir", "redis", "http", "peer", "incarnation", "cluster", "servers", "follower",
 		"leader", "leader-address", "leader-id", "last-leader-addr", "last-leader-id", "expected-leader", "replica", "kind", "server-id", "server-addr",
-		"step", "from", "to", "candidate", "target", "address", "addr", "local-address", "initial-servers", "id", "slots", "topics", "turn", "role", "raft-state",
-		"log-store", "profile", "file", "path", "nodes", "voters", "silent", "state",
+		"step", "from", "to", "candidate", "target", "address", "addr", "local-address", "initial-servers", "id", "slots",
+		"topics", "turn", "role", "raft-state", "log-store", "profile", "file", "path", "nodes", "voters", "silent", "state",
 	}
 	// textFields hold sentences, which may quote a client.
 	textFields = []string{"msg", "error", "problem", "reason", "command"}

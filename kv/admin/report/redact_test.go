@@ -29,10 +29,11 @@ func TestHide(t *testing.T) {
 		`{"msg":"a","last":"ERR Wombat","new":"Wombat","for":"2.5s","from":"n1","list":["Wombat"]}`: `{"msg":"a","last":"ERR (hidden)","new":"(hidden)","for":"2.5s","from":"n1","list":"(hidden)"}`,
 		`{"topic":"migration","last":"Wombat x","reason":"Wombat is hot"}`:                          `{"topic":"migration","last":"(hidden)","reason":"(hidden)"}`,
 		`{"topic":"migration","reason":"n1 owns 5461 slots, n4 owns 0"}`:                            `{"topic":"migration","reason":"n1 owns 5461 slots, n4 owns 0"}`,
-		`{"command":"GET \"Wombat\"","key":"10s","client":"Wombat"}`:                                `{"command":"GET (hidden)","key":"(hidden)","client":"(hidden)"}`,
-		`{"fault":"lose-reply key Wombat:* once"}`:                                                  `{"fault":"lose-reply key (hidden) once"}`,
-		`{"msg":"Wombat`: `{}`,
-		`Wombat`:         `{}`,
+		`{"command":"GET \"Wombat\""}`:    `{"command":"GET (hidden)"}`,
+		`{"key":"10s","client":"Wombat"}`: `{"key":"(hidden)","client":"(hidden)"}`,
+		`{"fault":"lose-reply key W*"}`:   `{"fault":"lose-reply key (hidden)"}`,
+		`{"msg":"Wombat`:                  `{}`,
+		`Wombat`:                          `{}`,
 	} {
 		if got := string(h.Log([]byte(text + "\n"))); got != want+"\n" {
 			t.Errorf("%s:\n%swant %s", text, got, want)

@@ -218,8 +218,12 @@ func (c *conn) awaitEstimable(g routing.Group, cmd command.Parsed) bool {
 
 // awaitAllEstimable is awaitEstimable for the commands of a transaction.
 func (c *conn) awaitAllEstimable(g routing.Group, queue []*queued) bool {
-	locks := g.Locks() // later ones belong to transactions that the client cannot have seen
-	return locks == nil || !slices.ContainsFunc(queue, func(q *queued) bool { return g.Locks() == locks && !c.awaitEstimable(g, q.Parsed) })
+	for _, q := range queue {
+		if limits.Hidden(g, q.Parsed) != nil { // one wait is enough: the client cannot have seen a later transaction
+			return c.awaitEstimable(g, q.Parsed)
+		}
+	}
+	return true
 }
 
 // nextJobReply returns the reply of the next step, which is a job.

@@ -128,7 +128,8 @@ func (c *Coordinator) Write(r Request) kv.Reply {
 // WritePipeline commits a prefix of the jobs, and returns an array of its replies, or an error for all. routing.ErrUndelivered means
 // that a retry may help, perhaps at another node. If it is a job's reply, no later job has run.
 func (c *Coordinator) WritePipeline(r Request) kv.Reply {
-	j := &coordinatedJob{job: job{runs: r.Jobs, since: time.Now(), done: make(chan struct{}), declared: r.Keys}, valid: r.Valid, blind: r.Blind}
+	j := &coordinatedJob{valid: r.Valid, blind: r.Blind}
+	j.job = job{runs: r.Jobs, since: time.Now(), done: make(chan struct{}), declared: r.Keys}
 	if !c.submit(func() { c.queue = append(c.queue, j) }) {
 		return routing.ErrUndelivered.Reply()
 	}

@@ -52,7 +52,7 @@ type transaction struct {
 	locksAll bool                     // they are all slots of their groups
 	lockedAt time.Time                // since when jobs have run under locks, or zero
 
-	shortOfMemory atomic.Bool // the node of some participant's leader is
+	shortOfMemory atomic.Bool // the leader of a participant has said so
 
 	// Of the last prepare step:
 	commit fsm.Commit
