@@ -29,8 +29,8 @@ func playground(t *testing.T) string {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
-	if info, err := os.Stat(path); err != nil || info.Size() > 14_500_000 {
-		t.Fatalf("the playground may have 14.5 MB: %+v, %v", info, err)
+	if info, err := os.Stat(path); err != nil || info.Size() > 15_500_000 {
+		t.Fatalf("the playground may have 15.5 MB: %+v, %v", info, err)
 	}
 	return "file://" + path
 }

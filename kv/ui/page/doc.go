@@ -31,7 +31,7 @@
 //
 // # The playground
 //
-// The playground is one file of less than 14.5 MB, which works from a disk or any static host. All its times are simulated, and computing
+// The playground is one file of less than 15.5 MB, which works from a disk or any static host. All its times are simulated, and computing
 // takes none, so the race of two restarts counts only entries. After an action in the past, the run is computed again from its seed and its
 // inputs, which is why the length of a run is limited. A shared run may differ in another build. Entries and votes in flight still arrive
 // if their sender dies, unless a fault delays them or cuts their link.
