@@ -156,9 +156,6 @@ func (p *tab) actAtRandom(rnd *rand.Rand, breaks bool) {
 // A leader that is killed, paused or cut off just after it has appended an entry does not commit it.
 func TestFaultStrikesAtTheShownInstant(t *testing.T) {
 	p := open(t, browser(t), playground(t)+"#stop=1", "1280x720", "light")
-	headline := func(pattern string) string {
-		return fmt.Sprintf(`/%s/.test(document.querySelector('h1').textContent)`, pattern)
-	}
 	for _, fault := range []string{"kill", "pause", "isolate"} {
 		p.wait(stepEnded)
 		leader := tell[string](p, `document.querySelector('.replica.leads').dataset.node`)

@@ -79,10 +79,12 @@ func open() {
 	begin(*r)
 }
 
-// restart begins the same run again.
+// restart begins the same run again, without the inputs that followed a shown moment.
 //
 //go:wasmexport restart
-func restart() { begin(*session.Recording) }
+func restart(shown float64) {
+	begin(session.Before(milliseconds(shown).Round(10 * time.Nanosecond))) // a float may fall just short of its microsecond
+}
 
 func begin(r recording.Recording) {
 	if session != nil {

@@ -98,8 +98,10 @@ func (w *World) Run(deadline time.Duration, done func() bool) (bool, error) {
 	return false, w.err
 }
 
-// Step lets a machine's process read its inbox now, before any other process runs. It must not be called during Run.
+// Step lets a machine's process read its inbox now, before any other process runs. It must not be called during Run. The step begins
+// in a later microsecond, so that the times in its reports differ from those in all earlier ones.
 func (w *World) Step(machine string) {
+	w.now += time.Microsecond
 	if p := w.machine(machine).process; p != nil && !p.paused {
 		p.step()
 	}

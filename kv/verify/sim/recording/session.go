@@ -43,7 +43,7 @@ type Session struct {
 	*Recording
 	World *host.World
 
-	sent    int // inputs
+	sent    []time.Duration // the world's clock when each input was sent
 	outputs hash.Hash
 }
 
@@ -63,10 +63,11 @@ func Start(runtime host.Runtime, r Recording, show func(output []byte)) *Session
 
 // Run advances as host.World.Run does, but at most to MaxLength. It fails if the driver has exited.
 func (s *Session) Run(deadline time.Duration, done func() bool) (bool, error) {
-	for deadline = min(deadline, MaxLength); ; s.sent++ {
-		until, due := deadline, s.sent < len(s.Inputs) && s.Inputs[s.sent].At <= deadline
+	for deadline = min(deadline, MaxLength); ; {
+		next := len(s.sent)
+		until, due := deadline, next < len(s.Inputs) && s.Inputs[next].At <= deadline
 		if due {
-			until = s.Inputs[s.sent].At
+			until = s.Inputs[next].At
 		}
 		finished, err := s.World.Run(until, done)
 		if exits := s.World.Exits(protocol.Driver); err == nil && len(exits) > 0 {
@@ -75,8 +76,9 @@ func (s *Session) Run(deadline time.Duration, done func() bool) (bool, error) {
 		if finished || err != nil || !due {
 			return finished, err
 		}
-		in := s.Inputs[s.sent]
-		request, _ := json.Marshal(Request{s.sent + 1, in.Path, in.Body}) // likewise
+		in := s.Inputs[next]
+		s.sent = append(s.sent, s.World.Now())
+		request, _ := json.Marshal(Request{next + 1, in.Path, in.Body}) // likewise
 		s.World.Do(protocol.Order{Op: protocol.Ask, Machine: protocol.Driver, Payload: request}, func(protocol.Result) {})
 		s.World.Step(protocol.Driver)
 	}
@@ -93,7 +95,7 @@ func (s *Session) Add(path, body string) (number int, err error) {
 	if s.next() == MaxLength {
 		return 0, fmt.Errorf("the simulation has reached its time limit of %v: rewind it, or start a new one", MaxLength)
 	}
-	s.Inputs = s.Inputs[:s.sent]
+	s.Inputs = s.Inputs[:len(s.sent)]
 	if err := s.add(Input{at, path, body}); err != nil {
 		return 0, err
 	}
@@ -101,12 +103,21 @@ func (s *Session) Add(path, body string) (number int, err error) {
 	return len(s.Inputs), err
 }
 
+// Before returns the recording with only the inputs that preceded a report of the given time. Reports have whole microseconds. One in the
+// same microsecond as an input came first: see host.World.Step.
+func (s *Session) Before(report time.Duration) Recording {
+	r := *s.Recording
+	count, _ := slices.BinarySearch(s.sent, report.Truncate(time.Microsecond))
+	r.Inputs = r.Inputs[:count]
+	return r
+}
+
 // Save advances to the next millisecond, and returns the run until then as one of this build.
 func (s *Session) Save(build string) (*Recording, error) {
 	r := *s.Recording
 	r.Build, r.End = build, s.next()
 	_, err := s.Run(r.End, nil)
-	r.Inputs, r.History = s.Inputs[:s.sent], s.History()
+	r.Inputs, r.History = s.Inputs[:len(s.sent)], s.History()
 	return &r, err
 }
 

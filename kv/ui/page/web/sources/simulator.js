@@ -79,11 +79,11 @@ export function pace(change) {
 /** runToChange simulates until a group or a node changes, but only briefly. @type {(group: number) => Promise<Response>} */
 export const runToChange = group => call('step', { group });
 
-/** rewind computes the run again up to a moment. Reports have whole µs, so one more includes that moment's event. */
+/** rewind computes the run again up to a moment, and drops the inputs that followed it. */
 export function rewind(at) {
   Object.assign(known.simulated, { at: 0, goal: at, cursor: null }); // the worker's first report takes a while
   changed();
-  return result(call('seek', { at: at + 0.001 }));
+  return result(call('seek', { at }));
 }
 
 /** drained waits for the outputs of all earlier requests. */

@@ -166,8 +166,8 @@ export function work() {
       run.plays = opened.end === 0;
     },
     seek({ id, at }) {
-      host.restart();
-      begin(at);
+      host.restart(at);
+      begin(at + 0.001); // reports have whole µs, so one more includes the event of that moment
       [opened.history, run.plays, sought] = ['', false, id];
     },
     pace({ plays = run.plays, speed = run.speed, hurries = run.hurries, holds }) {
