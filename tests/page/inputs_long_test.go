@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -73,6 +74,27 @@ func TestGoingBackUndoesLaterInputs(t *testing.T) {
 		want := []string{"SET x 1", "isolate " + leader, "pause " + followers[1]}
 		if got, _ := p.savedCommands(); !slices.Equal(got, want) || p.has(".replica.down") {
 			t.Errorf("seed %d: the run has %q, want %q", seed, got, want)
+		}
+	}
+}
+
+// If both followers are lost before the entry exists, neither stores it.
+func TestFaultsOfOneMomentStrikeTogether(t *testing.T) {
+	p := open(t, browser(t), playground(t)+link("playground --build 00 --nodes 1 --seed 1\nend 1ms\n"), "1280x720", "light")
+	for i, faults := range [][]string{{"kill", "kill"}, {"kill", "pause"}, {"isolate", "kill"}, {"isolate", "isolate"}} {
+		p.pausedRun(3, i+1)
+		p.typeLine("SET x 1")
+		p.sees("A client sends")
+		p.wait(`document.querySelector('h2 select').value === '3'`)
+		for j, node := range tell[[]string](p, shownFollowers) {
+			p.breakNode(faults[j], node)
+		}
+		events := strings.Join(p.stepUntil(headline("steps down|reply")), " ")
+		if strings.Contains(events, "stores entry") || !strings.Contains(events, "steps down") {
+			t.Errorf("seed %d, after %q: %s", i+1, faults, events)
+		}
+		if lines, times := p.savedCommands(); len(times) != 3 || len(slices.Compact(slices.Clone(times))) != 1 {
+			t.Errorf("seed %d: the run has %q at %q", i+1, lines, times)
 		}
 	}
 }

@@ -56,6 +56,7 @@ type World struct {
 	runtime   Runtime
 	chance    *rand.Rand
 	now       time.Duration
+	position  time.Duration // see Position
 	events    eventQueue
 	created   uint64 // events so far
 	machines  map[string]*machine
@@ -81,6 +82,9 @@ func New(runtime Runtime, seed uint64) *World {
 // Now returns the virtual time since the world began.
 func (w *World) Now() time.Duration { return w.now }
 
+// Position returns the time up to which Run has executed events. Now may be later, because steps read the clock.
+func (w *World) Position() time.Duration { return w.position }
+
 // Run advances the world until done, which may be nil, reports true, or else to the deadline. It reports whether done did.
 func (w *World) Run(deadline time.Duration, done func() bool) (bool, error) {
 	for w.err == nil {
@@ -88,11 +92,11 @@ func (w *World) Run(deadline time.Duration, done func() bool) (bool, error) {
 			return true, nil
 		}
 		if len(w.events) == 0 || w.events[0].at > deadline {
-			w.now = max(w.now, deadline)
+			w.now, w.position = max(w.now, deadline), max(w.position, deadline)
 			break
 		}
 		next, _ := heap.Pop(&w.events).(*event)
-		w.now = max(w.now, next.at)
+		w.now, w.position = max(w.now, next.at), max(w.position, next.at)
 		next.run()
 	}
 	return false, w.err

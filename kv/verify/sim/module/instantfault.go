@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/admin/summary"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
@@ -39,6 +40,8 @@ func DeliverFault(local *localcluster.Cluster, f faultinject.Fault) (status wire
 		if n.State() == localcluster.Running {
 			status.Nodes = append(status.Nodes, n.ID)
 			orderWithoutWaiting(protocol.Order{Op: protocol.Ask, Machine: n.ID, Payload: request})
+			// To wait for the node's own report, the page would have to let other nodes run.
+			nodeNews{Node: n.ID, Fault: summary.FactsOf(status.Fault)}.show()
 		}
 		for _, peer := range world.Nodes {
 			if f.Cuts(n.ID, peer) && f.Cuts(peer, n.ID) { // messages in flight must not cross a link that is drawn as cut

@@ -101,7 +101,9 @@ func (s *simulatedSystem) Signal(n *localcluster.Node, sig syscall.Signal) error
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch state := s.states[n.PID]; {
-	case sig == syscall.SIGKILL: // the exit is reported too, but after steps of other nodes
+	case sig == syscall.SIGKILL:
+		// The exit is reported too, but after steps of other nodes. localcluster would wait for it, and delay the next fault.
+		s.states[n.PID] = localcluster.Dead
 		nodeNews{Node: n.ID, Process: "down"}.show()
 	case sig == syscall.SIGSTOP && state == localcluster.Running:
 		s.states[n.PID] = localcluster.Paused

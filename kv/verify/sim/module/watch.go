@@ -15,7 +15,7 @@ import (
 	"raftkv/kv/verify/sim/recording"
 )
 
-// nodeNews is the text of recording.OutputRaft and OutputRPC. It has one of Change, RPC, Process and Faults.
+// nodeNews is the text of recording.OutputRaft and OutputRPC. It has one of Change, RPC, Process, Faults and Fault.
 type nodeNews struct {
 	AtUS    int64                 `json:"at_us"` // Unix time
 	Node    string                `json:"node"`
@@ -23,6 +23,7 @@ type nodeNews struct {
 	RPC     *observe.RPC          `json:"rpc,omitempty"`
 	Process string                `json:"process,omitempty"` // "down", "paused" or "running"
 	Faults  []*summary.FaultFacts `json:"faults,omitzero"`   // the active ones that the node knows of
+	Fault   *summary.FaultFacts   `json:"fault,omitempty"`   // a new one that the node finds at its next step
 }
 
 func (n nodeNews) show() {

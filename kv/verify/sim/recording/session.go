@@ -89,9 +89,10 @@ func (s *Session) next() time.Duration {
 	return min(s.World.Now().Truncate(time.Millisecond)+time.Millisecond, MaxLength)
 }
 
-// Add sends an input at once, and returns its number. It replaces all later inputs.
+// Add sends an input at once, and returns its number. It replaces all later inputs. Inputs without a Run between them get the same time,
+// so no node runs between them.
 func (s *Session) Add(path, body string) (number int, err error) {
-	at := s.World.Now()
+	at := s.World.Position()
 	if s.next() == MaxLength {
 		return 0, fmt.Errorf("the simulation has reached its time limit of %v: rewind it, or start a new one", MaxLength)
 	}

@@ -86,8 +86,8 @@ export function recordEvent(us, text) {
 const PROCESS = { down: 'is down', paused: 'is paused', running: 'resumes' };
 
 /** recordNode takes the news about a node's process, or its faults. @type {(news: object) => void} */
-export function recordNode({ at_us: us, node, process, faults: own }) {
-  if (own) faultsOf.set(node, own);
+export function recordNode({ at_us: us, node, process, faults: own, fault: added }) {
+  if (own || added) faultsOf.set(node, own ?? [...faultsOf.get(node) ?? [], added]);
   else if (process !== 'running') faultsOf.delete(node);
   const before = faults;
   const byLine = new Map([...faultsOf.values()].flat().map(f => [f.line, f]));
