@@ -75,7 +75,7 @@
  * @property {object[]} events
  * @property {{at_ms: number, groups: Record<number, Latency|undefined>}[]} latencies
  * @property {object[]} films
- * @property {{node: string, orders: boolean, report: boolean, tour?: Stop[]}} about
+ * @property {{node: string, orders: boolean, report: boolean, tour?: Stop[], scenarios?: {name: string, text: string}[]}} about
  * @property {string} trouble
  * @property {object|null} replay
  * @property {Simulation|null} simulated

@@ -7,15 +7,16 @@ import { fetchJSON } from '../sources/requests.js';
 import { begin } from '../sources/simulator.js';
 import { forgetPolls } from './groupstate.js';
 import { forgetLines } from './commands.js';
+import { drafts } from './drafts.js';
 
 /** The name in the address of a scenario that the user has edited. */
 export const EDITED = 'edited';
 
 /**
  * key names the address that the cluster was started for; null: it has to start again. starts counts the clusters.
- * @type {{key: string|null, opens: boolean, starts: number, error: string, editedText: string}}
+ * @type {{key: string|null, opens: boolean, starts: number, error: string}}
  */
-export const cluster = { key: '', opens: false, starts: 0, error: '', editedText: '' };
+export const cluster = { key: '', opens: false, starts: 0, error: '' };
 
 /** currentStop returns the stop in the address. The welcome has the cluster of the first one. */
 export const currentStop = () => known.about.tour?.[view.stop === WELCOME ? 0 : view.stop - 1];
@@ -54,7 +55,7 @@ async function startReal(text) {
 /** syncCluster starts the cluster of the address, unless it runs. One cluster starts at a time. */
 export async function syncCluster() {
   if (cluster.opens || clusterReady() || !known.about.tour || location.hash.startsWith('#run=')) return;
-  const text = currentStop()?.scenario ?? (view.scenario === EDITED ? cluster.editedText : view.scenario);
+  const text = currentStop()?.scenario ?? (view.scenario === EDITED ? drafts.opened : view.scenario);
   Object.assign(cluster, { key: wantedKey(), opens: true, starts: cluster.starts + 1, error: '' });
   known.frozen = null;
   try {

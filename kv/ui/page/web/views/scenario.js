@@ -5,40 +5,64 @@ import { plural } from '../base/words.js';
 import { ask, order } from '../state/orders.js';
 import { inPast, lookAt, play, scenes } from '../state/stepping.js';
 import { EDITED, cluster, restartCluster } from '../state/cluster.js';
+import { builtInName, drafts, editDraft, editorText, keepScenario, updateDrafts } from '../state/drafts.js';
 import { html, Component } from './html.js';
 
-const draft = { name: '', text: null }; // it outlives the tab
-
-/** openScenario starts the cluster of a text. Without one it returns to the ordinary cluster. */
-export async function openScenario(text) {
-  const name = text && (known.about.scenarios.find(f => f.text === text)?.name ?? EDITED);
-  try {
-    if (known.simulated && name === EDITED) await ask('scenario', { text }); // a run cannot begin with a wrong text
-    cluster.editedText = text;
-    restartCluster();
-    look({ raft: 0, group: 0, scenario: name });
-  } catch (e) {
-    cluster.error = e.message;
-    changed();
-  }
-}
-
-function choose(name) {
-  Object.assign(draft, { name, text: known.about.scenarios.find(f => f.name === name).text });
-  cluster.error = '';
+function showError(text) {
+  cluster.error = text;
   changed();
 }
 
-export function Scenarios({ scene }) {
-  const files = known.about.scenarios;
-  draft.text ??= scene.scenario?.text ?? files.find(f => f.name === 'figure-8').text;
-  draft.name ||= files.find(f => f.text === draft.text)?.name ?? '';
+function switchTo(name) {
+  restartCluster();
+  look({ raft: 0, group: 0, scenario: name });
+}
+
+/** openScenario starts the cluster of a text. */
+async function openScenario(text) {
+  const name = builtInName(text) ?? EDITED;
+  try {
+    if (!text.trim()) throw new Error('The editor is empty: type a scenario, or choose one from the list.');
+    if (known.simulated && name === EDITED) await ask('scenario', { text }); // a run cannot begin with a wrong text
+    if (name === EDITED) updateDrafts({ opened: text });
+    switchTo(name);
+  } catch (e) {
+    showError(e.message);
+  }
+}
+
+/** leaveScenario returns to the ordinary cluster. */
+export function leaveScenario() {
+  if (known.live?.scenario) keepScenario(known.live.scenario.text);
+  switchTo('');
+}
+
+function choose(value) {
+  updateDrafts({ chosen: /^\d+$/.test(value) ? Number(value) : value });
+  showError('');
+}
+
+/** @param {InputEvent} e */
+function edit(e) {
+  editDraft(e.target.value);
+  changed();
+}
+
+/** titleOf returns the first line of a draft. @param {string} text */
+const titleOf = text => text.trim().split('\n')[0].replace(/^# */, '');
+
+export function Scenarios() {
+  const text = editorText();
+  const own = drafts.texts.map((draft, i) => (draft.trim() || i === drafts.chosen)
+    && html`<option key=${i} value=${i}>yours ${i + 1}: ${titleOf(draft)}</option>`);
   return html`<div class="scenarios"><div>
-      <select size="5" aria-label="built-in scenarios" value=${draft.name} onChange=${e => choose(e.target.value)}>
-        ${files.map(f => html`<option value=${f.name}>${f.name}: ${f.lesson}</option>`)}</select>
-      <button class="watch" disabled=${cluster.opens || !known.about.orders} onClick=${() => openScenario(draft.text)}
+      <select size="5" aria-label="scenarios" value=${drafts.chosen} onChange=${e => choose(e.target.value)}>${own}
+        ${known.about.scenarios.map(f => html`<option value=${f.name}>${f.name}: ${f.lesson}</option>`)}</select>
+      <button class="watch" disabled=${cluster.opens || !known.about.orders} onClick=${() => openScenario(editorText())}
         data-tip=${known.simulated ? 'Begins a new run' : 'On a temporary cluster; yours is not touched'}>${cluster.opens ? 'Starting …' : 'Open on a new cluster'}</button></div>
-    <div><textarea class="mono" aria-label="the scenario; you can edit it" spellcheck=${false} wrap="off" value=${draft.text} onInput=${e => { draft.text = e.target.value; }} />
+    <div><div class="editor mono"><pre aria-hidden="true">${text.split('\n').map((_, i) => `${i + 1}\n`).join('')}</pre>
+        <textarea aria-label="the scenario; you can edit it" spellcheck=${false} wrap="off" value=${text} onInput=${edit}
+          onScroll=${e => { e.target.previousSibling.scrollTop = e.target.scrollTop; }} /></div>
       ${cluster.error && html`<p class="bad" role="alert"><bdi>${cluster.error}</bdi></p>`}</div></div>`;
 }
 

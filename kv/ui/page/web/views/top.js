@@ -6,13 +6,13 @@ import { goTo } from '../state/tour.js';
 import { currentStop } from '../state/cluster.js';
 import { html } from './html.js';
 import { showShare } from './share.js';
-import { openScenario } from './scenario.js';
+import { leaveScenario } from './scenario.js';
 import { WHAT, StopLinks } from './tour.js';
 
 function Way({ scene }) {
   const link = (name, text, go) => html`<button key=${name} class="link" data-button=${name} onClick=${go}>${text}</button>`;
   if (currentStop()) return link('leave', view.stop === WELCOME ? 'Skip the tour' : 'Leave the tour', () => goTo(0));
-  if ((scene?.scenario || view.scenario && !scene) && !known.replay) return link('leave', 'Leave the scenario', () => openScenario(''));
+  if ((scene?.scenario || view.scenario && !scene) && !known.replay) return link('leave', 'Leave the scenario', leaveScenario);
   if (view.raft) return link('overview', 'Back to the overview', () => look({ raft: 0 }));
   if (known.about.node) return html`<span>For a tour of Raft: <code>raftkv ui</code></span>`;
   return known.about.tour && known.about.orders && link('tour', 'Tour', () => goTo(1));
