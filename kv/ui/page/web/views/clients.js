@@ -40,8 +40,8 @@ function Row({ e }) {
   const reply = !e.replied_us ? 'waits …' : e.lost ? 'no reply: connection lost' : e.reply.replace(/^error (UNCERTAIN .*?) \(.*/, '$1');
   return html`<li><span class="note">${e.client || 'client'}${e.node && html` → <b style=${{ color: color(e.node) }}>${e.node}</b>`}</span>
     <span class="mono"><bdi>${command}</bdi>${session && html` <small>as <bdi>${session}</bdi></small>`}</span>
-    <bdi class=${`reply ${!e.replied_us ? 'waits' : failed(e) ? 'bad' : ''}`} title=${e.reply}>${reply}</bdi>
-    <time>${e.replied_us > 0 && isRedis(e.command) && latency(durationOf(e))}</time></li>`;
+    <span class="replied"><bdi class=${`reply ${!e.replied_us ? 'waits' : failed(e) ? 'bad' : ''}`} title=${e.reply}>${reply}</bdi>
+      <time>${e.replied_us > 0 && isRedis(e.command) && latency(durationOf(e))}</time></span></li>`;
 }
 
 function submit(e) {
