@@ -138,7 +138,6 @@ func TestPlayground(t *testing.T) {
 
 	again := open(t, browser(t), address, "1280x720", "light")
 	again.sees("The run repeated exactly: " + history)
-	again.click("#tab-console")
 	again.sees("SET a <b> OK")
 	file := filepath.Join(t.TempDir(), "playground.scenario")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -25,11 +25,17 @@ function read() {
   if (tab === 'logs' && !view.stop) view.raft = 1; // a tab of earlier releases
 }
 
-// look changes the view. Another stop or scenario is a new entry of the browser's history.
+/** encode writes the fields that are set as parameters of the address. @param {Record<string, string|number>} fields */
+export const encode = fields => String(new URLSearchParams(Object.entries(fields).filter(([, value]) => value)));
+
+// look changes the view. Another stop or scenario is a new entry of the browser's history, and so is the way into or out of the Raft view.
 export function look(at) {
-  const moves = ['stop', 'scenario'].some(name => name in at && at[name] !== view[name]);
+  const differs = name => name in at && at[name] !== view[name];
+  const moves = ['stop', 'scenario'].some(differs);
+  const turns = !moves && !view.stop && !view.scenario && differs('raft');
+  if (turns) history.replaceState(null, '', `#${encode(view)}`); // going back to a link would replay it, and discard later inputs
   Object.assign(view, at);
-  history[moves ? 'pushState' : 'replaceState'](null, '', `#${new URLSearchParams(Object.entries(view).filter(([, value]) => value))}`);
+  history[moves || turns ? 'pushState' : 'replaceState'](null, '', `#${encode(view)}`);
   changed();
 }
 

@@ -11,6 +11,7 @@ let rewinding = null; // later requests wait for it, too
 export async function ask(path, body) {
   const s = known.simulated;
   if (!s || isLocal(path)) return fetchJSON(path, body);
+  s.notice = ''; // it describes the run as it was opened
   if (inPast() && !s.seeking) rewinding ??= rewind(s.cursor).finally(() => { rewinding = null; });
   if (rewinding) await rewinding;
   const answer = fetchJSON(path, body);

@@ -1,6 +1,6 @@
 // A run of the playground as a link or a file, and the start of another run.
 import { known, changed } from '../base/store.js';
-import { view, look } from '../base/hash.js';
+import { view, look, encode } from '../base/hash.js';
 import { begin, open, save, MAX_TEXT } from '../sources/simulator.js';
 import { lookAt } from '../state/stepping.js';
 import { restartCluster, adoptCluster } from '../state/cluster.js';
@@ -12,7 +12,8 @@ dialog.className = 'film share';
 async function toLink(text) {
   const zipped = await new Response(new Blob([text]).stream().pipeThrough(new CompressionStream('deflate'))).arrayBuffer();
   const base64 = btoa(Array.from(new Uint8Array(zipped), b => String.fromCharCode(b)).join(''));
-  return `${location.href.split('#')[0]}#run=${encodeURIComponent(base64)}`;
+  const { raft, group, tab, chart } = view;
+  return `${location.href.split('#')[0]}#${encode({ run: base64, raft, group, tab, chart })}`;
 }
 
 // fromLink stops reading at the limit, because a short link can expand to gigabytes.
