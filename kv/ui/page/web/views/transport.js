@@ -11,7 +11,7 @@ const seconds = (ms, digits) => `${(ms / 1000).toFixed(digits)} s`;
 
 function timeText(s) {
   if (s.at < s.goal) return `replaying: ${seconds(s.at, 0)} of ${seconds(s.goal, 0)}`;
-  return inPast() ? `${seconds(s.cursor, 3)} of ${seconds(s.at, 0)}` : seconds(s.cursor ?? s.at, s.plays ? 0 : 3);
+  return inPast() ? `${seconds(s.cursor, 3)} of ${seconds(Math.max(s.at, s.cursor), 3)}` : seconds(s.cursor ?? s.at, s.plays ? 0 : 3);
 }
 
 export class Transport extends Component {
