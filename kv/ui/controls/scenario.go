@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"raftkv/kv/admin/summary"
+	"raftkv/kv/platform/spelling"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/ui/page"
 	"raftkv/kv/verify/scenario"
@@ -32,14 +34,19 @@ const (
 	maxExchanges, maxExchangeText = 12, 200
 )
 
+// scenarioName matches a text that is meant as the name of a built-in scenario.
+var scenarioName = regexp.MustCompile(`^[a-z0-9-]+$`)
+
 // ParseScenario reads a scenario that the page can play, from its text or the name of a built-in one.
 func ParseScenario(text string) (*scenario.Scenario, error) {
 	if len(text) > recording.MaxScenario {
 		return nil, fmt.Errorf("the scenario exceeds the web UI's limit of %d bytes: run it with `raftkv run`", recording.MaxScenario)
 	}
 	s, err := scenario.Parse("scenario", text)
-	if slices.Contains(scenario.BuiltinNames(), text) {
+	if names := scenario.BuiltinNames(); slices.Contains(names, text) {
 		s, err = scenario.Builtin(text)
+	} else if err != nil && scenarioName.MatchString(text) {
+		err = spelling.Unknown("scenario", text, names)
 	}
 	if err == nil { // the page's cluster may be simulated, or in slow motion
 		err = s.CheckSimulated()

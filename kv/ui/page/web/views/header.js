@@ -13,7 +13,7 @@ const shapes = {
   wrong: html`<path d="M13 2h14l11 11v14L27 38H13L2 27V13z" fill="var(--bad)"/><path d="m13 13 14 14m0-14L13 27" stroke="var(--on-bad)" stroke-width="4.5" stroke-linecap="round"/>`,
 };
 
-const advice = () => (known.simulated ? 'Reload it in a current browser with WebAssembly enabled, or get the file again.' : '');
+const advice = () => (known.simulated && !known.simulated.recorded ? 'Reload it in a current browser with WebAssembly enabled, or get the file again.' : '');
 
 // offersTour reports whether the result of "Kill the leader" is on the screen.
 const offersTour = scene => known.about.tour && known.about.orders && !known.about.node && !known.trouble
