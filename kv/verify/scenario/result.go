@@ -106,8 +106,16 @@ func (r *Record) Judge(ctx context.Context) *Result {
 }
 
 // CheckSoFar judges the commands that have ended, while the faults last. It returns the first violation's description, or nil.
+// Its times count from the minute in which the scenario began, so they match the seconds in the nodes' logs.
 func (r *Runner) CheckSoFar(ctx context.Context) []string {
 	ops, _ := r.history.operations()
+	offset := int64(r.began.Sub(r.began.Truncate(time.Minute)))
+	for i := range ops {
+		ops[i].Call += offset
+		if ops[i].Return != history.Never {
+			ops[i].Return += offset
+		}
+	}
 	if report := check.Rejudge(ctx, ops, searchTimeout); len(report.Problems) > 0 {
 		return report.Problems[0].Describe()
 	}
