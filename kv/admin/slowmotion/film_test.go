@@ -125,3 +125,19 @@ func TestWrite(t *testing.T) {
 		t.Errorf("a key that nobody wrote: %v", err)
 	}
 }
+
+// A trace has only the first 256 bytes of a key.
+func TestWriteOfALongKey(t *testing.T) {
+	for key, traced := range map[string]string{
+		strings.Repeat("k", 300): strings.Repeat("k", 256),
+		strings.Repeat("€", 300): strings.Repeat("€", 85),
+	} {
+		trace := readTrace(t, "write.jsonl")
+		for i, line := range trace[0].Lines {
+			trace[0].Lines[i] = bytes.ReplaceAll(line, []byte("greeting"), []byte(traced))
+		}
+		if _, err := Write(3, nodes, key, trace); err != nil {
+			t.Errorf("%.5s…: %v", key, err)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/platform/logline"
 )
 
 // Finder looks for the entries that carried what somebody asks for. Feed it the
@@ -89,5 +90,5 @@ func (f *Finder) add(x Entry) {
 // names tells whether a list in e has a name.
 func names(e *event.Event, list, name string) bool {
 	v, there := e.Attr(list)
-	return there && slices.Contains(strings.Fields(v.Text), strings.ReplaceAll(name, " ", "_"))
+	return there && slices.Contains(strings.Fields(v.Text), strings.ReplaceAll(logline.ShortName(name), " ", "_"))
 }

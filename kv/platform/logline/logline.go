@@ -3,6 +3,8 @@
 // old texts: change one only if logfilter need not read those.
 package logline
 
+import "unicode/utf8"
+
 // A node's life.
 const (
 	Starting    = "starting"
@@ -119,3 +121,18 @@ const (
 	// RaftSnapshotLater is in the error of a snapshot that is tried again after a change of members.
 	RaftSnapshotLater = "wait until the configuration entry"
 )
+
+// maxName is how many bytes of a key or a session a trace has.
+const maxName = 256
+
+// ShortName returns the beginning of a key or a session by which a trace names it. It splits no character of UTF-8.
+func ShortName[T string | []byte](name T) T {
+	if len(name) <= maxName {
+		return name
+	}
+	end := maxName
+	for end > maxName-utf8.UTFMax && !utf8.RuneStart(name[end]) {
+		end--
+	}
+	return name[:end]
+}
