@@ -172,3 +172,27 @@ func TestEachButtonUndoesItsOwnKill(t *testing.T) {
 		})
 	})
 }
+
+// The race must not kill its node while the leader is dead, because the two are a majority.
+func TestRaceSparesTheMajority(t *testing.T) {
+	w := watch(t)
+	w.await("all is well", allWell)
+	cluster.Eventually(t, "the button", func() error { return w.stage.Press(t.Context(), controls.RaceButton) })
+	before, err := w.cluster.Local.Node("n3")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.prompt.Run(t.Context(), "kill n2"); err != nil {
+		t.Fatal(err)
+	}
+	s := w.await("the end of the race", func(s *summary.Scene) error {
+		if s.SnapshotRun == nil || s.SnapshotRun.Running {
+			return fmt.Errorf("%+v", s.SnapshotRun)
+		}
+		return nil
+	})
+	after, err := w.cluster.Local.Node("n3")
+	if x := s.SnapshotRun; err != nil || after.PID != before.PID || x.Node != "n3" || !strings.Contains(x.Detail, "n2") {
+		t.Errorf("n3 had process %d and has %d (%v): %+v", before.PID, after.PID, err, x)
+	}
+}

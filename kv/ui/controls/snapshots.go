@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/operate"
 	"raftkv/kv/admin/summary"
 	"raftkv/kv/client"
@@ -158,6 +159,9 @@ func (t *snapshotTrial) restart(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if id := t.otherMissingNode(); id != "" {
+		return fmt.Errorf("%s was not restarted, because %s is away too, and a group could lose its majority", t.node.ID, id)
+	}
 	// Stopping the experiment must not leave the node dead.
 	restart := &action{fault: faultinject.Fault{Kind: faultinject.Restart, Nodes: []string{t.node.ID}}}
 	if err := t.panel.runFault(t.panel.lifetime, restart); err != nil {
@@ -173,6 +177,18 @@ func (t *snapshotTrial) restart(ctx context.Context) error {
 		}
 		return complete
 	})
+}
+
+// otherMissingNode returns a node that has been killed, paused or cut off since the experiment began, or "". It asks the processes,
+// because the scene is a poll behind.
+func (t *snapshotTrial) otherMissingNode() string {
+	for _, n := range t.panel.currentScene().Nodes {
+		process, err := t.panel.opts.Cluster.Local.Node(n.ID)
+		if n.ID != t.node.ID && (n.State == summary.CutOff || err == nil && process.State() != localcluster.Running) {
+			return n.ID
+		}
+	}
+	return ""
 }
 
 // await waits until the node has opened all its replicas, and its report is as wanted.
