@@ -127,7 +127,7 @@ const usualLockTime = 500 * time.Millisecond
 // WaitBriefly is Wait for a reader that goes on anyway. It does not wait for old locks.
 func (l *Locks) WaitBriefly(ctx context.Context) {
 	if l != nil {
-		l.Wait(ctx, l.Since.Add(usualLockTime))
+		_ = l.Wait(ctx, l.Since.Add(usualLockTime))
 	}
 }
 
