@@ -90,7 +90,8 @@ func TestMessagesInFlightTellTheOutcome(t *testing.T) {
 		p.stepUntil(`/appends/.test(document.querySelector('h1').textContent)`)
 		if want == 0 {
 			p.typeLine("isolate " + leader)
-			p.sees("is cut off")
+			// The list of events has the fault before the picture advances to it.
+			p.wait(`/is cut off/.test(document.querySelector('h1').textContent)`)
 		}
 		drawn := tell[int](p, flying)
 		p.typeLine("kill " + leader)
