@@ -175,10 +175,10 @@ func (c *cluster) others(but ...string) []string {
 	return slices.DeleteFunc(c.names(), func(name string) bool { return slices.Contains(but, name) })
 }
 
-// stall delays a node's goroutines at a point.
-func (c *cluster) stall(point probe.Point, d time.Duration, name string) (undo func()) {
+// stall delays the goroutines of some nodes at a point, for d or until undo.
+func (c *cluster) stall(point probe.Point, d time.Duration, names ...string) (undo func()) {
 	set := func(d time.Duration) {
-		c.ask([]string{name}, nodeRequest{Stalls: map[probe.Point]time.Duration{point: d}})
+		c.ask(names, nodeRequest{Stalls: map[probe.Point]time.Duration{point: d}})
 	}
 	set(d)
 	return func() { set(0) }

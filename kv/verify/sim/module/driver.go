@@ -66,6 +66,16 @@ func (a *activeFault) note(format string, args ...any) {
 
 func (a *activeFault) wait(d time.Duration) { timing.Pause(a.ctx, d) }
 
+// waitUntil waits for a condition, at most for the limit, and reports whether it holds.
+func (a *activeFault) waitUntil(limit time.Duration, holds func() bool) bool {
+	for began := time.Now(); !holds(); a.wait(20 * ms) {
+		if time.Since(began) >= limit || a.ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // between returns a random duration.
 func (a *activeFault) between(least, most time.Duration) time.Duration {
 	return (least + time.Duration(a.rnd.Int64N(int64(most-least)))).Round(time.Millisecond)

@@ -5,6 +5,7 @@ package module
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -119,6 +120,7 @@ type nodeAnswer struct {
 	Stopping bool `json:",omitempty"`
 
 	Replicas map[uint32]replicaState `json:",omitempty"`
+	Stalled  map[probe.Point]bool    `json:",omitempty"` // with Replicas; true: a goroutine waits there
 }
 
 // replicaState has the latest configuration that a replica knows, with sorted ids.
@@ -170,6 +172,7 @@ func answerDriver(n *node.Node, settings *node.Reloadable, r nodeRequest) nodeAn
 		probes.locked(func() { probes.losing = *r.Losing })
 		reportChange(protocol.Change{Kind: protocol.LosesAnswers, Percent: *r.Losing})
 	case r.Replicas:
+		probes.locked(func() { answer.Stalled = maps.Clone(probes.stalled) })
 		answer.Replicas = describeReplicas(n)
 	}
 	probes.setStalls(r.Stalls)

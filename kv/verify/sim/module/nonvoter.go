@@ -3,14 +3,17 @@
 package module
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/verify/sim/protocol"
+	"raftkv/shard"
 )
 
 // A new replica is a non-voter only for milliseconds. The sequence of this file prolongs that, if there is a spare node.
@@ -32,12 +35,7 @@ func slowWinner(a *activeFault) error {
 		a.For += 5 * time.Second                                                  // of the lines
 		catchUp, _ := a.injectLines(fmt.Sprintf("discard entries,snapshots to %s group %d", strings.Join(spares, ","), a.group))
 		defer a.killNonVoter(catchUp)
-		_ = await(a.ctx, 4*time.Second, nil, func() error { // without one the sequence is only easier
-			if a.nonVoter(leader) == "" {
-				return errors.New("no non-voting member has joined the Raft group yet")
-			}
-			return nil
-		})
+		a.waitUntil(4*time.Second, func() bool { return a.nonVoter(leader) != "" }) // without one the sequence is only easier
 	}
 	a.locked(func() { a.pace.quiet = time.Now().Add(time.Second) }) // the candidate must not fall behind
 	a.wait(300 * ms)
@@ -48,9 +46,11 @@ func slowWinner(a *activeFault) error {
 	return err
 }
 
-func (a *activeFault) replicaAt(node string) replicaState {
-	return a.ask([]string{node}, nodeRequest{Replicas: true})[node].Replicas[a.group]
+func (a *activeFault) describe(node string) nodeAnswer {
+	return a.ask([]string{node}, nodeRequest{Replicas: true})[node]
 }
+
+func (a *activeFault) replicaAt(node string) replicaState { return a.describe(node).Replicas[a.group] }
 
 // nonVoter returns a replica of the fault's group that has no vote in a node's configuration, or "".
 func (a *activeFault) nonVoter(node string) string {
@@ -63,24 +63,36 @@ func (a *activeFault) nonVoter(node string) string {
 
 // killNonVoter lets a non-voter die as soon as it has caught up. It must not be promoted then: the group would tolerate one
 // failure less.
+//
+// A promotion that the non-voter has answered before its death is correct, however late it reaches the log. So the leader's tender
+// waits meanwhile. If it still waits after the death, and the replica has no vote, any promotion in that term begins later.
 func (a *activeFault) killNonVoter(catchUp func()) {
 	leader, id := a.leader(a.group), ""
 	if leader != "" {
 		id = a.nonVoter(leader)
 	}
-	if catchUp(); id == "" {
+	if id == "" {
+		catchUp()
 		return
 	}
-	node, _, _ := strings.Cut(id, ".")
-	for began := time.Now(); a.replicaAt(node).Applied == 0 && time.Since(began) < time.Second && a.ctx.Err() == nil; {
-		a.wait(5 * ms)
-	}
+	resume := sync.OnceFunc(a.stall(probe.Tending, 4*time.Second, a.names()...)) // the balancer may choose another leader
+	defer resume()
+	a.waitUntil(time.Second, func() bool { return a.describe(leader).Stalled[probe.Tending] })
+	catchUp()
+	node, applied := shard.NodeOf(id), a.replicaAt(leader).Applied
+	a.waitUntil(2*time.Second, func() bool { return a.replicaAt(node).Applied >= applied })
+	a.wait(200 * ms) // for its answer to arrive
+
 	a.note("%s, a non-voter, loses power", node)
 	defer a.end(node, protocol.PowerLoss)()
-	a.wait(30 * ms) // a promotion that it has answered is in the log by then, unless other faults delay that
-	judged := a.nonVoter(leader) == id
-	a.locked(func() { judged = judged && len(a.active) == 1 })
-	if a.wait(500 * ms); judged && slices.Contains(a.replicaAt(leader).Voters, id) {
+	leader = cmp.Or(a.leader(a.group), leader)
+	before := a.describe(leader)
+	resume()
+	a.wait(500 * ms)
+	after := a.describe(leader)
+	sameTerm := before.Leads[a.group] != 0 && after.Leads[a.group] == before.Leads[a.group]
+	votes := func(n nodeAnswer) bool { return slices.Contains(n.Replicas[a.group].Voters, id) }
+	if sameTerm && before.Stalled[probe.Tending] && !votes(before) && votes(after) {
 		violate(liveVoters, "%s has made %s a voter of group %d, although it was dead", leader, id, a.group)
 	}
 }

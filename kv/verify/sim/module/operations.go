@@ -101,9 +101,7 @@ func addGroup(a *activeFault) error {
 			}
 		})
 	}
-	for _, name := range a.names() {
-		defer a.stall(probe.Tending, lasts, name)()
-	}
+	defer a.stall(probe.Tending, lasts, a.names()...)()
 	if err := a.request(http.MethodPost, "/v1/groups", nil); err != nil {
 		return err
 	}

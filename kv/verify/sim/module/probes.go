@@ -17,7 +17,8 @@ import (
 
 // probes is this process's probe.Simulator.
 var probes = &prober{
-	stalls: make(map[probe.Point]time.Duration), terms: make(map[uint32]uint64), last: make(map[eventSource]probe.Event),
+	stalls: make(map[probe.Point]time.Duration), stalled: make(map[probe.Point]bool),
+	terms: make(map[uint32]uint64), last: make(map[eventSource]probe.Event),
 }
 
 type eventSource struct {
@@ -29,12 +30,13 @@ type prober struct {
 	bug     probe.Bug // set before the node starts
 	audited bool      // likewise
 
-	mu     sync.Mutex // guards the rest
-	stalls map[probe.Point]time.Duration
-	terms  map[uint32]uint64 // that this process has last claimed to lead, by group
-	last   map[eventSource]probe.Event
-	limits map[probe.Limit]int64
-	losing int // percent of answers
+	mu      sync.Mutex // guards the rest
+	stalls  map[probe.Point]time.Duration
+	stalled map[probe.Point]bool // true: a goroutine waits there now
+	terms   map[uint32]uint64    // that this process has last claimed to lead, by group
+	last    map[eventSource]probe.Event
+	limits  map[probe.Limit]int64
+	losing  int // percent of answers
 }
 
 func (p *prober) Planted(bug probe.Bug) bool { return bug == p.bug }
@@ -106,9 +108,18 @@ func (p *prober) setStalls(stalls map[probe.Point]time.Duration) {
 	maps.Copy(p.stalls, stalls)
 }
 
+// Stall reads the delay again and again, so that the end of a fault releases the goroutine.
 func (p *prober) Stall(point probe.Point) {
+	for waited := time.Duration(0); p.keepsWaiting(point, waited); waited += stallStep {
+		time.Sleep(stallStep)
+	}
+}
+
+const stallStep = 10 * ms
+
+func (p *prober) keepsWaiting(point probe.Point, waited time.Duration) bool {
 	p.mu.Lock()
-	delay := p.stalls[point]
-	p.mu.Unlock()
-	time.Sleep(delay)
+	defer p.mu.Unlock()
+	p.stalled[point] = waited < p.stalls[point]
+	return p.stalled[point]
 }

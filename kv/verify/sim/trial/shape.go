@@ -115,6 +115,9 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 			add(opening+upTo(rnd, t.Length/2), contendedKeys)
 			t.addWorkload(focus, check.Ordering)
 		}
+		if t.Nodes > t.Copies && !slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Sequence == slowWinner }) {
+			add(opening+upTo(rnd, t.Length/3), slowWinner) // only half of the clusters have the spare node that it needs
+		}
 	}
 	slices.SortStableFunc(t.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }

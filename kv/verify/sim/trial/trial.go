@@ -62,7 +62,9 @@ func (f *Fault) Longest() time.Duration {
 		return f.For
 	case strings.HasPrefix(f.Sequence, liveness), f.Sequence == slowLearner:
 		return time.Minute
-	case slices.Contains([]string{lateRequests, awkwardInstall, slowWinner, stalledMove, addGroup, contendedKeys}, f.Sequence):
+	case f.Sequence == slowWinner:
+		return RolesTimeout + 12*time.Second
+	case slices.Contains([]string{lateRequests, awkwardInstall, stalledMove, addGroup, contendedKeys}, f.Sequence):
 		return RolesTimeout + 9*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
 		return RolesTimeout + 2*f.For + 4*time.Second
