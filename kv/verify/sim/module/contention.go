@@ -3,6 +3,7 @@
 package module
 
 import (
+	"bytes"
 	"slices"
 	"sync"
 	"time"
@@ -39,23 +40,24 @@ func contendedKeys(a *activeFault) error {
 			}
 		})
 	}
-	keys := a.overwriteUncertain(writer, leader, hot, until)
+	keys := a.overwriteInterrupted(writer, leader, hot, until)
 	scripts.Wait()
 	if len(keys) == 0 {
 		return nil
 	}
 	values, _ := a.sendWithin(time.Second, leader, append([]string{"MGET"}, keys...))
-	lost := slices.IndexFunc(values.Elems, func(r kv.Reply) bool { return string(r.Str) == "first" })
+	lost := slices.IndexFunc(values.Elems, func(r kv.Reply) bool { return bytes.HasSuffix(r.Str, []byte("first")) })
 	// The order is promised only while the slot keeps its group, and the node its replica.
 	if after := a.mapOf(a.ctx, writer); lost >= 0 && after != nil && after.Epoch == before.Epoch {
-		violate(writesKeepOrder, "a write of %s got UNCERTAIN at %s, and has overwritten the next write of its connection", keys[lost], writer)
+		violate(writesKeepOrder, "a write of %s at %s has taken effect after the next write of its connection", keys[lost], writer)
 	}
 	return nil
 }
 
-// overwriteUncertain sets new keys to "first", together with the hot key, and resets the writer's connections to the leader if
-// the reply is late. It returns the keys that the same client has then set to "second".
-func (a *activeFault) overwriteUncertain(writer, leader, hot string, until time.Time) (keys []string) {
+// overwriteInterrupted appends "first" to new keys, together with a write of the hot key, and resets the writer's connections to the
+// leader if the reply is late. It returns the keys that the same client has then set to "second". The reply does not show whether
+// the node has lost the leader's answer, so every key counts.
+func (a *activeFault) overwriteInterrupted(writer, leader, hot string, until time.Time) (keys []string) {
 	conn, err := a.dial(writer)
 	if err != nil {
 		return nil
@@ -65,16 +67,20 @@ func (a *activeFault) overwriteUncertain(writer, leader, hot string, until time.
 	for ; a.ctx.Err() == nil && time.Now().Before(until); a.wait(50 * ms) {
 		key := a.keyIn(a.slot)
 		reset := time.AfterFunc(a.between(15*ms, 40*ms), func() { order(protocol.Order{Op: protocol.Break, Links: links}) })
-		reply, err := conn.Do(time.Second, []string{"MSET", hot, "0", key, "first"})
+		reply, err := conn.Do(time.Second, []string{"SET", hot, "0"}, []string{"APPEND", key, "first"})
 		reset.Stop()
-		if err == nil && isError(reply) && kv.ReplyError(reply.Str).Uncertain() {
-			reply, err = conn.Do(time.Second, []string{"SET", key, "second"})
-			if err == nil && !isError(reply) {
-				keys = append(keys, key)
-			}
-		}
 		if err != nil {
 			break
+		}
+		if reply.Int > int64(len("first")) {
+			violate(repliesAreTrue, "one APPEND to %s at %s has taken effect twice", key, writer)
+		}
+		reply, err = conn.Do(time.Second, []string{"SET", key, "second"})
+		if err != nil {
+			break
+		}
+		if !isError(reply) {
+			keys = append(keys, key)
 		}
 	}
 	return keys

@@ -32,7 +32,7 @@ var Descriptions = map[string]string{
 	// Clients and limits.
 	lateRequests:          "forwarded commands are held back on their way to the leader, often until later ones have overtaken them",
 	"racing-transactions": "several transactions WATCH the same large hash and share a batch; at most one may succeed",
-	contendedKeys:         "scripts of several nodes contend for keys over slow links; a write that gets UNCERTAIN must keep its order",
+	contendedKeys:         "scripts of several nodes contend for keys over slow links; a write whose answer is lost must keep its order",
 	Eviction:              "a client writes more keys with an expiry than fit into memory",
 	smallLimits:           "some limits shrink for the rest of the run, such as the log kept after a snapshot and the distance for pipelining",
 	burst:                 "the clients' pauses are 40 times shorter for a moment",
