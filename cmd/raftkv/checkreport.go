@@ -109,6 +109,9 @@ func printInjected(out io.Writer, r *check.Report) {
 		fmt.Fprintln(out, check.UnknownOutcomes)
 	}
 	fmt.Fprintf(out, "longest time without a reply: %.1f s for all keys, %.1f s for some keys\n", r.Silence, r.Unavailable)
+	if r.Survivors.Replies > 0 {
+		fmt.Fprintln(out, r.Survivors)
+	}
 	if r.Moves > 0 {
 		fmt.Fprintf(out, "%s started during the run\n", humanize.Count(r.Moves, "slot migration"))
 	}

@@ -276,6 +276,9 @@ func (o *simOptions) print(stdout io.Writer, r *sim.Result, keep, reduced bool) 
 		}{r, reduced, dir})
 	}
 	line := fmt.Sprintf("seed %-4d %-9s history %s  %s", r.Trial.Seed, r.Verdict, r.Hash, trialSize(r))
+	if r.Survivors.Replies > 0 {
+		line += "; " + r.Survivors.String()
+	}
 	if keep {
 		line += "  in " + dir
 	}

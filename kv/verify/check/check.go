@@ -32,7 +32,7 @@ type Config struct {
 	InStep bool
 	// Pause, if set, makes these pauses. It may change their length.
 	Pause func(context.Context, time.Duration)
-	// OtherFaults, if set, returns the faults that the caller has injected so far. The tolerance of deadlines depends on them.
+	// OtherFaults, if set, returns the faults that the caller has injected so far. Deadlines and Survivors depend on them.
 	OtherFaults func(workBegan time.Time) []FaultSpan
 	// OutvotesFastClock demands that no key expires early although one clock is ahead. That needs several voters in each group and
 	// bounded latencies, as in the simulator.

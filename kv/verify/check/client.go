@@ -218,7 +218,13 @@ func (c *client) send(r request) (reply kv.Reply, end nodeclient.Outcome, where 
 		}
 		return reply, end, r.node
 	}
-	return c.leader.Do(patience, r.words...)
+	sent := c.run.now()
+	reply, end, where = c.leader.Do(patience, r.words...)
+	// For a failed connection the Sender makes up an error, which by itself would mean Done.
+	if outcome := outcomeOfReply(reply); c.plain && (end == nodeclient.Done || outcome != nodeclient.Done) {
+		c.run.noteReply(where, sent, outcome)
+	}
+	return reply, end, where
 }
 
 // read asks one node, whoever leads.

@@ -151,16 +151,19 @@ func (r *run) beginSpans(faults []faultinject.Fault) (end func(left time.Duratio
 	}
 }
 
-// addDeadlines adds an Expire for each SET with a time to live.
-func (r *run) addDeadlines(w *window) {
-	var faults []FaultSpan
+// faultSpans returns a copy of all faults so far.
+func (r *run) faultSpans() (faults []FaultSpan) {
 	if r.config.OtherFaults != nil {
 		faults = r.config.OtherFaults(r.began)
 	}
 	r.mu.Lock()
-	faults = append(faults, r.spans...)
-	r.mu.Unlock()
-	now := r.now()
+	defer r.mu.Unlock()
+	return append(faults, r.spans...)
+}
+
+// addDeadlines adds an Expire for each SET with a time to live.
+func (r *run) addDeadlines(w *window) {
+	faults, now := r.faultSpans(), r.now()
 	for i := range faults {
 		faults[i].To = min(faults[i].To, time.Duration(now))
 	}

@@ -69,6 +69,8 @@ type Report struct {
 	Moves       int64   `json:"moves"`          // of slots that began beside the faults
 	Healed      float64 `json:"served_after_s"` // how long it took to serve again after healing
 
+	Survivors Survivors `json:"surviving_nodes,omitzero"`
+
 	Jobs history.Jobs `json:"jobs,omitzero"`
 
 	Notes []string `json:"notes,omitempty"` // on the scope of the run, such as the keys that transactions used

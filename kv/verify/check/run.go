@@ -39,16 +39,18 @@ type run struct {
 	watcher *watcher
 
 	deadlines deadlineCounts // only settle writes it
+	lastMap   *shard.Map     // for countSurvivors, which only settle calls
 
 	known, unknowns, refusals atomic.Int64
 	lastAnswer, silence       atomic.Int64 // ns since the run began, and ns
 	outage, moves             atomic.Int64 // ns; begun
 	links                     atomic.Int64 // connections that standalone clients have opened
 
-	mu     sync.Mutex // guards what follows
-	report Report
-	fault  string // that is active
-	spans  []FaultSpan
+	mu      sync.Mutex // guards what follows
+	report  Report
+	fault   string // that is active
+	spans   []FaultSpan
+	replies []nodeReply // that countSurvivors has not counted yet
 }
 
 func newRun(config Config) (*run, error) {
@@ -104,6 +106,7 @@ func (r *run) await(ctx context.Context, limit time.Duration) error {
 	if r.config.OtherFaults == nil {
 		r.noteEarlierFaults(status.Faults)
 	}
+	r.lastMap = m
 	r.apart = m.Undivided() && status.FeatureLevel >= agreed.UndividedLevel
 	if r.config.Moves {
 		if err := r.config.Breaker.manyGroups(ctx); err != nil {
@@ -274,6 +277,7 @@ func (r *run) settle(ctx, judging context.Context, w *window) {
 	w.close()
 	complete := r.keeper.readAll(ctx, w)
 	r.addDeadlines(w)
+	r.countSurvivors(ctx)
 	r.archive.add(w.ops)
 	var found examined
 	if !r.config.SkipSearch {

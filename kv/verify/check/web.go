@@ -30,12 +30,21 @@ func (c *client) overHTTP(r request, patience time.Duration) (kv.Reply, nodeclie
 	if web.Authorize(request, r.node, c.run.config.Password) != nil {
 		return kv.Reply{}, nodeclient.Refused
 	}
+	sent := c.run.now()
 	response, err := c.run.web.Do(request)
 	if err != nil {
 		end, _ := nodeclient.OutcomeOf(kv.Reply{}, err)
 		return kv.Reply{}, end
 	}
 	defer response.Body.Close()
+	reply, end := readResponse(response, method)
+	if ctx.Err() == nil { // otherwise the client has given up on the body
+		c.run.noteReply(r.node, sent, end)
+	}
+	return reply, end
+}
+
+func readResponse(response *http.Response, method string) (kv.Reply, nodeclient.Outcome) {
 	answer, err := io.ReadAll(response.Body)
 	switch {
 	case response.StatusCode == http.StatusOK && err == nil:

@@ -117,7 +117,11 @@ func (c *standaloneClient) exchange(l *standaloneConn, timeout time.Duration, co
 		wire = resp.AppendCommand(wire, words...)
 	}
 	var replies []kv.Reply
-	err := l.Pipeline(timeout, wire, len(commands), func(_ int, r kv.Reply) { replies = append(replies, r) })
+	sent := c.run.now()
+	err := l.Pipeline(timeout, wire, len(commands), func(_ int, r kv.Reply) {
+		replies = append(replies, r)
+		c.run.noteReply(l.Addr, sent, outcomeOfReply(r))
+	})
 	if err != nil {
 		c.disconnect(l.Addr)
 	}

@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/admin/nodeclient"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/processfault"
 	"raftkv/kv/verify/sim/trial"
 	"raftkv/shard"
@@ -32,7 +33,8 @@ type Cluster interface {
 // Simulator is a Cluster that can inject faults below the network, among them trial.Sequences.
 type Simulator interface {
 	// Inject returns when the fault is undone, and describes it. slot returns the slot of keys in use, by any number.
-	Inject(ctx context.Context, f trial.Fault, slot func(choice int) uint16) (story string, err error)
+	// resolved gets the faults of f.Lines, with their nodes, before they begin.
+	Inject(ctx context.Context, f trial.Fault, slot func(choice int) uint16, resolved func(...faultinject.Fault)) (story string, err error)
 	// Think is check.Config.Pause: sequences shorten and prolong the pauses of the workload's clients.
 	Think(ctx context.Context, d time.Duration)
 }

@@ -216,9 +216,9 @@ func (f *fault) simulate(ctx context.Context, e *env, simulator Simulator, seed 
 	}
 	a := &activeFault{began: e.now()}
 	planned := trial.Fault{For: f.length, Lines: lines, Sequence: f.sequence, Seed: seed}
-	end := e.beginSimulated(&planned)
+	resolved, end := e.beginSimulated(&planned)
 	defer end()
-	story, err := simulator.Inject(ctx, planned, e.slotInUse)
+	story, err := simulator.Inject(ctx, planned, e.slotInUse, resolved)
 	if a.line = cmp.Or(story, "(nothing: the cluster was not in the state for "+f.sequence+")"); err != nil {
 		a.line, a.failure = f.sequence+strings.Join(lines, " + "), err.Error()
 	}

@@ -9,19 +9,27 @@ import (
 	"raftkv/kv/verify/sim/trial"
 )
 
-// beginSimulated records a fault that the Simulator is about to inject, for spans. The caller calls end when it is undone.
-func (r *Runner) beginSimulated(f *trial.Fault) (end func()) {
-	faults, _ := check.Resolve(f.Lines, nodeIDs(r.cluster.Nodes()), "", 0, 1) // the Simulator refuses such lines, too
-	if len(f.Lines) == 0 && !f.KeepsTime() {
-		faults = append(faults, faultinject.Fault{Kind: faultinject.Delay})
-	}
+// beginSimulated records a fault that the Simulator is about to inject, for spans. Its lines count once the Simulator passes them to
+// resolved. The caller calls end when it is undone.
+func (r *Runner) beginSimulated(f *trial.Fault) (resolved func(...faultinject.Fault), end func()) {
 	var spans []*check.FaultSpan
-	for _, one := range faults {
-		one.Nodes = nil // the Simulator chooses them
-		spans = append(spans, &check.FaultSpan{Fault: one, From: r.now(), To: check.Active})
+	resolved = func(faults ...faultinject.Fault) {
+		for _, one := range faults {
+			if one.OfClock() { // the errors of different clocks may add up, too
+				one.Nodes = nil
+			}
+			span := &check.FaultSpan{Fault: one, From: r.now(), To: check.Active}
+			r.faults.locked(func() { spans, r.faults.simulated = append(spans, span), append(r.faults.simulated, span) })
+		}
 	}
-	r.faults.locked(func() { r.faults.simulated = append(r.faults.simulated, spans...) })
-	return func() {
+	switch { // a sequence may affect any node
+	case len(f.Lines) > 0:
+	case f.KeepsTime():
+		resolved(faultinject.Fault{Kind: faultinject.Restart})
+	default:
+		resolved(faultinject.Fault{Kind: faultinject.Delay})
+	}
+	return resolved, func() {
 		r.faults.locked(func() {
 			for _, s := range spans {
 				s.To = max(r.now(), s.From+f.Longest()) // the effects of a sequence may outlast it

@@ -142,6 +142,7 @@ func (r *Runner) endWorkload() {
 	w.stop()
 	<-w.done
 	record.Workload = &WorkloadRecord{Names: w.names, History: w.report.History, Began: w.began}
+	record.Survivors = w.report.Survivors
 	err := w.err
 	if !r.opts.LeaveHistory {
 		text, errRead := os.ReadFile(w.report.History)

@@ -32,6 +32,8 @@ type Result struct {
 	Events     []string         `json:"events,omitempty"` // of the nodes' logs, up to the failure
 	Dir        string           `json:"dir,omitempty"`    // with the logs, if they were kept
 
+	Survivors check.Survivors `json:"surviving_nodes,omitzero"` // of the workload
+
 	// ViolatedAt is when the simulator saw a rule broken, since the first statement; 0: it has not.
 	ViolatedAt time.Duration `json:"-"`
 }

@@ -46,6 +46,8 @@ type Result struct {
 	Undecided  []string         `json:"undecided,omitempty"`
 	Reached    map[string]int   `json:"reached"` // how often, by probe.State
 
+	Survivors check.Survivors `json:"surviving_nodes,omitzero"`
+
 	run *ScenarioRun
 }
 
@@ -72,7 +74,7 @@ func (m *Module) Run(ctx context.Context, t trial.Trial) (*Result, error) {
 	}
 	return &Result{
 		Trial: t, Verdict: run.Verdict, Hash: run.Hash, Virtual: run.virtual.Round(time.Millisecond).Seconds(), Operations: run.answered,
-		Faults: run.Faults, Problems: run.Problems, Undecided: run.Undecided, Reached: run.reached, run: run,
+		Faults: run.Faults, Problems: run.Problems, Undecided: run.Undecided, Reached: run.reached, Survivors: run.Survivors, run: run,
 	}, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/check"
 	"raftkv/kv/verify/sim/trial"
 )
@@ -26,7 +27,8 @@ type activeFault struct {
 	story []string
 }
 
-func (a *activeFault) run() error {
+// run tells resolved the faults of the lines, before they begin.
+func (a *activeFault) run(resolved func(...faultinject.Fault)) error {
 	if a.shape.Groups > 1 {
 		if m := a.shardMap(a.ctx); m != nil {
 			a.group = m.Owner[a.slot]
@@ -35,7 +37,12 @@ func (a *activeFault) run() error {
 	if len(a.Lines) == 0 {
 		return sequences[a.Sequence](a)
 	}
-	undo, err := a.injectLines(a.Lines...)
+	faults, err := a.resolve(a.Lines)
+	if err != nil {
+		return err
+	}
+	resolved(faults...)
+	undo, err := a.injectAll(faults)
 	defer undo()
 	if err == nil {
 		a.wait(a.For)
@@ -45,7 +52,18 @@ func (a *activeFault) run() error {
 
 // injectLines starts faults. undo is valid after an error too.
 func (a *activeFault) injectLines(lines ...string) (undo func(), err error) {
-	faults, err := check.Resolve(lines, a.names(), a.leader(a.group), a.rnd.IntN(1<<20), a.Seed+1)
+	faults, err := a.resolve(lines)
+	if err != nil {
+		return func() {}, err
+	}
+	return a.injectAll(faults)
+}
+
+func (a *activeFault) resolve(lines []string) ([]faultinject.Fault, error) {
+	return check.Resolve(lines, a.names(), a.leader(a.group), a.rnd.IntN(1<<20), a.Seed+1)
+}
+
+func (a *activeFault) injectAll(faults []faultinject.Fault) (undo func(), err error) {
 	var undos []func()
 	for _, f := range faults {
 		f.Seed, f.For = a.Seed+1, a.For+5*time.Second // a node that is starting misses the healing
@@ -57,7 +75,7 @@ func (a *activeFault) injectLines(lines ...string) (undo func(), err error) {
 		a.note("%s", line)
 		undos = append(undos, undo)
 	}
-	return all(undos...), err
+	return all(undos...), nil
 }
 
 func (a *activeFault) note(format string, args ...any) {

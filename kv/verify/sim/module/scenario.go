@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/localcluster"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/scenario"
 	"raftkv/kv/verify/sim/guest"
 	"raftkv/kv/verify/sim/protocol"
@@ -105,7 +106,7 @@ func (m *machines) Forget(node string) error {
 
 func (m *machines) Think(ctx context.Context, d time.Duration) { m.think(ctx, d) }
 
-func (m *machines) Inject(ctx context.Context, f trial.Fault, slot func(int) uint16) (string, error) {
+func (m *machines) Inject(ctx context.Context, f trial.Fault, slot func(int) uint16, resolved func(...faultinject.Fault)) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a := &activeFault{cluster: m.cluster, Fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.Seed, 0)), group: 1}
@@ -114,6 +115,6 @@ func (m *machines) Inject(ctx context.Context, f trial.Fault, slot func(int) uin
 	}
 	defer m.locked(func() { delete(m.active, a) })
 	a.slot = slot(a.rnd.IntN(1 << 20))
-	err := a.run()
+	err := a.run(resolved)
 	return strings.Join(a.story, "; "), err
 }
