@@ -284,9 +284,10 @@ func testNoCommandPassesAnUnfencedTransaction(t *testing.T, next string) {
 	if r, err := c.Receive(); err != nil || !kv.ReplyError(r.Str).Uncertain() {
 		t.Fatalf("MSET: %s, %v", showReply(r), err)
 	}
-	if r, err := c.Receive(); err == nil {
-		t.Errorf("%s: %s", next, showReply(r))
+	if r, err := c.Receive(); err != nil || !strings.HasPrefix(string(r.Str), "CLUSTERDOWN an earlier write") {
+		t.Errorf("%s: %s, %v", next, showReply(r), err)
 	}
+	c.want("GET {b}kept", "$1 1")
 	other.want("EXISTS {b}kept {b}from", ":2")
 	if other.do("GET b") == "$1 2" {
 		t.Errorf("%s has run", next)

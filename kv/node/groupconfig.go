@@ -29,6 +29,7 @@ func (n *Node) groupConfig(id uint32, replica string, founders []raft.Server) gr
 		ID: id, Cluster: n.folder.Cluster(), Node: n.config.ID, Replica: server, Dir: n.folder.Group(id),
 		Timing:    group.Timings[n.config.Profile],
 		Transport: n.cluster.Transport.Group(id, server),
+		Sender:    n.cluster.Senders.Of(id),
 		Log: raftlog.Options{
 			Store: n.config.LogStore, MinFree: n.config.MinFree, HangTimeout: n.config.HangTimeout,
 			Faults: n.diskFaults(id), Logger: eventlog.Hclog(logger, eventlog.TopicStore), Stored: stored, Flushed: m.LogSynced,

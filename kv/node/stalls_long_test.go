@@ -59,7 +59,11 @@ func jobOf(line string, takes time.Duration) txn.Job {
 }
 
 func (s *sharded) coordinate(job txn.Job) kv.Reply {
-	return s.coordinator().Write(txn.Request{Jobs: []txn.Job{job}})
+	all := s.coordinator().WritePipeline(txn.Request{Jobs: []txn.Job{job}})
+	if all.Kind == kv.Error {
+		return all
+	}
+	return all.Elems[0]
 }
 
 func withCopies(t *testing.T, test func(*testing.T, *sharded)) {

@@ -44,6 +44,9 @@ const (
 	BulkRestoreLevel = 9 // RESTORE bulk-loads a large set, sorted set or hash, which shapes its trees
 	EarlyReplyLevel  = 9 // all nodes hide the state behind a lock, so a transaction across groups is answered at its decision
 
+	OutcomeLevel       = 9 // an entry counts only in the term in which it was built, and names the forwarded requests in it
+	PipelineOrderLevel = 9 // after a command on a slot that is not served, the rest of its entry is refused
+
 	// NewestLevel is the highest level that this program supports.
 	NewestLevel = 9
 )

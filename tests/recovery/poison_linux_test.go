@@ -35,9 +35,13 @@ func appendEntries(t *testing.T, store string, nodes []string, entries ...[][]st
 			longest = own
 		}
 	}
-	for _, commands := range entries {
+	for i, commands := range entries {
 		last := longest[len(longest)-1]
-		data := fsm.AppendHeader(nil, fsm.Commands, 1)
+		head := fsm.Entry{Kind: fsm.Commands, Clock: 1}
+		if i == len(entries)-1 { // as at feature level 9. It must still count after a skip has raised its term
+			head.Term = last.Term
+		}
+		data := head.AppendHeader(nil)
 		for _, c := range commands {
 			data = resp.AppendCommand(data, c...)
 		}

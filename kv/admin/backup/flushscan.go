@@ -61,7 +61,7 @@ func flushedBy(past *archive.Replayer) (databases []int) {
 }
 
 func (s *flushScanner) add(log *raft.Log) {
-	e, err := fsm.DecodeEntry(log.Data)
+	e, err := fsm.DecodeLog(log)
 	if log.Type != raft.LogCommand || err != nil {
 		return
 	}

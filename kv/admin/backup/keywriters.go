@@ -98,7 +98,7 @@ func (w *keyWriters) describe(log *raft.Log, state *fsm.FSM) string {
 		by = fmt.Sprintf("%d more; %s", w.count-len(w.last), by)
 	}
 	// The log has the effects of such a transaction, which may differ from the commands that the client has sent.
-	if e, _ := fsm.DecodeEntry(log.Data); e.Kind == fsm.TwoPhase && w.wrote {
+	if e, _ := fsm.DecodeLog(log); e.Kind == fsm.TwoPhase && w.wrote {
 		by += " (transaction " + state.LastCommit().ID.String() + " across groups)"
 	}
 	return by

@@ -237,7 +237,7 @@ func (p *PointInTime) applyEntries(past *archive.Replayer, r *rewind) error {
 func momentBefore(past *archive.Replayer, prepares bool) (_ archive.Moment, lastCommit int64) {
 	clock, committed := past.State.Clock(), past.State.LastCommit().Time
 	lastCommit = clock*1000 - 1
-	if e, err := fsm.DecodeEntry(past.Next.Data); past.Next.Type == raft.LogCommand && err == nil {
+	if e, err := fsm.DecodeLog(past.Next); past.Next.Type == raft.LogCommand && err == nil {
 		clock, lastCommit = e.Clock-1, e.Clock*1000-1
 	}
 	switch next := archive.CommitTime(past.Next); {

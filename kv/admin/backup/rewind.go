@@ -32,7 +32,7 @@ type rewind struct {
 
 // note is called for each entry that is applied.
 func (r *rewind) note(log *raft.Log) {
-	if e, err := fsm.DecodeEntry(log.Data); log.Type == raft.LogCommand && err == nil && e.Kind == fsm.Admin {
+	if e, err := fsm.DecodeLog(log); log.Type == raft.LogCommand && err == nil && e.Kind == fsm.Admin {
 		r.admin = log.Index
 	}
 	if r.before == 0 {

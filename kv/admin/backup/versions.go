@@ -143,7 +143,7 @@ func (q *versionQuery) mayHaveHadSlot(past *archive.Replayer) (bool, error) {
 		if log == nil {
 			return false, err
 		}
-		if e, err := fsm.DecodeEntry(log.Data); log.Type == raft.LogCommand && err == nil && e.Kind == fsm.Admin {
+		if e, err := fsm.DecodeLog(log); log.Type == raft.LogCommand && err == nil && e.Kind == fsm.Admin {
 			// The state machine skips a malformed rest too.
 			_ = fsm.EachCommand(e.Payload, func(args [][]byte) { had = had || slices.ContainsFunc(args, namesSlot) })
 		}

@@ -72,7 +72,7 @@ func (l *lostEntries) add(log *raft.Log) {
 	if log.Index > l.last.index {
 		l.last = position{log.Index, log.Term}
 	}
-	e, err := fsm.DecodeEntry(log.Data)
+	e, err := fsm.DecodeLog(log)
 	if log.Type != raft.LogCommand || err != nil {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 
 	"raftkv/kv/cluster/datadir"
 	"raftkv/kv/platform/diskfile"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/poison"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/snapshot"
@@ -20,8 +21,8 @@ import (
 
 // Skipping a poison entry rewrites a replica's log without applying any of it:
 //
-//   - The entry becomes a placeholder. Indexes stay, and so do all other entries' data.
-//   - The terms of that entry and of all later ones rise by termShift.
+//   - The entry becomes a placeholder. Indexes stay, and so do all other entries' commands.
+//   - The terms of that entry and of all later ones rise by termShift, also in their headers (fsm.DecodeLog).
 //   - The replica's current term rises by twice as much, so no new leader reuses a shifted term.
 //
 // The result depends on the old log alone, so replicas on different hosts get the same one, and
@@ -186,6 +187,9 @@ func (s *Skip) copyEntries(from, to *raftlog.Log) error {
 		}
 		if entry.Index >= s.id.Index {
 			entry.Term += termShift
+			if e, err := fsm.DecodeEntry(entry.Data); entry.Type == raft.LogCommand && err == nil && e.Term != 0 {
+				entry.Data = fsm.WithTerm(entry.Data, e.Term+termShift)
+			}
 		}
 		batch = append(batch, &entry)
 		if size += len(entry.Data) + 64; size < copyBatch && entry.Index < last {

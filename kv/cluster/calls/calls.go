@@ -61,6 +61,7 @@ const (
 	Step              uint8 = 71 // group 4 bytes, flags 1 byte, an fsm.Step -> its reply
 	Resolve           uint8 = 72 // group 4 bytes: the coordinator is to resolve its prepared transaction
 	PauseTransactions uint8 = 73 // ms, 4 bytes: the coordinator is to wait before its next transaction
+	TaggedProxy       uint8 = 84 // inside Fenced, from feature level 9 on: the request's number, 8 bytes, and Proxy; see slottable/outcome.go
 )
 
 // ErrUnknown is the reply to a method that this program does not implement.

@@ -10,6 +10,7 @@ import (
 
 	"raftkv/kv/cluster/calls"
 	"raftkv/kv/cluster/reports"
+	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/group"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
@@ -22,6 +23,7 @@ type View struct {
 	Self      string        // this node's id
 	Peer      string        // its peer address
 	Transport *transport.Transport
+	Senders   forward.Senders // of the requests that this node forwards
 	Log       *slog.Logger
 	// Serve executes an RPC on this node.
 	Serve func(ctx context.Context, method uint8, payload []byte) ([]byte, error)

@@ -26,5 +26,5 @@
 // At a node without a copy of the key, the order is that of arrival at the group's leader, and a new leader starts a new order.
 //
 // A pop on keys of several groups is a transaction across groups, and the pops of other clients on the same keys share it. So if the
-// leader of group 0 dies, these can end with UNCERTAIN or a closed connection too. A common hash tag for the keys avoids that.
+// leader of group 0 dies, these wait for its successor too. A common hash tag for the keys avoids that.
 package blocking

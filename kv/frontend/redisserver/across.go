@@ -127,6 +127,9 @@ func (c *conn) executeAlone(cmd command.Parsed) kv.Reply {
 	if cmd.Inner == nil {
 		return c.replyOf(t, c.executeTransaction(t))
 	}
+	if err := c.fenceCoordinator(); err != "" {
+		return err.Reply()
+	}
 	c.noteWrite(true)
 	// The group of a session answers a repetition, and refuses a new command on other slots.
 	askSession := func() kv.Reply {
@@ -207,9 +210,10 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 		r = deliver(func() kv.Reply { return read(keys, c.jobOf(t, false)) })
 	}
 	if r.Kind == kv.Error && kv.ReplyError(r.Str) == txn.ErrTooManyConflicts {
-		if r = c.fenceEarlierWrites(keys); r.Kind != kv.Error {
-			r = deliver(func() kv.Reply { return c.coordinate(t, keys) })
+		if err := c.fenceEarlierWrites(keys); err != "" {
+			return err.Reply()
 		}
+		r = deliver(func() kv.Reply { return c.coordinate(t, keys) })
 	}
 	if !writes {
 		r = makeDefinite(r, kv.ErrNoLeader)
@@ -304,93 +308,39 @@ func (c *conn) coordinate(t *transaction, keys [][]byte) kv.Reply {
 	if err := t.interrupted(); err != "" { // the other node would start it anew
 		return err.Reply()
 	}
-	to := c.server.opts.Cluster.Remote(shard.Controller)
-	r := c.execRemote(to, t)
-	if r.Kind != kv.Error || !kv.ReplyError(r.Str).Uncertain() {
-		return r
-	}
-	// The request may still be on its way, and the client's next command will not pass the coordinator. Any request that
-	// arrives there fences it off. If none does, the connection cannot keep its order.
-	fence := c.untilDelivered(func() kv.Reply {
-		if c.isCoordinator() {
-			return kv.OK
-		}
-		return c.execRemote(to, new(transaction))
-	})
-	if fence.Kind == kv.Error {
-		c.unfenced, c.closing = true, true
+	r := c.execRemote(c.server.opts.Cluster.Remote(shard.Controller), t)
+	if r.Kind == kv.Error && kv.ReplyError(r.Str).Uncertain() {
+		c.unfenced = true
 	}
 	return r
 }
 
-// mustDrop reports whether the connection may execute no further command, because an earlier transaction could still take
-// effect after it. Commands that were parsed meanwhile are dropped without a reply, and the connection closes. The same holds
-// once the client is gone: a pop that has waited behind a large reply would lose its elements.
-func (c *conn) mustDrop() bool {
-	if c.unfenced {
-		c.replies, c.closing = noReplies, true
-	}
-	return c.unfenced || c.gone
-}
-
-// coordinateProxied runs the transaction of a request to group 0.
-func (c *conn) coordinateProxied(t *transaction) kv.Reply {
-	keys := t.allKeys()
-	if len(keys) == 0 && len(t.queue) == 0 { // it has raised the fence
-		return kv.ArrayReply()
-	}
-	return c.coordinateHere(t, keys, c.proxy.fence.Valid)
-}
-
 // coordinateHere runs a transaction at this node's coordinator. For parts the reply is an array of their replies.
 func (c *conn) coordinateHere(t *transaction, keys [][]byte, valid func() bool) kv.Reply {
-	r := txn.Request{Keys: keys, Blind: t.isBlind(), Valid: valid}
+	r := txn.Request{Keys: keys, Blind: t.isBlind(), Valid: valid, Tag: c.tagOf(t)}
 	if t.parts == nil {
 		r.Jobs = []txn.Job{c.jobOf(t, false)}
-		return c.server.coordinator.Write(r)
 	}
 	for _, part := range t.parts {
 		r.Jobs = append(r.Jobs, c.jobOf(part, c.inOneGroup(part.allKeys())))
 	}
-	return t.withInterruptedParts(c.server.coordinator.WritePipeline(r))
+	return t.coordinatedReply(c.server.coordinator.WritePipeline(r))
+}
+
+// coordinatedReply turns the result of txn.Coordinator.WritePipeline into that of coordinateHere.
+func (t *transaction) coordinatedReply(all kv.Reply) kv.Reply {
+	switch {
+	case t.parts != nil:
+		return t.withInterruptedParts(all)
+	case all.Kind == kv.Error:
+		return all
+	}
+	return all.Elems[0]
 }
 
 // isBlind reports whether the transaction has only blind writes: see txn.IsBlind.
 func (t *transaction) isBlind() bool {
 	return len(t.watches) == 0 && !slices.ContainsFunc(t.dataCommands(), func(q *queued) bool { return !txn.IsBlind(q.Parsed) })
-}
-
-// fenceEarlierWrites keeps a write that has ended with UNCERTAIN from taking effect after a transaction on the same
-// group, which takes another path. An empty transaction on the write's own path fences it off. A transaction without
-// keys may use all groups.
-func (c *conn) fenceEarlierWrites(keys [][]byte) kv.Reply {
-	if c.fenced == nil {
-		return kv.OK
-	}
-	slots := make([]uint16, len(keys))
-	for i, key := range keys {
-		slots[i] = shard.Slot(key)
-	}
-	if len(keys) == 0 {
-		for _, part := range c.node.Covered(0) {
-			slots = append(slots, part.Slots[0].From())
-		}
-	}
-	for _, slot := range slots {
-		id := c.server.opts.Cluster.Owner(slot)
-		if c.fenced[id] {
-			continue
-		}
-		r := c.localOrRemote(slot, func() kv.Reply {
-			empty := command.AppendExec(nil, nil, nil)
-			return c.router.UntilServed(slot, func(g routing.Group) kv.Reply { return routing.Propose(g, nil, 0, empty) })
-		}, func(to routing.RemoteGroup) kv.Reply { return c.execRemote(to, new(transaction)) })
-		if r.Kind == kv.Error {
-			return makeDefinite(r, kv.ErrNoLeader)
-		}
-		c.fenced[id] = true
-	}
-	return kv.OK
 }
 
 // askByGroup calls ask with the indexes of the keys of each group, and a slot of that group. If ask fails with

@@ -80,7 +80,7 @@ type waiter struct {
 	txnFailed   bool          // in its last round, one of the groups of its transaction was unavailable
 	poppedIn    uint32        // the group that has applied its own proposal, or 0
 	unconfirmed bool
-	unfenced    bool // see conn.mustDrop
+	unfenced    bool // see conn.unfenced
 }
 
 // remaining returns the time until the deadline, at least 1 ms to allow a last attempt, or 0 if there is no deadline.
@@ -143,7 +143,7 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 	}
 	defer c.streamStart.End()
 	c.turn.settle()
-	if c.mustDrop() {
+	if c.gone { // a pop that has waited behind a large reply would lose its elements
 		return true
 	}
 	timeout, err := command.BlockTimeout(cmd.Spec, cmd.Args)
@@ -152,6 +152,9 @@ func (c *conn) block(cmd command.Parsed, raw []byte) bool {
 	}
 	if err = c.checkSlots(cmd.Slot); err == "" {
 		err = c.server.admitSoon(cmd)
+	}
+	if err == "" && cmd.Spec.Write() {
+		err = c.fenceCoordinator()
 	}
 	if err != "" {
 		return c.refuse(cmd.Spec, err)
@@ -249,9 +252,7 @@ func (c *conn) waitLocal(b *blockedCommand) kv.Reply {
 	if c.fenced != nil && w.poppedIn != 0 { // the pop has taken the path of the earlier writes
 		c.fenced[w.poppedIn] = true
 	}
-	if w.unfenced {
-		c.unfenced, c.closing = true, true
-	}
+	c.unfenced = c.unfenced || w.unfenced
 	if r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrCrossSlot && !w.across && c.spansGroups() { // the cluster was divided meanwhile
 		return routing.ErrUndelivered.Reply()
 	}

@@ -38,8 +38,8 @@ func (c *conn) checkBeforeWaiting(w *waiter) *kv.Reply {
 		return new(c.readHistory(w, w.Args))
 	}
 	if w.across { // the owner's transactions know nothing of this connection's earlier writes
-		if r := c.fenceEarlierWrites(w.Keys); r.Kind == kv.Error {
-			return &r
+		if err := c.fenceEarlierWrites(w.Keys); err != "" {
+			return new(err.Reply())
 		}
 	}
 	return nil

@@ -157,6 +157,9 @@ func (c *conn) awaitUnpause(held *command.Spec) bool {
 
 // route passes a permitted command to the transaction, the connection or a group. It returns false if it would block.
 func (c *conn) route(cmd command.Parsed, raw []byte) bool {
+	if c.unfenced && c.inline {
+		return false
+	}
 	spec, args := cmd.Spec, cmd.Args
 	c.noteCommand(&cmd)
 	switch {
@@ -362,11 +365,11 @@ func (t *turn) settle() {
 	if !t.pending() {
 		return
 	}
-	if t.conn.mustDrop() {
+	if t.conn.gone {
 		t.clear()
 		return
 	}
-	if t.hasJobs || len(t.runs) > 1 && t.conn.proxy == nil && t.conn.spansGroups() {
+	if t.hasJobs || t.conn.unfenced || len(t.runs) > 1 && t.conn.proxy == nil && t.conn.spansGroups() {
 		t.beginSequence()
 		t.answer()
 		return

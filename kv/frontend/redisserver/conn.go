@@ -56,7 +56,6 @@ type conn struct {
 	protocol     int  // 2 or 3
 	closing      bool // after the replies
 	gone         bool // the client does not take replies any more
-	unfenced     bool // see mustDrop
 	mapOverdue   bool // see resolve
 	hasPublished bool // this node has published a message of the client
 	beside       backgroundReader
@@ -88,6 +87,8 @@ type conn struct {
 	multi     transaction
 	// fenced is nil until a reply is UNCERTAIN. Then it has the groups in which that command can no longer take effect.
 	fenced map[uint32]bool
+	// unfenced says that a request to the coordinator may still take effect: see fencing.go.
+	unfenced bool
 
 	replyFault  *faultinject.Hit // applies to the next reply; see clientfaults.go
 	newestFault uint64           // the number of the last fault that the pending commands met on arrival

@@ -149,6 +149,11 @@ func (c *conn) routeTransaction(t *transaction) kv.Reply {
 
 // executeInGroup is executeTransaction in the group of slot. It fails with kv.ErrCrossSlot if a key is in another one.
 func (c *conn) executeInGroup(t *transaction, slot uint16, keys [][]byte) kv.Reply {
+	if t.mayWrite() {
+		if err := c.fenceEarlierWrites(keys); err != "" {
+			return err.Reply()
+		}
+	}
 	r := c.localOrRemote(slot, func() kv.Reply { return c.executeLocal(t, slot, keys) },
 		func(to routing.RemoteGroup) kv.Reply { return c.execRemote(to, t) })
 	if !t.mayWrite() { // it may have shared an entry with writes

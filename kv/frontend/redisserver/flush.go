@@ -17,6 +17,9 @@ func flush(c *conn, args [][]byte) kv.Reply {
 	if !txn.IsValidFlush(args) {
 		return command.ErrSyntax.Reply()
 	}
+	if err := c.fenceCoordinator(); err != "" {
+		return err.Reply()
+	}
 	switch cmd, undivided := command.Parse(args), c.node.Undivided(); {
 	case c.server.hasLevel(agreed.AtomicFlushLevel):
 		return c.flushAtomically(cmd)
@@ -49,9 +52,8 @@ func (c *conn) flushAtomically(cmd command.Parsed) kv.Reply {
 func (c *conn) flushAcross(cmd command.Parsed, f database.Flush) kv.Reply {
 	t := c.transactionOf(cmd)
 	t.flush = &f
-	r := c.fenceEarlierWrites(nil)
-	if r.Kind != kv.Error {
-		r = c.coordinate(t, nil)
+	if err := c.fenceEarlierWrites(nil); err != "" {
+		return err.Reply()
 	}
-	return c.replyOf(t, r)
+	return c.replyOf(t, c.coordinate(t, nil))
 }

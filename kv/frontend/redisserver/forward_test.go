@@ -265,7 +265,10 @@ func TestWriteOutlivesItsReplica(t *testing.T) {
 }
 
 // expiringFence is valid until a proposal asks.
-type expiringFence struct{ node *routedNode }
+type expiringFence struct {
+	routing.Fence
+	node *routedNode
+}
 
 func (expiringFence) Group() uint32                        { return 1 }
 func (expiringFence) Confirm(context.Context, uint64) bool { return false }
@@ -287,7 +290,7 @@ func TestFenceStopsAScriptAtItsCommit(t *testing.T) {
 	fenced := &routedNode{fakeNode: &fakeNode{groups: w.groups}}
 	fenced.set(routing.Route{Group: g, Leader: true})
 	request := resp.AppendCommand([]byte(`{"User":"default"}`+"\n"), "EVAL", "return redis.call('set', KEYS[1], 'old')", "1", "k")
-	answer, err := w.ServeProxied(t.Context(), fenced, expiringFence{fenced}, request)
+	answer, err := w.ServeProxied(t.Context(), fenced, expiringFence{node: fenced}, request)
 	var r kv.Reply
 	if _, ok := forward.ReadReply(answer, &r); err != nil || !ok || !routing.IsUndelivered(&r) {
 		t.Errorf("%v, %v", r, err)

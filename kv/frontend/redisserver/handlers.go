@@ -175,7 +175,7 @@ func (c *conn) notifiesKeyEvents() bool { return c.node.Setting(pubsub.NotifySet
 
 // runLocal answers a command with the result of execute.
 func (c *conn) runLocal(cmd command.Parsed, execute func() kv.Reply) {
-	if c.mustDrop() {
+	if c.gone {
 		return
 	}
 	start := c.turn.start

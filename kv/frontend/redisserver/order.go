@@ -23,8 +23,8 @@ import (
 //   - Sharing a transaction is an optimization. A step whose shared attempt has definitely had no effect runs without it.
 //
 // While group 0 is unavailable, a pipeline cannot share a transaction across groups. The node then waits at each switch between groups,
-// which is much slower. The order has one exception: while a command waits for a moving slot, later commands on other slots of its group
-// may overtake it, and the waiting command may then get CLUSTERDOWN.
+// which is much slower. Below agreed.PipelineOrderLevel the order has one exception: while a write waits for a moving slot, later commands
+// on other slots of its group may overtake it.
 //
 // Some commands always run by themselves: long ones, which process whole values as DUMP does (limits.Long), commands with sessions or
 // versions, an EXEC after WATCH, and jobs under MONITOR or client tracking. After a definite failure the next command runs by itself, and
@@ -91,7 +91,13 @@ func (t *turn) beginSequence() {
 func (t *turn) executeNext() {
 	c, q, s := t.conn, &t.sequence, &t.steps[t.next]
 	q.sharedBytes = 0
-	if t.next >= q.resume && c.author() == nil { // the effects of a transaction have no author
+	if c.unfenced && s.mayWrite() {
+		if err := c.fenceCoordinator(); err != "" {
+			t.storeReplies([]kv.Reply{err.Reply()})
+			return
+		}
+	}
+	if t.next >= q.resume && !c.unfenced && c.author() == nil { // the effects of a transaction have no author
 		t.share()
 	}
 	switch {

@@ -61,7 +61,7 @@ type proxiedRequest struct {
 	Flush     *database.Flush `json:",omitempty"` // only to the coordinator, with the client's command
 	// Messages asks for the messages of committed scripts, so that the client's node publishes them in the client's order. Each
 	// follows the reply as an array: the number of its command, and the arguments of PUBLISH. The receiver may instead publish
-	// them itself.
+	// them itself. A request with a tag always asks for them.
 	Messages bool `json:",omitempty"`
 }
 
@@ -87,7 +87,7 @@ var errUndecodable = kv.Uncertain(errors.New("cannot decode the leader's reply t
 func (e proxiedRequest) send(ctx context.Context, to routing.RemoteGroup, commands []byte, n int) []kv.Reply {
 	answer, err := e.forward(ctx, to, commands)
 	replies := make([]kv.Reply, 0, n)
-	for i := 0; err == "" && (i < n || e.Messages && len(answer) > 0); i++ {
+	for i := 0; err == "" && (i < n || e.Exec && len(answer) > 0); i++ {
 		if size := decodeOverCredit(answer); size > 0 && e.MaxReply > 0 && i == e.Final && i < n {
 			return append(replies, slices.Repeat([]kv.Reply{{Kind: kv.Error, Str: []byte(errOverCredit), Int: size}}, n-i)...)
 		}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"raftkv/kv"
-	"raftkv/kv/frontend/limits"
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/frontend/txn"
 	"raftkv/kv/redis/command"
@@ -294,43 +293,73 @@ func (c *conn) execProxied(t *transaction) kv.Reply {
 			return (execAborted + err).Reply()
 		}
 	}
-	execute := c.executeTransaction
-	if isForCoordinator(c.proxy.fence) {
-		execute = c.coordinateProxied
+	fence := c.proxy.fence
+	switch {
+	case fence != nil && len(t.queue) == 0 && len(t.watches) == 0: // see fencing.go
+		if fence.Barrier() != nil {
+			return routing.ErrUndelivered.Reply()
+		}
+		return kv.ArrayReply()
+	case isForCoordinator(fence):
+		return t.withInterruption(c.coordinateHere(t, t.allKeys(), fence.Valid))
 	}
-	r := execute(t)
+	return t.withInterruption(c.executeTransaction(t))
+}
+
+// withInterruption replaces the error of a transaction that was killed or has timed out. After others the sender may start it anew.
+func (t *transaction) withInterruption(r kv.Reply) kv.Reply {
 	if err := t.interrupted(); err != "" && t.parts == nil && r.Kind == kv.Error && !kv.ReplyError(r.Str).Uncertain() {
-		return (execAborted + err).Reply() // after other errors the sender may start it anew
+		return (execAborted + err).Reply()
 	}
 	return r
 }
 
-// returnMessages adds the messages of committed scripts to the response, whose reply is r. It publishes them instead if the
-// sender has not asked for them, or if they might not fit.
-func (c *conn) returnMessages(t *transaction, r *kv.Reply) {
-	if r.Kind != kv.Array {
-		return
+// isTagged reports whether the sender of a request to the coordinator looks for its outcome in the log.
+func (p *proxyConn) isTagged() bool {
+	return p != nil && p.fence != nil && p.fence.Origin() != fsm.Origin{}
+}
+
+// tagOf returns the tag of a transaction for the coordinator's decision, or nil. Its response equals that of ServeProxied.
+func (c *conn) tagOf(t *transaction) *txn.Tag {
+	if !c.proxy.isTagged() {
+		return nil
 	}
-	for i, part := range t.parts {
+	return &txn.Tag{Origin: c.proxy.fence.Origin(), Response: func(all kv.Reply) []kv.Reply {
+		r := t.withInterruption(t.coordinatedReply(all))
+		return append([]kv.Reply{r}, t.committedMessages(&r)...)
+	}}
+}
+
+// committedMessages returns the messages of the scripts that have committed with the reply r: see proxiedRequest.Messages.
+func (t *transaction) committedMessages(r *kv.Reply) (messages []kv.Reply) {
+	parts, results, number := t.parts, r.Elems, int64(0)
+	if parts == nil {
+		parts, results = []*transaction{t}, []kv.Reply{*r}
+	}
+	for i, part := range parts[:min(len(parts), len(results))] {
 		for _, q := range part.queue {
-			if i >= len(r.Elems) || r.Elems[i].Kind != kv.Array {
-				q.published = nil
+			for _, m := range q.published {
+				if results[i].Kind == kv.Array {
+					messages = append(messages, kv.ArrayReply(kv.IntReply(number), kv.BulkReply(m[0]), kv.BulkReply(m[1]), kv.BulkReply(m[2])))
+				}
 			}
+			number++
 		}
 	}
-	size := execute.ReplySize(r)
-	for _, q := range t.queue {
-		for _, m := range q.published {
-			size += limits.Size(m, 1)
-		}
-	}
-	for i, q := range t.queue {
-		for _, m := range q.published {
-			if c.proxy.request.Messages && size < forward.MaxReplyBytes/2 {
-				c.put(kv.ArrayReply(kv.IntReply(int64(i)), kv.BulkReply(m[0]), kv.BulkReply(m[1]), kv.BulkReply(m[2])))
-			} else {
-				publish(c, m)
-			}
+	return messages
+}
+
+// returnMessages adds the messages of committed scripts to the response, whose reply is r. It publishes them instead if the
+// sender has not asked for them, or if they might not fit. A tagged request is sent again if it has only published.
+func (c *conn) returnMessages(t *transaction, r *kv.Reply) {
+	messages := t.committedMessages(r)
+	returns := len(messages) > 0 && (c.proxy.request.Messages || c.proxy.isTagged()) &&
+		execute.ReplySize(r)+execute.ReplySize(new(kv.ArrayReply(messages...))) < forward.MaxReplyBytes/2
+	for _, m := range messages {
+		if returns {
+			c.put(m)
+		} else {
+			publish(c, [][]byte{m.Elems[1].Str, m.Elems[2].Str, m.Elems[3].Str})
 		}
 	}
 }

@@ -111,6 +111,7 @@ func (r *run) readLong(c *conn) {
 	c.turn.worker.Yield()
 	reply := txn.Execute(r.group, r.reads[len(r.replies)])
 	r.addReply(&reply, replySize(&reply))
+	r.batch.full = routing.Retryable(&reply) // later reads must not pass its retry
 }
 
 // endBatch ends the batch before a read that needs more bytes than it has credit for.
@@ -219,8 +220,9 @@ func (w *readWindow) execute() {
 func (w *readWindow) mayRun(r *run) bool {
 	read := &r.reads[len(r.replies)]
 	switch {
-	case !r.group.Serves(read.Slot): // it has moved away since the command came
-		r.replies = append(r.replies, kv.ErrUnserved.Reply())
+	case !r.group.Serves(read.Slot): // it has moved away since the command came. Later reads must not pass its retry
+		r.addReply(new(kv.ErrUnserved.Reply()), 0)
+		r.batch.full = true
 	case w.locks.Has(read.Slot):
 		r.batch.locks = w.locks
 	case w.expiry.needsTick(read):

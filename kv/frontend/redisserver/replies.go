@@ -27,7 +27,7 @@ func (t *turn) answer() bool {
 	c.takeInvalidations()
 	t.prefetchSlotStats()
 	for ; t.next < len(t.steps); t.next++ {
-		if c.mustDrop() {
+		if c.gone {
 			t.clear()
 			return true
 		}

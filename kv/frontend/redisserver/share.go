@@ -107,6 +107,10 @@ func (t *turn) shareInGroup(slot uint16, end int) {
 			keys, last = append(keys, own...), own
 		}
 	}
+	if c.fenced != nil && c.fenceEarlierWrites(parts[0].allKeys()) != "" { // all parts have the same group
+		t.setResults(nil)
+		return
+	}
 	t.setResults(c.server.txns.WritePipeline(slot, keys, runs, retries))
 }
 

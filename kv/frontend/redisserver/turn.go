@@ -284,6 +284,9 @@ func (t *turn) retry(refusal kv.Reply, execute func() kv.Reply) kv.Reply {
 	} else if now.After(t.until) { // a pipeline may have thousands
 		return refusal
 	}
+	if err := t.conn.fenceCoordinator(); err != "" {
+		return err.Reply()
+	}
 	r := execute()
 	if r.Kind != kv.Error { // the timeout is for a group that does not answer, not for a long pipeline
 		t.until = time.Time{}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"raftkv/kv"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 )
 
@@ -26,6 +27,10 @@ type Fence interface {
 	Group() uint32
 	// Valid returns false if a later command of the same client may have been executed. Once false, it stays false.
 	Valid() bool
+	// Origin names the request if its sender wants a tag in the coordinator's decision, and is zero otherwise.
+	Origin() fsm.Origin
+	// Barrier returns nil once all requests that the sender has given up before this one have had their last effect.
+	Barrier() error
 	// Confirm asks the forwarding node whether the client of a blocking command is still connected. If the answer is
 	// no, or does not come, the fence becomes invalid.
 	Confirm(ctx context.Context, waiter uint64) bool

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"maps"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +13,8 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/platform/timing"
+	"raftkv/kv/replication/forward"
+	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/group"
 	"raftkv/shard"
 )
@@ -26,7 +26,7 @@ import (
 //
 //   - A request names a group and a term. Only the leader of that term proposes it, and only to that group. So it
 //     precedes everything that a later leader executes.
-//   - A request carries a fencing token: its sender's generation, which the sender raises before it reports UNCERTAIN.
+//   - A request carries a fencing token: its sender's generation (forward.Sender.Since), which rises before UNCERTAIN.
 //     The leader proposes nothing of a generation below the highest that it has seen. This orders requests within a
 //     term.
 //   - Once a part of a request is rejected, the rest is rejected too, so that the sender can retry in order.
@@ -95,12 +95,20 @@ func (ro *Routes) ServeFenced(ctx context.Context, payload []byte, serve func(f 
 	for until := time.Now().Add(routing.HandoverTimeout); g.Settling() && ctx.Err() == nil && time.Now().Before(until); {
 		timing.Pause(ctx, routing.PollInterval)
 	}
-	if term := g.Term(); term == 0 || term != h.term {
+	var sender *forward.Peer
+	if term := g.Term(); term != 0 && term == h.term {
+		sender = g.Fence().Raise(h.term, h.sender, h.generation)
+	}
+	if sender == nil {
 		probe.Reached(probe.ForwardFenced)
 		return notLeader(g), nil
 	}
-	f := &Fence{ctx: ctx, routes: ro, group: g, header: h, sender: ro.senders.record(h), arrived: time.Now()}
+	f := &Fence{ctx: ctx, routes: ro, group: g, header: h, sender: sender, arrived: time.Now()}
 	f.fenced = routing.WithFence(g, f.Valid)
+	if h.method == calls.TaggedProxy && len(request) >= 8 {
+		f.origin = fsm.Origin{Sender: h.sender, Seq: binary.BigEndian.Uint64(request)}
+		h.method, request = calls.Proxy, request[8:]
+	}
 	answer, err := serve(f, h.method, request)
 	if err != nil {
 		return nil, err
@@ -116,40 +124,6 @@ func notLeader(g *group.Group) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{answerNotLeader}, term), shard.NodeOf(leader)...)
 }
 
-// senders are the nodes that forward requests to the groups that this node leads. The zero value is ready.
-type senders struct {
-	mu    sync.Mutex
-	byKey map[senderKey]*sender
-}
-
-type senderKey struct {
-	group    uint32
-	term, id uint64
-}
-
-type sender struct {
-	generation atomic.Uint64             // the highest seen
-	timedOut   atomic.Pointer[time.Time] // when it last failed to answer calls.ClientWaiting
-}
-
-// record notes the generation of a request, and returns its sender.
-func (s *senders) record(h fenceHeader) *sender {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	key := senderKey{h.group, h.term, h.sender}
-	from := s.byKey[key]
-	if from == nil {
-		if s.byKey == nil {
-			s.byKey = make(map[senderKey]*sender)
-		}
-		maps.DeleteFunc(s.byKey, func(k senderKey, _ *sender) bool { return k.group == h.group && k.term < h.term })
-		from = new(sender)
-		s.byKey[key] = from
-	}
-	from.generation.Store(max(from.generation.Load(), h.generation))
-	return from
-}
-
 // Fence is the routing.Fence of one request.
 type Fence struct {
 	ctx     context.Context // ends when the sender closes the connection
@@ -157,7 +131,8 @@ type Fence struct {
 	group   *group.Group
 	fenced  routing.Group
 	header  fenceHeader
-	sender  *sender
+	sender  *forward.Peer
+	origin  fsm.Origin
 	arrived time.Time
 	revoked atomic.Bool
 }
@@ -167,9 +142,18 @@ var _ routing.Fence = (*Fence)(nil)
 // Group implements routing.Fence.
 func (f *Fence) Group() uint32 { return f.header.group }
 
+// Origin implements routing.Fence.
+func (f *Fence) Origin() fsm.Origin { return f.origin }
+
+// Barrier implements routing.Fence.
+func (f *Fence) Barrier() error {
+	_, err := f.group.Barrier(f.header.term)
+	return err
+}
+
 // Valid implements routing.Fence.
 func (f *Fence) Valid() bool {
-	if f.ctx.Err() != nil || f.group.Term() != f.header.term || f.sender.generation.Load() > f.header.generation {
+	if f.ctx.Err() != nil || f.group.Term() != f.header.term || !f.sender.Valid(f.header.generation) {
 		f.revoked.Store(true) // a leader serves the same term again after a failed handover
 	}
 	return !f.revoked.Load()
@@ -196,7 +180,7 @@ func (f *Fence) Confirm(ctx context.Context, waiter uint64) bool {
 	if probe.Planted(probe.UnconfirmedPop) {
 		return true
 	}
-	if silent := f.sender.timedOut.Load(); silent != nil && f.arrived.Before(*silent) {
+	if silent := f.sender.Silent.Load(); silent != nil && f.arrived.Before(*silent) {
 		f.revoked.Store(true)
 		return false
 	}
@@ -205,7 +189,7 @@ func (f *Fence) Confirm(ctx context.Context, waiter uint64) bool {
 	cluster := f.routes.Cluster
 	answer, err := cluster.Transport.Call(limited, cluster.PeerOf(f.header.node), calls.ClientWaiting, binary.BigEndian.AppendUint64(nil, waiter))
 	if err != nil && ctx.Err() == nil {
-		f.sender.timedOut.Store(new(time.Now()))
+		f.sender.Silent.Store(new(time.Now()))
 	}
 	if err != nil || len(answer) != 1 || answer[0] != 1 {
 		probe.Reached(probe.PopRefused)

@@ -3,7 +3,6 @@ package slottable
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -29,7 +28,7 @@ const maxRedirects = 3
 // remoteClient implements routing.RemoteGroup: it forwards requests to the leader of a group that has no replica on
 // this node. Invariants:
 //
-//   - A request is sent again only after a response that proves that it had no effect.
+//   - A request is sent again only if a response, or the log of group 0 (outcome.go), proves that it had no effect.
 //   - The generation is raised before UNCERTAIN is returned, which fences off the lost request (fencing.go).
 //   - A request has no timeout, because commands such as BLPOP block. It is aborted when its node stops responding.
 type remoteClient struct {
@@ -38,10 +37,8 @@ type remoteClient struct {
 	kind   transport.CallKind
 }
 
-// senderState is this node's fencing state for its requests to one group. See fencing.go.
+// senderState is what this node knows of one group's leader.
 type senderState struct {
-	id         uint64 // random: generations of different processes are not comparable
-	generation atomic.Uint64
 	// hint is the leader that the last redirect named. The controller may report it late, or be down.
 	hint     atomic.Pointer[reports.Leading]
 	monitors sharedMonitors
@@ -55,7 +52,7 @@ func (ro *Routes) Remote(group uint32) routing.RemoteGroup {
 func (c remoteClient) state() *senderState {
 	r, ok := c.routes.remotes.Load(c.group)
 	if !ok {
-		r, _ = c.routes.remotes.LoadOrStore(c.group, &senderState{id: rand.Uint64()})
+		r, _ = c.routes.remotes.LoadOrStore(c.group, new(senderState))
 	}
 	return r.(*senderState)
 }
@@ -96,18 +93,15 @@ func (c remoteClient) call(ctx context.Context, method uint8, request []byte) ([
 	if !c.Fenced() {
 		return c.send(ctx, leader.Node, method, request)
 	}
-	state := c.state()
+	state, sender := c.state(), c.routes.Cluster.Senders.Of(c.group)
 	for range maxRedirects {
-		h := fenceHeader{c.group, leader.Term, state.id, state.generation.Load(), method, c.routes.Cluster.Self}
-		answer, err := c.send(ctx, leader.Node, calls.Fenced, append(h.append(nil), request...))
-		var next reports.Leading
+		h := fenceHeader{c.group, leader.Term, sender.ID, sender.Since(), method, c.routes.Cluster.Self}
+		answer, next, err := c.sendTracked(ctx, leader.Node, h, request)
 		if err == "" {
-			if answer, next, err = decodeFenced(answer); err == "" {
-				return answer, ""
-			}
+			return answer, ""
 		}
 		if err.Uncertain() && ctx.Err() == nil { // a disconnected client sends no later command
-			state.generation.Add(1)
+			sender.GiveUp(h.generation)
 		}
 		if err != routing.ErrUndelivered {
 			return nil, err
@@ -118,6 +112,15 @@ func (c remoteClient) call(ctx context.Context, method uint8, request []byte) ([
 		leader = next
 	}
 	return nil, routing.ErrUndelivered
+}
+
+// sendFenced makes one call of calls.Fenced. Its results are those of decodeFenced.
+func (c remoteClient) sendFenced(ctx context.Context, node string, request []byte) ([]byte, reports.Leading, kv.ReplyError) {
+	answer, err := c.send(ctx, node, calls.Fenced, request)
+	if err != "" {
+		return nil, reports.Leading{}, err
+	}
+	return decodeFenced(answer)
 }
 
 // send makes one call to a node, and classifies a failure as definite or UNCERTAIN.

@@ -31,8 +31,7 @@ type Routes struct {
 
 	table   atomic.Pointer[table]
 	led     leaderHistory
-	remotes sync.Map // group id -> *remoteGroup
-	senders senders
+	remotes sync.Map    // group id -> *remoteGroup
 	changed timing.Bell // rung when routes may have changed
 
 	sentinelInUse atomic.Bool

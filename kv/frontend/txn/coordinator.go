@@ -99,6 +99,7 @@ type coordinatedJob struct {
 	job
 	valid func() bool // may be nil
 	blind bool
+	tag   *Tag // may be nil
 }
 
 func (j *coordinatedJob) fenced() bool { return j.valid != nil && !j.valid() }
@@ -114,21 +115,13 @@ type Request struct {
 	Keys  [][]byte    // that the jobs are known to use
 	Blind bool        // the jobs execute only commands for which IsBlind holds, and watch no keys
 	Valid func() bool // the jobs do not commit once it returns false; may be nil
-}
-
-// Write is WritePipeline for a request of one job, whose reply it returns.
-func (c *Coordinator) Write(r Request) kv.Reply {
-	all := c.WritePipeline(r)
-	if all.Kind == kv.Error {
-		return all
-	}
-	return all.Elems[0]
+	Tag   *Tag        // for a request of another node; may be nil
 }
 
 // WritePipeline commits a prefix of the jobs, and returns an array of its replies, or an error for all. routing.ErrUndelivered means
 // that a retry may help, perhaps at another node. If it is a job's reply, no later job has run.
 func (c *Coordinator) WritePipeline(r Request) kv.Reply {
-	j := &coordinatedJob{valid: r.Valid, blind: r.Blind}
+	j := &coordinatedJob{valid: r.Valid, blind: r.Blind, tag: r.Tag}
 	j.job = job{runs: r.Jobs, since: time.Now(), done: make(chan struct{}), declared: r.Keys}
 	if !c.submit(func() { c.queue = append(c.queue, j) }) {
 		return routing.ErrUndelivered.Reply()
@@ -343,7 +336,7 @@ func (c *Coordinator) commit(t *transaction, jobs []*coordinatedJob) ([]*coordin
 		}
 		x.Close()
 		if err == nil {
-			return jobs, t.decide(func() bool { return !slices.ContainsFunc(jobs, (*coordinatedJob).fenced) })
+			return jobs, t.decide(jobs)
 		}
 		switch failure := errorOf(err); {
 		case errors.Is(err, errConflict):

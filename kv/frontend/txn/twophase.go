@@ -25,8 +25,6 @@ import (
 // The leader defers a write to a locked slot, and logs it directly after the resolve step. If one reaches the log anyway, the state machine
 // refuses it and the rest of its entry, and the nodes retry in order. SCAN, KEYS and backups wait for the transaction that is prepared when
 // they begin. Commands on other slots can be delayed too: a leader defers a whole forwarded batch if one of its keys is locked.
-//
-// If the coordinator's answer is lost, the client's node fences the request off, or else closes the client's connection.
 
 // Phase is a point in two-phase commit at which Options.OnPhase is called.
 type Phase uint8
@@ -87,7 +85,10 @@ func (c *Coordinator) begin() *transaction {
 
 // knowsOutcome reports whether the local state of group 0 has the outcome of the last decision, and tries to learn it.
 func (t *transaction) knowsOutcome() bool {
-	t.uncertain = t.uncertain && t.controller.Barrier(t.last.Term) != nil
+	if t.uncertain {
+		_, err := t.controller.Barrier(t.last.Term)
+		t.uncertain = err != nil
+	}
 	return !t.uncertain
 }
 
@@ -174,12 +175,13 @@ func (t *transaction) prepare(steps map[uint32]*fsm.Step, a group.Admission) (er
 }
 
 // decide commits the transaction that all groups have voted for.
-func (t *transaction) decide(valid func() bool) kv.ReplyError {
+func (t *transaction) decide(jobs []*coordinatedJob) kv.ReplyError {
 	if len(t.voters) == 0 {
 		return ""
 	}
 	t.reach(BeforeDecision)
-	reply := t.controller.Decide(t.commit, t.voters, valid)
+	valid := func() bool { return !slices.ContainsFunc(jobs, (*coordinatedJob).fenced) }
+	reply := t.controller.Decide(t.commit, t.voters, valid, tagsOf(jobs))
 	err := kv.ReplyError(reply.Str)
 	switch {
 	case reply.Kind != kv.Error:

@@ -77,18 +77,29 @@ func (f *slotFilter) Tombstone(slot uint16, key []byte, index, digest uint64) er
 	return f.out.Err()
 }
 
-// filterEntry returns the entry without the client commands that concern only other slots.
+// filterEntry cuts an entry behind the last client command that concerns the slot. Earlier commands stay, because the refusal of one
+// may refuse the rest of the entry.
 func filterEntry(slot uint16, log *raft.Log) *raft.Log {
-	e, err := fsm.DecodeEntry(log.Data)
+	e, err := fsm.DecodeLog(log)
 	if log.Type != raft.LogCommand || err != nil || e.Kind != fsm.Commands {
 		return log
 	}
+	e.Tags = nil
 	data := e.AppendHeader(nil)
+	seen, kept := 0, 0
 	_ = fsm.EachCommand(e.Payload, func(args [][]byte) { // a malformed end does nothing anywhere
+		seen++
 		if concerns(slot, args) {
-			data = resp.AppendCommand(data, args...)
+			kept = seen
 		}
 	})
+	if kept > 0 {
+		_ = fsm.EachCommand(e.Payload, func(args [][]byte) {
+			if kept > 0 {
+				data, kept = resp.AppendCommand(data, args...), kept-1
+			}
+		})
+	}
 	some := *log
 	some.Data = data
 	return &some
@@ -114,7 +125,7 @@ func concerns(slot uint16, args [][]byte) bool {
 // transactions across groups, whose locks may refuse any command.
 func (s *Stream) dependsOnOtherSlots(slot uint16) (mixed bool, err error) {
 	err = s.each(func(log *raft.Log) error {
-		e, wrong := fsm.DecodeEntry(log.Data)
+		e, wrong := fsm.DecodeLog(log)
 		if log.Type == raft.LogCommand && wrong == nil && e.Kind == fsm.TwoPhase {
 			mixed = true
 			return errStop

@@ -3,6 +3,7 @@ package archive
 import (
 	"testing"
 
+	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
 	"raftkv/shard"
@@ -32,6 +33,31 @@ func TestSlotOfSeveral(t *testing.T) {
 		p.State.View(func(s *store.Store) {
 			if it, _ := s.Get([]byte("key")); string(it.Value) != c.value || s.Len() != 1+c.others {
 				t.Errorf("after %q the history has %q, and %d keys", c.command, it.Value, s.Len())
+			}
+		})
+	}
+}
+
+// The history of a slot lacks the writes that its group has refused, whichever command was the cause.
+func TestRefusedWritesAreInNoHistory(t *testing.T) {
+	r, moving, slot := newReplica(t), shard.Slot([]byte("moving")), shard.Slot([]byte("key"))
+	r.apply(append(fsm.AppendHeader(nil, fsm.Raise, r.clock), fsm.RaiseLevel(agreed.NewestLevel)...))
+	r.apply(append(fsm.AppendHeader(nil, fsm.Admin, r.clock), fsm.ExportSlots(shard.Migration{Epoch: 7, To: 2, Slots: []shard.Range{{moving, moving}}})...))
+	r.apply(append(fsm.AppendHeader(nil, fsm.Admin, r.clock), fsm.FreezeSlots(7, 1)...))
+	r.do("SET", "key", "kept")
+	head := func(term uint64) []byte {
+		return (&fsm.Entry{Kind: fsm.Commands, Clock: r.clock, Term: term}).AppendHeader(nil)
+	}
+	r.apply(resp.AppendCommand(resp.AppendCommand(head(1), "GET", "moving"), "APPEND", "key", ", behind a frozen slot"))
+	r.apply(resp.AppendCommand(head(2), "APPEND", "key", ", of another term"))
+	for _, moment := range []Moment{{Before: r.index + 1}, {Slot: &slot}} {
+		p, err := r.past(moment)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.State.View(func(s *store.Store) {
+			if it, _ := s.Get([]byte("key")); string(it.Value) != "kept" {
+				t.Errorf("the history has %q", it.Value)
 			}
 		})
 	}

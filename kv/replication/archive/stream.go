@@ -241,6 +241,6 @@ func Clock(log *raft.Log) int64 {
 	if log.Type != raft.LogCommand {
 		return 0
 	}
-	entry, _ := fsm.DecodeEntry(log.Data) // the state machine will say what is wrong
+	entry, _ := fsm.DecodeLog(log) // the state machine will say what is wrong
 	return entry.Clock
 }

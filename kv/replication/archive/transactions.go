@@ -16,7 +16,7 @@ import (
 
 // StepOf returns the step of two-phase commit that an entry has.
 func StepOf(log *raft.Log) (step fsm.Step, ok bool) {
-	e, err := fsm.DecodeEntry(log.Data)
+	e, err := fsm.DecodeLog(log)
 	if log.Type != raft.LogCommand || err != nil || e.Kind != fsm.TwoPhase {
 		return step, false
 	}

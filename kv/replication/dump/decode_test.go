@@ -29,7 +29,7 @@ func entryOf(kind fsm.EntryKind, clock int64, commands ...[]string) []byte {
 }
 
 func TestEntry(t *testing.T) {
-	const unknown = "entry has an unknown format version 7; this program knows 3: upgrade raftkv on this node"
+	const unknown = "entry has an unknown format version 7; this program knows 4: upgrade raftkv on this node"
 	at := time.Date(2024, 5, 6, 7, 8, 9, 123e6, time.UTC)
 	members := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Nonvoter, ID: "n1.1", Address: "h:1"}}})
 	cut := entryOf(fsm.Commands, 5, []string{"SET", "a", "1"}, []string{"SET", "b", "2"})

@@ -47,9 +47,12 @@ func NewEntry(log *raft.Log) Entry {
 	case raft.LogConfiguration:
 		e.Servers = servers(log.Data)
 	case raft.LogCommand:
-		entry, err := fsm.DecodeEntry(log.Data)
+		entry, err := fsm.DecodeLog(log)
 		if err == nil {
 			e.Type, e.Clock = entry.Kind.String(), entry.Clock
+			if entry.Refused {
+				e.Type = "refused"
+			}
 			err = fsm.EachCommand(entry.Payload, func(args [][]byte) {
 				words := make([]string, len(args))
 				for i, a := range args {

@@ -29,6 +29,17 @@ func AppendReply(dst []byte, r *kv.Reply) []byte {
 	return appendReply(dst, r)
 }
 
+// EncodeWithin encodes replies one after the other. It returns nil if they would exceed limit.
+func EncodeWithin(replies []kv.Reply, limit int) (dst []byte) {
+	for i := range replies {
+		if remainingAfter(&replies[i], limit-len(dst)) < 0 {
+			return nil
+		}
+		dst = appendReply(dst, &replies[i])
+	}
+	return dst
+}
+
 func fits(dst []byte, r *kv.Reply) bool { return remainingAfter(r, MaxReplyBytes-len(dst)) >= 0 }
 
 // remainingAfter returns room minus the encoded size of r, and stops early once that is negative. A reply may reference

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
+
+	"github.com/hashicorp/raft"
 
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/resp"
@@ -13,11 +16,13 @@ import (
 
 // A raft entry of a group, byte by byte:
 //
-//	0      format version, 1 to 3
+//	0      format version, 1 to 4
 //	1      kind
 //	2..9   the group's time, ms since the Unix epoch, big endian
 //	10..25 from version 2 and feature level 8 on: the limits on data and on replies, in bytes, 8 bytes each
 //	26..33 from version 3 and feature level 9 on: the time from which times to live count, if it is after the group's time
+//	34..41 from version 4 and feature level 9 on: the term in which the leader has built the entry
+//	42..45 likewise: the length of the tags, which follow (tag.go)
 //	then   commands as RESP arrays, just as clients sent them
 //
 // So the log stays readable: any tool that knows RESP can show its commands.
@@ -29,8 +34,11 @@ const (
 	limitedHeader  = entryHeader + 16
 
 	latestVersion = 3
-	// MaxHeader is the length of the header of version 3.
-	MaxHeader = limitedHeader + 8
+	latestHeader  = limitedHeader + 8
+
+	termVersion = 4
+	// MaxHeader is the length of the header of version 4, without its tags.
+	MaxHeader = latestHeader + 8 + 4
 )
 
 // EntryKind says what an entry is for.
@@ -89,7 +97,10 @@ type Entry struct {
 	Clock   int64         // the group's time in ms
 	Latest  int64         // in ms; times to live count from it if it is after Clock: see group/latest.go
 	Limit   execute.Usage // of its commands, see budget; zero: the defaults
+	Term    uint64        // in which the leader has built it; 0: it counts in any term
+	Tags    []byte        // encoded; only with a Term
 	Payload []byte
+	Refused bool // see DecodeLog
 }
 
 // AppendHeader begins an entry: the payload is to be appended behind it.
@@ -102,21 +113,50 @@ func AppendHeader(dst []byte, kind EntryKind, clock int64) []byte {
 func (e *Entry) AppendHeader(dst []byte) []byte {
 	at, late := len(dst), e.Latest > e.Clock
 	dst = AppendHeader(dst, e.Kind, e.Clock)
-	if e.Limit == (execute.Usage{}) && !late {
+	if e.Limit == (execute.Usage{}) && !late && e.Term == 0 {
 		return dst
 	}
 	dst[at] = limitedVersion
 	dst = binary.BigEndian.AppendUint64(dst, uint64(e.Limit.Data))  //nolint:gosec // not negative
 	dst = binary.BigEndian.AppendUint64(dst, uint64(e.Limit.Reply)) //nolint:gosec // not negative
-	if !late {
+	if !late && e.Term == 0 {
 		return dst
 	}
 	dst[at] = latestVersion
-	return binary.BigEndian.AppendUint64(dst, uint64(e.Latest)) //nolint:gosec // not negative
+	dst = binary.BigEndian.AppendUint64(dst, uint64(max(e.Latest, 0)))
+	if e.Term == 0 {
+		return dst
+	}
+	dst[at] = termVersion
+	dst = binary.BigEndian.AppendUint64(dst, e.Term)
+	return append(binary.BigEndian.AppendUint32(dst, uint32(len(e.Tags))), e.Tags...) //nolint:gosec // an entry has at most 64 MiB
+}
+
+// WithTerm returns a copy of an entry's data with another Entry.Term, or data itself if its version has none.
+func WithTerm(data []byte, term uint64) []byte {
+	if len(data) < MaxHeader || data[0] != termVersion {
+		return data
+	}
+	data = slices.Clone(data)
+	binary.BigEndian.PutUint64(data[latestHeader:], term)
+	return data
 }
 
 // headerLengths has the length of the header of each version.
-var headerLengths = [...]int{entryVersion: entryHeader, limitedVersion: limitedHeader, latestVersion: MaxHeader}
+var headerLengths = [...]int{entryVersion: entryHeader, limitedVersion: limitedHeader, latestVersion: latestHeader, termVersion: MaxHeader}
+
+// DecodeLog returns what replicas execute of a log entry. All code that draws conclusions from commands in a log must use it.
+//
+// Raft gives an entry the term in which it arrives. A leader may stall after it has built one, and be deposed and elected again. Its
+// followers have then seen a later term, and retried their requests (expect.go). So an entry of another term than its own is refused
+// as a whole: it becomes a Barrier.
+func DecodeLog(log *raft.Log) (Entry, error) {
+	e, err := DecodeEntry(log.Data)
+	if e.Term != 0 && e.Term != log.Term {
+		return Entry{Kind: Barrier, Clock: e.Clock, Refused: true}, nil
+	}
+	return e, err
+}
 
 // DecodeEntry splits data into header and payload. It fails with ErrVersion or
 // ErrMalformed.
@@ -125,8 +165,8 @@ func DecodeEntry(data []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("%w: it is empty", ErrMalformed)
 	}
 	version := data[0]
-	if version < entryVersion || version > latestVersion {
-		return Entry{}, fmt.Errorf("%w %d; this program knows %d: upgrade raftkv on this node", ErrVersion, version, latestVersion)
+	if version < entryVersion || version > termVersion {
+		return Entry{}, fmt.Errorf("%w %d; this program knows %d: upgrade raftkv on this node", ErrVersion, version, termVersion)
 	}
 	header := headerLengths[version]
 	if len(data) < header {
@@ -139,6 +179,13 @@ func DecodeEntry(data []byte) (Entry, error) {
 	}
 	if version >= latestVersion {
 		e.Latest = number(limitedHeader)
+	}
+	if version >= termVersion {
+		size := binary.BigEndian.Uint32(data[latestHeader+8:])
+		if uint64(size) > uint64(len(e.Payload)) {
+			return Entry{}, fmt.Errorf("%w: its tags of %d bytes are truncated", ErrMalformed, size)
+		}
+		e.Term, e.Tags, e.Payload = binary.BigEndian.Uint64(data[latestHeader:]), e.Payload[:size], e.Payload[size:]
 	}
 	if e.Kind < Commands || e.Kind > TwoPhase {
 		// A kind that only a newer program knows would be skipped here and

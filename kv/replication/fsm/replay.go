@@ -111,7 +111,7 @@ func (r *Replay) collect(log *raft.Log) bool {
 	if log.Type != raft.LogCommand || f.Err() != nil || f.opts.LocalClock != nil || r.workers < 2 || s.locks != nil {
 		return false
 	}
-	entry, err := DecodeEntry(log.Data)
+	entry, err := DecodeLog(log)
 	if err != nil || entry.Kind != Commands {
 		return false
 	}
@@ -169,10 +169,11 @@ func (r *Replay) split(at int, entry int32) bool {
 		if r.f.state.store.Collections() > 0 && r.replaces(spec, args) {
 			return false
 		}
-		if r.f.state.slots.state[slot].Serves() {
-			list := &r.lists[store.PartitionOf(slot)]
-			*list = append(*list, partial{spec, entry, int32(at), int32(at + n)})
+		if !r.f.state.slots.state[slot].Serves() { // its refusal may concern the rest of the entry
+			return false
 		}
+		list := &r.lists[store.PartitionOf(slot)]
+		*list = append(*list, partial{spec, entry, int32(at), int32(at + n)})
 		at += n
 	}
 	return true

@@ -73,14 +73,17 @@ func drawEntry(t *rapid.T, index uint64, clock int64) *raft.Log {
 	case 1:
 		kind = Admin
 	}
-	data := AppendHeader(nil, kind, clock)
+	term := 1 + index/50
+	head := Entry{Kind: kind, Clock: clock, Term: rapid.SampledFrom([]uint64{0, term, term, term + 1}).Draw(t, "built in")}
+	data := head.AppendHeader(nil)
+	header := len(data)
 	switch kind {
 	case Commands:
 		for range rapid.IntRange(0, 12).Draw(t, "commands") {
 			data = append(data, one()...)
 		}
 		if rapid.IntRange(0, 30).Draw(t, "cut") == 0 {
-			data = data[:len(data)-min(len(data)-entryHeader, 3)]
+			data = data[:len(data)-min(len(data)-header, 3)]
 		}
 	case Admin:
 		data = append(data, rapid.SampledFrom([][]byte{
@@ -88,7 +91,7 @@ func drawEntry(t *rapid.T, index uint64, clock int64) *raft.Log {
 			ExportSlots(shard.Migration{Epoch: 7, To: 2, Slots: []shard.Range{{0, 9000}}}), FreezeSlots(7, 1), CancelMove(7, false),
 		}).Draw(t, "admin")...)
 	}
-	return &raft.Log{Index: index, Term: 1 + index/50, Type: raft.LogCommand, Data: data}
+	return &raft.Log{Index: index, Term: term, Type: raft.LogCommand, Data: data}
 }
 
 // Entries that are replayed leave the state that they leave when they are applied one by
@@ -102,10 +105,11 @@ func TestReplayIsApply(t *testing.T) {
 		first := &raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: append(AppendHeader(nil, Admin, 0), OwnSlots(1, shard.Range{0, 16000})...)}
 		one.Apply(first)
 		replay.Apply(first)
-		if rapid.Bool().Draw(t, "undivided") {
+		if level := rapid.SampledFrom([]int{0, agreed.UndividedLevel, agreed.NewestLevel}).Draw(t, "level"); level > 0 {
+			owned := rapid.SampledFrom([]shard.Range{shard.All, {0, 16000}}).Draw(t, "owned")
 			for index, data := range [][]byte{
-				append(AppendHeader(nil, Admin, 0), OwnSlots(1, shard.All)...),
-				append(AppendHeader(nil, Raise, 0), RaiseLevel(agreed.UndividedLevel)...),
+				append(AppendHeader(nil, Admin, 0), OwnSlots(1, owned)...),
+				append(AppendHeader(nil, Raise, 0), RaiseLevel(level)...),
 			} {
 				log := &raft.Log{Index: uint64(2 + index), Term: 1, Type: raft.LogCommand, Data: data}
 				one.Apply(log)
@@ -125,6 +129,7 @@ func TestReplayIsApply(t *testing.T) {
 				clock += int64(rapid.IntRange(0, 5).Draw(t, "passes"))
 			}
 			log := drawEntry(t, index, clock)
+			one.Want(log.Data) // as the leader does, which also executes reads
 			one.Apply(log)
 			window = append(window[:0], log.Data...)
 			replay.Apply(&raft.Log{Index: log.Index, Term: log.Term, Type: log.Type, Data: window})

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/cespare/xxhash/v2"
+	"github.com/hashicorp/raft"
 
 	"raftkv/kv"
 	"raftkv/kv/platform/probe"
@@ -63,8 +64,8 @@ func plantedRules() (broken Rules) {
 }
 
 // decode decodes an entry. With Options.LocalClock it replaces the entry's time.
-func (f *FSM) decode(data []byte) (Entry, error) {
-	entry, err := DecodeEntry(data)
+func (f *FSM) decode(log *raft.Log) (Entry, error) {
+	entry, err := DecodeLog(log)
 	if err == nil && f.opts.LocalClock != nil {
 		entry.Clock = f.opts.LocalClock()
 	}

@@ -184,6 +184,7 @@ func (f *FSM) Restore(source io.ReadCloser) error {
 	f.effect.Store(header.Index)
 	f.atSnapshot.Store(f.busy.Load())
 	f.restoreTook.Store(int64(time.Since(start)))
+	f.expected.giveUp()
 	f.applied.reach(header.Index) // under the lock still: see applyEntry
 	watched := fresh.watched != nil
 	f.mu.Unlock()

@@ -77,15 +77,15 @@ func (s *state) set(o *Options) {
 
 // apply executes one entry. Replies are appended to replies if wanted is set;
 // without it, commands that only read are skipped. changed tells whether any
-// reader could see a difference.
-func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCursor, replies []kv.Reply) (_ []kv.Reply, changed bool) {
+// reader could see a difference. proposed is set only on the replica that has proposed the entry.
+func (s *state) apply(e Entry, index, term uint64, proposed, wanted bool, from authorCursor, replies []kv.Reply) ([]kv.Reply, bool) {
 	s.term = term
-	s.events.wanted = wanted
+	s.events.wanted = proposed
 	if e.Kind == Barrier || e.Kind == Raise {
 		return replies, false
 	}
 	if s.live != nil {
-		s.live.BeginEntry(wanted)
+		s.live.BeginEntry(proposed)
 		defer s.live.EndEntry()
 	}
 	due, any := s.store.NextDeadline()
@@ -97,9 +97,11 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 	}
 	s.budget = newBudget(e.Limit)
 	s.sessions.end(s.store.Clock(), index, s.migrates, s.sessionEnds)
-	changed = any && due <= s.store.Clock()
+	changed := any && due <= s.store.Clock()
 
-	blocked := false // see locks.go
+	// The client of a command that is refused for now will send it again, and its later commands must not pass it. They may be
+	// anywhere in the rest of the entry, so all that is refused too.
+	var blocked kv.ReplyError
 	err := s.prefetch.each(e.Payload, agreed.LoggedArgs(s.level), s.store.PrefetchForWrite, func(args [][]byte) {
 		var r kv.Reply
 		s.exec.BeginCommand(args)
@@ -111,11 +113,16 @@ func (s *state) apply(e Entry, index, term uint64, wanted bool, from authorCurso
 			r = s.admin(args)
 		case e.Kind == TwoPhase:
 			r = s.twoPhase(args)
-		case s.locks != nil && (blocked || s.locks.blocksCommand(args)):
-			r, blocked = kv.ErrLocked.Reply(), true
+		case blocked != "":
+			r = blocked.Reply()
+		case s.locks != nil && s.locks.blocksCommand(args):
+			r, blocked = kv.ErrLocked.Reply(), kv.ErrLocked
 		default:
 			s.budget.next()
 			r = s.command(args, wanted)
+			if r.Kind == kv.Error && kv.ReplyError(r.Str) == kv.ErrUnserved && s.level >= agreed.PipelineOrderLevel {
+				blocked = kv.ErrUnserved
+			}
 		}
 		changed = true
 		if wanted {
@@ -171,7 +178,7 @@ func (s *state) command(args [][]byte, wanted bool) kv.Reply {
 		return command.UnknownCommand(args).Reply()
 	}
 	if !wanted && !spec.Write() {
-		return kv.Reply{}
+		return s.refusal(spec, args) // it may concern the rest of the entry
 	}
 	return s.run(spec, args)
 }
@@ -191,6 +198,17 @@ func (s *state) undivided() bool {
 
 // run checks and executes one data command.
 func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
+	if r := s.refusal(spec, args); r.Kind == kv.Error {
+		return r
+	}
+	if s.live != nil {
+		s.live.BeginCommand(spec, args, s.by)
+	}
+	return s.execute(spec, args)
+}
+
+// refusal returns an error if a data command has the wrong number of arguments, or keys that the group cannot serve.
+func (s *state) refusal(spec *command.Spec, args [][]byte) kv.Reply {
 	if err := spec.CheckArity(len(args)); err != nil {
 		return kv.ErrorReply(err.Error())
 	}
@@ -203,10 +221,7 @@ func (s *state) run(spec *command.Spec, args [][]byte) kv.Reply {
 			return kv.ErrUnserved.Reply()
 		}
 	}
-	if s.live != nil {
-		s.live.BeginCommand(spec, args, s.by)
-	}
-	return s.execute(spec, args)
+	return kv.Reply{}
 }
 
 // missesSlotsOfFlush reports whether a command is a database.Flush that names other slots than the group serves.

@@ -14,9 +14,9 @@ type steadyRaft struct {
 	took time.Duration
 }
 
-func (s steadyRaft) send(batch []*Proposal) inflightBatch {
+func (s steadyRaft) send(term uint64, batch []*Proposal) inflightBatch {
 	time.AfterFunc(s.took, func() { s.release <- nil })
-	return s.raftStub.send(batch)
+	return s.raftStub.send(term, batch)
 }
 
 // A node answers its clients one after the other, so the last of many busy ones is back only after milliseconds.

@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/replication/archive"
+	"raftkv/kv/replication/forward"
 	"raftkv/kv/replication/fsm"
 	"raftkv/kv/replication/raftlog"
 	"raftkv/kv/replication/transport"
@@ -53,7 +54,9 @@ type Config struct {
 	Timing  Timing
 
 	Transport *transport.Group
-	Log       raftlog.Options // Dir is filled in
+	// Sender numbers the forwarded requests; nil: the replica has its own.
+	Sender *forward.Sender
+	Log    raftlog.Options // Dir is filled in
 	// Snapshots is where snapshots are kept. Nil: in Dir.
 	Snapshots SnapshotStore
 

@@ -55,6 +55,9 @@ type Proposal struct {
 
 	within      uint64        // only the leader of this term may execute it; 0: any
 	forwardedBy uint64        // the node that has passed it on, as forward.Request.Sender; 0: none
+	origin      fsm.Origin    // its request, if the sender has asked for tags
+	first       int           // then: the number of its first command in that request
+	tags        []byte        // for a decision: the encoded tags of its entry
 	onlyFrees   bool          // for kind fsm.TwoPhase: it adds no data
 	stepClass   raftlog.Class // for kind fsm.TwoPhase, if it ends a transaction or prepares a flush
 	transaction fsm.TxID      // for kind fsm.TwoPhase: the one that it prepares, decides or resolves, for the trace
@@ -93,6 +96,7 @@ func (p *Proposal) Reset() {
 	p.Replies, p.Weight = p.Replies[:0], 0
 	p.within, p.forwardedBy, p.term, p.index, p.failure, p.Finished, p.Needed, p.Author = 0, 0, 0, 0, "", nil, false, nil
 	p.Valid, p.Worker, p.onlyFrees, p.stepClass, p.transaction, p.step = nil, false, false, raftlog.Write, fsm.TxID{}, nil
+	p.origin, p.first, p.tags = fsm.Origin{}, 0, nil
 }
 
 // Add appends one command, given as a RESP array. It must not change before Reset.

@@ -31,7 +31,7 @@ func newStub() *raftStub {
 	return &raftStub{arrived: make(chan struct{}, 1000), release: make(chan error, 1000)}
 }
 
-func (s *raftStub) send(batch []*Proposal) inflightBatch {
+func (s *raftStub) send(_ uint64, batch []*Proposal) inflightBatch {
 	entry, _ := encodeEntry(fsm.Entry{Kind: kindOf(batch), Clock: 1}, batch)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,12 +24,12 @@ type losingSink struct {
 	loses bool
 }
 
-func (s *losingSink) send(batch []*Proposal) inflightBatch {
+func (s *losingSink) send(term uint64, batch []*Proposal) inflightBatch {
 	if s.loses {
 		return inflightBatch{outcome: func() (any, error) { return nil, raft.ErrLeadershipLost }, ended: func(any, error) {}}
 	}
 	s.loses = slices.ContainsFunc(batch, func(p *Proposal) bool { return bytes.Contains(p.Commands, []byte("value")) })
-	return s.proposalSink.send(batch)
+	return s.proposalSink.send(term, batch)
 }
 
 // A read that cannot wait for a key to expire was not done, and says so: nothing about it is

@@ -60,7 +60,7 @@ func (c *spaceCheck) refusal(p *Proposal) kv.ReplyError {
 	if c.failed {
 		return kv.ErrClosing
 	}
-	class, bytes := raftlog.Write, c.pending+uint64(len(p.Commands))
+	class, bytes := raftlog.Write, c.pending+uint64(len(p.Commands)+len(p.tags))
 	if c.quorum != transport.HasRoom || !c.own.Fits(class, bytes) {
 		class = p.class()
 	}

@@ -14,7 +14,7 @@ import (
 // Summary names the commands of an entry with their counts, such as "200 COPY, 1 SET". It shows
 // no keys or values, so it may go into a log.
 func Summary(log *raft.Log) string {
-	entry, err := fsm.DecodeEntry(log.Data)
+	entry, err := fsm.DecodeLog(log)
 	switch {
 	case log.Type != raft.LogCommand || err != nil:
 		return "no commands"

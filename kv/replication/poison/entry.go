@@ -29,7 +29,7 @@ type ID struct {
 
 // IDOf returns the ID of an entry of a group.
 func IDOf(group uint32, log *raft.Log) ID {
-	return ID{group, log.Index, crc32.ChecksumIEEE(log.Data)}
+	return ID{group, log.Index, crc32.ChecksumIEEE(fsm.WithTerm(log.Data, 0))}
 }
 
 func (id ID) String() string { return fmt.Sprintf("%d:%d:%08x", id.Group, id.Index, id.Checksum) }
@@ -51,14 +51,14 @@ func ParseID(text string) (ID, error) {
 // Skippable reports whether an entry holds clients' commands. All other entries change members,
 // slots or the feature level, and other groups depend on them.
 func Skippable(log *raft.Log) bool {
-	entry, err := fsm.DecodeEntry(log.Data)
+	entry, err := fsm.DecodeLog(log)
 	return log.Type == raft.LogCommand && err == nil && entry.Kind == fsm.Commands
 }
 
 // Placeholder returns the data that replaces a skippable entry. Its payload names the replaced entry, in a command that no
 // release executes, and has the entry's RestoreDrops.
 func Placeholder(group uint32, log *raft.Log) []byte {
-	entry, _ := fsm.DecodeEntry(log.Data) // Skippable has decoded it
+	entry, _ := fsm.DecodeLog(log) // Skippable has decoded it
 	kind, drops := fsm.Barrier, RestoreDrops(log)
 	if len(drops) > 0 {
 		kind = fsm.Commands
@@ -69,7 +69,7 @@ func Placeholder(group uint32, log *raft.Log) []byte {
 // RestoreDrops returns commands that drop the keys of a restore which an entry makes visible. Without them the next
 // leader would finish the restore, and commit the same entry again.
 func RestoreDrops(log *raft.Log) (commands []byte) {
-	entry, _ := fsm.DecodeEntry(log.Data)
+	entry, _ := fsm.DecodeLog(log)
 	_ = fsm.EachCommand(entry.Payload, func(args [][]byte) { // a malformed rest is not executed either
 		if len(args) == 4 && command.Is(args[0], "raftkv.show") && (command.Is(args[3], "skip") || command.Is(args[3], "replace")) {
 			commands = resp.AppendCommand(commands, args[0], args[1], args[2], []byte("drop"))
@@ -80,7 +80,7 @@ func RestoreDrops(log *raft.Log) (commands []byte) {
 
 // IsPlaceholder reports whether log has replaced the entry id.
 func IsPlaceholder(id ID, log *raft.Log) bool {
-	entry, err := fsm.DecodeEntry(log.Data)
+	entry, err := fsm.DecodeLog(log)
 	return err == nil && bytes.HasPrefix(entry.Payload, placeholderPayload(id))
 }
 

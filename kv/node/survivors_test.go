@@ -1,0 +1,200 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"raftkv/kv"
+	"raftkv/kv/frontend/txn"
+	"raftkv/shard"
+)
+
+// A pipeline is sent again and again. # stands for the number of the round, and @ for a name of the client. So the wanted reply to
+// its last command shows that each round has run exactly once. {a}, {b} and {c} are in three groups.
+var survivorPipelines = map[string][2]string{
+	"INCR":            {"INCR {a}@", ":#"},
+	"pipeline":        {"SET {b}@x #; GET {b}@x; RPUSH {b}@ #", ":#"},
+	"MULTI":           {"MULTI; INCR {c}@; INCR {c}@x; EXEC", "*2 :# :#"},
+	"WATCH":           {"WATCH {a}@; MULTI; INCR {a}@; EXEC", "*1 :#"},
+	"script":          {"EVAL|return redis.call('incr', KEYS[1])|1|{b}@", ":#"},
+	"session":         {"RAFTKV.ONCE {c}@ @ # INCR {c}@", ":#"},
+	"queue":           {"LPUSH {a}@ x; BRPOP {a}@ 1; EXISTS {a}@", ":0"},
+	"stream":          {"XADD {c}@ * f v; XLEN {c}@", ":#"},
+	"MULTI across":    {"MULTI; INCR {a}@; INCR {b}@; EXEC", "*2 :# :#"},
+	"script across":   {"EVAL|redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])|2|{b}@|{c}@", ":#"},
+	"pipeline across": {"INCR {a}@; INCR {b}@; INCR {c}@; INCR {a}@x; INCR {b}@x", ":#"},
+	"queue across":    {"LPUSH {c}@ x; BRPOP {a}@ {b}@ {c}@ 1; EXISTS {c}@", ":0"},
+	"MSET":            {"MSET {a}@ # {b}@ #; INCRBY {b}@ 0", ":#"},
+	"reads":           {"MGET {a}@ {b}@; DBSIZE; SCAN 0; KEYS none; RANDOMKEY; EXISTS {c}@", ":0"},
+	"FLUSHDB":         {"SELECT 3; SET @ 1; FLUSHDB; EXISTS @", ":0"},
+	"SCRIPT LOAD":     {"SCRIPT|LOAD|return '@#'; PING", "+PONG"},
+}
+
+// survivors runs all these pipelines, and writes by HTTP, at some nodes.
+func (c failoverCluster) survivors(name string, at []*Node, during func()) {
+	var clients sync.WaitGroup
+	end := make(chan struct{})
+	loop := func(round func(n string) bool) {
+		clients.Go(func() {
+			for n := 1; round(strconv.Itoa(n)); n++ {
+				select {
+				case <-end:
+					return
+				case <-time.After(5 * time.Millisecond):
+				}
+			}
+		})
+	}
+	for _, n := range at {
+		for kind, p := range survivorPipelines {
+			conn, own := c.client(n), name+n.ID()+strings.ReplaceAll(kind, " ", "")
+			loop(func(round string) bool {
+				fill := strings.NewReplacer("#", round, "@", own)
+				got := conn.pipeline(strings.Split(fill.Replace(p[0]), "; ")...)
+				ok := got[len(got)-1] == fill.Replace(p[1]) && !slices.ContainsFunc(got, func(r string) bool { return r[0] == '-' || r == "*-1" })
+				if !ok {
+					c.t.Errorf("%s at %s, round %s: %q", kind, n.ID(), round, got)
+				}
+				return ok
+			})
+		}
+		loop(func(round string) bool {
+			status, text := requestKey(c.t.Context(), n, http.MethodPut, round)
+			if status >= 300 || status == 0 {
+				c.t.Errorf("HTTP at %s: %d %s", n.ID(), status, text)
+			}
+			return status == http.StatusOK || status == http.StatusNoContent
+		})
+	}
+	during()
+	close(end)
+	clients.Wait()
+}
+
+func TestFailoverGivesSurvivorsNoError(t *testing.T) {
+	for name, fault := range map[string]func(failoverCluster, *Node){
+		"kill":      func(c failoverCluster, n *Node) { c.links.close(n.config.Peer, true) },
+		"isolation": func(c failoverCluster, n *Node) { c.fault("isolate " + n.ID()) },
+		"resets": func(c failoverCluster, n *Node) { // it stays the leader, so only fences end the waits
+			for range 3 {
+				c.links.close(n.config.Peer, false)
+				time.Sleep(300 * time.Millisecond)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				c := startFailoverCluster(t, 3, 3)
+				for round, led := range [][]uint32{{0, 1, 2, 3}, {0}, {1, 3}} {
+					for id := range uint32(4) {
+						c.lead(map[bool]string{true: "n3", false: "n2"}[slices.Contains(led, id)], id)
+					}
+					c.fault("delay 4ms")
+					c.survivors(fmt.Sprint("r", round), []*Node{c.all["n1"], c.all["n2"]}, func() {
+						rest(100 * time.Millisecond)
+						fault(c, c.all["n3"])
+						time.Sleep(1200 * time.Millisecond)
+					})
+					c.heal()
+					c.until(c.client(c.all["n3"]), "MSET a 1 b 1 c 1")
+				}
+			})
+		})
+	}
+}
+
+// isolateCoordinatorAt isolates n3, the coordinator, when its next transaction reaches a phase.
+func (s *sharded) isolateCoordinatorAt(phase txn.Phase) {
+	s.lead("n3", shard.Controller)
+	s.onPhase.Store(new(func(_ string, p txn.Phase) {
+		if p == phase {
+			s.onPhase.Store(nil)
+			s.fault("isolate n3")
+		}
+	}))
+}
+
+func TestScriptAcrossGroupsPublishesOnceAtAFailover(t *testing.T) {
+	for _, phase := range []txn.Phase{txn.BeforeDecision, txn.AfterDecision} {
+		t.Run(fmt.Sprint(phase), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				s := newSharded(t, 3)
+				c, subscriber := s.dial(s.list[0]), s.dial(s.list[0])
+				subscriber.do("SUBSCRIBE news")
+				s.isolateCoordinatorAt(phase)
+				c.want("EVAL|redis.call('publish', 'news', redis.call('incr', 'a')) return redis.call('incr', 'b')|2|a|b", ":1")
+				c.want("MGET a b", "*2 $1 1 $1 1")
+				c.do("PUBLISH news end")
+				for _, want := range []string{"1", "end"} {
+					if m, err := subscriber.Receive(); err != nil || string(m.Elems[2].Str) != want {
+						t.Fatalf("got %s, %v; want the message %s", showReply(m), err, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestReplyBeyondTheLimitOfADecisionIsUncertain(t *testing.T) {
+	for size, logged := range map[int]bool{txn.MaxLoggedResponse - 100: true, txn.MaxLoggedResponse: false} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				s := newSharded(t, 3)
+				c := s.dial(s.list[0])
+				s.isolateCoordinatorAt(txn.AfterDecision)
+				r, err := c.Do("EVAL", "redis.call('incr', 'a') redis.call('incr', 'b') return string.rep('x', ARGV[1])", "2", "a", "b", fmt.Sprint(size))
+				if err != nil || logged && len(r.Str) != size || !logged && !kv.ReplyError(r.Str).Uncertain() {
+					t.Errorf("got %.100s, %v", r.Str, err)
+				}
+				c.want("MGET a b", "*2 $1 1 $1 1")
+			})
+		})
+	}
+}
+
+// The slot of data moves back and forth, and is in the group of ready half of the time.
+func TestPipelineKeepsItsOrderWhileASlotMoves(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startFailoverCluster(t, 3, 2)
+		c.fault("delay 1ms")
+		var clients sync.WaitGroup
+		end := make(chan struct{})
+		loop := func(n *Node, round func(at client, i int)) {
+			at := c.client(n)
+			clients.Go(func() {
+				for i := 1; !t.Failed(); i++ {
+					select {
+					case <-end:
+						return
+					case <-time.After(time.Millisecond):
+						round(at, i)
+					}
+				}
+			})
+		}
+		for id, n := range c.all {
+			data, ready := "{a}"+id, "{b}"+id
+			loop(n, func(at client, i int) {
+				at.pipeline(fmt.Sprint("SET ", data, " ", 1e6+i), fmt.Sprint("SET ", ready, " ", 1e6+i))
+			})
+			loop(n, func(at client, _ int) {
+				if got := at.pipeline("GET "+ready, "GET "+data); got[0] > got[1] {
+					t.Errorf("at %s, ready and data are %q", id, got)
+				}
+			})
+		}
+		for i := range 12 {
+			slot := shard.Slot([]byte([]string{"a", "a", "b"}[i%3]))
+			c.order("POST", "/v1/migrations", fmt.Sprintf(`{"slots":[[%d,%d]],"to":%d}`, slot, slot, 3-c.all["n1"].routes.Owner(slot)))
+			c.migrationsEnd("n1")
+		}
+		close(end)
+		clients.Wait()
+	})
+}

@@ -1,0 +1,91 @@
+package forward
+
+import (
+	"context"
+	"time"
+
+	"raftkv/kv/replication/fsm"
+)
+
+// If the leader's response is lost, or is UNCERTAIN, the sender takes the outcome from its own replica (fsm/expect.go). The outcome is
+// known once that replica has applied one of these:
+//
+//   - all commands of the request;
+//   - an entry of a later term;
+//   - a fence: an entry that the leader has proposed after it learned that the request was given up. That ends the wait if only a
+//     connection has broken.
+
+const (
+	// outcomeTimeout bounds the wait. It exceeds several elections.
+	outcomeTimeout = 5 * time.Second
+	// fenceInterval is the pause before each attempt to send a fence, and fenceTimeout bounds the attempt.
+	fenceInterval, fenceTimeout = 25 * time.Millisecond, time.Second
+)
+
+// Tracked is a request whose outcome can be taken from the log.
+type Tracked struct {
+	follower  *Follower
+	term, seq uint64
+	expected  *fsm.Expectation
+	ctx       context.Context
+	cancel    context.CancelFunc
+}
+
+// Track must be called before a request that asks for tags is sent to the leader of term, and Close afterwards. seq is the request's
+// number at the replica's Sender. The call should use the returned context, which ends when waiting for the response is useless.
+func (f *Follower) Track(ctx context.Context, term, seq uint64, commands int) (context.Context, *Tracked) {
+	ctx, cancel := context.WithCancel(ctx)
+	expected := f.replica.State().Expect(fsm.Origin{Sender: f.sender.ID, Seq: seq}, term, commands, cancel)
+	return ctx, &Tracked{follower: f, term: term, seq: seq, expected: expected, ctx: ctx, cancel: cancel}
+}
+
+// Close ends the tracking.
+func (t *Tracked) Close() {
+	t.expected.Forget()
+	t.cancel()
+}
+
+// Await returns the outcome, or nil if that stays unknown. It gives up early if this node is cut off or closes.
+func (t *Tracked) Await() *fsm.Outcome {
+	f, until := t.follower, time.Now().Add(outcomeTimeout)
+	for {
+		select {
+		case <-t.expected.Done():
+		case <-t.ctx.Done():
+		case <-time.After(fenceInterval):
+			if t.fence() {
+				t.expected.End()
+			} else if time.Now().Before(until) && !f.isClosed() && !f.replica.Isolated() {
+				continue
+			}
+		}
+		return t.expected.Outcome()
+	}
+}
+
+// fence gives the request up, and reports whether the replica has applied all entries that can have a part of it.
+func (t *Tracked) fence() bool {
+	f := t.follower
+	if f.replica.CurrentTerm() != t.term { // only an entry of the later term can tell
+		return false
+	}
+	f.giveUp(t.seq)
+	ctx, cancel := context.WithTimeout(t.ctx, fenceTimeout)
+	defer cancel()
+	response, err := f.call(ctx, t.term, CallFence, f.sender.request(t.term, nil).Encode(f.replica.ID()))
+	if err != nil {
+		return false
+	}
+	result, err := DecodeResponse(response, 0)
+	if err != nil {
+		return false
+	}
+	f.replica.AwaitApplied(result.Index)
+	return f.replica.State().Applied() >= result.Index
+}
+
+func (f *Follower) isClosed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.closed
+}
