@@ -18,6 +18,7 @@ import (
 	"raftkv/kv/platform/nettest"
 	"raftkv/kv/platform/timing"
 	"raftkv/kv/redis/resp"
+	forwarding "raftkv/kv/replication/forward"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
 	"raftkv/tests/cluster"
@@ -96,6 +97,23 @@ func testLateForwardedWritesAreRefused(t *testing.T) {
 	}
 	if got := c.do(n, "GET", "k"); got != "coordinated" {
 		t.Errorf("after a late request to the coordinator the value is %q", got)
+	}
+
+	// A node that has gained or lost its replica fences off the requests of its other path.
+	propose := func(seq, since uint64, value string) {
+		set := []byte(command("SET", "k", value))
+		r := forwarding.Request{Term: term, Sender: 7, Seq: seq, Since: since, Proposals: []forwarding.Proposal{{Commands: set, Ends: []int{len(set)}}}}
+		_, _ = n.serveCall(t.Context(), forwarding.CallProposeTagged, r.Encode(1)) // the value tells
+	}
+	propose(5, 5, "forwarded")
+	forward(header(term, 7, 4, calls.Proxy), plain+command("SET", "k", "old"))
+	if got := c.do(n, "GET", "k"); got != "forwarded" {
+		t.Errorf("after a late proxied request the value is %q", got)
+	}
+	forward(header(term, 7, 7, calls.Proxy), plain+command("SET", "k", "proxied"))
+	propose(6, 5, "old")
+	if got := c.do(n, "GET", "k"); got != "proxied" {
+		t.Errorf("after a late forwarded request the value is %q", got)
 	}
 
 	forward(header(term, 8, 0, calls.Proxy), plain+command("SET", "k", "other"))

@@ -1,7 +1,10 @@
 package node
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strconv"
@@ -12,6 +15,7 @@ import (
 
 	"raftkv/kv"
 	"raftkv/kv/frontend/txn"
+	"raftkv/kv/replication/transport"
 	"raftkv/shard"
 )
 
@@ -196,5 +200,47 @@ func TestPipelineKeepsItsOrderWhileASlotMoves(t *testing.T) {
 		}
 		close(end)
 		clients.Wait()
+	})
+}
+
+// stallingNetwork holds up a connection for 8 s when it carries the word "stalled".
+type stallingNetwork struct{ transport.Network }
+
+type stallingConn struct{ net.Conn }
+
+func (n stallingNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	nc, err := n.Network.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	return stallingConn{nc}, nil
+}
+
+func (c stallingConn) Write(b []byte) (int, error) {
+	if bytes.Contains(b, []byte("stalled")) {
+		time.Sleep(8 * time.Second)
+	}
+	return c.Conn.Write(b)
+}
+
+// The write is still on its way to the leader when its client gets UNCERTAIN. The script proposes nothing.
+func TestUncertainWritePrecedesAScriptThatChangesNothing(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newShardedOn(t, 3, 3, func(config *Config) {
+			if config.ID == "n2" {
+				config.Network = stallingNetwork{config.Network}
+			}
+		})
+		s.lead("n1", s.groupOf("a"))
+		c := s.dial(s.list[1])
+		c.want("SET a first", "+OK")
+		c.wantPrefix("SET a stalled", "-UNCERTAIN")
+		seen := "-"
+		for seen[0] == '-' {
+			time.Sleep(100 * time.Millisecond)
+			seen = c.do("EVAL|return redis.call('get', KEYS[1])|1|a")
+		}
+		time.Sleep(5 * time.Second)
+		c.want("GET a", seen)
 	})
 }

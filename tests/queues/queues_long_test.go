@@ -59,6 +59,43 @@ func TestWorkersWhileLeadersDie(t *testing.T) {
 	c.Eventually("all jobs", func() error { return finished(apps, last, deaths) })
 }
 
+// Libraries with their default settings notice nothing if their own node survives.
+func TestWorkersAtASurvivingNode(t *testing.T) {
+	const deaths = 15
+	t.Setenv("DEFAULT_SETTINGS", "1")
+	c := cluster.Start(t, cluster.Options{Standalone: true, Groups: 3})
+	cluster.RunWithRetries(t, "balance", "off", "--data", c.Dir())
+	_, port, _ := strings.Cut(c.At("n1").Standalone, ":")
+	apps := start(t, port)
+	c.Eventually("a delayed job of each library", func() error { return finished(apps, make([]int, len(apps)), 0) })
+	for i := range deaths {
+		victim := c.IDs()[1+i%2]
+		for group := range 4 {
+			cluster.RunWithRetries(t, "leader", "move", "--group", fmt.Sprint(group), "--to", victim, "--data", c.Dir())
+		}
+		time.Sleep(time.Second)
+		if err := c.Kill(victim); err != nil {
+			t.Fatal(err)
+		}
+		c.Leader(victim)
+		c.StartAll()
+	}
+	var last []int
+	for _, a := range apps {
+		last = append(last, a.newest())
+	}
+	defer report(t, apps, last, deaths)
+	c.Eventually("all jobs", func() error { return finished(apps, last, 0) })
+	for i, a := range apps {
+		twice := a.tally(last[i]).twice
+		a.mu.Lock()
+		if twice > 0 || a.failed > 0 || a.restarts > 0 {
+			t.Errorf("%s: %d jobs were done twice, %d pushes have failed, %d processes have ended", a.name, twice, a.failed, a.restarts)
+		}
+		a.mu.Unlock()
+	}
+}
+
 // start starts the applications behind one port. In a divided cluster all use database 0, because each other one lies in
 // a single group.
 func start(t *testing.T, port string) (apps []*application) {

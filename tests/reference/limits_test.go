@@ -13,6 +13,7 @@ import (
 	"raftkv/kv/frontend/pubsub"
 	"raftkv/kv/frontend/redisserver"
 	"raftkv/kv/frontend/tracking"
+	"raftkv/kv/frontend/txn"
 	"raftkv/kv/node"
 	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/execute"
@@ -90,8 +91,9 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{
 			commands, "the reply to a write that a node passes on to the leader; without a replica, the replies to a pipeline",
 			fmt.Sprintf("%s; %s for all its clients at a time", size(forward.MaxReplyBytes), size(forward.MaxBatchReplyBytes)),
-			"", "the reply is lost: `-UNCERTAIN`",
+			"", "without a replica, the reply is lost: `-UNCERTAIN`",
 		},
+		[]string{commands, "the reply to a write across groups, if the coordinator fails", size(txn.MaxLoggedResponse), "", "it is lost: `-UNCERTAIN`"},
 		[]string{commands, "memory for the replies of a transaction on large values", size(limits.MaxReplyMemory) + ", or that of the largest reply", "`--max-memory`", "it is undone"},
 		[]string{
 			scripts, "time", fmt.Sprintf("%s, and %d µs for each key that it uses", duration(script.MaxTime), script.TimePerKey.Microseconds()),

@@ -8,7 +8,8 @@ import (
 )
 
 // levelNineSample is levelEightSample after an upgrade, killed before a snapshot. Its log has atomic flushes of the databases 5 and 6,
-// and an entry of version 3 from a moment at which all clocks had jumped 8 hours ahead.
+// and an entry of version 3 from a moment at which all clocks had jumped 8 hours ahead. Its last entries have version 4, with the tags of
+// forwarded writes and of decisions.
 const levelNineSample = "level-9-wal.tar.gz"
 
 func wantLevelNine(t *testing.T) {
@@ -19,7 +20,7 @@ func wantLevelNine(t *testing.T) {
 	}
 	defer conn.Close()
 	for _, x := range [][2]string{
-		{"EXPIRETIME latest", "2799244228"},
+		{"EXPIRETIME latest", "2799244228"}, {"MGET {a}tagged {b}tagged {c}tagged", "[3 3 3]"},
 		{"SELECT 5", "OK"}, {"KEYS *", "[kept]"},
 		{"SELECT 6", "OK"}, {"KEYS *", "[kept]"},
 	} {

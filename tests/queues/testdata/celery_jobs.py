@@ -5,12 +5,13 @@ from celery import Celery
 
 role, port, db = sys.argv[1:]
 app = Celery("jobs", broker=f"redis://127.0.0.1:{port}/{db}")
-app.conf.update(
-    task_acks_late=True,
-    broker_transport_options={"visibility_timeout": 30},
-    broker_connection_max_retries=None,
-    broker_channel_error_retry=True,  # from Celery 5.3 on; otherwise -UNCERTAIN ends the worker
-)
+if not os.environ.get("DEFAULT_SETTINGS"):
+    app.conf.update(
+        task_acks_late=True,
+        broker_transport_options={"visibility_timeout": 30},
+        broker_connection_max_retries=None,
+        broker_channel_error_retry=True,  # from Celery 5.3 on; otherwise -UNCERTAIN ends the worker
+    )
 
 
 @app.task(name="job")
