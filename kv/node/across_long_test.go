@@ -284,9 +284,10 @@ func testNoCommandPassesAnUnfencedTransaction(t *testing.T, next string) {
 	if r, err := c.Receive(); err != nil || !kv.ReplyError(r.Str).Uncertain() {
 		t.Fatalf("MSET: %s, %v", showReply(r), err)
 	}
-	if r, err := c.Receive(); err != nil || !strings.HasPrefix(string(r.Str), "CLUSTERDOWN an earlier write") {
+	if r, err := c.Receive(); err != nil || r.Kind != kv.Error { // it may have shared the transaction
 		t.Errorf("%s: %s, %v", next, showReply(r), err)
 	}
+	c.wantPrefix(next, "-CLUSTERDOWN an earlier write")
 	c.want("GET {b}kept", "$1 1")
 	other.want("EXISTS {b}kept {b}from", ":2")
 	if other.do("GET b") == "$1 2" {

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"raftkv/kv"
-	"raftkv/kv/frontend/txn"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
 )
@@ -108,55 +106,6 @@ func TestFailoverGivesSurvivorsNoError(t *testing.T) {
 					c.heal()
 					c.until(c.client(c.all["n3"]), "MSET a 1 b 1 c 1")
 				}
-			})
-		})
-	}
-}
-
-// isolateCoordinatorAt isolates n3, the coordinator, when its next transaction reaches a phase.
-func (s *sharded) isolateCoordinatorAt(phase txn.Phase) {
-	s.lead("n3", shard.Controller)
-	s.onPhase.Store(new(func(_ string, p txn.Phase) {
-		if p == phase {
-			s.onPhase.Store(nil)
-			s.fault("isolate n3")
-		}
-	}))
-}
-
-func TestScriptAcrossGroupsPublishesOnceAtAFailover(t *testing.T) {
-	for _, phase := range []txn.Phase{txn.BeforeDecision, txn.AfterDecision} {
-		t.Run(fmt.Sprint(phase), func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T) {
-				s := newSharded(t, 3)
-				c, subscriber := s.dial(s.list[0]), s.dial(s.list[0])
-				subscriber.do("SUBSCRIBE news")
-				s.isolateCoordinatorAt(phase)
-				c.want("EVAL|redis.call('publish', 'news', redis.call('incr', 'a')) return redis.call('incr', 'b')|2|a|b", ":1")
-				c.want("MGET a b", "*2 $1 1 $1 1")
-				c.do("PUBLISH news end")
-				for _, want := range []string{"1", "end"} {
-					if m, err := subscriber.Receive(); err != nil || string(m.Elems[2].Str) != want {
-						t.Fatalf("got %s, %v; want the message %s", showReply(m), err, want)
-					}
-				}
-			})
-		})
-	}
-}
-
-func TestReplyBeyondTheLimitOfADecisionIsUncertain(t *testing.T) {
-	for size, logged := range map[int]bool{txn.MaxLoggedResponse - 100: true, txn.MaxLoggedResponse: false} {
-		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T) {
-				s := newSharded(t, 3)
-				c := s.dial(s.list[0])
-				s.isolateCoordinatorAt(txn.AfterDecision)
-				r, err := c.Do("EVAL", "redis.call('incr', 'a') redis.call('incr', 'b') return string.rep('x', ARGV[1])", "2", "a", "b", fmt.Sprint(size))
-				if err != nil || logged && len(r.Str) != size || !logged && !kv.ReplyError(r.Str).Uncertain() {
-					t.Errorf("got %.100s, %v", r.Str, err)
-				}
-				c.want("MGET a b", "*2 $1 1 $1 1")
 			})
 		})
 	}

@@ -210,7 +210,11 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 		r = deliver(func() kv.Reply { return read(keys, c.jobOf(t, false)) })
 	}
 	if r.Kind == kv.Error && kv.ReplyError(r.Str) == txn.ErrTooManyConflicts {
-		if err := c.fenceEarlierWrites(keys); err != "" {
+		used := keys
+		if slices.ContainsFunc(t.queue, mayUseOtherKeys) {
+			used = nil
+		}
+		if err := c.fenceEarlierWrites(used); err != "" {
 			return err.Reply()
 		}
 		r = deliver(func() kv.Reply { return c.coordinate(t, keys) })
@@ -223,6 +227,9 @@ func (c *conn) executeAcross(t *transaction, keys [][]byte) kv.Reply {
 	}
 	return r
 }
+
+// mayUseOtherKeys reports whether a command may use keys that it does not name.
+func mayUseOtherKeys(q *queued) bool { return q.Spec.Scripts() || len(q.Spec.Patterns(q.Args)) > 0 }
 
 // readsOnlyValues reports whether the transaction qualifies for txn.Runner.ReadValuesAcross.
 func (t *transaction) readsOnlyValues() bool {

@@ -38,7 +38,7 @@ func (t *turn) addPop(cmd command.Parsed, raw []byte) bool {
 	}
 	// A pop that reaches the leader after a partition has healed loses its element. A move does not, so a hint is enough for it.
 	needsIndex := !g.Serving() && (!cmd.Spec.Moves() || !g.InSync())
-	if needsIndex && c.inline || s.admit(cmd) != "" || tooEarly(g, cmd, true) != "" || s.txns.Locked(cmd) {
+	if c.unfenced || needsIndex && c.inline || s.admit(cmd) != "" || tooEarly(g, cmd, true) != "" || s.txns.Locked(cmd) {
 		return false
 	}
 	ready := s.readyPops.of(cmd.Slot)

@@ -289,6 +289,9 @@ func (t *turn) nextProposal(r *run) (part *group.Proposal, end int) {
 		if s.run != r || s.read && (severalSlots || limits.Long(cmd)) || i > t.next && t.lockedKeys(i) != nil {
 			return false
 		}
+		if t.conn.unfenced && s.mayWrite() { // the segment has begun with a read
+			return false
+		}
 		before, behindJobs := cost, s.tx != nil && s.tx.behindJobs
 		if t.hasJobs && r.remote == nil {
 			if !caughtUp && (behindJobs || s.tx == nil && limits.DependsOnState(r.group, cmd)) {

@@ -266,6 +266,9 @@ func (t *turn) again(s *step) kv.Reply {
 	execute := func(g routing.Group) kv.Reply { return t.conn.readOne(server.ctx, g, cmd) }
 	if !s.read {
 		execute = func(g routing.Group) kv.Reply {
+			if g == s.run.group && !t.conn.unfenced {
+				return t.proposeRefused()
+			}
 			if err := tooEarly(g, cmd, s.spec.Write()); err != "" { // not yet checked for a proxied command
 				return err.Reply()
 			}
@@ -277,6 +280,31 @@ func (t *turn) again(s *step) kv.Reply {
 	})
 }
 
+// proposeRefused proposes the next step again, together with those behind it that its group has refused too: one entry for each would
+// make a long pipeline take seconds. It returns the reply of the first, and stores the others.
+func (t *turn) proposeRefused() kv.Reply {
+	first, p := &t.steps[t.next], group.NewProposal()
+	r, repeated := first.run, []*step{first}
+	p.Weight, p.Author = r.proposal.Weight, r.proposal.Author
+	p.Add(first.raw())
+	for i := t.next + 1; i < len(t.steps) && len(p.Commands) < maxTurnBytes; i++ {
+		s := &t.steps[i]
+		if s.run != r || s.read || s.own != nil || s.at >= len(r.proposal.Replies) || !routing.Retryable(s.reply()) ||
+			t.conn.node.Route(s.slot).Group != r.group {
+			break
+		}
+		p.Add(s.raw())
+		repeated = append(repeated, s)
+	}
+	r.group.Propose(p)
+	p.Wait()
+	for i, s := range repeated {
+		*s.reply() = p.Replies[i]
+	}
+	routing.CountWrite(r.group, first.slot, len(first.raw()), &p.Replies[0]) // answer counts the others
+	return p.Replies[0]
+}
+
 // retry returns the result of execute, or the refusal if the turn's retries have failed for routing.HandoverTimeout.
 func (t *turn) retry(refusal kv.Reply, execute func() kv.Reply) kv.Reply {
 	if now := time.Now(); t.until.IsZero() {
@@ -284,8 +312,10 @@ func (t *turn) retry(refusal kv.Reply, execute func() kv.Reply) kv.Reply {
 	} else if now.After(t.until) { // a pipeline may have thousands
 		return refusal
 	}
-	if err := t.conn.fenceCoordinator(); err != "" {
-		return err.Reply()
+	if t.steps[t.next].mayWrite() {
+		if err := t.conn.fenceCoordinator(); err != "" {
+			return err.Reply()
+		}
 	}
 	r := execute()
 	if r.Kind != kv.Error { // the timeout is for a group that does not answer, not for a long pipeline

@@ -16,10 +16,6 @@ import (
 // If the coordinator's response is lost, this node takes it from its replica of group 0. A request has effects only by a decision in
 // its own term, and that decision has a tag with the response (kv/frontend/txn/tags.go). So without such a tag it may be sent again.
 
-// errResponseNotLogged is for a request whose response was too large for its tag.
-const errResponseNotLogged kv.ReplyError = "UNCERTAIN the command was executed, but its reply is lost: " +
-	"the coordinator did not answer, and the reply is too large for its log"
-
 // sendTracked is sendFenced for a request that lacks its header. It finds the outcome of one to the coordinator, if it can.
 func (c remoteClient) sendTracked(ctx context.Context, node string, h fenceHeader, request []byte) ([]byte, reports.Leading, kv.ReplyError) {
 	g := c.routes.Cluster.Group(c.group)
@@ -39,19 +35,17 @@ func (c remoteClient) sendTracked(ctx context.Context, node string, h fenceHeade
 		return answer, next, err
 	case decision.Replies[0].Kind == kv.Error: // there is none, or it was refused
 		return nil, next, routing.ErrUndelivered
-	case len(decision.Reply) == 0:
-		return nil, next, errResponseNotLogged
 	default:
 		return decision.Reply, next, ""
 	}
 }
 
-// isUncertain reports whether the first reply of a response is UNCERTAIN.
+// isUncertain reports whether the first reply of a response is UNCERTAIN, and the log could know more.
 func isUncertain(response []byte) bool {
 	if len(response) == 0 || kv.Kind(response[0]) != kv.Error {
 		return false
 	}
 	var r kv.Reply
 	_, ok := forward.ReadReply(response, &r)
-	return ok && kv.ReplyError(r.Str).Uncertain()
+	return ok && kv.ReplyError(r.Str).Uncertain() && kv.ReplyError(r.Str) != forward.ErrReplyTooLarge
 }

@@ -11,10 +11,11 @@ import (
 // Only the coordinator has the replies of a job: no replica could compute them again. So the entry of a decision has a tag with the
 // response to each request of another node, which finds it there if the coordinator fails (kv/frontend/slottable/outcome.go).
 
-// A response that exceeds one of these limits is left out of its tag.
+// A response that exceeds one of these limits is left out. Its tag then has no commands, which tells the sender to rely on the
+// coordinator's answer.
 const (
-	// MaxLoggedResponse bounds the response to one request, in bytes.
-	MaxLoggedResponse = 1 << 20
+	// MaxLoggedResponse bounds the response to one request, in bytes. A pipeline ends before it has maxPipelineBytes and one more reply.
+	MaxLoggedResponse = 2 * maxPipelineBytes
 	// maxLoggedResponses bounds those of a decision. A batch usually ends long before that: see hasRoom.
 	maxLoggedResponses = 32 << 20
 )
@@ -34,7 +35,10 @@ func tagsOf(jobs []*coordinatedJob) (tags []byte) {
 		}
 		response := j.tag.Response(kv.ArrayReply(slices.Clone(j.replies)...))
 		limit := min(MaxLoggedResponse, maxLoggedResponses-len(tags))
-		tag := fsm.Tag{Origin: j.tag.Origin, Count: 1, Reply: forward.EncodeWithin(response, limit)}
+		tag := fsm.Tag{Origin: j.tag.Origin, Reply: forward.EncodeWithin(response, limit)}
+		if tag.Reply != nil {
+			tag.Count = 1
+		}
 		tags = tag.Append(tags)
 	}
 	return tags

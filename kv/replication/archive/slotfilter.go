@@ -3,6 +3,7 @@ package archive
 import (
 	"bytes"
 	"io"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -110,7 +111,8 @@ func concerns(slot uint16, args [][]byte) bool {
 		return false
 	}
 	if bytes.EqualFold(args[0], []byte(command.ExecName)) {
-		return true
+		_, commands, _ := command.DecodeExec(args)
+		return slices.ContainsFunc(commands, func(inner [][]byte) bool { return concerns(slot, inner) })
 	}
 	spec := command.Lookup(args[0])
 	if spec == nil {

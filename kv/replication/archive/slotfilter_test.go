@@ -3,6 +3,7 @@ package archive
 import (
 	"testing"
 
+	"raftkv/kv/redis/command"
 	"raftkv/kv/redis/resp"
 	"raftkv/kv/redis/store"
 	"raftkv/kv/replication/fsm"
@@ -45,10 +46,14 @@ func TestRefusedWritesAreInNoHistory(t *testing.T) {
 	r.apply(append(fsm.AppendHeader(nil, fsm.Admin, r.clock), fsm.ExportSlots(shard.Migration{Epoch: 7, To: 2, Slots: []shard.Range{{moving, moving}}})...))
 	r.apply(append(fsm.AppendHeader(nil, fsm.Admin, r.clock), fsm.FreezeSlots(7, 1)...))
 	r.do("SET", "key", "kept")
+	r.do("SET", "other", "1")
+	watched := r.index
 	head := func(term uint64) []byte {
 		return (&fsm.Entry{Kind: fsm.Commands, Clock: r.clock, Term: term}).AppendHeader(nil)
 	}
 	r.apply(resp.AppendCommand(resp.AppendCommand(head(1), "GET", "moving"), "APPEND", "key", ", behind a frozen slot"))
+	exec := command.AppendExec(head(1), []command.Watch{{Key: []byte("other"), Mark: watched}}, [][][]byte{{[]byte("DEL"), []byte("moving")}})
+	r.apply(resp.AppendCommand(exec, "APPEND", "key", ", behind a transaction"))
 	r.apply(resp.AppendCommand(head(2), "APPEND", "key", ", of another term"))
 	for _, moment := range []Moment{{Before: r.index + 1}, {Slot: &slot}} {
 		p, err := r.past(moment)

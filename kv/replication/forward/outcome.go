@@ -47,32 +47,47 @@ func (t *Tracked) Close() {
 
 // Await returns the outcome, or nil if that stays unknown. It gives up early if this node is cut off or closes.
 func (t *Tracked) Await() *fsm.Outcome {
-	f, until := t.follower, time.Now().Add(outcomeTimeout)
-	for {
+	f := t.follower
+	f.giveUp(t.seq)
+	ctx, cancel := context.WithTimeout(t.ctx, outcomeTimeout)
+	defer cancel()
+	select {
+	case f.fencing <- struct{}{}: // thousands of requests to the coordinator may wait, and one fence serves them all
+		t.sendFences(ctx)
+		<-f.fencing
+	case <-t.expected.Done():
+	case <-ctx.Done():
+	}
+	return t.expected.Outcome()
+}
+
+// sendFences returns when a fence or another entry has ended the expectation, or waiting is useless. The caller holds fencing.
+func (t *Tracked) sendFences(ctx context.Context) {
+	f := t.follower
+	if f.fenced.Term == t.term && f.fenced.Since > t.seq {
+		t.expected.End()
+		return
+	}
+	for !f.isClosed() && !f.replica.Isolated() && f.replica.SinceLeader() < outcomeTimeout {
 		select {
 		case <-t.expected.Done():
-		case <-t.ctx.Done():
+			return
+		case <-ctx.Done():
+			return
 		case <-time.After(fenceInterval):
-			if t.fence() {
-				t.expected.End()
-			} else if time.Now().Before(until) && !f.isClosed() && !f.replica.Isolated() {
-				continue
-			}
 		}
-		return t.expected.Outcome()
+		if f.replica.CurrentTerm() == t.term && f.fence(ctx, t.term) { // otherwise only an entry of the later term can tell
+			t.expected.End()
+		}
 	}
 }
 
-// fence gives the request up, and reports whether the replica has applied all entries that can have a part of it.
-func (t *Tracked) fence() bool {
-	f := t.follower
-	if f.replica.CurrentTerm() != t.term { // only an entry of the later term can tell
-		return false
-	}
-	f.giveUp(t.seq)
-	ctx, cancel := context.WithTimeout(t.ctx, fenceTimeout)
+// fence reports whether the replica has applied all entries of a term that can have a part of a request that was given up.
+func (f *Follower) fence(ctx context.Context, term uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()
-	response, err := f.call(ctx, t.term, CallFence, f.sender.request(t.term, nil).Encode(f.replica.ID()))
+	request := f.sender.request(term, nil)
+	response, err := f.call(ctx, term, CallFence, request.Encode(f.replica.ID()))
 	if err != nil {
 		return false
 	}
@@ -81,7 +96,11 @@ func (t *Tracked) fence() bool {
 		return false
 	}
 	f.replica.AwaitApplied(result.Index)
-	return f.replica.State().Applied() >= result.Index
+	if f.replica.State().Applied() < result.Index {
+		return false
+	}
+	f.fenced = request
+	return true
 }
 
 func (f *Follower) isClosed() bool {

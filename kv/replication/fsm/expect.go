@@ -113,7 +113,7 @@ func (e *Expectation) checkTerm() {
 
 // add takes the replies that a tag names.
 func (e *Expectation) add(log *raft.Log, t *Tag, replies []kv.Reply) {
-	if t.At+t.Count > len(replies) || t.First+t.Count > e.commands { // the entry did not decode to its end
+	if t.Count == 0 || t.At+t.Count > len(replies) || t.First+t.Count > e.commands {
 		e.end(true)
 		return
 	}

@@ -50,11 +50,14 @@ func (s *state) transaction(args [][]byte, wanted bool) kv.Reply {
 
 // validate checks that all keys are served, that the read set is unchanged and that the entry has room.
 func (s *state) validate(watches []command.Watch, commands [][][]byte) (refusal kv.Reply, ok bool) {
+	// kv.ErrUnserved concerns the rest of the entry. So it must not depend on keys, which the history of one slot lacks.
+	conflict := false
 	for _, w := range watches {
 		if slot := shard.Slot(w.Key); !s.slots.state[slot].Serves() {
 			return kv.ErrUnserved.Reply(), false
 		}
-		if !s.isMet(w) && s.broken&Marks == 0 {
+		conflict = conflict || !s.isMet(w) && s.broken&Marks == 0
+		if conflict && s.level < agreed.PipelineOrderLevel {
 			return kv.Reply{Kind: kv.NilArray}, false
 		}
 	}
@@ -75,6 +78,9 @@ func (s *state) validate(watches []command.Watch, commands [][][]byte) (refusal 
 		if hasKeys && !s.slots.state[slot].Serves() || !hasKeys && s.missesSlotsOfFlush(c) {
 			return kv.ErrUnserved.Reply(), false
 		}
+	}
+	if conflict {
+		return kv.Reply{Kind: kv.NilArray}, false
 	}
 	if err := s.budget.admitTransaction(watches); err != "" && s.level >= agreed.BoundsLevel {
 		return err.Reply(), false

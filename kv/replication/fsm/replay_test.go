@@ -102,11 +102,12 @@ func TestReplayIsApply(t *testing.T) {
 		replay := many.NewReplay()
 		replay.SetWorkers(rapid.IntRange(1, 5).Draw(t, "workers"))
 		replay.most = rapid.IntRange(1, 2000).Draw(t, "most")
-		first := &raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: append(AppendHeader(nil, Admin, 0), OwnSlots(1, shard.Range{0, 16000})...)}
+		own := shard.Range{0, rapid.SampledFrom([]uint16{12000, 16000}).Draw(t, "last slot")}
+		first := &raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: append(AppendHeader(nil, Admin, 0), OwnSlots(1, own)...)}
 		one.Apply(first)
 		replay.Apply(first)
 		if level := rapid.SampledFrom([]int{0, agreed.UndividedLevel, agreed.NewestLevel}).Draw(t, "level"); level > 0 {
-			owned := rapid.SampledFrom([]shard.Range{shard.All, {0, 16000}}).Draw(t, "owned")
+			owned := rapid.SampledFrom([]shard.Range{shard.All, own}).Draw(t, "owned")
 			for index, data := range [][]byte{
 				append(AppendHeader(nil, Admin, 0), OwnSlots(1, owned)...),
 				append(AppendHeader(nil, Raise, 0), RaiseLevel(level)...),

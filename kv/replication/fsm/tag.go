@@ -11,7 +11,8 @@ import (
 // Origin names a request. Sender is random for each process and group, and never 0.
 type Origin struct{ Sender, Seq uint64 }
 
-// Tag says that Count commands of an entry, from number At on, are those of a request from number First on.
+// Tag says that Count commands of an entry, from number At on, are those of a request from number First on. With Count 0 it says
+// that the entry has the request, but not its outcome.
 type Tag struct {
 	Origin
 	At, First, Count int
