@@ -102,7 +102,8 @@ func testLateForwardedWritesAreRefused(t *testing.T) {
 	// A node that has gained or lost its replica fences off the requests of its other path.
 	propose := func(seq, since uint64, value string) {
 		set := []byte(command("SET", "k", value))
-		r := forwarding.Request{Term: term, Sender: 7, Seq: seq, Since: since, Proposals: []forwarding.Proposal{{Commands: set, Ends: []int{len(set)}}}}
+		r := forwarding.Request{Term: term, Sender: 7, Seq: seq, Since: since}
+		r.Proposals = []forwarding.Proposal{{Commands: set, Ends: []int{len(set)}}}
 		_, _ = n.serveCall(t.Context(), forwarding.CallProposeTagged, r.Encode(1)) // the value tells
 	}
 	propose(5, 5, "forwarded")

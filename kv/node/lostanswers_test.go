@@ -156,7 +156,8 @@ func TestLargeJobsSurviveTheirCoordinator(t *testing.T) {
 		if r, err := s.dial(s.list[0]).Do(push...); err != nil || r.Kind != kv.Int {
 			t.Errorf("%.100s, %v", r.Str, err)
 		}
-		if workers.Wait(); lost.Load() > 0 {
+		workers.Wait()
+		if lost.Load() > 0 {
 			t.Errorf("%d of 30 workers got no job; the list has %s", lost.Load(), s.dial(s.list[0]).do("LLEN {a}q"))
 		}
 	})
@@ -191,7 +192,8 @@ func TestRefusedPipelineIsRetriedInOneEntry(t *testing.T) {
 		before := g.State().Applied()
 		s.fault("isolate n3")
 		got := c.pipeline(slices.Repeat([]string{"INCR a"}, 100)...)
-		if c.want("GET a", "$3 100"); got[99] != ":100" || g.State().Applied() > before+20 {
+		c.want("GET a", "$3 100")
+		if got[99] != ":100" || g.State().Applied() > before+20 {
 			t.Errorf("%s after %d entries", got[99], g.State().Applied()-before)
 		}
 	})

@@ -93,7 +93,10 @@ func TestReferenceLimits(t *testing.T) {
 			fmt.Sprintf("%s; %s for all its clients at a time", size(forward.MaxReplyBytes), size(forward.MaxBatchReplyBytes)),
 			"", "without a replica, the reply is lost: `-UNCERTAIN`",
 		},
-		[]string{commands, "the reply to a write across groups, if the coordinator fails", size(txn.MaxLoggedResponse / 2), "", "it may be lost: `-UNCERTAIN`"},
+		[]string{
+			commands, "the reply to a write across groups, if the coordinator fails", size(txn.MaxLoggedResponse / 2),
+			"", "it may be lost: `-UNCERTAIN`",
+		},
 		[]string{commands, "memory for the replies of a transaction on large values", size(limits.MaxReplyMemory) + ", or that of the largest reply", "`--max-memory`", "it is undone"},
 		[]string{
 			scripts, "time", fmt.Sprintf("%s, and %d µs for each key that it uses", duration(script.MaxTime), script.TimePerKey.Microseconds()),

@@ -17,16 +17,16 @@ import (
 // its own term, and that decision has a tag with the response (kv/frontend/txn/tags.go). So without such a tag it may be sent again.
 
 // sendTracked is sendFenced for a request that lacks its header. It finds the outcome of one to the coordinator, if it can.
-func (c remoteClient) sendTracked(ctx context.Context, node string, h fenceHeader, request []byte) ([]byte, reports.Leading, kv.ReplyError) {
+func (c remoteClient) sendTracked(ctx context.Context, node string, h fenceHeader, body []byte) ([]byte, reports.Leading, kv.ReplyError) {
 	g := c.routes.Cluster.Group(c.group)
 	if c.group != shard.Controller || h.method != calls.Proxy || g == nil || g.Level() < agreed.OutcomeLevel {
-		return c.sendFenced(ctx, node, append(h.append(nil), request...))
+		return c.sendFenced(ctx, node, append(h.append(nil), body...))
 	}
 	seq := c.routes.Cluster.Senders.Of(c.group).Next() // at least h.generation, so giving it up fences this request
 	ctx, tracked := g.Forwarder().Track(ctx, h.term, seq, 1)
 	defer tracked.Close()
 	h.method = calls.TaggedProxy
-	answer, next, err := c.sendFenced(ctx, node, append(binary.BigEndian.AppendUint64(h.append(nil), seq), request...))
+	answer, next, err := c.sendFenced(ctx, node, append(binary.BigEndian.AppendUint64(h.append(nil), seq), body...))
 	if !err.Uncertain() && !isUncertain(answer) {
 		return answer, next, err
 	}

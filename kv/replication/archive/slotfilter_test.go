@@ -43,7 +43,8 @@ func TestSlotOfSeveral(t *testing.T) {
 func TestRefusedWritesAreInNoHistory(t *testing.T) {
 	r, moving, slot := newReplica(t), shard.Slot([]byte("moving")), shard.Slot([]byte("key"))
 	r.apply(append(fsm.AppendHeader(nil, fsm.Raise, r.clock), fsm.RaiseLevel(agreed.NewestLevel)...))
-	r.apply(append(fsm.AppendHeader(nil, fsm.Admin, r.clock), fsm.ExportSlots(shard.Migration{Epoch: 7, To: 2, Slots: []shard.Range{{moving, moving}}})...))
+	move := shard.Migration{Epoch: 7, To: 2, Slots: []shard.Range{{moving, moving}}}
+	r.apply(append(fsm.AppendHeader(nil, fsm.Admin, r.clock), fsm.ExportSlots(move)...))
 	r.apply(append(fsm.AppendHeader(nil, fsm.Admin, r.clock), fsm.FreezeSlots(7, 1)...))
 	r.do("SET", "key", "kept")
 	r.do("SET", "other", "1")
