@@ -198,3 +198,21 @@ func TestRefusedPipelineIsRetriedInOneEntry(t *testing.T) {
 		}
 	})
 }
+
+// No later entry tells the follower that the new leader has committed one.
+func TestLoneWriteWaitsOnlyForTheElection(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startFailoverCluster(t, 3, 1)
+		for range 6 {
+			leader, followers := c.roles()
+			at := c.client(followers[0])
+			rest(3 * time.Second)
+			c.fault("isolate " + leader.ID())
+			if took := c.until(at, "INCR n"); took > time.Second {
+				t.Errorf("the write took %v", took)
+			}
+			c.heal()
+			time.Sleep(time.Second)
+		}
+	})
+}

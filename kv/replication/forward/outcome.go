@@ -76,13 +76,14 @@ func (t *Tracked) sendFences(ctx context.Context) {
 			return
 		case <-time.After(fenceInterval):
 		}
-		if f.replica.CurrentTerm() == t.term && f.fence(ctx, t.term) { // otherwise only an entry of the later term can tell
+		// A later leader is asked too: while idle, it would tell its commit index only after a second or more.
+		if term := f.replica.CurrentTerm(); term >= t.term && f.fence(ctx, term) {
 			t.expected.End()
 		}
 	}
 }
 
-// fence reports whether the replica has applied all entries of a term that can have a part of a request that was given up.
+// fence reports whether the replica has applied all entries up to a term that can have a part of a request that was given up.
 func (f *Follower) fence(ctx context.Context, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()
