@@ -16,10 +16,9 @@ after 3s: pause LEADER for 1s seed 2
 after 5s: isolate LEADER for 1s seed 3
 sleep 7s`
 	r := simulate(t, head+inTurn)
-	if r.Verdict != history.Correct || r.Survivors.Replies < 100 {
+	if r.Verdict != history.Correct || r.Survivors.Replies < 100 || r.Survivors.Errors > 0 {
 		t.Errorf("%s; %v\n%s", r.Summary(), r.Survivors, r.Explanation())
 	}
-	t.Log(r.Survivors)
 
 	const together = "after 500ms: sequence resets for 2s seed 1\nafter 1s: kill LEADER for 1s seed 1\nsleep 3s"
 	r = simulate(t, head+together)
