@@ -17,6 +17,7 @@ var paths = map[probe.State]string{
 	probe.MigrationCanceled:     "--workloads=append --faults=interrupted-move",
 	probe.ForwardAcrossElection: "--workloads=order --faults=election",
 	probe.ForwardFenced:         "--workloads=order --faults=late-requests",
+	probe.OtherTermRefused:      "--workloads=counter --faults=stalled-leader",
 	probe.PopRefused:            "--workloads=disconnect --faults=late-requests,held-packets",
 	probe.EntriesOverwritten:    "--workloads=counter --faults=unsynced-leader",
 	probe.TornWrite:             "--workloads=counter --faults=crash-in-write",

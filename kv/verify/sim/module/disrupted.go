@@ -5,19 +5,21 @@ package module
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"raftkv/kv"
 	"raftkv/kv/admin/nodeclient"
+	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/verify/sim/protocol"
 	"raftkv/shard"
 )
 
-// The workloads rarely have a given kind of write in flight when a fault begins. The sequence of this file starts all kinds
-// at that moment, and combines a step of a protocol, an obstacle and a change at random.
+// The workloads rarely have a given kind of write in flight when a fault begins. The sequences of this file start all kinds
+// at that moment. disruptedWrites combines a step of a protocol, an obstacle and a change at random.
 
 // repliesAreTrue is the check of this file.
 const repliesAreTrue = "replies tell the outcome"
@@ -120,6 +122,38 @@ func disruptedWrites(a *activeFault) error {
 	a.wait(a.between(50*ms, 50*ms+a.For/2+ms))
 	removeObstacle()
 	a.wait(a.between(0, 500*ms))
+	return nil
+}
+
+// stalledLeader stalls a leader between the check of its term and Raft. It is deposed, its followers repeat their writes at its
+// successor, and it wins again. Raft then takes the old entry in the new term.
+func stalledLeader(a *activeFault) error {
+	leader, followers := a.awaitRoles()
+	m := a.shardMap(a.ctx)
+	if leader == "" || len(followers) == 0 || m == nil {
+		return nil
+	}
+	a.locked(func() { a.pace.quiet = time.Now().Add(500 * ms) }) // only the first entry stalls
+	writes, led := a.prepareWrites(a.farSlot(m), followers), a.describe(leader).Leads
+	a.wait(100 * ms)
+	a.note("%s, the leader, stalls before it appends an entry", leader)
+	resume := a.stall(probe.Proposing, 2*time.Second, leader)
+
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer resume()
+	for i, w := range writes {
+		w.start(a, &clients, 50*ms)
+		if i == 0 { // a session or a WATCH in the stalled entry would hide a second execution
+			a.wait(50 * ms)
+		}
+	}
+	a.wait(100 * ms)
+	depose(a, leader)
+	a.wait(a.between(100*ms, 400*ms))
+	for _, group := range slices.Sorted(maps.Keys(led)) {
+		a.elect(leader, group)
+	}
 	return nil
 }
 

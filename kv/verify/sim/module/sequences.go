@@ -30,7 +30,7 @@ var sequences = map[string]func(*activeFault) error{
 	"slow-winner": asOperator(slowWinner), "full-at-conflict": fullAtConflict, "disrupted-writes": disruptedWrites, "sample-data": sampleData,
 	"blocked-clients": blockedClients, "stalled-move": stalledMove, "rare-commands": rareCommands, "add-group": addGroup,
 	"liveness-slow": alone(livenessOnSlowDisks), "liveness-full": alone(fullMajority), "liveness-snapshot": alone(senderHangs),
-	"slow-learner": asOperator(slowLearner), "thin-leader": thinLeader, "contended-keys": contendedKeys,
+	"slow-learner": asOperator(slowLearner), "thin-leader": thinLeader, "contended-keys": contendedKeys, "stalled-leader": stalledLeader,
 }
 
 // heldPackets is a cut as TCP meets it: data that was sent meanwhile arrives afterwards, however stale it is.

@@ -27,6 +27,7 @@ var Descriptions = map[string]string{
 	"lagging-follower":    "a follower misses entries that are then compacted, so it needs a snapshot; often a slot moves meanwhile",
 	awkwardInstall:        "a follower receives a snapshot while it writes its own, or reboots right afterwards; then it campaigns",
 	slowWinner:            "a new leader has a slow disk, and its first entry misses a voter; a learner dies just before its promotion",
+	stalledLeader:         "a leader stalls before it appends forwarded writes, is deposed, and wins again; they must happen only once",
 	fullAtConflict:        "the leader's disk fills up while its log ends with an entry that its successor must overwrite",
 
 	// Clients and limits.

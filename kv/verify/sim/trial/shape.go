@@ -34,7 +34,7 @@ var (
 	livenessKinds = []string{liveness, "liveness-partial"}
 	shapeKinds    = slices.Concat(operatorKinds, livenessKinds, []string{
 		"liveness-narrow", smallLimits, burst, quiet, disruptedWrites, sampleData, blockedClients, slowWinner, rareCommands, addGroup,
-		livenessSlow, livenessFull, livenessSnapshot, contendedKeys,
+		livenessSlow, livenessFull, livenessSnapshot, contendedKeys, stalledLeader,
 	})
 )
 
@@ -118,6 +118,7 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 		if t.Nodes > t.Copies && !slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Sequence == slowWinner }) {
 			add(opening+upTo(rnd, t.Length/3), slowWinner) // only half of the clusters have the spare node that it needs
 		}
+		add(opening+upTo(rnd, t.Length/2), stalledLeader)
 	}
 	slices.SortStableFunc(t.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }

@@ -64,7 +64,7 @@ func (f *Fault) Longest() time.Duration {
 		return time.Minute
 	case f.Sequence == slowWinner:
 		return RolesTimeout + 12*time.Second
-	case slices.Contains([]string{lateRequests, awkwardInstall, stalledMove, addGroup, contendedKeys}, f.Sequence):
+	case slices.Contains([]string{lateRequests, awkwardInstall, stalledMove, addGroup, contendedKeys, stalledLeader}, f.Sequence):
 		return RolesTimeout + 9*time.Second
 	case slices.Contains(severalGroups, f.Sequence):
 		return RolesTimeout + 2*f.For + 4*time.Second
@@ -80,7 +80,7 @@ var Sequences = append([]string{
 	"early-read", "racing-transactions", lateRequests, lostAnswers, fullDisks, "narrow-links", awkwardInstall, smallLimits, burst, quiet,
 	"drain", "remove-node", changeCopies, "failed-join", "empty-folder", "empty-folders", "old-folder",
 	liveness, "liveness-narrow", "liveness-partial", slowWinner, fullAtConflict, disruptedWrites, sampleData, blockedClients,
-	rareCommands, livenessSlow, livenessFull, livenessSnapshot, slowLearner, "thin-leader", contendedKeys,
+	rareCommands, livenessSlow, livenessFull, livenessSnapshot, slowLearner, "thin-leader", contendedKeys, stalledLeader,
 }, severalGroups...)
 
 // severalGroups are the sequences that need more than one group.
@@ -112,6 +112,7 @@ const (
 	rareCommands    = "rare-commands"
 	addGroup        = "add-group"
 	contendedKeys   = "contended-keys"
+	stalledLeader   = "stalled-leader"
 )
 
 // LyingDisks are planted bugs of the machines, not of the nodes, each with the file whose fsync does nothing.
